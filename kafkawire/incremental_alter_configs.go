@@ -57,16 +57,11 @@ func (c *conn) alterResource(ctx context.Context, r *request, res configResource
 		u.replace = u.replace && res.name == ""
 		return c.alterBrokerConfigs(ctx, u)
 	}
-	q, err := c.srv.trusted.AlterConfigs(ctx, res.name, nil) // the patch must not come from cached options
-	if err != nil {
-		return err
-	}
-	patch, err := topicconfig.Alter(&q, u.changes, u.replace)
-	if err != nil {
-		return err
-	}
-	patch.Validate = u.validateOnly
-	_, err = c.caller(ctx, r).Configure(ctx, res.name, patch)
+	_, err := c.caller(ctx, r).Reconfigure(ctx, res.name, func(q *queen.Queue) (queen.OptionsPatch, error) {
+		patch, err := topicconfig.Alter(q, u.changes, u.replace)
+		patch.Validate = u.validateOnly
+		return patch, err
+	})
 	return denial(access.KindTopic, err)
 }
 

@@ -59,11 +59,7 @@ func (TopicAdmin) Configs(q *queen.Queue) (values map[string]string, overridden 
 
 // Alter changes topic configs. A nil value restores the default.
 func (a TopicAdmin) Alter(ctx context.Context, q *queen.Queue, configs map[string]*string) (queen.Queue, error) {
-	patch, err := patchOf(q, configs)
-	if err != nil {
-		return queen.Queue{}, err
-	}
-	configured, err := a.srv.trusted.Configure(ctx, q.Name, patch)
+	configured, err := a.srv.trusted.Reconfigure(ctx, q.Name, func(current *queen.Queue) (queen.OptionsPatch, error) { return patchOf(current, configs) })
 	return configured.Queue, err
 }
 

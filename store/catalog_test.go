@@ -260,6 +260,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 		KeyOrder: &want.KeyOrder, HoldFailed: &want.HoldFailed,
 		Configs: map[string]*string{"segment.ms": &value},
 		Level:   store.FeatureJobQueues,
+		Seen:    &store.QueueRow{QueueOptions: store.DefaultQueueOptions()},
 	}
 	if !allSet(reflect.ValueOf(patch)) {
 		t.Fatalf("%+v leaves an option out", patch)

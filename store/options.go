@@ -162,6 +162,9 @@ type QueuePatch struct {
 	// Level is the feature level that the options need. Applying the patch raises the cluster to it,
 	// or fails with ErrOlderBroker.
 	Level FeatureLevel `json:"-"`
+	// Seen, unless it is nil, is the row from which the patch was derived. Configure returns ErrNotFound if
+	// its options, ID or Fixed have changed. For a missing queue, pass a row with only DefaultQueueOptions.
+	Seen *QueueRow `json:"-"`
 }
 
 // ErrSourceOrCompact means that a queue would have both the dedup source "key" and compaction.
@@ -181,7 +184,10 @@ const (
 	ConfigureReplace  ConfigureMode = iota // omitted options are reset; a missing queue is created
 	ConfigureMerge                         // omitted options are kept; a missing queue is created
 	ConfigureExisting                      // omitted options are kept; a missing queue is ErrNotFound
+	ConfigureUnused                        // an unused auto-created topic is configured like a new queue; any other is ErrNotFound
 )
+
+var configureModes = map[ConfigureMode]string{ConfigureReplace: "replace", ConfigureMerge: "merge", ConfigureExisting: "existing", ConfigureUnused: "unused"}
 
 // Configure applies a patch under the queue's row lock. It returns the row after and before the
 // change, and whether it created the queue. For a new queue, before holds the defaults. If the
@@ -193,7 +199,7 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 		p.WindowFrom = &configured
 	}
 	options, err := json.Marshal(p)
-	if err == nil && mode == ConfigureReplace {
+	if err == nil && (mode == ConfigureReplace || mode == ConfigureUnused) {
 		options, err = withDefaults(options)
 	}
 	if err != nil {
@@ -202,13 +208,25 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 	if p.Configs == nil {
 		p.Configs = map[string]*string{}
 	}
+	var seen *seenColumns
+	if p.Seen != nil {
+		seen = &seenColumns{p.Seen.withoutNulls(), p.Seen.ID, p.Seen.Fixed}
+	}
 	type change struct {
 		After, Before QueueRow
 		Created       bool
 	}
 	c, err := found(writeAtLevel(ctx, db, db.admin, p.Level, "configure queue", pgx.RowTo[*change], queueConfigureSQL,
-		call, name, mode != ConfigureExisting, json.RawMessage(options), mode == ConfigureReplace, p.Configs))
+		call, name, configureModes[mode], json.RawMessage(options), p.Configs, seen))
 	return c.After, c.Before, c.Created, optionsError(err)
+}
+
+// seenColumns is the parameter p_seen of queue_configure. The row's version would not do: it also changes with
+// each new partition, and can recur in a new database epoch.
+type seenColumns struct {
+	QueueOptions
+	ID    int64 `json:"id,omitempty"`
+	Fixed bool  `json:"fixed"`
 }
 
 // keptColumns lists the options that are newer than release 0.3.0. Its clients cannot name them, so a

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 
@@ -36,11 +37,45 @@ func (c Caller) Configure(ctx context.Context, name string, p queen.OptionsPatch
 	if err != nil {
 		return queen.Configured{}, err
 	}
-	return c.engine.Configure(ctx, name, asMerge(p, &found[0].Queue))
+	return c.configureFrom(ctx, name, found[0].Queue, func(*queen.Queue) (queen.OptionsPatch, error) { return p, nil })
 }
 
-// asMerge adds the resets and the topic configs that a patch implies. seen is the queue as it was
-// before the call, or zero.
+// Reconfigure is Configure for an existing queue, with a patch that depends on its options. If they
+// change before the patch is stored, derive is called again.
+func (c Caller) Reconfigure(ctx context.Context, name string, derive func(*queen.Queue) (queen.OptionsPatch, error)) (queen.Configured, error) {
+	seen, err := c.queueFor(model.WithoutQueueCache(ctx), AlterQueueConfigs, name)
+	if err != nil {
+		return queen.Configured{}, err
+	}
+	return c.configureFrom(ctx, name, seen, func(q *queen.Queue) (queen.OptionsPatch, error) {
+		p, err := derive(q)
+		p.Existing, p.New = true, false
+		return p, err
+	})
+}
+
+// configureFrom gives the engine a complete patch for the queue as it was seen, because an application's own
+// engine may inspect or store it. The patch is replaced only if the queue turns out to differ.
+func (c Caller) configureFrom(ctx context.Context, name string, seen queen.Queue, derive func(*queen.Queue) (queen.OptionsPatch, error)) (queen.Configured, error) {
+	given, err := derive(&seen)
+	if err != nil {
+		return queen.Configured{}, err
+	}
+	ctx = queueopt.WithRevision(ctx, func(p *queen.OptionsPatch, current *queen.Queue) error {
+		same := current.ID == seen.ID && (seen.ID == 0 || current.Fixed == seen.Fixed && reflect.DeepEqual(current.Options, seen.Options))
+		if same || current.Name != name {
+			return nil
+		}
+		seen = *current
+		given, err := derive(current)
+		*p = asMerge(given, current)
+		return err
+	})
+	return c.engine.Configure(ctx, name, asMerge(given, &seen))
+}
+
+// asMerge adds the resets and the topic configs that a patch implies. seen is the queue to which it
+// applies, or zero.
 func asMerge(given queen.OptionsPatch, seen *queen.Queue) queen.OptionsPatch {
 	p := given
 	p.Merge, p.Configs = true, map[string]*string{}
@@ -57,7 +92,7 @@ func asMerge(given queen.OptionsPatch, seen *queen.Queue) queen.OptionsPatch {
 		case seen.Fixed && o.BrokerConfig != "":
 			p.Configs[o.Config] = new(o.ConfigValue(new(p.Apply(queen.QueueOptions{}, queen.QueueOptions{}))))
 		case o.BrokerConfig != "" && seen.Options.Configs[o.Config] == "":
-			// A topic may be created first. Its override is recorded in SQL, unless the config is named.
+			// An unused topic may stay a topic. Its override is recorded in SQL, unless the config is named.
 		default: // text that a Kafka client set earlier is now out of date
 			p.Configs[o.Config] = nil
 		}

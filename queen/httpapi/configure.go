@@ -1,6 +1,8 @@
 package httpapi
 
 import (
+	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -74,14 +76,18 @@ func (s *Server) configure(x *exchange) (response, error) {
 	defer cancel()
 	got, err := x.caller.Configure(ctx, c.queue, c.patch)
 	if err != nil {
-		return response{}, x.withDifferences(ctx, err, c.queue, func(q *queen.Queue) []string { return queueopt.OptionDifferences(q, given, c.preset) })
+		return response{}, x.withDifferences(ctx, err, c.queue, func(q *queen.Queue) []string {
+			return queueopt.OptionDifferences(q, given, c.preset, errors.Is(err, queueopt.ErrExistsForKafka))
+		})
 	}
 	s.resets.record(x, c.mode, &got, c.resetOptions(&got, filled))
 	request := queueopt.PatchRequest(&given)
 	request.Set = queueopt.PatchRequest(&c.patch).Set
-	warnings := append(request.Warnings(&got.Queue), x.caller.KindWarning(ctx, c.queue, &c.patch))
+	lookedUp := lookupWarning(&got)
+	c.patch.New = c.patch.New && lookedUp == "" // the topic may have groups
+	warnings := append(request.Warnings(&got.Queue), lookedUp, queueopt.HistoryWarning(&c.patch, &got.Queue), x.caller.KindWarning(ctx, c.queue, &c.patch))
 	// The user may have meant one of the ignored values.
-	warnings = append(warnings, queueopt.OptionDifferences(&got.Queue, ignored, "")...)
+	warnings = append(warnings, queueopt.OptionDifferences(&got.Queue, ignored, "", false)...)
 	reset := []string{}
 	for _, o := range c.resetOptions(&got, nil) {
 		reset = append(reset, o.Name)
@@ -92,6 +98,18 @@ func (s *Server) configure(x *exchange) (response, error) {
 		Namespace: orNull(o.Namespace), Task: orNull(o.Task),
 		Options: encodeOptions(o), Reset: reset, Warning: warningOf(warnings...),
 	}), nil
+}
+
+// lookupWarning says that the new queue has replaced an unused topic. Any other new queue has no partitions.
+func lookupWarning(got *queen.Configured) string {
+	if !got.Created || got.Queue.Partitions == 0 {
+		return ""
+	}
+	partitions := "accepts any partition name"
+	if got.Queue.Fixed {
+		partitions = "routes by key like a topic unless its first write names a new partition"
+	}
+	return fmt.Sprintf("%q was an unused topic that a Kafka client's lookup had created. It now has a queue's defaults, and %s", got.Queue.Name, partitions)
 }
 
 // ParseOptions reads the JSON object "options" of a request to /api/v1/configure.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
 )
 
 // QueueOptions is a queue's configuration, set through /configure or Kafka topic configs.
@@ -237,7 +238,11 @@ type OptionsPatch struct {
 	MaxLeased                   *int
 	KeyOrder                    *bool // it also ends if Unordered is set to false
 	HoldFailed                  *bool
+
+	optionsPatchState //nolint:unused // reached through package private
 }
+
+type optionsPatchState = private.Field[private.OptionsPatch] //nolint:unused // reached through package private
 
 // Apply returns the patched options. For a new queue, pass its defaults as stored too.
 func (p OptionsPatch) Apply(stored, defaults QueueOptions) QueueOptions {
@@ -274,5 +279,5 @@ var applyFields = model.FieldCopier[QueueOptions, OptionsPatch]("WindowFrom", "C
 type Configured struct {
 	Queue   Queue        // after the change
 	Before  QueueOptions // read under the same row lock; the defaults if Created
-	Created bool         // the queue did not exist
+	Created bool         // the queue did not exist, or only as an unused auto-created topic
 }

@@ -111,6 +111,14 @@ SELECT c.catalog_version, c.swept_version > $1,
 SELECT CASE WHEN r ? 'after' THEN r || jsonb_build_object('after', queue_json(r -> 'after')) ELSE r END FROM queue_configure($1, $2, $3, $4, $5, $6) r
  WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use($7, $8) END
 
+-- name: queue_to_configure
+-- A queue, whether it is an unused topic with the options in topic, and whether a Kafka group reads its named partitions.
+-- Locks: none. Indexes: queues_name, kafka_subscriptions_pkey and those of topic_unused.
+-- Engine: read on the read pool, to find the queue to configure.
+SELECT queue_json(to_jsonb(q)) AS queue, topic_unused(p_queue => q.id, p_topic => @topic) AS unused,
+       EXISTS (SELECT FROM kafka_groups(p_queue => q.id)) AS read_by_kafka
+  FROM queues q WHERE q.name = @name AND q.deleted_at IS NULL
+
 -- name: topic_defaults
 -- The cluster-wide topic defaults, as one object of values by topic config name.
 SELECT COALESCE(jsonb_object_agg(name, value), '{}') FROM topic_defaults

@@ -14,70 +14,139 @@ import (
 	"queenmq/store"
 )
 
-// Configure creates the queue or changes its options, under its row lock.
+// Configure creates the queue or changes its options. It derives and validates the change from the stored
+// options. SQL applies it under the queue's row lock only if they are still the same, and otherwise it starts again.
 func (adm *Admin) Configure(ctx context.Context, name string, p queentype.OptionsPatch) (queentype.Configured, error) {
 	if err := model.ValidateName("queue", name); err != nil {
 		return queentype.Configured{}, err
 	}
-	if p.Unordered != nil && !*p.Unordered {
-		if p.KeyOrder != nil && *p.KeyOrder {
-			return queentype.Configured{}, fmt.Errorf("%w: order=key disagrees with ordered=true; set only one", model.ErrInvalidConfig)
+	for {
+		t, err := adm.findTarget(ctx, name, &p)
+		if err != nil {
+			return queentype.Configured{}, err
 		}
-		p.KeyOrder = new(false)
-	}
-	if p.Validate || p.Existing || p.New {
-		// Validating against the current options lets the error name their values. The SQL call
-		// checks again under the lock.
-		c, err := adm.preview(ctx, name, p)
-		if err != nil || p.Validate {
+		current := t.describe()
+		if err := queueopt.Revise(ctx, &p, &current); err != nil {
+			return queentype.Configured{}, err
+		}
+		patch := p
+		if queueopt.HasHistory(&current, t.ReadByKafka) {
+			queueopt.KeepHistory(&patch, &current)
+		}
+		if patch.Unordered != nil && !*patch.Unordered {
+			if patch.KeyOrder != nil && *patch.KeyOrder {
+				return queentype.Configured{}, fmt.Errorf("%w: order=key disagrees with ordered=true; set only one", model.ErrInvalidConfig)
+			}
+			patch.KeyOrder = new(false)
+		}
+		c := queentype.Configured{Queue: current, Before: current.Options, Created: t.isNew()}
+		c.Queue.Options = patch.Apply(c.Before, queueopt.DefaultOptions())
+		if err := validateQueue(&c.Queue); err != nil || p.Validate {
 			return c, err
 		}
-	} else if err := standaloneOptions(p).Validate(); err != nil {
-		return queentype.Configured{}, err
+		c, err = adm.storeOptions(ctx, &t, patch)
+		if !errors.Is(err, errTargetChanged) {
+			return c, err
+		}
 	}
-	options := p.Apply(queueopt.DefaultOptions(), queueopt.DefaultOptions())
+}
+
+// errTargetChanged means that another change came first. Nothing was stored.
+var errTargetChanged = errors.New("the queue has changed")
+
+// target is the queue that Configure changes.
+type target struct {
+	Queue       store.QueueRow // has ID 0 and the default options if the queue is missing
+	Unused      bool           // an auto-created topic, which the change treats as a missing queue
+	ReadByKafka bool
+}
+
+type targetQuery struct {
+	Name  string
+	Topic store.QueueOptions
+}
+
+var queueToConfigure = store.Query[targetQuery, target]("queue_to_configure")
+
+func (t *target) isNew() bool { return t.Queue.ID == 0 || t.Unused }
+
+// describe returns the queue to which the patch applies.
+func (t *target) describe() queentype.Queue {
+	q := describeRow(t.Queue)
+	if t.isNew() {
+		q.Fixed, q.Options = false, queueopt.DefaultOptions()
+	}
+	return q
+}
+
+// findTarget reads a queue from PostgreSQL, and checks that it exists or is new if p requires that.
+func (adm *Admin) findTarget(ctx context.Context, name string, p *queentype.OptionsPatch) (target, error) {
+	rows, err := queueToConfigure(ctx, adm.db, targetQuery{name, autoCreatedOptions()})
+	switch {
+	case err != nil:
+		return target{}, dbcall.Wrap("look up queue", err)
+	case len(rows) == 0 && p.Existing:
+		return target{}, UnknownQueueError(queentype.QueueRef{Name: name})
+	case len(rows) == 0:
+		return target{Queue: store.QueueRow{Name: name, QueueOptions: store.DefaultQueueOptions()}}, nil
+	}
+	t := rows[0]
+	t.Unused = t.Unused && !p.Existing // a request that cannot create a queue means the topic
+	switch {
+	case !p.New || t.Unused:
+		return t, nil
+	case t.ReadByKafka:
+		return t, fmt.Errorf("%w: %q", queueopt.ErrExistsForKafka, name)
+	}
+	return t, fmt.Errorf("%w: %q", model.ErrQueueExists, name)
+}
+
+func validateQueue(q *queentype.Queue) error {
+	if q.Fixed && q.Options.DeleteIdlePartitionsSeconds > 0 {
+		return topicKeepsPartitionsError(q.Name)
+	}
+	return q.Options.Validate()
+}
+
+// storeOptions applies a valid patch, or returns errTargetChanged.
+func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.OptionsPatch) (queentype.Configured, error) {
+	name, options := t.Queue.Name, p.Apply(queueopt.DefaultOptions(), queueopt.DefaultOptions())
 	level, feature := requiredLevel(&options)
 	patch := patchRow(p)
-	patch.Level = level
+	patch.Level, patch.Seen = level, &t.Queue
 	mode := store.ConfigureReplace
 	switch {
-	case p.Existing:
-		mode = store.ConfigureExisting
-	case p.Merge:
+	case t.Unused:
+		mode = store.ConfigureUnused
+	case p.Merge || p.Existing:
 		mode = store.ConfigureMerge
 	}
 	call := uuid.Must(uuid.NewV7())
-	var row, before store.QueueRow
+	var row store.QueueRow
 	var created bool
 	epoch := adm.db.Incarnation().Epoch
 	err := adm.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		if p.New {
+		if p.New && !t.Unused {
 			row, err = adm.db.CreateQueue(ctx, call, store.NewQueue{Name: name, QueueOptions: optionsRow(options), Level: level})
-			before.QueueOptions, created = store.DefaultQueueOptions(), true
+			created = true
 			return err
 		}
-		row, before, created, err = adm.db.Configure(ctx, call, name, patch, mode)
+		row, _, created, err = adm.db.Configure(ctx, call, name, patch, mode)
 		return err
 	})
 	switch {
-	case errors.Is(err, store.ErrSourceNeedsWindow):
-		return queentype.Configured{}, fmt.Errorf("%w: queue %q has a deduplication source, which requires a deduplication window above 0", model.ErrInvalidConfig, name)
-	case errors.Is(err, store.ErrSourceOrCompact):
+	case errors.Is(err, store.ErrSourceOrCompact): // only SQL applies the cluster-wide defaults
 		return queentype.Configured{}, model.ErrKeySourceWithCompaction
-	case errors.Is(err, store.ErrTopicKeepsPartitions):
-		return queentype.Configured{}, topicKeepsPartitionsError(name)
 	case errors.Is(err, store.ErrOlderBroker):
 		return queentype.Configured{}, dbcall.OlderBrokerError(feature)
-	case errors.Is(err, store.ErrExists):
-		return queentype.Configured{}, fmt.Errorf("%w: %q", model.ErrQueueExists, name)
-	case errors.Is(err, store.ErrNotFound):
-		return queentype.Configured{}, UnknownQueueError(queentype.QueueRef{Name: name})
+	case errors.Is(err, store.ErrExists), errors.Is(err, store.ErrNotFound):
+		return queentype.Configured{}, errTargetChanged
 	case err != nil:
 		return queentype.Configured{}, dbcall.Wrap("configure", err)
 	}
 	adm.catalog.ownChanges.Add(1)
 	adm.catalog.update(ctx, epoch, row)
-	return queentype.Configured{Queue: describeRow(row), Before: describeRow(before).Options, Created: created}, nil
+	return queentype.Configured{Queue: describeRow(row), Before: t.describe().Options, Created: created || t.Unused}, nil
 }
 
 // update applies the row that a change returned, if the queue is cached. It waits for a load in
@@ -113,42 +182,4 @@ func requiredLevel(options *queentype.QueueOptions) (level store.FeatureLevel, f
 func topicKeepsPartitionsError(name string) error {
 	return fmt.Errorf("%w: deleteIdlePartitionsSeconds cannot apply to %q, which is a Kafka topic with a fixed set of partitions; "+
 		"use a queue that a push or /api/v1/configure has created", model.ErrInvalidConfig, name)
-}
-
-// standaloneOptions applies p to the defaults for validation. In a merge, a rule that
-// spans two options may depend on a stored value, so those rules are left to SQL.
-func standaloneOptions(p queentype.OptionsPatch) queentype.QueueOptions {
-	o := p.Apply(queueopt.DefaultOptions(), queueopt.DefaultOptions())
-	if p.Merge && p.DedupSource == nil {
-		o.DedupSource = model.DedupSourceNone
-	}
-	if p.Merge && p.CleanupCompact == nil {
-		o.CleanupCompact = false
-	}
-	if p.Merge && p.DedupWindowSeconds == nil {
-		o.DedupWindowSeconds = model.DefaultDedupWindowSeconds
-	}
-	return o
-}
-
-// preview applies p to the stored options and validates the result without saving it.
-func (adm *Admin) preview(ctx context.Context, name string, p queentype.OptionsPatch) (queentype.Configured, error) {
-	rows, err := adm.db.Queues(ctx, []string{name}, nil)
-	if err != nil {
-		return queentype.Configured{}, dbcall.Wrap("look up queue", err)
-	}
-	c := queentype.Configured{Queue: queentype.Queue{Name: name, Options: queueopt.DefaultOptions()}, Created: len(rows) == 0}
-	if !c.Created && p.New {
-		return queentype.Configured{}, fmt.Errorf("%w: %q", model.ErrQueueExists, name)
-	} else if !c.Created {
-		c.Queue = describeRow(rows[0])
-	} else if p.Existing {
-		return queentype.Configured{}, UnknownQueueError(queentype.QueueRef{Name: name})
-	}
-	c.Before = c.Queue.Options
-	c.Queue.Options = p.Apply(c.Before, queueopt.DefaultOptions())
-	if c.Queue.Fixed && c.Queue.Options.DeleteIdlePartitionsSeconds > 0 {
-		return c, topicKeepsPartitionsError(name)
-	}
-	return c, c.Queue.Options.Validate()
 }

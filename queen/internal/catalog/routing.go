@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"queenmq/queen/internal/dbcall"
@@ -40,6 +41,18 @@ func (c *Catalog) PrepareFirstID(ctx context.Context, q *Queue) error {
 	return c.ReloadNamed(ctx, q.Name())
 }
 
+// autoCreatedOptions returns the stored options of a topic that a lookup has created.
+func autoCreatedOptions() store.QueueOptions {
+	o := optionsRow(queueopt.TopicOptions())
+	o.Configs = map[string]string{} // the column is not nullable
+	return o
+}
+
+// KnownWritten reports whether this broker has seen a record in one of the queue's listed partitions.
+func (q *Queue) KnownWritten() bool {
+	return slices.ContainsFunc(q.listed(), func(p *Partition) bool { return p.Watermarks().Next > 0 })
+}
+
 // conversion has the arguments of topic_to_queue.
 type conversion struct {
 	Queue          int64
@@ -52,8 +65,7 @@ var topicToQueue = store.Query[conversion, struct{}]("topic_to_queue")
 // ConvertUnusedTopic turns an auto-created topic into a queue that has the named partition, unless it has
 // been configured or written to. Otherwise a mere lookup would make every push with a partition name fail.
 func (c *Catalog) ConvertUnusedTopic(ctx context.Context, q *Queue, partition string) error {
-	args := conversion{Queue: q.ID, Name: partition, Topic: optionsRow(queueopt.TopicOptions()), Options: store.DefaultQueueOptions()}
-	args.Topic.Configs = map[string]string{} // the column is not nullable
+	args := conversion{Queue: q.ID, Name: partition, Topic: autoCreatedOptions(), Options: store.DefaultQueueOptions()}
 	if err := c.Retry(ctx, func(ctx context.Context) error {
 		_, err := topicToQueue(ctx, c.db, args)
 		return err

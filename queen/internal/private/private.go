@@ -35,6 +35,14 @@ type DeadLetter struct {
 // DeadLetterOf returns the state of owner.
 func DeadLetterOf(owner interface{ pointer() *DeadLetter }) *DeadLetter { return owner.pointer() }
 
+// OptionsPatch is the state of a queentype.OptionsPatch.
+type OptionsPatch struct {
+	PresetDeletes bool // DeleteCompleted comes from a preset, and not from the user
+}
+
+// OptionsPatchOf returns the state of owner.
+func OptionsPatchOf(owner interface{ pointer() *OptionsPatch }) *OptionsPatch { return owner.pointer() }
+
 // PartitionLag is the state of a queentype.PartitionLag. See store.LagRow for the fields.
 type PartitionLag struct {
 	AcquiredTo int64

@@ -27,7 +27,11 @@ func (e *TopicExistsError) Unwrap() error { return e.Err }
 
 // OptionDifferences returns a warning if a queue lacks options of a patch or of a preset, which may be empty.
 // A preset's option counts only while the queue has the plain default. Any other value is deliberate.
-func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset string) []string {
+// readByKafka is as for HasHistory.
+func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset string, readByKafka bool) []string {
+	if preset != "" && given.DeleteCompleted == nil && !q.Options.DeleteCompleted && HasHistory(q, readByKafka) {
+		given.DeleteCompleted = new(false) // the command names it, because it may reach an older broker
+	}
 	tuned := given
 	for name := range presets[preset] {
 		if o := optionByKey(name); !o.In(&given) && !o.equal(&q.Options, &defaultOptions) {

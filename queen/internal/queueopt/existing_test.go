@@ -24,7 +24,7 @@ func TestAPresetIsAdvisedOnlyForOptionsAtTheirDefault(t *testing.T) {
 	} {
 		created := patchOf(c.created).Apply(DefaultOptions(), queentype.QueueOptions{})
 		q := queentype.Queue{Name: "q", Options: patchOf(c.tuned).Apply(created, queentype.QueueOptions{})}
-		warning := strings.Join(OptionDifferences(&q, *patchOf(c.given), PresetJobs), "")
+		warning := strings.Join(OptionDifferences(&q, *patchOf(c.given), PresetJobs, false), "")
 		if _, got, _ := strings.Cut(warning, "run: queen queue set q "); got != c.want {
 			t.Errorf("%v after %v: got %q, want %q", c.given, c.tuned, warning, c.want)
 		}

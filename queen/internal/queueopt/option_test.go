@@ -14,7 +14,7 @@ import (
 
 func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 	t.Parallel()
-	rowless := []string{"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level"}
+	rowless := []string{"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level", "Seen", "optionsPatchState"}
 	structs := []reflect.Type{
 		reflect.TypeFor[queentype.QueueOptions](), reflect.TypeFor[store.QueueOptions](),
 		reflect.TypeFor[queentype.OptionsPatch](), reflect.TypeFor[store.QueuePatch](),

@@ -151,7 +151,14 @@ func (w *Writer) queueFor(ctx context.Context, msgs []queentype.Message) (*catal
 		}
 		return w.catalog.QueueUnchecked(ctx, ref)
 	}
-	return q, nil
+	if q.KnownWritten() {
+		return q, nil
+	}
+	// Configure may have converted it at another broker. That keeps the partition count, so SQL would accept a stale route.
+	if err := w.catalog.ReloadNamed(ctx, ref.Name); err != nil {
+		return nil, err
+	}
+	return w.catalog.QueueUnchecked(ctx, ref)
 }
 
 // route fills in r for msgs[0]. The missing partitions of the other messages are created with its own.

@@ -24,7 +24,7 @@ type queueConvertCommand struct {
 	clientFlags
 	Queue  string        `arg:"" help:"Queue or topic to convert."`
 	Option []string      `arg:"" optional:"" sep:"none" placeholder:"OPTION=VALUE" help:"Options to set first, such as order=key."`
-	Preset string        `placeholder:"NAME" help:"Preset to apply first: jobs. Except on a Kafka topic, it deletes the messages that all groups have completed."`
+	Preset string        `placeholder:"NAME" help:"Preset to apply first: jobs. Except where Kafka clients read, it deletes the messages that all groups have completed."`
 	Group  []string      `short:"g" sep:"none" placeholder:"NAME" help:"Convert only this group. Can be repeated. Use __QUEUE_MODE__ for the default group (default: all HTTP groups)."`
 	Wait   time.Duration `default:"10m" placeholder:"TIME" help:"How long a group may be paused while its running jobs finish (default: ${default})."`
 }
@@ -89,7 +89,7 @@ func (c *queueConvertCommand) configure(env *command.Env, broker *client.Client)
 		return nil, err
 	}
 	old := optionValues(before.Options)
-	// Retention does not know the Kafka consumers that have yet to commit.
+	// The broker keeps a topic's history itself, except in release 0.5.0.
 	if c.Preset != "" && before.FixedPartitions && string(old["deleteCompleted"]) == "false" && !c.sets("deleteCompleted") {
 		c.Option = append(c.Option, "deleteCompleted=false")
 		notice(env, "%s is a Kafka topic, so it keeps its retention; add deleteCompleted=true to delete completed jobs", excerpt(c.Queue))

@@ -21,7 +21,7 @@ type queueSetCommand struct {
 	Queue   string   `arg:"" help:"Queue to create or change."`
 	Option  []string `arg:"" optional:"" sep:"none" placeholder:"OPTION=VALUE" help:"Options as OPTION=VALUE, such as retryDelay=30s, retentionBytes=1GB or retentionGroups=billing,audit; queen queue get lists them. With --replace, null selects the default."`
 	Replace bool     `help:"Reset all options that are not given to their defaults."`
-	Preset  string   `placeholder:"NAME" help:"Set the options of a preset, except those that are given: jobs. It deletes the messages that all groups have completed."`
+	Preset  string   `placeholder:"NAME" help:"Set the options of a preset, except those that are given: jobs. Except where Kafka clients read, it deletes the messages that all groups have completed."`
 
 	Namespace string `placeholder:"NAME" help:"Namespace label, which HTTP consumers can use to pop from several queues."`
 	Task      string `placeholder:"NAME" help:"Task label, which HTTP consumers can use to pop from several queues."`
@@ -135,7 +135,7 @@ func (c *queueCreateCommand) Validate() error {
 	case c.Preset == "" && len(c.Option) > 0:
 		return errors.New("options need --preset; to create a queue without one, use queen queue set")
 	case c.Preset != "" && (c.Partitions != nil || len(c.TopicConfig) > 0):
-		return errors.New("--partitions and --topic-config are for a topic; create it without --preset, then run queen queue set NAME --preset " + c.Preset)
+		return errors.New("--partitions and --topic-config are for a topic; create it without --preset, then run queen queue set NAME --preset " + c.Preset + " deleteCompleted=true")
 	}
 	return errors.Join(validateOptions(c.Option, true), c.topicCreateCommand.Validate())
 }

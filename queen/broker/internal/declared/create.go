@@ -78,8 +78,17 @@ func (c Creator) compare(ctx context.Context, d *Queue) error {
 		partitions = max(partitions, 1)
 	}
 	c.warn(ctx, "a queue differs from its declaration, and is not changed", d, slices.Concat(
-		queueopt.PartitionDifference(&q, partitions), queueopt.ConfigDifferences(&q, configs, wanted), queueopt.OptionDifferences(&q, d.given, d.preset)))
+		queueopt.PartitionDifference(&q, partitions), queueopt.ConfigDifferences(&q, configs, wanted), queueopt.OptionDifferences(&q, d.given, d.preset, c.readByKafka(ctx, d))))
 	return nil
+}
+
+// readByKafka reports whether a Kafka group reads an existing queue, as far as that matters to its preset.
+func (c Creator) readByKafka(ctx context.Context, d *Queue) bool {
+	if d.preset == "" {
+		return false
+	}
+	_, err := c.Admin.Configure(ctx, d.name, queen.OptionsPatch{New: true, Validate: true})
+	return errors.Is(err, queueopt.ErrExistsForKafka)
 }
 
 func (c Creator) warn(ctx context.Context, message string, d *Queue, details []string) {

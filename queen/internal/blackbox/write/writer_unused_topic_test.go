@@ -52,7 +52,7 @@ func TestTopicThatWasWrittenOrConfiguredKeepsItsPartitions(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)
 	configure := func(p queen.OptionsPatch) func(string) {
-		p.Merge = true
+		p.Merge, p.Existing = true, true // as from a Kafka client
 		return func(name string) { a.Must(enginetest.ErrorOf(a.Configure(t.Context(), name, p))) }
 	}
 	for name, use := range map[string]func(name string){
@@ -92,4 +92,12 @@ func TestConversionWaitsForAnAppendInFlight(t *testing.T) {
 	})
 	a.Must(tx.Commit(t.Context()))
 	a.Want(errors.Is((<-pushed).Err, queen.ErrUnknownPartition), true)
+}
+
+func TestPushAtAStaleBrokerSeesThatConfigureHasConvertedTheTopic(t *testing.T) {
+	t.Parallel()
+	a, b := openUnpolled(t)
+	a.lookUp("t", b)
+	a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "t", queen.OptionsPatch{DedupWindowSeconds: new(0)}))) // SQL would notice a new window
+	a.Want(b.Push(t.Context(), []queen.Message{enginetest.Msg("t", "", "", "1")})[0].Partition, queen.DefaultPartition)
 }

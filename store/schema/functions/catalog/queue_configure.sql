@@ -1,26 +1,33 @@
--- queue_configure changes a queue's options. With p_create it creates a missing queue.
+-- queue_configure changes a queue's options. p_mode is 'replace', 'merge', 'existing' or 'unused'.
+-- The first two create a missing queue, unless p_seen has an id.
 --
 -- p_options holds columns by name; the others keep their values. p_configs is merged
--- into the topic configs, or replaces them with p_forget; a null removes a config.
+-- into the topic configs, or replaces them in the modes 'replace' and 'unused'; a null removes a config.
 -- The change is made under the row lock, so concurrent merges keep each other's keys.
 --
--- It returns {after, before, created}, or JSON null if the queue does not exist.
+-- p_seen, unless it is null, holds the columns from which the caller derived the change. They must be unchanged.
+-- In the mode 'unused', the queue must be an unused topic. It becomes a queue with named partitions, unless its
+-- new options need a topic's routing. It gets no new partition, because that would move the keys of Kafka producers.
+--
+-- It returns {after, before, created}, or JSON null if the queue does not exist or fails one of these conditions.
 -- A retry with the same p_call returns the result of the first attempt.
 --
--- Locks: the call's advisory lock, the queue's row, those of queue_options_set, then the row of calls.
--- Index: queues_name.
+-- Locks: the call's advisory lock, the queue's row, an unused topic's partitions in ascending id, those of
+-- queue_options_set, then the row of calls. Indexes: queues_name and those of topic_unused.
 CREATE FUNCTION queue_configure(
     p_call     uuid,
     p_name     text,
-    p_create   boolean,
+    p_mode     text,
     p_options  jsonb,
-    p_forget   boolean,
-    p_configs  jsonb
+    p_configs  jsonb,
+    p_seen     jsonb
 ) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
+    c_create  CONSTANT boolean := p_mode IN ('replace', 'merge') AND p_seen -> 'id' IS NULL;
+    c_unused  CONSTANT boolean := p_mode = 'unused';
     v_answer  jsonb := call_begin(p_call);
     v_before  queues;
     v_new     queues;
@@ -30,19 +37,28 @@ BEGIN
         RETURN v_answer;
     END IF;
     LOOP
-        IF p_create THEN
+        IF c_create THEN
             INSERT INTO queues (name, fixed) VALUES (p_name, false)
             ON CONFLICT (name) WHERE deleted_at IS NULL DO NOTHING;
             v_created := FOUND;
         END IF;
         SELECT q.* INTO v_before FROM queues q WHERE q.name = p_name AND q.deleted_at IS NULL FOR NO KEY UPDATE;
-        EXIT WHEN FOUND OR NOT p_create;  -- retry if it was deleted between the two statements
+        EXIT WHEN FOUND OR NOT c_create;  -- retry if it was deleted between the two statements
     END LOOP;
-    IF v_before.id IS NULL THEN
+    IF c_unused THEN
+        PERFORM FROM log_partitions p WHERE p.queue_id = v_before.id ORDER BY p.id FOR NO KEY UPDATE;
+    END IF;
+    IF v_before.id IS NULL
+       OR NOT v_created AND to_jsonb(v_before) <> to_jsonb(jsonb_populate_record(v_before, p_seen))
+       OR c_unused AND NOT topic_unused(v_before.id, NULL) THEN
         v_answer := 'null';
     ELSE
         v_new := jsonb_populate_record(v_before, p_options);
-        v_new.configs := jsonb_strip_nulls(CASE WHEN p_forget THEN '{}' ELSE v_before.configs END || p_configs);
+        v_new.configs := jsonb_strip_nulls(CASE WHEN p_mode = 'replace' OR c_unused THEN '{}' ELSE v_before.configs END || p_configs);
+        IF c_unused AND (NOT topic_keyed(v_new) OR v_new.delete_idle_partitions_seconds > 0) THEN
+            UPDATE queues q SET fixed = false, auto_created = false WHERE q.id = v_new.id;
+            v_new.fixed := false;
+        END IF;
         IF v_new.fixed THEN
             -- An option set over HTTP overrides the cluster-wide default, whatever its value.
             SELECT v_new.configs || COALESCE(jsonb_object_agg(c.name, p_options ->> c.col), '{}') INTO v_new.configs

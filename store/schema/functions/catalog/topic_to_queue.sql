@@ -1,6 +1,7 @@
 -- topic_to_queue turns an auto-created topic that nobody has written or configured into a queue with
 -- named partitions, and creates the partition p_name. It returns whether it did. p_topic has the options
--- of an auto-created topic, and p_options those of a new queue.
+-- of an auto-created topic, and p_options those of a new queue. A topic that has stayed one only
+-- because of topic_keyed is converted too, and keeps its options.
 --
 -- The topic id and the numbered partitions stay, because Kafka clients may be reading them. The new
 -- partition changes the count, so an append that a broker routed as for the topic is refused.
@@ -14,6 +15,10 @@ AS $$
 DECLARE
     v_queue queues;
 BEGIN
+    IF (SELECT topic_keyed(q) FROM queues q WHERE q.id = p_queue) THEN
+        p_topic := NULL;
+        p_options := '{}';
+    END IF;
     IF NOT topic_unused(p_queue, p_topic) THEN
         RETURN false;
     END IF;
@@ -23,6 +28,7 @@ BEGIN
         RETURN false;
     END IF;
     UPDATE queues q SET fixed = false, auto_created = false WHERE q.id = p_queue RETURNING q.* INTO v_queue;
+    v_queue.configs := v_queue.configs - ARRAY(SELECT 'default:' || d.name FROM topic_defaults d);
     PERFORM queue_options_set(jsonb_populate_record(v_queue, p_options));
     PERFORM partitions_ensure(v_queue.name, ARRAY[p_name]);
     RETURN true;

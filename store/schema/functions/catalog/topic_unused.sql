@@ -1,5 +1,5 @@
 -- topic_unused reports whether an auto-created topic is still untouched: it has the options p_topic and
--- the cluster-wide defaults, has not grown, and has no record or open transaction.
+-- the cluster-wide defaults, has not grown, and has no record or open transaction. A null p_topic accepts any options.
 --
 -- Locks: none. Indexes: log_partitions_queue_id_number_key and the primary keys.
 CREATE FUNCTION topic_unused(p_queue bigint, p_topic jsonb) RETURNS boolean
@@ -11,7 +11,7 @@ DECLARE
     v_ids   bigint[];
 BEGIN
     SELECT q.* INTO v_queue FROM queues q WHERE q.id = p_queue AND q.auto_created AND q.deleted_at IS NULL AND q.former_counts = '{}';
-    IF NOT FOUND OR to_jsonb(v_queue) <> to_jsonb(topic_defaults_apply(jsonb_populate_record(v_queue, p_topic), NULL)) THEN
+    IF NOT FOUND OR p_topic IS NOT NULL AND to_jsonb(v_queue) <> to_jsonb(topic_defaults_apply(jsonb_populate_record(v_queue, p_topic), NULL)) THEN
         RETURN false;
     END IF;
     v_ids := ARRAY(SELECT p.id FROM log_partitions p WHERE p.queue_id = p_queue);

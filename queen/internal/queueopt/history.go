@@ -1,0 +1,40 @@
+package queueopt
+
+import (
+	"fmt"
+
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
+	"queenmq/queen/queentype"
+)
+
+// HasHistory reports whether users expect a queue's messages to stay after they were read. Retention does not
+// know the Kafka consumers that have yet to commit, or that read the log again.
+func HasHistory(q *queentype.Queue, readByKafka bool) bool {
+	return q.Fixed || q.Options.CleanupCompact || readByKafka
+}
+
+// KeepHistory keeps the preset of a patch from turning deleteCompleted on.
+func KeepHistory(p *queentype.OptionsPatch, q *queentype.Queue) {
+	if private.OptionsPatchOf(p).PresetDeletes {
+		p.DeleteCompleted = new(q.Options.DeleteCompleted)
+	}
+}
+
+// HistoryWarning tells the user what KeepHistory has left out, if anything. q is the result of the patch.
+func HistoryWarning(p *queentype.OptionsPatch, q *queentype.Queue) string {
+	if !private.OptionsPatchOf(p).PresetDeletes || q.Options.DeleteCompleted {
+		return ""
+	}
+	reason := "is read by a Kafka group"
+	if q.Fixed {
+		reason = "is a Kafka topic"
+	} else if q.Options.CleanupCompact {
+		reason = "is compacted"
+	}
+	return fmt.Sprintf("%q %s, so it keeps its history and the preset leaves deleteCompleted off. To delete the messages that all groups have completed, run: %s",
+		q.Name, reason, model.SetOptionsCommand(q.Name, "deleteCompleted=true"))
+}
+
+// ErrExistsForKafka is the ErrQueueExists of a queue with named partitions that a Kafka group reads.
+var ErrExistsForKafka = fmt.Errorf("%w", model.ErrQueueExists)
