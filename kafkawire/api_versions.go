@@ -32,6 +32,7 @@ func (c *conn) apiVersions(_ context.Context, r *request) (kmsg.Response, error)
 			resp.ErrorCode = errcode.InvalidRequest
 			return resp, nil
 		}
+		c.software.Store(new(strings.Clone(req.ClientSoftwareName[:min(len(req.ClientSoftwareName), softwareBytesKept)])))
 		c.java.Store(req.ClientSoftwareName == "apache-kafka-java")
 		c.librdkafka.Store(strings.Contains(req.ClientSoftwareName, "rdkafka") || strings.HasPrefix(req.ClientSoftwareName, "confluent-kafka-"))
 	}
@@ -106,3 +107,6 @@ func (s *Server) advertised() []kmsg.ApiVersionsResponseApiKey {
 	slices.SortFunc(keys, func(a, b kmsg.ApiVersionsResponseApiKey) int { return int(a.ApiKey) - int(b.ApiKey) })
 	return keys
 }
+
+// softwareBytesKept limits the name of the client's library that a connection keeps.
+const softwareBytesKept = 100

@@ -97,6 +97,8 @@ type conn struct {
 	librdkafka     atomic.Bool // the client has named that library, or a binding of it, in ApiVersions
 	java           atomic.Bool // the same for Apache Kafka's client
 
+	software atomic.Pointer[string] // the name from ApiVersions, if any
+
 	serveOther func(context.Context, net.Conn) // set if a broker has chosen one of Config.PeerProtocols
 
 	// ctx ends when the client disconnects or the server stops. It cancels waits, but not

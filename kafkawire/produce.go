@@ -77,6 +77,8 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 					TransactionalID: transactionalID,
 					TxnV2:           req.Version >= 12,
 					StartsAtZero:    c.startsAtZero(req),
+					ClientID:        r.clientID,
+					ClientSoftware:  text(c.software.Load()),
 				})
 			}
 		}

@@ -22,6 +22,7 @@ import (
 	"queenmq/queen/internal/httptxn"
 	"queenmq/queen/internal/jobs"
 	"queenmq/queen/internal/kafkatxn"
+	"queenmq/queen/internal/keycheck"
 	"queenmq/queen/internal/kv"
 	"queenmq/queen/internal/lag"
 	"queenmq/queen/internal/logcache"
@@ -79,6 +80,7 @@ type Engine struct {
 	merger         *merge.Merger
 	objects        *objectstore.Service // nil without an object store
 	forwarding
+	keyChecking
 
 	epochMu sync.Mutex
 	epoch   int32 // guarded by epochMu: the database epoch that the caches belong to
@@ -91,7 +93,10 @@ type Engine struct {
 	wg     sync.WaitGroup
 }
 
-type forwarding = forward.Holder
+type (
+	forwarding  = forward.Holder
+	keyChecking = keycheck.Holder
+)
 
 // Close flushes accepted writes until ctx ends, then stops the engine. Stop the
 // listeners first.

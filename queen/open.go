@@ -19,6 +19,7 @@ import (
 	"queenmq/queen/internal/httptxn"
 	"queenmq/queen/internal/jobs"
 	"queenmq/queen/internal/kafkatxn"
+	"queenmq/queen/internal/keycheck"
 	"queenmq/queen/internal/kv"
 	"queenmq/queen/internal/lag"
 	"queenmq/queen/internal/logcache"
@@ -105,10 +106,11 @@ func (e *Engine) buildLog(cfg Config) {
 		ReadBytesMax: cfg.ReadBytesMax, Registry: cfg.Registry, WatchFor: cfg.WatchFor,
 	})
 	e.hints = hints.New(hints.Config{DB: cfg.DB, Log: cfg.Log, Alone: e.brokers.Alone, OnHint: e.reader.Hint})
+	e.keyChecking = keycheck.Hold(keycheck.New(keycheck.Config{DB: cfg.DB, Log: cfg.Log, CallTimeout: cfg.CallTimeout}))
 	e.writer = writer.New(writer.Config{
 		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, LogCache: e.logCache,
 		Waiters: e.waiters, DedupCache: e.dedupCache, OnWrite: e.written,
-		Objects: e.objects, Tailed: e.reader.Tailed, Health: e.health,
+		Objects: e.objects, Tailed: e.reader.Tailed, Health: e.health, Keys: keycheck.Of(e),
 		BundleBytesMax: cfg.BundleBytesMax, BundlePartitionsMax: cfg.BundlePartitionsMax,
 		CallTimeout: cfg.CallTimeout, DecompressedBytesMax: cfg.DecompressedBytesMax, Flushers: cfg.Flushers,
 		PendingBytesMax: cfg.PendingBytesMax, ProbeAloneOffsets: cfg.ProbeAloneOffsets, Registry: cfg.Registry,
@@ -236,6 +238,7 @@ func (e *Engine) start(cfg Config) {
 	e.wg.Go(func() { e.scheduler.Run(e.ctx) })
 	e.wg.Go(func() { e.outbox.Run(e.ctx) })
 	e.wg.Go(func() { e.kafkaTxns.Run(e.ctx) })
+	e.wg.Go(func() { keycheck.Of(e).Run(e.ctx) })
 	e.wg.Go(func() { e.lag.Run(e.ctx) })
 	e.wg.Go(func() { e.monitor.Run(e.ctx) })
 	e.wg.Go(func() { e.writer.Run(e.ctx) })

@@ -3,6 +3,7 @@ package queen
 import (
 	"context"
 
+	"queenmq/queen/internal/keycheck"
 	"queenmq/queen/internal/maintenance"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
@@ -89,7 +90,14 @@ func (e *Engine) Partitions(ctx context.Context, name string, from, limit int) (
 // returns ErrInvalidPartitions if count is not an increase, and ErrInvalidRequest for an
 // HTTP queue, whose partitions are created on first use.
 func (e *Engine) AddPartitions(ctx context.Context, name string, count int, validate bool) (Queue, error) {
-	return e.admin.AddPartitions(ctx, name, count, validate)
+	q, err := e.admin.AddPartitions(ctx, name, count, validate)
+	if err != nil || validate {
+		return q, err
+	}
+	if warning := keycheck.Of(e).Dependents(ctx, q.ID).GrowthWarning(name); warning != "" {
+		e.log.Warn("added partitions move the keys of a topic", "queue", name, "partitions", count, "detail", warning)
+	}
+	return q, nil
 }
 
 // TopicDefaults returns the values of the cluster-wide defaults by topic config name.

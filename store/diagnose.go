@@ -16,6 +16,8 @@ var (
 	anonymousBypassSQL   = statement("anonymous_bypass")
 )
 
+var keyWarningsSQL = statementWithNames("key_warnings")
+
 // Diagnosis holds the facts needed to find problems in a database.
 type Diagnosis struct {
 	Health
@@ -39,6 +41,10 @@ type Diagnosis struct {
 
 	Outbox    OutboxBacklog // zero if SchemaErr or OutboxErr is set
 	OutboxErr error         // why the outbox could not be counted
+
+	// KeyWarnings names the writers that disagree on the partition of a key. It is nil if SchemaErr or KeyWarningsErr is set.
+	KeyWarnings    []struct{ Queue, Problem, Fix string }
+	KeyWarningsErr error
 
 	Timers    TimerTotals // zero if SchemaErr or TimersErr is set
 	TimersErr error       // why the timers could not be counted
@@ -100,6 +106,8 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		d.SchemaErr = conn.QueryRow(ctx, anonymousBypassSQL).Scan(&d.AnonymousBypassesLogin)
 	}
 	if d.SchemaErr == nil {
+		rows, _ := conn.Query(ctx, keyWarningsSQL.text, 0) // CollectRows returns the error
+		d.KeyWarnings, d.KeyWarningsErr = pgx.CollectRows(rows, pgx.RowToStructByPos[struct{ Queue, Problem, Fix string }])
 		d.OutboxErr = conn.QueryRow(ctx, outboxBacklogSQL).Scan(&d.Outbox)
 		d.TimersErr = conn.QueryRow(ctx, timerTotalsSQL, timerTotalsCounted).Scan(&d.Timers)
 		d.IdleGroups, d.IdleGroupsErr = readIdleGroups(ctx, conn, idlePartitionsMax)

@@ -17,6 +17,8 @@ type Queue struct {
 	Options json.RawMessage `json:"options"`
 	// Mirrored is set while the topic is copied from Kafka, and is therefore read-only.
 	Mirrored bool `json:"mirrored,omitempty"`
+	// KeyDependent is set if order, deduplication or compaction needs each key to stay in one partition. Only reading one queue sets it.
+	KeyDependent bool `json:"keyDependent,omitempty"`
 	// Warning is as in QueueConfigured. Only creating a topic and adding partitions set it.
 	Warning string `json:"warning,omitempty"`
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/keycheck"
 )
 
 type partitionRow struct {
@@ -67,13 +68,15 @@ func (c *Console) addPartitions(r *request) error {
 	if err != nil {
 		return err
 	}
-	if _, err := r.caller.AddPartitions(r.ctx, name, n, true); err != nil {
+	topic, err := r.caller.AddPartitions(r.ctx, name, n, true)
+	if err != nil {
 		return err
 	}
 	back := link("/topic/partitions", "topic", name)
 	if ok, err := r.confirmed(confirmation{
 		Title: fmt.Sprintf("Increase %s to %d partitions?", name, n), Button: "Add partitions", Back: back,
-		Text: "Keys and ids will map to different partitions, so ordering and deduplication do not hold across the change. Partitions cannot be removed.",
+		Text:   "Keys and ids will map to different partitions, so ordering and deduplication do not hold across the change. Partitions cannot be removed.",
+		Advice: adviceList(keycheck.Of(c.engine).Dependents(r.ctx, topic.ID).GrowthWarning(name)),
 	}); !ok {
 		return err
 	}

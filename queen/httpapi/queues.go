@@ -8,6 +8,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
+	"queenmq/queen/internal/keycheck"
 )
 
 // listQueues serves GET /api/v1/resources/queues?search=&limit=&offset=, in name order.
@@ -39,7 +40,9 @@ func (s *Server) getQueue(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	return okJSON(apiQueue(&q)), nil
+	described := apiQueue(&q)
+	described.KeyDependent = keycheck.Of(s.engine).Dependents(ctx, q.ID).Any()
+	return okJSON(described), nil
 }
 
 // deleteQueue serves DELETE /api/v1/resources/queues/{queue}. It deletes the queue and its

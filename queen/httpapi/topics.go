@@ -7,6 +7,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/api"
+	"queenmq/queen/internal/keycheck"
 	"queenmq/queen/internal/queueopt"
 )
 
@@ -105,9 +106,12 @@ func (s *Server) growTopic(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	q, err := x.caller.AddPartitions(ctx, x.names.queue, t.partitions, false)
+	if err != nil {
+		return response{}, err
+	}
 	grown := apiQueue(&q)
-	grown.Warning = warningOf(queueopt.ScopeWarning(&q, true)...)
-	return okJSON(grown), err
+	grown.Warning = warningOf(append(queueopt.ScopeWarning(&q, true), keycheck.Of(s.engine).Dependents(ctx, q.ID).GrowthWarning(q.Name))...)
+	return okJSON(grown), nil
 }
 
 // topicConfigs serves GET and POST /api/v1/resources/queues/{queue}/configs. Only POST has

@@ -26,6 +26,8 @@ type AppendItem struct {
 	// all earlier batches, so an old one gets ErrDuplicateSequence instead of ErrOutOfOrderSequence. Set it for all
 	// batches of a producer or for none. The producer must start again at 0 if its state has expired.
 	StartsAtZero bool
+	// ClientID and ClientSoftware are optional. They name the producer if writers disagree on the partition of a key.
+	ClientID, ClientSoftware string
 }
 
 // Appended is the result of an AppendItem.

@@ -126,3 +126,36 @@ SELECT COALESCE(jsonb_object_agg(name, value), '{}') FROM topic_defaults
 -- name: topic_defaults_set
 -- Changes the cluster-wide topic defaults.
 SELECT topic_defaults_set($1, $2)
+
+-- name: key_dependents
+-- The call of key_dependents.
+-- Engine: read on the read pool, to find what depends on keys.
+SELECT COALESCE(key_dependents(p_queue => @queue), '{}')
+
+-- name: key_sample_read
+-- A queue's sample, with version 0 if it has none. There is no row unless something depends on its keys.
+-- Locks: none. Indexes: the primary keys and those of key_dependents.
+-- Engine: read on the read pool, to read a sample of keys.
+SELECT q.name, CASE WHEN q.fixed THEN q.partitions ELSE 0 END AS count, q.grown_at, now() AS now, d AS dependents,
+       COALESCE(k.version, 0) AS version, k.sample, COALESCE(k.warnings, '[]') AS warnings
+  FROM queues q CROSS JOIN key_dependents(p_queue => @queue) d LEFT JOIN key_samples k ON k.queue_id = q.id
+ WHERE q.id = @queue AND d IS NOT NULL
+
+-- name: key_sample_save
+-- Replaces a queue's sample if it still has that version, and then returns a row.
+-- Locks: the queue's row (key share, unless it is being deleted), then its row of key_samples. Indexes: the primary keys.
+-- Engine: poll on the admin pool, to store a sample of keys.
+INSERT INTO key_samples AS k (queue_id, version, sample, warnings)
+SELECT q.id, @version::bigint + 1, @sample::bytea, @warnings::jsonb FROM queues q WHERE q.id = @queue AND q.deleted_at IS NULL FOR KEY SHARE SKIP LOCKED
+    ON CONFLICT (queue_id) DO UPDATE SET version = excluded.version, sample = excluded.sample, warnings = excluded.warnings
+ WHERE k.version = @version
+RETURNING true
+
+-- name: key_warnings
+-- The first current warnings of a queue, or for 0 of all queues. Locks: none. Indexes: the primary keys and those of key_dependents.
+-- Engine: read on the read pool, to list writers that disagree.
+SELECT (SELECT q.name FROM queues q WHERE q.id = k.queue_id) AS queue, w.problem, w.fix
+  FROM key_samples k CROSS JOIN LATERAL jsonb_to_recordset(k.warnings) w(problem text, fix text, until timestamptz)
+ WHERE k.queue_id BETWEEN @queue AND COALESCE(NULLIF(@queue, 0), 9223372036854775807)
+   AND CASE WHEN w.until > now() THEN key_dependents(p_queue => k.queue_id) IS NOT NULL END
+ ORDER BY k.queue_id LIMIT 100

@@ -135,6 +135,7 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 	if err := w.cfg.Health.Now().CheckHeartbeat(); err != nil && info.ProducerID < 0 {
 		return refuse(dbcall.Wrap("append", err)) // see Writer.abandoned
 	}
+	w.sampleBatch(ctx, p, &it)
 	held := len(it.Batch)
 	if !record.RecompressionOf(&o).Keeps(&info) {
 		held = max(held, o.MaxMessageBytes) // recompression can grow a tiny batch to the limit

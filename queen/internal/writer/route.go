@@ -61,6 +61,7 @@ type queueView struct {
 	// the catalog may evict it meanwhile. A nil value is a partition that a lookup did not find.
 	earlier  map[string]*catalog.Partition
 	prepared bool // PrepareFirstID has run
+	sampled  bool // the partitioner check wants no more keys
 }
 
 // Route validates messages and chooses their ids and partitions. Every native write starts here.
@@ -79,6 +80,7 @@ func (w *Writer) Route(ctx context.Context, msgs []queentype.Message, mode Route
 			}
 		}
 		routes[i].Err = w.route(ctx, v, &routes[i], msgs[i:], mode)
+		w.sampleRoute(v, &routes[i], mode)
 	}
 	for _, v := range views {
 		if err := w.routeToOriginals(ctx, v); err != nil {

@@ -17,6 +17,7 @@ import (
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/groupcommit"
 	"queenmq/queen/internal/healthwatch"
+	"queenmq/queen/internal/keycheck"
 	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/objectstore"
@@ -37,6 +38,7 @@ type Config struct {
 
 	Objects *objectstore.Service          // receives the batches of direct topics
 	Tailed  func(*catalog.Partition) bool // reports whether a partition has a caught-up reader
+	Keys    *keycheck.Service             // samples the partitions of keys
 
 	BundleBytesMax       int                   // bytes in one SQL call
 	BundlePartitionsMax  int                   // partitions in one SQL call

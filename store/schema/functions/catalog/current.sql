@@ -115,6 +115,8 @@ CREATE TRIGGER admit_write AFTER INSERT ON queues
     EXECUTE FUNCTION await_disk_space();
 CREATE TRIGGER delete_kafka_subscriptions AFTER DELETE ON queues
     FOR EACH ROW EXECUTE FUNCTION delete_kafka_subscriptions();
+CREATE TRIGGER delete_key_samples AFTER DELETE ON queues
+    FOR EACH ROW EXECUTE FUNCTION delete_key_samples();
 CREATE TRIGGER delete_large_queue_state AFTER DELETE ON queues
     FOR EACH ROW EXECUTE FUNCTION delete_large_queue_state();
 CREATE TRIGGER delete_lease_limits AFTER DELETE ON queues
@@ -200,6 +202,16 @@ CREATE TABLE partition_numbers (
 ) WITH (fillfactor=70);
 CREATE INDEX partition_numbers_freed ON partition_numbers (queue_id, freed_as);
 
+-- key_samples, one row: where the writers of a queue have put their latest keys, and the warnings about that.
+-- The rows are advisory, and may be deleted at any time.
+CREATE TABLE key_samples (
+    queue_id bigint NOT NULL,
+    version bigint NOT NULL,  -- raised by each write, which names the version that it has read
+    sample bytea NOT NULL,  -- hashes of each writer's latest keys, with their partitions; see queen/internal/keycheck
+    warnings jsonb NOT NULL,  -- an array of {writer, problem, fix, until}
+    CONSTRAINT key_samples_pkey PRIMARY KEY (queue_id)
+);
+
 -- From feature level 5, queues.partitions stops counting once an HTTP queue has 1,000 partitions.
 CREATE VIEW queue_info AS
  SELECT q.queue,
@@ -251,6 +263,17 @@ CREATE VIEW partition_info AS
           ORDER BY x.end_offset DESC
          LIMIT 1) t ON true
   WHERE q.deleted_at IS NULL;
+
+CREATE FUNCTION delete_key_samples()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+BEGIN
+    DELETE FROM key_samples k WHERE k.queue_id = OLD.id;
+    RETURN NULL;
+END
+$function$;
 
 CREATE FUNCTION delete_large_queue_state()
  RETURNS trigger

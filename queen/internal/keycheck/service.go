@@ -1,0 +1,202 @@
+package keycheck
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/delay"
+	"queenmq/store"
+)
+
+const (
+	roundEvery     = 5 * time.Second
+	queuesPerRound = 32
+	// A queue's first exchanges follow in consecutive rounds. Later ones wait for exchangeEvery.
+	quickExchanges = 6
+	exchangeEvery  = 30 * time.Second
+	saveAttempts   = 3
+	// growthGrace covers the default metadata refresh of the common clients. Sarama's is the longest, with 10 minutes.
+	growthGrace = 15 * time.Minute
+	// lookupTimeout keeps a slow database from delaying the response to which a warning is added.
+	lookupTimeout = 5 * time.Second
+)
+
+// Config holds the dependencies of a Service.
+type Config struct {
+	DB          *store.DB
+	Log         *slog.Logger
+	CallTimeout time.Duration
+}
+
+// Service samples keys and reports disagreements. It is safe for concurrent use. A nil Service notes and finds nothing.
+type Service struct {
+	cfg Config
+
+	mu    sync.RWMutex
+	notes map[int64]*notes // by queue id; guarded by mu
+}
+
+// New returns a Service.
+func New(cfg Config) *Service { return &Service{cfg: cfg, notes: map[int64]*notes{}} }
+
+// Holder lets the engine have a Service without exporting it. The engine embeds it under an unexported alias.
+type Holder struct{ keys *Service }
+
+// Hold returns the Holder of svc.
+func Hold(svc *Service) Holder { return Holder{svc} }
+
+func (h Holder) keyCheck() *Service { return h.keys }
+
+// Of returns an engine's Service, or nil for an application's own engine.
+func Of(engine any) *Service {
+	if holder, ok := engine.(interface{ keyCheck() *Service }); ok {
+		return holder.keyCheck()
+	}
+	return nil
+}
+
+type (
+	queueArgs struct{ Queue int64 }
+	sampleRow struct {
+		Name       string
+		Count      int
+		GrownAt    *time.Time
+		Now        time.Time
+		Dependents Dependents
+		Version    int64
+		Sample     []byte
+		Warnings   []storedWarning
+	}
+	saveArgs struct {
+		Queue, Version int64
+		Sample         []byte
+		Warnings       []storedWarning
+	}
+)
+
+// Warning is a current disagreement between the writers of a queue.
+type Warning struct{ Queue, Problem, Fix string }
+
+var (
+	readDependents = store.Query[queueArgs, Dependents]("key_dependents")
+	readSample     = store.Query[queueArgs, sampleRow]("key_sample_read")
+	saveSample     = store.Query[saveArgs, bool]("key_sample_save")
+	readWarnings   = store.Query[queueArgs, Warning]("key_warnings")
+)
+
+// Dependents returns the features of a queue that depend on the key, or none if they cannot be read.
+func (svc *Service) Dependents(ctx context.Context, queue int64) Dependents {
+	if rows := lookUp(ctx, svc, readDependents, queue); len(rows) > 0 {
+		return rows[0]
+	}
+	return Dependents{}
+}
+
+// Warnings returns the warnings of a queue, or for 0 the first of all queues. It returns none if they cannot be read.
+func (svc *Service) Warnings(ctx context.Context, queue int64) []Warning {
+	return lookUp(ctx, svc, readWarnings, queue)
+}
+
+func lookUp[Row any](ctx context.Context, svc *Service, query func(context.Context, *store.DB, queueArgs) ([]Row, error), queue int64) []Row {
+	if svc == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	rows, _ := query(ctx, svc.cfg.DB, queueArgs{queue}) // the store logs a failure
+	return rows
+}
+
+// Run exchanges samples until ctx ends.
+func (svc *Service) Run(ctx context.Context) {
+	logError := dbcall.ErrorLogger(svc.cfg.Log, "compare the partitions of keys")
+	for delay.Sleep(ctx, roundEvery); ctx.Err() == nil; delay.Sleep(ctx, roundEvery) {
+		if err := svc.Round(ctx, 0); err != nil && ctx.Err() == nil {
+			logError(err)
+		}
+	}
+}
+
+// Round exchanges the samples that are due within the given time, the oldest first. A queue without new keys costs no query.
+func (svc *Service) Round(ctx context.Context, within time.Duration) error {
+	exchanged := 0
+	for _, n := range svc.dueAt(time.Now().Add(within)) {
+		count, writers := n.take()
+		svc.schedule(n, len(writers) > 0)
+		if len(writers) == 0 {
+			continue
+		}
+		exchanged++
+		if err := svc.exchange(ctx, n.queue, count, writers); err != nil || exchanged == queuesPerRound {
+			return err
+		}
+	}
+	return nil
+}
+
+func (svc *Service) dueAt(t time.Time) []*notes {
+	svc.mu.RLock()
+	defer svc.mu.RUnlock()
+	all := slices.SortedFunc(maps.Values(svc.notes), func(a, b *notes) int { return a.due.Compare(b.due) })
+	return slices.DeleteFunc(all, func(n *notes) bool { return n.due.After(t) })
+}
+
+// schedule sets a queue's next exchange. It drops the queue if it had no keys, or if others wait for its slot.
+func (svc *Service) schedule(n *notes, active bool) {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	n.due, n.exchanges = time.Now(), n.exchanges+1
+	if n.exchanges >= quickExchanges {
+		n.due = n.due.Add(exchangeEvery)
+	}
+	if !active || len(svc.notes) > queuesMax-queuesPerRound {
+		delete(svc.notes, n.queue)
+	}
+}
+
+// exchange merges new placements into a queue's stored sample. It starts again if another broker came first.
+func (svc *Service) exchange(ctx context.Context, queue int64, count int, fresh []writerSample) error {
+	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
+	defer cancel()
+	for range saveAttempts {
+		rows, err := readSample(ctx, svc.cfg.DB, queueArgs{queue})
+		if err != nil || len(rows) == 0 || rows[0].Count != count {
+			return err
+		}
+		row := &rows[0]
+		s := decodeSample(row.Sample, basis{sampleVersion, count, row.GrownAt != nil && row.Now.Sub(*row.GrownAt) < growthGrace})
+		s.merge(fresh, row.Now)
+		encoded, err := json.Marshal(s)
+		if err != nil {
+			return err
+		}
+		warnings := s.warnings(row.Name, row.Dependents)
+		saved, err := saveSample(ctx, svc.cfg.DB, saveArgs{queue, row.Version, encoded, warnings})
+		if err != nil {
+			return err
+		}
+		if len(saved) > 0 {
+			svc.logChanges(row, warnings)
+			return nil
+		}
+	}
+	return nil
+}
+
+// logChanges logs the warnings that are new, so that the cluster logs each once.
+func (svc *Service) logChanges(before *sampleRow, warnings []storedWarning) {
+	for _, w := range warnings {
+		if !slices.ContainsFunc(before.Warnings, func(old storedWarning) bool { return old.Writer == w.Writer && old.Until.After(before.Now) }) {
+			svc.cfg.Log.Warn("writers disagree on the partition of a key", "queue", before.Name, "detail", w.Problem, "fix", w.Fix)
+		}
+	}
+	if len(warnings) == 0 && len(before.Warnings) > 0 {
+		svc.cfg.Log.Info("the sampled keys no longer show writers that disagree", "queue", before.Name)
+	}
+}
