@@ -180,6 +180,45 @@ func TestWorkPushesResultsOfNamedPartitionsToATopic(t *testing.T) {
 	}
 }
 
+func TestWorkRoutesResultsByKeyWhereTheKeyMatters(t *testing.T) {
+	t.Parallel()
+	for name, options := range map[string]string{
+		"queue": `{"order":"key"}`, "topic": `{"order":"key"}`, "group": `{}`, "dedup": `{"dedupSource":"key","dedupWindowSeconds":600}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			q := newJobQueue(t)
+			results := q.name + "-results"
+			if name != "queue" {
+				_, err := q.broker.CreateTopic(q.ctx, results, api.TopicRequest{Partitions: 6})
+				q.must(err)
+			}
+			_, err := q.broker.Configure(q.ctx, api.ConfigureRequest{Queue: results, Mode: "merge", Options: []byte(options)})
+			q.must(err)
+			if name == "group" {
+				_, err := q.broker.Do(q.ctx, "POST", "/api/v1/pop/queue/"+results+"?order=key", nil)
+				q.must(err)
+			}
+			const keys = 8
+			for key := range keys {
+				_, err := q.broker.Push(q.ctx,
+					fmt.Appendf(nil, `{"queue":%q,"partition":"2","key":"%d","payload":%[2]d}`, q.name, key),
+					fmt.Appendf(nil, `{"queue":%q,"transactionId":"direct-%d","key":"%[2]d","payload":%[2]d}`, results, key))
+				q.must(err)
+			}
+			q.must(q.command("--idle-timeout 200ms --result-queue "+results, "cat").Run())
+			page, err := q.broker.Browse(q.ctx, url.Values{"queue": {results}})
+			q.must(err)
+			sequences := map[string]int{}
+			for _, m := range page.Messages {
+				sequences[string(m.Data)+" in "+m.Partition]++
+			}
+			if len(sequences) != keys || len(page.Messages) != 2*keys {
+				t.Errorf("messages by key and partition: %v", sequences)
+			}
+		})
+	}
+}
+
 func TestWorkKeepsItsLoginFromTheProgram(t *testing.T) {
 	t.Parallel()
 	for flags, leaks := range map[string]bool{"": false, "--keep-env": true} {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"hash/crc32"
 	"strconv"
 	"sync/atomic"
@@ -37,9 +38,13 @@ func newResultRouter(login client.Config, fallbackURLs []string, queue string) (
 }
 
 // partition keeps a partition's name, unless the result queue is a Kafka topic that lacks it. A name
-// keeps its partition until the topic grows, so that an ordered pipeline stays ordered.
-func (r *resultRouter) partition(ctx context.Context, name string) string {
-	q := r.describe(ctx)
+// keeps its partition until the topic grows, so that an ordered pipeline stays ordered. If the result queue
+// depends on the key, a result with a key names no partition, so that it joins the direct pushes of that key.
+func (r *resultRouter) partition(ctx context.Context, job *client.Job) string {
+	q, name := r.describe(ctx), job.Partition
+	if q != nil && q.KeyDependent && job.Key != nil {
+		return ""
+	}
 	if q == nil || !q.FixedPartitions {
 		return name
 	}
@@ -56,14 +61,36 @@ func (r *resultRouter) describe(ctx context.Context) *api.Queue {
 		return q
 	}
 	r.knownAt.Store(new(time.Now()))
+	if r.known.Load() == nil { // a guess could split a key
+		_ = repeatWhileUnavailable(ctx, func() error { return r.lookUp(ctx) })
+	} else {
+		_ = r.lookUp(ctx)
+	}
+	return r.known.Load()
+}
+
+// lookUp stores the description from the first broker that responds.
+func (r *resultRouter) lookUp(ctx context.Context) (err error) {
 	for _, broker := range r.brokers {
 		ctx, cancel := context.WithTimeout(ctx, resultLookupTimeout)
-		q, err := broker.Queue(ctx, r.queue)
+		var q api.Queue
+		q, err = broker.Queue(ctx, r.queue)
 		cancel()
+		if refusal, refused := errors.AsType[*client.Error](err); refused && refusal.Status < 500 {
+			return err
+		}
 		if err == nil {
+			q.KeyDependent = dependsOnKey(&q, r.known.Load())
 			r.known.Store(&q)
 			break
 		}
 	}
-	return r.known.Load()
+	return err
+}
+
+// dependsOnKey completes KeyDependent, which an older broker does not report. Once keys are routed, they stay so.
+func dependsOnKey(q, before *api.Queue) bool {
+	options := optionValues(q.Options)
+	return q.KeyDependent || before != nil && before.TopicID == q.TopicID && before.KeyDependent ||
+		string(options["order"]) == `"key"` || string(options["dedupSource"]) == `"key"` && string(options["dedupScope"]) != `"queue"`
 }

@@ -55,8 +55,8 @@ type Config struct {
 	UncountedSnooze bool
 	// ResultQueue, if set, receives the program's stdout as a message.
 	ResultQueue string
-	// ResultPartition, if set, maps a job's partition to that of its result.
-	ResultPartition func(ctx context.Context, partition string) string
+	// ResultPartition, if set, returns the partition of a job's result. With "", the broker chooses it.
+	ResultPartition func(ctx context.Context, job *client.Job) string
 	Stdout, Stderr  io.Writer
 	// OutputTimeout is how long a write of up to 4 KiB to Stdout or Stderr may block. The jobs that
 	// write to that output then fail, and Stop is called.
@@ -225,7 +225,7 @@ func (p *Program) pushResult(ctx context.Context, job *client.Job, result *limit
 		if job.Partition != "Default" { // a Kafka topic has no such partition, and chooses one
 			m.Partition = job.Partition
 			if p.cfg.ResultPartition != nil {
-				m.Partition = p.cfg.ResultPartition(ctx, job.Partition)
+				m.Partition = p.cfg.ResultPartition(ctx, job)
 			}
 		}
 		job.Push(m)
