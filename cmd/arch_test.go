@@ -128,7 +128,7 @@ var layers = map[string][][]string{
 
 // testImports lists what tests may import in addition to that, and to compat/testkit.
 var testImports = map[string][]string{
-	"queen/broker":     {"queen/broker", "queen/access/accesstest", "queen/internal/enginetest", "queen/internal/peerlink", "store/storetest"},
+	"queen/broker":     {"queen/broker", "queen/access/accesstest", "queen/api", "queen/client", "queen/internal/enginetest", "queen/internal/keycheck", "queen/internal/peerlink", "store/storetest"},
 	"queen/queentest":  {"queen", "queen/api", "queen/client"},
 	"queen/console":    {"queen/*", "kafkawire", "store", "store/storetest"},
 	"queen/admin":      {"queen/*", "store", "store/storetest"},

@@ -16,7 +16,10 @@ var (
 	anonymousBypassSQL   = statement("anonymous_bypass")
 )
 
-var keyWarningsSQL = statementWithNames("key_warnings")
+var keyWarningsSQL = statement("key_warnings_all")
+
+// KeyWarning describes writers of a queue that disagree on the partition of a key.
+type KeyWarning struct{ Queue, Problem, Fix string }
 
 // Diagnosis holds the facts needed to find problems in a database.
 type Diagnosis struct {
@@ -42,8 +45,8 @@ type Diagnosis struct {
 	Outbox    OutboxBacklog // zero if SchemaErr or OutboxErr is set
 	OutboxErr error         // why the outbox could not be counted
 
-	// KeyWarnings names the writers that disagree on the partition of a key. It is nil if SchemaErr or KeyWarningsErr is set.
-	KeyWarnings    []struct{ Queue, Problem, Fix string }
+	// KeyWarnings is nil if SchemaErr or KeyWarningsErr is set.
+	KeyWarnings    []KeyWarning
 	KeyWarningsErr error
 
 	Timers    TimerTotals // zero if SchemaErr or TimersErr is set
@@ -106,8 +109,8 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		d.SchemaErr = conn.QueryRow(ctx, anonymousBypassSQL).Scan(&d.AnonymousBypassesLogin)
 	}
 	if d.SchemaErr == nil {
-		rows, _ := conn.Query(ctx, keyWarningsSQL.text, 0) // CollectRows returns the error
-		d.KeyWarnings, d.KeyWarningsErr = pgx.CollectRows(rows, pgx.RowToStructByPos[struct{ Queue, Problem, Fix string }])
+		rows, _ := conn.Query(ctx, keyWarningsSQL) // CollectRows returns the error
+		d.KeyWarnings, d.KeyWarningsErr = pgx.CollectRows(rows, pgx.RowToStructByPos[KeyWarning])
 		d.OutboxErr = conn.QueryRow(ctx, outboxBacklogSQL).Scan(&d.Outbox)
 		d.TimersErr = conn.QueryRow(ctx, timerTotalsSQL, timerTotalsCounted).Scan(&d.Timers)
 		d.IdleGroups, d.IdleGroupsErr = readIdleGroups(ctx, conn, idlePartitionsMax)

@@ -19,5 +19,6 @@ func init() {
 	add("a running group loses its subscription", consume, running, "offsets_expire.sql", "q.name = ANY (p_keep)", "false")
 	add("a restart ends a subscription", consume, running, "offsets_expire.sql", "a.seen_at > v_before", "false")
 	add("a lookup blocks partition names", write, "TestPushWithAPartitionName", "queen/internal/writer/route.go", "err != nil || !q.Routing.Load().AutoCreated", "true")
+	add("configure overtakes an append", write, "TestConversionWaits", "queue_configure.sql", "ORDER BY p.id FOR NO KEY UPDATE;", "ORDER BY p.id;")
 	add("a conversion overtakes an append", write, "TestConversionWaits", "topic_to_queue.sql", "ORDER BY p.id FOR NO KEY UPDATE;", "ORDER BY p.id;")
 }

@@ -13,12 +13,12 @@ type Queue struct {
 	Task               *string `json:"task"`
 	DedupWindowSeconds int     `json:"dedupWindowSeconds"`
 	WindowFrom         string  `json:"windowFrom"`
+	// KeyDependent is set if order, deduplication or compaction needs each key to stay in one partition. Only reading one queue sets it.
+	KeyDependent bool `json:"keyDependent,omitempty"`
 	// Options is an object with every option of the queue.
 	Options json.RawMessage `json:"options"`
 	// Mirrored is set while the topic is copied from Kafka, and is therefore read-only.
 	Mirrored bool `json:"mirrored,omitempty"`
-	// KeyDependent is set if order, deduplication or compaction needs each key to stay in one partition. Only reading one queue sets it.
-	KeyDependent bool `json:"keyDependent,omitempty"`
 	// Warning is as in QueueConfigured. Only creating a topic and adding partitions set it.
 	Warning string `json:"warning,omitempty"`
 }

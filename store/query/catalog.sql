@@ -152,10 +152,10 @@ SELECT q.id, @version::bigint + 1, @sample::bytea, @warnings::jsonb FROM queues 
 RETURNING true
 
 -- name: key_warnings
--- The first current warnings of a queue, or for 0 of all queues. Locks: none. Indexes: the primary keys and those of key_dependents.
+-- The call of key_warnings.
 -- Engine: read on the read pool, to list writers that disagree.
-SELECT (SELECT q.name FROM queues q WHERE q.id = k.queue_id) AS queue, w.problem, w.fix
-  FROM key_samples k CROSS JOIN LATERAL jsonb_to_recordset(k.warnings) w(problem text, fix text, until timestamptz)
- WHERE k.queue_id BETWEEN @queue AND COALESCE(NULLIF(@queue, 0), 9223372036854775807)
-   AND CASE WHEN w.until > now() THEN key_dependents(p_queue => k.queue_id) IS NOT NULL END
- ORDER BY k.queue_id LIMIT 100
+SELECT queue, problem, fix FROM key_warnings(p_queue => @queue)
+
+-- name: key_warnings_all
+-- The same for all queues, for a diagnosis.
+SELECT queue, problem, fix FROM key_warnings(p_queue => 0)

@@ -80,14 +80,11 @@ type (
 	}
 )
 
-// Warning is a current disagreement between the writers of a queue.
-type Warning struct{ Queue, Problem, Fix string }
-
 var (
 	readDependents = store.Query[queueArgs, Dependents]("key_dependents")
 	readSample     = store.Query[queueArgs, sampleRow]("key_sample_read")
 	saveSample     = store.Query[saveArgs, bool]("key_sample_save")
-	readWarnings   = store.Query[queueArgs, Warning]("key_warnings")
+	readWarnings   = store.Query[queueArgs, store.KeyWarning]("key_warnings")
 )
 
 // Dependents returns the features of a queue that depend on the key, or none if they cannot be read.
@@ -99,7 +96,7 @@ func (svc *Service) Dependents(ctx context.Context, queue int64) Dependents {
 }
 
 // Warnings returns the warnings of a queue, or for 0 the first of all queues. It returns none if they cannot be read.
-func (svc *Service) Warnings(ctx context.Context, queue int64) []Warning {
+func (svc *Service) Warnings(ctx context.Context, queue int64) []store.KeyWarning {
 	return lookUp(ctx, svc, readWarnings, queue)
 }
 

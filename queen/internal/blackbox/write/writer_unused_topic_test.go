@@ -77,6 +77,12 @@ func TestTopicThatWasWrittenOrConfiguredKeepsItsPartitions(t *testing.T) {
 
 func TestConversionWaitsForAnAppendInFlight(t *testing.T) {
 	t.Parallel()
+	t.Run("push", func(t *testing.T) { convertBesideAnAppend(t, false) })
+	t.Run("configure", func(t *testing.T) { convertBesideAnAppend(t, true) })
+}
+
+func convertBesideAnAppend(t *testing.T, configure bool) {
+	t.Parallel()
 	a, b := openUnpolled(t)
 	a.lookUp("t", b)
 	tx, err := storetest.Pool(t, a.DB).Begin(t.Context())
@@ -86,7 +92,14 @@ func TestConversionWaitsForAnAppendInFlight(t *testing.T) {
 		INSERT INTO log_txns SELECT p.id, 0, 0, clock_timestamp(), 0, 0, 0, '{}'
 		  FROM (SELECT id FROM log_partitions WHERE name = '0' FOR NO KEY UPDATE) p`)))
 	pushed := make(chan queen.Pushed, 1)
-	go func() { pushed <- b.Push(t.Context(), []queen.Message{enginetest.Msg("t", "order-17", "", "1")})[0] }()
+	go func() {
+		if configure {
+			if got, err := b.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true}); err != nil || got.Created {
+				t.Errorf("configure: %+v, %v", got, err)
+			}
+		}
+		pushed <- b.Push(t.Context(), []queen.Message{enginetest.Msg("t", "order-17", "", "1")})[0]
+	}()
 	poll.Until(t, "the push waits or has ended", func() bool {
 		return len(pushed) > 0 || a.Count(`pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`) > 0
 	})
