@@ -195,7 +195,7 @@ func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, 
 	offer := &proposal{reader: svc.cfg.Reader, db: svc.db, log: log, cache: &p.readAhead, state: state, demands: svc.demands(wanting, state)}
 	if state.KeyOrder {
 		offer.keys, offer.Offsets, offer.Keys = map[int64]bool{}, []int64{}, []int64{}
-		offer.cacheLimit = p.readAhead.limit(&svc.readAheadBytes)
+		_, offer.cacheLimit = p.readAhead.limits(&svc.readAheadBytes)
 	}
 	if p.kind == store.GroupUnordered {
 		options := log.Queue.Describe().Options
@@ -260,4 +260,7 @@ func (svc *Service) demands(wanting []*operation, state *snapshot) (demands []de
 func (svc *Service) trimReadAhead(p *partition) {
 	_, s := p.view()
 	p.readAhead.trim(&s, &svc.readAheadBytes)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.trimmedAt = time.Now()
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/queen/internal/groupcommit"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -61,5 +62,27 @@ func TestPartitionsAndKeysShareTheReadAheadMemory(t *testing.T) {
 	}
 	if total.Load() != 0 {
 		t.Errorf("drained partitions keep %d bytes", total.Load())
+	}
+}
+
+// A waiting fetch keeps its partitions in use without any commit, for example while all keys are held.
+func TestStuckPartitionsLeaveReadAheadMemoryToOthers(t *testing.T) {
+	t.Parallel()
+	svc := &Service{partitions: map[partitionKey]*partition{}}
+	seg := tenantSegment(t, 0)
+	for n := range int64(100) {
+		p := &partition{users: 1, commits: groupcommit.NewSerial[*operation](nil)}
+		p.Partition, p.state.ShareState = n, store.ShareState{KeyOrder: true, Waiting: 1, Next: tenantRecords}
+		p.readAhead.add(0, []*segment.Segment{seg})
+		svc.trimReadAhead(p)
+		svc.partitions[p.partitionKey] = p
+	}
+	svc.dropIdleReadAhead(time.Hour)
+	if n := svc.readAheadBytes.Load(); n == 0 || n > readAheadTotalMax*3/4 {
+		t.Errorf("waiting records take %d bytes", n)
+	}
+	svc.dropIdleReadAhead(0)
+	if n := svc.readAheadBytes.Load(); n != 0 {
+		t.Errorf("idle partitions keep %d bytes", n)
 	}
 }

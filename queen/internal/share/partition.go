@@ -48,6 +48,8 @@ type partition struct {
 	staleAt time.Time // a state requested before this time is out of date
 	skips   int       // how many consecutive writes the fast path has skipped
 	bypass  int       // how many more commits go straight to share_apply
+
+	trimmedAt time.Time // when a commit last used readAhead; zero once dropIdleReadAhead has emptied it; guarded by mu
 }
 
 // snapshot is a group's state in a partition as read from PostgreSQL, with the local times at which the query was sent
@@ -118,6 +120,24 @@ func (svc *Service) dropUnused(age time.Duration) {
 			delete(svc.partitions, key)
 			svc.leaveGroup(p.group)
 		}
+	}
+}
+
+// dropIdleReadAhead empties the caches of the partitions that have had no commit for age. A waiting fetch keeps such a
+// partition in memory, and only a commit would make it give up memory that others need.
+func (svc *Service) dropIdleReadAhead(age time.Duration) {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	for _, p := range svc.partitions {
+		p.mu.Lock()
+		idle := !p.trimmedAt.IsZero() && time.Since(p.trimmedAt) >= age
+		locked := idle && p.commits.TryLock()
+		if locked {
+			svc.readAheadBytes.Add(-p.readAhead.charged)
+			p.readAhead, p.trimmedAt = readAhead{}, time.Time{}
+			p.commits.Unlock()
+		}
+		p.mu.Unlock()
 	}
 }
 

@@ -66,7 +66,7 @@ type proposal struct {
 	repeats int            // see addKey
 
 	// These fields are for passedSegment.
-	cacheLimit int64   // see readAhead.limit
+	cacheLimit int64   // see readAhead.limits
 	ready      []int64 // the result of state.readyOffsets, once it is needed
 	filledTo   int64   // the segments below this offset have been offered to cache.byKey
 }

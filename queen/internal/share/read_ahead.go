@@ -12,6 +12,8 @@ import (
 const (
 	// readAheadTotalMax limits the memory that all partitions keep between commits.
 	readAheadTotalMax = 64 << 20
+	// newBytesReserve is the part of that memory which only segments with new records may use.
+	newBytesReserve = 16 << 20
 	// passedBytesMax limits the segments that a partition keeps only for redeliveries and for records that wait for their keys.
 	passedBytesMax = 8 << 20
 )
@@ -67,20 +69,22 @@ func (r *readAhead) add(from int64, segs []*segment.Segment) {
 	r.spans = slices.Replace(r.spans, first, rest, spans...)
 }
 
-// limit returns the memory that the cache may use: half of what the other caches leave free. Busy partitions therefore
-// converge on equal shares, and leave one share free for the next partition.
-func (r *readAhead) limit(total *atomic.Int64) int64 {
-	return max(readAheadTotalMax-total.Load()+r.charged, 0) / 2
+// limits returns the memory that the cache may use for new records, and the size up to which it may add passed ones. Both
+// are a part of what the other caches leave free, so busy partitions converge on equal shares and leave some for the next.
+func (r *readAhead) limits(total *atomic.Int64) (forNew, withPassed int64) {
+	free := max(readAheadTotalMax-total.Load()+r.charged, 0)
+	return free / 2, max(free-newBytesReserve, 0) * 2 / 3
 }
 
 // trim drops the records that a group in the state s no longer needs, enforces the memory limit, and updates total.
 // Memory goes first to the segments with new records, then to byKey, and then to the newest of the other segments.
 func (r *readAhead) trim(s *snapshot, total *atomic.Int64) {
 	r.spans = slices.Delete(r.spans, 0, r.search(s.lowestNeeded()))
-	limit, first := r.limit(total), r.search(s.Next)
+	forNew, limit := r.limits(total)
+	first := r.search(s.Next)
 	var size int64
 	for i := first; i < len(r.spans); i++ {
-		if size+r.spans[i].size() > limit {
+		if size+r.spans[i].size() > forNew {
 			r.spans = slices.Delete(r.spans, i, len(r.spans))
 			break
 		}
@@ -89,7 +93,7 @@ func (r *readAhead) trim(s *snapshot, total *atomic.Int64) {
 	if s.Waiting == 0 && len(s.Available) == 0 {
 		r.byKey = keyCache{}
 	}
-	r.byKey.trim(s.Start, limit-size, time.Now())
+	r.byKey.trim(s.Start, max(limit-size, 0), time.Now())
 	size += r.byKey.size
 	for limit = min(limit, size+passedBytesMax); first > 0 && size+r.spans[first-1].size() <= limit; first-- {
 		size += r.spans[first-1].size()

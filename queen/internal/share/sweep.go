@@ -37,6 +37,7 @@ func (svc *Service) Run(ctx context.Context) {
 			return
 		}
 		svc.dropUnused(idleAfter)
+		svc.dropIdleReadAhead(keyIdleAfter)
 		err := svc.sweepPage(ctx, &pass)
 		if round%orphanRounds == 0 && err == nil {
 			orphans, err = svc.db.ScanShares(ctx, orphans.Next, partitionsPerCall)
