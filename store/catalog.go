@@ -237,7 +237,21 @@ func (db *DB) DeleteQueue(ctx context.Context, call uuid.UUID, id int64) (QueueR
 // SweepDeleted removes up to rowsMax rows of a deleted queue, and stops once it has removed
 // bytesMax bytes. done is true if it found no queue to sweep.
 func (db *DB) SweepDeleted(ctx context.Context, rowsMax int, bytesMax int64) (done bool, err error) {
-	return only(pollRows(ctx, db, db.admin, "sweep deleted queues", pgx.RowTo[bool], deletedSweepSQL, rowsMax, bytesMax))
+	var last sweepResult
+	if p := db.lastSweep.Load(); p != nil {
+		last = *p
+	}
+	next, err := only(pollRows(ctx, db, db.admin, "sweep deleted queues", pgx.RowToStructByPos[sweepResult], deletedSweepSQL,
+		rowsMax, bytesMax, last.Queue, last.Number))
+	db.lastSweep.Store(&next)
+	return next.Done, err
+}
+
+// sweepResult is the result of deleted_sweep. The next call continues at its queue and partition number.
+type sweepResult struct {
+	Queue  int64
+	Number int32
+	Done   bool
 }
 
 // uuidArrayOf returns ids as a parameter; nil is an empty array.

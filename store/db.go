@@ -158,6 +158,8 @@ type DB struct {
 
 	unconfirmedSince atomic.Pointer[time.Time] // the first heartbeat since the last confirmed one, or nil
 
+	lastSweep atomic.Pointer[sweepResult] // nil before the first
+
 	featureLevel atomic.Int32 // of the cluster, as last read
 
 	// resets counts the pool resets after a lost server. Each connection records the count at which

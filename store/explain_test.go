@@ -518,7 +518,7 @@ func testPlans(t *testing.T, full bool) {
 		{"deleted_sweep", func() error {
 			exec(t, pool, `UPDATE queues SET deleted_at = now()`)
 			// The first call deletes only the share state.
-			return errors.Join(w.query("deleted_sweep", 10, 1), w.query("deleted_sweep", 1_000_000, 1<<40))
+			return errors.Join(w.query("deleted_sweep", 10, 1, 0, 0), w.query("deleted_sweep", 1_000_000, 1<<40, 0, 0))
 		}},
 	} {
 		w.plans.Reset()

@@ -90,8 +90,8 @@ SELECT id, queue_id, number, name, log_start, log_end, first_offset FROM partiti
 SELECT catalog_version FROM cluster
 
 -- name: deleted_sweep
--- The call of deleted_sweep, once the share state is gone.
-SELECT CASE WHEN share_purge($1) THEN false ELSE deleted_sweep($1, $2) END
+-- The call of deleted_sweep.
+SELECT at_queue, at_number, done FROM deleted_sweep($1, $2, $3, $4)
 
 -- name: partition_first
 -- Creates the first partition of a queue that has none.

@@ -1,6 +1,6 @@
 -- share_purge deletes up to p_rows group states in the partitions of deleted queues, and returns whether it found any. While they
 -- have a large backlog of waiting records, it only deletes a part of that backlog. If it returns true, deleted_sweep must not
--- follow in the same transaction, because log_partitions comes earlier in the lock order.
+-- go on in the same transaction, because log_partitions comes earlier in the lock order.
 --
 -- Locks: share_partitions by (partition, group). Indexes: queues_deleted, share_partitions_queue.
 CREATE FUNCTION share_purge(p_rows integer) RETURNS boolean
