@@ -38,6 +38,20 @@ SELECT s.id, p.name, p.indexed_from, s.record_offset, s.state, s.deliveries, s.f
  CROSS JOIN LATERAL (SELECT x.name, (SELECT f.first FROM ids_indexed_from(x.id, x.txns_start) f) AS indexed_from FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
  ORDER BY s.id, s.record_offset
 
+-- name: jobs_waiting
+-- The offsets of records that a group has passed and not begun. They start at the first such record from @from on, and
+-- end after @span offsets or before @before. Index: share_retries_pkey.
+-- Engine: read on the admin pool, to find a job.
+SELECT r.record_offset
+  FROM (SELECT x.record_offset FROM share_retries x
+         WHERE x.partition_id = @partition AND x.group_name = @group AND x.record_offset >= @from AND NOT x.started
+         ORDER BY x.record_offset LIMIT 1) f
+ CROSS JOIN LATERAL (SELECT x.record_offset FROM share_retries x
+                      WHERE x.partition_id = @partition AND x.group_name = @group AND NOT x.started
+                        AND x.record_offset >= f.record_offset AND x.record_offset < LEAST(f.record_offset + @span::bigint, @before::bigint)
+                      ORDER BY x.record_offset) r
+ ORDER BY r.record_offset
+
 -- name: job_positions
 -- group_position of group $2 in each of the partitions $3 of queue $1: the first offset that it has
 -- not reached, and its lowest unfinished one. Indexes: the primary keys.

@@ -16,8 +16,9 @@ import (
 )
 
 // The id index answers for as long as it has an id. An unfinished message can outlast that, so the
-// group's unfinished messages below the index are read too. That is skipped if the index has an
-// unfinished copy, so that the usual search does not depend on the backlog.
+// group's unfinished messages below the index are read too: first those that it has begun, and then
+// its backlog. The backlog is skipped once an unfinished copy is known, so that only the search for an
+// old job that waits or has ended depends on it.
 
 // Limits of a search.
 const (
@@ -33,15 +34,21 @@ type search struct {
 	ref    *queentype.JobRef
 	late   func() bool
 	copies map[place][]int64
+	begun  bool // a copy below the index is begun and unfinished
 
 	unindexed []backlog // of the partitions without the id in their index
 	overflow  bool      // there are more than backlogsMax
 }
 
-// backlog is the offsets below a partition's index that the group has not reached.
+// backlog is the offsets below a partition's index that may hold jobs that the group has not begun.
+// It has passed those below next, so a job there can only be waiting for its key.
 type backlog struct {
 	place
-	from, before int64
+	from, next, before int64
+}
+
+func backlogOf(row *store.IDRow, at store.JobPosition) backlog {
+	return backlog{place{row.Partition, row.Name}, max(at.Lowest, row.LogStart), max(at.Next, row.LogStart), row.IndexFrom}
 }
 
 // search returns the offsets that have an id, by partition.
@@ -95,8 +102,8 @@ func (q *search) noteBacklogs(ctx context.Context, rows []store.IDRow) error {
 	}
 	positions, err := q.cfg.DB.JobPositions(ctx, q.GroupQueue, ids)
 	for i, at := range positions {
-		if row := &rows[i]; max(at.Next, row.LogStart) < row.IndexFrom {
-			q.unindexed = append(q.unindexed, backlog{place{row.Partition, row.Name}, max(at.Next, row.LogStart), row.IndexFrom})
+		if b := backlogOf(&rows[i], at); b.from < b.before {
+			q.unindexed = append(q.unindexed, b)
 		}
 	}
 	q.overflow = len(q.unindexed) > backlogsMax
@@ -130,10 +137,10 @@ func (q *search) completeHit(ctx context.Context, hit *store.IDRow) error {
 	case at.Lowest < hit.IndexFrom:
 		err = q.searchStarted(ctx, p.id)
 	}
-	if open || err != nil {
+	if open || q.begun || err != nil {
 		return err
 	}
-	return q.searchBacklogs(ctx, append(q.unindexed, backlog{p, max(at.Next, hit.LogStart), hit.IndexFrom}))
+	return q.searchBacklogs(ctx, append(q.unindexed, backlogOf(hit, at)))
 }
 
 // indexedCopies returns up to limit offsets of an id in a partition's index, from an offset on.
@@ -192,7 +199,7 @@ func (q *search) searchStarted(ctx context.Context, only int64) error {
 		if q.late() {
 			return q.incomplete()
 		}
-		rows, _, err := q.cfg.DB.StartedJobs(ctx, q.GroupQueue, "", from, model.JobPageMax, model.JobPageMax)
+		rows, _, err := q.cfg.DB.StartedJobs(ctx, q.GroupQueue, "begun", from, model.JobPageMax, model.JobPageMax)
 		if len(rows) == 0 {
 			return dbcall.Wrap("find a job", err)
 		}
@@ -207,6 +214,7 @@ func (q *search) searchStarted(ctx context.Context, only int64) error {
 			for i := range jobs {
 				if j := &jobs[i]; bytes.Equal(j.ID, q.ref.ID) {
 					q.add(place{j.PartitionID, j.Partition}, j.Offset)
+					q.begun = q.begun || unfinished(j.State)
 				}
 			}
 		}
@@ -221,31 +229,59 @@ func (q *search) searchBacklogs(ctx context.Context, backlogs []backlog) error {
 	if q.overflow {
 		return q.incomplete()
 	}
+	passed := false
 	for _, b := range backlogs {
+		passed = passed || b.from < b.next
 		if err := q.searchBacklog(ctx, b); err != nil {
 			return err
 		}
 	}
-	return nil
+	if !passed {
+		return nil
+	}
+	var only int64
+	if len(backlogs) == 1 {
+		only = backlogs[0].id
+	}
+	return q.searchStarted(ctx, only) // a job that waited for its key may have begun meanwhile
 }
 
+type waitingQuery struct {
+	Partition          int64
+	Group              string
+	From, Before, Span int64
+}
+
+var jobsWaiting = store.Query[waitingQuery, int64]("jobs_waiting")
+
 // searchBacklog reads a backlog up to the first step that has the id.
-func (q *search) searchBacklog(ctx context.Context, b backlog) error {
-	for found := false; b.from < b.before && !found; b.from += backlogStep {
+func (q *search) searchBacklog(ctx context.Context, b backlog) (err error) {
+	for found := false; b.from < b.before && !found && err == nil; {
 		if q.late() {
 			return q.incomplete()
 		}
-		err := q.cfg.Reader.ScanIDs(ctx, b.id, [][2]int64{{b.from, min(b.from+backlogStep, b.before) - 1}}, func(m queentype.StoredMessage) {
-			if bytes.Equal(m.TransactionID, q.ref.ID) {
+		step := [2]int64{b.from, min(b.from+backlogStep, b.before) - 1}
+		var waiting []int64
+		if b.from < b.next {
+			waiting, err = jobsWaiting(ctx, q.cfg.DB, waitingQuery{b.id, q.Group, b.from, min(b.next, b.before), backlogStep})
+			if err != nil {
+				return dbcall.Wrap("find a job", err)
+			}
+			if len(waiting) == 0 {
+				b.from = b.next
+				continue
+			}
+			step = [2]int64{waiting[0], waiting[len(waiting)-1]}
+		}
+		err = q.cfg.Reader.ScanIDs(ctx, b.id, [][2]int64{step}, func(m queentype.StoredMessage) {
+			if bytes.Equal(m.TransactionID, q.ref.ID) && (waiting == nil || slices.Contains(waiting, m.Offset)) {
 				q.add(b.place, m.Offset)
 				found = true
 			}
 		})
-		if err != nil {
-			return err
-		}
+		b.from = step[1] + 1
 	}
-	return nil
+	return err
 }
 
 // searchFinished searches as queen find does, which reads a limited number of old messages.

@@ -12,8 +12,12 @@ import (
 	"queenmq/store"
 )
 
-// idReadBytes is how much ReadIDs reads for each offset that it still needs, up to idReadBytesMax at once.
+// idReadBytes is how much ReadIDs first reads for each offset that it needs. No read exceeds idReadBytesMax.
 const idReadBytes, idReadBytesMax = 4 << 10, 32 << 20
+
+// idFirstReadMax limits the first read, which could go far beyond a range of small messages. The later
+// reads are sized by the messages of the one before.
+const idFirstReadMax = 1 << 20
 
 // ReadIDs returns the ids, offsets and times of the committed messages in ascending offset ranges.
 func (rd *Reader) ReadIDs(ctx context.Context, partition int64, ranges [][2]int64) (msgs []queentype.StoredMessage, _ error) {
@@ -36,8 +40,9 @@ func (rd *Reader) ScanIDs(ctx context.Context, partition int64, ranges [][2]int6
 		}
 		return false
 	}
+	perOffset, sizeMax := int64(idReadBytes), int64(idFirstReadMax)
 	for seek(at) {
-		size := int(min((ranges[0][1]-at+1)*idReadBytes, idReadBytesMax))
+		size := int(min((ranges[0][1]-at+1)*perOffset, sizeMax))
 		got, err := rd.db.ReadCommitted(ctx, []store.ReadSpan{{Partition: partition, Offset: at, MaxBytes: size}}, size)
 		if err != nil {
 			return dbcall.Wrap("resolve ids", err)
@@ -50,7 +55,10 @@ func (rd *Reader) ScanIDs(ctx context.Context, partition int64, ranges [][2]int6
 			break
 		}
 		filter := segment.NewFilter(got[0].LastStable, got[0].Aborted)
+		var read int64
 		for _, row := range got[0].Segments {
+			read += int64(row.Size)
+			perOffset, sizeMax = read/(row.End-got[0].Segments[0].Base+1)+1, idReadBytesMax
 			s, err := filter.Load(row)
 			if err != nil {
 				return err

@@ -7,6 +7,7 @@
 --   waiting   returned without counting. Without p_state, also one that the group has passed because of its key
 --   dead      rejected, and about to become a dead letter
 --   finished  the same with dead letters disabled
+-- The p_state 'begun' selects all states, but leaves out the backlog of the records that wait for their key.
 --
 -- Locks: none. It is stable, so that it reads from its caller's snapshot. Indexes: share_retries_started and the primary keys.
 CREATE FUNCTION started_jobs(p_partition bigint, p_group text, p_state text, p_from bigint, p_limit integer)
@@ -18,6 +19,7 @@ AS $$
 DECLARE
     v_now    CONSTANT timestamptz := clock_timestamp();
     v_start  CONSTANT bigint := (SELECT p.start_offset FROM log_partitions p WHERE p.id = p_partition);
+    v_only   CONSTANT text := NULLIF(p_state, 'begun');
     v_first  bigint;
     v_leased bigint;  -- the last offset of the live lease
     v_held   bigint[];
@@ -44,7 +46,7 @@ BEGIN
                         SELECT v_first, 'retrying'
                          WHERE v_first >= GREATEST(v_leased + 1, p_from) AND v_first IS DISTINCT FROM v_held[1]
                            AND (c.not_before > v_now OR delivery_count(c, v_first) > 0)) u
-                 WHERE u.state = COALESCE(p_state, u.state) AND u.o NOT IN (SELECT unnest(c.acked))
+                 WHERE u.state = COALESCE(v_only, u.state) AND u.o NOT IN (SELECT unnest(c.acked))
                  ORDER BY u.o LIMIT p_limit) j
           LEFT JOIN LATERAL (SELECT x.failures, x.last_error FROM retries x
                               WHERE x.partition_id = p_partition AND x.group_name = p_group AND x.record_offset = j.o LIMIT 1) r ON true
@@ -67,21 +69,26 @@ BEGIN
                 ELSE 'waiting' END AS state) j
       CROSS JOIN LATERAL generate_series(GREATEST(r.first_offset, p_from, CASE WHEN j.state IN ('retrying', 'waiting', 'held') AND r.dead_segment IS NULL THEN v_start END),
                                          r.last_offset) o(o)
-      WHERE j.state = COALESCE(p_state, j.state)
+      WHERE j.state = COALESCE(v_only, j.state)
       ORDER BY r.last_offset, o.o LIMIT p_limit)
      UNION ALL
     SELECT r.record_offset, CASE WHEN r.held THEN 'held' WHEN r.started THEN 'retrying' ELSE 'waiting' END,
            r.deliveries, COALESCE(r.failures, 0), r.last_error, CASE WHEN r.due_at > v_now THEN r.due_at END
       FROM ((SELECT x.* FROM share_retries x
-              WHERE p_state IS NULL AND x.partition_id = p_partition AND x.group_name = p_group
+              WHERE v_only IS NULL AND x.partition_id = p_partition AND x.group_name = p_group
+                -- A replay below the log start counts as begun, because no read of the log would find it.
+                AND x.record_offset < CASE WHEN p_state IS NULL THEN 9223372036854775807 ELSE v_start END AND (p_state IS NULL OR NOT x.started)
                 AND x.record_offset >= GREATEST(p_from, s.retry_from) AND (x.record_offset >= v_start OR x.dead_segment IS NOT NULL)
               ORDER BY x.record_offset LIMIT p_limit)
              UNION ALL
-            (SELECT x.* FROM share_retries x
-              WHERE p_state IN ('retrying', 'held') AND x.started AND x.partition_id = p_partition AND x.group_name = p_group
-                AND x.held BETWEEN (p_state = 'held') AND (p_state = 'held')  -- a range and an order, so that the plan uses its index
-                AND x.record_offset >= GREATEST(p_from, s.retry_from) AND (x.record_offset >= v_start OR x.dead_segment IS NOT NULL)
-              ORDER BY x.held, x.record_offset LIMIT p_limit)) r
+            SELECT y.* FROM (VALUES ('retrying', false), ('held', true)) h(state, held)
+             CROSS JOIN LATERAL (
+                    SELECT x.* FROM share_retries x
+                     WHERE x.started AND x.partition_id = p_partition AND x.group_name = p_group
+                       AND x.held BETWEEN h.held AND h.held  -- a range and an order, so that the plan uses its index
+                       AND x.record_offset >= GREATEST(p_from, s.retry_from) AND (x.record_offset >= v_start OR x.dead_segment IS NOT NULL)
+                     ORDER BY x.held, x.record_offset LIMIT p_limit) y
+             WHERE p_state IN (h.state, 'begun')) r
      WHERE s.retries > 0
      ORDER BY 1 LIMIT p_limit;
 END
