@@ -57,6 +57,25 @@ SELECT t.queue, t.timer_key, t.partition, t.txn, CASE WHEN t.size IS NOT NULL TH
  WHERE (t.before >= @bytes::bigint) IS NOT TRUE
  ORDER BY t.due, t.timer_key, t.queue
 
+-- name: timers_skip
+-- Passes up to @limit due timers of @queue that directly follow the due time @after and the key @after_key, for as long as
+-- they have the partition name @partition and, unless it is null, the record key @record_key. It returns the due time and
+-- key of the last, or no row if it passes none.
+-- Engine: read on the read pool, to find due timers.
+-- Locks: none. Index: timers_queue_due.
+SELECT e.due, e.key
+  FROM (SELECT w.* FROM (SELECT t.*, lead(t.alike) OVER (ORDER BY t.due, t.key) AS next_alike
+                           FROM (SELECT COALESCE(x.keyed_due_at, x.due_at) AS due, x.timer_key AS key,
+                                        x.partition IS NOT DISTINCT FROM @partition::text
+                                            AND (@record_key::bytea IS NULL OR x.record_key = @record_key) AS alike
+                                   FROM timers x
+                                  WHERE x.queue = @queue AND COALESCE(x.keyed_due_at, x.due_at) > '-infinity'
+                                    AND COALESCE(x.keyed_due_at, x.due_at) <= statement_timestamp()
+                                    AND (COALESCE(x.keyed_due_at, x.due_at), x.timer_key) > (@after::timestamptz, @after_key::text)
+                                  ORDER BY 1, 2 LIMIT @limit) t) w
+         WHERE (w.alike AND w.next_alike) IS NOT TRUE ORDER BY w.due, w.key LIMIT 1) e
+ WHERE e.alike
+
 -- name: timer_keys_due_at
 -- The first $4 keys after $3 of the timers of queue $1 that are due exactly at $2.
 -- OFFSET 0 keeps the plan from reading all timers of the queue by key. Indexes: timers_due, timers_keyed_due.

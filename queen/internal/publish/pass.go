@@ -17,6 +17,9 @@ type Pass struct {
 	held map[int64]bool // by partition id
 }
 
+// Holds reports whether a partition has failed in this pass.
+func (p *Pass) Holds(partition int64) bool { return p.held[partition] }
+
 // StoreBatch publishes the next batch of a pass through store, which calls [Store]. It tries all
 // shares together, and then each failed share alone. If that fails too, it holds the partition back
 // and calls failed. It stops and returns false as soon as failed does.

@@ -9,17 +9,12 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/publish"
 	"queenmq/store"
 )
 
-const (
-	// A queue with at least 1/backlogShare of a full batch is isolated.
-	backlogShare = 4
-	// A failed partition is retried after at most so many batches for other partitions.
-	passBatchesMax = 64
-)
+// A queue with at least 1/backlogShare of a full batch is isolated.
+const backlogShare = 4
 
 // isolatedQueues are the queues that the shared poll skips, because each has its own goroutine.
 type isolatedQueues struct {
@@ -73,10 +68,8 @@ func (svc *Service) isolate(ctx context.Context, queue string) {
 func (svc *Service) drain(ctx context.Context, queue string) {
 	logError := dbcall.ErrorLogger(svc.log, fmt.Sprintf("fire timers of queue %q", queue))
 	for ctx.Err() == nil {
-		p := pass{Service: svc, query: store.TimerQuery{Queue: queue}}
-		for more := true; more; {
-			more = p.batch(ctx) && (p.Err == nil || p.Batches < passBatchesMax)
-		}
+		p := pass{Service: svc, queue: queue, bursts: map[int64]*cursor{}}
+		p.run(ctx)
 		switch {
 		case errors.Is(p.Err, publish.ErrQueueChanged):
 			delay.Sleep(ctx, publish.SharedWait)
@@ -89,41 +82,4 @@ func (svc *Service) drain(ctx context.Context, queue string) {
 			return
 		}
 	}
-}
-
-// pass goes once through the due timers of an isolated queue.
-type pass struct {
-	*Service
-	publish.Pass
-	query store.TimerQuery // the queue, and the last timer that was read
-	taken bool             // see share
-}
-
-// batch fires the next timers, and reports whether the pass goes on.
-func (p *pass) batch(ctx context.Context) bool {
-	p.publisher.AcquireSlot()
-	defer p.publisher.ReleaseSlot()
-	ctx, cancel := context.WithTimeout(ctx, p.cfg.CallTimeout)
-	defer cancel()
-	due, more, err := p.findDue(ctx, p.query)
-	var shares []*share
-	if err == nil && len(due) > 0 {
-		last := &due[len(due)-1]
-		p.query.After, p.query.AfterKey = last.DueAt, last.Key
-		shares, err = p.route(ctx, due)
-	}
-	if err != nil {
-		p.Err = err
-		return false
-	}
-	fire := func(shares []*share, wait bool) { p.fire(ctx, shares, wait) }
-	goOn := publish.StoreBatch(&p.Pass, shares, fire, func(s *share) bool {
-		if errors.Is(s.Err, publish.ErrQueueChanged) || errors.Is(s.Err, model.ErrStorageFull) {
-			return false
-		}
-		p.Err = errors.Join(s.Err, p.db.RecordTimerFailure(ctx, s.timers, errorText(s.Err)))
-		return true
-	})
-	p.taken = slices.ContainsFunc(shares, func(s *share) bool { return s.taken && s.Err == nil })
-	return goOn && more && !p.taken
 }

@@ -66,14 +66,14 @@ func (svc *Service) Run(ctx context.Context) {
 }
 
 // findDue reads a batch of timers. If it is full, more may follow.
-func (svc *Service) findDue(ctx context.Context, q store.TimerQuery) (timers []store.DueTimer, full bool, err error) {
-	q.RowsMax, q.BytesMax, q.HeadersMax, q.HeaderOverhead = batchSize, batchBytesMax, model.HeadersMax, model.HeaderOverhead
+func (svc *Service) findDue(ctx context.Context, q store.TimerQuery, rows int) (timers []store.DueTimer, full bool, err error) {
+	q.RowsMax, q.BytesMax, q.HeadersMax, q.HeaderOverhead = rows, batchBytesMax, model.HeadersMax, model.HeaderOverhead
 	timers, err = svc.db.FindDueTimers(ctx, q)
 	size := 0
 	for i := range timers {
 		size += timers[i].Size
 	}
-	return timers, len(timers) == batchSize || size >= batchBytesMax, dbcall.Wrap("poll due timers", err)
+	return timers, len(timers) == rows || size >= batchBytesMax, dbcall.Wrap("poll due timers", err)
 }
 
 // fireDue fires one batch of due timers and returns the time until the next poll.
@@ -82,7 +82,7 @@ func (svc *Service) fireDue(ctx context.Context, back *lookback) (wait time.Dura
 	defer cancel()
 	skipped, rejoined := svc.isolated.list()
 	since := back.begin(time.Now(), len(skipped) > 0, rejoined)
-	due, full, err := svc.findDue(call, store.TimerQuery{Since: since, Within: pollInterval, Queues: skipped})
+	due, full, err := svc.findDue(call, store.TimerQuery{Since: since, Within: pollInterval, Queues: skipped}, batchSize)
 	if err != nil {
 		return 0, err
 	}

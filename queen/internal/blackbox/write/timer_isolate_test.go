@@ -68,3 +68,42 @@ func TestFailingPartitionDelaysNoTimerWithTheSameDueTime(t *testing.T) {
 	e.Must(tx.Rollback(t.Context()))
 	enginetest.UntilStored(t, e.Broker, "t", "0", 197)
 }
+
+// The other timers are all due after the burst, and are too many for one batch.
+//
+//tier:gate
+func TestBurstOfTimersDelaysNoOtherPartition(t *testing.T) {
+	t.Parallel()
+	const burst, others = 3000, 100
+	// The partition and the record key of the burst's timer n. The keys "a" and "b" hash to partition 0.
+	for name, target := range map[string]string{
+		"named":      `'0', NULL`,
+		"one key":    `NULL, 'a'`,
+		"mixed":      `CASE WHEN n % 3 = 0 THEN '0' END, CASE n % 3 WHEN 1 THEN 'a' WHEN 2 THEN 'b' END::bytea`,
+		"two bursts": `(n % 2)::text, NULL`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := enginetest.OpenStoredLog(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+			enginetest.CreateTopic(t, e.Broker, "t", 4)
+			e.Exec(`INSERT INTO timers (queue, timer_key, partition, record_key, txn, payload, id_hi, id_lo, deliver_at, due_at)
+				SELECT 't', n, partition, key, n::text::bytea, (1000000 + n)::text::bytea, n, n, now(), now() - interval '10 s' + n * interval '1 us'
+				  FROM (SELECT n, `+target+` FROM generate_series(1, $1) n
+				        UNION ALL SELECT $1 + n, '3', NULL::bytea FROM generate_series(1, $2) n) u(n, partition, key)`, burst, others)
+			poll.Until(t, "all timers have fired", func() bool { return e.Count("timers, pg_sleep(0.1)") == 0 })
+			last := enginetest.UntilStored(t, e.Broker, "t", "3", others)[others-1]
+			stored, earlier := 0, -others
+			for _, partition := range []string{"0", "1", "3"} {
+				got := enginetest.FetchAll(t, e.Broker, "t", partition)
+				e.Want(slices.IsSortedFunc(got, func(a, b queen.StoredMessage) int { return slices.Compare(a.Value, b.Value) }), true)
+				stored += len(got)
+				earlier += len(slices.DeleteFunc(got, func(m queen.StoredMessage) bool { return m.CreatedAt.After(last.CreatedAt) }))
+			}
+			e.Want(stored, burst+others)
+			t.Logf("the other timers waited for %d of the burst", earlier)
+			if earlier > burst/3 {
+				t.Errorf("want at most %d", burst/3)
+			}
+		})
+	}
+}
