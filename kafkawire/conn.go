@@ -126,8 +126,7 @@ type conn struct {
 
 	// Owned by the write loop:
 	lastTxn        lastTxn
-	deadlocked     producerEpoch // see inheritDeadlock
-	fetched        bool          // see fetchThrottle
+	fetched        bool // see fetchThrottle
 	shareSessions  sharesession.Set
 	staleClaims    staleClaims
 	forwarder      coordinator.Forwarder

@@ -2,6 +2,7 @@ package kafkawire
 
 import (
 	"context"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -27,6 +28,9 @@ func (c *conn) endTxn(ctx context.Context, r *request) (kmsg.Response, error) {
 	})
 	c.lastTxn.remember(req.ProducerID, ended.Serial)
 	resp.ErrorCode = c.fencingCode(r, err, 2)
+	if errors.Is(err, queen.ErrIDDeadlock) {
+		resp.ErrorCode = c.deadlockCode(req.Version >= 4)
+	}
 	if err == nil {
 		resp.ProducerID, resp.ProducerEpoch = ended.Producer.ID, ended.Producer.Epoch
 	}

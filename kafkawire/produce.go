@@ -79,6 +79,8 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 					StartsAtZero:    c.startsAtZero(req),
 					ClientID:        r.clientID,
 					ClientSoftware:  text(c.software.Load()),
+
+					DeadlockAtCommit: c.deadlockAtCommit(),
 				})
 			}
 		}
@@ -91,9 +93,6 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 	}
 	p.ctx, r.cancelWait = context.WithTimeoutCause(ctx, timeout, queen.ErrTimedOut)
 	if len(items) > 0 {
-		if transactionalID != "" && !p.canAbort {
-			p.producer = producerEpochOf(items[0].Batch)
-		}
 		if err := c.checkTerm(); err != nil {
 			return func() (kmsg.Response, error) { return nil, err }
 		}
@@ -119,8 +118,7 @@ type pendingProduce struct {
 	acks int16
 	ctx  context.Context // limits the wait; canceled by request.cancelWait
 
-	canAbort bool          // the producer understands TRANSACTION_ABORTABLE
-	producer producerEpoch // set only for a transaction without canAbort
+	canAbort bool // the producer understands TRANSACTION_ABORTABLE
 
 	resp     *kmsg.ProduceResponse
 	rejected []error          // one per partition; nil where an append was started
@@ -140,7 +138,6 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 			if err == nil {
 				var done queen.Appended
 				done, err = appends[0].Result(p.ctx)
-				err = p.inheritDeadlock(err)
 				if err == nil {
 					part.BaseOffset, part.LogStartOffset = done.BaseOffset, done.LogStart
 					if !done.LogAppendTime.IsZero() {
@@ -152,7 +149,7 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 			if err != nil {
 				part.ErrorCode, part.ErrorMessage = abortable(produceCode(p.c.logUnexpected(p.req, err)), p.canAbort), p.req.partitionMessage(err)
 				if errors.Is(err, queen.ErrIDDeadlock) {
-					part.ErrorCode = p.deadlockCode()
+					part.ErrorCode = p.c.deadlockCode(p.canAbort)
 				}
 				part.ErrorRecords = recordErrors(err)
 				if firstErr == nil {

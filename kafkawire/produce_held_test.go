@@ -59,16 +59,38 @@ func TestProduceReportsHeldIDsAndDeadlocks(t *testing.T) {
 	}
 }
 
-func TestLibrdkafkaGetsNoRetriableErrorBetweenADeadlockAndItsNextEpoch(t *testing.T) {
+// losingTxns treats each transaction as the loser of a deadlock.
+type losingTxns struct{ fakeTxns }
+
+func (f *losingTxns) install(c *Config) { f.fake, c.Engine = c.Engine.(*fake), f }
+
+func (*losingTxns) Append(_ context.Context, items []queen.AppendItem) []*queen.Pending {
+	if items[0].DeadlockAtCommit {
+		return []*queen.Pending{queen.CompletedPending(queen.Appended{}, nil)}
+	}
+	return []*queen.Pending{queen.CompletedPending(queen.Appended{}, queen.ErrIDDeadlock)}
+}
+
+func (*losingTxns) EndTxn(context.Context, queen.TxnEnd) (queen.TxnEnded, error) {
+	return queen.TxnEnded{}, queen.ErrIDDeadlock
+}
+
+func TestOnlyLibrdkafkaLearnsOfADeadlockAtItsCommit(t *testing.T) {
 	t.Parallel()
-	c := refusedClient(t, "librdkafka", queen.ErrIDDeadlock, queen.ErrIDHeld, queen.ErrIDHeld)
-	for i, step := range []struct{ epoch, want int16 }{{0, errcode.UnknownProducerID}, {0, errcode.UnknownProducerID}, {1, errcode.NotEnoughReplicas}} {
-		req := produceRequest(10, -1, "t", batch(func(b *kmsg.RecordBatch) {
-			b.ProducerID, b.ProducerEpoch, b.FirstSequence = 7, step.epoch, int32(i)
-		}, record{value: "a"}))
+	for software, want := range map[string][2]int16{
+		"librdkafka":        {0, errcode.UnknownProducerID},
+		"apache-kafka-java": {errcode.InvalidRecord, errcode.InvalidRecord},
+	} {
+		c := open(t, (&losingTxns{}).install).dial()
+		ask[*kmsg.ApiVersionsResponse](c, &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software, ClientSoftwareVersion: "1"})
+		req := produceRequest(10, -1, "t", batch(nil, record{value: "a"}))
 		req.TransactionID = new("x")
-		if got := produced(ask[*kmsg.ProduceResponse](c, req)).ErrorCode; got != step.want {
-			t.Errorf("batch %d: code %d, want %d", i, got, step.want)
+		got := [2]int16{
+			produced(ask[*kmsg.ProduceResponse](c, req)).ErrorCode,
+			ask[*kmsg.EndTxnResponse](c, &kmsg.EndTxnRequest{Version: 1, TransactionalID: "x", Commit: true}).ErrorCode,
+		}
+		if got != want {
+			t.Errorf("%s: Produce and EndTxn have the codes %v, want %v", software, got, want)
 		}
 	}
 }

@@ -37,7 +37,7 @@ type failures struct {
 // failed records the error of the call named verb. It ignores cancellations and ErrGroupType
 // conflicts, which clients cause.
 func (f *failures) failed(verb string, err error) {
-	if errors.Is(err, context.Canceled) || isGroupTypeError(err) || isOlderBrokerError(err) {
+	if errors.Is(err, context.Canceled) || isGroupTypeError(err) || isOlderBrokerError(err) || isLostDeadlockError(err) {
 		return
 	}
 	now := time.Now()
@@ -107,4 +107,10 @@ func isOutage(err error) bool {
 		return pe.Code != "57014"
 	}
 	return false
+}
+
+// isLostDeadlockError reports a commit that the trigger delete_transaction_waits has refused.
+func isLostDeadlockError(err error) bool {
+	var pe *pgconn.PgError
+	return errors.As(err, &pe) && pe.Code == "QT002"
 }

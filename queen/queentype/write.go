@@ -28,6 +28,9 @@ type AppendItem struct {
 	StartsAtZero bool
 	// ClientID and ClientSoftware are optional. They name the producer if writers disagree on the partition of a key.
 	ClientID, ClientSoftware string
+	// DeadlockAtCommit reports ErrIDDeadlock at the transaction's commit instead of here. The loser's batches
+	// succeed without their held records, and it can only abort.
+	DeadlockAtCommit bool
 }
 
 // Appended is the result of an AppendItem.

@@ -99,6 +99,16 @@ SELECT q.topic_id, o.partition_id, q.name, p.number
  CROSS JOIN LATERAL (SELECT x.topic_id, x.name, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
  WHERE q.deleted_at IS NULL
 
+-- name: txn_drop_held
+-- Lets a producer's open transaction go on without the ids that it waits for in a partition, and so keeps it from committing.
+-- That needs lost, or an earlier such call of the transaction. Otherwise there is no row.
+-- Engine: poll on the write pool, to end a deadlock.
+-- Locks: one row of transaction_waits. Indexes: transaction_waits_producer, transaction_waits_pkey.
+UPDATE transaction_waits w SET dropped = true, holders = '{}', holder_serials = '{}'
+ WHERE w.queue_id = @queue AND w.partition_id = @partition AND w.producer_id = @producer
+   AND (@lost::boolean OR (SELECT true FROM transaction_waits x WHERE x.producer_id = w.producer_id AND x.serial = w.serial AND x.dropped LIMIT 1))
+RETURNING true
+
 -- name: txn_lost_deadlock
 -- Whether the open transaction of an id has lost a deadlock. With lost, it records that until the transaction ends.
 -- Engine: poll on the write pool, to check for a lost deadlock.

@@ -2,6 +2,7 @@ package kafkatxn
 
 import (
 	"context"
+	"errors"
 	"math"
 	"time"
 
@@ -32,6 +33,9 @@ func (svc *Service) apply(ctx context.Context, row store.TxnRow, t transition) (
 
 	e := &ending{TxnEnd: store.TxnEnd{Call: uuid.Must(uuid.NewV7()), Was: row, Next: next, Marker: marker}}
 	if err := svc.store(ctx, e); err != nil {
+		if lostDeadlock(err) {
+			return queentype.ProducerID{}, model.ErrIDDeadlock
+		}
 		return queentype.ProducerID{}, dbcall.Wrap("end transaction", err)
 	}
 	if !e.applied {
@@ -41,4 +45,10 @@ func (svc *Service) apply(ctx context.Context, row store.TxnRow, t transition) (
 		svc.metrics.ended.WithLabelValues(string(t.outcome)).Inc()
 	}
 	return queentype.ProducerID(next.Producer), nil
+}
+
+// lostDeadlock reports whether the trigger delete_transaction_waits has refused a commit.
+func lostDeadlock(err error) bool {
+	var refusal interface{ SQLState() string }
+	return errors.As(err, &refusal) && refusal.SQLState() == "QT002"
 }

@@ -34,7 +34,7 @@ func (p *Pending) Done() <-chan struct{} { return p.done }
 func (p *Pending) Result(ctx context.Context) (queentype.Appended, error) {
 	select {
 	case <-p.done:
-		if p.txn != nil && p.err != nil {
+		if p.txn != nil && p.err != nil && !p.txn.deadlockAtCommit {
 			return p.res, p.writer.shareDeadlock(ctx, p.txn.id, p.err)
 		}
 		return p.res, p.err

@@ -41,23 +41,36 @@ func (f *flush) mayChange(r *store.SegmentResult) bool {
 }
 
 // failHeld fails the entries with a held id, from that id on.
-func (w *Writer) failHeld(f *flush, r *store.SegmentResult) {
+func (w *Writer) failHeld(ctx context.Context, f *flush, r *store.SegmentResult) {
 	f.unfold() // a leader may fail only for its place in its push
 	for i, e := range f.kafka {
 		if r.Verdicts[i] == store.PartDeadlock {
 			w.metrics.deadlocks.Inc()
 			w.log.Info("a transaction must abort, because it and an older one wait for each other's ids",
 				"transactional_id", e.txn.id, "queue", f.p.Queue.Name())
-			w.failEntry(e, model.ErrIDDeadlock)
+			if !e.txn.deadlockAtCommit {
+				w.failEntry(e, model.ErrIDDeadlock)
+			}
 		}
 	}
 	w.CountHeld(len(r.Dups) + len(r.Withheld))
 	held := map[dedup.Hash]bool{}
+	var loser *entry
 	for _, d := range r.Dups {
 		held[f.call.Hashes[d.Index]] = true
-		if e, _ := f.record(int(d.Index)); e != nil {
-			w.failEntry(e, model.ErrIDHeld)
+		e, delta := f.record(int(d.Index))
+		if e == nil || e.done() {
+			continue
 		}
+		if e != loser {
+			doomed := w.forbidCommit(ctx, f, e, r.Verdicts[slices.Index(f.kafka, e)])
+			if !doomed {
+				w.failEntry(e, model.ErrIDHeld)
+				continue
+			}
+			loser, e.first = e, -1
+		}
+		e.drop(delta)
 	}
 	for _, d := range r.Withheld {
 		held[f.call.Withheld[d.Index]] = true
@@ -65,6 +78,24 @@ func (w *Writer) failHeld(f *flush, r *store.SegmentResult) {
 	for _, e := range f.seg.entries {
 		e.failFromHeld(held)
 	}
+}
+
+// heldDrop has the arguments of the statement txn_drop_held.
+type heldDrop struct {
+	Queue, Partition, Producer int64
+	Lost                       bool
+}
+
+var txnDropHeld = store.Query[heldDrop, bool]("txn_drop_held")
+
+// forbidCommit keeps the transaction of a held batch from committing, if it has lost a deadlock and is to learn
+// of that at its commit. It reports whether that is durable, so that the held records can be dropped.
+func (w *Writer) forbidCommit(ctx context.Context, f *flush, e *entry, v store.PartVerdict) bool {
+	if e.txn == nil || !e.txn.deadlockAtCommit {
+		return false
+	}
+	rows, err := txnDropHeld(ctx, w.db, heldDrop{f.p.Queue.ID, f.p.ID, e.info.ProducerID, v == store.PartDeadlock})
+	return err == nil && len(rows) > 0 // after an error the batch stays held, and its retry asks again
 }
 
 // deadlockCheck has the arguments of the statement txn_lost_deadlock.

@@ -1,6 +1,7 @@
 package writer
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 
 // settle applies the SQL result of a flush, and sets its next state. If the log has grown, the
 // caller must wake the partition's readers.
-func (w *Writer) settle(f *flush, r *store.SegmentResult) (grown bool) {
+func (w *Writer) settle(ctx context.Context, f *flush, r *store.SegmentResult) (grown bool) {
 	if r.Next >= 0 {
 		f.p.Observe(r.Epoch, r.LogStart, r.Next, r.Txn)
 	}
@@ -44,7 +45,7 @@ func (w *Writer) settle(f *flush, r *store.SegmentResult) (grown bool) {
 		w.settleFollowers(f) // before encode resets the leaders
 		f.state = needsEncoding
 	case store.SegmentHeld:
-		w.failHeld(f, r)
+		w.failHeld(ctx, f, r)
 		f.state = needsEncoding
 	case store.SegmentWindowChanged:
 		f.unfold()

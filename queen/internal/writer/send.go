@@ -95,7 +95,7 @@ func (w *Writer) send(ctx context.Context, bundle []*flush) (again []*flush, err
 	defer func() { w.finish(finished...) }()
 	for i, f := range bundle {
 		w.checkOriginals(ctx, f, &res[i])
-		grown := w.settle(f, &res[i])
+		grown := w.settle(ctx, f, &res[i])
 		if grown {
 			written = append(written, f.p.ID)
 		}

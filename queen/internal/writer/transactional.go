@@ -21,6 +21,8 @@ type entryTxn struct {
 	v2       bool // the writer adds the partition to the transaction
 	refusals int  // how often an append found the partition missing
 	level    levelRequest
+
+	deadlockAtCommit bool // see AppendItem.DeadlockAtCommit
 }
 
 // levelRequest tracks the feature level that a transactional batch needs in a queue with a dedup source.
@@ -39,7 +41,7 @@ const addRetriesMax = 3
 // newEntryTxn returns an item's transaction, or nil if it has none.
 func (w *Writer) newEntryTxn(ctx context.Context, it queentype.AppendItem) (txn *entryTxn, err error) {
 	if it.TransactionalID != "" {
-		txn = &entryTxn{id: it.TransactionalID, v2: it.TxnV2}
+		txn = &entryTxn{id: it.TransactionalID, v2: it.TxnV2, deadlockAtCommit: it.DeadlockAtCommit}
 		err = cmp.Or(dbcall.CheckTransactions(ctx, w.db), model.ValidateTransactionalID(txn.id))
 	}
 	return txn, err

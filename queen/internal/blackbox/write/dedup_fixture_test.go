@@ -57,7 +57,7 @@ func (p *producer) idItem(n, sequence int32, ids ...string) queen.AppendItem {
 	data := idBatch(p.t, func(b *kmsg.RecordBatch) {
 		b.Attributes, b.ProducerID, b.ProducerEpoch, b.FirstSequence = 0x10, p.Producer.ID, p.Producer.Epoch, sequence
 	}, ids...)
-	return queen.AppendItem{Partition: p.at(n), Batch: data, TransactionalID: p.TransactionalID, TxnV2: p.v2}
+	return queen.AppendItem{Partition: p.at(n), Batch: data, TransactionalID: p.TransactionalID, TxnV2: p.v2, DeadlockAtCommit: p.deadlockAtCommit}
 }
 
 // sendIDs sends the producer's next batch, and expects an error, which may be nil.

@@ -118,6 +118,29 @@ func TestYoungerTransactionLosesADeadlock(t *testing.T) {
 	})
 }
 
+//tier:gate
+func TestLoserOfADeadlockCanLearnOfItAtItsCommit(t *testing.T) {
+	eachScope(t, func(q topic, other int32, v2 bool) {
+		bystander := q.producer("bystander", v2).sendIDs(nil, 1, "z")
+		old, young := q.producer("old", v2), q.producer("young", v2)
+		old.deadlockAtCommit, young.deadlockAtCommit = true, true
+		old.sendIDs(nil, 0, "x")
+		young.sendIDs(nil, 0, "y").sendIDs(queen.ErrIDHeld, 1, "z")
+		old.sendIDs(queen.ErrIDHeld, other, "y")
+		young.sendIDs(nil, 0, "a", "x", "b").sendIDs(nil, 1, "z").sendIDs(nil, 1, "c") // it no longer waits anywhere
+		old.sendIDs(queen.ErrIDHeld, other, "y")
+		for range 2 {
+			wantErr(q.t, young.tryEnd(commit), queen.ErrIDDeadlock)
+		}
+		young.end(abort)
+		young.sendIDs(queen.ErrIDHeld, 1, "z")
+		old.sendIDs(nil, other, "y").end(commit)
+		bystander.end(abort)
+		young.sendIDs(nil, 1, "z", "c").sendIDs(nil, 0, "y", "a", "x", "b").end(commit)
+		equal(q.t, "messages", q.stored(), "x y a b z c")
+	})
+}
+
 func TestHeldBatchDelaysOnlyItsProducer(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t), headerIDs, queueWide)

@@ -169,6 +169,8 @@ type producer struct {
 	queen.TxnProducer
 	v2        bool
 	sequences [2]int32
+
+	deadlockAtCommit bool
 }
 
 func (q topic) producer(id string, v2 bool) *producer {
