@@ -29,7 +29,7 @@ import (
 )
 
 // Open opens an engine on db and closes it after the test.
-func Open(t *testing.T, db *store.DB, change ...func(*queen.Config)) *Broker {
+func Open(t testing.TB, db *store.DB, change ...func(*queen.Config)) *Broker {
 	t.Helper()
 	cfg := queen.Config{
 		DB: db, Broker: queen.BrokerConfig{ID: -1, Host: "127.0.0.1", Port: 9092, Version: "test"},

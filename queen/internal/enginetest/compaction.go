@@ -61,7 +61,7 @@ func AppendPairs(t *testing.T, e *Broker, topic string, pairs ...Pair) {
 }
 
 // CompactNow runs one compaction pass over all partitions.
-func CompactNow(t *testing.T, e *Broker) {
+func CompactNow(t testing.TB, e *Broker) {
 	t.Helper()
 	if err := e.Compactor.CompactOnce(t.Context(), AnyPartition); err != nil {
 		t.Fatal(err)
