@@ -66,6 +66,7 @@ CREATE TABLE transaction_waits (
     holders bigint[] NOT NULL,
     holder_serials bigint[] NOT NULL,
     lost boolean NOT NULL DEFAULT false,
+    dropped boolean NOT NULL DEFAULT false,  -- the transaction goes on without these ids
     CONSTRAINT transaction_waits_pkey PRIMARY KEY (queue_id, partition_id, producer_id)
 );
 CREATE INDEX transaction_waits_producer ON transaction_waits (producer_id, serial);
@@ -121,13 +122,20 @@ BEGIN
 END
 $function$;
 
+-- A transaction that has ended waits for no id. One that has dropped any can only abort.
 CREATE FUNCTION delete_transaction_waits()
  RETURNS trigger
  LANGUAGE plpgsql
  SET search_path TO 'queen', 'pg_temp'
 AS $function$
+DECLARE
+    v_dropped boolean;
 BEGIN
-    DELETE FROM transaction_waits w WHERE w.producer_id = OLD.producer_id AND w.serial = OLD.serial;
+    FOR v_dropped IN DELETE FROM transaction_waits w WHERE w.producer_id = OLD.producer_id AND w.serial = OLD.serial RETURNING w.dropped LOOP
+        IF v_dropped AND NEW.state = 'CompleteCommit' THEN
+            RAISE EXCEPTION 'the transaction has lost a deadlock of ids, and must abort' USING ERRCODE = 'QT002';
+        END IF;
+    END LOOP;
     RETURN NULL;
 END
 $function$;
