@@ -191,8 +191,9 @@ func (c *Cache) ask(q Question) Answer {
 		for _, s := range a.Suspects {
 			wide += max(spanOffsetsMin, s.To-s.From+1)
 		}
-		// Searching this many spans costs SQL more than one scan of the whole window.
-		if len(a.Suspects) > 1 && wide > e.mem.width()/c.cfg.SuspectsShare {
+		// Searching this many spans costs SQL more than one scan of the whole window. One narrow span
+		// for each ID never does, because the scan has a cost per ID too.
+		if len(a.Suspects) > 1 && wide > max(e.mem.width()/c.cfg.SuspectsShare, spanOffsetsMin*int64(len(keys))) {
 			a.Verified, a.Suspects, a.held = -1, nil, holders{}
 		}
 	}

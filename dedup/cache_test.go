@@ -38,7 +38,7 @@ func TestBrandNewPartitionIsKnownAtOnce(t *testing.T) {
 		b := newBroker(t, newLedger(), 60, Config{})
 		wantAnswer(t, "nothing yet", b.push(1, ids(0, 10)), Vouched, -1)
 		wantAnswer(t, "new ids", b.push(1, ids(10, 20)), Vouched, 9)
-		wantAnswer(t, "an old id", b.ask(1, ids(15, 25)), Suspect, 19, Span{0, 19})
+		wantAnswer(t, "an old id", b.ask(1, ids(15, 25)), Suspect, 19, Span{0, 15}, Span{16, 19})
 		wantAnswer(t, "another partition", b.ask(2, ids(0, 10)), Vouched, -1)
 		// A first append of only minted messages is not preceded by an Ask.
 		b.tell(3, b.l.append(3, 1000, nil))
@@ -331,7 +331,18 @@ func TestHugeSuspectsAreNotWorthNarrowing(t *testing.T) {
 		if a := b.ask(1, every(129)); a.Mode != Suspect || a.Verified != 11*blockIDsMax-1 || len(a.Suspects) != 350 || most < 350 {
 			t.Errorf("one id of 129: %s, %d, %d spans of %d", a.Mode, a.Verified, len(a.Suspects), most)
 		}
-		wantAnswer(t, "one of 127", b.ask(1, every(127)), Suspect, -1)
+		// A resend keeps its narrow spans, however much of the window they cover.
+		if a := b.ask(1, every(1)); a.Verified != 11*blockIDsMax-1 || len(a.Suspects) != 11*blockIDsMax/leafIDs {
+			t.Errorf("all ids: %d, %d spans", a.Verified, len(a.Suspects))
+		}
+		// IDs among minted messages have wide spans.
+		sparse := make([]Hash, 4*leafIDs*100)
+		for i := range 4 * leafIDs {
+			sparse[i*100] = id(i)
+		}
+		b.push(2, sparse)
+		wantAnswer(t, "half of the window", b.ask(2, []Hash{id(0), id(leafIDs)}), Suspect, 6399, Span{0, 1599}, Span{1600, 3199})
+		wantAnswer(t, "more than half", b.ask(2, []Hash{id(0), id(leafIDs), id(2 * leafIDs)}), Suspect, -1)
 	})
 }
 

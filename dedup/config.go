@@ -33,7 +33,7 @@ type Config struct {
 	AsksToEvict   int64 // lookups in its cooldown before a partition may evict idle ones; 4
 	VainIDsMax    int64 // limit on thinning: false-positive IDs SQL reads per ID looked up; 1024
 	FilterIDsMax  int   // largest target size of a filter, in IDs; 2 Mi
-	SuspectsShare int64 // search in full if the suspects exceed 1/SuspectsShare of the window; 2
+	SuspectsShare int64 // search in full if wide suspects exceed 1/SuspectsShare of the window; 2
 }
 
 func (c Config) withDefaults() Config {

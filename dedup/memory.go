@@ -316,7 +316,8 @@ func (m *memory) findSifted(keys []uint64, hits []hit) []hit {
 	return m.hot.find(keys, hits)
 }
 
-// mergeSpans sorts spans and joins those that overlap or touch.
+// mergeSpans sorts spans and joins those that overlap. Spans that only touch stay apart, because SQL compares
+// each ID with all others of its span.
 func mergeSpans(s []Span) []Span {
 	if len(s) < 2 {
 		return s
@@ -325,7 +326,7 @@ func mergeSpans(s []Span) []Span {
 	out := s[:1]
 	for _, sp := range s[1:] {
 		last := &out[len(out)-1]
-		if sp.From <= last.To+1 {
+		if sp.From <= last.To {
 			last.To = max(last.To, sp.To)
 			continue
 		}

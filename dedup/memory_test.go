@@ -187,7 +187,7 @@ func TestDatabaseClockIsNeverGuessedTooLate(t *testing.T) {
 func TestSpansAreMerged(t *testing.T) {
 	t.Parallel()
 	got := mergeSpans([]Span{{20, 29}, {5, 9}, {0, 3}, {30, 31}, {7, 8}, {5, 6}})
-	if want := []Span{{0, 3}, {5, 9}, {20, 31}}; !slices.Equal(got, want) {
+	if want := []Span{{0, 3}, {5, 9}, {20, 29}, {30, 31}}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }

@@ -256,7 +256,7 @@ func (c *appendColumns) addPart(p *Part) {
 }
 
 func (c *appendColumns) addSuspects(suspects []Suspect, segment int32) {
-	for _, sp := range suspects {
+	for _, sp := range disjoint(suspects) {
 		c.spanSegment = append(c.spanSegment, segment)
 		c.spanFrom = append(c.spanFrom, sp.From)
 		c.spanTo = append(c.spanTo, sp.To)
@@ -265,6 +265,21 @@ func (c *appendColumns) addSuspects(suspects []Suspect, segment int32) {
 		}
 		c.spanHits = append(c.spanHits, int32(len(c.spanIDs)))
 	}
+}
+
+// disjoint returns suspects if they ascend without overlap, as SQL requires, and otherwise one that covers them all.
+func disjoint(suspects []Suspect) []Suspect {
+	for i := 1; i < len(suspects); i++ {
+		if suspects[i].From > suspects[i-1].To {
+			continue
+		}
+		all := Suspect{From: suspects[0].From}
+		for _, s := range suspects {
+			all = Suspect{min(all.From, s.From), max(all.To, s.To), append(all.IDs, s.IDs...)}
+		}
+		return []Suspect{all}
+	}
+	return suspects
 }
 
 // readSegmentResults reads the rows of the statement append for segs. It decodes the binary columns itself,

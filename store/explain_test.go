@@ -437,6 +437,14 @@ func testPlans(t *testing.T, full bool) {
 				{"as_of", 0},
 			})
 		}},
+		{"timers_skip", func() error {
+			return w.bind("timers_skip", store.NamedArgs{
+				{"queue", "q"}, {"after", "epoch"}, {"after_key", ""}, {"partition", "0"}, {"record_key", nil}, {"limit", 1000},
+			})
+		}},
+		{"jobs_waiting", func() error {
+			return w.bind("jobs_waiting", store.NamedArgs{{"partition", first}, {"group", "g"}, {"from", 0}, {"before", 9}, {"span", 9}})
+		}},
 		{"timers_due", func() error {
 			return w.bind("timers_due", store.NamedArgs{
 				{"since_ms", 30_000},

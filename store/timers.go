@@ -222,7 +222,7 @@ func fireArgs(timers []FiringTimer, epoch int32, wait time.Duration) []any {
 			continue // the cached state belongs to another database epoch
 		}
 		known[i], verified[i], asOf = s.Known, s.Verified, max(asOf, s.AsOf)
-		for _, sp := range s.Suspects {
+		for _, sp := range disjoint(s.Suspects) {
 			spanSeg, spanFrom, spanTo = append(spanSeg, int32(i+1)), append(spanFrom, sp.From), append(spanTo, sp.To)
 		}
 	}

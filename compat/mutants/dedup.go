@@ -10,7 +10,7 @@ func init() {
 		duplicates = "append_duplicates.sql"
 		lookup     = "dedup_lookup.sql"
 		waits      = "append_waits.sql"
-		finished   = "message_finished.sql"
+		finished   = "messages_finished.sql"
 		everyPath  = "TestQueueScopeStoresAnIDOnce"
 		refused    = "TestRefusedWritesLeaveTheirIDsFree"
 		limits     = "TestQueueScopeKeepsTheLimits"
@@ -46,10 +46,10 @@ func init() {
 	add("a flush changes after a lost response", "TestLateAttemptCannotRepeat", writer+"held.go", "return !f.unknown || !released", "return !f.unknown || released")
 	add("an older broker is ignored", "TestTransactionalIDsRaise", "append_txn_check.sql", "x.feature_level >= 5", "true")
 
-	add("one group frees the id", groups, finished, "bool_and(", "bool_or(")
-	add("an id is free without a group", groups, finished, "p_offset < p_log_start);", "true);")
+	add("one group frees the id", groups, finished, "WHEN NOT u.finished THEN false", "WHEN u.finished THEN true")
+	add("an id is free without a group", groups, finished, "< p_log_start);", ">= 0);")
 	add("the lowest original decides", groups, duplicates, "THEN -f.off WHEN", "THEN f.off WHEN")
-	add("a purged job keeps its id", "TestIDOfAJobThatNoGroup", finished, "p_offset < p_log_start);", "false);")
+	add("a purged job keeps its id", "TestIDOfAJobThatNoGroup", finished, "< p_log_start);", "< 0);")
 
 	add("each original takes a read", "TestALargeResend", writer+"originals.go", "setNext(ids)", "setNext(ids[:1])\nbreak")
 

@@ -7,7 +7,7 @@ func init() {
 		register(mutant{name: "unfinished: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
 	}
 	const meaning, protocol = "TestOneMeaningOfUnfinished", "TestOnlyConsumingSets"
-	add("a deleted job frees its id", consume, meaning, "message_finished.sql", "RETURN COALESCE(", "RETURN p_offset < p_log_start OR COALESCE(")
+	add("a deleted job frees its id", consume, meaning, "messages_finished.sql", "WHEN u.off < g.lowest THEN", "WHEN u.off < GREATEST(g.lowest, p_log_start) THEN")
 	add("an earlier replay frees its id", consume, meaning, "append_duplicates.sql", "IF EXISTS (SELECT FROM unnest(v_latest)", "IF false AND EXISTS (SELECT FROM unnest(v_latest)")
 	add("a replay doubles an id", model, "TestIDsFollowTheModel/jobs", "replay_conflict.sql", "     LIMIT 1;", "     LIMIT 0;")
 	add("an appending replay checks without locks", consume, meaning, "transaction.sql", "NOT replay_admit(", "false AND NOT replay_admit(")

@@ -87,7 +87,7 @@ SELECT ARRAY(
 -- Locks: none. Indexes: queues_pkey, log_partitions_queue_id_number_key, log_txns_pkey, log_runs_pkey.
 SELECT p.id, p.name, p.start_offset, i.first, COALESCE(f.off, -1), f.created_at,
        CASE WHEN q.dedup_window_seconds > 0 AND f.until > clock_timestamp() AND n.end_offset - f.off < q.dedup_max_ids
-                 AND NOT (q.dedup_until_completed AND f.holder IS NULL AND message_finished(p.id, f.off, p.start_offset))
+                 AND NOT (q.dedup_until_completed AND f.holder IS NULL AND (messages_finished(p.id, ARRAY[f.off], p.start_offset))[1])
             THEN f.until END,
        f.holder IS NOT NULL
   FROM log_partitions p
@@ -109,7 +109,7 @@ SELECT p.id, p.name, p.start_offset, i.first, COALESCE(f.off, -1), f.created_at,
                 OR (SELECT true FROM log_txns x WHERE x.partition_id = p.id AND ($4::uuid = ANY (x.hashes) OR x.id_hi = ANY ($5::bigint[]))
                      ORDER BY x.end_offset LIMIT 1)
                 OR (SELECT true FROM log_runs x WHERE x.partition_id = p.id ORDER BY x.last_offset LIMIT 1))
-         ORDER BY (SELECT NOT message_finished(p.id, h.off, p.start_offset) FROM replayed_ids r
+         ORDER BY (SELECT NOT (messages_finished(p.id, ARRAY[h.off], p.start_offset))[1] FROM replayed_ids r
                     WHERE q.dedup_until_completed AND r.partition_id = p.id AND r.record_offset = h.off LIMIT 1) IS NOT TRUE,
                   CASE WHEN q.dedup_until_completed THEN h.off END DESC, until DESC, h.off DESC LIMIT 1
        ) f ON true

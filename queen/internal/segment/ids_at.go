@@ -23,7 +23,7 @@ func IDsAt(row store.SegmentRow, offsets []int64) ([]queentype.IDBase, error) {
 			ids[i] = h.idAt(offsets[i] - row.Base)
 		}
 	}
-	if row.InObject() {
+	if row.InObject() || !h.Transactional && int64(row.Records) == row.End-row.Base+1 { // the latter has lost no record
 		end := row.Base
 		for _, e := range h.Entries {
 			start := end + int64(e.Gap)

@@ -1,5 +1,5 @@
 -- append_claim is a step of append. It claims the ids of the segments from p_first on whose queues have
--- dedup_queue_wide. Each id's row of dedup_index stays locked until the commit. It points to the id's
+-- dedup_queue_wide. Each new id's row of dedup_index stays locked until the commit. It points to the id's
 -- offset in this append, unless it already points to an original: a stored message that makes the id a duplicate.
 --
 --   originals  those originals, or null
@@ -17,6 +17,7 @@ SET search_path FROM CURRENT
 AS $$
 DECLARE
     c_nil     CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
+    c_many    CONSTANT integer := 64;
     v_timeout CONSTANT text := current_setting('lock_timeout');
     -- One element per id:
     v_segment   integer[];
@@ -45,6 +46,15 @@ BEGIN
         INSERT INTO dedup_index (queue_id, hash, partition_id, record_offset, stored_at)
         SELECT * FROM unnest(v_queue, v_hash, v_partition, v_offset, v_stored) ORDER BY 1, 2;
     EXCEPTION WHEN unique_violation THEN
+        IF cardinality(v_hash) >= c_many THEN
+            -- An id that has an original is not stored, so a large resend need not lock it. Only the others go on.
+            WITH found AS MATERIALIZED (SELECT * FROM dedup_lookup(v_queue, v_hash, p_now))
+            SELECT (SELECT array_agg(ROW(v_segment[f.i], v_position[f.i], f.partition_id, f.record_offset, f.id_hi, f.id_lo, f.holder)::dedup_original) FROM found f),
+                   array_agg(v_segment[n.i]), array_agg(v_position[n.i]), array_agg(v_queue[n.i]), array_agg(v_hash[n.i]),
+                   array_agg(v_partition[n.i]), array_agg(v_offset[n.i]), array_agg(v_stored[n.i])
+              INTO originals, v_segment, v_position, v_queue, v_hash, v_partition, v_offset, v_stored
+              FROM (SELECT generate_subscripts(v_hash, 1) EXCEPT SELECT f.i FROM found f) n(i);
+        END IF;
         INSERT INTO dedup_index AS x (queue_id, hash, partition_id, record_offset, stored_at)
         SELECT DISTINCT ON (u.queue, u.hash) u.queue, u.hash, u.partition, u.off, u.stored
           FROM unnest(v_queue, v_hash, v_partition, v_offset, v_stored, v_segment) u(queue, hash, partition, off, stored, segment)
@@ -63,7 +73,7 @@ BEGIN
              WHERE n.i = n.first AND x.ctid = e.ctid
                AND (e.partition_id, e.record_offset, e.stored_at) <> (v_partition[n.i], v_offset[n.i], v_stored[n.i])
         )
-        SELECT (SELECT array_agg(ROW(v_segment[f.i], v_position[f.i], f.partition_id, f.record_offset, f.id_hi, f.id_lo, f.holder)::dedup_original) FROM found f),
+        SELECT originals || (SELECT array_agg(ROW(v_segment[f.i], v_position[f.i], f.partition_id, f.record_offset, f.id_hi, f.id_lo, f.holder)::dedup_original) FROM found f),
                (SELECT array_agg(DISTINCT v_segment[n.i]) FROM new n WHERE v_segment[n.i] <> v_segment[n.first])
           INTO originals, busy;
     END;

@@ -6,7 +6,7 @@
 -- this partition may have one in p_claimed, or earlier in the segment.
 --
 -- Locks: none; the caller holds the partition.
--- Indexes: log_txns_pkey and those of probe, record_holder, dedup_lookup and message_finished.
+-- Indexes: those of spans_probe, probe, record_holder, dedup_lookup and messages_finished.
 CREATE FUNCTION append_duplicates(
     p_partition  bigint,
     p_from       bigint,       -- at or below this offset, only the spans are searched
@@ -34,11 +34,11 @@ SET search_path FROM CURRENT
 AS $$
 DECLARE
     c_nil  CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
-    c_near CONSTANT integer := 1000;  -- a span's last row usually ends within this many offsets
     v_ids    uuid[] := p_ids;     -- nil once found
     v_lowest bigint := p_lowest;  -- of this round
-    v_depth  bigint := 1024;
+    v_depth  bigint := GREATEST(1024, 64 * cardinality(p_ids));
     v_latest dedup_original[];
+    v_several boolean;
 BEGIN
     IF p_completed THEN
         -- A recurring id has many finished copies. Leave out the offsets that all groups have passed.
@@ -49,60 +49,45 @@ BEGIN
             -- One slow job keeps that bound low. So begin at the end, and go further back only for the ids not found yet.
             v_lowest := GREATEST(p_lowest, p_next - v_depth);
         END IF;
-        -- The aggregates keep the order of d.
-        SELECT array_agg(d.i), array_agg(d.off), array_agg(CASE WHEN d.off >= p_log_start THEN d.hi ELSE 0 END),
-               array_agg(CASE WHEN d.off >= p_log_start THEN d.lo ELSE 0 END), CASE WHEN count(d.holder) > 0 THEN array_agg(d.holder) END
-          INTO dup_index, dup_offset, dup_hi, dup_lo, dup_holder
-          FROM (
-                SELECT DISTINCT ON (f.i, p_completed AND f.off >= p_next) f.*
-                  FROM (SELECT g.*, CASE WHEN g.off >= p_open_from OR g.off < p_last_abort
-                                         THEN record_holder(p_partition, g.off, p_open_from) END AS holder
-                          FROM (
-                        -- Search each span for its own ids only.
-                        SELECT h.i, t.base_offset + q.k - 1 AS off, t.id_hi AS hi, t.id_lo + q.k - 1 AS lo
-                          FROM unnest(p_span_segment, p_span_from, p_span_to, p_span_hits) WITH ORDINALITY u(seg, a, b, z, n)
-                         CROSS JOIN LATERAL (
-                                SELECT x.base_offset + x.skip AS base_offset, x.id_hi, x.id_lo + x.skip AS id_lo,
-                                       x.hashes[x.skip + 1 : LEAST(u.b, x.end_offset) - x.base_offset + 1] AS hashes,
-                                       x.ttls[x.skip + 1 : LEAST(u.b, x.end_offset) - x.base_offset + 1] AS ttls, x.created_at
-                                  FROM (
-                                        -- A span ends in the first row at or above its end. Try a near bound
-                                        -- first, because an index scan reads every matching entry of a page.
-                                        SELECT y.*, GREATEST(u.a - y.base_offset, 0)::integer AS skip FROM log_txns y
-                                         WHERE y.partition_id = p_partition AND y.end_offset >= GREATEST(u.a, v_lowest) AND y.end_offset <= p_from
-                                           AND y.end_offset <= COALESCE((
-                                                   SELECT z.end_offset FROM log_txns z
-                                                    WHERE z.partition_id = p_partition AND z.end_offset BETWEEN u.b AND u.b + c_near
-                                                    ORDER BY z.end_offset LIMIT 1), (
-                                                   SELECT z.end_offset FROM log_txns z
-                                                    WHERE z.partition_id = p_partition AND z.end_offset >= u.b
-                                                    ORDER BY z.end_offset LIMIT 1), p_from)
-                                           AND y.created_at >= p_since
-                                           AND y.end_offset - y.base_offset < 2147483647  -- a mirror's gap can be longer
-                                       ) x
-                                OFFSET 0  -- evaluate once
-                               ) t
-                         CROSS JOIN LATERAL unnest(p_span_ids[COALESCE(p_span_hits[u.n - 1], 0) + 1 : u.z]) h(i)
-                         CROSS JOIN LATERAL (
-                                SELECT CASE WHEN t.ttls IS NULL AND NOT p_completed THEN array_position(t.hashes, v_ids[h.i])
-                                       ELSE (SELECT CASE WHEN p_completed THEN max(a.k) ELSE min(a.k) END FROM unnest(array_positions(t.hashes, v_ids[h.i])) a(k)
-                                              WHERE t.ttls IS NULL OR t.ttls[a.k] = 0 OR t.created_at > p_now - t.ttls[a.k] * interval '1 millisecond')
-                                       END AS k
-                                OFFSET 0  -- evaluate once
-                               ) q
-                         WHERE p_spans AND u.seg = p_segment AND u.b >= v_lowest AND v_ids[h.i] <> c_nil AND q.k IS NOT NULL
-                        UNION ALL
-                        SELECT x.i, x.off, x.hi, x.lo
-                          FROM probe(p_partition, CASE WHEN p_completed THEN GREATEST(p_from, v_lowest - 1) ELSE p_from END,
-                                       p_next, p_now, p_since, v_ids, p_segment, p_uid_segment, p_uid_index, p_uid_hi, p_uid_lo) x
-                         WHERE p_probe
-                       ) g WHERE g.off >= v_lowest OFFSET 0) f
-                 WHERE f.holder IS DISTINCT FROM -1
-                 -- An original within the segment has an offset from p_next on, and is used only if no stored one qualifies.
-                 ORDER BY f.i, p_completed AND f.off >= p_next,
-                          CASE WHEN p_completed THEN -f.off WHEN f.holder IS NULL AND f.off < p_next THEN -1 ELSE f.off END, f.off
-               ) d;
+        IF p_spans THEN
+            SELECT x.*, NULL INTO dup_index, dup_offset, dup_hi, dup_lo, v_several, dup_holder
+              FROM spans_probe(p_partition, v_lowest, p_from, p_log_start, p_completed, p_now, p_since, v_ids, p_segment,
+                               p_span_segment, p_span_from, p_span_to, p_span_hits, p_span_ids) x;
+        END IF;
+        -- Those are the originals, unless an id may have other occurrences or belong to a transaction.
+        IF p_probe OR v_several OR p_open_from <= ANY (dup_offset) OR p_last_abort > ANY (dup_offset) THEN
+            -- The aggregates keep the order of d.
+            SELECT array_agg(d.i), array_agg(d.off), array_agg(CASE WHEN d.off >= p_log_start THEN d.hi ELSE 0 END),
+                   array_agg(CASE WHEN d.off >= p_log_start THEN d.lo ELSE 0 END), CASE WHEN count(d.holder) > 0 THEN array_agg(d.holder) END
+              INTO dup_index, dup_offset, dup_hi, dup_lo, dup_holder
+              FROM (
+                    SELECT DISTINCT ON (f.i, p_completed AND f.off >= p_next) f.*
+                      FROM (SELECT g.*, CASE WHEN g.off >= p_open_from OR g.off < p_last_abort
+                                             THEN record_holder(p_partition, g.off, p_open_from) END AS holder
+                              FROM (
+                            SELECT unnest(dup_index) AS i, unnest(dup_offset) AS off, unnest(dup_hi) AS hi, unnest(dup_lo) AS lo WHERE p_spans
+                            UNION ALL
+                            SELECT x.i, x.off, x.hi, x.lo
+                              FROM probe(p_partition, CASE WHEN p_completed THEN GREATEST(p_from, v_lowest - 1) ELSE p_from END,
+                                           p_next, p_now, p_since, v_ids, p_segment, p_uid_segment, p_uid_index, p_uid_hi, p_uid_lo) x
+                             WHERE p_probe
+                           ) g WHERE g.off >= v_lowest OFFSET 0) f
+                     WHERE f.holder IS DISTINCT FROM -1
+                     -- An original within the segment has an offset from p_next on, and is used only if no stored one qualifies.
+                     ORDER BY f.i, p_completed AND f.off >= p_next,
+                              CASE WHEN p_completed THEN -f.off WHEN f.holder IS NULL AND f.off < p_next THEN -1 ELSE f.off END, f.off
+                   ) d;
+        END IF;
+        IF NOT p_completed AND p_claimed IS NULL THEN
+            RETURN;
+        END IF;
         EXIT WHEN NOT p_completed;
+        IF v_latest IS NULL AND p_claimed IS NULL AND (v_lowest = p_lowest OR cardinality(dup_index) = cardinality(p_ids)) AND p_next > ALL (dup_offset) THEN
+            -- One round has found all there is. If that is all unfinished, the rest has nothing to add.
+            IF false = ALL (messages_finished(p_partition, dup_offset, p_log_start)) THEN
+                RETURN;
+            END IF;
+        END IF;
         v_latest := v_latest || ARRAY(SELECT ROW(p_segment, u.i, p_partition, u.off, u.hi, u.lo, u.holder)::dedup_original
                                         FROM unnest(dup_index, dup_offset, dup_hi, dup_lo, dup_holder) u(i, off, hi, lo, holder));
         EXIT WHEN v_lowest = p_lowest;
@@ -119,15 +104,18 @@ BEGIN
               FROM dedup_lookup(array_fill((SELECT p.queue_id FROM log_partitions p WHERE p.id = p_partition), ARRAY[cardinality(p_ids)]), p_ids, p_now, p_partition) f);
     END IF;
     IF cardinality(v_latest) > 0 OR p_claimed IS NOT NULL THEN
-        SELECT array_agg(d.i ORDER BY d.i), array_agg(d.off ORDER BY d.i), array_agg(d.hi ORDER BY d.i), array_agg(d.lo ORDER BY d.i),
-               array_agg(d.partition ORDER BY d.i), CASE WHEN count(d.holder) > 0 THEN array_agg(d.holder ORDER BY d.i) END
+        SELECT array_agg(d.i), array_agg(d.off), array_agg(d.hi), array_agg(d.lo),
+               array_agg(d.partition), CASE WHEN count(d.holder) > 0 THEN array_agg(d.holder) END
           INTO dup_index, dup_offset, dup_hi, dup_lo, dup_partition, dup_holder
           FROM (SELECT DISTINCT ON (f.i) f.*
                   FROM (SELECT p_segment, u.i, p_partition, u.off, u.hi, u.lo, u.holder
                           FROM unnest(dup_index, dup_offset, dup_hi, dup_lo, dup_holder) u(i, off, hi, lo, holder) WHERE NOT p_completed
                         UNION ALL
-                        SELECT * FROM unnest(v_latest) c
-                         WHERE CASE WHEN c.holder IS NULL THEN NOT message_finished(p_partition, c.record_offset, p_log_start) ELSE true END
+                        SELECT (c.original).*
+                          FROM (SELECT unnest(v_latest) AS original,
+                                       unnest(messages_finished(p_partition, ARRAY(SELECT (unnest(v_latest)).record_offset), p_log_start)) AS finished
+                                 WHERE cardinality(v_latest) > 0) c
+                         WHERE (c.original).holder IS NOT NULL OR NOT c.finished
                         UNION ALL
                         SELECT * FROM unnest(p_claimed) c WHERE c.segment = p_segment AND p_ids[c.position] <> c_nil
                        ) f(segment, i, partition, off, hi, lo, holder)

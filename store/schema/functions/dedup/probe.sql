@@ -27,6 +27,8 @@ AS $$
 #variable_conflict use_column
 DECLARE
     c_nil CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
+    c_many   CONSTANT integer := 256;
+    c_lookup CONSTANT integer := 32;  -- looking one id up in a run costs about as much as scanning this many hashes
     v_from bigint := p_from;
     v_runs record;
 BEGIN
@@ -34,6 +36,10 @@ BEGIN
     SELECT NULL::bigint AS covered, NULL::integer[] AS idx, NULL::bigint[] AS off, NULL::bigint[] AS hi, NULL::bigint[] AS lo
       INTO v_runs;
     PERFORM FROM log_runs r WHERE r.partition_id = p_partition AND r.last_offset > p_from LIMIT 1;
+    IF FOUND AND cardinality(p_hashes) >= GREATEST(c_many, (p_next - p_from) / c_lookup) THEN
+        -- For so many ids, the runs are cheaper than a scan only if the rows are small.
+        PERFORM FROM log_txns t WHERE t.partition_id = p_partition AND t.end_offset > p_from ORDER BY t.end_offset OFFSET cardinality(p_hashes) LIMIT 1;
+    END IF;
     IF FOUND THEN
         SELECT * INTO v_runs FROM runs_probe(p_partition, p_from, p_now, p_since, p_hashes);
         v_from := GREATEST(v_from, v_runs.covered);

@@ -21,24 +21,34 @@ AS $$
 #variable_conflict use_column
 DECLARE
     c_nil CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
+    v_rows    bigint[];  -- the end offsets of the rows that have any of the hashes
+    v_repeats boolean;
 BEGIN
-    RETURN QUERY
+    -- Most searches find nothing, so this one does not number the stored hashes, which would take as long again.
     WITH mine AS MATERIALIZED (
-        SELECT m.h, m.i::integer AS i FROM unnest(p_hashes) WITH ORDINALITY m(h, i) WHERE m.h <> c_nil
+        SELECT m.h, count(*) AS copies FROM unnest(p_hashes) m(h) WHERE m.h <> c_nil GROUP BY m.h
     )
-    SELECT mine.i, x.base_offset + q.k - 1, x.id_hi, x.id_lo + q.k - 1
-      FROM (SELECT unnest(t.hashes) AS h, t.hashes, t.ttls, t.base_offset, t.id_hi, t.id_lo, t.created_at
-              FROM log_txns t
+    SELECT array_agg(DISTINCT x.end_offset), EXISTS (SELECT FROM mine m WHERE m.copies > 1) INTO v_rows, v_repeats
+      FROM (SELECT unnest(t.hashes) AS h, t.end_offset FROM log_txns t
              WHERE t.partition_id = p_partition AND t.end_offset > p_above AND t.created_at >= p_since
             OFFSET 0  -- so that the hash table is built from mine, and not from the stored rows
            ) x
-      JOIN mine ON mine.h = x.h
-     -- Positions are computed only for matches. Numbering all elements would take as long as the search.
-     CROSS JOIN LATERAL unnest(array_positions(x.hashes, x.h)) q(k)
-     WHERE x.ttls IS NULL OR x.ttls[q.k] = 0 OR x.created_at > p_now - x.ttls[q.k] * interval '1 millisecond'
-    UNION ALL
-    SELECT m.i, p_next + m.first - 1, 0::bigint, 0::bigint
-      FROM (SELECT mine.i, min(mine.i) OVER (PARTITION BY mine.h) AS first FROM mine) m
-     WHERE m.i > m.first;
+      JOIN mine ON mine.h = x.h;
+    IF v_rows IS NOT NULL THEN
+        RETURN QUERY
+        SELECT m.i::integer, x.off, x.id_hi, x.id_lo + (x.off - x.base_offset)
+          FROM (SELECT unnest(t.hashes) AS h, unnest(t.ttls) AS ttl, generate_series(t.base_offset, t.base_offset + cardinality(t.hashes) - 1) AS off,
+                       t.base_offset, t.id_hi, t.id_lo, t.created_at
+                  FROM log_txns t WHERE t.partition_id = p_partition AND t.end_offset = ANY (v_rows)
+                OFFSET 0) x
+          JOIN unnest(p_hashes) WITH ORDINALITY m(h, i) ON m.h = x.h AND m.h <> c_nil
+         WHERE x.ttl IS NULL OR x.ttl = 0 OR x.created_at > p_now - x.ttl * interval '1 millisecond';
+    END IF;
+    IF v_repeats THEN
+        RETURN QUERY
+        SELECT m.i::integer, p_next + m.first - 1, 0::bigint, 0::bigint
+          FROM (SELECT u.i, min(u.i) OVER (PARTITION BY u.h) AS first FROM unnest(p_hashes) WITH ORDINALITY u(h, i) WHERE u.h <> c_nil) m
+         WHERE m.i > m.first;
+    END IF;
 END
 $$;

@@ -3,8 +3,8 @@
 -- covered is the last offset of the runs, or -1 if none ends above p_from. The arrays have one element per hit: idx is the
 -- position in the segment (from 1), off the offset of an unexpired occurrence above p_from, and hi and lo its message id.
 --
--- A run has only 32 bits of each hash, so each hit is confirmed in log_txns, by hash and creation time. The search is one
--- statement, so that it sees a concurrent merge of runs either completely or not at all.
+-- A run has only 32 bits of each hash, so each hit is confirmed in log_txns, by hash and creation time. The runs are read in
+-- one statement, so that it sees a concurrent merge of runs either completely or not at all.
 --
 -- Locks: none; an append holds the partition. Indexes: log_runs_pkey, log_run_blocks_pkey, log_txns_pkey.
 CREATE FUNCTION runs_probe(
@@ -27,16 +27,21 @@ SET enable_nestloop = on
 AS $$
 DECLARE
     c_nil CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
+    -- The hits, by ascending offset.
+    v_positions integer[];
+    v_offsets   bigint[];
 BEGIN
     WITH runs AS MATERIALIZED (
         SELECT r.first_offset, r.last_offset, r.blocks FROM log_runs r
          WHERE r.partition_id = p_partition AND r.last_offset > p_from
     ), asked AS MATERIALIZED (
-        SELECT u.h, u.i::integer AS i, ('x' || left(u.h::text, 8))::bit(32)::integer::bigint AS key
+        SELECT u.i::integer AS i, ('x' || left(u.h::text, 8))::bit(32)::integer::bigint AS key
           FROM unnest(p_hashes) WITH ORDINALITY u(h, i)
          WHERE u.h <> c_nil
     ), places AS (
-        SELECT m.h, m.i, r.first_offset + (u.e & 4294967295) AS off
+        -- width_bucket does a binary search for the last entry that is not greater.
+        SELECT m.i, r.first_offset + (unnest(b.entries[CASE WHEN m.key = -2147483648 THEN 1 ELSE width_bucket((m.key << 32) - 1, b.entries) + 1 END
+                                                       : width_bucket((m.key << 32) + 4294967295, b.entries)]) & 4294967295) AS off
           FROM asked m
          CROSS JOIN runs r
          CROSS JOIN LATERAL (
@@ -45,25 +50,18 @@ BEGIN
                    AND b.block = (((m.key + 2147483648) * r.blocks) >> 32)::integer
                  LIMIT 1  -- the key is unique; this keeps the planner from flattening the subquery
                ) b
-         CROSS JOIN LATERAL unnest(b.entries) u(e)
-            -- width_bucket does a binary search for the last entry whose key is not greater.
-         WHERE b.entries[width_bucket((m.key << 32) + 4294967295, b.entries)] >> 32 = m.key AND u.e >> 32 = m.key
-    ), hits AS (
-        SELECT p.i, p.off, t.id_hi, t.id_lo + (p.off - t.base_offset) AS id_lo
-          FROM places p
-         CROSS JOIN LATERAL (
-                SELECT x.* FROM log_txns x
-                 WHERE x.partition_id = p_partition AND x.end_offset >= p.off
-                 ORDER BY x.end_offset LIMIT 1
-               ) t
-         WHERE p.off > p_from AND t.base_offset <= p.off AND t.created_at >= p_since
-           AND t.hashes[(p.off - t.base_offset + 1)::integer] = p.h
-           AND (t.ttls IS NULL OR t.ttls[(p.off - t.base_offset + 1)::integer] = 0
-                OR t.created_at > p_now - t.ttls[(p.off - t.base_offset + 1)::integer] * interval '1 millisecond')
+         WHERE b.entries[width_bucket((m.key << 32) + 4294967295, b.entries)] >> 32 = m.key
     )
-    SELECT (SELECT COALESCE(max(r.last_offset), -1) FROM runs r),
-           array_agg(h.i), array_agg(h.off), array_agg(h.id_hi), array_agg(h.id_lo)
-      INTO covered, idx, off, hi, lo
-      FROM hits h;
+    SELECT (SELECT COALESCE(max(r.last_offset), -1) FROM runs r), array_agg(p.i), array_agg(p.off) INTO covered, v_positions, v_offsets
+      FROM (SELECT * FROM places x WHERE x.off > p_from ORDER BY x.off) p;
+    IF v_offsets IS NULL THEN
+        RETURN;
+    END IF;
+    SELECT array_agg(v_positions[t.n]), array_agg(v_offsets[t.n]), array_agg(t.id_hi), array_agg(t.id_lo + h.k - 1) INTO idx, off, hi, lo
+      FROM (SELECT r.*, generate_series(r.first_range, r.last_range) AS n FROM ranges_rows(p_partition, v_offsets, v_offsets) r
+             WHERE r.created_at >= p_since) t
+     CROSS JOIN LATERAL (SELECT (v_offsets[t.n] - t.base_offset + 1)::integer AS k) h
+     WHERE t.hashes[h.k] = p_hashes[v_positions[t.n]]
+       AND (t.ttls IS NULL OR t.ttls[h.k] = 0 OR t.created_at > p_now - t.ttls[h.k] * interval '1 millisecond');
 END
 $$;

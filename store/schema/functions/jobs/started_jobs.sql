@@ -77,7 +77,7 @@ BEGIN
       FROM ((SELECT x.* FROM share_retries x
               WHERE v_only IS NULL AND x.partition_id = p_partition AND x.group_name = p_group
                 -- A replay below the log start counts as begun, because no read of the log would find it.
-                AND x.record_offset < CASE WHEN p_state IS NULL THEN 9223372036854775807 ELSE v_start END AND (p_state IS NULL OR NOT x.started)
+                AND x.record_offset < CASE WHEN p_state IS NULL THEN 9223372036854775807 ELSE v_start END
                 AND x.record_offset >= GREATEST(p_from, s.retry_from) AND (x.record_offset >= v_start OR x.dead_segment IS NOT NULL)
               ORDER BY x.record_offset LIMIT p_limit)
              UNION ALL
@@ -86,7 +86,8 @@ BEGIN
                     SELECT x.* FROM share_retries x
                      WHERE x.started AND x.partition_id = p_partition AND x.group_name = p_group
                        AND x.held BETWEEN h.held AND h.held  -- a range and an order, so that the plan uses its index
-                       AND x.record_offset >= GREATEST(p_from, s.retry_from) AND (x.record_offset >= v_start OR x.dead_segment IS NOT NULL)
+                       AND x.record_offset >= GREATEST(p_from, s.retry_from)
+                       AND (x.record_offset >= v_start OR x.dead_segment IS NOT NULL AND p_state <> 'begun')
                      ORDER BY x.held, x.record_offset LIMIT p_limit) y
              WHERE p_state IN (h.state, 'begun')) r
      WHERE s.retries > 0

@@ -66,7 +66,7 @@ CREATE FUNCTION append(
     p_uid_index    integer[],
     p_uid_hi       bigint[],
     p_uid_lo       bigint[],
-    -- Offset ranges below p_verified that may hold some of the ids:
+    -- Offset ranges below p_verified that may hold some of the ids. They ascend by segment and offset, and are disjoint:
     p_span_segment integer[],
     p_span_from    bigint[],
     p_span_to      bigint[],

@@ -34,6 +34,7 @@ var resends = []resend{
 	{name: "cache-off", cacheOff: true},
 	{name: "cache-off-shuffled", cacheOff: true, shuffled: true},
 	{name: "queue-scope", options: queueWide},
+	{name: "queue-scope-partial", options: queueWide, partial: true},
 	{name: "until-completed", options: untilCompleted},
 	{name: "compacted", options: func(o *queen.QueueOptions) { o.CleanupCompact = true }},
 }
@@ -115,6 +116,19 @@ func idSender(t testing.TB, e *enginetest.Broker, topic string, kafka bool, ids 
 		for _, send := range requests {
 			send()
 		}
+	}
+}
+
+//tier:gate
+func TestEachKindOfLargeResendFindsItsOriginals(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	for _, r := range resends {
+		t.Run(r.name, func(t *testing.T) {
+			for _, kafka := range []bool{true, false} {
+				r.run(t, db, kafka, 6000, func(_ bool, send func()) { send() })
+			}
+		})
 	}
 }
 
