@@ -523,6 +523,13 @@ func testPlans(t *testing.T, full bool) {
 			exec(t, pool, `UPDATE log_txns SET created_at = created_at - interval '1 day' WHERE partition_id = $1 AND end_offset < 5`, first)
 			return w.query("txns_purge", first, 500, 1<<20, 900, 86400)
 		}},
+		{"duplicates", func() error { // in a span, in a run and in a row above it
+			ids := []uuid.UUID{{15: 1}}
+			exec(t, pool, `INSERT INTO log_txns SELECT $1, n, n, now(), 0, 0, 0, $2 FROM generate_series(9000, 9002) n`, p[5], ids)
+			exec(t, pool, `SELECT run_write($1, 9000, '{}', 9001, 9001, 0, 1, '{0}', '{1}')`, p[5])
+			return w.exec(`SELECT append_duplicates($1, 9000, 9003, 0, 0, NULL, NULL, true, now(), '-infinity', $2, 1, true, true,
+				NULL, NULL, NULL, NULL, NULL, '{1}', '{9000}', '{9000}', '{1}', '{1}'), messages_finished($1, '{9000}', 0)`, p[5], ids)
+		}},
 		{"deleted_sweep", func() error {
 			exec(t, pool, `UPDATE queues SET deleted_at = now()`)
 			// The first call deletes only the share state.

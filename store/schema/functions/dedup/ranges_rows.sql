@@ -2,7 +2,7 @@
 -- both p_from and p_to ascend. A row overlaps those at the positions (from 1) first_range to last_range.
 --
 -- It finds and reads each row once, however many ranges it has. The arrays of a large row are stored out of line, where
--- each use would read them again.
+-- each use would read them again. Appending null reads them here, and is much faster than a slice.
 --
 -- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
 --
@@ -26,7 +26,7 @@ AS $$
          WHERE s.high < p_to[cardinality(p_to)]
     )
     SELECT t.* FROM steps s
-     CROSS JOIN LATERAL (SELECT y.base_offset, y.end_offset, y.created_at, y.id_hi, y.id_lo, y.hashes[:], y.ttls[:],
+     CROSS JOIN LATERAL (SELECT y.base_offset, y.end_offset, y.created_at, y.id_hi, y.id_lo, y.hashes || NULL::uuid[], y.ttls || NULL::bigint[],
                                 width_bucket(y.base_offset - 1, p_to) + 1, width_bucket(y.end_offset, p_from)
                            FROM log_txns y
                           WHERE y.partition_id = p_partition AND y.end_offset BETWEEN s.low AND s.high
