@@ -134,7 +134,7 @@ func TestLoserOfADeadlockCanLearnOfItAtItsCommit(t *testing.T) {
 		}
 		young.end(abort)
 		young.sendIDs(queen.ErrIDHeld, 1, "z")
-		old.sendIDs(nil, other, "y").end(commit)
+		old.sendIDs(nil, 0, "y").end(commit)
 		bystander.end(abort)
 		young.sendIDs(nil, 1, "z", "c").sendIDs(nil, 0, "y", "a", "x", "b").end(commit)
 		equal(q.t, "messages", q.stored(), "x y a b z c")
