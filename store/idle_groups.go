@@ -11,10 +11,10 @@ import (
 )
 
 var (
-	idleQueuesSQL      = statement("idle_queues")
-	idleKafkaGroupsSQL = statement("idle_kafka_groups")
-	idleSegmentsSQL    = statement("idle_segments")
-	idleGroupsSQL      = statement("idle_groups")
+	idleQueuesSQL   = statement("idle_queues")
+	idleAwaitedSQL  = statement("idle_awaited_groups")
+	idleSegmentsSQL = statement("idle_segments")
+	idleGroupsSQL   = statement("idle_groups")
 )
 
 const (
@@ -33,7 +33,7 @@ type IdleGroup struct {
 	Group, Queue string        // an empty Group is the default group
 	Idle         time.Duration // how long it has left due messages alone
 	Kept         int64         // the offsets from its position to that of the furthest group
-	Reads        bool          // it has a subscription or an offset, and is not only a name in RetentionGroups
+	Reads        bool          // it has a subscription or an offset, and is not only a name in RetentionGroups or a job queue's missing workers
 
 	// The options of the queue. An empty name is the default group.
 	DeleteCompleted bool
@@ -120,16 +120,13 @@ func (q *consumedQueue) hasOldMessages(query rowScanner) (old bool, err error) {
 	return old, err
 }
 
-// kafkaGroups returns the Kafka consumer groups for which deleteCompleted waits without an offset, each
-// with the partition id above which it does.
-func (q *consumedQueue) kafkaGroups(query rowScanner) (names []string, above []int64, _ error) {
-	if !q.deleteCompleted {
-		return nil, nil, nil
-	}
+// awaitedGroups returns the workers and Kafka consumer groups for which retention waits without an offset, each
+// with the partition id above which it does. The default group may stand for workers that have yet to arrive.
+func (q *consumedQueue) awaitedGroups(query rowScanner) (names []string, above []int64, _ error) {
 	err := query(func(row pgx.CollectableRow) error {
 		names, above = append(names, ""), append(above, 0)
 		return row.Scan(&names[len(names)-1], &above[len(above)-1])
-	}, idleKafkaGroupsSQL, q.id)
+	}, idleAwaitedSQL, q.id, q.deleteCompleted)
 	return names, above, err
 }
 
@@ -144,11 +141,11 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 	if !old || err != nil {
 		return nil, err
 	}
-	kafka, above, err := q.kafkaGroups(query)
+	awaited, above, err := q.awaitedGroups(query)
 	if err != nil {
 		return nil, err
 	}
-	names, above := append(slices.Clip(q.retentionGroups), kafka...), append(make([]int64, len(q.retentionGroups)), above...)
+	names, above := append(slices.Clip(q.retentionGroups), awaited...), append(make([]int64, len(q.retentionGroups)), above...)
 	groups := map[string]*groupActivity{}
 	add := func(row pgx.CollectableRow) error {
 		var name string
@@ -158,7 +155,7 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 			return err
 		}
 		if groups[name] == nil {
-			groups[name] = &groupActivity{reads: slices.Contains(kafka, name), inactiveMs: math.MaxInt64}
+			groups[name] = &groupActivity{reads: slices.Contains(awaited, name) && shownGroup(name) != "", inactiveMs: math.MaxInt64}
 		}
 		g := groups[name]
 		g.reads, g.kept, g.waitingMs = g.reads || step.reads, g.kept+step.kept, max(g.waitingMs, step.waitingMs)

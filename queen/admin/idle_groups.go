@@ -22,6 +22,10 @@ func ExplainIdleGroup(g *queen.IdleGroup, all []queen.IdleGroup) (problem, fix, 
 	if g.Kept == 1 {
 		kept = "keeps 1 message that another group has finished"
 	}
+	if !g.Reads && !slices.Contains(g.RetentionGroups, g.Group) {
+		return fmt.Sprintf("the job queue %q has no workers yet, and so %s", g.Queue, kept), "start its workers. If only Kafka consumer groups will read it, run:",
+			model.SetOptionsCommand(g.Queue, "order=partition", "maxDeliveries=0")
+	}
 	if g.Reads {
 		idle := strings.TrimSuffix(g.Idle.Truncate(time.Minute).String(), "0s")
 		problem = fmt.Sprintf("group %q has not read queue %q for %s, and so %s", name, g.Queue, idle, kept)
@@ -73,7 +77,7 @@ func releaseCommands(g *queen.IdleGroup, others []queen.IdleGroup) string {
 		}
 		commands = append(commands, model.SetOptionsCommand(g.Queue, options...))
 	}
-	if g.Reads && waitsForReaders {
+	if g.Reads && (waitsForReaders || commands == nil) {
 		commands = append(commands, model.DeleteGroupCommand(g.Group, g.Queue))
 	}
 	return strings.Join(commands, " && ")

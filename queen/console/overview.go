@@ -99,7 +99,7 @@ func (r *request) totals(ctx context.Context) (*clusterTotals, error) {
 	return t, nil
 }
 
-// addFailing puts the groups with held jobs first, because those jobs wait for a person.
+// addFailing puts the groups with held or expired jobs first, because those need a person.
 func (r *request) addFailing(t *clusterTotals, all []private.FailingJobs) {
 	var visible []private.FailingJobs
 	for _, f := range all {
@@ -108,7 +108,7 @@ func (r *request) addFailing(t *clusterTotals, all []private.FailingJobs) {
 			visible = append(visible, f)
 		}
 	}
-	slices.SortStableFunc(visible, func(a, b private.FailingJobs) int { return first(a.Held > 0, b.Held > 0) })
+	slices.SortStableFunc(visible, func(a, b private.FailingJobs) int { return first(a.Held+a.Expired > 0, b.Held+b.Expired > 0) })
 	t.Failing = visible[:min(len(visible), overviewRows)]
 	t.MoreFailing = len(visible) - len(t.Failing)
 }

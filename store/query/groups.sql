@@ -224,9 +224,9 @@ SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, count
  ORDER BY c.partitions, q.name
  LIMIT $1
 
--- name: idle_kafka_groups
--- The call of kafka_groups.
-SELECT group_name, last_partition FROM kafka_groups($1)
+-- name: idle_awaited_groups
+-- The call of awaited_workers, and of kafka_groups if $2, the queue's delete_completed, is set.
+SELECT w, 0::bigint FROM awaited_workers($1) w UNION ALL SELECT group_name, last_partition FROM kafka_groups($1) WHERE $2
 
 -- name: idle_segments
 -- Whether queue $1 stores a segment that is at least $4 milliseconds old, in the partitions numbered
@@ -283,6 +283,11 @@ SELECT m.group_name, bool_or(m.reads), COALESCE(sum(m.behind) FILTER (WHERE m.ke
 -- The queues and groups that keep order by key. Locks: none. Index: subscriptions_key_order.
 -- Engine: read on the admin pool, to list groups.
 SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.key_order AND b.queue_id > 0 ORDER BY b.queue_id, b.group_name
+
+-- name: groups_without_consumer
+-- The groups of the given queues that only a seek has created, and that have cursors. Locks: none. Index: subscriptions_pkey.
+-- Engine: read on the admin pool, to list groups.
+SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.protocol = 'none' AND b.kind = 'ordered' AND b.queue_id = ANY (@queues::bigint[])
 
 -- name: group_convert
 -- The call of group_convert.

@@ -22,9 +22,12 @@ SELECT u.o, j.state, COALESCE(j.deliveries, 0), COALESCE(j.failures, 0), COALESC
  ORDER BY u.i
 
 -- name: job_outcome
--- How a finished job has ended. Index: job_outcomes_pkey.
+-- How a finished job has ended. Indexes: the primary keys.
 -- Engine: read on the admin pool, to read jobs.
-SELECT COALESCE((SELECT o.outcome FROM job_outcomes o WHERE o.partition_id = @partition AND o.record_offset = @offset AND o.group_name = @group), 'completed')
+SELECT COALESCE((SELECT o.outcome FROM job_outcomes o WHERE o.partition_id = @partition AND o.record_offset = @offset AND o.group_name = @group),
+                (SELECT CASE WHEN r.first_offset <= @offset AND (r.unfinished[array_position(r.groups, @group)] @> @offset::bigint) IS NOT FALSE THEN r.outcome END
+                   FROM log_removals r WHERE r.partition_id = @partition AND r.next_offset > @offset ORDER BY r.next_offset LIMIT 1),
+                'completed')
 
 -- name: jobs_started
 -- Up to $6 rows of started_jobs for group $2 in queue $1 and the state $3, from offset $5 of partition $4
@@ -103,6 +106,12 @@ SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
 -- The number of held jobs by queue and group. Indexes: those of held_jobs.
 -- Engine: read on the admin pool, to count held jobs.
 SELECT j.queue_id AS queue, j.group_name AS group, count(*) AS jobs FROM held_jobs() j WHERE j.stored GROUP BY j.queue_id, j.group_name
+
+-- name: jobs_expired
+-- By queue and group, the number of unfinished jobs that retention has deleted in the last hour. Index: expired_jobs_pkey.
+-- Engine: read on the admin pool, to count expired jobs.
+SELECT e.queue_id AS queue, e.group_name AS group, sum(e.jobs)::bigint AS jobs FROM expired_jobs e WHERE e.minute >= now() - interval '1 hour'
+ GROUP BY e.queue_id, e.group_name
 
 -- name: jobs_unsure
 -- Up to @limit jobs after the given one that are held, or that delay their key for long, and whose messages may be gone:

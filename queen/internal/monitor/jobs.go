@@ -14,15 +14,18 @@ import (
 	"queenmq/store"
 )
 
-type heldCount struct {
+type jobCount struct {
 	Queue int64
 	Group string
 	Jobs  int64
 }
 
-var heldJobs = store.Query[struct{}, heldCount]("jobs_held")
+var (
+	heldJobs    = store.Query[struct{}, jobCount]("jobs_held")
+	expiredJobs = store.Query[struct{}, jobCount]("jobs_expired")
+)
 
-// readFailing counts the failing and held jobs of the groups in a report.
+// readFailing counts the failing, held and expired jobs of the groups in a report.
 func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]private.FailingJobs, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
@@ -34,6 +37,10 @@ func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]
 	if err != nil {
 		return nil, dbcall.Wrap("count held jobs", err)
 	}
+	expired, err := expiredJobs(ctx, svc.cfg.DB, struct{}{})
+	if err != nil {
+		return nil, dbcall.Wrap("count expired jobs", err)
+	}
 	counts := make(map[store.GroupQueue]private.FailingJobs, len(failing))
 	for _, f := range failing {
 		counts[f.GroupQueue] = private.FailingJobs{Jobs: f.Jobs, FailuresMax: f.FailuresMax}
@@ -42,6 +49,12 @@ func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]
 		key := store.GroupQueue{Queue: h.Queue, Group: h.Group}
 		f := counts[key]
 		f.Held = h.Jobs
+		counts[key] = f
+	}
+	for _, e := range expired {
+		key := store.GroupQueue{Queue: e.Queue, Group: e.Group}
+		f := counts[key]
+		f.Expired = e.Jobs
 		counts[key] = f
 	}
 	names := make(map[int64]string, len(usage.Queues))
@@ -61,8 +74,8 @@ func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]
 	return groups, nil
 }
 
-// addJobs adds the series of the groups that are paused or have held or failing jobs. Each kind may use a quarter
-// of limit, and the jobs that have failed most often come first.
+// addJobs adds the series of the groups that are paused or have held, expired or failing jobs. A quarter of limit
+// is for pauses, one for held and expired jobs, and one for failing jobs, and the jobs that have failed most often come first.
 func (s *topicSample) addJobs(limit int) (series, omitted int) {
 	var paused, held, failing []prometheus.Metric
 	for _, g := range s.usage.Groups {
@@ -74,6 +87,9 @@ func (s *topicSample) addJobs(limit int) (series, omitted int) {
 		label := groupLabel(f.Group)
 		if f.Held > 0 {
 			held = append(held, groupHeldJobs.with(float64(f.Held), label, f.Queue))
+		}
+		if f.Expired > 0 {
+			held = append(held, groupExpiredJobs.with(float64(f.Expired), label, f.Queue))
 		}
 		if f.Jobs > 0 {
 			failing = append(failing, groupFailingJobs.with(float64(f.Jobs), label, f.Queue), groupFailuresMax.with(float64(f.FailuresMax), label, f.Queue))

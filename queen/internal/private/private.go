@@ -95,6 +95,7 @@ type FailingJobs struct {
 	GroupQueue
 	Jobs        int64
 	Held        int64 // also counted in Jobs, unless they were held without a failure
+	Expired     int64 // deleted unfinished in the last hour; not counted in Jobs
 	FailuresMax int   // of one job
 }
 

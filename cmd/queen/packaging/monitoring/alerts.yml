@@ -120,7 +120,16 @@ groups:
           severity: warning
         annotations:
           summary: "Group {{ $labels.consumergroup }} holds {{ $value }} jobs in {{ $labels.topic }} after their last failure"
-          description: "Their keys or partitions wait. A held job also keeps its partition's later messages from retention by consumption, so the disk fills. Retention by age or size still deletes it. See the errors with queen job list TOPIC --group GROUP --state held, then run queen job retry or queen job cancel."
+          description: "Their keys or partitions wait. A held job also keeps its partition's later messages from retention by consumption, so the disk fills. Retention by age or size makes it a dead letter, and deletes the jobs behind it. See the errors with queen job list TOPIC --group GROUP --state held. Then run queen job retry or queen job cancel, with an id or with --all-held."
+
+      - alert: QueenJobsExpired
+        expr: max by (job, consumergroup, topic) (queen_consumergroup_expired_jobs) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "In the last hour, retention has deleted {{ $value }} jobs in {{ $labels.topic }} that group {{ $labels.consumergroup }} had not finished"
+          description: "They will not run. Raise retentionSeconds or retentionBytes with queen queue set, and see why the group is behind with queen group get. If it no longer reads this topic, delete it there with queen group delete GROUP --queue TOPIC."
 
       - alert: QueenDeadLetters
         expr: max by (job, topic) (queen_topic_dead_letters) > 0

@@ -168,7 +168,7 @@ func TestMetricsShowFailingJobsAndPausedGroups(t *testing.T) {
 }
 
 //tier:gate
-func TestMetricsShowHeldJobs(t *testing.T) {
+func TestMetricsShowHeldAndExpiredJobs(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	e := enginetest.OpenStoredLog(t, db)
@@ -179,4 +179,10 @@ func TestMetricsShowHeldJobs(t *testing.T) {
 	}
 	got, _ := scrape(t, db, 0, func(*enginetest.Broker) {})
 	got.want(t, samples{"queen_consumergroup_held_jobs partition held": 3, "queen_consumergroup_held_jobs key held": 2})
+
+	q := topic{StoredLog: e, name: "held"}
+	q.outliveRetention()
+	q.Want(q.logStart(), 3)
+	got, _ = scrape(t, db, 0, func(*enginetest.Broker) {})
+	got.want(t, samples{"queen_consumergroup_expired_jobs key held": 1, "queen_topic_dead_letters held": 5})
 }

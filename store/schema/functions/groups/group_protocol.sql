@@ -1,5 +1,5 @@
 -- group_protocol returns the protocol by which a group consumes a queue. Only consuming changes it:
---   http   it has popped, or has record locks: the broker decides what it gets
+--   http   it has popped, or is a share group: the broker decides what it gets
 --   kafka  Kafka consumers decide what they read. Such a group needs no subscription
 --   none   it is unknown, or only a seek has created it. It counts as an HTTP group until a consumer arrives
 --

@@ -4,8 +4,8 @@
 -- of the partitions.
 --
 -- A group that is new to the queue is subscribed to all its messages, even if no partition is
--- given. It gets the kind that the queue's options name. On a Kafka topic a named group is ordered,
--- because Kafka consumers may be about to use it. A seek never decides a group's protocol.
+-- given. It gets the kind that the queue's options name. On a Kafka topic a named group has cursors until its first
+-- pop (see subscribe), because Kafka consumers may be about to use it. A seek never decides a group's protocol.
 -- The call fails with QG001 for a share group that is new to the queue.
 --
 -- An offset below the log start is raised to it, and retention by consumption then keeps everything
@@ -51,7 +51,7 @@ BEGIN
                 RAISE EXCEPTION 'group % is a share group', p_group USING ERRCODE = 'QG001';
             END IF;
             UPDATE subscriptions b SET protocol = 'none'
-             WHERE b.queue_id = v_queue.id AND b.group_name = p_group AND b.kind = 'ordered' AND p_group <> c_default_group;
+             WHERE b.queue_id = v_queue.id AND b.group_name = p_group AND p_group <> c_default_group;
         END IF;
     END IF;
 

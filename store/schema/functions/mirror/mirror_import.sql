@@ -143,6 +143,7 @@ BEGIN
             END IF;
             IF p_start[k.i] > log_start THEN
                 log_start := p_start[k.i];
+                PERFORM removal_record(k.id, log_start, 'expired', p_counted => false);
                 UPDATE log_partitions p SET start_offset = log_start WHERE p.id = k.id;
             END IF;
             IF p_source_epoch[k.i] NOT IN (-1, k.source_epoch) THEN

@@ -1,7 +1,7 @@
 -- log_start_raise raises a partition's log start to p_start, but not beyond the log's end. It never lowers it, and leaves the
 -- deletion of segments to segments_purge. It returns the log start afterwards, or null if the partition does not exist.
 --
--- Locks: the partition's row. Indexes: log_partitions_pkey, log_txns_pkey.
+-- Locks: the partition's row. Indexes: the primary keys.
 CREATE FUNCTION log_start_raise(p_partition bigint, p_start bigint) RETURNS bigint
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -14,6 +14,7 @@ BEGIN
     SELECT COALESCE(max(end_offset) + 1, 0) INTO v_end FROM log_txns WHERE partition_id = p_partition;
     IF v_start < LEAST(p_start, v_end) THEN
         v_start := LEAST(p_start, v_end);
+        PERFORM removal_record(p_partition, v_start, 'purged', p_counted => false);
         UPDATE log_partitions SET start_offset = v_start WHERE id = p_partition;
     END IF;
     RETURN v_start;

@@ -11,11 +11,12 @@
 --   next_at      when time alone may make more of this due, or null. It has passed if a record is dated later
 --                than it was stored, or is in an open transaction
 --   consumable   it has messages that may be deleted once groups complete them
+--   finished     every group has finished the messages below log_start. It is known only with delete_completed
 --
 -- By consumption, a segment may be deleted once all retention_groups have completed it. A group
 -- without an offset keeps everything. delete_completed adds every group that has a subscription to the
 -- queue or a cursor in the partition, and those of kafka_groups that are older than the partition. It
--- places a group without an offset where it would start.
+-- places a group without an offset where it would start. Both options also wait for the groups of awaited_workers.
 -- Time, size and consumption apply only if cleanup.policy includes delete, and not to a mirror. Only
 -- segments that lie wholly below the last stable offset are deleted.
 --
@@ -26,7 +27,7 @@
 CREATE FUNCTION retention_due(p_partitions bigint[], p_segments integer, p_keep_seconds integer)
 RETURNS TABLE (
     partition_id bigint, queue_id bigint, log_start bigint, last_bytes bigint, old_ids boolean, quiet boolean, idle boolean,
-    next_at timestamptz, consumable boolean
+    next_at timestamptz, consumable boolean, finished boolean
 )
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -41,7 +42,8 @@ BEGIN
            COALESCE(t.created_at + q.keep < v_now, false), COALESCE(n.created_at + q.keep < v_now, false), COALESCE(i.idle_at <= v_now, false),
            LEAST(f.created_at + q.retention,
                  t.created_at + q.keep, i.idle_at),
-           COALESCE(f.end_offset IS NOT NULL AND q.deletes AND (q.retention_groups <> '{}' OR q.delete_completed), false)
+           COALESCE(f.end_offset IS NOT NULL AND q.deletes AND (q.retention_groups <> '{}' OR q.delete_completed), false),
+           COALESCE(q.delete_completed AND g.end_offset < d.next_start, false)
       FROM unnest(p_partitions) u(id)
      CROSS JOIN LATERAL (SELECT x.id, x.queue_id, x.start_offset, x.txns_start FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
       LEFT JOIN LATERAL (
@@ -73,6 +75,10 @@ BEGIN
             SELECT m.position AS next_start
               FROM (SELECT min(c.lowest) AS position
                       FROM (SELECT unnest(q.retention_groups)
+                            UNION ALL
+                            SELECT w FROM awaited_workers(q.id) w
+                             WHERE NOT q.delete_completed  -- with it, the next branch has the workers, which saves the call
+                                OR (SELECT true FROM subscriptions y WHERE y.queue_id = q.id AND y.protocol = 'http' LIMIT 1) IS NULL
                             UNION ALL
                             SELECT y.group_name FROM subscriptions y WHERE q.delete_completed AND y.queue_id = q.id
                             UNION ALL

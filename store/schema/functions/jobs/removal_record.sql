@@ -1,0 +1,36 @@
+-- removal_record records which jobs each group loses when a partition's log start rises to p_start. Call it before the rise.
+-- p_outcome is expired or purged. With p_counted, the jobs that workers lose are added to expired_jobs.
+--
+-- Locks: the caller holds the partition, and for p_counted the retention lock. Then rows of expired_jobs, for which it never waits.
+-- Indexes: the primary keys.
+CREATE FUNCTION removal_record(p_partition bigint, p_start bigint, p_outcome text, p_counted boolean) RETURNS void
+LANGUAGE plpgsql VOLATILE SECURITY INVOKER
+SET search_path FROM CURRENT
+AS $$
+DECLARE
+    p record;
+BEGIN
+    SELECT x.queue_id, x.start_offset, x.txns_start INTO p FROM log_partitions x WHERE x.id = p_partition;
+    WITH lost AS MATERIALIZED (
+        SELECT g.name, bool_or(g.works) AS works, unfinished_offsets(p_partition, g.name, max(g.since), p.start_offset, p_start) AS offsets
+          FROM (SELECT b.group_name, b.created_at, b.protocol = 'http' FROM subscriptions b WHERE b.queue_id = p.queue_id
+                 UNION ALL
+                SELECT c.group_name, NULL, false FROM cursors c WHERE c.partition_id = p_partition AND p_start > p.txns_start
+                 UNION ALL
+                SELECT w, NULL, true FROM awaited_workers(p.queue_id) w WHERE p_counted) g(name, since, works)
+         GROUP BY g.name
+    ), recorded AS (
+        INSERT INTO log_removals (partition_id, next_offset, first_offset, outcome, groups, unfinished)
+        SELECT p_partition, p_start, p.start_offset, p_outcome, COALESCE(array_agg(l.name), '{}'), COALESCE(array_agg(l.offsets), '{}') FROM lost l
+        HAVING p_start > p.txns_start  -- else the ids are gone, and nobody can ask for the jobs
+    )
+    INSERT INTO expired_jobs AS e (minute, queue_id, group_name, jobs)
+    SELECT date_trunc('minute', clock_timestamp()), p.queue_id, l.name, sum(upper(r) - lower(r)) FROM lost l, unnest(l.offsets) r
+     WHERE p_counted AND l.works GROUP BY l.name
+        ON CONFLICT (minute, queue_id, group_name) DO UPDATE SET jobs = e.jobs + EXCLUDED.jobs;
+    IF FOUND THEN
+        DELETE FROM expired_jobs e WHERE e.ctid = ANY (ARRAY(
+            SELECT x.ctid FROM expired_jobs x WHERE x.minute < now() - interval '1 hour' ORDER BY x.minute LIMIT 1000 FOR UPDATE SKIP LOCKED));
+    END IF;
+END
+$$;
