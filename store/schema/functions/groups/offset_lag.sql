@@ -9,15 +9,16 @@
 --
 -- ready_at is the earliest time from which a pending message could be delivered, and age_ms
 -- counts from it. It follows oldest_at by the queue's delivery delay, or by a retry delay. The
--- messages behind an ordered group's retry are not delayed on purpose, so they count in full.
+-- messages behind an ordered group's retry are not delayed on purpose, so they count in full. So do held
+-- messages, and those that wait for their keys. The search for the latter passes the retries before them.
 --
 -- For a share group or an unordered group, next_offset is the lowest unfinished offset. The
 -- offsets below acquired_to are finished, except for the ranges in unfinished: {first, last,
 -- 1 if locked}, and for those in share_retries. A share group's lag reaches to the log's end.
 --
 -- Locks: none. Indexes: queues_pkey, log_partitions_queue_id_number_key, log_txns_pkey,
--- cursors_pkey, subscriptions_pkey, log_segments_pkey. Nested loops are off because they
--- would compare every partition with every group.
+-- cursors_pkey, subscriptions_pkey, log_segments_pkey, share_retries_pkey, share_retries_started.
+-- Nested loops are off because they would compare every partition with every group.
 CREATE FUNCTION offset_lag(
     p_queues bigint[],
     p_from   integer[],
@@ -85,12 +86,19 @@ BEGIN
          WHERE NOT p_every
     ), subs AS MATERIALIZED (
         -- One lookup for all queues: a plan made on an empty table might scan the other index.
-        SELECT s.i::integer AS i, b.group_name AS grp, b.created_at, b.kind
+        SELECT s.i::integer AS i, b.group_name AS grp, b.created_at, b.kind, b.key_order
           FROM unnest(p_queues) WITH ORDINALITY s(queue_id, i)
-          JOIN (SELECT x.queue_id, x.group_name, x.created_at, x.kind FROM subscriptions x
+          JOIN (SELECT x.queue_id, x.group_name, x.created_at, x.kind, x.key_order FROM subscriptions x
                  WHERE x.queue_id = ANY (p_queues) OFFSET 0) b ON b.queue_id = s.queue_id
     ), shared AS MATERIALIZED (
-        SELECT p.id, b.grp, LEAST(s.start_offset, s.retry_from) AS start_offset, s.next_offset, s.acked_at, s.retry_at, s.retries, r.*
+        SELECT p.id, b.grp, LEAST(s.start_offset, s.retry_from) AS start_offset, s.next_offset, s.acked_at, s.retry_at, s.retries, r.*,
+               CASE WHEN s.retries = 0 OR LEAST(r.ready_at, s.retry_at) IS NULL THEN NULL
+                    WHEN b.key_order THEN (SELECT x.record_offset FROM share_retries x
+                                            WHERE x.partition_id = p.id AND x.group_name = b.grp AND x.record_offset >= GREATEST(s.retry_from, p.start_offset)
+                                              AND (x.due_at IS NULL OR NOT x.started) ORDER BY x.record_offset LIMIT 1)
+                    ELSE (SELECT x.record_offset FROM share_retries x
+                           WHERE x.started AND x.partition_id = p.id AND x.group_name = b.grp AND x.held > false  -- a range, so that the plan uses its index
+                             AND x.record_offset >= p.start_offset ORDER BY x.held, x.record_offset LIMIT 1) END AS stopped
           FROM subs b
           JOIN parts p ON p.i = b.i
          CROSS JOIN LATERAL (SELECT x.* FROM share_progress x WHERE x.partition_id = p.id AND x.group_name = b.grp
@@ -123,7 +131,7 @@ BEGIN
                c.not_before, LEAST(h.ready_at, h.retry_at) AS retry_at,
                -- If there are retries: the lowest pending offset that is not one.
                CASE WHEN c.not_before IS NOT NULL THEN (SELECT max(d) + 1 FROM unnest(c.delivered_to) d)
-                    WHEN LEAST(h.ready_at, h.retry_at) IS NOT NULL THEN COALESCE(h.undelayed, h.next_offset) END AS undelayed,
+                    WHEN LEAST(h.ready_at, h.retry_at) IS NOT NULL THEN LEAST(h.undelayed, h.stopped, h.next_offset) END AS undelayed,
                CASE WHEN c.lease_until > v_now THEN c.lease_end ELSE h.lease_end END AS lease_end,
                CASE WHEN c.lease_until > v_now THEN c.lease_until ELSE h.lease_until END AS lease_until,
                GREATEST(p.start_offset, COALESCE(c.next_offset, h.start_offset, CASE
