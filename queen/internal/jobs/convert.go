@@ -115,7 +115,7 @@ func (s *scope) conversionError(verdict string) error {
 	case "unknown":
 		return s.unknownGroup()
 	case "kafka":
-		return fmt.Errorf("%w: %q is a group of Kafka clients, or has not popped yet; only HTTP groups are converted", model.ErrGroupType, name)
+		return fmt.Errorf("%w: %q is a group of Kafka clients; only HTTP groups are converted", model.ErrGroupType, name)
 	case "large":
 		return fmt.Errorf("%w: %q is too large to convert, with over %d partitions or begun jobs, or over %d partitions with such jobs; "+
 			"let it finish the jobs, remove partitions with deleteIdlePartitionsSeconds, or send new jobs to a new queue", model.ErrInvalidRequest, name, convertRowsMax, convertBegunMax)

@@ -152,7 +152,7 @@ func (svc *Service) countSurveyed(ctx context.Context, s *survey) (*queentype.Co
 	}
 	for i := range c.Groups {
 		g := &c.Groups[i]
-		g.Paused, g.KeyOrder = flags(g.Queue, g.Group)
+		g.Kind, g.Paused, g.KeyOrder = flags(g.Queue, g.Group, g.Kind)
 	}
 	slices.SortFunc(c.Groups, func(a, b queentype.GroupLag) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Queue, b.Queue))

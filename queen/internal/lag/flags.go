@@ -15,24 +15,52 @@ var (
 	groupsOverHTTP = store.Query[struct{}, store.GroupQueue]("groups_over_http")
 )
 
-// groupFlags returns a function that reports whether a group is paused in one of the queues, and whether it keeps
-// order by key there. The queues must be sorted by name.
-func (svc *Service) groupFlags(ctx context.Context, queues []queentype.Queue) (func(queue, group string) (paused, byKey bool), error) {
+type queueIDs struct{ Queues []int64 }
+
+var groupsWithoutConsumer = store.Query[queueIDs, store.GroupQueue]("groups_without_consumer")
+
+// flagsFunc takes a group with its stored kind. It returns the kind to show, whether the group is paused in the queue, and whether
+// it keeps order by key there.
+type flagsFunc func(queue, group string, stored store.GroupKind) (kind store.GroupKind, paused, byKey bool)
+
+// groupFlags reads the flags of the groups in the queues, which must be sorted by name.
+func (svc *Service) groupFlags(ctx context.Context, queues []queentype.Queue) (flagsFunc, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	paused, err := groupSet(svc.db.PausedGroups(ctx))
 	if err != nil {
 		return nil, err
 	}
+	pending, err := svc.pendingConversions(ctx, queues)
+	if err != nil {
+		return nil, err
+	}
 	byKey, err := groupSet(groupsByKey(ctx, svc.db, struct{}{}))
-	return func(queue, group string) (bool, bool) {
-		if len(paused)+len(byKey) == 0 {
-			return false, false
+	return func(queue, group string, stored store.GroupKind) (store.GroupKind, bool, bool) {
+		if len(paused)+len(byKey)+len(pending) == 0 {
+			return stored, false, false
 		}
 		q, _ := queueNamed(queues, queue)
 		key := store.GroupQueue{Queue: q.ID, Group: group}
-		return paused[key], byKey[key]
+		if pending[key] {
+			return store.GroupUnordered, paused[key], q.Options.KeyOrder
+		}
+		return stored, paused[key], byKey[key]
 	}, err
+}
+
+// pendingConversions returns the groups that a seek has created in a topic, and to which their first pop will give its order.
+func (svc *Service) pendingConversions(ctx context.Context, queues []queentype.Queue) (map[store.GroupQueue]bool, error) {
+	var topics []int64
+	for i := range queues {
+		if q := &queues[i]; q.Fixed && q.Options.Unordered {
+			topics = append(topics, q.ID)
+		}
+	}
+	if topics == nil {
+		return map[store.GroupQueue]bool{}, nil
+	}
+	return groupSet(groupsWithoutConsumer(ctx, svc.db, queueIDs{topics}))
 }
 
 // markHTTPGroups records which groups of a count are read over HTTP. The queues must be sorted by name.

@@ -35,7 +35,7 @@ func (svc *Service) GroupPositions(ctx context.Context, q queentype.PositionsQue
 	}
 	for i := range page.Partitions {
 		p := &page.Partitions[i]
-		p.Paused, p.KeyOrder = flags(p.Queue, p.Group)
+		p.Kind, p.Paused, p.KeyOrder = flags(p.Queue, p.Group, p.Kind)
 		if state := private.PartitionLagOf(p); lazy && p.Position < state.AcquiredTo {
 			state.LoadWaiting = svc.waitingLoader(p.PartitionID, p.Group)
 		}

@@ -197,7 +197,7 @@ func (c *queueConvertCommand) attempt(env *command.Env, broker *client.Client, r
 	switch {
 	case client.HasCode(err, "group_kind_conflict") && c.Group == nil:
 		row.Result = "skipped"
-		notice(env, "skipping group %s, which belongs to Kafka clients or has not popped yet", excerpt(row.Group))
+		notice(env, "skipping group %s, which belongs to Kafka clients", excerpt(row.Group))
 	case err != nil:
 		return err
 	case result.Changed:

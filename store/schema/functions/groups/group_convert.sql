@@ -1,7 +1,7 @@
 -- group_convert gives an HTTP group the order that its queue's options name, and keeps its progress. "verdict" is
 -- converted, unchanged, or the reason why nothing has changed:
 --   unknown     the group has no subscription
---   kafka       it is a share group, or Kafka consumers use it or may be about to
+--   kafka       it is a share group, or Kafka consumers use it
 --   leased      a worker holds a job
 --   large       it has more than p_rows partitions or begun jobs, or more than p_begun partitions with such jobs
 --   unfinished  it has begun jobs, which a cursor cannot represent
@@ -9,11 +9,14 @@
 -- p_keys has the hashes of those keys, or 0 for none, as the broker read them at p_partitions and p_offsets in database
 -- epoch p_epoch. p_slot and p_id identify the Kafka consumer group of the same name.
 --
+-- A topic's group that only a seek has created stays unchanged, since Kafka consumers may be about to use it. Its first
+-- pop converts it, with p_popped.
+--
 -- Locks: the group, the call, the subscription, share_partitions and cursors by partition, then dead_segments and replayed_ids.
 -- Indexes: share_partitions_queue, cursors_group, transaction_offsets_group and the primary keys.
 CREATE FUNCTION group_convert(
     p_call uuid, p_queue bigint, p_group text, p_slot integer, p_id bytea, p_rows integer, p_begun integer,
-    p_epoch integer, p_partitions bigint[], p_offsets bigint[], p_keys bigint[]
+    p_epoch integer, p_partitions bigint[], p_offsets bigint[], p_keys bigint[], p_popped boolean DEFAULT false
 ) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -42,9 +45,10 @@ BEGIN
         WHEN b.kind = 'share' THEN 'kafka'
         WHEN (b.kind = 'unordered', b.key_order) = (q.unordered, q.key_order) THEN 'unchanged'
         WHEN b.kind = 'ordered' AND p_group <> c_default_group
-             AND (b.protocol = 'kafka' OR b.protocol = 'none' AND q.fixed OR group_members(p_slot, p_id) > 0 OR EXISTS (
+             AND (b.protocol = 'kafka' OR group_members(p_slot, p_id) > 0 OR EXISTS (
                      SELECT FROM transaction_offsets o
-                      WHERE o.group_name = p_group AND p_queue = (SELECT p.queue_id FROM log_partitions p WHERE p.id = o.partition_id))) THEN 'kafka' END;
+                      WHERE o.group_name = p_group AND p_queue = (SELECT p.queue_id FROM log_partitions p WHERE p.id = o.partition_id))) THEN 'kafka'
+        WHEN b.kind = 'ordered' AND b.protocol = 'none' AND q.fixed AND NOT p_popped THEN 'unchanged' END;
     IF v_verdict IS NULL THEN
         v_parts := ARRAY(SELECT x.partition_id FROM share_partitions x WHERE x.queue_id = p_queue AND x.group_name = p_group
                           ORDER BY x.partition_id LIMIT p_rows + 1 FOR UPDATE)
@@ -59,7 +63,8 @@ BEGIN
             -- A trigger deletes these rows with the old state.
             v_outcomes := ARRAY(SELECT o FROM job_outcomes o WHERE o.partition_id = ANY (v_parts) AND o.group_name = p_group AND (b.kind = 'ordered' OR NOT q.unordered));
             v_replayed := ARRAY(SELECT r FROM replayed_ids r WHERE r.partition_id = ANY (v_parts) AND r.group_name = p_group AND (b.kind = 'ordered' OR NOT q.unordered));
-            UPDATE subscriptions x SET kind = CASE WHEN q.unordered THEN 'unordered' ELSE 'ordered' END, key_order = q.key_order, protocol = 'http'
+            UPDATE subscriptions x SET kind = CASE WHEN q.unordered THEN 'unordered' ELSE 'ordered' END, key_order = q.key_order,
+                                       protocol = CASE x.protocol WHEN 'none' THEN 'none' ELSE 'http' END
              WHERE x.queue_id = p_queue AND x.group_name = p_group;
             v_begun := CASE b.kind WHEN 'ordered' THEN cursors_to_locks(p_queue, p_group, v_parts) ELSE ranges_to_retries(p_group, v_parts) END;
             IF NOT q.unordered THEN

@@ -2,8 +2,9 @@
 -- parameters and for where the group starts. If the group has another kind than p_kind in any queue, nothing is stored.
 -- Otherwise its protocol in the queues becomes http.
 -- In p_kind and in the result, 'key' is an unordered group that keeps order by key, and 'unordered' one that does not.
+-- A topic's group that only a seek has created first gets the topic's order, unless the pop names another.
 --
--- Locks: those of subscriptions_add, then subscriptions, skipped if locked; the next pop calls again. Index: subscriptions_pkey.
+-- Locks: those of group_convert and subscriptions_add, then subscriptions, skipped if locked; the next pop calls again. Index: subscriptions_pkey.
 CREATE FUNCTION subscribe(
     p_queues bigint[], p_group text, p_from timestamptz, p_ago_ms bigint, p_kind text, p_slot integer, p_id bytea,
     p_selection text[]
@@ -12,9 +13,15 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
+    c_unlimited CONSTANT integer := 2000000000;  -- such a group has begun no job
     v_kind  CONSTANT text := CASE p_kind WHEN 'key' THEN 'unordered' ELSE p_kind END;
     v_kinds text[];
 BEGIN
+    PERFORM group_convert(gen_random_uuid(), u.id, p_group, p_slot, p_id, c_unlimited, c_unlimited, NULL, NULL, NULL, NULL, p_popped => true)
+       FROM unnest(p_queues) u(id)
+      WHERE (SELECT b.kind = 'ordered' AND b.protocol = 'none' FROM subscriptions b WHERE b.queue_id = u.id AND b.group_name = p_group)
+        AND (SELECT q.fixed AND q.unordered AND COALESCE(p_kind = CASE WHEN q.key_order THEN 'key' ELSE 'unordered' END, true) FROM queues q WHERE q.id = u.id)
+      ORDER BY u.id;
     IF v_kind = 'unordered' THEN
         PERFORM group_lock(p_group, p_queues <> '{}');
         v_kinds := ARRAY(SELECT COALESCE((SELECT b.kind FROM subscriptions b
