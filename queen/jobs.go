@@ -52,6 +52,12 @@ func (e *Engine) CancelJob(ctx context.Context, ref JobRef) (JobChange, error) {
 	return e.jobs.Cancel(ctx, ref)
 }
 
+// EndHolds retries up to 100 of a group's held jobs in one commit, or with cancel cancels them. Start with an empty cursor, and
+// pass next until it is empty. That takes each job once, and never a job that was waiting behind one.
+func (e *Engine) EndHolds(ctx context.Context, group, queue, cursor string, cancel bool) (changed int, next string, err error) {
+	return e.jobs.EndHolds(ctx, group, queue, cursor, cancel)
+}
+
 // CanceledJobs returns the canceled jobs of a lease for which it has sent no ack yet.
 func (e *Engine) CanceledJobs(ctx context.Context, lease uuid.UUID) ([]CanceledJob, error) {
 	return e.jobs.Canceled(ctx, lease)

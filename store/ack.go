@@ -81,6 +81,7 @@ type Acked struct {
 	Live bool          // the lease is still live
 	Wait time.Duration // the retry delay after a failure, during which nothing is delivered
 	Dead []int64       // offsets that became dead letters
+	Held []int64       // offsets that are now held
 	// Canceled lists the offsets that were canceled under the lease, and whose acks had no effect. It is set
 	// with Err too.
 	Canceled []int64
@@ -151,6 +152,7 @@ type ackedJSON struct {
 	LeaseLive  bool    `json:"lease_live"`
 	WaitMs     int64   `json:"wait_ms"`
 	Dead       []int64 `json:"dead"`
+	Held       []int64 `json:"now_held"`
 	Canceled   []int64 `json:"canceled"`
 	Offsets    []int64 `json:"offsets"`
 }
@@ -159,7 +161,7 @@ func decodeAcked(results []ackedJSON, acks []CursorAck) (out []Acked) {
 	for i, r := range results {
 		a := Acked{
 			Next: orMinus1(r.NextOffset), Live: r.LeaseLive, Wait: time.Duration(r.WaitMs) * time.Millisecond,
-			Dead: r.Dead, Canceled: r.Canceled, Offsets: r.Offsets, Unordered: IsUnorderedLease(acks[i].Lease),
+			Dead: r.Dead, Held: r.Held, Canceled: r.Canceled, Offsets: r.Offsets, Unordered: IsUnorderedLease(acks[i].Lease),
 		}
 		if err := ackError(r.Status, acks[i].Group); err != nil {
 			a.Err = fmt.Errorf("ack: %w", err)

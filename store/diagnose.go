@@ -55,7 +55,28 @@ type Diagnosis struct {
 	IdleGroups    IdleGroups // zero if SchemaErr or IdleGroupsErr is set
 	IdleGroupsErr error      // why the search for idle groups failed
 
+	Jobs    []GroupJobs // the groups with held or expired jobs; nil if SchemaErr or JobsErr is set
+	JobsErr error       // why they could not be counted
+
 	AnonymousBypassesLogin bool // ANONYMOUS is a superuser although other users exist
+}
+
+// GroupJobs counts the jobs of a group that need an operator's attention.
+type GroupJobs struct {
+	Queue, Group string // an empty Group is the default group
+	Held         int64
+	Expired      int64 // deleted by retention in the last hour, before they were finished
+}
+
+var jobsHeldSQL = statement("jobs_held_or_expired")
+
+func readGroupJobs(ctx context.Context, conn *pgx.Conn) ([]GroupJobs, error) {
+	rows, _ := conn.Query(ctx, jobsHeldSQL) // CollectRows returns the error
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (g GroupJobs, err error) {
+		err = row.Scan(nil, &g.Queue, &g.Group, &g.Held, &g.Expired)
+		g.Group = shownGroup(g.Group)
+		return g, err
+	})
 }
 
 // TableStats holds PostgreSQL's estimates for one table.
@@ -113,6 +134,7 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		d.KeyWarnings, d.KeyWarningsErr = pgx.CollectRows(rows, pgx.RowToStructByPos[KeyWarning])
 		d.OutboxErr = conn.QueryRow(ctx, outboxBacklogSQL).Scan(&d.Outbox)
 		d.TimersErr = conn.QueryRow(ctx, timerTotalsSQL, timerTotalsCounted).Scan(&d.Timers)
+		d.Jobs, d.JobsErr = readGroupJobs(ctx, conn)
 		d.IdleGroups, d.IdleGroupsErr = readIdleGroups(ctx, conn, idlePartitionsMax)
 	}
 	return d, nil

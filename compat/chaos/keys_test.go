@@ -122,11 +122,16 @@ func (w *keyOrder) fetch(r *rand.Rand, c *shareConsumer) {
 }
 
 // retryHeld ignores errors, such as that a group does not exist yet. A job that stays held fails the check.
-func (w *keyOrder) retryHeld(*rand.Rand) error {
+func (w *keyOrder) retryHeld(r *rand.Rand) error {
 	for _, group := range []string{keysHTTP, keysShare} {
 		var page struct{ Jobs []received }
 		_ = w.call(http.MethodGet, "jobs/"+keysTopic+"?state=held&consumerGroup="+group, nil, &page)
-		for _, j := range page.Jobs {
+		singly := page.Jobs
+		if r.IntN(2) == 0 {
+			_ = w.call(http.MethodPost, "consumer-groups/"+group+"/queues/"+keysTopic+"/retry-held", nil, nil)
+			singly = nil
+		}
+		for _, j := range singly {
 			_ = w.call(http.MethodPost, fmt.Sprintf("jobs/%s/%s/retry?consumerGroup=%s", keysTopic, j.TransactionID, group), nil, nil)
 		}
 		w.mu.Lock()

@@ -14,6 +14,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
+	"queenmq/compat/testkit/poll"
 )
 
 var updateManual = flag.Bool("update", false, "rewrite the table of metrics in the manual")
@@ -52,6 +53,14 @@ func TestManualListsTheMetrics(t *testing.T) {
 	failed := map[string]string{"transactionId": "a", "partitionId": popped.PartitionID, "leaseId": popped.LeaseID, "status": "failed"}
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/ack", failed, nil, http.StatusOK)
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/consumer-groups/__QUEUE_MODE__/queues/failing/pause", nil, nil, http.StatusOK)
+	expiring := map[string]any{"queue": "expiring", "preset": "jobs", "options": map[string]any{"retentionBytes": 0}}
+	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/configure", expiring, nil, http.StatusOK)
+	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/push", map[string]any{"items": []any{map[string]any{"queue": "expiring", "transactionId": "a", "payload": 1}}}, nil, http.StatusCreated)
+	poll.Until(t, "the job's expiry", func() bool {
+		var job struct{ Outcome string }
+		harness.Call(t.Context(), t, p, http.MethodGet, "/api/v1/jobs/expiring/a", nil, &job, http.StatusOK)
+		return job.Outcome == "expired"
+	})
 	runExamples(t, p, consoleExamples(t, text))
 	duplicate := map[string]any{"type": "push", "queue": "sensors", "transactionId": "reading-1", "payload": 1}
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/transaction", map[string]any{"operations": []any{duplicate}}, nil, http.StatusOK)

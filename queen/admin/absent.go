@@ -173,6 +173,10 @@ func (absent) RetryJob(context.Context, queen.JobRef) (queen.JobChange, error) {
 	return queen.JobChange{}, errUnsupported
 }
 
+func (absent) EndHolds(context.Context, string, string, string, bool) (int, string, error) {
+	return 0, "", errUnsupported
+}
+
 func (absent) CancelJob(context.Context, queen.JobRef) (queen.JobChange, error) {
 	return queen.JobChange{}, errUnsupported
 }

@@ -31,6 +31,7 @@ func adapt(given any) *engine {
 		deadLetterEngine:   partOf[deadLetterEngine](given, none),
 		deadLetterGroups:   partOf[deadLetterGroups](given, none),
 		pagedReplayer:      partOf[pagedReplayer](given, basic),
+		holdEnder:          partOf[holdEnder](given, none),
 		jobEngine:          partOf[jobEngine](given, none),
 		groupConverter:     partOf[groupConverter](given, none),
 		timerEngine:        partOf[timerEngine](given, none),

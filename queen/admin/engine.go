@@ -34,6 +34,7 @@ type engine struct {
 	deadLetterGroups
 	pagedReplayer
 	jobEngine
+	holdEnder
 	groupConverter
 	timerEngine
 	timerInspector
@@ -71,6 +72,8 @@ var _ interface {
 	deadLetterGroups
 	pagedReplayer
 	jobEngine
+	holdEnder
+	groupConverter
 	timerEngine
 	timerInspector
 	timerQueueFilter
@@ -160,6 +163,9 @@ type (
 		RetryJob(ctx context.Context, ref queen.JobRef) (queen.JobChange, error)
 		CancelJob(ctx context.Context, ref queen.JobRef) (queen.JobChange, error)
 		PauseGroup(ctx context.Context, group, queue string, paused bool) (bool, error)
+	}
+	holdEnder interface {
+		EndHolds(ctx context.Context, group, queue, cursor string, cancel bool) (int, string, error)
 	}
 	groupConverter interface {
 		ConvertGroup(ctx context.Context, group, queue string) (bool, error)

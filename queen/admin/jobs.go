@@ -77,6 +77,14 @@ func (c Caller) replayJob(ctx context.Context, dead *queen.Job) (queen.JobChange
 	return change, nil
 }
 
+// EndHolds is [queen.Engine.EndHolds].
+func (c Caller) EndHolds(ctx context.Context, group, queue, cursor string, cancel bool) (changed int, next string, err error) {
+	if err := c.Require(SeekGroup, queue, group); err != nil {
+		return 0, "", err
+	}
+	return c.engine.EndHolds(ctx, group, queue, cursor, cancel)
+}
+
 // PauseGroup is [queen.Engine.PauseGroup].
 func (c Caller) PauseGroup(ctx context.Context, group, queue string, paused bool) (changed bool, err error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {

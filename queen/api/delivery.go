@@ -71,6 +71,7 @@ type AckResult struct {
 	TransactionIDBase64 []byte  `json:"transactionIdBase64,omitempty"`
 	Success             bool    `json:"success"`
 	DeadLettered        bool    `json:"deadLettered,omitempty"`
+	Held                bool    `json:"held,omitempty"` // it has had its last failure, with onLastFailure=hold
 	Error               string  `json:"error,omitempty"`
 	Code                string  `json:"code,omitempty"`
 	// Canceled refines the code lease_lost: the job was canceled, and the lease keeps its other messages.

@@ -6,6 +6,8 @@ type Job struct {
 	Group               string  `json:"consumerGroup"`
 	TransactionID       *string `json:"transactionId,omitempty"`
 	TransactionIDBase64 []byte  `json:"transactionIdBase64,omitempty"` // instead, if the id is not UTF-8
+	Key                 *string `json:"key,omitempty"`                 // nil without one, and if it is longer than 1 KiB
+	KeyBase64           []byte  `json:"keyBase64,omitempty"`           // instead, if the key is not UTF-8
 	Partition           string  `json:"partition"`
 	PartitionID         int64   `json:"partitionId,string"`
 	Offset              int64   `json:"offset"`

@@ -6,6 +6,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/internal/progress"
 )
 
 // Values of the parameter back, which names the page that an action returns to.
@@ -94,6 +95,44 @@ func (c *Console) cancelJob(r *request) error {
 		return err
 	}
 	return r.jobChanged(&change, "Canceled the job "+excerpt(job.ID, noticeIDBytes)+".")
+}
+
+func (c *Console) retryHeldJobs(r *request) error { return r.endHolds(false, "Retried") }
+
+func (c *Console) cancelHeldJobs(r *request) error {
+	if ok, err := r.confirmed(confirmation{
+		Title: "Cancel all held jobs?", Text: "The group will skip them, and run the jobs that wait behind them. This cannot be undone.",
+		Details: []string{"Group " + r.Get("group") + " in " + r.Get("topic")}, Button: "Cancel jobs", Decline: "Keep jobs", Back: r.jobsLink(),
+	}); !ok {
+		return err
+	}
+	return r.endHolds(true, "Canceled")
+}
+
+func (r *request) jobsLink() string {
+	return link("/topic/jobs", "topic", r.Get("topic"), "group", r.Get("group"))
+}
+
+// endHolds retries or cancels all held jobs of the group, step by step.
+func (r *request) endHolds(cancelJobs bool, done string) error {
+	group, err := r.group()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := r.stepContext()
+	defer cancel()
+	for total, cursor := 0, ""; ; progress.Report(ctx) {
+		changed, next, err := r.caller.EndHolds(ctx, group, r.Get("topic"), cursor, cancelJobs)
+		total, cursor = total+changed, next
+		switch {
+		case err != nil && total > 0:
+			return fmt.Errorf("stopped after at least %s: %w", plural(total, "job"), err)
+		case err != nil:
+			return err
+		case cursor == "":
+			return r.done(r.jobsLink(), "%s %s.", done, plural(total, "held job"))
+		}
+	}
 }
 
 // jobChanged ends an action with its note. If nothing changed, the job's page shows why.

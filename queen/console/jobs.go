@@ -18,7 +18,7 @@ const linkedIDBytesMax = 256
 // jobRow is a job with its text and links.
 type jobRow struct {
 	queen.Job
-	Name          string
+	Name, KeyText string
 	Link          string
 	Retry, Cancel string // URLs of the actions; empty unless they apply and the user may use them
 	CSRF          string
@@ -55,7 +55,7 @@ func (r *request) jobRef() (ref queen.JobRef, err error) {
 
 // viewJob adds pairs to the URLs of the actions.
 func (r *request) viewJob(j *queen.Job, pairs ...any) jobRow {
-	row := jobRow{Job: *j, Name: excerpt(j.ID, previewBytes), Link: jobLink("/topic/job", j.Ref()), CSRF: r.CSRF}
+	row := jobRow{Job: *j, Name: excerpt(j.ID, previewBytes), KeyText: excerpt(j.Key, previewBytes), Link: jobLink("/topic/job", j.Ref()), CSRF: r.CSRF}
 	if !r.caller.Can(admin.SeekGroup, j.Queue, j.Group) {
 		return row
 	}
@@ -203,6 +203,7 @@ func (c *Console) listJobs(r *request) error {
 	} else if counts.Dead == unknownCount {
 		page["Counting"] = true
 	}
+	page["EndsHolds"] = r.caller.Can(admin.SeekGroup, topic.Name, engineGroup(choice.Selected))
 	page["Counts"], page["Retrying"], page["Running"], page["Held"] = counts, retrying, running, held
 	return r.render("jobs", page)
 }

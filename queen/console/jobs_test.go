@@ -269,12 +269,21 @@ func TestCappedJobCountsSaySo(t *testing.T) {
 func heldJobs(s *site, v *visitor) {
 	must(s.engine.Configure(s.t.Context(), "keys", queen.OptionsPatch{KeyOrder: new(true), HoldFailed: new(true), RetryLimit: new(0)}))
 	for _, id := range []string{"created", "paid", "shipped"} {
-		s.push(queen.Message{Queue: "keys", ID: []byte(id), Key: []byte("7"), Value: []byte("1")})
+		s.push(queen.Message{Queue: "keys", ID: []byte(id), Key: []byte("<i>7"), Value: []byte("1")})
 	}
 	s.work("keys", "", queen.AckFailed, "<b>no customer</b>", 3)
 	v.get("/topic/job-summary", "topic", "keys").want(200, "1 held", "<b>no customer</b>")
 	v.get("/topic/jobs", "topic", "keys").want(200, "Waiting 2 Running 0 Retrying 0 Held 1 Dead 0", "<b>no customer</b>")
 	v.get("/topic/groups", "topic", "keys").want(200, "ordered by key")
 	held := v.follow(v.get("/topic/job", "topic", "keys", "id", "paid").want(200, "It waits for a job that is held"), "created").want(200, "State held")
-	v.act(held, "/topic/retry-job").want(200, "is due now", "State retrying")
+	v.act(held.want(200, "with the key <i>7"), "/topic/retry-job").want(200, "is due now", "State retrying")
+
+	holdAgain := func() response {
+		s.work("keys", "", queen.AckFailed, "down", 3)
+		return v.get("/topic/jobs", "topic", "keys").want(200, "Held 1", "Key <i>7")
+	}
+	v.act(holdAgain(), "/topic/retry-held").want(200, "Retried 1 held job.", "Retrying 1")
+	list := holdAgain()
+	v.act(list, "/topic/cancel-held").want(200, "Cancel all held jobs?")
+	v.act(list, "/topic/cancel-held", "confirm", "yes").want(200, "Canceled 1 held job.", "Waiting 2")
 }

@@ -48,11 +48,13 @@ func (c *Console) routeTable() map[string]route {
 		"GET /topic/purge-messages":  {c.purgePage, admin.DeleteQueue, ""},
 		"POST /topic/purge-messages": {c.purgeTopic, admin.DeleteQueue, "/topic/purge-messages"},
 
-		"GET /topic/jobs":        {c.listJobs, admin.ReadQueue, ""}, // these three check each group that they show
-		"GET /topic/job":         {c.jobPage, admin.ReadQueue, ""},
-		"GET /topic/job-summary": {c.jobSummaryPage, admin.ReadQueue, ""},
-		"POST /topic/retry-job":  {c.retryJob, admin.SeekGroup, "/topic/job"},
-		"POST /topic/cancel-job": {c.cancelJob, admin.SeekGroup, "/topic/job"},
+		"GET /topic/jobs":         {c.listJobs, admin.ReadQueue, ""}, // these three check each group that they show
+		"GET /topic/job":          {c.jobPage, admin.ReadQueue, ""},
+		"GET /topic/job-summary":  {c.jobSummaryPage, admin.ReadQueue, ""},
+		"POST /topic/retry-job":   {c.retryJob, admin.SeekGroup, "/topic/job"},
+		"POST /topic/retry-held":  {c.retryHeldJobs, admin.SeekGroup, "/topic/jobs"},
+		"POST /topic/cancel-held": {c.cancelHeldJobs, admin.SeekGroup, "/topic/jobs"},
+		"POST /topic/cancel-job":  {c.cancelJob, admin.SeekGroup, "/topic/job"},
 
 		"GET /dead-letters":       {c.deadLetterTopics, inHandler, ""},
 		"GET /topic/dead-letters": {c.listDeadLetters, admin.ReadQueue, ""},

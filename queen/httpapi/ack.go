@@ -268,6 +268,9 @@ func appendAcked(b []byte, index int, a *queen.Ack, got queen.Acked) []byte {
 	b = appendBytes(b, "transactionId", "Base64", a.TransactionID)
 	b = append(b, `,"success":`...)
 	b = strconv.AppendBool(b, got.Err == nil)
+	if got.Held {
+		b = append(b, `,"held":true`...)
+	}
 	if got.Dead {
 		b = append(b, `,"deadLettered":true`...)
 	}

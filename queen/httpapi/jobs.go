@@ -93,6 +93,26 @@ func (x *exchange) changeJob(change func(context.Context, queen.JobRef) (queen.J
 	return okJSON(api.JobChange{Changed: c.Changed, PreviousState: string(c.Was), Note: c.Note, Job: apiJob(&c.Job)}), err
 }
 
+// retryHeldJobs serves POST /api/v1/consumer-groups/{group}/queues/{queue}/retry-held {"cursor"?}.
+func (s *Server) retryHeldJobs(x *exchange) (response, error) { return x.endHolds(false) }
+
+// cancelHeldJobs serves POST /api/v1/consumer-groups/{group}/queues/{queue}/cancel-held {"cursor"?}.
+func (s *Server) cancelHeldJobs(x *exchange) (response, error) { return x.endHolds(true) }
+
+func (x *exchange) endHolds(cancelJobs bool) (response, error) {
+	var cursor string
+	if err := x.readFields(fieldReaders{"cursor": func(r *reader) (err error) { cursor, err = r.optional(); return err }}); err != nil {
+		return response{}, err
+	}
+	ctx, cancel := x.context()
+	defer cancel()
+	changed, next, err := x.caller.EndHolds(ctx, x.names.group, x.names.queue, cursor, cancelJobs)
+	return okJSON(struct {
+		Changed int    `json:"changed"`
+		Next    string `json:"next,omitempty"`
+	}{changed, next}), err
+}
+
 func apiJob(j *queen.Job) api.Job {
 	job := api.Job{
 		Queue: j.Queue, Group: groupName(j.Group), Partition: j.Partition, PartitionID: j.PartitionID, Offset: j.Offset, CreatedAt: timeOrNull(j.CreatedAt),
@@ -106,6 +126,11 @@ func apiJob(j *queen.Job) api.Job {
 		job.TransactionID = new(string(j.ID))
 	} else {
 		job.TransactionIDBase64 = slices.Clone(j.ID)
+	}
+	if !utf8.Valid(j.Key) {
+		job.KeyBase64 = j.Key
+	} else if j.Key != nil {
+		job.Key = new(string(j.Key))
 	}
 	return job
 }
@@ -126,13 +151,17 @@ func (x *exchange) setPaused(paused bool) (response, error) {
 	return okJSON(api.GroupPause{Group: groupName(x.names.group), Queue: x.names.queue, Paused: paused, Changed: changed}), err
 }
 
-// convertGroup serves POST /api/v1/consumer-groups/{group}/queues/{queue}/convert.
+// convertGroup serves POST /api/v1/consumer-groups/{group}/queues/{queue}/convert {"pause"?}.
 func (s *Server) convertGroup(x *exchange) (response, error) {
-	if err := x.readFields(fieldReaders{}); err != nil {
+	var pause bool
+	if err := x.readFields(fieldReaders{"pause": func(r *reader) (err error) { pause, err = r.boolean(); return err }}); err != nil {
 		return response{}, err
 	}
 	ctx, cancel := x.stepContext()
 	defer cancel()
+	if pause {
+		ctx = model.WithConversionPause(ctx)
+	}
 	changed, err := x.caller.ConvertGroup(ctx, x.names.group, x.names.queue)
 	return okJSON(map[string]any{"consumerGroup": groupName(x.names.group), "queue": x.names.queue, "changed": changed}), err
 }

@@ -93,6 +93,8 @@ type Acked struct {
 	Err error
 	// Dead reports that the message was dead-lettered.
 	Dead bool
+	// Held reports that the message has had its last failure, and is held.
+	Held bool
 }
 
 // Extended is the result of extending a lease.

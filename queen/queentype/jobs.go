@@ -37,6 +37,7 @@ type Job struct {
 	Paused       bool // the group
 	Kafka        bool // the group is a Kafka consumer group, so the job cannot be canceled
 	ID           []byte
+	Key          []byte // nil without one, if it is longer than 1 KiB, and if the message was deleted
 	Partition    string
 	PartitionID  int64
 	Offset       int64

@@ -292,5 +292,5 @@ SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.p
 -- name: group_convert
 -- The call of group_convert.
 -- Engine: write on the admin pool, to convert a group.
-SELECT group_convert(p_call => @call, p_queue => @queue, p_group => @group, p_slot => @slot, p_id => @id, p_rows => @rows, p_begun => @begun,
+SELECT group_convert(p_call => @call, p_queue => @queue, p_group => @group, p_slot => @slot, p_id => @id, p_rows => @rows, p_begun => @begun, p_pause => @pause,
                        p_epoch => @epoch, p_partitions => @partitions, p_offsets => @offsets, p_keys => @keys)

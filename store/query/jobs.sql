@@ -102,16 +102,24 @@ SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
  CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = f.partition_id LIMIT 1) p
  GROUP BY p.queue_id, f.group_name
 
--- name: jobs_held
--- The number of held jobs by queue and group. Indexes: those of held_jobs.
+-- name: jobs_held_or_expired
+-- By queue and group, the number of held jobs, and that of unfinished jobs that retention has deleted in the last hour. The highest
+-- numbers come first. Indexes: those of held_jobs and the primary keys.
 -- Engine: read on the admin pool, to count held jobs.
-SELECT j.queue_id AS queue, j.group_name AS group, count(*) AS jobs FROM held_jobs() j WHERE j.stored GROUP BY j.queue_id, j.group_name
+SELECT n.queue_id AS id, q.name AS queue, n.group_name AS group, n.held, n.expired
+  FROM (SELECT u.queue_id, u.group_name, sum(u.held)::bigint AS held, sum(u.expired)::bigint AS expired
+          FROM (SELECT j.queue_id, j.group_name, 1 AS held, 0 AS expired FROM held_jobs() j WHERE j.stored
+                 UNION ALL
+                SELECT e.queue_id, e.group_name, 0, e.jobs FROM expired_jobs e WHERE e.minute >= now() - interval '1 hour') u
+         GROUP BY u.queue_id, u.group_name) n
+ CROSS JOIN LATERAL (SELECT x.name, x.deleted_at FROM queues x WHERE x.id = n.queue_id LIMIT 1) q
+ WHERE q.deleted_at IS NULL
+ ORDER BY n.held + n.expired DESC, q.name, n.group_name
 
--- name: jobs_expired
--- By queue and group, the number of unfinished jobs that retention has deleted in the last hour. Index: expired_jobs_pkey.
--- Engine: read on the admin pool, to count expired jobs.
-SELECT e.queue_id AS queue, e.group_name AS group, sum(e.jobs)::bigint AS jobs FROM expired_jobs e WHERE e.minute >= now() - interval '1 hour'
- GROUP BY e.queue_id, e.group_name
+-- name: holds_end
+-- The call of holds_end.
+-- Engine: write on the admin pool, to retry or cancel held jobs.
+SELECT holds_end(p_call => @call, p_queue => @queue, p_group => @group, p_cancel => @cancel, p_partition => @partition, p_before => @before, p_limit => @limit)
 
 -- name: jobs_unsure
 -- Up to @limit jobs after the given one that are held, or that delay their key for long, and whose messages may be gone:

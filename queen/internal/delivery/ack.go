@@ -66,6 +66,7 @@ func (svc *Service) applyAcks(ctx context.Context, cursors []CursorAcks, out []q
 		for n, at := range c.Index {
 			out[at].Err = failed
 			out[at].Dead = failed == nil && slices.Contains(v.Dead, c.Offsets[n])
+			out[at].Held = failed == nil && slices.Contains(v.Held, c.Offsets[n])
 			if slices.Contains(v.Canceled, c.Offsets[n]) {
 				out[at].Err = model.ErrJobCanceled
 			}

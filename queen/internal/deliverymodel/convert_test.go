@@ -39,6 +39,7 @@ func (s *sequence) convert() {
 	lateAcks := slices.ContainsFunc(s.leases, func(l *lease) bool { return l.g == g && !l.live && len(l.open) > 0 }) // see TestConvertingAGroup
 	if !lateAcks && s.chance(50) {
 		s.convertTo(q, g, order)
+		s.convertWithPause(q, g, order)
 	}
 	for _, l := range slices.Clone(s.leases) {
 		if l.g == g {
@@ -46,6 +47,23 @@ func (s *sequence) convert() {
 		}
 	}
 	s.convertTo(q, g, order)
+}
+
+// convertWithPause asks the broker to pause a group that has running jobs, and often lets an operator pause it too.
+// The model has only the operator's pause, because the next conversion must end the other.
+func (s *sequence) convertWithPause(q *queue, g *group, order string) {
+	if g.kind == share || g.order() == order || !slices.ContainsFunc(q.progressOf(g), (*progress).leased) {
+		return
+	}
+	_, err := s.broker.ConvertGroup(model.WithConversionPause(s.ctx), g.name, q.name)
+	s.wantError(err, queen.ErrGroupNotEmpty)
+	page, err := s.other().Jobs(s.ctx, queen.JobQuery{Queue: q.name, Group: g.name, State: queen.JobRunning})
+	if err != nil || !page.Paused {
+		s.t.Fatalf("the conversion has not paused the group: %v", err)
+	}
+	if s.chance(40) {
+		s.setPaused(q, g, true)
+	}
 }
 
 func (s *sequence) convertTo(q *queue, g *group, order string) {

@@ -36,7 +36,7 @@ func (pr *progress) job(offset int64) job {
 			}
 		}
 		if j.State == queen.JobFinished {
-			j.Outcome = cmp.Or(pr.g.outcomes[place{pr.p, offset}], "completed")
+			j.Outcome = cmp.Or(pr.g.outcomes[place{pr.p, offset}], pr.g.removed[place{pr.p, offset}], "completed")
 		}
 	case r.held:
 		j.State, j.LastError = queen.JobHeld, cmp.Or(r.lastError, fmt.Sprintf("not completed after %d deliveries", r.deliveries))
@@ -84,6 +84,22 @@ func (g *group) setOutcome(at place, outcome string) {
 		g.outcomes = map[place]string{}
 	}
 	g.outcomes[at] = outcome
+}
+
+// remove applies the deletion of the messages below an offset, before the log start rises.
+func (pr *progress) remove(below int64, outcome string) {
+	if pr.g.removed == nil {
+		pr.g.removed = map[place]string{}
+	}
+	for _, o := range pr.unfinished() {
+		switch r := pr.record(o); {
+		case o < pr.p.start || o >= below:
+		case r.held && outcome == "expired":
+			pr.deadLetter(o)
+		case r.replay == nil:
+			pr.g.removed[place{pr.p, o}] = outcome
+		}
+	}
 }
 
 // deleteLetters deletes the visible dead letters of a message, which gives its jobs an outcome.

@@ -82,7 +82,7 @@ func (s *sequence) pickJob(preferred ...queen.JobState) (*progress, int64) {
 	var all, best []place
 	for _, pr := range q.progressOf(g) {
 		for o := range int64(len(pr.p.log)) {
-			if state := pr.job(o).State; pr.p.log[o].id != "" && (o >= pr.p.start || state != queen.JobFinished) {
+			if state := pr.job(o).State; pr.p.log[o].id != "" && (o >= pr.p.start || state != queen.JobFinished || g.removed[place{pr.p, o}] != "" && o >= pr.p.idsFrom) {
 				all = append(all, place{pr.p, o})
 				if slices.Contains(preferred, state) {
 					best = append(best, place{pr.p, o})
@@ -311,7 +311,7 @@ func (s *sequence) wantJob(pr *progress, offset int64, j *queen.Job) {
 	if got.State == queen.JobDead && want.State == queen.JobDead {
 		want.Attempts = max(want.Attempts, 1)
 		_, _ = fmt.Sscanf(got.LastError, "not completed after %d deliveries", &want.Attempts) // no match leaves it
-		if strings.HasPrefix(got.LastError, "not completed after ") || got.LastError == "rejected by the consumer" {
+		if strings.HasPrefix(got.LastError, "not completed after ") || strings.HasPrefix(got.LastError, "held until ") || got.LastError == "rejected by the consumer" {
 			_, got.LastError, _ = strings.Cut(got.LastError, "; last error: ")
 		}
 		if want.Failures == uncounted {

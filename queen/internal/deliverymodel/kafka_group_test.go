@@ -38,6 +38,7 @@ func (s *sequence) stepKafkaGroup() {
 		got, err := s.broker.CommitOffsets(s.ctx, name, queen.Fence{}, []queen.Cursor{{Partition: enginetest.At(q.name, p.number), Offset: q.kafka.offsets[p], Epoch: -1}})
 		s.must(err)
 		s.must(got[0].Err)
+		s.retain()
 	}
 	for _, p := range sorted(q.partitions) {
 		got, err := s.other().FetchOffsets(s.ctx, name, []queen.PartitionRef{enginetest.At(q.name, p.number)})

@@ -67,6 +67,7 @@ type group struct {
 	byKey    bool
 	progress map[*partition]*progress
 	outcomes map[place]string // of the finished jobs that were not completed
+	removed  map[place]string // expired or purged, for the jobs that were unfinished when their messages were deleted
 	replays  map[place]string // the ids for which jobs were replayed under dedupUntil=completed
 }
 
@@ -243,6 +244,9 @@ func (pr *progress) cancelReplays(below int64) {
 
 // deletableTo returns the offset below which retention may delete.
 func (q *queue) deletableTo(p *partition) int64 {
+	if jobQueue := q.options.Unordered || q.options.MaxDeliveries > 0; jobQueue && len(q.groups) == 0 {
+		return p.start // it waits for its workers
+	}
 	names := slices.Clone(q.options.RetentionGroups)
 	if q.options.DeleteCompleted {
 		names = slices.AppendSeq(names, maps.Keys(q.groups))

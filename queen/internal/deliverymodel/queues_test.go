@@ -137,7 +137,7 @@ func (s *sequence) purge() {
 	s.logf("purge %s/%s below %d", q.name, p.name, before)
 	got := s.broker.Truncate(s.ctx, []queen.Truncation{{Partition: enginetest.At(q.name, p.number), Before: before}})[0]
 	s.must(got.Err)
-	s.raiseStart(q, p, before)
+	s.raiseStart(q, p, before, "purged")
 	if got.LogStart != p.start {
 		s.t.Fatalf("the log starts at %d, want %d", got.LogStart, p.start)
 	}
@@ -147,13 +147,14 @@ func (s *sequence) purge() {
 }
 
 // raiseStart applies the deletion of the messages below an offset.
-func (s *sequence) raiseStart(q *queue, p *partition, start int64) {
+func (s *sequence) raiseStart(q *queue, p *partition, start int64, outcome string) {
 	var overtaken []*progress
 	for _, g := range sorted(q.groups) {
 		pr := q.progressIn(g, p)
 		if slices.ContainsFunc(pr.unfinished(), func(o int64) bool { return o < start }) {
 			overtaken = append(overtaken, pr)
 		}
+		pr.remove(start, outcome)
 		s.sweep(pr)
 	}
 	p.start = max(p.start, start)

@@ -46,6 +46,27 @@ func (s *sequence) retain() {
 	s.checkLogStarts()
 }
 
+// exceedRetention lets retention by size delete all messages of the queue, whether or not they are finished.
+func (s *sequence) exceedRetention() {
+	q := s.queues[s.queueName]
+	if q == nil {
+		return
+	}
+	for _, l := range s.leases {
+		if l.q == q && l.dependsOnLog(int64(len(l.p.log))) {
+			s.expire(l)
+		}
+	}
+	s.logf("all messages of %s expire", q.name)
+	s.setOptions(queen.OptionsPatch{Merge: true, RetentionBytes: new(int64(0))})
+	s.must(s.broker.Retention.RetainOnce(s.ctx))
+	s.setOptions(queen.OptionsPatch{Merge: true, RetentionBytes: new(int64(-1))})
+	for _, p := range sorted(q.partitions) {
+		s.raiseStart(q, p, int64(len(p.log)), "expired")
+	}
+	s.checkLogStarts()
+}
+
 // retainAroundAChange lets retention choose, changes what the groups need, and lets it delete.
 func (s *sequence) retainAroundAChange() {
 	if q := s.queues[s.queueName]; q == nil || len(q.partitions) == 0 {
@@ -86,7 +107,7 @@ func (s *sequence) checkLogStarts() {
 				s.t.Fatalf("deleted unread: %s/%s starts at %d, want %d to %d", q.name, p.name, start, p.start, limit)
 			}
 			if start > p.start {
-				s.raiseStart(q, p, start)
+				s.raiseStart(q, p, start, "expired")
 			}
 		}
 	}

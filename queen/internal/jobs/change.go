@@ -116,7 +116,7 @@ func (s *scope) change(ctx context.Context, job queentype.Job, write func(contex
 	err = s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
 		rows, err := s.cfg.DB.JobStates(ctx, k, []int64{job.Offset})
 		if err == nil {
-			c.Job = s.job(place{job.PartitionID, job.Partition}, &rows[0], &queentype.StoredMessage{TransactionID: job.ID, CreatedAt: job.CreatedAt})
+			c.Job = s.job(place{job.PartitionID, job.Partition}, &rows[0], &queentype.StoredMessage{TransactionID: job.ID, Key: job.Key, CreatedAt: job.CreatedAt})
 			err = s.addDetails(ctx, &c.Job)
 		}
 		if err != nil {

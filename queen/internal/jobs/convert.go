@@ -33,6 +33,7 @@ type conversion struct {
 	Slot                      int
 	ID                        []byte
 	Rows, Begun               int
+	Pause                     bool
 	Epoch                     int32
 	Partitions, Offsets, Keys []int64
 }
@@ -64,7 +65,7 @@ func (svc *Service) Convert(ctx context.Context, group, queue string) (changed b
 		return false, cmp.Or(dbcall.Wrap(converting, err), dbcall.OlderBrokerError(converting))
 	}
 	defer svc.cfg.OnResume(s.Group) // also after an unknown outcome
-	c := conversion{Queue: s.Queue, Group: s.Group, Rows: convertRowsMax, Begun: convertBegunMax}
+	c := conversion{Queue: s.Queue, Group: s.Group, Rows: convertRowsMax, Begun: convertBegunMax, Pause: model.PausesForConversion(ctx)}
 	if kafka := cluster.KafkaGroup(s.Group); kafka != nil {
 		c.Slot, c.ID = kafka.Slot, []byte(kafka.ID)
 	}
@@ -123,6 +124,6 @@ func (s *scope) conversionError(verdict string) error {
 		return fmt.Errorf("%w: %q can return to order=partition only once it has finished the jobs that it has begun; wait for them, or cancel them. To list them, also with --state held, run: %s",
 			model.ErrInvalidRequest, name, model.Command("job list", []string{s.queue.Name()}, model.Flag("group", name)))
 	default:
-		return fmt.Errorf("%w: workers of %q are running jobs; pause the group until they finish, as queen queue convert does", model.ErrGroupNotEmpty, name)
+		return fmt.Errorf("%w: workers of %q are running jobs; repeat the request with \"pause\":true until they finish, as queen queue convert does", model.ErrGroupNotEmpty, name)
 	}
 }

@@ -21,11 +21,22 @@ func unfinished(state queentype.JobState) bool {
 	return state != queentype.JobFinished && state != queentype.JobDead
 }
 
+// keyBytesMax limits the key that a job shows, and so the memory of a list.
+const keyBytesMax = 1 << 10
+
+// shownKey returns a copy of a key, or nil for a long one.
+func shownKey(key []byte) []byte {
+	if len(key) > keyBytesMax {
+		return nil
+	}
+	return slices.Clone(key)
+}
+
 // job joins the state of a job with its message.
 func (s *scope) job(p place, row *store.JobRow, m *queentype.StoredMessage) queentype.Job {
 	j := queentype.Job{
 		Queue: s.queue.Name(), Group: s.groupName(), Kind: s.Kind, Paused: s.Paused, Kafka: s.Kafka,
-		ID: m.TransactionID, Partition: p.name, PartitionID: p.id, Offset: row.Offset, CreatedAt: m.CreatedAt,
+		ID: m.TransactionID, Key: shownKey(m.Key), Partition: p.name, PartitionID: p.id, Offset: row.Offset, CreatedAt: m.CreatedAt,
 		State: queentype.JobState(row.State), Attempts: row.Deliveries, Failures: row.Failures, LastError: row.LastError, DeadLetterID: row.Letter,
 	}
 	if j.State == queentype.JobHeld && j.LastError == "" {
@@ -78,21 +89,22 @@ func rangesOf(offsets []int64) (ranges [][2]int64) {
 	return ranges
 }
 
-// messagesAt returns the ids and times of the messages at ascending offsets, from the log or from the
+// messagesAt returns the ids, keys and times of the messages at ascending offsets, from the log or from the
 // group's unfinished replays. An offset without a message is left out.
 func (svc *Service) messagesAt(ctx context.Context, k store.ShareKey, offsets []int64) (map[int64]*queentype.StoredMessage, error) {
 	found := make(map[int64]*queentype.StoredMessage, len(offsets))
-	add := func(msgs []queentype.StoredMessage, err error) error {
-		for i := range msgs {
-			found[msgs[i].Offset] = &msgs[i]
-		}
-		return err
+	add := func(m queentype.StoredMessage) {
+		found[m.Offset] = &queentype.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Key: shownKey(m.Key), Offset: m.Offset, CreatedAt: m.CreatedAt}
 	}
-	if err := add(svc.cfg.Reader.ReadIDs(ctx, k.Partition, rangesOf(offsets))); err != nil {
+	if err := svc.cfg.Reader.ScanIDs(ctx, k.Partition, rangesOf(offsets), add); err != nil {
 		return nil, err
 	}
 	missing := slices.DeleteFunc(slices.Clone(offsets), func(o int64) bool { return found[o] != nil })
-	return found, add(svc.cfg.Shares.ReplayedIDs(ctx, k, missing))
+	replayed, err := svc.cfg.Shares.ReplayedIDs(ctx, k, missing)
+	for _, m := range replayed {
+		add(m)
+	}
+	return found, err
 }
 
 // describeStarted adds the messages to jobs, which are ordered by partition and offset. It leaves out

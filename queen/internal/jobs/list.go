@@ -55,7 +55,7 @@ func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queent
 				page.Next = fmt.Sprintf(cursorFormat, j.PartitionID, j.Offset)
 				return page, nil
 			}
-			memory.Used += budget.RowOverhead + len(j.Partition) + budget.TextSize(j.ID) + budget.TextSize(j.LastError)
+			memory.Used += budget.RowOverhead + len(j.Partition) + budget.TextSize(j.ID) + budget.TextSize(j.Key) + budget.TextSize(j.LastError)
 			page.Jobs = append(page.Jobs, *j)
 		}
 		read, page.Total = read+len(step), page.Total-(len(step)-len(jobs))

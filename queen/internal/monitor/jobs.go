@@ -14,16 +14,13 @@ import (
 	"queenmq/store"
 )
 
-type jobCount struct {
-	Queue int64
-	Group string
-	Jobs  int64
+type heldCount struct {
+	ID            int64 // of the queue
+	Queue, Group  string
+	Held, Expired int64
 }
 
-var (
-	heldJobs    = store.Query[struct{}, jobCount]("jobs_held")
-	expiredJobs = store.Query[struct{}, jobCount]("jobs_expired")
-)
+var heldJobs = store.Query[struct{}, heldCount]("jobs_held_or_expired")
 
 // readFailing counts the failing, held and expired jobs of the groups in a report.
 func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]private.FailingJobs, error) {
@@ -37,24 +34,14 @@ func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]
 	if err != nil {
 		return nil, dbcall.Wrap("count held jobs", err)
 	}
-	expired, err := expiredJobs(ctx, svc.cfg.DB, struct{}{})
-	if err != nil {
-		return nil, dbcall.Wrap("count expired jobs", err)
-	}
 	counts := make(map[store.GroupQueue]private.FailingJobs, len(failing))
 	for _, f := range failing {
 		counts[f.GroupQueue] = private.FailingJobs{Jobs: f.Jobs, FailuresMax: f.FailuresMax}
 	}
 	for _, h := range held {
-		key := store.GroupQueue{Queue: h.Queue, Group: h.Group}
+		key := store.GroupQueue{Queue: h.ID, Group: h.Group}
 		f := counts[key]
-		f.Held = h.Jobs
-		counts[key] = f
-	}
-	for _, e := range expired {
-		key := store.GroupQueue{Queue: e.Queue, Group: e.Group}
-		f := counts[key]
-		f.Expired = e.Jobs
+		f.Held, f.Expired = h.Held, h.Expired
 		counts[key] = f
 	}
 	names := make(map[int64]string, len(usage.Queues))

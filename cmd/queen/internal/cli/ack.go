@@ -56,9 +56,12 @@ func (c *ackCommand) Run(env *command.Env) error {
 	t := &table{header: []string{"TRANSACTION ID", "OUTCOME"}}
 	for _, o := range out {
 		outcome := c.Status
-		if !o.Success {
+		switch {
+		case !o.Success:
 			failed++
 			outcome = o.Error
+		case o.Held:
+			outcome += ", and held until queen job retry or queen job cancel"
 		}
 		t.add(idCell(o.TransactionID, o.TransactionIDBase64), outcome)
 	}

@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"context"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -31,28 +31,25 @@ func (c *jobGroup) query() url.Values {
 	return url.Values{"consumerGroup": {c.Group}}
 }
 
-// jobArgs names one job.
-type jobArgs struct {
-	clientFlags
-	Queue string `arg:"" help:"Queue of the job."`
-	ID    string `arg:"" name:"id" help:"Transaction ID of the job."`
+// jobPlace tells the jobs with one ID apart.
+type jobPlace struct {
 	jobGroup
 	Partition string `short:"p" placeholder:"NAME" help:"Partition of the job. Needed if several have the ID, or if there are too many to search."`
 	Offset    *int64 `placeholder:"N" help:"Offset of the job. Needed if the ID is unfinished more than once in its partition. Requires --partition."`
 }
 
-// Validate checks the arguments that the broker could not tell from another route.
-func (c *jobArgs) Validate() error {
+// validateWith checks the arguments that the broker could not tell from another route.
+func (c *jobPlace) validateWith(id string) error {
 	switch {
-	case c.ID == "":
+	case id == "":
 		return errors.New("the ID is empty")
 	case c.Offset != nil && c.Partition == "":
 		return errors.New("--offset requires --partition")
 	}
-	return c.clientFlags.Validate()
+	return nil
 }
 
-func (c *jobArgs) query() url.Values {
+func (c *jobPlace) query() url.Values {
 	q := c.jobGroup.query()
 	if c.Partition != "" {
 		q.Set("partition", c.Partition)
@@ -63,7 +60,17 @@ func (c *jobArgs) query() url.Values {
 	return q
 }
 
-type jobGetCommand struct{ jobArgs }
+type jobGetCommand struct {
+	clientFlags
+	Queue string `arg:"" help:"Queue of the job."`
+	ID    string `arg:"" name:"id" help:"Transaction ID of the job."`
+	jobPlace
+}
+
+// Validate checks the ID and the flags.
+func (c *jobGetCommand) Validate() error {
+	return cmp.Or(c.validateWith(c.ID), c.clientFlags.Validate())
+}
 
 // Run shows a job.
 func (c *jobGetCommand) Run(env *command.Env) error {
@@ -80,47 +87,15 @@ func exitIfNoJob(err error) error {
 	return err
 }
 
-type jobRetryCommand struct{ jobArgs }
-
-// Run retries a job.
-func (c *jobRetryCommand) Run(env *command.Env) error {
-	return c.change(env, (*client.Client).RetryJob)
-}
-
-type jobCancelCommand struct{ jobArgs }
-
-// Run cancels a job.
-func (c *jobCancelCommand) Run(env *command.Env) error {
-	return c.change(env, (*client.Client).CancelJob)
-}
-
-func (c *jobArgs) change(env *command.Env, send func(*client.Client, context.Context, string, string, url.Values) (api.JobChange, error)) error {
-	var got api.JobChange
-	err := c.report(env, func(broker *client.Client) (_ *table, err error) {
-		got, err = send(broker, env.Ctx, c.Queue, c.ID, c.query())
-		t := jobDetails(&got.Job)
-		if got.PreviousState != got.Job.State {
-			t.header[1] += " (was " + got.PreviousState + ")"
-		}
-		return t, err
-	})
-	switch {
-	case err != nil:
-		return exitIfNoJob(err)
-	case !got.Changed:
-		return errors.New("nothing changed: " + got.Note)
-	case got.Note != "":
-		notice(env, "%s", got.Note)
-	}
-	return nil
-}
-
 func jobDetails(j *api.Job) *table {
 	t := &table{header: []string{"State", j.State}}
 	if j.Outcome != "" {
 		t.add("Outcome", j.Outcome)
 	}
 	t.add("ID", jobID(j))
+	if j.Key != nil || j.KeyBase64 != nil {
+		t.add("Key", idCell(j.Key, j.KeyBase64))
+	}
 	t.add("Group", j.Group)
 	t.add("Partition", j.Partition)
 	t.add("Offset", itoa(j.Offset))

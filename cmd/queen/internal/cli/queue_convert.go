@@ -131,9 +131,10 @@ func (c *queueConvertCommand) groups(ctx context.Context, broker *client.Client)
 	return names, nil
 }
 
-// convert pauses the group only if it has running jobs. It leaves a paused group paused.
-func (c *queueConvertCommand) convert(env *command.Env, broker *client.Client, row *convertedGroup) (err error) {
-	state, err := broker.Group(env.Ctx, row.Group, url.Values{"queue": {c.Queue}, "limit": {"1"}})
+// convert pauses the group only if it has running jobs. An operator's pause stays.
+func (c *queueConvertCommand) convert(env *command.Env, broker *client.Client, row *convertedGroup) error {
+	query := url.Values{"queue": {c.Queue}, "limit": {"1"}}
+	state, err := broker.Group(env.Ctx, row.Group, query)
 	if err != nil {
 		return err
 	}
@@ -149,30 +150,45 @@ func (c *queueConvertCommand) convert(env *command.Env, broker *client.Client, r
 			return nil
 		}
 	}
-	err = c.attempt(env, broker, row)
-	if !client.HasCode(err, "group_not_empty") {
-		return err
+	err = c.attempt(env, broker, row, nil)
+	if client.HasCode(err, "group_not_empty") {
+		err = c.awaitRunningJobs(env, broker, row)
 	}
-	if !row.Paused && c.Wait > 0 {
-		notice(env, "pausing group %s until its running jobs finish; if this command is killed, use queen group resume", excerpt(row.Group))
-		ctx := context.WithoutCancel(env.Ctx) // an interrupted pause could arrive after the resumption
-		defer func() {
-			resumeErr := repeatWhileUnavailable(ctx, func() error { _, err := broker.ResumeGroup(ctx, row.Group, c.Queue); return err })
-			row.Paused, err = resumeErr != nil, cmp.Or(resumeErr, err)
-		}()
-		if err := repeatWhileUnavailable(ctx, func() error { _, err := broker.PauseGroup(ctx, row.Group, c.Queue); return err }); err != nil {
-			return err
-		}
-	}
-	deadline := time.Now().Add(c.Wait)
-	for pause := 50 * time.Millisecond; client.HasCode(err, "group_not_empty"); pause = min(2*pause, time.Second) {
-		if time.Now().After(deadline) {
-			return command.Exit(command.ExitRetry, fmt.Errorf("group %s still has running jobs after %s; raise --wait, or stop its workers", excerpt(row.Group), c.Wait))
-		}
-		wait.Sleep(env.Ctx, pause)
-		err = c.attempt(env, broker, row)
+	if now, err := broker.Group(env.Ctx, row.Group, query); err == nil {
+		row.Paused = len(now.Queues) > 0 && now.Queues[0].Paused
 	}
 	return err
+}
+
+// awaitRunningJobs repeats the conversion while the broker pauses the group for it.
+func (c *queueConvertCommand) awaitRunningJobs(env *command.Env, broker *client.Client, row *convertedGroup) error {
+	if !row.Paused && c.Wait > 0 {
+		notice(env, "pausing group %s until its running jobs finish; if this command is killed, repeat it or use queen group resume", excerpt(row.Group))
+	}
+	steady := *env
+	steady.Ctx = context.WithoutCancel(env.Ctx) // an interrupted request could pause the group after the last one
+	deadline := time.Now().Add(c.Wait)
+	var failure error
+	for delay := 50 * time.Millisecond; failure == nil && time.Now().Before(deadline); delay = min(2*delay, time.Second) {
+		err := c.attempt(&steady, broker, row, []byte(`{"pause":true}`))
+		switch {
+		case err == nil:
+			return nil
+		case client.HasCode(err, "group_not_empty"):
+			wait.Sleep(env.Ctx, delay)
+			failure = env.Ctx.Err()
+		case client.HasCode(err, "unknown_field"):
+			failure = fmt.Errorf("group %s has running jobs, and the broker is older than this client; run queen group pause, and let them finish", excerpt(row.Group))
+		default:
+			failure = err
+		}
+	}
+	err := c.attempt(&steady, broker, row, nil) // this ends the pause, even if it is refused
+	if !client.HasCode(err, "group_not_empty") {
+		row.Paused = row.Paused || err != nil
+		return err
+	}
+	return cmp.Or(failure, command.Exit(command.ExitRetry, fmt.Errorf("group %s still has running jobs after %s; raise --wait, or stop its workers", excerpt(row.Group), c.Wait)))
 }
 
 // mayEndKeyOrder reports whether the user has chosen the groups or their order. A preset alone must not end a sequence.
@@ -188,10 +204,10 @@ func (c *queueConvertCommand) convertPath(group string) string {
 	return client.Path(nil, "consumer-groups", group, "queues", c.Queue, "convert")
 }
 
-func (c *queueConvertCommand) attempt(env *command.Env, broker *client.Client, row *convertedGroup) error {
+func (c *queueConvertCommand) attempt(env *command.Env, broker *client.Client, row *convertedGroup, body []byte) error {
 	var result struct{ Changed bool }
 	err := repeatWhileUnavailable(env.Ctx, func() error {
-		response, err := broker.Do(env.Ctx, "POST", c.convertPath(row.Group), nil)
+		response, err := broker.Do(env.Ctx, "POST", c.convertPath(row.Group), body)
 		return cmp.Or(err, decodeResponse(response, &result))
 	})
 	switch {

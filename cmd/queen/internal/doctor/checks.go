@@ -32,6 +32,7 @@ var checks = []check{
 	{"partitioners", true, checkPartitioners},
 	{"outbox", true, checkOutbox},
 	{"timers", true, checkTimers},
+	{"jobs", true, checkJobs},
 	{"idle groups", true, checkIdleGroups},
 	{"disk", false, checkDisk},
 	{"object store", true, checkObjectStore},

@@ -28,4 +28,8 @@ func TestIdleGroupCheckNamesTheGroupAndTheFix(t *testing.T) {
 	f.db.IdleGroups = store.IdleGroups{Groups: slices.Repeat(f.db.IdleGroups.Groups, idleGroupsShown+2), Unchecked: 3}
 	want(t, checkIdleGroups, f, statusWarn, "further idle groups: 2")
 	want(t, checkIdleGroups, f, statusSkip, "limits of this check: 3")
+
+	f = after(`DELETE FROM cursors WHERE group_name = chr(1); UPDATE cursors SET kafka = true; UPDATE queues SET unordered = true`)
+	want(t, checkIdleGroups, f, statusWarn, `the job queue "jobs" has no workers yet, and so keeps 1 message`)
+	want(t, checkIdleGroups, f, statusWarn, "queen queue set jobs order=partition maxDeliveries=0")
 }

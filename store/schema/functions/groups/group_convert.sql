@@ -12,11 +12,14 @@
 -- A topic's group that only a seek has created stays unchanged, since Kafka consumers may be about to use it. Its first
 -- pop converts it, with p_popped.
 --
+-- With p_pause, the verdicts leased and keys pause the group, so that a later call can succeed. Any other call ends that
+-- pause. Its paused_at is infinity, which tells it from an operator's.
+--
 -- Locks: the group, the call, the subscription, share_partitions and cursors by partition, then dead_segments and replayed_ids.
 -- Indexes: share_partitions_queue, cursors_group, transaction_offsets_group and the primary keys.
 CREATE FUNCTION group_convert(
     p_call uuid, p_queue bigint, p_group text, p_slot integer, p_id bytea, p_rows integer, p_begun integer,
-    p_epoch integer, p_partitions bigint[], p_offsets bigint[], p_keys bigint[], p_popped boolean DEFAULT false
+    p_epoch integer, p_partitions bigint[], p_offsets bigint[], p_keys bigint[], p_pause boolean DEFAULT false, p_popped boolean DEFAULT false
 ) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -25,6 +28,7 @@ DECLARE
     c_default_group CONSTANT text := chr(1);
     v_result  jsonb;
     v_verdict text;
+    v_pause   timestamptz;
     v_parts   bigint[];
     v_begun   bigint[];  -- the partitions with rows in share_retries
     v_jobs    bigint[];
@@ -89,6 +93,8 @@ BEGIN
             NULL;  -- the exception has rolled back the block
         END;
     END IF;
+    v_pause := COALESCE(NULLIF(b.paused_at, 'infinity'), CASE WHEN p_pause AND v_verdict IN ('leased', 'keys') THEN timestamptz 'infinity' END);
+    UPDATE subscriptions x SET paused_at = v_pause WHERE x.queue_id = p_queue AND x.group_name = p_group AND v_pause IS DISTINCT FROM b.paused_at;
     v_result := jsonb_build_object('verdict', COALESCE(v_verdict, 'converted'), 'jobs', v_jobs);
     PERFORM call_end(p_call, v_result);
     RETURN v_result;

@@ -71,6 +71,28 @@ CREATE TABLE job_outcomes (
     CONSTRAINT job_outcomes_pkey PRIMARY KEY (partition_id, record_offset, group_name)
 );
 
+-- log_removals, one row: a rise of a log start, with the offsets below it that each group had yet to finish.
+-- A row covers the offsets from first_offset to below next_offset. It lasts as long as one of their ids.
+CREATE TABLE log_removals (
+    partition_id bigint NOT NULL,
+    next_offset bigint NOT NULL,
+    first_offset bigint NOT NULL,
+    outcome text NOT NULL,  -- expired or purged
+    groups text[] NOT NULL,  -- any other group had finished none of the offsets
+    unfinished int8multirange[] NOT NULL,  -- for each of groups
+    CONSTRAINT log_removals_pkey PRIMARY KEY (partition_id, next_offset)
+);
+
+-- expired_jobs, one row: how many unfinished jobs of a group retention has deleted in one minute.
+-- Writers hold the queue's retention lock. They also delete the old rows of all queues.
+CREATE TABLE expired_jobs (
+    minute timestamptz NOT NULL,
+    queue_id bigint NOT NULL,
+    group_name text COLLATE "C" NOT NULL,
+    jobs bigint NOT NULL,
+    CONSTRAINT expired_jobs_pkey PRIMARY KEY (minute, queue_id, group_name)
+);
+
 -- lease_limits, one row: the lock of a group's maxLeased in a queue.
 -- A row for each group of a queue with max_leased. Its lock orders the group's new leases.
 CREATE TABLE lease_limits (
@@ -152,6 +174,7 @@ BEGIN
                  WHERE TG_OP = 'UPDATE' AND l.partition_id = x.partition_id AND l.group_name = x.group_name AND l.replay = 'pending'
                    AND l.record_offset BETWEEN x.record_offset AND x.record_offset ORDER BY l.record_offset LIMIT 1) IS NULL
          ORDER BY x.record_offset LIMIT v_rows FOR UPDATE SKIP LOCKED));
+    DELETE FROM log_removals r WHERE r.partition_id = OLD.id AND r.next_offset <= v_before;
     RETURN NULL;
 END
 $function$;

@@ -25,6 +25,7 @@ DECLARE
     v_delayed jsonb;  -- [offset, the delay of its ack or null] of the messages that may have to wait
     v_letters jsonb;
     v_dead    bigint[];
+    v_held    bigint[];
     v_canceled bigint[];
     v_live    boolean;
 BEGIN
@@ -86,13 +87,15 @@ BEGIN
     END IF;
     IF v_delayed IS NOT NULL OR v_queue.hold_failed AND c_completed <> ANY (p_outcomes) THEN
         s := share_defer(s, p_failed => ARRAY(SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) GROUP BY u.o HAVING bool_and(u.outcome <> c_dead)));
+        v_held := ARRAY(SELECT o FROM unnest(p_offsets) o WHERE v_queue.hold_failed
+                           AND (SELECT r.held FROM share_retries r WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset = o));
     END IF;
     IF c_completed <> ANY (p_outcomes) THEN
         v_letters := share_letters(s, NULL, NULL);
         v_dead := ARRAY(SELECT (l -> 'offset')::bigint FROM jsonb_array_elements(v_letters) l);
     END IF;
     v_live := share_acked(s, p_locks_max);
-    RETURN jsonb_build_object('status', c_applied, 'lease_live', c_completed = ALL (p_outcomes) AND v_live, 'dead', v_dead, 'canceled', v_canceled,
+    RETURN jsonb_build_object('status', c_applied, 'lease_live', c_completed = ALL (p_outcomes) AND v_live, 'dead', v_dead, 'now_held', v_held, 'canceled', v_canceled,
                               'offsets', CASE WHEN p_copies IS NOT NULL THEN p_offsets END, 'letters', COALESCE(v_letters, '[]'));
 END
 $$;

@@ -43,6 +43,7 @@ CREATE FUNCTION ack_apply(
     OUT lease_live  boolean,
     OUT wait_ms     bigint,    -- the retry delay that starts now, or null
     OUT dead        bigint[],
+    OUT now_held    bigint[],  -- the offsets that these acks have put on hold, or null
     OUT offsets     bigint[],  -- with p_copies: the offset each ack was applied to
     OUT canceled    bigint[],
     OUT repeated    boolean,   -- an ack with a lease names a message that was already done
@@ -223,6 +224,7 @@ BEGIN
            SET failures = r.failures + 1, last_error = COALESCE(EXCLUDED.last_error, r.last_error);
     END IF;
     IF v_held <> '{}' THEN
+        now_held := v_held;
         UPDATE retries r SET held = false  -- left by a hold that a Kafka commit has ended
          WHERE v_cursor.not_before IS DISTINCT FROM 'infinity' AND r.partition_id = p_partition AND r.group_name = p_group AND r.held;
         INSERT INTO retries (partition_id, group_name, record_offset, failures, held) SELECT p_partition, p_group, unnest(v_held), 0, true

@@ -1,0 +1,15 @@
+package main
+
+// Mutants of the rules for jobs that retention or a purge deletes, for holds, and for a conversion's pause.
+func init() {
+	const consume, model = "./queen/internal/blackbox/consume", "./queen/internal/deliverymodel"
+	add := func(name, pkg, test, file, old, replacement string) {
+		register(mutant{name: "deleted jobs: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
+	}
+	const keys = "TestKeysAndHoldsFollowTheModel"
+	add("a job queue does not wait", model, "TestBrokersFollowTheModelInEachVariant/kafka", "awaited_workers.sql", "ARRAY[c_default_group]", "'{}'")
+	add("a held job leaves no letter", model, keys, "holds_expire.sql", "dead_letters_add(v_letters)", "dead_letters_add('[]')")
+	add("a removed job is completed", model, keys, "removal_record.sql", "HAVING p_start > p.txns_start", "HAVING false")
+	add("a cancel takes the next job", consume, "TestEndingAllHolds", "holds_end.sql", "THEN p_before", "THEN c_log_end")
+	add("a conversion ends every pause", model, "TestConversionsFollow", "group_pause.sql", "THEN clock_timestamp() END", "THEN COALESCE(b.paused_at, clock_timestamp()) END")
+}

@@ -1,0 +1,72 @@
+package consume_test
+
+import (
+	"testing"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+)
+
+//tier:gate
+func TestEndingAllHolds(t *testing.T) {
+	t.Parallel()
+	runForBothKinds(t, map[string]func(jobs){"in steps": holdsEndInSteps, "the ack": ackReportsTheHold})
+	runCases(t, map[string]func(topic){"the next job of a key": cancelSparesTheNextJob})
+}
+
+// endHolds follows the cursor at both brokers in turn, and returns the size of each step. It calls between after the first.
+func (q topic) endHolds(cancel bool, between func()) (steps []int) {
+	for cursor := ""; steps == nil || cursor != ""; q = q.elsewhere() {
+		if len(steps) == 1 {
+			between()
+		}
+		n, next, err := q.EndHolds(q.T.Context(), q.name, q.name, cursor, cancel)
+		q.Must(err)
+		steps, cursor = append(steps, n), next
+	}
+	return steps
+}
+
+func holdsEndInSteps(q jobs) {
+	q.holdMany(120)
+	q.push("1", "a")
+	q.Must(q.settle(q.pop(9, "a1"), "a", queen.AckFailed))
+	q.Want(q.endHolds(false, func() {}), "[100 21]")
+	q.Want(q.listed(queen.JobHeld), "")
+	for left := 121; left > 0; {
+		batch := enginetest.PopBatch(q.T, q.Broker, q.popRequest(200))
+		q.Want(len(batch.Messages) > 0, true)
+		enginetest.AckAll(q.T, q.Broker, batch, queen.AckFailed)
+		left -= len(batch.Messages)
+	}
+	q.Want(q.endHolds(true, func() {}), "[100 21]")
+	q.wantPending(0)
+	q.Want(q.outcomes("a"), "[finished:canceled]")
+	q.Want(q.endHolds(true, nil), "[0]")
+}
+
+func ackReportsTheHold(q jobs) {
+	q.holdAtOnce()
+	q.push("0", "abc")
+	p := q.pop(9, "a1 b1 c1")
+	got := q.Ack(q.T.Context(), []queen.Ack{*ackOf(p, 'a', queen.AckFailed), *ackOf(p, 'b', queen.AckDead), *ackOf(p, 'c', queen.AckRetry)})
+	q.Want(got, []queen.Acked{{Held: true}, {Dead: true}, {}})
+}
+
+// The outage lasts, so the workers hold each key again while the operator cancels.
+func cancelSparesTheNextJob(q topic) {
+	q.holdAtOnce()
+	var msgs []queen.Message
+	for i := range 240 {
+		msgs = append(msgs, queen.Message{Queue: q.name, Partition: "0", Key: []byte{byte(i % 120)}})
+	}
+	q.Must(q.Push(q.T.Context(), msgs)[0].Err)
+	fail := func(want int) {
+		batch := enginetest.PopBatch(q.T, q.Broker, queen.PopRequest{Queue: q.name, Group: q.name, Batch: 500, Order: "key"})
+		q.Want(len(batch.Messages), want)
+		enginetest.AckAll(q.T, q.Broker, batch, queen.AckFailed)
+	}
+	fail(120)
+	q.Want(q.endHolds(true, func() { fail(100) }), "[100 20]")
+	q.wantPending(120)
+}
