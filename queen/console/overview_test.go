@@ -37,9 +37,9 @@ func TestEveryBrokerShowsTheStateOfJobs(t *testing.T) {
 
 	other := newSite(t, storetest.Open(t, db))
 	v := visit(t, other.url)
-	overview := v.get("/").want(200, "Topics 2 Partitions 2", "Failing jobs 7", "Most failures stuck-0 orders 1 1 1", "Not shown: 1 group", "senders mail 2 2d 1h")
+	overview := v.get("/").want(200, "Topics 2 Partitions 2", "Failing jobs 7", "Most failures stuck-0 orders 1 1 0 1", "Not shown: 1 group", "senders mail 2 2d 1h")
 	v.follow(overview, "stuck-0").want(200, "no customer")
-	other.logIn("viewer").get("/").want(200, "Most failures senders mail 2 0 1").lacks("stuck-")
+	other.logIn("viewer").get("/").want(200, "Most failures senders mail 2 0 0 1").lacks("stuck-")
 	v.do("GET", "/api/v1/status", "").want(200, `"queues":2,"partitions":2`, `"failingJobs":7,"heldJobs":5`)
 
 	v.get("/groups").want(200, "busy HTTP, working", "senders HTTP, no leases", "stuck-0 HTTP, no leases", "2 2d 1h")

@@ -53,13 +53,15 @@ var routePermissions = map[string]string{
 	"POST /acls":               "alter:cluster",
 	"POST /acls/delete":        "alter:cluster",
 
-	"GET /topic/jobs":        "read:topic read:group",
-	"GET /topic/job":         "read:topic read:group",
-	"GET /topic/job-summary": "read:topic",
-	"POST /topic/retry-job":  "read:topic read:group",
-	"POST /topic/cancel-job": "read:topic read:group",
-	"POST /group/pause":      "read:topic read:group",
-	"POST /group/resume":     "read:topic read:group",
+	"GET /topic/jobs":         "read:topic read:group",
+	"GET /topic/job":          "read:topic read:group",
+	"GET /topic/job-summary":  "read:topic",
+	"POST /topic/retry-job":   "read:topic read:group",
+	"POST /topic/retry-held":  "read:topic read:group",
+	"POST /topic/cancel-held": "read:topic read:group",
+	"POST /topic/cancel-job":  "read:topic read:group",
+	"POST /group/pause":       "read:topic read:group",
+	"POST /group/resume":      "read:topic read:group",
 
 	"POST /group/delete-in-topic": "delete:group read:topic",
 

@@ -71,7 +71,7 @@ func convert[From, To any](from []From, f func(*From) To) []To {
 	return to
 }
 
-// Each of the following types embeds a result, and shadows the fields that CBOR cannot carry.
+// Most of the following types embed a result, and shadow the fields that CBOR cannot carry.
 
 type pushed struct {
 	_ struct{} `cbor:",toarray"`
@@ -96,15 +96,20 @@ type handover struct {
 
 type acked struct {
 	_ struct{} `cbor:",toarray"`
-	queentype.Acked
-	Err *remoteError
+	// Dead is null for a held message. Release 0.5.0 reads that as false, but could not read another field.
+	Dead *bool
+	Err  *remoteError
 }
 
-func ackedOf(a *queentype.Acked) acked { return acked{Acked: *a, Err: errorOf(a.Err)} }
+func ackedOf(a *queentype.Acked) acked {
+	if a.Held {
+		return acked{Err: errorOf(a.Err)}
+	}
+	return acked{Dead: &a.Dead, Err: errorOf(a.Err)}
+}
 
 func (a *acked) value() queentype.Acked {
-	a.Acked.Err = a.Err.value()
-	return a.Acked
+	return queentype.Acked{Err: a.Err.value(), Dead: a.Dead != nil && *a.Dead, Held: a.Dead == nil}
 }
 
 type popped struct {

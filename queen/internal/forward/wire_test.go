@@ -81,12 +81,25 @@ func TestRequestsArriveUnchanged(t *testing.T) {
 func TestResultsArriveUnchanged(t *testing.T) {
 	for n := range 2 {
 		tx, batch, ack := filled[queentype.Transacted](n), filled[queentype.Popped](n), filled[queentype.Acked](n)
+		ack.Held = !ack.Dead
 		*private.PushedOf(&tx.Pushed[0]) = filled[private.Pushed](n)
 		batch.Messages[0].Timestamp, batch.Messages[0].CreatedAt = time.UnixMilli(math.MaxInt64), time.UnixMicro(7)
 		got := travel(t, reply{Transacted: transactedOf(&tx), Popped: []popped{poppedOf(&batch)}, Acked: []acked{ackedOf(&ack)}})
 		wantSame(t, got.Transacted.value(), tx)
 		wantSame(t, got.Popped[0].value(), batch)
 		wantSame(t, got.Acked[0].value(), ack)
+	}
+}
+
+func TestAnOlderBrokerReadsAHoldAsAPlainResult(t *testing.T) {
+	var older struct {
+		_    struct{} `cbor:",toarray"`
+		Dead bool
+		Err  *remoteError
+	}
+	err := decoder.Unmarshal(must(encoder.Marshal(ackedOf(&queentype.Acked{Held: true}))), &older)
+	if err != nil || older.Dead || older.Err != nil {
+		t.Errorf("got %+v, %v", older, err)
 	}
 }
 
