@@ -68,6 +68,8 @@ func TestTopicLifecycle(t *testing.T) {
 		t.Errorf("after the changes: %+v", q)
 	}
 	v.post("/topic/settings", "topic", "t", "dedupSource", "Header:Id", "was.dedupSource", "none").want(200, "none → header:Id")
+	must(s.engine.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true, KeyOrder: new(true)}))
+	v.post("/topic/partitions", "topic", "t", "partitions", 4).want(200, "moves keys", "stop the writers")
 	v.post("/topic/delete", "topic", "t", "confirm", "t").want(200, "Deleted t", "No topics")
 }
 
