@@ -107,3 +107,22 @@ func TestBurstOfTimersDelaysNoOtherPartition(t *testing.T) {
 		})
 	}
 }
+
+// The key moves to a partition of the cursor that has already passed its burst.
+//
+//tier:gate
+func TestBurstOfTimersKeepsItsOrderWhilePartitionsAreAdded(t *testing.T) {
+	t.Parallel()
+	const burst = 2000
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	enginetest.CreateTopic(t, e.Broker, "t", 4)
+	e.Exec(`INSERT INTO timers (queue, timer_key, record_key, txn, payload, id_hi, id_lo, deliver_at, due_at)
+		SELECT 't', n, 'a', n::text::bytea, '1', n, n, now(), now() - interval '10 s' FROM generate_series(1, $1) n`, burst)
+	enginetest.Schedule(t, e.Broker, queen.TimerOp{Queue: "t", Partition: "3", Key: "other", Payload: []byte("1")})
+	enginetest.UntilStored(t, e.Broker, "t", "3", 1)
+	e.Must(enginetest.ErrorOf(e.AddPartitions(t.Context(), "t", 8, false)))
+	enginetest.Schedule(t, e.Broker, queen.TimerOp{Queue: "t", Key: "last", RecordKey: []byte("a"), Payload: []byte("2")})
+	poll.Until(t, "all timers have fired", func() bool { return e.Count("timers, pg_sleep(0.1)") == 0 })
+	got := append(enginetest.FetchAll(t, e.Broker, "t", "0"), enginetest.FetchAll(t, e.Broker, "t", "4")...)
+	e.Want([]any{len(got), string(got[len(got)-1].Value)}, []any{burst + 1, "2"})
+}
