@@ -112,5 +112,5 @@ func isOutage(err error) bool {
 // isLostDeadlockError reports a commit that the trigger delete_transaction_waits has refused.
 func isLostDeadlockError(err error) bool {
 	var pe *pgconn.PgError
-	return errors.As(err, &pe) && pe.Code == "QT002"
+	return errors.As(err, &pe) && pe.ConstraintName == "no_dropped_ids"
 }

@@ -33,7 +33,7 @@ var ErrGroupType = errors.New("another kind of group has this name")
 // isGroupTypeError reports an error from the refuse_other_group_kind triggers.
 func isGroupTypeError(err error) bool {
 	var pe *pgconn.PgError
-	return errors.As(err, &pe) && pe.Code == "QG001"
+	return errors.As(err, &pe) && pe.Code == "QG001" && !isLostDeadlockError(err)
 }
 
 // InitShareGroup creates a share group, or returns ErrGroupType. If the group is new to the

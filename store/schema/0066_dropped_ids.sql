@@ -24,7 +24,8 @@ DECLARE
 BEGIN
     FOR v_dropped IN DELETE FROM transaction_waits w WHERE w.producer_id = OLD.producer_id AND w.serial = OLD.serial RETURNING w.dropped LOOP
         IF v_dropped AND NEW.state = 'CompleteCommit' THEN
-            RAISE EXCEPTION 'the transaction has lost a deadlock of ids, and must abort' USING ERRCODE = 'QT002';
+            -- The code is that of a group's wrong kind, which 0.5.0 reports as final. With a new code, its client would retry.
+            RAISE EXCEPTION 'the transaction has lost a deadlock of ids, and must abort' USING ERRCODE = 'QG001', CONSTRAINT = 'no_dropped_ids';
         END IF;
     END LOOP;
     RETURN NULL;

@@ -47,8 +47,9 @@ func (svc *Service) apply(ctx context.Context, row store.TxnRow, t transition) (
 	return queentype.ProducerID(next.Producer), nil
 }
 
-// lostDeadlock reports whether the trigger delete_transaction_waits has refused a commit.
+// lostDeadlock reports whether the trigger delete_transaction_waits has refused a commit. The store replaces
+// all other errors of that code with ErrGroupType.
 func lostDeadlock(err error) bool {
 	var refusal interface{ SQLState() string }
-	return errors.As(err, &refusal) && refusal.SQLState() == "QT002"
+	return errors.As(err, &refusal) && refusal.SQLState() == "QG001"
 }
