@@ -120,8 +120,12 @@ func TestBurstOfTimersKeepsItsOrderWhilePartitionsAreAdded(t *testing.T) {
 		SELECT 't', n, 'a', n::text::bytea, '1', n, n, now(), now() - interval '10 s' FROM generate_series(1, $1) n`, burst)
 	enginetest.Schedule(t, e.Broker, queen.TimerOp{Queue: "t", Partition: "3", Key: "other", Payload: []byte("1")})
 	enginetest.UntilStored(t, e.Broker, "t", "3", 1)
+	// The key's last timer arrives in the commit that adds the partitions.
+	e.Exec(`CREATE FUNCTION schedule_last() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+		INSERT INTO timers (queue, timer_key, record_key, txn, payload, id_hi, id_lo, deliver_at, due_at) VALUES ('t', 'last', 'a', 'last', '2', 9999, 1, now(), now());
+		RETURN NULL; END $$`)
+	e.Exec(`CREATE TRIGGER schedule_last AFTER UPDATE ON queues FOR EACH ROW WHEN (NEW.partitions > OLD.partitions) EXECUTE FUNCTION schedule_last()`)
 	e.Must(enginetest.ErrorOf(e.AddPartitions(t.Context(), "t", 8, false)))
-	enginetest.Schedule(t, e.Broker, queen.TimerOp{Queue: "t", Key: "last", RecordKey: []byte("a"), Payload: []byte("2")})
 	poll.Until(t, "all timers have fired", func() bool { return e.Count("timers, pg_sleep(0.1)") == 0 })
 	got := append(enginetest.FetchAll(t, e.Broker, "t", "0"), enginetest.FetchAll(t, e.Broker, "t", "4")...)
 	e.Want([]any{len(got), string(got[len(got)-1].Value)}, []any{burst + 1, "2"})
