@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"time"
@@ -48,6 +49,7 @@ func (svc *Service) route(ctx context.Context, due []store.DueTimer) (shares []*
 			rejected = append(rejected, store.TimerDelay{Timer: t, By: retryDelay(t.Attempts), Why: errorText(explain(why, &msgs[i]))})
 			continue
 		}
+		pinPartition(&routes[i], t.Key)
 		p := routes[i].Partition
 		at, found := slices.BinarySearchFunc(shares, p.ID, func(s *share, id int64) int { return cmp.Compare(s.Partition.ID, id) })
 		if !found {
@@ -57,6 +59,14 @@ func (svc *Service) route(ctx context.Context, due []store.DueTimer) (shares []*
 		s.timers, s.Routes = append(s.timers, t), append(s.Routes, &routes[i])
 	}
 	return shares, svc.postpone(ctx, rejected)
+}
+
+// pinPartition replaces a round-robin choice with a hash of the timer's key. Each cursor of a pass routes the timer
+// again, and they must agree on which of them fires it.
+func pinPartition(r *writer.Route, timerKey string) {
+	if m := r.Message(); r.Count > 0 && m.Partition == "" && m.Key == nil && m.ID == nil {
+		r.Partition = r.Partition.Queue.Partition(int32(crc32.ChecksumIEEE([]byte(timerKey)) % uint32(r.Count)))
+	}
 }
 
 // fire stores the messages of shares in one call, and records the outcome in each. With wait, it

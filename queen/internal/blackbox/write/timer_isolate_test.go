@@ -130,3 +130,18 @@ func TestBurstOfTimersKeepsItsOrderWhilePartitionsAreAdded(t *testing.T) {
 	got := append(enginetest.FetchAll(t, e.Broker, "t", "0"), enginetest.FetchAll(t, e.Broker, "t", "4")...)
 	e.Want([]any{len(got), string(got[len(got)-1].Value)}, []any{burst + 1, "2"})
 }
+
+// Timers with headers but no key or id may go to any partition. Each read must choose the same one.
+//
+//tier:gate
+func TestBurstOfTimersWithoutKeysKeepsItsOrder(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	enginetest.CreateTopic(t, e.Broker, "t", 2)
+	e.Exec(`SELECT schedule('t', n::text, to_jsonb(1000000 + n), now() - interval '10 s' + n * interval '1 us', headers => '{"h": "1"}') FROM generate_series(1, 3000) n`)
+	poll.Until(t, "all timers have fired", func() bool { return e.Count("timers, pg_sleep(0.1)") == 0 })
+	for _, partition := range []string{"0", "1"} {
+		got := enginetest.FetchAll(t, e.Broker, "t", partition)
+		e.Want([]bool{len(got) > 1000, slices.IsSortedFunc(got, func(a, b queen.StoredMessage) int { return slices.Compare(a.Value, b.Value) })}, "[true true]")
+	}
+}
