@@ -183,12 +183,20 @@ func TestWorkPushesResultsOfNamedPartitionsToATopic(t *testing.T) {
 func TestWorkRoutesResultsByKeyWhereTheKeyMatters(t *testing.T) {
 	t.Parallel()
 	for name, options := range map[string]string{
-		"queue": `{"order":"key"}`, "topic": `{"order":"key"}`, "group": `{}`, "dedup": `{"dedupSource":"key","dedupWindowSeconds":600}`,
+		"queue": `{"order":"key"}`, "named": `{"order":"key"}`,
+		"topic": `{"order":"key"}`, "group": `{}`, "dedup": `{"dedupSource":"key","dedupWindowSeconds":600}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			q := newJobQueue(t)
-			results := q.name + "-results"
-			if name != "queue" {
+			results, direct := q.name+"-results", ""
+			switch name {
+			case "queue": // from a topic
+				q.name += "-topic"
+				_, err := q.broker.CreateTopic(q.ctx, q.name, api.TopicRequest{Partitions: 6})
+				q.must(err)
+			case "named":
+				direct = `"partition":"2",`
+			default:
 				_, err := q.broker.CreateTopic(q.ctx, results, api.TopicRequest{Partitions: 6})
 				q.must(err)
 			}
@@ -202,7 +210,7 @@ func TestWorkRoutesResultsByKeyWhereTheKeyMatters(t *testing.T) {
 			for key := range keys {
 				_, err := q.broker.Push(q.ctx,
 					fmt.Appendf(nil, `{"queue":%q,"partition":"2","key":"%d","payload":%[2]d}`, q.name, key),
-					fmt.Appendf(nil, `{"queue":%q,"transactionId":"direct-%d","key":"%[2]d","payload":%[2]d}`, results, key))
+					fmt.Appendf(nil, `{`+direct+`"queue":%q,"transactionId":"direct-%d","key":"%[2]d","payload":%[2]d}`, results, key))
 				q.must(err)
 			}
 			q.must(q.command("--idle-timeout 200ms --result-queue "+results, "cat").Run())

@@ -82,7 +82,7 @@ func (c *workCommand) Run(env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	results, err := newResultRouter(login, c.FallbackURL, c.ResultQueue)
+	results, err := newResultRouter(login, c.FallbackURL, c.Queue, c.ResultQueue)
 	if err != nil {
 		return err
 	}

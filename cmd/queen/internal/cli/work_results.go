@@ -13,36 +13,40 @@ import (
 )
 
 const (
-	resultLookupTimeout = 5 * time.Second // of each request for the result queue's description
+	resultLookupTimeout = 5 * time.Second // of each request for a queue's description
 	resultLookupEvery   = 5 * time.Second // the queue may be recreated, or gain partitions
 )
 
 // resultRouter chooses the partitions of queen work's results. It is safe for concurrent use.
-type resultRouter struct {
+type resultRouter struct{ source, results queueWatch }
+
+// queueWatch keeps a recent description of a queue.
+type queueWatch struct {
 	brokers []*client.Client
 	queue   string
 	known   atomic.Pointer[api.Queue]
 	knownAt atomic.Pointer[time.Time] // the start of the last lookup
 }
 
-func newResultRouter(login client.Config, fallbackURLs []string, queue string) (*resultRouter, error) {
-	r := &resultRouter{queue: queue}
+func newResultRouter(login client.Config, fallbackURLs []string, source, results string) (*resultRouter, error) {
+	var brokers []*client.Client
 	for _, login.URL = range append([]string{login.URL}, fallbackURLs...) {
 		broker, err := client.New(login)
 		if err != nil {
 			return nil, err
 		}
-		r.brokers = append(r.brokers, broker)
+		brokers = append(brokers, broker)
 	}
-	return r, nil
+	return &resultRouter{queueWatch{brokers: brokers, queue: source}, queueWatch{brokers: brokers, queue: results}}, nil
 }
 
 // partition keeps a partition's name, unless the result queue is a Kafka topic that lacks it. A name
 // keeps its partition until the topic grows, so that an ordered pipeline stays ordered. If the result queue
 // depends on the key, a result with a key names no partition, so that it joins the direct pushes of that key.
+// Between two queues with named partitions, the name is the user's choice, and stays.
 func (r *resultRouter) partition(ctx context.Context, job *client.Job) string {
-	q, name := r.describe(ctx), job.Partition
-	if q != nil && q.KeyDependent && job.Key != nil {
+	q, name := r.results.describe(ctx), job.Partition
+	if q != nil && q.KeyDependent && job.Key != nil && (q.FixedPartitions || r.readsTopic(ctx)) {
 		return ""
 	}
 	if q == nil || !q.FixedPartitions {
@@ -54,9 +58,14 @@ func (r *resultRouter) partition(ctx context.Context, job *client.Job) string {
 	return strconv.Itoa(int(crc32.ChecksumIEEE([]byte(name)) % uint32(q.Partitions)))
 }
 
+func (r *resultRouter) readsTopic(ctx context.Context) bool {
+	q := r.source.describe(ctx)
+	return q == nil || q.FixedPartitions
+}
+
 // describe returns the latest description. It returns nil if the queue does not exist yet or no
 // broker has responded. The result's push then creates the queue, or fails and is retried with its job.
-func (r *resultRouter) describe(ctx context.Context) *api.Queue {
+func (r *queueWatch) describe(ctx context.Context) *api.Queue {
 	if q := r.known.Load(); q != nil && time.Since(*r.knownAt.Load()) < resultLookupEvery {
 		return q
 	}
@@ -70,7 +79,7 @@ func (r *resultRouter) describe(ctx context.Context) *api.Queue {
 }
 
 // lookUp stores the description from the first broker that responds.
-func (r *resultRouter) lookUp(ctx context.Context) (err error) {
+func (r *queueWatch) lookUp(ctx context.Context) (err error) {
 	for _, broker := range r.brokers {
 		ctx, cancel := context.WithTimeout(ctx, resultLookupTimeout)
 		var q api.Queue
