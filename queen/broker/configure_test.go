@@ -231,11 +231,15 @@ func TestConfigureAfterALookupCreatesTheQueue(t *testing.T) {
 		}
 	}
 
-	u.lookUp("both")
-	u.configure("both", "merge", "", `"order":"key"`)
-	u.produce("both", "k")
-	if got := u.push("both", "", "k"); got.Offset != 1 {
-		t.Errorf("a push does not follow the Kafka record of its key: %+v", got)
+	for name, steps := range map[string][]string{"at-once": {`"order":"key"`}, "later": {`"leaseTime":9`, `"order":"key"`}} {
+		u.lookUp(name)
+		for _, options := range steps {
+			u.configure(name, "merge", "", options)
+		}
+		u.produce(name, "k")
+		if got := u.push(name, "", "k"); got.Offset != 1 {
+			t.Errorf("%s: a push does not follow the Kafka record of its key: %+v", name, got)
+		}
 	}
 
 	u.lookUp("refused")

@@ -96,3 +96,17 @@ func TestAddingPartitionsWarnsThatKeysMove(t *testing.T) {
 		}
 	}
 }
+
+//tier:gate
+func TestAKeyInTwoNamedPartitionsIsReported(t *testing.T) {
+	t.Parallel()
+	u := userOf(t, start(t, testConfig(t)), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	u.configure("bookings", "create", "jobs", `"order":"key"`)
+	check(t, u.push("bookings", "first", "another key").Err)
+	keys := keycheck.Of(u.broker.Engine())
+	poll.Until(t, "a warning", func() bool {
+		u.produce("bookings", "k")
+		check(t, u.push("bookings", "", "k").Err, keys.Round(t.Context(), time.Hour))
+		return len(keys.Warnings(t.Context(), 0)) == 1
+	})
+}

@@ -170,7 +170,8 @@ func (c *Catalog) load(ctx context.Context, row store.QueueRow, parts ...store.P
 // second lookup could miss q, and its newer version, because Invalidate does not take loading.
 func (c *Catalog) loadInto(ctx context.Context, q *Queue, row store.QueueRow, parts ...store.PartitionRow) (*Queue, error) {
 	d := describeRow(row)
-	if q != nil && q.sparse != Sparse(&d) && row.Version >= q.version.Load() { // its list of partitions must go, or come back
+	// Its list of partitions must go or come back, or it was a topic whose partition may have a new name.
+	if q != nil && (q.sparse != Sparse(&d) || q.Desc.Load().Fixed != d.Fixed) && row.Version >= q.version.Load() {
 		c.Invalidate(q)
 		q = nil
 	}

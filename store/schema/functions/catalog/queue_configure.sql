@@ -8,6 +8,7 @@
 -- p_seen, unless it is null, holds the columns from which the caller derived the change. They must be unchanged.
 -- In the mode 'unused', the queue must be an unused topic. It becomes a queue with named partitions, unless its
 -- new options need a topic's routing. It gets no new partition, because that would move the keys of Kafka producers.
+-- An only partition becomes the default one, as if the lookup had come second, so that pushes and Kafka records share it.
 --
 -- It returns {after, before, created}, or JSON null if the queue does not exist or fails one of these conditions.
 -- A retry with the same p_call returns the result of the first attempt.
@@ -58,6 +59,10 @@ BEGIN
         IF c_unused AND (NOT topic_keyed(v_new) OR v_new.delete_idle_partitions_seconds > 0) THEN
             UPDATE queues q SET fixed = false, auto_created = false WHERE q.id = v_new.id;
             v_new.fixed := false;
+            UPDATE log_partitions p SET name = 'Default'
+             WHERE p.queue_id = v_new.id AND v_new.partitions = 1
+               -- Releases up to 0.5 cache a partition's name for good.
+               AND NOT EXISTS (SELECT FROM brokers b WHERE b.version ~ '^0[.][1-5][.]' AND b.heartbeat_at > now() - interval '1 hour');
         END IF;
         IF v_new.fixed THEN
             -- An option set over HTTP overrides the cluster-wide default, whatever its value.
