@@ -68,16 +68,7 @@ type GroupJobs struct {
 	Expired      int64 // deleted by retention in the last hour, before they were finished
 }
 
-var jobsHeldSQL = statement("jobs_held_or_expired")
-
-func readGroupJobs(ctx context.Context, conn *pgx.Conn) ([]GroupJobs, error) {
-	rows, _ := conn.Query(ctx, jobsHeldSQL) // CollectRows returns the error
-	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (g GroupJobs, err error) {
-		err = row.Scan(nil, &g.Queue, &g.Group, &g.Held, &g.Expired)
-		g.Group = shownGroup(g.Group)
-		return g, err
-	})
-}
+var jobsDiagnosisSQL = statement("jobs_diagnosis")
 
 // TableStats holds PostgreSQL's estimates for one table.
 type TableStats struct {
@@ -134,7 +125,8 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		d.KeyWarnings, d.KeyWarningsErr = pgx.CollectRows(rows, pgx.RowToStructByPos[KeyWarning])
 		d.OutboxErr = conn.QueryRow(ctx, outboxBacklogSQL).Scan(&d.Outbox)
 		d.TimersErr = conn.QueryRow(ctx, timerTotalsSQL, timerTotalsCounted).Scan(&d.Timers)
-		d.Jobs, d.JobsErr = readGroupJobs(ctx, conn)
+		jobs, _ := conn.Query(ctx, jobsDiagnosisSQL) // CollectRows returns the error
+		d.Jobs, d.JobsErr = pgx.CollectRows(jobs, pgx.RowToStructByPos[GroupJobs])
 		d.IdleGroups, d.IdleGroupsErr = readIdleGroups(ctx, conn, idlePartitionsMax)
 	}
 	return d, nil

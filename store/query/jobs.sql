@@ -102,18 +102,14 @@ SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
  CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = f.partition_id LIMIT 1) p
  GROUP BY p.queue_id, f.group_name
 
--- name: jobs_held_or_expired
--- By queue and group, the number of held jobs, and that of unfinished jobs that retention has deleted in the last hour. The highest
--- numbers come first. Indexes: those of held_jobs and the primary keys.
+-- name: jobs_held
+-- The call of held_or_expired.
 -- Engine: read on the admin pool, to count held jobs.
-SELECT n.queue_id AS id, q.name AS queue, n.group_name AS group, n.held, n.expired
-  FROM (SELECT u.queue_id, u.group_name, sum(u.held)::bigint AS held, sum(u.expired)::bigint AS expired
-          FROM (SELECT j.queue_id, j.group_name, 1 AS held, 0 AS expired FROM held_jobs() j WHERE j.stored
-                 UNION ALL
-                SELECT e.queue_id, e.group_name, 0, e.jobs FROM expired_jobs e WHERE e.minute >= now() - interval '1 hour') u
-         GROUP BY u.queue_id, u.group_name) n
- CROSS JOIN LATERAL (SELECT x.name, x.deleted_at FROM queues x WHERE x.id = n.queue_id LIMIT 1) q
- WHERE q.deleted_at IS NULL
+SELECT queue_id AS queue, group_name AS group, held, expired FROM held_or_expired()
+
+-- name: jobs_diagnosis
+-- The same with the names of the queues, and the highest numbers first.
+SELECT q.name, replace(n.group_name, chr(1), ''), n.held, n.expired FROM held_or_expired() n JOIN queues q ON q.id = n.queue_id AND q.deleted_at IS NULL
  ORDER BY n.held + n.expired DESC, q.name, n.group_name
 
 -- name: holds_end

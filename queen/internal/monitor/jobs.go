@@ -15,12 +15,12 @@ import (
 )
 
 type heldCount struct {
-	ID            int64 // of the queue
-	Queue, Group  string
+	Queue         int64
+	Group         string
 	Held, Expired int64
 }
 
-var heldJobs = store.Query[struct{}, heldCount]("jobs_held_or_expired")
+var heldJobs = store.Query[struct{}, heldCount]("jobs_held")
 
 // readFailing counts the failing, held and expired jobs of the groups in a report.
 func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]private.FailingJobs, error) {
@@ -39,7 +39,7 @@ func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]
 		counts[f.GroupQueue] = private.FailingJobs{Jobs: f.Jobs, FailuresMax: f.FailuresMax}
 	}
 	for _, h := range held {
-		key := store.GroupQueue{Queue: h.ID, Group: h.Group}
+		key := store.GroupQueue{Queue: h.Queue, Group: h.Group}
 		f := counts[key]
 		f.Held, f.Expired = h.Held, h.Expired
 		counts[key] = f

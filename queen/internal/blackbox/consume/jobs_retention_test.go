@@ -77,7 +77,7 @@ func (q topic) expired() int64 {
 func TestDeletedJobsAreNotCompleted(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"retention": expiryOfEachState, "a purge": purgeOfEachState, "many holds": expiryOfManyHolds})
-	runCases(t, map[string]func(topic){"a held key": expiryOfAHeldKey, "no group": removalWithoutAGroup, "a Kafka group": expiryInAKafkaGroup})
+	runCases(t, map[string]func(topic){"a held key": expiryOfAHeldKey, "no group": removalWithoutAGroup, "a Kafka group": expiryInAKafkaGroup, "a later group": deletionBeforeAGroup})
 }
 
 // pushEachState leaves a and c completed, b held, d canceled and e waiting.
@@ -161,4 +161,14 @@ func expiryInAKafkaGroup(q topic) {
 	q.Want(q.logStart(), 2)
 	q.Want(q.outcomes("ab"), "[finished:completed finished:expired]")
 	q.Want(q.expired(), 0) // its records are not jobs
+}
+
+func deletionBeforeAGroup(q topic) {
+	q.merge(queen.OptionsPatch{DeleteCompleted: new(true)})
+	q.push("0", "a")
+	q.Must(q.settle(q.popWith(queen.PopRequest{Queue: q.name, Group: "earlier"}, "a1"), "a", queen.AckCompleted))
+	q.Want(q.logStart(), 1)
+	q.pop(1, "")
+	q.Want(q.outcomes("a"), "[finished:expired]")
+	q.Want(q.expired(), 0)
 }

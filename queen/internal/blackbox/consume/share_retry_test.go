@@ -244,6 +244,7 @@ func defaultKind(q topic) {
 	pop("old", "")
 	pop("offsets", "a1")
 	pop("new", "a1")
+	q.commitAs("kafka", 1)
 	count, err := q.CountQueue(ctx, q.name)
 	q.Must(err)
 	var kinds []string

@@ -2,7 +2,7 @@
 -- parameters and for where the group starts. If the group has another kind than p_kind in any queue, nothing is stored.
 -- Otherwise its protocol in the queues becomes http.
 -- In p_kind and in the result, 'key' is an unordered group that keeps order by key, and 'unordered' one that does not.
--- A topic's group that only a seek has created first gets the topic's order, unless the pop names another.
+-- A topic's group that only a seek has created first gets the topic's order, unless the pop asks for an ordered group.
 --
 -- Locks: those of group_convert and subscriptions_add, then subscriptions, skipped if locked; the next pop calls again. Index: subscriptions_pkey.
 CREATE FUNCTION subscribe(
@@ -19,8 +19,9 @@ DECLARE
 BEGIN
     PERFORM group_convert(gen_random_uuid(), u.id, p_group, p_slot, p_id, c_unlimited, c_unlimited, NULL, NULL, NULL, NULL, p_popped => true)
        FROM unnest(p_queues) u(id)
-      WHERE (SELECT b.kind = 'ordered' AND b.protocol = 'none' FROM subscriptions b WHERE b.queue_id = u.id AND b.group_name = p_group)
-        AND (SELECT q.fixed AND q.unordered AND COALESCE(p_kind = CASE WHEN q.key_order THEN 'key' ELSE 'unordered' END, true) FROM queues q WHERE q.id = u.id)
+      WHERE p_kind IS DISTINCT FROM 'ordered'
+        AND (SELECT b.kind = 'ordered' AND b.protocol = 'none' FROM subscriptions b WHERE b.queue_id = u.id AND b.group_name = p_group)
+        AND (SELECT q.fixed AND q.unordered FROM queues q WHERE q.id = u.id)
       ORDER BY u.id;
     IF v_kind = 'unordered' THEN
         PERFORM group_lock(p_group, p_queues <> '{}');

@@ -9,7 +9,7 @@ LANGUAGE plpgsql STABLE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-    c_rows CONSTANT integer := 250000;
+    c_rows CONSTANT integer := 100000;
     g      record;
 BEGIN
     SELECT x.* INTO g FROM group_position(p_partition, p_group, p_since) x;

@@ -34,8 +34,8 @@ BEGIN
       FROM retention_due(ARRAY(SELECT p.id FROM unnest(v_locked) p WHERE p.queue_id = ANY (v_queues)), p_segments, 0) d
      CROSS JOIN LATERAL (SELECT COALESCE(min(j.record_offset), d.log_start) AS log_start FROM partition_holds(d.partition_id, d.log_start, 1) j WHERE NOT d.finished) h
      WHERE h.log_start > (SELECT x.start_offset FROM log_partitions x WHERE x.id = d.partition_id);
-    PERFORM removal_record(d.id, d.log_start, 'expired', p_counted => true)
-       FROM unnest(v_due.partitions, v_due.starts, v_due.finished) d(id, log_start, finished) WHERE NOT d.finished;
+    PERFORM removal_record(d.id, d.log_start, 'expired', p_counted => NOT d.finished)
+       FROM unnest(v_due.partitions, v_due.starts, v_due.finished) d(id, log_start, finished);
     UPDATE log_partitions p SET start_offset = d.log_start
       FROM unnest(v_due.partitions, v_due.starts) d(id, log_start)
      CROSS JOIN LATERAL (SELECT x.ctid FROM log_partitions x WHERE x.id = d.id LIMIT 1) r
