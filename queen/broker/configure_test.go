@@ -218,7 +218,7 @@ func TestConfigureAfterALookupCreatesTheQueue(t *testing.T) {
 			u.lookUp(name)
 			topic := u.stored(name)
 			got, err := u.tryConfigure(name, mode, "jobs", options)
-			if q := u.stored(name); q.Fixed != (i >= 2) || q.TopicID != topic.TopicID || q.Partitions != topic.Partitions || !got.Created {
+			if q := u.stored(name); q.Fixed || q.TopicID != topic.TopicID || q.Partitions != topic.Partitions || !got.Created {
 				t.Errorf("%s: created %t, fixed %t, %d partitions", name, got.Created, q.Fixed, q.Partitions)
 			}
 			if _, again := u.tryConfigure(name, "create", "jobs", ""); !client.HasCode(again, "queue_exists") {

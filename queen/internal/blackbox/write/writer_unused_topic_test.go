@@ -13,7 +13,12 @@ import (
 // lookUp creates a topic as a Metadata request does, and has other cache it.
 func (e unpolled) lookUp(name string, other unpolled) queen.Queue {
 	e.T.Helper()
-	e.Must(enginetest.ErrorOf(e.CreateQueue(e.T.Context(), queen.NewQueue{Name: name, Partitions: 2, Options: queen.TopicOptions(), AutoCreated: true})))
+	return e.lookUpWith(name, 2, other)
+}
+
+func (e unpolled) lookUpWith(name string, partitions int, other unpolled) queen.Queue {
+	e.T.Helper()
+	e.Must(enginetest.ErrorOf(e.CreateQueue(e.T.Context(), queen.NewQueue{Name: name, Partitions: partitions, Options: queen.TopicOptions(), AutoCreated: true})))
 	return enginetest.LookUpQueue(e.T, other.Broker, name).Queue
 }
 
@@ -84,7 +89,7 @@ func TestConversionWaitsForAnAppendInFlight(t *testing.T) {
 func convertBesideAnAppend(t *testing.T, configure bool) {
 	t.Parallel()
 	a, b := openUnpolled(t)
-	a.lookUp("t", b)
+	a.lookUpWith("t", 1, b)
 	tx, err := storetest.Pool(t, a.DB).Begin(t.Context())
 	a.Must(err)
 	defer func() { _ = tx.Rollback(t.Context()) }() // it is still open only after a failure
@@ -110,7 +115,22 @@ func convertBesideAnAppend(t *testing.T, configure bool) {
 func TestPushAtAStaleBrokerSeesThatConfigureHasConvertedTheTopic(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)
-	a.lookUp("t", b)
+	a.lookUpWith("t", 1, b)
 	a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "t", queen.OptionsPatch{DedupWindowSeconds: new(0)}))) // SQL would notice a new window
 	a.Want(b.Push(t.Context(), []queen.Message{enginetest.Msg("t", "", "", "1")})[0].Partition, queen.DefaultPartition)
+}
+
+func TestConfiguredTopicWaitsForAPartitionNameWhereKeysWouldSplit(t *testing.T) {
+	t.Parallel()
+	a, b := openUnpolled(t)
+	waits := func(name string, partitions int) {
+		a.lookUpWith(name, partitions, b)
+		got, err := a.Configure(t.Context(), name, queen.OptionsPatch{LeaseSeconds: new(9)})
+		a.Must(err, b.Push(t.Context(), []queen.Message{enginetest.Msg(name, "order-17", "", "1")})[0].Err)
+		now := enginetest.LookUpQueue(t, b.Broker, name).Queue
+		a.Want([]any{got.Queue.Fixed, now.Fixed, now.Options.LeaseSeconds}, "[true false 9]")
+	}
+	waits("several", 2)
+	a.Exec(`UPDATE brokers SET version = '0.5.0'`)
+	waits("beside-an-older-broker", 1)
 }

@@ -6,9 +6,9 @@
 -- The change is made under the row lock, so concurrent merges keep each other's keys.
 --
 -- p_seen, unless it is null, holds the columns from which the caller derived the change. They must be unchanged.
--- In the mode 'unused', the queue must be an unused topic. It becomes a queue with named partitions, unless its
--- new options need a topic's routing. It gets no new partition, because that would move the keys of Kafka producers.
--- An only partition becomes the default one, as if the lookup had come second, so that pushes and Kafka records share it.
+-- In the mode 'unused', the queue must be an unused topic. It becomes a queue whose only partition is the default one, as if
+-- the lookup had come second. If that is not possible, pushes and Kafka records of one key would go to different partitions.
+-- It then stays a topic until a push names a partition (see topic_to_queue), unless its new options exclude Kafka clients.
 --
 -- It returns {after, before, created}, or JSON null if the queue does not exist or fails one of these conditions.
 -- A retry with the same p_call returns the result of the first attempt.
@@ -56,13 +56,15 @@ BEGIN
     ELSE
         v_new := jsonb_populate_record(v_before, p_options);
         v_new.configs := jsonb_strip_nulls(CASE WHEN p_mode = 'replace' OR c_unused THEN '{}' ELSE v_before.configs END || p_configs);
-        IF c_unused AND (NOT topic_keyed(v_new) OR v_new.delete_idle_partitions_seconds > 0) THEN
-            UPDATE queues q SET fixed = false, auto_created = false WHERE q.id = v_new.id;
-            v_new.fixed := false;
+        IF c_unused THEN
             UPDATE log_partitions p SET name = 'Default'
              WHERE p.queue_id = v_new.id AND v_new.partitions = 1
                -- Releases up to 0.5 cache a partition's name for good.
                AND NOT EXISTS (SELECT FROM brokers b WHERE b.version ~ '^0[.][1-5][.]' AND b.heartbeat_at > now() - interval '1 hour');
+            IF FOUND OR v_new.delete_idle_partitions_seconds > 0 THEN
+                UPDATE queues q SET fixed = false, auto_created = false WHERE q.id = v_new.id;
+                v_new.fixed := false;
+            END IF;
         END IF;
         IF v_new.fixed THEN
             -- An option set over HTTP overrides the cluster-wide default, whatever its value.

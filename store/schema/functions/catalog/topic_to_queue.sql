@@ -1,7 +1,7 @@
 -- topic_to_queue turns an auto-created topic that nobody has written or configured into a queue with
 -- named partitions, and creates the partition p_name. It returns whether it did. p_topic has the options
--- of an auto-created topic, and p_options those of a new queue. A topic for which
--- topic_keyed holds is converted although it was configured, and keeps its options.
+-- of an auto-created topic, and p_options those of a new queue. A topic that has been given a dedup window,
+-- as queue_configure does with an unused one, is converted too, and keeps its options.
 --
 -- The topic id and the numbered partitions stay, because Kafka clients may be reading them. The new
 -- partition changes the count, so an append that a broker routed as for the topic is refused.
@@ -15,7 +15,7 @@ AS $$
 DECLARE
     v_queue queues;
 BEGIN
-    IF (SELECT topic_keyed(q) FROM queues q WHERE q.id = p_queue) THEN
+    IF (SELECT q.window_from <> 'kafka' FROM queues q WHERE q.id = p_queue) THEN
         p_topic := NULL;
         p_options := '{}';
     END IF;
