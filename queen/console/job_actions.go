@@ -126,7 +126,7 @@ func (r *request) endHolds(cancelJobs bool, done string) error {
 		total, cursor = total+changed, next
 		switch {
 		case err != nil && total > 0:
-			return fmt.Errorf("stopped after at least %s: %w", plural(total, "job"), err)
+			return fmt.Errorf("%s were changed, but the next step failed: %w", plural(total, "job"), err)
 		case err != nil:
 			return err
 		case cursor == "":

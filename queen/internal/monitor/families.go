@@ -25,7 +25,7 @@ var (
 	groupAge         = gauge("queen_consumergroup_oldest_unconsumed_seconds", "Age of the oldest message in a topic that a group has not consumed, not counting delivery and retry delays; 0 without lag.", "consumergroup", "topic")
 	groupPaused      = gauge("queen_consumergroup_paused", "1 while a group is paused in a topic; absent otherwise.", "consumergroup", "topic")
 	groupFailingJobs = gauge("queen_consumergroup_failing_jobs", "Unfinished messages of a topic that have failed in an HTTP or share group; absent without any.", "consumergroup", "topic")
-	groupExpiredJobs = gauge("queen_consumergroup_expired_jobs", "An HTTP or share group's unfinished jobs that retention has deleted in the last hour; absent without any.", "consumergroup", "topic")
+	groupExpiredJobs = gauge("queen_consumergroup_expired_jobs", "A group's unfinished jobs that retention has deleted in the last hour; absent without any.", "consumergroup", "topic")
 	groupHeldJobs    = gauge("queen_consumergroup_held_jobs", "A group's jobs that are held after their last failure; absent without any.", "consumergroup", "topic")
 	groupFailuresMax = gauge("queen_consumergroup_job_failures_max", "The most failures of one of a group's unfinished messages; absent without any.", "consumergroup", "topic")
 )

@@ -79,7 +79,7 @@ func (c *jobSelection) changeHeld(env *command.Env, route, done string) error {
 			return cmp.Or(err, decodeResponse(response, &page))
 		})
 		if err != nil && sum.Changed > 0 {
-			return fmt.Errorf("stopped after at least %d jobs: %w", sum.Changed, err)
+			return fmt.Errorf("%d jobs were changed, but the next step failed: %w", sum.Changed, err)
 		} else if err != nil {
 			return err
 		}

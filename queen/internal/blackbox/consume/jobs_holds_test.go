@@ -51,6 +51,12 @@ func ackReportsTheHold(q jobs) {
 	p := q.pop(9, "a1 b1 c1")
 	got := q.Ack(q.T.Context(), []queen.Ack{*ackOf(p, 'a', queen.AckFailed), *ackOf(p, 'b', queen.AckDead), *ackOf(p, 'c', queen.AckRetry)})
 	q.Want(got, []queen.Acked{{Held: true}, {Dead: true}, {}})
+
+	q.cancel("a")
+	p = q.popAsItIs("c2")
+	q.outliveRetention()
+	q.Want(q.logStart(), 3)
+	q.Want(q.Ack(q.T.Context(), []queen.Ack{*ackOf(p, 'c', queen.AckFailed)}), []queen.Acked{{}}) // nothing is left to hold
 }
 
 // The outage lasts, so the workers hold each key again while the operator cancels.

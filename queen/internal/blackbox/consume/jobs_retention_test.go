@@ -161,6 +161,11 @@ func expiryInAKafkaGroup(q topic) {
 	q.Want(q.logStart(), 2)
 	q.Want(q.outcomes("ab"), "[finished:completed finished:expired]")
 	q.Want(q.expired(), 0) // its records are not jobs
+
+	q.merge(queen.OptionsPatch{RetentionGroups: &[]string{"absent"}})
+	q.push("0", "c")
+	q.outliveRetention()
+	q.Want([]int64{q.logStart(), q.expired()}, "[3 1]")
 }
 
 func deletionBeforeAGroup(q topic) {

@@ -1,5 +1,5 @@
 -- removal_record records which jobs each group loses when a partition's log start rises to p_start. Call it before the rise.
--- p_outcome is expired or purged. With p_counted, the jobs that workers lose are added to expired_jobs.
+-- p_outcome is expired or purged. With p_counted, the jobs that workers and retention_groups lose are added to expired_jobs.
 --
 -- Locks: the caller holds the partition, and for p_counted the retention lock. Then rows of expired_jobs, for which it never waits.
 -- Indexes: the primary keys.
@@ -17,7 +17,9 @@ BEGIN
                  UNION ALL
                 SELECT c.group_name, NULL, false FROM cursors c WHERE c.partition_id = p_partition AND p_start > p.txns_start
                  UNION ALL
-                SELECT w, NULL, true FROM awaited_workers(p.queue_id) w WHERE p_counted) g(name, since, works)
+                SELECT w, NULL, true FROM awaited_workers(p.queue_id) w WHERE p_counted
+                 UNION ALL
+                SELECT unnest(q.retention_groups), NULL, true FROM queues q WHERE p_counted AND q.id = p.queue_id) g(name, since, works)
          GROUP BY g.name
     ), recorded AS (
         INSERT INTO log_removals (partition_id, next_offset, first_offset, outcome, groups, unfinished)

@@ -88,7 +88,8 @@ BEGIN
     IF v_delayed IS NOT NULL OR v_queue.hold_failed AND c_completed <> ANY (p_outcomes) THEN
         s := share_defer(s, p_failed => ARRAY(SELECT u.o FROM unnest(p_offsets, p_outcomes) u(o, outcome) GROUP BY u.o HAVING bool_and(u.outcome <> c_dead)));
         v_held := ARRAY(SELECT o FROM unnest(p_offsets) o WHERE v_queue.hold_failed
-                           AND (SELECT r.held FROM share_retries r WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset = o));
+                           AND (SELECT r.held AND (r.dead_segment IS NOT NULL OR o >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = p_partition))
+                                  FROM share_retries r WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset = o));
     END IF;
     IF c_completed <> ANY (p_outcomes) THEN
         v_letters := share_letters(s, NULL, NULL);

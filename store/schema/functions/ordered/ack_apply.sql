@@ -224,7 +224,7 @@ BEGIN
            SET failures = r.failures + 1, last_error = COALESCE(EXCLUDED.last_error, r.last_error);
     END IF;
     IF v_held <> '{}' THEN
-        now_held := v_held;
+        now_held := ARRAY(SELECT o FROM unnest(v_held) o WHERE o >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = p_partition));
         UPDATE retries r SET held = false  -- left by a hold that a Kafka commit has ended
          WHERE v_cursor.not_before IS DISTINCT FROM 'infinity' AND r.partition_id = p_partition AND r.group_name = p_group AND r.held;
         INSERT INTO retries (partition_id, group_name, record_offset, failures, held) SELECT p_partition, p_group, unnest(v_held), 0, true
