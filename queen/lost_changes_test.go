@@ -60,7 +60,8 @@ func TestAdminChangesSurviveLostResponses(t *testing.T) {
 		}
 		return err
 	})
-	losing("configure", "lost-configured", func() error {
+	// The mode follows the name only in the write, and not in the read before it.
+	losing("configure", "lost-configured\x00\x00\x00\x07replace", func() error {
 		window := 60
 		c, err := e.Configure(t.Context(), "lost-configured", queen.OptionsPatch{DedupWindowSeconds: &window})
 		if !c.Created || c.Before.DedupWindowSeconds != queen.DefaultDedupWindowSeconds || c.Queue.Options.DedupWindowSeconds != 60 {

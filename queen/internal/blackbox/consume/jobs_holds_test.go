@@ -35,7 +35,9 @@ func holdsEndInSteps(q jobs) {
 	q.Want(q.listed(queen.JobHeld), "")
 	for left := 121; left > 0; {
 		batch := enginetest.PopBatch(q.T, q.Broker, q.popRequest(200))
-		q.Want(len(batch.Messages) > 0, true)
+		if len(batch.Messages) == 0 {
+			q.T.Fatalf("%d retried jobs were not delivered", left)
+		}
 		enginetest.AckAll(q.T, q.Broker, batch, queen.AckFailed)
 		left -= len(batch.Messages)
 	}

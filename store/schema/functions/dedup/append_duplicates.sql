@@ -83,8 +83,9 @@ BEGIN
         END IF;
         EXIT WHEN NOT p_completed;
         IF v_latest IS NULL AND p_claimed IS NULL AND (v_lowest = p_lowest OR cardinality(dup_index) = cardinality(p_ids)) AND p_next > ALL (dup_offset) THEN
-            -- One round has found all there is. If that is all unfinished, the rest has nothing to add.
-            IF false = ALL (messages_finished(p_partition, dup_offset, p_log_start)) THEN
+            -- One round has found all there is. If that is all committed and unfinished, only a replay could come before it.
+            IF dup_holder IS NULL AND false = ALL (messages_finished(p_partition, dup_offset, p_log_start))
+               AND (SELECT true FROM replayed_ids r WHERE r.partition_id = p_partition ORDER BY r.record_offset LIMIT 1) IS NULL THEN
                 RETURN;
             END IF;
         END IF;
