@@ -51,9 +51,6 @@ func (svc *Service) EndHolds(ctx context.Context, group, queue, cursor string, c
 		return 0, "", dbcall.Wrap("retry or cancel held jobs", err)
 	}
 	jobs := results[0]
-	for _, j := range jobs {
-		svc.cfg.Shares.Invalidate(store.ShareKey{Partition: j[0], Group: s.Group})
-	}
 	if n := len(jobs); n == holdsPerCommit {
 		next = fmt.Sprintf(cursorFormat, jobs[n-1][0], jobs[n-1][1])
 	}

@@ -34,7 +34,7 @@ func holdsEndInSteps(q jobs) {
 	q.Want(q.endHolds(false, func() {}), "[100 21]")
 	q.Want(q.listed(queen.JobHeld), "")
 	for left := 121; left > 0; {
-		batch := enginetest.PopBatch(q.T, q.Broker, q.popRequest(200))
+		batch := enginetest.PopBatch(q.T, q.Broker, queen.PopRequest{Queue: q.name, Group: q.name, Batch: 200})
 		if len(batch.Messages) == 0 {
 			q.T.Fatalf("%d retried jobs were not delivered", left)
 		}
