@@ -118,7 +118,7 @@ func (s adviceSession) conversion() {
 	poll.Until(s, "the pause", paused)
 	line(0, "group pause g fixed") // an operator's pause outlasts the conversion
 	runQueenWithStdin(running, "ack", "--url", s.url)
-	s.contains(<-done, `{"consumerGroup":"g","result":"converted","paused":true}`, `{"consumerGroup":"stream","result":"skipped"}`)
+	s.contains(<-done, `{"consumerGroup":"g","result":"converted","paused":true}`, `{"consumerGroup":"stream","result":"unchanged"}`)
 	line(0, "group resume g fixed")
 	batch, _ := line(0, "pop fixed -g g -n 9 --order key")
 	s.contains(batch, `"unordered":true`, `"offset":1`)

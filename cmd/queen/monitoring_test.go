@@ -77,19 +77,23 @@ func monitoringQueries(t *testing.T) []string {
 
 func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 	t.Parallel()
-	b := serve(t, openTempDir(t), "--metrics-series-max=12", "--object-store=file://"+t.TempDir())
+	b := serve(t, openTempDir(t), "--metrics-series-max=13", "--object-store=file://"+t.TempDir())
 	defer b.end(t, syscall.SIGTERM)
 	url := "http://" + readyPattern.FindStringSubmatch(b.ready)[2]
-	for _, args := range [][]string{
-		{"push", "orders", "1", "--id", "a"},
-		{"queue", "set", "orders", "onLastFailure=hold", "retryLimit=0"},
-		{"pop", "orders"},
-		{"ack", "1", "a", "--status", "failed"},
-	} {
-		if code, _, log := runQueen(append(args, "--url", url)...); code != 0 {
+	run := func(line string) string {
+		code, stdout, log := runQueen(append(strings.Fields(line), "--url", url)...)
+		if code != 0 {
 			t.Fatal(log)
 		}
+		return stdout
 	}
+	run("queue set orders maxDeliveries=5 retentionBytes=0")
+	run("push orders 1 --id old")
+	poll.Until(t, "a job expires", func() bool { return strings.Contains(run("job get orders old"), "expired") })
+	run("queue set orders onLastFailure=hold retryLimit=0 retentionBytes=-1")
+	run("push orders 1 --id a")
+	run("pop orders")
+	run("ack 1 a --status failed")
 	var scrape string
 	// On a slow machine, the first scrape returns before PostgreSQL has been read.
 	poll.Until(t, "a scrape with queen_topics", func() bool {
@@ -105,8 +109,8 @@ func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 		scrape = string(body)
 		return strings.Contains(scrape, "\nqueen_topics ")
 	})
-	if n := strings.Count(scrape, `topic="orders"`); n != 12 {
-		t.Errorf("%d series with a topic label, want the limit of 12", n)
+	if n := strings.Count(scrape, `topic="orders"`); n != 13 {
+		t.Errorf("%d series with a topic label, want the limit of 13", n)
 	}
 	if got := unknownNames(`max by (queue) (rate(typo[5m]) + queen_topics{kind="x"})`, scrape); !slices.Equal(got, []string{"typo", "queue", "kind"}) {
 		t.Errorf("the check found %q in a wrong query", got)
