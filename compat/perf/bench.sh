@@ -12,6 +12,7 @@ produce              Produce throughput against raw PostgreSQL inserts          
 kafka                Queen against Apache Kafka                                        ARGS='--rounds 10 --loads produce --sizes 1024'
 singles              The same, for records written one at a time                       RECORDS=60000
 river                Single pushes, pops and commits, against River and Kafka          AGAINST=COMMIT compares with that instead; ARGS='-rows workers'
+java                 Default Java clients: rate, latency, WAL and CPU, against Kafka   AGAINST=COMMIT compares with that instead; ARGS='-rows Idle'
 brokers              Three brokers against one                                         ARGS='-rows Ordered'
 report               All figures of docs/performance.md, and writes its tables         ARGS='-tables small'; NISSHI=1 builds that peer first
 go                   A package's Go benchmarks                                         PKG=./dedup BENCH=Append; AGAINST=COMMIT COUNT=10 compares
@@ -45,7 +46,12 @@ with_kafka() {
 }
 
 report() {
-	.ci/need java maven
+	.ci/need jdk maven
+	if [ -n "${AGAINST:-}" ]; then
+		extract_base
+		"$GO" build -C "$base" -buildvcs=false -o queen.bin ./cmd/queen
+		set -- -base "$base/queen.bin" "$@"
+	fi
 	"$GO" build -C compat/report -buildvcs=false -o "$PWD/bin/report" .
 	bin/report "$@"
 }
@@ -81,14 +87,8 @@ kafka)
 	with_kafka sh -c 'exec bin/queen bench kafka --serve --vs "$COMPAT_SEEDS" --rounds 4 --duration 4s "$@"' sh "$@"
 	;;
 singles) with_kafka cmd/queen/bench/singles.sh ;;
-river)
-	if [ -n "${AGAINST:-}" ]; then
-		extract_base
-		"$GO" build -C "$base" -buildvcs=false -o queen.bin ./cmd/queen
-		set -- -base "$base/queen.bin" "$@"
-	fi
-	report -tables '^small$' "$@"
-	;;
+river) report -tables '^small$' "$@" ;;
+java) report -tables '^java$' "$@" ;;
 brokers) report -tables '^brokers$' -rounds 6 "$@" ;;
 report)
 	.ci/need kcat openssl

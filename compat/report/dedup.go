@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/google/uuid"
@@ -13,7 +12,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"queenmq/cmd/queen/bench"
-	"queenmq/compat/internal/released"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
 )
@@ -26,35 +24,12 @@ func deduplication() []comparison {
 	half := batches(func(p *bench.Push) { p.Fill, p.Duplicates = windowIDs, 50 })
 	return []comparison{
 		{name: "A window with a million ids", load: filled, against: peer{name: "No window"}, other: noWindow, light: true},
-		{name: "A window with a million ids", load: filled, against: releasePeer("0.5.0"), light: true},
 		{name: "The same, and half are duplicates", load: half, against: peer{name: "No duplicates"}, other: filled, light: true},
 		{name: "A million ids, without the cache", load: filled, against: peer{name: "No window"}, other: noWindow, start: withFlags("--no-dedup-cache")},
 		{name: "A million ids, `dedupScope=queue`", load: withOptions(filled, `{"dedupScope":"queue"}`), against: peer{name: "Partition scope"}, other: filled, light: true},
 		{name: "A million ids, `dedupUntil=completed`", load: withOptions(filled, `{"dedupUntil":"completed"}`), against: peer{name: "The whole window"}, other: filled, light: true},
 		{name: "Kafka transactions, a million ids", load: idTransactions(true), against: peer{name: "No id source"}, other: idTransactions(false), light: true},
 	}
-}
-
-// releasePeer builds and runs an earlier release.
-func releasePeer(version string) peer {
-	return peer{name: version, start: func(ctx context.Context, l *lab, delayed bool) (target, error) {
-		dir, err := l.tempDir()
-		if err != nil {
-			return target{}, err
-		}
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return target{}, err
-		}
-		source, err := released.Extract(ctx, version, dir)
-		if err != nil {
-			return target{}, err
-		}
-		binary, err := released.Build(ctx, source)
-		if err != nil {
-			return target{}, err
-		}
-		return l.startBroker(ctx, binary, delayed)
-	}}
 }
 
 // configuredPush is a push load whose queue has further options. They must be options that a full

@@ -7,6 +7,8 @@
 //
 //	main.go        the flags, and the loop over the tables
 //	tables.go      the tables of the page
+//	java.go        the loads of Apache Kafka's Java clients
+//	jvm.go         running those clients, which are in Loads.java
 //	small.go       the loads of single messages, jobs and commits
 //	streams.go     Kafka loads
 //	river.go       River's loads

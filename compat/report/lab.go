@@ -37,7 +37,7 @@ type lab struct {
 	cleanup []func() error // run in reverse order
 }
 
-func startLab(ctx context.Context, o options) (l *lab, err error) {
+func startLab(ctx context.Context, o options, delay time.Duration) (l *lab, err error) {
 	l = &lab{options: o, warm: map[string]bool{}}
 	l.dataDir, err = l.tempDir()
 	if err != nil {
@@ -57,7 +57,7 @@ func startLab(ctx context.Context, o options) (l *lab, err error) {
 		return l, err
 	}
 	l.onClose(func() error { return l.db.Close(context.WithoutCancel(ctx)) })
-	l.delay, err = startDelayProxy(ctx, l.pg.Socket(), addedRoundTrip)
+	l.delay, err = startDelayProxy(ctx, l.pg.Socket(), delay)
 	if err != nil {
 		return l, err
 	}

@@ -46,8 +46,8 @@ func parseOptions(args []string) (o options, err error) {
 	flags.StringVar(&o.base, "base", "", "compare each load with this other queen `binary` instead of its peer")
 	tables := flags.String("tables", "", "measure only the tables whose name matches this `regexp`")
 	rows := flags.String("rows", "", "measure only the rows whose load matches this `regexp`")
-	flags.IntVar(&o.rounds, "rounds", 4, "pairs of rounds per figure")
-	flags.DurationVar(&o.duration, "duration", time.Second, "measured time of a round")
+	flags.IntVar(&o.rounds, "rounds", 5, "pairs of rounds per figure")
+	flags.DurationVar(&o.duration, "duration", time.Second, "measured time of a round, except in the table java")
 	flags.DurationVar(&o.warmUp, "warm-up", 15*time.Second, "load on Kafka before its first comparison of each kind")
 	flags.BoolVar(&o.write, "write", false, "also write the tables and the chart to docs")
 	if err := flags.Parse(args); err != nil {
@@ -78,7 +78,7 @@ func parseOptions(args []string) (o options, err error) {
 // run measures and prints the selected tables. A figure that fails does not stop the others, but
 // its table is not written.
 func run(ctx context.Context, o options) (err error) {
-	l, err := startLab(ctx, o)
+	l, err := startLab(ctx, o, addedRoundTrip)
 	defer func() { err = errors.Join(err, l.close()) }()
 	if err != nil {
 		return err
@@ -145,7 +145,7 @@ func (l *lab) measure(ctx context.Context, t table) (rows []row, figures []figur
 		}
 		rows = append(rows, r)
 	}
-	if t.program != nil && l.base == "" && l.rows.String() == "" {
+	if t.program != nil && (t.selects || l.base == "" && l.rows.String() == "") {
 		slog.Info("measuring", "table", t.name)
 		var err error
 		figures, err = t.program(ctx, l)

@@ -15,11 +15,13 @@ type table struct {
 	method      string   // replaces "N pairs of 1s" in the caption; ROUNDS stands for N
 	columns     []string // the headings of a program's results, if it has several
 	needs       string   // a file of the repository, without which the table is skipped
+	selects     bool     // the program obeys -rows and -base
 	program     func(context.Context, *lab) ([]figure, error)
 }
 
 func tables() []table {
 	return []table{
+		{name: "java", program: javaClients, selects: true, method: "ROUNDS pairs of " + javaRound.String(), columns: javaColumns},
 		{name: "small", comparisons: smallOperations(), delayed: true},
 		{name: "clients", comparisons: moreClients()},
 		{name: "brokers", comparisons: threeBrokers()},
@@ -37,7 +39,7 @@ func tables() []table {
 		{name: "mirror", program: mirroring, method: "ROUNDS pairs"},
 		{name: "failover", program: failovers, method: "ROUNDS of each event"},
 		{name: "scaling", program: scaling, method: "one run of 4s"},
-		{name: "orders", program: partitionPerOrder("FINISHED=1000000", "ORDERS=6000", "RELEASE=0.5.0"), method: "3 rounds of 6,000 orders", columns: orderColumns},
+		{name: "orders", program: partitionPerOrder("FINISHED=1000000", "ORDERS=6000"), method: "3 rounds of 6,000 orders", columns: orderColumns},
 		{name: "unordered", program: partitionPerOrder("FINISHED=100000", "ORDERS=3000", "ORDERED=false"), method: "3 rounds of 3,000 orders", columns: orderColumns},
 		{name: "backlog", program: partitionPerOrder("FINISHED=1000000", "ORDERS=3000", "BACKLOG=1"), method: "3 rounds of 3,000 orders", columns: orderColumns},
 		{name: "sizing", program: sizing, method: "one run of 500 MB and 10,000 jobs", columns: []string{
