@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -98,12 +99,25 @@ func (m *unorderedModel) raceCalls() {
 		times[i] = query[time.Time](m.t, m.fast.pool, `SELECT called_at FROM calls WHERE id = $1`, r.id)
 	}
 	for _, i := range sortedIndexes(times, time.Time.UnixMicro) {
-		m.replay(requests[i], results[i])
+		if !m.skippedAsBusy(requests[i], results[i]) {
+			m.replay(requests[i], results[i])
+		}
 	}
 	m.compareTables()
 	for i, r := range requests {
 		m.sendSkipped(r, results[i])
 	}
+}
+
+// skippedAsBusy reports whether a call found the partition locked and did not wait. See share_busy.
+func (m *unorderedModel) skippedAsBusy(r shareRequest, got store.ShareResult) bool {
+	if query[bool](m.t, m.fast.pool, `SELECT answer ? 'grants' FROM calls WHERE id = $1`, r.id) {
+		return false
+	}
+	if len(r.Done) > 0 || slices.ContainsFunc(r.Wants, func(w store.ShareWant) bool { return w.First }) || len(slices.Concat(got.Grants...)) > 0 {
+		m.t.Fatalf("the call %+v did not wait for the lock, and got %+v", r, got)
+	}
+	return true
 }
 
 // replay gives the general twin the acks that the fast path has applied, and then the wants.
