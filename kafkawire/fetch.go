@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,16 +36,12 @@ func (c *conn) fetch(ctx context.Context, r *request) (kmsg.Response, error) {
 	// The wait can be long. Shrink the reservation from the worst case of decoding to the
 	// memory still in use.
 	req.Topics, req.ForgottenTopics = nil, nil
-	req.MaxWaitMillis = c.parkFetch(r, fetchBytes+partitionBytes*int64(len(plan.Partitions)), req.MaxWaitMillis)
+	req.MaxWaitMillis = c.parkFetch(r, fetchBytes+partitionBytes*int64(plan.Size), req.MaxWaitMillis)
 	throttled := c.fetchThrottle(r)
 	if throttled > 0 {
 		req.MaxWaitMillis, req.MaxBytes = 0, 1 // reads the watermarks, which the response needs
 	}
-	results, err := c.readPartitions(reading, r, req, plan.Partitions)
-	for errors.Is(err, errReadRevoked) {
-		req.MaxWaitMillis = 0
-		results, err = c.readPartitions(reading, r, req, plan.Partitions)
-	}
+	results, err := c.readPlan(reading, r, req, plan)
 	if errors.Is(err, fetchsession.ErrClosed) && ctx.Err() == nil {
 		resp.ErrorCode = errcode.FetchSessionIDNotFound
 		return resp, nil
@@ -118,13 +115,30 @@ func failedPartition(code int16) fetchsession.Result {
 	return fetchsession.Result{Code: code, ReadAnswer: queen.ReadAnswer{LogStart: -1, HighWatermark: -1, LastStable: -1}}
 }
 
-// readPartitions reads all partitions with one engine call. An error means that the client
-// disconnected or lost a permission, or that the session was closed.
-func (c *conn) readPartitions(ctx context.Context, r *request, req *kmsg.FetchRequest, parts []fetchsession.Partition) ([]fetchsession.Result, error) {
+// readPlan returns a result for each of plan.Partitions, to which it adds those that change during the wait.
+// An error means that the client disconnected, or that the session was closed.
+func (c *conn) readPlan(ctx context.Context, r *request, req *kmsg.FetchRequest, plan *fetchsession.Plan) ([]fetchsession.Result, error) {
+	wait := min(max(0, time.Duration(req.MaxWaitMillis)*time.Millisecond), c.srv.cfg.FetchWaitMax)
+	for deadline := time.Now().Add(wait); ; {
+		results, err := c.readPartitions(ctx, r, req, plan, wait)
+		switch {
+		case errors.Is(err, queen.ErrReadAgain):
+			wait = max(time.Until(deadline), time.Nanosecond) // 0 would read all partitions, and wait for slow objects
+		case errors.Is(err, errReadRevoked):
+			wait = 0
+		default:
+			return results, err
+		}
+	}
+}
+
+// readPartitions makes one engine call for readPlan.
+func (c *conn) readPartitions(ctx context.Context, r *request, req *kmsg.FetchRequest, plan *fetchsession.Plan, wait time.Duration) ([]fetchsession.Result, error) {
+	session := plan.Select(wait > 0 && req.MinBytes > 0)
+	parts := plan.Partitions
 	results := make([]fetchsession.Result, len(parts))
 	items := make([]queen.ReadItem, 0, len(parts))
 	at := make([]int, 0, len(parts))
-	wait := min(max(0, time.Duration(req.MaxWaitMillis)*time.Millisecond), c.srv.cfg.FetchWaitMax)
 	denied := c.deniedTopics(ctx, r, access.Read, len(parts), func(i int) queen.QueueRef {
 		return queueRef(parts[i].Topic, parts[i].TopicID)
 	})
@@ -139,7 +153,7 @@ func (c *conn) readPartitions(ctx context.Context, r *request, req *kmsg.FetchRe
 			CurrentEpoch: p.CurrentEpoch, LastFetchedEpoch: p.LastFetchedEpoch,
 		})
 	}
-	if len(items) == 0 {
+	if len(items) == 0 && session == nil {
 		return results, nil
 	}
 	bytesMax := c.fetchBytesMax(r, req.MaxBytes)
@@ -147,13 +161,20 @@ func (c *conn) readPartitions(ctx context.Context, r *request, req *kmsg.FetchRe
 	defer stop()
 	got, err := c.srv.engine.Read(ctx, queen.ReadRequest{
 		Items: items, MaxWait: wait, ReadCommitted: req.IsolationLevel == readCommitted,
-		MinBytes: min(int(max(0, req.MinBytes)), bytesMax), MaxBytes: bytesMax,
+		MinBytes: min(int(max(0, req.MinBytes)), bytesMax), MaxBytes: bytesMax, Session: session,
 	})
+	if errors.Is(err, queen.ErrReadAgain) {
+		return nil, err
+	}
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 		if !errors.Is(err, queen.ErrClosing) {
 			return nil, fmt.Errorf("fetch canceled: %w", err)
 		}
+	}
+	if err != nil && session != nil {
+		plan.Select(false) // the failure concerns the idle partitions too
+		return slices.Repeat([]fetchsession.Result{failedPartition(fetchCode(c.logUnexpected(r, err)))}, len(plan.Partitions)), nil
 	}
 	for k, i := range at {
 		if err != nil {

@@ -19,13 +19,14 @@ type sessionClient struct {
 	d     *testServer
 	id    int32
 	epoch int32
+	wait  time.Duration
 }
 
 // fetch sends a Fetch that updates and forgets the given partitions. It formats the response
 // as its error code, then the number and values of each partition.
 func (s *sessionClient) fetch(t *testing.T, version int16, topic string, offsets map[int32]int64, forget ...int32) string {
 	t.Helper()
-	req := fetchRequest(version, topic, 0, 0)
+	req := fetchRequest(version, topic, 0, s.wait)
 	id := [16]byte{}
 	if version >= 13 {
 		id = s.d.fake.queues[topic].TopicID

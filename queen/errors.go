@@ -72,6 +72,8 @@ var (
 	ErrFencedEpoch = model.ErrFencedEpoch
 	// ErrUnknownEpoch: the client's leader epoch is newer than the log's.
 	ErrUnknownEpoch = model.ErrUnknownEpoch
+	// ErrReadAgain: a partition of a ReadSession may have changed while a read waited.
+	ErrReadAgain = model.ErrReadAgain
 	// ErrInvalidGroup: a consumer group id that is empty or not allowed.
 	ErrInvalidGroup = model.ErrInvalidGroup
 	// ErrNotCoordinator: another broker now coordinates the group; nothing was written.

@@ -50,6 +50,14 @@ func (e *Engine) groupResumed(group string) {
 
 // written reports a write that this broker has committed, to its own pops and to the other brokers.
 func (e *Engine) written(p *catalog.Partition) {
+	e.waiters.Mark(p.ID) // the writer may acknowledge before it wakes the readers
 	e.reader.Announce(p)
-	e.hints.Written(p.Queue.ID)
+	e.hints.Written(p.Queue.ID, p.ID)
+}
+
+// purged reports that a request has raised a partition's log start.
+func (e *Engine) purged(p *catalog.Partition) {
+	e.blocks.Touch(p)
+	e.waiters.Mark(p.ID)
+	e.hints.Written(p.Queue.ID, p.ID)
 }

@@ -105,7 +105,7 @@ func (e *Engine) buildLog(cfg Config) {
 		CallTimeout: cfg.CallTimeout, PollMax: cfg.PollMax, PollMin: cfg.PollMin,
 		ReadBytesMax: cfg.ReadBytesMax, Registry: cfg.Registry, WatchFor: cfg.WatchFor,
 	})
-	e.hints = hints.New(hints.Config{DB: cfg.DB, Log: cfg.Log, Alone: e.brokers.Alone, OnHint: e.reader.Hint})
+	e.hints = hints.New(hints.Config{DB: cfg.DB, Log: cfg.Log, Alone: e.brokers.Alone, Reader: e.reader})
 	e.keyChecking = keycheck.Hold(keycheck.New(keycheck.Config{DB: cfg.DB, Log: cfg.Log, CallTimeout: cfg.CallTimeout}))
 	e.writer = writer.New(writer.Config{
 		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, LogCache: e.logCache,
@@ -190,7 +190,7 @@ func (e *Engine) buildServices(cfg Config) {
 func (e *Engine) buildMaintenance(cfg Config) {
 	e.retention = maintenance.NewRetention(maintenance.RetentionConfig{
 		DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, LogCache: e.logCache,
-		OnPurge: e.blocks.Touch, Registry: cfg.Registry, RetentionEvery: cfg.RetentionEvery,
+		OnPurge: e.purged, Registry: cfg.Registry, RetentionEvery: cfg.RetentionEvery,
 	})
 	e.checkpoints = checkpoint.New(checkpoint.Config{DB: cfg.DB, Log: cfg.Log, Maintains: e.brokers.Maintains, Scanning: e.readySet.Scanning})
 	e.merger = merge.New(merge.Config{

@@ -24,6 +24,7 @@ type (
 	EpochAnswer      = queentype.EpochAnswer
 	ReadItem         = queentype.ReadItem
 	ReadRequest      = queentype.ReadRequest
+	ReadSession      = queentype.ReadSession
 	ReadAnswer       = queentype.ReadAnswer
 	EpochEnd         = queentype.EpochEnd
 	AnswerRoom       = queentype.AnswerRoom

@@ -34,5 +34,9 @@ func init() {
 		"LEAST(r.due, p_batch - r.offsets_before)", "r.due")
 	add("a lease of many partitions ignores the batch size", consume, "TestOneCallLeasesMany", "queen/internal/share/many.go",
 		"left.Records-own.Records", "left.Records")
-	add("no hint is sent", consume, "TestWaitingFetchLearns", "queen/internal/hints/hints.go", "len(queues) == 0", "len(queues) >= 0")
+	add("no hint is sent", consume, "TestWaitingFetchLearns", "queen/internal/hints/hints.go", "svc.send(ctx, svc.self, ids)", "_ = ids")
+	add("a hint polls every partition", consume, "TestHintsMakeABrokerPollOnly", "queen/internal/reader/watch.go", "len(partitions) == 0", "true")
+	add("a lookup hides a write from the poll", consume, "TestAWriteWhoseHintIsLost", "queen/internal/reader/poller.go", "pollStateOf(p).announced.Load() ==", "before.Next ==")
+	add("a fetch reads its whole session", "./kafkawire", "TestWaitingFetchReadsOnly", "kafkawire/internal/fetchsession/plan.go", "if all {", "if all || waits {")
+	add("a session misses a new log start", "./kafkawire", "TestReadingOnlyChanges", "queen/invalidate.go", "e.blocks.Touch(p)\n\te.waiters.Mark(p.ID)", "e.blocks.Touch(p)")
 }

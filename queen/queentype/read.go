@@ -126,6 +126,8 @@ type ReadRequest struct {
 	MaxBytes int           // soft, over all items; a first batch is returned whole
 	// ReadCommitted stops at the last stable offset and fills in ReadAnswer.Aborted.
 	ReadCommitted bool
+	// Session, if set, makes the read also wait for the partitions of earlier reads.
+	Session *ReadSession
 }
 
 // ReadAnswer is the result of a ReadItem.

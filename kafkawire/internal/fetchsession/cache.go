@@ -60,40 +60,8 @@ func (s *Cache) Partitions() int {
 	return s.partitions
 }
 
-// session is the fetch state of one consumer. It is guarded by Cache.mu.
-type session struct {
-	id           int32
-	epoch        int32 // expected next
-	usesTopicIDs bool  // created by Fetch v13 or later
-	lastUsed     time.Time
-	parts        []*sessionPartition // in the order in which they are served
-	lookup       map[Key]*sessionPartition
-
-	// stop cancels the request in flight, and is nil if there is none. While it is set, the
-	// partitions count against the limit even if the session was removed.
-	stop context.CancelCauseFunc
-}
-
 // ErrClosed cancels a waiting Fetch whose session was closed or replaced.
 var ErrClosed = errors.New("the fetch session was closed or replaced")
-
-// sessionPartition is a partition of a session, with the offsets last sent to the client.
-type sessionPartition struct {
-	request       Partition
-	highWatermark int64
-	logStart      int64
-	forgotten     bool
-}
-
-// Plan is the session state of one Fetch in flight. Partitions lists the partitions to read.
-type Plan struct {
-	cache        *Cache
-	Partitions   []Partition
-	create       bool
-	usesTopicIDs bool
-	session      *session            // nil for a full fetch
-	parts        []*sessionPartition // parallel to Partitions in an incremental fetch
-}
 
 // Begin applies a request to its session. It returns either a top-level error code or a
 // plan, which the caller must End. stop is called with ErrClosed if another request closes
@@ -117,8 +85,10 @@ func (s *Cache) Begin(req *kmsg.FetchRequest, now time.Time, stop context.Cancel
 	case ses.usesTopicIDs != byID:
 		return nil, errcode.FetchSessionTopicID
 	}
-	s.update(ses, req)
-	if len(ses.parts) == 0 {
+	s.partitions -= len(ses.lookup)
+	ses.update(req)
+	s.partitions += len(ses.lookup) // if that exceeds the limit, Finish removes the session
+	if len(ses.lookup) == 0 {
 		s.remove(ses)
 		return s.full(req, byID, false), errcode.None
 	}
@@ -127,16 +97,15 @@ func (s *Cache) Begin(req *kmsg.FetchRequest, now time.Time, stop context.Cancel
 		ses.epoch = 1
 	}
 	ses.lastUsed, ses.stop = now, stop
-	p := &Plan{cache: s, session: ses, parts: append([]*sessionPartition(nil), ses.parts...)}
-	p.Partitions = make([]Partition, len(p.parts))
-	for i, sp := range p.parts {
-		p.Partitions[i] = sp.request
-	}
-	return p, errcode.None
+	return &Plan{cache: s, session: ses, Size: len(ses.lookup)}, errcode.None
 }
 
 func (s *Cache) full(req *kmsg.FetchRequest, byID, create bool) *Plan {
 	p := &Plan{cache: s, create: create && req.Version >= 7, usesTopicIDs: byID}
+	for i := range req.Topics {
+		p.Size += len(req.Topics[i].Partitions)
+	}
+	p.Partitions = make([]Partition, 0, p.Size)
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		for j := range t.Partitions {
@@ -144,120 +113,6 @@ func (s *Cache) full(req *kmsg.FetchRequest, byID, create bool) *Plan {
 		}
 	}
 	return p
-}
-
-// update applies the added, changed and forgotten partitions of a request. If that exceeds
-// the partition limit, Finish removes the session.
-func (s *Cache) update(ses *session, req *kmsg.FetchRequest) {
-	for i := range req.Topics {
-		t := &req.Topics[i]
-		for j := range t.Partitions {
-			a := partitionOf(t, &t.Partitions[j])
-			if sp := ses.lookup[a.Key]; sp != nil {
-				sp.request = a
-				continue
-			}
-			s.add(ses, a, -1, -1)
-		}
-	}
-	gone := false
-	for _, t := range req.ForgottenTopics {
-		for _, number := range t.Partitions {
-			key := Key{Topic: t.Topic, TopicID: t.TopicID, Number: number}
-			if sp := ses.lookup[key]; sp != nil {
-				sp.forgotten, gone = true, true
-				delete(ses.lookup, key)
-				s.partitions--
-			}
-		}
-	}
-	if gone {
-		kept := ses.parts[:0]
-		for _, sp := range ses.parts {
-			if !sp.forgotten {
-				kept = append(kept, sp)
-			}
-		}
-		clear(ses.parts[len(kept):])
-		ses.parts = kept
-	}
-}
-
-func (s *Cache) add(ses *session, a Partition, highWatermark, logStart int64) {
-	if old := ses.lookup[a.Key]; old != nil {
-		old.request, old.highWatermark, old.logStart = a, highWatermark, logStart
-		return
-	}
-	sp := &sessionPartition{request: a, highWatermark: highWatermark, logStart: logStart}
-	ses.parts = append(ses.parts, sp)
-	ses.lookup[a.Key] = sp
-	s.partitions++
-}
-
-// End allows the next request of the session. Call it once, with or without Finish.
-func (p *Plan) End() {
-	if p.session == nil {
-		return
-	}
-	p.cache.mu.Lock()
-	defer p.cache.mu.Unlock()
-	p.session.stop = nil
-	if p.cache.byID[p.session.id] != p.session { // already removed
-		p.cache.partitions -= len(p.session.parts)
-	}
-}
-
-// Finish takes one result per partition of the plan. It returns the session id for the
-// response and which results to include.
-func (p *Plan) Finish(results []Result, now time.Time) (sessionID int32, include []bool) {
-	p.cache.mu.Lock()
-	defer p.cache.mu.Unlock()
-	include = make([]bool, len(results))
-	if p.session == nil {
-		for i := range include {
-			include[i] = true
-		}
-		if p.create {
-			sessionID = p.cache.create(p.Partitions, results, p.usesTopicIDs, now)
-		}
-		return sessionID, include
-	}
-	withRecords := make(map[*sessionPartition]bool) // partitions that returned records
-	for i, a := range results {
-		sp := p.parts[i]
-		include[i] = len(a.Batches) > 0 || a.Code != errcode.None || a.Diverging != nil ||
-			a.HighWatermark != sp.highWatermark || a.LogStart != sp.logStart
-		sp.highWatermark, sp.logStart = a.HighWatermark, a.LogStart
-		if a.Code != errcode.None {
-			sp.highWatermark = -1 // so that the recovery is reported too
-		}
-		if len(a.Batches) > 0 {
-			withRecords[sp] = true
-		}
-	}
-	p.session.rotate(withRecords)
-	if p.cache.partitions > p.cache.partitionsMax {
-		p.cache.remove(p.session)
-	}
-	return p.session.id, include
-}
-
-// rotate moves partitions to the end of the read order, so that a partition with a backlog
-// cannot starve the others.
-func (ses *session) rotate(last map[*sessionPartition]bool) {
-	if len(last) == 0 || len(last) == len(ses.parts) {
-		return
-	}
-	front := make([]*sessionPartition, 0, len(ses.parts))
-	var back []*sessionPartition
-	for _, sp := range ses.parts {
-		if last[sp] {
-			back = append(back, sp)
-		} else {
-			front = append(front, sp)
-		}
-	}
-	ses.parts = append(front, back...)
 }
 
 // create stores a new session, evicting idle ones if necessary. It returns sessionNone if
@@ -277,12 +132,9 @@ func (s *Cache) create(parts []Partition, results []Result, byID bool, now time.
 		ses.id = s.NewID()
 	}
 	for i, a := range parts {
-		highWatermark := results[i].HighWatermark
-		if results[i].Code != errcode.None {
-			highWatermark = -1
-		}
-		s.add(ses, a, highWatermark, results[i].LogStart)
+		ses.set(a).record(&results[i])
 	}
+	s.partitions += len(ses.lookup)
 	s.byID[ses.id] = ses
 	return ses.id
 }
@@ -312,7 +164,12 @@ func (s *Cache) remove(ses *session) {
 	delete(s.byID, ses.id)
 	if ses.stop != nil {
 		ses.stop(ErrClosed)
-		return // Plan.End subtracts the partitions
+		return // Plan.End releases it
 	}
-	s.partitions -= len(ses.parts)
+	s.release(ses)
+}
+
+func (s *Cache) release(ses *session) {
+	s.partitions -= len(ses.lookup)
+	ses.reads.Reset()
 }

@@ -1,7 +1,7 @@
 // Package fetchsession implements incremental fetch sessions (KIP-227).
 //
-// Call [Cache.Begin] with each Fetch request, read the partitions of the returned
-// [Plan], pass the results to [Plan.Finish], and always call [Plan.End].
+// Call [Cache.Begin] with each Fetch request, read the partitions that [Plan.Select]
+// lists, pass the results to [Plan.Finish], and always call [Plan.End].
 //
 // A session stores the partitions of a consumer, so requests and responses carry only
 // changes. It may be dropped at any time: the client then sends a full fetch.

@@ -1,19 +1,22 @@
-// Package hints tells other brokers about writes with PostgreSQL's NOTIFY, so that their waiting readers
-// need not wait for the next poll. Create a [Service] with [New], and start [Service.Run].
+// Package hints tells other brokers about writes with PostgreSQL's NOTIFY, so that they poll only the
+// partitions that were written. Create a [Service] with [New], and start [Service.Run].
 //
-// A hint follows the commit, names only queues, and may be lost. It makes the receiver poll at once, and
-// the poll decides what was written. A single broker neither sends nor listens.
+// A hint follows the commit, and may be lost. It makes the receiver poll at once, and the poll decides
+// what was written. A single broker neither sends nor listens.
+//
+// Kafka clients produce and fetch at a partition's leader, so most writes concern no other broker. Those are
+// collected for longer. See backlog.go for the rule, and message.go for the format.
 package hints
 
 import (
 	"context"
 	"crypto/rand"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/store"
 )
@@ -21,47 +24,61 @@ import (
 const (
 	// The writes during the pause after a hint share the next one.
 	sendPause       = 5 * time.Millisecond
-	sendPauseFactor = 10 // least ratio of that pause to the time that sending took
-	sendPauseMax    = time.Second
+	sendPauseFactor = 10                     // least ratio of that pause to the time that sending took
+	collectFor      = 100 * time.Millisecond // how long a hint that is not urgent may wait
 
 	listenPause = 250 * time.Millisecond // before the listener checks again whether it is needed
 	failedPause = 5 * time.Second        // after it has failed, since a pooler may not support it
 )
 
+// Reader receives the hints of other brokers.
+type Reader interface {
+	// Hint names written partitions of a queue, or none if any may have been written. It reports
+	// whether this broker has a reader there.
+	Hint(queue int64, partitions []int64) bool
+	// HintAll says that any queue may have been written.
+	HintAll()
+	// SetListening says whether hints arrive.
+	SetListening(listening bool)
+}
+
 // Config configures a Service.
 type Config struct {
 	DB     *store.DB
 	Log    *slog.Logger
-	Alone  func() bool          // reports whether no other broker is known
-	OnHint func(queues []int64) // receives the queues that another broker has written; none stands for any
+	Alone  func() bool // reports whether no other broker is known
+	Reader Reader
 }
 
 // Service sends and receives hints.
 type Service struct {
-	cfg  Config
-	self string
-	wake chan struct{} // capacity 1
+	cfg      Config
+	self     string
+	urgent   chan struct{} // capacity 1
+	unproven atomic.Bool   // the listener has received nothing on its connection yet
 
 	mu      sync.Mutex
-	written map[int64]struct{} // queues since the last hint; guarded by mu
+	backlog backlog // guarded by mu
 }
 
 // New returns a Service. It starts no goroutines.
 func New(cfg Config) *Service {
-	return &Service{cfg: cfg, self: rand.Text(), wake: make(chan struct{}, 1), written: map[int64]struct{}{}}
+	return &Service{cfg: cfg, self: rand.Text(), urgent: make(chan struct{}, 1), backlog: newBacklog()}
 }
 
 // Written reports a write that this broker has committed. It does not block.
-func (svc *Service) Written(queue int64) {
+func (svc *Service) Written(queue, partition int64) {
 	if svc.cfg.Alone() {
 		return
 	}
 	svc.mu.Lock()
-	svc.written[queue] = struct{}{}
+	urgent := svc.backlog.written(queue, partition, time.Now())
 	svc.mu.Unlock()
-	select {
-	case svc.wake <- struct{}{}:
-	default:
+	if urgent {
+		select {
+		case svc.urgent <- struct{}{}:
+		default:
+		}
 	}
 }
 
@@ -74,31 +91,68 @@ func (svc *Service) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-svc.wake:
+		case <-svc.urgent:
+		case <-time.After(collectFor):
 		}
-		svc.mu.Lock()
-		queues := slices.Collect(maps.Keys(svc.written))
-		clear(svc.written)
-		svc.mu.Unlock()
-		if len(queues) == 0 {
-			continue
+		if svc.unproven.Swap(false) {
+			svc.send(ctx, "probe", []int64{requestsFollow}) // under another name, so that the listener passes it on
 		}
 		began := time.Now()
-		if err := svc.cfg.DB.SendHint(ctx, svc.self, queues); err != nil {
-			svc.cfg.Log.Debug("other brokers were not notified of a write, and will find it by polling", "error", err)
+		svc.mu.Lock()
+		next := svc.backlog.take(began)
+		svc.mu.Unlock()
+		payloads := next.encode()
+		for _, ids := range payloads {
+			svc.send(ctx, svc.self, ids)
 		}
-		delay.Sleep(ctx, min(max(sendPause, sendPauseFactor*time.Since(began)), sendPauseMax))
+		if len(payloads) > 0 {
+			delay.Sleep(ctx, max(sendPause, sendPauseFactor*dbcall.EstimateWork(time.Since(began), 0)))
+		}
 	}
 }
 
+func (svc *Service) send(ctx context.Context, sender string, ids []int64) {
+	if err := svc.cfg.DB.SendHint(ctx, sender, ids); err != nil {
+		svc.cfg.Log.Debug("other brokers were not notified of a write, and will find it by polling", "error", err)
+	}
+}
+
+// listen lets the reader rely on hints only once one has arrived, because a pooler may accept LISTEN and deliver nothing.
 func (svc *Service) listen(ctx context.Context) {
 	for ctx.Err() == nil {
-		pause := listenPause
-		err := svc.cfg.DB.ListenForHints(ctx, svc.self, func() bool { return !svc.cfg.Alone() }, svc.cfg.OnHint)
+		pause, received := listenPause, false
+		wanted := func() bool {
+			peers := !svc.cfg.Alone()
+			svc.unproven.Store(peers && !received)
+			return peers
+		}
+		err := svc.cfg.DB.ListenForHints(ctx, svc.self, wanted, func(ids []int64) {
+			received = true
+			svc.cfg.Reader.SetListening(true)
+			svc.receive(ids)
+		})
+		svc.cfg.Reader.SetListening(false)
 		if err != nil && ctx.Err() == nil {
 			svc.cfg.Log.Debug("other brokers' writes are found only by polling for now", "error", err)
 			pause = failedPause
 		}
 		delay.Sleep(ctx, pause)
 	}
+}
+
+func (svc *Service) receive(ids []int64) {
+	if len(ids) == 0 {
+		svc.cfg.Reader.HintAll()
+	}
+	m, now := decode(ids), time.Now()
+	var read []int64
+	for queue, partitions := range m.written {
+		if svc.cfg.Reader.Hint(queue, partitions) {
+			read = append(read, queue)
+		}
+	}
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.backlog.request(read, now)
+	svc.backlog.requested(m.requests, now)
 }

@@ -71,6 +71,8 @@ var (
 	ErrFencedEpoch = errors.New("fenced leader epoch")
 	// ErrUnknownEpoch: the client's leader epoch is newer than the log's.
 	ErrUnknownEpoch = errors.New("unknown leader epoch")
+	// ErrReadAgain: a partition of a ReadSession may have changed while a read waited.
+	ErrReadAgain = errors.New("a partition of the read session has changed")
 
 	// ErrInvalidGroup: a consumer group id that is empty or not allowed.
 	ErrInvalidGroup = errors.New("invalid consumer group")

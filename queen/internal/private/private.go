@@ -73,6 +73,14 @@ type ReadAnswer struct {
 // ReadAnswerOf returns the state of owner.
 func ReadAnswerOf(owner interface{ pointer() *ReadAnswer }) *ReadAnswer { return owner.pointer() }
 
+// ReadSession is the state of a queentype.ReadSession.
+type ReadSession struct {
+	Current interface{ Close() } // the reader's session; nil before the first read
+}
+
+// ReadSessionOf returns the state of owner.
+func ReadSessionOf(owner interface{ pointer() *ReadSession }) *ReadSession { return owner.pointer() }
+
 // PooledBuffers holds buffers that belong to a single result.
 type PooledBuffers struct{ Rows [][]byte }
 

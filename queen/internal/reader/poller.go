@@ -3,7 +3,6 @@ package reader
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"queenmq/queen/internal/catalog"
@@ -13,51 +12,50 @@ import (
 )
 
 // Run polls the watermarks of watched partitions and the feeds of followed queues until ctx is done,
-// to detect other brokers' writes and deletions. Local writes wake their readers directly.
+// to detect other brokers' writes and deletions. Between the polls of all of them, it polls those that
+// hints name. Local writes wake their readers directly.
 func (rd *Reader) Run(ctx context.Context) {
 	pause := rd.cfg.PollMax
 	logError := dbcall.ErrorLogger(rd.log, "poll for other brokers' writes")
 	var was membership
-	var hintFrom time.Time // a hint does not bring a poll forward to before this time
+	var hintFrom time.Time // a hint does not start a poll before this time
 	for next := time.Now().Add(pause); ; {
 		hinted := rd.awaitHint(ctx, min(rd.cfg.PollMax, time.Until(next)))
+		if hinted {
+			delay.Sleep(ctx, min(rd.cfg.PollMax, time.Until(hintFrom)))
+		}
 		if ctx.Err() != nil {
 			return
 		}
-		if hinted && hintFrom.Before(next) {
-			next = hintFrom
-			delay.Sleep(ctx, min(rd.cfg.PollMax, time.Until(next)))
-		}
 		rd.syncEpoch()
 		began := time.Now()
-		if early := began.Before(next); early || pause > rd.cfg.PollMax {
+		all := rd.requests.all.Swap(false) || !began.Before(next)
+		if !all || pause > rd.cfg.PollMax {
 			// An expensive poll is postponed, unless the set of brokers has changed.
 			changed := rd.refreshMembership(ctx, &was)
-			if early && !changed {
-				continue
-			}
+			all = all || changed
 		}
-		found, polled, err := rd.pollOnce(ctx)
-		was.alone = rd.brokers.Alone()
+		if !all && !hinted {
+			continue
+		}
+		found, polled, err := rd.pollOnce(ctx, all)
+		rd.polled.Add(int64(polled))
 		took := dbcall.EstimateWork(time.Since(began), polled)
-		pause, hintFrom = rd.cfg.pollPause(pause, found, was.alone, took), time.Now().Add(pollShareHinted*took)
-		if err != nil {
+		hintFrom = time.Now().Add(pollShareHinted * took)
+		switch {
+		case err != nil:
 			if ctx.Err() == nil {
 				logError(err)
 			}
 			pause = rd.cfg.PollMax // a failed poll's duration does not measure its cost
-		}
-		next = time.Now().Add(pause)
-	}
-}
-
-// Hint reports that another broker has written to the queues, or to any if there are none. If a reader
-// waits there, the next poll starts at once.
-func (rd *Reader) Hint(queues []int64) {
-	if len(queues) == 0 || slices.ContainsFunc(queues, func(id int64) bool { return rd.Watches.has(id) || rd.followed.has(id) }) {
-		select {
-		case rd.hinted <- struct{}{}:
-		default:
+			next = time.Now().Add(pause)
+		case all:
+			was.alone = rd.brokers.Alone()
+			pause = rd.cfg.pollPause(pause, found, was.alone, took)
+			if rd.requests.listening.Load() {
+				pause = max(pause, min(time.Duration(polled)*pausePerPartition, rd.cfg.WatchFor/4))
+			}
+			next = time.Now().Add(pause)
 		}
 	}
 }
@@ -67,7 +65,7 @@ func (rd *Reader) awaitHint(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
-	case <-rd.hinted:
+	case <-rd.requests.wake:
 		return true
 	case <-t.C:
 	case <-ctx.Done():
@@ -101,6 +99,9 @@ const (
 	pollShareAlone  = 200 // when no other broker is known
 )
 
+// pausePerPartition spaces the polls of all partitions while hints arrive.
+const pausePerPartition = 2 * time.Millisecond
+
 // pollPause returns the pause before the next poll. It is PollMin after a write was found
 // and doubles up to PollMax otherwise. A single broker uses PollMax. An expensive poll
 // lengthens the pause in all cases.
@@ -115,29 +116,29 @@ func (c *Config) pollPause(last time.Duration, found, alone bool, took time.Dura
 }
 
 // pollOnce reports whether it found a write, and how many partitions and queues it polled.
-func (rd *Reader) pollOnce(ctx context.Context) (found bool, polled int, err error) {
-	written, read, feedErr := rd.pollFeed(ctx)
-	found, polled, err = rd.pollWatched(ctx)
+func (rd *Reader) pollOnce(ctx context.Context, all bool) (found bool, polled int, err error) {
+	written, read, feedErr := rd.pollFeed(ctx, all)
+	found, polled, err = rd.pollWatched(ctx, all)
 	return found || written, polled + read, cmp.Or(err, feedErr)
 }
 
-// pollWatched refreshes the watermarks of watched partitions and wakes the readers of each
+// pollWatched refreshes the watermarks of all watched partitions, or of those that are due, and wakes the readers of each
 // log whose end moved. It reports whether any moved and how many partitions it polled.
 //
 // Log start offsets are polled here and not through the catalog version, because every
 // retention step would then update the one row that all catalog changes share.
-func (rd *Reader) pollWatched(ctx context.Context) (found bool, polled int, err error) {
-	// Poll for longer than watched trusts a watermark, so trusted watermarks are always
-	// polled.
-	parts := rd.leaveToFeed(rd.Watches.since(time.Now().Add(-2 * rd.cfg.WatchFor)))
+func (rd *Reader) pollWatched(ctx context.Context, all bool) (found bool, polled int, err error) {
+	parts := rd.Watches.takeDue()
+	if all {
+		// Poll for longer than watched trusts a watermark, so trusted watermarks are always polled.
+		parts = rd.Watches.since(time.Now().Add(-2 * rd.cfg.WatchFor))
+	}
 	if len(parts) == 0 {
 		return false, 0, nil
 	}
 	ids := make([]int64, len(parts))
-	before := make([]catalog.Watermarks, len(parts))
 	for i, p := range parts {
 		ids[i] = p.ID
-		before[i] = p.Watermarks()
 	}
 	ctx, cancel := context.WithTimeout(ctx, rd.cfg.CallTimeout)
 	defer cancel()
@@ -153,13 +154,31 @@ func (rd *Reader) pollWatched(ctx context.Context) (found bool, polled int, err 
 			rd.waiters.Wake(p.ID)
 			continue
 		}
-		p.Observe(r.Incarnation, r.LogStart, r.NextOffset, r.Txn)
+		moved := rd.observe(p, r)
+		found = found || moved
 		pollStateOf(p).queriedAt.Store(began.UnixNano())
-		if now := p.Watermarks(); !before[i].Known || now.Next != before[i].Next {
-			found = true
-			rd.waiters.Wake(p.ID)
-			rd.Announce(p)
-		}
 	}
 	return found, len(parts), nil
+}
+
+// observe records polled watermarks. It announces a write and reports true, unless this broker has announced
+// the same log end before. The cached watermarks cannot tell, because reads update them and wake nobody.
+func (rd *Reader) observe(p *catalog.Partition, m store.Mark) bool {
+	before := p.Watermarks()
+	p.Observe(m.Incarnation, m.LogStart, m.NextOffset, m.Txn)
+	if m.LogStart > before.LogStart {
+		rd.waiters.Mark(p.ID)
+	}
+	if before.Known && pollStateOf(p).announced.Load() == p.Watermarks().Next {
+		return false
+	}
+	rd.Announce(p)
+	rd.waiters.Wake(p.ID)
+	return true
+}
+
+// Announce reports a committed write to Config.OnWrite. Polls will not report it again.
+func (rd *Reader) Announce(p *catalog.Partition) {
+	pollStateOf(p).announced.Store(p.Watermarks().Next)
+	rd.onWrite(p)
 }

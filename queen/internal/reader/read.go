@@ -7,7 +7,7 @@ import (
 
 	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/logcache"
+	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/private"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
@@ -69,12 +69,12 @@ func (s *readState) truncated() bool {
 
 // filled reports whether results of n bytes satisfy minBytes. Whole batches rarely reach a limit
 // exactly, so a truncated result counts as its partition's limit, as in Kafka. If all are truncated,
-// waiting would add nothing.
-func filled(items []readState, n, minBytes int) bool {
+// waiting would add nothing, unless the items are only a part of a session.
+func filled(items []readState, n, minBytes int, partial bool) bool {
 	if n >= minBytes || n == 0 {
 		return n >= minBytes
 	}
-	all := true
+	all := !partial
 	for i := range items {
 		if s := &items[i]; s.truncated() {
 			n += max(s.item.MaxBytes-sizeOf(s.result.Batches), 0)
@@ -107,13 +107,23 @@ func (rd *Reader) Read(ctx context.Context, r queentype.ReadRequest) ([]queentyp
 			items[i].p, items[i].result = nil, errorResult(err)
 		}
 	}
-	held, err := rd.read(ctx, items, request{ReadRequest: r, sizeFactor: 1, punctual: r.MaxWait > 0})
+	req := request{ReadRequest: r, sizeFactor: 1, punctual: r.MaxWait > 0}
+	if r.Session != nil {
+		if err := rd.joinSession(ctx, &req, items); err != nil {
+			return nil, err
+		}
+	}
+	held, err := rd.read(ctx, items, req)
 	if err != nil {
 		return nil, err
 	}
-	out := make([]queentype.ReadAnswer, len(items))
+	out, now := make([]queentype.ReadAnswer, len(items)), time.Now()
 	for i := range items {
 		out[i] = items[i].result
+		// A consumer waits at the end of this partition even while others fill its responses.
+		if (r.MaxWait > 0 || r.Session != nil) && out[i].Err == nil && out[i].HighWatermark == r.Items[i].Offset {
+			rd.Watches.Add(items[i].p, now)
+		}
 		if budget.Reserved(&held.AnswerRoom) > 0 {
 			private.ReadAnswerOf(&out[i]).Reservation = &held.AnswerRoom
 		}
@@ -143,7 +153,7 @@ func (rd *Reader) readOrWait(ctx context.Context, items []readState, r request, 
 	rd.syncEpoch()
 	bytesMax := min(r.MaxBytes, rd.cfg.ReadBytesMax)
 	deadline := time.Now().Add(r.MaxWait)
-	for waiter := (*logcache.Waiter)(nil); ; {
+	for waiter := r.waiter; ; {
 		held.Release() // from the previous attempt
 		budget := &attemptBudget{held: &held.AnswerRoom, pool: rd.responseBudget, bytesMax: bytesMax, sizeFactor: r.sizeFactor}
 		n, failed, err := rd.readOnce(ctx, items, r.MinBytes, budget)
@@ -154,7 +164,7 @@ func (rd *Reader) readOrWait(ctx context.Context, items []readState, r request, 
 		}
 		polling := !r.once && slices.ContainsFunc(items, func(s readState) bool { return s.loading != nil })
 		loading := polling && n == 0
-		if failed || !loading && (r.MaxWait <= 0 || filled(items, n, min(r.MinBytes, budget.bytesMax))) {
+		if failed || !loading && (r.MaxWait <= 0 || filled(items, n, min(r.MinBytes, budget.bytesMax), r.partial)) {
 			return nil
 		}
 		// Watch even if a slow read used up the wait, or every later fetch would read again.
@@ -178,6 +188,9 @@ func (rd *Reader) readOrWait(ctx context.Context, items []readState, r request, 
 			}
 		} else if more, err := rd.awaitWatching(ctx, items, waiter, deadline); err != nil || !more {
 			return err
+		}
+		if r.waiter != nil {
+			return model.ErrReadAgain
 		}
 	}
 }

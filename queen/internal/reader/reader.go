@@ -50,14 +50,15 @@ type Reader struct {
 
 	Watches       *watchSet // the partitions that Run polls
 	followed      followed
-	leftToFeed    atomic.Int64  // watched partitions that the last poll did not query
-	hinted        chan struct{} // capacity 1; wakes Run
+	requests      *pollRequests
+	polled        atomic.Int64 // partitions and feeds, over all polls
 	corruptionLog corruptionLog
 	Metrics       *metrics // counts reads by source
 }
 
 // New returns a Reader. It notices other brokers' writes only while Run is running.
 func New(cfg Config) *Reader {
+	requests := &pollRequests{wake: make(chan struct{}, 1)}
 	return &Reader{
 		cfg:            cfg,
 		db:             cfg.DB,
@@ -70,8 +71,8 @@ func New(cfg Config) *Reader {
 		stopping:       cfg.Stopping,
 		syncEpoch:      cfg.SyncEpoch,
 		onWrite:        cfg.OnWrite,
-		Watches:        &watchSet{m: map[*catalog.Partition]struct{}{}, byQueue: map[int64]int{}},
-		hinted:         make(chan struct{}, 1),
+		Watches:        &watchSet{requests: requests, byQueue: map[int64]watchedQueue{}},
+		requests:       requests,
 		followed:       followed{queues: map[int64]*following{}},
 		Metrics:        newMetrics(cfg.Registry),
 	}

@@ -1,6 +1,9 @@
 package reader
 
-import "queenmq/queen/queentype"
+import (
+	"queenmq/queen/internal/logcache"
+	"queenmq/queen/queentype"
+)
 
 // request is a ReadRequest with the settings that depend on the caller.
 type request struct {
@@ -10,6 +13,9 @@ type request struct {
 	// punctual ends the wait for a slow object at MaxWait, because a Kafka fetch blocks its
 	// connection. Other callers may take an empty result for the end of the log.
 	punctual bool
+
+	waiter  *logcache.Waiter // of the request's session, or nil
+	partial bool             // the session has more partitions than the request
 }
 
 // reservation is the memory that a request holds.

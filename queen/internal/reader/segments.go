@@ -51,13 +51,13 @@ func (rd *Reader) Segments(ctx context.Context, reads []SegmentRead, maxBytes in
 }
 
 // Observe records watermarks that another service has read. If the log has grown it wakes the
-// readers, because the poll will no longer see a change.
+// readers.
 func (rd *Reader) Observe(p *catalog.Partition, m store.Mark) {
 	rd.syncEpoch()
 	before := p.Watermarks()
 	p.Observe(m.Incarnation, m.LogStart, m.NextOffset, m.Txn)
 	if !before.Known || m.NextOffset > before.Next {
+		rd.Announce(p)
 		rd.waiters.Wake(p.ID)
-		rd.onWrite(p)
 	}
 }

@@ -18,4 +18,7 @@ func (r *ResponseBudget) HasWaiters() bool { return r.bytes.Wanted() }
 // Left returns the free bytes.
 func (r *ResponseBudget) Left() int { return int(r.bytes.Size() - r.bytes.Held()) }
 
-func (rd *Reader) LeftToFeed() int { return int(rd.leftToFeed.Load()) }
+// Polled returns how many partitions and feeds all finished polls have covered.
+func (rd *Reader) Polled() int { return int(rd.polled.Load()) }
+
+func (rd *Reader) Listening() bool { return rd.requests.listening.Load() }

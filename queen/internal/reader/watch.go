@@ -1,6 +1,8 @@
 package reader
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,10 +13,15 @@ import (
 // watchSet holds the partitions to poll: those recently waited on and, with several
 // brokers, those recently read from the cache.
 type watchSet struct {
+	requests *pollRequests
+
 	mu      sync.Mutex
-	m       map[*catalog.Partition]struct{}
-	byQueue map[int64]int // how many of them each queue has
+	byQueue map[int64]watchedQueue
+	due     []*catalog.Partition // to be polled at once
 }
+
+// watchedQueue lists partitions by id. An id has several while the catalog replaces its queue.
+type watchedQueue map[int64][]*catalog.Partition
 
 // Add watches p for a waiting reader.
 func (w *watchSet) Add(p *catalog.Partition, now time.Time) {
@@ -28,36 +35,82 @@ func (w *watchSet) addCacheRead(p *catalog.Partition, now time.Time) {
 
 func (w *watchSet) touch(p *catalog.Partition, lastUsed *atomic.Int64, now time.Time) {
 	lastUsed.Store(now.UnixNano())
+	state := pollStateOf(p)
+	if state.listed.Load() {
+		return
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if _, known := w.m[p]; !known {
-		w.m[p] = struct{}{}
-		w.byQueue[p.Queue.ID]++
+	if state.listed.Swap(true) {
+		return
+	}
+	q := w.byQueue[p.Queue.ID]
+	if q == nil {
+		q = watchedQueue{}
+		w.byQueue[p.Queue.ID] = q
+	}
+	q[p.ID] = append(q[p.ID], p)
+	if w.requests.listening.Load() { // a hint since the caller's read was ignored
+		w.addDue(p)
+		w.requests.signal()
 	}
 }
 
-// has reports whether a partition of the queue is watched.
-func (w *watchSet) has(queue int64) bool {
+// markDue marks the watched ones of a queue's partitions, or all if none is named. It reports whether there are any.
+func (w *watchSet) markDue(queue int64, partitions []int64) (found bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.byQueue[queue] > 0
+	q := w.byQueue[queue]
+	if len(partitions) == 0 {
+		partitions = slices.Collect(maps.Keys(q))
+	}
+	for _, id := range partitions {
+		for _, p := range q[id] {
+			w.addDue(p)
+			found = true
+		}
+	}
+	return found
+}
+
+func (w *watchSet) addDue(p *catalog.Partition) {
+	if state := pollStateOf(p); !state.due {
+		state.due, w.due = true, append(w.due, p)
+	}
+}
+
+// takeDue returns the partitions that are due, and clears their marks.
+func (w *watchSet) takeDue() (due []*catalog.Partition) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	due, w.due = w.due, nil
+	for _, p := range due {
+		pollStateOf(p).due = false
+	}
+	return due
 }
 
 // since drops the partitions last used before t and returns the rest.
-func (w *watchSet) since(t time.Time) []*catalog.Partition {
+func (w *watchSet) since(t time.Time) (out []*catalog.Partition) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	out := make([]*catalog.Partition, 0, len(w.m))
-	for p := range w.m {
-		if max(pollStateOf(p).waitedAt.Load(), pollStateOf(p).cacheReadAt.Load()) < t.UnixNano() {
-			delete(w.m, p)
-			w.byQueue[p.Queue.ID]--
-			if w.byQueue[p.Queue.ID] == 0 {
-				delete(w.byQueue, p.Queue.ID)
+	unused := func(p *catalog.Partition) bool {
+		state := pollStateOf(p)
+		state.listed.Store(false) // first, so that a concurrent touch is either seen here or waits for the lock
+		state.listed.Store(max(state.waitedAt.Load(), state.cacheReadAt.Load()) >= t.UnixNano())
+		return !state.listed.Load()
+	}
+	for queue, q := range w.byQueue {
+		for id, parts := range q {
+			parts = slices.DeleteFunc(parts, unused)
+			q[id], out = parts, append(out, parts...)
+			if len(parts) == 0 {
+				delete(q, id)
 			}
-			continue
 		}
-		out = append(out, p)
+		if len(q) == 0 {
+			delete(w.byQueue, queue)
+		}
 	}
 	return out
 }

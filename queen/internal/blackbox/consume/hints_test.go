@@ -1,6 +1,7 @@
 package consume_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -12,11 +13,14 @@ import (
 
 const listeners = ` FROM pg_stat_activity WHERE datname = current_database() AND (query LIKE 'LISTEN%' OR query = ';') AND state = 'idle'`
 
+func neverPolls(c *queen.Config) {
+	c.PollMin, c.PollMax, c.WatchFor = time.Hour, time.Hour, 4*time.Hour
+}
+
 //tier:gate
 func TestWaitingFetchLearnsOfAnotherBrokersWriteWithoutAPoll(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	neverPolls := func(c *queen.Config) { c.PollMin, c.PollMax, c.WatchFor = time.Hour, time.Hour, 4*time.Hour }
 	a, b := enginetest.Open(t, db, neverPolls), enginetest.Open(t, storetest.Open(t, db), neverPolls)
 	enginetest.PushOne(t, a, "q", "first")
 	for offset := range int64(2) {
@@ -42,33 +46,64 @@ func TestWaitingFetchLearnsOfAnotherBrokersWriteWithoutAPoll(t *testing.T) {
 	}
 }
 
-//tier:gate
-func TestFetchOfManyPartitionsFollowsTheFeed(t *testing.T) {
-	t.Parallel()
-	const partitions = 220
-	db := storetest.Isolated(t)
-	slowMarks := func(c *queen.Config) { c.WatchFor = 4 * time.Hour }
-	a, b := enginetest.Open(t, db, slowMarks), enginetest.Open(t, storetest.Open(t, db), slowMarks)
-	enginetest.CreateTopic(t, a, "t", partitions)
-	r := queen.ReadRequest{MinBytes: 1, MaxBytes: 1 << 20, MaxWait: 2 * time.Minute}
-	for n := range partitions {
-		r.Items = append(r.Items, queen.ReadItem{Partition: enginetest.At("t", int32(n)), MaxBytes: 1000, CurrentEpoch: -1, LastFetchedEpoch: -1})
+// awaitWrite starts a read of partitions from to below to of the topic "t". The result waits for it, and
+// returns the partitions that have records.
+func awaitWrite(t *testing.T, e *enginetest.Broker, from, to int32) func() []int32 {
+	t.Helper()
+	r := queen.ReadRequest{MinBytes: 1, MaxBytes: 1 << 20, MaxWait: time.Minute}
+	for n := from; n < to; n++ {
+		r.Items = append(r.Items, queen.ReadItem{Partition: enginetest.At("t", n), MaxBytes: 1000, CurrentEpoch: -1, LastFetchedEpoch: -1})
 	}
-	high := make(chan int64)
+	done := make(chan []queen.ReadAnswer, 1)
 	go func() {
-		got, err := b.Read(t.Context(), r)
-		if err != nil {
-			t.Error(err)
-			close(high)
-			return
-		}
-		high <- got[200].HighWatermark
+		got, _ := e.Read(t.Context(), r) // a failed read has no records
+		done <- got
 	}()
-	poll.Until(t, "no partition is polled by itself", func() bool { return b.Reader.LeftToFeed() == partitions })
-	if got := a.Push(t.Context(), []queen.Message{enginetest.Msg("t", "200", "id", "1")})[0]; got.Err != nil {
-		t.Fatal(got.Err)
+	e.UntilWaiting(t)
+	return func() (written []int32) {
+		for i, a := range <-done {
+			if len(a.Batches) > 0 {
+				written = append(written, from+int32(i))
+			}
+			a.Release()
+		}
+		return written
 	}
-	if got := <-high; got != 1 {
-		t.Errorf("the high watermark is %d, want 1", got)
+}
+
+func TestHintsMakeABrokerPollOnlyTheWrittenPartitionsThatItReads(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	a, b := enginetest.Open(t, db, neverPolls), enginetest.Open(t, storetest.Open(t, db), neverPolls)
+	enginetest.CreateTopic(t, a, "t", 220)
+	poll.Until(t, "both brokers get hints", func() bool { return a.Reader.Listening() && b.Reader.Listening() })
+	written := awaitWrite(t, b, 20, 220)
+	poll.Until(t, "the new watches were polled", func() bool { return b.Reader.Polled() >= 200 })
+	before := b.Reader.Polled()
+	for _, n := range []int32{0, 1, 2, 200} {
+		enginetest.AppendBatch(t, a, enginetest.At("t", n), enginetest.KafkaBatch(t, 1))
+	}
+	if got := written(); !slices.Equal(got, []int32{200}) {
+		t.Fatalf("the read has records of %v, want partition 200", got)
+	}
+	poll.Until(t, "the poll has ended", func() bool { return b.Reader.Polled() > before })
+	if got := b.Reader.Polled() - before; got != 1 {
+		t.Errorf("%d partitions were polled, want 1", got)
+	}
+}
+
+func TestAWriteWhoseHintIsLostIsFoundByThePoll(t *testing.T) {
+	t.Parallel()
+	link, db := enginetest.OpenThroughProxy(t)
+	a, b := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
+	enginetest.CreateTopic(t, a, "t", 220)
+	poll.Until(t, "both brokers get hints", func() bool { return a.Reader.Listening() && b.Reader.Listening() })
+	written := awaitWrite(t, b, 0, 220)
+	poll.Until(t, "the new watches were polled", func() bool { return b.Reader.Polled() >= 220 })
+	link.Delay(t, "queen_written_")
+	enginetest.AppendBatch(t, a, enginetest.At("t", 200), enginetest.KafkaBatch(t, 1))
+	b.Offsets(t.Context(), []queen.OffsetQuery{{Partition: enginetest.At("t", 200), Timestamp: queen.AtEnd, CurrentEpoch: -1}}) // updates the cached log end first
+	if got := written(); !slices.Equal(got, []int32{200}) {
+		t.Errorf("the read has records of %v, want partition 200", got)
 	}
 }
