@@ -132,8 +132,9 @@ func (l *lab) compareJava(ctx context.Context, clients *jvm, load javaLoad, side
 	slices.Reverse(order) // the peer gets the long warm-up, because it may be a JVM too
 	for _, s := range order {
 		warmUp := time.Second
-		if !l.warm[string(load.kind)] && load.kind != javaIdle {
-			warmUp, l.warm[string(load.kind)] = max(l.warmUp, warmUp), true
+		// After the creation of many topics, the long warm-up also lets autovacuum finish.
+		if kind := fmt.Sprint(load.kind, load.topics); !l.warm[kind] {
+			warmUp, l.warm[kind] = max(l.warmUp, warmUp), true
 		}
 		if _, err := s.round(ctx, clients, load, warmUp); err != nil {
 			return err
