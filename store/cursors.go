@@ -2,6 +2,8 @@ package store
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -71,6 +73,8 @@ func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, curs
 			{"metadata", metadata},
 			{"kafka", kafka},
 			{"reset", reset},
+			{"commit_set", commitSet(group, under, cursors)},
+			{"settled_from", under.SettledFrom},
 		})...))
 		if err != nil {
 			return nil, err
@@ -83,6 +87,23 @@ func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, curs
 		return nil, fmt.Errorf("commit offsets of %q: %w", group, ErrFenced)
 	}
 	return missing(parts, committed), nil
+}
+
+// commitSet returns the key of a commit in repeated_commits, or nil if the commit must write all its
+// cursors. A single cursor is as cheap to write as that row.
+func commitSet(group string, under Fence, cursors []CursorRow) *int64 {
+	if under.Epoch == 0 || under.SettledFrom == 0 || len(cursors) < 2 {
+		return nil
+	}
+	text := slices.Grow([]byte(group+"\x00"), 8*len(cursors))
+	for i, c := range cursors {
+		if i > 0 && c.Partition <= cursors[i-1].Partition {
+			return nil // a partition may be named twice
+		}
+		text = binary.BigEndian.AppendUint64(text, uint64(c.Partition))
+	}
+	sum := sha256.Sum256(text)
+	return new(int64(binary.BigEndian.Uint64(sum[:])))
 }
 
 // SeekResult is the result of Seek.

@@ -53,6 +53,8 @@ func commitFastArgs(commits []OffsetCommit) []any {
 		{"slot", column(commits, func(c *OffsetCommit) int32 { return int32(c.Fence.Slot) })},
 		{"slot_epoch", column(commits, func(c *OffsetCommit) int64 { return c.Fence.Epoch })},
 		{"slot_serial", column(commits, func(c *OffsetCommit) int64 { return c.Fence.Serial })},
+		{"commit_set", column(commits, func(c *OffsetCommit) *int64 { return commitSet(c.Group, c.Fence, c.Cursors) })},
+		{"settled_from", column(commits, func(c *OffsetCommit) int64 { return c.Fence.SettledFrom })},
 		{"commit", numbers},
 		{"partition", partitions},
 		{"offset", offsets},

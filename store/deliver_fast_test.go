@@ -24,11 +24,13 @@ func TestFastAcksClaimsAndCommitsEqualTheGeneralOnes(t *testing.T) {
 	t.Parallel()
 	m := &deliveryModel{twins: newTwins(t, 4,
 		`SELECT *, delivery_as_of = committed_at AS current FROM cursors ORDER BY 1, 2`,
-		`SELECT * FROM leases ORDER BY id DESC LIMIT 20`, `SELECT * FROM retries ORDER BY 1, 2, 3`, canceledRows)}
+		`SELECT * FROM leases ORDER BY id DESC LIMIT 20`, `SELECT * FROM retries ORDER BY 1, 2, 3`, canceledRows,
+		`SELECT * FROM repeated_commits ORDER BY 1`)}
 	m.exec(`UPDATE queues SET lease_seconds = 7200, retry_limit = 1`)
 	m.exec(`INSERT INTO subscriptions SELECT id, g, '-infinity' FROM queues, unnest('{g,h}'::text[]) g`)
 	m.exec(`UPDATE group_slots SET epoch = 2`)
 	m.until(60, []string{"ack", "ack skipped", "claim", "claim of several segments", "claim skipped", "commit", "commit skipped"}, m.step)
+	m.until(20, []string{"commit of unchanged offsets"}, m.repeatCommits)
 	m.until(2, []string{"cancel waiting", "cancel running"}, m.step)
 	m.exec(`UPDATE queues SET delay_seconds = 0, max_deliveries = 0`)
 	m.exec(`UPDATE cursors SET not_before = NULL`)
@@ -371,15 +373,19 @@ func (m *deliveryModel) leased(r store.ClaimRequest, given []store.Claim) {
 	}
 }
 
+func (m *deliveryModel) drawFence() store.Fence {
+	m.serial++
+	return store.Fence{
+		Slot: 1, Epoch: pick[int64](m.twins, 2, 2, 2, 2, 2, 2, 0, 1), Serial: m.serial - pick[int64](m.twins, 0, 0, 0, 0, 0, 20),
+		SettledFrom: pick(m.twins, 1, 1, 1, 1, m.serial-5),
+	}
+}
+
 // drawCommits draws Kafka commits. Most go to groups of their own, so that the others make progress.
 func (m *deliveryModel) drawCommits() []store.OffsetCommit {
 	commits := make([]store.OffsetCommit, 1+m.IntN(4))
 	for i := range commits {
-		m.serial++
-		c := store.OffsetCommit{
-			Group: pick(m.twins, "g", "k", "k", "l", "l", "m", "m", "reset"),
-			Fence: store.Fence{Slot: 1, Epoch: pick[int64](m.twins, 2, 2, 2, 2, 2, 2, 0, 1), Serial: m.serial - pick[int64](m.twins, 0, 0, 0, 0, 0, 20)},
-		}
+		c := store.OffsetCommit{Group: pick(m.twins, "g", "k", "k", "l", "l", "m", "m", "reset"), Fence: m.drawFence()}
 		for range 1 + m.IntN(2) {
 			p := pick(m.twins, m.partitions...)
 			end := query[int64](m.t, m.general.pool, `SELECT COALESCE(max(end_offset) + 1, 0) FROM log_txns WHERE partition_id = $1`, p)
@@ -398,6 +404,24 @@ func (m *deliveryModel) commit() {
 	stored, err := m.fast.db.CommitFast(m.t.Context(), commits)
 	m.must(err)
 	m.replayCommits(commits, stored)
+}
+
+// repeatCommits sends the same commits several times, with new fences and a few changed offsets.
+func (m *deliveryModel) repeatCommits() {
+	commits := m.drawCommits()
+	for range 8 {
+		for i := range commits {
+			c := &commits[i]
+			slices.SortFunc(c.Cursors, func(a, b store.CursorRow) int { return int(a.Partition - b.Partition) })
+			c.Cursors[0].Offset -= pick[int64](m.twins, 0, 0, 1)
+			c.Fence = m.drawFence()
+		}
+		m.exec(`UPDATE repeated_commits SET repeated_at = now() + interval '1 hour'`) // the twins compare only future times
+		stored, err := m.fast.db.CommitFast(m.t.Context(), commits)
+		m.must(err)
+		m.counts["commit of unchanged offsets"] += query[int](m.t, m.fast.pool, `SELECT count(*) FROM repeated_commits WHERE repeated_at <= now()`)
+		m.replayCommits(commits, stored)
+	}
 }
 
 // raceCommits lets several calls of one coordinator commit to the same cursors. A commit never

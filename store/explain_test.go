@@ -104,6 +104,8 @@ func testPlans(t *testing.T, full bool) {
 				{"metadata", [][]byte{{}, {}}},
 				{"kafka", true},
 				{"reset", nil},
+				{"commit_set", 1},
+				{"settled_from", 1},
 			})
 		}},
 		{"append", func() error {
@@ -156,6 +158,8 @@ func testPlans(t *testing.T, full bool) {
 				{"slot", []int32{5}},
 				{"slot_epoch", []int64{1}},
 				{"slot_serial", []int64{1}},
+				{"commit_set", []int64{1}},
+				{"settled_from", []int64{1}},
 				{"commit", []int32{1}},
 				{"partition", p[6:7]},
 				{"offset", []int64{0}},

@@ -28,6 +28,10 @@ type Fence struct {
 	// Serial rises with each write that the owner starts. A delayed write does not overwrite the
 	// data of a write with a higher Serial.
 	Serial int64
+	// SettledFrom, unless it is 0, states that every earlier write to the same offsets has ended with a
+	// known outcome if its serial is at least this. A commit in ascending order of partition can then
+	// leave unchanged offsets as they are.
+	SettledFrom int64
 }
 
 // SlotRow is the owner of a coordinator slot.

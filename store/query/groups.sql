@@ -23,7 +23,7 @@ SELECT now(),
 SELECT stored, missed_reset FROM offsets_commit(
        p_group => @group, p_slot => @slot, p_slot_epoch => @slot_epoch, p_slot_serial => @slot_serial,
        p_partition => @partition, p_offset => @offset, p_epoch => @epoch, p_metadata => @metadata, p_kafka => @kafka,
-       p_reset => @reset)
+       p_reset => @reset, p_commit_set => @commit_set, p_settled_from => @settled_from)
 
 -- name: cursor_list
 -- kafka_offset of group $1 in all partitions. Unless $2 is null, it omits the queues that have a partition
@@ -107,6 +107,7 @@ SELECT * FROM subscription_set($1, $2)
 -- The call of offsets_commit_fast.
 SELECT offsets_commit_fast(
        p_group => @group, p_slot => @slot, p_slot_epoch => @slot_epoch, p_slot_serial => @slot_serial,
+       p_commit_set => @commit_set, p_settled_from => @settled_from,
        p_commit => @commit, p_partition => @partition, p_offset => @offset, p_epoch => @epoch, p_metadata => @metadata)
 
 -- name: group_expirable
@@ -123,7 +124,8 @@ WITH RECURSIVE g(name, n) AS (
 )
 SELECT g.name, EXISTS (SELECT FROM cursors c
                         WHERE c.group_name = g.name AND c.kafka
-                          AND c.committed_at <= clock_timestamp() - $3::bigint * interval '1 millisecond')
+                          AND (SELECT l.committed_at FROM last_commit(c.committed_at, c.commit_set) l)
+                              <= clock_timestamp() - $3::bigint * interval '1 millisecond')
             OR EXISTS (SELECT FROM kafka_subscriptions k WHERE k.group_name = g.name AND NOT group_has_cursor(k.queue_id, g.name, true))
   FROM g WHERE g.name IS NOT NULL AND g.n > 0
  ORDER BY g.name

@@ -35,8 +35,10 @@ func (svc *Service) CommitOffsets(ctx context.Context, group string, fence store
 	if err != nil {
 		return nil, err
 	}
-	fence = svc.brokers.AssignSerial(fence)
+	w := svc.order.begin(group, fence)
+	defer svc.order.end(w)
 	out, moves := svc.resolveCommit(ctx, cs)
+	fence = svc.order.narrow(w, moves)
 	stored, err := svc.commit(group, moves, func(rows []store.CursorRow) ([]bool, error) {
 		return svc.storeCommit(ctx, store.OffsetCommit{Group: group, Fence: fence, Cursors: rows})
 	}, func(m move, deleted bool) {
@@ -44,6 +46,7 @@ func (svc *Service) CommitOffsets(ctx context.Context, group string, fence store
 			out[m.i].Err = catalog.UnknownQueueError(cs[m.i].Partition.Queue)
 		}
 	})
+	svc.order.observe(w, err)
 	if errors.Is(err, store.ErrFenced) {
 		svc.brokers.SlotsChanged()
 	}

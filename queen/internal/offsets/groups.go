@@ -112,14 +112,15 @@ func (svc *Service) deleteGroup(ctx context.Context, name string, fence store.Fe
 // deleted.
 func (svc *Service) deleteCursors(ctx context.Context, group string, fence store.Fence, scope store.CursorScope) (deleted int, err error) {
 	defer svc.onDelete(group)
-	fence = svc.brokers.AssignSerial(fence)
+	w := svc.order.begin(group, fence)
+	defer svc.order.end(w)
 	for after := int64(0); ; {
 		// A forced step locks all of the group's cursors, so later steps use force only if they need it.
 		step := scope
 		step.Force = scope.Force && after == 0
-		n, next, err := svc.deleteStep(ctx, group, fence, step, after)
+		n, next, err := svc.deleteStep(ctx, w, step, after)
 		if step.Force != scope.Force && (errors.Is(err, store.ErrLeased) || errors.Is(err, store.ErrHasMembers)) {
-			n, next, err = svc.deleteStep(ctx, group, fence, scope, after)
+			n, next, err = svc.deleteStep(ctx, w, scope, after)
 		}
 		if err != nil {
 			return deleted, err
@@ -136,10 +137,11 @@ func (svc *Service) deleteCursors(ctx context.Context, group string, fence store
 	}
 }
 
-func (svc *Service) deleteStep(ctx context.Context, group string, fence store.Fence, scope store.CursorScope, after int64) (n int, next int64, err error) {
+func (svc *Service) deleteStep(ctx context.Context, w *orderedWrite, scope store.CursorScope, after int64) (n int, next int64, err error) {
 	call := uuid.Must(uuid.NewV7())
 	err = svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		n, next, err = svc.db.DeleteCursors(ctx, call, group, fence, scope, after, commitRowsMax)
+		n, next, err = svc.db.DeleteCursors(ctx, call, w.group, w.fence, scope, after, commitRowsMax)
+		svc.order.observe(w, err)
 		return err
 	})
 	return n, next, err

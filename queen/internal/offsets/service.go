@@ -31,6 +31,7 @@ type Service struct {
 	onMove   func(group string, p *catalog.Partition)
 	onDelete func(group string)
 	listMax  int
+	order    writeOrder
 	fast     *groupcommit.Queue[*fastCommit]
 }
 
@@ -45,6 +46,7 @@ func New(cfg Config) *Service {
 		onMove:   cfg.OnMove,
 		onDelete: cfg.OnDelete,
 		listMax:  cfg.ListMax,
+		order:    writeOrder{assignSerial: cfg.Brokers.AssignSerial, inFlight: map[string][]*orderedWrite{}, unknown: map[int]int64{}},
 	}
 	svc.fast = groupcommit.New(svc.commitFast)
 	return svc

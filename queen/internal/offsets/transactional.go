@@ -22,7 +22,8 @@ func (svc *Service) CommitInTxn(ctx context.Context, txn store.TxnRef, group str
 	if len(cs) > store.TxnSizeMax {
 		return nil, dbcall.TxnError(store.TxnTooLarge, txn)
 	}
-	fence = svc.brokers.AssignSerial(fence)
+	w := svc.order.begin(group, fence)
+	defer svc.order.end(w)
 	out, accepted := svc.resolveCommit(ctx, cs)
 	if len(accepted) == 0 {
 		return out, nil
@@ -33,7 +34,8 @@ func (svc *Service) CommitInTxn(ctx context.Context, txn store.TxnRef, group str
 	}
 	var status store.TxnStatus
 	if err := svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		status, err = svc.db.AddTxnOffsets(ctx, txn, group, fence, rows)
+		status, err = svc.db.AddTxnOffsets(ctx, txn, group, w.fence, rows)
+		svc.order.observe(w, err)
 		return err
 	}); err != nil {
 		return nil, dbcall.Wrap("add offsets to transaction", err)

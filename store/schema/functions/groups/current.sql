@@ -83,6 +83,15 @@ CREATE TABLE group_activity (
     CONSTRAINT group_activity_pkey PRIMARY KEY (group_name)
 ) WITH (fillfactor=50);
 
+-- repeated_commits, one row: when a group last repeated offsets in a commit to a set of partitions.
+-- A commit set is a hash of a commit's group and partitions. A cursor's last commit is the later of its
+-- committed_at and the repeated_at of its set. A row does no harm after its cursors are gone, and groups_seen deletes it.
+CREATE TABLE repeated_commits (
+    commit_set bigint NOT NULL,
+    repeated_at timestamptz NOT NULL,
+    CONSTRAINT repeated_commits_pkey PRIMARY KEY (commit_set)
+) WITH (fillfactor=50);
+
 -- group_configs, one row: the configs that are set on a group.
 -- The configs that are set on consumer groups and share groups. As in Kafka, they may be
 -- set before the group exists, and they outlive it.

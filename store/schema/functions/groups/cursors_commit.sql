@@ -23,7 +23,8 @@ CREATE FUNCTION cursors_commit(
     p_offset      bigint[],
     p_epoch       integer[],
     p_metadata    bytea[],
-    p_kafka       boolean   -- true for a Kafka commit, false for a seek
+    p_kafka       boolean,  -- true for a Kafka commit, false for a seek
+    p_commit_set  bigint DEFAULT NULL
 ) RETURNS SETOF bigint
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -57,13 +58,14 @@ BEGIN
          WHERE q.deleted_at IS NULL
          ORDER BY u.partition_id, u.i DESC
     ), stored AS (
-        INSERT INTO cursors AS c (partition_id, group_name, next_offset, committed, leader_epoch, metadata, kafka, committed_at, slot_epoch, slot_serial)
+        INSERT INTO cursors AS c (partition_id, group_name, next_offset, committed, leader_epoch, metadata, kafka, committed_at, slot_epoch, slot_serial,
+                                  commit_set)
         SELECT g.partition_id, p_group, g.at, g.committed, g.epoch, g.metadata, p_kafka, clock_timestamp(),
-               NULLIF(p_slot_epoch, 0), CASE WHEN p_slot_epoch <> 0 THEN p_slot_serial END
+               NULLIF(p_slot_epoch, 0), CASE WHEN p_slot_epoch <> 0 THEN p_slot_serial END, p_commit_set
           FROM given g
         ON CONFLICT (partition_id, group_name) DO UPDATE
            SET next_offset = EXCLUDED.next_offset, committed = EXCLUDED.committed, leader_epoch = EXCLUDED.leader_epoch, metadata = EXCLUDED.metadata,
-               kafka = EXCLUDED.kafka, committed_at = EXCLUDED.committed_at,
+               kafka = EXCLUDED.kafka, committed_at = EXCLUDED.committed_at, commit_set = EXCLUDED.commit_set,
                lease_id = NULL, lease_end = NULL, lease_until = NULL, not_before = NULL, acked = '{}',
                slot_epoch = COALESCE(EXCLUDED.slot_epoch, c.slot_epoch), slot_serial = COALESCE(EXCLUDED.slot_serial, c.slot_serial)
          WHERE ((c.slot_epoch, c.slot_serial) > (EXCLUDED.slot_epoch, EXCLUDED.slot_serial)) IS NOT TRUE

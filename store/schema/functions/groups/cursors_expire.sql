@@ -7,7 +7,8 @@
 --
 -- A subscription to all messages, as a seek stores it, expires with the group's last offset in its queue.
 --
--- Locks: the slot (shared), cursors in ascending partition, subscriptions (skipped if locked), then
+-- Locks: the advisory lock of group_lock (exclusive), because a commit does not lock its unchanged cursors;
+-- the slot (shared), cursors in ascending partition, subscriptions (skipped if locked), then
 -- the group's activity.
 -- Indexes: group_slots_pkey, group_activity_pkey, cursors_group, cursors_pkey,
 -- transaction_offsets_group, log_partitions_pkey, queues_pkey.
@@ -28,6 +29,7 @@ DECLARE
     v_parts bigint[];
     v_n     integer;
 BEGIN
+    PERFORM pg_advisory_xact_lock(hashtextextended(p_group, hashtext(current_schema())));
     PERFORM 1 FROM group_slots s WHERE s.slot = p_slot AND s.epoch = p_slot_epoch FOR SHARE;
     IF NOT FOUND THEN
         RETURN -1;
@@ -39,7 +41,7 @@ BEGIN
     END IF;
     v_parts := ARRAY(SELECT c.partition_id FROM cursors c
                       WHERE c.group_name = p_group AND c.kafka
-                        AND c.committed_at <= v_now - p_age_ms * interval '1 millisecond'
+                        AND (SELECT l.committed_at FROM last_commit(c.committed_at, c.commit_set) l) <= v_now - p_age_ms * interval '1 millisecond'
                         AND (c.lease_until IS NULL OR c.lease_until <= v_now)
                         AND NOT EXISTS (SELECT FROM transaction_offsets o WHERE o.group_name = p_group AND o.partition_id = c.partition_id)
                         AND (p_keep IS NULL OR NOT EXISTS (

@@ -10,7 +10,8 @@ RETURNS TABLE (next_offset bigint, committed bigint, leader_epoch integer, metad
 LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
     SELECT COALESCE(c.next_offset, p.start_offset), COALESCE(c.committed, c.next_offset, p.start_offset),
-           COALESCE(c.leader_epoch, -1), COALESCE(c.metadata, ''), c.committed_at, COALESCE(c.kafka, false)
+           COALESCE(c.leader_epoch, -1), COALESCE(c.metadata, ''),
+           (SELECT l.committed_at FROM last_commit(c.committed_at, c.commit_set) l), COALESCE(c.kafka, false)
       FROM (SELECT x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = p_partition LIMIT 1) p
       LEFT JOIN LATERAL (SELECT x.* FROM cursors x WHERE x.partition_id = p_partition AND x.group_name = p_group LIMIT 1) c ON true
      WHERE c.next_offset IS NOT NULL

@@ -17,7 +17,7 @@
 -- 1 if locked}, and for those in share_retries. A share group's lag reaches to the log's end.
 --
 -- Locks: none. Indexes: queues_pkey, log_partitions_queue_id_number_key, log_txns_pkey,
--- cursors_pkey, subscriptions_pkey, log_segments_pkey, share_retries_pkey, share_retries_started.
+-- cursors_pkey, repeated_commits_pkey, subscriptions_pkey, log_segments_pkey, share_retries_pkey, share_retries_started.
 -- Nested loops are off because they would compare every partition with every group.
 CREATE FUNCTION offset_lag(
     p_queues bigint[],
@@ -73,14 +73,14 @@ BEGIN
     ), at AS MATERIALIZED (
         SELECT p.i, p.id, c.*
           FROM parts p
-         CROSS JOIN LATERAL (SELECT x.group_name AS grp, x.next_offset, x.acked, x.committed_at, x.lease_end, x.lease_until,
+         CROSS JOIN LATERAL (SELECT x.group_name AS grp, x.next_offset, x.acked, x.committed_at, x.commit_set, x.lease_end, x.lease_until,
                                     x.kafka, x.not_before, CASE WHEN x.delivery_as_of = x.committed_at THEN x.delivered_to END AS delivered_to
                                FROM cursors x WHERE p_every AND x.partition_id = p.id OFFSET 0) c
          UNION ALL
         SELECT p.i, p.id, c.*
           FROM parts p
           JOIN named n ON n.i = p.i
-         CROSS JOIN LATERAL (SELECT x.group_name, x.next_offset, x.acked, x.committed_at, x.lease_end, x.lease_until,
+         CROSS JOIN LATERAL (SELECT x.group_name, x.next_offset, x.acked, x.committed_at, x.commit_set, x.lease_end, x.lease_until,
                                     x.kafka, x.not_before, CASE WHEN x.delivery_as_of = x.committed_at THEN x.delivered_to END AS delivered_to
                                FROM cursors x WHERE x.partition_id = p.id AND x.group_name = n.grp LIMIT 1) c
          WHERE NOT p_every
@@ -125,7 +125,8 @@ BEGIN
         UNION
         SELECT u.i, NULL FROM generate_series(1, cardinality(p_queues)) u(i) WHERE p_every
     ), marks AS (
-        SELECT g.grp, p.*, COALESCE(c.next_offset, h.start_offset) AS position, c.acked, COALESCE(c.committed_at, h.acked_at) AS committed_at,
+        SELECT g.grp, p.*, COALESCE(c.next_offset, h.start_offset) AS position, c.acked,
+               COALESCE((SELECT l.committed_at FROM last_commit(c.committed_at, c.commit_set) l), h.acked_at) AS committed_at,
                COALESCE(b.kind, 'ordered') AS kind, h.next_offset AS acquired_to, COALESCE(h.records, 0) + h.retries AS records, h.ranges, h.holders,
                CASE WHEN b.kind = 'unordered' OR COALESCE(NOT c.kafka, b.kind = 'ordered') THEN p.delay_seconds ELSE 0 END * interval '1 second' AS delay,
                c.not_before, LEAST(h.ready_at, h.retry_at) AS retry_at,

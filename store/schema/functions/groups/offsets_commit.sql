@@ -7,7 +7,10 @@
 -- A seek (p_kafka false) is always stored, and is itself a reset. Its partitions belong to
 -- one queue. If the group is not ordered there, share_reset stores it.
 --
--- Locks: those of group_lock, then those of cursors_commit or share_reset.
+-- A Kafka commit with p_commit_set names no partition twice. It passes only its changed offsets to cursors_commit;
+-- see cursor_unchanged. If the slot has moved, cursors_commit refuses the whole commit, even without any offset.
+--
+-- Locks: those of group_lock, then those of cursors_commit or share_reset, then the row of repeated_commits.
 CREATE FUNCTION offsets_commit(
     p_group       text,
     p_slot        integer,
@@ -19,14 +22,18 @@ CREATE FUNCTION offsets_commit(
     p_metadata    bytea[],
     p_kafka       boolean,
     p_reset       uuid,
-    OUT stored       bigint[], -- the result of cursors_commit, ascending
+    p_commit_set   bigint DEFAULT NULL,
+    p_settled_from bigint DEFAULT NULL,
+    OUT stored       bigint[], -- the result of cursors_commit and the unchanged partitions, ascending
     OUT missed_reset uuid      -- if not null, nothing was stored
 )
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-    v_reset CONSTANT uuid := group_lock(p_group, NOT p_kafka);
+    c_fenced    CONSTANT bigint[] := '{-1}';
+    v_reset     CONSTANT uuid := group_lock(p_group, NOT p_kafka);
+    v_unchanged bigint[];
 BEGIN
     IF p_kafka AND v_reset IS NOT NULL AND v_reset IS DISTINCT FROM p_reset THEN
         missed_reset := v_reset;
@@ -38,7 +45,20 @@ BEGIN
             RETURN;
         END IF;
     END IF;
+    IF p_kafka AND p_commit_set IS NOT NULL THEN
+        SELECT array_agg(u.id) FILTER (WHERE c.unchanged),
+               array_agg(u.id) FILTER (WHERE c.unchanged IS NULL), array_agg(u.next_offset) FILTER (WHERE c.unchanged IS NULL),
+               array_agg(u.epoch) FILTER (WHERE c.unchanged IS NULL), array_agg(u.metadata) FILTER (WHERE c.unchanged IS NULL)
+          INTO v_unchanged, p_partition, p_offset, p_epoch, p_metadata
+          FROM (SELECT unnest(p_partition), unnest(p_offset), unnest(p_epoch), unnest(p_metadata)) u(id, next_offset, epoch, metadata)
+          LEFT JOIN LATERAL cursor_unchanged(p_group, p_commit_set, p_slot_epoch, p_settled_from, u.id, u.next_offset, u.epoch, u.metadata) c ON true;
+    END IF;
     stored := ARRAY(SELECT p FROM cursors_commit(p_group, p_slot, p_slot_epoch, p_slot_serial,
-                                                   p_partition, p_offset, p_epoch, p_metadata, p_kafka) p ORDER BY p);
+                                                   p_partition, p_offset, p_epoch, p_metadata, p_kafka, p_commit_set) p ORDER BY p);
+    IF v_unchanged IS NOT NULL AND stored <> c_fenced THEN
+        INSERT INTO repeated_commits (commit_set, repeated_at) VALUES (p_commit_set, clock_timestamp())
+        ON CONFLICT (commit_set) DO UPDATE SET repeated_at = clock_timestamp();
+        stored := ARRAY(SELECT unnest(v_unchanged || stored) ORDER BY 1);
+    END IF;
 END
 $$;

@@ -39,6 +39,7 @@ CREATE TABLE cursors (
     -- The last offset of each lease that has expired since a consumer last returned a message. It is
     -- valid only while delivery_as_of equals committed_at.
     expired_to bigint[] NOT NULL DEFAULT '{}'::bigint[],
+    commit_set bigint,  -- a set that contains this cursor; see repeated_commits
     CONSTRAINT cursors_pkey PRIMARY KEY (partition_id, group_name)
 ) WITH (fillfactor=50);
 -- With the whole key, so that whichever of the two indexes a plan enters finds one row.
