@@ -71,7 +71,7 @@ var engineMutants = []mutant{
 		{"queen/internal/writer/fold.go", "status = queentype.Duplicate", "status = queentype.Queued"},
 	}},
 	{name: "what is packed is counted as it lies in the row", pkg: "./queen/internal/blackbox/write", test: "TestCompressedLogRoundTrips", changes: []change{
-		{"queen/internal/writer/flush.go", "part.Bytes += int32(f.encoder.Next())\n\t\t}", "part.Bytes += int32(f.encoder.Next())\n\t\t}\n\t\tpart.Size = part.Bytes"},
+		{"queen/internal/writer/flush.go", "part.Bytes += int32(f.encoder.NextFrom(block))\n\t\t}", "part.Bytes += int32(f.encoder.NextFrom(block))\n\t\t}\n\t\tpart.Size = part.Bytes"},
 	}},
 	{name: "a decompressed batch is not checked against its CRC", pkg: "./queen/internal/segment", test: "TestLoadRejectsCorruptCompressedBatches", changes: []change{
 		{"queen/internal/segment/compression.go", "!record.ValidCRC(b) {", "!record.ValidCRC(b) && false {"},

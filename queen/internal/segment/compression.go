@@ -36,9 +36,12 @@ const (
 	samplesMax  = 4
 )
 
-// looksCompressible samples a batch of at least CompressBytesMin bytes.
+// MayCompress reports whether the size and codec of a batch allow it to be compressed for storage.
+func MayCompress(b []byte) bool { return len(b) >= CompressBytesMin && !record.IsCompressed(b) }
+
+// looksCompressible samples a batch.
 func looksCompressible(b []byte) bool {
-	if record.IsCompressed(b) {
+	if !MayCompress(b) {
 		return false
 	}
 	n := min(1+len(b)/sampleEvery, samplesMax)
@@ -54,6 +57,46 @@ func looksCompressible(b []byte) bool {
 	return estimated <= n*(sampleBytes-sampleBytes/8)
 }
 
+// encodeBatch writes the S2 block of a batch to dst and returns it, or returns nil if it saves too little.
+func encodeBatch(dst, b []byte) []byte {
+	block := s2.Encode(dst, b)
+	if !worthCompressing(blockPrefixLen+len(block), len(b)) {
+		return nil
+	}
+	return block
+}
+
+// Block is the result of compressing one batch before its segment is encoded. The zero Block leaves
+// the work to the Encoder.
+type Block struct {
+	data  []byte // pooled; nil if the batch is stored as it is
+	tried bool
+}
+
+// Compress does the Encoder's work for one batch in advance.
+func Compress(b []byte) Block {
+	out := Block{tried: true}
+	if !looksCompressible(b) {
+		return out
+	}
+	scratch := store.Borrow(max(s2.MaxEncodedLen(len(b)), scratchBytesMin))
+	defer store.Recycle(scratch)
+	block := encodeBatch(scratch[:cap(scratch)], b)
+	if block != nil {
+		out.data = append(store.Borrow(len(block)), block...)
+	}
+	return out
+}
+
+// Memory returns the bytes that the block holds, which are fewer than those of its batch.
+func (b Block) Memory() int { return cap(b.data) }
+
+// Release recycles the block's memory. Its copies must not be used afterwards.
+func (b *Block) Release() {
+	store.Recycle(b.data)
+	*b = Block{}
+}
+
 // Encoder converts a segment to its stored form. Call Next once per entry, then Stored,
 // then Release.
 type Encoder struct {
@@ -67,32 +110,32 @@ type Encoder struct {
 }
 
 // Next compresses the next batch if that saves enough, and returns its stored size.
-func (e *Encoder) Next() int {
+func (e *Encoder) Next() int { return e.NextFrom(Block{}) }
+
+// NextFrom is Next for a batch that Compress may have seen. It keeps no reference to the block.
+func (e *Encoder) NextFrom(ready Block) int {
 	length := int(e.Entries[e.done].Length)
 	b := e.Data[e.at : e.at+length]
-	e.at += length
-	e.done++
-	if length < CompressBytesMin || !looksCompressible(b) {
-		if e.out != nil {
-			e.out = append(e.out, b...)
-		}
-		return length
-	}
-	if e.buf == nil {
-		e.buf = store.Borrow(max(e.scratchSize(), scratchBytesMin))
-	}
 	before := len(e.out)
 	if e.out == nil {
-		before = e.at - length
+		before = e.at
 	}
-	block := s2.Encode(e.buf[before+blockPrefixLen:cap(e.buf)], b)
-	stored := blockPrefixLen + len(block)
-	if !worthCompressing(stored, length) {
+	e.at += length
+	e.done++
+	block := ready.data
+	switch {
+	case block != nil:
+		copy(e.scratch()[before+blockPrefixLen:], block)
+	case !ready.tried && looksCompressible(b):
+		block = encodeBatch(e.scratch()[before+blockPrefixLen:], b)
+	}
+	if block == nil {
 		if e.out != nil {
 			e.out = append(e.out, b...)
 		}
 		return length
 	}
+	stored := blockPrefixLen + len(block)
 	if e.out == nil {
 		e.out = append(e.buf[:0], e.Data[:before]...)
 	}
@@ -109,6 +152,14 @@ const (
 	pooledBytesMin  = 32 << 10
 	scratchBytesMin = 1<<20 + 64<<10
 )
+
+// scratch returns the whole scratch buffer, which it borrows on first use.
+func (e *Encoder) scratch() []byte {
+	if e.buf == nil {
+		e.buf = store.Borrow(max(e.scratchSize(), scratchBytesMin))
+	}
+	return e.buf[:cap(e.buf)]
+}
 
 // scratchSize is enough for the whole output plus the worst-case growth of one block.
 func (e *Encoder) scratchSize() int {

@@ -22,6 +22,7 @@
 // Writes join their partition's open segment. A flush writes one segment, and a bundle
 // is the flushes that share one SQL call. Each partition has one flush in flight, so a
 // busy partition's next segment grows while the previous segment commits.
+// It is also compressed meanwhile; see compress_ahead.go.
 // flush.go names the states of a flush.
 //
 // A bundle without suspected duplicates takes a cheaper SQL function. See fast_path.go.

@@ -30,6 +30,7 @@ type entry struct {
 	retried  bool
 	txn      *entryTxn // nil unless the batch is transactional
 	fromZero bool      // see AppendItem.StartsAtZero
+	ahead    aheadBlock
 
 	// Native: messages of one push, in order.
 	items      []*pushItem
@@ -64,6 +65,10 @@ type openSegment struct {
 	// Guarded by writeState.mu until the segment is flushed. See direct.go.
 	stage  uploadStage
 	upload *upload // once set, the segment takes no more entries
+
+	// The entries that compressAhead may still take, and their size. Guarded by writeState.mu.
+	compressible      []*entry
+	compressibleBytes int
 }
 
 // settle records the result of a message. It must be called only once.

@@ -116,8 +116,12 @@ func (f *flush) compress() {
 	for i := range f.call.Parts {
 		part := &f.call.Parts[i]
 		part.Bytes = 0
+		var block segment.Block
+		if e := f.kafka[i]; e != nil && e.left() == int(e.info.Span) {
+			block = e.ahead.get()
+		}
 		for range part.Batches {
-			part.Bytes += int32(f.encoder.Next())
+			part.Bytes += int32(f.encoder.NextFrom(block))
 		}
 	}
 	f.call.Header, f.call.Data = f.encoder.Header, f.encoder.Stored()

@@ -95,6 +95,7 @@ func (w *Writer) take(late bool) (flushes []*flush, wait bool) {
 		}
 		state.pending[0] = nil
 		state.pending = state.pending[1:]
+		w.compressAhead(p, state)
 		state.mu.Unlock()
 		n++
 		if s.barrier != nil {

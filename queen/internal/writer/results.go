@@ -293,6 +293,7 @@ func (w *Writer) complete(e *entry, res queentype.Appended, err error) {
 			}
 		}
 	}
+	w.releaseAhead(e)
 	e.pending.res, e.pending.err = res, err
 	w.budget.release(e.held) // first, so that the client's next append does not wait for it
 	close(e.pending.done)

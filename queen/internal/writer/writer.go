@@ -21,6 +21,7 @@ import (
 	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/objectstore"
+	"queenmq/queen/internal/segment"
 	"queenmq/store"
 )
 
@@ -71,6 +72,7 @@ type Writer struct {
 	metrics       *metrics
 	runs          *runBuilder
 	decompression decompressionSlots
+	compressors   chan struct{} // semaphore for compressAhead
 	failedBatches failedBatches
 	levelFailed   func(error) // logs why a transactional batch with ids was refused
 	uploads       uploadQueue
@@ -112,6 +114,7 @@ func New(cfg Config) *Writer {
 		runs:          newRunBuilder(cfg.DB, dbcall.ErrorLogger(cfg.Log, "sort ids")),
 		levelFailed:   dbcall.ErrorLogger(cfg.Log, "accept a transactional batch"),
 		decompression: make(decompressionSlots, cfg.UnpackMax),
+		compressors:   make(chan struct{}, max(1, cfg.Flushers/2)),
 		wake:          make(chan struct{}, cfg.Flushers),
 		uploads:       uploadQueue{wake: make(chan struct{}, 1)},
 		idle:          make(chan struct{}),
@@ -149,6 +152,11 @@ func (w *Writer) add(idle []*catalog.Partition, p *catalog.Partition, e *entry) 
 	last.entries = append(last.entries, e)
 	last.bytes += size
 	w.uploadAhead(p, state)
+	if state.busy && segment.MayCompress(e.batch) {
+		last.compressible = append(last.compressible, e)
+		last.compressibleBytes += size
+		w.compressAhead(p, state)
+	}
 	if !state.busy {
 		state.setBusy(p, true)
 		idle = append(idle, p)
