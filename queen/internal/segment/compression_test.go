@@ -236,3 +236,35 @@ func BenchmarkEncoder(b *testing.B) {
 		}
 	}
 }
+
+// The stored form is the same whichever batches were compressed in advance.
+func TestBlocksGiveTheSameStoredForm(t *testing.T) {
+	t.Parallel()
+	r := rand.New(rand.NewPCG(1, 2))
+	var batches [][]byte
+	for _, value := range [][]byte{logtest.RandomBytes(r, 5000), logtest.OrderJSON(r, 200_000), {1}, logtest.OrderJSON(r, 20_000)} {
+		batches = append(batches, logtest.ValuesBatch(t, logtest.CodecNone, nil, value))
+	}
+	entries, data := kafkaEntries(t, batches...)
+	h := Header{Runs: []IDRun{{Base: goldenBase}}, Entries: entries}
+	wantHeader, want := Encode(h, data)
+	for ahead := range 1 << len(batches) {
+		e := Encoder{Header: h.AppendTo(nil), Entries: entries, Data: bytes.Clone(data)}
+		for i, b := range batches {
+			var block Block
+			if ahead>>i&1 == 1 {
+				block = Compress(b)
+			}
+			if block.Memory() > 0 {
+				clear(e.Data[e.at:][:len(b)]) // so that compressing it again would show
+			}
+			e.NextFrom(block)
+			clear(block.data)
+			block.Release()
+		}
+		got := e.Stored()
+		if !bytes.Equal(got, want) || !bytes.Equal(e.Header, wantHeader) {
+			t.Errorf("batches %04b in advance: the stored form differs", ahead)
+		}
+	}
+}

@@ -106,8 +106,8 @@ func (w *Writer) requestBarriers(parts []*catalog.Partition) ([]chan struct{}, e
 		w.addOpen(-int64(len(parts)))
 		return nil, model.ErrClosing
 	}
+	var ready []*catalog.Partition
 	w.barrierMu.Lock()
-	defer w.barrierMu.Unlock()
 	barriers := make([]chan struct{}, len(parts))
 	for i, p := range parts {
 		state := stateOf(p)
@@ -115,9 +115,12 @@ func (w *Writer) requestBarriers(parts []*catalog.Partition) ([]chan struct{}, e
 		if state.busy {
 			barriers[i] = make(chan struct{})
 			state.pending = append(state.pending, &openSegment{barrier: barriers[i]})
+			ready = state.endGathering(ready, p)
 		}
 		state.setBusy(p, true)
 		state.mu.Unlock()
 	}
+	w.barrierMu.Unlock()
+	w.markReady(ready...)
 	return barriers, nil
 }

@@ -23,6 +23,7 @@
 // is the flushes that share one SQL call. Each partition has one flush in flight, so a
 // busy partition's next segment grows while the previous segment commits.
 // It is also compressed meanwhile; see compress_ahead.go.
+// If commits are slow, it may wait for the producers that have just got their responses; see gather_rule.go.
 // flush.go names the states of a flush.
 //
 // A bundle without suspected duplicates takes a cheaper SQL function. See fast_path.go.

@@ -59,6 +59,7 @@ type pushItem struct {
 type openSegment struct {
 	entries  []*entry
 	bytes    int
+	hasPush  bool // some entry has native messages
 	deadline time.Time
 	barrier  chan struct{} // if set, this is a queued write barrier and has no entries
 

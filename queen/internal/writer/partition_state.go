@@ -3,6 +3,7 @@ package writer
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"queenmq/queen/internal/catalog"
 )
@@ -17,7 +18,10 @@ type writeState struct {
 
 	mu      sync.Mutex
 	pending []*openSegment // guarded by mu: oldest first; the last one may still take more
-	busy    bool           // guarded by mu: on the ready list, or in flight
+	busy    bool           // guarded by mu: held back, on the ready list, or in flight
+
+	gather      gatherRule  // guarded by mu
+	gatherTimer *time.Timer // guarded by mu: set while holdToGather holds the partition
 }
 
 // setBusy also keeps a busy partition in the catalog. The caller holds mu.

@@ -125,6 +125,7 @@ func (w *Writer) requeue(p *catalog.Partition, rest []*entry, deadline time.Time
 	s := &openSegment{entries: rest, deadline: deadline}
 	for _, e := range rest {
 		s.bytes += e.size()
+		s.hasPush = s.hasPush || e.batch == nil
 	}
 	w.addOpen(1)
 	state := stateOf(p)

@@ -79,9 +79,13 @@ func (w *Writer) send(ctx context.Context, bundle []*flush) (again []*flush, err
 	if err != nil {
 		return nil, err
 	}
-	bundle[0].cooldown = w.cooldown(bundle[0], time.Since(start), w.bundles.Load() != bundles)
-	w.metrics.flushSeconds.Observe(time.Since(start).Seconds())
-	w.metrics.probed(bundle, time.Since(start))
+	took, callBytes := time.Since(start), 0
+	for _, f := range bundle {
+		callBytes += len(f.call.Data)
+	}
+	bundle[0].cooldown = w.cooldown(bundle[0], took, w.bundles.Load() != bundles)
+	w.metrics.flushSeconds.Observe(took.Seconds())
+	w.metrics.probed(bundle, took)
 	w.metrics.flushSegments.Observe(float64(len(bundle)))
 	// Wake readers after the whole bundle is cached, so that a fetch of many partitions gets
 	// them in one response.
@@ -95,6 +99,9 @@ func (w *Writer) send(ctx context.Context, bundle []*flush) (again []*flush, err
 	defer func() { w.finish(finished...) }()
 	for i, f := range bundle {
 		w.checkOriginals(ctx, f, &res[i])
+		if res[i].Status == store.SegmentStored {
+			w.expectRefill(f, took, callBytes)
+		}
 		grown := w.settle(ctx, f, &res[i])
 		if grown {
 			written = append(written, f.p.ID)

@@ -84,3 +84,14 @@ func (w *Writer) ReleaseSlot() { w.decompression.release() }
 
 // Holds counts the attempts that were not sent for lack of a heartbeat.
 func (w *Writer) Holds() int64 { return w.holds.Load() }
+
+// ExpectBatches makes the partition's next flush wait for n batches, as after a run of timely refills.
+func ExpectBatches(p *catalog.Partition, n int, wait time.Duration) {
+	state := stateOf(p)
+	state.mu.Lock()
+	defer state.mu.Unlock()
+	state.gather = gatherRule{expected: n, score: gatherScoreMax, deadline: time.Now().Add(wait)}
+}
+
+// Compressing reports whether compressAhead is at work.
+func (w *Writer) Compressing() bool { return len(w.compressors) > 0 }

@@ -125,7 +125,7 @@ func New(cfg Config) *Writer {
 }
 
 // enqueue adds an entry to the partition's open segment, or starts a new segment. An idle
-// partition goes on the ready list immediately.
+// partition is passed to markReady immediately.
 func (w *Writer) enqueue(p *catalog.Partition, e *entry) { w.markReady(w.add(nil, p, e)...) }
 
 // add is enqueue for one of several entries. It appends an idle partition to idle, and the caller
@@ -151,7 +151,10 @@ func (w *Writer) add(idle []*catalog.Partition, p *catalog.Partition, e *entry) 
 	}
 	last.entries = append(last.entries, e)
 	last.bytes += size
+	last.hasPush = last.hasPush || e.batch == nil
 	w.uploadAhead(p, state)
+	state.gather.arrived(time.Now())
+	idle = state.endGathering(idle, p)
 	if state.busy && segment.MayCompress(e.batch) {
 		last.compressible = append(last.compressible, e)
 		last.compressibleBytes += size
@@ -174,9 +177,10 @@ func (w *Writer) addOpen(n int64) {
 }
 
 // markReady puts partitions on the ready list together, so that they share a bundle, and wakes a
-// flusher. A partition whose next segment is being uploaded follows after the upload.
+// flusher. A partition whose next segment gathers batches or is being uploaded follows afterwards.
 func (w *Writer) markReady(parts ...*catalog.Partition) {
 	defer w.failIfStopped()
+	parts = slices.DeleteFunc(parts, w.holdToGather)
 	parts = slices.DeleteFunc(parts, w.holdForUpload)
 	if len(parts) == 0 {
 		return
