@@ -8,6 +8,7 @@
 //	messages.go            native messages and their ids
 //	write.go               appending Kafka record batches
 //	read.go                reading by offset or time
+//	read_session.go        reading only the partitions that have changed
 //	delivery.go            popping and acknowledging messages
 //	deadletters.go         dead letters
 //	jobs.go                single jobs, as a group sees them
