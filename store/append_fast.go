@@ -13,9 +13,8 @@ import (
 )
 
 var (
-	appendFastSQL    = statementWithNames("append_fast")
-	appendShiftedSQL = statementWithNames("append_fast_shifted")
-	appendOneSQL     = statementWithNames("append_one")
+	appendFastSQL = statementWithNames("append_fast")
+	appendOneSQL  = statementWithNames("append_one")
 )
 
 // FitsFastPath reports whether AppendFast can store the segment, if its partition still ends at
@@ -80,15 +79,13 @@ func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, 
 	name, sql, args, read := "append_fast", appendFastSQL.text, c.args, readFastRow
 	if c.fitsOne() {
 		name, sql, args, read = "append_one", appendOneSQL.text, c.argsOfOne, readOneRow
-	} else if c.producers.transactional {
-		name, sql = "append_fast_shifted", appendShiftedSQL.text
 	}
 	data := dataOf(segs)
 	sql, values := beforeDeadline(ctx, sql, args(epoch, dataPlaceholder{}), data...)
 	rows, err := queryWithData(ctx, conn.Conn(), name, sql, values, data)
 	if err == nil {
 		_, err = pgx.CollectRows(rows, func(r pgx.CollectableRow) (struct{}, error) {
-			row := pgbinary.Row{Values: r.RawValues()}
+			row := recordFields(r.RawValues()[0])
 			read(&row, segs, res)
 			return struct{}{}, row.Err
 		})
@@ -100,18 +97,25 @@ func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, 
 	return res, nil
 }
 
-// readFastRow reads the row of the statement append_fast or append_fast_shifted into the results of the stored segments.
+// recordFields splits a record in binary format.
+func recordFields(record []byte) pgbinary.Row {
+	fields := pgtype.NewCompositeBinaryScanner(nil, record)
+	values := make([][]byte, 0, fields.FieldCount())
+	for fields.Next() {
+		values = append(values, fields.Bytes())
+	}
+	return pgbinary.Row{Values: values, Err: fields.Err()}
+}
+
+// readFastRow reads the record of the statement append_fast into the results of the stored segments.
 func readFastRow(row *pgbinary.Row, segs []Segment, res []SegmentResult) {
 	stored, logStarts, createdAts := row.Integers(pgtype.Int4OID, 4), row.Integers(pgtype.Int8OID, 8), row.Times()
 	openFroms, lastAborts := row.Integers(pgtype.Int8OID, 8), row.Integers(pgtype.Int8OID, 8)
-	var shifts []int64
-	if len(row.Values) > 0 {
-		shifts = row.Integers(pgtype.Int8OID, 8)
-	}
+	shifts := row.Integers(pgtype.Int8OID, 8)
 	for k := 0; k < len(stored) && row.Err == nil; k++ {
 		i := stored[k] - 1
 		base := segs[i].Known
-		if shifts != nil {
+		if len(shifts) > 0 {
 			base += shifts[i]
 		}
 		res[i].setStored(&segs[i], base, logStarts[k], createdAts[k], txnMarks(openFroms[k], lastAborts[k]))

@@ -74,16 +74,14 @@ func (c *fastColumns) addTransactionalParts(segs []Segment) {
 	}
 }
 
-// args returns the arguments of append_fast, or of append_fast_shifted if a producer is transactional.
-// data stands for the segments' bytes.
+// args returns the arguments of append_fast. data stands for the segments' bytes.
 func (c *fastColumns) args(epoch int32, data any) []any {
 	p := &c.producers
 	var txns, opens any
-	statement := appendFastSQL
 	if p.transactional {
-		statement, txns, opens = appendShiftedSQL, p.txn, p.opens
+		txns, opens = p.txn, p.opens
 	}
-	return statement.bind(namedArgs{
+	return appendFastSQL.bind(namedArgs{
 		{"partition", c.partition},
 		{"topic", c.topic},
 		{"name", c.name},

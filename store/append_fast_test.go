@@ -163,21 +163,74 @@ func (m *appendModel) endTransaction(producer int64) {
 }
 
 func (m *appendModel) endTransactionAs(producer int64, state store.TxnState) {
+	m.endTogether([]store.TxnEnd{m.newEnd(producer, state)})
+}
+
+func (m *appendModel) newEnd(producer int64, state store.TxnState) store.TxnEnd {
 	m.ids++
-	end := store.TxnEnd{Call: uuid.New(), Marker: store.MarkerSegment{IDHi: m.ids, Header: make([]byte, 36), Data: []byte("marker")}}
+	end := store.TxnEnd{Call: uuid.New(), Marker: store.MarkerSegment{
+		IDHi: m.ids, Timestamp: m.ids * m.Int64N(100), Header: make([]byte, 36), Data: make([]byte, 1+m.IntN(9)),
+	}}
 	end.Was, _ = m.fast.db.FindTxn(m.t.Context(), txnID(producer))
 	end.Next = end.Was
 	end.Next.State = state
 	end.Next.Producer.Epoch++
-	shared, err := m.fast.db.EndTxns(m.t.Context(), []store.TxnEnd{end})
+	return end
+}
+
+// endTogether gives the fast twin all ends in one call, and the general twin each in a call of its own.
+func (m *appendModel) endTogether(ends []store.TxnEnd) {
+	shared, err := m.fast.db.EndTxns(m.t.Context(), ends)
 	m.must(err)
-	alone, err := m.general.db.EndTxn(m.t.Context(), end.Call, end.Was, end.Next, end.Marker)
-	m.must(err)
-	m.same("the number of markers", len(shared[0].Markers), len(alone.Markers))
-	for _, marker := range alone.Markers {
-		m.next[marker.Partition] = marker.Next
+	for i, end := range ends {
+		alone, err := m.general.db.EndTxn(m.t.Context(), end.Call, end.Was, end.Next, end.Marker)
+		m.must(err)
+		m.same("whether an end was applied", shared[i].Applied, alone.Applied)
+		m.same("markers", markersByPartition(shared[i].Markers), markersByPartition(alone.Markers))
+		for _, marker := range alone.Markers {
+			m.next[marker.Partition] = max(m.next[marker.Partition], marker.Next)
+		}
+		m.producers[end.Next.Producer.ID] = int32(end.Next.Producer.Epoch)
 	}
-	m.producers[producer]++
+}
+
+// markersByPartition leaves out what differs between the databases.
+func markersByPartition(markers []store.StoredMarker) map[int64]store.SegmentResult {
+	results := map[int64]store.SegmentResult{}
+	for _, marker := range markers {
+		marker.Epoch, marker.CreatedAt = 0, time.Time{}
+		results[marker.Partition] = marker.SegmentResult
+	}
+	return results
+}
+
+//tier:gate
+func TestTransactionsEndTogetherAsTheyDoInTurn(t *testing.T) {
+	t.Parallel()
+	const producers = 5
+	m := newAppendModel(t, "none")
+	m.tables = append(m.tables, `SELECT * FROM log_aborts ORDER BY 1, 2`, `SELECT * FROM transactional_ids ORDER BY 1`)
+	m.exec(`INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('t5', 5, 60000), ('t6', 6, 60000), ('t7', 7, 60000)`)
+	for range 40 {
+		for range 8 {
+			s := m.newSegment(pick(m.twins, m.partitions...))
+			m.addPart(&s, firstTxnProducer+m.Int64N(producers))
+			if m.oneIn(5) { // the partition is added, but gets no records
+				m.resume(&s)
+			} else {
+				m.append([]store.Segment{s})
+			}
+		}
+		var ends []store.TxnEnd
+		for range 2 + m.IntN(4) { // a producer's second end comes too late
+			ends = append(ends, m.newEnd(firstTxnProducer+m.Int64N(producers), pick(m.twins, store.TxnCompleteCommit, store.TxnCompleteAbort)))
+		}
+		if m.oneIn(4) {
+			m.endTogether(ends[1:2]) // the next call retries this end among new ones
+		}
+		m.endTogether(append(ends, ends[0]))
+		m.compareTables()
+	}
 }
 
 func (m *appendModel) draw() (segs []store.Segment) {
@@ -443,5 +496,26 @@ func TestFastAppendSkipsSegmentsOfAnotherDatabaseEpoch(t *testing.T) {
 	s.Epoch--
 	if res, err := l.db.AppendFast(t.Context(), []store.Segment{s}); err != nil || res[0].Status != store.SegmentSkipped {
 		t.Errorf("%+v, %v; want it skipped", res, err)
+	}
+}
+
+func TestFastAppendSkipsAPartitionOfAnotherTopicOrName(t *testing.T) {
+	t.Parallel()
+	l := newLedger(t, 0, 2)
+	l.append(l.db, l.segment(0, 0, 1), l.segment(1, 0, 1))
+	topic := query[uuid.UUID](t, l.pool, `SELECT q.topic_id FROM queues q JOIN log_partitions p ON p.queue_id = q.id WHERE p.id = $1`, l.parts[0])
+	name := query[string](t, l.pool, `SELECT name FROM log_partitions WHERE id = $1`, l.parts[0])
+	for n := 1; n <= 2; n++ {
+		want := func(status store.SegmentStatus, topic uuid.UUID, name string) {
+			t.Helper()
+			segs := []store.Segment{l.segment(0, 0, 2), l.segment(1, 0, 2)}
+			segs[0].Known, segs[0].TopicID, segs[0].PartitionName = int64(n), topic, name
+			if res, err := l.db.AppendFast(t.Context(), segs[:n]); err != nil || res[0].Status != status {
+				t.Fatalf("%d segments: %+v, %v; want status %v", n, res, err, status)
+			}
+		}
+		want(store.SegmentSkipped, uuid.New(), name)
+		want(store.SegmentSkipped, topic, "other")
+		want(store.SegmentStored, topic, name)
 	}
 }

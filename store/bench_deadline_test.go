@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgtype"
+
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -30,7 +32,7 @@ func BenchmarkWriteDeadline(b *testing.B) {
 				sql, args = store.BeforeDeadline(ctx, sql, args)
 			}
 			var createdAt time.Time // null if nothing was stored
-			if err := conn.QueryRow(ctx, sql, args...).Scan(nil, &createdAt, nil, nil); err != nil {
+			if err := conn.QueryRow(ctx, sql, args...).Scan(pgtype.CompositeFields{nil, &createdAt, nil, nil}); err != nil {
 				b.Fatal(err)
 			}
 			took[checked] += time.Since(began)

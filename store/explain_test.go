@@ -123,7 +123,7 @@ func testPlans(t *testing.T, full bool) {
 			exec(t, pool, `INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('fast', 1001, 1000)`)
 			s := explainedAppend(p[4], 0)[0]
 			s.Parts[0].Producer, s.Parts[0].TransactionalID = 1001, "fast"
-			return w.query("append_fast_shifted", store.FastAppendArgs([]store.Segment{s}, false)...)
+			return w.query("append_fast", store.FastAppendArgs([]store.Segment{s}, false)...)
 		}},
 		{"append_one", func() error {
 			exec(t, pool, `INSERT INTO log_txns VALUES ($1, 199, 199, now(), 0, 0, 0, '{}')`, p[5])
@@ -169,29 +169,10 @@ func testPlans(t *testing.T, full bool) {
 		}},
 		{"share_fast", locks.firstLease},
 		{"txn_ends", func() error {
-			one, zero, id := []int64{1}, []int32{0}, [][]byte{[]byte("fast")}
-			exec(t, pool, `UPDATE transactional_ids SET groups = '{g1}' WHERE id = 'fast'`)
-			return errors.Join(w.query("txns_add", id, []int64{1001}, zero, p[4:5], []int32{0, 1}, 100),
-				w.bind("txn_ends", store.NamedArgs{
-					{"call", []uuid.UUID{uuid.New()}},
-					{"id", id},
-					{"producer", []int64{1001}},
-					{"epoch", zero},
-					{"serial", one},
-					{"state", []string{"Ongoing"}},
-					{"next_producer", []int64{1001}},
-					{"next_epoch", zero},
-					{"previous_id", []int64{1001}},
-					{"previous_epoch", zero},
-					{"next_state", []string{"CompleteAbort"}},
-					{"timeout_ms", one},
-					{"id_hi", one},
-					{"id_lo", one},
-					{"timestamp", one},
-					{"header", [][]byte{{2}}},
-					{"data", [][]byte{[]byte("marker")}},
-					{"leader_epoch", 1},
-				}))
+			exec(t, pool, `UPDATE transactional_ids SET groups = '{g1}' WHERE id = 'fast';
+				INSERT INTO transactional_ids (id, producer_id, timeout_ms, groups) VALUES ('other', 1002, 1000, '{g1}')`)
+			return errors.Join(w.query("txns_add", [][]byte{[]byte("fast")}, []int64{1001}, []int32{0}, p[4:5], []int32{0, 1}, 100),
+				w.bind("txn_ends", store.TxnEndArgs([]store.TxnEnd{firstAbort("fast", 1001), firstAbort("other", 1002)}, 1)))
 		}},
 		{"txn_add", func() error {
 			exec(t, pool, `INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('t', 1000, 1000)`)
@@ -225,26 +206,7 @@ func testPlans(t *testing.T, full bool) {
 		{"txn_find", func() error { return w.query("txn_find", []byte("t")) }},
 		{"txn_pending", func() error { return w.query("txn_pending", "g1") }},
 		{"txn_end", func() error {
-			return w.bind("txn_end", store.NamedArgs{
-				{"call", uuid.New()},
-				{"id", []byte("t")},
-				{"producer", 1000},
-				{"epoch", 0},
-				{"serial", 1},
-				{"state", "Ongoing"},
-				{"next_producer", 1000},
-				{"next_epoch", 1},
-				{"previous_id", 1000},
-				{"previous_epoch", 0},
-				{"next_state", "CompleteAbort"},
-				{"timeout_ms", 1000},
-				{"id_hi", 1},
-				{"id_lo", 1},
-				{"timestamp", 1},
-				{"header", []byte{2}},
-				{"data", []byte("marker")},
-				{"leader_epoch", 1},
-			})
+			return w.bind("txn_end", store.TxnEndArgs([]store.TxnEnd{firstAbort("t", 1000)}, 1))
 		}},
 		{"claim", func() error {
 			return w.bind("claim", store.NamedArgs{
@@ -573,3 +535,11 @@ var (
 	scansTable = regexp.MustCompile(`Bitmap|Seq Scan on (log_|dedup_|aborted_|outbox_|producers|cursors|queues|subscriptions|group_slots|group_record|group_checkpoints|unfinished_|leases|retries|dead_|job_outcomes|replayed_ids|leased_|share_|transaction|calls)`)
 	scansIndex = regexp.MustCompile(`Index (Only )?Scan `)
 )
+
+// firstAbort aborts the first transaction of an id.
+func firstAbort(id string, producer int64) store.TxnEnd {
+	was := store.TxnRow{ID: id, Producer: store.ProducerEpoch{ID: producer}, Serial: 1, State: store.TxnOngoing}
+	next := was
+	next.State = store.TxnCompleteAbort
+	return store.TxnEnd{Call: uuid.New(), Was: was, Next: next, Marker: store.MarkerSegment{IDHi: 1, Header: []byte{2}, Data: []byte("marker")}}
+}

@@ -167,3 +167,6 @@ var IdleGroupsWithin = readIdleGroups
 func (db *DB) ClaimWith(ctx context.Context, r ClaimRequest, many bool) ([]Claim, []Refused, error) {
 	return db.claim(ctx, r, many)
 }
+
+// TxnEndArgs returns the arguments of the statements txn_end and txn_ends.
+var TxnEndArgs = txnEndArgs

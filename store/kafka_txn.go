@@ -2,6 +2,9 @@ package store
 
 import (
 	"context"
+	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -112,14 +115,35 @@ type MovedOffset struct {
 	Group     string
 }
 
-// txnEndedJSON is the result of txn_end.
+// txnEndedJSON is one result of txn_end.
 type txnEndedJSON struct {
-	Markers []struct {
-		Topic                             uuid.UUID
-		Partition, Offset, Start, Created int64
-		Open, Abort                       *int64
-	}
+	Markers markerList `json:"marker_list"`
 	Offsets []MovedOffset
+}
+
+// markerList is one result of txn_end_markers, whose header has the format.
+type markerList []StoredMarker
+
+func (l *markerList) UnmarshalText(text []byte) error {
+	for marker := range strings.SplitSeq(string(text), ",") {
+		var m StoredMarker
+		var created, open, abort int64
+		field, rest, _ := strings.Cut(marker, " ")
+		if err := m.Topic.UnmarshalText([]byte(field)); err != nil {
+			return fmt.Errorf("marker %q: %w", marker, err)
+		}
+		for _, number := range []*int64{&m.Partition, &m.Base, &m.LogStart, &created, &open, &abort} {
+			field, rest, _ = strings.Cut(rest, " ")
+			n, err := strconv.ParseInt(field, 10, 64)
+			if err != nil {
+				return fmt.Errorf("marker %q: %w", marker, err)
+			}
+			*number = n
+		}
+		m.End, m.Next, m.CreatedAt, m.Txn = m.Base, m.Base+1, time.UnixMicro(created), txnMarks(open, abort)
+		*l = append(*l, m)
+	}
+	return nil
 }
 
 // EndTxn gives a transactional id the producers, state and timeout of next, provided that
@@ -127,40 +151,7 @@ type txnEndedJSON struct {
 // transaction: it commits if next.State is TxnCompleteCommit, and aborts otherwise. A retry
 // with the same call id returns the first attempt's result.
 func (db *DB) EndTxn(ctx context.Context, call uuid.UUID, was, next TxnRow, m MarkerSegment) (TxnEnded, error) {
-	const verb = "end transaction"
-	conn, err := db.write.Acquire(ctx)
-	if err != nil {
-		return TxnEnded{}, db.acquireError(verb, err)
-	}
-	defer conn.Release()
-	ctx, cancel := db.withResponseTimeout(ctx)
-	defer cancel()
-	epoch := incarnationOf(conn.Conn()).Epoch
-	var result *txnEndedJSON
-	err = conn.QueryRow(ctx, txnEndSQL.text, txnEndSQL.bind(namedArgs{
-		{"call", call},
-		{"id", []byte(was.ID)},
-		{"producer", was.Producer.ID},
-		{"epoch", was.Producer.Epoch},
-		{"serial", was.Serial},
-		{"state", string(was.State)},
-		{"next_producer", next.Producer.ID},
-		{"next_epoch", next.Producer.Epoch},
-		{"previous_id", next.Previous.ID},
-		{"previous_epoch", next.Previous.Epoch},
-		{"next_state", string(next.State)},
-		{"timeout_ms", next.Timeout.Milliseconds()},
-		{"id_hi", m.IDHi},
-		{"id_lo", m.IDLo},
-		{"timestamp", m.Timestamp},
-		{"header", m.Header},
-		{"data", m.Data},
-		{"leader_epoch", epoch},
-	})...).Scan(&result)
-	if err := db.writeError(verb, conn.Conn(), err); err != nil {
-		return TxnEnded{}, err
-	}
-	return result.decode(epoch), nil
+	return only(db.endTxns(ctx, txnEndSQL, []TxnEnd{{Call: call, Was: was, Next: next, Marker: m}}))
 }
 
 // decode converts the result of a connection in a database epoch. It accepts nil.
@@ -168,14 +159,10 @@ func (result *txnEndedJSON) decode(epoch int32) TxnEnded {
 	if result == nil {
 		return TxnEnded{}
 	}
-	out := TxnEnded{Applied: true, Offsets: result.Offsets}
-	for _, r := range result.Markers {
-		out.Markers = append(out.Markers, StoredMarker{Topic: r.Topic, Partition: r.Partition, SegmentResult: SegmentResult{
-			Epoch: epoch, Base: r.Offset, End: r.Offset, Next: r.Offset + 1, LogStart: r.Start,
-			CreatedAt: time.UnixMicro(r.Created), Txn: txnMarks(orMinus1(r.Open), orMinus1(r.Abort)),
-		}})
+	for i := range result.Markers {
+		result.Markers[i].Epoch = epoch
 	}
-	return out
+	return TxnEnded{Applied: true, Markers: result.Markers, Offsets: result.Offsets}
 }
 
 // ExpireTxnIDs examines up to rowsMax transactional ids above after, and deletes those that

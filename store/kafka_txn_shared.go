@@ -55,6 +55,11 @@ type TxnEnd struct {
 // does nothing, and returns no results, if it meets a lock that is held for long. In that case, and
 // after an error, pass each to EndTxn.
 func (db *DB) EndTxns(ctx context.Context, ends []TxnEnd) ([]TxnEnded, error) {
+	return db.endTxns(ctx, txnEndsSQL, ends)
+}
+
+// endTxns runs the statement txn_end or txn_ends.
+func (db *DB) endTxns(ctx context.Context, s *namedStatement, ends []TxnEnd) ([]TxnEnded, error) {
 	const verb = "end transaction"
 	conn, err := db.write.Acquire(ctx)
 	if err != nil {
@@ -65,7 +70,7 @@ func (db *DB) EndTxns(ctx context.Context, ends []TxnEnd) ([]TxnEnded, error) {
 	defer cancel()
 	epoch := incarnationOf(conn.Conn()).Epoch
 	var results []*txnEndedJSON
-	err = conn.QueryRow(ctx, txnEndsSQL.text, txnEndsArgs(ends, epoch)...).Scan(&results)
+	err = conn.QueryRow(ctx, s.text, s.bind(txnEndArgs(ends, epoch))...).Scan(&results)
 	if err := db.writeError(verb, conn.Conn(), err); err != nil {
 		return nil, err
 	}
@@ -76,8 +81,8 @@ func (db *DB) EndTxns(ctx context.Context, ends []TxnEnd) ([]TxnEnded, error) {
 	return out, nil
 }
 
-func txnEndsArgs(ends []TxnEnd, epoch int32) []any {
-	return txnEndsSQL.bind(namedArgs{
+func txnEndArgs(ends []TxnEnd, epoch int32) namedArgs {
+	return namedArgs{
 		{"call", pgbinary.UUIDArray(column(ends, func(e *TxnEnd) [16]byte { return e.Call }))},
 		{"id", column(ends, func(e *TxnEnd) []byte { return []byte(e.Was.ID) })},
 		{"producer", column(ends, func(e *TxnEnd) int64 { return e.Was.Producer.ID })},
@@ -96,5 +101,5 @@ func txnEndsArgs(ends []TxnEnd, epoch int32) []any {
 		{"header", column(ends, func(e *TxnEnd) []byte { return e.Marker.Header })},
 		{"data", column(ends, func(e *TxnEnd) []byte { return e.Marker.Data })},
 		{"leader_epoch", epoch},
-	})
+	}
 }

@@ -80,3 +80,19 @@ func TestAppendCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 		t.Fatalf("an append touches %d pages after 2,000 others under an open snapshot, %d before", after, before)
 	}
 }
+
+// A new key costs an index entry and its WAL. A key that never changed would collect dead rows under an open snapshot.
+func TestProducerRowChangesItsKeyOnceIn32Offsets(t *testing.T) {
+	t.Parallel()
+	l := newLedger(t, 0, 1)
+	keys := map[int64]bool{}
+	for sequence := range int32(40) {
+		s := l.segment(0, 0, int(sequence))
+		s.Parts[0].Producer, s.Parts[0].BaseSequence = 5, sequence
+		l.append(l.db, s)
+		keys[query[int64](t, l.pool, `SELECT end_offset FROM producers WHERE partition_id = $1`, l.parts[0])] = true
+	}
+	if len(keys) != 2 {
+		t.Errorf("40 appends gave the row %d keys, want 2", len(keys))
+	}
+}

@@ -61,7 +61,7 @@ func TestObjectStoreSurvivesAKillAndARestore(t *testing.T) {
 	go func() {
 		_, _, _ = request(ctx, victim, http.MethodPost, "/api/v1/push", map[string]any{"items": []any{map[string]any{"queue": "q", "payload": 1, "transactionId": "b"}}})
 	}()
-	const appends = ` FROM pg_stat_activity WHERE state = 'active' AND query LIKE '%FROM append_%' AND pid <> pg_backend_pid()`
+	const appends = ` FROM pg_stat_activity WHERE state = 'active' AND query ~ '(FROM|SELECT) append_' AND pid <> pg_backend_pid()`
 	until(`SELECT count(*) > 0` + appends)
 	must(nil, victim.Kill())
 	until(`SELECT count(pg_terminate_backend(pid)) = 0` + appends)

@@ -21,8 +21,17 @@ func init() {
 	shifts("passes an earlier attempt", "x.id_hi = p_id_hi[i] AND x.id_lo = p_id_lo[i] OR ", "")
 	shifts("passes a duplicate", "OR x.hashes &&", "OR false AND x.hashes &&")
 	one := sql("append_one", "TestFastAppend")
-	one("trusts the end offset", "t.end_offset + 1 = p_base", "true")
+	one("trusts the end offset", "v_next = p_base", "true")
 	one("keeps six batches", "cardinality(p_first_seqs) - 4", "cardinality(p_first_seqs) - 5")
+	const identity = "TestFastAppendSkipsAPartitionOfAnother"
+	sql("append_one", identity)("ignores the topic", "q.topic_id = p_topic AND ", "")
+	sql("append_one", identity)("ignores the partition's name", " AND v_name = p_name", "")
+	sql("append_fast", identity)("ignores the topic", "q.topic_id = p_topic[i] AND ", "")
+	sql("append_fast", identity)("ignores the partition's name", " AND p.name = p_name[i]", "")
+	sql("producer_key", "TestProducerRowChanges")("changes with each append", "p_end | 31", "p_end")
+	markers := sql("txn_end_markers", "TestTransactionsEndTogether")
+	markers("leaves an ended transaction open", " AND x.first_offset <> ALL (e.closed)", "")
+	markers("records only the first abort", "e.aborted[cardinality(e.aborted)]", "e.aborted[1]")
 
 	const delivery = "TestFastAcksClaimsAndCommits"
 	acks := sql("acks_fast", delivery)

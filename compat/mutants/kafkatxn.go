@@ -8,14 +8,14 @@ func init() {
 		change{"append.sql", "BEGIN\n    IF p_wait THEN", "v_early_verdict smallint := (append_txn_check(p_partition[1], 'none', p_part_txn[1], p_part_pid[1], p_part_epoch[1])).verdict;\nBEGIN\n    IF p_wait THEN"},
 		change{"append.sql", "p_part_epoch[k]) c;", "p_part_epoch[k]) c; v_verdict := v_early_verdict;"})
 	add("first offsets are read before the lock", "TestProduceRacingAnAbort",
-		change{"txn_end_markers.sql", "v_result jsonb;", "v_result jsonb; v_first bigint := (SELECT min(first_offset) FROM transaction_partitions WHERE producer_id = p_producer);"},
-		change{"txn_end_markers.sql", "RETURNING x.partition_id, x.first_offset", "RETURNING x.partition_id, v_first AS first_offset"})
+		change{"txn_end.sql", "v_results jsonb[];", "v_results jsonb[]; v_first bigint := (SELECT min(first_offset) FROM transaction_partitions WHERE producer_id = p_producer[1]);"},
+		change{"txn_end.sql", "v_markers := ", "UPDATE transaction_partitions SET first_offset = v_first WHERE producer_id = p_producer[1]; v_markers := "})
 	add("the end does not bump the epoch", "TestDelayedCalls",
 		change{"queen/internal/kafkatxn/transition.go", "bump: r.V2,", "bump: false,"})
 	add("the end ignores the serial", "TestDelayedCalls",
-		change{"txn_end.sql", " OR v_txn.serial <> p_serial", ""})
+		change{"txn_end.sql", " AND t.serial = p_serial[i]", ""})
 	add("the end ignores the state", "TestDelayedCalls",
-		change{"txn_end.sql", " OR v_txn.state <> p_state", ""})
+		change{"txn_end.sql", " AND t.state = p_state[i]", ""})
 	add("the previous producer survives a takeover", "TestTakeoverFences",
 		change{"queen/internal/kafkatxn/transition.go", "if t.keepPrevious {", "if true {"})
 	add("pending offsets count as stable", "TestOffsetsFollow",
@@ -35,7 +35,7 @@ func init() {
 	add("aborts are purged by the log start", "TestDeleteRecordsKeeps",
 		change{"log_start_raise.sql", "RETURN v_start;", "DELETE FROM log_aborts WHERE partition_id = p_partition AND marker_offset < v_start; RETURN v_start;"})
 	add("the end locks partitions out of order", "TestEndLocksPartitions",
-		change{"txn_end_markers.sql", "ORDER BY p.id FOR", "ORDER BY p.id DESC FOR"})
+		change{"txn_end.sql", "ORDER BY p.id FOR", "ORDER BY p.id DESC FOR"})
 	add("offsets of a deleted topic are written", "TestTransactionOutlives",
 		change{"txn_end_offsets.sql", " AND q.deleted_at IS NULL", ""})
 	add("records keep the old header version", "TestTransactionsWaitFor",

@@ -1,4 +1,5 @@
--- Appends, atomic multi-writes and the outbox. Each append passes its partitions through partition_verified.
+-- Appends, atomic multi-writes and the outbox. Each append passes its partitions through partition_verified,
+-- except the fast paths, which compare the same columns in the rows that they read anyway.
 
 -- name: append
 -- The call of append, segments in order. See schema/functions/log/append.sql.
@@ -18,10 +19,9 @@ SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, 
        p_span_ids => @span_ids, p_as_of => @as_of, p_follows => @follows, p_part_txn => @part_txn, p_count => @count)
 
 -- name: append_fast
--- The call of append_fast.
-SELECT segments, log_starts, created_ats, open_froms, last_aborts
-  FROM append_fast(
-       p_partition => (SELECT ids FROM partitions_verified(@partition, @topic, @name)),
+-- The call of append_fast. Its results come as one record, because a call in FROM would need a tuple store.
+SELECT append_fast(
+       p_partition => @partition, p_topic => @topic, p_name => @name,
        p_epoch => @epoch, p_as_of => @as_of, p_base => @base, p_end => @end,
        p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_count => @count,
        p_records => @records, p_size => @size, p_max_ts => @max_ts, p_header => @header, p_data => @data,
@@ -31,33 +31,10 @@ SELECT segments, log_starts, created_ats, open_froms, last_aborts
        p_base_offsets => @base_offsets, p_idempotent => @idempotent, p_pid_txn => @pid_txn, p_opens => @opens,
        p_txn_at => @txn_at, p_txn_offsets => @txn_offsets, p_txn_producers => @txn_producers)
 
--- name: append_fast_shifted
--- The statement append_fast after append_shifts, whose result is added to all offsets.
-WITH v AS MATERIALIZED (
-    SELECT ids, append_shifts(ids, @base, @id_hi, @id_lo, @hashes, @hashes_at) AS shifts FROM partitions_verified(@partition, @topic, @name)
-)
-SELECT segments, log_starts, created_ats, open_froms, last_aborts, shifts
-  FROM v, append_fast(
-       p_base => ARRAY(SELECT o + shifts[i] FROM unnest(@base::bigint[]) WITH ORDINALITY u(o, i) ORDER BY i),
-       p_end => ARRAY(SELECT o + shifts[i] FROM unnest(@end::bigint[]) WITH ORDINALITY u(o, i) ORDER BY i),
-       p_opens => ARRAY(SELECT CASE WHEN o < 0 THEN o ELSE o + shifts[i] END FROM unnest(@opens::bigint[]) WITH ORDINALITY u(o, i) ORDER BY i),
-       p_base_offsets => ARRAY(SELECT o + shifts[(@pid_segment::integer[])[width_bucket(i::integer - 1, @batches_at::integer[])]]
-                                 FROM unnest(@base_offsets::bigint[]) WITH ORDINALITY u(o, i) ORDER BY i),
-       p_txn_offsets => ARRAY(SELECT o + shifts[width_bucket(i::integer - 1, @txn_at::integer[])]
-                                FROM unnest(@txn_offsets::bigint[]) WITH ORDINALITY u(o, i) ORDER BY i),
-       p_partition => ids, p_epoch => @epoch, p_as_of => @as_of,
-       p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_count => @count,
-       p_records => @records, p_size => @size, p_max_ts => @max_ts, p_header => @header, p_data => @data,
-       p_data_at => @data_at, p_hashes => @hashes, p_hashes_at => @hashes_at, p_uid_segment => @uid_segment,
-       p_uid_hi => @uid_hi, p_pid => @pid, p_pid_segment => @pid_segment, p_pid_epoch => @pid_epoch,
-       p_batches_at => @batches_at, p_first_seqs => @first_seqs, p_last_seqs => @last_seqs,
-       p_idempotent => @idempotent, p_pid_txn => @pid_txn, p_txn_at => @txn_at, p_txn_producers => @txn_producers)
-
 -- name: append_one
--- The call of append_one.
-SELECT log_start, created_at, open_from, last_abort
-  FROM append_one(
-       p_partition => (SELECT id FROM partition_verified(@partition, @topic, @name)),
+-- The call of append_one. Its results come as one record, like those of append_fast.
+SELECT append_one(
+       p_partition => @partition, p_topic => @topic, p_name => @name,
        p_epoch => @epoch, p_as_of => @as_of, p_base => @base, p_end => @end,
        p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_count => @count,
        p_records => @records, p_size => @size, p_max_ts => @max_ts, p_header => @header, p_data => @data,

@@ -45,7 +45,7 @@ func (q topic) awaitBlocked(pool *pgxpool.Pool, calls int) {
 	poll.Until(q.t, "a call to block", func() bool {
 		var n int
 		wantErr(q.t, pool.QueryRow(q.t.Context(), `SELECT count(*) FROM pg_stat_activity WHERE application_name = 'queen/' || $1 AND wait_event_type = 'Lock'
-			AND query !~ 'txn_ends|append_shifts'`,
+			AND query !~ 'txn_ends|append_fast'`,
 			q.e.DB.Config().Application).Scan(&n), nil)
 		return n >= calls
 	})

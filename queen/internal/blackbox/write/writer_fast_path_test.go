@@ -19,7 +19,7 @@ func TestAppendsTakeTheFastPathUnlessAnotherBrokerWrites(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t))
 	// Each row records the function that stored it.
 	if _, err := storetest.Pool(t, e.DB).Exec(t.Context(), `
-		ALTER TABLE log_txns ADD COLUMN stored_by text DEFAULT substring(current_query() FROM 'FROM (append\w*)_\w+\(')`); err != nil {
+		ALTER TABLE log_txns ADD COLUMN stored_by text DEFAULT substring(current_query() FROM '(?:FROM|SELECT) (append\w*)_\w+\(')`); err != nil {
 		t.Fatal(err)
 	}
 	want := func(what, function string) {

@@ -437,11 +437,11 @@ BEGIN
                 v_state := v_states[j];
                 CONTINUE WHEN v_state.updated_at IS DISTINCT FROM v_now;
                 IF v_state.end_offset IS NULL THEN
-                    INSERT INTO producers AS r VALUES (v_pid, v_state.producer_id, end_offset, v_state.epoch,
+                    INSERT INTO producers AS r VALUES (v_pid, v_state.producer_id, producer_key(end_offset), v_state.epoch,
                         v_state.first_seqs, v_state.last_seqs, v_state.base_offsets, v_now);
                 ELSE
                     UPDATE producers AS r
-                       SET end_offset = append.end_offset, epoch = v_state.epoch, first_seqs = v_state.first_seqs,
+                       SET end_offset = producer_key(append.end_offset), epoch = v_state.epoch, first_seqs = v_state.first_seqs,
                            last_seqs = v_state.last_seqs, base_offsets = v_state.base_offsets, updated_at = v_now
                      WHERE r.partition_id = v_pid AND r.producer_id = v_state.producer_id
                        AND r.end_offset = v_state.end_offset;

@@ -1,6 +1,6 @@
 -- append_shifts keeps the appends of Kafka transactions on the fast path while other brokers write their
 -- markers. It waits up to 50 ms for each partition; such a commit holds them together. For each segment, it then
--- returns how far the log has grown beyond p_base. The caller adds that to the offsets for append_fast.
+-- returns how far the log has grown beyond p_base. Its caller, append_fast, adds that to the offsets.
 --
 -- The result is 0, so that append_fast skips a segment behind the end, if the new rows may hold an earlier
 -- attempt or one of its ids, or are too many to compare. That function checks the end again under the lock.

@@ -41,8 +41,14 @@ BEGIN
                 RETURN 'limit';
             END IF;
         END IF;
-        INSERT INTO transaction_partitions (producer_id, serial, partition_id)
-        SELECT p_producer, v_serial, unnest(p_partitions) ON CONFLICT DO NOTHING;
+        IF v_begins THEN
+            -- A new serial has no rows. ON CONFLICT would cost a lookup and a WAL record for each.
+            INSERT INTO transaction_partitions (producer_id, serial, partition_id)
+            SELECT p_producer, v_serial, u.id FROM unnest(p_partitions) u(id) GROUP BY u.id;
+        ELSE
+            INSERT INTO transaction_partitions (producer_id, serial, partition_id)
+            SELECT p_producer, v_serial, unnest(p_partitions) ON CONFLICT DO NOTHING;
+        END IF;
     END IF;
     IF v_begins THEN
         UPDATE transactional_ids t
