@@ -13,5 +13,7 @@ func init() {
 	add("a lost commit wins", "Defeat", order, "unsettled := o.unknown[w.fence.Slot]", "unsettled := int64(0)")
 	add("a write in flight wins", "Defeat", order, "other.touches(partitions)", "false")
 	add("a pending offset wins", "Defeat", unchanged, "o.partition_id = c.partition_id", "false")
+	add("they are written", "OfALarge", unchanged, "c.commit_set = p_commit_set", "false")
+	add("expiry overtakes their commit", "DoNotExpire", "cursors_expire.sql", "pg_advisory_xact_lock(", "pg_advisory_xact_lock_shared(")
 	add("they expire", "Count", "last_commit.sql", "p_commit_set IS NULL", "true")
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/offsets"
@@ -219,7 +220,9 @@ func TestUnchangedOffsetsDoNotExpireDuringTheirCommit(t *testing.T) {
 	go func() {
 		done <- enginetest.ErrorOf(r.ExpireOffsets(ctx, "g", r.fence, queen.Expiry{Age: 10 * time.Minute}))
 	}()
-	r.UntilBlocked(t)
+	poll.Until(t, "the expiry to wait or end", func() bool {
+		return len(done) > 0 || r.Count(`pg_stat_activity WHERE datname = current_database() AND wait_event = 'advisory'`) > 0
+	})
 	r.Must(tx.Commit(ctx), <-done)
 	r.wantStored()
 }
