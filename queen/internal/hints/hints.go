@@ -95,7 +95,9 @@ func (svc *Service) Run(ctx context.Context) {
 		case <-time.After(collectFor):
 		}
 		if svc.unproven.Swap(false) {
-			svc.send(ctx, "probe", []int64{requestsFollow}) // under another name, so that the listener passes it on
+			// It has another name, so that the listener passes it on. It stands for all queues, because
+			// this broker sent no hints while it knew of no peers.
+			svc.send(ctx, "probe", nil)
 		}
 		began := time.Now()
 		svc.mu.Lock()

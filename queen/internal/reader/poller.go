@@ -100,7 +100,7 @@ const (
 )
 
 // pausePerPartition spaces the polls of all partitions while hints arrive.
-const pausePerPartition = 2 * time.Millisecond
+const pausePerPartition = 10 * time.Millisecond
 
 // pollPause returns the pause before the next poll. It is PollMin after a write was found
 // and doubles up to PollMax otherwise. A single broker uses PollMax. An expensive poll
