@@ -16,7 +16,6 @@ import (
 	"embed"
 	"errors"
 	"fmt"
-	"html/template"
 	"io/fs"
 	"log/slog"
 	"net/http"
@@ -73,7 +72,7 @@ type Console struct {
 	admin     *admin.Service
 	routes    map[string]route
 	prefix    proxy.Prefix
-	templates map[string]*template.Template
+	templates map[string]pageTemplate
 	assets    map[string]asset
 	origin    http.CrossOriginProtection
 	running   *semaphore.Weighted // limits the memory and connections that pages use

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"path"
 	"strings"
+	"sync"
 	"time"
 
 	"queenmq/queen/internal/proxy"
@@ -19,8 +20,12 @@ import (
 // fields is the data of one page. A template that names a missing field fails.
 type fields map[string]any
 
+// pageTemplate parses a page on first use. Each page has a copy of the shared templates. All copies together
+// would be two thirds of the objects that a broker's garbage collections scan.
+type pageTemplate func() (*template.Template, error)
+
 // parseTemplates returns each page by name, combined with the shared templates.
-func parseTemplates(files fs.FS, prefix proxy.Prefix) (map[string]*template.Template, error) {
+func parseTemplates(files fs.FS, prefix proxy.Prefix) (map[string]pageTemplate, error) {
 	links := template.FuncMap{
 		"link":     func(page string, pairs ...any) string { return prefix.Add(link(page, pairs...)) },
 		"prefixed": prefix.Add, // for a link that a handler made
@@ -33,13 +38,11 @@ func parseTemplates(files fs.FS, prefix proxy.Prefix) (map[string]*template.Temp
 	if err != nil {
 		return nil, err
 	}
-	pages := make(map[string]*template.Template)
+	pages := make(map[string]pageTemplate)
 	for _, name := range names {
-		page, err := template.Must(shared.Clone()).Option("missingkey=error").ParseFS(files, name)
-		if err != nil {
-			return nil, err
-		}
-		pages[strings.TrimSuffix(path.Base(name), ".html")] = page
+		pages[strings.TrimSuffix(path.Base(name), ".html")] = sync.OnceValues(func() (*template.Template, error) {
+			return template.Must(shared.Clone()).Option("missingkey=error").ParseFS(files, name)
+		})
 	}
 	return pages, nil
 }
@@ -52,8 +55,12 @@ func (r *request) render(name string, page fields) error {
 		r.deleteCookie(noticeCookie)
 	}
 	r.Page = page
+	parsed, err := r.console.templates[name]()
+	if err != nil {
+		return err
+	}
 	var b bytes.Buffer
-	if err := r.console.templates[name].ExecuteTemplate(&b, "layout.html", r); err != nil {
+	if err := parsed.ExecuteTemplate(&b, "layout.html", r); err != nil {
 		return err
 	}
 	r.w.Header().Set("Content-Type", "text/html; charset=utf-8")
