@@ -129,13 +129,13 @@ func (l *lab) compareJava(ctx context.Context, clients *jvm, load javaLoad, side
 		})
 	}
 	order := slices.Clone(sides)
-	slices.Reverse(order) // the peer gets the long warm-up, because it may be a JVM too
+	// After the creation of many topics, the long warm-up also lets autovacuum finish. All sides get
+	// the same, because the records of a warm-up cause background work later.
+	warmUp := time.Second
+	if kind := fmt.Sprint(load.kind, load.topics); !l.warm[kind] {
+		warmUp, l.warm[kind] = max(l.warmUp, warmUp), true
+	}
 	for _, s := range order {
-		warmUp := time.Second
-		// After the creation of many topics, the long warm-up also lets autovacuum finish.
-		if kind := fmt.Sprint(load.kind, load.topics); !l.warm[kind] {
-			warmUp, l.warm[kind] = max(l.warmUp, warmUp), true
-		}
 		if _, err := s.round(ctx, clients, load, warmUp); err != nil {
 			return err
 		}
