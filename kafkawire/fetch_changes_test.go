@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ import (
 type countedReads struct {
 	*queen.Engine
 	t            *testing.T
+	topicID      [16]byte
 	calls, items atomic.Int64
 }
 
@@ -36,9 +38,11 @@ func openCounted(t *testing.T, cfg queen.Config) (*countedReads, *testServer) {
 }
 
 func (e *countedReads) create() {
-	if _, err := e.CreateQueue(e.t.Context(), queen.NewQueue{Name: "t", Partitions: 10, Options: queen.TopicOptions()}); err != nil {
+	q, err := e.CreateQueue(e.t.Context(), queen.NewQueue{Name: "t", Partitions: 10, Options: queen.TopicOptions()})
+	if err != nil {
 		e.t.Error(err)
 	}
+	e.topicID = q.TopicID
 }
 
 func (e *countedReads) delete() {
@@ -47,7 +51,7 @@ func (e *countedReads) delete() {
 	}
 }
 
-func (e *countedReads) write(partition int32, value int) {
+func (e *countedReads) write(partition int32, value any) {
 	if got := e.Push(e.t.Context(), []queen.Message{{Queue: "t", Partition: fmt.Sprint(partition), Value: fmt.Append(nil, value)}})[0]; got.Err != nil {
 		e.t.Error(got.Err)
 	}
@@ -64,13 +68,15 @@ func allAtStart() map[int32]int64 {
 func TestWaitingFetchReadsOnlyThePartitionsThatChange(t *testing.T) {
 	t.Parallel()
 	e, d := openCounted(t, queen.Config{WatchFor: 10 * time.Hour})
+	d.fake.topic("t", 10)
+	d.fake.queues["t"].TopicID = e.topicID // sessionClient looks it up there
 	s := &sessionClient{client: d.dial(), d: d, wait: time.Millisecond}
-	s.fetch(t, 12, "t", allAtStart())
-	s.fetch(t, 12, "t", nil)
+	s.fetch(t, 18, "t", allAtStart())
+	s.fetch(t, 18, "t", nil)
 	s.wait = time.Minute
 	during := func(event func()) string {
 		calls, got := e.calls.Load(), make(chan string, 1)
-		go func() { got <- s.fetch(t, 12, "t", nil) }()
+		go func() { got <- s.fetch(t, 18, "t", nil) }()
 		poll.Until(t, "the fetch has begun", func() bool { return e.calls.Load() > calls })
 		event()
 		return <-got
@@ -79,10 +85,14 @@ func TestWaitingFetchReadsOnlyThePartitionsThatChange(t *testing.T) {
 	if got := during(func() { e.write(7, 1) }); got != "0: 7[1]" || e.items.Load() != 1 {
 		t.Errorf("got %q from %d partition reads, want the record from one", got, e.items.Load())
 	}
+	s.minBytes = 1000
+	if got := during(func() { e.write(8, 2); e.write(9, strings.Repeat("3", 1000)) }); !strings.Contains(got, "8[2]") || !strings.Contains(got, "9[333") {
+		t.Errorf("a fetch of at least 1,000 bytes got %q", got)
+	}
 	s.wait = time.Millisecond
-	s.fetch(t, 12, "t", nil, 1, 2, 3, 4, 5, 6, 7, 8, 9)
+	s.fetch(t, 18, "t", nil, 1, 2, 3, 4, 5, 6, 7, 8, 9)
 	s.wait = time.Minute
-	if got := during(e.delete); got != "0: 0[]!3" {
+	if got := during(e.delete); got != "0: 0[]!100" {
 		t.Errorf("after the topic's deletion: %q", got)
 	}
 }

@@ -16,10 +16,11 @@ import (
 // sessionClient fetches through a session from the partitions of one topic.
 type sessionClient struct {
 	*client
-	d     *testServer
-	id    int32
-	epoch int32
-	wait  time.Duration
+	d        *testServer
+	id       int32
+	epoch    int32
+	wait     time.Duration
+	minBytes int32
 }
 
 // fetch sends a Fetch that updates and forgets the given partitions. It formats the response
@@ -32,7 +33,7 @@ func (s *sessionClient) fetch(t *testing.T, version int16, topic string, offsets
 		id = s.d.fake.queues[topic].TopicID
 		req.Topics[0].Topic, req.Topics[0].TopicID = "", id
 	}
-	req.SessionID, req.SessionEpoch = s.id, s.epoch
+	req.SessionID, req.SessionEpoch, req.MinBytes = s.id, s.epoch, max(s.minBytes, 1)
 	part := req.Topics[0].Partitions[0]
 	req.Topics[0].Partitions = nil
 	for n := range int32(10) {

@@ -61,7 +61,7 @@ type Config struct {
 	CatalogPartitionsMax int           // partitions that the catalog cache lists, besides one topic that has more; it holds a quarter as many of large HTTP queues; default 200,000
 	KafkaPartitionsMax   int           // if positive, FetchOffsets without partitions omits the queues that have more; default no limit
 	CatalogEvery         time.Duration // interval of the poll for catalog changes; default 500 ms
-	PollMin, PollMax     time.Duration // interval of the poll for other brokers' writes; defaults 3 ms and 100 ms
+	PollMin, PollMax     time.Duration // interval of the poll for other brokers' writes; defaults 3 ms and 100 ms; many partitions lengthen it
 	// WatchFor is how long a partition stays polled after its last waiter. With several
 	// brokers it also limits the age of the cached log start offset. Default 10 s.
 	WatchFor       time.Duration

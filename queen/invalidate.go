@@ -55,6 +55,12 @@ func (e *Engine) written(p *catalog.Partition) {
 	e.hints.Written(p.Queue.ID, p.ID)
 }
 
+// writtenUncached is written for a partition that is not in memory. This broker's readers poll it like the others'.
+func (e *Engine) writtenUncached(queue, partition int64) {
+	e.reader.Hint(queue, []int64{partition})
+	e.hints.Written(queue, partition)
+}
+
 // purged reports that a request has raised a partition's log start.
 func (e *Engine) purged(p *catalog.Partition) {
 	e.blocks.Touch(p)

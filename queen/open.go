@@ -165,7 +165,7 @@ func (e *Engine) buildServices(cfg Config) {
 	})
 	e.kafkaTxns = kafkatxn.New(kafkatxn.Config{
 		DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Catalog: e.catalog, Writer: e.writer, Offsets: e.groupOffsets,
-		OnMove: e.offsetMoved, TimeoutMax: cfg.TxnTimeoutMax, IDExpiry: cfg.TxnIDExpiry, Registry: cfg.Registry,
+		OnMove: e.offsetMoved, OnUncachedWrite: e.writtenUncached, TimeoutMax: cfg.TxnTimeoutMax, IDExpiry: cfg.TxnIDExpiry, Registry: cfg.Registry,
 	})
 	e.outbox = outbox.New(outbox.Config{
 		DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, Writer: e.writer, Active: e.brokers.DrainsOutbox,

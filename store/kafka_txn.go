@@ -105,6 +105,7 @@ type TxnEnded struct {
 type StoredMarker struct {
 	SegmentResult
 	Topic     uuid.UUID
+	QueueID   int64
 	Partition int64
 }
 
@@ -132,7 +133,7 @@ func (l *markerList) UnmarshalText(text []byte) error {
 		if err := m.Topic.UnmarshalText([]byte(field)); err != nil {
 			return fmt.Errorf("marker %q: %w", marker, err)
 		}
-		for _, number := range []*int64{&m.Partition, &m.Base, &m.LogStart, &created, &open, &abort} {
+		for _, number := range []*int64{&m.QueueID, &m.Partition, &m.Base, &m.LogStart, &created, &open, &abort} {
 			field, rest, _ = strings.Cut(rest, " ")
 			n, err := strconv.ParseInt(field, 10, 64)
 			if err != nil {

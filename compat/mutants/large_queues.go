@@ -34,7 +34,10 @@ func init() {
 		"LEAST(r.due, p_batch - r.offsets_before)", "r.due")
 	add("a lease of many partitions ignores the batch size", consume, "TestOneCallLeasesMany", "queen/internal/share/many.go",
 		"left.Records-own.Records", "left.Records")
-	add("no hint is sent", consume, "TestWaitingFetchLearns", "queen/internal/hints/hints.go", "svc.send(ctx, svc.self, ids)", "_ = ids")
+	add("no hint is sent", consume, "TestWaitingFetchLearns", "queen/internal/hints/hints.go", "range payloads {", "range payloads[:0] {")
+	add("a stopping broker drops its hints", consume, "TestWritesAreHintedAroundAShutdown", "queen/internal/hints/hints.go", "stopping = true", "return")
+	add("a draining broker relies on hints", consume, "TestWritesAreHintedAroundAShutdown", "queen/internal/reader/poller.go", " && !rd.brokers.Draining()", "")
+	add("an uncached marker sends no hint", "./queen/internal/blackbox/write", "TestAMarkerIsHinted", "queen/invalidate.go", "e.hints.Written(queue, partition)", "")
 	add("a hint polls every partition", consume, "TestHintsMakeABrokerPollOnly", "queen/internal/reader/watch.go", "len(partitions) == 0", "true")
 	add("a lookup hides a write from the poll", consume, "TestAWriteWhoseHintIsLost", "queen/internal/reader/poller.go", "pollStateOf(p).announced.Load() ==", "before.Next ==")
 	add("a fetch reads its whole session", "./kafkawire", "TestWaitingFetchReadsOnly", "kafkawire/internal/fetchsession/plan.go", "if all {", "if all || waits {")

@@ -260,6 +260,13 @@ func (b *Registry) Alone() bool {
 	return len(b.live) <= 1 && !b.draining // live omits a draining broker
 }
 
+// Draining reports whether this broker still serves requests, although the others no longer list it.
+func (b *Registry) Draining() bool {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	return b.draining
+}
+
 // Maintains reports whether this broker runs a partition's background work, by rendezvous
 // hashing. While the membership changes, two brokers may both report true.
 func (b *Registry) Maintains(partition int64) bool {

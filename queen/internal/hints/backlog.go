@@ -10,7 +10,7 @@ import (
 const (
 	requestEvery = time.Second
 	quietAfter   = 5 * time.Second
-	requestedFor = 2 * quietAfter
+	requestedFor = time.Minute
 )
 
 // backlog holds what is still to be sent, and decides which writes are urgent. It has no clock.

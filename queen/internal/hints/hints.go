@@ -26,6 +26,7 @@ const (
 	sendPause       = 5 * time.Millisecond
 	sendPauseFactor = 10                     // least ratio of that pause to the time that sending took
 	collectFor      = 100 * time.Millisecond // how long a hint that is not urgent may wait
+	lastSendFor     = 500 * time.Millisecond // how long unsent hints may delay a shutdown
 
 	listenPause = 250 * time.Millisecond // before the listener checks again whether it is needed
 	failedPause = 5 * time.Second        // after it has failed, since a pooler may not support it
@@ -52,10 +53,10 @@ type Config struct {
 
 // Service sends and receives hints.
 type Service struct {
-	cfg      Config
-	self     string
-	urgent   chan struct{} // capacity 1
-	unproven atomic.Bool   // the listener has received nothing on its connection yet
+	cfg     Config
+	self    string
+	urgent  chan struct{} // capacity 1
+	hintAll atomic.Bool   // the next hint stands for all queues
 
 	mu      sync.Mutex
 	backlog backlog // guarded by mu
@@ -87,36 +88,42 @@ func (svc *Service) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { svc.listen(ctx) })
-	for {
+	// The last writes still get their hints.
+	sending, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	context.AfterFunc(ctx, func() { time.AfterFunc(lastSendFor, cancel) })
+	for stopping := false; !stopping; {
 		select {
 		case <-ctx.Done():
-			return
+			stopping = true
 		case <-svc.urgent:
 		case <-time.After(collectFor):
 		}
-		if svc.unproven.Swap(false) {
-			// It has another name, so that the listener passes it on. It stands for all queues, because
-			// this broker sent no hints while it knew of no peers.
-			svc.send(ctx, "probe", nil)
-		}
 		began := time.Now()
-		svc.mu.Lock()
-		next := svc.backlog.take(began)
-		svc.mu.Unlock()
-		payloads := next.encode()
-		for _, ids := range payloads {
-			svc.send(ctx, svc.self, ids)
-		}
-		if len(payloads) > 0 {
+		sent := svc.sendBacklog(sending)
+		if sent {
 			delay.Sleep(ctx, max(sendPause, sendPauseFactor*dbcall.EstimateWork(time.Since(began), 0)))
 		}
 	}
 }
 
-func (svc *Service) send(ctx context.Context, sender string, ids []int64) {
-	if err := svc.cfg.DB.SendHint(ctx, sender, ids); err != nil {
-		svc.cfg.Log.Debug("other brokers were not notified of a write, and will find it by polling", "error", err)
+// sendBacklog reports whether there was anything to send. If a hint fails, the next one stands for all queues.
+func (svc *Service) sendBacklog(ctx context.Context) (sent bool) {
+	svc.mu.Lock()
+	next := svc.backlog.take(time.Now())
+	svc.mu.Unlock()
+	sender, payloads := svc.self, next.encode()
+	if svc.hintAll.Swap(false) {
+		sender, payloads = "all", [][]int64{nil} // under another name, so that this broker's listener receives it too
 	}
+	for _, ids := range payloads {
+		if err := svc.cfg.DB.SendHint(ctx, sender, ids); err != nil {
+			svc.cfg.Log.Debug("other brokers were not notified of a write, and will find it by polling", "error", err)
+			svc.hintAll.Store(!svc.cfg.Alone())
+			break
+		}
+	}
+	return len(payloads) > 0
 }
 
 // listen lets the reader rely on hints only once one has arrived, because a pooler may accept LISTEN and deliver nothing.
@@ -125,7 +132,9 @@ func (svc *Service) listen(ctx context.Context) {
 		pause, received := listenPause, false
 		wanted := func() bool {
 			peers := !svc.cfg.Alone()
-			svc.unproven.Store(peers && !received)
+			if peers && !received {
+				svc.hintAll.Store(true) // this also covers the writes from before this broker knew of a peer
+			}
 			return peers
 		}
 		err := svc.cfg.DB.ListenForHints(ctx, svc.self, wanted, func(ids []int64) {

@@ -55,9 +55,10 @@ func TestOnlyQuietAndRequestedQueuesAreUrgent(t *testing.T) {
 	b.requested([]int64{2}, now)
 	write(0, false, "another queue was requested")
 	b.requested([]int64{1}, now)
-	write(4*time.Second, true, "requested")
-	write(4*time.Second, true, "still requested")
-	write(4*time.Second, false, "the request has expired")
+	for range requestedFor/time.Second - 1 {
+		write(time.Second, true, "requested")
+	}
+	write(time.Second, false, "the request has expired")
 	write(quietAfter, true, "the queue was quiet")
 	if m := b.take(now.Add(quietAfter)); m.encode() != nil || len(b.queues) > 0 {
 		t.Errorf("an idle broker sends %v and keeps %v", m, b.queues)

@@ -78,6 +78,8 @@ func (svc *Service) report(e *ending, ended *store.TxnEnded, held map[*catalog.P
 		m := &ended.Markers[i]
 		if p := svc.cached(m.Topic, m.Partition); p != nil {
 			svc.cfg.Writer.MarkerStored(p, e.Marker, &m.SegmentResult, held[p])
+		} else {
+			svc.cfg.OnUncachedWrite(m.QueueID, m.Partition)
 		}
 	}
 	for _, o := range ended.Offsets {

@@ -28,6 +28,8 @@ type Config struct {
 	Writer  *writer.Writer
 	Offsets *offsets.Service
 	OnMove  func(group string, p *catalog.Partition) // called after a commit changed a group's offset
+	// OnUncachedWrite reports a marker in a partition that this broker does not have in memory.
+	OnUncachedWrite func(queue, partition int64)
 
 	TimeoutMax time.Duration // the longest timeout a producer may request
 	IDExpiry   time.Duration // how long an unused transactional id is kept

@@ -22,7 +22,7 @@ func (rd *Reader) Run(ctx context.Context) {
 	for next := time.Now().Add(pause); ; {
 		hinted := rd.awaitHint(ctx, min(rd.cfg.PollMax, time.Until(next)))
 		if hinted {
-			delay.Sleep(ctx, min(rd.cfg.PollMax, time.Until(hintFrom)))
+			delay.Sleep(ctx, min(time.Until(next), time.Until(hintFrom)))
 		}
 		if ctx.Err() != nil {
 			return
@@ -52,7 +52,7 @@ func (rd *Reader) Run(ctx context.Context) {
 		case all:
 			was.alone = rd.brokers.Alone()
 			pause = rd.cfg.pollPause(pause, found, was.alone, took)
-			if rd.requests.listening.Load() {
+			if rd.requests.listening.Load() && !rd.brokers.Draining() {
 				pause = max(pause, min(time.Duration(polled)*pausePerPartition, rd.cfg.WatchFor/4))
 			}
 			next = time.Now().Add(pause)
@@ -75,13 +75,14 @@ func (rd *Reader) awaitHint(ctx context.Context, d time.Duration) bool {
 
 // membership is the poller's last view of the other brokers.
 type membership struct {
-	sole  store.Registrations // zero if other brokers may write
-	alone bool                // the registry lists no peer, which allows long pauses
+	sole     store.Registrations // zero if other brokers may write
+	alone    bool                // the registry lists no peer, which allows long pauses
+	draining bool                // a peer may take itself for alone, and send no hints
 }
 
 // refreshMembership updates was, and reports whether it has changed.
 func (rd *Reader) refreshMembership(ctx context.Context, was *membership) bool {
-	now := membership{alone: rd.brokers.Alone()}
+	now := membership{alone: rd.brokers.Alone(), draining: rd.brokers.Draining()}
 	var err error
 	now.sole, err = rd.brokers.SoleBroker(ctx)
 	if err != nil || now == *was {
@@ -162,14 +163,14 @@ func (rd *Reader) pollWatched(ctx context.Context, all bool) (found bool, polled
 }
 
 // observe records polled watermarks. It announces a write and reports true, unless this broker has announced
-// the same log end before. The cached watermarks cannot tell, because reads update them and wake nobody.
+// the same log end before. The cached watermarks alone cannot tell, because reads update them and wake nobody.
 func (rd *Reader) observe(p *catalog.Partition, m store.Mark) bool {
 	before := p.Watermarks()
 	p.Observe(m.Incarnation, m.LogStart, m.NextOffset, m.Txn)
 	if m.LogStart > before.LogStart {
 		rd.waiters.Mark(p.ID)
 	}
-	if before.Known && pollStateOf(p).announced.Load() == p.Watermarks().Next {
+	if next := p.Watermarks().Next; before.Known && before.Next == next && pollStateOf(p).announced.Load() == next {
 		return false
 	}
 	rd.Announce(p)

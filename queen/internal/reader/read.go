@@ -142,6 +142,9 @@ func (rd *Reader) read(ctx context.Context, items []readState, r request) (held 
 	defer func() {
 		if err != nil {
 			held.Release()
+			for i := range items {
+				items[i].result.Release()
+			}
 		}
 	}()
 	return held, rd.readOrWait(ctx, items, r, held)

@@ -175,8 +175,8 @@ func importError(s store.ImportStatus, p *catalog.Partition) error {
 func (w *Writer) imported(p *catalog.Partition, epoch int32, m *store.Import, r store.ImportResult) {
 	p.Observe(epoch, r.LogStart, r.End, store.TxnMarks{})
 	w.logCache.InvalidateBelow(p.ID, r.LogStart)
-	w.waiters.Wake(p.ID)
 	w.onWrite(p)
+	w.waiters.Wake(p.ID)
 	for _, ids := range m.IDs {
 		w.runs.stored(p.ID, &stateOf(p).unsorted, len(ids.Hashes))
 	}

@@ -108,8 +108,8 @@ func (s *Staged) Stored(r *store.SegmentResult, base queentype.IDBase) {
 	}
 	// An earlier attempt committed, so the stored bytes differ from this encoding.
 	w.logCache.Invalidate(f.p.ID)
-	w.waiters.Wake(f.p.ID)
 	w.onWrite(f.p)
+	w.waiters.Wake(f.p.ID)
 	for i, it := range f.natives {
 		w.markUnchecked(f, it)
 		markUnordered(f, it)

@@ -128,6 +128,6 @@ func (w *Writer) MarkerStored(p *catalog.Partition, m store.MarkerSegment, r *st
 			WindowSeconds: int32(p.Queue.Desc.Load().Options.DedupWindowSeconds),
 		})
 	}
-	w.waiters.Wake(p.ID)
 	w.onWrite(p)
+	w.waiters.Wake(p.ID)
 }

@@ -77,18 +77,51 @@ func TestHintsMakeABrokerPollOnlyTheWrittenPartitionsThatItReads(t *testing.T) {
 	a, b := enginetest.Open(t, db, neverPolls), enginetest.Open(t, storetest.Open(t, db), neverPolls)
 	enginetest.CreateTopic(t, a, "t", 220)
 	poll.Until(t, "both brokers get hints", func() bool { return a.Reader.Listening() && b.Reader.Listening() })
-	written := awaitWrite(t, b, 20, 220)
-	poll.Until(t, "the new watches were polled", func() bool { return b.Reader.Polled() >= 200 })
-	before := b.Reader.Polled()
-	for _, n := range []int32{0, 1, 2, 200} {
-		enginetest.AppendBatch(t, a, enginetest.At("t", n), enginetest.KafkaBatch(t, 1))
+	// A broker that starts to listen causes a poll of everything, which may fall into the first attempts.
+	next := int32(220)
+	poll.Until(t, "a write to one watched partition causes a poll of one", func() bool {
+		next--
+		written, before := awaitWrite(t, b, 20, next+1), b.Reader.Polled()
+		for _, n := range []int32{0, 1, 2, next} {
+			enginetest.AppendBatch(t, a, enginetest.At("t", n), enginetest.KafkaBatch(t, 1))
+		}
+		if got := written(); !slices.Equal(got, []int32{next}) || next < 200 {
+			t.Fatalf("attempt %d: the read has records of %v, after polls of %d partitions", 220-next, got, b.Reader.Polled()-before)
+		}
+		poll.Until(t, "the poll has ended", func() bool { return b.Reader.Polled() > before })
+		return b.Reader.Polled() == before+1
+	})
+}
+
+//tier:gate
+func TestWritesAreHintedAroundAShutdown(t *testing.T) {
+	t.Parallel()
+	const partitions = 10_000 // with hints, their polls are further apart than a read waits
+	db, longWatch := storetest.Isolated(t), func(c *queen.Config) { c.WatchFor = 4 * time.Hour }
+	reader, first, last := enginetest.Open(t, db, longWatch), enginetest.Open(t, storetest.Open(t, db)), enginetest.Open(t, storetest.Open(t, db))
+	enginetest.CreateTopic(t, reader, "t", partitions)
+	poll.Until(t, "all brokers get hints", func() bool { return reader.Reader.Listening() && first.Reader.Listening() && last.Reader.Listening() })
+	written := awaitWrite(t, reader, 1, partitions)
+	poll.Until(t, "the new watches were polled", func() bool { return reader.Reader.Polled() >= partitions-1 })
+	for began := time.Now(); time.Since(began) < 2*time.Second; { // so that the topic's hints are no longer urgent
+		enginetest.AppendBatch(t, first, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1))
 	}
-	if got := written(); !slices.Equal(got, []int32{200}) {
-		t.Fatalf("the read has records of %v, want partition 200", got)
+	enginetest.AppendBatch(t, first, enginetest.At("t", 1), enginetest.KafkaBatch(t, 1))
+	if err := first.Close(t.Context()); err != nil {
+		t.Fatal(err)
 	}
-	poll.Until(t, "the poll has ended", func() bool { return b.Reader.Polled() > before })
-	if got := b.Reader.Polled() - before; got != 1 {
-		t.Errorf("%d partitions were polled, want 1", got)
+	if got := written(); !slices.Equal(got, []int32{1}) {
+		t.Fatalf("after the writer has stopped, the read has records of %v, want partition 1", got)
+	}
+
+	written, before := awaitWrite(t, reader, 2, partitions), reader.Reader.Polled()
+	if err := reader.Drain(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "the last broker takes itself for alone", func() bool { return !last.Reader.Listening() && reader.Reader.Polled() > before })
+	enginetest.AppendBatch(t, last, enginetest.At("t", 2), enginetest.KafkaBatch(t, 1))
+	if got := written(); !slices.Equal(got, []int32{2}) {
+		t.Errorf("while its broker drains, the read has records of %v, want partition 2", got)
 	}
 }
 
@@ -102,7 +135,10 @@ func TestAWriteWhoseHintIsLostIsFoundByThePoll(t *testing.T) {
 	poll.Until(t, "the new watches were polled", func() bool { return b.Reader.Polled() >= 220 })
 	link.Delay(t, "queen_written_")
 	enginetest.AppendBatch(t, a, enginetest.At("t", 200), enginetest.KafkaBatch(t, 1))
-	b.Offsets(t.Context(), []queen.OffsetQuery{{Partition: enginetest.At("t", 200), Timestamp: queen.AtEnd, CurrentEpoch: -1}}) // updates the cached log end first
+	// The lookup updates the cached log end before the poll does.
+	if _, err := b.Offsets(t.Context(), []queen.OffsetQuery{{Partition: enginetest.At("t", 200), Timestamp: queen.AtEnd, CurrentEpoch: -1}}); err != nil {
+		t.Fatal(err)
+	}
 	if got := written(); !slices.Equal(got, []int32{200}) {
 		t.Errorf("the read has records of %v, want partition 200", got)
 	}

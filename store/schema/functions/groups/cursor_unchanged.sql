@@ -6,8 +6,8 @@
 --     are below p_settled_from, and no transaction has a pending offset for it.
 --   - It was written in the last hour. Releases up to 0.5.0 expire offsets by committed_at alone.
 --
--- The function sets no search_path, so that PostgreSQL inlines it into the calling statement. The first half
--- of each OR then runs only once for a commit.
+-- The function sets no search_path, so that PostgreSQL inlines it into the calling statement. In offsets_commit, the
+-- first half of each OR then runs only once.
 --
 -- Locks: none. Indexes: cursors_pkey, transaction_offsets_group, queues_deleted, log_partitions_pkey, queues_pkey.
 CREATE FUNCTION cursor_unchanged(

@@ -3,7 +3,7 @@
 -- the arrays.
 --
 -- For each transaction, it returns the markers, separated by commas, or null. Each has these fields, separated by spaces:
--- topic id, partition, offset, log start, creation time in Unix microseconds, and open_from and last_abort of log_txns or -1.
+-- topic id, queue, partition, offset, log start, creation time in Unix microseconds, and open_from and last_abort of log_txns or -1.
 -- Building JSON objects instead would add a sixth to the cost of txn_end.
 --
 -- Locks: none. The caller has locked the partitions in an earlier statement, because an append may set a first offset
@@ -63,7 +63,7 @@ BEGIN
             INSERT INTO log_aborts (partition_id, marker_offset, producer_id, first_offset, stable_after)
             SELECT m.partition_id, m.at, p_producer[i], m.first_offset, COALESCE(m.open_from, m.at + 1) FROM markers m WHERE m.last_abort = m.at
         )
-        SELECT i, string_agg(concat_ws(' ', m.topic_id, m.partition_id, m.at, m.start_offset, (extract(epoch FROM m.created_at) * 1000000)::bigint,
+        SELECT i, string_agg(concat_ws(' ', m.topic_id, m.queue_id, m.partition_id, m.at, m.start_offset, (extract(epoch FROM m.created_at) * 1000000)::bigint,
                                        COALESCE(m.open_from, -1), COALESCE(m.last_abort, -1)), ',')
           FROM markers m GROUP BY i
     LOOP
