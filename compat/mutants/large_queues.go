@@ -35,6 +35,8 @@ func init() {
 	add("a lease of many partitions ignores the batch size", consume, "TestOneCallLeasesMany", "queen/internal/share/many.go",
 		"left.Records-own.Records", "left.Records")
 	add("no hint is sent", consume, "TestWaitingFetchLearns", "queen/internal/hints/hints.go", "range payloads {", "range payloads[:0] {")
+	add("a slow commit expects no batches", "./queen/internal/blackbox/write", "TestASlowCommitExpects", "queen/internal/writer/send.go", "w.expectRefill(f, took, callBytes)", "")
+	add("an idle share fetch reads all states", consume, "TestIdleShareFetch", "queen/internal/share/fetch.go", "maxAge > pollEvery &&", "false &&")
 	add("a stopping broker drops its hints", consume, "TestWritesAreHintedAroundAShutdown", "queen/internal/hints/hints.go", "stopping = true", "return")
 	add("a draining broker relies on hints", consume, "TestWritesAreHintedAroundAShutdown", "queen/internal/reader/poller.go", " && !rd.brokers.Draining()", "")
 	add("an uncached marker sends no hint", "./queen/internal/blackbox/write", "TestAMarkerIsHinted", "queen/invalidate.go", "e.hints.Written(queue, partition)", "")

@@ -53,7 +53,7 @@ func (rd *Reader) Run(ctx context.Context) {
 			was.alone = rd.brokers.Alone()
 			pause = rd.cfg.pollPause(pause, found, was.alone, took)
 			if rd.requests.listening.Load() && !rd.brokers.Draining() {
-				pause = max(pause, min(time.Duration(polled)*pausePerPartition, rd.cfg.WatchFor/4))
+				pause = max(pause, rd.IdlePause(polled))
 			}
 			next = time.Now().Add(pause)
 		}
@@ -100,8 +100,11 @@ const (
 	pollShareAlone  = 200 // when no other broker is known
 )
 
-// pausePerPartition spaces the polls of all partitions while hints arrive.
-const pausePerPartition = 10 * time.Millisecond
+// IdlePause returns the time between two polls of partitions whose writes are found without them.
+func (rd *Reader) IdlePause(partitions int) time.Duration {
+	const pausePerPartition = 10 * time.Millisecond
+	return min(time.Duration(partitions)*pausePerPartition, rd.cfg.WatchFor/4)
+}
 
 // pollPause returns the pause before the next poll. It is PollMin after a write was found
 // and doubles up to PollMax otherwise. A single broker uses PollMax. An expensive poll

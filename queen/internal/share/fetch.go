@@ -1,6 +1,7 @@
 package share
 
 import (
+	"slices"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -138,10 +139,25 @@ func (f *fetch) acquireOrWait(ctx context.Context) error {
 	}
 }
 
+// refresh rereads the stale states. A fetch that waits on many partitions rereads those without work less often,
+// because the reader reports their writes. Only a replay or a seek at another broker is then noticed later.
+func (f *fetch) refresh(ctx context.Context, since time.Time) error {
+	parts, rd := f.parts, f.svc.cfg.Reader
+	if maxAge := rd.IdlePause(len(parts)); maxAge > pollEvery && f.MaxWait > 0 {
+		epoch := f.svc.db.Incarnation().Epoch
+		parts = slices.DeleteFunc(slices.Clone(parts), func(p *partition) bool {
+			log, s := p.view()
+			finished := s.Unfinished == 0 && s.Due.IsZero() && s.Next == log.Watermarks().Next
+			return finished && rd.Tailed(log) && p.isFresh(time.Time{}, maxAge, epoch)
+		})
+	}
+	return f.svc.refresh(ctx, since, parts...)
+}
+
 // subscribe stores the group's start offsets in the topics where it has none. That is the case if no coordinator has
 // assigned the topic yet, or if the group was deleted there.
 func (f *fetch) subscribe(ctx context.Context, since time.Time) error {
-	if err := f.svc.refresh(ctx, since, f.parts...); err != nil {
+	if err := f.refresh(ctx, since); err != nil {
 		return err
 	}
 	var topics []queentype.QueueRef
@@ -158,7 +174,7 @@ func (f *fetch) subscribe(ctx context.Context, since time.Time) error {
 
 // acquire tries each partition once, and reports whether there is something to respond with.
 func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err error) {
-	if err := f.svc.refresh(ctx, since, f.parts...); err != nil {
+	if err := f.refresh(ctx, since); err != nil {
 		return false, err
 	}
 	s := &f.settings

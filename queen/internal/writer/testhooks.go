@@ -93,5 +93,13 @@ func ExpectBatches(p *catalog.Partition, n int, wait time.Duration) {
 	state.gather = gatherRule{expected: n, score: gatherScoreMax, deadline: time.Now().Add(wait)}
 }
 
+// ExpectedBatches returns how many batches the partition expects after its last commit.
+func ExpectedBatches(p *catalog.Partition) int {
+	state := stateOf(p)
+	state.mu.Lock()
+	defer state.mu.Unlock()
+	return state.gather.expected
+}
+
 // Compressing reports whether compressAhead is at work.
 func (w *Writer) Compressing() bool { return len(w.compressors) > 0 }

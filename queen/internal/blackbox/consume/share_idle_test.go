@@ -1,0 +1,44 @@
+package consume_test
+
+import (
+	"testing"
+	"time"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store/storetest"
+)
+
+//tier:gate
+func TestIdleShareFetchOfManyPartitionsRarelyReadsTheirState(t *testing.T) {
+	t.Parallel()
+	const group, partitions = "idle-share-group", 1000
+	link, db := enginetest.OpenThroughProxy(t)
+	e := enginetest.Open(t, db, func(c *queen.Config) { c.WatchFor = time.Hour })
+	other := enginetest.Open(t, storetest.Open(t, db))
+	enginetest.CreateTopic(t, e, "t", partitions)
+	r := queen.ShareFetchRequest{Consumer: queen.ShareConsumer{Group: group, Member: "m"}, MaxRecords: 10, MaxBytes: 1000, MaxWait: 500 * time.Millisecond}
+	for n := range int32(partitions) {
+		r.Partitions = append(r.Partitions, enginetest.At("t", n))
+	}
+	fetch := func() (acquired int) {
+		got, err := e.ShareFetch(t.Context(), r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, p := range got.Partitions {
+			acquired += len(p.Acquired)
+		}
+		return acquired
+	}
+	poll.Until(t, "a fetch makes no call for its group", func() bool {
+		calls := link.Watch(group)
+		return fetch() == 0 && calls() == 0
+	})
+	enginetest.AppendBatch(t, other, enginetest.At("t", 700), enginetest.KafkaBatch(t, 1))
+	r.MaxWait = time.Minute
+	if got := fetch(); got != 1 {
+		t.Errorf("%d ranges were acquired after another broker's write, want 1", got)
+	}
+}
