@@ -1,10 +1,10 @@
 package share
 
 import (
-	"slices"
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"queenmq/queen/internal/model"
