@@ -120,6 +120,9 @@ func (svc *Service) sendBacklog(ctx context.Context) (sent bool) {
 		if err := svc.cfg.DB.SendHint(ctx, sender, ids); err != nil {
 			svc.cfg.Log.Debug("other brokers were not notified of a write, and will find it by polling", "error", err)
 			svc.hintAll.Store(!svc.cfg.Alone())
+			if ids == nil { // the server may deny every notification
+				delay.Sleep(ctx, time.Second)
+			}
 			break
 		}
 	}
