@@ -142,7 +142,7 @@ func (s *Server) launch(ctx context.Context) (*process, error) {
 	}
 	diskguard.PrepareStart(s.pgDir)
 	// Use a file, because a pipe would break if the broker died before the server.
-	out, err := os.OpenFile(s.startLogPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	out, err := os.OpenFile(s.startLogPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("start log: %w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 )
 
@@ -23,5 +24,13 @@ func TestNewPasswordIsNotWrittenThroughALink(t *testing.T) {
 	}
 	if _, err := os.Stat(outside); err == nil {
 		t.Error("the password is in the link's target")
+	}
+}
+
+func TestStartLogIsNotWrittenThroughALink(t *testing.T) {
+	s := &Server{dataDir: t.TempDir(), pgDir: t.TempDir(), bin: binaries{dir: t.TempDir()}}
+	linked := os.Symlink(filepath.Join(t.TempDir(), "outside"), s.startLogPath())
+	if _, err := s.launch(t.Context()); !errors.Is(err, syscall.ELOOP) {
+		t.Errorf("got %v, want a refusal of the link", errors.Join(linked, err))
 	}
 }
