@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"time"
 
 	"queenmq/queen/internal/segment"
 	"queenmq/store"
@@ -36,13 +37,20 @@ func (svc *Compactor) keepInObjects(ctx context.Context, edits []store.Compacted
 	return nil
 }
 
+// unwrittenRetry is how often a pass is repeated while the store's probe fails. The pass may need less space than the probe.
+const unwrittenRetry = 5 * time.Minute
+
 // stillUnwritable returns the store's problem if the partition's last pass failed to write there.
 // Otherwise every round would download the partition again, only to fail at the same point.
 func (svc *Compactor) stillUnwritable(partition int64) error {
-	if _, failed := svc.unwritten.Load(partition); !failed {
+	at, failed := svc.unwritten.Load(partition)
+	if !failed {
 		return nil
 	}
-	err := svc.cfg.Objects.BackgroundProblem()
+	err := svc.cfg.Objects.Problem()
+	if time.Since(at.(time.Time)) >= unwrittenRetry {
+		err = svc.cfg.Objects.BackgroundProblem()
+	}
 	if err == nil {
 		svc.unwritten.Delete(partition)
 	}

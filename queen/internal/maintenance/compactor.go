@@ -47,7 +47,7 @@ type Compactor struct {
 	metrics     *compactorMetrics
 	compactions atomic.Pointer[map[int64]compactedTo] // progress at the last round, by partition
 	resume      atomic.Pointer[map[int64]int]         // see resumeAt
-	unwritten   sync.Map                              // the IDs of the partitions whose last pass could not write an object
+	unwritten   sync.Map                              // by partition ID, the time at which its last pass failed to write an object
 }
 
 // NewCompactor returns a Compactor. It starts no goroutines.
@@ -247,7 +247,7 @@ func (svc *Compactor) rewrite(ctx context.Context, r *store.CompactionRow, c *co
 			return nil
 		}
 		if err := svc.keepInObjects(ctx, edits); err != nil {
-			svc.unwritten.Store(r.Partition, true)
+			svc.unwritten.Store(r.Partition, time.Now())
 			return err
 		}
 		done, err := svc.db.CompactSegments(ctx, r.Partition, edits)

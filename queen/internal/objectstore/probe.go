@@ -3,6 +3,7 @@ package objectstore
 import (
 	"context"
 
+	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/store/objects"
 )
@@ -43,6 +44,9 @@ func (s *Service) Probe(ctx context.Context) error {
 	defer cancel()
 	refs, err := s.writeBy(call, [][]byte{make([]byte, failed.size)}, s.probeTarget)
 	if err != nil {
+		if ctx.Err() == nil && !dbcall.AlreadyLogged(err) {
+			s.updateProblem(func() { s.failed.err = err }) // the cause may have changed
+		}
 		return err
 	}
 	// The records need this space. If the delete fails, the garbage collector repeats it after the delete delay.

@@ -130,3 +130,40 @@ func TestFormerOwnerWritesNoProbe(t *testing.T) {
 	f.Want(errors.Is(f.Objects.Probe(t.Context()), store.ErrStoreNotOwned), true)
 	f.Want(f.files(), "[]")
 }
+
+//tier:gate
+func TestCompactionWaitsForAStoreThatRefusesWrites(t *testing.T) {
+	t.Parallel()
+	f := openTiered(t, false)
+	enginetest.CompactedTopic(t, f.Broker, "q")
+	enginetest.AppendPairs(t, f.Broker, "q", enginetest.KeyValue("a", "old"), enginetest.KeyValue("b", "kept"))
+	enginetest.AppendPairs(t, f.Broker, "q", enginetest.KeyValue("a", "new"))
+	enginetest.CompactNow(t, f.Broker) // spares the last segment
+	f.Age()
+	f.Merge()
+	enginetest.AppendPairs(t, f.Broker, "q", enginetest.KeyValue("c", "last"))
+
+	type compacting struct{} // tells the compactor's writes from the broker's probes
+	ctx := context.WithValue(t.Context(), compacting{}, true)
+	var attempts atomic.Int64
+	f.onPut.Store(new(hook(func(ctx context.Context) error {
+		if ctx.Value(compacting{}) != nil {
+			attempts.Add(1)
+		}
+		return syscall.ENOSPC
+	})))
+	for range 3 {
+		f.Want(f.Compactor.CompactOnce(ctx, enginetest.AnyPartition), syscall.ENOSPC)
+		f.Must(f.Objects.Check(t.Context()))
+	}
+	f.Want(attempts.Load(), 1)
+
+	f.onPut.Store(new(hook(func(context.Context) error { return syscall.EACCES })))
+	f.Want(f.Objects.Probe(t.Context()), syscall.EACCES)
+	f.Want(f.Objects.Problem(), syscall.EACCES)
+
+	f.onPut.Store(nil)
+	f.Must(f.Objects.Probe(t.Context()))
+	enginetest.CompactNow(t, f.Broker)
+	enginetest.WantContents(t, f.Broker, "q", "1 b=kept", "2 a=new", "3 c=last")
+}
