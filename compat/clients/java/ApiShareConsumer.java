@@ -1,6 +1,7 @@
 import java.util.*;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
+import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.*;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.*;
@@ -50,7 +51,7 @@ record ApiShareConsumer(Api api, Admin admin) {
     }
 
     void acknowledge() throws Exception {
-        var tp = api.topic("a", "unreadable", "b");
+        var tp = api.topic("a");
         api.alter(new ConfigResource(ConfigResource.Type.GROUP, tp.topic()), AlterConfigOp.OpType.SET, "share.auto.offset.reset", "earliest", "earliest");
         var c = member(tp);
         Api.equal(c.subscription(), Set.of(tp.topic()));
@@ -59,6 +60,10 @@ record ApiShareConsumer(Api api, Admin admin) {
         c.acknowledge(next(c, "a", 2));
         Api.equal(Api.only(c.commitSync(Api.WAIT).values()), Optional.empty());
         Api.equal(c.acquisitionLockTimeoutMs(), Optional.of(30_000));
+        // These are sent only now, because Apache Kafka may deliver a later record before a released one.
+        try (var p = api.producer("linger.ms", "10000")) {
+            List.of("unreadable", "b").forEach(value -> p.send(new ProducerRecord<>(tp.topic(), value)));
+        }
         Api.fails(RecordDeserializationException.class, () -> next(c, "unreadable", 1));
         c.acknowledge(tp.topic(), 0, 1, AcknowledgeType.REJECT);
         c.acknowledge(next(c, "b", 1));
