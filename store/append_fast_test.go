@@ -73,11 +73,25 @@ func TestFastAppendOfTransactionalIDsEqualsTheGeneralOne(t *testing.T) {
 	m.until(5, []string{"left to an older transaction"}, func() { pick(m.twins, m.step, m.step, m.contend)() })
 	m.wide = true
 	m.exec(`UPDATE queues SET dedup_queue_wide = true`)
+	m.appendWithIDs(m.partitions[:1])
+	m.appendWithIDs(m.partitions)
 	m.until(3, []string{"claimed", "one under queue scope", "several under queue scope", "transactional under queue scope"}, m.step)
 	m.wide = false
 	m.exec(`UPDATE queues SET dedup_queue_wide = false`)
 	m.delayCommits("log_txns")
 	m.until(5, []string{"transactional ids in a race"}, m.raceAppends)
+}
+
+// appendWithIDs sends a segment with ids to each partition in one call. The random steps do not always draw such a call.
+func (m *appendModel) appendWithIDs(partitions []int64) {
+	var segs []store.Segment
+	for _, p := range partitions {
+		s := m.newSegment(p)
+		m.addPart(&s, -1)
+		segs = append(segs, s)
+	}
+	m.append(segs)
+	m.compareTables()
 }
 
 // mixProducers sends segments whose parts belong to both transactions and to no producer.
