@@ -97,7 +97,7 @@ func (s *Service) collect(ctx context.Context, rows []store.ObjectRow, mine func
 		case o.Size < 0:
 			unmeasured, used = append(unmeasured, o.ID), append(used, o.LiveBytes > 0)
 		case o.Foreign: // it stays open, so that the whole delay follows an adoption
-		case (mostlyDead(o) || s.erasureDue(o)) && s.BackgroundProblem() == nil:
+		case (mostlyDead(o) || s.erasureDue(o)) && s.problemWriting(o.LiveBytes) == nil:
 			failed = cmp.Or(failed, s.rewrite(ctx, o.ID))
 		case o.Written > o.LiveBytes && o.DirtyFor < 0:
 			dirty = append(dirty, o.ID)

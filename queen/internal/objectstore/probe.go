@@ -13,12 +13,13 @@ type writeFailure struct {
 	err error
 	// size is that of the largest failed write. A store that is almost full still accepts small ones.
 	size int64
-	// recent also suspends background writes, until the next check. They may be smaller, and some free space.
-	recent bool
+	// recent is the size of the latest failed write, or 0 after the next check. Background writes of that size
+	// or more wait for the check. Smaller ones may still fit, and some of them free space.
+	recent int64
 }
 
 func (s *Service) suspendWrites(err error, size int64) {
-	s.updateProblem(func() { s.failed = writeFailure{err, max(size, s.failed.size), true} })
+	s.updateProblem(func() { s.failed = writeFailure{err, max(size, s.failed.size), size} })
 }
 
 // runProbes has its own goroutine, so that a hung write delays no check.
@@ -39,7 +40,7 @@ func (s *Service) Probe(ctx context.Context) error {
 	if err := s.checkProblem(); err != nil || failed.err == nil {
 		return err
 	}
-	s.Retire() // frees the space that open files have reserved
+	s.targets.drop(func(t *target) bool { return t.file != nil }) // frees the space that open files have reserved
 	call, cancel := objects.WithStallTimeout(ctx, backgroundTimeout)
 	defer cancel()
 	refs, err := s.writeBy(call, [][]byte{make([]byte, failed.size)}, s.probeTarget)

@@ -44,10 +44,10 @@ func (s *Service) rewrite(ctx context.Context, id uuid.UUID) error {
 			pieces, size = append(pieces, data), size+len(data)
 		}
 		refs, err := s.Write(ctx, pieces)
-		if err == nil {
-			_, err = s.db.RelocateSegments(ctx, rows[:len(refs)], refs)
-		}
 		if err != nil {
+			return err
+		}
+		if _, err := s.db.RelocateSegments(ctx, rows[:len(refs)], refs); err != nil {
 			s.Retire()
 			return err
 		}

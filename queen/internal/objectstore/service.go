@@ -17,6 +17,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -153,7 +154,7 @@ func (s *Service) Check(ctx context.Context) error {
 		err = errBrokersWithout
 	}
 	if ctx.Err() == nil && !dbcall.AlreadyLogged(err) {
-		s.updateProblem(func() { s.checked, s.epoch, s.failed.recent = err, epoch, false })
+		s.updateProblem(func() { s.checked, s.epoch, s.failed.recent = err, epoch, 0 })
 	}
 	return err
 }
@@ -181,12 +182,15 @@ func (s *Service) Problem() error {
 	return cmp.Or(err, s.failed.err)
 }
 
-// BackgroundProblem returns why [Service.Write] would refuse to try, or nil.
-func (s *Service) BackgroundProblem() error {
+// BackgroundProblem returns why [Service.Write] would refuse to try a large write, or nil.
+func (s *Service) BackgroundProblem() error { return s.problemWriting(math.MaxInt64) }
+
+// problemWriting returns why [Service.Write] would refuse to try a write of size bytes, or nil.
+func (s *Service) problemWriting(size int64) error {
 	err := s.checkProblem()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err == nil && s.failed.recent {
+	if err == nil && s.failed.recent > 0 && size >= s.failed.recent {
 		return s.failed.err
 	}
 	return err

@@ -22,7 +22,7 @@ const (
 func (s *Service) Write(ctx context.Context, pieces [][]byte) ([]store.Reference, error) {
 	call, cancel := objects.WithStallTimeout(ctx, backgroundTimeout)
 	defer cancel()
-	return s.writeRecords(ctx, call, pieces, s.BackgroundProblem())
+	return s.writeRecords(ctx, call, pieces, s.problemWriting(totalSize(pieces)))
 }
 
 // WriteDirect is Write for a waiting client. It returns nil if the pieces must go to PostgreSQL.
@@ -43,13 +43,16 @@ func (s *Service) writeRecords(ctx, call context.Context, pieces [][]byte, probl
 	}
 	refs, err := s.writeBy(call, pieces, s.nextTarget)
 	if err != nil && ctx.Err() == nil && !dbcall.AlreadyLogged(err) {
-		var size int64
-		for _, p := range pieces {
-			size += int64(len(p))
-		}
-		s.suspendWrites(err, size)
+		s.suspendWrites(err, totalSize(pieces))
 	}
 	return refs, err
+}
+
+func totalSize(pieces [][]byte) (size int64) {
+	for _, p := range pieces {
+		size += int64(len(p))
+	}
+	return size
 }
 
 // writeBy abandons the write when call ends, because a write to a file cannot be canceled.

@@ -96,6 +96,40 @@ func TestAlmostFullBucketFreesSpaceByRewriting(t *testing.T) {
 	f.Want(f.Objects.Problem(), syscall.ENOSPC)
 }
 
+//tier:gate
+func TestRewriteThatDoesNotFitBlocksNoSmallerOne(t *testing.T) {
+	t.Parallel()
+	d := &crampedDirectory{Directory: objects.Directory(t.TempDir())}
+	f := openOn(t, storetest.Isolated(t), string(d.Directory), false, func(c *queen.Config) { c.ObjectStore = &remote{Store: d} })
+	f.push(20_000, "a")
+	f.push(9000, "b") // between the others, in whichever direction the ids run
+	f.push(20_000, "c")
+	f.Objects.Retire()
+	// Each object now looks as if most of its records had been deleted.
+	f.Exec(`UPDATE objects SET busy_until = '2020-01-01', size = 1000000`)
+	d.full.Store(true)
+	f.Want(f.Objects.CollectOnce(t.Context(), enginetest.AnyPartition), syscall.ENOSPC)
+	f.Want(f.Count(`object_references JOIN objects ON id = object_id WHERE size IS NULL`), 1)
+	f.Want(f.ids(), "[a b c]")
+}
+
+//tier:gate
+func TestFailedWritesKeepTheUnusedObjects(t *testing.T) {
+	t.Parallel()
+	f := openTiered(t, false)
+	f.push(10, "a")
+	f.Exec(`UPDATE objects SET busy_until = '2020-01-01', size = 1000000 WHERE id IN (SELECT object_id FROM object_references)`)
+	batch := f.Count("objects")
+	f.onPut.Store(new(hook(func(context.Context) error { return syscall.EACCES })))
+	for range 3 {
+		f.Want(f.Objects.CollectOnce(t.Context(), enginetest.AnyPartition), syscall.EACCES)
+		f.Want(f.Objects.Probe(t.Context()), syscall.EACCES)
+	}
+	if n := f.Count("objects"); n >= 2*batch { // each probe adds one
+		t.Errorf("%d objects are registered, although the first %d were not used up", n, batch)
+	}
+}
+
 // writeOnceStore refuses to replace an object.
 type writeOnceStore struct{ objects.Store }
 
