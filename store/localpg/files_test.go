@@ -34,3 +34,11 @@ func TestStartLogIsNotWrittenThroughALink(t *testing.T) {
 		t.Errorf("got %v, want a refusal of the link", errors.Join(linked, err))
 	}
 }
+
+func TestIncludeLineIsNotWrittenThroughALink(t *testing.T) {
+	dir, outside := t.TempDir(), filepath.Join(t.TempDir(), "outside")
+	linked := errors.Join(os.WriteFile(outside, nil, 0o600), os.Symlink(outside, filepath.Join(dir, "postgresql.conf")))
+	if err := includeSettings(dir); !errors.Is(err, syscall.ELOOP) {
+		t.Errorf("got %v, want a refusal of the link", errors.Join(linked, err))
+	}
+}

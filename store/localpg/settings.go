@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 const (
@@ -109,7 +110,10 @@ func includeSettings(pgDir string) (err error) {
 	if strings.Contains(string(text), line) {
 		return nil
 	}
-	conf, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0)
+	conf, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY|syscall.O_NOFOLLOW, 0) // the broker may be root
+	if errors.Is(err, syscall.ELOOP) {
+		return fmt.Errorf("%w; Queen does not write through a link, so add the line %s yourself", err, strings.TrimSpace(line))
+	}
 	if err != nil {
 		return err
 	}
