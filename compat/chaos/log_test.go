@@ -68,7 +68,7 @@ func (s *scenario) checkLog(w *Workload, h *History) (all error) {
 		all = errors.Join(all, fmt.Errorf("the run shows little: %v", counts))
 	}
 	all = errors.Join(all, violations(Check(h, logs)))
-	if all != nil {
+	if all != nil || s.Failed() { // it also shows which client was late to resume
 		var history bytes.Buffer
 		_, _ = h.WriteTo(&history) // a buffer does not fail
 		s.save("history.jsonl", history.Bytes())
