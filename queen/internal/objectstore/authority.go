@@ -40,7 +40,7 @@ func (s *Service) renew(ctx context.Context) error {
 	refused := errors.Is(err, store.ErrAuthorityNotRecorded) && ctx.Err() == nil
 	refusedBefore := s.renewalRefused.Swap(refused)
 	if refused && !refusedBefore {
-		s.suspendWrites(err, renewalProbeBytes)
+		s.suspendWrites(call, err, renewalProbeBytes)
 	}
 	return err
 }

@@ -14,12 +14,18 @@ type writeFailure struct {
 	// size is that of the largest failed write. A store that is almost full still accepts small ones.
 	size int64
 	// recent is the size of the latest failed write, or 0 after the next check. Background writes of that size
-	// or more wait for the check. Smaller ones may still fit, and some of them free space.
+	// or more wait for the check. Smaller ones may still fit, and some of them free space. After a timeout it
+	// is 1, because each further attempt could take as long.
 	recent int64
 }
 
-func (s *Service) suspendWrites(err error, size int64) {
-	s.updateProblem(func() { s.failed = writeFailure{err, max(size, s.failed.size), size} })
+// suspendWrites records that a write failed under the context call.
+func (s *Service) suspendWrites(call context.Context, err error, size int64) {
+	recent := size
+	if call.Err() != nil {
+		recent = 1
+	}
+	s.updateProblem(func() { s.failed = writeFailure{err, max(size, s.failed.size), recent} })
 }
 
 // runProbes has its own goroutine, so that a hung write delays no check.

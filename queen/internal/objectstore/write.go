@@ -43,7 +43,7 @@ func (s *Service) writeRecords(ctx, call context.Context, pieces [][]byte, probl
 	}
 	refs, err := s.writeBy(call, pieces, s.nextTarget)
 	if err != nil && ctx.Err() == nil && !dbcall.AlreadyLogged(err) {
-		s.suspendWrites(err, totalSize(pieces))
+		s.suspendWrites(call, err, totalSize(pieces))
 	}
 	return refs, err
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
@@ -102,7 +103,7 @@ func TestRewriteThatDoesNotFitBlocksNoSmallerOne(t *testing.T) {
 	d := &crampedDirectory{Directory: objects.Directory(t.TempDir())}
 	f := openOn(t, storetest.Isolated(t), string(d.Directory), false, func(c *queen.Config) { c.ObjectStore = &remote{Store: d} })
 	f.push(20_000, "a")
-	f.push(9000, "b") // between the others, in whichever direction the ids run
+	f.push(9000, "b") // swept after a larger object
 	f.push(20_000, "c")
 	f.Objects.Retire()
 	// Each object now looks as if most of its records had been deleted.
@@ -111,6 +112,25 @@ func TestRewriteThatDoesNotFitBlocksNoSmallerOne(t *testing.T) {
 	f.Want(f.Objects.CollectOnce(t.Context(), enginetest.AnyPartition), syscall.ENOSPC)
 	f.Want(f.Count(`object_references JOIN objects ON id = object_id WHERE size IS NULL`), 1)
 	f.Want(f.ids(), "[a b c]")
+}
+
+//tier:gate
+func TestWriteThatTimesOutSuspendsSmallerOnes(t *testing.T) {
+	t.Parallel()
+	f := openTiered(t, false)
+	for range 5 { // a periodic check or probe may come between the two writes
+		f.Must(f.Objects.Probe(t.Context()))
+		f.onPut.Store(new(hook(func(ctx context.Context) error {
+			<-ctx.Done()
+			return ctx.Err()
+		})))
+		f.Want(f.Objects.WriteDirect(t.Context(), [][]byte{make([]byte, 1000)}, time.Now().Add(100*time.Millisecond)), "[]")
+		f.onPut.Store(nil)
+		if _, err := f.Objects.Write(t.Context(), [][]byte{{1}}); errors.Is(err, context.DeadlineExceeded) {
+			return
+		}
+	}
+	t.Error("a smaller write was tried right after a timeout")
 }
 
 //tier:gate
