@@ -41,4 +41,7 @@ func TestIncludeLineIsNotWrittenThroughALink(t *testing.T) {
 	if err := includeSettings(dir); !errors.Is(err, syscall.ELOOP) {
 		t.Errorf("got %v, want a refusal of the link", errors.Join(linked, err))
 	}
+	if err := errors.Join(os.WriteFile(outside, []byte("include_if_exists = 'queen.conf' # for Queen"), 0o600), includeSettings(dir)); err != nil {
+		t.Errorf("after the user has added the line: %v", err)
+	}
 }

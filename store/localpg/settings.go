@@ -106,18 +106,18 @@ func includeSettings(pgDir string) (err error) {
 	if err != nil {
 		return err
 	}
-	line := "include_if_exists = '" + confFile + "'\n"
+	line := "include_if_exists = '" + confFile + "'"
 	if strings.Contains(string(text), line) {
 		return nil
 	}
 	conf, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY|syscall.O_NOFOLLOW, 0) // the broker may be root
 	if errors.Is(err, syscall.ELOOP) {
-		return fmt.Errorf("%w; Queen does not write through a link, so add the line %s yourself", err, strings.TrimSpace(line))
+		return fmt.Errorf("%w; Queen does not write through a link, so add the line %s yourself", err, line)
 	}
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(conf, "\n# queen's settings; your own go into %s.\n%s", localConfFile, line)
+	_, err = fmt.Fprintf(conf, "\n# queen's settings; your own go into %s.\n%s\n", localConfFile, line)
 	return errors.Join(err, conf.Sync(), conf.Close())
 }
 
