@@ -1,7 +1,6 @@
 package chaos
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -67,11 +66,5 @@ func (s *scenario) checkLog(w *Workload, h *History) (all error) {
 	if counts := h.Counts(); counts[Stored] < 200 || counts[Duplicate] == 0 || counts[Unknown] == 0 {
 		all = errors.Join(all, fmt.Errorf("the run shows little: %v", counts))
 	}
-	all = errors.Join(all, violations(Check(h, logs)))
-	if all != nil || s.Failed() { // it also shows which client was late to resume
-		var history bytes.Buffer
-		_, _ = h.WriteTo(&history) // a buffer does not fail
-		s.save("history.jsonl", history.Bytes())
-	}
-	return all
+	return errors.Join(all, violations(Check(h, logs)))
 }

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -105,6 +106,9 @@ func (s *scenario) close() {
 		for _, n := range s.site.Nodes {
 			s.save(n.Name+".log", []byte(n.Log()))
 		}
+		var history bytes.Buffer
+		_, _ = s.history.WriteTo(&history) // a buffer does not fail
+		s.save("history.jsonl", history.Bytes())
 	}
 }
 
