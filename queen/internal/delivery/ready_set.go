@@ -28,6 +28,7 @@ type (
 type ReadySet struct {
 	started chan struct{} // capacity 1; wakes Run when a set is added
 
+	scanSetsMax int // immutable
 	scanPageMax int // immutable
 
 	count   atomic.Int64 // len(sets), readable without the lock
@@ -53,7 +54,7 @@ type popSet struct {
 // NewReadySet returns an empty ReadySet.
 func NewReadySet() *ReadySet {
 	return &ReadySet{
-		started: make(chan struct{}, 1), scanPageMax: scanPageMax,
+		started: make(chan struct{}, 1), scanSetsMax: scanSetsMax, scanPageMax: scanPageMax,
 		scheduler: schedule.New(func(p *catalog.Partition) (id, queue int64) { return p.ID, p.Queue.ID }),
 		sets:      map[popKey]*popSet{}, byTarget: map[target]map[*popSet]struct{}{},
 	}

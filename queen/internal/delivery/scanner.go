@@ -90,7 +90,7 @@ func (rs *ReadySet) due(now time.Time, every time.Duration, catalogVersion int64
 		}
 	}
 	slices.SortFunc(due, func(a, b *popSet) int { return a.scans.pagedAt.Compare(b.scans.pagedAt) })
-	return due[:min(len(due), scanSetsMax)]
+	return due[:min(len(due), rs.scanSetsMax)]
 }
 
 // Scanning returns the groups that have recently popped from a queue without naming a partition.

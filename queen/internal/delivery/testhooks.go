@@ -82,6 +82,9 @@ func (rs *ReadySet) SetScanPageMax(n int)                { rs.scanPageMax = n }
 func (rs *ReadySet) Lock()                               { rs.mu.Lock() }
 func (rs *ReadySet) Unlock()                             { rs.mu.Unlock() }
 
+// DisableBackgroundScans leaves all scans to the pops. Call it before the first pop.
+func (rs *ReadySet) DisableBackgroundScans() { rs.scanSetsMax = 0 }
+
 // SetNextChecks sets when the pops by label next check their subscriptions.
 func (rs *ReadySet) SetNextChecks(at time.Time) {
 	rs.mu.Lock()

@@ -341,6 +341,7 @@ func TestDeletingAGroupFromOneQueueKeepsItsStartInOthers(t *testing.T) {
 func TestBusyPopsByLabelCheckTheirOtherQueuesOnlyAtIntervals(t *testing.T) {
 	p := openPair(t)
 	r := queen.PopRequest{Namespace: "n", Group: "g", Batch: 1, AutoAck: true}
+	p.a.ReadySet.DisableBackgroundScans() // they check the subscriptions too
 	p.configure(p.a, queen.OptionsPatch{Namespace: new("n")})
 	p.push(p.a, "p", "1", "2", "3", "4")
 	p.a.Want(idsOf(popAll(t, p.a.Broker, r)), "1")
