@@ -19,7 +19,7 @@ type writeFailure struct {
 	recent int64
 }
 
-// suspendWrites records that a write failed under the context call.
+// suspendWrites records a failed write. call is the context that limited its time.
 func (s *Service) suspendWrites(call context.Context, err error, size int64) {
 	recent := size
 	if call.Err() != nil {
