@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -41,13 +42,18 @@ func (q topic) race(whileBlocked func(), calls ...func() error) []error {
 
 // awaitBlocked waits until that many calls of the broker wait for a lock. A shared commit or append does
 // not count: it soon gives way to calls of their own, which join the end of the lock's queue.
+//
+// Two reads must find the same statements, because pg_stat_activity can combine the text of one statement
+// with the wait of the next.
 func (q topic) awaitBlocked(pool *pgxpool.Pool, calls int) {
+	var blocked []string
 	poll.Until(q.t, "a call to block", func() bool {
-		var n int
-		wantErr(q.t, pool.QueryRow(q.t.Context(), `SELECT count(*) FROM pg_stat_activity WHERE application_name = 'queen/' || $1 AND wait_event_type = 'Lock'
-			AND query !~ 'txn_ends|append_fast'`,
-			q.e.DB.Config().Application).Scan(&n), nil)
-		return n >= calls
+		before := blocked
+		blocked = nil
+		wantErr(q.t, pool.QueryRow(q.t.Context(), `SELECT ARRAY(SELECT pid || ' ' || query_start FROM pg_stat_activity
+			WHERE application_name = 'queen/' || $1 AND wait_event_type = 'Lock' AND query !~ 'txn_ends|append_fast' ORDER BY 1)`,
+			q.e.DB.Config().Application).Scan(&blocked), nil)
+		return len(blocked) >= calls && slices.Equal(blocked, before)
 	})
 }
 
