@@ -2,6 +2,7 @@ package objectstore
 
 import (
 	"context"
+	"errors"
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
@@ -22,7 +23,7 @@ type writeFailure struct {
 // suspendWrites records a failed write. call is the context that limited its time.
 func (s *Service) suspendWrites(call context.Context, err error, size int64) {
 	recent := size
-	if call.Err() != nil {
+	if call.Err() != nil || errors.Is(err, context.DeadlineExceeded) { // a store may have a shorter timeout of its own
 		recent = 1
 	}
 	s.updateProblem(func() { s.failed = writeFailure{err, max(size, s.failed.size), recent} })

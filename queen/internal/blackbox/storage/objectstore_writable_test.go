@@ -117,20 +117,28 @@ func TestRewriteThatDoesNotFitBlocksNoSmallerOne(t *testing.T) {
 //tier:gate
 func TestWriteThatTimesOutSuspendsSmallerOnes(t *testing.T) {
 	t.Parallel()
-	f := openTiered(t, false)
-	for range 5 { // a periodic check or probe may come between the two writes
-		f.Must(f.Objects.Probe(t.Context()))
-		f.onPut.Store(new(hook(func(ctx context.Context) error {
+	for name, put := range map[string]hook{
+		"the deadline passes": func(ctx context.Context) error {
 			<-ctx.Done()
 			return ctx.Err()
-		})))
-		f.Want(f.Objects.WriteDirect(t.Context(), [][]byte{make([]byte, 1000)}, time.Now().Add(100*time.Millisecond)), "[]")
-		f.onPut.Store(nil)
-		if _, err := f.Objects.Write(t.Context(), [][]byte{{1}}); errors.Is(err, context.DeadlineExceeded) {
-			return
-		}
+		},
+		"the store gives up first, as S3 does": func(context.Context) error { return objects.ErrStalled },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := openTiered(t, false)
+			for range 5 { // a periodic check or probe may come between the two writes
+				f.Must(f.Objects.Probe(t.Context()))
+				f.onPut.Store(&put)
+				f.Want(f.Objects.WriteDirect(t.Context(), [][]byte{make([]byte, 1000)}, time.Now().Add(time.Second)), "[]")
+				f.onPut.Store(nil)
+				if _, err := f.Objects.Write(t.Context(), [][]byte{{1}}); errors.Is(err, context.DeadlineExceeded) {
+					return
+				}
+			}
+			t.Error("a smaller write was tried right after a timeout")
+		})
 	}
-	t.Error("a smaller write was tried right after a timeout")
 }
 
 //tier:gate
