@@ -53,6 +53,7 @@ func newScenario(t *testing.T, p plan, seed uint64) *scenario {
 	s.input, s.stopInput = context.WithCancel(s.ctx)
 	s.setLoad(lightLoad)
 	s.events = eventLog(t)
+	t.Cleanup(s.saveHistory)
 	return s
 }
 
@@ -106,6 +107,12 @@ func (s *scenario) close() {
 		for _, n := range s.site.Nodes {
 			s.save(n.Name+".log", []byte(n.Log()))
 		}
+	}
+}
+
+// saveHistory keeps the history of a failed run.
+func (s *scenario) saveHistory() {
+	if s.Failed() {
 		var history bytes.Buffer
 		_, _ = s.history.WriteTo(&history) // a buffer does not fail
 		s.save("history.jsonl", history.Bytes())
