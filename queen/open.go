@@ -45,13 +45,13 @@ func Open(ctx context.Context, cfg Config) (*Engine, error) {
 	}
 	e := &Engine{db: cfg.DB, log: cfg.Log, stopping: make(chan struct{})}
 	e.ctx, e.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
-	e.health = healthwatch.New(cfg.Log, cfg.Registry)
+	if err := e.openObjectStore(ctx, cfg); err != nil {
+		return nil, err
+	}
+	e.health = healthwatch.New(cfg.Log, cfg.Registry) // after the wait for the store, because the heartbeat is due from here on
 	e.retrier = &dbcall.Retrier{
 		DB: cfg.DB, Log: cfg.Log, Health: e.health,
 		WriteTimeout: cfg.WriteTimeout, CallTimeout: cfg.CallTimeout, Backoff: cfg.backoff(),
-	}
-	if err := e.openObjectStore(ctx, cfg); err != nil {
-		return nil, err
 	}
 	err := e.buildCaches(cfg)
 	if err != nil {
