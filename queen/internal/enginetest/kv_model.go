@@ -123,15 +123,25 @@ func DrawOp(t *rapid.T, ns string, m *KVModel) queen.KVOp {
 	}
 	if o.Op == queen.KVCheck || (o.Op == queen.KVPut || o.Op == queen.KVDelete) && rapid.Bool().Draw(t, "conditional") {
 		v := int64(0)
-		if row, live := m.Live(o.Key); live && rapid.IntRange(0, 3).Draw(t, "right version") > 0 {
+		row, live := m.Live(o.Key)
+		if live && rapid.IntRange(0, 3).Draw(t, "right version") > 0 {
 			v = row.Version
 		}
 		if v < 0 || rapid.IntRange(0, 5).Draw(t, "wrong version") == 0 {
-			v = 1
+			v = wrongVersion(row)
 		}
 		o.Expect = &v
 	}
 	return o
+}
+
+// wrongVersion returns a version that the key does not have, and that no write can give it.
+// The model does not know which version an earlier write of the same call will get.
+func wrongVersion(row KVModelRow) int64 {
+	if row.Version > 1 {
+		return row.Version - 1 // a key's versions only rise
+	}
+	return 1 << 53 // the engine's versions stay below this
 }
 
 // CheckKeys compares the engine with the model through get, getMany and paged listing.
