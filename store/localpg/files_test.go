@@ -45,3 +45,22 @@ func TestIncludeLineIsNotWrittenThroughALink(t *testing.T) {
 		t.Errorf("after the user has added the line: %v", err)
 	}
 }
+
+func TestIncludeLineIsAddedUnlessPostgreSQLWouldReadIt(t *testing.T) {
+	for text, wantAdded := range map[string]bool{
+		"#include_if_exists = 'queen.conf'\n":                true,
+		"port = 5432 # include_if_exists = 'queen.conf'\n":   true,
+		"include_if_exists = 'queen.conf.old'\n":             true,
+		"port = 5432\r\ninclude_if_exists='queen.conf'\r\n":  false,
+		"port = 5432\n\tinclude_if_exists 'queen.conf' # ok": false,
+		"INCLUDE = 'queen.conf'\n":                           false,
+	} {
+		path := filepath.Join(t.TempDir(), "postgresql.conf")
+		if err := errors.Join(os.WriteFile(path, []byte(text), 0o600), includeSettings(filepath.Dir(path))); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := os.ReadFile(path); err != nil || (string(got) != text) != wantAdded {
+			t.Errorf("%q became %q, %v; want the line added: %v", text, got, err, wantAdded)
+		}
+	}
+}

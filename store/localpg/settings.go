@@ -98,6 +98,9 @@ func writeSettings(pgDir string, as *account, tuned, extra map[string]string) er
 	return replaceFile(filepath.Join(pgDir, confFile), as, b.String())
 }
 
+// includePattern matches a line that includes queen.conf, and no comment.
+var includePattern = regexp.MustCompile(`(?m)^[ \t]*(?i:include|include_if_exists)[ \t=]*'` + regexp.QuoteMeta(confFile) + `'`)
+
 // includeSettings makes postgresql.conf include queen.conf, unless it already does. After
 // pg_upgrade, the cluster has a new postgresql.conf without that line.
 func includeSettings(pgDir string) (err error) {
@@ -106,10 +109,10 @@ func includeSettings(pgDir string) (err error) {
 	if err != nil {
 		return err
 	}
-	line := "include_if_exists = '" + confFile + "'"
-	if strings.Contains(string(text), line) {
+	if includePattern.Match(text) {
 		return nil
 	}
+	line := "include_if_exists = '" + confFile + "'"
 	conf, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY|syscall.O_NOFOLLOW, 0) // the broker may be root
 	if errors.Is(err, syscall.ELOOP) {
 		return fmt.Errorf("%w; Queen does not write through a link, so add the line %s yourself", err, line)
