@@ -64,4 +64,6 @@ func TestEveryInterfaceShowsWhatStopsDeletion(t *testing.T) {
 	awaitPage("/metrics", "\nqueen_object_store_authority 1", func() {})
 	command("storage prune --yes", "deleted objects: 1")
 	b.end(t, syscall.SIGTERM)
+
+	command("storage status", "held objects: 0 (0 B), until brokers have seen") // after a restart of PostgreSQL
 }

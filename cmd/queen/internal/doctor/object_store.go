@@ -28,7 +28,7 @@ func checkObjectStore(ctx context.Context, f *facts, r *report) {
 		err = sampleObjects(ctx, configured)
 	}
 	if err == nil && configured != nil && f.db.SchemaErr == nil {
-		probeWrites(ctx, configured, r)
+		probeWrites(ctx, configured, f.db.ObjectDeletion.Authority, r)
 	}
 	deletion := f.db.ObjectDeletion
 	obstacle, fix := deletion.Obstacle()

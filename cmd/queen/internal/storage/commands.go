@@ -98,8 +98,14 @@ func (c *statusCommand) Run(env *command.Env) error {
 		}
 		_, err = fmt.Fprintf(env.Stdout, "store: %s\nowner: %s\nobjects in use: %s\nobjects reserved or awaiting deletion: %d\nunknown objects: %s\n",
 			terminal.Escape(s.objects.String()), owner, &used, unused, &unknown)
-		if cause, fix := deletion.Obstacle(); cause != "" && err == nil {
-			_, err = fmt.Fprintf(env.Stdout, "held objects: %s, because %s; %s\n", &total{deletion.HeldObjects, deletion.HeldBytes}, terminal.Escape(cause), fix)
+		held := &total{deletion.HeldObjects, deletion.HeldBytes}
+		switch cause, fix := deletion.Obstacle(); {
+		case err != nil:
+		case cause != "":
+			_, err = fmt.Fprintf(env.Stdout, "held objects: %s, because %s; %s\n", held, terminal.Escape(cause), fix)
+		case s.owned && !deletion.Authority:
+			_, err = fmt.Fprintf(env.Stdout, "held objects: %s, until brokers have seen that no other copy of the database uses the store; "+
+				"that takes a minute, and the store must accept writes\n", held)
 		}
 		return err
 	})
