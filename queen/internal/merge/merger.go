@@ -60,7 +60,7 @@ func New(cfg Config) *Merger {
 
 // Run works on the partitions that mine accepts until ctx ends.
 func (m *Merger) Run(ctx context.Context, mine func(partition int64) bool) {
-	failed := dbcall.ErrorLogger(m.cfg.Log, "segment merging")
+	failed := dbcall.ErrorLogger(m.cfg.Log, "merging or offloading segments")
 	for delay.Sleep(ctx, m.cfg.Every); ctx.Err() == nil; delay.Sleep(ctx, m.cfg.Every) {
 		if err := m.MergeOnce(ctx, mine); err != nil && ctx.Err() == nil {
 			failed(err)
