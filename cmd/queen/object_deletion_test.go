@@ -66,4 +66,14 @@ func TestEveryInterfaceShowsWhatStopsDeletion(t *testing.T) {
 	b.end(t, syscall.SIGTERM)
 
 	command("storage status", "held objects: 0 (0 B), until brokers have seen") // after a restart of PostgreSQL
+
+	// Waiting does not help while another copy uses the store.
+	records, _ = filepath.Glob(root + "/objects/queen-lineage-*")
+	for _, record := range records {
+		must(os.WriteFile(record, foreign, 0o644))
+	}
+	_, out, _ := runQueen("storage", "status", "--data-dir", root+"/data", storeFlag)
+	if !strings.Contains(out, "owner: another copy") || strings.Contains(out, "takes a minute") {
+		t.Errorf("queen storage status must name the other copy, and promise no end of the wait:\n%s", out)
+	}
 }

@@ -103,7 +103,7 @@ func (c *statusCommand) Run(env *command.Env) error {
 		case err != nil:
 		case cause != "":
 			_, err = fmt.Fprintf(env.Stdout, "held objects: %s, because %s; %s\n", held, terminal.Escape(cause), fix)
-		case s.owned && !deletion.Authority:
+		case s.owned && seen.IsZero() && !deletion.Authority:
 			_, err = fmt.Fprintf(env.Stdout, "held objects: %s, until brokers have seen that no other copy of the database uses the store; "+
 				"that takes a minute, and the store must accept writes\n", held)
 		}
