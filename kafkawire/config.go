@@ -64,7 +64,7 @@ type Config struct {
 	// and slow readers are disconnected. Default: 128 MiB.
 	ReplyBytesMax int64
 	// PipelineMax limits the queued requests of one connection. Reading pauses at the limit.
-	// Default: 64.
+	// Only small Produce requests go beyond 64. Default: 1,024.
 	PipelineMax int
 	// FetchBytesMax limits the records in one Fetch response, even if the client allows
 	// more. The first batch is always returned whole. Default: 32 MiB.
@@ -72,7 +72,7 @@ type Config struct {
 	// FetchWaitMax limits how long a Fetch may wait. Default: 5 min.
 	FetchWaitMax time.Duration
 	// ProduceTimeout applies to a Produce without a usable timeout, and to OffsetCommit and
-	// OffsetFetch. Default: 30 s.
+	// OffsetFetch. A Produce with acks=0 waits ten times as long. Default: 30 s.
 	ProduceTimeout time.Duration
 	// SessionsMax limits the fetch sessions. At the limit, the least recently used idle
 	// session is evicted, or the client gets no session. Default: 1,000.
@@ -137,7 +137,7 @@ func (c Config) withDefaults() Config {
 	def(&c.FrameBytesMax, 8<<20)
 	def(&c.ElementsMax, 100_000)
 	def(&c.FetchPartitionsMax, 200_000)
-	def(&c.PipelineMax, 64)
+	def(&c.PipelineMax, 1024)
 	def(&c.FetchBytesMax, 32<<20)
 	def(&c.SessionsMax, 1_000)
 	def(&c.SessionPartitionsMax, 250_000)

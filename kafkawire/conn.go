@@ -68,6 +68,8 @@ type queuedRequest struct {
 	// wait is set once a Produce has started. If it is nil, the write loop runs the handler
 	// after writing the previous response.
 	wait awaitResponse
+	// serial is set while conn.serial counts the request.
+	serial bool
 	// readAhead is this request's part of conn.readAhead.
 	readAhead int64
 }
@@ -113,7 +115,7 @@ type conn struct {
 	produced bool // owned by the read loop; see awaitFirstProduce
 
 	// serial counts the requests that a Produce must not overtake: all unfinished requests
-	// except Produce requests that have started.
+	// except Produce requests that have started, and a producer's Metadata requests.
 	serial atomic.Int64
 	// readAhead is the memory reserved by queued requests that have not started. Reading
 	// pauses above readAheadBytesMax, until dequeued signals a decrease.
@@ -121,10 +123,16 @@ type conn struct {
 	dequeued  chan struct{}
 	// open counts unfinished requests. A connection with open requests is not idle.
 	open atomic.Int64
+	// receiving is set from the first byte of a frame until open counts it.
+	receiving atomic.Bool
+	// halt is for the batches without a producer id; see produce_order.go.
+	halt atomic.Pointer[haltFlags]
 
 	out []byte // owned by the write loop
 
 	// Owned by the write loop:
+	taken          []*queuedRequest // from the head of queue; see startProduces
+	commits        commitRun
 	lastTxn        lastTxn
 	fetched        bool // see fetchThrottle
 	shareSessions  sharesession.Set
@@ -181,16 +189,23 @@ func (c *conn) serve() {
 		defer close(c.queue)
 		readErr = c.readLoop()
 		c.cancel(readErr)
+		if !errors.Is(context.Cause(c.ctx), queen.ErrClosing) {
+			c.haltAfterDisconnect()
+		}
 	})
 	writeErr := c.writeLoop()
 	c.cancel(writeErr)
 	close(c.done)
+	if errors.Is(context.Cause(c.ctx), errHalted) {
+		reading.Wait()
+		c.linger()
+	}
 	_ = c.nc.Close()
 	reading.Wait()
 	// Requests read before a disconnect must still take effect. A producer with acks=0 may
 	// close the connection right after its last batch.
 	disconnected := errors.Is(context.Cause(c.ctx), errDisconnected)
-	for r := range c.queue {
+	for r := c.dequeue(); r != nil; r = c.dequeue() {
 		switch {
 		case r.wait != nil:
 		case r.req.api.survivesDisconnect:
@@ -241,6 +256,15 @@ func (c *conn) handle(req *request) (resp kmsg.Response, err error) {
 	if req.api.survivesDisconnect {
 		ctx = c.srv.ctx
 	}
+	if commit, ok := req.body.(*kmsg.OffsetCommitRequest); ok {
+		return c.serveOffsetCommit(ctx, req, commit)
+	}
+	c.commits = commitRun{}
+	return c.dispatch(ctx, req)
+}
+
+// dispatch runs a request here, or at its group's coordinator.
+func (c *conn) dispatch(ctx context.Context, req *request) (kmsg.Response, error) {
 	if resp, ok := c.forward(ctx, req); ok {
 		return resp, nil
 	}

@@ -19,9 +19,14 @@ import (
 // reads no responses could use up the shared request memory.
 const readAheadBytesMax = 4 << 10
 
+// pipelineShare is how many requests every connection may queue. Only small Produce requests go on to
+// Config.PipelineMax, while memory is plentiful. librdkafka sends up to 200 a second, however slow commits are, and
+// those that share no commit would fall ever further behind.
+const pipelineShare = 64
+
 func (c *conn) readLoop() error {
-	for {
-		for c.readAhead.Load() > readAheadBytesMax {
+	for deepPipeline := false; ; {
+		for c.readAhead.Load() > readAheadBytesMax || len(c.queue) >= pipelineShare && !deepPipeline {
 			select {
 			case <-c.dequeued:
 			case <-c.done:
@@ -35,14 +40,20 @@ func (c *conn) readLoop() error {
 			return err
 		}
 		c.open.Add(1)
+		c.receiving.Store(false)
 		r := &queuedRequest{req: req}
-		if req.api.start != nil && c.serial.Load() == 0 {
+		roomy := func() bool { return req.size <= readBufferBytes && c.srv.requestMemory.plentiful() }
+		switch {
+		case req.api.start != nil && c.serial.Load() == 0:
 			r.wait = c.start(req)
-		} else {
+		case req.api.key == kmsg.Metadata.Int16() && c.produced && roomy():
+			// Producers send it between their batches. To wait for it, the next batch would miss a commit or two.
+		default:
 			c.serial.Add(1)
-			r.readAhead = req.memory.bytes()
+			r.serial, r.readAhead = true, req.memory.bytes()
 			c.readAhead.Add(r.readAhead)
 		}
+		deepPipeline = len(c.queue) >= pipelineShare-1 && !r.serial && roomy()
 		select {
 		case c.queue <- r:
 		case <-c.done:
@@ -64,6 +75,7 @@ func (c *conn) readRequest() (*request, error) {
 	if err := c.awaitFrame(); err != nil {
 		return nil, err
 	}
+	c.receiving.Store(true)
 	c.awaitThrottle()
 	// From its first byte on, a frame has a deadline.
 	if err := c.readDeadline(cfg.FrameTimeout); err != nil {

@@ -54,12 +54,12 @@ func TestProduceOverlapsProduce(t *testing.T) {
 		for range 3 {
 			c.send(req)
 		}
-		meta := at(kmsg.NewPtrMetadataRequest(), 9)
+		meta := at(kmsg.NewPtrApiVersionsRequest(), 0)
 		c.send(meta)
 		c.send(req)
 		synctest.Wait()
 		if n := len(d.fake.held); n != 3 {
-			t.Fatalf("%d appends are in flight, want the 3 before the Metadata", n)
+			t.Fatalf("%d appends are in flight, want the 3 before the other request", n)
 		}
 		slices.Reverse(d.fake.held)
 		d.fake.release()
@@ -71,7 +71,7 @@ func TestProduceOverlapsProduce(t *testing.T) {
 		c.receive(meta, 4)
 		synctest.Wait()
 		if n := len(d.fake.held); n != 1 {
-			t.Fatalf("%d appends are in flight, want the one after the Metadata", n)
+			t.Fatalf("%d appends are in flight, want the one after the other request", n)
 		}
 		d.fake.release()
 		c.receive(req, 5)

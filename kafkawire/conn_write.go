@@ -13,7 +13,8 @@ import (
 )
 
 func (c *conn) writeLoop() error {
-	for r := range c.queue {
+	for r := c.dequeue(); r != nil; r = c.dequeue() {
+		c.startProduces(r)
 		c.readAhead.Add(-r.readAhead)
 		select {
 		case c.dequeued <- struct{}{}:
@@ -24,6 +25,34 @@ func (c *conn) writeLoop() error {
 		}
 	}
 	return context.Cause(c.ctx)
+}
+
+// dequeue waits for the next request. It returns nil after the last one.
+func (c *conn) dequeue() (r *queuedRequest) {
+	if len(c.taken) == 0 {
+		return <-c.queue
+	}
+	r, c.taken[0], c.taken = c.taken[0], nil, c.taken[1:]
+	return r
+}
+
+// startProduces starts a Produce that had to wait for another kind of request, and those right behind it. If each
+// waited for the commit of the previous one, the read loop could not start any until a backlog had drained.
+func (c *conn) startProduces(r *queuedRequest) {
+	for r != nil && r.wait == nil && r.req.api.start != nil {
+		r.wait = c.start(r.req)
+		c.readAhead.Add(-r.readAhead)
+		r.serial, r.readAhead = false, 0
+		c.serial.Add(-1)
+		select {
+		case r = <-c.queue:
+		default:
+			return
+		}
+		if r != nil {
+			c.taken = append(c.taken, r)
+		}
+	}
 }
 
 // respond waits for a response, writes it and releases the request.
@@ -88,14 +117,10 @@ func (c *conn) reserveResponse(r *request, n int64) error {
 	return err
 }
 
-// finish returns the response to r. It runs the handler unless the read loop has started it.
+// finish returns the response to r. It runs the handler unless that has started.
 func (c *conn) finish(r *queuedRequest) (kmsg.Response, error) {
 	switch {
 	case r.wait != nil:
-		return r.wait()
-	case r.req.api.start != nil:
-		r.wait = c.start(r.req)
-		c.serial.Add(-1) // the next Produce may overlap this one
 		return r.wait()
 	case c.ctx.Err() != nil && !r.req.api.survivesDisconnect: // the connection is closing
 		return nil, context.Cause(c.ctx)
@@ -105,7 +130,7 @@ func (c *conn) finish(r *queuedRequest) (kmsg.Response, error) {
 
 // release frees a request after its response was written or abandoned.
 func (c *conn) release(r *queuedRequest) {
-	if r.wait == nil {
+	if r.serial {
 		c.serial.Add(-1)
 	}
 	if r.req.cancelWait != nil {

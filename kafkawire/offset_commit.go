@@ -22,6 +22,9 @@ import (
 func (c *conn) offsetCommit(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.OffsetCommitRequest)
 	fence, groupCode := c.checkCoordinatorAllowEmpty(r, access.Read, req.Group)
+	if c.srv.inOutage(groupCode, req.Group) {
+		groupCode = errcode.CoordinatorLoading // KafkaJS would take NOT_COORDINATOR for a rebalance
+	}
 	if groupCode == errcode.None {
 		groupCode = c.srv.groups.ValidateCommit(req.Group, fence, req.MemberID, text(req.InstanceID), req.Generation, req.Version,
 			func(image *consumergroup.TopicImage) []consumergroup.TopicPartition {

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -70,8 +71,13 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 			}
 			p.rejected = append(p.rejected, err)
 			if err == nil {
+				at := partitionRef(t.Topic, t.TopicID, part.Partition)
+				var halt *atomic.Bool
+				if req.Acks != 0 && !hasProducerID(part.Records) {
+					halt = c.halts().of(at)
+				}
 				items = append(items, queen.AppendItem{
-					Partition: partitionRef(t.Topic, t.TopicID, part.Partition),
+					Partition: at,
 					Batch:     part.Records,
 
 					TransactionalID: transactionalID,
@@ -81,6 +87,7 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 					ClientSoftware:  text(c.software.Load()),
 
 					DeadlockAtCommit: c.deadlockAtCommit(),
+					Halt:             halt,
 				})
 			}
 		}
@@ -88,7 +95,9 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 	}
 
 	timeout := c.srv.cfg.ProduceTimeout
-	if req.TimeoutMillis > 0 {
+	if req.Acks == 0 { // no client waits or retries, so giving up would only lose the batch
+		timeout *= 10
+	} else if req.TimeoutMillis > 0 {
 		timeout = max(time.Second, time.Duration(req.TimeoutMillis)*time.Millisecond)
 	}
 	p.ctx, r.cancelWait = context.WithTimeoutCause(ctx, timeout, queen.ErrTimedOut)
@@ -97,7 +106,7 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 			return func() (kmsg.Response, error) { return nil, err }
 		}
 		p.appends = c.srv.engine.Append(p.ctx, items)
-		r.appends = p.appends
+		p.items, r.appends = items, p.appends
 	}
 	return p.wait
 }
@@ -121,14 +130,15 @@ type pendingProduce struct {
 	canAbort bool // the producer understands TRANSACTION_ABORTABLE
 
 	resp     *kmsg.ProduceResponse
-	rejected []error          // one per partition; nil where an append was started
-	appends  []*queen.Pending // one per nil entry of rejected
+	rejected []error            // one per partition; nil where an append was started
+	appends  []*queen.Pending   // one per nil entry of rejected
+	items    []queen.AppendItem // one per append
 }
 
 // wait waits for the appends and completes the response, in request order.
 func (p *pendingProduce) wait() (kmsg.Response, error) {
 	var firstErr error
-	rejected, appends := p.rejected, p.appends
+	rejected, appends, items, halted := p.rejected, p.appends, p.items, false
 	for i := range p.resp.Topics {
 		t := &p.resp.Topics[i]
 		for j := range t.Partitions {
@@ -144,7 +154,13 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 						part.LogAppendTime = done.LogAppendTime.UnixMilli()
 					}
 				}
-				appends = appends[1:]
+				if halt := items[0].Halt; halt != nil && err != nil {
+					if errors.Is(err, queen.ErrTimedOut) {
+						halt.Store(true)
+					}
+					halted = halted || halt.Load()
+				}
+				appends, items = appends[1:], items[1:]
 			}
 			if err != nil {
 				part.ErrorCode, part.ErrorMessage = abortable(produceCode(p.c.logUnexpected(p.req, err)), p.canAbort), p.req.partitionMessage(err)
@@ -160,6 +176,9 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 	}
 	if p.acks == 0 {
 		return nil, firstErr
+	}
+	if halted {
+		p.c.resumeOrClose()
 	}
 	return p.resp, nil
 }

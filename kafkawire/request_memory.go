@@ -83,6 +83,11 @@ func (r *requestMemory) tryAcquire(s *reservation, pool int, n int64) bool {
 	return true
 }
 
+// plentiful reports whether small frames use less than a quarter of their pool.
+func (r *requestMemory) plentiful() bool {
+	return r.pools[poolDecode].Held() < r.pools[poolDecode].Size()/4
+}
+
 // park shrinks s to at most n bytes, and moves it to poolWaiting if that has space.
 func (r *requestMemory) park(s *reservation, n int64) {
 	var parked reservation

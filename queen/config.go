@@ -34,7 +34,7 @@ type Config struct {
 	BundleBytesMax      int           // bytes in one SQL call; default 1 MiB
 	SegmentBytesMax     int           // bytes in one segment, unless a single batch is larger; default 1 MiB
 	PendingBytesMax     int           // accepted, uncommitted bytes before writers wait; default 128 MiB
-	WriteTimeout        time.Duration // from accepting a write to its outcome; default 10 s
+	WriteTimeout        time.Duration // from accepting a write to its outcome; default until its context's deadline, and at least 10 s
 	CallTimeout         time.Duration // for one SQL call; default 8 s
 	RetryMin, RetryMax  time.Duration // backoff between attempts; defaults 5 ms and 500 ms
 

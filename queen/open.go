@@ -39,6 +39,7 @@ import (
 // Open registers this broker and starts the engine. The database must be
 // migrated. ctx limits only the time to open.
 func Open(ctx context.Context, cfg Config) (*Engine, error) {
+	followsRequests := cfg.WriteTimeout == 0
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -51,7 +52,7 @@ func Open(ctx context.Context, cfg Config) (*Engine, error) {
 	e.health = healthwatch.New(cfg.Log, cfg.Registry) // after the wait for the store, because the heartbeat is due from here on
 	e.retrier = &dbcall.Retrier{
 		DB: cfg.DB, Log: cfg.Log, Health: e.health,
-		WriteTimeout: cfg.WriteTimeout, CallTimeout: cfg.CallTimeout, Backoff: cfg.backoff(),
+		WriteTimeout: cfg.WriteTimeout, CallTimeout: cfg.CallTimeout, FollowsRequests: followsRequests, Backoff: cfg.backoff(),
 	}
 	err := e.buildCaches(cfg)
 	if err != nil {
@@ -110,12 +111,11 @@ func (e *Engine) buildLog(cfg Config) {
 	e.writer = writer.New(writer.Config{
 		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, LogCache: e.logCache,
 		Waiters: e.waiters, DedupCache: e.dedupCache, OnWrite: e.written,
-		Objects: e.objects, Tailed: e.reader.Tailed, Health: e.health, Keys: keycheck.Of(e),
+		Objects: e.objects, Tailed: e.reader.Tailed, Health: e.health, Retrier: e.retrier, Keys: keycheck.Of(e),
 		BundleBytesMax: cfg.BundleBytesMax, BundlePartitionsMax: cfg.BundlePartitionsMax,
-		CallTimeout: cfg.CallTimeout, DecompressedBytesMax: cfg.DecompressedBytesMax, Flushers: cfg.Flushers,
+		DecompressedBytesMax: cfg.DecompressedBytesMax, Flushers: cfg.Flushers,
 		PendingBytesMax: cfg.PendingBytesMax, ProbeAloneOffsets: cfg.ProbeAloneOffsets, Registry: cfg.Registry,
-		Backoff: cfg.backoff(), SegmentBytesMax: cfg.SegmentBytesMax, UnpackMax: cfg.UnpackMax,
-		WriteTimeout: cfg.WriteTimeout,
+		SegmentBytesMax: cfg.SegmentBytesMax, UnpackMax: cfg.UnpackMax,
 	})
 }
 
@@ -161,7 +161,7 @@ func (e *Engine) buildServices(cfg Config) {
 	e.transactions = httptxn.New(httptxn.Config{
 		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog,
 		Writer: e.writer, Delivery: e.delivery, Scheduler: e.scheduler,
-		CallTimeout: cfg.CallTimeout, Registry: cfg.Registry, WriteTimeout: cfg.WriteTimeout,
+		CallTimeout: cfg.CallTimeout, Registry: cfg.Registry,
 	})
 	e.kafkaTxns = kafkatxn.New(kafkatxn.Config{
 		DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Catalog: e.catalog, Writer: e.writer, Offsets: e.groupOffsets,

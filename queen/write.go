@@ -31,7 +31,7 @@ func CompletedPending(res Appended, err error) *Pending { return writer.Complete
 
 // Append starts the appends in order and returns one Pending per item. It does not wait
 // for the commit, but blocks while the memory budget is exhausted, until ctx ends. While the
-// database confirms no commits, batches without a producer id fail at once with ErrUnavailable.
+// database is slow or away, the batches wait in order; see Config.WriteTimeout and AppendItem.Halt.
 func (e *Engine) Append(ctx context.Context, items []AppendItem) []*Pending {
 	return e.writer.Append(ctx, items)
 }

@@ -22,18 +22,19 @@ func (s *Site) Faults(longest time.Duration) []Fault {
 	last := func(ctx context.Context, r *rand.Rand) {
 		wait(ctx, r, longest/20+time.Duration(r.Int64N(int64(longest))))
 	}
+	untilDropped := func(ctx context.Context, _ *rand.Rand) {
+		select {
+		case <-ctx.Done():
+		case <-time.After(6 * time.Second):
+		}
+	}
 	return []Fault{
 		{"kill -9 a broker", s.kill},
 		{"kill -9 all brokers", s.killAll},
 		{"SIGTERM to a broker", s.terminate},
 		{"SIGSTOP a broker", func(ctx context.Context, r *rand.Rand) error { return s.freeze(ctx, r, last) }},
 		{"SIGSTOP a broker until it is dropped", func(ctx context.Context, r *rand.Rand) error {
-			return s.freeze(ctx, r, func(ctx context.Context, _ *rand.Rand) {
-				select {
-				case <-ctx.Done():
-				case <-time.After(6 * time.Second):
-				}
-			})
+			return s.freeze(ctx, r, untilDropped)
 		}},
 		{"SIGSTOP a backend", func(ctx context.Context, r *rand.Rand) error {
 			pids := s.backends(ctx, r, 1)
@@ -43,6 +44,17 @@ func (s *Site) Faults(longest time.Duration) []Fault {
 			last(ctx, r)
 			for _, pid := range pids {
 				_ = syscall.Kill(pid, syscall.SIGCONT) // another fault may have killed the server
+			}
+			return nil
+		}},
+		{"SIGSTOP all backends until the heartbeats expire", func(ctx context.Context, r *rand.Rand) error {
+			pids := s.backends(ctx, r, 1000)
+			for _, pid := range pids {
+				_ = syscall.Kill(pid, syscall.SIGSTOP) // it may have exited
+			}
+			untilDropped(ctx, r)
+			for _, pid := range pids {
+				_ = syscall.Kill(pid, syscall.SIGCONT)
 			}
 			return nil
 		}},

@@ -41,7 +41,8 @@ type pair struct {
 
 	delay     atomic.Int64 // of each message from the faulty broker to PostgreSQL
 	refused   atomic.Bool
-	dropsSync atomic.Bool // the next call that contains "silent" arrives without its Sync, and its connection stays open
+	onCall    atomic.Pointer[func(string)] // gets each of those messages before it is passed on
+	dropsSync atomic.Bool                  // the next call that contains "silent" arrives without its Sync, and its connection stays open
 }
 
 func openPair(t *testing.T, faultyArgs, healthyArgs []string) *pair {
@@ -54,6 +55,9 @@ func openPair(t *testing.T, faultyArgs, healthyArgs []string) *pair {
 		go func() { proxy.Copy(client, server, nil); close(ended) }()
 		proxy.Copy(server, client, func(data []byte) bool {
 			<-time.After(time.Duration(p.delay.Load()))
+			if onCall := p.onCall.Load(); onCall != nil {
+				(*onCall)(string(data))
+			}
 			if strings.Contains(string(data), "silent") && p.dropsSync.CompareAndSwap(true, false) {
 				_, _ = server.Write(data[:len(data)-len("S\x00\x00\x00\x04")])
 				select {
@@ -128,9 +132,7 @@ func TestAResumedBrokerRunsNoRequestFromBeforeItWasDropped(t *testing.T) {
 	}
 	produce := p.producerAt(p.healthy)
 	p.must(produce("created"))
-	const body = `{"items":[{"queue":"t","payload":"paid"}]}`
-	push := fmt.Appendf(nil, "POST /api/v1/push HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
-	requests := map[string][]byte{p.faulty.HTTP: push, p.faulty.Kafka: produceFrame("t", "paid")}
+	requests := map[string][]byte{p.faulty.HTTP: pushRequest("paid"), p.faulty.Kafka: produceFrame("t", "paid")}
 
 	// Each request is on a connection that the broker has accepted, on one that it has not, and on one that is slow.
 	unread, slow := map[net.Conn][]byte{}, map[net.Conn][]byte{}
@@ -162,13 +164,13 @@ func TestAResumedBrokerRunsNoRequestFromBeforeItWasDropped(t *testing.T) {
 	_, _ = c.Write(produceFrame("t", "delivered"))
 	_, err := io.ReadFull(c, make([]byte, 4))
 	p.must(err)
-	var got []string
-	for _, r := range harness.ReadAll(p.ctx, t, p.healthy, "t", 4) {
-		got = append(got, string(r.Value))
-	}
-	if strings.Join(got, " ") != "created paid shipped delivered" {
-		t.Errorf("the log has %q", got)
-	}
+	p.wantLog("created paid shipped delivered")
+}
+
+// pushRequest encodes an HTTP request that pushes a text to the queue t.
+func pushRequest(value string) []byte {
+	body := `{"items":[{"queue":"t","payload":"` + value + `"}]}`
+	return fmt.Appendf(nil, "POST /api/v1/push HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
 }
 
 // produceFrame encodes a Produce request with one record.

@@ -1,6 +1,7 @@
 package queentype
 
 import (
+	"sync/atomic"
 	"time"
 
 	"queenmq/queen/internal/private"
@@ -31,6 +32,11 @@ type AppendItem struct {
 	// DeadlockAtCommit reports ErrIDDeadlock at the transaction's commit instead of here. The loser's batches
 	// succeed without their held records, and it can only abort.
 	DeadlockAtCommit bool
+	// Halt keeps the order of a client that has several batches without a producer id in flight, and retries those that
+	// fail. Give its batches for a partition the same flag. The engine sets it when one of them fails with a retriable error, and the caller
+	// may set it too. From then on, those that were not sent to the database yet fail with ErrUnavailable. So does a batch
+	// that could not be sent shortly before the deadline of its context.
+	Halt *atomic.Bool
 }
 
 // Appended is the result of an AppendItem.

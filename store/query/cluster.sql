@@ -17,6 +17,15 @@ UPDATE brokers SET heartbeat_at = clock_timestamp(), beats = beats + 1 WHERE id 
 RETURNING beats, current_setting('fsync') = 'on' AND current_setting('full_page_writes') = 'on', pg_backend_pid(),
           EXISTS (SELECT FROM epoch_marker WHERE one)
 
+-- name: broker_extend
+-- Moves the heartbeat of a broker to the present, without waiting for the disk or the standby. A broker calls it right after
+-- a heartbeat that was slow to commit, and so is old already. A crash may lose the change, but also ends the writes that
+-- were sent under it. Locks: its row of brokers. Index: brokers_pkey.
+-- Engine: poll on the heartbeat pool, to extend the heartbeat.
+UPDATE brokers SET heartbeat_at = clock_timestamp()
+ WHERE id = @id AND instance = @instance AND set_config('synchronous_commit', 'off', true) = 'off'
+RETURNING id
+
 -- name: broker_list
 -- The brokers with a heartbeat in the last $1 milliseconds, by id. One far ahead
 -- comes from a clock that was set back since. A heartbeat that was copied with the

@@ -80,9 +80,9 @@ SELECT * FROM result WHERE (SELECT set_config('synchronous_commit', 'local', tru
 SELECT 'placeholder for the write' WHERE statement_timestamp() < $1::timestamptz OR refuse_late_write($1)
 
 -- name: database_clock
--- The server's time. Takes no locks.
+-- The server's time, and the count of broker registrations. Takes no locks.
 -- Engine: read on the heartbeat pool, to read the database's clock.
-SELECT clock_timestamp()
+SELECT clock_timestamp() AS now, registrations FROM cluster
 
 -- name: stuck_sessions_end
 -- Ends the sessions that hold row locks in this schema while they wait for a frozen or unreachable broker, and

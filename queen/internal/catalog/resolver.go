@@ -45,6 +45,9 @@ func (c *Catalog) WriteResolver(n int, ref func(int) queentype.QueueRef) *Resolv
 	return &Resolver{c: c, n: n, ref: ref, synced: true}
 }
 
+// Reset forgets the failed lookups, so that they are made again.
+func (r *Resolver) Reset() { r.prefetched, r.absent, r.reloaded = false, nil, nil }
+
 // Partition resolves a partition by number.
 func (r *Resolver) Partition(ctx context.Context, ref queentype.PartitionRef) (*Partition, error) {
 	if !r.synced {

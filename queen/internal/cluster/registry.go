@@ -29,9 +29,10 @@ type Registry struct {
 	log         *slog.Logger
 	health      *healthwatch.Watch
 
-	stale     chan struct{}                 // capacity 1; asks Run for an early round
-	nextRound atomic.Pointer[chan struct{}] // closed after the round that Run begins next
-	serial    atomic.Int64                  // the last Fence.Serial assigned
+	stale       chan struct{}                      // capacity 1; asks Run for an early round
+	nextRound   atomic.Pointer[chan struct{}]      // closed after the round that Run begins next
+	cancelRound atomic.Pointer[context.CancelFunc] // of the round that Run began last
+	serial      atomic.Int64                       // the last Fence.Serial assigned
 
 	mu          sync.RWMutex
 	self        int32
@@ -43,10 +44,11 @@ type Registry struct {
 
 	peerKeys map[string]time.Time // by fingerprint: when its broker was last listed; guarded by mu
 
-	refreshMu   sync.Mutex // serializes Round and Resign, and guards the fields below
-	epoch       int32      // the database epoch of the last heartbeat
-	sampled     time.Time  // when the newest sample of the round trip was added
-	reconnected time.Time  // the first heartbeat after the last outage
+	refreshMu     sync.Mutex // serializes Round and Resign, and guards the fields below
+	epoch         int32      // the database epoch of the last heartbeat
+	sampled       time.Time  // when the newest sample of the round trip was added
+	reconnected   time.Time  // the first heartbeat after the last outage
+	registrations int64      // the cluster's count, as last read
 }
 
 // Config holds the dependencies and settings of a Registry.
@@ -145,6 +147,7 @@ func (b *Registry) Drain(ctx context.Context) error {
 	b.resigned, b.draining = true, true
 	b.mu.Unlock()
 	b.health.Observe(func(f *health.Facts) { f.Stopping = true })
+	defer b.hurry()()
 	return dbcall.Wrap("hand over consumer groups", b.Round(ctx))
 }
 
@@ -154,6 +157,7 @@ func (b *Registry) Resign(ctx context.Context) error {
 	b.resigned, b.draining = true, false
 	b.mu.Unlock()
 	defer b.health.Observe(func(f *health.Facts) { f.Stopping, f.Resigned = true, true })
+	defer b.hurry()()
 	b.refreshMu.Lock()
 	defer b.refreshMu.Unlock()
 	err := b.db.Unregister(ctx, b.selfID(), b.cfg.Instance)

@@ -2,8 +2,12 @@ package cluster
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"slices"
 	"time"
+
+	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/health"
@@ -14,11 +18,27 @@ import (
 const (
 	// heartbeatInterval is the time between heartbeats. A broker that misses five is considered dead.
 	heartbeatInterval = time.Second
-	// roundTimeout leaves time for a second attempt on another connection before the heartbeat expires.
-	roundTimeout = 3 * time.Second
+	// stepTimeout limits a step of a round. It leaves time for a second attempt on another connection before the
+	// heartbeat expires.
+	stepTimeout = 3 * time.Second
 )
 
-var databaseClock = store.Query[struct{}, time.Time]("database_clock")
+// reading is the result of the statement database_clock.
+type reading struct {
+	Now           time.Time
+	Registrations int64
+}
+
+// identity has the arguments of the statement broker_extend.
+type identity struct {
+	ID       int32
+	Instance uuid.UUID
+}
+
+var (
+	databaseClock   = store.Query[struct{}, reading]("database_clock")
+	extendHeartbeat = store.Query[identity, int32]("broker_extend")
+)
 
 // Run sends heartbeats and rebalances slots until ctx is done.
 func (b *Registry) Run(ctx context.Context) {
@@ -26,27 +46,33 @@ func (b *Registry) Run(ctx context.Context) {
 	defer t.Stop()
 	defer func() { close(*b.nextRound.Load()) }()
 	logError := dbcall.ErrorLogger(b.log, "heartbeat")
-	for timeout := roundTimeout; ; {
+	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-t.C:
 		case <-b.stale:
 		}
-		began := time.Now()
 		done := b.nextRound.Swap(new(make(chan struct{})))
-		call, cancel := context.WithTimeout(ctx, timeout)
-		err := b.Round(call)
+		call, cancel := context.WithCancel(ctx)
+		b.cancelRound.Store(&cancel)
+		err := b.round(call, stepTimeout)
 		cancel()
 		close(*done)
-		timeout = roundTimeout
-		if time.Since(began) > roundTimeout/2 {
-			timeout = store.BrokerDeadAfter // writes need a heartbeat, and commits may only be slow
-		}
 		if err != nil && ctx.Err() == nil {
 			logError(err)
 		}
 	}
+}
+
+// hurry keeps a round that waits for a commit from delaying the shutdown. The caller calls stop once it holds refreshMu,
+// or later.
+func (b *Registry) hurry() (stop func() bool) {
+	return time.AfterFunc(stepTimeout, func() {
+		if cancel := b.cancelRound.Load(); cancel != nil {
+			(*cancel)()
+		}
+	}).Stop
 }
 
 // SlotsChanged makes Run read the slots now. Until it has, the groups of a slot with a new epoch
@@ -71,57 +97,71 @@ func (b *Registry) Refresh(ctx context.Context) {
 // Round sends a heartbeat, reloads the membership and rebalances the slots. Slots owned
 // after a successful heartbeat stay owned for store.BrokerDeadAfter.
 func (b *Registry) Round(ctx context.Context) error {
+	return b.round(ctx, math.MaxInt64)
+}
+
+// round is Round with a timeout for each step. A step that commits gets longer while commits are slow or unconfirmed,
+// because no write is sent until one has succeeded.
+func (b *Registry) round(ctx context.Context, timeout time.Duration) error {
 	b.refreshMu.Lock()
 	defer b.refreshMu.Unlock()
 	b.mu.RLock()
 	resigned, draining := b.resigned, b.draining
 	b.mu.RUnlock()
+	commitTimeout := max(timeout, 3*b.health.Now().HeartbeatAge)
 	if draining { // in every round, because a heartbeat from before Drain may arrive late
-		if err := b.db.ExpireHeartbeat(ctx, b.selfID(), b.cfg.Instance); err != nil {
+		expire := func(ctx context.Context) error { return b.db.ExpireHeartbeat(ctx, b.selfID(), b.cfg.Instance) }
+		if err := within(ctx, commitTimeout, expire); err != nil {
 			return err
 		}
 	} else if resigned {
 		return nil
 	}
-	if err := b.renew(ctx); err != nil {
+	if err := b.renew(ctx, timeout, commitTimeout); err != nil {
 		b.health.Failed(err)
 		return err
 	}
-	return b.rebalance(ctx)
+	return within(ctx, commitTimeout, b.rebalance)
+}
+
+func within(ctx context.Context, timeout time.Duration, step func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return step(ctx)
 }
 
 // renew sends a heartbeat and reloads the membership. The caller holds refreshMu.
-func (b *Registry) renew(ctx context.Context) error {
-	if err := b.db.SyncVersions(ctx); err != nil {
+func (b *Registry) renew(ctx context.Context, timeout, commitTimeout time.Duration) error {
+	if err := within(ctx, timeout, b.db.SyncVersions); err != nil {
 		return err
 	}
-	began := time.Now()
-	clock, err := databaseClock(ctx, b.db, struct{}{})
+	began, clock, err := b.readClock(ctx, timeout)
 	if err != nil {
 		return err
 	}
-	roundTrip := time.Since(began)
-	b.health.Observe(func(f *health.Facts) {
-		if began.Sub(b.sampled) >= heartbeatInterval*9/10 { // extra rounds must not shorten the period of the samples
-			b.sampled = began
-			copy(f.RoundTrips[1:], f.RoundTrips[:])
-		}
-		f.RoundTrips[0] = roundTrip
-	})
-	if b.health.Now().StayOut {
-		return healthwatch.ErrNoHeartbeat
-	}
-	if err := b.heartbeat(ctx); err != nil {
+	if err := within(ctx, commitTimeout, b.heartbeat); err != nil {
 		return err
 	}
-	b.health.Committed(began, clock[0])
-	if epoch := b.db.Incarnation().Epoch; epoch != b.epoch || b.health.Now().State == health.Unavailable {
+	commitTime := time.Since(began)
+	slow := commitTime >= health.SlowCommit
+	if epoch := b.db.Incarnation().Epoch; epoch != b.epoch || b.health.Now().State == health.Unavailable || commitTime >= stepTimeout {
 		if b.epoch != 0 {
 			b.reconnected = time.Now()
 		}
 		b.epoch = epoch
 	}
-	if err := b.loadMembership(ctx); err != nil {
+	if slow && !b.isResigned() {
+		// Without this, a heartbeat would reach twice the commit time in age, and expire at a commit time of 2.5 s.
+		began, clock, err = b.readClock(ctx, timeout)
+		if err == nil {
+			err = within(ctx, timeout, b.extend)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	b.health.Committed(began, clock)
+	if err := within(ctx, timeout, b.loadMembership); err != nil {
 		return err
 	}
 	var others []int32
@@ -133,8 +173,48 @@ func (b *Registry) renew(ctx context.Context) error {
 		}
 	}
 	b.mu.Unlock()
-	b.health.Renewed(others)
+	b.health.Renewed(commitTime, others)
 	return nil
+}
+
+// readClock precedes each heartbeat. It returns the local time before its query, and the database's time. It fails if
+// the broker must stay out of the cluster. The caller holds refreshMu.
+func (b *Registry) readClock(ctx context.Context, timeout time.Duration) (began, clock time.Time, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	began = time.Now()
+	rows, err := databaseClock(ctx, b.db, struct{}{})
+	if err != nil {
+		return began, clock, err
+	}
+	if len(rows) == 0 {
+		return began, clock, fmt.Errorf("%w: the table cluster is empty", store.ErrSchemaDamaged)
+	}
+	roundTrip := time.Since(began)
+	b.health.Observe(func(f *health.Facts) {
+		if began.Sub(b.sampled) >= heartbeatInterval*9/10 { // extra rounds must not shorten the period of the samples
+			b.sampled = began
+			copy(f.RoundTrips[1:], f.RoundTrips[:])
+		}
+		f.RoundTrips[0] = roundTrip
+		if b.registrations != 0 && b.registrations != rows[0].Registrations {
+			f.Joined = began
+		}
+	})
+	b.registrations = rows[0].Registrations
+	if b.health.Now().StayOut {
+		err = healthwatch.ErrNoHeartbeat
+	}
+	return began, rows[0].Now, err
+}
+
+// extend makes the heartbeat that has just committed count from now.
+func (b *Registry) extend(ctx context.Context) error {
+	ids, err := extendHeartbeat(ctx, b.db, identity{b.selfID(), b.cfg.Instance})
+	if err == nil && len(ids) == 0 {
+		return healthwatch.ErrNoHeartbeat // the next round takes another id
+	}
+	return err
 }
 
 // withReconnecting adds to live the brokers that still respond, but have yet to reconnect after an outage.

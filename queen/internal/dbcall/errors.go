@@ -15,11 +15,16 @@ func AlreadyLogged(err error) bool {
 	return errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrOutcomeUnknown) || errors.Is(err, store.ErrStorageFull)
 }
 
+// IsAway reports whether a call failed because the database is unreachable or did not respond in time.
+func IsAway(err error) bool {
+	return errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrOutcomeUnknown)
+}
+
 // SharedError returns the error of a call that several requests shared, if it applies to each of
 // them. It returns nil if the call was rolled back for a reason that one request may have caused.
 // Each request must then be made alone.
 func SharedError(err error) error {
-	if errors.Is(err, store.ErrOutcomeUnknown) || errors.Is(err, store.ErrUnavailable) {
+	if IsAway(err) {
 		return err
 	}
 	return nil

@@ -14,26 +14,60 @@ import (
 	"queenmq/store"
 )
 
-// Retrier retries idempotent store calls with exponential backoff. Only UntilAvailable
-// needs Health.
+// Retrier retries idempotent store calls with exponential backoff. UntilAvailable needs Health.
 type Retrier struct {
 	DB     *store.DB
 	Log    *slog.Logger
 	Health *healthwatch.Watch
 	// WriteTimeout limits how long a call is retried, and CallTimeout each attempt.
 	WriteTimeout, CallTimeout time.Duration
-	Backoff                   delay.Backoff
+	// FollowsRequests lets a request with a later deadline be retried for longer than WriteTimeout.
+	FollowsRequests bool
+	Backoff         delay.Backoff
+}
+
+// Deadline returns the time until which the write of a request that arrives now is retried.
+func (r *Retrier) Deadline(request context.Context) time.Time {
+	own := time.Now().Add(r.WriteTimeout)
+	if deadline, ok := request.Deadline(); ok && r.FollowsRequests && deadline.After(own) {
+		return deadline
+	}
+	return own
+}
+
+// Attempt returns the context of one call that commits. CallTimeout detects a silent connection, so the time that
+// commits take at present is added: once for a lock that another commit holds, and once for the call's own.
+func (r *Retrier) Attempt(ctx context.Context) (context.Context, context.CancelFunc) {
+	timeout := r.CallTimeout
+	if r.Health != nil {
+		timeout += 2 * r.Health.Now().CommitTime
+	}
+	return context.WithTimeout(ctx, timeout)
+}
+
+// WhileUnavailable repeats a lookup that fails for lack of the database, until deadline passes or ctx ends.
+func (r *Retrier) WhileUnavailable(ctx context.Context, deadline time.Time, lookup func() error) error {
+	for retries := 0; ; retries++ {
+		err := lookup()
+		if !IsAway(err) || time.Now().After(deadline) {
+			return err
+		}
+		delay.Sleep(ctx, r.Backoff.Delay(retries))
+		if ctx.Err() != nil {
+			return err
+		}
+	}
 }
 
 // UntilAvailable retries an idempotent call while its outcome is unknown or the database
-// is unavailable or full, until WriteTimeout passes or ctx is done. again is true once an
+// is unavailable or full, until its Deadline passes or ctx is done. again is true once an
 // earlier attempt may have committed or still be in flight. The attempts are fenced; see package healthwatch.
 func (r *Retrier) UntilAvailable(ctx context.Context, verb string, call func(ctx context.Context, again bool) error) error {
-	deadline := time.Now().Add(r.WriteTimeout)
+	deadline := r.Deadline(ctx)
 	term, unknown := r.Health.TermOf(ctx), false
 	for retries := 0; ; retries++ {
-		attempt, cancel := context.WithTimeout(ctx, r.CallTimeout)
-		attempt, err := r.Health.Fence(attempt)
+		attempt, cancel := r.Attempt(ctx)
+		attempt, err := r.Health.Fence(attempt, func() time.Time { return healthwatch.SendBy(ctx) })
 		err = cmp.Or(context.Cause(term), err)
 		if err == nil {
 			err = call(attempt, unknown)
@@ -58,26 +92,42 @@ func (r *Retrier) UntilAvailable(ctx context.Context, verb string, call func(ctx
 	}
 }
 
-// UntilKnown retries an idempotent call until its outcome is known or WriteTimeout passes,
-// even if ctx is canceled. Unlike UntilAvailable, it retries only after an unknown
-// outcome.
-func (r *Retrier) UntilKnown(ctx context.Context, call func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.WriteTimeout)
+// UntilKnown retries an idempotent call until its outcome is known or its Deadline passes. A canceled request is still
+// retried for WriteTimeout. Unlike UntilAvailable, it retries only after an unknown outcome, or after a timeout while
+// commits are slow.
+func (r *Retrier) UntilKnown(request context.Context, call func(context.Context) error) error {
+	began := time.Now()
+	ctx, cancel := context.WithDeadline(context.WithoutCancel(request), r.Deadline(request))
 	defer cancel()
 	var unknown error
 	for retries := 0; ; retries++ {
-		one, done := context.WithTimeout(ctx, r.CallTimeout)
+		one, done := r.Attempt(ctx)
 		err := call(one)
 		done()
 		if errors.Is(err, store.ErrOutcomeUnknown) {
 			unknown = err
 		}
-		if err == nil || unknown == nil || isDefinitive(err) {
+		waits := request.Err() == nil && r.timedOutBehindCommits(err)
+		if err == nil || unknown == nil && !waits || isDefinitive(err) {
 			return err
 		}
 		delay.Sleep(ctx, r.Backoff.Delay(retries))
-		if ctx.Err() != nil {
-			return unknown
+		if ctx.Err() != nil || request.Err() != nil && time.Since(began) >= r.WriteTimeout {
+			return cmp.Or(unknown, err)
 		}
 	}
+}
+
+// timedOutBehindCommits reports whether a call has probably waited in vain for a connection or a lock that a slow
+// commit holds.
+func (r *Retrier) timedOutBehindCommits(err error) bool {
+	if r.Health == nil || !errors.Is(err, store.ErrUnavailable) || !r.Health.Now().Slow {
+		return false
+	}
+	const lockTimeout, statementTimeout = "55P03", "57014"
+	var server interface{ SQLState() string }
+	if errors.As(err, &server) {
+		return server.SQLState() == lockTimeout || server.SQLState() == statementTimeout
+	}
+	return errors.Is(err, context.DeadlineExceeded)
 }

@@ -9,7 +9,7 @@ import (
 // yet, so call it before responding to a write with "already done" or "not found" from a
 // read alone. The Engine's own write methods do so themselves.
 func (r *Retrier) AwaitStandby(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, r.CallTimeout)
+	ctx, cancel := r.Attempt(ctx)
 	defer cancel()
 	return Wrap("wait for the standby", r.DB.AwaitStandby(ctx))
 }

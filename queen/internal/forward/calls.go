@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/peerlink"
 	"queenmq/queen/queentype"
@@ -25,6 +26,10 @@ func (r *Router) call(ctx context.Context, to *peer, req request, o peerlink.Opt
 	if errors.Is(err, peerlink.ErrDeclined) {
 		r.metrics.declined.Inc()
 		return nil, nil
+	}
+	if (req.Push != nil || req.Transaction != nil) && (err != nil || errors.Is(ctx.Err(), context.DeadlineExceeded)) {
+		// The client is about to be told to retry. Until the lease has ended, the peer could store the write after that retry.
+		delay.Sleep(context.WithoutCancel(ctx), peerlink.LeaseOver)
 	}
 	got := &reply{size: len(encoded)}
 	if err == nil {

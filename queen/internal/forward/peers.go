@@ -22,19 +22,23 @@ const (
 	// unreachableAfter is how long dialing must fail before a peer is reported as unreachable. A dead broker's
 	// heartbeat expires sooner, so only live brokers are reported.
 	unreachableAfter = 2 * store.BrokerDeadAfter
-	// unlistedMax is how long the connection to a broker, with its calls in flight, is kept after the broker's
-	// heartbeat has expired. After an outage of PostgreSQL, every broker's heartbeat is expired for a moment.
+	// unlistedMax is how long calls stay in flight at a broker whose heartbeat has expired. After an outage of
+	// PostgreSQL, every broker's heartbeat is expired for a moment.
 	unlistedMax = 2 * time.Second
+	// droppedMax is how long a silent broker is dialed after the cluster has dropped it. A dropped broker that responds
+	// keeps its connection, because it may regain PostgreSQL while this one has lost it.
+	droppedMax = time.Hour
 )
 
 var redial = delay.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
 
 // view is an immutable snapshot of the other brokers to which this broker connects.
 type view struct {
-	self   int32
-	spread bool    // see cluster.Spreads
-	linked []*peer // the brokers that exchange health reports
-	peers  []*peer // the subset of linked that takes part in forwarding
+	self    int32
+	spread  bool    // see cluster.Spreads
+	linked  []*peer // the brokers that exchange health reports
+	peers   []*peer // the subset of linked that takes part in forwarding
+	dropped []*peer // the brokers that are no longer listed, and have not shut down
 }
 
 // peer is one process of another broker, identified by its broker id and its peer key.
@@ -44,7 +48,8 @@ type peer struct {
 	unreachable atomic.Bool
 
 	// Owned by followMembership:
-	listedAt time.Time
+	listedAt time.Time // zero once its calls have been ended
+	seenAt   time.Time // when it was last listed, or responded
 	stop     context.CancelFunc
 }
 
@@ -53,14 +58,28 @@ func (p *peer) ready() bool {
 	return link != nil && link.Ready()
 }
 
-// healthOf returns another broker's health, judged from its connection and its last report.
-func (r *Router) healthOf(id int32) health.Peer {
-	var link *peerlink.Client
-	for _, p := range r.view.Load().linked {
-		if p.ID == id {
-			link = p.link.Load()
+// healthOf returns the health of the other members, and of the dropped brokers.
+func (r *Router) healthOf(members []int32) map[int32]health.Peer {
+	v, all := r.view.Load(), make(map[int32]health.Peer, len(members))
+	for _, id := range members {
+		all[id] = health.Peer{}
+	}
+	for _, p := range v.linked {
+		if slices.Contains(members, p.ID) {
+			all[p.ID] = p.health()
 		}
 	}
+	for i, p := range v.dropped { // a member may have its id by now
+		dropped := p.health()
+		dropped.Dropped = true
+		all[int32(-1-i)] = dropped
+	}
+	return all
+}
+
+// health judges the peer from its connection and its last report.
+func (p *peer) health() health.Peer {
+	link := p.link.Load()
 	out := health.Peer{Reached: link != nil}
 	switch {
 	case link == nil:
@@ -77,10 +96,10 @@ func (r *Router) healthOf(id int32) health.Peer {
 	return out
 }
 
-// finishing reports whether the peer is shutting down but still connected, so that it may yet reply to calls in flight.
-func (p *peer) finishing() bool {
+// stopped reports whether the peer has shut down, and has replied to all calls.
+func (p *peer) stopped() bool {
 	link := p.link.Load()
-	return link != nil && link.Status() == peerlink.Draining && !isClosed(link.Done())
+	return link != nil && link.Status() == peerlink.Draining && isClosed(link.Done())
 }
 
 func isClosed(c <-chan struct{}) bool {
@@ -109,23 +128,42 @@ func (r *Router) followMembership(ctx context.Context, dial Dialer) {
 				i, known = len(known), append(known, p)
 				r.running.Go(func() { r.stayConnected(ctx, p, dial) })
 			}
-			known[i].listedAt = now
+			known[i].listedAt, known[i].seenAt = now, now
 			v.linked = append(v.linked, known[i])
 			if cluster.Forwards(b) {
 				v.peers = append(v.peers, known[i])
 			}
 		}
-		r.view.Store(v)
-		var kept []*peer
 		for _, p := range known {
-			if now.Sub(p.listedAt) < unlistedMax || p.finishing() {
-				kept = append(kept, p)
-			} else {
+			if p.health().State != health.Unknown {
+				p.seenAt = now
+			}
+			switch {
+			case slices.Contains(v.linked, p):
+			case p.stopped() || p.link.Load() == nil || now.Sub(p.seenAt) >= droppedMax || p.replacedBy(v.linked):
 				p.stop()
+			default:
+				p.endCalls(now)
+				v.dropped = append(v.dropped, p)
 			}
 		}
-		known = kept
+		r.view.Store(v)
+		known = slices.Concat(v.linked, v.dropped)
 	}
+}
+
+// endCalls fails the calls in flight at a dropped peer, unless it is shutting down and so will finish them. Afterwards,
+// stayConnected connects again.
+func (p *peer) endCalls(now time.Time) {
+	if link := p.link.Load(); !p.listedAt.IsZero() && now.Sub(p.listedAt) >= unlistedMax && link.Status() != peerlink.Draining {
+		p.listedAt = time.Time{}
+		_ = link.Close()
+	}
+}
+
+// replacedBy reports whether another process is listed at the peer's address, or the same process under a new id.
+func (p *peer) replacedBy(listed []*peer) bool {
+	return slices.ContainsFunc(listed, func(other *peer) bool { return other.PeerAddr == p.PeerAddr })
 }
 
 // stayConnected connects to a peer and reconnects after each failure, until ctx ends or the peer shuts down.

@@ -6,9 +6,11 @@ import (
 	"net"
 	"runtime/debug"
 	"sync/atomic"
+	"time"
 
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/health"
+	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/peerlink"
 	"queenmq/queen/queentype"
 )
@@ -21,6 +23,9 @@ const (
 	popBytesMin    = 8 << 10
 	writeBytesMin  = 32 << 10
 )
+
+// servedTimeMax only lets a forwarded write wait for a slow database. The sender cancels the call at its own timeout.
+const servedTimeMax = time.Hour
 
 func (r *Router) status() peerlink.Status {
 	switch {
@@ -80,6 +85,8 @@ func (s *session) handle(ctx context.Context, call *peerlink.Call) {
 	case req.Pop != nil:
 		s.pop(ctx, call, *req.Pop, *req.Origin)
 	default:
+		ctx, cancel := context.WithTimeout(healthwatch.WithLease(ctx, call.Lease), servedTimeMax)
+		defer cancel()
 		call.Reply(encode(s.write(ctx, &req)))
 	}
 }

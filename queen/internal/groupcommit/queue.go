@@ -181,10 +181,29 @@ func untilAllEnd(contexts []context.Context) (context.Context, func()) {
 			}
 		})
 	}
-	return ctx, func() {
+	return lastDeadline{ctx, contexts}, func() {
 		for _, stop := range stops {
 			stop()
 		}
 		cancel(nil)
 	}
+}
+
+// lastDeadline tells a call for how long its requests will wait.
+type lastDeadline struct {
+	context.Context
+	requests []context.Context
+}
+
+func (c lastDeadline) Deadline() (last time.Time, ok bool) {
+	for _, request := range c.requests {
+		deadline, ok := request.Deadline()
+		if !ok {
+			return time.Time{}, false
+		}
+		if deadline.After(last) {
+			last = deadline
+		}
+	}
+	return last, true
 }

@@ -17,9 +17,11 @@ const (
 	// lateAfter is the age at which a heartbeat is overdue. It leaves time to learn that the heartbeats of the
 	// others are overdue too, before DroppedAfter.
 	lateAfter = 2 * time.Second
+	// SlowCommit is the commit time from which a heartbeat is no longer fresh when it becomes visible.
+	SlowCommit = 500 * time.Millisecond
 	// ReconnectGrace is how much longer than the others a broker may take to reconnect after an outage.
 	ReconnectGrace = 10 * time.Second
-	// unconfirmedOutageMax limits Status.Outage while a broker is silent, because that one may still commit.
+	// unconfirmedOutageMax limits an outage while a broker is silent, because that one may still commit.
 	unconfirmedOutageMax = time.Minute
 	// cutOffMin lets a resumed process accept and refuse the connections that arrived while it was paused.
 	cutOffMin = time.Second
@@ -38,19 +40,22 @@ const (
 // Facts are a broker's observations.
 type Facts struct {
 	Renewed    time.Time                 // when it began the last heartbeat that committed and read the membership
+	CommitTime time.Duration             // of that heartbeat
+	Joined     time.Time                 // when it began the last heartbeat that found a new registration
 	Failed     bool                      // its latest heartbeat failed
 	Woke       time.Time                 // when it last found that its host had been suspended
 	RoundTrips [RoundTrips]time.Duration // of its recent queries, the newest first
 	Store      Cause                     // StoreFailing, WrongStore or NoCause
 	Stopping   bool
 	Resigned   bool           // it has left the cluster, and sends no more heartbeats
-	Peers      map[int32]Peer // by broker id
+	Peers      map[int32]Peer // by broker id; a dropped broker has a negative key
 }
 
 // Status is the result of a step.
 type Status struct {
 	Report
 	Outage  bool // no broker can commit, or none could until a moment ago
+	Slow    bool // its commits take so long that other calls may time out behind them
 	StayOut bool // it must send no heartbeat, so that the cluster does not take it back yet
 }
 
@@ -71,13 +76,14 @@ type episode struct {
 // Step returns the status at now. Call it several times a second, and both before and after a fact changes.
 // A long gap between two calls means that the process was paused.
 func (m *Machine) Step(now time.Time, f *Facts) Status {
+	age := now.Sub(f.Renewed)
 	s := Status{Report: Report{
-		State: Serving, LacksStore: f.Store != NoCause, HeartbeatAge: now.Sub(f.Renewed), RoundTrip: slices.Min(f.RoundTrips[:]),
+		State: Serving, LacksStore: f.Store != NoCause, HeartbeatAge: max(age, f.CommitTime), RoundTrip: slices.Min(f.RoundTrips[:]),
 	}}
 	m.stepCutOff(now, f)
 	m.stepDegraded(now, f, s.Report)
 	m.stepped = now
-	s.Outage = m.inOutage(now, f) && (s.HeartbeatAge < unconfirmedOutageMax || !f.anyPeer(func(p Peer) bool { return p.State == Unknown }))
+	s.Outage, s.Slow = m.inOutage(now, f), age >= lateAfter || f.CommitTime >= SlowCommit
 
 	switch {
 	case m.cutOff.cause != NoCause:
@@ -89,7 +95,7 @@ func (m *Machine) Step(now time.Time, f *Facts) Status {
 		s.StayOut = tooSlow || now.Sub(m.cutOff.at) < cutOffMin
 	case f.Stopping:
 		s.State = Stopping
-	case f.Failed || s.HeartbeatAge >= DroppedAfter:
+	case f.Failed || age >= DroppedAfter:
 		s.State, s.Cause = Unavailable, HeartbeatFailed
 	case f.Store == WrongStore:
 		s.State, s.Cause = Degraded, WrongStore
@@ -109,14 +115,17 @@ func (m *Machine) stepCutOff(now time.Time, f *Facts) {
 	case m.cutOff.cause != NoCause:
 		earliest := m.cutOff.at.Add(cutOffMin)
 		rejoined := !f.Renewed.Before(earliest)
-		if rejoined || !now.Before(earliest) && f.othersOverdue(DroppedAfter) {
+		if rejoined || !now.Before(earliest) && f.othersOverdue(age, DroppedAfter) {
 			m.cutOff = episode{}
 		}
+	case f.alone() && f.Joined.After(f.Renewed) && (age >= DroppedAfter || f.Woke.After(f.Renewed)):
+		// A sole broker learns only from its next heartbeat that another one has started in its place.
+		m.cutOff = episode{HeartbeatFailed, now}
 	case age >= DroppedAfter && !m.inOutage(now, f) && f.anyPeer(func(p Peer) bool { return p.Reached }):
 		// Either another broker commits, or this one has lost them along with the database.
 		m.cutOff = episode{HeartbeatFailed, now}
 	}
-	if age >= lateAfter && (f.alone() || f.othersOverdue(lateAfter)) {
+	if age >= lateAfter && (f.alone() || f.othersOverdue(age, lateAfter)) {
 		m.outageAt = now
 	}
 }
@@ -147,18 +156,26 @@ func (p Peer) muchFaster(than time.Duration) bool {
 	return p.RoundTrip > 0 && than > slowFactor*p.RoundTrip+slowMargin
 }
 
-// othersOverdue reports whether there is evidence that no other broker has a heartbeat younger than age.
-func (f *Facts) othersOverdue(age time.Duration) bool {
+// othersOverdue reports whether there is evidence that no other broker commits either. ownAge is the age of this
+// broker's heartbeat, and limit the age from which another one counts as overdue.
+func (f *Facts) othersOverdue(ownAge, limit time.Duration) bool {
 	responds := func(p Peer) bool { return p.State != Unknown }
-	return f.anyPeer(responds) && !f.anyPeer(func(p Peer) bool { return responds(p) && p.HeartbeatAge < age })
+	mayCommit := func(p Peer) bool {
+		if !responds(p) {
+			return ownAge >= unconfirmedOutageMax
+		}
+		commitsSlowly := p.HeartbeatAge < ReconnectGrace && ownAge-p.HeartbeatAge > ReconnectGrace
+		return p.HeartbeatAge < limit || commitsSlowly
+	}
+	return f.anyPeer(responds) && !f.anyPeer(mayCommit)
 }
 
 func (f *Facts) alone() bool { return !f.anyPeer(func(Peer) bool { return true }) }
 
-// anyPeer ignores the brokers that are stopping or have stopped.
+// anyPeer ignores the brokers that are stopping or have stopped, and those that were dropped and are silent.
 func (f *Facts) anyPeer(match func(Peer) bool) bool {
 	for _, p := range f.Peers {
-		if p.State != Stopping && match(p) {
+		if gone := p.State == Stopping || p.Dropped && p.State == Unknown; !gone && match(p) {
 			return true
 		}
 	}

@@ -44,7 +44,7 @@ func (c *cluster) run(seconds int) {
 		for i, b := range c.b {
 			reports[int32(i)] = Peer{Reached: !c.neverReached}
 			if !b.frozen && !b.isolated {
-				reports[int32(i)] = Peer{b.status.Report, true}
+				reports[int32(i)] = Peer{Report: b.status.Report, Reached: true}
 			}
 		}
 		for i, b := range c.b {
@@ -230,10 +230,27 @@ func TestABrokerStaysCutOffWhileTheOthersRestart(t *testing.T) {
 func TestAnOutageThatOneBrokerDoesNotConfirmIsAssumedOnlyForAMinute(t *testing.T) {
 	c := newCluster(t, 3)
 	c.b[0].noDatabase, c.b[1].noDatabase, c.b[2].isolated = true, true, true
-	for _, want := range []bool{true, false} {
+	for _, want := range []State{Unavailable, CutOff} {
 		c.run(45)
-		if got := c.b[0].status; got.Outage != want || got.State != Unavailable {
+		if got := c.b[0].status; got.Outage != (want == Unavailable) || got.State != want {
 			t.Errorf("%+v", got)
 		}
 	}
+}
+
+func TestAPausedSoleBrokerIsCutOffOnlyIfAnotherHasStartedMeanwhile(t *testing.T) {
+	c := newCluster(t, 1)
+	b := c.b[0]
+	c.run(2)
+	b.Joined = c.now // before the pause
+	for _, replaced := range []bool{false, true} {
+		b.frozen = true
+		c.run(6)
+		b.frozen = false
+		if replaced {
+			b.Joined = c.now.Add(tick)
+		}
+		c.run(4)
+	}
+	c.want("8 unavailable heartbeat_failed, 9 serving, 18 cut_off heartbeat_failed, 20 serving")
 }

@@ -44,7 +44,7 @@ type Report struct {
 	State        State
 	Cause        Cause
 	LacksStore   bool          // it cannot use the object store
-	HeartbeatAge time.Duration // see Facts.Renewed
+	HeartbeatAge time.Duration // since Facts.Renewed, but at least Facts.CommitTime, so that slow commits always look overdue
 	RoundTrip    time.Duration // the shortest of its recent queries; 0 if unknown
 }
 
@@ -67,8 +67,9 @@ func Decode(n uint64) Report {
 	}
 }
 
-// Peer is another broker of the last known membership. Its Report is zero unless it responds now.
+// Peer is another broker. Its Report is zero unless it responds now.
 type Peer struct {
 	Report
 	Reached bool // it has responded at some time, so its silence is no matter of configuration
+	Dropped bool // it is not in the last known membership, but may return while this broker cannot read the next one
 }

@@ -8,6 +8,8 @@
 //   - A listener runs no request from a connection of an earlier term.
 //   - The engine sends no write that it accepted in an earlier term.
 //   - PostgreSQL refuses a write that was already on its way, by the deadline that [Watch.Fence] gave it.
+//
+// The same deadline also ends before the write's client is told to retry. See [SendBy].
 package healthwatch
 
 import (
@@ -52,7 +54,7 @@ type Watch struct {
 	heartbeat heartbeat
 	failure   error
 	members   []int32
-	peer      func(id int32) health.Peer
+	peers     func(members []int32) map[int32]health.Peer
 	endTerm   context.CancelCauseFunc
 }
 
@@ -62,18 +64,20 @@ type heartbeat struct{ local, database time.Time }
 // Snapshot is the state at one moment. It is immutable.
 type Snapshot struct {
 	health.Status
-	Peers   map[int32]health.Peer
-	Failure error           // of the latest heartbeat
-	Term    context.Context // ends with ErrCutOff; while the broker is cut off, it has ended already
+	Peers      map[int32]health.Peer
+	Failure    error           // of the latest heartbeat
+	CommitTime time.Duration   // of the last heartbeat that committed
+	Term       context.Context // ends with ErrCutOff; while the broker is cut off, it has ended already
 
 	at        time.Time
 	heartbeat heartbeat
+	roundTrip time.Duration // of the query that read heartbeat.database
 	resigned  bool
 }
 
 // New returns the Watch of a broker that is about to send its first heartbeat. registry may be nil.
 func New(log *slog.Logger, registry prometheus.Registerer) *Watch {
-	w := &Watch{log: log, facts: health.Facts{Renewed: time.Now()}, peer: func(int32) health.Peer { return health.Peer{} }}
+	w := &Watch{log: log, facts: health.Facts{Renewed: time.Now()}, peers: silentPeers}
 	w.current.Store(&Snapshot{Status: health.Status{Report: health.Report{State: health.Serving}}, Term: w.beginTerm()})
 	if registry != nil {
 		desc := prometheus.NewDesc("queen_broker_state",
@@ -84,6 +88,14 @@ func New(log *slog.Logger, registry prometheus.Registerer) *Watch {
 		}))
 	}
 	return w
+}
+
+func silentPeers(members []int32) map[int32]health.Peer {
+	peers := make(map[int32]health.Peer, len(members))
+	for _, id := range members {
+		peers[id] = health.Peer{}
+	}
+	return peers
 }
 
 func (w *Watch) beginTerm() (term context.Context) {
@@ -121,9 +133,9 @@ func (w *Watch) Observe(change func(*health.Facts)) {
 	w.step()
 }
 
-// SetPeerSource sets the function that returns another broker's report. It must not block.
-func (w *Watch) SetPeerSource(peer func(id int32) health.Peer) {
-	w.Observe(func(*health.Facts) { w.peer = peer })
+// SetPeerSource sets the function that returns Facts.Peers for the ids of the other members. It must not block.
+func (w *Watch) SetPeerSource(peers func(members []int32) map[int32]health.Peer) {
+	w.Observe(func(*health.Facts) { w.peers = peers })
 }
 
 // Committed records a heartbeat. The database's clock was read after began, and before the heartbeat.
@@ -137,10 +149,10 @@ func (w *Watch) Committed(began, database time.Time) {
 	})
 }
 
-// Renewed records the ids of the other brokers, as read after the last heartbeat.
-func (w *Watch) Renewed(members []int32) {
+// Renewed records how long the last heartbeat took to commit, and the ids of the other brokers, as read after it.
+func (w *Watch) Renewed(commitTime time.Duration, members []int32) {
 	w.Observe(func(f *health.Facts) {
-		f.Renewed, f.Failed, w.failure, w.members = w.heartbeat.local, false, nil, members
+		f.Renewed, f.CommitTime, f.Failed, w.failure, w.members = w.heartbeat.local, commitTime, false, nil, members
 	})
 }
 
@@ -156,12 +168,12 @@ func (w *Watch) Failed(err error) {
 
 // step publishes a new snapshot. The caller holds mu.
 func (w *Watch) step() {
-	w.facts.Peers = make(map[int32]health.Peer, len(w.members))
-	for _, id := range w.members {
-		w.facts.Peers[id] = w.peer(id)
-	}
+	w.facts.Peers = w.peers(w.members)
 	was, now := w.current.Load(), time.Now()
-	s := &Snapshot{Status: w.machine.Step(now, &w.facts), Peers: w.facts.Peers, Failure: w.failure, Term: was.Term, at: now, heartbeat: w.heartbeat, resigned: w.facts.Resigned}
+	s := &Snapshot{
+		Status: w.machine.Step(now, &w.facts), Peers: w.facts.Peers, Failure: w.failure, CommitTime: w.facts.CommitTime, Term: was.Term,
+		at: now, heartbeat: w.heartbeat, roundTrip: w.facts.RoundTrips[0], resigned: w.facts.Resigned,
+	}
 	if s.State == health.CutOff {
 		w.endTerm(ErrCutOff)
 	} else if was.State == health.CutOff {
@@ -176,41 +188,4 @@ func (w *Watch) step() {
 		w.log.Warn("broker state changed", "state", s.State.String(), "cause", s.Cause.String(), "was", was.State.String(),
 			"heartbeat_age", s.HeartbeatAge.Round(time.Millisecond), "round_trip", s.RoundTrip.Round(time.Microsecond))
 	}
-}
-
-// Fence returns the context for one attempt of a write. PostgreSQL refuses the attempt if it arrives after the
-// current heartbeat has expired. Afterwards, the caller must check that the write's term has not ended.
-func (w *Watch) Fence(ctx context.Context) (context.Context, error) {
-	s := w.Now()
-	if err := s.CheckHeartbeat(); err != nil || s.resigned {
-		return ctx, err
-	}
-	return store.WithWriteDeadline(ctx, s.heartbeat.database.Add(store.BrokerDeadAfter)), nil
-}
-
-// CheckHeartbeat returns ErrNoHeartbeat if the heartbeat has expired, so that no write may be sent. Without a
-// synchronous standby, it would be stored but never confirmed, and each of the client's retries would add a copy.
-func (s *Snapshot) CheckHeartbeat() error {
-	switch {
-	case s.resigned || time.Since(s.heartbeat.local) < store.BrokerDeadAfter:
-		return nil
-	case errors.Is(s.Failure, store.ErrOutcomeUnknown): // that is the heartbeat's outcome, not the write's
-		return ErrNoHeartbeat
-	}
-	return errors.Join(ErrNoHeartbeat, s.Failure)
-}
-
-type termKey struct{}
-
-// WithTerm records the current term for a request that may wait before its first attempt.
-func (w *Watch) WithTerm(ctx context.Context) context.Context {
-	return context.WithValue(ctx, termKey{}, w.Now().Term)
-}
-
-// TermOf returns the term that WithTerm has recorded, or else the current one.
-func (w *Watch) TermOf(ctx context.Context) context.Context {
-	if term, ok := ctx.Value(termKey{}).(context.Context); ok {
-		return term
-	}
-	return w.Now().Term
 }

@@ -22,9 +22,8 @@ type Config struct {
 	Delivery  *delivery.Service // resolves the acks
 	Scheduler *timer.Service    // notified of new timers
 
-	CallTimeout  time.Duration         // timeout of one SQL call
-	Registry     prometheus.Registerer // receives the metrics; may be nil
-	WriteTimeout time.Duration         // how long a transaction is retried
+	CallTimeout time.Duration         // timeout of one SQL call
+	Registry    prometheus.Registerer // receives the metrics; may be nil
 }
 
 // Service runs transactions. It is safe for concurrent use.

@@ -54,7 +54,7 @@ func (svc *Service) run(ctx context.Context, t *transaction, tx queentype.Transa
 	if out := t.validate(tx); out != nil {
 		return *out, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, svc.cfg.WriteTimeout+svc.cfg.CallTimeout)
+	ctx, cancel := context.WithDeadline(ctx, svc.retrier.Deadline(ctx).Add(svc.cfg.CallTimeout))
 	defer cancel()
 	if out, err := t.checkTimers(ctx); out != nil || err != nil {
 		return orZero(out), err

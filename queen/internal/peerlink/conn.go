@@ -53,6 +53,14 @@ const (
 	deadTicks    = 8 // the connection is closed
 )
 
+const (
+	// leaseTime is how long after the client's last timely frame a server may still act on its calls.
+	leaseTime = deadTicks * tick
+	// LeaseOver is the time after the loss or cancellation of a call by which its [Call.Lease] has ended. It allows
+	// for a frame that was on its way.
+	LeaseOver = leaseTime + time.Second
+)
+
 var errSilent = fmt.Errorf("no response for %v", deadTicks*tick)
 
 type frame struct {

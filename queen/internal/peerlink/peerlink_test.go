@@ -177,3 +177,30 @@ func TestAServerLearnsThatItsReplyWasNotSent(t *testing.T) {
 		}
 	})
 }
+
+func TestALeaseIsNotRenewedByPingsThatHaveWaited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		calls := make(chan *Call, 1)
+		l := open(t, func(ctx context.Context, c *Call) {
+			calls <- c
+			<-ctx.Done()
+		})
+		var calling sync.WaitGroup
+		calling.Go(func() { _, _ = l.Call(t.Context(), nil, Options{}) })
+		call := <-calls
+		time.Sleep(time.Minute)
+		if left := time.Until(call.Lease()); left < leaseTime-tick {
+			t.Errorf("the lease of a connected client lasts %v", left)
+		}
+		thaw := l.freeze()
+		time.Sleep(leaseTime - tick/2)
+		before := call.Lease()
+		thaw()
+		synctest.Wait()
+		if after := call.Lease(); !after.Equal(before) {
+			t.Errorf("old pings have extended the lease by %v", after.Sub(before))
+		}
+		_ = l.Close()
+		calling.Wait()
+	})
+}

@@ -45,10 +45,16 @@ type Call struct {
 
 	ctx             context.Context
 	conn            *conn
+	heard           *atomic.Pointer[time.Time] // session.heard
 	id              uint64
 	cancel, endWait context.CancelCauseFunc
 	fetched         chan struct{} // capacity 1
 }
+
+// Lease returns the time until which the client certainly has not acted on the loss of the call, if it waits for
+// [LeaseOver]. The time advances while the client's frames arrive. Unlike the call's context, it is right as soon as
+// a paused process resumes.
+func (c *Call) Lease() time.Time { return c.heard.Load().Add(leaseTime) }
 
 // Decline tells the client that the call has had no effect.
 func (c *Call) Decline() { c.conn.send(kindDeclined, c.id, nil) }
@@ -74,6 +80,7 @@ type session struct {
 	conn      *conn
 	idle      chan *Call // to a goroutine in awaitCall; closed after the last frame
 	idleCount atomic.Int32
+	heard     atomic.Pointer[time.Time] // when the last ping arrived that had not waited in a buffer
 	// Owned by the read loop:
 	lastFrame, staleUntil time.Time
 
@@ -85,6 +92,7 @@ type session struct {
 // remaining calls, waits for them and closes nc.
 func Serve(ctx context.Context, nc net.Conn, h Handler) {
 	s := &session{Handler: h, conn: newConn(ctx, nc), idle: make(chan *Call), calls: map[uint64]*Call{}, lastFrame: time.Now()}
+	s.heard.Store(new(s.lastFrame))
 	s.conn.start(s.receive, s.checkWaits, func() { close(s.idle) })
 	s.conn.running.Wait()
 }
@@ -99,6 +107,9 @@ func (s *session) receive(f frame) {
 	defer s.mu.Unlock()
 	switch c := s.calls[f.call]; {
 	case f.kind == kindPing:
+		if !now.Before(s.staleUntil) {
+			s.heard.Store(new(now))
+		}
 		s.conn.send(kindStatus, s.Report(), []byte{byte(s.Status())})
 	case f.kind == kindCall && (now.Before(s.staleUntil) || s.Status() != Accepting):
 		s.conn.send(kindDeclined, f.call, nil)
@@ -117,7 +128,7 @@ func (s *session) receive(f frame) {
 // begin starts a call. The caller holds mu.
 func (s *session) begin(f frame) {
 	ctx, cancel := context.WithCancelCause(s.conn.ctx)
-	c := &Call{Request: f.payload, ctx: ctx, conn: s.conn, id: f.call, cancel: cancel, fetched: make(chan struct{}, 1)}
+	c := &Call{Request: f.payload, ctx: ctx, conn: s.conn, heard: &s.heard, id: f.call, cancel: cancel, fetched: make(chan struct{}, 1)}
 	c.Waits, c.endWait = context.WithCancelCause(ctx)
 	s.calls[c.id] = c
 	select {

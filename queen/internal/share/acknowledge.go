@@ -99,7 +99,7 @@ func (f *fetch) sendAcks(ctx context.Context) {
 	if len(unsent) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), f.svc.cfg.Retrier.WriteTimeout)
+	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), f.svc.cfg.Retrier.Deadline(ctx))
 	defer cancel()
 	tried := map[*group]bool{}
 	for _, a := range unsent {

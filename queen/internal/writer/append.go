@@ -74,6 +74,7 @@ func (w *Writer) Append(ctx context.Context, items []queentype.AppendItem) []*Pe
 	var group entryGroup
 	from := w.originOf(ctx)
 	for i, it := range items {
+		from.halt = it.Halt
 		out[i] = w.appendOne(ctx, from, resolver, &group, it)
 		if group.bytes >= groupBytesMax {
 			w.enqueueGroup(ctx, &group)
@@ -113,12 +114,22 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 		if info, parseErr := record.ParseHeader(it.Batch); parseErr == nil {
 			w.failedBatches.failed(producerKey{ref: it.Partition.Queue, number: it.Partition.Number}, &info, err, time.Now())
 		}
+		from.failed(err)
 		return CompletedPending(queentype.Appended{BaseOffset: -1, LogStart: -1}, err)
 	}
-	p, err := resolver.Partition(ctx, it.Partition)
-	if err == nil {
-		err = cmp.Or(p.Queue.RequireNumbered(), w.catalog.RequireWritable(ctx, p.Queue))
+	if it.Halt != nil && it.Halt.Load() {
+		return refuse(errHalted)
 	}
+	var p *catalog.Partition
+	err := w.cfg.Retrier.WhileUnavailable(ctx, from.deadline, func() (err error) {
+		p, err = resolver.Partition(ctx, it.Partition)
+		if err == nil {
+			err = cmp.Or(p.Queue.RequireNumbered(), w.catalog.RequireWritable(ctx, p.Queue))
+		} else if dbcall.IsAway(err) && ctx.Err() == nil && time.Now().Before(from.deadline) {
+			resolver.Reset()
+		}
+		return err
+	})
 	if err != nil {
 		return refuse(err)
 	}
@@ -131,9 +142,6 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 	info, ids, err := w.validateBatch(ctx, it.Batch, txn != nil, &o, now)
 	if err != nil {
 		return refuse(err)
-	}
-	if err := w.cfg.Health.Now().CheckHeartbeat(); err != nil && info.ProducerID < 0 {
-		return refuse(dbcall.Wrap("append", err)) // see Writer.abandoned
 	}
 	w.sampleBatch(ctx, p, &it)
 	held := len(it.Batch)

@@ -99,7 +99,7 @@ func (w *Writer) uploadAgain(ctx context.Context, f *flush) {
 }
 
 // uploadTimeout leaves time to store the batches in PostgreSQL instead.
-func (w *Writer) uploadTimeout() time.Duration { return w.cfg.WriteTimeout / 3 }
+func (w *Writer) uploadTimeout() time.Duration { return w.cfg.Retrier.WriteTimeout / 3 }
 
 // references returns the encoded references to the flush's batches, or nil unless u holds them all
 // in order. Comparing a Kafka batch costs nothing, because both slices point to the request buffer.

@@ -38,6 +38,7 @@
 //   - A partition's writes are stored in the order this broker accepted them.
 //   - After a lost response the same segment is sent again, and SQL recognizes it by its
 //     id base. If no retry succeeds in time, the error is ErrOutcomeUnknown.
-//   - No write is sent while heartbeats fail, or after the broker was cut off. See stale.go.
+//   - A write waits in its place while heartbeats fail. It is not sent after the broker was cut
+//     off, or once its client may have sent it again. See stale.go.
 //   - A locked or failing partition is isolated from the rest of its bundle.
 package writer

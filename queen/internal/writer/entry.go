@@ -14,6 +14,7 @@ import (
 // entry is one Kafka batch, or the messages of one push for one partition.
 type entry struct {
 	origin
+	stale bool // dropStale has failed it
 
 	// Kafka: one batch as sent.
 	batch    []byte
@@ -59,8 +60,8 @@ type pushItem struct {
 type openSegment struct {
 	entries  []*entry
 	bytes    int
-	hasPush  bool // some entry has native messages
-	deadline time.Time
+	hasPush  bool          // some entry has native messages
+	deadline time.Time     // the latest of its entries
 	barrier  chan struct{} // if set, this is a queued write barrier and has no entries
 
 	// Guarded by writeState.mu until the segment is flushed. See direct.go.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -41,7 +42,7 @@ func DefaultConfig() Config {
 	return Config{
 		Flushers: 8, BundlePartitionsMax: 16, BundleBytesMax: 1 << 20, SegmentBytesMax: 1 << 20,
 		DecompressedBytesMax: DecompressedBytesMax, ProbeAloneOffsets: 50_000,
-		WriteTimeout: 10 * time.Second, CallTimeout: 8 * time.Second, Backoff: delay.Backoff{Min: 5 * time.Millisecond, Max: 500 * time.Millisecond},
+		Retrier: &dbcall.Retrier{WriteTimeout: 10 * time.Second, CallTimeout: 8 * time.Second, Backoff: delay.Backoff{Min: 5 * time.Millisecond, Max: 500 * time.Millisecond}},
 	}
 }
 

@@ -18,7 +18,8 @@ import (
 
 // An id whose original is in an open Kafka transaction is held: it can be neither dropped nor stored.
 // Its write fails with a retriable error, and so does the rest of its push in that partition. The other
-// entries of the flush go on. A Kafka producer's later batches are refused by their sequence, with the same error.
+// entries of the flush go on. A Kafka producer's later batches are refused by their sequence, with the same error,
+// or else by AppendItem.Halt.
 
 // Push retries a held message with heldBackoff for heldWaitMax, because most transactions are short.
 const heldWaitMax = 2 * time.Second
@@ -114,7 +115,7 @@ func (w *Writer) shareDeadlock(ctx context.Context, transactionalID string, refu
 	if !lost && !errors.Is(refusal, model.ErrIDHeld) {
 		return refusal
 	}
-	ctx, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, w.cfg.Retrier.CallTimeout)
 	defer cancel()
 	recorded, err := txnLostDeadlock(ctx, w.db, deadlockCheck{ID: []byte(transactionalID), Lost: lost})
 	if err != nil || !slices.Contains(recorded, true) { // the refusal is correct in either case

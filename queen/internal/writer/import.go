@@ -123,7 +123,7 @@ func (w *Writer) sendImports(ctx context.Context, items []importing, refs map[*s
 			imports[i].Segments = append(imports[i].Segments, it.rows[k].Encode(refs[&it.rows[k]]))
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, w.cfg.Retrier.CallTimeout)
 	defer cancel()
 	results, epoch, err := w.db.Import(ctx, imports)
 	reloaded := map[*catalog.Queue]bool{}

@@ -31,7 +31,8 @@ func (w *Writer) prepare(ctx context.Context, f *flush) {
 		}
 	}
 	if f.state == needsReload {
-		if err := w.catalog.Reload(ctx, f.p.Queue); err != nil && !errors.Is(err, model.ErrUnknownQueueID) && !errors.Is(err, model.ErrUnknownQueue) {
+		err := w.cfg.Retrier.WhileUnavailable(ctx, f.seg.deadline, func() error { return w.catalog.Reload(ctx, f.p.Queue) })
+		if err != nil && !errors.Is(err, model.ErrUnknownQueueID) && !errors.Is(err, model.ErrUnknownQueue) {
 			w.fail(f, err)
 			return
 		}
@@ -103,7 +104,7 @@ func suspectNone(dedup.Hash) bool { return false }
 // generated, because a retry searches from there for its earlier attempt.
 func (w *Writer) loadWatermarks(ctx context.Context, f *flush) (catalog.Watermarks, error) {
 	for retries := 0; ; retries++ {
-		call, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
+		call, cancel := context.WithTimeout(ctx, w.cfg.Retrier.CallTimeout)
 		ms, err := w.db.Marks(call, []int64{f.p.ID})
 		cancel()
 		if err == nil {
@@ -116,7 +117,7 @@ func (w *Writer) loadWatermarks(ctx context.Context, f *flush) (catalog.Watermar
 		if ctx.Err() != nil || time.Now().After(f.seg.deadline) {
 			return catalog.Watermarks{}, dbcall.Wrap("read log end offset", err)
 		}
-		delay.Sleep(ctx, w.cfg.Backoff.Delay(retries))
+		delay.Sleep(ctx, w.cfg.Retrier.Backoff.Delay(retries))
 	}
 }
 

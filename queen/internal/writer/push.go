@@ -9,6 +9,7 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
@@ -123,7 +124,16 @@ func (w *Writer) pushOnce(ctx context.Context, from origin, msgs []queentype.Mes
 func (w *Writer) planPush(ctx context.Context, msgs []queentype.Message, out []queentype.Pushed, pu *pushCall) (plan pushPlan) {
 	firsts := requestFirsts.Get().(*dedup.Firsts)
 	byPartition := map[*catalog.Partition]*pushShare{}
-	routes := w.Route(ctx, msgs, RouteCreate)
+	var routes []Route
+	_ = w.cfg.Retrier.WhileUnavailable(ctx, pu.from.deadline, func() error { // each route keeps its error
+		routes = w.Route(ctx, msgs, RouteCreate)
+		for i := range routes {
+			if dbcall.IsAway(routes[i].Err) {
+				return routes[i].Err
+			}
+		}
+		return nil
+	})
 	var s *pushShare // the previous message's share
 	for i := range routes {
 		r := &routes[i]

@@ -14,7 +14,7 @@ func (w *Writer) redirect(en *entry) {
 		w.failEntry(en, errStaleRoute)
 		return
 	}
-	ctx, cancel := context.WithTimeout(w.ctx, w.cfg.WriteTimeout)
+	ctx, cancel := context.WithTimeout(w.ctx, w.cfg.Retrier.WriteTimeout)
 	defer cancel()
 	p, err := w.catalog.Partition(ctx, queentype.PartitionRef{Queue: queentype.QueueRef{Name: en.ref.Name}, Number: en.number})
 	if err != nil {

@@ -285,6 +285,7 @@ func (w *Writer) complete(e *entry, res queentype.Appended, err error) {
 		now := time.Now()
 		err = w.failedBatches.explain(e.producerKey(), &e.info, err, now)
 		w.failedBatches.failed(e.producerKey(), &e.info, err, now)
+		e.failed(err)
 	} else {
 		w.failedBatches.stored(e.producerKey(), &e.info)
 		for _, again := range e.repeated {

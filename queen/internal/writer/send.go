@@ -44,11 +44,8 @@ func (w *Writer) flushBundle(ctx context.Context, flushes []*flush) {
 // attempt makes one SQL call and returns the flushes to retry. It backs off after an
 // error, and counts consecutive errors in retries.
 func (w *Writer) attempt(ctx context.Context, flushes []*flush, retries *int) (again []*flush) {
-	fenced, err := w.cfg.Health.Fence(ctx)
-	if err != nil {
-		w.holds.Add(1)
-	}
-	flushes, changed := w.dropStale(ctx, flushes)
+	fenced, err := w.cfg.Health.Fence(ctx, func() time.Time { return sendBy(flushes, time.Now()) })
+	flushes, changed := w.dropStale(ctx, flushes, time.Now())
 	if changed || len(flushes) == 0 {
 		return flushes
 	}
@@ -63,7 +60,7 @@ func (w *Writer) attempt(ctx context.Context, flushes []*flush, retries *int) (a
 	again = w.afterError(ctx, flushes, err)
 	if len(again) > 0 {
 		w.log.Debug("retrying append", "error", err, "segments", len(again))
-		pause := w.cfg.Backoff.Delay(*retries)
+		pause := w.cfg.Retrier.Backoff.Delay(*retries)
 		delay.Sleep(ctx, pause+rand.N(pause))
 		*retries++
 	}
@@ -72,7 +69,7 @@ func (w *Writer) attempt(ctx context.Context, flushes []*flush, retries *int) (a
 
 // send makes one SQL call, applies the results and returns the flushes to retry.
 func (w *Writer) send(ctx context.Context, bundle []*flush) (again []*flush, err error) {
-	ctx, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
+	ctx, cancel := w.cfg.Retrier.Attempt(ctx)
 	defer cancel()
 	start, bundles := time.Now(), w.bundles.Load()
 	res, err := w.appendBundle(ctx, bundle)

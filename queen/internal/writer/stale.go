@@ -2,37 +2,71 @@ package writer
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/healthwatch"
+	"queenmq/queen/internal/model"
+)
+
+// A write waits in its place for as long as its client does. Once the client may have sent it again, it must not be
+// stored any more, because it would be a copy and could follow newer writes. Only the batches of idempotent producers
+// need no such care.
+
+const (
+	// delayedAfter is the wait after which a write is dropped if its client has left. A client that leaves sooner
+	// probably never meant to wait for the response.
+	delayedAfter = time.Second
+	// commitMarginMax is how long before its deadline a batch is no longer sent, because the response would be late.
+	commitMarginMax = time.Second
+)
+
+var (
+	errNotSent = dbcall.Wrap("append", healthwatch.ErrNoHeartbeat)
+	errHalted  = fmt.Errorf("%w: another batch of this connection has failed, so this one was not stored; retry", model.ErrUnavailable)
 )
 
 // origin describes the request of an entry when the writer accepted it. It is zero for a staged entry.
 type origin struct {
-	request context.Context // ends when the client stops waiting
-	term    context.Context
-	holds   int64 // Writer.holds
+	request  context.Context // ends when the client stops waiting
+	term     context.Context
+	accepted time.Time
+	deadline time.Time    // until which failed calls are retried
+	halt     *atomic.Bool // see AppendItem.Halt
 }
 
 func (w *Writer) originOf(request context.Context) origin {
-	return origin{request, w.cfg.Health.Now().Term, w.holds.Load()}
+	return origin{request: request, term: w.cfg.Health.Now().Term, accepted: time.Now(), deadline: w.cfg.Retrier.Deadline(request)}
+}
+
+// failed halts the client's other batches if it will retry this one.
+func (o *origin) failed(err error) {
+	if o.halt != nil && isRetriable(err) {
+		o.halt.Store(true)
+	}
 }
 
 // dropStale fails the writes that their clients have probably sent again, and returns the flushes that are left.
 // changed is set if it has encoded one of them again.
-func (w *Writer) dropStale(ctx context.Context, flushes []*flush) (left []*flush, changed bool) {
+func (w *Writer) dropStale(ctx context.Context, flushes []*flush, now time.Time) (left []*flush, changed bool) {
 	left = flushes[:0]
 	for _, f := range flushes {
 		switch {
 		case slices.ContainsFunc(f.seg.entries, (*entry).termEnded):
 			w.fail(f, w.clientError(f, healthwatch.ErrCutOff))
-		case !f.unknown && slices.ContainsFunc(f.seg.entries, w.abandoned):
+		case !f.isStale(now):
+		case f.unknown:
+			w.fail(f, w.clientError(f, errNotSent))
+		default:
 			f.unfold()
 			for _, e := range f.seg.entries {
-				if w.abandoned(e) {
-					w.failEntry(e, errRefused)
-					e.origin = origin{}
+				if err := e.refusal(now); err != nil {
+					w.failEntry(e, err)
+					e.stale = true
 				}
 			}
 			f.state, changed = needsEncoding, true
@@ -47,20 +81,63 @@ func (w *Writer) dropStale(ctx context.Context, flushes []*flush) (left []*flush
 	return left, changed
 }
 
-// termEnded reports whether the broker has been cut off since it accepted the entry.
-func (e *entry) termEnded() bool { return e.term != nil && e.term.Err() != nil }
-
-// errRefused is the error of a write that does not wait for the next heartbeat.
-var errRefused = dbcall.Wrap("append", healthwatch.ErrNoHeartbeat)
-
-// abandoned reports whether an entry had to wait for a heartbeat, and could become a copy of its client's retry.
-// A Kafka client gives no sign when it stops waiting, so only the batches of idempotent producers may wait.
-func (w *Writer) abandoned(e *entry) bool {
-	switch {
-	case e.request == nil || e.holds == w.holds.Load():
-		return false
-	case e.batch != nil:
-		return e.info.ProducerID < 0
+// isStale reports whether the flush must not be sent as it is. After an unknown outcome it can only be repeated whole,
+// which is worthwhile while any of its clients waits.
+func (f *flush) isStale(now time.Time) bool {
+	if f.unknown {
+		return !slices.ContainsFunc(f.seg.entries, func(e *entry) bool { return e.wanted(now) })
 	}
-	return e.request.Err() != nil
+	return slices.ContainsFunc(f.seg.entries, func(e *entry) bool { return e.refusal(now) != nil })
+}
+
+// termEnded reports whether the broker has been cut off since it accepted the entry.
+func (e *entry) termEnded() bool { return !e.stale && e.term != nil && e.term.Err() != nil }
+
+// wanted reports whether the entry's client may still count on this write.
+func (e *entry) wanted(now time.Time) bool {
+	switch {
+	case e.stale:
+		return false
+	case e.request == nil || e.request.Err() == nil || e.batch != nil && e.info.ProducerID >= 0:
+		return true
+	}
+	timedOut, delayed := errors.Is(e.request.Err(), context.DeadlineExceeded), now.Sub(e.accepted) >= delayedAfter
+	if e.batch != nil && e.halt == nil { // such as acks=0, whose producer may disconnect and never retries
+		return !timedOut || !delayed
+	}
+	return !timedOut && !delayed
+}
+
+// refusal returns the error of an entry that was not sent yet and must not be any more, or nil.
+func (e *entry) refusal(now time.Time) error {
+	switch {
+	case e.stale:
+		return nil
+	case !e.wanted(now):
+		return errNotSent
+	case e.halt == nil:
+		return nil
+	}
+	if deadline, ok := e.request.Deadline(); ok && deadline.Sub(now) < min(commitMarginMax, deadline.Sub(e.accepted)/4) {
+		return errNotSent
+	}
+	if e.halt.Load() {
+		return errHalted
+	}
+	return nil
+}
+
+// sendBy returns the earliest time at which a client of the flushes may be told to retry, or zero.
+func sendBy(flushes []*flush, now time.Time) (by time.Time) {
+	for _, f := range flushes {
+		if f.isStale(now) { // it has become so during the wait for a connection
+			return now.Add(-time.Minute)
+		}
+		for _, e := range f.seg.entries {
+			if e.request != nil && (e.batch == nil || e.halt != nil) && e.wanted(now) {
+				by = healthwatch.Earlier(by, healthwatch.SendBy(e.request))
+			}
+		}
+	}
+	return by
 }

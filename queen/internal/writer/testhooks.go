@@ -82,8 +82,8 @@ func (w *Writer) AcquireSlot(ctx context.Context) error { return w.decompression
 
 func (w *Writer) ReleaseSlot() { w.decompression.release() }
 
-// Holds counts the attempts that were not sent for lack of a heartbeat.
-func (w *Writer) Holds() int64 { return w.holds.Load() }
+// FlushFailures counts the attempts that failed or were not sent.
+func (w *Writer) FlushFailures() prometheus.Collector { return w.metrics.flushFailures }
 
 // ExpectBatches makes the partition's next flush wait for n batches, as after a run of timely refills.
 func ExpectBatches(p *catalog.Partition, n int, wait time.Duration) {

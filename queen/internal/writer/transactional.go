@@ -73,7 +73,7 @@ func (w *Writer) raiseLevelForIDs(ctx context.Context, flushes []*flush) {
 	if !wanted {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, w.cfg.Retrier.CallTimeout)
 	defer cancel()
 	// An attempt beside an older broker would still raise the level as far as that broker allows.
 	heldBack, err := w.db.FeatureHeldBack(ctx, store.FeatureLargeQueues)

@@ -63,7 +63,7 @@ func (w *Writer) addToTransactions(ctx context.Context, additions txnAdditions) 
 	if len(additions) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, w.cfg.CallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, w.cfg.Retrier.CallTimeout)
 	defer cancel()
 	for ref, a := range additions {
 		var err error

@@ -14,7 +14,6 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/groupcommit"
 	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/keycheck"
@@ -31,6 +30,7 @@ type Config struct {
 	DB         *store.DB                // holds the log
 	Log        *slog.Logger             // receives write failures
 	Health     *healthwatch.Watch       // fences the writes
+	Retrier    *dbcall.Retrier          // has the timeouts and the backoff
 	Catalog    *catalog.Catalog         // resolves queues and partitions
 	LogCache   *logcache.Cache          // receives each committed segment
 	Waiters    *logcache.Waiters        // woken after each commit
@@ -43,16 +43,13 @@ type Config struct {
 
 	BundleBytesMax       int                   // bytes in one SQL call
 	BundlePartitionsMax  int                   // partitions in one SQL call
-	CallTimeout          time.Duration         // timeout of one SQL call
 	DecompressedBytesMax int                   // decompressed size of one record batch
 	Flushers             int                   // concurrent bundles
 	PendingBytesMax      int                   // bytes accepted but not yet committed
 	ProbeAloneOffsets    int64                 // a flush that searches more offsets for duplicates is isolated
 	Registry             prometheus.Registerer // receives the metrics
-	Backoff              delay.Backoff         // between the attempts of a call
 	SegmentBytesMax      int                   // size at which a new segment starts
 	UnpackMax            int                   // batches decompressed concurrently
-	WriteTimeout         time.Duration         // how long a segment is retried
 }
 
 // Writer batches appends and pushes into calls of store.Append. It is safe for concurrent
@@ -83,7 +80,6 @@ type Writer struct {
 	closing  atomic.Bool
 	stopped  atomic.Bool    // the flushers have ended
 	bundles  atomic.Int64   // shared SQL calls made so far
-	holds    atomic.Int64   // attempts that were not sent for lack of a heartbeat
 	isolated chan struct{}  // semaphore for isolated flushes
 	wg       sync.WaitGroup // flushers and isolated flushes
 	open     atomic.Int64   // segments not yet completed
@@ -145,12 +141,15 @@ func (w *Writer) add(idle []*catalog.Partition, p *catalog.Partition, e *entry) 
 		last = state.pending[n-1]
 	}
 	if last == nil || last.barrier != nil || last.upload != nil || last.bytes+size > w.cfg.SegmentBytesMax {
-		last = &openSegment{deadline: time.Now().Add(w.cfg.WriteTimeout)}
+		last = &openSegment{}
 		state.pending = append(state.pending, last)
 		w.addOpen(1)
 	}
 	last.entries = append(last.entries, e)
 	last.bytes += size
+	if e.deadline.After(last.deadline) {
+		last.deadline = e.deadline
+	}
 	last.hasPush = last.hasPush || e.batch == nil
 	w.uploadAhead(p, state)
 	state.gather.arrived(time.Now())

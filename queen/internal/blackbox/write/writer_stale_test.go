@@ -5,16 +5,19 @@ import (
 	"encoding/json"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/health"
+	"queenmq/queen/internal/healthwatch"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -50,6 +53,19 @@ func withoutHeartbeat(e *enginetest.Broker) (resume func()) {
 	return resume
 }
 
+// awaitFailedFlush waits until the writer has made another attempt in vain.
+func awaitFailedFlush(t *testing.T, e *enginetest.Broker) {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(e.Writer.FlushFailures())
+	failures := func() float64 {
+		families, err := registry.Gather()
+		wantErr(t, err, nil)
+		return families[0].GetMetric()[0].GetCounter().GetValue()
+	}
+	before := failures()
+	poll.Until(t, "a flush waits for the heartbeat", func() bool { return failures() > before })
+}
+
 // Without a synchronous standby, heartbeats do not commit. Each retry of a producer must not add a copy.
 func TestRetriesWithoutAHeartbeatAddNoCopies(t *testing.T) {
 	t.Parallel()
@@ -60,22 +76,78 @@ func TestRetriesWithoutAHeartbeatAddNoCopies(t *testing.T) {
 	resume := withoutHeartbeat(e)
 	for range 3 {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		if _, err := e.Append(ctx, items)[0].Result(ctx); !errors.Is(err, queen.ErrUnavailable) {
-			t.Errorf("a batch was not refused at once: %v", err)
+		items[0].Halt = new(atomic.Bool)
+		if _, err := e.Append(ctx, items)[0].Result(ctx); err == nil {
+			t.Error("a batch was stored without a heartbeat")
 		}
 		if got := e.Push(ctx, []queen.Message{{Queue: "t", Value: []byte("1")}}); got[0].Err == nil {
 			t.Error("a message was stored without a heartbeat")
 		}
 		cancel()
 	}
-	holds := e.Writer.Holds()
-	items[0].Batch = enginetest.IdempotentBatch(t, 1, 0, 0, 1)
-	last := e.Append(t.Context(), items)[0]
-	poll.Until(t, "a flush waits for the heartbeat", func() bool { return e.Writer.Holds() > holds })
+	last := e.Append(t.Context(), []queen.AppendItem{{Partition: items[0].Partition, Batch: enginetest.IdempotentBatch(t, 1, 0, 0, 1)}})[0]
+	awaitFailedFlush(t, e)
 	resume()
 	if got, err := last.Result(t.Context()); err != nil || got.BaseOffset != 1 {
 		t.Errorf("the idempotent batch got offset %d, %v", got.BaseOffset, err)
 	}
+}
+
+func TestBatchesWaitForAHeartbeatInOrderUnlessAnEarlierOneHasFailed(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	enginetest.CreateTopic(t, e, "t", 1)
+	enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1))
+	start := func(ctx context.Context, halt *atomic.Bool) *queen.Pending {
+		return e.Append(ctx, []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1), Halt: halt}})[0]
+	}
+	resume := withoutHeartbeat(e)
+	var patient, hasty atomic.Bool
+	disconnected, disconnect := context.WithCancel(t.Context())
+	stored := []*queen.Pending{start(t.Context(), &patient), start(disconnected, nil)} // the second has acks=0
+	disconnect()
+	short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	refused := []*queen.Pending{start(short, &hasty), start(t.Context(), &hasty)}
+	<-short.Done()
+	awaitFailedFlush(t, e)
+	stored = append(stored, start(t.Context(), &patient))
+	resume()
+	for i, p := range stored {
+		if got, err := p.Result(t.Context()); err != nil || got.BaseOffset != int64(1+i) {
+			t.Errorf("batch %d got offset %d, %v", i, got.BaseOffset, err)
+		}
+	}
+	for _, p := range append(refused, start(t.Context(), &hasty)) {
+		wantErr(t, enginetest.ErrorOf(p.Result(t.Context())), queen.ErrUnavailable)
+	}
+}
+
+// The broker that has forwarded a request may have told its client to retry by now.
+//
+//tier:gate
+func TestSQLRefusesAForwardedWriteAfterItsLease(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.WriteTimeout = time.Second })
+	enginetest.PushOne(t, e, "q", "first")
+	ctx := healthwatch.WithLease(t.Context(), func() time.Time { return time.Now().Add(-time.Millisecond) })
+	late := enginetest.Msg("q", "", "late", "1")
+	wantErr(t, e.Push(ctx, []queen.Message{late})[0].Err, queen.ErrUnavailable)
+	wantErr(t, enginetest.ErrorOf(e.Transact(ctx, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(late)}})), queen.ErrUnavailable)
+}
+
+// A trigger makes each heartbeat take longer than a heartbeat lasts.
+//
+//tier:gate
+func TestWritesAreSentHoweverSlowTheHeartbeatsCommit(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.Exec(`CREATE FUNCTION slow_commit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(5.5); RETURN NULL; END'`)
+	e.Exec(`CREATE TRIGGER slow_commit AFTER UPDATE OF beats ON brokers FOR EACH ROW EXECUTE FUNCTION slow_commit()`)
+	poll.Until(t, "a slow heartbeat commits", func() bool { return e.Health.Now().CommitTime > store.BrokerDeadAfter })
+	ctx, cancel := enginetest.ContextWithTimeout()
+	defer cancel()
+	wantErr(t, e.Push(ctx, []queen.Message{enginetest.Msg("q", "", "slow", "1")})[0].Err, nil)
 }
 
 //tier:gate
@@ -131,4 +203,17 @@ func TestSQLRefusesTheWritesOfADroppedBroker(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+}
+
+// Otherwise a write that waits for a connection as long as a heartbeat lasts would be refused every time.
+func TestAWritesDeadlineIsReadOnceItHasAConnection(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	defer e.Brokers.ExpireLease()()
+	e.Health.Committed(time.Now().Add(time.Hour), time.Now().Add(-time.Minute)) // fresh by the broker's clock alone
+	ctx, err := e.Health.Fence(t.Context(), func() time.Time { return time.Time{} })
+	wantErr(t, err, nil)
+	wantErr(t, enginetest.ErrorOf(e.DB.KV(ctx, uuid.New(), false, []store.KVOp{})), store.ErrUnavailable)
+	e.Health.Committed(time.Now(), time.Now().Add(time.Hour))
+	wantErr(t, enginetest.ErrorOf(e.DB.KV(ctx, uuid.New(), false, []store.KVOp{})), nil)
 }

@@ -1,0 +1,67 @@
+package kafkawire
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/kafkawire/internal/errcode"
+	"queenmq/queen"
+)
+
+func TestAnOffsetCommitWaitsForAStallButNotInFrontOfAHeartbeat(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := open(t, func(c *Config) { c.Engine = outageEngine{c.Engine.(*fake)} })
+		d.fake.topic("t", 1)
+		c, commit := d.dial(), offsetCommit(9, "g", "t", 0, 1)
+		want := func(correlation int32, code int16, after time.Duration) {
+			began := time.Now()
+			c.want("OffsetCommit", committed(c.receive(commit, correlation).(*kmsg.OffsetCommitResponse)).ErrorCode, code)
+			if waited := time.Since(began); waited < after || waited > after+outagePollInterval {
+				t.Errorf("code %d came after %v", code, waited)
+			}
+		}
+		d.fake.setInDoubt(true)
+		want(c.send(commit), errcode.CoordinatorLoading, outageWaitMax)
+		first, beat := c.send(commit), heartbeatRequest("g", "m", 1)
+		second := c.send(beat)
+		want(first, errcode.CoordinatorLoading, 0)
+		c.receive(beat, second)
+		time.AfterFunc(time.Second, func() { d.fake.setInDoubt(false) })
+		want(c.send(commit), errcode.None, time.Second)
+	})
+}
+
+// slowCommits takes 6 s for each offset commit.
+type slowCommits struct{ *fake }
+
+func (e slowCommits) CommitOffsets(ctx context.Context, group string, fence queen.Fence, cs []queen.Cursor) ([]queen.Cursor, error) {
+	time.Sleep(6 * time.Second)
+	return e.fake.CommitOffsets(ctx, group, fence, cs)
+}
+
+func TestABacklogOfSlowOffsetCommitsLetsAHeartbeatThrough(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := open(t, func(c *Config) { c.Engine = slowCommits{c.Engine.(*fake)} })
+		d.fake.topic("t", 1)
+		c, commit, beat := d.dial(), offsetCommit(9, "g", "t", 0, 1), heartbeatRequest("g", "m", 1)
+		code := func(correlation int32) int16 {
+			return committed(c.receive(commit, correlation).(*kmsg.OffsetCommitResponse)).ErrorCode
+		}
+		go func() {
+			for _, req := range []kmsg.Request{commit, commit, commit, commit, beat, commit} {
+				c.send(req)
+			}
+		}()
+		for i, want := range []int16{errcode.None, errcode.None, errcode.CoordinatorLoading, errcode.CoordinatorLoading} {
+			c.want("OffsetCommit", code(int32(1+i)), want)
+		}
+		c.receive(beat, 5)
+		c.want("the commit after the heartbeat", code(6), errcode.None)
+	})
+}

@@ -1,0 +1,144 @@
+package kafkawire
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"queenmq/kafkawire/internal/errcode"
+	"queenmq/queen"
+)
+
+// stalledEngine completes an append only when the test says so.
+type stalledEngine struct {
+	*fake
+	mu       sync.Mutex
+	items    []queen.AppendItem
+	complete []func(queen.Appended, error)
+}
+
+func (e *stalledEngine) Append(_ context.Context, items []queen.AppendItem) (all []*queen.Pending) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, it := range items {
+		p, complete := queen.NewPending()
+		all, e.items, e.complete = append(all, p), append(e.items, it), append(e.complete, complete)
+	}
+	return all
+}
+
+// started waits for the server, and returns the appends so far.
+func (e *stalledEngine) started() []queen.AppendItem {
+	synctest.Wait()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.Clone(e.items)
+}
+
+func (e *stalledEngine) store(i int) {
+	e.started()
+	e.complete[i](queen.Appended{}, nil)
+}
+
+func withStalledEngine(t *testing.T, test func(*testing.T, *stalledEngine, *client)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		e := &stalledEngine{}
+		test(t, e, open(t, func(c *Config) { e.fake, c.Engine = c.Engine.(*fake), e }).dial())
+	})
+}
+
+func plainProduce(acks int16) *kmsg.ProduceRequest {
+	return produceRequest(9, acks, "t", batch(nil, record{value: "x"}))
+}
+
+func (c *client) wantProduced(correlation int32, want int16) {
+	c.want("Produce", produced(c.receive(plainProduce(-1), correlation).(*kmsg.ProduceResponse)).ErrorCode, want)
+}
+
+func TestATimeoutHaltsThePartitionAndClosesAPipeliningConnection(t *testing.T) {
+	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
+		other, idempotent := plainProduce(-1), produceRequest(9, -1, "t", batch(func(b *kmsg.RecordBatch) { b.ProducerID = 7 }, record{}))
+		other.Topics[0].Partitions[0].Partition = 1
+		c.send(plainProduce(-1))
+		time.Sleep(time.Second)
+		for _, req := range []kmsg.Request{plainProduce(-1), other, idempotent} {
+			c.send(req)
+		}
+		c.wantProduced(1, errcode.RequestTimedOut)
+		if items := e.started(); !items[1].Halt.Load() || items[2].Halt.Load() || items[3].Halt != nil {
+			t.Errorf("only the second batch must be halted: %+v", items)
+		}
+		e.complete[1](queen.Appended{}, queen.ErrUnavailable)
+		e.store(2)
+		e.store(3)
+		for i, want := range []int16{errcode.NotLeaderOrFollower, errcode.None, errcode.None} {
+			c.wantProduced(int32(2+i), want)
+		}
+		c.closed()
+	})
+}
+
+func TestAClientWithOneRequestInFlightRetriesOnItsConnection(t *testing.T) {
+	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
+		c.wantProduced(c.send(plainProduce(-1)), errcode.RequestTimedOut)
+		retry := c.send(plainProduce(-1))
+		if items := e.started(); !items[0].Halt.Load() || items[1].Halt.Load() {
+			t.Errorf("only the first attempt must be halted: %+v", items)
+		}
+		e.store(1)
+		c.wantProduced(retry, errcode.None)
+	})
+}
+
+func TestADisconnectHaltsOnlyTheBatchesThatTheClientWillRetry(t *testing.T) {
+	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
+		c.send(plainProduce(-1))
+		c.send(plainProduce(0))
+		_ = c.conn.Close()
+		time.Sleep(disconnectGrace)
+		if items := e.started(); !items[0].Halt.Load() || items[1].Halt != nil {
+			t.Errorf("%+v", items)
+		}
+	})
+}
+
+func TestABatchWithoutAcksOutlastsItsTimeoutAndThenClosesTheConnection(t *testing.T) {
+	withStalledEngine(t, func(t *testing.T, _ *stalledEngine, c *client) {
+		began := time.Now()
+		c.send(plainProduce(0))
+		c.closed()
+		if waited := time.Since(began); waited != 5*time.Minute {
+			t.Errorf("closed after %v", waited)
+		}
+	})
+}
+
+func TestABacklogBehindAnotherRequestSharesACommit(t *testing.T) {
+	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
+		const backlog = 500
+		c.send(plainProduce(0))
+		meta := at(kmsg.NewPtrApiVersionsRequest(), 0)
+		c.send(meta)
+		var sending sync.WaitGroup
+		sending.Go(func() {
+			for i := range backlog {
+				c.send(plainProduce(0))
+				if i >= backlog/2 && i%20 == 0 {
+					c.send(metadataRequest(9, false, "t"))
+				}
+			}
+		})
+		e.store(0)
+		c.receive(meta, 2)
+		if got := len(e.started()) - 1; got != backlog {
+			t.Fatalf("%d of %d batches wait for the next commit", got, backlog)
+		}
+		sending.Wait()
+	})
+}
