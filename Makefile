@@ -228,13 +228,13 @@ chaos: ## Run all features at once under faults, for CHAOS_TIME per seed (CHAOS_
 
 .PHONY: client-faults
 client-faults: ## Run third-party Kafka clients on three brokers under faults (CLIENTS='java kafkajs' SETUPS=balancer FAULTS=kill; SETUPS=kafka uses Apache Kafka)
-	@.ci/need postgresql jdk maven node npm venv
+	@.ci/need postgresql jdk maven node npm venv gcc
 	@$(if $(QUEEN_BINARY),,$(BUILD_TEST_BINARY))
 	$(TEST_BINARY) $(GO) test -count=1 -vet=off -v -timeout 2h -parallel $(CPUS) -tags clients -run '^TestStockClients' ./compat/clientfaults $(ARGS)
 
 .PHONY: client-faults-short
 client-faults-short: ## The part of it that one of the gate's shares runs
-	@$(MAKE) client-faults CLIENTS='java librdkafka kafkajs' SETUPS='direct balancer' FAULTS='freeze-kill postgres-down'
+	@$(MAKE) client-faults CLIENTS='java librdkafka acks-0 kafkajs' SETUPS='direct balancer' FAULTS='freeze-kill postgres-down stall-short'
 
 CLUSTER_TOOLS := postgresql patroni pgbackrest haproxy etcd
 

@@ -61,6 +61,8 @@ func (p period) contains(at time.Duration) bool { return p.from <= at && at < p.
 // rules holds the requirements that depend on the client or the fault.
 type rules struct {
 	idempotent bool
+	// ordered requires the order of the sends, even without idempotence.
+	ordered bool
 	// progress lists the periods in which the producer and the consumer must work; see stalled.
 	progress []period
 	// noCopies is a period whose records must not be stored twice, even without idempotence.
@@ -82,7 +84,7 @@ const (
 	stale           = "stored again after its acknowledgement"
 	stopped         = "stopped"
 	gaveUp          = "consumer gave up"
-	needlessError   = "error without a fault"
+	needlessError   = "needless error"
 	producerStalled = "producer stalled "
 	consumerStalled = "consumer stalled "
 )
@@ -179,7 +181,7 @@ func (v *verdict) checkLog(h history, log finalLog, r rules) map[string]bool {
 				// Retries may reorder the records that are in flight together. But this record follows
 				// one that was sent after its acknowledgement, so a broker ran an abandoned request.
 				v.add(stale, id)
-			case r.idempotent && send < latestSend:
+			case (r.idempotent || r.ordered) && send < latestSend:
 				v.add(reordered, id)
 			}
 			stored[id], latestSend = true, max(latestSend, send)

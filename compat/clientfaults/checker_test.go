@@ -49,6 +49,7 @@ func TestCheckerFindsEachViolationAndNoOther(t *testing.T) {
 		{"a copy while they are forbidden", sequential, "#1 #2 #2", rules{noCopies: seconds(3, 9)}, copied},
 		{"retries of pipelined sends", pipelined, "#1 #2 #1", rules{}, ""},
 		{"reordering despite idempotence", pipelined, "#2 #1", idempotent, reordered},
+		{"reordering without a timeout", pipelined, "#2 #1", rules{ordered: true}, reordered},
 		{"an abandoned request runs late", sequential, "#1 #2 #1", rules{}, stale},
 		{"a fatal error", one + ", fatal crash", "#1", rules{}, stopped},
 		{"a consumer gives up", one + ", gave-up EOF", "#1", rules{}, gaveUp},

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"queenmq/compat/internal/clientinstall"
 	"queenmq/compat/kafkanode"
@@ -16,6 +17,10 @@ import (
 type client struct {
 	name       string
 	idempotent bool // by default
+	// timeout is the shortest default timeout of its requests and its group session.
+	timeout time.Duration
+	// noAcks means that it sends with acks=0. It runs only under the faults in which PostgreSQL is slow.
+	noAcks bool
 	// build installs the library, and returns the command of its program. All clients share dir.
 	build func(t *testing.T, dir string) []string
 }
@@ -24,14 +29,15 @@ func (c client) String() string { return c.name }
 
 // Where compat/clients has a manifest for a library, both tests use it.
 var clients = []client{
-	{name: "java", idempotent: true, build: java},
-	{name: "librdkafka", build: python("../clients/confluent-python", "programs/librdkafka.py")},
-	{name: "librdkafka-2.3", build: python("programs/librdkafka-2.3", "programs/librdkafka.py")},
-	{name: "kafkajs", build: kafkaJS},
-	{name: "sarama", build: golang("sarama")},
-	{name: "kafka-go", build: golang("kafka-go")},
-	{name: "aiokafka", build: python("programs/aiokafka", "programs/aiokafka/main.py")},
-	{name: "franz-go", idempotent: true, build: golang("franz-go")},
+	{name: "java", idempotent: true, timeout: 30 * time.Second, build: java},
+	{name: "librdkafka", timeout: 30 * time.Second, build: python("../clients/confluent-python", "programs/librdkafka.py")},
+	{name: "acks-0", timeout: 30 * time.Second, noAcks: true, build: python("../clients/confluent-python", "programs/librdkafka.py")},
+	{name: "librdkafka-2.3", timeout: 30 * time.Second, build: python("programs/librdkafka-2.3", "programs/librdkafka.py")},
+	{name: "kafkajs", timeout: 30 * time.Second, build: kafkaJS},
+	{name: "sarama", timeout: 10 * time.Second, build: golang("sarama")},
+	{name: "kafka-go", timeout: 5 * time.Second, build: golang("kafka-go")},
+	{name: "aiokafka", timeout: 10 * time.Second, build: python("programs/aiokafka", "programs/aiokafka/main.py")},
+	{name: "franz-go", idempotent: true, timeout: 10 * time.Second, build: golang("franz-go")},
 }
 
 // javaCommand starts a JVM that uses little CPU.

@@ -38,6 +38,7 @@ type setup string
 const (
 	direct      setup = "direct"   // each broker advertises its own address
 	balanced    setup = "balancer" // all brokers advertise one load balancer
+	single      setup = "single"   // one broker
 	apacheKafka setup = "kafka"
 )
 
@@ -116,6 +117,9 @@ func (s *scenario) startQueen(setup setup) {
 	for range brokerCount {
 		b := &backend{kafka: freeAddress(s.T), http: freeAddress(s.T)}
 		backends, s.bootstrap = append(backends, b), append(s.bootstrap, b.kafka)
+		if setup == single {
+			break
+		}
 	}
 	if setup == balanced {
 		s.bootstrap = []string{startBalancer(s.T, backends)}

@@ -23,6 +23,7 @@ const (
 type fault struct {
 	name      string
 	queenOnly bool
+	slow      bool // PostgreSQL is only slow, so even a producer with acks=0 must lose nothing
 	// mayGiveUp lists the clients whose consumer may use up its retries. On Apache Kafka, Sarama's
 	// does when its coordinator goes away, and kafka-go's when a node freezes.
 	mayGiveUp []string
@@ -41,6 +42,12 @@ var faults = []fault{
 	{name: "postgres-refused", queenOnly: true, inject: refuseDatabase, mayGiveUp: []string{"sarama"}},
 	{name: "postgres-silent", queenOnly: true, inject: silenceDatabase, mayGiveUp: []string{"sarama"}},
 	{name: "postgres-slow", queenOnly: true, inject: delayDatabase},
+	stalls("stall-short", time.Second, 3*time.Second, 7*time.Second),
+	stalls("stall-12", 12*time.Second),
+	stalls("stall-25", 25*time.Second),
+	slowSyncs("sync-1.5", 1500*time.Millisecond),
+	slowSyncs("sync-2", 2*time.Second),
+	slowSyncs("sync-4", 4*time.Second),
 	{name: "postgres-down", queenOnly: true, inject: stopDatabase},
 	{name: "standby-away", queenOnly: true, prepare: (*scenario).addStandby, inject: stopStandby},
 	{name: "standby-away-idle", queenOnly: true, prepare: (*scenario).addStandby, inject: stopStandbyWhileIdle},

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -42,6 +43,9 @@ type program struct {
 
 func (s *scenario) startProgram(c client, command []string, w workload) *program {
 	cmd := exec.Command(command[0], slices.Concat(command[1:], []string{strings.Join(s.bootstrap, ","), w.group}, w.topics)...)
+	if c.noAcks {
+		cmd.Env = append(os.Environ(), "ACKS=0")
+	}
 	log := s.logFile(c.name)
 	output, stdout := io.Pipe()
 	cmd.Stdout, cmd.Stderr = stdout, log
@@ -78,11 +82,11 @@ func (s *scenario) startProgram(c client, command []string, w workload) *program
 	return p
 }
 
-// feed gives the program a record for each partition in use, every sendInterval. The second stage
+// feed gives the program a record for each partition in use, every s.interval. The second stage
 // starts with the fault, so that a failing broker gets the first batches of a partition.
 func (p *program) feed(ctx context.Context, s *scenario, input io.Writer) {
-	pause(ctx, rand.N(sendInterval)) // the fault finds each client at a different step
-	for number := 0; pause(ctx, sendInterval); number++ {
+	pause(ctx, rand.N(s.interval)) // the fault finds each client at a different step
+	for number := 0; pause(ctx, s.interval); number++ {
 		stages := 1
 		if began := s.faultBegan.Load(); began != nil {
 			stages = min(2+int((s.now()-*began)/stageInterval), len(p.stages))

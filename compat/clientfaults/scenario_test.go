@@ -24,12 +24,13 @@ func TestMain(m *testing.M) { harness.RunTests(m) }
 
 func TestStockClientsSurviveFaults(t *testing.T) {
 	clients := selected(t, "CLIENTS", clients, clients)
-	setups := selected(t, "SETUPS", []setup{direct, balanced, apacheKafka}, []setup{direct, balanced})
+	setups := selected(t, "SETUPS", []setup{direct, balanced, single, apacheKafka}, []setup{direct, balanced})
 	faults := selected(t, "FAULTS", faults, faults)
 	dir, commands := t.TempDir(), map[string][]string{}
 	for _, c := range clients {
 		commands[c.name] = c.build(t, dir)
 	}
+	preloadSlowSync(t)
 	var all results
 	t.Cleanup(func() { fmt.Print(all.table(clients)) })
 	for _, f := range faults {
@@ -38,12 +39,20 @@ func TestStockClientsSurviveFaults(t *testing.T) {
 				if setup == apacheKafka && f.queenOnly {
 					t.Skip("Apache Kafka has no database")
 				}
+				if setup == single && !f.slow {
+					t.Skip("a single broker runs only with a slow database")
+				}
 				if setup != apacheKafka { // three JVMs need the whole of a small machine
 					t.Parallel()
 				}
 				s := newScenario(t, setup)
+				if f.slow {
+					s.interval = stallInterval
+				}
 				for _, c := range clients {
-					s.programs = append(s.programs, s.startProgram(c, commands[c.name], s.newWorkload(c.name)))
+					if f.slow || !c.noAcks {
+						s.programs = append(s.programs, s.startProgram(c, commands[c.name], s.newWorkload(c.name)))
+					}
 				}
 				s.run(f)
 				s.judge(&all)
@@ -72,6 +81,7 @@ type scenario struct {
 	*testing.T
 	began      time.Time
 	logDir     string
+	interval   time.Duration // between two records of a partition
 	bootstrap  []string
 	nodes      []*node
 	database   *database // nil with Apache Kafka
@@ -90,7 +100,7 @@ func newScenario(t *testing.T, setup setup) *scenario {
 		}
 		must(t, os.RemoveAll(dir))
 	})
-	s := &scenario{T: t, began: time.Now(), logDir: dir}
+	s := &scenario{T: t, began: time.Now(), logDir: dir, interval: sendInterval}
 	if setup == apacheKafka {
 		s.startKafka()
 	} else {
@@ -163,6 +173,10 @@ func (s *scenario) judge(all *results) {
 	stored := map[*program]finalLog{}
 	for _, p := range s.programs {
 		stored[p] = s.readLog(p.topics)
+		// With acks=0, a record counts as acknowledged while it is still on its way.
+		for end := s.now() + detectionTime; p.noAcks && s.now() < end && check(p.history(), stored[p], rules{}).violations[lost] != nil; {
+			stored[p] = s.readLog(p.topics)
+		}
 	}
 	s.await(func(p *program) bool {
 		return check(p.history(), stored[p], rules{}).violations[unconsumed] == nil || p.stalledLately()

@@ -38,7 +38,7 @@ def serve_callbacks(producer: Producer) -> None:
 def main() -> None:
     bootstrap, group, *topics = sys.argv[1:]
     threading.excepthook = lambda failure: report(f"fatal {failure.exc_value!r}")
-    producer = Producer({"bootstrap.servers": bootstrap})
+    producer = Producer({"bootstrap.servers": bootstrap, "acks": os.environ.get("ACKS", "all")})
     threading.Thread(target=consume, args=(bootstrap, group, topics), daemon=True).start()
     threading.Thread(target=serve_callbacks, args=(producer,), daemon=True).start()
     for line in sys.stdin:
