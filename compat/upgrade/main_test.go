@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -48,7 +49,9 @@ type release struct {
 
 var (
 	firstRelease = newRelease("0.1.0", 0)
-	releases     = []release{firstRelease, newRelease("0.2.0", 3), newRelease("0.3.0", 4), newRelease("0.4.0", 5), newRelease("0.5.0", 6)}
+	releases     = []release{
+		firstRelease, newRelease("0.2.0", 3), newRelease("0.3.0", 4), newRelease("0.4.0", 5), newRelease("0.5.0", 6), newRelease("0.6.0", 6),
+	}
 )
 
 func newRelease(name string, featureLevel int) release {
@@ -62,6 +65,14 @@ func newRelease(name string, featureLevel int) release {
 		return released.Build(ctx, source)
 	})
 	return r
+}
+
+// atLeast reports whether r is the named release or a later one.
+func (r release) atLeast(name string) bool {
+	index := func(name string) int {
+		return slices.IndexFunc(releases, func(r release) bool { return r.name == name })
+	}
+	return index(r.name) >= index(name)
 }
 
 // levelAfterUpgrade is the feature level of the release's stored state once only new brokers run.

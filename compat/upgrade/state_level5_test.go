@@ -35,15 +35,18 @@ func storeLevel5State(t *testing.T, n node, db database) *level5State {
 	n.pop(t, "many", "gone")
 	n.call(t, "DELETE /api/v1/consumer-groups/gone?force=true", "")
 
+	// From 0.6.0, the names of functions end in a checksum.
+	ensure := db.column(t, `SELECT proname::text FROM pg_proc WHERE proname ~ '^partitions_ensure_(2|[0-9a-f]{8})$'`)[0]
+
 	// The checkpoint passes one unfinished partition of a queue with blocks.
-	db.exec(t, `SELECT partitions_ensure_2('large', ARRAY(SELECT 'order-' || generate_series(1, 10100)))`)
+	db.exec(t, `SELECT `+ensure+`('large', ARRAY(SELECT 'order-' || generate_series(1, 10100)))`)
 	pushTo(t, n, "large", "order-1")
 	n.ack(t, at(n.pop(t, "large", "g"), 0), "completed")
 	pushTo(t, n, "large", "order-1100")
 	await(`group_checkpoints k JOIN unfinished_partitions USING (queue_id, group_name) WHERE k.scan_from IS NULL`)
 
 	n.call(t, "POST /api/v1/configure", `{"queue":"sessions","options":{"deleteIdlePartitionsSeconds":900}}`)
-	db.exec(t, `SELECT partitions_ensure_2('sessions', '{idle}');
+	db.exec(t, `SELECT `+ensure+`('sessions', '{idle}');
 		UPDATE log_partitions SET created_at = now() - interval '1 day' WHERE name = 'idle'`)
 	await(`partition_floors`)
 

@@ -28,6 +28,7 @@ type state struct {
 	level4     *level4State // likewise
 	level5     *level5State
 	level6     *level6State
+	schema69   *schema69State
 }
 
 // storeState fills every table of the released schema through the broker's APIs. A running
@@ -46,6 +47,9 @@ func storeState(t *testing.T, r release, n node, db database) state {
 	}
 	if r.featureLevel >= 6 {
 		s.level6 = storeLevel6State(t, n)
+	}
+	if r.atLeast("0.6.0") {
+		s.schema69 = storeSchema69State(t, n, db)
 	}
 	db.exec(t, `INSERT INTO group_activity VALUES ('members', now()) ON CONFLICT DO NOTHING`) // a broker writes this table too rarely to wait for it
 	for _, table := range db.column(t, `SELECT tablename::text FROM pg_tables WHERE schemaname = 'queen' AND tablename <> 'outbox_pending'`) {
@@ -233,5 +237,8 @@ func (s state) resume(t *testing.T, n node, db database) {
 	}
 	if s.level5 != nil {
 		s.level5.resume(t, n)
+	}
+	if s.schema69 != nil {
+		s.schema69.resume(t, n)
 	}
 }

@@ -62,8 +62,10 @@ func testRollingUpgrade(t *testing.T, r release) {
 	verifyLoads(t, current, oldLoad, newLoad)
 	sameState(t, "new broker alone", readState(t, current), want)
 	stored.resume(t, current, db)
-	current.call(t, "POST /registry/subjects/first/versions", `{"schema": "\"int\""}`)
-	equal(t, "the first schema leaves the low ids to stored records", db.column(t, `SELECT (id >= 1e8)::text FROM registry_schemas`)[0], "true")
+	if !r.atLeast("0.6.0") {
+		current.call(t, "POST /registry/subjects/first/versions", `{"schema": "\"int\""}`)
+		equal(t, "the first schema leaves the low ids to stored records", db.column(t, `SELECT (id >= 1e8)::text FROM registry_schemas`)[0], "true")
+	}
 	wantNoSQLErrors(t, old, current)
 
 	if r.name != firstRelease.name {

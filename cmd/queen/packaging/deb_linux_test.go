@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// previousRelease is the commit of 0.5.0.
-	previousRelease = "30396cdd9910f3e584b974646dbec32e666c04bb"
+	// previousRelease is the commit of 0.6.0.
+	previousRelease = "9e61109751c85e26b8f1c74edc19cd3936e2c3c4"
 	unitFile        = "/usr/lib/systemd/system/queen.service"
 	hostPlatform    = "PLATFORMS=linux/" + runtime.GOARCH
 )
