@@ -112,7 +112,7 @@ func TestUnusualQueuesDisturbNoKafkaClient(t *testing.T) {
 	}
 
 	// A librdkafka consumer would read none of its other topics after that error.
-	librdkafka := harness.Kafka(t, p, kgo.SoftwareNameAndVersion("librdkafka", "2"))
+	librdkafka := harness.Kafka(t, p, kgo.SoftwareNameAndVersion("karafka", "2")) // a wrapper's own name
 	for producer, want := range map[bool]*kerr.Error{false: kerr.UnknownTopicOrPartition, true: kerr.InvalidTopicException} {
 		named := kmsg.NewPtrMetadataRequest()
 		named.Topics, named.AllowAutoTopicCreation = []kmsg.MetadataRequestTopic{{Topic: new(unusual.DeletesIdle)}}, producer

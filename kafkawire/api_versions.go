@@ -33,8 +33,6 @@ func (c *conn) apiVersions(_ context.Context, r *request) (kmsg.Response, error)
 			return resp, nil
 		}
 		c.software.Store(new(strings.Clone(req.ClientSoftwareName[:min(len(req.ClientSoftwareName), softwareBytesKept)])))
-		c.java.Store(req.ClientSoftwareName == "apache-kafka-java")
-		c.librdkafka.Store(strings.Contains(req.ClientSoftwareName, "rdkafka") || strings.HasPrefix(req.ClientSoftwareName, "confluent-kafka-"))
 	}
 	if (req.ClusterID == nil) != (req.NodeID < 0) {
 		resp.ErrorCode = errcode.InvalidRequest

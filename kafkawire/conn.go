@@ -96,10 +96,8 @@ type conn struct {
 	unwatch        func() // ends the watch for the withdrawal of identity; used like login
 	verifiedPeer   bool   // the other end proved in the TLS handshake that it is a live broker
 	throttledUntil atomic.Pointer[time.Time]
-	librdkafka     atomic.Bool // the client has named that library, or a binding of it, in ApiVersions
-	java           atomic.Bool // the same for Apache Kafka's client
 
-	software atomic.Pointer[string] // the name from ApiVersions, if any
+	software atomic.Pointer[string] // the name from ApiVersions, if any; see conn.library
 
 	serveOther func(context.Context, net.Conn) // set if a broker has chosen one of Config.PeerProtocols
 

@@ -63,7 +63,7 @@ func (l *Listener) address(b queen.Broker) (_ queen.Broker, ok bool) {
 // disconnect, and its group would rebalance.
 func (c *conn) cluster() queen.Cluster {
 	cl, wasShared := c.srv.clusterAt(c.listener)
-	if c.java.Load() {
+	if c.library() == javaLibrary {
 		return cl
 	}
 	return placement.OnePerAddress(cl, wasShared)

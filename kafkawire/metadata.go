@@ -80,12 +80,12 @@ func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) 
 
 // unusableCode returns the error for a requested queue that Kafka clients cannot use. After
 // INVALID_TOPIC_EXCEPTION, a librdkafka consumer never joins its group, and so reads none of its other topics.
-// Its producers allow auto-creation. They keep that error, with which they fail at once.
+// It does not allow auto-creation when it joins. Producers do, and keep that error, with which they fail at once.
 func (c *conn) unusableCode(req *kmsg.MetadataRequest) int16 {
-	if c.librdkafka.Load() && !req.AllowAutoTopicCreation {
-		return errcode.UnknownTopicOrPartition
+	if library := c.library(); req.AllowAutoTopicCreation || library == javaLibrary || library == otherLibrary {
+		return errcode.InvalidTopic
 	}
-	return errcode.InvalidTopic
+	return errcode.UnknownTopicOrPartition
 }
 
 // visibleTopics returns the topics that the client may describe.

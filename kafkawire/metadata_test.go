@@ -197,7 +197,7 @@ func TestMetadataHidesQueuesThatAreNotValidTopics(t *testing.T) {
 	if log := d.logs.String(); strings.Count(log, "two words") != 1 || strings.Count(log, "umläut") != 1 {
 		t.Errorf("each hidden queue must be logged once: %s", log)
 	}
-	if rt := ask[*kmsg.MetadataResponse](c, metadataRequest(9, false, "wide")).Topics[0]; rt.ErrorCode != 17 || len(rt.Partitions) != 0 {
+	if rt := ask[*kmsg.MetadataResponse](d.dialAs("apache-kafka-java"), metadataRequest(9, false, "wide")).Topics[0]; rt.ErrorCode != 17 || len(rt.Partitions) != 0 {
 		t.Errorf("asked for by name: code %d, %d partitions", rt.ErrorCode, len(rt.Partitions))
 	}
 	byID := metadataRequest(12, false)

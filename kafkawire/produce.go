@@ -117,7 +117,7 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 // Kafka accepts any first sequence, because the producer's state may have expired. In that case Java starts again at 0
 // after the refusal, from release 2.8 (v9) and outside transactions. For other clients it would be a fatal error.
 func (c *conn) startsAtZero(req *kmsg.ProduceRequest) bool {
-	return c.java.Load() && req.Version >= 9 && text(req.TransactionID) == ""
+	return c.library() == javaLibrary && req.Version >= 9 && text(req.TransactionID) == ""
 }
 
 // pendingProduce is a Produce request whose appends are in flight.

@@ -9,7 +9,7 @@ func (c *conn) deadlockCode(canAbort bool) int16 {
 	switch {
 	case canAbort:
 		return errcode.TransactionAbortable
-	case c.librdkafka.Load():
+	case c.deadlockAtCommit():
 		return errcode.UnknownProducerID
 	default:
 		return errcode.InvalidRecord
@@ -19,4 +19,6 @@ func (c *conn) deadlockCode(canAbort bool) int16 {
 // deadlockAtCommit reports whether the client must learn of a lost deadlock only from EndTxn. librdkafka purges its
 // queue once, when a transaction fails. If a retriable error from another broker arrives later, it queues that batch
 // again, never sends it, and waits for it until it times out. At its commit, it has no batch in flight.
-func (c *conn) deadlockAtCommit() bool { return c.librdkafka.Load() }
+//
+// A client without a name must learn of it earlier, because KafkaJS cannot abort after a failed commit.
+func (c *conn) deadlockAtCommit() bool { return c.library() == unknownLibrary }

@@ -29,9 +29,7 @@ func (f *refusingTxns) Append(context.Context, []queen.AppendItem) []*queen.Pend
 // refusedClient connects under a software name to a server whose appends fail with errs.
 func refusedClient(t *testing.T, software string, errs ...error) *client {
 	t.Helper()
-	c := open(t, (&refusingTxns{errs: errs}).install).dial()
-	ask[*kmsg.ApiVersionsResponse](c, &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software, ClientSoftwareVersion: "1"})
-	return c
+	return open(t, (&refusingTxns{errs: errs}).install).dialAs(software)
 }
 
 // A held id is retriable. A deadlock is abortable, with a code that suits the producer.
@@ -75,14 +73,16 @@ func (*losingTxns) EndTxn(context.Context, queen.TxnEnd) (queen.TxnEnded, error)
 	return queen.TxnEnded{}, queen.ErrIDDeadlock
 }
 
-func TestOnlyLibrdkafkaLearnsOfADeadlockAtItsCommit(t *testing.T) {
+func TestOnlyAClientThatMayBeLibrdkafkaLearnsOfADeadlockAtItsCommit(t *testing.T) {
 	t.Parallel()
 	for software, want := range map[string][2]int16{
 		"librdkafka":        {0, errcode.UnknownProducerID},
+		"karafka":           {0, errcode.UnknownProducerID},
+		"":                  {errcode.InvalidRecord, errcode.InvalidRecord},
+		"sarama":            {errcode.InvalidRecord, errcode.InvalidRecord},
 		"apache-kafka-java": {errcode.InvalidRecord, errcode.InvalidRecord},
 	} {
-		c := open(t, (&losingTxns{}).install).dial()
-		ask[*kmsg.ApiVersionsResponse](c, &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software, ClientSoftwareVersion: "1"})
+		c := open(t, (&losingTxns{}).install).dialAs(software)
 		req := produceRequest(10, -1, "t", batch(nil, record{value: "a"}))
 		req.TransactionID = new("x")
 		got := [2]int16{

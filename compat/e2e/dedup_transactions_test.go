@@ -144,6 +144,34 @@ func TestYoungerTransactionAbortsInADeadlockAndBothFinish(t *testing.T) {
 	}
 }
 
+// A client with an unknown name may be librdkafka, so it learns of the deadlock at its commit.
+func TestClientWithAnUnknownNameRecoversFromADeadlock(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		versions *kversion.Versions
+		want     error
+	}{
+		"Kafka 3.7": {kversion.V3_7_0(), kerr.UnknownProducerID},
+		"newest":    {kversion.Stable(), kerr.TransactionAbortable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			q := newIDTopic(t)
+			older := q.producer("older").begin().send("0/x").flush()
+			younger := q.producer("younger", kgo.SoftwareNameAndVersion("shop", "1"), kgo.MaxVersions(c.versions)).begin().send("1/y").flush()
+			older.send("0/y")
+			younger.send("1/x 1/a").flush()
+			if err := younger.client.EndTransaction(q.ctx, kgo.TryCommit); !errors.Is(err, c.want) {
+				t.Fatalf("the younger transaction's commit got %v, want %v", err, c.want)
+			}
+			younger.end(kgo.TryAbort).begin().send("1/y 1/x 1/a")
+			older.end(kgo.TryCommit)
+			younger.end(kgo.TryCommit)
+			q.want("0/x 0/y 1/a")
+		})
+	}
+}
+
 const idTopicPartitions = 6
 
 // batchPerRecord has room for only one result of idTopic.record.

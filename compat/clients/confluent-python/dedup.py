@@ -143,10 +143,10 @@ def waits(name, first_batch, commit, topic):
     topic.expect((f"0/x {before}" if commit else f"{before}1/x ") + "1/a 1/b 1/c 1/d 1/e 1/f 2/one 2/two")
 
 
-def deadlock(partition, topic):
+def deadlock(partition, config, topic):
     """Each transaction sends the other's id. The younger does so in the given partition, with more batches behind."""
     older = Producer(topic, "older", BATCH_PER_RECORD).begin().send("0/x").flush()
-    younger = Producer(topic, "younger", BATCH_PER_RECORD).begin().send("1/y").flush()
+    younger = Producer(topic, "younger", {**BATCH_PER_RECORD, **config}).begin().send("1/y").flush()
     behind = " ".join(f"{partition}/{i}" for i in "abc")
     younger.send(f"{partition}/x {behind}")
     older.send("0/y")
@@ -175,8 +175,9 @@ def main():
     for waiter, batch, end in itertools.product(("idempotent", "transactional"), ("first", "later"), ("commit", "abort")):
         name = "waiter" if waiter == "transactional" else None
         steps[f"transactions-wait-{waiter}-{batch}-{end}"] = partial(waits, name, batch == "first", end == "commit")
-    steps["transactions-deadlock-first"] = partial(deadlock, 3)
-    steps["transactions-deadlock-later"] = partial(deadlock, 1)
+    steps["transactions-deadlock-first"] = partial(deadlock, 3, {})
+    steps["transactions-deadlock-later"] = partial(deadlock, 1, {})
+    steps["transactions-deadlock-wrapper"] = partial(deadlock, 3, {"client.software.name": "karafka"})
     run_steps([(name, lambda step=step: step(Topic(program))) for name, step in steps.items()])
 
 
