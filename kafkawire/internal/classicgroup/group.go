@@ -201,13 +201,12 @@ func (g *Group) Leave(now time.Time, leaving []MemberRef) ([]int16, []Response) 
 
 // Tick processes the deadlines that have passed and returns the responses that are ready.
 func (g *Group) Tick(now time.Time) []Response {
-	removed := false
 	for id, by := range g.pending {
 		if !now.Before(by) {
-			g.removePending(id)
-			removed = true
+			g.removePending(id) // it has no partitions, so it starts no rebalance
 		}
 	}
+	removed := false
 	for _, m := range g.Members() {
 		if m.canExpire() && !now.Before(m.deadline) {
 			g.remove(m)
@@ -217,6 +216,7 @@ func (g *Group) Tick(now time.Time) []Response {
 	if removed {
 		g.membersRemoved(now)
 	}
+	g.maybeCompleteJoin(now)
 	if !g.syncDeadline.IsZero() && !now.Before(g.syncDeadline) {
 		for _, m := range g.Members() {
 			if m.syncPending {
