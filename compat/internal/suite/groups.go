@@ -19,6 +19,7 @@ var groupCases = []Case{
 	{"groups/a-thousand-half-joins-leave-no-phantom", halfJoins},
 	{"groups/join-refusals", joinRefusals},
 	{"groups/heartbeat-codes", heartbeatCodes},
+	{"groups/leave-waits-behind-its-join", leaveBehindJoin},
 	{"groups/commit-needs-the-current-generation", commitGeneration},
 	{"groups/resume-where-it-stopped", resumes},
 	{"groups/two-members-split-the-partitions", twoMembers},
@@ -327,6 +328,29 @@ func (t *T) slowRebalance() (conclusive bool) {
 		t.Errorf("only the leader should receive the two members, got %d and %d", n, m)
 	}
 	return true
+}
+
+// leaveBehindJoin closes a member as librdkafka does during a rebalance. Its LeaveGroup waits behind its JoinGroup,
+// so the member is part of the next generation, and ends that generation before it has an assignment.
+func leaveBehindJoin(_ context.Context, t *T) {
+	group := t.Group()
+	addr, v := t.loadedCoordinator(group), t.Max(kmsg.JoinGroup, Newest)
+	if v < 4 {
+		t.Skipf("a new member learns its id in advance only from JoinGroup v4")
+	}
+	a, b := t.DialTo(addr), t.DialTo(addr)
+	first := t.Stable(a, group)
+	id := Ask[*kmsg.JoinGroupResponse](b, longJoinRequest(group, ""), v).MemberID
+	join, leave := longJoinRequest(group, id), &kmsg.LeaveGroupRequest{Group: group, MemberID: id}
+	joining, leaving := b.Send(join, v), b.Send(leave, t.Max(kmsg.LeaveGroup, 2))
+	t.Until("the rebalance begins", func() bool { return t.Heartbeat(a, group, first.MemberID, first.Generation) != 0 })
+	second := t.join(a, group, first.MemberID, v)
+	if len(second.Members) != 2 {
+		t.Errorf("the next generation has %d members, want 2", len(second.Members))
+	}
+	t.WantCode("the closing member's join", Answer[*kmsg.JoinGroupResponse](b, join, joining).ErrorCode, 0)
+	t.WantCode("its leave", Answer[*kmsg.LeaveGroupResponse](b, leave, leaving).ErrorCode, 0)
+	t.WantCode("the other member's sync", t.sync(a, group, second).ErrorCode, kerr.RebalanceInProgress.Code)
 }
 
 func commitGeneration(_ context.Context, t *T) {
