@@ -96,7 +96,7 @@ func apiTable(cfg Config) []api {
 		{key: 13, groups: true, advertised: 0, min: 0, max: 5, bytesMax: small, decodeFactor: decodeFactorMax, survivesDisconnect: true, handle: (*conn).leaveGroup, requires: needs{onGroup(access.Read)}},
 		{key: 14, groups: true, advertised: 0, min: 0, max: 5, bytesMax: large, decodeFactor: decodeFactorMax, reserve: reserveAfterHandler, handle: (*conn).syncGroup, requires: needs{onGroup(access.Read)}},
 		{key: 15, groups: true, advertised: 0, min: 0, max: 6, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).describeGroups, requires: needs{onGroup(access.Describe)}},
-		{key: 16, groups: true, advertised: 0, min: 0, max: 5, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).listGroups, requires: needs{onGroup(access.Describe)}},
+		{key: 16, advertised: 0, min: 0, max: 5, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).listGroups, requires: needs{onGroup(access.Describe)}},
 		{key: 17, security: true, advertised: 0, min: 0, max: 1, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).saslHandshake, requires: needs{}, beforeLogin: true},
 		{key: 18, advertised: 0, min: 0, max: 5, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).apiVersions, requires: needs{}, beforeLogin: true},
 		{key: 19, advertised: 0, min: 0, max: 7, bytesMax: small, decodeFactor: decodeFactorMax, handle: (*conn).createTopics, requires: needs{onTopic(access.Create)}},

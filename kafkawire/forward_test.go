@@ -240,7 +240,7 @@ func TestEveryGroupRequestCanBeForwarded(t *testing.T) {
 	t.Parallel()
 	var none []string
 	for _, a := range apiTable(Config{}.withDefaults()) {
-		if !a.groups || a.key == int16(kmsg.ListGroups) {
+		if !a.groups {
 			continue
 		}
 		req := kmsg.RequestForKey(a.key)

@@ -22,7 +22,7 @@ const txnPatternBytesMax = 4 << 10
 
 // listTransactions handles ListTransactions (66) v0–2. v1 filters by duration and v2 by a
 // pattern. Clients ask every broker and join the lists, so each broker lists only the ids
-// for which FindCoordinator returns its address.
+// of its own slots, or all while the owners are changing; see slot_owners.go.
 func (c *conn) listTransactions(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.ListTransactionsRequest)
 	resp := req.ResponseKind().(*kmsg.ListTransactionsResponse)
@@ -36,30 +36,27 @@ func (c *conn) listTransactions(ctx context.Context, r *request) (kmsg.Response,
 	slices.Sort(req.StateFilters)
 	slices.Sort(req.ProducerIDFilters)
 	resp.UnknownStateFilters = slices.DeleteFunc(slices.Compact(slices.Clone(req.StateFilters)), func(s string) bool { return slices.Contains(txnStates, s) })
-	c.srv.refreshCoordinators(ctx)
 	self := c.self()
+	var others []kmsg.ListTransactionsResponseTransactionState
 	err = c.srv.txns.ListTxns(ctx, func(txn queen.TxnInfo) bool {
 		id := txn.TransactionalID
 		if !matchesTxnFilters(req, txn) || !pattern.MatchString(id) || !r.checker.Allowed(access.Describe, access.TransactionalID(id)) {
 			return true
 		}
+		state := kmsg.ListTransactionsResponseTransactionState{TransactionalID: id, ProducerID: txn.Producer.ID, TransactionState: string(txn.State)}
 		at := c.srv.engine.Coordinator(id)
-		switch owner := c.contactFor(at.Broker); {
-		case !at.Known || c.srv.peers.Down(at.Broker): // no broker would list the id, and Flink would not abort its transaction
-			resp.ErrorCode = errcode.CoordinatorLoading
-			return false
-		case at.Mine || owner.Host == self.Host && owner.Port == self.Port:
-			resp.TransactionStates = append(resp.TransactionStates, kmsg.ListTransactionsResponseTransactionState{
-				TransactionalID: id, ProducerID: txn.Producer.ID, TransactionState: string(txn.State),
-			})
+		if owner := c.contactFor(at.Broker); at.Mine || !at.Known || owner.Host == self.Host && owner.Port == self.Port {
+			resp.TransactionStates = append(resp.TransactionStates, state)
+		} else {
+			others = append(others, state)
 		}
 		return true
 	})
-	if c.logUnexpected(r, err) != nil {
-		resp.ErrorCode = errcode.CoordinatorLoading // the only code that the Java client retries here
+	if !c.srv.slotOwners().settled() { // after the read, during which slots may have moved
+		resp.TransactionStates = append(resp.TransactionStates, others...)
 	}
-	if resp.ErrorCode != errcode.None {
-		resp.TransactionStates = nil
+	if c.logUnexpected(r, err) != nil {
+		resp.ErrorCode, resp.TransactionStates = errcode.CoordinatorLoading, nil // the only code that the Java client retries here
 	}
 	return resp, nil
 }

@@ -72,7 +72,7 @@ func (c *conn) cluster() queen.Cluster {
 // clusterAt returns the brokers that the clients of a listener can reach, and whether another broker has
 // ever advertised this one's address.
 func (s *Server) clusterAt(l *Listener) (cl queen.Cluster, wasShared bool) {
-	cl = s.engine.Cluster()
+	cl, down, _ := s.observeCluster()
 	var all, reachable []queen.Broker
 	for _, b := range cl.Brokers {
 		if b, ok := l.address(b); ok || b.ID == cl.Self {
@@ -84,7 +84,7 @@ func (s *Server) clusterAt(l *Listener) (cl queen.Cluster, wasShared bool) {
 		if shared && b.ID == cl.Self {
 			s.sharedListeners.Store(l.Name, true)
 		}
-		if shared || b.ID == cl.Self || !s.peers.Down(b) {
+		if shared || b.ID == cl.Self || !slices.Contains(down, b.ID) {
 			reachable = append(reachable, b)
 		}
 	}
@@ -93,7 +93,8 @@ func (s *Server) clusterAt(l *Listener) (cl queen.Cluster, wasShared bool) {
 	return cl, wasShared
 }
 
-// watchAddress notices that a listener's address is shared even if no client asks, until the server stops.
+// watchAddress notices that a listener's address is shared, or that slots have moved, even if no client asks. It
+// runs until the server stops.
 func (s *Server) watchAddress(l *Listener) {
 	for ; s.ctx.Err() == nil; wait.Sleep(s.ctx, time.Second) {
 		s.clusterAt(l)

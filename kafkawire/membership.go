@@ -112,7 +112,7 @@ func (s *Server) shareMembership(ctx context.Context, as *access.Identity, b que
 func (s *Server) queryBroker(ctx context.Context, as *access.Identity, b queen.Broker, group string, req kmsg.Request) (kmsg.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerQueryTimeout)
 	defer cancel()
-	c := &conn{srv: s, ctx: ctx, host: as.Host, log: s.log}
+	c := &conn{srv: s, ctx: ctx, host: as.Host, log: s.log, peer: true}
 	c.identity.Store(as)
 	if b.ID == s.engine.Cluster().Self {
 		api := s.apis[req.Key()]

@@ -45,6 +45,7 @@ type Server struct {
 	shareBudget *sharesession.Budget
 	groups      *coordinator.Coordinator
 	peers       *peerwatch.Watch
+	owners      ownerHistory
 	topicCache  *coordinator.TopicCache
 	topicIDs    topicIDCache
 

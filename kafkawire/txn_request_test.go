@@ -235,7 +235,7 @@ func TestListTransactionsIsSplitAmongBrokers(t *testing.T) {
 	d.fake.setBrokers(queen.Broker{ID: 1, Host: "shared.test", Port: 9092}, queen.Broker{ID: 2, Host: "shared.test", Port: 9092})
 	check("behind one address", 1, errcode.None)
 	d.fake.setInDoubt(true)
-	check("owner unknown", 0, errcode.CoordinatorLoading)
+	check("owner unknown", 1, errcode.None)
 	d.fake.setFail(queen.ErrUnavailable)
 	c.want("InitProducerId without a lease", c.initTxnCode(), errcode.NotCoordinator)
 }

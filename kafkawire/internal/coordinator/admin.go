@@ -1,6 +1,10 @@
 package coordinator
 
 import (
+	"context"
+	"errors"
+	"slices"
+
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/sharegroup"
@@ -87,8 +91,26 @@ const (
 // Listing is the summary of a group in ListGroups.
 type Listing struct{ State, ProtocolType, Type string }
 
-// List returns the groups that have members or are retained after they left.
-func (c *Coordinator) List() map[string]Listing {
+// ErrSlotsMoved means that a list may be incomplete, because a slot has changed its owner or its epoch.
+var ErrSlotsMoved = errors.New("coordinator slots have moved")
+
+// List returns the groups of this broker's slots that have members or are retained after they left.
+func (c *Coordinator) List(ctx context.Context) (map[string]Listing, error) {
+	var owned []queen.Fence
+	if c.cfg.Store != nil {
+		owned = c.cfg.Store.OwnedSlots()
+	}
+	if err := c.LoadAll(ctx); err != nil {
+		return nil, err
+	}
+	listed := c.listLoaded()
+	if len(slices.DeleteFunc(owned, c.isLoaded)) > 0 {
+		return nil, ErrSlotsMoved
+	}
+	return listed, nil
+}
+
+func (c *Coordinator) listLoaded() map[string]Listing {
 	all := c.all()
 	out := make(map[string]Listing, len(all))
 	for _, e := range all {

@@ -27,7 +27,7 @@ type Cluster interface {
 //	client ──► advertised address ──► any broker ──► coordinator
 //
 // Each Forwarder has its own links, so a waiting JoinGroup blocks no other client, and
-// the coordinator sees a disconnect. Nothing is forwarded between brokers with different
+// the coordinator sees a disconnect. Only ListGroups passes between brokers with different
 // advertised addresses. A Forwarder is not safe for concurrent use.
 type Forwarder struct {
 	Cluster Cluster
@@ -61,8 +61,6 @@ func (f *Forwarder) Close() {
 // brokers behind the same address. It reports false if the caller must handle the request.
 func (f *Forwarder) Forward(ctx context.Context, r Request) (resp kmsg.Response, ok bool) {
 	switch req := r.Body.(type) {
-	case *kmsg.ListGroupsRequest:
-		return f.forwardList(ctx, r, req)
 	case *kmsg.OffsetFetchRequest, *kmsg.DescribeGroupsRequest, *kmsg.DeleteGroupsRequest, *kmsg.ConsumerGroupDescribeRequest,
 		*kmsg.ShareGroupDescribeRequest, *kmsg.DescribeShareGroupOffsetsRequest:
 		if names := GroupIDs(req); len(names) > 0 {
@@ -155,39 +153,25 @@ func (f *Forwarder) forwardSplit(ctx context.Context, r Request, names []string)
 	return resp, true
 }
 
-// forwardList merges ListGroups from all brokers behind this address, because the client
-// cannot reach them individually.
-func (f *Forwarder) forwardList(ctx context.Context, r Request, req *kmsg.ListGroupsRequest) (kmsg.Response, bool) {
-	var others []queen.Broker
-	for _, b := range f.Cluster.Cluster().Brokers {
-		if b.PeerAddr != "" && f.sharesAddress(b) {
-			others = append(others, b)
-		}
-	}
-	if len(others) == 0 {
-		return nil, false
-	}
-	resp, err := r.HandleLocally(req)
+// ListPeers returns the brokers whose groups this one must list too. Those behind its address always count, because
+// the client cannot reach them individually. With allOwners, so does every other owner of a slot.
+func (f *Forwarder) ListPeers(allOwners bool) []queen.Broker {
+	cl := f.Cluster.Cluster()
+	return slices.DeleteFunc(slices.Clone(cl.Brokers), func(b queen.Broker) bool {
+		wanted := f.sharesAddress(b) || allOwners && b.Slots > 0
+		return !wanted || b.ID == cl.Self || b.PeerAddr == ""
+	})
+}
+
+// List returns the groups that another broker coordinates, or an error code.
+func (f *Forwarder) List(ctx context.Context, at queen.Broker, clientID string, req *kmsg.ListGroupsRequest) ([]kmsg.ListGroupsResponseGroup, int16) {
+	resp, err := f.send(ctx, Request{ClientID: clientID}, req, at, "")
 	if err != nil {
-		return nil, false
+		f.Log.Debug("listing another broker's groups failed", "to", at.PeerAddr, "reason", err)
+		return nil, errcode.CoordinatorNotAvailable
 	}
-	all := resp.(*kmsg.ListGroupsResponse)
-	for _, b := range others {
-		more, err := f.send(ctx, r, req, b, "")
-		if err != nil { // a partial list would make groups look deleted
-			all.ErrorCode = errcode.CoordinatorNotAvailable
-			continue
-		}
-		from := more.(*kmsg.ListGroupsResponse)
-		if all.ErrorCode == errcode.None {
-			all.ErrorCode = from.ErrorCode
-		}
-		all.Groups = append(all.Groups, from.Groups...)
-	}
-	if all.ErrorCode != errcode.None {
-		all.Groups = nil
-	}
-	return all, true
+	list := resp.(*kmsg.ListGroupsResponse)
+	return list.Groups, list.ErrorCode
 }
 
 // send forwards req to a broker and waits for the response. It gives up when ctx ends or

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -23,11 +24,15 @@ type recordingSlot struct {
 	oneSlot
 	mu      sync.Mutex
 	records []queen.GroupRecord
+	stale   bool // PostgreSQL has a later epoch than the broker knows
 }
 
 func (s *recordingSlot) ReadGroupRecords(_ context.Context, fences []queen.Fence) ([]queen.SlotRecords, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.stale {
+		return nil, nil
+	}
 	return []queen.SlotRecords{{Fence: fences[0], Records: slices.Clone(s.records)}}, nil
 }
 
@@ -117,10 +122,33 @@ func TestFencingAGroupNeitherEndsNorExtendsOtherSessions(t *testing.T) {
 		for elapsed := 3; elapsed <= 21; elapsed += 3 { // each reload may pause the sessions for a second
 			s.fence("fenced")
 			<-time.After(3 * time.Second)
-			got := fmt.Sprint(slices.Sorted(maps.Keys(c.List())))
+			got := fmt.Sprint(slices.Sorted(maps.Keys(c.listLoaded())))
 			if elapsed < 9 && got != "[classic consumer share]" || elapsed > 15 && got != "[]" {
 				t.Errorf("after %d s: groups %s", elapsed, got)
 			}
+		}
+	})
+}
+
+func TestListFailsWhileASlotCannotBeReloaded(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, s := openRecordingSlot(t)
+		stabilize(t, c, "g")
+		setStale := func(stale bool) {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.stale = stale
+		}
+		setStale(true)
+		s.fence("another group")
+		<-time.After(2 * OwnershipPollInterval)
+		if got, err := c.List(t.Context()); !errors.Is(err, ErrSlotsMoved) {
+			t.Errorf("before the reload: %v, %v", got, err)
+		}
+		setStale(false)
+		if got, err := c.List(t.Context()); err != nil || len(got) != 1 {
+			t.Errorf("after the reload: %v, %v", got, err)
 		}
 	})
 }
