@@ -64,7 +64,7 @@ func init() {
 	add("record locks: all pops try the same partitions", "./queen/internal/schedule", "TestConcurrentPopsShare", "queen/internal/schedule/pop.go", "overlapMax = 8", "overlapMax = 256")
 
 	add("one request fails the shared call", "./queen/internal/blackbox/consume", "TestOneWorkersFault", "queen/internal/dbcall/errors.go",
-		"store.ErrUnavailable) {\n\t\treturn err", "store.ErrUnavailable) || true {\n\t\treturn err")
+		"if IsAway(err) {\n\t\treturn err", "if true {\n\t\treturn err")
 	add("a pop waits with its acks", "./queen/internal/blackbox/consume", "TestAPopCommitsItsAcks", "queen/internal/schedule/pop.go", "case f.AckPending:", "case false:")
 	add("acks are not retried", "./queen/internal/blackbox/consume", "TestAPopWithAcksSurvives", "queen/internal/delivery/fast_path.go", "claims, claimErr = nil, err", "claims, acks, claimErr = nil, nil, err")
 	add("a pop's acks are not authorized", "./queen/httpapi", "TestAPopsAcksNeed", "queen/httpapi/guard_consume.go",
