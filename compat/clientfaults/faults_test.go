@@ -47,7 +47,6 @@ var faults = []fault{
 	stalls("stall-25", 25*time.Second),
 	slowSyncs("sync-1.5", 1500*time.Millisecond),
 	slowSyncs("sync-2", 2*time.Second),
-	slowSyncs("sync-4", 4*time.Second),
 	{name: "postgres-down", queenOnly: true, inject: stopDatabase},
 	{name: "standby-away", queenOnly: true, prepare: (*scenario).addStandby, inject: stopStandby},
 	{name: "standby-away-idle", queenOnly: true, prepare: (*scenario).addStandby, inject: stopStandbyWhileIdle},

@@ -51,7 +51,8 @@ func slowSyncs(name string, each time.Duration) fault {
 		defer s.requireOnlyLatency(4 * each)() // a batch also waits for its partition's previous commit
 		s.database.delaySyncs(s.T, each)
 		s.hold(2 * detectionTime)
-		s.requireProgress("while syncs are slow", "kafkajs", "kafka-go") // these commit each partition in turn
+		// The first two consumers commit each partition in turn, and the others have sessions of only 10 s.
+		s.requireProgress("while syncs are slow", "kafkajs", "kafka-go", "sarama", "aiokafka")
 		s.database.delaySyncs(s.T, 0)
 	}}
 }

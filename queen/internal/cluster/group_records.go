@@ -37,7 +37,7 @@ func (b *Registry) ReadGroupRecords(ctx context.Context, fences []store.Fence) (
 
 // WriteGroupRecords makes one attempt to change the group records of a slot.
 func (b *Registry) WriteGroupRecords(ctx context.Context, changes store.SlotRecords) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, b.callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, b.health.Now().Timeout(b.callTimeout))
 	defer cancel()
 	changes.Fence = b.AssignSerial(changes.Fence)
 	version, err := b.db.WriteGroupRecords(ctx, b.cfg.Instance, changes)

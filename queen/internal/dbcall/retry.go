@@ -35,12 +35,11 @@ func (r *Retrier) Deadline(request context.Context) time.Time {
 	return own
 }
 
-// Attempt returns the context of one call that commits. CallTimeout detects a silent connection, so the time that
-// commits take at present is added: once for a lock that another commit holds, and once for the call's own.
+// Attempt returns the context of one call that commits.
 func (r *Retrier) Attempt(ctx context.Context) (context.Context, context.CancelFunc) {
 	timeout := r.CallTimeout
 	if r.Health != nil {
-		timeout += 2 * r.Health.Now().CommitTime
+		timeout = r.Health.Now().Timeout(timeout)
 	}
 	return context.WithTimeout(ctx, timeout)
 }

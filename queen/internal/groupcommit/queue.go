@@ -18,6 +18,10 @@ const (
 	BatchMax = 64
 	// WaitMax limits the wait for the calls in flight, whose connections may hang.
 	WaitMax = 10 * time.Millisecond
+	// After a call has taken slowCall, the wait is half as long as that call, up to slowWaitMax. While commits are slow,
+	// each request would otherwise take a connection of its own, until none is left.
+	slowCall    = 500 * time.Millisecond
+	slowWaitMax = 2 * time.Second
 )
 
 // Queue batches requests of type T. It is safe for concurrent use.
@@ -25,6 +29,8 @@ type Queue[T any] struct {
 	run        func(context.Context, []T)
 	waitMax    time.Duration // until a batch runs beside the calls in flight; 0 means never
 	fullStarts bool          // a full batch does so at once
+
+	lastCall atomic.Int64 // the time.Duration of the call that ended last
 
 	mu       sync.Mutex
 	waiting  []*batch[T] // guarded by mu: oldest first; only the last one can take more requests
@@ -122,7 +128,11 @@ func (q *Queue[T]) start(b *batch[T]) bool {
 
 // startLate starts b if it still waits after waitMax.
 func (q *Queue[T]) startLate(b *batch[T]) bool {
-	timer := time.NewTimer(q.waitMax)
+	wait := q.waitMax
+	if last := time.Duration(q.lastCall.Load()); last >= slowCall {
+		wait = max(wait, min(last/2, slowWaitMax))
+	}
+	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	select {
 	case <-b.done:
@@ -145,7 +155,9 @@ func (q *Queue[T]) drain(b *batch[T]) {
 // call runs a started batch, and returns the result of end.
 func (q *Queue[T]) call(b *batch[T]) (next *batch[T]) {
 	ctx, cancel := untilAllEnd(b.contexts)
+	began := time.Now()
 	q.run(ctx, b.requests)
+	q.lastCall.Store(int64(time.Since(began)))
 	cancel()
 	next = q.end()
 	close(b.done)

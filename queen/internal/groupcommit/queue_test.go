@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -134,4 +136,39 @@ func TestACallIsCanceledOnlyWithItsLastRequest(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestRequestsShareCallsWhileThoseAreSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int64
+		q := New(func(context.Context, []int) {
+			calls.Add(1)
+			time.Sleep(4 * time.Second)
+		})
+		q.Do(t.Context(), 0)
+		var requests sync.WaitGroup
+		for i := range 20 {
+			requests.Go(func() { q.Do(t.Context(), i) })
+			time.Sleep(100 * time.Millisecond)
+		}
+		requests.Wait()
+		if got := calls.Load() - 1; got != 2 {
+			t.Errorf("20 requests in 2 s made %d calls", got)
+		}
+	})
+}
+
+func TestASharedCallHasTheLastDeadlineOfItsRequests(t *testing.T) {
+	var contexts []context.Context
+	last := time.Now().Add(2 * time.Hour)
+	for _, deadline := range []time.Time{last, last.Add(-time.Hour)} {
+		ctx, cancel := context.WithDeadline(t.Context(), deadline)
+		t.Cleanup(cancel)
+		contexts = append(contexts, ctx)
+	}
+	ctx, cancel := untilAllEnd(contexts)
+	defer cancel()
+	if got, _ := ctx.Deadline(); !got.Equal(last) {
+		t.Errorf("the deadline is %v, want %v", got, last)
+	}
 }

@@ -75,6 +75,10 @@ type Snapshot struct {
 	resigned  bool
 }
 
+// Timeout extends the timeout of a call by the time that commits take at present: once for a connection or a lock that
+// another commit holds, and once for the call's own.
+func (s *Snapshot) Timeout(usual time.Duration) time.Duration { return usual + 2*s.CommitTime }
+
 // New returns the Watch of a broker that is about to send its first heartbeat. registry may be nil.
 func New(log *slog.Logger, registry prometheus.Registerer) *Watch {
 	w := &Watch{log: log, facts: health.Facts{Renewed: time.Now()}, peers: silentPeers}

@@ -4,26 +4,29 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"queenmq/queen/internal/health"
 )
 
 // runFlusher flushes bundles from the ready list until ctx ends.
 func (w *Writer) runFlusher(ctx context.Context) {
 	linger := time.NewTimer(0)
 	defer linger.Stop()
-	var since time.Time // when a small bundle began to linger, or zero
+	var until time.Time // how long a small bundle lingers, or zero
 	for {
-		flushes, wait := w.take(!since.IsZero() && time.Since(since) >= lingerMax)
+		flushes, wait := w.take(!until.IsZero() && !time.Now().Before(until))
 		switch {
 		case len(flushes) > 0:
-			since = time.Time{}
+			until = time.Time{}
 			w.flushBundle(ctx, flushes)
 			continue
 		case !wait:
-			since = time.Time{}
+			until = time.Time{}
 			linger.Stop()
-		case since.IsZero(): // later arrivals do not extend the wait
-			since = time.Now()
-			linger.Reset(lingerMax)
+		case until.IsZero(): // later arrivals do not extend the wait
+			wait := w.lingerTime()
+			until = time.Now().Add(wait)
+			linger.Reset(wait)
 		}
 		select {
 		case <-ctx.Done():
@@ -41,7 +44,16 @@ const (
 	lingerInFlight = 2
 	lingerBytes    = 64 << 10
 	lingerMax      = 5 * time.Millisecond
+	slowLingerMax  = 2 * time.Second
 )
+
+// lingerTime is longer while commits are slow, because small bundles would then occupy all connections.
+func (w *Writer) lingerTime() time.Duration {
+	if commit := w.cfg.Health.Now().CommitTime; commit >= health.SlowCommit {
+		return min(commit/2, slowLingerMax)
+	}
+	return lingerMax
+}
 
 // shouldLinger reports whether the ready segments should wait for more. The caller holds
 // mu.
