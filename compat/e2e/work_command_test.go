@@ -376,6 +376,20 @@ func TestWorkEndsTheProcessGroupOfAJob(t *testing.T) {
 		q.must(worker.Wait())
 		q.expect(1)
 	})
+	for _, order := range []string{"partition", "none"} {
+		t.Run("last-delivery-"+order, func(t *testing.T) {
+			t.Parallel()
+			q := newJobQueue(t, "1")
+			_, err := q.broker.Configure(q.ctx, api.ConfigureRequest{Queue: q.name, Options: fmt.Appendf(nil, `{"maxDeliveries":1,"order":%q}`, order)})
+			q.must(err)
+			worker, awaitExit := q.startScript("--shutdown-timeout 0s", `echo >&3; exec sleep 600`)
+			q.must(worker.Process.Signal(syscall.SIGTERM))
+			awaitExit()
+			q.must(worker.Wait())
+			q.must(q.command("--idle-timeout 1ms", "true").Run())
+			q.expect(0)
+		})
+	}
 	t.Run("second-signal", func(t *testing.T) {
 		t.Parallel()
 		q := newJobQueue(t, "1")

@@ -39,7 +39,7 @@ type Job struct {
 	Offset    int64
 	CreatedAt time.Time
 	// Attempt counts the deliveries to the group, from 1. It includes snoozes, but not deliveries
-	// that were postponed or that a worker returned without starting them.
+	// that were postponed, that a shutdown interrupted, or that a worker returned without starting them.
 	Attempt int
 	// PushHeaders are added to each message of a later [Job.Push], except for the keys that the
 	// message has. [WorkerConfig.Hook] can set them to carry a trace through a pipeline.

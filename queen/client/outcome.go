@@ -55,9 +55,20 @@ type outcome struct {
 
 // The outcomes of a job that the worker gives back through no fault of the job.
 var (
-	unstarted   = outcome{status: statusPostpone}
-	interrupted = outcome{status: statusRetry} // it has run, so its delivery counts
+	unstarted = outcome{status: statusPostpone}
+	// The delivery counts, because the job may be the reason for a lost lease.
+	interrupted = outcome{status: statusRetry}
+	// The delivery does not count. Otherwise a deployment could make a job a dead letter.
+	shutDown = outcome{status: statusPostpone}
 )
+
+// interruption returns the outcome of a job that could not finish under ctx.
+func interruption(ctx context.Context) outcome {
+	if errors.Is(context.Cause(ctx), ErrShutdown) {
+		return shutDown
+	}
+	return interrupted
+}
 
 // returnsJob reports whether a status makes the job run again without counting a failure.
 func returnsJob(status string) bool { return status == statusRetry || status == statusPostpone }
@@ -85,7 +96,7 @@ func outcomeOf(ctx context.Context, err error) outcome {
 	if chosen, ok := errors.AsType[*outcomeError](err); ok {
 		o = chosen.outcome
 	} else if cause := context.Cause(ctx); errors.Is(cause, ErrLeaseLost) || errors.Is(cause, ErrShutdown) {
-		return interrupted
+		return interruption(ctx)
 	}
 	if !returnsJob(o.status) {
 		o.reason = err.Error()

@@ -62,7 +62,7 @@ func (s *session) commit(ln *lane) {
 			}
 			// If the transaction has committed, this ack changes nothing. Otherwise it ends the
 			// job's lease, so that the transaction cannot commit later and the job runs again.
-			s.jobEnded(t, interrupted)
+			s.jobEnded(t, interruption(l.ctx))
 		}
 	})
 }

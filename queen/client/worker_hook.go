@@ -11,8 +11,8 @@ import (
 //   - "completed" for nil.
 //   - "failed" for an error, a panic or [RetryAfter]. The broker dead-letters the job if that
 //     exceeds the queue's retry limit.
-//   - "retry" for [Snooze], and for an error after [ErrLeaseLost] or [ErrShutdown].
-//   - "postpone" for [Postpone].
+//   - "retry" for [Snooze], and for an error after [ErrLeaseLost].
+//   - "postpone" for [Postpone], and for an error after [ErrShutdown].
 //   - "dlq" for [DeadLetter].
 func AckStatus(ctx context.Context, err error) string { return outcomeOf(ctx, err).status }
 

@@ -116,6 +116,20 @@ func TestStoppingWorkerGivesBackALastDelivery(t *testing.T) {
 	})
 }
 
+func TestShutdownDuringALastDeliveryDoesNotCount(t *testing.T) {
+	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
+		c.configure(jobs, `{"maxDeliveries":1}`)
+		c.push("a")
+		var runs journal
+		handler, started, _ := untilCanceled()
+		w := c.start(client.WorkerConfig{Unordered: kind.unordered, ShutdownTimeout: time.Millisecond}, attempts(&runs, handler))
+		await(t, started)
+		w.stop()
+		c.start(client.WorkerConfig{}, attempts(&runs, succeed)).drain()
+		want(t, "a:1 a:1 []", &runs, c.deadLetters())
+	})
+}
+
 func TestAcksBehindAFailureAreNotSplitFromIt(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
