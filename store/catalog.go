@@ -177,6 +177,9 @@ func (o QueueOptions) withoutNulls() QueueOptions {
 	if o.RetentionGroups == nil {
 		o.RetentionGroups = []string{}
 	}
+	if o.WorkerGroups == nil {
+		o.WorkerGroups = []string{}
+	}
 	return o
 }
 

@@ -58,6 +58,9 @@ type Diagnosis struct {
 	Jobs    []GroupJobs // the groups with held or expired jobs; nil if SchemaErr or JobsErr is set
 	JobsErr error       // why they could not be counted
 
+	WorkerWarnings    []WorkerWarning // nil if SchemaErr or WorkerWarningsErr is set
+	WorkerWarningsErr error
+
 	AnonymousBypassesLogin bool // ANONYMOUS is a superuser although other users exist
 }
 
@@ -127,6 +130,8 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		d.TimersErr = conn.QueryRow(ctx, timerTotalsSQL, timerTotalsCounted).Scan(&d.Timers)
 		jobs, _ := conn.Query(ctx, jobsDiagnosisSQL) // CollectRows returns the error
 		d.Jobs, d.JobsErr = pgx.CollectRows(jobs, pgx.RowToStructByPos[GroupJobs])
+		workers, _ := conn.Query(ctx, workerWarningsSQL) // CollectRows returns the error
+		d.WorkerWarnings, d.WorkerWarningsErr = pgx.CollectRows(workers, pgx.RowToStructByPos[WorkerWarning])
 		d.IdleGroups, d.IdleGroupsErr = readIdleGroups(ctx, conn, idlePartitionsMax)
 	}
 	return d, nil

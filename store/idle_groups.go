@@ -38,6 +38,7 @@ type IdleGroup struct {
 	// The options of the queue. An empty name is the default group.
 	DeleteCompleted bool
 	RetentionGroups []string
+	WorkerGroups    []string
 }
 
 // IdleGroups is the result of a search for idle groups.
@@ -78,7 +79,11 @@ type consumedQueue struct {
 	partitions      int
 	deleteCompleted bool
 	retentionGroups []string
+	workerGroups    []string
 }
+
+// awaitsAllReaders is all_readers of the function retention_due.
+func (q *consumedQueue) awaitsAllReaders() bool { return q.deleteCompleted && len(q.workerGroups) == 0 }
 
 // findIdleGroups examines each queue wholly or not at all. A sample could miss the partitions in
 // which a group is working.
@@ -86,7 +91,7 @@ func findIdleGroups(query rowScanner, partitionsMax int) (found IdleGroups, _ er
 	var queues []consumedQueue
 	err := query(func(row pgx.CollectableRow) error {
 		var q consumedQueue
-		err := row.Scan(&q.id, &q.name, &q.partitions, &q.deleteCompleted, &q.retentionGroups, &found.Unchecked)
+		err := row.Scan(&q.id, &q.name, &q.partitions, &q.deleteCompleted, &q.retentionGroups, &q.workerGroups, &found.Unchecked)
 		queues = append(queues, q)
 		return err
 	}, idleQueuesSQL, idleQueuesMax)
@@ -126,7 +131,7 @@ func (q *consumedQueue) awaitedGroups(query rowScanner) (names []string, above [
 	err := query(func(row pgx.CollectableRow) error {
 		names, above = append(names, ""), append(above, 0)
 		return row.Scan(&names[len(names)-1], &above[len(above)-1])
-	}, idleAwaitedSQL, q.id, q.deleteCompleted)
+	}, idleAwaitedSQL, q.id, q.awaitsAllReaders())
 	return names, above, err
 }
 
@@ -155,7 +160,7 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 			return err
 		}
 		if groups[name] == nil {
-			groups[name] = &groupActivity{reads: slices.Contains(awaited, name) && shownGroup(name) != "", inactiveMs: math.MaxInt64}
+			groups[name] = &groupActivity{reads: slices.Contains(awaited, name) && shownGroup(name) != "" && len(q.workerGroups) == 0, inactiveMs: math.MaxInt64}
 		}
 		g := groups[name]
 		g.reads, g.kept, g.waitingMs = g.reads || step.reads, g.kept+step.kept, max(g.waitingMs, step.waitingMs)
@@ -165,23 +170,26 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 		return nil
 	}
 	for from := 0; from < q.partitions; from += idleStep {
-		if err := query(add, idleGroupsSQL, q.id, from, from+idleStep, names, q.deleteCompleted, above); err != nil {
+		if err := query(add, idleGroupsSQL, q.id, from, from+idleStep, names, q.awaitsAllReaders(), above); err != nil {
 			return nil, err
 		}
-	}
-	var named []string
-	for _, name := range q.retentionGroups {
-		named = append(named, shownGroup(name))
 	}
 	for name, g := range groups {
 		if idleFor := time.Duration(min(g.waitingMs, g.inactiveMs)) * time.Millisecond; idleFor >= idleAfter {
 			idle = append(idle, IdleGroup{
 				Group: shownGroup(name), Queue: q.name, Idle: idleFor, Kept: g.kept, Reads: g.reads,
-				DeleteCompleted: q.deleteCompleted, RetentionGroups: named,
+				DeleteCompleted: q.deleteCompleted, RetentionGroups: shownGroups(q.retentionGroups), WorkerGroups: shownGroups(q.workerGroups),
 			})
 		}
 	}
 	return idle, nil
+}
+
+func shownGroups(stored []string) (names []string) {
+	for _, name := range stored {
+		names = append(names, shownGroup(name))
+	}
+	return names
 }
 
 // shownGroup returns an empty name for the stored name of the default group.

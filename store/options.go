@@ -73,6 +73,9 @@ type QueueOptions struct {
 	// These need FeatureKeyOrder unless they are zero.
 	KeyOrder   bool `json:"key_order"`
 	HoldFailed bool `json:"hold_failed"`
+
+	// WorkerGroups needs FeatureWorkerGroups unless it is empty. It is never nil when read.
+	WorkerGroups []string `json:"worker_groups"`
 }
 
 // DedupMaxIDsNone as QueueOptions.DedupMaxIDs sets no limit.
@@ -101,6 +104,7 @@ func DefaultQueueOptions() QueueOptions {
 		LeaseSeconds:    300,
 		RetryLimit:      3,
 		RetentionGroups: []string{},
+		WorkerGroups:    []string{},
 
 		Configs: map[string]string{},
 	}
@@ -152,12 +156,13 @@ type QueuePatch struct {
 	DeleteCompleted *bool    `json:"delete_completed,omitempty"`
 
 	// ConfigureReplace keeps the options from here on unless they are set.
-	DeleteIdlePartitionsSeconds *int  `json:"delete_idle_partitions_seconds,omitempty"`
-	DedupQueueWide              *bool `json:"dedup_queue_wide,omitempty"`
-	DedupUntilCompleted         *bool `json:"dedup_until_completed,omitempty"`
-	MaxLeased                   *int  `json:"max_leased,omitempty"`
-	KeyOrder                    *bool `json:"key_order,omitempty"`
-	HoldFailed                  *bool `json:"hold_failed,omitempty"`
+	DeleteIdlePartitionsSeconds *int      `json:"delete_idle_partitions_seconds,omitempty"`
+	DedupQueueWide              *bool     `json:"dedup_queue_wide,omitempty"`
+	DedupUntilCompleted         *bool     `json:"dedup_until_completed,omitempty"`
+	MaxLeased                   *int      `json:"max_leased,omitempty"`
+	KeyOrder                    *bool     `json:"key_order,omitempty"`
+	HoldFailed                  *bool     `json:"hold_failed,omitempty"`
+	WorkerGroups                *[]string `json:"worker_groups,omitempty"`
 
 	// Level is the feature level that the options need. Applying the patch raises the cluster to it,
 	// or fails with ErrOlderBroker.
@@ -231,7 +236,7 @@ type seenColumns struct {
 
 // keptColumns lists the options that are newer than release 0.3.0. Its clients cannot name them, so a
 // replacement of all options keeps them.
-var keptColumns = []string{"delete_idle_partitions_seconds", "dedup_queue_wide", "dedup_until_completed", "max_leased", "key_order", "hold_failed"}
+var keptColumns = []string{"delete_idle_partitions_seconds", "dedup_queue_wide", "dedup_until_completed", "max_leased", "key_order", "hold_failed", "worker_groups"}
 
 // withDefaults adds the default of each option that the JSON form of a patch omits, except for keptColumns.
 func withDefaults(patch []byte) ([]byte, error) {

@@ -38,6 +38,7 @@ func (d decodedSettings) scan(row pgx.CollectableRow) (q QueueRow, err error) {
 	}
 	q = *settings
 	q.Configs, q.RetentionGroups, q.FormerCounts = maps.Clone(q.Configs), slices.Clone(q.RetentionGroups), slices.Clone(q.FormerCounts)
+	q.WorkerGroups = slices.Clone(q.WorkerGroups)
 	var topicID pgtype.UUID
 	err = row.Scan(&q.ID, &q.Name, &topicID, &q.CreatedAt, &q.Version, &q.Partitions, &q.FreeNumbers, nil)
 	q.TopicID = topicID.Bytes

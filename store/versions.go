@@ -57,8 +57,12 @@ const FeatureLargeQueues FeatureLevel = 5
 // these is first asked for.
 const FeatureKeyOrder FeatureLevel = 6
 
+// FeatureWorkerGroups allows the queue option workerGroups. An older broker's retention would ignore it, and
+// delete jobs that the workers have not run. The cluster reaches it when the option is first set.
+const FeatureWorkerGroups FeatureLevel = 7
+
 // newestFeatureLevel is the highest level this binary supports.
-const newestFeatureLevel = FeatureKeyOrder
+const newestFeatureLevel = FeatureWorkerGroups
 
 // outdatedBrokerGrace is how long a silent broker still holds the feature level back.
 const outdatedBrokerGrace = time.Minute

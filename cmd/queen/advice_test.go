@@ -71,9 +71,25 @@ func TestAdvisedCommandsWork(t *testing.T) {
 	defer b.end(t, os.Interrupt)
 	for name, test := range map[string]func(adviceSession){
 		"conversion": adviceSession.conversion, "deletion": adviceSession.deletion, "existing": adviceSession.existing, "no effect": adviceSession.noEffect,
+		"workers": adviceSession.workers,
 	} {
 		t.Run(name, func(t *testing.T) { test(adviceSession{t, readyPattern.FindStringSubmatch(b.ready)[2]}) })
 	}
+}
+
+func (s adviceSession) workers() {
+	s.warnsUntilFixed("queue set audited --preset jobs retentionGroups=audit", "has no workerGroups", `("audit")`)
+
+	s.run(0, "queue", "create", "shared", "--preset", "jobs")
+	s.run(3, "pop", "shared")
+	if _, warning := s.run(0, "queue", "set", "shared", "retryLimit=5"); warning != "" {
+		s.Errorf("a queue with one group gets the warning %s", warning)
+	}
+	s.run(3, "pop", "shared", "--group", "look")
+	_, warning := s.run(0, "queue", "set", "shared", "retryLimit=5")
+	s.contains(warning, "has no workerGroups", `("__QUEUE_MODE__", "look")`)
+	_, warning = s.run(0, "queue", "set", "shared", "workerGroups=__QUEUE_MODE__")
+	s.contains(warning, `does not wait for the other groups of "shared" ("look")`)
 }
 
 func (s adviceSession) conversion() {

@@ -164,6 +164,16 @@ func (s cliSession) hints() {
 	}
 	s.ok("queue set held retentionGroups=[]", `"retentionGroups":\[\]`)
 
+	const workers = `"workerGroups":\["mailers","__QUEUE_MODE__"\]`
+	s.ok("queue create staffed --preset jobs workerGroups=mailers,__QUEUE_MODE__", workers)
+	s.ok("queue set staffed --replace retryLimit=1", workers)
+	s.ok("topic configs staffed", `"queen.worker.groups":"mailers,__QUEUE_MODE__"`)
+	s.ok("topic alter-config staffed --set queen.worker.groups=a,b", `"queen.worker.groups":"a,b"`)
+	s.ok("queue get staffed", `"workerGroups":\["a","b"\]`)
+	s.expect(`queue set staffed workerGroups=["a,b"]`, "", 1, "names without commas")
+	s.expect("queue set staffed workerGroups=a,", "", command.ExitUsage, "workerGroups=billing,audit")
+	s.ok("queue set staffed workerGroups=[]", `"workerGroups":\[\]`)
+
 	s.http = s.kafka
 	s.expect("queue list", "", command.ExitRetry, "not its Kafka port")
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/jobs"
 )
 
 // adapt completes an engine that may have only some methods of queen.Engine.
@@ -13,6 +14,7 @@ func adapt(given any) *engine {
 	e := &engine{}
 	none, basic := absent{}, fallback{e}
 	*e = engine{
+		jobs:               jobs.Of(given),
 		queueFinder:        partOf[queueFinder](given, none),
 		queueLister:        partOf[queueLister](given, none),
 		queueProber:        partOf[queueProber](given, basic),

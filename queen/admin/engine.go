@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/jobs"
 )
 
 // engine has every engine method that an operation calls. No field is nil: adapt fills the parts
@@ -48,6 +49,8 @@ type engine struct {
 	scans   scanEngine
 	offsets offsetEngine
 	purges  purgeEngine
+
+	jobs *jobs.Service // nil for a program's own engine, and usable even then
 }
 
 var _ interface {

@@ -32,6 +32,8 @@ func TestIdleGroupsAreThoseThatHoldDeletionBack(t *testing.T) {
 		"both":      {DeleteCompleted: new(true), RetentionGroups: &[]string{"old"}},
 		"several":   named("old", "older", "worker"),
 		"mixed":     named("old", "wroker", "worker"),
+		"staffed":   {DeleteCompleted: new(true), WorkerGroups: &[]string{"wroker", "worker"}},
+		"audited":   {DeleteCompleted: new(true), WorkerGroups: &[]string{"worker"}, RetentionGroups: &[]string{"old"}},
 		"suspended": {DeleteCompleted: new(true), RetentionDisabled: new(true)},
 		"delayed":   {DeleteCompleted: new(true), DelaySeconds: new(86400)},
 	}
@@ -94,6 +96,10 @@ func TestIdleGroupsAreThoseThatHoldDeletionBack(t *testing.T) {
 		"listed/":     `queen queue set listed 'retentionGroups=["worker"]'`,
 		"last/old":    `queen queue set last 'retentionGroups=[]' deleteCompleted=true && queen group delete old --queue last --yes`,
 		"both/old":    `queen queue set both 'retentionGroups=[]' && queen group delete old --queue both --yes`,
+
+		// With workerGroups, no other reader holds deletion back.
+		"staffed/wroker": `queen queue set staffed workerGroups=GROUP`,
+		"audited/old":    `queen queue set audited 'retentionGroups=[]'`,
 
 		// The commands for one queue write the same list, so their order does not matter.
 		"several/old":   `queen queue set several 'retentionGroups=["worker"]'`,

@@ -141,6 +141,8 @@ func configType(o *queueopt.Option) (kind string, parse func(string) any) {
 	switch o.DefaultValue().(type) {
 	case bool:
 		kind, parse = "boolean", func(text string) any { return text == "true" }
+	case []string:
+		kind, parse = "list", func(text string) any { return queueopt.ParseGroups(text) }
 	case float64:
 		kind, parse = "double", func(text string) any { f, _ := strconv.ParseFloat(text, 64); return f }
 	case int64:

@@ -14,7 +14,7 @@ type Job struct {
 	CreatedAt           *Time   `json:"createdAt"` // nil if the message was deleted
 
 	State          string `json:"state"`             // waiting, running, retrying, held, finished or dead
-	Outcome        string `json:"outcome,omitempty"` // once finished: completed, canceled, replayed, discarded, expired or purged
+	Outcome        string `json:"outcome,omitempty"` // once finished: completed, canceled, replayed, discarded, expired, purged or skipped
 	Attempts       int    `json:"attempts"`          // deliveries; for a dead letter a lower bound, and 0 once finished
 	Failures       int    `json:"failures"`
 	LastError      string `json:"lastError,omitempty"`

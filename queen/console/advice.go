@@ -71,7 +71,7 @@ func (c *Console) idleGroups(r *request, selects func(*queen.IdleGroup) bool) (l
 		g := &visible[i]
 		switch {
 		case selects != nil && !selects(g):
-		case slices.Contains(g.RetentionGroups, g.Group) && !r.SeesSettings(g.Queue): // the advice quotes that setting
+		case slices.Contains(slices.Concat(g.RetentionGroups, g.WorkerGroups), g.Group) && !r.SeesSettings(g.Queue): // the advice quotes that setting
 		case len(list.Shown) == idleGroupsShown:
 			list.More++
 		default:

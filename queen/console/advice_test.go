@@ -71,6 +71,34 @@ func TestSettingsWithoutEffectGetAWarning(t *testing.T) {
 	v.post("/topics/new", "topic", "t", "partitions", 1, "retention.ms", "1d", "cleanup.policy", "compact").want(200, "Created t", "no effect with cleanup.policy=compact")
 }
 
+func TestPagesAskForTheWorkersOfAJobQueue(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	v := visit(t, s.url)
+	v.post("/topics/new-jobs", "queue", "named", "workers", "a, __QUEUE_MODE__").want(200).lacks("advice")
+	if got := v.get("/topic/settings", "topic", "named").all(`name="workerGroups" value="(.*?)"`); !slices.Equal(got, []string{"a,__QUEUE_MODE__"}) {
+		t.Errorf("the form shows the workers %q", got)
+	}
+
+	v.post("/topics/new-jobs", "queue", "jobs").want(200)
+	s.push(queen.Message{Queue: "jobs", Value: []byte("{}")})
+	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "jobs", Group: "<i>", FromEnd: true}))
+	v.get("/topic", "topic", "jobs").want(200, `job queue "jobs" ("<i>") started after its oldest jobs`).lacks("<i>")
+	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "jobs", Group: "w"}))
+	v.get("/").want(200, `Job queue "jobs" has no workerGroups`, `("<i>", "w")`).lacks("oldest jobs")
+
+	v.post("/topics/new-jobs", "queue", "edited").want(200)
+	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "edited", Group: "look"}))
+	v.post("/topic/settings", "topic", "edited", "workerGroups", "w").want(200, "Worker groups: none → w", `other groups of "edited" ("look")`)
+	v.post("/topic/settings", "topic", "edited", "workerGroups", "w", "confirm", "yes").want(200, "Saved").lacks("advice")
+
+	s.addUser("u", accesstest.Allow("u", access.DescribeConfigs, access.Topic("jobs")), accesstest.Allow("u", access.Describe, access.Topic("jobs")),
+		accesstest.Allow("u", access.Describe, access.Group("w")))
+	s.logIn("u").get("/").want(200, `its jobs ("w")`)
+	s.addUser("other", accesstest.Allow("other", access.Describe, access.Topic("jobs")))
+	s.logIn("other").get("/").want(200).lacks("workerGroups")
+}
+
 func TestPagesNameIdleGroups(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

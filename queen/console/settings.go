@@ -69,6 +69,7 @@ func (c *Console) saveSettings(r *request) error {
 			s.Label, cmp.Or(s.get(&preview.Before), "none"), cmp.Or(s.get(&preview.Queue.Options), "none")))
 	}
 	question.Advice = adviceList(append(queueopt.PatchRequest(&patch).Warnings(&preview.Queue), r.caller.KindWarning(r.ctx, name, &patch))...)
+	question.Advice = append(question.Advice, adviceList(r.caller.WorkerWarnings(r.ctx, &preview.Queue, &patch)...)...)
 	if ok, err := r.confirmed(question); !ok {
 		return err
 	}

@@ -42,6 +42,9 @@ func sectionOf(title string) settingSection {
 		if o.Unlimited {
 			s.Help += fmt.Sprintf(" %d is unlimited.", o.Min)
 		}
+		if _, list := o.DefaultValue().([]string); list {
+			s.Help += " Separate names with commas. The default group is " + model.DefaultGroupName + "."
+		}
 		if _, flag := o.DefaultValue().(bool); flag {
 			s.Choices = []string{"true", "false"}
 		} else if o.Multiple {
@@ -59,6 +62,9 @@ var (
 
 func (s setting) get(from *queen.QueueOptions) string {
 	v := s.Get(from)
+	if _, list := v.([]string); list {
+		return s.ConfigValue(from)
+	}
 	switch n, _ := v.(int64); s.Unit {
 	case model.Bytes:
 		return model.FormatExact(n, byteUnits)
@@ -83,6 +89,8 @@ func (s setting) set(p *queen.OptionsPatch, text string) (err error) {
 		}
 	case bool:
 		v = text == "true"
+	case []string:
+		v = queueopt.ParseGroups(text)
 	}
 	if lower := parse.LowerPrefix(text); s.Pattern != "" && regexp.MustCompile(s.Pattern).MatchString(lower) {
 		v = lower

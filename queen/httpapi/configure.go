@@ -86,6 +86,7 @@ func (s *Server) configure(x *exchange) (response, error) {
 	lookedUp := lookupWarning(&got)
 	c.patch.New = c.patch.New && lookedUp == "" // the topic may have groups
 	warnings := append(request.Warnings(&got.Queue), lookedUp, queueopt.HistoryWarning(&c.patch, &got.Queue), x.caller.KindWarning(ctx, c.queue, &c.patch))
+	warnings = append(warnings, x.caller.WorkerWarnings(ctx, &got.Queue, &c.patch)...)
 	// The user may have meant one of the ignored values.
 	warnings = append(warnings, queueopt.OptionDifferences(&got.Queue, ignored, "", false)...)
 	reset := []string{}

@@ -96,7 +96,7 @@ type QueueOptions struct {
 	// Unordered makes a new HTTP group unordered unless its first pop says otherwise (HTTP: the
 	// negation of ordered).
 	Unordered bool
-	// DeleteCompleted adds every group that reads the queue to RetentionGroups.
+	// DeleteCompleted adds every group that reads the queue to RetentionGroups, or only WorkerGroups if it has any.
 	DeleteCompleted bool
 	// DeleteIdlePartitionsSeconds deletes a partition that holds nothing and was not used for this long.
 	// 0 keeps all partitions. A topic cannot have it.
@@ -113,6 +113,9 @@ type QueueOptions struct {
 	KeyOrder bool
 	// HoldFailed holds a job after its last failure, instead of giving it up (HTTP: onLastFailure).
 	HoldFailed bool
+	// WorkerGroups names the groups that run the queue's jobs. Retention by consumption then waits for these
+	// and for RetentionGroups, whether or not they exist, and for no others. An empty name is the default group.
+	WorkerGroups []string
 }
 
 // TopicConfig returns the text of a topic config that was set for this topic or,
@@ -238,6 +241,7 @@ type OptionsPatch struct {
 	MaxLeased                   *int
 	KeyOrder                    *bool // it also ends if Unordered is set to false
 	HoldFailed                  *bool
+	WorkerGroups                *[]string
 
 	optionsPatchState //nolint:unused // reached through package private
 }
@@ -252,7 +256,7 @@ func (p OptionsPatch) Apply(stored, defaults QueueOptions) QueueOptions {
 	}
 	o.DeleteIdlePartitionsSeconds, o.MaxLeased = stored.DeleteIdlePartitionsSeconds, stored.MaxLeased
 	o.DedupQueueWide, o.DedupUntilCompleted = stored.DedupQueueWide, stored.DedupUntilCompleted
-	o.KeyOrder, o.HoldFailed = stored.KeyOrder, stored.HoldFailed
+	o.KeyOrder, o.HoldFailed, o.WorkerGroups = stored.KeyOrder, stored.HoldFailed, stored.WorkerGroups
 	if p.DedupWindowSeconds != nil {
 		o.WindowFrom = cmp.Or(p.WindowFrom, WindowConfigured)
 	}

@@ -218,7 +218,7 @@ SELECT q.name
 -- The queues that delete messages once groups have completed them, as in the statement retention_due: at most $1,
 -- the smallest first. total counts all of them.
 -- Locks: none. It reads the table queues once.
-SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, count(*) OVER () AS total
+SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, q.worker_groups, count(*) OVER () AS total
   FROM queues q
  CROSS JOIN LATERAL (SELECT COALESCE(max(p.number) + 1, 0) AS partitions FROM log_partitions p WHERE p.queue_id = q.id) c
  WHERE q.deleted_at IS NULL AND q.partitions > 0 AND (q.delete_completed OR q.retention_groups <> '{}')
@@ -227,7 +227,7 @@ SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, count
  LIMIT $1
 
 -- name: idle_awaited_groups
--- The call of awaited_workers, and of kafka_groups if $2, the queue's delete_completed, is set.
+-- The call of awaited_workers, and of kafka_groups if $2 says that retention waits for all readers.
 SELECT w, 0::bigint FROM awaited_workers($1) w UNION ALL SELECT group_name, last_partition FROM kafka_groups($1) WHERE $2
 
 -- name: idle_segments
@@ -242,7 +242,7 @@ SELECT EXISTS (
 
 -- name: idle_groups
 -- The groups of queue $1 in the partitions numbered from $2 to below $3, including the names in $4. Retention
--- waits for the group $4[i] in the partitions with ids above $6[i]. $5 is the queue's delete_completed.
+-- waits for the group $4[i] in the partitions with ids above $6[i]. With $5, it waits for all readers.
 --
 -- A group keeps messages in a partition if the statement retention_due waits for it there, and another group has
 -- passed a whole segment that it has yet to finish. waiting_ms is how long the oldest of them has been due

@@ -25,8 +25,11 @@ SELECT u.o, j.state, COALESCE(j.deliveries, 0), COALESCE(j.failures, 0), COALESC
 -- How a finished job has ended. Indexes: the primary keys.
 -- Engine: read on the admin pool, to read jobs.
 SELECT COALESCE((SELECT o.outcome FROM job_outcomes o WHERE o.partition_id = @partition AND o.record_offset = @offset AND o.group_name = @group),
-                (SELECT CASE WHEN r.first_offset <= @offset AND (r.unfinished[array_position(r.groups, @group)] @> @offset::bigint) IS NOT FALSE THEN r.outcome END
+                (SELECT CASE WHEN r.first_offset > @offset THEN NULL
+                             WHEN r.skipped[array_position(r.groups, @group)] @> @offset::bigint THEN 'skipped'
+                             WHEN (r.unfinished[array_position(r.groups, @group)] @> @offset::bigint) IS NOT FALSE THEN r.outcome END
                    FROM log_removals r WHERE r.partition_id = @partition AND r.next_offset > @offset ORDER BY r.next_offset LIMIT 1),
+                CASE WHEN skipped_offsets(@partition, @group) @> @offset::bigint THEN 'skipped' END,
                 'completed')
 
 -- name: jobs_started
@@ -175,3 +178,12 @@ SELECT b.queue_id, b.group_name FROM subscriptions b WHERE b.paused_at IS NOT NU
 -- The queues and groups that HTTP workers have popped for. Locks: none. Index: subscriptions_pkey, which is read whole.
 -- Engine: read on the admin pool, to list groups.
 SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.protocol = 'http' AND b.kind <> 'share' AND b.queue_id > 0
+
+-- name: worker_warnings
+-- The call of worker_warnings.
+-- Engine: read on the read pool, to check the workers of job queues.
+SELECT queue, reason, groups FROM worker_warnings(p_queue => @queue)
+
+-- name: worker_warnings_all
+-- The same for all queues, for a diagnosis.
+SELECT queue, reason, groups FROM worker_warnings(p_queue => 0)

@@ -168,7 +168,7 @@ func (c *Catalog) update(ctx context.Context, epoch int32, row store.QueueRow) {
 // option that needs it.
 func requiredLevel(options *queentype.QueueOptions) (level store.FeatureLevel, feature string) {
 	for _, o := range queueopt.Options {
-		if o.Level > level && !o.FieldOf(options).IsZero() {
+		if o.Level > level && !o.IsZero(options) {
 			level, feature = o.Level, "the option "+o.Name
 		}
 	}

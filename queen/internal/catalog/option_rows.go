@@ -10,15 +10,17 @@ import (
 var (
 	patchToRow     = model.FieldCopier[store.QueuePatch, queentype.OptionsPatch]("WindowFrom")
 	optionsToRow   = model.FieldCopier[store.QueueOptions, queentype.QueueOptions]("WindowFrom")
-	optionsFromRow = model.FieldCopier[queentype.QueueOptions, store.QueueOptions]("WindowFrom", "RetentionGroups")
+	optionsFromRow = model.FieldCopier[queentype.QueueOptions, store.QueueOptions]("WindowFrom", "RetentionGroups", "WorkerGroups")
 )
 
 // patchRow converts a patch to its stored form.
 func patchRow(p queentype.OptionsPatch) (r store.QueuePatch) {
 	patchToRow(&r, &p)
 	if p.RetentionGroups != nil {
-		groups := groupRows(*p.RetentionGroups)
-		r.RetentionGroups = &groups
+		r.RetentionGroups = new(groupRows(*p.RetentionGroups))
+	}
+	if p.WorkerGroups != nil {
+		r.WorkerGroups = new(groupRows(*p.WorkerGroups))
 	}
 	if p.DedupMaxIDs != nil {
 		n := maxIDsRow(*p.DedupMaxIDs)
@@ -34,7 +36,8 @@ func patchRow(p queentype.OptionsPatch) (r store.QueuePatch) {
 // optionsRow converts options to their stored form.
 func optionsRow(o queentype.QueueOptions) (r store.QueueOptions) {
 	optionsToRow(&r, &o)
-	r.WindowFrom, r.DedupMaxIDs, r.RetentionGroups = string(o.WindowFrom), maxIDsRow(o.DedupMaxIDs), groupRows(o.RetentionGroups)
+	r.WindowFrom, r.DedupMaxIDs = string(o.WindowFrom), maxIDsRow(o.DedupMaxIDs)
+	r.RetentionGroups, r.WorkerGroups = groupRows(o.RetentionGroups), groupRows(o.WorkerGroups)
 	return r
 }
 
@@ -42,9 +45,7 @@ func optionsRow(o queentype.QueueOptions) (r store.QueueOptions) {
 func describeOptions(r store.QueueOptions) queentype.QueueOptions {
 	o := queentype.QueueOptions{WindowFrom: queentype.WindowFrom(r.WindowFrom)}
 	optionsFromRow(&o, &r)
-	for _, g := range r.RetentionGroups {
-		o.RetentionGroups = append(o.RetentionGroups, model.DisplayGroup(g))
-	}
+	o.RetentionGroups, o.WorkerGroups = describeGroups(r.RetentionGroups), describeGroups(r.WorkerGroups)
 	if o.DedupMaxIDs == store.DedupMaxIDsNone {
 		o.DedupMaxIDs = 0
 	}
@@ -56,6 +57,14 @@ func maxIDsRow(n int64) int64 {
 		return store.DedupMaxIDsNone
 	}
 	return n
+}
+
+// describeGroups is the inverse of groupRows.
+func describeGroups(rows []string) (groups []string) {
+	for _, g := range rows {
+		groups = append(groups, model.DisplayGroup(g))
+	}
+	return groups
 }
 
 // groupRows converts group names to their stored form, which spells out the default group.

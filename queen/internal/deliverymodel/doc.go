@@ -16,6 +16,8 @@
 //
 // TestKeysAndHoldsFollowTheModel adds order by key and onLastFailure=hold to those. keys_model_test.go has their rules.
 //
+// TestWorkersFollowTheModel starts groups of every kind beside a backlog, with and without workerGroups. workers_test.go has its rules.
+//
 // Only in TestForwardedRequestsFollowTheModel does one broker forward to the other. Elsewhere the routers have
 // no links, as during a failure.
 //

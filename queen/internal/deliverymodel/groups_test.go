@@ -52,6 +52,7 @@ func (s *sequence) seekTo(target string) {
 	s.must(err)
 	if q.groups[s.groupName] == nil {
 		s.subscribe(q, s.groupName, q.defaultKind(), 0)
+		q.groups[s.groupName].onlyMoved = s.groupName != ""
 	}
 	if len(got) != len(partitions) {
 		s.t.Fatalf("the seek moved %d partitions, want %d", len(got), len(partitions))
@@ -65,7 +66,7 @@ func (s *sequence) seekTo(target string) {
 		}
 		s.discard(q.progressIn(g, p))
 		maps.DeleteFunc(g.outcomes, func(at place, _ string) bool { return at.p == p && at.offset >= *want })
-		g.progress[p] = &progress{q: q, g: g, p: p, from: *want, records: map[int64]*record{}}
+		g.progress[p] = q.progressIn(g, p).movedTo(*want)
 	}
 }
 

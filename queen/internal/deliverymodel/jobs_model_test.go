@@ -36,7 +36,7 @@ func (pr *progress) job(offset int64) job {
 			}
 		}
 		if j.State == queen.JobFinished {
-			j.Outcome = cmp.Or(pr.g.outcomes[place{pr.p, offset}], pr.g.removed[place{pr.p, offset}], "completed")
+			j.Outcome = cmp.Or(pr.g.outcomes[place{pr.p, offset}], pr.g.removed[place{pr.p, offset}], map[bool]string{true: "skipped", false: "completed"}[pr.skipped(offset)])
 		}
 	case r.held:
 		j.State, j.LastError = queen.JobHeld, cmp.Or(r.lastError, fmt.Sprintf("not completed after %d deliveries", r.deliveries))
@@ -90,6 +90,11 @@ func (g *group) setOutcome(at place, outcome string) {
 func (pr *progress) remove(below int64, outcome string) {
 	if pr.g.removed == nil {
 		pr.g.removed = map[place]string{}
+	}
+	for o := pr.p.start; o < below; o++ {
+		if pr.skipped(o) {
+			pr.g.removed[place{pr.p, o}] = "skipped"
+		}
 	}
 	for _, o := range pr.unfinished() {
 		switch r := pr.record(o); {

@@ -53,7 +53,7 @@ var controlOperations = []operation[*sequence]{
 // jobGroup returns the current group for a job command, or nil if the command must be refused. In a
 // queue without groups, the default group stands for the future workers.
 func (s *sequence) jobGroup(q *queue) *group {
-	if len(q.groups) == 0 && s.groupName == "" {
+	if q.groups[""] == nil && s.groupName == "" && (len(q.groups) == 0 || slices.Contains(q.options.WorkerGroups, "")) {
 		return &group{kind: q.defaultKind(), byKey: q.options.KeyOrder, progress: map[*partition]*progress{}}
 	}
 	return q.groups[s.groupName]
@@ -74,6 +74,9 @@ func (s *sequence) pickJob(preferred ...queen.JobState) (*progress, int64) {
 		return nil, 0
 	}
 	g := s.jobGroup(q)
+	if g == nil && slices.Contains(q.options.WorkerGroups, s.groupName) { // its jobs can be seen, but not changed
+		return nil, 0
+	}
 	if g == nil {
 		_, err := s.broker.CancelJob(s.ctx, queen.JobRef{Queue: q.name, Group: s.groupName, ID: []byte("x")})
 		s.wantError(err, queen.ErrUnknownGroup)

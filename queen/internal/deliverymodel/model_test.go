@@ -60,15 +60,16 @@ type message struct {
 
 // group is a group in one queue.
 type group struct {
-	name     string
-	kind     kind
-	since    int // where it has no offset, it gets the messages stored after this step
-	paused   bool
-	byKey    bool
-	progress map[*partition]*progress
-	outcomes map[place]string // of the finished jobs that were not completed
-	removed  map[place]string // expired or purged, for the jobs that were unfinished when their messages were deleted
-	replays  map[place]string // the ids for which jobs were replayed under dedupUntil=completed
+	name      string
+	kind      kind
+	since     int // where it has no offset, it gets the messages stored after this step
+	paused    bool
+	byKey     bool
+	onlyMoved bool // a seek has created it, and it has yet to consume
+	progress  map[*partition]*progress
+	outcomes  map[place]string // of the finished jobs that were not completed
+	removed   map[place]string // expired, purged or skipped, for the jobs that it had not finished when their messages were deleted
+	replays   map[place]string // the ids for which jobs were replayed under dedupUntil=completed
 }
 
 // progress is a group's state in a partition. A seek replaces it.
@@ -76,8 +77,10 @@ type progress struct {
 	q       *queue
 	g       *group
 	p       *partition
-	from    int64 // lower offsets are skipped, unless they are replayed
-	reached int64 // the group has been given no offset from here on
+	from    int64   // lower offsets are skipped, unless they are replayed
+	started int64   // it has run no lower offset
+	passed  []int64 // the unfinished offsets that its seeks have passed
+	reached int64   // the group has been given no offset from here on
 	records map[int64]*record
 	paused  bool // by an ordered group's retry delay
 }
@@ -148,7 +151,7 @@ func (q *queue) progressIn(g *group, p *partition) *progress {
 		if first := slices.IndexFunc(p.log, func(m message) bool { return m.at > g.since }); first >= 0 {
 			from = first
 		}
-		g.progress[p] = &progress{q: q, g: g, p: p, from: int64(from), records: map[int64]*record{}}
+		g.progress[p] = &progress{q: q, g: g, p: p, from: int64(from), started: int64(from), records: map[int64]*record{}}
 	}
 	return g.progress[p]
 }
@@ -244,15 +247,16 @@ func (pr *progress) cancelReplays(below int64) {
 
 // deletableTo returns the offset below which retention may delete.
 func (q *queue) deletableTo(p *partition) int64 {
-	if jobQueue := q.options.Unordered || q.options.MaxDeliveries > 0; jobQueue && len(q.groups) == 0 {
-		return p.start // it waits for its workers
+	if !q.options.DeleteCompleted && len(q.options.RetentionGroups) == 0 || q.keptForWorkers(p) {
+		return p.start
 	}
-	names := slices.Clone(q.options.RetentionGroups)
-	if q.options.DeleteCompleted {
+	names := slices.Concat(q.options.RetentionGroups, q.workers())
+	allReaders := q.options.DeleteCompleted && len(q.options.WorkerGroups) == 0
+	if allReaders {
 		names = slices.AppendSeq(names, maps.Keys(q.groups))
 	}
 	to := int64(len(p.log))
-	if offset := q.kafka.offset(p); q.options.DeleteCompleted && offset >= 0 {
+	if offset := q.kafka.offset(p); allReaders && offset >= 0 {
 		to = max(p.start, offset)
 	} else if len(names) == 0 {
 		return p.start

@@ -118,6 +118,7 @@ func (s *sequence) join(r *queen.PopRequest, early bool, err error) (states []*p
 				q.groups[r.Group].byKey = byKey
 			}
 		}
+		q.groups[r.Group].onlyMoved = false
 		for _, pr := range q.progressOf(q.groups[r.Group]) {
 			if r.Partition == "" || r.Partition == pr.p.name {
 				states = append(states, pr)
@@ -280,7 +281,7 @@ func (s *sequence) shareFetchFrom(q *queue, p *partition, records int) int {
 	s.must(got.Err)
 	s.shareGroups[s.groupName] = true
 	if q.groups[s.groupName] == nil {
-		q.addGroup(s.groupName, share, s.now)
+		q.addGroup(s.groupName, share, s.shareStart(q))
 		q.groups[s.groupName].byKey = s.sharesByKey[s.groupName]
 	}
 	pr := q.progressIn(q.groups[s.groupName], p)

@@ -90,8 +90,8 @@ func (s *sequence) setOptions(patch queen.OptionsPatch) {
 	s.must(err)
 	o := got.Queue.Options
 	s.ensureQueue(s.queueName).options = o
-	s.logf("configure %s: window %d, unordered %t, deleteCompleted %t, retentionGroups %q, maxDeliveries %d, retryLimit %d, cumulative %t, namespace %q",
-		s.queueName, o.DedupWindowSeconds, o.Unordered, o.DeleteCompleted, o.RetentionGroups, o.MaxDeliveries, o.RetryLimit, o.CumulativeAck, o.Namespace)
+	s.logf("configure %s: window %d, unordered %t, deleteCompleted %t, retentionGroups %q, workerGroups %q, maxDeliveries %d, retryLimit %d, cumulative %t, namespace %q",
+		s.queueName, o.DedupWindowSeconds, o.Unordered, o.DeleteCompleted, o.RetentionGroups, o.WorkerGroups, o.MaxDeliveries, o.RetryLimit, o.CumulativeAck, o.Namespace)
 	s.reloadCatalogs()
 }
 

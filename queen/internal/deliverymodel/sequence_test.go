@@ -118,7 +118,8 @@ type sequence struct {
 	now         int // the number of the current step
 	queues      map[string]*queue
 	shareGroups map[string]bool
-	sharesByKey map[string]bool // by the config queen.order
+	sharesByKey map[string]bool   // by the config queen.order
+	shareResets map[string]string // by the config share.auto.offset.reset
 	// waitingSince has the step of a group's first pop for new messages from queues that may not exist yet.
 	waitingSince map[selection]int
 	leases       []*lease
@@ -131,6 +132,7 @@ type sequence struct {
 	withKeys        bool                    // messages have keys, and the steps include keyOperations
 	withConversions bool                    // the steps include convert
 	withTurns       bool                    // the steps include takeTurns
+	withWorkers     bool                    // the steps include workerOperations
 	withApplication bool                    // the steps include stepApplication
 	application     *applicationTransaction // nil unless one is open
 
@@ -145,8 +147,9 @@ func (c *cluster) newSequence(t *rapid.T, kinds []kind) *sequence {
 	return &sequence{
 		cluster: c, t: t, kinds: kinds, salt: uint64(crc32.ChecksumIEEE(fmt.Append(nil, kinds))), rand: rand.New(rand.NewPCG(0, 0)), namespace: prefix,
 		queueNames: []string{prefix + "-q", prefix + "-r"}, groupNames: []string{prefix + "-g", "", prefix + "-h"},
-		queues: map[string]*queue{}, shareGroups: map[string]bool{}, sharesByKey: map[string]bool{}, waitingSince: map[selection]int{},
-		broker: c.brokers[0], queueName: prefix + "-q", groupName: prefix + "-g",
+		queues: map[string]*queue{}, shareGroups: map[string]bool{}, sharesByKey: map[string]bool{}, shareResets: map[string]string{},
+		waitingSince: map[selection]int{},
+		broker:       c.brokers[0], queueName: prefix + "-q", groupName: prefix + "-g",
 	}
 }
 
@@ -214,6 +217,10 @@ func (s *sequence) step(t *rapid.T) {
 			s.run((*sequence).deleteIdlePartition)
 			return
 		}
+	}
+	if s.withWorkers && s.chance(55) {
+		s.run(choose(s, workerOperations))
+		return
 	}
 	if s.withKafkaGroup && s.chance(20) {
 		s.run((*sequence).stepKafkaGroup)

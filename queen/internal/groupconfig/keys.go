@@ -50,7 +50,7 @@ var keys = []key{
 	{
 		GroupConfigKey: queentype.GroupConfigKey{
 			Name: "share.auto.offset.reset", Type: "STRING", Default: "latest", Values: "latest, earliest or by_duration:PnDTnHnMn.nS",
-			Doc: "Where a share group starts in a topic that it has not read before.",
+			Doc: "Where a share group starts in a topic that it has not read before. Unless this is set, it starts at the oldest job of a job queue.",
 		},
 		parse: parseOffsetReset,
 	},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
@@ -50,7 +51,7 @@ type scope struct {
 }
 
 // open looks a group up. It must read the queue, except that the default group stands for the first
-// consumers of a queue that has none yet.
+// consumers of a queue that has none yet. A group in workerGroups need not have started either.
 func (svc *Service) open(ctx context.Context, group, queue string) (*scope, error) {
 	stored, err := model.StoredHTTPGroup(group)
 	if err != nil {
@@ -71,7 +72,8 @@ func (svc *Service) open(ctx context.Context, group, queue string) (*scope, erro
 	if err != nil {
 		return nil, dbcall.Wrap("find a group", err)
 	}
-	if s.Kind == "" && !s.Offsets && (s.Others || stored != model.DefaultGroup) {
+	named := slices.Contains(q.Describe().Options.WorkerGroups, s.groupName())
+	if s.Kind == "" && !s.Offsets && !named && (s.Others || stored != model.DefaultGroup) {
 		return nil, s.unknownGroup()
 	}
 	return s, nil
@@ -101,6 +103,9 @@ func (s *scope) requireBrokerDelivery(instead string) error {
 func (s *scope) subscribe(ctx context.Context, feature string) error {
 	if s.Kind != "" {
 		return nil
+	}
+	if !s.Offsets && s.Group != model.DefaultGroup { // a group in workerGroups, whose first consumer decides its kind
+		return s.unknownGroup()
 	}
 	held, err := s.cfg.DB.FeatureHeldBack(ctx, store.FeatureLargeQueues)
 	if held {

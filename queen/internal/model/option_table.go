@@ -113,9 +113,15 @@ var OptionSpecs = []*OptionSpec{
 		Help: "Delete messages of any age once all these groups have completed them.",
 	},
 	{
+		Field: "WorkerGroups", Name: "workerGroups", Max: RetentionGroupsMax, check: validWorkerGroup, Level: store.FeatureWorkerGroups, Kept: true,
+		Section: SectionConsumers, Label: "Worker groups",
+		Help:   "The groups that run the jobs. Deleting completed jobs waits for these and for `retentionGroups`, even while they do not exist, and for no other group.",
+		Config: "queen.worker.groups", ConfigDoc: "The groups that run the topic's jobs. Deleting completed jobs waits for them, and they start at the oldest record.",
+	},
+	{
 		Field: "DeleteCompleted", Name: "deleteCompleted", Level: store.FeatureJobQueues,
 		Section: SectionConsumers, Label: "Delete completed messages",
-		Help: "Delete messages of any age once every group that reads the queue has completed them.",
+		Help: "Delete messages of any age once every group that reads the queue has completed them, or the `workerGroups` if it has any.",
 	},
 	{
 		Field: "DeleteIdlePartitionsSeconds", Name: "deleteIdlePartitionsSeconds", Unit: Seconds, Max: math.MaxInt32, Level: store.FeatureLargeQueues, Kept: true,

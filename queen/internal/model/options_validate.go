@@ -105,6 +105,15 @@ func validGroup(name string) error {
 	return err
 }
 
+// validWorkerGroup refuses the names that a list in a topic config cannot hold.
+func validWorkerGroup(name string) error {
+	if strings.Contains(name, ",") || name != strings.TrimSpace(name) {
+		return fmt.Errorf("%w: workerGroups (queen.worker.groups) has %.80q; list each group apart, and use names without commas or spaces at their ends",
+			ErrInvalidConfig, name)
+	}
+	return validGroup(name)
+}
+
 // ErrKeySourceWithCompaction refuses the key as the id in a compacted topic. Deduplication keeps a key's
 // first record, and compaction its last.
 var ErrKeySourceWithCompaction = fmt.Errorf("%w: the dedup source \"key\" cannot be combined with compaction, because it would drop the updates of a key: "+

@@ -31,12 +31,20 @@ func (o *Option) ConfigValue(from *queentype.QueueOptions) string {
 	switch v := o.Get(from).(type) {
 	case float64:
 		return strconv.FormatFloat(v, 'f', -1, 64)
+	case []string:
+		return strings.Join(groupNames(v), ",")
 	case int64:
 		if o.Field == "DedupMaxIDs" && (v == 0 || v == math.MaxInt64) { // both are stored as no limit
 			return "-1"
 		}
 	}
 	return fmt.Sprint(o.Get(from))
+}
+
+// IsZero reports whether the option's field is zero, or an empty list.
+func (o *Option) IsZero(in *queentype.QueueOptions) bool {
+	f := o.FieldOf(in)
+	return f.IsZero() || f.Kind() == reflect.Slice && f.Len() == 0
 }
 
 // DefaultValue returns the option's value in DefaultOptions.

@@ -27,11 +27,7 @@ func (o *Option) assignment(from *queentype.QueueOptions) string {
 	value := o.ConfigValue(from)
 	switch v := o.Get(from).(type) {
 	case []string:
-		names := make([]string, len(v))
-		for i, group := range v {
-			names[i] = model.GroupName(group)
-		}
-		list, _ := json.Marshal(names) // strings always encode
+		list, _ := json.Marshal(groupNames(v)) // strings always encode
 		value = string(list)
 	case int64:
 		switch {
@@ -46,6 +42,30 @@ func (o *Option) assignment(from *queentype.QueueOptions) string {
 		}
 	}
 	return o.Key() + "=" + value
+}
+
+// groupNames returns the names by which users know groups.
+func groupNames(groups []string) []string {
+	names := make([]string, len(groups))
+	for i, group := range groups {
+		names[i] = model.GroupName(group)
+	}
+	return names
+}
+
+// ParseGroups reads a list of groups in the form of ConfigValue. It ignores empty elements.
+func ParseGroups(text string) []string {
+	groups := []string{}
+	for name := range strings.SplitSeq(text, ",") {
+		switch name = strings.TrimSpace(name); name {
+		case "":
+		case model.DefaultGroupName:
+			groups = append(groups, "")
+		default:
+			groups = append(groups, name)
+		}
+	}
+	return groups
 }
 
 // Assignments returns the options as KEY=VALUE, separated by spaces.

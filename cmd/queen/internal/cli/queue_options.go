@@ -44,8 +44,8 @@ func validateOptions(options []string, allowNull bool) error {
 		if strings.EqualFold(value, "null") && !allowNull {
 			return fmt.Errorf("%s would have no effect: give it a value, or use --replace and list every option that should differ from its default", o)
 		}
-		if name == retentionGroups && groupList(value) == nil {
-			return fmt.Errorf("%q must list groups, such as retentionGroups=billing,audit, or be a JSON array in single quotes; '[]' removes all", o)
+		if listsGroups(name) && groupList(value) == nil {
+			return fmt.Errorf("%q must list groups, such as %s=billing,audit, or be a JSON array in single quotes; '[]' removes all", o, name)
 		}
 	}
 	return nil
@@ -69,7 +69,7 @@ func optionsObject(pairs []string) json.RawMessage {
 	var options jsonObject
 	for _, o := range pairs {
 		name, value, _ := strings.Cut(o, "=")
-		if name == retentionGroups {
+		if listsGroups(name) {
 			value = string(groupList(value))
 		}
 		if literal, err := parse.Keyword(value, "true", "false", "null"); err == nil {
@@ -84,8 +84,8 @@ func optionsObject(pairs []string) json.RawMessage {
 	return options.end()
 }
 
-// retentionGroups is the only option whose value is a list.
-const retentionGroups = "retentionGroups"
+// listsGroups reports whether an option's value is a list.
+func listsGroups(option string) bool { return option == "retentionGroups" || option == "workerGroups" }
 
 // groupList converts names with commas between them to a JSON array. A value that starts like JSON
 // must be JSON, so that an array whose quotes the shell has removed is not taken for a name. It
@@ -125,7 +125,7 @@ func configuredTable(got *api.QueueConfigured) *table {
 
 type queueCreateCommand struct {
 	topicCreateCommand
-	Option []string `arg:"" optional:"" sep:"none" placeholder:"OPTION=VALUE" help:"With --preset, options that differ from it, such as retryLimit=5."`
+	Option []string `arg:"" optional:"" sep:"none" placeholder:"OPTION=VALUE" help:"With --preset, options that differ from it, such as retryLimit=5 or workerGroups=mailers."`
 	Preset string   `placeholder:"NAME" help:"Create an HTTP queue with the options of a preset. jobs sets unordered groups, backoff, a delivery limit and the deletion of completed messages."`
 }
 

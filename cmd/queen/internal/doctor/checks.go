@@ -33,6 +33,7 @@ var checks = []check{
 	{"outbox", true, checkOutbox},
 	{"timers", true, checkTimers},
 	{"jobs", true, checkJobs},
+	{"workers", true, checkWorkers},
 	{"idle groups", true, checkIdleGroups},
 	{"disk", false, checkDisk},
 	{"object store", true, checkObjectStore},

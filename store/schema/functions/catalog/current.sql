@@ -82,6 +82,8 @@ CREATE TABLE queues (
     max_leased integer NOT NULL DEFAULT 0,
     key_order boolean NOT NULL DEFAULT false,  -- of new HTTP groups; it implies unordered
     hold_failed boolean NOT NULL DEFAULT false,  -- a job is held after its last failure
+    -- The groups that run the queue's jobs. Read it through awaited_workers.
+    worker_groups text[] COLLATE "C" NOT NULL DEFAULT '{}'::text[],
     CONSTRAINT queues_pkey PRIMARY KEY (id),
     CONSTRAINT queues_topic_id_key UNIQUE (topic_id),
     CHECK (compaction_lag_max_ms > 0),
@@ -172,7 +174,7 @@ CREATE TRIGGER end_deleted_delays AFTER UPDATE OF start_offset ON log_partitions
 -- A broker that was paused while the level rose takes the records in share_retries for finished. It
 -- must not raise the log start over them, or change their group's state.
 CREATE TRIGGER refuse_outdated_broker BEFORE UPDATE OF start_offset ON log_partitions
-    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '6'::text)
+    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '7'::text)
     EXECUTE FUNCTION refuse_outdated_broker();
 
 -- partition_floors, one row: the offset at which a queue's new partitions start, once idle ones were deleted.

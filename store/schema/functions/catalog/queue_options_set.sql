@@ -49,6 +49,7 @@ BEGIN
         delete_idle_partitions_seconds = p_queue.delete_idle_partitions_seconds,
         delay_seconds = p_queue.delay_seconds,
         retention_groups = p_queue.retention_groups,
+        worker_groups = p_queue.worker_groups,
         max_deliveries = p_queue.max_deliveries,
         cumulative_ack = p_queue.cumulative_ack,
         dlq_disabled = p_queue.dlq_disabled,

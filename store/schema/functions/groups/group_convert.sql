@@ -34,6 +34,7 @@ DECLARE
     v_jobs    bigint[];
     v_outcomes job_outcomes[];
     v_replayed replayed_ids[];
+    v_skips   group_skips[];
     b         subscriptions;
     q         record;
 BEGIN
@@ -67,6 +68,7 @@ BEGIN
             -- A trigger deletes these rows with the old state.
             v_outcomes := ARRAY(SELECT o FROM job_outcomes o WHERE o.partition_id = ANY (v_parts) AND o.group_name = p_group AND (b.kind = 'ordered' OR NOT q.unordered));
             v_replayed := ARRAY(SELECT r FROM replayed_ids r WHERE r.partition_id = ANY (v_parts) AND r.group_name = p_group AND (b.kind = 'ordered' OR NOT q.unordered));
+            v_skips := ARRAY(SELECT k FROM group_skips k WHERE k.partition_id = ANY (v_parts) AND k.group_name = p_group);
             UPDATE subscriptions x SET kind = CASE WHEN q.unordered THEN 'unordered' ELSE 'ordered' END, key_order = q.key_order,
                                        protocol = CASE x.protocol WHEN 'none' THEN 'none' ELSE 'http' END
              WHERE x.queue_id = p_queue AND x.group_name = p_group;
@@ -89,6 +91,7 @@ BEGIN
             END IF;
             INSERT INTO job_outcomes SELECT o.* FROM unnest(v_outcomes) o ON CONFLICT DO NOTHING;
             INSERT INTO replayed_ids SELECT r.* FROM unnest(v_replayed) r ON CONFLICT DO NOTHING;
+            PERFORM skips_add(v_skips, v_parts);
         EXCEPTION WHEN SQLSTATE 'QG002' THEN
             NULL;  -- the exception has rolled back the block
         END;

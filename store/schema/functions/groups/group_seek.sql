@@ -6,6 +6,7 @@
 -- A group that is new to the queue is subscribed to all its messages, even if no partition is
 -- given. It gets the kind that the queue's options name. On a Kafka topic a named group has cursors until its first
 -- pop (see subscribe), because Kafka consumers may be about to use it. A seek never decides a group's protocol.
+-- Until the group's first consumer arrives, the offsets become its start.
 -- The call fails with QG001 for a share group that is new to the queue.
 --
 -- An offset below the log start is raised to it, and retention by consumption then keeps everything
@@ -13,7 +14,7 @@
 -- of p_partition, and the number of members removed.
 --
 -- Locks: those of group_lock and group_fence; transaction_offsets in primary key order; the
--- retention lock (shared); those of subscriptions_add and offsets_commit; then rows of retries.
+-- retention lock (shared); those of subscriptions_add and offsets_commit; then those of skips_add, and rows of retries.
 -- Indexes: transaction_offsets_group, log_partitions_queue_id_number_key and the primary keys.
 CREATE FUNCTION group_seek(
     p_group text, p_slot integer, p_id bytea,
@@ -28,6 +29,7 @@ DECLARE
     v_row   transaction_offsets;
     v_queue record;
     v_part  bigint;
+    v_skips group_skips[];
 BEGIN
     PERFORM group_lock(p_group, true);
     removed := group_fence(p_slot, p_id, true);
@@ -57,7 +59,9 @@ BEGIN
 
     p_offset := ARRAY(SELECT GREATEST(u.target, (SELECT p.start_offset FROM log_partitions p WHERE p.id = u.id))
                         FROM unnest(p_partition, p_offset) WITH ORDINALITY u(id, target, i) ORDER BY u.i);
+    v_skips := skips_of_seek(p_group, p_partition, p_offset, p_starts => group_protocol(v_queue.id, p_group) = 'none');
     stored := (offsets_commit(p_group, 0, 0, 0, p_partition, p_offset, p_epoch, p_metadata, false, NULL)).stored;
+    PERFORM skips_add(v_skips, stored);
     offsets := p_offset;
     FOR v_part IN SELECT u.id FROM unnest(stored) u(id)
                    WHERE (SELECT c.failing > 0 FROM cursors c WHERE c.partition_id = u.id AND c.group_name = p_group)

@@ -86,6 +86,7 @@ BEGIN
             VALUES (k.id, p_group, k.open_from, false, clock_timestamp())
             ON CONFLICT DO NOTHING;
         END IF;
+        INSERT INTO group_skips (group_name, partition_id, start_offset) VALUES (p_group, k.id, k.open_from) ON CONFLICT DO NOTHING;
     END LOOP;
     RETURN v_kinds;
 END

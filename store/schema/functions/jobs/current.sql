@@ -71,7 +71,18 @@ CREATE TABLE job_outcomes (
     CONSTRAINT job_outcomes_pkey PRIMARY KEY (partition_id, record_offset, group_name)
 );
 
--- log_removals, one row: a rise of a log start, with the offsets below it that each group had yet to finish.
+-- group_skips, one row: where a group started in a partition, and the jobs that its seeks have passed.
+-- Read it through group_start and skipped_offsets. A row exists only beside the group's cursor or record locks,
+-- whose lock guards it.
+CREATE TABLE group_skips (
+    group_name text COLLATE "C" NOT NULL,
+    partition_id bigint NOT NULL,
+    start_offset bigint,  -- where the group started; null if the time of its subscription tells
+    passed int8multirange NOT NULL DEFAULT '{}'::int8multirange,  -- the unfinished offsets that its later seeks have passed
+    CONSTRAINT group_skips_pkey PRIMARY KEY (group_name, partition_id)
+);
+
+-- log_removals, one row: a rise of a log start, with the offsets below it that each group had yet to finish or had skipped.
 -- A row covers the offsets from first_offset to below next_offset. It lasts as long as one of their ids.
 CREATE TABLE log_removals (
     partition_id bigint NOT NULL,
@@ -80,6 +91,8 @@ CREATE TABLE log_removals (
     outcome text NOT NULL,  -- expired or purged
     groups text[] NOT NULL,  -- any other group had finished none of the offsets
     unfinished int8multirange[] NOT NULL,  -- for each of groups
+    -- For each of groups, the offsets that it had skipped. Null in the rows of release 0.6.0.
+    skipped int8multirange[],
     CONSTRAINT log_removals_pkey PRIMARY KEY (partition_id, next_offset)
 );
 
@@ -179,7 +192,7 @@ BEGIN
 END
 $function$;
 
--- A group that is moved or deleted runs the jobs from its new offset on again.
+-- A group that is moved or deleted runs the jobs from its new offset on again, including those that it had skipped.
 CREATE FUNCTION delete_reset_outcomes()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -190,7 +203,20 @@ BEGIN
      WHERE o.partition_id = OLD.partition_id AND o.record_offset >= COALESCE(NEW.next_offset, 0) AND o.group_name = OLD.group_name;
     IF TG_OP = 'DELETE' THEN
         DELETE FROM replayed_ids r WHERE r.partition_id = OLD.partition_id AND r.group_name = OLD.group_name;
+        DELETE FROM group_skips k WHERE k.partition_id = OLD.partition_id AND k.group_name = OLD.group_name;
+        RETURN NULL;
     END IF;
+    -- If the message at the new offset is older than the subscription, the subscription's time no longer tells the start.
+    INSERT INTO group_skips AS k (group_name, partition_id, start_offset)
+    SELECT NEW.group_name, NEW.partition_id, NEW.next_offset FROM subscriptions b
+     WHERE b.queue_id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = NEW.partition_id) AND b.group_name = NEW.group_name
+       AND CASE WHEN b.created_at > '-infinity' THEN b.created_at >= (
+               SELECT COALESCE(merged_time_at(s.merged_offsets, s.merged_times, NEW.next_offset), s.created_at) FROM log_segments s
+                WHERE s.partition_id = NEW.partition_id AND s.end_offset >= NEW.next_offset ORDER BY s.end_offset LIMIT 1) END
+        ON CONFLICT (group_name, partition_id) DO UPDATE SET start_offset = EXCLUDED.start_offset WHERE k.start_offset IS NULL;
+    UPDATE group_skips k SET start_offset = CASE WHEN k.start_offset > NEW.next_offset THEN NEW.next_offset ELSE k.start_offset END,
+                             passed = k.passed * int8multirange(int8range(NULL, NEW.next_offset))
+     WHERE k.partition_id = NEW.partition_id AND k.group_name = NEW.group_name AND GREATEST(k.start_offset, upper(k.passed)) > NEW.next_offset;
     RETURN NULL;
 END
 $function$;

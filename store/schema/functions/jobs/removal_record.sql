@@ -1,5 +1,6 @@
 -- removal_record records which jobs each group loses when a partition's log start rises to p_start. Call it before the rise.
 -- p_outcome is expired or purged. With p_counted, the jobs that workers and retention_groups lose are added to expired_jobs.
+-- That includes the jobs before the start of late_workers.
 --
 -- Locks: the caller holds the partition, and for p_counted the retention lock. Then rows of expired_jobs, for which it never waits.
 -- Indexes: the primary keys.
@@ -10,24 +11,30 @@ AS $$
 DECLARE
     p record;
 BEGIN
-    SELECT x.queue_id, x.start_offset, x.txns_start INTO p FROM log_partitions x WHERE x.id = p_partition;
+    SELECT x.queue_id, x.start_offset, x.txns_start, q.retention_groups, q.worker_groups,
+           ARRAY(SELECT late_workers(p_partition) WHERE p_counted AND (q.delete_completed OR q.retention_groups <> '{}')) AS late INTO p
+      FROM log_partitions x CROSS JOIN LATERAL (SELECT y.* FROM queues y WHERE y.id = x.queue_id LIMIT 1) q WHERE x.id = p_partition;
     WITH lost AS MATERIALIZED (
-        SELECT g.name, bool_or(g.works) AS works, unfinished_offsets(p_partition, g.name, max(g.since), p.start_offset, p_start) AS offsets
-          FROM (SELECT b.group_name, b.created_at, b.protocol = 'http' FROM subscriptions b WHERE b.queue_id = p.queue_id
+        SELECT g.name, bool_or(g.works) AS works, unfinished_offsets(p_partition, g.name, max(g.since), p.start_offset, p_start) AS offsets,
+               CASE WHEN p_start > p.txns_start OR g.name = ANY (p.late)
+                    THEN skipped_offsets(p_partition, g.name) * int8multirange(int8range(NULL, p_start)) END AS skipped
+          FROM (SELECT b.group_name, b.created_at, b.protocol = 'http' AND p.worker_groups = '{}' FROM subscriptions b WHERE b.queue_id = p.queue_id
                  UNION ALL
                 SELECT c.group_name, NULL, false FROM cursors c WHERE c.partition_id = p_partition AND p_start > p.txns_start
                  UNION ALL
                 SELECT w, NULL, true FROM awaited_workers(p.queue_id) w WHERE p_counted
                  UNION ALL
-                SELECT unnest(q.retention_groups), NULL, true FROM queues q WHERE p_counted AND q.id = p.queue_id) g(name, since, works)
+                SELECT unnest(p.retention_groups), NULL, true WHERE p_counted) g(name, since, works)
          GROUP BY g.name
     ), recorded AS (
-        INSERT INTO log_removals (partition_id, next_offset, first_offset, outcome, groups, unfinished)
-        SELECT p_partition, p_start, p.start_offset, p_outcome, COALESCE(array_agg(l.name), '{}'), COALESCE(array_agg(l.offsets), '{}') FROM lost l
+        INSERT INTO log_removals (partition_id, next_offset, first_offset, outcome, groups, unfinished, skipped)
+        SELECT p_partition, p_start, p.start_offset, p_outcome, COALESCE(array_agg(l.name), '{}'), COALESCE(array_agg(l.offsets), '{}'), array_agg(l.skipped)
+          FROM lost l
         HAVING p_start > p.txns_start  -- else the ids are gone, and nobody can ask for the jobs
     )
     INSERT INTO expired_jobs AS e (minute, queue_id, group_name, jobs)
-    SELECT date_trunc('minute', clock_timestamp()), p.queue_id, l.name, sum(upper(r) - lower(r)) FROM lost l, unnest(l.offsets) r
+    SELECT date_trunc('minute', clock_timestamp()), p.queue_id, l.name, sum(upper(r) - lower(r))
+      FROM lost l, unnest(CASE WHEN l.name = ANY (p.late) THEN l.offsets + l.skipped ELSE l.offsets END) r
      WHERE p_counted AND l.works GROUP BY l.name
         ON CONFLICT (minute, queue_id, group_name) DO UPDATE SET jobs = e.jobs + EXCLUDED.jobs;
     IF FOUND THEN

@@ -46,6 +46,10 @@ CREATE TABLE cursors (
 CREATE INDEX cursors_group ON cursors (group_name, partition_id);
 CREATE TRIGGER delete_outcomes_on_delete AFTER DELETE ON cursors
     FOR EACH ROW EXECUTE FUNCTION delete_reset_outcomes();
+-- A claim creates its cursor where the subscription has already placed the group, and sets delivery_as_of.
+CREATE TRIGGER delete_outcomes_on_first_move AFTER INSERT ON cursors
+    FOR EACH ROW WHEN (new.delivery_as_of IS NULL)
+    EXECUTE FUNCTION delete_reset_outcomes();
 CREATE TRIGGER delete_outcomes_on_move AFTER UPDATE OF metadata ON cursors
     FOR EACH ROW WHEN (new.next_offset < old.next_offset OR old.acked <> '{}'::bigint[])
     EXECUTE FUNCTION delete_reset_outcomes();

@@ -11,12 +11,12 @@
 --   next_at      when time alone may make more of this due, or null. It has passed if a record is dated later
 --                than it was stored, or is in an open transaction
 --   consumable   it has messages that may be deleted once groups complete them
---   finished     every group has finished the messages below log_start. It is known only with delete_completed
+--   finished     every group has finished the messages below log_start. It is known only if retention waits for all readers
 --
 -- By consumption, a segment may be deleted once all retention_groups have completed it. A group
--- without an offset keeps everything. delete_completed adds every group that has a subscription to the
--- queue or a cursor in the partition, and those of kafka_groups that are older than the partition. It
--- places a group without an offset where it would start. Both options also wait for the groups of awaited_workers.
+-- without an offset keeps everything. delete_completed places such a group where it would start. Unless the queue has
+-- worker_groups, it also adds all readers: every group that has a subscription to the queue or a cursor in the partition, and those
+-- of kafka_groups that are older than the partition. Both options wait for awaited_workers, and delete nothing beside late_workers.
 -- Time, size and consumption apply only if cleanup.policy includes delete, and not to a mirror. Only
 -- segments that lie wholly below the last stable offset are deleted.
 --
@@ -43,7 +43,7 @@ BEGIN
            LEAST(f.created_at + q.retention,
                  t.created_at + q.keep, i.idle_at),
            COALESCE(f.end_offset IS NOT NULL AND q.deletes AND (q.retention_groups <> '{}' OR q.delete_completed), false),
-           COALESCE(q.delete_completed AND g.end_offset < d.next_start, false)
+           COALESCE(q.all_readers AND g.end_offset < d.next_start, false)
       FROM unnest(p_partitions) u(id)
      CROSS JOIN LATERAL (SELECT x.id, x.queue_id, x.start_offset, x.txns_start FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
       LEFT JOIN LATERAL (
@@ -52,6 +52,7 @@ BEGIN
                              THEN make_interval(secs => LEAST(x.retention_ms, 3155760000000) / 1000.0) END AS retention
               FROM (SELECT y.id, y.deleted_at, y.retention_ms, y.retention_bytes, y.retention_groups, y.delete_completed, y.delete_idle_partitions_seconds,
                            y.cleanup_delete AND NOT y.retention_disabled AND NOT y.mirrored AS deletes,
+                           y.delete_completed AND y.worker_groups = '{}' AS all_readers,
                            make_interval(secs => GREATEST(y.dedup_window_seconds, y.completed_retention_seconds, p_keep_seconds)) AS keep
                       FROM queues y WHERE y.id = p.queue_id LIMIT 1) x
              LIMIT 1
@@ -72,19 +73,19 @@ BEGIN
             OFFSET 0
            ) b ON q.id IS NOT NULL
       LEFT JOIN LATERAL (
-            SELECT m.position AS next_start
+            SELECT CASE WHEN m.position > f.end_offset THEN (SELECT m.position WHERE NOT EXISTS (SELECT FROM late_workers(p.id))) END AS next_start
               FROM (SELECT min(c.lowest) AS position
                       FROM (SELECT unnest(q.retention_groups)
                             UNION ALL
                             SELECT w FROM awaited_workers(q.id) w
-                             WHERE NOT q.delete_completed  -- with it, the next branch has the workers, which saves the call
+                             WHERE NOT q.all_readers  -- otherwise the next branch has the workers, which saves the call
                                 OR (SELECT true FROM subscriptions y WHERE y.queue_id = q.id AND y.protocol = 'http' LIMIT 1) IS NULL
                             UNION ALL
-                            SELECT y.group_name FROM subscriptions y WHERE q.delete_completed AND y.queue_id = q.id
+                            SELECT y.group_name FROM subscriptions y WHERE q.all_readers AND y.queue_id = q.id
                             UNION ALL
-                            SELECT y.group_name FROM kafka_groups(q.id) y WHERE q.delete_completed AND p.id > y.last_partition
+                            SELECT y.group_name FROM kafka_groups(q.id) y WHERE q.all_readers AND p.id > y.last_partition
                             UNION ALL
-                            SELECT y.group_name FROM cursors y WHERE q.delete_completed AND y.partition_id = p.id) r(name)
+                            SELECT y.group_name FROM cursors y WHERE q.all_readers AND y.partition_id = p.id) r(name)
                      CROSS JOIN LATERAL group_position(p.id, r.name, (SELECT y.created_at FROM subscriptions y
                                                                          WHERE q.delete_completed AND y.queue_id = q.id AND y.group_name = r.name)) c) m
              WHERE f.end_offset IS NOT NULL AND (q.retention_groups <> '{}' OR q.delete_completed) AND q.deletes

@@ -1,0 +1,232 @@
+package consume_test
+
+import (
+	"testing"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+)
+
+// withBacklog makes the topic a job queue with the jobs a and b, and leaves its group without configs.
+func (q topic) withBacklog(workers ...string) {
+	q.Must(q.AlterGroupConfigs(q.T.Context(), q.name, queen.GroupConfigChange{Replace: true}))
+	q.merge(queen.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true), WorkerGroups: &workers})
+	q.push("0", "ab")
+}
+
+// completeAs lets a group complete all that it gets.
+func (q topic) completeAs(group, want string) {
+	q.T.Helper()
+	q.popWith(queen.PopRequest{Queue: q.name, Group: group, Batch: 9, AutoAck: true}, want)
+}
+
+func (q topic) seekTo(to queen.SeekTo) {
+	q.T.Helper()
+	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "", to)))
+}
+
+func (q topic) popNew(ordered bool) {
+	q.T.Helper()
+	q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Ordered: &ordered, FromEnd: true}, "")
+}
+
+// lateStarts has each way in which a group can start after the backlog.
+var lateStarts = map[string]func(topic){
+	"new and ordered":   func(q topic) { q.popNew(true) },
+	"new and unordered": func(q topic) { q.popNew(false) },
+	"a seek": func(q topic) {
+		q.seekTo(queen.SeekTo{End: true})
+		q.completeAs(q.name, "")
+	},
+	"a moved subscription": func(q topic) {
+		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
+		q.Must(q.SetSubscription(q.T.Context(), q.name, enginetest.Query[time.Time](q.T, q.DB, `SELECT clock_timestamp()`)))
+	},
+	"a conversion": func(q topic) {
+		q.seekTo(queen.SeekTo{End: true})
+		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Ordered: new(true)}, "")
+		q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name)))
+	},
+	"a share group at latest": func(q topic) {
+		q.set("share.auto.offset.reset", "latest")
+		q.Want(q.fetch("m", 9), "")
+	},
+	"a reset of a new share group": func(q topic) {
+		errs, err := q.AlterShareOffsets(q.T.Context(), q.name, queen.Fence{}, []queen.ShareOffset{{Partition: q.at(0), Start: 2}})
+		q.Must(err, errs[0])
+	},
+}
+
+//tier:gate
+func TestAStartIsNotACompletion(t *testing.T) {
+	t.Parallel()
+	cases := map[string]func(topic){}
+	for name, start := range lateStarts {
+		cases[name+" keeps the backlog for other workers"] = func(q topic) {
+			q.withBacklog()
+			start(q)
+			q.Want(q.logStart(), 0)
+			q.Want(q.outcomes("ab"), "[finished:skipped finished:skipped]")
+			q.completeAs("workers", "a1 b1")
+			q.Want(q.logStart(), 2)
+			q.Want(q.outcomes("ab"), "[finished:skipped finished:skipped]")
+			q.Want(q.expired(), 0)
+		}
+		cases[name+" of a named worker keeps it from all"] = func(q topic) {
+			q.withBacklog(q.name, "workers")
+			start(q)
+			q.completeAs("workers", "a1 b1")
+			q.Want(q.logStart(), 0)
+			q.seekTo(queen.SeekTo{Start: true})
+			q.Want(q.outcomes("ab"), "[waiting: waiting:]")
+			q.outliveRetention()
+			q.Want(q.logStart(), 2)
+			q.Want(q.outcomes("ab"), "[finished:expired finished:expired]")
+		}
+	}
+	runCases(t, cases)
+}
+
+//tier:gate
+func TestWorkersThatStartLate(t *testing.T) {
+	t.Parallel()
+	rewinds := func(rewind func(topic)) func(topic) {
+		return func(q topic) {
+			q.withBacklog()
+			q.popNew(true)
+			rewind(q)
+			q.completeAs(q.name, "a1 b1")
+			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
+			q.Want(q.logStart(), 2)
+			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
+		}
+	}
+	runCases(t, map[string]func(topic){
+		"run the backlog after a seek":        rewinds(func(q topic) { q.seekTo(queen.SeekTo{Start: true}) }),
+		"run the backlog after a Kafka reset": rewinds(func(q topic) { q.commitAs(q.name, 0) }),
+		"go on after a purge": func(q topic) {
+			q.withBacklog()
+			q.popNew(false)
+			q.push("0", "c")
+			q.completeAs(q.name, "c1")
+			q.Want(q.logStart(), 0)
+			q.purge(0, 2, time.Time{})
+			q.Want(q.logStart(), 3)
+			q.Want(q.outcomes("abc"), "[finished:skipped finished:skipped finished:completed]")
+		},
+		"count the backlog that expires": func(q topic) {
+			q.withBacklog()
+			q.popNew(false)
+			q.outliveRetention()
+			q.Want([]int64{q.logStart(), q.expired()}, "[2 2]")
+		},
+		"get an open transaction": func(q topic) {
+			q.merge(queen.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)})
+			end := q.begin("t")
+			q.popNew(false)
+			end(true)
+			q.completeAs(q.name, "t1")
+			q.Want(q.logStart() > 0, true)
+		},
+		"keep their start if the subscription moves": func(q topic) {
+			q.withBacklog()
+			q.completeAs(q.name, "a1 b1")
+			q.Must(q.SetSubscription(q.T.Context(), q.name, time.Now().Add(time.Hour)))
+			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
+			q.Want(q.logStart(), 2)
+		},
+		"leave no rows": func(q topic) {
+			q.withBacklog()
+			q.seekTo(queen.SeekTo{End: true})
+			q.Want(q.rows("group_skips"), 1)
+			q.Must(q.DeleteGroup(q.T.Context(), q.name, queen.Fence{}))
+			q.Want(q.rows("group_skips"), 0)
+		},
+	})
+}
+
+//tier:gate
+func TestASeekOfRunningWorkersDropsTheJobsThatItPasses(t *testing.T) {
+	t.Parallel()
+	runForBothKinds(t, map[string]func(jobs){"to the end": func(q jobs) {
+		q.withBacklog()
+		q.Must(q.settle(q.pop(1, "a1"), "a", queen.AckCompleted))
+		q.seekTo(queen.SeekTo{End: true})
+		q.Want(q.outcomes("ab"), "[finished:completed finished:skipped]")
+		q.Want(q.logStart(), 2)
+		q.Want(q.outcomes("ab"), "[finished:completed finished:skipped]")
+		q.Want(q.expired(), 0)
+	}})
+}
+
+//tier:gate
+func TestANewShareGroupStartsAtTheOldestJob(t *testing.T) {
+	t.Parallel()
+	runCases(t, map[string]func(topic){
+		"in a job queue": func(q topic) {
+			q.withBacklog()
+			q.Want(q.fetch("m", 9), "0-1x1 b0 b1")
+			q.Want(q.logStart(), 0)
+			q.Must(q.ack("m", acks(0, 1, queen.ShareAccept)))
+			q.Want(q.logStart(), 2)
+			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
+		},
+		"but not in a plain topic": func(q topic) {
+			q.withBacklog()
+			q.merge(queen.OptionsPatch{Unordered: new(false)})
+			q.Want(q.fetch("m", 9), "")
+		},
+	})
+}
+
+//tier:gate
+func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
+	t.Parallel()
+	runCases(t, map[string]func(topic){
+		"before they start": func(q topic) {
+			q.withBacklog(q.name)
+			q.merge(queen.OptionsPatch{RetentionGroups: &[]string{"audit"}})
+			q.completeAs("audit", "a1 b1")
+			q.Want(q.logStart(), 0)
+			q.Want(q.outcomes("ab"), "[waiting: waiting:]")
+			q.wantErr(enginetest.ErrorOf(q.CancelJob(q.T.Context(), q.ref("a"))), queen.ErrUnknownGroup)
+			q.completeAs(q.name, "a1 b1")
+			q.Want(q.logStart(), 2)
+		},
+		"after one is deleted": func(q topic) {
+			q.withBacklog(q.name)
+			q.completeAs("audit", "a1 b1")
+			q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
+			q.Must(q.DeleteGroup(q.T.Context(), q.name, queen.Fence{}))
+			q.Want(q.logStart(), 0)
+		},
+		"and for retentionGroups, but no other group": func(q topic) {
+			q.withBacklog(q.name)
+			q.merge(queen.OptionsPatch{RetentionGroups: &[]string{"audit"}})
+			q.popWith(queen.PopRequest{Queue: q.name, Group: "look", Partition: "1"}, "")
+			q.completeAs(q.name, "a1 b1")
+			q.Want(q.logStart(), 0)
+			q.completeAs("audit", "a1 b1")
+			q.Want([]int64{q.logStart(), q.expired()}, "[2 0]")
+		},
+		"which may be a Kafka consumer group": func(q topic) {
+			q.withBacklog(q.name)
+			for group, want := range map[string]int{q.name: 0, "other": -1} {
+				got, err := q.FetchOffsets(q.T.Context(), group, []queen.PartitionRef{q.at(0)})
+				q.Must(err)
+				q.Want(got[0].Offset, want)
+			}
+			q.commitAs(q.name, 2)
+			q.Want(q.logStart(), 2)
+		},
+		"also after a full configure": func(q topic) {
+			q.withBacklog("", q.name)
+			got, err := q.Configure(q.T.Context(), q.name, queen.OptionsPatch{DeleteCompleted: new(true)})
+			q.Must(err)
+			q.Want(got.Queue.Options.WorkerGroups, []string{"", q.name})
+			q.completeAs("audit", "a1 b1")
+			q.Want(q.logStart(), 0)
+		},
+	})
+}

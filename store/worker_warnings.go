@@ -1,0 +1,12 @@
+package store
+
+var workerWarningsSQL = statement("worker_warnings_all")
+
+// WorkerWarning is a job queue whose deletion of completed jobs needs attention.
+type WorkerWarning struct {
+	Queue string
+	// Reason is "guessed" if the queue has no workerGroups and Groups could be its workers. It is
+	// "late" if the queue keeps jobs because Groups, its workers, started after them.
+	Reason string
+	Groups []string // an empty name is the default group
+}
