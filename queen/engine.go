@@ -81,7 +81,6 @@ type Engine struct {
 	objects        *objectstore.Service // nil without an object store
 	forwarding
 	keyChecking
-	jobChecking
 
 	epochMu sync.Mutex
 	epoch   int32 // guarded by epochMu: the database epoch that the caches belong to
@@ -97,7 +96,6 @@ type Engine struct {
 type (
 	forwarding  = forward.Holder
 	keyChecking = keycheck.Holder
-	jobChecking = jobs.Holder
 )
 
 // Close flushes accepted writes until ctx ends, then stops the engine. Stop the

@@ -180,7 +180,6 @@ func (e *Engine) buildServices(cfg Config) {
 		DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Catalog: e.catalog, Reader: e.reader, Responses: e.responseBudget, Shares: e.shares, DeadLetters: e.dlq,
 		Outbox: e.outbox, OnChange: e.jobChanged, OnResume: e.groupResumed,
 	})
-	e.jobChecking = jobs.Hold(e.jobs)
 	e.forwarding = forward.Hold(forward.New(forward.Config{
 		Local: e, Delivery: e.delivery, Log: cfg.Log, Registry: cfg.Registry, Brokers: e.brokers, Catalog: e.catalog, Responses: e.responseBudget,
 		Stopping: e.stopping, QueueOfPartition: e.QueueOfPartition, Health: e.health,

@@ -10,7 +10,7 @@ func init() {
 		waits   = "TestRetentionWaitsForAKafkaGroup"
 		running = "TestKafkaGroupWithoutOffsets"
 	)
-	add("retention ignores a Kafka group", consume, waits, "retention_due.sql", "kafka_groups(q.id) y WHERE q.delete_completed", "kafka_groups(q.id) y WHERE false")
+	add("retention ignores a Kafka group", consume, waits, "retention_due.sql", "kafka_groups(q.id) y WHERE q.all_readers", "kafka_groups(q.id) y WHERE false")
 	add("retention waits in partitions that a group skips", consume, waits, "retention_due.sql", " AND p.id > y.last_partition", "")
 	add("a broker reports a stale partition count", write, "TestEveryBrokerReportsANewPartition", "queen/internal/catalog/admin.go", "!adm.brokers.Alone()", "false")
 	add("a new partition has no start", consume, waits, "kafka_offset.sql", "OR p_partition >", "OR 0 >")

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/jobs"
 )
 
 // adapt completes an engine that may have only some methods of queen.Engine.
@@ -14,7 +13,6 @@ func adapt(given any) *engine {
 	e := &engine{}
 	none, basic := absent{}, fallback{e}
 	*e = engine{
-		jobs:               jobs.Of(given),
 		queueFinder:        partOf[queueFinder](given, none),
 		queueLister:        partOf[queueLister](given, none),
 		queueProber:        partOf[queueProber](given, basic),
@@ -33,6 +31,7 @@ func adapt(given any) *engine {
 		deadLetterEngine:   partOf[deadLetterEngine](given, none),
 		deadLetterGroups:   partOf[deadLetterGroups](given, none),
 		pagedReplayer:      partOf[pagedReplayer](given, basic),
+		workerChecker:      partOf[workerChecker](given, none),
 		holdEnder:          partOf[holdEnder](given, none),
 		jobEngine:          partOf[jobEngine](given, none),
 		groupConverter:     partOf[groupConverter](given, none),

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/jobs"
 )
 
 // engine has every engine method that an operation calls. No field is nil: adapt fills the parts
@@ -36,6 +35,7 @@ type engine struct {
 	pagedReplayer
 	jobEngine
 	holdEnder
+	workerChecker
 	groupConverter
 	timerEngine
 	timerInspector
@@ -49,8 +49,6 @@ type engine struct {
 	scans   scanEngine
 	offsets offsetEngine
 	purges  purgeEngine
-
-	jobs *jobs.Service // nil for a program's own engine, and usable even then
 }
 
 var _ interface {
@@ -76,6 +74,7 @@ var _ interface {
 	pagedReplayer
 	jobEngine
 	holdEnder
+	workerChecker
 	groupConverter
 	timerEngine
 	timerInspector
@@ -169,6 +168,9 @@ type (
 	}
 	holdEnder interface {
 		EndHolds(ctx context.Context, group, queue, cursor string, cancel bool) (int, string, error)
+	}
+	workerChecker interface {
+		WorkerWarnings(ctx context.Context, queue int64) ([]queen.WorkerWarning, error)
 	}
 	groupConverter interface {
 		ConvertGroup(ctx context.Context, group, queue string) (bool, error)

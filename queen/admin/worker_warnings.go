@@ -9,14 +9,13 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/model"
-	"queenmq/store"
 )
 
 // workerWarningGroupsMax limits the groups that a warning names.
 const workerWarningGroupsMax = 10
 
 // ExplainWorkerWarning says why a job queue needs attention, and how to fix that. The fix ends with a shell command.
-func ExplainWorkerWarning(w *store.WorkerWarning) (problem, fix string) {
+func ExplainWorkerWarning(w *queen.WorkerWarning) (problem, fix string) {
 	if w.Reason == "late" {
 		return fmt.Sprintf("the workers of job queue %q%s started after its oldest jobs and have not run them, so it keeps these and the later jobs of their partitions",
 				w.Queue, groupList(w.Groups)),
@@ -38,7 +37,8 @@ func (c Caller) WorkerWarnings(ctx context.Context, q *queen.Queue, p *queen.Opt
 	if p != nil && p.Validate { // the stored options are not those of q
 		return warnings
 	}
-	for _, w := range c.engine.jobs.WorkerWarnings(ctx, q.ID) {
+	found, _ := c.engine.WorkerWarnings(ctx, q.ID) // a response or a page does without them
+	for _, w := range found {
 		if !c.Can(DescribeQueueConfigs, w.Queue, "") {
 			continue
 		}

@@ -89,14 +89,17 @@ func TestPagesAskForTheWorkersOfAJobQueue(t *testing.T) {
 
 	v.post("/topics/new-jobs", "queue", "edited").want(200)
 	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "edited", Group: "look"}))
-	v.post("/topic/settings", "topic", "edited", "workerGroups", "w").want(200, "Worker groups: none → w", `other groups of "edited" ("look")`)
+	poll.Until(t, "a count with the new group", func() bool {
+		question := v.post("/topic/settings", "topic", "edited", "workerGroups", "w").want(200, "Worker groups: none → w")
+		return strings.Contains(question.text(), `other groups of "edited" ("look")`)
+	})
 	v.post("/topic/settings", "topic", "edited", "workerGroups", "w", "confirm", "yes").want(200, "Saved").lacks("advice")
 
 	s.addUser("u", accesstest.Allow("u", access.DescribeConfigs, access.Topic("jobs")), accesstest.Allow("u", access.Describe, access.Topic("jobs")),
 		accesstest.Allow("u", access.Describe, access.Group("w")))
-	s.logIn("u").get("/").want(200, `its jobs ("w")`)
+	s.logIn("u").get("/topic/partitions", "topic", "jobs").want(200, `its jobs ("w")`)
 	s.addUser("other", accesstest.Allow("other", access.Describe, access.Topic("jobs")))
-	s.logIn("other").get("/").want(200).lacks("workerGroups")
+	s.logIn("other").get("/topic/partitions", "topic", "jobs").want(200).lacks("workerGroups")
 }
 
 func TestPagesNameIdleGroups(t *testing.T) {

@@ -50,7 +50,7 @@ func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 func TestTheStoreHasTheSameDefaults(t *testing.T) {
 	t.Parallel()
 	got := queentype.QueueOptions{WindowFrom: queentype.WindowFrom(store.DefaultQueueOptions().WindowFrom)}
-	model.FieldCopier[queentype.QueueOptions, store.QueueOptions]("WindowFrom", "DedupMaxIDs", "Configs", "RetentionGroups")(&got, new(store.DefaultQueueOptions()))
+	model.FieldCopier[queentype.QueueOptions, store.QueueOptions]("WindowFrom", "DedupMaxIDs", "Configs", "RetentionGroups", "WorkerGroups")(&got, new(store.DefaultQueueOptions()))
 	if want := DefaultOptions(); !reflect.DeepEqual(got, want) {
 		t.Errorf("the store has %+v, want %+v", got, want)
 	}

@@ -57,7 +57,8 @@ func groupNames(groups []string) []string {
 func ParseGroups(text string) []string {
 	groups := []string{}
 	for name := range strings.SplitSeq(text, ",") {
-		switch name = strings.TrimSpace(name); name {
+		name = strings.TrimSpace(name)
+		switch name {
 		case "":
 		case model.DefaultGroupName:
 			groups = append(groups, "")
