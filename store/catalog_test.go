@@ -221,7 +221,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 		MaxDeliveries: 71, CumulativeAck: true, DLQDisabled: true, DLQAfterRetriesDisabled: true, RetentionDisabled: true,
 		LeaseSeconds: 53, RetryLimit: 59, RetryDelayMs: 61, DelaySeconds: 67, RetentionGroups: []string{"g"},
 		RetryBackoff: 1.5, RetryDelayMaxMs: 73, RetryJitter: 79, Unordered: true, DeleteCompleted: true, DeleteIdlePartitionsSeconds: 983,
-		DedupQueueWide: true, DedupUntilCompleted: true, MaxLeased: 89, KeyOrder: true, HoldFailed: true, Namespace: "n", Task: "t",
+		DedupQueueWide: true, DedupUntilCompleted: true, MaxLeased: 89, KeyOrder: true, HoldFailed: true, WorkerGroups: []string{"w"}, Namespace: "n", Task: "t",
 	}
 	if v := reflect.ValueOf(want); !allSet(v) {
 		t.Fatalf("%+v leaves an option out", want)
@@ -257,7 +257,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 		RetryBackoff: &want.RetryBackoff, RetryDelayMaxMs: &want.RetryDelayMaxMs, RetryJitter: &want.RetryJitter,
 		Unordered: &want.Unordered, DeleteCompleted: &want.DeleteCompleted, DeleteIdlePartitionsSeconds: &want.DeleteIdlePartitionsSeconds,
 		DedupQueueWide: &want.DedupQueueWide, DedupUntilCompleted: &want.DedupUntilCompleted, MaxLeased: &want.MaxLeased,
-		KeyOrder: &want.KeyOrder, HoldFailed: &want.HoldFailed,
+		KeyOrder: &want.KeyOrder, HoldFailed: &want.HoldFailed, WorkerGroups: &want.WorkerGroups,
 		Configs: map[string]*string{"segment.ms": &value},
 		Level:   store.FeatureJobQueues,
 		Seen:    &store.QueueRow{QueueOptions: store.DefaultQueueOptions()},

@@ -4,7 +4,7 @@
 --
 -- Locks: none.
 CREATE FUNCTION is_job_queue(p_queue queues) RETURNS boolean
-LANGUAGE sql IMMUTABLE SECURITY INVOKER
+LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
     SELECT p_queue.worker_groups <> '{}' OR p_queue.unordered OR p_queue.max_deliveries > 0
 $$;
