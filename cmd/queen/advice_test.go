@@ -81,11 +81,12 @@ func (s adviceSession) workers() {
 	s.warnsUntilFixed("queue set audited --preset jobs retentionGroups=audit", "has no workerGroups", `("audit")`)
 
 	s.run(0, "queue", "create", "shared", "--preset", "jobs")
-	s.run(3, "pop", "shared")
+	s.run(0, "push", "shared", "1")
+	s.run(0, "pop", "shared")
 	if _, warning := s.run(0, "queue", "set", "shared", "retryLimit=5"); warning != "" {
 		s.Errorf("a queue with one group gets the warning %s", warning)
 	}
-	s.run(3, "pop", "shared", "--group", "look")
+	s.run(0, "pop", "shared", "--group", "look")
 	_, warning := s.run(0, "queue", "set", "shared", "retryLimit=5")
 	s.contains(warning, "has no workerGroups", `("__QUEUE_MODE__", "look")`)
 	_, warning = s.run(0, "queue", "set", "shared", "workerGroups=__QUEUE_MODE__")

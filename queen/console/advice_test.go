@@ -88,11 +88,8 @@ func TestPagesAskForTheWorkersOfAJobQueue(t *testing.T) {
 	v.get("/").want(200, `Job queue "jobs" has no workerGroups`, `("<i>", "w")`).lacks("oldest jobs")
 
 	v.post("/topics/new-jobs", "queue", "edited").want(200)
-	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "edited", Group: "look"}))
-	poll.Until(t, "a count with the new group", func() bool {
-		question := v.post("/topic/settings", "topic", "edited", "workerGroups", "w").want(200, "Worker groups: none → w")
-		return strings.Contains(question.text(), `other groups of "edited" ("look")`)
-	})
+	s.finish("edited", "look")
+	v.post("/topic/settings", "topic", "edited", "workerGroups", "w").want(200, "Worker groups: none → w", `other groups of "edited" ("look")`)
 	v.post("/topic/settings", "topic", "edited", "workerGroups", "w", "confirm", "yes").want(200, "Saved").lacks("advice")
 
 	s.addUser("u", accesstest.Allow("u", access.DescribeConfigs, access.Topic("jobs")), accesstest.Allow("u", access.Describe, access.Topic("jobs")),
