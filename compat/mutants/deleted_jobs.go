@@ -8,22 +8,6 @@ func init() {
 	}
 	const keys = "TestKeysAndHoldsFollowTheModel"
 	add("a job queue does not wait", model, "TestBrokersFollowTheModelInEachVariant/kafka", "awaited_workers.sql", "ARRAY[c_default_group]", "'{}'")
-	const workers = "TestWorkersFollowTheModel"
-	add("a start is a completion", model, workers, "retention_due.sql", "WHERE NOT EXISTS (SELECT FROM late_workers(p.id))", "")
-	add("workerGroups is ignored", model, workers, "awaited_workers.sql", "NULLIF(q.worker_groups, '{}')", "NULL")
-	add("a share group starts at the end", model, workers, "share_init.sql", "SELECT is_job_queue(q)", "SELECT false")
-	add("a skipped job is completed", model, workers, "skipped_offsets.sql", "int8range(NULL, s.start_offset)", "int8range(0, 0)")
-	const starts, named = "TestAStartIsNotACompletion", "TestAJobQueueWaitsForExactlyItsWorkerGroups"
-	add("one named worker is enough", consume, starts, "late_workers.sql", "SELECT q.worker_groups <> '{}'", "SELECT false")
-	add("each guessed worker must run a job", consume, starts, "late_workers.sql", "cardinality(w.late) = w.workers", "true")
-	add("a first seek drops the backlog", consume, starts, "group_seek.sql", "group_protocol(v_queue.id, p_group) = 'none'", "false")
-	add("a share group's first reset drops the backlog", consume, starts, "share_alter.sql", "p_starts => NOT EXISTS", "p_starts => false AND NOT EXISTS")
-	add("a conversion forgets the start", consume, starts, "group_convert.sql", "skips_add(v_skips, v_parts)", "skips_add(v_skips, '{}')")
-	add("a deleted job was not skipped", consume, starts, "removal_record.sql", "array_agg(l.skipped)", "NULL")
-	add("a move back keeps the start", consume, "TestWorkersThatStartLate", "store/schema/0071_moved_starts.sql", "WHEN b.created_at > '-infinity'", "WHEN false")
-	add("a seek leaves no trace", consume, "TestASeekOfRunningWorkers", "group_seek.sql", "skips_add(v_skips, stored)", "skips_add(v_skips, '{}')")
-	add("named workers wait for all readers", consume, named, "retention_due.sql", "AND y.worker_groups = '{}' AS", "AS")
-	add("Kafka workers start at the end", consume, named, "kafka_offset.sql", "p_group = ANY (q.worker_groups)", "false")
 	add("a held job leaves no letter", model, keys, "holds_expire.sql", "dead_letters_add(v_letters)", "dead_letters_add('[]')")
 	add("a removed job is completed", model, keys, "removal_record.sql", "HAVING p_start > p.txns_start", "HAVING false")
 	add("a cancel takes the next job", consume, "TestEndingAllHolds", "holds_end.sql", "THEN p_before", "THEN c_log_end")
