@@ -64,7 +64,7 @@ type Config struct {
 	// and slow readers are disconnected. Default: 128 MiB.
 	ReplyBytesMax int64
 	// PipelineMax limits the queued requests of one connection. Reading pauses at the limit.
-	// Only small Produce requests go beyond 64. Default: 1,024.
+	// Default: 64, and 1,024 for small Produce requests.
 	PipelineMax int
 	// FetchBytesMax limits the records in one Fetch response, even if the client allows
 	// more. The first batch is always returned whole. Default: 32 MiB.
@@ -137,7 +137,7 @@ func (c Config) withDefaults() Config {
 	def(&c.FrameBytesMax, 8<<20)
 	def(&c.ElementsMax, 100_000)
 	def(&c.FetchPartitionsMax, 200_000)
-	def(&c.PipelineMax, 1024)
+	def(&c.PipelineMax, pipelineMaxDefault)
 	def(&c.FetchBytesMax, 32<<20)
 	def(&c.SessionsMax, 1_000)
 	def(&c.SessionPartitionsMax, 250_000)

@@ -33,6 +33,9 @@ type request struct {
 	memory        reservation  // held until the handler returns; for Produce, until its appends are done
 	responseBytes int64        // reserved in responseMemory until the response is written
 	messageBytes  int          // see partitionMessage
+	// overtaken is set if a later Produce may start first. The request then gets its response even if the connection
+	// stops, so that the Produce does too.
+	overtaken bool
 	// frame is the buffer behind body, if it must be returned to the pool.
 	frame []byte
 	// cancelWait, if set, is called once the response is written or abandoned.
@@ -110,7 +113,8 @@ type conn struct {
 	in    *bufio.Reader // owned by the read loop
 	queue chan *queuedRequest
 
-	produced bool // owned by the read loop; see awaitFirstProduce
+	frameBegan time.Time // owned by the read loop: when the first byte of the latest frame was there
+	produced   bool      // owned by the read loop; see awaitFirstProduce
 
 	// serial counts the requests that a Produce must not overtake: all unfinished requests
 	// except Produce requests that have started, and a producer's Metadata requests.
@@ -121,10 +125,9 @@ type conn struct {
 	dequeued  chan struct{}
 	// open counts unfinished requests. A connection with open requests is not idle.
 	open atomic.Int64
-	// receiving is set from the first byte of a frame until open counts it.
-	receiving atomic.Bool
 	// halt is for the batches without a producer id; see produce_order.go.
-	halt atomic.Pointer[haltFlags]
+	halt     atomic.Pointer[haltFlags]
+	haltEnds atomic.Pointer[time.Time]
 
 	out []byte // owned by the write loop
 
@@ -187,7 +190,7 @@ func (c *conn) serve() {
 		defer close(c.queue)
 		readErr = c.readLoop()
 		c.cancel(readErr)
-		if !errors.Is(context.Cause(c.ctx), queen.ErrClosing) {
+		if why := context.Cause(c.ctx); !errors.Is(why, queen.ErrClosing) && !errors.Is(why, errHalted) {
 			c.haltAfterDisconnect()
 		}
 	})
@@ -251,7 +254,7 @@ func (c *conn) handle(req *request) (resp kmsg.Response, err error) {
 		return nil, err
 	}
 	ctx := c.ctx
-	if req.api.survivesDisconnect {
+	if req.api.survivesDisconnect || req.overtaken {
 		ctx = c.srv.ctx
 	}
 	if commit, ok := req.body.(*kmsg.OffsetCommitRequest); ok {

@@ -19,14 +19,18 @@ import (
 // reads no responses could use up the shared request memory.
 const readAheadBytesMax = 4 << 10
 
-// pipelineShare is how many requests every connection may queue. Only small Produce requests go on to
-// Config.PipelineMax, while memory is plentiful. librdkafka sends up to 200 a second, however slow commits are, and
+// By default, a connection may queue pipelineShare requests. Only small Produce requests go on to
+// pipelineMaxDefault, while memory is plentiful. librdkafka sends up to 200 a second, however slow commits are, and
 // those that share no commit would fall ever further behind.
-const pipelineShare = 64
+const pipelineShare, pipelineMaxDefault = 64, 1024
 
 func (c *conn) readLoop() error {
+	share := c.srv.cfg.PipelineMax
+	if share == pipelineMaxDefault {
+		share = pipelineShare
+	}
 	for deepPipeline := false; ; {
-		for c.readAhead.Load() > readAheadBytesMax || len(c.queue) >= pipelineShare && !deepPipeline {
+		for c.readAhead.Load() > readAheadBytesMax || len(c.queue) >= share && !deepPipeline {
 			select {
 			case <-c.dequeued:
 			case <-c.done:
@@ -40,20 +44,23 @@ func (c *conn) readLoop() error {
 			return err
 		}
 		c.open.Add(1)
-		c.receiving.Store(false)
+		if req.api.start != nil {
+			c.endHalt()
+		}
 		r := &queuedRequest{req: req}
 		roomy := func() bool { return req.size <= readBufferBytes && c.srv.requestMemory.plentiful() }
 		switch {
 		case req.api.start != nil && c.serial.Load() == 0:
 			r.wait = c.start(req)
-		case req.api.key == kmsg.Metadata.Int16() && c.produced && roomy():
+		case c.produced && isTopicLookup(req.body) && roomy():
 			// Producers send it between their batches. To wait for it, the next batch would miss a commit or two.
+			req.overtaken = true
 		default:
 			c.serial.Add(1)
 			r.serial, r.readAhead = true, req.memory.bytes()
 			c.readAhead.Add(r.readAhead)
 		}
-		deepPipeline = len(c.queue) >= pipelineShare-1 && !r.serial && roomy()
+		deepPipeline = len(c.queue) >= share-1 && !r.serial && roomy()
 		select {
 		case c.queue <- r:
 		case <-c.done:
@@ -68,6 +75,12 @@ func (c *conn) readLoop() error {
 	}
 }
 
+// isTopicLookup reports whether a request is a Metadata request that names its topics. It always gets a response.
+func isTopicLookup(body kmsg.Request) bool {
+	req, ok := body.(*kmsg.MetadataRequest)
+	return ok && !listsAll(req)
+}
+
 // readRequest reads and decodes the next frame. It checks size, key and version before it
 // allocates.
 func (c *conn) readRequest() (*request, error) {
@@ -75,7 +88,7 @@ func (c *conn) readRequest() (*request, error) {
 	if err := c.awaitFrame(); err != nil {
 		return nil, err
 	}
-	c.receiving.Store(true)
+	c.frameBegan = time.Now()
 	c.awaitThrottle()
 	// From its first byte on, a frame has a deadline.
 	if err := c.readDeadline(cfg.FrameTimeout); err != nil {
@@ -201,19 +214,25 @@ func (c *conn) readRest(p frame.Prefix, a *api, held *reservation) (*request, er
 // errRequestMemory closes a connection whose request waited too long for memory.
 var errRequestMemory = errors.New("timed out waiting for request memory: InFlightBytesMax reached")
 
-// reserveRequest waits up to InFlightWait for n bytes from a pool of the request memory.
+// reserveRequest waits up to InFlightWait for n bytes from a pool of the request memory, and longer in an outage.
 // Clients that are logging in have their own limits and cannot use up the pools.
 func (c *conn) reserveRequest(held *reservation, pool int, n int64) error {
 	if c.loggingIn() || c.srv.requestMemory.tryAcquire(held, pool, n) {
 		return nil
 	}
-	ctx, stop := context.WithTimeoutCause(c.ctx, c.srv.cfg.InFlightWait, errRequestMemory)
-	defer stop()
-	err := c.srv.requestMemory.acquire(ctx, held, pool, n)
-	if errors.Is(err, errRequestMemory) {
-		c.srv.clientWarnings.log(c.log, "closed a connection", "reason", err)
+	for began := time.Now(); ; {
+		ctx, stop := context.WithTimeoutCause(c.ctx, c.srv.cfg.InFlightWait, errRequestMemory)
+		err := c.srv.requestMemory.acquire(ctx, held, pool, n)
+		stop()
+		if !errors.Is(err, errRequestMemory) {
+			return err
+		}
+		// Closing the connection would lose the unread batches of a producer with acks=0.
+		if !c.srv.engine.Coordinator("").Outage || time.Since(began) >= c.srv.cfg.noAcksTimeout() {
+			c.srv.clientWarnings.log(c.log, "closed a connection", "reason", err)
+			return err
+		}
 	}
-	return err
 }
 
 // readError classifies a read error in the middle of a frame.

@@ -122,7 +122,7 @@ func (c *conn) finish(r *queuedRequest) (kmsg.Response, error) {
 	switch {
 	case r.wait != nil:
 		return r.wait()
-	case c.ctx.Err() != nil && !r.req.api.survivesDisconnect: // the connection is closing
+	case c.ctx.Err() != nil && !r.req.api.survivesDisconnect && !r.req.overtaken: // the connection is closing
 		return nil, context.Cause(c.ctx)
 	}
 	return c.handle(r.req)

@@ -70,12 +70,16 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 				err = checkRecords(req.Version, t.Topic, part.Records)
 			}
 			p.rejected = append(p.rejected, err)
+			at := partitionRef(t.Topic, t.TopicID, part.Partition)
+			var halt *atomic.Bool
+			if req.Acks != 0 && !hasProducerID(part.Records) {
+				halt = c.halts().of(at)
+			}
+			if halt != nil && errors.Is(err, queen.ErrUnavailable) {
+				halt.Store(true)
+				p.halted = true
+			}
 			if err == nil {
-				at := partitionRef(t.Topic, t.TopicID, part.Partition)
-				var halt *atomic.Bool
-				if req.Acks != 0 && !hasProducerID(part.Records) {
-					halt = c.halts().of(at)
-				}
 				items = append(items, queen.AppendItem{
 					Partition: at,
 					Batch:     part.Records,
@@ -95,8 +99,8 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 	}
 
 	timeout := c.srv.cfg.ProduceTimeout
-	if req.Acks == 0 { // no client waits or retries, so giving up would only lose the batch
-		timeout *= 10
+	if req.Acks == 0 {
+		timeout = c.srv.cfg.noAcksTimeout()
 	} else if req.TimeoutMillis > 0 {
 		timeout = max(time.Second, time.Duration(req.TimeoutMillis)*time.Millisecond)
 	}
@@ -110,6 +114,9 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 	}
 	return p.wait
 }
+
+// noAcksTimeout is long, because no client waits for a batch with acks=0 or retries it. Giving up only loses it.
+func (c *Config) noAcksTimeout() time.Duration { return 10 * c.ProduceTimeout }
 
 // startsAtZero reports whether a producer must begin each partition at sequence 0. Java sends later batches to a new
 // leader while the first ones are still in flight to the old one. If they were accepted, the first could never be stored.
@@ -127,6 +134,7 @@ type pendingProduce struct {
 	acks int16
 	ctx  context.Context // limits the wait; canceled by request.cancelWait
 
+	halted   bool // a failed batch has halted its partition
 	canAbort bool // the producer understands TRANSACTION_ABORTABLE
 
 	resp     *kmsg.ProduceResponse
@@ -138,7 +146,7 @@ type pendingProduce struct {
 // wait waits for the appends and completes the response, in request order.
 func (p *pendingProduce) wait() (kmsg.Response, error) {
 	var firstErr error
-	rejected, appends, items, halted := p.rejected, p.appends, p.items, false
+	rejected, appends, items := p.rejected, p.appends, p.items
 	for i := range p.resp.Topics {
 		t := &p.resp.Topics[i]
 		for j := range t.Partitions {
@@ -158,7 +166,7 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 					if errors.Is(err, queen.ErrTimedOut) {
 						halt.Store(true)
 					}
-					halted = halted || halt.Load()
+					p.halted = p.halted || halt.Load()
 				}
 				appends, items = appends[1:], items[1:]
 			}
@@ -177,8 +185,8 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 	if p.acks == 0 {
 		return nil, firstErr
 	}
-	if halted {
-		p.c.resumeOrClose()
+	if p.halted {
+		p.c.reportHalt()
 	}
 	return p.resp, nil
 }

@@ -17,6 +17,9 @@ import (
 // client has nothing else in flight, the connection therefore closes after its pending responses.
 
 const (
+	// haltGuard is how long after a failure's response a Produce counts as sent before it. Clients wait at least 80 ms
+	// before they retry. Always closing would be exact, but kcat exits when its only connection ends.
+	haltGuard = 50 * time.Millisecond
 	// lingerMax is how long a halted connection waits for the client to close it.
 	lingerMax = 2 * time.Second
 	// disconnectGrace is how long the batches of a closed connection may still be sent. Their client is about to retry.
@@ -48,11 +51,19 @@ func (c *conn) halts() *haltFlags {
 	return c.halt.Load()
 }
 
-// resumeOrClose ends a halt, or the connection. The write loop calls it before it reports a halted batch.
-func (c *conn) resumeOrClose() {
-	switch {
-	case c.ctx.Err() != nil:
-	case c.receiving.Load() || c.open.Load() > 1: // in this order, because the read loop clears receiving last
+// reportHalt runs in the write loop before the response for a halted batch.
+func (c *conn) reportHalt() {
+	c.haltEnds.Store(new(time.Now().Add(haltGuard)))
+	if c.open.Load() > 1 {
+		c.stop(errHalted)
+	}
+}
+
+// endHalt runs in the read loop before a Produce starts. After a halt, it either lifts that or closes the connection.
+func (c *conn) endHalt() {
+	switch ends := c.haltEnds.Swap(nil); {
+	case ends == nil || c.ctx.Err() != nil:
+	case c.frameBegan.Before(*ends):
 		c.stop(errHalted)
 	default:
 		c.halt.Store(new(haltFlags)) // batches that have timed out keep the old flags

@@ -87,12 +87,41 @@ func TestATimeoutHaltsThePartitionAndClosesAPipeliningConnection(t *testing.T) {
 func TestAClientWithOneRequestInFlightRetriesOnItsConnection(t *testing.T) {
 	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
 		c.wantProduced(c.send(plainProduce(-1)), errcode.RequestTimedOut)
+		time.Sleep(haltGuard)
 		retry := c.send(plainProduce(-1))
 		if items := e.started(); !items[0].Halt.Load() || items[1].Halt.Load() {
 			t.Errorf("only the first attempt must be halted: %+v", items)
 		}
 		e.store(1)
 		c.wantProduced(retry, errcode.None)
+	})
+}
+
+func TestABatchThatCrossesAFailuresResponseIsHalted(t *testing.T) {
+	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
+		c.wantProduced(c.send(plainProduce(-1)), errcode.RequestTimedOut)
+		next := c.send(plainProduce(-1))
+		if items := e.started(); !items[1].Halt.Load() {
+			t.Error("the second batch may be stored before the retry of the first")
+		}
+		e.complete[1](queen.Appended{}, queen.ErrUnavailable)
+		c.wantProduced(next, errcode.NotLeaderOrFollower)
+		c.closed()
+	})
+}
+
+func TestABatchThatHasOvertakenALookupGetsItsResponseFromAClosingConnection(t *testing.T) {
+	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
+		lookup, other := metadataRequest(9, false, "t"), plainProduce(-1)
+		other.Topics[0].Partitions[0].Partition = 1
+		for _, req := range []kmsg.Request{plainProduce(-1), lookup, other} {
+			c.send(req)
+		}
+		e.store(1)
+		c.wantProduced(1, errcode.RequestTimedOut)
+		c.receive(lookup, 2)
+		c.wantProduced(3, errcode.None)
+		c.closed()
 	})
 }
 

@@ -110,5 +110,9 @@ func (e *Engine) Close(ctx context.Context) error {
 	return errors.Join(err, e.brokers.Resign(ctx))
 }
 
-// Interrupt ends all waiting reads at once, so that listeners can shut down.
-func (e *Engine) Interrupt() { e.stopOnce.Do(func() { close(e.stopping) }) }
+// Interrupt ends all waiting reads at once, so that listeners can shut down. Writes are retried for only
+// Config.WriteTimeout more, or 10 s by default.
+func (e *Engine) Interrupt() {
+	e.stopOnce.Do(func() { close(e.stopping) })
+	e.retrier.Stop()
+}

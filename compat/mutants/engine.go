@@ -50,7 +50,7 @@ var engineMutants = []mutant{
 		{"log_start_raise.sql", "WHERE id = p_partition FOR NO KEY UPDATE;", "WHERE id = p_partition;"},
 	}},
 	{name: "a repeated call is another call", pkg: "./compat/chaos", test: "TestALateFirstAttemptStoresNothing", changes: []change{
-		{"queen/internal/writer/send.go", "now.Before(f.seg.deadline) && ctx.Err() == nil {\n", "now.Before(f.seg.deadline) && ctx.Err() == nil {\n\t\t\tw.prepare(ctx, f)\n"},
+		{"queen/internal/writer/send.go", "accepted, f.seg.deadline) {\n", "accepted, f.seg.deadline) {\n\t\t\tw.prepare(ctx, f)\n"},
 	}},
 	{name: "the cache decides what is new", pkg: "./queen/internal/blackbox/write", test: "TestPushTheSameIDsThroughTwoBrokersStoresEachOnce", changes: []change{
 		{"queen/internal/writer/prepare.go", "f.call.Window, f.call.Verified = int32(window), hint.Verified", "f.call.Window, f.call.Verified = int32(window), 1<<40"},

@@ -74,5 +74,5 @@ func init() {
 	add("barriers are all queued at once", "./queen/internal/blackbox/write", "TestWaitingForABarrier", "queen/internal/writer/barrier.go",
 		"i++ {\n\t\theld, err = w.takeBarriers(ctx, held, parts[i:i+1])", "i += len(parts) {\n\t\theld, err = w.takeBarriers(ctx, held, parts)")
 	add("waiting pops may hold the whole budget", "./queen/httpapi", "TestWaitingPopsLeave", "queen/httpapi/pop.go", "waitingShare = 4", "waitingShare = 1")
-	add("requests wait for a hung call", "./queen/internal/groupcommit", "TestAHungCall", "queen/internal/groupcommit/queue.go", "time.NewTimer(q.waitMax)", "time.NewTimer(time.Hour)")
+	add("requests wait for a hung call", "./queen/internal/groupcommit", "TestAHungCall", "queen/internal/groupcommit/queue.go", "wait := q.waitMax", "wait := time.Hour")
 }

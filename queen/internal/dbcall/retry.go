@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"queenmq/queen/internal/delay"
@@ -24,15 +25,40 @@ type Retrier struct {
 	// FollowsRequests lets a request with a later deadline be retried for longer than WriteTimeout.
 	FollowsRequests bool
 	Backoff         delay.Backoff
+
+	stopped atomic.Pointer[time.Time]
 }
+
+const (
+	// reportMargin is how long before a request's deadline its retries end, so that the client learns why they have failed.
+	reportMargin = 1500 * time.Millisecond
+	// retryTimeMax limits how long a client can make a write hold its memory.
+	retryTimeMax = 5 * time.Minute
+)
 
 // Deadline returns the time until which the write of a request that arrives now is retried.
 func (r *Retrier) Deadline(request context.Context) time.Time {
-	own := time.Now().Add(r.WriteTimeout)
-	if deadline, ok := request.Deadline(); ok && r.FollowsRequests && deadline.After(own) {
-		return deadline
+	wait := r.WriteTimeout
+	if deadline, ok := request.Deadline(); ok && r.FollowsRequests {
+		wait = max(wait, min(time.Until(deadline)-reportMargin, retryTimeMax))
 	}
-	return own
+	return time.Now().Add(wait)
+}
+
+// Stop limits all further retries to WriteTimeout, so that a shutdown does not wait for the clients' timeouts.
+func (r *Retrier) Stop() { r.stopped.CompareAndSwap(nil, new(time.Now())) }
+
+// GivesUp reports whether a write that began at began, with a deadline from [Retrier.Deadline], is not retried after err.
+// unknown means that an attempt may have been stored, which is worth finding out until the last moment.
+func (r *Retrier) GivesUp(err error, unknown bool, began, deadline time.Time) bool {
+	if unknown && r.FollowsRequests {
+		deadline = deadline.Add(reportMargin)
+	}
+	if stopped := r.stopped.Load(); stopped != nil && time.Since(*stopped) > r.WriteTimeout {
+		return true
+	}
+	full := errors.Is(err, store.ErrStorageFull) // that is a failure, and no delay
+	return store.IsDiskReserve(err) || full && time.Since(began) > r.WriteTimeout || time.Now().After(deadline)
 }
 
 // Attempt returns the context of one call that commits.
@@ -48,7 +74,7 @@ func (r *Retrier) Attempt(ctx context.Context) (context.Context, context.CancelF
 func (r *Retrier) WhileUnavailable(ctx context.Context, deadline time.Time, lookup func() error) error {
 	for retries := 0; ; retries++ {
 		err := lookup()
-		if !IsAway(err) || time.Now().After(deadline) {
+		if !IsAway(err) || r.GivesUp(nil, false, time.Time{}, deadline) {
 			return err
 		}
 		delay.Sleep(ctx, r.Backoff.Delay(retries))
@@ -62,7 +88,7 @@ func (r *Retrier) WhileUnavailable(ctx context.Context, deadline time.Time, look
 // is unavailable or full, until its Deadline passes or ctx is done. again is true once an
 // earlier attempt may have committed or still be in flight. The attempts are fenced; see package healthwatch.
 func (r *Retrier) UntilAvailable(ctx context.Context, verb string, call func(ctx context.Context, again bool) error) error {
-	deadline := r.Deadline(ctx)
+	began, deadline := time.Now(), r.Deadline(ctx)
 	term, unknown := r.Health.TermOf(ctx), false
 	for retries := 0; ; retries++ {
 		attempt, cancel := r.Attempt(ctx)
@@ -77,7 +103,7 @@ func (r *Retrier) UntilAvailable(ctx context.Context, verb string, call func(ctx
 		}
 		unknown = unknown || errors.Is(err, store.ErrOutcomeUnknown)
 		retry := errors.Is(err, store.ErrOutcomeUnknown) || errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrStorageFull)
-		if !retry || store.IsDiskReserve(err) || ctx.Err() != nil || time.Now().After(deadline) {
+		if !retry || ctx.Err() != nil || r.GivesUp(err, unknown, began, deadline) {
 			if unknown {
 				return fmt.Errorf("%w: the database did not confirm in time; retry", model.ErrOutcomeUnknown)
 			}

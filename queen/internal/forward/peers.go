@@ -91,7 +91,7 @@ func (p *peer) health() health.Peer {
 	case link.Status() == peerlink.Accepting: // release 0.5.0 sends only its status
 		out.State = health.Serving
 	default:
-		out.State, out.HeartbeatAge = health.Unavailable, health.DroppedAfter
+		out.State, out.HeartbeatAge = health.Unavailable, health.ReconnectGrace
 	}
 	return out
 }

@@ -22,7 +22,7 @@ func (w *Watch) Fence(ctx context.Context, sendBy func() time.Time) (context.Con
 			s = first // a later term's heartbeat does not cover this write
 		}
 		if by := sendBy(); !by.IsZero() {
-			valid = min(valid, by.Sub(s.heartbeat.local)-s.roundTrip)
+			valid = min(valid, by.Sub(s.heartbeat.local)-s.heartbeat.roundTrip)
 		}
 		return s.heartbeat.database.Add(valid)
 	}), nil

@@ -59,7 +59,10 @@ type Watch struct {
 }
 
 // heartbeat is a moment just before a heartbeat that has committed, on both clocks.
-type heartbeat struct{ local, database time.Time }
+type heartbeat struct {
+	local, database time.Time
+	roundTrip       time.Duration // the most by which the database's clock was read later
+}
 
 // Snapshot is the state at one moment. It is immutable.
 type Snapshot struct {
@@ -71,7 +74,6 @@ type Snapshot struct {
 
 	at        time.Time
 	heartbeat heartbeat
-	roundTrip time.Duration // of the query that read heartbeat.database
 	resigned  bool
 }
 
@@ -149,7 +151,7 @@ func (w *Watch) Committed(began, database time.Time) {
 		if last := w.heartbeat; !last.local.IsZero() && database.Sub(last.database) > time.Since(last.local)+suspendedMin {
 			f.Woke = time.Now()
 		}
-		w.heartbeat = heartbeat{began, database}
+		w.heartbeat = heartbeat{began, database, f.RoundTrips[0]}
 	})
 }
 
@@ -176,7 +178,7 @@ func (w *Watch) step() {
 	was, now := w.current.Load(), time.Now()
 	s := &Snapshot{
 		Status: w.machine.Step(now, &w.facts), Peers: w.facts.Peers, Failure: w.failure, CommitTime: w.facts.CommitTime, Term: was.Term,
-		at: now, heartbeat: w.heartbeat, roundTrip: w.facts.RoundTrips[0], resigned: w.facts.Resigned,
+		at: now, heartbeat: w.heartbeat, resigned: w.facts.Resigned,
 	}
 	if s.State == health.CutOff {
 		w.endTerm(ErrCutOff)

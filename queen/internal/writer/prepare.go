@@ -9,9 +9,9 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/store"
 )
 
 // prepare encodes a flush, under a new id base unless that is fixed. It settles the flush if
@@ -103,22 +103,21 @@ func suspectNone(dedup.Hash) bool { return false }
 // loadWatermarks reads the partition's end offset. It must be known before an id base is
 // generated, because a retry searches from there for its earlier attempt.
 func (w *Writer) loadWatermarks(ctx context.Context, f *flush) (catalog.Watermarks, error) {
-	for retries := 0; ; retries++ {
+	var ms []store.Mark
+	err := w.cfg.Retrier.WhileUnavailable(ctx, f.seg.deadline, func() (err error) {
 		call, cancel := context.WithTimeout(ctx, w.cfg.Retrier.CallTimeout)
-		ms, err := w.db.Marks(call, []int64{f.p.ID})
-		cancel()
-		if err == nil {
-			if !ms[0].Found { // deleted: the append will report it
-				return catalog.Watermarks{Known: true, Epoch: w.db.Incarnation().Epoch}, nil
-			}
-			f.p.Observe(ms[0].Incarnation, ms[0].LogStart, ms[0].NextOffset, ms[0].Txn)
-			return f.p.Watermarks(), nil
-		}
-		if ctx.Err() != nil || time.Now().After(f.seg.deadline) {
-			return catalog.Watermarks{}, dbcall.Wrap("read log end offset", err)
-		}
-		delay.Sleep(ctx, w.cfg.Retrier.Backoff.Delay(retries))
+		defer cancel()
+		ms, err = w.db.Marks(call, []int64{f.p.ID})
+		return err
+	})
+	if err != nil {
+		return catalog.Watermarks{}, dbcall.Wrap("read log end offset", err)
 	}
+	if !ms[0].Found { // deleted: the append will report it
+		return catalog.Watermarks{Known: true, Epoch: w.db.Incarnation().Epoch}, nil
+	}
+	f.p.Observe(ms[0].Incarnation, ms[0].LogStart, ms[0].NextOffset, ms[0].Txn)
+	return f.p.Watermarks(), nil
 }
 
 // requeue makes entries the partition's next segment.

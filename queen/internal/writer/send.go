@@ -128,10 +128,9 @@ func (w *Writer) afterError(ctx context.Context, bundle []*flush, err error) (ag
 		w.dropReferences(bundle)
 		return bundle
 	}
-	now := time.Now()
 	for _, f := range bundle {
 		f.unknown = f.unknown || unknown
-		if retry && !store.IsDiskReserve(err) && now.Before(f.seg.deadline) && ctx.Err() == nil {
+		if retry && ctx.Err() == nil && !w.cfg.Retrier.GivesUp(err, f.unknown, f.seg.entries[0].accepted, f.seg.deadline) {
 			again = append(again, f)
 			continue
 		}

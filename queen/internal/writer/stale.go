@@ -2,13 +2,11 @@ package writer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/model"
 )
@@ -26,7 +24,7 @@ const (
 )
 
 var (
-	errNotSent = dbcall.Wrap("append", healthwatch.ErrNoHeartbeat)
+	errNotSent = fmt.Errorf("%w: PostgreSQL did not take the write in time; it may be slow or down, or lack its synchronous standby", model.ErrUnavailable)
 	errHalted  = fmt.Errorf("%w: another batch of this connection has failed, so this one was not stored; retry", model.ErrUnavailable)
 )
 
@@ -98,10 +96,11 @@ func (e *entry) wanted(now time.Time) bool {
 	switch {
 	case e.stale:
 		return false
-	case e.request == nil || e.request.Err() == nil || e.batch != nil && e.info.ProducerID >= 0:
+	case e.request == nil || e.request.Err() == nil:
 		return true
 	}
-	timedOut, delayed := errors.Is(e.request.Err(), context.DeadlineExceeded), now.Sub(e.accepted) >= delayedAfter
+	deadline, limited := e.request.Deadline()
+	timedOut, delayed := limited && !now.Before(deadline), now.Sub(e.accepted) >= delayedAfter
 	if e.batch != nil && e.halt == nil { // such as acks=0, whose producer may disconnect and never retries
 		return !timedOut || !delayed
 	}
@@ -111,7 +110,7 @@ func (e *entry) wanted(now time.Time) bool {
 // refusal returns the error of an entry that was not sent yet and must not be any more, or nil.
 func (e *entry) refusal(now time.Time) error {
 	switch {
-	case e.stale:
+	case e.stale, e.batch != nil && e.info.ProducerID >= 0:
 		return nil
 	case !e.wanted(now):
 		return errNotSent

@@ -217,3 +217,15 @@ func TestAWritesDeadlineIsReadOnceItHasAConnection(t *testing.T) {
 	e.Health.Committed(time.Now(), time.Now().Add(time.Hour))
 	wantErr(t, enginetest.ErrorOf(e.DB.KV(ctx, uuid.New(), false, []store.KVOp{})), nil)
 }
+
+//tier:gate
+func TestAFullDiskIsReportedBeforeTheRequestEnds(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t), func(c *queen.Config) { c.WriteTimeout = 0 })
+	enginetest.PushOne(t, e.Broker, "q", "first")
+	e.Exec(`CREATE FUNCTION full_disk() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RAISE disk_full; END$$`)
+	e.Exec(`CREATE TRIGGER full_disk BEFORE INSERT ON log_segments FOR EACH ROW EXECUTE FUNCTION full_disk()`)
+	ctx, cancel := enginetest.ContextWithTimeout()
+	defer cancel()
+	wantErr(t, e.Push(ctx, []queen.Message{enginetest.Msg("q", "", "second", "1")})[0].Err, queen.ErrStorageFull)
+}
