@@ -172,6 +172,17 @@ func TestANewShareGroupStartsAtTheOldestJob(t *testing.T) {
 			q.Want(q.logStart(), 2)
 			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
 		},
+		"and keeps it after a reset that includes a queue which it has read": func(q topic) {
+			unread := newTopic(q.StoredLog, q.other, q.name+"-unread")
+			unread.withBacklog()
+			q.withBacklog()
+			q.Want(q.fetch("m", 9), "0-1x1 b0 b1")
+			q.Must(q.ack("m", acks(0, 1, queen.ShareAccept)))
+			q.push("0", "c")
+			errs, err := q.AlterShareOffsets(q.T.Context(), q.name, queen.Fence{}, []queen.ShareOffset{{Partition: q.at(0), Start: 3}, {Partition: unread.at(0), Start: 2}})
+			q.Must(err, errs[0], errs[1])
+			q.Want([]int64{q.logStart(), unread.logStart()}, "[3 0]")
+		},
 		"but not in a plain topic": func(q topic) {
 			q.withBacklog()
 			q.merge(queen.OptionsPatch{Unordered: new(false)})
