@@ -136,6 +136,13 @@ func TestWorkersThatStartLate(t *testing.T) {
 			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
 			q.Want(q.logStart(), 2)
 		},
+		"keep the offsets that they have committed over Kafka": func(q topic) {
+			q.withBacklog()
+			q.commitAs(q.name, 0)
+			q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, FromEnd: true, Batch: 9, AutoAck: true}, "a1 b1")
+			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
+			q.Want(q.logStart(), 2)
+		},
 		"leave no rows": func(q topic) {
 			q.withBacklog()
 			q.seekTo(queen.SeekTo{End: true})

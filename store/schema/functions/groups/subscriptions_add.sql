@@ -16,8 +16,8 @@
 -- is ordered in every queue that is new to it.
 --
 -- Locks: the group's advisory lock, exclusive if it may become unordered, to keep offset commits
--- out; then those of subscription_start; subscriptions in ascending queue; then new cursors or
--- share state in ascending partition. Indexes: log_partitions_queue_id_number_key and the primary keys.
+-- out; then those of subscription_start; subscriptions in ascending queue; then group_skips, and new cursors
+-- or share state, in ascending partition. Indexes: log_partitions_queue_id_number_key and the primary keys.
 CREATE FUNCTION subscriptions_add(
     p_queues bigint[], p_group text, p_from timestamptz, p_ago_ms bigint, p_kind text, p_slot integer, p_id bytea,
     p_selection text[]
@@ -71,6 +71,15 @@ BEGIN
         ON CONFLICT DO NOTHING RETURNING queue_id, created_at
     )
     SELECT array_agg(queue_id), array_agg(created_at) INTO v_new, v_starts FROM added WHERE created_at > '-infinity';
+    IF v_new IS NOT NULL THEN
+        -- The group goes on from the offsets that Kafka consumers have committed, so the new time is not its start there.
+        INSERT INTO group_skips AS s (group_name, partition_id, start_offset)
+        SELECT p_group, p.id, 0 FROM unnest(v_new) u(id)
+         CROSS JOIN LATERAL (SELECT x.id FROM log_partitions x WHERE x.queue_id = u.id ORDER BY x.number) p
+         WHERE (SELECT true FROM cursors c WHERE c.partition_id = p.id AND c.group_name = p_group)
+         ORDER BY p.id
+            ON CONFLICT (group_name, partition_id) DO UPDATE SET start_offset = 0 WHERE s.start_offset IS NULL;
+    END IF;
     FOR k IN
         SELECT p.queue_id, p.id, t.open_from FROM unnest(v_new, v_starts) u(id, since)
          CROSS JOIN LATERAL (SELECT x.queue_id, x.id FROM log_partitions x WHERE x.queue_id = u.id ORDER BY x.number) p
