@@ -238,6 +238,14 @@ func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
 			q.commitAs(q.name, 2)
 			q.Want(q.logStart(), 2)
 		},
+		"whose unfinished jobs keep their ids": func(q topic) {
+			q.untilCompleted(false)
+			q.withBacklog(q.name)
+			q.completeAs("audit", "a1 b1")
+			q.Want(q.pushed("0", "a"), queen.Duplicate)
+			q.commitAs(q.name, 1)
+			q.Want([]queen.PushStatus{q.pushed("0", "a"), q.pushed("0", "b")}, []queen.PushStatus{queen.Queued, queen.Duplicate})
+		},
 		"also after a full configure": func(q topic) {
 			q.withBacklog("", q.name)
 			got, err := q.Configure(q.T.Context(), q.name, queen.OptionsPatch{DeleteCompleted: new(true)})

@@ -1,5 +1,5 @@
 -- messages_finished reports for each of a partition's offsets whether its message has released its id under
--- dedup_until_completed: all HTTP and share groups of its queue have finished it. Without such a group, it must have been deleted.
+-- dedup_until_completed: all groups of group_positions have finished it. Without such a group, it must have been deleted.
 --
 -- job_unfinished has the rule. A call of it costs many times as much as storing a message, so the offsets that can be
 -- many are decided here: those that a group has finished, has not reached, or has put aside.
