@@ -29,7 +29,7 @@ func (c *Config) validValues() string {
 		return "any integer"
 	case c.max == math.MaxInt64:
 		return fmt.Sprintf("%d or more", c.min)
-	case c.max > 0:
+	case c.max > 0 && c.Type != kmsg.ConfigTypeList:
 		return fmt.Sprintf("%d to %d", c.min, c.max)
 	}
 	return strings.ToLower(c.Type.String())
