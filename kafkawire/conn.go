@@ -33,6 +33,8 @@ type request struct {
 	memory        reservation  // held until the handler returns; for Produce, until its appends are done
 	responseBytes int64        // reserved in responseMemory until the response is written
 	messageBytes  int          // see partitionMessage
+	// sentAfter is conn.idleUntil at this request. Only the network's delay can lie between that and its sending.
+	sentAfter time.Time
 	// overtaken is set if a later Produce may start first. The request then gets its response even if the connection
 	// stops, so that the Produce does too.
 	overtaken bool
@@ -113,8 +115,8 @@ type conn struct {
 	in    *bufio.Reader // owned by the read loop
 	queue chan *queuedRequest
 
-	frameBegan time.Time // owned by the read loop: when the first byte of the latest frame was there
-	produced   bool      // owned by the read loop; see awaitFirstProduce
+	idleUntil time.Time // owned by the read loop: when it last had to wait for a frame
+	produced  bool      // owned by the read loop; see awaitFirstProduce
 
 	// serial counts the requests that a Produce must not overtake: all unfinished requests
 	// except Produce requests that have started, and a producer's Metadata requests.
@@ -125,9 +127,8 @@ type conn struct {
 	dequeued  chan struct{}
 	// open counts unfinished requests. A connection with open requests is not idle.
 	open atomic.Int64
-	// halt is for the batches without a producer id; see produce_order.go.
-	halt     atomic.Pointer[haltFlags]
-	haltEnds atomic.Pointer[time.Time]
+	// halts is for the batches without a producer id; see produce_order.go.
+	halts halts
 
 	out []byte // owned by the write loop
 

@@ -44,9 +44,6 @@ func (c *conn) readLoop() error {
 			return err
 		}
 		c.open.Add(1)
-		if req.api.start != nil {
-			c.endHalt()
-		}
 		r := &queuedRequest{req: req}
 		roomy := func() bool { return req.size <= readBufferBytes && c.srv.requestMemory.plentiful() }
 		switch {
@@ -85,10 +82,13 @@ func isTopicLookup(body kmsg.Request) bool {
 // allocates.
 func (c *conn) readRequest() (*request, error) {
 	cfg := &c.srv.cfg
+	ready := time.Now()
 	if err := c.awaitFrame(); err != nil {
 		return nil, err
 	}
-	c.frameBegan = time.Now()
+	if waited := time.Since(ready); waited >= idleMin {
+		c.idleUntil = ready.Add(waited)
+	}
 	c.awaitThrottle()
 	// From its first byte on, a frame has a deadline.
 	if err := c.readDeadline(cfg.FrameTimeout); err != nil {
@@ -129,7 +129,7 @@ func (c *conn) readRequest() (*request, error) {
 	if c.loggingIn() || a.key == kmsg.SASLHandshake.Int16() {
 		req.finished = make(chan struct{})
 	}
-	req.received = time.Now()
+	req.received, req.sentAfter = time.Now(), c.idleUntil
 	return req, nil
 }
 

@@ -103,7 +103,7 @@ func (c *conn) setCoordinator(at queen.Coordination, a *kmsg.FindCoordinatorResp
 	switch {
 	case at.InDoubt:
 		// Name the last known coordinator. A KafkaJS consumer stops for good if every broker returns an error.
-		if !at.Broker.HasAddress() {
+		if at.Broker.ID < 0 || !at.Broker.HasAddress() { // Java fails on the id -1
 			at.Broker = c.self()
 		}
 	case !at.Known, !at.Mine && !at.Broker.HasAddress():

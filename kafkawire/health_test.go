@@ -144,3 +144,19 @@ func TestAProduceThatKafkaJSLeftEmptyGetsNoSuccess(t *testing.T) {
 	t.Parallel()
 	open(t).dial().refuses(&kmsg.ProduceRequest{Version: 7, Acks: -1})
 }
+
+// lostCoordinator is a stopping broker whose heartbeat has expired.
+type lostCoordinator struct{ *fake }
+
+func (lostCoordinator) Coordinator(string) queen.Coordination {
+	return queen.Coordination{InDoubt: true, Broker: queen.Broker{ID: -1, Port: -1}}
+}
+
+func TestFindCoordinatorNamesARealBrokerWhileInDoubt(t *testing.T) {
+	t.Parallel()
+	c := open(t, func(c *Config) { c.Engine = lostCoordinator{c.Engine.(*fake)} }).dial()
+	got := ask[*kmsg.FindCoordinatorResponse](c, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "g"})
+	if got.ErrorCode != errcode.None || got.NodeID < 0 || got.Port <= 0 {
+		t.Errorf("%+v", got)
+	}
+}

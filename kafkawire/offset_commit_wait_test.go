@@ -40,7 +40,7 @@ func TestAnOffsetCommitWaitsForAStallButNotInFrontOfAHeartbeat(t *testing.T) {
 type slowCommits struct{ *fake }
 
 func (e slowCommits) CommitOffsets(ctx context.Context, group string, fence queen.Fence, cs []queen.Cursor) ([]queen.Cursor, error) {
-	time.Sleep(6 * time.Second)
+	<-time.After(6 * time.Second)
 	return e.fake.CommitOffsets(ctx, group, fence, cs)
 }
 

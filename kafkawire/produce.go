@@ -71,14 +71,16 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 			}
 			p.rejected = append(p.rejected, err)
 			at := partitionRef(t.Topic, t.TopicID, part.Partition)
-			var halt *atomic.Bool
+			var h *halt
+			var flag *atomic.Bool
 			if req.Acks != 0 && !hasProducerID(part.Records) {
-				halt = c.halts().of(at)
+				h = c.haltOf(r, at)
+				flag = &h.flag
 			}
-			if halt != nil && errors.Is(err, queen.ErrUnavailable) {
-				halt.Store(true)
-				p.halted = true
+			if h != nil && errors.Is(err, queen.ErrUnavailable) {
+				flag.Store(true)
 			}
+			p.halts = append(p.halts, h)
 			if err == nil {
 				items = append(items, queen.AppendItem{
 					Partition: at,
@@ -91,7 +93,7 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 					ClientSoftware:  text(c.software.Load()),
 
 					DeadlockAtCommit: c.deadlockAtCommit(),
-					Halt:             halt,
+					Halt:             flag,
 				})
 			}
 		}
@@ -110,7 +112,7 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 			return func() (kmsg.Response, error) { return nil, err }
 		}
 		p.appends = c.srv.engine.Append(p.ctx, items)
-		p.items, r.appends = items, p.appends
+		r.appends = p.appends
 	}
 	return p.wait
 }
@@ -134,19 +136,18 @@ type pendingProduce struct {
 	acks int16
 	ctx  context.Context // limits the wait; canceled by request.cancelWait
 
-	halted   bool // a failed batch has halted its partition
 	canAbort bool // the producer understands TRANSACTION_ABORTABLE
 
 	resp     *kmsg.ProduceResponse
-	rejected []error            // one per partition; nil where an append was started
-	appends  []*queen.Pending   // one per nil entry of rejected
-	items    []queen.AppendItem // one per append
+	rejected []error          // one per partition; nil where an append was started
+	appends  []*queen.Pending // one per nil entry of rejected
+	halts    []*halt          // one per partition; nil where none applies
 }
 
 // wait waits for the appends and completes the response, in request order.
 func (p *pendingProduce) wait() (kmsg.Response, error) {
 	var firstErr error
-	rejected, appends, items := p.rejected, p.appends, p.items
+	rejected, appends, halts := p.rejected, p.appends, p.halts
 	for i := range p.resp.Topics {
 		t := &p.resp.Topics[i]
 		for j := range t.Partitions {
@@ -162,14 +163,12 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 						part.LogAppendTime = done.LogAppendTime.UnixMilli()
 					}
 				}
-				if halt := items[0].Halt; halt != nil && err != nil {
-					if errors.Is(err, queen.ErrTimedOut) {
-						halt.Store(true)
-					}
-					p.halted = p.halted || halt.Load()
-				}
-				appends, items = appends[1:], items[1:]
+				appends = appends[1:]
 			}
+			if halts[0] != nil {
+				p.c.answered(halts[0], err)
+			}
+			halts = halts[1:]
 			if err != nil {
 				part.ErrorCode, part.ErrorMessage = abortable(produceCode(p.c.logUnexpected(p.req, err)), p.canAbort), p.req.partitionMessage(err)
 				if errors.Is(err, queen.ErrIDDeadlock) {
@@ -183,10 +182,10 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 		}
 	}
 	if p.acks == 0 {
+		if errors.Is(firstErr, queen.ErrUnavailable) || errors.Is(firstErr, queen.ErrTimedOut) || errors.Is(firstErr, queen.ErrOutcomeUnknown) {
+			p.c.srv.clientWarnings.log(p.c.log, "records with acks=0 may be lost, because PostgreSQL did not confirm them", "error", firstErr)
+		}
 		return nil, firstErr
-	}
-	if p.halted {
-		p.c.reportHalt()
 	}
 	return p.resp, nil
 }

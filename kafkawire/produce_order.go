@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/maphash"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,28 +14,78 @@ import (
 
 // A producer without idempotence may have many batches in flight, and sends a failed one again. If a later batch were
 // stored meanwhile, the two would change places. So a retriable failure halts the connection's other batches for that
-// partition; see queen.AppendItem.Halt. Nothing in a request shows whether its client had seen the failure. Unless the
-// client has nothing else in flight, the connection therefore closes after its pending responses.
+// partition; see queen.AppendItem.Halt.
+//
+// Nothing in a request shows whether its client had seen the failure, but clients pause before they retry. The halt
+// therefore ends with a batch that was sent well after the last refusal. If the client never pauses, the connection
+// is closed instead. That is the last resort, because kcat exits when its only connection ends.
 
 const (
-	// haltGuard is how long after a failure's response a Produce counts as sent before it. Clients wait at least 80 ms
-	// before they retry. Always closing would be exact, but kcat exits when its only connection ends.
+	// haltGuard is how long after a refusal a request counts as sent before it. Clients wait at least 80 ms.
 	haltGuard = 50 * time.Millisecond
+	// haltMax is how long a client may send without such a pause.
+	haltMax = time.Second
+	// idleMin is the wait for a frame which shows that the frame was not part of a backlog.
+	idleMin = time.Millisecond
 	// lingerMax is how long a halted connection waits for the client to close it.
 	lingerMax = 2 * time.Second
 	// disconnectGrace is how long the batches of a closed connection may still be sent. Their client is about to retry.
 	disconnectGrace = time.Second
 )
 
-var errHalted = errors.New("a batch has failed, and the client has later ones in flight")
+var errHalted = errors.New("a batch has failed, and the client does not pause to retry it")
 
-// haltFlags has a connection's flags. Partitions share a fixed number of them, which at worst costs a batch a retry.
-type haltFlags [256]atomic.Bool
+// halt is shared by a connection's batches for a partition, up to the end of a halt.
+type halt struct {
+	flag atomic.Bool
+	// Guarded by halts.mu:
+	unanswered    int // batches without a response
+	lastRefused   time.Time
+	refusingSince time.Time // the first batch that came too soon after the last response
+}
+
+// halts has a connection's halts. Partitions share a fixed number of them, which at worst costs a batch a retry.
+type halts struct {
+	mu    sync.Mutex
+	slots *[256]*halt // guarded by mu; most connections never need them
+}
 
 var haltSeed = maphash.MakeSeed()
 
-func (h *haltFlags) of(at queen.PartitionRef) *atomic.Bool {
-	return &h[(maphash.Comparable(haltSeed, at.Queue)+uint64(at.Number))%uint64(len(h))]
+// haltOf returns the halt for a batch of r. The caller passes it to answered later.
+func (c *conn) haltOf(r *request, at queen.PartitionRef) *halt {
+	c.halts.mu.Lock()
+	defer c.halts.mu.Unlock()
+	if c.halts.slots == nil {
+		c.halts.slots = new([256]*halt)
+	}
+	slot := &c.halts.slots[uint8(maphash.Comparable(haltSeed, at.Queue)+uint64(at.Number))]
+	switch h := *slot; {
+	case h == nil:
+		*slot = &halt{}
+	case !h.flag.Load() || h.unanswered > 0 || c.ctx.Err() != nil:
+	case r.sentAfter.Sub(h.lastRefused) >= haltGuard:
+		*slot = &halt{} // batches that have timed out keep the old one
+	case h.refusingSince.IsZero():
+		h.refusingSince = time.Now()
+	case time.Since(h.refusingSince) >= haltMax:
+		c.stop(errHalted)
+	}
+	(*slot).unanswered++
+	return *slot
+}
+
+// answered records the result of a batch, just before its response is written.
+func (c *conn) answered(h *halt, err error) {
+	if errors.Is(err, queen.ErrTimedOut) {
+		h.flag.Store(true)
+	}
+	c.halts.mu.Lock()
+	defer c.halts.mu.Unlock()
+	h.unanswered--
+	if err != nil {
+		h.lastRefused = time.Now()
+	}
 }
 
 // hasProducerID reports whether a record batch comes from an idempotent producer.
@@ -43,42 +94,21 @@ func hasProducerID(batch []byte) bool {
 	return len(batch) >= producerID+8 && int64(binary.BigEndian.Uint64(batch[producerID:])) >= 0
 }
 
-// halts returns the connection's flags. Most connections never need them.
-func (c *conn) halts() *haltFlags {
-	if c.halt.Load() == nil {
-		c.halt.CompareAndSwap(nil, new(haltFlags))
-	}
-	return c.halt.Load()
-}
-
-// reportHalt runs in the write loop before the response for a halted batch.
-func (c *conn) reportHalt() {
-	c.haltEnds.Store(new(time.Now().Add(haltGuard)))
-	if c.open.Load() > 1 {
-		c.stop(errHalted)
-	}
-}
-
-// endHalt runs in the read loop before a Produce starts. After a halt, it either lifts that or closes the connection.
-func (c *conn) endHalt() {
-	switch ends := c.haltEnds.Swap(nil); {
-	case ends == nil || c.ctx.Err() != nil:
-	case c.frameBegan.Before(*ends):
-		c.stop(errHalted)
-	default:
-		c.halt.Store(new(haltFlags)) // batches that have timed out keep the old flags
-	}
-}
-
 // haltAfterDisconnect keeps the batches that wait for a slow database from becoming copies of their retries.
 func (c *conn) haltAfterDisconnect() {
-	flags := c.halt.Load()
-	if flags == nil || c.open.Load() == 0 {
+	if !c.produced || c.open.Load() == 0 {
 		return
 	}
 	time.AfterFunc(disconnectGrace, func() {
-		for i := range flags {
-			flags[i].Store(true)
+		c.halts.mu.Lock()
+		defer c.halts.mu.Unlock()
+		if c.halts.slots == nil {
+			return
+		}
+		for _, h := range c.halts.slots {
+			if h != nil {
+				h.flag.Store(true)
+			}
 		}
 	})
 }

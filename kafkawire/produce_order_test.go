@@ -17,6 +17,7 @@ import (
 // stalledEngine completes an append only when the test says so.
 type stalledEngine struct {
 	*fake
+	server   *testServer
 	mu       sync.Mutex
 	items    []queen.AppendItem
 	complete []func(queen.Appended, error)
@@ -49,7 +50,8 @@ func withStalledEngine(t *testing.T, test func(*testing.T, *stalledEngine, *clie
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		e := &stalledEngine{}
-		test(t, e, open(t, func(c *Config) { e.fake, c.Engine = c.Engine.(*fake), e }).dial())
+		e.server = open(t, func(c *Config) { e.fake, c.Engine = c.Engine.(*fake), e })
+		test(t, e, e.server.dial())
 	})
 }
 
@@ -61,12 +63,12 @@ func (c *client) wantProduced(correlation int32, want int16) {
 	c.want("Produce", produced(c.receive(plainProduce(-1), correlation).(*kmsg.ProduceResponse)).ErrorCode, want)
 }
 
-func TestATimeoutHaltsThePartitionAndClosesAPipeliningConnection(t *testing.T) {
+func TestATimeoutHaltsThePartitionUntilTheClientPauses(t *testing.T) {
 	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
 		other, idempotent := plainProduce(-1), produceRequest(9, -1, "t", batch(func(b *kmsg.RecordBatch) { b.ProducerID = 7 }, record{}))
 		other.Topics[0].Partitions[0].Partition = 1
 		c.send(plainProduce(-1))
-		time.Sleep(time.Second)
+		<-time.After(time.Second)
 		for _, req := range []kmsg.Request{plainProduce(-1), other, idempotent} {
 			c.send(req)
 		}
@@ -80,14 +82,20 @@ func TestATimeoutHaltsThePartitionAndClosesAPipeliningConnection(t *testing.T) {
 		for i, want := range []int16{errcode.NotLeaderOrFollower, errcode.None, errcode.None} {
 			c.wantProduced(int32(2+i), want)
 		}
-		c.closed()
+		<-time.After(haltGuard)
+		retry := c.send(plainProduce(-1))
+		if e.started()[4].Halt.Load() {
+			t.Error("the retry is halted")
+		}
+		e.store(4)
+		c.wantProduced(retry, errcode.None)
 	})
 }
 
 func TestAClientWithOneRequestInFlightRetriesOnItsConnection(t *testing.T) {
 	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
 		c.wantProduced(c.send(plainProduce(-1)), errcode.RequestTimedOut)
-		time.Sleep(haltGuard)
+		<-time.After(haltGuard)
 		retry := c.send(plainProduce(-1))
 		if items := e.started(); !items[0].Halt.Load() || items[1].Halt.Load() {
 			t.Errorf("only the first attempt must be halted: %+v", items)
@@ -97,15 +105,19 @@ func TestAClientWithOneRequestInFlightRetriesOnItsConnection(t *testing.T) {
 	})
 }
 
-func TestABatchThatCrossesAFailuresResponseIsHalted(t *testing.T) {
+func TestAClientThatNeverPausesAfterAFailureIsDisconnected(t *testing.T) {
 	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
 		c.wantProduced(c.send(plainProduce(-1)), errcode.RequestTimedOut)
-		next := c.send(plainProduce(-1))
-		if items := e.started(); !items[1].Halt.Load() {
-			t.Error("the second batch may be stored before the retry of the first")
+		const interval = haltGuard / 2
+		for i := range int(haltMax/interval) + 1 {
+			<-time.After(interval)
+			next := c.send(plainProduce(-1))
+			if !e.started()[1+i].Halt.Load() {
+				t.Fatalf("batch %d may be stored before the retry of the first", 1+i)
+			}
+			e.complete[1+i](queen.Appended{}, queen.ErrUnavailable)
+			c.wantProduced(next, errcode.NotLeaderOrFollower)
 		}
-		e.complete[1](queen.Appended{}, queen.ErrUnavailable)
-		c.wantProduced(next, errcode.NotLeaderOrFollower)
 		c.closed()
 	})
 }
@@ -118,6 +130,11 @@ func TestABatchThatHasOvertakenALookupGetsItsResponseFromAClosingConnection(t *t
 			c.send(req)
 		}
 		e.store(1)
+		e.server.mu.Lock()
+		for conn := range e.server.conns {
+			conn.stop(queen.ErrClosing)
+		}
+		e.server.mu.Unlock()
 		c.wantProduced(1, errcode.RequestTimedOut)
 		c.receive(lookup, 2)
 		c.wantProduced(3, errcode.None)
@@ -130,7 +147,7 @@ func TestADisconnectHaltsOnlyTheBatchesThatTheClientWillRetry(t *testing.T) {
 		c.send(plainProduce(-1))
 		c.send(plainProduce(0))
 		_ = c.conn.Close()
-		time.Sleep(disconnectGrace)
+		<-time.After(disconnectGrace)
 		if items := e.started(); !items[0].Halt.Load() || items[1].Halt != nil {
 			t.Errorf("%+v", items)
 		}

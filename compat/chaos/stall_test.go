@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os/exec"
+	"regexp"
 	"strconv"
 	"sync"
 	"syscall"
@@ -14,6 +15,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
@@ -117,6 +120,50 @@ func TestAStallOfPostgreSQLCostsOnlyTime(t *testing.T) {
 				t.Errorf("%s has record %s at offset %d", topic, got, i)
 				break
 			}
+		}
+	}
+}
+
+// kcat has no idempotence and many batches in flight, and exits if its only connection ends.
+//
+//tier:gate
+func TestKcatKeepsItsOrderAndItsConnectionBehindAHeldID(t *testing.T) {
+	t.Parallel()
+	const records, held = 5000, 5
+	ctx := harness.Within(t, 4*time.Minute)
+	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t)})
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	holder := harness.Kafka(t, p, kgo.TransactionalID("holder"), kgo.TransactionTimeout(5*time.Minute))
+	configs := map[string]*string{"queen.dedup.source": new("key"), "queen.dedup.window.seconds": new("600")}
+	_, err := kadm.NewClient(holder).CreateTopic(ctx, 1, 1, configs, "t")
+	must(err)
+	must(holder.BeginTransaction())
+	must(holder.ProduceSync(ctx, &kgo.Record{Topic: "t", Key: []byte(strconv.Itoa(held))}).FirstErr())
+
+	var input, stderr bytes.Buffer
+	for i := range records {
+		fmt.Fprintf(&input, "%d:value\n", i)
+	}
+	kcat := exec.CommandContext(ctx, "kcat", "-P", "-b", p.Kafka, "-t", "t", "-K:", "-X", "batch.num.messages=100")
+	kcat.Stdin, kcat.Stderr = &input, &stderr
+	must(kcat.Start())
+	retried := regexp.MustCompile(`(?m)^queen_dedup_held_total ([3-9]|\d\d)`)
+	poll.Until(t, "kcat retries", func() bool {
+		_, metrics, _ := harness.Try(ctx, p, "GET", "/metrics", nil)
+		return retried.Match(metrics)
+	})
+	must(holder.EndTransaction(ctx, kgo.TryAbort))
+	if err := kcat.Wait(); err != nil {
+		t.Fatalf("kcat: %v: %s", err, &stderr)
+	}
+	for i, r := range harness.ReadAll(ctx, t, p, "t", 1+records)[1:] { // the first is the aborted one
+		if string(r.Key) != strconv.Itoa(i) {
+			t.Fatalf("record %d has the key %s", i, r.Key)
 		}
 	}
 }

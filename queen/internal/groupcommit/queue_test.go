@@ -143,13 +143,13 @@ func TestRequestsShareCallsWhileThoseAreSlow(t *testing.T) {
 		var calls atomic.Int64
 		q := New(func(context.Context, []int) {
 			calls.Add(1)
-			time.Sleep(4 * time.Second)
+			<-time.After(4 * time.Second)
 		})
 		q.Do(t.Context(), 0)
 		var requests sync.WaitGroup
 		for i := range 20 {
 			requests.Go(func() { q.Do(t.Context(), i) })
-			time.Sleep(100 * time.Millisecond)
+			<-time.After(100 * time.Millisecond)
 		}
 		requests.Wait()
 		if got := calls.Load() - 1; got != 2 {

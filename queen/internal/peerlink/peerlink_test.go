@@ -188,12 +188,12 @@ func TestALeaseIsNotRenewedByPingsThatHaveWaited(t *testing.T) {
 		var calling sync.WaitGroup
 		calling.Go(func() { _, _ = l.Call(t.Context(), nil, Options{}) })
 		call := <-calls
-		time.Sleep(time.Minute)
+		<-time.After(time.Minute)
 		if left := time.Until(call.Lease()); left < leaseTime-tick {
 			t.Errorf("the lease of a connected client lasts %v", left)
 		}
 		thaw := l.freeze()
-		time.Sleep(leaseTime - tick/2)
+		<-time.After(leaseTime - tick/2)
 		before := call.Lease()
 		thaw()
 		synctest.Wait()
