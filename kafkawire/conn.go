@@ -35,6 +35,8 @@ type request struct {
 	messageBytes  int          // see partitionMessage
 	// sentAfter is conn.idleUntil at this request. Only the network's delay can lie between that and its sending.
 	sentAfter time.Time
+	// halts has one element for each batch without a producer id.
+	halts []*halt
 	// overtaken is set if a later Produce may start first. The request then gets its response even if the connection
 	// stops, so that the Produce does too.
 	overtaken bool

@@ -133,6 +133,7 @@ func (c *conn) release(r *queuedRequest) {
 	if r.serial {
 		c.serial.Add(-1)
 	}
+	c.answered(r.req)
 	if r.req.cancelWait != nil {
 		r.req.cancelWait()
 	}

@@ -165,8 +165,8 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 				}
 				appends = appends[1:]
 			}
-			if halts[0] != nil {
-				p.c.answered(halts[0], err)
+			if halts[0] != nil && errors.Is(err, queen.ErrTimedOut) {
+				halts[0].flag.Store(true)
 			}
 			halts = halts[1:]
 			if err != nil {

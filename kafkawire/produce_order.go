@@ -1,6 +1,7 @@
 package kafkawire
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"hash/maphash"
@@ -17,14 +18,14 @@ import (
 // partition; see queen.AppendItem.Halt.
 //
 // Nothing in a request shows whether its client had seen the failure, but clients pause before they retry. The halt
-// therefore ends with a batch that was sent well after the last refusal. If the client never pauses, the connection
+// therefore ends with a batch that was sent well after the last refusal. If none comes in time, the connection
 // is closed instead. That is the last resort, because kcat exits when its only connection ends.
 
 const (
 	// haltGuard is how long after a refusal a request counts as sent before it. Clients wait at least 80 ms.
 	haltGuard = 50 * time.Millisecond
-	// haltMax is how long a client may send without such a pause.
-	haltMax = time.Second
+	// haltMax is how long after the first refusal a halt may last.
+	haltMax = 3 * time.Second
 	// idleMin is the wait for a frame which shows that the frame was not part of a backlog.
 	idleMin = time.Millisecond
 	// lingerMax is how long a halted connection waits for the client to close it.
@@ -39,9 +40,8 @@ var errHalted = errors.New("a batch has failed, and the client does not pause to
 type halt struct {
 	flag atomic.Bool
 	// Guarded by halts.mu:
-	unanswered    int // batches without a response
-	lastRefused   time.Time
-	refusingSince time.Time // the first batch that came too soon after the last response
+	unanswered                int       // batches whose responses are not written yet
+	firstRefused, lastRefused time.Time // when responses were written with the flag set
 }
 
 // halts has a connection's halts. Partitions share a fixed number of them, which at worst costs a batch a retry.
@@ -52,7 +52,7 @@ type halts struct {
 
 var haltSeed = maphash.MakeSeed()
 
-// haltOf returns the halt for a batch of r. The caller passes it to answered later.
+// haltOf returns the halt for a batch of r.
 func (c *conn) haltOf(r *request, at queen.PartitionRef) *halt {
 	c.halts.mu.Lock()
 	defer c.halts.mu.Unlock()
@@ -63,28 +63,30 @@ func (c *conn) haltOf(r *request, at queen.PartitionRef) *halt {
 	switch h := *slot; {
 	case h == nil:
 		*slot = &halt{}
-	case !h.flag.Load() || h.unanswered > 0 || c.ctx.Err() != nil:
-	case r.sentAfter.Sub(h.lastRefused) >= haltGuard:
+	case !h.flag.Load() || h.firstRefused.IsZero() || c.ctx.Err() != nil:
+	case h.unanswered == 0 && r.sentAfter.Sub(h.lastRefused) >= haltGuard:
 		*slot = &halt{} // batches that have timed out keep the old one
-	case h.refusingSince.IsZero():
-		h.refusingSince = time.Now()
-	case time.Since(h.refusingSince) >= haltMax:
+	case time.Since(h.firstRefused) >= haltMax:
 		c.stop(errHalted)
 	}
 	(*slot).unanswered++
+	r.halts = append(r.halts, *slot)
 	return *slot
 }
 
-// answered records the result of a batch, just before its response is written.
-func (c *conn) answered(h *halt, err error) {
-	if errors.Is(err, queen.ErrTimedOut) {
-		h.flag.Store(true)
+// answered records that the response to r has been written.
+func (c *conn) answered(r *request) {
+	if r.halts == nil {
+		return
 	}
 	c.halts.mu.Lock()
 	defer c.halts.mu.Unlock()
-	h.unanswered--
-	if err != nil {
-		h.lastRefused = time.Now()
+	for _, h := range r.halts {
+		h.unanswered--
+		if h.flag.Load() {
+			h.lastRefused = time.Now()
+			h.firstRefused = cmp.Or(h.firstRefused, h.lastRefused)
+		}
 	}
 }
 

@@ -109,7 +109,7 @@ func TestAClientThatNeverPausesAfterAFailureIsDisconnected(t *testing.T) {
 	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
 		c.wantProduced(c.send(plainProduce(-1)), errcode.RequestTimedOut)
 		const interval = haltGuard / 2
-		for i := range int(haltMax/interval) + 1 {
+		for i := range int(haltMax / interval) {
 			<-time.After(interval)
 			next := c.send(plainProduce(-1))
 			if !e.started()[1+i].Halt.Load() {
@@ -119,6 +119,22 @@ func TestAClientThatNeverPausesAfterAFailureIsDisconnected(t *testing.T) {
 			c.wantProduced(next, errcode.NotLeaderOrFollower)
 		}
 		c.closed()
+	})
+}
+
+func TestAHaltLastsWhileItsResponseWaitsForAnotherPartition(t *testing.T) {
+	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
+		both := plainProduce(-1)
+		both.Topics[0].Partitions = append(both.Topics[0].Partitions, both.Topics[0].Partitions[0])
+		both.Topics[0].Partitions[1].Partition = 1
+		c.send(both)
+		e.started()[0].Halt.Store(true)
+		e.complete[0](queen.Appended{}, queen.ErrIDHeld)
+		<-time.After(time.Second)
+		c.send(plainProduce(-1))
+		if !e.started()[2].Halt.Load() {
+			t.Error("a batch may be stored before its client has seen the refusal")
+		}
 	})
 }
 

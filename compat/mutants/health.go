@@ -14,7 +14,7 @@ func init() {
 	add("a later batch comes first", writes, "TestAnOvertakenFirstBatchIsNeverReportedAsStored", "queen/internal/writer/prepare.go", "e.fromZero && e.info.BaseSequence > 0 || ", "")
 	add("a push is stored after its timeout", writes, "TestRetriesWithoutAHeartbeatAddNoCopies", "queen/internal/writer/stale.go", "case !e.wanted(now):", "case false:")
 	add("a batch is stored behind a failed one", writes, "TestBatchesWaitForAHeartbeatInOrderUnlessAnEarlierOneHasFailed", "queen/internal/writer/stale.go", "o.halt != nil && isRetriable(err)", "false")
-	add("a timeout halts no batch", "./kafkawire", "TestATimeoutHaltsThePartitionUntilTheClientPauses", "kafkawire/produce_order.go", "errors.Is(err, queen.ErrTimedOut)", "false")
+	add("a timeout halts no batch", "./kafkawire", "TestATimeoutHaltsThePartitionUntilTheClientPauses", "kafkawire/produce.go", "errors.Is(err, queen.ErrTimedOut)", "false")
 	add("a forwarded write outlives its lease", writes, "TestSQLRefusesAForwardedWriteAfterItsLease", "queen/internal/healthwatch/fence.go", "; !by.IsZero()", "; false")
 	add("a slow heartbeat expires on arrival", writes, "TestWritesAreSentHoweverSlowTheHeartbeatsCommit", "queen/internal/cluster/round.go", "slow && !b.isResigned()", "slow && false")
 	add("a dropped broker is forgotten", "./queen/internal/health", "TestNoClientStaysAtABrokerThatCannotCommitWhileAnotherCan", machine, "p.Dropped && p.State == Unknown", "p.Dropped")

@@ -48,17 +48,19 @@ func (r *Retrier) Deadline(request context.Context) time.Time {
 // Stop limits all further retries to WriteTimeout, so that a shutdown does not wait for the clients' timeouts.
 func (r *Retrier) Stop() { r.stopped.CompareAndSwap(nil, new(time.Now())) }
 
+func (r *Retrier) stoppedLongAgo() bool {
+	stopped := r.stopped.Load()
+	return stopped != nil && time.Since(*stopped) > r.WriteTimeout
+}
+
 // GivesUp reports whether a write that began at began, with a deadline from [Retrier.Deadline], is not retried after err.
 // unknown means that an attempt may have been stored, which is worth finding out until the last moment.
 func (r *Retrier) GivesUp(err error, unknown bool, began, deadline time.Time) bool {
 	if unknown && r.FollowsRequests {
 		deadline = deadline.Add(reportMargin)
 	}
-	if stopped := r.stopped.Load(); stopped != nil && time.Since(*stopped) > r.WriteTimeout {
-		return true
-	}
 	full := errors.Is(err, store.ErrStorageFull) // that is a failure, and no delay
-	return store.IsDiskReserve(err) || full && time.Since(began) > r.WriteTimeout || time.Now().After(deadline)
+	return r.stoppedLongAgo() || store.IsDiskReserve(err) || full && time.Since(began) > r.WriteTimeout || time.Now().After(deadline)
 }
 
 // Attempt returns the context of one call that commits.
@@ -137,7 +139,7 @@ func (r *Retrier) UntilKnown(request context.Context, call func(context.Context)
 			return err
 		}
 		delay.Sleep(ctx, r.Backoff.Delay(retries))
-		if ctx.Err() != nil || request.Err() != nil && time.Since(began) >= r.WriteTimeout {
+		if ctx.Err() != nil || r.stoppedLongAgo() || request.Err() != nil && time.Since(began) >= r.WriteTimeout {
 			return cmp.Or(unknown, err)
 		}
 	}
