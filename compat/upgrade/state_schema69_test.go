@@ -59,7 +59,7 @@ func (s *schema69State) resume(t *testing.T, n node) {
 
 	equal(t, "id of a schema that is registered again", at(n.call(t, "POST /registry/subjects/order/versions", orderSchema), "id"), fmt.Sprint(s.orderID))
 	equal(t, "schemas that refer to another", n.call(t, "GET /registry/subjects/money/versions/1/referencedby", ""), fmt.Sprint([]any{s.orderID}))
-	if id := at(n.call(t, "POST /registry/subjects/count/versions", `{"schema": "\"int\""}`), "id"); id.(float64) <= s.orderID.(float64) {
-		t.Errorf("a new schema has the id %v, want one above %v", id, s.orderID)
+	if id := at(n.call(t, "POST /registry/subjects/count/versions", `{"schema": "\"int\""}`), "id"); id == s.orderID || id.(float64) < 1e8 {
+		t.Errorf("a new schema has the id %v, want a new one of nine or ten digits, other than %v", id, s.orderID)
 	}
 }
