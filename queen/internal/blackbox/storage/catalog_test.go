@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"queenmq/queen"
 	"queenmq/queen/internal/catalog"
@@ -116,7 +117,7 @@ func TestFailedLookupIsNotAMissingQueue(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)
 	enginetest.CreateTopic(t, enginetest.Open(t, storetest.Open(t, db)), "lost-look-up", 3)
-	e := enginetest.Open(t, db)
+	e := enginetest.Open(t, db, func(c *queen.Config) { c.WriteTimeout = time.Nanosecond }) // so that the lookup is not retried
 	l.Lose("lost-look-up")
 	p := e.Push(t.Context(), []queen.Message{{Queue: "lost-look-up", Value: []byte("1")}})[0]
 	if l.Count() != 1 || !errors.Is(p.Err, queen.ErrUnavailable) {
