@@ -162,6 +162,7 @@ func TestADisconnectHaltsOnlyTheBatchesThatTheClientWillRetry(t *testing.T) {
 	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
 		c.send(plainProduce(-1))
 		c.send(plainProduce(0))
+		e.started() // a closed pipe refuses the read deadline of a frame
 		_ = c.conn.Close()
 		<-time.After(disconnectGrace)
 		if items := e.started(); !items[0].Halt.Load() || items[1].Halt != nil {
