@@ -18,6 +18,7 @@ CREATE TABLE group_skips (
     partition_id bigint NOT NULL,
     start_offset bigint,  -- where the group started; null if the time of its subscription tells
     passed       int8multirange NOT NULL DEFAULT '{}',  -- the unfinished offsets that its later seeks have passed
+    placed       boolean NOT NULL DEFAULT false,  -- it was put at start_offset before its first job; see group_has_consumed
     PRIMARY KEY (group_name, partition_id)
 );
 

@@ -58,6 +58,7 @@ func (s *sequence) seekTo(target string) {
 		s.t.Fatalf("the seek moved %d partitions, want %d", len(got), len(partitions))
 	}
 	g := q.groups[s.groupName]
+	consumed := slices.ContainsFunc(q.progressOf(g), func(pr *progress) bool { return pr.consumed })
 	for _, moved := range got {
 		p := q.partitions[moved.Partition]
 		want := map[string]*int64{"start": &p.start, "end": new(int64(len(p.log))), "offset": to.Offset}[target]
@@ -66,7 +67,7 @@ func (s *sequence) seekTo(target string) {
 		}
 		s.discard(q.progressIn(g, p))
 		maps.DeleteFunc(g.outcomes, func(at place, _ string) bool { return at.p == p && at.offset >= *want })
-		g.progress[p] = q.progressIn(g, p).movedTo(*want)
+		g.progress[p] = q.progressIn(g, p).movedTo(*want, consumed)
 	}
 }
 

@@ -87,6 +87,9 @@ func (s *sequence) configureJobs() {
 	if created {
 		patch.Unordered = new(pick(s, s.kinds...) == unordered)
 	}
+	if s.chance(30) {
+		patch.WorkerGroups = new(pick(s, []string{}, []string{s.groupName}, s.groupNames[:2]))
+	}
 	if created || n < 2 {
 		patch.DedupQueueWide = new(s.chance(60))
 	}

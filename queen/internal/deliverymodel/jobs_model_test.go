@@ -66,7 +66,7 @@ func (pr *progress) cancel(offset int64, leases []*lease) {
 		}
 	}
 	pr.finish(offset)
-	pr.record(offset).canceled = true
+	pr.record(offset).canceled, pr.consumed = true, true
 	pr.g.setOutcome(place{pr.p, offset}, "canceled")
 	pr.reach(pr.p.start)
 	if heldUp {

@@ -83,6 +83,8 @@ type progress struct {
 	reached int64   // the group has been given no offset from here on
 	records map[int64]*record
 	paused  bool // by an ordered group's retry delay
+	// consumed is set once the group has received or canceled a job here, or was moved here after it had done so anywhere.
+	consumed bool
 }
 
 // record is a group's state of one message.

@@ -236,6 +236,7 @@ func (s *sequence) delivered(pr *progress, id uuid.UUID, msgs []queen.StoredMess
 			s.t.Fatalf("wrong delivery count: it had %d deliveries, of at most %d", r.deliveries, pr.deliveriesMax())
 		}
 		r.sent, r.lease, r.deliveries = true, l, r.deliveries+1
+		l.consumed = true
 		r.last = pr.deliveriesMax() > 0 && r.deliveries >= pr.deliveriesMax()
 		if r.last && len(msgs) > 1 && pr.g.kind != ordered || r.last && i == 0 && len(msgs) > 1 {
 			s.t.Fatalf("a last delivery is not alone in its batch")

@@ -102,8 +102,12 @@ func (q *queue) workers() []string {
 }
 
 // keptForWorkers reports whether a partition's oldest job lies before the start of a named worker, or of all guessed ones.
+// With deleteCompleted alone, all groups count.
 func (q *queue) keptForWorkers(p *partition) bool {
 	workers, late := q.workers(), 0
+	if !q.isJobQueue() && q.options.DeleteCompleted && q.kafka.offset(p) < 0 {
+		workers = slices.Collect(maps.Keys(q.groups))
+	}
 	for _, name := range workers {
 		if g := q.groups[name]; g != nil && q.progressIn(g, p).started > p.start {
 			late++
@@ -117,10 +121,10 @@ func (pr *progress) skipped(offset int64) bool {
 	return offset >= pr.p.start && (offset < pr.started || slices.Contains(pr.passed, offset))
 }
 
-// movedTo returns the state that a seek leaves.
-func (pr *progress) movedTo(target int64) *progress {
-	moved := &progress{q: pr.q, g: pr.g, p: pr.p, from: target, started: target, records: map[int64]*record{}}
-	if !pr.g.onlyMoved {
+// movedTo returns the state that a seek leaves. It sets the start of a group that has not consumed.
+func (pr *progress) movedTo(target int64, consumed bool) *progress {
+	moved := &progress{q: pr.q, g: pr.g, p: pr.p, from: target, started: target, consumed: consumed, records: map[int64]*record{}}
+	if consumed {
 		moved.started = min(pr.started, target)
 		moved.passed = slices.DeleteFunc(slices.Concat(pr.passed, pr.unfinished()), func(o int64) bool { return o >= target })
 	}

@@ -26,6 +26,12 @@ func (q topic) seekTo(to queen.SeekTo) {
 	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "", to)))
 }
 
+func (q topic) resetShareGroup(offset int64) {
+	q.T.Helper()
+	errs, err := q.AlterShareOffsets(q.T.Context(), q.name, queen.Fence{}, []queen.ShareOffset{{Partition: q.at(0), Start: offset}})
+	q.Must(err, errs[0])
+}
+
 func (q topic) popNew(ordered bool) {
 	q.T.Helper()
 	q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Ordered: &ordered, FromEnd: true}, "")
@@ -38,6 +44,20 @@ var lateStarts = map[string]func(topic){
 	"a seek": func(q topic) {
 		q.seekTo(queen.SeekTo{End: true})
 		q.completeAs(q.name, "")
+	},
+	"a seek after an empty pop": func(q topic) {
+		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
+		q.seekTo(queen.SeekTo{End: true})
+	},
+	"several seeks": func(q topic) {
+		q.seekTo(queen.SeekTo{Start: true})
+		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
+		q.seekTo(queen.SeekTo{Start: true})
+		q.seekTo(queen.SeekTo{End: true})
+	},
+	"a seek of a new share group": func(q topic) {
+		q.resetShareGroup(0)
+		q.seekTo(queen.SeekTo{End: true})
 	},
 	"a moved subscription": func(q topic) {
 		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
@@ -52,10 +72,7 @@ var lateStarts = map[string]func(topic){
 		q.set("share.auto.offset.reset", "latest")
 		q.Want(q.fetch("m", 9), "")
 	},
-	"a reset of a new share group": func(q topic) {
-		errs, err := q.AlterShareOffsets(q.T.Context(), q.name, queen.Fence{}, []queen.ShareOffset{{Partition: q.at(0), Start: 2}})
-		q.Must(err, errs[0])
-	},
+	"a reset of a new share group": func(q topic) { q.resetShareGroup(2) },
 }
 
 //tier:gate
@@ -73,6 +90,14 @@ func TestAStartIsNotACompletion(t *testing.T) {
 			q.Want(q.outcomes("ab"), "[finished:skipped finished:skipped]")
 			q.Want(q.expired(), 0)
 		}
+		cases[name+" keeps it with deleteCompleted alone"] = func(q topic) {
+			q.withBacklog()
+			q.merge(queen.OptionsPatch{Unordered: new(false)})
+			start(q)
+			q.Want(q.logStart(), 0)
+			q.commitAs("reader", 2)
+			q.Want(q.logStart(), 2)
+		}
 		cases[name+" of a named worker keeps it from all"] = func(q topic) {
 			q.withBacklog(q.name, "workers")
 			start(q)
@@ -84,6 +109,52 @@ func TestAStartIsNotACompletion(t *testing.T) {
 			q.Want(q.logStart(), 2)
 			q.Want(q.outcomes("ab"), "[finished:expired finished:expired]")
 		}
+	}
+	cases["the default group's first seek keeps the backlog"] = func(q topic) {
+		q.withBacklog()
+		q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), "", q.name, "", queen.SeekTo{End: true})))
+		q.Want(q.logStart(), 0)
+		q.completeAs("workers", "a1 b1")
+		q.Want(q.logStart(), 2)
+	}
+	runCases(t, cases)
+}
+
+//tier:gate
+func TestAGroupThatStartsInTheFuture(t *testing.T) {
+	t.Parallel()
+	cases := map[string]func(topic){}
+	for kind, ordered := range map[string]bool{"ordered": true, "unordered": false} {
+		pop := func(q topic, want string) {
+			q.T.Helper()
+			q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Ordered: &ordered, From: time.Now().Add(time.Hour), Batch: 9, AutoAck: true}, want)
+		}
+		cases["gets no earlier job, "+kind] = func(q topic) {
+			for _, id := range []string{"a", "b", "c"} {
+				pop(q, "")
+				q.push("0", id)
+			}
+			pop(q, "")
+			q.Must(q.SetSubscription(q.T.Context(), q.name, enginetest.Query[time.Time](q.T, q.DB, `SELECT clock_timestamp()`)))
+			q.push("0", "d")
+			pop(q, "d1")
+			q.Want(q.outcomes("cd"), "[finished:skipped finished:completed]")
+		}
+		cases["starts at once after a seek, "+kind] = func(q topic) {
+			pop(q, "")
+			q.seekTo(queen.SeekTo{End: true})
+			q.withBacklog()
+			pop(q, "a1 b1")
+			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
+			q.Want(q.logStart(), 2)
+		}
+	}
+	cases["starts at once after a Kafka commit"] = func(q topic) {
+		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, From: time.Now().Add(time.Hour)}, "")
+		q.commitAs(q.name, 0)
+		q.push("0", "a")
+		q.completeAs(q.name, "a1")
+		q.Want(q.outcomes("a"), "[finished:completed]")
 	}
 	runCases(t, cases)
 }
@@ -146,7 +217,7 @@ func TestWorkersThatStartLate(t *testing.T) {
 		"leave no rows": func(q topic) {
 			q.withBacklog()
 			q.seekTo(queen.SeekTo{End: true})
-			q.Want(q.rows("group_skips"), 1)
+			q.Want(q.rows("group_skips") > 0, true)
 			q.Must(q.DeleteGroup(q.T.Context(), q.name, queen.Fence{}))
 			q.Want(q.rows("group_skips"), 0)
 		},
@@ -164,6 +235,25 @@ func TestASeekOfRunningWorkersDropsTheJobsThatItPasses(t *testing.T) {
 		q.Want(q.logStart(), 2)
 		q.Want(q.outcomes("ab"), "[finished:completed finished:skipped]")
 		q.Want(q.expired(), 0)
+	}, "back and forward": func(q jobs) {
+		q.withBacklog()
+		q.seekTo(queen.SeekTo{Start: true})
+		q.Must(q.settle(q.pop(1, "a1"), "a", queen.AckCompleted))
+		q.seekTo(queen.SeekTo{Start: true})
+		q.seekTo(queen.SeekTo{End: true})
+		q.Want(q.logStart(), 2)
+	}, "while their first job runs": func(q jobs) {
+		q.withBacklog()
+		q.seekTo(queen.SeekTo{Start: true})
+		q.pop(1, "a1")
+		q.seekTo(queen.SeekTo{End: true})
+		q.Want(q.logStart(), 2)
+	}, "in a partition that is new to them": func(q jobs) {
+		q.push("1", "x")
+		q.completeAs(q.name, "x1")
+		q.withBacklog()
+		q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queen.SeekTo{End: true})))
+		q.Want(q.logStart(), 2)
 	}})
 }
 
@@ -189,6 +279,14 @@ func TestANewShareGroupStartsAtTheOldestJob(t *testing.T) {
 			errs, err := q.AlterShareOffsets(q.T.Context(), q.name, queen.Fence{}, []queen.ShareOffset{{Partition: q.at(0), Start: 3}, {Partition: unread.at(0), Start: 2}})
 			q.Must(err, errs[0], errs[1])
 			q.Want([]int64{q.logStart(), unread.logStart()}, "[3 0]")
+		},
+		"and drops it by a reset back and forward": func(q topic) {
+			q.withBacklog()
+			q.Want(q.fetch("m", 9), "0-1x1 b0 b1")
+			q.Must(q.ack("m", acks(0, 1, queen.ShareRelease)))
+			q.resetShareGroup(0)
+			q.resetShareGroup(2)
+			q.Want(q.logStart(), 2)
 		},
 		"but not in a plain topic": func(q topic) {
 			q.withBacklog()
@@ -237,6 +335,13 @@ func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
 			}
 			q.commitAs(q.name, 2)
 			q.Want(q.logStart(), 2)
+		},
+		"which have no Kafka offsets if they are unordered": func(q topic) {
+			q.withBacklog(q.name)
+			q.completeAs(q.name, "a1 b1")
+			got, err := q.FetchOffsets(q.T.Context(), q.name, []queen.PartitionRef{q.at(0)})
+			q.Must(err)
+			q.Want(got[0].Offset, -1)
 		},
 		"whose unfinished jobs keep their ids": func(q topic) {
 			q.untilCompleted(false)

@@ -6,7 +6,7 @@
 -- A group that is new to the queue is subscribed to all its messages, even if no partition is
 -- given. It gets the kind that the queue's options name. On a Kafka topic a named group has cursors until its first
 -- pop (see subscribe), because Kafka consumers may be about to use it. A seek never decides a group's protocol.
--- Until the group's first consumer arrives, the offsets become its start.
+-- Until group_has_consumed, the offsets become its start.
 -- The call fails with QG001 for a share group that is new to the queue.
 --
 -- An offset below the log start is raised to it, and retention by consumption then keeps everything
@@ -59,7 +59,7 @@ BEGIN
 
     p_offset := ARRAY(SELECT GREATEST(u.target, (SELECT p.start_offset FROM log_partitions p WHERE p.id = u.id))
                         FROM unnest(p_partition, p_offset) WITH ORDINALITY u(id, target, i) ORDER BY u.i);
-    v_skips := skips_of_seek(p_group, p_partition, p_offset, p_starts => group_protocol(v_queue.id, p_group) = 'none');
+    v_skips := skips_of_seek(p_group, p_partition, p_offset);
     stored := (offsets_commit(p_group, 0, 0, 0, p_partition, p_offset, p_epoch, p_metadata, false, NULL)).stored;
     PERFORM skips_add(v_skips, stored);
     offsets := p_offset;

@@ -1,6 +1,6 @@
 -- kafka_offset returns a row with the offset from which a Kafka consumer group reads a partition: its
--- cursor, or else the oldest message if kafka_groups says so or the group is in worker_groups. Without a row, its auto.offset.reset decides.
--- The columns are those of cursors. committed_at is null for a start.
+-- cursor, or else the oldest message if kafka_groups says so or the group is in worker_groups and has no record locks.
+-- Without a row, its auto.offset.reset decides. The columns are those of cursors. committed_at is null for a start.
 --
 -- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
 --
@@ -17,4 +17,5 @@ AS $$
      WHERE c.next_offset IS NOT NULL
         OR p_partition > (SELECT k.last_partition FROM kafka_groups(p.queue_id) k WHERE k.group_name = p_group)
         OR (SELECT p_group = ANY (q.worker_groups) FROM queues q WHERE q.id = p.queue_id)
+           AND (SELECT b.kind = 'ordered' FROM subscriptions b WHERE b.queue_id = p.queue_id AND b.group_name = p_group) IS NOT FALSE
 $$;

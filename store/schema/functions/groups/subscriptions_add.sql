@@ -95,7 +95,7 @@ BEGIN
             VALUES (k.id, p_group, k.open_from, false, clock_timestamp())
             ON CONFLICT DO NOTHING;
         END IF;
-        INSERT INTO group_skips (group_name, partition_id, start_offset) VALUES (p_group, k.id, k.open_from) ON CONFLICT DO NOTHING;
+        INSERT INTO group_skips (group_name, partition_id, start_offset, placed) VALUES (p_group, k.id, k.open_from, true) ON CONFLICT DO NOTHING;
     END LOOP;
     RETURN v_kinds;
 END

@@ -8,7 +8,7 @@ AS $$
 BEGIN
     INSERT INTO group_skips AS k SELECT s.* FROM unnest(p_skips) s WHERE s.partition_id IN (SELECT unnest(p_partitions))
         ON CONFLICT (group_name, partition_id) DO UPDATE
-       SET start_offset = COALESCE(EXCLUDED.start_offset, k.start_offset),
+       SET start_offset = COALESCE(EXCLUDED.start_offset, k.start_offset), placed = EXCLUDED.placed,
            passed = (k.passed + EXCLUDED.passed) * int8multirange(int8range((SELECT p.start_offset FROM log_partitions p WHERE p.id = k.partition_id), NULL));
 END
 $$;

@@ -1,7 +1,7 @@
 -- share_alter restarts a share group at the given offsets for its coordinator, by running share_reset once per call id. It
 -- returns {"reset": partitions}, or {"refused": "fenced"} if the slot's epoch is not p_slot_epoch (0 skips that check), or
 -- {"refused": "leased"} if a record in the partitions is locked. A record lock that is taken during the call is revoked.
--- If the group has yet to acquire a record in a queue, the offsets become its start there.
+-- Until group_has_consumed in a queue, the offsets become its start there.
 --
 -- Locks: the group's and the call's advisory locks, the slot (shared), then those of share_reset and skips_add.
 CREATE FUNCTION share_alter(
@@ -14,7 +14,6 @@ DECLARE
     v_result jsonb;
     v_skips  group_skips[];
     v_reset  bigint[];
-    q        record;
 BEGIN
     PERFORM group_lock(p_group, true);
     v_result := call_begin(p_call);
@@ -23,15 +22,7 @@ BEGIN
         v_result := CASE WHEN NOT FOUND AND p_slot_epoch <> 0 THEN '{"refused": "fenced"}'
                          WHEN share_locked(p_group, p_partitions) THEN '{"refused": "leased"}' END;
         IF v_result IS NULL THEN
-            FOR q IN SELECT (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.id) AS id,
-                            array_agg(u.id ORDER BY u.i) AS partitions, array_agg(u.target ORDER BY u.i) AS offsets
-                       FROM unnest(p_partitions, p_offsets) WITH ORDINALITY u(id, target, i) GROUP BY 1
-            LOOP
-                v_skips := v_skips || skips_of_seek(p_group, q.partitions, q.offsets, p_starts => NOT EXISTS (
-                    SELECT FROM (SELECT x.partition_id FROM share_partitions x WHERE x.queue_id = q.id AND x.group_name = p_group OFFSET 0) k
-                     WHERE (SELECT g.next_offset FROM group_position(k.partition_id, p_group, NULL) g)
-                         > (SELECT s.start_offset FROM group_start(q.id, k.partition_id, p_group) s)));
-            END LOOP;
+            v_skips := skips_of_seek(p_group, p_partitions, p_offsets);
             v_reset := share_reset(p_group, p_partitions, p_offsets);
             PERFORM skips_add(v_skips, v_reset);
             v_result := jsonb_build_object('reset', v_reset);

@@ -31,6 +31,7 @@ DECLARE
     v_session  uuid;
     v_want     jsonb;
     v_left     integer;  -- how many more records max_leased allows; null without a limit
+    v_early    boolean;  -- the subscription starts in the future
     v_blocked  bigint[];
     v_run      integer := 1;
     s          share_progress;
@@ -64,9 +65,14 @@ BEGIN
      CROSS JOIN LATERAL (SELECT x.kind, x.paused_at, x.key_order FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b
      WHERE p.id = p_partition AND q.deleted_at IS NULL AND b.kind = p_kind;
     IF s.version IS NULL AND p_wants IS NOT NULL THEN
-        SELECT b.key_order INTO k.key_order FROM subscriptions b WHERE b.queue_id = k.queue_id AND b.group_name = p_group AND b.kind = p_kind FOR KEY SHARE;
+        SELECT b.key_order, b.created_at > clock_timestamp() INTO k.key_order, v_early FROM subscriptions b
+         WHERE b.queue_id = k.queue_id AND b.group_name = p_group AND b.kind = p_kind FOR KEY SHARE;
         IF FOUND THEN
-            PERFORM share_create(k.queue_id, p_partition, p_group, COALESCE((share_state(p_partition, p_group) ->> 'next')::bigint, 0));
+            v_n := COALESCE((share_state(p_partition, p_group) ->> 'next')::bigint, 0);
+            IF v_early AND v_n > ALL (p_lasts) THEN  -- with a state, it would get the records that arrive before its start
+                RETURN jsonb_build_object('paused', k.paused, 'keyOrder', k.key_order);
+            END IF;
+            PERFORM share_create(k.queue_id, p_partition, p_group, v_n);
             s := share_lock(p_partition, p_group);
         END IF;
     END IF;

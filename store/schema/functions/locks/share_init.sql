@@ -33,7 +33,7 @@ BEGIN
         p_offsets := ARRAY(SELECT COALESCE((SELECT p.start_offset FROM log_partitions p WHERE p.id = u.id), 0)
                              FROM unnest(p_partitions) WITH ORDINALITY u(id, i) ORDER BY u.i);
     END IF;
-    v_skips := skips_of_seek(p_group, p_partitions, p_offsets, p_starts => true);
+    v_skips := skips_of_seek(p_group, p_partitions, p_offsets);
     PERFORM share_create(p_queue, u.id, p_group, u.target) FROM unnest(p_partitions, p_offsets) u(id, target);
     PERFORM skips_add(v_skips, p_partitions);
     RETURN true;

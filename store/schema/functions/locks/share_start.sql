@@ -1,5 +1,5 @@
 -- share_start creates a group's missing state in partitions of one queue, at the start of its subscription.
--- It does nothing if the subscription is locked, or is not of the kind p_kind.
+-- It does nothing if the subscription is locked, is not of the kind p_kind, or starts in the future.
 --
 -- Locks: the subscription (shared, skipped if locked), then new rows of share_partitions in ascending partition.
 -- Indexes: the primary keys.
@@ -13,7 +13,7 @@ BEGIN
     SELECT b.created_at INTO v_since FROM subscriptions b
      WHERE b.queue_id = p_queue AND b.group_name = p_group AND b.kind = p_kind AND (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = p_queue)
        FOR KEY SHARE SKIP LOCKED;
-    IF NOT FOUND THEN
+    IF NOT FOUND OR v_since > clock_timestamp() THEN
         RETURN;
     END IF;
     WITH created AS (
