@@ -36,6 +36,7 @@ import (
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/internal/timer"
+	"queenmq/queen/internal/workercheck"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
 )
@@ -81,6 +82,7 @@ type Engine struct {
 	objects        *objectstore.Service // nil without an object store
 	forwarding
 	keyChecking
+	workerChecking
 
 	epochMu sync.Mutex
 	epoch   int32 // guarded by epochMu: the database epoch that the caches belong to
@@ -94,8 +96,9 @@ type Engine struct {
 }
 
 type (
-	forwarding  = forward.Holder
-	keyChecking = keycheck.Holder
+	forwarding     = forward.Holder
+	keyChecking    = keycheck.Holder
+	workerChecking = workercheck.Holder
 )
 
 // Close flushes accepted writes until ctx ends, then stops the engine. Stop the

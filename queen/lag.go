@@ -26,7 +26,7 @@ type (
 	IdleGroup = store.IdleGroup
 	// IdleGroups is the result of a search for idle groups.
 	IdleGroups = store.IdleGroups
-	// WorkerWarning is a job queue whose deletion of completed jobs needs attention.
+	// WorkerWarning is a queue whose deletion of completed jobs needs attention.
 	WorkerWarning = store.WorkerWarning
 )
 
@@ -88,10 +88,4 @@ func (e *Engine) TotalPending(ctx context.Context, queueName string, group *stri
 // slow it returns the previous result. The result must not be modified.
 func (e *Engine) IdleGroups(ctx context.Context) (IdleGroups, error) {
 	return e.lag.IdleGroups(ctx)
-}
-
-// WorkerWarnings returns the first job queues that have to guess their workers, or that keep jobs from before
-// their workers' start. queue is the ID of one queue, or 0 for all.
-func (e *Engine) WorkerWarnings(ctx context.Context, queue int64) ([]WorkerWarning, error) {
-	return e.jobs.WorkerWarnings(ctx, queue)
 }

@@ -2,7 +2,7 @@ package store
 
 var workerWarningsSQL = statement("worker_warnings_all")
 
-// WorkerWarning is a job queue whose deletion of completed jobs needs attention.
+// WorkerWarning is a queue whose deletion of completed jobs needs attention.
 type WorkerWarning struct {
 	Queue string
 	// Reason is "guessed" if the queue has no workerGroups and Groups could be its workers. It is

@@ -91,6 +91,15 @@ func (s adviceSession) workers() {
 	s.contains(warning, "has no workerGroups", `("__QUEUE_MODE__", "look")`)
 	_, warning = s.run(0, "queue", "set", "shared", "workerGroups=__QUEUE_MODE__")
 	s.contains(warning, `does not wait for the other groups of "shared" ("look")`)
+	_, warning = s.run(0, "topic", "alter-config", "shared", "--set", "queen.worker.groups=look")
+	s.contains(warning, `its former workers ("__QUEUE_MODE__") have not run`)
+	_, warning = s.run(0, "queue", "set", "shared", "workerGroups=[]")
+	s.contains(warning, `its former workers ("look") have not run`)
+
+	s.run(0, "push", "plain", "1")
+	s.run(0, "group", "seek", "late", "plain", "--to-end")
+	_, warning = s.run(0, "queue", "set", "plain", "deleteCompleted=true")
+	s.contains(warning, `queue "plain" ("late") started after its oldest jobs`)
 }
 
 func (s adviceSession) conversion() {

@@ -172,6 +172,9 @@ func (s cliSession) hints() {
 	s.ok("queue get staffed", `"workerGroups":\["a","b"\]`)
 	s.expect(`queue set staffed workerGroups=["a,b"]`, "", 1, "names without commas")
 	s.expect("queue set staffed workerGroups=a,", "", command.ExitUsage, "workerGroups=billing,audit")
+	s.expect("topic alter-config staffed --set queen.worker.groups=[a,b]", "", 1, "a list such as billing,audit")
+	s.ok("topic alter-config staffed --set queen.worker.groups=[]", `"queen.worker.groups":""`)
+	s.ok(`topic alter-config staffed --set queen.worker.groups=["c","d"]`, `"queen.worker.groups":"c,d"`)
 	s.ok("queue set staffed workerGroups=[]", `"workerGroups":\[\]`)
 
 	s.http = s.kafka

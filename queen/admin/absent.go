@@ -173,10 +173,6 @@ func (absent) RetryJob(context.Context, queen.JobRef) (queen.JobChange, error) {
 	return queen.JobChange{}, errUnsupported
 }
 
-func (absent) WorkerWarnings(context.Context, int64) ([]queen.WorkerWarning, error) {
-	return nil, errUnsupported
-}
-
 func (absent) EndHolds(context.Context, string, string, string, bool) (int, string, error) {
 	return 0, "", errUnsupported
 }

@@ -31,7 +31,6 @@ func adapt(given any) *engine {
 		deadLetterEngine:   partOf[deadLetterEngine](given, none),
 		deadLetterGroups:   partOf[deadLetterGroups](given, none),
 		pagedReplayer:      partOf[pagedReplayer](given, basic),
-		workerChecker:      partOf[workerChecker](given, none),
 		holdEnder:          partOf[holdEnder](given, none),
 		jobEngine:          partOf[jobEngine](given, none),
 		groupConverter:     partOf[groupConverter](given, none),

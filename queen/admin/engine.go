@@ -35,7 +35,6 @@ type engine struct {
 	pagedReplayer
 	jobEngine
 	holdEnder
-	workerChecker
 	groupConverter
 	timerEngine
 	timerInspector
@@ -74,7 +73,6 @@ var _ interface {
 	pagedReplayer
 	jobEngine
 	holdEnder
-	workerChecker
 	groupConverter
 	timerEngine
 	timerInspector
@@ -168,9 +166,6 @@ type (
 	}
 	holdEnder interface {
 		EndHolds(ctx context.Context, group, queue, cursor string, cancel bool) (int, string, error)
-	}
-	workerChecker interface {
-		WorkerWarnings(ctx context.Context, queue int64) ([]queen.WorkerWarning, error)
 	}
 	groupConverter interface {
 		ConvertGroup(ctx context.Context, group, queue string) (bool, error)

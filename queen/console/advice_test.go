@@ -83,7 +83,7 @@ func TestPagesAskForTheWorkersOfAJobQueue(t *testing.T) {
 	v.post("/topics/new-jobs", "queue", "jobs").want(200)
 	s.push(queen.Message{Queue: "jobs", Value: []byte("{}")})
 	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "jobs", Group: "<i>", FromEnd: true}))
-	v.get("/topic", "topic", "jobs").want(200, `job queue "jobs" ("<i>") started after its oldest jobs`).lacks("<i>")
+	v.get("/topic", "topic", "jobs").want(200, `queue "jobs" ("<i>") started after its oldest jobs`).lacks("<i>")
 	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "jobs", Group: "w"}))
 	v.get("/").want(200, `Job queue "jobs" has no workerGroups`, `("<i>", "w")`).lacks("oldest jobs")
 

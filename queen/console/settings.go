@@ -7,6 +7,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/internal/workercheck"
 )
 
 func (c *Console) settingsPage(r *request) error {
@@ -69,7 +70,7 @@ func (c *Console) saveSettings(r *request) error {
 			s.Label, cmp.Or(s.get(&preview.Before), "none"), cmp.Or(s.get(&preview.Queue.Options), "none")))
 	}
 	question.Advice = adviceList(append(queueopt.PatchRequest(&patch).Warnings(&preview.Queue), r.caller.KindWarning(r.ctx, name, &patch))...)
-	question.Advice = append(question.Advice, adviceList(r.caller.WorkerWarnings(r.ctx, &preview.Queue, &patch)...)...)
+	question.Advice = append(question.Advice, adviceList(workercheck.ChangeWarnings(r.ctx, &preview.Before, &preview.Queue, r.caller.CountQueue)...)...)
 	if ok, err := r.confirmed(question); !ok {
 		return err
 	}

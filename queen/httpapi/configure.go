@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -8,8 +9,10 @@ import (
 	"strings"
 
 	"queenmq/queen"
+	"queenmq/queen/admin"
 	"queenmq/queen/api"
 	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/internal/workercheck"
 )
 
 // stillOptions maps the Queen MQ options that this broker does not implement to their "off" values.
@@ -86,7 +89,7 @@ func (s *Server) configure(x *exchange) (response, error) {
 	lookedUp := lookupWarning(&got)
 	c.patch.New = c.patch.New && lookedUp == "" // the topic may have groups
 	warnings := append(request.Warnings(&got.Queue), lookedUp, queueopt.HistoryWarning(&c.patch, &got.Queue), x.caller.KindWarning(ctx, c.queue, &c.patch))
-	warnings = append(warnings, x.caller.WorkerWarnings(ctx, &got.Queue, &c.patch)...)
+	warnings = append(warnings, s.workerWarnings(ctx, x, &got.Before, &got.Queue)...)
 	// The user may have meant one of the ignored values.
 	warnings = append(warnings, queueopt.OptionDifferences(&got.Queue, ignored, "", false)...)
 	reset := []string{}
@@ -99,6 +102,13 @@ func (s *Server) configure(x *exchange) (response, error) {
 		Namespace: orNull(o.Namespace), Task: orNull(o.Task),
 		Options: encodeOptions(o), Reset: reset, Warning: warningOf(warnings...),
 	}), nil
+}
+
+// workerWarnings returns the warnings about a queue's workers after a change of its options.
+func (s *Server) workerWarnings(ctx context.Context, x *exchange, before *queen.QueueOptions, q *queen.Queue) []string {
+	return append(workercheck.ChangeWarnings(ctx, before, q, x.caller.CountQueue), workercheck.Of(s.engine).Warnings(ctx, q.ID,
+		func(queue string) bool { return x.caller.Can(admin.DescribeQueueConfigs, queue, "") },
+		func(queue, group string) bool { return x.caller.Can(admin.DescribeLag, queue, group) })...)
 }
 
 // lookupWarning says that the new queue has replaced an unused topic. Any other new queue has no partitions.

@@ -128,19 +128,21 @@ func (s *Server) topicConfigs(x *exchange) (response, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	var q queen.Queue
-	var err error
+	q, err := x.caller.DescribeConfigs(ctx, x.names.queue)
+	before := q.Options
 	if x.req.Method == http.MethodPost {
 		q, err = x.caller.AlterConfigs(ctx, x.names.queue, t.configs)
-	} else {
-		q, err = x.caller.DescribeConfigs(ctx, x.names.queue)
 	}
 	if err != nil {
 		return response{}, err
 	}
+	warnings := queueopt.ConfigsRequest(t.configs).Warnings(&q)
+	if len(t.configs) > 0 {
+		warnings = append(warnings, s.workerWarnings(ctx, x, &before, &q)...)
+	}
 	values, overridden := s.cfg.Topics.Configs(&q)
 	return okJSON(api.TopicConfigs{
 		Queue: q.Name, Configs: values, Overridden: append([]string{}, overridden...),
-		Warning: warningOf(queueopt.ConfigsRequest(t.configs).Warnings(&q)...),
+		Warning: warningOf(warnings...),
 	}), nil
 }

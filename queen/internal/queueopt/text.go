@@ -53,10 +53,14 @@ func groupNames(groups []string) []string {
 	return names
 }
 
-// ParseGroups reads a list of groups in the form of ConfigValue. It ignores empty elements.
+// ParseGroups reads a list of groups in the form of ConfigValue, or as a JSON array. It ignores empty elements.
 func ParseGroups(text string) []string {
+	var names []string
+	if err := json.Unmarshal([]byte(text), &names); err != nil || names == nil {
+		names = strings.Split(text, ",")
+	}
 	groups := []string{}
-	for name := range strings.SplitSeq(text, ",") {
+	for _, name := range names {
 		name = strings.TrimSpace(name)
 		switch name {
 		case "":

@@ -1,0 +1,95 @@
+// Package workercheck warns about queues that may delete jobs too early, or that keep them for late workers.
+// SQL decides which queues those are; see worker_warnings.sql.
+package workercheck
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+
+	"queenmq/store"
+)
+
+const (
+	// lookupTimeout limits how long a response or a page waits for its warnings.
+	lookupTimeout = 2 * time.Second
+	// A search of all queues that takes slowSearch is reused for reuseFactor times its duration.
+	slowSearch  = 100 * time.Millisecond
+	reuseFactor = 50
+)
+
+// Service looks up the warnings.
+type Service struct {
+	db       *store.DB
+	searches singleflight.Group
+	last     atomic.Pointer[search] // the latest slow search, or nil
+}
+
+type search struct {
+	found      []store.WorkerWarning
+	validUntil time.Time
+}
+
+// Holder lets the engine have a Service without exporting it. The engine embeds it under an unexported alias.
+type Holder struct{ workers *Service }
+
+// Hold returns the Holder of a new Service.
+func Hold(db *store.DB) Holder { return Holder{&Service{db: db}} }
+
+func (h Holder) workerCheck() *Service { return h.workers }
+
+// Of returns an engine's Service, or nil for an application's own engine.
+func Of(engine any) *Service {
+	if holder, ok := engine.(interface{ workerCheck() *Service }); ok {
+		return holder.workerCheck()
+	}
+	return nil
+}
+
+// Warnings returns texts for the user about a queue, or for 0 about the first of all queues. The texts name only
+// the queues and groups that the user sees. There are none if the lookup fails.
+func (svc *Service) Warnings(ctx context.Context, queue int64, seesSettings func(queue string) bool, seesGroup func(queue, group string) bool) (texts []string) {
+	if svc == nil {
+		return nil
+	}
+	for _, w := range svc.find(ctx, queue) {
+		if seesSettings(w.Queue) {
+			w.Groups = filter(w.Groups, func(group string) bool { return seesGroup(w.Queue, group) })
+			problem, fix := Explain(&w)
+			texts = append(texts, problem+". To fix that, "+fix)
+		}
+	}
+	return texts
+}
+
+// find shares the searches of all queues, because each open overview page repeats them.
+func (svc *Service) find(ctx context.Context, queue int64) []store.WorkerWarning {
+	if queue != 0 {
+		return svc.query(ctx, queue)
+	}
+	if last := svc.last.Load(); last != nil && time.Now().Before(last.validUntil) {
+		return last.found
+	}
+	shared, _, _ := svc.searches.Do("", func() (any, error) {
+		began := time.Now()
+		found := svc.query(context.WithoutCancel(ctx), 0)
+		if took := time.Since(began); took >= slowSearch {
+			svc.last.Store(&search{found, time.Now().Add(reuseFactor * took)})
+		}
+		return found, nil
+	})
+	return shared.([]store.WorkerWarning)
+}
+
+type queueArgs struct{ Queue int64 }
+
+var workerWarnings = store.Query[queueArgs, store.WorkerWarning]("worker_warnings")
+
+func (svc *Service) query(ctx context.Context, queue int64) []store.WorkerWarning {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	rows, _ := workerWarnings(ctx, svc.db, queueArgs{queue}) // the store logs a failure
+	return rows
+}
