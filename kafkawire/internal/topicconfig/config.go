@@ -98,6 +98,13 @@ func (c *Config) validate(v string) (string, error) {
 				return invalid("must be one of " + strings.Join(c.allowed, ", "))
 			}
 		}
+		if c.Type == kmsg.ConfigTypeList && c.allowed == nil && c.get != nil && strings.HasPrefix(v, "[") { // the option reads a JSON array too
+			p := c.patch(v)
+			options := p.Apply(queen.DefaultOptions(), queen.DefaultOptions())
+			if options.Validate() == nil { // otherwise the engine refuses it
+				v = c.get(&options)
+			}
+		}
 	}
 	return v, nil
 }

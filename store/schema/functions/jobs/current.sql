@@ -79,6 +79,7 @@ CREATE TABLE group_skips (
     partition_id bigint NOT NULL,
     start_offset bigint,  -- where the group started; null if the time of its subscription tells
     passed int8multirange NOT NULL DEFAULT '{}'::int8multirange,  -- the unfinished offsets that its later seeks have passed
+    placed boolean NOT NULL DEFAULT false,  -- it was put at start_offset before its first job; see group_has_consumed
     CONSTRAINT group_skips_pkey PRIMARY KEY (group_name, partition_id)
 );
 
@@ -206,17 +207,17 @@ BEGIN
         DELETE FROM group_skips k WHERE k.partition_id = OLD.partition_id AND k.group_name = OLD.group_name;
         RETURN NULL;
     END IF;
-    -- If the message at the new offset is older than the subscription, the subscription's time no longer tells the start.
+    -- If the message at the new offset is or may become older than the subscription, the subscription's time no longer tells the start.
     INSERT INTO group_skips AS k (group_name, partition_id, start_offset)
     SELECT NEW.group_name, NEW.partition_id, NEW.next_offset FROM subscriptions b
      WHERE b.queue_id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = NEW.partition_id) AND b.group_name = NEW.group_name
-       AND CASE WHEN b.created_at > '-infinity' THEN b.created_at >= (
+       AND CASE WHEN b.created_at > '-infinity' THEN b.created_at >= COALESCE((
                SELECT COALESCE(merged_time_at(s.merged_offsets, s.merged_times, NEW.next_offset), s.created_at) FROM log_segments s
-                WHERE s.partition_id = NEW.partition_id AND s.end_offset >= NEW.next_offset ORDER BY s.end_offset LIMIT 1) END
+                WHERE s.partition_id = NEW.partition_id AND s.end_offset >= NEW.next_offset ORDER BY s.end_offset LIMIT 1), clock_timestamp()) END
         ON CONFLICT (group_name, partition_id) DO UPDATE SET start_offset = EXCLUDED.start_offset WHERE k.start_offset IS NULL;
     UPDATE group_skips k SET start_offset = CASE WHEN k.start_offset > NEW.next_offset THEN NEW.next_offset ELSE k.start_offset END,
-                             passed = k.passed * int8multirange(int8range(NULL, NEW.next_offset))
-     WHERE k.partition_id = NEW.partition_id AND k.group_name = NEW.group_name AND GREATEST(k.start_offset, upper(k.passed)) > NEW.next_offset;
+                             passed = k.passed * int8multirange(int8range(NULL, NEW.next_offset)), placed = false
+     WHERE k.partition_id = NEW.partition_id AND k.group_name = NEW.group_name AND (k.placed OR GREATEST(k.start_offset, upper(k.passed)) > NEW.next_offset);
     RETURN NULL;
 END
 $function$;
