@@ -131,6 +131,9 @@ type conn struct {
 	open atomic.Int64
 	// halts is for the batches without a producer id; see produce_order.go.
 	halts halts
+	// producing counts each Produce request until its response is written or abandoned.
+	producing connMemory
+	noAcks    noAcksState
 
 	out []byte // owned by the write loop
 
@@ -166,6 +169,14 @@ func newConn(s *Server, nc net.Conn, host string, listener *Listener) *conn {
 func (c *conn) stop(why error) {
 	c.cancel(why)
 	_ = c.socket.SetReadDeadline(time.Unix(1, 0))
+}
+
+// closeWrite tells the client that the connection ends, but leaves its requests readable.
+func (c *conn) closeWrite() error {
+	if half, ok := c.nc.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return errors.ErrUnsupported
 }
 
 // serve runs both loops and returns when they have ended.

@@ -30,7 +30,7 @@ func (c *conn) readLoop() error {
 		share = pipelineShare
 	}
 	for deepPipeline := false; ; {
-		for c.readAhead.Load() > readAheadBytesMax || len(c.queue) >= share && !deepPipeline {
+		for c.readAhead.Load() > readAheadBytesMax || len(c.queue) >= share && !deepPipeline || c.producing.exceedsFree(c.srv.requestMemory) {
 			select {
 			case <-c.dequeued:
 			case <-c.done:
@@ -45,6 +45,10 @@ func (c *conn) readLoop() error {
 		}
 		c.open.Add(1)
 		r := &queuedRequest{req: req}
+		if produce, ok := req.body.(*kmsg.ProduceRequest); ok {
+			c.noAcks.observe(produce.Acks)
+			c.producing.add(&req.memory, 1)
+		}
 		roomy := func() bool { return req.size <= readBufferBytes && c.srv.requestMemory.plentiful() }
 		switch {
 		case req.api.start != nil && c.serial.Load() == 0:
@@ -82,11 +86,11 @@ func isTopicLookup(body kmsg.Request) bool {
 // allocates.
 func (c *conn) readRequest() (*request, error) {
 	cfg := &c.srv.cfg
-	ready := time.Now()
+	ready, buffered := time.Now(), c.in.Buffered() > 0
 	if err := c.awaitFrame(); err != nil {
 		return nil, err
 	}
-	if waited := time.Since(ready); waited >= idleMin {
+	if waited := time.Since(ready); waited >= idleMin && !buffered {
 		c.idleUntil = ready.Add(waited)
 	}
 	c.awaitThrottle()
@@ -214,7 +218,7 @@ func (c *conn) readRest(p frame.Prefix, a *api, held *reservation) (*request, er
 // errRequestMemory closes a connection whose request waited too long for memory.
 var errRequestMemory = errors.New("timed out waiting for request memory: InFlightBytesMax reached")
 
-// reserveRequest waits up to InFlightWait for n bytes from a pool of the request memory, and longer in an outage.
+// reserveRequest waits up to InFlightWait for n bytes from a pool of the request memory, and longer in an outage or with acks=0.
 // Clients that are logging in have their own limits and cannot use up the pools.
 func (c *conn) reserveRequest(held *reservation, pool int, n int64) error {
 	if c.loggingIn() || c.srv.requestMemory.tryAcquire(held, pool, n) {
@@ -228,7 +232,7 @@ func (c *conn) reserveRequest(held *reservation, pool int, n int64) error {
 			return err
 		}
 		// Closing the connection would lose the unread batches of a producer with acks=0.
-		if !c.srv.engine.Coordinator("").Outage || time.Since(began) >= c.srv.cfg.noAcksTimeout() {
+		if !c.srv.engine.Coordinator("").Outage && !c.noAcks.used.Load() || time.Since(began) >= c.srv.cfg.noAcksTimeout() {
 			c.srv.clientWarnings.log(c.log, "closed a connection", "reason", err)
 			return err
 		}

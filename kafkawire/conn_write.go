@@ -16,15 +16,20 @@ func (c *conn) writeLoop() error {
 	for r := c.dequeue(); r != nil; r = c.dequeue() {
 		c.startProduces(r)
 		c.readAhead.Add(-r.readAhead)
-		select {
-		case c.dequeued <- struct{}{}:
-		default:
-		}
+		c.wakeReader()
 		if err := c.respond(r); err != nil {
 			return err
 		}
 	}
 	return context.Cause(c.ctx)
+}
+
+// wakeReader makes a paused read loop check its limits again.
+func (c *conn) wakeReader() {
+	select {
+	case c.dequeued <- struct{}{}:
+	default:
+	}
 }
 
 // dequeue waits for the next request. It returns nil after the last one.
@@ -67,6 +72,9 @@ func (c *conn) respond(r *queuedRequest) error {
 	}
 	if acquired, ok := s.(*shareFetchResponse); ok && err != nil {
 		acquired.undo()
+	}
+	if w != nil && c.noAcks.closing.Load() { // the write has failed, but the batches behind it must still be read
+		return nil
 	}
 	return err
 }
@@ -138,8 +146,13 @@ func (c *conn) release(r *queuedRequest) {
 		r.req.cancelWait()
 	}
 	c.srv.responseMemory.resize(&r.req.responseBytes, 0)
+	if r.req.api.start != nil {
+		c.producing.add(&r.req.memory, -1)
+		c.noAcks.finished.Add(1)
+	}
 	c.srv.releaseRequest(r.req)
 	c.open.Add(-1)
+	c.wakeReader()
 	if r.req.finished != nil {
 		close(r.req.finished)
 	}

@@ -117,9 +117,6 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 	return p.wait
 }
 
-// noAcksTimeout is long, because no client waits for a batch with acks=0 or retries it. Giving up only loses it.
-func (c *Config) noAcksTimeout() time.Duration { return 10 * c.ProduceTimeout }
-
 // startsAtZero reports whether a producer must begin each partition at sequence 0. Java sends later batches to a new
 // leader while the first ones are still in flight to the old one. If they were accepted, the first could never be stored.
 //
@@ -182,7 +179,8 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 		}
 	}
 	if p.acks == 0 {
-		if errors.Is(firstErr, queen.ErrUnavailable) || errors.Is(firstErr, queen.ErrTimedOut) || errors.Is(firstErr, queen.ErrOutcomeUnknown) {
+		if errors.Is(firstErr, queen.ErrUnavailable) || errors.Is(firstErr, queen.ErrTimedOut) || errors.Is(firstErr, queen.ErrOutcomeUnknown) ||
+			firstErr != nil && p.c.srv.ctx.Err() != nil {
 			p.c.srv.clientWarnings.log(p.c.log, "records with acks=0 may be lost, because PostgreSQL did not confirm them", "error", firstErr)
 		}
 		return nil, firstErr

@@ -22,9 +22,11 @@ import (
 // is closed instead. That is the last resort, because kcat exits when its only connection ends.
 
 const (
-	// haltGuard is how long after a refusal a request counts as sent before it. Clients wait at least 80 ms.
+	// haltGuard is how long after a refusal a request counts as sent before it. By default, clients wait at least 80 ms.
 	haltGuard = 50 * time.Millisecond
-	// haltMax is how long after the first refusal a halt may last.
+	// shortGuard replaces it after shortGuardAfter, for the clients that retry sooner. It covers only a local network.
+	shortGuard, shortGuardAfter = 2 * time.Millisecond, 500 * time.Millisecond
+	// haltMax is for how long a halt may keep refusing batches.
 	haltMax = 3 * time.Second
 	// idleMin is the wait for a frame which shows that the frame was not part of a backlog.
 	idleMin = time.Millisecond
@@ -44,10 +46,22 @@ type halt struct {
 	firstRefused, lastRefused time.Time // when responses were written with the flag set
 }
 
-// halts has a connection's halts. Partitions share a fixed number of them, which at worst costs a batch a retry.
+// endsWith reports whether a request was sent after its client had seen all refusals.
+func (h *halt) endsWith(r *request) bool {
+	guard := haltGuard
+	if r.sentAfter.Sub(h.firstRefused) >= shortGuardAfter {
+		guard = shortGuard
+	}
+	return h.unanswered == 0 && r.sentAfter.Sub(h.lastRefused) >= guard
+}
+
+// haltSlots limits a connection's halts. Partitions that share a slot are halted together.
+const haltSlots = 4096
+
+// halts has a connection's halts.
 type halts struct {
 	mu    sync.Mutex
-	slots *[256]*halt // guarded by mu; most connections never need them
+	slots map[uint64]*halt // guarded by mu; most connections never need them
 }
 
 var haltSeed = maphash.MakeSeed()
@@ -57,21 +71,22 @@ func (c *conn) haltOf(r *request, at queen.PartitionRef) *halt {
 	c.halts.mu.Lock()
 	defer c.halts.mu.Unlock()
 	if c.halts.slots == nil {
-		c.halts.slots = new([256]*halt)
+		c.halts.slots = map[uint64]*halt{}
 	}
-	slot := &c.halts.slots[uint8(maphash.Comparable(haltSeed, at.Queue)+uint64(at.Number))]
-	switch h := *slot; {
+	slot := (maphash.Comparable(haltSeed, at.Queue) + uint64(at.Number)) % haltSlots
+	h := c.halts.slots[slot]
+	switch {
 	case h == nil:
-		*slot = &halt{}
+		h = &halt{}
 	case !h.flag.Load() || h.firstRefused.IsZero() || c.ctx.Err() != nil:
-	case h.unanswered == 0 && r.sentAfter.Sub(h.lastRefused) >= haltGuard:
-		*slot = &halt{} // batches that have timed out keep the old one
-	case time.Since(h.firstRefused) >= haltMax:
+	case h.endsWith(r):
+		h = &halt{} // batches that have timed out keep the old one
+	case h.lastRefused.Sub(h.firstRefused) >= haltMax:
 		c.stop(errHalted)
 	}
-	(*slot).unanswered++
-	r.halts = append(r.halts, *slot)
-	return *slot
+	h.unanswered++
+	c.halts.slots[slot], r.halts = h, append(r.halts, h)
+	return h
 }
 
 // answered records that the response to r has been written.
@@ -104,13 +119,8 @@ func (c *conn) haltAfterDisconnect() {
 	time.AfterFunc(disconnectGrace, func() {
 		c.halts.mu.Lock()
 		defer c.halts.mu.Unlock()
-		if c.halts.slots == nil {
-			return
-		}
 		for _, h := range c.halts.slots {
-			if h != nil {
-				h.flag.Store(true)
-			}
+			h.flag.Store(true)
 		}
 	})
 }
@@ -118,7 +128,7 @@ func (c *conn) haltAfterDisconnect() {
 // linger discards the unread requests of a halted connection. Closing a socket with unread data resets it, and the
 // client could lose the responses for batches that were stored.
 func (c *conn) linger() {
-	if half, ok := c.nc.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+	if err := c.closeWrite(); err == nil {
 		_ = c.socket.SetReadDeadline(time.Now().Add(lingerMax))
 		_, _ = io.Copy(io.Discard, c.socket)
 	}

@@ -108,8 +108,8 @@ func TestAClientWithOneRequestInFlightRetriesOnItsConnection(t *testing.T) {
 func TestAClientThatNeverPausesAfterAFailureIsDisconnected(t *testing.T) {
 	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
 		c.wantProduced(c.send(plainProduce(-1)), errcode.RequestTimedOut)
-		const interval = haltGuard / 2
-		for i := range int(haltMax / interval) {
+		const interval = time.Millisecond
+		for i := range int(haltMax/interval) + 1 {
 			<-time.After(interval)
 			next := c.send(plainProduce(-1))
 			if !e.started()[1+i].Halt.Load() {
@@ -119,6 +119,43 @@ func TestAClientThatNeverPausesAfterAFailureIsDisconnected(t *testing.T) {
 			c.wantProduced(next, errcode.NotLeaderOrFollower)
 		}
 		c.closed()
+	})
+}
+
+func TestAShortRetryBackoffEndsAHaltLater(t *testing.T) {
+	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
+		c.wantProduced(c.send(plainProduce(-1)), errcode.RequestTimedOut)
+		for i := 1; i <= 50; i++ {
+			<-time.After(10 * time.Millisecond)
+			next := c.send(plainProduce(-1))
+			if halted := e.started()[i].Halt.Load(); halted != (i < 50) {
+				t.Fatalf("retry %d is halted: %t", i, halted)
+			}
+			e.complete[i](queen.Appended{}, queen.ErrUnavailable)
+			c.wantProduced(next, errcode.NotLeaderOrFollower)
+		}
+	})
+}
+
+func TestARefusalBehindASlowCommitClosesNoConnection(t *testing.T) {
+	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
+		slow := plainProduce(-1)
+		slow.Topics[0].Partitions[0].Partition, slow.TimeoutMillis = 1, 600_000
+		for _, req := range []kmsg.Request{plainProduce(-1), slow, plainProduce(-1)} {
+			c.send(req)
+		}
+		c.wantProduced(1, errcode.RequestTimedOut)
+		<-time.After(haltMax)
+		c.send(plainProduce(-1))
+		e.store(1)
+		for i, want := range []int16{errcode.None, errcode.RequestTimedOut, errcode.RequestTimedOut} {
+			c.wantProduced(int32(2+i), want)
+		}
+		<-time.After(haltGuard)
+		c.send(plainProduce(-1))
+		if items := e.started(); !items[3].Halt.Load() || items[4].Halt.Load() {
+			t.Errorf("only the retry before the last refusal must be halted: %+v", items)
+		}
 	})
 }
 

@@ -2,6 +2,7 @@ package kafkawire
 
 import (
 	"context"
+	"sync/atomic"
 
 	"queenmq/kafkawire/internal/budget"
 )
@@ -45,6 +46,29 @@ func (s *reservation) bytes() int64 {
 		n += held
 	}
 	return n
+}
+
+// connMemory is the sum of the reservations of a connection's Produce requests.
+type connMemory [poolCount]atomic.Int64
+
+// add adds a reservation for a sign of 1, and subtracts it for -1.
+func (m *connMemory) add(s *reservation, sign int64) {
+	for i, held := range s {
+		if held != 0 {
+			m[i].Add(sign * held)
+		}
+	}
+}
+
+// exceedsFree reports whether the connection holds more of a pool than is left of it. It then reads no further, so
+// that the producers of a blocked partition leave memory for other clients.
+func (m *connMemory) exceedsFree(r *requestMemory) bool {
+	for i, pool := range r.pools {
+		if held := m[i].Load(); held > 0 && held > pool.Size()-pool.Held() {
+			return true
+		}
+	}
+	return false
 }
 
 func newRequestMemory(size int64) *requestMemory {

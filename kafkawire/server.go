@@ -212,7 +212,7 @@ func (s *Server) admit(nc net.Conn, listener *Listener) {
 
 // Shutdown stops accepting connections and reading requests, responds to the requests in
 // flight, and waits for all goroutines. If ctx ends first, it closes the connections and
-// returns the cause.
+// returns the cause. The batches that a producer with acks=0 has already sent are still read.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.stopping = true
@@ -220,7 +220,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		_ = l.Close()
 	}
 	for c := range s.conns {
-		c.stop(queen.ErrClosing)
+		c.shutDown()
 	}
 	s.mu.Unlock()
 

@@ -114,7 +114,7 @@ func (e *Engine) Close(ctx context.Context) error {
 }
 
 // Interrupt ends all waiting reads at once, so that listeners can shut down. Writes are retried for only
-// Config.WriteTimeout more, or 10 s by default.
+// Config.WriteTimeout more, or 10 s by default. A batch with neither a producer id nor AppendItem.Halt keeps its deadline.
 func (e *Engine) Interrupt() {
 	e.stopOnce.Do(func() { close(e.stopping) })
 	e.retrier.Stop()

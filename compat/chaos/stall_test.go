@@ -115,12 +115,7 @@ func TestAStallOfPostgreSQLCostsOnlyTime(t *testing.T) {
 
 	finish()
 	for topic, n := range sent {
-		for i, r := range harness.ReadAll(ctx, t, p, topic, *n) {
-			if got := string(bytes.TrimSpace(r.Value)); got != strconv.Itoa(i) {
-				t.Errorf("%s has record %s at offset %d", topic, got, i)
-				break
-			}
-		}
+		wantNumbers(ctx, t, p, topic, *n)
 	}
 }
 

@@ -15,6 +15,10 @@ func init() {
 	add("a push is stored after its timeout", writes, "TestRetriesWithoutAHeartbeatAddNoCopies", "queen/internal/writer/stale.go", "case !e.wanted(now):", "case false:")
 	add("a batch is stored behind a failed one", writes, "TestBatchesWaitForAHeartbeatInOrderUnlessAnEarlierOneHasFailed", "queen/internal/writer/stale.go", "o.halt != nil && isRetriable(err)", "false")
 	add("a timeout halts no batch", "./kafkawire", "TestATimeoutHaltsThePartitionUntilTheClientPauses", "kafkawire/produce.go", "errors.Is(err, queen.ErrTimedOut)", "false")
+	add("a locked partition keeps a flusher", writes, "TestLockedPartitionsTakeTurnsWithTheirFlushes", "queen/internal/writer/send.go", "&& dbcall.IsLockTimeout(err)", "&& false")
+	const stops = "TestAStoppingBrokerStoresTheBatchesWithoutAcks"
+	add("a shutdown gives up on acks=0", "./compat/chaos", stops, "queen/internal/writer/stale.go", "if once {", "if false {")
+	add("a shutdown leaves acks=0 unread", "./compat/chaos", stops, "kafkawire/server.go", "c.shutDown()", "c.stop(errIdle)")
 	add("a forwarded write outlives its lease", writes, "TestSQLRefusesAForwardedWriteAfterItsLease", "queen/internal/healthwatch/fence.go", "; !by.IsZero()", "; false")
 	add("a slow heartbeat expires on arrival", writes, "TestWritesAreSentHoweverSlowTheHeartbeatsCommit", "queen/internal/cluster/round.go", "slow && !b.isResigned()", "slow && false")
 	add("a dropped broker is forgotten", "./queen/internal/health", "TestNoClientStaysAtABrokerThatCannotCommitWhileAnotherCan", machine, "p.Dropped && p.State == Unknown", "p.Dropped")

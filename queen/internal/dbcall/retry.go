@@ -48,6 +48,11 @@ func (r *Retrier) Deadline(request context.Context) time.Time {
 // Stop limits all further retries to WriteTimeout, so that a shutdown does not wait for the clients' timeouts.
 func (r *Retrier) Stop() { r.stopped.CompareAndSwap(nil, new(time.Now())) }
 
+// Unstopped returns a copy on which Stop has no effect.
+func (r *Retrier) Unstopped() *Retrier {
+	return &Retrier{DB: r.DB, Log: r.Log, Health: r.Health, WriteTimeout: r.WriteTimeout, CallTimeout: r.CallTimeout, FollowsRequests: r.FollowsRequests, Backoff: r.Backoff}
+}
+
 func (r *Retrier) stoppedLongAgo() bool {
 	stopped := r.stopped.Load()
 	return stopped != nil && time.Since(*stopped) > r.WriteTimeout
@@ -151,10 +156,22 @@ func (r *Retrier) timedOutBehindCommits(err error) bool {
 	if r.Health == nil || !errors.Is(err, store.ErrUnavailable) || !r.Health.Now().Slow {
 		return false
 	}
-	const lockTimeout, statementTimeout = "55P03", "57014"
-	var server interface{ SQLState() string }
-	if errors.As(err, &server) {
-		return server.SQLState() == lockTimeout || server.SQLState() == statementTimeout
+	if state := sqlState(err); state != "" {
+		return state == lockTimeout || state == statementTimeout
 	}
 	return errors.Is(err, context.DeadlineExceeded)
+}
+
+const lockTimeout, statementTimeout = "55P03", "57014"
+
+// IsLockTimeout reports whether a call has waited in vain for a lock.
+func IsLockTimeout(err error) bool { return sqlState(err) == lockTimeout }
+
+// sqlState returns the code of an error from PostgreSQL, or "".
+func sqlState(err error) string {
+	var server interface{ SQLState() string }
+	if errors.As(err, &server) {
+		return server.SQLState()
+	}
+	return ""
 }

@@ -110,9 +110,11 @@ func (w *Writer) enqueueGroup(ctx context.Context, g *entryGroup) {
 }
 
 func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.Resolver, group *entryGroup, it queentype.AppendItem) *Pending {
+	header, parseErr := record.ParseHeader(it.Batch)
+	from.sentOnce = it.Halt == nil && header.ProducerID < 0
 	refuse := func(err error) *Pending {
-		if info, parseErr := record.ParseHeader(it.Batch); parseErr == nil {
-			w.failedBatches.failed(producerKey{ref: it.Partition.Queue, number: it.Partition.Number}, &info, err, time.Now())
+		if parseErr == nil {
+			w.failedBatches.failed(producerKey{ref: it.Partition.Queue, number: it.Partition.Number}, &header, err, time.Now())
 		}
 		from.failed(err)
 		return CompletedPending(queentype.Appended{BaseOffset: -1, LogStart: -1}, err)
@@ -121,7 +123,7 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 		return refuse(errHalted)
 	}
 	var p *catalog.Partition
-	err := w.cfg.Retrier.WhileUnavailable(ctx, from.deadline, func() (err error) {
+	err := w.retrier(from.sentOnce).WhileUnavailable(ctx, from.deadline, func() (err error) {
 		p, err = resolver.Partition(ctx, it.Partition)
 		if err == nil {
 			err = cmp.Or(p.Queue.RequireNumbered(), w.catalog.RequireWritable(ctx, p.Queue))

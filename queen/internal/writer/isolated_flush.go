@@ -25,27 +25,37 @@ func (w *Writer) startIsolated(ctx context.Context, flushes []*flush) (others []
 	return others
 }
 
-// flushIsolated writes one flush as soon as a slot is free.
+// flushIsolated writes one flush. Each attempt waits for a slot again, so that blocked partitions cannot keep all slots.
 func (w *Writer) flushIsolated(ctx context.Context, f *flush) {
-	late := time.NewTimer(time.Until(f.seg.deadline))
-	defer late.Stop()
-	select {
-	case w.isolated <- struct{}{}:
-		defer func() { <-w.isolated }()
-	case <-late.C:
-		w.failWithoutSlot(f)
-		return
-	case <-ctx.Done():
-		w.failWithoutSlot(f)
-		return
-	}
 	retries := 0
 	for left := []*flush{f}; len(left) > 0; {
+		acquired := w.acquireSlot(ctx, f.seg.deadline)
+		if !acquired {
+			w.failWithoutSlot(f)
+			return
+		}
 		if f.state == needsUpload {
 			w.uploadAgain(ctx, f)
 		}
 		left = w.attempt(ctx, left, &retries)
+		<-w.isolated
 	}
+}
+
+// acquireSlot takes a free slot, or waits for one until deadline.
+func (w *Writer) acquireSlot(ctx context.Context, deadline time.Time) bool {
+	select {
+	case w.isolated <- struct{}{}:
+		return true
+	default:
+	}
+	select {
+	case w.isolated <- struct{}{}:
+		return true
+	case <-time.After(time.Until(deadline)):
+	case <-ctx.Done():
+	}
+	return false
 }
 
 // failWithoutSlot fails a flush that got no slot in time.

@@ -31,7 +31,7 @@ func (w *Writer) prepare(ctx context.Context, f *flush) {
 		}
 	}
 	if f.state == needsReload {
-		err := w.cfg.Retrier.WhileUnavailable(ctx, f.seg.deadline, func() error { return w.catalog.Reload(ctx, f.p.Queue) })
+		err := w.retrierOf(f).WhileUnavailable(ctx, f.seg.deadline, func() error { return w.catalog.Reload(ctx, f.p.Queue) })
 		if err != nil && !errors.Is(err, model.ErrUnknownQueueID) && !errors.Is(err, model.ErrUnknownQueue) {
 			w.fail(f, err)
 			return
@@ -104,7 +104,7 @@ func suspectNone(dedup.Hash) bool { return false }
 // generated, because a retry searches from there for its earlier attempt.
 func (w *Writer) loadWatermarks(ctx context.Context, f *flush) (catalog.Watermarks, error) {
 	var ms []store.Mark
-	err := w.cfg.Retrier.WhileUnavailable(ctx, f.seg.deadline, func() (err error) {
+	err := w.retrierOf(f).WhileUnavailable(ctx, f.seg.deadline, func() (err error) {
 		call, cancel := context.WithTimeout(ctx, w.cfg.Retrier.CallTimeout)
 		defer cancel()
 		ms, err = w.db.Marks(call, []int64{f.p.ID})

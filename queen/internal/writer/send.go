@@ -130,7 +130,10 @@ func (w *Writer) afterError(ctx context.Context, bundle []*flush, err error) (ag
 	}
 	for _, f := range bundle {
 		f.unknown = f.unknown || unknown
-		if retry && ctx.Err() == nil && !w.cfg.Retrier.GivesUp(err, f.unknown, f.seg.entries[0].accepted, f.seg.deadline) {
+		if retry && ctx.Err() == nil && !w.retrierOf(f).GivesUp(err, f.unknown, f.seg.entries[0].accepted, f.seg.deadline) {
+			if len(bundle) == 1 && dbcall.IsLockTimeout(err) {
+				f.lane = laneIsolated // it must not keep a flusher for as long as the lock is held
+			}
 			again = append(again, f)
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/model"
 )
@@ -35,6 +36,7 @@ type origin struct {
 	accepted time.Time
 	deadline time.Time    // until which failed calls are retried
 	halt     *atomic.Bool // see AppendItem.Halt
+	sentOnce bool         // a batch with neither a halt nor a producer id, as with acks=0: its client never retries
 }
 
 func (w *Writer) originOf(request context.Context) origin {
@@ -46,6 +48,18 @@ func (o *origin) failed(err error) {
 	if o.halt != nil && isRetriable(err) {
 		o.halt.Store(true)
 	}
+}
+
+// retrier returns the Retrier of a write. A shutdown does not cut short the retries of a write that is sent once.
+func (w *Writer) retrier(once bool) *dbcall.Retrier {
+	if once {
+		return w.cfg.Retrier.Unstopped()
+	}
+	return w.cfg.Retrier
+}
+
+func (w *Writer) retrierOf(f *flush) *dbcall.Retrier {
+	return w.retrier(slices.ContainsFunc(f.seg.entries, func(e *entry) bool { return !e.stale && e.sentOnce }))
 }
 
 // dropStale fails the writes that their clients have probably sent again, and returns the flushes that are left.

@@ -4,12 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/compat/testkit/poll"
@@ -228,4 +230,35 @@ func TestAFullDiskIsReportedBeforeTheRequestEnds(t *testing.T) {
 	ctx, cancel := enginetest.ContextWithTimeout()
 	defer cancel()
 	wantErr(t, e.Push(ctx, []queen.Message{enginetest.Msg("q", "", "second", "1")})[0].Err, queen.ErrStorageFull)
+}
+
+// Each locked partition keeps a flush waiting, and there are fewer flushers and isolated slots.
+//
+//tier:gate
+func TestLockedPartitionsTakeTurnsWithTheirFlushes(t *testing.T) {
+	t.Parallel()
+	cfg := storetest.IsolatedConfig(t)
+	cfg.LockTimeout = 300 * time.Millisecond
+	e := enginetest.Open(t, storetest.OpenConfig(t, cfg), func(c *queen.Config) { c.WriteTimeout = time.Hour })
+	const partitions = 9
+	enginetest.CreateTopic(t, e, "t", partitions)
+	awaited := func(tx pgx.Tx) (found bool) {
+		wantErr(t, tx.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND transactionid = pg_current_xact_id()::xid)`).Scan(&found), nil)
+		return found
+	}
+	var locks []pgx.Tx
+	for number := range int32(partitions) {
+		tx, err := storetest.Pool(t, e.DB).Begin(t.Context())
+		wantErr(t, err, nil)
+		t.Cleanup(func() { _ = tx.Rollback(context.Background()) })
+		wantErr(t, enginetest.ErrorOf(tx.Exec(t.Context(), `SELECT FROM log_partitions WHERE number = $1 FOR UPDATE`, number)), nil)
+		e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", number), Batch: enginetest.KafkaBatch(t, 1)}})
+		poll.Until(t, "the flush waits for the lock", func() bool { return awaited(tx) })
+		locks = append(locks, tx)
+	}
+	poll.Until(t, "the last flush pauses", func() bool { return !awaited(locks[partitions-1]) })
+	poll.Until(t, "each flush has had another turn", func() bool {
+		locks = slices.DeleteFunc(locks, awaited)
+		return len(locks) == 0
+	})
 }
