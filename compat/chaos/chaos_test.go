@@ -85,6 +85,7 @@ var workloads = []struct {
 	{"replay", startReplay},
 	{"live-seek", startLiveSeek},
 	{"new-groups", startNewGroups},
+	{"late-workers", startLateWorkers},
 	{"orders", startOrders},
 	{"returning", startReturning},
 	{"turns", startTurns},
