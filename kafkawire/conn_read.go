@@ -30,7 +30,7 @@ func (c *conn) readLoop() error {
 		share = pipelineShare
 	}
 	for deepPipeline := false; ; {
-		for c.readAhead.Load() > readAheadBytesMax || len(c.queue) >= share && !deepPipeline || c.producing.exceedsFree(c.srv.requestMemory) {
+		for c.readAhead.Load() > readAheadBytesMax || len(c.queue) >= share && !deepPipeline || c.producing.isScarce(c.srv.requestMemory) {
 			select {
 			case <-c.dequeued:
 			case <-c.done:
@@ -46,7 +46,7 @@ func (c *conn) readLoop() error {
 		c.open.Add(1)
 		r := &queuedRequest{req: req}
 		if produce, ok := req.body.(*kmsg.ProduceRequest); ok {
-			c.noAcks.observe(produce.Acks)
+			c.noAcks.observe(produce.Acks, req.size)
 			c.producing.add(&req.memory, 1)
 		}
 		roomy := func() bool { return req.size <= readBufferBytes && c.srv.requestMemory.plentiful() }
@@ -144,7 +144,9 @@ func (c *conn) awaitFrame() error {
 		if err := c.readDeadline(c.srv.cfg.IdleTimeout); err != nil {
 			return err
 		}
+		c.noAcks.awaitsFrame.Store(true)
 		_, err := c.in.Peek(1)
+		c.noAcks.awaitsFrame.Store(false)
 		switch {
 		case err == nil:
 			return nil

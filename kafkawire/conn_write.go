@@ -148,7 +148,6 @@ func (c *conn) release(r *queuedRequest) {
 	c.srv.responseMemory.resize(&r.req.responseBytes, 0)
 	if r.req.api.start != nil {
 		c.producing.add(&r.req.memory, -1)
-		c.noAcks.finished.Add(1)
 	}
 	c.srv.releaseRequest(r.req)
 	c.open.Add(-1)

@@ -10,8 +10,12 @@ import (
 // A producer with acks=0 never sends a batch again. So whatever it has written to its connection is lost, unless
 // this broker reads and stores it.
 
-// progressInterval is how long a closing connection may finish no Produce request before it counts as stalled.
-const progressInterval = 250 * time.Millisecond
+const (
+	// readerSample is how often a closing connection checks whether it has read all that has arrived.
+	readerSample = 10 * time.Millisecond
+	// backlogBytesMax is more than the socket buffers of a client and a broker hold together.
+	backlogBytesMax = 32 << 20
+)
 
 // noAcksTimeout is long, because no client waits for a batch with acks=0. Giving up only loses it.
 func (c *Config) noAcksTimeout() time.Duration { return 10 * c.ProduceTimeout }
@@ -19,13 +23,15 @@ func (c *Config) noAcksTimeout() time.Duration { return 10 * c.ProduceTimeout }
 // noAcksState describes a connection's Produce requests.
 type noAcksState struct {
 	used, mixed atomic.Bool  // it has had one with acks=0, and one with other acks
-	finished    atomic.Int64 // how many have ended
+	bytes       atomic.Int64 // of those with acks=0
+	awaitsFrame atomic.Bool  // the read loop waits for the client
 	closing     atomic.Bool  // set by readToEnd
 }
 
-func (s *noAcksState) observe(acks int16) {
+func (s *noAcksState) observe(acks int16, size int) {
 	if acks == 0 {
 		s.used.Store(true)
+		s.bytes.Add(int64(size))
 	} else {
 		s.mixed.Store(true)
 	}
@@ -40,21 +46,22 @@ func (c *conn) shutDown() {
 	}
 }
 
-// readToEnd makes the client leave, and lets the connection go on until it has. Some clients notice only a failed
-// write, so it stops the connection once lingerMax has passed without a stall.
+// readToEnd makes the client leave, and lets the connection go on until it has. Some clients notice only a failed write.
+// They are disconnected once the read loop has spent lingerMax waiting for them, or has certainly passed their backlog.
 func (c *conn) readToEnd() {
-	defer c.stop(queen.ErrClosing)
 	c.noAcks.closing.Store(true)
 	_ = c.closeWrite() // the client may have left already
-	for left := lingerMax; left > 0; left -= progressInterval {
-		waits, before := c.open.Load() > 0, c.noAcks.finished.Load()
+	limit := c.noAcks.bytes.Load() + backlogBytesMax
+	for left := lingerMax; left > 0 && c.noAcks.bytes.Load() < limit; {
 		select {
 		case <-c.done:
 			return
-		case <-time.After(progressInterval):
+		case <-time.After(readerSample):
 		}
-		if waits && c.noAcks.finished.Load() == before {
-			left = lingerMax
+		if c.noAcks.awaitsFrame.Load() {
+			left -= readerSample
 		}
 	}
+	c.stop(errDisconnected)
+	_ = c.socket.Close()
 }

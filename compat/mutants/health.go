@@ -16,9 +16,10 @@ func init() {
 	add("a batch is stored behind a failed one", writes, "TestBatchesWaitForAHeartbeatInOrderUnlessAnEarlierOneHasFailed", "queen/internal/writer/stale.go", "o.halt != nil && isRetriable(err)", "false")
 	add("a timeout halts no batch", "./kafkawire", "TestATimeoutHaltsThePartitionUntilTheClientPauses", "kafkawire/produce.go", "errors.Is(err, queen.ErrTimedOut)", "false")
 	add("a locked partition keeps a flusher", writes, "TestLockedPartitionsTakeTurnsWithTheirFlushes", "queen/internal/writer/send.go", "&& dbcall.IsLockTimeout(err)", "&& false")
-	const stops = "TestAStoppingBrokerStoresTheBatchesWithoutAcks"
-	add("a shutdown gives up on acks=0", "./compat/chaos", stops, "queen/internal/writer/stale.go", "if once {", "if false {")
-	add("a shutdown leaves acks=0 unread", "./compat/chaos", stops, "kafkawire/server.go", "c.shutDown()", "c.stop(errIdle)")
+	add("a shutdown gives up on acks=0", "./compat/chaos", "TestAStoppingBrokerStoresTheBatchesWithoutAcks", "queen/internal/writer/stale.go", "if once {", "if false {")
+	add("a shutdown leaves acks=0 unread", "./kafkawire", "TestAStoppingServerReadsABacklog", "kafkawire/produce_no_acks.go", "if c.noAcks.awaitsFrame.Load()", "if true")
+	add("acks=0 holds up a shutdown", "./kafkawire", "TestAStoppingServerDisconnectsAProducer", "kafkawire/produce_no_acks.go", "left -= readerSample", "left -= readerSample / 4")
+	add("blocked producers take all memory", "./kafkawire", "TestTenBlockedProducers", "kafkawire/request_memory.go", "pool.Size()/2", "pool.Size()-m[i].Load()")
 	add("a forwarded write outlives its lease", writes, "TestSQLRefusesAForwardedWriteAfterItsLease", "queen/internal/healthwatch/fence.go", "; !by.IsZero()", "; false")
 	add("a slow heartbeat expires on arrival", writes, "TestWritesAreSentHoweverSlowTheHeartbeatsCommit", "queen/internal/cluster/round.go", "slow && !b.isResigned()", "slow && false")
 	add("a dropped broker is forgotten", "./queen/internal/health", "TestNoClientStaysAtABrokerThatCannotCommitWhileAnotherCan", machine, "p.Dropped && p.State == Unknown", "p.Dropped")

@@ -15,7 +15,7 @@ func init() {
 	add("one named worker is enough", consume, starts, "late_workers.sql", "OR q.named", "")
 	add("each guessed worker must run a job", consume, starts, "late_workers.sql", "cardinality(w.late) = w.workers", "true")
 	add("a first seek drops the backlog", consume, starts, "group_has_consumed.sql", "RETURN EXISTS", "RETURN true OR EXISTS")
-	add("a second seek drops the backlog", model, workers, "group_has_consumed.sql", "AND k.placed", "AND false")
+	add("a second seek drops the backlog", consume, starts, "group_has_consumed.sql", "AND k.placed", "AND false")
 	add("a rewound group is new", consume, "TestASeekOfRunningWorkers", "group_has_consumed.sql", "AND k.placed", "")
 	add("deleteCompleted alone drops the backlog", consume, starts, "late_workers.sql", "x.delete_completed AND NOT", "false AND NOT")
 	add("a conversion forgets the start", consume, starts, "group_convert.sql", "skips_add(v_skips, v_parts)", "skips_add(v_skips, '{}')")

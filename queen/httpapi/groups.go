@@ -298,7 +298,7 @@ func (s *Server) setSubscription(x *exchange) (response, error) {
 	case !seen:
 		return response{}, badRequest("invalid_request", "subscriptionTimestamp is missing")
 	}
-	ctx, cancel := x.context()
+	ctx, cancel := x.stepContext()
 	defer cancel()
 	if err := x.caller.SetSubscription(ctx, x.names.group, at); err != nil {
 		return response{}, err

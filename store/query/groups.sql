@@ -99,6 +99,11 @@ SELECT EXISTS (
      CROSS JOIN LATERAL (SELECT x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
      WHERE c.group_name = $1 AND q.deleted_at IS NULL)
 
+-- name: starts_record
+-- The call of starts_record for one page: its last partition, or 0 after the last page.
+-- Engine: write on the admin pool, to set a subscription.
+SELECT COALESCE(starts_record(p_group => @group, p_after => @after, p_rows => 10000), 0)
+
 -- name: subscription_set
 -- The call of subscription_set: the names of the queues.
 SELECT * FROM subscription_set($1, $2)

@@ -60,7 +60,7 @@ func (s *sequence) startGroup() {
 		s.must(s.broker.AlterGroupConfigs(s.ctx, s.groupName, change))
 		s.shareResets[s.groupName] = reset
 	}
-	if s.chance(25) {
+	for range pick(s, 0, 0, 0, 0, 1, 2) {
 		s.run((*sequence).seek)
 	}
 	s.run((*sequence).popAny)

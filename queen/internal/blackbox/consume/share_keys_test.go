@@ -210,6 +210,7 @@ func backlogIsDroppedInSteps(q topic) {
 	q.Want(dropBelow700(), false)
 	q.Exec(addAMillion, q.name)
 	q.Want([]any{dropBelow700(), q.rows("share_retries")}, "[true 1300]")
+	q.Want(enginetest.Query[string](q.T, q.DB, `SELECT skipped_offsets($1, $2)::text`, partition, q.name), "{[1,700)}")
 	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queen.SeekTo{Offset: new(int64(1300))})))
 	q.popByKey(1, "1300:1")
 	q.popByKey(1, "a1")

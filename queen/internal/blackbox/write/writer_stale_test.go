@@ -239,8 +239,8 @@ func TestLockedPartitionsTakeTurnsWithTheirFlushes(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)
 	cfg.LockTimeout = 300 * time.Millisecond
-	e := enginetest.Open(t, storetest.OpenConfig(t, cfg), func(c *queen.Config) { c.WriteTimeout = time.Hour })
-	const partitions = 9
+	e := enginetest.Open(t, storetest.OpenConfig(t, cfg), func(c *queen.Config) { c.WriteTimeout, c.Flushers = time.Hour, 2 })
+	const partitions = 3
 	enginetest.CreateTopic(t, e, "t", partitions)
 	awaited := func(tx pgx.Tx) (found bool) {
 		wantErr(t, tx.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND transactionid = pg_current_xact_id()::xid)`).Scan(&found), nil)
@@ -252,11 +252,17 @@ func TestLockedPartitionsTakeTurnsWithTheirFlushes(t *testing.T) {
 		wantErr(t, err, nil)
 		t.Cleanup(func() { _ = tx.Rollback(context.Background()) })
 		wantErr(t, enginetest.ErrorOf(tx.Exec(t.Context(), `SELECT FROM log_partitions WHERE number = $1 FOR UPDATE`, number)), nil)
-		e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", number), Batch: enginetest.KafkaBatch(t, 1)}})
-		poll.Until(t, "the flush waits for the lock", func() bool { return awaited(tx) })
+		start := func(halt *atomic.Bool) {
+			e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", number), Batch: enginetest.KafkaBatch(t, 1), Halt: halt}})
+			poll.Until(t, "the flush waits for the lock", func() bool { return awaited(tx) })
+		}
+		var first atomic.Bool
+		start(&first)
+		first.Store(true)
+		poll.Until(t, "the first flush ends", func() bool { return !awaited(tx) })
+		start(nil) // it avoids the fast path, and so waits for the lock in its flusher
 		locks = append(locks, tx)
 	}
-	poll.Until(t, "the last flush pauses", func() bool { return !awaited(locks[partitions-1]) })
 	poll.Until(t, "each flush has had another turn", func() bool {
 		locks = slices.DeleteFunc(locks, awaited)
 		return len(locks) == 0

@@ -3,7 +3,7 @@
 -- up to c_rows_max unstarted records below p_before in one partition, and returns true: the caller should call it again.
 -- It deletes the highest offsets, so each key's remaining records below p_before have no gap.
 --
--- Locks: that of share_lock, for one partition. Indexes: the primary keys.
+-- Locks: those of share_lock and skips_add, for one partition. Indexes: the primary keys.
 CREATE FUNCTION keys_backlog_drop(p_partitions bigint[], p_groups text[], p_before bigint[]) RETURNS boolean
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -27,6 +27,8 @@ BEGIN
         IF cardinality(v_rows) > c_many THEN
             s := share_lock(k.id, k.name);
             IF s.version IS NOT NULL THEN  -- a row that has changed since has another ctid, which this statement's snapshot keeps from reuse
+                PERFORM skips_add(ARRAY[ROW(k.name, k.id, NULL, range_agg(int8range(r.record_offset, r.record_offset + 1)), false)::group_skips], ARRAY[k.id])
+                   FROM share_retries r WHERE r.ctid = ANY (v_rows) HAVING count(*) > 0;
                 PERFORM share_save(share_retries_delete(s, v_rows));
             END IF;
             RETURN true;
