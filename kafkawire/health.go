@@ -14,6 +14,9 @@ import (
 // all of them handle, also behind a load balancer. An error code would let them ask it for metadata, which it
 // no longer has. Package broker closes the port too.
 func (c *conn) reset() {
+	if c.noAcks.used.Load() {
+		c.srv.clientWarnings.log(c.log, "records with acks=0 may be lost, because this broker was cut off")
+	}
 	if tcp, ok := c.socket.(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0) // fails only on a closed connection
 	}

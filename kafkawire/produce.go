@@ -173,7 +173,7 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 				}
 				part.ErrorRecords = recordErrors(err)
 				if firstErr == nil {
-					firstErr = fmt.Errorf("produce to %s/%d with acks=0: %w", t.Topic, part.Partition, err)
+					firstErr = fmt.Errorf("produce to %s/%d with acks=0: %w", cmp.Or(t.Topic, uuid.UUID(t.TopicID).String()), part.Partition, err)
 				}
 			}
 		}

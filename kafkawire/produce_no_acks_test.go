@@ -82,3 +82,18 @@ func TestTenBlockedProducersLeaveMemoryForAnother(t *testing.T) {
 		c.wantProduced(1, errcode.None)
 	})
 }
+
+func TestABrokerThatIsCutOffWarnsOfItsProducersWithoutAcks(t *testing.T) {
+	withStalledEngine(t, func(t *testing.T, e *stalledEngine, c *client) {
+		c.send(plainProduce(0))
+		e.store(0)
+		e.server.mu.Lock()
+		for conn := range e.server.conns {
+			conn.reset()
+		}
+		e.server.mu.Unlock()
+		if logs := e.server.logs.String(); !strings.Contains(logs, "acks=0 may be lost") {
+			t.Errorf("the log has no warning: %s", logs)
+		}
+	})
+}

@@ -178,7 +178,7 @@ func (r *ackRequest) releases(at place) bool {
 		return false
 	}
 	waits := func(g *group) bool { return g != l.g && !l.q.progressIn(g, at.p).record(at.offset).done }
-	return (r.acks[i].status == queen.AckCompleted || r.acks[i].status == queen.AckDead) && !slices.ContainsFunc(sorted(l.q.groups), waits)
+	return (r.acks[i].status == queen.AckCompleted || r.acks[i].status == queen.AckDead) && !slices.ContainsFunc(sorted(l.q.groups), waits) && !l.q.awaitsWorker()
 }
 
 func (s *sequence) sendShare(r *ackRequest) {

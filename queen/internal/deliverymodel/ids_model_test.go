@@ -72,7 +72,7 @@ func (p *partition) copiesOf(id string) (all []place) {
 
 // finished reports whether a message has released its id under dedupUntil=completed.
 func (q *queue) finished(at place) bool {
-	if at.offset >= at.p.start && slices.ContainsFunc(q.options.WorkerGroups, func(name string) bool { return q.groups[name] == nil }) {
+	if at.offset >= at.p.start && q.awaitsWorker() {
 		return false
 	}
 	if len(q.groups) == 0 {

@@ -53,7 +53,8 @@ var controlOperations = []operation[*sequence]{
 // jobGroup returns the current group for a job command, or nil if the command must be refused. In a
 // queue without groups, the default group stands for the future workers.
 func (s *sequence) jobGroup(q *queue) *group {
-	if q.groups[""] == nil && s.groupName == "" && (len(q.groups) == 0 || slices.Contains(q.options.WorkerGroups, "")) {
+	committed := q.kafka != nil && slices.ContainsFunc(sorted(q.partitions), q.kafka.hasCommitted)
+	if q.groups[""] == nil && s.groupName == "" && (len(q.groups) == 0 && !committed || slices.Contains(q.options.WorkerGroups, "")) {
 		return &group{kind: q.defaultKind(), byKey: q.options.KeyOrder, progress: map[*partition]*progress{}}
 	}
 	return q.groups[s.groupName]

@@ -63,3 +63,8 @@ func (g *kafkaGroup) offset(p *partition) int64 {
 	}
 	return p.start
 }
+
+func (g *kafkaGroup) hasCommitted(p *partition) bool {
+	_, ok := g.offsets[p]
+	return ok
+}

@@ -84,6 +84,11 @@ func (q *queue) isJobQueue() bool {
 	return len(q.options.WorkerGroups) > 0 || q.options.Unordered || q.options.MaxDeliveries > 0
 }
 
+// awaitsWorker reports whether a group in workerGroups has yet to start.
+func (q *queue) awaitsWorker() bool {
+	return slices.ContainsFunc(q.options.WorkerGroups, func(name string) bool { return q.groups[name] == nil })
+}
+
 // workers returns the groups for which a job queue keeps its jobs.
 func (q *queue) workers() []string {
 	o := &q.options

@@ -59,6 +59,11 @@ var lateStarts = map[string]func(topic){
 		q.resetShareGroup(0)
 		q.seekTo(queen.SeekTo{End: true})
 	},
+	"Kafka resets of an HTTP group": func(q topic) {
+		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1", Ordered: new(true)}, "")
+		q.commitAs(q.name, 0)
+		q.commitAs(q.name, 2)
+	},
 	"a moved subscription": func(q topic) {
 		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
 		q.Must(q.SetSubscription(q.T.Context(), q.name, enginetest.Query[time.Time](q.T, q.DB, `SELECT clock_timestamp()`)))

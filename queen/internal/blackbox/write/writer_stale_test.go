@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -242,6 +243,8 @@ func TestLockedPartitionsTakeTurnsWithTheirFlushes(t *testing.T) {
 	e := enginetest.Open(t, storetest.OpenConfig(t, cfg), func(c *queen.Config) { c.WriteTimeout, c.Flushers = time.Hour, 2 })
 	const partitions = 3
 	enginetest.CreateTopic(t, e, "t", partitions)
+	noFastPath := queen.OptionsPatch{Merge: true, DedupWindowSeconds: new(60), DedupQueueWide: new(true)}
+	wantErr(t, enginetest.ErrorOf(e.Configure(t.Context(), "t", noFastPath)), nil)
 	awaited := func(tx pgx.Tx) (found bool) {
 		wantErr(t, tx.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND transactionid = pg_current_xact_id()::xid)`).Scan(&found), nil)
 		return found
@@ -252,15 +255,9 @@ func TestLockedPartitionsTakeTurnsWithTheirFlushes(t *testing.T) {
 		wantErr(t, err, nil)
 		t.Cleanup(func() { _ = tx.Rollback(context.Background()) })
 		wantErr(t, enginetest.ErrorOf(tx.Exec(t.Context(), `SELECT FROM log_partitions WHERE number = $1 FOR UPDATE`, number)), nil)
-		start := func(halt *atomic.Bool) {
-			e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", number), Batch: enginetest.KafkaBatch(t, 1), Halt: halt}})
-			poll.Until(t, "the flush waits for the lock", func() bool { return awaited(tx) })
-		}
-		var first atomic.Bool
-		start(&first)
-		first.Store(true)
-		poll.Until(t, "the first flush ends", func() bool { return !awaited(tx) })
-		start(nil) // it avoids the fast path, and so waits for the lock in its flusher
+		name := strconv.Itoa(int(number))
+		go e.Push(t.Context(), []queen.Message{enginetest.Msg("t", name, name, "1")})
+		poll.Until(t, "the flush waits for the lock", func() bool { return awaited(tx) })
 		locks = append(locks, tx)
 	}
 	poll.Until(t, "each flush has had another turn", func() bool {

@@ -1,5 +1,5 @@
 -- offsets_commit_fast is the set-based fast path of offsets_commit for the Kafka commits of
--- several groups. A commit is stored whole if its group was not reset recently, its slot has the
+-- several groups. A commit is stored whole if its group is no HTTP group and was not reset recently, its slot has the
 -- given epoch, all its cursors exist, no later commit has overtaken it, and the log has each
 -- offset as the client read it. If it has unchanged offsets, its row of repeated_commits must
 -- exist too. It then leaves the same rows as offsets_commit would. Any other
@@ -22,6 +22,7 @@ DECLARE
     v_fenced CONSTANT integer[] := ARRAY(
         SELECT n FROM generate_subscripts(p_group, 1) n
          WHERE pg_try_advisory_xact_lock_shared(hashtextextended(p_group[n], hashtext(current_schema())))
+           AND (SELECT true FROM subscriptions b WHERE b.group_name = p_group[n] AND b.protocol = 'http' LIMIT 1) IS NULL
            AND (p_slot_epoch[n] = 0 OR (SELECT true FROM group_slots s WHERE s.slot = p_slot[n] AND s.epoch = p_slot_epoch[n] FOR SHARE SKIP LOCKED)));
     v_unchanged boolean[];  -- for each offset
     v_repeats   integer[];  -- the commits that have an unchanged offset
