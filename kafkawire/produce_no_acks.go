@@ -62,6 +62,9 @@ func (c *conn) readToEnd() {
 			left -= readerSample
 		}
 	}
+	if c.noAcks.bytes.Load() >= limit {
+		c.srv.clientWarnings.log(c.log, "records with acks=0 may be lost, because their producer keeps sending to a stopping broker")
+	}
 	c.stop(errDisconnected)
 	_ = c.socket.Close()
 }

@@ -60,11 +60,11 @@ func (m *connMemory) add(s *reservation, sign int64) {
 	}
 }
 
-// isScarce reports whether the connection holds memory of a pool that is over half full. It then reads no further, so
+// isScarce reports whether the connection holds more than a small share of a pool that is over half full. It then reads no further, so
 // that the producers of a blocked partition leave memory for other clients.
 func (m *connMemory) isScarce(r *requestMemory) bool {
 	for i, pool := range r.pools {
-		if m[i].Load() > 0 && pool.Held() > pool.Size()/2 {
+		if m[i].Load() > pool.Size()/32 && pool.Held() > pool.Size()/2 {
 			return true
 		}
 	}

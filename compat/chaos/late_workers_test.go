@@ -14,7 +14,7 @@ import (
 func startLateWorkers(s *scenario) workload {
 	const queue, group = "late-workers", "late-worker"
 	const path = "consumer-groups/" + group + "/queues/" + queue
-	var pushed atomic.Int64
+	var pushed, starts atomic.Int64
 	s.must(s.call(http.MethodPost, "configure", fields{"queue": queue, "options": fields{"deleteCompleted": true, "workerGroups": []string{group}}}, nil))
 	s.write(time.Second, func(r *rand.Rand) error {
 		if _, err := s.push(queue, "p", fmt.Sprint("job-", pushed.Load())); err != nil {
@@ -23,11 +23,14 @@ func startLateWorkers(s *scenario) workload {
 		pushed.Add(1)
 		got, popErr := s.pop(queue, "late-audit", "")
 		_, _, _, deleteErr := s.ask(http.MethodDelete, path+"?force=true", nil)
-		_, _, _, startErr := s.ask(http.MethodPost, popPath(queue, group, newOnly+httpGroups[[]string{"ordered", "unordered"}[r.IntN(2)]]), nil)
+		status, _, _, startErr := s.ask(http.MethodPost, popPath(queue, group, newOnly+httpGroups[[]string{"ordered", "unordered"}[r.IntN(2)]]), nil)
+		if status == http.StatusNoContent { // the group has started after the new job
+			starts.Add(1)
+		}
 		return errors.Join(popErr, deleteErr, startErr, s.ack("completed", got))
 	})
 	return workload{
-		progress: func() int { return int(pushed.Load()) },
+		progress: func() int { return int(starts.Load()) },
 		check: func() (string, error) {
 			var oldest struct{ Partitions []struct{ Offset int64 } }
 			err := s.call(http.MethodPost, path+"/seek", fields{"toStart": true}, &oldest)

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
 	"queenmq/compat/testkit/poll"
@@ -41,6 +43,16 @@ func wantNumbers(ctx context.Context, t *testing.T, p *broker.Process, topic str
 	}
 }
 
+func awaitBlockedAppend(ctx context.Context, t *testing.T, tx pgx.Tx) {
+	t.Helper()
+	poll.Until(t, "an append has waited for a second", func() (waits bool) {
+		if err := tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_locks WHERE waitstart < clock_timestamp() - interval '1 s')`).Scan(&waits); err != nil {
+			t.Fatal(err)
+		}
+		return waits
+	})
+}
+
 // The batches for the locked partition exceed the memory for requests.
 //
 //tier:gate
@@ -63,10 +75,7 @@ func TestALockedPartitionDelaysOnlyItsOwnProducer(t *testing.T) {
 	must(tx.Exec(ctx, `SELECT FROM queen.log_partitions WHERE queue_id = (SELECT id FROM queen.queues WHERE name = 'locked') FOR UPDATE`))
 	blocked := numberedLines(ctx, p, "locked", 5000, 9999, "acks=0", "linger.ms=200")
 	must(nil, blocked.Start())
-	poll.Until(t, "an append has waited for a second", func() (waits bool) {
-		must(nil, tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_locks WHERE waitstart < clock_timestamp() - interval '1 s')`).Scan(&waits))
-		return waits
-	})
+	awaitBlockedAppend(ctx, t, tx)
 	must(nil, numberedLines(ctx, p, "free", 300, 9999, "linger.ms=200").Run())
 	must(nil, tx.Rollback(ctx))
 	must(nil, blocked.Wait())
@@ -95,6 +104,7 @@ func TestAStoppingBrokerStoresTheBatchesWithoutAcks(t *testing.T) {
 	must(tx.Exec(ctx, `SELECT FROM queen.log_partitions FOR UPDATE`))
 	const records = 2000
 	must(nil, numberedLines(ctx, p, "t", records, 1, "acks=0", "batch.num.messages=1").Run())
+	awaitBlockedAppend(ctx, t, tx)
 	stopped := make(chan error, 1)
 	go func() { stopped <- p.Stop(2 * time.Minute) }()
 	select {

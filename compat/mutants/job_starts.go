@@ -19,6 +19,7 @@ func init() {
 	add("a rewound group is new", consume, "TestASeekOfRunningWorkers", "group_has_consumed.sql", "AND k.placed", "")
 	add("deleteCompleted alone drops the backlog", consume, starts, "late_workers.sql", "x.delete_completed AND NOT", "false AND NOT")
 	add("a Kafka reset drops the backlog", consume, starts, "offsets_commit.sql", "IF v_skips <> '{}'", "IF false")
+	add("an overtaken reset sets the start", consume, "TestWorkersThatStartLate", "offsets_commit.sql", "WHERE p_slot_epoch = 0 OR", "WHERE true OR")
 	add("a conversion forgets the start", consume, starts, "group_convert.sql", "skips_add(v_skips, v_parts)", "skips_add(v_skips, '{}')")
 	add("a deleted job was not skipped", consume, starts, "removal_record.sql", "array_agg(l.skipped)", "NULL")
 	add("a move back keeps the start", consume, "TestWorkersThatStartLate", "store/schema/0071_moved_starts.sql", "WHEN b.created_at > '-infinity'", "WHEN false")

@@ -115,6 +115,7 @@ func TestAStartIsNotACompletion(t *testing.T) {
 			q.Want(q.outcomes("ab"), "[finished:expired finished:expired]")
 		}
 	}
+	delete(cases, "Kafka resets of an HTTP group keeps it with deleteCompleted alone") // they may be a consumer's commits
 	cases["the default group's first seek keeps the backlog"] = func(q topic) {
 		q.withBacklog()
 		q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), "", q.name, "", queen.SeekTo{End: true})))
@@ -217,6 +218,21 @@ func TestWorkersThatStartLate(t *testing.T) {
 			q.commitAs(q.name, 0)
 			q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, FromEnd: true, Batch: 9, AutoAck: true}, "a1 b1")
 			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
+			q.Want(q.logStart(), 2)
+		},
+		"may commit over Kafka outside a job queue": func(q topic) {
+			q.withBacklog()
+			q.merge(queen.OptionsPatch{Unordered: new(false)})
+			lateStarts["Kafka resets of an HTTP group"](q)
+			q.Want(q.logStart(), 2)
+		},
+		"ignore a Kafka reset that a later one has overtaken": func(q topic) {
+			q.withBacklog()
+			q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1", Ordered: new(true)}, "")
+			q.Exec(`SELECT offsets_commit($1, s.slot, s.epoch, c.serial, ARRAY[p.id], ARRAY[c.target], '{-1}', ARRAY[''::bytea], true, group_lock($1, false))
+				FROM group_slots s, log_partitions p, (VALUES (2, 0::bigint), (1, 2)) c(serial, target)
+				WHERE s.slot = 0 AND p.number = 0 AND p.queue_id = (SELECT id FROM queues WHERE name = $1) ORDER BY c.target`, q.name)
+			q.completeAs(q.name, "a1 b1")
 			q.Want(q.logStart(), 2)
 		},
 		"leave no rows": func(q topic) {

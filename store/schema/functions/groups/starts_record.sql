@@ -28,7 +28,7 @@ BEGIN
     v_locked := ARRAY(SELECT u.id FROM unnest(v_page) u(id)
                        CROSS JOIN LATERAL (SELECT FROM share_partitions x WHERE x.partition_id = u.id AND x.group_name = p_group FOR KEY SHARE) locked);
     v_locked := v_locked || ARRAY(SELECT u.id FROM unnest(v_page) u(id)
-                                   CROSS JOIN LATERAL (SELECT FROM cursors c WHERE c.partition_id = u.id AND c.group_name = p_group FOR KEY SHARE) locked);
+                                   CROSS JOIN LATERAL (SELECT FROM cursors c WHERE c.partition_id = u.id AND c.group_name = p_group FOR SHARE) locked);
     INSERT INTO group_skips AS k (group_name, partition_id, start_offset)
     SELECT p_group, u.id, s.start_offset FROM unnest(v_locked) u(id)
      CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
