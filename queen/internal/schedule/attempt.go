@@ -110,6 +110,14 @@ func (a *Attempt[T]) Busy(p T, now time.Time) {
 func (a *Attempt[T]) Limited(p T, now time.Time) {
 	_, queue := a.pop.set.scheduler.identify(p)
 	a.pop.set.addHold(queue, a.began, now)
+	switch pop := a.pop; {
+	case pop.refused == nil:
+		pop.refused = map[int64]*Attempt[T]{queue: a}
+	case pop.refused[queue] == nil:
+		pop.refused[queue] = a
+	case pop.refused[queue] != a && now.Sub(pop.request.Arrived) > pop.request.Wait+holdKept:
+		pop.state = timedOut // calls are so slow that each queue's hold opens while the pop tries another
+	}
 }
 
 // Paused reports that the group is paused in a partition's queue. That drops the queue's ready partitions.
@@ -164,8 +172,10 @@ func (a *Attempt[T]) End(now time.Time) {
 	} else {
 		s.check.misses += a.misses
 	}
-	// Where the attempt was not refused, the next waiting pop may try.
-	s.openHolds(func(h *hold) bool { return h.began.Before(a.began) })
+	// Where the attempt was not refused, the next waiting pop may try. It has shown nothing about other queues.
+	s.openHolds(func(h *hold) bool {
+		return h.began.Before(a.began) && slices.ContainsFunc(a.candidates, func(c candidate[T]) bool { return s.holds[c.queue] == h })
+	})
 }
 
 func (e *entry[T]) backOff(now time.Time) { e.waitUntil(backedOff, now.Add(Backoff), now) }

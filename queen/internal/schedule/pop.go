@@ -72,8 +72,9 @@ type Pop[T any] struct {
 	place   *list.Element // while parked
 
 	paged, scanned, subscribed bool
-	failed                     []T          // the partitions that it could not read
-	loading                    *download[T] // the first that waits for a download
+	failed                     []T                   // the partitions that it could not read
+	refused                    map[int64]*Attempt[T] // by queue, its first attempt that met the lease limit
+	loading                    *download[T]          // the first that waits for a download
 }
 
 // download is a partition to which a pop returns regularly, so that it uses the data before the cache evicts it.

@@ -190,6 +190,21 @@ func TestWaitingPopsTryALimitedQueueOneAtATime(t *testing.T) {
 	f.want("yields", []bool{f.TakeYield(f.now()), f.TakeYield(f.pass(yieldEvery / 2)), f.TakeYield(f.pass(yieldEvery / 2))}, "[true false true]")
 }
 
+func TestAPopEndsWhenSeveralQueuesAreAtTheirLimits(t *testing.T) {
+	for callTime, want := range map[time.Duration]int{time.Millisecond: 2, time.Second / 2: 3} {
+		f := newFixture(t, Selection{ByLabel: true})
+		f.write(1, perQueue+1)
+		pop, tries := f.pop(9, 0), 0
+		for a := pop.Next(Facts{}, f.now()).Attempt; a != nil && tries < 10; a = pop.Next(Facts{}, f.now()).Attempt {
+			tries++
+			f.scheduler.Tick(f.pass(callTime))
+			a.Limited(a.Partitions[0], f.now())
+			a.End(f.now())
+		}
+		f.want(fmt.Sprint("the tries with calls of ", callTime), tries, want)
+	}
+}
+
 // BenchmarkTick measures the background's work in 100 ms with many sets, each with a parked pop and a lease.
 func BenchmarkTick(b *testing.B) {
 	for _, n := range []int{100, 1000, 20_000} {
