@@ -96,10 +96,10 @@ func (s adviceSession) workers() {
 	_, warning = s.run(0, "queue", "set", "shared", "workerGroups=[]")
 	s.contains(warning, `its former workers ("look") have not run`)
 
-	s.run(0, "push", "plain", "1")
-	s.run(0, "group", "seek", "late", "plain", "--to-end")
-	_, warning = s.run(0, "queue", "set", "plain", "deleteCompleted=true")
-	s.contains(warning, `queue "plain" ("late") started after its oldest jobs`)
+	s.run(0, "push", "unread", "1")
+	s.run(0, "group", "seek", "late", "unread", "--to-end")
+	_, warning = s.run(0, "queue", "set", "unread", "deleteCompleted=true")
+	s.contains(warning, `queue "unread" ("late") started after its oldest jobs`)
 }
 
 func (s adviceSession) conversion() {

@@ -24,6 +24,7 @@ type delay struct {
 	meanwhile func()
 }
 
+// openSlow should start the last broker of a test. A sole broker is cut off if another starts while its heartbeat is overdue.
 func openSlow(t *testing.T, db *store.DB) *slowBroker {
 	e := &slowBroker{}
 	e.Broker = enginetest.Open(t, storetest.Intercept(t, db, func(request []byte) bool {
@@ -65,7 +66,7 @@ func TestASlowWriteDoesNotBringOldOptionsBack(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			db := storetest.Isolated(t)
-			e, other := openSlow(t, db), enginetest.Open(t, db, noRefresh)
+			other, e := enginetest.Open(t, db, noRefresh), openSlow(t, db)
 			refresh := func() {
 				if err := e.Catalog.Refresh(t.Context()); err != nil {
 					t.Error(err)
@@ -145,7 +146,7 @@ func TestASlowResponseFromBeforeAFailoverDoesNotHideLaterChanges(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			db := storetest.Isolated(t)
-			e, other := openSlow(t, db), enginetest.Open(t, storetest.Open(t, db), noRefresh)
+			other, e := enginetest.Open(t, storetest.Open(t, db), noRefresh), openSlow(t, db)
 			refresh := func() {
 				if err := e.Catalog.Refresh(t.Context()); err != nil {
 					t.Error(err)
