@@ -14,7 +14,7 @@ import (
 	"queenmq/store/storetest"
 )
 
-// finish pushes a message and lets the groups complete it.
+// finish pushes a message and moves the groups past it.
 func (s *site) finish(queue string, groups ...string) {
 	s.push(queen.Message{Queue: queue, Value: []byte("{}")})
 	for _, group := range groups {
@@ -25,7 +25,8 @@ func (s *site) finish(queue string, groups ...string) {
 // abandon makes a job queue in which the groups stopped reading an hour ago.
 func (s *site) abandon(queue string, groups ...string) {
 	s.finish(queue, groups...)
-	s.finish(queue, "workers")
+	s.finish(queue)
+	must(s.engine.Pop(s.t.Context(), queen.PopRequest{Queue: queue, Group: "workers", Batch: 100, AutoAck: true}))
 	must(s.engine.Configure(s.t.Context(), queue, queen.OptionsPatch{Merge: true, DeleteCompleted: new(true)}))
 	enginetest.PassAnHour(s.t, s.db)
 }

@@ -101,7 +101,7 @@ SELECT EXISTS (
 
 -- name: starts_record
 -- The call of starts_record for one page: its last partition, or 0 after the last page.
--- Engine: write on the admin pool, to set a subscription.
+-- Engine: poll on the admin pool, to set a subscription.
 SELECT COALESCE(starts_record(p_group => @group, p_after => @after, p_rows => 10000), 0)
 
 -- name: subscription_set
