@@ -60,11 +60,11 @@ func (m *connMemory) add(s *reservation, sign int64) {
 	}
 }
 
-// isScarce reports whether the connection holds more than a small share of a pool that is over half full. It then reads no further, so
-// that the producers of a blocked partition leave memory for other clients.
+// isScarce reports whether the connection holds more than a small share of what is left of a pool that is over half full.
+// It then reads no further, so that the producers of a blocked partition leave memory for other clients.
 func (m *connMemory) isScarce(r *requestMemory) bool {
 	for i, pool := range r.pools {
-		if m[i].Load() > pool.Size()/32 && pool.Held() > pool.Size()/2 {
+		if held := m[i].Load(); held > 0 && pool.Held() > pool.Size()/2 && held > (pool.Size()-pool.Held())/16 {
 			return true
 		}
 	}

@@ -110,13 +110,8 @@ func (a *Attempt[T]) Busy(p T, now time.Time) {
 func (a *Attempt[T]) Limited(p T, now time.Time) {
 	_, queue := a.pop.set.scheduler.identify(p)
 	a.pop.set.addHold(queue, a.began, now)
-	switch pop := a.pop; {
-	case pop.refused == nil:
-		pop.refused = map[int64]*Attempt[T]{queue: a}
-	case pop.refused[queue] == nil:
-		pop.refused[queue] = a
-	case pop.refused[queue] != a && now.Sub(pop.request.Arrived) > pop.request.Wait+holdKept:
-		pop.state = timedOut // calls are so slow that each queue's hold opens while the pop tries another
+	if !slices.Contains(a.pop.refused, queue) {
+		a.pop.refused = append(a.pop.refused, queue)
 	}
 }
 

@@ -72,9 +72,9 @@ type Pop[T any] struct {
 	place   *list.Element // while parked
 
 	paged, scanned, subscribed bool
-	failed                     []T                   // the partitions that it could not read
-	refused                    map[int64]*Attempt[T] // by queue, its first attempt that met the lease limit
-	loading                    *download[T]          // the first that waits for a download
+	failed                     []T          // the partitions that it could not read
+	refused                    []int64      // the queues at their lease limits, which it skips until it has tried all others
+	loading                    *download[T] // the first that waits for a download
 }
 
 // download is a partition to which a pop returns regularly, so that it uses the data before the cache evicts it.
@@ -106,6 +106,8 @@ func (p *Pop[T]) Next(f Facts, now time.Time) Step[T] {
 	} else if a != nil {
 		return Step[T]{Action: Lease, Attempt: a}
 	}
+	reopened := p.refused != nil && s.HasReadyFor(p.request.Arrived)
+	p.refused = nil
 	left, failing := p.request.Wait-now.Sub(p.request.Arrived), len(p.failed) > 0
 	// A scan of a single queue could only add to the partitions that its hold keeps from the pop.
 	saturated := !s.selection.ByLabel && s.Ready() > 0
@@ -132,6 +134,9 @@ func (p *Pop[T]) Next(f Facts, now time.Time) Step[T] {
 	if left <= 0 {
 		return Step[T]{Action: Respond}
 	}
+	if reopened { // that hold will wake no pop
+		return p.Next(f, now)
+	}
 	p.state, p.place = parked, s.parked.PushBack(p)
 	return Step[T]{Action: Wait, Wait: left}
 }
@@ -147,7 +152,7 @@ func (p *Pop[T]) take(f Facts, now time.Time) *Attempt[T] {
 		p.loading = nil
 		return p.Try([]T{d.partition}, now)
 	}
-	if !s.HasReadyFor(p.request.Arrived) {
+	if s.next(p.request.Arrived, p.refused) == nil {
 		return p.takeFreed(f, now)
 	}
 	size := s.check.start(s.Ready())
@@ -157,7 +162,7 @@ func (p *Pop[T]) take(f Facts, now time.Time) *Attempt[T] {
 	// A lease has one kind, and a partition of the other is not passed over.
 	var taken []*entry[T]
 	for len(taken) < p.request.Partitions {
-		e := s.next(p.request.Arrived)
+		e := s.next(p.request.Arrived, p.refused)
 		if e == nil || len(taken) > 0 && s.isUnordered(e.queue) != s.isUnordered(taken[0].queue) {
 			break
 		}
@@ -223,7 +228,7 @@ func (p *Pop[T]) start(taken []*entry[T], now time.Time) *Attempt[T] {
 // startCheck returns an attempt on the next partitions that leaves them ready.
 func (p *Pop[T]) startCheck(size int, now time.Time) *Attempt[T] {
 	a := &Attempt[T]{pop: p, began: now, checking: true}
-	for e := p.set.next(p.request.Arrived); e != nil && len(a.candidates) < size; e = p.set.next(p.request.Arrived) {
+	for e := p.set.next(p.request.Arrived, p.refused); e != nil && len(a.candidates) < size; e = p.set.next(p.request.Arrived, p.refused) {
 		e.move(claiming)
 		a.add(e)
 	}

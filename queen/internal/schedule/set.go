@@ -63,7 +63,7 @@ func (s *Set[T]) Idle(now time.Time) bool {
 func (s *Set[T]) Ready() int { return s.counts[ready] }
 
 // HasReadyFor reports whether a pop that arrived at the given time may try a ready partition.
-func (s *Set[T]) HasReadyFor(arrived time.Time) bool { return s.next(arrived) != nil }
+func (s *Set[T]) HasReadyFor(arrived time.Time) bool { return s.next(arrived, nil) != nil }
 
 // Parked returns the number of parked pops.
 func (s *Set[T]) Parked() int { return s.parked.Len() }
@@ -168,10 +168,10 @@ func (s *Set[T]) requeue(e *entry[T]) {
 	s.enqueue(e, s.scheduler.limits.served)
 }
 
-// next returns the ready entry whose turn it is for a pop that arrived at the given time, or nil.
-func (s *Set[T]) next(arrived time.Time) (first *entry[T]) {
+// next returns the ready entry whose turn it is for a pop that arrived at the given time, or nil. It leaves out the skipped queues.
+func (s *Set[T]) next(arrived time.Time, skipped []int64) (first *entry[T]) {
 	for queue, entries := range s.ready {
-		if e := (*entries)[0]; (first == nil || e.before(first)) && !s.held(queue, arrived) {
+		if e := (*entries)[0]; (first == nil || e.before(first)) && !s.held(queue, arrived) && !slices.Contains(skipped, queue) {
 			first = e
 		}
 	}

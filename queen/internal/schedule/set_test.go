@@ -190,18 +190,26 @@ func TestWaitingPopsTryALimitedQueueOneAtATime(t *testing.T) {
 	f.want("yields", []bool{f.TakeYield(f.now()), f.TakeYield(f.pass(yieldEvery / 2)), f.TakeYield(f.pass(yieldEvery / 2))}, "[true false true]")
 }
 
-func TestAPopEndsWhenSeveralQueuesAreAtTheirLimits(t *testing.T) {
-	for callTime, want := range map[time.Duration]int{time.Millisecond: 2, time.Second / 2: 3} {
+func TestAPopTriesEachLimitedQueueOnceInARound(t *testing.T) {
+	for _, c := range []struct {
+		call, wait time.Duration
+		then       Action
+	}{
+		{time.Millisecond, time.Hour, Wait},
+		{time.Second, 0, Scan},
+		{time.Second, time.Hour, Lease}, // the first holds have opened meanwhile
+	} {
 		f := newFixture(t, Selection{ByLabel: true})
-		f.write(1, perQueue+1)
-		pop, tries := f.pop(9, 0), 0
-		for a := pop.Next(Facts{}, f.now()).Attempt; a != nil && tries < 10; a = pop.Next(Facts{}, f.now()).Attempt {
-			tries++
-			f.scheduler.Tick(f.pass(callTime))
+		f.write(1, perQueue+1, 2*perQueue+1)
+		pop := f.pop(1, c.wait)
+		for queue := range partition(3) {
+			a := pop.Next(Facts{Fresh: true}, f.now()).Attempt
+			f.want(fmt.Sprint(c, ": the partition"), a.Partitions[0], queue*perQueue+1)
+			f.scheduler.Tick(f.pass(c.call))
 			a.Limited(a.Partitions[0], f.now())
 			a.End(f.now())
 		}
-		f.want(fmt.Sprint("the tries with calls of ", callTime), tries, want)
+		f.want(fmt.Sprint(c, ": the next step"), pop.Next(Facts{Fresh: true}, f.now()).Action, c.then)
 	}
 }
 
