@@ -38,19 +38,6 @@ var (
 // ended. An ack that contains it fails with ErrLeaseLost.
 const OffsetUnderLostLease = -2
 
-// Outcome is the result that an ack reports for a message.
-type Outcome int16
-
-// The outcomes of an acknowledgment.
-const (
-	Completed Outcome = iota
-	Failed            // counts as a failure; dead-lettered beyond the queue's retry limit
-	GivenBack         // redelivered without counting a failure
-	Dead              // dead-lettered on request
-	_                 // used only within SQL
-	Postponed         // like GivenBack, and the delivery does not count
-)
-
 // CursorAck acknowledges messages of one partition for one group. It must also list offsets that
 // hold no record, or the committed offset stops at them.
 type CursorAck struct {
@@ -113,7 +100,7 @@ type ackJSON struct {
 	Partition int64         `json:"partition"`
 	Lease     uuid.NullUUID `json:"lease"`
 	Offsets   []int64       `json:"offsets"`
-	Outcomes  []Outcome     `json:"outcomes"`
+	Outcomes  []string      `json:"outcomes"`
 	Reasons   []string      `json:"reasons,omitempty"`
 	Delays    []*int64      `json:"delays,omitempty"`
 	Copies    [][]int64     `json:"copies,omitempty"`
@@ -127,7 +114,7 @@ func encodeAcks(acks []CursorAck) []ackJSON {
 	for i, a := range acks {
 		out[i] = ackJSON{
 			Group: a.Group, Partition: a.Partition, Lease: uuid.NullUUID{UUID: a.Lease, Valid: a.Lease != uuid.Nil},
-			Offsets: a.Offsets, Outcomes: a.Outcomes, Copies: a.Copies, Consumer: a.FromConsumer, Unordered: IsUnorderedLease(a.Lease),
+			Offsets: a.Offsets, Outcomes: column(a.Outcomes, (*Outcome).name), Copies: a.Copies, Consumer: a.FromConsumer, Unordered: IsUnorderedLease(a.Lease),
 		}
 		if slices.ContainsFunc(a.Reasons, func(r string) bool { return r != "" }) {
 			out[i].Reasons = a.Reasons

@@ -128,7 +128,7 @@
 //
 // Consumers and other state:
 //
-//	claim.go ack.go leases.go  leases and acknowledgments
+//	claim.go ack.go outcome.go leases.go  leases and acknowledgments
 //	deliver_fast.go            their fast path, shared by many consumers
 //	unfinished.go              scanning for a group's unfinished partitions
 //	checkpoints.go             the record that lets that scan skip finished ones

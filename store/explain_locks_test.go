@@ -34,7 +34,7 @@ func (l *lockPlans) apply(c store.ShareCall, first, last int64) error {
 		{"kind", c.Kind},
 		{"reset", nil},
 		{"epoch", 1},
-		{"acks", c.Acks},
+		{"acks", store.EncodeShareAcks(c.Acks)},
 		{"closed", append([]uuid.UUID{}, c.Closed...)},
 		{"wants", c.Wants},
 		{"firsts", []int64{first}},
@@ -57,7 +57,7 @@ func leaseCall(partition int64, group string, records int) store.ShareCall {
 	}
 }
 
-func (l *lockPlans) ack(c store.ShareCall, offsets, outcomes []int) error {
+func (l *lockPlans) ack(c store.ShareCall, offsets []int, outcomes []string) error {
 	return l.query("ack", uuid.New(), []map[string]any{{
 		"group": c.Group, "partition": c.Partition, "lease": c.Wants[0].Member, "unordered": true, "offsets": offsets, "outcomes": outcomes, "delays": []int{3_600_000},
 	}}, 10)
@@ -89,8 +89,8 @@ func (l *lockPlans) shareGroup() error {
 func (l *lockPlans) retries() error {
 	exec(l.t, l.pool, `UPDATE cluster SET feature_level = 4`)
 	c := leaseCall(l.p[6], "u", 9)
-	return errors.Join(l.apply(c, 1, 3), l.ack(c, []int{1, 2}, []int{1, 3}), l.replay("u"),
-		l.apply(c, 1, 3), l.query("share_replays_pending", "u", c.Partition, []int64{2}), l.ack(c, []int{2}, []int{0}),
+	return errors.Join(l.apply(c, 1, 3), l.ack(c, []int{1, 2}, []string{"failed", "dlq"}), l.replay("u"),
+		l.apply(c, 1, 3), l.query("share_replays_pending", "u", c.Partition, []int64{2}), l.ack(c, []int{2}, []string{"completed"}),
 		l.query("unordered_completed", "u", c.Partition, c.Wants[0].Member), l.query("share_replays_purge", 10))
 }
 
@@ -102,7 +102,7 @@ func (l *lockPlans) keyOrder() error {
 	l.subscribe("keys", true)
 	c := leaseCall(l.p[40], "keys", 9)
 	c.Done, c.Proposal = []store.RangeAck{{}}, store.ShareProposal{Offsets: []int64{0, 1, 2}, Keys: []int64{7, 7, 7}}
-	err := errors.Join(l.apply(c, 0, 2), l.fast("keys", c.Partition, []int32{1}, []int64{7}), l.ack(c, []int{0}, []int{3}), l.replay("keys"), l.apply(c, 0, 2),
+	err := errors.Join(l.apply(c, 0, 2), l.fast("keys", c.Partition, []int32{1}, []int64{7}), l.ack(c, []int{0}, []string{"dlq"}), l.replay("keys"), l.apply(c, 0, 2),
 		l.query("job_cancel", uuid.New(), c.Partition, "keys", 1, []byte{}, 10, nil, nil),
 		l.query("jobs_failing"), l.exec(`SELECT FROM job_blocker($1, 'keys', 2, 7), started_jobs($1, 'keys', 'held', 0, 1)`, c.Partition))
 	if plan := readsBacklog.FindString(l.plans.String()); plan != "" {

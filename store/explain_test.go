@@ -321,7 +321,7 @@ func testPlans(t *testing.T, full bool) {
 			return w.query("subscription_check", []int64{queue}, names, names, names, names, names)
 		}},
 		{"ack", func() error {
-			acks := []map[string]any{{"group": "new", "partition": first, "offsets": []int{1, 2, 3}, "outcomes": []int{0, 1, 3}}}
+			acks := []map[string]any{{"group": "new", "partition": first, "offsets": []int{1, 2, 3}, "outcomes": []string{"completed", "failed", "dlq"}}}
 			return w.query("ack", uuid.New(), acks, 10)
 		}},
 		{"ids_resolve", func() error {

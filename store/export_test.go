@@ -170,3 +170,6 @@ func (db *DB) ClaimWith(ctx context.Context, r ClaimRequest, many bool) ([]Claim
 
 // TxnEndArgs returns the arguments of the statements txn_end and txn_ends.
 var TxnEndArgs = txnEndArgs
+
+// EncodeShareAcks returns the acks of a call as share_apply reads them.
+var EncodeShareAcks = encodeShareAcks

@@ -124,7 +124,7 @@ func TestLimitedJobsCostTheSameUnderAnOpenSnapshot(t *testing.T) {
 		var calls int
 		if err := c.db.QueryWriter(t.Context(), `
 			SELECT count(share_apply(gen_random_uuid(), id, 'g', 'share', NULL, (SELECT epoch FROM cluster),
-			                           CASE WHEN ack THEN format('[{"member": "m", "ranges": [[%s, %1$s, 1]]}]', o)::jsonb END, '{}',
+			                           CASE WHEN ack THEN format('[{"member": "m", "ranges": [{"first": %s, "last": %1$s, "outcome": "completed"}]}]', o)::jsonb END, '{}',
 			                           CASE WHEN NOT ack THEN $1::jsonb END, ARRAY[o], ARRAY[o], '{-1}', ARRAY[o], '{1}'))
 			  FROM (SELECT * FROM generate_series($2::bigint, $3) o, unnest($4::bigint[]) id, unnest('{f, t}'::boolean[]) ack ORDER BY 1, 2, 3) j`,
 			[]any{[]store.ShareWant{{Member: "m", Records: 1, First: true, LockMs: 3_600_000, LocksMax: 1}}, round * perRound, (round+1)*perRound - 1, p}, &calls); err != nil {

@@ -187,7 +187,7 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 		{"kind", c.Kind},
 		{"reset", orNull(c.Reset)},
 		{"epoch", c.Epoch},
-		{"acks", c.Acks},
+		{"acks", encodeShareAcks(c.Acks)},
 		{"closed", uuidArrayOf(c.Closed)},
 		{"wants", c.Wants},
 		{"firsts", p.Firsts},

@@ -47,7 +47,7 @@ func TestShareCallCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 			}
 		}
 		r.same("calls", r.db.QueryWriter(t.Context(), `EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON)
-			SELECT share_apply(gen_random_uuid(), $1, 'g', 'share', NULL, $2, format('[{"member": "m", "ranges": [[%s, %1$s, 1]]}]', o - 1)::jsonb,
+			SELECT share_apply(gen_random_uuid(), $1, 'g', 'share', NULL, $2, format('[{"member": "m", "ranges": [{"first": %s, "last": %1$s, "outcome": "completed"}]}]', o - 1)::jsonb,
 			                     '{}', $3, ARRAY[o], ARRAY[o], '{-1}', ARRAY[o], '{1}'), share_state($1, 'g')
 			  FROM generate_series($4::bigint, $5) o`,
 			[]any{r.key.Partition, r.state.StoredEpoch, []store.ShareWant{{Member: "m", Records: 1, First: true, LockMs: 3_600_000, LocksMax: 1}}, from, to - 1},

@@ -204,12 +204,16 @@ func TestEveryCallGetsItsSuffix(t *testing.T) {
 	}
 }
 
-// bareStatus matches a status, verdict or outcome that is set to a number or compared with one.
-var bareStatus = regexp.MustCompile(`(?i)(status|verdict|outcome)\w*(\[\w+\]|')?\)?(::\w+)? *(:=|=>|=|<>|,|(NOT )?IN \(|(=|<>) (ANY|ALL) \('\{) *\d+|\b\d+(::\w+)? AS (status|verdict|outcome)`)
+// bareStatus matches a status or the like that is set to a number or compared with one, and any list of numbers after IN.
+var bareStatus = regexp.MustCompile(`(?i)(status|verdict|outcome|type|kind)\w*(\[\w+\]|')?\)?(::\w+)? *(:=|=>|[<>]?=|<>|[<>,]|WHEN|(NOT )?IN \(|(&&|@>|<@) '\{|(=|<>) (ANY|ALL) \('\{) *\d+` +
+	`|\bIN \([\d, ]+\)|\b\d+(::\w+)? AS (status|verdict|outcome|type|kind)`)
 
 func TestFunctionsNameTheirStatuses(t *testing.T) {
 	t.Parallel()
-	for _, line := range []string{"v_status := 3;", "IF a.verdict <> 0", "outcomes[i] IN (0, 3)", "'status', 1", "x.status = ANY ('{0, 1}')", "2::smallint AS status"} {
+	for _, line := range []string{
+		"v_status := 3;", "IF a.verdict <> 0", "outcomes[i] IN (0, 3)", "'status', 1", "x.status = ANY ('{0, 1}')", "2::smallint AS status",
+		"v_type IN (3, 6)", "v NOT IN (3)", "v_type <= 1", "CASE v_type WHEN 2 THEN", "p_outcomes && '{1, 2}'",
+	} {
 		if !bareStatus.MatchString(line) {
 			t.Errorf("the number in %q is not found", line)
 		}
@@ -217,6 +221,41 @@ func TestFunctionsNameTheirStatuses(t *testing.T) {
 	for name, text := range functionSources() {
 		if found := bareStatus.FindAllString(sqlComment.ReplaceAllString(text, ""), -1); found != nil {
 			t.Errorf("%s has %q: use a text, or a constant such as c_duplicate", name, found)
+		}
+	}
+}
+
+// Some stored JSON has arrays for objects. Each such shape has one reader, which names its fields.
+func TestFunctionsReadJSONByName(t *testing.T) {
+	t.Parallel()
+	position, sources := regexp.MustCompile(`->>? *[1-9]|#>>? *'\{\d`), functionSources()
+	for name, s := range statements {
+		sources["the statement "+name] = s.text
+	}
+	for name, text := range sources {
+		if found := position.FindAllString(text, -1); found != nil && !slices.Contains([]string{"stored_grants", "lease_grants", "acks_apply"}, name) {
+			t.Errorf("%s has %q: use an object with named fields", name, found)
+		}
+	}
+}
+
+// PostgreSQL would take a misspelled name for one that never occurs.
+func TestAcksUseOnlyKnownOutcomesAndVerdicts(t *testing.T) {
+	t.Parallel()
+	sources, word := functionSources(), regexp.MustCompile(`[a-z_]+`)
+	known := map[string][]string{"outcome": outcomeNames[:]}
+	for _, m := range regexp.MustCompile(`(?:THEN|ELSE) '(\w+)'`).FindAllStringSubmatch(sources["ack_verdict"], -1) {
+		known["verdict"] = append(known["verdict"], m[1])
+	}
+	handlesAcks := regexp.MustCompile(`\w+_verdict\(|p_acks?\b|p_outcomes|'outcomes?'|retry_delay\(`)
+	use := regexp.MustCompile(`(outcome|verdict)s?(?:\([^()]*\))?(?: = | <> | && | WHEN | (?:NOT )?IN \(|', (?:ARRAY\[)?)('[^']*'(?:, '\w+')*)`)
+	for name, text := range sources {
+		for _, m := range use.FindAllStringSubmatch(text, -1) {
+			for _, value := range word.FindAllString(m[2], -1) {
+				if handlesAcks.MatchString(text) && !slices.Contains(known[m[1]], value) {
+					t.Errorf("%s has the %s %q, want one of %q", name, m[1], value, known[m[1]])
+				}
+			}
 		}
 	}
 }

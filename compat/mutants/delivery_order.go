@@ -8,7 +8,7 @@ func init() {
 	}
 	add("an ack leaves its lease",
 		change{delivery + "ack_outside.go", "last := span.End", "last := int64(1 << 62)"},
-		change{"ack_apply.sql", "p_consumer AND v_cursor.lease_end < ANY (p_offsets)", "false"})
+		change{"ack_apply.sql", "p_ack.consumer AND c.lease_end < ANY (p_ack.offsets)", "false"})
 	add("a broker remembers a deleted group", change{delivery + "subscription.go", `slices.Contains(c.Kinds, "")`, `s.subscriptions.checked.at.IsZero() && slices.Contains(c.Kinds, "")`})
 	add("a seek creates no group", change{"group_seek.sql", "AND removed = 0", "AND p_partition <> '{}'"})
 	add("retention does not check again", change{

@@ -35,7 +35,7 @@ func init() {
 
 	const twins = "TestFastAcksClaimsAndCommitsEqual"
 	add("a fast claim ignores a pause", "./store", twins, "claims_fast", "SELECT b.paused_at FROM", "SELECT NULL FROM")
-	add("a claim of many partitions ignores the limit", "./store", "TestClaimOfManyPartitions", "claim_plain", "r.max_leased = 0 AND ", "")
+	add("a claim of many partitions ignores the limit", "./store", "TestClaimOfManyPartitions", "allows_fast_claims", "p_queue.max_leased = 0 AND ", "")
 
 	inReadySet := func(name, old, replacement string) {
 		const pkg = "queen/internal/schedule"

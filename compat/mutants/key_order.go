@@ -11,7 +11,7 @@ func init() {
 	inModel("a record overtakes a delayed or held one", "unordered", "keys_blocked", "OR (SELECT true FROM key_first(s, n.key))", "")
 	inModel("a cancellation wakes nothing", "unordered", "share_retries_delete", "IF v_keys IS NOT NULL", "IF false")
 	inModel("a held job is woken", "unordered", "key_first", " AND NOT r.held", "")
-	inModel("an ordered partition continues", "ordered", "ack_apply", "<> '{}' THEN 'infinity' ELSE", "<> '{}' THEN NULL ELSE")
+	inModel("an ordered partition continues", "ordered", "cursor_failures_save", "<> '{}' THEN 'infinity' ELSE", "<> '{}' THEN NULL ELSE")
 
 	converting := func(name, function, old, replacement string) {
 		add("a conversion "+name, "./queen/internal/blackbox/consume", "TestConvertingAGroup", function+".sql", old, replacement)

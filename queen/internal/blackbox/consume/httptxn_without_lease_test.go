@@ -108,7 +108,8 @@ func concurrentWithoutLease(q jobs) {
 	other, err := storetest.Pool(q.T, q.DB).Begin(ctx)
 	q.Must(err)
 	defer func() { _ = other.Rollback(ctx) }()
-	q.Must(enginetest.ErrorOf(other.Exec(ctx, storetest.SQL(`SELECT ack_apply($1, $2, NULL, '{1}', '{0}', NULL, NULL, NULL, true, 9)`), q.name, p.PartitionID)))
+	acks := []map[string]any{{"group": q.name, "partition": p.PartitionID, "offsets": []int{1}, "outcomes": []string{"completed"}, "consumer": true}}
+	q.Must(enginetest.ErrorOf(other.Exec(ctx, storetest.SQL(`SELECT acks_apply($1, 9)`), acks)))
 	var got queen.Transacted
 	done := make(chan error, 1)
 	go func() {

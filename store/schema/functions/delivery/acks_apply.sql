@@ -1,8 +1,9 @@
 -- acks_apply applies the acknowledgments of ordered and unordered groups in several partitions, and stores their dead letters.
 --
--- p_acks is an array of objects that hold the arguments of ack_apply, in ascending
--- (partition, group). An object with "unordered" goes to unordered_ack instead. The result is an array of their results,
--- in the same order. A refusal in one partition does not affect the others.
+-- p_acks is an array of objects in ascending (partition, group), with the fields of store.CursorAck. Each goes to ack_apply
+-- or unordered_ack. The result has an object for each, with the fields of store.Acked, and these:
+--   status    c_applied, or the reason why nothing was written for this object. The other objects still apply
+--   repeated  an ack with a lease names a message that was already finished
 --
 -- An ack with a range completes exactly those offsets, and first tries a fast path. That is share_finish for an
 -- unordered group, or acks_fast for all acks at once if every group is ordered.
@@ -36,7 +37,7 @@ BEGIN
         END LOOP;
     END IF;
     FOR a IN SELECT x.* FROM ROWS FROM (jsonb_to_recordset(p_acks) AS (
-                 "group" text, partition bigint, lease uuid, offsets bigint[], outcomes smallint[], reasons text[],
+                 "group" text, partition bigint, lease uuid, offsets bigint[], outcomes text[], reasons text[],
                  delays bigint[], copies jsonb, consumer boolean, unordered boolean, range bigint[])) WITH ORDINALITY x
               WHERE v_results[x.ordinality] IS NULL
               ORDER BY x.unordered IS NOT TRUE, x.ordinality
@@ -50,16 +51,10 @@ BEGIN
                 CONTINUE;
             END IF;
         END IF;
-        IF a.unordered THEN
-            v_result := unordered_ack(a."group", a.partition, a.lease, a.offsets, a.outcomes, a.reasons, a.delays, a.copies, a.consumer, p_acked_max);
-            v_results[a.ordinality] := v_result - 'letters';
-            v_letters := v_letters || COALESCE(v_result -> 'letters', '[]');
-            CONTINUE;
-        END IF;
-        r := ack_apply(a."group", a.partition, a.lease, a.offsets, a.outcomes, a.reasons, a.delays, a.copies, a.consumer, p_acked_max);
-        v_results[a.ordinality] := to_jsonb(r) - 'letters';
-        IF r.letters IS NOT NULL THEN
-            v_letters := v_letters || r.letters;
+        v_result := CASE WHEN a.unordered THEN unordered_ack(a, p_acked_max) ELSE ack_apply(a, p_acked_max) END;
+        v_results[a.ordinality] := v_result - 'letters';
+        IF v_result -> 'letters' <> 'null' THEN
+            v_letters := v_letters || (v_result -> 'letters');
         END IF;
     END LOOP;
     IF v_letters <> '[]' THEN

@@ -9,6 +9,7 @@ SET search_path FROM CURRENT
 AS $$
 DECLARE
     c_applied CONSTANT integer := 0;
+    v_acked   jsonb;
     c         cursors;
 BEGIN
     INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at, delivery_as_of)
@@ -20,7 +21,9 @@ BEGIN
     IF was IN ('finished', 'dead') THEN
         RETURN;
     END IF;
-    IF (ack_apply(p_group, p_partition, NULL, ARRAY[p_offset], '{0}', NULL, NULL, NULL, false, p_acked_max)).status <> c_applied THEN
+    v_acked := acks_apply(jsonb_build_array(jsonb_build_object(
+        'group', p_group, 'partition', p_partition, 'offsets', ARRAY[p_offset], 'outcomes', ARRAY['completed'])), p_acked_max);
+    IF (v_acked -> 0 -> 'status')::integer <> c_applied THEN
         was := 'full';
         RETURN;
     END IF;

@@ -20,7 +20,7 @@ BEGIN
     SELECT c.not_before INTO v_until FROM cursors c WHERE c.partition_id = p_partition AND c.group_name = p_group FOR NO KEY UPDATE;
     v_state := (job_state(p_partition, p_group, p_offset)).state;
     v_now := clock_timestamp();
-    IF s.version IS NULL AND (v_state = 'held' OR v_state = 'retrying' AND holds_failed(p_partition)) THEN  -- else the next claim would hold it
+    IF s.version IS NULL AND (v_state = 'held' OR v_state = 'retrying' AND exhausted_verdict(p_partition, NULL) = 'hold') THEN  -- else the next claim would hold it
         UPDATE cursors c SET isolated_offset = NULL WHERE c.partition_id = p_partition AND c.group_name = p_group AND c.isolated_offset = p_offset;
     END IF;
     IF v_until = 'infinity' THEN  -- this also ends a hold whose jobs were deleted
@@ -39,7 +39,7 @@ BEGIN
             s.retry_at := LEAST(s.retry_at, v_now);
             s := share_retries_save(s);
         END IF;
-        -- Below feature level 4, a delayed record has a range of its own instead.
+        -- A record that was delayed below feature level 4 has a range of its own instead.
         UPDATE share_ranges r SET due_at = v_now, ready_at = v_now
          WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.last_offset = p_offset AND r.state = 'available' AND r.due_at > v_now;
         PERFORM share_save(s);

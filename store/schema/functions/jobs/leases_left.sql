@@ -25,7 +25,7 @@ BEGIN
         INSERT INTO lease_limits (queue_id, group_name) VALUES (p_queue, p_group) ON CONFLICT DO NOTHING;
     END LOOP;
     v_now := clock_timestamp();
-    IF v_known IS NOT NULL THEN  -- a broker of release 0.4.0 wrote it, and will search for the partitions again
+    IF v_known IS NOT NULL THEN  -- release 0.4.0 stored the list here
         UPDATE lease_limits l SET partitions = NULL WHERE l.queue_id = p_queue AND l.group_name = p_group;
     END IF;
     SELECT l.* INTO v_stored FROM leased_partitions l WHERE l.queue_id = p_queue AND l.group_name = p_group ORDER BY l.version DESC LIMIT 1;

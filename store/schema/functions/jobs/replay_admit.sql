@@ -1,11 +1,17 @@
--- replay_admit reports whether the dead letter p_letters[1] may be replayed: replay_conflict finds no other job with its id p_hash.
--- If so, it records in replayed_ids that the job at p_offset of p_partition has that id in the groups of all p_letters,
--- and deletes the rows of the id's finished replays.
+-- replay_admit decides whether a dead letter may be replayed in a queue that deduplicates ids until their jobs are completed.
+-- A group there may have only one unfinished job with an id, so it returns false if the letter's group has another.
+-- Otherwise it enters the replayed job in replayed_ids, where later pushes and replays of the id find it.
+-- It also deletes the entries of the id's finished replays.
 --
 -- Locks: the id's row of dedup_index, then rows of replayed_ids. The caller holds the id's advisory lock and the
 -- partition, so no push or replay of the id runs until its commit. Indexes: replayed_ids_hash and the primary keys.
 CREATE FUNCTION replay_admit(
-    p_letters bigint[], p_hash uuid, p_copies bigint[], p_searched bigint, p_partition bigint, p_offset bigint
+    p_letters   bigint[],  -- the dead letter, and then those of the same message in other groups; each group gets an entry
+    p_hash      uuid,      -- of the message's id
+    p_copies    bigint[],  -- the offsets at which the broker has found the id in the letter's partition
+    p_searched  bigint,    -- the offset at which that search ended; the rest is searched here
+    p_partition bigint,    -- where the replayed job will be
+    p_offset    bigint
 ) RETURNS boolean
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT

@@ -45,7 +45,7 @@ BEGIN
         END IF;
     END IF;
     IF s.replayed THEN
-        PERFORM share_replays_done(s, jsonb_build_array(ARRAY[p_offset, p_offset, 0]));
+        PERFORM share_replays_done(s, jsonb_build_array(jsonb_build_object('first', p_offset, 'last', p_offset, 'outcome', 'completed')));
     END IF;
     PERFORM share_save(s);
 END

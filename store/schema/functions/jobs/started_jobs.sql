@@ -63,8 +63,9 @@ BEGIN
                 AND x.last_offset >= GREATEST(p_from, s.start_offset) ORDER BY x.last_offset) r
       CROSS JOIN LATERAL (SELECT CASE
                 WHEN r.state = 'acquired' AND r.due_at > v_now THEN 'running'
+                WHEN r.state = 'rejected' AND r.reason IS NOT NULL THEN CASE WHEN r.dead_letter THEN 'dead' ELSE 'finished' END
                 WHEN r.state = 'rejected' OR r.state = 'acquired' AND r.last_attempt
-                    THEN CASE WHEN r.reason IS NULL AND holds_failed(p_partition) THEN 'held' WHEN r.dead_letter THEN 'dead' ELSE 'finished' END
+                    THEN CASE exhausted_verdict(p_partition, r.dead_letter) WHEN 'hold' THEN 'held' WHEN 'dead_letter' THEN 'dead' ELSE 'finished' END
                 WHEN r.deliveries > 0 OR r.ready_at IS NOT NULL THEN 'retrying'
                 ELSE 'waiting' END AS state) j
       CROSS JOIN LATERAL generate_series(GREATEST(r.first_offset, p_from, CASE WHEN j.state IN ('retrying', 'waiting', 'held') AND r.dead_segment IS NULL THEN v_start END),

@@ -23,7 +23,7 @@ BEGIN
                  UNION ALL
                 SELECT int8range(r.first_offset, r.last_offset + 1) FROM share_ranges r
                  WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.last_offset >= p_from AND r.dead_segment IS NULL
-                   AND (r.state <> 'rejected' OR r.reason IS NULL AND holds_failed(p_partition))
+                   AND (r.state <> 'rejected' OR r.reason IS NULL AND exhausted_verdict(p_partition, r.dead_letter) = 'hold')
                  UNION ALL
                 (SELECT int8range(r.record_offset, CASE WHEN row_number() OVER (ORDER BY r.record_offset) < c_rows THEN r.record_offset + 1 END) FROM share_retries r
                   WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset >= p_from AND r.record_offset < p_before AND r.dead_segment IS NULL

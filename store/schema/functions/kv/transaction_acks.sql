@@ -17,7 +17,6 @@ DECLARE
     c_applied   CONSTANT integer := 0;
     c_canceled  CONSTANT integer := 4;
     c_repeated  CONSTANT integer := 5;
-    c_finishing CONSTANT smallint[] := '{0, 3}';  -- the outcomes completed and dead-lettered
     v_before    cursors[];  -- by entry, for those without a lease
     v_verdict   integer;
     v_offsets   bigint[];
@@ -48,18 +47,17 @@ BEGIN
         ELSIF v_verdict = c_applied AND p_acks -> i -> 'lease' = 'null' THEN
             c := v_before[i + 1];
             SELECT COALESCE(r.offsets, x.offsets) AS offsets, x.outcomes INTO a
-              FROM jsonb_to_record(p_acks -> i) x(offsets bigint[], outcomes smallint[]), jsonb_to_record(results -> i) r(offsets bigint[]);
+              FROM jsonb_to_record(p_acks -> i) x(offsets bigint[], outcomes text[]), jsonb_to_record(results -> i) r(offsets bigint[]);
             -- The offsets whose acks had nothing to settle. A cursor that did not exist then was not locked.
             v_offsets := ARRAY(
                 SELECT o FROM unnest(a.offsets) o WHERE (o >= c.next_offset) IS NOT TRUE
                 UNION (SELECT unnest(a.offsets) INTERSECT SELECT unnest(c.acked))
                 UNION (SELECT u.o FROM unnest(a.offsets, a.outcomes) u(o, outcome)
-                        WHERE u.outcome <> ALL (c_finishing) AND (u.o <= c.lease_end) IS NOT TRUE
+                        WHERE u.outcome NOT IN ('completed', 'dlq') AND (u.o <= c.lease_end) IS NOT TRUE
                        EXCEPT SELECT unnest(c.late_offsets)));
             IF v_offsets <> '{}' THEN
                 v_verdict := CASE WHEN v_offsets && ARRAY(
-                    SELECT d.record_offset FROM canceled_deliveries d
-                     WHERE d.holder IN (c.lease_id::text, c.late_lease::text) AND d.partition_id = c.partition_id AND d.group_name = c.group_name
+                    SELECT o FROM unnest(ARRAY[c.lease_id, c.late_lease]) lease, canceled_offsets(lease::text, c.partition_id, c.group_name) o
                 ) THEN c_canceled ELSE c_repeated END;
             END IF;
         END IF;

@@ -9,15 +9,14 @@ SET search_path FROM CURRENT
 AS $$
 DECLARE
     v_canceled CONSTANT int8multirange := (
-        SELECT range_agg(int8range(d.record_offset, d.record_offset + 1)) FROM canceled_deliveries d
-         WHERE d.holder = p_member AND d.partition_id = s.partition_id AND d.group_name = s.group_name
-           AND d.record_offset < s.next_offset AND NOT share_unfinished(s, d.record_offset));  -- a seek may have delivered it again
+        SELECT range_agg(int8range(o, o + 1)) FROM canceled_offsets(p_member, s.partition_id, s.group_name) o
+         WHERE o < s.next_offset AND NOT share_unfinished(s, o));  -- a seek may have delivered it again
 BEGIN
-    SELECT jsonb_agg(jsonb_build_array(lower(p.part), upper(p.part) - 1, a.ack -> 2) ORDER BY p.part) INTO p_acks
-      FROM jsonb_array_elements(p_acks) a(ack)
+    SELECT jsonb_agg(jsonb_build_object('first', lower(p.part), 'last', upper(p.part) - 1, 'outcome', a.outcome) ORDER BY p.part) INTO p_acks
+      FROM jsonb_to_recordset(p_acks) a(first bigint, last bigint, outcome text)
      -- A range cannot end at the highest bigint. No member holds next_offset, so such an ack is still refused.
-     CROSS JOIN LATERAL int8range(LEAST((a.ack -> 0)::bigint, s.next_offset), LEAST((a.ack -> 1)::bigint, s.next_offset), '[]') r(named)
+     CROSS JOIN LATERAL int8range(LEAST(a.first, s.next_offset), LEAST(a.last, s.next_offset), '[]') r(named)
      CROSS JOIN LATERAL unnest(int8multirange(r.named) - v_canceled) p(part);
-    RETURN CASE WHEN p_acks IS NOT NULL THEN share_ack(s, p_member, p_acks, p_lock_ms, NULL) END;
+    RETURN CASE WHEN p_acks IS NOT NULL THEN (share_ack(s, p_member, p_acks, p_lock_ms)).finished END;
 END
 $$;

@@ -49,12 +49,10 @@ BEGIN
     IF v_result IS NOT NULL THEN
         RETURN v_result || jsonb_build_object('grants', ARRAY(
             SELECT to_jsonb(ARRAY(
-                       SELECT ARRAY[r.first_offset, r.last_offset, (e.was -> 2)::bigint, (e.was -> 3)::bigint, (e.was -> 4)::bigint,
-                                    COALESCE((e.was -> 5)::bigint, 0)]
-                         FROM jsonb_array_elements(w.grants) e(was), share_ranges r
+                       SELECT ARRAY[r.first_offset, r.last_offset, e.deliveries, e.last_attempt::integer, e.uncounted::integer, e.expiries]
+                         FROM stored_grants(w.grants) e, share_ranges r
                         WHERE r.partition_id = p_partition AND r.group_name = p_group AND s.reset_id = (v_result ->> 'reset')::uuid
-                          AND r.last_offset BETWEEN (e.was -> 0)::bigint AND (e.was -> 1)::bigint
-                          AND r.deliveries = (e.was -> 2)::integer - (e.was -> 4)::integer
+                          AND r.last_offset BETWEEN e.first_offset AND e.last_offset AND r.deliveries = e.counted
                           AND r.state = 'acquired' AND r.member = p_wants -> (w.i::integer - 1) ->> 'member' AND r.due_at > clock_timestamp()
                         ORDER BY r.last_offset))
               FROM jsonb_array_elements(v_result -> 'grants') WITH ORDINALITY w(grants, i) ORDER BY w.i));
@@ -91,7 +89,7 @@ BEGIN
         s.acked_at := CASE WHEN v_finished IS NULL THEN s.acked_at ELSE clock_timestamp() END;
     END IF;
     FOR i IN 0 .. COALESCE(jsonb_array_length(p_acks), 0) - 1 LOOP
-        v_n := share_ack(s, p_acks -> i ->> 'member', p_acks -> i -> 'ranges', (p_acks -> i -> 'lockMs')::bigint, NULL);
+        v_n := (share_ack(s, p_acks -> i ->> 'member', p_acks -> i -> 'ranges', (p_acks -> i -> 'lockMs')::bigint)).finished;
         v_n := COALESCE(v_n, share_ack_uncanceled(s, p_acks -> i ->> 'member', p_acks -> i -> 'ranges', (p_acks -> i -> 'lockMs')::bigint));
         v_acked := array_append(v_acked, v_n IS NOT NULL);
         IF v_n IS NOT NULL THEN
@@ -136,7 +134,7 @@ BEGIN
             s.next_offset := g.next_offset;
             s.unfinished := g.unfinished;
             IF v_left IS NOT NULL THEN
-                v_left := v_left - (SELECT COALESCE(sum(g.grants[n][2] - g.grants[n][1] + 1), 0) FROM generate_subscripts(g.grants, 1) n);
+                v_left := v_left - (SELECT COALESCE(sum(e.last_offset - e.first_offset + 1), 0) FROM stored_grants(to_jsonb(g.grants)) e);
             END IF;
             v_grants := v_grants || jsonb_build_array(g.grants);
             IF p_kind = 'unordered' AND g.grants <> '{}' THEN

@@ -11,28 +11,27 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
+    c_uncounted CONSTANT text[] := '{0, 4}';  -- the path of that field; a last attempt is the only grant of its want
     v_result jsonb := call_begin(p_call);
-    v_grants jsonb := v_result -> 'grants' -> p_want;
     s        share_progress := share_lock(p_partition, p_group);
     v_held   boolean := false;
-    g        jsonb;
+    g        record;
 BEGIN
     IF (s.reset_id = (v_result ->> 'reset')::uuid) IS NOT TRUE THEN
         RETURN false;
     END IF;
-    FOR i IN 0 .. COALESCE(jsonb_array_length(v_grants), 0) - 1 LOOP
-        g := v_grants -> i;
+    FOR g IN SELECT * FROM stored_grants(v_result -> 'grants' -> p_want) LOOP
         UPDATE share_ranges r
-           SET due_at = clock_timestamp() + p_lock_ms * interval '1 millisecond', deliveries = (g -> 2)::integer, last_attempt = g -> 3 = '1'
-         WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.last_offset = (g -> 1)::bigint AND r.first_offset = (g -> 0)::bigint
-           AND r.state = 'acquired' AND r.member = p_member AND r.session = p_session AND r.deliveries = (g -> 2)::integer - (g -> 4)::integer;
-        v_held := FOUND;
+           SET due_at = clock_timestamp() + p_lock_ms * interval '1 millisecond', deliveries = g.deliveries, last_attempt = g.last_attempt
+         WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.last_offset = g.last_offset AND r.first_offset = g.first_offset
+           AND r.state = 'acquired' AND r.member = p_member AND r.session = p_session AND r.deliveries = g.counted;
+        v_held := FOUND OR g.last_attempt AND NOT g.uncounted;
         EXIT WHEN NOT v_held;
-        IF g -> 4 = '1' THEN
-            UPDATE calls c SET answer = jsonb_set(c.answer, ARRAY['grants', p_want::text, i::text, '4'], '0') WHERE c.id = p_call;
+        IF g.uncounted THEN
+            UPDATE calls c SET answer = jsonb_set(c.answer, ARRAY['grants', p_want::text] || c_uncounted, '0') WHERE c.id = p_call;
         END IF;
     END LOOP;
     PERFORM share_progress_write(s);
-    RETURN v_held OR COALESCE(v_grants #> '{0,3}' = '1' AND v_grants #> '{0,4}' = '0', false);
+    RETURN v_held;
 END
 $$;

@@ -1,11 +1,10 @@
 -- share_defer moves the records that cannot be delivered for now from share_ranges to share_retries:
---   - Records in a retry delay. Below feature level 4 they stay, because an older broker would treat them as finished.
---   - If the queue holds failed jobs, records that were rejected at the delivery limit or by a failure of an offset in p_failed,
---     unless their transaction was aborted.
+--   - Records in a retry delay.
+--   - Held records, unless their transaction was aborted: the ranges that end at p_held, and exhausted ones with that verdict.
 --   - The ascending offsets p_blocked, to wait for their keys. The other records of their ranges are due at once.
 --
 -- Locks: the caller holds that of share_lock, and ends with share_save. Indexes: the primary keys.
-CREATE FUNCTION share_defer(s share_progress, p_failed bigint[] DEFAULT NULL, p_blocked bigint[] DEFAULT NULL) RETURNS share_progress
+CREATE FUNCTION share_defer(s share_progress, p_held bigint[] DEFAULT NULL, p_blocked bigint[] DEFAULT NULL) RETURNS share_progress
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
@@ -17,9 +16,8 @@ BEGIN
         DELETE FROM share_ranges r
          WHERE r.partition_id = s.partition_id AND r.group_name = s.group_name AND r.last_offset >= s.start_offset AND r.last_offset < s.next_offset
            AND CASE r.state
-               WHEN 'available' THEN r.due_at > v_now AND (SELECT c.feature_level >= 4 FROM cluster c)
-                                     OR p_blocked[width_bucket(r.last_offset, p_blocked)] >= r.first_offset
-               WHEN 'rejected' THEN holds_failed(s.partition_id) AND (r.reason IS NULL OR r.last_offset = ANY (p_failed))
+               WHEN 'available' THEN r.due_at > v_now OR p_blocked[width_bucket(r.last_offset, p_blocked)] >= r.first_offset
+               WHEN 'rejected' THEN (r.last_offset = ANY (p_held) OR r.reason IS NULL AND exhausted_verdict(s.partition_id, r.dead_letter) = 'hold')
                                     AND (r.producer_id IS NOT NULL
                                          AND r.producer_id = ANY ((aborted_transactions(s.partition_id, r.last_offset, r.last_offset))[:][1:1])) IS NOT TRUE END
         RETURNING r.*

@@ -4,8 +4,7 @@
 -- It grants offsets that are available or start at next_offset, and finishes those that hold
 -- no deliverable record. So next_offset never passes a record that was not granted. A last
 -- attempt is the only record of its grant. If the want has confirm set, that attempt counts only
--- after share_confirm. grants lists [first, last, deliveries, last attempt, uncounted, the
--- number of locks that have expired in a row].
+-- after share_confirm. stored_grants names the elements of each grant.
 --
 -- With order by key, next_offset also passes the ascending offsets p_blocked, which the caller must store with keys_wait.
 -- The proposal's runs before index p_run are used up. The caller passes the result run as p_run for the next want.
@@ -106,7 +105,7 @@ BEGIN
                     v_n := GREATEST(v_n, 1);  -- complete the batch
                 END IF;
                 v_fits := GREATEST(width_bucket(v_bytes, p_batch_totals), CASE WHEN v_first THEN v_batch ELSE v_charged END);
-                v_final := (p_want -> 'deliveriesMax')::integer BETWEEN 1 AND COALESCE(r.deliveries, 0) + 1;
+                v_final := is_last_delivery(COALESCE(r.deliveries, 0) + 1, (p_want -> 'deliveriesMax')::integer);
                 IF v_n <= 0 OR v_fits < v_batch OR v_final AND NOT v_first THEN
                     EXIT runs;
                 END IF;

@@ -42,12 +42,11 @@ BEGIN
                COALESCE(GREATEST(t.end_offset + 1 - n.first, 0), 0) AS due, LEAST(s.due_at, s.retry_at) AS next_at,
                COALESCE(NULLIF(p_lease_ms, 0), q.lease_seconds * 1000::bigint) AS ms, NOT (q.dlq_disabled AND q.dlq_after_retries_disabled) AS dead_letter,
                b.created_at AS since, COALESCE(s.unfinished, 0) AS unfinished,
-               q.deleted_at IS NULL AND q.delay_seconds = 0 AND q.max_deliveries <> 1 AND NOT q.cumulative_ack AND b.created_at IS NOT NULL AND t.open_from IS NULL
-               AND q.max_leased = 0 AND b.paused_at IS NULL AND s.skipped IS NULL
+               q.plain AND b.created_at IS NOT NULL AND t.open_from IS NULL AND b.paused_at IS NULL AND s.skipped IS NULL
                AND (s.version IS NULL OR s.rejected = 0 AND s.start_offset >= p.start_offset AND (LEAST(s.due_at, s.retry_at) <= v_now) IS NOT TRUE) AS plain
           FROM unnest(p_partitions) WITH ORDINALITY u(id, i)
           LEFT JOIN LATERAL (SELECT x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = u.id LIMIT 1) p ON true
-          LEFT JOIN LATERAL (SELECT x.deleted_at, x.lease_seconds, x.delay_seconds, x.max_deliveries, x.max_leased, x.cumulative_ack, x.dlq_disabled, x.dlq_after_retries_disabled
+          LEFT JOIN LATERAL (SELECT allows_fast_claims(x) AND NOT x.cumulative_ack AS plain, x.lease_seconds, x.dlq_disabled, x.dlq_after_retries_disabled
                                FROM queues x WHERE x.id = p.queue_id LIMIT 1) q ON true
           LEFT JOIN LATERAL (SELECT x.created_at, x.paused_at FROM subscriptions x
                               WHERE x.queue_id = p.queue_id AND x.group_name = p_group AND x.kind = 'unordered' LIMIT 1) b ON true

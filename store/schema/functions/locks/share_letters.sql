@@ -1,6 +1,5 @@
 -- share_letters removes rejected records and returns them as the argument of
 -- dead_letters_add. It takes up to p_ranges ranges and p_records records; null is unlimited.
--- A record's last error is added to its reason.
 --
 -- A transactional record that needs a letter stays until it is below the last stable offset. It gets no letter if
 -- it was aborted, or if it is below the log start, where retention may have deleted the abort. One
@@ -16,10 +15,6 @@ DECLARE
     v_to      bigint;
     r         record;
 BEGIN
-    UPDATE share_ranges x
-       SET reason = letter_reason(x.reason, x.deliveries, NULL, x.last_error), last_error = NULL
-     WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset >= s.start_offset
-       AND x.last_offset < s.next_offset AND x.state = 'rejected' AND x.last_error IS NOT NULL;
     FOR r IN
         SELECT x.*, p.queue_id, p.start_offset AS log_start, x.producer_id IS NOT NULL AND COALESCE(
                    x.producer_id = ANY ((aborted_transactions(s.partition_id, x.last_offset, x.last_offset))[:][1:1]), false) AS aborted
@@ -40,13 +35,16 @@ BEGIN
         ELSE
             DELETE FROM share_ranges x WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset = r.last_offset;
         END IF;
+        IF r.reason IS NULL THEN  -- a seek or a deletion also removes records that were yet to be held
+            r.dead_letter := COALESCE(NULLIF(exhausted_verdict(s.partition_id, r.dead_letter), 'hold') = 'dead_letter', r.dead_letter);
+        END IF;
         CONTINUE WHEN r.aborted OR NOT r.dead_letter;
         FOR i IN 0 .. v_to - r.first_offset LOOP
             CONTINUE WHEN r.producer_id IS NOT NULL AND r.first_offset + i < r.log_start;
             v_letters := array_append(v_letters, jsonb_build_object(
                 'queue', r.queue_id, 'partition', s.partition_id, 'group', s.group_name, 'offset', r.first_offset + i,
                 'failures', COALESCE(r.failures, r.deliveries),
-                'reason', COALESCE(r.reason, format('not completed after %s deliveries', r.deliveries))));
+                'reason', letter_reason(r.reason, r.deliveries, NULL, r.last_error)));
         END LOOP;
     END LOOP;
     RETURN to_jsonb(v_letters);

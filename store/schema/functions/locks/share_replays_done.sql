@@ -9,11 +9,11 @@ AS $$
 BEGIN
     UPDATE dead_letters l SET replay = 'done'
      WHERE l.id = ANY (ARRAY(
-               SELECT y.id FROM jsonb_array_elements(p_acks) a(ack)
+               SELECT y.id FROM jsonb_to_recordset(p_acks) a(first bigint, last bigint, outcome text)
                 CROSS JOIN LATERAL (SELECT x.id FROM dead_letters x
                                      WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.replay = 'pending'
-                                       AND x.record_offset BETWEEN (a.ack -> 0)::bigint AND (a.ack -> 1)::bigint
+                                       AND x.record_offset BETWEEN a.first AND a.last
                                      ORDER BY x.record_offset OFFSET 0) y
-                WHERE (a.ack -> 2)::integer <= 1));
+                WHERE a.outcome = 'completed'));
 END
 $$;

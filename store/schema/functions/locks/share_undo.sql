@@ -14,7 +14,7 @@ DECLARE
     v_grants  jsonb := COALESCE(v_result -> 'grants' -> p_want, '[]');
     v_changed boolean := false;
     s         share_progress;
-    g         jsonb;
+    g         record;
 BEGIN
     IF v_result IS NULL THEN
         PERFORM call_end(p_call, '{}');
@@ -26,19 +26,19 @@ BEGIN
     IF s.reset_id IS DISTINCT FROM (v_result ->> 'reset')::uuid THEN
         RETURN false;
     END IF;
-    FOR g IN SELECT jsonb_array_elements(v_grants) LOOP
+    FOR g IN SELECT * FROM stored_grants(v_grants) LOOP
         -- A rejected record without a reason has reached the delivery limit.
         UPDATE share_ranges r SET state = 'available', due_at = '-infinity'
-         WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.last_offset BETWEEN (g -> 0)::bigint AND (g -> 1)::bigint
-           AND (r.state = 'acquired' AND r.member = p_member AND r.session = p_session AND r.deliveries <= (g -> 2)::integer - (g -> 4)::integer
-                OR r.state = 'rejected' AND r.reason IS NULL AND g -> 4 = '0');
+         WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.last_offset BETWEEN g.first_offset AND g.last_offset
+           AND (r.state = 'acquired' AND r.member = p_member AND r.session = p_session AND r.deliveries <= g.counted
+                OR r.state = 'rejected' AND r.reason IS NULL AND NOT g.uncounted);
         v_changed := v_changed OR FOUND;
-        CONTINUE WHEN g -> 4 = '1';
+        CONTINUE WHEN g.uncounted;
         UPDATE share_ranges r SET deliveries = GREATEST(r.deliveries - 1, 0), last_attempt = false
-         WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.last_offset BETWEEN (g -> 0)::bigint AND (g -> 1)::bigint;
+         WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.last_offset BETWEEN g.first_offset AND g.last_offset;
         v_changed := v_changed OR FOUND;
         UPDATE share_retries r SET deliveries = GREATEST(r.deliveries - 1, 0)
-         WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset BETWEEN (g -> 0)::bigint AND (g -> 1)::bigint;
+         WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset BETWEEN g.first_offset AND g.last_offset;
     END LOOP;
     UPDATE calls c SET answer = jsonb_set(c.answer, ARRAY['grants', p_want::text], '[]') WHERE c.id = p_call;
     PERFORM share_progress_write(s);

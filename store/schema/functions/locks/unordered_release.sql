@@ -9,23 +9,23 @@ SET search_path FROM CURRENT
 AS $$
 DECLARE
     c_no_session CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
-    v_grants jsonb[];
-    g        jsonb;
+    v_grants jsonb;
+    v_stored boolean;
+    g        record;
 BEGIN
-    SELECT l.group_name, ARRAY(SELECT jsonb_array_elements(l.grants) ORDER BY 1) INTO group_name, v_grants FROM leases l WHERE l.id = p_lease;
+    SELECT l.group_name, l.grants INTO group_name, v_grants FROM leases l WHERE l.id = p_lease;
     IF NOT FOUND THEN
         RETURN;
     END IF;
-    PERFORM call_begin((u ->> 1)::uuid) FROM unnest(v_grants) u;
-    IF EXISTS (SELECT FROM unnest(v_grants) u WHERE call_begin((u ->> 1)::uuid) IS NULL) OR v_grants = '{}' THEN
-        -- The lease is from an older broker, or has outlived the results of its calls.
+    SELECT bool_and(call_begin(e.call) IS NOT NULL) INTO v_stored FROM (SELECT x.call FROM lease_grants(v_grants) x ORDER BY x.partition_id, x.call) e;
+    IF v_stored IS NOT TRUE THEN  -- the lease has outlived the results of its calls
         RETURN QUERY SELECT * FROM unordered_release_held(CASE WHEN p_keep IS NULL THEN p_lease END);
         RETURN;
     END IF;
-    FOREACH g IN ARRAY v_grants LOOP
-        partition_id := (g -> 0)::bigint;
+    FOR g IN SELECT x.* FROM lease_grants(v_grants) x ORDER BY x.partition_id, x.call LOOP
+        partition_id := g.partition_id;
         CONTINUE WHEN partition_id = ANY (p_keep);
-        IF share_undo((g ->> 1)::uuid, (g -> 2)::integer, partition_id, group_name, p_lease::text, c_no_session) THEN
+        IF share_undo(g.call, g.want, partition_id, group_name, p_lease::text, c_no_session) THEN
             RETURN NEXT;
         END IF;
     END LOOP;

@@ -17,7 +17,6 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-    c_exhausted CONSTANT integer := 4;  -- the outcome of an ack that dead-letters a message after its last delivery
     v_now     CONSTANT timestamptz := clock_timestamp();
     v_offsets integer := p_batch;
     v_bytes   bigint := p_bytes;
@@ -79,11 +78,11 @@ BEGIN
 
         IF v_refusal IS NULL THEN
             v_count := CASE WHEN k.max_deliveries > 0 THEN delivery_count(v_cursor, v_next) END;
-            v_isolate := COALESCE(v_count + 1 >= k.max_deliveries, false);
+            v_isolate := is_last_delivery(v_count + 1, k.max_deliveries);
             EXIT WHEN v_isolate AND given <> '{}';
-            IF v_isolate AND v_count >= k.max_deliveries AND v_cursor.isolated_offset = v_next THEN
+            IF is_last_delivery(v_count, k.max_deliveries) AND v_cursor.isolated_offset = v_next THEN
                 PERFORM acks_apply(jsonb_build_array(jsonb_build_object(
-                    'group', p_group, 'partition', k.id, 'offsets', ARRAY[v_next], 'outcomes', ARRAY[c_exhausted]
+                    'group', p_group, 'partition', k.id, 'offsets', ARRAY[v_next], 'outcomes', ARRAY['exhausted']
                 )), 2147483647);
                 EXIT;  -- no cursor may be locked after dead_segments
             END IF;

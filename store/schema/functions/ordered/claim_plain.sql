@@ -30,7 +30,7 @@ BEGIN
          WHERE r.offsets_before < p_batch AND r.before < p_most
     )
     SELECT bool_and(r.refusal IS NOT NULL OR (
-               r.max_leased = 0 AND r.delay_seconds = 0 AND r.max_deliveries <> 1 AND r.first > COALESCE(r.last_abort, -1)
+               r.plain_queue AND r.first > COALESCE(r.last_abort, -1)
                AND r.undelivered AND r.plain_cursor AND s.base_offset <= r.first AND z.base_offset <= r.last) IS TRUE)
            AND COALESCE(sum(s.size), 0) < p_bytes AS plain,
            array_agg(r.id ORDER BY r.i) AS ids, array_agg(r.queue_id ORDER BY r.i) AS queues, array_agg(r.cursor_row ORDER BY r.i) AS cursor_rows,

@@ -38,7 +38,7 @@ BEGIN
           FROM unnest(v_claims) i
          CROSS JOIN LATERAL (SELECT x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = p_partition[i] LIMIT 1) p
          CROSS JOIN LATERAL (SELECT COALESCE(NULLIF(p_lease_ms[i], 0), x.lease_seconds * 1000::bigint) AS ms,
-                                    x.deleted_at IS NULL AND x.delay_seconds = 0 AND x.max_deliveries <> 1 AND x.max_leased = 0
+                                    allows_fast_claims(x)
                                     AND (SELECT b.paused_at FROM subscriptions b WHERE b.queue_id = x.id AND b.group_name = p_group[i]) IS NULL AS plain
                                FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
          CROSS JOIN LATERAL (SELECT COALESCE(x.open_from, x.end_offset + 1) AS stable, x.last_abort FROM log_txns x

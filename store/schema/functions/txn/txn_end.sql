@@ -1,10 +1,13 @@
--- txn_end moves transactional ids to their next states, in the order of its arrays. If an id has an open transaction,
--- the same commit writes all its markers and offsets. The transaction commits if the next state is CompleteCommit
--- and aborts otherwise. EndTxn, fencing and timeouts all use this function.
+-- txn_end commits or aborts Kafka transactions. It serves EndTxn, timeouts, and a new producer that fences an old one.
+-- One call can serve several transactional ids. Each array has one element per id, and they are applied in that order.
 --
--- It returns a JSON array with a result for each id. The broker chose the next state from the row it read. If that row has
--- changed, nothing is written for the id, and its result is null. Otherwise the result is {marker_list, offsets}, also for
--- a retry with the same p_call.
+-- The broker has read the id's row and computed its next values. txn_end stores them only if the row is unchanged. If a
+-- transaction was open, it also appends a marker to each of its partitions, and commits or discards its consumer offsets.
+-- The transaction commits if the next state is CompleteCommit, and aborts otherwise.
+--
+-- The result is a JSON array with one element per id:
+--   {marker_list, offsets}  the markers and offsets that were written; a retry with the same p_call gets the same result
+--   null                    the row has changed, so nothing was written, and the broker must read it again
 --
 -- Locks: for all ids at once, the calls' advisory locks, the transactional ids, partitions in ascending id,
 -- rows of transaction_offsets, then cursors. Call it for several ids only through txn_ends, which limits the waits.
