@@ -25,7 +25,7 @@ func Validate(m *queentype.Message) error {
 	if err := validateNames(m); err != nil {
 		return err
 	}
-	return cmp.Or(model.ValidateID(m.ID), model.ValidateHeaderCount(len(m.Headers)))
+	return cmp.Or(model.ValidateID(m.ID), Admit(Rules{}, Facts{Headers: len(m.Headers)}))
 }
 
 func validateNames(m *queentype.Message) error {

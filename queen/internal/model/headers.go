@@ -13,11 +13,3 @@ const (
 
 // ErrTooManyHeaders is the ErrInvalidRecord of a message with more than HeadersMax headers.
 var ErrTooManyHeaders = fmt.Errorf("%w: the message has more than %d headers; move that data to the payload", ErrInvalidRecord, HeadersMax)
-
-// ValidateHeaderCount checks the number of headers of a new message.
-func ValidateHeaderCount(n int) error {
-	if n > HeadersMax {
-		return ErrTooManyHeaders
-	}
-	return nil
-}

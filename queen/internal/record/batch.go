@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
 )
 
@@ -84,8 +85,8 @@ type BatchInfo struct {
 // A bad CRC or length is ErrCorruptBatch, which clients retry. A fault under a valid CRC
 // would recur, so it is ErrInvalidRecord, which they do not retry.
 func CheckBatch(b []byte, lim BatchLimits) (BatchInfo, error) {
-	if len(b) > lim.BatchBytesMax {
-		return BatchInfo{}, fmt.Errorf("record batch has %d bytes, the limit is %d; send smaller batches or raise max.message.bytes: %w", len(b), lim.BatchBytesMax, model.ErrTooLarge)
+	if err := message.Admit(message.Rules{BytesMax: lim.BatchBytesMax}, message.Facts{Bytes: len(b)}); err != nil {
+		return BatchInfo{}, err
 	}
 	info, err := ParseHeader(b)
 	if err != nil {
@@ -104,7 +105,7 @@ func CheckBatch(b []byte, lim BatchLimits) (BatchInfo, error) {
 	defer it.close()
 	newest, oldest := int64(math.MinInt64), int64(math.MaxInt64)
 	var r Record
-	for {
+	for headers := 0; ; {
 		// The deltas ascend and stay below Span, which is the count: so they are 0, 1, 2, …
 		ok, err := it.Next(&r)
 		if err != nil {
@@ -114,8 +115,11 @@ func CheckBatch(b []byte, lim BatchLimits) (BatchInfo, error) {
 			info.MaxTimestamp, info.MinTimestamp = newest, oldest
 			return info, nil
 		}
-		if err := model.ValidateHeaderCount(r.HeaderCount); err != nil {
-			return BatchInfo{}, fmt.Errorf("record %d: %w", r.OffsetDelta, err)
+		if r.HeaderCount > headers { // only a new maximum costs a call
+			headers = r.HeaderCount
+			if err := message.Admit(message.Rules{}, message.Facts{Headers: headers}); err != nil {
+				return BatchInfo{}, fmt.Errorf("record %d: %w", r.OffsetDelta, err)
+			}
 		}
 		newest = max(newest, r.Timestamp)
 		info.Keyless = info.Keyless || r.Key == nil

@@ -3,8 +3,10 @@ package record
 import (
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
@@ -13,9 +15,12 @@ import (
 // recordErrorsMax limits the errors reported for one batch.
 const recordErrorsMax = 1000
 
+// invalidRecordPrefix is left out of a record's error, because the batch's error code says it.
+var invalidRecordPrefix = model.ErrInvalidRecord.Error() + ": "
+
 // rules are a queue's requirements for each record of a Kafka batch.
 type rules struct {
-	keys              bool // keys are required, because the queue is compacted
+	shared            message.Rules // with the other writers
 	oldest, newest    int64
 	beforeMs, afterMs int64
 }
@@ -23,7 +28,7 @@ type rules struct {
 // RulesOf reads the rules from a queue's options; now is the broker's clock.
 func RulesOf(o *queentype.QueueOptions, now time.Time) rules {
 	ms := now.UnixMilli()
-	r := rules{keys: o.CleanupCompact, oldest: math.MinInt64, newest: math.MaxInt64, beforeMs: o.TimestampBeforeMaxMs, afterMs: o.TimestampAfterMaxMs}
+	r := rules{shared: message.RulesOf(o), oldest: math.MinInt64, newest: math.MaxInt64, beforeMs: o.TimestampBeforeMaxMs, afterMs: o.TimestampAfterMaxMs}
 	if o.LogAppendTime {
 		return r // the producer's timestamps are overwritten
 	}
@@ -40,16 +45,16 @@ func RulesOf(o *queentype.QueueOptions, now time.Time) rules {
 // info shows a violation.
 func (l rules) Check(b []byte, info BatchInfo, decompressedMax int) error {
 	ahead := info.MaxTimestamp != noTimestamp && info.MaxTimestamp > l.newest
-	if !ahead && info.MinTimestamp >= l.oldest && !(l.keys && info.Keyless) {
+	if !ahead && info.MinTimestamp >= l.oldest && message.Admit(l.shared, message.Facts{Keyless: info.Keyless}) == nil {
 		return nil
 	}
 	e := &queentype.RecordErrors{}
 	keyless, outOfRange := 0, 0
 	err := Each(b, decompressedMax, func(r Record) error {
 		text := ""
-		switch {
-		case l.keys && r.Key == nil:
-			text = "a compacted topic does not accept a record without a key"
+		switch refusal := message.Admit(l.shared, message.Facts{Keyless: r.Key == nil}); {
+		case refusal != nil:
+			text = strings.TrimPrefix(refusal.Error(), invalidRecordPrefix)
 			keyless++
 		case r.Timestamp != noTimestamp && r.Timestamp > l.newest:
 			text = fmt.Sprintf("timestamp %d is more than %d ms ahead of the broker's clock (message.timestamp.after.max.ms)", r.Timestamp, l.afterMs)

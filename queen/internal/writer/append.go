@@ -10,6 +10,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
@@ -216,8 +217,8 @@ func (w *Writer) recompress(ctx context.Context, sent []byte, info *record.Batch
 	if err != nil {
 		return nil, err
 	}
-	if len(batch) > o.MaxMessageBytes {
-		return nil, fmt.Errorf("record batch of %d bytes in codec %s, %d are allowed: %w", len(batch), o.Compression, o.MaxMessageBytes, model.ErrTooLarge)
+	if err := message.Admit(message.RulesOf(o), message.Facts{Bytes: len(batch)}); err != nil {
+		return nil, fmt.Errorf("in codec %s, the %w", o.Compression, err)
 	}
 	info.Codec = now.Codec
 	return batch, nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"queenmq/dedup"
@@ -169,7 +168,8 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queen
 	if err := cmp.Or(model.ValidateID(m.ID), v.err); err != nil {
 		return err
 	}
-	if err := model.ValidateHeaderCount(len(m.Headers)); err != nil && mode != RouteReplay {
+	facts := message.Facts{Queue: m.Queue, Headers: len(m.Headers), Replay: mode == RouteReplay}
+	if err := message.Admit(message.Rules{}, facts); err != nil { // before a queue is created for it
 		return err
 	}
 	if m.ID == nil && v.basis.source != model.DedupSourceNone {
@@ -194,7 +194,8 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queen
 	default:
 		r.Partition = v.queue.Partition(int32(v.queue.RoundRobin.Add(1) % uint32(n)))
 	}
-	if err := r.fits(); err != nil || m.ID == nil {
+	facts.Bytes, facts.Keyless = r.item.size, m.Key == nil
+	if err := message.Admit(message.RulesOf(&r.Partition.Queue.Desc.Load().Options), facts); err != nil || m.ID == nil {
 		return err
 	}
 	if m.Partition == "" && int64(v.basis.window) > v.routing.GrowthAge.Load() {
@@ -248,19 +249,6 @@ func (v *queueView) remember(name string, p *catalog.Partition) {
 	if v.earlier[name] == nil {
 		v.earlier[name] = p
 	}
-}
-
-// fits checks that the queue accepts the message.
-func (r *Route) fits() error {
-	m, o := r.item.msg, &r.Partition.Queue.Desc.Load().Options
-	if o.CleanupCompact && m.Key == nil {
-		return fmt.Errorf("%w: queue %q is compacted and rejects a message without a key", model.ErrInvalidRecord, m.Queue)
-	}
-	if r.item.size > o.MaxMessageBytes && !r.item.replay {
-		return fmt.Errorf("%w: the message takes %d bytes as a record batch, queue %q allows %d (maxMessageBytes)",
-			model.ErrTooLarge, r.item.size, m.Queue, o.MaxMessageBytes)
-	}
-	return nil
 }
 
 // IsRejection reports whether a route's error would recur until the queue is reconfigured.

@@ -1,0 +1,49 @@
+package message
+
+import (
+	"fmt"
+
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
+)
+
+// Rules holds the options of a queue that decide which messages it admits.
+type Rules struct {
+	BytesMax  int
+	Compacted bool
+}
+
+// RulesOf reads the rules from a queue's options.
+func RulesOf(o *queentype.QueueOptions) Rules { return Rules{o.MaxMessageBytes, o.CleanupCompact} }
+
+// Facts describes a message or a Kafka batch. A field that is zero breaks no rule, so a writer
+// can ask with the facts it has, before it decodes a batch or creates a partition.
+type Facts struct {
+	Queue   string // named in errors; empty for a Kafka batch, whose errors use Kafka's terms
+	Bytes   int    // as a record batch
+	Headers int
+	Keyless bool
+	Replay  bool // a dead letter, which must be able to return even if a limit is lower now
+}
+
+var errKeylessRecord = fmt.Errorf("%w: a compacted topic does not accept a record without a key", model.ErrInvalidRecord)
+
+// Admit returns why a queue refuses a message, or nil. All writers ask here, except a mirror,
+// which copies whatever its source has admitted. It allocates only to refuse.
+func Admit(r Rules, f Facts) error {
+	switch {
+	case f.Headers > model.HeadersMax && !f.Replay:
+		return model.ErrTooManyHeaders
+	case f.Keyless && r.Compacted:
+		if f.Queue == "" {
+			return errKeylessRecord
+		}
+		return fmt.Errorf("%w: queue %q is compacted and rejects a message without a key", model.ErrInvalidRecord, f.Queue)
+	case f.Bytes > r.BytesMax && !f.Replay:
+		if f.Queue == "" {
+			return fmt.Errorf("record batch has %d bytes, the limit is %d; send smaller batches or raise max.message.bytes: %w", f.Bytes, r.BytesMax, model.ErrTooLarge)
+		}
+		return fmt.Errorf("%w: the message takes %d bytes as a record batch, queue %q allows %d (maxMessageBytes)", model.ErrTooLarge, f.Bytes, f.Queue, r.BytesMax)
+	}
+	return nil
+}
