@@ -107,7 +107,7 @@ var layers = map[string][][]string{
 		{"catalog"},
 		{"cluster"},
 		{"segment"},
-		{"record"},
+		{"record", "task"},
 		{"dbcall", "message", "queueopt"},
 		{"healthwatch"},
 		{"private"}, // this row and the next are below queen/queentype

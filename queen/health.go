@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/health"
 	"queenmq/queen/internal/healthwatch"
 	"queenmq/store"
@@ -45,19 +44,14 @@ func (e *Engine) Term() context.Context {
 // healthCheckEvery is the pause between the checks that are not part of a heartbeat.
 const healthCheckEvery = 3 * time.Second
 
-// runHealthChecks runs until ctx ends. It is apart from the heartbeats, which a stuck session can block.
-func (e *Engine) runHealthChecks(ctx context.Context) {
-	logError := dbcall.ErrorLogger(e.log, "end stuck sessions")
-	for delay.Sleep(ctx, healthCheckEvery); ctx.Err() == nil; delay.Sleep(ctx, healthCheckEvery) {
-		call, cancel := context.WithTimeout(ctx, e.retrier.CallTimeout)
-		if e.objects != nil || !e.brokers.Alone() { // only another broker can add a store
-			e.checkObjectStore(call)
-		}
-		if err := e.brokers.EndStuckSessions(call); err != nil {
-			logError(err)
-		}
-		cancel()
+// checkHealth has a task apart from the heartbeats, which a stuck session can block.
+func (e *Engine) checkHealth(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, e.retrier.CallTimeout)
+	defer cancel()
+	if e.objects != nil || !e.brokers.Alone() { // only another broker can add a store
+		e.checkObjectStore(ctx)
 	}
+	return e.brokers.EndStuckSessions(ctx)
 }
 
 // checkObjectStore tells the health state whether this broker can use the cluster's object store.

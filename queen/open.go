@@ -3,6 +3,7 @@ package queen
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/blocks"
@@ -31,6 +32,7 @@ import (
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
+	"queenmq/queen/internal/task"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/workercheck"
 	"queenmq/queen/internal/writer"
@@ -124,7 +126,7 @@ func (e *Engine) buildLog(cfg Config) {
 // buildServices creates the services on top of the log.
 func (e *Engine) buildServices(cfg Config) {
 	e.blocks = blocks.New(blocks.Config{
-		DB: cfg.DB, Log: cfg.Log, Brokers: func() int { return len(e.brokers.Cluster().Brokers) }, Every: cfg.RetentionEvery / 5,
+		DB: cfg.DB, Brokers: func() int { return len(e.brokers.Cluster().Brokers) }, Every: cfg.RetentionEvery / 5,
 	})
 	e.groupConfigs = groupconfig.New(groupconfig.Config{
 		DB: cfg.DB, Retrier: e.retrier, CatalogVersion: e.catalog.CheckedVersion, AwaitBrokers: e.admin.AwaitChecks,
@@ -179,7 +181,7 @@ func (e *Engine) buildServices(cfg Config) {
 		Responses: e.responseBudget,
 	})
 	e.jobs = jobs.New(jobs.Config{
-		DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Catalog: e.catalog, Reader: e.reader, Responses: e.responseBudget, Shares: e.shares, DeadLetters: e.dlq,
+		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, Reader: e.reader, Responses: e.responseBudget, Shares: e.shares, DeadLetters: e.dlq,
 		Outbox: e.outbox, OnChange: e.jobChanged, OnResume: e.groupResumed,
 	})
 	e.forwarding = forward.Hold(forward.New(forward.Config{
@@ -191,16 +193,16 @@ func (e *Engine) buildServices(cfg Config) {
 // buildMaintenance creates the services that delete and rewrite stored data.
 func (e *Engine) buildMaintenance(cfg Config) {
 	e.retention = maintenance.NewRetention(maintenance.RetentionConfig{
-		DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, LogCache: e.logCache,
+		DB: cfg.DB, Catalog: e.catalog, LogCache: e.logCache,
 		OnPurge: e.purged, Registry: cfg.Registry, RetentionEvery: cfg.RetentionEvery,
 	})
-	e.checkpoints = checkpoint.New(checkpoint.Config{DB: cfg.DB, Log: cfg.Log, Maintains: e.brokers.Maintains, Scanning: e.readySet.Scanning})
+	e.checkpoints = checkpoint.New(checkpoint.Config{DB: cfg.DB, Maintains: e.brokers.Maintains, Scanning: e.readySet.Scanning})
 	e.merger = merge.New(merge.Config{
 		DB: cfg.DB, Log: cfg.Log, Objects: e.objects, Registry: cfg.Registry,
 		After: cfg.MergeAfter, LocalRetention: cfg.LocalRetention, Every: cfg.StorageEvery,
 	})
 	e.compactor = maintenance.NewCompactor(maintenance.CompactorConfig{
-		DB: cfg.DB, Log: cfg.Log, Brokers: e.brokers, LogCache: e.logCache, Objects: e.objects,
+		DB: cfg.DB, Brokers: e.brokers, LogCache: e.logCache, Objects: e.objects,
 		CompactEvery: cfg.CompactEvery, CompactKeysMax: cfg.CompactKeysMax, Registry: cfg.Registry,
 	})
 }
@@ -215,32 +217,37 @@ func (e *Engine) blockTasks(cfg Config) []blocks.Task {
 	}
 }
 
-// start starts every background task. Close waits for them.
+// tasks returns the periodic work of all services.
+func (e *Engine) tasks(cfg Config) []task.Task {
+	mine := e.brokers.Maintains
+	tasks := []task.Task{
+		e.brokers.Task(), e.catalog.Task(cfg.CatalogEvery, cfg.CallTimeout), keycheck.Of(e).Task(),
+		e.scheduler.Task(), e.outbox.Task(), e.shares.Task(), e.jobs.Task(mine), e.checkpoints.Task(),
+		e.retention.Task(), e.compactor.Task(), e.merger.Task(mine),
+		{Name: "stuck_sessions", Every: healthCheckEvery, Round: e.checkHealth},
+	}
+	if e.objects != nil {
+		tasks = append(tasks, e.objects.Tasks(mine)...)
+	}
+	return slices.Concat(tasks, e.kafkaTxns.Tasks(), e.blocks.Tasks(e.blockTasks(cfg)...))
+}
+
+// start starts the periodic tasks and the event loops. Close waits for them.
 func (e *Engine) start(cfg Config) {
-	e.wg.Go(func() { e.logCache.Disk.Run(e.ctx.Done()) })
-	e.wg.Go(func() { e.brokers.Run(e.ctx) })
-	e.wg.Go(func() { e.health.Run(e.ctx) })
-	e.wg.Go(func() { e.runHealthChecks(e.ctx) })
+	runner := task.NewRunner(cfg.Log, cfg.Registry)
+	runner.Start(e.ctx, append(e.tasks(cfg), e.brokers.ReportTask(runner.Failing))...)
 	e.wg.Go(func() {
-		e.catalog.Run(e.ctx, cfg.CatalogEvery, cfg.CallTimeout, dbcall.ErrorLogger(e.log, "refresh catalog"))
+		runner.Wait()
+		if e.objects != nil {
+			e.objects.Close(e.ctx)
+		}
 	})
+	e.wg.Go(func() { e.logCache.Disk.Run(e.ctx.Done()) })
+	e.wg.Go(func() { e.health.Run(e.ctx) })
 	e.wg.Go(func() { e.reader.Run(e.ctx) })
 	e.wg.Go(func() { e.hints.Run(e.ctx) })
 	e.wg.Go(func() { e.delivery.Run(e.ctx) })
-	e.wg.Go(func() { e.shares.Run(e.ctx) })
-	e.wg.Go(func() { e.jobs.Run(e.ctx, e.brokers.Maintains) })
-	e.wg.Go(func() { e.retention.Run(e.ctx) })
-	e.wg.Go(func() { e.checkpoints.Run(e.ctx) })
-	e.wg.Go(func() { e.blocks.Run(e.ctx, e.blockTasks(cfg)...) })
-	e.wg.Go(func() { e.compactor.Run(e.ctx) })
-	e.wg.Go(func() { e.merger.Run(e.ctx, e.brokers.Maintains) })
-	if e.objects != nil {
-		e.wg.Go(func() { e.objects.Run(e.ctx, e.brokers.Maintains) })
-	}
-	e.wg.Go(func() { e.scheduler.Run(e.ctx) })
-	e.wg.Go(func() { e.outbox.Run(e.ctx) })
-	e.wg.Go(func() { e.kafkaTxns.Run(e.ctx) })
-	e.wg.Go(func() { keycheck.Of(e).Run(e.ctx) })
+	e.wg.Go(func() { e.shares.Undos.Run(e.ctx) })
 	e.wg.Go(func() { e.lag.Run(e.ctx) })
 	e.wg.Go(func() { e.monitor.Run(e.ctx) })
 	e.wg.Go(func() { e.writer.Run(e.ctx) })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -12,6 +13,7 @@ import (
 var (
 	diagnosisSQL         = statement("diagnosis")
 	diagnosisSettingsSQL = statement("diagnosis_settings")
+	failingTasksSQL      = statement("broker_tasks_failing")
 	brokersClearSQL      = statement("brokers_clear")
 	anonymousBypassSQL   = statement("anonymous_bypass")
 )
@@ -61,7 +63,18 @@ type Diagnosis struct {
 	WorkerWarnings    []WorkerWarning // nil if SchemaErr or WorkerWarningsErr is set
 	WorkerWarningsErr error
 
+	FailingTasks    []FailingTask // nil if SchemaErr or FailingTasksErr is set
+	FailingTasksErr error
+
 	AnonymousBypassesLogin bool // ANONYMOUS is a superuser although other users exist
+}
+
+// FailingTask is a background task that keeps failing at a live broker, or has stalled.
+type FailingTask struct {
+	Broker    int32
+	Name      string
+	For       time.Duration // since its last success
+	LastError string        // empty if it has stalled without an error
 }
 
 // GroupJobs counts the jobs of a group that need an operator's attention.
@@ -132,6 +145,8 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		d.Jobs, d.JobsErr = pgx.CollectRows(jobs, pgx.RowToStructByPos[GroupJobs])
 		workers, _ := conn.Query(ctx, workerWarningsSQL) // CollectRows returns the error
 		d.WorkerWarnings, d.WorkerWarningsErr = pgx.CollectRows(workers, pgx.RowToStructByPos[WorkerWarning])
+		tasks, _ := conn.Query(ctx, failingTasksSQL, BrokerDeadAfter.Milliseconds()) // CollectRows returns the error
+		d.FailingTasks, d.FailingTasksErr = pgx.CollectRows(tasks, pgx.RowTo[FailingTask])
 		d.IdleGroups, d.IdleGroupsErr = readIdleGroups(ctx, conn, idlePartitionsMax)
 	}
 	return d, nil

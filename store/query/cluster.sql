@@ -70,6 +70,20 @@ SELECT c.registrations, EXISTS (SELECT FROM brokers b WHERE b.instance <> $1
                                    AND abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < $2::bigint)
   FROM cluster c
 
+-- name: broker_tasks_report
+-- Replaces a broker's list of failing tasks. Locks: its row of broker_endpoints. Index: broker_endpoints_pkey.
+-- Engine: poll on the admin pool, to report failing tasks.
+UPDATE broker_endpoints SET failing_tasks = @tasks, tasks_reported_at = clock_timestamp() WHERE id = @id AND instance = @instance
+
+-- name: broker_tasks_failing
+-- The failing tasks of the brokers with a heartbeat in the last $1 milliseconds, each as a store.FailingTask. A report
+-- expires unless its broker repeats it, because a failover may lose the write that withdrew it.
+SELECT t || jsonb_build_object('Broker', id)
+  FROM brokers b JOIN broker_endpoints e USING (id, instance), jsonb_array_elements(e.failing_tasks) t
+ WHERE abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < $1::bigint
+   AND e.tasks_reported_at > clock_timestamp() - interval '1 minute'
+ ORDER BY id, t ->> 'Name'
+
 -- name: slot_list
 -- The slots of the group coordinator, ascending. Index: group_slots_pkey.
 SELECT owner, epoch FROM group_slots ORDER BY slot

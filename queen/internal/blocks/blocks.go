@@ -1,5 +1,5 @@
 // Package blocks schedules the background work of large queues, so that an idle partition needs none.
-// Create a [Service] with [New], and start [Service.Run] with the tasks.
+// Create a [Service] with [New], and start [Service.Tasks].
 //
 // A queue's partitions from number 1,000 on form blocks of 250. A task is due in a block when one of its
 // partitions was written or consumed, or at a time that the last visit has named. The schedule is stored
@@ -9,14 +9,12 @@ package blocks
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
 
@@ -34,7 +32,6 @@ var (
 // Config configures a Service.
 type Config struct {
 	DB      *store.DB
-	Log     *slog.Logger
 	Brokers func() int    // returns the number of live brokers
 	Every   time.Duration // pause between updates of the schedule
 }
@@ -69,30 +66,28 @@ func (svc *Service) Touch(p *catalog.Partition) {
 	svc.touched[p.Queue.ID][int(p.Number)/store.BlockSize]++
 }
 
-// Run keeps the schedule and runs the tasks until ctx ends. A task that hangs delays no other.
-func (svc *Service) Run(ctx context.Context, tasks ...Task) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	for _, t := range tasks {
-		wg.Go(func() { svc.runTask(ctx, t) })
-	}
-	failed := dbcall.ErrorLogger(svc.cfg.Log, "schedule background work in large queues")
-	for delay.Sleep(ctx, svc.cfg.Every); ctx.Err() == nil; {
+// Tasks returns the periodic task that keeps the schedule, and one for each kind of work.
+func (svc *Service) Tasks(kinds ...Task) []task.Task {
+	pause := svc.cfg.Every
+	round := func(ctx context.Context) error {
 		began := time.Now()
 		more, err := svc.schedule(ctx)
-		if err != nil && ctx.Err() == nil {
-			failed(err)
-		}
 		took := min(time.Since(began), time.Second) // the rest was probably a wait
 		switch {
 		case more && err == nil:
-			delay.Sleep(ctx, took)
+			pause = took
 		case len(*svc.queues.Load()) == 0:
-			delay.Sleep(ctx, idleFactor*svc.cfg.Every)
+			pause = idleFactor * svc.cfg.Every
 		default:
-			delay.Sleep(ctx, max(svc.cfg.Every, pauseFactor*took))
+			pause = max(svc.cfg.Every, pauseFactor*took)
 		}
+		return err
 	}
+	tasks := []task.Task{{Name: "block_schedule", Every: pause, Round: round, Pause: func() time.Duration { return pause }}}
+	for _, t := range kinds {
+		tasks = append(tasks, svc.periodic(t))
+	}
+	return tasks
 }
 
 // schedule makes tasks due where partitions have changed, and reports whether a feed has more entries.

@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
 
@@ -49,16 +49,28 @@ func (o *Outcome) DueIn(d time.Duration) {
 	}
 }
 
-func (svc *Service) runTask(ctx context.Context, t Task) {
-	failed := dbcall.ErrorLogger(svc.cfg.Log, "run the task "+string(t.Name)+" in large queues")
-	for delay.Sleep(ctx, t.Every); ctx.Err() == nil; {
-		more, err := svc.round(ctx, t, delay.Sleep)
-		if err != nil && ctx.Err() == nil {
-			failed(err)
+func (svc *Service) periodic(t Task) task.Task {
+	pause, visit := t.Every, t.Visit
+	var failedAt time.Time
+	t.Visit = func(ctx context.Context, b store.Block) (Outcome, error) {
+		o, err := visit(ctx, b)
+		if err != nil {
+			failedAt = time.Now()
 		}
-		if !more || err != nil {
-			delay.Sleep(ctx, t.Every)
-		}
+		return o, err
+	}
+	return task.Task{
+		Name: "block_" + string(t.Name), Every: t.Every, Pause: func() time.Duration { return pause },
+		// The rounds after a failure leave its block out until retryAfter, so their success proves nothing.
+		MidPass: func() bool { return time.Since(failedAt) < 2*retryAfter },
+		Round: func(ctx context.Context) error {
+			more, err := svc.round(ctx, t, delay.Sleep)
+			pause = t.Every
+			if more && err == nil {
+				pause = 0
+			}
+			return err
+		},
 	}
 }
 

@@ -1,7 +1,7 @@
 // Package catalog caches queue and partition metadata, and creates, configures and deletes
 // queues.
 //
-// Create a [Catalog] with [New], set its callbacks and run [Catalog.Run] in a goroutine.
+// Create a [Catalog] with [New], set its callbacks and run [Catalog.Task].
 // Look up a queue with [Catalog.Queue], or all the partitions of a request with a
 // [Resolver]. Make changes through an [Admin].
 //

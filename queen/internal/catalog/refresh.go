@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/task"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -189,24 +190,14 @@ func (c *Catalog) revalidate(ctx context.Context, row store.QueueRow) error {
 	return err
 }
 
-// Run keeps the cache fresh until ctx ends.
-func (c *Catalog) Run(ctx context.Context, interval, timeout time.Duration, onError func(error)) {
-	t := time.NewTicker(interval)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-			call, cancel := context.WithTimeout(ctx, timeout)
-			err := c.resumeDeletionChecks(call)
-			if err == nil {
-				err = c.Sync(call)
-			}
-			if err != nil && ctx.Err() == nil {
-				onError(err)
-			}
-			cancel()
+// Task keeps the cache fresh.
+func (c *Catalog) Task(interval, timeout time.Duration) task.Task {
+	return task.Task{Name: "catalog", Every: interval, FixedRate: true, Round: func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		if err := c.resumeDeletionChecks(ctx); err != nil {
+			return err
 		}
-	}
+		return c.Sync(ctx)
+	}}
 }

@@ -1,5 +1,5 @@
 // Package checkpoint keeps a record of each HTTP group's unfinished partitions in large queues, so that
-// a scan for messages skips the finished ones. Create a [Service] with [New], and start [Service.Run].
+// a scan for messages skips the finished ones. Create a [Service] with [New], and start [Service.Task].
 //
 // PostgreSQL decides what a checkpoint holds. A checkpoint that is late only makes scans read more of
 // the feed, and any broker may advance it.
@@ -8,11 +8,9 @@ package checkpoint
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"time"
 
-	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
 
@@ -33,7 +31,6 @@ const (
 // Config configures a Service.
 type Config struct {
 	DB        *store.DB              // runs the SQL calls
-	Log       *slog.Logger           // receives background errors
 	Maintains func(queue int64) bool // reports whether this broker does a queue's background work
 	// Scanning lists the groups that pop from whole queues at this broker. Only they get a new checkpoint: it records each
 	// partition that the group has not finished, which is of no use to a group that names its partitions.
@@ -43,7 +40,7 @@ type Config struct {
 // Service advances checkpoints.
 type Service struct {
 	cfg    Config
-	groups map[store.GroupQueue]progress // owned by Run
+	groups map[store.GroupQueue]progress // owned by the task
 }
 
 // progress is what the previous rounds found for a group.
@@ -55,20 +52,15 @@ type progress struct {
 // New returns a Service. It starts no goroutines.
 func New(cfg Config) *Service { return &Service{cfg: cfg} }
 
-// Run advances checkpoints until ctx ends.
-func (svc *Service) Run(ctx context.Context) {
-	failed := dbcall.ErrorLogger(svc.cfg.Log, "advance the checkpoints of groups")
-	for pause := idlePause; ; {
-		delay.Sleep(ctx, pause)
-		if ctx.Err() != nil {
-			return
-		}
+// Task advances checkpoints.
+func (svc *Service) Task() task.Task {
+	pause := idlePause
+	round := func(ctx context.Context) error {
 		began := time.Now()
 		behind, err := svc.round(ctx)
 		took := min(time.Since(began), time.Second) // the rest was probably a wait
 		switch {
-		case err != nil && ctx.Err() == nil:
-			failed(err)
+		case err != nil:
 			pause = idlePause
 		case behind:
 			pause = took
@@ -77,14 +69,16 @@ func (svc *Service) Run(ctx context.Context) {
 		default:
 			pause = max(idlePause, pauseFactor*took)
 		}
+		return err
 	}
+	return task.Task{Name: "checkpoints", Every: idlePause, Round: round, Pause: func() time.Duration { return pause }}
 }
 
 // round visits each checkpoint that is due. It continues past a failure, and returns the first.
 func (svc *Service) round(ctx context.Context) (behind bool, failure error) {
 	due, err := svc.cfg.DB.CheckpointsDueFor(ctx, partitionsMin, svc.cfg.Scanning())
 	if err != nil {
-		return false, err
+		return false, task.BackOff(err)
 	}
 	groups := make(map[store.GroupQueue]progress, len(due))
 	for _, c := range due {

@@ -1,7 +1,7 @@
 // Package cluster registers this broker and decides which broker coordinates each consumer
 // group.
 //
-// Call [Open] at startup, run [Registry.Run] in a goroutine, and call [Registry.Resign] at
+// Call [Open] at startup, run [Registry.Task], and call [Registry.Resign] at
 // shutdown. [Registry.Cluster] lists the live brokers and [Registry.Coordinator] finds a
 // group's coordinator. Neither queries PostgreSQL.
 //

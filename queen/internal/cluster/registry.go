@@ -29,9 +29,9 @@ type Registry struct {
 	log         *slog.Logger
 	health      *healthwatch.Watch
 
-	stale       chan struct{}                      // capacity 1; asks Run for an early round
-	nextRound   atomic.Pointer[chan struct{}]      // closed after the round that Run begins next
-	cancelRound atomic.Pointer[context.CancelFunc] // of the round that Run began last
+	stale       chan struct{}                      // capacity 1; asks the task for an early round
+	nextRound   atomic.Pointer[chan struct{}]      // closed after the round that the task begins next
+	cancelRound atomic.Pointer[context.CancelFunc] // of the round that the task began last
 	serial      atomic.Int64                       // the last Fence.Serial assigned
 
 	mu          sync.RWMutex

@@ -9,9 +9,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/health"
 	"queenmq/queen/internal/healthwatch"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
 
@@ -40,28 +40,22 @@ var (
 	extendHeartbeat = store.Query[identity, int32]("broker_extend")
 )
 
-// Run sends heartbeats and rebalances slots until ctx is done.
-func (b *Registry) Run(ctx context.Context) {
-	t := time.NewTicker(heartbeatInterval)
-	defer t.Stop()
-	defer func() { close(*b.nextRound.Load()) }()
-	logError := dbcall.ErrorLogger(b.log, "heartbeat")
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		case <-b.stale:
-		}
-		done := b.nextRound.Swap(new(make(chan struct{})))
-		call, cancel := context.WithCancel(ctx)
-		b.cancelRound.Store(&cancel)
-		err := b.round(call, stepTimeout)
-		cancel()
-		close(*done)
-		if err != nil && ctx.Err() == nil {
-			logError(err)
-		}
+// Task sends heartbeats and rebalances slots.
+func (b *Registry) Task() task.Task {
+	return task.Task{
+		Name: "heartbeat", Every: heartbeatInterval, FixedRate: true, Wake: b.stale, Stopped: func() { close(*b.nextRound.Load()) },
+		Round: func(ctx context.Context) error {
+			done := b.nextRound.Swap(new(make(chan struct{})))
+			defer close(*done)
+			ctx, cancel := context.WithCancel(ctx)
+			defer cancel()
+			b.cancelRound.Store(&cancel)
+			err := b.round(ctx, stepTimeout)
+			if ctx.Err() != nil {
+				return task.ErrSkipped // see hurry
+			}
+			return err
+		},
 	}
 }
 
@@ -75,7 +69,7 @@ func (b *Registry) hurry() (stop func() bool) {
 	}).Stop
 }
 
-// SlotsChanged makes Run read the slots now. Until it has, the groups of a slot with a new epoch
+// SlotsChanged makes the task read the slots now. Until it has, the groups of a slot with a new epoch
 // cannot commit.
 func (b *Registry) SlotsChanged() {
 	select {

@@ -20,6 +20,24 @@ func IsAway(err error) bool {
 	return errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrOutcomeUnknown)
 }
 
+// serverError is an error that PostgreSQL has sent.
+type serverError interface {
+	error
+	SQLState() string
+}
+
+// IsLocked reports whether a call gave up waiting for another session's lock.
+func IsLocked(err error) bool {
+	e, ok := errors.AsType[serverError](err)
+	return ok && e.SQLState() == "55P03" // lock_not_available
+}
+
+// IsFault reports whether the database failed a call for another reason than a lock.
+func IsFault(err error) bool {
+	_, sent := errors.AsType[serverError](err)
+	return (sent || AlreadyLogged(err)) && !IsLocked(err)
+}
+
 // SharedError returns the error of a call that several requests shared, if it applies to each of
 // them. It returns nil if the call was rolled back for a reason that one request may have caused.
 // Each request must then be made alone.

@@ -1,7 +1,6 @@
 package deliverymodel_test
 
 import (
-	"log/slog"
 	"sync/atomic"
 	"testing"
 
@@ -28,7 +27,7 @@ func newPausedRetention(t *testing.T, b *enginetest.Broker) *pausedRetention {
 		}
 		return true
 	})
-	r.Retention = maintenance.NewRetention(maintenance.RetentionConfig{DB: db, Log: slog.Default(), Catalog: b.Catalog, LogCache: b.LogCache})
+	r.Retention = maintenance.NewRetention(maintenance.RetentionConfig{DB: db, Catalog: b.Catalog, LogCache: b.LogCache})
 	return r
 }
 

@@ -7,8 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/task"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -36,24 +35,17 @@ type unsureQuery struct {
 
 var unsureJobs = store.Query[unsureQuery, unsureJob]("jobs_unsure")
 
-// Run cancels such jobs whose messages are gone, in the partitions that mine accepts, until ctx ends.
-func (svc *Service) Run(ctx context.Context, mine func(partition int64) bool) {
-	logError := dbcall.ErrorLogger(svc.cfg.Log, "find removed jobs")
+// Task cancels such jobs whose messages are gone, in the partitions that mine accepts.
+func (svc *Service) Task(mine func(partition int64) bool) task.Task {
 	var after unsureJob
-	for {
-		delay.Sleep(ctx, checkEvery)
-		if ctx.Err() != nil {
-			return
-		}
+	round := func(ctx context.Context) (err error) {
 		if svc.cfg.DB.FeatureLevel() < store.FeatureKeyOrder {
-			continue
+			return nil
 		}
-		var err error
 		after, err = svc.checkRemoved(ctx, after, mine)
-		if err != nil && ctx.Err() == nil {
-			logError(err)
-		}
+		return err
 	}
+	return task.Task{Name: "removed_jobs", Every: checkEvery, Round: round, MidPass: func() bool { return after != unsureJob{} }}
 }
 
 // checkRemoved checks a page of jobs. It returns the last one, or zero at the end.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 
 	"queenmq/queen/internal/catalog"
@@ -23,7 +22,6 @@ import (
 // Config configures a Service.
 type Config struct {
 	DB          *store.DB
-	Log         *slog.Logger
 	Retrier     *dbcall.Retrier
 	Catalog     *catalog.Catalog
 	Reader      *reader.Reader

@@ -1,5 +1,5 @@
 // Package kafkatxn coordinates Kafka transactions. Create a [Service] with [New] and start
-// [Service.Run], which aborts overdue transactions. A producer calls [Service.Init], adds
+// [Service.Tasks], which abort overdue transactions. A producer calls [Service.Init], adds
 // partitions and offsets, appends through the writer, and calls [Service.End].
 //
 // The service keeps no state, so any broker can serve any transaction. To end a transaction

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
 
@@ -17,21 +17,11 @@ const (
 	expiryCheckEvery  = 10 * time.Minute
 )
 
-// Run aborts overdue transactions and expires unused ids until ctx ends. Every broker runs it.
-func (svc *Service) Run(ctx context.Context) {
-	logError := dbcall.ErrorLogger(svc.cfg.Log, "expire Kafka transactions")
-	for expired := time.Now(); ; {
-		delay.Sleep(ctx, timeoutCheckEvery)
-		if ctx.Err() != nil {
-			return
-		}
-		err := svc.abortOverdue(ctx)
-		if time.Since(expired) >= min(expiryCheckEvery, svc.cfg.IDExpiry) {
-			err, expired = cmp.Or(err, svc.expireIDs(ctx)), time.Now()
-		}
-		if err != nil && ctx.Err() == nil {
-			logError(err)
-		}
+// Tasks abort overdue transactions and expire unused ids. Every broker runs them.
+func (svc *Service) Tasks() []task.Task {
+	return []task.Task{
+		{Name: "transaction_timeouts", Every: timeoutCheckEvery, Round: svc.abortOverdue},
+		{Name: "transaction_ids", Every: max(timeoutCheckEvery, min(expiryCheckEvery, svc.cfg.IDExpiry)), Round: svc.expireIDs},
 	}
 }
 

@@ -9,8 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
 
@@ -110,14 +109,9 @@ func lookUp[Row any](ctx context.Context, svc *Service, query func(context.Conte
 	return rows
 }
 
-// Run exchanges samples until ctx ends.
-func (svc *Service) Run(ctx context.Context) {
-	logError := dbcall.ErrorLogger(svc.cfg.Log, "compare the partitions of keys")
-	for delay.Sleep(ctx, roundEvery); ctx.Err() == nil; delay.Sleep(ctx, roundEvery) {
-		if err := svc.Round(ctx, 0); err != nil && ctx.Err() == nil {
-			logError(err)
-		}
-	}
+// Task exchanges samples.
+func (svc *Service) Task() task.Task {
+	return task.Task{Name: "key_check", Every: roundEvery, Round: func(ctx context.Context) error { return svc.Round(ctx, 0) }}
 }
 
 // Round exchanges the samples that are due within the given time, the oldest first. A queue without new keys costs no query.

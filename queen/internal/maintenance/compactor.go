@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -14,19 +13,18 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/queen/internal/cluster"
-	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
 
 // CompactorConfig configures a Compactor.
 type CompactorConfig struct {
 	DB       *store.DB            // runs the SQL calls
-	Log      *slog.Logger         // receives background errors
 	Brokers  *cluster.Registry    // tracks the live brokers
 	LogCache *logcache.Cache      // is invalidated when records are removed
 	Objects  *objectstore.Service // nil without an object store
@@ -40,7 +38,6 @@ type CompactorConfig struct {
 type Compactor struct {
 	cfg      CompactorConfig
 	db       *store.DB
-	log      *slog.Logger
 	brokers  *cluster.Registry
 	logCache *logcache.Cache
 
@@ -55,7 +52,6 @@ func NewCompactor(cfg CompactorConfig) *Compactor {
 	return &Compactor{
 		cfg:      cfg,
 		db:       cfg.DB,
-		log:      cfg.Log,
 		brokers:  cfg.Brokers,
 		logCache: cfg.LogCache,
 		metrics:  newCompactorMetrics(cfg.Registry),
@@ -73,19 +69,13 @@ const (
 	compactPause         = 2 * time.Millisecond
 )
 
-// Run compacts in rounds until ctx ends. Live brokers divide the partitions between them.
+// Task compacts in rounds. Live brokers divide the partitions between them.
 // If two briefly overlap, the second detects the changed segments and skips the partition.
 // Retries need that check anyway, so there is no lease per partition.
-func (svc *Compactor) Run(ctx context.Context) {
-	failed := dbcall.ErrorLogger(svc.log, "compaction")
-	for {
-		delay.Sleep(ctx, svc.cfg.CompactEvery)
-		if ctx.Err() != nil {
-			return
-		}
-		if err := svc.CompactOnce(ctx, svc.brokers.Maintains); err != nil && ctx.Err() == nil {
-			failed(err)
-		}
+func (svc *Compactor) Task() task.Task {
+	return task.Task{
+		Name: "compaction", Every: svc.cfg.CompactEvery,
+		Round: func(ctx context.Context) error { return svc.CompactOnce(ctx, svc.brokers.Maintains) },
 	}
 }
 
@@ -98,7 +88,9 @@ func (svc *Compactor) CompactOnce(ctx context.Context, take func(partition int64
 	seen, resume := make(map[int64]compactedTo), make(map[int64]int)
 	for ctx.Err() == nil {
 		rows, err := svc.db.CompactionDue(ctx, queue, number, compactPartitionsMax)
-		if err != nil {
+		if err != nil && queue == 0 {
+			return task.BackOff(err)
+		} else if err != nil {
 			return cmp.Or(failed, err)
 		}
 		skipped := false

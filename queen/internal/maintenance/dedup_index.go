@@ -14,7 +14,7 @@ const (
 	indexRescanRounds = 60
 )
 
-// indexExpiry is the state of that expiry. It belongs to the goroutine of Retention.Run.
+// indexExpiry is the state of that expiry. It belongs to the goroutine of Retention.Task.
 type indexExpiry struct {
 	cursor store.IndexCursor
 	rounds int // that have caught up

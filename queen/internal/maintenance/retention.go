@@ -3,7 +3,6 @@ package maintenance
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -12,15 +11,14 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/logcache"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
 
 // RetentionConfig configures a Retention.
 type RetentionConfig struct {
 	DB       *store.DB        // runs the SQL calls
-	Log      *slog.Logger     // receives background errors
 	Catalog  *catalog.Catalog // resolves queues and partitions
 	LogCache *logcache.Cache  // is invalidated when records are removed
 	Registry prometheus.Registerer
@@ -33,13 +31,12 @@ type RetentionConfig struct {
 type Retention struct {
 	cfg      RetentionConfig
 	db       *store.DB
-	log      *slog.Logger
 	catalog  *catalog.Catalog
 	logCache *logcache.Cache
 
 	deletedPartitions prometheus.Counter
 
-	pass     store.PassCursor // owned by Run
+	pass     store.PassCursor // owned by the task
 	index    indexExpiry
 	sweeping atomic.Bool // the last round left expired ids or rows of a deleted queue, so the next follows at once
 }
@@ -49,7 +46,6 @@ func NewRetention(cfg RetentionConfig) *Retention {
 	return &Retention{
 		cfg:      cfg,
 		db:       cfg.DB,
-		log:      cfg.Log,
 		catalog:  cfg.Catalog,
 		logCache: cfg.LogCache,
 		deletedPartitions: promauto.With(cfg.Registry).NewCounter(prometheus.CounterOpts{
@@ -75,18 +71,12 @@ const (
 	replayedLettersMax = 100 // dead letters per step; each may free a segment
 )
 
-// Run deletes expired segments, ids, call results, leases, replayed dead letters and keys,
-// and the data of deleted queues, until ctx ends. Every broker runs it; concurrent rounds are safe.
-func (svc *Retention) Run(ctx context.Context) {
-	failed := dbcall.ErrorLogger(svc.log, "retention")
+// Task deletes expired segments, ids, call results, leases, replayed dead letters and keys,
+// and the data of deleted queues. Every broker runs it; concurrent rounds are safe.
+func (svc *Retention) Task() task.Task {
 	var calls, leases, keys time.Time // where each purge resumes
-	for round := 0; ; round++ {
-		if !svc.sweeping.Load() {
-			delay.Sleep(ctx, svc.cfg.RetentionEvery)
-		}
-		if ctx.Err() != nil {
-			return
-		}
+	rounds := 0
+	round := func(ctx context.Context) error {
 		err := svc.RetainOnce(ctx)
 		err = cmp.Or(err, dbcall.RepeatStep(ctx, func() (more bool, err error) {
 			var n int
@@ -100,18 +90,25 @@ func (svc *Retention) Run(ctx context.Context) {
 			n, err := svc.db.PurgeReplayed(ctx, replayedLettersMax)
 			return n == replayedLettersMax, err
 		}))
-		if round%keyRescanRounds == 0 {
+		if rounds%keyRescanRounds == 0 {
 			keys = time.Time{}
 		}
-		err = cmp.Or(err, dbcall.RepeatStep(ctx, func() (more bool, err error) {
+		rounds++
+		return cmp.Or(err, dbcall.RepeatStep(ctx, func() (more bool, err error) {
 			var n int
 			n, keys, err = svc.db.PurgeKV(ctx, keys, retentionRowsMax)
 			return n >= retentionRowsMax, err
 		}))
-		if err != nil && ctx.Err() == nil {
-			failed(err)
-		}
 	}
+	midPass := func() bool { return svc.pass != store.PassCursor{} }
+	return task.Task{Name: "retention", Every: svc.cfg.RetentionEvery, Round: round, Pause: svc.pause, MidPass: midPass}
+}
+
+func (svc *Retention) pause() time.Duration {
+	if svc.sweeping.Load() {
+		return 0
+	}
+	return svc.cfg.RetentionEvery
 }
 
 // RetainOnce runs one round over a limited number of the queues' first partitions, resuming where
@@ -123,7 +120,7 @@ func (svc *Retention) RetainOnce(ctx context.Context) error {
 	for checked := 0; checked < retentionRoundMax && ctx.Err() == nil; checked += retentionPartitionsMax {
 		partitions, next, err := svc.db.FirstPartitions(ctx, svc.pass, retentionPartitionsMax, false)
 		if err != nil {
-			failed = cmp.Or(failed, err)
+			failed = cmp.Or(failed, task.BackOff(err))
 			break
 		}
 		_, err = svc.expire(ctx, partitions)

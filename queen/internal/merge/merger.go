@@ -1,5 +1,5 @@
 // Package merge combines small segments and moves old segments to the object store. Create a
-// [Merger] with [New] and start [Merger.Run].
+// [Merger] with [New] and start [Merger.Task].
 //
 // Readers see no change: batches, offsets, message ids and creation times stay the same. Each
 // replacement is one SQL call that does nothing if the segments have changed, so the merger
@@ -17,8 +17,8 @@ import (
 
 	"queenmq/queen/internal/blocks"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/objectstore"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
 
@@ -58,13 +58,11 @@ func New(cfg Config) *Merger {
 	}
 }
 
-// Run works on the partitions that mine accepts until ctx ends.
-func (m *Merger) Run(ctx context.Context, mine func(partition int64) bool) {
-	failed := dbcall.ErrorLogger(m.cfg.Log, "merging or offloading segments")
-	for delay.Sleep(ctx, m.cfg.Every); ctx.Err() == nil; delay.Sleep(ctx, m.cfg.Every) {
-		if err := m.MergeOnce(ctx, mine); err != nil && ctx.Err() == nil {
-			failed(err)
-		}
+// Task works on the partitions that mine accepts.
+func (m *Merger) Task(mine func(partition int64) bool) task.Task {
+	return task.Task{
+		Name: "merge", Every: m.cfg.Every, MidPass: func() bool { return m.pass != store.PassCursor{} },
+		Round: func(ctx context.Context) error { return m.MergeOnce(ctx, mine) },
 	}
 }
 
@@ -77,7 +75,7 @@ func (m *Merger) MergeOnce(ctx context.Context, mine func(partition int64) bool)
 	return dbcall.RepeatStep(ctx, func() (more bool, err error) {
 		partitions, next, err := m.db.FirstPartitions(ctx, m.pass, partitionsMax, false)
 		if err != nil {
-			return false, err
+			return false, task.BackOff(err)
 		}
 		r, err := m.runRound(ctx, partitions, mine)
 		m.pass, m.behind = next, m.behind || r.behind

@@ -1,4 +1,4 @@
-// Package message validates, measures and copies native messages.
+// Package message validates, measures and copies native messages. [Admit] has the rules that they share with Kafka records.
 package message
 
 import (

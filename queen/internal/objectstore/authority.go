@@ -8,27 +8,27 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
 
 // renewalProbeBytes is the size of the probe after a refused renewal. It is no less than the lineage record.
 const renewalProbeBytes = 4 << 10
 
-// runRenewals keeps showing other copies of the database that this one is running. It does not
-// share a goroutine with the garbage collector, whose rounds can be long.
-func (s *Service) runRenewals(ctx context.Context) {
-	failed, interval := dbcall.ErrorLogger(s.cfg.Log, "object store lineage"), store.ObjectAuthorityInterval(s.cfg.DeleteDelay)
-	for delay.Sleep(ctx, interval); ctx.Err() == nil; delay.Sleep(ctx, interval) {
-		err := s.renew(ctx)
-		if err == nil || ctx.Err() != nil || dbcall.AlreadyLogged(err) || s.Failure() != nil {
-			continue
-		}
-		s.metrics.failures.WithLabelValues("lineage").Inc()
-		if s.Problem() == nil {
-			failed(err)
-		}
+// renewalRound shows other copies of the database that this one is running. It does not
+// share a task with the garbage collector, whose rounds can be long.
+func (s *Service) renewalRound(ctx context.Context) error {
+	err := s.renew(ctx)
+	if err == nil || ctx.Err() != nil || dbcall.AlreadyLogged(err) {
+		return err
 	}
+	if s.Failure() == nil {
+		s.metrics.failures.WithLabelValues("lineage").Inc()
+	}
+	if s.Problem() != nil {
+		return task.ErrSkipped // the check or the probe reports it
+	}
+	return err
 }
 
 // renew makes the only writes of an idle broker, so a refusal suspends writes. Further refusals in

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/task"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/objects"
@@ -30,15 +30,6 @@ type sweep struct {
 	usage queentype.ObjectStoreUsage
 }
 
-func (s *Service) runCollector(ctx context.Context, mine func(int64) bool) {
-	failed := dbcall.ErrorLogger(s.cfg.Log, "object garbage collection")
-	for delay.Sleep(ctx, s.cfg.CollectEvery); ctx.Err() == nil; delay.Sleep(ctx, s.cfg.CollectEvery) {
-		if err := s.CollectOnce(ctx, mine); err != nil && ctx.Err() == nil {
-			failed(err)
-		}
-	}
-}
-
 // CollectOnce closes unreferenced objects, rewrites those with dead bytes, and deletes those
 // that are due. It resumes where the last round ended, and must not run concurrently with itself.
 func (s *Service) CollectOnce(ctx context.Context, mine func(int64) bool) error {
@@ -47,7 +38,7 @@ func (s *Service) CollectOnce(ctx context.Context, mine func(int64) bool) error 
 		return nil //nolint:nilerr // Check has logged it
 	}
 	if err := s.checkAuthority(ctx); err != nil {
-		return err
+		return task.BackOff(err)
 	}
 	failed := s.sweepOnce(ctx, mine)
 	if mine(0) { // one broker deletes

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/store/objects"
 )
 
@@ -29,11 +28,12 @@ func (s *Service) suspendWrites(call context.Context, err error, size int64) {
 	s.updateProblem(func() { s.failed = writeFailure{err, max(size, s.failed.size), recent} })
 }
 
-// runProbes has its own goroutine, so that a hung write delays no check.
-func (s *Service) runProbes(ctx context.Context) {
-	for delay.Sleep(ctx, checkInterval); ctx.Err() == nil; delay.Sleep(ctx, checkInterval) {
-		_ = s.Probe(ctx) // Problem reports the result
+// probeRound has its own task, so that a hung write delays no check.
+func (s *Service) probeRound(ctx context.Context) error {
+	if s.checkProblem() == nil {
+		return s.Probe(ctx)
 	}
+	return nil
 }
 
 // Probe resumes suspended writes if it can write a new object of zeros. So a broker recovers without

@@ -1,5 +1,5 @@
 // Package objectstore keeps record batches in an object store. Call [Open] before the broker
-// registers, and start [Service.Run]. [Service.Write] returns references to store in a
+// registers, and start [Service.Tasks]. [Service.Write] returns references to store in a
 // segment's row. Reads through store.DB then resolve them.
 //
 // # Guarantees
@@ -25,8 +25,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/task"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/objects"
@@ -111,7 +111,7 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 	if err := s.Check(ctx); errors.Is(err, store.ErrWrongStore) || errors.Is(err, store.ErrUnavailable) {
 		return nil, err
 	} else if err == nil {
-		_ = s.renew(ctx) // begins the generation before the first write; Run retries
+		_ = s.renew(ctx) // begins the generation before the first write; a task retries
 	}
 	s.metrics = newMetrics(s)
 	s.registerDeletionMetrics()
@@ -119,19 +119,26 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 	return s, nil
 }
 
-// Run checks the store and collects garbage until ctx ends. mine divides the objects between
-// the live brokers.
-func (s *Service) Run(ctx context.Context, mine func(int64) bool) {
-	var wg sync.WaitGroup
-	wg.Go(func() { s.runCollector(ctx, mine) })
-	wg.Go(func() { s.runRenewals(ctx) })
-	wg.Go(func() { s.runProbes(ctx) })
-	for delay.Sleep(ctx, checkInterval); ctx.Err() == nil; delay.Sleep(ctx, checkInterval) {
-		_ = s.Check(ctx) // it logs the result
-		s.targets.drop(func(t *target) bool { return !s.usable(t) })
-		s.cache.expire(time.Now())
+// Tasks check the store and collect garbage. mine divides the objects between the live brokers.
+func (s *Service) Tasks(mine func(int64) bool) []task.Task {
+	return []task.Task{
+		{
+			Name: "object_collection", Every: s.cfg.CollectEvery, MidPass: func() bool { return s.sweep != sweep{} },
+			Round: func(ctx context.Context) error { return s.CollectOnce(ctx, mine) },
+		},
+		{Name: "object_lineage", Every: store.ObjectAuthorityInterval(s.cfg.DeleteDelay), Round: s.renewalRound},
+		{Name: "object_probe", Every: checkInterval, Quiet: true, Round: s.probeRound},
+		{Name: "object_check", Every: checkInterval, Quiet: true, Round: func(ctx context.Context) error {
+			_ = s.Check(ctx) // it logs the result
+			s.targets.drop(func(t *target) bool { return !s.usable(t) })
+			s.cache.expire(time.Now())
+			return s.Failure()
+		}},
 	}
-	wg.Wait()
+}
+
+// Close retires the open objects. Call it once the tasks have stopped.
+func (s *Service) Close(ctx context.Context) {
 	s.Retire()
 	report, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()

@@ -1,5 +1,5 @@
 // Package outbox appends the messages that applications push from SQL. Create a [Service]
-// with [New] and start [Service.Run].
+// with [New] and start [Service.Task].
 //
 // # Guarantees
 //

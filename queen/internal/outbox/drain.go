@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
 
@@ -44,66 +44,74 @@ func pollPause(rows int, idle time.Duration) time.Duration {
 	}
 }
 
-// Run publishes committed rows until ctx ends.
-func (svc *Service) Run(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	logError := dbcall.ErrorLogger(svc.cfg.Log, "read outbox")
-	rejoined := make(chan store.OutboxQuery)
-	var shared store.OutboxQuery // skips the isolated queues
-	var lastRow, nextFullScan time.Time
-	for pause := pollIdleMax; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case q := <-rejoined:
-			shared.Queues = slices.DeleteFunc(shared.Queues, func(name string) bool { return name == q.Queues[0] })
-			shared.After = shared.After.Merge(q.After)
-		case <-time.After(pause):
-		}
-		if !svc.cfg.Active() {
-			shared.After, pause = store.OutboxCursor{}, pollUnused
-			continue
-		}
-		began := time.Now()
-		fullScan := shared.After.CaughtUp() && began.After(nextFullScan)
-		if fullScan {
-			shared.After = store.OutboxCursor{}
-		}
-		read, err := svc.read(ctx, shared)
-		if fullScan || nextFullScan.IsZero() {
-			nextFullScan = began.Add(max(fullScanEvery, fullScanShare*time.Since(began)))
-		}
-		shared.After = read.Next
-		if err != nil {
-			pause = pollUnused
-			if ctx.Err() == nil {
-				logError(err)
-			}
-			continue
-		}
-		isolate := svc.appendBatch(ctx, read)
-		for _, queue := range backlogged(read) {
-			isolate[queue] = true
-		}
-		for queue := range isolate {
-			shared.Queues = append(shared.Queues, queue)
-			q := store.OutboxQuery{After: read.Next.Rewind(read.Rows[0].ID), Queues: []string{queue}, Only: true}
-			wg.Go(func() {
-				select {
-				case rejoined <- svc.drainIsolated(ctx, q):
-				case <-ctx.Done():
-				}
-			})
-		}
-		if len(read.Rows) > 0 {
-			lastRow = time.Now()
-		}
-		pause = 0
-		if read.Next.CaughtUp() {
-			pause = pollPause(len(read.Rows), time.Since(lastRow))
-		}
+// poller is the state of the shared poll.
+type poller struct {
+	*Service
+	shared                store.OutboxQuery // skips the isolated queues
+	pause                 time.Duration
+	lastRow, nextFullScan time.Time
+
+	isolated sync.WaitGroup
+	rejoined chan store.OutboxQuery // capacity 1: the position of an isolated queue that has caught up
+	wake     chan struct{}          // capacity 1: follows each send on rejoined
+}
+
+// Task publishes committed rows.
+func (svc *Service) Task() task.Task {
+	p := &poller{Service: svc, pause: pollIdleMax, rejoined: make(chan store.OutboxQuery, 1), wake: make(chan struct{}, 1)}
+	return task.Task{Name: "outbox", Every: pollIdleMax, Round: p.poll, Pause: func() time.Duration { return p.pause }, Wake: p.wake, Stopped: p.isolated.Wait}
+}
+
+func (p *poller) poll(ctx context.Context) error {
+	for len(p.rejoined) > 0 {
+		q := <-p.rejoined
+		p.shared.Queues = slices.DeleteFunc(p.shared.Queues, func(name string) bool { return name == q.Queues[0] })
+		p.shared.After = p.shared.After.Merge(q.After)
 	}
+	p.pause = pollUnused
+	if !p.cfg.Active() {
+		p.shared.After = store.OutboxCursor{}
+		return nil
+	}
+	began := time.Now()
+	fullScan := p.shared.After.CaughtUp() && began.After(p.nextFullScan)
+	if fullScan {
+		p.shared.After = store.OutboxCursor{}
+	}
+	read, err := p.read(ctx, p.shared)
+	if fullScan || p.nextFullScan.IsZero() {
+		p.nextFullScan = began.Add(max(fullScanEvery, fullScanShare*time.Since(began)))
+	}
+	p.shared.After = read.Next
+	if err != nil {
+		return err
+	}
+	isolate := p.appendBatch(ctx, read)
+	for _, queue := range backlogged(read) {
+		isolate[queue] = true
+	}
+	for queue := range isolate {
+		p.shared.Queues = append(p.shared.Queues, queue)
+		q := store.OutboxQuery{After: read.Next.Rewind(read.Rows[0].ID), Queues: []string{queue}, Only: true}
+		p.isolated.Go(func() {
+			select {
+			case p.rejoined <- p.drainIsolated(ctx, q):
+			case <-ctx.Done():
+			}
+			select {
+			case p.wake <- struct{}{}:
+			default:
+			}
+		})
+	}
+	if len(read.Rows) > 0 {
+		p.lastRow = time.Now()
+	}
+	p.pause = 0
+	if read.Next.CaughtUp() {
+		p.pause = pollPause(len(read.Rows), time.Since(p.lastRow))
+	}
+	return p.publisher.Fault()
 }
 
 func (svc *Service) read(ctx context.Context, q store.OutboxQuery) (store.OutboxBatch, error) {

@@ -44,12 +44,13 @@ func (svc *Service) drainIsolated(ctx context.Context, q store.OutboxQuery) stor
 	for !q.After.CaughtUp() && ctx.Err() == nil && svc.cfg.Active() {
 		p := pass{Service: svc, query: q}
 		q.After = p.run(ctx)
+		fault := svc.publisher.EndPass(q.Queues[0], p.Err)
 		if p.Err == nil {
 			retries = 0
 			continue
 		}
 		pause := backoff.Delay(retries)
-		if pause == retryMax && ctx.Err() == nil && !errors.Is(p.Err, model.ErrClosing) && !errors.Is(p.Err, model.ErrMirrored) {
+		if !fault && pause == retryMax && ctx.Err() == nil && !errors.Is(p.Err, model.ErrClosing) && !errors.Is(p.Err, model.ErrMirrored) {
 			logError(p.Err) // brief contention is normal
 		}
 		if p.Batches < passBatchesMax {
@@ -57,6 +58,7 @@ func (svc *Service) drainIsolated(ctx context.Context, q store.OutboxQuery) stor
 		}
 		retries++
 	}
+	svc.publisher.EndPass(q.Queues[0], nil) // another broker may have taken over
 	return q
 }
 

@@ -13,10 +13,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
 )
@@ -51,6 +53,7 @@ type Publisher struct {
 	callTimeout time.Duration
 
 	slots    chan struct{} // semaphore for the batches of isolated queues
+	faults   sync.Map      // by the name of an isolated queue, the error of its last pass
 	warnedAt atomic.Int64  // Unix second of the last warning
 }
 
@@ -118,4 +121,23 @@ func (p *Publisher) Warn(log *slog.Logger, msg string, args ...any) {
 	if last != now {
 		log.Warn(msg, args...)
 	}
+}
+
+// EndPass records the result of an isolated queue's pass, and reports whether it is a fault of the database.
+// Locks, open transactions and changed queues are not.
+func (p *Publisher) EndPass(queue string, err error) (fault bool) {
+	if !dbcall.IsFault(err) {
+		p.faults.Delete(queue)
+		return false
+	}
+	p.faults.Store(queue, fmt.Errorf("queue %q: %w", queue, dbcall.Cause(err)))
+	return true
+}
+
+// Fault returns the fault of an isolated queue, or nil. The shared poll skips those queues, but reports for them.
+func (p *Publisher) Fault() error {
+	for _, err := range p.faults.Range {
+		return err.(error)
+	}
+	return nil
 }

@@ -1,6 +1,6 @@
 // Package share lets many consumers lock and acknowledge single records of one partition.
 //
-// Build a [Service] with [New] and start [Service.Run] in a goroutine. Kafka share groups
+// Build a [Service] with [New] and start [Service.Task]. Kafka share groups
 // (KIP-932) use [Service.Fetch], and unordered HTTP groups use [Service.Lease].
 //
 // Locks and delivery counts are in PostgreSQL, so any broker can serve any partition. A broker reads records first and

@@ -45,7 +45,7 @@ type Service struct {
 	metrics *metrics
 
 	// Undos undoes deliveries that were granted but never sent. Package delivery uses it for ordered groups too.
-	// Service.Run processes the queue.
+	// The engine runs the queue.
 	Undos *dbcall.UndoQueue
 
 	readAheadBytes atomic.Int64 // the total size of all partitions' read-ahead caches

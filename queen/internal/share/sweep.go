@@ -4,49 +4,41 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"queenmq/queen/internal/blocks"
-	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
 
 const (
 	// SweepEvery is the pause between checks for expired locks.
 	SweepEvery = time.Second
-	// Every orphanRounds rounds, Run also checks one page of all groups' states in all partitions. That finds the
+	// Every orphanRounds rounds, the task also checks one page of all groups' states in all partitions. That finds the
 	// states whose partition has been deleted.
 	orphanRounds = 60
 )
 
-// Run expires locks and stores dead letters until ctx ends. Requests do the same for the partitions that they use, so
-// Run checks only one page of states each second. It covers the partitions with numbers below store.BlocksFrom, and
+// Task expires locks and stores dead letters. Requests do the same for the partitions that they use, so
+// the task checks only one page of states each second. It covers the partitions with numbers below store.BlocksFrom, and
 // VisitBlock covers the rest.
-func (svc *Service) Run(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	wg.Go(func() { svc.Undos.Run(ctx) })
-	logError := dbcall.ErrorLogger(svc.cfg.Log, "expire record locks")
+func (svc *Service) Task() task.Task {
 	var pass sweepPass
 	var orphans store.ShareScan
-	for round := 0; ; round++ {
-		delay.Sleep(ctx, SweepEvery)
-		if ctx.Err() != nil {
-			return
-		}
+	rounds := 0
+	round := func(ctx context.Context) error {
 		svc.dropUnused(idleAfter)
 		svc.dropIdleReadAhead(keyIdleAfter)
 		err := svc.sweepPage(ctx, &pass)
-		if round%orphanRounds == 0 && err == nil {
+		if rounds%orphanRounds == 0 && err == nil {
 			orphans, err = svc.db.ScanShares(ctx, orphans.Next, partitionsPerCall)
 			err = cmp.Or(err, svc.sweepFound(ctx, orphans, svc.cfg.Brokers.Maintains))
 		}
-		if err != nil && ctx.Err() == nil {
-			logError(err)
-		}
+		rounds++
+		return err
 	}
+	midPass := func() bool { return pass.after != store.ShareKey{} || pass.next != store.PassCursor{} }
+	return task.Task{Name: "lock_expiry", Every: SweepEvery, Round: round, MidPass: midPass}
 }
 
 // sweepPass is the progress of one pass over the states in the partitions with numbers below store.BlocksFrom.

@@ -1,5 +1,5 @@
 // Package timer delivers messages after a delay. Create a [Service] with [New], start
-// [Service.Run], and schedule or cancel timers with [Service.Apply]. [ToStore],
+// [Service.Task], and schedule or cancel timers with [Service.Apply]. [ToStore],
 // [Service.Check] and [FromStore] let a transaction include timer operations.
 //
 // Every broker fires timers. One SQL call deletes a timer and stores its message, so it

@@ -70,9 +70,12 @@ func (svc *Service) drain(ctx context.Context, queue string) {
 	for ctx.Err() == nil {
 		p := pass{Service: svc, queue: queue, bursts: map[int64]*cursor{}}
 		p.run(ctx)
+		fault := svc.publisher.EndPass(queue, p.Err)
 		switch {
 		case errors.Is(p.Err, publish.ErrQueueChanged):
 			delay.Sleep(ctx, publish.SharedWait)
+		case fault:
+			delay.Sleep(ctx, pollInterval)
 		case p.Err != nil && ctx.Err() == nil:
 			logError(p.Err)
 			delay.Sleep(ctx, pollInterval)

@@ -1,12 +1,14 @@
 package timer
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/task"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -23,7 +25,7 @@ const (
 	errorBytesMax = 500            // bytes of the error text that are stored
 )
 
-// NotifyScheduled wakes Run if one of the committed ops is due before the next poll.
+// NotifyScheduled wakes the task if one of the committed ops is due before the next poll.
 func (svc *Service) NotifyScheduled(ops []queentype.TimerOp) {
 	if slices.ContainsFunc(ops, func(o queentype.TimerOp) bool {
 		return !o.Cancel && max(o.Delay, time.Until(o.DeliverAt)) < pollInterval
@@ -39,29 +41,19 @@ func (svc *Service) wake() {
 	}
 }
 
-// Run fires due timers until ctx ends.
-func (svc *Service) Run(ctx context.Context) {
-	defer svc.isolated.wg.Wait()
-	failed := dbcall.ErrorLogger(svc.log, "fire timers")
+// Task fires due timers.
+func (svc *Service) Task() task.Task {
 	var back lookback
-	for ctx.Err() == nil {
-		wait, err := svc.fireDue(ctx, &back)
-		if err != nil {
-			if ctx.Err() == nil {
-				failed(err)
+	var wait time.Duration
+	return task.Task{
+		Name: "timers", Every: pollInterval, Pause: func() time.Duration { return wait }, Wake: svc.timerSet, Stopped: svc.isolated.wg.Wait,
+		Round: func(ctx context.Context) (err error) {
+			wait, err = svc.fireDue(ctx, &back)
+			if err != nil {
+				wait, back = pollInterval, lookback{}
 			}
-			wait, back = pollInterval, lookback{}
-		}
-		if wait <= 0 {
-			continue
-		}
-		t := time.NewTimer(wait)
-		select {
-		case <-ctx.Done():
-		case <-t.C:
-		case <-svc.timerSet:
-		}
-		t.Stop()
+			return cmp.Or(err, svc.publisher.Fault())
+		},
 	}
 }
 

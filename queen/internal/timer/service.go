@@ -43,7 +43,7 @@ type Service struct {
 	timerSet  chan struct{} // buffered: a timer is due soon
 }
 
-// New returns a Service. It fires no timers until Run is called.
+// New returns a Service. It fires no timers until its task runs.
 func New(cfg Config) *Service {
 	return &Service{
 		cfg:       cfg,

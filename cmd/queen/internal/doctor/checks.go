@@ -29,6 +29,7 @@ var checks = []check{
 	{"connections", true, checkConnections},
 	{"long transactions", true, checkTransactions},
 	{"bloat", true, checkBloat},
+	{"tasks", true, checkTasks},
 	{"partitioners", true, checkPartitioners},
 	{"outbox", true, checkOutbox},
 	{"timers", true, checkTimers},

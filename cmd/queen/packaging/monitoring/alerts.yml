@@ -266,6 +266,24 @@ groups:
           summary: "Unused objects are kept for a standby or another copy of the database"
           description: "The object store grows meanwhile. queen doctor names the cause."
 
+      - alert: QueenTaskFailing
+        expr: increase(queen_task_failures_total[5m]) > 0 unless on (job, instance) queen_database_up == 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The task {{ $labels.task }} of {{ $labels.instance }} keeps failing"
+          description: "queen doctor and the broker's log show the error."
+
+      - alert: QueenTaskStalled
+        expr: time() - queen_task_last_success_timestamp_seconds > 3600 unless on (job, instance) queen_database_up == 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The task {{ $labels.task }} of {{ $labels.instance }} has not succeeded for an hour"
+          description: "It fails, hangs, waits for a lock or has a large backlog. Run queen doctor."
+
       - alert: QueenMetricsStale
         expr: time() - queen_metrics_refresh_timestamp_seconds > 600
         for: 5m

@@ -2,14 +2,16 @@ package storage_test
 
 import (
 	"context"
-	"sync"
+	"log/slog"
 	"testing"
 	"time"
 
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
+	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/maintenance"
+	"queenmq/queen/internal/task"
 	"queenmq/store/storetest"
 )
 
@@ -94,8 +96,8 @@ func TestRetentionContinuesPastALockedPartition(t *testing.T) {
 	if _, err := tx.Exec(t.Context(), `SELECT FROM log_partitions WHERE number = 0 FOR UPDATE`); err != nil {
 		t.Fatal(err)
 	}
-	if err := e.Retention.RetainOnce(t.Context()); err == nil {
-		t.Error("no error, want that of the locked partition")
+	if err := e.Retention.RetainOnce(t.Context()); !dbcall.IsLocked(err) || dbcall.IsFault(err) {
+		t.Errorf("%v, want the error of the locked partition, which is no fault", err)
 	}
 	if a, b := logStart(t, e, enginetest.At("t", 0)), logStart(t, e, enginetest.At("t", 1)); a != 0 || b != 3 {
 		t.Errorf("logs start at %d and %d, want 0 and 3", a, b)
@@ -119,8 +121,8 @@ func TestRetentionContinuesWhileALargeQueueIsRemoved(t *testing.T) {
 
 	// The next rounds follow at once, not in an hour.
 	ctx, stop := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	running.Go(func() { e.Retention.Run(ctx) })
+	running := task.NewRunner(slog.New(slog.DiscardHandler), nil)
+	running.Start(ctx, e.Retention.Task())
 	defer running.Wait()
 	defer stop()
 	poll.Until(t, "the removal", removed)

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/outbox"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 	"queenmq/store/objects"
 	"queenmq/store/storetest"
@@ -178,15 +178,13 @@ func TestCompetingBrokersPublishEachRowOnceAndInOrder(t *testing.T) {
 	b := openOutbox(t, storetest.Open(t, a.DB))
 	a.Want([]bool{a.Brokers.DrainsOutbox(), b.Brokers.DrainsOutbox()}, "[true false]")
 	ctx, cancel := context.WithCancel(t.Context())
-	var wg sync.WaitGroup
-	defer wg.Wait()
+	runner := task.NewRunner(slog.New(slog.DiscardHandler), nil)
+	defer runner.Wait()
 	defer cancel()
-	wg.Go(func() {
-		outbox.New(outbox.Config{
-			DB: b.DB, Log: slog.New(slog.DiscardHandler), Catalog: b.Catalog, Writer: b.Writer, Active: func() bool { return true },
-			BatchBytesMax: 200, PartitionsMax: 1, CallTimeout: time.Minute,
-		}).Run(ctx)
-	})
+	runner.Start(ctx, outbox.New(outbox.Config{
+		DB: b.DB, Log: slog.New(slog.DiscardHandler), Catalog: b.Catalog, Writer: b.Writer, Active: func() bool { return true },
+		BatchBytesMax: 200, PartitionsMax: 1, CallTimeout: time.Minute,
+	}).Task())
 	var want []int
 	for n := range 400 {
 		a.Exec(`SELECT push('q', to_json($1::integer), partition_name => p) FROM unnest('{a,b}'::text[]) p`, n)

@@ -2,14 +2,17 @@ package write_test
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
@@ -50,16 +53,54 @@ func messagePaths(e enginetest.StoredLog) map[string]func(queue string, headers 
 	}
 }
 
+// allPaths adds Kafka's way to messagePaths.
+func allPaths(e enginetest.StoredLog) map[string]func(queue string, headers int) error {
+	t, paths := e.T, messagePaths(e)
+	paths["Kafka"] = func(queue string, n int) error {
+		batch := logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Headers: make([]kmsg.Header, n)}}, nil)
+		return enginetest.ErrorOf(e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At(queue, 0), Batch: batch}})[0].Result(t.Context()))
+	}
+	return paths
+}
+
+//tier:gate
+func TestEveryPathAppliesTheQueuesRules(t *testing.T) {
+	t.Parallel()
+	registry := prometheus.NewRegistry()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t), func(c *queen.Config) { c.Registry = registry })
+	enginetest.CompactedTopic(t, e.Broker, "compacted")
+	enginetest.CompactedTopic(t, e.Broker, "small", func(o *queen.QueueOptions) { o.CleanupDelete, o.CleanupCompact, o.MaxMessageBytes = true, false, 1024 })
+	for queue, want := range map[string]error{"compacted": queen.ErrInvalidRecord, "small": queen.ErrTooLarge} {
+		for name, send := range allPaths(e) {
+			err := send(queue, 1000) // has no key, and over 1024 bytes
+			if !strings.HasPrefix(name, "SQL") {
+				if !errors.Is(err, want) {
+					t.Errorf("%s to %s: %v, want %v", name, queue, err, want)
+				}
+				continue
+			}
+			e.Must(err) // a broker refuses it later
+			e.Exec(`UPDATE timers SET keyed_due_at = now()`)
+			poll.Until(t, "the refusal of "+name+" to "+queue, func() bool {
+				return e.Count(`(SELECT reason FROM outbox_failed UNION ALL SELECT last_error FROM timer_info) r WHERE reason ~ '`+want.Error()+`'`) == 1
+			})
+			e.Exec(`DELETE FROM timers; SELECT outbox_discard(id) FROM outbox_failed`)
+		}
+	}
+	e.Want(e.Count("log_segments"), 0)
+
+	// Bad input is no failure of a task, and a healthy broker stores no report.
+	metrics := gathered(t, registry)
+	e.Want(metrics["queen_task_failures_total timers"]+metrics["queen_task_failures_total outbox"], 0)
+	e.Want(e.Count("broker_endpoints WHERE tasks_reported_at IS NOT NULL"), 0)
+}
+
 //tier:gate
 func TestEveryPathLimitsHeaders(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e.Broker, "q", 1)
-	paths := messagePaths(e)
-	paths["Kafka"] = func(queue string, n int) error {
-		batch := logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Headers: make([]kmsg.Header, n)}}, nil)
-		return enginetest.ErrorOf(e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At(queue, 0), Batch: batch}})[0].Result(t.Context()))
-	}
+	paths := allPaths(e)
 	_, want, _ := strings.Cut(model.ErrTooManyHeaders.Error(), ": ")
 	for name, send := range paths {
 		if err := send("q", model.HeadersMax); err != nil {

@@ -90,7 +90,7 @@ ALTER TABLE brokers ENABLE REPLICA TRIGGER end_epoch;
 CREATE TRIGGER refuse_outdated_broker BEFORE INSERT OR UPDATE ON brokers
     FOR EACH ROW EXECUTE FUNCTION refuse_outdated_broker();
 
--- broker_endpoints, one row: a broker's listeners, the fingerprint of its peer key, and its state of forwarding.
+-- broker_endpoints, one row: a broker's listeners, the fingerprint of its peer key, its state of forwarding, and its failing tasks.
 -- This is a table of its own, because running brokers depend on the row type of brokers.
 CREATE TABLE broker_endpoints (
     id integer NOT NULL,
@@ -102,6 +102,8 @@ CREATE TABLE broker_endpoints (
     forwarding text NOT NULL,  -- the protocol by which it serves other brokers' HTTP requests, or ''
     unreachable integer[],  -- the brokers to which it cannot forward, or null
     busy boolean NOT NULL DEFAULT false,  -- it is short of CPU
+    failing_tasks jsonb,  -- an array of store.FailingTask, or null
+    tasks_reported_at timestamptz,
     CONSTRAINT broker_endpoints_pkey PRIMARY KEY (id)
 );
 

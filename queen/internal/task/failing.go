@@ -1,0 +1,66 @@
+package task
+
+import (
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/store"
+)
+
+const (
+	failingAfter  = 3         // failed rounds without a recovery
+	stalledAfter  = time.Hour // without a success; a round with a backlog can take many minutes
+	errorBytesMax = 500
+)
+
+// state is the recent history of a task.
+type state struct {
+	name        string
+	every       time.Duration
+	failures    prometheus.Counter
+	lastSuccess prometheus.Gauge
+
+	succeededAt time.Time
+	failed      int   // rounds since succeededAt
+	err         error // of the last of those rounds
+	passFailed  bool  // a round of the current pass has failed
+}
+
+func (s *state) record(err error, midPass bool) {
+	if err != nil {
+		s.failures.Inc()
+		s.failed, s.err, s.passFailed = s.failed+1, err, true
+	} else if s.failed == 0 || !midPass && !s.passFailed {
+		s.lastSuccess.SetToCurrentTime()
+		s.succeededAt, s.failed, s.err = time.Now(), 0, nil
+	}
+	s.passFailed = s.passFailed && midPass
+}
+
+// Failing returns the tasks that keep failing or have stalled. It does not set their Broker.
+func (r *Runner) Failing() (tasks []store.FailingTask) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.states {
+		if age := time.Since(s.succeededAt); s.failed >= failingAfter || age-s.every >= stalledAfter {
+			tasks = append(tasks, store.FailingTask{Name: s.name, For: age, LastError: storedText(s.err)})
+		}
+	}
+	return tasks
+}
+
+// urlSecrets matches a URL, and captures all but its user and its query, which can hold credentials.
+var urlSecrets = regexp.MustCompile(`(://)(?:[^\s"]*@)?([^\s"?]*)[^\s"]*`)
+
+// storedText returns an error's text in a form that is safe to keep in PostgreSQL.
+func storedText(err error) string {
+	if err == nil {
+		return ""
+	}
+	text := urlSecrets.ReplaceAllString(strings.ReplaceAll(dbcall.Cause(err).Error(), "\x00", ""), "$1$2")
+	return strings.ToValidUTF8(text[:min(len(text), errorBytesMax)], "")
+}
