@@ -114,7 +114,7 @@ func encodeAcks(acks []CursorAck) []ackJSON {
 	for i, a := range acks {
 		out[i] = ackJSON{
 			Group: a.Group, Partition: a.Partition, Lease: uuid.NullUUID{UUID: a.Lease, Valid: a.Lease != uuid.Nil},
-			Offsets: a.Offsets, Outcomes: column(a.Outcomes, (*Outcome).name), Copies: a.Copies, Consumer: a.FromConsumer, Unordered: IsUnorderedLease(a.Lease),
+			Offsets: a.Offsets, Outcomes: encodeOutcomes(&a), Copies: a.Copies, Consumer: a.FromConsumer, Unordered: IsUnorderedLease(a.Lease),
 		}
 		if slices.ContainsFunc(a.Reasons, func(r string) bool { return r != "" }) {
 			out[i].Reasons = a.Reasons

@@ -84,6 +84,15 @@ func TestOnlyOneAckOfAMessageCounts(t *testing.T) {
 	c.inBothKinds("retrying 0 1h", sending(delays, store.Postponed, store.GivenBack, store.Postponed))
 }
 
+func TestAnAckWithoutAKnownOutcomeLosesNothing(t *testing.T) {
+	t.Parallel()
+	c := newRuleQueue(t)
+	c.inBothKinds("retrying 0", sending(nil, 99))
+	c.inBothKinds("retrying 0", func(j ruleJob, lease uuid.UUID) {
+		j.acked(store.CursorAck{Group: j.Group, Partition: j.Partition, Lease: lease, Offsets: []int64{0}, Outcomes: []store.Outcome{}})
+	})
+}
+
 // Each replaced rule contradicts the queue's options, so a copy of the rule elsewhere would show.
 func TestARuleForFailedJobsIsChangedInOnePlace(t *testing.T) {
 	t.Parallel()
@@ -103,6 +112,8 @@ func TestARuleForFailedJobsIsChangedInOnePlace(t *testing.T) {
 	}
 
 	c.exec(`UPDATE queues SET retry_limit = 0`)
+	replace("keeps_dead_letters", "false")
+	c.inBothKinds("finished", fail)
 	replace("ack_verdict", "redeliver")
 	replace("retry_delay", "7200000")
 	replace("letter_reason", "replaced")

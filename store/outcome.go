@@ -24,12 +24,16 @@ var outcomeNames = [...]string{
 // shareOutcomes has the outcomes of Kafka's acknowledgement types: gap, accept, release, reject and renew.
 var shareOutcomes = [...]Outcome{Completed, Completed, GivenBack, rejected, renewed}
 
-// name returns the name of an outcome of a CursorAck. An unknown value gives the message back, which loses nothing.
-func (o Outcome) name() string {
-	if o < Completed || o > Postponed {
-		o = GivenBack
+// encodeOutcomes returns the name of each offset's outcome. One that is missing or unknown gives the message back, which loses nothing.
+func encodeOutcomes(a *CursorAck) []string {
+	names := make([]string, len(a.Offsets))
+	for i := range names {
+		names[i] = outcomeNames[GivenBack]
+		if i < len(a.Outcomes) && a.Outcomes[i] >= Completed && a.Outcomes[i] <= Postponed {
+			names[i] = outcomeNames[a.Outcomes[i]]
+		}
 	}
-	return outcomeNames[o]
+	return names
 }
 
 // shareAckJSON is a ShareAck as share_apply reads it.

@@ -101,7 +101,7 @@ type ShareWant struct {
 	LockMs        int64 `json:"lockMs"`
 	LocksMax      int   `json:"locksMax"`      // unfinished records at which no new ones are granted
 	DeliveriesMax int   `json:"deliveriesMax"` // 0 is unlimited
-	DeadLetter    bool  `json:"deadLetter"`    // keep the records if they are rejected
+	DeadLetter    bool  `json:"deadLetter"`    // keep rejected records, unless an unordered group's queue disables that
 	Confirm       bool  `json:"confirm"`       // a last attempt counts only after ConfirmShare
 }
 

@@ -229,11 +229,12 @@ func TestFunctionsNameTheirStatuses(t *testing.T) {
 func TestFunctionsReadJSONByName(t *testing.T) {
 	t.Parallel()
 	position, sources := regexp.MustCompile(`->>? *[1-9]|#>>? *'\{\d`), functionSources()
+	sources["acks_apply"] = strings.Replace(sources["acks_apply"], "e -> 1 = '1' AS live", "", 1) // the result of acks_fast
 	for name, s := range statements {
 		sources["the statement "+name] = s.text
 	}
 	for name, text := range sources {
-		if found := position.FindAllString(text, -1); found != nil && !slices.Contains([]string{"stored_grants", "lease_grants", "acks_apply"}, name) {
+		if found := position.FindAllString(text, -1); found != nil && !slices.Contains([]string{"stored_grants", "lease_grants"}, name) {
 			t.Errorf("%s has %q: use an object with named fields", name, found)
 		}
 	}

@@ -131,7 +131,7 @@ func (l *leasing) run(ctx context.Context) error {
 		rest := l.Partitions[len(l.results):]
 		options := rest[0].Queue.Describe().Options
 		l.want.LockMs = cmp.Or(l.Duration, time.Duration(options.LeaseSeconds)*time.Second).Milliseconds()
-		l.want.DeliveriesMax, l.want.DeadLetter = options.MaxDeliveries, !options.DLQDisabled || !options.DLQAfterRetriesDisabled
+		l.want.DeliveriesMax, l.want.DeadLetter = options.MaxDeliveries, true
 		var parts []*partition
 		// Each partition probably has a message, so more partitions than wanted messages would be of no use.
 		for _, log := range rest[:min(len(rest), l.want.Records, fastWritesMax)] {

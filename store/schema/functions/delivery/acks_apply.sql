@@ -1,9 +1,8 @@
 -- acks_apply applies the acknowledgments of ordered and unordered groups in several partitions, and stores their dead letters.
 --
--- p_acks is an array of objects in ascending (partition, group), with the fields of store.CursorAck. Each goes to ack_apply
--- or unordered_ack. The result has an object for each, with the fields of store.Acked, and these:
---   status    c_applied, or the reason why nothing was written for this object. The other objects still apply
---   repeated  an ack with a lease names a message that was already finished
+-- p_acks is an array of objects in ascending (partition, group), with the fields of ackJSON in store/ack.go. Each goes to ack_apply
+-- or unordered_ack. The result has an object for each, with the fields of ackedJSON, and "repeated" if an ack with a lease
+-- names a finished message. Unless its status is c_applied, nothing was written for that object. The others still apply.
 --
 -- An ack with a range completes exactly those offsets, and first tries a fast path. That is share_finish for an
 -- unordered group, or acks_fast for all acks at once if every group is ordered.

@@ -1,4 +1,4 @@
--- allows_fast_claims reports whether a queue has no option that a first delivery must check. The fast paths serve only such queues.
+-- allows_fast_claims reports whether a queue has no option that a first delivery must check. The fast paths of ordered groups need that.
 --
 -- Locks: none.
 CREATE FUNCTION allows_fast_claims(p_queue queues) RETURNS boolean

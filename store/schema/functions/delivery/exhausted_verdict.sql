@@ -1,4 +1,4 @@
--- exhausted_verdict is ack_verdict for a message of a partition whose last permitted delivery has ended without a failure.
+-- exhausted_verdict is ack_verdict for the outcome 'exhausted', for callers that have not read the partition's queue.
 --
 -- Locks: none. Indexes: the primary keys.
 CREATE FUNCTION exhausted_verdict(p_partition bigint, p_dead_letters boolean) RETURNS text

@@ -7,7 +7,7 @@ CREATE FUNCTION share_ack(
     OUT finished bigint,    -- the number of records completed, or null unless the member holds a live lock on every offset
     OUT delayed  boolean,   -- a record now waits for its retry
     OUT rejected boolean,   -- a record will not be delivered again
-    OUT held     bigint[]   -- the last offsets of the rejected ranges that share_defer must hold
+    OUT held     bigint[]   -- the ascending last offsets of the rejected ranges that share_defer must hold
 )
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -74,7 +74,7 @@ BEGIN
                 IF v_verdict = 'redeliver' AND NOT v_part.last_attempt THEN
                     v_delay := retry_delay(q, v_outcome, v_part.failures, (v_ack ->> 'delay_ms')::bigint);
                     v_part.state := 'available';
-                    v_part.due_at := COALESCE(v_now + v_delay * interval '1 millisecond', '-infinity');
+                    v_part.due_at := COALESCE(clock_timestamp() + v_delay * interval '1 millisecond', '-infinity');
                 ELSE
                     v_part.state := 'rejected';
                     v_part.due_at := NULL;

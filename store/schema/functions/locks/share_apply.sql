@@ -57,9 +57,9 @@ BEGIN
                         ORDER BY r.last_offset))
               FROM jsonb_array_elements(v_result -> 'grants') WITH ORDINALITY w(grants, i) ORDER BY w.i));
     END IF;
-    SELECT p.queue_id, p.start_offset, q.cumulative_ack, q.max_leased, b.paused_at IS NOT NULL AS paused, b.key_order, (SELECT c.epoch FROM cluster c) AS epoch
+    SELECT p.queue_id, p.start_offset, q.cumulative_ack, q.max_leased, q.dead_letters, b.paused_at IS NOT NULL AS paused, b.key_order, (SELECT c.epoch FROM cluster c) AS epoch
       INTO k FROM log_partitions p
-     CROSS JOIN LATERAL (SELECT x.deleted_at, x.cumulative_ack, x.max_leased FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+     CROSS JOIN LATERAL (SELECT x.deleted_at, x.cumulative_ack, x.max_leased, keeps_dead_letters(x) AS dead_letters FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
      CROSS JOIN LATERAL (SELECT x.kind, x.paused_at, x.key_order FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b
      WHERE p.id = p_partition AND q.deleted_at IS NULL AND b.kind = p_kind;
     IF s.version IS NULL AND p_wants IS NOT NULL THEN
@@ -126,6 +126,9 @@ BEGIN
         END IF;
         FOR i IN 0 .. jsonb_array_length(p_wants) - 1 LOOP
             v_want := p_wants -> i;
+            IF p_kind = 'unordered' AND NOT k.dead_letters THEN
+                v_want := v_want || '{"deadLetter": false}';
+            END IF;
             IF v_left IS NOT NULL THEN
                 v_want := v_want || jsonb_build_object('records', LEAST((v_want -> 'records')::integer, v_left), 'exact', true);
             END IF;

@@ -77,10 +77,10 @@ BEGIN
     v_now := clock_timestamp();
 
     WITH served AS MATERIALIZED (
-        SELECT i, s.ctid AS progress, s.reset_id, s.next_offset, s.unfinished, n.next, p.start_offset AS log_start, a.held, a.applied, a.refused, q.paused, q.epoch
+        SELECT i, s.ctid AS progress, s.reset_id, s.next_offset, s.unfinished, n.next, p.start_offset AS log_start, a.held, a.applied, a.refused, q.paused, q.epoch, q.dead_letters
           FROM (SELECT x.max_leased, x.cumulative_ack AND p_kind = 'unordered' AS cumulative, b.paused_at IS NOT NULL AS paused,
-                       (SELECT c.epoch FROM cluster c) AS epoch
-                  FROM (SELECT y.deleted_at, y.max_leased, y.cumulative_ack FROM queues y WHERE y.id = p_queue LIMIT 1) x
+                       x.dead_letters OR p_kind = 'share' AS dead_letters, (SELECT c.epoch FROM cluster c) AS epoch
+                  FROM (SELECT y.deleted_at, y.max_leased, y.cumulative_ack, keeps_dead_letters(y) AS dead_letters FROM queues y WHERE y.id = p_queue LIMIT 1) x
                  CROSS JOIN LATERAL (SELECT y.kind, y.paused_at, y.key_order FROM subscriptions y WHERE y.queue_id = p_queue AND y.group_name = p_group LIMIT 1) b
                  WHERE x.deleted_at IS NULL AND b.kind = p_kind AND b.key_order = (p_keys_at IS NOT NULL) LIMIT 1) q
          CROSS JOIN LATERAL (SELECT unnest(v_locked) WHERE q.epoch IS NOT NULL) l(i)  -- the reference to q makes it the outer side
@@ -103,7 +103,7 @@ BEGIN
                    AND s.next_offset BETWEEN p_first[i] AND p_latest[i] AND s.unfinished - a.records + n.next - s.next_offset <= p_locks_max[i])
            AND (SELECT true FROM calls c WHERE c.id = p_call[i]) IS NULL  -- not retried or undone already
     ), wants AS MATERIALIZED (
-        SELECT s.i, j, s.reset_id, w.first, w.last, v_now + p_lock_ms[j] * interval '1 millisecond' AS until,
+        SELECT s.i, j, s.reset_id, s.dead_letters, w.first, w.last, v_now + p_lock_ms[j] * interval '1 millisecond' AS until,
                CASE WHEN w.first <= w.last THEN ARRAY[[w.first, w.last, 1, 0, 0, 0]] ELSE '{}' END AS grants
           FROM served s
          CROSS JOIN LATERAL generate_series(p_wants[s.i], p_wants[s.i + 1] - 1) j
@@ -114,7 +114,7 @@ BEGIN
         INSERT INTO share_ranges (partition_id, group_name, first_offset, last_offset, state, due_at, member, session,
                                   deliveries, failures, last_attempt, dead_letter, acked_deliveries, keys, keys_from)
         SELECT p_partition[w.i], p_group, w.first, w.last, 'acquired', w.until, p_member[w.j], p_session[w.j],
-               1, CASE WHEN p_kind = 'unordered' THEN 0 END, false, p_dead_letter[w.j], 0,
+               1, CASE WHEN p_kind = 'unordered' THEN 0 END, false, p_dead_letter[w.j] AND w.dead_letters, 0,
                p_keys[p_keys_at[w.i] + w.first - p_first[w.i] : p_keys_at[w.i] + w.last - p_first[w.i]], CASE WHEN p_keys_at IS NOT NULL THEN w.first END
           FROM wants w WHERE w.first <= w.last
     ), lease_rows AS (

@@ -1,6 +1,6 @@
 -- share_defer moves the records that cannot be delivered for now from share_ranges to share_retries:
 --   - Records in a retry delay.
---   - Held records, unless their transaction was aborted: the ranges that end at p_held, and exhausted ones with that verdict.
+--   - Held records, unless their transaction was aborted: the ranges that end at the ascending offsets p_held, and exhausted ones with that verdict.
 --   - The ascending offsets p_blocked, to wait for their keys. The other records of their ranges are due at once.
 --
 -- Locks: the caller holds that of share_lock, and ends with share_save. Indexes: the primary keys.
@@ -17,7 +17,8 @@ BEGIN
          WHERE r.partition_id = s.partition_id AND r.group_name = s.group_name AND r.last_offset >= s.start_offset AND r.last_offset < s.next_offset
            AND CASE r.state
                WHEN 'available' THEN r.due_at > v_now OR p_blocked[width_bucket(r.last_offset, p_blocked)] >= r.first_offset
-               WHEN 'rejected' THEN (r.last_offset = ANY (p_held) OR r.reason IS NULL AND exhausted_verdict(s.partition_id, r.dead_letter) = 'hold')
+               WHEN 'rejected' THEN (r.last_offset = p_held[width_bucket(r.last_offset, p_held)]
+                                     OR r.reason IS NULL AND exhausted_verdict(s.partition_id, r.dead_letter) = 'hold')
                                     AND (r.producer_id IS NOT NULL
                                          AND r.producer_id = ANY ((aborted_transactions(s.partition_id, r.last_offset, r.last_offset))[:][1:1])) IS NOT TRUE END
         RETURNING r.*

@@ -36,7 +36,7 @@ BEGIN
             DELETE FROM share_ranges x WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset = r.last_offset;
         END IF;
         IF r.reason IS NULL THEN  -- a seek or a deletion also removes records that were yet to be held
-            r.dead_letter := COALESCE(NULLIF(exhausted_verdict(s.partition_id, r.dead_letter), 'hold') = 'dead_letter', r.dead_letter);
+            r.dead_letter := CASE exhausted_verdict(s.partition_id, r.dead_letter) WHEN 'dead_letter' THEN true WHEN 'skip' THEN false ELSE r.dead_letter END;
         END IF;
         CONTINUE WHEN r.aborted OR NOT r.dead_letter;
         FOR i IN 0 .. v_to - r.first_offset LOOP

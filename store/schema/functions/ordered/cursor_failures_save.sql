@@ -18,7 +18,8 @@ BEGIN
            SET failures = EXCLUDED.failures, last_error = EXCLUDED.last_error, held = r.held OR EXCLUDED.held;
     END IF;
     DELETE FROM retries r
-     WHERE r.partition_id = c.partition_id AND r.group_name = c.group_name AND (r.record_offset < c.next_offset OR r.record_offset = ANY (c.acked));
+     WHERE r.partition_id = c.partition_id AND r.group_name = c.group_name
+       AND (r.record_offset < c.next_offset OR r.record_offset = c.acked[width_bucket(r.record_offset, c.acked)]);
     SELECT count(*) INTO c.failing FROM retries r WHERE r.partition_id = c.partition_id AND r.group_name = c.group_name;
     IF p_failures @> '[{"held": true}]' OR c.not_before = 'infinity' THEN
         c.not_before := CASE WHEN cursor_held(c.partition_id, c.group_name) <> '{}' THEN 'infinity' ELSE NULLIF(c.not_before, 'infinity') END;
