@@ -7,7 +7,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"queenmq/queen/internal/dbcall"
 	"queenmq/store"
 )
 
@@ -29,16 +28,6 @@ func (svc *Service) collectBroker(ch chan<- prometheus.Metric) {
 		ch <- poolWaits.with(float64(p.Waits), p.Name)
 		ch <- poolWaitTime.with(p.WaitTime.Seconds(), p.Name)
 	}
-}
-
-func (svc *Service) readHealth(ctx context.Context) (store.Health, error) {
-	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
-	defer cancel()
-	h, err := svc.cfg.DB.Health(ctx)
-	if err != nil {
-		return h, dbcall.Wrap("read database health", err)
-	}
-	return h, nil
 }
 
 func (svc *Service) collectHealth(ctx context.Context, ch chan<- prometheus.Metric) {

@@ -5,20 +5,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"queenmq/queen/internal/dbcall"
 	"queenmq/store"
 )
 
 // OutboxBacklog returns the cached totals of the outbox.
 func (svc *Service) OutboxBacklog(ctx context.Context) (store.OutboxBacklog, error) {
 	return svc.outbox.get(ctx)
-}
-
-func (svc *Service) readOutbox(ctx context.Context) (store.OutboxBacklog, error) {
-	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
-	defer cancel()
-	backlog, err := svc.cfg.DB.OutboxBacklog(ctx)
-	return backlog, dbcall.Wrap("count outbox", err)
 }
 
 func (svc *Service) collectOutbox(ctx context.Context, ch chan<- prometheus.Metric) {

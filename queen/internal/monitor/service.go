@@ -51,14 +51,24 @@ type Service struct {
 // New returns a Service. It starts no goroutines.
 func New(cfg Config) *Service {
 	svc := &Service{cfg: cfg}
-	svc.health = newSampler(svc.readHealth)
+	svc.health = sampleCall(cfg, "read database health", cfg.DB.Health)
 	svc.topics = newSampler(svc.readTopics)
-	svc.outbox = newSampler(svc.readOutbox)
-	svc.timers = newSampler(svc.readTimers)
+	svc.outbox = sampleCall(cfg, "count outbox", cfg.DB.OutboxBacklog)
+	svc.timers = sampleCall(cfg, "count timers", cfg.DB.TimerTotals)
 	if cfg.Registry != nil {
 		cfg.Registry.MustRegister(svc)
 	}
 	return svc
+}
+
+// sampleCall returns a sampler of one SQL call.
+func sampleCall[T any](cfg Config, verb string, call func(context.Context) (T, error)) *sampler[T] {
+	return newSampler(func(ctx context.Context) (T, error) {
+		ctx, cancel := context.WithTimeout(ctx, cfg.CallTimeout)
+		defer cancel()
+		value, err := call(ctx)
+		return value, dbcall.Wrap(verb, err)
+	})
 }
 
 // Run executes requested refreshes until ctx ends.

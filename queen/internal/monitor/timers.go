@@ -5,20 +5,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"queenmq/queen/internal/dbcall"
 	"queenmq/store"
 )
 
 // TimerTotals returns the cached totals of all timers.
 func (svc *Service) TimerTotals(ctx context.Context) (store.TimerTotals, error) {
 	return svc.timers.get(ctx)
-}
-
-func (svc *Service) readTimers(ctx context.Context) (store.TimerTotals, error) {
-	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
-	defer cancel()
-	totals, err := svc.cfg.DB.TimerTotals(ctx)
-	return totals, dbcall.Wrap("count timers", err)
 }
 
 func (svc *Service) collectTimers(ctx context.Context, ch chan<- prometheus.Metric) {
