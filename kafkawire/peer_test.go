@@ -107,9 +107,9 @@ func TestForwardingKeepsTheUser(t *testing.T) {
 	// A broker without a key checks no ACLs, so it gets only superusers' requests.
 	both[1].Endpoints = nil
 	front.fake.setBrokers(both...)
-	commit("to an older broker", front.as("other"), errcode.NotCoordinator)
+	commit("to a broker without a key", front.as("other"), errcode.NotCoordinator)
 	front.realm.must(front.realm.CreateUser(t.Context(), nil, "root", "secret", true))
 	c = front.stranger()
 	c.login(sasl.Plain, "\x00root\x00secret")
-	commit("from a superuser to an older broker", c, errcode.None)
+	commit("from a superuser to a broker without a key", c, errcode.None)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -54,14 +53,11 @@ var (
 	ErrIDDeadlock = model.ErrIDDeadlock
 )
 
-// FeatureLevel returns the cluster's feature level as last read. It rises once all brokers
-// are upgraded.
+// FeatureLevel returns the cluster's feature level as last read.
 func (e *Engine) FeatureLevel() int32 { return int32(e.db.FeatureLevel()) }
 
-// CheckTransactions returns ErrTransactional while an older broker keeps transactions off.
-func (e *Engine) CheckTransactions(ctx context.Context) error {
-	return dbcall.CheckTransactions(ctx, e.db)
-}
+// CheckTransactions returns nil, because all brokers support transactions.
+func (e *Engine) CheckTransactions(ctx context.Context) error { return nil }
 
 // InitTxnProducer gives a transactional id to a producer. It aborts an open transaction and
 // fences earlier producers. p.Producer.ID is -1, unless a running producer asks for a new epoch.

@@ -51,12 +51,13 @@ const (
 	ImportUnknown  = store.ImportUnknown // the topic was deleted, was never mirrored, or lacks the partition
 )
 
-// MirrorsAvailable returns the error that EnableMirrors would, and changes nothing.
-func (e *Engine) MirrorsAvailable(ctx context.Context) error { return e.mirrors.Available(ctx) }
+// MirrorsAvailable returns nil.
+//
+// Deprecated: Mirrors are always available.
+func (e *Engine) MirrorsAvailable(ctx context.Context) error { return nil }
 
-// EnableMirrors raises the feature level for mirrors. It returns ErrUnavailable while an older
-// broker is running.
-func (e *Engine) EnableMirrors(ctx context.Context) error { return e.mirrors.Enable(ctx) }
+// EnableMirrors does nothing, because mirrors are always available.
+func (e *Engine) EnableMirrors(ctx context.Context) error { return nil }
 
 // CheckMirror returns the conflict that BeginMirror would, and changes nothing.
 func (e *Engine) CheckMirror(ctx context.Context, s MirrorSpec) error { return e.mirrors.Check(ctx, s) }

@@ -37,8 +37,8 @@ var (
 	ErrRecordState = model.ErrRecordState
 )
 
-// ShareGroupsEnabled reports, without a query, whether all brokers support share groups.
-func (e *Engine) ShareGroupsEnabled() bool { return e.shares.Enabled() }
+// ShareGroupsEnabled returns true, because all brokers support share groups.
+func (e *Engine) ShareGroupsEnabled() bool { return true }
 
 // InitShareGroup creates a share group if needed, and stores its first position in each topic
 // that is new to it. Call it before assigning a topic's partitions. Unknown topics are skipped,

@@ -69,10 +69,7 @@ func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, 
 	for i := range res {
 		res[i] = SegmentResult{Status: SegmentSkipped, Epoch: epoch, Base: -1, End: -1, Next: -1}
 	}
-	txnIDs := db.FeatureLevel() >= FeatureLargeQueues
-	if slices.ContainsFunc(segs, func(s Segment) bool {
-		return s.Epoch != epoch || !s.FitsFastPath() || !txnIDs && s.transactionalWithSource()
-	}) {
+	if slices.ContainsFunc(segs, func(s Segment) bool { return s.Epoch != epoch || !s.FitsFastPath() }) {
 		return res, nil
 	}
 	c := newFastColumns(segs)

@@ -63,11 +63,7 @@ func TestFastAppendEqualsTheGeneralOne(t *testing.T) {
 func TestFastAppendOfTransactionalIDsEqualsTheGeneralOne(t *testing.T) {
 	t.Parallel()
 	m := newAppendModel(t, "header:id")
-	m.until(5, []string{"refused below the feature level", "one", "several"}, m.step)
-	raised := both(m.twins, func(c consumer) (bool, error) { return c.db.RaiseFeatureLevel(t.Context(), store.FeatureLargeQueues) })
-	if !raised {
-		t.Fatal("the feature level did not rise")
-	}
+	m.until(5, []string{"one", "several"}, m.step)
 	m.until(10, []string{"transactional", "transactional ids", "transactional ids beside others"}, func() { pick(m.twins, m.step, m.mixProducers)() })
 	m.until(10, []string{"shifted", "a duplicate beyond the known end"}, m.appendBehindTheEnd)
 	m.until(5, []string{"left to an older transaction"}, func() { pick(m.twins, m.step, m.step, m.contend)() })
@@ -373,9 +369,6 @@ func (m *appendModel) append(segs []store.Segment) []store.SegmentResult {
 				return res, nil
 			})[0]
 			m.resume(&segs[i])
-			if slices.Contains(r.Verdicts, store.PartDedupSource) {
-				m.counts["refused below the feature level"]++
-			}
 			if m.wide && r.Status == store.SegmentStored && segs[i].Hashes != nil && segs[i].FitsFastPath() {
 				m.counts["claimed"]++
 			}

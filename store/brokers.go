@@ -70,7 +70,7 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 		{"port", b.Port},
 		{"peer", b.PeerAddr},
 		{"version", b.Version},
-		{"functions", append(b.releasedEntries(), db.capabilities()...)},
+		{"functions", db.capabilities()},
 		{"listeners", e.Listeners},
 		{"peer_key", e.PeerKey},
 		{"http_needs_login", e.HTTPNeedsLogin},
@@ -89,9 +89,10 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 }
 
 // capabilities returns the entries of brokers.functions that SQL reads: the functions that this broker calls,
-// its feature level, and whether it can read objects.
+// its feature level, and whether it can read objects. By the two entries access_change, release 0.6.0 recognizes
+// a broker that enforces ACLs and disabled users.
 func (db *DB) capabilities() []string {
-	entries := append(FunctionNames(), "feature_level="+strconv.Itoa(int(db.cfg.supportedLevel())))
+	entries := append(FunctionNames(), "access_change_1", "access_change_2", "feature_level="+strconv.Itoa(int(db.cfg.supportedLevel())))
 	if db.objectLoader.Load() != nil {
 		entries = append(entries, "object_store")
 	}
@@ -151,10 +152,7 @@ func (db *DB) LiveBrokers(ctx context.Context) ([]BrokerRow, error) {
 
 func scanBroker(row pgx.CollectableRow) (b BrokerRow, err error) {
 	err = row.Scan(append(b.fields(), &b.Endpoints)...)
-	if b.Endpoints == nil {
-		b.Endpoints = releasedEndpoints(b.Functions)
-	}
-	if b.Endpoints.PeerKey == "" && len(b.Endpoints.Listeners) == 0 {
+	if b.Endpoints != nil && b.Endpoints.PeerKey == "" && len(b.Endpoints.Listeners) == 0 {
 		b.Endpoints = nil
 	}
 	return b, err

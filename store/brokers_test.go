@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"errors"
+	"reflect"
 	"slices"
 	"sync"
 	"testing"
@@ -132,7 +133,7 @@ func TestRegisterRefusesLiveIDButNotToItsSuccessor(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, r := range rows {
-			if r.Host != "127.0.0.1" || r.Port != 9092 || r.Version != "1.0" || !slices.Equal(r.Functions, slices.Concat([]string{"access_change_1", "access_change_2"}, store.FunctionNames(), []string{"feature_level=7"})) {
+			if r.Host != "127.0.0.1" || r.Port != 9092 || r.Version != "1.0" || !slices.Equal(r.Functions, append(store.FunctionNames(), "access_change_1", "access_change_2", "feature_level=7")) {
 				t.Errorf("registered %+v", r)
 			}
 			ids = append(ids, r.ID)
@@ -157,4 +158,44 @@ func TestRegisterRefusesLiveIDButNotToItsSuccessor(t *testing.T) {
 	if ids := live(); !slices.Equal(ids, []int32{7}) {
 		t.Errorf("live after the predecessor unregistered are %v, want 7", ids)
 	}
+}
+
+func TestEndpointsLastAsLongAsTheirRegistration(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	pool, b := storetest.Pool(t, db), broker()
+	b.Endpoints = &store.Endpoints{Listeners: map[string]store.Address{"TLS": {Host: "::1", Port: 9}}, PeerKey: "k", HTTPNeedsLogin: true, Forwarding: "1"}
+	want := func(what string, want *store.Endpoints) {
+		t.Helper()
+		live, err := db.LiveBrokers(t.Context())
+		for err == nil && len(live) == 0 { // the machine stalled
+			exec(t, pool, `UPDATE brokers SET heartbeat_at = now()`)
+			live, err = db.LiveBrokers(t.Context())
+		}
+		if err != nil {
+			t.Fatal(err)
+		} else if !reflect.DeepEqual(live[0].Endpoints, want) {
+			t.Errorf("%s: %+v, want %+v", what, live[0].Endpoints, want)
+		}
+	}
+	register := func() {
+		t.Helper()
+		if _, err := db.Register(t.Context(), b, 1, uuid.Nil); err != nil {
+			t.Fatal(err)
+		}
+		want("after registering", b.Endpoints)
+		exec(t, pool, store.Statement("broker_forwarding"),
+			store.Bind("broker_forwarding", store.NamedArgs{{Name: "id", Value: 1}, {Name: "instance", Value: b.Instance}, {Name: "busy", Value: true}, {Name: "unreachable", Value: []int32{2, 3}}})...)
+	}
+	busy := *b.Endpoints
+	busy.Busy, busy.Unreachable = true, []int32{2, 3}
+
+	register()
+	want("after a report", &busy)
+	if err := db.Unregister(t.Context(), 1, b.Instance); err != nil || query[int](t, pool, `SELECT count(*) FROM broker_endpoints`) != 0 {
+		t.Errorf("Unregister left the endpoints: %v", err)
+	}
+	register()
+	exec(t, pool, `UPDATE brokers SET instance = gen_random_uuid()`)
+	want("after another process took the id", nil)
 }

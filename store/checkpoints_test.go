@@ -10,9 +10,6 @@ import (
 	"queenmq/store"
 )
 
-// asOlderRelease makes the rest of a transaction look like a call of release 0.3.0.
-const asOlderRelease = `SELECT set_config('queen.feature_level', '4', true); `
-
 // checkpointed is the group g in a queue of 12 partitions, which has completed the one message of each.
 type checkpointed struct {
 	consumer
@@ -114,17 +111,12 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 			c.exec(writeEntrySQL, c.p[3:5])
 			c.want(c.p[3:5]...)
 		},
-		"steps of release 0.4.0": func(c checkpointed) {
-			installReleasedFunctions(c.t, c.pool)
-			const step = `SELECT checkpoint_advance_1($1, 'g', true, 100, '-infinity', 0)`
+		"rows as release 0.4.0 stored them": func(c checkpointed) {
 			c.exec(writeEntrySQL, c.p[3:5])
 			c.want(c.p[3:5]...)
-			c.exec(writeEntrySQL, c.p[5:6])
-			c.exec(step, c.queue)
-			c.want(c.p[3:6]...)
-			if n := query[int](c.t, c.pool, `SELECT resolved FROM checkpoint_advance_1($1, 'g', true, 100, '-infinity', 0)`, c.queue); n != 0 {
-				c.t.Errorf("the releases move %d rows back and forth", n)
-			}
+			c.exec(`UPDATE unfinished_partitions SET due_at = '-infinity'; UPDATE group_checkpoints SET rows_from = now()`)
+			c.want(c.p[3:5]...)
+			c.want(c.p[3:5]...)
 		},
 		"an append": func(c checkpointed) {
 			c.exec(writeEntrySQL, c.p[3:10])
@@ -147,20 +139,6 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 			c.want()
 			c.commit(tx)
 			c.want(c.p[4])
-		},
-		"a seek by an older release that runs alone": func(c checkpointed) {
-			c.exec(moveBack, c.p[3])
-			tx := c.begin(asOlderRelease + `UPDATE cursors SET next_offset = 0 WHERE partition_id = (SELECT max(id) FROM log_partitions)`)
-			c.advance()
-			c.commit(tx)
-			c.want(c.p[3], c.p[11])
-		},
-		"a seek by an older release while a first checkpoint is due": func(c checkpointed) {
-			c.exec(`DELETE FROM group_checkpoints`)
-			tx := c.begin(asOlderRelease + `UPDATE cursors SET next_offset = 0`)
-			c.advance()
-			c.commit(tx)
-			c.want(c.p...)
 		},
 		"a deleted offset": func(c checkpointed) {
 			c.exec(`DELETE FROM cursors WHERE partition_id = $1`, c.p[2])
@@ -277,21 +255,4 @@ func TestCheckpointsAreRemovedWithTheirGroupOrQueue(t *testing.T) {
 	want("after its deletion", 1)
 	c.exec(`UPDATE cursors SET next_offset = 0; UPDATE queues SET deleted_at = now()`)
 	want("after the queue's deletion", 0)
-}
-
-func TestOlderReleasesAloneLeaveNoUnfinishedPartitions(t *testing.T) {
-	t.Parallel()
-	c := newCheckpointed(t)
-	seek := func(what string, want int) {
-		t.Helper()
-		c.exec(asOlderRelease + `UPDATE cursors SET next_offset = 1; UPDATE cursors SET next_offset = 0`)
-		if got := query[int](t, c.pool, `SELECT (SELECT count(*) FROM group_checkpoints) + (SELECT count(*) FROM unfinished_partitions)`); got != want {
-			t.Errorf("%s: %d rows, want %d", what, got, want)
-		}
-	}
-	c.exec(`INSERT INTO brokers VALUES (0, gen_random_uuid(), '', 0, '', '', '{feature_level=5}', now(), now() + interval '1 hour')`)
-	seek("beside a broker of this release", 1+len(c.p))
-	c.exec(`UPDATE brokers SET heartbeat_at = now() - interval '1 hour'`)
-	seek("after it has died", 0)
-	c.want(c.p...)
 }

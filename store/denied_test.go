@@ -93,10 +93,10 @@ func TestDeniedSystemFunctions(t *testing.T) {
 	if _, err := db.Register(ctx, broker(), 1, uuid.Nil); err != nil {
 		t.Fatal(err)
 	}
-	if err := db.SyncVersions(ctx); err != nil || db.FeatureLevel() != store.FeatureShareGroups {
+	if raised, err := db.RaiseFeatureLevel(ctx, store.NewestFeatureLevel); err != nil || !raised {
 		t.Errorf("feature level %d, %v", db.FeatureLevel(), err)
 	}
-	exec(t, poolIn(t, configs["blind"].URL, "blind"), `SELECT object_store_home(), feature_level_raise(0, 0)`)
+	exec(t, poolIn(t, configs["blind"].URL, "blind"), `SELECT object_store_home(), feature_level_use(0, 0)`)
 	exec(t, poolIn(t, configs["blind"].URL, "blind"), `DELETE FROM log_segments`) // evaluates the disk guard's condition
 	// The second call uses the remembered denials.
 	for range 2 {

@@ -31,6 +31,21 @@ func (b BrokerRow) PeerKey() string {
 	return b.Endpoints.PeerKey
 }
 
+// EnforcesAccess reports whether the broker's version knows about users and ACLs.
+//
+// Deprecated: Every broker that can run beside this release does.
+func (b BrokerRow) EnforcesAccess() bool { return true }
+
+// EnforcesDisabledUsers reports whether the broker's version refuses disabled users.
+//
+// Deprecated: Every broker that can run beside this release does.
+func (b BrokerRow) EnforcesDisabledUsers() bool { return true }
+
+// SupportsOutbox reports whether the broker's release can publish outbox rows.
+//
+// Deprecated: Every broker that can run beside this release can.
+func (b BrokerRow) SupportsOutbox() bool { return true }
+
 // ScanSegments returns a partition's segments in order, starting with the first that ends at or
 // above from. It stops at bytesMax bytes or rowsMax rows, but returns at least one segment if there
 // is any.
@@ -170,7 +185,7 @@ func (db *DB) LeasedSpan(ctx context.Context, group string, partition int64) (Le
 	return db.LeasedSpanFor(ctx, group, partition, uuid.Nil)
 }
 
-// DueShares is ScanShares without ShareScan.Crowded.
+// DueShares returns two fields of the result of ScanShares.
 //
 // Deprecated: Use [DB.ScanShares].
 func (db *DB) DueShares(ctx context.Context, after ShareKey, rowsMax int) (due []ShareKey, next ShareKey, err error) {
@@ -179,8 +194,7 @@ func (db *DB) DueShares(ctx context.Context, after ShareKey, rowsMax int) (due [
 }
 
 // ReplayToGroup makes a dead letter's record available again to its share group or unordered group.
-// The letter's segment must hold the record. A replay raises the cluster to FeatureJobQueues, or fails
-// with ErrOlderBroker. A retry with the same call id returns the first attempt's result.
+// The letter's segment must hold the record. A retry with the same call id returns the first attempt's result.
 //
 // Deprecated: Use [DB.ReplayWithID] with a zero hash.
 func (db *DB) ReplayToGroup(ctx context.Context, call uuid.UUID, letter int64) (ReplayStatus, error) {

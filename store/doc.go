@@ -67,7 +67,8 @@
 //	functions.go        installing SQL functions, and dropping those of obsolete releases
 //	internal/sqlfunc    the suffix of their installed names
 //	migration_locks.go  the migration lock and retries after lock conflicts
-//	released_brokers.go sharing the table brokers with releases up to 0.5.0
+//	older_releases.go   excluding the brokers that are older than the previous release
+//	release_names.go    the numbers of the releases that reported none
 //	versions.go         schema compatibility and feature levels
 //	feature_use.go      raising the level in the commit of the write that needs it
 //	shared_schema.go    finding installations, and name conflicts with an application

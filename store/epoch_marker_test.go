@@ -64,7 +64,7 @@ func TestMigrationBeginsTheEpochAfterACrashThatKilledTheBroker(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	pool, before := storetest.Pool(t, db), db.Incarnation().Epoch
-	if err := registerForHeartbeats(t, db)(); err != nil { // raises the feature level
+	if err := registerForHeartbeats(t, db)(); err != nil {
 		t.Fatal(err)
 	}
 	db.Close()
@@ -103,8 +103,8 @@ func TestCrashBeginsAnEpochWhereUnloggedTablesSurvive(t *testing.T) {
 	}
 }
 
-// A broker's connections stay open if the marker is deleted by logical replication. So do those of a
-// released broker that has reconnected after a crash, before a new one began the epoch.
+// A broker's connections stay open if the marker is deleted by logical replication. Another broker may then begin
+// the next epoch before this one has seen the marker missing.
 //
 //tier:gate
 func TestHeartbeatLeavesAnEpochThatHasEnded(t *testing.T) {

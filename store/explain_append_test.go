@@ -26,7 +26,6 @@ func explainedAppend(partition, next int64) []store.Segment {
 // explainQueueWide reaches the other statements. One transaction stores ids beside a plain batch and a
 // refused one, and a second sends them to another partition.
 func explainQueueWide(t *testing.T, w *watch, pool *pgxpool.Pool, queue int64, p []int64, full bool) error {
-	exec(t, pool, `UPDATE cluster SET feature_level = 5`)
 	exec(t, pool, `UPDATE queues SET dedup_source = 'header:id', dedup_queue_wide = true, dedup_until_completed = true`)
 	defer exec(t, pool, `UPDATE queues SET dedup_source = 'none', dedup_queue_wide = false, dedup_until_completed = false`)
 	if full {

@@ -64,7 +64,7 @@ func (l *lockPlans) ack(c store.ShareCall, offsets []int, outcomes []string) err
 }
 
 func (l *lockPlans) replay(group string) error {
-	return l.query("share_replay", uuid.New(), query[int64](l.t, l.pool, `SELECT id FROM dead_letters WHERE group_name = $1`, group), uuid.New(), nil, 0, 7, nil, nil)
+	return l.query("share_replay", uuid.New(), query[int64](l.t, l.pool, `SELECT id FROM dead_letters WHERE group_name = $1`, group), uuid.New(), nil, 0, 7)
 }
 
 func (l *lockPlans) firstLease() error {
@@ -87,7 +87,6 @@ func (l *lockPlans) shareGroup() error {
 
 // retries has a retry, a replay, and the acks of both.
 func (l *lockPlans) retries() error {
-	exec(l.t, l.pool, `UPDATE cluster SET feature_level = 4`)
 	c := leaseCall(l.p[6], "u", 9)
 	return errors.Join(l.apply(c, 1, 3), l.ack(c, []int{1, 2}, []string{"failed", "dlq"}), l.replay("u"),
 		l.apply(c, 1, 3), l.query("share_replays_pending", "u", c.Partition, []int64{2}), l.ack(c, []int{2}, []string{"completed"}),
@@ -103,7 +102,7 @@ func (l *lockPlans) keyOrder() error {
 	c := leaseCall(l.p[40], "keys", 9)
 	c.Done, c.Proposal = []store.RangeAck{{}}, store.ShareProposal{Offsets: []int64{0, 1, 2}, Keys: []int64{7, 7, 7}}
 	err := errors.Join(l.apply(c, 0, 2), l.fast("keys", c.Partition, []int32{1}, []int64{7}), l.ack(c, []int{0}, []string{"dlq"}), l.replay("keys"), l.apply(c, 0, 2),
-		l.query("job_cancel", uuid.New(), c.Partition, "keys", 1, []byte{}, 10, nil, nil),
+		l.query("job_cancel", uuid.New(), c.Partition, "keys", 1, []byte{}, 10),
 		l.query("jobs_failing"), l.exec(`SELECT FROM job_blocker($1, 'keys', 2, 7), started_jobs($1, 'keys', 'held', 0, 1)`, c.Partition))
 	if plan := readsBacklog.FindString(l.plans.String()); plan != "" {
 		return fmt.Errorf("a plan reads the backlog of a stuck key: %s", plan)

@@ -222,7 +222,7 @@ func testPlans(t *testing.T, full bool) {
 			})
 		}},
 		{"share_apply", locks.shareGroup},
-		{"share_due", func() error { return w.query("share_due", 0, "", 10, 1) }},
+		{"share_due", func() error { return w.query("share_due", 0, "", 10) }},
 		{"share_sweep", func() error { return w.query("share_sweep", first, "s") }},
 		{"share_retries", locks.retries},
 		{"log_purge", func() error { // with a replay to cancel
@@ -281,7 +281,7 @@ func testPlans(t *testing.T, full bool) {
 		{"partitions_reuse", func() error { return w.query("partitions_create", queue, []string{"idle"}) }},
 		{"group_list", func() error { return w.query("group_list") }},
 		{"first_partitions", func() error { return w.query("first_partitions", 0, 0, 10) }},
-		{"share_check", func() error { return w.query("share_check", p[:2], 0, "", 10, 1000) }},
+		{"share_check", func() error { return w.query("share_check", p[:2], 0, "", 10) }},
 		{"claim_many", func() error {
 			exec(t, pool, `INSERT INTO subscriptions VALUES ($1, 'many', '-infinity')`, queue)
 			return w.bind("claim", store.NamedArgs{
@@ -311,7 +311,7 @@ func testPlans(t *testing.T, full bool) {
 			return w.query("share_lease_many", uuid.New(), "whole", uuid.New(), p[20:24], 1000, 1<<20, 4000, 0)
 		}},
 		{"subscribe", func() error {
-			return w.query("subscribe", []int64{queue}, "g1", nil, 0, nil, nil, nil, []string{"", "n", ""}, nil, nil)
+			return w.query("subscribe", []int64{queue}, "g1", nil, 0, nil, nil, nil, []string{"", "n", ""})
 		}},
 		{"group_seek", func() error {
 			return w.query("group_seek", "sought", nil, nil, []int64{first}, []int64{0}, []int32{-1}, [][]byte{{}}, queue)

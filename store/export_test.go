@@ -173,3 +173,6 @@ var TxnEndArgs = txnEndArgs
 
 // EncodeShareAcks returns the acks of a call as share_apply reads them.
 var EncodeShareAcks = encodeShareAcks
+
+// PreviousSchemaVersion is the number of migrations of the previous release.
+const PreviousSchemaVersion = previousSchemaVersion

@@ -10,7 +10,10 @@ import (
 	"queenmq/store/internal/connpool"
 )
 
-var featureLevelHeldSQL = statement("feature_level_held")
+var (
+	featureLevelHeldSQL  = statement("feature_level_held")
+	featureLevelRaiseSQL = statement("feature_level_raise")
+)
 
 // ErrOlderBroker means that a write needs a feature level that a running broker does not support.
 // Nothing was written.
@@ -31,6 +34,19 @@ func (db *DB) FeatureHeldBack(ctx context.Context, level FeatureLevel) (bool, er
 	return only(readRows(ctx, db, db.admin, "find older brokers", pgx.RowTo[bool], featureLevelHeldSQL, level, outdatedBrokerGrace.Milliseconds()))
 }
 
+// RaiseFeatureLevel raises the feature level to the given one if all live brokers support it, and
+// reports whether its formats may be written.
+func (db *DB) RaiseFeatureLevel(ctx context.Context, level FeatureLevel) (bool, error) {
+	if level > db.cfg.supportedLevel() {
+		return false, nil
+	}
+	_, err := writeAtLevel(ctx, db, db.admin, level, "raise feature level", noColumns, featureLevelRaiseSQL)
+	if errors.Is(err, ErrOlderBroker) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 // writeAtLevel is writeRows for a statement that raises the feature level if it takes effect, so that
 // a refusal leaves the level alone. Its last two parameters are those of feature_level_use. The level
 // is null if the cluster has it already.
@@ -47,8 +63,8 @@ func writeAtLevel[T any](ctx context.Context, db *DB, lane *connpool.Lane, level
 	if err != nil {
 		return nil, err
 	}
-	if raised, err := db.refreshVersions(ctx, lane); err == nil { // otherwise the next heartbeat reads it
-		db.noteRaise(ctx, lane, from, raised)
+	if raised, err := db.refreshVersions(ctx, lane); err == nil && raised > from { // after an error, the next heartbeat reads it
+		db.cfg.Log.Info("feature level raised; older brokers can no longer join", "from", from, "to", raised)
 	}
 	return rows, nil
 }

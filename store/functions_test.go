@@ -100,8 +100,7 @@ func TestFunctionsStayWhileTheirBuildCanStart(t *testing.T) {
 		               FROM schema_files WHERE name ~ '^(released|in_view|kv_purge)_'`
 	)
 	for _, step := range []struct{ when, sql, want string }{
-		{"long after the upgrade", aDayLater, "in_view kv_purge kv_purge released"},
-		{"soon after 0.5.0 was excluded", `UPDATE cluster SET min_schema_version = 63; UPDATE schema_files SET used_at = now()`, "in_view kv_purge kv_purge released"},
+		{"soon after 0.5.0 was excluded", `UPDATE schema_files SET used_at = now()`, "in_view kv_purge kv_purge released"},
 		{"long after that, with no broker running", aDayLater + `; UPDATE brokers SET heartbeat_at = now() - interval '1 day'`, "in_view kv_purge kv_purge"},
 		{"beside an outdated broker", fmt.Sprint(`UPDATE brokers SET heartbeat_at = now(); UPDATE cluster SET feature_level = `, store.NewestFeatureLevel+1), "in_view kv_purge kv_purge"},
 		{"without it", `DELETE FROM brokers; DROP VIEW users_view`, "kv_purge"},

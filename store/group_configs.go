@@ -26,14 +26,10 @@ func (db *DB) ConfiguredGroups(ctx context.Context) ([]string, error) {
 }
 
 // AlterGroupConfigs removes configs of a group, then sets others, and raises the catalog
-// version. Retries with the same call id take effect once. A change of queen.order may fail with
-// ErrOlderBroker, or with ErrGroupType if the group has unfinished records.
+// version. Retries with the same call id take effect once. A change of queen.order fails with
+// ErrGroupType if the group has unfinished records.
 func (db *DB) AlterGroupConfigs(ctx context.Context, call uuid.UUID, group string, set map[string]string, remove []string) error {
-	var level FeatureLevel
-	if set["queen.order"] == "key" {
-		level = FeatureKeyOrder
-	}
-	_, err := writeAtLevel(ctx, db, db.admin, level, "alter group configs", noColumns, groupConfigsAlterSQL, call, group, set, remove)
+	_, err := writeRows(ctx, db, db.admin, "alter group configs", noColumns, groupConfigsAlterSQL, call, group, set, remove)
 	return err
 }
 

@@ -83,24 +83,19 @@ func TestLateGroupRecordsAreRefused(t *testing.T) {
 	again.want("5 [c d]")
 }
 
-func TestGroupRecordsAreStaleAfterAnOlderBroker(t *testing.T) {
+// Release 0.1.0 stored no members. Older releases marked the records of a slot that it had owned as stale.
+func TestGroupRecordsThatWereMarkedAsStaleStaySo(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	pool := storetest.Pool(t, db)
-	current, older := registered(t, db), registered(t, db)
-	exec(t, pool, `UPDATE cluster SET feature_level = 0`)
-	exec(t, pool, `UPDATE brokers SET functions = '{}' WHERE instance = $1`, older)
+	current := registered(t, db)
 	o := slotOwner{t: t, db: db}.handOver(current)
 	o.write(1, 0, 1, "a", nil)
 	o = o.handOver(uuid.Nil).handOver(current)
 	o.want("1 [a]")
-	o = o.handOver(older).handOver(current)
+	exec(t, storetest.Pool(t, db), `UPDATE group_slots SET records_valid_from = epoch`)
 	o.want("-1 []")
 	o.write(2, store.ReplaceRecords, 2, "b", nil)
-
-	// Once older brokers are excluded, an owner that has just unregistered cannot be one.
-	exec(t, pool, `UPDATE cluster SET feature_level = 1`)
-	o.handOver(uuid.New()).handOver(current).want("2 [b]")
+	o.handOver(uuid.Nil).handOver(current).want("2 [b]")
 }
 
 func TestGroupRecordsAreStaleAfterARestore(t *testing.T) {

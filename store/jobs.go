@@ -93,11 +93,10 @@ func (db *DB) RetryJob(ctx context.Context, call uuid.UUID, k ShareKey, offset i
 }
 
 // CancelJob makes a group skip an unfinished job, and returns the state that it had. id is the message's.
-// That raises the cluster to FeatureLargeQueues, or fails with ErrOlderBroker. It returns ErrNotFound if
-// the group has no subscription, and ErrTooManyAcked at AckedMax. A retry with the same call id returns the
-// first attempt's result.
+// It returns ErrNotFound if the group has no subscription, and ErrTooManyAcked at AckedMax. A retry with the
+// same call id returns the first attempt's result.
 func (db *DB) CancelJob(ctx context.Context, call uuid.UUID, k ShareKey, offset int64, id []byte) (was string, err error) {
-	was, err = only(writeAtLevel(ctx, db, db.write, FeatureLargeQueues, "cancel a job", pgx.RowTo[string], jobCancelSQL,
+	was, err = only(writeRows(ctx, db, db.write, "cancel a job", pgx.RowTo[string], jobCancelSQL,
 		call, k.Partition, k.Group, offset, append([]byte{}, id...), AckedMax))
 	switch was {
 	case "unknown":
@@ -131,12 +130,10 @@ func (db *DB) FailingJobs(ctx context.Context) ([]FailingJobs, error) {
 	return readRows(ctx, db, db.admin, "count failing jobs", pgx.RowToStructByPos[FailingJobs], jobsFailingSQL)
 }
 
-// PauseGroup pauses or resumes a group, and reports whether that changed it. A pause raises the cluster to
-// FeatureLargeQueues, or fails with ErrOlderBroker. It returns ErrNotFound if the group has no subscription.
-// A retry with the same call id returns the first attempt's result.
+// PauseGroup pauses or resumes a group, and reports whether that changed it. It returns ErrNotFound if the group
+// has no subscription. A retry with the same call id returns the first attempt's result.
 func (db *DB) PauseGroup(ctx context.Context, call uuid.UUID, g GroupQueue, paused bool) (changed bool, err error) {
-	result, err := only(writeAtLevel(ctx, db, db.write, FeatureLargeQueues, "pause or resume a group", pgx.RowTo[*bool], groupPauseSQL,
-		call, g.Queue, g.Group, paused))
+	result, err := only(writeRows(ctx, db, db.write, "pause or resume a group", pgx.RowTo[*bool], groupPauseSQL, call, g.Queue, g.Group, paused))
 	if err != nil || result == nil {
 		return false, cmp.Or(err, ErrNotFound)
 	}

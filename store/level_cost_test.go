@@ -140,8 +140,10 @@ func TestLimitedJobsCostTheSameUnderAnOpenSnapshot(t *testing.T) {
 	}
 }
 
+// The second call is that of release 0.4.0, which stored its list of partitions in lease_limits.
+//
 //tier:gate
-func TestLeaseLimitSharesItsPartitionsWithAnOlderBroker(t *testing.T) {
+func TestLeaseLimitReadsTheListOfAnOlderRelease(t *testing.T) {
 	t.Parallel()
 	c := newConsumer(t)
 	p := partitions(t, c.db, "q", 3)

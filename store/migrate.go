@@ -30,7 +30,8 @@ const versionTable = "schema_version"
 // Concurrent calls are safe, and an interrupted call is continued by the next.
 // While another session locks a table that it must change, it retries
 // until ctx ends. A newer schema is accepted unless one of its migrations or its feature level
-// excludes this binary (ErrNewerSchema).
+// excludes this binary (ErrNewerSchema). While a broker that is older than the previous release is running,
+// Migrate fails and changes nothing.
 func Migrate(ctx context.Context, cfg Config) error {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -118,6 +119,11 @@ func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, migrations f
 	}
 	if rights.exists && !rights.create {
 		return rights.explain(cfg.Schema, checkMigrated(ctx, conn, cfg, rights, migrations, functions))
+	}
+	if known > previousSchemaVersion && stored.minSchema < previousSchemaVersion {
+		if err := checkNoOlderBroker(ctx, conn); err != nil {
+			return rights.explain(cfg.Schema, err)
+		}
 	}
 	err = migrateTables(ctx, conn, cfg, migrations)
 	if err == nil {

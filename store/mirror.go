@@ -25,7 +25,7 @@ type MirrorSource struct {
 }
 
 // Mirror is a topic that is or was copied from Kafka. Until its promotion, only [DB.Import] writes
-// to it and retention does not apply. Mirrors need FeatureJobQueues.
+// to it and retention does not apply.
 type Mirror struct {
 	QueueID    int64
 	Topic      string
@@ -71,14 +71,13 @@ const (
 )
 
 // BeginMirror makes an empty topic a mirror, or records the source's configs of one. With nil
-// configs it only checks. It is idempotent. A mirror that begins raises the feature level to
-// FeatureJobQueues, or fails with ErrOlderBroker.
+// configs it only checks. It is idempotent.
 func (db *DB) BeginMirror(ctx context.Context, queueID int64, source MirrorSource, partitions int, configs map[string]string) (MirrorVerdict, error) {
 	var recorded any
 	if configs != nil {
 		recorded = configs
 	}
-	return only(writeAtLevel(ctx, db, db.admin, FeatureJobQueues, "begin mirror", pgx.RowTo[MirrorVerdict], mirrorBeginSQL,
+	return only(writeRows(ctx, db, db.admin, "begin mirror", pgx.RowTo[MirrorVerdict], mirrorBeginSQL,
 		queueID, source.ClusterID, source.TopicID, partitions, recorded))
 }
 

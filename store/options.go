@@ -57,20 +57,17 @@ type QueueOptions struct {
 	DLQAfterRetriesDisabled bool `json:"dlq_after_retries_disabled"`
 	RetentionDisabled       bool `json:"retention_disabled"`
 
-	// These need FeatureJobQueues unless they are zero.
 	RetryBackoff    float64 `json:"retry_backoff"`
 	RetryDelayMaxMs int64   `json:"retry_delay_max_ms"`
 	RetryJitter     int     `json:"retry_jitter"`
 	Unordered       bool    `json:"unordered"`
 	DeleteCompleted bool    `json:"delete_completed"`
 
-	// These need FeatureLargeQueues unless they are zero.
 	DeleteIdlePartitionsSeconds int  `json:"delete_idle_partitions_seconds"`
 	DedupQueueWide              bool `json:"dedup_queue_wide"`
 	DedupUntilCompleted         bool `json:"dedup_until_completed"`
 	MaxLeased                   int  `json:"max_leased"`
 
-	// These need FeatureKeyOrder unless they are zero.
 	KeyOrder   bool `json:"key_order"`
 	HoldFailed bool `json:"hold_failed"`
 

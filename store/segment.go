@@ -133,7 +133,7 @@ const (
 
 	PartNotAdded      PartVerdict = 5 // the partition is not in an open transaction of the producer
 	PartWrongProducer PartVerdict = 6 // the transactional id is unknown or has another producer id
-	PartDedupSource   PartVerdict = 7 // a transactional batch for a queue with a dedup source, below FeatureLargeQueues
+	PartDedupSource   PartVerdict = 7 // no longer returned
 	PartInsideTxn     PartVerdict = 8 // a plain batch while its producer's transaction is open
 	PartDeadlock      PartVerdict = 9 // with SegmentHeld: its transaction and an older one wait for each other's ids
 )

@@ -206,14 +206,10 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 	return result, err
 }
 
-// crowdedRetries is the number of waiting records in share_ranges that slows a group noticeably.
-const crowdedRetries = 1000
-
 // ShareScan is the result of ScanShares.
 type ShareScan struct {
 	Due []ShareKey // these need SweepShare
-	// Crowded have many records that wait for a retry and count as unfinished. SweepShare moves them
-	// out of the way at level FeatureJobQueues.
+	// Crowded is always empty. Due includes the states that it listed.
 	Crowded []ShareKey
 	Next    ShareKey // continues the scan; zero at its end
 	// In is the time until the first record lock ends, or nil. Only CheckShares sets it.
@@ -222,24 +218,21 @@ type ShareScan struct {
 
 // ScanShares checks up to rowsMax states after a key.
 func (db *DB) ScanShares(ctx context.Context, after ShareKey, rowsMax int) (ShareScan, error) {
-	return db.scanShares(ctx, rowsMax, shareDueSQL, after.Partition, after.Group, rowsMax, crowdedRetries)
+	return db.scanShares(ctx, rowsMax, shareDueSQL, after.Partition, after.Group, rowsMax)
 }
 
 // CheckShares is ScanShares within the given ascending partitions.
 func (db *DB) CheckShares(ctx context.Context, partitions []int64, after ShareKey, rowsMax int) (ShareScan, error) {
-	return db.scanShares(ctx, rowsMax, shareCheckSQL, partitions, after.Partition, after.Group, rowsMax, crowdedRetries)
+	return db.scanShares(ctx, rowsMax, shareCheckSQL, partitions, after.Partition, after.Group, rowsMax)
 }
 
 func (db *DB) scanShares(ctx context.Context, rowsMax int, sql string, args ...any) (scan ShareScan, err error) {
 	keys, err := readRows(ctx, db, db.admin, "find expired locks", func(row pgx.CollectableRow) (k ShareKey, err error) {
-		var due, crowded bool
+		var due bool
 		var in *time.Duration
-		err = row.Scan(&k.Partition, &k.Group, &due, &crowded, &in)
+		err = row.Scan(&k.Partition, &k.Group, &due, &in)
 		if due {
 			scan.Due = append(scan.Due, k)
-		}
-		if crowded {
-			scan.Crowded = append(scan.Crowded, k)
 		}
 		if in != nil && (scan.In == nil || *in < *scan.In) {
 			scan.In = in

@@ -31,14 +31,13 @@ const (
 )
 
 // ReplayWithID makes a dead letter's record available again to its share group or unordered group.
-// The letter's segment must hold the record. A replay raises the cluster to FeatureJobQueues, or fails
-// with ErrOlderBroker. A retry with the same call id returns the first attempt's result.
+// The letter's segment must hold the record. A retry with the same call id returns the first attempt's result.
 //
 // In a queue in which an id counts until it is completed, hash is that of the record's id,
 // and copies has its offsets below searched in the letter's partition. A zero hash skips the check.
 // key is as in ShareProposal.Keys. Without it, a group that keeps order by key gets ReplayOrdered.
 func (db *DB) ReplayWithID(ctx context.Context, call uuid.UUID, letter int64, hash [16]byte, copies []int64, searched int64, key *int64) (ReplayStatus, error) {
-	return only(writeAtLevel(ctx, db, db.write, FeatureJobQueues, "replay a dead letter", pgx.RowTo[ReplayStatus], shareReplaySQL,
+	return only(writeRows(ctx, db, db.write, "replay a dead letter", pgx.RowTo[ReplayStatus], shareReplaySQL,
 		call, letter, orNull(uuid.UUID(hash)), copies, searched, key))
 }
 

@@ -71,3 +71,26 @@ func TestShareCallCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	}
 	r.same("start offset", query[int64](t, r.pool, `SELECT start_offset FROM share_progress`), 1999)
 }
+
+// Below feature level 4, older releases kept a delayed record in share_ranges.
+func TestSweepMovesTheDelaysOfOlderReleases(t *testing.T) {
+	t.Parallel()
+	r, ctx := newShareRun(t), t.Context()
+	_, err := r.db.ApplyShare(ctx, uuid.New(), &store.ShareCall{
+		ShareKey: r.key, Kind: store.GroupShare, Epoch: r.state.StoredEpoch, Proposal: r.propose([]int64{0, 1}),
+		Wants: []store.ShareWant{{Member: "m", Records: 2, First: true, LockMs: 3_600_000, LocksMax: 10}},
+	})
+	r.same("acquire", err, nil)
+	wantDue := func(when string, want int) {
+		t.Helper()
+		scan, err := r.db.ScanShares(ctx, store.ShareKey{}, 10)
+		r.same("states that need a sweep "+when, []any{len(scan.Due), err}, []any{want, nil})
+	}
+	wantDue("with live locks", 0)
+	r.exec(`UPDATE share_ranges SET state = 'available'`)
+	wantDue("with delays", 1)
+	_, _, err = r.db.SweepShare(ctx, r.key)
+	r.same("sweep", err, nil)
+	wantDue("afterwards", 0)
+	r.same("delayed records", query[int](t, r.pool, `SELECT count(*) FROM share_retries WHERE due_at > now() + interval '30 minutes'`), 2)
+}

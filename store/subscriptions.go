@@ -37,7 +37,7 @@ type QueuePattern struct{ Queue, Namespace, Task string }
 // It subscribes one kind of group, and returns the group's kind in each queue. If
 // any differs, nothing is stored. An empty kind accepts ordered and unordered subscriptions, and
 // creates the kind that each queue's options name. Here and in SubscriptionCheck, an unordered group
-// that keeps order by key has the kind "key". Asking for it may fail with ErrOlderBroker.
+// that keeps order by key has the kind "key".
 func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s Subscription, kind GroupKind) ([]GroupKind, error) {
 	from := orNull(s.From)
 	var ago *int64
@@ -52,10 +52,6 @@ func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s S
 		queues = []int64{} // a nil slice would be NULL
 	}
 	slot, id := s.Kafka.params()
-	var level FeatureLevel
-	if kind == "key" {
-		level = FeatureKeyOrder
-	}
 	args := subscribeSQL.bind(namedArgs{
 		{"queues", queues},
 		{"group", group},
@@ -65,10 +61,8 @@ func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s S
 		{"slot", slot},
 		{"id", id},
 		{"selection", pattern},
-		{"level", nil},
-		{"silent_ms", nil},
 	})
-	return only(writeAtLevel(ctx, db, db.write, level, "subscribe", pgx.RowTo[[]GroupKind], subscribeSQL.text, args[:len(args)-2]...)) // it adds the last two
+	return only(writeRows(ctx, db, db.write, "subscribe", pgx.RowTo[[]GroupKind], subscribeSQL.text, args...))
 }
 
 // SubscriptionCheck asks whether SubscribeAs has anything to store for a group.

@@ -73,24 +73,6 @@ func TestScheduleFromSQLNamesBadArguments(t *testing.T) {
 	}
 }
 
-// Released brokers call timers_apply_1, and poll the due times above '-infinity'.
-//
-//tier:gate
-func TestReleasedBrokersSeeNoKeyedTimerButCanReplaceIt(t *testing.T) {
-	t.Parallel()
-	pool := storetest.Pool(t, storetest.Isolated(t))
-	exec(t, pool, `SELECT schedule('q', 'a', '1', now(), key => 'k'), schedule('q', 'b', '1', now(), headers => '{"h": 1}'), schedule('q', 'c', '1', now(), headers => '{}')`)
-	const polled = `SELECT string_agg(concat(timer_key, record_key, headers, keyed_due_at), ' ' ORDER BY timer_key) FROM timers WHERE due_at > '-infinity'`
-	if got := query[string](t, pool, polled); got != "c" {
-		t.Errorf("a released broker polls %q, want only c", got)
-	}
-	installReleasedFunctions(t, pool)
-	exec(t, pool, `SELECT timers_apply_1('[{"op":"schedule","queue":"q","key":"a","txn":"","payload":"","hi":1,"lo":1,"delay":1}]')`)
-	if got := query[string](t, pool, polled); got != "a c" {
-		t.Errorf("after it replaced a, it polls %q, want a without its key, and c", got)
-	}
-}
-
 // A transaction that cancels a timer and schedules it again leaves a new row, which a statement
 // that waited for the old row does not see.
 func TestCancelThatWaitedFindsATimerThatWasScheduledAgain(t *testing.T) {

@@ -16,22 +16,12 @@ import (
 var (
 	versionsReadSQL        = statement("versions_read")
 	featureLevelDeclareSQL = statement("feature_level_declare")
-	otherBuildsSQL         = statement("functions_of_other_builds")
-	featureLevelRaiseSQL   = statement("feature_level_raise")
 )
 
-// FeatureLevel numbers the stored formats. A broker writes a format only when the
-// cluster has reached its level. Up to level 3, it rises by itself once all live brokers
-// support it. It never falls. PostgreSQL then refuses the heartbeats, registration
-// and log writes of a broker that supports less.
-//
-// To add a level:
-//  1. Name it with a constant, and raise newestFeatureLevel.
-//  2. In a migration, replace the refuse_outdated_broker triggers that have a
-//     condition, so that it has the new number.
-//  3. Call [DB.FeatureEnabled] before writing the new format. Always read both formats.
-//  4. If segments change, give their header a new version, so that an outdated broker
-//     cannot serve them.
+// FeatureLevel numbers the stored formats. A broker writes a format only when the cluster has reached its
+// level. The migration raises it to that of the previous release, and a later level is reached when one of its
+// features is first used. It never falls. PostgreSQL refuses the heartbeats, registration and log writes of a
+// broker that supports less. docs/contributing.md says how to add a level.
 type FeatureLevel int32
 
 // FeatureTransactions allows Kafka transactions and version 2 of the segment header.
@@ -43,18 +33,14 @@ const FeatureObjects FeatureLevel = 2
 // FeatureShareGroups allows share groups and unordered groups.
 const FeatureShareGroups FeatureLevel = 3
 
-// FeatureJobQueues allows the table share_retries, replays to one group, mirrors, and the queue
-// options that an older broker would ignore. The cluster reaches it only when one of these
-// is first used, so that an upgrade can be undone as long as nothing needs it.
+// FeatureJobQueues allows the table share_retries, replays to one group, mirrors, and the options of job queues.
 const FeatureJobQueues FeatureLevel = 4
 
 // FeatureLargeQueues allows an HTTP queue with 1,000 partitions to get more without a change to its row
-// or to the catalog version. It also allows ids in Kafka transactions, and the queue options that are newer
-// than FeatureJobQueues. The cluster reaches it when one of these is first used.
+// or to the catalog version. It also allows ids in Kafka transactions, and the queue options of release 0.4.0.
 const FeatureLargeQueues FeatureLevel = 5
 
-// FeatureKeyOrder allows groups that keep order by key, and held jobs. The cluster reaches it when one of
-// these is first asked for.
+// FeatureKeyOrder allows groups that keep order by key, and held jobs.
 const FeatureKeyOrder FeatureLevel = 6
 
 // FeatureWorkerGroups allows the queue option workerGroups. An older broker's retention would ignore it, and
@@ -111,14 +97,6 @@ func (v versions) admit(cfg Config, known int) error {
 
 // supportedLevel is the highest feature level this broker supports.
 func (c Config) supportedLevel() FeatureLevel { return newestFeatureLevel + c.extraLevels }
-
-// automaticLevel is the level that the cluster reaches without a request.
-func (c Config) automaticLevel() FeatureLevel {
-	if c.extraLevels != 0 {
-		return c.supportedLevel()
-	}
-	return FeatureShareGroups
-}
 
 // countMigrations returns the schema version that a set of migrations produces.
 func countMigrations(files fs.FS) int {
@@ -177,46 +155,11 @@ func (db *DB) cacheLevel(before, level FeatureLevel) {
 	}
 }
 
-// SyncVersions raises the feature level as far as all live brokers allow. If the schema
-// has become too new for this binary it returns ErrNewerSchema, and every later call on
-// db fails with ErrUnavailable. A registered broker calls it with each heartbeat.
+// SyncVersions rereads the feature level. If the schema has become too new for this binary it returns
+// ErrNewerSchema, and every later call on db fails with ErrUnavailable. A registered broker calls it with each heartbeat.
 func (db *DB) SyncVersions(ctx context.Context) error {
-	level, err := db.refreshVersions(ctx, db.heartbeat)
-	if err == nil && level < db.cfg.automaticLevel() {
-		_, err = db.raiseLevel(ctx, db.heartbeat, level, db.cfg.automaticLevel())
-	}
+	_, err := db.refreshVersions(ctx, db.heartbeat)
 	return err
-}
-
-// RaiseFeatureLevel raises the feature level to the given one if all live brokers support it, and
-// reports whether its formats may be written.
-func (db *DB) RaiseFeatureLevel(ctx context.Context, level FeatureLevel) (bool, error) {
-	if enabled, err := db.FeatureEnabled(ctx, level); enabled || err != nil {
-		return enabled, err
-	}
-	raised, err := db.raiseLevel(ctx, db.admin, db.FeatureLevel(), min(level, db.cfg.supportedLevel()))
-	return raised >= level, err
-}
-
-func (db *DB) raiseLevel(ctx context.Context, lane *connpool.Lane, from, to FeatureLevel) (FeatureLevel, error) {
-	raised, err := only(pollRows(ctx, db, lane, "raise feature level", pgx.RowTo[FeatureLevel], featureLevelRaiseSQL, to, outdatedBrokerGrace.Milliseconds()))
-	if err == nil {
-		db.noteRaise(ctx, lane, from, raised)
-	}
-	return raised, err
-}
-
-// noteRaise caches the level after an attempt to raise it. It logs a raise, unless only this build
-// has used the schema. Such a cluster has no older brokers.
-func (db *DB) noteRaise(ctx context.Context, lane *connpool.Lane, from, to FeatureLevel) {
-	if to <= from {
-		return
-	}
-	db.cacheLevel(from, to)
-	upgraded, err := only(readRows(ctx, db, lane, "find other builds", pgx.RowTo[bool], otherBuildsSQL, fileNames(shippedFunctions())))
-	if upgraded || err != nil {
-		db.cfg.Log.Info("feature level raised; older brokers can no longer join", "from", from, "to", to)
-	}
 }
 
 // FeatureLevel returns the cluster's feature level as last read.

@@ -90,12 +90,17 @@ func joinWithLevels(t *testing.T, cfg store.Config, extra store.FeatureLevel) le
 	return b
 }
 
-// wantLevel syncs, and expects a level that is extra above this release's.
+// wantLevel raises the level as far as it can, and expects one that is extra above this release's.
 func (b leveledBroker) wantLevel(t *testing.T, extra store.FeatureLevel) {
 	t.Helper()
 	want := store.NewestFeatureLevel + extra
-	if err := b.SyncVersions(t.Context()); err != nil || b.FeatureLevel() != want {
-		t.Errorf("feature level is %d (%v), want %d", b.FeatureLevel(), err, want)
+	for level := store.NewestFeatureLevel; level <= want+1; level++ {
+		if raised, err := b.RaiseFeatureLevel(t.Context(), level); err != nil || raised != (level <= want) {
+			t.Errorf("raising the level to %d: %v, %v", level, raised, err)
+		}
+	}
+	if b.FeatureLevel() != want {
+		t.Errorf("feature level is %d, want %d", b.FeatureLevel(), want)
 	}
 }
 
@@ -106,7 +111,7 @@ func TestOnlyARestoreLowersTheKnownFeatureLevel(t *testing.T) {
 	var overtake atomic.Bool
 	db = storetest.Intercept(t, direct, func([]byte) bool {
 		if overtake.Swap(false) { // while the response with the old level is in transit
-			if raised, err := db.RaiseFeatureLevel(ctx, store.FeatureJobQueues); err != nil || !raised {
+			if raised, err := db.RaiseFeatureLevel(ctx, store.FeatureWorkerGroups); err != nil || !raised {
 				t.Errorf("RaiseFeatureLevel: %v, %v", raised, err)
 			}
 		}
@@ -118,11 +123,11 @@ func TestOnlyARestoreLowersTheKnownFeatureLevel(t *testing.T) {
 			t.Fatalf("feature level is %d (%v), want %d", db.FeatureLevel(), err, want)
 		}
 	}
-	syncTo(store.FeatureShareGroups)
+	syncTo(store.FeatureKeyOrder)
 	overtake.Store(true)
-	syncTo(store.FeatureJobQueues)
-	exec(t, storetest.Pool(t, direct), `UPDATE cluster SET feature_level = 3`)
-	syncTo(store.FeatureShareGroups)
+	syncTo(store.FeatureWorkerGroups)
+	exec(t, storetest.Pool(t, direct), `UPDATE cluster SET feature_level = 6`)
+	syncTo(store.FeatureKeyOrder)
 }
 
 func TestFeatureLevelFollowsTheOldestBroker(t *testing.T) {
@@ -143,11 +148,11 @@ func TestFeatureLevelFollowsTheOldestBroker(t *testing.T) {
 	}
 }
 
-// setUptime makes feature_level_raise see a server that started an interval ago.
+// setUptime makes feature_level_use see a server that started an interval ago.
 func setUptime(t *testing.T, pool *pgxpool.Pool, schema, interval string) {
 	t.Helper()
 	exec(t, pool, fmt.Sprintf(`CREATE OR REPLACE FUNCTION %[1]s.pg_postmaster_start_time() RETURNS timestamptz RETURN now() - interval '%[2]s';
-		ALTER FUNCTION feature_level_raise(integer, bigint) SET search_path = %[1]s, pg_catalog`, schema, interval))
+		ALTER FUNCTION feature_level_use(integer, bigint) SET search_path = %[1]s, pg_catalog`, schema, interval))
 }
 
 func TestPausedBrokerIsRefusedOnceTheLevelRises(t *testing.T) {
@@ -206,7 +211,7 @@ func TestLogTriggerNamesTheNewestFeatureLevel(t *testing.T) {
 }
 
 //tier:rotating
-func TestOnlyAnUpgradeLogsMigrationsAndOlderBrokers(t *testing.T) {
+func TestOnlyAnUpgradeLogsMigrations(t *testing.T) {
 	t.Parallel()
 	var log logs.Buffer
 	cfg := storetest.NewSchema(t)
@@ -214,22 +219,12 @@ func TestOnlyAnUpgradeLogsMigrationsAndOlderBrokers(t *testing.T) {
 	if err := store.Migrate(t.Context(), cfg); err != nil {
 		t.Fatal(err)
 	}
-	db := storetest.OpenConfig(t, cfg)
-	raise := func(level store.FeatureLevel, upgrades int) {
-		t.Helper()
-		if _, err := db.RaiseFeatureLevel(t.Context(), level); err != nil {
-			t.Fatal(err)
-		}
-		for line, want := range map[string]int{"creating the schema": 1, "msg=migration": upgrades, "older brokers": upgrades} {
-			if got := strings.Count(log.String(), line); got != want {
-				t.Errorf("%d lines with %q, want %d", got, line, want)
-			}
-		}
-	}
-	raise(store.FeatureJobQueues, 0)
 	if err := <-startMigration(t, cfg, `CREATE TABLE more ()`); err != nil {
 		t.Fatal(err)
 	}
-	exec(t, storetest.Pool(t, db), `INSERT INTO schema_files VALUES ('earlier_1', 'x')`)
-	raise(store.FeatureKeyOrder, 1)
+	for line, want := range map[string]int{"creating the schema": 1, "msg=migration": 1, "older brokers": 0} {
+		if got := strings.Count(log.String(), line); got != want {
+			t.Errorf("%d lines with %q, want %d", got, line, want)
+		}
+	}
 }

@@ -3,12 +3,8 @@
 package main
 
 import (
-	"bytes"
 	"encoding/binary"
 	"hash/crc32"
-	"io"
-	"net/http"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -117,23 +113,6 @@ func (s mirrorSession) withoutShareGroups() {
 	if !s.Failed() { // it would retry for ever
 		s.mirror("promote --quiet-period 0s", "unshared", 0, `"state":"promoted"`)
 	}
-}
-
-// withoutField is a broker that does not know a field of a route's body.
-func (s mirrorSession) withoutField(route, field string) cliSession {
-	return s.viaProxy(func(w http.ResponseWriter, r *http.Request, forward http.Handler) {
-		if strings.HasSuffix(r.URL.Path, route) {
-			body, _ := io.ReadAll(r.Body) // the broker refuses a part
-			r.Body = io.NopCloser(bytes.NewReader(bytes.ReplaceAll(body, []byte(`"`+field+`":`), []byte(`"`+strings.Repeat("x", len(field))+`":`))))
-		}
-		forward.ServeHTTP(w, r)
-	})
-}
-
-func (s mirrorSession) olderBroker() {
-	s.create("older", "a")
-	s.source.commit("older-group", "older", 1)
-	s.withoutField("/groups", "validate").expect(s.line("check", "older"), "", 1, `"group":"older-group"[^}]*upgrade the brokers`)
 }
 
 // The last call for a group concerns only a topic in which it was not used.

@@ -158,6 +158,6 @@ func TestSchemaCommandsFailWithoutARegistry(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
 	for _, line := range []string{"list", "show s", "check s -", "config reset s", "import " + server.URL} {
-		cliSession{T: t, http: server.URL}.expect("schema "+line, `"int"`, 1, "newer than 0.5.0")
+		cliSession{T: t, http: server.URL}.expect("schema "+line, `"int"`, 1, "has no schema registry")
 	}
 }

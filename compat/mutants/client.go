@@ -8,13 +8,9 @@ func init() {
 		"!batch.Unordered || batch.CumulativeAck", "!batch.Unordered")
 	add("ordered partition continues after a failure", "TestOrderedPartitionStopsAtTheFirstJobThatDoesNotComplete", "worker_lane.go",
 		"o.status == statusCompleted || t.canceled || t.lane.lease.unordered", "true")
-	// The rule protects against brokers up to 0.3.0, which commit such a transaction again.
 	register(mutant{
 		name: "client: transaction repeated under a live ordered lease", pkg: "./queen/client", test: "TestPipelineWritesEachResultOnceWithoutDeduplication",
-		changes: []change{
-			{"queen/client/worker_commit.go", "!t.repeated && (l.unordered || len(ln.tasks) == 0)", "true"},
-			{"transaction_acks.sql", "results -> i -> 'repeated' = 'true'", "false"},
-		},
+		changes: []change{{"transaction_acks.sql", "results -> i -> 'repeated' = 'true'", "false"}},
 	})
 	add("ack of a repeated id resent", "TestAckOfARepeatedIDIsNotResent", "worker_ack.go", "case t.resent && t.repeated:", "case false:")
 	add("suspect runs beside other jobs", "TestSuspectWaitsInTheQueueUntilTheWorkerIsEmpty", "worker_isolation.go", " && leases == 0 {", " {")

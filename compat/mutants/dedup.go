@@ -44,7 +44,6 @@ func init() {
 	add("a timer overtakes a claimed one", "TestTimerDoesNotOvertake", "timers_fire.sql", "CONTINUE WHEN p_partition[s] = v_left;", "")
 	add("a timer overtakes a held one", "TestSQLAndTimersWait", "timers_fire.sql", "v_locked := array_remove(v_locked, p_partition[s]);", "")
 	add("a flush changes after a lost response", "TestLateAttemptCannotRepeat", writer+"held.go", "return !f.unknown || !released", "return !f.unknown || released")
-	add("an older broker is ignored", "TestTransactionalIDsRaise", "append_txn_check.sql", "x.feature_level >= 5", "true")
 
 	add("one group frees the id", groups, finished, "WHEN NOT u.finished THEN false", "WHEN u.finished THEN true")
 	add("an id is free without a group", groups, finished, "< p_log_start);", ">= 0);")

@@ -17,12 +17,9 @@ func init() {
 	add("a checkpoint outlives its subscription's start", "./store", behind, basis, "b.version, ", "")
 	add("a checkpoint outlives the delivery delay", "./store", behind, basis, "q.delay_seconds, (", "(")
 	add("a checkpoint outlives a restore", "./store", behind, basis, "c.system_identifier, ", "")
-	add("a checkpoint advances beside an older release's seek", "./store", behind, "checkpoint_advance.sql",
-		"OR NOT pg_try_advisory_xact_lock_shared(", "OR false AND pg_try_advisory_xact_lock_shared(")
-	add("an older release deletes rows but keeps the checkpoint", "./store", behind, triggers, "DELETE FROM group_checkpoints;", "")
 	add("a leased partition waits for its lease to expire", "./store", behind, unfinished,
 		"CASE WHEN w.until > statement_timestamp()", "CASE WHEN c.lease_until IS NOT NULL THEN c.lease_until WHEN w.until > statement_timestamp()")
-	add("a seek relies on the checkpoint's row", "./store", behind, triggers, "p.id, pg_current_xact_id()::text::bigint", "p.id, 0")
+	add("a seek relies on the checkpoint's row", "./store", behind, "store/schema/0076_previous_release_only.sql", "p.id, pg_current_xact_id()::text::bigint", "p.id, 0")
 	add("a first offset is not recorded", "./store", behind, triggers, "WHEN (NEW.delivery_as_of IS NULL)", "WHEN (false)")
 	add("a replay is not recorded", "./store", behind, "store/schema/0031_share_triggers.sql", "OLD.unfinished = 0 AND", "false AND")
 	add("a scan follows new partitions for ever", "./store", "TestScanEndsWhilePartitionsArrive", "store/unfinished.go", " && s.xact.Int64 < next.nextXact", "")
@@ -46,5 +43,5 @@ func init() {
 	add("a deleted large queue is not created again", "./queen/internal/blackbox/consume", "TestPushCreatesADeletedLargeQueue",
 		"queen/internal/catalog/auto_create.go", "if r.first != nil || r.err != nil {", "if r.first == nil {\nreturn nil, model.ErrUnknownQueue\n} else {")
 	add("each new partition updates the queue's row", "./queen/internal/blackbox/consume", "TestEachOrderGetsItsOwnPartition",
-		"partitions_announce.sql", "c.feature_level >= 5", "false")
+		"partitions_announce.sql", "q.partitions >= 1000", "false")
 }

@@ -8,10 +8,11 @@ func init() {
 		migrate   = "store/query/migrate.sql"
 		excluded  = "(f.schema_version < c.min_schema_version OR f.feature_level < c.feature_level)"
 		stay      = "TestFunctionsStayWhileTheirBuildCanStart"
-		endpoints = "TestEndpointsAreSharedWithReleasedBrokers"
+		endpoints = "TestEndpointsLastAsLongAsTheirRegistration"
+		older     = "TestMigrationExcludesOlderReleases"
 	)
 	register(mutant{
-		name: "function sets: an idle release cannot come back", pkg: "./compat/upgrade", test: "TestRestrictedRoleGoesBack/0.5.0",
+		name: "function sets: an idle release cannot come back", pkg: "./compat/upgrade", test: "TestRestrictedRoleGoesBack",
 		changes: []change{{migrate, excluded, "true"}}, says: []string{"run queen migrate"},
 	})
 	add("obsolete functions stay", stay, migrate, excluded, "false")
@@ -19,6 +20,9 @@ func init() {
 	add("a new build counts as 0.5.0", stay, migrate, "(schema_version < $2 OR feature_level < $3)", "false")
 	add("the lag view calls an older build", "TestLagViewCallsTheNewestBuild", "store/schema/0063_function_sets.sql", "f.schema_version DESC, ", "")
 	add("the doctor accepts another build's functions", "TestSchemaOfAnotherBuild", "store/functions.go", "len(missing) > 0", "false")
-	add("a released broker inherits a peer key", endpoints, "store/query/cluster.sql", " AND e.instance = b.instance", "")
-	add("released brokers miss a capability", endpoints, "store/released_brokers.go", "{accessEntry, disabledUsersEntry}", "{accessEntry}")
+	add("another process inherits a peer key", endpoints, "store/query/cluster.sql", " AND e.instance = b.instance", "")
+	add("the migration runs beside an older broker", older, "store/older_releases.go", "running != nil", "false")
+	add("the previous release counts as older", older, migrate, "::integer >= $1", "::integer > $1")
+	add("a frozen older broker can write", older, "store/older_releases.go", "changed.RowsAffected() > 0", "changed.RowsAffected() > 1")
+	add("the previous release loses its functions", older, migrate, "s.schema_version < (", "s.schema_version <= (")
 }

@@ -21,7 +21,7 @@ func init() {
 		mutant{name: "stored groups: a late write applies", pkg: "./store", test: "TestLateGroupRecordsAreRefused", changes: []change{
 			{write, "v_last.serial >= p_serial", "false"},
 		}},
-		mutant{name: "stored groups: stale members return", pkg: "./store", test: "TestGroupRecordsAreStaleAfterAnOlderBroker", changes: []change{
+		mutant{name: "stored groups: stale members return", pkg: "./store", test: "TestGroupRecordsThatWereMarkedAsStale", changes: []change{
 			{"store/query/cluster.sql", "w.slot_epoch < s.records_valid_from", "false"},
 		}},
 	)

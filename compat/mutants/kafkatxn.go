@@ -38,10 +38,10 @@ func init() {
 		change{"txn_end.sql", "ORDER BY p.id FOR", "ORDER BY p.id DESC FOR"})
 	add("offsets of a deleted topic are written", "TestTransactionOutlives",
 		change{"txn_end_offsets.sql", " AND q.deleted_at IS NULL", ""})
-	add("records keep the old header version", "TestTransactionsWaitFor",
+	add("records keep the old header version", "TestOutdatedBrokersCan",
 		change{"queen/internal/writer/flush.go", "Transactional: l.transactional", "Transactional: false"})
-	add("an outdated broker may write to the log", "TestTransactionsWaitFor",
-		change{"store/schema/0056_key_order_level.sql", "IS DISTINCT FROM '6'", "IS DISTINCT FROM '0'"})
-	add("an outdated broker may send heartbeats", "TestTransactionsWaitFor",
+	add("an outdated broker may write record locks", "TestOutdatedBrokersCan",
+		change{"store/schema/0073_worker_groups_locks.sql", "IS DISTINCT FROM '7'", "IS DISTINCT FROM '0'"})
+	add("an outdated broker may send heartbeats", "TestOutdatedBrokersCan",
 		change{"store/schema/0002_upgrades.sql", "BEFORE INSERT OR UPDATE ON brokers", "BEFORE INSERT ON brokers"})
 }

@@ -9,8 +9,6 @@ func init() {
 	add := func(name, pkg, test, file, from, to string) {
 		register(mutant{name: "timers: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
 	}
-	add("released brokers fire keyed timers", "./store", "TestReleasedBrokersSeeNoKeyedTimer", schema, "THEN '-infinity' ELSE v_due", "THEN v_due ELSE v_due")
-	add("a replaced timer keeps its key", "./store", "TestReleasedBrokersSeeNoKeyedTimer", schema, "NEW.record_key := NULL;", "")
 	add("every role may schedule", "./store", "TestPushAsAnApplicationRole", schema, "%s FROM PUBLIC", "%s FROM pg_monitor")
 	add("held timers fill every batch", service, "TestTimersHeldByAnOpenTransaction", "store/query/timers.sql",
 		"@only::boolean\n        AND (t.locker = '0'::xid", "@only::boolean AND (true")

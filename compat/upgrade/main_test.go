@@ -48,9 +48,9 @@ type release struct {
 }
 
 var (
-	firstRelease = newRelease("0.1.0", 0)
-	releases     = []release{
-		firstRelease, newRelease("0.2.0", 3), newRelease("0.3.0", 4), newRelease("0.4.0", 5), newRelease("0.5.0", 6), newRelease("0.6.0", 6),
+	previousRelease = newRelease("0.6.0", 6)
+	releases        = []release{
+		newRelease("0.1.0", 0), newRelease("0.2.0", 3), newRelease("0.3.0", 4), newRelease("0.4.0", 5), newRelease("0.5.0", 6), previousRelease,
 	}
 )
 
@@ -74,10 +74,6 @@ func (r release) atLeast(name string) bool {
 	}
 	return index(r.name) >= index(name)
 }
-
-// levelAfterUpgrade is the feature level of the release's stored state once only new brokers run.
-// The level rises to 3 by itself.
-func (r release) levelAfterUpgrade() string { return fmt.Sprint(max(r.featureLevel, 3)) }
 
 // forEachRelease runs a test with each release. With UPGRADE_FROM=newest, as in the gate, it takes only the newest.
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {
@@ -152,6 +148,15 @@ func connect(t *testing.T, url string) database {
 	check(t, err)
 	t.Cleanup(func() { _ = conn.Close(context.Background()) })
 	return database{url, conn}
+}
+
+// migrate runs queen migrate with a binary.
+func (db database) migrate(t *testing.T, binary func() (string, error)) error {
+	t.Helper()
+	path, err := binary()
+	check(t, err)
+	_, err = run(t.Context(), ".", path, "migrate", "--database-url", db.url)
+	return err
 }
 
 func (db database) exec(t *testing.T, sql string) {

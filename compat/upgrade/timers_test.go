@@ -9,42 +9,18 @@ import (
 	"queenmq/compat/testkit/poll"
 )
 
-func TestReleasedBrokerLeavesKeyedTimersAlone(t *testing.T) {
-	forEachRelease(t, testReleasedBrokerLeavesKeyedTimersAlone)
-}
-
-func testReleasedBrokerLeavesKeyedTimersAlone(t *testing.T, r release) {
-	if r.featureLevel >= 4 {
-		t.Skip("this release fires timers with a key")
-	}
-	binary, err := currentBinary()
-	check(t, err)
+// Release 0.2.0 had SQL privileges, but no timers from SQL.
+func TestGrantsOfAnOlderReleaseCoverTimers(t *testing.T) {
+	t.Parallel()
 	db := externalDatabase(t)
-	cfg := broker.Config{DatabaseURL: db.url}
-	old := start(t, r.binary, cfg)
-	hasSQL := r.name != firstRelease.name
-	if hasSQL {
-		db.exec(t, `CREATE ROLE shop; CREATE ROLE watcher; CREATE ROLE narrow; SELECT grant_push('shop'), grant_monitor('watcher');
-			GRANT USAGE ON SCHEMA queen TO narrow; GRANT EXECUTE ON FUNCTION push_bytes TO narrow`)
-	}
-	_, err = run(t.Context(), ".", binary, "migrate", "--database-url", db.url)
-	check(t, err)
-	if hasSQL {
-		equal(t, "roles that may cancel", db.column(t, `SELECT r FROM unnest('{shop,watcher,narrow}'::text[]) r
-			WHERE has_function_privilege(r, 'cancel_timer(text, text)', 'EXECUTE')`), "[shop]")
-		db.exec(t, `SET ROLE watcher; TABLE timer_info; SET ROLE narrow; SELECT push_bytes('other', '1', 7);
-			SET ROLE shop; SELECT schedule('other', 1, '1', now()), cancel_timer('other', 1); RESET ROLE`)
-	}
-
-	db.exec(t, `SELECT schedule('q', n, to_json(n), now(), key => 'key', headers => '{"h": 1}') FROM unnest('{kept,replaced,cancelled}'::text[]) n;
-		SELECT schedule('q', 'plain', '"plain"', now())`)
-	old.call(t, "POST /api/v1/timers", `[{"op":"schedule","queue":"q","timerKey":"replaced","data":"anew","delayMs":0},{"op":"cancel","queue":"q","timerKey":"cancelled"}]`)
-	poll.Until(t, "the timers without a key", func() bool { return len(db.column(t, `SELECT timer_key FROM timer_info`)) <= 1 })
-	equal(t, "timers that the released broker lists", pluck(at(old.call(t, "GET /api/v1/timers/q", ""), "rows"), "timerKey"), "[kept]")
-
-	current := start(t, currentBinary, cfg)
-	poll.Until(t, "the timer with a key", func() bool { return len(db.column(t, `SELECT timer_key FROM timer_info`)) == 0 })
-	equal(t, "records", current.consume(t, "q", "%k:%s"), `[:"plain" :"anew" key:"kept"]`)
+	check(t, db.migrate(t, releases[1].binary))
+	db.exec(t, `CREATE ROLE shop; CREATE ROLE watcher; CREATE ROLE narrow; SELECT grant_push('shop'), grant_monitor('watcher');
+		GRANT USAGE ON SCHEMA queen TO narrow; GRANT EXECUTE ON FUNCTION push_bytes TO narrow`)
+	check(t, db.migrate(t, currentBinary))
+	equal(t, "roles that may cancel", db.column(t, `SELECT r FROM unnest('{shop,watcher,narrow}'::text[]) r
+		WHERE has_function_privilege(r, 'cancel_timer(text, text)', 'EXECUTE')`), "[shop]")
+	db.exec(t, `SET ROLE watcher; TABLE timer_info; SET ROLE narrow; SELECT push_bytes('other', '1', 7);
+		SET ROLE shop; SELECT schedule('other', 1, '1', now()), cancel_timer('other', 1); RESET ROLE`)
 }
 
 func TestMessagesThatOnlyAReleaseAcceptsFailVisibly(t *testing.T) {
@@ -58,11 +34,8 @@ func testMessagesThatOnlyAReleaseAcceptsFailVisibly(t *testing.T, r release) {
 	if r.featureLevel > 4 {
 		t.Skip("this release refuses such messages too")
 	}
-	binary, err := r.binary()
-	check(t, err)
 	db := externalDatabase(t)
-	_, err = run(t.Context(), ".", binary, "migrate", "--database-url", db.url)
-	check(t, err)
+	check(t, db.migrate(t, r.binary))
 	db.exec(t, `CREATE ROLE early; CREATE ROLE limited; GRANT early TO limited; SELECT grant_push('early');
 		SELECT push('wide', '1', headers => h), schedule('wide', 'k', '1', now(), headers => h)
 		  FROM (SELECT jsonb_object_agg(n, '') FROM generate_series(1, 50000) n) x(h);

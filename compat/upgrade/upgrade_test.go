@@ -16,6 +16,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/testkit/poll"
+	"queenmq/store/storetest"
 )
 
 // externalDatabase returns an empty PostgreSQL database that outlives the test's brokers.
@@ -29,9 +30,9 @@ func externalDatabase(t *testing.T) database {
 }
 
 //tier:gate
-func TestRollingUpgrade(t *testing.T) { forEachRelease(t, testRollingUpgrade) }
-
-func testRollingUpgrade(t *testing.T, r release) {
+func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	r := previousRelease
 	_, err := currentBinary() // before the load starts
 	check(t, err)
 	db := externalDatabase(t)
@@ -54,39 +55,23 @@ func testRollingUpgrade(t *testing.T, r release) {
 
 	oldLoad.stop(t)
 	check(t, old.Stop(timeout))
-	poll.Until(t, "the level to rise", func() bool {
-		return db.column(t, `SELECT feature_level::text FROM cluster`)[0] == r.levelAfterUpgrade()
-	})
 	newLoad.advance(t, 20)
 	newLoad.stop(t)
 	verifyLoads(t, current, oldLoad, newLoad)
 	sameState(t, "new broker alone", readState(t, current), want)
 	stored.resume(t, current, db)
-	if !r.atLeast("0.6.0") {
-		current.call(t, "POST /registry/subjects/first/versions", `{"schema": "\"int\""}`)
-		equal(t, "the first schema leaves the low ids to stored records", db.column(t, `SELECT (id >= 1e8)::text FROM registry_schemas`)[0], "true")
-	}
 	wantNoSQLErrors(t, old, current)
 
-	if r.name != firstRelease.name {
-		restarted := start(t, r.binary, cfg)
-		equal(t, "push to a restarted released broker", restarted.push(t, "many", "new", "newer"), "[duplicate queued]")
-		if r.featureLevel < 6 {
-			testKeyOrderIsRefused(t, current, db)
-		}
-		if r.featureLevel < 4 {
-			testJobQueuesWaitFor(t, restarted, current, db)
-		} else {
-			testJobQueuesAreShared(t, restarted, current)
-			testConversion(t, r, restarted, current)
-		}
-		return
-	}
-	binary, err := r.binary()
-	check(t, err)
-	if _, err := run(t.Context(), ".", binary, "migrate", "--database-url", db.url); !strings.Contains(fmt.Sprint(err), "schema is newer") {
-		t.Errorf("the released binary on the migrated schema: %v, want a refusal", err)
-	}
+	restarted := start(t, r.binary, cfg)
+	equal(t, "push to a restarted released broker", restarted.push(t, "many", "new", "newer"), "[duplicate queued]")
+	testJobQueuesAreShared(t, restarted, current)
+	testConversion(t, restarted, current)
+	testUsersChangeAtTheReleasedBroker(t, restarted)
+}
+
+// The released broker refuses to disable a user beside a broker that it takes for too old to enforce that.
+func testUsersChangeAtTheReleasedBroker(t *testing.T, old node) {
+	old.call(t, "PATCH /api/v1/users/leaver", `{"disabled":true}`)
 }
 
 // wantNoSQLErrors reads the logs, because retries and background tasks would hide SQL that no longer fits the schema.
@@ -113,7 +98,7 @@ func testReleasedDataDirectoryOpens(t *testing.T, r release) {
 
 	current := start(t, currentBinary, cfg)
 	sameState(t, "new broker", readState(t, current), want)
-	equal(t, "feature level", openDatabase(t, cfg.DataDir).column(t, `SELECT feature_level::text FROM cluster`)[0], r.levelAfterUpgrade())
+	equal(t, "feature level", openDatabase(t, cfg.DataDir).column(t, `SELECT feature_level::text FROM cluster`)[0], fmt.Sprint(previousRelease.featureLevel))
 	equal(t, "push", current.push(t, "many", "7", "other"), "[duplicate queued]")
 	message := filepath.Join(t.TempDir(), "message")
 	check(t, os.WriteFile(message, []byte("hello"), 0o600))
@@ -124,18 +109,21 @@ func testReleasedDataDirectoryOpens(t *testing.T, r release) {
 
 func TestPausedReleasedBrokerCannotWriteAtAHigherFeatureLevel(t *testing.T) {
 	t.Parallel()
-	binary, err := currentBinary()
-	check(t, err)
 	dir := broker.TempDataDir(t)
-	old := start(t, firstRelease.binary, broker.Config{DataDir: dir})
+	old := start(t, previousRelease.binary, broker.Config{DataDir: dir})
 	db := openDatabase(t, dir)
 	old.push(t, "q", "before")
-	_, err = run(t.Context(), ".", binary, "migrate", "--database-url", db.url)
-	check(t, err)
-	equal(t, "level while it is registered", db.column(t, `SELECT feature_level_raise(1, 3600000)::text`), "[0]")
+	check(t, db.migrate(t, currentBinary))
+	raise := func(silentMs int) error {
+		_, err := db.conn.Exec(t.Context(), storetest.SQL(`SELECT feature_level_use(7, $1)`), silentMs)
+		return err
+	}
+	if err := raise(3600_000); !strings.Contains(fmt.Sprint(err), "QF001") {
+		t.Errorf("raising the level while it is registered: %v", err)
+	}
 
 	check(t, old.Signal(syscall.SIGSTOP))
-	poll.Until(t, "the level to rise", func() bool { return db.column(t, `SELECT feature_level_raise(1, 2000)::text`)[0] == "1" })
+	poll.Until(t, "the level to rise", func() bool { return raise(2000) == nil })
 	check(t, old.Signal(syscall.SIGCONT))
 	wantUnavailable(t, old, "POST /api/v1/push", pushBody("q", "after"), "")
 	wantUnavailable(t, old, "GET /readyz", "", "")

@@ -13,73 +13,58 @@ import (
 //
 //tier:gate
 func TestRestrictedRoleGoesBackAndForthUnderLoad(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, r release) {
-		if r.name == firstRelease.name {
-			t.Skip("it cannot restart after a migration")
+	t.Parallel()
+	_, err := currentBinary() // before the load starts
+	check(t, err)
+	db := externalDatabase(t)
+	db.exec(t, `CREATE SCHEMA queen; CREATE ROLE broker LOGIN; CREATE ROLE monitor; GRANT USAGE ON SCHEMA queen TO broker;
+		ALTER DEFAULT PRIVILEGES IN SCHEMA queen GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO broker;
+		ALTER DEFAULT PRIVILEGES IN SCHEMA queen GRANT USAGE ON SEQUENCES TO broker`)
+	var loads []*load
+	// replaceBroker starts a broker beside the previous one, stops that, and lets a day pass.
+	replaceBroker := func(name string, binary func() (string, error)) {
+		t.Helper()
+		next := startLoad(t, name, start(t, binary, broker.Config{DatabaseURL: db.url + "&user=broker"}))
+		next.advance(t, 10)
+		if len(loads) > 0 {
+			previous := loads[len(loads)-1]
+			previous.advance(t, 5)
+			previous.stop(t)
+			check(t, previous.node.Stop(timeout))
 		}
-		_, err := currentBinary() // before the load starts
-		check(t, err)
-		db := externalDatabase(t)
-		db.exec(t, `CREATE SCHEMA queen; CREATE ROLE broker LOGIN; CREATE ROLE monitor; GRANT USAGE ON SCHEMA queen TO broker;
-			ALTER DEFAULT PRIVILEGES IN SCHEMA queen GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO broker;
-			ALTER DEFAULT PRIVILEGES IN SCHEMA queen GRANT USAGE ON SEQUENCES TO broker`)
-		migrate := func(binary func() (string, error)) {
-			t.Helper()
-			path, err := binary()
-			check(t, err)
-			_, err = run(t.Context(), ".", path, "migrate", "--database-url", db.url)
-			check(t, err)
-		}
-		var loads []*load
-		// replaceBroker starts a broker beside the previous one, stops that, and lets a day pass.
-		replaceBroker := func(name string, binary func() (string, error)) {
-			t.Helper()
-			next := startLoad(t, name, start(t, binary, broker.Config{DatabaseURL: db.url + "&user=broker"}))
-			next.advance(t, 10)
-			if len(loads) > 0 {
-				previous := loads[len(loads)-1]
-				previous.advance(t, 5)
-				previous.stop(t)
-				check(t, previous.node.Stop(timeout))
-			}
-			loads = append(loads, next)
-			db.exec(t, `UPDATE schema_files SET used_at = used_at - interval '1 day'`)
-			migrate(binary)
-			db.exec(t, `SET ROLE monitor`)
-			equal(t, "the lag view with "+name, db.column(t, `SELECT consumer_group FROM consumer_lag WHERE queue = 'shared'`), "[workers]")
-			db.exec(t, `RESET ROLE`)
-		}
+		loads = append(loads, next)
+		db.exec(t, `UPDATE schema_files SET used_at = used_at - interval '1 day'`)
+		check(t, db.migrate(t, binary))
+		db.exec(t, `SET ROLE monitor`)
+		equal(t, "the lag view with "+name, db.column(t, `SELECT consumer_group FROM consumer_lag WHERE queue = 'shared'`), "[workers]")
+		db.exec(t, `RESET ROLE`)
+	}
 
-		migrate(r.binary)
-		db.exec(t, `SELECT grant_monitor('monitor')`)
-		replaceBroker("released", r.binary)
-		migrate(currentBinary)
-		replaceBroker("upgraded", currentBinary)
-		replaceBroker("back", r.binary)
-		replaceBroker("upgraded-again", currentBinary)
+	check(t, db.migrate(t, previousRelease.binary))
+	db.exec(t, `SELECT grant_monitor('monitor')`)
+	replaceBroker("released", previousRelease.binary)
+	check(t, db.migrate(t, currentBinary))
+	replaceBroker("upgraded", currentBinary)
+	replaceBroker("back", previousRelease.binary)
+	replaceBroker("upgraded-again", currentBinary)
 
-		last := loads[len(loads)-1]
-		last.stop(t)
-		equal(t, "the broker's role", db.column(t, `SELECT DISTINCT usename::text FROM pg_stat_activity WHERE usename = 'broker'`), "[broker]")
-		verifyLoads(t, last.node, loads...)
-		for _, l := range loads {
-			wantNoSQLErrors(t, l.node)
-		}
-	})
+	last := loads[len(loads)-1]
+	last.stop(t)
+	equal(t, "the broker's role", db.column(t, `SELECT DISTINCT usename::text FROM pg_stat_activity WHERE usename = 'broker'`), "[broker]")
+	verifyLoads(t, last.node, loads...)
+	for _, l := range loads {
+		wantNoSQLErrors(t, l.node)
+	}
 }
 
-// A new database has none of the functions of earlier releases.
+// A new database has none of the functions of the previous release.
 func TestReleasedBrokerJoinsANewDatabase(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, r release) {
-		if r.name == firstRelease.name {
-			t.Skip("it cannot start on a newer schema")
-		}
-		cfg := broker.Config{DatabaseURL: externalDatabase(t).url}
-		current, old := start(t, currentBinary, cfg), start(t, r.binary, cfg)
-		l := startLoad(t, "load", old)
-		l.advance(t, 5)
-		l.stop(t)
-		verifyLoads(t, current, l)
-		wantNoSQLErrors(t, current, old)
-	})
+	t.Parallel()
+	cfg := broker.Config{DatabaseURL: externalDatabase(t).url}
+	current, old := start(t, currentBinary, cfg), start(t, previousRelease.binary, cfg)
+	l := startLoad(t, "load", old)
+	l.advance(t, 5)
+	l.stop(t)
+	verifyLoads(t, current, l)
+	wantNoSQLErrors(t, current, old)
 }

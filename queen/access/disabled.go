@@ -2,13 +2,11 @@ package access
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"queenmq/queen/access/internal/dn"
-	"queenmq/queen/internal/dbcall"
 	"queenmq/store"
 )
 
@@ -42,22 +40,12 @@ func (s *Service) SetDisabled(ctx context.Context, by *Identity, name string, di
 		case len(m.disabled) >= UsersMax:
 			return change, invalid("a cluster holds at most %d disabled users: enable those whose tokens and certificates have expired", UsersMax)
 		case m.users[name].Superuser:
-			if err := s.checkDemotion(ctx, m, by, name); err != nil {
+			if err := checkDemotion(m, by, name); err != nil {
 				return change, err
 			}
 		}
-		return store.AccessChange{DisableUsers: []string{name}}, s.checkAllBrokersDisable(ctx)
+		return store.AccessChange{DisableUsers: []string{name}}, nil
 	})
-}
-
-func (s *Service) checkAllBrokersDisable(ctx context.Context) error {
-	brokers, err := s.cfg.DB.LiveBrokers(ctx)
-	for _, b := range brokers {
-		if !b.EnforcesDisabledUsers() {
-			return fmt.Errorf("%w: broker %d runs an older version and would keep serving the user: upgrade or stop it first", ErrUnsafeChange, b.ID)
-		}
-	}
-	return dbcall.Wrap("list brokers", err)
 }
 
 // admit ends a login whose credentials were correct.

@@ -2,8 +2,7 @@ package access
 
 import "encoding/json"
 
-// identityJSON is an Identity between brokers. A 0.2.0 broker reads only the embedded fields,
-// so they hold values with which it applies the right ACLs.
+// identityJSON is an Identity between brokers, as the previous release sends and reads it too.
 type identityJSON struct {
 	identityFields
 	CurrentUser string `json:"currentUser,omitempty"` // set if User holds the former spelling

@@ -140,19 +140,6 @@ func TestPasswordIdentity(t *testing.T) {
 	login("admin", "newer", model.ErrUnavailable)
 }
 
-func TestAnonymousStaysWhileAnOlderBrokerRuns(t *testing.T) {
-	t.Parallel()
-	db := storetest.Isolated(t)
-	s := openWithAdmin(t, db, io.Discard, 1)
-	if _, err := storetest.Pool(t, db).Exec(t.Context(), `INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions, heartbeat_at)
-		VALUES (7, gen_random_uuid(), '', 0, '', 'old', '{append_1}', now() + interval '4 seconds')`); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.DeleteUser(t.Context(), nil, AnonymousUser); !errors.Is(err, ErrUnsafeChange) || !strings.Contains(err.Error(), "broker 7") {
-		t.Errorf("got %v", err)
-	}
-}
-
 func TestFailureDelayDoubles(t *testing.T) {
 	t.Parallel()
 	var counts failureCounts

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"queenmq/queen/internal/dbcall"
 	"queenmq/store"
 )
 
@@ -150,7 +149,7 @@ func (s *Service) changeUser(ctx context.Context, by *Identity, name string, edi
 		case !exists && len(m.users) >= UsersMax:
 			return change, invalid("a cluster holds at most %d users: use tokens or certificates", UsersMax)
 		case before.Superuser && (!keep || !after.Superuser):
-			err = s.checkDemotion(ctx, m, by, name)
+			err = checkDemotion(m, by, name)
 		}
 		change.DeleteUsers = []string{name}
 		if keep {
@@ -167,7 +166,7 @@ func sameCredentials(a, b User) bool {
 }
 
 // checkDemotion decides whether name may stop being a superuser.
-func (s *Service) checkDemotion(ctx context.Context, m *Image, by *Identity, name string) error {
+func checkDemotion(m *Image, by *Identity, name string) error {
 	// ANONYMOUS counts only if it is the caller, which proves that an open listener exists.
 	remains := func(u User) bool {
 		return u.Superuser && u.Name != name && !m.disabled[u.Name] && (len(u.Credentials) > 0 || by != nil && by.Proof == ProofNone)
@@ -175,16 +174,7 @@ func (s *Service) checkDemotion(ctx context.Context, m *Image, by *Identity, nam
 	if !slices.ContainsFunc(m.Users(), remains) {
 		return fmt.Errorf("%w: %q is the last superuser: first add another with `queen user add NAME --superuser`", ErrUnsafeChange, name)
 	}
-	if name != AnonymousUser {
-		return nil
-	}
-	brokers, err := s.cfg.DB.LiveBrokers(ctx)
-	for _, b := range brokers {
-		if !b.EnforcesAccess() {
-			return fmt.Errorf("%w: broker %d runs a version without login and would stay open: upgrade or stop it first", ErrUnsafeChange, b.ID)
-		}
-	}
-	return dbcall.Wrap("list brokers", err)
+	return nil
 }
 
 func (u User) row() store.UserRow {

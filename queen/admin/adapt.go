@@ -13,36 +13,35 @@ func adapt(given any) *engine {
 	e := &engine{}
 	none, basic := absent{}, fallback{e}
 	*e = engine{
-		queueFinder:        partOf[queueFinder](given, none),
-		queueLister:        partOf[queueLister](given, none),
-		queueProber:        partOf[queueProber](given, basic),
-		queueDeleter:       partOf[queueDeleter](given, none),
-		batchDeleter:       partOf[batchDeleter](given, basic),
-		truncater:          partOf[truncater](given, none),
-		idFinder:           partOf[idFinder](given, none),
-		gaplessEngine:      partOf[gaplessEngine](given, basic),
-		lagEngine:          partOf[lagEngine](given, none),
-		laggingFilter:      partOf[laggingFilter](given, basic),
-		groupEngine:        partOf[groupEngine](given, none),
-		pagedSeeker:        partOf[pagedSeeker](given, basic),
-		groupQueues:        partOf[groupQueues](given, none),
-		groupDeleter:       partOf[groupDeleter](given, none),
-		groupConfigEngine:  partOf[groupConfigEngine](given, basic),
-		deadLetterEngine:   partOf[deadLetterEngine](given, none),
-		deadLetterGroups:   partOf[deadLetterGroups](given, none),
-		pagedReplayer:      partOf[pagedReplayer](given, basic),
-		holdEnder:          partOf[holdEnder](given, none),
-		jobEngine:          partOf[jobEngine](given, none),
-		groupConverter:     partOf[groupConverter](given, none),
-		timerEngine:        partOf[timerEngine](given, none),
-		timerInspector:     partOf[timerInspector](given, none),
-		timerQueueFilter:   partOf[timerQueueFilter](given, basic),
-		mirrorReader:       partOf[mirrorReader](given, none),
-		mirrorGroupCopier:  partOf[mirrorGroupCopier](given, basic),
-		mirrorLevelChecker: partOf[mirrorLevelChecker](given, basic),
-		scans:              partOf[scanEngine](given, none),
-		offsets:            partOf[offsetEngine](given, none),
-		purges:             partOf[purgeEngine](given, none),
+		queueFinder:       partOf[queueFinder](given, none),
+		queueLister:       partOf[queueLister](given, none),
+		queueProber:       partOf[queueProber](given, basic),
+		queueDeleter:      partOf[queueDeleter](given, none),
+		batchDeleter:      partOf[batchDeleter](given, basic),
+		truncater:         partOf[truncater](given, none),
+		idFinder:          partOf[idFinder](given, none),
+		gaplessEngine:     partOf[gaplessEngine](given, basic),
+		lagEngine:         partOf[lagEngine](given, none),
+		laggingFilter:     partOf[laggingFilter](given, basic),
+		groupEngine:       partOf[groupEngine](given, none),
+		pagedSeeker:       partOf[pagedSeeker](given, basic),
+		groupQueues:       partOf[groupQueues](given, none),
+		groupDeleter:      partOf[groupDeleter](given, none),
+		groupConfigEngine: partOf[groupConfigEngine](given, basic),
+		deadLetterEngine:  partOf[deadLetterEngine](given, none),
+		deadLetterGroups:  partOf[deadLetterGroups](given, none),
+		pagedReplayer:     partOf[pagedReplayer](given, basic),
+		holdEnder:         partOf[holdEnder](given, none),
+		jobEngine:         partOf[jobEngine](given, none),
+		groupConverter:    partOf[groupConverter](given, none),
+		timerEngine:       partOf[timerEngine](given, none),
+		timerInspector:    partOf[timerInspector](given, none),
+		timerQueueFilter:  partOf[timerQueueFilter](given, basic),
+		mirrorReader:      partOf[mirrorReader](given, none),
+		mirrorGroupCopier: partOf[mirrorGroupCopier](given, basic),
+		scans:             partOf[scanEngine](given, none),
+		offsets:           partOf[offsetEngine](given, none),
+		purges:            partOf[purgeEngine](given, none),
 	}
 	// These parts count only together with another.
 	e.configurer, e.mirrorEngine, e.topicEngine = none, none, none
@@ -124,9 +123,6 @@ func (f fallback) ReplayDeadLetterPage(ctx context.Context, q queen.DeadQuery, c
 	}
 	return page, nil
 }
-
-// MirrorsAvailable also raises the feature level, although BeginMirror may still refuse.
-func (f fallback) MirrorsAvailable(ctx context.Context) error { return f.engine.EnableMirrors(ctx) }
 
 // CopyMirrorGroup copies a group either in all topics or in none, and cannot validate.
 func (f fallback) CopyMirrorGroup(ctx context.Context, p queen.MirrorPosition) (copied queen.MirrorGroupCopy, err error) {

@@ -11,7 +11,7 @@ import (
 // that Config.Engine lacks.
 //
 // A program's own engine provides a part only if it has all of its methods. So never add a method
-// to a released part. Add a part, here, in the check below and in adapt.
+// to a released part. Add a part, here and in adapt.
 type engine struct {
 	queueFinder
 	queueLister
@@ -42,49 +42,12 @@ type engine struct {
 	mirrorEngine
 	mirrorReader
 	mirrorGroupCopier
-	mirrorLevelChecker
 
 	// These parts have names because they share methods with others.
 	scans   scanEngine
 	offsets offsetEngine
 	purges  purgeEngine
 }
-
-var _ interface {
-	queueFinder
-	queueLister
-	queueProber
-	configurer
-	topicEngine
-	queueDeleter
-	batchDeleter
-	truncater
-	idFinder
-	gaplessEngine
-	lagEngine
-	laggingFilter
-	groupEngine
-	pagedSeeker
-	groupQueues
-	groupDeleter
-	groupConfigEngine
-	deadLetterEngine
-	deadLetterGroups
-	pagedReplayer
-	jobEngine
-	holdEnder
-	groupConverter
-	timerEngine
-	timerInspector
-	timerQueueFilter
-	mirrorEngine
-	mirrorReader
-	mirrorGroupCopier
-	mirrorLevelChecker
-	scanEngine
-	offsetEngine
-	purgeEngine
-} = (*queen.Engine)(nil)
 
 type (
 	queueFinder interface {
@@ -200,9 +163,6 @@ type (
 	}
 	mirrorGroupCopier interface {
 		CopyMirrorGroup(ctx context.Context, p queen.MirrorPosition) (queen.MirrorGroupCopy, error)
-	}
-	mirrorLevelChecker interface {
-		MirrorsAvailable(ctx context.Context) error
 	}
 	scanEngine interface {
 		GroupPositions(ctx context.Context, q queen.PositionsQuery) (*queen.PositionsPage, error)

@@ -101,10 +101,6 @@ func (s *mirrorSync) run(ctx context.Context, validate bool) (queen.MirrorState,
 	if err != nil || validate || state.PromotedAt != nil {
 		return state, err
 	}
-	// This fails while an older broker is running. BeginMirror raises the feature level, and may still refuse.
-	if err := s.engine.MirrorsAvailable(ctx); err != nil {
-		return state, err
-	}
 	if !exists {
 		_, err = s.create(ctx, false)
 	}

@@ -40,7 +40,7 @@ type SeekRequest struct {
 	Timestamp string `json:"timestamp,omitempty"`
 	Offset    *int64 `json:"offset,omitempty"`    // requires Partition
 	Partition string `json:"partition,omitempty"` // empty selects all
-	// FromPartition limits the seek to a page of partitions that starts at this number. Brokers of 0.3.0 and earlier refuse it.
+	// FromPartition limits the seek to a page of partitions that starts at this number.
 	FromPartition *int `json:"fromPartition,omitempty"`
 }
 

@@ -135,10 +135,10 @@ func (b *Broker) registration() (cfg queen.BrokerConfig, err error) {
 			return cfg, fmt.Errorf("Kafka listener %s: %w", l.Address, err)
 		}
 		cfg.Endpoints.Listeners[l.Name] = queen.Address{Host: host, Port: port}
-		if i == 0 || l.Name == "PLAINTEXT" { // the only listener that older brokers know
+		if i == 0 || l.Name == "PLAINTEXT" { // the address that lists of brokers show
 			cfg.Host, cfg.Port = host, port
 		}
-		// Peers need a port that other hosts can reach. Older brokers also need an open one.
+		// Peers need a port that other hosts can reach. Among equals, one without login is preferred.
 		if forPeers.Loopback && !l.Loopback || forPeers.Loopback == l.Loopback && !forPeers.Open() && l.Open() {
 			forPeers = l
 		}

@@ -37,11 +37,7 @@ func (b *Broker) logWarnings(ctx context.Context, db *store.DB, logged []warning
 	if err != nil {
 		return logged // the store has logged the error
 	}
-	brokers, err := db.LiveBrokers(ctx)
-	if err != nil {
-		return logged
-	}
-	current = append(b.openListenerWarnings(), userWarnings(b.access.Image(), brokers)...)
+	current = append(b.openListenerWarnings(), userWarnings(b.access.Image())...)
 	for _, p := range publications {
 		problem, fix := p.Warning(b.cfg.DatabaseSchema)
 		current = append(current, warning{problem, fix})
@@ -54,8 +50,8 @@ func (b *Broker) logWarnings(ctx context.Context, db *store.DB, logged []warning
 	return current
 }
 
-// userWarnings names the ways in which an older release keeps a revoked login working.
-func userWarnings(image *access.Image, brokers []store.BrokerRow) (warnings []warning) {
+// userWarnings names the users to whom release 0.2.0 has left a replaced password.
+func userWarnings(image *access.Image) (warnings []warning) {
 	const usersShown = 20
 	var names []string
 	for _, u := range image.Users() {
@@ -68,11 +64,6 @@ func userWarnings(image *access.Image, brokers []store.BrokerRow) (warnings []wa
 			fmt.Sprintf("%d users still have the password that a Kafka client replaced for one mechanism only: %q", len(names), names[:min(len(names), usersShown)]),
 			"set the new password again, with queen user password or kafka-configs",
 		})
-	}
-	for _, old := range brokers {
-		if !old.EnforcesDisabledUsers() && len(image.DisabledUsers()) > 0 {
-			warnings = append(warnings, warning{fmt.Sprintf("broker %d runs an older version and serves disabled users", old.ID), "upgrade or stop it"})
-		}
 	}
 	return warnings
 }

@@ -1,11 +1,9 @@
 package broker
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
-	"queenmq/queen/access"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -44,50 +42,17 @@ func TestEachPublicationIsLoggedOnce(t *testing.T) {
 }
 
 //tier:gate
-func TestLoginsThatAnOlderReleaseKeepsWorkingAreLogged(t *testing.T) {
+func TestPasswordsThatAnOlderReleaseLeftWorkingAreLogged(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
-	db, exec := openStore(t, cfg)
+	_, exec := openStore(t, cfg)
 	b := start(t, cfg)
 	for _, name := range []string{"ann", "bob"} {
 		check(t, b.access.CreateUser(t.Context(), nil, name, "secret", false))
 	}
 	exec(`UPDATE scram_credentials SET salt = 'salt of a Java client' WHERE user_name = 'bob' AND mechanism = 1`)
-	check(t, b.access.SetDisabled(t.Context(), nil, "leaver", true))
-	brokers, err := db.LiveBrokers(t.Context())
-	check(t, err)
-	got := userWarnings(b.access.Image(), append(brokers, store.BrokerRow{ID: 7, Functions: []string{"access_change_1"}}))
-	if len(got) != 2 || !strings.HasSuffix(got[0].problem, `["bob"]`) || !strings.Contains(got[1].problem, "broker 7") {
+	check(t, b.access.SetDisabled(t.Context(), nil, "leaver", true)) // a change reloads the users
+	if got := userWarnings(b.access.Image()); len(got) != 1 || !strings.HasSuffix(got[0].problem, `["bob"]`) {
 		t.Errorf("got %+v", got)
-	}
-
-	exec(`INSERT INTO brokers SELECT (jsonb_populate_record(b, jsonb_build_object(
-	          'id', 7, 'instance', gen_random_uuid(), 'functions', array_remove(functions, 'access_change_2')))).* FROM brokers b`)
-	if err := b.access.SetDisabled(t.Context(), nil, "ann", true); !errors.Is(err, access.ErrUnsafeChange) {
-		t.Errorf("disabling a user beside an older broker: %v", err)
-	}
-}
-
-//tier:gate
-func TestADisabledSuperuserCannotLogInToANewBroker(t *testing.T) {
-	t.Parallel()
-	cfg := testConfig(t)
-	b := start(t, cfg)
-	check(t, b.access.CreateUser(t.Context(), nil, "root", "secret", true))
-	check(t, b.access.SetDisabled(t.Context(), access.Anonymous("::1"), "root", true))
-	cfg.KafkaAddr, cfg.HTTPAddr = "sasl_plaintext://"+anyPort, "http://"+anyPort
-	wantStartError(t, cfg, "no superuser could log in")
-}
-
-//tier:gate
-func TestRequestNamesADroppedTable(t *testing.T) {
-	t.Parallel()
-	cfg := testConfig(t)
-	b := start(t, cfg)
-	push(t, b, "a")
-	_, exec := openStore(t, cfg)
-	exec(`DROP TABLE subscriptions`)
-	for _, want := range []string{"500 Internal", `"schema_damaged"`, `relation \"subscriptions\" does not exist; run queen doctor`} {
-		wantBody(t, b.HTTPURL()+"/api/v1/pop/queue/orders?consumerGroup=g", want)
 	}
 }

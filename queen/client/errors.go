@@ -27,7 +27,7 @@ type Error struct {
 	Items json.RawMessage
 	// Warning says, with the code queue_exists, how the existing queue differs from the request.
 	Warning string
-	// Cause refines some codes; see [api.Error]. Brokers of 0.3.0 and earlier do not send it.
+	// Cause refines some codes; see [api.Error].
 	Cause string
 }
 

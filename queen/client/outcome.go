@@ -37,7 +37,7 @@ func Snooze(delay time.Duration) error {
 
 // Postpone is [Snooze], except that this run does not count towards the queue's maxDeliveries or
 // [Job.Attempt]. So nothing limits how often a job is postponed. The delay is at least a millisecond,
-// unless the worker is stopping. A broker of release 0.3.0 cannot postpone a job, and snoozes it.
+// unless the worker is stopping.
 func Postpone(delay time.Duration) error {
 	return &outcomeError{outcome{status: statusPostpone, delay: &delay}, errors.New("postponed for " + delay.String())}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strings"
 
 	"queenmq/queen/api"
 )
@@ -20,10 +19,9 @@ const (
 // acks is a session's queue of acks. At most one request has acks in flight, so the broker sees those
 // of a lane in order. Otherwise a cumulative ack could complete an earlier job that has failed.
 type acks struct {
-	pending           []*task
-	inFlight          bool // or pausing after a failure
-	failures          int  // consecutive
-	warnedOfOldBroker bool
+	pending  []*task
+	inFlight bool // or pausing after a failure
+	failures int  // consecutive
 }
 
 func (s *session) queueAck(t *task, o outcome) {
@@ -90,10 +88,6 @@ func (s *session) sendAcks() {
 // handleAckResults settles the acks whose outcome is known, and queues the others again. An ack is
 // retried for as long as its lease lasts.
 func (s *session) handleAckResults(tasks []*task, results []api.AckResult, requestErr error) {
-	if refusesPostpone(requestErr, tasks) {
-		s.resendAsRetry(tasks)
-		return
-	}
 	results, requestErr = itemResults(results, requestErr, len(tasks))
 	var again []*task
 	var cause error
@@ -126,30 +120,6 @@ func (s *session) handleAckResults(tasks []*task, results []api.AckResult, reque
 		pause = backoffMin // the quota refused the pop that carried them, and does not apply to acks
 	}
 	s.spawn(func() { sleep(s.requests, min(pause, s.cfg.Lease/4)) }, func() { a.inFlight = false })
-}
-
-// refusesPostpone reports whether err comes from a broker of release 0.3.0, which does not know
-// the status postpone. It has then applied nothing of the request. That release names the field only
-// in its message, whose text can no longer change.
-func refusesPostpone(err error, tasks []*task) bool {
-	return HasCode(err, "invalid_request") && strings.Contains(err.Error(), ".status: ") &&
-		slices.ContainsFunc(tasks, func(t *task) bool { return t.ack.Status == statusPostpone })
-}
-
-// resendAsRetry queues the acks of a refused request again, with retry instead of postpone. Later
-// acks try postpone again, because the broker may have been upgraded by then.
-func (s *session) resendAsRetry(tasks []*task) {
-	a := &s.acks
-	for _, t := range tasks {
-		if t.ack.Status == statusPostpone {
-			t.ack.Status = statusRetry
-		}
-	}
-	a.pending, a.inFlight = slices.Insert(a.pending, 0, tasks...), false
-	if !a.warnedOfOldBroker {
-		a.warnedOfOldBroker = true
-		s.log.warn("the broker cannot postpone jobs, so returned jobs count towards maxDeliveries; upgrade it")
-	}
 }
 
 // handleAckError handles the error of an ack, and reports whether to send it again.

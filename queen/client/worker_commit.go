@@ -32,9 +32,9 @@ func (s *session) commit(ln *lane) {
 		s.jobEnded(t, interrupted)
 		return
 	}
-	// A transaction is safe to repeat if its commit makes the broker reject its ack from then on. An
-	// ordered group accepts a repeated ack while the lease lasts, which it does if jobs follow.
-	repeatable := !t.repeated && (l.unordered || len(ln.tasks) == 0)
+	// A transaction is safe to repeat, because the broker rolls it back once its ack has committed. But if the
+	// lease has the id twice, the repeated ack could complete the other job.
+	repeatable := !t.repeated
 	var result commitResult
 	var err error
 	ack, items := t.ack, t.job.results

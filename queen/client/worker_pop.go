@@ -127,7 +127,6 @@ func (s *session) pop() {
 		canceled := ctx.Err() != nil
 		cancel()
 		p.inFlight, p.cancel = false, nil
-		refusedPostpone := refusesPostpone(err, carried)
 		if len(carried) > 0 {
 			s.handleAckResults(carried, batch.Acknowledgments, err)
 		}
@@ -139,7 +138,7 @@ func (s *session) pop() {
 			if len(batch.Messages) == 0 && time.Since(sent) < wait/2 {
 				s.pausePops(backoffMin) // a broker that is stopping does not wait
 			}
-		case !canceled && !refusedPostpone:
+		case !canceled:
 			s.requestFailed("pop", err)
 			p.failures++
 			s.pausePops(s.brokers.pause(p.failures, err))
@@ -157,10 +156,10 @@ func (s *session) popQuery(jobs, partitions int) url.Values {
 	if s.cfg.Group != "" {
 		query.Set("consumerGroup", s.cfg.Group)
 	}
-	if s.cfg.Order == "key" {
+	if s.cfg.Order != "" {
 		query.Set("order", s.cfg.Order)
-	} else if s.cfg.Order != "" || s.cfg.Unordered { // older brokers know only this form
-		query.Set("ordered", strconv.FormatBool(s.cfg.Order == "partition"))
+	} else if s.cfg.Unordered {
+		query.Set("ordered", "false")
 	}
 	return query
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -153,39 +152,4 @@ func TestAcksBehindAFailureAreNotSplitFromIt(t *testing.T) {
 		failed <- struct{}{}
 		return client.Snooze(time.Hour)
 	}).wait())
-}
-
-// refusedByRelease030 is the response of that release to an ack or a pop with the status postpone.
-const refusedByRelease030 = `{"error":"acknowledgments[0].status: must be completed, failed, retry or dlq","code":"invalid_request"}`
-
-func TestWorkerFallsBackToRetryAtAnOldBroker(t *testing.T) {
-	t.Parallel()
-	// With a second handler a long poll is in flight, so the acks need a request of their own.
-	for route, concurrency := range map[string]int{"pop": 1, "ack": 2} {
-		t.Run(route, func(t *testing.T) {
-			t.Parallel()
-			c := newCluster(t)
-			c.push("a", "b", "c")
-			var runs, refused journal
-			url := c.oneBatch(func(r *request) {
-				if strings.Contains(r.body, `"postpone"`) {
-					refused.add(r.URL.Path)
-					r.respond(400, refusedByRelease030)
-					return
-				}
-				r.pass()
-			})
-			cfg := client.WorkerConfig{URLs: []string{url}, Concurrency: concurrency}
-			c.start(cfg, attempts(&runs, func(_ context.Context, job *client.Job) error {
-				switch {
-				case job.ID == "a":
-					return client.DeadLetter(errors.New("no"))
-				case job.ID == "b" && job.Attempt == 2:
-					return client.Postpone(time.Millisecond)
-				}
-				return nil
-			})).drain()
-			want(t, "[a:1 b:2 b:3] [a: no] true", slices.Sorted(strings.FieldsSeq(runs.String()))[:3], c.deadLetters(), strings.Contains(refused.String(), route))
-		})
-	}
 }

@@ -20,7 +20,7 @@ func (s *secured) wantUnchanged(name string, action func()) {
 	action()
 	if after := s.stored(state); after != before {
 		s.t.Errorf("%s changed the level, catalog version, queues or dead letters from %s to %s", name, before, after)
-		s.stored(`UPDATE cluster SET feature_level = 3 RETURNING ''`)
+		s.stored(`UPDATE cluster SET feature_level = 6 RETURNING ''`)
 		s.must(s.db.SyncVersions(s.t.Context()))
 	}
 }
@@ -41,30 +41,30 @@ func TestARefusalLeavesTheFeatureLevel(t *testing.T) {
 
 	const lags = `{"name":"min.compaction.lag.ms","value":"9"},{"name":"max.compaction.lag.ms","value":"1"}`
 	for request, status := range map[string]int{
-		`POST configure {"queue":"a.b","mode":"merge","options":{"retryJitter":5,"dedupWindowSeconds":0}}`:      400,
-		`POST configure {"queue":"new","preset":"jobs","options":{"dedupSource":"key","dedupWindowSeconds":0}}`: 400,
-		`POST configure {"queue":"a.b","mode":"create","preset":"jobs"}`:                                        409,
-		`POST mirror/topics/a.b {"partitions":1}`:                                                               409,
-		`POST mirror/topics/a.b {"partitions":2,"configs":[{"name":"cleanup.policy","value":"compact"}]}`:       409,
-		`POST mirror/topics/a_b {"partitions":1}`:                                                               400,
-		`POST mirror/topics/new {"partitions":1,"configs":[` + lags + `]}`:                                      409,
-		`POST mirror/topics/other {"partitions":1,"validate":true,"configs":[` + lags + `]}`:                    409,
-		`POST mirror/topics/other {"partitions":1,"validate":true}`:                                             200,
-		`POST dlq/replay {"queue":"jobs","toGroup":true}`:                                                       200, // the group has yet to finish the message
+		`POST configure {"queue":"a.b","mode":"merge","options":{"workerGroups":["w"],"dedupWindowSeconds":0}}`:                      400,
+		`POST configure {"queue":"new","preset":"jobs","options":{"workerGroups":["w"],"dedupSource":"key","dedupWindowSeconds":0}}`: 400,
+		`POST configure {"queue":"a.b","mode":"create","options":{"workerGroups":["w"]}}`:                                            409,
+		`POST mirror/topics/a.b {"partitions":1}`:                                                                                    409,
+		`POST mirror/topics/a.b {"partitions":2,"configs":[{"name":"cleanup.policy","value":"compact"}]}`:                            409,
+		`POST mirror/topics/a_b {"partitions":1}`:                                                                                    400,
+		`POST mirror/topics/new {"partitions":1,"configs":[` + lags + `]}`:                                                           409,
+		`POST mirror/topics/other {"partitions":1,"validate":true,"configs":[` + lags + `]}`:                                         409,
+		`POST mirror/topics/other {"partitions":1,"validate":true}`:                                                                  200,
+		`POST dlq/replay {"queue":"jobs","toGroup":true}`:                                                                            200, // the group has yet to finish the message
 	} {
 		s.wantRefused("", request, status)
 	}
 	reader := s.bearer("read:topic:jobs")
-	s.wantRefused(reader, `POST configure {"queue":"new","preset":"jobs"}`, 403)
+	s.wantRefused(reader, `POST configure {"queue":"new","options":{"workerGroups":["w"]}}`, 403)
 	s.wantRefused(reader, `POST mirror/topics/new {"partitions":1}`, 403)
 	s.wantRefused(reader, `POST dlq/replay {"queue":"jobs","toGroup":true}`, 403)
 
 	engine, jobs := s.engine.(*queen.Engine), queen.TopicOptions()
-	jobs.Unordered = true
+	jobs.WorkerGroups = []string{"w"}
 	s.wantUnchanged("the Go API", func() {
 		_, exists := engine.CreateQueue(ctx, queen.NewQueue{Name: "a.b", Partitions: 1, Options: jobs})
 		_, checked := engine.CreateQueue(ctx, queen.NewQueue{Name: "new", Partitions: 1, Options: jobs, Validate: true})
-		_, previewed := engine.Configure(ctx, "new", queen.OptionsPatch{Unordered: new(true), Validate: true})
+		_, previewed := engine.Configure(ctx, "new", queen.OptionsPatch{WorkerGroups: &jobs.WorkerGroups, Validate: true})
 		conflict := engine.BeginMirror(ctx, queen.MirrorSpec{Topic: "jobs", Partitions: 1})
 		if !errors.Is(exists, queen.ErrQueueExists) || checked != nil || previewed != nil || !errors.Is(conflict, queen.ErrMirrorConflict) {
 			t.Errorf("errors: %v, %v, %v, %v", exists, checked, previewed, conflict)
@@ -72,13 +72,13 @@ func TestARefusalLeavesTheFeatureLevel(t *testing.T) {
 	})
 }
 
-func TestAWriteThatRacesWithAMirrorLeavesTheFeatureLevel(t *testing.T) {
+func TestAWriteThatRacesWithAMirrorIsAConflict(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
 	engine := s.engine.(*queen.Engine)
 	s.Server = serverOn(writesFirst{engine, t}, withKafka(t, engine, Config{}))
-	if got := s.send("", `POST mirror/topics/raced {"partitions":1}`, 409); !strings.Contains(got, "other data") || s.featureLevel() != "3" {
-		t.Errorf("got %s at feature level %s, want a conflict at level 3", got, s.featureLevel())
+	if got := s.send("", `POST mirror/topics/raced {"partitions":1}`, 409); !strings.Contains(got, "other data") {
+		t.Errorf("got %s, want a conflict", got)
 	}
 }
 
@@ -99,25 +99,23 @@ func (e writesFirst) BeginMirror(ctx context.Context, s queen.MirrorSpec) error 
 func TestAFeatureWaitsForAnOlderBrokerAndThenRaisesTheLevel(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
-	s.deadLetters("jobs", "g&ordered=false", 1)
-	for request, status := range map[string]int{
-		`POST configure {"queue":"replaced","preset":"jobs"}`:                        503,
-		`POST configure {"queue":"created","mode":"create","preset":"jobs"}`:         503,
-		`POST configure {"queue":"jobs","mode":"merge","options":{"retryJitter":5}}`: 503,
-		`POST mirror/topics/copied {"partitions":1}`:                                 503,
-		`POST dlq/replay {"queue":"jobs","toGroup":true}`:                            200,
+	s.send("", `POST configure {"queue":"jobs","preset":"jobs"}`, 200)
+	for _, request := range []string{
+		`POST configure {"queue":"replaced","options":{"workerGroups":["w"]}}`,
+		`POST configure {"queue":"created","mode":"create","options":{"workerGroups":["w"]}}`,
+		`POST configure {"queue":"jobs","mode":"merge","options":{"workerGroups":["w"]}}`,
 	} {
-		s.stored(`UPDATE cluster SET feature_level = 3 RETURNING ''`)
+		s.stored(`UPDATE cluster SET feature_level = 6 RETURNING ''`)
 		s.stored(`INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions, heartbeat_at)
-			VALUES (9, gen_random_uuid(), '', 0, '', '', '{feature_level=3}', now() + interval '50 seconds') RETURNING ''`)
+			VALUES (9, gen_random_uuid(), '', 0, '', '', '{feature_level=6}', now() + interval '50 seconds') RETURNING ''`)
 		s.must(s.db.SyncVersions(t.Context()))
-		if got := s.wantRefused("", request, status); !strings.Contains(got, "is off while an older broker is running") {
+		if got := s.wantRefused("", request, 503); !strings.Contains(got, "is off while an older broker is running") {
 			t.Errorf("%s: %s", request, got)
 		}
 		s.stored(`DELETE FROM brokers WHERE id = 9 RETURNING ''`)
 		s.send("", request, 200)
-		if level := s.featureLevel(); level != "4" {
-			t.Errorf("%s: the feature level is %s, want 4", request, level)
+		if level := s.featureLevel(); level != "7" {
+			t.Errorf("%s: the feature level is %s, want 7", request, level)
 		}
 	}
 }

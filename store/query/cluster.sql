@@ -29,7 +29,7 @@ RETURNING id
 -- name: broker_list
 -- The brokers with a heartbeat in the last $1 milliseconds, by id. One far ahead
 -- comes from a clock that was set back since. A heartbeat that was copied with the
--- database does not count. The last column is a store.Endpoints, or null for a broker of 0.5.0 or older.
+-- database does not count. The last column is a store.Endpoints.
 -- Indexes: brokers_pkey, broker_endpoints_pkey.
 SELECT id, instance, host, port, peer_addr, version, functions, started_at, heartbeat_at,
        (SELECT json_build_object('Listeners', e.listeners, 'PeerKey', e.peer_key, 'HTTPNeedsLogin', e.http_needs_login,
@@ -50,18 +50,9 @@ DELETE FROM broker_endpoints WHERE id = (SELECT id FROM deleted)
 UPDATE brokers SET heartbeat_at = clock_timestamp() - $3::bigint * interval '1 millisecond' WHERE id = $1 AND instance = $2
 
 -- name: broker_forwarding
--- Stores whether a broker is busy, and which others it cannot reach. The entries of brokers.functions are for
--- release 0.5.0; see released_brokers.go. Locks: its row of brokers, then that of broker_endpoints. Indexes: the primary keys.
+-- Stores whether a broker is busy, and which others it cannot reach. Locks: its row of broker_endpoints. Index: broker_endpoints_pkey.
 -- Engine: poll on the admin pool, to record the state of forwarding.
-WITH released AS (
-    UPDATE brokers
-       SET functions = ARRAY(SELECT f FROM unnest(functions) f WHERE f NOT LIKE 'unreachable=%' AND f <> 'cpu=busy')
-                       || ARRAY(SELECT 'cpu=busy' WHERE @busy::boolean)
-                       || ARRAY(SELECT 'unreachable=' || b FROM unnest(@unreachable::integer[]) b)
-     WHERE id = @id AND instance = @instance
-    RETURNING id
-)
-UPDATE broker_endpoints SET busy = @busy, unreachable = NULLIF(@unreachable, '{}') WHERE id = (SELECT id FROM released)
+UPDATE broker_endpoints SET busy = @busy, unreachable = NULLIF(@unreachable::integer[], '{}') WHERE id = @id AND instance = @instance
 
 -- name: broker_others
 -- The count of broker registrations, and whether a process other than $1 sent a heartbeat in the last $2 milliseconds.
@@ -122,8 +113,8 @@ SELECT group_members($1, $2)
 SELECT COALESCE((SELECT configs FROM group_configs WHERE group_name = $1), '{}')
 
 -- name: group_configs_alter
--- The call of group_configs_alter. It raises the feature level to $5, unless that is null.
-SELECT CASE WHEN $5::integer IS NOT NULL THEN feature_level_use($5, $6) END FROM group_configs_alter($1, $2, $3, $4)
+-- The call of group_configs_alter.
+SELECT FROM group_configs_alter($1, $2, $3, $4)
 
 -- name: group_configs_list
 -- The groups that have configs.

@@ -1,10 +1,9 @@
 -- Consumer groups: subscriptions, committed offsets and lag.
 
 -- name: subscribe
--- The call of subscribe. A group that keeps order by key raises the feature level, unless the given one is null.
-SELECT r FROM subscribe(
-       p_queues => @queues, p_group => @group, p_from => @from, p_ago_ms => @ago_ms, p_kind => @kind, p_slot => @slot, p_id => @id, p_selection => @selection) r
- WHERE CASE WHEN @level::integer IS NULL OR 'key' <> ALL (r) THEN true ELSE feature_level_use(@level, @silent_ms) END
+-- The call of subscribe.
+SELECT subscribe(
+       p_queues => @queues, p_group => @group, p_from => @from, p_ago_ms => @ago_ms, p_kind => @kind, p_slot => @slot, p_id => @id, p_selection => @selection)
 
 -- name: subscription_check
 -- The kind of each group $2 in its queue $1, as subscribe names it; empty unless a pop has subscribed it. Then, for each group $3

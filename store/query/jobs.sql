@@ -70,9 +70,8 @@ SELECT g.next_offset, g.lowest FROM unnest($3::bigint[]) WITH ORDINALITY u(id, i
 SELECT job_retry($1, $2, $3, $4)
 
 -- name: job_cancel
--- The call of job_cancel. A cancellation raises the feature level to $7, unless that is null.
-SELECT r FROM job_cancel($1, $2, $3, $4, $5, $6) r
- WHERE CASE WHEN $7::integer IS NULL OR r NOT IN ('waiting', 'running', 'retrying', 'held') THEN true ELSE feature_level_use($7, $8) END
+-- The call of job_cancel.
+SELECT job_cancel($1, $2, $3, $4, $5, $6)
 
 -- name: jobs_canceled
 -- The messages that were canceled under the lease $1, and await its ack. Index: canceled_deliveries_pkey.
@@ -166,9 +165,8 @@ SELECT c.index, c.offset
 SELECT * FROM replay_conflict(p_letter => @letter, p_hash => @hash, p_copies => @copies, p_searched => @searched)
 
 -- name: group_pause
--- The call of group_pause. A pause raises the feature level to $5, unless that is null.
-SELECT r FROM group_pause($1, $2, $3, $4) r
- WHERE CASE WHEN $5::integer IS NULL OR r IS NOT TRUE THEN true ELSE feature_level_use($5, $6) END
+-- The call of group_pause.
+SELECT group_pause($1, $2, $3, $4)
 
 -- name: groups_paused
 -- The queues and groups that are paused. Index: subscriptions_paused.

@@ -61,10 +61,6 @@ SELECT f.name
                     WHERE f.name = ANY (b.functions) AND b.heartbeat_at >= clock_timestamp() - interval '1 hour')
  ORDER BY f.name
 
--- name: functions_of_other_builds
--- Whether the schema has functions besides $1, which another build must have installed. Locks: none.
-SELECT EXISTS (SELECT FROM schema_files f WHERE f.name ~ '^[a-z]' AND f.name <> ALL ($1::text[]))
-
 -- name: functions_missing
 -- Those of the functions $1 that the current schema lacks. Index: pg_proc_proname_args_nsp_index.
 SELECT n FROM unnest($1::text[]) n
@@ -124,13 +120,41 @@ ORDER BY 1
 -- later schema must keep this query working: it tells an outdated binary to stop.
 SELECT v.version, c.min_schema_version, c.feature_level FROM schema_version v, cluster c
 
+-- name: older_brokers
+-- The registered brokers of the builds that know fewer than $1 migrations. It works on the schema of
+-- every release. Before version 63, schema_files has no column schema_version. Locks: none.
+SELECT id, instance, host, port, peer_addr, version, functions, started_at, heartbeat_at FROM brokers b
+ WHERE NOT EXISTS (SELECT FROM schema_files f WHERE f.name = ANY (b.functions) AND (to_jsonb(f) ->> 'schema_version')::integer >= $1)
+ ORDER BY id
+
+-- name: older_releases_exclude
+-- Requires a binary to know $1 migrations, and raises the feature level to $2. Locks: the row of cluster.
+UPDATE cluster SET min_schema_version = $1, feature_level = GREATEST(feature_level, $2) WHERE min_schema_version < $1
+
+-- name: older_functions_refuse
+-- Makes the functions of the excluded builds fail with the retriable error of an outdated broker. A frozen broker still
+-- has its connections, and may use them before it reads min_schema_version. Every write for a client calls a function.
+DO $$
+DECLARE
+    f record;
+BEGIN
+    FOR f IN SELECT p.proname, pg_get_function_arguments(p.oid) AS arguments, pg_get_function_result(p.oid) AS result
+               FROM schema_files s JOIN pg_proc p ON p.proname = s.name AND p.pronamespace = quote_ident(current_schema())::regnamespace
+              WHERE s.schema_version < (SELECT c.min_schema_version FROM cluster c)
+    LOOP
+        EXECUTE format('CREATE OR REPLACE FUNCTION %I(%s) RETURNS %s LANGUAGE plpgsql AS %L', f.proname, f.arguments, f.result,
+                       $body$BEGIN RAISE 'the schema is too new for this release: upgrade this broker' USING ERRCODE = '55006'; END$body$);
+    END LOOP;
+END
+$$
+
 -- name: feature_level_declare
 -- Tells the refuse_outdated_broker triggers that this session supports feature level $1.
 SELECT set_config('queen.feature_level', $1::integer::text, false)
 
 -- name: feature_level_raise
--- The call of feature_level_raise.
-SELECT feature_level_raise($1, $2)
+-- The call of feature_level_use, unless the level is null.
+SELECT WHERE CASE WHEN $1::integer IS NOT NULL THEN feature_level_use($1, $2) END
 
 -- name: feature_level_held
 -- Whether a broker that supports less than level $1 was alive in the last $2 ms. Locks: none.

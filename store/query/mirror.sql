@@ -1,9 +1,8 @@
 -- Topics that are copied from Kafka.
 
 -- name: mirror_begin
--- The call of mirror_begin. A mirror that begins raises the feature level to $6, unless that is null.
-SELECT v FROM mirror_begin($1, $2, $3, $4, $5) v
- WHERE CASE WHEN $6::integer IS NULL OR $5::jsonb IS NULL OR v <> 'ok' THEN true ELSE feature_level_use($6, $7) END
+-- The call of mirror_begin.
+SELECT mirror_begin($1, $2, $3, $4, $5)
 
 -- name: mirror_promote
 -- The call of mirror_promote.

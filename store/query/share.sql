@@ -30,21 +30,21 @@ SELECT * FROM share_apply_fast(
 
 -- name: share_due
 -- share_due for the next $3 rows of share_partitions after ($1, $2). Indexes: the primary keys.
-SELECT k.partition_id, k.group_name, d.due, d.crowded, NULL::interval
+SELECT k.partition_id, k.group_name, d.due, NULL::interval
   FROM (SELECT x.partition_id, x.group_name FROM share_partitions x WHERE (x.partition_id, x.group_name) > ($1, $2)
          ORDER BY x.partition_id, x.group_name LIMIT $3) k
- CROSS JOIN LATERAL share_due(k.partition_id, k.group_name, $4) d
+ CROSS JOIN LATERAL share_due(k.partition_id, k.group_name) d
  ORDER BY k.partition_id, k.group_name
 
 -- name: share_check
 -- share_due for up to $4 rows of share_partitions in the ascending partitions $1, after ($2, $3).
 -- Indexes: the primary keys.
-SELECT k.partition_id, k.group_name, d.due, d.crowded, d.next_at - now()
+SELECT k.partition_id, k.group_name, d.due, d.next_at - now()
   FROM (SELECT x.partition_id, x.group_name FROM unnest($1::bigint[]) WITH ORDINALITY u(id, i)
          CROSS JOIN LATERAL (SELECT y.partition_id, y.group_name FROM share_partitions y
                               WHERE u.id >= $2 AND y.partition_id = u.id AND (u.id > $2 OR y.group_name > $3) ORDER BY y.group_name) x
          ORDER BY u.i, x.group_name LIMIT $4) k
- CROSS JOIN LATERAL share_due(k.partition_id, k.group_name, $5) d
+ CROSS JOIN LATERAL share_due(k.partition_id, k.group_name) d
  ORDER BY k.partition_id, k.group_name
 
 -- name: share_sweep
@@ -88,9 +88,8 @@ SELECT ARRAY(SELECT q.topic_id FROM subscriptions b
 SELECT group_name FROM share_groups ORDER BY group_name
 
 -- name: share_replay
--- The call of share_replay. A replay raises the feature level to $7, unless that is null.
-SELECT r FROM share_replay($1, $2, $3, $4, $5, $6) r
- WHERE CASE WHEN $7::integer IS NULL OR r <> 'replayed' THEN true ELSE feature_level_use($7, $8) END
+-- The call of share_replay.
+SELECT share_replay($1, $2, $3, $4, $5, $6)
 
 -- name: share_replays_pending
 -- The offsets among $3 that were replayed to group $1 in partition $2 and are unfinished, each with

@@ -124,7 +124,7 @@ func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queent
 		return queentype.Queue{}, errInheritsCompaction
 	}
 	if errors.Is(err, store.ErrOlderBroker) {
-		return queentype.Queue{}, dbcall.OlderBrokerError(feature)
+		return queentype.Queue{}, olderBrokerError(feature)
 	}
 	if errors.Is(err, store.ErrExists) {
 		return queentype.Queue{}, fmt.Errorf("%w: %q", model.ErrQueueExists, n.Name)

@@ -138,7 +138,7 @@ func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.Optio
 	case errors.Is(err, store.ErrSourceOrCompact): // only SQL applies the cluster-wide defaults
 		return queentype.Configured{}, model.ErrKeySourceWithCompaction
 	case errors.Is(err, store.ErrOlderBroker):
-		return queentype.Configured{}, dbcall.OlderBrokerError(feature)
+		return queentype.Configured{}, olderBrokerError(feature)
 	case errors.Is(err, store.ErrExists), errors.Is(err, store.ErrNotFound):
 		return queentype.Configured{}, errTargetChanged
 	case err != nil:
@@ -172,10 +172,12 @@ func requiredLevel(options *queentype.QueueOptions) (level store.FeatureLevel, f
 			level, feature = o.Level, "the option "+o.Name
 		}
 	}
-	if options.KeyOrder { // its other values need less
-		feature = "order=key"
-	}
 	return level, feature
+}
+
+// olderBrokerError is the ErrUnavailable for a feature whose level cannot be reached yet.
+func olderBrokerError(feature string) error {
+	return fmt.Errorf("%w: %s is off while an older broker is running; upgrade all brokers", model.ErrUnavailable, feature)
 }
 
 // topicKeepsPartitionsError refuses deleteIdlePartitionsSeconds on a topic.

@@ -111,7 +111,7 @@ func (c *Catalog) unlistedChanged(ctx context.Context, q *Queue) (bool, error) {
 }
 
 // followGrowth updates the partition counts of the cached large queues, which the catalog version does
-// not follow. Once such a queue has grown, it also tries to raise the feature level.
+// not follow.
 func (c *Catalog) followGrowth(ctx context.Context) error {
 	var queues []queentype.Queue
 	c.mu.RLock()
@@ -131,8 +131,5 @@ func (c *Catalog) followGrowth(ctx context.Context) error {
 			q.setFreeNumbers(d.FreeNumbers)
 		}
 	}
-	if c.growths.Load() > 0 && len(queues) > 0 {
-		_, err = c.db.RaiseFeatureLevel(ctx, store.FeatureLargeQueues)
-	}
-	return dbcall.Wrap("raise the feature level", err)
+	return nil
 }

@@ -24,7 +24,7 @@ const (
 	idlePause   = 2 * time.Second
 	pauseFactor = 10 // ratio of the pause after a round to its duration, unless a checkpoint is behind
 	// restPause is how long a group is left alone if nothing was written and it finished nothing. Other
-	// brokers than the queue's maintainer also visit it that often, since that may be an older release.
+	// brokers than the queue's maintainer also visit it that often, since the maintainer may not know that the group pops.
 	restPause = 10 * time.Second
 )
 

@@ -7,13 +7,13 @@ import (
 	"queenmq/store"
 )
 
-// DrainsOutbox reports whether this broker has the lowest id among the live brokers that support the outbox.
+// DrainsOutbox reports whether this broker has the lowest id among the live brokers.
 // Degraded brokers come last. While the membership or a state changes, two brokers may both report true.
 func (b *Registry) DrainsOutbox() bool {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	now := b.health.Now()
-	others := slices.DeleteFunc(slices.Clone(b.live), func(r store.BrokerRow) bool { return r.ID == b.self || !r.SupportsOutbox() })
+	others := slices.DeleteFunc(slices.Clone(b.live), func(r store.BrokerRow) bool { return r.ID == b.self })
 	return drainsOutbox(b.self, now.State, others, now.Peers)
 }
 
@@ -21,7 +21,7 @@ func drainsOutbox(self int32, state health.State, others []store.BrokerRow, peer
 	if state != health.Degraded {
 		return !slices.ContainsFunc(others, func(r store.BrokerRow) bool { return r.ID < self && peers[r.ID].State != health.Degraded })
 	}
-	// A broker that does not see this one's state would wait for it. Older releases report no round trip.
+	// A broker that does not see this one's state would wait for it.
 	unaware := func(r store.BrokerRow) bool {
 		return peers[r.ID].RoundTrip == 0 || r.Endpoints != nil && len(r.Endpoints.Unreachable) > 0
 	}

@@ -119,7 +119,7 @@ func (b *Registry) rebalance(ctx context.Context) error {
 		case owner == b.cfg.Instance:
 			b.slots[slot].Owner = uuid.Nil // stop coordinating first: the call's outcome may be unknown
 		case slices.ContainsFunc(b.live, func(r store.BrokerRow) bool { return r.Instance == owner }):
-			from = owner // it has no address, and an older release would keep the slot
+			from = owner // it has no address, so clients cannot use the slot until it moves
 		}
 		if moves[from] == nil {
 			moves[from] = map[int]uuid.UUID{}

@@ -1,22 +1,11 @@
 package dbcall
 
 import (
-	"context"
 	"fmt"
 
 	"queenmq/queen/internal/model"
 	"queenmq/store"
 )
-
-// CheckTransactions returns ErrTransactional until the cluster's feature level allows
-// Kafka transactions.
-func CheckTransactions(ctx context.Context, db *store.DB) error {
-	enabled, err := db.FeatureEnabled(ctx, store.FeatureTransactions)
-	if err == nil && !enabled {
-		return fmt.Errorf("%w while an older broker is running: upgrade all brokers", model.ErrTransactional)
-	}
-	return Wrap("read the feature level", err)
-}
 
 // TxnError translates the store's refusal of a transactional request. TxnOK becomes nil.
 func TxnError(status store.TxnStatus, t store.TxnRef) error {

@@ -73,9 +73,6 @@ func (svc *Service) PopFrom(ctx, waits context.Context, r queentype.PopRequest, 
 func (svc *Service) runPop(ctx context.Context, p *pop) (got []queentype.Popped, err error) {
 	r := &p.PopRequest
 	key, err := popKeyOf(r)
-	if err == nil {
-		err = svc.checkEnabled(ctx, key.order)
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -50,22 +50,6 @@ func (k *popKey) accepts(kind store.GroupKind) bool {
 	return kind != store.GroupShare && (k.order == "" || k.kind() == kind)
 }
 
-// checkEnabled refuses an order that a running broker of an older release does not support. Storing the subscription
-// checks this again, but a failure there could also fail the other pops that share the call.
-func (svc *Service) checkEnabled(ctx context.Context, order string) error {
-	switch order {
-	case model.OrderNone:
-		return svc.cfg.Shares.CheckEnabled(ctx)
-	case model.OrderKey:
-		held, err := svc.db.FeatureHeldBack(ctx, store.FeatureKeyOrder)
-		if held {
-			return dbcall.OlderBrokerError("order=key")
-		}
-		return dbcall.Wrap("read the feature level", err)
-	}
-	return nil
-}
-
 // pattern returns the selection as a queue pattern if a new group gets only new messages, and otherwise nil. Such a
 // group's start depends on when the pattern was first popped, also in queues that are created later.
 func (k *popKey) pattern() *store.QueuePattern {

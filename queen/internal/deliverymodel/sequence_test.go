@@ -17,7 +17,6 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -97,9 +96,6 @@ func openCluster(t *testing.T, changes ...func(*queen.Config)) *cluster {
 	}
 	c.brokers = [2]*enginetest.Broker(c.all)
 	c.retention = newPausedRetention(t, c.brokers[0])
-	if ok, err := db.RaiseFeatureLevel(c.ctx, store.FeatureJobQueues); !ok {
-		t.Fatal("the feature level did not rise:", err)
-	}
 	return c
 }
 

@@ -86,12 +86,8 @@ func (p *peer) health() health.Peer {
 	case link.Status() == peerlink.Draining:
 		out.State = health.Stopping
 	case !link.Responds():
-	case link.Report() != 0:
-		out.Report = health.Decode(link.Report())
-	case link.Status() == peerlink.Accepting: // release 0.5.0 sends only its status
-		out.State = health.Serving
 	default:
-		out.State, out.HeartbeatAge = health.Unavailable, health.ReconnectGrace
+		out.Report = health.Decode(link.Report())
 	}
 	return out
 }

@@ -96,7 +96,7 @@ type handover struct {
 
 type acked struct {
 	_ struct{} `cbor:",toarray"`
-	// Dead is null for a held message. Release 0.5.0 reads that as false, but could not read another field.
+	// Dead is null for a held message.
 	Dead *bool
 	Err  *remoteError
 }

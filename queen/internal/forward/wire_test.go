@@ -91,18 +91,6 @@ func TestResultsArriveUnchanged(t *testing.T) {
 	}
 }
 
-func TestAnOlderBrokerReadsAHoldAsAPlainResult(t *testing.T) {
-	var older struct {
-		_    struct{} `cbor:",toarray"`
-		Dead bool
-		Err  *remoteError
-	}
-	err := decoder.Unmarshal(must(encoder.Marshal(ackedOf(&queentype.Acked{Held: true}))), &older)
-	if err != nil || older.Dead || older.Err != nil {
-		t.Errorf("got %+v, %v", older, err)
-	}
-}
-
 func TestAnErrorKeepsItsTextAndItsKinds(t *testing.T) {
 	for _, kind := range append([]error{errors.New("unexpected")}, sentinels...) {
 		sent := fmt.Errorf("push: %w", kind)

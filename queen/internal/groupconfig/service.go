@@ -85,10 +85,7 @@ func (s *Service) Alter(ctx context.Context, group string, c queentype.GroupConf
 	err = s.write(ctx, "alter group configs", func(ctx context.Context) error {
 		return s.cfg.DB.AlterGroupConfigs(ctx, call, stored, set, remove)
 	})
-	switch {
-	case errors.Is(err, store.ErrOlderBroker):
-		return dbcall.OlderBrokerError("queen.order=key")
-	case errors.Is(err, store.ErrGroupType):
+	if errors.Is(err, store.ErrGroupType) {
 		return fmt.Errorf("%w: queen.order cannot change while share group %.100q has records that it has fetched and not finished; "+
 			"let its consumers finish them and stop, or seek the group", model.ErrGroupType, group)
 	}

@@ -29,7 +29,7 @@ func TestNotificationsCarryAMessageOfAnySize(t *testing.T) {
 	}
 }
 
-func TestHintOfAReleasedBrokerNamesWholeQueues(t *testing.T) {
+func TestHintWithoutPartitionsNamesWholeQueues(t *testing.T) {
 	t.Parallel()
 	if got, want := decode([]int64{7, 9}), (message{written: map[int64][]int64{7: nil, 9: nil}}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)

@@ -9,8 +9,7 @@ type message struct {
 }
 
 // A notification is a list of numbers. Each queue's id is followed by the negated ids of its written
-// partitions, and requestsFollow by the negated ids of requested queues. Brokers up to 0.5.0 send only
-// queue ids. They take the other numbers for queues that they do not have.
+// partitions, and requestsFollow by the negated ids of requested queues.
 const (
 	requestsFollow = 0
 	numbersMax     = 300 // the limit of store.DB.SendHint

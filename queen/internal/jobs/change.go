@@ -62,7 +62,7 @@ func (svc *Service) Cancel(ctx context.Context, ref queentype.JobRef) (queentype
 		return canceled(queentype.JobChange{Job: job, Was: job.State}), svc.cfg.Retrier.AwaitStandby(ctx)
 	}
 	created := s.Kind == "" && !s.Offsets
-	if err := s.subscribe(ctx, canceling); err != nil {
+	if err := s.subscribe(ctx); err != nil {
 		return queentype.JobChange{}, err
 	}
 	c, err := s.change(ctx, job, func(ctx context.Context, call uuid.UUID, k store.ShareKey) (string, error) {

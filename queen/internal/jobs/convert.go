@@ -1,7 +1,6 @@
 package jobs
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -56,13 +55,8 @@ func (svc *Service) Convert(ctx context.Context, group, queue string) (changed b
 	} else if s.Kind == "" && !s.Offsets {
 		return false, s.unknownGroup()
 	}
-	if err := s.subscribe(ctx, converting); err != nil {
+	if err := s.subscribe(ctx); err != nil {
 		return false, err
-	}
-	// An older broker would run the jobs again that were completed out of order.
-	enabled, err := svc.cfg.DB.RaiseFeatureLevel(ctx, store.FeatureLargeQueues)
-	if !enabled {
-		return false, cmp.Or(dbcall.Wrap(converting, err), dbcall.OlderBrokerError(converting))
 	}
 	defer svc.cfg.OnResume(s.Group) // also after an unknown outcome
 	c := conversion{Queue: s.Queue, Group: s.Group, Rows: convertRowsMax, Begun: convertBegunMax, Pause: model.PausesForConversion(ctx)}

@@ -20,7 +20,7 @@ func (svc *Service) Pause(ctx context.Context, group, queue string, paused bool)
 		if err := s.requireBrokerDelivery("stop them, or pause their partitions in the client"); err != nil {
 			return false, err
 		}
-		if err := s.subscribe(ctx, pausing); err != nil {
+		if err := s.subscribe(ctx); err != nil {
 			return false, err
 		}
 	} else if s.Kind == "" {

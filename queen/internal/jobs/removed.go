@@ -39,9 +39,6 @@ var unsureJobs = store.Query[unsureQuery, unsureJob]("jobs_unsure")
 func (svc *Service) Task(mine func(partition int64) bool) task.Task {
 	var after unsureJob
 	round := func(ctx context.Context) (err error) {
-		if svc.cfg.DB.FeatureLevel() < store.FeatureKeyOrder {
-			return nil
-		}
 		after, err = svc.checkRemoved(ctx, after, mine)
 		return err
 	}

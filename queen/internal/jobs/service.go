@@ -96,21 +96,13 @@ func (s *scope) requireBrokerDelivery(instead string) error {
 	return nil
 }
 
-// subscribe creates a missing subscription for a write that needs the newest feature level. As after a
-// seek, the group gets all stored messages.
-func (s *scope) subscribe(ctx context.Context, feature string) error {
+// subscribe creates a missing subscription. As after a seek, the group gets all stored messages.
+func (s *scope) subscribe(ctx context.Context) error {
 	if s.Kind != "" {
 		return nil
 	}
 	if !s.Offsets && s.Group != model.DefaultGroup { // a group in workerGroups, whose first consumer decides its kind
 		return s.unknownGroup()
-	}
-	held, err := s.cfg.DB.FeatureHeldBack(ctx, store.FeatureLargeQueues)
-	if held {
-		return dbcall.OlderBrokerError(feature)
-	}
-	if err != nil {
-		return dbcall.Wrap("subscribe", err)
 	}
 	return dbcall.Wrap("subscribe", s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
 		kinds, err := s.cfg.DB.SubscribeAs(ctx, []int64{s.Queue}, s.Group, store.Subscription{Kafka: cluster.KafkaGroup(s.Group)}, "")
@@ -124,13 +116,10 @@ func (s *scope) subscribe(ctx context.Context, feature string) error {
 	}))
 }
 
-// writeError translates the error of a write that needs the subscription and the newest feature level.
-func (s *scope) writeError(feature string, err error) error {
-	switch {
-	case errors.Is(err, store.ErrOlderBroker):
-		return dbcall.OlderBrokerError(feature)
-	case errors.Is(err, store.ErrNotFound):
+// writeError translates the error of a write that needs the subscription.
+func (s *scope) writeError(verb string, err error) error {
+	if errors.Is(err, store.ErrNotFound) {
 		return s.unknownGroup()
 	}
-	return dbcall.Wrap(feature, err)
+	return dbcall.Wrap(verb, err)
 }

@@ -69,7 +69,7 @@ func (svc *Service) CommitOffsets(ctx context.Context, p queentype.TxnProducer, 
 // current identifies the transaction that a request belongs to.
 func (svc *Service) current(ctx context.Context, p queentype.TxnProducer, v2 bool) (ref store.TxnRef, err error) {
 	ref = txnRef(p)
-	if err := svc.admit(ctx, p); err != nil || v2 {
+	if err := model.ValidateTransactionalID(p.TransactionalID); err != nil || v2 {
 		return ref, err
 	}
 	ref.Serial, err = svc.db.TxnSerial(ctx, ref.ID)

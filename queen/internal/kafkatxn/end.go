@@ -14,7 +14,7 @@ import (
 
 // End commits or aborts a transaction. A retry of a request that succeeded succeeds again.
 func (svc *Service) End(ctx context.Context, r queentype.TxnEnd) (queentype.TxnEnded, error) {
-	if err := svc.admit(ctx, r.TxnProducer); err != nil {
+	if err := model.ValidateTransactionalID(r.TxnProducer.TransactionalID); err != nil {
 		return queentype.TxnEnded{}, err
 	}
 	out, err := svc.end(ctx, r)

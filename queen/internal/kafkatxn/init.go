@@ -17,7 +17,7 @@ const initAttemptsMax = 10
 // Init gives a transactional id to a producer. It aborts an open transaction and fences
 // earlier producers. p.Producer.ID is -1, unless a running producer asks for a new epoch.
 func (svc *Service) Init(ctx context.Context, p queentype.TxnProducer, timeout time.Duration) (queentype.ProducerID, error) {
-	if err := svc.admit(ctx, p); err != nil {
+	if err := model.ValidateTransactionalID(p.TransactionalID); err != nil {
 		return queentype.ProducerID{}, err
 	}
 	if timeout < time.Millisecond || timeout > svc.cfg.TimeoutMax {

@@ -1,7 +1,6 @@
 package kafkatxn
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -12,7 +11,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/groupcommit"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/offsets"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
@@ -53,11 +51,6 @@ func New(cfg Config) *Service {
 
 func txnRef(p queentype.TxnProducer) store.TxnRef {
 	return store.TxnRef{ID: p.TransactionalID, Producer: store.ProducerEpoch(p.Producer)}
-}
-
-// admit checks the feature level and the form of the id.
-func (svc *Service) admit(ctx context.Context, p queentype.TxnProducer) error {
-	return cmp.Or(dbcall.CheckTransactions(ctx, svc.db), model.ValidateTransactionalID(p.TransactionalID))
 }
 
 // find reads a transactional id, or returns ErrUnknownTransactionalID.

@@ -107,9 +107,7 @@ func (m *Merger) VisitBlock(ctx context.Context, b store.Block) (blocks.Outcome,
 	}
 }
 
-func (m *Merger) enabled() bool {
-	return m.db.FeatureLevel() >= store.FeatureObjects && (m.cfg.After >= 0 || m.cfg.Objects != nil)
-}
+func (m *Merger) enabled() bool { return m.cfg.After >= 0 || m.cfg.Objects != nil }
 
 // runRound does a limited amount of work in each of the partitions.
 func (m *Merger) runRound(ctx context.Context, partitions []int64, mine func(int64) bool) (r *round, failed error) {

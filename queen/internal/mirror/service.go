@@ -30,23 +30,6 @@ type Service struct{ cfg Config }
 // New returns a Service.
 func New(cfg Config) *Service { return &Service{cfg} }
 
-// Enable raises the feature level, so that no broker without mirrors can write.
-func (svc *Service) Enable(ctx context.Context) error {
-	return dbcall.RequireJobQueues(ctx, svc.cfg.DB, feature)
-}
-
-// feature names mirrors in the error for an older broker.
-const feature = "mirroring"
-
-// Available returns the error that Enable would, and changes nothing.
-func (svc *Service) Available(ctx context.Context) error {
-	held, err := svc.cfg.DB.FeatureHeldBack(ctx, store.FeatureJobQueues)
-	if held {
-		return dbcall.OlderBrokerError(feature)
-	}
-	return dbcall.Wrap("find older brokers", err)
-}
-
 // Check returns the error that Begin would, and changes nothing.
 func (svc *Service) Check(ctx context.Context, s queentype.MirrorSpec) error {
 	_, err := svc.begin(ctx, s, nil)
@@ -54,7 +37,7 @@ func (svc *Service) Check(ctx context.Context, s queentype.MirrorSpec) error {
 }
 
 // Begin makes an existing, empty topic a mirror, or updates one, and adds the missing partitions.
-// It leaves a promoted mirror of the same source unchanged. It raises the feature level, unless it refuses.
+// It leaves a promoted mirror of the same source unchanged.
 func (svc *Service) Begin(ctx context.Context, s queentype.MirrorSpec) error {
 	if s.Configs == nil {
 		s.Configs = map[string]string{}
@@ -77,9 +60,7 @@ func (svc *Service) begin(ctx context.Context, s queentype.MirrorSpec, configs m
 	q, verdict, err := svc.decide(ctx, s.Topic, "begin mirror", func(ctx context.Context, queue int64) (store.MirrorVerdict, error) {
 		return svc.cfg.DB.BeginMirror(ctx, queue, s.Source, s.Partitions, configs)
 	})
-	if errors.Is(err, store.ErrOlderBroker) {
-		return nil, dbcall.OlderBrokerError(feature)
-	} else if err != nil {
+	if err != nil {
 		return nil, err
 	}
 	var why string

@@ -24,12 +24,12 @@ var OptionSpecs = []*OptionSpec{
 		Config: "queen.dedup.source", ConfigDoc: "Where the id of a record comes from: none, key or header:NAME. A record whose id is stored within the window is dropped.",
 	},
 	{
-		Field: "DedupQueueWide", Name: "dedupScope", Choices: []string{"partition", "queue"}, Level: store.FeatureLargeQueues, Kept: true,
+		Field: "DedupQueueWide", Name: "dedupScope", Choices: []string{"partition", "queue"}, Kept: true,
 		Section: SectionDedup, Label: "Ids are unique per", Help: "With `queue`, an id is stored once across all partitions, whatever its key.",
 		Config: "queen.dedup.scope", ConfigDoc: "Where an id must be unique: in its partition, or in the whole queue whatever the key.",
 	},
 	{
-		Field: "DedupUntilCompleted", Name: "dedupUntil", Choices: []string{"window", "completed"}, Level: store.FeatureLargeQueues, Kept: true,
+		Field: "DedupUntilCompleted", Name: "dedupUntil", Choices: []string{"window", "completed"}, Kept: true,
 		Section: SectionDedup, Label: "Ids count until", Help: "With `completed`, an id can be stored again as soon as all HTTP and share groups have finished its message.",
 		Config: "queen.dedup.until", ConfigDoc: "window deduplicates an id for the whole window. completed stops once all HTTP and share groups have finished its latest record.",
 	},
@@ -78,29 +78,29 @@ var OptionSpecs = []*OptionSpec{
 		Section: SectionConsumers, Label: "Retry delay", Help: "How long a message waits after its first failure. In an ordered group, its partition waits too.",
 	},
 	{
-		Field: "RetryBackoff", Name: "retryBackoff", Max: retryBackoffMax, Level: store.FeatureJobQueues,
+		Field: "RetryBackoff", Name: "retryBackoff", Max: retryBackoffMax,
 		Section: SectionConsumers, Label: "Retry backoff",
 		Help: "Multiplies the retry delay with each further failure. 0 and 1 keep it constant. With a higher value, a retry delay of 0 stands for 1 s.",
 	},
 	{
-		Field: "RetryDelayMaxMs", Name: "retryDelayMax", Unit: Milliseconds, Max: 1000 * delaySecondsMax, Level: store.FeatureJobQueues,
+		Field: "RetryDelayMaxMs", Name: "retryDelayMax", Unit: Milliseconds, Max: 1000 * delaySecondsMax,
 		Section: SectionConsumers, Label: "Longest retry delay", Help: "The limit of the retry delay. 0 stands for 90 days.",
 	},
 	{
-		Field: "RetryJitter", Name: "retryJitter", Max: 100, Level: store.FeatureJobQueues,
+		Field: "RetryJitter", Name: "retryJitter", Max: 100,
 		Section: SectionConsumers, Label: "Retry jitter", Help: "Shortens each retry delay by a random part of up to this many percent.",
 	},
 	{
-		Field: "Unordered", Name: "ordered", Negated: true, Level: store.FeatureJobQueues,
+		Field: "Unordered", Name: "ordered", Negated: true,
 		Help: "Another form of `order`: `true` is `partition`, and `false` is `none`. It is also `false` with `order=key`.",
 	},
 	{
-		Field: "KeyOrder", get: groupOrder, Name: "order", Choices: Orders(), Level: store.FeatureKeyOrder, Kept: true,
+		Field: "KeyOrder", get: groupOrder, Name: "order", Choices: Orders(), Kept: true,
 		Section: SectionConsumers, Label: "Order of new groups",
 		Help: "Which messages a new HTTP group runs in sequence: those of a `partition`, those of a `key`, or `none`. Existing groups keep their order.",
 	},
 	{
-		Field: "HoldFailed", Name: "onLastFailure", Choices: []string{"deadLetter", "hold"}, Level: store.FeatureKeyOrder, Kept: true,
+		Field: "HoldFailed", Name: "onLastFailure", Choices: []string{"deadLetter", "hold"}, Kept: true,
 		Section: SectionConsumers, Label: "After the last failure",
 		Help: "With `hold`, a job that has used up its attempts keeps its place until it is retried or canceled. Its key or ordered partition waits.",
 	},
@@ -119,12 +119,12 @@ var OptionSpecs = []*OptionSpec{
 		Config: "queen.worker.groups", ConfigDoc: "The groups that run the topic's jobs. Deleting completed jobs waits for them, and they start at the oldest record.",
 	},
 	{
-		Field: "DeleteCompleted", Name: "deleteCompleted", Level: store.FeatureJobQueues,
+		Field: "DeleteCompleted", Name: "deleteCompleted",
 		Section: SectionConsumers, Label: "Delete completed messages",
 		Help: "Delete messages of any age once every group that reads the queue has completed them, or the `workerGroups` if it has any.",
 	},
 	{
-		Field: "DeleteIdlePartitionsSeconds", Name: "deleteIdlePartitionsSeconds", Unit: Seconds, Max: math.MaxInt32, Level: store.FeatureLargeQueues, Kept: true,
+		Field: "DeleteIdlePartitionsSeconds", Name: "deleteIdlePartitionsSeconds", Unit: Seconds, Max: math.MaxInt32, Kept: true,
 		Section: SectionStorage, Label: "Delete idle partitions",
 		Help: "Delete a partition that holds nothing and was not used for this long, which must be at least 15 minutes. 0 keeps all partitions. Kafka clients cannot use such a queue.",
 	},
@@ -138,7 +138,7 @@ var OptionSpecs = []*OptionSpec{
 		Help: "Deliveries to one group before a message is dead-lettered, even if no failure was reported. The last permitted delivery holds only that message.",
 	},
 	{
-		Field: "MaxLeased", Name: "maxLeased", Max: store.AckedMax, Unlimited: true, Level: store.FeatureLargeQueues, Kept: true,
+		Field: "MaxLeased", Name: "maxLeased", Max: store.AckedMax, Unlimited: true, Kept: true,
 		Section: SectionConsumers, Label: "Lease limit",
 		Help: "How many messages an HTTP group or share group may hold at once, across all its workers.",
 	},

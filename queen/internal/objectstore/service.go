@@ -146,7 +146,7 @@ func (s *Service) Close(ctx context.Context) {
 }
 
 var (
-	errBrokersWithout = errors.New("a live broker cannot read objects: upgrade all brokers and set --object-store on each")
+	errBrokersWithout = errors.New("a live broker cannot read objects: set --object-store on each broker")
 	errUnchecked      = errors.New("the database was restarted or restored, and the object store has not been checked since")
 )
 
@@ -211,8 +211,6 @@ func (s *Service) checkProblem() error {
 	switch {
 	case s.checked != nil:
 		return s.checked
-	case s.db.FeatureLevel() < store.FeatureObjects:
-		return errBrokersWithout
 	case s.epoch != epoch:
 		return errUnchecked
 	}

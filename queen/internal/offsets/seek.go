@@ -161,9 +161,6 @@ var keysBacklogDrop = store.Query[backlogs, bool]("keys_backlog_drop")
 
 // skipBacklogs skips records below the targets that wait for their keys, if they are too many for the commit of the seek.
 func (s seek) skipBacklogs(ctx context.Context, moves []move) error {
-	if s.db.FeatureLevel() < store.FeatureKeyOrder {
-		return nil
-	}
 	var b backlogs
 	for _, m := range moves {
 		b.Partitions, b.Groups, b.Before = append(b.Partitions, m.row.Partition), append(b.Groups, s.group), append(b.Before, m.row.Offset)

@@ -28,7 +28,7 @@ type Handler struct {
 	// Handle serves a call beside the others. It must call either Reply or Decline.
 	Handle func(context.Context, *Call)
 	Status func() Status
-	// Report returns a value that is sent with each status. Release 0.5.0 sends 0, and ignores it.
+	// Report returns a value that is sent with each status.
 	Report func() uint64
 	// Cause converts the text of the cause with which a client has canceled a call.
 	Cause func(text string) error

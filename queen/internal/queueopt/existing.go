@@ -30,7 +30,7 @@ func (e *TopicExistsError) Unwrap() error { return e.Err }
 // readByKafka is as for HasHistory.
 func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset string, readByKafka bool) []string {
 	if preset != "" && given.DeleteCompleted == nil && !q.Options.DeleteCompleted && HasHistory(q, readByKafka) {
-		given.DeleteCompleted = new(false) // the command names it, because it may reach an older broker
+		given.DeleteCompleted = new(false) // the preset would leave it so too
 	}
 	tuned := given
 	for name := range presets[preset] {

@@ -53,9 +53,6 @@ func (svc *Service) find(ctx context.Context, id string) (g storedGroup, err err
 
 // InitGroup creates a share group if needed, and stores its start offsets in each existing topic where it has none yet.
 func (svc *Service) InitGroup(ctx context.Context, id string, topics []queentype.QueueRef) error {
-	if err := svc.CheckEnabled(ctx); err != nil {
-		return err
-	}
 	g, err := svc.find(ctx, id)
 	if err != nil {
 		return err

@@ -32,9 +32,6 @@ func (svc *Service) Replay(ctx context.Context, log *catalog.Partition, group st
 		status, err = svc.db.ReplayWithID(ctx, call, l.Letter, l.Hash, l.Copies, l.Searched, new(KeyHash(key)))
 		return err
 	})
-	if errors.Is(err, store.ErrOlderBroker) {
-		return "", dbcall.OlderBrokerError("the replay to one group")
-	}
 	if status == store.ReplayDone {
 		svc.Invalidate(store.ShareKey{Partition: log.ID, Group: group})
 		svc.cfg.OnReleased(group, log)

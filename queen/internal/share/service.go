@@ -1,8 +1,6 @@
 package share
 
 import (
-	"context"
-	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -14,7 +12,6 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/groupconfig"
 	"queenmq/queen/internal/logcache"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/offsets"
 	"queenmq/queen/internal/reader"
 	"queenmq/store"
@@ -61,16 +58,4 @@ func New(cfg Config) *Service {
 	svc.Undos = dbcall.NewUndoQueue(cfg.Log, cfg.Retrier.CallTimeout)
 	svc.metrics = newMetrics(cfg.Registry, &svc.readAheadBytes)
 	return svc
-}
-
-// Enabled reports whether the feature level, as last read, allows share state.
-func (svc *Service) Enabled() bool { return svc.db.FeatureLevel() >= store.FeatureShareGroups }
-
-// CheckEnabled returns ErrUnavailable until all brokers support share state.
-func (svc *Service) CheckEnabled(ctx context.Context) error {
-	enabled, err := svc.db.FeatureEnabled(ctx, store.FeatureShareGroups)
-	if err == nil && !enabled {
-		return fmt.Errorf("%w: share groups and unordered groups are off while an older broker is running; upgrade all brokers", model.ErrUnavailable)
-	}
-	return dbcall.Wrap("read the feature level", err)
 }

@@ -76,13 +76,6 @@ func (svc *Service) VisitBlock(ctx context.Context, b store.Block) (o blocks.Out
 
 // sweepFound sweeps the states that a scan has found due, in the partitions for which take returns true.
 func (svc *Service) sweepFound(ctx context.Context, scan store.ShareScan, take func(partition int64) bool) (err error) {
-	if len(scan.Crowded) > 0 {
-		var movable bool
-		movable, err = svc.db.RaiseFeatureLevel(ctx, store.FeatureJobQueues)
-		if movable {
-			scan.Due = append(scan.Due, scan.Crowded...)
-		}
-	}
 	for _, key := range scan.Due {
 		if take(key.Partition) {
 			err = cmp.Or(err, svc.sweep(ctx, key))

@@ -136,7 +136,7 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 	if err != nil {
 		return refuse(err)
 	}
-	txn, err := w.newEntryTxn(ctx, it)
+	txn, err := newEntryTxn(it)
 	if err != nil {
 		return refuse(err)
 	}

@@ -17,7 +17,6 @@ import (
 
 // flushBundle retries the flushes until each has a result or has been isolated.
 func (w *Writer) flushBundle(ctx context.Context, flushes []*flush) {
-	w.raiseLevelForIDs(ctx, flushes)
 	w.addRefusedBatches(ctx, flushes)
 	left := flushes[:0:0]
 	for _, f := range flushes {

@@ -2,8 +2,6 @@ package writer
 
 import (
 	"bytes"
-	"cmp"
-	"context"
 	"fmt"
 
 	"queenmq/dedup"
@@ -20,74 +18,30 @@ type entryTxn struct {
 	id       string
 	v2       bool // the writer adds the partition to the transaction
 	refusals int  // how often an append found the partition missing
-	level    levelRequest
 
 	deadlockAtCommit bool // see AppendItem.DeadlockAtCommit
 }
-
-// levelRequest tracks the feature level that a transactional batch needs in a queue with a dedup source.
-// It is raised only after SQL has accepted the producer.
-type levelRequest uint8
-
-const (
-	levelUnasked levelRequest = iota
-	levelWanted               // an append has reported PartDedupSource
-	levelAsked
-)
 
 // addRetriesMax limits how often a batch is flushed again after PartNotAdded.
 const addRetriesMax = 3
 
 // newEntryTxn returns an item's transaction, or nil if it has none.
-func (w *Writer) newEntryTxn(ctx context.Context, it queentype.AppendItem) (txn *entryTxn, err error) {
+func newEntryTxn(it queentype.AppendItem) (txn *entryTxn, err error) {
 	if it.TransactionalID != "" {
 		txn = &entryTxn{id: it.TransactionalID, v2: it.TxnV2, deadlockAtCommit: it.DeadlockAtCommit}
-		err = cmp.Or(dbcall.CheckTransactions(ctx, w.db), model.ValidateTransactionalID(txn.id))
+		err = model.ValidateTransactionalID(txn.id)
 	}
 	return txn, err
 }
 
 // refused records a verdict, and reports whether to remove its cause and flush the batch again.
 func (t *entryTxn) refused(v store.PartVerdict) (retry bool) {
-	switch {
-	case v == store.PartNotAdded:
-		t.refusals++
-		return t.v2 && t.refusals <= addRetriesMax
-	case v == store.PartDedupSource && t.level == levelUnasked:
-		t.level = levelWanted
-		return true
+	if v != store.PartNotAdded {
+		return false
 	}
-	return false
+	t.refusals++
+	return t.v2 && t.refusals <= addRetriesMax
 }
-
-// raiseLevelForIDs raises the feature level if a batch has asked for it. The next append reports the result.
-func (w *Writer) raiseLevelForIDs(ctx context.Context, flushes []*flush) {
-	wanted := false
-	for _, f := range flushes {
-		for _, e := range f.seg.entries {
-			if e.txn != nil && e.txn.level == levelWanted {
-				e.txn.level, wanted = levelAsked, true
-			}
-		}
-	}
-	if !wanted {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, w.cfg.Retrier.CallTimeout)
-	defer cancel()
-	// An attempt beside an older broker would still raise the level as far as that broker allows.
-	heldBack, err := w.db.FeatureHeldBack(ctx, store.FeatureLargeQueues)
-	if heldBack {
-		err = errOlderBroker
-	} else if err == nil {
-		_, err = w.db.RaiseFeatureLevel(ctx, store.FeatureLargeQueues)
-	}
-	if err != nil {
-		w.levelFailed(err) // most clients show only the error's code
-	}
-}
-
-var errOlderBroker = dbcall.OlderBrokerError("queen.dedup.source in a transaction")
 
 func (e *entry) txnRef() store.TxnRef {
 	return store.TxnRef{ID: e.txn.id, Producer: store.ProducerEpoch{ID: e.info.ProducerID, Epoch: e.info.ProducerEpoch}}
@@ -98,8 +52,6 @@ func (e *entry) txnError(v store.PartVerdict) error {
 	switch v {
 	case store.PartInsideTxn:
 		return fmt.Errorf("%w: producer %d sent a non-transactional batch while its transaction is open", model.ErrInvalidTxnState, e.info.ProducerID)
-	case store.PartDedupSource:
-		return errOlderBroker
 	case store.PartWrongProducer:
 		return dbcall.TxnError(store.TxnWrongProducer, e.txnRef())
 	case store.PartNotAdded:

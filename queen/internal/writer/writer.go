@@ -71,7 +71,6 @@ type Writer struct {
 	decompression decompressionSlots
 	compressors   chan struct{} // semaphore for compressAhead
 	failedBatches failedBatches
-	levelFailed   func(error) // logs why a transactional batch with ids was refused
 	uploads       uploadQueue
 	additions     *groupcommit.Queue[*txnAddition]
 
@@ -108,7 +107,6 @@ func New(cfg Config) *Writer {
 		budget:        newBudget(cfg.PendingBytesMax),
 		metrics:       newMetrics(cfg.Registry),
 		runs:          newRunBuilder(cfg.DB, dbcall.ErrorLogger(cfg.Log, "sort ids")),
-		levelFailed:   dbcall.ErrorLogger(cfg.Log, "accept a transactional batch"),
 		decompression: make(decompressionSlots, cfg.UnpackMax),
 		compressors:   make(chan struct{}, max(1, cfg.Flushers/2)),
 		wake:          make(chan struct{}, cfg.Flushers),

@@ -139,8 +139,8 @@ func TestListsPointToTheNextPage(t *testing.T) {
 		}
 	}
 	f("more: --from-partition 7", `{"partitions":[{"id":"1","number":6,"name":"p"}],"next":7}`, "queue", "partitions", "q")
-	f("3 on this page; more: --from-partition 7", `{"pending":3,"partitions":[{"partition":"p","pending":3}],"next":7}`, "queue", "depth", "q")
-	f("3 on this page", `{"pending":3,"partitions":[{"partition":"p","pending":3}],"next":null}`, "queue", "depth", "q", "--from-partition", "6")
+	f("3 on this page, 8 in all; more: --from-partition 7", `{"pending":3,"totalPending":8,"partitions":[{"partition":"p","pending":3}],"next":7}`, "queue", "depth", "q")
+	f("3 on this page, 8 in all", `{"pending":3,"totalPending":8,"partitions":[{"partition":"p","pending":3}],"next":null}`, "queue", "depth", "q", "--from-partition", "6")
 	f("9 in all; more: --skip 5", `{"queues":[{"name":"q"}],"total":9}`, "queue", "list", "--skip", "4")
 	f("possibly more: --skip 5", `[{"name":"g"}]`, "group", "list", "--skip", "4", "-n", "1")
 }

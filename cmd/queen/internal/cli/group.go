@@ -157,15 +157,10 @@ func (c *groupSeekCommand) Run(env *command.Env) error {
 		}
 		for {
 			page, err := c.seekPage(env.Ctx, broker, request)
-			refusal, refused := errors.AsType[*client.Error](err)
-			switch {
-			case refused && refusal.Code == "unknown_field" && pages == 0 && request.FromPartition != nil: // the broker has no pages
-				request.FromPartition = nil
-				continue
-			case err != nil && pages > 0:
-				notice(env, "stopped after moving the group in at least %d partitions", len(all.Partitions))
-				return err
-			case err != nil:
+			if err != nil {
+				if pages > 0 {
+					notice(env, "stopped after moving the group in at least %d partitions", len(all.Partitions))
+				}
 				return err
 			}
 			pages++

@@ -104,10 +104,10 @@ func (c *popCommand) Run(env *command.Env) error {
 	if c.AutoAck {
 		q.Set("autoAck", "true")
 	}
-	if c.Order == "key" {
+	if c.Order != "" {
 		q.Set("order", c.Order)
-	} else if c.Order != "" || c.Unordered { // older brokers know only this form
-		q.Set("ordered", strconv.FormatBool(c.Order == "partition"))
+	} else if c.Unordered {
+		q.Set("ordered", "false")
 	}
 	if c.New {
 		q.Set("subscriptionMode", "new")

@@ -159,13 +159,9 @@ func (c *queueDepthCommand) Run(env *command.Env) error {
 		for _, d := range got.Partitions {
 			t.add(itoa(d.Pending), d.Partition)
 		}
-		switch more := c.more(got.Next); {
-		case more == "" && c.FromPartition == 0:
-			t.footer = itoa(got.Pending) + " in all"
-		case got.TotalPending > 0: // an older broker sends no total
+		t.footer = itoa(got.Pending) + " in all"
+		if c.more(got.Next) != "" || c.FromPartition > 0 {
 			t.footer = itoa(got.Pending) + " on this page, " + itoa(got.TotalPending) + " in all"
-		default:
-			t.footer = itoa(got.Pending) + " on this page"
 		}
 		if more := c.more(got.Next); more != "" {
 			t.footer += "; " + more

@@ -80,20 +80,11 @@ func (c *queueConvertCommand) configure(env *command.Env, broker *client.Client)
 	if err != nil || c.Preset == "" && c.Option == nil {
 		return groups, err
 	}
-	// Only an older broker does not know the path.
-	if _, err := broker.Do(env.Ctx, "GET", c.convertPath("__QUEUE_MODE__"), nil); client.HasCode(err, "no_such_route") {
-		return nil, err
-	}
 	before, err := broker.Queue(env.Ctx, c.Queue)
 	if err != nil {
 		return nil, err
 	}
 	old := optionValues(before.Options)
-	// The broker keeps a topic's history itself, except in release 0.5.0.
-	if c.Preset != "" && before.FixedPartitions && string(old["deleteCompleted"]) == "false" && !c.sets("deleteCompleted") {
-		c.Option = append(c.Option, "deleteCompleted=false")
-		notice(env, "%s is a Kafka topic, so it keeps its retention; add deleteCompleted=true to delete completed jobs", excerpt(c.Queue))
-	}
 	got, err := broker.Configure(env.Ctx, api.ConfigureRequest{Queue: c.Queue, Mode: "merge", Preset: c.Preset, Options: optionsObject(c.Option)})
 	if err != nil {
 		return nil, err
@@ -177,8 +168,6 @@ func (c *queueConvertCommand) awaitRunningJobs(env *command.Env, broker *client.
 		case client.HasCode(err, "group_not_empty"):
 			wait.Sleep(env.Ctx, delay)
 			failure = env.Ctx.Err()
-		case client.HasCode(err, "unknown_field"):
-			failure = fmt.Errorf("group %s has running jobs, and the broker is older than this client; run queen group pause, and let them finish", excerpt(row.Group))
 		default:
 			failure = err
 		}

@@ -78,7 +78,7 @@ func (c *clientFlags) explainRegistryRefusal(refusal *schemaclient.Error, messag
 	case refusal.Code != 0:
 		translated.Message = asCommands(strings.TrimSuffix(message, "."))
 	case refusal.Status == http.StatusNotFound:
-		return fmt.Errorf("%s has no schema registry; it needs a broker newer than 0.5.0 (see queen status), and --url must have no extra path", c.shownURL())
+		return fmt.Errorf("%s has no schema registry; check that --url names a broker and has no extra path", c.shownURL())
 	case refusal.Status == http.StatusUnauthorized:
 		return fmt.Errorf("%s; %s", message, loginFix)
 	}

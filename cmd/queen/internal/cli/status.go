@@ -12,7 +12,6 @@ import (
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
-	"queenmq/store"
 )
 
 type statusCommand struct {
@@ -112,7 +111,7 @@ func statusTable(ready bool, got *api.BrokerStatus) *table {
 			text = "no Kafka address"
 		}
 		if b.ID == got.BrokerID {
-			text += fmt.Sprintf(" (this broker: version %s, up %s)", releaseOf(got.Version), time.Duration(got.UptimeSeconds)*time.Second)
+			text += fmt.Sprintf(" (this broker: version %s, up %s)", got.Version, time.Duration(got.UptimeSeconds)*time.Second)
 		}
 		if b.State != "" {
 			text += ", " + b.State
@@ -123,13 +122,4 @@ func statusTable(ready bool, got *api.BrokerStatus) *table {
 		t.add("Broker "+itoa(int(b.ID)), text)
 	}
 	return t
-}
-
-// releaseOf returns a broker's version for display. The API does not tell 0.1.0 from 0.2.0 if they
-// were built without make.
-func releaseOf(version string) string {
-	if version == "devel" {
-		return "devel, older than 0.3.0"
-	}
-	return store.ReleaseName(version)
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"queenmq/cmd/queen/internal/command"
-	"queenmq/queen/api"
 )
 
 func TestStatusOfABrokerThatIsNotReady(t *testing.T) {
@@ -25,16 +24,6 @@ func TestStatusOfABrokerThatIsNotReady(t *testing.T) {
 		code, out, log := runQueen("status", "--url", server.URL, "-o", format)
 		if code != command.ExitRetry || !strings.Contains(out, want) || !strings.Contains(log, "not ready: database unavailable; run queen doctor") {
 			t.Errorf("%s: code %d, stdout %s, stderr %s", format, code, out, log)
-		}
-	}
-}
-
-func TestStatusNamesOlderReleases(t *testing.T) {
-	t.Parallel()
-	for reported, want := range map[string]string{"1bac6ca": "version 0.1.0,", "c8842a8": "version 0.2.0,", "devel": "older than 0.3.0"} {
-		got := statusTable(true, &api.BrokerStatus{Version: reported, BrokerID: 1, Brokers: []api.Broker{{ID: 1}}})
-		if !strings.Contains(fmt.Sprint(got.rows), want) {
-			t.Errorf("a broker that reports %s: %v, want %q", reported, got.rows, want)
 		}
 	}
 }

@@ -97,7 +97,7 @@ func (r *queueWatch) lookUp(ctx context.Context) (err error) {
 	return err
 }
 
-// dependsOnKey completes KeyDependent, which an older broker does not report. Once keys are routed, they stay so.
+// dependsOnKey completes KeyDependent, which a broker omits if its lookup fails. Once keys are routed, they stay so.
 func dependsOnKey(q, before *api.Queue) bool {
 	options := optionValues(q.Options)
 	return q.KeyDependent || before != nil && before.TopicID == q.TopicID && before.KeyDependent ||

@@ -17,7 +17,7 @@ func checkForwarding(_ context.Context, f *facts, r *report) {
 	}
 	for _, b := range brokers {
 		if b.Endpoints == nil || b.Endpoints.Forwarding == "" || b.Endpoints.Forwarding == "health-only" && len(b.Endpoints.Unreachable) == 0 {
-			r.add(statusOK, fmt.Sprintf("broker %d serves its HTTP requests itself: it has --no-http-forwarding, or is of an older release", b.ID), "")
+			r.add(statusOK, fmt.Sprintf("broker %d serves its HTTP requests itself: it has --no-http-forwarding", b.ID), "")
 			continue
 		}
 		reachesAll := true

@@ -51,7 +51,7 @@ func checkObjectStore(ctx context.Context, f *facts, r *report) {
 		r.warn(state.Location+" was not checked", "run queen doctor with --object-store")
 	case len(f.db.Brokers) > 0 && !renewed.IsZero() && time.Since(renewed) > renewalAgeMax:
 		r.warn("brokers do not renew the store's lineage record, so a copy of the database cannot see them, and deletion does not resume after a restart",
-			"free some space in the store, let brokers overwrite queen-lineage-*, and upgrade all brokers")
+			"free some space in the store, and let brokers overwrite queen-lineage-*")
 	case !deletion.Authority:
 		r.otherwiseOK("%s belongs to this database; older objects are deleted once brokers have seen that no other copy uses it", configured)
 	default:

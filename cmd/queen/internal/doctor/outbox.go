@@ -3,10 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
-
-	"queenmq/store"
 )
 
 const outboxAgeWarn = time.Minute
@@ -23,8 +20,8 @@ func checkOutbox(_ context.Context, f *facts, r *report) {
 	o := f.db.Outbox
 	if o.OldestAge >= outboxAgeWarn {
 		fix := "find the queue in the view outbox_backlog, and read the log of the broker with the lowest id"
-		if !slices.ContainsFunc(f.db.Brokers, store.BrokerRow.SupportsOutbox) {
-			fix = "start a broker of this version"
+		if len(f.db.Brokers) == 0 {
+			fix = "start a broker"
 		}
 		r.warn(fmt.Sprintf("pending messages: %d; the oldest was pushed %s ago", o.Pending, o.OldestAge.Truncate(time.Second)), fix)
 	}

@@ -215,7 +215,7 @@ func (m *Mirror) copyGroup(ctx context.Context, g *group, listed kafkaread.Group
 		return nil // the source has no share groups
 	case at.Err != nil:
 		return fmt.Errorf("read the offsets of the source's group %s: %w", g.Group, at.Err)
-	case unknownField(err) || notServed(err):
+	case notServed(err):
 		m.failGroup(g, errOlderQueen)
 		return nil
 	case err != nil:

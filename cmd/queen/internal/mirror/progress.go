@@ -134,11 +134,7 @@ func (m *Mirror) report(ctx context.Context) error {
 		}
 	}
 	for chunk := range slices.Chunk(reports, reportsMax) {
-		err := m.queen().ReportMirror(ctx, chunk)
-		if unknownField(err) { // a 0.3.0 broker, where the last report of a stalled topic just grows old
-			err = m.queen().ReportMirror(ctx, slices.DeleteFunc(chunk, func(r api.MirrorReport) bool { return r.Stalled != "" }))
-		}
-		if err != nil {
+		if err := m.queen().ReportMirror(ctx, chunk); err != nil {
 			return err
 		}
 	}

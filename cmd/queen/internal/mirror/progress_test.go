@@ -1,15 +1,11 @@
 package mirror
 
 import (
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
 	"queenmq/queen/api"
-	"queenmq/queen/client"
 )
 
 func TestATopicStallsWithoutASurvey(t *testing.T) {
@@ -23,39 +19,5 @@ func TestATopicStallsWithoutASurvey(t *testing.T) {
 			t.Errorf("after the limit: got %q, want a stall of 16s", got)
 		}
 		p.surveyedAt = t0.Add(time.Hour)
-	}
-}
-
-func TestAnOlderBrokerGetsTheReportsWithoutAStall(t *testing.T) {
-	t.Parallel()
-	accepted := make(chan string, 1)
-	broker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		w.Header().Set("Content-Type", "application/json")
-		if strings.Contains(string(body), `"stalled"`) {
-			w.WriteHeader(http.StatusBadRequest)
-			_, _ = io.WriteString(w, `{"error":"topics[0].stalled: is not recognized","code":"unknown_field"}`)
-			return
-		}
-		accepted <- string(body)
-		_, _ = io.WriteString(w, "{}")
-	}))
-	defer broker.Close()
-	queen, err := client.New(client.Config{URL: broker.URL})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer queen.Close()
-	hanging := adopted(rules{}, 0, api.MirrorTopicState{}).topic
-	hanging.name = "hanging"
-	m := &Mirror{
-		cfg: Config{Queen: []*client.Client{queen}}, notices: notices{print: func(string) {}},
-		ordered: []*topic{hanging, {name: "stopped", err: errNotOnSource}},
-	}
-	if err := m.report(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if got := <-accepted; strings.Contains(got, "hanging") || !strings.Contains(got, "stopped") {
-		t.Errorf("the broker got %s, want only the stopped topic", got)
 	}
 }

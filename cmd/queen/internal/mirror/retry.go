@@ -124,13 +124,7 @@ func retriable(err error) bool {
 	return lost || errors.Is(err, client.ErrBadResponse)
 }
 
-// unknownField reports whether the broker is too old for a field of the request.
-func unknownField(err error) bool {
-	e, ok := errors.AsType[*client.Error](err)
-	return ok && e.Code == "unknown_field"
-}
-
-// notServed reports whether the broker, or the engine behind its API, is too old for the request.
+// notServed reports whether the broker, or the engine behind its API, does not serve the request.
 func notServed(err error) bool {
 	e, ok := errors.AsType[*client.Error](err)
 	return ok && e.Status == http.StatusNotFound && (e.Code == "no_such_route" || e.Code == "not_served")

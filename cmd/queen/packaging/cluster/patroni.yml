@@ -14,7 +14,7 @@ ctl:
   cacert: ${DIR}/ca.crt
 
 # etcd's v3 API, which does not see the keys of the v2 API. If a running cluster has "etcd:" here, switch all its hosts
-# together, by the steps in docs/upgrade.md. Hosts that use different APIs can each choose a primary.
+# together, by the steps in docs/production.md. Hosts that use different APIs can each choose a primary.
 etcd3:
   protocol: https
   hosts: ["${BROKER1}:2379", "${BROKER2}:2379", "${BROKER3}:2379"]

@@ -216,9 +216,7 @@ func TestOptionThatDeletesIdlePartitions(t *testing.T) {
 			t.Errorf("%d seconds on %s: %v", seconds, name, err)
 		}
 	}
-	l.Want(enginetest.Query[bool](t, l.DB, `SELECT feature_level < 5 FROM cluster`), true)
 	l.configure(deletesIdle)
-	l.Want(enginetest.Query[int](t, l.DB, `SELECT feature_level FROM cluster`), 5)
 	for _, validate := range []bool{true, false} {
 		replaced, err := l.Configure(ctx, "orders", queen.OptionsPatch{Validate: validate})
 		l.Must(err)

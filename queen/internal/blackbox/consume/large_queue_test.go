@@ -59,7 +59,6 @@ func TestEachOrderGetsItsOwnPartition(t *testing.T) {
 	if got := drainOrders(t, b, true); len(got) != orders {
 		t.Fatalf("%d partitions had messages, want %d", len(got), orders)
 	}
-	poll.Until(t, "the feature level rises", func() bool { return db.FeatureLevel() == store.FeatureLargeQueues })
 	poll.Until(t, "the checkpoint has ruled out all partitions", func() bool {
 		return enginetest.Query[bool](t, db, `SELECT EXISTS (SELECT FROM group_checkpoints WHERE scan_from IS NULL) AND NOT EXISTS (SELECT FROM unfinished_partitions)`)
 	})

@@ -62,7 +62,7 @@ func TestFastRecordLocksEqualTheGeneralOnes(t *testing.T) {
 func (w *lockTwins) open(t *testing.T) enginetest.StoredLog {
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, l.Broker, "q", 3)
-	l.Must(enginetest.ErrorOf(l.DB.RaiseFeatureLevel(t.Context(), store.FeatureLargeQueues)), l.Close(t.Context()))
+	l.Must(l.Close(t.Context()))
 	l.Exec(`ALTER TABLE share_progress ALTER reset_id SET DEFAULT '11111111-1111-1111-1111-111111111111'`)
 	l.Exec(`INSERT INTO subscriptions SELECT id, 'g', '-infinity', $1 FROM queues`, w.kind)
 	l.Exec(`UPDATE subscriptions SET key_order = $1`, w.byKey)

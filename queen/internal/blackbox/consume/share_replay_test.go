@@ -147,7 +147,7 @@ func replayRejectedAtASeek(q topic) {
 	q.Want([]any{q.letters(), q.stored()}, "[[0:a:0:not completed after 1 deliveries] [1 1]]")
 }
 
-// The letters of an ordered group cost no write each, and do not raise the feature level.
+// The letters of an ordered group cost no write each.
 //
 //tier:gate
 func TestReplayPassesAnOrderedGroup(t *testing.T) {
@@ -157,7 +157,6 @@ func TestReplayPassesAnOrderedGroup(t *testing.T) {
 	q.pushMany("x", 300)
 	enginetest.AckAll(t, q.Broker, enginetest.PopBatch(t, q.Broker, queen.PopRequest{Queue: q.name, Batch: 300}), queen.AckDead)
 	q.wantErr(q.replay(), queen.ErrGroupType)
-	q.Want(q.DB.FeatureLevel(), store.FeatureShareGroups)
 
 	enginetest.AckAll(t, q.Broker, q.take(2), queen.AckDead)
 	q.options(queen.OptionsPatch{})

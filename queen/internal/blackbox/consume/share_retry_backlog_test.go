@@ -9,12 +9,9 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
-// The queue has no option that raises the feature level, so the first retries are stored as the
-// previous release did.
 func TestWaitingRetriesDoNotStopAGroup(t *testing.T) {
 	t.Parallel()
 	const jobs = 100_000
@@ -25,7 +22,6 @@ func TestWaitingRetriesDoNotStopAGroup(t *testing.T) {
 	for i := range jobs / 5000 {
 		q.pushMany(fmt.Sprint(i, "-"), 5000)
 	}
-	q.Want(log.DB.FeatureLevel(), store.FeatureShareGroups)
 	r := q.popRequest(5000)
 	r.Wait = time.Minute
 	drain := func(status queen.AckStatus, deliveries int) {

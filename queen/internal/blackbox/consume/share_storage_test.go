@@ -71,20 +71,6 @@ func TestFetchSurvivesALostResponseAndReadsAheadLittle(t *testing.T) {
 	}
 }
 
-func TestShareStateWaitsForAllBrokers(t *testing.T) {
-	t.Parallel()
-	db := storetest.Isolated(t)
-	enginetest.Query[int](t, db, `INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions, heartbeat_at)
-		VALUES (9, gen_random_uuid(), '', 0, '', '', '{feature_level=2}', now() + interval '50 seconds') RETURNING 1`)
-	q := newTopic(enginetest.OpenStoredLog(t, db), nil, "q")
-	q.wantErr(q.InitShareGroup(t.Context(), "g", nil), queen.ErrUnavailable)
-	q.wantErr(enginetest.ErrorOf(q.Pop(t.Context(), q.popRequest(1))), queen.ErrUnavailable)
-	q.Exec(`DELETE FROM brokers WHERE id = 9`)
-	q.Must(db.SyncVersions(t.Context()), q.InitShareGroup(t.Context(), "g", nil))
-	groups, err := q.ShareGroups(t.Context())
-	q.Want([]any{groups, err}, "[[g] <nil>]")
-}
-
 func TestShareGroupIsDeletedInSteps(t *testing.T) {
 	t.Parallel()
 	q := newTopic(enginetest.OpenStoredLog(t, storetest.Isolated(t)), nil, "q")

@@ -19,7 +19,7 @@ func TestEndpointsBelongToOneRegistration(t *testing.T) {
 	previous := uuid.Nil
 	for _, want := range []*queen.Endpoints{
 		{PeerKey: "ab12", Listeners: map[string]queen.Address{"SASL_SSL": {Host: "::1", Port: 9093}, "PLAINTEXT2": {Host: "b.test", Port: 1}}},
-		nil, // an older release takes over the id
+		nil, // a broker without endpoints takes over the id
 	} {
 		row := store.BrokerRow{Instance: uuid.New(), Host: "b.test", Endpoints: want}
 		if _, err := db.Register(t.Context(), row, 70, previous); err != nil {

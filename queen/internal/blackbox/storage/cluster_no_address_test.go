@@ -43,8 +43,7 @@ func TestEngineWithoutAnAddressCoordinatesOnlyWithoutBrokers(t *testing.T) {
 	awaitAllSlots(t, e, func() {})
 }
 
-// Release 0.2.0 shares the slots among all live rows. The test makes its calls.
-func TestOlderReleasesLeaveNoSlotWithoutAnAddress(t *testing.T) {
+func TestABrokerTakesTheSlotsOfAnEngineWithoutAnAddress(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	old := store.BrokerRow{Instance: uuid.New()}
@@ -57,18 +56,6 @@ func TestOlderReleasesLeaveNoSlotWithoutAnAddress(t *testing.T) {
 	if n, err := db.AssignSlots(t.Context(), old.Instance, map[int]uuid.UUID{0: old.Instance}); n != 1 || err != nil {
 		t.Fatalf("an engine on its own got %d slots: %v", n, err)
 	}
-	instance := uuid.New()
-	b := enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.Broker.Instance = instance })
+	b := enginetest.Open(t, storetest.Open(t, db))
 	awaitAllSlots(t, b, register) // the old engine stays alive and hands nothing over
-
-	// The broker's heartbeat is renewed in the same statement, so it is fresh on a slow machine too.
-	if n := enginetest.Query[int](t, db, `WITH beat AS (UPDATE brokers SET heartbeat_at = clock_timestamp() WHERE instance = $1 RETURNING 1)
-		SELECT slots_assign($1, '{0}', ARRAY[$2::uuid], 5000) FROM beat`, instance, old.Instance); n != 0 {
-		t.Errorf("a broker gave %d slots to the engine", n)
-	}
-
-	// That release omits a broker from Metadata if it has listeners, but not the client's.
-	if !enginetest.Query[bool](t, db, `SELECT 'listener=NONE=:0' = ANY (functions) FROM brokers WHERE id = 70`) {
-		t.Error("the engine registered no placeholder listener")
-	}
 }

@@ -7,8 +7,6 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
-	"queenmq/store"
-	"queenmq/store/objects"
 	"queenmq/store/storetest"
 )
 
@@ -116,22 +114,4 @@ func TestDeadLettersFromBeforeAndAfterAMerge(t *testing.T) {
 	l.DeleteBefore(3)
 	l.Want(l.DeadIDs(), "[id-2 id-0 id-1 id-2]")
 	l.Want(l.Count("dead_segments"), 2)
-}
-
-//tier:gate
-func TestNewFormatsWaitForOlderBrokers(t *testing.T) {
-	t.Parallel()
-	db, dir := storetest.Isolated(t), objects.Directory(t.TempDir())
-	enginetest.Query[int](t, db, `INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions, heartbeat_at)
-		VALUES (9, gen_random_uuid(), '', 0, '', '', '{feature_level=1}', now() + interval '50 seconds') RETURNING 1`)
-	l := enginetest.OpenStoredLog(t, db, func(c *queen.Config) { c.ObjectStore, c.DirectBytesMin = dir, 1 })
-	enginetest.PushTo(t, l.Broker, "q", "", 2)
-	l.Age()
-	l.Merge()
-	l.Want(l.Rows(), "0 1")
-	l.Exec(`DELETE FROM brokers WHERE id = 9`)
-	l.Must(db.SyncVersions(t.Context()), l.Objects.Check(t.Context()))
-	l.Want(db.FeatureLevel() >= store.FeatureObjects, true)
-	l.Merge()
-	l.Want(l.Rows(), "1*")
 }

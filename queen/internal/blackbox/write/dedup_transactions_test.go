@@ -13,7 +13,6 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -290,23 +289,6 @@ func TestRecordsThatAResendCouldStoreAgainAreCounted(t *testing.T) {
 		q.wantPush("new 1@0, new 1@1", "1/", "1/c")
 	}
 	equal(t, "without an id and without a key", []float64{gathered(t, registry)["queen_dedup_unprotected_total no_id"], gathered(t, registry)["queen_dedup_unprotected_total no_key"]}, "[4 1]")
-}
-
-func TestTransactionalIDsRaiseTheFeatureLevel(t *testing.T) {
-	t.Parallel()
-	q := newTopic(t, openTopic(t), headerIDs)
-	zombie := q.producer("p", false)
-	item := zombie.idItem(0, 0, "x")
-	p := q.producer("p", false)
-	wantErr(t, q.append(item), queen.ErrProducerFenced)
-	equal(t, "the level after a refused batch", q.number(`SELECT feature_level FROM cluster`), fmt.Sprint(store.FeatureShareGroups))
-	q.exec(`INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions, heartbeat_at)
-	        VALUES (99, gen_random_uuid(), 'old', 9092, '', '0.3.0', '{feature_level=4}', now() + interval '50 seconds')`)
-	p.sendIDs(queen.ErrUnavailable, 0, "x")
-	equal(t, "the level beside an older broker", q.number(`SELECT feature_level FROM cluster`), fmt.Sprint(store.FeatureShareGroups))
-	q.exec(`DELETE FROM brokers WHERE id = 99`)
-	p.sendIDs(nil, 0, "x").end(commit)
-	equal(t, "the level", q.number(`SELECT feature_level FROM cluster`), fmt.Sprint(store.FeatureLargeQueues))
 }
 
 func TestLateAttemptCannotRepeatAMessageBesideAReleasedID(t *testing.T) {

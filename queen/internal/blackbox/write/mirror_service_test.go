@@ -7,7 +7,6 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/store"
 )
 
 // writes returns the error of each kind of write to partition 0 of a topic.
@@ -199,7 +198,6 @@ func TestConflictsChangeNothing(t *testing.T) {
 func TestAMirrorGrowsAndCanBeDeleted(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)
-	m.Want(m.DB.FeatureLevel(), store.FeatureJobQueues)
 	stale, ctx := m.second(), t.Context()
 	stale.store(item(0, 1, m.batch(0, 0)))
 	m.Must(m.BeginMirror(ctx, queen.MirrorSpec{Topic: "t", Source: source, Partitions: 3}))

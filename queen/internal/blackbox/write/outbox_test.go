@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/testkit/poll"
@@ -211,15 +210,6 @@ func TestALateOrLostCallPublishesOnce(t *testing.T) {
 	a.Want(proxy.Count(), 2)
 	deliver()
 	a.Want(a.numbers("q", "Default"), "[1234567890 1234567891]")
-}
-
-func TestAnOlderBrokerIsNotChosenToDrain(t *testing.T) {
-	t.Parallel()
-	db := storetest.Isolated(t)
-	enginetest.Query[int](t, db, `INSERT INTO brokers VALUES (0, $1, 'old', 1, '', 'old', '{append_1}') RETURNING id`, uuid.New())
-	if !openOutbox(t, db).Brokers.DrainsOutbox() {
-		t.Error("this broker leaves the outbox to a release that has none")
-	}
 }
 
 func TestDirectTopicsDoNotDependOnTheObjectStore(t *testing.T) {

@@ -174,7 +174,7 @@ func TestEveryBrokerReportsANewPartitionWithoutAPoll(t *testing.T) {
 	a.topic("topic")
 	a.lookUp("unused", b)
 	enginetest.PushTo(t, a.Broker, "queue", "first", 1)
-	a.Exec(`SELECT partitions_ensure('large', ARRAY(SELECT generate_series(1, 1000)::text)); UPDATE cluster SET feature_level = 5`)
+	a.Exec(`SELECT partitions_ensure('large', ARRAY(SELECT generate_series(1, 1000)::text))`)
 	for _, name := range []string{"topic", "unused", "queue", "large"} {
 		before := enginetest.LookUpQueue(t, b.Broker, name).Queue.Partitions
 		if name == "topic" {

@@ -131,6 +131,4 @@ func TestConfiguredTopicWaitsForAPartitionNameWhereKeysWouldSplit(t *testing.T) 
 		a.Want([]any{got.Queue.Fixed, now.Fixed, now.Options.LeaseSeconds}, "[true false 9]")
 	}
 	waits("several", 2)
-	a.Exec(`UPDATE brokers SET version = '0.5.0'`)
-	waits("beside-an-older-broker", 1)
 }

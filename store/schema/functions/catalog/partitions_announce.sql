@@ -1,7 +1,7 @@
 -- partitions_announce stores a queue's new partition count and raises the catalog version, so
 -- that brokers load the partitions.
 --
--- From feature level 5 it does nothing once the stored count has reached 1,000. Brokers look later
+-- It does nothing once the stored count has reached 1,000. Brokers look later
 -- partitions up on demand. Every append reads the queue's row and all queues share that of cluster,
 -- so neither may get a new version with each name. It also does nothing if only free numbers were used.
 --
@@ -13,7 +13,7 @@ AS $$
 DECLARE
     v_version bigint;
 BEGIN
-    IF (SELECT q.partitions >= 1000 FROM queues q WHERE q.id = p_queue) AND (SELECT c.feature_level >= 5 FROM cluster c)
+    IF (SELECT q.partitions >= 1000 FROM queues q WHERE q.id = p_queue)
        OR (SELECT q.partitions = c.partitions FROM queues q, partition_count(p_queue) c WHERE q.id = p_queue) THEN
         RETURN;
     END IF;

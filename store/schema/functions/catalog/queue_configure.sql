@@ -57,10 +57,7 @@ BEGIN
         v_new := jsonb_populate_record(v_before, p_options);
         v_new.configs := jsonb_strip_nulls(CASE WHEN p_mode = 'replace' OR c_unused THEN '{}' ELSE v_before.configs END || p_configs);
         IF c_unused THEN
-            UPDATE log_partitions p SET name = 'Default'
-             WHERE p.queue_id = v_new.id AND v_new.partitions = 1
-               -- Releases up to 0.5 cache a partition's name for good.
-               AND NOT EXISTS (SELECT FROM brokers b WHERE b.version ~ '^0[.][1-5][.]' AND b.heartbeat_at > now() - interval '1 hour');
+            UPDATE log_partitions p SET name = 'Default' WHERE p.queue_id = v_new.id AND v_new.partitions = 1;
             IF FOUND OR v_new.delete_idle_partitions_seconds > 0 THEN
                 UPDATE queues q SET fixed = false, auto_created = false WHERE q.id = v_new.id;
                 v_new.fixed := false;

@@ -5,7 +5,7 @@
 -- the unlogged table epoch_marker is empty. Such an epoch counts as a restart, so Kafka groups keep their members.
 -- Amazon Aurora keeps unlogged tables in a crash. There, the marker is deleted if no earlier session is left; see server_start.
 --
--- A broker of 0.4.0 or older does not read the marker, and may have reconnected in the old epoch.
+-- After logical replication, another broker may still be connected in the old epoch, and never see the marker missing.
 -- Its count of heartbeats is therefore reset, which makes it connect again.
 --
 -- Locks: on Aurora, those of server_start. Then those of epoch_of_server. Without the marker, the row of cluster, then those of brokers.

@@ -17,7 +17,7 @@
 -- or a row that this call has not read. The commit is asynchronous, because a lost step is repeated.
 --
 -- Locks: an advisory lock of the queue and group. Its holder is the only writer of the rows that it
--- changes. Then that of abandon_checkpoints (shared). If either is taken, the step does nothing.
+-- changes. If it is taken, the step does nothing.
 -- Indexes: log_txns_feed, log_partitions_queue_id_number_key and the primary keys.
 CREATE FUNCTION checkpoint_advance(
     p_queue bigint, p_group text, p_create boolean, p_limit integer, p_after_due timestamptz, p_after_partition bigint,
@@ -39,8 +39,7 @@ DECLARE
 BEGIN
     behind := false;
     resolved := 0;
-    IF NOT pg_try_advisory_xact_lock(hashtextextended(p_queue || ' ' || p_group, hashtext(current_schema())::bigint + 2))
-       OR NOT pg_try_advisory_xact_lock_shared(hashtextextended('checkpoints', hashtext(current_schema())::bigint + 2)) THEN
+    IF NOT pg_try_advisory_xact_lock(hashtextextended(p_queue || ' ' || p_group, hashtext(current_schema())::bigint + 2)) THEN
         RETURN;
     END IF;
     PERFORM set_config('synchronous_commit', 'off', true);
@@ -87,7 +86,6 @@ BEGIN
     ), outdated AS (
         SELECT r.partition_id, r.due_at, r.xact FROM unnest(v_rows) r
         EXCEPT SELECT u.id, GREATEST(u.due_at, k.rows_from), 0 FROM unfinished u
-        EXCEPT SELECT u.id, u.due_at, 0 FROM unfinished u WHERE u.due_at = '-infinity'  -- as release 0.4.0 writes it
     ), deleted AS (
         DELETE FROM unfinished_partitions u WHERE u.ctid = ANY (ARRAY(
             SELECT (SELECT x.ctid FROM unfinished_partitions x
@@ -95,8 +93,7 @@ BEGIN
               FROM outdated o))
     ), added AS (
         INSERT INTO unfinished_partitions (queue_id, group_name, due_at, partition_id, xact)
-        SELECT p_queue, p_group, GREATEST(u.due_at, k.rows_from), u.id, 0
-          FROM (SELECT x.id, x.due_at FROM unfinished x EXCEPT SELECT r.partition_id, r.due_at FROM unnest(v_rows) r WHERE r.xact = 0 AND r.due_at = '-infinity') u
+        SELECT p_queue, p_group, GREATEST(u.due_at, k.rows_from), u.id, 0 FROM unfinished u
             ON CONFLICT DO NOTHING
     )
     -- If the basis has changed since it was read, the checkpoint is stored as outdated.

@@ -104,46 +104,12 @@ CREATE FUNCTION record_unfinished()
  SET search_path TO 'queen', 'pg_temp'
 AS $function$
 BEGIN
-    IF current_setting('queen.feature_level', true) IN ('3', '4') THEN  -- releases 0.2.0 and 0.3.0
-        IF abandon_checkpoints() THEN
-            RETURN NULL;
-        END IF;
-    END IF;
     INSERT INTO unfinished_partitions (queue_id, group_name, due_at, partition_id, xact)
     SELECT p.queue_id, COALESCE(NEW.group_name, OLD.group_name), '-infinity', p.id, pg_current_xact_id()::text::bigint
       FROM log_partitions p
      WHERE p.id = COALESCE(NEW.partition_id, OLD.partition_id) AND (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = p.queue_id)
         ON CONFLICT DO NOTHING;
     RETURN NULL;
-END
-$function$;
-
--- Older releases delete no row of unfinished_partitions. While only they run, this deletes all
--- checkpoints and some rows, once per transaction. It returns true if the transaction then needs no
--- row: the lock keeps checkpoint_advance_1 out until the commit, and a new checkpoint checks all
--- partitions. The lock alone makes that safe, so a wrong guess about the brokers only costs a scan.
-CREATE FUNCTION abandon_checkpoints()
- RETURNS boolean
- LANGUAGE plpgsql
- SET search_path TO 'queen', 'pg_temp'
-AS $function$
-BEGIN
-    IF current_setting('queen.checkpoints_abandoned', true) = 'on' THEN
-        RETURN true;
-    END IF;
-    -- At a higher isolation level, the deletion could miss a checkpoint.
-    IF current_setting('transaction_isolation') <> 'read committed' OR EXISTS (
-        SELECT FROM brokers b WHERE b.heartbeat_at > clock_timestamp() - interval '1 minute' AND broker_feature_level(b.functions) >= 5
-    ) THEN
-        RETURN false;
-    END IF;
-    IF NOT pg_try_advisory_xact_lock(hashtextextended('checkpoints', hashtext(current_schema())::bigint + 2)) THEN
-        RETURN false;
-    END IF;
-    DELETE FROM group_checkpoints;
-    DELETE FROM unfinished_partitions u WHERE u.ctid = ANY (ARRAY(SELECT x.ctid FROM unfinished_partitions x LIMIT 10000));
-    PERFORM set_config('queen.checkpoints_abandoned', 'on', true);
-    RETURN true;
 END
 $function$;
 

@@ -125,12 +125,6 @@ CREATE TABLE group_slots (
     CONSTRAINT group_slots_pkey PRIMARY KEY (slot),
     CHECK (slot >= 0 AND slot <= 63)
 ) WITH (fillfactor=50);
-CREATE TRIGGER invalidate_slot_records BEFORE UPDATE OF owner ON group_slots
-    FOR EACH ROW WHEN (new.owner IS NOT NULL)
-    EXECUTE FUNCTION invalidate_slot_records();
-CREATE TRIGGER skip_owner_without_address BEFORE UPDATE OF owner ON group_slots
-    FOR EACH ROW WHEN (new.owner IS NOT NULL)
-    EXECUTE FUNCTION skip_owner_without_address();
 
 -- group_records, one row: the state of a Kafka group, or of one of its members.
 -- One row per member and a few per group, so that a change rewrites only the rows that it
@@ -285,39 +279,5 @@ AS $function$
 BEGIN
     UPDATE cluster SET group_records_valid_from = NEW.epoch;
     RETURN NULL;
-END
-$function$;
-
--- A broker at feature level 0 changes groups without storing them.
-CREATE FUNCTION invalidate_slot_records()
- RETURNS trigger
- LANGUAGE plpgsql
- SET search_path TO 'queen', 'pg_temp'
-AS $function$
-BEGIN
-    IF (SELECT c.feature_level FROM cluster c) = 0
-       AND NOT EXISTS (SELECT FROM brokers b WHERE b.instance = NEW.owner AND broker_feature_level(b.functions) > 0) THEN
-        NEW.records_valid_from := NEW.epoch;
-    END IF;
-    RETURN NEW;
-END
-$function$;
-
--- The conditions are those of BrokerRow.HasAddress and BrokerDeadAfter.
-CREATE FUNCTION skip_owner_without_address()
- RETURNS trigger
- LANGUAGE plpgsql
- SET search_path TO 'queen', 'pg_temp'
-AS $function$
-BEGIN
-    IF (SELECT bool_or(b.instance = NEW.owner AND NOT a.has_address)
-           AND bool_or(a.has_address AND abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) < 5)
-          FROM brokers b,
-               LATERAL (SELECT b.host <> '' OR b.port <> 0
-                            OR EXISTS (SELECT FROM unnest(b.functions) f WHERE f LIKE 'listener=%' AND f <> 'listener=NONE=:0')) a(has_address))
-    THEN
-        RETURN NULL;
-    END IF;
-    RETURN NEW;
 END
 $function$;

@@ -4,7 +4,7 @@
 --   - The cursor belongs to the commit's set, so repeated_commits has the time of its last commit.
 --   - The cursor needs no newer serial. It has one that defeats every earlier write that may still arrive, since those
 --     are below p_settled_from, and no transaction has a pending offset for it.
---   - It was written in the last hour. Releases up to 0.5.0 expire offsets by committed_at alone.
+--   - It was written in the last hour. partition_idle reads committed_at alone.
 --
 -- The function sets no search_path, so that PostgreSQL inlines it into the calling statement. In offsets_commit, the
 -- first half of each OR then runs only once.

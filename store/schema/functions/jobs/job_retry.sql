@@ -39,7 +39,7 @@ BEGIN
             s.retry_at := LEAST(s.retry_at, v_now);
             s := share_retries_save(s);
         END IF;
-        -- A record that was delayed below feature level 4 has a range of its own instead.
+        -- A record that an older release has delayed may have a range of its own instead.
         UPDATE share_ranges r SET due_at = v_now, ready_at = v_now
          WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.last_offset = p_offset AND r.state = 'available' AND r.due_at > v_now;
         PERFORM share_save(s);

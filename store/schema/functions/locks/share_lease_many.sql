@@ -31,14 +31,17 @@ BEGIN
     IF call_begin(p_call) IS NOT NULL THEN
         RETURN;
     END IF;
-    PERFORM share_start(p.queue_id, p_group, 'unordered', array_agg(p.id)) FROM log_partitions p WHERE p.id = ANY (p_partitions) GROUP BY p.queue_id ORDER BY p.queue_id;
+    PERFORM share_start(p.queue_id, p_group, 'unordered', array_agg(u.id))
+       FROM unnest(p_partitions) u(id) CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
+      GROUP BY p.queue_id ORDER BY p.queue_id;
     FOR i IN 1 .. COALESCE(cardinality(p_partitions), 0) LOOP
         SELECT p.id, p.queue_id, s.reset_id, s.next_offset AS first, t.end_offset AS last, n.due, COALESCE(g.size, 0) AS bytes, LEAST(s.due_at, s.retry_at) AS next_at,
                COALESCE(NULLIF(p_lease_ms, 0), q.lease_seconds * 1000::bigint) AS ms, (SELECT c.epoch FROM cluster c)
           INTO k FROM log_partitions p
-          JOIN queues q ON q.id = p.queue_id AND allows_fast_claims(q) AND NOT q.cumulative_ack
-          JOIN subscriptions b ON b.queue_id = q.id AND b.group_name = p_group AND b.kind = 'unordered' AND NOT b.key_order AND b.paused_at IS NULL
-          JOIN share_progress s ON s.partition_id = p.id AND s.group_name = p_group AND s.skipped IS NULL AND s.start_offset >= p.start_offset
+         CROSS JOIN LATERAL (SELECT x.lease_seconds, allows_fast_claims(x) AND NOT x.cumulative_ack AS plain FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+         CROSS JOIN LATERAL (SELECT FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group
+                                AND x.kind = 'unordered' AND NOT x.key_order AND x.paused_at IS NULL LIMIT 1) b
+         CROSS JOIN LATERAL (SELECT x.* FROM share_progress x WHERE x.partition_id = p.id AND x.group_name = p_group ORDER BY x.version DESC LIMIT 1) s
           LEFT JOIN LATERAL (SELECT x.end_offset, x.open_from FROM log_txns x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1) t ON true
          CROSS JOIN LATERAL (SELECT GREATEST(t.end_offset + 1 - s.next_offset, 0) AS due) n
          CROSS JOIN LATERAL (
@@ -46,7 +49,8 @@ BEGIN
                       min(x.base_offset) <= s.next_offset AND sum(x.records) = t.end_offset + 1 - min(x.base_offset)
                       AND bool_and(CASE get_byte(x.header, 0) WHEN 1 THEN true WHEN 3 THEN get_byte(x.header, 1) = 0 AND get_byte(x.header, 6) & 1 = 0 ELSE false END) AS plain
                  FROM log_segments x WHERE n.due <= p_batch AND x.partition_id = p.id AND x.end_offset >= s.next_offset) g
-         WHERE p.id = p_partitions[i] AND t.open_from IS NULL AND (n.due = 0 OR g.plain AND g.size <= p_bytes AND s.unfinished + n.due <= p_locks_max);
+         WHERE p.id = p_partitions[i] AND q.plain AND t.open_from IS NULL AND s.skipped IS NULL AND s.rejected = 0 AND s.start_offset >= p.start_offset
+           AND (n.due = 0 OR g.plain AND g.size <= p_bytes AND s.unfinished + n.due <= p_locks_max);
         EXIT WHEN NOT FOUND OR k.next_at <= v_now;
         p_batch := p_batch - k.due;
         p_bytes := p_bytes - k.bytes;

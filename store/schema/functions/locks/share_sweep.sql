@@ -1,6 +1,6 @@
 -- share_sweep ends a group's expired locks in a partition, and turns a limited number of its rejected records into dead letters,
--- unless the queue holds them. It deletes retries whose records have left the log, and moves delays that began below feature
--- level 4 to share_retries. If the partition or its queue was deleted, it deletes the group's state instead.
+-- unless the queue holds them. It deletes retries whose records have left the log, and moves the delays that an older
+-- release left in share_ranges to share_retries. If the partition or its queue was deleted, it deletes the group's state instead.
 -- It is safe to retry. expired counts the records unlocked, and more is true if another call may find more work.
 --
 -- Locks: that of share_lock, then those of dead_letters_add. Indexes: the primary keys.

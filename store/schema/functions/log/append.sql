@@ -23,8 +23,7 @@
 -- 6 every part left out, 8 the ids in dup_index must wait for a Kafka transaction.
 -- Part verdict: 0 stored, 1 resend, 2 out of order, 3 fenced, 4 resend of a forgotten batch,
 -- 5 partition not in the transaction, 6 producer id is not that of the transactional id,
--- 7 transactional batch for a queue with a dedup source, below feature level 5, 8 plain batch inside
--- a transaction, 9 (with status 8) its transaction must abort to end a deadlock.
+-- 8 plain batch inside a transaction, 9 (with status 8) its transaction must abort to end a deadlock.
 --
 -- Locks: partitions in ascending id, in a statement of their own. A read in the same
 -- statement would miss what the previous lock holder committed. Then those of append_claim.
@@ -260,7 +259,7 @@ BEGIN
                 v_verdict := c_kept;
                 IF p_part_txn[k] <> '' THEN
                     SELECT c.* INTO v_verdict, v_txn_v2, v_opens
-                      FROM append_txn_check(v_pid, v_source, p_part_txn[k], p_part_pid[k], p_part_epoch[k]) c;
+                      FROM append_txn_check(v_pid, p_part_txn[k], p_part_pid[k], p_part_epoch[k]) c;
                 ELSIF p_part_pid[k] >= 0 AND (open_from IS NOT NULL OR v_opened IS NOT NULL) THEN
                     IF p_part_pid[k] IN (SELECT x.producer_id FROM transaction_partitions x
                                           WHERE x.partition_id = v_pid AND x.first_offset >= append.open_from

@@ -5,7 +5,7 @@
 -- With p_wait, it also waits briefly for the partitions. A partition that another broker
 -- writes to constantly would otherwise always be skipped.
 --
--- Do not rename this function: brokers up to 0.5.0 recognize another broker's outbox support by its name.
+-- Do not rename this function: release 0.6.0 recognizes another broker's outbox support by its name.
 --
 -- Locks: outbox rows, skipped if locked; then partitions in ascending id.
 -- Indexes: outbox_pending_pkey, log_partitions_pkey.

@@ -6,7 +6,6 @@
 -- Indexes: transactional_ids_pkey, transaction_partitions_pkey.
 CREATE FUNCTION append_txn_check(
     p_partition bigint,
-    p_source    text,     -- the queue's dedup source
     p_id        bytea,
     p_producer  bigint,
     p_epoch     integer,
@@ -22,12 +21,9 @@ DECLARE
     c_fenced         CONSTANT smallint := 3;
     c_not_added      CONSTANT smallint := 5;
     c_other_producer CONSTANT smallint := 6;
-    c_has_source     CONSTANT smallint := 7;
 BEGIN
     SELECT CASE WHEN p_producer NOT IN (t.producer_id, t.previous_id) THEN c_other_producer
                 WHEN (t.producer_id, t.epoch) <> (p_producer, p_epoch) THEN c_fenced
-                -- Below this level, an older broker may run. It would count the ids of open and aborted transactions as stored.
-                WHEN p_source <> 'none' AND NOT (SELECT x.feature_level >= 5 FROM cluster x) THEN c_has_source
                 WHEN p.serial IS NULL THEN c_not_added
                 ELSE c_kept END,
            t.v2, CASE WHEN p.first_offset IS NULL THEN p.serial END

@@ -1,0 +1,82 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"queenmq/store/internal/wait"
+)
+
+var (
+	olderBrokersSQL         = statement("older_brokers")
+	olderReleasesExcludeSQL = statement("older_releases_exclude")
+	olderFunctionsRefuseSQL = statement("older_functions_refuse")
+)
+
+// The previous release is the only one whose brokers may run beside this build. Older ones are excluded before
+// the first migration that it lacks. So later migrations and all code may rely on its schema and its feature level.
+const (
+	previousRelease       = "0.6.0"
+	previousSchemaVersion = 69
+	previousFeatureLevel  = FeatureKeyOrder
+)
+
+// olderBrokerPoll is the pause between two reads of the older brokers' heartbeats.
+const olderBrokerPoll = 100 * time.Millisecond
+
+// checkNoOlderBroker fails if a broker that is older than the previous release is running. Only a new heartbeat
+// shows that: a recent one may come from a killed broker, or with a copy of the database, and an old one from
+// a broker that is about to reconnect.
+func checkNoOlderBroker(ctx context.Context, conn *pgx.Conn) error {
+	read := func() ([]BrokerRow, error) {
+		rows, _ := conn.Query(ctx, olderBrokersSQL, previousSchemaVersion) // CollectRows returns the error
+		return pgx.CollectRows(rows, func(row pgx.CollectableRow) (b BrokerRow, err error) {
+			err = row.Scan(b.fields()...)
+			return b, err
+		})
+	}
+	first, err := read()
+	if pe, ok := errors.AsType[*pgconn.PgError](err); ok && pe.Code == "42P01" {
+		return nil // the schema is empty
+	}
+	var running []string
+	for end, rows := time.Now().Add(BrokerDeadAfter), first; err == nil && len(running) < len(rows) && time.Now().Before(end); {
+		if err := wait.Sleep(ctx, olderBrokerPoll); err != nil {
+			return err
+		}
+		rows, err = read()
+		running = nil
+		for _, b := range rows {
+			if !slices.ContainsFunc(first, func(was BrokerRow) bool { return was.ID == b.ID && was.HeartbeatAt.Equal(b.HeartbeatAt) }) {
+				running = append(running, fmt.Sprintf("broker %d at %s:%d runs version %q", b.ID, b.Host, b.Port, b.Release()))
+			}
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("find older brokers: %w", err)
+	}
+	if running != nil {
+		return fmt.Errorf("%s, but only %s can run beside this release: stop all older brokers and try again, or first upgrade them to %[2]s one at a time",
+			strings.Join(running, ", "), previousRelease)
+	}
+	return nil
+}
+
+// excludeOlderReleases keeps the releases before the previous one from starting, and their frozen brokers from
+// writing when they resume. It does nothing if they are excluded already.
+func excludeOlderReleases(ctx context.Context, conn *pgx.Conn) error {
+	return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
+		changed, err := tx.Exec(ctx, olderReleasesExcludeSQL, previousSchemaVersion, previousFeatureLevel)
+		if err == nil && changed.RowsAffected() > 0 {
+			_, err = tx.Exec(ctx, olderFunctionsRefuseSQL)
+		}
+		return err
+	})
+}

@@ -1,0 +1,99 @@
+package store_test
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+// migrateAsThePreviousRelease creates the schema of the previous release, with one function of its own.
+func migrateAsThePreviousRelease(t *testing.T, cfg store.Config, pool *pgxpool.Pool) {
+	t.Helper()
+	files := fstest.MapFS{}
+	for _, name := range shippedMigrations(t)[:store.PreviousSchemaVersion] {
+		text, err := fs.ReadFile(store.MigrationFiles, "schema/"+name+".sql")
+		if err != nil {
+			t.Fatal(err)
+		}
+		files["schema/"+name+".sql"] = &fstest.MapFile{Data: text}
+	}
+	conn, err := pool.Acquire(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Release()
+	defer func() { _ = conn.Conn().Close(t.Context()) }() // releases the migration lock
+	cfg.Log = slog.New(slog.DiscardHandler)
+	if err := store.MigrateOn(t.Context(), conn.Conn(), cfg, files, nil); err != nil {
+		t.Fatal(err)
+	}
+	exec(t, pool, `CREATE FUNCTION previous_5f3a09c1() RETURNS integer RETURN 1`)
+	exec(t, pool, `INSERT INTO schema_files (name, checksum, schema_version) VALUES ('previous_5f3a09c1', '', $1)`, store.PreviousSchemaVersion)
+}
+
+// sendHeartbeats renews the heartbeat of a row of brokers until it is stopped.
+func sendHeartbeats(t *testing.T, pool *pgxpool.Pool, id int) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for ; ctx.Err() == nil; <-time.After(50 * time.Millisecond) {
+			_, _ = pool.Exec(context.WithoutCancel(ctx), `UPDATE brokers SET heartbeat_at = clock_timestamp() WHERE id = $1`, id) // a migration may hold the table
+		}
+	})
+	return func() { cancel(); running.Wait() }
+}
+
+//tier:gate
+func TestMigrationExcludesOlderReleases(t *testing.T) {
+	t.Parallel()
+	cfg := storetest.NewSchema(t)
+	pool := poolIn(t, cfg.URL, cfg.Schema)
+	migrateAsThePreviousRelease(t, cfg, pool)
+	installReleasedFunctions(t, pool)
+	exec(t, pool, `INSERT INTO schema_files (name, checksum) SELECT proname, '' FROM pg_proc
+		            WHERE pronamespace = current_schema()::regnamespace AND proname ~ '_[0-9]$';
+		INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions) VALUES
+		    (1, gen_random_uuid(), 'previous', 1, '', '0.6.0', '{previous_5f3a09c1}'),
+		    (2, gen_random_uuid(), 'running', 2, '', '0.5.0', '{append_1}'),
+		    (3, gen_random_uuid(), 'killed', 3, '', '0.5.0', '{append_1}')`)
+	defer sendHeartbeats(t, pool, 1)()
+	const state = `SELECT concat_ws(' ', (TABLE schema_version), min_schema_version, feature_level) FROM cluster`
+
+	stop := sendHeartbeats(t, pool, 2)
+	err := store.Migrate(t.Context(), cfg)
+	stop()
+	if want := `migrate: broker 2 at running:2 runs version "0.5.0", but only 0.6.0`; !strings.HasPrefix(fmt.Sprint(err), want) {
+		t.Errorf("beside an older broker: %v, want %s", err, want)
+	}
+	if got := query[string](t, pool, state); got != "69 2 0" {
+		t.Fatalf("the refusal left the versions %s", got)
+	}
+	exec(t, pool, `SELECT standby_wait_1()`)
+
+	if err := store.Migrate(t.Context(), cfg); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := query[string](t, pool, state), fmt.Sprint(len(shippedMigrations(t)), " 69 6"); got != want {
+		t.Errorf("the versions are %s, want %s", got, want)
+	}
+	exec(t, pool, `SELECT previous_5f3a09c1()`)
+	calls := query[[]string](t, pool, `SELECT array_agg(format('SELECT %s(%s)', proname,
+		(SELECT string_agg('NULL::' || a::regtype, ', ') FROM unnest(proargtypes::oid[]) a)))
+		FROM pg_proc WHERE pronamespace = current_schema()::regnamespace AND proname ~ '_[0-9]$'`)
+	for _, call := range append(calls, `SELECT standby_wait_1()`) {
+		if _, err := pool.Exec(t.Context(), call); !strings.HasSuffix(fmt.Sprint(err), "upgrade this broker (SQLSTATE 55006)") {
+			t.Errorf("%s: %v, want the error of an outdated broker", call, err)
+		}
+	}
+}
