@@ -59,12 +59,21 @@ func TestMigrationExcludesOlderReleases(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)
 	pool := poolIn(t, cfg.URL, cfg.Schema)
-	migrateAsThePreviousRelease(t, cfg, pool)
-	installReleasedFunctions(t, pool)
+	exec(t, pool, fmt.Sprintf(`CREATE ROLE %s LOGIN; CREATE SCHEMA IF NOT EXISTS %[1]s; ALTER SCHEMA %[1]s OWNER TO %[1]s`, cfg.Schema))
+	t.Cleanup(func() {
+		if _, err := pool.Exec(context.Background(), fmt.Sprintf(`DROP OWNED BY %s CASCADE; DROP ROLE %[1]s`, cfg.Schema)); err != nil {
+			t.Error(err)
+		}
+	})
+	cfg.URL += " user=" + cfg.Schema
+	owner := poolIn(t, cfg.URL, cfg.Schema)
+	migrateAsThePreviousRelease(t, cfg, owner)
+	installReleasedFunctions(t, owner)
+	exec(t, pool, `ALTER FUNCTION standby_wait_1 OWNER TO CURRENT_USER`) // a superuser has installed this one
 	exec(t, pool, `INSERT INTO schema_files (name, checksum) SELECT proname, '' FROM pg_proc
 		            WHERE pronamespace = current_schema()::regnamespace AND proname ~ '_[0-9]$';
 		INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions) VALUES
-		    (1, gen_random_uuid(), 'previous', 1, '', '0.6.0', '{previous_5f3a09c1}'),
+		    (1, gen_random_uuid(), 'previous', 1, '', '0.6.0', '{previous_5f3a09c1, access_change_1}'),
 		    (2, gen_random_uuid(), 'running', 2, '', '0.5.0', '{append_1}'),
 		    (3, gen_random_uuid(), 'killed', 3, '', '0.5.0', '{append_1}')`)
 	defer sendHeartbeats(t, pool, 1)()

@@ -12,7 +12,7 @@ import (
 var requiredFunctionsSQL = statement("required_functions")
 
 // checkRequiredFunctions must pass before a migration. The schema makes every write call these
-// functions, also the writes of an older broker that is still running.
+// functions, also the writes of a broker of the previous release.
 func checkRequiredFunctions(ctx context.Context, conn *pgx.Conn) error {
 	_, err := conn.Exec(ctx, requiredFunctionsSQL)
 	if isDenied(err) {

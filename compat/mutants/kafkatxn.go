@@ -40,6 +40,8 @@ func init() {
 		change{"txn_end_offsets.sql", " AND q.deleted_at IS NULL", ""})
 	add("records keep the old header version", "TestOutdatedBrokersCan",
 		change{"queen/internal/writer/flush.go", "Transactional: l.transactional", "Transactional: false"})
+	add("an outdated broker may write to the log", "TestOutdatedBrokersCan",
+		change{"store/schema/0072_worker_groups_level.sql", "DELETE ON log_segments", "TRUNCATE ON log_segments"})
 	add("an outdated broker may write record locks", "TestOutdatedBrokersCan",
 		change{"store/schema/0073_worker_groups_locks.sql", "IS DISTINCT FROM '7'", "IS DISTINCT FROM '0'"})
 	add("an outdated broker may send heartbeats", "TestOutdatedBrokersCan",

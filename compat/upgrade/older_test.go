@@ -59,6 +59,7 @@ func TestOlderReleaseMustStopAndCannotWriteAfterwards(t *testing.T) {
 		equal(t, "unfinished jobs", at(current.call(t, "GET /api/v1/resources/queues/frozen/depth?group=g", ""), "pending"), "1")
 		equal(t, "keys, timers and queues", db.column(t, `SELECT key FROM kv WHERE key = 'frozen'
 			UNION ALL SELECT queue FROM timers WHERE queue = 'frozen' UNION ALL SELECT name FROM queues WHERE name = 'configured'`), "[]")
+		check(t, old.Kill()) // the stored state has clients that are connected to it
 		stored.resume(t, current, db)
 		current.call(t, "POST /registry/subjects/first/versions", `{"schema": "\"int\""}`)
 		equal(t, "the first schema leaves the low ids to stored records", db.column(t, `SELECT (id >= 1e8)::text FROM registry_schemas`)[0], "true")

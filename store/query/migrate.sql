@@ -133,15 +133,18 @@ UPDATE cluster SET min_schema_version = $1, feature_level = GREATEST(feature_lev
 
 -- name: older_functions_refuse
 -- Makes the functions of the excluded builds fail with the retriable error of an outdated broker. A frozen broker still
--- has its connections, and may use them before it reads min_schema_version. Every write for a client calls a function.
+-- has its connections, and may use them before it reads min_schema_version. Each write that it would acknowledge calls one, if only standby_wait.
 DO $$
 DECLARE
     f record;
 BEGIN
-    FOR f IN SELECT p.proname, pg_get_function_arguments(p.oid) AS arguments, pg_get_function_result(p.oid) AS result
+    FOR f IN SELECT p.proname, pg_get_function_arguments(p.oid) AS arguments, pg_get_function_result(p.oid) AS result, p.proowner
                FROM schema_files s JOIN pg_proc p ON p.proname = s.name AND p.pronamespace = quote_ident(current_schema())::regnamespace
               WHERE s.schema_version < (SELECT c.min_schema_version FROM cluster c)
     LOOP
+        IF NOT pg_has_role(f.proowner, 'USAGE') THEN  -- another role has migrated; the schema's owner may still drop it
+            EXECUTE format('DROP FUNCTION %I', f.proname);
+        END IF;
         EXECUTE format('CREATE OR REPLACE FUNCTION %I(%s) RETURNS %s LANGUAGE plpgsql AS %L', f.proname, f.arguments, f.result,
                        $body$BEGIN RAISE 'the schema is too new for this release: upgrade this broker' USING ERRCODE = '55006'; END$body$);
     END LOOP;

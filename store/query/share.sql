@@ -146,9 +146,6 @@ SELECT share_confirm($1, $2, $3, $4, $5, $6, $7)
 SELECT share_undo($1, $2, $3, $4, $5, $6)
 
 -- name: share_lease_many
--- The call of share_lease_many, which must not serve a group that keeps order by key. Indexes: the primary keys.
+-- The call of share_lease_many.
 SELECT candidate, first_offset, last_offset, lost, due_ms, end_offset, base_offset, created_at, max_timestamp, leader_epoch, records, size, header, data
-  FROM share_lease_many($1, $2, $3, CASE WHEN EXISTS (
-           SELECT FROM unnest($4::bigint[]) u(id) WHERE (
-               SELECT b.key_order FROM subscriptions b WHERE b.queue_id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.id) AND b.group_name = $2)
-       ) THEN '{}' ELSE $4 END, $5, $6, $7, $8)
+  FROM share_lease_many($1, $2, $3, $4, $5, $6, $7, $8)

@@ -35,7 +35,7 @@ type sweep struct {
 func (s *Service) CollectOnce(ctx context.Context, mine func(int64) bool) error {
 	s.reportFiles(ctx)
 	if err := s.Check(ctx); err != nil {
-		return nil //nolint:nilerr // Check has logged it
+		return task.ErrSkipped // Check has logged it
 	}
 	if err := s.checkAuthority(ctx); err != nil {
 		return task.BackOff(err)

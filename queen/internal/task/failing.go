@@ -25,18 +25,23 @@ type state struct {
 	lastSuccess prometheus.Gauge
 
 	succeededAt time.Time
-	failed      int   // rounds since succeededAt
+	failed      int   // rounds since the last recovery
 	err         error // of the last of those rounds
 	passFailed  bool  // a round of the current pass has failed
 }
 
+// record notes the result of a round. One success ends a failure of the whole round, but a partition's failure
+// ends only with a whole pass. Until the task counts as failing, each success renews its time.
 func (s *state) record(err error, midPass bool) {
 	if err != nil {
 		s.failures.Inc()
 		s.failed, s.err, s.passFailed = s.failed+1, err, true
-	} else if s.failed == 0 || !midPass && !s.passFailed {
+	} else if backsOff(s.err) || !midPass && !s.passFailed {
+		s.failed, s.err = 0, nil
+	}
+	if err == nil && s.failed < failingAfter {
 		s.lastSuccess.SetToCurrentTime()
-		s.succeededAt, s.failed, s.err = time.Now(), 0, nil
+		s.succeededAt = time.Now()
 	}
 	s.passFailed = s.passFailed && midPass
 }

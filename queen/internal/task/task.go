@@ -48,6 +48,8 @@ type backOffError struct{ error }
 
 func (e backOffError) Unwrap() error { return e.error }
 
+func backsOff(err error) bool { return errors.As(err, new(backOffError)) }
+
 // Runner runs tasks. It is safe for concurrent use.
 type Runner struct {
 	log         *slog.Logger
@@ -108,7 +110,7 @@ func (r *Runner) run(ctx context.Context, t Task, s *state) {
 		}
 		err := t.Round(ctx)
 		backoffs++
-		if _, ok := errors.AsType[backOffError](err); !ok {
+		if !backsOff(err) {
 			backoffs = 0
 		}
 		if ctx.Err() != nil || errors.Is(err, model.ErrClosing) || errors.Is(err, ErrSkipped) || dbcall.IsLocked(err) {

@@ -1,6 +1,7 @@
 -- share_lease_many leases all new messages of many small partitions to an unordered group, with share_apply_fast. It serves the leading
 -- candidates that have nothing available, or only new messages that all fit what is left of p_batch and p_bytes. Those
 -- must be in PostgreSQL, without gaps or transactions. The group must not be paused, and must have none of them canceled.
+-- It may create the group's state in every candidate.
 --
 -- For each candidate served, it returns a row without a segment, and then its segments. first_offset is
 -- null if nothing was leased. lost means that another call holds or has changed the state. due_ms is the
