@@ -230,6 +230,11 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 		if err := applyMigration(ctx, conn, cfg, m, next); err != nil {
 			return fmt.Errorf("apply migrations: %w", err)
 		}
+		if from > 0 { // the next one may wait for long, and checkObjects must know what this one has dropped
+			if err := recordFiles(ctx, conn, shipped[:next.Sequence]); err != nil {
+				return err
+			}
+		}
 	}
 	return recordFiles(ctx, conn, slices.DeleteFunc(shipped, func(f sqlFile) bool { _, recorded := applied[f.name]; return recorded }))
 }

@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -59,12 +60,7 @@ func TestMigrationExcludesOlderReleases(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)
 	pool := poolIn(t, cfg.URL, cfg.Schema)
-	exec(t, pool, fmt.Sprintf(`CREATE ROLE %s LOGIN; CREATE SCHEMA IF NOT EXISTS %[1]s; ALTER SCHEMA %[1]s OWNER TO %[1]s`, cfg.Schema))
-	t.Cleanup(func() {
-		if _, err := pool.Exec(context.Background(), fmt.Sprintf(`DROP OWNED BY %s CASCADE; DROP ROLE %[1]s`, cfg.Schema)); err != nil {
-			t.Error(err)
-		}
-	})
+	exec(t, pool, fmt.Sprintf(`CREATE SCHEMA IF NOT EXISTS %s; ALTER SCHEMA %[1]s OWNER TO %s`, cfg.Schema, newRole(t, pool, cfg.Schema)))
 	cfg.URL += " user=" + cfg.Schema
 	owner := poolIn(t, cfg.URL, cfg.Schema)
 	migrateAsThePreviousRelease(t, cfg, owner)
@@ -105,4 +101,65 @@ func TestMigrationExcludesOlderReleases(t *testing.T) {
 			t.Errorf("%s: %v, want the error of an outdated broker", call, err)
 		}
 	}
+}
+
+//tier:gate
+func TestInterruptedUpgradeIsNoDamage(t *testing.T) {
+	t.Parallel()
+	cfg := storetest.NewSchema(t)
+	migrateAsThePreviousRelease(t, cfg, poolIn(t, cfg.URL, cfg.Schema))
+	if err := <-startMigration(t, cfg, `SELECT 1 / 0`); !strings.Contains(fmt.Sprint(err), "division by zero") {
+		t.Fatalf("the last migration: %v", err)
+	}
+	d, err := store.Diagnose(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !errors.Is(d.SchemaErr, store.ErrNotMigrated) || errors.Is(d.SchemaErr, store.ErrSchemaDamaged) {
+		t.Errorf("Diagnose: %v, want only ErrNotMigrated", d.SchemaErr)
+	}
+}
+
+// An application may always have a transaction open in which it has pushed or scheduled.
+//
+//tier:gate
+func TestUpgradePassesTheOpenTransactionOfAnApplication(t *testing.T) {
+	t.Parallel()
+	cfg := storetest.NewSchema(t)
+	pool := poolIn(t, cfg.URL, cfg.Schema)
+	migrateAsThePreviousRelease(t, cfg, pool)
+	_, commit := openTransaction(t, pool, `SELECT push('q', '1'), schedule('q', 'k', '1', now())`)
+	defer commit()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	if err := store.Migrate(ctx, cfg); err != nil {
+		t.Error(err)
+	}
+}
+
+//tier:gate
+func TestRestrictedRoleIsSentToTheOwnerOfTheTables(t *testing.T) {
+	t.Parallel()
+	cfg := storetest.NewSchema(t)
+	pool := poolIn(t, cfg.URL, cfg.Schema)
+	migrateAsThePreviousRelease(t, cfg, pool)
+	role := newRole(t, pool, cfg.Schema)
+	exec(t, pool, fmt.Sprintf(`GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON ALL TABLES IN SCHEMA %[1]s TO %[2]s;
+		ALTER TABLE schema_files OWNER TO pg_monitor`, cfg.Schema, role))
+	cfg.URL += " user=" + role
+	if err := store.Migrate(t.Context(), cfg); !strings.Contains(fmt.Sprint(err), `run queen migrate as role "pg_monitor"`) {
+		t.Errorf("got %v, want the owner of the tables", err)
+	}
+}
+
+// newRole creates a role that can log in, for the rest of the test.
+func newRole(t *testing.T, pool *pgxpool.Pool, name string) string {
+	t.Helper()
+	exec(t, pool, `CREATE ROLE `+name+` LOGIN`)
+	t.Cleanup(func() {
+		if _, err := pool.Exec(context.Background(), fmt.Sprintf(`DROP OWNED BY %s CASCADE; DROP ROLE %[1]s`, name)); err != nil {
+			t.Error(err)
+		}
+	})
+	return name
 }

@@ -49,7 +49,7 @@ func (r schemaRights) mayUse(schema string) error {
 	if r.usage {
 		return nil
 	}
-	return fmt.Errorf("%w: role %q may not use schema %q, which is owned by role %q: connect as that role, or have it run GRANT %s TO %s",
+	return fmt.Errorf("%w: role %q may not use schema %q: connect as role %q, or have it run GRANT %s TO %s",
 		ErrForbidden, r.role, schema, r.owner, quote(r.owner), quote(r.role))
 }
 

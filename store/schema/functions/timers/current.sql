@@ -26,6 +26,9 @@ CREATE INDEX timers_queue_due ON timers (queue, COALESCE(keyed_due_at, due_at), 
 CREATE TRIGGER admit_write BEFORE INSERT ON timers
     FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass))
     EXECUTE FUNCTION await_disk_space();
+CREATE TRIGGER clear_key BEFORE UPDATE OF id_lo ON timers
+    FOR EACH ROW WHEN (new.due_at > '-infinity'::timestamptz AND new.keyed_due_at IS NOT NULL)
+    EXECUTE FUNCTION timer_clear_key();
 
 -- An untyped literal or parameter would be ambiguous between json and jsonb. It resolves to text.
 CREATE FUNCTION schedule(queue text, timer_key anycompatible, payload json, deliver_at timestamptz, transaction_id anyelement, partition_name text DEFAULT NULL::text, key text DEFAULT NULL::text, headers jsonb DEFAULT NULL::jsonb)
@@ -265,5 +268,18 @@ BEGIN
            record_key = excluded.record_key, headers = excluded.headers, id_hi = excluded.id_hi, id_lo = excluded.id_lo,
            deliver_at = excluded.deliver_at, due_at = excluded.due_at, keyed_due_at = excluded.keyed_due_at,
            attempts = 0, last_error = NULL;
+END
+$function$;
+
+-- An older broker replaces a timer without setting the new columns.
+CREATE FUNCTION timer_clear_key()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    NEW.record_key := NULL;
+    NEW.headers := NULL;
+    NEW.keyed_due_at := NULL;
+    RETURN NEW;
 END
 $function$;
