@@ -230,7 +230,7 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 		if err := applyMigration(ctx, conn, cfg, m, next); err != nil {
 			return fmt.Errorf("apply migrations: %w", err)
 		}
-		if from > 0 { // the next one may wait for long, and checkObjects must know what this one has dropped
+		if from > 0 { // the previous release looks for dropped objects unless it finds a newer migration recorded
 			if err := recordFiles(ctx, conn, shipped[:next.Sequence]); err != nil {
 				return err
 			}

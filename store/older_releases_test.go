@@ -111,7 +111,10 @@ func TestInterruptedUpgradeIsNoDamage(t *testing.T) {
 	if err := <-startMigration(t, cfg, `SELECT 1 / 0`); !strings.Contains(fmt.Sprint(err), "division by zero") {
 		t.Fatalf("the last migration: %v", err)
 	}
-	d, err := store.Diagnose(t.Context(), cfg)
+	if pool := poolIn(t, cfg.URL, cfg.Schema); query[int](t, pool, `WITH d AS (DELETE FROM schema_files WHERE name ~ '^0076_' RETURNING 1) SELECT count(*) FROM d`) != 1 {
+		t.Error("the migration that drops objects was not recorded")
+	}
+	d, err := store.Diagnose(t.Context(), cfg) // as if the upgrade had ended just before that record
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,6 +32,6 @@ func installReleasedFunctions(t *testing.T, pool *pgxpool.Pool) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		exec(t, pool, string(text))
+		exec(t, pool, "SET LOCAL check_function_bodies = off; "+string(text)) // some use a type that was dropped since
 	}
 }

@@ -80,12 +80,14 @@ func checkObjects(ctx context.Context, conn *pgx.Conn, schema string) error {
 	if err != nil {
 		return err
 	}
+	stored, _ := readVersions(ctx, conn) // zero if the tables are damaged
+	recorded := len(applied) > 0
 	var migrations []sqlFile
 	var functions []schemaObject
-	for _, f := range shipped {
+	for i, f := range shipped {
 		if _, ok := applied[f.name]; ok && isFunction(f.name) {
 			functions = append(functions, schemaObject{"function " + f.name, f.name})
-		} else if ok {
+		} else if ok || recorded && i < stored.schema && !isFunction(f.name) { // a migration commits before its record
 			migrations = append(migrations, f)
 		}
 		delete(applied, f.name)

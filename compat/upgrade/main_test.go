@@ -126,7 +126,7 @@ func start(t *testing.T, binary func() (string, error), cfg broker.Config) node 
 			t.Logf("end of the log of %s:\n%s", filepath.Base(cfg.Binary), log[max(0, len(log)-2000):])
 		}
 	})
-	return node{p}
+	return node{Process: p}
 }
 
 // database is an administrator's connection to PostgreSQL.

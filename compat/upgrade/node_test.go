@@ -20,7 +20,10 @@ import (
 )
 
 // node is a running broker, with clients for both protocols.
-type node struct{ *broker.Process }
+type node struct {
+	*broker.Process
+	migratedAt int // the length of its log once it had served requests after a migration beside it
+}
 
 // request sends one request to a route such as "GET /readyz", and decodes its JSON response.
 func (n node) request(ctx context.Context, route, body string) (status int, doc any, err error) {

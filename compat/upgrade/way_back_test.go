@@ -44,6 +44,8 @@ func TestRestrictedRoleGoesBackAndForthUnderLoad(t *testing.T) {
 	db.exec(t, `SELECT grant_monitor('monitor')`)
 	replaceBroker("released", previousRelease.binary)
 	check(t, db.migrate(t, currentBinary))
+	loads[0].advance(t, 2)
+	migratedAt := len(loads[0].node.Log())
 	replaceBroker("upgraded", currentBinary)
 	replaceBroker("back", previousRelease.binary)
 	replaceBroker("upgraded-again", currentBinary)
@@ -52,6 +54,7 @@ func TestRestrictedRoleGoesBackAndForthUnderLoad(t *testing.T) {
 	last.stop(t)
 	equal(t, "the broker's role", db.column(t, `SELECT DISTINCT usename::text FROM pg_stat_activity WHERE usename = 'broker'`), "[broker]")
 	verifyLoads(t, last.node, loads...)
+	loads[0].node.migratedAt = migratedAt
 	for _, l := range loads {
 		wantNoSQLErrors(t, l.node)
 	}

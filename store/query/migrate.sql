@@ -13,10 +13,12 @@ END
 $$
 
 -- name: schema_find
--- Whether schema $1 exists, the owner of Queen's tables or else of the schema, the current role and database, and that role's privileges on the schema.
+-- Whether schema $1 exists, an owner, the current role and database, and that role's privileges on the schema.
+-- The owner is that of Queen's tables if the role lacks its rights, and otherwise that of the schema.
 -- CREATE SCHEMA IF NOT EXISTS would need the privilege to create a schema even if it exists.
 SELECT s.oid IS NOT NULL,
-       coalesce(pg_get_userbyid(coalesce((SELECT c.relowner FROM pg_class c WHERE c.relnamespace = s.oid AND c.relname = 'schema_files'), s.nspowner)), ''),
+       coalesce(pg_get_userbyid(coalesce((SELECT c.relowner FROM pg_class c WHERE c.relnamespace = s.oid AND c.relname = 'schema_files'
+                                             AND NOT pg_has_role(c.relowner, 'USAGE')), s.nspowner)), ''),
        current_user,
        current_database(),
        coalesce(has_schema_privilege(s.oid, 'USAGE'), false),

@@ -30,8 +30,8 @@ type state struct {
 	passFailed  bool  // a round of the current pass has failed
 }
 
-// record notes the result of a round. One success ends a failure of the whole round, but a partition's failure
-// ends only with a whole pass. Until the task counts as failing, each success renews its time.
+// record notes the result of a round. The first success after a backoff resets the count of failures, which otherwise
+// takes a whole pass. Until the task counts as failing, each success renews its time.
 func (s *state) record(err error, midPass bool) {
 	if err != nil {
 		s.failures.Inc()

@@ -18,7 +18,7 @@ func checkTasks(_ context.Context, f *facts, r *report) {
 	for _, t := range f.db.FailingTasks {
 		problem := fmt.Sprintf("task %s of broker %d has not succeeded for %s", t.Name, t.Broker, t.For.Truncate(time.Second))
 		if t.LastError == "" {
-			r.warn(problem, "unless it has a large backlog, look for a session that blocks it in pg_stat_activity, or restart the broker")
+			r.warn(problem, "unless it has a large backlog or waits for the object store, look for a session that blocks it in pg_stat_activity, or restart the broker")
 		} else {
 			r.warn(problem+"; last error: "+t.LastError, "remove the cause of the error; the broker keeps retrying")
 		}

@@ -282,7 +282,7 @@ groups:
           severity: warning
         annotations:
           summary: "The task {{ $labels.task }} of {{ $labels.instance }} has not succeeded for an hour"
-          description: "It fails, hangs, waits for a lock or has a large backlog. Run queen doctor."
+          description: "It fails, hangs, waits for a lock or the object store, or has a large backlog. Run queen doctor."
 
       - alert: QueenMetricsStale
         expr: time() - queen_metrics_refresh_timestamp_seconds > 600

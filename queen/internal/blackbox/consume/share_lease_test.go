@@ -179,7 +179,7 @@ func failures(q topic) {
 	q.Must(q.settle(q.pop(1, "a2"), "aa", queen.AckFailed))
 	q.Must(q.settle(q.pop(9, "b1"), "b", queen.AckDead))
 	q.pop(9, "")
-	q.expire()
+	q.advance("1 day")
 	q.Want(q.Ack(q.T.Context(), []queen.Ack{*ackOf(q.pop(9, "a3"), 'a', queen.AckFailed)}), []queen.Acked{{Dead: true}})
 
 	q.configure("retry_limit = 0, dlq_disabled = true, dlq_after_retries_disabled = true")

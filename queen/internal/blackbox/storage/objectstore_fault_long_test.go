@@ -5,6 +5,8 @@ package storage_test
 import (
 	"testing"
 
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/task"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -27,7 +29,8 @@ func TestRestoredDumpChangesNothingUntilAdopted(t *testing.T) {
 	staging.Merge()
 	staging.Want(staging.ids(), "[a b]")
 	staging.DeleteBefore(2)
-	staging.collect()
+	staging.Exec(`UPDATE objects SET busy_until = '2020-01-01', delete_at = delete_at - interval '1 day'`)
+	staging.Want(staging.Objects.CollectOnce(t.Context(), enginetest.AnyPartition), task.ErrSkipped)
 	staging.Want(staging.files(), files)
 	source.Want(source.ids(), "[a]")
 
