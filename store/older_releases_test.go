@@ -86,8 +86,12 @@ func TestMigrationExcludesOlderReleases(t *testing.T) {
 	}
 	exec(t, pool, `SELECT standby_wait_1()`)
 
+	instances := query[[]string](t, pool, `SELECT array_agg(instance::text) FROM brokers`)
 	if err := store.Migrate(t.Context(), cfg); err != nil {
 		t.Fatal(err)
+	}
+	if got := query[[]int](t, pool, `SELECT array_agg(id) FROM brokers WHERE instance::text = ANY ($1)`, instances); fmt.Sprint(got) != "[1]" {
+		t.Errorf("the brokers %v can still send heartbeats, want only the previous release's", got)
 	}
 	if got, want := query[string](t, pool, state), fmt.Sprint(len(shippedMigrations(t)), " 69 6"); got != want {
 		t.Errorf("the versions are %s, want %s", got, want)

@@ -37,6 +37,8 @@ func TestOlderReleaseMustStopAndCannotWriteAfterwards(t *testing.T) {
 		sameState(t, "released broker after the refusal", readState(t, old), want)
 
 		check(t, old.Signal(syscall.SIGSTOP), db.migrate(t, currentBinary))
+		const heartbeats = `SELECT heartbeat_at::text FROM brokers`
+		frozenAt := db.column(t, heartbeats)
 		resumeWithWrites(t, old, db, map[string]string{
 			"POST /api/v1/push":         pushBody("frozen", "after"),
 			"POST /api/v1/ack":          ackBody(leased, "completed"),
@@ -52,6 +54,7 @@ func TestOlderReleaseMustStopAndCannotWriteAfterwards(t *testing.T) {
 		if err := db.migrate(t, r.binary); !strings.Contains(fmt.Sprint(err), "schema is newer") {
 			t.Errorf("the released binary on the migrated schema: %v, want a refusal", err)
 		}
+		equal(t, "its last heartbeat", db.column(t, heartbeats), fmt.Sprint(frozenAt))
 
 		current := start(t, currentBinary, cfg)
 		sameState(t, "new broker", readState(t, current), want)

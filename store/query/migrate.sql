@@ -140,6 +140,10 @@ DO $$
 DECLARE
     f record;
 BEGIN
+    -- A heartbeat calls none, and would attract clients. So those brokers lose their ids. The setting is for the table's trigger.
+    PERFORM set_config('queen.feature_level', c.feature_level::text, true) FROM cluster c;
+    UPDATE brokers b SET instance = gen_random_uuid()
+     WHERE NOT EXISTS (SELECT FROM schema_files s, cluster c WHERE s.name = ANY (b.functions) AND s.schema_version >= c.min_schema_version);
     FOR f IN SELECT p.proname, pg_get_function_arguments(p.oid) AS arguments, pg_get_function_result(p.oid) AS result, p.proowner
                FROM schema_files s JOIN pg_proc p ON p.proname = s.name AND p.pronamespace = quote_ident(current_schema())::regnamespace
               WHERE s.schema_version < (SELECT c.min_schema_version FROM cluster c)
