@@ -111,7 +111,10 @@ func TestARuleForFailedJobsIsChangedInOnePlace(t *testing.T) {
 		}
 	}
 
-	c.exec(`UPDATE queues SET retry_limit = 0`)
+	c.exec(`UPDATE queues SET max_deliveries = 1, hold_failed = true`)
+	c.inBothKinds("held 0", exhaust) // with the real rules
+
+	c.exec(`UPDATE queues SET retry_limit = 0, max_deliveries = 0, hold_failed = false`)
 	replace("keeps_dead_letters", "false")
 	c.inBothKinds("finished", fail)
 	replace("ack_verdict", "redeliver")
