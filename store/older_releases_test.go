@@ -100,9 +100,9 @@ func TestMigrationExcludesOlderReleases(t *testing.T) {
 	calls := query[[]string](t, pool, `SELECT array_agg(format('SELECT %s(%s)', proname,
 		(SELECT string_agg('NULL::' || a::regtype, ', ') FROM unnest(proargtypes::oid[]) a)))
 		FROM pg_proc WHERE pronamespace = current_schema()::regnamespace AND proname ~ '_[0-9]$'`)
-	for _, call := range append(calls, `SELECT standby_wait_1()`) {
+	for _, call := range append([]string{`SELECT standby_wait_1()`}, calls...) {
 		if _, err := pool.Exec(t.Context(), call); !strings.HasSuffix(fmt.Sprint(err), "upgrade this broker (SQLSTATE 55006)") {
-			t.Errorf("%s: %v, want the error of an outdated broker", call, err)
+			t.Fatalf("%s: %v, want the error of an outdated broker", call, err)
 		}
 	}
 }
