@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/storagelimit"
 	"queenmq/store"
 	"queenmq/store/objects"
 )
@@ -37,6 +38,10 @@ type Config struct {
 	WriteTimeout        time.Duration // from accepting a write to its outcome; default until its context's deadline, and at least 10 s
 	CallTimeout         time.Duration // for one SQL call; default 8 s
 	RetryMin, RetryMax  time.Duration // backoff between attempts; defaults 5 ms and 500 ms
+
+	// StorageBytesMax limits the space of Queen's tables in PostgreSQL, for the whole cluster; default no limit. The
+	// lowest limit of the running engines applies. Near it, writes to the largest queues fail with ErrStorageFull.
+	StorageBytesMax int64
 
 	// DedupCacheBytesMax limits the dedup cache; default 512 MiB.
 	DedupCacheBytesMax int64
@@ -162,6 +167,8 @@ func (c Config) validate() error {
 		return fmt.Errorf("queen: Config.DefaultStorage is %q, must be one of %q", c.DefaultStorage, StorageModes())
 	case min(c.LocalRetention, c.ObjectDeleteDelay, c.ObjectEraseAfter, c.StorageEvery) < 0 || c.DirectBytesMin < 0:
 		return errors.New("queen: Config.LocalRetention, ObjectDeleteDelay, ObjectEraseAfter, StorageEvery and DirectBytesMin must not be negative")
+	case c.StorageBytesMax != 0 && c.StorageBytesMax < storagelimit.BytesMin:
+		return fmt.Errorf("queen: Config.StorageBytesMax is %d, must be 0 or at least 32 MiB", c.StorageBytesMax)
 	case c.UnpackMax < 1 || c.UnpackMax > 1024:
 		return fmt.Errorf("queen: Config.UnpackMax is %d, must be 1 to 1024", c.UnpackMax)
 	case c.SegmentBytesMax < 1<<10 || c.SegmentBytesMax > 64<<20:

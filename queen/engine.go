@@ -35,6 +35,7 @@ import (
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
+	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/workercheck"
 	"queenmq/queen/internal/writer"
@@ -77,6 +78,7 @@ type Engine struct {
 	retention      *maintenance.Retention
 	checkpoints    *checkpoint.Service
 	blocks         *blocks.Service
+	storageLimit   *storagelimit.Guard
 	compactor      *maintenance.Compactor
 	merger         *merge.Merger
 	objects        *objectstore.Service // nil without an object store

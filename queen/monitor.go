@@ -15,6 +15,8 @@ type (
 
 	// DatabaseHealth describes the PostgreSQL server.
 	DatabaseHealth = store.Health
+	// StorageUse is a measurement against Config.StorageBytesMax.
+	StorageUse = store.StorageUse
 )
 
 // DatabaseHealth returns the state of PostgreSQL, cached for 5 seconds or more.

@@ -32,6 +32,7 @@ import (
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
+	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/task"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/workercheck"
@@ -99,8 +100,12 @@ func (e *Engine) buildCaches(cfg Config) (err error) {
 
 // buildLog creates the services that administer, read and write the log.
 func (e *Engine) buildLog(cfg Config) {
+	e.storageLimit = storagelimit.New(storagelimit.Config{
+		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Registry: cfg.Registry, MaxBytes: cfg.StorageBytesMax,
+		Instance: e.brokers.Instance(), Brokers: e.liveBrokers, Unstored: func() int64 { return e.writer.Unstored() },
+	})
 	e.admin = catalog.NewAdmin(catalog.AdminConfig{
-		DB: cfg.DB, Retrier: e.retrier, Brokers: e.brokers, Catalog: e.catalog, ReleaseQueue: e.releaseQueue,
+		DB: cfg.DB, Retrier: e.retrier, Brokers: e.brokers, Catalog: e.catalog, ReleaseQueue: e.releaseQueue, Storage: e.storageLimit,
 	})
 	e.reader = reader.New(reader.Config{
 		DB: cfg.DB, Log: cfg.Log, Brokers: e.brokers, Catalog: e.catalog, LogCache: e.logCache,
@@ -115,7 +120,7 @@ func (e *Engine) buildLog(cfg Config) {
 	e.writer = writer.New(writer.Config{
 		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, LogCache: e.logCache,
 		Waiters: e.waiters, DedupCache: e.dedupCache, OnWrite: e.written,
-		Objects: e.objects, Tailed: e.reader.Tailed, Health: e.health, Retrier: e.retrier, Keys: keycheck.Of(e),
+		Objects: e.objects, Tailed: e.reader.Tailed, Health: e.health, Retrier: e.retrier, Keys: keycheck.Of(e), Storage: e.storageLimit,
 		BundleBytesMax: cfg.BundleBytesMax, BundlePartitionsMax: cfg.BundlePartitionsMax,
 		DecompressedBytesMax: cfg.DecompressedBytesMax, Flushers: cfg.Flushers,
 		PendingBytesMax: cfg.PendingBytesMax, ProbeAloneOffsets: cfg.ProbeAloneOffsets, Registry: cfg.Registry,
@@ -123,11 +128,11 @@ func (e *Engine) buildLog(cfg Config) {
 	})
 }
 
+func (e *Engine) liveBrokers() int { return len(e.brokers.Cluster().Brokers) }
+
 // buildServices creates the services on top of the log.
 func (e *Engine) buildServices(cfg Config) {
-	e.blocks = blocks.New(blocks.Config{
-		DB: cfg.DB, Brokers: func() int { return len(e.brokers.Cluster().Brokers) }, Every: cfg.RetentionEvery / 5,
-	})
+	e.blocks = blocks.New(blocks.Config{DB: cfg.DB, Brokers: e.liveBrokers, Every: cfg.RetentionEvery / 5})
 	e.groupConfigs = groupconfig.New(groupconfig.Config{
 		DB: cfg.DB, Retrier: e.retrier, CatalogVersion: e.catalog.CheckedVersion, AwaitBrokers: e.admin.AwaitChecks,
 	})
@@ -154,17 +159,17 @@ func (e *Engine) buildServices(cfg Config) {
 		CallTimeout: cfg.CallTimeout,
 	})
 	e.keyValues = kv.New(kv.Config{
-		DB: cfg.DB, Retrier: e.retrier, Responses: e.responseBudget,
+		DB: cfg.DB, Retrier: e.retrier, Responses: e.responseBudget, Storage: e.storageLimit,
 		CallTimeout: cfg.CallTimeout,
 	})
 	e.scheduler = timer.New(timer.Config{
 		DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Catalog: e.catalog,
-		Writer: e.writer, Responses: e.responseBudget,
+		Writer: e.writer, Responses: e.responseBudget, Storage: e.storageLimit,
 		CallTimeout: cfg.CallTimeout, Registry: cfg.Registry,
 	})
 	e.transactions = httptxn.New(httptxn.Config{
 		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog,
-		Writer: e.writer, Delivery: e.delivery, Scheduler: e.scheduler,
+		Writer: e.writer, Delivery: e.delivery, Scheduler: e.scheduler, Storage: e.storageLimit,
 		CallTimeout: cfg.CallTimeout, Registry: cfg.Registry,
 	})
 	e.kafkaTxns = kafkatxn.New(kafkatxn.Config{
@@ -229,7 +234,7 @@ func (e *Engine) tasks(cfg Config) []task.Task {
 	if e.objects != nil {
 		tasks = append(tasks, e.objects.Tasks(mine)...)
 	}
-	return slices.Concat(tasks, e.kafkaTxns.Tasks(), e.blocks.Tasks(e.blockTasks(cfg)...))
+	return slices.Concat(tasks, e.storageLimit.Tasks(), e.kafkaTxns.Tasks(), e.blocks.Tasks(e.blockTasks(cfg)...))
 }
 
 // start starts the periodic tasks and the event loops. Close waits for them.

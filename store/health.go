@@ -46,6 +46,8 @@ type Health struct {
 	SyncStandbyNames string // the setting synchronous_standby_names
 	Standbys         []Standby
 	Slots            []ReplicationSlot
+
+	Storage *StorageUse // nil without a storage limit
 }
 
 // Standby is a connected replica.
@@ -64,9 +66,13 @@ type ReplicationSlot struct {
 
 // Health reads the state of the server.
 func (db *DB) Health(ctx context.Context) (Health, error) {
-	return readHealth(func(sql string, args ...any) ([]byte, error) {
+	h, err := readHealth(func(sql string, args ...any) ([]byte, error) {
 		return readDeniable(ctx, db, db.admin, "read server health", pgx.RowTo[[]byte], sql, args...)
 	})
+	if err == nil {
+		h.Storage, err = only(readRows(ctx, db, db.admin, "read the use of storage", pgx.RowTo[*StorageUse], storageUseSQL))
+	}
+	return h, err
 }
 
 // readHealth merges the JSON results of the health queries.

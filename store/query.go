@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -15,7 +17,12 @@ import (
 
 // engineLine is the line of a statement that lets [Query] run it, such as
 // "-- Engine: poll on the write pool, to subscribe a group."
-var engineLine = regexp.MustCompile(`(?m)^-- Engine: (read|write|poll|optional) on the (read|write|admin|heartbeat) pool, to (.+)\.$`)
+var engineLine = regexp.MustCompile(`(?m)^-- Engine: (read|write|poll|optional|long) on the (read|write|admin|heartbeat) pool, to (.+)\.$`)
+
+const (
+	allTables   = "all_queen_tables"
+	longTimeout = 10 * time.Minute
+)
 
 // Query returns a function that runs a statement of the directory query. It is for Queen's engine only:
 // the names, parameters and results of the statements may change in any release.
@@ -27,6 +34,9 @@ var engineLine = regexp.MustCompile(`(?m)^-- Engine: (read|write|poll|optional) 
 //	write     returns once the synchronous standby has all that the call wrote or read
 //	poll      like write, but a call that changes nothing does not wait for the standby
 //	optional  returns one row, or none if the server denies a system function or view that it uses
+//	long      has neither parameters nor results, and may take ten minutes
+//
+// The name all_queen_tables stands for the names of Queen's tables, separated by commas.
 //
 // Args is a struct with one exported field per parameter: QueueID for @queue_id. A result of one column is
 // scanned into Row, and a result of several into Row's fields of the same names. A Row of struct{} ignores
@@ -52,13 +62,23 @@ func queryOf[Args, Row any](s *namedStatement) func(context.Context, *DB, Args) 
 		run = writeRows[Row]
 	case "optional":
 		run = optionalRow[Row]
+	case "long":
+		run = func(ctx context.Context, db *DB, _ *connpool.Lane, verb string, _ pgx.RowToFunc[Row], sql string, _ ...any) ([]Row, error) {
+			return nil, db.execLong(ctx, verb, longTimeout, sql)
+		}
 	}
+	text := sync.OnceValue(func() string {
+		if !strings.Contains(s.text, allTables) {
+			return s.text
+		}
+		return strings.ReplaceAll(s.text, allTables, strings.Join(tableNames(), ","))
+	})
 	return func(ctx context.Context, db *DB, args Args) ([]Row, error) {
 		values, from := make([]any, len(fields)), reflect.ValueOf(args)
 		for i, field := range fields {
 			values[i] = from.Field(field).Interface()
 		}
-		return run(ctx, db, db.laneNamed(pool), action, scanColumns[Row], s.text, values...)
+		return run(ctx, db, db.laneNamed(pool), action, scanColumns[Row], text(), values...)
 	}
 }
 

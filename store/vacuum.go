@@ -46,9 +46,5 @@ func (db *DB) vacuumAfterRewrite(ctx context.Context, n int64) {
 		return
 	}
 	db.rewrites.add(-total)
-	const verb = "vacuum the log"
-	_ = db.long(ctx, verb, rewriteWindow, func(ctx context.Context, conn *pgx.Conn) error {
-		_, err := conn.Exec(ctx, "VACUUM (SKIP_LOCKED, TRUNCATE false) log_segments") // truncation would block appends
-		return db.readError(verb, conn, err)
-	})
+	_ = db.execLong(ctx, "vacuum the log", rewriteWindow, "VACUUM (SKIP_LOCKED, TRUNCATE false) log_segments") // truncation would block appends
 }

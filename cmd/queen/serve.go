@@ -70,6 +70,8 @@ type serveCommand struct {
 
 	OffsetsRetention time.Duration `env:"QUEEN_OFFSETS_RETENTION" default:"168h" placeholder:"TIME" help:"How long to keep a Kafka group's committed offsets after it becomes empty (default: ${default})."`
 
+	storage.LimitFlag
+
 	DedupCache   bool `env:"QUEEN_DEDUP_CACHE" default:"true" negatable:"" help:"Cache message IDs in memory to speed up deduplication. Results are the same without the cache."`
 	DedupCacheMB int  `env:"QUEEN_DEDUP_CACHE_MB" name:"dedup-cache-mb" default:"512" placeholder:"N" help:"Memory limit of the dedup cache, in MiB (default: ${default})."`
 
@@ -145,6 +147,7 @@ func (c *serveCommand) config() broker.Config {
 			HTTPQuotas:                 c.HTTPQuotas,
 			HTTPForwarding:             c.HTTPForwarding,
 			HTTPConfigureMerge:         c.HTTPConfigureMerge,
+			MaxStorage:                 c.MaxStorage,
 			DefaultStorage:             c.DefaultStorage,
 			DirectMinBytes:             c.DirectMinBytes,
 			LocalRetention:             c.LocalRetention,

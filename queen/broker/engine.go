@@ -64,7 +64,7 @@ func (b *Broker) openEngine(ctx context.Context, db *store.DB, self queen.Broker
 		TxnTimeoutMax: b.settings.KafkaTransactionMaxTimeout,
 		Broker:        self,
 
-		KafkaPartitionsMax: b.settings.KafkaMaxPartitions,
+		KafkaPartitionsMax: b.settings.KafkaMaxPartitions, StorageBytesMax: b.settings.MaxStorage,
 
 		ObjectStore: shareDisk(b.cfg.ObjectStore, dir), DirectBytesMin: b.settings.DirectMinBytes, LocalRetention: b.settings.LocalRetention,
 		ObjectDeleteDelay: b.settings.ObjectDeleteDelay, ObjectEraseAfter: b.settings.ObjectEraseAfter,

@@ -32,12 +32,13 @@ func (c *Console) overview(r *request) error {
 		return r.redirect(link("/topics"))
 	}
 	page := fields{"Charts": charts(c.history.view(time.Now())), "Cluster": c.engine.Cluster(), "Database": nil, "Totals": nil, "Problem": ""}
-	page["Objects"], page["Idle"] = c.engine.ObjectStore(), idleGroups{}
+	page["Objects"], page["Idle"], page["Storage"] = c.engine.ObjectStore(), idleGroups{}, nil
 	ctx, cancel := context.WithTimeout(r.ctx, healthTimeout)
 	defer cancel()
 	database, err := c.engine.DatabaseHealth(ctx)
 	if err == nil {
 		page["Database"] = database
+		page["Storage"] = private.StorageSeen(database.Storage, func(queue string) bool { return r.caller.Can(admin.DescribeQueue, queue, "") })
 		err = c.engine.Ready(ctx)
 	}
 	if err == nil {

@@ -90,6 +90,7 @@ type optionalEngine struct {
 	cancellations
 	totals
 	reports
+	databaseReport
 	terms
 }
 
@@ -120,6 +121,11 @@ type reports interface {
 	QueuesOfGroup(ctx context.Context, group string) ([]string, error)
 }
 
+// databaseReport provides the use of the storage limit.
+type databaseReport interface {
+	DatabaseHealth(ctx context.Context) (queen.DatabaseHealth, error)
+}
+
 var _ interface {
 	Engine
 	resolver
@@ -127,12 +133,13 @@ var _ interface {
 	cancellations
 	totals
 	reports
+	databaseReport
 	terms
 } = (*queen.Engine)(nil)
 
 // adapt returns the optional methods of an engine, with a fallback for those that it lacks.
 func adapt(e Engine) optionalEngine {
-	o := optionalEngine{fallback{}, fallback{}, fallback{}, pagedTotals{e}, fallback{}, fallback{}}
+	o := optionalEngine{fallback{}, fallback{}, fallback{}, pagedTotals{e}, fallback{}, fallback{}, fallback{}}
 	if r, ok := e.(resolver); ok {
 		o.resolver = r
 	}
@@ -147,6 +154,9 @@ func adapt(e Engine) optionalEngine {
 	}
 	if r, ok := e.(reports); ok {
 		o.reports = r
+	}
+	if d, ok := e.(databaseReport); ok {
+		o.databaseReport = d
 	}
 	if t, ok := e.(terms); ok {
 		o.terms = t
@@ -189,6 +199,10 @@ func (fallback) LeaseScope(context.Context, uuid.UUID) (string, []int64, error) 
 }
 
 func (fallback) Usage(context.Context) (*queen.Usage, error) { return nil, errors.ErrUnsupported }
+
+func (fallback) DatabaseHealth(context.Context) (queen.DatabaseHealth, error) {
+	return queen.DatabaseHealth{}, errors.ErrUnsupported
+}
 
 func (fallback) QueuesOfGroup(context.Context, string) ([]string, error) {
 	return nil, errors.ErrUnsupported

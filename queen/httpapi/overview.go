@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/admin"
 	"queenmq/queen/api"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/private"
@@ -48,7 +49,7 @@ func (s *Server) overview(x *exchange) (response, error) {
 		o.TotalMessages += q.Messages
 		o.PendingMessages += q.Pending
 	}
-	return okJSONAt(c.At, s.withJobs(ctx, o)), nil
+	return okJSONAt(c.At, s.withReports(ctx, x, o)), nil
 }
 
 // jobCountWait limits how long the overview waits for a new count of failing jobs.
@@ -58,13 +59,18 @@ type overviewResponse struct {
 	api.Overview
 	FailingJobs int64 `json:"failingJobs,omitempty"`
 	HeldJobs    int64 `json:"heldJobs,omitempty"`
+
+	Storage *queen.StorageUse `json:"storage,omitempty"`
 }
 
-// withJobs adds the latest count of failing jobs, if there is one.
-func (s *Server) withJobs(ctx context.Context, o api.Overview) overviewResponse {
+// withReports adds the latest use of storage and count of failing jobs, if there are any.
+func (s *Server) withReports(ctx context.Context, x *exchange, o api.Overview) overviewResponse {
 	ctx, cancel := context.WithTimeout(ctx, jobCountWait)
 	defer cancel()
-	out := overviewResponse{Overview: o}
+	health, _ := s.optional.DatabaseHealth(ctx)
+	out := overviewResponse{Overview: o, Storage: private.StorageSeen(health.Storage, func(queue string) bool {
+		return x.caller.Can(admin.DescribeQueue, queue, "")
+	})}
 	if usage, _ := s.optional.Usage(ctx); usage != nil { // an error comes with the previous report
 		for _, f := range private.UsageOf(usage).Failing {
 			out.FailingJobs += f.Jobs

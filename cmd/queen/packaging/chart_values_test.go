@@ -11,7 +11,7 @@ import (
 
 const (
 	chart          = "helm/queen"
-	requiredValues = "--set=image=queen:test,database.secret=database,admin.secret=admin,tls.secret=tls"
+	requiredValues = "--set=image=queen:test,database.secret=database,database.maxStorage=50GB,admin.secret=admin,tls.secret=tls"
 )
 
 // noCluster returns a directory with an empty kubeconfig.
@@ -43,6 +43,7 @@ func TestChartNamesTheFixForBadValues(t *testing.T) {
 		"objectStore.url=s3://key:hush@bucket": "objectStore.secret",
 		"external.host=k.test:9094":            "external.port",
 		"external.host=k,tls.enabled=false":    "tls.enabled=true",
+		"settings.max-storage=1GB":             "database.maxStorage",
 		"settings.insecure=true":               "sets it from tls.enabled",
 		"settings.QUEEN_LOG_LEVEL=debug":       "like a flag",
 		"settings.keystore-password=hush":      "settings.keystore-password-file",

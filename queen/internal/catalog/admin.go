@@ -15,17 +15,19 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // AdminConfig holds the dependencies of an Admin.
 type AdminConfig struct {
-	DB           *store.DB         // stores the queues
-	Retrier      *dbcall.Retrier   // retries writes with an unknown outcome
-	Brokers      *cluster.Registry // tells whether a deletion must wait for other brokers
-	Catalog      *Catalog          // updated after each change
-	ReleaseQueue func(*Queue)      // frees the state of a deleted queue that was already evicted
+	DB           *store.DB           // stores the queues
+	Retrier      *dbcall.Retrier     // retries writes with an unknown outcome
+	Brokers      *cluster.Registry   // tells whether a deletion must wait for other brokers
+	Catalog      *Catalog            // updated after each change
+	ReleaseQueue func(*Queue)        // frees the state of a deleted queue that was already evicted
+	Storage      *storagelimit.Guard // admits new topics and partitions
 }
 
 // Admin creates, describes, configures and deletes queues. It is safe for concurrent use.
@@ -35,6 +37,7 @@ type Admin struct {
 	brokers      *cluster.Registry
 	catalog      *Catalog
 	releaseQueue func(*Queue)
+	storage      *storagelimit.Guard
 }
 
 // NewAdmin returns an Admin for cfg.Catalog.
@@ -45,6 +48,7 @@ func NewAdmin(cfg AdminConfig) *Admin {
 		brokers:      cfg.Brokers,
 		catalog:      cfg.Catalog,
 		releaseQueue: cfg.ReleaseQueue,
+		storage:      cfg.Storage,
 	}
 }
 
@@ -80,6 +84,9 @@ func (adm *Admin) Queues(ctx context.Context, refs []queentype.QueueRef) ([]quee
 	return out, nil
 }
 
+// partitionBytes is about the space of an empty partition.
+const partitionBytes = 256
+
 // CreateQueue creates a queue with a fixed set of partitions, like a Kafka topic.
 func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queentype.Queue, error) {
 	if err := model.ValidateName("queue", n.Name); err != nil {
@@ -100,7 +107,11 @@ func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queent
 	if n.Options.DeleteIdlePartitionsSeconds > 0 {
 		return queentype.Queue{}, topicKeepsPartitionsError(n.Name)
 	}
-	if n.Validate {
+	var noSpace error
+	if !n.Validate {
+		noSpace = adm.storage.Admit(ctx, n.Name, n.Partitions*partitionBytes, nil)
+	}
+	if n.Validate || noSpace != nil { // an application that declares its topics at each start must still start
 		a, err := adm.Queues(ctx, []queentype.QueueRef{{Name: n.Name}})
 		if err != nil {
 			return queentype.Queue{}, err
@@ -108,7 +119,7 @@ func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queent
 		if a[0].Err == nil {
 			return queentype.Queue{}, fmt.Errorf("%w: %q", model.ErrQueueExists, n.Name)
 		}
-		return queentype.Queue{Name: n.Name, Partitions: n.Partitions, Fixed: true, Options: n.Options}, nil
+		return queentype.Queue{Name: n.Name, Partitions: n.Partitions, Fixed: true, Options: n.Options}, noSpace
 	}
 	level, feature := requiredLevel(&n.Options)
 	call := uuid.Must(uuid.NewV7())
@@ -260,6 +271,9 @@ func (adm *Admin) addPartitions(ctx context.Context, name string, count int, val
 	}
 	row, added := rows[0], rows[0].Fixed && rows[0].Partitions < count
 	if added && !validate {
+		if err := adm.storage.Admit(ctx, name, (count-row.Partitions)*partitionBytes, nil); err != nil {
+			return queentype.Queue{}, err
+		}
 		call := uuid.Must(uuid.NewV7())
 		err = adm.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 			row, added, err = adm.db.AddPartitions(ctx, call, rows[0].ID, count)

@@ -232,6 +232,9 @@ func (b *Registry) heartbeat(ctx context.Context) error {
 	return nil
 }
 
+// Instance identifies this process.
+func (b *Registry) Instance() uuid.UUID { return b.cfg.Instance }
+
 func (b *Registry) selfID() int32 {
 	b.mu.RLock()
 	defer b.mu.RUnlock()

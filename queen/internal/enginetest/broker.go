@@ -23,6 +23,7 @@ import (
 	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
+	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
@@ -84,6 +85,7 @@ type Broker struct {
 	Retention      *maintenance.Retention
 	Checkpoints    *checkpoint.Service
 	Blocks         *blocks.Service
+	StorageLimit   *storagelimit.Guard
 	Shares         *share.Service
 	Compactor      *maintenance.Compactor
 	Merger         *merge.Merger
@@ -116,6 +118,7 @@ func Start(ctx context.Context, cfg queen.Config) (*Broker, error) {
 		Retention:      service[maintenance.Retention](e),
 		Checkpoints:    service[checkpoint.Service](e),
 		Blocks:         service[blocks.Service](e),
+		StorageLimit:   service[storagelimit.Guard](e),
 		Shares:         service[share.Service](e),
 		Compactor:      service[maintenance.Compactor](e),
 		Merger:         service[merge.Merger](e),

@@ -8,6 +8,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delivery"
+	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
@@ -15,12 +16,13 @@ import (
 
 // Config holds the dependencies and limits of the service.
 type Config struct {
-	DB        *store.DB         // runs the transaction
-	Retrier   *dbcall.Retrier   // retries while PostgreSQL is unavailable
-	Catalog   *catalog.Catalog  // resolves queues and partitions
-	Writer    *writer.Writer    // stages the pushes
-	Delivery  *delivery.Service // resolves the acks
-	Scheduler *timer.Service    // notified of new timers
+	DB        *store.DB           // runs the transaction
+	Retrier   *dbcall.Retrier     // retries while PostgreSQL is unavailable
+	Catalog   *catalog.Catalog    // resolves queues and partitions
+	Writer    *writer.Writer      // stages the pushes
+	Delivery  *delivery.Service   // resolves the acks
+	Scheduler *timer.Service      // notified of new timers
+	Storage   *storagelimit.Guard // admits new values of keys
 
 	CallTimeout time.Duration         // timeout of one SQL call
 	Registry    prometheus.Registerer // receives the metrics; may be nil

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/kv"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
@@ -56,6 +57,11 @@ func (svc *Service) run(ctx context.Context, t *transaction, tx queentype.Transa
 	}
 	ctx, cancel := context.WithDeadline(ctx, svc.retrier.Deadline(ctx).Add(svc.cfg.CallTimeout))
 	defer cancel()
+	if t.mode != writer.RouteReplay { // a replay's keys only make it happen once
+		if err := kv.Admit(ctx, svc.cfg.Storage, t.kv); err != nil {
+			return queentype.Transacted{}, err
+		}
+	}
 	if out, err := t.checkTimers(ctx); out != nil || err != nil {
 		return orZero(out), err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -32,6 +33,9 @@ func (svc *Service) Apply(ctx context.Context, ops []queentype.KVOp) (queentype.
 		return svc.read(ctx, ops)
 	}
 	call, spans, err := ToStore(ops)
+	if err == nil {
+		err = Admit(ctx, svc.cfg.Storage, call)
+	}
 	if err != nil {
 		return queentype.KVAnswer{}, err
 	}
@@ -45,4 +49,19 @@ func (svc *Service) Apply(ctx context.Context, ops []queentype.KVOp) (queentype.
 		return queentype.KVAnswer{}, err
 	}
 	return FromStore(ops, spans, a), nil
+}
+
+// Admit asks the storage limit for the values of a call. A call that only reads and deletes always passes.
+func Admit(ctx context.Context, storage *storagelimit.Guard, call []store.KVOp) error {
+	const rowBytes = 128
+	bytes := 0
+	for i := range call {
+		if o := &call[i]; o.Op == "put" || o.Op == "incr" {
+			bytes += rowBytes + len(o.NS) + len(o.Key) + len(o.Value)
+		}
+	}
+	if bytes == 0 {
+		return nil
+	}
+	return storage.Admit(ctx, storagelimit.KeyValues, bytes, nil)
 }

@@ -5,13 +5,15 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/storagelimit"
 	"queenmq/store"
 )
 
 // Config holds the dependencies and limits of the service.
 type Config struct {
-	DB      *store.DB       // holds the keys
-	Retrier *dbcall.Retrier // retries writes while PostgreSQL is unavailable
+	DB      *store.DB           // holds the keys
+	Retrier *dbcall.Retrier     // retries writes while PostgreSQL is unavailable
+	Storage *storagelimit.Guard // admits new values
 
 	Responses *reader.ResponseBudget // limits the pages of a call
 

@@ -46,6 +46,9 @@ func (svc *Service) collectHealth(ctx context.Context, ch chan<- prometheus.Metr
 		retained = max(retained, s.RetainedBytes)
 	}
 	ch <- databaseUp.with(1)
+	if h.Storage != nil {
+		svc.collectStorage(h.Storage, ch)
+	}
 	ch <- connectionsMax.with(float64(h.ConnectionsMax))
 	send := func(metric prometheus.Metric, sources ...string) {
 		if h.Knows(sources...) { // a zero would look healthy
@@ -62,5 +65,25 @@ func (svc *Service) collectHealth(ctx context.Context, ch chan<- prometheus.Metr
 	send(slotRetained.with(float64(retained)), store.SourceSlots, store.SourceWAL)
 	if !h.Restricted {
 		send(standbyLag.with(float64(behind)), store.SourceStandbys, store.SourceWAL)
+	}
+}
+
+func (svc *Service) collectStorage(use *store.StorageUse, ch chan<- prometheus.Metric) {
+	ch <- storageLimit.with(float64(use.MaxBytes))
+	ch <- storageUsed.with(float64(use.UsedBytes))
+	ch <- storageFiles.with(float64(use.FileBytes))
+	ch <- storageFree.with(float64(use.FreeBytes))
+	switch {
+	case use.Full:
+		ch <- storageRefused.with(2)
+	case use.Refusing:
+		ch <- storageRefused.with(1)
+	default:
+		ch <- storageRefused.with(0)
+	}
+	if svc.cfg.SeriesMax >= 0 {
+		for _, q := range use.Largest {
+			ch <- storageOfTopic.with(float64(q.Bytes), q.Queue)
+		}
 	}
 }

@@ -85,6 +85,16 @@ var (
 	poolWaitTime      = counter("queen_pool_wait_seconds_total", "Time that queries waited for a connection.", "pool")
 )
 
+// The storage limit. These are absent without one.
+var (
+	storageLimit   = gauge("queen_storage_limit_bytes", "The cluster's --max-storage.")
+	storageUsed    = gauge("queen_storage_used_bytes", "Space of Queen's tables and indexes, without what PostgreSQL can reuse.")
+	storageFiles   = gauge("queen_storage_files_bytes", "Size of the files of Queen's tables and indexes.")
+	storageFree    = gauge("queen_storage_free_bytes", "Space that is left for new data below --max-storage.")
+	storageRefused = gauge("queen_storage_refusing", "0 if all new data is accepted, 1 if the largest queues are refused, and 2 if all are.")
+	storageOfTopic = gauge("queen_storage_topic_bytes", "Estimated space in PostgreSQL of each of the ten largest topics. The key-value store has an empty label.", "topic")
+)
+
 // families lists every metric of this package.
 var families = []family{
 	brokerCount, brokerInfo, topicPartitions, partitionEnd, partitionStart, groupOffset, groupOffsetSum,
@@ -93,6 +103,7 @@ var families = []family{
 	allTopics, allPartitions, allDeadLetters, omittedSeries, refreshedAt,
 	outboxPending, outboxAge, outboxFailed, timersPending, timersFailing, timersOverdue,
 	mirroredTopics, stoppedMirrors, oldestReport, mirrorLag, mirrorReportAge, mirrorStopped,
+	storageLimit, storageUsed, storageFiles, storageFree, storageRefused, storageOfTopic,
 	databaseUp, databaseSize, connections, connectionsMax, oldestTransaction, transactionIDAge, multiXactAge, standbys, missingStandbys,
 	standbyLag, slotRetained, poolConnections, poolMax, poolSizeMax, poolSizeAllowed, poolRefusals, poolWaits, poolWaitTime,
 }

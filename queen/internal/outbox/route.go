@@ -57,7 +57,7 @@ func (svc *Service) assign(ctx context.Context, rows []store.OutboxRow) (routing
 		msgs[i] = toMessage(&rows[i])
 	}
 	r := routing{shares: map[int64]*share{}}
-	routes := svc.cfg.Writer.Route(ctx, msgs, writer.RouteCreate)
+	routes := svc.cfg.Writer.Route(ctx, msgs, writer.RouteStored)
 	var previous *catalog.Partition
 	for i, row := range rows {
 		if row.TooManyHeaders { // from an older release

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
@@ -20,13 +21,17 @@ type prediction struct {
 	duplicateUntil time.Time
 }
 
-// Check tests the messages of scheduled timers against their queues as they are now. call is the
-// value ToStore returned for ops. If a queue rejects a message, failed is the operation's index.
+// Check tests the messages of scheduled timers against the storage limit, and their queues as they are now.
+// call is the value ToStore returned for ops. If a queue rejects a message, failed is the operation's index.
 func (svc *Service) Check(ctx context.Context, ops []queentype.TimerOp, call []store.TimerOp) (f Forecast, failed int, err error) {
 	var msgs []queentype.Message
 	var at []int
 	for i, c := range call {
 		if !ops[i].Cancel {
+			size := len(c.Key) + len(c.ID) + len(c.Payload) + len(c.RecordKey) + message.HeadersSize(ops[i].Headers)
+			if err := svc.cfg.Storage.Admit(ctx, c.Queue, size, nil); err != nil {
+				return nil, i, err
+			}
 			msgs, at = append(msgs, messageOf(&store.DueTimer{
 				Queue: c.Queue, Partition: c.Partition, ID: c.ID, IDHi: c.IDHi, IDLo: c.IDLo, Payload: c.Payload, RecordKey: c.RecordKey, Headers: c.Headers,
 			})), append(at, i)

@@ -40,7 +40,7 @@ func (svc *Service) route(ctx context.Context, due []store.DueTimer) (shares []*
 			read, msgs = append(read, t), append(msgs, messageOf(&t))
 		}
 	}
-	routes := svc.writer.Route(ctx, msgs, writer.RouteCreate)
+	routes := svc.writer.Route(ctx, msgs, writer.RouteStored)
 	for i, t := range read {
 		if why := routes[i].Err; why != nil {
 			if _, ok := errors.AsType[*dbcall.Error](why); ok || ctx.Err() != nil {

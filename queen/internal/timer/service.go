@@ -10,17 +10,19 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
 )
 
 // Config holds the dependencies and limits of the service.
 type Config struct {
-	DB      *store.DB        // holds the timers
-	Log     *slog.Logger     // receives firing failures
-	Retrier *dbcall.Retrier  // retries while PostgreSQL is unavailable
-	Catalog *catalog.Catalog // reloaded when queue options are stale
-	Writer  *writer.Writer   // stages the messages
+	DB      *store.DB           // holds the timers
+	Log     *slog.Logger        // receives firing failures
+	Retrier *dbcall.Retrier     // retries while PostgreSQL is unavailable
+	Catalog *catalog.Catalog    // reloaded when queue options are stale
+	Writer  *writer.Writer      // stages the messages
+	Storage *storagelimit.Guard // admits new timers
 
 	Responses *reader.ResponseBudget // limits the pages of List
 

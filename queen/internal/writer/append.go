@@ -137,6 +137,9 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 		return refuse(err)
 	}
 	txn, err := newEntryTxn(it)
+	if err == nil {
+		err = w.cfg.Storage.Admit(ctx, p.Queue.Name(), len(it.Batch), func() { w.enqueueGroup(ctx, group) })
+	}
 	if err != nil {
 		return refuse(err)
 	}

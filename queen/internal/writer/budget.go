@@ -44,3 +44,6 @@ func (b writeBudget) resize(from, to int) { b.bytes.Release(int64(from - to)) }
 
 // release returns a whole reservation of n bytes.
 func (b writeBudget) release(n int) { b.resize(n, 0) }
+
+// Unstored returns the bytes that are accepted but not yet committed.
+func (w *Writer) Unstored() int64 { return w.budget.bytes.Held() }

@@ -70,6 +70,9 @@ func (w *Writer) prepareImports(ctx context.Context, items []queentype.ImportIte
 		if err != nil {
 			return nil, err
 		}
+		if err := w.cfg.Storage.Admit(ctx, p.Queue.Name(), len(items[i].Batches), nil); err != nil {
+			return nil, err
+		}
 		known = append(known, importing{ImportItem: items[i], p: p, out: &out[i]})
 	}
 	valid, err := w.layOutImports(ctx, known)

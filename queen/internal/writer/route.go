@@ -42,6 +42,8 @@ const (
 	// exempt from its size limit, which they may have met only when compressed, and from the
 	// limit on headers, because a replay adds a header.
 	RouteReplay
+	// RouteStored is RouteCreate for timers and outbox rows, which the storage limit has admitted before.
+	RouteStored
 )
 
 // queueView is one queue as a call of Route sees it. All its messages are routed by the same view,
@@ -69,12 +71,16 @@ type queueView struct {
 func (w *Writer) Route(ctx context.Context, msgs []queentype.Message, mode RouteMode) []Route {
 	routes := make([]Route, len(msgs))
 	views := map[string]*queueView{}
+	refused := w.admitMessages(ctx, msgs, mode)
 	var v *queueView
 	for i := range msgs {
 		if name := msgs[i].Queue; i == 0 || name != msgs[i-1].Queue {
 			v = views[name]
 			if v == nil {
-				v = w.viewQueue(ctx, msgs[i:], mode)
+				v = &queueView{err: refused[name]}
+				if v.err == nil {
+					v = w.viewQueue(ctx, msgs[i:], mode)
+				}
 				views[name] = v
 			}
 		}
@@ -228,7 +234,7 @@ func (w *Writer) namedPartition(ctx context.Context, v *queueView, msgs []queent
 	}
 	switch {
 	case p != nil:
-	case mode == RouteCreate || v.routing.Count > 0:
+	case mode == RouteCreate || mode == RouteStored || v.routing.Count > 0:
 		p, err = w.catalog.EnsurePartition(ctx, msgs[0].Queue, name, msgs[1:]...)
 	case mode != RoutePreview && !known:
 		p, err = w.catalog.FindUnlisted(ctx, v.queue, name, msgs[1:], v.remember)

@@ -21,10 +21,11 @@ import (
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/internal/storagelimit"
 	"queenmq/store"
 )
 
-// Config holds the dependencies and limits of a Writer. Registry and Objects are optional.
+// Config holds the dependencies and limits of a Writer. Registry, Objects and Storage are optional.
 type Config struct {
 	Context    context.Context          // ends when the engine stops
 	DB         *store.DB                // holds the log
@@ -40,6 +41,7 @@ type Config struct {
 	Objects *objectstore.Service          // receives the batches of direct topics
 	Tailed  func(*catalog.Partition) bool // reports whether a partition has a caught-up reader
 	Keys    *keycheck.Service             // samples the partitions of keys
+	Storage *storagelimit.Guard           // admits new data
 
 	BundleBytesMax       int                   // bytes in one SQL call
 	BundlePartitionsMax  int                   // partitions in one SQL call

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/cmd/queen/internal/storage"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
+	"queenmq/store"
 )
 
 type statusCommand struct {
@@ -55,6 +57,7 @@ func (c *statusCommand) Run(env *command.Env) error {
 		t.add("Messages", itoa(overview.TotalMessages))
 		t.add("Unconsumed", itoa(overview.PendingMessages))
 		addFailingJobs(t, totals)
+		addStorage(t, totals)
 	} else {
 		totals = nil
 	}
@@ -78,6 +81,18 @@ func addFailingJobs(t *table, overview []byte) {
 	}
 	if got.HeldJobs > 0 {
 		t.add("Held jobs", itoa(got.HeldJobs)+"; queen job list QUEUE --state held shows them")
+	}
+}
+
+// addStorage adds the use of the storage limit, if there is one.
+func addStorage(t *table, overview []byte) {
+	var got struct{ Storage *store.StorageUse }
+	_ = json.Unmarshal(overview, &got) // the client has decoded it once
+	if got.Storage != nil {
+		t.add("Storage", storage.DescribeUse(got.Storage))
+		if len(got.Storage.Largest) > 0 {
+			t.add("Largest queues", storage.DescribeLargest(got.Storage))
+		}
 	}
 }
 

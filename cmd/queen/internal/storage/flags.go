@@ -57,3 +57,8 @@ func (f *ServeFlags) CheckStorage(set command.SetFlags) error {
 	}
 	return err
 }
+
+// LimitFlag is the storage limit, for queen serve and queen doctor.
+type LimitFlag struct {
+	MaxStorage int64 `env:"QUEEN_MAX_STORAGE" placeholder:"BYTES" help:"The most that Queen's tables may take in PostgreSQL, for the whole cluster, such as 50GB. Near it, the largest queues are refused first (default: no limit)."`
+}

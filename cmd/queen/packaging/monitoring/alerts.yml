@@ -48,6 +48,24 @@ groups:
           summary: "Under 10% of the disk of {{ $labels.instance }} is free"
           description: "Enlarge the disk, or shorten retention."
 
+      - alert: QueenStorageLimitNear
+        expr: min by (job) (queen_storage_free_bytes / queen_storage_limit_bytes) < 0.25
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Under a quarter of --max-storage is free"
+          description: "queen status lists the largest queues. Shorten their retention, or raise the limit."
+
+      - alert: QueenStorageLimitReached
+        expr: max by (job) (queen_storage_refusing) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "New data is refused because of --max-storage"
+          description: "queen status lists the queues that are refused. Delete messages, or raise the limit."
+
       - alert: QueenWritesFailing
         expr: rate(queen_flush_failures_total[2m]) > 0
         for: 5m

@@ -12,6 +12,7 @@ database:
   secret: "" # Required. Holds the connection URL.
   key: url
   schema: queen
+  maxStorage: "" # The most that Queen's tables may take, such as 50GB. Empty for no limit.
 
 admin:
   secret: "" # Required. Holds the password of the superuser admin.

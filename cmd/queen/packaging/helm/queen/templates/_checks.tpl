@@ -43,7 +43,7 @@
 {{- end }}
 
 {{- $managed := dict
-  "database-url" "database.secret" "database-schema" "database.schema" "object-store" "objectStore.url"
+  "database-url" "database.secret" "database-schema" "database.schema" "max-storage" "database.maxStorage" "object-store" "objectStore.url"
   "admin-password" "admin.secret" "admin-password-file" "admin.secret" "tls-cert" "tls.secret" "tls-key" "tls.secret"
   "insecure" "tls.enabled" "kafka-addr" "external.host" "advertised-addr" "external.host" "broker-id" "firstBrokerId"
   "dedup-cache-mb" "memoryMiB" "read-cache-mb" "memoryMiB" "kafka-group-drain" "groupDrainSeconds" "shutdown-timeout" "groupDrainSeconds"

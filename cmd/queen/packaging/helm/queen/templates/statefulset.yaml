@@ -83,6 +83,9 @@ spec:
             - name: QUEEN_ADMIN_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ quote $v.admin.secret }}, key: {{ quote $v.admin.key }}}}
             - {name: QUEEN_DATABASE_SCHEMA, value: {{ quote $v.database.schema }}}
+            {{- with $v.database.maxStorage }}
+            - {name: QUEEN_MAX_STORAGE, value: {{ quote . }}}
+            {{- end }}
             - {name: QUEEN_DATA_DIR, value: /var/lib/queen}
             - {name: QUEEN_KAFKA_ADDR, value: {{ quote $kafka }}}
             # Brokers reach each other without DNS, which lags behind a restart. The brackets suit IPv4 too.

@@ -1,0 +1,356 @@
+package storage_test
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/segment"
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+const testLimit = 32 << 20
+
+// limited is a cluster with a storage limit.
+type limited struct {
+	*testing.T
+	*enginetest.Broker
+	brokers []*enginetest.Broker
+	sql     *pgxpool.Pool
+}
+
+func withLimit(bytes int64) func(*queen.Config) {
+	return func(c *queen.Config) { c.StorageBytesMax, c.RetentionEvery = bytes, 50*time.Millisecond }
+}
+
+// openLimited starts one broker for each limit.
+func openLimited(t *testing.T, db *store.DB, limits ...int64) limited {
+	l := limited{T: t, sql: storetest.Pool(t, db)}
+	for _, bytes := range limits {
+		l.brokers = append(l.brokers, enginetest.Open(t, storetest.Open(t, db), withLimit(bytes)))
+	}
+	l.Broker = l.brokers[0]
+	return l
+}
+
+func noise(n int) []byte {
+	b := make([]byte, n)
+	_, _ = rand.Read(b)
+	return b
+}
+
+func jsonNoise(n int) []byte { return []byte(`"` + hex.EncodeToString(noise(n/2)) + `"`) }
+
+func produce(ctx context.Context, e *enginetest.Broker, topic string, partition, bytes int) error {
+	batch, _ := segment.AppendNative(nil, []*queen.Message{{Value: noise(bytes)}}, time.Now(), 1<<20)
+	_, err := e.Append(ctx, []queen.AppendItem{{Partition: enginetest.At(topic, int32(partition)), Batch: batch}})[0].Result(ctx)
+	return err
+}
+
+func (l limited) push(queue string, bytes int) error {
+	return l.Push(l.Context(), []queen.Message{{Queue: queue, Value: noise(bytes)}})[0].Err
+}
+
+func (l limited) put(key string, bytes int) error {
+	return enginetest.ErrorOf(l.KV(l.Context(), []queen.KVOp{{Op: queen.KVPut, NS: "n", Key: key, Value: jsonNoise(bytes), Forever: true}}))
+}
+
+func (l limited) sqlPush(queue string, bytes int) error {
+	return enginetest.ErrorOf(l.sql.Exec(l.Context(), "SELECT push_bytes($1, $2)", queue, noise(bytes)))
+}
+
+// flood writes at every broker until each writer is refused, and returns how many writes were stored.
+func (l limited) flood(writers int, write func(e *enginetest.Broker, writer int) error) int {
+	l.Helper()
+	var stored atomic.Int64
+	var wg sync.WaitGroup
+	for _, e := range l.brokers {
+		for writer := range writers {
+			wg.Go(func() {
+				err := write(e, writer)
+				for ; err == nil && stored.Add(1) < 1_000_000 && (stored.Load()%64 > 0 || l.files() < 4*testLimit); err = write(e, writer) {
+				}
+				if !refusedForSpace(err) {
+					l.Errorf("the writes ended with %v, and the files have %d bytes", err, l.files())
+				}
+			})
+		}
+	}
+	wg.Wait()
+	return int(stored.Load())
+}
+
+func refusedForSpace(err error) bool {
+	pe, fromSQL := errors.AsType[*pgconn.PgError](err)
+	return errors.Is(err, queen.ErrStorageFull) || fromSQL && pe.Code == "53100"
+}
+
+func (l limited) floodTopic(topic string) int {
+	l.Helper()
+	return l.flood(4, func(e *enginetest.Broker, writer int) error { return produce(l.Context(), e, topic, writer, 100<<10) })
+}
+
+// files returns the size of the schema's tables, as an operator would measure it.
+func (l limited) files() (bytes int64) {
+	const sql = "SELECT sum(pg_total_relation_size(oid))::bigint FROM pg_class WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r'"
+	if err := l.sql.QueryRow(l.Context(), sql).Scan(&bytes); err != nil {
+		l.Error(err)
+	}
+	return bytes
+}
+
+func (l limited) wantFilesBetween(low, high float64) {
+	l.Helper()
+	if share := float64(l.files()) / testLimit; share < low || share > high {
+		l.Errorf("the files take %.2f of the limit, want %.2f to %.2f", share, low, high)
+	}
+}
+
+// untilUse waits for a stored measurement that passes ok. Without a limit, that is the zero value.
+func (l limited) untilUse(what string, ok func(store.StorageUse) bool) (use store.StorageUse) {
+	l.Helper()
+	poll.Until(l.T, what, func() bool {
+		health, err := l.DB.Health(l.Context())
+		use = store.StorageUse{}
+		if health.Storage != nil {
+			use = *health.Storage
+		}
+		return err == nil && ok(use)
+	})
+	return use
+}
+
+func (l limited) must(errs ...error) {
+	l.Helper()
+	if err := errors.Join(errs...); err != nil {
+		l.Fatal(err)
+	}
+}
+
+func (l limited) wantRefused(text string, errs ...error) {
+	l.Helper()
+	for i, err := range errs {
+		if !refusedForSpace(err) || !strings.Contains(err.Error(), text) {
+			l.Errorf("write %d: got %v, want a refusal with %q", i, err, text)
+		}
+	}
+}
+
+// purge deletes a share of each of the four partitions of a topic.
+func (l limited) purge(topic string, share float64) {
+	l.Helper()
+	l.must(enginetest.ErrorOf(l.sql.Exec(l.Context(), storetest.SQL(`
+		SELECT log_start_raise(p.id, ((SELECT max(end_offset) + 1 FROM log_segments WHERE partition_id = p.id) * $2::float8)::bigint)
+		  FROM log_partitions p JOIN queues q ON q.id = p.queue_id WHERE q.name = $1`), topic, share)))
+}
+
+func TestTheLargestQueueIsRefusedFirstAndResumes(t *testing.T) {
+	t.Parallel()
+	l := openLimited(t, storetest.Isolated(t), testLimit, testLimit, testLimit)
+	ctx := t.Context()
+	enginetest.CreateTopic(t, l.Broker, "runaway", 4)
+	enginetest.CreateTopic(t, l.Broker, "orders", 1)
+	stored := l.floodTopic("runaway")
+	l.wantFilesBetween(0.8, 1)
+	use := l.untilUse("the refusal is reported", func(u store.StorageUse) bool { return u.Refusing })
+	if top := use.Largest[0]; use.Full || top.Queue != "runaway" || !top.Refused || top.Bytes < int64(stored)*90<<10 || top.Bytes > use.UsedBytes {
+		t.Errorf("after %d batches: %+v", stored, use)
+	}
+	if rows := enginetest.Query[int](t, l.DB, "SELECT sum(records)::int FROM log_segments"); rows != stored {
+		t.Errorf("the log has %d records, but %d were acknowledged", rows, stored)
+	}
+
+	message, timer := enginetest.Msg("runaway", "", "", "1"), queen.TimerOp{Queue: "runaway", Key: "k", Payload: []byte("1"), Delay: time.Hour}
+	l.wantRefused(`queue "runaway" is among the largest`, produce(ctx, l.Broker, "runaway", 0, 1), l.push("runaway", 1),
+		enginetest.ErrorOf(l.Timers(ctx, []queen.TimerOp{timer})),
+		enginetest.ErrorOf(l.Transact(ctx, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(message)}})))
+	for _, e := range l.brokers {
+		l.must(produce(ctx, e, "orders", 0, 100))
+	}
+	l.must(l.push("jobs", 100), l.put("k", 100), l.sqlPush("from-sql", 100))
+	if mixed := l.Push(ctx, []queen.Message{message, enginetest.Msg("jobs", "", "", "1")}); !refusedForSpace(mixed[0].Err) || mixed[1].Err != nil {
+		t.Errorf("a push to both queues: %+v", mixed)
+	}
+	enginetest.UntilStored(t, l.Broker, "from-sql", "Default", 1)
+	enginetest.AckAll(t, l.Broker, enginetest.PopBatch(t, l.Broker, queen.PopRequest{Queue: "runaway", Batch: 1}), queen.AckCompleted)
+
+	// The deleted records are at the start of the file, so it cannot shrink. Their space must be used again, and no more.
+	l.purge("runaway", 0.5)
+	l.untilUse("the space is free", func(u store.StorageUse) bool { return u.UsedBytes < testLimit*6/10 })
+	for _, e := range l.brokers {
+		poll.Until(t, "writes resume", func() bool { return produce(ctx, e, "runaway", 0, 1) == nil })
+	}
+	if again := l.floodTopic("runaway"); again < stored/3 {
+		t.Errorf("%d batches fit after half of %d were deleted", again, stored)
+	}
+	l.wantFilesBetween(0.8, 1.05)
+}
+
+func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	l := openLimited(t, db, 0)
+	ctx := t.Context()
+	enginetest.CreateTopic(t, l.Broker, "old", 4)
+	for i := 0; l.files() < testLimit; i++ {
+		l.must(produce(ctx, l.Broker, "old", i%4, 900<<10))
+	}
+	l.must(l.push("jobs", 1), l.put("k", 10), enginetest.ErrorOf(l.Timers(ctx, []queen.TimerOp{{Queue: "q", Key: "k", Payload: []byte("1"), Delay: time.Hour}})))
+	tx, err := l.sql.Begin(ctx)
+	l.must(err)
+	defer func() { _ = tx.Rollback(ctx) }()
+	l.must(enginetest.ErrorOf(tx.Exec(ctx, "SELECT push('accepted', '1'), schedule('due', 'k', '1', now())")))
+
+	l = openLimited(t, db, testLimit)
+	const text = "have reached --max-storage"
+	l.wantRefused(text, l.push("new", 1), l.put("k", 10), produce(ctx, l.Broker, "old", 0, 1),
+		enginetest.ErrorOf(l.Transact(ctx, queen.Transaction{KV: []queen.KVOp{{Op: queen.KVPut, NS: "n", Key: "k", Value: []byte("1"), Forever: true}}})),
+		enginetest.ErrorOf(l.CreateQueue(ctx, queen.NewQueue{Name: "new", Partitions: 1})),
+		enginetest.ErrorOf(l.AddPartitions(ctx, "old", 5, false)))
+	l.untilUse("the limit is reported", func(u store.StorageUse) bool { return u.Full })
+	l.wantRefused(text, l.sqlPush("new", 1), enginetest.ErrorOf(l.sql.Exec(ctx, "SELECT schedule('new', 'k', '1', now())")))
+	if a := enginetest.LookUpQueue(t, l.Broker, "new"); a.Err == nil {
+		t.Error("a refused write has created its queue")
+	}
+	if _, err := l.CreateQueue(ctx, queen.NewQueue{Name: "old", Partitions: 4}); !errors.Is(err, queen.ErrQueueExists) {
+		t.Errorf("declaring a topic again: %v", err)
+	}
+
+	l.must(tx.Commit(ctx), enginetest.ErrorOf(l.Timers(ctx, []queen.TimerOp{{Queue: "q", Key: "k", Cancel: true}})),
+		enginetest.ErrorOf(l.KV(ctx, []queen.KVOp{{Op: queen.KVDelete, NS: "n", Key: "k"}})))
+	enginetest.UntilStored(t, l.Broker, "accepted", "Default", 1)
+	enginetest.UntilStored(t, l.Broker, "due", "Default", 1)
+	enginetest.AckAll(t, l.Broker, enginetest.PopBatch(t, l.Broker, queen.PopRequest{Queue: "jobs", Batch: 1}), queen.AckCompleted)
+	l.must(enginetest.ErrorOf(l.DeleteQueue(ctx, queen.QueueRef{Name: "old"})))
+	poll.Until(t, "writes resume", func() bool { return l.push("new", 1) == nil && l.sqlPush("new", 1) == nil })
+}
+
+func TestTheLowestStorageLimitOfTheRunningBrokersApplies(t *testing.T) {
+	t.Parallel()
+	l := openLimited(t, storetest.Isolated(t), 0, 2*testLimit, testLimit)
+	l.untilUse("the lowest applies", func(u store.StorageUse) bool { return u.MaxBytes == testLimit })
+	for _, e := range l.brokers {
+		poll.Until(t, "each broker has a limit", e.StorageLimit.Limited)
+	}
+	enginetest.CreateTopic(t, l.Broker, "runaway", 4)
+	l.floodTopic("runaway")
+	l.wantFilesBetween(0.8, 1.1)
+	l.must(l.brokers[2].Close(t.Context()))
+	l.untilUse("the other applies", func(u store.StorageUse) bool { return u.MaxBytes == 2*testLimit && !u.Refusing })
+	poll.Until(t, "writes resume", func() bool { return l.push("runaway", 1) == nil })
+	l.must(l.brokers[1].Close(t.Context()))
+	poll.Until(t, "none applies", func() bool { return !l.StorageLimit.Limited() })
+	l.untilUse("none is reported", func(u store.StorageUse) bool { return u.MaxBytes == 0 })
+}
+
+// Each writer fills other tables than the log's TOAST table.
+//
+//tier:gate
+func TestEveryKindOfRunawayIsRefusedBeforeOthers(t *testing.T) {
+	t.Parallel()
+	var serial atomic.Int64
+	name := func() string { return fmt.Sprint(serial.Add(1)) }
+	pushMany := func(l limited, of func() queen.Message) error {
+		msgs := make([]queen.Message, 50)
+		for i := range msgs {
+			msgs[i] = of()
+		}
+		return l.Push(l.Context(), msgs)[0].Err
+	}
+	for kind, write := range map[string]func(limited) error{
+		"keys": func(l limited) error { return l.put(name(), 50<<10) },
+		"small rows": func(l limited) error {
+			return pushMany(l, func() queen.Message { return queen.Message{Queue: "runaway", Partition: name(), Value: noise(1000)} })
+		},
+		"timers": func(l limited) error {
+			return enginetest.ErrorOf(l.Timers(l.Context(), []queen.TimerOp{{Queue: "runaway", Key: name(), Payload: noise(50 << 10), Delay: time.Hour}}))
+		},
+	} {
+		t.Run(kind, func(t *testing.T) {
+			l := openLimited(t, storetest.Isolated(t), testLimit)
+			l.flood(2, func(*enginetest.Broker, int) error { return write(l) })
+			l.wantFilesBetween(0.75, 1)
+			l.must(l.push("jobs", 100), l.sqlPush("jobs", 100))
+		})
+	}
+}
+
+// Retention deletes the records, but a report's snapshot keeps vacuum from removing them.
+//
+//tier:gate
+func TestDeletedRowsCountUntilVacuumCanRemoveThem(t *testing.T) {
+	t.Parallel()
+	server := storetest.NewServer(t)
+	l := openLimited(t, storetest.OpenConfig(t, server.Config(t, nil)), testLimit)
+	enginetest.CreateTopic(t, l.Broker, "runaway", 4)
+	report, err := l.sql.Begin(t.Context())
+	l.must(err)
+	defer func() { _ = report.Rollback(t.Context()) }()
+	l.must(enginetest.ErrorOf(report.Exec(t.Context(), "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SET LOCAL idle_in_transaction_session_timeout = 0; SELECT 1")))
+	for range 3 {
+		l.floodTopic("runaway")
+		l.purge("runaway", 1)
+		poll.Until(t, "the records are deleted", func() bool { return enginetest.Query[int](t, l.DB, "SELECT count(*) FROM log_segments") == 0 })
+	}
+	l.wantFilesBetween(0.8, 1.1)
+
+	// A crash ends the snapshot, and resets the statistics that count the dead rows.
+	server.Restart(t, "immediate")
+	l.sql.Reset()
+	poll.Until(t, "writes resume", func() bool { return l.push("runaway", 1) == nil })
+	l.untilUse("the space is free", func(u store.StorageUse) bool { return u.UsedBytes < testLimit/2 })
+	l.floodTopic("runaway")
+	l.wantFilesBetween(0.7, 1.2)
+}
+
+// The key-value store cannot reuse the space of deleted records.
+//
+//tier:gate
+func TestFilesOutgrowTheLimitOnlyALittleWhenFreeSpaceIsInAnotherTable(t *testing.T) {
+	t.Parallel()
+	l := openLimited(t, storetest.Isolated(t), testLimit)
+	enginetest.CreateTopic(t, l.Broker, "runaway", 4)
+	l.floodTopic("runaway")
+	l.must(l.push("last", 10<<10)) // the file cannot shrink past it
+	l.purge("runaway", 1)
+	l.untilUse("the space is free", func(u store.StorageUse) bool { return u.UsedBytes < testLimit/4 })
+	var serial atomic.Int64
+	l.flood(1, func(*enginetest.Broker, int) error { return l.put(fmt.Sprint(serial.Add(1)), 50<<10) })
+	l.wantFilesBetween(0.9, 1.35)
+}
+
+func TestSQLClientsAreLimitedByQueueAndWithoutABroker(t *testing.T) {
+	t.Parallel()
+	l := openLimited(t, storetest.Isolated(t), testLimit)
+	enginetest.CreateTopic(t, l.Broker, "runaway", 4)
+	l.floodTopic("runaway")
+	l.untilUse("brokers refuse the topic", func(u store.StorageUse) bool { return u.Refusing })
+	l.must(l.sqlPush("runaway", 20<<10))
+	var err error
+	poll.Until(t, "SQL refuses it too", func() bool {
+		err = l.sqlPush("runaway", 20<<10)
+		return err != nil
+	})
+	l.wantRefused(`queue "runaway" is among the largest`, err)
+	l.must(l.sqlPush("jobs", 1), l.Close(t.Context()))
+
+	l.must(enginetest.ErrorOf(l.sql.Exec(t.Context(), "UPDATE storage_limit SET measured_at = measured_at - interval '1 minute'")))
+	if stored := l.flood(1, func(*enginetest.Broker, int) error { return l.sqlPush("jobs", 100<<10) }); stored == 0 {
+		t.Error("the space that was left is refused")
+	}
+	l.wantFilesBetween(0.95, 1.05)
+}

@@ -1,0 +1,147 @@
+package storagelimit
+
+// PostgreSQL shows its free space maps only to a superuser, so the reusable space of a file is estimated in two ways,
+// and the lower result counts:
+//
+//   - The file's size, less its rows according to a sample. That needs no history, but is not exact.
+//   - The share of its rows that vacuum has removed since the file last grew. PostgreSQL extends a file only if it finds
+//     no reusable space there, so an estimate that was too high corrects itself.
+
+// The values of part.Kind.
+const (
+	heap    = "heap"
+	indexes = "indexes"
+	toast   = "toast"
+)
+
+const (
+	chunkBytes = 2048 // of a row in a TOAST table
+	// Rows do not fill their pages. These factors err on the high side, because the file's size limits the result.
+	heapOverhead, toastOverhead = 1.25, 1.06
+	deadRowBytes                = 256 // assumed for a table without live rows
+	// Each byte by which the files outgrow the limit costs this many free bytes, which ends that growth at a tenth of the limit.
+	excessWeight = 10
+)
+
+// partID names a part of a table. Space that is free in one part is of no use to another.
+type partID struct{ Table, Kind string }
+
+// part is a row of the statement storage_files.
+type part struct {
+	partID
+	Bytes                   int64
+	Inserted, Deleted, Dead int64
+	Vacuumed bool // since the counters were reset. Until then, Dead may lack older rows
+	Owned                   bool // this role can vacuum it
+}
+
+// present counts the live and dead rows. Only its changes have a meaning, because the counters can be reset.
+func (p *part) present() int64 { return p.Inserted - p.Deleted + p.Dead }
+
+// sampled is a row of the statement storage_sample.
+type sampled struct {
+	Queue                       *string
+	Rows, HeapBytes, ToastBytes int64
+}
+
+// in returns the rows and bytes that are in a part of the given kind. Indexes are taken to be as large as the heap.
+func (s *sampled) in(kind string) (rows, bytes float64) {
+	if kind == toast {
+		return float64(s.ToastBytes) / chunkBytes, float64(s.ToastBytes) * toastOverhead
+	}
+	return float64(s.Rows), float64(s.HeapBytes) * heapOverhead
+}
+
+// history is what earlier measurements have shown about a part.
+type history struct {
+	last      part
+	size      int64 // of the file when it last grew or shrank
+	grew      bool
+	fullAt    int64 // if it grew: the highest value of present since then
+	baseBytes int64 // of the file when all files passed the limit
+}
+
+// observe records a measurement.
+func (h *history) observe(p part) {
+	switch {
+	case p.Inserted < h.last.Inserted || p.Vacuumed != h.last.Vacuumed: // a crash or a failover resets the counters
+		h.size, h.grew = p.Bytes, false
+	case p.Bytes > h.size+h.size/64+64<<10: // less growth also happens beside reusable space
+		h.size, h.grew, h.fullAt = p.Bytes, true, h.last.present()
+	}
+	h.size, h.fullAt, h.last = min(h.size, p.Bytes), max(h.fullAt, p.present()), p
+}
+
+// used returns the bytes of the part that cannot be reused, and how many of them are dead rows.
+func (h *history) used(total *sampled) (used, dead float64) {
+	rows, live := total.in(h.last.Kind)
+	rowBytes := float64(deadRowBytes)
+	if h.last.Kind == toast {
+		rowBytes = chunkBytes
+	} else if rows > 0 {
+		rowBytes = live / rows
+	}
+	size, dead := float64(h.last.Bytes), float64(h.last.Dead)*rowBytes
+	used = live + dead
+	if h.grew {
+		kept, removed := rows+float64(h.last.Dead), float64(h.fullAt-h.last.present())
+		used = max(used, size*(1-removed/max(kept+removed, 1)))
+	}
+	used = min(used, size)
+	return used, used * dead / max(live+dead, 1)
+}
+
+// usage is the result of a measurement, in bytes.
+type usage struct {
+	files, used, free int64
+	dead              int64            // the part of used that this broker's vacuum may free
+	pending           int64            // the files of the tables that SQL clients write to
+	queues            map[string]int64 // by name; only the larger ones
+}
+
+// estimator turns measurements into usage. The zero value is ready to use.
+type estimator struct {
+	parts map[partID]*history
+	over  bool // the files were beyond the limit at the last measurement
+}
+
+// estimate takes the samples by table, each with the totals first. A table without one counts as full.
+func (e *estimator) estimate(limit int64, parts []part, samples map[string][]sampled) usage {
+	if e.parts == nil {
+		e.parts = map[partID]*history{}
+	}
+	u, excess := usage{queues: map[string]int64{}}, int64(0)
+	for _, p := range parts {
+		h := e.parts[p.partID]
+		if h == nil {
+			h = &history{last: p, size: p.Bytes, baseBytes: p.Bytes}
+			e.parts[p.partID] = h
+		}
+		h.observe(p)
+		if !e.over {
+			h.baseBytes = p.Bytes
+		}
+		used, dead := float64(p.Bytes), 0.0
+		if sample := samples[p.Table]; len(sample) > 0 {
+			used, dead = h.used(&sample[0])
+			_, all := sample[0].in(p.Kind)
+			if p.Owned && !p.Vacuumed {
+				u.dead += int64(max(used-dead-all, 0))
+			}
+			for _, q := range sample[1:] {
+				_, own := q.in(p.Kind)
+				u.queues[*q.Queue] += int64((used - dead) * own / max(all, 1))
+			}
+		}
+		u.files, u.used, excess = u.files+p.Bytes, u.used+int64(used), excess+max(int64(used)-h.baseBytes, 0)
+		if p.Owned {
+			u.dead += int64(dead)
+		}
+		if p.Table == "outbox_pending" || p.Table == "timers" {
+			u.pending += p.Bytes
+		}
+	}
+	e.over = u.files > limit
+	u.free = max(limit-max(u.used, excess*excessWeight), 0)
+	return u
+}

@@ -1,0 +1,82 @@
+package storagelimit
+
+import (
+	"slices"
+	"testing"
+)
+
+const mib = 1 << 20
+
+// toastOf is a TOAST table of so many MiB, with counters in MiB of rows.
+func toastOf(table string, size, inserted, deleted, dead int64) part {
+	const rows = mib / chunkBytes
+	return part{partID: partID{table, toast}, Bytes: size * mib, Inserted: inserted * rows, Deleted: deleted * rows, Dead: dead * rows, Vacuumed: true, Owned: true}
+}
+
+// live is a sample that finds so many MiB, all of one queue.
+func live(size int64) []sampled {
+	bytes := int64(float64(size*mib) / toastOverhead)
+	return []sampled{{ToastBytes: bytes}, {Queue: new("q"), ToastBytes: bytes}}
+}
+
+func TestUsedSpaceFollowsATable(t *testing.T) {
+	unvacuumed := func(p part) part { p.Vacuumed = false; return p }
+	var e estimator
+	for _, step := range []struct {
+		what              string
+		part              part
+		live              int64
+		used, dead, queue int64
+	}{
+		{"the first sample decides", toastOf("log", 500, 0, 0, 0), 100, 100, 0, 100},
+		{"reusable space fills", toastOf("log", 500, 300, 0, 0), 400, 400, 0, 400},
+		{"a file that grows is full, whatever the sample says", toastOf("log", 600, 500, 0, 0), 300, 600, 0, 600},
+		{"it stays full", toastOf("log", 600, 500, 0, 0), 200, 600, 0, 600},
+		{"deleted rows take space, but are no queue's", toastOf("log", 600, 500, 300, 300), 300, 600, 300, 300},
+		{"vacuum frees them", toastOf("log", 600, 500, 300, 0), 300, 300, 0, 300},
+		{"a few new pages change nothing", toastOf("log", 601, 500, 300, 0), 300, 300, 0, 300},
+		{"a crash hides dead rows, so the file grows and vacuum is due", unvacuumed(toastOf("log", 601, 0, 0, 0)), 100, 100, 0, 100},
+		{"", unvacuumed(toastOf("log", 620, 19, 0, 0)), 119, 620, 501, 620},
+		{"after that vacuum the sample decides again", toastOf("log", 620, 19, 0, 0), 119, 119, 0, 119},
+	} {
+		u := e.estimate(1000*mib, []part{step.part}, map[string][]sampled{"log": live(step.live)})
+		got, want := []int64{u.used, u.dead, u.queues["q"]}, []int64{step.used, step.dead, step.queue}
+		if !slices.EqualFunc(got, want, func(bytes, size int64) bool { return max(bytes/mib-size, size-bytes/mib) <= 2 }) {
+			t.Errorf("%s: used, dead and queue are %v bytes, want %v MiB", step.what, got, want)
+		}
+	}
+}
+
+func TestFilesMayOutgrowTheLimitByATenth(t *testing.T) {
+	var e estimator
+	for _, step := range []struct{ kvFile, kvLive, free int64 }{{50, 50, 950}, {101, 101, 899}, {151, 151, 500}, {201, 201, 0}, {201, 1, 999}} {
+		parts := []part{toastOf("log", 900, 0, 0, 0), toastOf("kv", step.kvFile, step.kvFile, step.kvFile-step.kvLive, 0)}
+		u := e.estimate(1000*mib, parts, map[string][]sampled{"log": live(0), "kv": live(step.kvLive)})
+		if free := (u.free + mib/2) / mib; free != step.free {
+			t.Errorf("%+v: %d MiB are free", step, free)
+		}
+	}
+}
+
+func TestQueuesAreRefusedFromTheLargestDown(t *testing.T) {
+	var r refusals
+	for _, step := range []struct {
+		free         int64
+		brokers, sql []string
+		all          bool
+	}{
+		{free: 61},
+		{free: 59, brokers: []string{"large"}},
+		{free: 65, brokers: []string{"large"}}, // it resumes with space to spare
+		{free: 70},
+		{free: 27, brokers: []string{"large", "medium"}, sql: []string{"large"}},
+		{free: 0, brokers: []string{"large", "medium"}, sql: []string{"large", "medium"}, all: true},
+		{free: 9, brokers: []string{"large", "medium"}, sql: []string{"large", "medium"}, all: true},
+		{free: 20, brokers: []string{"large", "medium"}, sql: []string{"large"}},
+	} {
+		r = r.next(1000, usage{free: step.free, queues: map[string]int64{"large": 540, "medium": 270, "small": 8}})
+		if r.all != step.all || !slices.Equal(r.brokers, step.brokers) || !slices.Equal(r.sql, step.sql) {
+			t.Errorf("%+v: got %+v", step, r)
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package storagelimit
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/model"
+	"queenmq/store"
+)
+
+// KeyValues stands for the key-value store, which is limited like a queue.
+const KeyValues = ""
+
+// BytesMin is the lowest limit. An empty installation takes a few MiB.
+const BytesMin = 32 << 20
+
+// rowBytes is about what a write takes besides its data.
+const rowBytes = 512
+
+// Config holds the dependencies of a Guard.
+type Config struct {
+	Context  context.Context // ends when the engine stops
+	DB       *store.DB
+	Log      *slog.Logger
+	Retrier  *dbcall.Retrier       // says how long a write may wait
+	Registry prometheus.Registerer // may be nil
+
+	MaxBytes int64        // this broker's limit, or 0. Another broker's may be lower
+	Instance uuid.UUID    // of this broker
+	Brokers  func() int   // counts the live brokers
+	Unstored func() int64 // returns the bytes that this broker has admitted but not yet committed
+}
+
+// Guard admits new data while there is space for it. It is safe for concurrent use, and a nil Guard admits everything.
+type Guard struct {
+	cfg       Config
+	current   atomic.Pointer[decision] // nil without a limit
+	wake      chan struct{}            // asks for a measurement
+	vacuumDue atomic.Bool
+	refusals  prometheus.Counter
+	rounds    // owned by the task that measures
+}
+
+// decision is the result of one measurement.
+type decision struct {
+	refusals
+	allowance int64
+	spent     atomic.Int64
+	replaced  chan struct{} // closed after the next measurement
+}
+
+// New returns a Guard. If cfg has a limit, writes wait for the first round of its tasks.
+func New(cfg Config) *Guard {
+	g := &Guard{cfg: cfg, wake: make(chan struct{}, 1)}
+	g.refusals = promauto.With(cfg.Registry).NewCounter(prometheus.CounterOpts{
+		Name: "queen_storage_limit_refusals_total", Help: "Writes that this broker refused because of --max-storage.",
+	})
+	if cfg.MaxBytes > 0 {
+		g.decide(&decision{})
+	}
+	g.measureSoon()
+	return g
+}
+
+// decide replaces the current decision. d is nil if there is no limit.
+func (g *Guard) decide(d *decision) {
+	if d != nil {
+		d.replaced = make(chan struct{})
+	}
+	before := g.current.Swap(d)
+	if before != nil {
+		close(before.replaced)
+	}
+}
+
+func (g *Guard) measureSoon() {
+	select {
+	case g.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Limited reports whether the cluster has a limit, so that a caller need not count bytes otherwise.
+func (g *Guard) Limited() bool { return g != nil && g.current.Load() != nil }
+
+// Admit counts bytes of new data for a queue, or refuses them with model.ErrStorageFull. If this broker has used up
+// its allowance, Admit calls beforeWait, unless that is nil, and waits for the next measurement.
+func (g *Guard) Admit(ctx context.Context, queue string, bytes int, beforeWait func()) error {
+	if g == nil {
+		return nil
+	}
+	var timeout <-chan time.Time
+	for d := g.current.Load(); d != nil; d = g.current.Load() {
+		if err := d.refusal(queue); err != nil {
+			g.refusals.Inc()
+			return err
+		}
+		admitted := g.spend(d, bytes)
+		if admitted {
+			break
+		}
+		if timeout == nil {
+			timeout = time.After(time.Until(g.cfg.Retrier.Deadline(ctx)))
+			if beforeWait != nil {
+				beforeWait()
+			}
+		}
+		select {
+		case <-d.replaced:
+		case <-g.cfg.Context.Done():
+			return model.ErrClosing
+		case <-ctx.Done():
+			return errUnmeasured
+		case <-timeout:
+			return errUnmeasured
+		}
+	}
+	return nil
+}
+
+var errUnmeasured = fmt.Errorf("%w: the write waited in vain for a check of --max-storage; retry", model.ErrUnavailable)
+
+// Count is Admit for data that only moves between tables, which is never refused. It may be a reason to measure.
+func (g *Guard) Count(bytes int) {
+	if g == nil {
+		return
+	}
+	if d := g.current.Load(); d != nil {
+		g.spend(d, bytes)
+	}
+}
+
+// spend reports whether any allowance was left. It asks for a measurement at half, so that writes rarely wait.
+func (g *Guard) spend(d *decision, bytes int) bool {
+	n := int64(bytes + rowBytes)
+	spent := d.spent.Add(n)
+	if spent > d.allowance/2 {
+		g.measureSoon()
+	}
+	return spent-n < d.allowance
+}
+
+func (d *decision) refusal(queue string) error {
+	const fix = "; delete data or raise the limit, then retry"
+	switch {
+	case d.all:
+		return fmt.Errorf("%w: Queen's tables have reached --max-storage"+fix, model.ErrStorageFull)
+	case !slices.Contains(d.brokers, queue):
+		return nil
+	case queue == KeyValues:
+		return fmt.Errorf("%w: Queen's tables are near --max-storage, and the key-value store is among the largest"+fix, model.ErrStorageFull)
+	}
+	return fmt.Errorf("%w: Queen's tables are near --max-storage, and queue %q is among the largest"+fix, model.ErrStorageFull, queue)
+}

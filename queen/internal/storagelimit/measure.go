@@ -1,0 +1,253 @@
+package storagelimit
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/delay"
+	"queenmq/queen/internal/task"
+	"queenmq/store"
+)
+
+const (
+	// The pause between measurements is the time in which others could fill the free space at this rate.
+	bytesPerSecond     = 128 << 20
+	pauseMin, pauseMax = 500 * time.Millisecond, 5 * time.Second
+	exhaustedPause     = 50 * time.Millisecond // while writes that are not yet stored take the whole allowance
+	reportEvery        = 10 * time.Second      // push_target_check expects a report every 30 s
+
+	sampledBytesMin = 128 << 10 // a smaller table counts as full
+	// A few pages of a table can point to much of its TOAST table, so they need a larger sample.
+	samplePages, samplePagesLarge = 512, 16384
+	// Unless much was written, samples take a two-hundredth of the time, or a twentieth while writes are refused.
+	sampleRest, sampleRestRefusing = 200, 20
+
+	vacuumRest = 5 // the pause after a vacuum, as a multiple of its duration
+)
+
+type (
+	declaration struct {
+		Instance         uuid.UUID
+		MaxBytes, DeadMs int64
+	}
+	declared struct {
+		MaxBytes int64
+		Mine     bool
+	}
+	sampleQuery struct {
+		Table string
+		Pages int
+	}
+	storedReport struct {
+		Instance        uuid.UUID
+		Report          store.StorageUse
+		RefusesAll      bool
+		RefusedQueues   []string
+		PendingBytesMax int64
+	}
+)
+
+var (
+	declare     = store.Query[declaration, declared]("storage_limit_declare")
+	readFiles   = store.Query[struct{}, part]("storage_files")
+	readSample  = store.Query[sampleQuery, sampled]("storage_sample")
+	storeReport = store.Query[storedReport, struct{}]("storage_report")
+	vacuum      = store.Query[struct{}, struct{}]("storage_vacuum")
+)
+
+// rounds is the state that one measurement leaves to the next.
+type rounds struct {
+	estimator
+	limit int64
+	usage usage
+	last  refusals
+
+	samples      map[string][]sampled // by table
+	sampledParts []part               // as they were measured before the samples
+	sampledAt    time.Time
+	sampleTook   time.Duration
+	written      int64 // bytes admitted since then
+
+	reported   storedReport // zero unless it is stored
+	reportedAt time.Time
+}
+
+// Tasks returns the measurement, and the vacuum that it asks for.
+func (g *Guard) Tasks() []task.Task {
+	return []task.Task{
+		{Name: "storage_limit", Every: pauseMax, Pause: g.pause, Wake: g.wake, Round: g.measure},
+		{Name: "storage_vacuum", Every: time.Second, Round: g.vacuum},
+	}
+}
+
+func (g *Guard) pause() time.Duration {
+	if g.limit == 0 {
+		return pauseMax
+	}
+	return min(max(time.Duration(g.usage.free/bytesPerSecond)*time.Second, pauseMin), pauseMax)
+}
+
+// measure runs one round. After a failure, the last decision holds until its allowance is used up.
+func (g *Guard) measure(ctx context.Context) (err error) {
+	defer func() {
+		if d := g.current.Load(); err != nil {
+			delay.Sleep(ctx, pauseMin) // each waiting write would ask again at once
+		} else if d != nil && d.allowance <= 0 {
+			delay.Sleep(ctx, exhaustedPause)
+		}
+	}()
+	limits, err := declare(ctx, g.cfg.DB, declaration{g.cfg.Instance, g.cfg.MaxBytes, store.BrokerDeadAfter.Milliseconds()})
+	if err != nil {
+		return err
+	}
+	g.setLimit(limits[0].MaxBytes)
+	if g.limit == 0 {
+		return nil
+	}
+	before, spent := g.current.Load(), int64(0)
+	if before != nil {
+		spent = before.spent.Load()
+	}
+	unstored := g.cfg.Unstored() // first, so that each write is in this count or in the files
+	parts, err := readFiles(ctx, g.cfg.DB, struct{}{})
+	if err != nil {
+		return err
+	}
+	g.written += spent
+	if g.samplesAreDue(parts) {
+		err = g.sample(ctx, parts)
+	}
+	g.usage = g.estimate(g.limit, parts, g.samples)
+	g.setRefusals(g.last.next(g.limit, g.usage))
+	next := &decision{refusals: g.last, allowance: allowance(g.limit, g.usage, unstored, g.cfg.Brokers())}
+	if before != nil { // the writes that were admitted during this round are not measured yet
+		next.spent.Store(max(min(before.spent.Load(), before.allowance)-spent, 0))
+	}
+	select {
+	case <-g.wake: // it was for the decision that ends now
+	default:
+	}
+	g.decide(next)
+	if !limits[0].Mine {
+		g.reported = storedReport{}
+		return err
+	}
+	g.vacuumDue.Store(g.usage.free < g.limit/4 && g.usage.dead > g.limit/200)
+	return errors.Join(err, g.report(ctx))
+}
+
+func (g *Guard) setLimit(limit int64) {
+	switch {
+	case limit == g.limit:
+	case limit == 0:
+		g.cfg.Log.Info("no broker has --max-storage any more, so storage is not limited")
+		g.rounds = rounds{}
+		g.decide(nil)
+	case limit != g.cfg.MaxBytes:
+		g.cfg.Log.Warn("the lower --max-storage of another broker applies; give all brokers the same", "max_bytes", limit, "own_max_bytes", g.cfg.MaxBytes)
+	default:
+		g.cfg.Log.Info("storage is limited", "max_bytes", limit)
+	}
+	g.limit = limit
+}
+
+func (g *Guard) setRefusals(r refusals) {
+	log := g.cfg.Log.With("used_bytes", g.usage.used, "free_bytes", g.usage.free, "max_bytes", g.limit)
+	switch {
+	case r.all && g.last.all, !r.all && !g.last.all && slices.Equal(r.brokers, g.last.brokers):
+	case r.all:
+		log.Error("Queen's tables have reached --max-storage, so all new data is refused; delete data or raise the limit")
+	case r.any():
+		log.Error("Queen's tables are near --max-storage, so the largest queues are refused; delete data or raise the limit",
+			"queues", r.brokers[:min(len(r.brokers), largestListed)])
+	default:
+		log.Info("there is space below --max-storage again, so all writes are accepted")
+	}
+	g.last = r
+}
+
+// samplesAreDue reports whether the tables have changed enough to pay for new samples.
+func (g *Guard) samplesAreDue(parts []part) bool {
+	if len(parts) != len(g.sampledParts) {
+		return true
+	}
+	grown, changed := int64(0), false
+	for i, p := range parts {
+		grown += max(p.Bytes-g.sampledParts[i].Bytes, 0)
+		changed = changed || p != g.sampledParts[i] && g.samples[p.Table] != nil
+	}
+	rest := g.sampleTook * sampleRest
+	if g.last.any() {
+		rest = g.sampleTook * sampleRestRefusing
+	}
+	return max(grown, g.written) > max(g.usage.free/8, allowanceMin) || changed && time.Since(g.sampledAt) > rest
+}
+
+// sample replaces the samples. A table whose query fails keeps its last one.
+func (g *Guard) sample(ctx context.Context, parts []part) (failed error) {
+	began, bytes, files := time.Now(), map[string]int64{}, int64(0)
+	large := map[string]bool{}
+	for _, p := range parts {
+		bytes[p.Table] += p.Bytes
+		files += p.Bytes
+		large[p.Table] = large[p.Table] || p.Kind == toast && p.Bytes > g.limit/20
+	}
+	samples := map[string][]sampled{}
+	for table, size := range bytes {
+		if size < sampledBytesMin {
+			continue
+		}
+		q := sampleQuery{table, samplePages}
+		if large[table] && files > g.limit/2 {
+			q.Pages = samplePagesLarge
+		}
+		rows, err := readSample(ctx, g.cfg.DB, q)
+		if err != nil {
+			rows, failed = g.samples[table], err
+		}
+		samples[table] = rows
+	}
+	g.samples, g.sampledAt, g.sampleTook, g.written, g.sampledParts = samples, time.Now(), time.Since(began), 0, parts
+	if failed != nil {
+		g.sampledParts = nil
+	}
+	return failed
+}
+
+// report stores the last measurement if a refusal or a thousandth of the limit has changed, or the stored one is old.
+func (g *Guard) report(ctx context.Context) error {
+	was := &g.reported
+	now := storedReport{g.cfg.Instance, report(g.limit, g.usage, g.last), g.last.all, g.last.sql, g.usage.pending + g.usage.free}
+	sameQueue := func(a, b store.QueueStorage) bool {
+		return a.Refused == b.Refused && (!a.Refused || a.Queue == b.Queue)
+	}
+	same := was.RefusesAll == now.RefusesAll && slices.Equal(was.RefusedQueues, now.RefusedQueues) &&
+		slices.EqualFunc(was.Report.Largest, now.Report.Largest, sameQueue) && was.Report.MaxBytes == g.limit &&
+		max(was.Report.FreeBytes-g.usage.free, g.usage.free-was.Report.FreeBytes) < g.limit/1000
+	if same && time.Since(g.reportedAt) < reportEvery {
+		return nil
+	}
+	*was = storedReport{}
+	_, err := storeReport(ctx, g.cfg.DB, now)
+	if err == nil {
+		g.reported, g.reportedAt = now, time.Now()
+	}
+	return err
+}
+
+// vacuum frees the space of deleted rows. Autovacuum would wait until a fifth of a table is dead.
+func (g *Guard) vacuum(ctx context.Context) error {
+	due := g.vacuumDue.Swap(false)
+	if !due {
+		return nil
+	}
+	began := time.Now()
+	_, err := vacuum(ctx, g.cfg.DB, struct{}{})
+	g.measureSoon()
+	delay.Sleep(ctx, min(time.Since(began)*vacuumRest, time.Minute))
+	return err
+}

@@ -1,0 +1,26 @@
+package store
+
+import "time"
+
+var storageUseSQL = statement("storage_use")
+
+// StorageUse is a measurement of Queen's tables against the cluster's storage limit.
+type StorageUse struct {
+	MaxBytes  int64 `json:"maxBytes"`
+	UsedBytes int64 `json:"usedBytes"` // without the space that PostgreSQL can reuse
+	FileBytes int64 `json:"fileBytes"` // with that space
+	// FreeBytes is left for new data. It is less than MaxBytes minus UsedBytes if the files have grown beyond the
+	// limit, because the reusable space is in other tables than the writes need.
+	FreeBytes  int64          `json:"freeBytes"`
+	Refusing   bool           `json:"refusing"` // new data is refused, at least for the largest queues
+	Full       bool           `json:"full"`     // all new data is refused
+	Largest    []QueueStorage `json:"largest"`  // up to ten, largest first
+	MeasuredAt time.Time      `json:"measuredAt"`
+}
+
+// QueueStorage is the estimated space of a queue in PostgreSQL.
+type QueueStorage struct {
+	Queue   string `json:"queue"` // empty for the key-value store
+	Bytes   int64  `json:"bytes"`
+	Refused bool   `json:"refused"` // brokers refuse its new data
+}
