@@ -9,6 +9,8 @@
 //	tables.go      the tables of the page
 //	java.go        the loads of Apache Kafka's Java clients
 //	jvm.go         running those clients, which are in Loads.java
+//	application.go  pgbench as an application in Queen's database
+//	neighbors.go   the loads on Queen beside that application
 //	small.go       the loads of single messages, jobs and commits
 //	streams.go     Kafka loads
 //	river.go       River's loads

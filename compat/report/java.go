@@ -19,6 +19,8 @@ const (
 	// javaLeadIn precedes each round. A consumer commits as soon as it resumes, so this also keeps
 	// the commits away from the round's ends.
 	javaLeadIn = 1500 * time.Millisecond
+
+	steadyTopics, steadyPartitions = 20, 6
 )
 
 // javaKind is a Kind of Loads.java.
@@ -49,8 +51,8 @@ func javaLoads() []javaLoad {
 		{name: "Bulk, 1 partition, PostgreSQL nearby", kind: javaBulk, topics: 1, partitions: 1},
 		{name: "Bulk, 1 partition, PostgreSQL 2 ms away", kind: javaBulk, topics: 1, partitions: 1, roundTrip: 2 * time.Millisecond},
 		{name: "Bulk, 12 partitions", kind: javaBulk, topics: 1, partitions: 12},
-		{name: "Steady, one broker", kind: javaSteady, topics: 20, partitions: 6},
-		{name: "Steady, three brokers", kind: javaSteady, topics: 20, partitions: 6, threeBrokers: true},
+		{name: "Steady, one broker", kind: javaSteady, topics: steadyTopics, partitions: steadyPartitions},
+		{name: "Steady, three brokers", kind: javaSteady, topics: steadyTopics, partitions: steadyPartitions, threeBrokers: true},
 		{name: "Wide, three brokers", kind: javaSteady, topics: 400, partitions: 6, threeBrokers: true},
 		{name: "Idle, three brokers", kind: javaIdle, topics: 400, partitions: 6, threeBrokers: true},
 	}

@@ -71,6 +71,18 @@ func TestATableIsWrittenBetweenItsMarkers(t *testing.T) {
 	}
 }
 
+func TestPgbenchLatenciesAreSortedMilliseconds(t *testing.T) {
+	got, err := pgbenchLatencies("3 1 12500 0 1799036400 52113 9000\n0 1 1250 0 1799036400 61020 80\n")
+	if err != nil || !slices.Equal(got, []float64{1.25, 12.5}) {
+		t.Errorf("got %v, %v", got, err)
+	}
+	for _, log := range []string{"", "0 1 failed 0 1799036400 61020 80\n"} {
+		if got, err := pgbenchLatencies(log); err == nil {
+			t.Errorf("the log %q gave %v, want an error", log, got)
+		}
+	}
+}
+
 func TestTheProxyDelaysResponses(t *testing.T) {
 	const delay = 50 * time.Millisecond
 	socket := filepath.Join(t.TempDir(), "s")

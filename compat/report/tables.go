@@ -22,6 +22,7 @@ type table struct {
 func tables() []table {
 	return []table{
 		{name: "java", program: javaClients, selects: true, method: "ROUNDS pairs of " + javaRound.String(), columns: javaColumns},
+		{name: "application", program: sharedDatabase, method: "ROUNDS rounds of " + applicationRound.String(), columns: applicationColumns},
 		{name: "small", comparisons: smallOperations(), delayed: true},
 		{name: "clients", comparisons: moreClients()},
 		{name: "brokers", comparisons: threeBrokers()},
