@@ -157,7 +157,7 @@ golden: ## Regenerate golden files and the manual's tables; review with git diff
 manual-test: ## Run the examples of each page of the manual on a broker of its own (PAGE=jobs)
 	@.ci/need $(TEST_TOOLS) node venv
 	@$(BUILD_TEST_BINARY)
-	$(TEST_BINARY) $(GO) test -count=1 $(TESTFLAGS) -tags long -run '^TestManualExamplesPrintWhatTheyShow$$/^$(PAGE)' ./compat/manual
+	$(TEST_BINARY) $(GO) test -count=1 $(TESTFLAGS) -tags long -run '^TestManualExamplesPrintWhatTheyShow$$/^$(PAGE)$(if $(filter production%,$(PAGE)),|^TestManualProduction)' ./compat/manual
 
 .PHONY: bench
 bench: build ## Run a measurement (NAME=list shows them; NAME=river AGAINST=main ARGS='-rows workers')
