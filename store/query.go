@@ -19,10 +19,7 @@ import (
 // "-- Engine: poll on the write pool, to subscribe a group."
 var engineLine = regexp.MustCompile(`(?m)^-- Engine: (read|write|poll|optional|long) on the (read|write|admin|heartbeat) pool, to (.+)\.$`)
 
-const (
-	allTables   = "all_queen_tables"
-	longTimeout = 10 * time.Minute
-)
+const longTimeout = 10 * time.Minute
 
 // Query returns a function that runs a statement of the directory query. It is for Queen's engine only:
 // the names, parameters and results of the statements may change in any release.
@@ -67,12 +64,7 @@ func queryOf[Args, Row any](s *namedStatement) func(context.Context, *DB, Args) 
 			return nil, db.execLong(ctx, verb, longTimeout, sql)
 		}
 	}
-	text := sync.OnceValue(func() string {
-		if !strings.Contains(s.text, allTables) {
-			return s.text
-		}
-		return strings.ReplaceAll(s.text, allTables, strings.Join(tableNames(), ","))
-	})
+	text := sync.OnceValue(func() string { return withTableNames(s.text) })
 	return func(ctx context.Context, db *DB, args Args) ([]Row, error) {
 		values, from := make([]any, len(fields)), reflect.ValueOf(args)
 		for i, field := range fields {
@@ -80,6 +72,15 @@ func queryOf[Args, Row any](s *namedStatement) func(context.Context, *DB, Args) 
 		}
 		return run(ctx, db, db.laneNamed(pool), action, scanColumns[Row], text(), values...)
 	}
+}
+
+// withTableNames expands all_queen_tables. That parses the migrations, so it must not run at startup.
+func withTableNames(sql string) string {
+	const placeholder = "all_queen_tables"
+	if !strings.Contains(sql, placeholder) {
+		return sql
+	}
+	return strings.ReplaceAll(sql, placeholder, strings.Join(tableNames(), ","))
 }
 
 // fieldsIn returns, for each parameter of the statement, the index of its field in a struct.

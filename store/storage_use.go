@@ -2,7 +2,10 @@ package store
 
 import "time"
 
-var storageUseSQL = statement("storage_use")
+var (
+	storageUseSQL  = statement("storage_use")
+	otherTablesSQL = statement("other_tables")
+)
 
 // StorageUse is a measurement of Queen's tables against the cluster's storage limit.
 type StorageUse struct {

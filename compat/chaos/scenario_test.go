@@ -73,7 +73,7 @@ func openScenario(t *testing.T, p plan, seed uint64) *scenario {
 	t.Helper()
 	s := newScenario(t, p, seed)
 	home := s.openDisk()
-	cfg := broker.Config{Binary: s.binary, Args: s.openStore(home), Env: bucketEnv}
+	cfg := broker.Config{Binary: s.binary, Args: append(s.openStore(home), storageLimitFlag), Env: bucketEnv}
 	standby := s.newStandby(home) // must outlive the brokers, which commit during shutdown
 	var err error
 	s.site, err = openWith(context.WithoutCancel(s.ctx), cfg, []string{home, broker.TempDataDir(t)})
@@ -84,6 +84,7 @@ func openScenario(t *testing.T, p plan, seed uint64) *scenario {
 		return runQueen(t, 0, want, []string{"--data-dir", home, "--object-store", s.storeURL}, "storage", subcommand)
 	}
 	s.faults = append(s.faults, s.site.Faults(p.longest)...)
+	s.addStorageLimitFault()
 
 	// The broker with the lowest id is preferred, and publishes the outbox. Make it the one whose SQL calls pass the proxy.
 	direct := s.site.Nodes[0]

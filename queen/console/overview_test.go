@@ -52,3 +52,17 @@ func TestEveryBrokerShowsTheStateOfJobs(t *testing.T) {
 	}
 	v.get("/topic", "topic", "mail").want(200, "Offset Id Key", "eu 0 <i>first –")
 }
+
+func TestTheStorageLimitNamesOnlyTopicsThatTheUserMaySee(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	s := newSite(t, db)
+	must(storetest.Pool(t, db).Exec(t.Context(), `
+		INSERT INTO storage_limit (max_bytes, broker, measured_at, report)
+		SELECT 1 << 30, instance, now(), '{"maxBytes": 1073741824, "largest": [{"queue": "secret"}, {"queue": "<i>mail"}, {"queue": ""}]}' FROM brokers;
+		CREATE RULE keep_report AS ON UPDATE TO storage_limit DO INSTEAD NOTHING`))
+	s.addUser("viewer", accesstest.Allow("viewer", access.Describe, access.Cluster()), accesstest.Allow("viewer", access.Describe, access.Topic("<i>mail")))
+	visit(t, s.url).get("/").want(200, "Storage limit", "secret", "<i>mail", "Key-value store")
+	viewer := s.logIn("viewer")
+	viewer.get("/").want(200, "Storage limit", "<i>mail").lacks("secret")
+}

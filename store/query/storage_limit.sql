@@ -41,3 +41,13 @@ VACUUM (SKIP_LOCKED) all_queen_tables
 -- name: storage_use
 -- The last measurement as a store.StorageUse, or null without a limit. Index: storage_limit_pkey.
 SELECT (SELECT report || jsonb_build_object('measuredAt', measured_at) FROM storage_limit WHERE one)
+
+-- name: other_tables
+-- Whether the database has tables besides those of Queen's installations and of extensions. Locks: none.
+-- Engine: optional on the admin pool, to look for other tables.
+SELECT EXISTS (
+    SELECT FROM pg_class c JOIN pg_namespace s ON s.oid = c.relnamespace
+     WHERE c.relkind IN ('r', 'p') AND s.nspname !~ '^(pg_|information_schema$)'
+       AND NOT (c.relname = ANY (string_to_array('all_queen_tables', ',')::name[])
+                AND EXISTS (SELECT FROM pg_class f WHERE f.relname = 'schema_files' AND f.relnamespace = s.oid))
+       AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype = 'e'))

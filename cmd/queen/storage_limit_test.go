@@ -1,0 +1,70 @@
+//go:build long
+
+package main
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/store/storetest"
+)
+
+// The broker's role is no superuser, and an application has a table in its database.
+func TestARunawayProducerIsStoppedAndShown(t *testing.T) {
+	t.Parallel()
+	server := storetest.NewServer(t)
+	server.Run(t, []byte("CREATE ROLE queen LOGIN; CREATE SCHEMA queen AUTHORIZATION queen"), "psql", server.URL)
+	database := "--database-url=" + strings.Replace(server.URL, "user=postgres", "user=queen", 1)
+	doctor := func(args ...string) string {
+		_, stdout, _ := runQueen(append(args, "doctor", database, "-o", "table")...)
+		return strings.Join(strings.Fields(stdout), " ")
+	}
+	s := adviceSession{T: t}
+	s.contains(doctor(), "ok storage limit none is set")
+	server.Run(t, []byte("CREATE TABLE public.orders (id integer)"), "psql", server.URL)
+	s.contains(doctor(), "WARN storage limit the database also has other tables", "--max-storage")
+	if code, _, stderr := runQueen("serve", database, "--max-storage=50"); code != 2 || !strings.Contains(stderr, "give a unit") {
+		t.Errorf("a limit without a unit: code %d, %s", code, stderr)
+	}
+
+	b := serve(t, t.TempDir(), database, "--max-storage=32MiB")
+	defer b.end(t, os.Interrupt)
+	addresses := readyPattern.FindStringSubmatch(b.ready)
+	s.url = addresses[2]
+	kcat := exec.CommandContext(t.Context(), "kcat", "-P", "-b", addresses[1], "-t", "runaway", "-X", "retries=0")
+	var lines strings.Builder
+	for random := make([]byte, 7500); lines.Len() < 64<<20; {
+		_, _ = rand.Read(random)
+		lines.WriteString(base64.StdEncoding.EncodeToString(random) + "\n")
+	}
+	kcat.Stdin = strings.NewReader(lines.String())
+	out, _ := kcat.CombinedOutput()
+	s.contains(string(out[:min(len(out), 1000)]), "Disk error")
+
+	get := func(path string) string {
+		response, err := http.Get("http://" + s.url + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		body, _ := io.ReadAll(response.Body)
+		return string(body)
+	}
+	poll.Until(t, "the metrics show the refusal", func() bool { return strings.Contains(get("/metrics"), "queen_storage_refusing 1\n") })
+	s.contains(get("/metrics"), "queen_storage_limit_bytes 3.3554432e+07", `queen_storage_topic_bytes{topic="runaway"} 2.`)
+	s.contains(get("/console/"), "the largest topics are refused", "of 32", ">runaway</a>")
+	status, _ := s.run(0, "status", "-o", "table")
+	s.contains(status, "of 32.0 MiB used", `"runaway" 2`, "(refused)")
+	s.contains(doctor(), "FAIL storage limit", `largest: "runaway" 2`)
+	s.run(0, "push", "jobs", "1")
+
+	s.run(0, "topic", "delete", "runaway", "--yes")
+	poll.Until(t, "the space is free", func() bool { return strings.Contains(doctor(), "ok storage limit") })
+}
