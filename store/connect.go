@@ -47,6 +47,7 @@ func (c Config) settings() map[string]string {
 		"tcp_keepalives_idle":                 "30",
 		"tcp_keepalives_interval":             "10",
 		"tcp_keepalives_count":                "3",
+		"tcp_user_timeout":                    "15000", // ends a session whose frozen broker does not read its result, even if no other broker runs
 	}
 }
 

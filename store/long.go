@@ -14,6 +14,7 @@ const resetTimeout = 5 * time.Second
 
 // long runs a call, named verb, with a longer statement timeout. Such calls leave one
 // admin connection free, so that partitions can be created while dedup windows are read.
+// The statement stuck_sessions_end recognizes their reads by the tables that they lock.
 // The error of f is returned unchanged.
 func (db *DB) long(ctx context.Context, verb string, timeout time.Duration, f func(context.Context, *pgx.Conn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)

@@ -30,5 +30,6 @@ func init() {
 	add("an outage cuts off all brokers", "./queen/internal/health", "TestAnOutageCutsOffOnlyABrokerThatDoesNotReturn", machine, " && !m.inOutage(now, f)", "")
 	add("a slow broker flaps", "./queen/internal/health", "TestOnlyABrokerThatIsSlowerThanTheOthersIsDegraded", machine, ">= degradedMin", ">= 0")
 	add("an application's session is ended", "./queen/internal/blackbox/storage", stuck, "store/query/connection.sql", " AND a.application_name LIKE 'queen/%'", "")
-	add("a backup's session is ended", "./queen/internal/blackbox/storage", stuck, "store/query/connection.sql", " AND a.backend_xid IS NOT NULL", "")
+	add("a reader's session is spared", "./queen/internal/blackbox/storage", stuck, "store/query/connection.sql", " OR held.only_hashes IS NOT TRUE", "")
+	add("a long read is ended", "./queen/internal/blackbox/storage", stuck, "store/query/connection.sql", "held.only_hashes IS NOT TRUE", "true")
 }

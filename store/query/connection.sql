@@ -85,22 +85,30 @@ SELECT 'placeholder for the write' WHERE statement_timestamp() < $1::timestamptz
 SELECT clock_timestamp() AS now, registrations FROM cluster
 
 -- name: stuck_sessions_end
--- Ends the sessions that hold row locks in this schema while they wait for a frozen or unreachable broker, and
--- returns their process ids. No timeout of PostgreSQL covers both of these waits: to send a result, and for the Sync
--- message after a statement. Their transactions are rolled back.
+-- Ends the sessions that hold locks in this schema while they wait for a frozen or unreachable broker, and returns their
+-- process ids. Their transactions are rolled back. A reader counts too: its snapshot holds back vacuum and concurrent index
+-- builds in the whole database. No timeout of PostgreSQL covers both of these waits: to send a result, and for the Sync
+-- message after a statement.
 --
--- A broker has given up on a statement that began @age_ms ago. A backup has no transaction id, and a migration holds
--- the lock of the statement migration_lock. Takes no locks.
+-- A broker has given up on a statement that began @age_ms ago, unless it only reads id hashes; see DB.long. Such a read is ended
+-- if a broker has also fallen silent for @dead_ms meanwhile. A backup has another application_name, and a migration
+-- holds the lock of the statement migration_lock. Takes no locks.
 -- Engine: optional on the admin pool, to end stuck sessions.
 WITH waiting AS MATERIALIZED (
-    SELECT a.pid FROM pg_stat_activity a
+    SELECT a.pid, a.backend_xid IS NOT NULL AS writes, a.query_start FROM pg_stat_activity a
      WHERE a.datname = current_database() AND a.usename = session_user AND a.application_name LIKE 'queen/%'
-       AND a.state = 'active' AND a.backend_xid IS NOT NULL AND a.wait_event IN ('ClientRead', 'ClientWrite')
+       AND a.state = 'active' AND a.wait_event IN ('ClientRead', 'ClientWrite')
        AND a.query_start < statement_timestamp() - @age_ms::bigint * interval '1 millisecond'
 ), stuck AS MATERIALIZED (
-    SELECT w.pid FROM waiting w
-     WHERE (SELECT bool_or(c.relnamespace = (SELECT x.relnamespace FROM pg_class x WHERE x.oid = 'brokers'::regclass))
-                   AND NOT bool_or(l.locktype = 'advisory' AND (l.classid::bigint << 32 | l.objid::bigint) = 7165797901)
-              FROM pg_locks l LEFT JOIN pg_class c ON c.oid = l.relation WHERE l.pid = w.pid)
+    SELECT w.pid
+      FROM waiting w,
+           LATERAL (SELECT bool_or(c.relnamespace = (SELECT x.relnamespace FROM pg_class x WHERE x.oid = 'brokers'::regclass)) AS ours,
+                           bool_or(l.locktype = 'advisory' AND (l.classid::bigint << 32 | l.objid::bigint) = 7165797901) AS migrates,
+                           bool_and(c.relname IN ('log_txns', 'log_run_blocks')) FILTER (WHERE c.relkind = 'r') AS only_hashes
+                      FROM pg_locks l LEFT JOIN pg_class c ON c.oid = l.relation WHERE l.pid = w.pid) held
+     WHERE held.ours AND NOT held.migrates
+       AND (w.writes OR held.only_hashes IS NOT TRUE
+            OR EXISTS (SELECT FROM brokers b
+                        WHERE b.heartbeat_at + @dead_ms::bigint * interval '1 millisecond' BETWEEN w.query_start AND statement_timestamp()))
 )
 SELECT ARRAY(SELECT pid FROM stuck WHERE pg_terminate_backend(pid))

@@ -8,6 +8,7 @@ import (
 
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -20,6 +21,7 @@ func TestOnlyTheStuckSessionsOfThisInstallationAreEnded(t *testing.T) {
 		t.Fatal(err)
 	}
 	locked := " FROM " + db.Config().Schema + ".cluster c, generate_series(1, 200) FOR KEY SHARE OF c"
+	read := " FROM " + db.Config().Schema + ".cluster, generate_series(1, 200)"
 	const large = "SELECT repeat('x', 200000)"
 	sessions := []struct {
 		name, application, sql, wait string
@@ -30,8 +32,11 @@ func TestOnlyTheStuckSessionsOfThisInstallationAreEnded(t *testing.T) {
 		{name: "a call whose result is not read", application: "queen/1", sql: large + locked, wait: "ClientWrite", ended: true},
 		{name: "an application", application: "shop", sql: "SELECT 1" + locked, wait: "ClientRead"},
 		{name: "another installation", application: "queen/1", sql: "SELECT 1 FROM other.cluster FOR UPDATE", wait: "ClientRead"},
-		{name: "a backup", application: "queen/1", sql: large + " FROM " + db.Config().Schema + ".cluster, generate_series(1, 200)", wait: "ClientWrite"},
+		{name: "a fetch whose result is not read", application: "queen/1", sql: large + read, wait: "ClientWrite", ended: true},
+		{name: "a read without its Sync", application: "queen/1", sql: "SELECT 1" + read, wait: "ClientRead", ended: true},
+		{name: "a backup", application: "pg_dump", sql: large + read, wait: "ClientWrite"},
 		{name: "a migration", application: "queen/1", sql: "SELECT pg_advisory_lock(7165797901)" + locked, wait: "ClientRead"},
+		{name: "a read of id hashes", application: "queen/1", sql: large + " FROM generate_series(1, 200) LEFT JOIN " + db.Config().Schema + ".log_txns ON true", wait: "ClientWrite"},
 	}
 	count := func(pid uint32, wait string) int {
 		return enginetest.Query[int](t, db, `SELECT count(*) FROM pg_stat_activity WHERE pid = $1 AND state = 'active' AND wait_event = $2`, pid, wait)
@@ -70,4 +75,13 @@ func TestOnlyTheStuckSessionsOfThisInstallationAreEnded(t *testing.T) {
 			t.Errorf("%s was ended", s.name)
 		}
 	}
+
+	// The last heartbeat of this broker expires now, during the read of id hashes.
+	enginetest.Query[int](t, db, `INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions, heartbeat_at)
+		SELECT 99, gen_random_uuid(), '', 0, '', '', '{}', now() - $1::interval WHERE set_config('queen.feature_level', '99', true) <> '' RETURNING id`, store.BrokerDeadAfter)
+	if err := e.Brokers.EndSessionsStuckFor(t.Context(), 0); err != nil {
+		t.Fatal(err)
+	}
+	hashes := sessions[len(sessions)-1]
+	poll.Until(t, "a frozen broker's read of id hashes is ended", func() bool { return count(hashes.pid, hashes.wait) == 0 })
 }
