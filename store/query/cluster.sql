@@ -12,10 +12,11 @@ SELECT r.taken, (r.broker).id, (r.broker).instance, (r.broker).host, (r.broker).
 -- name: broker_heartbeat
 -- Records a heartbeat of broker $1, process $2. It returns no row if that process has lost the id. Otherwise it returns values
 -- that can change under an open connection: the count of heartbeats, which goes back if commits were lost, whether commits
--- are durable, the backend's process id, and whether epoch_marker has its row.
+-- are durable (see server_check), the backend's process id, and whether epoch_marker has its row.
 UPDATE brokers SET heartbeat_at = clock_timestamp(), beats = beats + 1 WHERE id = $1 AND instance = $2
-RETURNING beats, current_setting('fsync') = 'on' AND current_setting('full_page_writes') = 'on', pg_backend_pid(),
-          EXISTS (SELECT FROM epoch_marker WHERE one)
+RETURNING beats,
+          current_setting('fsync') = 'on' AND (current_setting('full_page_writes') = 'on' OR EXISTS (SELECT FROM pg_proc WHERE proname = 'aurora_version')),
+          pg_backend_pid(), EXISTS (SELECT FROM epoch_marker WHERE one)
 
 -- name: broker_extend
 -- Moves the heartbeat of a broker to the present, without waiting for the disk or the standby. A broker calls it right after

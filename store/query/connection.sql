@@ -31,10 +31,11 @@ SELECT cluster_id, system_id, timeline, epoch FROM epoch_observe($1)
 
 -- name: server_check
 -- The server's version, durability settings and encoding, and this session's values of the settings named in $1. It also turns
--- off two timeouts that would close the connection, on the PostgreSQL versions that have them.
+-- off two timeouts that would close the connection, on the PostgreSQL versions that have them. Amazon Aurora does not let
+-- users set full_page_writes, because its storage replaces them.
 SELECT current_setting('server_version_num')::integer,
        current_setting('fsync'),
-       current_setting('full_page_writes'),
+       CASE WHEN EXISTS (SELECT FROM pg_proc WHERE proname = 'aurora_version') THEN 'on' ELSE current_setting('full_page_writes') END,
        current_setting('server_encoding'),
        ARRAY(SELECT current_setting(n) FROM unnest($1::text[]) WITH ORDINALITY s(n, i) ORDER BY i),
        CASE WHEN current_setting('idle_session_timeout', true) <> '0' THEN set_config('idle_session_timeout', '0', false) END,

@@ -117,8 +117,9 @@ SELECT json_build_object(
 
 -- name: diagnosis_settings
 -- The settings that queen doctor checks, as a JSON object.
--- It does not use pg_settings, which may be denied.
-SELECT json_object_agg(name, current_setting(name, true))
+-- It does not use pg_settings, which may be denied. For Amazon Aurora, see server_check.
+SELECT json_object_agg(name, CASE WHEN name = 'full_page_writes' AND EXISTS (SELECT FROM pg_proc WHERE proname = 'aurora_version') THEN 'on'
+                                  ELSE current_setting(name, true) END)
   FROM unnest('{fsync, full_page_writes, data_checksums, autovacuum, track_counts, transaction_read_only}'::text[]) name
 
 -- name: brokers_clear
