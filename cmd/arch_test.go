@@ -43,7 +43,7 @@ var imports = map[string][]string{
 	"store/objects":   {"store/fileowner"},
 	"store/fileowner": {},
 	"store/datadir":   {"store/fileowner"},
-	"store/localpg":   {"store", "store/datadir", "store/fileowner", "store/internal/wait"},
+	"store/localpg":   {"store", "store/datadir", "store/fileowner", "store/internal/eventtrigger", "store/internal/wait"},
 	"store/storetest": {"store", "store/internal/sqlfunc", "store/localpg", "compat/testkit/proxy"},
 	"dedup":           {},
 	"compat":          {"compat/*", "queen/api", "queen/client"}, // it reaches the broker only over the network

@@ -74,6 +74,7 @@
 //	shared_schema.go    finding installations, and name conflicts with an application
 //	schema_objects.go   finding tables and other objects that were dropped
 //	publications.go     publications that cover Queen's tables
+//	internal/eventtrigger  naming the application's event trigger that failed a migration
 //	schema_name.go      the schema names that a user may choose
 //	rights.go           privilege checks
 //	sql_files.go        the embedded migrations and functions, and their checksums

@@ -1,11 +1,14 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/internal/eventtrigger"
 )
 
 var (
@@ -67,7 +70,8 @@ func dropObsoleteFunctions(ctx context.Context, conn *pgx.Conn, cfg Config) erro
 		}
 	}
 	if failures != nil {
-		cfg.Log.WarnContext(ctx, "could not drop functions of an older release; the next start tries again", "count", len(failures), "error", failures[0])
+		cfg.Log.WarnContext(ctx, "could not drop functions of an older release; the next start tries again", "count", len(failures),
+			"error", cmp.Or(eventtrigger.Explain(ctx, conn, failures[0]), failures[0]))
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/tern/v2/migrate"
+
+	"queenmq/store/internal/eventtrigger"
 )
 
 var (
@@ -87,42 +90,45 @@ func Migrate(ctx context.Context, cfg Config) error {
 
 // migrateOn runs the migration on an open connection, with the given files.
 func migrateOn(ctx context.Context, conn *pgx.Conn, cfg Config, migrations fs.FS, functions []sqlFile) error {
-	return withMigrationLock(ctx, conn, cfg, func() error { return migrateLocked(ctx, conn, cfg, migrations, functions) })
+	return withMigrationLock(ctx, conn, cfg, func() error {
+		if err := setLockTimeout(ctx, conn, tableLockTimeout); err != nil {
+			return err
+		}
+		rights, err := findSchema(ctx, conn, cfg.Schema)
+		if err != nil {
+			return err
+		}
+		err = migrateLocked(ctx, conn, cfg, rights, migrations, functions)
+		return cmp.Or(eventtrigger.Explain(ctx, conn, err), rights.explain(cfg.Schema, err))
+	})
 }
 
 // migrateLocked is one attempt to migrate, under the migration lock.
-func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, migrations fs.FS, functions []sqlFile) error {
-	if err := setLockTimeout(ctx, conn, tableLockTimeout); err != nil {
-		return err
-	}
-	rights, err := findSchema(ctx, conn, cfg.Schema)
-	if err != nil {
-		return err
-	}
+func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, rights schemaRights, migrations fs.FS, functions []sqlFile) error {
 	if !rights.exists {
 		if _, err := conn.Exec(ctx, "CREATE SCHEMA "+quote(cfg.Schema)); err != nil {
-			return rights.explain(cfg.Schema, fmt.Errorf("create schema %q: %w", cfg.Schema, err))
+			return fmt.Errorf("create schema %q: %w", cfg.Schema, err)
 		}
 	} else if err := rights.mayUse(cfg.Schema); err != nil {
 		return err
 	}
 	if err := checkNames(ctx, conn, cfg.Schema, migrations, functions); err != nil {
-		return rights.explain(cfg.Schema, err)
+		return err
 	}
 	stored, err := readVersions(ctx, conn)
 	if err != nil {
-		return rights.explain(cfg.Schema, err)
+		return err
 	}
 	known := countMigrations(migrations)
 	if err := stored.admit(cfg, known); err != nil {
 		return err
 	}
 	if rights.exists && !rights.create {
-		return rights.explain(cfg.Schema, checkMigrated(ctx, conn, cfg, rights, migrations, functions))
+		return checkMigrated(ctx, conn, cfg, rights, migrations, functions)
 	}
 	if known > previousSchemaVersion && stored.minSchema < previousSchemaVersion {
 		if err := checkNoOlderBroker(ctx, conn); err != nil {
-			return rights.explain(cfg.Schema, err)
+			return err
 		}
 	}
 	err = migrateTables(ctx, conn, cfg, migrations)
@@ -132,7 +138,7 @@ func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, migrations f
 	if err == nil && stored.schema <= known { // a newer release may keep functions by other rules
 		err = dropObsoleteFunctions(ctx, conn, cfg)
 	}
-	return rights.explain(cfg.Schema, err)
+	return err
 }
 
 // checkMigrated replaces the migration for a role that may only change rows. It succeeds if every

@@ -1,9 +1,12 @@
 package localpg
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/internal/eventtrigger"
 )
 
 // execute runs statements on one connection, each in its own transaction.
@@ -15,7 +18,7 @@ func (s *Server) execute(ctx context.Context, statements ...string) error {
 	defer conn.Close(ctx)
 	for _, sql := range statements {
 		if _, err := conn.Exec(ctx, sql); err != nil {
-			return err
+			return cmp.Or(eventtrigger.Explain(ctx, conn, err), err)
 		}
 	}
 	return nil
