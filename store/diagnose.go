@@ -1,9 +1,11 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -115,6 +117,15 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 	}
 	db := &DB{cfg: cfg} // without a pool: only its version check is used
 	d.SchemaErr = db.checkVersions(ctx, conn)
+	if errors.Is(d.SchemaErr, errEmptySchema) && slices.Contains(d.Installations, cfg.Schema) {
+		_, refusal := checkEmptySchema(ctx, conn, cfg.Schema, migrationFiles)
+		d.SchemaErr = cmp.Or(refusal, d.SchemaErr)
+		return d, nil
+	}
+	if rights, err := findSchema(ctx, conn, cfg.Schema); err == nil && rights.exists && !rights.usage {
+		d.SchemaErr = rights.mayUse(cfg.Schema) // the schema would seem to be missing
+		return d, nil
+	}
 	if d.SchemaErr == nil {
 		d.SchemaErr = checkFunctions(ctx, conn, cfg.Schema)
 	}

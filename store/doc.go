@@ -73,6 +73,8 @@
 //	feature_use.go      raising the level in the commit of the write that needs it
 //	shared_schema.go    finding installations, and name conflicts with an application
 //	schema_objects.go   finding tables and other objects that were dropped
+//	empty_schema.go     making a new installation of tables without rows
+//	advice.go           errors whose fix queen doctor prints apart
 //	publications.go     publications that cover Queen's tables
 //	internal/eventtrigger  naming the application's event trigger that failed a migration
 //	schema_name.go      the schema names that a user may choose

@@ -28,7 +28,8 @@ var (
 const versionTable = "schema_version"
 
 // Migrate creates or upgrades the schema for this binary. It applies missing migrations, installs
-// missing functions, and drops those of releases that can no longer start on the schema.
+// missing functions, and drops those of releases that can no longer start on the schema. Tables without any rows, as
+// from pg_dump --schema-only, become a new installation.
 //
 // Concurrent calls are safe, and an interrupted call is continued by the next.
 // While another session locks a table that it must change, it retries
@@ -110,6 +111,9 @@ func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, rights schem
 			return fmt.Errorf("create schema %q: %w", cfg.Schema, err)
 		}
 	} else if err := rights.mayUse(cfg.Schema); err != nil {
+		return err
+	}
+	if err := initializeEmptySchema(ctx, conn, cfg, migrations, functions); err != nil {
 		return err
 	}
 	if err := checkNames(ctx, conn, cfg.Schema, migrations, functions); err != nil {
@@ -241,6 +245,9 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 				return err
 			}
 		}
+	}
+	if _, err := conn.Exec(ctx, versionCommentSQL); err != nil {
+		return fmt.Errorf("comment on the version table: %w", err)
 	}
 	return recordFiles(ctx, conn, slices.DeleteFunc(shipped, func(f sqlFile) bool { _, recorded := applied[f.name]; return recorded }))
 }

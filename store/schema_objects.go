@@ -135,21 +135,28 @@ const missingShown = 20
 
 // missingObjects lists the objects that the current schema lacks, without the parts of missing tables.
 func missingObjects(ctx context.Context, conn *pgx.Conn, objects []schemaObject) (string, error) {
-	var names, missing []string
-	for _, o := range objects {
-		names = append(names, o.name)
-	}
-	rows, _ := conn.Query(ctx, objectsListSQL, slices.Compact(names)) // CollectRows returns the error
-	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	found, err := findObjects(ctx, conn, objects)
 	if err != nil {
-		return "", fmt.Errorf("list the objects of the schema: %w", err)
+		return "", err
 	}
+	var missing []string
 	for _, o := range objects {
 		if !slices.Contains(found, o.label) && !slices.Contains(missing, "table "+o.name) {
 			missing = append(missing, o.label)
 		}
 	}
 	return listMissing(missing), nil
+}
+
+// findObjects returns the labels of the current schema's objects that share a name with one of the given objects.
+func findObjects(ctx context.Context, conn *pgx.Conn, objects []schemaObject) ([]string, error) {
+	names := column(objects, func(o *schemaObject) string { return o.name })
+	rows, _ := conn.Query(ctx, objectsListSQL, slices.Compact(names)) // CollectRows returns the error
+	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return nil, fmt.Errorf("list the objects of the schema: %w", err)
+	}
+	return found, nil
 }
 
 // listMissing joins the first names of missing objects, for an error.

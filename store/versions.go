@@ -65,8 +65,8 @@ func scanVersions(row pgx.CollectableRow) (v versions, err error) {
 	return v, err
 }
 
-// readVersions returns zero versions for a schema that is empty, or older than the
-// columns it reads.
+// readVersions returns zero versions for a schema that has no tables, or older than the
+// columns it reads. It returns errEmptySchema if the tables lack their rows.
 func readVersions(ctx context.Context, conn *pgx.Conn) (v versions, err error) {
 	rows, err := conn.Query(ctx, versionsReadSQL)
 	if err == nil {
@@ -75,6 +75,9 @@ func readVersions(ctx context.Context, conn *pgx.Conn) (v versions, err error) {
 	var pe *pgconn.PgError
 	if errors.As(err, &pe) && (pe.Code == "42P01" || pe.Code == "42703") {
 		return versions{}, nil
+	}
+	if errors.Is(err, pgx.ErrNoRows) {
+		return v, errEmptySchema
 	}
 	if err != nil {
 		return v, fmt.Errorf("read schema version: %w", err)
@@ -133,6 +136,9 @@ func (db *DB) checkVersions(ctx context.Context, conn *pgx.Conn) error {
 func (db *DB) refreshVersions(ctx context.Context, lane *connpool.Lane) (FeatureLevel, error) {
 	before := db.FeatureLevel()
 	v, err := only(readRows(ctx, db, lane, "read schema version", scanVersions, versionsReadSQL))
+	if errors.Is(err, ErrNotFound) {
+		return 0, fmt.Errorf("%w: %w", ErrUnavailable, errEmptySchema)
+	}
 	if err != nil {
 		return 0, err
 	}

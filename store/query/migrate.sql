@@ -169,3 +169,54 @@ SELECT WHERE CASE WHEN $1::integer IS NOT NULL THEN feature_level_use($1, $2) EN
 -- Whether a broker that supports less than level $1 was alive in the last $2 ms. Locks: none.
 SELECT EXISTS (SELECT FROM brokers b WHERE broker_feature_level(b.functions) < $1
                   AND abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < $2::bigint)
+
+-- name: version_comment
+-- Copies the schema version into a comment, which a dump without rows keeps. Locks: schema_version, against vacuum only.
+DO $$
+DECLARE
+    v_comment CONSTANT text := (SELECT 'Queen schema version ' || max(version) FROM schema_version);
+BEGIN
+    IF (SELECT pg_has_role(c.relowner, 'USAGE') AND obj_description(c.oid, 'pg_class') IS DISTINCT FROM v_comment
+          FROM pg_class c WHERE c.oid = 'schema_version'::regclass) THEN
+        EXECUTE format('COMMENT ON TABLE schema_version IS %L', v_comment);
+    END IF;
+END
+$$
+
+-- name: version_stated
+-- The version that the row or else the comment of schema_version states, or 0.
+SELECT COALESCE((SELECT max(version) FROM schema_version),
+                substring(obj_description('schema_version'::regclass, 'pg_class') FROM '^Queen schema version ([0-9]{1,9})$')::integer, 0)
+
+-- name: tables_subscribed
+-- Whether a logical replication subscription fills any of the tables $1 of the current schema.
+SELECT EXISTS (SELECT FROM pg_subscription_rel s JOIN pg_class c ON c.oid = s.srrelid
+                WHERE c.relnamespace = quote_ident(current_schema())::regnamespace AND c.relname = ANY ($1::name[]))
+
+-- name: empty_schema_prepare
+-- Deletes the rows that the migrations' own will replace. It also withdraws the functions that the migrations withhold from
+-- PUBLIC, if a dump without privileges has opened them. No user would grant PUBLIC the marker push_needs_prefix.
+DO $$
+DECLARE
+    f regprocedure;
+BEGIN
+    DELETE FROM schema_version;
+    DELETE FROM schema_files WHERE name ~ '^[0-9]';
+    DELETE FROM epoch_marker;
+    IF NOT has_function_privilege('public', 'push_needs_prefix()', 'EXECUTE') THEN
+        RETURN;
+    END IF;
+    FOR f IN SELECT p.oid FROM pg_proc p
+              WHERE p.pronamespace = quote_ident(current_schema())::regnamespace AND pg_has_role(p.proowner, 'USAGE')
+                AND (p.prosecdef AND p.proname ~ '^((push|schedule)(_bytes)?|cancel_timer|consumer_lag_rows|advance_(id_sequences|outbox_sequence))$'
+                     OR p.proname ~ '^(outbox_(insert|retry|discard)|grant_(push|monitor)|revoke_push)$'
+                     OR p.proname ~ '^push_(marker_reset|needs_prefix|prefix_(clear|any|[0-9a-f]{48}))$')
+    LOOP
+        EXECUTE format('REVOKE ALL ON FUNCTION %s FROM PUBLIC', f);
+    END LOOP;
+END
+$$
+
+-- name: version_insert
+-- Records schema version $1 in an empty schema_version.
+INSERT INTO schema_version VALUES ($1)

@@ -53,6 +53,12 @@ type facts struct {
 	dbErr   error
 }
 
+// adviser is an error of the store that has its own fix.
+type adviser interface {
+	error
+	Advice() (problem, fix string)
+}
+
 // The values of finding.Status.
 const (
 	statusOK   = "ok"

@@ -37,7 +37,12 @@ func checkDatabase(_ context.Context, f *facts, r *report) {
 
 func checkSchema(_ context.Context, f *facts, r *report) {
 	schema := f.flags.DatabaseSchema.Name()
+	advice, advised := errors.AsType[adviser](f.db.SchemaErr)
 	switch err := f.db.SchemaErr; {
+	case advised && errors.Is(err, store.ErrNotMigrated):
+		r.warn(advice.Advice())
+	case advised:
+		r.fail(advice.Advice())
 	case errors.Is(err, store.ErrSchemaDamaged) && errors.Is(err, store.ErrNotMigrated):
 		r.fail(err.Error(), "run queen migrate, or restart a broker, to install the functions again")
 	case errors.Is(err, store.ErrSchemaDamaged):

@@ -36,3 +36,11 @@ func TestChecksFindWhatOtherProgramsDid(t *testing.T) {
 	want(t, checkSchema, f, statusFail, "lacks table subscriptions")
 	want(t, checkSchema, f, statusFail, "restore a backup")
 }
+
+//tier:gate
+func TestEmptyTablesAreNotBlamedOnPrivileges(t *testing.T) {
+	t.Parallel()
+	after := diagnoseAfter(t)
+	want(t, checkSchema, after(`TRUNCATE cluster`), statusFail, "others have rows")
+	want(t, checkSchema, after(`TRUNCATE group_slots, access_state, access_users, registry_state CASCADE`), statusWarn, "run queen migrate or start a broker")
+}
