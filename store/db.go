@@ -51,6 +51,9 @@ type Config struct {
 	// UnsafeDatabase accepts a server that runs with fsync or full_page_writes
 	// off, which loses acknowledged messages when the machine stops.
 	UnsafeDatabase bool
+	// AllowPublications lets Migrate install Queen although a publication would cover its tables and the
+	// database has a logical replication slot. A subscriber then stops until it has those tables too.
+	AllowPublications bool
 	// Scratch has no effect.
 	//
 	// Deprecated: Migrate installs edited functions in any schema, beside their earlier versions.

@@ -35,12 +35,8 @@ var initialRows = regexp.MustCompile(`(?ms)^INSERT INTO .*?;$`)
 var rowsWithoutCluster = []string{"outbox_pending", "timers", "epoch_marker", "schema_files", versionTable}
 
 // initializeEmptySchema makes a new installation of tables that have lost all their rows. It keeps every object, because
-// an application's grants, views and triggers may depend on them. It does nothing to any other schema.
+// an application's grants, views and triggers may depend on them. It does nothing to any other installation.
 func initializeEmptySchema(ctx context.Context, conn *pgx.Conn, cfg Config, migrations fs.FS, functions []sqlFile) error {
-	installed, err := installations(ctx, conn)
-	if err != nil || !slices.Contains(installed, cfg.Schema) {
-		return err
-	}
 	if _, err := readVersions(ctx, conn); !errors.Is(err, errEmptySchema) {
 		return err
 	}

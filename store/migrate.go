@@ -35,7 +35,7 @@ const versionTable = "schema_version"
 // While another session locks a table that it must change, it retries
 // until ctx ends. A newer schema is accepted unless one of its migrations or its feature level
 // excludes this binary (ErrNewerSchema). While a broker that is older than the previous release is running,
-// Migrate fails and changes nothing.
+// Migrate fails and changes nothing. So does a first installation that would stop a logical replica; see Config.AllowPublications.
 func Migrate(ctx context.Context, cfg Config) error {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -106,15 +106,18 @@ func migrateOn(ctx context.Context, conn *pgx.Conn, cfg Config, migrations fs.FS
 
 // migrateLocked is one attempt to migrate, under the migration lock.
 func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, rights schemaRights, migrations fs.FS, functions []sqlFile) error {
-	if !rights.exists {
-		if _, err := conn.Exec(ctx, "CREATE SCHEMA "+quote(cfg.Schema)); err != nil {
-			return fmt.Errorf("create schema %q: %w", cfg.Schema, err)
-		}
-	} else if err := rights.mayUse(cfg.Schema); err != nil {
+	if rights.exists && !rights.usage {
+		return rights.mayUse(cfg.Schema)
+	}
+	schemas, err := installations(ctx, conn)
+	if err != nil {
 		return err
 	}
-	if err := initializeEmptySchema(ctx, conn, cfg, migrations, functions); err != nil {
-		return err
+	installed := slices.Contains(schemas, cfg.Schema) // also if the first migration was interrupted
+	if installed {
+		if err := initializeEmptySchema(ctx, conn, cfg, migrations, functions); err != nil {
+			return err
+		}
 	}
 	if err := checkNames(ctx, conn, cfg.Schema, migrations, functions); err != nil {
 		return err
@@ -133,6 +136,14 @@ func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, rights schem
 	if known > previousSchemaVersion && stored.minSchema < previousSchemaVersion {
 		if err := checkNoOlderBroker(ctx, conn); err != nil {
 			return err
+		}
+	}
+	if err := checkPublications(ctx, conn, cfg, migrations, stored.schema, installed); err != nil {
+		return err
+	}
+	if !rights.exists {
+		if _, err := conn.Exec(ctx, "CREATE SCHEMA "+quote(cfg.Schema)); err != nil {
+			return fmt.Errorf("create schema %q: %w", cfg.Schema, err)
 		}
 	}
 	err = migrateTables(ctx, conn, cfg, migrations)

@@ -14,6 +14,7 @@ import (
 
 type migrateCommand struct {
 	database.Flags
+	database.InstallFlags
 }
 
 // Run migrates the database. Embedded PostgreSQL is started for the migration, then stopped.
@@ -29,6 +30,7 @@ func (c *migrateCommand) Run(env *command.Env) error {
 	if err != nil {
 		return err
 	}
+	db.Install = c.InstallFlags
 	migrated := db.Migrate(env.Ctx)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(env.Ctx), time.Minute)
 	defer cancel()

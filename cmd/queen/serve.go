@@ -25,6 +25,7 @@ type serveCommand struct {
 	declaredFlags
 
 	database.Flags
+	database.InstallFlags
 	PostgresAddr database.LoopbackAddr `env:"QUEEN_POSTGRES_ADDR" placeholder:"HOST:PORT" help:"Loopback address on which embedded PostgreSQL accepts the application's role, with a generated password. Port 0 picks a free port (default: only a Unix socket)."`
 
 	storage.ServeFlags
@@ -116,7 +117,7 @@ func (c *serveCommand) RejectUnused(set command.SetFlags) error {
 func (c *serveCommand) config() broker.Config {
 	return broker.Config{
 		DatabaseURL: string(c.DatabaseURL), DatabaseSchema: string(c.DatabaseSchema), DataDir: string(c.DataDir),
-		DatabaseMaxConnections: int(c.DatabaseMaxConnections), UnsafeDatabase: c.UnsafeDatabase,
+		DatabaseMaxConnections: int(c.DatabaseMaxConnections), UnsafeDatabase: c.UnsafeDatabase, AllowPublications: c.AllowPublications,
 		Topics: c.topics, Queues: c.queues,
 		// A variable that is set but empty must be an error, so the space keeps the default away.
 		KafkaAddr: cmp.Or(c.KafkaAddr, " "), HTTPAddr: cmp.Or(c.HTTPAddr, " "),

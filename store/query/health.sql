@@ -145,10 +145,19 @@ SELECT EXISTS (SELECT FROM access_users WHERE name = 'ANONYMOUS' AND superuser)
    AND EXISTS (SELECT FROM access_users WHERE name <> 'ANONYMOUS')
 
 -- name: publications
--- The publications that cover any of the tables $2 of schema $1, as a JSON array. The view
--- resolves FOR ALL TABLES and FOR TABLES IN SCHEMA.
+-- The publications that cover any of the tables $2 of schema $1, or would cover a new table there, as a JSON array. The view
+-- resolves FOR ALL TABLES and FOR TABLES IN SCHEMA. PostgreSQL 14 lacks the catalog of the latter, so it is read through pg_depend.
 SELECT coalesce(json_agg(p ORDER BY name), '[]')
-  FROM (SELECT p.pubname AS name, p.puballtables AS "allTables", count(*) AS tables
-          FROM pg_publication p JOIN pg_publication_tables t ON t.pubname = p.pubname
-         WHERE t.schemaname = $1 AND t.tablename = ANY ($2::name[])
+  FROM (SELECT p.pubname AS name, p.puballtables AS "allTables", count(t.tablename) AS tables
+          FROM pg_publication p
+          LEFT JOIN pg_publication_tables t ON t.pubname = p.pubname AND t.schemaname = $1 AND t.tablename = ANY ($2::name[])
+         WHERE t.tablename IS NOT NULL OR p.puballtables
+            OR p.oid IN (SELECT d.refobjid FROM pg_namespace s
+                           JOIN pg_depend n ON n.refclassid = 'pg_namespace'::regclass AND n.refobjid = s.oid
+                           JOIN pg_depend d ON d.classid = n.classid AND d.objid = n.objid AND d.refclassid = 'pg_publication'::regclass
+                          WHERE s.nspname = $1 AND n.classid = to_regclass('pg_catalog.pg_publication_namespace'))
          GROUP BY 1, 2) p
+
+-- name: logical_slots
+-- The logical replication slots of this database. PostgreSQL does not record which publications they read.
+SELECT ARRAY(SELECT slot_name::text FROM pg_replication_slots WHERE slot_type = 'logical' AND database = current_database() ORDER BY 1)

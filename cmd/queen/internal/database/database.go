@@ -32,6 +32,11 @@ type Flags struct {
 	ApplicationAddr netip.AddrPort `kong:"-"`
 }
 
+// InstallFlags are the flags of the commands that may create the schema.
+type InstallFlags struct {
+	AllowPublications bool `env:"QUEEN_ALLOW_PUBLICATIONS" help:"Install Queen although a publication would cover its tables and the database has a logical replication slot. Subscribers stop until they have those tables too."`
+}
+
 // RejectUnused implements command.UnusedChecker.
 func (f *Flags) RejectUnused(set command.SetFlags) error {
 	return set.Reject(
@@ -42,6 +47,7 @@ func (f *Flags) RejectUnused(set command.SetFlags) error {
 // Server is an embedded or external PostgreSQL server.
 type Server struct {
 	Embedded *localpg.Server // nil when external
+	Install  InstallFlags    // for Migrate
 
 	config store.Config
 	dir    string // the data directory of Embedded
@@ -104,7 +110,9 @@ func open(ctx context.Context, f Flags, version string, log *slog.Logger) (*Serv
 
 // Migrate brings the schema to the version of this binary.
 func (db *Server) Migrate(ctx context.Context) error {
-	return db.annotate(store.Migrate(ctx, db.config))
+	cfg := db.config
+	cfg.AllowPublications = db.Install.AllowPublications
+	return db.annotate(store.Migrate(ctx, cfg))
 }
 
 // Connect opens the connection pools. Call Migrate first.
