@@ -33,7 +33,8 @@ type Diagnosis struct {
 	Freezing Freezing
 
 	Installations []string      // the schemas of the database in which Queen is installed
-	Publications  []Publication // those that cover tables of Queen
+	Publications  []Publication // those that cover tables of Queen, or will
+	DumpErr       error         // why an application's pg_dump fails on those tables, or why that is unknown
 
 	Pooled        bool            // the connection goes through a pooler in session mode
 	TightestLimit ConnectionLimit // the limit with the fewest connections left; zero if unknown
@@ -192,6 +193,9 @@ func (d *Diagnosis) readServer(ctx context.Context, conn *pgx.Conn, schema strin
 		return fmt.Errorf("list publications: %w", err)
 	}
 	d.Installations, err = installations(ctx, conn)
+	if err == nil {
+		d.DumpErr = checkDumpReaders(ctx, conn, schema, d.Installations)
+	}
 	return err
 }
 

@@ -76,6 +76,7 @@
 //	empty_schema.go     making a new installation of tables without rows
 //	advice.go           errors whose fix queen doctor prints apart
 //	publications.go     publications that cover Queen's tables
+//	dump_readers.go     roles whose pg_dump fails on them
 //	internal/eventtrigger  naming the application's event trigger that failed a migration
 //	schema_name.go      the schema names that a user may choose
 //	rights.go           privilege checks

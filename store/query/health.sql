@@ -161,3 +161,31 @@ SELECT coalesce(json_agg(p ORDER BY name), '[]')
 -- name: logical_slots
 -- The logical replication slots of this database. PostgreSQL does not record which publications they read.
 SELECT ARRAY(SELECT slot_name::text FROM pg_replication_slots WHERE slot_type = 'logical' AND database = current_database() ORDER BY 1)
+
+-- name: dump_readers
+-- The roles whose pg_dump fails on the relations $2 of schema $1, or will once Queen is installed there: of the owner of the database and
+-- the owners of tables other than those of Queen's installations $3. Also the owner of Queen's tables, and whether the schema has other tables.
+WITH ours AS (
+    SELECT c.oid, c.relkind, c.relowner, c.relnamespace FROM pg_class c JOIN pg_namespace s ON s.oid = c.relnamespace
+     WHERE s.nspname = $1 AND s.nspname = ANY ($3::name[])
+       AND (c.relname = ANY ($2::name[])
+            OR c.relkind = 'S' AND c.oid IN (SELECT d.objid FROM pg_depend d JOIN pg_class t ON t.oid = d.refobjid
+                                              WHERE d.classid = 'pg_class'::regclass AND d.refclassid = d.classid AND t.relname = ANY ($2::name[])))
+), others AS (
+    SELECT c.relowner, s.nspname FROM pg_class c JOIN pg_namespace s ON s.oid = c.relnamespace
+     WHERE c.relkind IN ('r', 'p') AND s.nspname !~ '^(pg_|information_schema$)' AND NOT (s.nspname = ANY ($3::name[]) AND c.relname = ANY ($2::name[]))
+), owners(id) AS (
+    SELECT relowner FROM others UNION SELECT datdba FROM pg_database WHERE datname = current_database()
+)
+SELECT ARRAY(SELECT pg_get_userbyid(r.id)::text FROM owners r
+              WHERE CASE WHEN $1 = ANY ($3::name[])
+                         THEN EXISTS (SELECT FROM ours o
+                                       WHERE NOT (has_schema_privilege(r.id, o.relnamespace, 'USAGE') AND has_table_privilege(r.id, o.oid, 'SELECT')))
+                         ELSE NOT (pg_has_role(r.id, current_user, 'USAGE') OR pg_has_role(r.id, 'pg_read_all_data', 'USAGE')
+                                   OR EXISTS (SELECT FROM pg_default_acl d LEFT JOIN pg_namespace s ON s.oid = d.defaclnamespace, aclexplode(d.defaclacl) a
+                                               WHERE pg_get_userbyid(d.defaclrole) = current_user AND COALESCE(s.nspname, $1) = $1 AND d.defaclobjtype = 'r'
+                                                 AND a.privilege_type = 'SELECT' AND (a.grantee = 0 OR pg_has_role(r.id, a.grantee, 'USAGE'))))
+                    END
+              ORDER BY 1),
+       COALESCE((SELECT pg_get_userbyid(relowner) FROM ours LIMIT 1), current_user)::text,
+       EXISTS (SELECT FROM others WHERE nspname = $1)

@@ -7,6 +7,7 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"queenmq/store"
@@ -26,6 +27,7 @@ var checks = []check{
 	{"standby", true, checkStandby},
 	{"replication slots", true, checkSlots},
 	{"publications", true, checkPublications},
+	{"dumps", true, checkDumps},
 	{"connections", true, checkConnections},
 	{"long transactions", true, checkTransactions},
 	{"bloat", true, checkBloat},
@@ -108,9 +110,12 @@ func (r *report) otherwiseOK(format string, args ...any) {
 func runChecks(ctx context.Context, f *facts) (findings []finding) {
 	for _, c := range checks {
 		r := report{check: c.name}
-		if c.needsDatabase && f.db == nil {
+		switch {
+		case slices.Contains(f.flags.Skip, c.name):
+			r.skip("named in --skip")
+		case c.needsDatabase && f.db == nil:
 			r.skip("needs the database")
-		} else {
+		default:
 			c.run(ctx, f, &r)
 		}
 		findings = append(findings, r.findings...)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -27,8 +28,25 @@ type Command struct {
 	TLSClientCA string `env:"QUEEN_TLS_CLIENT_CA" name:"tls-client-ca" placeholder:"FILE" help:"Certificates with which the broker verifies clients."`
 	loginflags.StoreFlags
 
-	Strict bool   `env:"QUEEN_STRICT" help:"Exit 1 for warnings too."`
-	Output string `env:"QUEEN_OUTPUT" short:"o" default:"auto" enum:"auto,table,json" help:"Output format: ${enum}. auto prints a table on a terminal and JSON otherwise."`
+	Skip   []string `env:"QUEEN_SKIP" placeholder:"CHECK" help:"Checks to leave out, such as dumps, separated by commas. Use it with --strict for warnings that you have accepted."`
+	Strict bool     `env:"QUEEN_STRICT" help:"Exit 1 for warnings too."`
+	Output string   `env:"QUEEN_OUTPUT" short:"o" default:"auto" enum:"auto,table,json" help:"Output format: ${enum}. auto prints a table on a terminal and JSON otherwise."`
+}
+
+// Validate rejects an unknown check. It also keeps the check database, without which an unreachable server would pass.
+func (c *Command) Validate() error {
+	var names []string
+	for _, check := range checks {
+		if check.name != "database" {
+			names = append(names, check.name)
+		}
+	}
+	for _, name := range c.Skip {
+		if !slices.Contains(names, name) {
+			return fmt.Errorf("--skip has %q, must be among: %s", name, strings.Join(names, ", "))
+		}
+	}
+	return nil
 }
 
 // diagnoseTimeout limits the queries, in case the server stops responding.
