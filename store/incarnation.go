@@ -62,17 +62,25 @@ func (db *DB) felt(p pulse) {
 // missed handles a confirmed heartbeat that the database no longer has. It ends that heartbeat's
 // database epoch and resets the pool.
 func (db *DB) missed(p *pulse) {
-	db.mu.Lock()
-	if p.epoch < db.floor {
-		db.mu.Unlock()
-		return // another heartbeat has already ended the epoch
+	ended := db.endEpoch(p.epoch)
+	if ended {
+		db.cfg.Log.Warn("this broker's last heartbeat is missing: the database was restored, or another broker took its ID; reconnecting",
+			"broker", p.broker, "heartbeats", p.beats)
 	}
-	db.floor = p.epoch + 1
+}
+
+// endEpoch resets the pool, and makes the next connection begin a later database epoch. It returns false if that has happened already.
+func (db *DB) endEpoch(epoch int32) bool {
+	db.mu.Lock()
+	if epoch < db.floor {
+		db.mu.Unlock()
+		return false
+	}
+	db.floor = epoch + 1
 	db.epoch.Store(db.floor)
 	db.mu.Unlock()
-	db.cfg.Log.Warn("this broker's last heartbeat is missing: the database was restored, or another broker took its ID; reconnecting",
-		"broker", p.broker, "heartbeats", p.beats)
 	db.reset()
+	return true
 }
 
 // observe returns the database epoch of a new connection. SQL begins a new epoch if the server's

@@ -137,6 +137,7 @@ func (db *DB) refreshVersions(ctx context.Context, lane *connpool.Lane) (Feature
 	before := db.FeatureLevel()
 	v, err := only(readRows(ctx, db, lane, "read schema version", scanVersions, versionsReadSQL))
 	if errors.Is(err, ErrNotFound) {
+		db.endEpoch(db.Incarnation().Epoch) // the next installation must not meet this one's caches
 		return 0, fmt.Errorf("%w: %w", ErrUnavailable, errEmptySchema)
 	}
 	if err != nil {

@@ -148,3 +148,17 @@ func TestSuperuserRunsNoCodeOfTheApplication(t *testing.T) {
 		t.Errorf("the next start: %v", err)
 	}
 }
+
+func TestAnEventTriggerThatFailsTheGrantIsNamed(t *testing.T) {
+	t.Parallel()
+	s := startAtOnce(t, Config{DataDir: openTempDir(t)})
+	admit(t, s)
+	if err := s.execute(t.Context(), `CREATE TABLE public.ddl_log (tag text);
+		CREATE FUNCTION public.log_ddl() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO ddl_log VALUES (tg_tag); END';
+		CREATE EVENT TRIGGER audit ON ddl_command_end EXECUTE FUNCTION public.log_ddl()`); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.AdmitApplications(t.Context(), store.DefaultSchema); err == nil || !strings.Contains(err.Error(), `event trigger "audit" failed`) {
+		t.Errorf("got %v", err)
+	}
+}
