@@ -120,7 +120,7 @@ var layers = map[string][][]string{
 		{"dn"},
 	},
 	"store": {
-		{"connpool", "failover", "lineage", "pgbinary", "sqlfunc"},
+		{"connpool", "failover", "lineage", "pgbinary", "eventtrigger", "sqlfunc"},
 	},
 	"compat": {
 		{"cluster/run", "tiers/run"},
