@@ -3,8 +3,10 @@
 package main
 
 import (
+	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"queenmq/store/storetest"
 )
@@ -17,8 +19,12 @@ func TestFlagsForADatabaseWithAnApplication(t *testing.T) {
 	url := "--database-url=" + server.URL
 	f := func(wantCode int, want string, args ...string) {
 		t.Helper()
-		if code, out, log := runQueen(append(args, url)...); code != wantCode || !strings.Contains(out+log, want) {
-			t.Errorf("queen %q: code %d, %s%s; want code %d and %q", args, code, out, log, wantCode, want)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // stops a broker that should not have started
+		defer cancel()
+		var out, log strings.Builder
+		code := run(ctx, append(args, url), strings.NewReader(""), &out, &log)
+		if code != wantCode || !strings.Contains(out.String()+log.String(), want) {
+			t.Fatalf("queen %q: code %d, %s%s; want code %d and %q", args, code, &out, &log, wantCode, want)
 		}
 	}
 	f(0, "will cover Queen's tables", "doctor")
