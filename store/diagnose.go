@@ -33,6 +33,7 @@ type Diagnosis struct {
 	Freezing Freezing
 
 	Installations []string      // the schemas of the database in which Queen is installed
+	OtherTables   bool          // the database also has tables that are not theirs
 	Publications  []Publication // those that cover tables of Queen, or will
 	DumpErr       error         // why an application's pg_dump fails on those tables, or why that is unknown
 
@@ -149,6 +150,9 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		d.SchemaErr = conn.QueryRow(ctx, anonymousBypassSQL).Scan(&d.AnonymousBypassesLogin)
 	}
 	if d.SchemaErr == nil {
+		d.SchemaErr = conn.QueryRow(ctx, storageUseSQL).Scan(&d.Storage)
+	}
+	if d.SchemaErr == nil {
 		rows, _ := conn.Query(ctx, keyWarningsSQL) // CollectRows returns the error
 		d.KeyWarnings, d.KeyWarningsErr = pgx.CollectRows(rows, pgx.RowToStructByPos[KeyWarning])
 		d.OutboxErr = conn.QueryRow(ctx, outboxBacklogSQL).Scan(&d.Outbox)
@@ -191,6 +195,10 @@ func (d *Diagnosis) readServer(ctx context.Context, conn *pgx.Conn, schema strin
 		d.Denied = append(d.Denied, SourcePublications)
 	} else if err != nil {
 		return fmt.Errorf("list publications: %w", err)
+	}
+	otherTables := withTableNames(findStatement("other_tables").text) // the engine runs it too
+	if err := conn.QueryRow(ctx, otherTables).Scan(&d.OtherTables); err != nil && !isDenied(err) {
+		return fmt.Errorf("look for other tables: %w", err)
 	}
 	d.Installations, err = installations(ctx, conn)
 	if err == nil {

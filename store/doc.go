@@ -52,6 +52,7 @@
 //	standby.go          waiting for the synchronous standby
 //	write_deadline.go   refusing the late writes of a dropped broker
 //	vacuum.go           vacuuming the log during merging and compaction
+//	storage_use.go      the last measurement against the storage limit
 //	disk_reserve.go     writes that embedded PostgreSQL refuses for lack of space
 //	internal/wait       the cancellable sleep and the retry backoff
 //	errors.go           error classification

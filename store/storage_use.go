@@ -2,10 +2,7 @@ package store
 
 import "time"
 
-var (
-	storageUseSQL  = statement("storage_use")
-	otherTablesSQL = statement("other_tables")
-)
+var storageUseSQL = statement("storage_use")
 
 // StorageUse is a measurement of Queen's tables against the cluster's storage limit.
 type StorageUse struct {

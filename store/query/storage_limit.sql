@@ -3,7 +3,7 @@
 -- name: storage_limit_declare
 -- The call of storage_limit_declare.
 -- Engine: poll on the admin pool, to read the storage limit.
-SELECT max_bytes, mine FROM storage_limit_declare(p_instance => @instance, p_max => @max_bytes, p_dead_ms => @dead_ms)
+SELECT max_bytes, mine FROM storage_limit_declare(p_instance => @instance, p_max_bytes => @max_bytes, p_dead_ms => @dead_ms)
 
 -- name: storage_files
 -- The files of each table in three parts: its heap, its indexes, and its TOAST table with that table's index. The

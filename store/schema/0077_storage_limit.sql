@@ -14,7 +14,7 @@ CREATE TABLE storage_limit (
 );
 
 -- Raises an error unless the session may add a message to a queue. The names are those of model.IsInternalTopic.
--- Only brokers change storage_limit, so reading it can neither wait nor cause a serialization failure.
+-- Reading storage_limit causes no serialization failure, because no serializable transaction writes to it.
 CREATE OR REPLACE FUNCTION push_target_check(p_queue text) RETURNS void
 LANGUAGE plpgsql STABLE SECURITY INVOKER
 AS $$
@@ -27,6 +27,9 @@ BEGIN
         RAISE invalid_parameter_value USING MESSAGE = format('%s is an internal topic of Kafka; write to another queue', to_json(p_queue));
     END IF;
     PERFORM push_prefix_check(p_queue);
+    IF pg_relation_size('storage_limit') = 0 THEN
+        RETURN;  -- there has been no limit
+    END IF;
     SELECT s.refuses_all, p_queue = ANY (s.refused_queues), CASE WHEN s.measured_at < now() - interval '30 seconds' THEN s.pending_bytes_max END
       INTO v_all, v_queue, v_max FROM storage_limit s WHERE s.one;
     IF v_max IS NOT NULL THEN

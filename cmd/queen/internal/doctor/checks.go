@@ -38,6 +38,7 @@ var checks = []check{
 	{"jobs", true, checkJobs},
 	{"workers", true, checkWorkers},
 	{"idle groups", true, checkIdleGroups},
+	{"storage limit", true, checkStorageLimit},
 	{"disk", false, checkDisk},
 	{"object store", true, checkObjectStore},
 	{"advertised address", true, checkAddresses},

@@ -22,6 +22,7 @@ import (
 type Command struct {
 	database.Flags
 	storage.StoreFlag
+	storage.LimitFlag
 
 	TLSCert     string `env:"QUEEN_TLS_CERT" name:"tls-cert" placeholder:"FILE" help:"The broker's certificate chain."`
 	TLSKey      string `env:"QUEEN_TLS_KEY" name:"tls-key" placeholder:"FILE" help:"Private key of --tls-cert."`

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -353,4 +354,21 @@ func TestSQLClientsAreLimitedByQueueAndWithoutABroker(t *testing.T) {
 		t.Error("the space that was left is refused")
 	}
 	l.wantFilesBetween(0.95, 1.05)
+}
+
+func TestAStorageLimitFailsNoSerializableTransaction(t *testing.T) {
+	t.Parallel()
+	l := openLimited(t, storetest.Isolated(t), testLimit)
+	ctx, before := t.Context(), l.untilUse("the limit is stored", func(u store.StorageUse) bool { return u.MaxBytes > 0 })
+	var open []pgx.Tx
+	for range 3 {
+		tx, err := l.sql.BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.Serializable})
+		l.must(err)
+		defer func() { _ = tx.Rollback(ctx) }()
+		l.must(enginetest.ErrorOf(tx.Exec(ctx, "SELECT push('q', '1')")), l.push("other", 500<<10))
+		open, before = append(open, tx), l.untilUse("the row changes", func(u store.StorageUse) bool { return u.MeasuredAt.After(before.MeasuredAt) })
+	}
+	for _, tx := range open {
+		l.must(enginetest.ErrorOf(tx.Exec(ctx, "SELECT push('q', '2')")), tx.Commit(ctx))
+	}
 }

@@ -107,6 +107,22 @@ CREATE TABLE broker_endpoints (
     CONSTRAINT broker_endpoints_pkey PRIMARY KEY (id)
 );
 
+-- storage_limit, one row: the storage limit that applies, and the last measurement; the table has at most one row.
+-- The row exists while a broker has a limit. That broker keeps it current, for SQL clients and for monitoring.
+CREATE TABLE storage_limit (
+    one boolean NOT NULL DEFAULT true,
+    max_bytes bigint NOT NULL,
+    broker uuid NOT NULL,  -- the instance whose limit this is
+    measured_at timestamptz,
+    report jsonb,  -- a store.StorageUse
+    refuses_all boolean NOT NULL DEFAULT false,
+    refused_queues text[] COLLATE "C" NOT NULL DEFAULT '{}'::text[],
+    -- The size to which outbox_pending and timers may grow together while no broker measures.
+    pending_bytes_max bigint,
+    CONSTRAINT storage_limit_pkey PRIMARY KEY (one),
+    CHECK (one)
+);
+
 -- calls, one row: the result of a call id, for its retries; it is kept for 900 s.
 CREATE TABLE calls (
     id uuid NOT NULL,  -- UUIDv7, so that the key grows at its end

@@ -1,0 +1,40 @@
+package doctor
+
+import (
+	"context"
+
+	"queenmq/cmd/queen/internal/storage"
+	"queenmq/cmd/queen/internal/terminal"
+	"queenmq/store"
+)
+
+func checkStorageLimit(_ context.Context, f *facts, r *report) {
+	switch own := f.flags.MaxStorage; {
+	case f.db.Storage != nil:
+		reportStorageUse(f.db.Storage, r)
+	case own > 0:
+		r.otherwiseOK("%s, once a broker runs with it", terminal.ByteSize(own))
+	case f.db.OtherTables:
+		r.warn("the database also has other tables, and nothing keeps a runaway producer from filling its disk", "start the brokers with --max-storage, such as 50GB")
+	default:
+		r.otherwiseOK("none is set")
+	}
+}
+
+func reportStorageUse(use *store.StorageUse, r *report) {
+	const fix = "delete messages, shorten retention or raise --max-storage; deleted rows count until vacuum can remove them, so also end long transactions"
+	detail := storage.DescribeUse(use)
+	if len(use.Largest) > 0 {
+		detail += "; largest: " + storage.DescribeLargest(use)
+	}
+	if use.Refusing {
+		r.fail(detail, fix)
+	} else if use.FreeBytes < use.MaxBytes/4 {
+		r.warn(detail, fix)
+	}
+	if use.FileBytes > use.MaxBytes && use.UsedBytes < use.MaxBytes*3/4 {
+		r.warn("the files of Queen's tables take "+terminal.ByteSize(use.FileBytes)+", more than the limit, and each table can reuse only its own free space",
+			"run VACUUM FULL on the largest of them, which blocks that table meanwhile, or raise --max-storage")
+	}
+	r.otherwiseOK("%s", detail)
+}
