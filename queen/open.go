@@ -48,6 +48,11 @@ func Open(ctx context.Context, cfg Config) (*Engine, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+	if cfg.StorageBytesMax > 0 {
+		if err := storagelimit.CheckServer(ctx, cfg.DB); err != nil {
+			return nil, err
+		}
+	}
 	e := &Engine{db: cfg.DB, log: cfg.Log, stopping: make(chan struct{})}
 	e.ctx, e.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	if err := e.openObjectStore(ctx, cfg); err != nil {

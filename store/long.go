@@ -42,11 +42,3 @@ func (db *DB) long(ctx context.Context, verb string, timeout time.Duration, f fu
 	}
 	return errors.Join(err, db.readError(verb, conn, reset))
 }
-
-// execLong is long for one statement that is safe to repeat.
-func (db *DB) execLong(ctx context.Context, verb string, timeout time.Duration, sql string) error {
-	return db.long(ctx, verb, timeout, func(ctx context.Context, conn *pgx.Conn) error {
-		_, err := conn.Exec(ctx, sql)
-		return db.readError(verb, conn, err)
-	})
-}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -17,9 +16,7 @@ import (
 
 // engineLine is the line of a statement that lets [Query] run it, such as
 // "-- Engine: poll on the write pool, to subscribe a group."
-var engineLine = regexp.MustCompile(`(?m)^-- Engine: (read|write|poll|optional|long) on the (read|write|admin|heartbeat) pool, to (.+)\.$`)
-
-const longTimeout = 10 * time.Minute
+var engineLine = regexp.MustCompile(`(?m)^-- Engine: (read|write|poll|optional) on the (read|write|admin|heartbeat) pool, to (.+)\.$`)
 
 // Query returns a function that runs a statement of the directory query. It is for Queen's engine only:
 // the names, parameters and results of the statements may change in any release.
@@ -31,7 +28,6 @@ const longTimeout = 10 * time.Minute
 //	write     returns once the synchronous standby has all that the call wrote or read
 //	poll      like write, but a call that changes nothing does not wait for the standby
 //	optional  returns one row, or none if the server denies a system function or view that it uses
-//	long      has neither parameters nor results, and may take ten minutes
 //
 // The name all_queen_tables stands for the names of Queen's tables, separated by commas.
 //
@@ -59,10 +55,6 @@ func queryOf[Args, Row any](s *namedStatement) func(context.Context, *DB, Args) 
 		run = writeRows[Row]
 	case "optional":
 		run = optionalRow[Row]
-	case "long":
-		run = func(ctx context.Context, db *DB, _ *connpool.Lane, verb string, _ pgx.RowToFunc[Row], sql string, _ ...any) ([]Row, error) {
-			return nil, db.execLong(ctx, verb, longTimeout, sql)
-		}
 	}
 	text := sync.OnceValue(func() string { return withTableNames(s.text) })
 	return func(ctx context.Context, db *DB, args Args) ([]Row, error) {

@@ -46,5 +46,21 @@ func (db *DB) vacuumAfterRewrite(ctx context.Context, n int64) {
 		return
 	}
 	db.rewrites.add(-total)
-	_ = db.execLong(ctx, "vacuum the log", rewriteWindow, "VACUUM (SKIP_LOCKED, TRUNCATE false) log_segments") // truncation would block appends
+	_ = db.vacuum(ctx, "vacuum the log", rewriteWindow, "0", "VACUUM (SKIP_LOCKED, TRUNCATE false) log_segments") // truncation would block appends
+}
+
+// Vacuum vacuums a table of Queen, unless autovacuum is doing so. Like autovacuum, it pauses to spare the disk, and
+// truncates the file if no other session waits for the table. It is for Queen's engine only.
+func (db *DB) Vacuum(ctx context.Context, table string) error {
+	return db.vacuum(ctx, "vacuum "+table, 10*time.Minute, "1ms", "VACUUM (SKIP_LOCKED) "+quote(table))
+}
+
+func (db *DB) vacuum(ctx context.Context, verb string, timeout time.Duration, costDelay, sql string) error {
+	return db.long(ctx, verb, timeout, func(ctx context.Context, conn *pgx.Conn) error {
+		_, err := conn.Exec(ctx, "SET vacuum_cost_delay = '"+costDelay+"'") // no other statement depends on it
+		if err == nil {
+			_, err = conn.Exec(ctx, sql)
+		}
+		return db.readError(verb, conn, err)
+	})
 }

@@ -3,22 +3,12 @@
 -- name: storage_limit_declare
 -- The call of storage_limit_declare.
 -- Engine: poll on the admin pool, to read the storage limit.
-SELECT max_bytes, mine FROM storage_limit_declare(p_instance => @instance, p_max_bytes => @max_bytes, p_dead_ms => @dead_ms)
+SELECT max_bytes, mine, base_bytes FROM storage_limit_declare(p_instance => @instance, p_max_bytes => @max_bytes, p_dead_ms => @dead_ms)
 
 -- name: storage_files
--- The files of each table in three parts: its heap, its indexes, and its TOAST table with that table's index. The
--- counters are those of the rows in the part. Locks: each relation in turn, in access share mode.
+-- The call of storage_files.
 -- Engine: read on the admin pool, to measure the tables.
-SELECT c.relname AS table, p.kind, p.bytes, pg_stat_get_tuples_inserted(p.counted) AS inserted, pg_stat_get_tuples_deleted(p.counted) AS deleted,
-       pg_stat_get_dead_tuples(p.counted) AS dead,
-       pg_stat_get_vacuum_count(p.counted) + pg_stat_get_autovacuum_count(p.counted) > 0 AS vacuumed, pg_has_role(c.relowner, 'USAGE') AS owned
-  FROM unnest(string_to_array('all_queen_tables', ',')) t(name)
- CROSS JOIN LATERAL (SELECT x.oid, x.relname, x.relowner, x.reltoastrelid, pg_table_size(x.oid) AS bytes,
-                            pg_total_relation_size(NULLIF(x.reltoastrelid, 0)) AS toast_bytes
-                       FROM pg_class x WHERE x.oid = to_regclass(t.name) LIMIT 1) c
- CROSS JOIN LATERAL (VALUES ('heap', c.bytes - COALESCE(c.toast_bytes, 0), c.oid), ('indexes', pg_indexes_size(c.oid), c.oid),
-                            ('toast', c.toast_bytes, c.reltoastrelid)) p(kind, bytes, counted)
- WHERE p.bytes IS NOT NULL
+SELECT "table", kind, bytes, inserted, deleted, dead, vacuumed, owned FROM storage_files(string_to_array('all_queen_tables', ','))
 
 -- name: storage_sample
 -- The call of storage_sample.
@@ -30,13 +20,8 @@ SELECT queue, rows, heap_bytes, toast_bytes FROM storage_sample(p_table => @tabl
 -- Engine: poll on the admin pool, to report the use of storage.
 UPDATE storage_limit
    SET measured_at = clock_timestamp(), report = @report, refuses_all = @refuses_all, refused_queues = COALESCE(@refused_queues::text[], '{}'),
-       pending_bytes_max = @pending_bytes_max
+       pending_bytes_max = @pending_bytes_max, base_bytes = @base_bytes
  WHERE one AND broker = @instance
-
--- name: storage_vacuum
--- Makes the space of deleted rows reusable. It skips a table that autovacuum is working on.
--- Engine: long on the admin pool, to vacuum the tables.
-VACUUM (SKIP_LOCKED) all_queen_tables
 
 -- name: storage_use
 -- The last measurement as a store.StorageUse, or null without a limit. Index: storage_limit_pkey.

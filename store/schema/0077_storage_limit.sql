@@ -10,7 +10,8 @@ CREATE TABLE storage_limit (
     refuses_all boolean NOT NULL DEFAULT false,
     refused_queues text[] COLLATE "C" NOT NULL DEFAULT '{}',
     -- The size to which outbox_pending and timers may grow together while no broker measures.
-    pending_bytes_max bigint
+    pending_bytes_max bigint,
+    base_bytes jsonb  -- while the files are beyond the limit: the sizes with which they passed it
 );
 
 -- Raises an error unless the session may add a message to a queue. The names are those of model.IsInternalTopic.
@@ -27,10 +28,12 @@ BEGIN
         RAISE invalid_parameter_value USING MESSAGE = format('%s is an internal topic of Kafka; write to another queue', to_json(p_queue));
     END IF;
     PERFORM push_prefix_check(p_queue);
-    IF pg_relation_size('storage_limit') = 0 THEN
-        RETURN;  -- there has been no limit
+    IF has_function_privilege('pg_relation_size(regclass, text)'::regprocedure, 'EXECUTE') THEN
+        IF pg_relation_size('storage_limit'::regclass, 'main') = 0 THEN
+            RETURN;  -- there has been no limit
+        END IF;
     END IF;
-    SELECT s.refuses_all, p_queue = ANY (s.refused_queues), CASE WHEN s.measured_at < now() - interval '30 seconds' THEN s.pending_bytes_max END
+    SELECT s.refuses_all, p_queue = ANY (s.refused_queues), CASE WHEN s.measured_at < clock_timestamp() - interval '30 seconds' THEN s.pending_bytes_max END
       INTO v_all, v_queue, v_max FROM storage_limit s WHERE s.one;
     IF v_max IS NOT NULL THEN
         v_all := v_all OR pg_total_relation_size('outbox_pending') + pg_total_relation_size('timers') >= v_max;
@@ -40,7 +43,7 @@ BEGIN
             MESSAGE = CASE WHEN v_all THEN 'Queen''s tables have reached --max-storage'
                            ELSE format('Queen''s tables are near --max-storage, and queue %s is among the largest', to_json(p_queue)) END,
             HINT = CASE WHEN v_max IS NULL THEN 'Delete messages or raise the limit, then retry.'
-                        ELSE 'No broker has measured them in the last 30 seconds. Start one, then retry.' END;
+                        ELSE 'This transaction sees no measurement from the last 30 seconds. Check that a broker runs, then retry.' END;
     END IF;
 END
 $$;

@@ -44,6 +44,11 @@ func (adm *Admin) Configure(ctx context.Context, name string, p queentype.Option
 		if err := validateQueue(&c.Queue); err != nil || p.Validate {
 			return c, err
 		}
+		if t.Queue.ID == 0 {
+			if err := adm.storage.Admit(ctx, name, 0, nil); err != nil {
+				return queentype.Configured{}, err
+			}
+		}
 		c, err = adm.storeOptions(ctx, &t, patch)
 		if !errors.Is(err, errTargetChanged) {
 			return c, err

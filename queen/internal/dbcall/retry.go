@@ -167,6 +167,9 @@ const lockTimeout, statementTimeout = "55P03", "57014"
 // IsLockTimeout reports whether a call has waited in vain for a lock.
 func IsLockTimeout(err error) bool { return sqlState(err) == lockTimeout }
 
+// IsDenied reports whether the role lacks a privilege for a call.
+func IsDenied(err error) bool { return sqlState(err) == "42501" }
+
 // sqlState returns the code of an error from PostgreSQL, or "".
 func sqlState(err error) string {
 	var server interface{ SQLState() string }

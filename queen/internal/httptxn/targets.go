@@ -10,6 +10,7 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 )
@@ -36,7 +37,7 @@ func (t *transaction) targets(ctx context.Context, out []queentype.Pushed) (targ
 			if v := t.refuse(t.msgAt[i], err); v != nil {
 				return nil, nil, v, nil
 			}
-			return nil, nil, nil, err
+			return nil, nil, nil, timer.Uncertain(err, t.again)
 		}
 		m, p := r.Message(), r.Partition
 		leader[i] = i

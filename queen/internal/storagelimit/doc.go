@@ -10,5 +10,6 @@
 //	guard.go     admits writes against the last measurement
 //	policy.go    decides which queues are refused; pure
 //	estimate.go  derives the reusable space and the size of each queue; pure
-//	measure.go   the rounds: their queries, pace, report and vacuum
+//	measure.go   the rounds: their queries, pace and report
+//	vacuum.go    frees the space of deleted rows near the limit
 package storagelimit

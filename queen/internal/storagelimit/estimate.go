@@ -21,6 +21,7 @@ const (
 	deadRowBytes                = 256 // assumed for a table without live rows
 	// Each byte by which the files outgrow the limit costs this many free bytes, which ends that growth at a tenth of the limit.
 	excessWeight = 10
+	baseBytesMin = 64 << 10 // smaller parts are not listed in estimator.base
 )
 
 // partID names a part of a table. Space that is free in one part is of no use to another.
@@ -31,7 +32,7 @@ type part struct {
 	partID
 	Bytes                   int64
 	Inserted, Deleted, Dead int64
-	Vacuumed bool // since the counters were reset. Until then, Dead may lack older rows
+	Vacuumed                bool // since the counters were reset. Until then, Dead may lack older rows
 	Owned                   bool // this role can vacuum it
 }
 
@@ -54,11 +55,10 @@ func (s *sampled) in(kind string) (rows, bytes float64) {
 
 // history is what earlier measurements have shown about a part.
 type history struct {
-	last      part
-	size      int64 // of the file when it last grew or shrank
-	grew      bool
-	fullAt    int64 // if it grew: the highest value of present since then
-	baseBytes int64 // of the file when all files passed the limit
+	last   part
+	size   int64 // of the file when it last grew or shrank
+	grew   bool
+	fullAt int64 // if it grew: the highest value of present since then
 }
 
 // observe records a measurement.
@@ -94,54 +94,75 @@ func (h *history) used(total *sampled) (used, dead float64) {
 // usage is the result of a measurement, in bytes.
 type usage struct {
 	files, used, free int64
-	dead              int64            // the part of used that this broker's vacuum may free
 	pending           int64            // the files of the tables that SQL clients write to
 	queues            map[string]int64 // by name; only the larger ones
+	dead              map[string]int64 // by table: the part of used that this broker's vacuum may free
 }
 
 // estimator turns measurements into usage. The zero value is ready to use.
 type estimator struct {
 	parts map[partID]*history
-	over  bool // the files were beyond the limit at the last measurement
+	// base is nil unless the files are beyond the limit. It has the size with which each part, by its key, passed the limit.
+	base map[string]int64
+}
+
+func (id partID) key() string { return id.Table + " " + id.Kind }
+
+// observe records the files. A part that is missing keeps its last values.
+func (e *estimator) observe(limit int64, parts []part) {
+	if e.parts == nil {
+		e.parts = map[partID]*history{}
+	}
+	for _, p := range parts {
+		if e.parts[p.partID] == nil {
+			e.parts[p.partID] = &history{last: p, size: p.Bytes}
+		}
+		e.parts[p.partID].observe(p)
+	}
+	files, sizes := int64(0), map[string]int64{}
+	for id, h := range e.parts {
+		files += h.last.Bytes
+		if h.last.Bytes > baseBytesMin {
+			sizes[id.key()] = h.last.Bytes
+		}
+	}
+	if files <= limit {
+		e.base = nil
+	} else if e.base == nil {
+		e.base = sizes
+	}
 }
 
 // estimate takes the samples by table, each with the totals first. A table without one counts as full.
 func (e *estimator) estimate(limit int64, parts []part, samples map[string][]sampled) usage {
-	if e.parts == nil {
-		e.parts = map[partID]*history{}
-	}
-	u, excess := usage{queues: map[string]int64{}}, int64(0)
-	for _, p := range parts {
-		h := e.parts[p.partID]
-		if h == nil {
-			h = &history{last: p, size: p.Bytes, baseBytes: p.Bytes}
-			e.parts[p.partID] = h
+	e.observe(limit, parts)
+	u, excess := usage{queues: map[string]int64{}, dead: map[string]int64{}}, int64(0)
+	for id, h := range e.parts {
+		// Timers and outbox rows count twice, because the log cannot reuse their space when they are published.
+		copies := 1.0
+		if id.Table == "outbox_pending" || id.Table == "timers" {
+			copies, u.pending = 2, u.pending+h.last.Bytes
 		}
-		h.observe(p)
-		if !e.over {
-			h.baseBytes = p.Bytes
-		}
-		used, dead := float64(p.Bytes), 0.0
-		if sample := samples[p.Table]; len(sample) > 0 {
+		used, dead, sampled := float64(h.last.Bytes), 0.0, float64(h.last.Bytes)
+		if sample := samples[id.Table]; len(sample) > 0 {
 			used, dead = h.used(&sample[0])
-			_, all := sample[0].in(p.Kind)
-			if p.Owned && !p.Vacuumed {
-				u.dead += int64(max(used-dead-all, 0))
-			}
+			_, sampled = sample[0].in(id.Kind)
 			for _, q := range sample[1:] {
-				_, own := q.in(p.Kind)
-				u.queues[*q.Queue] += int64((used - dead) * own / max(all, 1))
+				_, own := q.in(id.Kind)
+				u.queues[*q.Queue] += int64(copies * (used - dead) * own / max(sampled, 1))
 			}
 		}
-		u.files, u.used, excess = u.files+p.Bytes, u.used+int64(used), excess+max(int64(used)-h.baseBytes, 0)
-		if p.Owned {
-			u.dead += int64(dead)
+		u.files, u.used = u.files+h.last.Bytes, u.used+int64(dead+copies*(used-dead))
+		if e.base != nil {
+			excess += max(int64(used)-max(e.base[id.key()], baseBytesMin), 0)
 		}
-		if p.Table == "outbox_pending" || p.Table == "timers" {
-			u.pending += p.Bytes
+		if !h.last.Vacuumed {
+			dead = max(dead, used-sampled)
+		}
+		if h.last.Owned {
+			u.dead[id.Table] += int64(dead)
 		}
 	}
-	e.over = u.files > limit
 	u.free = max(limit-max(u.used, excess*excessWeight), 0)
 	return u
 }

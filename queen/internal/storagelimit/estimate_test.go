@@ -40,7 +40,7 @@ func TestUsedSpaceFollowsATable(t *testing.T) {
 		{"after that vacuum the sample decides again", toastOf("log", 620, 19, 0, 0), 119, 119, 0, 119},
 	} {
 		u := e.estimate(1000*mib, []part{step.part}, map[string][]sampled{"log": live(step.live)})
-		got, want := []int64{u.used, u.dead, u.queues["q"]}, []int64{step.used, step.dead, step.queue}
+		got, want := []int64{u.used, u.dead["log"], u.queues["q"]}, []int64{step.used, step.dead, step.queue}
 		if !slices.EqualFunc(got, want, func(bytes, size int64) bool { return max(bytes/mib-size, size-bytes/mib) <= 2 }) {
 			t.Errorf("%s: used, dead and queue are %v bytes, want %v MiB", step.what, got, want)
 		}

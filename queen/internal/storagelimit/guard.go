@@ -45,7 +45,8 @@ type Guard struct {
 	cfg       Config
 	current   atomic.Pointer[decision] // nil without a limit
 	wake      chan struct{}            // asks for a measurement
-	vacuumDue atomic.Bool
+	vacuumDue atomic.Pointer[[]string] // tables
+	vacuums   int                      // in a row; owned by the task that vacuums
 	refusals  prometheus.Counter
 	rounds    // owned by the task that measures
 }
@@ -55,7 +56,10 @@ type decision struct {
 	refusals
 	allowance int64
 	spent     atomic.Int64
-	replaced  chan struct{} // closed after the next measurement
+	// Small writes have a second allowance, so that another queue's unstored data does not make them wait.
+	smallAllowance int64
+	smallSpent     atomic.Int64
+	replaced       chan struct{} // closed after the next measurement
 }
 
 // New returns a Guard. If cfg has a limit, writes wait for the first round of its tasks.
@@ -95,7 +99,7 @@ func (g *Guard) Limited() bool { return g != nil && g.current.Load() != nil }
 // Admit counts bytes of new data for a queue, or refuses them with model.ErrStorageFull. If this broker has used up
 // its allowance, Admit calls beforeWait, unless that is nil, and waits for the next measurement.
 func (g *Guard) Admit(ctx context.Context, queue string, bytes int, beforeWait func()) error {
-	if g == nil {
+	if !g.Limited() || ctx.Value(exemptKey{}) != nil {
 		return nil
 	}
 	var timeout <-chan time.Time
@@ -127,6 +131,11 @@ func (g *Guard) Admit(ctx context.Context, queue string, bytes int, beforeWait f
 	return nil
 }
 
+type exemptKey struct{}
+
+// Exempt returns a context whose writes are always admitted. A broker must be able to start at the limit.
+func Exempt(ctx context.Context) context.Context { return context.WithValue(ctx, exemptKey{}, true) }
+
 var errUnmeasured = fmt.Errorf("%w: the write waited in vain for a check of --max-storage; retry", model.ErrUnavailable)
 
 // Count is Admit for data that only moves between tables, which is never refused. It may be a reason to measure.
@@ -146,7 +155,7 @@ func (g *Guard) spend(d *decision, bytes int) bool {
 	if spent > d.allowance/2 {
 		g.measureSoon()
 	}
-	return spent-n < d.allowance
+	return spent-n < d.allowance || n <= smallWriteBytes && d.smallSpent.Add(n) <= d.smallAllowance
 }
 
 func (d *decision) refusal(queue string) error {

@@ -3,11 +3,14 @@ package storagelimit
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/google/uuid"
 
+	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/task"
 	"queenmq/store"
@@ -25,8 +28,6 @@ const (
 	samplePages, samplePagesLarge = 512, 16384
 	// Unless much was written, samples take a two-hundredth of the time, or a twentieth while writes are refused.
 	sampleRest, sampleRestRefusing = 200, 20
-
-	vacuumRest = 5 // the pause after a vacuum, as a multiple of its duration
 )
 
 type (
@@ -35,8 +36,9 @@ type (
 		MaxBytes, DeadMs int64
 	}
 	declared struct {
-		MaxBytes int64
-		Mine     bool
+		MaxBytes  int64
+		Mine      bool
+		BaseBytes map[string]int64
 	}
 	sampleQuery struct {
 		Table string
@@ -48,6 +50,7 @@ type (
 		RefusesAll      bool
 		RefusedQueues   []string
 		PendingBytesMax int64
+		BaseBytes       map[string]int64
 	}
 )
 
@@ -56,7 +59,6 @@ var (
 	readFiles   = store.Query[struct{}, part]("storage_files")
 	readSample  = store.Query[sampleQuery, sampled]("storage_sample")
 	storeReport = store.Query[storedReport, struct{}]("storage_report")
-	vacuum      = store.Query[struct{}, struct{}]("storage_vacuum")
 )
 
 // rounds is the state that one measurement leaves to the next.
@@ -67,13 +69,26 @@ type rounds struct {
 	last  refusals
 
 	samples      map[string][]sampled // by table
-	sampledParts []part               // as they were measured before the samples
+	sampleFailed bool
+	sampledParts map[partID]part // as they were measured before the samples
 	sampledAt    time.Time
 	sampleTook   time.Duration
 	written      int64 // bytes admitted since then
 
 	reported   storedReport // zero unless it is stored
 	reportedAt time.Time
+}
+
+// CheckServer fails if the server denies a function that the measurement needs. Every write would wait for it in vain.
+func CheckServer(ctx context.Context, db *store.DB) error {
+	_, err := readFiles(ctx, db, struct{}{})
+	if err == nil {
+		_, err = readSample(ctx, db, sampleQuery{"cluster", 1})
+	}
+	if dbcall.IsDenied(err) {
+		return fmt.Errorf("--max-storage cannot measure the tables; grant the missing privilege, or remove the limit: %w", err)
+	}
+	return nil
 }
 
 // Tasks returns the measurement, and the vacuum that it asks for.
@@ -121,9 +136,12 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 	if g.samplesAreDue(parts) {
 		err = g.sample(ctx, parts)
 	}
+	if stored := limits[0].BaseBytes; stored != nil { // otherwise each start would allow another tenth
+		g.base = stored
+	}
 	g.usage = g.estimate(g.limit, parts, g.samples)
 	g.setRefusals(g.last.next(g.limit, g.usage))
-	next := &decision{refusals: g.last, allowance: allowance(g.limit, g.usage, unstored, g.cfg.Brokers())}
+	next := &decision{refusals: g.last, smallAllowance: smallAllowance, allowance: allowance(g.limit, g.usage, unstored, g.cfg.Brokers())}
 	if before != nil { // the writes that were admitted during this round are not measured yet
 		next.spent.Store(max(min(before.spent.Load(), before.allowance)-spent, 0))
 	}
@@ -134,9 +152,10 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 	g.decide(next)
 	if !limits[0].Mine {
 		g.reported = storedReport{}
+		g.vacuumDue.Store(nil)
 		return err
 	}
-	g.vacuumDue.Store(g.usage.free < g.limit/4 && g.usage.dead > g.limit/200)
+	g.vacuumDue.Store(new(tablesToVacuum(g.limit, g.usage)))
 	return errors.Join(err, g.report(ctx))
 }
 
@@ -147,6 +166,7 @@ func (g *Guard) setLimit(limit int64) {
 		g.cfg.Log.Info("no broker has --max-storage any more, so storage is not limited")
 		g.rounds = rounds{}
 		g.decide(nil)
+		g.vacuumDue.Store(nil)
 	case limit != g.cfg.MaxBytes:
 		g.cfg.Log.Warn("the lower --max-storage of another broker applies; give all brokers the same", "max_bytes", limit, "own_max_bytes", g.cfg.MaxBytes)
 	default:
@@ -172,33 +192,36 @@ func (g *Guard) setRefusals(r refusals) {
 
 // samplesAreDue reports whether the tables have changed enough to pay for new samples.
 func (g *Guard) samplesAreDue(parts []part) bool {
-	if len(parts) != len(g.sampledParts) {
-		return true
-	}
 	grown, changed := int64(0), false
-	for i, p := range parts {
-		grown += max(p.Bytes-g.sampledParts[i].Bytes, 0)
-		changed = changed || p != g.sampledParts[i] && g.samples[p.Table] != nil
+	for _, p := range parts {
+		before := g.sampledParts[p.partID]
+		grown += max(p.Bytes-before.Bytes, 0)
+		changed = changed || p != before && g.samples[p.Table] != nil
 	}
 	rest := g.sampleTook * sampleRest
 	if g.last.any() {
 		rest = g.sampleTook * sampleRestRefusing
 	}
-	return max(grown, g.written) > max(g.usage.free/8, allowanceMin) || changed && time.Since(g.sampledAt) > rest
+	urgent := max(grown, g.written) > max(g.usage.free/8, allowanceMin) && !g.last.all && !g.sampleFailed
+	return urgent || (changed || g.sampleFailed) && time.Since(g.sampledAt) > rest
 }
 
-// sample replaces the samples. A table whose query fails keeps its last one.
+// sample replaces the samples. A table that is locked, or whose query fails, keeps its last one.
 func (g *Guard) sample(ctx context.Context, parts []part) (failed error) {
 	began, bytes, files := time.Now(), map[string]int64{}, int64(0)
 	large := map[string]bool{}
+	if g.samples == nil {
+		g.samples, g.sampledParts = map[string][]sampled{}, map[partID]part{}
+	}
 	for _, p := range parts {
+		g.sampledParts[p.partID] = p
 		bytes[p.Table] += p.Bytes
 		files += p.Bytes
 		large[p.Table] = large[p.Table] || p.Kind == toast && p.Bytes > g.limit/20
 	}
-	samples := map[string][]sampled{}
 	for table, size := range bytes {
 		if size < sampledBytesMin {
+			delete(g.samples, table)
 			continue
 		}
 		q := sampleQuery{table, samplePages}
@@ -207,26 +230,24 @@ func (g *Guard) sample(ctx context.Context, parts []part) (failed error) {
 		}
 		rows, err := readSample(ctx, g.cfg.DB, q)
 		if err != nil {
-			rows, failed = g.samples[table], err
+			failed = err
+			continue
 		}
-		samples[table] = rows
+		g.samples[table] = rows
 	}
-	g.samples, g.sampledAt, g.sampleTook, g.written, g.sampledParts = samples, time.Now(), time.Since(began), 0, parts
-	if failed != nil {
-		g.sampledParts = nil
-	}
+	g.sampledAt, g.sampleTook, g.sampleFailed, g.written = time.Now(), time.Since(began), failed != nil, 0
 	return failed
 }
 
 // report stores the last measurement if a refusal or a thousandth of the limit has changed, or the stored one is old.
 func (g *Guard) report(ctx context.Context) error {
 	was := &g.reported
-	now := storedReport{g.cfg.Instance, report(g.limit, g.usage, g.last), g.last.all, g.last.sql, g.usage.pending + g.usage.free}
+	now := storedReport{g.cfg.Instance, report(g.limit, g.usage, g.last), g.last.all, g.last.sql, g.usage.pending + g.usage.free/2, g.base}
 	sameQueue := func(a, b store.QueueStorage) bool {
 		return a.Refused == b.Refused && (!a.Refused || a.Queue == b.Queue)
 	}
 	same := was.RefusesAll == now.RefusesAll && slices.Equal(was.RefusedQueues, now.RefusedQueues) &&
-		slices.EqualFunc(was.Report.Largest, now.Report.Largest, sameQueue) && was.Report.MaxBytes == g.limit &&
+		slices.EqualFunc(was.Report.Largest, now.Report.Largest, sameQueue) && was.Report.MaxBytes == g.limit && maps.Equal(was.BaseBytes, g.base) &&
 		max(was.Report.FreeBytes-g.usage.free, g.usage.free-was.Report.FreeBytes) < g.limit/1000
 	if same && time.Since(g.reportedAt) < reportEvery {
 		return nil
@@ -236,18 +257,5 @@ func (g *Guard) report(ctx context.Context) error {
 	if err == nil {
 		g.reported, g.reportedAt = now, time.Now()
 	}
-	return err
-}
-
-// vacuum frees the space of deleted rows. Autovacuum would wait until a fifth of a table is dead.
-func (g *Guard) vacuum(ctx context.Context) error {
-	due := g.vacuumDue.Swap(false)
-	if !due {
-		return nil
-	}
-	began := time.Now()
-	_, err := vacuum(ctx, g.cfg.DB, struct{}{})
-	g.measureSoon()
-	delay.Sleep(ctx, min(time.Since(began)*vacuumRest, time.Minute))
 	return err
 }

@@ -13,8 +13,9 @@ import (
 const brokerRatio, sqlRatio = 9, 19
 
 const (
-	allowanceMin  = 256 << 10
-	largestListed = 10
+	allowanceMin                    = 256 << 10
+	smallWriteBytes, smallAllowance = 16 << 10, 128 << 10
+	largestListed                   = 10
 )
 
 // refusals says whose new data is refused.

@@ -35,6 +35,9 @@ func (w *Writer) Import(ctx context.Context, items []queentype.ImportItem) ([]qu
 	if w.closing.Load() {
 		return nil, model.ErrClosing
 	}
+	if err := w.admitImports(ctx, items); err != nil { // before Reserve, which takes from the allowance
+		return nil, err
+	}
 	size := 0
 	for i := range items {
 		size += len(items[i].Batches)
@@ -68,9 +71,6 @@ func (w *Writer) prepareImports(ctx context.Context, items []queentype.ImportIte
 			continue
 		}
 		if err != nil {
-			return nil, err
-		}
-		if err := w.cfg.Storage.Admit(ctx, p.Queue.Name(), len(items[i].Batches), nil); err != nil {
 			return nil, err
 		}
 		known = append(known, importing{ImportItem: items[i], p: p, out: &out[i]})

@@ -2,7 +2,9 @@ package writer
 
 import (
 	"context"
+	"errors"
 
+	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 )
@@ -29,4 +31,21 @@ func (w *Writer) admitMessages(ctx context.Context, msgs []queentype.Message, mo
 		}
 	}
 	return refused
+}
+
+// admitImports fails if the storage limit refuses the records of any item.
+func (w *Writer) admitImports(ctx context.Context, items []queentype.ImportItem) error {
+	if !w.cfg.Storage.Limited() {
+		return nil
+	}
+	for i := range items {
+		q, err := w.catalog.QueueUnchecked(ctx, items[i].Partition.Queue)
+		if err == nil && len(items[i].Batches) > 0 {
+			err = w.cfg.Storage.Admit(ctx, q.Name(), len(items[i].Batches), nil)
+		}
+		if err != nil && !errors.Is(err, model.ErrUnknownQueue) && !errors.Is(err, model.ErrUnknownQueueID) { // prepareImports reports those
+			return err
+		}
+	}
+	return nil
 }

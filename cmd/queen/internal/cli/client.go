@@ -161,7 +161,7 @@ var fixes = map[string]string{
 	"timed_out":         "retry the command",
 	"overloaded":        "retry the command later",
 	"closing":           "retry the command",
-	"storage_full":      "delete unused queues (queen queue delete), or give PostgreSQL more disk space",
+	"storage_full":      "delete unused queues (queen queue delete), or raise --max-storage or give PostgreSQL more disk space",
 	"message_too_large": "see maxMessageBytes in queen queue get",
 }
 

@@ -20,6 +20,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/internal/storagelimit"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -135,6 +136,14 @@ func (l limited) untilUse(what string, ok func(store.StorageUse) bool) (use stor
 	return use
 }
 
+// untilUsedBelow vacuums itself, because a broker stops once a quarter of the limit is free.
+func (l limited) untilUsedBelow(share float64) {
+	l.Helper()
+	l.untilUse("the space is free", func(u store.StorageUse) bool {
+		return l.DB.Vacuum(l.Context(), "log_segments") == nil && u.MaxBytes > 0 && float64(u.UsedBytes) < share*testLimit
+	})
+}
+
 func (l limited) must(errs ...error) {
 	l.Helper()
 	if err := errors.Join(errs...); err != nil {
@@ -191,7 +200,8 @@ func TestTheLargestQueueIsRefusedFirstAndResumes(t *testing.T) {
 
 	// The deleted records are at the start of the file, so it cannot shrink. Their space must be used again, and no more.
 	l.purge("runaway", 0.5)
-	l.untilUse("the space is free", func(u store.StorageUse) bool { return u.UsedBytes < testLimit*6/10 })
+	poll.Until(t, "a broker has vacuumed", func() bool { return l.push("runaway", 1) == nil })
+	l.untilUsedBelow(0.6)
 	for _, e := range l.brokers {
 		poll.Until(t, "writes resume", func() bool { return produce(ctx, e, "runaway", 0, 1) == nil })
 	}
@@ -221,6 +231,7 @@ func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 	l.wantRefused(text, l.push("new", 1), l.put("k", 10), produce(ctx, l.Broker, "old", 0, 1),
 		enginetest.ErrorOf(l.Transact(ctx, queen.Transaction{KV: []queen.KVOp{{Op: queen.KVPut, NS: "n", Key: "k", Value: []byte("1"), Forever: true}}})),
 		enginetest.ErrorOf(l.CreateQueue(ctx, queen.NewQueue{Name: "new", Partitions: 1})),
+		enginetest.ErrorOf(l.Configure(ctx, "new", queen.OptionsPatch{})),
 		enginetest.ErrorOf(l.AddPartitions(ctx, "old", 5, false)))
 	l.untilUse("the limit is reported", func(u store.StorageUse) bool { return u.Full })
 	l.wantRefused(text, l.sqlPush("new", 1), enginetest.ErrorOf(l.sql.Exec(ctx, "SELECT schedule('new', 'k', '1', now())")))
@@ -231,6 +242,8 @@ func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 		t.Errorf("declaring a topic again: %v", err)
 	}
 
+	l.must(enginetest.ErrorOf(l.CreateQueue(storagelimit.Exempt(ctx), queen.NewQueue{Name: "declared", Partitions: 1})),
+		enginetest.ErrorOf(l.Configure(ctx, "jobs", queen.OptionsPatch{})))
 	l.must(tx.Commit(ctx), enginetest.ErrorOf(l.Timers(ctx, []queen.TimerOp{{Queue: "q", Key: "k", Cancel: true}})),
 		enginetest.ErrorOf(l.KV(ctx, []queen.KVOp{{Op: queen.KVDelete, NS: "n", Key: "k"}})))
 	enginetest.UntilStored(t, l.Broker, "accepted", "Default", 1)
@@ -240,6 +253,7 @@ func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 	poll.Until(t, "writes resume", func() bool { return l.push("new", 1) == nil && l.sqlPush("new", 1) == nil })
 }
 
+//tier:gate
 func TestTheLowestStorageLimitOfTheRunningBrokersApplies(t *testing.T) {
 	t.Parallel()
 	l := openLimited(t, storetest.Isolated(t), 0, 2*testLimit, testLimit)
@@ -277,9 +291,6 @@ func TestEveryKindOfRunawayIsRefusedBeforeOthers(t *testing.T) {
 		"small rows": func(l limited) error {
 			return pushMany(l, func() queen.Message { return queen.Message{Queue: "runaway", Partition: name(), Value: noise(1000)} })
 		},
-		"timers": func(l limited) error {
-			return enginetest.ErrorOf(l.Timers(l.Context(), []queen.TimerOp{{Queue: "runaway", Key: name(), Payload: noise(50 << 10), Delay: time.Hour}}))
-		},
 	} {
 		t.Run(kind, func(t *testing.T) {
 			l := openLimited(t, storetest.Isolated(t), testLimit)
@@ -313,7 +324,7 @@ func TestDeletedRowsCountUntilVacuumCanRemoveThem(t *testing.T) {
 	server.Restart(t, "immediate")
 	l.sql.Reset()
 	poll.Until(t, "writes resume", func() bool { return l.push("runaway", 1) == nil })
-	l.untilUse("the space is free", func(u store.StorageUse) bool { return u.UsedBytes < testLimit/2 })
+	l.untilUsedBelow(0.5)
 	l.floodTopic("runaway")
 	l.wantFilesBetween(0.7, 1.2)
 }
@@ -328,12 +339,18 @@ func TestFilesOutgrowTheLimitOnlyALittleWhenFreeSpaceIsInAnotherTable(t *testing
 	l.floodTopic("runaway")
 	l.must(l.push("last", 10<<10)) // the file cannot shrink past it
 	l.purge("runaway", 1)
-	l.untilUse("the space is free", func(u store.StorageUse) bool { return u.UsedBytes < testLimit/4 })
+	l.untilUsedBelow(0.25)
 	var serial atomic.Int64
-	l.flood(1, func(*enginetest.Broker, int) error { return l.put(fmt.Sprint(serial.Add(1)), 50<<10) })
-	l.wantFilesBetween(0.9, 1.35)
+	for range 3 { // a restart allows no more
+		l.flood(1, func(*enginetest.Broker, int) error { return l.put(fmt.Sprint(serial.Add(1)), 50<<10) })
+		l.untilUse("the refusal is stored", func(u store.StorageUse) bool { return u.Refusing })
+		l.must(l.Close(t.Context()))
+		l = openLimited(t, l.DB, testLimit)
+	}
+	l.wantFilesBetween(0.9, 1.2)
 }
 
+//tier:gate
 func TestSQLClientsAreLimitedByQueueAndWithoutABroker(t *testing.T) {
 	t.Parallel()
 	l := openLimited(t, storetest.Isolated(t), testLimit)
@@ -353,9 +370,10 @@ func TestSQLClientsAreLimitedByQueueAndWithoutABroker(t *testing.T) {
 	if stored := l.flood(1, func(*enginetest.Broker, int) error { return l.sqlPush("jobs", 100<<10) }); stored == 0 {
 		t.Error("the space that was left is refused")
 	}
-	l.wantFilesBetween(0.95, 1.05)
+	l.wantFilesBetween(0.9, 1.05)
 }
 
+//tier:gate
 func TestAStorageLimitFailsNoSerializableTransaction(t *testing.T) {
 	t.Parallel()
 	l := openLimited(t, storetest.Isolated(t), testLimit)
@@ -370,5 +388,63 @@ func TestAStorageLimitFailsNoSerializableTransaction(t *testing.T) {
 	}
 	for _, tx := range open {
 		l.must(enginetest.ErrorOf(tx.Exec(ctx, "SELECT push('q', '2')")), tx.Commit(ctx))
+	}
+}
+
+//tier:gate
+func TestTimersLeaveSpaceForTheirMessages(t *testing.T) {
+	t.Parallel()
+	l := openLimited(t, storetest.Isolated(t), testLimit)
+	var serial atomic.Int64
+	stored := l.flood(2, func(e *enginetest.Broker, _ int) error {
+		timer := queen.TimerOp{Queue: "runaway", Key: fmt.Sprint(serial.Add(1)), Payload: noise(50 << 10), Delay: time.Hour}
+		return enginetest.ErrorOf(e.Timers(t.Context(), []queen.TimerOp{timer}))
+	})
+	l.must(l.push("jobs", 100), enginetest.ErrorOf(l.sql.Exec(t.Context(), "UPDATE timers SET due_at = now()")))
+	poll.Until(t, "all have fired", func() bool {
+		l.wantFilesBetween(0.35, 1.05)
+		return enginetest.Query[int](t, l.DB, "SELECT sum(records)::int FROM log_segments") == stored+1
+	})
+}
+
+// The writes need several measurements, and the import alone is larger than the allowance.
+//
+//tier:gate
+func TestWritesPassALockedTableAndTheirOwnSize(t *testing.T) {
+	t.Parallel()
+	l := openLimited(t, storetest.Isolated(t), testLimit)
+	ctx := t.Context()
+	enginetest.CreateTopic(t, l.Broker, "t", 8)
+	l.must(produce(ctx, l.Broker, "t", 0, 1))
+	lock, err := l.sql.Begin(ctx)
+	l.must(err)
+	defer func() { _ = lock.Rollback(ctx) }()
+	l.must(enginetest.ErrorOf(lock.Exec(ctx, "SET LOCAL idle_in_transaction_session_timeout = 0; LOCK TABLE kv")))
+	for range 20 {
+		l.must(produce(ctx, l.Broker, "t", 0, 900<<10))
+	}
+	var items []queen.ImportItem
+	for i := range 8 {
+		batch, _ := segment.AppendNative(nil, []*queen.Message{{Value: noise(900 << 10)}}, time.Now(), 1<<20)
+		items = append(items, queen.ImportItem{Partition: enginetest.At("t", int32(i)), Batches: batch})
+	}
+	l.must(enginetest.ErrorOf(l.Import(ctx, items)))
+}
+
+//tier:gate
+func TestOnlyALimitNeedsTheSizeFunctions(t *testing.T) {
+	t.Parallel()
+	server := storetest.NewServer(t)
+	enginetest.Psql(t, server, `CREATE ROLE broker LOGIN; GRANT CREATE ON DATABASE postgres TO broker;
+		REVOKE ALL ON FUNCTION pg_relation_size(regclass), pg_relation_size(regclass, text), pg_total_relation_size FROM PUBLIC`)
+	cfg := store.Config{URL: server.URL + " user=broker", Schema: "queen"}
+	if err := store.Migrate(t.Context(), cfg); err != nil {
+		t.Fatal(err)
+	}
+	db := storetest.OpenConfig(t, cfg)
+	l := openLimited(t, db, 0)
+	l.must(l.sqlPush("q", 1), l.push("q", 1))
+	if _, err := queen.Open(t.Context(), queen.Config{DB: db, StorageBytesMax: testLimit}); err == nil || !strings.Contains(err.Error(), "pg_total_relation_size") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -119,6 +119,7 @@ CREATE TABLE storage_limit (
     refused_queues text[] COLLATE "C" NOT NULL DEFAULT '{}'::text[],
     -- The size to which outbox_pending and timers may grow together while no broker measures.
     pending_bytes_max bigint,
+    base_bytes jsonb,  -- while the files are beyond the limit: the sizes with which they passed it
     CONSTRAINT storage_limit_pkey PRIMARY KEY (one),
     CHECK (one)
 );

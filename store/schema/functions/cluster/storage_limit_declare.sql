@@ -1,11 +1,13 @@
 -- storage_limit_declare returns the cluster's storage limit, or 0, and whether it is the caller's. That is the
--- lowest limit of the running brokers. p_max_bytes is the caller's own, or 0 for none.
+-- lowest limit of the running brokers. p_max_bytes is the caller's own, or 0 for none. base_bytes is that column of storage_limit.
 --
 -- A broker with the same limit takes over from one that was silent for p_dead_ms. A higher limit, or none, needs six
 -- times that, so that a slow heartbeat does not lift the limit.
 --
 -- Locks: the row of storage_limit, only to change it. Indexes: storage_limit_pkey, brokers_pkey.
-CREATE FUNCTION storage_limit_declare(p_instance uuid, p_max_bytes bigint, p_dead_ms bigint, OUT max_bytes bigint, OUT mine boolean)
+CREATE FUNCTION storage_limit_declare(
+    p_instance uuid, p_max_bytes bigint, p_dead_ms bigint, OUT max_bytes bigint, OUT mine boolean, OUT base_bytes jsonb
+)
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
@@ -25,7 +27,7 @@ BEGIN
         UPDATE storage_limit s SET max_bytes = p_max_bytes, broker = p_instance WHERE s.one AND s.broker = v_broker AND p_max_bytes > 0;
         DELETE FROM storage_limit s WHERE s.one AND s.broker = v_broker AND p_max_bytes = 0;
     END IF;
-    SELECT s.max_bytes, s.broker = p_instance INTO max_bytes, mine FROM storage_limit s WHERE s.one;
+    SELECT s.max_bytes, s.broker = p_instance, s.base_bytes INTO max_bytes, mine, base_bytes FROM storage_limit s WHERE s.one;
     max_bytes := COALESCE(LEAST(max_bytes, NULLIF(p_max_bytes, 0)), 0);
     mine := mine IS TRUE;
 END

@@ -1,0 +1,39 @@
+package storagelimit
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"queenmq/queen/internal/delay"
+)
+
+// vacuumPause follows each vacuum. It grows while dead rows stay, as they do beside a long transaction.
+var vacuumPause = delay.Backoff{Min: time.Second, Max: 15 * time.Second}
+
+// tablesToVacuum returns the tables whose dead rows matter, once space is short. Autovacuum would wait until a fifth
+// of a table is dead.
+func tablesToVacuum(limit int64, u usage) []string {
+	if u.free >= limit/4 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(u.dead)), func(table string) bool { return u.dead[table] < limit/200 })
+}
+
+// vacuum runs one round.
+func (g *Guard) vacuum(ctx context.Context) (err error) {
+	tables := g.vacuumDue.Load()
+	if tables == nil || len(*tables) == 0 {
+		g.vacuums = 0
+		return nil
+	}
+	for _, table := range *tables {
+		err = errors.Join(err, g.cfg.DB.Vacuum(ctx, table))
+	}
+	g.measureSoon()
+	delay.Sleep(ctx, vacuumPause.Delay(g.vacuums))
+	g.vacuums++
+	return err
+}
