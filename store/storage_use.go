@@ -6,11 +6,9 @@ var storageUseSQL = statement("storage_use")
 
 // StorageUse is a measurement of Queen's tables against the cluster's storage limit.
 type StorageUse struct {
-	MaxBytes  int64 `json:"maxBytes"`
-	UsedBytes int64 `json:"usedBytes"` // without the space that PostgreSQL can reuse
-	FileBytes int64 `json:"fileBytes"` // with that space
-	// FreeBytes is left for new data. It is less than MaxBytes minus UsedBytes if the files have grown beyond the
-	// limit, because the reusable space is in other tables than the writes need.
+	MaxBytes   int64          `json:"maxBytes"`
+	UsedBytes  int64          `json:"usedBytes"` // without the space that PostgreSQL can reuse
+	FileBytes  int64          `json:"fileBytes"` // with that space
 	FreeBytes  int64          `json:"freeBytes"`
 	Refusing   bool           `json:"refusing"` // new data is refused, at least for the largest queues
 	Full       bool           `json:"full"`     // all new data is refused

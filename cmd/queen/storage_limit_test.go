@@ -30,8 +30,10 @@ func TestARunawayProducerIsStoppedAndShown(t *testing.T) {
 	s.contains(doctor(), "ok storage limit none is set")
 	server.Run(t, []byte("CREATE TABLE public.orders (id integer)"), "psql", server.URL)
 	s.contains(doctor(), "WARN storage limit the database also has other tables", "--max-storage")
-	if code, _, stderr := runQueen("serve", database, "--max-storage=50"); code != 2 || !strings.Contains(stderr, "give a unit") {
-		t.Errorf("a limit without a unit: code %d, %s", code, stderr)
+	for _, command := range []string{"serve", "doctor"} {
+		if code, _, stderr := runQueen(command, database, "--max-storage=50"); code != 2 || !strings.Contains(stderr, "give a unit") {
+			t.Errorf("%s with a limit without a unit: code %d, %s", command, code, stderr)
+		}
 	}
 
 	b := serve(t, t.TempDir(), database, "--max-storage=32MiB")

@@ -3,6 +3,7 @@
 package manual
 
 import (
+	"crypto/rand"
 	"flag"
 	"fmt"
 	"net/http"
@@ -42,10 +43,14 @@ func TestManualListsTheMetrics(t *testing.T) {
 	t.Parallel()
 	const page = "docs/metrics.md"
 	text := readRepoFile(t, page)
-	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--object-store=file://" + t.TempDir()}})
+	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--object-store=file://" + t.TempDir(), "--max-storage=1GB"}})
 	// A metric with labels appears only after its first use, which these requests and the page's examples provide.
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/mirror/topics/copied", map[string]int{"partitions": 1}, nil, http.StatusOK)
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/push", map[string]any{"items": []any{map[string]any{"queue": "failing", "transactionId": "a", "payload": 1}}}, nil, http.StatusCreated)
+	noise := make([]byte, 200<<10)
+	_, _ = rand.Read(noise)
+	large := map[string]any{"items": []any{map[string]any{"queue": "large", "payload": noise}}}
+	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/push", large, nil, http.StatusCreated)
 	hold := map[string]any{"queue": "failing", "options": map[string]any{"onLastFailure": "hold", "retryLimit": 0}}
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/configure", hold, nil, http.StatusOK)
 	var popped struct{ PartitionID, LeaseID string }
@@ -64,10 +69,15 @@ func TestManualListsTheMetrics(t *testing.T) {
 	runExamples(t, p, consoleExamples(t, text))
 	duplicate := map[string]any{"type": "push", "queue": "sensors", "transactionId": "reading-1", "payload": 1}
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/transaction", map[string]any{"operations": []any{duplicate}}, nil, http.StatusOK)
-	status, body, err := harness.Try(t.Context(), p, http.MethodGet, "/metrics", nil)
-	if err != nil || status != http.StatusOK {
-		t.Fatalf("GET /metrics: status %d, %v", status, err)
-	}
+	var body []byte
+	poll.Until(t, "the size of the largest topic", func() bool {
+		status, text, err := harness.Try(t.Context(), p, http.MethodGet, "/metrics", nil)
+		if err != nil || status != http.StatusOK {
+			t.Fatalf("GET /metrics: status %d, %v", status, err)
+		}
+		body = text
+		return strings.Contains(string(body), "queen_storage_topic_bytes{")
+	})
 	const begin, end = "<!-- generated: metrics -->\n\n", "\n<!-- /generated -->"
 	before, rest, _ := strings.Cut(text, begin)
 	got, after, ok := strings.Cut(rest, end)

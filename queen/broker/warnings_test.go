@@ -71,8 +71,8 @@ func TestAStorageLimitIsRecommendedBesideOtherTables(t *testing.T) {
 	if got := b.logWarnings(t.Context(), db, nil); !slices.Contains(got, noLimit) {
 		t.Errorf("with another table: %v", got)
 	}
-	cfg.Settings.MaxStorage = 1 << 30
-	cfg.DataDir = t.TempDir()
+	cfg.Settings, cfg.DataDir = DefaultSettings(), t.TempDir()
+	cfg.Settings.MaxStorage, cfg.Settings.KafkaGroupDrain = 1<<30, 0
 	if got := start(t, cfg).storageLimitWarnings(t.Context(), db, nil); got != nil {
 		t.Errorf("with a limit: %v", got)
 	}

@@ -18,10 +18,8 @@ const (
 	chunkBytes = 2048 // of a row in a TOAST table
 	// Rows do not fill their pages. These factors err on the high side, because the file's size limits the result.
 	heapOverhead, toastOverhead = 1.25, 1.06
-	deadRowBytes                = 256 // assumed for a table without live rows
-	// Each byte by which the files outgrow the limit costs this many free bytes, which ends that growth at a tenth of the limit.
-	excessWeight = 10
-	baseBytesMin = 64 << 10 // smaller parts are not listed in estimator.base
+	deadRowBytes                = 256      // assumed for a table without live rows
+	baseBytesMin                = 64 << 10 // smaller parts are not listed in estimator.base
 )
 
 // partID names a part of a table. Space that is free in one part is of no use to another.
@@ -96,14 +94,20 @@ type usage struct {
 	files, used, free int64
 	pending           int64            // the files of the tables that SQL clients write to
 	queues            map[string]int64 // by name; only the larger ones
-	dead              map[string]int64 // by table: the part of used that this broker's vacuum may free
+	// excess is the data in the part of the files that has grown beyond the limit, and excessOf each queue's share of it.
+	excess   int64
+	excessOf map[string]int64
+	dead     map[string]int64 // by table: the part of used that this broker's vacuum may free
 }
+
+func (u *usage) short(limit int64) bool { return u.free < limit/4 }
 
 // estimator turns measurements into usage. The zero value is ready to use.
 type estimator struct {
 	parts map[partID]*history
 	// base is nil unless the files are beyond the limit. It has the size with which each part, by its key, passed the limit.
-	base map[string]int64
+	base   map[string]int64
+	queues map[string]int64 // of the last estimate
 }
 
 func (id partID) key() string { return id.Table + " " + id.Kind }
@@ -136,7 +140,7 @@ func (e *estimator) observe(limit int64, parts []part) {
 // estimate takes the samples by table, each with the totals first. A table without one counts as full.
 func (e *estimator) estimate(limit int64, parts []part, samples map[string][]sampled) usage {
 	e.observe(limit, parts)
-	u, excess := usage{queues: map[string]int64{}, dead: map[string]int64{}}, int64(0)
+	u, allDead := usage{queues: map[string]int64{}, excessOf: map[string]int64{}, dead: map[string]int64{}}, int64(0)
 	for id, h := range e.parts {
 		// Timers and outbox rows count twice, because the log cannot reuse their space when they are published.
 		copies := 1.0
@@ -144,25 +148,39 @@ func (e *estimator) estimate(limit int64, parts []part, samples map[string][]sam
 			copies, u.pending = 2, u.pending+h.last.Bytes
 		}
 		used, dead, sampled := float64(h.last.Bytes), 0.0, float64(h.last.Bytes)
-		if sample := samples[id.Table]; len(sample) > 0 {
+		sample, excess := samples[id.Table], 0.0
+		if len(sample) > 0 {
 			used, dead = h.used(&sample[0])
 			_, sampled = sample[0].in(id.Kind)
-			for _, q := range sample[1:] {
-				_, own := q.in(id.Kind)
-				u.queues[*q.Queue] += int64(copies * (used - dead) * own / max(sampled, 1))
-			}
+			sample = sample[1:]
 		}
-		u.files, u.used = u.files+h.last.Bytes, u.used+int64(dead+copies*(used-dead))
 		if e.base != nil {
-			excess += max(int64(used)-max(e.base[id.key()], baseBytesMin), 0)
+			excess = max(used-float64(max(e.base[id.key()], baseBytesMin)), 0)
 		}
+		for _, q := range sample {
+			_, own := q.in(id.Kind)
+			share := (used - dead) * own / max(sampled, 1)
+			u.queues[*q.Queue] += int64(copies * share)
+			u.excessOf[*q.Queue] += int64(min(share, excess*own/max(sampled, 1)))
+		}
+		u.files, u.used, u.excess = u.files+h.last.Bytes, u.used+int64(dead+copies*(used-dead)), u.excess+int64(excess)
+		unexplained := max(dead, used-sampled) // the counters lag behind a deletion
+		allDead += int64(unexplained)
 		if !h.last.Vacuumed {
-			dead = max(dead, used-sampled)
+			dead = unexplained
 		}
 		if h.last.Owned {
 			u.dead[id.Table] += int64(dead)
 		}
 	}
-	u.free = max(limit-max(u.used, excess*excessWeight), 0)
+	u.free = max(limit-u.used, 0)
+	// While space is short, a large queue keeps its size until vacuum has removed what it lost. It would otherwise
+	// take the space of the small ones meanwhile.
+	for name, before := range e.queues {
+		if u.short(limit) && before > limit/largeShare && before > u.queues[name] {
+			u.queues[name] = min(before, u.queues[name]+allDead)
+		}
+	}
+	e.queues = u.queues
 	return u
 }

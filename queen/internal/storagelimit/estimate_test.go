@@ -32,14 +32,14 @@ func TestUsedSpaceFollowsATable(t *testing.T) {
 		{"reusable space fills", toastOf("log", 500, 300, 0, 0), 400, 400, 0, 400},
 		{"a file that grows is full, whatever the sample says", toastOf("log", 600, 500, 0, 0), 300, 600, 0, 600},
 		{"it stays full", toastOf("log", 600, 500, 0, 0), 200, 600, 0, 600},
-		{"deleted rows take space, but are no queue's", toastOf("log", 600, 500, 300, 300), 300, 600, 300, 300},
+		{"deleted rows take space, and stay their queue's", toastOf("log", 600, 500, 300, 300), 300, 600, 300, 600},
 		{"vacuum frees them", toastOf("log", 600, 500, 300, 0), 300, 300, 0, 300},
 		{"a few new pages change nothing", toastOf("log", 601, 500, 300, 0), 300, 300, 0, 300},
 		{"a crash hides dead rows, so the file grows and vacuum is due", unvacuumed(toastOf("log", 601, 0, 0, 0)), 100, 100, 0, 100},
 		{"", unvacuumed(toastOf("log", 620, 19, 0, 0)), 119, 620, 501, 620},
 		{"after that vacuum the sample decides again", toastOf("log", 620, 19, 0, 0), 119, 119, 0, 119},
 	} {
-		u := e.estimate(1000*mib, []part{step.part}, map[string][]sampled{"log": live(step.live)})
+		u := e.estimate(700*mib, []part{step.part}, map[string][]sampled{"log": live(step.live)})
 		got, want := []int64{u.used, u.dead["log"], u.queues["q"]}, []int64{step.used, step.dead, step.queue}
 		if !slices.EqualFunc(got, want, func(bytes, size int64) bool { return max(bytes/mib-size, size-bytes/mib) <= 2 }) {
 			t.Errorf("%s: used, dead and queue are %v bytes, want %v MiB", step.what, got, want)
@@ -47,13 +47,16 @@ func TestUsedSpaceFollowsATable(t *testing.T) {
 	}
 }
 
-func TestFilesMayOutgrowTheLimitByATenth(t *testing.T) {
+func TestOnlyTheQueueThatMakesTheFilesOutgrowTheLimitIsRefused(t *testing.T) {
 	var e estimator
-	for _, step := range []struct{ kvFile, kvLive, free int64 }{{50, 50, 950}, {101, 101, 899}, {151, 151, 500}, {201, 201, 0}, {201, 1, 999}} {
-		parts := []part{toastOf("log", 900, 0, 0, 0), toastOf("kv", step.kvFile, step.kvFile, step.kvFile-step.kvLive, 0)}
-		u := e.estimate(1000*mib, parts, map[string][]sampled{"log": live(0), "kv": live(step.kvLive)})
-		if free := (u.free + mib/2) / mib; free != step.free {
-			t.Errorf("%+v: %d MiB are free", step, free)
+	for _, step := range []struct {
+		file, live int64
+		refused    bool
+	}{{50, 50, false}, {101, 101, false}, {181, 181, false}, {201, 201, true}, {201, 1, false}} {
+		parts := []part{toastOf("log", 900, 0, 0, 0), toastOf("kv", step.file, step.file, step.file-step.live, 0)}
+		u := e.estimate(1000*mib, parts, map[string][]sampled{"log": {{}}, "kv": live(step.live)})
+		if r := (refusals{}).next(1000*mib, u); r.all || r.any() != step.refused {
+			t.Errorf("%+v: %+v", step, r)
 		}
 	}
 }
@@ -69,12 +72,13 @@ func TestQueuesAreRefusedFromTheLargestDown(t *testing.T) {
 		{free: 59, brokers: []string{"large"}},
 		{free: 65, brokers: []string{"large"}}, // it resumes with space to spare
 		{free: 70},
+		{free: 49, brokers: []string{"large", "medium"}},
 		{free: 27, brokers: []string{"large", "medium"}, sql: []string{"large"}},
 		{free: 0, brokers: []string{"large", "medium"}, sql: []string{"large", "medium"}, all: true},
 		{free: 9, brokers: []string{"large", "medium"}, sql: []string{"large", "medium"}, all: true},
-		{free: 20, brokers: []string{"large", "medium"}, sql: []string{"large"}},
+		{free: 20, brokers: []string{"large", "medium"}, sql: []string{"large", "medium"}},
 	} {
-		r = r.next(1000, usage{free: step.free, queues: map[string]int64{"large": 540, "medium": 270, "small": 8}})
+		r = r.next(1000, usage{free: step.free, queues: map[string]int64{"large": 540, "medium": 30, "small": 8}})
 		if r.all != step.all || !slices.Equal(r.brokers, step.brokers) || !slices.Equal(r.sql, step.sql) {
 			t.Errorf("%+v: got %+v", step, r)
 		}

@@ -141,7 +141,7 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 	}
 	g.usage = g.estimate(g.limit, parts, g.samples)
 	g.setRefusals(g.last.next(g.limit, g.usage))
-	next := &decision{refusals: g.last, smallAllowance: smallAllowance, allowance: allowance(g.limit, g.usage, unstored, g.cfg.Brokers())}
+	next := &decision{refusals: g.last, smallAllowance: smallAllowance, allowance: allowance(g.usage.room(g.limit), unstored, g.cfg.Brokers())}
 	if before != nil { // the writes that were admitted during this round are not measured yet
 		next.spent.Store(max(min(before.spent.Load(), before.allowance)-spent, 0))
 	}
@@ -196,13 +196,13 @@ func (g *Guard) samplesAreDue(parts []part) bool {
 	for _, p := range parts {
 		before := g.sampledParts[p.partID]
 		grown += max(p.Bytes-before.Bytes, 0)
-		changed = changed || p != before && g.samples[p.Table] != nil
+		changed = changed || p != before && (g.samples[p.Table] != nil || p.Bytes >= sampledBytesMin)
 	}
 	rest := g.sampleTook * sampleRest
 	if g.last.any() {
 		rest = g.sampleTook * sampleRestRefusing
 	}
-	urgent := max(grown, g.written) > max(g.usage.free/8, allowanceMin) && !g.last.all && !g.sampleFailed
+	urgent := max(grown, g.written) > max(g.usage.room(g.limit)/8, allowanceMin) && !g.last.all && !g.sampleFailed
 	return urgent || (changed || g.sampleFailed) && time.Since(g.sampledAt) > rest
 }
 

@@ -8,9 +8,36 @@ import (
 	"queenmq/store"
 )
 
-// A queue is refused once it is this many times as large as the free space. So the largest comes first, and a queue
-// that is alone stops at 90 % of the limit. SQL clients go on to 95 %, because their error fails an application's transaction.
-const brokerRatio, sqlRatio = 9, 19
+// rule says when a queue is refused.
+type rule struct {
+	ratio   int64 // it is this many times as large as the free space, so the largest comes first
+	reserve int64 // or it is large, and less than 1/reserve of the limit is free
+}
+
+// A queue that is alone stops at 90 % of the limit. SQL clients go on to 95 %, because their error fails an application's transaction.
+var brokerRule, sqlRule = rule{ratio: 9, reserve: 20}, rule{ratio: 19, reserve: 40}
+
+const (
+	largeShare  = 50 // a queue is large from this fraction of the limit
+	excessShare = 10 // the files may outgrow the limit by this fraction, if their free space is in other tables
+)
+
+// refuses returns the queues to refuse, sorted. Those in before resume with some space to spare, so that they do not
+// start and stop with each measurement.
+func (r rule) refuses(limit int64, u usage, before []string) (queues []string) {
+	for name, bytes := range u.queues {
+		free := u.free
+		if slices.Contains(before, name) {
+			free -= free / 8
+		}
+		tooLarge := bytes/r.ratio > free || bytes > limit/largeShare && free < limit/r.reserve
+		if excess := u.excessOf[name]; tooLarge || excess > limit/largeShare && excess/r.ratio > limit/excessShare-u.excess {
+			queues = append(queues, name)
+		}
+	}
+	slices.Sort(queues)
+	return queues
+}
 
 const (
 	allowanceMin                    = 256 << 10
@@ -24,29 +51,20 @@ type refusals struct {
 	brokers, sql []string // queues, sorted
 }
 
-// next returns the refusals after a measurement. Writes resume with some space to spare, so that they do not
-// start and stop with each measurement.
+// next returns the refusals after a measurement.
 func (r refusals) next(limit int64, u usage) refusals {
-	over := func(before []string, ratio int64) (queues []string) {
-		for name, bytes := range u.queues {
-			if bytes/ratio > u.free || bytes/(ratio-1) > u.free && slices.Contains(before, name) {
-				queues = append(queues, name)
-			}
-		}
-		slices.Sort(queues)
-		return queues
-	}
-	return refusals{all: u.free == 0 || r.all && u.free < limit/100, brokers: over(r.brokers, brokerRatio), sql: over(r.sql, sqlRatio)}
+	return refusals{all: u.free == 0 || r.all && u.free < limit/100, brokers: brokerRule.refuses(limit, u, r.brokers), sql: sqlRule.refuses(limit, u, r.sql)}
 }
 
 func (r refusals) any() bool { return r.all || len(r.brokers) > 0 }
 
+// room is the free space that is certain. Reusable space is only an estimate, so it counts for at most a tenth of the limit.
+func (u *usage) room(limit int64) int64 { return min(u.free, max(limit-u.files, limit/excessShare)) }
+
 // allowance returns the bytes that one of several brokers may admit until its next measurement. Together they get
-// a quarter of the free space, less what they have admitted but not yet stored. Reusable space is only an estimate,
-// so it counts for at most a tenth of the limit.
-func allowance(limit int64, u usage, unstored int64, brokers int) int64 {
-	free := min(u.free, max(limit-u.files, limit/10))
-	return max(free/4/int64(max(brokers, 1)), allowanceMin) - unstored/2
+// a quarter of the room, less what they have admitted but not yet stored.
+func allowance(room, unstored int64, brokers int) int64 {
+	return max(room/4/int64(max(brokers, 1)), allowanceMin) - unstored/2
 }
 
 // report returns a measurement as monitoring shows it.

@@ -16,7 +16,7 @@ var vacuumPause = delay.Backoff{Min: time.Second, Max: 15 * time.Second}
 // tablesToVacuum returns the tables whose dead rows matter, once space is short. Autovacuum would wait until a fifth
 // of a table is dead.
 func tablesToVacuum(limit int64, u usage) []string {
-	if u.free >= limit/4 {
+	if !u.short(limit) && u.files <= limit {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(u.dead)), func(table string) bool { return u.dead[table] < limit/200 })

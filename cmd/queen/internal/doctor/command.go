@@ -36,6 +36,9 @@ type Command struct {
 
 // Validate rejects an unknown check. It also keeps the check database, without which an unreachable server would pass.
 func (c *Command) Validate() error {
+	if err := c.CheckLimit(); err != nil {
+		return err
+	}
 	var names []string
 	for _, check := range checks {
 		if check.name != "database" {

@@ -22,7 +22,7 @@ func checkStorageLimit(_ context.Context, f *facts, r *report) {
 }
 
 func reportStorageUse(use *store.StorageUse, r *report) {
-	const fix = "delete messages, shorten retention or raise --max-storage; deleted rows count until vacuum can remove them, so also end long transactions"
+	const fix = `raise --max-storage, or see "Make room" in docs/operations.md; deleted rows count until vacuum can remove them, so also end long transactions`
 	detail := storage.DescribeUse(use)
 	if len(use.Largest) > 0 {
 		detail += "; largest: " + storage.DescribeLargest(use)
@@ -32,9 +32,9 @@ func reportStorageUse(use *store.StorageUse, r *report) {
 	} else if use.FreeBytes < use.MaxBytes/4 {
 		r.warn(detail, fix)
 	}
-	if use.FileBytes > use.MaxBytes && use.UsedBytes < use.MaxBytes*3/4 {
+	if use.FileBytes > use.MaxBytes && use.FileBytes-use.UsedBytes > use.MaxBytes/10 {
 		r.warn("the files of Queen's tables take "+terminal.ByteSize(use.FileBytes)+", more than the limit, and each table can reuse only its own free space",
-			"run VACUUM FULL on the largest of them, which blocks that table meanwhile, or raise --max-storage")
+			`list their sizes with \dt+ in psql and run VACUUM FULL on the largest, which blocks that table meanwhile; or raise --max-storage`)
 	}
 	r.otherwiseOK("%s", detail)
 }

@@ -11,6 +11,7 @@ import (
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/database"
+	"queenmq/queen/broker"
 	"queenmq/store/objects"
 	"queenmq/store/objects/s3"
 )
@@ -61,4 +62,11 @@ func (f *ServeFlags) CheckStorage(set command.SetFlags) error {
 // LimitFlag is the storage limit, for queen serve and queen doctor.
 type LimitFlag struct {
 	MaxStorage int64 `env:"QUEEN_MAX_STORAGE" placeholder:"BYTES" help:"The most that Queen's tables may take in PostgreSQL, for the whole cluster, such as 50GB. Near it, the largest queues are refused first (default: no limit)."`
+}
+
+// CheckLimit applies the rule of queen serve.
+func (f LimitFlag) CheckLimit() error {
+	settings := broker.DefaultSettings()
+	settings.MaxStorage = f.MaxStorage
+	return broker.Config{DatabaseURL: "postgres:///queen", Settings: settings}.Validate()
 }

@@ -318,7 +318,8 @@ func TestDeletedRowsCountUntilVacuumCanRemoveThem(t *testing.T) {
 		l.purge("runaway", 1)
 		poll.Until(t, "the records are deleted", func() bool { return enginetest.Query[int](t, l.DB, "SELECT count(*) FROM log_segments") == 0 })
 	}
-	l.wantFilesBetween(0.8, 1.1)
+	l.wantFilesBetween(0.8, 1)
+	l.must(l.push("jobs", 100), l.sqlPush("jobs", 100))
 
 	// A crash ends the snapshot, and resets the statistics that count the dead rows.
 	server.Restart(t, "immediate")
@@ -348,6 +349,7 @@ func TestFilesOutgrowTheLimitOnlyALittleWhenFreeSpaceIsInAnotherTable(t *testing
 		l = openLimited(t, l.DB, testLimit)
 	}
 	l.wantFilesBetween(0.9, 1.2)
+	l.must(l.push("jobs", 100), l.sqlPush("jobs", 100))
 }
 
 //tier:gate
@@ -435,16 +437,31 @@ func TestWritesPassALockedTableAndTheirOwnSize(t *testing.T) {
 func TestOnlyALimitNeedsTheSizeFunctions(t *testing.T) {
 	t.Parallel()
 	server := storetest.NewServer(t)
-	enginetest.Psql(t, server, `CREATE ROLE broker LOGIN; GRANT CREATE ON DATABASE postgres TO broker;
-		REVOKE ALL ON FUNCTION pg_relation_size(regclass), pg_relation_size(regclass, text), pg_total_relation_size FROM PUBLIC`)
+	enginetest.Psql(t, server, "CREATE ROLE broker LOGIN; GRANT CREATE ON DATABASE postgres TO broker")
 	cfg := store.Config{URL: server.URL + " user=broker", Schema: "queen"}
 	if err := store.Migrate(t.Context(), cfg); err != nil {
 		t.Fatal(err)
 	}
+	enginetest.Psql(t, server, "REVOKE ALL ON FUNCTION pg_relation_size(regclass), pg_relation_size(regclass, text), pg_total_relation_size FROM PUBLIC")
 	db := storetest.OpenConfig(t, cfg)
 	l := openLimited(t, db, 0)
 	l.must(l.sqlPush("q", 1), l.push("q", 1))
 	if _, err := queen.Open(t.Context(), queen.Config{DB: db, StorageBytesMax: testLimit}); err == nil || !strings.Contains(err.Error(), "pg_total_relation_size") {
 		t.Errorf("got %v", err)
 	}
+}
+
+//tier:gate
+func TestSeveralRunawaysLeaveSpaceForSmallQueues(t *testing.T) {
+	t.Parallel()
+	l := openLimited(t, storetest.Isolated(t), testLimit)
+	const runaways = 10
+	for i := range runaways {
+		enginetest.CreateTopic(t, l.Broker, fmt.Sprint(i), 1)
+	}
+	l.flood(runaways, func(e *enginetest.Broker, writer int) error {
+		return produce(t.Context(), e, fmt.Sprint(writer), 0, 20<<10)
+	})
+	l.wantFilesBetween(0.9, 0.98)
+	l.must(l.push("jobs", 100), l.sqlPush("jobs", 100))
 }
