@@ -47,10 +47,11 @@ func TestManualListsTheMetrics(t *testing.T) {
 	// A metric with labels appears only after its first use, which these requests and the page's examples provide.
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/mirror/topics/copied", map[string]int{"partitions": 1}, nil, http.StatusOK)
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/push", map[string]any{"items": []any{map[string]any{"queue": "failing", "transactionId": "a", "payload": 1}}}, nil, http.StatusCreated)
-	noise := make([]byte, 200<<10)
-	_, _ = rand.Read(noise)
-	large := map[string]any{"items": []any{map[string]any{"queue": "large", "payload": noise}}}
-	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/push", large, nil, http.StatusCreated)
+	for range 3 { // each is too small for the object store
+		noise := make([]byte, 60<<10)
+		_, _ = rand.Read(noise)
+		harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/push", map[string]any{"items": []any{map[string]any{"queue": "large", "payload": noise}}}, nil, http.StatusCreated)
+	}
 	hold := map[string]any{"queue": "failing", "options": map[string]any{"onLastFailure": "hold", "retryLimit": 0}}
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/configure", hold, nil, http.StatusOK)
 	var popped struct{ PartitionID, LeaseID string }
