@@ -7,8 +7,8 @@ var storageUseSQL = statement("storage_use")
 // StorageUse is a measurement of Queen's tables against the cluster's storage limit.
 type StorageUse struct {
 	MaxBytes   int64          `json:"maxBytes"`
-	UsedBytes  int64          `json:"usedBytes"` // without the space that PostgreSQL can reuse
-	FileBytes  int64          `json:"fileBytes"` // with that space
+	UsedBytes  int64          `json:"usedBytes"` // without the space that PostgreSQL can reuse; timers and outbox rows count twice
+	FileBytes  int64          `json:"fileBytes"` // on the disk
 	FreeBytes  int64          `json:"freeBytes"`
 	Refusing   bool           `json:"refusing"` // new data is refused, at least for the largest queues
 	Full       bool           `json:"full"`     // all new data is refused

@@ -1,5 +1,7 @@
 package storagelimit
 
+import "maps"
+
 // PostgreSQL shows its free space maps only to a superuser, so the reusable space of a file is estimated in two ways,
 // and the lower result counts:
 //
@@ -123,12 +125,16 @@ func (e *estimator) observe(limit int64, parts []part) {
 		}
 		e.parts[p.partID].observe(p)
 	}
-	files, sizes := int64(0), map[string]int64{}
+	files, sizes, unseen := int64(0), map[string]int64{}, maps.Clone(e.base)
 	for id, h := range e.parts {
 		files += h.last.Bytes
+		delete(unseen, id.key())
 		if h.last.Bytes > baseBytesMin {
 			sizes[id.key()] = h.last.Bytes
 		}
+	}
+	for _, bytes := range unseen { // it was locked whenever this broker looked
+		files += bytes
 	}
 	if files <= limit {
 		e.base = nil
@@ -159,11 +165,10 @@ func (e *estimator) estimate(limit int64, parts []part, samples map[string][]sam
 		}
 		for _, q := range sample {
 			_, own := q.in(id.Kind)
-			share := (used - dead) * own / max(sampled, 1)
-			u.queues[*q.Queue] += int64(copies * share)
-			u.excessOf[*q.Queue] += int64(min(share, excess*own/max(sampled, 1)))
+			u.queues[*q.Queue] += int64(copies * (used - dead) * own / max(sampled, 1))
+			u.excessOf[*q.Queue] += int64(excess * own / max(sampled, 1))
 		}
-		u.files, u.used, u.excess = u.files+h.last.Bytes, u.used+int64(dead+copies*(used-dead)), u.excess+int64(excess)
+		u.files, u.used, u.excess = u.files+h.last.Bytes, u.used+int64(used+(copies-1)*min(used-dead, sampled)), u.excess+int64(excess)
 		unexplained := max(dead, used-sampled) // the counters lag behind a deletion
 		allDead += int64(unexplained)
 		if !h.last.Vacuumed {

@@ -1,6 +1,7 @@
 package storagelimit
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 )
@@ -57,6 +58,27 @@ func TestOnlyTheQueueThatMakesTheFilesOutgrowTheLimitIsRefused(t *testing.T) {
 		u := e.estimate(1000*mib, parts, map[string][]sampled{"log": {{}}, "kv": live(step.live)})
 		if r := (refusals{}).next(1000*mib, u); r.all || r.any() != step.refused {
 			t.Errorf("%+v: %+v", step, r)
+		}
+	}
+}
+
+func TestFilesOutgrowTheLimitByAtMostAFifth(t *testing.T) {
+	many := live(210)[:1]
+	for i := range 60 {
+		many = append(many, sampled{Queue: new(fmt.Sprint(i)), ToastBytes: many[0].ToastBytes / 60})
+	}
+	for what, grown := range map[string]struct {
+		part   part
+		sample []sampled
+	}{"many queues": {toastOf("kv", 310, 310, 0, 0), many}, "dead rows": {toastOf("kv", 310, 310, 300, 300), live(10)}} {
+		log := toastOf("log", 901, 0, 0, 0)
+		var first estimator
+		first.estimate(1000*mib, []part{log, toastOf("kv", 100, 100, 0, 0)}, nil)
+		restarted := estimator{base: first.base} // while the log is locked
+		restarted.estimate(1000*mib, []part{toastOf("kv", 100, 100, 0, 0)}, nil)
+		u := restarted.estimate(1000*mib, []part{log, grown.part}, map[string][]sampled{"log": {{}}, "kv": grown.sample})
+		if r := (refusals{}).next(1000*mib, u); r.all || !r.outgrown || len(r.brokers) != len(grown.sample)-1 {
+			t.Errorf("%s: %+v", what, r)
 		}
 	}
 }

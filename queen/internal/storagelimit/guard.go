@@ -165,6 +165,8 @@ func (d *decision) refusal(queue string) error {
 		return fmt.Errorf("%w: Queen's tables have reached --max-storage"+fix, model.ErrStorageFull)
 	case !slices.Contains(d.brokers, queue):
 		return nil
+	case d.outgrown:
+		return fmt.Errorf("%w: the files of Queen's tables have outgrown --max-storage, and their free space is in other tables; run queen doctor", model.ErrStorageFull)
 	case queue == KeyValues:
 		return fmt.Errorf("%w: Queen's tables are near --max-storage, and the key-value store is among the largest"+fix, model.ErrStorageFull)
 	}

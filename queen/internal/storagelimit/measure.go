@@ -26,8 +26,8 @@ const (
 	sampledBytesMin = 128 << 10 // a smaller table counts as full
 	// A few pages of a table can point to much of its TOAST table, so they need a larger sample.
 	samplePages, samplePagesLarge = 512, 16384
-	// Unless much was written, samples take a two-hundredth of the time, or a twentieth while writes are refused.
-	sampleRest, sampleRestRefusing = 200, 20
+	// Unless much was written, samples take a two-hundredth of the time, or more while writes are refused or samples fail.
+	sampleRest, sampleRestRefusing, sampleRestFailed = 200, 20, 4
 )
 
 type (
@@ -202,8 +202,11 @@ func (g *Guard) samplesAreDue(parts []part) bool {
 	if g.last.any() {
 		rest = g.sampleTook * sampleRestRefusing
 	}
-	urgent := max(grown, g.written) > max(g.usage.room(g.limit)/8, allowanceMin) && !g.last.all && !g.sampleFailed
-	return urgent || (changed || g.sampleFailed) && time.Since(g.sampledAt) > rest
+	if g.sampleFailed {
+		return time.Since(g.sampledAt) > (g.sampleTook-time.Second)*sampleRestFailed // at once, unless they were slow
+	}
+	urgent := max(grown, g.written) > max(g.usage.room(g.limit)/8, allowanceMin) && !g.last.all
+	return urgent || changed && time.Since(g.sampledAt) > rest
 }
 
 // sample replaces the samples. A table that is locked, or whose query fails, keeps its last one.

@@ -31,7 +31,9 @@ func (r rule) refuses(limit int64, u usage, before []string) (queues []string) {
 			free -= free / 8
 		}
 		tooLarge := bytes/r.ratio > free || bytes > limit/largeShare && free < limit/r.reserve
-		if excess := u.excessOf[name]; tooLarge || excess > limit/largeShare && excess/r.ratio > limit/excessShare-u.excess {
+		excess, allowed := u.excessOf[name], limit/excessShare
+		outgrows := excess > limit/largeShare && excess/r.ratio > allowed-u.excess || excess > limit/1000 && u.excess > 2*allowed
+		if tooLarge || outgrows {
 			queues = append(queues, name)
 		}
 	}
@@ -49,11 +51,15 @@ const (
 type refusals struct {
 	all          bool
 	brokers, sql []string // queues, sorted
+	outgrown     bool     // there is free space, but in other tables than those queues need
 }
 
 // next returns the refusals after a measurement.
 func (r refusals) next(limit int64, u usage) refusals {
-	return refusals{all: u.free == 0 || r.all && u.free < limit/100, brokers: brokerRule.refuses(limit, u, r.brokers), sql: sqlRule.refuses(limit, u, r.sql)}
+	return refusals{
+		all: u.free == 0 || r.all && u.free < limit/100, outgrown: !u.short(limit),
+		brokers: brokerRule.refuses(limit, u, r.brokers), sql: sqlRule.refuses(limit, u, r.sql),
+	}
 }
 
 func (r refusals) any() bool { return r.all || len(r.brokers) > 0 }

@@ -11,6 +11,7 @@ import (
 )
 
 // vacuumPause follows each vacuum. It grows while dead rows stay, as they do beside a long transaction.
+// After a slow vacuum, the pause grows to five times its duration.
 var vacuumPause = delay.Backoff{Min: time.Second, Max: 15 * time.Second}
 
 // tablesToVacuum returns the tables whose dead rows matter, once space is short. Autovacuum would wait until a fifth
@@ -29,11 +30,12 @@ func (g *Guard) vacuum(ctx context.Context) (err error) {
 		g.vacuums = 0
 		return nil
 	}
+	began := time.Now()
 	for _, table := range *tables {
 		err = errors.Join(err, g.cfg.DB.Vacuum(ctx, table))
 	}
 	g.measureSoon()
-	delay.Sleep(ctx, vacuumPause.Delay(g.vacuums))
+	delay.Sleep(ctx, max(vacuumPause.Delay(g.vacuums), min(time.Since(began)*time.Duration(min(g.vacuums, 5)), 5*time.Minute)))
 	g.vacuums++
 	return err
 }

@@ -405,6 +405,7 @@ func TestTimersLeaveSpaceForTheirMessages(t *testing.T) {
 	l.must(l.push("jobs", 100), enginetest.ErrorOf(l.sql.Exec(t.Context(), "UPDATE timers SET due_at = now()")))
 	poll.Until(t, "all have fired", func() bool {
 		l.wantFilesBetween(0.35, 1.05)
+		l.must(l.put("small", 10))
 		return enginetest.Query[int](t, l.DB, "SELECT sum(records)::int FROM log_segments") == stored+1
 	})
 }
@@ -414,7 +415,9 @@ func TestTimersLeaveSpaceForTheirMessages(t *testing.T) {
 //tier:gate
 func TestWritesPassALockedTableAndTheirOwnSize(t *testing.T) {
 	t.Parallel()
-	l := openLimited(t, storetest.Isolated(t), testLimit)
+	cfg := storetest.IsolatedConfig(t)
+	cfg.LockTimeout = 2 * time.Second // as in production: retention waits for the table on a connection that the measurement needs
+	l := openLimited(t, storetest.OpenConfig(t, cfg), testLimit)
 	ctx := t.Context()
 	enginetest.CreateTopic(t, l.Broker, "t", 8)
 	l.must(produce(ctx, l.Broker, "t", 0, 1))
@@ -464,4 +467,25 @@ func TestSeveralRunawaysLeaveSpaceForSmallQueues(t *testing.T) {
 	})
 	l.wantFilesBetween(0.9, 0.98)
 	l.must(l.push("jobs", 100), l.sqlPush("jobs", 100))
+}
+
+//tier:gate
+func TestSamplesResumeAfterALock(t *testing.T) {
+	t.Parallel()
+	cfg := storetest.IsolatedConfig(t)
+	cfg.LockTimeout = 500 * time.Millisecond
+	l := openLimited(t, storetest.OpenConfig(t, cfg), testLimit)
+	enginetest.CreateTopic(t, l.Broker, "runaway", 4)
+	l.must(produce(t.Context(), l.Broker, "runaway", 0, 300<<10))
+	lock, err := l.sql.Begin(t.Context())
+	l.must(err)
+	defer func() { _ = lock.Rollback(t.Context()) }()
+	l.must(enginetest.ErrorOf(lock.Exec(t.Context(), "SET LOCAL idle_in_transaction_session_timeout = 0; LOCK TABLE log_partitions")))
+	for i := range 45 { // more than an allowance
+		l.must(l.put(fmt.Sprint(i), 200<<10))
+	}
+	l.must(lock.Rollback(t.Context()))
+	l.floodTopic("runaway")
+	l.wantFilesBetween(0.8, 1)
+	l.must(l.push("jobs", 100))
 }

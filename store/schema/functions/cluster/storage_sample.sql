@@ -4,11 +4,12 @@
 -- The sample is the same while the table is, so repeating it changes no decision. It reads no TOAST table: a
 -- row of over 2,000 bytes is taken to be there, and pg_column_size finds the size in the pointer.
 --
--- Locks: the table, in access share mode. Indexes: log_partitions_pkey, queues_pkey.
+-- Locks: the table, queues and log_partitions, in access share mode. Indexes: log_partitions_pkey, queues_pkey.
 CREATE FUNCTION storage_sample(p_table regclass, p_pages integer)
 RETURNS TABLE (queue text, rows bigint, heap_bytes bigint, toast_bytes bigint)
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
+SET lock_timeout = '10ms'
 AS $$
 DECLARE
     c_by_id CONSTANT text := '(SELECT q.name FROM queues q WHERE q.id = %s AND q.deleted_at IS NULL)';
