@@ -12,7 +12,7 @@ func init() {
 	add("stored rows are refused", blackbox, "TestAtTheLimitOnlyNewDataIsRefused", "queen/internal/writer/storage_limit.go", "if mode == RouteStored {", "if false {")
 	add("a lower limit is ignored", blackbox, "TestTheLowestStorageLimitOfTheRunningBrokersApplies", "storage_limit_declare.sql", "LEAST(max_bytes, NULLIF(p_max_bytes, 0))", "p_max_bytes")
 	add("keys are not limited", blackbox, "TestEveryKindOfRunawayIsRefusedBeforeOthers", "queen/internal/kv/kv.go", "if bytes == 0 {", "if bytes >= 0 {")
-	add("a purged runaway takes the rest", blackbox, "TestDeletedRowsCountUntilVacuumCanRemoveThem", dir+"estimate.go", "e.queues = u.queues", "e.queues = nil")
+	add("a purged runaway takes the rest", "./queen/internal/storagelimit", "TestUsedSpaceFollowsATable", dir+"estimate.go", "e.queues = u.queues", "e.queues = nil")
 	add("a restart allows another tenth", blackbox, "TestFilesOutgrowTheLimitOnlyALittleWhenFreeSpaceIsInAnotherTable", dir+"measure.go", "g.base = stored", "_ = stored")
 	add("timers count once", blackbox, "TestTimersLeaveSpaceForTheirMessages", dir+"estimate.go", "copies, u.pending = 2,", "copies, u.pending = 1,")
 	add("several runaways take the rest", blackbox, "TestSeveralRunawaysLeaveSpaceForSmallQueues", dir+"policy.go", "free < limit/r.reserve", "false")

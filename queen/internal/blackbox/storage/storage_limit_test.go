@@ -72,7 +72,16 @@ func (l limited) put(key string, bytes int) error {
 }
 
 func (l limited) sqlPush(queue string, bytes int) error {
-	return enginetest.ErrorOf(l.sql.Exec(l.Context(), "SELECT push_bytes($1, $2)", queue, noise(bytes)))
+	return l.exec("SELECT push_bytes($1, $2)", queue, noise(bytes))
+}
+
+// exec returns SQLSTATE 53100 as ErrStorageFull.
+func (l limited) exec(sql string, args ...any) error {
+	_, err := l.sql.Exec(l.Context(), sql, args...)
+	if pe, ok := errors.AsType[*pgconn.PgError](err); ok && pe.Code == "53100" {
+		return fmt.Errorf("%w: %s", queen.ErrStorageFull, pe.Message)
+	}
+	return err
 }
 
 // flood writes at every broker until each writer is refused, and returns how many writes were stored.
@@ -96,10 +105,7 @@ func (l limited) flood(writers int, write func(e *enginetest.Broker, writer int)
 	return int(stored.Load())
 }
 
-func refusedForSpace(err error) bool {
-	pe, fromSQL := errors.AsType[*pgconn.PgError](err)
-	return errors.Is(err, queen.ErrStorageFull) || fromSQL && pe.Code == "53100"
-}
+func refusedForSpace(err error) bool { return errors.Is(err, queen.ErrStorageFull) }
 
 func (l limited) floodTopic(topic string) int {
 	l.Helper()
@@ -234,7 +240,7 @@ func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 		enginetest.ErrorOf(l.Configure(ctx, "new", queen.OptionsPatch{})),
 		enginetest.ErrorOf(l.AddPartitions(ctx, "old", 5, false)))
 	l.untilUse("the limit is reported", func(u store.StorageUse) bool { return u.Full })
-	l.wantRefused(text, l.sqlPush("new", 1), enginetest.ErrorOf(l.sql.Exec(ctx, "SELECT schedule('new', 'k', '1', now())")))
+	l.wantRefused(text, l.sqlPush("new", 1), l.exec("SELECT schedule('new', 'k', '1', now())"))
 	if a := enginetest.LookUpQueue(t, l.Broker, "new"); a.Err == nil {
 		t.Error("a refused write has created its queue")
 	}
