@@ -232,6 +232,7 @@ func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 	defer func() { _ = tx.Rollback(ctx) }()
 	l.must(enginetest.ErrorOf(tx.Exec(ctx, "SELECT push('accepted', '1'), schedule('due', 'k', '1', now())")))
 
+	l.must(l.Close(ctx))
 	l = openLimited(t, db, testLimit)
 	const text = "have reached --max-storage"
 	l.wantRefused(text, l.push("new", 1), l.put("k", 10), produce(ctx, l.Broker, "old", 0, 1),
