@@ -77,7 +77,7 @@ func monitoringQueries(t *testing.T) []string {
 
 func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 	t.Parallel()
-	b := serve(t, openTempDir(t), "--metrics-series-max=13", "--object-store=file://"+t.TempDir())
+	b := serve(t, openTempDir(t), "--metrics-series-max=13", "--max-storage=1GB", "--object-store=file://"+t.TempDir())
 	defer b.end(t, syscall.SIGTERM)
 	url := "http://" + readyPattern.FindStringSubmatch(b.ready)[2]
 	run := func(line string) string {
@@ -96,7 +96,7 @@ func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 	run("ack 1 a --status failed")
 	var scrape string
 	// On a slow machine, the first scrape returns before PostgreSQL has been read.
-	poll.Until(t, "a scrape with queen_topics", func() bool {
+	poll.Until(t, "a scrape with the topics and the use of storage", func() bool {
 		res, err := http.Get(url + "/metrics")
 		if err != nil {
 			t.Fatal(err)
@@ -107,7 +107,7 @@ func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 			t.Fatal(err)
 		}
 		scrape = string(body)
-		return strings.Contains(scrape, "\nqueen_topics ")
+		return strings.Contains(scrape, "\nqueen_topics ") && strings.Contains(scrape, "\nqueen_storage_free_bytes ")
 	})
 	if n := strings.Count(scrape, `topic="orders"`); n != 13 {
 		t.Errorf("%d series with a topic label, want the limit of 13", n)

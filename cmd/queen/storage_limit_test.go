@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -36,7 +37,7 @@ func TestARunawayProducerIsStoppedAndShown(t *testing.T) {
 		}
 	}
 
-	b := serve(t, t.TempDir(), database, "--max-storage=32MiB")
+	b := serve(t, t.TempDir(), database, "--max-storage=32MiB", "--metrics-series-max=6")
 	defer b.end(t, os.Interrupt)
 	addresses := readyPattern.FindStringSubmatch(b.ready)
 	s.url = addresses[2]
@@ -59,8 +60,19 @@ func TestARunawayProducerIsStoppedAndShown(t *testing.T) {
 		body, _ := io.ReadAll(response.Body)
 		return string(body)
 	}
-	poll.Until(t, "the metrics show the refusal", func() bool { return strings.Contains(get("/metrics"), "queen_storage_refusing 1\n") })
-	s.contains(get("/metrics"), "queen_storage_limit_bytes 3.3554432e+07", `queen_storage_topic_bytes{topic="runaway"} 2.`)
+	var scrape string
+	poll.Until(t, "the metrics show the refusal and its topic", func() bool {
+		scrape = get("/metrics")
+		return strings.Contains(scrape, "queen_storage_refusing 1\n") && strings.Contains(scrape, `queen_storage_topic_bytes{topic="runaway"} `)
+	})
+	s.contains(scrape, "queen_storage_limit_bytes 3.3554432e+07")
+	size := submatches(`queen_storage_topic_bytes\{topic="runaway"\} (.*)`, scrape)[0]
+	if bytes, _ := strconv.ParseFloat(size, 64); bytes < 20<<20 || bytes > 32<<20 {
+		t.Errorf("the runaway topic takes %s bytes, want most of the limit", size)
+	}
+	if n := strings.Count(scrape, `topic="`); n > 6 {
+		t.Errorf("%d series with a topic label, want at most the limit of 6", n)
+	}
 	s.contains(get("/console/"), "the largest topics are refused", "of 32", ">runaway</a>")
 	status, _ := s.run(0, "status", "-o", "table")
 	s.contains(status, "of 32.0 MiB used", `"runaway" 2`, "(refused)")

@@ -47,7 +47,7 @@ func (svc *Service) collectHealth(ctx context.Context, ch chan<- prometheus.Metr
 	}
 	ch <- databaseUp.with(1)
 	if h.Storage != nil {
-		svc.collectStorage(h.Storage, ch)
+		collectStorage(h.Storage, ch)
 	}
 	ch <- connectionsMax.with(float64(h.ConnectionsMax))
 	send := func(metric prometheus.Metric, sources ...string) {
@@ -68,7 +68,7 @@ func (svc *Service) collectHealth(ctx context.Context, ch chan<- prometheus.Metr
 	}
 }
 
-func (svc *Service) collectStorage(use *store.StorageUse, ch chan<- prometheus.Metric) {
+func collectStorage(use *store.StorageUse, ch chan<- prometheus.Metric) {
 	ch <- storageLimit.with(float64(use.MaxBytes))
 	ch <- storageUsed.with(float64(use.UsedBytes))
 	ch <- storageFiles.with(float64(use.FileBytes))
@@ -80,10 +80,5 @@ func (svc *Service) collectStorage(use *store.StorageUse, ch chan<- prometheus.M
 		ch <- storageRefused.with(1)
 	default:
 		ch <- storageRefused.with(0)
-	}
-	if svc.cfg.SeriesMax >= 0 {
-		for _, q := range use.Largest {
-			ch <- storageOfTopic.with(float64(q.Bytes), q.Queue)
-		}
 	}
 }

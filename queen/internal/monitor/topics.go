@@ -38,12 +38,26 @@ func (svc *Service) readTopics(ctx context.Context) (s topicSample, err error) {
 	if err != nil {
 		return s, err
 	}
+	used += svc.addLargestTopics(ctx, &s)
 	jobs, omitted := s.addJobs(svc.cfg.SeriesMax - used)
 	selected := selectSeries(s.usage, svc.cfg.SeriesMax-used-jobs)
 	selected.omittedGroup += omitted
 	s.addTotals(selected)
 	err = s.addPartitions(ctx, svc.cfg.Lag, selected)
 	return s, err
+}
+
+// addLargestTopics adds the use of the storage limit by topic, within a quarter of the series limit, and returns the number of series.
+func (svc *Service) addLargestTopics(ctx context.Context, s *topicSample) int {
+	h, err := svc.Health(ctx)
+	if err != nil || h.Storage == nil { // queen_database_up shows the error
+		return 0
+	}
+	largest := h.Storage.Largest[:min(len(h.Storage.Largest), svc.cfg.SeriesMax/4)]
+	for _, q := range largest {
+		s.add(storageOfTopic, float64(q.Bytes), q.Queue)
+	}
+	return len(largest)
 }
 
 func (s *topicSample) addTotals(selected selection) {
