@@ -38,26 +38,28 @@ func (svc *Service) readTopics(ctx context.Context) (s topicSample, err error) {
 	if err != nil {
 		return s, err
 	}
-	used += svc.addLargestTopics(ctx, &s)
+	largest, omittedLargest := svc.addLargestTopics(ctx, &s)
+	used += largest
 	jobs, omitted := s.addJobs(svc.cfg.SeriesMax - used)
 	selected := selectSeries(s.usage, svc.cfg.SeriesMax-used-jobs)
 	selected.omittedGroup += omitted
+	selected.omittedTopic += omittedLargest
 	s.addTotals(selected)
 	err = s.addPartitions(ctx, svc.cfg.Lag, selected)
 	return s, err
 }
 
-// addLargestTopics adds the use of the storage limit by topic, within a quarter of the series limit, and returns the number of series.
-func (svc *Service) addLargestTopics(ctx context.Context, s *topicSample) int {
+// addLargestTopics adds the use of the storage limit by topic, within a quarter of the series limit.
+func (svc *Service) addLargestTopics(ctx context.Context, s *topicSample) (series, omitted int) {
 	h, err := svc.Health(ctx)
 	if err != nil || h.Storage == nil { // queen_database_up shows the error
-		return 0
+		return 0, 0
 	}
 	largest := h.Storage.Largest[:min(len(h.Storage.Largest), svc.cfg.SeriesMax/4)]
 	for _, q := range largest {
 		s.add(storageOfTopic, float64(q.Bytes), q.Queue)
 	}
-	return len(largest)
+	return len(largest), len(h.Storage.Largest) - len(largest)
 }
 
 func (s *topicSample) addTotals(selected selection) {

@@ -22,6 +22,9 @@ const (
 	heapOverhead, toastOverhead = 1.25, 1.06
 	deadRowBytes                = 256      // assumed for a table without live rows
 	baseBytesMin                = 64 << 10 // smaller parts are not listed in estimator.base
+	// overheadMax limits a queue's share of a file to a multiple of its sampled rows. The rest is taken by rows that no sample
+	// can see, such as uncommitted ones, and they may be another queue's.
+	overheadMax = 8
 )
 
 // partID names a part of a table. Space that is free in one part is of no use to another.
@@ -165,7 +168,7 @@ func (e *estimator) estimate(limit int64, parts []part, samples map[string][]sam
 		}
 		for _, q := range sample {
 			_, own := q.in(id.Kind)
-			u.queues[*q.Queue] += int64(copies * (used - dead) * own / max(sampled, 1))
+			u.queues[*q.Queue] += int64(copies * own * min((used-dead)/max(sampled, 1), overheadMax))
 			u.excessOf[*q.Queue] += int64(excess * own / max(sampled, 1))
 		}
 		u.files, u.used, u.excess = u.files+h.last.Bytes, u.used+int64(used+(copies-1)*min(used-dead, sampled)), u.excess+int64(excess)

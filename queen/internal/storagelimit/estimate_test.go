@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 )
 
 const mib = 1 << 20
@@ -79,6 +80,30 @@ func TestFilesOutgrowTheLimitByAtMostAFifth(t *testing.T) {
 		u := restarted.estimate(1000*mib, []part{log, grown.part}, map[string][]sampled{"log": {{}}, "kv": grown.sample})
 		if r := (refusals{}).next(1000*mib, u); r.all || !r.outgrown || len(r.brokers) != len(grown.sample)-1 {
 			t.Errorf("%s: %+v", what, r)
+		}
+	}
+}
+
+func TestASmallQueueIsNotRefusedForTheRowsOfOthers(t *testing.T) {
+	for what, parts := range map[string][]part{
+		"dead rows beyond the limit": {toastOf("kv", 901, 0, 0, 0), toastOf("log", 220, 220, 219, 219)},
+		"uncommitted rows":           {toastOf("kv", 1, 0, 0, 0), toastOf("log", 960, 0, 0, 0)},
+	} {
+		var e estimator
+		e.estimate(1000*mib, []part{parts[0], toastOf("log", 100, 0, 0, 0)}, nil)
+		u := e.estimate(1000*mib, parts, map[string][]sampled{"kv": {{}}, "log": live(1)})
+		if r := (refusals{}).next(1000*mib, u); r.any() {
+			t.Errorf("%s: %+v", what, r)
+		}
+	}
+}
+
+func TestMuchNewDataIsSampledEvenAfterASlowFailure(t *testing.T) {
+	g := Guard{rounds: rounds{limit: 1000 * mib, usage: usage{free: 800 * mib}, sampleFailed: true, sampledAt: time.Now(), sampleTook: time.Minute}}
+	for written, want := range map[int64]bool{mib: false, 200 * mib: true} {
+		g.written = written
+		if got := g.samplesAreDue(nil); got != want {
+			t.Errorf("samples are due after %d bytes: %v", written, got)
 		}
 	}
 }

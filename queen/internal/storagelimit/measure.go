@@ -203,7 +203,7 @@ func (g *Guard) samplesAreDue(parts []part) bool {
 		rest = g.sampleTook * sampleRestRefusing
 	}
 	if g.sampleFailed {
-		return time.Since(g.sampledAt) > (g.sampleTook-time.Second)*sampleRestFailed // at once, unless they were slow
+		changed, rest = true, (g.sampleTook-time.Second)*sampleRestFailed // at once, unless they were slow
 	}
 	urgent := max(grown, g.written) > max(g.usage.room(g.limit)/8, allowanceMin) && !g.last.all
 	return urgent || changed && time.Since(g.sampledAt) > rest

@@ -368,10 +368,15 @@ func TestSQLClientsAreLimitedByQueueAndWithoutABroker(t *testing.T) {
 	l.untilUse("brokers refuse the topic", func(u store.StorageUse) bool { return u.Refusing })
 	l.must(l.sqlPush("runaway", 20<<10))
 	var err error
-	poll.Until(t, "SQL refuses it too", func() bool {
-		err = l.sqlPush("runaway", 20<<10)
-		return err != nil
-	})
+	for err == nil { // SQL clients have no allowance, so each step waits for a measurement
+		before := time.Now()
+		for i := 0; i < 8 && err == nil; i++ {
+			err = l.sqlPush("runaway", 20<<10)
+		}
+		if err == nil {
+			l.untilUse("the next measurement", func(u store.StorageUse) bool { return u.MeasuredAt.After(before) })
+		}
+	}
 	l.wantRefused(`queue "runaway" is among the largest`, err)
 	l.must(l.sqlPush("jobs", 1), l.Close(t.Context()))
 
