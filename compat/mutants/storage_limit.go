@@ -17,6 +17,6 @@ func init() {
 	add("timers count once", blackbox, "TestTimersLeaveSpaceForTheirMessages", dir+"estimate.go", "copies, u.pending = 2,", "copies, u.pending = 1,")
 	add("several runaways take the rest", blackbox, "TestSeveralRunawaysLeaveSpaceForSmallQueues", dir+"policy.go", "free < limit/r.reserve", "false")
 	add("SQL clients are refused late", blackbox, "TestSQLClientsAreLimitedByQueueAndWithoutABroker", dir+"measure.go", "g.last.all, g.last.sql,", "g.last.all, nil,")
-	add("a failed sample is not repeated", blackbox, "TestSamplesResumeAfterALock", dir+"measure.go", "if g.sampleFailed {", "if g.sampleFailed {\nreturn false")
+	add("a failed sample is not repeated", blackbox, "TestSamplesResumeAfterALock", dir+"measure.go", "(g.sampleTook-time.Second)*rests", "time.Hour*rests")
 	add("a file that grows has free space", "./queen/internal/storagelimit", "TestUsedSpaceFollowsATable", dir+"estimate.go", "if h.grew {", "if false {")
 }

@@ -98,12 +98,27 @@ func TestASmallQueueIsNotRefusedForTheRowsOfOthers(t *testing.T) {
 	}
 }
 
+func TestAQueueOfMostlyDeadRowsIsRefusedBeforeASmallOne(t *testing.T) {
+	var e estimator
+	e.estimate(1000*mib, []part{toastOf("kv", 901, 0, 0, 0), toastOf("log", 100, 0, 0, 0)}, nil)
+	sample := []sampled{live(16)[0], live(15)[1], {Queue: new("small"), ToastBytes: mib}}
+	parts := []part{toastOf("kv", 901, 0, 0, 0), toastOf("log", 200, 200, 184, 184)}
+	u := e.estimate(1000*mib, parts, map[string][]sampled{"kv": {{}}, "log": sample})
+	if r := (refusals{}).next(1000*mib, u); r.all || !slices.Equal(r.brokers, []string{"q"}) {
+		t.Errorf("%+v", r)
+	}
+}
+
 func TestMuchNewDataIsSampledEvenAfterASlowFailure(t *testing.T) {
-	g := Guard{rounds: rounds{limit: 1000 * mib, usage: usage{free: 800 * mib}, sampleFailed: true, sampledAt: time.Now(), sampleTook: time.Minute}}
-	for written, want := range map[int64]bool{mib: false, 200 * mib: true} {
-		g.written = written
-		if got := g.samplesAreDue(nil); got != want {
-			t.Errorf("samples are due after %d bytes: %v", written, got)
+	g := Guard{rounds: rounds{limit: 1000 * mib, usage: usage{free: 800 * mib}, sampleFailed: true, sampleTook: time.Hour}}
+	for _, step := range []struct {
+		written int64
+		since   time.Duration
+		due     bool
+	}{{mib, 2 * time.Hour, false}, {200 * mib, 0, false}, {200 * mib, 2 * time.Hour, true}} {
+		g.written, g.sampledAt = step.written, time.Now().Add(-step.since)
+		if g.samplesAreDue(nil) != step.due {
+			t.Errorf("want %+v", step)
 		}
 	}
 }

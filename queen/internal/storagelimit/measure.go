@@ -202,10 +202,14 @@ func (g *Guard) samplesAreDue(parts []part) bool {
 	if g.last.any() {
 		rest = g.sampleTook * sampleRestRefusing
 	}
-	if g.sampleFailed {
-		changed, rest = true, (g.sampleTook-time.Second)*sampleRestFailed // at once, unless they were slow
-	}
 	urgent := max(grown, g.written) > max(g.usage.room(g.limit)/8, allowanceMin) && !g.last.all
+	if g.sampleFailed { // repeat them at once, unless they were slow: writes may have to wait for them
+		rests := time.Duration(sampleRestFailed)
+		if urgent {
+			rests = 1
+		}
+		return time.Since(g.sampledAt) > (g.sampleTook-time.Second)*rests
+	}
 	return urgent || changed && time.Since(g.sampledAt) > rest
 }
 

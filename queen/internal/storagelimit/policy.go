@@ -32,8 +32,8 @@ func (r rule) refuses(limit int64, u usage, before []string) (queues []string) {
 		}
 		tooLarge := bytes/r.ratio > free || bytes > limit/largeShare && free < limit/r.reserve
 		excess, allowed := u.excessOf[name], limit/excessShare
-		// The excess includes dead rows, whose queue is unknown. They count against a small queue only as a last resort.
-		outgrows := min(excess, bytes) > limit/largeShare && excess/r.ratio > allowed-u.excess || excess > limit/1000 && u.excess > 2*allowed
+		// The excess includes dead rows, whose queue is unknown. They count against a very small queue only as a last resort.
+		outgrows := min(excess, bytes*overheadMax) > limit/largeShare && excess/r.ratio > allowed-u.excess || excess > limit/1000 && u.excess > 2*allowed
 		if tooLarge || outgrows {
 			queues = append(queues, name)
 		}

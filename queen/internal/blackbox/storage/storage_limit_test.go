@@ -344,9 +344,15 @@ func TestFilesOutgrowTheLimitOnlyALittleWhenFreeSpaceIsInAnotherTable(t *testing
 	t.Parallel()
 	l := openLimited(t, storetest.Isolated(t), testLimit)
 	enginetest.CreateTopic(t, l.Broker, "runaway", 4)
-	l.floodTopic("runaway")
+	stored := l.floodTopic("runaway")
 	l.must(l.push("last", 10<<10)) // the file cannot shrink past it
 	l.purge("runaway", 1)
+	// A session reports its deletions late. If vacuum has removed the rows by then, they count as dead until the next one.
+	poll.Until(t, "PostgreSQL has counted the deletions", func() bool {
+		var chunks int
+		l.must(l.sql.QueryRow(t.Context(), "SELECT pg_stat_get_tuples_deleted(reltoastrelid) FROM pg_class WHERE oid = 'log_segments'::regclass").Scan(&chunks))
+		return chunks >= stored*50 // of 2 KiB each
+	})
 	l.untilUsedBelow(0.25)
 	var serial atomic.Int64
 	for range 3 { // a restart allows no more
