@@ -198,7 +198,7 @@ func (r *release) checkHTTP(scheme string) {
 
 func (r *release) checkUpgrade() {
 	before := r.mustPods()
-	r.deploy("upgrade", "--reuse-values", "--set=image=queen:next")
+	r.deploy("upgrade", "--reuse-values", "--set=image=queen:next,database.maxStorage=50GB")
 	for i, p := range r.mustPods() {
 		if p.Metadata.UID == before[i].Metadata.UID {
 			r.t.Errorf("%s was not replaced", p.Metadata.Name)

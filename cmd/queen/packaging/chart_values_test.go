@@ -11,7 +11,7 @@ import (
 
 const (
 	chart          = "helm/queen"
-	requiredValues = "--set=image=queen:test,database.secret=database,database.maxStorage=50GB,admin.secret=admin,tls.secret=tls"
+	requiredValues = "--set=image=queen:test,database.secret=database,admin.secret=admin,tls.secret=tls"
 )
 
 // noCluster returns a directory with an empty kubeconfig.
@@ -76,10 +76,11 @@ func TestChartDelaysReadinessOnlyWhereMinReadySecondsIsIgnored(t *testing.T) {
 
 func TestChartDerivesLimitsFromValues(t *testing.T) {
 	out := output(t, helm(t, noCluster(t), "template", "queen", chart, requiredValues,
-		"--set-json=settings={\"direct-min-bytes\": 1000000, \"http-allowed-hosts\": [\"a\", \"b\"]}", "--set=memoryMiB=4000,groupDrainSeconds=20,podLabels=null,podAnnotations=null"))
+		"--set-json=settings={\"direct-min-bytes\": 1000000, \"http-allowed-hosts\": [\"a\", \"b\"]}", "--set=database.maxStorage=50GB,memoryMiB=4000,groupDrainSeconds=20,podLabels=null,podAnnotations=null"))
 	for _, want := range []string{
 		"limits: {memory: 4000Mi}", "GOMEMLIMIT, value: 3400MiB", `QUEEN_DEDUP_CACHE_MB, value: "1000"`,
 		"QUEEN_SHUTDOWN_TIMEOUT, value: 40s", "terminationGracePeriodSeconds: 50", "--direct-min-bytes=1000000", "--http-allowed-hosts=a,b",
+		`QUEEN_MAX_STORAGE, value: "50GB"`,
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the manifests lack %s", want)

@@ -39,6 +39,17 @@ func withLimit(bytes int64) func(*queen.Config) {
 	return func(c *queen.Config) { c.StorageBytesMax, c.RetentionEvery = bytes, 50*time.Millisecond }
 }
 
+// compacted removes the free space that an earlier test has left in a database. It would count in the size of the files.
+func compacted(t *testing.T, db *store.DB) *store.DB {
+	const sql = "SELECT string_agg(oid::regclass::text, ', ') FROM pg_class WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r'"
+	pool := storetest.Pool(t, db)
+	defer pool.Close()
+	if _, err := pool.Exec(t.Context(), "VACUUM FULL "+enginetest.Query[string](t, db, sql)); err != nil {
+		t.Fatal(err)
+	}
+	return db
+}
+
 // openLimited starts one broker for each limit.
 func openLimited(t *testing.T, db *store.DB, limits ...int64) limited {
 	l := limited{T: t, sql: storetest.Pool(t, db)}
@@ -176,7 +187,7 @@ func (l limited) purge(topic string, share float64) {
 
 func TestTheLargestQueueIsRefusedFirstAndResumes(t *testing.T) {
 	t.Parallel()
-	l := openLimited(t, storetest.Isolated(t), testLimit, testLimit, testLimit)
+	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit, testLimit, testLimit)
 	ctx := t.Context()
 	enginetest.CreateTopic(t, l.Broker, "runaway", 4)
 	enginetest.CreateTopic(t, l.Broker, "orders", 1)
@@ -219,11 +230,11 @@ func TestTheLargestQueueIsRefusedFirstAndResumes(t *testing.T) {
 
 func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 	t.Parallel()
-	db := storetest.Isolated(t)
+	db := compacted(t, storetest.Isolated(t))
 	l := openLimited(t, db, 0)
 	ctx := t.Context()
 	enginetest.CreateTopic(t, l.Broker, "old", 4)
-	for i := 0; l.files() < testLimit; i++ {
+	for i := range testLimit/(900<<10) + 1 {
 		l.must(produce(ctx, l.Broker, "old", i%4, 900<<10))
 	}
 	l.must(l.push("jobs", 1), l.put("k", 10), enginetest.ErrorOf(l.Timers(ctx, []queen.TimerOp{{Queue: "q", Key: "k", Payload: []byte("1"), Delay: time.Hour}})))
@@ -263,7 +274,7 @@ func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 //tier:gate
 func TestTheLowestStorageLimitOfTheRunningBrokersApplies(t *testing.T) {
 	t.Parallel()
-	l := openLimited(t, storetest.Isolated(t), 0, 2*testLimit, testLimit)
+	l := openLimited(t, compacted(t, storetest.Isolated(t)), 0, 2*testLimit, testLimit)
 	l.untilUse("the lowest applies", func(u store.StorageUse) bool { return u.MaxBytes == testLimit })
 	for _, e := range l.brokers {
 		poll.Until(t, "each broker has a limit", e.StorageLimit.Limited)
@@ -300,7 +311,7 @@ func TestEveryKindOfRunawayIsRefusedBeforeOthers(t *testing.T) {
 		},
 	} {
 		t.Run(kind, func(t *testing.T) {
-			l := openLimited(t, storetest.Isolated(t), testLimit)
+			l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit)
 			l.flood(2, func(*enginetest.Broker, int) error { return write(l) })
 			l.wantFilesBetween(0.75, 1)
 			l.must(l.push("jobs", 100), l.sqlPush("jobs", 100))
@@ -342,7 +353,7 @@ func TestDeletedRowsCountUntilVacuumCanRemoveThem(t *testing.T) {
 //tier:gate
 func TestFilesOutgrowTheLimitOnlyALittleWhenFreeSpaceIsInAnotherTable(t *testing.T) {
 	t.Parallel()
-	l := openLimited(t, storetest.Isolated(t), testLimit)
+	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit)
 	enginetest.CreateTopic(t, l.Broker, "runaway", 4)
 	stored := l.floodTopic("runaway")
 	l.must(l.push("last", 10<<10)) // the file cannot shrink past it
@@ -368,7 +379,7 @@ func TestFilesOutgrowTheLimitOnlyALittleWhenFreeSpaceIsInAnotherTable(t *testing
 //tier:gate
 func TestSQLClientsAreLimitedByQueueAndWithoutABroker(t *testing.T) {
 	t.Parallel()
-	l := openLimited(t, storetest.Isolated(t), testLimit)
+	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit)
 	enginetest.CreateTopic(t, l.Broker, "runaway", 4)
 	l.floodTopic("runaway")
 	l.untilUse("brokers refuse the topic", func(u store.StorageUse) bool { return u.Refusing })
@@ -396,7 +407,7 @@ func TestSQLClientsAreLimitedByQueueAndWithoutABroker(t *testing.T) {
 //tier:gate
 func TestAStorageLimitFailsNoSerializableTransaction(t *testing.T) {
 	t.Parallel()
-	l := openLimited(t, storetest.Isolated(t), testLimit)
+	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit)
 	ctx, before := t.Context(), l.untilUse("the limit is stored", func(u store.StorageUse) bool { return u.MaxBytes > 0 })
 	var open []pgx.Tx
 	for range 3 {
@@ -414,7 +425,7 @@ func TestAStorageLimitFailsNoSerializableTransaction(t *testing.T) {
 //tier:gate
 func TestTimersLeaveSpaceForTheirMessages(t *testing.T) {
 	t.Parallel()
-	l := openLimited(t, storetest.Isolated(t), testLimit)
+	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit)
 	var serial atomic.Int64
 	stored := l.flood(2, func(e *enginetest.Broker, _ int) error {
 		timer := queen.TimerOp{Queue: "runaway", Key: fmt.Sprint(serial.Add(1)), Payload: noise(50 << 10), Delay: time.Hour}
@@ -475,7 +486,7 @@ func TestOnlyALimitNeedsTheSizeFunctions(t *testing.T) {
 //tier:gate
 func TestSeveralRunawaysLeaveSpaceForSmallQueues(t *testing.T) {
 	t.Parallel()
-	l := openLimited(t, storetest.Isolated(t), testLimit)
+	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit)
 	const runaways = 10
 	for i := range runaways {
 		enginetest.CreateTopic(t, l.Broker, fmt.Sprint(i), 1)
@@ -492,7 +503,7 @@ func TestSamplesResumeAfterALock(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)
 	cfg.LockTimeout = 500 * time.Millisecond
-	l := openLimited(t, storetest.OpenConfig(t, cfg), testLimit)
+	l := openLimited(t, compacted(t, storetest.OpenConfig(t, cfg)), testLimit)
 	enginetest.CreateTopic(t, l.Broker, "runaway", 4)
 	l.must(produce(t.Context(), l.Broker, "runaway", 0, 300<<10))
 	lock, err := l.sql.Begin(t.Context())
