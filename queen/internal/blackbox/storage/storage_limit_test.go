@@ -385,13 +385,13 @@ func TestSQLClientsAreLimitedByQueueAndWithoutABroker(t *testing.T) {
 	l.untilUse("brokers refuse the topic", func(u store.StorageUse) bool { return u.Refusing })
 	l.must(l.sqlPush("runaway", 20<<10))
 	var err error
-	for err == nil { // SQL clients have no allowance, so each step waits for a measurement
+	for full := false; err == nil && !full; { // SQL clients have no allowance, so each step waits for a measurement
 		before := time.Now()
 		for i := 0; i < 8 && err == nil; i++ {
 			err = l.sqlPush("runaway", 20<<10)
 		}
 		if err == nil {
-			l.untilUse("the next measurement", func(u store.StorageUse) bool { return u.MeasuredAt.After(before) })
+			full = l.untilUse("the next measurement", func(u store.StorageUse) bool { return u.MeasuredAt.After(before) }).Full
 		}
 	}
 	l.wantRefused(`queue "runaway" is among the largest`, err)
@@ -447,7 +447,8 @@ func TestWritesPassALockedTableAndTheirOwnSize(t *testing.T) {
 	cfg := storetest.IsolatedConfig(t)
 	cfg.LockTimeout = 2 * time.Second // as in production: retention waits for the table on a connection that the measurement needs
 	l := openLimited(t, storetest.OpenConfig(t, cfg), testLimit)
-	ctx := t.Context()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute) // a test broker lets a write wait for an hour
+	defer cancel()
 	enginetest.CreateTopic(t, l.Broker, "t", 8)
 	l.must(produce(ctx, l.Broker, "t", 0, 1))
 	lock, err := l.sql.Begin(ctx)
