@@ -4,7 +4,9 @@ WITH db AS (SELECT oid, datacl, datconnlimit, datallowconn, datdba FROM pg_datab
 SELECT concat_ws(' ', count(*), sum(xmin::text::bigint),
                  (SELECT db::text FROM db),
                  (SELECT sum(reltuples) FROM pg_class WHERE relnamespace = $1::text::regnamespace),
-                 (SELECT max(GREATEST(pg_relation_size(oid), pg_relation_size(reltoastrelid))) > 256 * 1024 FROM pg_class WHERE relnamespace = $1::text::regnamespace))
+                 -- Random, so that it differs even if a table was already large. Each emptying rewrites the many rows of schema_files.
+                 (SELECT gen_random_uuid() FROM pg_class WHERE relnamespace = $1::text::regnamespace AND relname NOT LIKE 'schema_files%'
+                     AND GREATEST(pg_relation_size(oid), pg_relation_size(reltoastrelid)) > 256 * 1024 LIMIT 1))
   FROM (SELECT xmin FROM pg_namespace
         UNION ALL SELECT xmin FROM pg_class
         UNION ALL SELECT xmin FROM pg_attribute

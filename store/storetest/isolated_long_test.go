@@ -55,4 +55,15 @@ func TestADatabaseIsReusedOnlyIfEmptyingRestoresIt(t *testing.T) {
 			t.Errorf("the database was reused after %s", change)
 		}
 	}
+
+	// Emptying makes tables grow too, which must not hide a test's rows.
+	for n := range 6 {
+		for range n {
+			use("")
+		}
+		filled, _ := use(`INSERT INTO access_users SELECT n::text, true FROM generate_series(1, 20000) n`)
+		if next, _ := use(""); next == filled {
+			t.Fatalf("a filled database was reused, after %d tests that changed nothing", n)
+		}
+	}
 }
