@@ -19,7 +19,7 @@ const (
 const (
 	chunkBytes = 2048 // of a row in a TOAST table
 	// Rows do not fill their pages. These factors err on the high side, because the file's size limits the result.
-	heapOverhead, toastOverhead = 1.25, 1.06
+	heapOverhead, toastOverhead = 1.25, 1.09
 	deadRowBytes                = 256      // assumed for a table without live rows
 	baseBytesMin                = 64 << 10 // smaller parts are not listed in estimator.base
 	// overheadMax limits a queue's share of a file to a multiple of its sampled rows. The rest is taken by rows that no sample

@@ -487,7 +487,9 @@ func TestOnlyALimitNeedsTheSizeFunctions(t *testing.T) {
 //tier:gate
 func TestSeveralRunawaysLeaveSpaceForSmallQueues(t *testing.T) {
 	t.Parallel()
-	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit)
+	cfg := storetest.IsolatedConfig(t)
+	cfg.WriteConns = 1 // for concurrent writers, PostgreSQL extends a file by up to 2 % of this limit at once
+	l := openLimited(t, compacted(t, storetest.OpenConfig(t, cfg)), testLimit)
 	const runaways = 10
 	for i := range runaways {
 		enginetest.CreateTopic(t, l.Broker, fmt.Sprint(i), 1)
