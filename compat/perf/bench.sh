@@ -11,6 +11,7 @@ NAME                 Measures                                                   
 produce              Produce throughput against raw PostgreSQL inserts                 ARGS='--rounds 3'
 kafka                Queen against Apache Kafka                                        ARGS='--rounds 10 --loads produce --sizes 1024'
 singles              The same, for records written one at a time                       RECORDS=60000
+jobs                 The cost and delay of single jobs at fixed rates, against River   AGAINST=COMMIT compares with that instead; ARGS='-rows ^100/s'
 river                Single pushes, pops and commits, against River and Kafka          AGAINST=COMMIT compares with that instead; ARGS='-rows workers'
 java                 Default Java clients: rate, latency, WAL and CPU, against Kafka   AGAINST=COMMIT compares with that instead; ARGS='-rows Idle'
 brokers              Three brokers against one                                         ARGS='-rows Ordered'
@@ -87,6 +88,7 @@ kafka)
 	with_kafka sh -c 'exec bin/queen bench kafka --serve --vs "$COMPAT_SEEDS" --rounds 4 --duration 4s "$@"' sh "$@"
 	;;
 singles) with_kafka cmd/queen/bench/singles.sh ;;
+jobs) report -tables '^jobs$' "$@" ;;
 river) report -tables '^small$' "$@" ;;
 java) report -tables '^java$' "$@" ;;
 brokers) report -tables '^brokers$' -rounds 6 "$@" ;;

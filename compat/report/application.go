@@ -172,11 +172,7 @@ func (s *applicationSide) cells(alone *applicationSide) string {
 		if s == alone {
 			return text
 		}
-		ratios := make([]float64, len(own))
-		for i := range ratios {
-			ratios[i] = own[i] / base[i]
-		}
-		return fmt.Sprintf("%s: %.2f (%.2f–%.2f)", text, median(ratios), slices.Min(ratios), slices.Max(ratios))
+		return text + ": " + ratioCell(own, base)
 	}
 	rate := func(rates []float64) string {
 		return fmt.Sprintf("%.0f/s (%.0f–%.0f)", median(rates), slices.Min(rates), slices.Max(rates))

@@ -7,6 +7,10 @@
 //
 //	main.go        the flags, and the loop over the tables
 //	tables.go      the tables of the page
+//	steady_jobs.go  single jobs at fixed rates
+//	snapshot.go    jobs beside a long transaction
+//	job_systems.go  the queues and workers of those two tables
+//	job_sides.go   measuring their cost per job
 //	java.go        the loads of Apache Kafka's Java clients
 //	jvm.go         running those clients, which are in Loads.java
 //	application.go  pgbench as an application in Queen's database
@@ -23,6 +27,7 @@
 //	programs.go    figures that tests and scripts measure
 //	comparison.go  running one comparison
 //	lab.go         starting and stopping the servers
+//	own_server.go  a side with a PostgreSQL server of its own
 //	dedup.go       the loads of the table on deduplication
 //	delay.go       a proxy that lengthens the database's round trip
 //	cpu.go         the CPU time of brokers and PostgreSQL

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 )
 
 const (
@@ -80,11 +78,9 @@ type javaSide struct {
 	binary      string // empty for Kafka
 	topicConfig string
 
-	id, addr   string
-	brokers    []int     // process ids
-	postmaster int       // process id
-	db         *pgx.Conn // nil for Kafka
-	rounds     []javaSample
+	ownServer
+	id     string
+	rounds []javaSample
 }
 
 // javaClients measures the selected loads, with one JVM for all sides.
@@ -122,7 +118,7 @@ func (l *lab) compareJava(ctx context.Context, clients *jvm, load javaLoad, side
 		if err := s.start(ctx, l, load); err != nil {
 			return err
 		}
-		if _, err := clients.call("open", s.id, s.addr, load.kind, load.topics, load.partitions, s.topicConfig); err != nil {
+		if _, err := clients.call("open", s.id, s.kafka, load.kind, load.topics, load.partitions, s.topicConfig); err != nil {
 			return err
 		}
 		l.onClose(func() error {
@@ -156,43 +152,16 @@ func (l *lab) compareJava(ctx context.Context, clients *jvm, load javaLoad, side
 	return nil
 }
 
-// start runs a side's servers. Each Queen has its own PostgreSQL, because the databases of a server
-// share the WAL and the background processes.
-func (s *javaSide) start(ctx context.Context, l *lab, load javaLoad) error {
+// start runs a side's servers.
+func (s *javaSide) start(ctx context.Context, l *lab, load javaLoad) (err error) {
 	s.id = l.name()
 	if s.binary == "" {
-		t, err := l.startKafka(ctx)
-		if err == nil {
-			s.addr, s.brokers = t.kafka, childrenRunning("kafka.Kafka")
-		}
+		s.target, err = l.startKafka(ctx)
+		s.pids = childrenRunning("kafka.Kafka")
 		return err
 	}
-	own, err := startLab(ctx, options{}, load.roundTrip)
-	l.onClose(own.close)
-	if err != nil {
-		return err
-	}
-	start := func(ctx context.Context, l *lab) (target, error) {
-		return l.startBroker(ctx, s.binary, load.roundTrip > 0)
-	}
-	if load.threeBrokers {
-		start = threeOf(start)
-	}
-	t, err := start(ctx, own)
-	if err != nil {
-		return err
-	}
-	s.addr = t.kafka
-	for _, p := range t.brokers {
-		s.brokers = append(s.brokers, p.PID())
-	}
-	s.db, err = pgx.Connect(ctx, own.pg.URL())
-	if err != nil {
-		return err
-	}
-	l.onClose(func() error { return s.db.Close(ctx) })
-	s.postmaster, _ = processStat(fmt.Sprint("/proc/", s.db.PgConn().PID()))
-	return nil
+	s.ownServer, err = l.startOwnServer(ctx, s.binary, load.threeBrokers, load.roundTrip)
+	return err
 }
 
 // round resumes the side's clients, measures them and stops them again.
@@ -241,11 +210,8 @@ func (s *javaSide) measure(ctx context.Context, clients *jvm, duration time.Dura
 
 // counters returns the KB of WAL and the seconds of CPU time so far.
 func (s *javaSide) counters(ctx context.Context) (total javaSample, err error) {
-	total[javaBrokerCPU] = cpuWithChildren(s.brokers...)
-	if s.db != nil {
-		total[javaDatabaseCPU] = cpuWithChildren(s.postmaster)
-		err = s.db.QueryRow(ctx, "SELECT (pg_current_wal_insert_lsn() - '0/0')::float8 / 1000").Scan(&total[javaWAL])
-	}
+	c, err := s.cost(ctx)
+	total[javaBrokerCPU], total[javaDatabaseCPU], total[javaWAL] = c.brokerSeconds, c.databaseSeconds, c.walBytes/1000
 	return total, err
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -126,13 +127,8 @@ func (w *liveWork) work(ctx context.Context, queue int, shard *bench.Shard, end 
 		} else {
 			batch, err = w.broker.AckAndPop(ctx, w.queue(queue), "", query, acks...)
 		}
-		if err != nil {
+		if err = cmp.Or(err, refusedAck(batch.Acknowledgments)); err != nil {
 			return err
-		}
-		for _, result := range batch.Acknowledgments {
-			if !result.Success {
-				return fmt.Errorf("an ack was refused: %+v", result)
-			}
 		}
 		shard.Answered(asked, time.Now(), len(acks), len(acks)*jobBytes)
 		w.backlog[queue].Add(-int64(len(batch.Messages)))
@@ -140,6 +136,15 @@ func (w *liveWork) work(ctx context.Context, queue int, shard *bench.Shard, end 
 		for i := range batch.Messages {
 			time.Sleep(w.duration)
 			acks = append(acks, batch.Messages[i].Ack("completed"))
+		}
+	}
+	return nil
+}
+
+func refusedAck(results []api.AckResult) error {
+	for _, result := range results {
+		if !result.Success {
+			return fmt.Errorf("an ack was refused: %+v", result)
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -112,6 +113,15 @@ func (m measure) format(r *result) string {
 		text += fmt.Sprintf(", %d stalled", r.Stalled)
 	}
 	return text
+}
+
+// ratioCell returns the median and the range of the ratios of the rounds.
+func ratioCell(own, base []float64) string {
+	ratios := make([]float64, len(own))
+	for i := range ratios {
+		ratios[i] = own[i] / base[i]
+	}
+	return fmt.Sprintf("%.2f (%.2f–%.2f)", median(ratios), slices.Min(ratios), slices.Max(ratios))
 }
 
 // rounded returns a rate with two significant digits and separated thousands.

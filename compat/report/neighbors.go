@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os/exec"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -21,8 +20,6 @@ const (
 	jobRate     = 200 // a second
 	jobWorkers  = 4
 	jobHandlers = 8 // of each worker
-	// jobPushesMax limits the pushes in flight. A broker that reaches it shows in the rate.
-	jobPushesMax = 64
 )
 
 // steadyKafka is the steady load of the table java.
@@ -56,15 +53,9 @@ func steadyKafka(ctx context.Context, l *lab, t target) (neighbor, error) {
 
 // steadyJobs pushes single jobs with ids on a schedule, to Go workers that wait for them.
 func steadyJobs(ctx context.Context, l *lab, t target) (neighbor, error) {
-	jobs := jobQueue{url: "http://" + t.http, name: l.name()}
-	out, err := exec.CommandContext(ctx, l.queen, "queue", "create", jobs.name, "--preset=jobs", "--url="+jobs.url).CombinedOutput()
-	if err != nil {
-		return nil, fmt.Errorf("create the job queue: %w\n%s", err, out)
-	}
-	return jobs.beside, nil
+	jobs, err := l.createJobQueue(ctx, t, "none")
+	return jobs.beside, err
 }
-
-type jobQueue struct{ url, name string }
 
 // beside is a neighbor. A job counts once its completion is committed, and every job must complete.
 func (q jobQueue) beside(ctx context.Context, _ time.Duration, application func() error) (rate float64, err error) {
@@ -119,19 +110,11 @@ func (q jobQueue) pushUntil(ctx context.Context, done <-chan struct{}, pushed *a
 	if err != nil {
 		return err
 	}
-	var pushes errgroup.Group
-	pushes.SetLimit(jobPushesMax)
 	value := strings.Repeat("x", jobBytes-2)
-	for due := time.Now(); ; due = due.Add(time.Second / jobRate) {
-		select {
-		case <-done:
-			return pushes.Wait()
-		case <-time.After(time.Until(due)):
-		}
+	_, err = pushAtRate(ctx, jobRate, done, func(ctx context.Context) error {
 		pushed.Add(1)
-		pushes.Go(func() error {
-			_, err := broker.Push(ctx, fmt.Appendf(nil, `{"queue":"%s","transactionId":"%s","payload":"%s"}`, q.name, uuid.New(), value))
-			return err
-		})
-	}
+		_, err := broker.Push(ctx, fmt.Appendf(nil, `{"queue":"%s","transactionId":"%s","payload":"%s"}`, q.name, uuid.New(), value))
+		return err
+	})
+	return err
 }

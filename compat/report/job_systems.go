@@ -1,0 +1,205 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"os/exec"
+	"sync/atomic"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/riverqueue/river"
+	"github.com/riverqueue/river/riverdriver/riverpgxv5"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"queenmq/queen/api"
+	"queenmq/queen/client"
+)
+
+const (
+	waitingWorkers = 8
+	jobKeys        = 1000
+	// retryWait is longer than any run.
+	retryWait = time.Hour
+)
+
+var errJobFailed = errors.New("the job has failed")
+
+type (
+	// jobSystem creates a queue and starts its workers, which run until the lab's scope ends.
+	jobSystem func(context.Context, *lab, target, jobHandler) (pushJob, error)
+	// jobHandler runs a job. If it fails, the job waits for retryWait.
+	jobHandler func(payload []byte) error
+	// pushJob stores a job with a new id. The payload is JSON.
+	pushJob func(ctx context.Context, payload []byte) error
+)
+
+type jobQueue struct{ url, name string }
+
+func (l *lab) createJobQueue(ctx context.Context, t target, order string) (jobQueue, error) {
+	q := jobQueue{url: "http://" + t.http, name: l.name()}
+	out, err := exec.CommandContext(ctx, l.queen, "queue", "create", q.name, "--preset=jobs", "order="+order, "--url="+q.url).CombinedOutput()
+	if err != nil {
+		return q, fmt.Errorf("create the job queue: %w\n%s", err, out)
+	}
+	return q, nil
+}
+
+// queenJobs is a job queue of one partition. By default, HTTP workers take one job per pop, which carries the previous ack.
+type queenJobs struct {
+	order                  string // of the group; "none" by default
+	separateAcks, goWorker bool
+	fromSQL                bool // push with queen.push
+}
+
+func (o queenJobs) start(ctx context.Context, l *lab, t target, handle jobHandler) (pushJob, error) {
+	q, err := l.createJobQueue(ctx, t, cmp.Or(o.order, "none"))
+	if err != nil {
+		return nil, err
+	}
+	queue, cfg := q.name, client.Config{URL: q.url, Transport: t.inTurn(&http.Transport{MaxIdleConnsPerHost: jobPushesMax})}
+	broker, err := client.New(cfg)
+	if err != nil {
+		return nil, err
+	}
+	if o.goWorker {
+		worker, err := client.NewWorker(client.WorkerConfig{Client: cfg, Queue: queue, Concurrency: waitingWorkers},
+			func(_ context.Context, job *client.Job) error { return handle(job.Payload) })
+		if err != nil {
+			return nil, err
+		}
+		l.keepRunning(ctx, 1, worker.Run)
+	} else {
+		l.keepRunning(ctx, waitingWorkers, func(ctx context.Context) error { return o.work(ctx, broker, queue, handle) })
+	}
+	if o.fromSQL {
+		return sqlPush(ctx, l, t, queue)
+	}
+	return func(ctx context.Context, payload []byte) error {
+		key := ""
+		if o.order == "key" {
+			key = fmt.Sprintf(`"key":"k%d",`, rand.IntN(jobKeys))
+		}
+		_, err := broker.Push(ctx, fmt.Appendf(nil, `{"queue":"%s",%s"transactionId":"%s","payload":%s}`, queue, key, uuid.New(), payload))
+		return err
+	}, nil
+}
+
+func (o queenJobs) work(ctx context.Context, broker *client.Client, queue string, handle jobHandler) error {
+	var acks []api.Ack
+	for {
+		var batch api.Batch
+		var err error
+		if o.separateAcks && len(acks) > 0 {
+			batch.Acknowledgments, err = broker.Ack(ctx, acks...)
+		} else {
+			batch, err = broker.AckAndPop(ctx, queue, "", url.Values{"batch": {"1"}, "wait": {"true"}}, acks...)
+		}
+		if err = cmp.Or(err, refusedAck(batch.Acknowledgments)); err != nil {
+			return err
+		}
+		acks = acks[:0]
+		for i := range batch.Messages {
+			ack := batch.Messages[i].Ack("completed")
+			if err := handle(batch.Messages[i].Data); err != nil {
+				ack.Status, ack.DelayMs = "failed", new(retryWait.Milliseconds())
+			}
+			acks = append(acks, ack)
+		}
+	}
+}
+
+func sqlPush(ctx context.Context, l *lab, t target, queue string) (pushJob, error) {
+	pool, err := pgxpool.New(ctx, t.database)
+	if err != nil {
+		return nil, err
+	}
+	l.onClose(func() error {
+		pool.Close()
+		return nil
+	})
+	return func(ctx context.Context, payload []byte) error {
+		_, err := pool.Exec(ctx, "SELECT queen.push($1, $2::jsonb, transaction_id => $3)", queue, string(payload), uuid.NewString())
+		return err
+	}, nil
+}
+
+// riverJobs is River with a fetch cooldown, or with its default one for 0.
+func riverJobs(cooldown time.Duration) jobSystem {
+	return func(ctx context.Context, l *lab, t target, handle jobHandler) (pushJob, error) {
+		q := &riverQueue{url: t.database}
+		l.onClose(func() error { return q.Close(context.WithoutCancel(ctx)) })
+		if err := q.Prepare(ctx); err != nil {
+			return nil, err
+		}
+		workers := river.NewWorkers()
+		river.AddWorker(workers, river.WorkFunc(func(_ context.Context, j *river.Job[job]) error {
+			if err := handle(j.Args.Payload); err != nil {
+				return river.JobSnooze(retryWait)
+			}
+			return nil
+		}))
+		c, err := river.NewClient(riverpgxv5.New(q.pool), &river.Config{
+			Workers: workers, Queues: map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: waitingWorkers}},
+			FetchCooldown: cooldown, Logger: slog.New(slog.DiscardHandler),
+		})
+		if err != nil {
+			return nil, err
+		}
+		l.onClose(func() error { return c.Stop(context.WithoutCancel(ctx)) })
+		return func(ctx context.Context, payload []byte) error {
+			_, err := c.Insert(ctx, job{ID: uuid.New(), Payload: payload}, nil)
+			return err
+		}, c.Start(ctx)
+	}
+}
+
+// offsetCommits is a Kafka group whose "job" is the commit of its next offset in one partition.
+func offsetCommits(ctx context.Context, l *lab, t target, handle jobHandler) (pushJob, error) {
+	kafka, err := kgo.NewClient(kgo.SeedBrokers(t.kafka))
+	if err != nil {
+		return nil, err
+	}
+	l.onClose(func() error {
+		kafka.Close()
+		return nil
+	})
+	admin, topic := kadm.NewClient(kafka), l.name()
+	_, err = admin.CreateTopic(ctx, 1, -1, nil, topic)
+	var next atomic.Int64
+	return func(ctx context.Context, payload []byte) error {
+		offsets := kadm.Offsets{}
+		offsets.AddOffset(topic, 0, next.Add(1), -1)
+		if err := admin.CommitAllOffsets(ctx, topic, offsets); err != nil {
+			return err
+		}
+		return handle(payload)
+	}, err
+}
+
+// keepRunning starts n copies of work, and cancels them when the lab's scope ends.
+func (l *lab) keepRunning(ctx context.Context, n int, work func(context.Context) error) {
+	ctx, stop := context.WithCancel(ctx)
+	var running errgroup.Group
+	for range n {
+		running.Go(func() error {
+			if err := work(ctx); ctx.Err() == nil {
+				return err
+			}
+			return nil
+		})
+	}
+	l.onClose(func() error {
+		stop()
+		return running.Wait()
+	})
+}

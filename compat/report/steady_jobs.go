@@ -1,0 +1,97 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// jobPushesMax limits the pushes in flight.
+const jobPushesMax = 64
+
+// ordinaryJobs measures single jobs that arrive at fixed rates, while the workers wait.
+func ordinaryJobs(ctx context.Context, l *lab) (figures []figure, _ error) {
+	for _, rate := range []int{10, 100, 500} {
+		name := func(side string) string { return fmt.Sprintf("%d/s: %s", rate, side) }
+		queen := func(side string, jobs queenJobs, threeBrokers bool) *jobSide {
+			return &jobSide{name: name(side), system: jobs.start, binary: l.queen, threeBrokers: threeBrokers}
+		}
+		sides := []*jobSide{
+			{name: name("River, cooldown of 1 ms"), system: riverJobs(time.Millisecond)},
+			{name: name("River, defaults"), system: riverJobs(0)},
+			queen("Queen, carried acks", queenJobs{}, false),
+			queen("Queen, separate acks", queenJobs{separateAcks: true}, false),
+			queen("Queen, Go worker", queenJobs{goWorker: true}, false),
+		}
+		if rate == 100 {
+			sides = append(sides, queen("Queen, `order=key`", queenJobs{order: "key"}, false),
+				queen("Queen, ordered group", queenJobs{order: "partition"}, false), queen("Queen, three brokers", queenJobs{}, true))
+		}
+		sides = slices.DeleteFunc(sides, func(s *jobSide) bool { return !l.rows.MatchString(s.name) })
+		for _, group := range l.jobGroups(sides) {
+			if err := l.compareJobs(ctx, group, atRate(rate)); err != nil {
+				return figures, err
+			}
+			figures = append(figures, figure{"**" + group[0].name + "**", group[0].cells(nil)})
+			for _, s := range group[1:] {
+				figures = append(figures, figure{s.name, s.cells(group[0])})
+			}
+		}
+	}
+	return figures, nil
+}
+
+// jobGroups returns the sides that take turns. With -base, each of Queen's sides has that binary before it.
+func (l *lab) jobGroups(sides []*jobSide) (groups [][]*jobSide) {
+	if l.base == "" && len(sides) > 0 {
+		return [][]*jobSide{sides}
+	}
+	for _, s := range sides {
+		if s.binary != "" {
+			groups = append(groups, []*jobSide{{name: "The base", system: s.system, binary: l.base, threeBrokers: s.threeBrokers}, s})
+		}
+	}
+	return groups
+}
+
+func (l *lab) compareJobs(ctx context.Context, sides []*jobSide, load jobLoad) (err error) {
+	stop := l.scope()
+	defer func() { err = errors.Join(err, stop()) }()
+	for _, s := range sides {
+		if err := s.start(ctx, l); err != nil {
+			return fmt.Errorf("%s: %w", s.name, err)
+		}
+	}
+	return l.takeTurns(ctx, sides, load)
+}
+
+func atRate(rate int) jobLoad {
+	return func(ctx context.Context, s *jobSide, done <-chan struct{}) (delays []time.Duration, err error) {
+		jobs, err := pushAtRate(ctx, rate, done, s.push)
+		for ; err == nil && jobs > 0; jobs-- {
+			var delay time.Duration
+			delay, err = s.awaitJob(ctx)
+			delays = append(delays, delay)
+		}
+		return delays, err
+	}
+}
+
+// pushAtRate calls push at even intervals until done is closed, without waiting for earlier calls. It returns their number.
+func pushAtRate(ctx context.Context, rate int, done <-chan struct{}, push func(context.Context) error) (pushed int, _ error) {
+	var pushes errgroup.Group
+	pushes.SetLimit(jobPushesMax)
+	for due := time.Now(); ; due = due.Add(time.Second / time.Duration(rate)) {
+		select {
+		case <-done:
+			return pushed, pushes.Wait()
+		case <-time.After(time.Until(due)):
+		}
+		pushed++
+		pushes.Go(func() error { return push(ctx) })
+	}
+}
