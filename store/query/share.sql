@@ -28,6 +28,16 @@ SELECT * FROM share_apply_fast(
        p_session => @session, p_skip => @skip, p_records => @records, p_lock_ms => @lock_ms, p_dead_letter => @dead_letter,
        p_keys_at => @keys_at, p_keys => @keys)
 
+-- name: share_apply_one
+-- The call of share_apply_one. A call that is served has written rows, so its commit waits for the standby.
+-- Engine: poll on the write pool, to acquire or acknowledge records.
+SELECT share_apply_one(
+       p_queue => @queue, p_group => @group, p_kind => @kind, p_wait => @wait, p_call => @call, p_partition => @partition, p_reset => @reset,
+       p_epoch => @epoch, p_first => @first, p_last => @last, p_latest => @latest, p_total => @total, p_locks_max => @locks_max,
+       p_ack_member => @ack_member, p_ack_first => @ack_first, p_ack_last => @ack_last, p_member => @member,
+       p_session => @session, p_skip => @skip, p_records => @records, p_lock_ms => @lock_ms, p_dead_letter => @dead_letter,
+       p_key_order => @key_order, p_keys => @keys)
+
 -- name: share_due
 -- share_due for the next $3 rows of share_partitions after ($1, $2). Indexes: the primary keys.
 SELECT k.partition_id, k.group_name, d.due, NULL::interval

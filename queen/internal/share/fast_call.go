@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
 	"queenmq/queen/internal/dbcall"
 	"queenmq/store"
 )
@@ -48,7 +50,47 @@ type fastRow struct {
 	OpenFrom, LastAbort                       *int64
 }
 
-var shareApplyFast = store.Query[fastArgs, fastRow]("share_apply_fast")
+// oneArgs holds the parameters of share_apply_one.
+type oneArgs struct {
+	Queue          int64
+	Group, Kind    string
+	Wait, KeyOrder bool
+
+	Call, Reset                    [16]byte
+	Partition, First, Last, Latest int64
+	Epoch, Total, LocksMax         int32
+
+	AckMember, Member               []string
+	AckFirst, AckLast, LockMs, Keys []int64
+	Skip, Records                   []int32
+	Session                         [][16]byte
+	DeadLetter                      []bool
+}
+
+var (
+	shareApplyFast = store.Query[fastArgs, fastRow]("share_apply_fast")
+	shareApplyOne  = store.Query[oneArgs, *fastRow]("share_apply_one")
+)
+
+// suitsOne reports whether share_apply_one can take a write. It creates no state, and adds to no earlier grant of a lease.
+func suitsOne(w *write) bool {
+	addsToLease := func(want store.ShareWant) bool { return !want.First && w.call.Kind == store.GroupUnordered }
+	return w.call.Reset != uuid.Nil && !slices.ContainsFunc(w.call.Wants, addsToLease)
+}
+
+// applyOne is shareApplyFast for the arguments of one write.
+func applyOne(ctx context.Context, db *store.DB, a fastArgs) ([]fastRow, error) {
+	rows, err := shareApplyOne(ctx, db, oneArgs{
+		Queue: a.Queue, Group: a.Group, Kind: a.Kind, Wait: a.Wait, KeyOrder: a.KeysAt != nil, Call: a.Call[0], Reset: a.Reset[0],
+		Partition: a.Partition[0], First: a.First[0], Last: a.Last[0], Latest: a.Latest[0], Epoch: a.Epoch[0], Total: a.Total[0], LocksMax: a.LocksMax[0],
+		AckMember: a.AckMember, Member: a.Member, AckFirst: a.AckFirst, AckLast: a.AckLast, LockMs: a.LockMs, Keys: a.Keys,
+		Skip: a.Skip, Records: a.Records, Session: a.Session, DeadLetter: a.DeadLetter,
+	})
+	if err != nil || rows[0] == nil {
+		return nil, err
+	}
+	return []fastRow{*rows[0]}, nil
+}
 
 // callFast calls share_apply_fast and sets the results of the writes that it has applied. Each write must have a plan.
 func callFast(ctx context.Context, db *store.DB, key groupKey, wait bool, writes []*write) error {
@@ -61,7 +103,11 @@ func callFast(ctx context.Context, db *store.DB, key groupKey, wait bool, writes
 		args.add(w)
 	}
 	epoch := db.Incarnation().Epoch
-	rows, err := shareApplyFast(ctx, db, args)
+	apply := shareApplyFast
+	if len(writes) == 1 && suitsOne(writes[0]) {
+		apply = applyOne
+	}
+	rows, err := apply(ctx, db, args)
 	if err != nil {
 		return err
 	}
