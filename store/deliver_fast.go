@@ -13,7 +13,11 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-var deliverFastSQL = statementWithNames("deliver_fast")
+var (
+	deliverFastSQL = statementWithNames("deliver_fast")
+	acksFastSQL    = statementWithNames("acks_fast")
+	claimsFastSQL  = statementWithNames("claims_fast")
+)
 
 // RangeAck completes consecutive offsets under a lease. It is the form of ack that the fast paths take.
 type RangeAck struct {
@@ -78,7 +82,8 @@ func (db *DB) DeliverFast(ctx context.Context, call uuid.UUID, acks []RangeAck, 
 	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
 	out := Delivered{Epoch: incarnationOf(conn.Conn()).Epoch, Acks: make([]*Acked, len(acks)), Claims: make([]*Claim, len(claims))}
-	rows, err := conn.Query(ctx, deliverFastSQL.text, deliverFastArgs(call, acks, claims, out.Epoch)...)
+	sql, args := deliverFastCall(call, acks, claims, out.Epoch)
+	rows, err := conn.Query(ctx, sql.text, sql.bind(args)...)
 	if err == nil {
 		_, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (struct{}, error) {
 			values := row.RawValues()
@@ -102,7 +107,19 @@ func (db *DB) DeliverFast(ctx context.Context, call uuid.UUID, acks []RangeAck, 
 // LoadClaim reads the segments of a fast claim that are in the object store, as Claim does.
 func (db *DB) LoadClaim(ctx context.Context, c *Claim) { db.loadObjects(ctx, c.Segments) }
 
-func deliverFastArgs(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch int32) []any {
+// deliverFastCall returns the smallest statement that serves the requests, and its arguments.
+func deliverFastCall(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch int32) (*namedStatement, namedArgs) {
+	ackArgs := namedArgs{
+		{"call", call},
+		{"ack_group", column(acks, func(a *RangeAck) string { return a.Group })},
+		{"ack_partition", column(acks, func(a *RangeAck) int64 { return a.Partition })},
+		{"ack_lease", pgbinary.UUIDArray(column(acks, func(a *RangeAck) [16]byte { return a.Lease }))},
+		{"first", column(acks, func(a *RangeAck) int64 { return a.First })},
+		{"last", column(acks, func(a *RangeAck) int64 { return a.Last })},
+	}
+	if len(claims) == 0 && len(acks) > 0 {
+		return acksFastSQL, ackArgs
+	}
 	held := column(claims, func(c *FastClaim) SegmentVersion {
 		if c.Held == nil || c.Held.Epoch != epoch {
 			return SegmentVersion{Base: -1, End: -1, Size: -1}
@@ -115,13 +132,7 @@ func deliverFastArgs(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch 
 			unsure = append(unsure, int32(i+1))
 		}
 	}
-	return deliverFastSQL.bind(namedArgs{
-		{"call", call},
-		{"ack_group", column(acks, func(a *RangeAck) string { return a.Group })},
-		{"ack_partition", column(acks, func(a *RangeAck) int64 { return a.Partition })},
-		{"ack_lease", pgbinary.UUIDArray(column(acks, func(a *RangeAck) [16]byte { return a.Lease }))},
-		{"first", column(acks, func(a *RangeAck) int64 { return a.First })},
-		{"last", column(acks, func(a *RangeAck) int64 { return a.Last })},
+	claimArgs := namedArgs{
 		{"group", column(claims, func(c *FastClaim) string { return c.Group })},
 		{"partition", column(claims, func(c *FastClaim) int64 { return c.Partitions[0] })},
 		{"lease", pgbinary.UUIDArray(column(claims, func(c *FastClaim) [16]byte { return c.Lease }))},
@@ -131,8 +142,11 @@ func deliverFastArgs(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch 
 		{"held_base", column(held, func(v *SegmentVersion) int64 { return v.Base })},
 		{"held_end", column(held, func(v *SegmentVersion) int64 { return v.End })},
 		{"held_size", column(held, func(v *SegmentVersion) int32 { return int32(v.Size) })},
-		{"new", unsure},
-	})
+	}
+	if len(acks) == 0 && unsure == nil {
+		return claimsFastSQL, claimArgs
+	}
+	return deliverFastSQL, slices.Concat(ackArgs, claimArgs, namedArgs{{"new", unsure}})
 }
 
 // readAcks reads the result of acks_fast.

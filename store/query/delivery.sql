@@ -41,6 +41,16 @@ SELECT acked, claim, lease_ms, next_offset, lease_end, last_stable,
        p_lease_ms => @lease_ms, p_batch => @batch, p_bytes => @bytes, p_held_base => @held_base, p_held_end => @held_end,
        p_held_size => @held_size, p_new => @new)
 
+-- name: acks_fast
+-- deliver_fast for a call without claims.
+SELECT acks_fast(p_call => @call, p_group => @ack_group, p_partition => @ack_partition, p_lease => @ack_lease, p_first => @first, p_last => @last)
+
+-- name: claims_fast
+-- deliver_fast for a call without acks and new cursors.
+SELECT NULL::jsonb, c.* FROM claims_fast(
+       p_group => @group, p_partition => @partition, p_lease => @lease, p_lease_ms => @lease_ms, p_batch => @batch, p_bytes => @bytes,
+       p_held_base => @held_base, p_held_end => @held_end, p_held_size => @held_size) c
+
 -- name: lease_extend
 -- The call of lease_extend.
 SELECT renewed, until FROM lease_extend($1, $2)

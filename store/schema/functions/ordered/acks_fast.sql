@@ -6,13 +6,14 @@
 -- The result lists [index from 1, 1 if the lease is still live] for each applied ack. A retry with the
 -- same p_call returns the result of the first attempt.
 --
+-- Like append_one, it sets no search_path.
+--
 -- Locks: the call's advisory lock; cursors, skipped if locked. A cursor that changed after the
 -- snapshot has a new ctid, which the UPDATE cannot see. Indexes: calls_pkey, cursors_pkey.
 CREATE FUNCTION acks_fast(
     p_call uuid, p_group text[], p_partition bigint[], p_lease uuid[], p_first bigint[], p_last bigint[]
 ) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
-SET search_path FROM CURRENT
 AS $$
 DECLARE
     v_result jsonb := call_begin(p_call);

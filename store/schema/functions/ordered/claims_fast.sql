@@ -6,6 +6,8 @@
 -- It returns one row per granted claim and segment, in no order. A segment that the broker still
 -- holds from an earlier claim has no header and data.
 --
+-- Like append_one, it sets no search_path.
+--
 -- Locks: the advisory locks of the leases, then cursors; both are skipped if locked. A cursor that
 -- changed after the snapshot has a new ctid, which the UPDATE cannot see. Indexes: those of claim.
 CREATE FUNCTION claims_fast(
@@ -21,7 +23,6 @@ CREATE FUNCTION claims_fast(
     leader_epoch integer, records integer, size integer, header bytea, data bytea
 )
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
-SET search_path FROM CURRENT
 AS $$
 #variable_conflict use_column
 DECLARE
@@ -32,7 +33,7 @@ BEGIN
     RETURN QUERY
     WITH granted AS (
         UPDATE cursors c
-           SET committed = NULL, kafka = false, not_before = NULL, isolated_offset = NULL,
+           SET committed = NULL, kafka = false, isolated_offset = NULL,
                lease_id = p_lease[i], lease_end = locked.last, lease_until = v_now + q.ms * interval '1 millisecond',
                delivered_to = ARRAY[locked.last], delivered_times = '{1}'
           FROM unnest(v_claims) i
@@ -47,7 +48,8 @@ BEGIN
                SELECT x.ctid, x.next_offset AS first, LEAST(x.next_offset + p_batch[i], t.stable) - 1 AS last FROM cursors x
                 WHERE x.partition_id = p_partition[i] AND x.group_name = p_group[i] AND q.plain
                   AND x.next_offset >= p.start_offset AND x.next_offset < t.stable AND x.next_offset > COALESCE(t.last_abort, -1)
-                  AND COALESCE(GREATEST(x.lease_until, x.not_before) <= v_now, true) AND x.next_offset > ALL (x.delivered_to)
+                  AND COALESCE(x.lease_until <= v_now, true) AND x.next_offset > ALL (x.delivered_to)
+                  AND x.not_before IS NULL  -- so the UPDATE need not set it, which would make PostgreSQL prepare a trigger
                   AND x.acked = '{}' AND x.late_offsets = '{}' AND x.delivery_as_of = x.committed_at
                   AND (SELECT true FROM leases l WHERE l.id = p_lease[i]) IS NULL  -- not a retry, and not undone
                   FOR NO KEY UPDATE SKIP LOCKED) locked
