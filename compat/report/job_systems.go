@@ -27,7 +27,11 @@ import (
 
 const (
 	waitingWorkers = 8
-	jobKeys        = 1000
+	// riverWorkers is for the default cooldown, with which each worker gets at most ten jobs a second.
+	riverWorkers = 100
+	jobKeys      = 1000
+	// committedRecords is more offsets than a run commits.
+	committedRecords = 500_000
 	// retryWait is longer than any run.
 	retryWait = time.Hour
 )
@@ -134,7 +138,7 @@ func sqlPush(ctx context.Context, l *lab, t target, queue string) (pushJob, erro
 }
 
 // riverJobs is River with a fetch cooldown, or with its default one for 0.
-func riverJobs(cooldown time.Duration) jobSystem {
+func riverJobs(cooldown time.Duration, maxWorkers int) jobSystem {
 	return func(ctx context.Context, l *lab, t target, handle jobHandler) (pushJob, error) {
 		q := &riverQueue{url: t.database}
 		l.onClose(func() error { return q.Close(context.WithoutCancel(ctx)) })
@@ -149,7 +153,7 @@ func riverJobs(cooldown time.Duration) jobSystem {
 			return nil
 		}))
 		c, err := river.NewClient(riverpgxv5.New(q.pool), &river.Config{
-			Workers: workers, Queues: map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: waitingWorkers}},
+			Workers: workers, Queues: map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: maxWorkers}},
 			FetchCooldown: cooldown, Logger: slog.New(slog.DiscardHandler),
 		})
 		if err != nil {
@@ -174,7 +178,14 @@ func offsetCommits(ctx context.Context, l *lab, t target, handle jobHandler) (pu
 		return nil
 	})
 	admin, topic := kadm.NewClient(kafka), l.name()
-	_, err = admin.CreateTopic(ctx, 1, -1, nil, topic)
+	if _, err := admin.CreateTopic(ctx, 1, -1, nil, topic); err != nil {
+		return nil, err
+	}
+	// A consumer commits only offsets that the log has.
+	records := make([]*kgo.Record, committedRecords)
+	for i := range records {
+		records[i] = &kgo.Record{Topic: topic}
+	}
 	var next atomic.Int64
 	return func(ctx context.Context, payload []byte) error {
 		offsets := kadm.Offsets{}
@@ -183,7 +194,7 @@ func offsetCommits(ctx context.Context, l *lab, t target, handle jobHandler) (pu
 			return err
 		}
 		return handle(payload)
-	}, err
+	}, kafka.ProduceSync(ctx, records...).FirstErr()
 }
 
 // keepRunning starts n copies of work, and cancels them when the lab's scope ends.

@@ -15,7 +15,7 @@ import (
 const (
 	snapshotClients = 2
 	// snapshotTimeMax ends the jobs of a system that has become very slow.
-	snapshotTimeMax = 5 * time.Minute
+	snapshotTimeMax = 6 * time.Minute
 )
 
 var snapshotColumns = []string{"Jobs beside the snapshot", "PostgreSQL's CPU without it", "At its end"}
@@ -27,7 +27,7 @@ func longTransaction(ctx context.Context, l *lab) (figures []figure, _ error) {
 		{name: "Ordered group, one partition", system: queenJobs{order: "partition"}.start, binary: l.queen},
 		{name: "Job queue, pushed from SQL", system: queenJobs{fromSQL: true}.start, binary: l.queen},
 		{name: "Kafka offset commits, one partition", system: offsetCommits, binary: l.queen},
-		{name: "River, cooldown of 1 ms", system: riverJobs(time.Millisecond)},
+		{name: "River, cooldown of 1 ms", system: riverJobs(time.Millisecond, waitingWorkers)},
 	} {
 		if !l.rows.MatchString(load.name) {
 			continue

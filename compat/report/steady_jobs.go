@@ -21,8 +21,8 @@ func ordinaryJobs(ctx context.Context, l *lab) (figures []figure, _ error) {
 			return &jobSide{name: name(side), system: jobs.start, binary: l.queen, threeBrokers: threeBrokers}
 		}
 		sides := []*jobSide{
-			{name: name("River, cooldown of 1 ms"), system: riverJobs(time.Millisecond)},
-			{name: name("River, defaults"), system: riverJobs(0)},
+			{name: name("River, cooldown of 1 ms"), system: riverJobs(time.Millisecond, waitingWorkers)},
+			{name: name("River, defaults"), system: riverJobs(0, riverWorkers)},
 			queen("Queen, carried acks", queenJobs{}, false),
 			queen("Queen, separate acks", queenJobs{separateAcks: true}, false),
 			queen("Queen, Go worker", queenJobs{goWorker: true}, false),
