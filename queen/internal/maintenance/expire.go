@@ -126,7 +126,8 @@ func (svc *Retention) deleteIdle(ctx context.Context, queue int64, partitions []
 }
 
 // purgePartition deletes all expired data of a partition. It loops because a busy partition writes
-// more segments per round than one query returns.
+// more segments per round than one query returns. It leaves the few that expire meanwhile to the next round,
+// because it would otherwise follow the workers of a busy queue for ever.
 func (svc *Retention) purgePartition(ctx context.Context, d store.DueRow) error {
 	for {
 		more := false
@@ -134,7 +135,6 @@ func (svc *Retention) purgePartition(ctx context.Context, d store.DueRow) error 
 			// Raise the log start first, so that no reader asks for deleted segments. SQL decides again
 			// how far, because a group may have been created or moved since d was read.
 			start, postponed, err := svc.db.ApplyRetention(ctx, d.Partition, retentionRowsMax)
-			more = !postponed
 			if errors.Is(err, store.ErrNotFound) {
 				return nil // the queue was deleted meanwhile
 			}
@@ -142,12 +142,15 @@ func (svc *Retention) purgePartition(ctx context.Context, d store.DueRow) error 
 				return err
 			}
 			svc.logCache.InvalidateBelow(d.Partition, start)
-			if err := dbcall.RepeatStep(ctx, func() (more bool, err error) {
-				_, more, err = svc.db.PurgeSegments(ctx, d.Partition, retentionRowsMax, purgeBytesMax)
+			many := false
+			if err := dbcall.RepeatStep(ctx, func() (bool, error) {
+				deleted, more, err := svc.db.PurgeSegments(ctx, d.Partition, retentionRowsMax, purgeBytesMax)
+				many = many || more || deleted >= retentionRowsMax/2
 				return more, err
 			}); err != nil {
 				return err
 			}
+			more = !postponed && (many || start < d.LogStart) // a held job stops the log start early
 		}
 		if d.Sidecar {
 			if err := dbcall.RepeatStep(ctx, func() (more bool, err error) {

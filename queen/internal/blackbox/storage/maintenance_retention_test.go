@@ -53,6 +53,22 @@ func TestOneRetentionRoundDeletesAllExpiredSegments(t *testing.T) {
 	}
 }
 
+// The trigger is a worker that completes another job during each step of retention.
+func TestRetentionDoesNotFollowTheWorkersOfABusyQueue(t *testing.T) {
+	t.Parallel()
+	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	enginetest.CreateTopic(t, l.Broker, "t", 1)
+	expiredSegments(t, l.Broker, enginetest.At("t", 0), 50)
+	l.Exec(`UPDATE queues SET retention_ms = -1, retention_groups = '{g}';
+		INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at) SELECT id, 'g', 3, true, now() FROM log_partitions;
+		CREATE FUNCTION work() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN UPDATE cursors SET next_offset = LEAST(next_offset + 1, 49); RETURN NULL; END';
+		CREATE TRIGGER work AFTER UPDATE OF start_offset ON log_partitions EXECUTE FUNCTION work()`)
+	for _, want := range []int{3, 4} {
+		l.Must(l.Retention.RetainOnce(t.Context()))
+		l.Want(logStart(t, l.Broker, enginetest.At("t", 0)), want)
+	}
+}
+
 // A round checks a limited number of partitions.
 //
 //tier:gate
