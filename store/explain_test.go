@@ -306,6 +306,12 @@ func testPlans(t *testing.T, full bool) {
 			locks.subscribe("fast", false)
 			return locks.fast("fast", p[20], nil, nil)
 		}},
+		{"share_apply_one", func() error {
+			return w.exec(`SELECT share_apply_one($1, 'fast', 'unordered', true, gen_random_uuid(), $2, reset_id, (SELECT epoch FROM cluster), 1, 2, 1, 2, 9,
+				ARRAY[member], '{0}', '{0}', ARRAY[gen_random_uuid()::text], ARRAY[gen_random_uuid()], '{0}', '{2}', '{1000}', '{t}', false, NULL)
+				FROM (SELECT reset_id FROM share_progress WHERE partition_id = $2 AND group_name = 'fast' LIMIT 1) s,
+				     (SELECT member FROM share_ranges WHERE partition_id = $2 AND group_name = 'fast' LIMIT 1) r`, queue, p[20])
+		}},
 		{"share_lease_many", func() error {
 			exec(t, pool, `INSERT INTO subscriptions (queue_id, group_name, created_at, kind) VALUES ($1, 'whole', '-infinity', 'unordered')`, queue)
 			return w.query("share_lease_many", uuid.New(), "whole", uuid.New(), p[20:24], 1000, 1<<20, 4000, 0)

@@ -1,13 +1,16 @@
 package store_test
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
 	"testing"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 // medianPages returns the median of several page counts. A single count can be far too high: an index
@@ -15,6 +18,82 @@ import (
 func medianPages(counts []int) int {
 	slices.Sort(counts)
 	return counts[len(counts)/2]
+}
+
+// pagesOf runs a statement, and returns the number of pages that it has touched.
+func (l *ledger) pagesOf(sql string, args ...any) int {
+	l.t.Helper()
+	var out []byte
+	if err := l.db.QueryWriter(l.t.Context(), "EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) "+sql, args, &out); err != nil {
+		l.t.Fatal(err)
+	}
+	var plans []struct {
+		Plan struct {
+			Hit  int `json:"Shared Hit Blocks"`
+			Read int `json:"Shared Read Blocks"`
+		}
+	}
+	if err := json.Unmarshal(out, &plans); err != nil {
+		l.t.Fatal(err)
+	}
+	return plans[0].Plan.Hit + plans[0].Plan.Read
+}
+
+// openSnapshot keeps all dead rows until the end of the test.
+func (l *ledger) openSnapshot() {
+	l.t.Helper()
+	tx, err := l.pool.BeginTx(l.t.Context(), pgx.TxOptions{IsoLevel: pgx.RepeatableRead})
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	l.t.Cleanup(func() { _ = tx.Rollback(context.Background()) })
+	if _, err := tx.Exec(l.t.Context(), `SET LOCAL idle_in_transaction_session_timeout = 0; SELECT count(*) FROM log_txns`); err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+// Each claim, ack and commit leaves a version of the cursor. The median omits the one update in dozens that moves the row
+// to another page, for which the unique index visits all versions.
+//
+//tier:gate
+func TestCursorsCostTheSameUnderAnOpenSnapshot(t *testing.T) {
+	t.Parallel()
+	const calls = 21
+	l := newLedger(t, 0, 1)
+	for i := range 2 * calls {
+		l.append(l.db, l.segment(0, 0, i))
+	}
+	exec(t, l.pool, `INSERT INTO subscriptions VALUES ($1, 'http', '-infinity')`, l.queue)
+	exec(t, l.pool, `INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at, delivery_as_of)
+		VALUES ($1, 'http', 0, false, now(), now()), ($1, 'kafka', 0, true, now(), NULL)`, l.parts[0])
+	l.openSnapshot()
+	offset := int64(0)
+	pages := func() (medians [3]int) {
+		var counts [3][]int
+		for range calls {
+			lease := []uuid.UUID{uuid.New()}
+			for i, n := range []int{
+				l.pagesOf(storetest.SQL(`SELECT claims_fast('{http}', $1, $2, '{0}', '{1}', '{9999}', '{-1}', '{-1}', '{-1}')`), l.parts, lease),
+				l.pagesOf(storetest.SQL(`SELECT acks_fast(gen_random_uuid(), '{http}', $1, $2, $3, $3)`), l.parts, lease, []int64{offset}),
+				l.pagesOf(storetest.SQL(`SELECT offsets_commit_fast('{kafka}', '{0}', '{0}', '{0}', '{1}', '{0}', '{1}', $1, $2, '{-1}', '{""}')`), l.parts, []int64{offset + 1}),
+			} {
+				counts[i] = append(counts[i], n)
+			}
+			offset++
+		}
+		if got := query[int64](t, l.pool, `SELECT min(next_offset) FROM cursors`); got != offset {
+			t.Fatalf("a cursor is at %d, want %d", got, offset)
+		}
+		return [3]int{medianPages(counts[0]), medianPages(counts[1]), medianPages(counts[2])}
+	}
+	before := pages()
+	exec(t, l.pool, `DO 'BEGIN FOR i IN 1 .. 2000 LOOP UPDATE cursors SET failing = 0; END LOOP; END'`)
+	after := pages()
+	for i, name := range []string{"a claim", "an ack", "an offset commit"} {
+		if after[i] > before[i]*13/10 {
+			t.Errorf("%s touches %d pages after 2,000 updates under an open snapshot, %d before", name, after[i], before[i])
+		}
+	}
 }
 
 // TestAppendCostsTheSameUnderAnOpenSnapshot counts the pages that an idempotent producer's append
@@ -25,14 +104,7 @@ func medianPages(counts []int) int {
 func TestAppendCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
-	tx, err := l.pool.BeginTx(t.Context(), pgx.TxOptions{IsoLevel: pgx.RepeatableRead})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = tx.Rollback(t.Context()) }()
-	if _, err := tx.Exec(t.Context(), `SELECT count(*) FROM log_txns`); err != nil {
-		t.Fatal(err)
-	}
+	l.openSnapshot()
 	seq := int32(0)
 	next := func() store.Segment {
 		s := l.segment(0, 3600, int(seq))
@@ -46,20 +118,7 @@ func TestAppendCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 		var counts []int
 		for range 21 {
 			sql, args := store.AppendCall([]store.Segment{next()}, true)
-			var out []byte
-			if err := l.db.QueryWriter(t.Context(), "EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) "+sql, args, &out); err != nil {
-				t.Fatal(err)
-			}
-			var plans []struct {
-				Plan struct {
-					Hit  int `json:"Shared Hit Blocks"`
-					Read int `json:"Shared Read Blocks"`
-				}
-			}
-			if err := json.Unmarshal(out, &plans); err != nil {
-				t.Fatal(err)
-			}
-			counts = append(counts, plans[0].Plan.Hit+plans[0].Plan.Read)
+			counts = append(counts, l.pagesOf(sql, args...))
 		}
 		return medianPages(counts)
 	}

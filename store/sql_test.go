@@ -47,7 +47,7 @@ func TestFilesSayWhatTheyPromise(t *testing.T) {
 			}
 			// PostgreSQL inlines a read-only SQL function only if it has no SET. It then uses its caller's search_path.
 			searchPath := `(?m)^SET search_path FROM CURRENT$|^LANGUAGE sql STABLE SECURITY INVOKER$`
-			if fn == "append_one" || fn == "append_fast" {
+			if slices.Contains([]string{"append_one", "append_fast", "share_apply_one", "acks_fast", "claims_fast"}, fn) {
 				searchPath = `sets no search_path` // the header says why
 			}
 			for _, need := range []string{`(?m)^CREATE FUNCTION ` + fn + `\(`, `VOLATILE SECURITY INVOKER|(?s)-- Locks: none.*STABLE SECURITY INVOKER`, searchPath, `(?m)^-- Locks: `, `(?m)^AS \$\$`} {

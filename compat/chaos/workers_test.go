@@ -14,7 +14,7 @@ const (
 	workersTopic      = "workers"
 	workersPartitions = 3
 	workersPerGroup   = 3
-	deliverCallText   = "deliver_fast_"
+	deliverCallText   = "deliver_fast" // also in the comments of the statements acks_fast and claims_fast
 )
 
 // workers checks pops that carry the previous acks, and so the commits that consumers share.

@@ -46,6 +46,11 @@ func init() {
 	sql("offsets_commit_fast", "TestFastCommitSkipsAFormerCoordinator")("ignores the slot's epoch", " AND s.epoch = p_slot_epoch[n]", "")
 	commits("ignores a reset", "k.id = left(", "false AND k.id = left(")
 
+	for _, function := range []string{"acks_fast", "claims_fast", "offsets_commit_fast", "cursor_unchanged"} {
+		sql(function, "TestCursorsCostTheSame")("reads a cursor's oldest version first", "x.partition_id DESC", "x.partition_id")
+	}
+	add("retention follows a busy queue", "./queen/internal/blackbox/storage", "TestRetentionDoesNotFollow", "queen/internal/maintenance/expire.go", "many := false", "many := true")
+
 	const unordered = "TestFastUnordered"
 	sql("share_finish", unordered)("ignores the lease", " AND r.member = p_lease[i]::text", "")
 	locks := func(name, file, old, replacement string) {
@@ -58,6 +63,25 @@ func init() {
 	locks("ignores the lease limit", fastLocks, "q.max_leased = 0 AND ", "")
 	locks("ignores a reset", fastLocks, " AND p_reset[i] IN (c_nil, s.reset_id)", "")
 	locks("grants a canceled job", fastLocks, " AND s.skipped IS NULL", "")
+	for name, change := range map[string][2]string{
+		"ignores the member":           {" AND x.member = p_ack_member[j]", ""},
+		"ignores the first offset":     {" AND x.first_offset = p_ack_first[j]", ""},
+		"ignores cumulative acks":      {" AND NOT v_cumulative", ""},
+		"ignores the lock limit":       {"s.next_offset <= p_locks_max", "s.next_offset >= 0"},
+		"ignores a pause":              {"NOT v_paused AND ", ""},
+		"ignores the lease limit":      {"v_unlimited AND ", ""},
+		"ignores the database epoch":   {"v_epoch = p_epoch AND ", ""},
+		"ignores a reset":              {" AND p_reset = s.reset_id", ""},
+		"grants a canceled job":        {"s.skipped IS NULL AND ", ""},
+		"ignores the log start":        {" AND s.start_offset >= v_log_start", ""},
+		"ignores keys":                 {"s.next_offset > 1) THEN", "s.next_offset > 100) THEN"},
+		"wakes no key":                 {"s.awaited_keys IS NOT NULL OR ", ""},
+		"is applied after its retry":   {"IF NOT FOUND THEN", "IF false THEN"},
+		"forgets the other ranges":     {"IF v_kept = 0 THEN", "IF true THEN"},
+		"forgets when a new lock ends": {"1 .. cardinality(v_last)", "1 .. 0"},
+	} {
+		locks("a single call "+name, "share_apply_one.sql", change[0], change[1])
+	}
 	locks("grants a last attempt", plan, "case w.DeliveriesMax == 1:", "case false:")
 	add("record locks: an ack needs a commit of its own", "./queen/internal/blackbox/consume", "TestPopCarriesTheAck", "queen/internal/share/commit.go",
 		"if a.sent || a.p.group != g {", "if a.sent || true {")

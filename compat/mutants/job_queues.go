@@ -18,7 +18,7 @@ func init() {
 	add("a stale broker finishes a replay", replays+"stale_broker", "share_grant.sql", "= c_hole AND r.dead_segment IS NOT NULL", "= c_hole AND false")
 	add("a purge takes a pending replay", replays+"stale_broker", "dead_letters_delete.sql", " AND l.replay IS DISTINCT FROM 'pending'", "")
 	add("a replay that fails again is lost", replays+"deleted", schema, "NEW.segment_end := v_old.segment_end;", "")
-	add("the fast path leaves a replay pending", replays+"unordered", "share_apply_fast.sql", "AND x.dead_segment IS NULL", "")
+	add("the fast path leaves a replay pending", replays+"unordered", "share_apply_one.sql", "AND x.dead_segment IS NULL", "")
 	add("many acks leave a replay pending", replays+"among_other_acks", "share_finish.sql", "AND r.dead_segment IS NULL", "")
 	const purges = "TestPurgeCancelsReplays$/"
 	add("a purge leaves a leased replay", purges+"every_state", "share_replays_cancel.sql", "AND r.last_offset BETWEEN", "AND r.state <> 'acquired' AND r.last_offset BETWEEN")

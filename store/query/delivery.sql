@@ -43,7 +43,7 @@ SELECT acked, claim, lease_ms, next_offset, lease_end, last_stable,
 
 -- name: acks_fast
 -- deliver_fast for a call without claims.
-SELECT acks_fast(p_call => @call, p_group => @ack_group, p_partition => @ack_partition, p_lease => @ack_lease, p_first => @first, p_last => @last)
+SELECT acks_fast(@call, @ack_group, @ack_partition, @ack_lease, @first, @last)
 
 -- name: claims_fast
 -- deliver_fast for a call without acks and new cursors.

@@ -26,6 +26,7 @@ type lockTwins struct {
 	fast, general enginetest.StoredLog
 	kind          store.GroupKind
 	byKey         bool
+	alone         bool // each call has a commit of its own, so that most go to share_apply_one
 	queue         int64
 	partitions    []int64
 	held          []heldRange
@@ -41,13 +42,16 @@ type heldRange struct {
 //tier:gate
 func TestFastRecordLocksEqualTheGeneralOnes(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"unordered", "share", "unordered by key", "share by key"} {
-		kind, byKey := strings.CutSuffix(name, " by key")
+	for _, name := range []string{
+		"unordered", "share", "unordered by key", "share by key", "unordered alone", "share alone", "unordered by key alone", "share by key alone",
+	} {
+		kind, alone := strings.CutSuffix(name, " alone")
+		kind, byKey := strings.CutSuffix(kind, " by key")
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			seed := cmp.Or(*twinsSeed, rand.Uint64())
 			t.Logf("to repeat these calls, add -twins.seed=%d", seed)
-			w := &lockTwins{Rand: rand.New(rand.NewPCG(seed, 0)), kind: store.GroupKind(kind), byKey: byKey, counts: map[string]int{}}
+			w := &lockTwins{Rand: rand.New(rand.NewPCG(seed, 0)), kind: store.GroupKind(kind), byKey: byKey, alone: alone, counts: map[string]int{}}
 			w.fast, w.general = w.open(t), w.open(t)
 			for step := 0; step < 300 || min(w.counts["acks"], w.counts["grants"], w.counts["skipped"]) < 100; step++ {
 				w.fast.Want(step < 5000, true)
@@ -55,6 +59,33 @@ func TestFastRecordLocksEqualTheGeneralOnes(t *testing.T) {
 			}
 			t.Log(w.counts)
 		})
+	}
+}
+
+func TestFastRecordLocksSkipAGroupThatHasChanged(t *testing.T) {
+	t.Parallel()
+	w := &lockTwins{kind: store.GroupUnordered}
+	l := w.open(t)
+	l.Exec(`SELECT share_start($1, 'g', 'unordered', $2)`, w.queue, w.partitions)
+	states, err := l.DB.ShareStates(t.Context(), "g", w.partitions)
+	l.Must(err)
+	for change, served := range map[string]bool{
+		`SELECT`: true, `UPDATE subscriptions SET key_order = true`: false, `UPDATE subscriptions SET kind = 'share'`: false, `UPDATE queues SET deleted_at = now()`: false,
+	} {
+		l.Exec(`UPDATE queues SET deleted_at = NULL; UPDATE subscriptions SET key_order = false, kind = 'unordered'; ` + change)
+		var ids []uuid.UUID
+		var calls []store.ShareCall
+		for i, p := range w.partitions {
+			ids, calls = append(ids, uuid.New()), append(calls, store.ShareCall{
+				ShareKey: store.ShareKey{Partition: p, Group: "g"}, Kind: w.kind, Reset: states[i].Reset, Done: []store.RangeAck{{Lease: store.NewUnorderedLease()}},
+			})
+		}
+		alone, err := l.Shares.ApplyFast(t.Context(), w.queue, ids[:1], calls[:1], false)
+		together, otherErr := l.Shares.ApplyFast(t.Context(), w.queue, ids[1:], calls[1:], false)
+		l.Must(err, otherErr)
+		if (alone[0] != nil) != served || (together[0] != nil) != served {
+			t.Errorf("after %s: alone %+v, together %+v", change, alone[0], together[0])
+		}
 	}
 }
 
@@ -95,9 +126,19 @@ func (w *lockTwins) step() {
 	case 5:
 		w.exec(`UPDATE log_partitions p SET start_offset = s.next_offset + 1 FROM share_progress s WHERE s.partition_id = p.id AND p.id = $1`, p)
 	}
-	w.send(w.draw())
+	calls := w.draw()
+	for together := range slices.Chunk(calls, w.callsPerCommit(len(calls))) {
+		w.send(together)
+	}
 	w.exec(`DELETE FROM leases; UPDATE subscriptions SET paused_at = NULL WHERE paused_at IS NOT NULL;
 	        UPDATE queues SET max_leased = 0, cumulative_ack = false WHERE max_leased > 0 OR cumulative_ack`)
+}
+
+func (w *lockTwins) callsPerCommit(calls int) int {
+	if w.alone {
+		return 1
+	}
+	return max(calls, 1)
 }
 
 // draw returns calls without wants, and then at most one with wants for each partition.
@@ -164,7 +205,7 @@ func (w *lockTwins) addWants(call *store.ShareCall, state *store.ShareState, lea
 			LockMs: 3_600_000 * (1 + w.Int64N(2)), LocksMax: 10_000, DeadLetter: w.oneIn(2), Confirm: w.oneIn(2),
 		}
 		if i == 0 && w.oneIn(2) {
-			want.Member = lease
+			want.Member, want.First = lease, want.First && !w.alone // only a lease without records is First
 		}
 		switch w.IntN(40) {
 		case 0, 1:
@@ -184,9 +225,6 @@ func (w *lockTwins) addWants(call *store.ShareCall, state *store.ShareState, lea
 
 // send gives the general twin the calls that the fast path has served, and then both twins the others.
 func (w *lockTwins) send(calls []store.ShareCall) {
-	if calls == nil {
-		return
-	}
 	ctx, ids := w.fast.T.Context(), make([]uuid.UUID, len(calls))
 	for i := range ids {
 		ids[i] = uuid.New()
@@ -218,10 +256,14 @@ func (w *lockTwins) send(calls []store.ShareCall) {
 			w.counts["skipped"]++
 		}
 	}
+	late, err := w.fast.Shares.ApplyFast(ctx, w.queue, ids, calls, w.byKey) // as if it arrived after its retry
+	w.fast.Must(err)
+	w.fast.Want(late, make([]*store.ShareResult, len(calls)))
 	const rows = `SELECT concat_ws(E'\n',
 		(SELECT string_agg((to_jsonb(r) || jsonb_build_object('due_at', round(extract(epoch FROM GREATEST(due_at, now()) - now()) / 3600)))::text, E'\n'
 		                   ORDER BY partition_id, last_offset) FROM share_ranges r),
-		(SELECT string_agg((to_jsonb(s) - 'acked_at' - 'due_at' - 'awaited_keys' || jsonb_build_object('awaited', ARRAY(SELECT unnest(awaited_keys) ORDER BY 1)))::text, E'\n' ORDER BY partition_id) FROM share_progress s),
+		(SELECT string_agg((to_jsonb(s) - 'acked_at' - 'due_at' - 'awaited_keys' || jsonb_build_object('awaited', ARRAY(SELECT unnest(awaited_keys) ORDER BY 1),
+		                    'due', round(extract(epoch FROM GREATEST(due_at, now()) - now()) / 3600)))::text, E'\n' ORDER BY partition_id) FROM share_progress s),
 		(SELECT string_agg(concat_ws(' ', id, partitions, lease_ms, ARRAY(SELECT jsonb_array_elements(grants) ORDER BY 1)), E'\n' ORDER BY id) FROM leases))`
 	var fast, general string
 	w.fast.Must(w.fast.Pool.QueryRow(ctx, rows).Scan(&fast), w.general.Pool.QueryRow(ctx, rows).Scan(&general))

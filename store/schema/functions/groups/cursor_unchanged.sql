@@ -16,9 +16,9 @@ CREATE FUNCTION cursor_unchanged(
 ) RETURNS TABLE (unchanged boolean)
 LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
-    SELECT true FROM cursors c
-     WHERE c.partition_id = p_partition AND c.group_name = p_group
-       AND c.next_offset = p_offset AND c.committed IS NULL AND c.leader_epoch = p_epoch AND c.metadata = p_metadata AND c.kafka
+    SELECT true FROM (SELECT x.* FROM cursors x WHERE x.partition_id BETWEEN p_partition AND p_partition AND x.group_name = p_group
+                       ORDER BY x.partition_id DESC LIMIT 1) c  -- newest version first; see ordered/README.md
+     WHERE c.next_offset = p_offset AND c.committed IS NULL AND c.leader_epoch = p_epoch AND c.metadata = p_metadata AND c.kafka
        AND c.lease_id IS NULL AND c.not_before IS NULL AND cardinality(c.acked) = 0 AND c.delivery_as_of IS DISTINCT FROM c.committed_at
        AND c.commit_set = p_commit_set
        AND c.slot_epoch = p_slot_epoch AND c.slot_serial >= p_settled_from

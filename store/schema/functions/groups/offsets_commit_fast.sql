@@ -47,7 +47,8 @@ BEGIN
       FROM generate_subscripts(p_partition, 1) i
       LEFT JOIN LATERAL (
            SELECT x.ctid FROM cursors x
-            WHERE x.partition_id = p_partition[i] AND x.group_name = p_group[p_commit[i]] AND p_commit[i] = ANY (v_fenced) AND v_unchanged[i] IS NULL
+            WHERE x.partition_id BETWEEN p_partition[i] AND p_partition[i] AND x.group_name = p_group[p_commit[i]]
+              AND p_commit[i] = ANY (v_fenced) AND v_unchanged[i] IS NULL
               AND ((x.slot_epoch, x.slot_serial) > (NULLIF(p_slot_epoch[p_commit[i]], 0), p_slot_serial[p_commit[i]])) IS NOT TRUE
               AND (SELECT true FROM calls k WHERE k.id = left(encode(sha256(convert_to(p_group[p_commit[i]], 'UTF8')), 'hex'), 32)::uuid) IS NULL
               AND (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = p_partition[i]))
@@ -57,7 +58,7 @@ BEGIN
                    OR (SELECT g.leader_epoch > p_epoch[i] AND g.base_offset < p_offset[i] FROM log_segments g
                         WHERE g.partition_id = p_partition[i] AND g.end_offset >= GREATEST(p_offset[i], 1) - 1
                         ORDER BY g.end_offset LIMIT 1) IS NOT TRUE)
-              FOR NO KEY UPDATE SKIP LOCKED) c ON true;
+            ORDER BY x.partition_id DESC LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED) c ON true;  -- newest version first; see ordered/README.md
     WITH stored AS (
         UPDATE cursors c
            SET next_offset = p_offset[i], committed = NULL, leader_epoch = p_epoch[i], metadata = p_metadata[i], kafka = true,

@@ -20,6 +20,8 @@ AS $$
 DECLARE
     s              share_progress;
     v_now          timestamptz;
+    v_exists       boolean;
+    v_subscribed   boolean;
     v_unlimited    boolean;
     v_cumulative   boolean;
     v_dead_letters boolean;
@@ -47,14 +49,14 @@ BEGIN
         RETURN NULL;
     END IF;
     v_now := clock_timestamp();
-    SELECT x.max_leased = 0, x.cumulative_ack AND p_kind = 'unordered', keeps_dead_letters(x) OR p_kind = 'share'
-      INTO v_unlimited, v_cumulative, v_dead_letters FROM queues x WHERE x.id = p_queue AND x.deleted_at IS NULL;
-    SELECT x.paused_at IS NOT NULL INTO v_paused FROM subscriptions x
-     WHERE x.queue_id = p_queue AND x.group_name = p_group AND x.kind = p_kind AND x.key_order = p_key_order;
+    SELECT x.deleted_at IS NULL, x.max_leased = 0, x.cumulative_ack AND p_kind = 'unordered', keeps_dead_letters(x) OR p_kind = 'share'
+      INTO v_exists, v_unlimited, v_cumulative, v_dead_letters FROM queues x WHERE x.id = p_queue;
+    SELECT x.kind = p_kind AND x.key_order = p_key_order, x.paused_at IS NOT NULL INTO v_subscribed, v_paused
+      FROM subscriptions x WHERE x.queue_id = p_queue AND x.group_name = p_group;
     SELECT x.epoch INTO v_epoch FROM cluster x;
     SELECT x.start_offset INTO v_log_start FROM log_partitions x WHERE x.id = p_partition;
     SELECT x.* INTO s FROM share_progress x WHERE x.partition_id = p_partition AND x.group_name = p_group ORDER BY x.version DESC LIMIT 1;
-    IF (num_nulls(v_unlimited, v_paused, v_epoch) = 0 AND (LEAST(s.due_at, s.retry_at) <= v_now) IS NOT TRUE
+    IF (v_exists AND v_subscribed AND v_epoch IS NOT NULL AND (LEAST(s.due_at, s.retry_at) <= v_now) IS NOT TRUE
         AND s.skipped IS NULL AND s.start_offset >= v_log_start) IS NOT TRUE THEN
         RETURN NULL;
     END IF;
@@ -90,7 +92,7 @@ BEGIN
             END IF;
         END LOOP;
     END IF;
-    -- No key can be in the way while no record is awaited, and the call takes none or the only unfinished one.
+    -- Keys need no check if no record waits for one, and the call takes either no record or the only unfinished one.
     IF p_key_order AND (s.awaited_keys IS NOT NULL OR v_next > s.next_offset AND s.unfinished + s.retries + v_next - s.next_offset > 1) THEN
         IF keys_plain_calls('{1}', p_group, ARRAY[p_partition], ARRAY[p_first], ARRAY[p_last], ARRAY[p_total],
                             ARRAY[1, COALESCE(cardinality(p_ack_last), 0) + 1], p_ack_last, '{1}', p_keys) = '{}' THEN

@@ -33,10 +33,10 @@ BEGIN
           FROM generate_subscripts(p_partition, 1) i
          CROSS JOIN LATERAL (
                SELECT x.ctid FROM cursors x
-                WHERE x.partition_id = p_partition[i] AND x.group_name = p_group[i]
+                WHERE x.partition_id BETWEEN p_partition[i] AND p_partition[i] AND x.group_name = p_group[i]
                   AND x.lease_id = p_lease[i] AND x.lease_until > v_now AND x.next_offset = p_first[i] AND x.lease_end >= p_last[i]
                   AND x.acked = '{}' AND x.failing = 0 AND x.late_offsets = '{}' AND x.delivery_as_of = x.committed_at
-                  FOR NO KEY UPDATE SKIP LOCKED) locked
+                ORDER BY x.partition_id DESC LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED) locked  -- newest version first; see README.md
          WHERE c.ctid = locked.ctid
         RETURNING i, c.lease_id
     )

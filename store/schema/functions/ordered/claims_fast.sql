@@ -46,13 +46,13 @@ BEGIN
                               WHERE x.partition_id = p_partition[i] ORDER BY x.end_offset DESC LIMIT 1) t
          CROSS JOIN LATERAL (
                SELECT x.ctid, x.next_offset AS first, LEAST(x.next_offset + p_batch[i], t.stable) - 1 AS last FROM cursors x
-                WHERE x.partition_id = p_partition[i] AND x.group_name = p_group[i] AND q.plain
+                WHERE x.partition_id BETWEEN p_partition[i] AND p_partition[i] AND x.group_name = p_group[i] AND q.plain
                   AND x.next_offset >= p.start_offset AND x.next_offset < t.stable AND x.next_offset > COALESCE(t.last_abort, -1)
                   AND COALESCE(x.lease_until <= v_now, true) AND x.next_offset > ALL (x.delivered_to)
                   AND x.not_before IS NULL  -- so the UPDATE need not set it, which would make PostgreSQL prepare a trigger
                   AND x.acked = '{}' AND x.late_offsets = '{}' AND x.delivery_as_of = x.committed_at
                   AND (SELECT true FROM leases l WHERE l.id = p_lease[i]) IS NULL  -- not a retry, and not undone
-                  FOR NO KEY UPDATE SKIP LOCKED) locked
+                ORDER BY x.partition_id DESC LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED) locked  -- newest version first; see README.md
          CROSS JOIN LATERAL (SELECT x.base_offset, x.end_offset FROM log_segments x
                               WHERE x.partition_id = p_partition[i] AND x.end_offset >= locked.last ORDER BY x.end_offset LIMIT 1) z
          WHERE c.ctid = locked.ctid AND z.base_offset <= locked.last
