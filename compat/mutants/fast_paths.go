@@ -77,11 +77,13 @@ func init() {
 		"ignores keys":                 {"s.next_offset > 1) THEN", "s.next_offset > 100) THEN"},
 		"wakes no key":                 {"s.awaited_keys IS NOT NULL OR ", ""},
 		"is applied after its retry":   {"IF NOT FOUND THEN", "IF false THEN"},
+		"forgets the time of an ack":   {"s.acked_at := v_now;", ""},
 		"forgets the other ranges":     {"IF v_kept = 0 THEN", "IF true THEN"},
 		"forgets when a new lock ends": {"1 .. cardinality(v_last)", "1 .. 0"},
 	} {
 		locks("a single call "+name, "share_apply_one.sql", change[0], change[1])
 	}
+	add("record locks: a shared call leaves a replay pending", "./queen/internal/blackbox/consume", "TestFastRecordLocksLeave", fastLocks, " AND x.dead_segment IS NULL", "")
 	locks("grants a last attempt", plan, "case w.DeliveriesMax == 1:", "case false:")
 	add("record locks: an ack needs a commit of its own", "./queen/internal/blackbox/consume", "TestPopCarriesTheAck", "queen/internal/share/commit.go",
 		"if a.sent || a.p.group != g {", "if a.sent || true {")

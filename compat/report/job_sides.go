@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// jobRound and jobLeadIn make up a turn of one side.
-	jobRound, jobLeadIn = 4 * time.Second, 500 * time.Millisecond
+	// jobLeadIn precedes each round, and jobWarmUp is the length of the round that is discarded.
+	jobLeadIn, jobWarmUp = 500 * time.Millisecond, 3 * time.Second
 	// jobsAheadMax is more jobs than a turn at a fixed rate has.
 	jobsAheadMax = 100_000
 )
@@ -90,11 +90,15 @@ func (s *jobSide) awaitJob(ctx context.Context) (time.Duration, error) {
 }
 
 // takeTurns measures the sides under a load. The first round is a warm-up.
-func (l *lab) takeTurns(ctx context.Context, sides []*jobSide, load jobLoad) error {
+func (l *lab) takeTurns(ctx context.Context, sides []*jobSide, load jobLoad, duration time.Duration) error {
 	order := slices.Clone(sides)
 	for round := range 1 + l.rounds {
+		length := duration
+		if round == 0 {
+			length = jobWarmUp
+		}
 		for _, s := range order {
-			sample, err := s.round(ctx, load)
+			sample, err := s.round(ctx, load, length)
 			if err != nil {
 				return fmt.Errorf("%s: %w", s.name, err)
 			}
@@ -109,7 +113,7 @@ func (l *lab) takeTurns(ctx context.Context, sides []*jobSide, load jobLoad) err
 }
 
 // round returns the costs per job, and the delays. Times are in ms.
-func (s *jobSide) round(ctx context.Context, load jobLoad) (sample [jobMeasures]float64, err error) {
+func (s *jobSide) round(ctx context.Context, load jobLoad, duration time.Duration) (sample [jobMeasures]float64, err error) {
 	syscall.Sync()
 	var before, after serverCost
 	var jobs float64
@@ -120,7 +124,7 @@ func (s *jobSide) round(ctx context.Context, load jobLoad) (sample [jobMeasures]
 		time.Sleep(jobLeadIn)
 		before, errs[0] = s.cost(ctx)
 		pushed := s.pushed.Load()
-		time.Sleep(jobRound)
+		time.Sleep(duration)
 		after, errs[1] = s.cost(ctx)
 		jobs = float64(s.pushed.Load() - pushed)
 	}()

@@ -14,20 +14,22 @@ import (
 
 const (
 	snapshotClients = 2
+	// snapshotRound includes one round of retention.
+	snapshotRound = 5 * time.Second
 	// snapshotTimeMax ends the jobs of a system that has become very slow.
 	snapshotTimeMax = 6 * time.Minute
 )
 
 var snapshotColumns = []string{"Jobs beside the snapshot", "PostgreSQL's CPU without it", "At its end"}
 
-// longTransaction measures the cost of a job after many have run beside an open snapshot, against a server without one.
+// longTransaction measures the cost of a job after many have run beside an open snapshot, against a new server without one.
 func longTransaction(ctx context.Context, l *lab) (figures []figure, _ error) {
 	for _, load := range []*jobSide{
 		{name: "Job queue, 1 % waiting for a retry", system: queenJobs{}.start, binary: l.queen, failEvery: 100},
 		{name: "Ordered group, one partition", system: queenJobs{order: "partition"}.start, binary: l.queen},
 		{name: "Job queue, pushed from SQL", system: queenJobs{fromSQL: true}.start, binary: l.queen},
 		{name: "Kafka offset commits, one partition", system: offsetCommits, binary: l.queen},
-		{name: "River, cooldown of 1 ms", system: riverJobs(time.Millisecond, waitingWorkers)},
+		{name: "River, 1 % waiting for a retry", system: riverJobs(time.Millisecond, waitingWorkers), failEvery: 100},
 	} {
 		if !l.rows.MatchString(load.name) {
 			continue
@@ -58,7 +60,7 @@ func (l *lab) besideSnapshot(ctx context.Context, beside, without *jobSide) (job
 		return 0, err
 	}
 	for began := time.Now(); beside.pushed.Load() < l.snapshotJobs && time.Since(began) < snapshotTimeMax; {
-		sample, err := beside.round(ctx, oneAfterAnother)
+		sample, err := beside.round(ctx, oneAfterAnother, snapshotRound)
 		if err != nil {
 			return 0, err
 		}
@@ -68,7 +70,7 @@ func (l *lab) besideSnapshot(ctx context.Context, beside, without *jobSide) (job
 	if err := without.start(ctx, l); err != nil {
 		return 0, err
 	}
-	if err := l.takeTurns(ctx, []*jobSide{beside, without}, oneAfterAnother); err != nil {
+	if err := l.takeTurns(ctx, []*jobSide{beside, without}, oneAfterAnother, snapshotRound); err != nil {
 		return 0, err
 	}
 	return jobs, report.Ping(ctx) // the snapshot has lasted

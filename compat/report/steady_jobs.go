@@ -4,14 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 )
 
-// jobPushesMax limits the pushes in flight.
-const jobPushesMax = 64
+const (
+	// jobRound includes two rounds of retention, and usually one of autovacuum.
+	jobRound = 10 * time.Second
+	// jobPushesMax limits the pushes in flight.
+	jobPushesMax = 64
+)
 
 // ordinaryJobs measures single jobs that arrive at fixed rates, while the workers wait.
 func ordinaryJobs(ctx context.Context, l *lab) (figures []figure, _ error) {
@@ -33,7 +38,7 @@ func ordinaryJobs(ctx context.Context, l *lab) (figures []figure, _ error) {
 		}
 		sides = slices.DeleteFunc(sides, func(s *jobSide) bool { return !l.rows.MatchString(s.name) })
 		for _, group := range l.jobGroups(sides) {
-			if err := l.compareJobs(ctx, group, atRate(rate)); err != nil {
+			if err := l.compareJobs(ctx, group, rate); err != nil {
 				return figures, err
 			}
 			figures = append(figures, figure{"**" + group[0].name + "**", group[0].cells(nil)})
@@ -58,7 +63,7 @@ func (l *lab) jobGroups(sides []*jobSide) (groups [][]*jobSide) {
 	return groups
 }
 
-func (l *lab) compareJobs(ctx context.Context, sides []*jobSide, load jobLoad) (err error) {
+func (l *lab) compareJobs(ctx context.Context, sides []*jobSide, rate int) (err error) {
 	stop := l.scope()
 	defer func() { err = errors.Join(err, stop()) }()
 	for _, s := range sides {
@@ -66,7 +71,7 @@ func (l *lab) compareJobs(ctx context.Context, sides []*jobSide, load jobLoad) (
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
-	return l.takeTurns(ctx, sides, load)
+	return l.takeTurns(ctx, sides, atRate(rate), jobRound)
 }
 
 func atRate(rate int) jobLoad {
@@ -81,11 +86,13 @@ func atRate(rate int) jobLoad {
 	}
 }
 
-// pushAtRate calls push at even intervals until done is closed, without waiting for earlier calls. It returns their number.
+// pushAtRate calls push until done is closed, without waiting for earlier calls, and returns their number. The intervals
+// vary by half, so that they do not keep step with a system's own timers.
 func pushAtRate(ctx context.Context, rate int, done <-chan struct{}, push func(context.Context) error) (pushed int, _ error) {
 	var pushes errgroup.Group
 	pushes.SetLimit(jobPushesMax)
-	for due := time.Now(); ; due = due.Add(time.Second / time.Duration(rate)) {
+	interval, random := float64(time.Second)/float64(rate), rand.New(rand.NewPCG(1, 2))
+	for due := time.Now(); ; due = due.Add(time.Duration(interval * (0.5 + random.Float64()))) {
 		select {
 		case <-done:
 			return pushed, pushes.Wait()

@@ -22,7 +22,7 @@ type table struct {
 func tables() []table {
 	return []table{
 		{name: "jobs", program: ordinaryJobs, selects: true, method: "ROUNDS rounds of " + jobRound.String(), columns: jobColumns},
-		{name: "snapshot", program: longTransaction, selects: true, method: "ROUNDS pairs of " + jobRound.String(), columns: snapshotColumns},
+		{name: "snapshot", program: longTransaction, selects: true, method: "ROUNDS pairs of " + snapshotRound.String(), columns: snapshotColumns},
 		{name: "java", program: javaClients, selects: true, method: "ROUNDS pairs of " + javaRound.String(), columns: javaColumns},
 		{name: "application", program: sharedDatabase, method: "ROUNDS rounds of " + applicationRound.String(), columns: applicationColumns},
 		{name: "small", comparisons: smallOperations(), delayed: true},

@@ -142,7 +142,7 @@ func (svc *Retention) purgePartition(ctx context.Context, d store.DueRow) error 
 				return err
 			}
 			svc.logCache.InvalidateBelow(d.Partition, start)
-			many := false
+			many := false // the step has probably reached a limit. Half allows for the rows that another broker has deleted
 			if err := dbcall.RepeatStep(ctx, func() (bool, error) {
 				deleted, more, err := svc.db.PurgeSegments(ctx, d.Partition, retentionRowsMax, purgeBytesMax)
 				many = many || more || deleted >= retentionRowsMax/2

@@ -9,8 +9,8 @@
 // Requests for one partition and group that arrive during a commit share the next commit (commit.go). The general SQL
 // function, share_apply, can do any such work in one partition. Work that only completes whole ranges and acquires new
 // records takes the fast path instead: one call of share_apply_fast serves many partitions of a group in a queue
-// (fast_path.go), and share_apply_one serves a lone partition (fast_call.go). A single request may use several partitions in that call (many.go). Either kind of group may keep
-// order by key (keys.go).
+// (fast_path.go). A single request may use several partitions in that call (many.go). A call with only one partition
+// uses share_apply_one (fast_call.go). Either kind of group may keep order by key (keys.go).
 //
 // A want is a request's limits and lock settings for acquiring records ([store.ShareWant]). A grant is a range of
 // offsets that SQL has locked for a want. A hole is a range of offsets without a deliverable record, for example after

@@ -92,7 +92,8 @@ func applyOne(ctx context.Context, db *store.DB, a fastArgs) ([]fastRow, error) 
 	return []fastRow{*rows[0]}, nil
 }
 
-// callFast calls share_apply_fast and sets the results of the writes that it has applied. Each write must have a plan.
+// callFast calls share_apply_fast or share_apply_one, and sets the results of the writes that it has applied.
+// Each write must have a plan.
 func callFast(ctx context.Context, db *store.DB, key groupKey, wait bool, writes []*write) error {
 	args := fastArgs{Queue: key.queue, Group: key.name, Kind: string(key.kind), Wait: wait, Acks: []int32{1}, Wants: []int32{1}}
 	// One call cannot mix writes with and without keys, so the first write decides and those that differ are skipped.

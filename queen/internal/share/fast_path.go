@@ -88,7 +88,7 @@ func withoutRepeatedAcks(writes []*write) []*write {
 	})
 }
 
-// applyFast makes one call of share_apply_fast, and records in each partition whether its write was skipped.
+// applyFast makes one SQL call, and records in each partition whether its write was skipped.
 func (svc *Service) applyFast(ctx context.Context, key groupKey, writes []*write) {
 	log, _ := writes[0].p.view()
 	// The call waits for another broker's lock only if the queue has a single partition. Waiting then delays no request

@@ -15,6 +15,7 @@ import (
 func (svc *Service) Forget() { svc.dropUnused(0) }
 
 // ApplyFast sends calls of one group as the fast path would. A call that it does not serve has no result.
+// Half of the single calls wait for their lock, as in a queue with one partition.
 func (svc *Service) ApplyFast(ctx context.Context, queue int64, ids []uuid.UUID, calls []store.ShareCall, byKey bool) ([]*store.ShareResult, error) {
 	results, all := make([]*store.ShareResult, len(calls)), make([]*write, len(calls))
 	for i := range calls {
@@ -22,7 +23,7 @@ func (svc *Service) ApplyFast(ctx context.Context, queue int64, ids []uuid.UUID,
 		all[i].before.KeyOrder = byKey
 	}
 	planned := slices.DeleteFunc(slices.Clone(all), func(w *write) bool { return w.plan == nil })
-	err := callFast(ctx, svc.db, groupKey{queue, calls[0].Group, calls[0].Kind}, false, withoutRepeatedAcks(planned))
+	err := callFast(ctx, svc.db, groupKey{queue, calls[0].Group, calls[0].Kind}, len(ids) == 1 && ids[0][15]%2 == 0, withoutRepeatedAcks(planned))
 	for i, w := range all {
 		if w.applied {
 			results[i] = &w.result

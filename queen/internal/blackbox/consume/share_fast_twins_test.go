@@ -62,29 +62,41 @@ func TestFastRecordLocksEqualTheGeneralOnes(t *testing.T) {
 	}
 }
 
-func TestFastRecordLocksSkipAGroupThatHasChanged(t *testing.T) {
+// These are the conditions that the model test does not draw.
+func TestFastRecordLocksLeaveAnAckToTheGeneralCall(t *testing.T) {
 	t.Parallel()
 	w := &lockTwins{kind: store.GroupUnordered}
 	l := w.open(t)
 	l.Exec(`SELECT share_start($1, 'g', 'unordered', $2)`, w.queue, w.partitions)
 	states, err := l.DB.ShareStates(t.Context(), "g", w.partitions)
 	l.Must(err)
-	for change, served := range map[string]bool{
-		`SELECT`: true, `UPDATE subscriptions SET key_order = true`: false, `UPDATE subscriptions SET kind = 'share'`: false, `UPDATE queues SET deleted_at = now()`: false,
+	lease := store.NewUnorderedLease()
+	for change, applied := range map[string]bool{
+		`SELECT`: true,
+		`UPDATE subscriptions SET key_order = true`: false,
+		`UPDATE subscriptions SET kind = 'share'`:   false,
+		`UPDATE queues SET deleted_at = now()`:      false,
+		`UPDATE share_ranges SET dead_segment = 0`:  false, // a replay
 	} {
-		l.Exec(`UPDATE queues SET deleted_at = NULL; UPDATE subscriptions SET key_order = false, kind = 'unordered'; ` + change)
+		l.Exec(`UPDATE queues SET deleted_at = NULL; UPDATE subscriptions SET key_order = false, kind = 'unordered'; DELETE FROM share_ranges;
+			UPDATE share_progress SET start_offset = 0, next_offset = 1, unfinished = 1, due_at = now() + interval '1 hour'`)
+		l.Exec(`INSERT INTO share_ranges (partition_id, group_name, first_offset, last_offset, state, due_at, member, session, deliveries, last_attempt, dead_letter)
+			SELECT id, 'g', 0, 0, 'acquired', now() + interval '1 hour', $1, gen_random_uuid(), 1, false, true FROM log_partitions`, lease.String())
+		l.Exec(change)
 		var ids []uuid.UUID
 		var calls []store.ShareCall
 		for i, p := range w.partitions {
 			ids, calls = append(ids, uuid.New()), append(calls, store.ShareCall{
-				ShareKey: store.ShareKey{Partition: p, Group: "g"}, Kind: w.kind, Reset: states[i].Reset, Done: []store.RangeAck{{Lease: store.NewUnorderedLease()}},
+				ShareKey: store.ShareKey{Partition: p, Group: "g"}, Kind: w.kind, Reset: states[i].Reset, Done: []store.RangeAck{{Lease: lease}},
 			})
 		}
 		alone, err := l.Shares.ApplyFast(t.Context(), w.queue, ids[:1], calls[:1], false)
 		together, otherErr := l.Shares.ApplyFast(t.Context(), w.queue, ids[1:], calls[1:], false)
 		l.Must(err, otherErr)
-		if (alone[0] != nil) != served || (together[0] != nil) != served {
-			t.Errorf("after %s: alone %+v, together %+v", change, alone[0], together[0])
+		for i, result := range slices.Concat(alone, together) {
+			if (result != nil && result.Done[0]) != applied {
+				t.Errorf("after %s, call %d has the result %+v", change, i, result)
+			}
 		}
 	}
 }
@@ -130,7 +142,7 @@ func (w *lockTwins) step() {
 	for together := range slices.Chunk(calls, w.callsPerCommit(len(calls))) {
 		w.send(together)
 	}
-	w.exec(`DELETE FROM leases; UPDATE subscriptions SET paused_at = NULL WHERE paused_at IS NOT NULL;
+	w.exec(`DELETE FROM leases; UPDATE share_progress SET acked_at = 'epoch'; UPDATE subscriptions SET paused_at = NULL WHERE paused_at IS NOT NULL;
 	        UPDATE queues SET max_leased = 0, cumulative_ack = false WHERE max_leased > 0 OR cumulative_ack`)
 }
 
@@ -263,7 +275,7 @@ func (w *lockTwins) send(calls []store.ShareCall) {
 		(SELECT string_agg((to_jsonb(r) || jsonb_build_object('due_at', round(extract(epoch FROM GREATEST(due_at, now()) - now()) / 3600)))::text, E'\n'
 		                   ORDER BY partition_id, last_offset) FROM share_ranges r),
 		(SELECT string_agg((to_jsonb(s) - 'acked_at' - 'due_at' - 'awaited_keys' || jsonb_build_object('awaited', ARRAY(SELECT unnest(awaited_keys) ORDER BY 1),
-		                    'due', round(extract(epoch FROM GREATEST(due_at, now()) - now()) / 3600)))::text, E'\n' ORDER BY partition_id) FROM share_progress s),
+		                    'acked', acked_at > 'epoch', 'due', round(extract(epoch FROM GREATEST(due_at, now()) - now()) / 3600)))::text, E'\n' ORDER BY partition_id) FROM share_progress s),
 		(SELECT string_agg(concat_ws(' ', id, partitions, lease_ms, ARRAY(SELECT jsonb_array_elements(grants) ORDER BY 1)), E'\n' ORDER BY id) FROM leases))`
 	var fast, general string
 	w.fast.Must(w.fast.Pool.QueryRow(ctx, rows).Scan(&fast), w.general.Pool.QueryRow(ctx, rows).Scan(&general))

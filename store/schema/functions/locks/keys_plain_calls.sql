@@ -1,4 +1,4 @@
--- keys_plain_calls returns the calls among p_calls that share_apply_fast may serve under order by key. Such a call completes no
+-- keys_plain_calls returns the calls among p_calls that a fast path may serve under order by key. Such a call completes no
 -- record that another waits for, and acquires no record that has to wait. The other parameters are those of share_apply_fast.
 --
 -- Locks: the caller holds those of share_lock. Indexes: the primary keys, and those of keys_blocked.

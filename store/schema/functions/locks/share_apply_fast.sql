@@ -8,6 +8,7 @@
 -- that it may create the group's state in the partition.
 --
 -- It returns a row for each call served, with the partition's state after all the calls. See store.ShareState.
+-- share_apply_one has the same rules, so change both.
 --
 -- Locks: if a state is new, the subscription (shared, skipped if locked) and new rows of share_partitions in ascending
 -- partition. With p_wait, the partition's row of share_partitions. Then the calls' advisory locks and share_partitions, both
