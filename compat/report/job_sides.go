@@ -130,7 +130,7 @@ func (s *jobSide) round(ctx context.Context, load jobLoad, duration time.Duratio
 	}()
 	delays, err := load(ctx, s, done)
 	<-done
-	if err = errors.Join(err, errs[0], errs[1]); err != nil {
+	if err := errors.Join(err, errs[0], errs[1]); err != nil {
 		return sample, err
 	}
 	slices.Sort(delays)

@@ -108,7 +108,7 @@ func (o queenJobs) work(ctx context.Context, broker *client.Client, queue string
 		} else {
 			batch, err = broker.AckAndPop(ctx, queue, "", url.Values{"batch": {"1"}, "wait": {"true"}}, acks...)
 		}
-		if err = cmp.Or(err, refusedAck(batch.Acknowledgments)); err != nil {
+		if err := cmp.Or(err, refusedAck(batch.Acknowledgments)); err != nil {
 			return err
 		}
 		acks = acks[:0]

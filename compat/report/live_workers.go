@@ -127,7 +127,7 @@ func (w *liveWork) work(ctx context.Context, queue int, shard *bench.Shard, end 
 		} else {
 			batch, err = w.broker.AckAndPop(ctx, w.queue(queue), "", query, acks...)
 		}
-		if err = cmp.Or(err, refusedAck(batch.Acknowledgments)); err != nil {
+		if err := cmp.Or(err, refusedAck(batch.Acknowledgments)); err != nil {
 			return err
 		}
 		shard.Answered(asked, time.Now(), len(acks), len(acks)*jobBytes)
