@@ -94,6 +94,7 @@ var imports = map[string][]string{
 var layers = map[string][][]string{
 	"queen": {
 		{"deliverymodel", "blackbox/write", "blackbox/storage", "blackbox/consume"},
+		{"receipt"},
 		{"jobs", "forward"},
 		{"checkpoint", "maintenance", "merge", "monitor", "deadletter"},
 		{"httptxn", "kafkatxn"},

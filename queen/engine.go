@@ -34,6 +34,7 @@ import (
 	"queenmq/queen/internal/offsets"
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/receipt"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/timer"
@@ -75,6 +76,7 @@ type Engine struct {
 	kafkaTxns      *kafkatxn.Service
 	dlq            *deadletter.Service
 	jobs           *jobs.Service
+	receipts       *receipt.Service
 	retention      *maintenance.Retention
 	checkpoints    *checkpoint.Service
 	blocks         *blocks.Service

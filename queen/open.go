@@ -31,6 +31,7 @@ import (
 	"queenmq/queen/internal/offsets"
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/receipt"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/task"
@@ -194,6 +195,7 @@ func (e *Engine) buildServices(cfg Config) {
 		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, Reader: e.reader, Responses: e.responseBudget, Shares: e.shares, DeadLetters: e.dlq,
 		Outbox: e.outbox, OnChange: e.jobChanged, OnResume: e.groupResumed,
 	})
+	e.receipts = receipt.New(receipt.Config{DB: cfg.DB, Jobs: e.jobs, Active: e.brokers.DrainsOutbox, CallTimeout: cfg.CallTimeout, Registry: cfg.Registry})
 	e.forwarding = forward.Hold(forward.New(forward.Config{
 		Local: e, Delivery: e.delivery, Log: cfg.Log, Registry: cfg.Registry, Brokers: e.brokers, Catalog: e.catalog, Responses: e.responseBudget,
 		Stopping: e.stopping, QueueOfPartition: e.QueueOfPartition, Health: e.health,
@@ -239,7 +241,7 @@ func (e *Engine) tasks(cfg Config) []task.Task {
 	if e.objects != nil {
 		tasks = append(tasks, e.objects.Tasks(mine)...)
 	}
-	return slices.Concat(tasks, e.storageLimit.Tasks(), e.kafkaTxns.Tasks(), e.blocks.Tasks(e.blockTasks(cfg)...))
+	return slices.Concat(tasks, e.receipts.Tasks(), e.storageLimit.Tasks(), e.kafkaTxns.Tasks(), e.blocks.Tasks(e.blockTasks(cfg)...))
 }
 
 // start starts the periodic tasks and the event loops. Close waits for them.

@@ -30,7 +30,8 @@ var (
 // plain error returns the job without counting a failure. If it has not returned after
 // [WorkerConfig.CancelTimeout], the worker abandons it and fails the job.
 //
-// Delivery is at least once: a job runs again if its worker dies before the acknowledgment.
+// Delivery is at least once: a job runs again if its worker dies before the acknowledgment. With
+// [Complete], its effect on the database commits only once.
 type Handler func(ctx context.Context, job *Job) error
 
 // Job is a message that a [Handler] is processing. It is not safe for concurrent use.
@@ -38,6 +39,9 @@ type Job struct {
 	Message
 	Offset    int64
 	CreatedAt time.Time
+	// LeaseID, PartitionID and Offset are the arguments of the SQL function complete. See [Complete].
+	LeaseID     string
+	PartitionID int64
 	// Attempt counts the deliveries to the group, from 1. It includes snoozes, but not deliveries
 	// that were postponed, that a shutdown interrupted, or that a worker returned without starting them.
 	Attempt int
@@ -47,6 +51,9 @@ type Job struct {
 
 	results [][]byte // push items
 	invalid error    // of the first message that could not be encoded
+
+	schema     string // WorkerConfig.Schema
+	completing bool   // Complete was called
 }
 
 // Push adds a copy of each message to the job's completion. If the handler returns nil, one
@@ -54,7 +61,7 @@ type Job struct {
 // once however often the job runs, even in a queue without deduplication.
 //
 // A message whose ID is already stored is left out. If the broker rejects a message, nothing is
-// stored and the job fails with that error.
+// stored and the job fails with that error. A job that uses [Complete] must push from SQL instead.
 func (j *Job) Push(messages ...Message) {
 	for _, m := range messages {
 		own := m.Headers

@@ -98,7 +98,7 @@ func outcomeOf(ctx context.Context, err error) outcome {
 	} else if cause := context.Cause(ctx); errors.Is(cause, ErrLeaseLost) || errors.Is(cause, ErrShutdown) {
 		return interruption(ctx)
 	}
-	if !returnsJob(o.status) {
+	if o.status == statusFailed || o.status == statusDead {
 		o.reason = err.Error()
 		if text := o.reason; len(text) > reasonBytesMax { // a wrapped error has its cause at the end
 			const gap, end = "…", reasonBytesMax / 4

@@ -35,6 +35,8 @@ type WorkerConfig struct {
 	Unordered bool
 	// Concurrency is how many handlers run at once, up to 10,000; default 1.
 	Concurrency int
+	// Schema is the brokers' --database-schema, in which [Complete] calls its function; default "queen".
+	Schema string
 
 	// Lease is how long the jobs of a dead worker wait before they are delivered again, from 1
 	// second to 12 hours; default 30 seconds. It replaces the queue's leaseTime. It does not limit

@@ -9,29 +9,47 @@ import (
 )
 
 // A job can be canceled at the broker while the worker holds it. The worker learns that from the next
-// extension of the lease, or from the job's ack. The lease keeps its other jobs.
+// extension of the lease, or from the job's ack. The lease keeps its other jobs. A job also leaves
+// the lease if its handler goes on for a second after it has committed with Complete.
 
 // extension is the response to an extension. The list is not in api.LeaseExtended, which must stay comparable.
 type extension struct {
 	api.LeaseExtended
-	Canceled []struct {
-		PartitionID int64 `json:"partitionId,string"`
-		Offset      int64 `json:"offset"`
-	} `json:"canceled"`
+	Canceled  []jobPlace `json:"canceled"`
+	Completed []jobPlace `json:"completed"`
+}
+
+type jobPlace struct {
+	PartitionID int64 `json:"partitionId,string"`
+	Offset      int64 `json:"offset"`
+}
+
+// unfinishedAt returns the job at a place, or nil if the lease lacks it or it has an outcome.
+func (l *lease) unfinishedAt(p jobPlace) *task {
+	at := slices.IndexFunc(l.tasks, func(t *task) bool { return t.ack.PartitionID == p.PartitionID && t.offset == p.Offset })
+	if at < 0 || l.tasks[at].finished {
+		return nil
+	}
+	return l.tasks[at]
 }
 
 func (c *Client) extend(ctx context.Context, lease string, d time.Duration) (extension, error) {
 	return call[extension](ctx, c, "POST", Path(nil, "lease", lease, "extend"), map[string]int64{"seconds": wholeSeconds(d)})
 }
 
-// cancelJobs ends the handlers of the jobs that an extension reports, and keeps the others from starting.
+// cancelJobs ends the handlers of the jobs that an extension reports as canceled, and keeps the others from
+// starting. The handler of a completed job goes on.
 func (s *session) cancelJobs(l *lease, got *extension) {
+	for _, c := range got.Completed {
+		if t := l.unfinishedAt(c); t != nil {
+			l.finish(t)
+		}
+	}
 	for _, c := range got.Canceled {
-		at := slices.IndexFunc(l.tasks, func(t *task) bool { return t.ack.PartitionID == c.PartitionID && t.offset == c.Offset })
-		if at < 0 || l.tasks[at].finished {
+		t := l.unfinishedAt(c)
+		if t == nil {
 			continue
 		}
-		t := l.tasks[at]
 		s.noteCanceled(t)
 		l.finish(t)
 		if t.cancel != nil {

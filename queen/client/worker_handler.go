@@ -81,6 +81,9 @@ func (h Handler) run(ctx context.Context, job *Job) error {
 	if err := h(ctx, job); err != nil {
 		return err
 	}
+	if job.completing && len(job.results) > 0 {
+		return errPushWithComplete
+	}
 	return job.invalid
 }
 

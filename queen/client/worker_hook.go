@@ -8,11 +8,11 @@ import (
 // AckStatus returns the status with which a worker acknowledges a job whose handler has returned err.
 // ctx is the context that [WorkerConfig.Hook] got. The statuses are those of the HTTP API:
 //
-//   - "completed" for nil.
+//   - "completed" for nil, and for [ErrAlreadyCompleted] from [Complete].
 //   - "failed" for an error, a panic or [RetryAfter]. The broker dead-letters the job if that
 //     exceeds the queue's retry limit.
-//   - "retry" for [Snooze], and for an error after [ErrLeaseLost].
-//   - "postpone" for [Postpone], and for an error after [ErrShutdown].
+//   - "retry" for [Snooze], and for an error after [ErrLeaseLost], or that error from [Complete].
+//   - "postpone" for [Postpone], for an error after [ErrShutdown], and for [ErrInProgress] from [Complete].
 //   - "dlq" for [DeadLetter].
 func AckStatus(ctx context.Context, err error) string { return outcomeOf(ctx, err).status }
 

@@ -54,7 +54,10 @@ func (s *session) addLanes(l *lease, batch *api.Batch) {
 	byKey, firsts := map[key]*lane{}, make(map[key]*task, len(batch.Messages))
 	for i := range batch.Messages {
 		m := &batch.Messages[i]
-		job := &Job{Message: messageOf(&m.Message), Offset: m.Offset, CreatedAt: m.CreatedAt.Time, Attempt: m.DeliveryCount}
+		job := &Job{
+			Message: messageOf(&m.Message), Offset: m.Offset, CreatedAt: m.CreatedAt.Time, Attempt: m.DeliveryCount,
+			LeaseID: l.id, PartitionID: m.PartitionID, schema: s.cfg.Schema,
+		}
 		t, k := &task{job: job, id: job.ID, partition: job.Partition, attempt: job.Attempt, offset: job.Offset, ack: m.Ack("")}, key{m.PartitionID, job.ID}
 		if first := firsts[k]; first != nil {
 			first.repeated, t.repeated = true, true

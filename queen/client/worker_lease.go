@@ -98,7 +98,7 @@ func (s *session) extend(l *lease) {
 		case got.Renewed < len(l.unfinished):
 			// The response does not name the partitions, so all of them count as lost.
 			s.loseLease(l, "the broker has ended it")
-		case got.Renewed == 0:
+		case got.Renewed == 0 && len(got.Completed) == 0:
 			l.extendAt = l.expires // only acks remain, and they may be what ended it
 		default:
 			s.renewed(l, sent)

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -75,14 +76,16 @@ func (s *Server) extendLease(x *exchange) (response, error) {
 		b = appendString(b, queen.ErrLeaseLost.Error()+": the lease has ended or does not exist")
 		b = append(b, `,"code":"lease_lost"`...)
 	}
-	return ok(append(appendCanceledJobs(b, canceled), '}')), nil
+	return ok(append(appendEndedJobs(appendEndedJobs(b, "canceled", canceled, false), "completed", canceled, true), '}')), nil
 }
 
-func appendCanceledJobs(b []byte, jobs []queen.CanceledJob) []byte {
+// appendEndedJobs appends a field with the jobs that were completed, or with the others.
+func appendEndedJobs(b []byte, field string, jobs []queen.CanceledJob, completed bool) []byte {
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j queen.CanceledJob) bool { return j.Completed != completed })
 	if len(jobs) == 0 {
 		return b
 	}
-	b = append(b, `,"canceled":[`...)
+	b = append(b, `,"`+field+`":[`...)
 	for i, j := range jobs {
 		b = appendBytes(append(appendComma(b, i), '{'), "transactionId", "Base64", j.ID)
 		b = appendPartitionID(append(b, `,"partitionId":`...), j.PartitionID)

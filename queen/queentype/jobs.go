@@ -97,4 +97,6 @@ type JobChange struct {
 type CanceledJob struct {
 	ID                  []byte
 	PartitionID, Offset int64
+	// Completed means that the job has left the lease because an SQL transaction completed it. Its worker need not stop.
+	Completed bool
 }

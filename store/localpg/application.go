@@ -20,7 +20,7 @@ const (
 )
 
 // AdmitApplications returns a URL of the embedded server for applications. Its role can create
-// tables and publish from SQL, and owns none of Queen's objects. The schema must be migrated.
+// tables, publish and complete jobs from SQL, and owns none of Queen's objects. The schema must be migrated.
 // On an ephemeral server, the role can also create databases.
 //
 // With Config.ApplicationAddr, the URL names that address and contains the password, so do not log it.
@@ -32,12 +32,15 @@ func (s *Server) AdmitApplications(ctx context.Context, schema string) (string, 
 		return "", err
 	}
 	// A second grant would lift a prefix that an administrator has set.
-	grant := fmt.Sprintf("SELECT %[1]s.grant_push('%[2]s') WHERE NOT EXISTS (SELECT FROM %[1]s.push_grants() WHERE grantee = '%[2]s'::regrole AND queue_prefix <> '')",
-		pgx.Identifier{schema}.Sanitize(), applicationRole)
+	var grant string
+	for _, kind := range []string{"push", "complete"} {
+		grant += fmt.Sprintf(";SELECT %[1]s.grant_%[3]s('%[2]s') WHERE NOT EXISTS (SELECT FROM %[1]s.%[3]s_grants() WHERE grantee = '%[2]s'::regrole AND queue_prefix <> '')",
+			pgx.Identifier{schema}.Sanitize(), applicationRole, kind)
+	}
 	if s.cfg.ephemeral != nil {
 		grant += "; ALTER ROLE " + applicationRole + " CREATEDB"
 	}
-	if err := s.execute(ctx, applicationSQL+";"+grant); err != nil {
+	if err := s.execute(ctx, applicationSQL+grant); err != nil {
 		return "", fmt.Errorf("set up role %s: %w", applicationRole, err)
 	}
 	u.Scheme, u.User = "postgresql", url.User(applicationRole) // SQLAlchemy refuses the short scheme

@@ -208,9 +208,9 @@ BEGIN
     END IF;
     FOR f IN SELECT p.oid FROM pg_proc p
               WHERE p.pronamespace = quote_ident(current_schema())::regnamespace AND pg_has_role(p.proowner, 'USAGE')
-                AND (p.prosecdef AND p.proname ~ '^((push|schedule)(_bytes)?|cancel_timer|consumer_lag_rows|advance_(id_sequences|outbox_sequence))$'
-                     OR p.proname ~ '^(outbox_(insert|retry|discard)|grant_(push|monitor)|revoke_push)$'
-                     OR p.proname ~ '^push_(marker_reset|needs_prefix|prefix_(clear|any|[0-9a-f]{48}))$')
+                AND (p.prosecdef AND p.proname ~ '^((push|schedule)(_bytes)?|cancel_timer|complete(_batch)?|consumer_lag_rows|advance_(id_sequences|outbox_sequence))$'
+                     OR p.proname ~ '^(outbox_(insert|retry|discard)|grant_(push|monitor|complete)|revoke_(push|complete))$'
+                     OR p.proname ~ '^(push_marker_reset|(push_)?prefix_clear|prefix_grant|(push|complete)_(needs_prefix|prefix_(any|[0-9a-f]{47,48})))$')
     LOOP
         EXECUTE format('REVOKE ALL ON FUNCTION %s FROM PUBLIC', f);
     END LOOP;

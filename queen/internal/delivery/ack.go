@@ -63,12 +63,13 @@ func (svc *Service) applyAcks(ctx context.Context, cursors []CursorAcks, out []q
 		if v.Offsets != nil {
 			c.Offsets = v.Offsets
 		}
+		ended := svc.endedResults(ctx, &c, v.Canceled)
 		for n, at := range c.Index {
 			out[at].Err = failed
 			out[at].Dead = failed == nil && slices.Contains(v.Dead, c.Offsets[n])
 			out[at].Held = failed == nil && slices.Contains(v.Held, c.Offsets[n])
-			if slices.Contains(v.Canceled, c.Offsets[n]) {
-				out[at].Err = model.ErrJobCanceled
+			if result, ok := ended[c.Offsets[n]]; ok {
+				out[at].Err = result
 			}
 		}
 	}

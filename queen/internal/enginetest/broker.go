@@ -22,6 +22,7 @@ import (
 	"queenmq/queen/internal/merge"
 	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/receipt"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/timer"
@@ -82,6 +83,7 @@ type Broker struct {
 	Delivery       *delivery.Service
 	Scheduler      *timer.Service
 	DLQ            *deadletter.Service
+	Receipts       *receipt.Service
 	Retention      *maintenance.Retention
 	Checkpoints    *checkpoint.Service
 	Blocks         *blocks.Service
@@ -115,6 +117,7 @@ func Start(ctx context.Context, cfg queen.Config) (*Broker, error) {
 		Delivery:       service[delivery.Service](e),
 		Scheduler:      service[timer.Service](e),
 		DLQ:            service[deadletter.Service](e),
+		Receipts:       service[receipt.Service](e),
 		Retention:      service[maintenance.Retention](e),
 		Checkpoints:    service[checkpoint.Service](e),
 		Blocks:         service[blocks.Service](e),

@@ -126,12 +126,3 @@ func (s *scope) change(ctx context.Context, job queentype.Job, write func(contex
 	})
 	return c, err
 }
-
-// Canceled returns the canceled jobs of a lease for which it has sent no ack yet.
-func (svc *Service) Canceled(ctx context.Context, lease uuid.UUID) (jobs []queentype.CanceledJob, _ error) {
-	rows, err := svc.cfg.DB.CanceledJobs(ctx, lease)
-	for _, r := range rows {
-		jobs = append(jobs, queentype.CanceledJob{ID: r.ID, PartitionID: r.Partition, Offset: r.Offset})
-	}
-	return jobs, dbcall.Wrap("find canceled jobs", err)
-}

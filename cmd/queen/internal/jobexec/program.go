@@ -103,7 +103,7 @@ func (p *Program) Handle(ctx context.Context, job *client.Job) error {
 	var result limitedBuffer
 	var reason tail
 	cmd := exec.CommandContext(relay.job, p.path)
-	cmd.Args, cmd.Env = p.cfg.Command, append(jobVariables(job, p.cfg.Group), p.cfg.Env...)
+	cmd.Args, cmd.Env = p.cfg.Command, append(jobVariables(job, &p.cfg), p.cfg.Env...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(job.Payload), stdout, io.MultiWriter(&reason, stderr)
 	if p.cfg.ResultQueue != "" {
 		cmd.Stdout = &result

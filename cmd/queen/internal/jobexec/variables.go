@@ -19,7 +19,7 @@ const variableBytesMax = 16 << 10
 
 // jobVariables returns the environment that describes a job. A value that is not text is in base64,
 // under its name followed by _BASE64. A value that is too long is left out and named in OMITTED.
-func jobVariables(job *client.Job, group string) (env []string) {
+func jobVariables(job *client.Job, cfg *Config) (env []string) {
 	var omitted []string
 	set := func(name, value string) {
 		switch {
@@ -34,8 +34,12 @@ func jobVariables(job *client.Job, group string) (env []string) {
 	set("ID", job.ID)
 	set("QUEUE", job.Queue)
 	set("PARTITION", job.Partition)
-	set("GROUP", cmp.Or(group, api.DefaultGroup))
+	set("GROUP", cmp.Or(cfg.Group, api.DefaultGroup))
 	set("OFFSET", strconv.FormatInt(job.Offset, 10))
+	set("PARTITION_ID", strconv.FormatInt(job.PartitionID, 10))
+	if cfg.ResultQueue == "" { // a job that is completed from SQL could finish before its result is stored
+		set("LEASE_ID", job.LeaseID)
+	}
 	set("ATTEMPT", strconv.Itoa(job.Attempt))
 	set("CREATED_AT", api.Time{Time: job.CreatedAt}.String())
 	set("HEADERS", headersJSON(job.Headers))

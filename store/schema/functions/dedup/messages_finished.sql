@@ -2,7 +2,8 @@
 -- dedup_until_completed: all groups of group_positions have finished it. Without such a group, it must have been deleted.
 --
 -- job_unfinished has the rule. A call of it costs many times as much as storing a message, so the offsets that can be
--- many are decided here: those that a group has finished, has not reached, or has put aside.
+-- many are decided here: those that a group has finished, has not reached, or has put aside. A job with a receipt has released
+-- its id at that commit, although its ack is yet to come.
 --
 -- Locks: none. It is stable, so that it reads from its caller's snapshot. Indexes: the primary keys.
 CREATE FUNCTION messages_finished(p_partition bigint, p_offsets bigint[], p_log_start bigint) RETURNS boolean[]
@@ -17,6 +18,7 @@ BEGIN
         v_finished := ARRAY(
             SELECT CASE WHEN NOT u.finished THEN false
                         WHEN u.off < g.lowest THEN true
+                        WHEN (SELECT true FROM job_receipt(p_partition, g.group_name, u.off)) THEN true
                         WHEN u.off >= GREATEST(g.next_offset, p_log_start) THEN u.off IN (SELECT unnest(g.acked))
                         WHEN u.off >= p_log_start AND (SELECT true FROM share_retries r
                                                         WHERE r.partition_id = p_partition AND r.group_name = g.group_name AND r.record_offset = u.off) THEN false

@@ -14,7 +14,7 @@
 -- of p_partition, and the number of members removed.
 --
 -- Locks: those of group_lock and group_fence; transaction_offsets in primary key order; the
--- retention lock (shared); those of subscriptions_add and offsets_commit; then those of skips_add, and rows of retries.
+-- retention lock (shared); those of subscriptions_add and offsets_commit; then those of skips_add, and rows of job_generations and retries.
 -- Indexes: transaction_offsets_group, log_partitions_queue_id_number_key and the primary keys.
 CREATE FUNCTION group_seek(
     p_group text, p_slot integer, p_id bytea,
@@ -62,6 +62,8 @@ BEGIN
     v_skips := skips_of_seek(p_group, p_partition, p_offset);
     stored := (offsets_commit(p_group, 0, 0, 0, p_partition, p_offset, p_epoch, p_metadata, false, NULL)).stored;
     PERFORM skips_add(v_skips, stored);
+    -- No trigger fires for a cursor that does not move back. Its next jobs may have receipts that no ack has followed.
+    PERFORM receipts_void(c.partition_id, p_group, c.next_offset) FROM cursors c WHERE c.partition_id = ANY (stored) AND c.group_name = p_group;
     offsets := p_offset;
     FOR v_part IN SELECT u.id FROM unnest(stored) u(id)
                    WHERE (SELECT c.failing > 0 FROM cursors c WHERE c.partition_id = u.id AND c.group_name = p_group)

@@ -189,6 +189,9 @@ BEGIN
                    AND l.record_offset BETWEEN x.record_offset AND x.record_offset ORDER BY l.record_offset LIMIT 1) IS NULL
          ORDER BY x.record_offset LIMIT v_rows FOR UPDATE SKIP LOCKED));
     DELETE FROM log_removals r WHERE r.partition_id = OLD.id AND r.next_offset <= v_before;
+    IF TG_OP = 'DELETE' THEN
+        DELETE FROM job_generations g WHERE g.ctid = ANY (ARRAY(SELECT x.ctid FROM job_generations x WHERE x.partition_id = OLD.id FOR UPDATE SKIP LOCKED));
+    END IF;
     RETURN NULL;
 END
 $function$;
@@ -205,7 +208,13 @@ BEGIN
     IF TG_OP = 'DELETE' THEN
         DELETE FROM replayed_ids r WHERE r.partition_id = OLD.partition_id AND r.group_name = OLD.group_name;
         DELETE FROM group_skips k WHERE k.partition_id = OLD.partition_id AND k.group_name = OLD.group_name;
+        -- A conversion has already stored the other kind of state, and keeps the receipts.
+        PERFORM receipts_void(OLD.partition_id, OLD.group_name, 0)
+          WHERE NOT EXISTS (SELECT FROM cursors c WHERE c.partition_id = OLD.partition_id AND c.group_name = OLD.group_name)
+            AND NOT EXISTS (SELECT FROM share_progress s WHERE s.partition_id = OLD.partition_id AND s.group_name = OLD.group_name);
         RETURN NULL;
+    ELSIF TG_OP = 'UPDATE' THEN
+        PERFORM receipts_void(NEW.partition_id, NEW.group_name, NEW.next_offset);
     END IF;
     -- If the message at the new offset is or may become older than the subscription, the subscription's time no longer tells the start.
     INSERT INTO group_skips AS k (group_name, partition_id, start_offset)

@@ -19,13 +19,14 @@
 --   window     a segment assumed other dedup options or another partition count, or repeats an id
 --              of another segment in a queue with dedup_queue_wide
 --   moved      the first segment would not start at p_base, or replay_admit has refused it
+--   receipt    replay_receipts has refused the replay
 --   gone       a segment's partition or queue is deleted
 --   stale      a new partition already exists or cannot be created
 -- With held, window and gone, the array "at" has the number of the segment. "duplicate" takes precedence over "ack", "ack" over
 -- "held", and "held" over "kv". A retry with the same p_call returns the result of the attempt that committed. With p_repeat,
 -- the results duplicate, ack and kv are stored too, for the reason given in kv_call.
 --
--- Locks: the call's advisory lock, that of a replay's id, keys, timers, growing queues by name, partitions,
+-- Locks: the call's advisory lock, that of a replay's id, keys, timers, growing queues by name, receipts, partitions,
 -- cursors or job_outcomes, dead_segments, dedup_index, then the cluster row.
 CREATE FUNCTION transaction(
     p_call            uuid,
@@ -142,6 +143,13 @@ BEGIN
             v_grown := v_grown || v_queue.id;
         END LOOP;
 
+        IF p_replay IS NOT NULL AND v_kv ->> 'lost' IS NULL THEN
+            IF NOT replay_receipts(ARRAY(SELECT jsonb_array_elements(p_replay -> 'letters')::bigint)) THEN
+                v_status := 'receipt';
+                RAISE EXCEPTION USING ERRCODE = 'QT001';
+            END IF;
+        END IF;
+
         -- Before the append, so that the many attempts of a replay leave no dead log rows.
         IF (p_base IS NOT NULL OR p_replay IS NOT NULL) AND v_kv ->> 'lost' IS NULL THEN
             PERFORM FROM log_partitions p WHERE p.id = ANY (v_part) ORDER BY p.id FOR NO KEY UPDATE;
@@ -225,6 +233,7 @@ BEGIN
             WHEN 'timer' THEN v_timers
             WHEN 'stale' THEN '{}'
             WHEN 'moved' THEN '{}'
+            WHEN 'receipt' THEN '{}'
             ELSE jsonb_build_object('at', v_segments) END;
     END;
     IF v_status IS NULL OR p_repeat AND v_status IN ('duplicate', 'ack', 'kv') THEN

@@ -1,0 +1,48 @@
+package jobs
+
+import (
+	"context"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+// IDsAt returns the id of the message at each of the ascending offsets, or nil where it is gone.
+func (svc *Service) IDsAt(ctx context.Context, k store.ShareKey, offsets []int64) ([][]byte, error) {
+	messages, err := svc.messagesAt(ctx, k, offsets)
+	ids := make([][]byte, len(offsets))
+	for i, o := range offsets {
+		if m := messages[o]; m != nil {
+			ids[i] = m.TransactionID
+		}
+	}
+	return ids, err
+}
+
+// Changed tells this broker's pops that a group may have finished jobs in a partition.
+func (svc *Service) Changed(ctx context.Context, k store.ShareKey) error {
+	svc.cfg.Shares.Invalidate(k)
+	queue, name, _, err := svc.cfg.DB.PartitionPlace(ctx, k.Partition)
+	if err != nil {
+		return err
+	}
+	p, err := svc.cfg.Catalog.PartitionByName(ctx, queue, name)
+	if err == nil {
+		svc.cfg.OnChange(k.Group, p)
+	}
+	return err
+}
+
+var canceledJobs = store.Query[struct{ Lease string }, queentype.CanceledJob]("receipts_of_lease")
+
+// Canceled returns the jobs of a lease that were canceled, or finished by their receipts, and for which it has sent no ack yet.
+func (svc *Service) Canceled(ctx context.Context, lease uuid.UUID) ([]queentype.CanceledJob, error) {
+	jobs, err := canceledJobs(ctx, svc.cfg.DB, struct{ Lease string }{lease.String()})
+	if len(jobs) == 0 {
+		jobs = nil
+	}
+	return jobs, dbcall.Wrap("find canceled jobs", err)
+}

@@ -1,0 +1,111 @@
+package receipt
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"queenmq/queen/internal/jobs"
+	"queenmq/queen/internal/task"
+	"queenmq/store"
+)
+
+const (
+	purgeEvery = 10 * time.Second
+	purgeRows  = 5000 // in one commit
+)
+
+// Config holds the dependencies of the service.
+type Config struct {
+	DB          *store.DB
+	Jobs        *jobs.Service
+	Active      func() bool           // reports whether this broker should do the work
+	CallTimeout time.Duration         // limits one SQL call
+	Registry    prometheus.Registerer // may be nil
+}
+
+// Service sweeps and purges receipts.
+type Service struct {
+	cfg       Config
+	completed prometheus.Counter
+	manual    atomic.Bool // a test runs the rounds
+}
+
+// New returns a Service. It starts no goroutines.
+func New(cfg Config) *Service {
+	return &Service{cfg: cfg, completed: promauto.With(cfg.Registry).NewCounter(prometheus.CounterOpts{
+		Name: "queen_jobs_completed_without_ack_total", Help: "Jobs that this broker finished because a transaction had completed them, and no ack followed within a second.",
+	})}
+}
+
+func (svc *Service) active() bool { return svc.cfg.Active() && !svc.manual.Load() }
+
+// Tasks returns the sweep and the purge.
+func (svc *Service) Tasks() []task.Task {
+	s, p := &sweep{Service: svc}, &purge{Service: svc}
+	return []task.Task{
+		{Name: "receipts", Every: sweepEvery, Round: s.round},
+		{Name: "old_receipts", Every: purgeEvery, Round: p.round},
+	}
+}
+
+// call runs a statement within the timeout of one call.
+func call[Args, Row any](ctx context.Context, svc *Service, query func(context.Context, *store.DB, Args) ([]Row, error), args Args) ([]Row, error) {
+	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
+	defer cancel()
+	return query(ctx, svc.cfg.DB, args)
+}
+
+// rescan schedules the scans that start at the beginning of an index. They find the rows that a restore has copied in, or that
+// a change of the clock has put behind a cursor. Beside an old snapshot they pass many dead rows, so they take at most
+// a thousandth of the time.
+type rescan struct{ next time.Time }
+
+func (r *rescan) due() bool { return !time.Now().Before(r.next) }
+
+func (r *rescan) ran(began time.Time) { r.next = began.Add(max(time.Minute, 1000*time.Since(began))) }
+
+type purgeQuery struct {
+	From time.Time
+	Rows int
+}
+
+type purged struct {
+	Deleted int
+	Upto    time.Time
+}
+
+var purgeReceipts = store.Query[purgeQuery, purged]("receipts_purge")
+
+// purge deletes old receipts.
+type purge struct {
+	*Service
+	from time.Time // the receipts that were settled earlier are deleted
+	full rescan
+}
+
+func (p *purge) round(ctx context.Context) error {
+	for p.active() {
+		from, began, full := p.from, time.Now(), p.full.due()
+		if full {
+			from = time.Time{}
+		}
+		rows, err := call(ctx, p.Service, purgeReceipts, purgeQuery{from, purgeRows})
+		if full {
+			p.full.ran(began)
+		}
+		if err != nil {
+			return task.BackOff(err)
+		}
+		if rows[0].Deleted > 0 {
+			p.from = rows[0].Upto
+		}
+		if rows[0].Deleted < purgeRows {
+			break
+		}
+	}
+	return nil
+}
