@@ -487,6 +487,7 @@ func testPlans(t *testing.T, full bool) {
 			return errors.Join(copyAs("copied", false), copyAs("copied share", true))
 		}},
 		{"key_order", locks.keyOrder},
+		{"receipts", func() error { return locks.receipts(full) }},
 		{"segments_purge", func() error {
 			exec(t, pool, `UPDATE log_partitions SET start_offset = 5`)
 			return w.query("segments_purge", first, 500, 1<<20)
@@ -538,7 +539,7 @@ func testPlans(t *testing.T, full bool) {
 // has a condition on the next line. Two full scans are allowed: the table cluster has one row, and
 // the index queues_deleted holds only queues that wait to be swept.
 var (
-	scansTable = regexp.MustCompile(`Bitmap|Seq Scan on (log_|dedup_|aborted_|outbox_|producers|cursors|queues|subscriptions|group_slots|group_record|group_checkpoints|unfinished_|leases|retries|dead_|job_outcomes|replayed_ids|leased_|share_|transaction|calls)`)
+	scansTable = regexp.MustCompile(`Bitmap|Seq Scan on (log_|dedup_|aborted_|outbox_|producers|cursors|queues|subscriptions|group_slots|group_record|group_checkpoints|unfinished_|leases|retries|dead_|job_|replayed_ids|leased_|share_|transaction|calls)`)
 	scansIndex = regexp.MustCompile(`Index (Only )?Scan `)
 )
 

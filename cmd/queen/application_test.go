@@ -57,9 +57,10 @@ func TestApplicationURLCanPushAndOwnsNothingOfQueen(t *testing.T) {
 		t.Errorf("queen pop: %s%s", out, log)
 	}
 	app(`DROP TABLE subscriptions`, "")
+	app(`SELECT queen.complete(gen_random_uuid()::text, 1, 0)`, "QJ001")
 	owner, err := pgx.Connect(t.Context(), regexp.MustCompile(`\burl="([^"]+)"`).FindStringSubmatch(b.Stderr.String())[1])
 	if err == nil {
-		_, err = owner.Exec(t.Context(), `SELECT queen.grant_push('queen_app', 'plan')`)
+		_, err = owner.Exec(t.Context(), `SELECT queen.grant_push('queen_app', 'plan'), queen.grant_complete('queen_app', 'plan')`)
 		err = errors.Join(err, owner.Close(t.Context()))
 	}
 	if err != nil {
@@ -69,6 +70,7 @@ func TestApplicationURLCanPushAndOwnsNothingOfQueen(t *testing.T) {
 
 	b = serve(t, dir)
 	applicationSQL(t, b)(`SELECT queen.push('other', '1')`, "may not write") // a start keeps the prefix
+	applicationSQL(t, b)(`SELECT 1 / count(*) FROM queen.complete_grants() WHERE queue_prefix = 'plan'`, "")
 	b.end(t, syscall.SIGTERM)
 
 	b = serve(t, dir, "--database-schema=public")

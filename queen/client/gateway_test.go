@@ -12,6 +12,7 @@ import (
 
 	"queenmq/queen/client"
 	"queenmq/queen/httpapi"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -56,12 +57,14 @@ type cluster struct {
 	*client.Client
 	t      *testing.T
 	url    string
+	db     *store.DB
 	broker http.Handler
 }
 
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
-	c := &cluster{t: t, broker: newServer(t, storetest.Isolated(t), httpapi.Config{}).Handler()}
+	db := storetest.Isolated(t)
+	c := &cluster{t: t, db: db, broker: newServer(t, db, httpapi.Config{}).Handler()}
 	c.url = c.gateway((*request).pass)
 	c.Client = connect(t, client.Config{URL: c.url})
 	return c

@@ -147,9 +147,9 @@ BEGIN
     held := FOUND;
     FOR r.partition_id, r.record_offset IN SELECT DISTINCT u.p, u.o FROM unnest(p_partitions, p_offsets) u(p, o) WHERE held ORDER BY u.p, u.o LOOP
         IF r.partition_id IS DISTINCT FROM v_checked THEN
-            SELECT q.name INTO v_queue FROM queues q
-             WHERE q.id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = r.partition_id) AND q.deleted_at IS NULL AND r.partition_id = ANY (v_parts);
-            IF NOT FOUND THEN
+            SELECT CASE WHEN q.deleted_at IS NULL THEN q.name END INTO v_queue FROM queues q
+             WHERE q.id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = r.partition_id) AND r.partition_id = ANY (v_parts);
+            IF v_queue IS NULL THEN
                 SELECT NULL, false INTO receipts, held;
                 EXIT;
             END IF;

@@ -53,7 +53,7 @@ func TestNoMetadataKeepsAProgramFromStarting(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	job := &client.Job{Attempt: 2, Offset: 7, Message: client.Message{
+	job := &client.Job{Attempt: 2, Offset: 7, PartitionID: 5, LeaseID: "l", Message: client.Message{
 		Queue: "q", Partition: "$(p)", ID: "a\x00b", Key: make([]byte, 1<<20), Payload: make([]byte, 1<<20),
 		Headers: []client.Header{{Key: "nul", Value: []byte{0}}, {Key: "\xff"}},
 	}}
@@ -62,13 +62,18 @@ QUEEN_JOB_CREATED_AT=0001-01-01T00:00:00.000Z
 QUEEN_JOB_GROUP=__QUEUE_MODE__
 QUEEN_JOB_HEADERS=[{"key":"nul","value":"\u0000"},{"keyBase64":"/w==","value":null}]
 QUEEN_JOB_ID_BASE64=YQBi
+QUEEN_JOB_LEASE_ID=l
 QUEEN_JOB_OFFSET=7
 QUEEN_JOB_OMITTED=QUEEN_JOB_KEY
 QUEEN_JOB_PARTITION=$(p)
+QUEEN_JOB_PARTITION_ID=5
 QUEEN_JOB_QUEUE=q
 `
 	if err := p.Handle(t.Context(), job); err != nil || out.String() != want {
 		t.Errorf("%v; the program got:\n%s", err, &out)
+	}
+	if env := strings.Join(jobVariables(job, &Config{ResultQueue: "r"}), " "); strings.Contains(env, "LEASE_ID") {
+		t.Errorf("a job with a result could be completed from SQL: %s", env)
 	}
 }
 

@@ -12,13 +12,16 @@ SET search_path FROM CURRENT
 AS $$
 DECLARE
     v_finished boolean[];  -- by the groups so far
+    v_receipts boolean;
     g          record;
 BEGIN
     FOR g IN SELECT * FROM group_positions(p_partition) LOOP
+        v_receipts := (SELECT r.record_offset >= g.lowest FROM job_receipts r WHERE r.partition_id = p_partition AND r.group_name = g.group_name
+                        ORDER BY r.record_offset DESC LIMIT 1) IS TRUE;
         v_finished := ARRAY(
             SELECT CASE WHEN NOT u.finished THEN false
                         WHEN u.off < g.lowest THEN true
-                        WHEN (SELECT true FROM job_receipt(p_partition, g.group_name, u.off)) THEN true
+                        WHEN v_receipts AND (SELECT true FROM job_receipt(p_partition, g.group_name, u.off)) THEN true
                         WHEN u.off >= GREATEST(g.next_offset, p_log_start) THEN u.off IN (SELECT unnest(g.acked))
                         WHEN u.off >= p_log_start AND (SELECT true FROM share_retries r
                                                         WHERE r.partition_id = p_partition AND r.group_name = g.group_name AND r.record_offset = u.off) THEN false

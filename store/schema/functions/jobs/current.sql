@@ -48,7 +48,7 @@ ALTER TABLE dead_segments ALTER data SET STORAGE EXTERNAL;
 CREATE TRIGGER track_object_references AFTER INSERT OR DELETE OR UPDATE OF data ON dead_segments
     FOR EACH ROW EXECUTE FUNCTION track_object_references();
 
--- canceled_deliveries, one row: a job that was canceled while a lease or a member held it.
+-- canceled_deliveries, one row: a job that was canceled, or finished by its receipt, while a lease or a member held it.
 -- The messages that were canceled while a consumer held them. Its later ack is refused without
 -- affecting its other messages. A row is deleted by that ack, or by another cancellation a day later.
 CREATE TABLE canceled_deliveries (

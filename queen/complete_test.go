@@ -1,0 +1,118 @@
+//go:build long
+
+package queen_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+// counter is a queue whose jobs each add a row to a table, in the transaction that completes them.
+type counter struct {
+	*enginetest.Broker
+	t      *testing.T
+	schema string
+}
+
+func newCounter(t *testing.T, s *storetest.Server, cfg store.Config) counter {
+	t.Helper()
+	enginetest.Psql(t, s, `CREATE TABLE public.effects (id text)`)
+	return counter{enginetest.Open(t, storetest.OpenConfig(t, cfg)), t, cfg.Schema}
+}
+
+// pop waits for a job, also through an outage.
+func (c counter) pop(want string) (p queen.Popped) {
+	c.t.Helper()
+	poll.Until(c.t, "a job", func() bool {
+		got, _ := c.Pop(c.t.Context(), queen.PopRequest{Queue: "q", Batch: 1, Ordered: new(false), Lease: time.Hour})
+		p = append(got, p)[0]
+		return len(got) > 0
+	})
+	if got := string(p.Messages[0].TransactionID); got != want {
+		c.t.Fatalf("popped %s, want %s", got, want)
+	}
+	return p
+}
+
+// attempt runs a job's transaction on a connection of its own, up to the statement end. It checks for an error with a text, if that is not empty.
+func (c counter) attempt(url string, p queen.Popped, end, failure string) {
+	c.t.Helper()
+	conn, err := pgx.Connect(c.t.Context(), url+" default_query_exec_mode=simple_protocol")
+	if err == nil {
+		defer conn.Close(c.t.Context())
+		_, err = conn.Exec(c.t.Context(), fmt.Sprintf(`BEGIN; INSERT INTO public.effects VALUES ('%s'); SELECT %s.complete('%s', %d, %d); %s`,
+			p.Messages[0].TransactionID, c.schema, p.LeaseID, p.PartitionID, p.Messages[0].Offset, end))
+	}
+	if (err == nil) != (failure == "") || !strings.Contains(fmt.Sprint(err), failure) {
+		c.t.Fatalf("error %v, want %q", err, failure)
+	}
+}
+
+// wantFinished waits until the brokers have finished all jobs, and compares the effects.
+func (c counter) wantFinished(s *storetest.Server, want string) {
+	c.t.Helper()
+	poll.Until(c.t, "no job is left", func() bool {
+		return enginetest.Psql(c.t, s, "SELECT sum(lag) FROM "+c.schema+".consumer_lag") == "0"
+	})
+	if got := enginetest.Psql(c.t, s, `SELECT string_agg(id, ' ' ORDER BY id) FROM public.effects`); got != want {
+		c.t.Errorf("the effects are %q, want %q", got, want)
+	}
+}
+
+func TestCompleteThroughAPoolerAndInAPreparedTransaction(t *testing.T) {
+	t.Parallel()
+	s := storetest.NewServer(t, "max_prepared_transactions=2")
+	c := newCounter(t, s, s.Config(t, nil))
+	pooled := storetest.NewPgBouncer(t, "app = "+s.URL+" pool_mode=transaction pool_size=1").URL("app")
+	enginetest.PushOne(t, c.Broker, "q", "a")
+	enginetest.PushOne(t, c.Broker, "q", "b")
+	first := c.pop("a")
+	c.attempt(pooled, first, "PREPARE TRANSACTION 'a'", "")
+	c.attempt(pooled, c.pop("b"), "COMMIT", "")
+	enginetest.ExpireLease(t, c.Broker, first)
+	s.Restart(t, "immediate")
+	second := c.pop("a")
+	c.attempt(s.URL, second, "COMMIT", "QJ003")
+	enginetest.Psql(t, s, "SET lock_timeout = '1min'; BEGIN; SET LOCAL search_path = "+c.schema+"; LOCK cursors, share_ranges, leases, log_partitions, queues; COMMIT") // as a migration does
+	poll.Until(t, "the other job is finished", func() bool { return enginetest.Psql(t, s, "SELECT sum(lag) FROM "+c.schema+".consumer_lag") == "1" })
+	enginetest.Psql(t, s, "COMMIT PREPARED 'a'")
+	c.wantFinished(s, "a b")
+	c.attempt(s.URL, second, "COMMIT", "QJ002")
+}
+
+func TestCompletionIsLostOnlyTogetherWithItsEffect(t *testing.T) {
+	t.Parallel()
+	s := storetest.NewServer(t)
+	r := s.Standby(t, "standby")
+	c := newCounter(t, s, s.Config(t, func(c *store.Config) { c.URL = fmt.Sprintf("host=%s,%s user=postgres dbname=postgres", s.Dir, r.Dir) }))
+	for _, id := range []string{"a", "b", "c"} {
+		enginetest.PushOne(t, c.Broker, "q", id)
+	}
+	a, b := c.pop("a"), c.pop("b")
+	c.attempt(s.URL, a, "COMMIT", "")
+	position := enginetest.Psql(t, s, "SELECT pg_current_wal_lsn()")
+	poll.Until(t, "the standby has the first effect", func() bool { return enginetest.Psql(t, r, "SELECT pg_last_wal_replay_lsn() >= '"+position+"'") == "t" })
+	r.Stop(t, "fast")
+	lost := c.pop("c")
+	c.attempt(s.URL, b, "COMMIT", "")
+	c.attempt(s.URL, lost, "COMMIT", "")
+	s.Stop(t, "immediate")
+	r.Start(t)
+	r.Promote(t)
+
+	c.attempt(r.URL, a, "COMMIT", "QJ002")
+	c.attempt(r.URL, b, "COMMIT", "")
+	c.attempt(r.URL, lost, "COMMIT", "QJ001")
+	c.attempt(r.URL, c.pop("c"), "COMMIT", "")
+	c.wantFinished(r, "a b c")
+}

@@ -1,0 +1,40 @@
+package store_test
+
+import (
+	"errors"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/store"
+)
+
+// receipts has a job of each kind of group that is completed in SQL, swept and purged.
+func (l *lockPlans) receipts(full bool) error {
+	p, ordered := l.p[30], uuid.Must(uuid.NewV7())
+	if full {
+		exec(l.t, l.pool, `INSERT INTO job_receipts (partition_id, group_name, record_offset, generation, settled_at) SELECT $1, 'old', n, 0, now() FROM generate_series(1, 20000) n`, p)
+		exec(l.t, l.pool, `ANALYZE job_receipts`)
+	}
+	l.subscribe("locks", false)
+	c := leaseCall(p, "locks", 1)
+	unordered := uuid.UUID{6: 0x80}
+	c.Wants[0].Member = unordered.String()
+	err := l.apply(c, 0, 0)
+	exec(l.t, l.pool, `INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at, lease_id, lease_end, lease_until) VALUES ($1, 'cursor', 0, false, now(), $2, 0, 'infinity')`, p, ordered)
+	exec(l.t, l.pool, `INSERT INTO leases VALUES ($2, 'cursor', ARRAY[$1::bigint], 1, now())`, p, ordered)
+	exec(l.t, l.pool, `INSERT INTO share_ranges SELECT $1, 'locks', 0, 0, 'acquired', 'infinity', $2::uuid::text, $2, 1, 0, false, true ON CONFLICT DO NOTHING`, p, unordered)
+	exec(l.t, l.pool, `INSERT INTO leases VALUES ($2, 'locks', ARRAY[$1::bigint], 1, now()) ON CONFLICT DO NOTHING`, p, unordered)
+	l.plans.Reset()
+	settle := store.NamedArgs{{"partitions", []int64{p, p}}, {"groups", []string{"cursor", "locks"}}, {"offsets", []int64{0, 0}}, {"generations", []int32{0, 0}}}
+	finish := func(group string) error {
+		return l.bind("receipts_complete", store.NamedArgs{{"partition", p}, {"group", group}, {"offsets", []int64{0}}, {"ids", [][]byte{{1}}}, {"acked_max", 9}})
+	}
+	return errors.Join(err,
+		l.exec(`SELECT complete($1, $3, 0), complete($2, $3, 0)`, ordered.String(), unordered.String(), p),
+		l.bind("receipts_new", store.NamedArgs{{"from", 1}, {"running", []int64{1}}, {"limit", 9}}),
+		finish("cursor"), finish("locks"), l.bind("receipts_settle", settle),
+		l.bind("receipts_among", store.NamedArgs{{"partition", p}, {"group", "locks"}, {"offsets", []int64{0}}}),
+		l.bind("receipts_of_lease", store.NamedArgs{{"lease", ordered.String()}}),
+		l.bind("receipts_purge", store.NamedArgs{{"from", time.Time{}}, {"rows", 9}}))
+}
