@@ -74,6 +74,7 @@ var workloads = []struct {
 	{"workers", startWorkers},
 	{"jobs", startJobs},
 	{"backoff", startBackoff},
+	{"complete", startCounting},
 	{"outbox", startOutbox},
 	{"timers", startTimers},
 	{"queue-scope", startQueueScope},
