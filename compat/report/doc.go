@@ -11,6 +11,8 @@
 //	snapshot.go    jobs beside a long transaction
 //	job_systems.go  the queues and workers of those two tables
 //	job_sides.go   measuring their cost per job
+//	complete.go    handlers that complete a job in the transaction of its effect
+//	complete_systems.go  the workers of that table
 //	java.go        the loads of Apache Kafka's Java clients
 //	jvm.go         running those clients, which are in Loads.java
 //	application.go  pgbench as an application in Queen's database

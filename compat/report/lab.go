@@ -43,7 +43,7 @@ func startLab(ctx context.Context, o options, delay time.Duration) (l *lab, err 
 	if err != nil {
 		return l, err
 	}
-	server, err := localpg.Start(ctx, localpg.Config{DataDir: l.dataDir})
+	server, err := localpg.Start(ctx, localpg.Config{DataDir: l.dataDir, Settings: o.settings})
 	if err != nil {
 		return l, err
 	}

@@ -32,7 +32,7 @@ func (job) InsertOpts() river.InsertOpts {
 	return river.InsertOpts{UniqueOpts: river.UniqueOpts{ByArgs: true}}
 }
 
-// riverQueue is the part that River's two sides share. It has as many connections as a broker.
+// riverQueue is the part that River's sides share. It has as many connections as a broker.
 type riverQueue struct {
 	url     string
 	payload *bench.Payload
@@ -84,6 +84,18 @@ func (q *riverQueue) jobs(n int) []river.InsertManyParams {
 	return jobs
 }
 
+// refill adds jobs, and vacuums so that River's fetch has a good plan and no dead rows to skip.
+func (q *riverQueue) refill(ctx context.Context, n int) error {
+	client, err := river.NewClient(riverpgxv5.New(q.pool), &river.Config{})
+	if err == nil && n > 0 {
+		_, err = client.InsertManyFast(ctx, q.jobs(n))
+	}
+	if err == nil {
+		_, err = q.pool.Exec(ctx, "VACUUM ANALYZE river_job")
+	}
+	return err
+}
+
 // riverInsert is the side that inserts unique jobs.
 type riverInsert struct {
 	riverQueue
@@ -128,18 +140,6 @@ func (r *riverWork) Prepare(ctx context.Context) error {
 		return err
 	}
 	return r.refill(ctx, r.backlog)
-}
-
-// refill adds jobs, and vacuums so that River's fetch has a good plan and no dead rows to skip.
-func (r *riverWork) refill(ctx context.Context, n int) error {
-	client, err := river.NewClient(riverpgxv5.New(r.pool), &river.Config{})
-	if err == nil && n > 0 {
-		_, err = client.InsertManyFast(ctx, r.jobs(n))
-	}
-	if err == nil {
-		_, err = r.pool.Exec(ctx, "VACUUM ANALYZE river_job")
-	}
-	return err
 }
 
 func (r *riverWork) Round(ctx context.Context, t bench.Times, m *bench.Meter) error {

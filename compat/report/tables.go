@@ -39,6 +39,7 @@ func tables() []table {
 		{name: "security", comparisons: security()},
 		{name: "merging", program: mergedReads},
 		{name: "outbox", program: outbox},
+		{name: "complete", comparisons: completingInSQL(), method: "ROUNDS pairs of " + completeRound.String()},
 		{name: "mirror", program: mirroring, method: "ROUNDS pairs"},
 		{name: "failover", program: failovers, method: "ROUNDS of each event"},
 		{name: "scaling", program: scaling, method: "one run of 4s"},
