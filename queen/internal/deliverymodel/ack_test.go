@@ -263,7 +263,11 @@ func (s *sequence) acked(r *ackRequest, how string, errs []error) {
 		case err != nil && !errors.Is(err, queen.ErrLeaseLost) && !errors.Is(err, queen.ErrUnresolvable) && !errors.Is(err, queen.ErrRecordState):
 			s.t.Fatalf("the ack of %s failed: %v", a.id, err)
 		case slices.Contains(canceled, targets[i]) && l.g.kind != share:
-			if err == nil || !l.overtaken && !errors.Is(err, queen.ErrJobCanceled) {
+			if l.q.completed(l.g.name, place{l.p, targets[i]}) {
+				if err != nil && !l.overtaken {
+					s.t.Fatalf("completed job: the ack of %s at offset %d got %v", a.id, targets[i], err)
+				}
+			} else if err == nil || !l.overtaken && !errors.Is(err, queen.ErrJobCanceled) {
 				s.t.Fatalf("canceled job: the ack of %s at offset %d got %v", a.id, targets[i], err)
 			}
 			if !mayFail && len(l.open) > 0 || !slices.Contains(s.storedCanceled(l), targets[i]) {

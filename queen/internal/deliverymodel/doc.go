@@ -18,6 +18,9 @@
 //
 // TestWorkersFollowTheModel starts groups of every kind beside a backlog, with and without workerGroups. workers_test.go has its rules.
 //
+// TestCompletionsFollowTheModel adds workers that complete jobs in SQL, and the sweep that finishes those jobs. Their transactions
+// stay open across other steps, some with an old snapshot. complete_model_test.go has its rules.
+//
 // Only in TestForwardedRequestsFollowTheModel does one broker forward to the other. Elsewhere the routers have
 // no links, as during a failure.
 //

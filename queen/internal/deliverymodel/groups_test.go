@@ -66,6 +66,7 @@ func (s *sequence) seekTo(target string) {
 			s.t.Fatalf("the seek returned offset %d in %s, want %d", moved.Offset, p.name, *want)
 		}
 		s.discard(q.progressIn(g, p))
+		s.restartRuns(q.progressIn(g, p), *want)
 		maps.DeleteFunc(g.outcomes, func(at place, _ string) bool { return at.p == p && at.offset >= *want })
 		g.progress[p] = q.progressIn(g, p).movedTo(*want, consumed)
 	}
@@ -98,6 +99,9 @@ func (s *sequence) deleteGroup() {
 	}
 	s.must(err)
 	s.discard(states...)
+	for _, pr := range states {
+		s.restartRuns(pr, 0)
+	}
 	for _, q := range queues {
 		delete(q.groups, d.Group)
 		q.deletedAt[d.Group] = s.now

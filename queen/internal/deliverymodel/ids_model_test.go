@@ -78,7 +78,7 @@ func (q *queue) finished(at place) bool {
 	if len(q.groups) == 0 {
 		return at.offset < at.p.start
 	}
-	return !slices.ContainsFunc(sorted(q.groups), func(g *group) bool { return q.unfinishedIn(g, at) })
+	return !slices.ContainsFunc(sorted(q.groups), func(g *group) bool { return q.unfinishedIn(g, at) && !q.completed(g.name, at) })
 }
 
 // uniqueJobs reports whether a replay must not give a group a second unfinished job of an id.

@@ -51,6 +51,12 @@ func (pr *progress) job(offset int64) job {
 	return j
 }
 
+// knows reports whether the model can describe a job. Its message may have been deleted before the group existed.
+func (pr *progress) knows(offset int64) bool {
+	return pr.p.log[offset].id != "" &&
+		(offset >= pr.p.start || pr.job(offset).State != queen.JobFinished || pr.g.removed[place{pr.p, offset}] != "" && offset >= pr.p.idsFrom)
+}
+
 // retry ends the delay of a job that is retrying, or gives a held one another attempt.
 func (pr *progress) retry(offset int64) {
 	r := pr.record(offset)

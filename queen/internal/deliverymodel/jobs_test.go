@@ -86,9 +86,9 @@ func (s *sequence) pickJob(preferred ...queen.JobState) (*progress, int64) {
 	var all, best []place
 	for _, pr := range q.progressOf(g) {
 		for o := range int64(len(pr.p.log)) {
-			if state := pr.job(o).State; pr.p.log[o].id != "" && (o >= pr.p.start || state != queen.JobFinished || g.removed[place{pr.p, o}] != "" && o >= pr.p.idsFrom) {
+			if pr.knows(o) {
 				all = append(all, place{pr.p, o})
-				if slices.Contains(preferred, state) {
+				if slices.Contains(preferred, pr.job(o).State) {
 					best = append(best, place{pr.p, o})
 				}
 			}
@@ -303,6 +303,9 @@ func (s *sequence) storedCanceled(l *lease) (offsets []int64) {
 	for _, j := range jobs {
 		if j.PartitionID == l.p.id {
 			offsets = append(offsets, j.Offset)
+			if j.Completed != l.q.completed(l.g.name, place{l.p, j.Offset}) {
+				s.t.Fatalf("wrong extension: offset %d of %s/%s is completed %t", j.Offset, l.q.name, l.p.name, j.Completed)
+			}
 		}
 	}
 	return offsets
@@ -393,6 +396,8 @@ func (s *sequence) checkGet(pr *progress, offset int64) {
 		}
 		if len(open) > 1 || elsewhere && ref.Partition == "" {
 			refusal = queen.ErrInvalidRequest
+		} else if !pr.knows(offset) {
+			return
 		}
 	}
 	got, err := s.broker.Job(s.ctx, ref)

@@ -34,7 +34,8 @@ type queue struct {
 	floor      int            // the offset at which a new partition starts
 	// shared has each id's latest copy that was stored under dedupScope=queue.
 	shared map[string]place
-	kafka  *kafkaGroup // nil unless a Kafka consumer group reads the queue
+	kafka  *kafkaGroup       // nil unless a Kafka consumer group reads the queue
+	runs   map[groupJob]*run // of the jobs that an attempt has seen, or that a copy has replaced
 }
 
 type partition struct {

@@ -17,6 +17,7 @@ func (s *sequence) ensureQueue(name string) *queue {
 		s.queues[name] = &queue{
 			name: name, options: queen.QueueOptions{DedupWindowSeconds: 3600, RetryLimit: 3},
 			partitions: map[string]*partition{}, groups: map[string]*group{}, deletedAt: map[string]int{}, shared: map[string]place{},
+			runs: map[groupJob]*run{},
 		}
 	}
 	return s.queues[name]
@@ -199,8 +200,14 @@ func (s *sequence) replay() {
 	switch {
 	case conflicts:
 		s.wantError(got[0].Err, queen.ErrPolicy)
+	case !toGroup && q.refusesCopy(dead):
+		s.wantError(got[0].Err, queen.ErrUnavailable)
 	case !toGroup:
 		s.must(got[0].Err)
+		for _, j := range q.replacedByCopy(dead) {
+			r := s.runOf(q, j)
+			r.completed, r.swept = true, true
+		}
 		copied := enginetest.Msg(q.name, p.name, string(got[0].Pushed.TransactionID), p.log[offset].value)
 		copied.Key = []byte(p.log[offset].key)
 		s.stored(&copied, got[0].Pushed)

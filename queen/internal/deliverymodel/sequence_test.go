@@ -132,6 +132,10 @@ type sequence struct {
 	withApplication bool                    // the steps include stepApplication
 	application     *applicationTransaction // nil unless one is open
 
+	withCompletions bool                           // the steps include completeOperations
+	attempts        []*attempt                     // the open ones
+	sweeps          [2]func(context.Context) error // run a round of each broker's sweep of receipts
+
 	// The current step uses these. They seldom change, except for the broker.
 	broker               *enginetest.Broker
 	queueName, groupName string
@@ -213,6 +217,10 @@ func (s *sequence) step(t *rapid.T) {
 			s.run((*sequence).deleteIdlePartition)
 			return
 		}
+	}
+	if s.withCompletions && s.chance(30) {
+		s.run(choose(s, completeOperations))
+		return
 	}
 	if s.withWorkers && s.chance(55) {
 		s.run(choose(s, workerOperations))
@@ -379,6 +387,9 @@ func (s *sequence) drainAll() {
 func (s *sequence) cleanUp() {
 	if s.application != nil {
 		_ = s.application.tx.Rollback(s.ctx) // it is still open only after a failure
+	}
+	for _, a := range s.attempts {
+		_ = a.tx.Rollback(s.ctx) // the sequence is over
 	}
 	_ = s.retention.resume() // it is still paused only after a failure
 	s.broker.DeleteQueues(s.ctx, []queen.QueueRef{{Name: s.queueNames[0]}, {Name: s.queueNames[1]}})

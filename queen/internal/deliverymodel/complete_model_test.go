@@ -1,0 +1,110 @@
+package deliverymodel_test
+
+import (
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// The rules of docs/complete.md.
+
+// The results of a call of complete.
+const (
+	accepted      = "accepted"
+	leaseLost     = "QJ001"
+	completedOnce = "QJ002"
+	inProgress    = "QJ003"
+	calledTwice   = "55000"
+)
+
+// groupJob is a message as the job of a group, whether or not the group exists.
+type groupJob struct {
+	group string
+	place
+}
+
+// run is a job between two seeks that cover it. At most one of its attempts may commit.
+type run struct {
+	groupJob
+	generation int
+	holder     *attempt // the open transaction that has completed it
+	completed  bool     // by a commit, or by a replay as a copy
+	readBy     [2]bool  // the brokers whose sweeps have seen the commit
+	swept      bool
+}
+
+// attempt is a worker's transaction.
+type attempt struct {
+	tx     pgx.Tx
+	began  int      // the step
+	leases []*lease // the parts of one lease
+	// snapshot is nil at READ COMMITTED.
+	snapshot []leasedJob
+	runs     []*run // that it has completed
+}
+
+// leasedJob is what a transaction sees of a job that its lease has delivered.
+type leasedJob struct {
+	*run
+	held, seenCompleted, queueDeleted bool
+}
+
+// completed reports whether a job is completed in SQL, although it may not be finished yet.
+func (q *queue) completed(group string, at place) bool {
+	r := q.runs[groupJob{group, at}]
+	return r != nil && r.completed
+}
+
+// results returns the results that a call for some jobs may have, and whether it may wait for another transaction.
+func (a *attempt) results(jobs []leasedJob) (results []string, waits bool) {
+	all := func(is func(leasedJob) bool) bool {
+		return !slices.ContainsFunc(jobs, func(j leasedJob) bool { return !is(j) })
+	}
+	held := all(func(j leasedJob) bool { return j.held })
+	waits = held && !all(func(j leasedJob) bool { return j.holder == nil || j.holder == a })
+	switch {
+	case !all(func(j leasedJob) bool { return !j.queueDeleted }):
+		return []string{leaseLost}, false
+	case !all(func(j leasedJob) bool { return j.holder != a }):
+		return []string{calledTwice}, waits
+	case all(func(j leasedJob) bool { return j.seenCompleted }):
+		return []string{completedOnce}, false
+	case !held:
+		return []string{leaseLost}, false
+	case all(func(j leasedJob) bool { return j.completed }): // since the snapshot
+		if len(jobs) > 1 { // which may not show that all of them are
+			return []string{completedOnce, inProgress}, false
+		}
+		return []string{completedOnce}, false
+	case waits || !all(func(j leasedJob) bool { return !j.completed }):
+		return []string{inProgress}, waits
+	}
+	return []string{accepted}, false
+}
+
+// finishCompleted applies the sweep to a job that is completed in SQL. leases are all that the sequence has had.
+func (pr *progress) finishCompleted(offset int64, leases []*lease) {
+	if unfinished(pr.job(offset).State) {
+		pr.cancel(offset, leases)
+	}
+	pr.q.letters = slices.DeleteFunc(pr.q.letters, func(l *letter) bool { return l.group == pr.g.name && l.p == pr.p && l.offset == offset })
+	delete(pr.g.outcomes, place{pr.p, offset})
+}
+
+// replacedByCopy returns the jobs for which a copy of a dead message stands.
+func (q *queue) replacedByCopy(dead place) (jobs []groupJob) {
+	for _, l := range q.letters {
+		if g := q.groups[l.group]; l.p == dead.p && l.offset == dead.offset && !l.hidden && g != nil && !q.unfinishedIn(g, dead) {
+			jobs = append(jobs, groupJob{l.group, dead})
+		}
+	}
+	return jobs
+}
+
+// refusesCopy reports whether a transaction has completed a job that the copy would stand for, or is completing it.
+func (q *queue) refusesCopy(dead place) bool {
+	return slices.ContainsFunc(q.replacedByCopy(dead), func(j groupJob) bool {
+		r := q.runs[j]
+		return r != nil && (r.completed || r.holder != nil)
+	})
+}
