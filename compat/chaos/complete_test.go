@@ -20,7 +20,7 @@ const (
 	countsQueue      = "counts"
 	countsPartitions = 3
 	countsKeys       = 2 * countsPartitions
-	countsPause      = 400 * time.Millisecond // between pushes
+	countsPause      = 700 * time.Millisecond // between calls of pushNext
 
 	// A job's counter is the number of its rows. If attempts updated one row, its lock and serialization
 	// failures would keep them apart, and hide a fault of queen.complete.
@@ -64,12 +64,17 @@ func startCounting(s *scenario) workload {
 	}}
 }
 
-// pushNext pushes one job at a time, so that a retry cannot change their order. A job's id is its number.
+// pushNext pushes a few jobs of one key, one at a time, so that a retry cannot change their order. A job's id is its number.
 func (w *counting) pushNext(r *rand.Rand) error {
 	key := r.IntN(countsKeys)
-	item := fields{"queue": countsQueue, "partition": fmt.Sprint(key % countsPartitions), "key": fmt.Sprint(key), "transactionId": fmt.Sprint(len(w.keys)), "payload": 1}
-	w.keys = append(w.keys, key)
-	return w.call(http.MethodPost, "push", fields{"items": []fields{item}}, nil)
+	for range 1 + r.IntN(3) {
+		item := fields{"queue": countsQueue, "partition": fmt.Sprint(key % countsPartitions), "key": fmt.Sprint(key), "transactionId": fmt.Sprint(len(w.keys)), "payload": 1}
+		w.keys = append(w.keys, key)
+		if err := w.call(http.MethodPost, "push", fields{"items": []fields{item}}, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // statusAfterCommit returns the ack of a job that is known to have counted, or "" for none. Only a broker
