@@ -16,7 +16,7 @@ import (
 const (
 	completeHandlers = 32
 	// completeLeadIn precedes each round. The sweep, which runs up to two seconds behind the commits, is then at full load.
-	completeLeadIn, completeRound = 2500 * time.Millisecond, 4 * time.Second
+	completeLeadIn, completeRound = 2500 * time.Millisecond, 3 * time.Second
 	// completeBacklog is more jobs than a round works off.
 	completeBacklog = 150_000
 	// completeConnections is enough for three brokers and the handlers.
