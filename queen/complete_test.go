@@ -116,3 +116,23 @@ func TestCompletionIsLostOnlyTogetherWithItsEffect(t *testing.T) {
 	c.attempt(r.URL, c.pop("c"), "COMMIT", "")
 	c.wantFinished(r, "a b c")
 }
+
+// The lease survives the crash, so the worker's ack would finish a job whose commit was lost.
+//
+//tier:gate
+func TestCompleteMakesItsCommitDurable(t *testing.T) {
+	t.Parallel()
+	s := storetest.NewServer(t)
+	cfg := s.Config(t, nil)
+	c := newCounter(t, s, cfg)
+	enginetest.PushOne(t, c.Broker, "q", "a")
+	p := c.pop("a")
+	if err := c.Close(t.Context()); err != nil { // a broker's commits would flush the application's
+		t.Fatal(err)
+	}
+	enginetest.CrashAfter(t, s, func() {
+		c.attempt(s.URL+" synchronous_commit=off", p, "COMMIT; SELECT 1 / (current_setting('synchronous_commit') = 'off')::integer", "")
+	})
+	c.Broker = enginetest.Open(t, storetest.OpenConfig(t, cfg))
+	c.wantFinished(s, "a")
+}

@@ -87,7 +87,6 @@ func (pr *progress) finishCompleted(offset int64, leases []*lease) {
 	if unfinished(pr.job(offset).State) {
 		pr.cancel(offset, leases)
 	}
-	pr.q.letters = slices.DeleteFunc(pr.q.letters, func(l *letter) bool { return l.group == pr.g.name && l.p == pr.p && l.offset == offset })
 	delete(pr.g.outcomes, place{pr.p, offset})
 }
 

@@ -229,9 +229,10 @@ func (s *sequence) sweepReceipts() {
 	}
 }
 
-// swept applies the sweep to a completed job. It passes the job for good if the group was deleted, and has not returned to the partition.
+// swept applies the sweep to a completed job. It only deletes the dead letters if the group was deleted, and has not returned to the partition.
 func (s *sequence) swept(q *queue, r *run) {
 	r.swept = true
+	q.letters = slices.DeleteFunc(q.letters, func(l *letter) bool { return l.group == r.group && l.p == r.p && l.offset == r.offset })
 	g := q.groups[r.group]
 	if g == nil || !s.exists(`(SELECT partition_id, group_name FROM cursors UNION ALL SELECT partition_id, group_name FROM share_progress) x
 		WHERE partition_id = $1 AND group_name = $2`, r.p.id, g.storedName()) {

@@ -19,7 +19,7 @@ func TestOperationsOnJobsThatCompleteInSQL(t *testing.T) {
 		"cancel": receiptAndCancel, "seek": receiptAndSeek, "seek forward": receiptBelowASeek, "delete group": receiptAndDeletedGroup,
 		"copy": receiptAndReplayedCopy, "replay": receiptAndReplayToGroup, "convert": receiptAndConversion, "purge": receiptAndPurge,
 		"delete queue": receiptAndDeletedQueue, "last delivery": receiptAfterTheLastDelivery, "old": oldReceipts, "restored": restoredReceipts,
-		"many": manyReceipts,
+		"many": manyReceipts, "deleted before the commit": receiptAfterTheGroupsDeletion,
 	})
 }
 
@@ -86,6 +86,15 @@ func receiptAndDeletedGroup(q receipts) {
 	q.sweep()
 	q.Want([]any{q.unsettled(), q.rows("cursors"), q.rows("share_progress")}, "[0 0 0]")
 	q.Want(q.try(q.pop(9, "a1 b1"), "ab"), accepted)
+}
+
+// The group has no other receipt, so its deletion begins no generation.
+func receiptAfterTheGroupsDeletion(q receipts) {
+	_, open := q.killWhileOpen()
+	q.Must(q.DeleteGroupFrom(q.T.Context(), q.name, q.name, true))
+	open.commit()
+	q.sweep()
+	q.Want([]any{q.letters(), q.unsettled(), q.rows("cursors"), q.rows("share_progress")}, "[[] 0 0 0]")
 }
 
 func (q receipts) replayCopy() error {

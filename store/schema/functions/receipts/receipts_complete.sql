@@ -16,6 +16,7 @@ DECLARE
     v_offsets  bigint[];
     v_letters  bigint[];
     v_ordered  boolean;
+    v_deleted  boolean := false;  -- the group is, and only its dead letters are left
     j          record;
     r          record;
 BEGIN
@@ -23,12 +24,11 @@ BEGIN
     v_ordered := (share_lock(p_partition, p_group)).version IS NULL;
     IF v_ordered THEN
         PERFORM FROM cursors c WHERE c.partition_id = p_partition AND c.group_name = p_group FOR NO KEY UPDATE;
-        IF NOT FOUND THEN
-            RETURN 0;
-        END IF;
+        v_deleted := NOT FOUND;
     END IF;
     FOR j IN SELECT u.o, u.id, x.generation FROM unnest(p_offsets, p_ids) u(o, id), job_receipt(p_partition, p_group, u.o) x ORDER BY u.o LOOP
         v_offsets := array_append(v_offsets, j.o);
+        CONTINUE WHEN v_deleted;
         IF v_ordered THEN
             r := cursor_cancel(p_partition, p_group, NULL, j.o, p_acked_max);
         ELSE
