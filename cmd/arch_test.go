@@ -30,7 +30,7 @@ var imports = map[string][]string{
 	"kafkawire":       {"queen", "queen/admin", "queen/parse", "queen/access"},
 	"queen/queentest": {"queen/broker", "store", "store/localpg"},
 	"queen/broker":    {"queen", "queen/admin", "queen/internal/queueopt", "queen/parse", "queen/parse/tlsfile", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "queen/schemaregistry", "queen/internal/cluster", "queen/internal/delay", "queen/internal/forward", "queen/internal/proxy", "queen/internal/registry", "queen/internal/registry/rest", "queen/internal/storagelimit", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
-	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/budget", "queen/internal/cluster", "queen/internal/keycheck", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt", "queen/internal/registry", "queen/internal/registry/rest", "queen/internal/workercheck"},
+	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/budget", "queen/internal/cluster", "queen/internal/keycheck", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt", "queen/internal/recurrence", "queen/internal/registry", "queen/internal/registry/rest", "queen/internal/workercheck"},
 	"queen/console":   {"queen", "queen/admin", "queen/schemaregistry", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/cluster", "queen/internal/keycheck", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt", "queen/internal/registry", "queen/internal/registry/format", "queen/internal/registry/rest", "queen/internal/registry/wire", "queen/internal/workercheck"},
 	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/message", "queen/internal/model", "queen/internal/private", "queen/internal/queueopt", "queen/internal/registry/wire", "queen/internal/workercheck"},
 	"queen/access":    {"queen/access", "queen/access/token", "queen/parse", "queen/internal/dbcall", "queen/internal/delay", "queen/internal/model", "queen/internal/throttle", "store"},
@@ -111,7 +111,7 @@ var layers = map[string][][]string{
 		{"dbcall", "message", "queueopt"},
 		{"healthwatch"},
 		{"private"}, // this row and the next are below queen/queentype
-		{"budget", "delay", "groupcommit", "health", "model", "peerlink", "progress", "proxy", "schedule", "throttle"},
+		{"budget", "delay", "groupcommit", "health", "model", "peerlink", "progress", "proxy", "recurrence", "schedule", "throttle"},
 	},
 	"queen/broker": {
 		{"declared", "listenaddr", "tlsreload"},

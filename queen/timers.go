@@ -13,6 +13,7 @@ type (
 	TimerOp      = queentype.TimerOp
 	TimerStatus  = queentype.TimerStatus
 	TimerResult  = queentype.TimerResult
+	TimerRepeat  = queentype.TimerRepeat
 	PendingTimer = queentype.PendingTimer
 
 	// TimerCount is the number of timers of a queue.
@@ -30,6 +31,7 @@ const (
 	TimerCountMax        = timer.TimerCountMax // timers counted per queue
 	TimerScheduled       = queentype.TimerScheduled
 	TimerRescheduled     = queentype.TimerRescheduled // replaced a pending timer
+	TimerUnchanged       = queentype.TimerUnchanged   // the same repeating timer was pending
 	TimerCancelled       = queentype.TimerCancelled
 	TimerAbsent          = queentype.TimerAbsent // nothing to cancel: the timer never existed or has fired
 )

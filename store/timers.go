@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"queenmq/store/internal/pgbinary"
 )
@@ -39,6 +40,11 @@ type TimerOp struct {
 	At        time.Time `json:"at,omitzero"`
 	RecordKey []byte    `json:"record_key,omitzero"`
 	Headers   [][]byte  `json:"headers,omitempty"` // name, value, name, value and so on
+
+	// Repeat, unless nil, is the rule of a repeating timer, in a format that only the engine knows. Its first time
+	// is the first of Times that is still ahead, or without Times, DelayMs from now.
+	Repeat json.RawMessage `json:"repeat,omitempty"`
+	Times  []time.Time     `json:"times,omitempty"`
 }
 
 // TimerLockedError means that another transaction holds the timer of an operation. Nothing was changed.
@@ -56,8 +62,10 @@ func (e *TimerLockedError) Unwrap() error { return ErrUnavailable }
 
 // TimerResult is the result of a TimerOp.
 type TimerResult struct {
-	Status  string `json:"status"`  // scheduled, rescheduled, cancelled, absent
+	Status  string `json:"status"`  // scheduled, rescheduled, unchanged, cancelled, absent
 	Deliver *int64 `json:"deliver"` // the due time of the scheduled or cancelled timer, in Unix µs
+	IDHi    int64  `json:"hi"`      // the message id of an unchanged timer
+	IDLo    int64  `json:"lo"`
 }
 
 // Timers schedules and cancels timers in one autocommit call. After ErrOutcomeUnknown, a retry with
@@ -97,6 +105,9 @@ type DueTimer struct {
 	Headers        [][]byte // as in TimerOp; set only if the timer is due
 	Size           int      // the bytes that count against TimerQuery.BytesMax
 	TooManyHeaders bool     // the timer is due, but its message was not read
+
+	DeliverAt time.Time       // the time for which it was scheduled; failed attempts make DueAt later
+	Repeat    json.RawMessage // as in TimerOp
 }
 
 // TimerQuery selects timers by due time. A zero bound does not apply.
@@ -136,7 +147,8 @@ func (db *DB) FindDueTimers(ctx context.Context, q TimerQuery) ([]DueTimer, erro
 
 func scanDueTimer(row pgx.CollectableRow) (t DueTimer, err error) {
 	var wait int64
-	err = row.Scan(&t.Queue, &t.Key, &t.Partition, &t.ID, &t.Payload, &t.RecordKey, &t.Headers, &t.IDHi, &t.IDLo, &t.Attempts, &wait, &t.DueAt, &t.Size, &t.TooManyHeaders)
+	err = row.Scan(&t.Queue, &t.Key, &t.Partition, &t.ID, &t.Payload, &t.RecordKey, &t.Headers, &t.IDHi, &t.IDLo, &t.Attempts, &wait, &t.DueAt, &t.Size, &t.TooManyHeaders,
+		&t.DeliverAt, (*[]byte)(&t.Repeat))
 	t.Wait = time.Duration(wait) * time.Millisecond
 	return t, err
 }
@@ -146,9 +158,13 @@ func scanDueTimer(row pgx.CollectableRow) (t DueTimer, err error) {
 type FiringTimer struct {
 	Queue, Key string
 	Segment    Segment
+
+	// A repeating timer moves to the time Next and gets a new message id. Without Next, it does not fire.
+	Next               time.Time
+	NextIDHi, NextIDLo int64
 }
 
-// FireTimersWithin appends the messages of due timers and deletes the timers, in one autocommit call.
+// FireTimersWithin appends the messages of due timers and deletes or moves the timers, in one autocommit call.
 // The timers must be sorted by partition. res holds the result that Append would return for each. fired
 // is false for a timer that was deleted, rescheduled, locked or not due. After ErrOutcomeUnknown, a
 // retry fires only the timers that the first attempt did not.
@@ -253,6 +269,11 @@ func fireArgs(timers []FiringTimer, epoch int32, wait time.Duration) []any {
 		{"count", count},
 		{"source", source},
 		{"ttl", ttl},
+		{"next", column(timers, func(t *FiringTimer) pgtype.Timestamptz {
+			return pgtype.Timestamptz{Time: t.Next, Valid: !t.Next.IsZero()}
+		})},
+		{"next_hi", column(timers, func(t *FiringTimer) int64 { return t.NextIDHi })},
+		{"next_lo", column(timers, func(t *FiringTimer) int64 { return t.NextIDLo })},
 		{"wait_ms", orNull(wait.Milliseconds())},
 	})
 }
@@ -297,12 +318,13 @@ type TimerRow struct {
 	DeliverAt  time.Time
 	Attempts   int
 	LastError  *string
-	RecordKey  []byte   // ListTimers returns a key as empty
-	Headers    [][]byte // as in TimerOp; only Timer sets them
+	RecordKey  []byte          // ListTimers returns a key as empty
+	Headers    [][]byte        // as in TimerOp; only Timer sets them
+	Repeat     json.RawMessage // as in TimerOp
 }
 
 func scanTimerRow(row pgx.CollectableRow) (t TimerRow, err error) {
-	err = row.Scan(&t.Key, &t.Partition, &t.ID, &t.Payload, &t.RecordKey, &t.Headers, &t.IDHi, &t.IDLo, &t.DeliverAt, &t.Attempts, &t.LastError)
+	err = row.Scan(&t.Key, &t.Partition, &t.ID, &t.Payload, &t.RecordKey, &t.Headers, &t.IDHi, &t.IDLo, &t.DeliverAt, &t.Attempts, &t.LastError, (*[]byte)(&t.Repeat))
 	return t, err
 }
 

@@ -44,7 +44,8 @@ const FeatureLargeQueues FeatureLevel = 5
 const FeatureKeyOrder FeatureLevel = 6
 
 // FeatureWorkerGroups allows the queue option workerGroups. An older broker's retention would ignore it, and
-// delete jobs that the workers have not run. The cluster reaches it when the option is first set.
+// delete jobs that the workers have not run. It also allows repeating timers, which such a broker would fire
+// once and delete. The cluster reaches it when either is first used.
 const FeatureWorkerGroups FeatureLevel = 7
 
 // newestFeatureLevel is the highest level this binary supports.

@@ -31,3 +31,22 @@ func TestTimerCommands(t *testing.T) {
 	s.run(2, "require a queue", "timer list --failing")
 	s.run(1, "100 years", "timer schedule later d 1 --at 9999-01-01")
 }
+
+func TestRepeatingTimerCommands(t *testing.T) {
+	t.Parallel()
+	addresses := readyPattern.FindStringSubmatch(serve(t, openTempDir(t)).ready)
+	s := adminSession{t, addresses[1], "http://" + addresses[2]}
+	s.run(0, "then  ", "timer schedule q a 1 --cron @yearly --time-zone Asia/Tokyo -o table")
+	s.run(0, "unchanged", "timer schedule q a 1 --cron @yearly --time-zone Asia/Tokyo")
+	s.run(0, "set dedupUntil=completed", "timer schedule q b 1 --every 30m --id job-1")
+	s.run(0, "every 30m", "timer list q -o table")
+	s.run(0, "@yearly (Asia/Tokyo)", "timer show q a -o table")
+	s.run(1, "queen timer cancel q b", "job cancel q job-1")
+	s.run(0, "queued", "push q 1")
+	s.run(3, "queen timer show q b", "job get q job-1")
+	s.run(2, "exactly one of", "timer schedule q c 1 --every 1h --in 1h")
+	s.run(2, "only to --cron", "timer schedule q c 1 --every 1h --time-zone UTC")
+	s.run(2, "--every ", "timer schedule q c 1 --every often")
+	s.run(1, "must be from 1s", "timer schedule q c 1 --every 10ms")
+	s.run(1, `\x1b`, "timer schedule q c 1 --cron \x1b[31m")
+}

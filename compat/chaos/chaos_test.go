@@ -76,6 +76,7 @@ var workloads = []struct {
 	{"backoff", startBackoff},
 	{"outbox", startOutbox},
 	{"timers", startTimers},
+	{"repeating-timers", startRepeatingTimers},
 	{"queue-scope", startQueueScope},
 	{"mirror", startMirroring},
 	{"compaction", startCompaction},

@@ -83,7 +83,7 @@ func (q *queueScope) addDeferred(path string, writes []idWrite, err error) {
 
 func (q *queueScope) check() (string, error) {
 	if err := q.eventually(func() error {
-		n, err := q.queryInt(`SELECT (SELECT count(*) FROM queen.outbox_backlog) + (SELECT count(*) FROM queen.timer_info)`)
+		n, err := q.queryInt(`SELECT (SELECT count(*) FROM queen.outbox_backlog) + (SELECT count(*) FROM queen.timer_info WHERE queue <> $1)`, repeatingQueue)
 		if n > 0 {
 			return errors.New("SQL pushes or timers are still pending")
 		}

@@ -100,7 +100,7 @@ func (s *scenario) compareTimers(overHTTP map[string]bool) (summary string, _ er
 	var kept []string
 	var cancelled int
 	if err := conn.QueryRow(s.ctx, `SELECT ARRAY(SELECT name FROM public.reminders WHERE NOT cancelled), (SELECT count(*) FROM public.reminders WHERE cancelled)
-		WHERE NOT EXISTS (TABLE queen.timer_info)`).Scan(&kept, &cancelled); err != nil {
+		WHERE NOT EXISTS (SELECT FROM queen.timer_info WHERE queue <> $1)`, repeatingQueue).Scan(&kept, &cancelled); err != nil {
 		return "", fmt.Errorf("wait for all timers: %w", err)
 	}
 	if len(kept) == 0 || cancelled == 0 {

@@ -18,4 +18,17 @@ func init() {
 	add("the dedup source is ignored", service, "TestTimerTakesItsIDFromTheDedupSource", "queen/internal/timer/message.go", "m.ID = nil", "_ = m")
 	add("an id's lifetime is ignored", service, "TestTimerTakesItsIDFromTheDedupSource", "store/timers.go", "ttl[i] = s.TTLs[0]", "ttl[i] = 0")
 	add("headers are lost", service, "TestTimerStoresWhatAPushWould", "queen/internal/timer/message.go", "Headers: headersFromStore(t.Headers)", "Headers: nil")
+
+	const declare, repeat = "timer_declare.sql", "queen/internal/timer/repeat.go"
+	add("an occurrence keeps its id", service, "TestLateFiringChangesNothing", "queen/internal/timer/fire.go", "= id.Hi, id.Lo", "= t.IDHi, t.IDLo+0*id.Lo")
+	add("each missed occurrence fires", service, "TestOneMessageStandsForMissedOccurrences", repeat, "t.DueAt.Add(-t.Wait)", "t.DueAt")
+	add("a new payload moves the timer", service, "TestDeclaringATimerAgain", declare, "IF v_old.repeat_rule = p_timer.repeat_rule OR", "IF")
+	add("a new schedule drops a due occurrence", service, "TestDeclaringATimerAgain", declare, "AND v_old.deliver_at <= v_now", "AND false")
+	add("a new schedule repeats an occurrence", service, "TestChangedScheduleSkipsATimeThatHasJustFired", declare, " WHERE x.at > GREATEST(v_now, v_old.fired_at)", "")
+	add("occurrences share an id from the dedup source", service, "TestOccurrencesHaveTheirOwnIDs", "queen/internal/timer/message.go",
+		"m.ID = transactionID(t.ID, base)", "m.ID = nil")
+	add("a transaction leaves the feature level", service, "TestOnlyACommittedRepeatingTimerRaises", "transaction.sql", "PERFORM timers_level_use(p_timers);", "")
+	add("occurrences pass the storage limit", "./queen/internal/blackbox/storage", "TestRepeatingTimerWaitsAtTheStorageLimit", "queen/internal/timer/fire.go",
+		"why = svc.cfg.Storage.Refusal(t.Queue)", "_ = why")
+	add("a repeated hour fires twice", "./queen/internal/recurrence", "TestCronTimes", "queen/internal/recurrence/calendar.go", "from = passed", "_ = passed")
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/model"
 )
 
 // Timers do not create their queue until one fires, so a name can have timers and no queue. Their
@@ -76,6 +77,9 @@ var ErrOnlyTimers = errors.New("the first timer that fires creates the queue")
 func (c Caller) ExplainUnknown(ctx context.Context, err error, queue string) error {
 	if !errors.Is(err, queen.ErrUnknownQueue) {
 		return err
+	}
+	if errors.Is(err, model.ErrStillTimer) { // it names the timer
+		return fmt.Errorf("%w; %w", err, ErrOnlyTimers)
 	}
 	if counts, _ := c.CountTimers(ctx, queue); len(counts) == 0 || counts[0].Pending == 0 { // without a count, err is still true
 		return err

@@ -8,9 +8,12 @@ type TimerOp struct {
 	Queue    string `json:"queue"`
 	TimerKey string `json:"timerKey"`
 
-	// Set one of DelayMs and DeliverAt.
+	// Set one of DelayMs, DeliverAt, Cron and Every. The last two make the timer repeat.
 	DelayMs   *int64 `json:"delayMs,omitempty"`
 	DeliverAt *Time  `json:"deliverAt,omitempty"`
+	Cron      string `json:"cron,omitempty"`     // five fields, as in "30 9 * * MON-FRI"
+	TimeZone  string `json:"timeZone,omitempty"` // the IANA name of the zone of Cron; empty is UTC
+	Every     string `json:"every,omitempty"`    // a duration such as "30s", or the String of a time.Duration
 
 	// Set one of Data, Payload and Tombstone. Encoding removes the white space from Data.
 	Data      json.RawMessage `json:"data,omitempty"`
@@ -25,16 +28,26 @@ type TimerOp struct {
 
 // TimerResult is the result of a TimerOp, and the response of DELETE /timers/{queue}/{timerKey}.
 type TimerResult struct {
-	Status        string  `json:"status"` // scheduled, rescheduled, cancelled or absent
+	Status        string  `json:"status"` // scheduled, rescheduled, unchanged, cancelled or absent
 	Queue         string  `json:"queue"`
 	TimerKey      string  `json:"timerKey"`
 	TransactionID *string `json:"txn"`
 	MessageID     string  `json:"messageId,omitempty"`
 	DeliverAt     *Time   `json:"deliverAt"`         // nil if absent
 	Warning       string  `json:"warning,omitempty"` // duplicate: the timer is expected to store nothing
+
+	Repeat *TimerRepeat `json:"repeat,omitempty"` // nil unless a repeating timer was scheduled
 }
 
-// PendingTimer is a timer that has not fired.
+// TimerRepeat says when a timer repeats: by Cron in TimeZone, or at the interval Every.
+type TimerRepeat struct {
+	Cron     string `json:"cron,omitempty"`
+	TimeZone string `json:"timeZone,omitempty"`
+	Every    string `json:"every,omitempty"` // as time.ParseDuration reads it
+	Next     []Time `json:"next"`            // the next few times, starting with the timer's DeliverAt
+}
+
+// PendingTimer is a timer that has not fired, or the next occurrence of one that repeats.
 type PendingTimer struct {
 	TimerKey            string  `json:"timerKey"`
 	Partition           *string `json:"partition"`
@@ -44,6 +57,8 @@ type PendingTimer struct {
 	DeliverAt           Time    `json:"deliverAt"`
 	Attempts            int     `json:"attempts"`  // failed attempts to store the message
 	LastError           *string `json:"lastError"` // why the queue rejects it, or why the last attempt failed
+
+	Repeat *TimerRepeat `json:"repeat,omitempty"` // nil if the timer fires once
 }
 
 // Timer is the response of GET /timers/{queue}/{timerKey}. The other fields are set only if Found is.

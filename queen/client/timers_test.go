@@ -26,3 +26,21 @@ func TestTimersKeepTheirMessage(t *testing.T) {
 		t.Errorf("got %s, want %s", text, want)
 	}
 }
+
+func TestTimersRepeat(t *testing.T) {
+	t.Parallel()
+	c, err := client.New(client.Config{URL: serve(t)})
+	must(t, err)
+	defer c.Close()
+	results, err := c.Timers(t.Context(),
+		api.TimerOp{Op: "schedule", Queue: "q", TimerKey: "a", Data: []byte("1"), Every: time.Hour.String()},
+		api.TimerOp{Op: "schedule", Queue: "q", TimerKey: "b", Data: []byte("1"), Cron: "@yearly", TimeZone: "Asia/Tokyo"})
+	must(t, err)
+	got, err := c.Timer(t.Context(), "q", "b")
+	must(t, err)
+	hourly, yearly := results[0].Repeat, got.Repeat
+	const want = "1h0m0s 4h0m0s @yearly Asia/Tokyo 12-31 15"
+	if text := fmt.Sprint(hourly.Every, " ", hourly.Next[4].Sub(results[0].DeliverAt.Time), " ", yearly.Cron, " ", yearly.TimeZone, yearly.Next[1].UTC().Format(" 01-02 15")); text != want {
+		t.Errorf("got %s, want %s", text, want)
+	}
+}

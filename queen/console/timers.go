@@ -87,7 +87,7 @@ func (c *Console) cancelTimer(r *request) error {
 	}
 	if ok, err := r.confirmed(confirmation{
 		Title: "Cancel the timer " + excerpt([]byte(key), previewBytes) + "?", Button: "Delete timer", Back: back,
-		Text: "Its message will not be sent. This cannot be undone.",
+		Text: "Its message will not be sent. If it repeats, that ends too. This cannot be undone.",
 	}); !ok {
 		return err
 	}

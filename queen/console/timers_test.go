@@ -28,3 +28,15 @@ func TestTimerPagesShowATopicThatHasOnlyTimers(t *testing.T) {
 	v.post("/topic/cancel-timer", "topic", "later", "timer", key, "confirm", "yes").want(200, "Cancelled the timer", "50 pending")
 	v.post("/topic/cancel-timer", "topic", "later", "timer", key, "confirm", "yes").want(404, "it has fired")
 }
+
+func TestTimerPagesShowHowATimerRepeats(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	must(storetest.Pool(t, s.db).Exec(t.Context(), `SELECT schedule('q', k, '1', '2099-01-01 00:00Z') FROM unnest('{a,b,c}'::text[]) k;
+		UPDATE timers SET repeat_rule = CASE timer_key WHEN 'a' THEN '{"cron":"0 9 * * *","timeZone":"Asia/Tokyo"}'
+			WHEN 'b' THEN '{"everyNs":7200000000000}' ELSE '{"cron":"<u>","timeZone":"<u>"}' END::jsonb`))
+	v := visit(t, s.url)
+	v.get("/topic/timers", "topic", "q").want(200, "0 9 * * * in Asia/Tokyo", "Repeats every 2", "cannot evaluate").lacks("<u>")
+	v.get("/topic/timer", "topic", "q", "timer", "a").want(200, "Next times", "2099-01-02 00:00:00", "2099-01-05 00:00:00")
+	v.get("/topic/timer", "topic", "q", "timer", "c").want(200, "cannot evaluate").lacks("<u>")
+}

@@ -26,6 +26,8 @@ var timerHints = nameHints{
 	{[]string{"database64", "payloadbase64", "value", "body", "message"}, "send JSON in data, or base64 in payload"},
 	{[]string{"traceid"}, "a timer has no trace id, so send it in headers"},
 	{dueTimeNames, "set the due time with delayMs or deliverAt"},
+	{[]string{"repeat", "schedule", "crontab", "interval", "intervalms", "everyms", "period"}, `repeat a timer with cron, or with every and a value such as "30s"`},
+	{[]string{"timezone", "tz", "zone"}, "name the zone of cron with timeZone"},
 }
 
 var pushItemHints = nameHints{

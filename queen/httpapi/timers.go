@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/internal/recurrence"
+	"queenmq/queen/parse"
 )
 
 // timers serves POST /api/v1/timers {"operations":[…]}, or the bare array. It schedules and cancels
@@ -77,7 +79,7 @@ func (r *reader) timerOps(ops *[]queen.TimerOp) error {
 // timerMembers lists the fields of a schedule operation. A cancel accepts only the first five.
 var timerMembers = []string{
 	"op", "queue", "timerKey", "txn", "transactionId", "partition", "payload", "data", "delayMs", "deliverAt", "payloadZstd",
-	"key", "keyBase64", "headers", "tombstone",
+	"key", "keyBase64", "headers", "tombstone", "cron", "timeZone", "every",
 }
 
 func (r *reader) timerOp() (o queen.TimerOp, err error) {
@@ -105,6 +107,9 @@ func (r *reader) timerOp() (o queen.TimerOp, err error) {
 		if countOf(seen, "delayMs", "deliverAt") > 1 {
 			return o, under("deliverAt", refuse("", "cannot be combined with delayMs"))
 		}
+		if countOf(seen, "delayMs", "deliverAt", "cron", "every") > 1 {
+			return o, refuse("", "a timer takes only one of delayMs, deliverAt, cron and every")
+		}
 		if countOf(seen, "payload", "data", "tombstone") != 1 {
 			return o, refuse("", "a timer requires exactly one of payload (base64), data (JSON) and tombstone")
 		}
@@ -126,8 +131,8 @@ func (r *reader) timerOp() (o queen.TimerOp, err error) {
 			return o, refuse("", "%s is missing", n)
 		}
 	}
-	if !o.Cancel && countOf(seen, "delayMs", "deliverAt") == 0 {
-		return o, refuse("", "delayMs or deliverAt is missing")
+	if !o.Cancel && countOf(seen, "delayMs", "deliverAt", "cron", "every") == 0 {
+		return o, refuse("", "delayMs or deliverAt is missing; for a timer that repeats, set cron or every")
 	}
 	return o, nil
 }
@@ -186,6 +191,12 @@ func (r *reader) timerMember(o *queen.TimerOp, op *string, name string) error {
 		if err == nil && time.Until(o.DeliverAt) > queen.TimerHorizon {
 			err = refuse("", "is more than 100 years from now")
 		}
+	case "cron":
+		o.Cron, err = r.filledText(`"30 9 * * MON-FRI"`)
+	case "timeZone":
+		o.TimeZone, err = r.filledText(`"Europe/Berlin"`)
+	case "every":
+		o.Every, err = r.interval()
 	case "payloadZstd":
 		var yes bool
 		yes, err = r.boolean()
@@ -194,6 +205,49 @@ func (r *reader) timerMember(o *queen.TimerOp, op *string, name string) error {
 		}
 	}
 	return err
+}
+
+// filledText reads a string that must not be empty, because the engine would take that for a missing field.
+func (r *reader) filledText(example string) (string, error) {
+	v, err := r.str()
+	if err == nil && len(v) == 0 {
+		err = refuse("", "is empty; omit it, or set a value such as %s", example)
+	}
+	return string(v), err
+}
+
+// interval reads a duration with a unit. It refuses zero, which the engine would take for a missing field.
+func (r *reader) interval() (time.Duration, error) {
+	if r.next() != '"' {
+		return 0, r.mistyped(`a string with a unit, such as "30s"`)
+	}
+	v, err := r.str()
+	if err != nil {
+		return 0, err
+	}
+	every, err := parse.Duration(string(v))
+	if err == nil && every == 0 {
+		return 0, refuse("", "is 0, but must be at least %v", recurrence.EveryMin)
+	}
+	return every, invalidValue(err)
+}
+
+// appendRepeat appends the field repeat, unless the timer fires once.
+func appendRepeat(b []byte, r *queen.TimerRepeat) []byte {
+	if r == nil {
+		return b
+	}
+	if r.Cron == "" {
+		b = appendString(append(b, `,"repeat":{"every":`...), r.Every.String())
+	} else {
+		b = appendString(append(b, `,"repeat":{"cron":`...), r.Cron)
+		b = appendString(append(b, `,"timeZone":`...), r.TimeZone)
+	}
+	b = append(b, `,"next":[`...)
+	for i, at := range r.Next {
+		b = appendTime(appendComma(b, i), at)
+	}
+	return append(b, "]}"...)
 }
 
 // appendTimer appends the fields of an operation's result.
@@ -216,7 +270,7 @@ func appendTimer(b []byte, o *queen.TimerOp, r *queen.TimerResult) []byte {
 		b = append(b, `,"warning":"duplicate"`...)
 	}
 	b = append(b, `,"deliverAt":`...)
-	return appendMoment(b, r.DeliverAt)
+	return appendRepeat(appendMoment(b, r.DeliverAt), r.Repeat)
 }
 
 // deleteTimer serves DELETE /api/v1/timers/{queue}/{timerKey}?txn=. It responds 200 even if no such
@@ -289,7 +343,7 @@ func appendPending(b []byte, t *queen.PendingTimer) []byte {
 	b = append(b, `,"messageId":`...)
 	b = appendUUID(b, t.MessageID)
 	b = append(b, `,"deliverAt":`...)
-	b = appendMoment(b, t.DeliverAt)
+	b = appendRepeat(appendMoment(b, t.DeliverAt), t.Repeat)
 	b = append(b, `,"attempts":`...)
 	b = appendInt(b, int64(t.Attempts))
 	b = append(b, `,"lastError":`...)

@@ -20,6 +20,22 @@ type TimerOp struct {
 	DeliverAt time.Time     // instead of Delay; by the database's clock
 	RecordKey []byte        // nil is null
 	Headers   []Header
+
+	// Cron or Every makes the timer repeat, and excludes Delay and DeliverAt. Without an ID, each occurrence has
+	// its own. Scheduling it again with the same Cron and TimeZone, or the same Every, keeps its next time.
+	//
+	// The tags let a broker of the previous release decode a forwarded timer that does not repeat.
+	Cron     string        `cbor:",omitempty"` // five fields, as in "30 9 * * MON-FRI"
+	TimeZone string        `cbor:",omitempty"` // the IANA name of the zone of Cron; empty is UTC
+	Every    time.Duration `cbor:",omitempty"` // at least a second; the first time is one interval from now
+}
+
+// TimerRepeat says when a timer repeats: by Cron in TimeZone, or at the interval Every.
+type TimerRepeat struct {
+	Cron     string
+	TimeZone string
+	Every    time.Duration
+	Next     []time.Time // the next few times, starting with the timer's DeliverAt
 }
 
 // TimerStatus is the outcome of a TimerOp.
@@ -29,6 +45,7 @@ type TimerStatus string
 const (
 	TimerScheduled   TimerStatus = "scheduled"
 	TimerRescheduled TimerStatus = "rescheduled" // replaced a pending timer
+	TimerUnchanged   TimerStatus = "unchanged"   // the same repeating timer was pending
 	TimerCancelled   TimerStatus = "cancelled"
 	TimerAbsent      TimerStatus = "absent" // nothing to cancel: the timer never existed or has fired
 )
@@ -42,19 +59,23 @@ type TimerResult struct {
 	// DeliverAt is the earliest time the timer fires. It is zero for TimerAbsent.
 	DeliverAt time.Time
 	// Duplicate warns that ID is already stored and will still be in the dedup window at
-	// DeliverAt, so the timer is expected to store nothing.
+	// DeliverAt, so the timer is expected to store nothing. For a repeating timer, it also warns that
+	// the window will drop some of the next occurrences.
 	Duplicate bool
+	// Repeat is nil unless the operation scheduled a repeating timer.
+	Repeat *TimerRepeat `cbor:",omitempty"`
 }
 
-// PendingTimer is a timer that has not fired.
+// PendingTimer is a timer that has not fired, or the next occurrence of one that repeats.
 type PendingTimer struct {
 	Key       string
 	Partition string // empty: none was named
 	ID        []byte
 	MessageID uuid.UUID
 	DeliverAt time.Time
-	Attempts  int    // failed attempts to store the message
-	LastError string // why the queue rejects the message, or why the last attempt failed
+	Attempts  int          // failed attempts to store the message
+	LastError string       // why the queue rejects the message, or why the last attempt failed
+	Repeat    *TimerRepeat // nil if the timer fires once
 	// The remaining fields are not set in listings.
 	Payload   []byte // nil is a tombstone
 	RecordKey []byte

@@ -14,7 +14,7 @@ import (
 
 // Calls are encoded as CBOR, which unlike gob distinguishes nil from an empty value and from a pointer to zero. A
 // broker declines a request with a field that it does not know. Any change to the fields of a reply needs a new
-// cluster.ForwardProtocol.
+// cluster.ForwardProtocol, unless the field is sent only in response to a new field of the request.
 var (
 	encoder = must(cbor.EncOptions{Time: cbor.TimeRFC3339Nano}.EncMode())
 	decoder = must(cbor.DecOptions{

@@ -111,8 +111,23 @@ func TestARequestWithAnUnknownFieldIsRefused(t *testing.T) {
 	}
 }
 
+func TestATimerThatFiresOnceHasOnlyReleasedFields(t *testing.T) {
+	var got struct {
+		CatalogChanges int64
+		Transaction    struct {
+			Operations, KV any
+			Timers         []struct{ Cancel, Queue, Key, Partition, ID, Payload, Delay, DeliverAt, RecordKey, Headers any }
+		}
+	}
+	if err := decoder.Unmarshal(encode(request{Transaction: &queentype.Transaction{Timers: []queentype.TimerOp{{}}}}), &got); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestRepliesHaveTheFormatOfTheProtocol(t *testing.T) {
-	sum := sha256.Sum256(fmt.Append(encode(filled[reply](1)), sentinels))
+	full := filled[reply](1)
+	full.Transacted.Timers[0].Repeat = nil // only a broker that knows it can ask for it
+	sum := sha256.Sum256(fmt.Append(encode(full), sentinels))
 	if got, want := fmt.Sprintf("%s %x", cluster.ForwardProtocol, sum[:8]), "queen-forward-1 a52a6e85aea9f109"; got != want {
 		t.Errorf("the format is %q, was %q; if that protocol is released, raise the number in cluster.ForwardProtocol", got, want)
 	}

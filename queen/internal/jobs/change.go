@@ -59,7 +59,11 @@ func (svc *Service) Cancel(ctx context.Context, ref queentype.JobRef) (queentype
 		if err := s.addDetails(ctx, &job); err != nil {
 			return queentype.JobChange{}, dbcall.Wrap("read jobs", err)
 		}
-		return canceled(queentype.JobChange{Job: job, Was: job.State}), svc.cfg.Retrier.AwaitStandby(ctx)
+		c := canceled(queentype.JobChange{Job: job, Was: job.State})
+		if note := svc.timerNote(ctx, &ref); note != nil {
+			c.Note += "; " + note.Error()
+		}
+		return c, svc.cfg.Retrier.AwaitStandby(ctx)
 	}
 	created := s.Kind == "" && !s.Offsets
 	if err := s.subscribe(ctx); err != nil {

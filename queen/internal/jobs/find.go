@@ -31,6 +31,7 @@ func (svc *Service) find(ctx context.Context, ref queentype.JobRef) (s *scope, j
 	if err := validateRef(&ref); err != nil {
 		return nil, job, err
 	}
+	defer func() { err = svc.pointToTimer(ctx, &ref, err) }()
 	if ref.Offset == nil {
 		if err := svc.cfg.Outbox.AwaitID(ctx, ref.Queue, ref.ID); err != nil {
 			return nil, job, err
@@ -120,8 +121,7 @@ func (s *scope) describe(ctx context.Context, p place, offsets []int64) ([]queen
 // choose returns the job that an id stands for: its unfinished copy, or else its latest.
 func (s *scope) choose(ctx context.Context, ref *queentype.JobRef, copies map[place][]int64) (queentype.Job, error) {
 	if len(copies) == 0 {
-		return queentype.Job{}, fmt.Errorf("%w: queue %q has no job %.80q; a finished job is forgotten once its id and its message are deleted, and a timer is no job until it fires",
-			model.ErrUnresolvable, ref.Queue, ref.ID)
+		return queentype.Job{}, fmt.Errorf("%w: queue %q has no job %.80q; %w", model.ErrUnresolvable, ref.Queue, ref.ID, errNoJob)
 	}
 	var names []string
 	var p place

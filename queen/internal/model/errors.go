@@ -119,3 +119,6 @@ var ErrSchemaDamaged = errors.New("database schema damaged")
 func IsUnreadable(err error) bool {
 	return errors.Is(err, ErrCorruptBatch) || errors.Is(err, ErrNewerSegment) || errors.Is(err, ErrObjectStore)
 }
+
+// ErrStillTimer refines the error for a job that was not found, because it still waits as a timer.
+var ErrStillTimer = errors.New("a timer will push it")

@@ -131,6 +131,18 @@ func (g *Guard) Admit(ctx context.Context, queue string, bytes int, beforeWait f
 	return nil
 }
 
+// Refusal returns the error with which Admit would refuse a queue, or nil. It never waits. A caller that then
+// writes must [Guard.Count] the bytes.
+func (g *Guard) Refusal(queue string) error {
+	if g == nil {
+		return nil
+	}
+	if d := g.current.Load(); d != nil {
+		return d.refusal(queue)
+	}
+	return nil
+}
+
 type exemptKey struct{}
 
 // Exempt returns a context whose writes are always admitted. A broker must be able to start at the limit.

@@ -19,21 +19,24 @@ type Forecast map[int]prediction
 type prediction struct {
 	id             []byte // may come from the queue's dedup source; nil if the message has none
 	duplicateUntil time.Time
+	window         time.Duration // for which the queue will drop the client's id, once it is stored
 }
 
 // Check tests the messages of scheduled timers against the storage limit, and their queues as they are now.
-// call is the value ToStore returned for ops. If a queue rejects a message, failed is the operation's index.
+// call is the value ToStore returned for ops, to which Check adds the first times of cron expressions.
+// If a queue rejects a message, failed is the operation's index.
 func (svc *Service) Check(ctx context.Context, ops []queentype.TimerOp, call []store.TimerOp) (f Forecast, failed int, err error) {
 	var msgs []queentype.Message
 	var at []int
 	for i, c := range call {
 		if !ops[i].Cancel {
 			size := len(c.Key) + len(c.ID) + len(c.Payload) + len(c.RecordKey) + message.HeadersSize(ops[i].Headers)
-			if err := svc.cfg.Storage.Admit(ctx, c.Queue, size, nil); err != nil {
+			if err := svc.cfg.Storage.Admit(ctx, c.Queue, size, nil); err != nil && !svc.isDeclared(ctx, &c) {
 				return nil, i, err
 			}
 			msgs, at = append(msgs, messageOf(&store.DueTimer{
 				Queue: c.Queue, Partition: c.Partition, ID: c.ID, IDHi: c.IDHi, IDLo: c.IDLo, Payload: c.Payload, RecordKey: c.RecordKey, Headers: c.Headers,
+				Repeat: c.Repeat,
 			})), append(at, i)
 		}
 	}
@@ -54,11 +57,18 @@ func (svc *Service) Check(ctx context.Context, ops []queentype.TimerOp, call []s
 		}
 	}
 	until, err := svc.writer.DuplicateUntil(ctx, withID)
+	if err != nil {
+		return nil, 0, err
+	}
 	f = Forecast{}
 	for k, i := range at {
-		f[i] = prediction{routes[k].Message().ID, until[&routes[k]]}
+		p := prediction{id: routes[k].Message().ID, duplicateUntil: until[&routes[k]]}
+		if o := &routes[k].Partition.Queue.Desc.Load().Options; ops[i].ID != nil && !o.DedupUntilCompleted {
+			p.window = time.Duration(o.DedupWindowSeconds) * time.Second
+		}
+		f[i] = p
 	}
-	return f, 0, err
+	return f, 0, svc.proposeTimes(ctx, ops, call)
 }
 
 // preview routes messages without creating anything. It confirms rejections with fresh options,
@@ -94,6 +104,7 @@ func (svc *Service) describe(ctx context.Context, queue string, rows ...store.Ti
 	for _, r := range rows {
 		timers, msgs = append(timers, pendingTimer(&r)), append(msgs, messageOf(&store.DueTimer{
 			Queue: queue, Partition: r.Partition, ID: r.ID, IDHi: r.IDHi, IDLo: r.IDLo, Payload: r.Payload, RecordKey: r.RecordKey, Headers: r.Headers,
+			Repeat: r.Repeat,
 		}))
 	}
 	routes := svc.writer.Route(ctx, msgs, writer.RoutePreview)

@@ -13,6 +13,7 @@ import (
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/publish"
+	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -25,19 +26,28 @@ const isolatedWait = 250 * time.Millisecond
 type share struct {
 	publish.Share
 	timers []store.DueTimer
-	taken  bool // another broker is firing some of them, or they were rescheduled
+	next   []time.Time // for each timer, the result of nextTime
+	taken  bool        // another broker is firing some of them, or they were rescheduled
 }
 
-// route groups timers by ascending partition id. It postpones those whose message the queue rejects.
+// route groups timers by ascending partition id. It postpones those that cannot fire.
 func (svc *Service) route(ctx context.Context, due []store.DueTimer) (shares []*share, err error) {
 	var rejected []store.TimerDelay
 	var read []store.DueTimer
 	var msgs []queentype.Message
+	var nexts []time.Time
 	for _, t := range due {
-		if t.TooManyHeaders { // from an older release
+		next, why := nextTime(&t)
+		if why == nil && t.Repeat != nil { // each occurrence is new data, whereas another timer only moves its own
+			why = svc.cfg.Storage.Refusal(t.Queue)
+		}
+		switch {
+		case t.TooManyHeaders: // from an older release
 			rejected = append(rejected, store.TimerDelay{Timer: t, By: retryHopeless, Why: errorText(model.ErrTooManyHeaders)})
-		} else {
-			read, msgs = append(read, t), append(msgs, messageOf(&t))
+		case why != nil:
+			rejected = append(rejected, store.TimerDelay{Timer: t, By: retryDelay(t.Attempts), Why: errorText(why)})
+		default:
+			read, msgs, nexts = append(read, t), append(msgs, messageOf(&t)), append(nexts, next)
 		}
 	}
 	routes := svc.writer.Route(ctx, msgs, writer.RouteStored)
@@ -56,7 +66,7 @@ func (svc *Service) route(ctx context.Context, due []store.DueTimer) (shares []*
 			shares = slices.Insert(shares, at, &share{Share: publish.Share{Partition: p}})
 		}
 		s := shares[at]
-		s.timers, s.Routes = append(s.timers, t), append(s.Routes, &routes[i])
+		s.timers, s.next, s.Routes = append(s.timers, t), append(s.next, nexts[i]), append(s.Routes, &routes[i])
 	}
 	return shares, svc.postpone(ctx, rejected)
 }
@@ -101,12 +111,17 @@ func (svc *Service) send(ctx context.Context, shares []*share, lockWait time.Dur
 			if err != nil {
 				return err
 			}
-			all, timers = append(all, x), append(timers, store.FiringTimer{Queue: t.Queue, Key: t.Key, Segment: seg})
+			timer := store.FiringTimer{Queue: t.Queue, Key: t.Key, Segment: seg, Next: s.next[i]}
+			if t.Repeat != nil {
+				id := segment.NewIDBase(time.Now())
+				timer.NextIDHi, timer.NextIDLo = id.Hi, id.Lo
+			}
+			all, timers = append(all, x), append(timers, timer)
 		}
 	}
 	res, claimed, err := svc.db.FireTimersWithin(ctx, timers, lockWait)
 	if err != nil {
-		// If the call committed anyway, the next poll no longer finds these timers.
+		// If the call committed anyway, the next poll no longer finds these timers due.
 		return dbcall.Wrap("fire timers", err)
 	}
 	for i, x := range all {

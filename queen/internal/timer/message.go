@@ -10,15 +10,29 @@ import (
 // A timer without an id of the client's stores the text of its message id. With a key or headers,
 // that text is left out, so that the queue's dedup source applies as it does to a push. Other
 // timers keep it, because brokers of every release must choose the same partition for them.
+//
+// An occurrence of a repeating timer always has an id, because a dedup source would give all of them the same.
 func messageOf(t *store.DueTimer) queentype.Message {
 	m := queentype.Message{Queue: t.Queue, ID: t.ID, Key: t.RecordKey, Value: t.Payload, Headers: headersFromStore(t.Headers)}
 	if t.Partition != nil {
 		m.Partition = *t.Partition
 	}
-	if (m.Key != nil || m.Headers != nil) && string(t.ID) == (queentype.IDBase{Hi: t.IDHi, Lo: t.IDLo}).ID(0).String() {
+	base := queentype.IDBase{Hi: t.IDHi, Lo: t.IDLo}
+	if t.Repeat != nil {
+		m.ID = transactionID(t.ID, base)
+		m.Headers = append(m.Headers, queentype.Header{Key: dueHeader, Value: t.DeliverAt.UTC().AppendFormat(nil, dueFormat)})
+	} else if (m.Key != nil || m.Headers != nil) && string(t.ID) == base.ID(0).String() {
 		m.ID = nil
 	}
 	return m
+}
+
+// transactionID returns the client's id, or without one, the text of the message id.
+func transactionID(clients []byte, base queentype.IDBase) []byte {
+	if len(clients) > 0 {
+		return clients
+	}
+	return []byte(base.ID(0).String())
 }
 
 func headersToStore(headers []queentype.Header) (fields [][]byte) {

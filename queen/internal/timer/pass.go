@@ -217,7 +217,7 @@ func firstBatch(due []store.DueTimer, shares []*share) (batch []*share, passed, 
 	}
 	for _, s := range shares {
 		if n := counts[s]; n > 0 {
-			s.timers, s.Routes = s.timers[:n], s.Routes[:n]
+			s.timers, s.next, s.Routes = s.timers[:n], s.next[:n], s.Routes[:n]
 			batch = append(batch, s)
 		}
 	}

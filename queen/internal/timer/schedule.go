@@ -55,7 +55,7 @@ func (svc *Service) Apply(ctx context.Context, ops []queentype.TimerOp) ([]queen
 			err = wait.Pause(ctx, LockedError(&ops[locked.Op]))
 		}
 		if err != nil {
-			return nil, Uncertain(err, uncertain)
+			return nil, Uncertain(ExplainOlderBroker(err), uncertain)
 		}
 	}
 	svc.NotifyScheduled(ops)
@@ -115,7 +115,7 @@ func (svc *Service) List(ctx context.Context, queue, after string, limit int, fa
 			if more {
 				break
 			}
-			memory.Used += budget.RowOverhead + budget.TextSize(row.Key) + budget.TextSize(row.ID) + errorBytesMax
+			memory.Used += budget.RowOverhead + budget.TextSize(row.Key) + budget.TextSize(row.ID) + len(row.Repeat) + errorBytesMax
 			rows, after = append(rows, row), row.Key
 		}
 	}
@@ -127,8 +127,9 @@ func (svc *Service) List(ctx context.Context, queue, after string, limit int, fa
 }
 
 func pendingTimer(r *store.TimerRow) queentype.PendingTimer {
+	base := queentype.IDBase{Hi: r.IDHi, Lo: r.IDLo}
 	t := queentype.PendingTimer{
-		Key: r.Key, ID: r.ID, MessageID: queentype.IDBase{Hi: r.IDHi, Lo: r.IDLo}.ID(0), DeliverAt: r.DeliverAt, Attempts: r.Attempts, Payload: r.Payload,
+		Key: r.Key, ID: transactionID(r.ID, base), MessageID: base.ID(0), DeliverAt: r.DeliverAt, Attempts: r.Attempts, Payload: r.Payload,
 		RecordKey: r.RecordKey, Headers: headersFromStore(r.Headers),
 	}
 	if r.Partition != nil {
@@ -136,6 +137,11 @@ func pendingTimer(r *store.TimerRow) queentype.PendingTimer {
 	}
 	if r.LastError != nil {
 		t.LastError = *r.LastError
+	}
+	var err error
+	t.Repeat, err = describeRule(r.Repeat, r.DeliverAt)
+	if err != nil {
+		t.LastError = errorText(err)
 	}
 	return t
 }
@@ -160,8 +166,15 @@ func ToStore(ops []queentype.TimerOp) ([]store.TimerOp, error) {
 			if o.DeliverAt.After(time.Unix(0, 0)) { // rounded up, so that the timer never fires early
 				c.At = o.DeliverAt.Add(time.Microsecond - 1).Truncate(time.Microsecond).UTC()
 			}
-			if c.ID == nil {
-				c.ID = []byte(base.ID(0).String())
+			var err error
+			c.Repeat, err = storedRule(o)
+			if err != nil {
+				return nil, err
+			}
+			if c.Repeat == nil {
+				c.ID = transactionID(o.ID, base)
+			} else {
+				c.DelayMs = o.Every.Milliseconds()
 			}
 			if o.Partition != "" {
 				c.Partition = &o.Partition
@@ -202,13 +215,19 @@ func FromStore(ops []queentype.TimerOp, call []store.TimerOp, got []store.TimerR
 	out := make([]queentype.TimerResult, len(got))
 	for i, r := range got {
 		out[i] = queentype.TimerResult{Status: queentype.TimerStatus(r.Status), DeliverAt: dbcall.TimeFromMicros(r.Deliver), ID: ops[i].ID}
-		if !ops[i].Cancel {
-			out[i].ID, out[i].MessageID = call[i].ID, queentype.IDBase{Hi: call[i].IDHi, Lo: call[i].IDLo}.ID(0)
-			if id := forecast[i].id; id != nil {
-				out[i].ID = id
-			}
-			out[i].Duplicate = forecast[i].duplicateUntil.After(out[i].DeliverAt)
+		if ops[i].Cancel {
+			continue
 		}
+		o, expected, base := &out[i], forecast[i], queentype.IDBase{Hi: call[i].IDHi, Lo: call[i].IDLo}
+		if o.Status == queentype.TimerUnchanged {
+			base = queentype.IDBase{Hi: r.IDHi, Lo: r.IDLo}
+		}
+		o.ID, o.MessageID = transactionID(call[i].ID, base), base.ID(0)
+		if expected.id != nil && call[i].Repeat == nil {
+			o.ID = expected.id
+		}
+		o.Repeat, _ = describeRule(call[i].Repeat, o.DeliverAt) // ToStore has validated it
+		o.Duplicate = expected.duplicateUntil.After(o.DeliverAt) || repeatsWithin(o.Repeat, expected.window)
 	}
 	return out
 }

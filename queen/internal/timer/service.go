@@ -22,7 +22,7 @@ type Config struct {
 	Retrier *dbcall.Retrier     // retries while PostgreSQL is unavailable
 	Catalog *catalog.Catalog    // reloaded when queue options are stale
 	Writer  *writer.Writer      // stages the messages
-	Storage *storagelimit.Guard // admits new timers
+	Storage *storagelimit.Guard // admits new timers, and the occurrences of repeating ones
 
 	Responses *reader.ResponseBudget // limits the pages of List
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -19,7 +20,7 @@ import (
 type timerCommands struct {
 	List     timerListCommand     `cmd:"" help:"List the queues that have pending timers, or the timers of one queue."`
 	Show     timerShowCommand     `cmd:"" help:"Show a pending timer and its message. Exits 3 if there is none."`
-	Schedule timerScheduleCommand `cmd:"" help:"Push a message later. Replaces a pending timer with the same timer key."`
+	Schedule timerScheduleCommand `cmd:"" help:"Push a message later, once or repeatedly. Replaces a pending timer with the same timer key."`
 	Cancel   timerCancelCommand   `cmd:"" help:"Cancel a timer. Exits 3 if it is not pending."`
 }
 
@@ -66,8 +67,16 @@ func (c *timerListCommand) Run(env *command.Env) error {
 	return c.report(env, func(broker *client.Client) (*table, error) {
 		got, err := broker.ListTimers(env.Ctx, c.Queue, q)
 		t := &table{header: []string{"TIMER KEY", "DUE", "PARTITION", "ATTEMPTS", "ERROR"}}
+		repeats := slices.ContainsFunc(got.Rows, func(r api.PendingTimer) bool { return r.Repeat != nil })
+		if repeats {
+			t.header = slices.Insert(t.header, 2, "REPEATS")
+		}
 		for _, r := range got.Rows {
-			t.add(r.TimerKey, r.DeliverAt.String(), orDash(r.Partition), itoa(r.Attempts), orDash(r.LastError))
+			row := []string{r.TimerKey, r.DeliverAt.String(), orDash(r.Partition), itoa(r.Attempts), orDash(r.LastError)}
+			if repeats {
+				row = slices.Insert(row, 2, repeatCell(r.Repeat))
+			}
+			t.add(row...)
 		}
 		if got.Truncated {
 			t.footer = "more: --after " + string(quote(got.NextAfter))
@@ -105,6 +114,24 @@ func timerOnlyFooter(queues []string) string {
 	return "only timers so far: " + strings.Join(queues, ", ") + " (see queen timer list)"
 }
 
+func repeatCell(r *api.TimerRepeat) string {
+	switch {
+	case r == nil:
+		return "-"
+	case r.Cron == "":
+		return "every " + r.Every
+	}
+	return r.Cron + " (" + r.TimeZone + ")"
+}
+
+// laterTimes returns the times that follow a timer's due time.
+func laterTimes(r *api.TimerRepeat) []api.Time {
+	if r == nil || len(r.Next) == 0 {
+		return nil
+	}
+	return r.Next[1:]
+}
+
 type timerShowCommand struct {
 	clientFlags
 	timerName
@@ -127,6 +154,12 @@ func (c *timerShowCommand) Run(env *command.Env) error {
 	t.add("queue", got.Queue)
 	t.add("timerKey", got.TimerKey)
 	t.add("deliverAt", got.DeliverAt.String())
+	for _, at := range laterTimes(got.Repeat) {
+		t.add("then", at.String())
+	}
+	if got.Repeat != nil {
+		t.add("repeats", repeatCell(got.Repeat))
+	}
 	t.add("attempts", itoa(got.Attempts))
 	t.add("lastError", orDash(got.LastError))
 	t.add("partition", orDash(got.Partition))
@@ -144,11 +177,14 @@ type timerScheduleCommand struct {
 	timerName
 	Data string `arg:"" help:"The message, as JSON."`
 
-	In string `placeholder:"TIME" help:"Delay, such as 30m or 7d. Either --in or --at is required."`
-	At string `placeholder:"TIME" help:"Due time, such as 2030-01-02T03:04:05Z or 2030-01-02. A past time fires at once."`
+	In       string `placeholder:"TIME" help:"Delay, such as 30m or 7d. One of --in, --at, --cron and --every is required."`
+	At       string `placeholder:"TIME" help:"Due time, such as 2030-01-02T03:04:05Z or 2030-01-02. A past time fires at once."`
+	Cron     string `placeholder:"EXPRESSION" help:"Repeat at these times: minute, hour, day of month, month and day of week, such as '30 9 * * MON-FRI'."`
+	TimeZone string `placeholder:"ZONE" help:"Time zone of --cron, such as Europe/Berlin (default: UTC)."`
+	Every    string `placeholder:"TIME" help:"Repeat at this interval, such as 30s or 6h, starting one interval from now."`
 
 	Partition string   `short:"p" placeholder:"NAME" help:"Partition of the message (default: chosen as for a push)."`
-	ID        string   `name:"id" placeholder:"ID" help:"Transaction ID of the message, for deduplication when the timer fires."`
+	ID        string   `name:"id" placeholder:"ID" help:"Transaction ID of the message, for deduplication when the timer fires. Without it, each occurrence of a repeating timer has its own."`
 	Key       string   `placeholder:"KEY" help:"Message key."`
 	Header    []string `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Message header. Can be repeated."`
 	Text      bool     `help:"Treat the message as text and store it as a JSON string."`
@@ -157,8 +193,10 @@ type timerScheduleCommand struct {
 // Validate checks the due time, the message and its headers.
 func (c *timerScheduleCommand) Validate() error {
 	switch {
-	case (c.In == "") == (c.At == ""):
-		return errors.New("specify exactly one of --in TIME and --at TIME")
+	case len(slices.DeleteFunc([]string{c.In, c.At, c.Cron, c.Every}, func(v string) bool { return v == "" })) != 1:
+		return errors.New("specify exactly one of --in TIME, --at TIME, --cron EXPRESSION and --every TIME")
+	case c.TimeZone != "" && c.Cron == "":
+		return errors.New("--time-zone applies only to --cron")
 	case !utf8.ValidString(c.Data):
 		return msgfile.NotUTF8([]byte(c.Data))
 	case !c.Text && !json.Valid([]byte(c.Data)):
@@ -166,6 +204,9 @@ func (c *timerScheduleCommand) Validate() error {
 	}
 	if _, err := parse.Duration(c.In); c.In != "" && err != nil {
 		return fmt.Errorf("--in %w", err)
+	}
+	if _, err := parse.Duration(c.Every); c.Every != "" && err != nil {
+		return fmt.Errorf("--every %w", err)
 	}
 	if _, err := parse.Time(c.At, time.Now()); c.At != "" && err != nil {
 		return fmt.Errorf("--at %w", err)
@@ -181,6 +222,9 @@ func (c *timerScheduleCommand) Run(env *command.Env) error {
 	o.text("txn", c.ID)
 	o.text("delayMs", c.In)
 	o.text("deliverAt", c.At)
+	o.text("cron", c.Cron)
+	o.text("timeZone", c.TimeZone)
+	o.text("every", c.Every)
 	if c.Text {
 		o.raw("data", quote(c.Data))
 	} else {
@@ -194,14 +238,21 @@ func (c *timerScheduleCommand) Run(env *command.Env) error {
 	if err := decodeResponse(got.Results[0], &r); err != nil {
 		return err
 	}
-	if r.Warning == "duplicate" {
+	if r.Warning == "duplicate" && r.Repeat != nil {
+		notice(env, "occurrences within the deduplication window of the id %s will store nothing; omit --id, or set dedupUntil=completed on the queue", excerpt(c.ID))
+	} else if r.Warning == "duplicate" {
 		notice(env, "the id %s will still be in the deduplication window when the timer is due, so it will store nothing", excerpt(orZero(r.TransactionID)))
 	}
 	return c.show(env, got.Results[0], timerResultTable(&r))
 }
 
 func timerResultTable(r *api.TimerResult) *table {
-	return &table{header: []string{"STATUS", "DUE", "TIMER KEY"}, names: []string{"TIMER KEY"}, rows: [][]string{{r.Status, timeCell(r.DeliverAt), r.TimerKey}}}
+	t := &table{header: []string{"STATUS", "DUE", "TIMER KEY"}, names: []string{"TIMER KEY"}}
+	t.add(r.Status, timeCell(r.DeliverAt), r.TimerKey)
+	for _, at := range laterTimes(r.Repeat) {
+		t.add("then", at.String(), r.TimerKey)
+	}
+	return t
 }
 
 type timerCancelCommand struct {

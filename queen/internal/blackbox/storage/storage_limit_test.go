@@ -423,6 +423,31 @@ func TestAStorageLimitFailsNoSerializableTransaction(t *testing.T) {
 }
 
 //tier:gate
+func TestRepeatingTimerWaitsAtTheStorageLimit(t *testing.T) {
+	t.Parallel()
+	db := compacted(t, storetest.Isolated(t))
+	l := openLimited(t, db, 0)
+	declare := func(payload string) error {
+		return enginetest.ErrorOf(l.Timers(t.Context(), []queen.TimerOp{{Queue: "q", Key: "k", Payload: []byte(payload), Every: time.Hour}}))
+	}
+	enginetest.CreateTopic(t, l.Broker, "old", 1)
+	for range testLimit/(900<<10) + 1 {
+		l.must(produce(t.Context(), l.Broker, "old", 0, 900<<10))
+	}
+	l.must(declare("1"), l.Close(t.Context()))
+
+	l = openLimited(t, db, testLimit)
+	l.untilUse("the limit is reported", func(u store.StorageUse) bool { return u.Full })
+	l.wantRefused("have reached --max-storage", declare("2"))
+	l.must(declare("1"), l.exec("UPDATE timers SET due_at = now()"))
+	poll.Until(t, "the timer shows why it waits", func() bool {
+		return enginetest.Query[bool](t, db, "SELECT EXISTS (SELECT FROM timer_info WHERE last_error LIKE '%--max-storage%')")
+	})
+	l.must(enginetest.ErrorOf(l.DeleteQueue(t.Context(), queen.QueueRef{Name: "old"})))
+	enginetest.UntilStored(t, l.Broker, "q", "Default", 1)
+}
+
+//tier:gate
 func TestTimersLeaveSpaceForTheirMessages(t *testing.T) {
 	t.Parallel()
 	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit)

@@ -1,9 +1,10 @@
 -- timers_apply schedules and cancels timers.
 --
 -- p_ops is an array of store.TimerOp. Scheduling replaces a pending timer, with its attempts.
+-- timer_declare stores a repeating timer. The caller must then call timers_level_use.
 --
 -- It returns one {"status", "deliver"} per operation, in order, with the time in microseconds.
--- The status is scheduled, rescheduled, cancelled or absent.
+-- The status is scheduled, rescheduled, unchanged, cancelled or absent.
 --
 -- An application's transaction can hold a timer for a long time. So the wait for a lock is short.
 -- After it, nothing is changed and the result is {"locked": n}, for operation n (from 0).
@@ -21,15 +22,28 @@ DECLARE
     v_status  text;
     v_headers bytea[];
     v_at      timestamptz;
+    v_timer   timers;
 BEGIN
     FOR o IN SELECT e.n::integer AS n, x.*
                FROM jsonb_array_elements(p_ops) WITH ORDINALITY e(o, n)
               CROSS JOIN LATERAL jsonb_to_record(e.o) AS x(op text, queue text, key text, partition text, txn text, payload text,
-                                                           record_key text, headers text[], hi bigint, lo bigint, delay bigint, at timestamptz)
+                                                           record_key text, headers text[], hi bigint, lo bigint, delay bigint, at timestamptz,
+                                                           repeat jsonb, times timestamptz[])
               ORDER BY x.queue COLLATE "C", x.key COLLATE "C", e.n
     LOOP
         v_n := o.n;
-        IF o.op = 'cancel' THEN
+        v_headers := NULL;
+        IF o.headers IS NOT NULL THEN
+            v_headers := ARRAY(SELECT decode(h.field, 'base64') FROM unnest(o.headers) WITH ORDINALITY h(field, n) ORDER BY h.n);
+        END IF;
+        IF o.repeat IS NOT NULL THEN
+            SELECT o.queue, o.key, o.partition, decode(COALESCE(o.txn, ''), 'base64'), decode(o.payload, 'base64'),
+                   decode(o.record_key, 'base64'), v_headers, o.hi, o.lo, o.repeat
+              INTO v_timer.queue, v_timer.timer_key, v_timer.partition, v_timer.txn, v_timer.payload,
+                   v_timer.record_key, v_timer.headers, v_timer.id_hi, v_timer.id_lo, v_timer.repeat_rule;
+            v_results[o.n] := timer_declare(v_timer, o.delay * interval '1 millisecond', o.times);
+            CONTINUE;
+        ELSIF o.op = 'cancel' THEN
             LOOP  -- as in cancel_timer, for a timer that was cancelled and scheduled again during the wait
                 DELETE FROM timers t WHERE t.queue = o.queue AND t.timer_key = o.key RETURNING t.deliver_at INTO v_at;
                 EXIT WHEN FOUND;
@@ -40,10 +54,6 @@ BEGIN
             PERFORM FROM timers t WHERE t.queue = o.queue AND t.timer_key = o.key FOR UPDATE;
             v_status := CASE WHEN FOUND THEN 'rescheduled' ELSE 'scheduled' END;
             v_at := GREATEST(o.at, clock_timestamp() + o.delay * interval '1 millisecond');
-            v_headers := NULL;
-            IF o.headers IS NOT NULL THEN
-                v_headers := ARRAY(SELECT decode(h.field, 'base64') FROM unnest(o.headers) WITH ORDINALITY h(field, n) ORDER BY h.n);
-            END IF;
             PERFORM timer_put(o.queue, o.key, o.partition, decode(o.txn, 'base64'), decode(o.payload, 'base64'),
                               decode(o.record_key, 'base64'), v_headers, o.hi, o.lo, v_at);
         END IF;

@@ -1,5 +1,6 @@
 -- timers_fire stores the messages of due timers. Each timer is deleted in the same
--- commit, so it fires once however many brokers try.
+-- commit, so it fires once however many brokers try. A repeating timer instead moves to the time
+-- p_next, and gets the message id p_next_hi, p_next_lo. No other call then finds it under the old id.
 --
 -- p_queue, p_key, p_hi and p_lo identify the timers and their message ids. The other
 -- parameters hold one segment of one message per timer, as for append, in ascending
@@ -7,7 +8,7 @@
 -- p_hash is nil for a message without an id, and p_ttl is 0 for the queue's window.
 --
 -- It returns one row of append per timer. The status is null if the timer is deleted,
--- rescheduled, not due or locked. Statuses 0, 1 and 2 delete the timer. To keep their order, a
+-- rescheduled, not due or locked. Statuses 0, 1 and 2 delete or move the timer. To keep their order, a
 -- partition's later timers get null after a locked one, and status 5 after any other status.
 --
 -- Locks: timers, skipped if locked; then partitions. The lock on a timer is one that the poll does
@@ -39,6 +40,9 @@ CREATE FUNCTION timers_fire(
     p_count        integer[],
     p_source       text[],
     p_ttl          bigint[],
+    p_next         timestamptz[],  -- null for a timer that fires once
+    p_next_hi      bigint[],
+    p_next_lo      bigint[],
     p_wait_ms      bigint     -- for a locked partition, whose timers then get status 5; null for the session's limit
 ) RETURNS TABLE (
     segment        integer,
@@ -64,6 +68,7 @@ DECLARE
     c_nil  CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
     v_ours integer[];
     v_done integer[] := '{}';
+    v_s    integer;
     v_left bigint;       -- the latest partition in which another call has a timer
     v_locked  bigint[];  -- the partitions of v_ours, as far as they can be written
     v_timeout text := current_setting('lock_timeout');
@@ -72,7 +77,7 @@ BEGIN
         CONTINUE WHEN p_partition[s] = v_left;
         PERFORM FROM timers y
           WHERE y.queue = p_queue[s] AND y.timer_key = p_key[s] AND y.id_hi = p_hi[s] AND y.id_lo = p_lo[s]
-            AND COALESCE(y.keyed_due_at, y.due_at) <= clock_timestamp()
+            AND COALESCE(y.keyed_due_at, y.due_at) <= clock_timestamp() AND (y.repeat_rule IS NULL) = (p_next[s] IS NULL)
             FOR NO KEY UPDATE SKIP LOCKED;
         IF FOUND THEN
             v_ours := v_ours || s;
@@ -130,10 +135,19 @@ BEGIN
         RETURN NEXT;
     END LOOP;
     -- The poll skips a deleted timer. Deleting last keeps the order if an append fails.
-    FOR i IN 1 .. cardinality(v_done) LOOP
-        DELETE FROM timers y WHERE y.queue = p_queue[v_done[i]] AND y.timer_key = p_key[v_done[i]];
+    FOREACH v_s IN ARRAY v_done LOOP
+        IF p_next[v_s] IS NULL THEN
+            DELETE FROM timers y WHERE y.queue = p_queue[v_s] AND y.timer_key = p_key[v_s];
+        ELSE
+            UPDATE timers y
+               SET id_hi = p_next_hi[v_s], id_lo = p_next_lo[v_s], deliver_at = p_next[v_s], fired_at = clock_timestamp(),
+                   due_at = CASE WHEN y.keyed_due_at IS NULL THEN p_next[v_s] ELSE y.due_at END,
+                   keyed_due_at = CASE WHEN y.keyed_due_at IS NOT NULL THEN p_next[v_s] END,
+                   attempts = 0, last_error = NULL
+             WHERE y.queue = p_queue[v_s] AND y.timer_key = p_key[v_s];
+        END IF;
     END LOOP;
-    -- append turns this off if it stores nothing, but timers may have been deleted.
+    -- append turns this off if it stores nothing, but timers may have been deleted or moved.
     PERFORM set_config('synchronous_commit', 'on', true);
 END
 $$;

@@ -1,0 +1,371 @@
+package write_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/timer"
+	"queenmq/store"
+	"queenmq/store/storetest"
+)
+
+// repeater tests the repeating timer k of queue q.
+type repeater struct{ enginetest.StoredLog }
+
+func openRepeater(t *testing.T, db *store.DB, options queen.OptionsPatch) repeater {
+	t.Helper()
+	r := repeater{enginetest.OpenStoredLog(t, db)}
+	r.Must(enginetest.ErrorOf(r.Configure(t.Context(), "q", options)))
+	return r
+}
+
+// noDedup lets a test see an occurrence that is stored twice.
+var noDedup = queen.OptionsPatch{DedupWindowSeconds: new(0)}
+
+func repeatEvery(every time.Duration, payload string) queen.TimerOp {
+	return queen.TimerOp{Queue: "q", Key: "k", Payload: []byte(payload), Every: every}
+}
+
+func repeatAt(cron string) queen.TimerOp {
+	return queen.TimerOp{Queue: "q", Key: "k", Payload: []byte("1"), Cron: cron}
+}
+
+func (r repeater) declare(o queen.TimerOp) queen.TimerResult {
+	r.T.Helper()
+	return enginetest.Schedule(r.T, r.Broker, o)[0]
+}
+
+func (r repeater) timer() queen.PendingTimer {
+	r.T.Helper()
+	got, found, err := r.Timer(r.T.Context(), "q", "k")
+	r.Must(err)
+	r.Want(found, true)
+	return got
+}
+
+// age moves the timer back, as if that much time had passed.
+func (r repeater) age(by time.Duration) {
+	r.T.Helper()
+	r.Exec(`UPDATE timers SET deliver_at = deliver_at - $1::interval, due_at = due_at - $1::interval, keyed_due_at = keyed_due_at - $1::interval
+		WHERE timer_key = 'k'`, by)
+}
+
+// fire ages the timer, waits until it has moved, and returns it.
+func (r repeater) fire(age time.Duration) queen.PendingTimer {
+	r.T.Helper()
+	before := r.timer()
+	r.age(age)
+	poll.Until(r.T, "the timer has moved", func() bool {
+		_, _ = timer.FireDue(r.T.Context(), r.Scheduler) // without waiting for the poll
+		return r.timer().MessageID != before.MessageID
+	})
+	return r.timer()
+}
+
+func (r repeater) stored(n int) []queen.StoredMessage {
+	r.T.Helper()
+	return enginetest.UntilStored(r.T, r.Broker, "q", queen.DefaultPartition, n)
+}
+
+// commitAgainst commits tx once the statement sql waits for it, and lets that finish.
+func (r repeater) commitAgainst(tx pgx.Tx, sql string) {
+	r.T.Helper()
+	done := make(chan error, 1)
+	go func() { done <- enginetest.ErrorOf(r.Pool.Exec(r.T.Context(), storetest.SQL(sql))) }()
+	poll.Until(r.T, "the statement waits", func() bool {
+		return r.Count("pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid'") > 0
+	})
+	r.Must(tx.Commit(r.T.Context()), <-done)
+}
+
+func dueOf(t *testing.T, m *queen.StoredMessage) time.Time {
+	t.Helper()
+	last := m.Headers[len(m.Headers)-1]
+	due, err := time.Parse(time.RFC3339, string(last.Value))
+	if last.Key != "queen-due-at" || err != nil {
+		t.Fatalf("headers %q: %v", m.Headers, err)
+	}
+	return due
+}
+
+// Half of the timers are declared again all the time, with a new payload.
+//
+//tier:gate
+func TestEachOccurrenceIsStoredOnceOnManyBrokers(t *testing.T) {
+	t.Parallel()
+	r := openRepeater(t, storetest.Isolated(t), noDedup)
+	brokers := []*enginetest.Broker{r.Broker, enginetest.Open(t, storetest.Open(t, r.DB)), enginetest.Open(t, storetest.Open(t, r.DB))}
+	const timers = 80 // more than two batches, so the queue is isolated
+	ops := make([]queen.TimerOp, timers)
+	for i := range ops {
+		ops[i] = queen.TimerOp{Queue: "q", Key: fmt.Sprint(i), RecordKey: fmt.Append(nil, i), Payload: []byte("0"), Every: time.Second}
+	}
+	first := enginetest.Schedule(t, r.Broker, ops...)
+	round := 0
+	poll.Until(t, "three seconds of occurrences have fired", func() bool {
+		round++
+		i := round * 2 % timers
+		ops[i].Payload = fmt.Append(nil, round)
+		enginetest.Schedule(t, brokers[round%3], ops[i], ops[i+1])
+		return enginetest.Query[bool](t, r.DB, `SELECT min(deliver_at) > $1 FROM timers`, first[0].DeliverAt.Add(3*time.Second))
+	})
+	for i := range ops {
+		ops[i] = queen.TimerOp{Queue: "q", Key: ops[i].Key, Cancel: true}
+	}
+	cancelled := enginetest.Schedule(t, r.Broker, ops...)
+	byTimer, ids := map[string][]queen.StoredMessage{}, map[string]bool{}
+	for _, m := range r.stored(enginetest.Query[int](t, r.DB, `SELECT sum(end_offset)::int FROM partition_info`)) {
+		byTimer[string(m.Key)], ids[string(m.TransactionID)] = append(byTimer[string(m.Key)], m), true
+		r.Want(len(ids), m.Offset+1)
+	}
+	for i := range ops {
+		// Each due time is the one that the previous firing set: the first in step after that firing's poll.
+		earliest, latest := first[i].DeliverAt, first[i].DeliverAt
+		wantNext := func(due time.Time) {
+			if due.Before(earliest) || due.After(latest) || due.Sub(earliest)%time.Second != 0 {
+				t.Fatalf("timer %d is due at %v, want whole seconds from %v, up to %v", i, due, earliest, latest)
+			}
+		}
+		for _, m := range byTimer[ops[i].Key] {
+			due := dueOf(t, &m)
+			wantNext(due)
+			r.Want(m.CreatedAt.Before(due), false)
+			earliest, latest = due.Add(time.Second), m.CreatedAt.Add(time.Second)
+		}
+		wantNext(cancelled[i].DeliverAt)
+	}
+}
+
+func TestOneMessageStandsForMissedOccurrences(t *testing.T) {
+	t.Parallel()
+	r := openRepeater(t, storetest.Isolated(t), noDedup)
+	// Neither has a time within the next 11 hours.
+	for i, o := range []queen.TimerOp{repeatEvery(24*time.Hour, "1"), repeatAt(fmt.Sprintf("0 %d * * *", (time.Now().UTC().Hour()+12)%24))} {
+		declared := r.declare(o)
+		moved := r.fire(10 * 24 * time.Hour)
+		m := r.stored(i + 1)[i]
+		r.Want([]any{m.ID, string(m.TransactionID), dueOf(t, &m)}, []any{declared.MessageID, string(declared.ID), declared.DeliverAt.UTC().AddDate(0, 0, -10)})
+		r.Want([]any{moved.DeliverAt.UTC(), moved.Repeat.Next[4], string(moved.ID)}, []any{declared.DeliverAt.UTC(), declared.Repeat.Next[4], moved.MessageID})
+	}
+}
+
+func TestDeclaringATimerAgain(t *testing.T) {
+	t.Parallel()
+	r := openRepeater(t, storetest.Isolated(t), noDedup)
+	first := r.declare(repeatEvery(time.Hour, "1"))
+	held := begin(t, r.StoredLog, `SELECT FROM timers FOR NO KEY UPDATE`) // as a firing does
+	same := r.declare(repeatEvery(time.Hour, "1"))
+	r.Must(held.Rollback(t.Context()))
+	r.Want([]any{first.Status, same.Status, same.DeliverAt, same.MessageID, same.ID}, []any{"scheduled", "unchanged", first.DeliverAt, first.MessageID, first.ID})
+
+	r.age(time.Minute)
+	payload := r.declare(repeatEvery(time.Hour, "2"))
+	r.Want([]any{payload.Status, payload.DeliverAt, string(r.timer().Payload)}, []any{"rescheduled", first.DeliverAt.Add(-time.Minute), 2})
+	slower := r.declare(repeatEvery(5*time.Hour, "2"))
+	r.Want(slower.DeliverAt.Before(first.DeliverAt.Add(4*time.Hour)), false)
+
+	// The occurrence is due, but has not fired, when the schedule changes.
+	r.Exec(`UPDATE timers SET deliver_at = '2020-02-03 04:05Z'`)
+	r.declare(repeatAt("0 0 29 2 *"))
+	r.Want(dueOf(t, &r.stored(1)[0]), "2020-02-03 04:05:00 +0000 UTC")
+	r.Want(r.timer().DeliverAt.UTC().Format("01-02 15:04"), "02-29 00:00")
+	r.Want(r.declare(repeatAt(" 0 0  29 2 *")).Status, "unchanged")
+
+	// The clock has gone back since the timer fired.
+	r.Exec(`UPDATE timers SET fired_at = '2099-01-01 00:00Z'`)
+	r.Want(r.declare(repeatAt("@daily")).DeliverAt.UTC(), "2099-01-02 00:00:00 +0000 UTC")
+
+	r.Exec(`SELECT schedule('q', 'k', '3', now())`)
+	enginetest.UntilFired(t, r.Broker, "q")
+	r.Want(len(r.stored(2)[1].Headers), 0)
+}
+
+// The old schedule fires between the broker's reading of the clock and its call.
+func TestChangedScheduleSkipsATimeThatHasJustFired(t *testing.T) {
+	t.Parallel()
+	r := openRepeater(t, storetest.Isolated(t), noDedup)
+	r.declare(repeatEvery(time.Hour, "1"))
+	now := time.Now().Truncate(time.Second).UTC()
+	op := store.TimerOp{Op: "schedule", Queue: "q", Key: "k", Repeat: []byte(`{"cron":"@daily"}`), Times: []time.Time{now}}
+	if _, err := r.DB.Timers(t.Context(), [16]byte{1}, []store.TimerOp{op}); err == nil || !strings.Contains(err.Error(), "have passed") {
+		t.Errorf("with only a past time: %v", err)
+	}
+	op.Times = append(op.Times, now.Add(time.Hour), now.Add(2*time.Hour))
+	r.Must(enginetest.ErrorOf(r.DB.Timers(t.Context(), [16]byte{2}, []store.TimerOp{op})))
+	r.Want(r.timer().DeliverAt.UTC(), op.Times[1])
+}
+
+func TestConcurrentFirstDeclarationsAgree(t *testing.T) {
+	t.Parallel()
+	r := openRepeater(t, storetest.Isolated(t), noDedup)
+	first := begin(t, r.StoredLog, `SELECT schedule('q', 'k', '1', '2099-01-01 00:00Z'); UPDATE timers SET repeat_rule = '{"everyNs":3600000000000}'`)
+	r.commitAgainst(first, `SELECT timer_declare(json_populate_record(NULL::timers,
+		'{"queue":"q","timer_key":"k","txn":"","payload":"2","id_hi":1,"id_lo":1,"repeat_rule":{"everyNs":3600000000000}}'), '1 hour', NULL)`)
+	r.Want([]any{string(r.timer().Payload), r.timer().DeliverAt.UTC()}, "[2 2099-01-01 00:00:00 +0000 UTC]")
+}
+
+//tier:gate
+func TestOccurrenceIsStoredOnceWhenTheResponseIsLost(t *testing.T) {
+	t.Parallel()
+	link, db := enginetest.OpenThroughProxy(t)
+	r := openRepeater(t, db, noDedup)
+	declared := r.declare(repeatEvery(time.Hour, "fired-and-lost"))
+	link.Lose("fired-and-lost")
+	r.Want(r.fire(time.Hour).DeliverAt, declared.DeliverAt)
+	r.fire(2 * time.Hour)
+	got := r.stored(2)
+	r.Want([]any{link.Count(), got[0].ID, dueOf(t, &got[0]).Sub(dueOf(t, &got[1]))}, []any{1, declared.MessageID, time.Hour})
+}
+
+// A firing call reaches PostgreSQL only after its broker has given up, and the timer has changed.
+//
+//tier:gate
+func TestLateFiringChangesNothing(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]queen.TimerOp{
+		"fired":     repeatEvery(time.Hour, "held-up"),
+		"replaced":  repeatEvery(time.Hour, "new"),
+		"cancelled": {Queue: "q", Key: "k", Cancel: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			link, db := enginetest.OpenThroughProxy(t)
+			r := openRepeater(t, db, noDedup)
+			r.declare(repeatEvery(time.Hour, "held-up"))
+			deliver := link.Delay(t, "held-up")
+			r.age(time.Hour)
+			poll.Until(t, "the call is held up", func() bool { return link.Count() == 1 })
+			r.declare(change)
+			poll.Until(t, "no timer is due", func() bool { return r.Count("timers WHERE due_at < now()") == 0 })
+			r.Must(r.Close(t.Context()))
+			r.age(time.Hour) // so that only its message id protects the next occurrence
+			const state = `SELECT concat((SELECT count(*) FROM log_segments), (SELECT t::text FROM timers t))`
+			before := enginetest.Query[string](t, db, state)
+			deliver()
+			r.Want(enginetest.Query[string](t, db, state), before)
+		})
+	}
+}
+
+func TestCancelThatWaitsForAFiringEndsTheTimer(t *testing.T) {
+	t.Parallel()
+	r := openRepeater(t, storetest.Isolated(t), noDedup)
+	r.declare(repeatEvery(time.Hour, "1"))
+	firing := begin(t, r.StoredLog, `UPDATE timers SET id_lo = id_lo + 1, deliver_at = deliver_at + '1 hour', due_at = due_at + '1 hour'`)
+	r.commitAgainst(firing, `SELECT cancel_timer('q', 'k')`)
+	r.Want(r.Count("timers"), 0)
+}
+
+func TestOccurrencesHaveTheirOwnIDsDespiteADedupSource(t *testing.T) {
+	t.Parallel()
+	r := openRepeater(t, storetest.Isolated(t), queen.OptionsPatch{DedupSource: new("key"), DedupWindowSeconds: new(86400)})
+	o := repeatEvery(time.Hour, "1")
+	o.RecordKey, o.Headers = []byte("key"), []queen.Header{{Key: "h", Value: []byte("v")}}
+	r.Want(r.declare(o).Duplicate, false)
+	r.fire(time.Hour)
+	r.fire(time.Hour)
+	for _, m := range r.stored(2) {
+		r.Want([]any{string(m.TransactionID), string(m.Key), m.Headers[0], len(m.Headers)}, []any{m.ID, "key", o.Headers[0], 2})
+	}
+	o.ID = []byte("fixed")
+	r.Want(r.declare(o).Duplicate, true)
+	o.Every = 25 * time.Hour
+	r.Want(r.declare(o).Duplicate, false)
+}
+
+func TestRunsWithAFixedIDDoNotOverlap(t *testing.T) {
+	t.Parallel()
+	r := openRepeater(t, storetest.Isolated(t), queen.OptionsPatch{DedupUntilCompleted: new(true), DedupWindowSeconds: new(86400)})
+	o := repeatEvery(time.Hour, "1")
+	o.ID = []byte("report")
+	declared := r.declare(o)
+	r.Want(declared.Duplicate, false)
+	r.fire(time.Hour)
+	r.stored(1)
+	running := enginetest.PopBatch(t, r.Broker, queen.PopRequest{Queue: "q", Batch: 1})
+	r.Want(r.fire(time.Hour).DeliverAt, declared.DeliverAt)
+	r.stored(1)
+	enginetest.AckAll(t, r.Broker, running, queen.AckCompleted)
+	r.fire(time.Hour)
+	r.Want(string(r.stored(2)[1].TransactionID), "report")
+}
+
+//tier:gate
+func TestRepeatingTimerThatCannotFireStaysAndDelaysNoOther(t *testing.T) {
+	t.Parallel()
+	for reason, change := range map[string]string{
+		"Mars/Olympus":    `repeat_rule = '{"cron":"@daily","timeZone":"Mars/Olympus"}'`,
+		"matches no date": `repeat_rule = '{"cron":"0 0 30 2 *"}'`,
+		"jitter":          `repeat_rule = '{"everyNs":3600000000000,"jitter":1}'`,
+		"maxMessageBytes": `payload = repeat('x', 5000)::bytea`,
+	} {
+		t.Run(reason, func(t *testing.T) {
+			t.Parallel()
+			r := openRepeater(t, storetest.Isolated(t), queen.OptionsPatch{MaxMessageBytes: new(4096)})
+			declared := r.declare(repeatEvery(time.Hour, "1"))
+			r.Exec(`UPDATE timers SET ` + change)
+			r.age(3 * time.Hour)
+			r.Exec(`SELECT schedule('q', 'other', '2', now())`)
+			r.Want(valuesOf(r.stored(1)), "[2]")
+			poll.Until(t, "it has failed", func() bool { return r.Count("timer_info WHERE last_error LIKE '%"+reason+"%'") == 1 })
+			r.Want(strings.Contains(r.timer().LastError, reason), true)
+
+			r.Exec(`UPDATE timers SET repeat_rule = '{"everyNs":3600000000000}', payload = '1'`)
+			r.Want(dueOf(t, &r.stored(2)[1]), declared.DeliverAt.UTC().Add(-3*time.Hour))
+			moved := r.timer()
+			r.Want([]any{moved.DeliverAt, moved.Attempts, moved.LastError}, []any{declared.DeliverAt, 0, ""})
+		})
+	}
+}
+
+func TestRepeatingTimerRecreatesItsQueue(t *testing.T) {
+	t.Parallel()
+	r := openRepeater(t, storetest.Isolated(t), noDedup)
+	r.declare(repeatEvery(time.Hour, "1"))
+	next := r.fire(time.Hour)
+	r.Must(enginetest.ErrorOf(r.DeleteQueue(t.Context(), queen.QueueRef{Name: "q"})))
+	r.fire(time.Hour)
+	r.Want(r.stored(1)[0].ID, next.MessageID)
+}
+
+func TestOnlyACommittedRepeatingTimerRaisesTheFeatureLevel(t *testing.T) {
+	t.Parallel()
+	r := openRepeater(t, storetest.Isolated(t), queen.OptionsPatch{})
+	level := func() store.FeatureLevel {
+		return enginetest.Query[store.FeatureLevel](t, r.DB, `SELECT feature_level FROM cluster`)
+	}
+	enginetest.PushOne(t, r.Broker, "q", "a")
+	r.declare(queen.TimerOp{Queue: "q", Key: "once", Payload: []byte("1"), Delay: time.Hour})
+	tx := queen.Transaction{Timers: []queen.TimerOp{repeatAt("@yearly")}, Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}}
+	r.Want([]any{enginetest.Transact(t, r.Broker, tx).Reason, level(), r.Count("timers")}, []any{queen.RollbackDuplicate, store.FeatureKeyOrder, 1})
+	tx.Operations = nil
+	got := enginetest.Transact(t, r.Broker, tx).Timers[0]
+	r.Want([]any{got.DeliverAt.UTC().YearDay(), got.Repeat.TimeZone, level()}, []any{1, "UTC", store.FeatureWorkerGroups})
+}
+
+func TestBadRepeatingTimersAreRefused(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	for want, change := range map[string]func(*queen.TimerOp){
+		"combined with a delay": func(o *queen.TimerOp) { o.Delay = time.Second },
+		"or a due time":         func(o *queen.TimerOp) { o.DeliverAt = time.Now() },
+		"sets the header":       func(o *queen.TimerOp) { o.Headers = []queen.Header{{Key: "queen-due-at"}} },
+		"the broker adds":       func(o *queen.TimerOp) { o.Headers = make([]queen.Header, model.HeadersMax) },
+		"only to cron":          func(o *queen.TimerOp) { o.Every, o.TimeZone = 0, "UTC" },
+	} {
+		o := repeatEvery(time.Hour, "1")
+		change(&o)
+		if _, err := e.Timers(t.Context(), []queen.TimerOp{o}); !errors.Is(err, queen.ErrInvalidRequest) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+// timersSearchedMax limits the timers that are read to find an id, because no index has it.
+const timersSearchedMax = 100_000
+
+// timerSearch has the arguments of the statement timer_by_id.
+type timerSearch struct {
+	Queue string
+	ID    []byte
+	Key   *string
+	Limit int
+}
+
+type foundTimer struct {
+	Key       *string // nil if the search ended at its limit
+	DeliverAt time.Time
+}
+
+var timerByID = store.Query[timerSearch, foundTimer]("timer_by_id")
+
+// errNoJob marks the error for an id of which a queue has no message.
+var errNoJob = errors.New("a finished job is forgotten once its id and its message are deleted, and a timer is no job until it fires")
+
+// pointToTimer adds to the error for a job that was not found that it still waits as a timer, if it does.
+func (svc *Service) pointToTimer(ctx context.Context, ref *queentype.JobRef, err error) error {
+	noJob := errors.Is(err, errNoJob)
+	if !noJob && !errors.Is(err, model.ErrUnknownQueue) && !errors.Is(err, model.ErrUnknownGroup) {
+		return err
+	}
+	switch note := svc.timerNote(ctx, ref); {
+	case note == nil:
+		return err
+	case noJob:
+		return fmt.Errorf("%w: queue %q has no job %.80q; %w", model.ErrUnresolvable, ref.Queue, ref.ID, note)
+	default:
+		return fmt.Errorf("%w; %w", err, note)
+	}
+}
+
+// timerNote says which timer has the id as its message's id or as its key. It is nil if none does, or if
+// the search fails.
+//
+// A cancel does not delete that timer: it concerns one group, and needs no permission to write to the queue.
+func (svc *Service) timerNote(ctx context.Context, ref *queentype.JobRef) error {
+	if ref.Offset != nil {
+		return nil
+	}
+	search := timerSearch{Queue: ref.Queue, ID: ref.ID, Limit: timersSearchedMax}
+	if key := string(ref.ID); model.ValidateKey("timer key", key) == nil {
+		search.Key = &key
+	}
+	found, _ := timerByID(ctx, svc.cfg.DB, search)
+	switch {
+	case len(found) == 0:
+		return nil
+	case found[0].Key == nil:
+		return fmt.Errorf("it may wait as a timer, because only the first %d were searched; to list them, run: %s",
+			timersSearchedMax, model.Command("timer list", []string{ref.Queue}, nil))
+	}
+	name := []string{ref.Queue, *found[0].Key}
+	return fmt.Errorf("%w at %s (to see it, run: %s; to stop it for all groups, run: %s)", model.ErrStillTimer, found[0].DeliverAt.UTC().Format(time.RFC3339),
+		model.Command("timer show", name, nil), model.Command("timer cancel", name, nil))
+}

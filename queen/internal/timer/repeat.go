@@ -1,0 +1,135 @@
+package timer
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/recurrence"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+const (
+	// dueHeader has the due time of an occurrence, in the format of the HTTP API.
+	dueHeader = "queen-due-at"
+	dueFormat = "2006-01-02T15:04:05.000Z"
+
+	timesShown = 5 // of a repeating timer, in results
+)
+
+var errOlderBroker = fmt.Errorf("%w: repeating timers are off while an older broker is running; upgrade all brokers", model.ErrUnavailable)
+
+// ExplainOlderBroker replaces the error of a call that an older broker kept from storing a repeating timer.
+func ExplainOlderBroker(err error) error {
+	if errors.Is(err, store.ErrOlderBroker) {
+		return errOlderBroker
+	}
+	return err
+}
+
+// storedRule validates how a timer repeats. It returns nil for a timer that fires once.
+func storedRule(o *queentype.TimerOp) (json.RawMessage, error) {
+	rule := recurrence.Rule{Cron: o.Cron, TimeZone: o.TimeZone, Every: o.Every}
+	if rule == (recurrence.Rule{}) {
+		return nil, nil
+	}
+	schedule, err := rule.Parse()
+	switch {
+	case err != nil:
+	case o.Delay != 0 || !o.DeliverAt.IsZero():
+		err = errors.New("cron and every cannot be combined with a delay or a due time; set only one")
+	case slices.ContainsFunc(o.Headers, func(h queentype.Header) bool { return h.Key == dueHeader }):
+		err = errors.New("the broker sets the header " + dueHeader + " of a repeating timer; remove it")
+	case len(o.Headers) >= model.HeadersMax:
+		err = fmt.Errorf("a repeating timer has at most %d headers, because the broker adds %s", model.HeadersMax-1, dueHeader)
+	default:
+		return schedule.Encode(), nil
+	}
+	return nil, fmt.Errorf("%w: timer %q: %w", model.ErrInvalidRequest, o.Key, err)
+}
+
+// isDeclared reports whether a repeating timer is stored with the same message, so that it needs no more space.
+// A worker that declares its timers must be able to start at the storage limit.
+func (svc *Service) isDeclared(ctx context.Context, c *store.TimerOp) bool {
+	if c.Repeat == nil {
+		return false
+	}
+	old, err := svc.db.Timer(ctx, c.Queue, c.Key)
+	return err == nil && bytes.Equal(old.Payload, c.Payload) && bytes.Equal(old.RecordKey, c.RecordKey) && slices.EqualFunc(old.Headers, c.Headers, bytes.Equal)
+}
+
+// timerNames has the arguments of the statement timer_clocks.
+type timerNames struct{ Queues, Keys []string }
+
+var timerClocks = store.Query[timerNames, time.Time]("timer_clocks")
+
+// proposeTimes sets the first times of the timers with a cron expression, by the database's clock.
+func (svc *Service) proposeTimes(ctx context.Context, ops []queentype.TimerOp, call []store.TimerOp) error {
+	var names timerNames
+	var crons []*store.TimerOp
+	for i := range ops {
+		if c := &call[i]; c.Repeat != nil && ops[i].Cron != "" {
+			names.Queues, names.Keys, crons = append(names.Queues, c.Queue), append(names.Keys, c.Key), append(crons, c)
+		}
+	}
+	if crons == nil {
+		return nil
+	}
+	var clocks []time.Time
+	err := svc.retrier.UntilAvailable(ctx, "read the database's clock", func(ctx context.Context, _ bool) (err error) {
+		clocks, err = timerClocks(ctx, svc.db, names)
+		return err
+	})
+	for i, now := range clocks {
+		schedule, err := recurrence.Decode(crons[i].Repeat)
+		if err != nil {
+			return dbcall.Wrap("timers", err)
+		}
+		crons[i].Times = schedule.Upcoming(schedule.Next(now, now), now, timesShown)
+	}
+	return err
+}
+
+// nextTime returns the time to which a due timer moves when it fires, or zero if it does not repeat.
+func nextTime(t *store.DueTimer) (time.Time, error) {
+	if t.Repeat == nil {
+		return time.Time{}, nil
+	}
+	schedule, err := recurrence.Decode(t.Repeat)
+	if err != nil {
+		return time.Time{}, err
+	}
+	polledAt := t.DueAt.Add(-t.Wait) // by the database's clock
+	return schedule.Next(t.DeliverAt, polledAt), nil
+}
+
+// describeRule returns a stored rule with its next times, or nil for a timer that fires once. The broker's
+// clock only decides which missed times are left out.
+func describeRule(stored json.RawMessage, due time.Time) (*queentype.TimerRepeat, error) {
+	if stored == nil {
+		return nil, nil
+	}
+	schedule, err := recurrence.Decode(stored)
+	repeat := &queentype.TimerRepeat{Cron: schedule.Cron, TimeZone: schedule.TimeZone, Every: schedule.Every, Next: []time.Time{due}}
+	if err == nil {
+		repeat.Next = schedule.Upcoming(due, time.Now(), timesShown)
+	}
+	return repeat, err
+}
+
+// repeatsWithin reports whether two of the next times are less than a window apart.
+func repeatsWithin(r *queentype.TimerRepeat, window time.Duration) bool {
+	for i := 1; r != nil && i < len(r.Next); i++ {
+		if r.Next[i].Sub(r.Next[i-1]) < window {
+			return true
+		}
+	}
+	return false
+}
