@@ -438,6 +438,9 @@ func testPlans(t *testing.T, full bool) {
 		{"timer_delay", func() error {
 			return w.query("timer_delay", []string{"q0"}, []string{"k0"}, []int64{0}, []int64{0}, []int64{1}, []string{"why"})
 		}},
+		{"timer_by_id", func() error {
+			return w.bind("timer_by_id", store.NamedArgs{{"queue", "q1"}, {"key", "k"}, {"limit", 5}, {"id", []byte("id")}})
+		}},
 		{"timer_queues", func() error { return w.query("timer_queues", 5, "") }},
 		{"timer_counts", func() error { return w.query("timer_counts", []string{"q1"}, 5) }},
 		{"timer_totals", func() error { return w.query("timer_totals", 5) }},

@@ -43,8 +43,8 @@ type TimerOp struct {
 
 	// Repeat, unless nil, is the rule of a repeating timer, in a format that only the engine knows. Its first time
 	// is the first of Times that is still ahead, or without Times, DelayMs from now.
-	Repeat json.RawMessage `json:"repeat,omitempty"`
-	Times  []time.Time     `json:"times,omitempty"`
+	Repeat []byte      `json:"repeat,omitempty"`
+	Times  []time.Time `json:"times,omitempty"`
 }
 
 // TimerLockedError means that another transaction holds the timer of an operation. Nothing was changed.
@@ -106,8 +106,8 @@ type DueTimer struct {
 	Size           int      // the bytes that count against TimerQuery.BytesMax
 	TooManyHeaders bool     // the timer is due, but its message was not read
 
-	DeliverAt time.Time       // the time for which it was scheduled; failed attempts make DueAt later
-	Repeat    json.RawMessage // as in TimerOp
+	DeliverAt time.Time // the time for which it was scheduled; failed attempts make DueAt later
+	Repeat    []byte    // as in TimerOp; set only if the timer is due
 }
 
 // TimerQuery selects timers by due time. A zero bound does not apply.
@@ -148,9 +148,19 @@ func (db *DB) FindDueTimers(ctx context.Context, q TimerQuery) ([]DueTimer, erro
 func scanDueTimer(row pgx.CollectableRow) (t DueTimer, err error) {
 	var wait int64
 	err = row.Scan(&t.Queue, &t.Key, &t.Partition, &t.ID, &t.Payload, &t.RecordKey, &t.Headers, &t.IDHi, &t.IDLo, &t.Attempts, &wait, &t.DueAt, &t.Size, &t.TooManyHeaders,
-		&t.DeliverAt, (*[]byte)(&t.Repeat))
+		&t.DeliverAt)
+	t.Repeat, t.ID, t.Headers = unpackRepeating(t.ID, t.Headers)
 	t.Wait = time.Duration(wait) * time.Millisecond
 	return t, err
+}
+
+// unpackRepeating reads the columns txn and headers, in which a repeating timer also has its rule. See
+// schema/functions/timers/README.md.
+func unpackRepeating(txn []byte, elements [][]byte) (rule, id []byte, headers [][]byte) {
+	if len(txn) > 0 || len(elements) < 3 {
+		return nil, txn, elements
+	}
+	return elements[0], elements[1], elements[3:]
 }
 
 // FiringTimer is a timer with the segment that holds its message. The segment's id base is the
@@ -318,13 +328,14 @@ type TimerRow struct {
 	DeliverAt  time.Time
 	Attempts   int
 	LastError  *string
-	RecordKey  []byte          // ListTimers returns a key as empty
-	Headers    [][]byte        // as in TimerOp; only Timer sets them
-	Repeat     json.RawMessage // as in TimerOp
+	RecordKey  []byte   // ListTimers returns a key as empty
+	Headers    [][]byte // as in TimerOp; only Timer sets them
+	Repeat     []byte   // as in TimerOp
 }
 
 func scanTimerRow(row pgx.CollectableRow) (t TimerRow, err error) {
-	err = row.Scan(&t.Key, &t.Partition, &t.ID, &t.Payload, &t.RecordKey, &t.Headers, &t.IDHi, &t.IDLo, &t.DeliverAt, &t.Attempts, &t.LastError, (*[]byte)(&t.Repeat))
+	err = row.Scan(&t.Key, &t.Partition, &t.ID, &t.Payload, &t.RecordKey, &t.Headers, &t.IDHi, &t.IDLo, &t.DeliverAt, &t.Attempts, &t.LastError)
+	t.Repeat, t.ID, t.Headers = unpackRepeating(t.ID, t.Headers)
 	return t, err
 }
 

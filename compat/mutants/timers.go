@@ -22,9 +22,9 @@ func init() {
 	const declare, repeat = "timer_declare.sql", "queen/internal/timer/repeat.go"
 	add("an occurrence keeps its id", service, "TestLateFiringChangesNothing", "queen/internal/timer/fire.go", "= id.Hi, id.Lo", "= t.IDHi, t.IDLo+0*id.Lo")
 	add("each missed occurrence fires", service, "TestOneMessageStandsForMissedOccurrences", repeat, "t.DueAt.Add(-t.Wait)", "t.DueAt")
-	add("a new payload moves the timer", service, "TestDeclaringATimerAgain", declare, "IF v_old.repeat_rule = p_timer.repeat_rule OR", "IF")
+	add("a new payload moves the timer", service, "TestDeclaringATimerAgain", declare, "IF v_old.rule = p_rule OR", "IF")
 	add("a new schedule drops a due occurrence", service, "TestDeclaringATimerAgain", declare, "AND v_old.deliver_at <= v_now", "AND false")
-	add("a new schedule repeats an occurrence", service, "TestChangedScheduleSkipsATimeThatHasJustFired", declare, " WHERE x.at > GREATEST(v_now, v_old.fired_at)", "")
+	add("a new schedule repeats an occurrence", service, "TestChangedScheduleSkipsATimeThatHasJustFired", declare, "x.at > GREATEST(v_now, ", "x.at > GREATEST('-infinity', ")
 	add("occurrences share an id from the dedup source", service, "TestOccurrencesHaveTheirOwnIDs", "queen/internal/timer/message.go",
 		"m.ID = transactionID(t.ID, base)", "m.ID = nil")
 	add("a transaction leaves the feature level", service, "TestOnlyACommittedRepeatingTimerRaises", "transaction.sql", "PERFORM timers_level_use(p_timers);", "")

@@ -85,7 +85,7 @@ func TestReleasedBrokerCannotEndARepeatingTimer(t *testing.T) {
 	db.exec(t, `UPDATE cluster SET feature_level = 7`)
 	current.call(t, "POST /api/v1/timers", repeating)
 	check(t, current.Kill())
-	db.exec(t, `UPDATE timers SET due_at = now()`)
+	db.exec(t, `UPDATE timers SET keyed_due_at = now()`)
 	db.exec(t, `BEGIN; LOCK TABLE schema_version`) // as in resumeWithWrites
 	check(t, old.Signal(syscall.SIGCONT))
 	poll.Until(t, "the released broker has tried", func() bool {
@@ -96,5 +96,5 @@ func TestReleasedBrokerCannotEndARepeatingTimer(t *testing.T) {
 	check(t, old.Kill())
 
 	start(t, currentBinary, cfg)
-	poll.Until(t, "the timer moves on", func() bool { return len(db.column(t, `SELECT queue FROM timers WHERE fired_at IS NOT NULL`)) == 1 })
+	poll.Until(t, "the timer moves on", func() bool { return len(db.column(t, `SELECT queue FROM timers WHERE headers[3] IS NOT NULL`)) == 1 })
 }

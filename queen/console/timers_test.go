@@ -32,9 +32,9 @@ func TestTimerPagesShowATopicThatHasOnlyTimers(t *testing.T) {
 func TestTimerPagesShowHowATimerRepeats(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
-	must(storetest.Pool(t, s.db).Exec(t.Context(), `SELECT schedule('q', k, '1', '2099-01-01 00:00Z') FROM unnest('{a,b,c}'::text[]) k;
-		UPDATE timers SET repeat_rule = CASE timer_key WHEN 'a' THEN '{"cron":"0 9 * * *","timeZone":"Asia/Tokyo"}'
-			WHEN 'b' THEN '{"everyNs":7200000000000}' ELSE '{"cron":"<u>","timeZone":"<u>"}' END::jsonb`))
+	must(storetest.Pool(t, s.db).Exec(t.Context(), `SELECT schedule('q', k, '1', '2099-01-01 00:00Z', key => k) FROM unnest('{a,b,c}'::text[]) k;
+		UPDATE timers SET txn = '', headers = ARRAY[CASE timer_key WHEN 'a' THEN '{"cron":"0 9 * * *","timeZone":"Asia/Tokyo"}'
+			WHEN 'b' THEN '{"everyNs":7200000000000}' ELSE '{"cron":"<u>","timeZone":"<u>"}' END::bytea, NULL, NULL]`))
 	v := visit(t, s.url)
 	v.get("/topic/timers", "topic", "q").want(200, "0 9 * * * in Asia/Tokyo", "Repeats every 2", "cannot evaluate").lacks("<u>")
 	v.get("/topic/timer", "topic", "q", "timer", "a").want(200, "Next times", "2099-01-02 00:00:00", "2099-01-05 00:00:00")

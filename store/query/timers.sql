@@ -9,7 +9,8 @@ SELECT timers_call($1, $2)
 -- now, or the timer's last firing if the clock has gone back since.
 -- Engine: read on the read pool, to read the database's clock.
 -- Locks: none. Index: timers_pkey.
-SELECT GREATEST(clock_timestamp(), (SELECT t.fired_at FROM timers t WHERE t.queue = x.queue AND t.timer_key = x.key))
+SELECT GREATEST(clock_timestamp(), (SELECT to_timestamp(encode(t.headers[3], 'escape')::float8) FROM timers t
+                                     WHERE t.queue = x.queue AND t.timer_key = x.key AND t.txn = ''))
   FROM unnest(@queues::text[], @keys::text[]) WITH ORDINALITY x(queue, key, n) ORDER BY x.n
 
 -- name: timers_due
@@ -60,7 +61,7 @@ WITH chosen AS (
 SELECT t.queue, t.timer_key, t.partition, t.txn, CASE WHEN t.size IS NOT NULL THEN t.payload END,
        CASE WHEN t.size IS NOT NULL THEN t.record_key END, CASE WHEN t.size IS NOT NULL THEN t.headers END,
        t.id_hi, t.id_lo, t.attempts, ceil(extract(epoch FROM t.due - statement_timestamp()) * 1000)::bigint, t.due,
-       COALESCE(t.size, 0), COALESCE(t.header_count > @headers_max, false), t.deliver_at, t.repeat_rule
+       COALESCE(t.size, 0), COALESCE(t.header_count > @headers_max, false), t.deliver_at
   FROM (SELECT s.*, sum(s.size) OVER (ORDER BY s.due, s.timer_key, s.queue ROWS UNBOUNDED PRECEDING EXCLUDE CURRENT ROW) AS before FROM sized s) t
  WHERE (t.before >= @bytes::bigint) IS NOT TRUE
  ORDER BY t.due, t.timer_key, t.queue
@@ -99,7 +100,7 @@ SELECT t.timer_key
 -- As the statement timers_due, for the timers of queue $1 with the keys $3 that are still due at the past time $2.
 -- Locks: as there. Index: timers_pkey.
 SELECT t.queue, t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.headers, t.id_hi, t.id_lo, t.attempts, 0::bigint, $2::timestamptz,
-       0, false, t.deliver_at, t.repeat_rule
+       0, false, t.deliver_at
   FROM unnest($3::text[]) k(key),
        LATERAL (SELECT x.xmax AS locker, x.* FROM timers x WHERE x.queue = $1 AND x.timer_key = k.key OFFSET 0) t
  WHERE COALESCE(t.keyed_due_at, t.due_at) = $2
@@ -146,7 +147,7 @@ UPDATE timers SET attempts = attempts + 1, last_error = $4
 
 -- name: timer_find
 -- One timer.
-SELECT t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.headers, t.id_hi, t.id_lo, t.deliver_at, t.attempts, t.last_error, t.repeat_rule
+SELECT t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.headers, t.id_hi, t.id_lo, t.deliver_at, t.attempts, t.last_error
   FROM timers t WHERE t.queue = $1 AND t.timer_key = $2
 
 -- name: timer_by_id
@@ -157,23 +158,24 @@ SELECT t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.headers, t.id
 SELECT t.timer_key AS key, t.deliver_at FROM timers t WHERE t.queue = @queue AND t.timer_key = @key
 UNION ALL
 SELECT CASE WHEN t.n <= @limit::integer THEN t.timer_key END, t.deliver_at
-  FROM (SELECT x.timer_key, x.deliver_at, x.txn, x.id_hi, x.id_lo, row_number() OVER (ORDER BY x.timer_key) AS n
+  FROM (SELECT x.timer_key, x.deliver_at, x.txn, x.headers, x.id_hi, x.id_lo, row_number() OVER (ORDER BY x.timer_key) AS n
           FROM timers x WHERE x.queue = @queue) t
  WHERE t.n > @limit
-    OR COALESCE(NULLIF(t.txn, ''), convert_to(encode(int8send(t.id_hi) || int8send(t.id_lo), 'hex')::uuid::text, 'UTF8')) = @id
+    OR COALESCE(NULLIF(t.txn, ''), t.headers[2], convert_to(encode(int8send(t.id_hi) || int8send(t.id_lo), 'hex')::uuid::text, 'UTF8')) = @id
  LIMIT 1
 
 -- name: timer_list
 -- Up to $3 timers of queue $1 after the key $2, by key. Payloads and headers are left out, and a record key is empty.
-SELECT t.timer_key, t.partition, t.txn, NULL::bytea, CASE WHEN t.record_key IS NOT NULL THEN ''::bytea END, NULL::bytea[],
-       t.id_hi, t.id_lo, t.deliver_at, t.attempts, t.last_error, t.repeat_rule
+-- A repeating timer has only the elements that precede its headers.
+SELECT t.timer_key, t.partition, t.txn, NULL::bytea, CASE WHEN t.record_key IS NOT NULL THEN ''::bytea END,
+       CASE WHEN t.txn = '' THEN t.headers[:3] END, t.id_hi, t.id_lo, t.deliver_at, t.attempts, t.last_error
   FROM timers t WHERE t.queue = $1 AND t.timer_key > $2
  ORDER BY t.timer_key LIMIT $3
 
 -- name: timer_list_failing
 -- As the statement timer_list, for the timers with failed attempts. Index: timers_failing.
-SELECT t.timer_key, t.partition, t.txn, NULL::bytea, CASE WHEN t.record_key IS NOT NULL THEN ''::bytea END, NULL::bytea[],
-       t.id_hi, t.id_lo, t.deliver_at, t.attempts, t.last_error, t.repeat_rule
+SELECT t.timer_key, t.partition, t.txn, NULL::bytea, CASE WHEN t.record_key IS NOT NULL THEN ''::bytea END,
+       CASE WHEN t.txn = '' THEN t.headers[:3] END, t.id_hi, t.id_lo, t.deliver_at, t.attempts, t.last_error
   FROM timers t WHERE t.queue = $1 AND t.timer_key > $2 AND t.attempts > 0
  ORDER BY t.timer_key LIMIT $3
 

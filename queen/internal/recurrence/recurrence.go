@@ -53,14 +53,14 @@ func (r Rule) Parse() (s Schedule, err error) {
 }
 
 // Encode returns the stored form of the schedule.
-func (s Schedule) Encode() json.RawMessage {
+func (s Schedule) Encode() []byte {
 	stored, _ := json.Marshal(s.Rule) // strings and a number cannot fail
 	return stored
 }
 
 // Decode parses a stored schedule. It refuses a field that it does not know, which could change the times.
 // After an error, the Rule is set as far as it could be read.
-func Decode(stored json.RawMessage) (Schedule, error) {
+func Decode(stored []byte) (Schedule, error) {
 	var r Rule
 	decoder := json.NewDecoder(bytes.NewReader(stored))
 	decoder.DisallowUnknownFields()

@@ -13,7 +13,7 @@ type metrics struct {
 func newMetrics(r prometheus.Registerer) *metrics {
 	return &metrics{
 		timersFired: promauto.With(r).NewCounter(prometheus.CounterOpts{
-			Name: "queen_timers_fired_total", Help: "Timers that became messages at this broker.",
+			Name: "queen_timers_fired_total", Help: "Timers, and occurrences of repeating timers, that became messages at this broker.",
 		}),
 		timersDropped: promauto.With(r).NewCounter(prometheus.CounterOpts{
 			Name: "queen_timers_dropped_total", Help: "Timers that came due at this broker and stored nothing, because their id was a duplicate.",

@@ -3,7 +3,6 @@ package timer
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -35,7 +34,7 @@ func ExplainOlderBroker(err error) error {
 }
 
 // storedRule validates how a timer repeats. It returns nil for a timer that fires once.
-func storedRule(o *queentype.TimerOp) (json.RawMessage, error) {
+func storedRule(o *queentype.TimerOp) ([]byte, error) {
 	rule := recurrence.Rule{Cron: o.Cron, TimeZone: o.TimeZone, Every: o.Every}
 	if rule == (recurrence.Rule{}) {
 		return nil, nil
@@ -112,7 +111,7 @@ func nextTime(t *store.DueTimer) (time.Time, error) {
 
 // describeRule returns a stored rule with its next times, or nil for a timer that fires once. The broker's
 // clock only decides which missed times are left out.
-func describeRule(stored json.RawMessage, due time.Time) (*queentype.TimerRepeat, error) {
+func describeRule(stored []byte, due time.Time) (*queentype.TimerRepeat, error) {
 	if stored == nil {
 		return nil, nil
 	}

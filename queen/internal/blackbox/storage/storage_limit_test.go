@@ -439,7 +439,7 @@ func TestRepeatingTimerWaitsAtTheStorageLimit(t *testing.T) {
 	l = openLimited(t, db, testLimit)
 	l.untilUse("the limit is reported", func(u store.StorageUse) bool { return u.Full })
 	l.wantRefused("have reached --max-storage", declare("2"))
-	l.must(declare("1"), l.exec("UPDATE timers SET due_at = now()"))
+	l.must(declare("1"), l.exec("UPDATE timers SET keyed_due_at = now()"))
 	poll.Until(t, "the timer shows why it waits", func() bool {
 		return enginetest.Query[bool](t, db, "SELECT EXISTS (SELECT FROM timer_info WHERE last_error LIKE '%--max-storage%')")
 	})

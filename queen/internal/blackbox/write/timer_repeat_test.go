@@ -55,8 +55,7 @@ func (r repeater) timer() queen.PendingTimer {
 // age moves the timer back, as if that much time had passed.
 func (r repeater) age(by time.Duration) {
 	r.T.Helper()
-	r.Exec(`UPDATE timers SET deliver_at = deliver_at - $1::interval, due_at = due_at - $1::interval, keyed_due_at = keyed_due_at - $1::interval
-		WHERE timer_key = 'k'`, by)
+	r.Exec(`UPDATE timers SET deliver_at = deliver_at - $1::interval, keyed_due_at = keyed_due_at - $1::interval WHERE timer_key = 'k'`, by)
 }
 
 // fire ages the timer, waits until it has moved, and returns it.
@@ -178,10 +177,11 @@ func TestDeclaringATimerAgain(t *testing.T) {
 	r.declare(repeatAt("0 0 29 2 *"))
 	r.Want(dueOf(t, &r.stored(1)[0]), "2020-02-03 04:05:00 +0000 UTC")
 	r.Want(r.timer().DeliverAt.UTC().Format("01-02 15:04"), "02-29 00:00")
+	r.Want(r.Count(`timers WHERE to_timestamp(encode(headers[3], 'escape')::float8) BETWEEN now() - interval '1 hour' AND now()`), 1)
 	r.Want(r.declare(repeatAt(" 0 0  29 2 *")).Status, "unchanged")
 
 	// The clock has gone back since the timer fired.
-	r.Exec(`UPDATE timers SET fired_at = '2099-01-01 00:00Z'`)
+	r.Exec(`UPDATE timers SET headers[3] = extract(epoch FROM '2099-01-01 00:00Z'::timestamptz)::text::bytea`)
 	r.Want(r.declare(repeatAt("@daily")).DeliverAt.UTC(), "2099-01-02 00:00:00 +0000 UTC")
 
 	r.Exec(`SELECT schedule('q', 'k', '3', now())`)
@@ -207,9 +207,9 @@ func TestChangedScheduleSkipsATimeThatHasJustFired(t *testing.T) {
 func TestConcurrentFirstDeclarationsAgree(t *testing.T) {
 	t.Parallel()
 	r := openRepeater(t, storetest.Isolated(t), noDedup)
-	first := begin(t, r.StoredLog, `SELECT schedule('q', 'k', '1', '2099-01-01 00:00Z'); UPDATE timers SET repeat_rule = '{"everyNs":3600000000000}'`)
-	r.commitAgainst(first, `SELECT timer_declare(json_populate_record(NULL::timers,
-		'{"queue":"q","timer_key":"k","txn":"","payload":"2","id_hi":1,"id_lo":1,"repeat_rule":{"everyNs":3600000000000}}'), '1 hour', NULL)`)
+	const declare = `SELECT timer_declare('q', 'k', NULL, NULL, '%s', NULL, NULL, 1, 1, '{"cron":"@yearly"}', NULL, '{%s}')`
+	first := begin(t, r.StoredLog, storetest.SQL(fmt.Sprintf(declare, "1", "2099-01-01 00:00Z")))
+	r.commitAgainst(first, fmt.Sprintf(declare, "2", "2100-01-01 00:00Z"))
 	r.Want([]any{string(r.timer().Payload), r.timer().DeliverAt.UTC()}, "[2 2099-01-01 00:00:00 +0000 UTC]")
 }
 
@@ -245,7 +245,7 @@ func TestLateFiringChangesNothing(t *testing.T) {
 			r.age(time.Hour)
 			poll.Until(t, "the call is held up", func() bool { return link.Count() == 1 })
 			r.declare(change)
-			poll.Until(t, "no timer is due", func() bool { return r.Count("timers WHERE due_at < now()") == 0 })
+			poll.Until(t, "no timer is due", func() bool { return r.Count("timers WHERE keyed_due_at < now()") == 0 })
 			r.Must(r.Close(t.Context()))
 			r.age(time.Hour) // so that only its message id protects the next occurrence
 			const state = `SELECT concat((SELECT count(*) FROM log_segments), (SELECT t::text FROM timers t))`
@@ -260,7 +260,7 @@ func TestCancelThatWaitsForAFiringEndsTheTimer(t *testing.T) {
 	t.Parallel()
 	r := openRepeater(t, storetest.Isolated(t), noDedup)
 	r.declare(repeatEvery(time.Hour, "1"))
-	firing := begin(t, r.StoredLog, `UPDATE timers SET id_lo = id_lo + 1, deliver_at = deliver_at + '1 hour', due_at = due_at + '1 hour'`)
+	firing := begin(t, r.StoredLog, `UPDATE timers SET id_lo = id_lo + 1, deliver_at = deliver_at + '1 hour', keyed_due_at = keyed_due_at + '1 hour'`)
 	r.commitAgainst(firing, `SELECT cancel_timer('q', 'k')`)
 	r.Want(r.Count("timers"), 0)
 }
@@ -271,13 +271,14 @@ func TestOccurrencesHaveTheirOwnIDsDespiteADedupSource(t *testing.T) {
 	o := repeatEvery(time.Hour, "1")
 	o.RecordKey, o.Headers = []byte("key"), []queen.Header{{Key: "h", Value: []byte("v")}}
 	r.Want(r.declare(o).Duplicate, false)
+	r.Want(r.declare(o).Status, "unchanged")
 	r.fire(time.Hour)
 	r.fire(time.Hour)
 	for _, m := range r.stored(2) {
 		r.Want([]any{string(m.TransactionID), string(m.Key), m.Headers[0], len(m.Headers)}, []any{m.ID, "key", o.Headers[0], 2})
 	}
 	o.ID = []byte("fixed")
-	r.Want(r.declare(o).Duplicate, true)
+	r.Want([]any{r.declare(o).Duplicate, string(r.timer().ID), r.timer().Headers, string(pending(t, r.Broker, "q")[0].ID)}, []any{true, "fixed", o.Headers, "fixed"})
 	o.Every = 25 * time.Hour
 	r.Want(r.declare(o).Duplicate, false)
 }
@@ -303,9 +304,9 @@ func TestRunsWithAFixedIDDoNotOverlap(t *testing.T) {
 func TestRepeatingTimerThatCannotFireStaysAndDelaysNoOther(t *testing.T) {
 	t.Parallel()
 	for reason, change := range map[string]string{
-		"Mars/Olympus":    `repeat_rule = '{"cron":"@daily","timeZone":"Mars/Olympus"}'`,
-		"matches no date": `repeat_rule = '{"cron":"0 0 30 2 *"}'`,
-		"jitter":          `repeat_rule = '{"everyNs":3600000000000,"jitter":1}'`,
+		"Mars/Olympus":    `headers[1] = '{"cron":"@daily","timeZone":"Mars/Olympus"}'`,
+		"matches no date": `headers[1] = '{"cron":"0 0 30 2 *"}'`,
+		"jitter":          `headers[1] = '{"everyNs":3600000000000,"jitter":1}'`,
 		"maxMessageBytes": `payload = repeat('x', 5000)::bytea`,
 	} {
 		t.Run(reason, func(t *testing.T) {
@@ -319,7 +320,7 @@ func TestRepeatingTimerThatCannotFireStaysAndDelaysNoOther(t *testing.T) {
 			poll.Until(t, "it has failed", func() bool { return r.Count("timer_info WHERE last_error LIKE '%"+reason+"%'") == 1 })
 			r.Want(strings.Contains(r.timer().LastError, reason), true)
 
-			r.Exec(`UPDATE timers SET repeat_rule = '{"everyNs":3600000000000}', payload = '1'`)
+			r.Exec(`UPDATE timers SET headers[1] = '{"everyNs":3600000000000}', payload = '1'`)
 			r.Want(dueOf(t, &r.stored(2)[1]), declared.DeliverAt.UTC().Add(-3*time.Hour))
 			moved := r.timer()
 			r.Want([]any{moved.DeliverAt, moved.Attempts, moved.LastError}, []any{declared.DeliverAt, 0, ""})

@@ -22,13 +22,12 @@ DECLARE
     v_status  text;
     v_headers bytea[];
     v_at      timestamptz;
-    v_timer   timers;
 BEGIN
     FOR o IN SELECT e.n::integer AS n, x.*
                FROM jsonb_array_elements(p_ops) WITH ORDINALITY e(o, n)
               CROSS JOIN LATERAL jsonb_to_record(e.o) AS x(op text, queue text, key text, partition text, txn text, payload text,
                                                            record_key text, headers text[], hi bigint, lo bigint, delay bigint, at timestamptz,
-                                                           repeat jsonb, times timestamptz[])
+                                                           repeat text, times timestamptz[])
               ORDER BY x.queue COLLATE "C", x.key COLLATE "C", e.n
     LOOP
         v_n := o.n;
@@ -37,11 +36,9 @@ BEGIN
             v_headers := ARRAY(SELECT decode(h.field, 'base64') FROM unnest(o.headers) WITH ORDINALITY h(field, n) ORDER BY h.n);
         END IF;
         IF o.repeat IS NOT NULL THEN
-            SELECT o.queue, o.key, o.partition, decode(COALESCE(o.txn, ''), 'base64'), decode(o.payload, 'base64'),
-                   decode(o.record_key, 'base64'), v_headers, o.hi, o.lo, o.repeat
-              INTO v_timer.queue, v_timer.timer_key, v_timer.partition, v_timer.txn, v_timer.payload,
-                   v_timer.record_key, v_timer.headers, v_timer.id_hi, v_timer.id_lo, v_timer.repeat_rule;
-            v_results[o.n] := timer_declare(v_timer, o.delay * interval '1 millisecond', o.times);
+            v_results[o.n] := timer_declare(o.queue, o.key, o.partition, decode(o.txn, 'base64'), decode(o.payload, 'base64'),
+                                            decode(o.record_key, 'base64'), v_headers, o.hi, o.lo,
+                                            decode(o.repeat, 'base64'), o.delay * interval '1 millisecond', o.times);
             CONTINUE;
         ELSIF o.op = 'cancel' THEN
             LOOP  -- as in cancel_timer, for a timer that was cancelled and scheduled again during the wait

@@ -77,7 +77,7 @@ BEGIN
         CONTINUE WHEN p_partition[s] = v_left;
         PERFORM FROM timers y
           WHERE y.queue = p_queue[s] AND y.timer_key = p_key[s] AND y.id_hi = p_hi[s] AND y.id_lo = p_lo[s]
-            AND COALESCE(y.keyed_due_at, y.due_at) <= clock_timestamp() AND (y.repeat_rule IS NULL) = (p_next[s] IS NULL)
+            AND COALESCE(y.keyed_due_at, y.due_at) <= clock_timestamp() AND (y.txn = '') = (p_next[s] IS NOT NULL)
             FOR NO KEY UPDATE SKIP LOCKED;
         IF FOUND THEN
             v_ours := v_ours || s;
@@ -140,10 +140,8 @@ BEGIN
             DELETE FROM timers y WHERE y.queue = p_queue[v_s] AND y.timer_key = p_key[v_s];
         ELSE
             UPDATE timers y
-               SET id_hi = p_next_hi[v_s], id_lo = p_next_lo[v_s], deliver_at = p_next[v_s], fired_at = clock_timestamp(),
-                   due_at = CASE WHEN y.keyed_due_at IS NULL THEN p_next[v_s] ELSE y.due_at END,
-                   keyed_due_at = CASE WHEN y.keyed_due_at IS NOT NULL THEN p_next[v_s] END,
-                   attempts = 0, last_error = NULL
+               SET id_hi = p_next_hi[v_s], id_lo = p_next_lo[v_s], deliver_at = p_next[v_s], keyed_due_at = p_next[v_s],
+                   headers[3] = convert_to(extract(epoch FROM clock_timestamp())::text, 'UTF8'), attempts = 0, last_error = NULL
              WHERE y.queue = p_queue[v_s] AND y.timer_key = p_key[v_s];
         END IF;
     END LOOP;
