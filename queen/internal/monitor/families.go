@@ -48,7 +48,7 @@ var (
 
 // Timers.
 var (
-	timersPending = gauge("queen_timers_pending", "Timers that have not fired. Above 100,000, this is PostgreSQL's estimate.")
+	timersPending = gauge("queen_timers_pending", "Timers that have not fired, or that repeat. Above 100,000, this is PostgreSQL's estimate.")
 	timersFailing = gauge("queen_timers_failing", "Pending timers with a failed attempt to fire, counted up to 100,000.")
 	timersOverdue = gauge("queen_timers_overdue_seconds", "Time since the oldest due timer should have been fired or retried; 0 if none is due.")
 )
