@@ -130,7 +130,7 @@ func TestDeprecatedShareMethodsFindExpiredLocksAndReplay(t *testing.T) {
 func TestDeprecatedTimerMethodsFindDelayAndFire(t *testing.T) {
 	t.Parallel()
 	r, ctx := newDeprecatedRun(t), t.Context()
-	r.exec(`SELECT timer_put('q', k, NULL, '', 'p', NULL, NULL, 1, n, now()) FROM (VALUES ('a', 1), ('b', 2)) t(k, n)`)
+	r.exec(`SELECT timer_put('q', k, NULL, 't', 'p', NULL, NULL, 1, n, now()) FROM (VALUES ('a', 1), ('b', 2)) t(k, n)`)
 	r.exec(`UPDATE timers SET due_at = now() - interval '1 hour'`)
 	queues, err := r.db.TimerQueues(ctx, 10)
 	r.same("queues", []any{queues, err}, "[[q] <nil>]")

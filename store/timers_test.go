@@ -112,7 +112,7 @@ func TestTimerPollIsBoundedByBytes(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	exec(t, storetest.Pool(t, db), `
-		SELECT timer_put('q', k, NULL, '', repeat('p', payload)::bytea, NULL, array_fill(''::bytea, ARRAY[2 * headers]), 1, 1, now())
+		SELECT timer_put('q', k, NULL, 't', repeat('p', payload)::bytea, NULL, array_fill(''::bytea, ARRAY[2 * headers]), 1, 1, now())
 		  FROM (VALUES ('a', 1, 101), ('b', 1, 100), ('c', 6000, 0), ('d', 1, 0)) t(k, payload, headers)`)
 	for bytesMax, want := range map[int]string{1: "a:true:0 b:false:200", 10_000: "a:true:0 b:false:200 c:false:0", 20_000: "a:true:0 b:false:200 c:false:0 d:false:0"} {
 		for _, queue := range []string{"", "q"} {

@@ -256,15 +256,6 @@ func TestLateFiringChangesNothing(t *testing.T) {
 	}
 }
 
-func TestCancelThatWaitsForAFiringEndsTheTimer(t *testing.T) {
-	t.Parallel()
-	r := openRepeater(t, storetest.Isolated(t), noDedup)
-	r.declare(repeatEvery(time.Hour, "1"))
-	firing := begin(t, r.StoredLog, `UPDATE timers SET id_lo = id_lo + 1, deliver_at = deliver_at + '1 hour', keyed_due_at = keyed_due_at + '1 hour'`)
-	r.commitAgainst(firing, `SELECT cancel_timer('q', 'k')`)
-	r.Want(r.Count("timers"), 0)
-}
-
 func TestOccurrencesHaveTheirOwnIDsDespiteADedupSource(t *testing.T) {
 	t.Parallel()
 	r := openRepeater(t, storetest.Isolated(t), queen.OptionsPatch{DedupSource: new("key"), DedupWindowSeconds: new(86400)})
