@@ -77,6 +77,7 @@ var workloads = []struct {
 	{"complete", startCounting},
 	{"outbox", startOutbox},
 	{"timers", startTimers},
+	{"repeating-timers", startRepeatingTimers},
 	{"queue-scope", startQueueScope},
 	{"mirror", startMirroring},
 	{"compaction", startCompaction},
