@@ -25,6 +25,7 @@ func init() {
 	add("a transaction's own receipt counts", engine, completing, schema, "IF v_own THEN", "IF false THEN")
 	add("a table lock outlasts the read", engine, completing, schema, "RAISE SQLSTATE 'QJ000';", "")
 	add("an id stays taken", engine, completing, "messages_finished.sql", "WHEN v_receipts AND", "WHEN false AND")
+	add("a batch has an id twice", engine, completing, "queen/internal/catalog/queue.go", " || o.DedupUntilCompleted", "")
 	add("a late ack settles another copy", engine, completing, "receipts_complete.sql", "IF r.holder IS NOT NULL THEN", "IF false THEN")
 	add("the sweep misses a late commit", engine, completing, "queen/internal/receipt/sweep.go", "from.From, from.Running, pageRows", "from.From, nil, pageRows")
 	add("a dead letter stays", engine, completing, "receipts_complete.sql", "IF v_letters <> '{}' THEN", "IF false THEN")

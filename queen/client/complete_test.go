@@ -46,7 +46,7 @@ func (a application) withPgx(ctx context.Context, job *client.Job) error {
 
 func (a application) withSQL(ctx context.Context, job *client.Job) error {
 	db := stdlib.OpenDBFromPool(a.pool)
-	defer db.Close()
+	defer func() { must(a.t, db.Close()) }()
 	tx := ok(db.BeginTx(ctx, nil))
 	ok(tx.ExecContext(ctx, `INSERT INTO effects VALUES ($1)`, job.ID))
 	if err := client.Complete(ctx, job, tx.ExecContext); err != nil {

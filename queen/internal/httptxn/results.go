@@ -46,7 +46,7 @@ func (t *transaction) refused(ctx context.Context, targets []*txTarget, out []qu
 		return nil, nil
 	case transactionReceipt:
 		return nil, fmt.Errorf("%w: an SQL transaction is completing this job, or has just done so; "+
-			"its commit deletes the dead letter, so retry only if that stays", model.ErrUnavailable)
+			"its commit deletes the dead letter, so retry only if the dead letter still exists", model.ErrUnavailable)
 	case store.TransactionTimer:
 		t.locked = timer.LockedError(&t.timerOps[got.At])
 		return nil, nil

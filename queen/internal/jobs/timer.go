@@ -12,7 +12,7 @@ import (
 )
 
 // timersSearchedMax limits the timers that are read to find an id, because no index has it.
-const timersSearchedMax = 100_000
+const timersSearchedMax = 10_000
 
 // timerSearch has the arguments of the statement timer_by_id.
 type timerSearch struct {

@@ -212,10 +212,10 @@ func oldReceipts(q receipts) {
 	q.Want(q.try(p, "a"), accepted)
 	q.sweep()
 	q.Want(q.try(p, "b"), accepted)
-	q.Want([]any{age(14), age(16), q.try(p, "a")}, "[[2 1] [1 1] QJ001]") // the lease may still send its ack
+	q.Want(age(16), "[2 1]") // the lease may still send its ack, and the other receipt is not settled
 	q.sweep()
 	q.lose(p)
-	q.Want(age(16), "[0 1]")
+	q.Want([]any{age(14), age(16), q.try(p, "a")}, "[[2 2] [0 0] QJ001]")
 
 	// A snapshot that is older than 10 minutes may precede a purge.
 	p = q.pop(9, "c2")

@@ -139,6 +139,7 @@ func TestCompletingAJobInSQL(t *testing.T) {
 		"open": completeBesideAnOpenAttempt, "batch": completeABatch, "twice": completeTwiceInOneTransaction, "late ack": completeAndAckLate,
 		"failed": completeAndFail, "repeated id": completeOneCopyOfAnID, "cumulative": completeWithCumulativeAcks,
 		"until completed": completeReleasesTheID, "arguments": completeWithBadArguments, "serializable": completeSideBySide,
+		"id twice": completeAndGetTheIDTwice,
 	})
 }
 
@@ -317,6 +318,19 @@ func completeReleasesTheID(q receipts) {
 		r.Wait = time.Minute
 		q.Must(q.settle(q.popWith(r, "71"), id, queen.AckCompleted))
 	}
+}
+
+// In one batch, the ack of either job could apply to the other.
+func completeAndGetTheIDTwice(q receipts) {
+	q.untilCompleted(false)
+	q.push("0", "a")
+	p := q.pop(9, "a1")
+	q.Want([]any{q.try(p, "a"), q.pushed("0", "a")}, []any{accepted, queen.Queued})
+	q.lose(p)
+	again := q.pop(9, "a2")
+	q.Want(q.try(again, "a"), completed)
+	q.Must(q.settle(again, "a", queen.AckCompleted))
+	q.Want(q.try(q.pop(9, "a1"), "a"), accepted)
 }
 
 func completeWithBadArguments(q receipts) {

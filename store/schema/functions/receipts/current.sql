@@ -81,6 +81,10 @@ BEGIN
             RAISE SQLSTATE 'QJ004' USING MESSAGE = 'the transaction is too old to complete a job: its snapshot is from more than 10 minutes ago',
                 HINT = 'Complete the job at the start of the transaction, or use READ COMMITTED.';
         END IF;
+        -- The worker's ack follows the commit. If a crash lost only the commit, that ack would finish the job without its effect.
+        IF current_setting('synchronous_commit') IN ('off', 'local') THEN
+            PERFORM set_config('synchronous_commit', 'on', true);
+        END IF;
         RETURN;
     END IF;
 
