@@ -61,6 +61,7 @@ func TestGrantComplete(t *testing.T) {
 	list := func() string {
 		return string(server.Run(t, nil, "psql", "-Atc", `SELECT string_agg(grantee || '=' || queue_prefix, ' ') FROM queen.complete_grants()`))
 	}
+	boss(`SELECT queen.grant_complete(NULL)`, "grantee must name a role")
 	before := list()
 	boss(`SELECT queen.revoke_complete('shop'), queen.grant_complete('anyone', 'bill')`, "")
 	want(g, "shop", "shop_a", "permission denied")

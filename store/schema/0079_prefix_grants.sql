@@ -86,7 +86,9 @@ DECLARE
     v_bytes  bytea := convert_to(p_prefix, 'UTF8'::name);
     v_marker text := prefix_marker_name(p_kind, p_prefix) || '()';
 BEGIN
-    IF p_prefix IS NULL OR octet_length(v_bytes) > 249 OR p_prefix COLLATE "C" ~ E'[\\x01-\\x1f]' THEN
+    IF p_grantee IS NULL THEN
+        RAISE null_value_not_allowed USING MESSAGE = 'grantee must name a role, and not be NULL';
+    ELSIF p_prefix IS NULL OR octet_length(v_bytes) > 249 OR p_prefix COLLATE "C" ~ E'[\\x01-\\x1f]' THEN
         RAISE invalid_parameter_value USING MESSAGE = 'queue_prefix must have at most 249 bytes and no control characters, and not be NULL',
             HINT = 'Omit it to allow every queue.';
     ELSIF p_prefix <> '' AND pg_has_role(p_grantee, (SELECT p.proowner FROM pg_proc p WHERE p.oid = 'cancel_timer(text, text)'::regprocedure), 'USAGE') THEN

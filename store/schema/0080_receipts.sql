@@ -253,7 +253,7 @@ BEGIN
     ELSIF v_result = 'lost' THEN
         RAISE SQLSTATE 'QJ001' USING MESSAGE = format('lease %s does not hold %s', lease_id, v_jobs),
             DETAIL = 'The lease has ended, the job was acknowledged or canceled, or the transaction''s snapshot is older than the pop.',
-            HINT = 'Roll back. An unfinished job will be delivered again.';
+            HINT = 'Roll back. An unfinished job will be delivered again. If this happens to every job, check that you pass its leaseId, partitionId and offset.';
     END IF;
     RAISE SQLSTATE 'QJ003' USING MESSAGE = format('another transaction %s %s', CASE v_result WHEN 'open' THEN 'is completing' ELSE 'has completed' END, v_jobs),
         HINT = 'Roll back, and acknowledge with the status postpone and a delay.';

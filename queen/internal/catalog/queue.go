@@ -233,11 +233,3 @@ func describeRow(r store.QueueRow) queentype.Queue {
 		Options: describeOptions(r.QueueOptions), Mirrored: r.Mirrored, FreeNumbers: r.FreeNumbers,
 	}
 }
-
-// EndsBatchAtRepeatedID reports whether an HTTP batch must end before the second message with an id. An ack applies to the
-// earliest copy, so a cumulative ack would be ambiguous. With dedupUntil=completed, workers count on unique ids, but a job
-// that was completed in SQL may be delivered once more beside the next job with its id.
-func (q *Queue) EndsBatchAtRepeatedID() bool {
-	o := &q.Desc.Load().Options
-	return o.CumulativeAck || o.DedupUntilCompleted
-}

@@ -29,7 +29,7 @@ func (svc *Service) decodeClaims(ctx context.Context, r *pop, group string, leas
 	for _, c := range result.claims {
 		p := parts[slices.IndexFunc(parts, func(p *catalog.Partition) bool { return p.ID == c.Partition })]
 		msgs, holes, err := decodeClaim(p, c, result.load, budget)
-		if err == nil && !r.AutoAck && p.Queue.EndsBatchAtRepeatedID() {
+		if err == nil && !r.AutoAck && p.Queue.Describe().Options.CumulativeAck {
 			err = cutAtRepeatedID(p, c, msgs)
 		}
 		if shrink := (*shrinkError)(nil); errors.As(err, &shrink) && len(decoded) > 0 {
@@ -115,7 +115,8 @@ func decodeClaim(p *catalog.Partition, c store.Claim, load rowLoader, budget *re
 	return msgs, holes, nil
 }
 
-// cutAtRepeatedID ends a batch before the second occurrence of an id. See catalog.Queue.EndsBatchAtRepeatedID.
+// cutAtRepeatedID ends a batch before the second occurrence of an id, because a
+// cumulative ack of that id would be ambiguous.
 func cutAtRepeatedID(p *catalog.Partition, c store.Claim, msgs []queentype.StoredMessage) error {
 	seen := make(map[string]bool, len(msgs))
 	for _, m := range msgs {

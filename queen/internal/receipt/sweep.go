@@ -17,7 +17,7 @@ const (
 	pageRows     = 10_000  // receipts per read
 	waitingMax   = 200_000 // no page is read while the sweep remembers this many receipts
 	settleRows   = 2000    // receipts per commit
-	completeRows = 50      // jobs per commit, which holds the lock of their group in the partition
+	completeRows = 200     // jobs per commit, which holds the lock of their group in the partition
 )
 
 // key identifies a receipt.
@@ -149,7 +149,7 @@ func (s *sweep) settle(ctx context.Context) (failed error) {
 				delete(unfinished, k)
 			}
 		}
-		if time.Since(began) > 2*sweepEvery {
+		if time.Since(began) > sweepEvery {
 			break
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 	_ "time/tzdata" // for hosts without a time zone database
@@ -66,6 +67,9 @@ func parseExpression(expression string) (*cron.SpecSchedule, error) {
 	parsed, err := parser.Parse(expression)
 	if err == nil { // The library does not check the ends of a descending range, such as 70-5, but it checks a list.
 		_, err = parser.Parse(strings.ReplaceAll(steps.ReplaceAllString(expression, ""), "-", ","))
+	}
+	if bad, ok := errors.AsType[*strconv.NumError](err); ok && errors.Is(err, strconv.ErrSyntax) {
+		err = fmt.Errorf("%q is neither a number nor a name such as JAN, MON or FRI#L", bad.Num)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w; %s", err, cronSyntax)

@@ -117,6 +117,7 @@ func TestBadRulesAreRefusedWithTheCause(t *testing.T) {
 	for expression, want := range map[string]string{
 		"0 0 30 2 *": "matches no date", "0 0 31W 4 *": "matches no date", "0 0 0 * * *": "seconds and years", "* * * *": "found 4",
 		"@every 1h": "set every", "TZ=UTC 0 0 * * *": "timeZone", "CRON_TZ=UTC @daily": "timeZone", "@reboot": "@reboot", "@triggered": "no date",
+		"0 9 * * monday": `"monday" is neither a number nor a name`, "0 0 * * 5L": "FRI#L",
 		" ": "write minute", "60 * * * *": "above maximum", "0 0 * * 8": "above maximum", "*/0 * * * *": "step", "*/90 * * * *": "step",
 		", * * * *": "empty item", "1,,2 * * * *": "empty item", "*-5 * * * *": "star", "99999999999999999999 * * * *": "out of range",
 		"\x1b * * * *": `"\x1b`, "\x00 * * * *": `"\x00`, "٣ * * * *": "write minute", "70-5 * * * *": "above maximum", "0 0 5-0 * *": "below minimum", "0 0 0 * *": "below minimum",

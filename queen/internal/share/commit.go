@@ -200,7 +200,7 @@ func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, 
 	if p.kind == store.GroupUnordered {
 		options := log.Queue.Describe().Options
 		offer.decode, offer.delay = true, time.Duration(options.DelaySeconds)*time.Second
-		if log.Queue.EndsBatchAtRepeatedID() {
+		if options.CumulativeAck {
 			offer.ids = map[string]bool{}
 		}
 	}

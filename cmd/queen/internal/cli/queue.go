@@ -114,7 +114,7 @@ type queueDeleteCommand struct {
 // Run deletes a queue.
 func (c *queueDeleteCommand) Run(env *command.Env) error {
 	if !c.Yes {
-		return command.Exit(command.ExitUsage, fmt.Errorf("this deletes %s with all its messages; confirm with --yes", strconv.Quote(c.Queue)))
+		return command.Exit(command.ExitUsage, fmt.Errorf("this deletes %s with all its messages, but not its timers, which would create it again; confirm with --yes", strconv.Quote(c.Queue)))
 	}
 	return c.report(env, func(broker *client.Client) (*table, error) {
 		_, err := broker.DeleteQueue(env.Ctx, c.Queue)

@@ -248,12 +248,12 @@ func restoredReceipts(q receipts) {
 
 // There are more receipts than a page of the sweep or a step of the purge holds.
 func manyReceipts(q receipts) {
-	q.pushMany("m", 120)
-	p := q.popAny(120)
+	q.pushMany("m", 450)
+	p := q.popAny(450)
 	q.Exec(`INSERT INTO job_receipts (partition_id, group_name, record_offset, generation, xact)
 		SELECT $1, $2, -n, 0, 1 + n / 3 FROM generate_series(1, 12000) n`, p.PartitionID, q.name)
 	a := q.open(pgx.ReadCommitted)
-	q.Want(a.call("SELECT complete_batch($1, array_agg($2::bigint), array_agg(n)) FROM generate_series(0, 119) n", p.LeaseID.String(), p.PartitionID), accepted)
+	q.Want(a.call("SELECT complete_batch($1, array_agg($2::bigint), array_agg(n)) FROM generate_series(0, 449) n", p.LeaseID.String(), p.PartitionID), accepted)
 	a.commit()
 	q.await("all receipts are settled", func() bool {
 		q.sweep()

@@ -139,7 +139,7 @@ func TestCompletingAJobInSQL(t *testing.T) {
 		"open": completeBesideAnOpenAttempt, "batch": completeABatch, "twice": completeTwiceInOneTransaction, "late ack": completeAndAckLate,
 		"failed": completeAndFail, "repeated id": completeOneCopyOfAnID, "cumulative": completeWithCumulativeAcks,
 		"until completed": completeReleasesTheID, "arguments": completeWithBadArguments, "serializable": completeSideBySide,
-		"id twice": completeAndGetTheIDTwice,
+		"id twice": completeAndGetTheIDTwice, "later copy": completeTheLaterCopyFirst,
 	})
 }
 
@@ -294,6 +294,32 @@ func completeOneCopyOfAnID(q receipts) {
 	q.Want(q.lag()[1], 0)
 }
 
+// An ack names only the id, and would apply to the earliest copy.
+func completeTheLaterCopyFirst(q receipts) {
+	for _, acker := range []jobs{q.jobs, q.elsewhere()} {
+		for _, swept := range []bool{false, true} {
+			q.push("0", "aa")
+			p := q.pop(9, "a1 a1")
+			later := p
+			later.Messages = p.Messages[1:]
+			q.Want(q.try(later, "a"), accepted)
+			if swept {
+				q.sweep()
+			}
+			q.Must(acker.settle(p, "a", queen.AckCompleted))
+			q.Want(q.try(p, "a"), accepted)
+			q.Must(acker.settle(p, "a", queen.AckCompleted))
+			q.Want(q.lag()[1], 0)
+		}
+	}
+	q.push("0", "aa") // the later copy fails before the earlier one is acknowledged
+	p := q.pop(9, "a1 a1")
+	q.Want(q.try(p, "a"), accepted)
+	q.Must(q.settle(p, "a", queen.AckFailed), q.settle(p, "a", queen.AckCompleted))
+	q.sweep()
+	q.Want(q.pop(9, "a2").Messages[0].Offset, p.Messages[1].Offset)
+}
+
 func completeWithCumulativeAcks(q receipts) {
 	q.merge(queen.OptionsPatch{CumulativeAck: new(true)})
 	q.push("0", "ab")
@@ -320,17 +346,19 @@ func completeReleasesTheID(q receipts) {
 	}
 }
 
-// In one batch, the ack of either job could apply to the other.
+// The completed job returns beside the next one with its id, which fails first.
 func completeAndGetTheIDTwice(q receipts) {
 	q.untilCompleted(false)
 	q.push("0", "a")
 	p := q.pop(9, "a1")
 	q.Want([]any{q.try(p, "a"), q.pushed("0", "a")}, []any{accepted, queen.Queued})
 	q.lose(p)
-	again := q.pop(9, "a2")
-	q.Want(q.try(again, "a"), completed)
-	q.Must(q.settle(again, "a", queen.AckCompleted))
-	q.Want(q.try(q.pop(9, "a1"), "a"), accepted)
+	both := q.pop(9, "a1 a2")
+	q.Want(q.try(both, "a"), completed)
+	q.Must(q.settle(both, "a", queen.AckFailed), q.settle(both, "a", queen.AckCompleted))
+	q.sweep()
+	next := q.pop(9, "a2")
+	q.Want([]any{next.Messages[0].Offset, q.try(next, "a")}, []any{1, accepted})
 }
 
 func completeWithBadArguments(q receipts) {

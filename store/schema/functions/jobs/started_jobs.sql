@@ -38,7 +38,7 @@ BEGIN
         SELECT j.o, j.state, delivery_count(c, j.o), COALESCE(r.failures, 0), r.last_error,
                CASE WHEN j.state = 'running' THEN c.lease_until WHEN c.not_before > v_now THEN NULLIF(c.not_before, 'infinity') END
           FROM (SELECT u.o, u.state
-                  FROM (SELECT generate_series(GREATEST(c.next_offset, p_from), v_leased) AS o, 'running' AS state
+                  FROM (SELECT generate_series(GREATEST(c.next_offset, p_from), LEAST(v_leased, LEAST(GREATEST(c.next_offset, p_from), v_leased) + p_limit + cardinality(c.acked))) AS o, 'running' AS state
                          UNION
                         SELECT x.record_offset, CASE WHEN x.record_offset IN (SELECT unnest(v_held)) THEN 'held' ELSE 'retrying' END FROM retries x
                          WHERE x.partition_id = p_partition AND x.group_name = p_group AND x.record_offset >= GREATEST(v_first, v_leased + 1, p_from)
@@ -68,8 +68,8 @@ BEGIN
                     THEN CASE exhausted_verdict(p_partition, r.dead_letter) WHEN 'hold' THEN 'held' WHEN 'dead_letter' THEN 'dead' ELSE 'finished' END
                 WHEN r.deliveries > 0 OR r.ready_at IS NOT NULL THEN 'retrying'
                 ELSE 'waiting' END AS state) j
-      CROSS JOIN LATERAL generate_series(GREATEST(r.first_offset, p_from, CASE WHEN j.state IN ('retrying', 'waiting', 'held') AND r.dead_segment IS NULL THEN v_start END),
-                                         r.last_offset) o(o)
+      CROSS JOIN LATERAL (SELECT GREATEST(r.first_offset, p_from, CASE WHEN j.state IN ('retrying', 'waiting', 'held') AND r.dead_segment IS NULL THEN v_start END)) f(first)
+      CROSS JOIN LATERAL generate_series(f.first, LEAST(r.last_offset, f.first + p_limit)) o(o)  -- the sort would read all of a long range
       WHERE j.state = COALESCE(v_only, j.state)
       ORDER BY r.last_offset, o.o LIMIT p_limit)
      UNION ALL

@@ -37,7 +37,7 @@ BEGIN
         v_open := ARRAY(SELECT generate_series(r.first_offset, r.last_offset) FROM acquired_ranges(s.partition_id, s.group_name) r WHERE r.member = v_member);
     END IF;
     IF p_ack.copies IS NOT NULL THEN
-        p_ack.offsets := ack_copies(p_ack.offsets, p_ack.copies, v_open || k.canceled);
+        p_ack.offsets := ack_copies(s.partition_id, s.group_name, p_ack.offsets, p_ack.outcomes, p_ack.copies, v_open || k.canceled);
     END IF;
     IF k.canceled && p_ack.offsets THEN
         v_canceled := ARRAY(SELECT unnest(p_ack.offsets) INTERSECT SELECT unnest(k.canceled));

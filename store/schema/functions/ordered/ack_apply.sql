@@ -49,7 +49,7 @@ BEGIN
         v_open := ARRAY(SELECT generate_series(c.next_offset, c.lease_end) EXCEPT SELECT unnest(c.acked));
     END IF;
     IF p_ack.copies IS NOT NULL THEN
-        p_ack.offsets := ack_copies(p_ack.offsets, p_ack.copies, v_open || k.canceled);
+        p_ack.offsets := ack_copies(c.partition_id, c.group_name, p_ack.offsets, p_ack.outcomes, p_ack.copies, v_open || k.canceled);
     END IF;
     IF k.canceled && p_ack.offsets THEN
         v_canceled := ARRAY(SELECT unnest(p_ack.offsets) INTERSECT SELECT unnest(k.canceled));

@@ -12,12 +12,13 @@ AS $$
 BEGIN
     RETURN QUERY
     WITH places AS MATERIALIZED (  -- without those whose queue was deleted
-        SELECT d.id, d.name, d.positions, g.next_offset, g.acked, g.lowest, s.progress,
+        SELECT d.id, d.name, d.positions, g.next_offset, g.acked, g.lowest, s.progress, p.start_offset,
                (s.progress).version IS NULL AND (SELECT true FROM cursors c WHERE c.partition_id = d.id AND c.group_name = d.name) IS NULL AS group_deleted
           FROM (SELECT u.id, u.name COLLATE "C", array_agg(u.i) AS positions FROM unnest(p_partitions, p_groups) WITH ORDINALITY u(id, name, i) GROUP BY 1, 2) d
+         CROSS JOIN LATERAL (SELECT x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = d.id LIMIT 1) p
          CROSS JOIN LATERAL group_position(d.id, d.name, NULL) g
           LEFT JOIN LATERAL (SELECT x AS progress FROM share_progress x WHERE x.partition_id = d.id AND x.group_name = d.name ORDER BY x.version DESC LIMIT 1) s ON true
-         WHERE (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = d.id))
+         WHERE (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = p.queue_id)
     ), open AS MATERIALIZED (
         SELECT j.i FROM places d, LATERAL (SELECT i::integer, p_offsets[i] AS o FROM unnest(d.positions) i) j
          WHERE CASE WHEN p_generations[j.i] <> (SELECT g.generation FROM job_generation(d.id, d.name, j.o) g) THEN false
@@ -25,9 +26,9 @@ BEGIN
                     WHEN (SELECT true FROM (SELECT x.* FROM dead_letters x WHERE x.partition_id = d.id AND x.record_offset BETWEEN j.o AND j.o ORDER BY x.record_offset OFFSET 0) l
                            WHERE l.group_name = d.name AND l.replay IS NULL LIMIT 1) THEN true
                     WHEN d.group_deleted OR j.o < d.lowest THEN false
-                    -- job_state has the rule. The cheaper test spares most jobs its call.
+                    -- A deleted message is finished unless it is leased or replayed. job_state has that rule.
                     WHEN CASE WHEN j.o >= d.next_offset THEN j.o <> ALL (d.acked) ELSE share_unfinished(d.progress, j.o) END
-                    THEN (job_state(d.id, d.name, j.o)).state <> 'finished' END
+                    THEN j.o >= d.start_offset OR (job_state(d.id, d.name, j.o)).state <> 'finished' END
     ), settled AS (
         UPDATE job_receipts r SET settled_at = clock_timestamp() WHERE r.ctid = ANY (ARRAY(
             SELECT y.ctid FROM (SELECT generate_subscripts(p_offsets, 1) EXCEPT SELECT o.i FROM open o) u(i)
