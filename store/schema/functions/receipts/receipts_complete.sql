@@ -2,8 +2,8 @@
 -- p_ids has their messages' ids. It returns how many jobs it has finished, and is idempotent. It leaves a job that cannot be
 -- finished yet, because it is about to become a dead letter or p_acked_max others are finished ahead of the group.
 --
--- The jobs of a live lease end by one ack, and the others one by one, as by a cancellation. A job's holder gets a row of
--- canceled_deliveries. So its later ack neither fails its other acks nor applies to another message with the same id.
+-- The jobs of a cursor or of a live lease end by one ack, and the others one by one, as by a cancellation. A job's holder gets a
+-- row of canceled_deliveries. So its later ack neither fails its other acks nor applies to another message with the same id.
 --
 -- Locks: the subscription (shared); that of share_lock, or the cursor; those of acks_apply, and of share_cancel or cursor_cancel;
 -- canceled_deliveries; the receipts; those of dead_letters_delete; job_outcomes, skipped if locked.
@@ -20,6 +20,7 @@ DECLARE
     v_holders text[] := '{}';  -- for each of v_ended
     v_letters bigint[];
     v_offset  bigint;
+    v_delayed bigint;  -- it is left to cursor_cancel, which ends the partition's retry delay
     s         share_progress;
     c         cursors;
     r         record;
@@ -29,11 +30,15 @@ BEGIN
     s := share_lock(p_partition, p_group);
     SELECT x.* INTO c FROM cursors x WHERE x.partition_id = p_partition AND x.group_name = p_group FOR NO KEY UPDATE;
     v_offsets := ARRAY(SELECT o FROM unnest(p_offsets) o, job_receipt(p_partition, p_group, o) ORDER BY o);
+    IF c.not_before > clock_timestamp() THEN
+        SELECT j.record_offset INTO v_delayed FROM started_jobs(p_partition, p_group, 'retrying', 0, NULL) j WHERE j.record_offset = ANY (v_offsets) LIMIT 1;
+    END IF;
 
     FOR r IN
         SELECT h.lease, array_agg(h.o) AS offsets FROM (
-            SELECT c.lease_id::text AS lease, o FROM unnest(v_offsets) o
-             WHERE c.lease_until > clock_timestamp() AND o BETWEEN c.next_offset AND c.lease_end AND o NOT IN (SELECT unnest(c.acked))
+            SELECT CASE WHEN c.lease_until > clock_timestamp() AND o <= c.lease_end THEN c.lease_id::text
+                        WHEN o IN (SELECT unnest(c.late_offsets)) THEN c.late_lease::text END AS lease, o FROM unnest(v_offsets) o
+             WHERE o >= c.next_offset AND o NOT IN (SELECT unnest(c.acked)) AND o IS DISTINCT FROM v_delayed
              UNION ALL
             SELECT x.member, o FROM unnest(v_offsets) o
              CROSS JOIN LATERAL (SELECT y.* FROM share_ranges y WHERE y.partition_id = p_partition AND y.group_name = p_group AND y.last_offset >= o
