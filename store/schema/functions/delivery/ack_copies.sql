@@ -13,17 +13,17 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 BEGIN
-    -- A full join is never a nested loop, which would be quadratic in the batch size.
+    -- A full join is never a nested loop, which would be quadratic in the batch size. So would null keys on both of its sides.
     RETURN (
         WITH copies AS (
             SELECT (g.list -> 0)::bigint AS head, e.o::bigint AS o
               FROM jsonb_array_elements(p_copies) g(list), jsonb_array_elements(g.list) e(o)
         ), unacked AS MATERIALIZED (
-            SELECT c.head, u.o, c.o = u.o AND (SELECT true FROM job_receipt(p_partition, p_group, u.o)) IS NOT NULL AS done
+            SELECT c.head, u.o, c.o IS NOT NULL AND u.o IS NOT NULL AND (SELECT true FROM job_receipt(p_partition, p_group, u.o)) IS NOT NULL AS done
               FROM copies c FULL JOIN unnest(p_open) u(o) ON u.o = c.o
         ), by_receipt AS MATERIALIZED (
             SELECT COALESCE(a.head, c.head) AS head, a.i, c.o, c.done
-              FROM (SELECT u.head, u.i, CASE WHEN u.outcome = 'completed' THEN row_number() OVER (PARTITION BY u.head, u.outcome ORDER BY u.i) END AS n
+              FROM (SELECT u.head, u.i, CASE WHEN u.outcome = 'completed' THEN row_number() OVER (PARTITION BY u.head, u.outcome ORDER BY u.i) ELSE -u.i END AS n
                       FROM unnest(p_offsets, p_outcomes) WITH ORDINALITY u(head, outcome, i)) a
               FULL JOIN (SELECT x.*, CASE WHEN x.done THEN row_number() OVER (PARTITION BY x.head, x.done ORDER BY x.o) END AS n FROM unacked x) c
                 ON c.head = a.head AND c.n = a.n

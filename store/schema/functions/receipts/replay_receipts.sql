@@ -2,7 +2,7 @@
 -- can commit beside the copy. It returns false if a transaction has completed one of the jobs, or is completing it.
 -- It leaves out a job that a seek or a replay has made unfinished again.
 --
--- Locks: the new receipts. It waits 20 ms at most, because the partition's writers wait for the replay. Indexes: the primary keys.
+-- Locks: the new receipts. It waits 20 ms at most, because this broker's writers to the partition wait for the replay. Indexes: the primary keys.
 CREATE FUNCTION replay_receipts(p_letters bigint[]) RETURNS boolean
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
