@@ -124,10 +124,11 @@ func receiptAndReplayedCopy(q receipts) {
 }
 
 func receiptAndReplayToGroup(q receipts) {
-	if q.ordered {
-		q.T.Skip("an ordered group gets no replays")
-	}
 	_, open := q.killWhileOpen()
+	if q.ordered { // it gets no replays
+		q.wantErr(q.replay(), queen.ErrGroupType)
+		return
+	}
 	q.Must(q.replay())
 	p := q.pop(9, "a1")
 	q.Want(q.try(p, "a"), inProgress)
