@@ -1,0 +1,168 @@
+// Requests to a cluster's brokers: connections, redirects and failover.
+
+import http from "node:http";
+import https from "node:https";
+import { unescape } from "node:querystring";
+import { BrokerError, overQuota, QueenError, Unreachable } from "./errors.js";
+
+/** @import { QueenOptions } from "../index.js" */
+/** @typedef {{ urls: URL[] } & Pick<QueenOptions, "login" | "token" | "tls">} Cluster */
+/** @typedef {{ status: number, headers: http.IncomingHttpHeaders, body: Buffer }} Response */
+
+const REDIRECTS_MAX = 5;
+const CONNECTIONS_MAX = 64; // to each broker
+export const BACKOFF_MIN_MS = 25;
+const BACKOFF_MAX_MS = 2000;
+
+/** @param {string} text @param {URL} [base] */
+export function parseUrl(text, base) {
+  const url = URL.canParse(text, base?.href) ? new URL(text, base) : undefined;
+  return url?.protocol === "http:" || url?.protocol === "https:" ? url : undefined;
+}
+
+/** Sends requests to one broker, and moves to the next when that one fails. */
+export class Brokers {
+  #cluster;
+  #agents;
+  #current = 0;
+  #reached = false; // a request has succeeded, so the addresses and the TLS settings are right
+
+  /** @param {Cluster} cluster */
+  constructor(cluster) {
+    const options = { keepAlive: true, maxSockets: CONNECTIONS_MAX };
+    this.#cluster = cluster;
+    this.#agents = { http: new http.Agent(options), https: new https.Agent({ ...cluster.tls, ...options }) };
+    this.count = cluster.urls.length;
+  }
+
+  close() {
+    for (const agent of Object.values(this.#agents)) agent.destroy();
+  }
+
+  /**
+   * Makes one attempt of a request below /api/v1/, and never rejects. A request without a body is a GET.
+   * @template T
+   * @param {string} path @param {string | undefined} body @param {number} timeoutMs
+   * @param {{ signal?: AbortSignal, decode?: (body: Buffer) => T }} [options]
+   * @returns {Promise<T | QueenError>}
+   */
+  async send(path, body, timeoutMs, { signal, decode = (body) => JSON.parse(body.toString()) } = {}) {
+    const at = this.#current;
+    const url = this.#cluster.urls[at];
+    try {
+      const response = decode(await this.#follow(url, path, body, timeoutMs, signal));
+      this.#reached = true;
+      return response;
+    } catch (cause) {
+      const error = cause instanceof QueenError ? cause : new QueenError(`${url.origin} does not respond like a Queen broker`, { cause });
+      if (at === this.#current && !signal?.aborted) this.failed(error);
+      return error;
+    }
+  }
+
+  /** Moves on from the current broker, unless the error would be the same at the next. @param {QueenError} error */
+  failed(error) {
+    if (this.retriable(error) && !overQuota(error)) this.#current = (this.#current + 1) % this.count;
+  }
+
+  /**
+   * A response that no broker sent, or a refused TLS handshake, is a configuration error at first. After a request
+   * has succeeded it is an outage, such as a proxy without a backend.
+   * @param {QueenError} error
+   */
+  retriable(error) {
+    if (!(error instanceof BrokerError)) return this.#reached || (error instanceof Unreachable && !error.tlsRefused);
+    if (error.status >= 500 || [408, 429].includes(error.status) || error.code === "body_unreadable") return true;
+    return this.#reached && !error.code && ![401, 403, 413].includes(error.status);
+  }
+
+  /** Returns how long to wait after that many failures in a row. @param {number} failures @param {QueenError} error */
+  pauseMs(failures, error) {
+    const pause = (Math.min(BACKOFF_MIN_MS * 2 ** (failures - 1), BACKOFF_MAX_MS) * (1 + Math.random())) / 2;
+    return error instanceof BrokerError && (failures >= this.count || overQuota(error)) ? Math.max(pause, error.retryAfterMs) : pause;
+  }
+
+  /** @param {URL} base @param {string} path @param {string | undefined} body @param {number} timeoutMs @param {AbortSignal} [signal] */
+  async #follow(base, path, body, timeoutMs, signal) {
+    let authorization = await this.#authorization(base);
+    let url = base;
+    path = `${base.pathname.replace(/\/+$/, "")}/api/v1/${path}`; // not parsed, because ".." is an ordinary name
+    for (let redirects = 0; ; redirects++) {
+      const headers = { "content-type": "application/json", "user-agent": "queen-node", ...authorization };
+      const response = await this.#exchange(url, { path, headers, signal, method: body ? "POST" : "GET" }, body, timeoutMs);
+      if (response.status < 300) return response.body;
+      const target = response.status < 400 && response.headers.location && parseUrl(response.headers.location, url);
+      if (!target) throw refusal(url, response);
+      // The other redirects would turn a write into a GET.
+      if (![307, 308].includes(response.status) || redirects === REDIRECTS_MAX) {
+        const where = target.origin + target.pathname.split("/api/v1/")[0];
+        throw new BrokerError(`${url.origin} redirects to ${where}; use that as the broker's URL`, response.status);
+      }
+      const upgrade = target.hostname === url.hostname && url.protocol === "http:" && target.protocol === "https:";
+      if (target.origin !== url.origin && !upgrade) authorization = {};
+      [url, path] = [target, target.pathname + target.search];
+    }
+  }
+
+  /** @param {URL} url @returns {Promise<{ authorization?: string }>} */
+  async #authorization(url) {
+    const { token, login = { user: unescape(url.username), password: unescape(url.password) } } = this.#cluster;
+    if (!token) return login.user ? { authorization: `Basic ${Buffer.from(`${login.user}:${login.password}`).toString("base64")}` } : {};
+    let text;
+    try {
+      text = (typeof token === "function" ? await token() : token).trim();
+    } catch (cause) {
+      throw new Unreachable(`cannot get a token: ${cause}`, { cause });
+    }
+    if (/[^ -~]/.test(text)) throw new BrokerError("the token has characters that a header cannot carry", 401);
+    return { authorization: `Bearer ${text}` };
+  }
+
+  /**
+   * @param {URL} url @param {http.RequestOptions} options @param {string | undefined} body @param {number} timeoutMs
+   * @returns {Promise<Response>}
+   */
+  #exchange(url, options, body, timeoutMs) {
+    const secure = url.protocol === "https:";
+    return new Promise((resolve, reject) => {
+      let connected = false;
+      /** @param {NodeJS.ErrnoException} cause */
+      const fail = (cause) => {
+        clearTimeout(timer);
+        request.destroy();
+        // With TLS 1.3, the refusal of a client certificate arrives after the request was written.
+        const tlsRefused = /CERT|^ERR_(SSL|TLS)_|^UNABLE_TO_|^EPROTO$/.test(cause.code ?? "");
+        reject(new Unreachable(`${url.origin}: ${cause.message || cause.code}`, { cause, sent: connected && !tlsRefused, tlsRefused }));
+      };
+      const agent = secure ? this.#agents.https : this.#agents.http;
+      const request = (secure ? https : http).request(url.origin, { ...options, agent }, (response) => {
+        /** @type {Buffer[]} */
+        const chunks = [];
+        response.on("data", (chunk) => chunks.push(chunk)).on("error", fail);
+        response.on("end", () => {
+          clearTimeout(timer);
+          resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) });
+        });
+      });
+      // If a handler has blocked the event loop, the response may have arrived long ago. It is read before the immediate.
+      const timer = setTimeout(() => setImmediate(() => request.destroyed || fail(new Error("timed out"))), timeoutMs);
+      request.on("error", fail).on("socket", (socket) => {
+        connected = request.reusedSocket || !socket.connecting;
+        if (!connected) socket.once(secure ? "secureConnect" : "connect", () => (connected = true));
+      });
+      request.end(body);
+    });
+  }
+}
+
+/** @param {URL} url @param {Response} response */
+function refusal(url, { status, headers, body }) {
+  const retryAfterMs = Math.min(Number(headers["retry-after"]) || 0, 3600) * 1000;
+  try {
+    const fields = JSON.parse(body.toString());
+    if (typeof fields.code === "string" && fields.error) return new BrokerError(fields.error, status, fields, retryAfterMs);
+  } catch {
+    // It is not from a broker.
+  }
+  return new BrokerError(`${url.origin} responded with status ${status}`, status, {}, retryAfterMs);
+}

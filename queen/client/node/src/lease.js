@@ -1,0 +1,73 @@
+// The jobs that a worker holds, from their pop until their acks are settled.
+
+/** @import { Call } from "./job.js" */
+/** @import { Batch, Message, Place, Status } from "./wire.js" */
+
+/**
+ * @typedef {object} Task One job of a lease.
+ * @property {Lane} lane
+ * @property {Message} message
+ * @property {{ status: Status, error?: string, delayMs?: number }} [ack]
+ * @property {{ call: Call, abandon: () => void, timer?: NodeJS.Timeout }} [running]
+ * @property {boolean} [repeated] The lease has another job with its id in its partition.
+ * @property {boolean} [finished] It has an outcome, so its ack may end the lease in its partition.
+ * @property {boolean} [canceled] At the broker.
+ * @property {boolean} [resent] An earlier request may have acknowledged it.
+ */
+
+/** @typedef {{ lease: Lease, unstarted: Task[] }} Lane Jobs that run and are acknowledged one after another. They occupy one handler. */
+
+/** The result of one pop. Its times are those of performance.now. */
+export class Lease {
+  poppedAt = performance.now();
+  expires = 0; // no later than at the broker
+  extendAt = 0;
+  extending = false;
+  lost = false; // another worker may have some of its jobs
+  abandoned = false; // none of its acks may be sent
+  /** @type {Map<string, number>} By partition id, the jobs that have no outcome yet. */
+  unfinished = new Map();
+
+  /** @param {Batch} batch @param {number} size of the response */
+  constructor(batch, size) {
+    this.id = batch.leaseId;
+    this.size = size;
+    this.unordered = batch.unordered === true;
+    this.unsettled = batch.messages.length; // the jobs whose ack may still be sent
+    // A partition is one lane if its order matters, to the group or to cumulative acks. Otherwise only jobs with the
+    // same id share a lane, because an ack applies to the earliest of them.
+    /** @type {Map<string, Lane>} */
+    const lanes = new Map();
+    /** @type {Map<string, Task>} */
+    const firsts = new Map();
+    this.tasks = batch.messages.map((message) => {
+      const identity = `${message.partitionId} ${message.transactionIdBase64 ?? ""} ${message.transactionId}`;
+      const key = this.unordered && !batch.cumulativeAck ? identity : message.partitionId;
+      const lane = lanes.get(key) ?? { lease: this, unstarted: [] };
+      const first = firsts.get(identity);
+      /** @type {Task} */
+      const task = { lane, message, repeated: first !== undefined };
+      if (first) first.repeated = true;
+      else firsts.set(identity, task);
+      lanes.set(key, lane);
+      lane.unstarted.push(task);
+      this.unfinished.set(message.partitionId, (this.unfinished.get(message.partitionId) ?? 0) + 1);
+      return task;
+    });
+    this.lanes = [...lanes.values()];
+  }
+
+  /** @param {Task} task */
+  finish(task) {
+    if (task.finished) return;
+    task.finished = true;
+    const left = (this.unfinished.get(task.message.partitionId) ?? 0) - 1;
+    if (left > 0) this.unfinished.set(task.message.partitionId, left);
+    else this.unfinished.delete(task.message.partitionId);
+  }
+
+  /** @param {Place[]} places */
+  unfinishedAt(places = []) {
+    return this.tasks.filter(({ finished, message }) => !finished && places.some((p) => p.partitionId === message.partitionId && p.offset === message.offset));
+  }
+}

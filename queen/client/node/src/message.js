@@ -1,0 +1,61 @@
+// Checks and encodes the arguments of pushes and timers.
+
+import { inspect } from "node:util";
+
+/** @import { Id, PushOptions } from "../index.js" */
+/** @typedef {PushOptions & { delayMs?: number, at?: Date, everyMs?: number, cron?: string, timeZone?: string }} TimerOptions */
+
+/**
+ * Refuses the options that remain after the known ones are taken. A typo in `id` would disable deduplication.
+ * @param {object} rest
+ */
+export function refuseUnknown(rest) {
+  const [name] = Object.keys(rest);
+  if (name !== undefined) throw new TypeError(`unknown option ${inspect(name)}; see the types of queen-client`);
+}
+
+/** @param {string} name @param {unknown} value */
+export function number(name, value, least = 0, most = 2 ** 31 - 1) {
+  if (typeof value === "number" && value >= least && value <= most) return value;
+  throw new RangeError(`${name} is ${inspect(value)}, must be a number from ${least} to ${most}`);
+}
+
+/** Returns a delay in whole milliseconds. A past time is now. @param {unknown} ms */
+export function delay(ms) {
+  if (typeof ms !== "number" || !Number.isFinite(ms)) throw new TypeError(`a delay must be a number of milliseconds, not ${inspect(ms)}`);
+  return Math.ceil(Math.max(ms, 0));
+}
+
+/** @param {Id} id */
+export function idText(id) {
+  // Any other value, such as an object or NaN, would give different jobs the same id.
+  if (typeof id === "string" || typeof id === "bigint" || Number.isSafeInteger(id)) return String(id);
+  throw new TypeError(`an id, a key or a timer's name must be a string or a whole number, not ${inspect(id)}`);
+}
+
+/** Returns a message's fields as text and bytes. @param {string} queue @param {unknown} payload @param {PushOptions} options */
+export function fields(queue, payload, { id, key, partition, headers, ...rest }) {
+  refuseUnknown(rest);
+  const value = payload instanceof Uint8Array ? payload : JSON.stringify(payload);
+  if (value === undefined) throw new TypeError(`the payload is ${typeof payload}; pass a JSON value, such as {}`);
+  if (typeof queue !== "string") throw new TypeError(`the queue is ${inspect(queue)}, must be a name`);
+  return {
+    queue,
+    payload: Buffer.from(value),
+    id: id == null ? undefined : idText(id),
+    key: key == null ? undefined : Buffer.from(key instanceof Uint8Array ? key : idText(key)),
+    partition: partition ?? undefined,
+    headers: headers ?? undefined,
+  };
+}
+
+/** Separates a timer's schedule from its message. @param {TimerOptions} options */
+export function schedule({ delayMs, at, everyMs, cron, timeZone, ...rest } = {}) {
+  if ([delayMs, at, everyMs, cron].filter((value) => value !== undefined).length !== 1) {
+    throw new TypeError("pass exactly one of delayMs, at, everyMs and cron");
+  }
+  if (at !== undefined && !(at instanceof Date)) throw new TypeError(`at is ${inspect(at)}, must be a Date`);
+  const every = everyMs === undefined ? undefined : `${delay(everyMs)}ms`;
+  const when = { delayMs: delayMs === undefined ? undefined : delay(delayMs), deliverAt: at?.toISOString(), every, cron, timeZone };
+  return { when, repeats: every !== undefined || cron !== undefined, rest };
+}

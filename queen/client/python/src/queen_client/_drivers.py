@@ -1,0 +1,77 @@
+"""Statements on the application's connection, without importing its driver."""
+
+import inspect
+import re
+import sys
+from collections.abc import Sequence
+from typing import Any
+
+
+def execute(connection: Any, sql: str, values: Sequence[Any] = ()) -> bool:
+    """Run a statement that has a ? for each value, and report whether it returned a row."""
+    if _is_async(connection):
+        raise TypeError(f"{type(connection).__name__} is asynchronous; await the method that ends in _async")
+    if _is_sqlalchemy(connection):
+        return _has_row(connection.execute(*_for_sqlalchemy(sql, values)))
+    if hasattr(connection, "fetchone"):  # a cursor
+        connection.execute(sql.replace("?", "%s"), values)
+        return bool(connection.rowcount > 0)
+    if not hasattr(connection, "cursor"):
+        raise _unsupported(connection)
+    with connection.cursor() as cursor:
+        return execute(cursor, sql, values)
+
+
+async def execute_async(connection: Any, sql: str, values: Sequence[Any] = ()) -> bool:
+    if not _is_async(connection):
+        raise TypeError(
+            f"{type(connection).__name__} is not an asynchronous connection; call the method without _async"
+        )
+    if _is_sqlalchemy(connection):
+        return _has_row(await connection.execute(*_for_sqlalchemy(sql, values)))
+    if hasattr(connection, "fetchone"):
+        await connection.execute(sql.replace("?", "%s"), values)
+        return bool(connection.rowcount > 0)
+    if not hasattr(connection, "cursor"):
+        raise _unsupported(connection)
+    if hasattr(connection, "fetchrow"):  # asyncpg
+        return await connection.fetchrow(_numbered(sql, "$"), *values) is not None
+    async with connection.cursor() as cursor:
+        return await execute_async(cursor, sql, values)
+
+
+def sqlstate(error: BaseException | None) -> str | None:
+    """Return the SQLSTATE of an error, which SQLAlchemy or Django may have wrapped."""
+    while error:
+        if state := getattr(error, "sqlstate", None) or getattr(error, "pgcode", None):
+            return str(state)
+        error = error.__cause__
+    return None
+
+
+def _is_sqlalchemy(connection: Any) -> bool:
+    modules = [base.__module__ for base in type(connection).__mro__]
+    return any(m.startswith(("sqlalchemy.orm", "sqlalchemy.engine", "sqlalchemy.ext")) for m in modules) and hasattr(
+        connection, "execute"
+    )
+
+
+def _is_async(connection: Any) -> bool:
+    return inspect.iscoroutinefunction(getattr(connection, "execute", None))
+
+
+def _for_sqlalchemy(sql: str, values: Sequence[Any]) -> tuple[Any, dict[str, Any]]:
+    return sys.modules["sqlalchemy"].text(_numbered(sql, ":p")), {f"p{n}": v for n, v in enumerate(values, 1)}
+
+
+def _has_row(result: Any) -> bool:
+    return bool(result.returns_rows and result.first() is not None)
+
+
+def _numbered(sql: str, prefix: str) -> str:
+    numbers = iter(range(1, len(sql)))
+    return re.sub(r"\?", lambda _: f"{prefix}{next(numbers)}", sql)
+
+
+def _unsupported(connection: Any) -> TypeError:
+    return TypeError(f"pass the connection, cursor or session of your transaction, not {type(connection).__name__}")

@@ -1,0 +1,235 @@
+"""Requests to a cluster's brokers: connections, redirects and failover."""
+
+import json
+import os
+import random
+import selectors
+import socket
+import ssl
+from base64 import b64encode
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
+from typing import Any
+from urllib.parse import SplitResult, unquote, urljoin, urlsplit
+
+from ._errors import BrokerError, QueenError, Unreachable
+
+REDIRECTS_MAX = 5
+IDLE_CONNECTIONS_MAX = 32  # for each broker
+# The pause between retries doubles from the first to the second, in seconds.
+BACKOFF_MIN, BACKOFF_MAX = 0.025, 2.0
+
+
+class Request:
+    """One attempt of a request below /api/v1/. Another thread may abort it."""
+
+    def __init__(self, path: str, body: bytes | None, timeout: float):
+        self.path, self.body, self.timeout = path, body, timeout
+        self.aborted = False
+        self.unwanted = False  # the abort is no fault of the broker
+        self.socket: socket.socket | None = None
+
+    def abort(self, unwanted: bool) -> None:
+        self.unwanted, self.aborted = unwanted, True
+        if sock := self.socket:
+            with suppress(OSError):  # SSLSocket's own method would pull the TLS state from under the reader
+                socket.socket.shutdown(sock, socket.SHUT_RDWR)
+
+
+class Transport:
+    """The addresses, the login and the idle connections. Safe for threads and across a fork."""
+
+    def __init__(
+        self,
+        urls: Sequence[str],
+        login: tuple[str, str] | None,
+        token: str | Callable[[], str] | None,
+        tls: ssl.SSLContext | None,
+    ):
+        self.urls = [_parse(url) for url in urls]
+        if not self.urls:
+            raise ValueError("urls is empty; list at least one broker, such as http://127.0.0.1:6632")
+        if tls:  # a login must not travel in the clear because of a mistyped scheme
+            self.urls = [url._replace(scheme="https") for url in self.urls]
+        self._login, self._token, self._tls = login, token, tls
+        self._idle: dict[tuple[int, str, str | None, int | None], list[HTTPConnection]] = {}
+
+    def close(self) -> None:
+        for idle in list(self._idle.values()):
+            with suppress(IndexError):
+                while True:
+                    idle.pop().close()
+
+    def send(self, base: SplitResult, request: Request) -> bytes:
+        """Return the body of a successful response. A request without a body is a GET."""
+        url = urlsplit(f"{_origin(base)}{base.path.rstrip('/')}/api/v1/{request.path}")
+        headers = {"Content-Type": "application/json", "User-Agent": "queen-python", **self._authorization(base)}
+        for _ in range(REDIRECTS_MAX + 1):
+            response, body = self._exchange(url, request, headers)
+            if response.status < 300:
+                return body
+            location = response.getheader("Location")
+            if response.status >= 400 or not location:
+                raise _refusal(url, response, body)
+            try:
+                target = _parse(urljoin(url.geturl(), location))
+            except ValueError:
+                raise _refusal(url, response, body) from None
+            if response.status not in (307, 308):  # the others would turn a write into a GET
+                break
+            upgrade = (url.scheme, target.scheme) == ("http", "https")
+            if target.hostname != url.hostname or not (upgrade or _origin(target) == _origin(url)):
+                headers.pop("Authorization", None)
+            url = target
+        where = _origin(target) + target.path.partition("/api/v1/")[0]
+        raise BrokerError(f"{_origin(url)} redirects to {where!r}; use that as the broker's URL", response.status)
+
+    def _authorization(self, url: SplitResult) -> dict[str, str]:
+        if self._token:
+            try:
+                token = (self._token() if callable(self._token) else self._token).strip()
+            except Exception as error:
+                raise Unreachable(f"cannot get a token: {error!r}") from error
+            if not (token.isascii() and token.isprintable()):  # the error of http.client would show it
+                raise BrokerError("the token has characters that a header cannot carry", 401)
+            return {"Authorization": "Bearer " + token}
+        user, password = self._login or (unquote(url.username or ""), unquote(url.password or ""))
+        return {"Authorization": "Basic " + b64encode(f"{user}:{password}".encode()).decode()} if user else {}
+
+    def _exchange(self, url: SplitResult, request: Request, headers: dict[str, str]) -> tuple[HTTPResponse, bytes]:
+        idle = self._idle.setdefault((os.getpid(), url.scheme, url.hostname, url.port), [])
+        connection, sent = _reuse(idle) or self._new_connection(url, request.timeout), False
+        try:
+            if not connection.sock:
+                connection.connect()
+            request.socket = connection.sock
+            if request.aborted:
+                raise TimeoutError("timed out")
+            connection.sock.settimeout(request.timeout)
+            method, sent = "GET" if request.body is None else "POST", True
+            connection.request(method, url.path + (url.query and "?" + url.query), request.body, headers)
+            response = connection.getresponse()
+            body = response.read()
+        except (OSError, HTTPException) as error:
+            connection.close()
+            # With TLS 1.3, the refusal of a client certificate arrives after the request was written.
+            sent = sent and not _is_tls_refusal(error)
+            raise Unreachable(f"{_origin(url)}: {'timed out' if request.aborted else error}", sent) from error
+        finally:
+            request.socket = None
+        if connection.sock and not request.aborted and len(idle) < IDLE_CONNECTIONS_MAX:
+            idle.append(connection)
+        else:
+            connection.close()
+        return response, body
+
+    def _new_connection(self, url: SplitResult, timeout: float) -> HTTPConnection:
+        host = url.netloc.rpartition("@")[2]
+        if url.scheme == "http":
+            return HTTPConnection(host, timeout=timeout)
+        self._tls = self._tls or ssl.create_default_context()
+        return HTTPSConnection(host, timeout=timeout, context=self._tls)
+
+
+class Brokers:
+    """Sends requests to one broker, and moves to the next when that one fails."""
+
+    def __init__(self, transport: Transport):
+        self._transport = transport
+        self._current = 0
+        self._reached = False  # a request has succeeded, so the addresses and the TLS settings are right
+        self.count = len(transport.urls)
+
+    def send(self, request: Request, decode: Callable[[bytes], Any] = json.loads) -> Any:
+        at = self._current
+        url = self._transport.urls[at]
+        try:
+            body = self._transport.send(url, request)
+            try:
+                response = decode(body)
+            except (ValueError, LookupError, TypeError) as error:
+                raise QueenError(f"{_origin(url)} does not respond like a Queen broker") from error
+        except QueenError as error:
+            if not request.unwanted:
+                self.failed(error, at)
+            raise
+        self._reached = True
+        return response
+
+    def failed(self, error: QueenError, at: int | None = None) -> None:
+        """Move on from a broker, by default the current one, unless the error would be the same at the next."""
+        if at in (None, self._current) and self.retriable(error) and not over_quota(error):
+            self._current = (self._current + 1) % self.count
+
+    def retriable(self, error: QueenError) -> bool:
+        """Report whether the same request may succeed later or at another broker.
+
+        A response that no broker sent, or a refused TLS handshake, is a configuration error at first. After a
+        request has succeeded it is an outage, such as a proxy without a backend.
+        """
+        if isinstance(error, BrokerError):
+            if error.status >= 500 or error.status in (408, 429) or error.code == "body_unreadable":
+                return True
+            return self._reached and not error.code and error.status not in (401, 403, 413)
+        return self._reached or (isinstance(error, Unreachable) and not _is_tls_refusal(error.__cause__))
+
+    def pause(self, failures: int, error: QueenError) -> float:
+        """Return how long to wait after that many failures in a row."""
+        limit = min(BACKOFF_MIN * 2.0 ** min(failures - 1, 16), BACKOFF_MAX)
+        pause = random.uniform(limit / 2, limit)
+        if isinstance(error, BrokerError) and (failures >= self.count or over_quota(error)):
+            return max(pause, error.retry_after)
+        return pause
+
+
+def over_quota(error: QueenError) -> bool:
+    return isinstance(error, BrokerError) and error.status == 429
+
+
+def item_results(response: Any, count: int) -> list[Any] | QueenError:
+    """Return the results of a push or an ack, or its error. The error has the results if every item has failed."""
+    results = response.body.get("items") if isinstance(response, BrokerError) else response
+    if isinstance(results, list) and len(results) == count and all(isinstance(r, dict) for r in results):
+        return results
+    return response if isinstance(response, QueenError) else QueenError("the response does not have every result")
+
+
+def _parse(url: str) -> SplitResult:
+    with suppress(ValueError):
+        parts = urlsplit(url.strip())
+        plain = (_origin(parts) + parts.path).isascii() and " " not in parts.geturl()
+        if parts.scheme in ("http", "https") and parts.hostname and parts.port != 0 and plain:
+            return parts
+    # The URL is not quoted, because it may hold a password.
+    raise ValueError("a broker's URL must look like http://127.0.0.1:6632, with special characters percent-encoded")
+
+
+def _origin(url: SplitResult) -> str:
+    return f"{url.scheme}://{url.netloc.rpartition('@')[2]}"
+
+
+def _is_tls_refusal(error: BaseException | None) -> bool:
+    return isinstance(error, ssl.SSLError) and not isinstance(error, ssl.SSLEOFError | ssl.SSLZeroReturnError)
+
+
+def _reuse(idle: list[HTTPConnection]) -> HTTPConnection | None:
+    """Take an idle connection that the other side has not closed."""
+    with suppress(IndexError):
+        while connection := idle.pop():
+            with selectors.DefaultSelector() as selector:
+                selector.register(connection.sock, selectors.EVENT_READ)
+                if not selector.select(0):
+                    return connection
+            connection.close()
+    return None
+
+
+def _refusal(url: SplitResult, response: HTTPResponse, body: bytes) -> BrokerError:
+    wait = response.getheader("Retry-After", "")
+    retry_after = min(int(wait), 3600) if wait.isdecimal() else 0
+    with suppress(ValueError, LookupError, TypeError):
+        fields = json.loads(body)
+        if isinstance(fields["code"], str):
+            return BrokerError(fields["error"], response.status, fields, retry_after)
+    return BrokerError(f"{_origin(url)} responded with status {response.status}", response.status, None, retry_after)

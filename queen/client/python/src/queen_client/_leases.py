@@ -1,0 +1,78 @@
+"""The jobs that a worker holds, from their pop until their acks are settled."""
+
+import time
+from collections import Counter, deque
+from dataclasses import dataclass, field
+from typing import Any
+
+from ._calls import Call
+
+_ACK_FIELDS = ("transactionId", "transactionIdBase64", "partitionId", "leaseId", "consumerGroup")
+
+
+@dataclass(eq=False, slots=True)
+class Task:
+    """One job of a lease."""
+
+    lane: "Lane"
+    message: dict[str, Any]
+    ack: dict[str, Any]
+    call: Call | None = None  # while its handler runs
+    repeated: bool = False  # the lease has another job with its id in its partition
+    finished: bool = False  # it has an outcome, so its ack may end the lease in its partition
+    canceled: bool = False  # at the broker
+    resent: bool = False  # an earlier request may have acknowledged it
+
+    @property
+    def id(self) -> str:
+        return str(self.ack.get("transactionId") or self.ack["transactionIdBase64"])
+
+
+@dataclass(eq=False, slots=True)
+class Lane:
+    """Jobs that run and are acknowledged one after another. They occupy one handler."""
+
+    lease: "Lease"
+    unstarted: deque[Task] = field(default_factory=deque)
+
+
+class Lease:
+    """The result of one pop. Its times are those of time.monotonic."""
+
+    def __init__(self, batch: dict[str, Any], size: int):
+        self.id: str = batch["leaseId"]
+        self.unordered = bool(batch.get("unordered"))
+        self.size, self.popped_at = size, time.monotonic()
+        self.expires = self.extend_at = 0.0  # it expires here no later than at the broker
+        self.extending = False
+        self.lost = False  # another worker may have some of its jobs
+        self.abandoned = False  # none of its acks may be sent
+        self.tasks: dict[tuple[str, int], Task] = {}  # by partition id and offset
+        self.unfinished = Counter(m["partitionId"] for m in batch["messages"])
+        self.unsettled = len(batch["messages"])  # the jobs whose ack may still be sent
+
+        # A partition is one lane if its order matters, to the group or to cumulative acks. Otherwise only jobs with
+        # the same id share a lane, because an ack applies to the earliest of them.
+        by_partition = not self.unordered or batch.get("cumulativeAck")
+        lanes: dict[object, Lane] = {}
+        firsts: dict[object, Task] = {}
+        for message in batch["messages"]:
+            identity = (message["partitionId"], message.get("transactionId"), message.get("transactionIdBase64"))
+            lane = lanes.setdefault(identity[0] if by_partition else identity, Lane(self))
+            task = Task(lane, message, {name: message[name] for name in _ACK_FIELDS if message.get(name)})
+            if (first := firsts.setdefault(identity, task)) is not task:
+                first.repeated = task.repeated = True
+            lane.unstarted.append(task)
+            self.tasks[message["partitionId"], message["offset"]] = task
+        self.lanes = list(lanes.values())
+
+    def finish(self, task: Task) -> None:
+        if not task.finished:
+            task.finished, partition = True, task.ack["partitionId"]
+            self.unfinished[partition] -= 1
+            if not self.unfinished[partition]:
+                del self.unfinished[partition]
+
+    def unfinished_at(self, places: list[dict[str, Any]] | None) -> list[Task]:
+        tasks = (self.tasks.get((place["partitionId"], place["offset"])) for place in places or ())
+        return [task for task in tasks if task and not task.finished]
