@@ -35,7 +35,7 @@ WITH_SERVER := $(GO) run ./store/storetest/internal/withserver
 # compat/internal/tiers decides which tests run when.
 TIERS := GO='$(GO)' $(TEST_BINARY) $(WITH_SERVER) $(GO) run ./compat/internal/tiers/run
 TEST_TOOLS := postgresql pgbouncer kcat jq curl openssl python3
-CHECK_TOOLS := $(TEST_TOOLS) gcc node pytest venv chromium seaweedfs
+CHECK_TOOLS := $(TEST_TOOLS) gcc node npm pytest venv chromium seaweedfs
 # .ci/need installs some tools in bin, and Debian installs haproxy outside a user's PATH.
 export PATH := $(PATH):/usr/sbin:$(CURDIR)/bin/etcd/bin:$(CURDIR)/bin/seaweedfs/bin
 LINTER := $(CURDIR)/bin/golangci-lint/bin/golangci-lint
@@ -64,7 +64,7 @@ SELECTION = $(or $(filter-out ./...,$(PKG)),$(TAGS),$(findstring -run,$(ARGS)),$
 
 .PHONY: test
 test: ## Run the quick tests, installing missing tools first; or a selection (PKG=./store/... ARGS='-run Name' TAGS=long,external)
-	@.ci/need $(TEST_TOOLS) $(if $(findstring long,$(TAGS)),node pytest venv) $(if $(findstring external,$(TAGS)),chromium seaweedfs)
+	@.ci/need $(TEST_TOOLS) $(if $(findstring long,$(TAGS)),node npm pytest venv) $(if $(findstring external,$(TAGS)),chromium seaweedfs)
 	@$(BUILD_TEST_BINARY)
 	$(if $(SELECTION),$(TEST_BINARY) $(WITH_SERVER) $(GO) test $(TESTFLAGS) -tags '$(TAGS)' -skip '$(FAULT_TEST)' $(PKG),@$(TIERS) quick $(TESTFLAGS)) $(ARGS)
 
@@ -104,7 +104,8 @@ uninstall: ## Remove the installed files, but no data (PREFIX=/usr/local)
 		share/zsh/site-functions/_queen share/fish/vendor_completions.d/queen.fish
 
 .PHONY: dist
-dist: ## Build archives and Debian packages in dist (PLATFORMS='linux/amd64 darwin/arm64')
+dist: ## Build archives, Debian packages and the Python and Node packages in dist (PLATFORMS='linux/amd64 darwin/arm64')
+	@.ci/need python3 venv node npm
 	GO='$(GO)' VERSION='$(VERSION)' COMMIT='$(COMMIT)' NFPM='$(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)' \
 		cmd/queen/packaging/dist.sh '$(DIST)' $(PLATFORMS)
 
@@ -155,7 +156,7 @@ golden: ## Regenerate golden files and the manual's tables; review with git diff
 
 .PHONY: manual-test
 manual-test: ## Run the examples of each page of the manual on a broker of its own (PAGE=jobs)
-	@.ci/need $(TEST_TOOLS) node venv
+	@.ci/need $(TEST_TOOLS) node npm venv
 	@$(BUILD_TEST_BINARY)
 	$(TEST_BINARY) $(GO) test -count=1 $(TESTFLAGS) -tags long -run '^TestManualExamplesPrintWhatTheyShow$$/^$(PAGE)$(if $(filter production%,$(PAGE)),|^TestManualProduction)' ./compat/manual
 

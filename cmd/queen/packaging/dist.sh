@@ -1,6 +1,6 @@
 #!/bin/sh
 # Usage, from the repository root: VERSION=... NFPM=... dist.sh DIRECTORY OS/ARCH...
-# Writes an archive for each platform, a .deb for each Linux platform, and their checksums.
+# Writes an archive for each platform, a .deb for each Linux platform, the Python and Node packages, and their checksums.
 set -eu
 umask 022
 mkdir -p "$1"
@@ -44,8 +44,10 @@ for platform; do
 	fi
 done
 
+cmd/queen/packaging/clients.sh "$work/out"
+
 cd "$work/out"
-if command -v sha256sum >/dev/null; then sha256sum queen_*; else shasum -a 256 queen_*; fi >SHA256SUMS
+if command -v sha256sum >/dev/null; then sha256sum queen*; else shasum -a 256 queen*; fi >SHA256SUMS
 for file in *; do
 	mv "$file" "$out"
 	echo "$out/$file"

@@ -4,7 +4,18 @@ import ts from "typescript-eslint";
 export default ts.config(
   js.configs.recommended,
   ts.configs.recommended,
-  { files: ["test/*.js"], languageOptions: { globals: { AbortController: "readonly", Buffer: "readonly", fetch: "readonly", process: "readonly", URL: "readonly" } } },
+  {
+    files: ["test/*.js"],
+    languageOptions: {
+      globals: {
+        AbortController: "readonly",
+        Buffer: "readonly",
+        fetch: "readonly",
+        process: "readonly",
+        URL: "readonly",
+      },
+    },
+  },
   {
     files: ["src/*.js"],
     languageOptions: { parserOptions: { projectService: true } },

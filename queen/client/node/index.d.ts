@@ -7,6 +7,7 @@ export interface QueenOptions {
    * A string may list several with commas, and a URL may have a login.
    */
   urls?: string | readonly string[];
+  /** Without `urls`, the default is `QUEEN_USER` and `QUEEN_PASSWORD`. */
   login?: { user: string; password: string };
   /** A bearer token, or a function that returns the current one for each request. */
   token?: string | (() => string | Promise<string>);

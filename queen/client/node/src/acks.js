@@ -23,7 +23,10 @@ export class Acks {
   #worker;
   #brokers;
 
-  /** @param {Worker} worker @param {Brokers} brokers */
+  /**
+   * @param {Worker} worker
+   * @param {Brokers} brokers
+   */
   constructor(worker, brokers) {
     this.#worker = worker;
     this.#brokers = brokers;
@@ -33,7 +36,10 @@ export class Acks {
     return this.#pending.length >= 2 * ACKS_PER_REQUEST_MAX;
   }
 
-  /** @param {Task} task @param {NonNullable<Task["ack"]>} ack */
+  /**
+   * @param {Task} task
+   * @param {NonNullable<Task["ack"]>} ack
+   */
   add(task, ack) {
     task.ack = ack;
     task.lane.lease.finish(task);
@@ -57,7 +63,8 @@ export class Acks {
 
   /**
    * Settles the acks whose outcome is known. The others are retried for as long as their lease lasts.
-   * @param {Task[]} tasks @param {Result[] | QueenError | undefined} response
+   * @param {Task[]} tasks
+   * @param {Result[] | QueenError | undefined} response
    */
   answered(tasks, response) {
     const results = itemResults(response, tasks.length);
@@ -82,29 +89,44 @@ export class Acks {
     this.#retryAt = this.#worker.wakeAfter(Math.min(pauseMs, this.#worker.options.leaseMs / 4));
   }
 
-  /** @param {Task} task @param {QueenError} error */
+  /**
+   * @param {Task} task
+   * @param {QueenError} error
+   */
   #shouldResend(task, error) {
     const worker = this.#worker;
     const { lease } = task.lane;
     if (error instanceof BrokerError && ["lease_lost", "unresolvable"].includes(error.code)) {
       // A repeated ack is also rejected if the first one took effect, and an ordered lease may have ended with the ack
       // of the job before a returned one.
-      if (!task.resent && task.ack?.status !== "retry" && task.ack?.status !== "postpone") worker.lose(lease, "the broker rejected an ack");
+      if (!task.resent && task.ack?.status !== "retry" && task.ack?.status !== "postpone")
+        worker.lose(lease, "the broker rejected an ack");
       return false;
     }
     worker.requestFailed("ack", error);
     task.resent ||= mayHaveApplied(error);
-    if (task.resent && task.repeated) worker.abandon(lease, "the response to an ack was lost, and its id is not unique");
+    if (task.resent && task.repeated)
+      worker.abandon(lease, "the response to an ack was lost, and its id is not unique");
     else if (lease.lost || !this.#brokers.retriable(error)) worker.abandon(lease, "an ack failed");
-    else if (worker.overdue && this.#failures >= this.#brokers.count) worker.abandon(lease, "no broker took its acks before the shutdown timeout");
+    else if (worker.overdue && this.#failures >= this.#brokers.count)
+      worker.abandon(lease, "no broker took its acks before the shutdown timeout");
     return !lease.abandoned;
   }
 }
 
 /** @param {Task[]} tasks */
 export function encodeAcks(tasks) {
-  const acknowledgments = tasks.map(({ message: { transactionId, transactionIdBase64, partitionId, leaseId, consumerGroup }, ack }) => {
-    return { transactionId: transactionId ?? undefined, transactionIdBase64, partitionId, leaseId, consumerGroup, ...ack };
-  });
+  const acknowledgments = tasks.map(
+    ({ message: { transactionId, transactionIdBase64, partitionId, leaseId, consumerGroup }, ack }) => {
+      return {
+        transactionId: transactionId ?? undefined,
+        transactionIdBase64,
+        partitionId,
+        leaseId,
+        consumerGroup,
+        ...ack,
+      };
+    },
+  );
   return JSON.stringify({ acknowledgments });
 }

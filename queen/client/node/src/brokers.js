@@ -14,7 +14,10 @@ const CONNECTIONS_MAX = 64; // to each broker
 export const BACKOFF_MIN_MS = 25;
 const BACKOFF_MAX_MS = 2000;
 
-/** @param {string} text @param {URL} [base] */
+/**
+ * @param {string} text
+ * @param {URL} [base]
+ */
 export function parseUrl(text, base) {
   const url = URL.canParse(text, base?.href) ? new URL(text, base) : undefined;
   return url?.protocol === "http:" || url?.protocol === "https:" ? url : undefined;
@@ -42,7 +45,9 @@ export class Brokers {
   /**
    * Makes one attempt of a request below /api/v1/, and never rejects. A request without a body is a GET.
    * @template T
-   * @param {string} path @param {string | undefined} body @param {number} timeoutMs
+   * @param {string} path
+   * @param {string | undefined} body
+   * @param {number} timeoutMs
    * @param {{ signal?: AbortSignal, decode?: (body: Buffer) => T }} [options]
    * @returns {Promise<T | QueenError>}
    */
@@ -54,13 +59,19 @@ export class Brokers {
       this.#reached = true;
       return response;
     } catch (cause) {
-      const error = cause instanceof QueenError ? cause : new QueenError(`${url.origin} does not respond like a Queen broker`, { cause });
+      const error =
+        cause instanceof QueenError
+          ? cause
+          : new QueenError(`${url.origin} does not respond like a Queen broker`, { cause });
       if (at === this.#current && !signal?.aborted) this.failed(error);
       return error;
     }
   }
 
-  /** Moves on from the current broker, unless the error would be the same at the next. @param {QueenError} error */
+  /**
+   * Moves on from the current broker, unless the error would be the same at the next.
+   * @param {QueenError} error
+   */
   failed(error) {
     if (this.retriable(error) && !overQuota(error)) this.#current = (this.#current + 1) % this.count;
   }
@@ -76,20 +87,37 @@ export class Brokers {
     return this.#reached && !error.code && ![401, 403, 413].includes(error.status);
   }
 
-  /** Returns how long to wait after that many failures in a row. @param {number} failures @param {QueenError} error */
+  /**
+   * Returns how long to wait after that many failures in a row.
+   * @param {number} failures
+   * @param {QueenError} error
+   */
   pauseMs(failures, error) {
     const pause = (Math.min(BACKOFF_MIN_MS * 2 ** (failures - 1), BACKOFF_MAX_MS) * (1 + Math.random())) / 2;
-    return error instanceof BrokerError && (failures >= this.count || overQuota(error)) ? Math.max(pause, error.retryAfterMs) : pause;
+    return error instanceof BrokerError && (failures >= this.count || overQuota(error))
+      ? Math.max(pause, error.retryAfterMs)
+      : pause;
   }
 
-  /** @param {URL} base @param {string} path @param {string | undefined} body @param {number} timeoutMs @param {AbortSignal} [signal] */
+  /**
+   * @param {URL} base
+   * @param {string} path
+   * @param {string | undefined} body
+   * @param {number} timeoutMs
+   * @param {AbortSignal} [signal]
+   */
   async #follow(base, path, body, timeoutMs, signal) {
     let authorization = await this.#authorization(base);
     let url = base;
     path = `${base.pathname.replace(/\/+$/, "")}/api/v1/${path}`; // not parsed, because ".." is an ordinary name
     for (let redirects = 0; ; redirects++) {
       const headers = { "content-type": "application/json", "user-agent": "queen-node", ...authorization };
-      const response = await this.#exchange(url, { path, headers, signal, method: body ? "POST" : "GET" }, body, timeoutMs);
+      const response = await this.#exchange(
+        url,
+        { path, headers, signal, method: body ? "POST" : "GET" },
+        body,
+        timeoutMs,
+      );
       if (response.status < 300) return response.body;
       const target = response.status < 400 && response.headers.location && parseUrl(response.headers.location, url);
       if (!target) throw refusal(url, response);
@@ -104,10 +132,16 @@ export class Brokers {
     }
   }
 
-  /** @param {URL} url @returns {Promise<{ authorization?: string }>} */
+  /**
+   * @param {URL} url
+   * @returns {Promise<{ authorization?: string }>}
+   */
   async #authorization(url) {
     const { token, login = { user: unescape(url.username), password: unescape(url.password) } } = this.#cluster;
-    if (!token) return login.user ? { authorization: `Basic ${Buffer.from(`${login.user}:${login.password}`).toString("base64")}` } : {};
+    if (!token)
+      return login.user
+        ? { authorization: `Basic ${Buffer.from(`${login.user}:${login.password}`).toString("base64")}` }
+        : {};
     let text;
     try {
       text = (typeof token === "function" ? await token() : token).trim();
@@ -119,7 +153,10 @@ export class Brokers {
   }
 
   /**
-   * @param {URL} url @param {http.RequestOptions} options @param {string | undefined} body @param {number} timeoutMs
+   * @param {URL} url
+   * @param {http.RequestOptions} options
+   * @param {string | undefined} body
+   * @param {number} timeoutMs
    * @returns {Promise<Response>}
    */
   #exchange(url, options, body, timeoutMs) {
@@ -132,7 +169,13 @@ export class Brokers {
         request.destroy();
         // With TLS 1.3, the refusal of a client certificate arrives after the request was written.
         const tlsRefused = /CERT|^ERR_(SSL|TLS)_|^UNABLE_TO_|^EPROTO$/.test(cause.code ?? "");
-        reject(new Unreachable(`${url.origin}: ${cause.message || cause.code}`, { cause, sent: connected && !tlsRefused, tlsRefused }));
+        reject(
+          new Unreachable(`${url.origin}: ${cause.message || cause.code}`, {
+            cause,
+            sent: connected && !tlsRefused,
+            tlsRefused,
+          }),
+        );
       };
       const agent = secure ? this.#agents.https : this.#agents.http;
       const request = (secure ? https : http).request(url.origin, { ...options, agent }, (response) => {
@@ -155,12 +198,16 @@ export class Brokers {
   }
 }
 
-/** @param {URL} url @param {Response} response */
+/**
+ * @param {URL} url
+ * @param {Response} response
+ */
 function refusal(url, { status, headers, body }) {
   const retryAfterMs = Math.min(Number(headers["retry-after"]) || 0, 3600) * 1000;
   try {
     const fields = JSON.parse(body.toString());
-    if (typeof fields.code === "string" && fields.error) return new BrokerError(fields.error, status, fields, retryAfterMs);
+    if (typeof fields.code === "string" && fields.error)
+      return new BrokerError(fields.error, status, fields, retryAfterMs);
   } catch {
     // It is not from a broker.
   }

@@ -20,7 +20,11 @@ export class QueenError extends Error {
 }
 
 export class BrokerError extends QueenError {
-  /** @param {string} message @param {number} status @param {Result} [body] */
+  /**
+   * @param {string} message
+   * @param {number} status
+   * @param {Result} [body]
+   */
   constructor(message, status, body = {}, retryAfterMs = 0) {
     super(message);
     this.status = status;
@@ -31,7 +35,10 @@ export class BrokerError extends QueenError {
 }
 
 export class Unreachable extends QueenError {
-  /** @param {string} message @param {{ cause?: unknown, sent?: boolean, tlsRefused?: boolean }} options */
+  /**
+   * @param {string} message
+   * @param {{ cause?: unknown, sent?: boolean, tlsRefused?: boolean }} options
+   */
   constructor(message, { sent = false, tlsRefused = false, ...options }) {
     super(message, options);
     this.sent = sent;
@@ -40,7 +47,11 @@ export class Unreachable extends QueenError {
 }
 
 export class OutcomeUnknown extends QueenError {
-  /** @param {string} message @param {string | undefined} id @param {QueenError} cause */
+  /**
+   * @param {string} message
+   * @param {string | undefined} id
+   * @param {QueenError} cause
+   */
   constructor(message, id, cause) {
     super(`${message}: ${cause.message}`, { cause });
     this.id = id;
@@ -74,7 +85,8 @@ export function overQuota(error) {
 
 /**
  * Returns the results of a push or an ack, or its error. The error has the results if every item has failed.
- * @param {Result[] | QueenError | undefined} response @param {number} count
+ * @param {Result[] | QueenError | undefined} response
+ * @param {number} count
  */
 export function itemResults(response, count) {
   const results = response instanceof BrokerError ? response.body.items : response;

@@ -23,7 +23,10 @@ export class DeadLetter extends Outcome {
 }
 
 export class RetryAfter extends Outcome {
-  /** @param {number} delayMs @param {ErrorOptions} [options] */
+  /**
+   * @param {number} delayMs
+   * @param {ErrorOptions} [options]
+   */
   constructor(delayMs, message = `retry after ${delayMs} ms`, options = undefined) {
     super(message, options);
     this.delayMs = Math.min(delay(delayMs), DELAY_MS_MAX);
@@ -88,7 +91,9 @@ export class Call {
 
   /**
    * Returns what decides the ack, or undefined to complete the job.
-   * @param {api.Handler} handler @param {Job} job @returns {Promise<Outcome | undefined>}
+   * @param {api.Handler} handler
+   * @param {Job} job
+   * @returns {Promise<Outcome | undefined>}
    */
   async run(handler, job) {
     try {
@@ -109,9 +114,15 @@ class Failure extends Outcome {
   }
 }
 
-/** Returns the error text of an ack. @param {Outcome} outcome */
+/**
+ * Returns the error text of an ack.
+ * @param {Outcome} outcome
+ */
 export function reason(outcome) {
-  const parts = [outcome.message, "cause" in outcome && (typeof outcome.cause === "string" ? outcome.cause : inspect(outcome.cause))];
+  const parts = [
+    outcome.message,
+    "cause" in outcome && (typeof outcome.cause === "string" ? outcome.cause : inspect(outcome.cause)),
+  ];
   const bytes = Buffer.from(parts.filter(Boolean).join("\n\n") || outcome.name);
   return bytes.toString("utf8", 0, REASON_BYTES_MAX - 2); // a character that is cut becomes 3 bytes
 }
@@ -122,7 +133,11 @@ export class Job {
   #call;
   #schema;
 
-  /** @param {Message} message @param {Call} call @param {string} schema */
+  /**
+   * @param {Message} message
+   * @param {Call} call
+   * @param {string} schema
+   */
   constructor(message, call, schema) {
     this.#message = message;
     this.#call = call;
@@ -134,7 +149,9 @@ export class Job {
     this.partition = message.partition;
     this.offset = message.offset;
     this.key = textOrBytes(message.key, message.keyBase64);
-    this.headers = Object.fromEntries((message.headers ?? []).map((h) => [textOrBytes(h.key, h.keyBase64), textOrBytes(h.value, h.valueBase64)]));
+    this.headers = Object.fromEntries(
+      (message.headers ?? []).map((h) => [textOrBytes(h.key, h.keyBase64), textOrBytes(h.value, h.valueBase64)]),
+    );
     this.createdAt = new Date(message.createdAt);
   }
 
@@ -142,22 +159,36 @@ export class Job {
     return this.#call.signal;
   }
 
-  /** A field, so that a handler can destructure its job. @param {api.Connection} connection */
+  /**
+   * A field, so that a handler can destructure its job.
+   * @param {api.Connection} connection
+   */
   complete = async (connection) => {
     const { leaseId, partitionId, offset } = this.#message;
     try {
       // This fails outside a transaction, where the job would be completed apart from its effect.
       await connection.query("SAVEPOINT queen_complete", []);
-      await connection.query(`SELECT "${this.#schema}".complete($1::text, $2::bigint, $3::bigint)`, [leaseId, partitionId, offset]);
+      await connection.query(`SELECT "${this.#schema}".complete($1::text, $2::bigint, $3::bigint)`, [
+        leaseId,
+        partitionId,
+        offset,
+      ]);
     } catch (cause) {
       const { code = "", message } = /** @type {NodeJS.ErrnoException} */ (cause);
-      if (code === "25P01") throw new Error("complete needs an open transaction; pass the client that has run BEGIN, and not its pool", { cause });
+      if (code === "25P01")
+        throw new Error("complete needs an open transaction; pass the client that has run BEGIN, and not its pool", {
+          cause,
+        });
       throw Object.hasOwn(REFUSALS, code) ? new REFUSALS[code](message, { cause }) : cause;
     }
   };
 }
 
-/** @template T @param {T | undefined} text @param {string | undefined} base64 */
+/**
+ * @template T
+ * @param {T | undefined} text
+ * @param {string | undefined} base64
+ */
 function textOrBytes(text, base64) {
   return base64 === undefined ? (text ?? null) : Buffer.from(base64, "base64");
 }

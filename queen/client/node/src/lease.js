@@ -28,7 +28,10 @@ export class Lease {
   /** @type {Map<string, number>} By partition id, the jobs that have no outcome yet. */
   unfinished = new Map();
 
-  /** @param {Batch} batch @param {number} size of the response */
+  /**
+   * @param {Batch} batch
+   * @param {number} size of the response
+   */
   constructor(batch, size) {
     this.id = batch.leaseId;
     this.size = size;
@@ -68,6 +71,9 @@ export class Lease {
 
   /** @param {Place[]} places */
   unfinishedAt(places = []) {
-    return this.tasks.filter(({ finished, message }) => !finished && places.some((p) => p.partitionId === message.partitionId && p.offset === message.offset));
+    return this.tasks.filter(
+      ({ finished, message }) =>
+        !finished && places.some((p) => p.partitionId === message.partitionId && p.offset === message.offset),
+    );
   }
 }

@@ -14,15 +14,22 @@ export function refuseUnknown(rest) {
   if (name !== undefined) throw new TypeError(`unknown option ${inspect(name)}; see the types of queen-client`);
 }
 
-/** @param {string} name @param {unknown} value */
+/**
+ * @param {string} name
+ * @param {unknown} value
+ */
 export function number(name, value, least = 0, most = 2 ** 31 - 1) {
   if (typeof value === "number" && value >= least && value <= most) return value;
   throw new RangeError(`${name} is ${inspect(value)}, must be a number from ${least} to ${most}`);
 }
 
-/** Returns a delay in whole milliseconds. A past time is now. @param {unknown} ms */
+/**
+ * Returns a delay in whole milliseconds. A past time is now.
+ * @param {unknown} ms
+ */
 export function delay(ms) {
-  if (typeof ms !== "number" || !Number.isFinite(ms)) throw new TypeError(`a delay must be a number of milliseconds, not ${inspect(ms)}`);
+  if (typeof ms !== "number" || !Number.isFinite(ms))
+    throw new TypeError(`a delay must be a number of milliseconds, not ${inspect(ms)}`);
   return Math.ceil(Math.max(ms, 0));
 }
 
@@ -33,7 +40,12 @@ export function idText(id) {
   throw new TypeError(`an id, a key or a timer's name must be a string or a whole number, not ${inspect(id)}`);
 }
 
-/** Returns a message's fields as text and bytes. @param {string} queue @param {unknown} payload @param {PushOptions} options */
+/**
+ * Returns a message's fields as text and bytes.
+ * @param {string} queue
+ * @param {unknown} payload
+ * @param {PushOptions} options
+ */
 export function fields(queue, payload, { id, key, partition, headers, ...rest }) {
   refuseUnknown(rest);
   const value = payload instanceof Uint8Array ? payload : JSON.stringify(payload);
@@ -49,13 +61,22 @@ export function fields(queue, payload, { id, key, partition, headers, ...rest })
   };
 }
 
-/** Separates a timer's schedule from its message. @param {TimerOptions} options */
+/**
+ * Separates a timer's schedule from its message.
+ * @param {TimerOptions} options
+ */
 export function schedule({ delayMs, at, everyMs, cron, timeZone, ...rest } = {}) {
   if ([delayMs, at, everyMs, cron].filter((value) => value !== undefined).length !== 1) {
     throw new TypeError("pass exactly one of delayMs, at, everyMs and cron");
   }
   if (at !== undefined && !(at instanceof Date)) throw new TypeError(`at is ${inspect(at)}, must be a Date`);
   const every = everyMs === undefined ? undefined : `${delay(everyMs)}ms`;
-  const when = { delayMs: delayMs === undefined ? undefined : delay(delayMs), deliverAt: at?.toISOString(), every, cron, timeZone };
+  const when = {
+    delayMs: delayMs === undefined ? undefined : delay(delayMs),
+    deliverAt: at?.toISOString(),
+    every,
+    cron,
+    timeZone,
+  };
   return { when, repeats: every !== undefined || cron !== undefined, rest };
 }

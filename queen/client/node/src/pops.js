@@ -52,7 +52,8 @@ export class Pops {
 
   /**
    * Returns how many jobs and partitions to ask for.
-   * @param {number} free handlers that no job waits for @param {Set<{ size: number }>} leases
+   * @param {number} free handlers that no job waits for
+   * @param {Set<{ size: number }>} leases
    */
   size(free, leases) {
     const perHandler = Math.floor(Math.min(Math.max(PREFETCH_MS / this.jobMs, 1), PREFETCH_PER_HANDLER_MAX));
@@ -63,7 +64,8 @@ export class Pops {
     if (this.#unordered && !this.#cumulative) {
       if (free <= 0 && !this.backlog) return [0, 0]; // a job that arrives later should go to an idle worker
       const heldBytes = [...leases].reduce((sum, lease) => sum + lease.size, 0);
-      const ahead = heldBytes < PREFETCH_BYTES_MAX ? Math.min((perHandler - 1) * this.#concurrency, PREFETCH_JOBS_MAX) : 0;
+      const ahead =
+        heldBytes < PREFETCH_BYTES_MAX ? Math.min((perHandler - 1) * this.#concurrency, PREFETCH_JOBS_MAX) : 0;
       return [Math.min(free + ahead, POP_JOBS_MAX), UNORDERED_PARTITIONS_MAX];
     }
     if (free <= 0) return [0, 0];
@@ -74,7 +76,8 @@ export class Pops {
 
   /**
    * Takes in a response. If the isolation is "draining" afterwards, the batch must be postponed.
-   * @param {Batch} batch @param {number} otherLeases
+   * @param {Batch} batch
+   * @param {number} otherLeases
    */
   popped({ messages, lastDelivery, unordered = false, cumulativeAck = false }, otherLeases) {
     const suspect = messages.find(({ expiredLeases = 0 }) => expiredLeases >= (lastDelivery ? 1 : SUSPECT_AFTER));
@@ -92,7 +95,11 @@ export class Pops {
   }
 }
 
-/** Returns a pop's response and its size. @param {Buffer} body @returns {{ batch: Batch, size: number }} */
+/**
+ * Returns a pop's response and its size.
+ * @param {Buffer} body
+ * @returns {{ batch: Batch, size: number }}
+ */
 export function decodeBatch(body) {
   const batch = body.length > 0 ? JSON.parse(body.toString()) : { messages: [] };
   if (batch.messages.length > 0 && !batch.leaseId) throw new Error("the batch has no lease");

@@ -2,7 +2,15 @@
 
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { BatchError, BrokerError, itemError, itemResults, mayHaveApplied, OutcomeUnknown, QueenError } from "./errors.js";
+import {
+  BatchError,
+  BrokerError,
+  itemError,
+  itemResults,
+  mayHaveApplied,
+  OutcomeUnknown,
+  QueenError,
+} from "./errors.js";
 import { fields, idText, schedule } from "./message.js";
 
 /** @import { Id, Message, Pushed, PushOptions, Timer } from "../index.js" */
@@ -19,13 +27,19 @@ export class Producer {
   #brokers;
   #options;
 
-  /** @param {Brokers} brokers @param {{ timeoutMs: number, retryForMs: number, warn: (message: string) => void }} options */
+  /**
+   * @param {Brokers} brokers
+   * @param {{ timeoutMs: number, retryForMs: number, warn: (message: string) => void }} options
+   */
   constructor(brokers, options) {
     this.#brokers = brokers;
     this.#options = options;
   }
 
-  /** @param {string} queue @param {Record<string, unknown>} options */
+  /**
+   * @param {string} queue
+   * @param {Record<string, unknown>} options
+   */
   async declare(queue, options = {}) {
     /** @type {{ created?: boolean, warning?: string }} */
     let response;
@@ -33,14 +47,24 @@ export class Producer {
       response = await this.#call("configure", { queue, mode: "create", preset: "jobs", options }, { harmless: true });
     } catch (error) {
       const exists = () => this.#call(`resources/queues/${encodeURIComponent(queue)}`, undefined).catch(() => false);
-      if (!(error instanceof BrokerError && (error.code === "queue_exists" || (error.code === "forbidden" && (await exists()))))) throw error;
+      if (
+        !(
+          error instanceof BrokerError &&
+          (error.code === "queue_exists" || (error.code === "forbidden" && (await exists())))
+        )
+      )
+        throw error;
       response = error.body;
     }
     if (response.warning) this.#options.warn(response.warning);
     return response.created === true;
   }
 
-  /** @param {string} queue @param {unknown} payload @param {PushOptions} options */
+  /**
+   * @param {string} queue
+   * @param {unknown} payload
+   * @param {PushOptions} options
+   */
   async push(queue, payload, options = {}) {
     const [result] = await this.#push([item(queue, payload, options)]);
     if (result instanceof QueenError) throw result;
@@ -49,26 +73,44 @@ export class Producer {
 
   /** @param {Iterable<Message>} messages */
   async pushMany(messages) {
-    const results = await this.#push(Array.from(messages, ({ queue, payload, ...options }) => item(queue, payload, options)));
+    const results = await this.#push(
+      Array.from(messages, ({ queue, payload, ...options }) => item(queue, payload, options)),
+    );
     if (results.some((result) => result instanceof QueenError)) throw new BatchError(results);
     return /** @type {Pushed[]} */ (results);
   }
 
-  /** @param {string} queue @param {Id} name @param {unknown} value @param {import("./message.js").TimerOptions} options */
+  /**
+   * @param {string} queue
+   * @param {Id} name
+   * @param {unknown} value
+   * @param {import("./message.js").TimerOptions} options
+   */
   async schedule(queue, name, value, options) {
     const { when, repeats, rest } = schedule(options);
     // A timer may fire between two attempts, so it needs an id.
     const { id = repeats ? undefined : randomUUID(), payload, key, ...text } = fields(queue, value, rest);
-    const operation = { op: "schedule", timerKey: idText(name), txn: id, payload: payload.toString("base64"), keyBase64: key?.toString("base64") };
+    const operation = {
+      op: "schedule",
+      timerKey: idText(name),
+      txn: id,
+      payload: payload.toString("base64"),
+      keyBase64: key?.toString("base64"),
+    };
     /** @type {{ results: { status: Timer["status"], deliverAt: string, warning?: string }[] }} */
     const { results } = await this.#call("timers", [{ ...operation, ...text, ...when }], { id });
     if (results[0].warning === "duplicate") {
-      this.#options.warn(`timer ${JSON.stringify(operation.timerKey)} will store nothing while the id ${JSON.stringify(id)} is a duplicate`);
+      this.#options.warn(
+        `timer ${JSON.stringify(operation.timerKey)} will store nothing while the id ${JSON.stringify(id)} is a duplicate`,
+      );
     }
     return { status: results[0].status, dueAt: new Date(results[0].deliverAt) };
   }
 
-  /** @param {string} queue @param {Id} name */
+  /**
+   * @param {string} queue
+   * @param {Id} name
+   */
   async cancelTimer(queue, name) {
     /** @type {{ results: Result[] }} */
     const { results } = await this.#call("timers", [{ op: "cancel", queue, timerKey: idText(name) }]);
@@ -82,13 +124,20 @@ export class Producer {
     return async (/** @type {QueenError} */ error) => {
       const left = deadline - performance.now();
       if (left <= 0 || !this.#brokers.retriable(error)) return false;
-      if (Number.isInteger(Math.log2(++failures))) this.#options.warn(`request failed; retrying for ${Math.round(left / 1000)} s: ${error.message}`);
+      if (Number.isInteger(Math.log2(++failures)))
+        this.#options.warn(`request failed; retrying for ${Math.round(left / 1000)} s: ${error.message}`);
       await sleep(Math.min(this.#brokers.pauseMs(failures, error), left));
       return true;
     };
   }
 
-  /** @template T @param {string} path @param {unknown} body @param {{ id?: string, harmless?: boolean }} options @returns {Promise<T>} */
+  /**
+   * @template T
+   * @param {string} path
+   * @param {unknown} body
+   * @param {{ id?: string, harmless?: boolean }} options
+   * @returns {Promise<T>}
+   */
   async #call(path, body, { id, harmless } = {}) {
     const wait = this.#retries();
     for (let unknown = false; ; ) {
@@ -97,11 +146,16 @@ export class Producer {
       if (!(response instanceof QueenError)) return response;
       unknown ||= mayHaveApplied(response);
       if (await wait(response)) continue;
-      throw unknown && !(harmless && response instanceof BrokerError) ? new OutcomeUnknown("the request may have taken effect", id, response) : response;
+      throw unknown && !(harmless && response instanceof BrokerError)
+        ? new OutcomeUnknown("the request may have taken effect", id, response)
+        : response;
     }
   }
 
-  /** @param {Item[]} items @returns {Promise<(Pushed | QueenError)[]>} */
+  /**
+   * @param {Item[]} items
+   * @returns {Promise<(Pushed | QueenError)[]>}
+   */
   async #push(items) {
     const pending = [...items];
     let wait = this.#retries();
@@ -110,7 +164,8 @@ export class Producer {
     while (pending.length > 0) {
       let count = 1;
       let size = pending[0].json.length;
-      while (count < Math.min(pending.length, BATCH_MESSAGES_MAX) && size + pending[count].json.length <= bytesMax) size += pending[count++].json.length;
+      while (count < Math.min(pending.length, BATCH_MESSAGES_MAX) && size + pending[count].json.length <= bytesMax)
+        size += pending[count++].json.length;
       const batch = pending.slice(0, count);
       await this.#attempt(batch);
       const first = batch[0].result;
@@ -124,30 +179,57 @@ export class Producer {
       else if (!(await wait((lastError = again[0].result)))) break;
     }
     return items.map(({ id, unknown, result = lastError }) =>
-      unknown && result instanceof QueenError ? new OutcomeUnknown(`message ${JSON.stringify(id)} may have been stored`, id, result) : result,
+      unknown && result instanceof QueenError
+        ? new OutcomeUnknown(`message ${JSON.stringify(id)} may have been stored`, id, result)
+        : result,
     );
   }
 
   /** @param {Item[]} batch */
   async #attempt(batch) {
     /** @type {Result[] | QueenError} */
-    const response = await this.#brokers.send("push", `{"items":[${batch.map((item) => item.json)}]}`, this.#options.timeoutMs);
+    const response = await this.#brokers.send(
+      "push",
+      `{"items":[${batch.map((item) => item.json)}]}`,
+      this.#options.timeoutMs,
+    );
     const results = itemResults(response, batch.length);
     for (const [n, item] of batch.entries()) {
       if (results instanceof QueenError) item.result = results;
       else {
         const { status, partition = "", offset } = results[n];
-        item.result = status === "error" || offset == null ? itemError(results[n]) : { id: item.id, partition, offset, duplicate: status === "duplicate" };
+        item.result =
+          status === "error" || offset == null
+            ? itemError(results[n])
+            : { id: item.id, partition, offset, duplicate: status === "duplicate" };
       }
       item.unknown ||= item.result instanceof QueenError && mayHaveApplied(item.result);
     }
-    const retriable = batch.find(({ result }) => result instanceof QueenError && this.#brokers.retriable(result))?.result;
-    if (retriable instanceof QueenError && results === response) this.#brokers.failed(retriable); // another broker may be able to store them
+    // The request has succeeded, but another broker may be able to store the rest.
+    const retriable = batch.find(
+      ({ result }) => result instanceof QueenError && this.#brokers.retriable(result),
+    )?.result;
+    if (retriable instanceof QueenError && Array.isArray(response)) this.#brokers.failed(retriable);
   }
 }
 
-/** Bytes go in base64, so that none can spoil a batch. @param {string} queue @param {unknown} value @param {PushOptions} options @returns {Item} */
+/**
+ * Bytes go in base64, so that none can spoil a batch.
+ * @param {string} queue
+ * @param {unknown} value
+ * @param {PushOptions} options
+ * @returns {Item}
+ */
 function item(queue, value, options) {
   const { id = randomUUID(), payload, key, ...text } = fields(queue, value, options);
-  return { id, unknown: false, json: JSON.stringify({ ...text, transactionId: id, dataBase64: payload.toString("base64"), keyBase64: key?.toString("base64") }) };
+  return {
+    id,
+    unknown: false,
+    json: JSON.stringify({
+      ...text,
+      transactionId: id,
+      dataBase64: payload.toString("base64"),
+      keyBase64: key?.toString("base64"),
+    }),
+  };
 }

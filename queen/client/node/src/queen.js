@@ -23,15 +23,32 @@ export class Queen extends Producer {
 
   /** @param {api.QueenOptions} options */
   constructor(options = {}) {
-    if (typeof options !== "object" || Array.isArray(options)) throw new TypeError("pass options, as in new Queen({ urls })");
-    const { urls = process.env.QUEEN_URL || "http://127.0.0.1:6632", login, token, tls, ...others } = options;
+    if (typeof options !== "object" || Array.isArray(options))
+      throw new TypeError("pass options, as in new Queen({ urls })");
+    const {
+      QUEEN_URL,
+      QUEEN_USER: user,
+      QUEEN_PASSWORD: password = "",
+    } = options.urls === undefined ? process.env : {};
+    const {
+      urls = QUEEN_URL || "http://127.0.0.1:6632",
+      login = user ? { user, password } : undefined,
+      token,
+      tls,
+      ...others
+    } = options;
     const { schema = "queen", timeoutMs = 60_000, retryForMs = 120_000, logger = console, ...rest } = others;
     refuseUnknown(rest);
-    if (!/^[\p{L}\p{N}_][\p{L}\p{N}_$-]*$/u.test(schema)) throw new RangeError("the brokers allow only letters, digits, _, $ and - in a schema");
+    if (!/^[\p{L}\p{N}_][\p{L}\p{N}_$-]*$/u.test(schema))
+      throw new RangeError("the brokers allow only letters, digits, _, $ and - in a schema");
     const cluster = { urls: brokerUrls(urls, tls !== undefined), login, token, tls };
     /** @type {Options["log"]} */
     const log = (level, message) => logger[level](`queen: ${message}`);
-    super(new Brokers(cluster), { timeoutMs: number("timeoutMs", timeoutMs, 1), retryForMs: number("retryForMs", retryForMs), warn: log.bind(null, "warn") });
+    super(new Brokers(cluster), {
+      timeoutMs: number("timeoutMs", timeoutMs, 1),
+      retryForMs: number("retryForMs", retryForMs),
+      warn: log.bind(null, "warn"),
+    });
     this.#cluster = cluster;
     this.#shared = { schema, log, requestTimeoutMs: timeoutMs };
   }
@@ -43,7 +60,9 @@ export class Queen extends Producer {
 
   /**
    * @template Payload
-   * @param {string} queue @param {api.WorkerOptions | api.Handler<Payload>} options @param {api.Handler<Payload>} [handler]
+   * @param {string} queue
+   * @param {api.WorkerOptions | api.Handler<Payload>} options
+   * @param {api.Handler<Payload>} [handler]
    */
   worker(queue, options, handler) {
     if (typeof options === "function" && handler === undefined) [options, handler] = [{}, options];
@@ -55,7 +74,9 @@ export class Queen extends Producer {
     refuseUnknown(rest);
     if (this.#running) throw new Error("the workers are running; register every handler before run");
     if (this.#workers.some((other) => other.queue === queue && other.group === group)) {
-      throw new Error(`queue ${JSON.stringify(queue)} already has a handler; give this one a queue or a group of its own`);
+      throw new Error(
+        `queue ${JSON.stringify(queue)} already has a handler; give this one a queue or a group of its own`,
+      );
     }
     this.#workers.push({
       ...this.#shared,
@@ -89,20 +110,31 @@ export class Queen extends Producer {
   }
 }
 
-/** @param {string | readonly string[]} urls @param {boolean} secure */
+/**
+ * @param {string | readonly string[]} urls
+ * @param {boolean} secure
+ */
 function brokerUrls(urls, secure) {
-  const listed = typeof urls === "string" ? urls.split(/,\s*(?=https?:\/\/)/) : urls;
-  if (listed.length === 0) throw new TypeError("urls is empty; list at least one broker, such as http://127.0.0.1:6632");
+  const listed = typeof urls === "string" ? urls.split(",") : urls;
+  if (listed.length === 0)
+    throw new TypeError("urls is empty; list at least one broker, such as http://127.0.0.1:6632");
   return listed.map((text) => {
-    const url = parseUrl(text);
+    const url = parseUrl(text.includes("://") ? text : `http://${text.trim()}`);
     // The URL is not quoted, because it may hold a password.
-    if (!url) throw new TypeError("a broker's URL must look like http://127.0.0.1:6632, with special characters percent-encoded");
+    if (!url)
+      throw new TypeError(
+        "a broker's URL must look like http://127.0.0.1:6632, with special characters percent-encoded",
+      );
     if (secure) url.protocol = "https:"; // a login must not travel in the clear because of a mistyped scheme
     return url;
   });
 }
 
-/** Returns the function to call after the run. @param {AbortSignal} signal @param {() => void} stop */
+/**
+ * Returns the function to call after the run.
+ * @param {AbortSignal} signal
+ * @param {() => void} stop
+ */
 function stopOnAbort(signal, stop) {
   const listener = () => stop();
   if (signal.aborted) stop();
@@ -110,18 +142,29 @@ function stopOnAbort(signal, stop) {
   return () => signal.removeEventListener("abort", listener);
 }
 
-/** Returns the function to call after the run. @param {(hurry: boolean) => void} stop @param {Options["log"]} log */
+/**
+ * Returns the function to call after the run.
+ * @param {(hurry: boolean) => void} stop
+ * @param {Options["log"]} log
+ */
 function stopOnSignals(stop, log) {
   /** @type {number | undefined} */
   let firstAt;
   // An application may use SIGHUP or SIGUSR2 for something else, such as reopening its log.
-  const names = STOP_SIGNALS.filter((name) => name === "SIGTERM" || name === "SIGINT" || process.listenerCount(name) === 0);
+  const names = STOP_SIGNALS.filter(
+    (name) => name === "SIGTERM" || name === "SIGINT" || process.listenerCount(name) === 0,
+  );
   const listener = () => {
     firstAt ??= performance.now();
     stop(performance.now() - firstAt > 1000); // a terminal and a parent process often deliver the same signal
   };
   for (const name of names) process.on(name, listener);
+  // If the log's reader ends, the next write is an uncaught EPIPE.
+  const outputs = [process.stdout, process.stderr];
+  const ignore = () => {};
+  for (const output of outputs) output.on("error", ignore);
   return () => {
+    if (firstAt === undefined) for (const output of outputs) output.off("error", ignore);
     for (const name of names) process.off(name, listener);
     if (firstAt === undefined) return;
     // The signal was meant to end the process, which an open connection or an abandoned handler would prevent.

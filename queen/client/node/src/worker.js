@@ -50,7 +50,11 @@ export class Worker {
   #tickMs;
   #requestTimeoutMs;
 
-  /** @param {Options} options @param {Brokers} brokers @param {() => void} stopAll */
+  /**
+   * @param {Options} options
+   * @param {Brokers} brokers
+   * @param {() => void} stopAll
+   */
   constructor(options, brokers, stopAll) {
     this.options = options;
     this.#brokers = brokers;
@@ -105,7 +109,10 @@ export class Worker {
     return performance.now() + ms;
   }
 
-  /** @param {string} name @param {QueenError} error */
+  /**
+   * @param {string} name
+   * @param {QueenError} error
+   */
   requestFailed(name, error) {
     if (!this.#brokers.retriable(error)) this.#fail(error);
     else if (performance.now() - this.#warnedAt >= 1000) {
@@ -120,12 +127,18 @@ export class Worker {
     this.#stopAll();
   }
 
-  /** A rejection would be a bug after which the state cannot be trusted, so it stays unhandled. @param {Promise<void>} work */
+  /**
+   * A rejection would be a bug after which the state cannot be trusted, so it stays unhandled.
+   * @param {Promise<void>} work
+   */
   #spawn(work) {
     void work.then(() => this.#wake());
   }
 
-  /** @param {string} message @param {"warn" | "error"} level */
+  /**
+   * @param {string} message
+   * @param {"warn" | "error"} level
+   */
   #warn(message, level = "warn") {
     this.options.log(level, `queue ${JSON.stringify(this.options.queue)}: ${message}`);
   }
@@ -145,7 +158,10 @@ export class Worker {
     if (jobs > 0) this.#spawn(this.#pop(jobs, partitions));
   }
 
-  /** @param {number} jobs @param {number} partitions */
+  /**
+   * @param {number} jobs
+   * @param {number} partitions
+   */
   async #pop(jobs, partitions) {
     const { queue, group, order, leaseMs, idleTimeoutMs = Infinity } = this.options;
     const { suspectPartition, backlog } = this.#pops;
@@ -153,9 +169,14 @@ export class Worker {
     const sent = performance.now();
     // Only a pop that does not wait carries acks, so that they are never aborted. A wait must not delay the idle timeout.
     const acks = everywhere && backlog ? this.#acks.take() : [];
-    const idleIn = this.#leases.size > 0 ? Math.max(idleTimeoutMs, BACKOFF_MIN_MS) : this.#activeAt + idleTimeoutMs + 2 - sent;
+    const idleIn =
+      this.#leases.size > 0 ? Math.max(idleTimeoutMs, BACKOFF_MIN_MS) : this.#activeAt + idleTimeoutMs + 2 - sent;
     const waitMs = everywhere && !backlog ? Math.ceil(Math.min(Math.max(idleIn, 0), POLL_WAIT_MS)) : 0;
-    const query = new URLSearchParams({ batch: `${jobs}`, partitions: `${partitions}`, leaseSeconds: `${leaseMs / 1000}` });
+    const query = new URLSearchParams({
+      batch: `${jobs}`,
+      partitions: `${partitions}`,
+      leaseSeconds: `${leaseMs / 1000}`,
+    });
     if (group) query.set("consumerGroup", group);
     if (order) query.set("order", order);
     const partition = everywhere ? "" : `/partition/${encodeURIComponent(suspectPartition)}`;
@@ -163,9 +184,13 @@ export class Worker {
     const signal = waitMs > 0 ? this.#endPolls.signal : undefined;
 
     this.#popping = true;
-    const response = await this.#brokers.send(path, encodeAcks(acks), this.#requestTimeoutMs + waitMs, { signal, decode: decodeBatch });
+    const response = await this.#brokers.send(path, encodeAcks(acks), this.#requestTimeoutMs + waitMs, {
+      signal,
+      decode: decodeBatch,
+    });
     this.#popping = false;
-    if (acks.length > 0) this.#acks.answered(acks, response instanceof QueenError ? response : response.batch.acknowledgments);
+    if (acks.length > 0)
+      this.#acks.answered(acks, response instanceof QueenError ? response : response.batch.acknowledgments);
     if (response instanceof QueenError) {
       this.#pops.backlog = false;
       this.#popAt = this.wakeAfter(this.#brokers.pauseMs(++this.#popFailures, response));
@@ -182,14 +207,18 @@ export class Worker {
     if (everywhere && this.#leases.size === 0 && sent - this.#activeAt > idleTimeoutMs + 1) this.stop();
   }
 
-  /** @param {Lease} lease @param {number} sent */
+  /**
+   * @param {Lease} lease
+   * @param {number} sent
+   */
   #hold(lease, sent) {
     // A long poll hides when the lease began, but the broker sends none that is a quarter used.
     this.#renewed(lease, Math.max(sent, lease.poppedAt - this.options.leaseMs / 4));
     this.#leases.add(lease);
     this.#waiting.push(...lease.lanes);
     if (this.#stopping || this.#pops.isolation === "draining") this.#returnWaiting((lane) => lane.lease === lease);
-    else if (this.#pops.isolation === "alone") this.#warn(`${describe(lease.tasks[0])} runs alone, because its leases keep expiring`);
+    else if (this.#pops.isolation === "alone")
+      this.#warn(`${describe(lease.tasks[0])} runs alone, because its leases keep expiring`);
     if (!this.#orderChecked && !lease.unordered) this.#spawn(this.#checkOrder());
     this.#orderChecked = true;
   }
@@ -198,7 +227,11 @@ export class Worker {
   async #checkOrder() {
     const { queue, concurrency } = this.options;
     /** @type {{ partitions: number } | QueenError} */
-    const found = await this.#brokers.send(`resources/queues/${encodeURIComponent(queue)}`, undefined, this.#requestTimeoutMs);
+    const found = await this.#brokers.send(
+      `resources/queues/${encodeURIComponent(queue)}`,
+      undefined,
+      this.#requestTimeoutMs,
+    );
     if (found instanceof QueenError || found.partitions !== 1) return;
     const name = /^[\w.-]+$/.test(queue) ? queue : `'${queue.replaceAll("'", `'\\''`)}'`;
     this.#warn(
@@ -228,17 +261,26 @@ export class Worker {
     this.#free++;
   }
 
-  /** Resolves when the handler has returned, even if it was abandoned. @param {Task} task */
+  /**
+   * Resolves when the handler has returned, even if it was abandoned.
+   * @param {Task} task
+   */
   async #runJob(task) {
     const { queue, handler, schema, concurrency, timeoutMs, cancelTimeoutMs } = this.options;
     const call = new Call();
     const abandon = () => {
-      const stuck = new Outcome(`the handler did not return within ${cancelTimeoutMs} ms of its interruption: ${call.cause?.message}`);
+      const stuck = new Outcome(
+        `the handler did not return within ${cancelTimeoutMs} ms of its interruption: ${call.cause?.message}`,
+      );
       this.#warn(`abandoned the handler of ${describe(task)}`);
       this.#jobEnded(task, call.cause instanceof LeaseLost ? call.cause : stuck);
       this.#returnJobs(task.lane);
       if (++this.#abandoned < concurrency || this.#stopping) return;
-      this.#fail(new QueenError(`every handler of queue ${JSON.stringify(queue)} is stuck; restart the process, and pass job.signal to what they await`));
+      this.#fail(
+        new QueenError(
+          `every handler of queue ${JSON.stringify(queue)} is stuck; restart the process, and pass job.signal to what they await`,
+        ),
+      );
     };
     const timeOut = () => this.#interrupt([task], new Outcome(`the handler exceeded its timeout of ${timeoutMs} ms`));
     task.running = { call, abandon, timer: timeoutMs === undefined ? undefined : setTimeout(timeOut, timeoutMs) };
@@ -253,7 +295,10 @@ export class Worker {
     }
   }
 
-  /** @param {Task} task @param {Outcome | undefined} outcome */
+  /**
+   * @param {Task} task
+   * @param {Outcome | undefined} outcome
+   */
   #jobEnded(task, outcome) {
     clearTimeout(task.running?.timer);
     task.running = undefined;
@@ -277,7 +322,10 @@ export class Worker {
     this.#waiting = this.#waiting.filter((lane) => lane.unstarted.length > 0);
   }
 
-  /** @param {Task[]} tasks @param {Outcome} cause */
+  /**
+   * @param {Task[]} tasks
+   * @param {Outcome} cause
+   */
   #interrupt(tasks, cause) {
     for (const { running } of tasks) {
       if (!running || running.call.cause) continue;
@@ -303,7 +351,10 @@ export class Worker {
     this.#wake();
   }
 
-  /** @param {Lease} lease @param {number} at */
+  /**
+   * @param {Lease} lease
+   * @param {number} at
+   */
   #renewed(lease, at) {
     lease.expires = at + this.options.leaseMs - this.#tickMs;
     lease.extendAt = at + this.options.leaseMs / 3;
@@ -316,9 +367,14 @@ export class Worker {
     const timeoutMs = Math.min(Math.max(leaseMs / 5, 500), this.#requestTimeoutMs);
     lease.extending = true;
     /** @type {Extension | QueenError} */
-    const got = await this.#brokers.send(`lease/${lease.id}/extend`, JSON.stringify({ seconds: leaseMs / 1000 }), timeoutMs);
+    const got = await this.#brokers.send(
+      `lease/${lease.id}/extend`,
+      JSON.stringify({ seconds: leaseMs / 1000 }),
+      timeoutMs,
+    );
     lease.extending = false;
-    if (got instanceof QueenError) return this.#leases.has(lease) ? this.requestFailed("lease extension", got) : undefined;
+    if (got instanceof QueenError)
+      return this.#leases.has(lease) ? this.requestFailed("lease extension", got) : undefined;
     for (const task of lease.unfinishedAt(got.completed)) lease.finish(task); // in SQL; its handler goes on
     for (const task of lease.unfinishedAt(got.canceled)) {
       this.noteCanceled(task);
@@ -340,7 +396,8 @@ export class Worker {
   /**
    * Interrupts a lease's handlers and starts none of its other jobs. Their acks are still sent once, in case the
    * broker holds a part of the lease.
-   * @param {Lease} lease @param {string} why
+   * @param {Lease} lease
+   * @param {string} why
    */
   lose(lease, why) {
     if (lease.lost || lease.unsettled === 0) return;
@@ -352,14 +409,18 @@ export class Worker {
 
   /**
    * Lets a lease expire without further acks. When the outcome of one stays unknown, a later one could apply to the wrong job.
-   * @param {Lease} lease @param {string} why
+   * @param {Lease} lease
+   * @param {string} why
    */
   abandon(lease, why) {
     lease.abandoned = true;
     this.lose(lease, why);
   }
 
-  /** Records that the worker has nothing more to send for a job. @param {Task} task */
+  /**
+   * Records that the worker has nothing more to send for a job.
+   * @param {Task} task
+   */
   settle({ lane: { lease } }) {
     if (--lease.unsettled > 0) return;
     this.#leases.delete(lease);

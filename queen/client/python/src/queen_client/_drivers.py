@@ -57,7 +57,8 @@ def _is_sqlalchemy(connection: Any) -> bool:
 
 
 def _is_async(connection: Any) -> bool:
-    return inspect.iscoroutinefunction(getattr(connection, "execute", None))
+    # The methods of asyncpg's pooled connection are plain wrappers.
+    return hasattr(connection, "fetchrow") or inspect.iscoroutinefunction(getattr(connection, "execute", None))
 
 
 def _for_sqlalchemy(sql: str, values: Sequence[Any]) -> tuple[Any, dict[str, Any]]:

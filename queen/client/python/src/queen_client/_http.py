@@ -47,7 +47,7 @@ class Transport:
         token: str | Callable[[], str] | None,
         tls: ssl.SSLContext | None,
     ):
-        self.urls = [_parse(url) for url in urls]
+        self.urls = [_parse(url if "://" in url else "http://" + url.strip()) for url in urls]
         if not self.urls:
             raise ValueError("urls is empty; list at least one broker, such as http://127.0.0.1:6632")
         if tls:  # a login must not travel in the clear because of a mistyped scheme

@@ -28,7 +28,7 @@ class Queen(Producer):
     Args:
         urls: The brokers. A failed request is repeated at the next. By default `QUEEN_URL`, or else
             http://127.0.0.1:6632. A string may list several with commas, and a URL may have a login.
-        login: A user and a password.
+        login: A user and a password. Without `urls`, the default is `QUEEN_USER` and `QUEEN_PASSWORD`.
         token: A bearer token, or a function that returns the current one for each request.
         tls: The CAs and the client certificate. With it, every URL uses HTTPS.
         schema: The brokers' --database-schema, for `using` and `Job.complete`.
@@ -49,9 +49,11 @@ class Queen(Producer):
     ):
         if urls is None:
             urls = os.environ.get("QUEEN_URL") or "http://127.0.0.1:6632"
+            if not login and (user := os.environ.get("QUEEN_USER")):
+                login = (user, os.environ.get("QUEEN_PASSWORD", ""))
         if not re.fullmatch(r"\w[\w$-]*", schema):
             raise ValueError(f"schema is {schema!r}, but the brokers allow only letters, digits, _, $ and -")
-        listed = re.split(r",\s*(?=https?://)", urls) if isinstance(urls, str) else urls
+        listed = urls.split(",") if isinstance(urls, str) else urls
         self._transport, self._schema = Transport(listed, login, token, tls), schema
         super().__init__(
             Brokers(self._transport), _seconds("timeout", timeout, 0.001), _seconds("retry_for", retry_for)

@@ -1,0 +1,86 @@
+//go:build long
+
+package workers
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"queenmq/compat/broker"
+	"queenmq/compat/internal/harness"
+	"queenmq/compat/testkit/certs"
+	"queenmq/compat/testkit/poll"
+)
+
+func logsInOverTLS(r *rig) {
+	const password = "pä:ss @word, long enough"
+	cert, key := filepath.Join(r.dir, "tls.crt"), filepath.Join(r.dir, "tls.key")
+	if _, err := certs.WriteLoopback(cert, key); err != nil {
+		r.Fatal(err)
+	}
+	r.broker = harness.Start(r.T, broker.Config{
+		DataDir: broker.TempDataDir(r), Args: []string{"--http-addr=127.0.0.1:0,https://127.0.0.1:0", "--tls-cert", cert, "--tls-key", key},
+	})
+	var urls []string
+	poll.Until(r, "the HTTPS address in the log", func() bool {
+		urls = regexp.MustCompile(`https://127[\d.:]+`).FindAllString(r.broker.Log(), 1)
+		return urls != nil
+	})
+	r.call(http.MethodPost, "users", fields{"name": "worker", "password": password, "superuser": true}, nil)
+	r.create(fields{})
+	r.push("job")
+	for reason, s := range map[string]settings{
+		"certificate": {URLs: urls, User: "worker", Password: password},
+		"password":    {URLs: urls, User: "worker", Password: "wrong", CA: cert},
+	} {
+		p := r.start(s)
+		r.awaitExit(p, 1)
+		r.awaitOutput(p, reason)
+	}
+	r.start(settings{URLs: urls, User: "worker", Password: password, CA: cert})
+	r.awaitJob("job", "completed")
+}
+
+func exitsAfterARefusal(r *rig) {
+	r.create(fields{})
+	r.push("hold")
+	p := r.start(settings{Lease: 2000, ShutdownTimeout: 1, URLs: r.behind(func(q request, forward relay) (int, string) {
+		if strings.HasSuffix(q.path, "/extend") {
+			return http.StatusForbidden, `{"code":"forbidden","error":"the permission was revoked"}`
+		}
+		return forward(q)
+	})})
+	r.awaitExit(p, 1)
+	r.awaitOutput(p, "the permission was revoked")
+	r.awaitPending(1)
+}
+
+func refusesARedirectToGet(r *rig) {
+	for _, status := range []int{http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther} {
+		target := r.serve(func(_ http.ResponseWriter, in *http.Request) { r.Errorf("status %d was followed with %s", status, in.Method) })[0]
+		p := r.start(settings{URLs: r.serve(func(out http.ResponseWriter, in *http.Request) { http.Redirect(out, in, target+in.RequestURI, status) })})
+		r.awaitExit(p, 1)
+		r.awaitOutput(p, target)
+	}
+}
+
+func followsARedirectWithoutItsLogin(r *rig) {
+	r.create(fields{})
+	r.push("job")
+	// The first redirect stays at its origin and keeps the login. The second leads to another port.
+	r.start(settings{User: "worker", Password: "secret", URLs: r.serve(func(out http.ResponseWriter, in *http.Request) {
+		path, moved := strings.CutPrefix(in.RequestURI, "/moved")
+		if user, _, _ := in.BasicAuth(); user != "worker" {
+			r.Errorf("%s has the user %q", in.RequestURI, user)
+		}
+		if moved {
+			http.Redirect(out, in, fmt.Sprint("http://", r.broker.HTTP, path), http.StatusPermanentRedirect)
+		} else {
+			http.Redirect(out, in, "/moved"+path, http.StatusTemporaryRedirect)
+		}
+	})})
+	r.awaitJob("job", "completed") // the broker would refuse that login
+}

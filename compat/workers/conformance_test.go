@@ -1,0 +1,51 @@
+//go:build long
+
+package workers
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+var scenarios = []func(*rig){
+	reportsEachOutcome, runsUpToItsConcurrency, carriesAcksInPops, keepsOrderAfterAFailure, keepsOrderWithCumulativeAcks,
+	explainsASerialQueue, runsAwkwardJobs, failsAJobAtItsTimeout, givesUpOnStuckHandlers, interruptsACanceledJob, stopsWhenIdle,
+
+	keepsASlowJob, interruptsAJobWhoseLeaseIsLost, survivesAKilledBroker, leavesAFrozenBroker, repeatsAnAckUntilItIsStored,
+	neverRepeatsTheAckOfARepeatedID, isolatesAJobThatCrashesIt, survivesItsLogReader,
+
+	finishesItsJobAtEachSignal, returnsUnstartedJobs, returnsAJobAtTheShutdownTimeout, exitsDespiteAnOpenHandle, stopsWhileNoBrokerResponds,
+
+	logsInOverTLS, exitsAfterARefusal, refusesARedirectToGet, followsARedirectWithoutItsLogin,
+}
+
+// The workers of all languages behave alike.
+//
+//tier:gate
+func TestWorkersConform(t *testing.T) {
+	t.Parallel()
+	dir := installed(t)
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	python := filepath.Join(dir, "venv/bin/python")
+	for language, command := range map[string][]string{
+		"go":           {self},
+		"python":       {python, filepath.Join(dir, "worker.py"), "plain"},
+		"python-async": {python, filepath.Join(dir, "worker.py"), "async"},
+		"node":         {"node", filepath.Join(dir, "worker.mjs")},
+	} {
+		for _, scenario := range scenarios {
+			name := runtime.FuncForPC(reflect.ValueOf(scenario).Pointer()).Name()
+			t.Run(name[strings.LastIndex(name, ".")+1:]+"/"+language, func(t *testing.T) {
+				t.Parallel()
+				scenario(newRig(t, command))
+			})
+		}
+	}
+}

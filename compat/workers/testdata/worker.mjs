@@ -1,0 +1,40 @@
+// The worker that the conformance test drives. go_worker_test.go describes its settings and its jobs.
+import { existsSync, readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { DeadLetter, Postpone, Queen, RetryAfter, Snooze } from "queen-client";
+
+const config = JSON.parse(process.env.WORKER);
+const queen = new Queen({
+  urls: config.urls,
+  login: config.user && { user: config.user, password: config.password },
+  tls: config.ca && { ca: readFileSync(config.ca) },
+});
+
+const options = {
+  concurrency: config.concurrency,
+  group: config.group,
+  leaseMs: config.lease,
+  timeoutMs: config.timeout,
+  shutdownTimeoutMs: config.shutdown_timeout,
+  cancelTimeoutMs: config.cancel_timeout,
+  idleTimeoutMs: config.idle_timeout,
+};
+
+queen.worker(config.queue, options, async (job) => {
+  console.log(`started ${job.id} ${job.attempt}`);
+  if (job.payload === "fail") throw new Error(`no such address \0 \ud800${"\u{1f600}".repeat(5000)}`);
+  if (job.payload === "dead") throw new DeadLetter("not an address");
+  if (job.payload === "retry-after") throw new RetryAfter(3600_000, "rate limited");
+  if (job.payload === "snooze") throw new Snooze(3600_000);
+  if (job.payload === "postpone") throw new Postpone(3600_000);
+  if (job.payload === "fail-once" && job.attempt === 1) throw new RetryAfter(200);
+  if (job.payload === "crash") process.kill(process.pid, "SIGKILL");
+  if (job.payload === "stuck") await sleep(3600_000);
+  if (job.payload === "leak") setInterval(() => {}, 1000);
+  while (job.payload === "hold" && !existsSync("release")) {
+    if (job.signal.aborted) return console.log(`interrupted ${job.id}`);
+    await sleep(20);
+  }
+});
+
+await queen.run();

@@ -1,0 +1,73 @@
+"""The worker that the conformance test drives. go_worker_test.go describes its settings and its jobs."""
+
+import asyncio
+import json
+import os
+import signal
+import ssl
+import sys
+import threading
+
+from queen_client import DeadLetter, Postpone, Queen, RetryAfter, Snooze
+
+config = json.loads(os.environ["WORKER"])
+queen = Queen(
+    config["urls"],
+    login=(config["user"], config["password"]) if "user" in config else None,
+    tls=ssl.create_default_context(cafile=config["ca"]) if "ca" in config else None,
+)
+
+
+def say(text):
+    os.write(1, text.encode(errors="replace") + b"\n")
+
+
+def begin(job):
+    say(f"started {job.id} {job.attempt}")
+    match job.payload:
+        case "fail":
+            raise ValueError("no such address \0 \ud800" + "\U0001f600" * 5000)
+        case "dead":
+            raise DeadLetter("not an address")
+        case "retry-after":
+            raise RetryAfter(3600, "rate limited")
+        case "snooze":
+            raise Snooze(3600)
+        case "postpone":
+            raise Postpone(3600)
+        case "fail-once" if job.attempt == 1:
+            raise RetryAfter(0.2)
+        case "crash":
+            os.kill(os.getpid(), signal.SIGKILL)
+
+
+def held(job):
+    return job.payload == "hold" and not os.path.exists("release")
+
+
+def plain(job):
+    begin(job)
+    if job.payload == "stuck":
+        threading.Event().wait()
+    while held(job):
+        if job.interrupted.wait(0.02):
+            say(f"interrupted {job.id}")
+            return
+
+
+async def coroutine(job):
+    begin(job)
+    while held(job) or job.payload == "stuck":
+        try:
+            await asyncio.sleep(0.02)
+        except asyncio.CancelledError:
+            if job.payload == "hold":
+                say(f"interrupted {job.id}")
+                return
+
+
+durations = ("lease", "timeout", "shutdown_timeout", "cancel_timeout", "idle_timeout")
+options = {name: config[name] / 1000 for name in durations if name in config}
+register = queen.worker(config["queue"], concurrency=config.get("concurrency", 1), group=config.get("group"), **options)
+register(coroutine if sys.argv[1] == "async" else plain)
+queen.run()

@@ -1,0 +1,151 @@
+import asyncio
+import base64
+import os
+import socket
+import uuid
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from queen_client import BatchError, BrokerError, Message, OutcomeUnknown, Pushed, Queen, Unreachable
+
+
+@pytest.fixture
+def refusing():
+    """The URL of a port that refuses connections, and that nothing else can take."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield f"http://127.0.0.1:{reserved.getsockname()[1]}"
+
+
+def lose_response(request, forward):
+    forward()
+
+
+def test_an_id_is_stored_once(broker, queen, queue):
+    assert queen.push(queue, {"to": "é"}, id=0, key=7, headers={"a": "b"}) == Pushed("0", "Default", 0, False)
+    assert asyncio.run(queen.push_async(queue, None, id="0")) == Pushed("0", "Default", 0, True)
+    [message] = broker.take(queue, 1)
+    assert (message["data"], message["key"], message["headers"]) == ({"to": "é"}, "7", [{"key": "a", "value": "b"}])
+
+
+def test_a_push_is_retried_with_its_id_at_the_next_broker(broker, proxy, refusing, queue):
+    with Queen(f"{refusing}, {proxy(lose_response)},{broker.url.removeprefix('http://')}") as queen:
+        assert queen.push(queue, 1).duplicate
+    assert len(broker.take(queue, 1)) == 1
+
+
+def test_the_error_tells_whether_a_push_may_be_stored(broker, proxy, refusing, queue):
+    with pytest.raises(Unreachable, match=refusing):
+        Queen(refusing, retry_for=0.1).push(queue, 1)
+    with pytest.raises(OutcomeUnknown) as raised:
+        Queen(proxy(lose_response), retry_for=0).push(queue, 2)
+    assert [m["transactionId"] for m in broker.take(queue, 1)] == [raised.value.id]
+
+
+def test_push_many_keeps_order_and_reports_each_failure(broker, queen, queue):
+    messages = [Message(queue, "x" * 1000, id=n) for n in range(2500)]
+    messages[1200] = Message(queue, os.urandom(2 << 20))
+    with pytest.raises(BatchError, match="1 of 2500") as raised:
+        queen.push_many(messages)
+    results = list(raised.value.results)
+    assert results.pop(1200).code == "message_too_large"
+    assert [r.offset for r in results] == list(range(2499))
+
+
+def test_push_many_adapts_to_the_body_limit_of_a_proxy(proxy, queue):
+    with Queen(proxy(lambda request, forward: (413, b"") if len(request.body) > 5000 else forward())) as queen:
+        assert [r.offset for r in queen.push_many(Message(queue, n) for n in range(200))] == list(range(200))
+
+
+def test_a_forked_process_has_its_own_connections(proxy, queue):
+    ports = []
+    with Queen(proxy(lambda request, forward: ports.append(request.client_address[1]) or forward())) as queen:
+        queen.push(queue, 1)
+        if (child := os.fork()) == 0:
+            try:
+                queen.push(queue, 2)
+            finally:
+                os._exit(0)
+        os.waitpid(child, 0)
+        queen.push(queue, 3)
+    assert ports[0] == ports[2] != ports[1]
+
+
+def test_declare_leaves_an_existing_queue_alone(broker, queen, proxy, caplog):
+    name = f"a b/{uuid.uuid4()}"
+    assert queen.declare(name, {"retryLimit": 1})
+    assert not queen.declare(name, {"retryLimit": 2})
+    assert "keeps retryLimit=1" in caplog.text
+    denied = (403, b'{"code":"forbidden","error":"denied"}')
+    with Queen(proxy(lambda request, forward: denied if request.body else forward())) as reader:
+        assert not reader.declare(name)
+        with pytest.raises(BrokerError, match="denied"):
+            reader.declare("missing")
+
+
+def test_timers(broker, queen, queue):
+    assert queen.schedule(queue, "daily", {}, cron="0 6 * * *", time_zone="Asia/Tokyo").due_at.hour == 21
+    assert queen.schedule(queue, "daily", {}, cron="0 6 * * *", time_zone="Asia/Tokyo").status == "unchanged"
+    assert [queen.cancel_timer(queue, "daily") for _ in range(2)] == [True, False]
+    at = datetime(2099, 1, 1, tzinfo=UTC)
+    assert queen.schedule(queue, 7, {}, at=at).due_at == at
+    assert queen.schedule(queue, 7, {}, delay=timedelta(days=2)).due_at - datetime.now(UTC) > timedelta(days=1)
+    queen.schedule(queue, "beat", b"\xff", every=1)
+    assert {m["dataBase64"] for m in broker.take(queue, 2)} == {"/w=="}
+    assert queen.cancel_timer(queue, "beat")
+
+
+def test_a_timer_that_fires_between_two_attempts_stores_one_job(broker, proxy, queue):
+    def fire_first(request, forward):
+        forward()
+        broker.take(queue, 1)
+
+    with Queen([proxy(fire_first), broker.url]) as queen:
+        queen.schedule(queue, "once", 1, delay=0, key="k")
+        queen.schedule(queue, "later", 2, delay=0.1, key="k")
+    assert [m["data"] for m in broker.take(queue, 1)] == [2]
+
+
+def test_credentials(broker, proxy, queue, monkeypatch):
+    seen = []
+    url = proxy(lambda request, forward: seen.append(request.headers["Authorization"]) or forward())
+    tokens = iter("ab")
+    with Queen(url, token=lambda: next(tokens)) as queen:
+        queen.push(queue, 1)
+        queen.push(queue, 2)
+    Queen(url.replace("//", "//u:p%40@")).push(queue, 3)
+    for name, value in {"URL": url, "USER": "u", "PASSWORD": "env"}.items():
+        monkeypatch.setenv("QUEEN_" + name, value)
+    Queen().push(queue, 4)
+    Queen(url).push(queue, 5)
+    basic = ["Basic " + base64.b64encode(login).decode() for login in (b"u:p@", b"u:env")]
+    assert seen == ["Bearer a", "Bearer b", *basic, None]
+
+
+def test_a_redirect_to_get_is_an_error_that_names_the_location(proxy, queue):
+    with Queen(proxy(lambda request, _: (301, b"", "https://127.0.0.1:1/q" + request.path))) as queen:
+        for write in (lambda: queen.push(queue, 1), lambda: queen.cancel_timer(queue, "t")):
+            with pytest.raises(BrokerError, match="https://127.0.0.1:1/q'"):
+                write()
+
+
+@pytest.mark.parametrize(
+    ("call", "message"),
+    [
+        (lambda queen: queen.push("q", float("nan")), "not JSON compliant"),
+        (lambda queen: queen.push("q", 1, id=object()), "must be a str"),
+        (lambda queen: queen.push("q", 1, transaction_id="a"), "transaction_id"),
+        (lambda queen: queen.schedule("q", "t", 1), "exactly one"),
+        (lambda queen: queen.schedule("q", "t", 1, at=datetime.fromisoformat("2099-01-01")), "no time zone"),
+        (lambda queen: queen.worker(print), "name the queue"),
+        (lambda queen: queen.worker("q", lease=0)(print), "lease is 0"),
+        (lambda queen: [queen.worker("q")(print) for _ in range(2)], "already has a handler"),
+        (lambda queen: queen.run(), "register a handler"),
+        (lambda _: Queen("http://u:secret@127.0.0.1:x"), "^(?!.*secret).*must look like"),
+        (lambda _: Queen("http://127.0.0.1:1", schema='a"b'), "only letters"),
+    ],
+)
+def test_bad_arguments(queen, call, message):
+    with pytest.raises((TypeError, ValueError), match=message):
+        call(queen)
