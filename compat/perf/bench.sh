@@ -92,7 +92,7 @@ river) report -tables '^small$' "$@" ;;
 java) report -tables '^java$' "$@" ;;
 brokers) report -tables '^brokers$' -rounds 6 "$@" ;;
 report)
-	.ci/need kcat openssl
+	.ci/need kcat openssl venv npm nodejs
 	# nisshi needs cargo with Rust 1.96 or newer.
 	[ -z "${NISSHI:-}" ] || cargo install nisshi --version 0.8.1 --locked --no-default-features --features postgres --root bin/nisshi
 	report -write "$@"

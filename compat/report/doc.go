@@ -21,6 +21,8 @@
 //	streams.go     Kafka loads
 //	river.go       River's loads
 //	go_worker.go   the load of package client's worker
+//	workers.go     Python and Node workers, which are processes
+//	worker_systems.go  their queues and their peers, whose scripts are in workers/
 //	live_workers.go  HTTP workers beside their producers
 //	brokers.go     three brokers against one
 //	key_order.go   groups that keep order by key

@@ -27,6 +27,7 @@ func tables() []table {
 		{name: "application", program: sharedDatabase, method: "ROUNDS rounds of " + applicationRound.String(), columns: applicationColumns},
 		{name: "small", comparisons: smallOperations(), delayed: true},
 		{name: "clients", comparisons: moreClients()},
+		{name: "workers", comparisons: pythonAndNode(), method: "ROUNDS pairs of " + workerRound.String()},
 		{name: "brokers", comparisons: threeBrokers()},
 		{name: "kafka", comparisons: againstKafka()},
 		{name: "nisshi", comparisons: againstNisshi(), needs: nisshiBinary},
