@@ -15,7 +15,8 @@ import (
 
 // Each backlog is more jobs than its worker completes in a round and its lead-in.
 const (
-	queenBacklog         = 300_000
+	pythonBacklog        = 250_000
+	nodeBacklog          = 500_000
 	procrastinateBacklog = 30_000
 	graphileBacklog      = 600_000
 	pgBossBacklog        = 300_000
@@ -44,10 +45,10 @@ type queenScript struct {
 	args   []string
 }
 
-func queenWorker(script string, args ...string) load {
+func queenWorker(backlog int64, script string, args ...string) load {
 	return func(l *lab, t target) bench.Side {
 		system := &queenScript{queenEffects{lab: l, target: t}, script, args}
-		return &workerProcess{workerSystem: system, name: script, database: t.database, backlog: queenBacklog}
+		return &workerProcess{workerSystem: system, name: script, database: t.database, backlog: backlog}
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 
 const (
 	// workerLeadIn lasts from a process's first completed job until it is measured. Its pools fill, and Node compiles its code.
-	workerLeadIn, workerRound = 1500 * time.Millisecond, 3 * time.Second
+	workerLeadIn, workerRound = 1500 * time.Millisecond, 2500 * time.Millisecond
 	// workerTimeout limits the wait for a process's first job, and for its exit.
 	workerTimeout = 30 * time.Second
 )
@@ -30,7 +30,8 @@ func pythonAndNode() []comparison {
 		against := peer{name: other.name, start: func(ctx context.Context, l *lab, _ bool) (target, error) { return database(ctx, l) }}
 		return comparison{name: name, start: start, load: queen, against: against, other: other.load}
 	}
-	async, plain, node := queenWorker("run_queen.py", "async"), queenWorker("run_queen.py", "plain"), queenWorker("run_queen.mjs")
+	async, plain := queenWorker(pythonBacklog, "run_queen.py", "async"), queenWorker(pythonBacklog, "run_queen.py", "plain")
+	node := queenWorker(nodeBacklog, "run_queen.mjs")
 	return []comparison{
 		row("Python, async handlers", one, async, procrastinate("async")),
 		row("Python, plain handlers", one, plain, procrastinate("plain")),
