@@ -134,7 +134,11 @@ func runPage(t *testing.T, p *broker.Process, dataDir, page string) {
 		activate := consoleExample{command: "PATH='" + filepath.Dir(python) + "':$PATH\n"}
 		files, examples = addressesOf(p).Replace(text), append([]consoleExample{activate}, examples...)
 	}
-	runExamplesIn(t, exampleDir(t, files), p, examples, "DATABASE_URL="+pg.URL())
+	source, err := filepath.Abs(repoRoot)
+	if err != nil {
+		t.Fatal(err)
+	}
+	runExamplesIn(t, exampleDir(t, files), p, examples, "DATABASE_URL="+pg.URL(), "QUEEN_SOURCE="+source)
 }
 
 // The image's test in cmd/queen/packaging passes the addresses of its container in these flags.

@@ -11,11 +11,8 @@ import (
 // fileComment matches a first line that names the file of a code block.
 var fileComment = regexp.MustCompile(`^(?://|#|--) ([\w/-]+\.(?:go|mjs|py|sql))\n`)
 
-// exampleLink matches a link to a file directly in docs/examples.
-var exampleLink = regexp.MustCompile(`\]\(examples/([\w-]+\.\w+)\)`)
-
-// exampleDir returns a new directory with the page's named code blocks and the example files that it
-// links to. If there are any, it is also a Go module that can import this one.
+// exampleDir returns a new directory with the page's named code blocks. If there are any, it is also
+// a Go module that can import this one.
 func exampleDir(t *testing.T, text string) string {
 	t.Helper()
 	root, err := filepath.Abs(repoRoot)
@@ -27,9 +24,6 @@ func exampleDir(t *testing.T, text string) string {
 		if name := fileComment.FindStringSubmatch(block[2]); name != nil {
 			files[name[1]] = block[2]
 		}
-	}
-	for _, link := range exampleLink.FindAllStringSubmatch(text, -1) {
-		files[link[1]] = readRepoFile(t, "docs/examples/"+link[1])
 	}
 	if len(files) > 0 {
 		version := regexp.MustCompile(`(?m)^go .*$`).FindString(readRepoFile(t, "go.mod"))

@@ -34,7 +34,7 @@ func logsInOverTLS(r *rig) {
 	r.push("job")
 	for reason, s := range map[string]settings{
 		"certificate": {URLs: urls, User: "worker", Password: password},
-		"password":    {URLs: urls, User: "worker", Password: "wrong", CA: cert},
+		"credentials": {URLs: urls, User: "worker", Password: "wrong", CA: cert},
 	} {
 		p := r.start(s)
 		r.awaitExit(p, 1)

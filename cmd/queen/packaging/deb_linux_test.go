@@ -21,7 +21,7 @@ const (
 func TestDistBuildsAnArchiveAndAPackageOfAPrerelease(t *testing.T) {
 	dir := t.TempDir()
 	makeInClone(t, "dist", hostPlatform, "VERSION=v1.2.0-rc1", "DIST="+dir)
-	shell(t, dir, `sha256sum -c SHA256SUMS; dpkg-deb --extract queen_1.2.0~rc1_*.deb root
+	shell(t, dir, `sha256sum -c SHA256SUMS; grep -F .whl SHA256SUMS; grep -F .tgz SHA256SUMS; dpkg-deb --extract queen_1.2.0~rc1_*.deb root
 		tar -xzf queen_v1.2.0-rc1_linux_*.tar.gz; cmp queen_*/bin/queen root/usr/bin/queen
 		root/usr/bin/queen version | grep -F v1.2.0-rc1`)
 }
