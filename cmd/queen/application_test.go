@@ -5,6 +5,7 @@ package main
 import (
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -78,6 +79,42 @@ func TestApplicationURLCanPushAndOwnsNothingOfQueen(t *testing.T) {
 	app(`CREATE TABLE subscriptions (plan text); SELECT FROM queen_app.subscriptions, invoices; SELECT public.push('plans', '1'), queen.push('plans', '1')`, "")
 	app(`DROP TABLE public.subscriptions`, "must be owner")
 	b.end(t, syscall.SIGTERM)
+}
+
+func TestDatabaseURLPrintsTheApplicationsURL(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(openTempDir(t), "q")
+	refused := func(want int, advice string, args ...string) {
+		t.Helper()
+		if code, out, log := runQueen(append([]string{"database-url", "--data-dir", dir}, args...)...); code != want || out != "" || !strings.Contains(log, advice) {
+			t.Errorf("exit code %d, want %d and %q:\n%s%s", code, want, advice, out, log)
+		}
+	}
+	refused(1, "no embedded database in "+dir)
+	refused(2, "its own role", "--database-url=postgres://127.0.0.1:1/db")
+	for prefix, args := range map[string][]string{"postgresql://queen_app@/": nil, "postgresql://queen_app:": {"--postgres-addr=127.0.0.1:0"}} {
+		b := serve(t, dir, args...)
+		code, out, log := runQueen("database-url", "--data-dir", dir)
+		if code != 0 || !strings.HasPrefix(out, prefix) || log != "" {
+			t.Fatalf("%q: exit code %d:\n%s%s", args, code, out, log)
+		}
+		url := strings.TrimSuffix(out, "\n")
+		conn, err := pgx.Connect(t.Context(), url)
+		if err == nil {
+			_, err = conn.Exec(t.Context(), `SELECT queen.push('plans', '1')`)
+			err = errors.Join(err, conn.Close(t.Context()))
+		}
+		if err != nil {
+			t.Error(err)
+		}
+		migrate := exec.CommandContext(t.Context(), os.Args[0], "migrate", "--data-dir", dir) // warns, and then finds the directory in use
+		migrate.Env = append(os.Environ(), mainVar+"=1", "DATABASE_URL="+url)
+		if log, _ := migrate.CombinedOutput(); strings.Contains(string(log), "DATABASE_URL is set") {
+			t.Errorf("a warning about the embedded database's own URL:\n%s", log)
+		}
+		b.end(t, syscall.SIGTERM)
+		refused(4, "start the broker")
+	}
 }
 
 func TestApplicationPasswordStaysOutOfLogs(t *testing.T) {

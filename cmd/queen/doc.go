@@ -24,7 +24,7 @@
 //	internal/doctor    queen doctor and its checks
 //	internal/backup    queen backup and queen restore
 //	internal/storage   object store flags and queen storage
-//	internal/database  database flags; embedded or external PostgreSQL
+//	internal/database  database flags; embedded or external PostgreSQL; queen database-url
 //	internal/command   parsing, the configuration file, usage errors and exit codes
 //	internal/completion  shell completion
 //	internal/msgfile   splits files and stdin into messages

@@ -17,6 +17,7 @@ import (
 	"queenmq/cmd/queen/internal/cli"
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/completion"
+	"queenmq/cmd/queen/internal/database"
 	"queenmq/cmd/queen/internal/doctor"
 	"queenmq/cmd/queen/internal/storage"
 	"queenmq/cmd/queen/internal/terminal"
@@ -35,6 +36,8 @@ type commandLine struct {
 	Bench   benchcmd.Commands `cmd:"" help:"Benchmark a broker, alone or against a second target."`
 	Migrate migrateCommand    `cmd:"" help:"Migrate the database schema to this version and exit."`
 	Version versionCommand    `cmd:"" help:"Print the version and exit."`
+
+	DatabaseURL database.URLCommand `cmd:"" name:"database-url" help:"Print the URL with which applications connect to the running embedded database."`
 
 	Doctor  doctor.Command        `cmd:"" help:"Check the database, disk, addresses and certificates, and suggest fixes. Exits 1 if a check fails."`
 	Backup  backup.Command        `cmd:"" help:"Back up the embedded database, even while the broker runs."`

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"strings"
 
 	"queenmq/store/pgurl"
 )
@@ -13,7 +14,8 @@ import (
 func (f *Flags) checkURL(log *slog.Logger) error {
 	if f.DatabaseURL == "" {
 		for _, name := range []string{"DATABASE_URL", "PGHOST", "PGSERVICE"} {
-			if os.Getenv(name) != "" {
+			// The output of queen database-url names the embedded server itself.
+			if value := os.Getenv(name); value != "" && !strings.HasPrefix(value, "postgresql://"+applicationRole) {
 				log.Warn(name + " is set, but Queen uses embedded PostgreSQL; to use that server, set --database-url (QUEEN_DATABASE_URL)")
 			}
 		}
