@@ -33,12 +33,12 @@ var imports = map[string][]string{
 	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/budget", "queen/internal/cluster", "queen/internal/keycheck", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt", "queen/internal/recurrence", "queen/internal/registry", "queen/internal/registry/rest", "queen/internal/workercheck"},
 	"queen/console":   {"queen", "queen/admin", "queen/schemaregistry", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/cluster", "queen/internal/keycheck", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt", "queen/internal/registry", "queen/internal/registry/format", "queen/internal/registry/rest", "queen/internal/registry/wire", "queen/internal/workercheck"},
 	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/message", "queen/internal/model", "queen/internal/private", "queen/internal/queueopt", "queen/internal/registry/wire", "queen/internal/workercheck"},
-	"queen/access":    {"queen/access", "queen/access/token", "queen/parse", "queen/internal/dbcall", "queen/internal/delay", "queen/internal/model", "queen/internal/throttle", "store"},
+	"queen/access":    {"queen/access", "queen/access/token", "queen/parse", "queen/internal/dbcall", "queen/internal/delay", "queen/internal/model", "queen/internal/redirect", "queen/internal/throttle", "store"},
 	"queen":           {"queen/queentype", "store", "store/objects", "dedup"},
 	"queen/queentype": {"queen/internal/budget", "queen/internal/model", "queen/internal/private", "store"},
 	"queen/parse":     {},
 	"queen/api":       {},
-	"queen/client":    {"queen/api"},
+	"queen/client":    {"queen/api", "queen/internal/redirect"},
 	"store":           {"store/objects", "store/pgurl", "store/internal/wait"},
 	"store/objects":   {"store/fileowner"},
 	"store/fileowner": {},
@@ -58,7 +58,7 @@ var imports = map[string][]string{
 	"queen/parse/tlsfile": {"queen/parse"},
 
 	// Decodes messages for the console and for queen consume.
-	"queen/schemaregistry": {"queen/parse", "queen/parse/tlsfile", "queen/internal/registry/format", "queen/internal/registry/avro", "queen/internal/registry/protobuf", "queen/internal/registry/wire", "queen/client"},
+	"queen/schemaregistry": {"queen/parse", "queen/parse/tlsfile", "queen/internal/redirect", "queen/internal/registry/format", "queen/internal/registry/avro", "queen/internal/registry/protobuf", "queen/internal/registry/wire", "queen/client"},
 
 	// The schema registry is apart from the engine, which links none of its formats.
 	"queen/internal/registry":            {"queen/internal/registry/*", "queen/access", "queen/internal/dbcall", "queen/internal/delay", "store"},
@@ -112,7 +112,7 @@ var layers = map[string][][]string{
 		{"dbcall", "message", "queueopt"},
 		{"healthwatch"},
 		{"private"}, // this row and the next are below queen/queentype
-		{"budget", "delay", "groupcommit", "health", "model", "peerlink", "progress", "proxy", "recurrence", "schedule", "throttle"},
+		{"budget", "delay", "groupcommit", "health", "model", "peerlink", "progress", "proxy", "recurrence", "redirect", "schedule", "throttle"},
 	},
 	"queen/broker": {
 		{"declared", "listenaddr", "tlsreload"},

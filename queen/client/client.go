@@ -14,6 +14,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"queenmq/queen/internal/redirect"
 )
 
 // responseBytesMax limits a response body.
@@ -64,7 +66,7 @@ func New(cfg Config) (*Client, error) {
 		u.Scheme = "https"
 	}
 	cfg.URL, cfg.Timeout = strings.TrimSuffix(u.String(), "/"), cmp.Or(cfg.Timeout, time.Minute)
-	return &Client{cfg: cfg, http: &http.Client{Transport: cfg.Transport}}, nil
+	return &Client{cfg: cfg, http: &http.Client{Transport: cfg.Transport, CheckRedirect: redirect.Check}}, nil
 }
 
 // Close closes the idle connections.
@@ -124,7 +126,11 @@ func (c *Client) send(ctx context.Context, method, path, contentType string, bod
 	case res.StatusCode == http.StatusNoContent:
 		return nil, nil
 	case res.StatusCode >= http.StatusMultipleChoices:
-		return nil, newError(res, buffer.Bytes())
+		refusal := newError(res, buffer.Bytes())
+		if last := res.Request; refusal.Status == http.StatusUnauthorized && last != nil && last.Response != nil && last.Header.Get("Authorization") == "" {
+			refusal.Message = fmt.Sprintf("%v; the request was redirected to %s://%s, which got no credentials, so use that address in the URL", refusal, last.URL.Scheme, last.URL.Host)
+		}
+		return nil, refusal
 	}
 	return buffer.Bytes(), nil
 }

@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"queenmq/queen/api"
+	"queenmq/queen/internal/redirect"
 )
 
 // ErrBadResponse means that a successful response does not have the route's format.
 var ErrBadResponse = errors.New("decode the broker's response")
 
 // Error is a response with an error status. If the response did not come from a broker, for
-// example from a proxy, only Status is set.
+// example from a proxy, only Status is set. For a redirect, Message names the new location.
 type Error struct {
 	Status    int
 	Code      string // such as unknown_queue; stable, unlike Message
@@ -48,7 +49,7 @@ func HasCode(err error, code string) bool {
 func newError(res *http.Response, body []byte) *Error {
 	var e api.Error
 	if json.Unmarshal(body, &e) != nil || e.Message == "" {
-		return &Error{Status: res.StatusCode}
+		return &Error{Status: res.StatusCode, Message: redirect.Describe(res)}
 	}
 	seconds, _ := strconv.ParseUint(res.Header.Get("Retry-After"), 10, 16) // 0 if absent
 	return &Error{

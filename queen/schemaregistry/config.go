@@ -95,7 +95,7 @@ func newRegistry(base string, transport http.RoundTripper, fixes advice, options
 	r = &Registry{
 		advice: fixes, timeout: LookupTimeout, compile: compile,
 		compilingSmall: make(chan struct{}, smallSchemaSlots), compilingLarge: make(chan struct{}, 1),
-		http: &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+		http: &http.Client{Transport: transport, CheckRedirect: refuseRedirect},
 	}
 	r.client, err = sr.NewClient(append(options, sr.URLs(base), sr.HTTPClient(r.http), sr.UserAgent("queen"))...)
 	return r, err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"queenmq/queen/internal/redirect"
 	"queenmq/queen/internal/registry/format"
 	"queenmq/queen/internal/registry/wire"
 )
@@ -121,6 +122,9 @@ func (r *Registry) explain(err error, what string) error {
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return format.ErrTooLarge
 	}
+	if moved, ok := errors.AsType[redirectError](err); ok {
+		return moved
+	}
 	if errors.Is(err, errLoginFile) {
 		return errLoginFile
 	}
@@ -131,6 +135,14 @@ func (r *Registry) explain(err error, what string) error {
 		return unreachableError{fmt.Errorf("the registry cannot be reached: %.200s", failure.Err.Error())}
 	}
 	return fmt.Errorf("the registry's response for %s is not an Avro, Protobuf or JSON schema; check --schema-registry", what)
+}
+
+// redirectError names the new location of the registry.
+type redirectError struct{ error }
+
+// refuseRedirect keeps the broker's requests at the address that its operator has configured.
+func refuseRedirect(next *http.Request, _ []*http.Request) error {
+	return redirectError{errors.New(redirect.Describe(next.Response))}
 }
 
 // limitedTransport limits responses, which package sr reads whole.

@@ -140,7 +140,7 @@ func TestSchemasAndFailuresAreRequestedOnce(t *testing.T) {
 		}
 	})
 	for range 2 {
-		for i, want := range []string{"status 500", "is not an Avro, Protobuf or JSON schema", "Avro schema is invalid", "status 302", "does not have this schema", "check the path"} {
+		for i, want := range []string{"status 500", "is not an Avro, Protobuf or JSON schema", "Avro schema is invalid", "/schemas/ids/1 (status 302)", "does not have this schema", "check the path"} {
 			wantError(t, r.Decode(t.Context(), framed(i+2, "\x02")), want)
 		}
 		wantJSON(t, r.Decode(t.Context(), framed(1, "\x02")), "1")

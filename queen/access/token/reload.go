@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"queenmq/queen/parse"
+
+	"queenmq/queen/internal/redirect"
 )
 
 const (
@@ -160,8 +162,11 @@ func (v *Verifier) read(ctx context.Context) ([]byte, error) {
 		return nil, fmt.Errorf("fetch %s: %w", withoutCredentials(request.URL), errors.Unwrap(err)) // err has the query
 	}
 	defer response.Body.Close()
+	if moved := redirect.Describe(response); moved != "" {
+		return nil, fmt.Errorf("fetch %s: %s", withoutCredentials(request.URL), moved)
+	}
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s returned status %d, not 200 (redirects are not followed)", withoutCredentials(request.URL), response.StatusCode)
+		return nil, fmt.Errorf("%s returned status %d, not 200", withoutCredentials(request.URL), response.StatusCode)
 	}
 	data, err := io.ReadAll(io.LimitReader(response.Body, keySetBytesMax+1))
 	if len(data) > keySetBytesMax {

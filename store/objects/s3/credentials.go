@@ -10,7 +10,10 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-const credentialsTimeout = 5 * time.Second
+const (
+	credentialsTimeout = 5 * time.Second
+	redirectsMax       = 10
+)
 
 var errNoCredentials = errors.New("no AWS credentials found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or an IAM role")
 
@@ -29,9 +32,19 @@ func newCredentials(getenv func(string) string) (*credentials.Credentials, error
 	// IAM uses the instance metadata service only if none of these is set.
 	role := value("AWS_WEB_IDENTITY_TOKEN_FILE") + value("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") + value("AWS_CONTAINER_CREDENTIALS_FULL_URI")
 	if role != "" || !strings.EqualFold(value("AWS_EC2_METADATA_DISABLED"), "true") {
-		sources = append(sources, &credentials.IAM{Client: &http.Client{Timeout: credentialsTimeout}})
+		sources = append(sources, &credentials.IAM{Client: &http.Client{Timeout: credentialsTimeout, CheckRedirect: checkRedirect}})
 	}
 	return credentials.New(&chain{sources: sources}), nil
+}
+
+// checkRedirect keeps a request for credentials at its origin, because its headers or its body hold a token.
+func checkRedirect(next *http.Request, via []*http.Request) error {
+	status, from := next.Response.StatusCode, via[0].URL
+	keepsBody := status == http.StatusTemporaryRedirect || status == http.StatusPermanentRedirect
+	if keepsBody && next.URL.Scheme == from.Scheme && next.URL.Host == from.Host && len(via) < redirectsMax {
+		return nil
+	}
+	return redirectError(status, next.URL)
 }
 
 // chain uses the first source that has credentials. Unlike credentials.Chain, it reports

@@ -62,3 +62,18 @@ func TestUploadReportsProgress(t *testing.T) {
 		t.Errorf("%d reports", reports.Load())
 	}
 }
+
+func TestRedirectNamesTheNewEndpoint(t *testing.T) {
+	t.Parallel()
+	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the redirect was followed") }))
+	defer other.Close()
+	moved := httptest.NewServer(http.RedirectHandler(other.URL, http.StatusTemporaryRedirect))
+	defer moved.Close()
+	_, err := list(t.Context(), open(t, "s3://bucket", moved.URL))
+	wantError(t, err, "redirects to "+other.URL)
+
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, moved.URL, nil)
+	check(t, err)
+	_, err = (&http.Client{CheckRedirect: checkRedirect}).Do(request) //nolint:bodyclose // closed after an error
+	wantError(t, err, "redirects to "+other.URL)
+}

@@ -77,6 +77,8 @@ func (c *clientFlags) explainRegistryRefusal(refusal *schemaclient.Error, messag
 	switch {
 	case refusal.Code != 0:
 		translated.Message = asCommands(strings.TrimSuffix(message, "."))
+	case refusal.Status < http.StatusBadRequest: // a redirect
+		translated.Message = refusal.Message
 	case refusal.Status == http.StatusNotFound:
 		return fmt.Errorf("%s has no schema registry; check that --url names a broker and has no extra path", c.shownURL())
 	case refusal.Status == http.StatusUnauthorized:

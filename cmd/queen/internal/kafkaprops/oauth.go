@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"queenmq/cmd/queen/internal/kafkaread"
+	"queenmq/cmd/queen/internal/redirect"
 	"queenmq/queen/parse"
 )
 
@@ -105,7 +106,10 @@ func (p *properties) tokenSource(j *jaas) (func(context.Context) (string, error)
 	if path := cmp.Or(p.get("https.ca.location"), j.take("ssl.truststore.location")); path != "" {
 		cfg.RootCAs, err = readAuthorities("the token endpoint's CAs", path, j.take("ssl.truststore.password"))
 	}
-	c.client = &http.Client{Timeout: tokenTimeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg, DisableKeepAlives: true}}
+	c.client = &http.Client{
+		Timeout: tokenTimeout, CheckRedirect: redirect.Check,
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg, DisableKeepAlives: true},
+	}
 	return c.token, err
 }
 
@@ -157,6 +161,9 @@ func (c *clientCredentials) request(ctx context.Context) (token string, lifetime
 		return "", 0, errors.Unwrap(err)
 	}
 	defer res.Body.Close()
+	if moved := redirect.Describe(res); moved != "" {
+		return "", 0, errors.New(moved)
+	}
 	var body struct {
 		Token     string      `json:"access_token"`
 		ExpiresIn json.Number `json:"expires_in"`

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"queenmq/cmd/queen/internal/redirect"
 	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/client"
 )
@@ -37,7 +38,7 @@ type Client struct {
 	http *http.Client
 }
 
-// New returns a client of the API at cfg.URL. It follows no redirect, because that would turn a write into a GET.
+// New returns a client of the API at cfg.URL.
 func New(cfg client.Config) *Client {
 	cfg.URL = strings.TrimRight(cfg.URL, "/")
 	if rest, plain := strings.CutPrefix(cfg.URL, "http:"); plain && cfg.TLS != nil {
@@ -46,7 +47,7 @@ func New(cfg client.Config) *Client {
 	return &Client{cfg: cfg, http: &http.Client{
 		Timeout:       cfg.Timeout,
 		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg.TLS, MaxIdleConnsPerHost: parallelRequests},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		CheckRedirect: redirect.Check,
 	}}
 }
 
@@ -133,7 +134,9 @@ func (c *Client) send(ctx context.Context, method, path string, body []byte, res
 	switch text, err := io.ReadAll(http.MaxBytesReader(nil, res.Body, responseBytesMax)); {
 	case err != nil:
 		return &url.Error{Op: method, URL: path, Err: err}
-	case res.StatusCode >= http.StatusMultipleChoices:
+	case res.StatusCode/100 == 3:
+		return &Error{Status: res.StatusCode, Message: redirect.Describe(res)}
+	case res.StatusCode >= http.StatusBadRequest:
 		refusal := &Error{Status: res.StatusCode, Body: text, retryAfter: res.Header.Get("Retry-After")}
 		_ = json.Unmarshal(text, refusal) // a proxy sends other bodies
 		return refusal

@@ -42,7 +42,7 @@ func (e *SourceError) Unwrap() error { return e.Err }
 func (r *run) get(ctx context.Context, path string, response any) error {
 	var text json.RawMessage
 	if err := r.Source.Get(ctx, path, &text); err != nil {
-		if refusal, ok := errors.AsType[*schemaclient.Error](err); ok {
+		if refusal, ok := errors.AsType[*schemaclient.Error](err); ok && refusal.Status >= http.StatusBadRequest {
 			refusal.Message = "" // it may repeat the login
 		}
 		return &SourceError{path, err}
