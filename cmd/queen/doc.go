@@ -10,7 +10,8 @@
 //	security.go  TLS, token and admin flags
 //	debug.go     the pprof handlers
 //	log.go       the logger
-//	signals.go   SIGINT and SIGTERM handling
+//	signals.go   the signals that stop a command
+//	orphans*.go  reaping the processes that process 1 adopts
 //	migrate.go   queen migrate
 //	version.go   queen version
 //

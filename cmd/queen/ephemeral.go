@@ -27,8 +27,6 @@ func (c *serveCommand) checkEphemeral(set command.SetFlags) error {
 // untilOrphaned returns a context that also ends when the parent process exits or the terminal closes.
 // It polls, because Linux's parent-death signal follows the thread that started the process.
 func untilOrphaned(ctx context.Context) (context.Context, context.CancelFunc) {
-	// The parent may have read the log. Without a handler, the next line would kill the broker.
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	ctx, release := signal.NotifyContext(ctx, syscall.SIGHUP)
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {

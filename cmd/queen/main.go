@@ -60,6 +60,12 @@ func (c *commandLine) AfterApply(env *command.Env) error {
 }
 
 func main() {
+	go func() { os.Exit(runProcess()) }()
+	reapOrphans()
+}
+
+// runProcess runs the process's command line, with its signals, and returns the exit code.
+func runProcess() int {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	var hooks command.ExitHooks
@@ -73,9 +79,9 @@ func main() {
 		fmt.Fprintln(os.Stderr, "queen: second signal received; exiting immediately")
 		exit()
 	})
-	code := run(hooks.Attach(ctx), os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
-	release()
-	os.Exit(code)
+	defer release()
+	ctx = command.OnService(hooks.Attach(ctx), func() { catchServiceSignals(signals) })
+	return run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 }
 
 // run executes a command line and returns the exit code. Tests call it instead of main.

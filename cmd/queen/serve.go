@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"runtime/debug"
+	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -203,6 +204,7 @@ func (c *serveCommand) start(env *command.Env) (_ *broker.Broker, err error) {
 
 // Run serves until the process receives a signal or a component fails.
 func (c *serveCommand) Run(env *command.Env) error {
+	command.BecomeService(env.Ctx)
 	if os.Getenv("GOGC") == "" { // an explicit GOGC takes precedence
 		defer command.TuneGC()()
 	}
@@ -236,7 +238,8 @@ func (c *serveCommand) Run(env *command.Env) error {
 		ready += " registry=" + b.RegistryURL()
 	}
 	_, err = fmt.Fprintln(env.Stdout, ready)
-	if err == nil {
+	if err == nil || errors.Is(err, syscall.EPIPE) { // the reader of the log may have ended
+		err = nil
 		select {
 		case <-env.Ctx.Done():
 			env.Log.Info("stopping", "reason", context.Cause(env.Ctx))

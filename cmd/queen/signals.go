@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 )
 
@@ -12,7 +14,8 @@ import (
 const signalDebounce = time.Second
 
 // shutdownContext returns a context that the first signal cancels. A signal that arrives at
-// least signalDebounce later is passed to forceExit. Call release to stop listening.
+// least signalDebounce later is passed to forceExit, unless it only reports a closed terminal.
+// Call release to stop listening.
 func shutdownContext(signals <-chan os.Signal, forceExit func(os.Signal)) (ctx context.Context, release func()) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	released := make(chan struct{})
@@ -25,7 +28,7 @@ func shutdownContext(signals <-chan os.Signal, forceExit func(os.Signal)) (ctx c
 				case first.IsZero():
 					first = time.Now()
 					cancel(errors.New(s.String() + " signal received"))
-				case time.Since(first) >= signalDebounce:
+				case time.Since(first) >= signalDebounce && s != syscall.SIGHUP:
 					forceExit(s)
 				}
 			case <-released:
@@ -34,4 +37,16 @@ func shutdownContext(signals <-chan os.Signal, forceExit func(os.Signal)) (ctx c
 		}
 	}()
 	return ctx, func() { close(released); cancel(nil) }
+}
+
+// catchServiceSignals sends SIGHUP and SIGQUIT to stop, and discards SIGPIPE. The Go runtime discards
+// SIGUSR1, SIGUSR2 and SIGALRM itself. Under nohup, SIGHUP is discarded too.
+func catchServiceSignals(stop chan<- os.Signal) {
+	discard := make(chan os.Signal, 1) // child programs would inherit signal.Ignore
+	signal.Notify(discard, syscall.SIGPIPE)
+	signal.Notify(stop, syscall.SIGQUIT)
+	if signal.Ignored(syscall.SIGHUP) {
+		stop = discard
+	}
+	signal.Notify(stop, syscall.SIGHUP)
 }

@@ -27,6 +27,7 @@ func TestRepeatedSignalIsDebounced(t *testing.T) {
 			t.Errorf("ended by %v, which came with the first", ended)
 		}
 		<-time.After(1)
+		signals <- syscall.SIGHUP // a terminal that closes during the shutdown
 		signals <- syscall.SIGINT
 		synctest.Wait()
 		if len(ended) != 1 || ended[0] != syscall.SIGINT {

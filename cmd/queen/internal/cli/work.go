@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
@@ -76,6 +74,7 @@ func validateFallbacks(urls []string) error {
 
 // Run works until a signal arrives, the queue is idle, or an error occurs that a retry cannot fix.
 func (c *workCommand) Run(env *command.Env) error {
+	command.BecomeService(env.Ctx)
 	ctx, stop := context.WithCancelCause(env.Ctx)
 	defer stop(nil)
 	login, err := c.clientConfig(env)
@@ -96,11 +95,6 @@ func (c *workCommand) Run(env *command.Env) error {
 	}
 	env.Stderr = program.Stderr() // for the error that this method returns
 	command.OnForcedExit(env.Ctx, program.Kill)
-	// A write to a closed pipe would otherwise kill the worker, and its programs in mid-job.
-	// signal.Ignore would be inherited by the programs.
-	brokenPipe := make(chan os.Signal, 1)
-	signal.Notify(brokenPipe, syscall.SIGPIPE)
-	defer signal.Stop(brokenPipe)
 	worker, err := client.NewWorker(client.WorkerConfig{
 		Client: login, URLs: c.FallbackURL, Queue: c.Queue, Group: c.Group, Order: c.Order, Unordered: c.Unordered, Concurrency: c.Concurrency,
 		Lease: c.Lease, JobTimeout: c.Timeout, IdleTimeout: c.IdleTimeout, Logger: env.Log,

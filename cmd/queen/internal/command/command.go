@@ -24,7 +24,7 @@ import (
 
 // Env is the process environment that a command runs in.
 type Env struct {
-	Ctx      context.Context // canceled by the first SIGINT or SIGTERM
+	Ctx      context.Context // canceled by the first SIGINT or SIGTERM; see also BecomeService
 	Stdin    io.Reader
 	Stdout   io.Writer
 	Stderr   io.Writer
