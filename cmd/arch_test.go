@@ -38,7 +38,7 @@ var imports = map[string][]string{
 	"queen/queentype": {"queen/internal/budget", "queen/internal/model", "queen/internal/private", "store"},
 	"queen/parse":     {},
 	"queen/api":       {},
-	"queen/client":    {"queen/api", "queen/internal/redirect"},
+	"queen/client":    {"queen/api", "queen/internal/redirect", "queen/internal/shell"},
 	"store":           {"store/objects", "store/pgurl", "store/internal/wait"},
 	"store/objects":   {"store/fileowner"},
 	"store/fileowner": {},
@@ -113,6 +113,7 @@ var layers = map[string][][]string{
 		{"healthwatch"},
 		{"private"}, // this row and the next are below queen/queentype
 		{"budget", "delay", "groupcommit", "health", "model", "peerlink", "progress", "proxy", "recurrence", "redirect", "schedule", "throttle"},
+		{"shell"},
 	},
 	"queen/broker": {
 		{"declared", "listenaddr", "tlsreload"},

@@ -33,7 +33,8 @@ type WorkerConfig struct {
 	Order string
 	// Unordered is the Order "none".
 	Unordered bool
-	// Concurrency is how many handlers run at once, up to 10,000; default 1.
+	// Concurrency is how many handlers run at once, up to 10,000; default 1. A group with the order
+	// "partition" needs as many partitions. If jobs wait for lack of them and Order is empty, the worker logs a warning.
 	Concurrency int
 	// Schema is the brokers' --database-schema, in which [Complete] calls its function; default "queen".
 	Schema string

@@ -204,6 +204,7 @@ func (s *session) popped(batch *api.Batch, sent time.Time) {
 		return
 	}
 	p.unordered, p.cumulative = batch.Unordered, batch.CumulativeAck
+	s.hintConcurrency(batch)
 	l := s.newLease(batch, sent)
 	p.spread = 2 * len(l.unfinished)
 	s.addLanes(l, batch)

@@ -32,6 +32,7 @@ type session struct {
 	acks   acks
 
 	isolation isolation
+	hint      hint
 
 	stopping bool
 	err      error // the first fatal error
