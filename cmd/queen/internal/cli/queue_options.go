@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"queenmq/cmd/queen/internal/command"
@@ -60,6 +59,7 @@ func (c *queueSetCommand) Run(env *command.Env) error {
 	return c.report(env, func(broker *client.Client) (*table, error) {
 		got, err := broker.Configure(env.Ctx, request)
 		warn(env, got.Warning)
+		explainNewQueue(env, &got, c.Preset)
 		return configuredTable(&got), err
 	})
 }
@@ -140,35 +140,6 @@ func (c *queueCreateCommand) Validate() error {
 	return errors.Join(validateOptions(c.Option, true), c.topicCreateCommand.Validate())
 }
 
-// topicNotice tells a user who has asked for a queue how a topic's defaults differ.
-func (c *queueCreateCommand) topicNotice(q *api.Queue) string {
-	dedup, retention := "deduplication off", "no retention limit by time"
-	if q.DedupWindowSeconds > 0 {
-		dedup = "a deduplication window of " + periodText(1000*int64(q.DedupWindowSeconds))
-	}
-	switch ms, err := strconv.ParseInt(string(optionValues(q.Options)["retentionMs"]), 10, 64); {
-	case slices.ContainsFunc(c.TopicConfig, func(pair string) bool { return strings.HasPrefix(pair, "cleanup.policy=") }):
-		retention = "the given cleanup.policy"
-	case err == nil && ms >= 0:
-		retention = "a retention of " + periodText(ms) + ", also for unread messages"
-	}
-	return fmt.Sprintf("%s is a Kafka topic, with %s and %s. Change that with queen queue set; for a job queue, use queen queue create NAME --preset jobs",
-		excerpt(q.Name), dedup, retention)
-}
-
-// periodText writes milliseconds in the largest unit that divides them, such as 7d.
-func periodText(ms int64) string {
-	for _, unit := range []struct {
-		ms   int64
-		name string
-	}{{86_400_000, "d"}, {3_600_000, "h"}, {60_000, "m"}, {1000, "s"}} {
-		if ms%unit.ms == 0 {
-			return itoa(ms/unit.ms) + unit.name
-		}
-	}
-	return itoa(ms) + "ms"
-}
-
 // Run creates a queue or a topic.
 func (c *queueCreateCommand) Run(env *command.Env) error {
 	if c.Preset == "" {
@@ -179,6 +150,7 @@ func (c *queueCreateCommand) Run(env *command.Env) error {
 		got, err := broker.Configure(env.Ctx, request)
 		if !client.HasCode(err, "queue_exists") {
 			warn(env, got.Warning)
+			explainNewQueue(env, &got, c.Preset)
 			return configuredTable(&got), err
 		}
 		if !c.IfNotExists {
