@@ -159,6 +159,16 @@ SELECT c.index, c.offset
         UNION ALL SELECT -1, t.next) c
  WHERE p.id = @partition::bigint
 
+-- name: replay_siblings
+-- For each of the letters, which is at that partition and offset, the other dead letters of its message. With a range
+-- and an order, even a plan for an empty table uses the offset. Index: dead_letters_place.
+-- Engine: read on the read pool, to list dead letters.
+SELECT u.letter, l.id AS sibling
+  FROM unnest(@letters::bigint[], @partitions::bigint[], @offsets::bigint[]) u(letter, p, o)
+ CROSS JOIN LATERAL (SELECT x.id FROM dead_letters x WHERE x.partition_id = u.p AND x.record_offset BETWEEN u.o AND u.o AND x.replay IS NULL
+                      ORDER BY x.record_offset) l
+ WHERE l.id <> u.letter
+
 -- name: replay_conflict
 -- The call of replay_conflict.
 -- Engine: read on the read pool, to replay.

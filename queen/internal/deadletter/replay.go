@@ -19,13 +19,21 @@ type replay struct {
 	keys    *keyIndex        // of the current page; nil unless newer records must be looked for
 	ids     *idIndex         // likewise; nil unless the queue has dedupUntil=completed
 	toGroup bool
-	ordered map[string]bool            // with toGroup: the groups that cannot get messages back
-	copies  map[int64]queentype.Pushed // by id of a deleted dead letter
+	ordered map[string]bool   // with toGroup: the groups that cannot get messages back
+	done    map[int64]outcome // by id; of the dead letters that a batch or another group's copy has covered
+
+	batchSize int // the most dead letters in the next batch
 
 	results       []queentype.Replayed
 	passed, tried quota  // for dead letters that cannot be replayed, and for the others
 	failed        int    // dead letters that were visited and still exist
 	rest          cursor // the dead letters that were not visited; zero at the end
+}
+
+// outcome is the result of one dead letter's replay.
+type outcome struct {
+	pushed queentype.Pushed
+	err    error
 }
 
 // quota limits the results of one kind.
@@ -45,7 +53,7 @@ func (svc *Service) ReplayDeadLetters(ctx context.Context, q queentype.DeadQuery
 }
 
 // runReplay visits the dead letters of a cursor until the limit is reached. Unless stopAt is zero,
-// it also stops at the first dead letter that it finishes after that time.
+// it also stops at the first batch that it finishes after that time.
 func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cursor, stopAt time.Time) (*replay, error) {
 	queue, err := svc.freshQueue(ctx, q.Queue)
 	if err != nil {
@@ -64,8 +72,10 @@ func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cur
 	limit := quota{pageSize(&q), memory.Limit}
 	r := &replay{
 		Service: svc, scope: store.DeadFilter{Queue: s.filter.Queue, Among: s.filter.Among}, toGroup: q.ToGroup,
-		ordered: map[string]bool{}, copies: map[int64]queentype.Pushed{}, results: []queentype.Replayed{}, passed: limit, tried: limit,
+		ordered: map[string]bool{}, done: map[int64]outcome{}, batchSize: batchLettersMax,
+		results: []queentype.Replayed{}, passed: limit, tried: limit,
 	}
+	late := func() bool { return ctx.Err() != nil || !stopAt.IsZero() && time.Now().After(stopAt) }
 	skip := q.Skip
 	for size := limit.letters; !s.done && r.rest == (cursor{}); size = DeadLettersMax {
 		letters, err := s.next(ctx, size)
@@ -80,14 +90,20 @@ func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cur
 		if o := queue.Describe().Options; o.DedupUntilCompleted && o.DedupWindowSeconds > 0 {
 			r.ids = &idIndex{svc.db, letters, map[int64]share.Letter{}}
 		}
-		for i := range letters {
-			r.visit(ctx, &letters[i])
-			last := letters[i].ID == s.filter.LastID || s.done && i == len(letters)-1
-			late := ctx.Err() != nil || !stopAt.IsZero() && time.Now().After(stopAt)
-			if last {
+		for len(letters) > 0 {
+			n := 1
+			if !late() {
+				n = r.batch(ctx, letters)
+			}
+			for i := range n {
+				r.visit(ctx, &letters[i])
+			}
+			id := letters[n-1].ID
+			letters = letters[n:]
+			if id == s.filter.LastID || s.done && len(letters) == 0 {
 				s.done = true
-			} else if r.tried.spent() || late {
-				r.rest = cursor{letters[i].ID, s.filter.LastID}
+			} else if r.tried.spent() || late() {
+				r.rest = cursor{id, s.filter.LastID}
 				break
 			}
 		}

@@ -31,18 +31,26 @@ func (r *replay) giveBack(ctx context.Context, l *queentype.DeadLetter) (queenty
 		return queentype.Pushed{}, err
 	}
 	status, err := r.shares.Replay(ctx, log, cmp.Or(l.Group, model.DefaultGroup), letter, m.Key)
-	switch {
-	case err != nil:
+	if err != nil {
 		return queentype.Pushed{}, err
-	case status == store.ReplayOrdered:
+	}
+	return r.givenBack(l, status)
+}
+
+// givenBack translates the status of a replay to a group.
+func (r *replay) givenBack(l *queentype.DeadLetter, status store.ReplayStatus) (queentype.Pushed, error) {
+	switch status {
+	case store.ReplayOrdered:
 		r.ordered[l.Group] = true
 		return queentype.Pushed{}, errOrdered
-	case status == store.ReplayUnfinished:
+	case store.ReplayUnfinished:
 		return queentype.Pushed{}, errUnfinished
-	case status == store.ReplayHeld:
+	case store.ReplayHeld:
 		return queentype.Pushed{}, fmt.Errorf("%w; replay the dead letter once that has finished, or purge it", errHeld)
-	case status == store.ReplayGone:
+	case store.ReplayGone:
 		return queentype.Pushed{}, fmt.Errorf("%w: the dead letter was purged or replayed meanwhile", model.ErrUnresolvable)
+	default:
+		m := &l.Message
+		return queentype.Pushed{Status: queentype.Queued, MessageID: m.ID, TransactionID: m.TransactionID, Partition: m.Partition, Offset: m.Offset}, nil
 	}
-	return queentype.Pushed{Status: queentype.Queued, MessageID: m.ID, TransactionID: m.TransactionID, Partition: m.Partition, Offset: m.Offset}, nil
 }

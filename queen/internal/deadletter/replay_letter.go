@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/google/uuid"
@@ -15,6 +16,7 @@ import (
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 const (
@@ -53,12 +55,19 @@ func markers(ids []int64, ttlSeconds int64) []queentype.KVOp {
 	return ops
 }
 
+// firstMarkers returns the markers that commit with a copy. They refuse it if the first dead letter was replayed before.
+func firstMarkers(ids []int64) []queentype.KVOp {
+	ops := markers(ids, 0)
+	ops[0].Op, ops[0].Required = queentype.KVPutIfAbsent, true
+	return ops
+}
+
 // letter pushes the message of a dead letter. Every group receives the copy, so it then deletes
 // the dead letters of all groups in scope for that message. The push commits together with their
 // markers, so a second replay of any of them stores nothing.
 func (r *replay) letter(ctx context.Context, l *queentype.DeadLetter) (queentype.Pushed, error) {
-	if out, ok := r.copies[l.ID]; ok {
-		return out, nil
+	if out, ok := r.done[l.ID]; ok {
+		return out.pushed, out.err
 	}
 	switch {
 	case private.DeadLetterOf(l).LoadErr != nil:
@@ -76,7 +85,7 @@ func (r *replay) letter(ctx context.Context, l *queentype.DeadLetter) (queentype
 		return out, dbcall.Wrap("replay", err)
 	}
 	for _, id := range ids {
-		r.copies[id] = out
+		r.done[id] = outcome{pushed: out}
 	}
 	_, err = r.keyValues.Apply(ctx, markers(ids, replaySeconds))
 	return out, err
@@ -110,18 +119,12 @@ func (r *replay) push(ctx context.Context, l *queentype.DeadLetter) (out queenty
 			return out, ids, r.unlessReplayed(ctx, l, err)
 		}
 	}
-	others, err := r.lettersOf(ctx, &l.Message)
+	others, err := r.siblings(ctx, []*queentype.DeadLetter{l})
 	if err != nil {
 		return out, nil, dbcall.Wrap("list dead letters", err)
 	}
-	for _, id := range others {
-		if id != l.ID {
-			ids = append(ids, id)
-		}
-	}
-	ops := markers(ids, 0)
-	ops[0].Op, ops[0].Required = queentype.KVPutIfAbsent, true
-	got, err := r.transactions.Replay(ctx, m, ops, checks)
+	ids = append(ids, others[l.ID]...)
+	got, err := r.transactions.Replay(ctx, []queentype.Message{m}, firstMarkers(ids), checks)
 	switch {
 	case err != nil:
 		return out, ids[:1], r.unlessReplayed(ctx, l, err)
@@ -136,20 +139,43 @@ func (r *replay) push(ctx context.Context, l *queentype.DeadLetter) (out queenty
 	}
 }
 
-// lettersOf returns the ids of a message's dead letters in the scope of the replay.
-func (r *replay) lettersOf(ctx context.Context, m *queentype.StoredMessage) ([]int64, error) {
-	ids, err := r.db.DeadLettersAt(ctx, m.PartitionID, m.Offset)
-	if err != nil || r.scope.Among == nil || len(ids) < 2 {
-		return ids, err
-	}
-	f := r.scope
-	f.IDs = ids
-	letters, _, err := r.db.DeadLetters(ctx, f, len(ids), 0)
-	ids = nil
+type (
+	siblingsQuery struct{ Letters, Partitions, Offsets []int64 }
+	siblingRow    struct{ Letter, Sibling int64 }
+)
+
+var replaySiblings = store.Query[siblingsQuery, siblingRow]("replay_siblings")
+
+// siblings returns, by the id of each dead letter, the other dead letters of its message in the scope of the replay.
+func (r *replay) siblings(ctx context.Context, letters []*queentype.DeadLetter) (map[int64][]int64, error) {
+	var q siblingsQuery
 	for _, l := range letters {
-		ids = append(ids, l.ID)
+		q.Letters, q.Partitions, q.Offsets = append(q.Letters, l.ID), append(q.Partitions, l.Message.PartitionID), append(q.Offsets, l.Message.Offset)
 	}
-	return ids, err
+	rows, err := replaySiblings(ctx, r.db, q)
+	if err != nil {
+		return nil, err
+	}
+	if r.scope.Among != nil && len(rows) > 0 {
+		f := r.scope
+		for _, row := range rows {
+			f.IDs = append(f.IDs, row.Sibling)
+		}
+		inScope, _, err := r.db.DeadLetters(ctx, f, len(rows), 0)
+		if err != nil {
+			return nil, err
+		}
+		allowed := map[int64]bool{}
+		for _, l := range inScope {
+			allowed[l.ID] = true
+		}
+		rows = slices.DeleteFunc(rows, func(row siblingRow) bool { return !allowed[row.Sibling] })
+	}
+	found := map[int64][]int64{}
+	for _, row := range rows {
+		found[row.Letter] = append(found[row.Letter], row.Sibling)
+	}
+	return found, nil
 }
 
 // unlessReplayed returns nil in place of ErrSuperseded or errHeld if the dead letter has a marker, because

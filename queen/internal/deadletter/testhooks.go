@@ -10,7 +10,7 @@ import (
 )
 
 func (svc *Service) Replay(ctx context.Context, l queentype.DeadLetter) (queentype.Pushed, error) {
-	return (&replay{Service: svc, copies: map[int64]queentype.Pushed{}}).letter(ctx, &l)
+	return (&replay{Service: svc, done: map[int64]outcome{}}).letter(ctx, &l)
 }
 
 func (svc *Service) Transactions() *httptxn.Service { return svc.transactions }

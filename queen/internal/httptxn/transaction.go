@@ -44,9 +44,9 @@ type ReplayChecks struct {
 	Letters func(context.Context) (json.RawMessage, error)
 }
 
-// Replay is Transact for one message that its queue has accepted before, so no size limit applies.
-func (svc *Service) Replay(ctx context.Context, m queentype.Message, ops []queentype.KVOp, checks ReplayChecks) (queentype.Transacted, error) {
-	tx := queentype.Transaction{Operations: []queentype.Operation{{Push: []queentype.Message{m}}}, KV: ops}
+// Replay is Transact for messages that their queue has accepted before, so no size limit applies. checks.Log requires a single message.
+func (svc *Service) Replay(ctx context.Context, msgs []queentype.Message, ops []queentype.KVOp, checks ReplayChecks) (queentype.Transacted, error) {
+	tx := queentype.Transaction{Operations: []queentype.Operation{{Push: msgs}}, KV: ops}
 	return svc.run(ctx, &transaction{mode: writer.RouteReplay, checks: checks}, tx, replayAttempts)
 }
 

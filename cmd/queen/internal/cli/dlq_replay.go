@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/cmd/queen/internal/terminal"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
 )
@@ -73,8 +74,13 @@ func (c *dlqReplayCommand) send(env *command.Env, request api.ReplayRequest) (go
 func (c *dlqReplayCommand) replayAll(env *command.Env, request api.ReplayRequest) error {
 	request.Limit = new(replayPageMax)
 	sum, failed := api.Replay{Results: []api.ReplayResult{}}, 0
+	var bar *progressBar
+	if terminal.Is(env.Stderr) {
+		bar = &progressBar{w: env.Stderr, unit: "replayed"}
+	}
 	for more := true; more; more = request.Cursor != "" {
 		page, _, err := c.send(env, request)
+		bar.clear()
 		if err != nil && request.Cursor != "" {
 			return fmt.Errorf("stopped after %d replayed: %w", sum.Replayed, err)
 		} else if err != nil {
@@ -87,6 +93,12 @@ func (c *dlqReplayCommand) replayAll(env *command.Env, request api.ReplayRequest
 			}
 		}
 		sum.Replayed, sum.Remaining, request.Cursor = sum.Replayed+page.Replayed, page.Remaining, page.Next
+		if page.Next != "" && bar != nil {
+			bar.total = sum.Replayed + orZero(page.Remaining)
+			bar.update(sum.Replayed)
+		} else if page.Next != "" {
+			notice(env, "%s", replayTable(sum).footer)
+		}
 	}
 	sum.Success = failed == 0
 	text, err := json.Marshal(sum)

@@ -137,7 +137,7 @@ func TestReplay(t *testing.T) {
 		enginetest.AppendPairs(t, b.Broker, q, kv("k", "old"))
 		defer enginetest.PartitionFaults["failing"](b.StoredLog, q, "0")() // an overtaken attempt must not write
 		overtaken := func(context.Context) (int64, error) { return 0, nil }
-		_, err := b.DLQ.Transactions().Replay(ctx, queen.Message{Queue: q, Key: []byte("k")}, nil, httptxn.ReplayChecks{Log: overtaken})
+		_, err := b.DLQ.Transactions().Replay(ctx, []queen.Message{{Queue: q, Key: []byte("k")}}, nil, httptxn.ReplayChecks{Log: overtaken})
 		if !errors.Is(err, queen.ErrUnavailable) || !strings.Contains(err.Error(), "another broker") {
 			t.Errorf("error is %v, want a retriable one that names the cause", err)
 		}

@@ -163,7 +163,7 @@ func TestReplayPassesAnOrderedGroup(t *testing.T) {
 	before := q.Count("calls")
 	got, err := q.ReplayDeadLetters(t.Context(), queen.DeadQuery{Queue: q.name, ToGroup: true, Limit: 2})
 	q.Must(err, got[2].Err, got[3].Err)
-	q.Want(q.Count("calls")-before, 3)
+	q.Want(q.Count("calls")-before, 2) // one for each group
 }
 
 func replayRefused(q topic) {

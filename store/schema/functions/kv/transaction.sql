@@ -5,8 +5,8 @@
 -- a null p_partition) needs a new partition, and a new queue if there is none. The other
 -- parameters are segments for append, in ascending partition with new partitions last.
 --
--- p_replay says that the one segment is the copy of dead letters: {letters, hash, copies, searched} as for
--- replay_admit, which is not called without a hash.
+-- p_replay says that the segments are copies of dead letters: {letters, hash, copies, searched} as for
+-- replay_admit, which is not called without a hash. With a hash, there is only one message.
 --
 -- The result is an object with a status. Only "committed" has written anything.
 --   committed  with segments (times in microseconds), kv, timers and acks

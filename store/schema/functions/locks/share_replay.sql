@@ -5,7 +5,7 @@
 --   ordered     no share group or unordered group of that name reads the queue, or it keeps order by key and p_key is null
 --   unfinished  the group has yet to finish that offset, as after a seek
 --   held        another unfinished job has the id p_hash; null skips this check. See replay_conflict for p_copies and p_searched
--- A retry with the same p_call returns the result of the first attempt.
+-- A retry with the same p_call returns the result of the first attempt. p_call is null if the caller stores the result.
 --
 -- Locks: the call's advisory lock; with p_hash, an advisory lock of the id, and the partition; the subscription (shared);
 -- that of share_lock; the letter; with p_hash, those of replay_admit.
@@ -36,8 +36,11 @@ BEGIN
       INTO v_kind, p_key FROM subscriptions b
      WHERE b.queue_id = l.queue_id AND b.group_name = l.group_name FOR KEY SHARE;
     IF v_kind <> 'ordered' THEN
-        PERFORM share_create(l.queue_id, l.partition_id, l.group_name, COALESCE((share_state(l.partition_id, l.group_name) ->> 'next')::bigint, 0));
         s := share_lock(l.partition_id, l.group_name);
+        IF s.version IS NULL THEN
+            PERFORM share_create(l.queue_id, l.partition_id, l.group_name, COALESCE((share_state(l.partition_id, l.group_name) ->> 'next')::bigint, 0));
+            s := share_lock(l.partition_id, l.group_name);
+        END IF;
         s.next_offset := GREATEST(s.next_offset, (SELECT p.start_offset FROM log_partitions p WHERE p.id = l.partition_id));
         SELECT x.* INTO l FROM dead_letters x WHERE x.id = p_letter FOR NO KEY UPDATE;
     END IF;
@@ -61,7 +64,9 @@ BEGIN
         s.retry_from := LEAST(s.retry_from, l.record_offset);
         PERFORM share_progress_write(share_retries_save(s));
     END IF;
-    PERFORM call_end(p_call, to_jsonb(v_result));
+    IF p_call IS NOT NULL THEN
+        PERFORM call_end(p_call, to_jsonb(v_result));
+    END IF;
     RETURN v_result;
 END
 $$;

@@ -1,0 +1,66 @@
+//go:build long
+
+package main
+
+import (
+	"io"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// onTerminal runs a command that must succeed, and returns the little that it writes to a terminal as stderr.
+func (s cliSession) onTerminal(line string) string {
+	s.Helper()
+	screen, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	s.must(err)
+	defer screen.Close()
+	s.must(unix.IoctlSetPointerInt(int(screen.Fd()), unix.TIOCSPTLCK, 0))
+	number, err := unix.IoctlGetUint32(int(screen.Fd()), unix.TIOCGPTN)
+	s.must(err)
+	stderr, err := os.OpenFile("/dev/pts/"+strconv.Itoa(int(number)), os.O_WRONLY|unix.O_NOCTTY, 0)
+	s.must(err)
+	code := run(s.Context(), s.args(line), strings.NewReader(""), io.Discard, stderr)
+	s.must(stderr.Close())
+	shown, _ := io.ReadAll(screen) // ends with EIO
+	if code != 0 {
+		s.Errorf("queen %s: exit code %d: %s", line, code, shown)
+	}
+	return strings.ReplaceAll(string(shown), "\r\n", "\n")
+}
+
+func TestNewQueueIsExplainedOnATerminal(t *testing.T) {
+	t.Parallel()
+	s := newSession(t)
+	for _, c := range [][2]string{
+		{"queue create topic", `"topic" is a Kafka topic, with deduplication off and a retention of 7d`},
+		{"queue set plain", `"plain" is a queue, with a deduplication window of 1h\. It keeps messages forever, even completed ones\. .*deleteCompleted=true`},
+		{"queue set plain retryLimit=1", `^$`},
+		{"queue set aged retentionSeconds=2d dedupWindowSeconds=0", `deduplication off\. It keeps messages for 2d, read or not\n$`},
+		{"queue set sized retentionBytes=1000000", `until their partition exceeds 1000000 bytes`},
+		{"queue set kept retentionSeconds=2d retentionEnabled=false", `forever`},
+		{"queue create jobs --preset jobs", `"jobs" is a job queue, .*It keeps messages until they are completed\n$`},
+		{"queue create jobs --preset jobs --if-not-exists", `^$`},
+		{"queue set both --preset jobs retentionSeconds=1h", `job queue, .*until they are completed or for 1h, read or not\n$`},
+	} {
+		if log := s.onTerminal(c[0]); !regexp.MustCompile(c[1]).MatchString(log) {
+			t.Errorf("queen %s: want %q in %q", c[0], c[1], log)
+		}
+	}
+	s.ok("queue set piped", `^{.*}\n$`)
+	s.ok("queue create piped-jobs --preset jobs", `^{.*}\n$`)
+}
+
+func TestReplayShowsAProgressBarOnATerminal(t *testing.T) {
+	t.Parallel()
+	s := newSession(t)
+	s.ok("push q --file "+writeTemp(t, strings.Repeat("1\n", 1250)), "")
+	s.reject("q --unordered")
+	if shown := s.onTerminal("dlq replay q --all"); !strings.HasSuffix(shown, " 80%  1000 of 1250 replayed\r\x1b[K") {
+		t.Errorf("got %q", shown)
+	}
+}
