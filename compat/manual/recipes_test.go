@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -21,6 +22,10 @@ import (
 	"queenmq/compat/internal/harness"
 	"queenmq/compat/testkit/poll"
 )
+
+var queueCount atomic.Int64
+
+type fields = map[string]any
 
 // recipeSite is a broker for the recipes of docs/complete.md, whose server has another database for applications.
 type recipeSite struct {

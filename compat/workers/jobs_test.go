@@ -103,7 +103,7 @@ func keepsOrderWithCumulativeAcks(r *rig) {
 func explainsASerialQueue(r *rig) {
 	r.push("a:hold", "b:hold")
 	p := r.start(settings{Concurrency: 8})
-	r.awaitOutput(p, "queen queue convert "+r.queue+" --preset jobs")
+	r.awaitOutput(p, "queen queue convert "+r.queue+" order=none --group __QUEUE_MODE__")
 }
 
 // No job's bytes keep it or its neighbors from running.

@@ -22,6 +22,7 @@ import { decodeBatch, Pops, PREFETCH_MS } from "./pops.js";
 const POLL_WAIT_MS = 10_000;
 // A job that has not started by then is returned. Another worker may take it, and a cancellation or a pause applies.
 const PREFETCH_WAIT_MAX_MS = 1000;
+const ORDER_CHECK_INTERVAL_MS = 5000;
 
 /** Pops jobs, runs them, extends their leases and acknowledges them, until it is stopped. */
 export class Worker {
@@ -46,7 +47,7 @@ export class Worker {
   #free;
   #pops;
   #acks;
-  #orderChecked;
+  #checkOrderAt;
   #tickMs;
   #requestTimeoutMs;
 
@@ -62,7 +63,7 @@ export class Worker {
     this.#free = options.concurrency;
     this.#pops = new Pops(options.concurrency);
     this.#acks = new Acks(this, brokers);
-    this.#orderChecked = options.concurrency === 1 || options.order !== undefined;
+    this.#checkOrderAt = options.concurrency === 1 || options.order ? Infinity : 0;
     this.#tickMs = Math.min(options.leaseMs / 20, PREFETCH_WAIT_MAX_MS / 4);
     // Short enough to reach another broker before a lease expires, unless the lease is very short.
     this.#requestTimeoutMs = Math.min(options.requestTimeoutMs, Math.max(options.leaseMs / 3, 5000));
@@ -219,24 +220,25 @@ export class Worker {
     if (this.#stopping || this.#pops.isolation === "draining") this.#returnWaiting((lane) => lane.lease === lease);
     else if (this.#pops.isolation === "alone")
       this.#warn(`${describe(lease.tasks[0])} runs alone, because its leases keep expiring`);
-    if (!this.#orderChecked && !lease.unordered) this.#spawn(this.#checkOrder());
-    this.#orderChecked = true;
+    if (!lease.unordered && lease.poppedAt >= this.#checkOrderAt) this.#spawn(this.#checkOrder());
   }
 
-  /** Explains why an ordered group leaves handlers idle. */
+  /** Warns once if jobs wait while the group's order leaves handlers idle. */
   async #checkOrder() {
-    const { queue, concurrency } = this.options;
-    /** @type {{ partitions: number } | QueenError} */
-    const found = await this.#brokers.send(
-      `resources/queues/${encodeURIComponent(queue)}`,
-      undefined,
-      this.#requestTimeoutMs,
-    );
-    if (found instanceof QueenError || found.partitions !== 1) return;
-    const name = /^[\w.-]+$/.test(queue) ? queue : `'${queue.replaceAll("'", `'\\''`)}'`;
+    this.#checkOrderAt = Infinity;
+    const { queue, group = "__QUEUE_MODE__", concurrency } = this.options;
+    const query = new URLSearchParams({ group, limit: `${concurrency}` });
+    const path = `resources/queues/${encodeURIComponent(queue)}/depth?${query}`;
+    /** @type {{ pending: number, partitions: unknown[] } | QueenError} */
+    const depth = await this.#brokers.send(path, undefined, this.#requestTimeoutMs);
+    if (depth instanceof QueenError || depth.partitions.length >= concurrency) return;
+    if (depth.pending <= depth.partitions.length) {
+      this.#checkOrderAt = performance.now() + ORDER_CHECK_INTERVAL_MS; // pushes may yet add partitions
+      return;
+    }
     this.#warn(
-      `one job runs at a time despite concurrency=${concurrency}, because the group keeps the order of the queue's only partition; ` +
-        `to run jobs in parallel, run: queen queue convert ${name} --preset jobs`,
+      `only ${depth.partitions.length} of ${concurrency} handlers can work, because the group runs the jobs of each partition ` +
+        `in sequence; if the jobs need no order, run: queen queue convert ${shellWord(queue)} order=none --group ${shellWord(group)}`,
     );
   }
 
@@ -431,4 +433,9 @@ export class Worker {
 /** @param {Task} task */
 function describe({ message }) {
   return `job ${JSON.stringify(message.transactionId ?? message.transactionIdBase64)}`;
+}
+
+/** @param {string} text */
+function shellWord(text) {
+  return /^[\w.-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -23,10 +23,7 @@ from ._pops import PREFETCH_TIME, Pops, decode_batch
 POLL_WAIT = 10.0
 # A job that has not started by then is returned. Another worker may take it, and a cancellation or a pause applies.
 PREFETCH_WAIT_MAX = 1.0
-ORDER_HINT = (
-    "one job runs at a time despite concurrency=%d, because the group keeps the order of the queue's only partition; "
-    "to run jobs in parallel, run: queen queue convert %s --preset jobs"
-)
+ORDER_CHECK_INTERVAL = 5.0
 
 
 @dataclass(frozen=True)
@@ -77,7 +74,7 @@ class Worker:
         self._popping = False
         self._pop_at, self._pop_failures = 0.0, 0
         self._end_poll: Callable[[], None] | None = None  # aborts a pop that may wait
-        self._order_checked = options.concurrency == 1 or options.order is not None
+        self._check_order_at = math.inf if options.concurrency == 1 or options.order else 0.0
 
         self._acks = Acks(self, brokers)
         self._stopping = self.overdue = False  # the second is set after the shutdown timeout
@@ -247,17 +244,29 @@ class Worker:
             self._return_waiting(lambda lane: lane.lease is lease)
         elif self._pops.isolation == "alone":
             self._warn("job %r runs alone, because its leases keep expiring", lease.lanes[0].unstarted[0].id)
-        if not self._order_checked:
-            self._order_checked = True
-            if not lease.unordered:
-                self._spawn(self._check_order())
+        if not lease.unordered and now >= self._check_order_at:
+            self._check_order_at = math.inf
+            self._spawn(self._check_order())
 
     async def _check_order(self) -> None:
-        """Explain why an ordered group leaves handlers idle."""
-        options = self.options
-        queue = await self._request("resources/queues/" + quote(options.queue, safe=""), None, self._request_timeout)
-        if isinstance(queue, dict) and queue.get("partitions") == 1:
-            self._warn(ORDER_HINT, options.concurrency, shlex.quote(options.queue))
+        """Warn once if jobs wait while the group's order leaves handlers idle."""
+        queue, group, handlers = self.options.queue, self.options.group or "__QUEUE_MODE__", self.options.concurrency
+        path = f"resources/queues/{quote(queue, safe='')}/depth?{urlencode({'group': group, 'limit': handlers})}"
+        depth = await self._request(path, None, self._request_timeout)
+        if isinstance(depth, QueenError) or not 0 < (partitions := len(depth["partitions"])) < handlers:
+            return
+        if depth["pending"] <= partitions:  # pushes may yet add partitions
+            self._check_order_at = time.monotonic() + ORDER_CHECK_INTERVAL
+            return
+        command = shlex.join(["queen", "queue", "convert", queue, "order=none", "--group", group])
+        cause = "the group runs the jobs of each partition in sequence"
+        self._warn(
+            "only %d of %d handlers can work, because %s; if the jobs need no order, run: %s",
+            partitions,
+            handlers,
+            cause,
+            command,
+        )
 
     def wake_after(self, delay: float) -> float:
         asyncio.get_running_loop().call_later(delay + 0.001, self._changed.set)
