@@ -74,6 +74,8 @@ var workloads = []struct {
 	{"workers", startWorkers},
 	{"jobs", startJobs},
 	{"backoff", startBackoff},
+	{"python", func(s *scenario) workload { return startPackage(s, "python3", "package.py") }},
+	{"node", func(s *scenario) workload { return startPackage(s, "node", "package.mjs") }},
 	{"complete", startCounting},
 	{"outbox", startOutbox},
 	{"timers", startTimers},

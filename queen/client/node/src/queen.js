@@ -41,7 +41,7 @@ export class Queen extends Producer {
     refuseUnknown(rest);
     if (!/^[\p{L}\p{N}_][\p{L}\p{N}_$-]*$/u.test(schema))
       throw new RangeError("the brokers allow only letters, digits, _, $ and - in a schema");
-    const cluster = { urls: brokerUrls(urls, tls !== undefined), login, token, tls };
+    const cluster = { urls: brokerUrls(urls, Boolean(tls)), login, token, tls };
     /** @type {Options["log"]} */
     const log = (level, message) => logger[level](`queen: ${message}`);
     super(new Brokers(cluster), {
