@@ -38,8 +38,8 @@ var ErrJobCanceled = model.ErrJobCanceled
 // latest. It returns ErrUnresolvable if there is none, and ErrInvalidRequest if the reference must say more.
 func (e *Engine) Job(ctx context.Context, ref JobRef) (Job, error) { return e.jobs.Get(ctx, ref) }
 
-// Jobs lists a group's running, retrying or held jobs. The cost does not depend on the backlog. Long ids
-// may shorten the page.
+// Jobs lists a group's waiting, running, retrying or held jobs. The cost does not depend on the backlog.
+// Long ids may shorten the page.
 func (e *Engine) Jobs(ctx context.Context, q JobQuery) (JobPage, error) { return e.jobs.List(ctx, q) }
 
 // RetryJob makes a job that waits for a retry due now. It does not replay a dead letter.

@@ -417,6 +417,9 @@ func testPlans(t *testing.T, full bool) {
 		{"jobs_waiting", func() error {
 			return w.bind("jobs_waiting", store.NamedArgs{{"partition", first}, {"group", "g"}, {"from", 0}, {"before", 9}, {"span", 9}})
 		}},
+		{"jobs_waiting_page", func() error {
+			return w.bind("jobs_waiting_page", store.NamedArgs{{"queue", queue}, {"group", "g"}, {"number", 0}, {"from", 0}, {"limit", 9}, {"count", 9}})
+		}},
 		{"timers_due", func() error {
 			return w.bind("timers_due", store.NamedArgs{
 				{"since_ms", 30_000},

@@ -29,7 +29,7 @@ type Job struct {
 type JobList struct {
 	Jobs        []Job  `json:"jobs"`
 	Total       int    `json:"total"`                 // from this page on
-	TotalCapped bool   `json:"totalCapped,omitempty"` // there are more than Total
+	TotalCapped bool   `json:"totalCapped,omitempty"` // the count has stopped at a limit
 	Next        string `json:"next,omitempty"`        // the cursor of the next page
 	GroupPaused bool   `json:"groupPaused,omitempty"`
 }

@@ -12,7 +12,7 @@ func (c *Client) Job(ctx context.Context, queue, id string, query url.Values) (a
 	return call[api.Job](ctx, c, "GET", Path(query, "jobs", queue, id), nil)
 }
 
-// Jobs returns a page of retrying, running or held jobs. Parameters: state, consumerGroup, limit, cursor.
+// Jobs returns a page of retrying, running, held or waiting jobs. Parameters: state, consumerGroup, limit, cursor.
 func (c *Client) Jobs(ctx context.Context, queue string, query url.Values) (api.JobList, error) {
 	return call[api.JobList](ctx, c, "GET", Path(query, "jobs", queue), nil)
 }

@@ -24,7 +24,7 @@ func (r *request) back(fallback string) string {
 	case backToTopic:
 		return link("/topic", "topic", r.Get("topic"))
 	case backToJobs:
-		return link("/topic/jobs", "topic", r.Get("topic"), "group", r.Get("group"), "held", r.Get("held"), "retrying", r.Get("retrying"), "running", r.Get("running"))
+		return link("/topic/jobs", append([]any{"topic", r.Get("topic"), "group", r.Get("group")}, r.jobCursors()...)...)
 	}
 	return fallback
 }

@@ -149,6 +149,11 @@ type jobList struct {
 	First, Next string // URLs; empty at the ends
 }
 
+// jobCursors returns the parameters that keep each list on its page.
+func (r *request) jobCursors() []any {
+	return []any{"held", r.Get("held"), "retrying", r.Get("retrying"), "running", r.Get("running"), "waiting", r.Get("waiting")}
+}
+
 // jobList also returns the start of the list, which has the total.
 func (r *request) jobList(state queen.JobState) (shown jobList, start queen.JobPage, _ error) {
 	group, param := r.Get("group"), string(state)
@@ -157,7 +162,7 @@ func (r *request) jobList(state queen.JobState) (shown jobList, start queen.JobP
 	if err != nil {
 		return shown, start, err
 	}
-	shown.Rows = r.jobRows(page.Jobs, "back", backToJobs, "held", r.Get("held"), "retrying", r.Get("retrying"), "running", r.Get("running"))
+	shown.Rows = r.jobRows(page.Jobs, append(r.jobCursors(), "back", backToJobs)...)
 	if page.Next != "" {
 		shown.Next = r.Here("group", group, param, page.Next)
 	}
@@ -194,6 +199,12 @@ func (c *Console) listJobs(r *request) error {
 	held, heldStart, err := r.jobList(queen.JobHeld)
 	if err != nil {
 		return err
+	}
+	if !retryingStart.Kafka {
+		page["Waiting"], _, err = r.jobList(queen.JobWaiting)
+		if err != nil {
+			return err
+		}
 	}
 	counts := newJobCounts(topic.Name, engineGroup(choice.Selected), retryingStart, heldStart)
 	counts.setRunning(runningStart, choice.count)

@@ -69,7 +69,7 @@ func TestJobPages(t *testing.T) {
 	s := newSite(t, storetest.Isolated(t))
 	for name, test := range map[string]func(*site, *visitor){
 		"states and actions": jobStatesAndActions, "ordered group": jobsOfAnOrderedGroup, "pause": pausedGroups, "permissions": jobPermissions,
-		"held": heldJobs, "awkward text": awkwardJobs, "paging": jobPaging, "choice of group": jobGroupChoice,
+		"held": heldJobs, "awkward text": awkwardJobs, "paging": jobPaging, "waiting": waitingJobPaging, "choice of group": jobGroupChoice,
 	} {
 		t.Run(name, func(t *testing.T) {
 			sub := *s
@@ -83,7 +83,7 @@ func jobStatesAndActions(s *site, v *visitor) {
 	s.addJobs("q", "eu", "done", "failing", "rejected", "busy", "next", "last")
 	jobs := func() response { return v.get("/topic/jobs", "topic", "q") }
 	job := func(id string) response { return v.get("/topic/job", "topic", "q", "id", id) }
-	jobs().want(200, "default group", "Waiting 6 Running 0 Retrying 0 Dead 0", "No group reads this topic yet")
+	jobs().want(200, "default group", "Waiting 6 Running 0 Retrying 0 Dead 0", "No group reads this topic yet", "Next run done eu 0 In its turn")
 	v.act(job("last"), "/topic/cancel-job").want(200, "This creates the group")
 	s.work("q", "", queen.AckCompleted, "", 1)
 	s.work("q", "", queen.AckFailed, "tax service is down", 1)
@@ -91,7 +91,8 @@ func jobStatesAndActions(s *site, v *visitor) {
 	must(s.engine.Pop(s.t.Context(), queen.PopRequest{Queue: "q", Lease: time.Hour}))
 
 	main := v.get("/topic", "topic", "q").want(200, "2 waiting 1 running 1 retrying 1 dead", "failing tax service is down eu 1")
-	jobs().want(200, "Waiting 2 Running 1 Retrying 1 Dead 1", "Next run failing tax service is down eu 1", "Lease ends busy eu 1")
+	jobs().want(200, "Waiting 2 Running 1 Retrying 1 Dead 1", "Next run failing tax service is down eu 1", "Lease ends busy eu 1",
+		"Waiting Id and last error Partition Attempts Next run next eu 0 In its turn Cancel job last eu 0")
 	job("done").want(200, "State finished").lacks("formaction")
 	job("next").want(200, "State waiting", `"customer": 7`, "Cancel job").lacks("Run now")
 	job("busy").want(200, "State running", "Lease ends").lacks("Run now")
@@ -225,6 +226,23 @@ func jobPaging(s *site, v *visitor) {
 	listed(page, ids[51:52], ids[102:])
 	listed(v.follow(page, "First"), ids[:50], ids[102:])
 	v.get("/topic/jobs", "topic", "many", "retrying", "x").want(400, "cursor")
+}
+
+func waitingJobPaging(s *site, v *visitor) {
+	const markup = `"'><img src=x>&#?`
+	var ids []string
+	for i := range pageSize {
+		ids = append(ids, fmt.Sprint("job-", i))
+	}
+	s.addJobs("backlog", markup, append(ids, "unwanted", markup)...)
+	page := v.get("/topic/jobs", "topic", "backlog")
+	if got := page.all(`>(job-\d+)</a>`); !slices.Equal(got, ids) {
+		s.t.Errorf("the first page lists %q", got)
+	}
+	page = v.follow(page, "Next").want(200, "Waiting 52", "Next run unwanted", markup+" "+markup+" 0")
+	page.lacks("<img src=x")
+	page = v.act(page, "/topic/cancel-job", "confirm", "yes").want(200, "Canceled the job unwanted.", "Next run "+markup)
+	v.follow(page, "First").want(200, "Next run job-0")
 }
 
 func jobGroupChoice(s *site, v *visitor) {

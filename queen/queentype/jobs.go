@@ -69,18 +69,19 @@ func (j *Job) Ref() JobRef {
 type JobQuery struct {
 	Queue  string
 	Group  string   // empty: the default group
-	State  JobState // JobRunning, JobRetrying or JobHeld
+	State  JobState // JobWaiting, JobRunning, JobRetrying or JobHeld
 	Cursor string   // empty, or Next of the previous page
 	Limit  int      // 0: 100; at most 1,000
 }
 
-// JobPage is a page of jobs, ordered by partition id and offset.
+// JobPage is a page of jobs, ordered by partition id and offset. Waiting jobs are ordered by partition number and offset.
+// A page can be short or empty without being the last.
 type JobPage struct {
 	Jobs   []Job
 	Next   string // empty after the last page
 	Paused bool   // the group
 	Kafka  bool   // the group is a Kafka consumer group, which cannot be paused
-	// Total counts the jobs from this page on. With TotalCapped, there are more.
+	// Total counts the jobs from this page on. With TotalCapped, the count has stopped at a limit.
 	Total       int
 	TotalCapped bool
 }

@@ -58,6 +58,19 @@ SELECT r.record_offset
                       ORDER BY x.record_offset) r
  ORDER BY r.record_offset
 
+-- name: jobs_waiting_page
+-- Up to @limit rows of waiting_jobs, with what job_state adds. total counts up to @count jobs. incomplete says that the scan
+-- has stopped early; its last row then has the partition 0. Indexes: those of the two functions.
+-- Engine: read on the admin pool, to list jobs.
+SELECT w.number, COALESCE(w.partition_id, 0) AS partition, w.record_offset AS offset, w.total, w.incomplete,
+       COALESCE((SELECT p.name FROM log_partitions p WHERE p.id = w.partition_id), '') AS name,
+       COALESCE(j.deliveries, 0) AS deliveries, COALESCE(j.failures, 0) AS failures, COALESCE(j.last_error, '') AS last_error, j.until
+  FROM (SELECT x.*, count(x.partition_id) OVER () AS total, bool_or(x.partition_id IS NULL) OVER () AS incomplete
+          FROM waiting_jobs(p_queue => @queue, p_group => @group, p_number => @number, p_from => @from, p_limit => @count) x
+         ORDER BY x.number, x.record_offset LIMIT @limit::integer) w
+  LEFT JOIN LATERAL (SELECT * FROM job_state(w.partition_id, @group, w.record_offset) WHERE w.partition_id IS NOT NULL OFFSET 0) j ON true
+ ORDER BY w.number, w.record_offset
+
 -- name: job_positions
 -- group_position of group $2 in each of the partitions $3 of queue $1: the first offset that it has
 -- not reached, and its lowest unfinished one. Indexes: the primary keys.

@@ -330,12 +330,13 @@ func (s *sequence) wantJob(pr *progress, offset int64, j *queen.Job) {
 	}
 }
 
-// checkJobs compares the current group's started jobs, and one more job, with the model.
+// checkJobs compares the current group's unfinished jobs, and one more job, with the model.
 func (s *sequence) checkJobs(q *queue) {
 	g := s.jobGroup(q)
 	if g == nil {
 		return
 	}
+	s.checkList(q, g, queen.JobWaiting)
 	s.checkList(q, g, queen.JobRunning)
 	s.checkList(q, g, queen.JobRetrying)
 	if s.withKeys {
@@ -363,6 +364,9 @@ func (s *sequence) checkList(q *queue, g *group, state queen.JobState) {
 		}
 	}
 	slices.SortStableFunc(want, func(a, b place) int { return cmp.Compare(a.p.id, b.p.id) })
+	if state == queen.JobWaiting {
+		slices.SortStableFunc(want, func(a, b place) int { return cmp.Compare(a.p.number, b.p.number) })
+	}
 	var got []queen.Job
 	for query := (queen.JobQuery{Queue: q.name, Group: g.name, State: state, Limit: pick(s, 0, 0, 2)}); ; {
 		page, err := s.broker.Jobs(s.ctx, query)

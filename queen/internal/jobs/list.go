@@ -9,6 +9,7 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // Limits of List.
@@ -20,7 +21,26 @@ const (
 // cursorFormat has the partition id and the offset at which a page starts.
 const cursorFormat = "%d-%d"
 
-// List returns a page of a group's running, retrying or held jobs. Long ids and errors shorten it.
+// listing is the start of the jobs in one state, without their messages.
+type listing struct {
+	rows       []store.StartedJob
+	total      int
+	incomplete bool   // the scan has stopped early, so there may be more than total
+	next       string // where it has stopped, if that is right after rows
+	cursorAt   func(partition, offset int64) string
+}
+
+// listState reads up to limit jobs.
+func (s *scope) listState(ctx context.Context, state queentype.JobState, from [2]int64, limit int) (l listing, err error) {
+	if state == queentype.JobWaiting {
+		return s.listWaiting(ctx, from, limit)
+	}
+	l.cursorAt = func(partition, offset int64) string { return fmt.Sprintf(cursorFormat, partition, offset) }
+	l.rows, l.total, err = s.cfg.DB.StartedJobs(ctx, s.GroupQueue, string(state), from, limit, totalMax+1)
+	return l, err
+}
+
+// List returns a page of a group's waiting, running, retrying or held jobs. Long ids and errors shorten it.
 func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queentype.JobPage, _ error) {
 	from, err := parseCursor(q.Cursor)
 	if err := cmp.Or(err, checkListable(&q)); err != nil {
@@ -36,15 +56,15 @@ func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queent
 	}
 	defer memory.Close()
 	limit := min(cmp.Or(max(q.Limit, 0), pageDefault), model.JobPageMax)
-	rows, total, err := svc.cfg.DB.StartedJobs(ctx, s.GroupQueue, string(q.State), from, limit+1, totalMax+1)
+	l, err := s.listState(ctx, q.State, from, limit+1)
 	if err != nil {
 		return page, dbcall.Wrap("list jobs", err)
 	}
-	page = queentype.JobPage{Paused: s.Paused, Kafka: s.Kafka, Total: min(total, totalMax), TotalCapped: total > totalMax}
+	page = queentype.JobPage{Paused: s.Paused, Kafka: s.Kafka, Total: min(l.total, totalMax), TotalCapped: l.total > totalMax || l.incomplete, Next: l.next}
 	page.Jobs = []queentype.Job{}
-	read, limit := 0, min(limit, len(rows))
+	read, limit := 0, min(limit, len(l.rows))
 	for read < limit && !memory.Full() {
-		step := rows[read:min(limit, read+memory.Rows(model.IDBytesMax))]
+		step := l.rows[read:min(limit, read+memory.Rows(model.IDBytesMax))]
 		jobs, err := s.describeStarted(ctx, step)
 		if err != nil {
 			return page, err
@@ -52,7 +72,7 @@ func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queent
 		for i := range jobs {
 			j := &jobs[i]
 			if memory.Full() {
-				page.Next = fmt.Sprintf(cursorFormat, j.PartitionID, j.Offset)
+				page.Next = l.cursorAt(j.PartitionID, j.Offset)
 				return page, nil
 			}
 			memory.Used += budget.RowOverhead + len(j.Partition) + budget.TextSize(j.ID) + budget.TextSize(j.Key) + budget.TextSize(j.LastError)
@@ -60,8 +80,8 @@ func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queent
 		}
 		read, page.Total = read+len(step), page.Total-(len(step)-len(jobs))
 	}
-	if read < len(rows) {
-		page.Next = fmt.Sprintf(cursorFormat, rows[read].Partition, rows[read].Offset)
+	if read < len(l.rows) {
+		page.Next = l.cursorAt(l.rows[read].Partition, l.rows[read].Offset)
 	}
 	return page, nil
 }
@@ -69,14 +89,14 @@ func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queent
 func checkListable(q *queentype.JobQuery) error {
 	var instead string
 	switch q.State {
-	case queentype.JobRunning, queentype.JobRetrying, queentype.JobHeld:
+	case queentype.JobWaiting, queentype.JobRunning, queentype.JobRetrying, queentype.JobHeld:
 		return nil
 	case queentype.JobDead:
 		instead = "; for dead letters, run: " + model.Command("dlq list", []string{q.Queue}, nil)
-	case queentype.JobWaiting, queentype.JobFinished:
+	case queentype.JobFinished:
 		instead = "; to read the stored messages, run: " + model.Command("consume", []string{q.Queue}, nil)
 	}
-	return fmt.Errorf("%w: the state is %.40q, must be running, retrying or held%s", model.ErrInvalidRequest, q.State, instead)
+	return fmt.Errorf("%w: the state is %.40q, must be waiting, running, retrying or held%s", model.ErrInvalidRequest, q.State, instead)
 }
 
 func parseCursor(text string) (from [2]int64, _ error) {

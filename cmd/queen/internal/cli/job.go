@@ -14,7 +14,7 @@ import (
 
 type jobCommands struct {
 	Get    jobGetCommand    `cmd:"" help:"Show a job's state, attempts, last error and next run. Exits 3 if it is not found."`
-	List   jobListCommand   `cmd:"" help:"List the jobs that are retrying, running or held."`
+	List   jobListCommand   `cmd:"" help:"List the jobs that are retrying, running, held or waiting."`
 	Retry  jobRetryCommand  `cmd:"" help:"Run a job now that is held or waits for a retry, or replay its dead letter. Exits 1 in any other state."`
 	Cancel jobCancelCommand `cmd:"" help:"Make a group skip a job, and cancel its handler if it is running. Exits 1 if it has finished or is dead."`
 }
@@ -146,7 +146,7 @@ type jobListCommand struct {
 	clientFlags
 	Queue string `arg:"" help:"Queue of the jobs."`
 	jobGroup
-	State  string `default:"retrying" placeholder:"STATE" help:"retrying, running or held (default: ${default})."`
+	State  string `default:"retrying" placeholder:"STATE" help:"retrying, running, held or waiting (default: ${default})."`
 	Limit  int    `short:"n" default:"100" placeholder:"N" help:"Maximum number of jobs, up to 1000 (default: ${default})."`
 	Cursor string `placeholder:"TEXT" help:"Continue after an earlier page, with the value that it printed."`
 }
@@ -171,7 +171,7 @@ func (c *jobListCommand) Run(env *command.Env) error {
 		}
 		switch {
 		case got.TotalCapped:
-			t.footer = fmt.Sprintf("%d of more than %d; next page: --cursor %s", len(got.Jobs), got.Total, got.Next)
+			t.footer = fmt.Sprintf("%d of at least %d; next page: --cursor %s", len(got.Jobs), got.Total, got.Next)
 		case got.Next != "":
 			t.footer = fmt.Sprintf("%d of %d; next page: --cursor %s", len(got.Jobs), got.Total, got.Next)
 		case got.GroupPaused:

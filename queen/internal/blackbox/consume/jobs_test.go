@@ -164,7 +164,7 @@ func jobStates(q jobs) {
 	q.forgetIDs()
 	q.Want(q.states("b"), "b:dead:1/0:why")
 	q.wantErr(enginetest.ErrorOf(q.Job(q.T.Context(), q.ref("a"))), queen.ErrUnresolvable)
-	q.wantErr(enginetest.ErrorOf(q.Jobs(q.T.Context(), queen.JobQuery{Queue: q.name, Group: q.name, State: queen.JobWaiting})), queen.ErrInvalidRequest)
+	q.wantErr(enginetest.ErrorOf(q.Jobs(q.T.Context(), queen.JobQuery{Queue: q.name, Group: q.name, State: queen.JobFinished})), queen.ErrInvalidRequest)
 }
 
 func retryEndsTheDelay(q jobs) {
