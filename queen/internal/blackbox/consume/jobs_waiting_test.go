@@ -89,4 +89,11 @@ func waitingBehindPartitions(q topic) {
 	q.Exec(`INSERT INTO log_partitions (queue_id, number, name) SELECT id, 10000, '10000' FROM queues WHERE name = $1`, q.name)
 	q.Want(q.waitingPage("", ""), `[3/0] 1 true "10001-0"`)
 	q.Want(q.waitingPage("", "10001-0"), `[] 0 false ""`)
+
+	var msgs []queen.Message
+	for i := range 1001 {
+		msgs = append(msgs, enginetest.Msg(q.name, fmt.Sprint(i), "b", "b"))
+	}
+	q.Must(q.Push(q.T.Context(), msgs)[0].Err)
+	q.Want(q.waitingPage("", ""), `[0/0 1/0] 1001 true "3-0"`) // with a, and without the last partition
 }

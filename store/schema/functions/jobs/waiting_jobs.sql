@@ -17,6 +17,7 @@ DECLARE
     c_all        CONSTANT integer := 2147483647;
     v_since      CONSTANT timestamptz := (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = p_queue AND b.group_name = p_group);
     v_retries    integer := 100000;  -- the rows that this call may still read
+    v_busy       integer := 1000;  -- the same for partitions with waiting jobs, which cost much more than others
     v_read       integer;
     v_last       bigint;
     v_offsets    bigint[];
@@ -33,7 +34,7 @@ BEGIN
                               WHERE y.partition_id = x.id ORDER BY y.end_offset DESC LIMIT 1) t ON true
          ORDER BY x.number
     LOOP
-        IF p.unread THEN
+        IF p.unread OR v_busy = 0 THEN
             RETURN QUERY SELECT p.number, NULL::bigint, 0::bigint;
             RETURN;
         END IF;
@@ -62,6 +63,7 @@ BEGIN
         IF cardinality(v_offsets) > 0 THEN
             RETURN QUERY SELECT p.number, p.id, o FROM unnest(v_offsets) o ORDER BY o LIMIT p_limit;
             p_limit := p_limit - cardinality(v_offsets);
+            v_busy := v_busy - 1;
         END IF;
         EXIT WHEN p_limit <= 0;
         IF v_retries = 0 THEN
