@@ -117,6 +117,34 @@ func TestDatabaseURLPrintsTheApplicationsURL(t *testing.T) {
 	}
 }
 
+// An engine publishes a port of the container's own address, which 127.0.0.9 stands for.
+func TestWildcardPostgresAddrAdmitsOnlyTheApplication(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(openTempDir(t), "q")
+	code, _, log := runQueen("serve", "--data-dir", dir, "--kafka-addr=127.0.0.1:0", "--http-addr=127.0.0.1:0", "--postgres-addr=0.0.0.0:0")
+	if code != 2 || !strings.Contains(log, "--insecure") {
+		t.Fatalf("without --insecure: exit code %d:\n%s", code, log)
+	}
+	b := serve(t, dir, "--postgres-addr=0.0.0.0:0", "--insecure")
+	_, out, log := runQueen("database-url", "--data-dir", dir)
+	login := regexp.MustCompile(`^postgresql://(queen_app:\w+)@127\.0\.0\.1(:\d+/\S+)\n$`).FindStringSubmatch(out)
+	if login == nil {
+		t.Fatalf("queen database-url: %s%s", out, log)
+	}
+	poll.Until(t, "the URL in the log", func() bool { return strings.Contains(b.Stderr.String(), "queen_app@127.0.0.1"+login[2]) })
+	for user, refusal := range map[string]string{login[1]: "", "queen_app:wrong": "28P01", "queen": "28000"} {
+		conn, err := pgx.Connect(t.Context(), "postgresql://"+user+"@127.0.0.9"+login[2])
+		if err == nil {
+			_, err = conn.Exec(t.Context(), `SELECT queen.push('plans', '1')`)
+			err = errors.Join(err, conn.Close(t.Context()))
+		}
+		if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
+			t.Errorf("%s: got %v, want %q", user, err, refusal)
+		}
+	}
+	b.end(t, syscall.SIGTERM)
+}
+
 func TestApplicationPasswordStaysOutOfLogs(t *testing.T) {
 	t.Parallel()
 	for ephemeral, start := range map[bool]func(testing.TB, string, ...string) *serving{false: serve, true: serveEphemeral} {

@@ -27,7 +27,7 @@ type serveCommand struct {
 
 	database.Flags
 	database.InstallFlags
-	PostgresAddr database.LoopbackAddr `env:"QUEEN_POSTGRES_ADDR" placeholder:"HOST:PORT" help:"Loopback address on which embedded PostgreSQL accepts the application's role, with a generated password. Port 0 picks a free port (default: only a Unix socket)."`
+	PostgresAddr database.PostgresAddr `env:"QUEEN_POSTGRES_ADDR" placeholder:"HOST:PORT" help:"Loopback address on which embedded PostgreSQL accepts the application's role, with a generated password. In a container, use 0.0.0.0 with --insecure. Port 0 picks a free port (default: only a Unix socket)."`
 
 	storage.ServeFlags
 
@@ -102,6 +102,9 @@ func (c *serveCommand) Validate() error {
 func (c *serveCommand) RejectUnused(set command.SetFlags) error {
 	if c.Ephemeral && set["kafka-group-initial-delay"] == "" {
 		c.KafkaGroupInitialDelay = 0
+	}
+	if netip.AddrPort(c.PostgresAddr).Addr().IsUnspecified() && !c.Insecure && c.DatabaseURL == "" {
+		return errors.New("--postgres-addr is open to other hosts, but that port has no TLS; use 127.0.0.1, or in a container pass --insecure and publish the port on loopback only")
 	}
 	unused := []command.Unused{{Flag: "schema-registry", When: c.SchemaRegistry != "" && !c.Console, Reason: "with --no-console; remove one of the two"}}
 	for _, flag := range []string{"ca", "user", "password-file", "token-file"} {

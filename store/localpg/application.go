@@ -48,7 +48,7 @@ func (s *Server) AdmitApplications(ctx context.Context, schema string) (string, 
 		if err := s.setApplicationPassword(ctx); err != nil {
 			return "", fmt.Errorf("set the password of role %s: %w", applicationRole, err)
 		}
-		u.Host, u.User, u.RawQuery = s.tcp.addr.String(), url.UserPassword(applicationRole, s.tcp.password), "sslmode=disable"
+		u.Host, u.User, u.RawQuery = s.tcp.localAddr(), url.UserPassword(applicationRole, s.tcp.password), "sslmode=disable"
 	}
 	return u.String(), nil
 }

@@ -19,6 +19,7 @@ type Config struct {
 	Port int
 	// ApplicationAddr is a loopback address on which the role of [Server.AdmitApplications] can log in
 	// with a generated password. No other role can. Port 0 picks a free port. The default opens none.
+	// In a container, 0.0.0.0 lets the engine publish the port. The port has no TLS.
 	ApplicationAddr netip.AddrPort
 	// Log receives the server's events. The default discards them.
 	Log *slog.Logger
@@ -81,8 +82,8 @@ func (c Config) validate() error {
 	if c.Port < 1 || c.Port > 65535 {
 		return fmt.Errorf("embedded PostgreSQL: Port is %d, must be 1 to 65535", c.Port)
 	}
-	if c.ApplicationAddr.IsValid() && !c.ApplicationAddr.Addr().IsLoopback() {
-		return fmt.Errorf("embedded PostgreSQL: ApplicationAddr is %s, must be a loopback address", c.ApplicationAddr)
+	if host := c.ApplicationAddr.Addr(); host.IsValid() && !host.IsLoopback() && host != netip.IPv4Unspecified() {
+		return fmt.Errorf("embedded PostgreSQL: ApplicationAddr is %s, must be a loopback address or 0.0.0.0", c.ApplicationAddr)
 	}
 	if c.StartTimeout < 0 {
 		return fmt.Errorf("embedded PostgreSQL: StartTimeout is %s, must not be negative", c.StartTimeout)

@@ -33,6 +33,14 @@ func (t *tcpAccess) host() string {
 	return t.addr.Addr().String()
 }
 
+// localAddr returns the address at which this host reaches the port.
+func (t *tcpAccess) localAddr() string {
+	if t.addr.Addr().IsUnspecified() {
+		return fmt.Sprint("127.0.0.1:", t.addr.Port())
+	}
+	return t.addr.String()
+}
+
 // prepareListeners creates the socket directory, and sets up the TCP port if one is configured.
 // PostgreSQL has one port number for both, so a TCP port replaces s.cfg.Port.
 func (s *Server) prepareListeners(ctx context.Context) (err error) {
@@ -80,8 +88,8 @@ func (t *tcpAccess) reserve(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = listener.Close() }()
-	t.addr = listener.Addr().(*net.TCPAddr).AddrPort()
-	client, err := new(net.Dialer).DialContext(ctx, "tcp", t.addr.String())
+	t.addr = netip.AddrPortFrom(t.addr.Addr().Unmap(), listener.Addr().(*net.TCPAddr).AddrPort().Port()) // Go reports 0.0.0.0 as [::]
+	client, err := new(net.Dialer).DialContext(ctx, "tcp", t.localAddr())
 	if err != nil {
 		return err
 	}

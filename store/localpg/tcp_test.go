@@ -100,9 +100,9 @@ func TestTCPRefusesABadAddressOrPassword(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", addr, err, want)
 		}
 	}
-	public := Config{DataDir: dir, ApplicationAddr: netip.AddrPortFrom(netip.IPv4Unspecified(), 0)}
+	public := Config{DataDir: dir, ApplicationAddr: netip.MustParseAddrPort("192.0.2.1:0")}
 	if err := public.withDefaults().validate(); err == nil {
-		t.Error("a wildcard address is valid")
+		t.Error("a public address is valid")
 	}
 }
 

@@ -30,7 +30,9 @@ ENV XDG_CACHE_HOME=/tmp/cache
 VOLUME /var/lib/queen
 # QUEEN_REGISTRY_ADDR=0.0.0.0:8081 opens the schema registry's own port. It is not set here, because
 # that listener would not follow the address and the scheme that a user chooses in QUEEN_HTTP_ADDR.
-EXPOSE 9092 6632 8081
+# QUEEN_POSTGRES_ADDR=0.0.0.0:5433 opens embedded PostgreSQL to the application's role. It is not set
+# either, because it needs QUEEN_INSECURE, and a broker with QUEEN_DATABASE_URL refuses it.
+EXPOSE 9092 6632 8081 5433
 HEALTHCHECK --interval=10s --start-period=60s CMD ["queen-healthcheck"]
 # tini reaps the processes that a crashed PostgreSQL leaves behind.
 ENTRYPOINT ["tini", "--", "queen"]

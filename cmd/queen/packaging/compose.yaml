@@ -32,6 +32,9 @@ services:
     environment:
       POSTGRES_USER: queen
       POSTGRES_PASSWORD: queen
+    # The passwords are in this file, so the port is published on loopback only.
+    ports:
+      - 127.0.0.1:${POSTGRES_PORT:-5433}:5432
     volumes:
       - postgres:/var/lib/postgresql/data
     shm_size: 256mb
@@ -41,6 +44,41 @@ services:
       interval: 2s
       retries: 30
     restart: unless-stopped
+
+  # Sets up the application's role, with the rights that it has in embedded PostgreSQL:
+  #   postgresql://queen_app:queen_app@127.0.0.1:5433/queen
+  # An init script of the postgres image would run before Queen's schema exists, and only on a new volume.
+  # The container stays, because "up --wait" and "up --abort-on-container-exit" fail when one exits.
+  app-role:
+    image: postgres:17
+    init: true
+    environment:
+      PGHOST: postgres
+      PGUSER: queen
+      PGPASSWORD: queen
+      # The superuser must not call an operator that the application has defined in public.
+      PGOPTIONS: -c search_path=pg_catalog
+    command:
+      - sh
+      - -ec
+      - |
+        psql --quiet --set ON_ERROR_STOP=1 --output /dev/null <<'SQL'
+        SELECT 'CREATE ROLE queen_app LOGIN PASSWORD ''queen_app'' CONNECTION LIMIT 32' WHERE to_regrole('queen_app') IS NULL \gexec
+        GRANT CREATE ON DATABASE queen TO queen_app;
+        GRANT USAGE, CREATE ON SCHEMA public TO queen_app;
+        -- A second grant would lift a prefix that an administrator has set.
+        SELECT queen.grant_push('queen_app') WHERE NOT EXISTS (SELECT FROM queen.push_grants() WHERE grantee = 'queen_app'::regrole AND queue_prefix <> '');
+        SELECT queen.grant_complete('queen_app') WHERE NOT EXISTS (SELECT FROM queen.complete_grants() WHERE grantee = 'queen_app'::regrole AND queue_prefix <> '');
+        SQL
+        touch /tmp/ready
+        exec sleep infinity
+    healthcheck:
+      test: [CMD, test, -e, /tmp/ready]
+      interval: 2s
+      retries: 30
+    depends_on:
+      queen:
+        condition: service_healthy
 
 volumes:
   broker:

@@ -15,6 +15,7 @@ import (
 type composeService struct {
 	Image       string
 	Build       struct{ Context, Dockerfile string }
+	Command     []string
 	Environment map[string]string
 	Healthcheck struct{ Test []string }
 	Ports       []struct {
@@ -34,7 +35,7 @@ func (i image) composeServices(t *testing.T) map[string]composeService {
 	return project.Services
 }
 
-// checkCompose runs both services in one network namespace, where their names are loopback addresses.
+// checkCompose runs the services in one network namespace, where their names are loopback addresses.
 func (i image) checkCompose(t *testing.T) {
 	services, shared := i.composeServices(t), newNetwork(t)
 	queen := services["queen"]
@@ -50,10 +51,32 @@ func (i image) checkCompose(t *testing.T) {
 
 	broker.push("1")
 	checkComposeAddresses(t, queen, broker)
+	i.checkComposeRole(t, services, broker)
 	broker.kill()
 	broker = broker.serve(i.command()...)
 	wantText(t, output(t, broker.exec("queen", "consume", "numbers", "--values", "--url", "http://queen:6632")), "1\n")
 	broker.stop()
+}
+
+// checkComposeRole sets up the role in a database that is in use, as on the volume of an older Compose file.
+func (i image) checkComposeRole(t *testing.T, services map[string]composeService, broker server) {
+	setUp := func() {
+		service := services["app-role"]
+		container := i.serviceSandbox(t, service, broker.network).start(service.Command...)
+		await(t, "the role's health check", func() error { return container.exec(service.Healthcheck.Test[1:]...).Run() })
+		container.kill()
+	}
+	ports := services["postgres"].Ports
+	if len(ports) != 1 || ports[0].HostIP != "127.0.0.1" || ports[0].Published != "5433" {
+		t.Fatalf("PostgreSQL is published on %+v, want 127.0.0.1:5433", ports)
+	}
+	database := "@postgres:" + ports[0].Target.String() + "/queen"
+	setUp()
+	broker.checkApplication("postgresql://queen_app:queen_app" + database)
+
+	output(t, broker.exec("psql", "postgresql://queen:queen"+database, "-c", "SELECT queen.grant_push('queen_app', 'mail')"))
+	setUp()
+	broker.wantSQLError("postgresql://queen_app:queen_app"+database, "SELECT queen.push('other', '1')", "may not write")
 }
 
 func (i image) serviceSandbox(t *testing.T, service composeService, shared network) sandbox {

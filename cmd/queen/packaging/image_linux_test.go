@@ -30,6 +30,7 @@ func TestImage(t *testing.T) {
 		s.user = "1234"
 		s.wantRefusal("run as", i.command()...)
 	})
+	t.Run("admits an application on the host", i.checkApplicationPort)
 	t.Run("runs with the settings of Compose", i.checkCompose)
 }
 
@@ -92,6 +93,36 @@ func (i image) checkExamples(t *testing.T) {
 func (n network) wantListener(t *testing.T, port string) {
 	t.Helper()
 	output(t, n.command(t, "bash", "-c", ": </dev/tcp/127.0.0.9/"+port))
+}
+
+// checkApplicationPort opens the port on a volume that was created without it.
+func (i image) checkApplicationPort(t *testing.T) {
+	s := i.documentedSandbox(t, i.Config.User)
+	closed := s
+	closed.env = slices.DeleteFunc(slices.Clone(s.env), func(v string) bool { return strings.HasPrefix(v, "QUEEN_POSTGRES_ADDR=") })
+	closed.serve(i.command()...).stop()
+
+	broker := s.serve(i.command()...)
+	url := strings.TrimSpace(output(t, broker.exec("queen", "database-url")))
+	wantText(t, url, "@127.0.0.1:5433/")
+	broker.checkApplication(strings.Replace(url, "127.0.0.1", "127.0.0.9", 1)) // as in wantListener
+	broker.wantSQLError("postgresql://queen@127.0.0.9:5433/queen", "SELECT", "no pg_hba.conf entry")
+	broker.stop()
+}
+
+// checkApplication uses the rights that an application needs, and tries one that it must lack.
+func (s server) checkApplication(url string) {
+	s.t.Helper()
+	output(s.t, s.exec("psql", url, "-c", `CREATE TABLE customers (id int); SELECT queen.push('mails', '"welcome"')`))
+	wantText(s.t, output(s.t, s.exec("queen", "pop", "mails", "--wait", "1m", "--url", "http://127.0.0.1:6632")), "welcome")
+	s.wantSQLError(url, "SELECT queen.complete(gen_random_uuid()::text, 1, 0)", "QJ001") // an unknown lease
+	s.wantSQLError(url, "SELECT FROM queen.queues", "permission denied")
+}
+
+func (s server) wantSQLError(url, sql, want string) {
+	s.t.Helper()
+	out, _ := s.exec("psql", url, "--set", "VERBOSITY=verbose", "-c", sql).CombinedOutput()
+	wantText(s.t, string(out), want)
 }
 
 func (i image) checkRestarts(t *testing.T, user string) {

@@ -8,21 +8,21 @@ import (
 	"strings"
 )
 
-// LoopbackAddr is a flag value that holds the TCP address of embedded PostgreSQL.
-type LoopbackAddr netip.AddrPort
+// PostgresAddr is a flag value that holds the TCP address of embedded PostgreSQL.
+type PostgresAddr netip.AddrPort
 
 // UnmarshalText implements encoding.TextUnmarshaler. Its errors omit the value, which could be a URL with a password.
-func (a *LoopbackAddr) UnmarshalText(b []byte) error {
+func (a *PostgresAddr) UnmarshalText(b []byte) error {
 	text := strings.ToLower(strings.TrimSpace(string(b)))
 	if text == "" {
-		*a = LoopbackAddr{}
+		*a = PostgresAddr{}
 		return nil
 	}
 	addr, err := netip.ParseAddrPort(strings.Replace(text, "localhost:", "127.0.0.1:", 1))
-	if err != nil || !addr.Addr().IsLoopback() {
-		return errors.New("must be a loopback address with a port, such as 127.0.0.1:5433; applications on other hosts need an external PostgreSQL (--database-url)")
+	if err != nil || !addr.Addr().IsLoopback() && addr.Addr() != netip.IPv4Unspecified() {
+		return errors.New("must be a loopback address with a port, such as 127.0.0.1:5433, or in a container 0.0.0.0:5433; applications on other hosts need an external PostgreSQL (--database-url)")
 	}
-	*a = LoopbackAddr(addr)
+	*a = PostgresAddr(addr)
 	return nil
 }
 

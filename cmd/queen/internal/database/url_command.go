@@ -83,6 +83,9 @@ func applicationURL(ctx context.Context, dir string) (*url.URL, error) {
 	defer func() { _ = root.Close() }()
 	saved, err := root.ReadFile(passwordFile)
 	u.User = url.UserPassword(applicationRole, strings.TrimSpace(strings.TrimPrefix(string(saved), "\ufeff")))
+	if host == "0.0.0.0" {
+		host = "127.0.0.1"
+	}
 	u.Host, u.RawQuery = net.JoinHostPort(host, u.Query().Get("port")), "sslmode=disable"
 	return u, err
 }
