@@ -141,7 +141,7 @@ func runPage(t *testing.T, p *broker.Process, dataDir, page string) {
 	runExamplesIn(t, exampleDir(t, files), p, examples, "DATABASE_URL="+pg.URL(), "QUEEN_SOURCE="+source)
 }
 
-// The image's test in cmd/queen/packaging passes the addresses of its container in these flags.
+// The image's test in cmd/queen/packaging passes the addresses of its container in these flags, and its database in DATABASE_URL.
 var (
 	readmeKafka = flag.String("readme.kafka", "", "run the README's examples on the empty broker with this Kafka address")
 	readmeHTTP  = flag.String("readme.http", "", "the HTTP address of that broker")

@@ -84,6 +84,7 @@ func (i image) checkExamples(t *testing.T) {
 	examples := broker.network.command(t, "go", "test", "-count=1", "-vet=off", "-v", "-run=^TestManualReadmeExamples",
 		"./compat/manual", "-readme.kafka=127.0.0.1:9092", "-readme.http=127.0.0.1:6632")
 	examples.Dir, examples.Env = i.source, append(os.Environ(), "QUEEN_BINARY="+filepath.Join(i.root, "usr/local/bin/queen"))
+	examples.Env = append(examples.Env, "DATABASE_URL="+strings.TrimSpace(output(t, broker.exec("queen", "database-url"))))
 	wantText(t, output(t, examples), "--- PASS")
 	output(t, broker.exec("queen", "doctor"))
 	broker.stop()
