@@ -418,7 +418,7 @@ func testPlans(t *testing.T, full bool) {
 			return w.bind("jobs_waiting", store.NamedArgs{{"partition", first}, {"group", "g"}, {"from", 0}, {"before", 9}, {"span", 9}})
 		}},
 		{"jobs_waiting_page", func() error {
-			return w.bind("jobs_waiting_page", store.NamedArgs{{"queue", queue}, {"group", "g"}, {"number", 0}, {"from", 0}, {"limit", 9}, {"count", 9}})
+			return w.bind("jobs_waiting_page", store.NamedArgs{{"queue", queue}, {"group", "g"}, {"number", 0}, {"from", 0}, {"rows", 9}, {"limit", 9}})
 		}},
 		{"timers_due", func() error {
 			return w.bind("timers_due", store.NamedArgs{

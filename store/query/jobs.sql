@@ -59,15 +59,15 @@ SELECT r.record_offset
  ORDER BY r.record_offset
 
 -- name: jobs_waiting_page
--- Up to @limit rows of waiting_jobs, with what job_state adds. total counts up to @count jobs. incomplete says that the scan
+-- Up to @rows rows of waiting_jobs, with what job_state adds. total counts up to @limit jobs. incomplete says that the scan
 -- has stopped early; its last row then has the partition 0. Indexes: those of the two functions.
 -- Engine: read on the admin pool, to list jobs.
 SELECT w.number, COALESCE(w.partition_id, 0) AS partition, w.record_offset AS offset, w.total, w.incomplete,
        COALESCE((SELECT p.name FROM log_partitions p WHERE p.id = w.partition_id), '') AS name,
        COALESCE(j.deliveries, 0) AS deliveries, COALESCE(j.failures, 0) AS failures, COALESCE(j.last_error, '') AS last_error, j.until
   FROM (SELECT x.*, count(x.partition_id) OVER () AS total, bool_or(x.partition_id IS NULL) OVER () AS incomplete
-          FROM waiting_jobs(p_queue => @queue, p_group => @group, p_number => @number, p_from => @from, p_limit => @count) x
-         ORDER BY x.number, x.record_offset LIMIT @limit::integer) w
+          FROM waiting_jobs(p_queue => @queue, p_group => @group, p_number => @number, p_from => @from, p_limit => @limit) x
+         ORDER BY x.number, x.record_offset LIMIT @rows::integer) w
   LEFT JOIN LATERAL (SELECT * FROM job_state(w.partition_id, @group, w.record_offset) WHERE w.partition_id IS NOT NULL OFFSET 0) j ON true
  ORDER BY w.number, w.record_offset
 

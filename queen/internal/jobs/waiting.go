@@ -16,7 +16,7 @@ type waitingPageQuery struct {
 	Queue        int64
 	Group        string
 	Number, From int64
-	Limit, Count int
+	Rows, Limit  int
 }
 
 type waitingRow struct {
