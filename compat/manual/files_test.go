@@ -9,7 +9,7 @@ import (
 )
 
 // fileComment matches a first line that names the file of a code block.
-var fileComment = regexp.MustCompile(`^(?://|#|--) ([\w/-]+\.(?:go|mjs|py|sql))\n`)
+var fileComment = regexp.MustCompile(`^(?://|#|--) ([\w/-]+\.(?:go|mjs|py|sh|sql))\n`)
 
 // exampleDir returns a new directory with the page's named code blocks. If there are any, it is also
 // a Go module that can import this one.
