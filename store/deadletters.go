@@ -124,6 +124,8 @@ func (db *DB) DeadLetterGroups(ctx context.Context, queue int64) ([]string, erro
 }
 
 // DeadLettersAt returns the ids of all groups' dead letters for one message.
+//
+// Deprecated: The engine looks them up for a batch of messages, and no longer calls this.
 func (db *DB) DeadLettersAt(ctx context.Context, partition, offset int64) ([]int64, error) {
 	return readRows(ctx, db, db.read, "list dead letters", pgx.RowTo[int64], deadLettersAtSQL, partition, offset)
 }

@@ -3,11 +3,11 @@
 package workers
 
 import (
-	"fmt"
 	"net/http"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
@@ -68,19 +68,32 @@ func refusesARedirectToGet(r *rig) {
 }
 
 func followsARedirectWithoutItsLogin(r *rig) {
+	var refuse atomic.Bool
+	redirect := func(out http.ResponseWriter, in *http.Request, wantUser, target string, status int) {
+		if user, _, _ := in.BasicAuth(); user != wantUser {
+			r.Errorf("%s has the user %q, want %q", in.RequestURI, user, wantUser)
+		}
+		http.Redirect(out, in, target, status)
+	}
+	otherPort := r.serve(func(out http.ResponseWriter, in *http.Request) {
+		if refuse.Load() {
+			out.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		redirect(out, in, "", "http://"+r.broker.HTTP+in.RequestURI, http.StatusTemporaryRedirect)
+	})[0]
 	r.create(fields{})
 	r.push("job")
-	// The first redirect stays at its origin and keeps the login. The second leads to another port.
-	r.start(settings{User: "worker", Password: "secret", URLs: r.serve(func(out http.ResponseWriter, in *http.Request) {
-		path, moved := strings.CutPrefix(in.RequestURI, "/moved")
-		if user, _, _ := in.BasicAuth(); user != "worker" {
-			r.Errorf("%s has the user %q", in.RequestURI, user)
-		}
-		if moved {
-			http.Redirect(out, in, fmt.Sprint("http://", r.broker.HTTP, path), http.StatusPermanentRedirect)
+	p := r.start(settings{User: "worker", Password: "secret", URLs: r.serve(func(out http.ResponseWriter, in *http.Request) {
+		if path, moved := strings.CutPrefix(in.RequestURI, "/moved"); moved {
+			redirect(out, in, "worker", otherPort+path, http.StatusPermanentRedirect)
 		} else {
-			http.Redirect(out, in, "/moved"+path, http.StatusTemporaryRedirect)
+			redirect(out, in, "worker", "/moved"+path, http.StatusTemporaryRedirect)
 		}
 	})})
-	r.awaitJob("job", "completed") // the broker would refuse that login
+	r.awaitJob("job", "completed") // the ack has kept its body
+	refuse.Store(true)
+	r.push("next")
+	r.awaitExit(p, 1)
+	r.awaitOutput(p, "which got no credentials")
 }

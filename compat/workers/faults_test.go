@@ -165,7 +165,7 @@ func neverRepeatsTheAckOfARepeatedID(r *rig) {
 }
 
 func isolatesAJobThatCrashesIt(r *rig) {
-	r.create(fields{"maxDeliveries": 5, "retryLimit": 4})
+	r.create(fields{"maxDeliveries": 8, "retryLimit": 7})
 	r.push("a:hold", "crash", "b:hold")
 	p := r.start(settings{Concurrency: 4, Lease: 1000})
 	poll.Until(r, "the end of all jobs", func() bool {

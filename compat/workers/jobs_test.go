@@ -77,11 +77,10 @@ func (r *rig) starts() (ids []string) {
 	return ids
 }
 
-// The quick jobs make the worker lease the later ones together with the one that fails.
 func keepsOrderAfterAFailure(r *rig) {
-	before, after := quick("before-", 100), quick("after-", 20)
+	before, after := quick("before-", 2), quick("after-", 20)
 	r.push(slices.Concat(before, []string{"fail-once"}, after)...)
-	r.start(settings{Concurrency: 4})
+	r.start(settings{Concurrency: 4, URLs: r.inBatches()})
 	r.awaitPending(0)
 	if got, want := r.starts(), slices.Concat(before, []string{"fail-once", "fail-once"}, after); !slices.Equal(got, want) {
 		r.Errorf("the jobs started in the order %v", got)
@@ -90,8 +89,8 @@ func keepsOrderAfterAFailure(r *rig) {
 
 func keepsOrderWithCumulativeAcks(r *rig) {
 	r.create(fields{"ackMode": "cumulative"})
-	r.push(slices.Concat(quick("before-", 100), []string{"hold"}, quick("after-", 40))...)
-	p := r.start(settings{Concurrency: 4})
+	r.push(slices.Concat(quick("before-", 2), []string{"hold"}, quick("after-", 20))...)
+	p := r.start(settings{Concurrency: 4, URLs: r.inBatches()})
 	r.awaitOutput(p, "started hold")
 	r.push("last")
 	r.awaitJob("last", "completed")
@@ -157,7 +156,7 @@ func givesUpOnStuckHandlers(r *rig) {
 func interruptsACanceledJob(r *rig) {
 	r.create(fields{})
 	r.push("unwanted:hold", "wanted:hold")
-	p := r.start(settings{Concurrency: 2, Lease: 9000})
+	p := r.start(settings{Concurrency: 2, Lease: 9000, URLs: r.inBatches()})
 	r.awaitOutput(p, "started unwanted")
 	r.call(http.MethodPost, "jobs/"+r.queue+"/unwanted/cancel", fields{}, nil)
 	r.awaitOutput(p, "interrupted unwanted")

@@ -145,6 +145,14 @@ func (r *rig) behind(f fault) []string {
 	})
 }
 
+// inBatches returns the URLs of a proxy that enlarges a worker's first pops, as the worker does itself while its jobs are quick.
+func (r *rig) inBatches() []string {
+	return r.behind(func(q request, forward relay) (int, string) {
+		q.path = strings.Replace(q.path, "batch=1&", "batch=10&", 1)
+		return forward(q)
+	})
+}
+
 func (r *rig) serve(handler http.HandlerFunc) []string {
 	server := httptest.NewServer(handler)
 	r.Cleanup(server.Close)

@@ -44,14 +44,10 @@ func finishesItsJobAtEachSignal(r *rig) {
 	}
 }
 
-// The proxy enlarges the pop, as a worker does itself while its jobs are quick.
 func returnsUnstartedJobs(r *rig) {
 	unstarted := quick("job-", 5)
 	r.push(slices.Concat([]string{"hold"}, unstarted)...)
-	p := r.start(settings{ShutdownTimeout: 1, URLs: r.behind(func(q request, forward relay) (int, string) {
-		q.path = strings.Replace(q.path, "batch=1&", "batch=10&", 1)
-		return forward(q)
-	})})
+	p := r.start(settings{ShutdownTimeout: 1, URLs: r.inBatches()})
 	r.awaitOutput(p, "started hold")
 	r.awaitJob("job-4", "running")
 	r.signal(p, syscall.SIGTERM)

@@ -41,25 +41,25 @@ func (r *replay) batch(ctx context.Context, letters []queentype.DeadLetter) (n i
 		}
 	}
 	r.batchSize = min(2*r.batchSize, batchLettersMax)
-	switch {
-	case len(members) < 2:
-	case r.toGroup:
-		r.giveBackBatch(ctx, members)
-	default:
-		if err := r.copyBatch(ctx, members); err != nil {
-			r.batchSize = 2
-			return 1
-		}
-		if i := slices.IndexFunc(members, func(l *queentype.DeadLetter) bool { _, done := r.done[l.ID]; return !done }); i >= 0 {
-			// The markers of other groups have filled the batch, so the next one takes the rest.
-			return max(1, slices.IndexFunc(letters, func(l queentype.DeadLetter) bool { return l.ID == members[i].ID }))
-		}
+	if len(members) < 2 {
+		return n
+	}
+	together := r.copyBatch
+	if r.toGroup {
+		together = r.giveBackBatch
+	}
+	if err := together(ctx, members); err != nil {
+		r.batchSize = 2
+	}
+	// The next batch takes the rest after a failure, or if the markers of other groups have filled this one.
+	if i := slices.IndexFunc(members, func(l *queentype.DeadLetter) bool { _, done := r.done[l.ID]; return !done }); i >= 0 {
+		return max(1, slices.IndexFunc(letters, func(l queentype.DeadLetter) bool { return l.ID == members[i].ID }))
 	}
 	return n
 }
 
 // giveBackBatch is giveBack with one commit for each group. It leaves out the dead letters of a failed call.
-func (r *replay) giveBackBatch(ctx context.Context, letters []*queentype.DeadLetter) {
+func (r *replay) giveBackBatch(ctx context.Context, letters []*queentype.DeadLetter) (failure error) {
 	members, returned := map[string][]*queentype.DeadLetter{}, map[string][]share.Returned{}
 	for _, l := range letters {
 		if log, err := r.catalog.PartitionByName(ctx, l.Queue, l.Message.Partition); err == nil {
@@ -68,12 +68,14 @@ func (r *replay) giveBackBatch(ctx context.Context, letters []*queentype.DeadLet
 		}
 	}
 	for group, letters := range members {
-		statuses, _ := r.shares.ReplayMany(ctx, cmp.Or(group, model.DefaultGroup), returned[group])
+		statuses, err := r.shares.ReplayMany(ctx, cmp.Or(group, model.DefaultGroup), returned[group])
+		failure = cmp.Or(failure, err)
 		for i, status := range statuses {
 			pushed, err := r.givenBack(letters[i], status)
 			r.done[letters[i].ID] = outcome{pushed, err}
 		}
 	}
+	return failure
 }
 
 // copyBatch does for several dead letters what letter does for one, in as many commits. After an error, the

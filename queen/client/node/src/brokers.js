@@ -3,13 +3,14 @@
 import http from "node:http";
 import https from "node:https";
 import { unescape } from "node:querystring";
+import { setTimeout as sleep } from "node:timers/promises";
 import { BrokerError, overQuota, QueenError, Unreachable } from "./errors.js";
 
 /** @import { QueenOptions } from "../index.js" */
 /** @typedef {{ urls: URL[] } & Pick<QueenOptions, "login" | "token" | "tls">} Cluster */
 /** @typedef {{ status: number, headers: http.IncomingHttpHeaders, body: Buffer }} Response */
 
-const REDIRECTS_MAX = 5;
+const REQUESTS_MAX = 10; // of one attempt, with its redirects
 const CONNECTIONS_MAX = 64; // to each broker
 export const BACKOFF_MIN_MS = 25;
 const BACKOFF_MAX_MS = 2000;
@@ -107,10 +108,11 @@ export class Brokers {
    * @param {AbortSignal} [signal]
    */
   async #follow(base, path, body, timeoutMs, signal) {
-    let authorization = await this.#authorization(base);
+    const login = await this.#authorization(base, timeoutMs, signal);
+    let authorization = login;
     let url = base;
     path = `${base.pathname.replace(/\/+$/, "")}/api/v1/${path}`; // not parsed, because ".." is an ordinary name
-    for (let redirects = 0; ; redirects++) {
+    for (let requests = 1; ; requests++) {
       const headers = { "content-type": "application/json", "user-agent": "queen-node", ...authorization };
       const response = await this.#exchange(
         url,
@@ -119,10 +121,14 @@ export class Brokers {
         timeoutMs,
       );
       if (response.status < 300) return response.body;
+      if (response.status === 401 && login.authorization && !authorization.authorization) {
+        const advice = "which got no credentials; use that as the broker's URL";
+        throw new BrokerError(`${base.origin} redirects to ${url.origin}, ${advice}`, 401);
+      }
       const target = response.status < 400 && response.headers.location && parseUrl(response.headers.location, url);
       if (!target) throw refusal(url, response);
       // The other redirects would turn a write into a GET.
-      if (![307, 308].includes(response.status) || redirects === REDIRECTS_MAX) {
+      if (![307, 308].includes(response.status) || requests === REQUESTS_MAX) {
         const where = target.origin + target.pathname.split("/api/v1/")[0];
         throw new BrokerError(`${url.origin} redirects to ${where}; use that as the broker's URL`, response.status);
       }
@@ -134,17 +140,17 @@ export class Brokers {
 
   /**
    * @param {URL} url
+   * @param {number} timeoutMs
+   * @param {AbortSignal} [signal]
    * @returns {Promise<{ authorization?: string }>}
    */
-  async #authorization(url) {
+  async #authorization(url, timeoutMs, signal) {
     const { token, login = { user: unescape(url.username), password: unescape(url.password) } } = this.#cluster;
-    if (!token)
-      return login.user
-        ? { authorization: `Basic ${Buffer.from(`${login.user}:${login.password}`).toString("base64")}` }
-        : {};
+    if (!token && !login.user) return {};
+    if (!token) return { authorization: `Basic ${Buffer.from(`${login.user}:${login.password}`).toString("base64")}` };
     let text;
     try {
-      text = (typeof token === "function" ? await token() : token).trim();
+      text = (typeof token === "function" ? await within(timeoutMs, signal, token) : token).trim();
     } catch (cause) {
       throw new Unreachable(`cannot get a token: ${cause}`, { cause });
     }
@@ -195,6 +201,28 @@ export class Brokers {
       });
       request.end(body);
     });
+  }
+}
+
+/**
+ * Waits for the application's function, but not beyond a timeout or an abort.
+ * @param {number} timeoutMs
+ * @param {AbortSignal | undefined} signal
+ * @param {() => string | Promise<string>} work
+ */
+async function within(timeoutMs, signal, work) {
+  const timer = new AbortController();
+  const abort = () => timer.abort();
+  signal?.addEventListener("abort", abort);
+  try {
+    const result = work();
+    const late = sleep(timeoutMs, undefined, { signal: timer.signal }).then(() =>
+      Promise.reject(new Error("timed out")),
+    );
+    return await Promise.race([result, late]);
+  } finally {
+    signal?.removeEventListener("abort", abort);
+    abort();
   }
 }
 

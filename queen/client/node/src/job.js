@@ -1,6 +1,6 @@
 // What a handler sees: the job, and the errors that choose its outcome.
 
-import { inspect } from "node:util";
+import { inspect, types } from "node:util";
 import { delay } from "./message.js";
 
 /** @import * as api from "../index.js" */
@@ -97,7 +97,8 @@ export class Call {
    */
   async run(handler, job) {
     try {
-      await handler(job);
+      if (types.isGeneratorObject(await handler(job)))
+        throw new TypeError("the handler is a generator, so its body has not run");
     } catch (error) {
       if (error instanceof Outcome) return error;
       return this.cause ?? new Failure(error);
@@ -119,10 +120,12 @@ class Failure extends Outcome {
  * @param {Outcome} outcome
  */
 export function reason(outcome) {
-  const parts = [
-    outcome.message,
-    "cause" in outcome && (typeof outcome.cause === "string" ? outcome.cause : inspect(outcome.cause)),
-  ];
+  const parts = [outcome.message];
+  try {
+    if ("cause" in outcome) parts.push(typeof outcome.cause === "string" ? outcome.cause : inspect(outcome.cause));
+  } catch {
+    parts.push("an error that cannot be shown"); // inspect runs the application's code
+  }
   const bytes = Buffer.from(parts.filter(Boolean).join("\n\n") || outcome.name);
   return bytes.toString("utf8", 0, REASON_BYTES_MAX - 2); // a character that is cut becomes 3 bytes
 }

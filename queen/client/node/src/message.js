@@ -46,8 +46,12 @@ export function idText(id) {
  * @param {unknown} payload
  * @param {PushOptions} options
  */
-export function fields(queue, payload, { id, key, partition, headers, ...rest }) {
+export function fields(queue, payload, options) {
+  if (typeof options !== "object") throw new TypeError(`the options are ${inspect(options)}; pass them as in { id }`);
+  const { id, key, partition, headers, ...rest } = options;
   refuseUnknown(rest);
+  if (losesItsContent(payload)) throw new TypeError(`the payload is ${payload}; pass a JSON value or a Uint8Array`);
+  if (losesItsContent(headers)) throw new TypeError(`the headers are ${headers}; pass a plain object`);
   const value = payload instanceof Uint8Array ? payload : JSON.stringify(payload);
   if (value === undefined) throw new TypeError(`the payload is ${typeof payload}; pass a JSON value, such as {}`);
   if (typeof queue !== "string") throw new TypeError(`the queue is ${inspect(queue)}, must be a name`);
@@ -59,6 +63,15 @@ export function fields(queue, payload, { id, key, partition, headers, ...rest })
     partition: partition ?? undefined,
     headers: headers ?? undefined,
   };
+}
+
+/**
+ * Reports whether JSON would turn a value into {}, as it does a Map, an ArrayBuffer or a promise that lacks its await.
+ * @param {unknown} value
+ */
+function losesItsContent(value) {
+  const opaque = value instanceof Object && Symbol.toStringTag in value && !(value instanceof Uint8Array);
+  return opaque && JSON.stringify(value) === "{}";
 }
 
 /**

@@ -41,6 +41,7 @@ export class Queen extends Producer {
     refuseUnknown(rest);
     if (!/^[\p{L}\p{N}_][\p{L}\p{N}_$-]*$/u.test(schema))
       throw new RangeError("the brokers allow only letters, digits, _, $ and - in a schema");
+    if (!logger?.warn || !logger.error) throw new TypeError("the logger must have the methods warn and error");
     const cluster = { urls: brokerUrls(urls, Boolean(tls)), login, token, tls };
     /** @type {Options["log"]} */
     const log = (level, message) => logger[level](`queen: ${message}`);
@@ -154,9 +155,10 @@ function stopOnSignals(stop, log) {
   const names = STOP_SIGNALS.filter(
     (name) => name === "SIGTERM" || name === "SIGINT" || process.listenerCount(name) === 0,
   );
-  const listener = () => {
+  const listener = (/** @type {string} */ name) => {
     firstAt ??= performance.now();
-    stop(performance.now() - firstAt > 1000); // a terminal and a parent process often deliver the same signal
+    // A terminal and a parent process often deliver the same signal.
+    stop(performance.now() - firstAt > 1000 && name !== "SIGHUP");
   };
   for (const name of names) process.on(name, listener);
   // If the log's reader ends, the next write is an uncaught EPIPE.

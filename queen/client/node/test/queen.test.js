@@ -131,14 +131,33 @@ test("credentials", async (t) => {
   assert.deepEqual(seen, ["Bearer a", "Bearer b", ...basic, undefined]);
 });
 
+test("a token function that hangs delays neither a push nor a stop for good", async () => {
+  const stop = new AbortController();
+  const token = () => new Promise(() => {});
+  await assert.rejects(client({ token, timeoutMs: 10, retryForMs: 0 }).push("q", 1), /cannot get a token.*timed out/);
+  const queen = client({ token: () => token(globalThis.setImmediate(() => stop.abort())) });
+  await queen.worker("q", { leaseMs: 3600_000 }, () => {}).run({ signal: stop.signal });
+});
+
+test("a generator, or an error that cannot be shown, fails its job", async () => {
+  const [queen, queue] = [client(), await newQueue()];
+  const opaque = { [Symbol.for("nodejs.util.inspect.custom")]: () => assert.fail() };
+  await queen.pushMany([0, 1].map((id) => ({ queue, id, payload: id })));
+  await queen
+    .worker(queue, { idleTimeoutMs: 0 }, (job) => (job.payload ? Promise.reject(opaque) : (async function* () {})()))
+    .run();
+  assert.match((await api(`jobs/${queue}/0`)).lastError, /is a generator/);
+  assert.match((await api(`jobs/${queue}/1`)).lastError, /cannot be shown/);
+});
+
 test("a redirect to GET is an error that names the location", async (t) => {
   const queen = client({
-    urls: await proxy(t, (request) => [301, "", { location: `https://127.0.0.1:1/q${request.url}` }]),
+    urls: await proxy(t, (request) => [301, "", { location: `${url}/q${request.url}` }]),
   });
   for (const write of [() => queen.push("q", 1), () => queen.cancelTimer("q", "t")]) {
     await assert.rejects(
       write,
-      (error) => error instanceof BrokerError && error.message.includes("https://127.0.0.1:1/q;"),
+      (error) => error instanceof BrokerError && error.message.includes(`redirects to ${url}/q;`),
     );
   }
 });
@@ -173,6 +192,11 @@ test("bad arguments", async () => {
   const queen = client();
   for (const [call, message] of [
     [() => queen.push("q"), /payload is undefined/],
+    [() => queen.push("q", Promise.resolve(1)), /payload is \[object Promise/],
+    [() => queen.push("q", new ArrayBuffer(1)), /payload is \[object ArrayBuffer/],
+    [() => queen.push("q", 1, { headers: new Map() }), /headers are \[object Map/],
+    [() => queen.push("q", 1, 7), /options are 7/],
+    [() => client({ logger: {} }), /warn and error/],
     [() => queen.push("q", 1, { id: {} }), /must be a string/],
     [() => queen.push("q", 1, { transactionId: "a" }), /unknown option 'transactionId'/],
     [() => queen.schedule("q", "t", 1), /exactly one/],

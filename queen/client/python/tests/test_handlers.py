@@ -1,12 +1,17 @@
 """What is particular to Python. The conformance test in compat/workers covers the rest of the worker."""
 
 import asyncio
+import contextlib
+import multiprocessing
+import os
+import pickle
+import signal
 import threading
 from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from queen_client import DeadLetter, Queen
+from queen_client import DeadLetter, Queen, RetryAfter
 
 
 def test_a_job_has_the_fields_of_its_message(queen, queue):
@@ -35,6 +40,22 @@ async def exit_async(job):
     raise SystemExit("it has exited")
 
 
+class Unprintable(DeadLetter):
+    def __str__(self):
+        raise LookupError
+
+    def __len__(self):
+        return 0
+
+
+def raise_unprintable(job):
+    raise Unprintable
+
+
+def raise_from_another_process(job):
+    raise pickle.loads(pickle.dumps(RetryAfter(1, "it is busy")))
+
+
 def generator(job):
     yield
 
@@ -45,6 +66,8 @@ def generator(job):
         (lambda job: reject(job), "it has run"),
         (reject_in_a_group, "it has run"),
         (exit_async, "SystemExit: it has exited"),
+        (raise_unprintable, "Unprintable"),
+        (raise_from_another_process, "it is busy"),
         (generator, "TypeError: the handler is a generator"),
     ],
 )
@@ -106,3 +129,59 @@ def test_cancelling_run_async_is_an_orderly_stop(broker, queen, queue):
 
     asyncio.run(main())
     assert broker.api(f"jobs/{queue}/a")["outcome"] == "completed"
+
+
+def test_the_end_of_asyncio_run_returns_a_running_job(broker, queen, queue):
+    async def main():
+        started = asyncio.Event()
+
+        @queen.worker(queue)
+        async def hold(job):
+            started.set()
+            with contextlib.suppress(asyncio.CancelledError):
+                await asyncio.Event().wait()
+
+        run = asyncio.create_task(queen.run_async(handle_signals=False))
+        await started.wait()
+        return run
+
+    queen.push(queue, 1, id="a")
+    asyncio.run(main())
+    assert [broker.api(f"jobs/{queue}/a")[name] for name in ("state", "attempts")] == ["waiting", 0]
+
+
+def test_an_exception_out_of_run_stops_the_workers(broker, queen, queue):
+    @queen.worker(queue)
+    def interrupt(job):
+        os.kill(os.getpid(), signal.SIGINT)
+        job.interrupted.wait(120)
+
+    queen.push(queue, 1, id="a")
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)  # a background process ignores it
+    with pytest.raises(KeyboardInterrupt):
+        queen.run(handle_signals=False)
+    signal.signal(signal.SIGINT, previous)
+    assert broker.await_job(queue, "a", "waiting")["attempts"] == 0
+
+
+def test_an_error_in_the_worker_ends_the_run(queen, queue, monkeypatch):
+    monkeypatch.setattr("queen_client._worker.reason", lambda error: 1 / 0)
+    queen.push(queue, 1)
+    queen.worker(queue)(reject)
+    with pytest.raises(ZeroDivisionError):
+        queen.run()
+
+
+def test_sigterm_ends_a_forked_child(queen, queue):
+    codes = []
+
+    @queen.worker(queue, idle_timeout=0)
+    def fork(job):
+        child = multiprocessing.get_context("fork").Process(target=signal.raise_signal, args=[signal.SIGTERM])
+        child.start()
+        child.join()
+        codes.append(child.exitcode)
+
+    queen.push(queue, 1)
+    queen.run()
+    assert codes == [-signal.SIGTERM]

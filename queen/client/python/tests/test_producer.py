@@ -35,6 +35,18 @@ def test_a_push_is_retried_with_its_id_at_the_next_broker(broker, proxy, refusin
     assert len(broker.take(queue, 1)) == 1
 
 
+def test_cancelled_pushes_hold_up_nothing(refusing, queen, queue):
+    async def main():
+        stuck = Queen(refusing, retry_for=3600)
+        pushes = [asyncio.create_task(stuck.push_async(queue, n)) for n in range(100)]
+        await asyncio.wait_for(asyncio.create_task(asyncio.to_thread(int)), 120)
+        for push in pushes:
+            push.cancel()
+        return await asyncio.wait_for(queen.push_async(queue, 1), 120)
+
+    assert asyncio.run(main()).offset == 0
+
+
 def test_the_error_tells_whether_a_push_may_be_stored(broker, proxy, refusing, queue):
     with pytest.raises(Unreachable, match=refusing):
         Queen(refusing, retry_for=0.1).push(queue, 1)
@@ -123,10 +135,10 @@ def test_credentials(broker, proxy, queue, monkeypatch):
     assert seen == ["Bearer a", "Bearer b", *basic, None]
 
 
-def test_a_redirect_to_get_is_an_error_that_names_the_location(proxy, queue):
-    with Queen(proxy(lambda request, _: (301, b"", "https://127.0.0.1:1/q" + request.path))) as queen:
+def test_a_redirect_to_get_is_an_error_that_names_the_location(broker, proxy, queue):
+    with Queen(proxy(lambda request, _: (301, b"", broker.url + "/q" + request.path))) as queen:
         for write in (lambda: queen.push(queue, 1), lambda: queen.cancel_timer(queue, "t")):
-            with pytest.raises(BrokerError, match="https://127.0.0.1:1/q'"):
+            with pytest.raises(BrokerError, match=f"redirects to '{broker.url}/q'"):
                 write()
 
 
@@ -143,6 +155,7 @@ def test_a_redirect_to_get_is_an_error_that_names_the_location(proxy, queue):
         (lambda queen: [queen.worker("q")(print) for _ in range(2)], "already has a handler"),
         (lambda queen: queen.run(), "register a handler"),
         (lambda _: Queen("http://u:secret@127.0.0.1:x"), "^(?!.*secret).*must look like"),
+        (lambda _: Queen("http://a..b:1"), "must look like"),
         (lambda _: Queen("http://127.0.0.1:1", schema='a"b'), "only letters"),
     ],
 )

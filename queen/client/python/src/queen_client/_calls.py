@@ -68,6 +68,7 @@ class Call:
         self._loop = asyncio.get_running_loop()
         self.ended: asyncio.Future[BaseException | None] = self._loop.create_future()
         self._task: asyncio.Task[Any] | None = None
+        self.cancelled = False  # its task, perhaps by the application
         if inspect.iscoroutinefunction(handler):
             call_soon(application, self._start, lambda: handler(job))
         else:
@@ -83,10 +84,10 @@ class Call:
         error, cause = self.ended.result(), self.cause
         if isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:  # from a TaskGroup
             error = error.exceptions[0]
-        if isinstance(error, Outcome) or not cause:
+        if isinstance(error, Outcome) or cause is None:
             return error
         # A handler that could notice the interruption may have returned before its work was done.
-        if error or self.job._watching or cause.status == "failed":
+        if error is not None or self.cancelled or self.job._watching or cause.status == "failed":
             cause.__cause__ = error
             return cause
         return None
@@ -108,9 +109,9 @@ class Call:
             return None
 
         def done(task: asyncio.Task[BaseException | None]) -> None:
-            call_soon(
-                self._loop, self.ended.set_result, asyncio.CancelledError() if task.cancelled() else task.result()
-            )
+            self.cancelled = self.cancelled or task.cancelling() > 0
+            error = asyncio.CancelledError() if task.cancelled() else task.result()
+            call_soon(self._loop, self.ended.set_result, error)
 
         self._task = self._application.create_task(run())
         self._task.add_done_callback(done)
@@ -119,16 +120,16 @@ class Call:
 
     def _cancel(self) -> None:
         if self._task and self._task.cancel():
-            self.job._watching = True
+            self.cancelled = True
 
 
 def reason(error: BaseException) -> str:
     """Return the error text of an ack: the exception in one line, and then its traceback."""
-    text = "".join(traceback.format_exception_only(error)).strip()
-    if isinstance(error, Outcome):
-        text = str(error) or text
-    if cause := error.__cause__ if isinstance(error, Outcome) else error:
-        text += "\n\n" + "".join(traceback.format_exception(cause))
+    text, cause = type(error).__name__, error.__cause__ if isinstance(error, Outcome) else error
+    with suppress(Exception):  # this runs the application's code
+        text = (isinstance(error, Outcome) and str(error)) or "".join(traceback.format_exception_only(error)).strip()
+        if cause is not None:
+            text += "\n\n" + "".join(traceback.format_exception(cause))
     data, half = text.encode(errors="replace"), REASON_BYTES_MAX // 2 - 2
     return (data if len(data) <= REASON_BYTES_MAX else data[:half] + b"..." + data[-half:]).decode(errors="ignore")
 

@@ -15,7 +15,7 @@ from urllib.parse import SplitResult, unquote, urljoin, urlsplit
 
 from ._errors import BrokerError, QueenError, Unreachable
 
-REDIRECTS_MAX = 5
+REQUESTS_MAX = 10  # of one attempt, with its redirects
 IDLE_CONNECTIONS_MAX = 32  # for each broker
 # The pause between retries doubles from the first to the second, in seconds.
 BACKOFF_MIN, BACKOFF_MAX = 0.025, 2.0
@@ -64,11 +64,15 @@ class Transport:
     def send(self, base: SplitResult, request: Request) -> bytes:
         """Return the body of a successful response. A request without a body is a GET."""
         url = urlsplit(f"{_origin(base)}{base.path.rstrip('/')}/api/v1/{request.path}")
-        headers = {"Content-Type": "application/json", "User-Agent": "queen-python", **self._authorization(base)}
-        for _ in range(REDIRECTS_MAX + 1):
+        login = self._authorization(base)
+        headers = {"Content-Type": "application/json", "User-Agent": "queen-python", **login}
+        for _ in range(REQUESTS_MAX):
             response, body = self._exchange(url, request, headers)
             if response.status < 300:
                 return body
+            if response.status == 401 and login and "Authorization" not in headers:
+                advice = "which got no credentials; use that as the broker's URL"
+                raise BrokerError(f"{_origin(base)} redirects to {_origin(url)!r}, {advice}", 401)
             location = response.getheader("Location")
             if response.status >= 400 or not location:
                 raise _refusal(url, response, body)
@@ -199,7 +203,7 @@ def _parse(url: str) -> SplitResult:
     with suppress(ValueError):
         parts = urlsplit(url.strip())
         plain = (_origin(parts) + parts.path).isascii() and " " not in parts.geturl()
-        if parts.scheme in ("http", "https") and parts.hostname and parts.port != 0 and plain:
+        if parts.scheme in ("http", "https") and (parts.hostname or "").encode("idna") and parts.port != 0 and plain:
             return parts
     # The URL is not quoted, because it may hold a password.
     raise ValueError("a broker's URL must look like http://127.0.0.1:6632, with special characters percent-encoded")

@@ -30,8 +30,11 @@ class RetryAfter(Outcome):
     """Fail the job, and retry it after this delay instead of the queue's."""
 
     def __init__(self, delay: Duration, reason: str = ""):
-        super().__init__(reason or f"after {delay}")
+        super().__init__(delay, reason)  # pickle passes these again
         self.delay_ms = min(milliseconds(delay), DELAY_MS_MAX)
+
+    def __str__(self) -> str:
+        return str(self.args[1] or f"retry after {self.delay_ms} ms")
 
 
 class Snooze(Outcome):

@@ -1,13 +1,18 @@
 """Pushes, timers and declarations over HTTP. Each is retried until its outcome is known or the time is up."""
 
 import asyncio
+import functools
 import json
 import logging
+import os
 import time
 from base64 import b64encode
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextvars import ContextVar, copy_context
 from datetime import datetime
-from typing import Any, Unpack
+from threading import Event
+from typing import Any, TypeVar, Unpack
 from urllib.parse import quote
 from uuid import uuid4
 
@@ -20,6 +25,27 @@ log = logging.getLogger("queen")
 # A batch is smaller than a segment of the log. So the broker stores all its valid messages for a partition or none,
 # and a retry cannot reorder them.
 BATCH_MESSAGES_MAX, BATCH_BYTES_MAX = 1000, 512 << 10
+
+ASYNC_REQUESTS_MAX = 32
+
+T = TypeVar("T")
+_cancelled: ContextVar[Event] = ContextVar("cancelled")
+
+
+@functools.cache
+def _executor(pid: int) -> ThreadPoolExecutor:
+    """Retries in asyncio's default executor would hold up the application's DNS lookups."""
+    return ThreadPoolExecutor(ASYNC_REQUESTS_MAX, f"queen-producer-{pid}")
+
+
+async def _in_thread(call: Callable[[], T]) -> T:
+    """Run a call in a thread. A cancellation ends its retries, but not an attempt in flight."""
+    context, cancelled = copy_context(), Event()
+    context.run(_cancelled.set, cancelled)
+    try:
+        return await asyncio.get_running_loop().run_in_executor(_executor(os.getpid()), context.run, call)
+    finally:
+        cancelled.set()
 
 
 class Retries:
@@ -36,8 +62,7 @@ class Retries:
             return False
         if self._failures.bit_count() == 1:  # ever more rarely
             log.warning("request failed; retrying for %.0f s: %s", left, error)
-        time.sleep(min(self._brokers.pause(self._failures, error), left))
-        return True
+        return not _cancelled.get(Event()).wait(min(self._brokers.pause(self._failures, error), left))
 
 
 class Producer:
@@ -113,19 +138,20 @@ class Producer:
         return bool(self._call("timers", body)["results"][0]["status"] == "cancelled")
 
     async def declare_async(self, queue: str, options: Mapping[str, Any] | None = None) -> bool:
-        return await asyncio.to_thread(self.declare, queue, options)
+        return await _in_thread(lambda: self.declare(queue, options))
 
     async def push_async(self, queue: str, payload: Any, **fields: Unpack[Fields]) -> Pushed:
-        return await asyncio.to_thread(self.push, queue, payload, **fields)
+        return await _in_thread(lambda: self.push(queue, payload, **fields))
 
     async def push_many_async(self, messages: Iterable[Message]) -> list[Pushed]:
-        return await asyncio.to_thread(self.push_many, list(messages))
+        listed = list(messages)
+        return await _in_thread(lambda: self.push_many(listed))
 
     async def schedule_async(self, queue: str, name: Id, payload: Any, **fields: Unpack[Schedule]) -> Timer:
-        return await asyncio.to_thread(self.schedule, queue, name, payload, **fields)
+        return await _in_thread(lambda: self.schedule(queue, name, payload, **fields))
 
     async def cancel_timer_async(self, queue: str, name: Id) -> bool:
-        return await asyncio.to_thread(self.cancel_timer, queue, name)
+        return await _in_thread(lambda: self.cancel_timer(queue, name))
 
     def _exists(self, queue: str) -> bool:
         try:

@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import os
 import signal
 import threading
 import time
@@ -30,6 +31,7 @@ class Run:
         self._records: Queue[Callable[[], None] | None] = Queue(LOG_BACKLOG_MAX)
         self._workers = [Worker(o, Brokers(transport), application, self._log) for o in options]
         self._result: Future[None] = Future()
+        self._loop.set_exception_handler(self._crash)
 
     def stop(self, hurry: bool = False) -> None:
         """Safe in any thread, and in a signal handler."""
@@ -45,18 +47,25 @@ class Run:
             self.stop()
             await asyncio.shield(result)
             raise
+        finally:
+            self.stop(hurry=True)  # after a KeyboardInterrupt, nothing else could reach the workers
 
     @contextmanager
     def stopped_by_signals(self) -> Iterator[None]:
         """Handle the signals that would kill the process. Those that it ignores or handles stay as they are."""
         previous: dict[int, Any] = {}
         first_at: list[float] = []
+        pid = os.getpid()
 
         def handle(number: int, _: object) -> None:
+            if os.getpid() != pid:  # a handler has forked, as multiprocessing does
+                signal.signal(number, previous[number])
+                signal.raise_signal(number)
+                return
             first_at.append(time.monotonic())
             call_soon(self._loop, self._log, logging.INFO, "stopping after %s", signal.Signals(number).name)
             # A terminal and a parent process often deliver the same signal.
-            self.stop(hurry=time.monotonic() - first_at[0] > 1)
+            self.stop(hurry=time.monotonic() - first_at[0] > 1 and signal.Signals(number).name != "SIGHUP")
 
         if threading.current_thread() is threading.main_thread():
             for number in filter(None, (getattr(signal, name, None) for name in STOP_SIGNALS)):
@@ -92,6 +101,10 @@ class Run:
             self._result.set_exception(error)
         else:
             self._result.set_result(None)
+
+    def _crash(self, _: object, context: dict[str, Any]) -> None:
+        for worker in self._workers:
+            worker.crash(context.get("exception", RuntimeError(context["message"])))
 
     def _log(self, *args: Any, **kwargs: Any) -> None:
         with suppress(Full):

@@ -79,7 +79,7 @@ class Worker:
         self._acks = Acks(self, brokers)
         self._stopping = self.overdue = False  # the second is set after the shutdown timeout
         self._error: QueenError | None = None  # the reason for an orderly stop
-        self._crash: BaseException | None = None  # a bug, after which the state cannot be trusted
+        self._crash: BaseException | None = None
         self._warned_at = -math.inf
 
     async def run(self, stop_all: Callable[[], None]) -> None:
@@ -121,6 +121,11 @@ class Worker:
                 self._interrupt_all(lease, Shutdown("the worker is shutting down"))
         self._changed.set()
 
+    def crash(self, error: BaseException) -> None:
+        """End at once after an error in the worker's own code. Its leases then expire."""
+        self._crash = error
+        self._changed.set()
+
     def _busy(self) -> bool:
         return not self._stopping or bool(self._leases) or self._popping
 
@@ -133,7 +138,7 @@ class Worker:
             self._tasks.remove(task)
             self._changed.set()
             if not task.cancelled() and (error := task.exception()):
-                self._crash = error
+                self.crash(error)
 
         task = asyncio.create_task(work)
         self._tasks.add(task)
@@ -174,7 +179,7 @@ class Worker:
             self._warn("%s failed; retrying: %s", name, error)
 
     def _warn(self, message: str, *args: object, error: BaseException | None = None) -> None:
-        level = logging.ERROR if error else logging.WARNING
+        level = logging.WARNING if error is None else logging.ERROR
         self._log(level, "queue %r: " + message, self.options.queue, *args, exc_info=error)
 
     # Pops
@@ -301,6 +306,8 @@ class Worker:
                 self._warn("the abandoned handler of job %r has returned; its result is discarded", task.id)
                 return
             self._pops.observe(time.monotonic() - began)
+            if self._stopping and call.cancelled and not call.cause:  # asyncio.run cancels every task at its end
+                call.cause = Shutdown()
             status = self._job_ended(task, call.outcome())
             if status == "completed" or task.canceled or lease.unordered:
                 self._run_next(lane)
@@ -316,7 +323,7 @@ class Worker:
             status = error.status
             if error.delay_ms is not None:
                 task.ack["delayMs"] = error.delay_ms
-        if error and status in ("failed", "dlq"):
+        if error is not None and status in ("failed", "dlq"):
             task.ack["error"] = reason(error)
             self._warn("job %r failed in attempt %d", task.id, task.message["deliveryCount"], error=error)
         self._acks.add(task, status)
