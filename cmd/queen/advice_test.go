@@ -184,7 +184,7 @@ func (s adviceSession) existing() {
 		s.Errorf("stdout is %s, want %s", stdout, before)
 	}
 	s.warnsUntilFixed("queue create pushed --preset jobs --if-not-exists retryLimit=3 retentionSeconds=2d",
-		"ordered=true", "queen queue set pushed retentionSeconds=2d retryLimit=3 --preset jobs\n")
+		"ordered=true", "queen queue convert pushed retentionSeconds=2d retryLimit=3 --preset jobs\n")
 	_, warning := s.run(0, "topic", "create", "pushed", "-p", "1", "--if-not-exists")
 	s.contains(warning, "cannot become a topic")
 

@@ -7,6 +7,7 @@ func (s cliSession) jobs() {
 	s.ok("queue set chores retryDelay=1h retryDelayMax=1h maxLeased=5", `"maxLeased":5`)
 	s.ok("push chores 1 --id first", "queued")
 	_, popped, _ := runQueenWithStdin("", s.args("pop chores")...)
+	s.ok("job list chores -o table", `no job is retrying; .* --state waiting`)
 	s.ok("job list chores --state running -o table", `first +Default +0 +1 +- +20`)
 	s.expect("ack --status failed --reason \x1b[31mred", popped, 0, "true")
 	s.ok("job get chores first -o table", `State +retrying.*Attempts +1.*Next run +20.*Last error +\\x1b\[31mred`)

@@ -23,7 +23,7 @@ func startPackage(s *scenario, interpreter, program string) workload {
 	s.must(s.call(http.MethodPost, "configure", fields{"queue": queue, "preset": "jobs", "options": fields{"maxDeliveries": 0, "dedupWindowSeconds": "1d"}}, nil))
 	var out, log logs.Buffer
 	cmd := exec.CommandContext(s.ctx, interpreter, "testdata/"+program, queue)
-	cmd.Env = append(append(os.Environ(), s.clientEnv...), "QUEEN_URL="+strings.Join(s.site.Cluster().HTTP, ","), "PYTHONDONTWRITEBYTECODE=1")
+	cmd.Env = append(append(os.Environ(), s.clientEnv...), "QUEEN_URL=http://"+strings.Join(s.site.Cluster().HTTP, ",http://"), "PYTHONDONTWRITEBYTECODE=1")
 	cmd.Stdout, cmd.Stderr = &out, &log
 	stdin, err := cmd.StdinPipe()
 	s.must(err)

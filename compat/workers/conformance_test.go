@@ -18,7 +18,8 @@ var scenarios = []func(*rig){
 	keepsASlowJob, interruptsAJobWhoseLeaseIsLost, survivesAKilledBroker, leavesAFrozenBroker, repeatsAnAckUntilItIsStored,
 	neverRepeatsTheAckOfARepeatedID, isolatesAJobThatCrashesIt, survivesItsLogReader,
 
-	finishesItsJobAtEachSignal, returnsUnstartedJobs, returnsAJobAtTheShutdownTimeout, exitsDespiteAnOpenHandle, stopsWhileNoBrokerResponds,
+	finishesItsJobAtEachSignal, returnsUnstartedJobs, returnsAJobAtTheShutdownTimeout, exitsDespiteAnOpenHandle,
+	exitsAtARepeatedSignal, stopsWhileNoBrokerResponds,
 
 	logsInOverTLS, exitsAfterARefusal, refusesARedirectToGet, followsARedirectWithoutItsLogin,
 }

@@ -19,6 +19,7 @@ import (
 )
 
 // settings configure a worker in any language, as JSON in the variable WORKER. Durations are in milliseconds.
+// Python and Node take the URLs, the login and the CA from their usual variables.
 type settings struct {
 	URLs            []string `json:"urls"`
 	Queue           string   `json:"queue"`
@@ -61,6 +62,12 @@ func runGoWorker(config string) error {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), stopSignals...)
 	defer stop()
+	context.AfterFunc(ctx, func() {
+		again := make(chan os.Signal, 1)
+		signal.Notify(again, syscall.SIGINT)
+		<-again
+		os.Exit(0)
+	})
 	return worker.Run(ctx)
 }
 

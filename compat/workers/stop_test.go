@@ -76,6 +76,14 @@ func exitsDespiteAnOpenHandle(r *rig) {
 	r.awaitJob("leak", "completed")
 }
 
+func exitsAtARepeatedSignal(r *rig) {
+	r.create(fields{})
+	r.push("stuck")
+	p := r.start(settings{ShutdownTimeout: longLease, CancelTimeout: longLease})
+	r.awaitOutput(p, "started stuck")
+	poll.Until(r, "the worker's exit", func() bool { return p.Cmd.Process.Signal(syscall.SIGINT) != nil })
+}
+
 func stopsWhileNoBrokerResponds(r *rig) {
 	var down atomic.Bool
 	r.create(fields{})

@@ -1,11 +1,10 @@
 // The program of the workload "node". It pushes a job for each line of stdin, and runs the jobs.
-import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Queen, Snooze } from "../../../queen/client/node/src/index.js";
 
-const [queue, ca] = [process.argv[2], process.env.QUEEN_CA];
-const queen = new Queen({ tls: ca && { ca: readFileSync(ca) }, timeoutMs: 5000, retryForMs: 600_000 });
+const queue = process.argv[2];
+const queen = new Queen({ timeoutMs: 5000, retryForMs: 600_000 });
 
 createInterface(process.stdin).on("line", async (id) => {
   const { offset } = await queen.push(queue, {}, { id });

@@ -2,7 +2,6 @@
 
 import os
 import random
-import ssl
 import sys
 import threading
 from pathlib import Path
@@ -11,8 +10,8 @@ sys.path.insert(0, str(Path(__file__).parents[3] / "queen/client/python/src"))
 
 from queen_client import Queen, Snooze
 
-queue, ca = sys.argv[1], os.environ.get("QUEEN_CA")
-queen = Queen(tls=ca and ssl.create_default_context(cafile=ca), timeout=5, retry_for=600)
+queue = sys.argv[1]
+queen = Queen(timeout=5, retry_for=600)
 
 
 def produce():

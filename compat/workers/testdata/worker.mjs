@@ -1,14 +1,10 @@
 // The worker that the conformance test drives. go_worker_test.go describes its settings and its jobs.
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DeadLetter, Postpone, Queen, RetryAfter, Snooze } from "queen-client";
 
 const config = JSON.parse(process.env.WORKER);
-const queen = new Queen({
-  urls: config.urls,
-  login: config.user && { user: config.user, password: config.password },
-  tls: config.ca && { ca: readFileSync(config.ca) },
-});
+const queen = new Queen();
 
 const options = {
   concurrency: config.concurrency,

@@ -4,18 +4,13 @@ import asyncio
 import json
 import os
 import signal
-import ssl
 import sys
 import threading
 
 from queen_client import DeadLetter, Postpone, Queen, RetryAfter, Snooze
 
 config = json.loads(os.environ["WORKER"])
-queen = Queen(
-    config["urls"],
-    login=(config["user"], config["password"]) if "user" in config else None,
-    tls=ssl.create_default_context(cafile=config["ca"]) if "ca" in config else None,
-)
+queen = Queen()
 
 
 def say(text):

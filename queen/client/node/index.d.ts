@@ -3,11 +3,11 @@ import type { ConnectionOptions } from "node:tls";
 
 export interface QueenOptions {
   /**
-   * The brokers. A failed request is repeated at the next. By default `QUEEN_URL`, or else http://127.0.0.1:6632.
-   * A string may list several with commas, and a URL may have a login.
+   * The brokers. A failed request is repeated at the next. A string may list several with commas, and a URL may have a
+   * login. Without this option the client reads the variables QUEEN_URL, QUEEN_USER, QUEEN_PASSWORD, QUEEN_PASSWORD_FILE
+   * and QUEEN_CA, and the default is http://127.0.0.1:6632.
    */
   urls?: string | readonly string[];
-  /** Without `urls`, the default is `QUEEN_USER` and `QUEEN_PASSWORD`. */
   login?: { user: string; password: string };
   /** A bearer token, or a function that returns the current one for each request. */
   token?: string | (() => string | Promise<string>);

@@ -47,6 +47,7 @@ func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset 
 		preset = "" // it would undo the tuning, so the command names each option
 	}
 	var current, flags []string
+	labeled := false // with flags that only queue set has
 	args := []string{q.Name}
 	if preset != "" {
 		flags = model.Flag("preset", preset)
@@ -63,7 +64,7 @@ func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset 
 		switch {
 		case differs && o.TopLevel:
 			current = append(current, fmt.Sprintf("%s=%q", o.Name, o.Get(&q.Options)))
-			flags = append(flags, model.Flag(o.Name, fmt.Sprint(o.Get(&wanted)))...)
+			flags, labeled = append(flags, model.Flag(o.Name, fmt.Sprint(o.Get(&wanted)))...), true
 			continue
 		case differs:
 			current = append(current, o.assignment(&q.Options))
@@ -75,7 +76,11 @@ func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset 
 			args = append(args, o.assignment(&wanted))
 		}
 	}
-	return keptWarning(q, current, model.Command("queue set", args, flags))
+	verb := "queue set"
+	if !labeled && (q.Options.KeyOrder != wanted.KeyOrder || q.Options.Unordered != wanted.Unordered) {
+		verb = "queue convert" // existing groups would keep their order
+	}
+	return keptWarning(q, current, model.Command(verb, args, flags))
 }
 
 // withPreset returns a queue's options after a patch and a preset, which may be empty.

@@ -176,6 +176,8 @@ func (c *jobListCommand) Run(env *command.Env) error {
 			t.footer = fmt.Sprintf("%d of %d; next page: --cursor %s", len(got.Jobs), got.Total, got.Next)
 		case got.GroupPaused:
 			t.footer = pausedFooter(c.Group, c.Queue)
+		case len(got.Jobs) == 0 && c.State == "retrying":
+			t.footer = "no job is retrying; for others, use --state waiting, running or held"
 		}
 		return t, err
 	})

@@ -239,5 +239,6 @@ function refusal(url, { status, headers, body }) {
   } catch {
     // It is not from a broker.
   }
-  return new BrokerError(`${url.origin} responded with status ${status}`, status, {}, retryAfterMs);
+  const text = JSON.stringify(body.toString("utf8", 0, 100).trim());
+  return new BrokerError(`${url.origin} responded with status ${status}: ${text}`, status, {}, retryAfterMs);
 }

@@ -8,7 +8,7 @@
  * @property {Lane} lane
  * @property {Message} message
  * @property {{ status: Status, error?: string, delayMs?: number }} [ack]
- * @property {{ call: Call, abandon: () => void, timer?: NodeJS.Timeout }} [running]
+ * @property {{ call: Call, abandon: (afterMs: number) => void, timer?: NodeJS.Timeout }} [running]
  * @property {boolean} [repeated] The lease has another job with its id in its partition.
  * @property {boolean} [finished] It has an outcome, so its ack may end the lease in its partition.
  * @property {boolean} [canceled] At the broker.

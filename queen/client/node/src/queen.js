@@ -1,5 +1,6 @@
 // The client: its settings, its workers and the process's signals.
 
+import { readFileSync } from "node:fs";
 import { Brokers, parseUrl } from "./brokers.js";
 import { number, refuseUnknown } from "./message.js";
 import { outbox } from "./outbox.js";
@@ -25,18 +26,9 @@ export class Queen extends Producer {
   constructor(options = {}) {
     if (typeof options !== "object" || Array.isArray(options))
       throw new TypeError("pass options, as in new Queen({ urls })");
-    const {
-      QUEEN_URL,
-      QUEEN_USER: user,
-      QUEEN_PASSWORD: password = "",
-    } = options.urls === undefined ? process.env : {};
-    const {
-      urls = QUEEN_URL || "http://127.0.0.1:6632",
-      login = user ? { user, password } : undefined,
-      token,
-      tls,
-      ...others
-    } = options;
+    /** @type {api.QueenOptions} */
+    const defaults = options.urls === undefined ? environment() : {};
+    const { urls = defaults.urls ?? [], login = defaults.login, tls = defaults.tls, token, ...others } = options;
     const { schema = "queen", timeoutMs = 60_000, retryForMs = 120_000, logger = console, ...rest } = others;
     refuseUnknown(rest);
     if (!/^[\p{L}\p{N}_][\p{L}\p{N}_$-]*$/u.test(schema))
@@ -112,6 +104,20 @@ export class Queen extends Producer {
 }
 
 /**
+ * Reads the variables of the queen command.
+ * @returns {api.QueenOptions}
+ */
+function environment() {
+  const { QUEEN_URL, QUEEN_USER: user, QUEEN_PASSWORD = "", QUEEN_PASSWORD_FILE: file, QUEEN_CA } = process.env;
+  const password = user && file ? readFileSync(file, "utf8").replace(/[\r\n]+$/, "") : QUEEN_PASSWORD;
+  return {
+    urls: QUEEN_URL || "http://127.0.0.1:6632",
+    login: user ? { user, password } : undefined,
+    tls: QUEEN_CA ? { ca: readFileSync(QUEEN_CA) } : undefined,
+  };
+}
+
+/**
  * @param {string | readonly string[]} urls
  * @param {boolean} secure
  */
@@ -120,7 +126,7 @@ function brokerUrls(urls, secure) {
   if (listed.length === 0)
     throw new TypeError("urls is empty; list at least one broker, such as http://127.0.0.1:6632");
   return listed.map((text) => {
-    const url = parseUrl(text.includes("://") ? text : `http://${text.trim()}`);
+    const url = parseUrl(text);
     // The URL is not quoted, because it may hold a password.
     if (!url)
       throw new TypeError(

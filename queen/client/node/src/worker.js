@@ -23,6 +23,7 @@ const POLL_WAIT_MS = 10_000;
 // A job that has not started by then is returned. Another worker may take it, and a cancellation or a pause applies.
 const PREFETCH_WAIT_MAX_MS = 1000;
 const ORDER_CHECK_INTERVAL_MS = 5000;
+const HURRIED_CANCEL_TIMEOUT_MS = 2000;
 
 /** Pops jobs, runs them, extends their leases and acknowledges them, until it is stopped. */
 export class Worker {
@@ -89,17 +90,26 @@ export class Worker {
     if (this.#error) throw this.#error;
   }
 
-  /** Begins the shutdown. With `hurry`, it skips what is left of the shutdown timeout. */
+  /** Begins the shutdown. With `hurry`, it skips what is left of the shutdown timeout, and most of the cancel timeout. */
   stop(hurry = false) {
+    const { shutdownTimeoutMs } = this.options;
+    const running = [...this.#leases].flatMap((lease) => lease.tasks.filter((task) => task.running));
+    const interrupt = () => {
+      this.overdue = true;
+      this.#interrupt(running, new Shutdown("the worker is shutting down"));
+    };
     if (!this.#stopping) {
       this.#stopping = true;
       this.#endPolls.abort();
       this.#returnWaiting(() => true);
-      setTimeout(() => this.stop(true), this.options.shutdownTimeoutMs).unref();
+      setTimeout(interrupt, shutdownTimeoutMs).unref();
+      if (running.length > 0)
+        this.#warn(`stopping; waiting up to ${shutdownTimeoutMs} ms for ${running.length} running jobs`);
     }
     if (hurry) {
-      this.overdue = true;
-      for (const lease of this.#leases) this.#interrupt(lease.tasks, new Shutdown("the worker is shutting down"));
+      interrupt();
+      const abandon = () => running.forEach((task) => task.running?.abandon(HURRIED_CANCEL_TIMEOUT_MS));
+      setTimeout(abandon, HURRIED_CANCEL_TIMEOUT_MS).unref();
     }
     this.#wake();
   }
@@ -268,11 +278,11 @@ export class Worker {
    * @param {Task} task
    */
   async #runJob(task) {
-    const { queue, handler, schema, concurrency, timeoutMs, cancelTimeoutMs } = this.options;
+    const { queue, handler, schema, concurrency, timeoutMs } = this.options;
     const call = new Call();
-    const abandon = () => {
+    const abandon = (/** @type {number} */ afterMs) => {
       const stuck = new Outcome(
-        `the handler did not return within ${cancelTimeoutMs} ms of its interruption: ${call.cause?.message}`,
+        `the handler did not return within ${afterMs} ms of its interruption: ${call.cause?.message}`,
       );
       this.#warn(`abandoned the handler of ${describe(task)}`);
       this.#jobEnded(task, call.cause instanceof LeaseLost ? call.cause : stuck);
@@ -332,7 +342,7 @@ export class Worker {
     for (const { running } of tasks) {
       if (!running || running.call.cause) continue;
       clearTimeout(running.timer);
-      running.timer = setTimeout(running.abandon, this.options.cancelTimeoutMs);
+      running.timer = setTimeout(running.abandon, this.options.cancelTimeoutMs, this.options.cancelTimeoutMs);
       running.call.interrupt(cause);
     }
   }

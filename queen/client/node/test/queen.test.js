@@ -1,6 +1,9 @@
 // The conformance test in compat/workers covers the rest of the worker.
 import assert from "node:assert/strict";
 import { randomBytes, randomUUID } from "node:crypto";
+import { rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { BatchError, BrokerError, OutcomeUnknown, Queen, Unreachable } from "queen-client";
 import { api, awaitJob, client, logged, newQueue, proxy, take, url } from "./broker.js";
@@ -29,7 +32,7 @@ test("an id is stored once, and its job has the fields of its message", async ()
 
 test("a push is retried with its id at the next broker", async (t) => {
   const queue = await newQueue();
-  const queen = client({ urls: `${await proxy(t, loseResponse)}, ${url.replace("http://", "")}` });
+  const queen = client({ urls: `${await proxy(t, loseResponse)}, ${url}` });
   assert.equal((await queen.push(queue, 1)).duplicate, true);
   assert.equal((await take(queue, 1)).length, 1);
 });
@@ -127,8 +130,12 @@ test("credentials", async (t) => {
   Object.assign(process.env, { QUEEN_URL: urls, QUEEN_USER: "u", QUEEN_PASSWORD: "env" });
   await new Queen().push(queue, 4);
   await client({ urls }).push(queue, 5);
-  const basic = ["u:p@", "u:env"].map((login) => `Basic ${Buffer.from(login).toString("base64")}`);
-  assert.deepEqual(seen, ["Bearer a", "Bearer b", ...basic, undefined]);
+  process.env.QUEEN_PASSWORD_FILE = join(tmpdir(), randomUUID());
+  writeFileSync(process.env.QUEEN_PASSWORD_FILE, "file\n");
+  t.after(() => rmSync(process.env.QUEEN_PASSWORD_FILE));
+  await new Queen().push(queue, 6);
+  const basic = ["u:p@", "u:env", "u:file"].map((login) => `Basic ${Buffer.from(login).toString("base64")}`);
+  assert.deepEqual(seen, ["Bearer a", "Bearer b", basic[0], basic[1], undefined, basic[2]]);
 });
 
 test("a token function that hangs delays neither a push nor a stop for good", async () => {
@@ -206,6 +213,7 @@ test("bad arguments", async () => {
     [() => queen.worker("q", { leaseMs: 30 }, () => {}), /leaseMs is 30/],
     [() => queen.run(), /register a handler/],
     [() => queen.worker("q", () => {}).worker("q", () => {}), /already has a handler/],
+    [() => client({ urls: "127.0.0.1:6632" }), /must look like/],
     [() => new Queen(url), /pass options/],
     [() => client({ urls: "http://u:secret@127.0.0.1:x" }), /^(?!.*secret).*must look like/],
     [() => client({ schema: 'a"b' }), /only letters/],

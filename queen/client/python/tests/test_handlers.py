@@ -177,11 +177,13 @@ def test_sigterm_ends_a_forked_child(queen, queue):
 
     @queen.worker(queue, idle_timeout=0)
     def fork(job):
-        child = multiprocessing.get_context("fork").Process(target=signal.raise_signal, args=[signal.SIGTERM])
-        child.start()
-        child.join()
-        codes.append(child.exitcode)
+        for _ in range(30):  # the signal arrives while the child starts
+            child = multiprocessing.get_context("fork").Process(target=threading.Event().wait, args=[60])
+            child.start()
+            child.terminate()
+            child.join()
+            codes.append(child.exitcode)
 
     queen.push(queue, 1)
     queen.run()
-    assert codes == [-signal.SIGTERM]
+    assert codes == [-signal.SIGTERM] * 30

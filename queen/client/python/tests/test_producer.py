@@ -30,7 +30,7 @@ def test_an_id_is_stored_once(broker, queen, queue):
 
 
 def test_a_push_is_retried_with_its_id_at_the_next_broker(broker, proxy, refusing, queue):
-    with Queen(f"{refusing}, {proxy(lose_response)},{broker.url.removeprefix('http://')}") as queen:
+    with Queen(f"{refusing}, {proxy(lose_response)},{broker.url}") as queen:
         assert queen.push(queue, 1).duplicate
     assert len(broker.take(queue, 1)) == 1
 
@@ -86,9 +86,9 @@ def test_a_forked_process_has_its_own_connections(proxy, queue):
 
 def test_declare_leaves_an_existing_queue_alone(broker, queen, proxy, caplog):
     name = f"a b/{uuid.uuid4()}"
-    assert queen.declare(name, {"retryLimit": 1})
-    assert not queen.declare(name, {"retryLimit": 2})
-    assert "keeps retryLimit=1" in caplog.text
+    assert queen.declare(name, {"retryLimit": 1, "retryDelay": timedelta(minutes=1)})
+    assert not queen.declare(name, {"retryLimit": 2, "retryDelay": 5})
+    assert "keeps retryLimit=1, retryDelay=1m" in caplog.text
     denied = (403, b'{"code":"forbidden","error":"denied"}')
     with Queen(proxy(lambda request, forward: denied if request.body else forward())) as reader:
         assert not reader.declare(name)
@@ -119,7 +119,7 @@ def test_a_timer_that_fires_between_two_attempts_stores_one_job(broker, proxy, q
     assert [m["data"] for m in broker.take(queue, 1)] == [2]
 
 
-def test_credentials(broker, proxy, queue, monkeypatch):
+def test_credentials(broker, proxy, queue, monkeypatch, tmp_path):
     seen = []
     url = proxy(lambda request, forward: seen.append(request.headers["Authorization"]) or forward())
     tokens = iter("ab")
@@ -131,8 +131,11 @@ def test_credentials(broker, proxy, queue, monkeypatch):
         monkeypatch.setenv("QUEEN_" + name, value)
     Queen().push(queue, 4)
     Queen(url).push(queue, 5)
-    basic = ["Basic " + base64.b64encode(login).decode() for login in (b"u:p@", b"u:env")]
-    assert seen == ["Bearer a", "Bearer b", *basic, None]
+    (tmp_path / "password").write_text("file\n")
+    monkeypatch.setenv("QUEEN_PASSWORD_FILE", str(tmp_path / "password"))
+    Queen().push(queue, 6)
+    basic = ["Basic " + base64.b64encode(login).decode() for login in (b"u:p@", b"u:env", b"u:file")]
+    assert seen == ["Bearer a", "Bearer b", *basic[:2], None, basic[2]]
 
 
 def test_a_redirect_to_get_is_an_error_that_names_the_location(broker, proxy, queue):
@@ -150,6 +153,9 @@ def test_a_redirect_to_get_is_an_error_that_names_the_location(broker, proxy, qu
         (lambda queen: queen.push("q", 1, transaction_id="a"), "transaction_id"),
         (lambda queen: queen.schedule("q", "t", 1), "exactly one"),
         (lambda queen: queen.schedule("q", "t", 1, at=datetime.fromisoformat("2099-01-01")), "no time zone"),
+        (lambda queen: queen.push_many([{}]), "takes a Message"),
+        (lambda queen: queen.worker("q", timeout="5s")(print), "timeout must be a number"),
+        (lambda _: Queen("127.0.0.1:6632"), "must look like"),
         (lambda queen: queen.worker(print), "name the queue"),
         (lambda queen: queen.worker("q", lease=0)(print), "lease is 0"),
         (lambda queen: [queen.worker("q")(print) for _ in range(2)], "already has a handler"),

@@ -47,7 +47,7 @@ class Transport:
         token: str | Callable[[], str] | None,
         tls: ssl.SSLContext | None,
     ):
-        self.urls = [_parse(url if "://" in url else "http://" + url.strip()) for url in urls]
+        self.urls = [_parse(url) for url in urls]
         if not self.urls:
             raise ValueError("urls is empty; list at least one broker, such as http://127.0.0.1:6632")
         if tls:  # a login must not travel in the clear because of a mistyped scheme
@@ -236,4 +236,5 @@ def _refusal(url: SplitResult, response: HTTPResponse, body: bytes) -> BrokerErr
         fields = json.loads(body)
         if isinstance(fields["code"], str):
             return BrokerError(fields["error"], response.status, fields, retry_after)
-    return BrokerError(f"{_origin(url)} responded with status {response.status}", response.status, None, retry_after)
+    message = f"{_origin(url)} responded with status {response.status}: {body[:100].decode(errors='replace').strip()!r}"
+    return BrokerError(message, response.status, None, retry_after)

@@ -70,10 +70,10 @@ class Timer:
     due_at: datetime
 
 
-def seconds(duration: Duration) -> float:
+def seconds(duration: Duration, name: str = "a duration") -> float:
     value = duration.total_seconds() if isinstance(duration, timedelta) else duration
-    if not math.isfinite(value):
-        raise ValueError(f"a duration must be a number of seconds or a timedelta, not {duration!r}")
+    if not isinstance(value, int | float) or not math.isfinite(value):
+        raise TypeError(f"{name} must be a number of seconds or a timedelta, not {duration!r}")
     return value
 
 

@@ -75,10 +75,13 @@ class Producer:
         """Create a job queue, and return whether it is new. An existing queue stays as it is.
 
         `options` has the names and units of the manual, as in `{"order": "key", "retryDelay": "30s"}`.
+        A duration may also be a `timedelta`.
         """
         body = {"queue": queue, "mode": "create", "preset": "jobs", "options": dict(options or {})}
         try:
-            response = self._call("configure", json.dumps(body).encode(), harmless=True)
+            response = self._call(
+                "configure", json.dumps(body, default=lambda d: f"{milliseconds(d)}ms").encode(), harmless=True
+            )
         except BrokerError as error:
             if error.code != "queue_exists" and not (error.code == "forbidden" and self._exists(queue)):
                 raise
@@ -173,6 +176,8 @@ class Producer:
                 raise
 
     def _push(self, messages: list[Message]) -> list[Pushed | QueenError]:
+        if not all(isinstance(m, Message) for m in messages):
+            raise TypeError("push_many takes a Message for each job, as in Message(queue, payload, id=7)")
         ids = [str(uuid4()) if m.id is None else id_text(m.id) for m in messages]
         encoded = [b64encode(id.encode(errors="surrogateescape")).decode() for id in ids]
         items = [encode(m, "dataBase64", transactionIdBase64=id) for m, id in zip(messages, encoded, strict=True)]

@@ -7,8 +7,10 @@ import re
 import ssl
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext
+from pathlib import Path
 from typing import Any, Literal, Self, TypeVar
 
+from . import _signals
 from ._calls import Handler
 from ._http import Brokers, Transport
 from ._message import Duration, seconds
@@ -26,9 +28,10 @@ class Queen(Producer):
     """A client of one cluster. It connects at its first request, and is safe for threads and across a fork.
 
     Args:
-        urls: The brokers. A failed request is repeated at the next. By default `QUEEN_URL`, or else
-            http://127.0.0.1:6632. A string may list several with commas, and a URL may have a login.
-        login: A user and a password. Without `urls`, the default is `QUEEN_USER` and `QUEEN_PASSWORD`.
+        urls: The brokers. A failed request is repeated at the next. A string may list several with commas,
+            and a URL may have a login. Without this argument the client reads the variables QUEEN_URL, QUEEN_USER,
+            QUEEN_PASSWORD, QUEEN_PASSWORD_FILE and QUEEN_CA, and the default is http://127.0.0.1:6632.
+        login: A user and a password.
         token: A bearer token, or a function that returns the current one for each request.
         tls: The CAs and the client certificate. With it, every URL uses HTTPS.
         schema: The brokers' --database-schema, for `using` and `Job.complete`.
@@ -50,7 +53,10 @@ class Queen(Producer):
         if urls is None:
             urls = os.environ.get("QUEEN_URL") or "http://127.0.0.1:6632"
             if not login and (user := os.environ.get("QUEEN_USER")):
-                login = (user, os.environ.get("QUEEN_PASSWORD", ""))
+                file = os.environ.get("QUEEN_PASSWORD_FILE")
+                login = (user, Path(file).read_text().rstrip("\r\n") if file else os.environ.get("QUEEN_PASSWORD", ""))
+            if not tls and (ca := os.environ.get("QUEEN_CA")):
+                tls = ssl.create_default_context(cafile=ca)
         if not re.fullmatch(r"\w[\w$-]*", schema):
             raise ValueError(f"schema is {schema!r}, but the brokers allow only letters, digits, _, $ and -")
         listed = urls.split(",") if isinstance(urls, str) else urls
@@ -160,7 +166,7 @@ class Queen(Producer):
         if self._stop_requested:
             run.stop()
         try:
-            with run.stopped_by_signals() if handle_signals else nullcontext():
+            with _signals.stopping(run.stop) if handle_signals else nullcontext():
                 await run.wait()
         finally:
             self._run, self._stop_requested = None, False
@@ -173,6 +179,6 @@ class Queen(Producer):
 
 
 def _seconds(name: str, duration: Duration, least: float = 0, most: float = 10 * 365 * 86400) -> float:
-    if not least <= seconds(duration) <= most:
+    if not least <= seconds(duration, name) <= most:
         raise ValueError(f"{name} is {duration}, must be from {least} to {most} seconds")
     return seconds(duration)

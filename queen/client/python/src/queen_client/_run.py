@@ -1,14 +1,11 @@
-"""One run of a client's workers: their thread, their log and the process's signals."""
+"""One run of a client's workers: their thread and their log."""
 
 import asyncio
 import logging
-import os
-import signal
 import threading
-import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import Future
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from queue import Full, Queue
 from typing import Any
 
@@ -18,7 +15,6 @@ from ._worker import Options, Worker
 
 log = logging.getLogger("queen")
 
-STOP_SIGNALS = ("SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2")
 LOG_BACKLOG_MAX, LOG_FLUSH_TIMEOUT = 2000, 5.0
 
 
@@ -49,33 +45,6 @@ class Run:
             raise
         finally:
             self.stop(hurry=True)  # after a KeyboardInterrupt, nothing else could reach the workers
-
-    @contextmanager
-    def stopped_by_signals(self) -> Iterator[None]:
-        """Handle the signals that would kill the process. Those that it ignores or handles stay as they are."""
-        previous: dict[int, Any] = {}
-        first_at: list[float] = []
-        pid = os.getpid()
-
-        def handle(number: int, _: object) -> None:
-            if os.getpid() != pid:  # a handler has forked, as multiprocessing does
-                signal.signal(number, previous[number])
-                signal.raise_signal(number)
-                return
-            first_at.append(time.monotonic())
-            call_soon(self._loop, self._log, logging.INFO, "stopping after %s", signal.Signals(number).name)
-            # A terminal and a parent process often deliver the same signal.
-            self.stop(hurry=time.monotonic() - first_at[0] > 1 and signal.Signals(number).name != "SIGHUP")
-
-        if threading.current_thread() is threading.main_thread():
-            for number in filter(None, (getattr(signal, name, None) for name in STOP_SIGNALS)):
-                if signal.getsignal(number) in (signal.SIG_DFL, signal.default_int_handler):
-                    previous[number] = signal.signal(number, handle)
-        try:
-            yield
-        finally:
-            for number, handler in previous.items():
-                signal.signal(number, handler)
 
     def _work(self) -> None:
         async def run(worker: Worker) -> None:

@@ -24,6 +24,7 @@ POLL_WAIT = 10.0
 # A job that has not started by then is returned. Another worker may take it, and a cancellation or a pause applies.
 PREFETCH_WAIT_MAX = 1.0
 ORDER_CHECK_INTERVAL = 5.0
+HURRIED_CANCEL_TIMEOUT = 2.0
 
 
 @dataclass(frozen=True)
@@ -108,18 +109,27 @@ class Worker:
             raise self._error
 
     def stop(self, hurry: bool = False) -> None:
-        """Begin the shutdown. With `hurry`, skip what is left of the shutdown timeout."""
+        """Begin the shutdown. With `hurry`, skip the rest of the shutdown timeout and most of the cancel timeout."""
+        loop, timeout = asyncio.get_running_loop(), self.options.shutdown_timeout
+        running = [task for lease in self._leases for task in lease.tasks.values() if task.call]
         if not self._stopping:
             self._stopping = True
             if self._end_poll:
                 self._end_poll()
             self._return_waiting(lambda _: True)
-            asyncio.get_running_loop().call_later(self.options.shutdown_timeout, self.stop, True)
+            loop.call_later(timeout, self._interrupt_for_shutdown)
+            if running:
+                self._warn("stopping; waiting up to %g s for %d running jobs", timeout, len(running))
         if hurry:
-            self.overdue = True
-            for lease in self._leases:
-                self._interrupt_all(lease, Shutdown("the worker is shutting down"))
+            self._interrupt_for_shutdown()
+            for task in running:
+                loop.call_later(HURRIED_CANCEL_TIMEOUT, self._abandon_handler, task, HURRIED_CANCEL_TIMEOUT)
         self._changed.set()
+
+    def _interrupt_for_shutdown(self) -> None:
+        self.overdue = True
+        for lease in self._leases:
+            self._interrupt_all(lease, Shutdown("the worker is shutting down"))
 
     def crash(self, error: BaseException) -> None:
         """End at once after an error in the worker's own code. Its leases then expire."""
@@ -349,12 +359,13 @@ class Worker:
     def _interrupt(self, task: Task, cause: Outcome) -> None:
         if task.call and not task.call.cause:
             task.call.interrupt(cause)
-            asyncio.get_running_loop().call_later(self.options.cancel_timeout, self._abandon_handler, task)
+            limit = self.options.cancel_timeout
+            asyncio.get_running_loop().call_later(limit, self._abandon_handler, task, limit)
 
-    def _abandon_handler(self, task: Task) -> None:
+    def _abandon_handler(self, task: Task, limit: float) -> None:
         if not task.call:
             return
-        cause, limit = task.call.cause, self.options.cancel_timeout
+        cause = task.call.cause
         stuck = Outcome(f"the handler did not return within {limit:g} s of its interruption: {cause}")
         self._warn("abandoned the handler of job %r", task.id)
         self._job_ended(task, cause if isinstance(cause, LeaseLost) else stuck)
