@@ -60,7 +60,9 @@ func exitsAfterARefusal(r *rig) {
 
 func refusesARedirectToGet(r *rig) {
 	for _, status := range []int{http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther} {
-		target := r.serve(func(_ http.ResponseWriter, in *http.Request) { r.Errorf("status %d was followed with %s", status, in.Method) })[0]
+		target := r.serve(func(_ http.ResponseWriter, in *http.Request) {
+			r.Errorf("status %d was followed with %s", status, in.Method)
+		})[0]
 		p := r.start(settings{URLs: r.serve(func(out http.ResponseWriter, in *http.Request) { http.Redirect(out, in, target+in.RequestURI, status) })})
 		r.awaitExit(p, 1)
 		r.awaitOutput(p, target)
