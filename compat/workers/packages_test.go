@@ -63,7 +63,7 @@ func runSuite(t *testing.T, passed, env string, command ...string) {
 	t.Helper()
 	cmd := exec.CommandContext(harness.Within(t, 2*harness.CaseMax), command[0], command[1:]...)
 	cmd.Dir, cmd.WaitDelay = installed(t), harness.CaseMax/10
-	cmd.Env = append(os.Environ(), env, "PYTHONDONTWRITEBYTECODE=1", "PATH="+filepath.Dir(harness.Executable(t))+":"+os.Getenv("PATH"))
+	cmd.Env = append(os.Environ(), env, "QUEEN_CA=", "QUEEN_PASSWORD_FILE=", "PYTHONDONTWRITEBYTECODE=1", "PATH="+filepath.Dir(harness.Executable(t))+":"+os.Getenv("PATH"))
 	out, err := cmd.CombinedOutput()
 	if err != nil || !regexp.MustCompile(passed).Match(out) {
 		t.Errorf("%v\n%s", err, out)
@@ -79,7 +79,7 @@ func TestPythonPackage(t *testing.T) {
 		t.Fatal(err)
 	}
 	packages, _ := filepath.Glob(installed(t) + "/venv/lib/*/site-packages")
-	runSuite(t, `(?m)^\d+ passed in`, "PYTHONPATH="+strings.Join(packages, ":"), python, "-m", "pytest", "-q", "-p", "no:cacheprovider", tests)
+	runSuite(t, `(?m)^\d+ passed`, "PYTHONPATH="+strings.Join(packages, ":"), python, "-m", "pytest", "-q", "-p", "no:cacheprovider", tests)
 }
 
 //tier:gate

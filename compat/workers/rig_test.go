@@ -106,7 +106,8 @@ func (r *rig) start(s settings) *process.Process {
 	config, _ := json.Marshal(s) //nolint:errchkjson // it has only text and numbers
 	cmd := exec.CommandContext(r.Context(), r.command[0], r.command[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = r.dir, &r.output, cmp.Or[io.Writer](r.stderr, &r.output)
-	cmd.Env = append(os.Environ(), "WORKER="+string(config), "QUEEN_URL="+strings.Join(s.URLs, ","), "QUEEN_USER="+s.User, "QUEEN_PASSWORD="+s.Password, "QUEEN_CA="+s.CA)
+	cmd.Env = append(os.Environ(), "WORKER="+string(config), "QUEEN_URL="+strings.Join(s.URLs, ","), "QUEEN_USER="+s.User, "QUEEN_PASSWORD="+s.Password, "QUEEN_CA="+s.CA,
+		"QUEEN_PASSWORD_FILE=")
 	p, err := process.Start(cmd, syscall.SIGKILL)
 	if err != nil {
 		r.Fatal(err)

@@ -77,11 +77,16 @@ func exitsDespiteAnOpenHandle(r *rig) {
 }
 
 func exitsAtARepeatedSignal(r *rig) {
-	r.create(fields{})
+	r.create(fields{"retryDelay": "10m"})
 	r.push("stuck")
 	p := r.start(settings{ShutdownTimeout: longLease, CancelTimeout: longLease})
 	r.awaitOutput(p, "started stuck")
 	poll.Until(r, "the worker's exit", func() bool { return p.Cmd.Process.Signal(syscall.SIGINT) != nil })
+	if r.printed("abandoned") > 0 { // the Go program only exits
+		r.awaitJob("stuck", "retrying, attempts 1, failures 1")
+	} else {
+		r.awaitExit(p, 0)
+	}
 }
 
 func stopsWhileNoBrokerResponds(r *rig) {

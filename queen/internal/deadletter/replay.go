@@ -104,6 +104,7 @@ func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cur
 				s.done = true
 			} else if r.tried.spent() || late() {
 				r.rest = cursor{id, s.filter.LastID}
+				r.reportGivenBack(ctx, letters)
 				break
 			}
 		}

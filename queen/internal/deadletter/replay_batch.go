@@ -62,10 +62,12 @@ func (r *replay) batch(ctx context.Context, letters []queentype.DeadLetter) (n i
 func (r *replay) giveBackBatch(ctx context.Context, letters []*queentype.DeadLetter) (failure error) {
 	members, returned := map[string][]*queentype.DeadLetter{}, map[string][]share.Returned{}
 	for _, l := range letters {
-		if log, err := r.catalog.PartitionByName(ctx, l.Queue, l.Message.Partition); err == nil {
-			members[l.Group] = append(members[l.Group], l)
-			returned[l.Group] = append(returned[l.Group], share.Returned{Letter: l.ID, Log: log, Key: l.Message.Key})
+		log, err := r.catalog.PartitionByName(ctx, l.Queue, l.Message.Partition)
+		if err != nil {
+			return err
 		}
+		members[l.Group] = append(members[l.Group], l)
+		returned[l.Group] = append(returned[l.Group], share.Returned{Letter: l.ID, Log: log, Key: l.Message.Key})
 	}
 	for group, letters := range members {
 		statuses, err := r.shares.ReplayMany(ctx, cmp.Or(group, model.DefaultGroup), returned[group])
@@ -76,6 +78,15 @@ func (r *replay) giveBackBatch(ctx context.Context, letters []*queentype.DeadLet
 		}
 	}
 	return failure
+}
+
+// reportGivenBack visits the dead letters that a batch has returned to their group behind those of a failed call.
+func (r *replay) reportGivenBack(ctx context.Context, unvisited []queentype.DeadLetter) {
+	for i := range unvisited {
+		if got, done := r.done[unvisited[i].ID]; done && r.toGroup && got.err == nil {
+			r.visit(ctx, &unvisited[i])
+		}
+	}
 }
 
 // copyBatch does for several dead letters what letter does for one, in as many commits. After an error, the

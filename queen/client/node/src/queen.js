@@ -27,7 +27,7 @@ export class Queen extends Producer {
     if (typeof options !== "object" || Array.isArray(options))
       throw new TypeError("pass options, as in new Queen({ urls })");
     /** @type {api.QueenOptions} */
-    const defaults = options.urls === undefined ? environment() : {};
+    const defaults = options.urls === undefined ? environment(options) : {};
     const { urls = defaults.urls ?? [], login = defaults.login, tls = defaults.tls, token, ...others } = options;
     const { schema = "queen", timeoutMs = 60_000, retryForMs = 120_000, logger = console, ...rest } = others;
     refuseUnknown(rest);
@@ -105,15 +105,16 @@ export class Queen extends Producer {
 
 /**
  * Reads the variables of the queen command.
+ * @param {api.QueenOptions} options which take precedence
  * @returns {api.QueenOptions}
  */
-function environment() {
+function environment({ login, tls }) {
   const { QUEEN_URL, QUEEN_USER: user, QUEEN_PASSWORD = "", QUEEN_PASSWORD_FILE: file, QUEEN_CA } = process.env;
-  const password = user && file ? readFileSync(file, "utf8").replace(/[\r\n]+$/, "") : QUEEN_PASSWORD;
+  const password = user && file && !login ? readFileSync(file, "utf8").replace(/[\r\n]+$/, "") : QUEEN_PASSWORD;
   return {
     urls: QUEEN_URL || "http://127.0.0.1:6632",
     login: user ? { user, password } : undefined,
-    tls: QUEEN_CA ? { ca: readFileSync(QUEEN_CA) } : undefined,
+    tls: QUEEN_CA && !tls ? { ca: readFileSync(QUEEN_CA) } : undefined,
   };
 }
 

@@ -150,6 +150,40 @@ def test_the_end_of_asyncio_run_returns_a_running_job(broker, queen, queue):
     assert [broker.api(f"jobs/{queue}/a")[name] for name in ("state", "attempts")] == ["waiting", 0]
 
 
+def test_a_failed_subtask_during_a_stop_is_no_cancellation(broker, queen, queue):
+    @queen.worker(queue)
+    async def recover(job):
+        queen.stop()
+        with contextlib.suppress(ExceptionGroup):
+            await reject_in_a_group(job)
+
+    queen.push(queue, 1, id="a")
+    queen.run()
+    assert broker.api(f"jobs/{queue}/a").get("outcome") == "completed"
+
+
+def test_a_second_cancellation_waits_for_the_returned_job(broker, queen, queue):
+    async def main():
+        started = asyncio.Event()
+
+        @queen.worker(queue, shutdown_timeout=600)
+        async def hold(job):
+            started.set()
+            await asyncio.Event().wait()
+
+        run = asyncio.create_task(queen.run_async(handle_signals=False))
+        await started.wait()
+        run.cancel()
+        await asyncio.create_task(asyncio.to_thread(int))  # lets the task receive it
+        run.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await run
+        return broker.api(f"jobs/{queue}/a")
+
+    queen.push(queue, 1, id="a")
+    assert asyncio.run(main())["state"] == "waiting"
+
+
 def test_an_exception_out_of_run_stops_the_workers(broker, queen, queue):
     @queen.worker(queue)
     def interrupt(job):

@@ -39,7 +39,7 @@ def _executor(pid: int) -> ThreadPoolExecutor:
 
 
 async def _in_thread(call: Callable[[], T]) -> T:
-    """Run a call in a thread. A cancellation ends its retries, but not an attempt in flight."""
+    """Run a call in a thread. A cancellation ends it after the request in flight."""
     context, cancelled = copy_context(), Event()
     context.run(_cancelled.set, cancelled)
     try:
@@ -186,6 +186,8 @@ class Producer:
         pending = list(range(len(items)))
         retries, bytes_max = Retries(self._brokers, self._retry_for), BATCH_BYTES_MAX
         while pending:
+            if (cancelled := _cancelled.get(None)) and cancelled.is_set():
+                raise asyncio.CancelledError
             batch: list[int] = []
             size = 0
             for i in pending[:BATCH_MESSAGES_MAX]:

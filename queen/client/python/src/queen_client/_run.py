@@ -22,10 +22,12 @@ class Run:
     """The workers have a thread and an event loop of their own, so a handler that blocks does not cost its lease."""
 
     def __init__(self, options: Sequence[Options], transport: Transport):
-        self._loop, application = asyncio.new_event_loop(), asyncio.get_running_loop()
+        self._loop = asyncio.new_event_loop()
+        # Nothing else knows this task, so its cancellation means that the application cancels all, as asyncio.run does.
+        self._sentinel = asyncio.create_task(asyncio.Event().wait())
         # A slow or blocked log handler must not delay the workers either. Records that do not fit are dropped.
         self._records: Queue[Callable[[], None] | None] = Queue(LOG_BACKLOG_MAX)
-        self._workers = [Worker(o, Brokers(transport), application, self._log) for o in options]
+        self._workers = [Worker(o, Brokers(transport), self._sentinel, self._log) for o in options]
         self._result: Future[None] = Future()
         self._loop.set_exception_handler(self._crash)
 
@@ -41,10 +43,14 @@ class Run:
             await asyncio.shield(result)
         except asyncio.CancelledError:
             self.stop()
+            with suppress(asyncio.CancelledError):
+                await asyncio.shield(result)
+            self.stop(hurry=True)
             await asyncio.shield(result)
             raise
         finally:
             self.stop(hurry=True)  # after a KeyboardInterrupt, nothing else could reach the workers
+            self._sentinel.cancel()
 
     def _work(self) -> None:
         async def run(worker: Worker) -> None:

@@ -54,10 +54,8 @@ class Shutdown(Outcome):
 class Worker:
     """Pops jobs, runs them, extends their leases and acknowledges them, until it is stopped."""
 
-    def __init__(
-        self, options: Options, brokers: Brokers, application: asyncio.AbstractEventLoop, log: Callable[..., None]
-    ):
-        self.options, self._brokers, self._application, self._log = options, brokers, application, log
+    def __init__(self, options: Options, brokers: Brokers, sentinel: asyncio.Task[Any], log: Callable[..., None]):
+        self.options, self._brokers, self._sentinel, self._log = options, brokers, sentinel, log
         self._handler_threads, self._request_threads = Threads("queen-handler"), Threads("queen-request")
         self._changed = asyncio.Event()
         self._tasks: set[asyncio.Task[None]] = set()
@@ -300,7 +298,9 @@ class Worker:
             self._end_lane(lane)
             return
         task, options = lane.unstarted.popleft(), self.options
-        call = Call(options.handler, Job(task.message, options.schema), self._handler_threads, self._application)
+        call = Call(
+            options.handler, Job(task.message, options.schema), self._handler_threads, self._sentinel.get_loop()
+        )
         task.call, timer = call, None
         if options.timeout is not None:
             cause = Outcome(f"the handler exceeded its timeout of {options.timeout:g} s")
@@ -316,7 +316,7 @@ class Worker:
                 self._warn("the abandoned handler of job %r has returned; its result is discarded", task.id)
                 return
             self._pops.observe(time.monotonic() - began)
-            if self._stopping and call.cancelled and not call.cause:  # asyncio.run cancels every task at its end
+            if call.cancelled and not call.cause and self._sentinel.cancelling():
                 call.cause = Shutdown()
             status = self._job_ended(task, call.outcome())
             if status == "completed" or task.canceled or lease.unordered:
