@@ -183,7 +183,7 @@ func TestAPresetKeepsAHistory(t *testing.T) {
 		return refusal.Warning
 	}
 	for _, name := range []string{"topic", "written", "orders", "compacted"} {
-		if got, want := advice(name), "queue set "+name+" deleteCompleted=false --preset jobs"; !strings.HasSuffix(got, want) {
+		if got, want := advice(name), "queue convert "+name+" deleteCompleted=false --preset jobs"; !strings.HasSuffix(got, want) {
 			t.Errorf("the advice %q lacks %q", got, want)
 		}
 		for _, mode := range []string{"merge", "replace"} {
