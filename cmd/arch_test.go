@@ -98,7 +98,7 @@ var layers = map[string][][]string{
 		{"jobs", "forward"},
 		{"checkpoint", "maintenance", "merge", "monitor", "deadletter"},
 		{"httptxn", "kafkatxn"},
-		{"timer", "kv", "outbox", "mirror"},
+		{"timer", "kv", "outbox", "mirror", "offsetstopic"},
 		{"delivery", "publish"},
 		{"share"},
 		{"offsets", "lag"},
@@ -132,7 +132,7 @@ var layers = map[string][][]string{
 		{"dircache", "diskguard", "tempdir", "writeback"},
 	},
 	"kafkawire": {
-		{"coordinator"},
+		{"coordinator", "groupmetadata"},
 		{"groupmigration"},
 		{"classicgroup", "consumergroup", "sharegroup"},
 		{"fetchsession", "sharesession", "topicconfig", "placement", "sasl", "peer", "peerwatch"},

@@ -25,6 +25,7 @@
 //	internal/classicgroup    state machine of the classic group protocol
 //	internal/consumergroup   state machine of the KIP-848 group protocol
 //	internal/grouprecord     stored format of groups
+//	internal/groupmetadata   groups as __consumer_offsets shows them
 //	internal/groupmigration  groups with members of both protocols
 //	internal/sharegroup      state machine of share group membership (KIP-932)
 //	internal/sharesession    share sessions

@@ -84,6 +84,7 @@ type adaptedEngine struct {
 	peerKeyChecker
 	standbyWaiter
 	groupSubscriber
+	offsetsTopicFiller
 	healthSource
 
 	// Each is nil if the Engine does not implement it.
@@ -114,6 +115,10 @@ type (
 	groupSubscriber interface {
 		SubscribeKafkaGroup(ctx context.Context, group string, queues []queen.QueueRef) error
 	}
+	// offsetsTopicFiller writes the records of offsetsTopic.
+	offsetsTopicFiller interface {
+		FillOffsetsTopic(lists func(*queen.Queue) bool, describe func(records map[int64][]byte) []byte)
+	}
 	// healthSource follows the broker's health state. Ready also reloads the membership.
 	healthSource interface {
 		Term() context.Context
@@ -132,6 +137,7 @@ var _ interface {
 	peerKeyChecker
 	standbyWaiter
 	groupSubscriber
+	offsetsTopicFiller
 	healthSource
 	coordinator.Store
 } = (*queen.Engine)(nil)
@@ -141,7 +147,7 @@ var _ interface {
 func adapt(given Engine) (e adaptedEngine, txns TransactionEngine, shares ShareEngine) {
 	e = adaptedEngine{
 		Engine: given, groupSettingsReader: fallback{}, sessionBoundsReader: fallback{},
-		peerKeyChecker: fallback{}, standbyWaiter: fallback{}, groupSubscriber: fallback{}, healthSource: fallback{},
+		peerKeyChecker: fallback{}, standbyWaiter: fallback{}, groupSubscriber: fallback{}, offsetsTopicFiller: fallback{}, healthSource: fallback{},
 	}
 	if part, ok := given.(GroupConfigEngine); ok {
 		e.groupSettingsReader = part
@@ -158,6 +164,9 @@ func adapt(given Engine) (e adaptedEngine, txns TransactionEngine, shares ShareE
 	if part, ok := given.(groupSubscriber); ok {
 		e.groupSubscriber = part
 	}
+	if part, ok := given.(offsetsTopicFiller); ok {
+		e.offsetsTopicFiller = part
+	}
 	if part, ok := given.(healthSource); ok {
 		e.healthSource = part
 	}
@@ -169,7 +178,8 @@ func adapt(given Engine) (e adaptedEngine, txns TransactionEngine, shares ShareE
 	return e, txns, shares
 }
 
-// fallback has no group configs, no keys of draining brokers, no standby and no subscriptions. It is always healthy.
+// fallback has no group configs, no keys of draining brokers, no standby and no subscriptions. It leaves offsetsTopic
+// empty, and is always healthy.
 type fallback struct{}
 
 func (fallback) GroupSettings(context.Context, string) (queen.GroupSettings, error) {
@@ -186,4 +196,5 @@ func (fallback) Ready(context.Context) error                        { return nil
 func (fallback) TrustsPeerKey(string) bool                          { return false }
 func (fallback) AwaitStandby(context.Context) error                 { return nil }
 
-func (fallback) SubscribeKafkaGroup(context.Context, string, []queen.QueueRef) error { return nil }
+func (fallback) SubscribeKafkaGroup(context.Context, string, []queen.QueueRef) error     { return nil }
+func (fallback) FillOffsetsTopic(func(*queen.Queue) bool, func(map[int64][]byte) []byte) {}

@@ -41,9 +41,6 @@ func TestOffsetsTopicIsListedAsInternal(t *testing.T) {
 	}
 	produce := produceRequest(9, -1, offsetsTopic, batch(nil, record{value: "x"}))
 	c.want("Produce by name", produced(ask[*kmsg.ProduceResponse](c, produce)).ErrorCode, errcode.InvalidTopic)
-	produce = produceRequest(13, -1, "", batch(nil, record{value: "x"}))
-	produce.Topics[0].TopicID = d.fake.queues[offsetsTopic].TopicID
-	c.want("Produce by id", produced(ask[*kmsg.ProduceResponse](c, produce)).ErrorCode, errcode.InvalidTopic)
 	if d.end(offsetsTopic, 0) != 0 {
 		t.Error("something was stored")
 	}
@@ -64,7 +61,7 @@ func TestOffsetsTopicCreationBacksOff(t *testing.T) {
 	if d.fake.created != 0 {
 		t.Fatal("created right after a failure")
 	}
-	d.offsetsTopicState.retryAt.Store(time.Now().Unix())
+	d.offsetsTopicRetryAt.Store(time.Now().Unix())
 	c.want("FindCoordinator", ask[*kmsg.FindCoordinatorResponse](c, find).Coordinators[0].ErrorCode, errcode.None)
 	if d.fake.created != 1 {
 		t.Fatal("not created ten seconds later")

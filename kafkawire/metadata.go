@@ -149,6 +149,9 @@ func (c *conn) resolveTopics(ctx context.Context, r *request, topics []kmsg.Meta
 			found[i].Err = queen.ErrInvalidName
 		default:
 			found[i].Err = r.require(access.Describe, access.Topic(*t.Topic)) // whether or not it exists
+			if found[i].Err == nil && *t.Topic == offsetsTopic {
+				c.srv.ensureOffsetsTopic(ctx)
+			}
 			if found[i].Err == nil {
 				refs, indexes = append(refs, queen.QueueRef{Name: *t.Topic}), append(indexes, i)
 			}

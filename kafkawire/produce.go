@@ -64,7 +64,7 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 			err := cmp.Or(requestErr, denied[queueRef(t.Topic, t.TopicID)])
 			switch {
 			case err != nil:
-			case queen.IsInternalTopic(t.Topic) || c.srv.offsetsTopicState.is(t.TopicID):
+			case queen.IsInternalTopic(t.Topic): // even if it does not exist; the engine refuses it by id
 				err = fmt.Errorf("%w: the topic is internal", queen.ErrInvalidName)
 			default:
 				err = checkRecords(req.Version, t.Topic, part.Records)

@@ -13,6 +13,7 @@ import (
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/fetchsession"
 	"queenmq/kafkawire/internal/frame"
+	"queenmq/kafkawire/internal/groupmetadata"
 	"queenmq/kafkawire/internal/peerwatch"
 	"queenmq/kafkawire/internal/sharesession"
 	"queenmq/kafkawire/internal/wait"
@@ -49,8 +50,8 @@ type Server struct {
 	topicCache  *coordinator.TopicCache
 	topicIDs    topicIDCache
 
-	offsetsTopicState offsetsTopicState
-	sharedListeners   sync.Map // the names of the listeners whose address another broker has advertised too
+	offsetsTopicRetryAt atomic.Int64 // when ensureOffsetsTopic may try again, in Unix seconds
+	sharedListeners     sync.Map     // the names of the listeners whose address another broker has advertised too
 
 	ctx  context.Context // ends with New's context or Shutdown's deadline, and aborts everything
 	kill context.CancelFunc
@@ -92,6 +93,7 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 	s.admin = admin.New(admin.Config{Engine: cfg.Engine, Access: cfg.Access, Groups: s, PartitionsMax: cfg.PartitionsMax})
 	s.trusted = admin.New(admin.Config{Engine: cfg.Engine, PartitionsMax: cfg.PartitionsMax}).As(ctx, nil)
 	s.engine, s.txns, s.shares = adapt(cfg.Engine)
+	s.engine.FillOffsetsTopic(cfg.lists, groupmetadata.Value)
 	for _, a := range apiTable(cfg) {
 		if (!a.security || cfg.Access != nil) && (!a.transactions || s.txns != nil) && (!a.shares || s.shares != nil) {
 			s.apis[a.key] = &a

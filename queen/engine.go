@@ -32,6 +32,7 @@ import (
 	"queenmq/queen/internal/monitor"
 	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/internal/offsets"
+	"queenmq/queen/internal/offsetstopic"
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/receipt"
@@ -64,6 +65,7 @@ type Engine struct {
 	writer         *writer.Writer
 	groupConfigs   *groupconfig.Service
 	groupOffsets   *offsets.Service
+	offsetsTopic   *offsetstopic.Service
 	lag            *lag.Service
 	monitor        *monitor.Service
 	delivery       *delivery.Service

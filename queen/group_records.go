@@ -3,6 +3,7 @@ package queen
 import (
 	"context"
 
+	"queenmq/queen/internal/offsetstopic"
 	"queenmq/store"
 )
 
@@ -30,4 +31,11 @@ func (e *Engine) ReadGroupRecords(ctx context.Context, fences []Fence) ([]SlotRe
 // records again with ReplaceRecords. The failed write cannot apply after that.
 func (e *Engine) WriteGroupRecords(ctx context.Context, changes SlotRecords) (int64, error) {
 	return e.brokers.WriteGroupRecords(ctx, changes)
+}
+
+// FillOffsetsTopic makes the engine fill __consumer_offsets while clients read it. The Kafka listener calls it.
+// The topic gets the offsets in the queues for which lists is true. describe turns the records of a group, by key, into
+// the value of its record in the topic. It gets none for a group that only has offsets, and returns nil to keep the previous value.
+func (e *Engine) FillOffsetsTopic(lists func(*Queue) bool, describe func(records map[int64][]byte) []byte) {
+	e.offsetsTopic.SetListener(offsetstopic.Listener{Lists: lists, Describe: describe})
 }

@@ -29,6 +29,7 @@ import (
 	"queenmq/queen/internal/mirror"
 	"queenmq/queen/internal/monitor"
 	"queenmq/queen/internal/offsets"
+	"queenmq/queen/internal/offsetstopic"
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/receipt"
@@ -146,6 +147,9 @@ func (e *Engine) buildServices(cfg Config) {
 		DB: cfg.DB, Retrier: e.retrier, Brokers: e.brokers, Catalog: e.catalog, Reader: e.reader,
 		OnMove: e.offsetMoved, OnDelete: e.readySet.Rescan, ListMax: cfg.KafkaPartitionsMax,
 	})
+	e.offsetsTopic = offsetstopic.New(offsetstopic.Config{
+		DB: cfg.DB, Brokers: e.brokers, Catalog: e.catalog, Admin: e.admin, Reader: e.reader, Writer: e.writer,
+	})
 	e.lag = lag.New(lag.Config{
 		Context: e.ctx, DB: cfg.DB, Catalog: e.catalog,
 		CallTimeout: cfg.CallTimeout,
@@ -235,7 +239,7 @@ func (e *Engine) tasks(cfg Config) []task.Task {
 	tasks := []task.Task{
 		e.brokers.Task(), e.catalog.Task(cfg.CatalogEvery, cfg.CallTimeout), keycheck.Of(e).Task(),
 		e.scheduler.Task(), e.outbox.Task(), e.shares.Task(), e.jobs.Task(mine), e.checkpoints.Task(),
-		e.retention.Task(), e.compactor.Task(), e.merger.Task(mine),
+		e.retention.Task(), e.compactor.Task(), e.merger.Task(mine), e.offsetsTopic.Task(),
 		{Name: "stuck_sessions", Every: healthCheckEvery, Round: e.checkHealth},
 	}
 	if e.objects != nil {

@@ -77,5 +77,6 @@ func (e *Engine) EpochEnds(ctx context.Context, qs []EpochQuery) ([]EpochAnswer,
 // Read returns one result per item, in order. It waits until MinBytes are available, an
 // item fails, MaxWait passes or ctx is done. The caller must release every result.
 func (e *Engine) Read(ctx context.Context, r ReadRequest) ([]ReadAnswer, error) {
+	e.offsetsTopic.BeforeRead(ctx, &r)
 	return e.reader.Read(ctx, r)
 }

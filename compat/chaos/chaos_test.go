@@ -89,6 +89,7 @@ var workloads = []struct {
 	{"replay", startReplay},
 	{"live-seek", startLiveSeek},
 	{"new-groups", startNewGroups},
+	{"monitors", startMonitors},
 	{"late-workers", startLateWorkers},
 	{"orders", startOrders},
 	{"returning", startReturning},

@@ -17,7 +17,7 @@ import (
 const previousRelease = "0.6.0"
 
 // laterWorkloads start after the upgrade, because they need features or fixes that release lacks.
-var laterWorkloads = []string{"late-workers", "complete", "repeating-timers"}
+var laterWorkloads = []string{"late-workers", "complete", "repeating-timers", "monitors"}
 
 // leaderTTL is ttl in patroni.yml.
 const leaderTTL = 20 * time.Second

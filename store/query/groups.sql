@@ -300,3 +300,33 @@ SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.p
 -- Engine: write on the admin pool, to convert a group.
 SELECT group_convert(p_call => @call, p_queue => @queue, p_group => @group, p_slot => @slot, p_id => @id, p_rows => @rows, p_begun => @begun, p_pause => @pause,
                        p_epoch => @epoch, p_partitions => @partitions, p_offsets => @offsets, p_keys => @keys)
+
+-- name: offsets_topic_offsets
+-- The offsets that __consumer_offsets shows for the partitions of each queue @queue, numbered from @first to below @end: those of the
+-- cursors, and of HTTP groups that have none. An HTTP group lags only by messages that still exist. With record locks,
+-- its offset is as far below the first record never acquired as it has unfinished records, so that a tool computes its lag.
+-- Locks: none. Indexes: log_partitions_queue_id_number_key and the primary keys.
+-- Engine: read on the admin pool, to list offsets.
+SELECT s.queue, p.number, o.group_name, o.committed, o.leader_epoch, o.metadata, (EXTRACT(EPOCH FROM o.committed_at) * 1000)::bigint AS committed_ms
+  FROM unnest(@queue::bigint[], @first::integer[], @end::integer[]) s(queue, lo, hi)
+ CROSS JOIN LATERAL (SELECT x.id, x.number, x.start_offset, x.created_at FROM log_partitions x
+                      WHERE x.queue_id = s.queue AND x.number >= s.lo AND x.number < s.hi ORDER BY x.number) p
+ CROSS JOIN LATERAL (
+       SELECT c.group_name, CASE WHEN c.kafka THEN COALESCE(c.committed, c.next_offset) ELSE GREATEST(c.next_offset, p.start_offset) END AS committed,
+              c.leader_epoch, c.metadata, (SELECT l.committed_at FROM last_commit(c.committed_at, c.commit_set) l) AS committed_at
+         FROM cursors c WHERE c.partition_id = p.id
+        UNION ALL
+       SELECT b.group_name, GREATEST(g.next_offset - COALESCE(h.unfinished, 0), p.start_offset), -1, '',
+              COALESCE(h.acked_at, GREATEST(p.created_at, b.created_at))
+         FROM (SELECT x.group_name, x.created_at FROM subscriptions x
+                WHERE x.queue_id = s.queue AND x.protocol <> 'kafka' AND x.kind <> 'share'
+                  AND (SELECT true FROM cursors c WHERE c.partition_id = p.id AND c.group_name = x.group_name) IS NULL OFFSET 0) b
+        CROSS JOIN LATERAL group_position(p.id, b.group_name, b.created_at) g
+         LEFT JOIN LATERAL (SELECT x.unfinished + x.retries AS unfinished, x.acked_at FROM share_progress x
+                             WHERE x.partition_id = p.id AND x.group_name = b.group_name ORDER BY x.version DESC LIMIT 1) h ON true
+       OFFSET 0) o
+
+-- name: offsets_topic_groups
+-- The records of each stored group, whoever coordinates it. Locks: none. Index: group_records_pkey.
+-- Engine: read on the admin pool, to list groups.
+SELECT r.group_id, array_agg(r.key) AS keys, array_agg(r.value) AS vals FROM group_records r WHERE r.slot >= 0 GROUP BY r.slot, r.group_id

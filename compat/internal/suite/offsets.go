@@ -20,6 +20,7 @@ var offsetCases = []Case{
 	{"offsets/unknown-group-is-minus-1", unknownGroup},
 	{"offsets/commit-refusals", commitRefusals},
 	{"offsets/negative-position-is-stored-as-sent", negativePosition},
+	{"offsets/offsets-topic-shows-commits-members-and-deletions", offsetsTopicRecords},
 }
 
 func timeLookup(_ context.Context, t *T) {

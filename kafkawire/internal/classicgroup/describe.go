@@ -11,6 +11,9 @@ func (g *Group) State() State { return g.state }
 // ProtocolType returns the protocol type of the members, such as "consumer" or "connect".
 func (g *Group) ProtocolType() string { return g.protocolType }
 
+// Leader returns the id of the member that assigns the partitions.
+func (g *Group) Leader() string { return g.leader }
+
 // Protocol returns the protocol selected for the current generation.
 func (g *Group) Protocol() string { return g.protocol }
 

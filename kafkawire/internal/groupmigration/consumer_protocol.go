@@ -79,9 +79,9 @@ func readPartitions(r *kbin.Reader, image *consumergroup.TopicImage) consumergro
 	return consumergroup.NewPartitionSet(partitions)
 }
 
-// encodeAssignment writes version 0, which has the same fields as all later ones. It omits
+// EncodeAssignment writes version 0, which has the same fields as all later ones. It omits
 // deleted topics.
-func encodeAssignment(assigned consumergroup.PartitionSet, image *consumergroup.TopicImage) []byte {
+func EncodeAssignment(assigned consumergroup.PartitionSet, image *consumergroup.TopicImage) []byte {
 	a := kmsg.ConsumerMemberAssignment{UserData: []byte{}}
 	for _, partitions := range consumergroup.ByTopic(assigned) {
 		if name, ok := image.Names[partitions[0].Topic]; ok {

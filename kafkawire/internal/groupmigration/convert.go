@@ -61,7 +61,7 @@ func Downgrade(now time.Time, g *consumergroup.Group, l classicgroup.Limits) *cl
 		for _, p := range m.Join.ClassicProtocols {
 			join.Protocols = append(join.Protocols, classicgroup.Protocol(p))
 		}
-		adopted[i] = classicgroup.Handover{Join: join, Assignment: encodeAssignment(m.Assigned, g.Image()), Deadline: m.Deadline}
+		adopted[i] = classicgroup.Handover{Join: join, Assignment: EncodeAssignment(m.Assigned, g.Image()), Deadline: m.Deadline}
 	}
 	return classicgroup.Adopt(now, l, generation, adopted)
 }

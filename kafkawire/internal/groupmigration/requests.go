@@ -39,7 +39,7 @@ func Sync(now time.Time, g *consumergroup.Group, r classicgroup.SyncRequest) cla
 	}
 	return classicgroup.Response{
 		MemberID: m.ID, Generation: m.Epoch, ProtocolType: classicgroup.ConsumerProtocolType, Protocol: m.ClassicProtocols[0].Name,
-		Assignment: encodeAssignment(m.Assigned, g.Image()),
+		Assignment: EncodeAssignment(m.Assigned, g.Image()),
 	}
 }
 

@@ -276,7 +276,7 @@ func (s *simulation) assign(members []*classicgroup.Member) map[string][]byte {
 				numbers = append(numbers, p)
 			}
 		}
-		plan[m.ID] = encodeAssignment(partitionSet(numbers), s.image)
+		plan[m.ID] = EncodeAssignment(partitionSet(numbers), s.image)
 	}
 	return plan
 }

@@ -21,6 +21,7 @@ import (
 	"queenmq/queen/internal/maintenance"
 	"queenmq/queen/internal/merge"
 	"queenmq/queen/internal/objectstore"
+	"queenmq/queen/internal/offsetstopic"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/receipt"
 	"queenmq/queen/internal/share"
@@ -79,6 +80,7 @@ type Broker struct {
 	ReadySet       *delivery.ReadySet
 	Reader         *reader.Reader
 	Writer         *writer.Writer
+	OffsetsTopic   *offsetstopic.Service
 	Lag            *lag.Service
 	Delivery       *delivery.Service
 	Scheduler      *timer.Service
@@ -113,6 +115,7 @@ func Start(ctx context.Context, cfg queen.Config) (*Broker, error) {
 		ReadySet:       service[delivery.ReadySet](e),
 		Reader:         service[reader.Reader](e),
 		Writer:         service[writer.Writer](e),
+		OffsetsTopic:   service[offsetstopic.Service](e),
 		Lag:            service[lag.Service](e),
 		Delivery:       service[delivery.Service](e),
 		Scheduler:      service[timer.Service](e),

@@ -33,10 +33,13 @@ func ValidateName(what, name string) error {
 	return nil
 }
 
-// IsInternalTopic reports whether name is one of Kafka's internal topics, which take no messages.
+// OffsetsTopic shows committed offsets to Kafka's tools.
+const OffsetsTopic = "__consumer_offsets"
+
+// IsInternalTopic reports whether name is one of Kafka's internal topics, which take no messages from clients.
 // The SQL function push_target_check has the same names.
 func IsInternalTopic(name string) bool {
-	return name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state"
+	return name == OffsetsTopic || name == "__transaction_state" || name == "__share_group_state"
 }
 
 // ValidateTarget checks the name of a queue that is to get a message.

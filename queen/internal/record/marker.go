@@ -16,8 +16,14 @@ func Marker(producer queentype.ProducerID, commit bool, ms int64) []byte {
 	}
 	b, _ := AppendNativeBatch(nil, []*queentype.Message{&m}, ms, 0)
 	binary.BigEndian.PutUint16(b[BatchAtAttributes:], attrTransactional|attrControl)
+	SetProducer(b, producer, -1)
+	return b
+}
+
+// SetProducer sets a batch's producer and base sequence in place.
+func SetProducer(b []byte, producer queentype.ProducerID, sequence int32) {
 	binary.BigEndian.PutUint64(b[BatchAtProducerID:], uint64(producer.ID))
 	binary.BigEndian.PutUint16(b[BatchAtProducerEpoch:], uint16(producer.Epoch))
+	binary.BigEndian.PutUint32(b[BatchAtBaseSequence:], uint32(sequence))
 	setCRC(b)
-	return b
 }

@@ -70,13 +70,22 @@ func CompletedPending(res queentype.Appended, err error) *Pending {
 // for the commit, but blocks while the memory budget is exhausted or a transaction is being
 // extended, until ctx ends.
 func (w *Writer) Append(ctx context.Context, items []queentype.AppendItem) []*Pending {
+	return w.append(ctx, items, false)
+}
+
+// AppendInternal is Append for the broker's own writes to an internal topic.
+func (w *Writer) AppendInternal(ctx context.Context, item queentype.AppendItem) *Pending {
+	return w.append(ctx, []queentype.AppendItem{item}, true)[0]
+}
+
+func (w *Writer) append(ctx context.Context, items []queentype.AppendItem, internal bool) []*Pending {
 	out := make([]*Pending, len(items))
 	resolver := w.catalog.WriteResolver(len(items), func(i int) queentype.QueueRef { return items[i].Partition.Queue })
 	var group entryGroup
 	from := w.originOf(ctx)
 	for i, it := range items {
 		from.halt = it.Halt
-		out[i] = w.appendOne(ctx, from, resolver, &group, it)
+		out[i] = w.appendOne(ctx, from, resolver, &group, it, internal)
 		if group.bytes >= groupBytesMax {
 			w.enqueueGroup(ctx, &group)
 		}
@@ -110,7 +119,7 @@ func (w *Writer) enqueueGroup(ctx context.Context, g *entryGroup) {
 	*g = entryGroup{}
 }
 
-func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.Resolver, group *entryGroup, it queentype.AppendItem) *Pending {
+func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.Resolver, group *entryGroup, it queentype.AppendItem, internal bool) *Pending {
 	header, parseErr := record.ParseHeader(it.Batch)
 	from.sentOnce = it.Halt == nil && header.ProducerID < 0
 	refuse := func(err error) *Pending {
@@ -133,6 +142,9 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 		}
 		return err
 	})
+	if err == nil && !internal && model.IsInternalTopic(p.Queue.Name()) { // only now is the name behind a topic id known
+		err = model.ValidateTarget(p.Queue.Name())
+	}
 	if err != nil {
 		return refuse(err)
 	}

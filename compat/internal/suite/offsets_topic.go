@@ -1,0 +1,83 @@
+package suite
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const offsetsTopic = "__consumer_offsets"
+
+// offsetsTopicRecords follows a group in the offsets topic, as a lag monitor does.
+func offsetsTopicRecords(ctx context.Context, t *T) {
+	tp := t.Topic(1)
+	w, group := t.Place()
+	ends, err := t.Admin().ListEndOffsets(ctx, offsetsTopic)
+	t.Must(err, "list the ends of "+offsetsTopic)
+	t.Must(ends.Error(), "list the ends of "+offsetsTopic)
+	monitor := t.Client(kgo.ConsumePartitions(ends.KOffsets()))
+	var offset, members string
+	await := func(wantOffset, wantMembers string) {
+		for offset != wantOffset || members != wantMembers {
+			if ctx.Err() != nil {
+				t.Fatalf("%s shows the offset %q and the members %q, want %q and %q", offsetsTopic, offset, members, wantOffset, wantMembers)
+			}
+			for r := range monitor.PollFetches(ctx).RecordsAll() {
+				var ofOffset kmsg.OffsetCommitKey
+				var ofGroup kmsg.GroupMetadataKey
+				if ofOffset.ReadFrom(r.Key) == nil && ofOffset == (kmsg.OffsetCommitKey{Version: 1, Group: group, Topic: tp.Name}) {
+					offset = t.describeCommit(r.Value)
+				} else if ofGroup.ReadFrom(r.Key) == nil && ofGroup == (kmsg.GroupMetadataKey{Version: 2, Group: group}) {
+					members = t.describeMembers(r.Value)
+				}
+			}
+		}
+	}
+
+	j := t.Stable(w, group)
+	commit := Commit{Offset: 30, LeaderEpoch: -1, Metadata: new("note"), Generation: j.Generation, Member: j.MemberID}
+	t.WantCode("commit", w.Commit(group, tp, t.Max(kmsg.OffsetCommit, 8), commit), 0)
+	await("30 note", fmt.Sprintf("consumer %d, leader %s, member %[2]s", j.Generation, j.MemberID))
+
+	leave := kmsg.NewPtrLeaveGroupRequest()
+	leave.Group, leave.Members = group, []kmsg.LeaveGroupRequestMember{{MemberID: j.MemberID}}
+	t.WantCode("leave", Ask[*kmsg.LeaveGroupResponse](w, leave, t.Max(kmsg.LeaveGroup, Newest)).ErrorCode, 0)
+	await("30 note", fmt.Sprintf("consumer %d", j.Generation+1))
+
+	t.WantCode("delete", t.deleteGroup(w, group), 0)
+	await("deleted", "deleted")
+
+	internal, leader := t.Await(offsetsTopic, len(ends[offsetsTopic])), t.DialTo(t.leader(offsetsTopic, 0))
+	for _, version := range []int16{9, Newest} { // by name and by id
+		got := leader.Produce(internal, t.Max(kmsg.Produce, version), -1, Part{0, Values("x").Encode()})
+		t.WantCode("produce", got[0].ErrorCode, kerr.InvalidTopicException.Code)
+	}
+}
+
+func (t *T) describeCommit(value []byte) string {
+	if value == nil {
+		return "deleted"
+	}
+	var v kmsg.OffsetCommitValue
+	t.Must(v.ReadFrom(value), "decode a commit")
+	return fmt.Sprint(v.Offset, " ", v.Metadata)
+}
+
+func (t *T) describeMembers(value []byte) string {
+	if value == nil {
+		return "deleted"
+	}
+	var v kmsg.GroupMetadataValue
+	t.Must(v.ReadFrom(value), "decode a group")
+	text := fmt.Sprint(v.ProtocolType, " ", v.Generation)
+	if v.Leader != nil {
+		text += ", leader " + *v.Leader
+	}
+	for _, m := range v.Members {
+		text += ", member " + m.MemberID
+	}
+	return text
+}

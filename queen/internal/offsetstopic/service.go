@@ -1,0 +1,139 @@
+package offsetstopic
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/task"
+	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+const (
+	roundEvery = 3 * time.Second
+	idleAfter  = time.Minute // from the end of the last read
+	// firstRoundWait limits how long reads wait for the first round after an idle time. The client's other partitions wait too.
+	firstRoundWait = 5 * time.Second
+)
+
+// Config holds the dependencies of a Service.
+type Config struct {
+	DB      *store.DB
+	Brokers *cluster.Registry
+	Catalog *catalog.Catalog
+	Admin   *catalog.Admin
+	Reader  *reader.Reader
+	Writer  *writer.Writer
+}
+
+// Listener is the part that only the Kafka listener knows. queen.Engine.FillOffsetsTopic documents the fields.
+type Listener struct {
+	Lists    func(*queentype.Queue) bool
+	Describe func(records map[int64][]byte) []byte
+}
+
+// Service fills the topic. It does nothing until it has a Listener.
+type Service struct {
+	cfg            Config
+	wake           chan struct{}
+	firstRoundWait time.Duration
+
+	mu        sync.Mutex
+	listener  *Listener     // guarded by mu, as are the next three
+	readUntil time.Time     // the topic counts as being read until then
+	filled    chan struct{} // closed by the first round after an idle time, and then nil
+	waitUntil time.Time     // for filled
+
+	contents *contents // owned by the task; nil while nobody reads
+}
+
+// New returns a Service.
+func New(cfg Config) *Service {
+	return &Service{cfg: cfg, wake: make(chan struct{}, 1), firstRoundWait: firstRoundWait}
+}
+
+// SetListener enables the Service.
+func (svc *Service) SetListener(l Listener) {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.listener = &l
+}
+
+// BeforeRead keeps the rounds running if r reads the topic. After an idle time it waits for one,
+// so that a client that stops at the end of the log sees the current state.
+func (svc *Service) BeforeRead(ctx context.Context, r *queentype.ReadRequest) {
+	if !svc.readsTopic(r.Items) {
+		return
+	}
+	svc.mu.Lock()
+	now := time.Now()
+	if now.After(svc.readUntil) && svc.listener != nil {
+		svc.filled, svc.waitUntil = make(chan struct{}), now.Add(svc.firstRoundWait)
+		select {
+		case svc.wake <- struct{}{}:
+		default:
+		}
+	}
+	if until := now.Add(r.MaxWait + idleAfter); until.After(svc.readUntil) {
+		svc.readUntil = until
+	}
+	filled, wait := svc.filled, svc.waitUntil.Sub(now)
+	svc.mu.Unlock()
+	if filled != nil {
+		select {
+		case <-filled:
+		case <-time.After(wait):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// readsTopic works from memory. If the topic's id is not cached, this read caches it for the next one.
+func (svc *Service) readsTopic(items []queentype.ReadItem) bool {
+	var id uuid.UUID
+	if q := svc.cfg.Catalog.Cached(queentype.QueueRef{Name: model.OffsetsTopic}); q != nil {
+		id = q.Describe().TopicID
+	}
+	return slices.ContainsFunc(items, func(item queentype.ReadItem) bool {
+		ref := item.Partition.Queue
+		return ref.Name == model.OffsetsTopic || ref.TopicID == id && id != uuid.Nil
+	})
+}
+
+// Task returns the task that fills the topic.
+func (svc *Service) Task() task.Task {
+	return task.Task{Name: "consumer_offsets", Every: roundEvery, Wake: svc.wake, Round: svc.round}
+}
+
+func (svc *Service) round(ctx context.Context) error {
+	svc.mu.Lock()
+	listener, filled, idle := svc.listener, svc.filled, time.Now().After(svc.readUntil)
+	svc.mu.Unlock()
+	if idle || listener == nil {
+		svc.contents = nil
+		return nil
+	}
+	err := svc.fill(ctx, listener)
+	if filled != nil {
+		close(filled)
+	}
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	if svc.filled == filled {
+		svc.filled = nil
+	}
+	if errors.Is(err, model.ErrOutOfOrderSequence) || errors.Is(err, model.ErrUnknownQueue) || errors.Is(err, model.ErrUnknownQueueID) {
+		return nil // another broker is filling the topic, or it was deleted
+	}
+	return err
+}
