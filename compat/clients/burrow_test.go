@@ -113,9 +113,9 @@ func TestBurrowAlertsOnStalledGroups(t *testing.T) {
 		}
 	}
 	admin := kadm.NewClient(connect(kafka.Addr))
-	_, groupErr := admin.FetchOffsets(ctx, "any") // Kafka creates its topic only for a group
+	poll.NoError(t, "Kafka has created its offsets topic", func() error { _, err := admin.FetchOffsets(ctx, "any"); return err })
 	configs, err := admin.DescribeBrokerConfigs(ctx, 1)
-	mustSucceed(t, groupErr, err)
+	mustSucceed(t, err)
 	zooKeeper := slices.IndexFunc(configs[0].Configs, func(c kadm.Config) bool { return c.Key == "zookeeper.connect" })
 	await := burrow(t, configs[0].Configs[zooKeeper].MaybeValue(), clusters)
 	await("queen", "classic", "0 NOTFOUND ")

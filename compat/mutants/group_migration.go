@@ -10,7 +10,7 @@ func init() {
 	add("an upgrade frees assigned partitions", model, handover, "take(m, h.Assigned)", "")
 	add("an upgrade frees partitions that are being revoked", model, handover, "h.Join.Owned)", "nil)")
 	add("a downgrade mixes generations", model, handover, "i > 0 && m.Epoch != generation", "i < 0")
-	add("a classic member gets its target at once", model, "groupmigration/requests.go", "encodeAssignment(m.Assigned,", "encodeAssignment(m.Target,")
+	add("a classic member gets its target at once", model, "groupmigration/requests.go", "EncodeAssignment(m.Assigned,", "EncodeAssignment(m.Target,")
 	add("a sync after the downgrade is fatal", model, "classicgroup/sync.go", ` && g.protocol != ""`, "")
 	add("a removed member keeps its partitions", "TestMixedGroupRefusals", "consumergroup/classic_member.go", " || len(r.Owned) > 0:", ":")
 }

@@ -18,6 +18,7 @@ var aclCases = []Case{
 	{"acls/prefix-allows-and-deny-wins", denyWins},
 	{"acls/denied-topic-is-hidden", deniedTopicIsHidden},
 	{"acls/group-and-topic-are-both-checked", groupACLs},
+	{"acls/offsets-topic-needs-read", offsetsTopicACLs},
 	{"acls/cluster-requests-are-31", clusterACLs},
 	{"acls/move-to-a-log-dir-needs-alter", logDirACLs},
 }

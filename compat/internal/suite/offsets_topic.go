@@ -57,6 +57,19 @@ func offsetsTopicRecords(ctx context.Context, t *T) {
 	}
 }
 
+// offsetsTopicACLs checks that reading the offsets topic needs Read on it, and that no right on a group replaces that.
+func offsetsTopicACLs(_ context.Context, t *T) {
+	u := t.newUser()
+	_, group := t.Place()
+	t.grant(allow(u, kmsg.ACLOperationAll, kmsg.ACLResourceTypeGroup, group))
+	w, tp := t.dialAs(u, t.leader(offsetsTopic, 0)), Topic{Name: offsetsTopic}
+	spec := FetchSpec{MaxBytes: 1, Offset: t.endOffset(offsetsTopic, 0)}
+	fetch := func() int16 { return w.Fetch(tp, t.Max(kmsg.Fetch, 12), spec, 0).ErrorCode }
+	t.WantCode("Fetch without an ACL", fetch(), kerr.TopicAuthorizationFailed.Code)
+	t.grant(allow(u, kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, offsetsTopic))
+	t.awaitCode("Fetch with Read", 0, fetch)
+}
+
 func (t *T) describeCommit(value []byte) string {
 	if value == nil {
 		return "deleted"
