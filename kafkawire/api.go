@@ -86,7 +86,7 @@ func apiTable(cfg Config) []api {
 		// would otherwise disable gzip, snappy and lz4 (KAFKA-18659).
 		{key: 0, advertised: 0, min: 3, max: 13, bytesMax: cfg.ProduceBytesMax, walk: walkProduce, decodeFactor: 1, start: (*conn).produce, requires: needs{onTopic(access.Write)}},
 		{key: 1, advertised: 4, min: 4, max: 18, bytesMax: large, walk: walkFetch, decodeFactor: decodeFactorMax, reserve: reserveInHandler, handle: (*conn).fetch, requires: needs{onTopic(access.Read)}},
-		{key: 2, advertised: 1, min: 1, max: 11, bytesMax: medium, decodeFactor: decodeFactorMax, handle: (*conn).listOffsets, requires: needs{onTopic(access.Describe)}},
+		{key: 2, advertised: 0, min: 0, max: 11, bytesMax: medium, decodeFactor: decodeFactorMax, handle: (*conn).listOffsets, requires: needs{onTopic(access.Describe)}},
 		{key: 3, advertised: 0, min: 0, max: 13, bytesMax: medium, decodeFactor: decodeFactorMax, handle: (*conn).metadata, requires: needs{onTopic(access.Describe)}},
 		{key: 8, groups: true, advertised: 0, min: 0, max: 10, bytesMax: large, decodeFactor: decodeFactorMax, survivesDisconnect: true, handle: (*conn).offsetCommit, requires: needs{onGroup(access.Read), onTopic(access.Read)}},
 		{key: 9, groups: true, advertised: 1, min: 1, max: 10, bytesMax: large, decodeFactor: decodeFactorMax, handle: (*conn).offsetFetch, requires: needs{onGroup(access.Describe), onTopic(access.Describe)}},

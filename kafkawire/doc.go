@@ -63,8 +63,8 @@
 //
 //   - Two-phase commit (InitProducerId v6).
 //   - Share coordinator requests (83–87) and streams groups (88, 89).
-//   - ListOffsets v0, Fetch v0–3, Produce v0–2 and OffsetForLeaderEpoch v0–1, which use
-//     obsolete formats. Produce v0–2 are still advertised, for old librdkafka versions.
+//   - Fetch v0–3, Produce v0–2 and OffsetForLeaderEpoch v0–1, which use obsolete
+//     formats. Produce v0–2 are still advertised, for old librdkafka versions.
 //   - Client telemetry (71, 72).
 //   - Inter-broker and controller requests (4–7, 52–59 and others). PostgreSQL does the
 //     replication.

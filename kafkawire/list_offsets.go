@@ -27,9 +27,12 @@ type offsetTarget struct {
 	time             int64
 }
 
-// listOffsets handles ListOffsets (2) v1–11. A timestamp finds the first record at or
+// listOffsets handles ListOffsets (2) v0–11. A timestamp finds the first record at or
 // after it. With read_committed, the log ends at the last stable offset.
 // A partition listed twice gets a single error.
+//
+// Kafka 4 has dropped v0, but Burrow up to 1.9.3 sends no other. It finds only the start and the end
+// here, because its lookup by time returned the offsets of log files.
 func (c *conn) listOffsets(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.ListOffsetsRequest)
 	resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
@@ -102,6 +105,9 @@ func (c *conn) listOffsets(ctx context.Context, r *request) (kmsg.Response, erro
 		case timeLatestTiered, timeEarliestPending: // queried only to detect errors
 		default:
 			rp.Offset, rp.Timestamp, rp.LeaderEpoch = a.Offset, a.Timestamp, a.Epoch
+			if req.Version == 0 {
+				rp.OldStyleOffsets = []int64{a.Offset}
+			}
 		}
 	}
 	return resp, nil
@@ -111,7 +117,7 @@ func (c *conn) listOffsets(ctx context.Context, r *request) (kmsg.Response, erro
 // timestamp that the request version does not define.
 func queryTimestamp(t int64, version int16) (int64, int16) {
 	switch {
-	case t >= 0, t == timeLatest, t == timeEarliest:
+	case t >= 0 && version >= 1, t == timeLatest, t == timeEarliest:
 		return t, errcode.None
 	case t == timeMaxTimestamp && version >= 7:
 		return queen.AtMaxTimestamp, errcode.None

@@ -127,3 +127,17 @@ func TestOffsetForLeaderEpoch(t *testing.T) {
 	f("missing", 0, -1, 7, "3 -1 -1")
 	f("not legal!", 0, -1, 7, "3 -1 -1")
 }
+
+func TestListOffsetsV0FindsOnlyTheStartAndTheEnd(t *testing.T) {
+	t.Parallel()
+	d := open(t)
+	d.fake.topic("t", 1)
+	c := d.dial()
+	c.want("Produce", produced(ask[*kmsg.ProduceResponse](c, produceRequest(9, -1, "t", batch(nil, record{value: "x"})))).ErrorCode, errcode.None)
+	for when, want := range map[int64]int64{timeEarliest: 0, timeLatest: 1} {
+		if got := offsetAt(c, 0, "t", 0, when, -1); got.ErrorCode != 0 || len(got.OldStyleOffsets) != 1 || got.OldStyleOffsets[0] != want {
+			t.Errorf("at %d: %+v, want offset %d", when, got, want)
+		}
+	}
+	c.want("a lookup by time", offsetAt(c, 0, "t", 0, 1, -1).ErrorCode, errcode.UnsupportedVersion)
+}

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -28,12 +29,16 @@ import (
 )
 
 const burrowCluster = `
+[client-profile.%[1]s]
+kafka-version="0.11.0"
 [cluster.%[1]s]
+client-profile="%[1]s"
 class-name="kafka"
 servers=["%[2]s"]
 topic-refresh=1
 offset-refresh=1
 [consumer.%[1]s]
+client-profile="%[1]s"
 class-name="kafka"
 cluster="%[1]s"
 servers=["%[2]s"]
@@ -44,7 +49,7 @@ func burrow(t *testing.T, zooKeeper string, clusters map[string]string) (await f
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	mustSucceed(t, err, l.Close())
 	dir := t.TempDir()
-	config := fmt.Sprintf("[zookeeper]\nservers=[%q]\n[httpserver.default]\naddress=%q\n[evaluator.default]\nclass-name=\"caching\"\nexpire-cache=1\n", zooKeeper, l.Addr())
+	config := fmt.Sprintf("[logging]\nlevel=\"error\"\n[zookeeper]\nservers=[%q]\n[httpserver.default]\naddress=%q\n[evaluator.default]\nclass-name=\"caching\"\nexpire-cache=1\n", zooKeeper, l.Addr())
 	for name, addr := range clusters {
 		config += fmt.Sprintf(burrowCluster, name, addr)
 	}
@@ -70,6 +75,9 @@ func burrow(t *testing.T, zooKeeper string, clusters map[string]string) (await f
 				}
 			}
 			err = json.NewDecoder(resp.Body).Decode(&body)
+			if cluster == "kafka" { // older versions of Burrow cannot decode its members
+				body.Status.MaxLag.Owner, want = "", strings.TrimSuffix(want, "/127.0.0.1")
+			}
 			if got := fmt.Sprint(body.Status.TotalLag, " ", body.Status.Status, " ", body.Status.MaxLag.Owner); got != want {
 				return cmp.Or(err, fmt.Errorf("got %q, want %q", got, want))
 			}

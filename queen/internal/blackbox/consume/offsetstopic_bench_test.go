@@ -1,0 +1,54 @@
+package consume_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/offsetstopic"
+	"queenmq/store/storetest"
+)
+
+// BenchmarkOffsetsTopicRound measures a round with groups that have committed nothing or everything since the last one.
+func BenchmarkOffsetsTopicRound(b *testing.B) {
+	must := func(_ any, err error) {
+		b.Helper()
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+	for _, size := range []struct{ partitions, groups int }{{100, 10}, {1000, 10}, {10_000, 10}} {
+		e := enginetest.Open(b, storetest.Isolated(b))
+		must(e.CreateQueue(b.Context(), queen.NewQueue{Name: model.OffsetsTopic, Partitions: 1, Options: queen.TopicOptions()}))
+		must(e.CreateQueue(b.Context(), queen.NewQueue{Name: "orders", Partitions: size.partitions, Options: queen.TopicOptions()}))
+		cursors := make([]queen.Cursor, size.partitions)
+		commit := func() {
+			for p := range cursors {
+				cursors[p] = cursorAt("orders", int32(p), 0)
+			}
+			for g := range size.groups {
+				must(e.CommitOffsets(b.Context(), fmt.Sprint("group-", g), queen.Fence{}, cursors))
+			}
+		}
+		svc := e.OffsetsTopic.Copy()
+		svc.SetListener(offsetstopic.Listener{Lists: func(*queen.Queue) bool { return true }, Describe: func(map[int64][]byte) []byte { return nil }})
+		svc.ReadFor(time.Hour)
+		commit()
+		must(nil, svc.Round(b.Context()))
+		for _, changed := range []string{"none", "all"} {
+			b.Run(fmt.Sprintf("offsets=%d/changed=%s", size.partitions*size.groups, changed), func(b *testing.B) {
+				for b.Loop() {
+					if changed == "all" {
+						b.StopTimer()
+						commit()
+						b.StartTimer()
+					}
+					must(nil, svc.Round(b.Context()))
+				}
+			})
+		}
+	}
+}
