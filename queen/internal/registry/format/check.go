@@ -12,7 +12,7 @@ const (
 type Check struct {
 	// Forward is set while the writer is the new schema. Otherwise the reader is. A fix is always a change to the new schema.
 	Forward bool
-	// Lenient assumes that JSON data has only the properties that its schema names.
+	// Lenient assumes that JSON data has only the properties that its schema names, and that readers ignore unknown ones.
 	Lenient bool
 
 	Problems []Problem

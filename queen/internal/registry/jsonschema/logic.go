@@ -32,7 +32,10 @@ func (c *comparison) coversUnion(w values, want *rule) problems {
 	case len(overlapping) == 0 && w.literalText != "":
 		return c.notAllowed("the value " + excerpt(w.literalText))
 	case len(overlapping) == 0:
-		return c.join(c.notAllowed("an alternative of "+want.keyword), c.closest(w, ofKind))
+		if found := c.closest(w, ofKind); found != nil {
+			return c.join(c.notAllowed("an alternative of "+want.keyword), found)
+		}
+		return nil // a branch fits once the reader has filled in or dropped properties
 	}
 	if found := c.closest(w, overlapping); found != nil {
 		return c.join(found, c.unjudged(want.keyword))
@@ -133,6 +136,8 @@ func (c *comparison) isExcluded(w values) bool {
 		}
 	}
 	w.excluded, w.choices = nil, nil
+	defer func(before bool) { c.exact = before }(c.exact)
+	c.exact = true
 	return slices.ContainsFunc(excluded, func(n *node) bool { return c.hasSame(w.nodes, n) }) ||
 		len(excluded) <= excludedMax && slices.ContainsFunc(excluded, func(n *node) bool { return c.covers(w, n) == nil })
 }

@@ -27,10 +27,12 @@ var typeKinds = map[string]kinds{
 	"string": kindString, "array": kindArray, "object": kindObject,
 }
 
-// node is a schema or subschema in the keywords of 2020-12, without annotations.
+// node is a schema or subschema in the keywords of 2020-12, without annotations other than the presence of a default.
 type node struct {
 	kinds kinds   // empty for the schema false
 	rules []*rule // sorted by keyword
+
+	hasDefault bool
 }
 
 // rule is a keyword with its value. The keyword's shape decides which fields are set.

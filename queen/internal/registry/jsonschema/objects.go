@@ -34,6 +34,9 @@ func (c *comparison) coversPatterns(w values, want *rule) (found problems) {
 
 // coversAdditional judges additionalProperties or unevaluatedProperties, for all properties that are not certainly exempt.
 func (c *comparison) coversAdditional(w values, r *node, want *rule) (found problems) {
+	if c.check.Lenient && !c.exact && want.nodes[0].kinds == 0 {
+		return nil
+	}
 	listing, unevaluated := values{nodes: []*node{r}}, want.keyword == "unevaluatedProperties"
 	if unevaluated {
 		listing = c.with(values{}, r)
@@ -68,23 +71,30 @@ func (c *comparison) explainAdditional(r *node, want *rule, k key, inner problem
 		return inner
 	case k.named:
 		return c.problem("only "+c.writer+" has the property, and "+c.reader+" has "+want.keyword+" false",
-			"keep the property as an optional one, or allow additional properties", "remove the property, or set the subject's compatibility to BACKWARD and upgrade the consumers first")
+			"keep the property as an optional one, or allow additional properties",
+			`remove the property, set the subject's compatibility to BACKWARD and upgrade the consumers first, or set "compatibilityPolicy" to "LENIENT" if they ignore unknown properties`)
 	}
 	return c.notAllowed("additional properties")
 }
 
-func (c *comparison) coversRequired(w values, want *rule) (found problems) {
+func (c *comparison) coversRequired(w values, r *node, want *rule) (found problems) {
 	have := w.rules("required")
 	for _, name := range want.names {
 		if found.full() || !c.spend(textSteps(len(name))*(1+len(have))) {
 			break
 		}
-		if k := named(name); !slices.ContainsFunc(have, k.in) {
+		if k := named(name); !slices.ContainsFunc(have, k.in) && !c.fillsIn(r, name) {
 			found = c.join(found, c.belowKey(k, c.problem("only "+c.reader+" requires the property",
-				`remove it from "required"`, `keep the property, and list it in "required"`)))
+				`remove it from "required", or give it a default`, `keep the property, and list it in "required"`)))
 		}
 	}
 	return found
+}
+
+// fillsIn reports whether the reader has a default for a missing property.
+func (c *comparison) fillsIn(r *node, name string) bool {
+	i, listed := r.rule("properties").find(name)
+	return listed && !c.exact && slices.ContainsFunc(c.with(values{}, r.children("properties")[i]).nodes, func(n *node) bool { return n.hasDefault })
 }
 
 func (c *comparison) coversDependencies(w values, want *rule) (found problems) {

@@ -89,6 +89,7 @@ func (p *parser) node(value any, in *resource, at *place) *node {
 	case isObject:
 		in = p.identify(object, n, in)
 		p.parsed[identity(object)] = parsed{n, in}
+		_, n.hasDefault = object["default"]
 		p.addRules(n, object, in, at)
 	default:
 		n.rules = []*rule{p.invalid("schema", shapeSchema, value, in, at)}
@@ -198,7 +199,7 @@ func (p *parser) fill(r *rule, want shape, value any, in *resource, at *place) (
 		r.names, ok = sortedKeys(object), isObject
 		for _, name := range r.names {
 			if names, isList := object[name].([]any); isList && want == shapeDependencies {
-				r.nodes = append(r.nodes, &node{kindAny, []*rule{p.rule("required", names, in, &place{at, name})}})
+				r.nodes = append(r.nodes, &node{kinds: kindAny, rules: []*rule{p.rule("required", names, in, &place{at, name})}})
 			} else {
 				r.nodes = append(r.nodes, p.node(object[name], in, &place{at, name}))
 			}

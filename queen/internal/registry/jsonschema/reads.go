@@ -16,6 +16,9 @@ type comparison struct {
 	reader, writer string // "the new schema" or "the old schema"
 	depth          int
 	tooDeep        bool
+	// exact is set while the question is whether values are valid as they are. Otherwise the reader fills in
+	// defaults, and under the lenient policy it drops the properties that a closed object does not know.
+	exact bool
 
 	results   map[question]problems
 	assumed   []question // the results without problems, which may depend on a question that is still open
@@ -29,6 +32,7 @@ type question struct {
 	writers string // the addresses of the nodes
 	reader  *node
 	lenient bool
+	exact   bool
 }
 
 func (s *schema) Reads(writer format.Schema, check *format.Check) {
@@ -81,7 +85,7 @@ func (c *comparison) coversPart(p part, r *node) problems {
 	for _, n := range p.nodes {
 		writers = fmt.Appendf(writers, "%p", n)
 	}
-	q := question{string(writers), r, p.lenient}
+	q := question{string(writers), r, p.lenient, c.exact}
 	if found, asked := c.results[q]; asked {
 		return found
 	}
@@ -166,10 +170,10 @@ func (c *comparison) coversRule(w values, r *node, want *rule) problems {
 	if slices.ContainsFunc(w.nodes, func(n *node) bool { return c.sameRule(n.rule(want.keyword), want) }) {
 		return nil
 	}
-	return c.coversChangedRule(w, want)
+	return c.coversChangedRule(w, r, want)
 }
 
-func (c *comparison) coversChangedRule(w values, want *rule) (found problems) {
+func (c *comparison) coversChangedRule(w values, r *node, want *rule) (found problems) {
 	if want.isConjunction() {
 		for i := 0; i < len(want.nodes) && c.spend(1); i++ {
 			found = c.join(found, c.covers(w, want.nodes[i]))
@@ -182,7 +186,7 @@ func (c *comparison) coversChangedRule(w values, want *rule) (found problems) {
 	case "enum", "const":
 		return c.coversEnum(w, want)
 	case "required":
-		return c.coversRequired(w, want)
+		return c.coversRequired(w, r, want)
 	case "dependencies", "dependentRequired", "dependentSchemas":
 		return c.coversDependencies(w, want)
 	}

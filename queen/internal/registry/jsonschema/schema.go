@@ -2,6 +2,7 @@
 //
 // Parse turns every draft into the same graph of nodes. Reads tries to prove that each value of the writer is
 // valid for the reader. It may ignore a keyword of the writer, which only adds values, but never one of the reader.
+// The two exceptions are Confluent's; see comparison.exact.
 package jsonschema
 
 import (
