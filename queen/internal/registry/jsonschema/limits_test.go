@@ -2,6 +2,7 @@ package jsonschema
 
 import (
 	"errors"
+	"fmt"
 	"runtime"
 	"strconv"
 	"strings"
@@ -91,6 +92,36 @@ func TestLargeChangesEndWithinTheLimits(t *testing.T) {
 			before, after := versions(c.schema)
 			capAllocation(t, 400, func() { expect(t, name, judge(t, before, after, format.Check{}), c.want) })
 		})
+	}
+}
+
+//tier:gate
+//tier:norace
+func TestLongUnionsCanChange(t *testing.T) {
+	const constant = `{"const":"c%i","title":"C%i"}`
+	const event = `{OBJ:{"api":{"const":1},"type":{"const":"c%i"}},"required":["api","type"],CLOSED}`
+	for _, keyword := range []string{"oneOf", "anyOf"} {
+		for branch, sizes := range map[string][]int{constant: {1000, 10_000}, `{"type":"integer","enum":[1%i1,1%i2]}`: {1000, 5000}, event: {1000, 3000}} {
+			for _, size := range sizes {
+				name := fmt.Sprintf("%s of %d times %s", keyword, size, branch)
+				start, old, added := `{"`+keyword+`":[`, list(size, branch), strings.ReplaceAll(branch, "%i", "99999")
+				before, after := start+old+`]}`, start+added+","+old+`]}`
+				expect(t, name+", backward", judge(t, before, after, format.Check{}), "")
+				expect(t, name+", forward", judge(t, after, before, format.Check{Forward: true}), "the new schema allows.*99999")
+			}
+		}
+	}
+	constants, names := `"oneOf":[`+list(10_000, constant), `"enum":[`+list(10_000, `"c%i"`)
+	for name, c := range map[string]struct{ schema, want string }{
+		"enum to oneOf":  {`{«` + names + `→` + constants + `,{"const":1}»]}`, ""},
+		"oneOf to enum":  {`{«` + constants + `→` + names + `,1»]}`, ""},
+		"beside a bound": {`{"maxLength":«8→9»,` + constants + `]}`, ""},
+		"repeated":       {`{` + constants + `«→,{"const":"c7"}»]}`, "several alternatives"},
+		"all events":     {`{"oneOf":[` + list(1000, strings.Replace(event, `"api":`, `«→"z":STR,»"api":`, 1)) + `]}`, ""},
+		"overlapped":     {`{"oneOf":[` + list(100, constant) + `«→,STR»]}`, "several alternatives"},
+	} {
+		before, after := versions(c.schema)
+		expect(t, name, judge(t, before, after, format.Check{}), c.want)
 	}
 }
 

@@ -10,11 +10,15 @@ const excludedMax = 8
 
 // coversUnion looks for a branch that covers w. For oneOf, no other branch may overlap with w.
 func (c *comparison) coversUnion(w values, want *rule) problems {
-	if want.keyword == "anyOf" && slices.ContainsFunc(want.nodes, func(r *node) bool { return c.hasSame(w.nodes, r) }) {
+	branches := c.branches(w, want)
+	if want.keyword == "anyOf" && slices.ContainsFunc(branches, func(i int) bool { return c.hasSame(w.nodes, want.nodes[i]) }) {
 		return nil
 	}
 	var ofKind, overlapping []*node
-	for i := 0; i < len(want.nodes) && c.spend(1); i++ {
+	for _, i := range branches {
+		if !c.spend(1) {
+			break
+		}
 		if r := want.nodes[i]; c.with(w, r).kinds != 0 {
 			ofKind = append(ofKind, r)
 			if !c.rejectedBranch(w, i, r) && !c.disjoint(w, r) {
@@ -129,8 +133,8 @@ func (c *comparison) lacksRequired(w values, levels int) bool {
 func (c *comparison) isExcluded(w values) bool {
 	excluded := slices.Clip(w.excluded)
 	for _, taken := range w.choices {
-		for i, n := range taken.union.nodes {
-			if c.spend(1) && taken.rejects(i) && n.kinds&w.kinds != 0 {
+		for _, i := range c.branches(w, taken.union) {
+			if n := taken.union.nodes[i]; c.spend(1) && taken.rejects(i) && n.kinds&w.kinds != 0 {
 				excluded = append(excluded, n)
 			}
 		}

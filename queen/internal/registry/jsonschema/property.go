@@ -88,7 +88,11 @@ func (c *comparison) mayName(n *node, k key) bool {
 
 // keys divides all properties of w that fit the assumptions of base: by name, by pattern, and the rest.
 func (c *comparison) keys(w values, base key) (keys []key) {
-	all := values{nodes: c.reach(nil, w.nodes, (*rule).inPlace)}
+	follow := w.mayHold
+	if w.rules("unevaluatedProperties") != nil { // the other branches of an anyOf can evaluate a property too
+		follow = (*rule).inPlace
+	}
+	all := values{nodes: c.reach(nil, w.nodes, follow)}
 	for _, name := range c.namesIn(all.rules("properties", "required")) {
 		keys = append(keys, key{name, true, base.matches, base.misses})
 	}

@@ -23,6 +23,8 @@ type comparison struct {
 	results   map[question]problems
 	assumed   []question // the results without problems, which may depend on a question that is still open
 	unchanged map[pair]bool
+	longRules map[[2]*rule]bool // the results of sameRule, which each case of a long union asks for again
+	indexes   map[branchKey]branchIndex
 	tag       string // the property that last told two alternatives apart, which is tried first
 	patterns  map[string]pattern
 }

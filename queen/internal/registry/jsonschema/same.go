@@ -71,7 +71,15 @@ func (n *node) target() *node {
 
 // sameRule is same for one keyword. x may be nil.
 func (c *comparison) sameRule(x, y *rule) bool {
-	return x != nil && sameValue(x, y) && slices.EqualFunc(x.nodes, y.nodes, c.same)
+	equal, known := c.longRules[[2]*rule{x, y}]
+	if known {
+		return equal
+	}
+	equal = x != nil && sameValue(x, y) && slices.EqualFunc(x.nodes, y.nodes, c.same)
+	if len(y.nodes) > shortUnionMax && x != nil && c.spend(8) {
+		set(&c.longRules, [2]*rule{x, y}, equal)
+	}
+	return equal
 }
 
 // sameValue compares two rules without their subschemas.

@@ -99,11 +99,14 @@ func (c *comparison) with(w values, nodes ...*node) values {
 // withNames sets w.naming, before any node of the reader is added to w.
 func (c *comparison) withNames(w values) values {
 	if w.lenient && w.naming == nil && w.literalText == "" {
-		w.naming = c.reach([]*node{}, w.nodes, func(r *rule) bool {
-			return r.inPlace() && !slices.ContainsFunc(w.choices, func(taken choice) bool { return taken.union == r })
-		})
+		w.naming = c.reach([]*node{}, w.nodes, w.mayHold)
 	}
 	return w
+}
+
+// mayHold reports whether the subschemas of a rule can describe w. Of a union that is split, w.nodes has the chosen branch.
+func (w values) mayHold(r *rule) bool {
+	return r.inPlace() && !slices.ContainsFunc(w.choices, func(taken choice) bool { return taken.union == r })
 }
 
 func (w values) rules(keywords ...string) (found []*rule) {
