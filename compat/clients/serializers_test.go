@@ -101,9 +101,7 @@ func (s serializer) writes(t *testing.T) (jobs []job) {
 		switch {
 		case s.derives && f.format != sr.TypeProtobuf:
 			add("lookup", s.name, original, "")
-		case s.name == "kafkajs" && f.format == sr.TypeJSON: // Its lookup leaves out the references.
-			add("lookup", "files", original, "not found")
-		case s.name == "kafkajs":
+		case s.name == "kafkajs": // Its lookup leaves out the references.
 			add("lookup", "files", original, "reference")
 		default:
 			add("lookup", "files", original, "")

@@ -63,7 +63,7 @@ func New(cfg Config, e Engine) *Server {
 		document: sync.OnceValues(func() ([]byte, error) { return document(fragments, cfg.Version) }),
 	}
 	if schemas := registry.Of(&cfg); schemas != nil {
-		s.schemas = rest.New(schemas)
+		s.schemas = rest.New(schemas, rest.Broker{Version: cfg.Version, ClusterID: func() string { return e.Cluster().ID }})
 	}
 	s.http = &http.Server{
 		Handler:           s.Handler(),

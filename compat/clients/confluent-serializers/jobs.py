@@ -53,7 +53,11 @@ def write(job, client, context):
     else:
         value = json_format.ParseDict(value, order_class(job)())
         serialize = ProtobufSerializer(type(value), client, conf=conf)
-    return {"Payload": serialize(value, context), "Header": context.headers.get("__value_schema_id")}
+    payload = serialize(value, context)
+    if job["Format"] == "PROTOBUF" and job["Mode"] == "register":
+        # An application that also consumes gets the schema from the cached response to its registration.
+        ProtobufDeserializer(type(value), schema_registry_client=client)(payload, context)
+    return {"Payload": payload, "Header": context.headers.get("__value_schema_id")}
 
 
 def read(job, client, context):

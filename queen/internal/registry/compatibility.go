@@ -27,13 +27,14 @@ func (c Caller) Check(ctx context.Context, subject string, number int32, schema 
 		return nil, err
 	}
 	var only *Version
-	if number == Latest { // the first schema of a subject is compatible
-		only, err = c.findVersion(ctx, subject, Latest, false)
-	} else if number != 0 {
-		only, err = c.Version(ctx, subject, number, false)
+	if number != 0 {
+		only, err = c.findVersion(ctx, subject, number, false)
 	}
 	if err != nil {
 		return nil, err
+	}
+	if only == nil && number > 0 { // with Latest, the first schema of a subject is compatible
+		return nil, noVersion(number)
 	}
 	return c.compare(ctx, state, proposed, only)
 }

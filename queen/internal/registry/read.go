@@ -147,6 +147,25 @@ func (c Caller) SchemaByID(ctx context.Context, id int32) (*Version, error) {
 	return v, nil
 }
 
+// takeStoredSchema gives a new version the spelling that its id was first stored with, which is the one that consumers get.
+func (s *Service) takeStoredSchema(ctx context.Context, v *Version) error {
+	stored, err := readVersion(ctx, s, selectSchema, byID{v.ID})
+	if stored != nil {
+		v.Schema = stored.Schema
+	}
+	return err
+}
+
+// requireUsableRules fails if a version has rules, and references that the caller neither sent nor may read. Java's
+// serializers would fail to parse that version, and then write without its rules.
+func (c Caller) requireUsableRules(ctx context.Context, v *Version, sent Schema) error {
+	if len(v.RuleSet) == 0 || len(v.References) == len(sent.References) {
+		return nil
+	}
+	_, err := c.Input(ctx, v.Schema)
+	return err
+}
+
 // VersionsOfSchema lists the versions with a schema that the caller may read, including soft-deleted ones. It fails if there is none.
 func (c Caller) VersionsOfSchema(ctx context.Context, id int32) ([]Entry, error) {
 	entries, err := read(ctx, c.Service, selectSchemaVersions, byID{id})

@@ -26,7 +26,7 @@ func (c Caller) Register(ctx context.Context, req Version) (v *Version, err erro
 		if err != nil {
 			return nil, err
 		} else if known != nil {
-			return known, c.AwaitStandby(ctx)
+			return known, cmp.Or(c.requireUsableRules(ctx, known, req.Schema), c.AwaitStandby(ctx))
 		}
 		size = max(size, schema.bytes)
 	}
@@ -41,7 +41,10 @@ func (c Caller) Register(ctx context.Context, req Version) (v *Version, err erro
 		}
 		return err
 	})
-	return v, err
+	if err != nil {
+		return nil, err
+	}
+	return v, c.takeStoredSchema(ctx, v)
 }
 
 func (c Caller) register(ctx context.Context, state *subjectState, req Version) (*Version, error) {
@@ -110,7 +113,8 @@ func (l loader) propose(ctx context.Context, subject string, schema Schema) (*ca
 	return proposed, nil, err
 }
 
-// match returns the newest version of a subject that has a schema, or nil. It prefers a version without further references.
+// match returns the newest version of a subject that has a schema, or nil. It prefers a version without further references,
+// unless that has other rules.
 func (l loader) match(ctx context.Context, subject string, schema Schema, deleted bool) (*candidate, *Version, error) {
 	wanted, err := l.prepare(ctx, schema, true)
 	if err != nil {
@@ -123,7 +127,7 @@ func (l loader) match(ctx context.Context, subject string, schema Schema, delete
 			return wanted, newest, err
 		}
 		if wanted.describes(v) {
-			if len(v.References) == len(wanted.References) {
+			if len(v.References) == len(wanted.References) && (newest == nil || annotations(nil, v.RuleSet) == annotations(nil, newest.RuleSet)) {
 				return wanted, v, nil
 			}
 			newest = cmp.Or(newest, v)
@@ -160,6 +164,9 @@ func (c Caller) Lookup(ctx context.Context, subject string, schema Schema, delet
 		return nil, err
 	}
 	if v == nil {
+		if _, err := (loader{Caller: c}).prepare(ctx, schema, false); err != nil { // match tolerates the mistakes of imported versions
+			return nil, err
+		}
 		return nil, c.missing(ctx, subject, deleted, Refuse(CodeNoSchema, "Schema not found in the subject %q; register it first", subject))
 	}
 	return v, c.AwaitStandby(ctx)

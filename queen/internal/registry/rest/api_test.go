@@ -16,15 +16,17 @@ func TestASchemaHasOneIDHoweverItIsSpelled(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	var first struct{ GUID string }
-	_ = json.Unmarshal([]byte(s.run(`POST /subjects/c-value/versions?normalize=False {$A,"unknown":1,"id":-1} => {"guid":"…","id":1,"version":1}`)), &first)
+	_ = json.Unmarshal([]byte(s.run(`POST /subjects/c-value/versions?normalize=False {$A,"unknown":1,"id":-1} => {"schemaType":"AVRO",$A,"guid":"…","id":1,"version":1}`)), &first)
 	s.run(strings.ReplaceAll(`
-		POST /subjects/c-value/versions {$Spelled,"schemaType":"AVRO","references":[],"metadata":{},"ruleSet":null} => {"guid":"GUID","id":1,"version":1}
-		POST /subjects/a%2Fb/versions {$Spelled,"metadata":{},"ruleSet":{}} => {"guid":"GUID","id":1,"version":1}
+		POST /subjects/c-value/versions {$Spelled,"schemaType":"AVRO","references":[],"metadata":{},"ruleSet":null} => {"schemaType":"AVRO",$A,"guid":"GUID","id":1,"version":1}
+		POST /subjects/a%2Fb/versions {$Spelled,"metadata":{},"ruleSet":{}} => {"schemaType":"AVRO",$A,"guid":"GUID","id":1,"version":1}
 		POST /subjects/c-value/versions {$Optional} => {…"id":2,"version":2}
 		POST /subjects/c-value/versions {$A} => {…"id":1,"version":1}
 		POST /subjects/c-value {$Spelled} => {"subject":"c-value","version":1,"id":1,"guid":"GUID","schemaType":"AVRO",$A}
 		POST /subjects/c-value {$None} => !40403
 		POST /subjects/other {$A} => !40401
+		POST /subjects/c-value {$Mistake} => !42201 default
+		POST /subjects/other {"schemaType":"JSON","schema":"{\"type\":\"int\"}"} => !42201 type
 		GET /schemas/ids/1?subject=other&format=serialized => {"id":1,"guid":"GUID","schemaType":"AVRO",$A}
 		GET /schemas/guids/GUID => {"id":1,"guid":"GUID","schemaType":"AVRO",$A}
 		GET /schemas/guids/GUID/ids => [{"context":".","id":1}]
@@ -75,6 +77,7 @@ func TestEachLevelComparesItsVersions(t *testing.T) {
 		POST /compatibility/subjects/FULL_TRANSITIVE2/versions/latest?verbose=true {$Required} => {"is_compatible":true,"messages":[]}
 		POST /compatibility/subjects/FULL_TRANSITIVE2/versions/1?verbose=true {$Required} => {"is_compatible":false,"messages":["C.b: …default…"]}
 		POST /compatibility/subjects/FULL_TRANSITIVE2/versions/9 {$A} => !40402
+		POST /compatibility/subjects/new/versions/1 {$A} => !40402
 		POST /compatibility/subjects/new/versions/latest {$A} => {"is_compatible":true}
 		DELETE /subjects/FULL_TRANSITIVE2/versions/1 => 1
 		POST /subjects/FULL_TRANSITIVE2/versions {$Required} => {…"version":3}`)
@@ -260,12 +263,27 @@ func TestImportKeepsIDsAndRefusesConflicts(t *testing.T) {
 		POST /subjects/c/versions {$Mistake} => !42201 default
 		POST /subjects/c/import {$Mistake,"id":7,"version":2147483647} => {"changed":true}
 		POST /subjects/c/versions {$Mistake} => {…"id":7,…}
+		POST /subjects/c {$Mistake} => {…"id":7,…}
 		POST /subjects/c/versions {$None} => !42202 highest
 		POST /subjects/new/versions {$None} => …`, "GUID", "0123abcd-0000-0000-0000-000000000001"))
 	var next struct{ ID int }
 	if err := json.Unmarshal([]byte(last), &next); err != nil || next.ID < 100_000_000 {
 		t.Errorf("the first schema after an import got %s, which the source may use too", last)
 	}
+}
+
+func TestServerMetadataNamesTheClusterAndTheRelease(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, func(c *broker.Config) { c.Version = "1.2.3" })
+	var status struct{ ClusterID string }
+	got, _ := s.send("GET", s.brokers[0].HTTPURL()+"/status", "")
+	if err := json.Unmarshal([]byte(got[4:]), &status); err != nil || status.ClusterID == "" {
+		t.Fatal(got)
+	}
+	for range s.brokers {
+		s.run(`GET /v1/metadata/id => {"id":"","scope":{"clusters":{"kafka-cluster":"` + status.ClusterID + `","schema-registry-cluster":"schema-registry"},"path":[]}}`)
+	}
+	s.run(`GET /v1/metadata/version => {"commitId":"unknown","version":"1.2.3"}`)
 }
 
 func TestRegistryPortServesNothingElse(t *testing.T) {

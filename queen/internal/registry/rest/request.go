@@ -20,6 +20,7 @@ import (
 // request is the input of a handler. A value that its route's path lacks is zero.
 type request struct {
 	ctx    context.Context
+	broker Broker
 	caller registry.Caller
 	query  url.Values
 	body   []byte

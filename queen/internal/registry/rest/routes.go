@@ -19,6 +19,8 @@ type route struct {
 var routes = []route{
 	{"GET", "", reading, constant(struct{}{})},
 	{"GET", "contexts", reading, constant([]string{"."})},
+	{"GET", "v1/metadata/id", reading, getClusterID},
+	{"GET", "v1/metadata/version", reading, getRelease},
 	// Current serializers ask whether a topic has other subjects than the usual ones.
 	{"GET", "associations/resources/{any}", reading, constant([]string{})},
 	{"GET", "associations/resources/{any}/{any}", reading, constant([]string{})},
@@ -75,6 +77,16 @@ var unsupported = map[string]string{
 
 func constant(value any) func(*request) (any, error) {
 	return func(*request) (any, error) { return value, nil }
+}
+
+// getClusterID names the registry as Confluent's default does, since a cluster has only one.
+func getClusterID(r *request) (any, error) {
+	clusters := map[string]string{"kafka-cluster": r.broker.ClusterID(), "schema-registry-cluster": "schema-registry"}
+	return map[string]any{"id": "", "scope": map[string]any{"path": []string{}, "clusters": clusters}}, nil
+}
+
+func getRelease(r *request) (any, error) {
+	return map[string]string{"version": r.broker.Version, "commitId": "unknown"}, nil
 }
 
 // match finds the route of a request, and binds the values in its path.

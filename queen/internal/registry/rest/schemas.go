@@ -69,20 +69,6 @@ func textOnly(find finder) func(*request) (any, error) {
 	}
 }
 
-// register leaves the schema out of its response. Clients would cache it in place of the descriptor that they sent.
-func register(r *request) (any, error) {
-	var req registry.Version
-	if err := r.decode(&req); err != nil {
-		return nil, err
-	}
-	req.Subject = r.subject
-	v, err := r.caller.Register(r.ctx, req)
-	if err != nil {
-		return nil, err
-	}
-	return map[string]any{"id": v.ID, "guid": v.GUID, "version": v.Number}, nil
-}
-
 func check(r *request) (any, error) {
 	var req struct {
 		registry.Schema

@@ -28,9 +28,12 @@ func TestLoginsAndACLsApply(t *testing.T) {
 	s.header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("admin:secret")))
 	deny := accesstest.Allow("consumer", access.Describe, access.Topic("closed"))
 	deny.Permission = access.Deny
+	blind := accesstest.Allow("blind", access.Describe, access.Topic("c"))
+	blind.Permission = access.Deny
 	acls, _ := json.Marshal(map[string]any{"acls": []access.ACL{
 		accesstest.Allow("producer", access.Write, access.Topic("c")), accesstest.Allow("producer", access.Write, access.Topic("lib/own.proto")),
 		accesstest.Allow("consumer", access.Read, access.Topic("c")), accesstest.Allow("owner", access.All, access.Topic("c")), deny,
+		accesstest.Allow("blind", access.Write, access.Topic("c")), blind,
 	}})
 	if got, _ := s.send("POST", s.brokers[0].HTTPURL()+"/api/v1/acls", string(acls)); got[0] != '2' {
 		t.Fatal(got)
@@ -40,7 +43,8 @@ func TestLoginsAndACLsApply(t *testing.T) {
 		POST /subjects/private-key/import {$String,"id":2} => …
 		POST /subjects/shared/import {$Optional,"id":3} => …
 		POST /subjects/closed/import {$None,"id":4} => …
-		POST /subjects/wrapper/import {$Outer,ref(C private-value 1),"id":5} => …`)
+		POST /subjects/wrapper/import {$Outer,ref(C private-value 1),"id":5} => …
+		POST /subjects/masked/import {$Outer,ref(C private-value 1),"id":6,` + masking + `} => …`)
 	as := func(user, script string) {
 		t.Helper()
 		s.header.Set("Authorization", "Bearer "+issuer.Token(t, user, nil))
@@ -51,6 +55,8 @@ func TestLoginsAndACLsApply(t *testing.T) {
 		POST /subjects/private-value/versions {$A} => !40301 write permission on topic "private",
 		POST /subjects/c-value/versions {$Outer,ref(C private-value 1)} => !40301
 		POST /subjects/shared/versions {$Optional} => {…"id":3,…}
+		POST /subjects/wrapper/versions {$Inlined} => {…"id":5,…}
+		POST /subjects/masked/versions {$Inlined} => !40301 on topic "private"
 		POST /subjects/shared/versions {$A} => !40301 write permission…register the schema first
 		POST /subjects/lib%2Fown.proto/versions {$Required} => …
 		POST /subjects/c-value/versions {$Outer,ref(C shared 1)} => …
@@ -62,7 +68,7 @@ func TestLoginsAndACLsApply(t *testing.T) {
 		PUT /config {"compatibility":"BACKWARD"} => !40301
 		DELETE /subjects/c-value => !40301`)
 	as("consumer", `
-		GET /subjects => ["c-key","c-value","lib/own.proto","shared","wrapper"]
+		GET /subjects => ["c-key","c-value","lib/own.proto","masked","shared","wrapper"]
 		GET /schemas?subjectPrefix=p => []
 		GET /schemas/ids/2 => {…$String}
 		GET /schemas/ids/2/subjects => ["c-key"]
@@ -81,6 +87,7 @@ func TestLoginsAndACLsApply(t *testing.T) {
 		POST /compatibility/subjects/private-value/versions {$A} => !40301
 		POST /compatibility/subjects/c-key/versions {$A} => {"is_compatible":false}
 		POST /subjects/c-key/versions {$A} => !40301`)
+	as("blind", `POST /subjects/c-value/versions {`+masking+`} => !40301 describe`)
 	as("stranger", `
 		GET /subjects => []
 		GET /schemas/ids/3 => !40301`)

@@ -33,17 +33,25 @@ var ErrBodyTooLarge = &registry.Error{Code: registry.CodeTooLarge, Message: "The
 // Listener marks a port that serves only the registry, at its root.
 type Listener struct{ net.Listener }
 
+// Broker describes the broker that serves the API.
+type Broker struct {
+	Version   string
+	ClusterID func() string
+}
+
 // Server serves the API of one broker.
 type Server struct {
 	service   *registry.Service
+	broker    Broker
 	running   admission
 	responses *budget.Budget
 }
 
 // New returns a server for a registry.
-func New(service *registry.Service) *Server {
+func New(service *registry.Service, broker Broker) *Server {
 	return &Server{
 		service:   service,
+		broker:    broker,
 		running:   newAdmission(),
 		responses: budget.New(responseBytesMax, budget.FirstFit),
 	}
@@ -63,7 +71,7 @@ type plain []byte
 
 // Serve returns the body of a response with status 200, or an error of package registry.
 func (s *Server) Serve(ctx context.Context, req Request) ([]byte, error) {
-	r := &request{ctx: ctx, caller: s.service.As(ctx, req.Client), query: req.URL.Query(), body: req.Body}
+	r := &request{ctx: ctx, broker: s.broker, caller: s.service.As(ctx, req.Client), query: req.URL.Query(), body: req.Body}
 	route, err := r.match(req.Method, req.Path)
 	if err != nil {
 		return nil, err

@@ -90,6 +90,9 @@ var texts = map[string]string{
 	"Object":   `{"type":"object"}`,
 	"Property": `{"type":"object","properties":{"zip":{"type":"string"}}}`,
 	"Ref":      `{"$ref":"object.json"}`,
+
+	"Tagged":      record("C", `{"name":"a","type":"int","confluent:tags":["PII"]}`),
+	"TaggedProto": `syntax = "proto3"; import "confluent/meta.proto"; message M { int32 a = 1 [(confluent.field_meta) = {tags: ["PII"]}]; }`,
 }
 
 var (
