@@ -29,6 +29,7 @@ func TestRegistryEntersIndexesByTheirFirstColumn(t *testing.T) {
 			change("registry_add", 2, hash, uuid.New(), "{}", `[{"subject":"s","version":1,"fingerprint":"`+hash.String()+`"}]`, 7, uuid.New(), false, true),
 			w.query("registry_subject", "s"), w.query("registry_subjects_from", 10, "s"), w.query("registry_versions_of_subject", "s"),
 			w.query("registry_versions_of_schema", 1), w.query("registry_version", 1, 9, "s", false), w.query("registry_version_by_key", 9, hash, false),
+			w.query("registry_summaries", []string{"s"}, []int32{1}),
 			w.query("registry_schema", 1), w.query("registry_ids_of_guid", hash), w.query("registry_referrers", "s", 1),
 			change("registry_delete", 1, 2, false), change("registry_delete", 1, 2, true))
 		if left := query[int](t, pool, `SELECT count(*) FROM registry_schemas WHERE document IS NULL`); err != nil || left != 2 {

@@ -2,11 +2,13 @@ package console
 
 import (
 	"cmp"
+	"errors"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
+	"queenmq/queen/access"
 	"queenmq/queen/internal/proxy"
 	"queenmq/queen/internal/registry"
 	"queenmq/queen/internal/registry/rest"
@@ -38,7 +40,49 @@ func (c *Console) listSubjects(r *request) error {
 	if err != nil {
 		return err
 	}
-	return r.render("schemas", fields{"Subjects": subjects})
+	withID, err := r.versionsWithSearchedID()
+	if err != nil {
+		return err
+	}
+	return r.render("schemas", fields{"Subjects": subjects, "WithID": withID})
+}
+
+// versionsWithSearchedID includes old and soft-deleted versions, because records can still have their ids.
+// It treats an id that the user may not read as an unknown one.
+func (r *request) versionsWithSearchedID() (list[subjectRow], error) {
+	var versions []registry.Entry
+	if id, notID := r.numberParam("q", "schema id"); notID == nil {
+		var err error
+		versions, err = r.schemas().VersionsOfSchema(r.ctx, id)
+		refusal, _ := errors.AsType[*registry.Error](err)
+		if err != nil && !errors.Is(err, access.ErrDenied) && (refusal == nil || refusal.Code != registry.CodeNoSchema) {
+			return list[subjectRow]{}, err
+		}
+	}
+	return r.subjectRows(paginate(r, "versions", versions), true)
+}
+
+// subjectRow is a row in a list of subjects.
+type subjectRow struct {
+	registry.Summary
+	Format, Link string
+}
+
+// subjectRows reads the details of one page. Its links lead to the listed versions if pinned is set, and else to the latest.
+func (r *request) subjectRows(entries list[registry.Entry], pinned bool) (list[subjectRow], error) {
+	page := list[subjectRow]{Pager: entries.Pager}
+	if len(entries.Rows) == 0 {
+		return page, nil
+	}
+	summaries, err := r.schemas().Summarize(r.ctx, entries.Rows)
+	for _, s := range summaries {
+		params := []any{"subject", s.Subject}
+		if pinned {
+			params = append(params, "version", s.Number)
+		}
+		page.Rows = append(page.Rows, subjectRow{s, schemaFormats[s.Type].name, link("/schemas/subject", params...)})
+	}
+	return page, err
 }
 
 // topicSubjects lists TOPIC-key, TOPIC-value, and the subjects TOPIC-RECORD of a topic with several types.
@@ -58,12 +102,13 @@ func (c *Console) topicSubjects(r *request) error {
 }
 
 // subjects counts the matching subjects, and keeps only those of the requested page.
-func (r *request) subjects(prefix string, match func(registry.Entry) bool) (page list[registry.Entry], _ error) {
+func (r *request) subjects(prefix string, match func(registry.Entry) bool) (list[subjectRow], error) {
+	var page list[registry.Entry]
 	wanted, _ := strconv.Atoi(r.Get("page"))
 	total := 0
 	for e, err := range r.schemas().Subjects(r.ctx, prefix) {
 		if err != nil {
-			return page, err
+			return list[subjectRow]{}, err
 		}
 		if !match(e) {
 			continue
@@ -74,7 +119,7 @@ func (r *request) subjects(prefix string, match func(registry.Entry) bool) (page
 		total++
 	}
 	page.Pager = r.pager("page", total)
-	return page, nil
+	return r.subjectRows(page, false)
 }
 
 // findSchema redirects to a version with a schema id. It prefers a subject of the given topic.

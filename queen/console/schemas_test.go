@@ -64,7 +64,7 @@ func TestSubjectsAreListedShownAndCompared(t *testing.T) {
 	must(s.schemas().Delete(t.Context(), "gone", 0, false))
 	must(s.schemas().SetConfig(t.Context(), "t-value", registry.Config{Level: "FULL"}))
 
-	v.get("/schemas").want(200, markup, "t-value 3").lacks("gone")
+	v.get("/schemas").want(200, markup, "t-value Avro FULL 3", "t-shop.Order Avro BACKWARD (global) 1").lacks("gone")
 	v.follow(v.get("/schemas", "deleted", "on", "q", "GON").want(200, "gone deleted"), "gone").want(200, "Version 1 deleted")
 	v.get("/topic/schemas", "topic", "t").want(200, "t-value", "t-shop.Order").lacks("t-other")
 	show := func(pairs ...any) response {
@@ -94,6 +94,33 @@ func TestSubjectsAreListedShownAndCompared(t *testing.T) {
 		  FROM registry_versions v, generate_series(10001, 20001) n WHERE subject = 't-shop.Order'`))
 	v.follow(v.get("/schemas", "q", "many"), "Next").want(200, "Schema id many10051", "51–100 of 10,001").lacks("many10101")
 	v.get("/schemas", "q", "many", "page", 999).want(200, "Schema id many20001").lacks("many20000")
+	shared := s.register("t-shop.Order", intRecord("R")).ID
+	v.get("/schemas", "q", shared, "versions", 2).want(200, "Schema id many10050", "51–100 of 10,005")
+}
+
+//tier:gate
+func TestSubjectsShowTheirFormatAndAreFoundByID(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	v := visit(t, s.url)
+	old := s.register("t-value", intRecord("R", "first"))
+	s.register("t-value", intRecord("R", "second"))
+	s.register("<img src=x>", old.Schema)
+	named := fmt.Sprint("json", old.ID)
+	s.register(named, registry.Schema{Type: registry.JSONSchema, Text: "{}"})
+	s.register("proto", registry.Schema{Type: registry.Protobuf, Text: "message M {} //" + strings.Repeat("long", 100_000)})
+	must(s.schemas().Delete(t.Context(), "t-value", 1, false))
+	must(s.schemas().SetConfig(t.Context(), registry.Global, registry.Config{Level: "FORWARD"}))
+	must(s.schemas().SetConfig(t.Context(), "proto", registry.Config{Level: "NONE"}))
+
+	v.get("/schemas").want(200, named+" JSON Schema FORWARD (global) 1", "proto Protobuf NONE 1", "t-value Avro FORWARD (global) 2")
+	page := v.get("/schemas", "q", fmt.Sprint(" ", old.ID)).want(200, "<img src=x> Avro", "t-value deleted Avro FORWARD (global) 1", named)
+	page.lacks("<img src=x")
+	page.lacks("Protobuf")
+	v.follow(page, "t-value").want(200, "Details of version 1")
+	for _, unknown := range []string{"2147483647", "2147483648", "0", "-1"} {
+		v.get("/schemas", "q", unknown).want(200, "Nothing matches")
+	}
 }
 
 //tier:gate
@@ -133,6 +160,9 @@ func TestSchemasNeedTheVisitorsPermission(t *testing.T) {
 	ann.get("/topic", "topic", "t").want(200, `{"visible":1}`, "needs the describe permission").lacks("secret")
 	ann.get("/topic", "topic", "t", "q", "secret").want(200, "Nothing matches")
 	ann.get("/schemas").want(200, "t-value").lacks("other-value")
+	ann.get("/schemas", "q", hidden.ID).want(200, "Nothing matches").lacks("other-value")
+	s.register("other-key", key.Schema)
+	ann.get("/schemas", "q", key.ID).want(200, "t-key").lacks("other-key")
 	ann.get("/schemas/subject", "subject", "other-value").want(403)
 	ann.get("/schemas/id", "schema", hidden.ID).want(403).lacks("other-value")
 }

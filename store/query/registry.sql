@@ -18,6 +18,15 @@ SELECT s.subject, v.version, v.schema_id AS id, v.deleted FROM registry_subjects
                      ORDER BY deleted LIMIT 1) v
  WHERE s.subject >= @from ORDER BY s.subject LIMIT @limit
 
+-- name: registry_summaries
+-- For each pair of a subject and a schema id, in their order: the schema's type and the settings. A document begins with
+-- its type, so only its start is read. Locks: none. Indexes: the primary keys.
+-- Engine: read on the read pool, to list subjects.
+SELECT COALESCE((SELECT split_part(left(d.document, 40), '"', 4) FROM registry_schemas d WHERE d.id = e.id), '') AS type,
+       COALESCE((SELECT s.settings FROM registry_subjects s WHERE s.subject = e.subject), '{}') AS own,
+       COALESCE((SELECT g.settings FROM registry_subjects g WHERE g.subject = ''), '{}') AS global
+  FROM unnest(@subjects::text[], @ids::integer[]) WITH ORDINALITY e (subject, id, n) ORDER BY e.n
+
 -- name: registry_versions_of_subject
 -- Locks: none. Index: registry_versions_pkey.
 -- Engine: read on the read pool, to list the versions of a subject.

@@ -132,6 +132,28 @@ func (c Caller) Subjects(ctx context.Context, prefix string) iter.Seq2[Entry, er
 	}
 }
 
+// Summary is a version as a list shows it.
+type Summary struct {
+	Entry
+	Type     string // empty if the schema was deleted meanwhile
+	Level    string // the subject's compatibility level
+	OwnLevel bool   // the level is not the global one
+}
+
+// Summarize describes entries that the caller got from Subjects or VersionsOfSchema, with one query.
+func (c Caller) Summarize(ctx context.Context, entries []Entry) (summaries []Summary, _ error) {
+	var args summaryArgs
+	for _, e := range entries {
+		args.Subjects, args.IDs = append(args.Subjects, e.Subject), append(args.IDs, e.ID)
+	}
+	rows, err := read(ctx, c.Service, selectSummaries, args)
+	for i, row := range rows {
+		state := subjectState{Own: row.Own, Global: row.Global}
+		summaries = append(summaries, Summary{entries[i], row.Type, state.effective().Level, row.Own.Level != ""})
+	}
+	return summaries, err
+}
+
 // SchemaByID returns a schema, without a subject or a version number. The caller must be allowed to read one of its subjects.
 func (c Caller) SchemaByID(ctx context.Context, id int32) (*Version, error) {
 	v, err := readVersion(ctx, c.Service, selectSchema, byID{id})

@@ -9,6 +9,7 @@ import (
 var (
 	selectSubject         = store.Query[bySubject, subjectState]("registry_subject")
 	selectSubjects        = store.Query[subjectPage, Entry]("registry_subjects_from")
+	selectSummaries       = store.Query[summaryArgs, summaryRow]("registry_summaries")
 	selectSubjectVersions = store.Query[bySubject, Entry]("registry_versions_of_subject")
 	selectSchemaVersions  = store.Query[byID, Entry]("registry_versions_of_schema")
 	selectVersion         = store.Query[versionRange, versionRow]("registry_version")
@@ -33,6 +34,16 @@ type (
 type subjectPage struct {
 	From  string
 	Limit int
+}
+
+type summaryArgs struct {
+	Subjects []string
+	IDs      []int32 `db:"ids"`
+}
+
+type summaryRow struct {
+	Type        string
+	Own, Global Settings
 }
 
 type versionKey struct {
