@@ -19,6 +19,7 @@ import (
 )
 
 func (l *load) startKafka() {
+	l.monitor() // before a group creates the topic
 	var topics []string
 	for _, mode := range storageModes {
 		topics = append(topics, l.createTopic("events-"+mode, map[string]string{"queen.storage": mode}))
@@ -33,6 +34,15 @@ func (l *load) startKafka() {
 	l.pipeline(topics[0], piped)
 	l.compact()
 	l.passingGroups(topics[0])
+}
+
+// monitor reads __consumer_offsets, from the start with each new client.
+func (l *load) monitor() {
+	topic := l.createTopic("__consumer_offsets", map[string]string{"cleanup.policy": "compact", "segment.ms": "10s", "delete.retention.ms": "1m"})
+	l.withClients(l.readers, time.Second, "monitor", 100, []kgo.Opt{kgo.ConsumeTopics(topic)}, func(ctx context.Context, _ int, cl *kgo.Client) error {
+		_, err := pollRecords(ctx, cl)
+		return err
+	})
 }
 
 func (l *load) createTopic(name string, configs map[string]string) string {
