@@ -161,7 +161,7 @@ func TestSchemaImportFromAnotherRegistry(t *testing.T) {
 	s.expect(line+" --from-password-file "+writeTemp(t, "wrong"), "", 1, "source: 401 Unauthorized; nothing")
 	line += " --from-password-file " + writeTemp(t, "right")
 
-	s.expect(line+" -o table", "", 1, `form a cycle.*source does not have.*its GUID.*its id 1 for another.*Invalid schema.*x-name\\x1b.*nothing was changed`)
+	s.expect(line+" -o table", "", 1, `form a cycle.*source does not have.*its GUID.*its id 1 for another.*x-name\\x1b.*nothing was changed`)
 	s.ok("schema list --deleted", `\[\]`)
 	s.ok(line+" --exclude-subjects x-*", `"imported":22.*checks for 1 of.*no contexts.*does not return it.*"alias" is not copied.*"defaultRuleSet" is not copied[^\n]*\n$`)
 	s.ok("schema show gone --deleted", `"id":1,.*"deleted":true`)
@@ -169,6 +169,8 @@ func TestSchemaImportFromAnotherRegistry(t *testing.T) {
 	s.ok("schema show latest", `"subject":"rich","version":1`)
 	s.ok("schema config show rich", "NONE")
 	s.ok(line+" --exclude-subjects x-*", `"imported":0,"unchanged":22,"configs":0`)
+	s.ok(line+" --subjects x-invalid", `"imported":1.*copied as it is.*Invalid schema`)
+	s.ok("schema show --id 7", `"schema":"{"`)
 }
 
 func TestSchemaImportLeavesIDsToAnEmptySource(t *testing.T) {

@@ -18,18 +18,41 @@ func compileAvro(s *sources, size *format.Size) (func(*output, []byte) error, er
 	for _, r := range s.references {
 		in.References = append(in.References, format.Reference{Name: r.name, Text: r.text})
 	}
-	root, err := avro.Layout(in, size)
-	if err != nil && len(s.references) > 0 {
-		// Some clients repeat all definitions, so their schema is usable even if its references are not.
-		in.References, *size = nil, format.Size{}
-		if alone, failure := avro.Layout(in, size); failure == nil {
-			root, err = alone, nil
+	var roots []*avro.Type
+	var first error
+	add := func(in format.Input) {
+		var own format.Size
+		root, err := avro.Layout(in, &own)
+		first = cmp.Or(first, err)
+		if err == nil {
+			roots, size.Definitions = append(roots, root), size.Definitions+own.Definitions
 		}
 	}
-	if err != nil {
-		return nil, err
+	for _, choice := range in.Choices() { // Of two versions of a type, Java writes with the first, and other clients with the last.
+		add(choice)
 	}
-	return func(out *output, payload []byte) error { return decodeAvro(out, root, payload) }, nil
+	if len(roots) == 0 && len(s.references) > 0 {
+		// Some clients repeat all definitions, so their schema is usable even if its references are not.
+		in.References = nil
+		add(in)
+	}
+	if len(roots) == 0 {
+		return nil, first
+	}
+	return func(out *output, payload []byte) error { return decodeAnyAvro(out, roots, payload) }, nil
+}
+
+// decodeAnyAvro uses the first type that fits the payload. Otherwise it returns the first error.
+func decodeAnyAvro(out *output, roots []*avro.Type, payload []byte) (first error) {
+	for _, root := range roots {
+		*out = output{text: out.text[:0]}
+		err := decodeAvro(out, root, payload)
+		if err == nil {
+			return nil
+		}
+		first = cmp.Or(first, err)
+	}
+	return first
 }
 
 // avroDecoder writes Avro's binary encoding as JSON, with the fields in the schema's order and

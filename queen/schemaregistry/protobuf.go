@@ -23,7 +23,10 @@ func compileProtobuf(s *sources, size *format.Size) (func(*output, []byte) error
 	for _, r := range s.references {
 		in.References = append(in.References, format.Reference{Name: r.name, Text: r.text})
 	}
-	types, err := protobuf.Load(in, size)
+	types, err := format.WithAnyVersions(in, func(in format.Input) (*protobuf.Types, error) {
+		*size = format.Size{}
+		return protobuf.Load(in, size)
+	})
 	if err != nil {
 		return nil, err
 	}

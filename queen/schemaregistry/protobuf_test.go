@@ -104,6 +104,11 @@ func TestProtobufIndexesMayCountMapEntries(t *testing.T) {
 	} {
 		wantJSON(t, f.Decode(t.Context(), framed(id, data)), want)
 	}
+	id = f.add("dynamic", sr.TypeProtobuf, `syntax = "proto3"; message M { repeated mEntry m = 1;
+		message mEntry { option map_entry = true; string key = 1; string value = 2; } }`)
+	wantJSON(t, f.Decode(t.Context(), framed(id, firstMessage+sized(1, sized(1, "k")+sized(2, "v")))), `{"m":{"k":"v"}}`)
+	id = f.add("placeholder", sr.TypeProtobuf, `syntax = "proto3"; message M { message MEntryPlaceholder {} message A {} map<string, string> m = 1; }`)
+	wantError(t, f.Decode(t.Context(), framed(id, longs(2, 0, 0))), "no message with the indexes")
 	id = f.add("spelled", sr.TypeProtobuf, `syntax = "proto3"; message M { repeated MEntry m = 1;
 		message MEntry { option map_entry = true; string key = 1; string value = 2; } `+nested)
 	wantJSON(t, f.Decode(t.Context(), framed(id, longs(2, 0, 1))), `{"a":""}`)
@@ -153,8 +158,10 @@ func TestProtobufSchemaForms(t *testing.T) {
 		wantJSON(t, f.Decode(t.Context(), framed(f.add("s", sr.TypeProtobuf, c[0]), firstMessage+c[1])), c[2])
 	}
 	f := newFake(t)
-	id := f.add("s", sr.TypeProtobuf, `syntax = "proto3"; import "missing.proto"; message M {}`)
+	id := f.add("s", sr.TypeProtobuf, `syntax = "proto3"; import "missing.proto"; message M { N n = 1; }`)
 	wantError(t, f.Decode(t.Context(), framed(id, firstMessage)), `"missing.proto" is not among its references`)
+	id = f.add("options", sr.TypeProtobuf, `syntax = "proto3"; import "missing.proto"; message M { int32 a = 1 [(rule).min = 1]; }`)
+	wantJSON(t, f.Decode(t.Context(), framed(id, firstMessage)), `{"a":0}`)
 	id = f.add("future", sr.TypeProtobuf, `edition = "2099"; message M {}`)
 	wantError(t, f.Decode(t.Context(), framed(id, firstMessage)), "the newest supported edition is 2024")
 	id = f.add("braces", sr.TypeProtobuf, `edition = "2024"; import "google/protobuf/java_features.proto";

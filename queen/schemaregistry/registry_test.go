@@ -313,3 +313,36 @@ func TestBadSettingsAreRefusedWithoutTheirSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestReferencesMayLeadToTwoVersions(t *testing.T) {
+	t.Parallel()
+	record := func(name, fields string) string {
+		return `{"type":"record","name":"` + name + `","fields":[` + fields + `]}`
+	}
+	const x, c = `{"name":"x","type":"int"}`, `{"name":"c","type":"C"}`
+	for _, test := range []struct {
+		kind            sr.SchemaType
+		c1, c2, a, b, m string
+		want            map[string]string
+	}{
+		{
+			sr.TypeAvro, record("C", x), record("C", x+`,{"name":"y","type":"int","default":0}`), record("A", c), record("B", c), record("M", `{"name":"a","type":"A"}`),
+			map[string]string{longs(1): `{"a":{"c":{"x":1}}}`, longs(1, 2): `{"a":{"c":{"x":1,"y":2}}}`},
+		},
+		{
+			sr.TypeProtobuf, `message C {}`, `message C {} message D {}`, `import "C"; message A { optional D d = 1; }`, `import "C";`,
+			`import "A"; import "B"; message M { optional A a = 1; }`,
+			map[string]string{firstMessage + sized(1, sized(1, "")): `{"a":{"d":{}}}`},
+		},
+	} {
+		f := newFake(t)
+		f.server.SeedSchema("C", 1, 101, sr.Schema{Type: test.kind, Schema: test.c1})
+		f.server.SeedSchema("C", 2, 102, sr.Schema{Type: test.kind, Schema: test.c2})
+		f.server.SeedSchema("A", 1, 103, sr.Schema{Type: test.kind, Schema: test.a, References: []sr.SchemaReference{{Name: "C", Subject: "C", Version: 2}}})
+		f.add("B", test.kind, test.b, "C")
+		id := f.add("M", test.kind, test.m, "A", "B")
+		for data, want := range test.want {
+			wantJSON(t, f.Decode(t.Context(), framed(id, data)), want)
+		}
+	}
+}

@@ -90,9 +90,10 @@ func (c Caller) compareWith(ctx context.Context, old *Version, proposed *candida
 		return err
 	}
 	return limit.run(ctx, func() error {
-		before, err := stored.parse()
-		if err != nil {
-			return err
+		before, unparsed := stored.parse()
+		if unparsed != nil { // it was imported as it is
+			check.Report("schema", "that version cannot be compared. "+unparsed.Error(), "set the compatibility level NONE for this change, or soft-delete that version")
+			return nil //nolint:nilerr // it is reported as a problem
 		}
 		after, err := proposed.parse()
 		if err != nil {

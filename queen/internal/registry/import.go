@@ -18,6 +18,8 @@ type Import struct {
 	Pending []Version `json:"pending"`
 	// ReuseDeletedIDs allows an id that a permanently deleted schema had.
 	ReuseDeletedIDs bool `json:"reuseDeletedIds"`
+	// AllowUnparsed stores a schema that cannot be parsed as it is.
+	AllowUnparsed bool `json:"allowUnparsed"`
 }
 
 // Imported is the result of an Import.
@@ -25,6 +27,8 @@ type Imported struct {
 	Changed bool `json:"changed"`
 	// StillLive is set if the version was sent as soft-deleted, but is stored as a live one.
 	StillLive bool `json:"stillLive,omitempty"`
+	// Unparsed says why the schema cannot be parsed, if Import.AllowUnparsed has admitted it.
+	Unparsed string `json:"unparsed,omitempty"`
 }
 
 // BeginImport leaves the low ids to another registry, even if that has nothing to import yet.
@@ -52,45 +56,52 @@ func (c Caller) Import(ctx context.Context, req Import) (result Imported, err er
 	if err != nil {
 		return result, err
 	}
-	err = c.change(ctx, req.Subject, func(state *subjectState) error {
-		v, changed, err := l.importVersion(ctx, state, req)
-		result = Imported{changed, v != nil && req.Deleted && !v.Deleted}
+	err = c.change(ctx, req.Subject, func(state *subjectState) (err error) {
+		var v *Version
+		v, result, err = l.importVersion(ctx, state, req)
+		result.StillLive = v != nil && req.Deleted && !v.Deleted
 		return err
 	})
 	return result, err
 }
 
-func (l loader) importVersion(ctx context.Context, state *subjectState, req Import) (_ *Version, changed bool, _ error) {
+func (l loader) importVersion(ctx context.Context, state *subjectState, req Import) (_ *Version, result Imported, _ error) {
 	guid, err := req.identity()
 	if err := cmp.Or(l.require(access.Alter, Global), err); err != nil { // an id belongs to all subjects
-		return nil, false, err
+		return nil, result, err
 	}
-	schema, err := l.prepare(ctx, req.Schema, true)
-	if err != nil {
-		return nil, false, err
+	schema, err := l.prepareAny(ctx, req.Schema, true)
+	switch {
+	case err != nil:
+		return nil, result, err
+	case schema.invalid != nil && !req.AllowUnparsed:
+		return nil, result, schema.invalid
+	case schema.invalid != nil:
+		result.Unparsed = schema.invalid.Error()
 	}
 	conflict, err := read(ctx, l.Service, selectConflict, conflictArgs{req.ID, guid, schema.fingerprint(), req.ReuseDeletedIDs})
 	if err != nil {
-		return nil, false, err
+		return nil, result, err
 	}
 	stored, err := l.place(ctx, state, &req.Entry)
 	if err := cmp.Or(l.conflict(ctx, req, conflict[0]), err); err != nil {
-		return nil, false, err
+		return nil, result, err
 	}
 	if stored != nil && (!guid.Valid || guid.UUID.String() == stored.GUID || guid.UUID == stored.fingerprint) {
-		return stored, false, l.AwaitStandby(ctx)
+		return stored, result, l.AwaitStandby(ctx)
 	}
+	result.Changed = true
 	if err := state.requireWritable(); err != nil || req.DryRun {
-		return stored, true, err
+		return stored, result, err
 	}
-	args := schema.addArgs(state, req.Number)
+	args := schema.addArgs(state, req.Number, false)
 	args.ID, args.GUID, args.Deleted, args.Reuse = req.ID, guid, req.Deleted, req.ReuseDeletedIDs
 	added, err := write(ctx, l.Service, addVersion, args)
 	if err := cmp.Or(err, l.conflict(ctx, req, added.Status)); err != nil {
-		return nil, false, err
+		return nil, result, err
 	}
 	l.logChange("imported a schema", req.Subject, "version", req.Number, "id", req.ID)
-	return &Version{Entry: req.Entry, GUID: added.GUID.String(), Schema: schema.Schema}, true, nil
+	return &Version{Entry: req.Entry, GUID: added.GUID.String(), Schema: schema.Schema}, result, nil
 }
 
 // identity checks the id, and returns the GUID if there is one.

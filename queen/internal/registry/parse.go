@@ -24,14 +24,29 @@ var parsers = map[string]func(format.Input) (format.Schema, error){Avro: avro.Pa
 // Types lists the schema types.
 func Types() []string { return slices.Sorted(maps.Keys(parsers)) }
 
-// candidate is a valid schema from a client. Its Text is the one to store. A nil Metadata or RuleSet was omitted.
+// candidate is a schema from a client. Its Text is the one to store. A nil Metadata or RuleSet was omitted.
 type candidate struct {
 	source
-	content uuid.UUID // a hash of the type and the canonical form
+	identity
+}
+
+type identity struct {
+	content   uuid.UUID // a hash of the type and the canonical form, or of the text if it is invalid
+	numbering protobuf.Numbering
+	invalid   error // why it cannot be parsed
 }
 
 // prepare validates a client's schema. For accepted, see format.Input.
 func (l loader) prepare(ctx context.Context, schema Schema, accepted bool) (*candidate, error) {
+	c, err := l.prepareAny(ctx, schema, accepted)
+	if err != nil {
+		return nil, err
+	}
+	return c, c.invalid
+}
+
+// prepareAny also returns a schema that cannot be parsed, because another registry may have accepted it.
+func (l loader) prepareAny(ctx context.Context, schema Schema, accepted bool) (*candidate, error) {
 	schema.Type, schema.Text = cmp.Or(strings.ToUpper(schema.Type), Avro), strings.TrimPrefix(schema.Text, "\uFEFF")
 	if err := schema.checkFields(); err != nil {
 		return nil, err
@@ -43,15 +58,16 @@ func (l loader) prepare(ctx context.Context, schema Schema, accepted bool) (*can
 	result, err := l.parseOnce(ctx, "identity", src, func() (parseResult, error) {
 		parsed, err := src.parse()
 		if err != nil {
-			return parseResult{}, err
+			return parseResult{identity: identity{content: hash("unparsed "+src.Type, []byte(src.Text)), invalid: err}}, nil //nolint:nilerr // the error is part of the result
 		}
-		return parseResult{strings.Clone(parsed.Text()), hash(src.Type, parsed.Canonical())}, nil // the text may be part of a larger buffer
+		text := strings.Clone(parsed.Text()) // it may be part of a larger buffer
+		return parseResult{text, identity{content: hash(src.Type, parsed.Canonical()), numbering: protobuf.NumberingOf(parsed)}}, nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	c := &candidate{*src, result.content}
-	c.Text, c.bytes = result.text, c.bytes-len(schema.Text)
+	c := &candidate{*src, result.identity}
+	c.Text, c.bytes = cmp.Or(result.text, src.Text), c.bytes-len(schema.Text)
 	return c, c.count(c.Text) // a printed descriptor can be longer
 }
 
@@ -75,7 +91,7 @@ func (s Schema) checkFields() error {
 }
 
 func (s *source) parse() (format.Schema, error) {
-	parsed, err := parsers[s.Type](s.input)
+	parsed, err := format.WithAnyVersions(s.input, parsers[s.Type])
 	if err != nil {
 		return nil, invalidSchema(s.Type, err)
 	}
@@ -95,8 +111,11 @@ func (s *Service) Serialize(ctx context.Context, v *Version) error {
 		return err
 	}
 	result, err := s.parseOnce(ctx, "descriptor", src, func() (parseResult, error) {
-		text, err := protobuf.Serialized(src.input)
-		return parseResult{text: text}, err
+		text, err := format.WithAnyVersions(src.input, protobuf.Serialized)
+		if err != nil {
+			return parseResult{}, invalidSchema(v.Type, err)
+		}
+		return parseResult{text: text}, nil
 	})
 	v.Text = result.text
 	return err

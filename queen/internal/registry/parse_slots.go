@@ -12,7 +12,7 @@ const (
 	largeSchemaBytes = 64 << 10 // larger schemas are parsed one at a time
 
 	cachedBytesMax = 16 << 20
-	entryOverhead  = 100
+	entryOverhead  = 300
 )
 
 type largeKey struct{}
@@ -40,8 +40,8 @@ func (s *Service) parseSlots(ctx context.Context, size int) (slots, error) {
 
 // parseResult is what remains of a parsed schema.
 type parseResult struct {
-	text    string
-	content uuid.UUID
+	text string
+	identity
 }
 
 // parseOnce calls parse in a slot, unless its result for this source and purpose is cached. All instances of
@@ -88,6 +88,9 @@ func (c *parseCache) put(key uuid.UUID, result parseResult) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	size := len(result.text) + entryOverhead
+	if result.invalid != nil {
+		size += len(result.invalid.Error())
+	}
 	if c.results == nil || c.bytes+size > cachedBytesMax {
 		c.results, c.bytes = map[uuid.UUID]parseResult{}, 0
 	}

@@ -13,6 +13,8 @@ type Caller struct {
 	*Service
 	client *access.Identity
 	check  *access.Checker // nil allows everything
+
+	producer Producer
 }
 
 // As returns the Caller for a request that lasts as long as ctx. A nil client is the broker itself, which may do everything.
@@ -20,7 +22,7 @@ func (s *Service) As(ctx context.Context, client *access.Identity) Caller {
 	if client == nil {
 		return Caller{Service: s}
 	}
-	return Caller{s, client, s.access.Checker(ctx, client)}
+	return Caller{Service: s, client: client, check: s.access.Checker(ctx, client)}
 }
 
 // TopicOf returns the topic whose ACLs apply to a subject. A shared subject belongs to no topic, and takes

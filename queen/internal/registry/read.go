@@ -24,8 +24,9 @@ func readVersion[Args any](ctx context.Context, s *Service, query statement[Args
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
-	v := &Version{Entry: rows[0].Entry, GUID: rows[0].GUID.String(), fingerprint: rows[0].Fingerprint}
-	return v, json.Unmarshal(rows[0].Document, &v.Schema)
+	var stored document
+	err = json.Unmarshal(rows[0].Document, &stored)
+	return &Version{Entry: rows[0].Entry, GUID: rows[0].GUID.String(), Schema: stored.Schema, fingerprint: rows[0].Fingerprint, numbered: stored.Numbered}, err
 }
 
 // findVersion returns a version, or nil. number may be Latest, and deleted includes soft-deleted versions.

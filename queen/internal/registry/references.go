@@ -30,6 +30,8 @@ type loader struct {
 	Caller
 	// pending holds versions that are not stored, which a check or a dry run assumes. See assume.
 	pending map[versionKey]*Version
+	// lookup is set if the request cannot add a version.
+	lookup bool
 }
 
 // load collects a schema's references. If a registry has accepted the schema already, they may be soft-deleted.
@@ -56,23 +58,7 @@ func (l loader) load(ctx context.Context, schema Schema, accepted bool) (*source
 		}
 		w.References, w.resolved = append(w.References, ref), append(w.resolved, resolvedReference{ref, v.fingerprint})
 	}
-	if accepted || schema.Type == JSONSchema { // the name in a $ref is relative
-		return &w.source, nil
-	}
-	return &w.source, w.checkUnambiguous()
-}
-
-// checkUnambiguous refuses indirect references to two versions of one name, because clients differ in which they use.
-func (s *source) checkUnambiguous() error {
-	texts := map[string]string{}
-	for _, ref := range s.input.References {
-		direct := slices.ContainsFunc(s.References, func(r Reference) bool { return r.Name == ref.Name })
-		if text, seen := texts[ref.Name]; seen && text != ref.Text && !direct {
-			return Refuse(CodeInvalidSchema, "Invalid schema: its references lead to two versions of %.200q; refer to versions that agree on it", ref.Name)
-		}
-		texts[ref.Name] = ref.Text
-	}
-	return nil
+	return &w.source, nil
 }
 
 // Input returns the texts of a stored schema and of its references, which the caller must be allowed to read.
@@ -164,13 +150,13 @@ func invalidReference(ref Reference, problem string) error {
 
 // assume returns a loader that finds pending versions as if they were stored. Each must come after those that it refers to.
 func (c Caller) assume(ctx context.Context, pending []Version) (loader, error) {
-	l := loader{c, map[versionKey]*Version{}}
+	l := loader{Caller: c, pending: map[versionKey]*Version{}}
 	if len(pending) > format.ReferencesMax {
 		return l, invalidSchema("", format.ErrTooManyReferences)
 	}
 	var work format.Check
 	for _, v := range pending {
-		parsed, err := l.prepare(ctx, v.Schema, true)
+		parsed, err := l.prepareAny(ctx, v.Schema, true)
 		if err != nil {
 			return l, err
 		}

@@ -59,8 +59,14 @@ func (c Caller) register(ctx context.Context, state *subjectState, req Version) 
 	case existing != nil:
 		return existing, c.AwaitStandby(ctx)
 	}
+	refusal := cmp.Or(c.require(access.Write, req.Subject), state.requireWritable())
+	if (refusal != nil || state.effective().Mode == ModeImport) && schema.numbering.Matters() && req.ID <= 0 && req.Number <= 0 {
+		if v, err := c.Lookup(ctx, req.Subject, req.Schema, false); err == nil { // it accepts more numberings
+			return v, nil
+		}
+	}
 	number, err := state.nextVersion()
-	if err := cmp.Or(c.require(access.Write, req.Subject), state.requireWritable(), err); err != nil {
+	if err := cmp.Or(refusal, err); err != nil {
 		return nil, err
 	}
 	switch {
@@ -78,7 +84,7 @@ func (c Caller) register(ctx context.Context, state *subjectState, req Version) 
 	if len(problems) > 0 {
 		return nil, Refuse(CodeIncompatible, "Schema being registered is incompatible with an earlier schema for subject %q. %s", req.Subject, strings.Join(problems, " "))
 	}
-	added, err := write(ctx, c.Service, addVersion, schema.addArgs(state, number))
+	added, err := write(ctx, c.Service, addVersion, schema.addArgs(state, number, schema.numbering.Matters()))
 	if err != nil {
 		return nil, err
 	}
@@ -95,6 +101,7 @@ func (l loader) propose(ctx context.Context, subject string, schema Schema) (*ca
 	}
 	if latest != nil && schema.Text == "" && (schema.Metadata != nil || schema.RuleSet != nil) {
 		schema.Type, schema.Text, schema.References = latest.Type, latest.Text, latest.References
+		l.producer = Producer{}
 	}
 	if latest != nil { // an imported version may have a mistake that a new schema must not
 		proposed, existing, err := l.match(ctx, subject, schema, false)
@@ -110,25 +117,41 @@ func (l loader) propose(ctx context.Context, subject string, schema Schema) (*ca
 		}
 	}
 	proposed, err := l.prepare(ctx, schema, false)
+	if err == nil {
+		proposed, err = l.renumber(ctx, proposed)
+	}
 	return proposed, nil, err
 }
 
-// match returns the newest version of a subject that has a schema, or nil. It prefers a version without further references,
-// unless that has other rules.
+// match returns the version of a subject that has a schema, or nil.
 func (l loader) match(ctx context.Context, subject string, schema Schema, deleted bool) (*candidate, *Version, error) {
-	wanted, err := l.prepare(ctx, schema, true)
+	wanted, err := l.prepareAny(ctx, schema, true)
 	if err != nil {
 		return nil, nil, err
 	}
+	v, err := l.matchContent(ctx, subject, wanted, deleted)
+	switch {
+	case err != nil:
+	case wanted.numbering.Matters():
+		v, err = l.matchNumbering(ctx, subject, wanted, v, deleted)
+	case v == nil:
+		err = wanted.invalid
+	}
+	return wanted, v, err
+}
+
+// matchContent returns the newest version with the content of wanted, or nil. It prefers a version without further references,
+// unless that has other rules.
+func (l loader) matchContent(ctx context.Context, subject string, wanted *candidate, deleted bool) (*Version, error) {
 	var newest *Version
 	for last := int32(math.MaxInt32); ; {
 		v, err := readVersion(ctx, l.Service, selectVersionByKey, byKey{wanted.lookupKey(subject), last, deleted})
 		if err != nil || v == nil {
-			return wanted, newest, err
+			return newest, err
 		}
 		if wanted.describes(v) {
 			if len(v.References) == len(wanted.References) && (newest == nil || annotations(nil, v.RuleSet) == annotations(nil, newest.RuleSet)) {
-				return wanted, v, nil
+				return v, nil
 			}
 			newest = cmp.Or(newest, v)
 		}
@@ -140,13 +163,13 @@ func (l loader) match(ctx context.Context, subject string, schema Schema, delete
 // Serializers know nothing of metadata that was added later, and some inline the types that Avro references provide.
 func (c *candidate) describes(v *Version) bool {
 	return !slices.ContainsFunc(c.References, func(r Reference) bool { return !slices.Contains(v.References, r) }) &&
-		(c.Type != JSONSchema || len(c.References) == len(v.References)) && // only JSON Schema parses without a reference that it needs
+		(c.Type != JSONSchema || len(c.References) == len(v.References)) && // only JSON Schema has the same content without a reference that it needs
 		(c.Metadata == nil || annotations(c.Metadata, nil) == annotations(v.Metadata, nil)) &&
 		(c.RuleSet == nil || annotations(nil, c.RuleSet) == annotations(nil, v.RuleSet))
 }
 
-func (c *candidate) addArgs(state *subjectState, number int32) addArgs {
-	stored := c.Schema
+func (c *candidate) addArgs(state *subjectState, number int32, numbered bool) addArgs {
+	stored := document{c.Schema, numbered}
 	stored.Metadata = stored.Metadata.orNil()
 	return addArgs{
 		Call: uuid.New(), Subject: state.name, Revisions: state.Revisions, Settings: state.Own,
@@ -159,7 +182,7 @@ func (c Caller) Lookup(ctx context.Context, subject string, schema Schema, delet
 	if err := c.requireRead(subject); err != nil {
 		return nil, err
 	}
-	_, v, err := loader{Caller: c}.match(ctx, subject, schema, deleted)
+	_, v, err := loader{Caller: c, lookup: true}.match(ctx, subject, schema, deleted)
 	if err != nil {
 		return nil, err
 	}

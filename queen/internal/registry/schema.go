@@ -23,7 +23,7 @@ const (
 	metadataBytesMax = 64 << 10 // the JSON of a schema's metadata and rules
 )
 
-// Schema is what an id stands for. Its JSON is both Confluent's and the stored form.
+// Schema is what an id stands for. Its JSON is Confluent's.
 type Schema struct {
 	Type       string      `json:"schemaType,omitempty"` // empty means Avro, but only in a request
 	Text       string      `json:"schema"`
@@ -77,6 +77,15 @@ type Version struct {
 	Schema
 
 	fingerprint uuid.UUID
+	numbered    bool // see document
+}
+
+// document is the stored form of a schema.
+type document struct {
+	Schema
+	// Numbered is set if only producers with the right message indexes have been given the id. Release 0.6.0
+	// and other registries also gave ids to the others.
+	Numbered bool `json:"numbered,omitempty"`
 }
 
 // SubjectName checks a name that a client has sent, and removes the prefix of the default context.

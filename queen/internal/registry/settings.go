@@ -36,7 +36,7 @@ type Config struct {
 	Policy string `json:"compatibilityPolicy,omitempty"`
 	// Group names a metadata property. A schema is compared only with versions that have the same value in it.
 	Group string `json:"compatibilityGroup,omitempty"`
-	// Normalize has no effect, because spellings never count.
+	// Normalize only widens the search for a Protobuf schema, because other spellings never count. See versionSearch.
 	Normalize *bool `json:"normalize,omitempty"`
 }
 

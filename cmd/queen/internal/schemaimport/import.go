@@ -76,7 +76,8 @@ type version struct {
 	conflict   string
 	changed    bool
 	renumbered bool
-	stillLive  bool // soft-deleted at the source, but not at the target
+	stillLive  bool   // soft-deleted at the source, but not at the target
+	unparsed   string // why the target cannot parse it
 }
 
 // run is the state of one import.
@@ -195,10 +196,11 @@ func (r *run) copyDeletions(ctx context.Context) error {
 func (r *run) send(ctx context.Context, v *version, dryRun bool) (bool, error) {
 	request := struct {
 		schemaclient.Version
-		DryRun  bool                   `json:"dryRun"`
-		Reuse   bool                   `json:"reuseDeletedIds"`
-		Pending []schemaclient.Version `json:"pending"`
-	}{Version: v.Version, DryRun: dryRun, Reuse: r.ReuseDeletedIDs}
+		DryRun        bool                   `json:"dryRun"`
+		Reuse         bool                   `json:"reuseDeletedIds"`
+		Pending       []schemaclient.Version `json:"pending"`
+		AllowUnparsed bool                   `json:"allowUnparsed"`
+	}{Version: v.Version, DryRun: dryRun, Reuse: r.ReuseDeletedIDs, AllowUnparsed: true}
 	if v.renumbered {
 		request.Number, request.Deleted = 0, true
 	}
@@ -207,10 +209,13 @@ func (r *run) send(ctx context.Context, v *version, dryRun bool) (bool, error) {
 			request.Pending = append(request.Pending, needed.Version)
 		}
 	}
-	var response struct{ Changed, StillLive bool }
+	var response struct {
+		Changed, StillLive bool
+		Unparsed           string
+	}
 	err := r.Target.Do(ctx, http.MethodPost, schemaclient.Path("subjects", v.Subject, "import"), request, &response)
 	if dryRun {
-		v.stillLive = response.StillLive && !v.renumbered
+		v.stillLive, v.unparsed = response.StillLive && !v.renumbered, response.Unparsed
 	}
 	return response.Changed, err
 }

@@ -18,6 +18,7 @@ import (
 // Messages keep their order, because records refer to them by index. All else is sorted, because clients
 // reorder it when they print a descriptor.
 type canonicalWriter struct {
+	shapeOnly     bool // leaves out the indexes and the placeholders, for Numbering.Shape
 	out           bytes.Buffer
 	memory        Memory // of the parsed options
 	optionBytes   int
@@ -65,7 +66,7 @@ type scope interface {
 
 func (w *canonicalWriter) members(of scope) {
 	for message := range each(of.Messages()) {
-		if !message.IsMapEntry() {
+		if !message.IsMapEntry() && (!w.shapeOnly || !holdsPlace(message)) {
 			w.message(message)
 		}
 	}
@@ -79,7 +80,11 @@ func (w *canonicalWriter) members(of scope) {
 }
 
 func (w *canonicalWriter) message(message protoreflect.MessageDescriptor) {
-	w.printf("message %d %s", message.Index(), message.Name())
+	index := message.Index()
+	if w.shapeOnly {
+		index = 0
+	}
+	w.printf("message %d %s", index, message.Name())
 	w.options(message, message.Options())
 	for _, field := range byName(message.Fields()) {
 		w.field(field)

@@ -72,7 +72,7 @@ func (c *comparison) declarations(reader, writer protoreflect.MessageDescriptors
 			return
 		}
 		switch r := reader.ByName(w.Name()); {
-		case w.IsMapEntry():
+		case w.IsMapEntry(), holdsPlace(w):
 		case r == nil:
 			c.report(w, advice{"the message was removed or renamed", "keep it, even if it is unused"},
 				advice{"the message is new, so the old schema cannot read it", "define it in an imported file, or use BACKWARD compatibility"})

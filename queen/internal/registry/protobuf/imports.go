@@ -58,6 +58,9 @@ func (l *loader) loadImports(file *protoFile) error {
 		if err != nil {
 			return err
 		}
+		if imported.missing != nil && descriptor.GetName() == rootPath && !l.in.Accepted && !l.simplify {
+			return imported.missing
+		}
 		file.visible.add(imported.exported)
 		if file.visible.files > lookupsMax {
 			return errTooManyLookups
@@ -73,7 +76,8 @@ func (l *loader) loadImports(file *protoFile) error {
 	return nil
 }
 
-// find returns a parsed file. It never reads from disk.
+// find returns a parsed file. It never reads from disk. A missing file is empty, because Confluent's registry
+// accepts an import without a reference if only options need it.
 func (l *loader) find(path string) (*protoFile, error) {
 	if path == rootPath {
 		return l.parse(path, l.in.Text)
@@ -89,8 +93,41 @@ func (l *loader) find(path string) (*protoFile, error) {
 	if text, found := confluentImports[path]; found {
 		return l.parse(path, text)
 	}
-	return nil, fmt.Errorf(`the import %.200q is not among its references; register that file under a subject, `+
+	missing := fmt.Errorf(`the import %.200q is not among its references; register that file under a subject, `+
 		`and add {"name": %.200[1]q, "subject": SUBJECT, "version": VERSION} to "references"`, path)
+	l.missingFiles++
+	if l.missingFiles > format.ReferencesMax {
+		return nil, missing
+	}
+	return &protoFile{Result: parser.ResultWithoutAST(&descriptorpb.FileDescriptorProto{Name: &path}), missing: missing}, nil
+}
+
+// missingImport returns the error of a file's first missing import, or nil.
+func (l *loader) missingImport(file *protoFile) error {
+	for _, path := range file.FileDescriptorProto().Dependency {
+		if err := l.byPath[path].missing; err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropMissingImports removes the imports that a client could not resolve.
+func (l *loader) dropMissingImports(file *descriptorpb.FileDescriptorProto) {
+	for i, path := range slices.Backward(file.Dependency) {
+		if l.byPath[path].missing == nil {
+			continue
+		}
+		file.Dependency = slices.Delete(file.Dependency, i, i+1)
+		for _, positions := range []*[]int32{&file.PublicDependency, &file.WeakDependency} {
+			*positions = slices.DeleteFunc(*positions, func(p int32) bool { return int(p) == i })
+			for j, p := range *positions {
+				if int(p) > i {
+					(*positions)[j]--
+				}
+			}
+		}
+	}
 }
 
 // countCandidates returns how many full names the linker may try for the types of a file's fields, and for its other names.

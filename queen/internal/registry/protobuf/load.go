@@ -26,22 +26,25 @@ type loader struct {
 	size     *format.Size
 	simplify bool // keeps only what decoding needs
 
-	byPath  map[string]*protoFile // nil for a file whose imports are being loaded
-	ordered []*protoFile          // each after its imports
-	lookups int
-	work    linkWork
-	symbols linker.Symbols
-	files   *protoregistry.Files
+	byPath       map[string]*protoFile // nil for a file whose imports are being loaded
+	ordered      []*protoFile          // each after its imports
+	lookups      int
+	missingFiles int
+	work         linkWork
+	symbols      linker.Symbols
+	files        *protoregistry.Files
 }
 
 type protoFile struct {
 	parser.Result
 	builtIn      protoreflect.FileDescriptor // set for Google's files, which are already linked
 	linked       linker.File
-	hidesEntries bool  // see Types
-	otherNames   int   // the names that its options, extensions and methods refer to
-	visible      reach // from within this file
-	exported     reach // from a file that imports this one
+	hidesEntries bool                                   // see Types
+	spelledOut   map[*descriptorpb.DescriptorProto]bool // the entry types with "option map_entry"
+	missing      error                                  // set for an import without a reference, which stands for an empty file
+	otherNames   int                                    // the names that its options, extensions and methods refer to
+	visible      reach                                  // from within this file
+	exported     reach                                  // from a file that imports this one
 }
 
 // compile returns the schema's own file, and leaves all files in l.files.
@@ -54,7 +57,7 @@ func (l *loader) compile() (_ protoreflect.FileDescriptor, err error) {
 	for _, file := range l.ordered {
 		linked, err := l.link(file)
 		if err != nil {
-			return nil, err
+			return nil, cmp.Or(l.missingImport(file), err)
 		}
 		if err := l.files.RegisterFile(linked); err != nil {
 			return nil, err
@@ -76,10 +79,11 @@ func (l *loader) parse(path, text string) (*protoFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, descriptor := &protoFile{Result: parsed}, parsed.FileDescriptorProto()
+	file, descriptor := &protoFile{Result: parsed, spelledOut: map[*descriptorpb.DescriptorProto]bool{}}, parsed.FileDescriptorProto()
 	if err := checkProtoFile(descriptor, l.size); err != nil {
 		return nil, err
 	}
+	eachMessage(descriptor.MessageType, file.nameEntries)
 	if l.simplify {
 		eachMessage(descriptor.MessageType, func(message *descriptorpb.DescriptorProto) {
 			file.hidesEntries = file.hidesEntries || parsed.AST() != nil && message.GetOptions().GetMapEntry()

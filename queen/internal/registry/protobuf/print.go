@@ -88,13 +88,9 @@ const (
 // inSourceOrder returns the file with line numbers that keep its message indexes. Without them the printer
 // writes fields first, which puts the types of maps and groups before all other nested messages.
 func (c *compiled) inSourceOrder() (protoreflect.FileDescriptor, error) {
-	root, err := c.files.FindFileByPath(rootPath)
-	if err != nil {
-		return nil, err
-	}
 	file := c.source.FileDescriptorProto()
 	file.SourceCodeInfo = new(descriptorpb.SourceCodeInfo)
-	for message := range each(root.Messages()) {
+	for message := range each(c.root.Messages()) {
 		addLines(file.SourceCodeInfo, message, []int32{fileMessages, int32(message.Index())})
 	}
 	return protodesc.NewFile(file, c.files)

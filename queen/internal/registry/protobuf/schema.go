@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"queenmq/queen/internal/registry/format"
@@ -17,6 +19,7 @@ type schema struct {
 	text      string
 	canonical []byte
 	types     *Types
+	numbering Numbering
 }
 
 func (s *schema) Text() string      { return s.text }
@@ -32,14 +35,14 @@ func Parse(in format.Input) (_ format.Schema, err error) {
 	if err != nil {
 		return nil, shorten(err)
 	}
-	canonical := c.canonical // so that c can be freed early
+	s := &schema{canonical: c.canonical, numbering: c.numbering()} // so that c can be freed early
 	if c.source.AST() == nil {
 		in.Text, err = c.toText(in)
 		if err != nil {
 			return nil, shorten(err)
 		}
 	}
-	s := &schema{text: in.Text, canonical: canonical}
+	s.text = in.Text
 	s.types, err = Load(in, new(format.Size))
 	if err != nil {
 		return nil, shorten(err)
@@ -60,6 +63,7 @@ func shorten(err error) error {
 // compiled is a complete schema, with its options.
 type compiled struct {
 	source    *protoFile
+	root      protoreflect.FileDescriptor
 	files     *protoregistry.Files
 	canonical []byte
 	// unknownOption describes an option of a descriptor that no import defines. A text cannot express it.
@@ -72,9 +76,16 @@ func compile(in format.Input) (*compiled, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := canonicalWriter{memory: Memory{extensions: dynamicpb.NewTypes(l.files)}}
-	w.file(root, l.byPath[rootPath].FileDescriptorProto().GetEdition())
-	return &compiled{l.byPath[rootPath], l.files, w.out.Bytes(), w.unknownOption}, w.err
+	c := &compiled{source: l.byPath[rootPath], root: root, files: l.files}
+	w := c.write(false)
+	c.canonical, c.unknownOption = w.out.Bytes(), w.unknownOption
+	return c, w.err
+}
+
+func (c *compiled) write(shapeOnly bool) *canonicalWriter {
+	w := &canonicalWriter{shapeOnly: shapeOnly, memory: Memory{extensions: dynamicpb.NewTypes(c.files)}}
+	w.file(c.root, c.source.FileDescriptorProto().GetEdition())
+	return w
 }
 
 // Serialized returns a stored schema as a FileDescriptorProto in base64, with its nested messages in protoc's order.
@@ -82,6 +93,10 @@ func compile(in format.Input) (*compiled, error) {
 // The file is named "default", as at Confluent's registry. Deserializers name each reference after its
 // import themselves, so the name only has to differ from those.
 func Serialized(in format.Input) (string, error) {
+	return serialize(in, func(*descriptorpb.FileDescriptorProto) {})
+}
+
+func serialize(in format.Input, edit func(*descriptorpb.FileDescriptorProto)) (string, error) {
 	in.Accepted = true
 	l := loader{in: in, size: new(format.Size)}
 	if _, err := l.compile(); err != nil {
@@ -90,6 +105,8 @@ func Serialized(in format.Input) (string, error) {
 	file := l.byPath[rootPath].FileDescriptorProto()
 	file.Name = new("default")
 	eachOptionList(file.ProtoReflect(), func(optionList) optionList { return nil }) // a client could not interpret them either
+	l.dropMissingImports(file)
+	edit(file)
 	binary, err := proto.MarshalOptions{Deterministic: true, AllowPartial: true}.Marshal(file)
 	return base64.StdEncoding.EncodeToString(binary), err
 }

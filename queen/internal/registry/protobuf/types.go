@@ -45,7 +45,7 @@ func messageAt(choices protoreflect.MessageDescriptors, indexes []int, skipEntri
 				index++
 			}
 		}
-		if index < 0 || index >= choices.Len() || choices.Get(index).IsMapEntry() {
+		if index < 0 || index >= choices.Len() || choices.Get(index).IsMapEntry() || holdsPlace(choices.Get(index)) {
 			return nil
 		}
 		message = choices.Get(index)

@@ -97,7 +97,7 @@ func TestEveryFormatHasReferencesAndChecks(t *testing.T) {
 		POST /compatibility/subjects/o/versions {$Outer,ref(C c 2),"pending":[{"subject":"c","version":2,$Required}]} => {"is_compatible":false}
 		GET /subjects/c/versions/latest/referencedby => [2]
 		POST /compatibility/subjects/x/versions {$Top,"references":[{"name":"O","subject":"o","version":1},{"name":"P","subject":"p","version":1}],` +
-		`"pending":[{"subject":"c","version":2,$Optional},{"subject":"p","version":1,$String,ref(C c 2)}]} => !42201 two versions of "C"
+		`"pending":[{"subject":"c","version":2,$Optional},{"subject":"p","version":1,$String,ref(C c 2)}]} => {"is_compatible":true}
 
 		POST /subjects/lib%2Fm.proto/versions {$Proto,"schemaType":"PROTOBUF"} => {…"id":4,…}
 		POST /subjects/lib%2Fm.proto/versions {$Retyped,"schemaType":"PROTOBUF"} => !409 M.a

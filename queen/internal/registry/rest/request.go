@@ -63,6 +63,12 @@ func (r *request) bind(name, value string) (err error) {
 // flag reads a boolean parameter. Python's client writes True.
 func (r *request) flag(name string) bool { return strings.EqualFold(r.query.Get(name), "true") }
 
+// producer describes the client, for the message indexes of a Protobuf schema that it sends.
+func (r *request) producer(header http.Header) registry.Producer {
+	language, _, _ := strings.Cut(header.Get("Confluent-Client-Version"), "/")
+	return registry.Producer{Language: language, Normalize: r.flag("normalize"), CountEntries: r.flag("countMapEntries"), Exact: r.flag("exact")}
+}
+
 // decode reads the body into a struct. It ignores unknown fields, because clients send those of newer registries.
 func (r *request) decode(into any) error {
 	if !utf8.Valid(r.body) {

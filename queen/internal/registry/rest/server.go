@@ -72,6 +72,7 @@ type plain []byte
 // Serve returns the body of a response with status 200, or an error of package registry.
 func (s *Server) Serve(ctx context.Context, req Request) ([]byte, error) {
 	r := &request{ctx: ctx, broker: s.broker, caller: s.service.As(ctx, req.Client), query: req.URL.Query(), body: req.Body}
+	r.caller = r.caller.For(r.producer(req.Header))
 	route, err := r.match(req.Method, req.Path)
 	if err != nil {
 		return nil, err
