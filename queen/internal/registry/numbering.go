@@ -155,7 +155,7 @@ func (l loader) renumber(ctx context.Context, c *candidate) (*candidate, error) 
 	switch refusal, ok := errors.AsType[*Error](err); {
 	case !ok || refusal.Code == CodeBusy:
 		return rewritten, err
-	case sent.InText == want: // some options cannot be printed, and only Go's deserializer needs the other text
+	case sent.Counted == sent.Skipped: // some options cannot be printed, and only Go's deserializer needs the other text
 		return c, nil
 	default:
 		return nil, Refuse(refusal.Code, "Invalid schema: its maps cannot be moved behind its nested messages, groups included; declare those first. %s", refusal.Message)
