@@ -13,6 +13,7 @@
 //	parse_slots.go    the limits on parsing, and the cache of its results
 //	change.go         changing a subject atomically
 //	register.go       registering and looking up
+//	numbering.go      choosing a Protobuf version by the indexes of its messages
 //	compatibility.go  checking a schema against earlier versions
 //	import.go         storing a schema with a given id
 //	delete.go         soft and permanent deletion
