@@ -54,6 +54,7 @@ const (
 type versionSearch struct {
 	loader
 	wanted *candidate
+	equal  *Version // the choice of matchContent, or nil
 	// isImport is set for the subject of an imported file. No record has its id, so the indexes do not matter.
 	isImport bool
 	// loose accepts a text that Go's deserializer numbers differently, instead of adding a version.
@@ -93,7 +94,7 @@ func (s *versionSearch) fit(c *candidate) fit {
 // matchNumbering returns the version that suits a schema for which protobuf.Numbering matters, or nil. equal is the
 // version with its canonical form, or nil.
 func (l loader) matchNumbering(ctx context.Context, subject string, wanted *candidate, equal *Version, deleted bool) (*Version, error) {
-	s := &versionSearch{loader: l, wanted: wanted, isImport: strings.HasSuffix(subject, ".proto")}
+	s := &versionSearch{loader: l, wanted: wanted, equal: equal, isImport: strings.HasSuffix(subject, ".proto")}
 	s.lookup = l.lookup && !l.producer.Exact
 	s.loose = s.lookup || l.producer.Normalize
 	if !s.loose && !l.producer.Exact {
@@ -133,6 +134,10 @@ func (s *versionSearch) consider(ctx context.Context, v *Version) error {
 	if stored.numbering.Shape != s.wanted.numbering.Shape || !s.wanted.describes(v) {
 		s.superseded = s.superseded || s.newest == nil
 		return nil
+	}
+	if s.equal != nil && v.Number > s.equal.Number && stored.content == s.wanted.content {
+		s.newest = cmp.Or(s.newest, s.equal)
+		return nil // it has further references
 	}
 	s.newest = cmp.Or(s.newest, v)
 	if !s.lookup && annotations(v.Metadata, v.RuleSet) != annotations(s.newest.Metadata, s.newest.RuleSet) {
