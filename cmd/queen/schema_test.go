@@ -69,9 +69,10 @@ func (s cliSession) schemaVersions() {
 	s.register("outer --reference O=o/+%:1", avroRecord("Outer", "o:O"))
 	s.ok("schema show outer -o table", `reference +O=o/\+%:1\n`)
 	const mapFirst = "message M { map<bool, bool> m = 1; message N {} }"
-	s.expect("schema register maps -", mapFirst, 0, `"registered".*M\.N follows a map.*--count-map-entries`)
-	s.expect("schema register maps --count-map-entries -", mapFirst, 0, `"version":2.*"registered"[^\n]*\n$`)
-	s.expect("schema register maps --count-map-entries -", mapFirst, 0, `"version":2.*"unchanged"`)
+	s.expect("schema register maps --no-count-map-entries -", mapFirst, 0, `"registered".*M\.N follows a map`)
+	s.expect("schema register maps -", mapFirst, 0, `"version":2.*"registered".*M\.N follows a map`)
+	s.ok("schema show maps --text", `message MEntryPlaceholder.*message N.*map<`)
+	s.expect("schema register maps -", mapFirst, 0, `"version":2.*"unchanged"`)
 	s.expect("schema register maps -", "message M { message N {} map<bool, bool> m = 1; }", 0, `"version":3.*"registered"[^\n]*\n$`)
 	s.register("escapes", "// \x1b[2J\nmessage M {}")
 	s.ok("schema show escapes -o table", `^[^\x1b]*message M[^\x1b]*$`)

@@ -21,7 +21,7 @@ type schemaFileFlags struct {
 	Reference  []referenceFlag `sep:"none" placeholder:"NAME=SUBJECT[:VERSION]" help:"Registered schema that provides an Avro type, a Protobuf import or a JSON Schema reference. The default version is the latest. Can be repeated."`
 	ImportPath []string        `short:"I" sep:"none" placeholder:"DIR" help:"Directory to search for Protobuf imports, before the file's directory and its parents. Can be repeated."`
 
-	CountMapEntries bool `help:"Store a .proto file so that all consumers read the nested messages that follow a map as producers in Java, Python, Go and .NET number them."`
+	CountMapEntries bool `default:"true" negatable:"" help:"Number the nested messages that follow a map as producers in Java, Python, Go and .NET do. Turn it off for producers in JavaScript."`
 }
 
 type referenceFlag schemaclient.Reference
@@ -99,8 +99,8 @@ func (c *schemaFileFlags) showFiles(env *command.Env, files []*schemafile.File) 
 		*schemafile.File
 		Imports []*schemafile.File `json:"imports"`
 	}{schemafile.AllCompatible(files), files[last], files[:last]}, t.textFor(env))
-	if name := files[last].MessageAfterMap(); name != "" && !c.CountMapEntries {
-		notice(env, "%s: the message %s follows a map, so clients disagree on its index; declare nested messages before maps, or add --count-map-entries", files[last].Path, name)
+	if name := files[last].MessageAfterMap(); name != "" {
+		notice(env, "%s: the message %s follows a map, so clients disagree on its index; declare nested messages before maps, or see the manual's schema-registry.md", files[last].Path, name)
 	}
 	for _, f := range files {
 		if f.Status == schemafile.NewSubject {
