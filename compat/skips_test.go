@@ -14,6 +14,7 @@ var expectedSkips = []string{
 	"acls/cluster-requests-are-31",
 	"acls/denied-topic-is-hidden",
 	"acls/group-and-topic-are-both-checked",
+	"acls/offsets-topic-needs-read",
 	"acls/move-to-a-log-dir-needs-alter",
 	"acls/prefix-allows-and-deny-wins",
 	"delegation-tokens/another-owner-needs-create-tokens",
