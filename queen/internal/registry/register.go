@@ -61,8 +61,9 @@ func (c Caller) register(ctx context.Context, state *subjectState, req Version) 
 	}
 	refusal := cmp.Or(c.require(access.Write, req.Subject), state.requireWritable())
 	if (refusal != nil || state.effective().Mode == ModeImport) && schema.numbering.Matters() && req.ID <= 0 && req.Number <= 0 {
-		if v, err := c.Lookup(ctx, req.Subject, req.Schema, false); err == nil { // it accepts more numberings
-			return v, nil
+		// A lookup accepts more numberings, but also a version without the rules that the producer must run.
+		if v, err := c.Lookup(ctx, req.Subject, req.Schema, false); err == nil && annotations(nil, v.RuleSet) == annotations(nil, schema.RuleSet) {
+			return v, c.requireUsableRules(ctx, v, req.Schema)
 		}
 	}
 	number, err := state.nextVersion()

@@ -204,6 +204,9 @@ func TestAProducerGetsTheRulesOfAnotherNumbering(t *testing.T) {
 	newSite(t).run(protoScript(t, `
 		POST /subjects/s/versions {<generated>} => {…"version":1…}
 		POST /subjects/s/versions {<mapFirst>,"ruleSet":{"domainRules":[{"name":"mask"}]}} => {…"version":2…}
+		PUT /mode/s {"mode":"READONLY"} => …
+		POST /subjects/s/versions {<generated>} => !42205
+		DELETE /mode/s => …
 		POST /subjects/s/versions {<generated>} => {…"version":3…}
 		POST /subjects/s/versions {<generated>} => {…"version":3…}
 		GET /subjects/s/versions/3 => {…LabelsEntryPlaceholder…"mask"…}`))
