@@ -57,7 +57,7 @@ type versionSearch struct {
 	equal  *Version // the choice of matchContent, or nil
 	// isImport is set for the subject of an imported file. No record has its id, so the indexes do not matter.
 	isImport bool
-	// loose accepts a text that Go's deserializer numbers differently, instead of adding a version.
+	// loose accepts a version with its maps elsewhere for a text whose indexes are not known, instead of adding one.
 	loose bool
 
 	work       format.Check
@@ -75,7 +75,7 @@ func (s *versionSearch) fit(c *candidate) fit {
 	switch {
 	case s.isImport && equal, allAgree && (known || equal || fromGo):
 		return best
-	case s.isImport, known && s.loose && stored.InText == want:
+	case s.isImport, known && s.lookup && stored.InText == want:
 		return good
 	case known:
 		return unfit

@@ -212,6 +212,17 @@ func TestAProducerGetsTheRulesOfAnotherNumbering(t *testing.T) {
 		GET /subjects/s/versions/3 => {…LabelsEntryPlaceholder…"mask"…}`))
 }
 
+func TestNormalizingGivesAProducerNoIDThatGoMisreads(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.run(protoScript(t, `POST /subjects/s/versions {<mapFirst>} => …`))
+	for reader, index := range s.indexesOfPaid(s.as(protoProducer{query: "normalize=true", text: javaGenerated}, "/subjects/s/versions").ID) {
+		if index != 0 {
+			t.Errorf("Java writes the index 0, and %s expects %d", reader, index)
+		}
+	}
+}
+
 // An import stores what release 0.6.0 stored.
 func TestProducersOfOlderIDsKeepRunning(t *testing.T) {
 	t.Parallel()
