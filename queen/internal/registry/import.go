@@ -83,6 +83,12 @@ func (l loader) importVersion(ctx context.Context, state *subjectState, req Impo
 	if err != nil {
 		return nil, result, err
 	}
+	if conflict[0] == "" && schema.numbering.Matters() {
+		conflict[0], err = l.numberingConflict(ctx, req.ID, schema)
+		if err != nil {
+			return nil, result, err
+		}
+	}
 	stored, err := l.place(ctx, state, &req.Entry)
 	if err := cmp.Or(l.conflict(ctx, req, conflict[0]), err); err != nil {
 		return nil, result, err
@@ -138,6 +144,19 @@ func (s *Service) place(ctx context.Context, state *subjectState, e *Entry) (*Ve
 		return nil, Refuse(CodeIDMismatch, "version %d of the subject %q has the id %d here, and not %d", e.Number, e.Subject, stored.ID, e.ID)
 	}
 	return stored, err
+}
+
+// numberingConflict adds to registry_conflict, whose fingerprint is the same for a map and its spelled-out entry.
+func (l loader) numberingConflict(ctx context.Context, id int32, schema *candidate) (status string, _ error) {
+	v, err := readVersion(ctx, l.Service, selectSchema, byID{id})
+	if v == nil || err != nil {
+		return "", err
+	}
+	stored, err := l.prepareAny(ctx, v.Schema, true)
+	if err == nil && stored.numbering.InText != schema.numbering.InText {
+		status = "id_taken"
+	}
+	return status, err
 }
 
 // conflict translates a result of registry_conflict.

@@ -223,6 +223,17 @@ func TestNormalizingGivesAProducerNoIDThatGoMisreads(t *testing.T) {
 	}
 }
 
+func TestAnImportRefusesAnIDWithOtherIndexes(t *testing.T) {
+	t.Parallel()
+	newSite(t).run(protoScript(t, `
+		POST /subjects/s/versions {<mapFirst>} => {…"id":1,…}
+		POST /subjects/s/import {<generated>,"id":1,"version":1,"dryRun":true} => !42205 id 1
+		POST /subjects/other/import {<generated>,"id":1,"version":1} => !42205 id 1
+		POST /subjects/s/import {<mapFirst>,"id":1,"version":1} => {"changed":false}
+		POST /subjects/other/import {<generated>,"id":2,"version":1} => {"changed":true}
+		POST /subjects/other/import {<generated>,"id":2,"version":1} => {"changed":false}`))
+}
+
 // An import stores what release 0.6.0 stored.
 func TestProducersOfOlderIDsKeepRunning(t *testing.T) {
 	t.Parallel()
