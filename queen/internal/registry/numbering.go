@@ -149,6 +149,15 @@ func (s *versionSearch) consider(ctx context.Context, v *Version) error {
 	return nil
 }
 
+// renumbers reports whether a schema differs from a version at most in the indexes of its messages, its metadata and its rules.
+func (c Caller) renumbers(ctx context.Context, schema *candidate, v *Version) (bool, error) {
+	if !schema.numbering.Matters() || len(schema.References) != len(v.References) || !schema.referencesIn(v) {
+		return false, nil
+	}
+	stored, err := loader{Caller: c}.prepareAny(ctx, v.Schema, true)
+	return err == nil && stored.numbering.Shape == schema.numbering.Shape, err
+}
+
 // renumber rewrites a new schema so that all readers number it as its producer does. It also turns spelled-out entries into maps.
 func (l loader) renumber(ctx context.Context, c *candidate) (*candidate, error) {
 	sent := c.numbering

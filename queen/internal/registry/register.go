@@ -163,10 +163,15 @@ func (l loader) matchContent(ctx context.Context, subject string, wanted *candid
 // describes reports whether v, which has the same content, also has the references, metadata and rules that c names.
 // Serializers know nothing of metadata that was added later, and some inline the types that Avro references provide.
 func (c *candidate) describes(v *Version) bool {
-	return !slices.ContainsFunc(c.References, func(r Reference) bool { return !slices.Contains(v.References, r) }) &&
+	return c.referencesIn(v) &&
 		(c.Type != JSONSchema || len(c.References) == len(v.References)) && // only JSON Schema has the same content without a reference that it needs
 		(c.Metadata == nil || annotations(c.Metadata, nil) == annotations(v.Metadata, nil)) &&
 		(c.RuleSet == nil || annotations(nil, c.RuleSet) == annotations(nil, v.RuleSet))
+}
+
+// referencesIn reports whether v has all references of c.
+func (c *candidate) referencesIn(v *Version) bool {
+	return !slices.ContainsFunc(c.References, func(r Reference) bool { return !slices.Contains(v.References, r) })
 }
 
 func (c *candidate) addArgs(state *subjectState, number int32, numbered bool) addArgs {

@@ -256,6 +256,16 @@ func TestProducersOfOlderIDsKeepRunning(t *testing.T) {
 		GET /schemas/ids/8 => {…<mapFirst>}`))
 }
 
+func TestAnotherNumberingIsNotComparedWithEarlierVersions(t *testing.T) {
+	t.Parallel()
+	newSite(t).run(protoScript(t, `
+		POST /subjects/s/import {<common1>,"id":1} => …
+		POST /subjects/s/import {<mapFirst>,"id":2} => …
+		PUT /config/s {"compatibility":"BACKWARD_TRANSITIVE"} => …
+		POST /subjects/s/versions {<generated>} => {…"version":3}
+		POST /subjects/s/versions {<grown>} => !409 against version 1`))
+}
+
 func TestImportsMayReferToTwoVersionsOfAFile(t *testing.T) {
 	t.Parallel()
 	const a, b = `{"name":"a.proto","subject":"a","version":1}`, `{"name":"b.proto","subject":"b","version":1}`
