@@ -1,20 +1,21 @@
 package kafkawire
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strconv"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/placement"
-	"queenmq/queen"
+	"queenmq/kafkawire/internal/topicconfig"
 	"queenmq/queen/access"
 )
 
 // alterPartitionReassignments handles AlterPartitionReassignments (45) v0–1. Brokers
-// hold no data, so there is nothing to move or cancel. Only an assignment to the
-// partition's current leader is accepted.
+// hold no data, so there is nothing to move or cancel. Only the number of replicas is
+// kept, as the replication factor of the whole topic.
 func (c *conn) alterPartitionReassignments(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.AlterPartitionAssignmentsRequest)
 	resp := req.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
@@ -23,28 +24,18 @@ func (c *conn) alterPartitionReassignments(ctx context.Context, r *request) (kms
 		resp.ErrorCode, resp.ErrorMessage = codeOf(err), message(err)
 		return resp, nil
 	}
-	live := placement.Brokers(c.cluster())
-	leadersOf := make(map[uuid.UUID][]int32) // computed once, however often a topic is listed
+	ctx, cancel := withRequestTimeout(ctx, req.TimeoutMillis)
+	defer cancel()
 	for _, t := range req.Topics {
 		rt := kmsg.NewAlterPartitionAssignmentsResponseTopic()
 		rt.Topic = t.Topic
-		q, err := c.srv.lookupTopic(ctx, t.Topic)
-		_ = c.logUnexpected(r, err)
-		if err == nil && len(leadersOf[q.TopicID]) != placement.VisiblePartitions(q) {
-			leadersOf[q.TopicID] = placement.Leaders(q, live)
-		}
-		for _, p := range t.Partitions {
+		refusals, err := c.reassign(ctx, t, req.AllowReplicationFactorChange || req.Version == 0)
+		err = c.logUnexpected(r, orClientTimeout(ctx, err))
+		for i, p := range t.Partitions {
 			rp := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
 			rp.Partition = p.Partition
-			perr := err
-			if perr == nil {
-				perr = placement.CheckPartition(q, p.Partition)
-			}
-			if perr == nil {
-				perr = checkReassignment(p.Replicas, leadersOf[q.TopicID][p.Partition], live)
-			}
-			if perr != nil {
-				rp.ErrorCode, rp.ErrorMessage = codeOf(perr), r.partitionMessage(perr)
+			if err := cmp.Or(refusals[i], err); err != nil {
+				rp.ErrorCode, rp.ErrorMessage = codeOf(err), r.partitionMessage(err)
 			}
 			rt.Partitions = append(rt.Partitions, rp)
 		}
@@ -53,15 +44,37 @@ func (c *conn) alterPartitionReassignments(ctx context.Context, r *request) (kms
 	return resp, nil
 }
 
-func checkReassignment(replicas []int32, leader int32, live []queen.Broker) error {
-	if replicas == nil {
-		return errNoReassignment
+// reassign gives a topic the replication factor of the first valid assignment. It returns the refusal
+// of each partition, and an error for those that have none.
+func (c *conn) reassign(ctx context.Context, t kmsg.AlterPartitionAssignmentsRequestTopic, mayChange bool) ([]error, error) {
+	refusals := make([]error, len(t.Partitions))
+	q, err := c.srv.lookupTopic(ctx, t.Topic)
+	if err == nil {
+		q, err = c.srv.trusted.AlterConfigs(ctx, t.Topic, nil) // the cache may lack another broker's change
 	}
-	if err := placement.CheckBrokers(replicas, live); err != nil {
-		return fmt.Errorf("%w: %w", errAssignment, err)
+	if err != nil {
+		return refusals, err
 	}
-	if len(replicas) != 1 || replicas[0] != leader {
-		return fmt.Errorf("%w: the only valid assignment is broker %d; leaders are chosen automatically and PostgreSQL does the replication", errAssignment, leader)
+	live, factor, wanted := placement.Brokers(c.cluster()), topicconfig.ReplicationFactor(&q), 0
+	for i, p := range t.Partitions {
+		count := cmp.Or(wanted, len(p.Replicas))
+		err := placement.CheckPartition(q, p.Partition)
+		switch {
+		case err != nil:
+		case p.Replicas == nil:
+			err = errNoReassignment
+		case !mayChange && len(p.Replicas) != factor:
+			err = fmt.Errorf("%w: it would change from %d to %d, which the request does not allow", errReplicationFactor, factor, len(p.Replicas))
+		default:
+			err = checkReplicas(p.Partition, p.Replicas, count, factor, live)
+		}
+		refusals[i] = err
+		if err == nil {
+			wanted = count
+		}
 	}
-	return nil
+	if wanted != 0 && wanted != factor {
+		_, err = c.srv.Topics().Alter(ctx, &q, map[string]*string{topicconfig.ReplicationFactorName: new(strconv.Itoa(wanted))})
+	}
+	return refusals, err
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // alterReplicaLogDirs handles AlterReplicaLogDirs (34) v1–2. There is one log directory, so
-// nothing moves. A broker has a replica of each partition that it leads, as in DescribeLogDirs.
+// nothing moves.
 func (c *conn) alterReplicaLogDirs(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.AlterReplicaLogDirsRequest)
 	resp := req.ResponseKind().(*kmsg.AlterReplicaLogDirsResponse)
@@ -62,7 +62,7 @@ func targetDirs(req *kmsg.AlterReplicaLogDirsRequest) map[string]map[int32]strin
 }
 
 // lookupReplicas returns a function that gives the error code for a partition of the topic. The
-// code is zero if this broker leads the partition.
+// code is zero if this broker is a replica of the partition.
 func (c *conn) lookupReplicas(ctx context.Context, r *request, topic string) func(number int32) int16 {
 	q, err := c.srv.lookupTopic(ctx, topic)
 	if err != nil {
@@ -70,12 +70,13 @@ func (c *conn) lookupReplicas(ctx context.Context, r *request, topic string) fun
 		return func(int32) int16 { return code }
 	}
 	cl := c.cluster()
-	leaders := placement.Leaders(q, placement.Brokers(cl))
+	live := placement.Brokers(cl)
+	leaders, replicas := placement.Leaders(q, live), replicasOf(&q, live)
 	return func(number int32) int16 {
 		if err := placement.CheckPartition(q, number); err != nil {
 			return codeOf(err)
 		}
-		if leaders[number] != cl.Self {
+		if !slices.Contains(replicas.Of(leaders[number]), cl.Self) {
 			return errcode.ReplicaNotAvailable
 		}
 		return errcode.None

@@ -92,13 +92,14 @@ func TestDescribeConfigsListsEveryTopicConfig(t *testing.T) {
 	d := open(t)
 	d.fake.topic("t", 1)
 	c := d.dial()
+	listed := slices.DeleteFunc(topicconfig.All(), func(c topicconfig.Config) bool { return c.Name == topicconfig.ReplicationFactorName })
 	for version := int16(0); version <= 4; version++ {
 		rr := describe(c, version, kmsg.ConfigResourceTypeTopic, "t")
-		if rr.ErrorCode != 0 || len(rr.Configs) != len(topicconfig.All()) {
-			t.Fatalf("version %d: code %d, %d configs, want %d", version, rr.ErrorCode, len(rr.Configs), len(topicconfig.All()))
+		if rr.ErrorCode != 0 || len(rr.Configs) != len(listed) {
+			t.Fatalf("version %d: code %d, %d configs, want %d", version, rr.ErrorCode, len(rr.Configs), len(listed))
 		}
 		for i, rc := range rr.Configs {
-			row := topicconfig.All()[i]
+			row := listed[i]
 			if rc.Name != row.Name || rc.ReadOnly || rc.IsSensitive || *rc.Value != row.Default {
 				t.Errorf("version %d: %+v, want %s=%s", version, rc, row.Name, row.Default)
 			}

@@ -7,11 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/placement"
+	"queenmq/kafkawire/internal/topicconfig"
+	"queenmq/queen"
 	"queenmq/queen/admin"
 )
 
-// createPartitions handles CreatePartitions (37) v0–3. An assignment must name live
-// brokers for each new partition, but has no effect.
+// createPartitions handles CreatePartitions (37) v0–3. An assignment is checked, but has no effect.
 func (c *conn) createPartitions(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.CreatePartitionsRequest)
 	resp := req.ResponseKind().(*kmsg.CreatePartitionsResponse)
@@ -48,7 +49,7 @@ func (c *conn) addPartitions(ctx context.Context, caller admin.Caller, t kmsg.Cr
 		return err
 	}
 	if t.Assignment != nil {
-		if err := c.checkReplicas(t.Assignment, int(t.Count)-q.Partitions); err != nil {
+		if err := c.checkAddedPartitions(&q, t); err != nil {
 			return err
 		}
 	}
@@ -59,18 +60,19 @@ func (c *conn) addPartitions(ctx context.Context, caller admin.Caller, t kmsg.Cr
 	return err
 }
 
-// checkReplicas checks the assignment of n new partitions.
-func (c *conn) checkReplicas(assignments []kmsg.CreatePartitionsRequestTopicAssignment, n int) error {
-	if len(assignments) != n {
-		return fmt.Errorf("%w: %d partitions are added, %d are assigned", errAssignment, n, len(assignments))
+// checkAddedPartitions checks the assignment of a queue's new partitions.
+func (c *conn) checkAddedPartitions(q *queen.Queue, t kmsg.CreatePartitionsRequestTopic) error {
+	if n := int(t.Count) - q.Partitions; len(t.Assignment) != n {
+		return fmt.Errorf("%w: %d partitions are added, %d are assigned", errAssignment, n, len(t.Assignment))
 	}
-	live := placement.Brokers(c.cluster())
-	for i, a := range assignments {
-		if len(a.Replicas) == 0 {
-			return fmt.Errorf("%w: new partition %d has no replicas", errAssignment, i)
+	live, factor := placement.Brokers(c.cluster()), topicconfig.ReplicationFactor(q)
+	for i, a := range t.Assignment {
+		count := factor
+		if factor == 1 { // releases up to 0.6.0 did not store the factor that the client asked for
+			count = len(a.Replicas)
 		}
-		if err := placement.CheckBrokers(a.Replicas, live); err != nil {
-			return fmt.Errorf("%w: new partition %d: %w", errAssignment, i, err)
+		if err := checkReplicas(int32(q.Partitions+i), a.Replicas, count, factor, live); err != nil {
+			return err
 		}
 	}
 	return nil

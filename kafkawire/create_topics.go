@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strconv"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,9 +16,9 @@ import (
 	"queenmq/queen/admin"
 )
 
-// createTopics handles CreateTopics (19) v0–7. Any replication factor is accepted and
-// reported as 1, because PostgreSQL does the replication. A manual assignment must name
-// live brokers, but only its partition count is used.
+// createTopics handles CreateTopics (19) v0–7. The replication factor may exceed the number of
+// brokers, because PostgreSQL does the replication. Of a manual assignment, only the numbers of
+// partitions and replicas are kept.
 func (c *conn) createTopics(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.CreateTopicsRequest)
 	resp := req.ResponseKind().(*kmsg.CreateTopicsResponse)
@@ -43,7 +44,11 @@ func (c *conn) createTopics(ctx context.Context, r *request) (kmsg.Response, err
 			err = cmp.Or(caller.Checker().RequireCreate(t.Topic), listedTwice(t.Topic))
 		} else {
 			topic := admin.NewTopic{NewQueue: queen.NewQueue{Name: t.Topic, Validate: req.ValidateOnly}, Names: names}
-			topic.Partitions, topic.PartitionsErr = c.partitionCount(t)
+			var factor int
+			topic.Partitions, factor, topic.PartitionsErr = c.topicLayout(t)
+			if factor > 1 {
+				t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: topicconfig.ReplicationFactorName, Value: new(strconv.Itoa(factor))})
+			}
 			topic.Options, topic.OptionsErr = topicconfig.NewTopic(t.Configs)
 			if req.ValidateOnly { // the engine applies the defaults only to a topic that it stores
 				inherited, err := defaults()
@@ -53,7 +58,7 @@ func (c *conn) createTopics(ctx context.Context, r *request) (kmsg.Response, err
 		}
 		counts[t.Topic] = 0
 		if err == nil {
-			rt.TopicID, rt.NumPartitions, rt.ReplicationFactor = q.TopicID, int32(q.Partitions), 1
+			rt.TopicID, rt.NumPartitions, rt.ReplicationFactor = q.TopicID, int32(q.Partitions), int16(topicconfig.ReplicationFactor(&q))
 			if caller.Can(admin.DescribeQueueConfigs, t.Topic, "") {
 				rt.Configs = createdConfigs(&q)
 			} else {
@@ -81,24 +86,21 @@ func createdConfigs(q *queen.Queue) []kmsg.CreateTopicsResponseTopicConfig {
 	return configs
 }
 
-// partitionCount returns the number of partitions requested for a topic.
-func (c *conn) partitionCount(t kmsg.CreateTopicsRequestTopic) (int, error) {
-	n := int(t.NumPartitions)
+// topicLayout returns the numbers of partitions and replicas requested for a topic. A factor of -1 is the default.
+func (c *conn) topicLayout(t kmsg.CreateTopicsRequestTopic) (partitions, factor int, _ error) {
+	partitions, factor = int(t.NumPartitions), int(t.ReplicationFactor)
 	switch {
 	case len(t.ReplicaAssignment) > 0:
-		if t.NumPartitions != -1 || t.ReplicationFactor != -1 {
-			return 0, fmt.Errorf("%w: topic %q has a replica assignment, so its partition count and replication factor must be -1", queen.ErrInvalidRequest, t.Topic)
+		if partitions != -1 || factor != -1 {
+			return 0, 0, fmt.Errorf("%w: topic %q has a replica assignment, so its partition count and replication factor must be -1", queen.ErrInvalidRequest, t.Topic)
 		}
-		if err := c.checkAssignment(t.ReplicaAssignment); err != nil {
-			return 0, err
-		}
-		n = len(t.ReplicaAssignment)
-	case t.ReplicationFactor == 0 || t.ReplicationFactor < -1:
-		return 0, errReplicationFactor
-	case n == -1:
-		n = c.srv.cfg.DefaultPartitions
+		return len(t.ReplicaAssignment), len(t.ReplicaAssignment[0].Replicas), c.checkAssignment(t.ReplicaAssignment)
+	case factor == 0 || factor < -1 || factor > topicconfig.ReplicationFactorMax:
+		return 0, 0, fmt.Errorf("%w: %d, must be 1 to %d, or -1 for the default", errReplicationFactor, factor, topicconfig.ReplicationFactorMax)
+	case partitions == -1:
+		partitions = c.srv.cfg.DefaultPartitions
 	}
-	return n, nil
+	return partitions, factor, nil
 }
 
 func (c *conn) checkAssignment(assignments []kmsg.CreateTopicsRequestTopicReplicaAssignment) error {
@@ -109,11 +111,8 @@ func (c *conn) checkAssignment(assignments []kmsg.CreateTopicsRequestTopicReplic
 			return fmt.Errorf("%w: partitions must be 0 to %d, each once", errAssignment, len(assignments)-1)
 		}
 		seen[a.Partition] = true
-		if len(a.Replicas) == 0 || len(a.Replicas) > len(live) {
-			return fmt.Errorf("%w: partition %d has %d replicas, %d brokers are live", errAssignment, a.Partition, len(a.Replicas), len(live))
-		}
-		if err := placement.CheckBrokers(a.Replicas, live); err != nil {
-			return fmt.Errorf("%w: partition %d: %w", errAssignment, a.Partition, err)
+		if err := checkReplicas(a.Partition, a.Replicas, len(assignments[0].Replicas), 0, live); err != nil {
+			return err
 		}
 	}
 	return nil

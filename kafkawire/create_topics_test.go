@@ -37,7 +37,7 @@ func TestCreateTopics(t *testing.T) {
 	))
 	for i, partitions := range []int32{3, 4, 1, 1, 1} {
 		rt := resp.Topics[i]
-		if rt.ErrorCode != 0 || rt.NumPartitions != partitions || rt.ReplicationFactor != 1 || uuid.UUID(rt.TopicID) != d.fake.queues[rt.Topic].TopicID {
+		if rt.ErrorCode != 0 || rt.NumPartitions != partitions || rt.ReplicationFactor != []int16{1, 1, 3, 1, 1}[i] || uuid.UUID(rt.TopicID) != d.fake.queues[rt.Topic].TopicID {
 			t.Errorf("%+v", rt)
 		}
 	}

@@ -15,8 +15,8 @@ import (
 // logDir is the log directory reported for the database. Its free space is unknown.
 const logDir = "postgresql"
 
-// describeLogDirs handles DescribeLogDirs (35) v1–5. A broker reports only the
-// partitions it leads, so a client that queries all brokers counts each once. Sizes are
+// describeLogDirs handles DescribeLogDirs (35) v1–5. As in Kafka, a broker reports the
+// partitions of which Metadata lists it as a replica. Sizes are
 // the retained bytes as a Fetch returns them. A null list means all topics. Unknown
 // partitions are omitted.
 func (c *conn) describeLogDirs(ctx context.Context, r *request) (kmsg.Response, error) {
@@ -38,19 +38,19 @@ func (c *conn) describeLogDirs(ctx context.Context, r *request) (kmsg.Response, 
 
 // fillLogDir adds the requested partitions and their sizes to dir.
 func (c *conn) fillLogDir(ctx context.Context, req *kmsg.DescribeLogDirsRequest, dir *kmsg.DescribeLogDirsResponseDir) error {
-	led, err := c.ledPartitions(ctx, req)
-	if err != nil || len(led) == 0 {
+	local, err := c.localPartitions(ctx, req)
+	if err != nil || len(local) == 0 {
 		return err
 	}
-	refs := make([]queen.PartitionRef, len(led))
-	for i, l := range led {
+	refs := make([]queen.PartitionRef, len(local))
+	for i, l := range local {
 		refs[i] = queen.PartitionRef{Queue: queen.QueueRef{TopicID: l.queue.TopicID}, Number: l.number}
 	}
 	sizes, err := c.srv.engine.Sizes(ctx, refs)
 	if err != nil {
 		return err
 	}
-	for i, l := range led {
+	for i, l := range local {
 		n := len(dir.Topics)
 		if n == 0 || dir.Topics[n-1].Topic != l.queue.Name {
 			t := kmsg.NewDescribeLogDirsResponseDirTopic()
@@ -65,25 +65,26 @@ func (c *conn) fillLogDir(ctx context.Context, req *kmsg.DescribeLogDirsRequest,
 	return nil
 }
 
-// ledPartition is a partition that this broker leads.
-type ledPartition struct {
+// localPartition is a partition of which this broker is a replica.
+type localPartition struct {
 	queue  queen.Queue
 	number int32
 }
 
-// ledPartitions returns the requested partitions that this broker leads, grouped by
+// localPartitions returns the requested partitions of which this broker is a replica, grouped by
 // topic and without duplicates.
-func (c *conn) ledPartitions(ctx context.Context, req *kmsg.DescribeLogDirsRequest) (led []ledPartition, err error) {
+func (c *conn) localPartitions(ctx context.Context, req *kmsg.DescribeLogDirsRequest) (local []localPartition, err error) {
 	cl := c.cluster()
 	live := placement.Brokers(cl)
 	add := func(q queen.Queue, requested func(number int32) bool) {
 		if c.srv.cfg.unusable(&q) != "" {
 			return
 		}
+		replicas := replicasOf(&q, live)
 		// Asking for the size of a partition 0 that does not exist yet would create it.
 		for n, leader := range placement.Leaders(q, live)[:q.Partitions] {
-			if leader == cl.Self && requested(int32(n)) {
-				led = append(led, ledPartition{q, int32(n)})
+			if slices.Contains(replicas.Of(leader), cl.Self) && requested(int32(n)) {
+				local = append(local, localPartition{q, int32(n)})
 			}
 		}
 	}
@@ -95,7 +96,7 @@ func (c *conn) ledPartitions(ctx context.Context, req *kmsg.DescribeLogDirsReque
 		for _, a := range all {
 			add(a.Queue, func(int32) bool { return true })
 		}
-		return led, nil
+		return local, nil
 	}
 	var names []queen.QueueRef
 	wanted := make(map[string][]int32)
@@ -123,5 +124,5 @@ func (c *conn) ledPartitions(ctx context.Context, req *kmsg.DescribeLogDirsReque
 			return ok
 		})
 	}
-	return led, nil
+	return local, nil
 }

@@ -63,7 +63,7 @@ func (c *conn) describeTopicPartitions(ctx context.Context, r *request) (kmsg.Re
 			if name == from {
 				begin = min(first, int32(placement.VisiblePartitions(f.Queue)))
 			}
-			ps := partitionMetadata(f.Queue, cl)[begin:]
+			ps := partitionMetadata(f.Queue, cl, placement.Brokers(cl))[begin:]
 			if len(ps) > remaining {
 				ps = ps[:remaining]
 				resp.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: name, Partition: begin + int32(remaining)}

@@ -96,7 +96,7 @@ var shareErrors = []errorRow{
 // Errors about Kafka concepts that the engine does not have.
 var (
 	errInvalidAcks       = errors.New("acks must be -1, 0 or 1")
-	errReplicationFactor = errors.New("replication factor must be positive, or -1")
+	errReplicationFactor = errors.New("invalid replication factor")
 	errAssignment        = errors.New("invalid replica assignment")
 	errNoElection        = errors.New("leader election not needed for topic partition")
 	errNoReassignment    = errors.New("no reassignment is in progress")

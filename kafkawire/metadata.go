@@ -20,7 +20,7 @@ import (
 // report success without sending the records whose partition has moved to such a broker.
 const kafkaJSMetadataVersion = 6
 
-// metadata handles Metadata (3) v0–13. Every partition has one replica, its leader.
+// metadata handles Metadata (3) v0–13. All replicas are in sync; see placement.Replicas.
 //
 // A missing topic is created, and included in the response, if Config.AutoCreate and the
 // request both allow it. Requests before v4 always do. A queue with an invalid topic name, more
@@ -37,9 +37,9 @@ func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) 
 		resp.Brokers = append(resp.Brokers, rb)
 	}
 	resp.AuthorizedOperations = r.operations(req.IncludeClusterAuthorizedOperations, clusterOperations, access.Cluster())
+	leading := placement.Brokers(cl)
 	if req.Version == kafkaJSMetadataVersion {
-		cl.Self = resp.ControllerID
-		cl.Brokers = slices.DeleteFunc(cl.Brokers, func(b queen.Broker) bool { return b.ID != cl.Self })
+		leading = []queen.Broker{{ID: resp.ControllerID}}
 	}
 
 	var found []queen.QueueAnswer
@@ -70,7 +70,7 @@ func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) 
 			c.srv.logUnusable(&f.Queue)
 		default:
 			t.Topic, t.TopicID, t.IsInternal = &f.Queue.Name, f.Queue.TopicID, queen.IsInternalTopic(f.Queue.Name)
-			t.Partitions = partitionMetadata(f.Queue, cl)
+			t.Partitions = partitionMetadata(f.Queue, cl, leading)
 		}
 		t.AuthorizedOperations = r.operations(req.IncludeTopicAuthorizedOperations && t.ErrorCode != errcode.TopicAuth, topicOperations, access.Topic(text(t.Topic)))
 		resp.Topics = append(resp.Topics, t)
@@ -119,15 +119,15 @@ func distinctTopics(topics []kmsg.MetadataRequestTopic) []kmsg.MetadataRequestTo
 	})
 }
 
-// partitionMetadata describes a queue's partitions.
-func partitionMetadata(q queen.Queue, cl queen.Cluster) []kmsg.MetadataResponseTopicPartition {
-	replicas := placement.Leaders(q, placement.Brokers(cl))
-	ps := make([]kmsg.MetadataResponseTopicPartition, len(replicas))
+// partitionMetadata describes a queue's partitions, with leaders from some of the cluster's brokers.
+func partitionMetadata(q queen.Queue, cl queen.Cluster, leading []queen.Broker) []kmsg.MetadataResponseTopicPartition {
+	leaders, replicas := placement.Leaders(q, leading), replicasOf(&q, placement.Brokers(cl))
+	ps := make([]kmsg.MetadataResponseTopicPartition, len(leaders))
 	for n := range ps {
 		p := kmsg.NewMetadataResponseTopicPartition()
-		p.Partition, p.Leader, p.LeaderEpoch = int32(n), replicas[n], cl.Epoch
-		p.Replicas, p.ISR = replicas[n:n+1:n+1], replicas[n:n+1:n+1]
-		p.OfflineReplicas = []int32{}
+		p.Partition, p.Leader, p.LeaderEpoch = int32(n), leaders[n], cl.Epoch
+		p.Replicas = replicas.Of(p.Leader)
+		p.ISR, p.OfflineReplicas = p.Replicas, []int32{}
 		ps[n] = p
 	}
 	return ps

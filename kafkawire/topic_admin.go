@@ -47,14 +47,7 @@ func (a TopicAdmin) Grow(ctx context.Context, name string, total int) (queen.Que
 
 // Configs returns all topic configs of a queue, and the names of those set on it.
 func (TopicAdmin) Configs(q *queen.Queue) (values map[string]string, overridden []string) {
-	values = map[string]string{}
-	for _, e := range topicconfig.Describe(q) {
-		values[e.Name] = *cmp.Or(e.Value, new(string))
-		if e.Source == kmsg.ConfigSourceDynamicTopicConfig {
-			overridden = append(overridden, e.Name)
-		}
-	}
-	return values, overridden
+	return topicconfig.Values(q)
 }
 
 // Alter changes topic configs. A nil value restores the default.

@@ -52,7 +52,7 @@ func TestMirror(t *testing.T) {
 		"missing requests": mirrorSession.missingRequests, "partial imports": mirrorSession.partialImports,
 		"empty batches": mirrorSession.emptyBatches, "formerly compacted": mirrorSession.formerlyCompacted,
 		"recreated after a promotion": mirrorSession.recreatedAfterAPromotion, "foreign groups": mirrorSession.foreignGroups,
-		"without share groups":  mirrorSession.withoutShareGroups,
+		"without share groups": mirrorSession.withoutShareGroups, "replication factor": mirrorSession.replicationFactor,
 		"used in another topic": mirrorSession.usedInAnotherTopic, "leaderless advice": mirrorSession.leaderlessAdvice,
 	})
 }

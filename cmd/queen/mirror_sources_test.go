@@ -275,6 +275,17 @@ func (s mirrorSession) otherConfigs() {
 	s.target.must(s.target.client().ProduceSync(s.Context(), &kgo.Record{Topic: "configs-2.7", Timestamp: time.Now().Add(2 * time.Hour)}).FirstErr())
 }
 
+func (s mirrorSession) replicationFactor() {
+	_, err := kadm.NewClient(s.source.client()).CreateTopic(s.Context(), 2, 3, nil, "replicated")
+	s.source.must(err)
+	s.mirror("promote --quiet-period 0s", "replicated", 0, `"state":"promoted"`)
+	topics, err := kadm.NewClient(s.target.client()).ListTopics(s.Context(), "replicated")
+	s.target.must(err)
+	if n := topics["replicated"].Partitions.NumReplicas(); n != 3 {
+		s.Errorf("the copy has %d replicas, want the source's 3", n)
+	}
+}
+
 func (s mirrorSession) missingRequests() {
 	s.create("lacking", "a")
 	const warning = `"warnings":\["the source's quotas are not copied, because it does not support the request DescribeClientQuotas`

@@ -16,6 +16,7 @@ var inspectCases = []Case{
 	{"inspect/producers", describesProducers},
 	{"inspect/no-election-is-needed", noElection},
 	{"inspect/reassignments", reassignments},
+	{"inspect/replication-factor", replicationFactor},
 }
 
 func describesPartitions(_ context.Context, t *T) {

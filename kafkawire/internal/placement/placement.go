@@ -1,4 +1,4 @@
-// Package placement decides which brokers, partitions and leaders Kafka clients see. Its
+// Package placement decides which brokers, partitions, leaders and replicas Kafka clients see. Its
 // functions are pure, so brokers with the same view of the cluster agree.
 package placement
 
@@ -94,19 +94,6 @@ func VisiblePartitions(q queen.Queue) int { return max(q.Partitions, 1) }
 func CheckPartition(q queen.Queue, number int32) error {
 	if number < 0 || int(number) >= VisiblePartitions(q) {
 		return fmt.Errorf("%w: %s has no partition %d", queen.ErrUnknownPartition, q.Name, number)
-	}
-	return nil
-}
-
-// CheckBrokers requires replicas to be distinct live brokers.
-func CheckBrokers(replicas []int32, live []queen.Broker) error {
-	for i, id := range replicas {
-		switch {
-		case slices.Contains(replicas[:i], id):
-			return fmt.Errorf("broker %d is listed twice", id)
-		case !slices.ContainsFunc(live, func(b queen.Broker) bool { return b.ID == id }):
-			return fmt.Errorf("broker %d is not live", id)
-		}
 	}
 	return nil
 }

@@ -34,6 +34,9 @@ type Config struct {
 	// brokerUnset means that Kafka has no built-in value for brokerName, and so lists
 	// it as a synonym only once it is set.
 	brokerUnset bool
+	// unlisted keeps the config out of Kafka's responses, because Kafka does not report the setting as a config.
+	// Tools that manage topics would take it for a stray override.
+	unlisted bool
 
 	min, max int64    // of a number
 	allowed  []string // values of a string or list element; nil allows any

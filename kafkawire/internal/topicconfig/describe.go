@@ -15,11 +15,28 @@ const (
 	sourceBuiltin = kmsg.ConfigSourceDefaultConfig
 )
 
-// Describe returns every config of a queue, with synonyms in order of precedence.
-func Describe(q *queen.Queue) []Entry {
-	entries := make([]Entry, len(table))
+// Values returns every config of a queue, and the names of those set on it.
+func Values(q *queen.Queue) (values map[string]string, overridden []string) {
+	values = map[string]string{}
 	for i := range table {
 		c := &table[i]
+		v, source := c.value(q)
+		values[c.Name] = v
+		if source == sourceTopic {
+			overridden = append(overridden, c.Name)
+		}
+	}
+	return values, overridden
+}
+
+// Describe returns the configs of a queue that Kafka clients see, with synonyms in order of precedence.
+func Describe(q *queen.Queue) []Entry {
+	entries := make([]Entry, 0, len(table))
+	for i := range table {
+		c := &table[i]
+		if c.unlisted {
+			continue
+		}
 		v, source := c.value(q)
 		e := c.entry(c.Name, v, source)
 		if source == sourceTopic {
@@ -31,7 +48,7 @@ func Describe(q *queen.Queue) []Entry {
 		if c.brokerName != "" && !c.brokerUnset {
 			addSynonym(&e, c.brokerName, c.Default, sourceBuiltin)
 		}
-		entries[i] = e
+		entries = append(entries, e)
 	}
 	return entries
 }

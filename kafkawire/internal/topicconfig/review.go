@@ -20,7 +20,7 @@ func Review(source admin.SourceConfig) (copied bool, note string, err error) {
 	v, err := c.validate(source.Value)
 	valid, noEffect := err == nil, strings.HasPrefix(c.Doc, "No effect")
 	switch {
-	case noEffect && !valid:
+	case (noEffect || c.unlisted) && !valid:
 		return false, "Not copied: the value is not valid here, and would have no effect.", nil
 	case noEffect && (source.Explicit || v != c.Default):
 		return true, c.Doc, nil

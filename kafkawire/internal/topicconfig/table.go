@@ -39,6 +39,10 @@ var table = withOptions([]Config{
 		Doc: replicationDoc,
 	},
 	{Name: "preallocate", Type: kmsg.ConfigTypeBoolean, Default: "false", brokerName: "log.preallocate", Doc: logFilesDoc},
+	{
+		Name: ReplicationFactorName, Type: kmsg.ConfigTypeInt, Default: "1", unlisted: true, min: 1, max: ReplicationFactorMax,
+		Doc: "The number of replicas that Metadata lists. CreateTopics and reassignments set it, and DescribeConfigs omits it. It adds no copies of the data.",
+	},
 	{Name: "remote.copy.lag.bytes", Type: kmsg.ConfigTypeLong, Default: "-1", brokerName: "log.remote.copy.lag.bytes", min: -1, max: math.MaxInt64, Doc: tieredStorageDoc},
 	{Name: "remote.copy.lag.ms", Type: kmsg.ConfigTypeLong, Default: "0", brokerName: "log.remote.copy.lag.ms", min: -1, max: math.MaxInt64, Doc: tieredStorageDoc},
 	{Name: "remote.log.copy.disable", Type: kmsg.ConfigTypeBoolean, Default: "false", Doc: tieredStorageDoc},

@@ -19,6 +19,7 @@ type Topic struct {
 	ID         TopicID
 	Internal   bool
 	Partitions []Partition // by number
+	Replicas   int         // the fewest of any partition, because a reassignment adds some for a while; 0 if unknown
 	Err        error
 }
 
@@ -67,6 +68,9 @@ func (c *Cluster) Topics(ctx context.Context, names ...string) ([]Topic, error) 
 		for _, rp := range rt.Partitions {
 			if rp.Partition >= 0 && int(rp.Partition) < len(t.Partitions) {
 				t.Partitions[rp.Partition].Leader, t.Partitions[rp.Partition].LeaderEpoch = rp.Leader, rp.LeaderEpoch
+			}
+			if n := len(rp.Replicas); n > 0 && (t.Replicas == 0 || n < t.Replicas) {
+				t.Replicas = n
 			}
 		}
 		topics[i] = t

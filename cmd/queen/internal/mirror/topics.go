@@ -274,6 +274,9 @@ func (m *Mirror) syncTopic(ctx context.Context, meta kafkaread.Topic, settings k
 	for _, s := range settings.List {
 		spec.Configs = append(spec.Configs, api.MirrorConfig(s))
 	}
+	if meta.Replicas > 0 { // it is not explicit, so an older broker ignores it
+		spec.Configs = append(spec.Configs, api.MirrorConfig{Name: "queen.replication.factor", Value: strconv.Itoa(meta.Replicas)})
+	}
 	digest := sha256.Sum256(fmt.Append(nil, spec))
 	if digest == accepted {
 		return nil

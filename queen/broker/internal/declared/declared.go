@@ -65,7 +65,7 @@ func (d *Queue) read(settings map[string]any) (err error) {
 		text := textOf(settings[name])
 		switch {
 		case strings.HasPrefix(name, "replica"):
-			return fmt.Errorf("%.60s would have no effect, because PostgreSQL replicates the data; remove it", name)
+			return fmt.Errorf("%.60s would have no effect, because PostgreSQL replicates the data; remove it, or set queen.replication.factor for Kafka's tools to read", name)
 		case !d.topic && (name == "partitions" || strings.Contains(name, ".")):
 			return fmt.Errorf("%.60s is a setting of Kafka topics; use the options that queen queue get lists, or declare it under topics", name)
 		case name == "partitions":
