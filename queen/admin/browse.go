@@ -202,11 +202,11 @@ func (s *scan) merge(ctx context.Context) error {
 func (s *scan) mergeParts(ctx context.Context, parts []*partitionScan) error {
 	for _, p := range parts {
 		if _, continued := s.q.From[p.Number]; continued && s.q.AllPartitions {
-			continue // an earlier page has applied Since, which may have been relative to its time
+			p.started = true // an earlier page has applied Since, which may have been relative to its time
 		}
-		if err := s.start(ctx, p); err != nil {
-			return err
-		}
+	}
+	if err := s.start(ctx, parts...); err != nil {
+		return err
 	}
 	for !s.full() {
 		if err := s.fill(ctx, parts); err != nil {
@@ -246,18 +246,23 @@ func (s *scan) continueIn(first int, parts []*partitionScan) {
 // fill reads until each partition has a match or is exhausted. Partitions take turns, so that one
 // without matches does not use the whole budget.
 func (s *scan) fill(ctx context.Context, parts []*partitionScan) error {
-	for progress := true; progress; {
-		progress = false
+	for parts = slices.Clone(parts); ; {
+		parts = slices.DeleteFunc(parts, func(p *partitionScan) bool { return len(p.ready) > 0 || !p.more() })
+		if len(parts) == 0 {
+			return nil
+		}
+		if err := s.readTogether(ctx, parts); err != nil {
+			return err
+		}
 		for _, p := range parts {
-			if len(p.ready) == 0 && p.more() && !s.spent() {
-				if err := s.read(ctx, p); err != nil {
-					return err
-				}
-				progress = true
+			if s.spent() {
+				return nil
+			}
+			if err := s.read(ctx, p); err != nil {
+				return err
 			}
 		}
 	}
-	return nil
 }
 
 // Message returns the message at an offset, or queen.ErrUnresolvable.

@@ -40,9 +40,15 @@ type partitionScan struct {
 	step      int64            // offsets in the next chunk
 	ready     []BrowsedMessage // matches that are not on the page yet, in page order
 	gaplessTo int64            // each offset from "from" up to here holds a message; 0 if unknown
+
+	early   []queen.StoredMessage // the result of readTogether, unless it is empty
+	earlyAt int64                 // the offset that it was read from
 }
 
 func (p *partitionScan) more() bool { return len(p.ready) > 0 || p.from < p.to }
+
+// lastChunk returns the offset at which the next chunk of a backward scan starts.
+func (p *partitionScan) lastChunk() int64 { return max(p.to-p.step, p.from) }
 
 func (s *scan) backward() bool { return s.q.Order == NewestFirst }
 func (s *scan) full() bool     { return len(s.page.Messages) >= s.q.Limit }
@@ -109,19 +115,22 @@ func (s *scan) open(ctx context.Context, first int, step int64) (parts []*partit
 	return parts, next, nil
 }
 
-// start moves a partition to BrowseQuery.Since.
-func (s *scan) start(ctx context.Context, p *partitionScan) error {
-	if p.started || !p.more() {
+// start moves partitions to BrowseQuery.Since.
+func (s *scan) start(ctx context.Context, parts ...*partitionScan) error {
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p *partitionScan) bool { return p.started || !p.more() })
+	if len(parts) == 0 {
 		return nil
 	}
 	s.reads--
-	at, err := s.offsetsAt(ctx, max(s.q.Since.UnixMilli(), 0), p)
+	at, err := s.offsetsAt(ctx, max(s.q.Since.UnixMilli(), 0), parts...)
 	if err != nil {
 		return err
 	}
-	p.from, p.started = max(p.from, at[0]), true
-	if at[0] < 0 { // all messages are older
-		p.from = p.to
+	for i, p := range parts {
+		p.from, p.started = max(p.from, at[i]), true
+		if at[i] < 0 { // all messages are older
+			p.from = p.to
+		}
 	}
 	return nil
 }
@@ -138,6 +147,35 @@ func (s *scan) offsetsAt(ctx context.Context, timestamp int64, parts ...*partiti
 		offsets[i], err = r.Offset, cmp.Or(err, r.Err)
 	}
 	return offsets, err
+}
+
+// readTogether makes the first read of the next chunk of several partitions, with one call, so that their
+// objects are read at once. A partition that gets nothing is read again by itself, which also reports its error.
+func (s *scan) readTogether(ctx context.Context, parts []*partitionScan) error {
+	if len(parts) < 2 || s.spent() {
+		return nil
+	}
+	items := make([]queen.FetchItem, min(len(parts), s.reads))
+	for i := range items {
+		p := parts[i]
+		from, offsets := p.from, p.step
+		if s.backward() {
+			from = p.lastChunk()
+			offsets = p.to - from
+		}
+		items[i] = s.item(p, from, offsets*offsetBytes)
+	}
+	got, err := s.engine.scans.Fetch(ctx, queen.FetchRequest{Items: items, MaxBytes: s.bytes, Room: s.q.Room})
+	for i := range got {
+		if got[i].Err == nil {
+			parts[i].early, parts[i].earlyAt = got[i].Messages, items[i].Offset
+		}
+	}
+	return err
+}
+
+func (s *scan) item(p *partitionScan, from, size int64) queen.FetchItem {
+	return queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: from, MaxBytes: int(min(size, readBytesMax))}
 }
 
 // read reads a chunk at one end of the unread range, and keeps its matches.
@@ -182,7 +220,7 @@ func (s *scan) readFirst(ctx context.Context, p *partitionScan) (chunk []queen.S
 // readLast returns the newest message first. The log can only be read forward, so it has to
 // finish each chunk that it starts.
 func (s *scan) readLast(ctx context.Context, p *partitionScan) (chunk []queen.StoredMessage, _ error) {
-	from, before := max(p.to-p.step, p.from), s.bytes
+	from, before := p.lastChunk(), s.bytes
 	for at := from; at < p.to; {
 		if before-s.bytes > chunkBytesMax {
 			p.step = max((p.to-from)/8, 1)
@@ -225,8 +263,10 @@ func (s *scan) crossGap(ctx context.Context, p *partitionScan) error {
 
 // readRange makes one read, charges it to the budget, and returns the offset to continue from.
 func (s *scan) readRange(ctx context.Context, p *partitionScan, from, to, size int64) (messages []queen.StoredMessage, next int64, err error) {
-	item := queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: from, MaxBytes: int(min(size, readBytesMax))}
-	messages, err = fetch(ctx, s.engine.scans, item, s.q.Room)
+	messages, p.early = p.early, nil
+	if len(messages) == 0 || p.earlyAt != from {
+		messages, err = fetch(ctx, s.engine.scans, s.item(p, from, size), s.q.Room)
+	}
 	messages, next = below(messages, to)
 	s.reads--
 	for i := range messages {

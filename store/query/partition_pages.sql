@@ -37,6 +37,13 @@ SELECT u.i, g.partition_id, g.end_offset, g.base_offset, g.created_at, g.max_tim
  CROSS JOIN LATERAL (SELECT x.*, octet_length(x.header) + octet_length(x.data) <= $3 AS small FROM log_segments x
                       WHERE x.partition_id = u.id AND x.end_offset >= b.best ORDER BY x.end_offset LIMIT 1) g
 
+-- name: newest_timestamps
+-- The running maximum timestamp at the end of each partition, in order. It is 0 for a partition without segments.
+-- Locks: none. Indexes: log_segments_pkey.
+-- Engine: read on the read pool, to find the newest timestamps.
+SELECT COALESCE((SELECT x.max_timestamp FROM log_segments x WHERE x.partition_id = u.id ORDER BY x.end_offset DESC LIMIT 1), 0)
+  FROM unnest(@partitions::bigint[]) WITH ORDINALITY u(id, i) ORDER BY u.i
+
 -- name: logs_purge
 -- The call of logs_purge.
 SELECT logs_purge($1, $2)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/reader"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -92,41 +93,66 @@ func rangesOf(offsets []int64) (ranges [][2]int64) {
 // messagesAt returns the ids, keys and times of the messages at ascending offsets, from the log or from the
 // group's unfinished replays. An offset without a message is left out.
 func (svc *Service) messagesAt(ctx context.Context, k store.ShareKey, offsets []int64) (map[int64]*queentype.StoredMessage, error) {
-	found := make(map[int64]*queentype.StoredMessage, len(offsets))
-	add := func(m queentype.StoredMessage) {
-		found[m.Offset] = &queentype.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Key: shownKey(m.Key), Offset: m.Offset, CreatedAt: m.CreatedAt}
+	wanted := &wantedMessages{partition: k.Partition, offsets: offsets}
+	err := svc.readMessages(ctx, k.Group, wanted)
+	return wanted.found, err
+}
+
+// wantedMessages holds the offsets and the result of messagesAt for one partition.
+type wantedMessages struct {
+	partition int64
+	offsets   []int64
+	found     map[int64]*queentype.StoredMessage
+}
+
+func (w *wantedMessages) add(m queentype.StoredMessage) {
+	w.found[m.Offset] = &queentype.StoredMessage{TransactionID: slices.Clone(m.TransactionID), Key: shownKey(m.Key), Offset: m.Offset, CreatedAt: m.CreatedAt}
+}
+
+// readMessages is messagesAt for several partitions, whose logs it reads together.
+func (svc *Service) readMessages(ctx context.Context, group string, wanted ...*wantedMessages) error {
+	scans := make([]*reader.IDScan, len(wanted))
+	for i, w := range wanted {
+		w.found = make(map[int64]*queentype.StoredMessage, len(w.offsets))
+		scans[i] = &reader.IDScan{Partition: w.partition, Ranges: rangesOf(w.offsets), Each: w.add}
 	}
-	if err := svc.cfg.Reader.ScanIDs(ctx, k.Partition, rangesOf(offsets), add); err != nil {
-		return nil, err
+	if err := svc.cfg.Reader.ScanManyIDs(ctx, scans); err != nil {
+		return err
 	}
-	missing := slices.DeleteFunc(slices.Clone(offsets), func(o int64) bool { return found[o] != nil })
-	replayed, err := svc.cfg.Shares.ReplayedIDs(ctx, k, missing)
-	for _, m := range replayed {
-		add(m)
+	for _, w := range wanted {
+		missing := slices.DeleteFunc(slices.Clone(w.offsets), func(o int64) bool { return w.found[o] != nil })
+		replayed, err := svc.cfg.Shares.ReplayedIDs(ctx, store.ShareKey{Partition: w.partition, Group: group}, missing)
+		if err != nil {
+			return err
+		}
+		for _, m := range replayed {
+			w.add(m)
+		}
 	}
-	return found, err
+	return nil
 }
 
 // describeStarted adds the messages to jobs, which are ordered by partition and offset. It leaves out
 // the offsets that hold no message, such as those of transaction markers.
 func (s *scope) describeStarted(ctx context.Context, started []store.StartedJob) ([]queentype.Job, error) {
+	var wanted []*wantedMessages
+	of := make([]*wantedMessages, len(started))
+	for i, j := range started {
+		if i == 0 || j.Partition != started[i-1].Partition {
+			wanted = append(wanted, &wantedMessages{partition: j.Partition})
+		}
+		of[i] = wanted[len(wanted)-1]
+		of[i].offsets = append(of[i].offsets, j.Offset)
+	}
+	if err := s.readMessages(ctx, s.Group, wanted...); err != nil {
+		return nil, err
+	}
 	jobs := make([]queentype.Job, 0, len(started))
-	for len(started) > 0 {
-		p := place{started[0].Partition, started[0].Name}
-		var offsets []int64
-		for len(offsets) < len(started) && started[len(offsets)].Partition == p.id {
-			offsets = append(offsets, started[len(offsets)].Offset)
+	for i := range started {
+		j := &started[i]
+		if m := of[i].found[j.Offset]; m != nil {
+			jobs = append(jobs, s.job(place{j.Partition, j.Name}, &j.JobRow, m))
 		}
-		messages, err := s.messagesAt(ctx, store.ShareKey{Partition: p.id, Group: s.Group}, offsets)
-		if err != nil {
-			return nil, err
-		}
-		for i, o := range offsets {
-			if m := messages[o]; m != nil {
-				jobs = append(jobs, s.job(p, &started[i].JobRow, m))
-			}
-		}
-		started = started[len(offsets):]
 	}
 	return jobs, nil
 }

@@ -74,7 +74,7 @@ func (s *Service) load(ctx context.Context, all []*store.SegmentRow) {
 		}
 		setLoaded(rows[i], data, err)
 		complete = complete && err == nil
-		if !complete || s.Local() {
+		if !complete || s.Local() || model.SkipsReadAhead(ctx) {
 			continue
 		}
 		wasUsed := e.used.Swap(true)
@@ -90,12 +90,13 @@ func (s *Service) load(ctx context.Context, all []*store.SegmentRow) {
 // fetch is extentCache.get, and starts reading the missing entries.
 func (s *Service) fetch(extents []partitionExtent, optional bool) []*cachedExtent {
 	entries, missing := s.cache.get(extents, optional)
+	queue := make(chan struct{}, 1)
 	for len(missing) > 0 {
 		whole, n := missing[0].Extent, 1
 		for ; !s.Local() && n < len(missing) && missing[n].Object == whole.Object && missing[n].From == whole.To && missing[n].To-whole.From <= rangeBytesMax; n++ {
 			whole.To = missing[n].To
 		}
-		go s.fill(whole, missing[:n])
+		go s.fill(whole, missing[:n], queue)
 		missing = missing[n:]
 	}
 	return entries
@@ -103,12 +104,12 @@ func (s *Service) fetch(extents []partitionExtent, optional bool) []*cachedExten
 
 // fill reads adjacent entries with one request. Several readers may wait for it, so it does not
 // end with any of them.
-func (s *Service) fill(whole store.Extent, entries []*cachedExtent) {
-	data, err := s.readLimited(whole, entries)
+func (s *Service) fill(whole store.Extent, entries []*cachedExtent, queue chan struct{}) {
+	data, err := s.readLimited(whole, entries, queue)
 	for i, e := range entries {
 		switch {
 		case errors.Is(err, objects.ErrTruncated) && len(entries) > 1:
-			s.fill(e.Extent, entries[i:i+1]) // the earlier segments may be intact
+			s.fill(e.Extent, entries[i:i+1], queue) // the earlier segments may be intact
 		case err != nil:
 			s.cache.finish(e, nil, err, false)
 		default:

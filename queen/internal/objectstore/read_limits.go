@@ -42,7 +42,10 @@ func (p *partitionReads) arrivingBytes() int64 {
 }
 
 // readLimited reads the extent that covers entries, within the limits on concurrent requests.
-func (s *Service) readLimited(whole store.Extent, entries []*cachedExtent) ([]byte, error) {
+//
+// The reads of one caller share queue, a semaphore of one. Only its holder waits for a shared slot, so callers
+// take turns, and one with a thousand reads does not delay the others.
+func (s *Service) readLimited(whole store.Extent, entries []*cachedExtent, queue chan struct{}) ([]byte, error) {
 	if s.Local() {
 		return s.readWatched(whole, entries, func() {})
 	}
@@ -57,7 +60,11 @@ func (s *Service) readLimited(whole store.Extent, entries []*cachedExtent) ([]by
 	if p.timeouts.Load() != timeouts {
 		return nil, objects.ErrStalled
 	}
-	acquired = s.awaitSlot(s.reads)
+	acquired = s.awaitSlot(queue)
+	if acquired {
+		acquired = s.awaitSlot(s.reads)
+		<-queue
+	}
 	if !acquired {
 		return nil, objects.ErrStalled
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -89,6 +90,31 @@ func TestHungReadsStarveNoOtherPartition(t *testing.T) {
 			pollUntilLoaded(t, s, rowsAt(0, 0, 1, 10))
 		})
 	}
+}
+
+func TestCallersTakeTurnsAtTheReadSlots(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, open := gatedService(t)
+		defer close(open)
+		var many []partitionExtent
+		for partition := range int64(700) {
+			many = append(many, partitionExtent{store.Extent{Object: uuid.New(), From: 1, To: 2}, partition})
+		}
+		s.fetch(many, false)
+		synctest.Wait()
+		other := s.fetch([]partitionExtent{{store.Extent{Object: uuid.New(), To: 1}, 1000}}, false)[0]
+		for range 2 {
+			synctest.Wait()
+			open <- struct{}{}
+		}
+		synctest.Wait()
+		select {
+		case <-other.done:
+		default:
+			t.Error("a read still waits after two slots were freed")
+		}
+	})
 }
 
 func TestQueuedReadsFailWithTheirPartition(t *testing.T) {

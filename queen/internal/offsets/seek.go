@@ -122,7 +122,7 @@ func (s seek) targets(ctx context.Context, parts []*catalog.Partition) ([]move, 
 	}
 	var atTime []int64
 	if !s.to.Time.IsZero() {
-		atTime, err = s.reader.OffsetsAtTime(ctx, ids, watermarks, max(s.to.Time.UnixMilli(), 0))
+		atTime, err = s.reader.OffsetsAtTime(ctx, ids, max(s.to.Time.UnixMilli(), 0))
 		if err != nil {
 			return nil, err
 		}

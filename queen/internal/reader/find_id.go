@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
@@ -22,6 +24,7 @@ import (
 // Limits of FindID.
 const (
 	idMatchesMax     = 100
+	idMatchReadsMax  = 16       // matches whose messages are read at once
 	idPartitionsStep = 250      // partitions per query
 	idPartitionsMany = 10_000   // partitions beyond this number are mostly small
 	idLargeStep      = 1000     // partitions per query beyond idPartitionsMany
@@ -65,19 +68,27 @@ func (rd *Reader) FindID(ctx context.Context, q queentype.IDQuery) (queentype.ID
 	if !slices.ContainsFunc(rows[:min(len(rows), idMatchesMax)], isOriginal) {
 		rows = append(original, slices.DeleteFunc(rows, isOriginal)...)
 	}
-	for _, row := range rows {
-		if row.Offset < 0 || len(result.Matches) == idMatchesMax {
-			result.Complete = false
+	indexed := slices.DeleteFunc(slices.Clone(rows), func(row store.IDRow) bool { return row.Offset < 0 })
+	indexed = indexed[:min(len(indexed), idMatchesMax)]
+	result.Complete = result.Complete && len(indexed) == len(rows)
+	matches, errs := make([]queentype.IDMatch, len(indexed)), make([]error, len(indexed))
+	var reads errgroup.Group
+	reads.SetLimit(idMatchReadsMax)
+	for i, row := range indexed {
+		reads.Go(func() error {
+			matches[i], errs[i] = rd.describeMatch(model.WithoutReadAhead(ctx), q.Queue, row)
+			return nil
+		})
+	}
+	_ = reads.Wait()
+	for i, row := range indexed {
+		if errors.Is(errs[i], model.ErrUnknownPartition) {
 			continue
+		} else if errs[i] != nil {
+			return queentype.IDSearch{}, errs[i]
 		}
-		match, err := rd.describeMatch(ctx, q.Queue, row)
-		if errors.Is(err, model.ErrUnknownPartition) {
-			continue
-		} else if err != nil {
-			return queentype.IDSearch{}, err
-		}
-		match.QueueWide = isOriginal(row) && row.Until != nil
-		result.Matches = append(result.Matches, match)
+		matches[i].QueueWide = isOriginal(row) && row.Until != nil
+		result.Matches = append(result.Matches, matches[i])
 	}
 	if len(result.Matches) > 0 || result.TimedOut {
 		return result, nil

@@ -2,9 +2,7 @@ package reader
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"math"
 	"sync"
 
 	"queenmq/queen/internal/catalog"
@@ -26,7 +24,7 @@ func (rd *Reader) Offsets(ctx context.Context, qs []queentype.OffsetQuery) ([]qu
 	rd.syncEpoch()
 	out := make([]queentype.OffsetAnswer, len(qs))
 	parts := make([]*catalog.Partition, len(qs))
-	var lookups timeLookups
+	var ids []int64
 	resolver := rd.catalog.Resolver(len(qs), func(i int) queentype.QueueRef { return qs[i].Partition.Queue })
 	for i, q := range qs {
 		out[i] = noOffset
@@ -38,67 +36,66 @@ func (rd *Reader) Offsets(ctx context.Context, qs []queentype.OffsetQuery) ([]qu
 			out[i].Err = err
 			continue
 		}
-		parts[i] = p
-		at := q.Timestamp
-		if at < 0 { // needs no segment
-			at = math.MaxInt64
-		}
-		lookups.partitions, lookups.times = append(lookups.partitions, p.ID), append(lookups.times, at)
+		parts[i], ids = p, append(ids, p.ID)
 	}
-	if len(lookups.partitions) == 0 {
+	if len(ids) == 0 {
 		return out, nil
 	}
-	watermarks, err := rd.db.Marks(ctx, lookups.partitions)
+	watermarks, err := rd.db.Marks(ctx, ids)
 	if err != nil {
 		return nil, dbcall.Wrap("list offsets", err)
 	}
-	k, storeFailed := -1, false
+	var lookups []*timeLookup
+	var timed []timedQuery
 	for i, p := range parts {
 		if p == nil {
 			continue
 		}
-		k++
-		m := watermarks[k]
+		q, m := qs[i], watermarks[0]
+		watermarks = watermarks[1:]
 		if !m.Found {
 			out[i].Err = rd.catalog.ExplainMissing(ctx, p)
 			continue
 		}
 		p.Observe(m.Incarnation, m.LogStart, m.NextOffset, m.Txn)
-		lookup := ctx
-		if storeFailed { // do not wait for one timeout per partition
-			lookup = model.WithLoadWait(ctx)
+		if q.Timestamp < 0 && q.Timestamp != AtMaxTimestamp {
+			out[i] = rd.specialOffset(q, m)
+			continue
 		}
-		if qs[i].Timestamp < 0 {
-			out[i], err = rd.specialOffset(lookup, p, qs[i].Timestamp, m)
-		} else {
-			out[i], err = rd.atTime(lookup, &lookups, k, m)
+		lookups = append(lookups, &timeLookup{partition: p.ID, at: q.Timestamp, newest: q.Timestamp == AtMaxTimestamp})
+		timed = append(timed, timedQuery{i, m.LastStable()})
+	}
+	if err := rd.lookUpTimes(ctx, lookups); err != nil {
+		return nil, err
+	}
+	for k, q := range timed {
+		a := lookups[k].answer
+		if a.Err != nil {
+			rd.LogUnreadable(parts[q.index], a.Err)
 		}
-		storeFailed = storeFailed || errors.Is(err, model.ErrObjectStore)
-		switch {
-		case model.IsUnreadable(err):
-			rd.LogUnreadable(p, err)
-			out[i] = noOffset
-			out[i].Err = err
-		case err != nil:
-			return nil, err
-		case !qs[i].ReadCommitted || qs[i].Timestamp == AtStart:
-		case qs[i].Timestamp == AtEnd:
-			out[i].Offset = m.LastStable()
-		case out[i].Offset >= m.LastStable():
-			out[i] = noOffset
+		if !qs[q.index].ReadCommitted || a.Offset < q.lastStable {
+			out[q.index] = a
 		}
 	}
 	return out, nil
 }
 
-// specialOffset resolves a negative timestamp in a partition with watermarks m.
-func (rd *Reader) specialOffset(ctx context.Context, p *catalog.Partition, at int64, m store.Mark) (queentype.OffsetAnswer, error) {
+// timedQuery is a query of Offsets that needs a timeLookup.
+type timedQuery struct {
+	index      int
+	lastStable int64
+}
+
+// specialOffset resolves a negative timestamp from the watermarks m.
+func (rd *Reader) specialOffset(q queentype.OffsetQuery, m store.Mark) queentype.OffsetAnswer {
 	a := noOffset
 	epoch := rd.db.Incarnation().Epoch
-	switch at {
+	switch q.Timestamp {
 	case AtEnd:
 		a.Offset, a.Epoch = m.NextOffset, epoch
-		return a, nil
+		if q.ReadCommitted {
+			a.Offset = m.LastStable()
+		}
 	case AtStart:
 		// The epoch stays unknown if the first record may be from an earlier one. Tools commit this
 		// result, and librdkafka then commits no offset whose epoch is lower.
@@ -106,12 +103,10 @@ func (rd *Reader) specialOffset(ctx context.Context, p *catalog.Partition, at in
 		if epoch == 1 || m.LogStart == m.NextOffset {
 			a.Epoch = epoch
 		}
-		return a, nil
-	case AtMaxTimestamp:
-		return rd.atNewest(ctx, p, m)
+	default:
+		a.Err = fmt.Errorf("%w: timestamp %d is not supported; use Unix milliseconds, -1 (latest), -2 (earliest) or -3 (max timestamp)", model.ErrInvalidRequest, q.Timestamp)
 	}
-	a.Err = fmt.Errorf("%w: timestamp %d is not supported; use Unix milliseconds, -1 (latest), -2 (earliest) or -3 (max timestamp)", model.ErrInvalidRequest, at)
-	return a, nil
+	return a
 }
 
 // EpochEnds looks up the end offsets of leader epochs in PostgreSQL, with one result per
@@ -119,6 +114,8 @@ func (rd *Reader) specialOffset(ctx context.Context, p *catalog.Partition, at in
 func (rd *Reader) EpochEnds(ctx context.Context, qs []queentype.EpochQuery) ([]queentype.EpochAnswer, error) {
 	rd.syncEpoch()
 	out, current := make([]queentype.EpochAnswer, len(qs)), rd.db.Incarnation().Epoch
+	var open []int // the queries for an epoch that ends at the log's end
+	var ids []int64
 	confirm := sync.OnceValue(func() error { return rd.confirmPrimary(ctx, current) })
 	resolver := rd.catalog.Resolver(len(qs), func(i int) queentype.QueueRef { return qs[i].Partition.Queue })
 	for i, q := range qs {
@@ -137,6 +134,10 @@ func (rd *Reader) EpochEnds(ctx context.Context, qs []queentype.EpochQuery) ([]q
 		if q.Epoch < 0 || q.Epoch > current {
 			continue // an unknown epoch yields -1, as in Kafka
 		}
+		if rd.endsWithLog(q.Epoch) {
+			open, ids = append(open, i), append(ids, p.ID)
+			continue
+		}
 		end, ok, err := rd.epochEnd(ctx, p, q.Epoch)
 		if err != nil {
 			return nil, err
@@ -145,16 +146,32 @@ func (rd *Reader) EpochEnds(ctx context.Context, qs []queentype.EpochQuery) ([]q
 			out[i].End = end
 		}
 	}
+	if len(ids) == 0 {
+		return out, nil
+	}
+	watermarks, err := rd.db.Marks(ctx, ids)
+	if err != nil {
+		return nil, dbcall.Wrap("read the log's end", err)
+	}
+	for k, i := range open {
+		if m := watermarks[k]; m.Found {
+			out[i].End = queentype.EpochEnd{Epoch: qs[i].Epoch, EndOffset: m.NextOffset}
+		}
+	}
 	return out, nil
 }
 
-// epochEnd is the largest epoch of the log at or below the one asked, and
-// where it ended. The current epoch ends at the log's end, also while empty.
+// endsWithLog reports whether an epoch ends at the log's end. The current epoch does, also while empty.
 //
 // So does epoch 0. No record has it, since database epochs start at 1. Clients send it
 // because every Kafka topic starts there, so it is no evidence that the log was truncated.
+func (rd *Reader) endsWithLog(epoch int32) bool {
+	return epoch == 0 || epoch == rd.db.Incarnation().Epoch
+}
+
+// epochEnd is the largest epoch of the log at or below the one asked, and where it ended.
 func (rd *Reader) epochEnd(ctx context.Context, p *catalog.Partition, epoch int32) (queentype.EpochEnd, bool, error) {
-	if epoch != 0 && epoch != rd.db.Incarnation().Epoch {
+	if !rd.endsWithLog(epoch) {
 		found, end, ok, err := rd.db.EpochEnd(ctx, p.ID, epoch)
 		if err != nil {
 			return queentype.EpochEnd{}, false, dbcall.Wrap("find the end of an epoch", err)

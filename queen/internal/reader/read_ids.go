@@ -19,6 +19,9 @@ const idReadBytes, idReadBytesMax = 4 << 10, 32 << 20
 // reads are sized by the messages of the one before.
 const idFirstReadMax = 1 << 20
 
+// idSharedReadBytes limits a read of several partitions, unless one of them needs more.
+const idSharedReadBytes = 8 << 20
+
 // ReadIDs returns the ids, offsets and times of the committed messages in ascending offset ranges.
 func (rd *Reader) ReadIDs(ctx context.Context, partition int64, ranges [][2]int64) (msgs []queentype.StoredMessage, _ error) {
 	err := rd.ScanIDs(ctx, partition, ranges, func(m queentype.StoredMessage) {
@@ -29,52 +32,93 @@ func (rd *Reader) ReadIDs(ctx context.Context, partition int64, ranges [][2]int6
 
 // ScanIDs is ReadIDs for a caller that need not keep the ids. A message is valid only during the call of each.
 func (rd *Reader) ScanIDs(ctx context.Context, partition int64, ranges [][2]int64, each func(queentype.StoredMessage)) error {
-	var at int64
-	// seek moves at to the first wanted offset from an offset on, and reports whether there is one.
-	seek := func(offset int64) bool {
-		for ; len(ranges) > 0; ranges = ranges[1:] {
-			at = max(offset, ranges[0][0])
-			if at <= ranges[0][1] {
-				return true
-			}
+	return rd.ScanManyIDs(ctx, []*IDScan{{Partition: partition, Ranges: ranges, Each: each}})
+}
+
+// IDScan holds the arguments of ScanIDs for one partition, and its progress.
+type IDScan struct {
+	Partition int64
+	Ranges    [][2]int64
+	Each      func(queentype.StoredMessage)
+
+	at        int64
+	perOffset int64 // bytes, in the latest read; 0 before the first
+}
+
+// ScanManyIDs is ScanIDs for several partitions. They share queries, and their objects are read at once.
+// It uses up the scans.
+func (rd *Reader) ScanManyIDs(ctx context.Context, scans []*IDScan) error {
+	for {
+		scans = slices.DeleteFunc(scans, func(s *IDScan) bool { return !s.seek(s.at) })
+		if len(scans) == 0 {
+			return nil
 		}
-		return false
-	}
-	perOffset, sizeMax := int64(idReadBytes), int64(idFirstReadMax)
-	for seek(at) {
-		size := int(min((ranges[0][1]-at+1)*perOffset, sizeMax))
-		got, err := rd.db.ReadCommitted(ctx, []store.ReadSpan{{Partition: partition, Offset: at, MaxBytes: size}}, size)
+		spans, bytesMax := make([]store.ReadSpan, len(scans)), idSharedReadBytes
+		for i, s := range scans {
+			spans[i] = s.nextSpan()
+			bytesMax = max(bytesMax, spans[i].MaxBytes)
+		}
+		reads, err := rd.db.ReadCommitted(ctx, spans, bytesMax)
 		if err != nil {
 			return dbcall.Wrap("resolve ids", err)
 		}
-		if at < got[0].LogStart {
-			at = got[0].LogStart
-			continue
-		}
-		if len(got[0].Segments) == 0 {
-			break
-		}
-		filter := segment.NewFilter(got[0].LastStable, got[0].Aborted)
-		var read int64
-		for _, row := range got[0].Segments {
-			read += int64(row.Size)
-			perOffset, sizeMax = read/(row.End-got[0].Segments[0].Base+1)+1, idReadBytesMax
-			s, err := filter.Load(row)
-			if err != nil {
-				return err
-			}
-			err = s.Messages(at, math.MaxInt, func(m queentype.StoredMessage) bool {
-				if seek(m.Offset) && at == m.Offset {
-					each(m)
+		crowded := anySegments(reads)
+		for i, s := range scans {
+			switch read := &reads[i]; {
+			case s.at < read.LogStart:
+				s.at = read.LogStart
+			case len(read.Segments) > 0:
+				if err := s.visit(read); err != nil {
+					return err
 				}
-				return seek(m.Offset + 1)
-			})
-			if err != nil {
-				return fmt.Errorf("resolve ids: %w", err)
+			case !crowded:
+				s.Ranges = nil
 			}
-			if !seek(row.End + 1) {
-				break
+		}
+	}
+}
+
+// seek moves to the first wanted offset from an offset on, and reports whether there is one.
+func (s *IDScan) seek(offset int64) bool {
+	for ; len(s.Ranges) > 0; s.Ranges = s.Ranges[1:] {
+		s.at = max(offset, s.Ranges[0][0])
+		if s.at <= s.Ranges[0][1] {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *IDScan) nextSpan() store.ReadSpan {
+	perOffset, sizeMax := s.perOffset, int64(idReadBytesMax)
+	if perOffset == 0 {
+		perOffset, sizeMax = idReadBytes, idFirstReadMax
+	}
+	return store.ReadSpan{Partition: s.Partition, Offset: s.at, MaxBytes: int(min((s.Ranges[0][1]-s.at+1)*perOffset, sizeMax))}
+}
+
+// visit passes on the wanted messages of a read.
+func (s *IDScan) visit(read *store.SpanRead) error {
+	filter := segment.NewFilter(read.LastStable, read.Aborted)
+	var size int64
+	for _, row := range read.Segments {
+		size += int64(row.Size)
+		s.perOffset = size/(row.End-read.Segments[0].Base+1) + 1
+		seg, err := filter.Load(row)
+		if err != nil {
+			return err
+		}
+		err = seg.Messages(s.at, math.MaxInt, func(m queentype.StoredMessage) bool {
+			if s.seek(m.Offset) && s.at == m.Offset {
+				s.Each(m)
 			}
+			return s.seek(m.Offset + 1)
+		})
+		if err != nil {
+			return fmt.Errorf("resolve ids: %w", err)
+		}
+		if !s.seek(row.End + 1) {
+			break
 		}
 	}
 	return nil

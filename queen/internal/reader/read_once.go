@@ -283,3 +283,9 @@ func (rd *Reader) applySpan(s *readState, r store.SpanRead, limit int, first boo
 	}
 	return s.appendBatches(segs, limit, first)
 }
+
+// anySegments reports whether a query has returned a segment. If so, a span without one may only have
+// been crowded out by the query's byte limit.
+func anySegments(reads []store.SpanRead) bool {
+	return slices.ContainsFunc(reads, func(r store.SpanRead) bool { return len(r.Segments) > 0 })
+}

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/progress"
@@ -24,137 +23,175 @@ const (
 // noOffset is the result when no record matches.
 var noOffset = queentype.OffsetAnswer{Offset: -1, Timestamp: -1, Epoch: -1}
 
-// Limits of one query for the segments at given times.
-const (
-	timeLookupsPerQuery = 500
-	timeLookupBytesMax  = 16 << 10 // a larger segment is read on its own
-)
+// timeLookupsAtOnce limits the partitions of one query, and so the objects that are requested together.
+const timeLookupsAtOnce = 1000
 
-// timeLookups finds the segment at a time in each of many partitions, with few queries.
-type timeLookups struct {
-	partitions, times []int64
+// timeLookup finds the first retained record of a partition that is not older than a time, or
+// the first record with the highest timestamp.
+//
+// Segments store a running maximum timestamp, so the first segment to reach the time normally
+// holds the record. If the record that set the maximum was deleted, the headers of later
+// segments are scanned instead.
+type timeLookup struct {
+	partition, at int64
+	newest        bool // at is the highest timestamp, once that is known
 
-	from int // the index of rows[0]
-	rows []store.SegmentRow
+	offset int64 // the next segment to read; -1 when the lookup has ended
+	answer queentype.OffsetAnswer
 }
 
-// segment is store.SegmentAtTime for lookup i. Calls must come in ascending order of i.
-func (l *timeLookups) segment(ctx context.Context, db *store.DB, i int) (_ store.SegmentRow, err error) {
-	if len(l.partitions) == 1 {
-		return db.SegmentAtTime(ctx, l.partitions[i], l.times[i])
+// OffsetsAtTime returns, for each partition, the first retained offset with a timestamp of at
+// least at, in milliseconds. It is -1 if there is none.
+func (rd *Reader) OffsetsAtTime(ctx context.Context, partitions []int64, at int64) ([]int64, error) {
+	lookups := make([]*timeLookup, len(partitions))
+	for i, id := range partitions {
+		lookups[i] = &timeLookup{partition: id, at: at}
 	}
-	if i >= l.from+len(l.rows) {
-		end := min(i+timeLookupsPerQuery, len(l.partitions))
-		l.from = i
-		l.rows, err = db.SegmentsAtTime(ctx, l.partitions[i:end], l.times[i:end], timeLookupBytesMax)
-		if err != nil {
-			return store.SegmentRow{}, err
-		}
+	if err := rd.lookUpTimes(ctx, lookups); err != nil {
+		return nil, err
 	}
-	row := l.rows[i-l.from]
-	switch {
-	case row.Partition == 0:
-		return row, store.ErrNotFound
-	case row.Header == nil:
-		return db.SegmentAtTime(ctx, l.partitions[i], l.times[i])
-	}
-	return row, nil
-}
-
-// OffsetsAtTime returns, for each partition and its watermarks, the first retained offset with a
-// timestamp of at least at, in milliseconds. It is -1 if there is none.
-func (rd *Reader) OffsetsAtTime(ctx context.Context, partitions []int64, marks []store.Mark, at int64) ([]int64, error) {
-	lookups := &timeLookups{partitions: partitions, times: slices.Repeat([]int64{at}, len(partitions))}
 	offsets := make([]int64, len(partitions))
-	for i, m := range marks {
-		a, err := rd.atTime(ctx, lookups, i, m)
-		if err != nil {
-			return nil, err
+	for i, l := range lookups {
+		if l.answer.Err != nil {
+			return nil, l.answer.Err
 		}
-		offsets[i] = a.Offset
-		progress.Report(ctx)
+		offsets[i] = l.answer.Offset
 	}
 	return offsets, nil
 }
 
-// atTime finds the first retained record that is not older than the time of lookup i.
-//
-// Segments store a running maximum timestamp, so the first segment to reach at normally
-// holds the record. If the record that set the maximum was deleted, the headers of later
-// segments are scanned instead.
-func (rd *Reader) atTime(ctx context.Context, lookups *timeLookups, i int, m store.Mark) (queentype.OffsetAnswer, error) {
-	a, partition, at := noOffset, lookups.partitions[i], lookups.times[i]
-	row, err := lookups.segment(ctx, rd.db, i)
-	for err == nil {
-		var seg *segment.Segment
-		seg, err = segment.LoadRow(row)
+// lookUpTimes sets the answers of lookups. An answer has an error if its segment is unreadable.
+func (rd *Reader) lookUpTimes(ctx context.Context, lookups []*timeLookup) error {
+	ctx = model.WithoutReadAhead(ctx)
+	for chunk := range slices.Chunk(lookups, timeLookupsAtOnce) {
+		pending, err := rd.locateTimes(ctx, chunk)
 		if err != nil {
-			break
+			return dbcall.Wrap("find a timestamp", err)
 		}
-		var found bool
-		a.Offset, a.Timestamp, found, err = seg.FindTimestamp(at, m.LogStart)
-		if found || err != nil {
-			a.Epoch = seg.Epoch
-			break
+		for len(pending) > 0 {
+			if err := rd.readTimes(ctx, pending); err != nil {
+				return err
+			}
+			if slices.ContainsFunc(pending, func(l *timeLookup) bool { return errors.Is(l.answer.Err, model.ErrObjectStore) }) {
+				ctx = model.WithLoadWait(ctx) // do not wait for one timeout per read
+			}
+			pending = slices.DeleteFunc(pending, func(l *timeLookup) bool { return l.offset < 0 })
+			progress.Report(ctx)
 		}
-		row, err = rd.scanHeaders(ctx, partition, seg.End+1, func(newest int64) (match, last bool) { return newest >= at, newest >= at })
 	}
-	return lookupResult(a, err, "find a timestamp")
+	return nil
 }
 
-// atNewest finds the first record with the highest timestamp.
-func (rd *Reader) atNewest(ctx context.Context, p *catalog.Partition, m store.Mark) (queentype.OffsetAnswer, error) {
-	row, err := rd.db.MaxTimestampSegment(ctx, p.ID)
-	var seg *segment.Segment
-	if err == nil {
-		seg, err = segment.LoadRow(row)
+var newestTimestamps = store.Query[struct{ Partitions []int64 }, int64]("newest_timestamps")
+
+// locateTimes finds the segment at which each lookup starts, and returns the lookups that have one.
+func (rd *Reader) locateTimes(ctx context.Context, lookups []*timeLookup) (pending []*timeLookup, err error) {
+	partitions, times := make([]int64, len(lookups)), make([]int64, len(lookups))
+	for i, l := range lookups {
+		partitions[i], times[i], l.answer = l.partition, l.at, noOffset
 	}
-	if err == nil && seg.NewestTimestamp() < row.MaxTimestamp {
-		// The record that set the maximum was deleted.
+	if slices.ContainsFunc(lookups, func(l *timeLookup) bool { return l.newest }) {
+		newest, err := newestTimestamps(ctx, rd.db, struct{ Partitions []int64 }{partitions})
+		if err != nil {
+			return nil, err
+		}
+		for i, l := range lookups {
+			if l.newest {
+				l.at, times[i] = newest[i], newest[i]
+			}
+		}
+	}
+	rows, err := rd.db.SegmentsAtTime(ctx, partitions, times, 0)
+	for i, row := range rows {
+		if row.Partition != 0 {
+			lookups[i].offset, pending = row.Base, append(pending, lookups[i])
+		}
+	}
+	return pending, err
+}
+
+// readTimes reads a segment for as many lookups as fit one response. It reads as a fetch does: with
+// one query, within the response budget, and all objects at once.
+func (rd *Reader) readTimes(ctx context.Context, lookups []*timeLookup) error {
+	var held queentype.AnswerRoom
+	defer held.Release()
+	bytesMax, err := rd.responseBudget.Reserve(ctx, &held, rd.cfg.ReadBytesMax)
+	if err != nil {
+		return err
+	}
+	spans := make([]store.ReadSpan, len(lookups))
+	for i, l := range lookups {
+		spans[i] = store.ReadSpan{Partition: l.partition, Offset: l.offset, MaxBytes: 1}
+	}
+	reads, errs, err := rd.readSpans(ctx, spans, bytesMax, false)
+	if err != nil {
+		return err
+	}
+	crowded := anySegments(reads)
+	for i, l := range lookups {
+		var err error
+		switch read := &reads[i]; {
+		case errs != nil && errs[i] != nil:
+			err = errs[i]
+		case len(read.Segments) > 0:
+			err = rd.searchSegment(ctx, l, read.Segments[0], read.LogStart)
+		case l.offset < read.LogStart:
+			l.offset = read.LogStart
+		case !crowded:
+			l.offset = -1 // deleted meanwhile
+		}
+		if model.IsUnreadable(err) {
+			l.offset, l.answer.Err = -1, err
+		} else if err != nil {
+			return dbcall.Wrap("find a timestamp", err)
+		}
+	}
+	return nil
+}
+
+// searchSegment ends a lookup at a record of the segment, or moves it to the next segment to read.
+func (rd *Reader) searchSegment(ctx context.Context, l *timeLookup, row store.SegmentRow, logStart int64) error {
+	seg, err := segment.LoadRow(row)
+	if err != nil {
+		return err
+	}
+	a, found := queentype.OffsetAnswer{Epoch: seg.Epoch}, seg.NewestTimestamp() >= l.at
+	if l.newest {
+		a.Offset, a.Timestamp, err = seg.MaxTimestamp()
+	} else {
+		a.Offset, a.Timestamp, found, err = seg.FindTimestamp(l.at, logStart)
+	}
+	switch {
+	case err != nil:
+	case found:
+		l.offset, l.answer = -1, a
+	case l.newest:
 		best := int64(math.MinInt64)
-		row, err = rd.scanHeaders(ctx, p.ID, m.LogStart, func(newest int64) (match, last bool) {
+		l.offset, err = rd.scanHeaders(ctx, l.partition, logStart, func(newest int64) (match, last bool) {
 			match, best = newest > best, max(best, newest)
 			return match, false
 		})
-		if err == nil {
-			seg, err = segment.LoadRow(row)
-		}
+		l.at = math.MinInt64 // accept that segment, so that the lookup ends
+	default:
+		l.offset, err = rd.scanHeaders(ctx, l.partition, seg.End+1, func(newest int64) (match, last bool) { return newest >= l.at, newest >= l.at })
 	}
-	a := noOffset
-	if err == nil {
-		a.Epoch = seg.Epoch
-		a.Offset, a.Timestamp, err = seg.MaxTimestamp()
-	}
-	return lookupResult(a, err, "find the newest timestamp")
-}
-
-// lookupResult maps a lookup's error. Finding no record is not an error.
-func lookupResult(a queentype.OffsetAnswer, err error, op string) (queentype.OffsetAnswer, error) {
-	switch {
-	case errors.Is(err, store.ErrNotFound):
-		return noOffset, nil
-	case model.IsUnreadable(err):
-		return noOffset, err
-	case err != nil:
-		return noOffset, dbcall.Wrap(op, err)
-	}
-	return a, nil
+	return err
 }
 
 // scanHeaders calls f with the highest timestamp of each segment from an offset on, until
-// f returns last. It returns the last segment that matched, or store.ErrNotFound.
-func (rd *Reader) scanHeaders(ctx context.Context, partition, from int64, f func(newest int64) (match, last bool)) (store.SegmentRow, error) {
+// f returns last. It returns the end of the last segment that matched, or -1.
+func (rd *Reader) scanHeaders(ctx context.Context, partition, from int64, f func(newest int64) (match, last bool)) (int64, error) {
 	found := int64(-1)
 	for last := false; !last; {
 		rows, err := rd.db.SegmentHeaders(ctx, partition, from, headersBytesMax, headersRowsMax)
 		if err != nil {
-			return store.SegmentRow{}, err
+			return -1, err
 		}
 		last = len(rows) == 0
 		for i := 0; i < len(rows) && !last; i++ {
 			h, err := segment.DecodeHeader(rows[i].Header)
 			if err != nil {
-				return store.SegmentRow{}, segment.DecodeError(rows[i].End, err)
+				return -1, segment.DecodeError(rows[i].End, err)
 			}
 			newest := h.Entries[0].MaxTimestamp
 			for _, m := range h.Entries[1:] {
@@ -168,15 +205,5 @@ func (rd *Reader) scanHeaders(ctx context.Context, partition, from int64, f func
 			from = rows[i].End + 1
 		}
 	}
-	if found < 0 {
-		return store.SegmentRow{}, store.ErrNotFound
-	}
-	reads, err := rd.db.Read(ctx, []store.ReadSpan{{Partition: partition, Offset: found, MaxBytes: 1}}, 1)
-	if err != nil {
-		return store.SegmentRow{}, err
-	}
-	if len(reads[0].Segments) == 0 {
-		return store.SegmentRow{}, store.ErrNotFound // deleted since the scan
-	}
-	return reads[0].Segments[0], nil
+	return found, nil
 }

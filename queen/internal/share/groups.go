@@ -118,7 +118,7 @@ func (svc *Service) initTopic(ctx context.Context, group string, q *catalog.Queu
 		}
 		var atTime []int64
 		if settings.ShareReset == model.ResetByDuration {
-			atTime, err = svc.cfg.Reader.OffsetsAtTime(ctx, ids, marks, oldest)
+			atTime, err = svc.cfg.Reader.OffsetsAtTime(ctx, ids, oldest)
 			if err != nil {
 				return err
 			}

@@ -145,7 +145,7 @@ func TestSlowObjectsAreDownloadedOnce(t *testing.T) {
 
 func TestOffsetLookupsWaitForOneTimeout(t *testing.T) {
 	t.Parallel()
-	f := openTiered(t, false)
+	f := openTiered(t, false, func(c *queen.Config) { c.ReadBytesMax = 1 }) // one read at a time
 	enginetest.CreateTopic(t, f.Broker, "q", 2)
 	enginetest.PushTo(t, f.Broker, "q", "0", 1)
 	enginetest.PushTo(t, f.Broker, "q", "1", 1)

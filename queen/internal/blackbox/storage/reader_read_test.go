@@ -187,3 +187,24 @@ func TestLogStartHasNoNewerEpochThanItsRecords(t *testing.T) {
 		t.Errorf("the log starts in epoch %d, but its first record has epoch %d", got, written)
 	}
 }
+
+func TestEpochEndsOfManyPartitionsShareAQuery(t *testing.T) {
+	t.Parallel()
+	proxy, db := enginetest.OpenThroughProxy(t)
+	e := enginetest.Open(t, db, enginetest.ManualMaintenance)
+	const partitions = 200
+	enginetest.CreateTopic(t, e, "t", partitions)
+	enginetest.PushTo(t, e, "t", "7", 2)
+	var qs []queen.EpochQuery
+	for n := range int32(partitions) {
+		qs = append(qs, queen.EpochQuery{Partition: enginetest.At("t", n), Epoch: n % 2, CurrentEpoch: -1})
+	}
+	messages := proxy.Watch("")
+	got, err := e.EpochEnds(t.Context(), qs)
+	if err != nil || got[7].End != (queen.EpochEnd{Epoch: 1, EndOffset: 2}) || got[8].End != (queen.EpochEnd{}) {
+		t.Fatalf("%+v, %v", got, err)
+	}
+	if n := messages(); n >= partitions {
+		t.Errorf("%d messages to PostgreSQL for %d partitions", n, partitions)
+	}
+}
