@@ -16,7 +16,10 @@ import (
 	"queenmq/store/storetest"
 )
 
-const spreadPartitions = 12
+const (
+	spreadPartitions = 12
+	readsTimeout     = time.Minute
+)
 
 // writeSpread gives each partition of the queue "q" two messages, in objects of their own. It returns a
 // function that opens a broker with empty caches.
@@ -34,23 +37,21 @@ func writeSpread(t *testing.T) (f fixture, cold func(*testing.T, ...func(*queen.
 	}
 }
 
-// holdReads holds each read until n have begun, and counts them.
-func (f fixture) holdReads(n int64) *atomic.Int64 {
+// holdReads holds each read until n have begun. If they never do, the test fails and the reads go on.
+func (f fixture) holdReads(n int64) {
 	var reads atomic.Int64
-	all := make(chan struct{})
-	f.onRead.Store(new(hook(func(ctx context.Context) error {
-		if reads.Add(1) == n {
-			close(all)
+	held, release := context.WithCancel(f.T.Context())
+	f.onRead.Store(new(hook(func(context.Context) error {
+		if reads.Add(1) < n {
+			select {
+			case <-held.Done():
+			case <-time.After(readsTimeout):
+				f.T.Errorf("only %d of %d reads were in flight together", reads.Load(), n)
+			}
 		}
-		select {
-		case <-all:
-			return nil
-		case <-ctx.Done():
-			f.T.Errorf("only %d of %d reads were in flight together", reads.Load(), n)
-			return ctx.Err()
-		}
+		release()
+		return nil
 	})))
-	return &reads
 }
 
 // offsetsAt returns the offset at a timestamp in each partition of writeSpread.
