@@ -85,7 +85,7 @@ var imports = map[string][]string{
 	"compat/internal/harness":             {"compat/broker", "compat/internal/suite"},
 	"store/objects/objectstest":           {"store/objects"},
 	"queen/access/accesstest":             {"queen/access/*", "store", "compat/testkit/certs"},
-	"queen/internal/enginetest":           {"queen/*", "store", "store/storetest", "dedup", "compat/testkit/poll", "compat/testkit/proxy"},
+	"queen/internal/enginetest":           {"queen/*", "store", "store/objects", "store/storetest", "dedup", "compat/testkit/poll", "compat/testkit/proxy"},
 	"queen/internal/logtest":              {},
 }
 

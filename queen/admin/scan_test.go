@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -43,5 +44,21 @@ func TestOnePageCrossesTheGapsOfAMirroredTopic(t *testing.T) {
 		if !slices.Equal(follow(t, e, q), want) {
 			t.Errorf("order %d: small pages have %v, want %v", order, follow(t, e, q), want)
 		}
+	}
+}
+
+func TestMergedOrdersReadTheObjectsOfAllPartitionsAtOnce(t *testing.T) {
+	t.Parallel()
+	s := enginetest.WriteSpread(t)
+	for name, q := range map[string]BrowseQuery{
+		"oldest": {Order: OldestFirst}, "newest": {Order: NewestFirst}, "since": {Order: OldestFirst, Since: time.UnixMilli(1)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			q.Queue = "q"
+			page, err := New(Config{Engine: s.OpenHeld(t).Engine}).As(t.Context(), nil).Browse(t.Context(), q)
+			if err != nil || len(page.Messages) != 2*enginetest.SpreadPartitions {
+				t.Errorf("%+v, %v", page, err)
+			}
+		})
 	}
 }

@@ -15,6 +15,6 @@
 //
 //	versions.go conn.go produce.go idempotence.go fetch.go sessions.go offsets.go offsets_topic.go
 //	groups.go consumer_groups.go group_migration.go group_configs.go share_groups.go
-//	admin.go configs.go compaction.go partitions.go inspect.go names.go
+//	admin.go configs.go compaction.go partitions.go inspect.go replicas.go names.go
 //	transactions.go sasl.go acls.go quotas.go delegation_tokens.go
 package suite
