@@ -11,6 +11,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
@@ -36,12 +37,9 @@ func (svc *Service) fill(ctx context.Context, l *Listener) error {
 		svc.contents = &contents{partition: partition, databaseEpoch: epoch, keys: map[string]latest{}}
 	}
 	u := update{svc: svc, bytesMax: q.Describe().Options.MaxMessageBytes, current: map[string]bool{}}
-	producers, err := svc.cfg.Reader.Producers(ctx, partition) // first; see the package comment
+	u.sequence, err = svc.nextSequence(ctx, partition) // first; see the package comment
 	if err != nil {
 		return err
-	}
-	if len(producers) > 0 && producers[0].ID == producerID {
-		u.sequence = (producers[0].LastSequence + 1) & math.MaxInt32
 	}
 	if err := svc.contents.readToEnd(ctx, svc.cfg.Reader); err != nil {
 		return err
@@ -53,6 +51,22 @@ func (svc *Service) fill(ctx context.Context, l *Listener) error {
 		return err
 	}
 	return u.finish(ctx)
+}
+
+// nextSequence ignores the producer's expiry, because appends are checked against its state until that is purged.
+func (svc *Service) nextSequence(ctx context.Context, partition queentype.PartitionRef) (int32, error) {
+	p, err := svc.cfg.Catalog.Partition(ctx, partition)
+	if err != nil {
+		return 0, err
+	}
+	producers, err := svc.cfg.DB.Producers(ctx, p.ID, math.MaxInt32, 1)
+	if err != nil {
+		return 0, dbcall.Wrap("list producers", err)
+	}
+	if len(producers) == 0 || producers[0].ID != producerID {
+		return 0, nil
+	}
+	return (producers[0].LastSequence + 1) & math.MaxInt32, nil
 }
 
 // compactIfNew configures the topic before its first record, whichever release or client created it.

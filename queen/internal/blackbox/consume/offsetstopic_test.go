@@ -222,6 +222,21 @@ func TestOffsetsTopicIsRepairedAfterADeletion(t *testing.T) {
 	c.wantRound("g/t/0=1", "g=group")
 }
 
+// DescribeProducers omits a producer after a day, but its state is checked until it is purged.
+func TestOffsetsTopicContinuesAfterADayWithoutRecords(t *testing.T) {
+	t.Parallel()
+	c := openOffsetsCopy(t)
+	pool := storetest.Pool(t, c.e.DB)
+	c.commit("g", cursorAt("t", 0, 1))
+	c.wantRound("g/t/0=1", "g=group")
+	c.must(enginetest.ErrorOf(pool.Exec(t.Context(), storetest.SQL("UPDATE producers SET updated_at = updated_at - interval '2 days'"))))
+	c.commit("g", cursorAt("t", 0, 2))
+	c.wantRound("g/t/0=2")
+	c.must(enginetest.ErrorOf(pool.Exec(t.Context(), storetest.SQL("DELETE FROM producers"))))
+	c.commit("g", cursorAt("t", 0, 3))
+	c.wantRound("g/t/0=3")
+}
+
 func TestOffsetsTopicLeavesOutOnlyARecordThatIsTooLarge(t *testing.T) {
 	t.Parallel()
 	c := openOffsetsCopy(t)
