@@ -37,6 +37,7 @@ type timeLookup struct {
 	newest        bool // at is the highest timestamp, once that is known
 
 	offset int64 // the next segment to read; -1 when the lookup has ended
+	size   int   // of the first segment, as an estimate for any
 	answer queentype.OffsetAnswer
 }
 
@@ -104,7 +105,7 @@ func (rd *Reader) locateTimes(ctx context.Context, lookups []*timeLookup) (pendi
 	rows, err := rd.db.SegmentsAtTime(ctx, partitions, times, 0)
 	for i, row := range rows {
 		if row.Partition != 0 {
-			lookups[i].offset, pending = row.Base, append(pending, lookups[i])
+			lookups[i].offset, lookups[i].size, pending = row.Base, int(row.Size), append(pending, lookups[i])
 		}
 	}
 	return pending, err
@@ -113,15 +114,15 @@ func (rd *Reader) locateTimes(ctx context.Context, lookups []*timeLookup) (pendi
 // readTimes reads a segment for as many lookups as fit one response. It reads as a fetch does: with
 // one query, within the response budget, and all objects at once.
 func (rd *Reader) readTimes(ctx context.Context, lookups []*timeLookup) error {
-	var held queentype.AnswerRoom
+	spans, size := make([]store.ReadSpan, len(lookups)), 0
+	for i, l := range lookups {
+		spans[i], size = store.ReadSpan{Partition: l.partition, Offset: l.offset, MaxBytes: 1}, size+l.size
+	}
+	var held queentype.AnswerRoom // no more than is needed, because it is held while the store is slow
 	defer held.Release()
-	bytesMax, err := rd.responseBudget.Reserve(ctx, &held, rd.cfg.ReadBytesMax)
+	bytesMax, err := rd.responseBudget.Reserve(ctx, &held, min(size, rd.cfg.ReadBytesMax))
 	if err != nil {
 		return err
-	}
-	spans := make([]store.ReadSpan, len(lookups))
-	for i, l := range lookups {
-		spans[i] = store.ReadSpan{Partition: l.partition, Offset: l.offset, MaxBytes: 1}
 	}
 	reads, errs, err := rd.readSpans(ctx, spans, bytesMax, false)
 	if err != nil {

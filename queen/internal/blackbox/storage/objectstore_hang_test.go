@@ -143,6 +143,26 @@ func TestSlowObjectsAreDownloadedOnce(t *testing.T) {
 	f.Want(downloads.Load(), w.Count("log_segments WHERE get_byte(header, 0) = 3"))
 }
 
+// Otherwise a few dozen lookups in a slow store leave no memory for any fetch.
+func TestTimeLookupReservesOnlyTheMemoryOfItsSegments(t *testing.T) {
+	t.Parallel()
+	w := openTiered(t, false)
+	enginetest.PushTo(t, w.Broker, "q", "0", 1)
+	f := openOn(t, storetest.Open(t, w.DB), w.dir, false, enginetest.ManualMaintenance)
+	free := f.ResponseBudget.Left()
+	var reserved atomic.Int64
+	f.onRead.Store(new(hook(func(context.Context) error {
+		reserved.Store(int64(free - f.ResponseBudget.Left()))
+		return nil
+	})))
+	got, err := f.Offsets(t.Context(), []queen.OffsetQuery{{Partition: enginetest.At("q", 0), Timestamp: 1, CurrentEpoch: -1}})
+	f.Must(err)
+	f.Want([]any{got[0].Offset, got[0].Err}, "[0 <nil>]")
+	if n := reserved.Load(); n <= 0 || n > 1000 {
+		t.Errorf("%d bytes were reserved for one small message", n)
+	}
+}
+
 func TestOffsetLookupsWaitForOneTimeout(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false, func(c *queen.Config) { c.ReadBytesMax = 1 }) // one read at a time
