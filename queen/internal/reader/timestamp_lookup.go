@@ -105,7 +105,7 @@ func (rd *Reader) locateTimes(ctx context.Context, lookups []*timeLookup) (pendi
 	rows, err := rd.db.SegmentsAtTime(ctx, partitions, times, 0)
 	for i, row := range rows {
 		if row.Partition != 0 {
-			lookups[i].offset, lookups[i].size, pending = row.Base, int(row.Size), append(pending, lookups[i])
+			lookups[i].offset, lookups[i].size, pending = row.Base, row.Size, append(pending, lookups[i])
 		}
 	}
 	return pending, err
