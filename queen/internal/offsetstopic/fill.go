@@ -71,7 +71,7 @@ func (svc *Service) nextSequence(ctx context.Context, partition queentype.Partit
 
 // compactIfNew configures the topic before its first record, whichever release or client created it.
 func (svc *Service) compactIfNew(ctx context.Context, q *catalog.Queue) error {
-	if svc.contents.end > 0 || q.Describe().Options.CleanupCompact {
+	if o := q.Describe().Options; svc.contents.end > 0 || o.CleanupCompact && o.Configs["segment.bytes"] != "" {
 		return nil
 	}
 	_, err := svc.cfg.Admin.Configure(ctx, model.OffsetsTopic, queentype.OptionsPatch{

@@ -218,8 +218,13 @@ func TestOffsetsTopicIsRepairedAfterADeletion(t *testing.T) {
 
 	c.must(enginetest.ErrorOf(c.e.DeleteQueue(t.Context(), queen.QueueRef{Name: model.OffsetsTopic})))
 	c.must(c.Round(t.Context()))
-	enginetest.CreateTopic(t, c.e, model.OffsetsTopic, 1)
+	inherited := queen.TopicOptions()
+	inherited.CleanupCompact = true
+	c.must(enginetest.ErrorOf(c.e.CreateQueue(t.Context(), queen.NewQueue{Name: model.OffsetsTopic, Partitions: 1, Options: inherited})))
 	c.wantRound("g/t/0=1", "g=group")
+	if got := enginetest.LookUpQueue(t, c.e, model.OffsetsTopic).Queue.Options.Configs["segment.bytes"]; got != "4194304" {
+		t.Errorf("compaction spares %q bytes", got)
+	}
 }
 
 // DescribeProducers omits a producer after a day, but its state is checked until it is purged.
