@@ -305,19 +305,21 @@ SELECT group_convert(p_call => @call, p_queue => @queue, p_group => @group, p_sl
 -- The offsets that __consumer_offsets shows for the partitions of each queue @queue, numbered from @first to below @end: those of the
 -- cursors, and of HTTP groups that have none. An HTTP group lags only by messages that still exist. With record locks,
 -- its offset is as far below the first record never acquired as it has unfinished records, so that a tool computes its lag.
+-- http_lags says that an HTTP group has not reached the end of the partition.
 -- Locks: none. Indexes: log_partitions_queue_id_number_key and the primary keys.
 -- Engine: read on the admin pool, to list offsets.
-SELECT s.queue, p.number, o.group_name, o.committed, o.leader_epoch, o.metadata, (EXTRACT(EPOCH FROM o.committed_at) * 1000)::bigint AS committed_ms
+SELECT s.queue, p.number, o.group_name, o.committed, o.leader_epoch, o.metadata, (EXTRACT(EPOCH FROM o.committed_at) * 1000)::bigint AS committed_ms,
+       (o.http AND o.committed <= (SELECT x.end_offset FROM log_txns x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1)) IS TRUE AS http_lags
   FROM unnest(@queue::bigint[], @first::integer[], @end::integer[]) s(queue, lo, hi)
  CROSS JOIN LATERAL (SELECT x.id, x.number, x.start_offset, x.created_at FROM log_partitions x
                       WHERE x.queue_id = s.queue AND x.number >= s.lo AND x.number < s.hi ORDER BY x.number) p
  CROSS JOIN LATERAL (
        SELECT c.group_name, CASE WHEN c.kafka THEN COALESCE(c.committed, c.next_offset) ELSE GREATEST(c.next_offset, p.start_offset) END AS committed,
-              c.leader_epoch, c.metadata, (SELECT l.committed_at FROM last_commit(c.committed_at, c.commit_set) l) AS committed_at
+              c.leader_epoch, c.metadata, (SELECT l.committed_at FROM last_commit(c.committed_at, c.commit_set) l) AS committed_at, NOT c.kafka AS http
          FROM cursors c WHERE c.partition_id = p.id
         UNION ALL
        SELECT b.group_name, GREATEST(g.next_offset - COALESCE(h.unfinished, 0), p.start_offset), -1, '',
-              COALESCE(h.acked_at, GREATEST(p.created_at, b.created_at))
+              COALESCE(h.acked_at, GREATEST(p.created_at, b.created_at)), true
          FROM (SELECT x.group_name, x.created_at FROM subscriptions x
                 WHERE x.queue_id = s.queue AND x.protocol <> 'kafka' AND x.kind <> 'share'
                   AND (SELECT true FROM cursors c WHERE c.partition_id = p.id AND c.group_name = x.group_name) IS NULL OFFSET 0) b

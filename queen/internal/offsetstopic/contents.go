@@ -24,8 +24,9 @@ type contents struct {
 }
 
 type latest struct {
-	offset int64
-	hash   uint64 // of the value
+	offset    int64
+	timestamp int64  // in milliseconds
+	hash      uint64 // of the value
 }
 
 // readToEnd adds the new records. It drops the keys whose record was deleted, so that they are written again.
@@ -63,7 +64,7 @@ func (c *contents) add(got *queentype.ReadAnswer) error {
 				if r.Value == nil {
 					delete(c.keys, string(r.Key))
 				} else {
-					c.keys[string(r.Key)] = latest{int64(binary.BigEndian.Uint64(batch)) + int64(r.OffsetDelta), xxh3.Hash(r.Value)}
+					c.keys[string(r.Key)] = latest{int64(binary.BigEndian.Uint64(batch)) + int64(r.OffsetDelta), r.Timestamp, xxh3.Hash(r.Value)}
 				}
 				return nil
 			})

@@ -47,7 +47,7 @@ func (svc *Service) fill(ctx context.Context, l *Listener) error {
 	if err := svc.compactIfNew(ctx, q); err != nil {
 		return err
 	}
-	if err := svc.eachRecord(ctx, l, func(key, value []byte) error { return u.set(ctx, key, value) }); err != nil {
+	if err := svc.eachRecord(ctx, l, func(key, value []byte, repeat bool) error { return u.set(ctx, key, value, repeat) }); err != nil {
 		return err
 	}
 	return u.finish(ctx)
@@ -93,7 +93,8 @@ type update struct {
 }
 
 // set notes that a key exists, and appends its value if that has changed. A nil value keeps the previous one.
-func (u *update) set(ctx context.Context, key, value []byte) error {
+// With repeat, it also appends an unchanged value after repeatEvery.
+func (u *update) set(ctx context.Context, key, value []byte, repeat bool) error {
 	if u.current[string(key)] {
 		return nil // a Kafka group has the name that stands for the default group
 	}
@@ -101,7 +102,9 @@ func (u *update) set(ctx context.Context, key, value []byte) error {
 		return fmt.Errorf("%s is incomplete, because there are more than %d offsets and groups; delete unused groups", model.OffsetsTopic, keysMax)
 	}
 	u.current[string(key)] = true
-	if was, ok := u.svc.contents.keys[string(key)]; value == nil || ok && was.hash == xxh3.Hash(value) {
+	was, ok := u.svc.contents.keys[string(key)]
+	due := repeat && time.Since(time.UnixMilli(was.timestamp)) >= u.svc.repeatEvery
+	if value == nil || ok && was.hash == xxh3.Hash(value) && !due {
 		return nil
 	}
 	return u.add(ctx, &queentype.Message{Key: key, Value: value})

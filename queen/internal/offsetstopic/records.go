@@ -35,6 +35,7 @@ type offsetRow struct {
 	LeaderEpoch int32
 	Metadata    []byte
 	CommittedMs int64
+	HTTPLags    bool
 }
 
 type groupRow struct {
@@ -49,7 +50,7 @@ var (
 )
 
 // eachRecord calls f with each record that describes the current state: the offsets, and then the groups.
-func (svc *Service) eachRecord(ctx context.Context, l *Listener, f func(key, value []byte) error) error {
+func (svc *Service) eachRecord(ctx context.Context, l *Listener, f func(key, value []byte, repeat bool) error) error {
 	queues, err := svc.cfg.Catalog.AllQueues(ctx)
 	if err != nil {
 		return err
@@ -67,7 +68,7 @@ func (svc *Service) eachRecord(ctx context.Context, l *Listener, f func(key, val
 				group = model.KafkaGroupID(r.GroupName)
 			}
 			groups[group] = nil
-			if err := f(offsetKey(group, names[r.Queue], r.Number), offsetValue(&r)); err != nil {
+			if err := f(offsetKey(group, names[r.Queue], r.Number), offsetValue(&r), r.HTTPLags); err != nil {
 				return err
 			}
 		}
@@ -84,7 +85,7 @@ func (svc *Service) eachRecord(ctx context.Context, l *Listener, f func(key, val
 		groups[string(r.GroupID)] = records
 	}
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
-		if err := f(appendString([]byte{0, groupKeyKind}, group), l.Describe(groups[group])); err != nil {
+		if err := f(appendString([]byte{0, groupKeyKind}, group), l.Describe(groups[group]), false); err != nil {
 			return err
 		}
 	}

@@ -24,6 +24,9 @@ const (
 	idleAfter  = time.Minute // from the end of the last read
 	// firstRoundWait limits how long reads wait for the first round after an idle time. The client's other partitions wait too.
 	firstRoundWait = 5 * time.Second
+	// repeatEvery applies to the offsets of HTTP groups that lag. Burrow drops a commit for a partition that it has yet
+	// to discover, and a group that is stuck in a new partition makes no other.
+	repeatEvery = 30 * time.Second
 )
 
 // Config holds the dependencies of a Service.
@@ -47,6 +50,7 @@ type Service struct {
 	cfg            Config
 	wake           chan struct{}
 	firstRoundWait time.Duration
+	repeatEvery    time.Duration
 
 	mu        sync.Mutex
 	listener  *Listener     // guarded by mu, as are the next three
@@ -59,7 +63,7 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	return &Service{cfg: cfg, wake: make(chan struct{}, 1), firstRoundWait: firstRoundWait}
+	return &Service{cfg: cfg, wake: make(chan struct{}, 1), firstRoundWait: firstRoundWait, repeatEvery: repeatEvery}
 }
 
 // SetListener enables the Service.

@@ -20,3 +20,6 @@ func (svc *Service) ReadFor(d time.Duration) {
 
 // SetFirstRoundWait replaces firstRoundWait. Call it before the first read.
 func (svc *Service) SetFirstRoundWait(d time.Duration) { svc.firstRoundWait = d }
+
+// SetRepeatEvery replaces repeatEvery. Call it between rounds.
+func (svc *Service) SetRepeatEvery(d time.Duration) { svc.repeatEvery = d }

@@ -33,6 +33,7 @@ func newOffsetsCopy(t *testing.T, e *enginetest.Broker) *offsetsCopy {
 		Describe: func(map[int64][]byte) []byte { return c.describe() },
 	})
 	c.ReadFor(time.Hour)
+	c.SetRepeatEvery(time.Hour)
 	return c
 }
 
@@ -155,6 +156,11 @@ func TestOffsetsTopicShowsHTTPGroups(t *testing.T) {
 		c.must(got.Err)
 	}
 	c.wantRound("__QUEUE_MODE__/q/0=10", "__QUEUE_MODE__/q/1=2", "jobs/q/0=10", "jobs/q/1=2")
+
+	c.commit("kafka", cursorAt("q", 1, 4))
+	c.wantRound("kafka/q/1=4")
+	c.SetRepeatEvery(0)
+	c.wantRound("__QUEUE_MODE__/q/1=2", "jobs/q/1=2") // only the HTTP groups that lag
 }
 
 // A monitor reports an offset that goes back as a rewind.
