@@ -100,13 +100,14 @@ func (l loader) propose(ctx context.Context, subject string, schema Schema) (*ca
 	if err != nil {
 		return nil, nil, err
 	}
-	if latest != nil && schema.Text == "" && (schema.Metadata != nil || schema.RuleSet != nil) {
+	editsLatest := latest != nil && schema.Text == "" && (schema.Metadata != nil || schema.RuleSet != nil)
+	if editsLatest {
 		schema.Type, schema.Text, schema.References = latest.Type, latest.Text, latest.References
 		l.producer = Producer{}
 	}
 	if latest != nil { // an imported version may have a mistake that a new schema must not
 		proposed, existing, err := l.match(ctx, subject, schema, false)
-		if err != nil || existing != nil {
+		if err != nil || existing != nil && (!editsLatest || existing.Number == latest.Number) {
 			return proposed, existing, err
 		}
 		if latest.Metadata != nil {

@@ -63,3 +63,18 @@ func TestWaysToSetRulesAndTagsAreNeverIgnored(t *testing.T) {
 		POST /subjects/p/versions {$TaggedProto,"schemaType":"PROTOBUF"} => …
 		POST /subjects/p/versions {$Proto,"schemaType":"PROTOBUF","propagateSchemaTags":true} => !42201 tags of version 1`)
 }
+
+// Producers with use.latest.version follow the latest version, so an older one with those rules does not do.
+func TestRulesWithoutASchemaAlwaysReachTheLatestVersion(t *testing.T) {
+	t.Parallel()
+	newSite(t).run(withRules(`
+		POST /subjects/c/versions {$A} => {…"id":1,"version":1}
+		POST /subjects/c/versions {RULES} => {…"id":2,"version":2}
+		POST /subjects/c/versions {"ruleSet":{}} => {"schemaType":"AVRO",$A,"guid":"…","id":1,"version":3}
+		POST /subjects/c/versions {"ruleSet":{}} => {…"version":3}
+		POST /subjects/c/versions {RULES} => {…RULES,…"id":2,"version":4}
+		POST /subjects/c/versions {RULES} => {…"version":4}
+		POST /subjects/c/versions {$A} => {…RULES,…"version":4}
+		POST /subjects/c/versions {TAGS} => {…TAGS,RULES,…"version":5}
+		POST /subjects/c/versions {"ruleSet":{}} => {"schemaType":"AVRO",$A,TAGS,"guid":"…","id":4,"version":6}`))
+}
