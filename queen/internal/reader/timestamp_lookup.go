@@ -26,6 +26,9 @@ var noOffset = queentype.OffsetAnswer{Offset: -1, Timestamp: -1, Epoch: -1}
 // timeLookupsAtOnce limits the partitions of one query, and so the objects that are requested together.
 const timeLookupsAtOnce = 1000
 
+// laterSegmentBytes stands for the size of any segment but a lookup's first, which is not known. It is the default limit of a flush.
+const laterSegmentBytes = 1 << 20
+
 // timeLookup finds the first retained record of a partition that is not older than a time, or
 // the first record with the highest timestamp.
 //
@@ -37,7 +40,7 @@ type timeLookup struct {
 	newest        bool // at is the highest timestamp, once that is known
 
 	offset int64 // the next segment to read; -1 when the lookup has ended
-	size   int   // of the first segment, as an estimate for any
+	size   int   // of that segment
 	answer queentype.OffsetAnswer
 }
 
@@ -140,6 +143,9 @@ func (rd *Reader) readTimes(ctx context.Context, lookups []*timeLookup) error {
 			l.offset = read.LogStart
 		case !crowded:
 			l.offset = -1 // deleted meanwhile
+		}
+		if l.offset != spans[i].Offset {
+			l.size = laterSegmentBytes
 		}
 		if model.IsUnreadable(err) {
 			l.offset, l.answer.Err = -1, err

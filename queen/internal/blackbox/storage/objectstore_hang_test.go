@@ -13,9 +13,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"queenmq/compat/testkit/logs"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/model"
 	"queenmq/store/objects"
 	"queenmq/store/storetest"
@@ -161,6 +164,29 @@ func TestTimeLookupReservesOnlyTheMemoryOfItsSegments(t *testing.T) {
 	if n := reserved.Load(); n <= 0 || n > 1000 {
 		t.Errorf("%d bytes were reserved for one small message", n)
 	}
+}
+
+// With too small a reservation, a query returns only one segment, and the partitions are read one after another.
+func TestTimeLookupReservesMoreForALaterSegment(t *testing.T) {
+	t.Parallel()
+	const large = 100_000
+	w, now := openTiered(t, false), time.Now().UnixMilli()
+	enginetest.CreateTopic(t, w.Broker, "q", 1)
+	for _, r := range []struct{ size, age int64 }{{1, 0}, {1, 9000}, {large, 0}} {
+		at := func(b *kmsg.RecordBatch) { b.FirstTimestamp, b.MaxTimestamp = now-r.age, now-r.age }
+		enginetest.AppendBatch(t, w.Broker, enginetest.At("q", 0), logtest.ValuesBatch(t, 0, at, make([]byte, r.size)))
+	}
+	w.Must(w.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("q", 0), Before: 1}})[0].Err)
+	f := openOn(t, storetest.Open(t, w.DB), w.dir, false, enginetest.ManualMaintenance)
+	free := f.ResponseBudget.Left()
+	var reserved atomic.Int64
+	f.onRead.Store(new(hook(func(context.Context) error {
+		reserved.Store(int64(free - f.ResponseBudget.Left()))
+		return nil
+	})))
+	got, err := f.Offsets(t.Context(), []queen.OffsetQuery{{Partition: enginetest.At("q", 0), Timestamp: now - 1000, CurrentEpoch: -1}})
+	f.Must(err)
+	f.Want([]any{got[0].Offset, got[0].Err, reserved.Load() >= large}, "[2 <nil> true]")
 }
 
 func TestOffsetLookupsWaitForOneTimeout(t *testing.T) {
