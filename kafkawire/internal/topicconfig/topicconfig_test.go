@@ -57,9 +57,19 @@ func TestEveryValueInRangeIsAcceptedAndReadsBackAsSet(t *testing.T) {
 		for _, v := range values {
 			q := &queen.Queue{Fixed: true, Options: queen.TopicOptions()}
 			alter(t, q, false, set(c.Name, v))
-			wantOverrides(t, q, c.Name+"="+v)
+			if values, overridden := Values(q); values[c.Name] != v || !slices.Equal(overridden, []string{c.Name}) {
+				t.Errorf("%s is %q, want %q; the overrides are %q", c.Name, values[c.Name], v, overridden)
+			}
+			if c.Name == ReplicationFactorName {
+				wantOverrides(t, q) // Kafka reports it in Metadata, and not as a config
+			} else {
+				wantOverrides(t, q, c.Name+"="+v)
+			}
 			alter(t, q, false, Change{Name: c.Name, Op: opDelete})
 			wantOverrides(t, q)
+			if _, overridden := Values(q); len(overridden) > 0 {
+				t.Errorf("the overrides after deleting %s are %q", c.Name, overridden)
+			}
 		}
 	}
 }
