@@ -26,9 +26,6 @@ var noOffset = queentype.OffsetAnswer{Offset: -1, Timestamp: -1, Epoch: -1}
 // timeLookupsAtOnce limits the partitions of one query, and so the objects that are requested together.
 const timeLookupsAtOnce = 1000
 
-// laterSegmentBytes stands for the size of any segment but a lookup's first, which is not known. It is the default limit of a flush.
-const laterSegmentBytes = 1 << 20
-
 // timeLookup finds the first retained record of a partition that is not older than a time, or
 // the first record with the highest timestamp.
 //
@@ -144,9 +141,6 @@ func (rd *Reader) readTimes(ctx context.Context, lookups []*timeLookup) error {
 		case !crowded:
 			l.offset = -1 // deleted meanwhile
 		}
-		if l.offset != spans[i].Offset {
-			l.size = laterSegmentBytes
-		}
 		if model.IsUnreadable(err) {
 			l.offset, l.answer.Err = -1, err
 		} else if err != nil {
@@ -174,43 +168,43 @@ func (rd *Reader) searchSegment(ctx context.Context, l *timeLookup, row store.Se
 		l.offset, l.answer = -1, a
 	case l.newest:
 		best := int64(math.MinInt64)
-		l.offset, err = rd.scanHeaders(ctx, l.partition, logStart, func(newest int64) (match, last bool) {
+		err = rd.scanHeaders(ctx, l, logStart, func(newest int64) (match, last bool) {
 			match, best = newest > best, max(best, newest)
 			return match, false
 		})
 		l.at = math.MinInt64 // accept that segment, so that the lookup ends
 	default:
-		l.offset, err = rd.scanHeaders(ctx, l.partition, seg.End+1, func(newest int64) (match, last bool) { return newest >= l.at, newest >= l.at })
+		err = rd.scanHeaders(ctx, l, seg.End+1, func(newest int64) (match, last bool) { return newest >= l.at, newest >= l.at })
 	}
 	return err
 }
 
 // scanHeaders calls f with the highest timestamp of each segment from an offset on, until
-// f returns last. It returns the end of the last segment that matched, or -1.
-func (rd *Reader) scanHeaders(ctx context.Context, partition, from int64, f func(newest int64) (match, last bool)) (int64, error) {
-	found := int64(-1)
+// f returns last. It moves the lookup to the last segment that matched, or ends it if none did.
+func (rd *Reader) scanHeaders(ctx context.Context, l *timeLookup, from int64, f func(newest int64) (match, last bool)) error {
+	l.offset = -1
 	for last := false; !last; {
-		rows, err := rd.db.SegmentHeaders(ctx, partition, from, headersBytesMax, headersRowsMax)
+		rows, err := rd.db.SegmentHeaders(ctx, l.partition, from, headersBytesMax, headersRowsMax)
 		if err != nil {
-			return -1, err
+			return err
 		}
 		last = len(rows) == 0
 		for i := 0; i < len(rows) && !last; i++ {
 			h, err := segment.DecodeHeader(rows[i].Header)
 			if err != nil {
-				return -1, segment.DecodeError(rows[i].End, err)
+				return segment.DecodeError(rows[i].End, err)
 			}
-			newest := h.Entries[0].MaxTimestamp
-			for _, m := range h.Entries[1:] {
-				newest = max(newest, m.MaxTimestamp)
+			newest, size := int64(math.MinInt64), 0
+			for _, m := range h.Entries {
+				newest, size = max(newest, m.MaxTimestamp), size+int(m.Length)
 			}
 			var match bool
 			match, last = f(newest)
 			if match {
-				found = rows[i].End
+				l.offset, l.size = rows[i].End, size
 			}
 			from = rows[i].End + 1
 		}
 	}
-	return found, nil
+	return nil
 }

@@ -146,47 +146,46 @@ func TestSlowObjectsAreDownloadedOnce(t *testing.T) {
 	f.Want(downloads.Load(), w.Count("log_segments WHERE get_byte(header, 0) = 3"))
 }
 
-// Otherwise a few dozen lookups in a slow store leave no memory for any fetch.
-func TestTimeLookupReservesOnlyTheMemoryOfItsSegments(t *testing.T) {
+// With more, a few dozen lookups in a slow store leave no memory for any fetch. With less, a query returns
+// only one segment, and the partitions are read one after another.
+func TestTimeLookupReservesTheMemoryOfItsSegment(t *testing.T) {
 	t.Parallel()
-	w := openTiered(t, false)
-	enginetest.PushTo(t, w.Broker, "q", "0", 1)
-	f := openOn(t, storetest.Open(t, w.DB), w.dir, false, enginetest.ManualMaintenance)
-	free := f.ResponseBudget.Left()
-	var reserved atomic.Int64
-	f.onRead.Store(new(hook(func(context.Context) error {
-		reserved.Store(int64(free - f.ResponseBudget.Left()))
-		return nil
-	})))
-	got, err := f.Offsets(t.Context(), []queen.OffsetQuery{{Partition: enginetest.At("q", 0), Timestamp: 1, CurrentEpoch: -1}})
-	f.Must(err)
-	f.Want([]any{got[0].Offset, got[0].Err}, "[0 <nil>]")
-	if n := reserved.Load(); n <= 0 || n > 1000 {
-		t.Errorf("%d bytes were reserved for one small message", n)
+	type batch struct{ records, size, age int64 }
+	for name, c := range map[string]struct {
+		batches              []batch
+		start, offset, bytes int64
+	}{
+		"first segment":          {[]batch{{1, 1, 0}}, 0, 0, 1},
+		"partly deleted segment": {[]batch{{2, 1, 0}}, 1, 1, 2},
+		"small later segment":    {[]batch{{1, 1, 0}, {1, 50_000, 9000}, {1, 1, 0}}, 1, 2, 1},
+		"large later segment":    {[]batch{{1, 1, 0}, {1, 1, 9000}, {1, 100_000, 0}}, 1, 2, 100_000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w, now, partition := openTiered(t, false), time.Now().UnixMilli(), enginetest.At("q", 0)
+			enginetest.CreateTopic(t, w.Broker, "q", 1)
+			for _, r := range c.batches {
+				at := func(b *kmsg.RecordBatch) { b.FirstTimestamp, b.MaxTimestamp = now-r.age, now-r.age }
+				values := slices.Repeat([][]byte{make([]byte, r.size)}, int(r.records))
+				enginetest.AppendBatch(t, w.Broker, partition, logtest.ValuesBatch(t, 0, at, values...))
+			}
+			w.Must(w.Truncate(t.Context(), []queen.Truncation{{Partition: partition, Before: c.start}})[0].Err)
+			f := openOn(t, storetest.Open(t, w.DB), w.dir, false, enginetest.ManualMaintenance)
+			free := f.ResponseBudget.Left()
+			var reserved atomic.Int64 // during the last read
+			f.onRead.Store(new(hook(func(context.Context) error {
+				reserved.Store(int64(free - f.ResponseBudget.Left()))
+				return nil
+			})))
+			got, err := f.Offsets(t.Context(), []queen.OffsetQuery{{Partition: partition, Timestamp: now - 1000, CurrentEpoch: -1}})
+			f.Must(err)
+			f.Must(got[0].Err)
+			f.Want(got[0].Offset, c.offset)
+			if n := reserved.Load(); n < c.bytes || n > c.bytes+999 {
+				t.Errorf("%d bytes were reserved for values of %d bytes", n, c.bytes)
+			}
+		})
 	}
-}
-
-// With too small a reservation, a query returns only one segment, and the partitions are read one after another.
-func TestTimeLookupReservesMoreForALaterSegment(t *testing.T) {
-	t.Parallel()
-	const large = 100_000
-	w, now := openTiered(t, false), time.Now().UnixMilli()
-	enginetest.CreateTopic(t, w.Broker, "q", 1)
-	for _, r := range []struct{ size, age int64 }{{1, 0}, {1, 9000}, {large, 0}} {
-		at := func(b *kmsg.RecordBatch) { b.FirstTimestamp, b.MaxTimestamp = now-r.age, now-r.age }
-		enginetest.AppendBatch(t, w.Broker, enginetest.At("q", 0), logtest.ValuesBatch(t, 0, at, make([]byte, r.size)))
-	}
-	w.Must(w.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("q", 0), Before: 1}})[0].Err)
-	f := openOn(t, storetest.Open(t, w.DB), w.dir, false, enginetest.ManualMaintenance)
-	free := f.ResponseBudget.Left()
-	var reserved atomic.Int64
-	f.onRead.Store(new(hook(func(context.Context) error {
-		reserved.Store(int64(free - f.ResponseBudget.Left()))
-		return nil
-	})))
-	got, err := f.Offsets(t.Context(), []queen.OffsetQuery{{Partition: enginetest.At("q", 0), Timestamp: now - 1000, CurrentEpoch: -1}})
-	f.Must(err)
-	f.Want([]any{got[0].Offset, got[0].Err, reserved.Load() >= large}, "[2 <nil> true]")
 }
 
 func TestOffsetLookupsWaitForOneTimeout(t *testing.T) {
