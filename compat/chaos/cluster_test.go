@@ -189,6 +189,8 @@ func (f *failovers) killBroker() {
 	i := f.random().IntN(len(f.cluster.Brokers))
 	b, n := f.cluster.Brokers[i], f.site.Nodes[i]
 	n.killed = append(n.killed, time.Now())
+	n.leftDown.Store(true)
+	defer n.leftDown.Store(false)
 	b.Kill()
 	f.awaitProgress(f.running)
 	f.raiseLoad()

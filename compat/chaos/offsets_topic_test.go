@@ -54,9 +54,11 @@ func startMonitors(s *scenario) workload {
 		})
 	}
 	lowest := func() int {
-		offsets := make([]int, len(seen))
-		for i := range seen {
-			offsets[i] = int(seen[i].Load())
+		var offsets []int
+		for i, n := range s.site.Nodes {
+			if !n.leftDown.Load() { // a monitor connects to no other broker
+				offsets = append(offsets, int(seen[i].Load()))
+			}
 		}
 		return slices.Min(offsets)
 	}

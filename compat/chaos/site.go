@@ -44,6 +44,8 @@ type Node struct {
 	live    *broker.Process
 	before  []string // logs of earlier processes
 	killed  []time.Time
+	// leftDown is set while the workloads must make progress without this broker.
+	leftDown atomic.Bool
 
 	// rotated holds flags that take turns: each start uses the next one.
 	rotated []string
