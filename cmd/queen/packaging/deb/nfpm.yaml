@@ -23,6 +23,7 @@ contents:
   - {src: "${STAGE}/share/queen", dst: /usr/share/queen, type: tree, expand: true}
   - {src: LICENSE, dst: /usr/share/doc/queen/copyright, file_info: {mode: 0644}}
   - {src: cmd/queen/packaging/deb/queen.service, dst: /usr/lib/systemd/system/queen.service, file_info: {mode: 0644}}
+  # Do not change this file, not even a comment: dpkg would stop the upgrade with a question wherever it was edited.
   - {src: cmd/queen/packaging/deb/queen.yaml, dst: /etc/queen/queen.yaml, type: config|noreplace, file_info: {mode: 0644}}
 scripts:
   postinstall: cmd/queen/packaging/deb/postinst

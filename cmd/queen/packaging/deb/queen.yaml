@@ -7,5 +7,3 @@ http-addr: 127.0.0.1:6632
 
 # Use your own PostgreSQL instead of the embedded one:
 # database-url: postgres://queen:PASSWORD@db.example.com/queen
-# The most that Queen's tables may take in it:
-# max-storage: 50GB
