@@ -140,6 +140,14 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 			c.commit(tx)
 			c.want(c.p[4])
 		},
+		"a seek that commits while the row of an earlier seek is deleted": func(c checkpointed) {
+			c.exec(moveBack, c.p[4])
+			c.exec(`UPDATE cursors SET next_offset = 1`)
+			tx := c.begin(moveBack, c.p[4])
+			c.want()
+			c.commit(tx)
+			c.want(c.p[4])
+		},
 		"a deleted offset": func(c checkpointed) {
 			c.exec(`DELETE FROM cursors WHERE partition_id = $1`, c.p[2])
 			c.want(c.p[2])

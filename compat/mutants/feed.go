@@ -19,7 +19,7 @@ func init() {
 	add("a checkpoint outlives a restore", "./store", behind, basis, "c.system_identifier, ", "")
 	add("a leased partition waits for its lease to expire", "./store", behind, unfinished,
 		"CASE WHEN w.until > statement_timestamp()", "CASE WHEN c.lease_until IS NOT NULL THEN c.lease_until WHEN w.until > statement_timestamp()")
-	add("a seek relies on the checkpoint's row", "./store", behind, "store/schema/0076_previous_release_only.sql", "p.id, pg_current_xact_id()::text::bigint", "p.id, 0")
+	add("a seek relies on an earlier seek's row", "./store", behind, "store/schema/0076_previous_release_only.sql", "p.id, pg_current_xact_id()::text::bigint", "p.id, 0")
 	add("a first offset is not recorded", "./store", behind, triggers, "WHEN (NEW.delivery_as_of IS NULL)", "WHEN (false)")
 	add("a replay is not recorded", "./store", behind, "store/schema/0031_share_triggers.sql", "OLD.unfinished = 0 AND", "false AND")
 	add("a scan follows new partitions for ever", "./store", "TestScanEndsWhilePartitionsArrive", "store/unfinished.go", " && s.xact.Int64 < next.nextXact", "")

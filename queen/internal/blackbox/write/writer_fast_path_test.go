@@ -54,7 +54,10 @@ func TestAppendsTakeTheFastPathUnlessAnotherBrokerWrites(t *testing.T) {
 
 func TestLockedPartitionsDoNotOccupyTheFlushers(t *testing.T) {
 	t.Parallel()
-	e := enginetest.OpenStoredLog(t, enginetest.OpenNamed(t), func(c *queen.Config) { c.Flushers = 1 })
+	cfg := storetest.IsolatedConfig(t)
+	cfg.Application = "test/" + cfg.Schema
+	cfg.StatementTimeout, cfg.LockTimeout = 2*time.Hour, time.Hour // a timeout must not be what frees the flusher
+	e := enginetest.OpenStoredLog(t, storetest.OpenConfig(t, cfg), func(c *queen.Config) { c.Flushers = 1 })
 	push := func(ctx context.Context, partitions ...string) (err error) {
 		var msgs []queen.Message
 		for _, p := range partitions {
