@@ -36,18 +36,21 @@ func TestAnOffsetCommitWaitsForAStallButNotInFrontOfAHeartbeat(t *testing.T) {
 	})
 }
 
-// slowCommits takes 6 s for each offset commit.
-type slowCommits struct{ *fake }
+// slowCommits delays each offset commit.
+type slowCommits struct {
+	*fake
+	delay time.Duration
+}
 
 func (e slowCommits) CommitOffsets(ctx context.Context, group string, fence queen.Fence, cs []queen.Cursor) ([]queen.Cursor, error) {
-	<-time.After(6 * time.Second)
+	<-time.After(e.delay)
 	return e.fake.CommitOffsets(ctx, group, fence, cs)
 }
 
 func TestABacklogOfSlowOffsetCommitsLetsAHeartbeatThrough(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		d := open(t, func(c *Config) { c.Engine = slowCommits{c.Engine.(*fake)} })
+		d := open(t, func(c *Config) { c.Engine = slowCommits{c.Engine.(*fake), 6 * time.Second} })
 		d.fake.topic("t", 1)
 		c, commit, beat := d.dial(), offsetCommit(9, "g", "t", 0, 1), heartbeatRequest("g", "m", 1)
 		code := func(correlation int32) int16 {
@@ -63,5 +66,25 @@ func TestABacklogOfSlowOffsetCommitsLetsAHeartbeatThrough(t *testing.T) {
 		}
 		c.receive(beat, 5)
 		c.want("the commit after the heartbeat", code(6), errcode.None)
+	})
+}
+
+func TestASessionDoesNotExpireDuringASlowOffsetCommit(t *testing.T) {
+	t.Parallel()
+	const session = 10 * time.Second // of joinGroup, as in Sarama and aiokafka
+	synctest.Test(t, func(t *testing.T) {
+		d := open(t, func(c *Config) { c.Engine = slowCommits{c.Engine.(*fake), session + 4*time.Second} })
+		d.fake.topic("t", 1)
+		c, commit := d.dial(), offsetCommit(9, "g", "t", 0, 1)
+		m := c.joinAsLeader("g")
+		commit.MemberID, commit.Generation = m.MemberID, m.Generation
+		for _, next := range []struct {
+			silence time.Duration
+			code    int16
+		}{{session / 2, errcode.None}, {session + time.Second, errcode.UnknownMemberID}} {
+			c.want("OffsetCommit", committed(ask[*kmsg.OffsetCommitResponse](c, commit)).ErrorCode, errcode.None)
+			<-time.After(next.silence)
+			c.want("Heartbeat", ask[*kmsg.HeartbeatResponse](c, heartbeatRequest("g", m.MemberID, m.Generation)).ErrorCode, next.code)
+		}
 	})
 }
