@@ -22,7 +22,7 @@ func init() {
 	add("an overtaken reset sets the start", consume, "TestWorkersThatStartLate", "offsets_commit.sql", "WHERE p_slot_epoch = 0 OR", "WHERE true OR")
 	add("a conversion forgets the start", consume, starts, "group_convert.sql", "skips_add(v_skips, v_parts)", "skips_add(v_skips, '{}')")
 	add("a deleted job was not skipped", consume, starts, "removal_record.sql", "array_agg(l.skipped)", "NULL")
-	add("a move back keeps the start", consume, "TestWorkersThatStartLate", "store/schema/0071_moved_starts.sql", "WHEN b.created_at > '-infinity'", "WHEN false")
+	add("a move back keeps the start", consume, "TestWorkersThatStartLate", "store/schema/0080_receipts.sql", "WHEN b.created_at > '-infinity'", "WHEN false")
 	add("a seek leaves no trace", consume, "TestASeekOfRunningWorkers", "group_seek.sql", "skips_add(v_skips, stored)", "skips_add(v_skips, '{}')")
 	add("named workers wait for all readers", consume, named, "retention_due.sql", "AND y.worker_groups = '{}' AS", "AS")
 	add("Kafka workers start at the end", consume, named, "kafka_offset.sql", "p_group = ANY (q.worker_groups)", "false")

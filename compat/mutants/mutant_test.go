@@ -1,7 +1,9 @@
 package main
 
 import (
+	"io/fs"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -24,6 +26,36 @@ func TestMutantsFit(t *testing.T) {
 		}
 		if _, err := m.testFiles(root); err != nil {
 			t.Errorf("%s: %v", m.name, err)
+		}
+	}
+}
+
+// A mutant has no effect in a function that a later migration replaces.
+func TestMutantsChangeTheLatestDefinitionOfAFunction(t *testing.T) {
+	t.Parallel()
+	files, err := fs.Glob(os.DirFS(root), "store/schema/*.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	definition := regexp.MustCompile(`(?s)CREATE (?:OR REPLACE )?FUNCTION (\w+)\(.*?\$\$.*?\$\$`)
+	defined, latest := map[string][][]string{}, map[string]string{}
+	for _, file := range files {
+		text, err := os.ReadFile(filepath.Join(root, file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defined[file] = definition.FindAllStringSubmatch(string(text), -1)
+		for _, d := range defined[file] {
+			latest[d[1]] = file
+		}
+	}
+	for _, m := range mutants {
+		for _, c := range m.changes {
+			for _, d := range defined[c.file] {
+				if strings.Contains(d[0], c.old) && latest[d[1]] != c.file {
+					t.Errorf("%s: %s replaces %s", m.name, latest[d[1]], d[1])
+				}
+			}
 		}
 	}
 }
