@@ -25,17 +25,14 @@ func (c *conn) offsetCommit(ctx context.Context, r *request) (kmsg.Response, err
 	if c.srv.inOutage(groupCode, req.Group) {
 		groupCode = errcode.CoordinatorLoading // KafkaJS would take NOT_COORDINATOR for a rebalance
 	}
-	validate := func() int16 { // also extends the session of a classic group's member
-		return c.srv.groups.ValidateCommit(req.Group, fence, req.MemberID, text(req.InstanceID), req.Generation, req.Version,
+	if groupCode == errcode.None {
+		groupCode = c.srv.groups.ValidateCommit(req.Group, fence, req.MemberID, text(req.InstanceID), req.Generation, req.Version,
 			func(image *consumergroup.TopicImage) []consumergroup.TopicPartition {
 				return commitPartitions(req, image)
 			})
 	}
-	if groupCode == errcode.None {
-		groupCode = validate()
-	}
 	return c.storeOffsets(ctx, r, req, groupCode, func(ctx context.Context, cursors []queen.Cursor) ([]queen.Cursor, error) {
-		defer c.keepSession(func() { validate() })()
+		defer c.srv.groups.KeepSession(c.ctx, req.Group, fence, req.MemberID)()
 		return c.srv.engine.CommitOffsets(ctx, req.Group, fence, cursors)
 	}, func(err error) int16 { return coordinatorCode(c.logUnexpected(r, err)) }), nil
 }

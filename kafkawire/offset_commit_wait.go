@@ -50,25 +50,6 @@ func (c *conn) serveOffsetCommit(ctx context.Context, r *request, req *kmsg.Offs
 	return resp, err
 }
 
-// keepSession calls extend every second during a slow commit, which may take longer than the member's session.
-// It ends when stop is called or the client leaves.
-func (c *conn) keepSession(extend func()) (stop func()) {
-	ctx, cancel := context.WithCancel(c.ctx)
-	done := make(chan struct{})
-	timer := time.AfterFunc(slowCommit, func() {
-		defer close(done)
-		for ; ctx.Err() == nil; wait.Sleep(ctx, slowCommit) {
-			extend()
-		}
-	})
-	return func() {
-		cancel()
-		if !timer.Stop() {
-			<-done
-		}
-	}
-}
-
 // awaitOutage lets an offset commit wait for a stalled database. It gives way to any request behind it, which may be
 // a heartbeat.
 func (c *conn) awaitOutage(group string) {

@@ -2,6 +2,7 @@ package kafkawire
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -71,20 +72,29 @@ func TestABacklogOfSlowOffsetCommitsLetsAHeartbeatThrough(t *testing.T) {
 
 func TestASessionDoesNotExpireDuringASlowOffsetCommit(t *testing.T) {
 	t.Parallel()
-	const session = 10 * time.Second // of joinGroup, as in Sarama and aiokafka
-	synctest.Test(t, func(t *testing.T) {
-		d := open(t, func(c *Config) { c.Engine = slowCommits{c.Engine.(*fake), session + 4*time.Second} })
-		d.fake.topic("t", 1)
-		c, commit := d.dial(), offsetCommit(9, "g", "t", 0, 1)
-		m := c.joinAsLeader("g")
-		commit.MemberID, commit.Generation = m.MemberID, m.Generation
-		for _, next := range []struct {
-			silence time.Duration
-			code    int16
-		}{{session / 2, errcode.None}, {session + time.Second, errcode.UnknownMemberID}} {
-			c.want("OffsetCommit", committed(ask[*kmsg.OffsetCommitResponse](c, commit)).ErrorCode, errcode.None)
-			<-time.After(next.silence)
-			c.want("Heartbeat", ask[*kmsg.HeartbeatResponse](c, heartbeatRequest("g", m.MemberID, m.Generation)).ErrorCode, next.code)
-		}
-	})
+	const session = 10 * time.Second // as in Sarama and aiokafka
+	for _, mixed := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			d := open(t, func(c *Config) { c.Engine = slowCommits{c.Engine.(*fake), session + 4*time.Second} })
+			d.fake.topic("t", 1)
+			c, join, commit := d.dial(), subscribingJoin(""), offsetCommit(8, "g", "t", 0, 1)
+			join.SessionTimeoutMillis = int32(session.Milliseconds())
+			m, alive := ask[*kmsg.JoinGroupResponse](c, join), errcode.None
+			c.wantSynced(m, 0)
+			if mixed {
+				c.want("ConsumerGroupHeartbeat", c.heartbeat(consumerJoin("g", "m", "t")).ErrorCode, errcode.None)
+				alive = errcode.RebalanceInProgress
+			}
+			commit.MemberID, commit.Generation = m.MemberID, m.Generation
+			beat := heartbeatRequest("g", m.MemberID, m.Generation)
+			for _, next := range []struct {
+				silence time.Duration
+				code    int16
+			}{{session / 2, alive}, {session + time.Second, errcode.UnknownMemberID}} {
+				c.want("OffsetCommit", committed(ask[*kmsg.OffsetCommitResponse](c, commit)).ErrorCode, errcode.None)
+				<-time.After(next.silence)
+				c.want(fmt.Sprint("Heartbeat, mixed=", mixed), ask[*kmsg.HeartbeatResponse](c, beat).ErrorCode, next.code)
+			}
+		})
+	}
 }

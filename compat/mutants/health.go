@@ -19,7 +19,7 @@ func init() {
 	add("a shutdown gives up on acks=0", "./compat/chaos", "TestAStoppingBrokerStoresTheBatchesWithoutAcks", "queen/internal/writer/stale.go", "if once {", "if false {")
 	add("a shutdown leaves acks=0 unread", "./kafkawire", "TestAStoppingServerReadsABacklog", "kafkawire/produce_no_acks.go", "if c.noAcks.awaitsFrame.Load()", "if true")
 	add("acks=0 holds up a shutdown", "./kafkawire", "TestAStoppingServerDisconnectsAProducer", "kafkawire/produce_no_acks.go", "left -= readerSample", "left -= readerSample / 4")
-	add("a session expires during a slow offset commit", "./kafkawire", "TestASessionDoesNotExpireDuring", "kafkawire/offset_commit_wait.go", "\textend()\n", "\n")
+	add("a session expires during a slow offset commit", "./kafkawire", "TestASessionDoesNotExpireDuring", "kafkawire/offset_commit.go", "fence, req.MemberID)()", `fence, "")()`)
 	add("blocked producers take all memory", "./kafkawire", "TestTenBlockedProducers", "kafkawire/request_memory.go", "pool.Size()/2", "pool.Size()-m[i].Load()")
 	add("a forwarded write outlives its lease", writes, "TestSQLRefusesAForwardedWriteAfterItsLease", "queen/internal/healthwatch/fence.go", "; !by.IsZero()", "; false")
 	add("a slow heartbeat expires on arrival", writes, "TestWritesAreSentHoweverSlowTheHeartbeatsCommit", "queen/internal/cluster/round.go", "slow && !b.isResigned()", "slow && false")

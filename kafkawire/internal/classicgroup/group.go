@@ -242,6 +242,13 @@ func (g *Group) Tick(now time.Time) []Response {
 	return g.takeResponses()
 }
 
+// ExtendSession lets a member's session last for at least its timeout from now.
+func (g *Group) ExtendSession(now time.Time, memberID string) {
+	if m := g.members[memberID]; m != nil && m.deadline.Before(now.Add(m.sessionTimeout)) {
+		m.deadline = now.Add(m.sessionTimeout)
+	}
+}
+
 // Resume restarts the timeouts after a period in which members could not reach the group.
 func (g *Group) Resume(now time.Time) {
 	later := func(t *time.Time, d time.Duration) {

@@ -150,12 +150,17 @@ func (g *Group) sessionOf(m *Member) time.Duration {
 	return cmp.Or(m.sessionTimeout, g.limits.SessionTimeout)
 }
 
+// ExtendSession lets a member's session last for at least its timeout from now.
+func (g *Group) ExtendSession(now time.Time, memberID string) {
+	if m := g.members[memberID]; m != nil && m.deadline.Before(now.Add(g.sessionOf(m))) {
+		m.deadline = now.Add(g.sessionOf(m))
+	}
+}
+
 // Resume restarts the timeouts after a period in which members could not reach the group.
 func (g *Group) Resume(now time.Time) {
-	for _, m := range g.members {
-		if by := now.Add(g.sessionOf(m)); m.deadline.Before(by) {
-			m.deadline = by
-		}
+	for id, m := range g.members {
+		g.ExtendSession(now, id)
 		if by := now.Add(m.rebalanceTimeout); !m.revokeDeadline.IsZero() && m.revokeDeadline.Before(by) {
 			m.revokeDeadline = by
 		}

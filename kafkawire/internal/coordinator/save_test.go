@@ -18,6 +18,7 @@ import (
 type oneSlot struct {
 	owner atomic.Pointer[queen.Coordination]
 	down  atomic.Bool
+	delay atomic.Int64 // of each write
 }
 
 func (*oneSlot) Cluster() queen.Cluster { return queen.Cluster{} }
@@ -34,6 +35,7 @@ func (*oneSlot) ReadGroupRecords(_ context.Context, fences []queen.Fence) ([]que
 }
 
 func (s *oneSlot) WriteGroupRecords(context.Context, queen.SlotRecords) (int64, error) {
+	<-time.After(time.Duration(s.delay.Load()))
 	if s.down.Load() {
 		return 0, queen.ErrUnavailable
 	}
@@ -64,6 +66,24 @@ func TestJoinIsRetriableWhileWritesFail(t *testing.T) {
 			if code := c.AwaitStored(t.Context(), "g", ownFence); a.Code != errcode.None || code != want {
 				t.Fatalf("%+v, then code %d; want %d", a, code, want)
 			}
+		}
+	})
+}
+
+func TestASessionDoesNotExpireWhileItsJoinOrSyncIsWritten(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, s := openOneSlot(t)
+		s.delay.Store(int64(4 * time.Second))
+		join := newJoin(3 * time.Second)
+		join.RebalanceTimeout = time.Minute
+		joined, err := c.Join(t.Context(), "g", ownFence, join)
+		if err != nil || joined.Code != errcode.None {
+			t.Fatalf("Join: code %d, %v", joined.Code, err)
+		}
+		synced, err := c.Sync(t.Context(), "g", ownFence, classicgroup.SyncRequest{MemberID: joined.MemberID, Generation: joined.Generation})
+		if code := c.Heartbeat("g", ownFence, joined.MemberID, "", joined.Generation); err != nil || synced.Code != errcode.None || code != errcode.None {
+			t.Errorf("Sync: code %d, %v; Heartbeat: code %d", synced.Code, err, code)
 		}
 	})
 }

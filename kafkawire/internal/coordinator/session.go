@@ -1,0 +1,44 @@
+package coordinator
+
+import (
+	"context"
+	"time"
+
+	"queenmq/kafkawire/internal/wait"
+	"queenmq/queen"
+)
+
+const extendSessionEvery = time.Second
+
+// KeepSession extends a member's session until stop is called or ctx ends. It is for a request that waits for the
+// database: the member's heartbeats queue behind it on the same connection. The request must have a time limit.
+func (c *Coordinator) KeepSession(ctx context.Context, name string, fence queen.Fence, memberID string) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	timer := time.AfterFunc(extendSessionEvery, func() {
+		defer close(done)
+		for ; ctx.Err() == nil; wait.Sleep(ctx, extendSessionEvery) {
+			c.extendSession(name, fence, memberID)
+		}
+	})
+	return func() {
+		cancel()
+		if !timer.Stop() {
+			<-done
+		}
+	}
+}
+
+// extendSession only postpones a deadline, so the group's timer needs no update.
+func (c *Coordinator) extendSession(name string, fence queen.Fence, memberID string) {
+	e := c.lock(name, fence, false)
+	if e == nil {
+		return
+	}
+	defer e.mu.Unlock()
+	if e.consumer != nil {
+		e.consumer.ExtendSession(time.Now(), memberID)
+	} else if e.classic != nil {
+		e.classic.ExtendSession(time.Now(), memberID)
+	}
+}
