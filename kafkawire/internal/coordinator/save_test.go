@@ -75,9 +75,7 @@ func TestASessionDoesNotExpireWhileItsJoinOrSyncIsWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := openOneSlot(t)
 		s.delay.Store(int64(4 * time.Second))
-		join := newJoin(3 * time.Second)
-		join.RebalanceTimeout = time.Minute
-		joined, err := c.Join(t.Context(), "g", ownFence, join)
+		joined, err := c.Join(t.Context(), "g", ownFence, newJoin(900*time.Millisecond))
 		if err != nil || joined.Code != errcode.None {
 			t.Fatalf("Join: code %d, %v", joined.Code, err)
 		}

@@ -8,7 +8,8 @@ import (
 	"queenmq/queen"
 )
 
-const extendSessionEvery = time.Second
+// extendSessionEvery is well below the sessions of 1 s that applications use in their tests.
+const extendSessionEvery = 250 * time.Millisecond
 
 // KeepSession extends a member's session until stop is called or ctx ends. It is for a request that waits for the
 // database: the member's heartbeats queue behind it on the same connection. The request must have a time limit.
