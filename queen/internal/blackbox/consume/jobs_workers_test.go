@@ -182,6 +182,15 @@ func TestWorkersThatStartLate(t *testing.T) {
 	runCases(t, map[string]func(topic){
 		"run the backlog after a seek":        rewinds(func(q topic) { q.seekTo(queen.SeekTo{Start: true}) }),
 		"run the backlog after a Kafka reset": rewinds(func(q topic) { q.commitAs(q.name, 0) }),
+		"start earlier after a move that records no start, as those of 0.6.0": func(q topic) {
+			q.withBacklog()
+			q.popNew(true)
+			q.Exec(`DELETE FROM cursors WHERE group_name = $1`, q.name)
+			q.Exec(`INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at)
+				SELECT p.id, q.name, 0, true, now() FROM log_partitions p, queues q WHERE q.id = p.queue_id AND q.name = $1`, q.name)
+			q.Want(enginetest.Query[int64](q.T, q.DB, `SELECT s.start_offset FROM log_partitions p, queues q, group_start(q.id, p.id, q.name) s
+				WHERE q.id = p.queue_id AND q.name = $1`, q.name), 0)
+		},
 		"go on after a purge": func(q topic) {
 			q.withBacklog()
 			q.popNew(false)
