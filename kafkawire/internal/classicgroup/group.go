@@ -242,27 +242,34 @@ func (g *Group) Tick(now time.Time) []Response {
 	return g.takeResponses()
 }
 
-// ExtendSession lets a member's session last for at least its timeout from now.
+// ExtendSession restarts a member's session, and the time for SyncGroup if the member has yet to send it.
 func (g *Group) ExtendSession(now time.Time, memberID string) {
-	if m := g.members[memberID]; m != nil && m.deadline.Before(now.Add(m.sessionTimeout)) {
-		m.deadline = now.Add(m.sessionTimeout)
+	m := g.members[memberID]
+	if m == nil {
+		return
+	}
+	postpone(&m.deadline, now.Add(m.sessionTimeout))
+	if m.syncPending {
+		postpone(&g.syncDeadline, now.Add(m.rebalanceTimeout))
+	}
+}
+
+// postpone moves a deadline that is set and lies before by.
+func postpone(deadline *time.Time, by time.Time) {
+	if !deadline.IsZero() && deadline.Before(by) {
+		*deadline = by
 	}
 }
 
 // Resume restarts the timeouts after a period in which members could not reach the group.
 func (g *Group) Resume(now time.Time) {
-	later := func(t *time.Time, d time.Duration) {
-		if by := now.Add(d); !t.IsZero() && t.Before(by) {
-			*t = by
-		}
-	}
 	for _, m := range g.members {
-		later(&m.deadline, m.sessionTimeout)
+		postpone(&m.deadline, now.Add(m.sessionTimeout))
 	}
 	if g.state == PreparingRebalance && !g.initialRebalance {
-		later(&g.joinDeadline, g.rebalanceTimeout())
+		postpone(&g.joinDeadline, now.Add(g.rebalanceTimeout()))
 	}
-	later(&g.syncDeadline, g.rebalanceTimeout())
+	postpone(&g.syncDeadline, now.Add(g.rebalanceTimeout()))
 }
 
 // NextDeadline returns when Tick must next be called, or zero if there is no deadline.

@@ -150,10 +150,17 @@ func (g *Group) sessionOf(m *Member) time.Duration {
 	return cmp.Or(m.sessionTimeout, g.limits.SessionTimeout)
 }
 
-// ExtendSession lets a member's session last for at least its timeout from now.
+// ExtendSession restarts a member's session, and the time in which a classic member must send its next JoinGroup or SyncGroup.
 func (g *Group) ExtendSession(now time.Time, memberID string) {
-	if m := g.members[memberID]; m != nil && m.deadline.Before(now.Add(g.sessionOf(m))) {
+	m := g.members[memberID]
+	if m == nil {
+		return
+	}
+	if m.deadline.Before(now.Add(g.sessionOf(m))) {
 		m.deadline = now.Add(g.sessionOf(m))
+	}
+	if !m.classicDeadline.IsZero() {
+		m.classicDeadline = now.Add(m.rebalanceTimeout)
 	}
 }
 
@@ -163,9 +170,6 @@ func (g *Group) Resume(now time.Time) {
 		g.ExtendSession(now, id)
 		if by := now.Add(m.rebalanceTimeout); !m.revokeDeadline.IsZero() && m.revokeDeadline.Before(by) {
 			m.revokeDeadline = by
-		}
-		if !m.classicDeadline.IsZero() {
-			m.classicDeadline = now.Add(m.rebalanceTimeout)
 		}
 	}
 }

@@ -75,7 +75,9 @@ func TestASessionDoesNotExpireWhileItsJoinOrSyncIsWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := openOneSlot(t)
 		s.delay.Store(int64(4 * time.Second))
-		joined, err := c.Join(t.Context(), "g", ownFence, newJoin(900*time.Millisecond))
+		join := newJoin(900 * time.Millisecond)
+		join.RebalanceTimeout = join.SessionTimeout // as in JoinGroup v0
+		joined, err := c.Join(t.Context(), "g", ownFence, join)
 		if err != nil || joined.Code != errcode.None {
 			t.Fatalf("Join: code %d, %v", joined.Code, err)
 		}
