@@ -189,7 +189,7 @@ func TestWorkersThatStartLate(t *testing.T) {
 			q.Exec(`INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at)
 				SELECT p.id, q.name, 0, true, now() FROM log_partitions p, queues q WHERE q.id = p.queue_id AND q.name = $1`, q.name)
 			q.Want(enginetest.Query[int64](q.T, q.DB, `SELECT s.start_offset FROM log_partitions p, queues q, group_start(q.id, p.id, q.name) s
-				WHERE q.id = p.queue_id AND q.name = $1`, q.name), 0)
+				WHERE q.id = p.queue_id AND q.name = $1 AND p.number = 0`, q.name), 0)
 		},
 		"go on after a purge": func(q topic) {
 			q.withBacklog()
