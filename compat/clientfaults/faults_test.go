@@ -145,9 +145,11 @@ func stopStandby(s *scenario) {
 
 // stopStandbyWhileIdle lets the producers send only once the standby has been away for a while.
 // Otherwise most of them spend the outage retrying an earlier batch, which may have copies.
+// The consumers finish too: a commit in flight would outlast kafka-go's timeout, and it cannot rejoin during the outage.
 func stopStandbyWhileIdle(s *scenario) {
 	s.idle.Store(true)
 	s.await((*program).flushed)
+	s.awaitCommits()
 	stopStandby(s)
 }
 

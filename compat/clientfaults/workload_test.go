@@ -104,6 +104,21 @@ func (s *scenario) groupAtVictim(cl *kgo.Client, prefix string) (group string) {
 	return group
 }
 
+// awaitCommits waits until each group has committed the end of each partition.
+func (s *scenario) awaitCommits() {
+	cl := s.connect()
+	defer cl.Close()
+	for _, p := range s.programs {
+		poll.NoError(s, "the commits of "+p.group, func() error {
+			lags, err := kadm.NewClient(cl).Lag(s.Context(), p.group)
+			if lag := lags[p.group].Lag.Total(); lag > 0 {
+				return fmt.Errorf("the lag is %d", lag)
+			}
+			return cmp.Or(err, lags.Error())
+		})
+	}
+}
+
 // readLog reads topics up to their current end.
 func (s *scenario) readLog(topics []string) finalLog {
 	cl := s.connect(kgo.ConsumeTopics(topics...), kgo.FetchMaxWait(200*time.Millisecond))
