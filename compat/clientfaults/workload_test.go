@@ -111,8 +111,10 @@ func (s *scenario) awaitCommits() {
 	for _, p := range s.programs {
 		poll.NoError(s, "the commits of "+p.group, func() error {
 			lags, err := kadm.NewClient(cl).Lag(s.Context(), p.group)
-			if lag := lags[p.group].Lag.Total(); lag > 0 {
-				return fmt.Errorf("the lag is %d", lag)
+			for _, l := range lags[p.group].Lag.Sorted() {
+				if l.Lag != 0 { // an error gives -1
+					return cmp.Or(l.Err, fmt.Errorf("%s/%d has a lag of %d", l.Topic, l.Partition, l.Lag))
+				}
 			}
 			return cmp.Or(err, lags.Error())
 		})

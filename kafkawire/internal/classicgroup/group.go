@@ -242,14 +242,14 @@ func (g *Group) Tick(now time.Time) []Response {
 	return g.takeResponses()
 }
 
-// ExtendSession restarts a member's session, and the time for SyncGroup if the member has yet to send it.
-func (g *Group) ExtendSession(now time.Time, memberID string) {
+// ExtendSession restarts a member's session. With rebalancing, it also restarts the time for a SyncGroup that is due.
+func (g *Group) ExtendSession(now time.Time, memberID string, rebalancing bool) {
 	m := g.members[memberID]
 	if m == nil {
 		return
 	}
 	postpone(&m.deadline, now.Add(m.sessionTimeout))
-	if m.syncPending {
+	if rebalancing && m.syncPending {
 		postpone(&g.syncDeadline, now.Add(m.rebalanceTimeout))
 	}
 }

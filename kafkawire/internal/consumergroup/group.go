@@ -150,8 +150,9 @@ func (g *Group) sessionOf(m *Member) time.Duration {
 	return cmp.Or(m.sessionTimeout, g.limits.SessionTimeout)
 }
 
-// ExtendSession restarts a member's session, and the time in which a classic member must send its next JoinGroup or SyncGroup.
-func (g *Group) ExtendSession(now time.Time, memberID string) {
+// ExtendSession restarts a member's session. With rebalancing, it also restarts the time in which a classic member must
+// send its next JoinGroup or SyncGroup. The time for revoking partitions stays, or a member could keep them by rejoining.
+func (g *Group) ExtendSession(now time.Time, memberID string, rebalancing bool) {
 	m := g.members[memberID]
 	if m == nil {
 		return
@@ -159,7 +160,7 @@ func (g *Group) ExtendSession(now time.Time, memberID string) {
 	if m.deadline.Before(now.Add(g.sessionOf(m))) {
 		m.deadline = now.Add(g.sessionOf(m))
 	}
-	if !m.classicDeadline.IsZero() {
+	if rebalancing && !m.classicDeadline.IsZero() {
 		m.classicDeadline = now.Add(m.rebalanceTimeout)
 	}
 }
@@ -167,7 +168,7 @@ func (g *Group) ExtendSession(now time.Time, memberID string) {
 // Resume restarts the timeouts after a period in which members could not reach the group.
 func (g *Group) Resume(now time.Time) {
 	for id, m := range g.members {
-		g.ExtendSession(now, id)
+		g.ExtendSession(now, id, true)
 		if by := now.Add(m.rebalanceTimeout); !m.revokeDeadline.IsZero() && m.revokeDeadline.Before(by) {
 			m.revokeDeadline = by
 		}

@@ -32,7 +32,7 @@ func (c *Coordinator) submitAndWait(ctx context.Context, user, name string, fenc
 		if a.Code != errcode.None {
 			return a, nil
 		}
-		defer c.KeepSession(ctx, name, fence, a.MemberID)()
+		defer c.keepSession(ctx, name, fence, a.MemberID, true)()
 		if code := c.AwaitStored(ctx, name, fence); code != errcode.None {
 			return classicgroup.Response{Code: code, Assignment: []byte{}}, nil
 		}

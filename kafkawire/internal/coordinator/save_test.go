@@ -88,6 +88,24 @@ func TestASessionDoesNotExpireWhileItsJoinOrSyncIsWritten(t *testing.T) {
 	})
 }
 
+func TestASlowCommitDoesNotHoldUpARebalance(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := openOneSlot(t)
+		join := newJoin(time.Minute)
+		join.RebalanceTimeout = 3 * time.Second
+		joined, err := c.Join(t.Context(), "g", ownFence, join)
+		if err != nil || joined.Code != errcode.None {
+			t.Fatalf("Join: code %d, %v", joined.Code, err)
+		}
+		defer c.KeepSession(t.Context(), "g", ownFence, joined.MemberID)()
+		<-time.After(4 * time.Second)
+		if code := c.Heartbeat("g", ownFence, joined.MemberID, "", joined.Generation); code != errcode.UnknownMemberID {
+			t.Errorf("Heartbeat of a member that has sent no SyncGroup in time: code %d", code)
+		}
+	})
+}
+
 // A request can hold a fence from before its slot moved. Its member must not be told to rejoin.
 func TestHandoverNeverMakesMembersUnknown(t *testing.T) {
 	t.Parallel()
