@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -21,10 +22,10 @@ func NeedsRenewal(requested time.Time, lease time.Duration) bool {
 
 // MaySend reports whether messages may still be sent in response to the request of ctx. counted says
 // that they are a last attempt that has been counted. That attempt is sent even if the broker has
-// ended the request by a shutdown or timeout: the consumer still waits, and an undo may come too late.
+// ended the request by a shutdown, by a timeout or because it was cut off: the consumer still waits, and an undo may come too late.
 func MaySend(ctx context.Context, counted bool) bool {
 	cause := context.Cause(ctx)
-	return cause == nil || counted && (errors.Is(cause, model.ErrClosing) || errors.Is(cause, model.ErrTimedOut))
+	return cause == nil || counted && (errors.Is(cause, model.ErrClosing) || errors.Is(cause, model.ErrTimedOut) || errors.Is(cause, healthwatch.ErrCutOff))
 }
 
 func attemptOf(id uuid.UUID, call *store.ShareCall, want int) *store.ShareAttempt {
