@@ -19,10 +19,12 @@ func TestOnlyARebalancingMemberGetsMoreTimeToSync(t *testing.T) {
 			t.Fatalf("ClassicJoin: code %d", joined.Code)
 		}
 		g.ExtendSession(start.Add(2*time.Second), "m", rebalancing)
-		if g.Tick(start.Add(removedAfter - time.Millisecond)); g.Len() != 1 {
+		g.Tick(start.Add(removedAfter - time.Millisecond))
+		if g.Len() != 1 {
 			t.Errorf("rebalancing=%t: the member was removed before %s", rebalancing, removedAfter)
 		}
-		if g.Tick(start.Add(removedAfter)); g.Len() != 0 {
+		g.Tick(start.Add(removedAfter))
+		if g.Len() != 0 {
 			t.Errorf("rebalancing=%t: the member is still there after %s", rebalancing, removedAfter)
 		}
 	}
