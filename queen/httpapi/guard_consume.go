@@ -123,7 +123,7 @@ func (g guard) popAsSuperuser(ctx context.Context, r queen.PopRequest) ([]queen.
 	})
 	defer stop()
 	batches, err := g.s.engine.Pop(ctx, r)
-	if !g.Exempt() { // the pop's last attempt can outlast the watch on shutdown or timeout
+	if !g.Exempt() { // the pop's last attempt can outlast the watch on a shutdown, timeout or cut-off
 		err = access.ErrRevoked
 	}
 	return batches, err

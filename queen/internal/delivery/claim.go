@@ -42,7 +42,7 @@ func (svc *Service) claim(ctx context.Context, r *pop, parts []*catalog.Partitio
 		return nil, err
 	}
 	slices.SortFunc(got, func(a, b queentype.Popped) int { return cmp.Compare(a.PartitionID, b.PartitionID) })
-	return svc.handOver(ctx, r, held.group, held.lease, got, holes)
+	return svc.handOver(ctx, r, held.group, held.lease, got, holes, held.counted)
 }
 
 // corruptClaimError means that SQL could not read one of a claim's candidates, and leased none.
@@ -103,7 +103,7 @@ func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation, par
 	if !share.MaySend(ctx, counted) {
 		return nil, nil, fmt.Errorf("pop: %w", context.Cause(ctx)) // the caller canceled during the claim
 	}
-	held.sent = got
+	held.sent, held.counted = got, counted
 	// A retried claim omits the partitions whose lease it has lost meanwhile, so those may still need an undo.
 	if !result.retried && len(got) >= len(result.claims) {
 		held.leaseState = leaseSent
@@ -113,19 +113,20 @@ func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation, par
 
 // handOver prepares leased batches for the response, and caches their ids for the acks. With AutoAck it completes the
 // batches instead. A forwarded pop only records their offsets, because the client's broker starts that step.
-func (svc *Service) handOver(ctx context.Context, r *pop, group string, lease uuid.UUID, got []queentype.Popped, holes map[int64][]int64) ([]queentype.Popped, error) {
+// counted says that the batches include a last permitted delivery that has been counted.
+func (svc *Service) handOver(ctx context.Context, r *pop, group string, lease uuid.UUID, got []queentype.Popped, holes map[int64][]int64, counted bool) ([]queentype.Popped, error) {
 	if len(got) == 0 {
 		return nil, nil
 	}
 	h := cmp.Or(r.handover, &Handover{})
-	h.Group, h.Lease = group, lease
+	h.Group, h.Lease, h.counted = group, lease, counted
 	if r.AutoAck {
 		h.AutoAck = offsetsOf(got, holes)
 		if r.handover != nil {
 			return got, nil
 		}
 		completed, err := svc.Complete(ctx, h)
-		return svc.KeepCompleted(ctx, h, got, completed), err
+		return svc.KeepCompleted(ctx, h, got, completed, err)
 	}
 	for i := range got {
 		got[i].LeaseID = lease

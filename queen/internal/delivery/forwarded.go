@@ -40,6 +40,8 @@ type Handover struct {
 	LastUnordered *store.ShareAttempt
 	// AutoAck has the offsets for Complete, by partition.
 	AutoAck map[int64][]int64
+
+	counted bool // this broker has counted a last permitted delivery
 }
 
 // leaseID returns the id for a pop's next claim.
@@ -92,5 +94,6 @@ func (svc *Service) Confirm(ctx context.Context, h *Handover, got []queentype.Po
 	if err != nil || !share.MaySend(ctx, counted) {
 		return nil, err
 	}
+	h.counted = counted
 	return got, nil
 }

@@ -17,6 +17,7 @@ type reservation struct {
 	lease      uuid.UUID
 	leaseState leaseState
 	sent       []queentype.Popped // with leaseSurplus: the batches whose partitions stay leased
+	counted    bool               // sent includes a last permitted delivery that has been counted
 
 	response *queentype.AnswerRoom // the caller's memory reservation; may be nil
 	scratch  queentype.AnswerRoom  // stands in for a nil response

@@ -70,7 +70,7 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype
 		svc.release(ctx, req.Group, req.Lease, nil)
 		return nil, err
 	}
-	return svc.handOver(ctx, r, req.Group, req.Lease, got, nil)
+	return svc.handOver(ctx, r, req.Group, req.Lease, got, nil, counted)
 }
 
 // recordLeases reports results to the scheduler. They belong to a prefix of the attempt's partitions.

@@ -122,11 +122,11 @@ func (r *Router) takeOver(ctx context.Context, from *peer, got *reply) ([]queent
 	}
 	done, lost := r.call(ctx, from, request{Complete: h}, peerlink.Options{})
 	if done != nil {
-		return r.cfg.Delivery.KeepCompleted(ctx, h, batches, done.Completed), done.Err.value()
+		return r.cfg.Delivery.KeepCompleted(ctx, h, batches, done.Completed, done.Err.value())
 	}
 	completed, err := r.cfg.Delivery.Complete(ctx, h)
 	if lost != nil { // the peer may have completed the batches, so they must be sent
 		return batches, nil //nolint:nilerr // an error would lose the messages
 	}
-	return r.cfg.Delivery.KeepCompleted(ctx, h, batches, completed), err
+	return r.cfg.Delivery.KeepCompleted(ctx, h, batches, completed, err)
 }

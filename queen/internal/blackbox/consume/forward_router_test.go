@@ -231,6 +231,55 @@ func TestALostReplyCostsNoDelivery(t *testing.T) {
 	}
 }
 
+// An undo could come after another broker has dead-lettered the message, so it is sent, and the ack is retried.
+//
+//tier:gate
+func TestAutoAckSendsACountedLastAttemptWhoseAckFails(t *testing.T) {
+	p := openForwardingPair(t)
+	pool := storetest.Pool(t, p.front.DB)
+	exec := func(sql string) {
+		if _, err := pool.Exec(t.Context(), sql); err != nil {
+			t.Fatal(err)
+		}
+	}
+	exec(`CREATE TABLE refused (name text);
+		CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			IF EXISTS (SELECT FROM refused WHERE name = NEW.group_name) THEN RAISE 'no completion'; END IF;
+			RETURN NEW;
+		END $$;
+		CREATE TRIGGER refuse BEFORE UPDATE ON cursors FOR EACH ROW WHEN (NEW.next_offset > OLD.next_offset) EXECUTE FUNCTION refuse();
+		CREATE TRIGGER refuse BEFORE UPDATE ON share_progress FOR EACH ROW WHEN (NEW.start_offset > OLD.start_offset) EXECUTE FUNCTION refuse()`)
+	for i := range 4 {
+		name, pop := fmt.Sprint("q", i), p.Pop
+		if i&2 > 0 {
+			pop = p.preferred.Pop
+		}
+		if _, err := p.front.Configure(t.Context(), name, queen.OptionsPatch{MaxDeliveries: new(1)}); err != nil {
+			t.Fatal(err)
+		}
+		enginetest.PushOne(t, p.preferred, name, "only")
+		poll.Until(t, "the first broker is preferred", func() bool { return p.Target(name) == 1 })
+		exec(`INSERT INTO refused VALUES ('` + name + `')`)
+		got, err := pop(t.Context(), queen.PopRequest{Queue: name, Group: name, Ordered: new(i&1 > 0), AutoAck: true, Wait: 20 * time.Second})
+		if err != nil || len(got) != 1 {
+			t.Errorf("%s: got %+v and %v, want the message", name, got, err)
+			continue
+		}
+		completed := func() bool {
+			return enginetest.Query[bool](t, p.front.DB, `SELECT done = 1 FROM (SELECT group_name, next_offset FROM cursors
+				UNION ALL SELECT group_name, start_offset FROM share_progress) g (name, done) WHERE name = '`+name+`'`)
+		}
+		if completed() {
+			t.Fatalf("%s: the ack did not fail", name)
+		}
+		exec(`DELETE FROM refused`)
+		poll.Until(t, "the ack is stored", completed)
+		if letters, _, err := p.front.DeadLetters(t.Context(), queen.DeadQuery{Queue: name}); err != nil || len(letters) > 0 {
+			t.Errorf("%s: got the dead letters %+v and %v", name, letters, err)
+		}
+	}
+}
+
 //tier:gate
 func TestAPopOfAFrozenBrokerCommitsNothingFinal(t *testing.T) {
 	t.Parallel()
