@@ -18,7 +18,8 @@ const (
 	undoDrainMax   = 2 * time.Second // at shutdown
 )
 
-// UndoQueue runs the idempotent calls that take back unsent deliveries, until they succeed.
+// UndoQueue runs the idempotent calls that take back unsent deliveries, until they succeed. It also retries the
+// failed ack of an AutoAck pop that had to be sent.
 type UndoQueue struct {
 	log       *slog.Logger
 	timeout   time.Duration // of one attempt
@@ -91,7 +92,7 @@ func (q *UndoQueue) Run(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoDrainMax)
 	defer cancel()
 	if err := q.drain(ctx); err != nil {
-		q.log.Warn("unsent messages were not released; their delivery may count", "attempts", len(q.snapshot()), "error", err)
+		q.log.Warn("unsent messages were not released, or an autoAck was not stored; those deliveries may count as failed", "attempts", len(q.snapshot()), "error", err)
 	}
 }
 

@@ -53,7 +53,7 @@ func (svc *Service) ackCall(acks []store.CursorAck) func(context.Context) error 
 		for i := range results {
 			svc.returned(acks[i].Group, acks[i].Partition)
 		}
-		return err
+		return dbcall.Wrap("retry the ack of an autoAck pop", err)
 	}
 }
 
