@@ -27,7 +27,7 @@ func keyOrder() []comparison {
 	}
 	single := keyedJobs{keys: 10_000, partitions: 1, batch: 1, workers: liveClients, backlog: 20_000}
 	spread, batches, stuck := single, single, single
-	spread.partitions, batches.batch, batches.backlog, stuck.stuck = 16, 100, 100_000, stuckRecords
+	spread.partitions, batches.batch, batches.backlog, stuck.stuck = 16, 100, 250_000, stuckRecords
 	inTurn, bursts := batches, spread
 	inTurn.inTurn, bursts.inTurn = 1, 3
 	slow := keyedJobs{keys: 1000, partitions: 1, batch: 1, workers: liveClients, backlog: 5000, duration: 20 * time.Millisecond}
