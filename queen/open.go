@@ -202,7 +202,7 @@ func (e *Engine) buildServices(cfg Config) {
 	e.receipts = receipt.New(receipt.Config{DB: cfg.DB, Jobs: e.jobs, Active: e.brokers.DrainsOutbox, CallTimeout: cfg.CallTimeout, Registry: cfg.Registry})
 	e.forwarding = forward.Hold(forward.New(forward.Config{
 		Local: e, Delivery: e.delivery, Log: cfg.Log, Registry: cfg.Registry, Brokers: e.brokers, Catalog: e.catalog, Responses: e.responseBudget,
-		Stopping: e.stopping, QueueOfPartition: e.QueueOfPartition, Health: e.health,
+		Stopping: e.stopping, Health: e.health,
 	}))
 }
 

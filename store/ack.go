@@ -43,17 +43,16 @@ const OffsetUnderLostLease = -2
 type CursorAck struct {
 	Group     string
 	Partition int64
-	Lease     uuid.UUID // the lease that delivered the messages; zero matches any lease
+	Lease     uuid.UUID // the lease that delivered the messages; zero only in the broker's own acks
 	Offsets   []int64
 	Outcomes  []Outcome // one per offset
 	Reasons   []string  // nil, or one per offset; free text
 	// DelaysMs is nil, or has one entry per offset. For Failed, GivenBack and Postponed, an entry
 	// that is not nil replaces the queue's retry delay.
 	DelaysMs []*int64
-	// Copies lists the ascending offsets of each id that occurs more than once in the
-	// batch. Offsets names such an id by its first offset, and each ack is applied to
-	// the earliest copy that awaits one.
-	Copies [][]int64
+	// Receipts lists the completed offsets whose attempts have called the SQL function complete. Each fails
+	// instead, unless its receipt exists.
+	Receipts []int64
 	// FromConsumer applies the queue's ack mode, and refuses offsets beyond Lease. The broker's own
 	// acks are never cumulative, and may name any offset that holds no record.
 	FromConsumer bool
@@ -72,8 +71,8 @@ type Acked struct {
 	// Canceled lists the offsets that were canceled under the lease, and whose acks had no effect. It is set
 	// with Err too.
 	Canceled []int64
-	// Offsets holds the offset that each ack was applied to. It is nil without Copies.
-	Offsets []int64
+	// NoReceipt lists the offsets of Receipts that have failed.
+	NoReceipt []int64
 	// Unordered is set for the lease of an unordered group. Next and Wait are then unused, and
 	// Live is false if messages may have become available.
 	Unordered bool
@@ -103,10 +102,10 @@ type ackJSON struct {
 	Outcomes  []string      `json:"outcomes"`
 	Reasons   []string      `json:"reasons,omitempty"`
 	Delays    []*int64      `json:"delays,omitempty"`
-	Copies    [][]int64     `json:"copies,omitempty"`
+	Receipts  []int64       `json:"receipts,omitempty"`
 	Consumer  bool          `json:"consumer"`
 	Unordered bool          `json:"unordered,omitempty"`
-	Range     []int64       `json:"range,omitempty"` // the first and last offset of a RangeAck, among many acks
+	Range     []int64       `json:"range,omitempty"` // the first and last offset of an ack that completes consecutive offsets
 }
 
 func encodeAcks(acks []CursorAck) []ackJSON {
@@ -114,7 +113,7 @@ func encodeAcks(acks []CursorAck) []ackJSON {
 	for i, a := range acks {
 		out[i] = ackJSON{
 			Group: a.Group, Partition: a.Partition, Lease: uuid.NullUUID{UUID: a.Lease, Valid: a.Lease != uuid.Nil},
-			Offsets: a.Offsets, Outcomes: encodeOutcomes(&a), Copies: a.Copies, Consumer: a.FromConsumer, Unordered: IsUnorderedLease(a.Lease),
+			Offsets: a.Offsets, Outcomes: encodeOutcomes(&a), Receipts: a.Receipts, Consumer: a.FromConsumer, Unordered: IsUnorderedLease(a.Lease),
 		}
 		if slices.ContainsFunc(a.Reasons, func(r string) bool { return r != "" }) {
 			out[i].Reasons = a.Reasons
@@ -122,10 +121,10 @@ func encodeAcks(acks []CursorAck) []ackJSON {
 		if slices.ContainsFunc(a.DelaysMs, func(d *int64) bool { return d != nil }) {
 			out[i].Delays = a.DelaysMs
 		}
-		if len(acks) < claimManyMin {
+		if len(acks) < claimManyMin && a.Receipts == nil { // the caller has tried the fast path
 			continue
 		}
-		if r := acks[i].Range(); r != nil {
+		if r := acks[i].completedRange(); r != nil {
 			out[i].Range = []int64{r.First, r.Last}
 		}
 	}
@@ -141,14 +140,14 @@ type ackedJSON struct {
 	Dead       []int64 `json:"dead"`
 	Held       []int64 `json:"now_held"`
 	Canceled   []int64 `json:"canceled"`
-	Offsets    []int64 `json:"offsets"`
+	NoReceipt  []int64 `json:"no_receipt"`
 }
 
 func decodeAcked(results []ackedJSON, acks []CursorAck) (out []Acked) {
 	for i, r := range results {
 		a := Acked{
 			Next: orMinus1(r.NextOffset), Live: r.LeaseLive, Wait: time.Duration(r.WaitMs) * time.Millisecond,
-			Dead: r.Dead, Held: r.Held, Canceled: r.Canceled, Offsets: r.Offsets, Unordered: IsUnorderedLease(acks[i].Lease),
+			Dead: r.Dead, Held: r.Held, Canceled: r.Canceled, NoReceipt: r.NoReceipt, Unordered: IsUnorderedLease(acks[i].Lease),
 		}
 		if err := ackError(r.Status, acks[i].Group); err != nil {
 			a.Err = fmt.Errorf("ack: %w", err)

@@ -29,7 +29,15 @@ type RangeAck struct {
 
 // Range returns the ack as a RangeAck, or nil if it has another form.
 func (a *CursorAck) Range() *RangeAck {
-	if a.Lease == uuid.Nil || a.Copies != nil || len(a.Offsets) == 0 || slices.ContainsFunc(a.Outcomes, func(o Outcome) bool { return o != Completed }) {
+	if a.Receipts != nil { // the fast path reads no receipts
+		return nil
+	}
+	return a.completedRange()
+}
+
+// completedRange returns the range of an ack that only completes consecutive offsets, or nil.
+func (a *CursorAck) completedRange() *RangeAck {
+	if a.Lease == uuid.Nil || len(a.Offsets) == 0 || slices.ContainsFunc(a.Outcomes, func(o Outcome) bool { return o != Completed }) {
 		return nil
 	}
 	offsets := a.Offsets

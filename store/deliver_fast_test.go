@@ -501,7 +501,7 @@ func TestRangeOfAnAck(t *testing.T) {
 			func(a *store.CursorAck) { a.Offsets = []int64{-2, -1, 0} },
 			func(a *store.CursorAck) { a.Outcomes[1] = store.GivenBack },
 			func(a *store.CursorAck) { a.Lease = uuid.Nil },
-			func(a *store.CursorAck) { a.Copies = [][]int64{{4, 9}} },
+			func(a *store.CursorAck) { a.Receipts = []int64{4} },
 		},
 	} {
 		for _, change := range changes {

@@ -178,13 +178,6 @@ func (db *DB) ReleaseLease(ctx context.Context, lease uuid.UUID) (group string, 
 	return db.releaseLease(ctx, replicated, lease, nil)
 }
 
-// LeasedSpan returns a group's lease in a partition, or ErrNotFound if it has no cursor there.
-//
-// Deprecated: Use [DB.LeasedSpanFor] with uuid.Nil as the caller.
-func (db *DB) LeasedSpan(ctx context.Context, group string, partition int64) (LeasedSpan, error) {
-	return db.LeasedSpanFor(ctx, group, partition, uuid.Nil)
-}
-
 // DueShares returns two fields of the result of ScanShares.
 //
 // Deprecated: Use [DB.ScanShares].

@@ -44,20 +44,12 @@ func TestDeprecatedScansPageThroughTheLog(t *testing.T) {
 func TestDeprecatedCursorMethodsFollowASeek(t *testing.T) {
 	t.Parallel()
 	r, ctx := newDeprecatedRun(t), t.Context()
-	if _, err := r.db.LeasedSpan(ctx, "g", r.parts[0]); !errors.Is(err, store.ErrNotFound) {
-		t.Errorf("without a cursor: got %v, want ErrNotFound", err)
-	}
 	gone, removed, err := r.db.SeekCursors(ctx, "g", nil, []store.CursorRow{{Partition: r.parts[0], Offset: 2}, {Partition: 1 << 40}})
 	r.same("seek", []any{gone, removed, err}, "[[false true] 0 <nil>]")
 
 	ready, err := r.db.ReadyIn(ctx, []store.Selection{{Queue: r.queue, Partition: "1", Group: "g"}, {Queue: r.queue, Partition: "0", Group: "g"}}, 10)
 	if err != nil || len(ready) != 1 || ready[0].Pair != 1 || ready[0].Partition != r.parts[0] {
 		t.Errorf("got %+v, %v; want only the second selection", ready, err)
-	}
-	_, lease, _ := consumer{t, r.db, r.pool}.claim(store.ClaimRequest{Partitions: r.parts[:1], Batch: 2})
-	span, err := r.db.LeasedSpan(ctx, "g", r.parts[0])
-	if err != nil || span.Lease != lease || span.Next != 2 || span.End != 3 {
-		t.Errorf("got %+v, %v; want offsets 2–3 under lease %v", span, err, lease)
 	}
 }
 

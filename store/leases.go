@@ -12,7 +12,6 @@ var (
 	leaseExtendSQL  = statement("lease_extend")
 	leaseFindSQL    = statement("lease_find")
 	leaseReleaseSQL = statement("lease_release")
-	leasedSpanSQL   = statement("leased_span")
 	leasesPurgeSQL  = statement("leases_purge")
 )
 
@@ -52,36 +51,6 @@ func (db *DB) releaseLease(ctx context.Context, wrap func(string) string, lease 
 // time starts at the oldest.
 func (db *DB) PurgeLeases(ctx context.Context, after time.Time, keepSeconds, rowsMax int) (deleted int, upto time.Time, err error) {
 	return db.purgeAfter(ctx, "purge leases", leasesPurgeSQL, after, keepSeconds, rowsMax)
-}
-
-// LeasedSpan is what a group has leased in a partition.
-type LeasedSpan struct {
-	Next  int64     // the group's committed offset
-	Lease uuid.UUID // the live lease, or zero
-	End   int64     // the last offset of Lease, or -1
-	// LateLease was ended by a failure or retry, but its holder may still acknowledge
-	// messages up to LateEnd. It is zero if there is none.
-	LateLease uuid.UUID
-	LateEnd   int64
-	// Delivered is the highest offset that was leased since the group was last moved, or a value
-	// below Next.
-	Delivered int64
-	// AwaitedFrom is Next, or a lower offset that was canceled under the caller's lease and awaits its ack.
-	AwaitedFrom int64
-}
-
-// LeasedSpanFor returns a group's lease in a partition, or ErrNotFound if it has no cursor there.
-// caller is the lease to which AwaitedFrom refers, or uuid.Nil.
-func (db *DB) LeasedSpanFor(ctx context.Context, group string, partition int64, caller uuid.UUID) (LeasedSpan, error) {
-	return only(readRows(ctx, db, db.read, "find lease", func(row pgx.CollectableRow) (s LeasedSpan, err error) {
-		var lease, late uuid.NullUUID
-		var end, lateEnd, delivered *int64
-		err = row.Scan(&s.Next, &lease, &end, &late, &lateEnd, &delivered, &s.AwaitedFrom)
-		s.Lease, s.End = lease.UUID, orMinus1(end)
-		s.LateLease, s.LateEnd = late.UUID, orMinus1(lateEnd)
-		s.Delivered = orMinus1(delivered)
-		return s, err
-	}, leasedSpanSQL, group, partition, caller.String()))
 }
 
 // LeaseRow holds the group and partitions of a lease.

@@ -56,12 +56,15 @@ type Ack struct {
 	TransactionID       *string `json:"transactionId,omitempty"`
 	TransactionIDBase64 []byte  `json:"transactionIdBase64,omitempty"`
 	PartitionID         int64   `json:"partitionId,string"`
-	LeaseID             *string `json:"leaseId,omitempty"` // nil means the current lease
+	LeaseID             *string `json:"leaseId,omitempty"` // required
 	Group               string  `json:"consumerGroup,omitempty"`
 	Status              string  `json:"status"`          // completed, failed, retry, postpone or dlq
 	Error               string  `json:"error,omitempty"` // recorded with failed and dlq
 	// DelayMs is how long a failed or retried message waits, instead of the queue's backoff.
 	DelayMs *int64 `json:"delayMs,omitempty"`
+	// Receipt says that this attempt has called the SQL function complete. The status completed then counts as failed
+	// unless a transaction has committed that call.
+	Receipt bool `json:"receipt,omitempty"`
 }
 
 // AckResult is an element of the response of POST /ack and POST /ack/batch.
@@ -76,6 +79,8 @@ type AckResult struct {
 	Code                string  `json:"code,omitempty"`
 	// Canceled refines the code lease_lost: the job was canceled, and the lease keeps its other messages.
 	Canceled bool `json:"canceled,omitempty"`
+	// NoReceipt means that an ack with Receipt has succeeded as a failure of the job.
+	NoReceipt bool `json:"noReceipt,omitempty"`
 }
 
 // LeaseExtended is the response of POST /lease/{lease}/extend.

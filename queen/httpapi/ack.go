@@ -29,7 +29,7 @@ func (s *Server) ack(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	item, err := readAck(r)
+	item, err := readLeasedAck(r)
 	if err != nil {
 		return response{}, err
 	}
@@ -89,7 +89,7 @@ func (s *Server) readAckBatch(x *exchange) (l ackList, err error) {
 				if err := x.take(itemBytes); err != nil { // no reserve, which a waiting pop would keep
 					return err
 				}
-				item, err := readAck(r)
+				item, err := readLeasedAck(r)
 				l.items = append(l.items, item)
 				return err
 			})
@@ -118,6 +118,15 @@ func (r *reader) optional() (string, error) {
 	}
 	v, err := r.str()
 	return string(v), err
+}
+
+// readLeasedAck parses an acknowledgment outside a transaction, which must name its own lease.
+func readLeasedAck(r *reader) (ackItem, error) {
+	it, err := readAck(r)
+	if err == nil && it.outcome == nil && it.ack.LeaseID == uuid.Nil {
+		err = refuse("", model.NoLease)
+	}
+	return it, err
 }
 
 // readAck parses an acknowledgment. It skips the fields listed in known, which the caller handles.
@@ -157,6 +166,8 @@ func readAck(r *reader, known ...string) (ackItem, error) {
 			}
 		case "error":
 			it.ack.Reason, err = r.optional()
+		case "receipt":
+			it.ack.Receipt, err = r.boolean()
 		case "delayMs":
 			null := r.skipNull()
 			if !null {
@@ -270,6 +281,9 @@ func appendAcked(b []byte, index int, a *queen.Ack, got queen.Acked) []byte {
 	b = strconv.AppendBool(b, got.Err == nil)
 	if got.Held {
 		b = append(b, `,"held":true`...)
+	}
+	if got.NoReceipt {
+		b = append(b, `,"noReceipt":true`...)
 	}
 	if got.Dead {
 		b = append(b, `,"deadLettered":true`...)

@@ -79,13 +79,16 @@ const (
 type Ack struct {
 	TransactionID []byte
 	PartitionID   int64
-	LeaseID       uuid.UUID // zero: the current lease of an ordered group
+	LeaseID       uuid.UUID // the lease that has delivered the message; required
 	Group         string
 	Status        AckStatus
 	Reason        string // free text, kept with a dead letter
 	// Delay, if set, is how long a message with AckFailed, AckRetry or AckPostpone waits, instead of
 	// the queue's retry delay.
 	Delay *time.Duration
+	// Receipt says that this attempt has called the SQL function complete. AckCompleted then completes the job only if a
+	// transaction has committed that call. Otherwise the attempt has failed.
+	Receipt bool `cbor:",omitempty"`
 }
 
 // Acked is the outcome of one Ack: nil Err means it took effect.
@@ -95,6 +98,8 @@ type Acked struct {
 	Dead bool
 	// Held reports that the message has had its last failure, and is held.
 	Held bool
+	// NoReceipt reports that an ack with Receipt was applied as AckFailed.
+	NoReceipt bool
 }
 
 // Extended is the result of extending a lease.

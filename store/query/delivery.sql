@@ -64,18 +64,17 @@ SELECT group_name, partitions FROM leases WHERE id = $1
 SELECT group_name, partition_id FROM lease_release($1, $2)
 
 -- name: leased_span
--- The cursor of group $1 in partition $2: its next offset; the live lease and its last offset, or nulls; the same for the
--- lease that accepts late acks; the highest offset that was leased; and the lowest for which lease $3 may send an ack.
+-- The offsets for which the lease @lease of an ordered group may send acks in a partition, because it is live or accepts late acks.
+-- They start at the group's next offset, or at a lower one that was canceled under the lease. There is no row for any other lease.
 -- Indexes: the primary keys.
-SELECT c.next_offset,
-       CASE WHEN c.lease_until > clock_timestamp() THEN c.lease_id END,
-       CASE WHEN c.lease_until > clock_timestamp() THEN c.lease_end END,
-       CASE WHEN c.late_offsets <> '{}' AND c.delivery_as_of = c.committed_at THEN c.late_lease END,
-       c.late_offsets[cardinality(c.late_offsets)],
-       CASE WHEN c.delivery_as_of = c.committed_at THEN c.delivered_to[cardinality(c.delivered_to)] END,
-       LEAST(c.next_offset, (SELECT d.record_offset FROM canceled_deliveries d
-                              WHERE d.holder = $3 AND d.partition_id = $2 AND d.group_name = $1 ORDER BY d.record_offset LIMIT 1))
-  FROM cursors c WHERE c.partition_id = $2 AND c.group_name = $1
+-- Engine: read on the read pool, to find lease.
+SELECT LEAST(c.next_offset, (SELECT d.record_offset FROM canceled_deliveries d
+                              WHERE d.holder = @lease::uuid::text AND d.partition_id = c.partition_id AND d.group_name = c.group_name
+                              ORDER BY d.record_offset LIMIT 1)) AS first, l.last
+  FROM cursors c
+ CROSS JOIN LATERAL (SELECT CASE WHEN c.lease_id = @lease AND c.lease_until > clock_timestamp() THEN c.lease_end
+                                 WHEN c.late_lease = @lease AND c.delivery_as_of = c.committed_at THEN c.late_offsets[cardinality(c.late_offsets)] END AS last) l
+ WHERE c.partition_id = @partition AND c.group_name = @group AND l.last IS NOT NULL
 
 -- name: leases_purge
 -- The call of leases_purge.

@@ -19,7 +19,7 @@ import (
 // is retried until its outcome is known. Each cursor succeeds or fails independently.
 func (svc *Service) Ack(ctx context.Context, acks []queentype.Ack) []queentype.Acked {
 	out := make([]queentype.Acked, len(acks))
-	cursors := svc.resolveAcks(ctx, acks, out, true)
+	cursors := svc.ResolveAcks(ctx, acks, out)
 	svc.confirmUnresolvable(ctx, out)
 	svc.applyAll(ctx, cursors, out)
 	svc.acceptRepeated(ctx, acks, out)
@@ -60,16 +60,14 @@ func (svc *Service) applyAcks(ctx context.Context, cursors []CursorAcks, out []q
 				again = append(again, held)
 			}
 		}
-		if v.Offsets != nil {
-			c.Offsets = v.Offsets
-		}
 		ended := svc.endedResults(ctx, &c, v.Canceled)
 		for n, at := range c.Index {
 			out[at].Err = failed
 			out[at].Dead = failed == nil && slices.Contains(v.Dead, c.Offsets[n])
 			out[at].Held = failed == nil && slices.Contains(v.Held, c.Offsets[n])
+			out[at].NoReceipt = failed == nil && slices.Contains(v.NoReceipt, c.Offsets[n])
 			if result, ok := ended[c.Offsets[n]]; ok {
-				out[at].Err = result
+				out[at] = queentype.Acked{Err: result}
 			}
 		}
 	}
@@ -161,8 +159,6 @@ func AckError(c *store.CursorAck, err error) error {
 	switch {
 	case errors.Is(err, store.ErrJobCanceled):
 		return model.ErrJobCanceled
-	case errors.Is(err, store.ErrAckRepeated) && c.Lease == uuid.Nil:
-		return fmt.Errorf("%w: one of these messages was already acknowledged or canceled, or is returned without being leased; pop again", model.ErrLeaseLost)
 	case errors.Is(err, store.ErrAckRepeated):
 		return fmt.Errorf("%w: one of these messages was already acknowledged; lease %s keeps its others", model.ErrLeaseLost, c.Lease)
 	case store.IsUnorderedLease(c.Lease):
@@ -170,7 +166,7 @@ func AckError(c *store.CursorAck, err error) error {
 	case errors.Is(err, store.ErrLeaseLost):
 		return fmt.Errorf("%w: lease %s has ended and another consumer may have its messages; pop again", model.ErrLeaseLost, c.Lease)
 	case errors.Is(err, store.ErrNotFound):
-		return fmt.Errorf("%w: this group has popped nothing from partition %d, or is unordered and needs the leaseId; send the consumerGroup and the leaseId of the pop", model.ErrLeaseLost, c.Partition)
+		return fmt.Errorf("%w: this group has popped nothing from partition %d; send the consumerGroup of the pop", model.ErrLeaseLost, c.Partition)
 	default:
 		return fmt.Errorf("%w: %w; complete the earlier messages first", model.ErrOverloaded, err)
 	}

@@ -6,8 +6,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/google/uuid"
-
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
@@ -18,7 +16,7 @@ import (
 // jobs, but SQL must still see their acks. missing lists the unresolved indexes of offsets, and the result lists the
 // indexes that remain unresolved.
 func (svc *Service) resolveCanceled(ctx context.Context, k ackKey, acks []queentype.Ack, index []int, offsets []int64, missing []int) ([]int, error) {
-	if k.lease == uuid.Nil || len(missing) == 0 {
+	if len(missing) == 0 {
 		return missing, nil
 	}
 	canceled, err := svc.db.CanceledJobs(ctx, k.lease)

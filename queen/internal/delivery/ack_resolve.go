@@ -3,7 +3,6 @@ package delivery
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -42,11 +41,6 @@ type CursorAcks struct {
 // ResolveAcks validates acks, resolves their offsets and groups them by cursor. It writes
 // the errors of rejected acks to out.
 func (svc *Service) ResolveAcks(ctx context.Context, acks []queentype.Ack, out []queentype.Acked) []CursorAcks {
-	return svc.resolveAcks(ctx, acks, out, false)
-}
-
-// resolveAcks implements ResolveAcks. See resolveRemoved for substitute.
-func (svc *Service) resolveAcks(ctx context.Context, acks []queentype.Ack, out []queentype.Acked, substitute bool) []CursorAcks {
 	byKey := map[ackKey][]int{}
 	var order []ackKey
 	for i, a := range acks {
@@ -65,8 +59,8 @@ func (svc *Service) resolveAcks(ctx context.Context, acks []queentype.Ack, out [
 	var cursors []CursorAcks
 	for _, k := range order {
 		index := byKey[k]
-		offsets, copies, err := svc.resolve(ctx, k, acks, index, substitute)
-		c := CursorAcks{CursorAck: store.CursorAck{Group: k.group, Partition: k.partition, Lease: k.lease, Copies: copies, FromConsumer: true}}
+		offsets, err := svc.resolve(ctx, k, acks, index)
+		c := CursorAcks{CursorAck: store.CursorAck{Group: k.group, Partition: k.partition, Lease: k.lease, FromConsumer: true}}
 		for n, i := range index {
 			switch {
 			case err != nil:
@@ -80,6 +74,9 @@ func (svc *Service) resolveAcks(ctx context.Context, acks []queentype.Ack, out [
 				c.Outcomes = append(c.Outcomes, outcomes[acks[i].Status])
 				c.Reasons = append(c.Reasons, cleanReason(acks[i].Reason))
 				c.DelaysMs = append(c.DelaysMs, ackDelayMs(&acks[i]))
+				if acks[i].Receipt {
+					c.Receipts = append(c.Receipts, offsets[n])
+				}
 			}
 		}
 		if len(c.Index) > 0 {
@@ -93,6 +90,10 @@ func validateAck(a *queentype.Ack) error {
 	switch _, known := outcomes[a.Status]; {
 	case !known:
 		return fmt.Errorf("%w: status %q; use completed, failed, retry, postpone or dlq", model.ErrInvalidRequest, a.Status)
+	case a.LeaseID == uuid.Nil:
+		return fmt.Errorf("%w: %s", model.ErrInvalidRequest, model.NoLease)
+	case a.Receipt && a.Status != queentype.AckCompleted:
+		return fmt.Errorf("%w: receipt has no meaning with status %s; omit it, or use completed", model.ErrInvalidRequest, a.Status)
 	case a.Delay == nil:
 	case a.Status == queentype.AckCompleted || a.Status == queentype.AckDead:
 		return fmt.Errorf("%w: a delay has no meaning with status %s; omit it, or use failed, retry or postpone", model.ErrInvalidRequest, a.Status)
@@ -129,15 +130,13 @@ const (
 	underLostLease = store.OffsetUnderLostLease
 )
 
-// resolve maps acknowledged ids to offsets, using the leased batch first and then the
-// stored id index. It also returns the offsets of ids that occur more than once in the
-// batch.
-func (svc *Service) resolve(ctx context.Context, k ackKey, acks []queentype.Ack, index []int, substitute bool) (offsets []int64, copies [][]int64, err error) {
+// resolve maps acknowledged ids to the offsets that their lease has delivered.
+func (svc *Service) resolve(ctx context.Context, k ackKey, acks []queentype.Ack, index []int) (offsets []int64, err error) {
 	batch, cached := svc.leases.get(leaseKey{k.lease, k.partition})
 	if !cached {
 		batch, err = svc.readLease(ctx, k)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
 	offsets = make([]int64, len(index))
@@ -150,25 +149,21 @@ func (svc *Service) resolve(ctx context.Context, k ackKey, acks []queentype.Ack,
 			missing = append(missing, n)
 		}
 	}
-	copies = batch.copiesOf(offsets)
 	missing, err = svc.resolveCanceled(ctx, k, acks, index, offsets, missing)
 	if len(missing) == 0 || err != nil {
-		return offsets, copies, err
+		return offsets, err
 	}
-	if k.lease != uuid.Nil && batch.offsets == nil {
+	if batch.offsets == nil {
 		for _, n := range missing {
 			offsets[n] = underLostLease
 		}
-		return offsets, nil, nil
+		return offsets, nil
 	}
 	ids := make([][]byte, len(index))
 	for n, i := range index {
 		ids[n] = acks[i].TransactionID
 	}
-	if store.IsUnorderedLease(k.lease) {
-		return offsets, copies, dbcall.Wrap("resolve ids", svc.resolveRemoved(ctx, k, &batch, ids, offsets, missing, substitute))
-	}
-	return offsets, copies, dbcall.Wrap("resolve ids", svc.resolveOutsideBatch(ctx, k, ids, offsets, missing))
+	return offsets, dbcall.Wrap("resolve ids", svc.resolveRemoved(ctx, k, &batch, ids, offsets, missing))
 }
 
 // lookUpIDs searches the stored id index. For each n in missing, it sets offsets[n] to the first offset of ids[n] that
@@ -200,36 +195,46 @@ func (svc *Service) lookUpIDs(ctx context.Context, partition, from int64, ids []
 	return nil
 }
 
-// readLease reads the batch of an uncached lease from the log. The batch is the zero value if the lease no longer
-// accepts acks. It includes canceled messages, so that an ack for a canceled message is not applied to a later message
-// with the same id.
+// readLease reads the batch of an uncached lease from the log and the dead letters. The batch is the zero value if the
+// lease no longer accepts acks.
 func (svc *Service) readLease(ctx context.Context, k ackKey) (leasedBatch, error) {
-	if store.IsUnorderedLease(k.lease) {
-		return svc.readUnorderedLease(ctx, k)
-	}
-	span, err := svc.spanOf(ctx, k)
-	if err != nil || span.Lease == uuid.Nil {
+	ranges, err := svc.awaitedRanges(ctx, k)
+	if len(ranges) == 0 {
 		return leasedBatch{}, dbcall.Wrap("resolve ids", err)
 	}
-	msgs, err := svc.reader.ReadIDs(ctx, k.partition, [][2]int64{{span.AwaitedFrom, span.End}})
+	msgs, err := svc.reader.ReadIDs(ctx, k.partition, ranges)
 	if err != nil {
 		return leasedBatch{}, err
 	}
-	return svc.leases.put(leaseKey{span.Lease, k.partition}, msgs), nil
+	var logged leasedBatch
+	logged.index(msgs)
+	replayed, err := svc.cfg.Shares.ReplayedIDs(ctx, store.ShareKey{Partition: k.partition, Group: k.group}, logged.absent(ranges))
+	if err != nil {
+		return leasedBatch{}, err
+	}
+	return svc.leases.put(leaseKey{k.lease, k.partition}, append(msgs, replayed...)), nil
 }
 
-// spanOf reads an ordered group's cursor. In the result, Lease and End describe the lease that the acks refer to, which
-// is either the current lease or an ended one that still accepts late acks. Lease is zero if there is no such lease.
-func (svc *Service) spanOf(ctx context.Context, k ackKey) (store.LeasedSpan, error) {
-	span, err := svc.db.LeasedSpanFor(ctx, k.group, k.partition, k.lease)
-	if errors.Is(err, store.ErrNotFound) {
-		return store.LeasedSpan{End: -1, Delivered: -1}, nil
+type (
+	leasedSpanQuery struct {
+		Group     string
+		Partition int64
+		Lease     uuid.UUID
 	}
-	if span.Lease == uuid.Nil || k.lease != uuid.Nil && k.lease == span.LateLease {
-		span.Lease, span.End = span.LateLease, span.LateEnd
+	offsetSpan struct{ First, Last int64 }
+)
+
+var leasedSpan = store.Query[leasedSpanQuery, offsetSpan]("leased_span")
+
+// awaitedRanges returns the ascending ranges of offsets for which a lease may still send acks. They include the jobs
+// that were canceled under it.
+func (svc *Service) awaitedRanges(ctx context.Context, k ackKey) (ranges [][2]int64, _ error) {
+	if store.IsUnorderedLease(k.lease) {
+		return svc.db.AwaitedRanges(ctx, k.group, k.partition, k.lease)
 	}
-	if k.lease != uuid.Nil && k.lease != span.Lease {
-		span.Lease, span.End = uuid.Nil, -1
+	spans, err := leasedSpan(ctx, svc.db, leasedSpanQuery{k.group, k.partition, k.lease})
+	for _, s := range spans {
+		ranges = append(ranges, [2]int64{s.First, s.Last})
 	}
-	return span, err
+	return ranges, err
 }

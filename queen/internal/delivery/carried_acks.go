@@ -27,7 +27,7 @@ func (svc *Service) carry(ctx context.Context, acks *queentype.PopAcks) *carried
 		return nil
 	}
 	acks.Results = make([]queentype.Acked, len(acks.Acks))
-	cursors := svc.resolveAcks(ctx, acks.Acks, acks.Results, true)
+	cursors := svc.ResolveAcks(ctx, acks.Acks, acks.Results)
 	svc.confirmUnresolvable(ctx, acks.Results)
 	if len(cursors) == 1 {
 		if fast := svc.fastAckOf(&cursors[0].CursorAck); fast != nil {

@@ -10,6 +10,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/segment"
@@ -28,10 +29,7 @@ func (svc *Service) decodeClaims(ctx context.Context, r *pop, group string, leas
 	var decoded []*catalog.Partition
 	for _, c := range result.claims {
 		p := parts[slices.IndexFunc(parts, func(p *catalog.Partition) bool { return p.ID == c.Partition })]
-		msgs, holes, err := decodeClaim(p, c, result.load, budget)
-		if err == nil && !r.AutoAck && p.Queue.Describe().Options.CumulativeAck {
-			err = cutAtRepeatedID(p, c, msgs)
-		}
+		msgs, holes, err := decodeClaim(p, c, result.load, budget, !r.AutoAck)
 		if shrink := (*shrinkError)(nil); errors.As(err, &shrink) && len(decoded) > 0 {
 			return nil, nil, &shrinkError{parts: decoded} // the earlier partitions fit
 		}
@@ -65,10 +63,11 @@ func (svc *Service) decodeClaims(ctx context.Context, r *pop, group string, leas
 // If the whole claim is empty, holes extends to the next message, so that a large gap is
 // skipped at once.
 func DecodeClaim(p *catalog.Partition, c store.Claim, budget *reader.DecodeBudget) (msgs []queentype.StoredMessage, holes []int64, err error) {
-	return decodeClaim(p, c, segment.LoadRow, budget)
+	return decodeClaim(p, c, segment.LoadRow, budget, false)
 }
 
-func decodeClaim(p *catalog.Partition, c store.Claim, load rowLoader, budget *reader.DecodeBudget) (msgs []queentype.StoredMessage, holes []int64, err error) {
+// decodeClaim is DecodeClaim. With acked, the consumer will acknowledge the messages, so their ids must differ.
+func decodeClaim(p *catalog.Partition, c store.Claim, load rowLoader, budget *reader.DecodeBudget, acked bool) (msgs []queentype.StoredMessage, holes []int64, err error) {
 	segs := make([]*segment.Segment, 0, len(c.Segments))
 	var readErr error
 	filter := segment.NewFilter(c.LastStable, c.Aborted)
@@ -89,6 +88,9 @@ func decodeClaim(p *catalog.Partition, c store.Claim, load rowLoader, budget *re
 	}
 	if shrink || readErr != nil { // deliver the decoded prefix first
 		return nil, nil, &shrinkError{[]*catalog.Partition{p}, max(1, len(all))}
+	}
+	if n := uniqueIDs(all); acked && n < len(all) {
+		return nil, nil, &shrinkError{[]*catalog.Partition{p}, int(all[n].Offset - c.Next)}
 	}
 	next := c.Next
 	for _, m := range all {
@@ -115,17 +117,18 @@ func decodeClaim(p *catalog.Partition, c store.Claim, load rowLoader, budget *re
 	return msgs, holes, nil
 }
 
-// cutAtRepeatedID ends a batch before the second occurrence of an id, because a
-// cumulative ack of that id would be ambiguous.
-func cutAtRepeatedID(p *catalog.Partition, c store.Claim, msgs []queentype.StoredMessage) error {
-	seen := make(map[string]bool, len(msgs))
-	for _, m := range msgs {
-		if seen[string(m.TransactionID)] {
-			return &shrinkError{[]*catalog.Partition{p}, int(m.Offset - c.Next)}
+// uniqueIDs returns how many messages come before the first repeated id. An ack names its message by id, so a
+// batch ends there.
+func uniqueIDs(msgs []queentype.StoredMessage) int {
+	if len(msgs) > 1 {
+		var ids message.IDSet
+		for i := range msgs {
+			if !ids.Add(msgs[i].TransactionID, 0) {
+				return i
+			}
 		}
-		seen[string(m.TransactionID)] = true
 	}
-	return nil
+	return len(msgs)
 }
 
 // shrinkError reports that a claim must be retried with fewer messages.

@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"slices"
 	"sync"
 
 	"github.com/google/uuid"
@@ -32,48 +31,25 @@ type leaseKey struct {
 
 // leasedBatch indexes the batch delivered under one lease from one partition.
 type leasedBatch struct {
-	offsets map[string]int64  // the first offset of each id
-	copies  map[int64][]int64 // all offsets of a repeated id, by its first offset
+	offsets map[string]int64 // by id
 	bytes   int
 	// bypassFastPath is set once the fast path has skipped an ack of the batch, such as one out of order.
 	bypassFastPath bool
 }
 
-// index fills an empty batch from messages in ascending order.
+// index fills an empty batch from messages. Only a lease of release 0.7.0 can have an id twice. No ack can tell those
+// messages apart, so they are delivered again.
 func (l *leasedBatch) index(msgs []queentype.StoredMessage) {
 	l.offsets = make(map[string]int64, len(msgs))
-	for _, m := range msgs {
-		if first, repeated := l.offsets[string(m.TransactionID)]; repeated {
-			l.addCopy(first, m.Offset)
-		} else {
-			l.offsets[string(m.TransactionID)] = m.Offset
+	for i := range msgs {
+		m := &msgs[i]
+		offset := m.Offset
+		if earlier, repeated := l.offsets[string(m.TransactionID)]; repeated && earlier != offset {
+			offset = unknownID
 		}
+		l.offsets[string(m.TransactionID)] = offset
 		l.bytes += len(m.TransactionID) + leaseIDOverhead
 	}
-}
-
-func (l *leasedBatch) addCopy(first, offset int64) {
-	if l.copies == nil {
-		l.copies = map[int64][]int64{}
-	}
-	if l.copies[first] == nil {
-		l.copies[first] = []int64{first}
-	}
-	l.copies[first] = append(l.copies[first], offset)
-}
-
-// copiesOf returns the value of store.CursorAck.Copies: all offsets of each acknowledged id that the batch has more
-// than once. offsets holds the first offset of each acknowledged id.
-func (l *leasedBatch) copiesOf(offsets []int64) (copies [][]int64) {
-	if l.copies == nil {
-		return nil
-	}
-	for _, first := range slices.Compact(slices.Sorted(slices.Values(offsets))) {
-		if all := l.copies[first]; all != nil {
-			copies = append(copies, all)
-		}
-	}
-	return copies
 }
 
 func newLeaseCache() *leaseCache {

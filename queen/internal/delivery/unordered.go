@@ -109,8 +109,7 @@ func (svc *Service) returned(group string, partition int64) {
 	}
 }
 
-// stillLeased returns the acks of c whose messages the lease still holds. If several messages have the same id, only
-// the first is considered, so that a resent ack is not applied to another message.
+// stillLeased returns the acks of c whose messages the lease still holds.
 func (svc *Service) stillLeased(ctx context.Context, c *CursorAcks) (CursorAcks, error) {
 	ranges, err := svc.db.LeasedRanges(ctx, c.Group, c.Partition, c.Lease)
 	held := *c
@@ -124,25 +123,4 @@ func (svc *Service) stillLeased(ctx context.Context, c *CursorAcks) (CursorAcks,
 		}
 	}
 	return held, dbcall.Wrap("ack", err)
-}
-
-// readUnorderedLease is readLease for an unordered group.
-func (svc *Service) readUnorderedLease(ctx context.Context, k ackKey) (leasedBatch, error) {
-	ranges, err := svc.db.AwaitedRanges(ctx, k.group, k.partition, k.lease)
-	if len(ranges) == 0 {
-		return leasedBatch{}, dbcall.Wrap("resolve ids", err)
-	}
-	msgs, err := svc.reader.ReadIDs(ctx, k.partition, ranges)
-	if err != nil {
-		return leasedBatch{}, err
-	}
-	var logged leasedBatch
-	logged.index(msgs)
-	replayed, err := svc.cfg.Shares.ReplayedIDs(ctx, store.ShareKey{Partition: k.partition, Group: k.group}, logged.absent(ranges))
-	if err != nil {
-		return leasedBatch{}, err
-	}
-	msgs = append(msgs, replayed...)
-	slices.SortFunc(msgs, func(a, b queentype.StoredMessage) int { return cmp.Compare(a.Offset, b.Offset) })
-	return svc.leases.put(leaseKey{k.lease, k.partition}, msgs), nil
 }

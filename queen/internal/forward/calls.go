@@ -60,7 +60,7 @@ func (r *Router) Push(ctx context.Context, msgs []queentype.Message) []queentype
 
 // Ack runs the engine's Ack at the broker that issued the lease.
 func (r *Router) Ack(ctx context.Context, acks []queentype.Ack) []queentype.Acked {
-	got, err := r.call(ctx, r.forAcks(ctx, acks...), request{Acks: acks}, peerlink.Options{})
+	got, err := r.call(ctx, r.forAcks(acks...), request{Acks: acks}, peerlink.Options{})
 	switch {
 	case err != nil:
 		return slices.Repeat([]queentype.Acked{{Err: err}}, len(acks))
@@ -72,7 +72,7 @@ func (r *Router) Ack(ctx context.Context, acks []queentype.Ack) []queentype.Acke
 
 // Transact runs the engine's Transact at the broker that would serve the transaction's acks, or else its pushes.
 func (r *Router) Transact(ctx context.Context, tx queentype.Transaction) (queentype.Transacted, error) {
-	got, err := r.call(ctx, r.forTransaction(ctx, &tx), request{Transaction: &tx}, peerlink.Options{})
+	got, err := r.call(ctx, r.forTransaction(&tx), request{Transaction: &tx}, peerlink.Options{})
 	switch {
 	case err != nil:
 		return queentype.Transacted{}, err

@@ -1,8 +1,6 @@
 package forward
 
 import (
-	"context"
-
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/cluster"
@@ -89,34 +87,23 @@ func (r *Router) forPop(pop *queentype.PopRequest) *peer {
 	return r.forQueue(pop.Queue)
 }
 
-// forAcks returns the broker that issued the first ack's lease. If that ack has no lease id, it returns the preferred
-// broker of the ack's queue.
-func (r *Router) forAcks(ctx context.Context, acks ...queentype.Ack) *peer {
+// forAcks returns the broker that issued the first ack's lease.
+func (r *Router) forAcks(acks ...queentype.Ack) *peer {
 	if !r.mayForward() || len(acks) == 0 || sizeOfAcks(acks...) > peerlink.RequestBytesMax {
 		return nil
 	}
-	if acks[0].LeaseID != uuid.Nil {
-		return r.forLease(acks[0].LeaseID)
-	}
-	if !r.view.Load().spread {
-		return r.forQueue("")
-	}
-	queue, err := r.cfg.QueueOfPartition(ctx, acks[0].PartitionID)
-	if err != nil {
-		return nil
-	}
-	return r.forQueue(queue)
+	return r.forLease(acks[0].LeaseID)
 }
 
 // forTransaction routes a transaction by its first ack, or by its pushes if it has no ack.
-func (r *Router) forTransaction(ctx context.Context, tx *queentype.Transaction) *peer {
+func (r *Router) forTransaction(tx *queentype.Transaction) *peer {
 	if !r.mayForward() || sizeOfTransaction(tx) > peerlink.RequestBytesMax {
 		return nil
 	}
 	var msgs []queentype.Message
 	for _, op := range tx.Operations {
 		if op.Ack != nil {
-			return r.forAcks(ctx, *op.Ack)
+			return r.forAcks(*op.Ack)
 		}
 		msgs = append(msgs, op.Push...)
 	}

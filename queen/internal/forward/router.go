@@ -54,8 +54,6 @@ type Config struct {
 	Catalog   *catalog.Catalog
 	Responses *reader.ResponseBudget
 	Stopping  <-chan struct{} // closed when waiting pops must respond
-
-	QueueOfPartition func(context.Context, int64) (string, error)
 }
 
 // Dialer opens a connection that the other broker passes to Router.Serve. Both ends must have authenticated.

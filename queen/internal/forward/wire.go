@@ -96,20 +96,34 @@ type handover struct {
 
 type acked struct {
 	_ struct{} `cbor:",toarray"`
-	// Dead is null for a held message.
-	Dead *bool
-	Err  *remoteError
+	// Result is false, true for a dead letter, or null for a held message. It is lower by noReceiptShift for Acked.NoReceipt.
+	Result cbor.SimpleValue
+	Err    *remoteError
 }
 
+// The values of acked.Result.
+const (
+	ackedPlain, ackedDead, ackedHeld cbor.SimpleValue = 20, 21, 22
+	noReceiptShift                                    = ackedPlain
+)
+
 func ackedOf(a *queentype.Acked) acked {
-	if a.Held {
-		return acked{Err: errorOf(a.Err)}
+	out := acked{Result: ackedPlain, Err: errorOf(a.Err)}
+	switch {
+	case a.Held:
+		out.Result = ackedHeld
+	case a.Dead:
+		out.Result = ackedDead
 	}
-	return acked{Dead: &a.Dead, Err: errorOf(a.Err)}
+	if a.NoReceipt {
+		out.Result -= noReceiptShift
+	}
+	return out
 }
 
 func (a *acked) value() queentype.Acked {
-	return queentype.Acked{Err: a.Err.value(), Dead: a.Dead != nil && *a.Dead, Held: a.Dead == nil}
+	result := a.Result%noReceiptShift + noReceiptShift
+	return queentype.Acked{Err: a.Err.value(), Dead: result == ackedDead, Held: result == ackedHeld, NoReceipt: a.Result < ackedPlain}
 }
 
 type popped struct {

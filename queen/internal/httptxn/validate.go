@@ -22,6 +22,9 @@ func (t *transaction) validate(tx queentype.Transaction) *queentype.Transacted {
 	for i := range tx.Operations {
 		o := &tx.Operations[i]
 		if o.Ack != nil {
+			if o.Ack.Receipt {
+				return bad(at, "an ack in a transaction cannot have receipt; push the results from SQL, in the transaction that calls complete")
+			}
 			t.acks, t.ackAt = append(t.acks, *o.Ack), append(t.ackAt, at)
 			at++
 		}

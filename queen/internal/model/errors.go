@@ -122,3 +122,6 @@ func IsUnreadable(err error) bool {
 
 // ErrStillTimer refines the error for a job that was not found, because it still waits as a timer.
 var ErrStillTimer = errors.New("a timer will push it")
+
+// NoLease is the reason for refusing an ack without a lease. Such an ack could settle another consumer's delivery.
+const NoLease = "leaseId is missing; send the leaseId that the pop returned with the message, or skip a job with queen job cancel"

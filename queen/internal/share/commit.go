@@ -200,9 +200,6 @@ func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, 
 	if p.kind == store.GroupUnordered {
 		options := log.Queue.Describe().Options
 		offer.decode, offer.delay = true, time.Duration(options.DelaySeconds)*time.Second
-		if options.CumulativeAck {
-			offer.ids = map[string]bool{}
-		}
 	}
 	end := state.Next // new records are proposed below this offset
 	var retries [][2]int64

@@ -27,7 +27,7 @@ type FastAck struct {
 // and if the partition is not in memory.
 func (svc *Service) ScatteredAck(ack *store.CursorAck) *FastAck {
 	completes := !slices.ContainsFunc(ack.Outcomes, func(o store.Outcome) bool { return o != store.Completed })
-	if !completes || ack.Copies != nil || !store.IsUnorderedLease(ack.Lease) || len(ack.Offsets) == 0 || len(ack.Offsets) > combinedAcksMax {
+	if !completes || ack.Receipts != nil || !store.IsUnorderedLease(ack.Lease) || len(ack.Offsets) == 0 || len(ack.Offsets) > combinedAcksMax {
 		return nil
 	}
 	p := svc.enterCached(store.ShareKey{Partition: ack.Partition, Group: ack.Group})

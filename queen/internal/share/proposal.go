@@ -58,9 +58,9 @@ type proposal struct {
 	source  int64            // where the latest record came from: a key in dead_segments, or inLog
 	dead    *segment.Segment // the dead-letter segment that source names
 
-	delay    time.Duration   // the queue's minimum message age
-	delayEnd time.Time       // when the first withheld message reaches that age
-	ids      map[string]bool // the message ids so far, if the proposal must end before a repeated id; otherwise nil
+	delay    time.Duration // the queue's minimum message age
+	delayEnd time.Time     // when the first withheld message reaches that age
+	ids      message.IDSet
 
 	keys    map[int64]bool // the key hashes proposed so far; nil unless the group keeps order by key
 	repeats int            // see addKey
@@ -259,12 +259,9 @@ func (p *proposal) addMessages(seg *segment.Segment, last int64) (whole bool, er
 		if delayEnd := m.CreatedAt.Add(p.delay); p.delay > 0 && p.state.until(delayEnd) > 0 {
 			p.delayEnd = delayEnd
 		}
-		whole = !p.full() && p.delayEnd.IsZero() && !p.ids[string(m.TransactionID)]
+		whole = !p.full() && p.delayEnd.IsZero() && p.addID(&m)
 		if !whole {
 			return false
-		}
-		if p.ids != nil {
-			p.ids[string(m.TransactionID)] = true
 		}
 		p.addRun(m.Offset-1, store.ShareHole)
 		p.addRun(m.Offset, store.ShareCommitted)
@@ -279,6 +276,15 @@ func (p *proposal) addMessages(seg *segment.Segment, last int64) (whole bool, er
 		return true
 	})
 	return whole, err
+}
+
+// addID reports whether a message may join the proposal. An ack names its message by id, so no lease may get an id twice.
+// With order by key, SQL grants at most one record of a key, so an id may repeat under the same key.
+func (p *proposal) addID(m *queentype.StoredMessage) bool {
+	if p.keys == nil {
+		return p.ids.Add(m.TransactionID, 0)
+	}
+	return p.ids.Add(m.TransactionID, KeyHash(m.Key))
 }
 
 // addRun proposes the offsets from p.next to last, if there are any, and advances p.next. producer is their value in

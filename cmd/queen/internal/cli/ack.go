@@ -22,7 +22,7 @@ type ackCommand struct {
 	PartitionID string   `arg:"" optional:"" help:"Partition ID, as printed by queen pop. If omitted, the output of queen pop -o json is read from stdin."`
 	ID          []string `arg:"" optional:"" sep:"none" name:"id" help:"Transaction IDs of the messages."`
 
-	Lease  string `placeholder:"ID" help:"Lease ID from queen pop. The acknowledgment fails if that lease has expired (default: the lease read from stdin, or the current lease)."`
+	Lease  string `placeholder:"ID" help:"Lease ID, as printed by queen pop. Required unless the messages are read from stdin."`
 	Group  string `short:"g" placeholder:"NAME" help:"Consumer group. Omit it for the default group."`
 	Status string `short:"s" default:"completed" enum:"completed,failed,retry,postpone,dlq" help:"Processing result: ${enum}. failed counts toward the queue's retry limit, retry does not, postpone does not count toward maxDeliveries either, and dlq dead-letters the messages immediately."`
 	Reason string `placeholder:"TEXT" help:"Error text to record with status failed or dlq."`
@@ -30,10 +30,13 @@ type ackCommand struct {
 	Delay *time.Duration `placeholder:"DURATION" help:"With status failed, retry or postpone, deliver the messages again after this time (default: the queue's retry delay for failed, otherwise none)."`
 }
 
-// Validate requires message IDs when a partition ID is given.
+// Validate requires message IDs and their lease when a partition ID is given.
 func (c *ackCommand) Validate() error {
 	if c.PartitionID != "" && len(c.ID) == 0 {
-		return errors.New("specify which messages to acknowledge: queen ack PARTITION-ID ID …, or pipe in the output of queen pop -o json")
+		return errors.New("specify which messages to acknowledge: queen ack PARTITION-ID ID … --lease LEASE-ID, or pipe in the output of queen pop -o json")
+	}
+	if c.PartitionID != "" && c.Lease == "" {
+		return errors.New("add --lease with the lease ID that queen pop printed; to skip a job that you have not popped, use queen job cancel")
 	}
 	return c.clientFlags.Validate()
 }
@@ -97,7 +100,7 @@ func (c *ackCommand) acks(env *command.Env) (acks []api.Ack, err error) {
 			err = json.Unmarshal(text, &got)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("stdin is not the output of queen pop -o json: %w; to pass messages as arguments, use queen ack PARTITION-ID ID …", err)
+			return nil, fmt.Errorf("stdin is not the output of queen pop -o json: %w; to pass messages as arguments, use queen ack PARTITION-ID ID … --lease LEASE-ID", err)
 		}
 		for _, m := range got.Messages {
 			acks = append(acks, m.Ack(c.Status))

@@ -4,6 +4,8 @@
 -- or unordered_ack. The result has an object for each, with the fields of ackedJSON, and "repeated" if an ack with a lease
 -- names a finished message. Unless its status is c_applied, nothing was written for that object. The others still apply.
 --
+-- A consumer's ack always has a lease. One without it comes from a cancellation or an exhausted delivery in an ordered group.
+--
 -- An ack with a range completes exactly those offsets, and first tries a fast path. That is share_finish for an
 -- unordered group, or acks_fast for all acks at once if every group is ordered.
 --
@@ -22,6 +24,9 @@ DECLARE
     r         record;
     s         share_progress;
 BEGIN
+    IF p_acks @? '$[*].receipts' THEN
+        p_acks := acks_check_receipts(p_acks);
+    END IF;
     IF p_acks @? '$[*].range' AND NOT p_acks @? '$[*].unordered' THEN
         -- The fast path skips locked cursors, so it needs all of them first, in the lock order.
         SELECT array_agg(x.ordinality) AS positions, array_agg(x."group") AS groups, array_agg(x.partition) AS partitions, array_agg(x.lease) AS leases,
@@ -37,7 +42,7 @@ BEGIN
     END IF;
     FOR a IN SELECT x.* FROM ROWS FROM (jsonb_to_recordset(p_acks) AS (
                  "group" text, partition bigint, lease uuid, offsets bigint[], outcomes text[], reasons text[],
-                 delays bigint[], copies jsonb, consumer boolean, unordered boolean, range bigint[])) WITH ORDINALITY x
+                 delays bigint[], no_receipt jsonb, consumer boolean, unordered boolean, range bigint[])) WITH ORDINALITY x
               WHERE v_results[x.ordinality] IS NULL
               ORDER BY x.unordered IS NOT TRUE, x.ordinality
     LOOP
@@ -51,7 +56,7 @@ BEGIN
             END IF;
         END IF;
         v_result := CASE WHEN a.unordered THEN unordered_ack(a, p_acked_max) ELSE ack_apply(a, p_acked_max) END;
-        v_results[a.ordinality] := v_result - 'letters';
+        v_results[a.ordinality] := v_result - 'letters' || CASE WHEN a.no_receipt IS NULL THEN '{}' ELSE jsonb_build_object('no_receipt', a.no_receipt) END;
         IF v_result -> 'letters' <> 'null' THEN
             v_letters := v_letters || (v_result -> 'letters');
         END IF;

@@ -23,7 +23,7 @@ BEGIN
                  WHERE s.partition_id = ANY (p_partitions) AND s.group_name = p_group AND s.unfinished + s.retries > 0
                  UNION ALL
                 SELECT GREATEST(LEAST(GREATEST(0, c.delivered_to[cardinality(c.delivered_to)] - c.next_offset + 1), p_rows),  -- a lease has no more
-                                -- An ack without a lease can fail a job far ahead. All jobs before it then need a row.
+                                -- Up to release 0.7.0, an ack could fail a job far ahead. All jobs before it then need a row.
                                 (SELECT max(r.record_offset) FROM retries r WHERE r.partition_id = c.partition_id AND r.group_name = p_group AND c.failing > 0)
                                 - GREATEST(c.next_offset, (SELECT p.start_offset FROM log_partitions p WHERE p.id = c.partition_id)) + 1)
                   FROM cursors c

@@ -33,16 +33,11 @@ BEGIN
     END IF;
 
     -- Find the messages that the acks refer to.
-    IF p_ack.copies IS NOT NULL OR k.cumulative THEN
-        v_open := ARRAY(SELECT generate_series(r.first_offset, r.last_offset) FROM acquired_ranges(s.partition_id, s.group_name) r WHERE r.member = v_member);
-    END IF;
-    IF p_ack.copies IS NOT NULL THEN
-        p_ack.offsets := ack_copies(s.partition_id, s.group_name, p_ack.offsets, p_ack.outcomes, p_ack.copies, v_open || k.canceled);
-    END IF;
     IF k.canceled && p_ack.offsets THEN
         v_canceled := ARRAY(SELECT unnest(p_ack.offsets) INTERSECT SELECT unnest(k.canceled));
     END IF;
     IF k.cumulative THEN
+        v_open := ARRAY(SELECT generate_series(r.first_offset, r.last_offset) FROM acquired_ranges(s.partition_id, s.group_name) r WHERE r.member = v_member);
         v_implied := ARRAY(SELECT o FROM implied_acks(p_ack.offsets, p_ack.outcomes, v_open, v_canceled) o);
     END IF;
 
@@ -77,6 +72,6 @@ BEGIN
     END IF;
     v_live := share_acked(s, p_locks_max);
     RETURN jsonb_build_object('status', c_applied, 'lease_live', v_all_completed AND v_live, 'dead', v_dead, 'now_held', v_held, 'canceled', v_canceled,
-                              'offsets', CASE WHEN p_ack.copies IS NOT NULL THEN p_ack.offsets END, 'letters', v_letters);
+                              'letters', v_letters);
 END
 $$;

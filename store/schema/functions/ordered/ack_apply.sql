@@ -45,17 +45,14 @@ BEGIN
     -- Find the messages that the acks refer to.
     IF v_late OR c.lease_id IS NULL THEN
         v_open := c.late_offsets;
-    ELSIF p_ack.copies IS NOT NULL OR k.cumulative OR NOT v_all_completed THEN
+    ELSIF k.cumulative OR NOT v_all_completed THEN
         v_open := ARRAY(SELECT generate_series(c.next_offset, c.lease_end) EXCEPT SELECT unnest(c.acked));
-    END IF;
-    IF p_ack.copies IS NOT NULL THEN
-        p_ack.offsets := ack_copies(c.partition_id, c.group_name, p_ack.offsets, p_ack.outcomes, p_ack.copies, v_open || k.canceled);
     END IF;
     IF k.canceled && p_ack.offsets THEN
         v_canceled := ARRAY(SELECT unnest(p_ack.offsets) INTERSECT SELECT unnest(k.canceled));
     END IF;
     v_result := jsonb_build_object(
-        'next_offset', c.next_offset, 'lease_live', v_live, 'canceled', v_canceled, 'offsets', CASE WHEN p_ack.copies IS NOT NULL THEN p_ack.offsets END,
+        'next_offset', c.next_offset, 'lease_live', v_live, 'canceled', v_canceled,
         'repeated', p_ack.lease IS NOT NULL AND c.next_offset > ANY (p_ack.offsets));
     IF p_ack.lease IS NOT NULL AND c.acked <> '{}' THEN
         IF EXISTS (SELECT unnest(p_ack.offsets) INTERSECT SELECT unnest(c.acked)) THEN

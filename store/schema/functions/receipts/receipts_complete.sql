@@ -3,7 +3,7 @@
 -- finished yet, because it is about to become a dead letter or p_acked_max others are finished ahead of the group.
 --
 -- The jobs of a cursor or of a live lease end by one ack, and the others one by one, as by a cancellation. A job's holder gets a
--- row of canceled_deliveries. So its later ack does not fail its other acks, and does not complete another message with the same id.
+-- row of canceled_deliveries. So its later ack does not fail its other acks.
 --
 -- Locks: the subscription (shared); that of share_lock, or the cursor; those of acks_apply, and of share_cancel or cursor_cancel;
 -- canceled_deliveries; the receipts; those of dead_letters_delete; job_outcomes, skipped if locked.
