@@ -15,10 +15,6 @@ type (
 	ReplayPage = queentype.ReplayPage
 )
 
-// ErrSuperseded is the ErrPolicy of a dead letter whose key has, or may have had, a newer record
-// in a compacted topic. DeadQuery.Force replays it anyway.
-var ErrSuperseded = deadletter.ErrSuperseded
-
 // DeadLettersMax limits the dead letters that one call lists or replays.
 const DeadLettersMax = deadletter.DeadLettersMax
 
@@ -40,10 +36,9 @@ func (e *Engine) PurgeDeadLetters(ctx context.Context, q DeadQuery) (int, error)
 	return e.dlq.PurgeDeadLetters(ctx, q)
 }
 
-// ReplayDeadLetters appends up to Limit matching dead letters to their partitions under
-// new ids, then deletes them. A retry stores nothing twice. Dead letters that cannot be
-// replayed stay and do not count, and up to Limit of them are reported too. With ToGroup nothing
-// is appended: each message returns to the group that failed it, with its original id.
+// ReplayDeadLetters returns up to Limit matching dead letters to the groups that failed them, under their own ids.
+// No other group gets them. A retry delivers nothing twice. Dead letters that cannot be replayed stay and do not
+// count, and up to Limit of them are reported too.
 func (e *Engine) ReplayDeadLetters(ctx context.Context, q DeadQuery) ([]Replayed, error) {
 	return e.dlq.ReplayDeadLetters(ctx, q)
 }

@@ -192,8 +192,7 @@ func (e *Engine) buildServices(cfg Config) {
 	})
 	e.mirrors = mirror.New(mirror.Config{DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, Admin: e.admin, Reader: e.reader})
 	e.dlq = deadletter.New(deadletter.Config{
-		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, KeyValues: e.keyValues, Transactions: e.transactions, Shares: e.shares,
-		Responses: e.responseBudget,
+		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, Shares: e.shares, Responses: e.responseBudget, OnReplay: e.offsetMoved,
 	})
 	e.jobs = jobs.New(jobs.Config{
 		DB: cfg.DB, Retrier: e.retrier, Catalog: e.catalog, Reader: e.reader, Responses: e.responseBudget, Shares: e.shares, DeadLetters: e.dlq,

@@ -38,6 +38,8 @@ type Claim struct {
 	LastStable int64
 	Aborted    []AbortedTxn // the aborted transactions that overlap Segments
 	Uncounted  bool         // the delivery waits for ConfirmLease
+	// Replays is nil, or lists the leased messages of each segment. They are replayed dead letters, and End is -1.
+	Replays [][]ClaimedReplay
 
 	// deliveredTimes[i] leases ended at offset deliveredTo[i].
 	deliveredTo    []int64
@@ -45,19 +47,31 @@ type Claim struct {
 	expiredTo      []int64 // the last offsets of the leases that have expired in a row
 }
 
+// ClaimedReplay is a replayed dead letter in a Claim.
+type ClaimedReplay struct {
+	Offset        int64
+	DeliveryCount int // including this delivery
+	ExpiredLeases int
+}
+
 // DeliveryCount returns how often the group has received an offset of the claim,
 // including this delivery.
 func (c Claim) DeliveryCount(offset int64) int {
-	n := 0
-	if c.Uncounted {
-		n = 1
-	}
+	n := c.pendingDeliveries()
 	for i, end := range c.deliveredTo {
 		if end >= offset {
 			n += int(c.deliveredTimes[i])
 		}
 	}
 	return n
+}
+
+// pendingDeliveries returns 1 if the stored counts lack this delivery.
+func (c Claim) pendingDeliveries() int {
+	if c.Uncounted {
+		return 1
+	}
+	return 0
 }
 
 // ExpiredLeases returns how many leases on an offset of the claim have expired since a consumer of
@@ -99,7 +113,7 @@ type Refused struct {
 }
 
 // Claim leases the next messages of the first candidates that have messages for the group and no
-// live lease, and returns them by partition id. A candidate that is in neither result was not checked. A retry after an unknown
+// live lease, and returns them. A candidate that is in neither result was not checked. A retry after an unknown
 // outcome is safe, and returns what the lease already covers.
 func (db *DB) Claim(ctx context.Context, r ClaimRequest) (given []Claim, refused []Refused, err error) {
 	return db.claim(ctx, r, min(len(r.Partitions), r.Most, r.Batch) >= claimManyMin)
@@ -126,9 +140,10 @@ func (db *DB) claim(ctx context.Context, r ClaimRequest, many bool) (given []Cla
 		var ms, next, end, stable *int64
 		var aborted []int64
 		var uncounted *bool
+		var replays [][3]int64
 		if err := row.Scan(&c.Partition, &why, &ms, &next, &end, &c.Acked, &s.end, &s.base, &s.createdAt,
 			&s.maxTimestamp, &s.epoch, &s.records, &s.size, &s.header, &s.data, &c.deliveredTo, &c.deliveredTimes, &stable, &aborted, &uncounted,
-			&c.expiredTo); err != nil {
+			&c.expiredTo, &replays); err != nil {
 			return struct{}{}, err
 		}
 		var in time.Duration
@@ -146,6 +161,11 @@ func (db *DB) claim(ctx context.Context, r ClaimRequest, many bool) (given []Cla
 		last := &given[len(given)-1]
 		last.deliveredTo, last.deliveredTimes, last.expiredTo = c.deliveredTo, c.deliveredTimes, c.expiredTo
 		last.LastStable, last.Aborted = *stable, abortedTxns(aborted)
+		if replays != nil {
+			last.Replays = append(last.Replays, column(replays, func(r *[3]int64) ClaimedReplay {
+				return ClaimedReplay{Offset: r[0], DeliveryCount: int(r[1]) + last.pendingDeliveries(), ExpiredLeases: int(r[2])}
+			}))
+		}
 		last.Segments = append(last.Segments, SegmentRow{
 			Partition: c.Partition, End: *s.end, Base: *s.base, CreatedAt: *s.createdAt, MaxTimestamp: *s.maxTimestamp,
 			Epoch: *s.epoch, Records: int(*s.records), Size: int(*s.size), Header: s.header, Data: s.data,

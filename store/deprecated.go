@@ -186,14 +186,6 @@ func (db *DB) DueShares(ctx context.Context, after ShareKey, rowsMax int) (due [
 	return scan.Due, scan.Next, err
 }
 
-// ReplayToGroup makes a dead letter's record available again to its share group or unordered group.
-// The letter's segment must hold the record. A retry with the same call id returns the first attempt's result.
-//
-// Deprecated: Use [DB.ReplayWithID] with a zero hash.
-func (db *DB) ReplayToGroup(ctx context.Context, call uuid.UUID, letter int64) (ReplayStatus, error) {
-	return db.ReplayWithID(ctx, call, letter, [16]byte{}, nil, 0, nil)
-}
-
 // WholeLease is the result of LeaseWhole for one partition. Unless Lost is set, the group now has no
 // message available there.
 //

@@ -23,10 +23,6 @@ type Transaction struct {
 	Timers []TimerOp
 	// Acks must be sorted by (partition, group), with at most one per pair.
 	Acks []CursorAck
-	// Base, if set, is the offset that the first segment must get.
-	Base *int64
-	// Replay is for the engine only. It is the parameter p_replay of the SQL function.
-	Replay json.RawMessage
 }
 
 // NewPartition is a partition to create for a segment. Its queue is created too if it is missing.
@@ -51,7 +47,6 @@ const (
 	TransactionGone      TransactionStatus = "gone"      // the queue of Segments[At] is deleted
 	TransactionStale     TransactionStatus = "stale"     // a new partition already exists, or its queue is fixed
 	TransactionHeld      TransactionStatus = "held"      // an id of Segments[At] must wait for a Kafka transaction
-	TransactionMoved     TransactionStatus = "moved"     // the first segment would not start at Base
 )
 
 // Transacted is the result of a Transaction.
@@ -149,8 +144,6 @@ func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32) 
 		{"acked_max", AckedMax},
 		{"new", texts[3]},
 		{"partition", partitions},
-		{"base", tx.Base},
-		{"replay", []byte(tx.Replay)},
 	})), nil
 }
 

@@ -48,8 +48,11 @@ const FeatureKeyOrder FeatureLevel = 6
 // once and delete. The cluster reaches it when either is first used.
 const FeatureWorkerGroups FeatureLevel = 7
 
+// FeatureOrderedReplays allows replays to ordered groups, which an older broker would never deliver.
+const FeatureOrderedReplays FeatureLevel = 8
+
 // newestFeatureLevel is the highest level this binary supports.
-const newestFeatureLevel = FeatureWorkerGroups
+const newestFeatureLevel = FeatureOrderedReplays
 
 // outdatedBrokerGrace is how long a silent broker still holds the feature level back.
 const outdatedBrokerGrace = time.Minute

@@ -35,7 +35,6 @@ func (c Caller) CancelJob(ctx context.Context, ref queen.JobRef) (queen.JobChang
 }
 
 // RetryJob is [queen.Engine.RetryJob], but also replays a dead letter, with the permissions of a replay.
-// An ordered group cannot get a message back, so its job is appended under a new id, which the result has.
 func (c Caller) RetryJob(ctx context.Context, ref queen.JobRef) (queen.JobChange, error) {
 	if err := c.Require(SeekGroup, ref.Queue, ref.Group); err != nil {
 		return queen.JobChange{}, err
@@ -51,9 +50,8 @@ func (c Caller) replayJob(ctx context.Context, dead *queen.Job) (queen.JobChange
 	if dead.DeadLetterID == 0 {
 		return queen.JobChange{}, fmt.Errorf("%w: the job is just becoming a dead letter, or was just replayed; try again", queen.ErrUnavailable)
 	}
-	toGroup := dead.Kind == queen.GroupUnordered || dead.Kind == queen.GroupShare
 	results, err := c.ReplayDeadLetters(ctx, queen.DeadQuery{
-		Queue: dead.Queue, Group: &dead.Group, IDs: []int64{dead.DeadLetterID}, AfterID: dead.DeadLetterID - 1, ToGroup: toGroup,
+		Queue: dead.Queue, Group: &dead.Group, IDs: []int64{dead.DeadLetterID}, AfterID: dead.DeadLetterID - 1,
 	})
 	switch {
 	case err != nil:
@@ -63,16 +61,12 @@ func (c Caller) replayJob(ctx context.Context, dead *queen.Job) (queen.JobChange
 	case results[0].Err != nil:
 		return queen.JobChange{}, results[0].Err
 	}
-	pushed := &results[0].Pushed
 	change := queen.JobChange{Was: queen.JobDead, Changed: true, Job: queen.Job{
-		Queue: dead.Queue, Group: dead.Group, Kind: dead.Kind, Paused: dead.Paused, State: queen.JobWaiting,
-		ID: pushed.TransactionID, Partition: pushed.Partition, PartitionID: dead.PartitionID, Offset: pushed.Offset,
+		Queue: dead.Queue, Group: dead.Group, Kind: dead.Kind, Paused: dead.Paused, State: queen.JobRetrying,
+		ID: dead.ID, Partition: dead.Partition, PartitionID: dead.PartitionID, Offset: dead.Offset,
 	}}
 	if job, err := c.engine.Job(ctx, change.Job.Ref()); err == nil { // the replay has succeeded either way
 		change.Job = job
-	}
-	if !toGroup {
-		change.Note = fmt.Sprintf("the group is ordered, so the job was appended as %q, which every group of the queue receives", pushed.TransactionID)
 	}
 	return change, nil
 }

@@ -35,16 +35,15 @@ type Replay struct {
 	Next string `json:"next,omitempty"`
 }
 
-// ReplayResult describes the message that replaced a dead letter, or the error that prevented it.
+// ReplayResult describes the message that was returned to its group, or the error that prevented it.
 type ReplayResult struct {
 	DeadLetterID        int64   `json:"deadLetterId,string"`
 	Success             bool    `json:"success"`
 	TransactionID       *string `json:"transaction_id,omitempty"`
 	TransactionIDBase64 []byte  `json:"transaction_id_base64,omitempty"`
 	Partition           string  `json:"partition,omitempty"`
-	// MessageID and Offset are unset if an earlier attempt replayed the dead letter.
-	MessageID string `json:"message_id,omitempty"`
-	Offset    *int64 `json:"offset,omitempty"`
-	Error     string `json:"error,omitempty"`
-	Code      string `json:"code,omitempty"`
+	MessageID           string  `json:"message_id,omitempty"`
+	Offset              *int64  `json:"offset,omitempty"`
+	Error               string  `json:"error,omitempty"`
+	Code                string  `json:"code,omitempty"`
 }

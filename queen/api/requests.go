@@ -51,9 +51,6 @@ type ReplayRequest struct {
 	Group     string  `json:"consumerGroup,omitempty"`
 	IDs       []int64 `json:"ids,omitzero"` // nil selects all, an empty slice none
 	Limit     *int    `json:"limit,omitempty"`
-	Force     bool    `json:"force,omitempty"` // replay even over a newer value of a compacted key
-	// ToGroup delivers each message again only to its unordered group or share group, instead of appending a copy.
-	ToGroup bool `json:"toGroup,omitempty"`
 	// Cursor is Replay.Next of the previous response.
 	Cursor string `json:"cursor,omitempty"`
 }

@@ -75,7 +75,7 @@ func (c *Client) DeadLetters(ctx context.Context, query url.Values) (api.DeadLet
 	return call[api.DeadLetterList](ctx, c, "GET", Path(query, "dlq"), nil)
 }
 
-// ReplayDeadLetters moves dead letters back to their partitions.
+// ReplayDeadLetters returns dead letters to the groups that failed them.
 func (c *Client) ReplayDeadLetters(ctx context.Context, r api.ReplayRequest) (api.Replay, error) {
 	return call[api.Replay](ctx, c, "POST", Path(nil, "dlq", "replay"), r)
 }

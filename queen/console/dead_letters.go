@@ -111,14 +111,7 @@ func (c *Console) replayDeadLetters(r *request) error {
 	back := filter.Link("/topic/dead-letters")
 	question := confirmation{
 		Title: "Replay " + phrase + "?", Button: "Replay", Back: back, Details: filter.details(),
-		Text: fmt.Sprintf("Each message is appended to its partition under a new id, so every group receives it again. One replay takes up to %d messages.", replayMax),
-	}
-	q.ToGroup = r.Has("toGroup")
-	if q.ToGroup {
-		question.Text = fmt.Sprintf("Each message is delivered again only to the group that failed it, with its original id. One replay takes up to %d messages.", replayMax)
-	} else if r.Has("force") {
-		q.Force = true
-		question.Details = append(question.Details, "Replayed messages overwrite newer values of their keys, and restore deleted keys.")
+		Text: fmt.Sprintf("Each message is delivered again only to the group that failed it, with its original id. One replay takes up to %d messages.", replayMax),
 	}
 	if ok, err := r.confirmed(question); !ok {
 		return err

@@ -55,10 +55,7 @@ func (c *Console) retryJob(r *request) error {
 		if err := r.caller.Require(admin.ReplayDeadLetters, job.Queue, ""); err != nil {
 			return err
 		}
-		text := "The job is a dead letter. It is appended to its partition under a new id, so every group receives it again."
-		if job.Kind == queen.GroupUnordered || job.Kind == queen.GroupShare {
-			text = "The job is a dead letter. It is delivered again only to this group, with its original id."
-		}
+		const text = "The job is a dead letter. It is delivered again only to this group, with its original id."
 		if ok, err := r.confirmed(r.jobQuestion("Replay", &job, text)); !ok {
 			return err
 		}

@@ -96,7 +96,7 @@ func (s *Server) purgeDLQ(x *exchange) (response, error) {
 }
 
 // replayDLQ serves POST /api/v1/dlq/replay {"queue", "partition"?, "consumerGroup"?, "ids"?,
-// "limit"?, "force"?, "toGroup"?, "cursor"?}. It replays the matching dead letters, oldest first,
+// "limit"?, "cursor"?}. It replays the matching dead letters, oldest first,
 // and says how many remain.
 func (s *Server) replayDLQ(x *exchange) (response, error) {
 	r, err := x.jsonBody()
@@ -128,10 +128,8 @@ func (s *Server) replayDLQ(x *exchange) (response, error) {
 			var n int64
 			n, err = r.integer(1, queen.DeadLettersMax)
 			q.Limit = int(n)
-		case "force":
-			q.Force, err = r.boolean()
-		case "toGroup":
-			q.ToGroup, err = r.boolean()
+		case "toGroup": // every replay is
+			_, err = r.boolean()
 		case "cursor":
 			cursor, err = r.optional()
 		case "ids":
@@ -190,14 +188,12 @@ func apiReplayResult(g *queen.Replayed) api.ReplayResult {
 		p := problemOf(g.Err)
 		return api.ReplayResult{DeadLetterID: g.Letter.ID, Error: p.text, Code: p.word}
 	}
-	r := api.ReplayResult{DeadLetterID: g.Letter.ID, Success: true, Partition: g.Pushed.Partition}
-	if id := g.Pushed.TransactionID; utf8.Valid(id) {
+	m := &g.Letter.Message
+	r := api.ReplayResult{DeadLetterID: g.Letter.ID, Success: true, Partition: m.Partition, MessageID: m.ID.String(), Offset: &m.Offset}
+	if id := m.TransactionID; utf8.Valid(id) {
 		r.TransactionID = ptr(string(id))
 	} else {
 		r.TransactionIDBase64 = id
-	}
-	if g.Pushed.Offset >= 0 { // else an earlier attempt replayed it
-		r.MessageID, r.Offset = g.Pushed.MessageID.String(), &g.Pushed.Offset
 	}
 	return r
 }

@@ -105,11 +105,10 @@ func (s *Server) deleteMessage(x *exchange) (response, error) {
 	return okJSON(api.DeadLettersDeleted{Success: true, Deleted: n}), err
 }
 
-// retryMessage serves POST /api/v1/messages/{partition}/{message}/retry {"force"?}. It replays the
+// retryMessage serves POST /api/v1/messages/{partition}/{message}/retry. It replays the
 // message's dead letters.
 func (s *Server) retryMessage(x *exchange) (response, error) {
-	var force, toGroup bool
-	if err := x.readFields(fieldReaders{"force": boolInto(&force), "toGroup": boolInto(&toGroup)}); err != nil {
+	if err := x.readFields(fieldReaders{"toGroup": boolInto(new(bool))}); err != nil {
 		return response{}, err
 	}
 	ctx, cancel := x.context()
@@ -118,7 +117,6 @@ func (s *Server) retryMessage(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	m.letters.Force, m.letters.ToGroup = force, toGroup
 	got, err := x.caller.ReplayDeadLetterPage(ctx, m.letters, "")
 	got.Next = "" // this route takes no cursor
 	if err == nil && len(got.Results) == 0 {

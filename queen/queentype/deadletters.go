@@ -16,11 +16,6 @@ type DeadQuery struct {
 	TransactionID []byte
 	From, To      time.Time // time of dead-lettering; To is exclusive
 	Limit, Skip   int       // Limit 0: DeadLettersMax
-	// Force makes a replay append to a compacted topic even over a newer record of the same key.
-	Force bool
-	// ToGroup makes a replay deliver each message again only to the group that failed it, unchanged
-	// and without appending to the log. That must be a share group or an unordered group.
-	ToGroup bool
 	// Among restricts the query to these groups. Unlike nil, an empty list matches nothing.
 	Among []string
 	// AfterID selects the dead letters with a higher id. Unlike Skip, it does not read the others.
@@ -48,8 +43,7 @@ type DeadLetter struct {
 // Replayed is the result of replaying one dead letter.
 type Replayed struct {
 	Letter DeadLetter
-	Pushed Pushed // the new message; with ToGroup, the original
-	Err    error  // why the replay failed
+	Err    error // why the replay failed
 }
 
 // ReplayPage is the result of replaying some of the dead letters that match a query.

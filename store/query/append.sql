@@ -55,7 +55,7 @@ SELECT transaction(
        p_part_pid => @part_pid, p_part_epoch => @part_epoch, p_part_seq => @part_seq, p_part_seqs => @part_seqs,
        p_part_answer => @part_answer, p_uid_segment => @uid_segment, p_uid_index => @uid_index, p_uid_hi => @uid_hi,
        p_uid_lo => @uid_lo, p_span_segment => @span_segment, p_span_from => @span_from, p_span_to => @span_to,
-       p_span_hits => @span_hits, p_span_ids => @span_ids, p_as_of => @as_of, p_count => @count, p_base => @base, p_replay => @replay)
+       p_span_hits => @span_hits, p_span_ids => @span_ids, p_as_of => @as_of, p_count => @count)
 
 -- name: outbox_read
 -- The outbox rows after a cursor, by id: at most @limit rows and @bytes bytes, but at least one row.

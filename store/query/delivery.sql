@@ -3,7 +3,7 @@
 -- name: claim
 -- The call of claim. A retry that finds its lease waits for the standby; an empty poll does not.
 SELECT partition_id, refusal, until_ms, next_offset, lease_end, acked, end_offset, base_offset, created_at,
-       max_timestamp, leader_epoch, records, size, header, data, delivered_to, delivered_times, last_stable, aborted, uncounted, expired_to
+       max_timestamp, leader_epoch, records, size, header, data, delivered_to, delivered_times, last_stable, aborted, uncounted, expired_to, replays
   FROM claim(
        p_group => @group, p_partitions => @partitions, p_most => @most, p_batch => @batch, p_bytes => @bytes,
        p_lease => @lease, p_lease_ms => @lease_ms, p_confirm => @confirm, p_many => @many)
@@ -63,18 +63,23 @@ SELECT group_name, partitions FROM leases WHERE id = $1
 -- The call of lease_release.
 SELECT group_name, partition_id FROM lease_release($1, $2)
 
--- name: leased_span
--- The offsets for which the lease @lease of an ordered group may send acks in a partition, because it is live or accepts late acks.
--- They start at the group's next offset, or at a lower one that was canceled under the lease. There is no row for any other lease.
--- Indexes: the primary keys.
+-- name: leased_spans
+-- The ranges of offsets for which the lease @lease of an ordered group may send acks in a partition, because it is live or accepts late
+-- acks. A range of the log starts at the group's next offset, or at a lower one that was canceled under the lease.
+-- Indexes: cursor_replays_leased and the primary keys.
 -- Engine: read on the read pool, to find lease.
-SELECT LEAST(c.next_offset, (SELECT d.record_offset FROM canceled_deliveries d
-                              WHERE d.holder = @lease::uuid::text AND d.partition_id = c.partition_id AND d.group_name = c.group_name
-                              ORDER BY d.record_offset LIMIT 1)) AS first, l.last
-  FROM cursors c
- CROSS JOIN LATERAL (SELECT CASE WHEN c.lease_id = @lease AND c.lease_until > clock_timestamp() THEN c.lease_end
-                                 WHEN c.late_lease = @lease AND c.delivery_as_of = c.committed_at THEN c.late_offsets[cardinality(c.late_offsets)] END AS last) l
- WHERE c.partition_id = @partition AND c.group_name = @group AND l.last IS NOT NULL
+SELECT s.first, s.last FROM cursors c
+ CROSS JOIN LATERAL (SELECT c.lease_id = @lease AND c.lease_until > clock_timestamp() AS live OFFSET 0) l
+ CROSS JOIN LATERAL (
+       SELECT LEAST(c.next_offset, (SELECT d.record_offset FROM canceled_deliveries d
+                                     WHERE d.holder = @lease::uuid::text AND d.partition_id = c.partition_id AND d.group_name = c.group_name
+                                     ORDER BY d.record_offset LIMIT 1)),
+              CASE WHEN l.live THEN c.lease_end
+                   WHEN c.late_lease = @lease AND c.delivery_as_of = c.committed_at THEN c.late_offsets[cardinality(c.late_offsets)] END
+        UNION ALL
+       SELECT r.record_offset, r.record_offset FROM leased_replays(@lease, c.partition_id) r WHERE l.live OR r.late) s(first, last)
+ WHERE c.partition_id = @partition AND c.group_name = @group AND s.last >= 0
+ ORDER BY s.first
 
 -- name: leases_purge
 -- The call of leases_purge.

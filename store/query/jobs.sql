@@ -103,6 +103,9 @@ SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
                  OR job_unfinished(r.partition_id, r.group_name, r.record_offset))
           GROUP BY r.partition_id, r.group_name)
          UNION ALL
+        (SELECT r.partition_id, r.group_name, count(*), max(r.failures) FROM cursor_replays r WHERE r.partition_id > 0 AND r.failures > 0
+          GROUP BY r.partition_id, r.group_name)
+         UNION ALL
         (SELECT r.partition_id, r.group_name, count(*), max(COALESCE(r.failures, r.deliveries)) FROM share_retries r
           WHERE r.partition_id > 0 AND r.started AND COALESCE(r.failures, r.deliveries) > 0
             AND (r.dead_segment IS NOT NULL OR r.record_offset >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = r.partition_id))
@@ -172,15 +175,11 @@ SELECT c.index, c.offset
         UNION ALL SELECT -1, t.next) c
  WHERE p.id = @partition::bigint
 
--- name: replay_siblings
--- For each of the letters, which is at that partition and offset, the other dead letters of its message. With a range
--- and an order, even a plan for an empty table uses the offset. Index: dead_letters_place.
--- Engine: read on the read pool, to list dead letters.
-SELECT u.letter, l.id AS sibling
-  FROM unnest(@letters::bigint[], @partitions::bigint[], @offsets::bigint[]) u(letter, p, o)
- CROSS JOIN LATERAL (SELECT x.id FROM dead_letters x WHERE x.partition_id = u.p AND x.record_offset BETWEEN u.o AND u.o AND x.replay IS NULL
-                      ORDER BY x.record_offset) l
- WHERE l.id <> u.letter
+-- name: dead_letters_replay
+-- The call of dead_letters_replay. A hash of zeros stands for none.
+-- Engine: write on the write pool, to replay.
+SELECT unnest(dead_letters_replay(p_call => @call, p_letters => @letters, p_keys => @keys, p_hash => NULLIF(@hash::uuid, '00000000-0000-0000-0000-000000000000'),
+                                  p_copies => @copies, p_searched => @searched))
 
 -- name: replay_conflict
 -- The call of replay_conflict.

@@ -97,15 +97,6 @@ SELECT ARRAY(SELECT q.topic_id FROM subscriptions b
 -- The names of all share groups. Index: share_groups_pkey.
 SELECT group_name FROM share_groups ORDER BY group_name
 
--- name: share_replay
--- The call of share_replay.
-SELECT share_replay($1, $2, $3, $4, $5, $6)
-
--- name: share_replay_many
--- The call of share_replay_many.
--- Engine: write on the write pool, to replay.
-SELECT unnest(share_replay_many(p_call => @call, p_letters => @letters, p_keys => @keys))
-
 -- name: share_replays_pending
 -- The offsets among $3 that were replayed to group $1 in partition $2 and are unfinished, each with
 -- its key in dead_segments. Index: dead_letters_pending.

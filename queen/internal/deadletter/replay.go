@@ -7,22 +7,13 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/share"
 	"queenmq/queen/queentype"
-	"queenmq/store"
 )
 
 // replay is the state of one request.
 type replay struct {
 	*Service
-	scope   store.DeadFilter // the queue and the groups whose dead letters may be deleted
-	keys    *keyIndex        // of the current page; nil unless newer records must be looked for
-	ids     *idIndex         // likewise; nil unless the queue has dedupUntil=completed
-	toGroup bool
-	ordered map[string]bool   // with toGroup: the groups that cannot get messages back
-	done    map[int64]outcome // by id; of the dead letters that a batch or another group's copy has covered
-
-	batchSize int // the most dead letters in the next batch
+	ids *idIndex // of the current page; nil unless the queue has dedupUntil=completed
 
 	results       []queentype.Replayed
 	passed, tried quota  // for dead letters that cannot be replayed, and for the others
@@ -30,20 +21,13 @@ type replay struct {
 	rest          cursor // the dead letters that were not visited; zero at the end
 }
 
-// outcome is the result of one dead letter's replay.
-type outcome struct {
-	pushed queentype.Pushed
-	err    error
-}
-
 // quota limits the results of one kind.
 type quota struct{ letters, bytes int }
 
 func (b quota) spent() bool { return b.letters <= 0 || b.bytes <= 0 }
 
-// ReplayDeadLetters appends up to Limit matching dead letters to their partitions under new ids,
-// then deletes them. A retry stores nothing twice. Dead letters that cannot be replayed stay and
-// do not count, and up to Limit of them are reported too. See DeadQuery.ToGroup for the other mode.
+// ReplayDeadLetters returns up to Limit matching dead letters to the groups that failed them. A retry delivers nothing twice.
+// Dead letters that cannot be replayed stay and do not count, and up to Limit of them are reported too.
 func (svc *Service) ReplayDeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.Replayed, error) {
 	r, err := svc.runReplay(ctx, q, cursor{}, time.Time{})
 	if err != nil {
@@ -70,11 +54,7 @@ func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cur
 	defer memory.Close()
 	s.bytesMax = memory.Limit
 	limit := quota{pageSize(&q), memory.Limit}
-	r := &replay{
-		Service: svc, scope: store.DeadFilter{Queue: s.filter.Queue, Among: s.filter.Among}, toGroup: q.ToGroup,
-		ordered: map[string]bool{}, done: map[int64]outcome{}, batchSize: batchLettersMax,
-		results: []queentype.Replayed{}, passed: limit, tried: limit,
-	}
+	r := &replay{Service: svc, results: []queentype.Replayed{}, passed: limit, tried: limit}
 	late := func() bool { return ctx.Err() != nil || !stopAt.IsZero() && time.Now().After(stopAt) }
 	skip := q.Skip
 	for size := limit.letters; !s.done && r.rest == (cursor{}); size = DeadLettersMax {
@@ -84,27 +64,21 @@ func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cur
 		}
 		skipped := min(max(skip, 0), len(letters))
 		letters, skip = letters[skipped:], skip-skipped
-		if queue.Describe().Options.CleanupCompact && !q.Force && !q.ToGroup {
-			r.keys = newKeyIndex(svc.db, queue, letters)
-		}
 		if o := queue.Describe().Options; o.DedupUntilCompleted && o.DedupWindowSeconds > 0 {
-			r.ids = &idIndex{svc.db, letters, map[int64]share.Letter{}}
+			r.ids = &idIndex{svc.db, letters, map[int64]idCheck{}}
 		}
 		for len(letters) > 0 {
-			n := 1
-			if !late() {
-				n = r.batch(ctx, letters)
+			errs := r.batch(ctx, letters)
+			for i, err := range errs {
+				r.report(&letters[i], err)
 			}
-			for i := range n {
-				r.visit(ctx, &letters[i])
-			}
+			n := len(errs)
 			id := letters[n-1].ID
 			letters = letters[n:]
 			if id == s.filter.LastID || s.done && len(letters) == 0 {
 				s.done = true
 			} else if r.tried.spent() || late() {
 				r.rest = cursor{id, s.filter.LastID}
-				r.reportGivenBack(ctx, letters)
 				break
 			}
 		}
@@ -124,18 +98,17 @@ func (svc *Service) freshQueue(ctx context.Context, name string) (*catalog.Queue
 	return svc.catalog.Queue(ctx, queentype.QueueRef{Name: name})
 }
 
-// visit replays a dead letter and records the result.
-func (r *replay) visit(ctx context.Context, l *queentype.DeadLetter) {
-	pushed, err := r.letter(ctx, l)
+// report records the result of a dead letter's replay.
+func (r *replay) report(l *queentype.DeadLetter, err error) {
 	b := &r.tried
 	if err != nil {
 		r.failed++
-		if l.Lost || hasNewer(err) || errors.Is(err, model.ErrInvalidRecord) || errors.Is(err, model.ErrGroupType) || errors.Is(err, errUnfinished) || errors.Is(err, errHeld) {
+		if l.Lost || errors.Is(err, model.ErrGroupType) || errors.Is(err, model.ErrPolicy) {
 			b = &r.passed
 		}
 	}
 	if !b.spent() {
 		b.letters, b.bytes = b.letters-1, b.bytes-letterSize(l)
-		r.results = append(r.results, queentype.Replayed{Letter: *l, Pushed: pushed, Err: err})
+		r.results = append(r.results, queentype.Replayed{Letter: *l, Err: err})
 	}
 }

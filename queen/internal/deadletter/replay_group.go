@@ -3,54 +3,107 @@ package deadletter
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
+	"queenmq/queen/internal/share"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-var (
-	errUnfinished = fmt.Errorf("%w: the group has yet to finish this message, as after a seek; purge the dead letter, or replay it afterwards", model.ErrPolicy)
-	errOrdered    = fmt.Errorf("%w: only a share group or an unordered group can get a message back, and this one is ordered or was deleted; "+
-		"replay the dead letter to the queue instead", model.ErrGroupType)
-)
+// batchLettersMax limits the dead letters that share a commit. The group's acks wait for that commit.
+const batchLettersMax = 256
 
-// giveBack makes the message of a dead letter available again to its own group.
-func (r *replay) giveBack(ctx context.Context, l *queentype.DeadLetter) (queentype.Pushed, error) {
-	if r.ordered[l.Group] {
-		return queentype.Pushed{}, errOrdered
-	}
-	m := &l.Message
-	log, err := r.catalog.PartitionByName(ctx, l.Queue, m.Partition)
-	if err != nil {
-		return queentype.Pushed{}, err
-	}
-	letter, err := r.ids.check(ctx, l)
-	if err != nil {
-		return queentype.Pushed{}, err
-	}
-	status, err := r.shares.Replay(ctx, log, cmp.Or(l.Group, model.DefaultGroup), letter, m.Key)
-	if err != nil {
-		return queentype.Pushed{}, err
-	}
-	return r.givenBack(l, status)
+// refusals has the error for each status of the SQL function dead_letters_replay. That of "replayed" is nil.
+var refusals = map[string]error{
+	"gone":       fmt.Errorf("%w: the dead letter was purged or replayed meanwhile", model.ErrUnresolvable),
+	"unknown":    fmt.Errorf("%w: the dead letter's group was deleted; start its workers and replay again, or purge the dead letter", model.ErrPolicy),
+	"kafka":      fmt.Errorf("%w: Kafka consumers now read for the dead letter's group, and cannot get one message back; push it again, and purge the dead letter", model.ErrGroupType),
+	"unfinished": fmt.Errorf("%w: the group has yet to finish this message, as after a seek; purge the dead letter, or replay it afterwards", model.ErrPolicy),
+	"held":       fmt.Errorf("%w; replay the dead letter once that has finished, or purge it", errHeld),
 }
 
-// givenBack translates the status of a replay to a group.
-func (r *replay) givenBack(l *queentype.DeadLetter, status store.ReplayStatus) (queentype.Pushed, error) {
-	switch status {
-	case store.ReplayOrdered:
-		r.ordered[l.Group] = true
-		return queentype.Pushed{}, errOrdered
-	case store.ReplayUnfinished:
-		return queentype.Pushed{}, errUnfinished
-	case store.ReplayHeld:
-		return queentype.Pushed{}, fmt.Errorf("%w; replay the dead letter once that has finished, or purge it", errHeld)
-	case store.ReplayGone:
-		return queentype.Pushed{}, fmt.Errorf("%w: the dead letter was purged or replayed meanwhile", model.ErrUnresolvable)
-	default:
-		m := &l.Message
-		return queentype.Pushed{Status: queentype.Queued, MessageID: m.ID, TransactionID: m.TransactionID, Partition: m.Partition, Offset: m.Offset}, nil
+var (
+	errLost        = fmt.Errorf("%w: the message was deleted before it was dead-lettered; purge it", model.ErrUnresolvable)
+	errOlderBroker = fmt.Errorf("%w: a broker of an older release cannot deliver a replay to an ordered group; upgrade all brokers first", model.ErrPolicy)
+)
+
+// replayCall has the arguments of dead_letters_replay. Hash, Copies and Searched are those of an idCheck.
+type replayCall struct {
+	Call          uuid.UUID
+	Letters, Keys []int64
+	Hash          [16]byte
+	Copies        []int64
+	Searched      int64
+}
+
+var replayLetters = store.Query[replayCall, string]("dead_letters_replay")
+
+// batch replays the first dead letters, with one commit for each group. It returns an error or nil for each that it has tried.
+func (r *replay) batch(ctx context.Context, letters []queentype.DeadLetter) []error {
+	n, size := 1, letterSize(&letters[0])
+	for ; r.ids == nil && n < min(len(letters), batchLettersMax, r.tried.letters); n++ { // with ids, each replay is checked against the one before
+		size += letterSize(&letters[n])
+		if size > r.tried.bytes {
+			break
+		}
 	}
+	errs := make([]error, n)
+	byGroup := map[string][]int{}
+	for i := range n {
+		l := &letters[i]
+		errs[i] = private.DeadLetterOf(l).LoadErr
+		if errs[i] == nil && l.Lost {
+			errs[i] = errLost
+		}
+		if errs[i] == nil {
+			byGroup[l.Group] = append(byGroup[l.Group], i)
+		}
+	}
+	for group, index := range byGroup {
+		statuses, err := r.toGroup(ctx, cmp.Or(group, model.DefaultGroup), letters, index)
+		for at, i := range index {
+			errs[i] = err
+			if err == nil {
+				errs[i] = refusals[statuses[at]]
+			}
+		}
+	}
+	return errs
+}
+
+// toGroup returns the dead letters at index to their group, and returns their statuses.
+func (r *replay) toGroup(ctx context.Context, group string, letters []queentype.DeadLetter, index []int) (statuses []string, err error) {
+	check, err := r.ids.check(ctx, &letters[index[0]])
+	if err != nil {
+		return nil, err
+	}
+	call := replayCall{Call: uuid.Must(uuid.NewV7()), Hash: check.Hash, Copies: check.Copies, Searched: check.Searched}
+	partitions := map[int64]*catalog.Partition{}
+	for _, i := range index {
+		l := &letters[i]
+		call.Letters, call.Keys = append(call.Letters, l.ID), append(call.Keys, share.KeyHash(l.Message.Key))
+		partitions[l.Message.PartitionID], err = r.catalog.PartitionByName(ctx, l.Queue, l.Message.Partition)
+		if err != nil {
+			return nil, err
+		}
+	}
+	err = r.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
+		statuses, err = replayLetters(ctx, r.db, call)
+		return err
+	})
+	if errors.Is(err, store.ErrOlderBroker) {
+		return nil, errOlderBroker
+	}
+	for id, p := range partitions {
+		r.shares.Invalidate(store.ShareKey{Partition: id, Group: group})
+		r.onReplay(group, p)
+	}
+	return statuses, dbcall.Wrap("replay", err)
 }

@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/share"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -28,6 +26,13 @@ type (
 		Index  int32
 		Offset int64
 	}
+	// idCheck has the arguments of the SQL function replay_conflict. Hash is that of the message id, or zero for no check.
+	idCheck struct {
+		Letter   int64
+		Hash     [16]byte
+		Copies   []int64
+		Searched int64
+	}
 	conflictRow struct {
 		PartitionName string
 		RecordOffset  int64
@@ -36,37 +41,29 @@ type (
 
 var (
 	replayCopies   = store.Query[copiesQuery, copyRow]("replay_copies")
-	replayConflict = store.Query[share.Letter, conflictRow]("replay_conflict")
+	replayConflict = store.Query[idCheck, conflictRow]("replay_conflict")
 )
 
 // idIndex has the other messages with the ids of a page's dead letters. One search serves all of a group in a partition.
 type idIndex struct {
 	db      *store.DB
 	letters []queentype.DeadLetter
-	found   map[int64]share.Letter // by the letter's id
-}
-
-// firstID returns the id that a dead letter's message had before any replay appended it again.
-func firstID(l *queentype.DeadLetter) []byte {
-	if i := slices.IndexFunc(l.Message.Headers, func(h queentype.Header) bool { return h.Key == replayHeader }); i >= 0 {
-		return l.Message.Headers[i].Value
-	}
-	return l.Message.TransactionID
+	found   map[int64]idCheck // by the letter's id
 }
 
 // check returns the arguments for a dead letter's replay, or errHeld. A nil index accepts every letter.
-func (x *idIndex) check(ctx context.Context, l *queentype.DeadLetter) (share.Letter, error) {
+func (x *idIndex) check(ctx context.Context, l *queentype.DeadLetter) (idCheck, error) {
 	if x == nil {
-		return share.Letter{Letter: l.ID}, nil
+		return idCheck{Letter: l.ID}, nil
 	}
 	if _, ok := x.found[l.ID]; !ok {
 		if err := x.search(ctx, l); err != nil {
-			return share.Letter{}, dbcall.Wrap("replay", err)
+			return idCheck{}, dbcall.Wrap("replay", err)
 		}
 	}
 	conflicts, err := replayConflict(ctx, x.db, x.found[l.ID])
 	if len(conflicts) > 0 {
-		return share.Letter{}, fmt.Errorf("%w, at offset %d of partition %.80q; replay the dead letter once that has finished, or purge it",
+		return idCheck{}, fmt.Errorf("%w, at offset %d of partition %.80q; replay the dead letter once that has finished, or purge it",
 			errHeld, conflicts[0].RecordOffset, conflicts[0].PartitionName)
 	}
 	return x.found[l.ID], dbcall.Wrap("replay", err)
@@ -75,10 +72,10 @@ func (x *idIndex) check(ctx context.Context, l *queentype.DeadLetter) (share.Let
 // search finds the copies for the dead letters that have the partition and group of l.
 func (x *idIndex) search(ctx context.Context, l *queentype.DeadLetter) error {
 	query := copiesQuery{Partition: l.Message.PartitionID, Group: cmp.Or(l.Group, model.DefaultGroup)}
-	var letters []share.Letter
+	var letters []idCheck
 	for i := range x.letters {
 		if other := &x.letters[i]; other.Message.PartitionID == query.Partition && other.Group == l.Group {
-			letters = append(letters, share.Letter{Letter: other.ID, Hash: dedup.Of(firstID(other))})
+			letters = append(letters, idCheck{Letter: other.ID, Hash: dedup.Of(other.Message.TransactionID)})
 			query.Hashes = append(query.Hashes, letters[len(letters)-1].Hash)
 		}
 	}

@@ -68,6 +68,10 @@ func DecodeClaim(p *catalog.Partition, c store.Claim, budget *reader.DecodeBudge
 
 // decodeClaim is DecodeClaim. With acked, the consumer will acknowledge the messages, so their ids must differ.
 func decodeClaim(p *catalog.Partition, c store.Claim, load rowLoader, budget *reader.DecodeBudget, acked bool) (msgs []queentype.StoredMessage, holes []int64, err error) {
+	if c.Replays != nil {
+		msgs, err = decodeReplays(p, c, budget, acked)
+		return msgs, nil, err
+	}
 	segs := make([]*segment.Segment, 0, len(c.Segments))
 	var readErr error
 	filter := segment.NewFilter(c.LastStable, c.Aborted)

@@ -14,9 +14,6 @@ import (
 	"queenmq/store"
 )
 
-// transactionReceipt is the status of a replay whose job has a receipt.
-const transactionReceipt store.TransactionStatus = "receipt"
-
 // committed notifies the other services of a commit and builds its result.
 func (t *transaction) committed(out []queentype.Pushed, leader []int, got store.Transacted) *queentype.Transacted {
 	t.notifyLeasesEnded(got.Acks)
@@ -42,11 +39,6 @@ func (t *transaction) refused(ctx context.Context, targets []*txTarget, out []qu
 	switch got.Status {
 	case store.TransactionDuplicate:
 		return t.duplicates(ctx, targets, out, got.Dups), nil
-	case store.TransactionMoved:
-		return nil, nil
-	case transactionReceipt:
-		return nil, fmt.Errorf("%w: an SQL transaction is completing this job, or has just done so; "+
-			"its commit deletes the dead letter, so retry only if the dead letter still exists", model.ErrUnavailable)
 	case store.TransactionTimer:
 		t.locked = timer.LockedError(&t.timerOps[got.At])
 		return nil, nil

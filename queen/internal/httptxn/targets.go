@@ -30,7 +30,7 @@ func (t *transaction) targets(ctx context.Context, out []queentype.Pushed) (targ
 	byName := map[[2]string]*txTarget{}
 	leader = make([]int, len(t.msgs))
 	var firsts dedup.Firsts
-	t.routes = t.svc.writer.Route(ctx, t.msgs, t.mode)
+	t.routes = t.svc.writer.Route(ctx, t.msgs, writer.RouteDeferred)
 	for i := range t.routes {
 		r := &t.routes[i]
 		if err := r.Err; err != nil {

@@ -2,7 +2,6 @@ package httptxn
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 
 	"github.com/google/uuid"
@@ -23,7 +22,6 @@ const (
 	TransactionPartitionsMax = 256      // pushed to
 	TransactionBytesMax      = 16 << 20 // pushed messages, measured as record batches
 	transactionAttempts      = 5        // attempts when cached metadata turns out to be stale
-	replayAttempts           = 500      // another broker may overtake most of them
 )
 
 // RollbackNone is the Reason of a transaction that committed.
@@ -32,35 +30,14 @@ const RollbackNone queentype.Rollback = ""
 // Transact runs tx in one SQL call. A rollback is a result, not an error. An error is one
 // of queen.Errors and means that nothing was done or that the outcome is unknown.
 func (svc *Service) Transact(ctx context.Context, tx queentype.Transaction) (queentype.Transacted, error) {
-	return svc.run(ctx, &transaction{mode: writer.RouteDeferred}, tx, transactionAttempts)
-}
-
-// ReplayChecks run before each attempt of a replay. Another write in between causes another attempt.
-type ReplayChecks struct {
-	// Log, unless nil, inspects the partition and returns the log end offset up to which it looked. The message is
-	// stored only directly behind those records.
-	Log func(context.Context) (end int64, err error)
-	// Letters returns store.Transaction.Replay.
-	Letters func(context.Context) (json.RawMessage, error)
-}
-
-// Replay is Transact for messages that their queue has accepted before, so no size limit applies. checks.Log requires a single message.
-func (svc *Service) Replay(ctx context.Context, msgs []queentype.Message, ops []queentype.KVOp, checks ReplayChecks) (queentype.Transacted, error) {
-	tx := queentype.Transaction{Operations: []queentype.Operation{{Push: msgs}}, KV: ops}
-	return svc.run(ctx, &transaction{mode: writer.RouteReplay, checks: checks}, tx, replayAttempts)
-}
-
-func (svc *Service) run(ctx context.Context, t *transaction, tx queentype.Transaction, attempts int) (queentype.Transacted, error) {
-	t.svc, t.id = svc, uuid.Must(uuid.NewV7())
+	t := &transaction{svc: svc, id: uuid.Must(uuid.NewV7())}
 	if out := t.validate(tx); out != nil {
 		return *out, nil
 	}
 	ctx, cancel := context.WithDeadline(ctx, svc.retrier.Deadline(ctx).Add(svc.cfg.CallTimeout))
 	defer cancel()
-	if t.mode != writer.RouteReplay { // a replay's keys only make it happen once
-		if err := kv.Admit(ctx, svc.cfg.Storage, t.kv); err != nil {
-			return queentype.Transacted{}, err
-		}
+	if err := kv.Admit(ctx, svc.cfg.Storage, t.kv); err != nil {
+		return queentype.Transacted{}, err
 	}
 	if out, err := t.checkTimers(ctx); out != nil || err != nil {
 		return orZero(out), err
@@ -69,7 +46,7 @@ func (svc *Service) run(ctx context.Context, t *transaction, tx queentype.Transa
 		return orZero(out), err
 	}
 	var wait timer.LockWait
-	for attempts > 0 {
+	for attempts := transactionAttempts; attempts > 0; {
 		t.locked = nil
 		out, err := t.attempt(ctx)
 		if out != nil || err != nil {
@@ -80,10 +57,6 @@ func (svc *Service) run(ctx context.Context, t *transaction, tx queentype.Transa
 		} else if err := wait.Pause(ctx, t.locked); err != nil {
 			return queentype.Transacted{}, timer.Uncertain(err, t.again)
 		}
-	}
-	if t.checks.Log != nil {
-		return queentype.Transacted{}, fmt.Errorf("%w: another broker wrote to the compacted partition during every check for newer records; "+
-			"retry, if possible at the broker that its producers use", model.ErrUnavailable)
 	}
 	return queentype.Transacted{}, fmt.Errorf("%w: the transaction's queues changed during every attempt; retry", model.ErrUnavailable)
 }
@@ -102,8 +75,6 @@ type transaction struct {
 	again    bool            // an earlier attempt may still be running
 	gone     map[string]bool // the queues that were found deleted, or without one of their partitions
 	msgs     []queentype.Message
-	mode     writer.RouteMode
-	checks   ReplayChecks   // zero unless it is a replay
 	routes   []writer.Route // of msgs, in the current attempt
 	msgAt    []int          // element index of each message; see Transacted.Failed
 	acks     []queentype.Ack
@@ -182,20 +153,6 @@ func (t *transaction) attempt(ctx context.Context) (*queentype.Transacted, error
 // call builds the arguments of the SQL call. The caller holds the write barriers.
 func (t *transaction) call(ctx context.Context, targets []*txTarget) (*store.Transaction, error) {
 	call := &store.Transaction{KV: t.kv, Timers: t.timers, Acks: t.cursors}
-	if t.checks.Letters != nil {
-		letters, err := t.checks.Letters(ctx)
-		if err != nil {
-			return nil, err
-		}
-		call.Replay = letters
-	}
-	if t.checks.Log != nil {
-		end, err := t.checks.Log(ctx)
-		if err != nil {
-			return nil, err
-		}
-		call.Base = &end
-	}
 	for i, target := range targets {
 		seg, err := target.staged.Encode(ctx)
 		if err != nil {

@@ -9,7 +9,6 @@ import (
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/timer"
-	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 )
 
@@ -43,7 +42,7 @@ func (t *transaction) validate(tx queentype.Transaction) *queentype.Transacted {
 		return t.rollback(queentype.RollbackTooLarge, -1, fmt.Errorf("%w: %d messages, a transaction has at most %d", model.ErrTooLarge, len(t.msgs), TransactionPushesMax))
 	case len(t.acks) > TransactionAcksMax:
 		return bad(-1, "%d acks, a transaction has at most %d", len(t.acks), TransactionAcksMax)
-	case size > TransactionBytesMax && t.mode != writer.RouteReplay:
+	case size > TransactionBytesMax:
 		return t.rollback(queentype.RollbackTooLarge, -1, fmt.Errorf("%w: %d bytes of messages, a transaction has at most %d", model.ErrTooLarge, size, TransactionBytesMax))
 	}
 	if _, err := kv.Validate(tx.KV); err != nil {

@@ -23,7 +23,6 @@ type Facts struct {
 	Bytes   int    // as a record batch
 	Headers int
 	Keyless bool
-	Replay  bool // a dead letter, which must be able to return even if a limit is lower now
 }
 
 var errKeylessRecord = fmt.Errorf("%w: a compacted topic does not accept a record without a key", model.ErrInvalidRecord)
@@ -32,14 +31,14 @@ var errKeylessRecord = fmt.Errorf("%w: a compacted topic does not accept a recor
 // which copies whatever its source has admitted. It allocates only to refuse.
 func Admit(r Rules, f Facts) error {
 	switch {
-	case f.Headers > model.HeadersMax && !f.Replay:
+	case f.Headers > model.HeadersMax:
 		return model.ErrTooManyHeaders
 	case f.Keyless && r.Compacted:
 		if f.Queue == "" {
 			return errKeylessRecord
 		}
 		return fmt.Errorf("%w: queue %q is compacted and rejects a message without a key", model.ErrInvalidRecord, f.Queue)
-	case f.Bytes > r.BytesMax && !f.Replay:
+	case f.Bytes > r.BytesMax:
 		if f.Queue == "" {
 			return fmt.Errorf("record batch has %d bytes, the limit is %d; send smaller batches or raise max.message.bytes: %w", f.Bytes, r.BytesMax, model.ErrTooLarge)
 		}

@@ -50,7 +50,6 @@ type pushItem struct {
 	hi, lo  int64      // the parsed id, if uid is set
 	uid     bool       // the id has the form of a generated id
 	settled bool
-	replay  bool  // see RouteReplay
 	size    int   // record.NativeSize of msg
 	ttl     int64 // milliseconds for which the id counts; 0 for the window
 	basis   *routeBasis

@@ -26,7 +26,7 @@ func (w *Writer) sampleBatch(ctx context.Context, p *catalog.Partition, it *quee
 
 // sampleRoute does the same for a new message, before deduplication redirects it.
 func (w *Writer) sampleRoute(v *queueView, r *Route, mode RouteMode) {
-	if v.sampled || r.Err != nil || r.item.msg.Key == nil || r.Partition.ID == 0 || mode == RoutePreview || mode == RouteReplay {
+	if v.sampled || r.Err != nil || r.item.msg.Key == nil || r.Partition.ID == 0 || mode == RoutePreview {
 		return
 	}
 	kind := keycheck.RoutedPushes

@@ -185,7 +185,7 @@ func (w *Writer) markUnchecked(f *flush, it *pushItem) {
 	if it.msg.ID == nil && it.basis != nil && it.basis.source != model.DedupSourceNone {
 		w.metrics.withoutID.Inc()
 	}
-	if f.call.Window > 0 || it.msg.ID == nil || it.replay {
+	if f.call.Window > 0 || it.msg.ID == nil {
 		return
 	}
 	if it.uid && it.hi == f.base.Hi && it.lo == f.base.Lo {

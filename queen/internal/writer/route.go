@@ -38,10 +38,6 @@ const (
 	RouteDeferred
 	// RoutePreview is RouteDeferred for messages that are not written now.
 	RoutePreview
-	// RouteReplay is RouteDeferred for messages that the queue has accepted before. They are
-	// exempt from its size limit, which they may have met only when compressed, and from the
-	// limit on headers, because a replay adds a header.
-	RouteReplay
 	// RouteStored is RouteCreate for timers and outbox rows, which the storage limit has admitted before.
 	RouteStored
 )
@@ -174,7 +170,7 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queen
 	if err := cmp.Or(model.ValidateID(m.ID), v.err); err != nil {
 		return err
 	}
-	facts := message.Facts{Queue: m.Queue, Headers: len(m.Headers), Replay: mode == RouteReplay}
+	facts := message.Facts{Queue: m.Queue, Headers: len(m.Headers)}
 	if err := message.Admit(message.Rules{}, facts); err != nil { // before a queue is created for it
 		return err
 	}
@@ -187,7 +183,7 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queen
 		m = &identified
 	}
 	r.item = newPushItem(m, record.NativeSize(m), nil, nil)
-	r.item.basis, r.item.ttl, r.item.replay = &v.basis, ttl, mode == RouteReplay
+	r.item.basis, r.item.ttl = &v.basis, ttl
 	r.Count = v.routing.Count
 	switch n := r.Count; {
 	case m.Partition != "" || n == 0:

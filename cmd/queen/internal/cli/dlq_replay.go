@@ -21,14 +21,13 @@ type dlqReplayCommand struct {
 	ID    []string `arg:"" optional:"" sep:"none" name:"id" help:"Dead letter IDs, as printed by queen dlq list (default: the oldest dead letters)."`
 	Limit *int     `short:"n" xor:"limit" placeholder:"N" help:"Maximum number of dead letters (default: 100)."`
 	All   bool     `xor:"limit" help:"Replay every selected dead letter that exists now, once. List only those that fail."`
-	Force bool     `help:"On a compacted topic, replay even over a newer value or deletion of the key."`
 
-	ToGroup bool `help:"Deliver each message only to the group that failed it, with its original id. For unordered groups and share groups (default: append a copy, which every group receives)."`
+	ToGroup bool `hidden:"" help:"Has no effect: every replay goes only to the group that failed the message."`
 }
 
 // Run replays dead letters, and says how many remain.
 func (c *dlqReplayCommand) Run(env *command.Env) error {
-	request := api.ReplayRequest{Queue: c.Queue, Partition: c.Partition, Group: c.Group, Limit: c.Limit, Force: c.Force, ToGroup: c.ToGroup}
+	request := api.ReplayRequest{Queue: c.Queue, Partition: c.Partition, Group: c.Group, Limit: c.Limit}
 	for _, text := range c.ID {
 		id, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {

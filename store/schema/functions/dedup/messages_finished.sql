@@ -22,7 +22,7 @@ BEGIN
             SELECT CASE WHEN NOT u.finished THEN false
                         WHEN u.off < g.lowest THEN true
                         WHEN v_receipts AND (SELECT true FROM job_receipt(p_partition, g.group_name, u.off)) THEN true
-                        WHEN u.off >= GREATEST(g.next_offset, p_log_start) THEN u.off IN (SELECT unnest(g.acked))
+                        WHEN u.off >= GREATEST(g.next_offset, p_log_start) THEN u.off IN (SELECT unnest(g.acked)) AND NOT is_replayed(p_partition, g.group_name, u.off)
                         WHEN u.off >= p_log_start AND (SELECT true FROM share_retries r
                                                         WHERE r.partition_id = p_partition AND r.group_name = g.group_name AND r.record_offset = u.off) THEN false
                         ELSE NOT job_unfinished(p_partition, g.group_name, u.off) END

@@ -19,7 +19,7 @@ AS $$
       LEFT JOIN LATERAL (SELECT x.created_at, x.kind FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b ON true
      CROSS JOIN LATERAL (SELECT x.end_offset, COALESCE(x.open_from, x.end_offset + 1) AS stable, x.created_at FROM log_txns x
                           WHERE x.partition_id = p_partition ORDER BY x.end_offset DESC LIMIT 1) t
-      LEFT JOIN LATERAL (SELECT x.next_offset, x.lease_until, x.not_before FROM cursors x
+      LEFT JOIN LATERAL (SELECT x.next_offset, x.lease_until, x.not_before, x.acked, x.replay_from, x.replay_at FROM cursors x
                           WHERE x.partition_id = p_partition AND x.group_name = p_group LIMIT 1) c ON true
       LEFT JOIN LATERAL (SELECT x.next_offset, x.unfinished, x.retries, x.due_at, x.retry_at FROM share_progress x
                           WHERE b.kind = 'unordered' AND x.partition_id = p_partition AND x.group_name = p_group
@@ -32,7 +32,8 @@ AS $$
                                 + make_interval(secs => q.delay_seconds) AS at FROM log_segments x
                           WHERE q.delay_seconds > 0 AND x.partition_id = p_partition AND x.end_offset >= n.next
                           ORDER BY x.end_offset LIMIT 1) delayed ON true
-     CROSS JOIN LATERAL (SELECT LEAST(CASE WHEN n.next < t.stable THEN GREATEST(delayed.at, c.not_before, '-infinity') END,
+     CROSS JOIN LATERAL (SELECT LEAST(CASE WHEN c.replay_from IS NOT NULL AND replay_is_next(c.replay_from, n.next, c.acked) THEN c.replay_at
+                                           WHEN n.next < t.stable THEN GREATEST(delayed.at, c.not_before, '-infinity') END,
                                       s.retry_at, 'infinity') AS until) w
-     WHERE q.deleted_at IS NULL AND (n.next < t.stable OR s.unfinished > 0 OR s.retries > 0)
+     WHERE q.deleted_at IS NULL AND (n.next < t.stable OR s.unfinished > 0 OR s.retries > 0 OR c.replay_from IS NOT NULL)
 $$;

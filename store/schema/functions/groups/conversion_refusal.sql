@@ -14,7 +14,10 @@ BEGIN
         SELECT FROM cursors c WHERE c.partition_id = ANY (p_partitions) AND c.group_name = p_group
            AND (c.lease_until > clock_timestamp()
                 OR c.delivery_as_of = c.committed_at AND c.late_offsets <> '{}'
-                   AND (SELECT l.until > clock_timestamp() FROM leases l WHERE l.id = c.late_lease)))
+                   AND (SELECT l.until > clock_timestamp() FROM leases l WHERE l.id = c.late_lease)
+                OR c.replay_from IS NOT NULL AND (
+                   SELECT true FROM cursor_replays r WHERE r.partition_id = c.partition_id AND r.group_name = p_group AND r.late
+                      AND (SELECT l.until > clock_timestamp() FROM leases l WHERE l.id = r.lease_id) LIMIT 1)))
     THEN
         RETURN 'leased';
     END IF;
@@ -26,9 +29,10 @@ BEGIN
                                 -- Up to release 0.7.0, an ack could fail a job far ahead. All jobs before it then need a row.
                                 (SELECT max(r.record_offset) FROM retries r WHERE r.partition_id = c.partition_id AND r.group_name = p_group AND c.failing > 0)
                                 - GREATEST(c.next_offset, (SELECT p.start_offset FROM log_partitions p WHERE p.id = c.partition_id)) + 1)
+                       + (SELECT count(*) FROM cursor_replays r WHERE r.partition_id = c.partition_id AND r.group_name = p_group)
                   FROM cursors c
                  WHERE c.partition_id = ANY (p_partitions) AND c.group_name = p_group
-                   AND (c.acked <> '{}' OR c.failing > 0 OR c.not_before > now() OR c.next_offset <= ANY (c.delivered_to))) begun(jobs)
+                   AND (c.acked <> '{}' OR c.failing > 0 OR c.not_before > now() OR c.next_offset <= ANY (c.delivered_to) OR c.replay_from IS NOT NULL)) begun(jobs)
             HAVING count(*) > p_begun OR sum(begun.jobs) > p_rows);
 END
 $$;

@@ -8,10 +8,14 @@ AS $$
 DECLARE
     v_acks jsonb;
 BEGIN
-    SELECT jsonb_agg(jsonb_build_object('group', p_group, 'partition', c.partition_id, 'offsets', ARRAY[c.isolated_offset], 'outcomes', ARRAY['exhausted']))
+    SELECT jsonb_agg(jsonb_build_object('group', p_group, 'partition', c.partition_id, 'offsets', ARRAY[j.o], 'outcomes', ARRAY['exhausted']))
       INTO v_acks FROM cursors c
-     WHERE c.partition_id = ANY (p_partitions) AND c.group_name = p_group AND c.isolated_offset >= c.next_offset
-       AND is_last_delivery(delivery_count(c, c.isolated_offset), p_deliveries) AND (job_state(c.partition_id, p_group, c.isolated_offset)).state = 'retrying';
+     CROSS JOIN LATERAL (SELECT c.isolated_offset, delivery_count(c, c.isolated_offset) WHERE c.isolated_offset >= c.next_offset
+                          UNION ALL
+                         SELECT r.record_offset, r.deliveries FROM cursor_replays r
+                          WHERE c.replay_from IS NOT NULL AND r.partition_id = c.partition_id AND r.group_name = p_group AND r.last_delivery) j(o, deliveries)
+     WHERE c.partition_id = ANY (p_partitions) AND c.group_name = p_group
+       AND is_last_delivery(j.deliveries, p_deliveries) AND (job_state(c.partition_id, p_group, j.o)).state = 'retrying';
     PERFORM acks_apply(v_acks, 2147483647) WHERE v_acks IS NOT NULL;
 END
 $$;

@@ -1,5 +1,5 @@
 -- cursors_to_locks replaces a group's cursors, which have no live lease, by the state of record locks. Each unfinished
--- offset up to the last begun one gets a row of share_retries. It returns the partitions with such rows, for retries_rekey.
+-- offset up to the last begun one gets a row of share_retries, and so does each replay. It returns the partitions with such rows, for retries_rekey.
 -- A cursor does not record which jobs were postponed, so every job gets its delay, except jobs that the last lease has not returned.
 --
 -- Locks: the caller holds the group, the subscription and the cursors, so nobody else inserts these rows of share_partitions.
@@ -19,7 +19,7 @@ BEGIN
     SELECT x.partition_id, p_group, x.next_offset, x.next_offset, x.committed_at FROM cursors x WHERE x.partition_id = ANY (p_partitions) AND x.group_name = p_group;
     FOR c IN
         SELECT x.* FROM cursors x WHERE x.partition_id = ANY (p_partitions) AND x.group_name = p_group
-           AND (x.acked <> '{}' OR x.failing > 0 OR x.not_before > now() OR x.next_offset <= ANY (x.delivered_to))
+           AND (x.acked <> '{}' OR x.failing > 0 OR x.not_before > now() OR x.next_offset <= ANY (x.delivered_to) OR x.replay_from IS NOT NULL)
     LOOP
         v_first := cursor_next(c, (SELECT p.start_offset FROM log_partitions p WHERE p.id = c.partition_id));
         s := share_lock(c.partition_id, p_group);
@@ -41,6 +41,14 @@ BEGIN
             RETURNING r.record_offset
         )
         SELECT count(*), COALESCE(max(a.record_offset) + 1, v_first) INTO s.retries, s.next_offset FROM added a;
+        WITH replays AS (
+            DELETE FROM cursor_replays r WHERE r.partition_id = c.partition_id AND r.group_name = p_group RETURNING r.*
+        ), added AS (
+            INSERT INTO share_retries (partition_id, group_name, record_offset, due_at, deliveries, failures, dead_segment, last_error, held)
+            SELECT r.partition_id, p_group, r.record_offset, NULLIF(r.due_at, 'infinity'), r.deliveries, r.failures, r.dead_segment, r.last_error, r.due_at = 'infinity'
+              FROM replays r
+        )
+        SELECT s.retries + count(*), count(*) > 0 INTO s.retries, s.replayed FROM replays;
         IF s.retries > 0 THEN
             v_begun := array_append(v_begun, c.partition_id);
         END IF;

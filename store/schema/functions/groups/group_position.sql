@@ -10,9 +10,9 @@
 CREATE FUNCTION group_position(p_partition bigint, p_group text, p_since timestamptz) RETURNS TABLE (next_offset bigint, acked bigint[], lowest bigint)
 LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
-    SELECT n.next, COALESCE(c.acked, s.skipped, '{}'), LEAST(n.next, s.start_offset, s.retry_from)
+    SELECT n.next, COALESCE(c.acked, s.skipped, '{}'), LEAST(n.next, s.start_offset, s.retry_from, c.replay_from)
       FROM (SELECT) one
-      LEFT JOIN LATERAL (SELECT x.next_offset, x.acked FROM cursors x WHERE x.partition_id = p_partition AND x.group_name = p_group LIMIT 1) c ON true
+      LEFT JOIN LATERAL (SELECT x.next_offset, x.acked, x.replay_from FROM cursors x WHERE x.partition_id = p_partition AND x.group_name = p_group LIMIT 1) c ON true
       LEFT JOIN LATERAL (SELECT x.next_offset, x.start_offset, x.retry_from, CASE WHEN x.skipped_for = x.reset_id THEN x.skipped END AS skipped
                            FROM share_progress x WHERE x.partition_id = p_partition AND x.group_name = p_group ORDER BY x.version DESC LIMIT 1) s ON true
      CROSS JOIN LATERAL (SELECT COALESCE(s.next_offset, c.next_offset,

@@ -4,7 +4,7 @@
 -- There is a row for each partition of span p_span[j] and group p_groups[j]. p_every adds
 -- the groups with a subscription or a cursor in the span, and the null group, which has
 -- neither. A group without a cursor (known is false) is placed where it would start.
--- pending counts the uncompleted offsets below the last stable offset, and oldest_at is
+-- pending counts the uncompleted offsets below the last stable offset and the replays, and oldest_at is
 -- when the first of them was stored. The lease columns are null unless a lease is live.
 --
 -- ready_at is the earliest time from which a pending message could be delivered, and age_ms
@@ -74,14 +74,14 @@ BEGIN
         SELECT p.i, p.id, c.*
           FROM parts p
          CROSS JOIN LATERAL (SELECT x.group_name AS grp, x.next_offset, x.acked, x.committed_at, x.commit_set, x.lease_end, x.lease_until,
-                                    x.kafka, x.not_before, CASE WHEN x.delivery_as_of = x.committed_at THEN x.delivered_to END AS delivered_to
+                                    x.kafka, x.not_before, x.replay_from, x.replay_at, CASE WHEN x.delivery_as_of = x.committed_at THEN x.delivered_to END AS delivered_to
                                FROM cursors x WHERE p_every AND x.partition_id = p.id OFFSET 0) c
          UNION ALL
         SELECT p.i, p.id, c.*
           FROM parts p
           JOIN named n ON n.i = p.i
          CROSS JOIN LATERAL (SELECT x.group_name, x.next_offset, x.acked, x.committed_at, x.commit_set, x.lease_end, x.lease_until,
-                                    x.kafka, x.not_before, CASE WHEN x.delivery_as_of = x.committed_at THEN x.delivered_to END AS delivered_to
+                                    x.kafka, x.not_before, x.replay_from, x.replay_at, CASE WHEN x.delivery_as_of = x.committed_at THEN x.delivered_to END AS delivered_to
                                FROM cursors x WHERE x.partition_id = p.id AND x.group_name = n.grp LIMIT 1) c
          WHERE NOT p_every
     ), subs AS MATERIALIZED (
@@ -129,7 +129,9 @@ BEGIN
                COALESCE((SELECT l.committed_at FROM last_commit(c.committed_at, c.commit_set) l), h.acked_at) AS committed_at,
                COALESCE(b.kind, 'ordered') AS kind, h.next_offset AS acquired_to, COALESCE(h.records, 0) + h.retries AS records, h.ranges, h.holders,
                CASE WHEN b.kind = 'unordered' OR COALESCE(NOT c.kafka, b.kind = 'ordered') THEN p.delay_seconds ELSE 0 END * interval '1 second' AS delay,
-               c.not_before, LEAST(h.ready_at, h.retry_at) AS retry_at,
+               c.not_before, LEAST(h.ready_at, h.retry_at) AS retry_at, CASE c.replay_at WHEN 'infinity' THEN v_now ELSE c.replay_at END AS replay_at,
+               CASE WHEN c.replay_from IS NULL THEN 0 ELSE (
+                   SELECT count(*) FROM cursor_replays x WHERE x.partition_id = p.id AND x.group_name = g.grp AND x.record_offset >= c.replay_from) END AS replays,
                -- If there are retries: the lowest pending offset that is not one.
                CASE WHEN c.not_before IS NOT NULL THEN (SELECT max(d) + 1 FROM unnest(c.delivered_to) d)
                     WHEN LEAST(h.ready_at, h.retry_at) IS NOT NULL THEN LEAST(h.undelayed, h.stopped, h.next_offset) END AS undelayed,
@@ -157,7 +159,7 @@ BEGIN
            m.kind, COALESCE(m.holders, (m.lease_until IS NOT NULL)::integer), COALESCE(m.acquired_to, 0), m.ranges, r.ready_at
       FROM counted m
      CROSS JOIN LATERAL (SELECT GREATEST(CASE m.kind WHEN 'share' THEN m.end_offset ELSE m.stable END
-                                         - GREATEST(m.owed, m.acquired_to) - cardinality(m.ahead), 0) + COALESCE(m.records, 0) AS pending) w
+                                         - GREATEST(m.owed, m.acquired_to) - cardinality(m.ahead), 0) + COALESCE(m.records, 0) + m.replays AS pending) w
       LEFT JOIN LATERAL (SELECT COALESCE(merged_time_at(x.merged_offsets, x.merged_times, m.owed), x.created_at) AS created_at
                            FROM log_segments x
                           WHERE w.pending > 0 AND x.partition_id = m.id AND x.end_offset >= m.owed
@@ -167,6 +169,6 @@ BEGIN
                           WHERE w.pending > 0 AND m.undelayed < m.stable AND x.partition_id = m.id AND x.end_offset >= GREATEST(m.undelayed, m.owed)
                           ORDER BY x.end_offset LIMIT 1) u ON true
      CROSS JOIN LATERAL (SELECT CASE WHEN w.pending > 0 THEN LEAST(
-                             u.created_at + m.delay, COALESCE(m.retry_at, GREATEST(o.created_at + m.delay, m.not_before))) END AS ready_at) r;
+                             u.created_at + m.delay, m.replay_at, COALESCE(m.retry_at, GREATEST(o.created_at + m.delay, m.not_before))) END AS ready_at) r;
 END
 $$;

@@ -18,7 +18,7 @@ BEGIN
     IF v_answer IS NOT NULL THEN
         RETURN v_answer;
     END IF;
-    PERFORM dead_letters_end(p_ids, 'discarded');
+    PERFORM dead_letters_end(p_ids);
     v_ids := ARRAY(SELECT l.id FROM dead_letters l WHERE l.id = ANY (p_ids) AND l.replay IS DISTINCT FROM 'pending' ORDER BY l.id FOR UPDATE);
     FOR s IN SELECT DISTINCT l.partition_id, l.segment_end FROM (SELECT x.* FROM dead_letters x WHERE x.id = ANY (v_ids) OFFSET 0) l
               WHERE l.segment_end IS NOT NULL ORDER BY l.partition_id, l.segment_end

@@ -12,8 +12,9 @@ DECLARE
 BEGIN
     SELECT x.* INTO s FROM share_progress x WHERE x.partition_id = p_partition AND x.group_name = p_group ORDER BY x.version DESC LIMIT 1;
     IF NOT FOUND THEN
-        RETURN (SELECT (cursor_held(p_partition, p_group))[1] FROM cursors c
-                 WHERE c.partition_id = p_partition AND c.group_name = p_group AND c.not_before = 'infinity');
+        RETURN (SELECT j.record_offset FROM cursors c, started_jobs(p_partition, p_group, 'held', 0, 1) j
+                 WHERE c.partition_id = p_partition AND c.group_name = p_group AND (c.not_before = 'infinity' OR c.replay_from IS NOT NULL)
+                   AND (j.record_offset < p_offset OR NOT is_replayed(p_partition, p_group, p_offset) AND NOT is_replayed(p_partition, p_group, j.record_offset)));
     END IF;
     RETURN (SELECT NULLIF(u.o, p_offset)
               FROM (SELECT r.first_offset + array_position(range_keys(r), p_key) - 1 AS o, r.state = 'acquired' AS running FROM share_ranges r

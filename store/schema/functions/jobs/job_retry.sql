@@ -1,5 +1,5 @@
 -- job_retry ends a message's retry delay or hold, and returns its earlier state, as job_state names it. In an ordered group,
--- it ends the delay of the whole partition. The message keeps its counts, so a held message gets one more attempt.
+-- it ends the delay of the whole partition, unless the message is a replay. The message keeps its counts, so a held message gets one more attempt.
 -- A retry with the same p_call returns the result of the first attempt.
 --
 -- Locks: the call's advisory lock; that of share_lock, or the cursor. Indexes: the primary keys.
@@ -10,24 +10,30 @@ AS $$
 DECLARE
     v_state text := call_begin(p_call) #>> '{}';
     v_now   timestamptz;
-    v_until timestamptz;
+    v_again boolean;
+    c       cursors;
     s       share_progress;
 BEGIN
     IF v_state IS NOT NULL THEN
         RETURN v_state;
     END IF;
     s := share_lock(p_partition, p_group);
-    SELECT c.not_before INTO v_until FROM cursors c WHERE c.partition_id = p_partition AND c.group_name = p_group FOR NO KEY UPDATE;
+    SELECT x.* INTO c FROM cursors x WHERE x.partition_id = p_partition AND x.group_name = p_group FOR NO KEY UPDATE;
     v_state := (job_state(p_partition, p_group, p_offset)).state;
     v_now := clock_timestamp();
-    IF s.version IS NULL AND (v_state = 'held' OR v_state = 'retrying' AND exhausted_verdict(p_partition, NULL) = 'hold') THEN  -- else the next claim would hold it
-        UPDATE cursors c SET isolated_offset = NULL WHERE c.partition_id = p_partition AND c.group_name = p_group AND c.isolated_offset = p_offset;
+    v_again := v_state = 'held' OR v_state = 'retrying' AND exhausted_verdict(p_partition, NULL) = 'hold';  -- else the next claim would hold it
+    IF s.version IS NULL AND v_again THEN
+        UPDATE cursors x SET isolated_offset = NULL WHERE x.partition_id = p_partition AND x.group_name = p_group AND x.isolated_offset = p_offset;
     END IF;
-    IF v_until = 'infinity' THEN  -- this also ends a hold whose jobs were deleted
+    IF is_replayed(p_partition, p_group, p_offset) THEN
+        UPDATE cursor_replays r SET due_at = LEAST(r.due_at, v_now), last_delivery = r.last_delivery AND NOT v_again
+         WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset = p_offset;
+        PERFORM replays_save(c, c.replay_from);
+    ELSIF c.not_before = 'infinity' THEN  -- this also ends a hold whose jobs were deleted
         UPDATE retries r SET held = false WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset = p_offset;
-        UPDATE cursors c SET not_before = v_now WHERE c.partition_id = p_partition AND c.group_name = p_group AND cursor_held(p_partition, p_group) = '{}';
+        UPDATE cursors x SET not_before = v_now WHERE x.partition_id = p_partition AND x.group_name = p_group AND cursor_held(p_partition, p_group) = '{}';
     ELSIF v_state = 'retrying' AND s.version IS NULL THEN
-        UPDATE cursors c SET not_before = v_now WHERE c.partition_id = p_partition AND c.group_name = p_group AND c.not_before > v_now;
+        UPDATE cursors x SET not_before = v_now WHERE x.partition_id = p_partition AND x.group_name = p_group AND x.not_before > v_now;
     ELSIF v_state IN ('retrying', 'held') THEN
         IF v_state = 'held' THEN  -- the sweep may not have moved it yet
             PERFORM share_unlock(s, NULL, NULL);

@@ -16,7 +16,7 @@ BEGIN
     IF NOT FOUND OR p_offset < k.lowest THEN
         RETURN false;
     ELSIF p_offset >= k.next THEN
-        RETURN p_offset <> ALL (k.acked);
+        RETURN p_offset <> ALL (k.acked) OR is_replayed(p_partition, p_group, p_offset);
     END IF;
     RETURN EXISTS (SELECT FROM started_jobs(p_partition, p_group, NULL, p_offset, 1) j WHERE j.record_offset = p_offset AND j.state NOT IN ('dead', 'finished'));
 END

@@ -40,7 +40,9 @@ BEGIN
     SELECT COALESCE(sum(n.leased), 0), array_agg(u.id) INTO v_leased, v_busy
       FROM unnest(v_known) u(id)
      CROSS JOIN LATERAL (
-           SELECT COALESCE((SELECT c.lease_end - c.next_offset + 1 - (SELECT count(*) FROM unnest(c.acked) a WHERE a <= c.lease_end) FROM cursors c
+           SELECT COALESCE((SELECT CASE WHEN c.lease_end < 0 THEN (SELECT count(*) FROM leased_replays(c.lease_id, u.id))
+                                        ELSE c.lease_end - c.next_offset + 1 - (SELECT count(*) FROM unnest(c.acked) a WHERE a <= c.lease_end) END
+                              FROM cursors c
                              WHERE c.partition_id = u.id AND c.group_name = p_group AND (c.lease_until > v_now OR u.id = ANY (v_unsure))),
                            (SELECT sum(r.last_offset - r.first_offset + 1) FROM acquired_ranges(u.id, p_group) r
                              WHERE r.due_at > v_now OR u.id = ANY (v_unsure))) AS leased OFFSET 0) n

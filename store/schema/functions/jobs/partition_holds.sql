@@ -12,7 +12,7 @@ DECLARE
 BEGIN
     RETURN QUERY
     SELECT g.group_name, j.record_offset, j.failures, j.last_error
-      FROM (SELECT c.group_name FROM cursors c WHERE c.partition_id = p_partition AND c.not_before = 'infinity'
+      FROM (SELECT c.group_name FROM cursors c WHERE c.partition_id = p_partition AND (c.not_before = 'infinity' OR c.replay_from IS NOT NULL)
              UNION ALL
             SELECT s.group_name FROM share_partitions s WHERE s.partition_id = p_partition) g
      CROSS JOIN LATERAL started_jobs(p_partition, g.group_name, 'held', v_start, p_limit) j

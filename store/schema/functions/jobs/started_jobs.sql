@@ -2,7 +2,7 @@
 -- up to p_limit in ascending order, from offset p_from on, and only those in p_state unless that is null:
 --   running   under a live lease, which ends at until
 --   retrying  delivered, delayed by a consumer or replayed, and due at until; null if that has passed.
---             In an ordered group, it must have failed or be the partition's next message
+--             In an ordered group, it must have failed, be a replay or be the partition's next message
 --   held      it has had its last failure, in a queue that holds such jobs
 --   waiting   returned without counting. Without p_state, also one that the group has passed because of its key
 --   dead      rejected, and about to become a dead letter
@@ -35,6 +35,15 @@ BEGIN
         v_leased := CASE WHEN c.lease_until > v_now THEN c.lease_end ELSE -1 END;
         v_held := CASE WHEN c.not_before = 'infinity' THEN cursor_held(p_partition, p_group) END;
         RETURN QUERY
+        (SELECT r.record_offset, j.state, r.deliveries::bigint, r.failures, r.last_error,
+                CASE WHEN j.state = 'running' THEN c.lease_until WHEN r.due_at > v_now THEN NULLIF(r.due_at, 'infinity') END
+           FROM cursor_replays r
+          CROSS JOIN LATERAL (SELECT CASE WHEN r.lease_id = c.lease_id AND c.lease_until > v_now THEN 'running'
+                                          WHEN r.due_at = 'infinity' THEN 'held' ELSE 'retrying' END AS state) j
+          WHERE c.replay_from IS NOT NULL AND r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset >= GREATEST(c.replay_from, p_from)
+            AND j.state = COALESCE(v_only, j.state)
+          ORDER BY r.record_offset LIMIT p_limit)
+         UNION ALL
         SELECT j.o, j.state, delivery_count(c, j.o), COALESCE(r.failures, 0), r.last_error,
                CASE WHEN j.state = 'running' THEN c.lease_until WHEN c.not_before > v_now THEN NULLIF(c.not_before, 'infinity') END
           FROM (SELECT u.o, u.state
@@ -50,7 +59,7 @@ BEGIN
                  ORDER BY u.o LIMIT p_limit) j
           LEFT JOIN LATERAL (SELECT x.failures, x.last_error FROM retries x
                               WHERE x.partition_id = p_partition AND x.group_name = p_group AND x.record_offset = j.o LIMIT 1) r ON true
-         ORDER BY j.o;
+         ORDER BY 1 LIMIT p_limit;
         RETURN;
     END IF;
     SELECT x.* INTO s FROM share_progress x WHERE x.partition_id = p_partition AND x.group_name = p_group ORDER BY x.version DESC LIMIT 1;

@@ -22,7 +22,7 @@ BEGIN
     SELECT u.partition_id
       FROM ((SELECT c.partition_id FROM cursors c
               WHERE v_kind = 'ordered' AND c.group_name = p_group AND c.partition_id >= p_from
-                AND (c.lease_until > v_now OR c.not_before > v_now OR c.failing > 0 OR c.next_offset <= ANY (c.delivered_to))
+                AND (c.lease_until > v_now OR c.not_before > v_now OR c.failing > 0 OR c.next_offset <= ANY (c.delivered_to) OR c.replay_from IS NOT NULL)
               ORDER BY c.group_name, c.partition_id)
              UNION
             (SELECT r.partition_id FROM share_ranges r WHERE v_kind <> 'ordered' AND r.partition_id >= p_from AND r.group_name = p_group)

@@ -5,9 +5,6 @@
 -- a null p_partition) needs a new partition, and a new queue if there is none. The other
 -- parameters are segments for append, in ascending partition with new partitions last.
 --
--- p_replay says that the segments are copies of dead letters: {letters, hash, copies, searched} as for
--- replay_admit, which is not called without a hash. With a hash, there is only one message.
---
 -- The result is an object with a status. Only "committed" has written anything.
 --   committed  with segments (times in microseconds), kv, timers and acks
 --   duplicate  dups lists the stored ids: segment and index (from 1), offset, message id, and
@@ -18,16 +15,14 @@
 --   timer      another transaction holds the timer of operation number locked (from 0)
 --   window     a segment assumed other dedup options or another partition count, or repeats an id
 --              of another segment in a queue with dedup_queue_wide
---   moved      the first segment would not start at p_base, or replay_admit has refused it
---   receipt    replay_receipts has refused the replay
 --   gone       a segment's partition or queue is deleted
 --   stale      a new partition already exists or cannot be created
 -- With held, window and gone, the array "at" has the number of the segment. "duplicate" takes precedence over "ack", "ack" over
 -- "held", and "held" over "kv". A retry with the same p_call returns the result of the attempt that committed. With p_repeat,
 -- the results duplicate, ack and kv are stored too, for the reason given in kv_call.
 --
--- Locks: the call's advisory lock, that of a replay's id, keys, timers, growing queues by name, receipts, partitions,
--- cursors or job_outcomes, dead_segments, dedup_index, then the cluster row and those of timers_level_use.
+-- Locks: the call's advisory lock, keys, timers, growing queues by name, partitions,
+-- cursors, dead_segments, dedup_index, then the cluster row and those of timers_level_use.
 CREATE FUNCTION transaction(
     p_call            uuid,
     p_repeat          boolean,
@@ -74,9 +69,7 @@ CREATE FUNCTION transaction(
     p_span_hits       integer[],
     p_span_ids        integer[],
     p_as_of           bigint,
-    p_count           integer[],
-    p_base            bigint,    -- the offset that the first segment must get, or null
-    p_replay          jsonb DEFAULT NULL
+    p_count           integer[]
 ) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -101,17 +94,11 @@ DECLARE
     v_queue   queues;
     v_grown   bigint[] := '{}';
     v_id      bigint;
-    v_hash    uuid := p_replay ->> 'hash';
-    v_end     bigint;   -- of the first segment's partition
     n         record;
     a         record;
-    r         record;
 BEGIN
     IF v_answer IS NOT NULL THEN
         RETURN v_answer;
-    END IF;
-    IF v_hash IS NOT NULL THEN
-        PERFORM pg_advisory_xact_lock(hashtextextended(v_hash::text, hashtext(current_schema())::bigint + 4));
     END IF;
     BEGIN
         IF p_kv IS NOT NULL THEN
@@ -142,26 +129,6 @@ BEGIN
             v_part[n.segment] := v_id;
             v_grown := v_grown || v_queue.id;
         END LOOP;
-
-        IF p_replay IS NOT NULL AND v_kv ->> 'lost' IS NULL THEN
-            IF NOT replay_receipts(ARRAY(SELECT jsonb_array_elements(p_replay -> 'letters')::bigint)) THEN
-                v_status := 'receipt';
-                RAISE EXCEPTION USING ERRCODE = 'QT001';
-            END IF;
-        END IF;
-
-        -- Before the append, so that the many attempts of a replay leave no dead log rows.
-        IF (p_base IS NOT NULL OR p_replay IS NOT NULL) AND v_kv ->> 'lost' IS NULL THEN
-            PERFORM FROM log_partitions p WHERE p.id = ANY (v_part) ORDER BY p.id FOR NO KEY UPDATE;
-            v_end := COALESCE((SELECT x.end_offset + 1 FROM log_txns x WHERE x.partition_id = v_part[1] ORDER BY x.end_offset DESC LIMIT 1), 0);
-            SELECT x.* INTO r FROM jsonb_to_record(p_replay) AS x(letters bigint[], copies bigint[], searched bigint);
-            PERFORM dead_letters_end(r.letters, 'replayed');
-            IF (CASE WHEN p_base <> v_end THEN true
-                     WHEN v_hash IS NOT NULL THEN NOT replay_admit(r.letters, v_hash, r.copies, r.searched, v_part[1], v_end) END) THEN
-                v_status := 'moved';
-                RAISE EXCEPTION USING ERRCODE = 'QT001';
-            END IF;
-        END IF;
 
         -- The acks precede the append, so that a job can push its own id again under dedup_until_completed.
         IF p_acks <> '[]' THEN
@@ -235,8 +202,6 @@ BEGIN
             WHEN 'kv' THEN jsonb_build_object('kv', v_kv)
             WHEN 'timer' THEN v_timers
             WHEN 'stale' THEN '{}'
-            WHEN 'moved' THEN '{}'
-            WHEN 'receipt' THEN '{}'
             ELSE jsonb_build_object('at', v_segments) END;
     END;
     IF v_status IS NULL OR p_repeat AND v_status IN ('duplicate', 'ack', 'kv') THEN

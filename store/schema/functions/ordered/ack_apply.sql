@@ -2,7 +2,7 @@
 -- An offset without a record must be completed too, or the cursor stops there. The broker does that, also beyond its lease.
 --
 -- A lease ends when all its messages are finished, or at the first one that is returned. In the second case its
--- holder may still send a late ack for each remaining message, until that message is leased again.
+-- holder may still send a late ack for each remaining message, until that message is leased again. The acks of replays go to replays_ack.
 --
 -- Locks: the cursor, then its rows in canceled_deliveries and retries. The caller passes the result's letters to
 -- dead_letters_add after it has locked its last cursor. Indexes: the primary keys.
@@ -34,6 +34,12 @@ BEGIN
         RETURN jsonb_build_object('status', c_no_cursor);
     ELSIF c.delivery_as_of IS DISTINCT FROM c.committed_at THEN
         c := delivery_reset(c);
+    END IF;
+    IF c.replay_from IS NOT NULL THEN
+        IF (CASE WHEN p_ack.lease IS NULL THEN is_replayed(c.partition_id, c.group_name, p_ack.offsets[1])
+                 ELSE EXISTS (SELECT FROM leased_replays(p_ack.lease, c.partition_id)) END) THEN
+            RETURN replays_ack(c, p_ack);
+        END IF;
     END IF;
     SELECT q.id AS queue_id, q.cumulative_ack AND p_ack.consumer AS cumulative,
            ARRAY(SELECT o FROM canceled_offsets(p_ack.lease::text, c.partition_id, c.group_name) o) AS canceled
@@ -104,7 +110,7 @@ BEGIN
         v_result := v_result || jsonb_build_object(
             'wait_ms', v_verdicts.wait_ms, 'dead', v_verdicts.dead, 'now_held', v_verdicts.held, 'letters', v_verdicts.letters);
     END IF;
-    v_live := v_live AND c.lease_id IS NOT NULL AND c.next_offset <= c.lease_end;
+    v_live := v_live AND c.lease_id IS NOT NULL AND (c.next_offset <= c.lease_end OR c.lease_end < 0);
     UPDATE cursors x
        SET next_offset = c.next_offset, acked = c.acked, committed = NULL, kafka = false, committed_at = v_now, delivery_as_of = v_now,
            lease_id = CASE WHEN v_live THEN x.lease_id END, lease_end = CASE WHEN v_live THEN x.lease_end END,
@@ -112,6 +118,10 @@ BEGIN
            not_before = c.not_before, failing = c.failing, expired_to = c.expired_to,
            delivered_to = c.delivered_to, delivered_times = c.delivered_times, isolated_offset = c.isolated_offset
      WHERE x.partition_id = c.partition_id AND x.group_name = c.group_name;
+    IF c.replay_from < c.next_offset THEN  -- the broker should claim the partition again at once
+        c.next_offset := c.replay_from;
+        v_result := v_result - 'wait_ms';
+    END IF;
     RETURN v_result || jsonb_build_object('status', c_applied, 'next_offset', c.next_offset, 'lease_live', v_live);
 END
 $$;

@@ -1,6 +1,6 @@
 -- acks_fast is the set-based fast path of ack. Each ack completes the offsets p_first to
 -- p_last. It is applied if its lease is live and holds them, it starts at the cursor, and the cursor
--- has no failures and no acks out of order. It then leaves the same row as ack_apply would. Any other
+-- has no failures, replays or acks out of order. It then leaves the same row as ack_apply would. Any other
 -- ack changes nothing, and is left to ack_apply.
 --
 -- The result lists [index from 1, 1 if the lease is still live] for each applied ack. A retry with the
@@ -35,7 +35,7 @@ BEGIN
                SELECT x.ctid FROM cursors x
                 WHERE x.partition_id BETWEEN p_partition[i] AND p_partition[i] AND x.group_name = p_group[i]
                   AND x.lease_id = p_lease[i] AND x.lease_until > v_now AND x.next_offset = p_first[i] AND x.lease_end >= p_last[i]
-                  AND x.acked = '{}' AND x.failing = 0 AND x.late_offsets = '{}' AND x.delivery_as_of = x.committed_at
+                  AND x.acked = '{}' AND x.failing = 0 AND x.late_offsets = '{}' AND x.delivery_as_of = x.committed_at AND x.replay_from IS NULL
                 ORDER BY x.partition_id DESC LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED) locked  -- newest version first; see README.md
          WHERE c.ctid = locked.ctid
         RETURNING i, c.lease_id

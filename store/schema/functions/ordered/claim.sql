@@ -13,10 +13,11 @@
 -- The caller should offer a candidate without any row again.
 --
 -- A retry with the same p_lease waits for the first attempt and returns what is still leased.
--- A lease ends below the last stable offset, but may cover markers and aborted records.
+-- A lease ends below the last stable offset, but may cover markers and aborted records. A partition's replays
+-- have rows of dead_segments, after those of the other partitions.
 --
 -- Locks: the lease's advisory lock; those of claim_plain or of claim_each; a row in leases.
--- Indexes: the primary keys.
+-- Indexes: cursor_replays_leased and the primary keys.
 CREATE FUNCTION claim(
     p_group      text,
     p_partitions bigint[],
@@ -48,7 +49,8 @@ CREATE FUNCTION claim(
     last_stable     bigint,
     aborted         bigint[],  -- of aborted_transactions; only in the last row of a partition
     uncounted       boolean,   -- the delivery waits for lease_confirm
-    expired_to      bigint[]   -- as in cursors; only in the last row of a partition
+    expired_to      bigint[],  -- as in cursors; only in the last row of a partition
+    replays         bigint[]   -- in a lease of replays: the offset, deliveries and expired leases of each that the segment holds
 )
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -96,7 +98,7 @@ BEGIN
            CASE WHEN x.end_offset = z.end_offset AND t.last_abort >= c.next_offset
                 THEN aborted_transactions(u.id, c.next_offset, z.end_offset) END,
            v_counted_to[array_position(v_given, u.id)] IS NULL,
-           CASE WHEN x.end_offset = z.end_offset THEN c.expired_to END
+           CASE WHEN x.end_offset = z.end_offset THEN c.expired_to END, NULL::bigint[]
       FROM unnest(v_given) u(id)
      CROSS JOIN LATERAL (SELECT y.* FROM cursors y WHERE y.partition_id = u.id AND y.group_name = p_group LIMIT 1) c
      CROSS JOIN LATERAL (SELECT y.end_offset, y.open_from, y.last_abort FROM log_txns y
@@ -105,6 +107,20 @@ BEGIN
                           WHERE y.partition_id = u.id AND y.end_offset >= c.lease_end ORDER BY y.end_offset LIMIT 1) z
      CROSS JOIN LATERAL (SELECT y.* FROM log_segments y WHERE y.partition_id = u.id
                             AND y.end_offset >= c.next_offset AND y.end_offset <= z.end_offset OFFSET 0) x
+     WHERE c.lease_id = p_lease AND c.lease_end >= 0
+     ORDER BY u.id, x.end_offset;
+    IF (-1 = ANY (v_counted_to)) IS FALSE THEN
+        RETURN;
+    END IF;
+    RETURN QUERY
+    SELECT c.partition_id, NULL::text, ceil(EXTRACT(EPOCH FROM c.lease_until - clock_timestamp()) * 1000)::bigint, c.replay_from, c.lease_end, NULL::bigint[],
+           COALESCE(x.last_offset, x.end_offset), x.base_offset, x.created_at, x.max_timestamp, x.leader_epoch, x.records, x.size, x.header, x.data,
+           NULL::bigint[], NULL::integer[], c.next_offset, NULL::bigint[], v_counted_to[array_position(v_given, u.id)] IS NULL, NULL::bigint[], s.replays
+      FROM unnest(v_given) u(id)
+     CROSS JOIN LATERAL (SELECT y.* FROM cursors y WHERE y.partition_id = u.id AND y.group_name = p_group LIMIT 1) c
+     CROSS JOIN LATERAL (SELECT y.dead_segment, array_agg(ARRAY[y.record_offset, y.deliveries, y.expired_leases] ORDER BY y.record_offset) AS replays
+                           FROM leased_replays(p_lease, u.id) y GROUP BY y.dead_segment) s
+     CROSS JOIN LATERAL (SELECT y.* FROM dead_segments y WHERE y.partition_id = u.id AND y.end_offset = s.dead_segment LIMIT 1) x
      WHERE c.lease_id = p_lease
      ORDER BY u.id, x.end_offset;
 END

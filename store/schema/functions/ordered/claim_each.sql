@@ -5,6 +5,8 @@
 -- message of its lease. If that delivery does not complete it, the next claim dead-letters
 -- or holds it. So a message is never dead-lettered because a neighbour crashed the consumer.
 --
+-- The replays that precede a cursor's next message come first, in a batch of their own.
+--
 -- Locks: that of leases_left for at most one queue; those of cursors_start; cursors; then dead_segments. An existing cursor is
 -- skipped if it is locked, so it may be taken in the candidates' order. The insert of a new cursor may wait, so its partition id
 -- must be higher than that of every cursor held. Indexes: the primary keys.
@@ -28,7 +30,10 @@ DECLARE
     v_wait    timestamptz;
     v_cursor  cursors;
     v_next    bigint;
+    v_replay  cursor_replays;    -- set if the first message is a replay
     v_count   bigint;            -- deliveries so far of the first message
+    v_most    integer;           -- messages in the batch
+    v_counts  boolean;
     v_isolate boolean;
     v_ms      bigint;
     v_until   timestamptz;
@@ -72,23 +77,30 @@ BEGIN
                 v_cursor := delivery_reset(v_cursor);
             END IF;
             v_next := cursor_next(v_cursor, k.start_offset);
-            v_wait := GREATEST(v_cursor.lease_until, v_cursor.not_before);
+            v_replay := NULL;
+            IF v_cursor.replay_from < v_next THEN
+                SELECT r.* INTO v_replay FROM cursor_replays r WHERE r.partition_id = k.id AND r.group_name = p_group AND r.record_offset = v_cursor.replay_from;
+            END IF;
+            v_wait := GREATEST(v_cursor.lease_until, COALESCE(v_replay.due_at, v_cursor.not_before));
             v_refusal := CASE WHEN v_wait > clock_timestamp() THEN 'later' END;
         END IF;
 
         IF v_refusal IS NULL THEN
-            v_count := CASE WHEN k.max_deliveries > 0 THEN delivery_count(v_cursor, v_next) END;
+            v_count := CASE WHEN k.max_deliveries > 0 THEN COALESCE(v_replay.deliveries, delivery_count(v_cursor, v_next)) END;
             v_isolate := is_last_delivery(v_count + 1, k.max_deliveries);
             EXIT WHEN v_isolate AND given <> '{}';
-            IF is_last_delivery(v_count, k.max_deliveries) AND v_cursor.isolated_offset = v_next THEN
+            IF is_last_delivery(v_count, k.max_deliveries) AND COALESCE(v_replay.last_delivery, v_cursor.isolated_offset = v_next) THEN
                 PERFORM acks_apply(jsonb_build_array(jsonb_build_object(
-                    'group', p_group, 'partition', k.id, 'offsets', ARRAY[v_next], 'outcomes', ARRAY['exhausted']
+                    'group', p_group, 'partition', k.id, 'offsets', ARRAY[COALESCE(v_replay.record_offset, v_next)], 'outcomes', ARRAY['exhausted']
                 )), 2147483647);
                 EXIT;  -- no cursor may be locked after dead_segments
             END IF;
-            batch := claim_batch(k.id, v_next, k.stable, k.delay_seconds,
-                                   CASE WHEN v_isolate THEN 1 ELSE LEAST(v_offsets, CASE WHEN k.queue_id = v_limited THEN v_left END) END,
-                                   v_bytes, given = '{}');
+            v_most := CASE WHEN v_isolate THEN 1 ELSE LEAST(v_offsets, CASE WHEN k.queue_id = v_limited THEN v_left END) END;
+            IF v_replay.letter IS NULL THEN
+                batch := claim_batch(k.id, v_next, k.stable, k.delay_seconds, v_most, v_bytes, given = '{}');
+            ELSE
+                batch := replays_batch(v_cursor, v_next, k.max_deliveries, v_most, v_bytes, given = '{}');
+            END IF;
             EXIT WHEN batch.too_large;
             v_wait := batch.delayed_until;
             v_refusal := CASE WHEN batch.last IS NOT NULL THEN NULL WHEN v_wait IS NULL THEN 'nothing' ELSE 'later' END;
@@ -102,13 +114,21 @@ BEGIN
 
         v_ms := COALESCE(p_lease_ms, k.lease_seconds * 1000::bigint);
         v_until := clock_timestamp() + v_ms * interval '1 millisecond';
-        PERFORM cursor_lease(v_cursor, v_next, batch.last, p_lease, v_until, v_isolate, NOT (v_isolate AND p_confirm));
+        v_counts := NOT (v_isolate AND p_confirm);
+        IF v_replay.letter IS NULL THEN
+            PERFORM cursor_lease(v_cursor, v_next, batch.last, p_lease, v_until, v_isolate, v_counts);
+            v_most := batch.last - v_next + 1;
+        ELSE
+            PERFORM replays_lease(v_cursor, batch.last, p_lease, v_until, v_isolate, v_counts);
+            v_most := batch.messages;
+            batch.last := -1;
+        END IF;
         given := given || k.id;
-        counted_to := array_append(counted_to, CASE WHEN NOT (v_isolate AND p_confirm) THEN batch.last END);
+        counted_to := array_append(counted_to, CASE WHEN v_counts THEN batch.last END);
         lease_ms := GREATEST(lease_ms, v_ms);
         until := GREATEST(until, v_until);
-        v_left := v_left - CASE WHEN k.queue_id = v_limited THEN (batch.last - v_next + 1)::integer ELSE 0 END;
-        v_offsets := v_offsets - (batch.last - v_next + 1)::integer;
+        v_left := v_left - CASE WHEN k.queue_id = v_limited THEN v_most ELSE 0 END;
+        v_offsets := v_offsets - v_most;
         v_bytes := v_bytes - batch.bytes;
         EXIT WHEN v_isolate OR cardinality(given) = p_most OR v_offsets <= 0 OR v_bytes <= 0;
     END LOOP;

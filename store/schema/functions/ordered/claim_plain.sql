@@ -1,6 +1,6 @@
 -- claim_plain is the set-based fast path of claim_each. It applies if each candidate that the claim reaches
 -- is leased, delayed, finished, or due for a first delivery that is not the last permitted one, with no pause, limit,
--- delay, abort, gap or earlier ack in the way, and if the batches fit p_bytes. It then leaves the same rows as
+-- delay, abort, gap, replay or earlier ack in the way, and if the batches fit p_bytes. It then leaves the same rows as
 -- claim_each would. Otherwise it changes nothing, and given is null.
 --
 -- A candidate whose cursor is locked or has just changed is refused as busy. Unlike in claim_each, its share
@@ -71,7 +71,7 @@ BEGIN
           FROM unnest(k.ids, k.cursor_rows, k.firsts, k.lasts, k.ms) u(id, cursor_row, first, last, ms)
          CROSS JOIN LATERAL (SELECT x.ctid FROM cursors x
                               WHERE u.last IS NOT NULL AND u.cursor_row IS NOT NULL AND x.partition_id = u.id AND x.group_name = p_group
-                                AND x.next_offset = u.first AND x.next_offset > ALL (x.delivered_to) AND x.lease_end IS NULL
+                                AND x.next_offset = u.first AND x.next_offset > ALL (x.delivered_to) AND x.lease_end IS NULL AND x.replay_from IS NULL
                                 AND x.acked = '{}' AND x.late_offsets = '{}' AND x.delivery_as_of = x.committed_at AND (x.not_before > v_now) IS NOT TRUE
                                 FOR NO KEY UPDATE SKIP LOCKED) locked
          WHERE c.ctid = locked.ctid

@@ -1,6 +1,6 @@
 -- claims_fast is the set-based fast path of claim. Each claim has one candidate partition. It
 -- is granted if it is the first delivery of its messages and not the last permitted one, the
--- whole batch fits p_bytes, and no pause, limit, delay, abort, gap or earlier ack is in the way. It then
+-- whole batch fits p_bytes, and no pause, limit, delay, abort, gap, replay or earlier ack is in the way. It then
 -- leaves the same rows as claim would. Any other claim changes nothing, and the broker sends it to claim.
 --
 -- It returns one row per granted claim and segment, in no order. A segment that the broker still
@@ -50,7 +50,7 @@ BEGIN
                   AND x.next_offset >= p.start_offset AND x.next_offset < t.stable AND x.next_offset > COALESCE(t.last_abort, -1)
                   AND COALESCE(x.lease_until <= v_now, true) AND x.next_offset > ALL (x.delivered_to)
                   AND x.not_before IS NULL  -- so the UPDATE need not set it, which would make PostgreSQL prepare a trigger
-                  AND x.acked = '{}' AND x.late_offsets = '{}' AND x.delivery_as_of = x.committed_at
+                  AND x.acked = '{}' AND x.late_offsets = '{}' AND x.delivery_as_of = x.committed_at AND x.replay_from IS NULL
                   AND (SELECT true FROM leases l WHERE l.id = p_lease[i]) IS NULL  -- not a retry, and not undone
                 ORDER BY x.partition_id DESC LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED) locked  -- newest version first; see README.md
          CROSS JOIN LATERAL (SELECT x.base_offset, x.end_offset FROM log_segments x

@@ -4,7 +4,7 @@
 -- because the message will not be delivered again. Its counts are then null.
 --
 -- Locks: the lease's advisory lock, cursors in ascending partition, then the lease's row.
--- Indexes: leases_pkey, cursors_pkey.
+-- Indexes: leases_pkey, cursors_pkey, cursor_replays_leased.
 CREATE FUNCTION lease_confirm(p_lease uuid, p_last boolean)
 RETURNS TABLE (partition_id bigint, delivered_to bigint[], delivered_times integer[])
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
@@ -24,7 +24,7 @@ BEGIN
         v_lease.until := clock_timestamp() + v_lease.lease_ms * interval '1 millisecond';
         UPDATE cursors c
            SET lease_until = GREATEST(c.lease_until, v_lease.until),
-               isolated_offset = CASE WHEN v_uncounted THEN c.lease_end ELSE c.isolated_offset END,
+               isolated_offset = CASE WHEN v_uncounted AND c.lease_end >= 0 THEN c.lease_end ELSE c.isolated_offset END,
                delivered_times = ARRAY(SELECT d.times + (v_uncounted AND d.upto = c.lease_end)::integer
                                          FROM unnest(c.delivered_to, c.delivered_times) d(upto, times) ORDER BY d.upto)
          WHERE c.partition_id = v_lease.partitions[i] AND c.group_name = v_lease.group_name AND c.lease_id = p_lease
@@ -35,6 +35,9 @@ BEGIN
         IF FOUND OR p_last AND NOT v_uncounted THEN
             partition_id := v_lease.partitions[i];
             RETURN NEXT;
+        END IF;
+        IF v_end < 0 AND v_uncounted THEN  -- a last delivery is alone in its lease
+            UPDATE cursor_replays r SET deliveries = r.deliveries + 1, last_delivery = true WHERE r.lease_id = p_lease;
         END IF;
     END LOOP;
     UPDATE leases l SET counted_to = v_lease.counted_to, until = GREATEST(l.until, v_lease.until) WHERE l.id = p_lease;

@@ -8,7 +8,7 @@
 --   since        the start of the subscription
 --   cursor_row   null without a cursor
 --   undelivered  no lease has covered first
---   plain_cursor the cursor is at first, with no trace of an earlier lease or ack
+--   plain_cursor the cursor is at first, with no trace of an earlier lease or ack, and no replay
 --
 -- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
 --
@@ -24,12 +24,12 @@ AS $$
            CASE WHEN q.id IS NULL OR q.deleted_at IS NOT NULL THEN 'gone'
                 WHEN c.ctid IS NULL AND b.created_at IS NULL THEN 'unknown'
                 WHEN b.paused_at IS NOT NULL THEN 'paused'
-                WHEN f.held_until IS NOT NULL THEN 'later'
-                WHEN (f.first < t.stable) IS NOT TRUE THEN 'nothing' END,
-           f.first, t.stable, f.held_until, b.created_at, c.ctid,
+                WHEN h.until IS NOT NULL THEN 'later'
+                WHEN (f.first < t.stable) IS NOT TRUE AND c.replay_from IS NULL THEN 'nothing' END,
+           f.first, t.stable, h.until, b.created_at, c.ctid,
            c.ctid IS NULL OR c.next_offset > ALL (c.delivered_to),
            c.ctid IS NULL OR c.next_offset = f.first AND c.acked = '{}' AND c.late_offsets = '{}' AND c.lease_end IS NULL
-                             AND c.delivery_as_of = c.committed_at,
+                             AND c.delivery_as_of = c.committed_at AND c.replay_from IS NULL,
            p.start_offset, t.last_abort, q.lease_seconds, q.delay_seconds, q.max_deliveries, q.max_leased, q.plain
       FROM unnest(p_partitions) WITH ORDINALITY u(id, i)
       LEFT JOIN LATERAL (SELECT x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = u.id LIMIT 1) p ON true
@@ -41,6 +41,8 @@ AS $$
       LEFT JOIN LATERAL (SELECT COALESCE(x.open_from, x.end_offset + 1) AS stable, x.last_abort FROM log_txns x WHERE x.partition_id = u.id
                           ORDER BY x.end_offset DESC LIMIT 1) t ON true
      CROSS JOIN LATERAL (SELECT GREATEST(p.start_offset, c.next_offset,
-                                         CASE WHEN c.ctid IS NULL AND b.created_at > '-infinity' THEN first_after(u.id, b.created_at) END) AS first,
-                                NULLIF(GREATEST(c.lease_until, c.not_before, p_now), p_now) AS held_until OFFSET 0) f
+                                         CASE WHEN c.ctid IS NULL AND b.created_at > '-infinity' THEN first_after(u.id, b.created_at) END) AS first OFFSET 0) f
+     CROSS JOIN LATERAL (SELECT NULLIF(GREATEST(c.lease_until, p_now, CASE
+                                    WHEN c.replay_from IS NOT NULL AND replay_is_next(c.replay_from, f.first, c.acked) THEN c.replay_at
+                                    ELSE c.not_before END), p_now) AS until) h
 $$;

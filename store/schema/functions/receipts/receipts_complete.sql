@@ -31,7 +31,7 @@ BEGIN
     SELECT x.* INTO c FROM cursors x WHERE x.partition_id = p_partition AND x.group_name = p_group FOR NO KEY UPDATE;
     v_offsets := ARRAY(SELECT o FROM unnest(p_offsets) o, job_receipt(p_partition, p_group, o) ORDER BY o);
     IF c.not_before > clock_timestamp() THEN
-        SELECT j.record_offset INTO v_delayed FROM started_jobs(p_partition, p_group, 'retrying', 0, NULL) j WHERE j.record_offset = ANY (v_offsets) LIMIT 1;
+        SELECT j.record_offset INTO v_delayed FROM started_jobs(p_partition, p_group, 'retrying', c.next_offset, NULL) j WHERE j.record_offset = ANY (v_offsets) LIMIT 1;
     END IF;
 
     FOR r IN

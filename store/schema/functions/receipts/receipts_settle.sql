@@ -28,6 +28,7 @@ BEGIN
                     WHEN d.group_deleted OR j.o < d.lowest THEN false
                     -- A deleted message is finished unless it is leased or replayed. job_state has that rule.
                     WHEN CASE WHEN j.o >= d.next_offset THEN j.o <> ALL (d.acked) ELSE share_unfinished(d.progress, j.o) END
+                         OR is_replayed(d.id, d.name, j.o)
                     THEN j.o >= d.start_offset OR (job_state(d.id, d.name, j.o)).state <> 'finished' END
     ), settled AS (
         UPDATE job_receipts r SET settled_at = clock_timestamp() WHERE r.ctid = ANY (ARRAY(

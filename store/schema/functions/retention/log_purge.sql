@@ -7,7 +7,7 @@
 -- log_start is null if the partition is gone. If replays may be left, resume is the p_before of a
 -- further call, which needs no time.
 --
--- Locks: the partition's row, then those of share_replays_cancel. Indexes: the primary keys.
+-- Locks: the partition's row, then those of replays_cancel. Indexes: the primary keys.
 CREATE FUNCTION log_purge(
     p_partition bigint, p_before bigint, p_timestamp bigint, p_replays integer, OUT log_start bigint, OUT resume bigint
 )
@@ -25,7 +25,7 @@ BEGIN
                                      WHERE d.partition_id = p_partition AND d.base_offset < v_former AND d.max_timestamp >= p_timestamp
                                      ORDER BY d.end_offset LIMIT 1));
     END IF;
-    IF share_replays_cancel(p_partition, v_point, p_replays) = p_replays THEN
+    IF replays_cancel(p_partition, v_point, p_replays) = p_replays THEN
         resume := v_point;
     END IF;
 END

@@ -1,9 +1,9 @@
--- share_replays_cancel turns up to p_replays unfinished replays below p_before back into dead
+-- replays_cancel turns up to p_replays unfinished replays below p_before back into dead
 -- letters, for all groups of a partition, and returns their number. A leased record loses its lock.
 --
--- Locks: those of share_lock by group, then the letters in ascending id.
+-- Locks: those of share_lock by group, cursors by group, then the letters in ascending id.
 -- Indexes: dead_letters_pending and the primary keys.
-CREATE FUNCTION share_replays_cancel(p_partition bigint, p_before bigint, p_replays integer) RETURNS integer
+CREATE FUNCTION replays_cancel(p_partition bigint, p_before bigint, p_replays integer) RETURNS integer
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
@@ -12,6 +12,7 @@ DECLARE
     v_group   text;
     v_found   record;
     s         share_progress;
+    c         cursors;
 BEGIN
     FOR v_group IN
         SELECT g.group_name FROM share_partitions g
@@ -36,6 +37,17 @@ BEGIN
             SELECT r.ctid FROM share_retries r
              WHERE r.partition_id = p_partition AND r.group_name = v_group AND r.dead_segment IS NOT NULL
                AND r.record_offset BETWEEN v_found.first AND v_found.last)));
+    END LOOP;
+    FOR c IN SELECT x.* FROM cursors x WHERE x.partition_id = p_partition AND x.replay_from < p_before ORDER BY x.group_name FOR NO KEY UPDATE LOOP
+        WITH canceled AS (
+            DELETE FROM cursor_replays r WHERE r.ctid = ANY (ARRAY(
+                SELECT x.ctid FROM cursor_replays x
+                 WHERE x.partition_id = p_partition AND x.group_name = c.group_name AND x.record_offset >= c.replay_from AND x.record_offset < p_before
+                 ORDER BY x.record_offset LIMIT p_replays - cardinality(v_letters)))
+            RETURNING r.letter
+        )
+        SELECT v_letters || array_agg(x.letter) INTO v_letters FROM canceled x;
+        PERFORM replays_save(c, c.replay_from);
     END LOOP;
     IF v_letters <> '{}' THEN
         PERFORM FROM dead_letters l WHERE l.id = ANY (v_letters) ORDER BY l.id FOR NO KEY UPDATE;
