@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 )
 
 // apiVersions handles ApiVersions (18) v0–5. A newer version gets a v0 response with
@@ -61,9 +60,9 @@ func (s *Server) addFeatures(resp *kmsg.ApiVersionsResponse) {
 		level   int16
 		enabled bool
 	}{
-		{"group.version", 1, true},                                            // KIP-848
-		{"share.version", 1, s.sharesEnabled()},                               // KIP-932
-		{"transaction.version", 2, clusterLevel >= queen.FeatureTransactions}, // KIP-890
+		{"group.version", 1, true},                // KIP-848
+		{"share.version", 1, s.sharesEnabled()},   // KIP-932
+		{"transaction.version", 2, s.txns != nil}, // KIP-890
 	} {
 		if !f.enabled {
 			continue

@@ -11,8 +11,6 @@ import (
 // These methods make fakeTxns a ShareEngine that stores nothing, for the tests that cover every
 // request and those that need a fake clock. share_fetch_test.go uses the real engine.
 
-func (f *fakeTxns) ShareGroupsEnabled() bool { return !f.oldCluster.Load() }
-
 func (*fakeTxns) InitShareGroup(context.Context, string, []queen.QueueRef) error { return nil }
 
 func (*fakeTxns) IsShareGroup(context.Context, string) (bool, error) { return false, nil }

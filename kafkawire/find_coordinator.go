@@ -35,7 +35,6 @@ func (c *conn) findCoordinator(ctx context.Context, r *request) (kmsg.Response, 
 		keys = []string{req.CoordinatorKey}
 	}
 	ensureOffsetsTopic := sync.OnceFunc(func() { c.srv.ensureOffsetsTopic(ctx) })
-	checkTransactions := sync.OnceValue(func() error { return c.srv.checkTransactions(ctx) })
 	began := time.Now()
 	for _, key := range keys {
 		a := kmsg.NewFindCoordinatorResponseCoordinator()
@@ -49,7 +48,7 @@ func (c *conn) findCoordinator(ctx context.Context, r *request) (kmsg.Response, 
 			ensureOffsetsTopic()
 			c.setCoordinator(c.srv.awaitHandover(ctx, key, began), &a)
 		case coordinatorOfTransaction:
-			if err := cmp.Or(r.require(access.Describe, access.TransactionalID(key)), checkTransactions()); err != nil {
+			if err := cmp.Or(r.require(access.Describe, access.TransactionalID(key)), c.srv.checkTransactions()); err != nil {
 				a.ErrorCode, a.ErrorMessage = coordinatorCode(err), message(err)
 				break
 			}

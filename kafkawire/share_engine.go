@@ -11,7 +11,6 @@ import (
 // ShareEngine is implemented by an Engine that supports share groups (KIP-932). With any other
 // Engine, their requests are not advertised. The methods are documented on queen.Engine.
 type ShareEngine interface {
-	ShareGroupsEnabled() bool
 	InitShareGroup(ctx context.Context, group string, topics []queen.QueueRef) error
 	IsShareGroup(ctx context.Context, group string) (bool, error)
 	ShareGroups(ctx context.Context) ([]string, error)
@@ -22,8 +21,8 @@ type ShareEngine interface {
 	DeleteShareOffsets(ctx context.Context, group string, fence queen.Fence, topics []queen.QueueRef) ([]error, error)
 }
 
-// sharesEnabled reports whether the engine and all brokers support share groups.
-func (s *Server) sharesEnabled() bool { return s.shares != nil && s.shares.ShareGroupsEnabled() }
+// sharesEnabled reports whether the engine supports share groups.
+func (s *Server) sharesEnabled() bool { return s.shares != nil }
 
 func errWrongGroupType(group, kind string) error {
 	return fmt.Errorf("%w: %q is a %s group; choose another group id", queen.ErrGroupType, group, kind)

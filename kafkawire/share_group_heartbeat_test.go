@@ -24,12 +24,11 @@ func (c *client) shareHeartbeat(req *kmsg.ShareGroupHeartbeatRequest, want int16
 	return resp
 }
 
-func TestShareGroupsFollowTheFeatureLevel(t *testing.T) {
+func TestShareGroupsNeedAnEngineThatHasThem(t *testing.T) {
 	t.Parallel()
-	engine := &fakeTxns{}
-	d := open(t, engine.install)
-	for _, enabled := range []bool{true, false} {
-		engine.oldCluster.Store(!enabled)
+	with, without := open(t, new(fakeTxns).install), open(t)
+	for _, d := range []*testServer{with, without} {
+		enabled := d == with
 		got := ask[*kmsg.ApiVersionsResponse](d.dial(), &kmsg.ApiVersionsRequest{Version: 4, ClientSoftwareName: "test", ClientSoftwareVersion: "1"})
 		if slices.ContainsFunc(got.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool { return f.Name == "share.version" }) != enabled {
 			t.Errorf("enabled %t: features %+v", enabled, got.FinalizedFeatures)
@@ -40,7 +39,7 @@ func TestShareGroupsFollowTheFeatureLevel(t *testing.T) {
 			}
 		}
 	}
-	d.dial().refuses(shareJoin("g", "m", "t"))
+	without.dial().refuses(shareJoin("g", "m", "t"))
 }
 
 func TestShareMembersFollowTopicsAndTimeOut(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 // rejected. The methods are documented on queen.Engine.
 type TransactionEngine interface {
 	FeatureLevel() int32
-	CheckTransactions(ctx context.Context) error
 	InitTxnProducer(ctx context.Context, p queen.TxnProducer, timeout time.Duration) (queen.ProducerID, error)
 	AddTxnPartitions(ctx context.Context, p queen.TxnProducer, refs []queen.PartitionRef) (serial int64, errs []error, err error)
 	AddTxnGroup(ctx context.Context, p queen.TxnProducer, group string) (serial int64, err error)
@@ -28,15 +27,12 @@ type TransactionEngine interface {
 // readCommitted is the isolation level of Fetch and ListOffsets that hides open transactions.
 const readCommitted = 1
 
-// checkTransactions returns queen.ErrTransactional if the engine or the cluster does not
-// support transactions.
-func (s *Server) checkTransactions(ctx context.Context) error {
+// checkTransactions returns queen.ErrTransactional if the engine does not support transactions.
+func (s *Server) checkTransactions() error {
 	if s.txns == nil {
 		return queen.ErrTransactional
 	}
-	ctx, cancel := withRequestTimeout(ctx, 0)
-	defer cancel()
-	return s.txns.CheckTransactions(ctx)
+	return nil
 }
 
 func txnProducer(transactionalID string, id int64, epoch int16) queen.TxnProducer {

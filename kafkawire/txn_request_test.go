@@ -19,31 +19,15 @@ import (
 // test the handlers' own decisions. The compatibility suite covers the real engine.
 type fakeTxns struct {
 	*fake
-	oldCluster  atomic.Bool
 	serial      atomic.Int64
 	duringWrite func() // called by CommitTxnOffsets, if set
 }
 
 func (f *fakeTxns) install(c *Config) { f.fake, c.Engine = c.Engine.(*fake), f }
 
-func (f *fakeTxns) FeatureLevel() int32 {
-	if f.oldCluster.Load() {
-		return 0
-	}
-	return queen.FeatureTransactions
-}
-
-func (f *fakeTxns) CheckTransactions(context.Context) error {
-	if f.oldCluster.Load() {
-		return queen.ErrTransactional
-	}
-	return nil
-}
+func (f *fakeTxns) FeatureLevel() int32 { return 1 }
 
 func (f *fakeTxns) InitTxnProducer(ctx context.Context, _ queen.TxnProducer, _ time.Duration) (queen.ProducerID, error) {
-	if err := f.CheckTransactions(ctx); err != nil {
-		return queen.ProducerID{}, err
-	}
 	return f.NewProducer(ctx)
 }
 
@@ -95,12 +79,11 @@ func (c *client) findTxnCoordinatorCode() int16 {
 	return ask[*kmsg.FindCoordinatorResponse](c, req).ErrorCode
 }
 
-func TestTransactionsFollowTheFeatureLevel(t *testing.T) {
+func TestTransactionsNeedAnEngineThatHasThem(t *testing.T) {
 	t.Parallel()
-	txns := &fakeTxns{}
-	c := open(t, txns.install).dial()
+	clients := []*client{open(t).dial(), open(t, new(fakeTxns).install).dial()}
 	for epoch, want := range []struct{ version, code int16 }{{0, errcode.TransactionalIDAuth}, {2, errcode.None}} {
-		txns.oldCluster.Store(epoch == 0)
+		c := clients[epoch]
 		got := ask[*kmsg.ApiVersionsResponse](c, &kmsg.ApiVersionsRequest{Version: 4, ClientSoftwareName: "test", ClientSoftwareVersion: "1"})
 		levels := map[string]int16{}
 		for _, f := range got.FinalizedFeatures {

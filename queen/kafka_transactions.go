@@ -30,9 +30,6 @@ const (
 	TxnCompleteAbort  = store.TxnCompleteAbort
 )
 
-// FeatureTransactions is the feature level that Kafka transactions need.
-const FeatureTransactions = int32(store.FeatureTransactions)
-
 // The errors of Kafka transactions. They are listed in TxnErrors, and not in Errors.
 var (
 	ErrUnknownTransactionalID = model.ErrUnknownTransactionalID
@@ -55,9 +52,6 @@ var (
 
 // FeatureLevel returns the cluster's feature level as last read.
 func (e *Engine) FeatureLevel() int32 { return int32(e.db.FeatureLevel()) }
-
-// CheckTransactions returns nil, because all brokers support transactions.
-func (e *Engine) CheckTransactions(ctx context.Context) error { return nil }
 
 // InitTxnProducer gives a transactional id to a producer. It aborts an open transaction and
 // fences earlier producers. p.Producer.ID is -1, unless a running producer asks for a new epoch.

@@ -51,14 +51,6 @@ const (
 	ImportUnknown  = store.ImportUnknown // the topic was deleted, was never mirrored, or lacks the partition
 )
 
-// MirrorsAvailable returns nil.
-//
-// Deprecated: Mirrors are always available.
-func (e *Engine) MirrorsAvailable(ctx context.Context) error { return nil }
-
-// EnableMirrors does nothing, because mirrors are always available.
-func (e *Engine) EnableMirrors(ctx context.Context) error { return nil }
-
 // CheckMirror returns the conflict that BeginMirror would, and changes nothing.
 func (e *Engine) CheckMirror(ctx context.Context, s MirrorSpec) error { return e.mirrors.Check(ctx, s) }
 

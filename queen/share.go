@@ -37,9 +37,6 @@ var (
 	ErrRecordState = model.ErrRecordState
 )
 
-// ShareGroupsEnabled returns true, because all brokers support share groups.
-func (e *Engine) ShareGroupsEnabled() bool { return true }
-
 // InitShareGroup creates a share group if needed, and stores its first position in each topic
 // that is new to it. Call it before assigning a topic's partitions. Unknown topics are skipped,
 // and partitions added later start at 0. It returns ErrGroupType if the name is in use.

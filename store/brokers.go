@@ -89,10 +89,9 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 }
 
 // capabilities returns the entries of brokers.functions that SQL reads: the functions that this broker calls,
-// its feature level, and whether it can read objects. By the two entries access_change, release 0.6.0 recognizes
-// a broker that enforces ACLs and disabled users.
+// its feature level, and whether it can read objects.
 func (db *DB) capabilities() []string {
-	entries := append(FunctionNames(), "access_change_1", "access_change_2", "feature_level="+strconv.Itoa(int(db.cfg.supportedLevel())))
+	entries := append(FunctionNames(), "feature_level="+strconv.Itoa(int(db.cfg.supportedLevel())))
 	if db.objectLoader.Load() != nil {
 		entries = append(entries, "object_store")
 	}

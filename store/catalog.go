@@ -84,8 +84,8 @@ func (db *DB) Queues(ctx context.Context, names []string, ids []uuid.UUID) ([]Qu
 	return readRows(ctx, db, db.read, "find queues", scanQueue, queueFindSQL, names, uuidArrayOf(ids))
 }
 
-// CatalogVersion returns the number raised by every change of queues and partitions, except as
-// FeatureLargeQueues describes. A reader that sees a version sees all changes up to it.
+// CatalogVersion returns the number raised by every change of queues and partitions, except the
+// partitions that an HTTP queue gets beyond 1,000. A reader that sees a version sees all changes up to it.
 func (db *DB) CatalogVersion(ctx context.Context) (int64, error) {
 	return only(readRows(ctx, db, db.read, "read catalog version", pgx.RowTo[int64], catalogVersionSQL))
 }
@@ -153,15 +153,12 @@ type NewQueue struct {
 	Partitions int // 0 unless Fixed is set
 	QueueOptions
 	AutoCreated bool // created by a lookup; see PrepareFirstID and topic_to_queue
-	// Level is the feature level that the options need. Creating the queue raises the cluster to it,
-	// or fails with ErrOlderBroker.
-	Level FeatureLevel
 }
 
 // CreateQueue creates a queue with the partitions "0" to "n-1", or returns ErrExists. A retry with
 // the same call id returns the first attempt's result.
 func (db *DB) CreateQueue(ctx context.Context, call uuid.UUID, q NewQueue) (QueueRow, error) {
-	row, err := found(writeAtLevel(ctx, db, db.admin, q.Level, "create queue", pgx.RowTo[*QueueRow], queueCreateSQL,
+	row, err := found(writeRows(ctx, db, db.admin, "create queue", pgx.RowTo[*QueueRow], queueCreateSQL,
 		call, q.Name, q.Fixed, q.Partitions, q.withoutNulls(), q.AutoCreated))
 	if errors.Is(err, ErrNotFound) {
 		return row, fmt.Errorf("create queue %q: %w", q.Name, ErrExists)

@@ -259,7 +259,6 @@ func TestEveryOptionIsStored(t *testing.T) {
 		DedupQueueWide: &want.DedupQueueWide, DedupUntilCompleted: &want.DedupUntilCompleted, MaxLeased: &want.MaxLeased,
 		KeyOrder: &want.KeyOrder, HoldFailed: &want.HoldFailed, WorkerGroups: &want.WorkerGroups,
 		Configs: map[string]*string{"segment.ms": &value},
-		Level:   store.FeatureJobQueues,
 		Seen:    &store.QueueRow{QueueOptions: store.DefaultQueueOptions()},
 	}
 	if !allSet(reflect.ValueOf(patch)) {

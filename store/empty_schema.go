@@ -59,7 +59,7 @@ func initializeEmptySchema(ctx context.Context, conn *pgx.Conn, cfg Config, migr
 		}
 	}
 	batch.Queue(versionInsertSQL, len(applied))
-	if len(applied) > previousSchemaVersion {
+	if len(applied) >= previousSchemaVersion {
 		batch.Queue(olderReleasesExcludeSQL, previousSchemaVersion, previousFeatureLevel)
 	}
 	files := slices.Concat(applied, functions)

@@ -133,7 +133,7 @@ func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, rights schem
 	if rights.exists && !rights.create {
 		return checkMigrated(ctx, conn, cfg, rights, migrations, functions)
 	}
-	if known > previousSchemaVersion && stored.minSchema < previousSchemaVersion {
+	if known >= previousSchemaVersion && stored.minSchema < previousSchemaVersion {
 		if err := checkNoOlderBroker(ctx, conn); err != nil {
 			return err
 		}
@@ -256,6 +256,9 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 				return err
 			}
 		}
+	}
+	if err := excludeOlderReleases(ctx, conn, len(shipped), len(shipped)); err != nil { // in case no migration was missing
+		return err
 	}
 	if _, err := conn.Exec(ctx, versionCommentSQL); err != nil {
 		return fmt.Errorf("comment on the version table: %w", err)

@@ -87,10 +87,8 @@ func applyMigration(ctx context.Context, conn *pgx.Conn, cfg Config, m *migrate.
 	if err := setLockTimeout(ctx, conn, timeout); err != nil {
 		return err
 	}
-	if next.Sequence > previousSchemaVersion {
-		if err := excludeOlderReleases(ctx, conn); err != nil {
-			return fmt.Errorf("exclude the releases before %s: %w", previousRelease, err)
-		}
+	if err := excludeOlderReleases(ctx, conn, int(next.Sequence)-1, len(m.Migrations)); err != nil {
+		return err
 	}
 	err := m.MigrateTo(ctx, next.Sequence)
 	return cmp.Or(err, applyMigrationSettings(ctx, conn, cfg)) // tern has run RESET ALL

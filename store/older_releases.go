@@ -20,13 +20,17 @@ var (
 	olderFunctionsRefuseSQL = statement("older_functions_refuse")
 )
 
-// The previous release is the only one whose brokers may run beside this build. Older ones are excluded before
-// the first migration that it lacks. So later migrations and all code may rely on its schema and its feature level.
+// The previous release is the only one whose brokers may run beside this build. Every migration run excludes the
+// older ones. So later migrations and all code may rely on its schema and its feature level.
 const (
-	previousRelease       = "0.6.0"
-	previousSchemaVersion = 69
-	previousFeatureLevel  = FeatureKeyOrder
+	previousRelease       = "0.7.0"
+	previousSchemaVersion = 80
+	previousFeatureLevel  = FeatureWorkerGroups
 )
+
+// excludableSchemaVersion is the schema version from which older releases are excluded. The migrations after it drop
+// what those releases need, and the tables of earlier versions cannot record an exclusion.
+const excludableSchemaVersion = 69
 
 // olderBrokerPoll is the pause between two reads of the older brokers' heartbeats.
 const olderBrokerPoll = 100 * time.Millisecond
@@ -70,13 +74,20 @@ func checkNoOlderBroker(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // excludeOlderReleases keeps the releases before the previous one from starting, and their frozen brokers from
-// writing when they resume. It does nothing if they are excluded already.
-func excludeOlderReleases(ctx context.Context, conn *pgx.Conn) error {
-	return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
+// writing when they resume. It does nothing if they are excluded already, or if the schema version is too low.
+func excludeOlderReleases(ctx context.Context, conn *pgx.Conn, version, known int) error {
+	if version < excludableSchemaVersion || known < previousSchemaVersion {
+		return nil
+	}
+	err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
 		changed, err := tx.Exec(ctx, olderReleasesExcludeSQL, previousSchemaVersion, previousFeatureLevel)
 		if err == nil && changed.RowsAffected() > 0 {
 			_, err = tx.Exec(ctx, olderFunctionsRefuseSQL)
 		}
 		return err
 	})
+	if err != nil {
+		return fmt.Errorf("exclude the releases before %s: %w", previousRelease, err)
+	}
+	return nil
 }

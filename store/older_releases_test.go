@@ -21,8 +21,16 @@ import (
 // migrateAsThePreviousRelease creates the schema of the previous release, with one function of its own.
 func migrateAsThePreviousRelease(t *testing.T, cfg store.Config, pool *pgxpool.Pool) {
 	t.Helper()
+	migrateToVersion(t, cfg, pool, store.PreviousSchemaVersion)
+	exec(t, pool, `UPDATE cluster SET min_schema_version = 69, feature_level = 6; CREATE FUNCTION previous_5f3a09c1() RETURNS integer RETURN 1`)
+	exec(t, pool, `INSERT INTO schema_files (name, checksum, schema_version, feature_level) VALUES ('previous_5f3a09c1', '', $1, 7)`, store.PreviousSchemaVersion)
+}
+
+// migrateToVersion applies the first migrations, and installs no functions.
+func migrateToVersion(t *testing.T, cfg store.Config, pool *pgxpool.Pool, version int) {
+	t.Helper()
 	files := fstest.MapFS{}
-	for _, name := range shippedMigrations(t)[:store.PreviousSchemaVersion] {
+	for _, name := range shippedMigrations(t)[:version] {
 		text, err := fs.ReadFile(store.MigrationFiles, "schema/"+name+".sql")
 		if err != nil {
 			t.Fatal(err)
@@ -39,8 +47,6 @@ func migrateAsThePreviousRelease(t *testing.T, cfg store.Config, pool *pgxpool.P
 	if err := store.MigrateOn(t.Context(), conn.Conn(), cfg, files, nil); err != nil {
 		t.Fatal(err)
 	}
-	exec(t, pool, `CREATE FUNCTION previous_5f3a09c1() RETURNS integer RETURN 1`)
-	exec(t, pool, `INSERT INTO schema_files (name, checksum, schema_version) VALUES ('previous_5f3a09c1', '', $1)`, store.PreviousSchemaVersion)
 }
 
 // sendHeartbeats renews the heartbeat of a row of brokers until it is stopped.
@@ -69,7 +75,7 @@ func TestMigrationExcludesOlderReleases(t *testing.T) {
 	exec(t, pool, `INSERT INTO schema_files (name, checksum) SELECT proname, '' FROM pg_proc
 		            WHERE pronamespace = current_schema()::regnamespace AND proname ~ '_[0-9]$';
 		INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions) VALUES
-		    (1, gen_random_uuid(), 'previous', 1, '', '0.6.0', '{previous_5f3a09c1, access_change_1}'),
+		    (1, gen_random_uuid(), 'previous', 1, '', '0.7.0', '{previous_5f3a09c1}'),
 		    (2, gen_random_uuid(), 'running', 2, '', '0.5.0', '{append_1}'),
 		    (3, gen_random_uuid(), 'killed', 3, '', '0.5.0', '{append_1}')`)
 	defer sendHeartbeats(t, pool, 1)()
@@ -78,10 +84,10 @@ func TestMigrationExcludesOlderReleases(t *testing.T) {
 	stop := sendHeartbeats(t, pool, 2)
 	err := store.Migrate(t.Context(), cfg)
 	stop()
-	if want := `migrate: broker 2 at running:2 runs version "0.5.0", but only 0.6.0`; !strings.HasPrefix(fmt.Sprint(err), want) {
+	if want := `migrate: broker 2 at running:2 runs version "0.5.0", but only 0.7.0`; !strings.HasPrefix(fmt.Sprint(err), want) {
 		t.Errorf("beside an older broker: %v, want %s", err, want)
 	}
-	if got := query[string](t, pool, state); got != "69 2 0" {
+	if got := query[string](t, pool, state); got != "80 69 6" {
 		t.Fatalf("the refusal left the versions %s", got)
 	}
 	exec(t, pool, `SELECT standby_wait_1()`)
@@ -93,7 +99,7 @@ func TestMigrationExcludesOlderReleases(t *testing.T) {
 	if got := query[[]int](t, pool, `SELECT array_agg(id) FROM brokers WHERE instance::text = ANY ($1)`, instances); fmt.Sprint(got) != "[1]" {
 		t.Errorf("the brokers %v can still send heartbeats, want only the previous release's", got)
 	}
-	if got, want := query[string](t, pool, state), fmt.Sprint(len(shippedMigrations(t)), " 69 6"); got != want {
+	if got, want := query[string](t, pool, state), fmt.Sprint(len(shippedMigrations(t)), " 80 7"); got != want {
 		t.Errorf("the versions are %s, want %s", got, want)
 	}
 	exec(t, pool, `SELECT previous_5f3a09c1()`)
@@ -107,11 +113,28 @@ func TestMigrationExcludesOlderReleases(t *testing.T) {
 	}
 }
 
+// A frozen broker must not resume on a schema from which a migration has dropped what it needs.
+//
+//tier:gate
+func TestInterruptedUpgradeHasExcludedOlderReleases(t *testing.T) {
+	t.Parallel()
+	cfg := storetest.NewSchema(t)
+	pool := poolIn(t, cfg.URL, cfg.Schema)
+	migrateToVersion(t, cfg, pool, 69)
+	exec(t, pool, `DROP FUNCTION abandon_checkpoints`) // so that migration 76 fails
+	if err := store.Migrate(t.Context(), cfg); err == nil {
+		t.Fatal("the migration succeeded")
+	}
+	if got := query[string](t, pool, `SELECT concat_ws(' ', (TABLE schema_version), min_schema_version) FROM cluster`); got != "75 80" {
+		t.Errorf("the schema version and the required version are %s, want 75 80", got)
+	}
+}
+
 //tier:gate
 func TestInterruptedUpgradeIsNoDamage(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)
-	migrateAsThePreviousRelease(t, cfg, poolIn(t, cfg.URL, cfg.Schema))
+	migrateToVersion(t, cfg, poolIn(t, cfg.URL, cfg.Schema), 69)
 	if err := <-startMigration(t, cfg, `SELECT 1 / 0`); !strings.Contains(fmt.Sprint(err), "division by zero") {
 		t.Fatalf("the last migration: %v", err)
 	}

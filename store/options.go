@@ -71,7 +71,7 @@ type QueueOptions struct {
 	KeyOrder   bool `json:"key_order"`
 	HoldFailed bool `json:"hold_failed"`
 
-	// WorkerGroups needs FeatureWorkerGroups unless it is empty. It is never nil when read.
+	// WorkerGroups is never nil when read.
 	WorkerGroups []string `json:"worker_groups"`
 }
 
@@ -161,9 +161,6 @@ type QueuePatch struct {
 	HoldFailed                  *bool     `json:"hold_failed,omitempty"`
 	WorkerGroups                *[]string `json:"worker_groups,omitempty"`
 
-	// Level is the feature level that the options need. Applying the patch raises the cluster to it,
-	// or fails with ErrOlderBroker.
-	Level FeatureLevel `json:"-"`
 	// Seen, unless it is nil, is the row from which the patch was derived. Configure returns ErrNotFound if
 	// its options, ID or Fixed have changed. For a missing queue, pass a row with only DefaultQueueOptions.
 	Seen *QueueRow `json:"-"`
@@ -218,7 +215,7 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 		After, Before QueueRow
 		Created       bool
 	}
-	c, err := found(writeAtLevel(ctx, db, db.admin, p.Level, "configure queue", pgx.RowTo[*change], queueConfigureSQL,
+	c, err := found(writeRows(ctx, db, db.admin, "configure queue", pgx.RowTo[*change], queueConfigureSQL,
 		call, name, configureModes[mode], json.RawMessage(options), p.Configs, seen))
 	return c.After, c.Before, c.Created, optionsError(err)
 }

@@ -59,7 +59,7 @@ func TestTheManualMendsAStoppedSubscriber(t *testing.T) {
 	caughtUp()
 
 	cfg := store.Config{URL: publisher.URL, Schema: "queen", AllowPublications: true}
-	migrateAsThePreviousRelease(t, cfg, shop)
+	migrateToVersion(t, cfg, shop, 69)
 	mendAfter(`"queen.schema_version" does not exist`)
 	exec(t, replica, `ALTER SUBSCRIPTION shop REFRESH PUBLICATION`)
 	caughtUp()

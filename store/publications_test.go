@@ -64,7 +64,7 @@ func TestAFirstInstallationSparesALogicalReplica(t *testing.T) {
 	cfg.Schema = "upgraded"
 	allowed := cfg
 	allowed.AllowPublications = true
-	migrateAsThePreviousRelease(t, allowed, poolIn(t, cfg.URL, cfg.Schema))
+	migrateToVersion(t, allowed, poolIn(t, cfg.URL, cfg.Schema), 69)
 	install("an upgrade", cfg.Schema)
 	if got := log.String(); !strings.Contains(got, "table group_skips") || !strings.Contains(got, "column broker_endpoints.failing_tasks") || strings.Contains(got, "table queues") {
 		t.Errorf("the upgrade logged %s", got)

@@ -24,28 +24,8 @@ var (
 // broker that supports less. docs/contributing.md says how to add a level.
 type FeatureLevel int32
 
-// FeatureTransactions allows Kafka transactions and version 2 of the segment header.
-const FeatureTransactions FeatureLevel = 1
-
-// FeatureObjects allows merged segments, object references and version 3 of the segment header.
-const FeatureObjects FeatureLevel = 2
-
-// FeatureShareGroups allows share groups and unordered groups.
-const FeatureShareGroups FeatureLevel = 3
-
-// FeatureJobQueues allows the table share_retries, replays to one group, mirrors, and the options of job queues.
-const FeatureJobQueues FeatureLevel = 4
-
-// FeatureLargeQueues allows an HTTP queue with 1,000 partitions to get more without a change to its row
-// or to the catalog version. It also allows ids in Kafka transactions, and the queue options of release 0.4.0.
-const FeatureLargeQueues FeatureLevel = 5
-
-// FeatureKeyOrder allows groups that keep order by key, and held jobs.
-const FeatureKeyOrder FeatureLevel = 6
-
-// FeatureWorkerGroups allows the queue option workerGroups. An older broker's retention would ignore it, and
-// delete jobs that the workers have not run. It also allows repeating timers, which such a broker would fire
-// once and delete. The cluster reaches it when either is first used.
+// FeatureWorkerGroups is the level of release 0.7.0, which every cluster has. It added the queue option workerGroups
+// and repeating timers.
 const FeatureWorkerGroups FeatureLevel = 7
 
 // newestFeatureLevel is the highest level this binary supports.

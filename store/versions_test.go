@@ -107,11 +107,14 @@ func (b leveledBroker) wantLevel(t *testing.T, extra store.FeatureLevel) {
 func TestOnlyARestoreLowersTheKnownFeatureLevel(t *testing.T) {
 	t.Parallel()
 	direct, ctx := storetest.Isolated(t), t.Context()
+	const lower, higher = store.NewestFeatureLevel - 1, store.NewestFeatureLevel
+	restore := func() { exec(t, storetest.Pool(t, direct), `UPDATE cluster SET feature_level = $1`, lower) }
+	restore()
 	var db *store.DB
 	var overtake atomic.Bool
 	db = storetest.Intercept(t, direct, func([]byte) bool {
 		if overtake.Swap(false) { // while the response with the old level is in transit
-			if raised, err := db.RaiseFeatureLevel(ctx, store.FeatureWorkerGroups); err != nil || !raised {
+			if raised, err := db.RaiseFeatureLevel(ctx, higher); err != nil || !raised {
 				t.Errorf("RaiseFeatureLevel: %v, %v", raised, err)
 			}
 		}
@@ -123,11 +126,11 @@ func TestOnlyARestoreLowersTheKnownFeatureLevel(t *testing.T) {
 			t.Fatalf("feature level is %d (%v), want %d", db.FeatureLevel(), err, want)
 		}
 	}
-	syncTo(store.FeatureKeyOrder)
+	syncTo(lower)
 	overtake.Store(true)
-	syncTo(store.FeatureWorkerGroups)
-	exec(t, storetest.Pool(t, direct), `UPDATE cluster SET feature_level = 6`)
-	syncTo(store.FeatureKeyOrder)
+	syncTo(higher)
+	restore()
+	syncTo(lower)
 }
 
 func TestFeatureLevelFollowsTheOldestBroker(t *testing.T) {

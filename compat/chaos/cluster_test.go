@@ -14,10 +14,10 @@ import (
 )
 
 // previousRelease is the release from which the cluster is upgraded.
-const previousRelease = "0.6.0"
+const previousRelease = "0.7.0"
 
 // laterWorkloads start after the upgrade, because they need features or fixes that release lacks.
-var laterWorkloads = []string{"late-workers", "complete", "repeating-timers", "monitors"}
+var laterWorkloads []string
 
 // leaderTTL is ttl in patroni.yml.
 const leaderTTL = 20 * time.Second

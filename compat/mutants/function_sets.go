@@ -23,6 +23,7 @@ func init() {
 	add("another process inherits a peer key", endpoints, "store/query/cluster.sql", " AND e.instance = b.instance", "")
 	add("the migration runs beside an older broker", older, "store/older_releases.go", "running != nil", "false")
 	add("the previous release counts as older", older, migrate, "::integer >= $1", "::integer > $1")
+	add("older brokers are excluded only at the end", "TestInterruptedUpgradeHasExcluded", "store/older_releases.go", "version < excludableSchemaVersion", "version < known")
 	add("a frozen older broker can write", older, "store/older_releases.go", "changed.RowsAffected() > 0", "changed.RowsAffected() > 1")
 	add("a frozen older broker keeps its id", older, migrate, "SET instance = gen_random_uuid()", "SET instance = instance")
 	add("the previous release loses its functions", older, migrate, "s.schema_version < (", "s.schema_version <= (")

@@ -27,7 +27,6 @@ func init() {
 	add("a new schedule repeats an occurrence", service, "TestChangedScheduleSkipsATimeThatHasJustFired", declare, "x.at > GREATEST(v_now, ", "x.at > GREATEST('-infinity', ")
 	add("occurrences share an id from the dedup source", service, "TestOccurrencesHaveTheirOwnIDs", "queen/internal/timer/message.go",
 		"m.ID = transactionID(t.ID, base)", "m.ID = nil")
-	add("a transaction leaves the feature level", service, "TestOnlyACommittedRepeatingTimerRaises", "transaction.sql", "PERFORM timers_level_use(p_timers);", "")
 	add("occurrences pass the storage limit", "./queen/internal/blackbox/storage", "TestRepeatingTimerWaitsAtTheStorageLimit", "queen/internal/timer/fire.go",
 		"why = svc.cfg.Storage.Refusal(t.Queue)", "_ = why")
 	add("a repeated hour fires twice", "./queen/internal/recurrence", "TestCronTimes", "queen/internal/recurrence/calendar.go", "from = passed", "_ = passed")

@@ -10,7 +10,6 @@ import (
 	"queenmq/compat/testkit/poll"
 )
 
-// The released broker knows no receipts, but its seeks and conversions fire the triggers.
 func TestJobsCompleteInSQLBesideAReleasedBroker(t *testing.T) {
 	t.Parallel()
 	db := externalDatabase(t)
@@ -23,7 +22,7 @@ func TestJobsCompleteInSQLBesideAReleasedBroker(t *testing.T) {
 	const group = "POST /api/v1/consumer-groups/g/queues/q/"
 	complete := func() any {
 		m := at(old.pop(t, "q", "g"), 0)
-		db.exec(t, fmt.Sprintf(`SELECT complete('%s', %s, 0)`, at(m, "leaseId"), at(m, "partitionId")))
+		db.complete(t, m)
 		return m
 	}
 	generation := func() []string { return db.column(t, `SELECT generation::text FROM job_generations`) }
@@ -36,6 +35,6 @@ func TestJobsCompleteInSQLBesideAReleasedBroker(t *testing.T) {
 	complete()
 	equal(t, "after the seek", generation(), "[1]")
 
-	check(t, old.Kill()) // it has the lowest id, so no broker has swept so far
+	check(t, old.Kill())
 	poll.Until(t, "the job is finished", func() bool { return fmt.Sprint(db.column(t, `SELECT lag::text FROM consumer_lag`)) == "[0]" })
 }

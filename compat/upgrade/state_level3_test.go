@@ -23,7 +23,11 @@ func (r release) args(t *testing.T) []string {
 	if r.featureLevel < 2 {
 		return nil
 	}
-	return []string{"--object-store=file://" + t.TempDir(), "--default-storage=database", "--direct-min-bytes=1", "--merge-after=1s"}
+	args := []string{"--object-store=file://" + t.TempDir(), "--default-storage=database", "--direct-min-bytes=1", "--merge-after=1s"}
+	if r.featureLevel >= 7 {
+		args = append(args, "--max-storage=10GB")
+	}
+	return args
 }
 
 // level3State is the unfinished work of features up to level 3.

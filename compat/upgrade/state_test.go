@@ -29,6 +29,7 @@ type state struct {
 	level5     *level5State
 	level6     *level6State
 	schema69   *schema69State
+	level7     *level7State
 }
 
 // storeState fills every table of the released schema through the broker's APIs. A running
@@ -50,6 +51,9 @@ func storeState(t *testing.T, r release, n node, db database) state {
 	}
 	if r.atLeast("0.6.0") {
 		s.schema69 = storeSchema69State(t, n, db)
+	}
+	if r.featureLevel >= 7 {
+		s.level7 = storeLevel7State(t, n, db)
 	}
 	db.exec(t, `INSERT INTO group_activity VALUES ('members', now()) ON CONFLICT DO NOTHING`) // a broker writes this table too rarely to wait for it
 	for _, table := range db.column(t, `SELECT tablename::text FROM pg_tables WHERE schemaname = 'queen' AND tablename <> 'outbox_pending'`) {
@@ -223,6 +227,9 @@ func (s state) resume(t *testing.T, n node, db database) {
 	equal(t, "dead-lettered by its second failure", at(n.ack(t, at(n.pop(t, "jobs", "failing"), 0), "failed"), "deadLettered"), "true")
 	equal(t, "replayed", at(n.call(t, "POST /api/v1/dlq/replay", `{"queue":"jobs","consumerGroup":"rejecting"}`), "replayed"), "1")
 	equal(t, "once key won again", at(n.call(t, "POST /api/v1/kv/app/welcome", `{"op":"once","ttlSeconds":60}`), "won"), "false")
+	if s.level7 != nil { // before the wait for all timers, because it cancels one that repeats
+		s.level7.resume(t, n, db)
+	}
 	db.exec(t, `UPDATE timers SET due_at = now(), deliver_at = now()`)
 	poll.Until(t, "the timer", func() bool { return len(db.column(t, `SELECT timer_key FROM timers`)) == 0 })
 	equal(t, "timer messages", pluck(n.pop(t, "reminders", "g"), "transactionId"), "[reminder]")

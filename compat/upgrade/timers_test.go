@@ -3,8 +3,6 @@
 package upgrade
 
 import (
-	"net/http"
-	"syscall"
 	"testing"
 
 	"queenmq/compat/broker"
@@ -54,47 +52,4 @@ func testMessagesThatOnlyAReleaseAcceptsFailVisibly(t *testing.T, r release) {
 	equal(t, "the index", db.column(t, `SELECT indisvalid::text FROM pg_index WHERE indexrelid = 'timers_queue_due'::regclass`), "[true]")
 	equal(t, "grants", db.column(t, `SELECT grantee || ':' || queue_prefix FROM push_grants()`), "[early:]")
 	db.exec(t, `SELECT grant_push('limited', 'p'); SET ROLE limited; SELECT push('q', '1'); RESET ROLE`) // as a member of early
-}
-
-// The timer's id is a duplicate, so the released broker would delete it without a write to the log.
-//
-//tier:gate
-func TestReleasedBrokerCannotEndARepeatingTimer(t *testing.T) {
-	t.Parallel()
-	db := externalDatabase(t)
-	cfg := broker.Config{DatabaseURL: db.url}
-	old := start(t, previousRelease.binary, cfg)
-	old.push(t, "q", "stored")
-	const once = `[{"op":"schedule","queue":"q","timerKey":"once","data":1,"delayMs":0}]`
-	old.call(t, "POST /api/v1/timers", once)
-	current := start(t, currentBinary, cfg)
-	const repeating = `[{"op":"schedule","queue":"q","timerKey":"k","txn":"stored","data":1,"every":"1h"}]`
-	wantUnavailable(t, current, "POST /api/v1/timers", repeating, "upgrade all brokers")
-	wantUnavailable(t, current, "POST /api/v1/transaction", `{"timers":`+repeating+`}`, "upgrade all brokers")
-	if status, doc, err := old.request(t.Context(), "POST /api/v1/timers", repeating); status != http.StatusBadRequest {
-		t.Errorf("at the released broker: status %d, %v, %v", status, doc, err)
-	}
-	check(t, current.Kill())
-	old.call(t, "POST /api/v1/timers", once)
-	poll.Until(t, "the released broker fires timers on the new schema", func() bool { return len(db.column(t, `SELECT queue FROM timers`)) == 0 })
-	wantNoSQLErrors(t, old)
-
-	current = start(t, currentBinary, cfg)
-	check(t, old.Signal(syscall.SIGSTOP))
-	// It counts as silent from the start of PostgreSQL at the earliest, so the test sets the level itself.
-	db.exec(t, `UPDATE cluster SET feature_level = 7`)
-	current.call(t, "POST /api/v1/timers", repeating)
-	check(t, current.Kill())
-	db.exec(t, `UPDATE timers SET keyed_due_at = now()`)
-	db.exec(t, `BEGIN; LOCK TABLE schema_version`) // as in resumeWithWrites
-	check(t, old.Signal(syscall.SIGCONT))
-	poll.Until(t, "the released broker has tried", func() bool {
-		return len(db.column(t, `SELECT queue FROM timers WHERE attempts = 0`)) == 0
-	})
-	equal(t, "the timer", db.column(t, `SELECT timer_key FROM timers`), "[k]")
-	db.exec(t, `ROLLBACK`)
-	check(t, old.Kill())
-
-	start(t, currentBinary, cfg)
-	poll.Until(t, "the timer moves on", func() bool { return len(db.column(t, `SELECT queue FROM timers WHERE headers[3] IS NOT NULL`)) == 1 })
 }

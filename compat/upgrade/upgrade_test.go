@@ -67,12 +67,6 @@ func TestRollingUpgrade(t *testing.T) {
 	equal(t, "push to a restarted released broker", restarted.push(t, "many", "new", "newer"), "[duplicate queued]")
 	testJobQueuesAreShared(t, restarted, current)
 	testConversion(t, restarted, current)
-	testUsersChangeAtTheReleasedBroker(t, restarted)
-}
-
-// The released broker refuses to disable a user beside a broker that it takes for too old to enforce that.
-func testUsersChangeAtTheReleasedBroker(t *testing.T, old node) {
-	old.call(t, "PATCH /api/v1/users/leaver", `{"disabled":true}`)
 }
 
 // wantNoSQLErrors reads the logs, because retries and background tasks would hide SQL that no longer fits the schema.
@@ -119,7 +113,7 @@ func TestPausedReleasedBrokerCannotWriteAtAHigherFeatureLevel(t *testing.T) {
 	old.push(t, "q", "before")
 	check(t, db.migrate(t, currentBinary))
 	raise := func(silentMs int) error {
-		_, err := db.conn.Exec(t.Context(), storetest.SQL(`SELECT feature_level_use(7, $1)`), silentMs)
+		_, err := db.conn.Exec(t.Context(), storetest.SQL(`SELECT feature_level_use($1, $2)`), previousRelease.featureLevel+1, silentMs)
 		return err
 	}
 	if err := raise(3600_000); !strings.Contains(fmt.Sprint(err), "QF001") {

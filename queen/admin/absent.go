@@ -115,8 +115,6 @@ func (absent) CountTimers(context.Context, []string) ([]queen.TimerCount, error)
 	return nil, errUnsupported
 }
 
-func (absent) EnableMirrors(context.Context) error { return errUnsupported }
-
 func (absent) CheckMirror(context.Context, queen.MirrorSpec) error { return errUnsupported }
 
 func (absent) BeginMirror(context.Context, queen.MirrorSpec) error { return errUnsupported }

@@ -147,7 +147,6 @@ type (
 		TimerQueuesWhere(ctx context.Context, keep func(queue string) bool) ([]string, error)
 	}
 	mirrorEngine interface {
-		EnableMirrors(ctx context.Context) error
 		CheckMirror(ctx context.Context, s queen.MirrorSpec) error
 		BeginMirror(ctx context.Context, s queen.MirrorSpec) error
 		Import(ctx context.Context, items []queen.ImportItem) ([]queen.Imported, error)

@@ -13,7 +13,6 @@ import (
 // releasedMirrorEngine has the methods that the mirror routes needed in 0.3.0.
 type releasedMirrorEngine interface {
 	queueFinder
-	EnableMirrors(ctx context.Context) error
 	CheckMirror(ctx context.Context, s queen.MirrorSpec) error
 	BeginMirror(ctx context.Context, s queen.MirrorSpec) error
 	Import(ctx context.Context, items []queen.ImportItem) ([]queen.Imported, error)

@@ -24,7 +24,7 @@ type TimerOp struct {
 	// Cron or Every makes the timer repeat, and excludes Delay and DeliverAt. Without an ID, each occurrence has
 	// its own. Scheduling it again with the same Cron and TimeZone, or the same Every, keeps its next time.
 	//
-	// The tags let a broker of the previous release decode a forwarded timer that does not repeat.
+	// The tags are part of the protocol between brokers.
 	Cron     string        `cbor:",omitempty"` // five fields, as in "30 9 * * MON-FRI"
 	TimeZone string        `cbor:",omitempty"` // the IANA name of the zone of Cron; empty is UTC
 	Every    time.Duration `cbor:",omitempty"` // at least a second; the first time is one interval from now

@@ -35,9 +35,8 @@ SELECT c.catalog_version, c.swept_version, queue_json(to_jsonb(q))
  ORDER BY q.version, q.id
 
 -- name: queue_create
--- The call of queue_create. A new queue raises the feature level to $7, unless that is null.
-SELECT r FROM queue_create($1, $2, $3, $4, $5, $6) r
- WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use($7, $8) END
+-- The call of queue_create.
+SELECT queue_create($1, $2, $3, $4, $5, $6)
 
 -- name: queue_first_id
 -- The call of queue_first_id.
@@ -106,10 +105,8 @@ SELECT c.catalog_version, c.swept_version > $1,
   FROM cluster c
 
 -- name: queue_configure
--- The call of queue_configure: the queue after, before, and whether it is new. A change raises the
--- feature level to $7, unless that is null.
+-- The call of queue_configure: the queue after, before, and whether it is new.
 SELECT CASE WHEN r ? 'after' THEN r || jsonb_build_object('after', queue_json(r -> 'after')) ELSE r END FROM queue_configure($1, $2, $3, $4, $5, $6) r
- WHERE CASE WHEN $7::integer IS NULL OR r = 'null' THEN true ELSE feature_level_use($7, $8) END
 
 -- name: queue_to_configure
 -- A queue, whether it is an unused topic with the options in topic, and whether a Kafka group reads its named partitions.

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// previousRelease is the commit of 0.6.0.
-	previousRelease = "9e61109751c85e26b8f1c74edc19cd3936e2c3c4"
+	// previousRelease is the commit of 0.7.0.
+	previousRelease = "35d257ade89a6b252226c62c47687dda5d64958c"
 	unitFile        = "/usr/lib/systemd/system/queen.service"
 	hostPlatform    = "PLATFORMS=linux/" + runtime.GOARCH
 )

@@ -17,6 +17,7 @@ var commits = map[string]string{
 	"0.4.0": "a86b065a19ef0f75ee70ffb1c83d6d8fb240f070",
 	"0.5.0": "30396cdd9910f3e584b974646dbec32e666c04bb",
 	"0.6.0": "9e61109751c85e26b8f1c74edc19cd3936e2c3c4",
+	"0.7.0": "35d257ade89a6b252226c62c47687dda5d64958c",
 }
 
 // Extract writes a release's source to a new directory in dir, and returns its path.

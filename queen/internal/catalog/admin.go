@@ -121,21 +121,17 @@ func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queent
 		}
 		return queentype.Queue{Name: n.Name, Partitions: n.Partitions, Fixed: true, Options: n.Options}, noSpace
 	}
-	level, feature := requiredLevel(&n.Options)
 	call := uuid.Must(uuid.NewV7())
 	var row store.QueueRow
 	err := adm.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		row, err = adm.db.CreateQueue(ctx, call, store.NewQueue{
 			Name: n.Name, Partitions: n.Partitions, Fixed: true, AutoCreated: n.AutoCreated,
-			QueueOptions: optionsRow(n.Options), Level: level,
+			QueueOptions: optionsRow(n.Options),
 		})
 		return err
 	})
 	if errors.Is(err, store.ErrSourceOrCompact) {
 		return queentype.Queue{}, errInheritsCompaction
-	}
-	if errors.Is(err, store.ErrOlderBroker) {
-		return queentype.Queue{}, olderBrokerError(feature)
 	}
 	if errors.Is(err, store.ErrExists) {
 		return queentype.Queue{}, fmt.Errorf("%w: %q", model.ErrQueueExists, n.Name)

@@ -116,9 +116,8 @@ func validateQueue(q *queentype.Queue) error {
 // storeOptions applies a valid patch, or returns errTargetChanged.
 func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.OptionsPatch) (queentype.Configured, error) {
 	name, options := t.Queue.Name, p.Apply(queueopt.DefaultOptions(), queueopt.DefaultOptions())
-	level, feature := requiredLevel(&options)
 	patch := patchRow(p)
-	patch.Level, patch.Seen = level, &t.Queue
+	patch.Seen = &t.Queue
 	mode := store.ConfigureReplace
 	switch {
 	case t.Unused:
@@ -132,7 +131,7 @@ func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.Optio
 	epoch := adm.db.Incarnation().Epoch
 	err := adm.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		if p.New && !t.Unused {
-			row, err = adm.db.CreateQueue(ctx, call, store.NewQueue{Name: name, QueueOptions: optionsRow(options), Level: level})
+			row, err = adm.db.CreateQueue(ctx, call, store.NewQueue{Name: name, QueueOptions: optionsRow(options)})
 			created = true
 			return err
 		}
@@ -142,8 +141,6 @@ func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.Optio
 	switch {
 	case errors.Is(err, store.ErrSourceOrCompact): // only SQL applies the cluster-wide defaults
 		return queentype.Configured{}, model.ErrKeySourceWithCompaction
-	case errors.Is(err, store.ErrOlderBroker):
-		return queentype.Configured{}, olderBrokerError(feature)
 	case errors.Is(err, store.ErrExists), errors.Is(err, store.ErrNotFound):
 		return queentype.Configured{}, errTargetChanged
 	case err != nil:
@@ -167,22 +164,6 @@ func (c *Catalog) update(ctx context.Context, epoch int32, row store.QueueRow) {
 	default:
 		_, _ = c.loadInto(ctx, q, row) // only reading new partitions can fail, and the next refresh repeats that
 	}
-}
-
-// requiredLevel returns the feature level at which every broker enforces the options, and names an
-// option that needs it.
-func requiredLevel(options *queentype.QueueOptions) (level store.FeatureLevel, feature string) {
-	for _, o := range queueopt.Options {
-		if o.Level > level && !o.IsZero(options) {
-			level, feature = o.Level, "the option "+o.Name
-		}
-	}
-	return level, feature
-}
-
-// olderBrokerError is the ErrUnavailable for a feature whose level cannot be reached yet.
-func olderBrokerError(feature string) error {
-	return fmt.Errorf("%w: %s is off while an older broker is running; upgrade all brokers", model.ErrUnavailable, feature)
 }
 
 // topicKeepsPartitionsError refuses deleteIdlePartitionsSeconds on a topic.

@@ -111,19 +111,6 @@ func TestARequestWithAnUnknownFieldIsRefused(t *testing.T) {
 	}
 }
 
-func TestATimerThatFiresOnceHasOnlyReleasedFields(t *testing.T) {
-	var got struct {
-		CatalogChanges int64
-		Transaction    struct {
-			Operations, KV any
-			Timers         []struct{ Cancel, Queue, Key, Partition, ID, Payload, Delay, DeliverAt, RecordKey, Headers any }
-		}
-	}
-	if err := decoder.Unmarshal(encode(request{Transaction: &queentype.Transaction{Timers: []queentype.TimerOp{{}}}}), &got); err != nil {
-		t.Error(err)
-	}
-}
-
 func TestRepliesHaveTheFormatOfTheProtocol(t *testing.T) {
 	full := filled[reply](1)
 	full.Transacted.Timers[0].Repeat = nil // only a broker that knows it can ask for it

@@ -170,7 +170,7 @@ func (t *transaction) attempt(ctx context.Context) (*queentype.Transacted, error
 		return err
 	})
 	if err != nil {
-		return nil, timer.ExplainOlderBroker(err)
+		return nil, err
 	}
 	if got.Status == store.TransactionCommitted {
 		t.reportStored(ctx, targets, got.Segments)

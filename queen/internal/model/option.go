@@ -3,8 +3,6 @@ package model
 import (
 	"reflect"
 	"slices"
-
-	"queenmq/store"
 )
 
 // OptionSpec is a row of OptionSpecs. Its value is an int64, float64, bool, string or []string.
@@ -22,8 +20,6 @@ type OptionSpec struct {
 	Choices   []string // of a string, or the names of false and true
 	Multiple  bool     // the value lists any number of Choices, separated by commas
 	Negated   bool     // the field holds the opposite of the value
-	// Level is the feature level that the field needs unless it is zero.
-	Level store.FeatureLevel
 	// Kept marks an option that is newer than release 0.3.0. A full configure keeps it unless it names it.
 	Kept bool
 	// Pattern marks a string of the form KEYWORD or KEYWORD:NAME, and describes it in OpenAPI.

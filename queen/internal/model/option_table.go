@@ -113,7 +113,7 @@ var OptionSpecs = []*OptionSpec{
 		Help: "Delete messages of any age once all these groups have completed them.",
 	},
 	{
-		Field: "WorkerGroups", Name: "workerGroups", Max: RetentionGroupsMax, check: validWorkerGroup, Level: store.FeatureWorkerGroups, Kept: true,
+		Field: "WorkerGroups", Name: "workerGroups", Max: RetentionGroupsMax, check: validWorkerGroup, Kept: true,
 		Section: SectionConsumers, Label: "Worker groups",
 		Help:   "The groups that run the jobs. Deleting completed jobs waits for these and for `retentionGroups`, even while they do not exist, and for no other group.",
 		Config: "queen.worker.groups", ConfigDoc: "The groups that run the topic's jobs. Deleting completed jobs waits for them, and they start at the oldest record.",

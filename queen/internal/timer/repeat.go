@@ -23,16 +23,6 @@ const (
 	timesShown = 5 // of a repeating timer, in results
 )
 
-var errOlderBroker = fmt.Errorf("%w: repeating timers are off while an older broker is running; upgrade all brokers", model.ErrUnavailable)
-
-// ExplainOlderBroker replaces the error of a call that an older broker kept from storing a repeating timer.
-func ExplainOlderBroker(err error) error {
-	if errors.Is(err, store.ErrOlderBroker) {
-		return errOlderBroker
-	}
-	return err
-}
-
 // storedRule validates how a timer repeats. It returns nil for a timer that fires once.
 func storedRule(o *queentype.TimerOp) ([]byte, error) {
 	rule := recurrence.Rule{Cron: o.Cron, TimeZone: o.TimeZone, Every: o.Every}

@@ -55,7 +55,7 @@ func (svc *Service) Apply(ctx context.Context, ops []queentype.TimerOp) ([]queen
 			err = wait.Pause(ctx, LockedError(&ops[locked.Op]))
 		}
 		if err != nil {
-			return nil, Uncertain(ExplainOlderBroker(err), uncertain)
+			return nil, Uncertain(err, uncertain)
 		}
 	}
 	svc.NotifyScheduled(ops)

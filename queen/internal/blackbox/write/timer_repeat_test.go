@@ -329,19 +329,16 @@ func TestRepeatingTimerRecreatesItsQueue(t *testing.T) {
 	r.Want(r.stored(1)[0].ID, next.MessageID)
 }
 
-func TestOnlyACommittedRepeatingTimerRaisesTheFeatureLevel(t *testing.T) {
+func TestOnlyACommittedTransactionStoresARepeatingTimer(t *testing.T) {
 	t.Parallel()
 	r := openRepeater(t, storetest.Isolated(t), queen.OptionsPatch{})
-	level := func() store.FeatureLevel {
-		return enginetest.Query[store.FeatureLevel](t, r.DB, `SELECT feature_level FROM cluster`)
-	}
 	enginetest.PushOne(t, r.Broker, "q", "a")
 	r.declare(queen.TimerOp{Queue: "q", Key: "once", Payload: []byte("1"), Delay: time.Hour})
 	tx := queen.Transaction{Timers: []queen.TimerOp{repeatAt("@yearly")}, Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}}
-	r.Want([]any{enginetest.Transact(t, r.Broker, tx).Reason, level(), r.Count("timers")}, []any{queen.RollbackDuplicate, store.FeatureKeyOrder, 1})
+	r.Want([]any{enginetest.Transact(t, r.Broker, tx).Reason, r.Count("timers")}, []any{queen.RollbackDuplicate, 1})
 	tx.Operations = nil
 	got := enginetest.Transact(t, r.Broker, tx).Timers[0]
-	r.Want([]any{got.DeliverAt.UTC().YearDay(), got.Repeat.TimeZone, level()}, []any{1, "UTC", store.FeatureWorkerGroups})
+	r.Want([]any{got.DeliverAt.UTC().YearDay(), got.Repeat.TimeZone, r.Count("timers")}, []any{1, "UTC", 2})
 }
 
 func TestBadRepeatingTimersAreRefused(t *testing.T) {

@@ -27,7 +27,7 @@
 -- the results duplicate, ack and kv are stored too, for the reason given in kv_call.
 --
 -- Locks: the call's advisory lock, that of a replay's id, keys, timers, growing queues by name, receipts, partitions,
--- cursors or job_outcomes, dead_segments, dedup_index, then the cluster row and those of timers_level_use.
+-- cursors or job_outcomes, dead_segments, dedup_index, then the cluster row.
 CREATE FUNCTION transaction(
     p_call            uuid,
     p_repeat          boolean,
@@ -222,9 +222,6 @@ BEGIN
 
         IF v_grown <> '{}' THEN
             PERFORM partitions_announce(g.id) FROM (SELECT DISTINCT unnest(v_grown)) g(id);
-        END IF;
-        IF p_timers IS NOT NULL THEN
-            PERFORM timers_level_use(p_timers);
         END IF;
         v_answer := jsonb_build_object('status', 'committed', 'segments', v_segments, 'kv', v_kv, 'timers', v_timers, 'acks', v_acks);
     EXCEPTION WHEN SQLSTATE 'QT001' THEN

@@ -5,8 +5,6 @@
 -- With p_wait, it also waits briefly for the partitions. A partition that another broker
 -- writes to constantly would otherwise always be skipped.
 --
--- Do not rename this function: release 0.6.0 recognizes another broker's outbox support by its name.
---
 -- Locks: outbox rows, skipped if locked; then partitions in ascending id.
 -- Indexes: outbox_pending_pkey, log_partitions_pkey.
 CREATE FUNCTION outbox_claim(p_rows bigint[], p_partitions bigint[], p_wait boolean) RETURNS bigint[]

@@ -1,7 +1,7 @@
 -- timers_apply schedules and cancels timers.
 --
 -- p_ops is an array of store.TimerOp. Scheduling replaces a pending timer, with its attempts.
--- timer_declare stores a repeating timer. The caller must then call timers_level_use.
+-- timer_declare stores a repeating timer.
 --
 -- It returns one {"status", "deliver"} per operation, in order, with the time in microseconds.
 -- The status is scheduled, rescheduled, unchanged, cancelled or absent.

@@ -9,19 +9,15 @@ import (
 	"queenmq/queen"
 )
 
-func (s *secured) featureLevel() string { return s.stored(`SELECT feature_level::text FROM cluster`) }
-
-// wantUnchanged checks that an action leaves the feature level, the queues and the dead letters as they were.
+// wantUnchanged checks that an action leaves the queues and the dead letters as they were.
 func (s *secured) wantUnchanged(name string, action func()) {
 	s.t.Helper()
-	const state = `SELECT concat_ws(' ', c.feature_level, c.catalog_version, ARRAY(SELECT name FROM queues ORDER BY name),
+	const state = `SELECT concat_ws(' ', c.catalog_version, ARRAY(SELECT name FROM queues ORDER BY name),
 		(SELECT count(*) FROM dead_letters WHERE replay IS NULL)) FROM cluster c`
 	before := s.stored(state)
 	action()
 	if after := s.stored(state); after != before {
-		s.t.Errorf("%s changed the level, catalog version, queues or dead letters from %s to %s", name, before, after)
-		s.stored(`UPDATE cluster SET feature_level = 6 RETURNING ''`)
-		s.must(s.db.SyncVersions(s.t.Context()))
+		s.t.Errorf("%s changed the catalog version, queues or dead letters from %s to %s", name, before, after)
 	}
 }
 
@@ -32,7 +28,7 @@ func (s *secured) wantRefused(authorization, request string, status int) (respon
 }
 
 //tier:gate
-func TestARefusalLeavesTheFeatureLevel(t *testing.T) {
+func TestARefusalChangesNothing(t *testing.T) {
 	t.Parallel()
 	s, ctx := newSecured(t), t.Context()
 	s.send("", `POST resources/queues/a.b {"partitions":2,"configs":{"queen.dedup.source":"key","queen.dedup.window.seconds":60}}`, 201)
@@ -93,29 +89,4 @@ func (e writesFirst) BeginMirror(ctx context.Context, s queen.MirrorSpec) error 
 		e.t.Error(err)
 	}
 	return e.Engine.BeginMirror(ctx, s)
-}
-
-//tier:gate
-func TestAFeatureWaitsForAnOlderBrokerAndThenRaisesTheLevel(t *testing.T) {
-	t.Parallel()
-	s := newSecured(t)
-	s.send("", `POST configure {"queue":"jobs","preset":"jobs"}`, 200)
-	for _, request := range []string{
-		`POST configure {"queue":"replaced","options":{"workerGroups":["w"]}}`,
-		`POST configure {"queue":"created","mode":"create","options":{"workerGroups":["w"]}}`,
-		`POST configure {"queue":"jobs","mode":"merge","options":{"workerGroups":["w"]}}`,
-	} {
-		s.stored(`UPDATE cluster SET feature_level = 6 RETURNING ''`)
-		s.stored(`INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions, heartbeat_at)
-			VALUES (9, gen_random_uuid(), '', 0, '', '', '{feature_level=6}', now() + interval '50 seconds') RETURNING ''`)
-		s.must(s.db.SyncVersions(t.Context()))
-		if got := s.wantRefused("", request, 503); !strings.Contains(got, "is off while an older broker is running") {
-			t.Errorf("%s: %s", request, got)
-		}
-		s.stored(`DELETE FROM brokers WHERE id = 9 RETURNING ''`)
-		s.send("", request, 200)
-		if level := s.featureLevel(); level != "7" {
-			t.Errorf("%s: the feature level is %s, want 7", request, level)
-		}
-	}
 }
