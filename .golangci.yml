@@ -79,11 +79,6 @@ linters:
       # A server that outlives its starter's context is started without one.
       - linters: [noctx, usetesting]
         path: _test\.go$|^store/storetest/|/internal/(\w+test|harness)/|^compat/(kafkanode|broker)/
-      # These tests raise a log start without canceling replays, and list the checkpoints of all
-      # groups. The replacements of the two store methods do neither.
-      - linters: [staticcheck]
-        text: 'SA1019: .*\.(RaiseLogStart|CheckpointsDue) is deprecated'
-        path: ^queen/internal/(blackbox|deliverymodel)/.*_test\.go$
 formatters:
   enable: [gofumpt, goimports]
   settings:

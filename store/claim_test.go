@@ -76,7 +76,7 @@ func (c consumer) subscribe(group string, s store.Subscription) {
 		ids = append(ids, q.ID)
 	}
 	slices.Sort(ids)
-	if err := c.db.Subscribe(c.t.Context(), ids, group, s); err != nil {
+	if _, err := c.db.SubscribeAs(c.t.Context(), ids, group, s, ""); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -244,7 +244,7 @@ func TestClaimOfManyPartitionsSharesOneBudgetAndLease(t *testing.T) {
 		if err != nil || n != 1 {
 			t.Fatalf("extended in %d partitions, %v; want the one that is left", n, err)
 		}
-		group, freed, err := c.db.ReleaseLease(t.Context(), lease)
+		group, freed, err := c.db.UndoLease(t.Context(), lease, nil)
 		if err != nil || group != "g" || !slices.Equal(freed, p[:1]) {
 			t.Fatalf("released %v of %q, %v", freed, group, err)
 		}
@@ -286,7 +286,6 @@ func TestClaimSaysWhenToComeAgain(t *testing.T) {
 	fill(t, c.pool, p[0], stored{records: 1, size: 1})
 	c.exec(`UPDATE queues SET delay_seconds = 3000, retry_delay_ms = 1000000`)
 	c.subscribe("g", store.Subscription{})
-	q := query[int64](t, c.pool, `SELECT id FROM queues`)
 	r := store.ClaimRequest{Partitions: p, Batch: 9, LeaseFor: 100 * time.Minute}
 	later := func(what string, least, most time.Duration) {
 		t.Helper()
@@ -294,9 +293,9 @@ func TestClaimSaysWhenToComeAgain(t *testing.T) {
 		if len(given) != 0 || len(refused) != 1 || refused[0].Why != store.ClaimLater || refused[0].In < least || refused[0].In > most {
 			t.Errorf("%s: %+v, %+v, want to come in %v to %v", what, given, refused, least, most)
 		}
-		ready, err := c.db.Ready(t.Context(), []store.GroupQueue{{Queue: 1 << 40, Group: "g"}, {Queue: q, Group: "g"}}, 10)
-		if err != nil || len(ready) != 1 || ready[0].Pair != 1 || ready[0].Partition != p[0] || ready[0].In < least || ready[0].In > most {
-			t.Errorf("%s: ready %+v, %v, want in %v to %v", what, ready, err, least, most)
+		in := query[time.Duration](t, c.pool, `SELECT ready_at - clock_timestamp() FROM unfinished($1, 'g')`, p[0])
+		if in < least || in > most {
+			t.Errorf("%s: ready in %v, want %v to %v", what, in, least, most)
 		}
 	}
 	later("young", 40*time.Minute, 50*time.Minute)

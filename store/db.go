@@ -54,10 +54,6 @@ type Config struct {
 	// AllowPublications lets Migrate install Queen although a publication would cover its tables and the
 	// database has a logical replication slot. A subscriber then stops until it has those tables too.
 	AllowPublications bool
-	// Scratch has no effect.
-	//
-	// Deprecated: Migrate installs edited functions in any schema, beside their earlier versions.
-	Scratch bool
 
 	// Application is "<version>/<broker>". PostgreSQL shows it in application_name, after "queen/".
 	Application string

@@ -15,7 +15,6 @@ var (
 	deadLetterListSQL    = statementWithNames("dead_letter_list")
 	deadLetterNewestSQL  = statement("dead_letter_newest")
 	deadLetterGroupsSQL  = statement("dead_letter_groups")
-	deadLettersAtSQL     = statement("dead_letters_at")
 	deadSegmentsFindSQL  = statement("dead_segments_find")
 	deadLettersDeleteSQL = statement("dead_letters_delete")
 	partitionLocateSQL   = statement("partition_locate")
@@ -121,13 +120,6 @@ func (db *DB) listDeadLetters(ctx context.Context, f DeadFilter, limit, skip int
 // DeadLetterGroups returns the sorted names of the groups that have dead letters in a queue.
 func (db *DB) DeadLetterGroups(ctx context.Context, queue int64) ([]string, error) {
 	return readRows(ctx, db, db.read, "list dead letters", pgx.RowTo[string], deadLetterGroupsSQL, queue)
-}
-
-// DeadLettersAt returns the ids of all groups' dead letters for one message.
-//
-// Deprecated: The engine looks them up for a batch of messages, and no longer calls this.
-func (db *DB) DeadLettersAt(ctx context.Context, partition, offset int64) ([]int64, error) {
-	return readRows(ctx, db, db.read, "list dead letters", pgx.RowTo[int64], deadLettersAtSQL, partition, offset)
 }
 
 // DeadSegment returns a segment that was kept for dead letters, or ErrNotFound if they have been

@@ -1,22 +1,10 @@
 package store_test
 
 import (
-	"strings"
 	"testing"
 
 	"queenmq/store/storetest"
 )
-
-// A replay runs this query for each dead letter, with a plan that may date from an empty table.
-func TestDeadLettersOfAMessageAreFoundByOffset(t *testing.T) {
-	t.Parallel()
-	db := storetest.Isolated(t)
-	exec(t, storetest.Pool(t, db), `VACUUM ANALYZE dead_letters`)
-	w := newWatch(t, db)
-	if err := w.query("dead_letters_at", 1, 1); err != nil || !strings.Contains(w.plans.String(), "using dead_letters_place") {
-		t.Errorf("%v: %s", err, &w.plans)
-	}
-}
 
 // A purge locks dead letters, and then their segments.
 func TestSweepDoesNotDeadlockWithAPurgeOfDeadLetters(t *testing.T) {

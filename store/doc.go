@@ -6,8 +6,7 @@
 //   - [Open] returns the [DB] that queen.Config takes.
 //   - [DB.Close] closes its connections, after the engine is closed.
 //
-// Package [queenmq/queen/broker] makes these calls itself; see docs/embedding.md. The methods that
-// Queen no longer calls are marked as deprecated, and keep working.
+// Package [queenmq/queen/broker] makes these calls itself; see docs/embedding.md.
 //
 // # Design
 //
@@ -160,9 +159,9 @@
 //	transaction.go             several kinds of writes in one atomic call
 //	kafka_txn*.go              Kafka transactions
 //
-// Kept for existing programs:
+// For tests:
 //
-//	deprecated.go  the methods that Queen no longer calls
+//	testhooks.go  the methods that only tests call
 //
 // Package localpg runs embedded PostgreSQL, and package storetest gives each test a schema.
 package store

@@ -234,9 +234,6 @@ func testPlans(t *testing.T, full bool) {
 		{"dead_segments", func() error {
 			return w.query("dead_segments_find", p[6:7], []int64{2}, 1<<20)
 		}},
-		{"ready_list", func() error {
-			return w.query("ready_list", []int64{queue, queue}, []string{"new", "new"}, 1000, []string{"", "1"})
-		}},
 		{"checkpoint_advance", func() error {
 			return w.query("checkpoint_advance", queue, "new", true, 10, time.Time{}, 0)
 		}},
@@ -312,10 +309,6 @@ func testPlans(t *testing.T, full bool) {
 				FROM (SELECT reset_id FROM share_progress WHERE partition_id = $2 AND group_name = 'fast' LIMIT 1) s,
 				     (SELECT member FROM share_ranges WHERE partition_id = $2 AND group_name = 'fast' LIMIT 1) r`, queue, p[20])
 		}},
-		{"share_lease_many", func() error {
-			exec(t, pool, `INSERT INTO subscriptions (queue_id, group_name, created_at, kind) VALUES ($1, 'whole', '-infinity', 'unordered')`, queue)
-			return w.query("share_lease_many", uuid.New(), "whole", uuid.New(), p[20:24], 1000, 1<<20, 4000, 0)
-		}},
 		{"subscribe", func() error {
 			return w.query("subscribe", []int64{queue}, "g1", nil, 0, nil, nil, nil, []string{"", "n", ""})
 		}},
@@ -333,7 +326,7 @@ func testPlans(t *testing.T, full bool) {
 		{"ids_resolve", func() error {
 			return w.query("ids_resolve", first, 0, []uuid.UUID{{1}}, []int64{1}, []int64{1})
 		}},
-		{"merge_due", func() error { return w.query("merge_due", 0, 10, 3, nil) }},
+		{"merge_due", func() error { return w.query("merge_due", 3, p[:10]) }},
 		{"merge_candidates", func() error { return w.query("merge_candidates", first, 5, 1000, 10) }},
 		{"object_list", func() error { return w.query("object_list", uuid.Nil, 10) }},
 		{"objects_close", func() error { return w.query("objects_close", []uuid.UUID{{1}}, time.Hour) }},
@@ -435,8 +428,6 @@ func testPlans(t *testing.T, full bool) {
 				{"header_overhead", 64},
 			})
 		}},
-		{"timer_keys_due_at", func() error { return w.query("timer_keys_due_at", "q1", time.Now(), "", 4096) }},
-		{"timers_due_by_key", func() error { return w.query("timers_due_by_key", "q1", time.Now(), []string{"k1"}) }},
 		{"timer_list_failing", func() error { return w.query("timer_list_failing", "q1", "k1", 5) }},
 		{"timer_delay", func() error {
 			return w.query("timer_delay", []string{"q0"}, []string{"k0"}, []int64{0}, []int64{0}, []int64{1}, []string{"why"})

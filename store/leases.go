@@ -39,14 +39,6 @@ func (db *DB) ExtendLease(ctx context.Context, lease uuid.UUID, by time.Duration
 	return a.renewed, until, err
 }
 
-func (db *DB) releaseLease(ctx context.Context, wrap func(string) string, lease uuid.UUID, keep []int64) (group string, partitions []int64, err error) {
-	partitions, err = pollRows(ctx, db, db.write, "release lease", func(row pgx.CollectableRow) (partition int64, err error) {
-		err = row.Scan(&group, &partition)
-		return partition, err
-	}, wrap(forLease(lease, leaseReleaseSQL, unorderedReleaseSQL)), lease, keep)
-	return group, partitions, err
-}
-
 // PurgeLeases deletes up to about rowsMax leases that ended more than keepSeconds ago and later
 // than after. It returns the number deleted, and the value of after for the next step. The zero
 // time starts at the oldest.

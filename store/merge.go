@@ -36,7 +36,7 @@ type MergeState struct {
 
 // MergeStatesOf returns the state of each pass in those of the given partitions that exist.
 func (db *DB) MergeStatesOf(ctx context.Context, partitions []int64, passes int) ([]MergeState, error) {
-	return readRows(ctx, db, db.admin, "find segments to merge", pgx.RowToStructByPos[MergeState], mergeDueSQL, 0, 0, passes, partitions)
+	return readRows(ctx, db, db.admin, "find segments to merge", pgx.RowToStructByPos[MergeState], mergeDueSQL, passes, partitions)
 }
 
 // MergeCandidate describes a segment without its contents.

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -125,21 +124,6 @@ func TestTimerPollIsBoundedByBytes(t *testing.T) {
 				t.Errorf("%d bytes of queue %q: %v, %v; want %s", bytesMax, queue, got, err, want)
 			}
 		}
-	}
-}
-
-func TestReleasedQueriesFindTimersByDueTimeAndKey(t *testing.T) {
-	t.Parallel()
-	db := storetest.Isolated(t)
-	pool := storetest.Pool(t, db)
-	exec(t, pool, `SELECT schedule('q', k, '1', now() + interval '1 hour') FROM unnest('{a,b,c}'::text[]) k`)
-	at := query[time.Time](t, pool, `WITH due AS (UPDATE timers SET due_at = '2020-01-01' RETURNING due_at) SELECT max(due_at) FROM due`)
-	keys, err := db.TimerKeysDueAt(t.Context(), "q", at, "a", 1)
-	if err != nil || fmt.Sprint(keys) != "[b]" {
-		t.Fatalf("got %v, %v; want b", keys, err)
-	}
-	if due, err := db.DueTimersByKey(t.Context(), "q", at, keys); err != nil || len(due) != 1 || due[0].Key != "b" || string(due[0].Payload) != "1" {
-		t.Errorf("got %+v, %v; want the timer b", due, err)
 	}
 }
 

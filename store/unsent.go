@@ -36,7 +36,11 @@ func (db *DB) ConfirmLease(ctx context.Context, lease uuid.UUID, uncounted bool)
 // UndoLease ends a lease in the partitions outside keep, without counting its deliveries. It returns the
 // lease's group and the partitions that it released. It is idempotent, and does not wait for the standby.
 func (db *DB) UndoLease(ctx context.Context, lease uuid.UUID, keep []int64) (group string, partitions []int64, err error) {
-	return db.releaseLease(ctx, unreplicated, lease, keep)
+	partitions, err = pollRows(ctx, db, db.write, "release lease", func(row pgx.CollectableRow) (partition int64, err error) {
+		err = row.Scan(&group, &partition)
+		return partition, err
+	}, unreplicated(forLease(lease, leaseReleaseSQL, unorderedReleaseSQL)), lease, keep)
+	return group, partitions, err
 }
 
 // ShareAttempt identifies the grants for one want of ApplyShare, even if its outcome is unknown.

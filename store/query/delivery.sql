@@ -9,20 +9,6 @@ SELECT partition_id, refusal, until_ms, next_offset, lease_end, acked, end_offse
        p_lease => @lease, p_lease_ms => @lease_ms, p_confirm => @confirm, p_many => @many)
  WHERE CASE WHEN refusal IS NULL THEN standby_wait() ELSE true END
 
--- name: ready_list
--- Up to $3 partitions that the groups $2 could claim in the queues $1, from a scan of all. i counts the
--- pairs from 1. $4 limits each pair to the partition of that name, unless it is empty. The last column
--- is the wait in ms, or null. Indexes: both of log_partitions by queue, and those of unfinished.
-SELECT s.i, p.id, u.unknown,
-       CASE WHEN u.ready_at > clock_timestamp() THEN ceil(EXTRACT(EPOCH FROM u.ready_at - clock_timestamp()) * 1000)::bigint END
-  FROM unnest($1::bigint[], $2::text[], $4::text[]) WITH ORDINALITY s(queue_id, group_name, partition_name, i)
- CROSS JOIN LATERAL ((SELECT x.id FROM log_partitions x WHERE s.partition_name = '' AND x.queue_id = s.queue_id ORDER BY x.number)
-                     UNION ALL
-                     (SELECT x.id FROM log_partitions x WHERE x.queue_id = s.queue_id AND x.name = s.partition_name LIMIT 1)) p
- CROSS JOIN LATERAL unfinished(p.id, s.group_name) u
- WHERE u.ready_at < 'infinity'
- LIMIT $3
-
 -- name: ack
 -- The call of ack.
 SELECT ack($1, $2, $3)
@@ -115,11 +101,6 @@ SELECT COALESCE((SELECT l.id FROM dead_letters l WHERE l.queue_id BETWEEN $1 AND
 -- name: dead_letter_groups
 -- The groups that have dead letters in queue $1. Index: dead_letters_queue.
 SELECT DISTINCT l.group_name FROM dead_letters l WHERE l.queue_id = $1 AND l.replay IS NULL ORDER BY 1
-
--- name: dead_letters_at
--- The dead letters of all groups for offset $2 of partition $1. With a range and an order, even a plan
--- for an empty table uses the offset. Index: dead_letters_place.
-SELECT id FROM dead_letters WHERE partition_id = $1 AND record_offset BETWEEN $2 AND $2 AND replay IS NULL ORDER BY record_offset
 
 -- name: dead_segments_find
 -- The segments that hold dead letters, with the keys $2 in the partitions $1, in that order. The list

@@ -135,12 +135,12 @@ SELECT segments_compact($1, $2, $3, $4, $5, $6, $7, $8)
 SELECT compaction_done($1, $2, $3, $4, $5)
 
 -- name: merge_due
--- The fields of store.MergeState for $3 passes over the partitions $4, or else over up to $2 after id $1.
+-- The fields of store.MergeState for $1 passes over the partitions $2.
 -- A pass starts again after each compaction, which leaves small rows in PostgreSQL.
 -- Indexes: the primary keys.
 SELECT p.id, s.pass, m.next_offset, k.compaction, now(), g.segments, COALESCE(g.oldest, now()),
        CASE WHEN g.segments > 0 THEN q.configs END, q.retention_ms, k.clean_to, k.below
-  FROM unnest(COALESCE($4::bigint[], ARRAY(SELECT x.id FROM log_partitions x WHERE x.id > $1 ORDER BY x.id LIMIT $2))) u(id)
+  FROM unnest($2::bigint[]) u(id)
  CROSS JOIN LATERAL (SELECT x.id, x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
  CROSS JOIN LATERAL (SELECT x.configs, x.retention_ms, x.cleanup_compact, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
   LEFT JOIN LATERAL (SELECT x.* FROM log_compactions x WHERE x.partition_id = p.id LIMIT 1) c ON true
@@ -150,7 +150,7 @@ SELECT p.id, s.pass, m.next_offset, k.compaction, now(), g.segments, COALESCE(g.
                     COALESCE((SELECT COALESCE(x.open_from, x.end_offset + 1) FROM log_txns x
                                WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1), 0)) AS below
        OFFSET 0) k
- CROSS JOIN generate_series(0, $3::integer - 1) s(pass)
+ CROSS JOIN generate_series(0, $1::integer - 1) s(pass)
  CROSS JOIN LATERAL (
        SELECT GREATEST(p.start_offset, (SELECT x.next_offset FROM log_merges x
                                          WHERE x.partition_id = p.id AND x.pass = s.pass AND x.compaction = k.compaction)) AS next_offset

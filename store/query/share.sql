@@ -159,8 +159,3 @@ SELECT share_confirm($1, $2, $3, $4, $5, $6, $7)
 -- name: share_undo
 -- The call of share_undo.
 SELECT share_undo($1, $2, $3, $4, $5, $6)
-
--- name: share_lease_many
--- The call of share_lease_many.
-SELECT candidate, first_offset, last_offset, lost, due_ms, end_offset, base_offset, created_at, max_timestamp, leader_epoch, records, size, header, data
-  FROM share_lease_many($1, $2, $3, $4, $5, $6, $7, $8)

@@ -85,30 +85,6 @@ SELECT e.due, e.key
          WHERE (w.alike AND w.next_alike) IS NOT TRUE ORDER BY w.due, w.key LIMIT 1) e
  WHERE e.alike
 
--- name: timer_keys_due_at
--- The first $4 keys after $3 of the timers of queue $1 that are due exactly at $2.
--- OFFSET 0 keeps the plan from reading all timers of the queue by key. Indexes: timers_due, timers_keyed_due.
-SELECT t.timer_key
-  FROM (SELECT x.queue, x.timer_key FROM timers x WHERE x.due_at = $2
-        UNION ALL
-        SELECT x.queue, x.timer_key FROM timers x WHERE x.keyed_due_at = $2
-        OFFSET 0) t
- WHERE t.queue = $1 AND t.timer_key > $3
- ORDER BY t.timer_key LIMIT $4
-
--- name: timers_due_by_key
--- As the statement timers_due, for the timers of queue $1 with the keys $3 that are still due at the past time $2.
--- Locks: as there. Index: timers_pkey.
-SELECT t.queue, t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.headers, t.id_hi, t.id_lo, t.attempts, 0::bigint, $2::timestamptz,
-       0, false, t.deliver_at
-  FROM unnest($3::text[]) k(key),
-       LATERAL (SELECT x.xmax AS locker, x.* FROM timers x WHERE x.queue = $1 AND x.timer_key = k.key OFFSET 0) t
- WHERE COALESCE(t.keyed_due_at, t.due_at) = $2
-   AND (t.locker = '0'::xid OR EXISTS (
-            SELECT FROM timers y
-             WHERE y.queue = t.queue AND y.timer_key = t.timer_key AND set_config('synchronous_commit', 'off', true) IS NOT NULL
-               FOR KEY SHARE SKIP LOCKED))
-
 -- name: timers_fire
 -- The call of timers_fire, segments in order: see schema/functions/timers/timers_fire.sql.
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at, open_from, last_abort
