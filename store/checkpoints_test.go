@@ -207,11 +207,17 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 			c.exec(`SELECT share_drop($1, 'g')`, c.p[8])
 			c.want(c.p[8])
 		},
+		"a replay to an ordered group": func(c checkpointed) {
+			c.exec(`SELECT dead_letters_add(jsonb_build_array(jsonb_build_object(
+				'queue', $1::bigint, 'partition', $2::bigint, 'group', 'g', 'offset', 0, 'failures', 0, 'reason', '')))`, c.queue, c.p[6])
+			c.exec(`SELECT dead_letters_replay(gen_random_uuid(), ARRAY[id], '{0}', NULL, NULL, NULL) FROM dead_letters`)
+			c.want(c.p[6])
+		},
 		"a replay to an unordered group": func(c checkpointed) {
 			unordered(c)
 			c.exec(`SELECT dead_letters_add(jsonb_build_array(jsonb_build_object(
 				'queue', $1::bigint, 'partition', $2::bigint, 'group', 'g', 'offset', 0, 'failures', 0, 'reason', '')))`, c.queue, c.p[6])
-			c.exec(`SELECT share_replay($1, id) FROM dead_letters`, uuid.New())
+			c.exec(`SELECT dead_letters_replay(gen_random_uuid(), ARRAY[id], '{0}', NULL, NULL, NULL) FROM dead_letters`)
 			c.want(c.p[6])
 		},
 	} {

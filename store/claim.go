@@ -140,7 +140,7 @@ func (db *DB) claim(ctx context.Context, r ClaimRequest, many bool) (given []Cla
 		var ms, next, end, stable *int64
 		var aborted []int64
 		var uncounted *bool
-		var replays [][3]int64
+		var replays [][]int64
 		if err := row.Scan(&c.Partition, &why, &ms, &next, &end, &c.Acked, &s.end, &s.base, &s.createdAt,
 			&s.maxTimestamp, &s.epoch, &s.records, &s.size, &s.header, &s.data, &c.deliveredTo, &c.deliveredTimes, &stable, &aborted, &uncounted,
 			&c.expiredTo, &replays); err != nil {
@@ -162,7 +162,8 @@ func (db *DB) claim(ctx context.Context, r ClaimRequest, many bool) (given []Cla
 		last.deliveredTo, last.deliveredTimes, last.expiredTo = c.deliveredTo, c.deliveredTimes, c.expiredTo
 		last.LastStable, last.Aborted = *stable, abortedTxns(aborted)
 		if replays != nil {
-			last.Replays = append(last.Replays, column(replays, func(r *[3]int64) ClaimedReplay {
+			last.Replays = append(last.Replays, column(replays, func(row *[]int64) ClaimedReplay {
+				r := *row
 				return ClaimedReplay{Offset: r[0], DeliveryCount: int(r[1]) + last.pendingDeliveries(), ExpiredLeases: int(r[2])}
 			}))
 		}

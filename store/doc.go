@@ -147,7 +147,7 @@
 //	worker_warnings.go         job queues that guess their workers, or have late ones
 //	usage.go                   queue sizes and totals for metrics
 //	share.go share_groups.go   record locks, and Kafka share groups
-//	share_retries.go           records that wait for a retry, and replays to one group
+//	share_retries.go           records that wait for a retry, and replayed dead letters
 //	unordered.go               leases of unordered groups
 //	stored_ids.go              looking up ids without a lock
 //	unsent.go                  confirming and undoing deliveries

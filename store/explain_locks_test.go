@@ -64,7 +64,7 @@ func (l *lockPlans) ack(c store.ShareCall, offsets []int, outcomes []string) err
 }
 
 func (l *lockPlans) replay(group string) error {
-	return l.query("share_replay", uuid.New(), query[int64](l.t, l.pool, `SELECT id FROM dead_letters WHERE group_name = $1`, group), uuid.New(), nil, 0, 7)
+	return l.query("dead_letters_replay", uuid.New(), query[[]int64](l.t, l.pool, `SELECT array_agg(id) FROM dead_letters WHERE group_name = $1`, group), []int64{7}, uuid.New(), nil, 0)
 }
 
 func (l *lockPlans) firstLease() error {
@@ -89,8 +89,6 @@ func (l *lockPlans) shareGroup() error {
 func (l *lockPlans) retries() error {
 	c := leaseCall(l.p[6], "u", 9)
 	return errors.Join(l.apply(c, 1, 3), l.ack(c, []int{1, 2}, []string{"failed", "dlq"}), l.replay("u"),
-		l.query("share_replay_many", uuid.New(), query[[]int64](l.t, l.pool, `SELECT array_agg(id) FROM dead_letters WHERE group_name = 'u'`), []int64{7}),
-		l.query("replay_siblings", []int64{0}, []int64{c.Partition}, []int64{2}),
 		l.apply(c, 1, 3), l.query("share_replays_pending", "u", c.Partition, []int64{2}), l.ack(c, []int{2}, []string{"completed"}),
 		l.query("unordered_completed", "u", c.Partition, c.Wants[0].Member), l.query("share_replays_purge", 10))
 }

@@ -228,7 +228,7 @@ func testPlans(t *testing.T, full bool) {
 		{"log_purge", func() error { // with a replay to cancel
 			exec(t, pool, `SELECT dead_letters_add(jsonb_build_array(jsonb_build_object(
 				'queue', $1::bigint, 'partition', $2::bigint, 'group', 'u', 'offset', 2, 'failures', 0, 'reason', '')))`, queue, p[6])
-			exec(t, pool, `SELECT share_replay(gen_random_uuid(), id) FROM dead_letters WHERE group_name = 'u'`)
+			exec(t, pool, `SELECT dead_letters_replay(gen_random_uuid(), ARRAY[id], '{0}', NULL, NULL, NULL) FROM dead_letters WHERE group_name = 'u'`)
 			return w.query("log_purge", p[6], 3, 1, 10)
 		}},
 		{"dead_segments", func() error {

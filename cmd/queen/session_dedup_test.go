@@ -23,12 +23,12 @@ func (s cliSession) lookupThenPush() {
 	s.ok("push refunds 1 --id a", `"duplicate"`)
 }
 
-func (s cliSession) forcedReplay() {
+func (s cliSession) replayInACompactedTopic() {
 	s.ok("topic create prices -c cleanup.policy=compact", "prices")
 	s.ok("push prices 1 --key k --id old", `"warning":"dedup_off"`)
 	_, popped, _ := runQueenWithStdin("", s.args("pop prices")...)
 	s.expect("ack --status dlq", popped, 0, "deadLettered")
 	s.ok("push prices 2 --key k", "queued")
-	s.expect("dlq replay prices", "", 1, `newer record at offset 1.*"code":"superseded"`)
-	s.ok("dlq replay prices --force", `"replayed":1`)
+	s.ok("dlq replay prices", `"replayed":1`)
+	s.ok("pop prices", `"transactionId":"old"`)
 }

@@ -37,7 +37,7 @@ func (s cliSession) jobs() {
 	// An ordered group gets its dead letter back under a new id.
 	s.ok("push errands 1 --id first", "queued")
 	s.reject("errands -g g")
-	s.expect("job retry errands first -g g", "", 0, `"transactionId":"first#replay-\d+".*"state":"waiting".*every group of the queue receives`)
+	s.expect("job retry errands first -g g", "", 0, `"transactionId":"first".*"state":"retrying"`)
 }
 
 func (s cliSession) pushWithoutOrder() {

@@ -66,7 +66,7 @@ func (b *backoff) handle(_ context.Context, job *client.Job) error {
 
 // replay gives the dead letters back. One that fails stays, and check reports it if it always does.
 func (b *backoff) replay() error {
-	return b.call(http.MethodPost, "dlq/replay", fields{"queue": backoffQueue, "toGroup": true}, nil)
+	return b.call(http.MethodPost, "dlq/replay", fields{"queue": backoffQueue}, nil)
 }
 
 func (b *backoff) check() (summary string, _ error) {

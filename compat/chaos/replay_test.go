@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// startReplay has two groups dead-letter one message, and replays it. That must add one copy.
+// startReplay has two groups dead-letter one message, and replays it. Each group must get the
+// message again, and the log must not grow.
 // Each round has its own queue, which a late request of an earlier round cannot reach.
 func startReplay(s *scenario) workload {
 	var rounds, halves atomic.Int64 // a round takes a dozen requests in sequence, so each half is progress
@@ -30,11 +31,14 @@ func startReplay(s *scenario) workload {
 			halves.Add(1)
 			err = s.untilDeadLetters(r, queue, 0, func() error { return s.call(http.MethodPost, "dlq/replay", fields{"queue": queue}, nil) })
 		}
+		if err == nil {
+			err = s.completeReplays(r, queue)
+		}
 		if err != nil {
 			return err
 		}
 		next, err := s.push(queue, "", "next")
-		if next.Offset != 2 {
+		if next.Offset != 1 {
 			found = append(found, fmt.Sprintf("%s: the replay added %d copies", queue, next.Offset-1))
 		}
 		_, _, _, deleteErr := s.ask(http.MethodDelete, "resources/queues/"+queue, nil)
@@ -46,6 +50,23 @@ func startReplay(s *scenario) workload {
 		progress: func() int { return int(halves.Load()) },
 		check:    func() (string, error) { return fmt.Sprint(rounds.Load(), " rounds"), violations(found) },
 	}
+}
+
+// completeReplays pops until each group has received the replayed message.
+func (s *scenario) completeReplays(r *rand.Rand, queue string) error {
+	for group, query := range httpGroups {
+		for again := false; !again; {
+			if !wait(s.ctx, r, 10*time.Millisecond) {
+				return s.ctx.Err()
+			}
+			messages, err := s.pop(queue, group, query)
+			if err = errors.Join(err, s.ack("completed", messages)); err != nil {
+				return err
+			}
+			again = len(messages) == 1 && messages[0].TransactionID == "rejected"
+		}
+	}
+	return nil
 }
 
 // untilDeadLetters repeats a step until a queue has n dead letters.

@@ -49,7 +49,7 @@ func (l *load) workedQueue(name, preset string, workers int, options map[string]
 		})
 	}
 	l.readers.every(15*time.Second, "replay dead letters of "+name, func(ctx context.Context, i int) error {
-		_, err := l.via(i).ReplayDeadLetters(ctx, api.ReplayRequest{Queue: name, ToGroup: preset == "jobs"})
+		_, err := l.via(i).ReplayDeadLetters(ctx, api.ReplayRequest{Queue: name})
 		return err
 	})
 	return group

@@ -57,9 +57,6 @@ func (l *load) ageRows() {
 			`UPDATE queen.transactional_ids SET used_at = used_at - interval '7 days'
 			  WHERE used_at BETWEEN now() - interval '7 days' AND now() - $1::interval`,
 			`UPDATE queen.deleted_subscriptions SET expires_at = now() WHERE expires_at > now() AND deleted_at < now() - $1::interval`,
-			// A replayed dead letter leaves a key for an hour.
-			`UPDATE queen.kv SET expires_at = now()
-			  WHERE ns = 'queen.replayed' AND expires_at BETWEEN now() AND now() + interval '1 hour' - $1::interval`,
 		} {
 			_, failed := l.db.Exec(ctx, sql, retention)
 			err = errors.Join(err, failed)

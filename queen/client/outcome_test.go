@@ -71,7 +71,7 @@ func TestWorkerOnTheJobsPresetTakesAReplayedDeadLetter(t *testing.T) {
 	ok(c.Configure(t.Context(), api.ConfigureRequest{Queue: jobs, Preset: "jobs"}))
 	c.push("a", "b")
 	c.start(client.WorkerConfig{}, func(context.Context, *client.Job) error { return client.DeadLetter(nil) }).drain()
-	ok(c.ReplayDeadLetters(t.Context(), api.ReplayRequest{Queue: jobs, ToGroup: true}))
+	ok(c.ReplayDeadLetters(t.Context(), api.ReplayRequest{Queue: jobs}))
 	url := c.once(route("transaction"), (*request).loseResponse)
 	c.start(client.WorkerConfig{URLs: []string{url}}, pushResult).drain()
 	want(t, "[a b] []", slices.Sorted(slices.Values(c.stored(results))), c.deadLetters())

@@ -68,7 +68,11 @@ func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cur
 			r.ids = &idIndex{svc.db, letters, map[int64]idCheck{}}
 		}
 		for len(letters) > 0 {
-			errs := r.batch(ctx, letters)
+			most := len(letters)
+			if late() {
+				most = 1
+			}
+			errs := r.batch(ctx, letters[:most])
 			for i, err := range errs {
 				r.report(&letters[i], err)
 			}

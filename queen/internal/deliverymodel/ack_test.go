@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/forward"
@@ -14,11 +16,9 @@ import (
 
 // ackRequest is a request with acks for one lease.
 type ackRequest struct {
-	lease     *lease
-	acks      []ack
-	anonymous bool // it omits the leaseId
-	plain     bool // it is never part of a pop or a transaction
-	atomic    bool // it is always part of a transaction
+	lease *lease
+	acks  []ack
+	plain bool // it is never part of a pop or a transaction
 }
 
 type ack struct {
@@ -27,6 +27,7 @@ type ack struct {
 	status  queen.AckStatus
 	delayed bool
 	reason  string
+	receipt bool // its attempt claims to have called complete
 }
 
 func (l *lease) acksOf(offsets []int64, status func(id string) queen.AckStatus) (acks []ack) {
@@ -60,33 +61,29 @@ func (s *sequence) ackAny() {
 	if foreign := s.rand.Int64N(int64(len(l.p.log))); s.chance(15) && l.p.start == 0 && !slices.Contains(offsets, foreign) {
 		offsets = pick(s, []int64{foreign}, slices.Sorted(slices.Values(append(slices.Clone(offsets), foreign))))
 	}
-	r := &ackRequest{lease: l, anonymous: l.g.kind == ordered && s.chance(12)}
-	if l.g.kind == ordered && len(l.open) > 1 && s.chance(15) { // out of order, and without a leaseId
-		r.anonymous, offsets = true, []int64{pick(s, l.open[1:]...)}
-	}
-	statuses := map[string]queen.AckStatus{} // the acks of one id agree, because a surplus one has no defined target
+	r := &ackRequest{lease: l}
+	statuses := map[string]queen.AckStatus{} // the acks of one id agree, because a foreign one may have the id of a leased message
 	r.acks = l.acksOf(offsets, func(id string) queen.AckStatus {
 		if statuses[id] == "" {
 			statuses[id] = queen.AckCompleted
-			if !r.anonymous && (s.chance(40) || s.withControl && s.chance(30)) {
+			if s.chance(40) || s.withControl && s.chance(30) {
 				statuses[id] = pick(s, queen.AckFailed, queen.AckFailed, queen.AckRetry, queen.AckPostpone, queen.AckDead, queen.AckDead)
 			}
 		}
 		return statuses[id]
 	})
+	receipts := s.withCompletions && s.chance(50)
 	delayed := l.g.kind != share && s.chance(20)
 	reports := s.withControl && l.g.kind != share && s.chance(70)
 	for i, a := range r.acks {
 		if reports && (a.status == queen.AckFailed || a.status == queen.AckDead) {
 			r.acks[i].reason = fmt.Sprint(a.id, " in step ", s.now)
 		}
+		r.acks[i].receipt = receipts && a.status == queen.AckCompleted
 		r.acks[i].delayed = delayed && a.status != queen.AckCompleted && a.status != queen.AckDead
 	}
 	s.requests = append(s.requests, r)
 	s.send(r)
-	if r.anonymous && len(l.open) > 0 { // the group's offset may not have passed the messages, so their ids still resolve
-		s.send(&ackRequest{lease: l, acks: r.acks, anonymous: true, atomic: true})
-	}
 	if s.chance(25) {
 		s.run((*sequence).resendAck)
 	}
@@ -106,21 +103,18 @@ func (s *sequence) send(r *ackRequest) {
 		s.sendShare(r)
 		return
 	}
-	if r.anonymous && (l.q.options.CumulativeAck || l.p.start > 0 || l.q.groups[l.g.name] != l.g || s.queues[l.q.name] != l.q) {
-		r = &ackRequest{lease: l, acks: r.acks} // the manual does not say which message such an ack means
-	}
 	acks := make([]queen.Ack, len(r.acks))
 	for i, a := range r.acks {
-		acks[i] = queen.Ack{TransactionID: []byte(a.id), PartitionID: l.p.id, Group: l.g.name, Status: a.status, Reason: a.reason}
-		if !r.anonymous {
-			acks[i].LeaseID = l.id
-		}
+		acks[i] = queen.Ack{TransactionID: []byte(a.id), PartitionID: l.p.id, Group: l.g.name, LeaseID: l.id, Status: a.status, Reason: a.reason, Receipt: a.receipt}
 		if a.delayed {
 			acks[i].Delay = new(time.Hour)
 		}
 	}
+	if s.chance(8) {
+		s.sendWithoutLease(acks)
+	}
 	switch how := s.rand.IntN(10); {
-	case r.atomic || (how == 0 || s.withIDs && how > 5) && !r.plain:
+	case (how == 0 || s.withIDs && how > 5) && !r.plain && !slices.ContainsFunc(r.acks, func(a ack) bool { return a.receipt }):
 		s.transact(r, acks)
 	case how <= 2 && !r.plain:
 		pop := s.newPop(l.g.kind)
@@ -130,6 +124,17 @@ func (s *sequence) send(r *ackRequest) {
 		s.popped(&pop, got, err)
 	default:
 		s.acked(r, "alone", errorsOf(forward.Of(s.broker).Ack(s.ctx, acks)))
+	}
+}
+
+// sendWithoutLease checks that acks are refused without their lease. The later steps would notice an effect.
+func (s *sequence) sendWithoutLease(acks []queen.Ack) {
+	acks = slices.Clone(acks)
+	for i := range acks {
+		acks[i].LeaseID = uuid.Nil
+	}
+	for _, got := range forward.Of(s.broker).Ack(s.ctx, acks) {
+		s.wantError(got.Err, queen.ErrInvalidRequest)
 	}
 }
 
@@ -174,7 +179,7 @@ func (r *ackRequest) releases(at place) bool {
 	l := r.lease
 	targets := l.targets(r)
 	i := slices.Index(targets, at.offset)
-	if !l.q.options.DedupUntilCompleted || at.p != l.p || i < 0 || r.anonymous || l.overtaken || slices.Contains(targets, noTarget) || l.canceled != nil {
+	if !l.q.options.DedupUntilCompleted || at.p != l.p || i < 0 || l.overtaken || slices.Contains(targets, noTarget) || l.canceled != nil {
 		return false
 	}
 	waits := func(g *group) bool { return g != l.g && !l.q.progressIn(g, at.p).record(at.offset).done }
@@ -216,12 +221,9 @@ func (l *lease) awaited() []int64 {
 	return slices.Sorted(slices.Values(slices.Concat(l.open, l.canceled)))
 }
 
-// targets returns the offset that each ack is meant for: the earliest copy of its id that awaits an ack.
+// targets returns the offset that each ack is meant for: the message with its id that awaits an ack.
 func (l *lease) targets(r *ackRequest) (offsets []int64) {
 	awaited := l.awaited()
-	if r.anonymous {
-		awaited = l.open
-	}
 	for _, a := range r.acks {
 		at := slices.IndexFunc(awaited, func(o int64) bool {
 			return l.p.log[o].id == a.id && !slices.Contains(offsets, o) && (l.g.kind != share || o == a.offset)
@@ -237,12 +239,9 @@ func (l *lease) targets(r *ackRequest) (offsets []int64) {
 // acked checks the results of a request, and applies the acks that have succeeded.
 func (s *sequence) acked(r *ackRequest, how string, errs []error) {
 	l := r.lease
-	s.logf("ack %v %s, for group %q in %s/%s %v, without leaseId %t: %v", r.acks, how, l.g.name, l.q.name, l.p.name, l.delivered, r.anonymous, errs)
+	s.logf("ack %v %s, for group %q in %s/%s %v: %v", r.acks, how, l.g.name, l.q.name, l.p.name, l.delivered, errs)
 	if s.queues[l.q.name] != l.q {
 		return // the rows of a deleted queue may still take acks
-	}
-	if r.anonymous {
-		l = s.currentLease(l.q.progressIn(l.g, l.p))
 	}
 	targets := l.targets(r)
 	// A request with a stale ack may be refused whole, and so may a late one after the next lease.
@@ -257,7 +256,6 @@ func (s *sequence) acked(r *ackRequest, how string, errs []error) {
 	// A share member's ack is not ignored once its record has been replayed.
 	mayFail = mayFail || l.g.kind == share && slices.ContainsFunc(canceled, func(o int64) bool { return !l.record(o).done })
 	var settled []ack
-	var unleased []string
 	for i, a := range r.acks {
 		switch err := errs[i]; {
 		case err != nil && !errors.Is(err, queen.ErrLeaseLost) && !errors.Is(err, queen.ErrUnresolvable) && !errors.Is(err, queen.ErrRecordState):
@@ -278,36 +276,22 @@ func (s *sequence) acked(r *ackRequest, how string, errs []error) {
 		case err != nil && !mayFail:
 			s.t.Fatalf("the ack of %s was refused, although offset %d awaits it", a.id, targets[i])
 		case err != nil:
-		case targets[i] != noTarget && mayFail && s.stillLeased(l, targets[i]):
-			// The request was taken for a retry, so its ack was not moved to a later copy of the id.
 		case targets[i] != noTarget:
 			a.offset = targets[i]
+			if a.receipt && !l.q.completed(l.g.name, place{l.p, a.offset}) {
+				a.status, a.reason = queen.AckFailed, "complete was called, but its transaction did not commit"
+			}
 			settled = append(settled, a)
-		case r.anonymous && how == inTransaction && !l.hasUnfinished(a.id):
-			s.t.Fatalf("a transaction has committed with a repeated ack of %s, without a leaseId", a.id)
-		case r.anonymous:
-			unleased = append(unleased, a.id)
 		case how == inTransaction && !slices.ContainsFunc(settled, func(other ack) bool { return other.id == a.id }):
 			s.t.Fatalf("a transaction has committed with a repeated ack of %s", a.id)
 		case !l.repeats(a):
 			s.t.Fatalf("ack outside its lease: the ack of %s succeeded, but the lease has no such message", a.id)
 		}
 	}
-	s.ackedWithoutLease(l.progress, unleased)
 	l.settle(settled)
 	if l.p.start > 0 {
 		s.sweep(l.progress) // depth counts the retry of a deleted message until then
 	}
-}
-
-// stillLeased reports whether an unordered lease still holds a later copy of an id.
-func (s *sequence) stillLeased(l *lease, offset int64) bool {
-	if l.g.kind != unordered || !slices.ContainsFunc(l.delivered, func(o int64) bool { return o < offset && l.p.log[o].id == l.p.log[offset].id }) {
-		return false
-	}
-	ranges, err := s.broker.DB.LeasedRanges(s.ctx, l.g.storedName(), l.p.id, l.id)
-	s.must(err)
-	return slices.ContainsFunc(ranges, func(r [2]int64) bool { return r[0] <= offset && offset <= r[1] })
 }
 
 // repeats reports whether an ack has nothing to settle: its lease has delivered a message with that
@@ -319,41 +303,6 @@ func (l *lease) repeats(a ack) bool {
 		}
 	}
 	return false
-}
-
-// hasUnfinished reports whether the group has yet to finish a message with that id.
-func (pr *progress) hasUnfinished(id string) bool {
-	return slices.ContainsFunc(pr.unfinished(), func(o int64) bool { return pr.p.log[o].id == id })
-}
-
-// currentLease returns the lease to which an ack without a leaseId applies. It may be empty.
-func (s *sequence) currentLease(pr *progress) *lease {
-	current := &lease{progress: pr}
-	for _, l := range s.leases {
-		if l.progress == pr && len(l.open) > 0 {
-			current = l
-		}
-	}
-	return current
-}
-
-// ackedWithoutLease applies acks that name neither a lease nor a leased message. Each settles the
-// first copy of its id from the group's offset on. That can skip a message that was never delivered,
-// so the ack must not be one that was meant for an earlier copy.
-func (s *sequence) ackedWithoutLease(pr *progress, ids []string) {
-	from := int64(len(pr.p.log))
-	if left := pr.unfinished(); len(left) > 0 {
-		from = left[0]
-	}
-	for o := from; o < int64(len(pr.p.log)); o++ {
-		if r, id := pr.record(o), pr.p.log[o].id; slices.Contains(ids, id) {
-			if !r.sent && !r.done && slices.ContainsFunc(pr.p.log[:o], func(m message) bool { return m.id == id }) {
-				s.t.Fatalf("a repeated ack of %s has settled offset %d, which was never delivered", id, o)
-			}
-			pr.finish(o)
-			ids = slices.DeleteFunc(ids, func(other string) bool { return other == id })
-		}
-	}
 }
 
 // settle applies the acks for open offsets of the lease.
@@ -377,7 +326,6 @@ func (l *lease) settle(acks []ack) {
 			r.failures++
 		}
 		switch {
-		case r.done: // by an ack without a leaseId
 		case a.status == queen.AckCompleted:
 			l.finish(a.offset)
 		case a.status == queen.AckDead:
@@ -403,7 +351,7 @@ func (l *lease) giveBack(a ack) {
 	if a.status == queen.AckPostpone {
 		r.deliveries, r.last = r.deliveries-1, false
 	}
-	if l.g.kind == ordered {
+	if l.g.kind == ordered && r.replay == nil {
 		l.paused = l.paused || a.delayed
 		l.dropDelay()
 	} else {

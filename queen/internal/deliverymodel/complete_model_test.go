@@ -28,7 +28,7 @@ type run struct {
 	groupJob
 	generation int
 	holder     *attempt // the open transaction that has completed it
-	completed  bool     // by a commit, or by a replay as a copy
+	completed  bool     // by a commit
 	readBy     [2]bool  // the brokers whose sweeps have seen the commit
 	swept      bool
 }
@@ -88,22 +88,4 @@ func (pr *progress) finishCompleted(offset int64, leases []*lease) {
 		pr.cancel(offset, leases)
 	}
 	delete(pr.g.outcomes, place{pr.p, offset})
-}
-
-// replacedByCopy returns the jobs for which a copy of a dead message stands.
-func (q *queue) replacedByCopy(dead place) (jobs []groupJob) {
-	for _, l := range q.letters {
-		if g := q.groups[l.group]; l.p == dead.p && l.offset == dead.offset && !l.hidden && g != nil && !q.unfinishedIn(g, dead) {
-			jobs = append(jobs, groupJob{l.group, dead})
-		}
-	}
-	return jobs
-}
-
-// refusesCopy reports whether a transaction has completed a job that the copy would stand for, or is completing it.
-func (q *queue) refusesCopy(dead place) bool {
-	return slices.ContainsFunc(q.replacedByCopy(dead), func(j groupJob) bool {
-		r := q.runs[j]
-		return r != nil && (r.completed || r.holder != nil)
-	})
 }

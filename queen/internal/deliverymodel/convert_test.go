@@ -91,10 +91,15 @@ func (s *sequence) convertTo(q *queue, g *group, order string) {
 
 // leaveOrder gives the delay of an ordered partition to the jobs that were returned.
 func (pr *progress) leaveOrder() {
-	if left := pr.unfinished(); len(left) > 0 && pr.exhausted(pr.record(left[0])) && !pr.record(left[0]).held {
-		pr.giveUp(left[0])
+	for _, o := range pr.unfinished() {
+		if r := pr.record(o); pr.exhausted(r) && !r.held && (r.replay != nil || o == pr.inLog()[0]) {
+			pr.giveUp(o)
+		}
+		if pr.replayed(o) {
+			pr.record(o).last = false
+		}
 	}
-	left, reached := pr.unfinished(), int64(len(pr.p.log))
+	left, reached := pr.inLog(), int64(len(pr.p.log))
 	if len(left) > 0 {
 		reached = left[0]
 	}

@@ -84,12 +84,9 @@ func (q *queue) finished(at place) bool {
 // uniqueJobs reports whether a replay must not give a group a second unfinished job of an id.
 func (q *queue) uniqueJobs() bool { return q.options.DedupUntilCompleted && q.window() > 0 }
 
-// replayID returns the id for which a replay of the message stands.
-func (m *message) replayID() string { return cmp.Or(m.firstID, m.id) }
-
 // replayConflicts reports whether a group has another unfinished job for the id of a dead letter.
 func (q *queue) replayConflicts(g *group, dead place) bool {
-	id := dead.message().replayID()
+	id := dead.message().id
 	others := dead.p.copiesOf(id)
 	if at, ok := q.sharedOriginal(id); ok {
 		others = append(others, at)
@@ -107,24 +104,21 @@ func (q *queue) replayed(at place) bool {
 	return slices.ContainsFunc(sorted(q.groups), func(g *group) bool { return g.replays[at] == at.message().id })
 }
 
-// noteReplay records that a job stands for an id in a group, which may be nil. The id's finished replays are forgotten.
-func (q *queue) noteReplay(g *group, at place, id string) {
-	if g == nil || !q.uniqueJobs() {
+// noteReplay records that a job was replayed to a group. The id's finished replays are forgotten.
+func (q *queue) noteReplay(g *group, at place) {
+	if !q.uniqueJobs() {
 		return
 	}
+	id := at.message().id
 	for _, other := range q.groups {
 		maps.DeleteFunc(other.replays, func(earlier place, of string) bool {
-			justAppended := earlier == at && at.message().id != id
-			return of == id && (earlier.p == at.p || q.wide()) && !justAppended && !q.unfinishedIn(other, earlier)
+			return of == id && (earlier.p == at.p || q.wide()) && !q.unfinishedIn(other, earlier)
 		})
 	}
 	if g.replays == nil {
 		g.replays = map[place]string{}
 	}
 	g.replays[at] = id
-	if at.message().id != id {
-		return
-	}
 	if _, ok := q.shared[id]; !ok && q.wide() {
 		q.shared[id] = at
 	}
@@ -162,7 +156,7 @@ func (q *queue) sharedOriginal(id string) (place, bool) {
 	if len(all) == 0 {
 		return place{}, false
 	}
-	return slices.MinFunc(all, func(a, b place) int { return cmp.Compare(a.offset, b.offset) }), true
+	return slices.MinFunc(all, func(a, b place) int { return cmp.Or(cmp.Compare(a.offset, b.offset), cmp.Compare(a.p.id, b.p.id)) }), true
 }
 
 // originals returns the messages that keep an id out of a partition, which is nil if it does not exist yet.

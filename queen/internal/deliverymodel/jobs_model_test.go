@@ -40,9 +40,9 @@ func (pr *progress) job(offset int64) job {
 		}
 	case r.held:
 		j.State, j.LastError = queen.JobHeld, cmp.Or(r.lastError, fmt.Sprintf("not completed after %d deliveries", r.deliveries))
-	case pr.g.kind == ordered:
+	case pr.g.kind == ordered && r.replay == nil:
 		j.Delayed = pr.paused
-		if r.failures > 0 || r.everHeld || offset == left[0] && (r.deliveries > 0 || pr.paused || pr.holds()) {
+		if r.failures > 0 || r.everHeld || offset == pr.inLog()[0] && (r.deliveries > 0 || pr.paused || pr.holds()) {
 			j.State = queen.JobRetrying
 		}
 	case r.deliveries > 0 || r.everDelayed || r.replay != nil:
@@ -60,12 +60,12 @@ func (pr *progress) knows(offset int64) bool {
 // retry ends the delay of a job that is retrying, or gives a held one another attempt.
 func (pr *progress) retry(offset int64) {
 	r := pr.record(offset)
-	pr.paused, r.delayed, r.held, r.last = false, false, false, r.last && !r.held && !pr.q.options.HoldFailed
+	pr.paused, r.delayed, r.held, r.last = pr.paused && r.replay != nil, false, false, r.last && !r.held && !pr.q.options.HoldFailed
 }
 
 // cancel makes the group skip an unfinished job. leases are all that the sequence has had.
 func (pr *progress) cancel(offset int64, leases []*lease) {
-	heldUp := pr.job(offset).State == queen.JobRetrying
+	heldUp := pr.job(offset).State == queen.JobRetrying && !pr.replayed(offset)
 	for _, l := range leases {
 		if i := slices.Index(l.open, offset); l.progress == pr && i >= 0 {
 			l.open, l.canceled = slices.Delete(l.open, i, i+1), append(l.canceled, offset)
@@ -82,7 +82,7 @@ func (pr *progress) cancel(offset int64, leases []*lease) {
 
 // endLoneDelay ends the retry delay of an ordered partition, unless an unfinished job has failed.
 func (pr *progress) endLoneDelay() {
-	pr.paused = pr.paused && slices.ContainsFunc(pr.unfinished(), func(o int64) bool { return pr.record(o).failures > 0 || pr.record(o).everHeld })
+	pr.paused = pr.paused && slices.ContainsFunc(pr.inLog(), func(o int64) bool { return pr.record(o).failures > 0 || pr.record(o).everHeld })
 }
 
 func (g *group) setOutcome(at place, outcome string) {

@@ -12,6 +12,7 @@ func (g *group) order() string { return model.OrderOf(g.kind != ordered, g.byKey
 
 // blocker returns the offset of the message that another must wait for, or noTarget. With order by key, that is the
 // key's leased message, or else its lowest unfinished one. An ordered partition waits for its held messages.
+// There, a replay holds up only later messages, and waits only for earlier ones.
 func (pr *progress) blocker(offset int64) int64 {
 	key := pr.p.log[offset].key
 	var ahead []int64
@@ -22,7 +23,7 @@ func (pr *progress) blocker(offset int64) int64 {
 	}
 	for _, o := range append(ahead, pr.unfinished()...) {
 		if pr.g.kind == ordered && pr.record(o).held || pr.g.byKey && key != "" && pr.p.log[o].key == key {
-			if o == offset {
+			if o == offset || pr.g.kind == ordered && o > offset && (pr.replayed(o) || pr.replayed(offset)) {
 				break
 			}
 			return o
@@ -31,9 +32,9 @@ func (pr *progress) blocker(offset int64) int64 {
 	return noTarget
 }
 
-// holds reports whether the group has a held job in the partition.
+// holds reports whether the group has a held job in the partition, other than a replay.
 func (pr *progress) holds() bool {
-	return slices.ContainsFunc(pr.unfinished(), func(o int64) bool { return pr.record(o).held })
+	return slices.ContainsFunc(pr.inLog(), func(o int64) bool { return pr.record(o).held })
 }
 
 // giveUp handles a message's last failure, and reports whether it is held.

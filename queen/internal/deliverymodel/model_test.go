@@ -35,7 +35,7 @@ type queue struct {
 	// shared has each id's latest copy that was stored under dedupScope=queue.
 	shared map[string]place
 	kafka  *kafkaGroup       // nil unless a Kafka consumer group reads the queue
-	runs   map[groupJob]*run // of the jobs that an attempt has seen, or that a copy has replaced
+	runs   map[groupJob]*run // of the jobs that an attempt has seen
 }
 
 type partition struct {
@@ -56,7 +56,6 @@ type message struct {
 	age            time.Duration // the time that has passed since, by the steps
 	txn            *transaction  // nil unless a Kafka transaction wrote it
 	compacted      bool
-	firstID        string // set if a replay has appended it
 }
 
 // group is a group in one queue.
@@ -188,14 +187,38 @@ func (pr *progress) leased() bool {
 
 // available returns the offsets that a pop may deliver now.
 func (pr *progress) available() []int64 {
-	if pr.g.kind == ordered && (pr.paused || pr.leased() || pr.holds()) {
-		return nil
+	if pr.g.kind == ordered {
+		return pr.nextInOrder()
 	}
 	return slices.DeleteFunc(pr.unfinished(), func(o int64) bool {
 		r := pr.record(o)
 		return r.lease != nil || r.delayed || r.held || pr.g.byKey && pr.blocker(o) != noTarget
 	})
 }
+
+// nextInOrder is available for an ordered group. The replays before its next message come first, and only their own delays
+// and holds stop them.
+func (pr *progress) nextInOrder() []int64 {
+	left := pr.unfinished()
+	switch {
+	case len(left) == 0 || pr.leased():
+		return nil
+	case pr.replayed(left[0]):
+		stop := slices.IndexFunc(left, func(o int64) bool { return !pr.replayed(o) || pr.record(o).delayed || pr.record(o).held })
+		if stop >= 0 {
+			return left[:stop]
+		}
+		return left
+	case pr.paused || pr.holds():
+		return nil
+	}
+	return pr.inLog()
+}
+
+func (pr *progress) replayed(offset int64) bool { return pr.record(offset).replay != nil }
+
+// inLog returns the unfinished offsets that are no replays.
+func (pr *progress) inLog() []int64 { return slices.DeleteFunc(pr.unfinished(), pr.replayed) }
 
 func (pr *progress) deliveriesMax() int {
 	if pr.g.kind == share {

@@ -12,6 +12,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/forward"
 	"queenmq/queen/internal/model"
+	"queenmq/store/storetest"
 )
 
 // selection is a group and the queue that it pops from. An empty queue is the sequence's namespace.
@@ -129,7 +130,7 @@ func (s *sequence) join(r *queen.PopRequest, early bool, err error) (states []*p
 }
 
 func (s *sequence) exists(from string, args ...any) (found bool) {
-	s.must(s.pool.QueryRow(s.ctx, "SELECT EXISTS (SELECT FROM "+from+")", args...).Scan(&found))
+	s.must(s.pool.QueryRow(s.ctx, storetest.SQL("SELECT EXISTS (SELECT FROM "+from+")"), args...).Scan(&found))
 	return found
 }
 
@@ -205,7 +206,7 @@ func (s *sequence) noticeExhausted(pr *progress) {
 			extra--
 		}
 	}
-	if extra > 0 || s.exists(`retries WHERE held AND partition_id = $1 AND group_name = $2 AND record_offset = $3`, pr.p.id, pr.g.storedName(), next[0]) {
+	if extra > 0 || s.exists(`held_jobs() WHERE partition_id = $1 AND group_name = $2 AND record_offset = $3`, pr.p.id, pr.g.storedName(), next[0]) {
 		pr.giveUp(next[0])
 		for _, l := range s.leases {
 			if l.progress == pr {
@@ -230,6 +231,8 @@ func (s *sequence) delivered(pr *progress, id uuid.UUID, msgs []queen.StoredMess
 			s.t.Fatalf("held message: the group is paused %t, and has leased %d of at most %d", pr.g.paused, pr.q.leasedBy(pr.g), pr.q.options.MaxLeased)
 		case pr.g.kind == ordered && available[i] != m.Offset:
 			s.t.Fatalf("out of order: offset %d is next", available[i])
+		case pr.g.kind != share && id != uuid.Nil && slices.ContainsFunc(l.open, func(o int64) bool { return pr.p.log[o].id == want.id }):
+			s.t.Fatalf("the lease has the id %s twice", want.id)
 		case string(m.TransactionID) != want.id || string(m.Value) != want.value:
 			s.t.Fatalf("wrong content %s, want %+v", m.Value, want)
 		case m.DeliveryCount != r.deliveries+1 || pr.exhausted(r):

@@ -188,39 +188,18 @@ func (s *sequence) replay() {
 	if len(stored) == 0 {
 		return
 	}
-	l, toGroup := pick(s, stored...), s.chance(70)
+	l := pick(s, stored...)
 	p, offset := q.partitions[l.Message.Partition], l.Message.Offset
-	got, err := s.broker.ReplayDeadLetters(s.ctx, queen.DeadQuery{Queue: q.name, IDs: []int64{l.ID}, ToGroup: toGroup})
+	got, err := s.broker.ReplayDeadLetters(s.ctx, queen.DeadQuery{Queue: q.name, IDs: []int64{l.ID}})
 	s.must(err)
-	s.logf("replay %s/%s %d of group %q, to the group %t: %v", q.name, p.name, offset, l.Group, toGroup, got[0].Err)
+	s.logf("replay %s/%s %d of group %q: %v", q.name, p.name, offset, l.Group, got[0].Err)
 	same := func(other *letter) bool { return other.p == p && other.offset == offset && !other.hidden }
 	g := q.groups[l.Group]
 	dead := place{p, offset}
 	conflicts := g != nil && q.uniqueJobs() && q.replayConflicts(g, dead)
 	switch {
-	case conflicts:
+	case conflicts || g == nil:
 		s.wantError(got[0].Err, queen.ErrPolicy)
-	case !toGroup && q.refusesCopy(dead):
-		s.wantError(got[0].Err, queen.ErrUnavailable)
-	case !toGroup:
-		s.must(got[0].Err)
-		for _, j := range q.replacedByCopy(dead) {
-			r := s.runOf(q, j)
-			r.completed, r.swept = true, true
-		}
-		copied := enginetest.Msg(q.name, p.name, string(got[0].Pushed.TransactionID), p.log[offset].value)
-		copied.Key = []byte(p.log[offset].key)
-		s.stored(&copied, got[0].Pushed)
-		appended := place{p, got[0].Pushed.Offset}
-		appended.message().firstID = dead.message().replayID()
-		for _, other := range q.letters {
-			if same(other) {
-				q.noteReplay(q.groups[other.group], appended, appended.message().firstID)
-			}
-		}
-		q.deleteLetters(dead, "replayed")
-	case g == nil || g.kind == ordered:
-		s.wantError(got[0].Err, queen.ErrGroupType)
 	case slices.Contains(q.progressIn(g, p).unfinished(), offset) || q.progressIn(g, p).record(offset).lease != nil:
 		s.wantError(got[0].Err, queen.ErrPolicy)
 	default:
@@ -231,7 +210,7 @@ func (s *sequence) replay() {
 		replayed := slices.DeleteFunc(slices.Clone(q.letters), func(other *letter) bool { return !same(other) || other.group != g.name })[len(older)]
 		replayed.hidden = true
 		q.progressIn(g, p).records[offset] = &record{replay: replayed}
-		q.noteReplay(g, dead, dead.message().replayID())
+		q.noteReplay(g, dead)
 		if s.chance(25) {
 			s.purge()
 		}

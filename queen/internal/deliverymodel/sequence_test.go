@@ -11,6 +11,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
 	"pgregory.net/rapid"
@@ -299,7 +300,8 @@ func (s *sequence) logf(format string, args ...any) {
 func (s *sequence) wantError(err, want error) bool {
 	s.t.Helper()
 	if !errors.Is(err, want) {
-		s.t.Fatalf("got the error %v, want %v", err, want)
+		cause, _ := errors.AsType[*pgconn.PgError](err)
+		s.t.Fatalf("got the error %v (from PostgreSQL: %+v), want %v", err, cause, want)
 	}
 	return err == nil
 }

@@ -23,6 +23,7 @@ func (s *sequence) expire(expired *lease) {
 	s.logf("expire the lease of group %q on %s/%s %v", expired.g.name, expired.q.name, expired.p.name, expired.delivered)
 	s.exec(enginetest.ExpireSQL, expired.id.String())
 	s.exec(`UPDATE cursors SET late_offsets = '{}' WHERE late_lease = $1`, expired.id)
+	s.exec(`UPDATE cursor_replays SET late = false WHERE lease_id = $1`, expired.id)
 	for _, l := range s.leases {
 		if l.id != expired.id {
 			continue

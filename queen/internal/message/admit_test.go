@@ -16,8 +16,6 @@ func TestAdmitReturnsTheFirstBrokenRule(t *testing.T) {
 		{Bytes: 11}:                            model.ErrTooLarge,
 		{Bytes: 11, Keyless: true}:             model.ErrInvalidRecord,
 		{Bytes: 11, Keyless: true, Headers: many}: model.ErrTooManyHeaders,
-		{Replay: true, Bytes: 11, Headers: many}:  nil,
-		{Replay: true, Keyless: true}:             model.ErrInvalidRecord,
 	} {
 		for _, facts.Queue = range []string{"", "q"} {
 			if err := Admit(Rules{BytesMax: 10, Compacted: true}, facts); !errors.Is(err, want) {

@@ -12,7 +12,7 @@ import (
 
 type dlqCommands struct {
 	List   dlqListCommand   `cmd:"" help:"List dead letters, oldest first."`
-	Replay dlqReplayCommand `cmd:"" help:"Deliver dead letters again."`
+	Replay dlqReplayCommand `cmd:"" help:"Deliver dead letters again, each to the group that failed it."`
 	Purge  dlqPurgeCommand  `cmd:"" help:"Delete dead letters permanently."`
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/model"
 	"queenmq/store/storetest"
 )
 
@@ -43,6 +42,8 @@ func TestManyDeadLettersTakeFewQueries(t *testing.T) {
 	db := storetest.Intercept(t, storetest.Isolated(t), func([]byte) bool { calls.Add(1); return true })
 	b, ctx := broker{enginetest.OpenStoredLog(t, db, func(c *queen.Config) { c.CatalogEvery = time.Hour })}, t.Context()
 	b.fill(n, 10, 500, []byte("1"))
+	enginetest.PopBatch(t, b.Broker, queen.PopRequest{Queue: "q", Group: "g"})
+	b.Must(enginetest.ErrorOf(b.Seek(ctx, "g", "q", "", queen.SeekTo{End: true})))
 	b.killAll("o, p") // neighbors are in different segments
 	calls.Store(0)
 
@@ -53,7 +54,7 @@ func TestManyDeadLettersTakeFewQueries(t *testing.T) {
 	purged, err := b.PurgeDeadLetters(ctx, queen.DeadQuery{Queue: "q", TransactionID: []byte("id-3998")})
 	b.Want([]any{purged, err}, "[1 <nil>]")
 	purged, err = b.PurgeDeadLetters(ctx, queen.DeadQuery{Queue: "q"})
-	b.Want([]any{purged, err, b.Count("dead_segments")}, []any{n - 2, nil, 0})
+	b.Want([]any{purged, err, b.Count("dead_segments")}, []any{n - 2, nil, 1})
 	if calls.Load() > n { // that includes the broker's polls
 		t.Errorf("%d queries for two searches over %d dead letters", calls.Load(), n)
 	}
@@ -84,11 +85,3 @@ func TestLargeDeadLettersAreListedInOrder(t *testing.T) {
 	b.Want([]any{slices.Equal(offsets, want), pages}, "[true 5]")
 }
 
-func TestReplayMayExceedTheLimitOnHeaders(t *testing.T) {
-	t.Parallel()
-	b := broker{enginetest.OpenStoredLog(t, storetest.Isolated(t))}
-	b.Must(b.Push(t.Context(), []queen.Message{{Queue: "q", Value: []byte("1"), Headers: make([]queen.Header, model.HeadersMax)}})[0].Err)
-	b.reject("q", "")
-	b.Want(b.replay(queen.DeadQuery{Queue: "q"}), "+")
-	b.Want(len(b.Messages()[1].Headers), model.HeadersMax+1)
-}

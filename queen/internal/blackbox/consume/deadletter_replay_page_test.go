@@ -21,7 +21,7 @@ func TestReplayPageEndsBeforeItsDeadline(t *testing.T) {
 	b.Must(enginetest.ErrorOf(b.Configure(t.Context(), "q", queen.OptionsPatch{Unordered: new(true)})))
 	enginetest.PushTo(t, b.Broker, "q", "p", 3)
 	b.reject("q", "")
-	q := queen.DeadQuery{Queue: "q", ToGroup: true}
+	q := queen.DeadQuery{Queue: "q"}
 	first, err := b.ReplayDeadLetterPage(nearlyLate{t.Context()}, q, "")
 	b.Must(err)
 	b.Want([]any{len(first.Results), first.Results[0].Err, first.Remaining}, "[1 <nil> 2]")

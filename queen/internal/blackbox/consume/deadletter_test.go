@@ -31,15 +31,16 @@ func TestDeadLettersOutliveRetentionAndAreReplayedOnce(t *testing.T) {
 	if err != nil || total != 3 || len(letters) != 2 || string(letters[0].Message.TransactionID) != "id-0" || letters[0].Message.Value == nil {
 		t.Fatalf("%d of %d: %+v, %v", len(letters), total, letters, err)
 	}
-	for range 2 { // two callers that both listed the dead letters first
-		for _, l := range letters {
-			if got, err := e.DLQ.Replay(t.Context(), l); err != nil {
-				t.Fatalf("%+v, %v", got, err)
-			}
-		}
+	if got, err := e.ReplayDeadLetters(t.Context(), queen.DeadQuery{Queue: "q", Limit: 2}); err != nil || len(got) != 2 {
+		t.Fatalf("%+v, %v", got, err)
 	}
-	if got := enginetest.FetchFrom(t, e, "q", queen.DefaultPartition, 3); len(got) != 2 || string(got[0].TransactionID) == "id-0" || string(got[1].Value) != string(letters[1].Message.Value) {
-		t.Fatalf("%d messages after replaying two dead letters twice: %+v", len(got), got)
+	batch := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: g, Batch: 9})
+	if got := batch.Messages; len(got) != 2 || string(got[0].TransactionID) != "id-0" || string(got[1].Value) != string(letters[1].Message.Value) {
+		t.Fatalf("%d messages after replaying two dead letters: %+v", len(got), got)
+	}
+	enginetest.AckAll(t, e, batch, queen.AckCompleted)
+	if _, err := db.PurgeReplayed(t.Context(), 9); err != nil {
+		t.Fatal(err)
 	}
 	again, err := e.ReplayDeadLetters(t.Context(), queen.DeadQuery{Queue: "q", IDs: []int64{letters[0].ID, letters[1].ID}})
 	if err != nil || len(again) != 0 {

@@ -158,11 +158,7 @@ func TestLeasedMessagesCanBeAckedAfterTheirIDsExpire(t *testing.T) {
 	if a := other.Ack(t.Context(), []queen.Ack{outside}); !errors.Is(a[0].Err, queen.ErrUnresolvable) {
 		t.Errorf("aged out and outside the lease: %v", a[0].Err)
 	}
-	unleased := queen.Ack{TransactionID: []byte("id-0"), PartitionID: p.PartitionID, Status: queen.AckCompleted}
-	if a := other.Ack(t.Context(), []queen.Ack{unleased}); a[0].Err != nil {
-		t.Errorf("ack of a leased message without its lease id: %v", a[0].Err)
-	}
-	enginetest.AckAll(t, other, queen.Popped{Messages: p.Messages[1:], PartitionID: p.PartitionID, LeaseID: p.LeaseID}, queen.AckCompleted)
+	enginetest.AckAll(t, other, p, queen.AckCompleted)
 	if rest := popAll(t, other, queen.PopRequest{Queue: "q", Batch: 9}); formatPopped(rest) != " q/Default:23" {
 		t.Errorf("popped%s", formatPopped(rest))
 	}
@@ -193,10 +189,6 @@ func TestAcksUnderAnEndedLeaseFail(t *testing.T) {
 				t.Errorf("message %d in a transaction at the broker %s: %+v, want ErrLeaseLost", i, name, got)
 			}
 		}
-	}
-	got := other.Ack(t.Context(), []queen.Ack{ack(late.Messages[0], uuid.Nil), ack(late.Messages[1], uuid.Nil)})
-	if !errors.Is(got[0].Err, queen.ErrUnresolvable) || got[1].Err != nil {
-		t.Errorf("without a lease: %v and %v, want ErrUnresolvable and nil", got[0].Err, got[1].Err)
 	}
 }
 

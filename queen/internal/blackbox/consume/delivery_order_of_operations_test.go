@@ -168,14 +168,6 @@ func TestAnAckOutsideItsLeaseIsRefused(t *testing.T) {
 	})
 }
 
-func TestAnAckWithoutALeaseSkipsAMessageWithAUniqueID(t *testing.T) {
-	p := openPair(t)
-	p.push(p.a, "p", "a", "b", "c")
-	batch := enginetest.PopBatch(t, p.a.Broker, queen.PopRequest{Queue: "q", Group: "g", Batch: 1, AutoAck: true})
-	p.a.Must(p.complete(p.b, batch, "c"))
-	p.take(queen.PopRequest{}, "b")
-}
-
 //tier:gate
 func TestADeletedGroupStartsWhereItsNextPopAsks(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {

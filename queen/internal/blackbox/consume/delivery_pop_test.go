@@ -200,15 +200,6 @@ func TestOutOfRangeCommitHidesNoMessages(t *testing.T) {
 	committed("far", 7)
 	wantPopped("lowest", "[0 1 2 3 4 5 6]")
 
-	// An ack without a lease completes only its own message.
-	seen := wantPopped("lowest2", "[0 1 2 3 4 5 6]")
-	ack := e.Ack(t.Context(), []queen.Ack{{TransactionID: seen.Messages[4].TransactionID, PartitionID: seen.PartitionID, Group: "acks", Status: queen.AckCompleted}})
-	if ack[0].Err != nil {
-		t.Fatal(ack[0].Err)
-	}
-	committed("acks", 3)
-	wantPopped("acks", "[3 5 6]")
-
 	wantPopped("leased", "[3 4 5 6]")
 
 	// Only deleted messages are skipped.

@@ -141,12 +141,12 @@ func TestAcksHaveTheSameEffectHoweverTheyAreSent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorker(t, queen.OptionsPatch{}, "AAB")
-			send(w, acksFor(w.pop(2, "A1 A1"), "AA", queen.AckCompleted)...)
-			send(w, acksFor(w.pop(9, "B1"), "B", queen.AckCompleted)...)
+			send(w, acksFor(w.pop(2, "A1"), "A", queen.AckCompleted)...)
+			send(w, acksFor(w.pop(9, "A1 B1"), "AB", queen.AckCompleted)...)
 
-			w.push("ABCDEFGHIB")
-			first := w.pop(10, "A1 B1 C1 D1 E1 F1 G1 H1 I1 B1")
-			acks := acksFor(first, "ABCDEFGHIB", queen.AckCompleted)
+			w.push("ABCDEFGHIJ")
+			first := w.pop(10, "A1 B1 C1 D1 E1 F1 G1 H1 I1 J1")
+			acks := acksFor(first, "ABCDEFGHIJ", queen.AckCompleted)
 			acks[1].Status = queen.AckFailed
 			send(w, acks...)
 			again := w.pop(10, "B2")
@@ -166,10 +166,10 @@ func TestAcksHaveTheSameEffectHoweverTheyAreSent(t *testing.T) {
 	}
 }
 
-func TestOnlyTheDeadLetteredCopyOfAnIDIsReportedDead(t *testing.T) {
+func TestOnlyTheDeadLetteredMessageIsReportedDead(t *testing.T) {
 	t.Parallel()
-	w := newWorker(t, queen.OptionsPatch{}, "AA")
-	acks := acksFor(w.pop(2, "A1 A1"), "AA", queen.AckCompleted)
+	w := newWorker(t, queen.OptionsPatch{}, "AB")
+	acks := acksFor(w.pop(2, "A1 B1"), "AB", queen.AckCompleted)
 	acks[1].Status = queen.AckDead
 	if got := w.engine.Ack(t.Context(), acks); got[0].Dead || !got[1].Dead {
 		t.Errorf("%+v, want only the second dead", got)

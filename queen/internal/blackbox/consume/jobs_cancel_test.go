@@ -121,7 +121,8 @@ func cancelReleasesTheID(q jobs) {
 	q.cancel("b")
 	q.push("0", "ab")
 	q.Want(q.states("b"), "b:waiting")
-	q.Want(q.pop(9, "a1 b1").Messages[1].Offset, 2)
+	q.Must(q.settle(q.pop(1, "a1"), "a", queen.AckCompleted))
+	q.Want(q.pop(9, "b1").Messages[0].Offset, 2)
 }
 
 // The holder of an ordered lease may acknowledge the rest of its batch after a failure has ended the lease.
@@ -135,17 +136,18 @@ func cancelInAReturnedBatch(q jobs) {
 	q.Want(q.states("abc"), "a:retrying:1/1:why:in 1h b:finished c:finished")
 }
 
-// The first ack of the id is the canceled copy's, also at a broker that does not know the batch.
+// The ack of a canceled copy does not settle the next, also at a broker that does not know the batch.
 func cancelOneCopyOfAnID(q jobs) {
 	q.merge(queen.OptionsPatch{DedupWindowSeconds: new(0)})
 	q.push("0", "a")
 	q.push("0", "a")
-	p := q.pop(9, "a1 a1")
+	p := q.pop(9, "a1")
 	first := queen.JobRef{Queue: q.name, Group: q.name, Partition: "0", Offset: new(int64(0))}
 	q.Want(q.changed(q.CancelJob(q.T.Context(), first)), "running>finished")
+	next := q.pop(9, "a1")
 	q.wantErr(q.elsewhere().settle(p, "a", queen.AckDead), queen.ErrJobCanceled)
 	q.Want(q.states("a"), "a:running:1/0")
-	q.Must(q.elsewhere().settle(p, "a", queen.AckCompleted))
+	q.Must(q.elsewhere().settle(next, "a", queen.AckCompleted))
 	q.Want([]any{q.lag()[1], q.letters()}, "[0 []]")
 }
 

@@ -252,12 +252,13 @@ func copiesOfAnID(q jobs) {
 	q.wantErr(enginetest.ErrorOf(q.CancelJob(ctx, ref)), queen.ErrUnresolvable) // that is a
 
 	// The ack for a canceled copy does not settle the other.
-	p := q.pop(2, "a1 a1")
+	p := q.pop(2, "a1")
 	ref.ID, ref.Offset = []byte("a"), new(int64(0))
 	q.Want(q.changed(q.CancelJob(ctx, ref)), "running>finished")
+	other := q.popWith(queen.PopRequest{Queue: q.name, Partition: "0", Group: q.name}, "a1")
 	q.wantErr(q.settle(p, "a", queen.AckCompleted), queen.ErrJobCanceled)
 	q.Want(q.states("a"), "a:running:1/0")
-	q.Must(q.settle(p, "a", queen.AckDead))
+	q.Must(q.settle(other, "a", queen.AckDead))
 	q.Want(q.states("a"), "a:dead:1/0:why")
 }
 

@@ -49,10 +49,10 @@ func (q jobs) kill(partition, id string) {
 	q.Must(q.settle(q.pop(9, id+"1"), id, queen.AckDead))
 }
 
-// replayAll replays as queen job retry would, and returns how many dead letters were replayed and held back.
+// replayAll replays all dead letters, and returns how many dead letters were replayed and held back.
 func (q jobs) replayAll() (counts [2]int) {
 	q.T.Helper()
-	results, err := q.ReplayDeadLetters(q.T.Context(), queen.DeadQuery{Queue: q.name, ToGroup: !q.ordered})
+	results, err := q.ReplayDeadLetters(q.T.Context(), queen.DeadQuery{Queue: q.name})
 	q.Must(err)
 	for _, r := range results {
 		if errors.Is(r.Err, queen.ErrPolicy) && strings.Contains(r.Err.Error(), "another unfinished job with this id") {
@@ -78,9 +78,7 @@ func replaysOfOneID(q jobs) {
 		for left := 2; left >= 0; left-- {
 			q.Want(q.replayAll(), [2]int{1, left})
 			q.Want(len(q.letters()), left)
-			if !q.ordered { // an appended copy has an id of its own
-				q.Want(q.pushed(last, id), queen.Duplicate)
-			}
+			q.Want(q.pushed(last, id), queen.Duplicate)
 			enginetest.AckAll(q.T, q.Broker, q.pop(9, id+"1"), queen.AckCompleted)
 		}
 		q.Want(q.pushed(last, id), queen.Queued)
@@ -156,7 +154,7 @@ func replayOfADeletedJob(q jobs) {
 	q.Want(q.pushed("0", "b"), queen.Duplicate)
 	q.Must(q.settle(running, "b", queen.AckCompleted))
 	q.Want(q.replayAll(), [2]int{1, 0})
-	q.Want(q.pushed("0", "a"), q.byKind("queued", "duplicate"))
+	q.Want(q.pushed("0", "a"), queen.Duplicate)
 }
 
 func (q topic) failures() (most int) {
@@ -205,12 +203,12 @@ func outcomes(q jobs) {
 	q.push("0", "de")
 	change, err := q.CancelJob(ctx, q.ref("d"))
 	q.Want([]any{change.Job.Outcome, err}, []any{"canceled", nil})
-	q.Want(q.outcomes("abcde"), "[finished:completed finished:discarded finished:replayed finished:canceled waiting:]")
+	q.Want(q.outcomes("abcde"), "[finished:completed finished:discarded retrying: finished:canceled waiting:]")
 
 	// The jobs from a seek's offset on run again, and then count as completed.
 	q.Must(enginetest.ErrorOf(q.Seek(ctx, q.name, q.name, "0", queen.SeekTo{Offset: new(int64(2))})))
-	enginetest.AckAll(q.T, q.Broker, q.pop(9, "c1 c1 d1 e1"), queen.AckCompleted)
-	q.Want(q.outcomes("bcd"), "[finished:discarded finished:completed finished:completed]")
+	enginetest.AckAll(q.T, q.Broker, q.pop(9, "c1 d1 e1"), queen.AckCompleted)
+	q.Want(q.outcomes("bcd"), "[finished:discarded dead: finished:completed]") // the seek has ended the replay
 
 	q.purge(0, queen.ToLogEnd, time.Time{})
 	q.Want(q.rows("job_outcomes"), 1) // its id is still known

@@ -1,8 +1,7 @@
 package consume_test
 
 import (
-	"errors"
-	"strings"
+	"fmt"
 	"testing"
 	"time"
 
@@ -17,7 +16,7 @@ func TestOperationsOnJobsThatCompleteInSQL(t *testing.T) {
 	t.Parallel()
 	runReceiptCases(t, map[string]func(receipts){
 		"cancel": receiptAndCancel, "seek": receiptAndSeek, "seek forward": receiptBelowASeek, "delete group": receiptAndDeletedGroup,
-		"copy": receiptAndReplayedCopy, "replay": receiptAndReplayToGroup, "convert": receiptAndConversion, "purge": receiptAndPurge,
+		"ack": ackWithReceipt, "ack in a transaction": transactionRefusesReceipt, "replay": receiptAndReplayToGroup, "convert": receiptAndConversion, "purge": receiptAndPurge,
 		"delete queue": receiptAndDeletedQueue, "last delivery": receiptAfterTheLastDelivery, "old": oldReceipts, "restored": restoredReceipts,
 		"many": manyReceipts, "deleted before the commit": receiptAfterTheGroupsDeletion,
 	})
@@ -97,38 +96,44 @@ func receiptAfterTheGroupsDeletion(q receipts) {
 	q.Want([]any{q.letters(), q.unsettled(), q.rows("cursors"), q.rows("share_progress")}, "[[] 0 0 0]")
 }
 
-func (q receipts) replayCopy() error {
-	got, err := q.ReplayDeadLetters(q.T.Context(), queen.DeadQuery{Queue: q.name})
-	q.Must(err)
-	return got[0].Err
+// ackCommitted sends the acks of attempts that have called complete, and describes each result.
+func (q receipts) ackCommitted(p queen.Popped, ids string) (results []string) {
+	var all []queen.Ack
+	for _, id := range ids {
+		all = append(all, *ackOf(p, id, queen.AckCompleted))
+		all[len(all)-1].Receipt = true
+	}
+	for _, got := range q.other.Ack(q.T.Context(), all) {
+		q.Must(got.Err)
+		results = append(results, fmt.Sprintf("noReceipt=%t,dead=%t", got.NoReceipt, got.Dead))
+	}
+	return results
 }
 
-func receiptAndReplayedCopy(q receipts) {
-	_, open := q.killWhileOpen()
-	err := q.replayCopy()
-	q.Want([]any{errors.Is(err, queen.ErrUnavailable), strings.Contains(err.Error(), "is completing this job")}, "[true true]")
-	open.commit()
-	q.wantErr(q.replayCopy(), queen.ErrUnavailable)
+func ackWithReceipt(q receipts) {
+	q.merge(queen.OptionsPatch{RetryLimit: new(1)})
+	q.push("0", "abc")
+	p := q.pop(9, "a1 b1 c1")
+	q.Want(q.try(p, "a"), accepted)
+	open := q.hold(p, "c")
+	q.Want(q.ackCommitted(p, "abc"), "[noReceipt=false,dead=false noReceipt=true,dead=false noReceipt=true,dead=false]")
+	open.commit() // after its ack
 	q.sweep()
-	q.Want([]any{q.letters(), q.lag()[1]}, "[[] 0]")
+	q.Want(q.outcomes("abc"), "[finished:completed retrying: finished:completed]")
+	q.Want(q.ackCommitted(q.pop(9, "b2"), "b"), "[noReceipt=true,dead=true]")
+	q.Want(q.letters(), "[1:b:2:complete was called, but its transaction did not commit]")
+}
 
-	q.push("0", "b")
-	p := q.pop(9, "b1")
-	frozen := q.open(pgx.RepeatableRead)
-	q.Must(q.settle(p, "b", queen.AckDead), q.replayCopy())
-	q.sweep()
-	q.Want([]any{frozen.complete(p, "b"), q.outcomes("b")}, "[QJ002 [finished:replayed]]")
-	copied := q.pop(9, "b1")
-	copied.Messages[0].TransactionID = []byte("b")
-	q.Want(q.try(copied, "b"), accepted)
+func transactionRefusesReceipt(q receipts) {
+	q.push("0", "a")
+	ack := ackOf(q.pop(9, "a1"), 'a', queen.AckCompleted)
+	ack.Receipt = true
+	q.Want(enginetest.Transact(q.T, q.Broker, queen.Transaction{Operations: []queen.Operation{{Ack: ack}}}).Reason, queen.RollbackBadRequest)
+	q.Want(q.outcomes("a"), "[running:]")
 }
 
 func receiptAndReplayToGroup(q receipts) {
 	_, open := q.killWhileOpen()
-	if q.ordered { // it gets no replays
-		q.wantErr(q.replay(), queen.ErrGroupType)
-		return
-	}
 	q.Must(q.replay())
 	p := q.pop(9, "a1")
 	q.Want(q.try(p, "a"), inProgress)

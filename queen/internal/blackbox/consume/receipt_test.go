@@ -139,7 +139,7 @@ func TestCompletingAJobInSQL(t *testing.T) {
 		"open": completeBesideAnOpenAttempt, "batch": completeABatch, "twice": completeTwiceInOneTransaction, "late ack": completeAndAckLate,
 		"failed": completeAndFail, "repeated id": completeOneCopyOfAnID, "cumulative": completeWithCumulativeAcks,
 		"until completed": completeReleasesTheID, "arguments": completeWithBadArguments, "serializable": completeSideBySide,
-		"id twice": completeAndGetTheIDTwice, "later copy": completeTheLaterCopyFirst,
+		"id twice": completeAndGetTheIDTwice,
 	})
 }
 
@@ -285,39 +285,14 @@ func completeAndFail(q receipts) {
 
 func completeOneCopyOfAnID(q receipts) {
 	q.push("0", "aa")
-	p := q.pop(9, "a1 a1")
+	p := q.pop(9, "a1")
 	q.Want(q.try(p, "a"), accepted)
 	q.sweep()
+	next := q.pop(9, "a1")
 	q.Must(q.settle(p, "a", queen.AckCompleted))
 	q.Want(q.lag()[1], 1)
-	q.Must(q.settle(p, "a", queen.AckCompleted))
+	q.Must(q.settle(next, "a", queen.AckCompleted))
 	q.Want(q.lag()[1], 0)
-}
-
-// An ack names only the id, and would apply to the earliest copy.
-func completeTheLaterCopyFirst(q receipts) {
-	for _, acker := range []jobs{q.jobs, q.elsewhere()} {
-		for _, swept := range []bool{false, true} {
-			q.push("0", "aa")
-			p := q.pop(9, "a1 a1")
-			later := p
-			later.Messages = p.Messages[1:]
-			q.Want(q.try(later, "a"), accepted)
-			if swept {
-				q.sweep()
-			}
-			q.Must(acker.settle(p, "a", queen.AckCompleted))
-			q.Want(q.try(p, "a"), accepted)
-			q.Must(acker.settle(p, "a", queen.AckCompleted))
-			q.Want(q.lag()[1], 0)
-		}
-	}
-	q.push("0", "aa") // the later copy fails before the earlier one is acknowledged
-	p := q.pop(9, "a1 a1")
-	q.Want(q.try(p, "a"), accepted)
-	q.Must(q.settle(p, "a", queen.AckFailed), q.settle(p, "a", queen.AckCompleted))
-	q.sweep()
-	q.Want(q.pop(9, "a2").Messages[0].Offset, p.Messages[1].Offset)
 }
 
 func completeWithCumulativeAcks(q receipts) {
@@ -353,11 +328,10 @@ func completeAndGetTheIDTwice(q receipts) {
 	p := q.pop(9, "a1")
 	q.Want([]any{q.try(p, "a"), q.pushed("0", "a")}, []any{accepted, queen.Queued})
 	q.lose(p)
-	both := q.pop(9, "a1 a2")
-	q.Want(q.try(both, "a"), completed)
-	q.Must(q.settle(both, "a", queen.AckFailed), q.settle(both, "a", queen.AckCompleted))
-	q.sweep()
-	next := q.pop(9, "a2")
+	again := q.pop(9, "a2")
+	q.Want(q.try(again, "a"), completed)
+	q.Must(q.settle(again, "a", queen.AckCompleted))
+	next := q.pop(9, "a1")
 	q.Want([]any{next.Messages[0].Offset, q.try(next, "a")}, []any{1, accepted})
 }
 

@@ -16,30 +16,25 @@ import (
 //tier:gate
 func TestAckElsewhereAfterTheMessageWasTrimmed(t *testing.T) {
 	t.Parallel()
-	trimmed := func(tables ...string) func(topic) {
-		return func(q topic) {
-			q.push("0", "abcd")
-			p := q.pop(4, "a1 b1 c1 d1")
-			q.Exec(`UPDATE log_partitions SET start_offset = 3 WHERE id = $1`, p.PartitionID)
-			for _, table := range tables {
-				q.Exec(`DELETE FROM `+table+` WHERE partition_id = $1 AND end_offset < 3`, p.PartitionID)
-			}
-			q.Must(q.elsewhere().settle(p, "a", queen.AckCompleted))
+	runForBothKinds(t, map[string]func(jobs){"ids kept": func(q jobs) {
+		q.push("0", "abcd")
+		p := q.pop(4, "a1 b1 c1 d1")
+		q.Exec(`UPDATE log_partitions SET start_offset = 3 WHERE id = $1`, p.PartitionID)
+		q.Exec(`DELETE FROM log_segments WHERE partition_id = $1 AND end_offset < 3`, p.PartitionID)
+		q.Must(q.elsewhere().settle(p, "a", queen.AckCompleted))
 
-			// A repeated ack must not take the place of another trimmed message.
-			repeated := []queen.Operation{{Ack: ackOf(p, 'a', queen.AckCompleted)}, enginetest.PushOp(enginetest.Msg(q.name, "0", "", "result"))}
-			q.Want(enginetest.Transact(q.T, q.other, queen.Transaction{Operations: repeated}).Reason, "ack_rejected")
-			if !slices.Contains(tables, "log_txns") {
-				q.Must(q.elsewhere().settle(p, "a", queen.AckCompleted))
-				q.Want(q.Count("share_ranges WHERE first_offset = 1 AND last_offset = 3 AND group_name = '"+q.name+"'"), 1)
-			}
-			q.Must(q.elsewhere().settle(p, "cb", queen.AckCompleted))
-			q.wantErr(q.elsewhere().settle(p, "x", queen.AckCompleted), queen.ErrUnresolvable)
-			q.Must(q.elsewhere().settle(p, "d", queen.AckCompleted))
-			q.Want(q.rows("share_ranges"), 0)
+		// A repeated ack must not take the place of another trimmed message.
+		repeated := []queen.Operation{{Ack: ackOf(p, 'a', queen.AckCompleted)}, enginetest.PushOp(enginetest.Msg(q.name, "0", "", "result"))}
+		q.Want(enginetest.Transact(q.T, q.other, queen.Transaction{Operations: repeated}).Reason, "ack_rejected")
+		if !q.ordered {
+			q.Must(q.elsewhere().settle(p, "a", queen.AckCompleted))
+			q.Want(q.Count("share_ranges WHERE first_offset = 1 AND last_offset = 3 AND group_name = '"+q.name+"'"), 1)
 		}
-	}
-	runCases(t, map[string]func(topic){"ids kept": trimmed("log_segments"), "ids gone": trimmed("log_segments", "log_txns")})
+		q.Must(q.elsewhere().settle(p, "cb", queen.AckCompleted))
+		q.wantErr(q.elsewhere().settle(p, "x", queen.AckCompleted), queen.ErrUnresolvable)
+		q.Must(q.elsewhere().settle(p, "d", queen.AckCompleted))
+		q.Want([]any{q.rows("share_ranges"), q.lag()[2]}, "[0 0]")
+	}})
 }
 
 //tier:gate

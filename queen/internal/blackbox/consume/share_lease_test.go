@@ -84,7 +84,7 @@ func singleLeases(q topic) {
 	q.wantErr(q.settle(second, "a", queen.AckCompleted), queen.ErrUnresolvable)
 	q.wantErr(q.settle(first, "bc", queen.AckCompleted), queen.ErrLeaseLost)
 	second.LeaseID = uuid.Nil
-	q.wantErr(q.settle(second, "d", queen.AckCompleted), queen.ErrLeaseLost)
+	q.wantErr(q.settle(second, "d", queen.AckCompleted), queen.ErrInvalidRequest)
 	q.Want(q.lag(), "[unordered 4 2]")
 	page, err := q.GroupPositions(ctx, queen.PositionsQuery{Group: q.name})
 	q.Must(err)
@@ -201,11 +201,9 @@ func maxDeliveries(q topic) {
 }
 
 func repeatedIDs(q topic) {
-	q.push("0", "aaabcdb")
-	p := q.pop(3, "a1 a1 a1")
-	q.Must(q.settle(p, "a", queen.AckCompleted), q.elsewhere().settle(p, "aa", queen.AckCompleted))
+	q.push("0", "bcdb")
 	q.configure("cumulative_ack = true")
-	p = q.pop(9, "b1 c1 d1")
+	p := q.pop(9, "b1 c1 d1")
 	last := q.pop(9, "b1")
 	q.Must(q.settle(last, "b", queen.AckCompleted), q.settle(p, "c", queen.AckCompleted))
 	q.expire()

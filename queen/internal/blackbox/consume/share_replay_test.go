@@ -8,7 +8,6 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store"
-	"queenmq/store/storetest"
 )
 
 //tier:gate
@@ -23,14 +22,13 @@ func TestReplayToOneGroup(t *testing.T) {
 
 // replay gives all dead letters back to their groups, and returns the first error.
 func (q topic) replay() error {
-	got, err := q.ReplayDeadLetters(q.T.Context(), queen.DeadQuery{Queue: q.name, ToGroup: true})
+	got, err := q.ReplayDeadLetters(q.T.Context(), queen.DeadQuery{Queue: q.name})
 	q.Must(err)
 	q.Want(len(got) > 0, true)
 	for _, r := range got {
 		if r.Err != nil {
 			return r.Err
 		}
-		q.Want([]any{r.Pushed.TransactionID, r.Pushed.Offset}, []any{r.Letter.Message.TransactionID, r.Letter.Message.Offset})
 	}
 	return nil
 }
@@ -147,25 +145,6 @@ func replayRejectedAtASeek(q topic) {
 	q.Want([]any{q.letters(), q.stored()}, "[[0:a:0:not completed after 1 deliveries] [1 1]]")
 }
 
-// The letters of an ordered group cost no write each.
-//
-//tier:gate
-func TestReplayPassesAnOrderedGroup(t *testing.T) {
-	t.Parallel()
-	log := enginetest.OpenStoredLog(t, storetest.Isolated(t))
-	q := newTopic(log, log.Broker, "t")
-	q.pushMany("x", 300)
-	enginetest.AckAll(t, q.Broker, enginetest.PopBatch(t, q.Broker, queen.PopRequest{Queue: q.name, Batch: 300}), queen.AckDead)
-	q.wantErr(q.replay(), queen.ErrGroupType)
-
-	enginetest.AckAll(t, q.Broker, q.take(2), queen.AckDead)
-	q.options(queen.OptionsPatch{})
-	before := q.Count("calls")
-	got, err := q.ReplayDeadLetters(t.Context(), queen.DeadQuery{Queue: q.name, ToGroup: true, Limit: 2})
-	q.Must(err, got[2].Err, got[3].Err)
-	q.Want(q.Count("calls")-before, 2) // one for each group
-}
-
 func replayRefused(q topic) {
 	q.push("0", "a")
 	q.Must(q.settle(q.pop(9, "a1"), "a", queen.AckDead))
@@ -174,10 +153,6 @@ func replayRefused(q topic) {
 	p := q.pop(9, "a1")
 	q.wantErr(q.replay(), queen.ErrPolicy)
 	q.Must(q.settle(p, "a", queen.AckCompleted), q.replay())
-
-	q.Must(q.settle(q.popWith(queen.PopRequest{Queue: q.name}, "a1"), "a", queen.AckDead))
-	q.wantErr(q.replay(), queen.ErrGroupType)
-	q.Want(q.letters(), "[0:a:0:why]")
 }
 
 // A broker that has not seen a replay takes its offset for a deleted one, and another may purge its letter.

@@ -41,6 +41,6 @@ BEGIN
        AND CASE WHEN h.holder IS NOT NULL THEN h.holder >= 0
                 WHEN q.dedup_until_completed THEN NOT q.finished[o.n]
                 ELSE true END
-     ORDER BY o.i, h.holder IS NOT NULL, o.off;
+     ORDER BY o.i, h.holder IS NOT NULL, o.off, g.partition_id;
 END
 $$;

@@ -1,7 +1,7 @@
 -- lease_confirm runs before the broker sends the messages of an ordered lease. It restarts the lease's timeout, and counts a last
 -- permitted delivery. It returns the partitions that no other lease has claimed since, with their current delivery counts.
 -- It is idempotent. p_last marks a last delivery: once that is counted, its partition is returned even if the lease is lost,
--- because the message will not be delivered again. Its counts are then null.
+-- because the message will not be delivered again. Its counts are then null, as they are for replays.
 --
 -- Locks: the lease's advisory lock, cursors in ascending partition, then the lease's row.
 -- Indexes: leases_pkey, cursors_pkey, cursor_replays_leased.
@@ -28,7 +28,8 @@ BEGIN
                delivered_times = ARRAY(SELECT d.times + (v_uncounted AND d.upto = c.lease_end)::integer
                                          FROM unnest(c.delivered_to, c.delivered_times) d(upto, times) ORDER BY d.upto)
          WHERE c.partition_id = v_lease.partitions[i] AND c.group_name = v_lease.group_name AND c.lease_id = p_lease
-        RETURNING c.lease_end, c.delivered_to, c.delivered_times INTO v_end, delivered_to, delivered_times;
+        RETURNING c.lease_end, CASE WHEN c.lease_end >= 0 THEN c.delivered_to END, CASE WHEN c.lease_end >= 0 THEN c.delivered_times END
+             INTO v_end, delivered_to, delivered_times;
         IF FOUND THEN
             v_lease.counted_to[i] := v_end;
         END IF;

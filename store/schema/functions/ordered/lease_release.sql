@@ -35,8 +35,9 @@ BEGIN
         UPDATE cursors c
            SET lease_id = CASE WHEN NOT v_held THEN c.lease_id END, lease_end = CASE WHEN NOT v_held THEN c.lease_end END,
                lease_until = CASE WHEN NOT v_held THEN c.lease_until END, isolated_offset = CASE WHEN NOT v_held OR c.lease_end < 0 THEN c.isolated_offset END,
-               delivered_times = ARRAY(SELECT d.times - (d.upto IS NOT DISTINCT FROM v_end)::integer
-                                         FROM unnest(c.delivered_to, c.delivered_times) d(upto, times) ORDER BY d.upto)
+               (delivered_to, delivered_times) = (  -- without the entry of this lease, if it was the only one to end there
+                   SELECT COALESCE(array_agg(d.upto ORDER BY d.upto), '{}'), COALESCE(array_agg(d.times - (d.upto IS NOT DISTINCT FROM v_end)::integer ORDER BY d.upto), '{}')
+                     FROM unnest(c.delivered_to, c.delivered_times) d(upto, times) WHERE NOT v_held OR (d.upto, d.times) IS DISTINCT FROM (v_end, 1))
          WHERE c.partition_id = v_part AND c.group_name = v_lease.group_name;
         IF v_held THEN
             group_name := v_lease.group_name;
