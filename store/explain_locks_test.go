@@ -67,6 +67,18 @@ func (l *lockPlans) replay(group string) error {
 	return l.query("dead_letters_replay", uuid.New(), query[[]int64](l.t, l.pool, `SELECT array_agg(id) FROM dead_letters WHERE group_name = $1`, group), []int64{7}, uuid.New(), nil, 0)
 }
 
+// orderedReplay has the replay of a dead letter to an ordered group, its lease and its ack.
+func (l *lockPlans) orderedReplay() error {
+	partition, lease := l.p[7], uuid.New()
+	exec(l.t, l.pool, `INSERT INTO subscriptions VALUES ($1, 'o', '-infinity')`, l.queue)
+	exec(l.t, l.pool, `SELECT cursor_lock($2, 'o', 3), dead_letters_add(jsonb_build_array(jsonb_build_object(
+		'queue', $1::bigint, 'partition', $2::bigint, 'group', 'o', 'offset', 2, 'failures', 0, 'reason', '')))`, l.queue, partition)
+	exec(l.t, l.pool, `UPDATE dead_letters SET segment_end = COALESCE(segment_end, 2) WHERE group_name = 'o'; UPDATE cluster SET feature_level = 8`)
+	ack := []map[string]any{{"group": "o", "partition": partition, "lease": lease, "offsets": []int{2}, "outcomes": []string{"failed"}}}
+	return errors.Join(l.replay("o"), l.query("claim", "o", []int64{partition}, 1, 5, 1<<20, lease, 3_600_000, true, false),
+		l.query("leased_spans", lease, partition, "o"), l.query("ack", uuid.New(), ack, 10))
+}
+
 func (l *lockPlans) firstLease() error {
 	l.subscribe("u", false)
 	c := leaseCall(l.p[6], "u", 1)

@@ -323,6 +323,7 @@ func testPlans(t *testing.T, full bool) {
 			acks := []map[string]any{{"group": "new", "partition": first, "offsets": []int{1, 2, 3}, "outcomes": []string{"completed", "failed", "dlq"}}}
 			return w.query("ack", uuid.New(), acks, 10)
 		}},
+		{"ordered_replay", locks.orderedReplay},
 		{"ids_resolve", func() error {
 			return w.query("ids_resolve", first, 0, []uuid.UUID{{1}}, []int64{1}, []int64{1})
 		}},

@@ -23,6 +23,5 @@ func init() {
 	rule("a deny on the default group is ignored", "deny_on_the_default", "queen/admin/permissions.go", "op := c.deniedOn(r, named)", "var op access.Operation")
 	rule("a read-only client consumes", "read-only", "queen/admin/permissions.go", `op == 0 && queue != ""`, "false")
 	rule("dead letters are not filtered", "dead_letters", "queen/admin/dead_letters.go", "q.Among = permitted", "_ = permitted")
-	rule("a replay deletes other groups' dead letters", "dead_letters", "queen/internal/deadletter/replay_letter.go", "r.scope.Among != nil", "false")
 	rule("an ACL that cannot match is stored", "users_and_ACLs", "queen/access/acl_check.go", `problem != ""`, `problem == "never"`)
 }

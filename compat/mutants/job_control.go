@@ -23,10 +23,6 @@ func init() {
 	inConsume("a seek keeps the cancellations", canceling, "share_cancel", "CASE WHEN s.skipped_for = s.reset_id THEN s.skipped END", "s.skipped")
 	inConsume("a canceled job's transaction commits", canceling, "transaction_acks", "results -> i ->> 'canceled' IS NOT NULL", "false")
 	inConsume("a resent transaction commits", canceling, "transaction_acks", "results -> i -> 'repeated' = 'true'", "false")
-	const withoutLease = "TestTransactionWithoutALeaseID"
-	inConsume("a transaction without a lease commits for a finished job", withoutLease, "transaction_acks", "SELECT unnest(c.acked)", "SELECT -1")
-	inConsume("a transaction without a lease returns a job twice", withoutLease, "transaction_acks", "(u.o <= c.lease_end) IS NOT TRUE", "false")
-	inConsume("a transaction without a lease is judged before the lock", withoutLease, "transaction_acks", " FOR NO KEY UPDATE;", ";")
 	inConsume("a cancellation ends another job's delay", canceling, "cursor_cancel", "SELECT true FROM retries", "SELECT NULL FROM retries")
 	inConsume("a grant ignores a pause", "TestPausingAndLimiting", "share_apply", "AND NOT k.paused AND v_left IS DISTINCT FROM 0", "AND v_left IS DISTINCT FROM 0")
 	inConsume("the limit forgets a partition", limiting, "leases_left", "SELECT unnest(v_busy)", "SELECT unnest(v_busy) WHERE false")

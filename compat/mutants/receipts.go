@@ -15,6 +15,7 @@ func init() {
 		register(mutant{name: "receipts: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
 	}
 	const (
+		propose    = "store/schema/0083_ordered_replays.sql"
 		engine     = "./queen/internal/blackbox/consume"
 		completing = "TestCompletingAJobInSQL"
 		operations = "TestOperationsOnJobsThatCompleteInSQL"
@@ -23,11 +24,9 @@ func init() {
 	add("an attempt commits beside an open one", engine, completing, schema, "RETURN 'open';", "RETURN 'stored';")
 	add("a partly completed batch is acknowledged", engine, completing, schema, " AND cardinality(k.receipts) = 1 THEN", " THEN")
 	add("a transaction's own receipt counts", engine, completing, schema, "IF v_own THEN", "IF false THEN")
-	add("a table lock outlasts the read", engine, completing, schema, "RAISE SQLSTATE 'QJ000';", "")
+	add("a table lock outlasts the read", engine, completing, propose, "RAISE SQLSTATE 'QJ000';", "")
 	add("an id stays taken", engine, completing, "messages_finished.sql", "WHEN v_receipts AND", "WHEN false AND")
 	add("a late ack settles another copy", engine, completing, "receipts_complete.sql", "WHERE e.holder IS NOT NULL", "WHERE false")
-	add("an ack finishes a copy that has not committed", engine, completing, "ack_copies.sql", "IS NOT NULL AS done", "IS NOT NULL AND false AS done")
-	add("a failure takes the copy that has committed", engine, completing, "ack_copies.sql", "ORDER BY r.done, r.o", "ORDER BY r.o")
 	add("the sweep misses a late commit", engine, completing, "queen/internal/receipt/sweep.go", "from.From, from.Running, pageRows", "from.From, nil, pageRows")
 	add("a dead letter stays", engine, completing, "receipts_complete.sql", "IF v_letters <> '{}' THEN", "IF false THEN")
 	add("an old snapshot is accepted", engine, operations, schema, "IF clock_timestamp() - v_as_of > c_age_max THEN", "IF false THEN")
@@ -36,11 +35,11 @@ func init() {
 	add("a seek voids the receipts below it", engine, operations, schema, "VALUES (p_partition, p_group, p_from, v_generation);", "VALUES (p_partition, p_group, 0, v_generation) ON CONFLICT DO NOTHING;")
 	add("a conversion voids receipts", engine, operations, schema,
 		"AND NOT EXISTS (SELECT FROM share_progress s WHERE s.partition_id = OLD.partition_id AND s.group_name = OLD.group_name)", "")
-	add("a copy is replayed beside an open attempt", engine, operations, "replay_receipts.sql", "RETURN 'stored' = receipts_insert(", "RETURN 'taken' <> receipts_insert(")
+	add("an ack needs no receipt", engine, operations, "acks_apply.sql", "IF p_acks @? '$[*].receipts' THEN", "IF false THEN")
 	add("a deleted group's dead letter stays", engine, operations, "receipts_settle.sql", "AND l.replay IS NULL LIMIT 1) THEN true", "AND l.replay IS NULL LIMIT 1) THEN NOT d.group_deleted")
-	add("another lease completes a job", "./queen/internal/deliverymodel", model, schema, " AND x.member = p_lease::text", "")
-	add("an acknowledged job is completed", "./queen/internal/deliverymodel", model, schema, " AND r.record_offset <> ALL (c.acked)", "")
+	add("another lease completes a job", "./queen/internal/deliverymodel", model, propose, " AND x.member = p_lease::text", "")
+	add("an acknowledged job is completed", "./queen/internal/deliverymodel", model, propose, " AND r.record_offset <> ALL (c.acked)", "")
 	add("the commit stays asynchronous", "./queen", "TestCompleteMakesItsCommitDurable", schema, "IN ('off', 'local')", "= ''")
-	add("the prefix is ignored", "./store", "TestGrantComplete", schema, "'complete the jobs of', v_queue);", "'complete the jobs of', v_queue) WHERE false;")
+	add("the prefix is ignored", "./store", "TestGrantComplete", propose, "'complete the jobs of', v_queue);", "'complete the jobs of', v_queue) WHERE false;")
 	add("the worker loses the lease of a completed job", "./queen/client", "TestHandlerGoesOnAfterItsCommit", "queen/client/worker_cancel.go", "range got.Completed", "range got.Completed[:0]")
 }

@@ -174,7 +174,7 @@ CREATE TRIGGER end_deleted_delays AFTER UPDATE OF start_offset ON log_partitions
 -- A broker that was paused while the level rose takes the records in share_retries for finished. It
 -- must not raise the log start over them, or change their group's state.
 CREATE TRIGGER refuse_outdated_broker BEFORE UPDATE OF start_offset ON log_partitions
-    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '7'::text)
+    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '8'::text)
     EXECUTE FUNCTION refuse_outdated_broker();
 
 -- partition_floors, one row: the offset at which a queue's new partitions start, once idle ones were deleted.

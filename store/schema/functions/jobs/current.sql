@@ -62,7 +62,7 @@ CREATE TABLE canceled_deliveries (
 );
 CREATE INDEX canceled_deliveries_expiry ON canceled_deliveries (canceled_at);
 
--- job_outcomes, one row: how a job has ended that was canceled, or whose dead letter was appended again or purged.
+-- job_outcomes, one row: how a job has ended that was canceled, or whose dead letter was purged.
 CREATE TABLE job_outcomes (
     partition_id bigint NOT NULL,
     group_name text COLLATE "C" NOT NULL,

@@ -72,7 +72,7 @@ CREATE TRIGGER record_moved_progress AFTER UPDATE OF reset_id, retry_at ON share
     FOR EACH ROW WHEN (new.reset_id <> old.reset_id OR old.unfinished = 0 AND new.retry_at < COALESCE(old.retry_at, 'infinity'::timestamptz))
     EXECUTE FUNCTION record_unfinished();
 CREATE TRIGGER refuse_outdated_broker BEFORE UPDATE ON share_progress
-    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '7'::text)
+    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '8'::text)
     EXECUTE FUNCTION refuse_outdated_broker();
 
 -- share_ranges, one row: a range of a group's unfinished records, with their lock and delivery count.

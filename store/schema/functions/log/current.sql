@@ -43,7 +43,7 @@ CREATE TRIGGER move_object_reference AFTER UPDATE OF end_offset, header, data ON
 -- Appends, compaction and retention. Brokers that support the newest level skip the
 -- check, so a migration that adds a level must replace this trigger.
 CREATE TRIGGER refuse_outdated_broker BEFORE INSERT OR DELETE OR UPDATE ON log_segments
-    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '7'::text)
+    FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '8'::text)
     EXECUTE FUNCTION refuse_outdated_broker();
 
 -- log_txns, one row: the id hashes of that flush; the newest row gives the partition's next offset.

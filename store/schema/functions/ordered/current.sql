@@ -40,10 +40,16 @@ CREATE TABLE cursors (
     -- valid only while delivery_as_of equals committed_at.
     expired_to bigint[] NOT NULL DEFAULT '{}'::bigint[],
     commit_set bigint,  -- a set that contains this cursor; see repeated_commits
+    -- The offset and due_at of the cursor's first row in cursor_replays, or null. A lease of such rows has a lease_end of -1.
+    replay_from bigint,
+    replay_at timestamptz,
     CONSTRAINT cursors_pkey PRIMARY KEY (partition_id, group_name)
 ) WITH (fillfactor=50);
 -- With the whole key, so that whichever of the two indexes a plan enters finds one row.
 CREATE INDEX cursors_group ON cursors (group_name, partition_id);
+CREATE TRIGGER cancel_replays AFTER DELETE OR UPDATE OF metadata ON cursors
+    FOR EACH ROW WHEN (old.replay_from IS NOT NULL)
+    EXECUTE FUNCTION cancel_cursor_replays();
 CREATE TRIGGER delete_outcomes_on_delete AFTER DELETE ON cursors
     FOR EACH ROW EXECUTE FUNCTION delete_reset_outcomes();
 -- A claim creates its cursor where the subscription has already placed the group, and sets delivery_as_of.
@@ -68,6 +74,9 @@ CREATE TRIGGER record_moved_cursor AFTER UPDATE OF next_offset, not_before ON cu
 -- A claim creates its cursor where the subscription has already placed the group, and sets delivery_as_of.
 CREATE TRIGGER record_new_cursor AFTER INSERT ON cursors
     FOR EACH ROW WHEN (new.delivery_as_of IS NULL)
+    EXECUTE FUNCTION record_unfinished();
+CREATE TRIGGER record_replay AFTER UPDATE OF replay_at ON cursors
+    FOR EACH ROW WHEN (old.replay_at IS NULL OR old.replay_at > clock_timestamp() OR new.replay_from < old.replay_from)
     EXECUTE FUNCTION record_unfinished();
 -- An AFTER trigger does not run for a commit that updates an existing cursor.
 CREATE TRIGGER refuse_other_group_kind AFTER INSERT ON cursors
@@ -95,6 +104,27 @@ CREATE TABLE retries (
     CONSTRAINT retries_pkey PRIMARY KEY (partition_id, group_name, record_offset)
 );
 
+-- cursor_replays, one row: a dead letter that is replayed to an ordered group, with its delivery state.
+-- The cursor has passed these offsets, or has them in acked. Its lock guards the rows.
+CREATE TABLE cursor_replays (
+    partition_id bigint NOT NULL,
+    group_name text COLLATE "C" NOT NULL,
+    record_offset bigint NOT NULL,
+    letter bigint NOT NULL,  -- in dead_letters, where its replay is pending
+    dead_segment bigint NOT NULL,  -- the letter's segment_end
+    due_at timestamptz NOT NULL,  -- infinity while the job is held
+    deliveries integer NOT NULL DEFAULT 0,
+    failures integer NOT NULL DEFAULT 0,
+    expired_leases integer NOT NULL DEFAULT 0,  -- in a row
+    last_error text,
+    last_delivery boolean NOT NULL DEFAULT false,  -- its latest delivery was the last permitted one
+    lease_id uuid,  -- the lease that has delivered it and sent no ack; the cursor decides whether that is live
+    late boolean NOT NULL DEFAULT false,  -- a returned job has ended that lease, which may still send this ack
+    CONSTRAINT cursor_replays_pkey PRIMARY KEY (partition_id, group_name, record_offset)
+);
+CREATE INDEX cursor_replays_held ON cursor_replays (due_at) WHERE due_at = 'infinity'::timestamptz;
+CREATE INDEX cursor_replays_leased ON cursor_replays (lease_id) WHERE lease_id IS NOT NULL;
+
 -- leases, one row: the group and partitions of a lease id; cursors decides whether the lease is live.
 CREATE TABLE leases (
     id uuid NOT NULL,  -- UUIDv7, so that the key grows at its end
@@ -110,3 +140,22 @@ CREATE TABLE leases (
     CONSTRAINT leases_pkey PRIMARY KEY (id)
 );
 CREATE INDEX leases_until ON leases (until);
+
+-- The replays of a cursor that is moved or deleted become dead letters again.
+CREATE FUNCTION cancel_cursor_replays()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+DECLARE
+    v_letters bigint[];
+BEGIN
+    WITH canceled AS (
+        DELETE FROM cursor_replays r WHERE r.partition_id = OLD.partition_id AND r.group_name = OLD.group_name RETURNING r.letter
+    )
+    SELECT array_agg(x.letter) INTO v_letters FROM canceled x;
+    UPDATE dead_letters l SET replay = NULL WHERE l.id = ANY (v_letters);
+    UPDATE cursors c SET replay_from = NULL, replay_at = NULL WHERE c.partition_id = NEW.partition_id AND c.group_name = NEW.group_name;
+    RETURN NULL;
+END
+$function$;
