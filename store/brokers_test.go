@@ -133,7 +133,7 @@ func TestRegisterRefusesLiveIDButNotToItsSuccessor(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, r := range rows {
-			if r.Host != "127.0.0.1" || r.Port != 9092 || r.Version != "1.0" || !slices.Equal(r.Functions, append(store.FunctionNames(), "feature_level=7")) {
+			if r.Host != "127.0.0.1" || r.Port != 9092 || r.Version != "1.0" || !slices.Equal(r.Functions, append(store.FunctionNames(), "feature_level=8")) {
 				t.Errorf("registered %+v", r)
 			}
 			ids = append(ids, r.ID)

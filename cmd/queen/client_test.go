@@ -40,6 +40,7 @@ func TestCommandLineAgainstABroker(t *testing.T) {
 	f(0, `"success":true`, got, "ack")
 	f(1, "had no effect", got, "ack")
 	f(1, "queen pop -o json", "nonsense", "ack")
+	f(2, "add --lease", "", "ack", "1", "a")
 	f(3, "nothing to acknowledge", "\n", "ack")
 
 	dead := f(0, `"data":{"a":1}`, "", "pop", "orders", "-g", "g", "-p", "p")

@@ -92,8 +92,7 @@ func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 	poll.Until(t, "a job expires", func() bool { return strings.Contains(run("job get orders old"), "expired") })
 	run("queue set orders onLastFailure=hold retryLimit=0 retentionBytes=-1")
 	run("push orders 1 --id a")
-	run("pop orders")
-	run("ack 1 a --status failed")
+	run("ack 1 a --status failed --lease " + regexp.MustCompile(`"leaseId":"(.+?)"`).FindStringSubmatch(run("pop orders"))[1])
 	var scrape string
 	// On a slow machine, the first scrape returns before PostgreSQL has been read.
 	poll.Until(t, "a scrape with the topics and the use of storage", func() bool {

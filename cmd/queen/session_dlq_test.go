@@ -27,7 +27,9 @@ func (s cliSession) replayAll() {
 	s.ok("push stuck 1", "queued")
 	s.ok("push stuck 2", "queued")
 	s.reject("stuck -g ordered")
-	s.expect("dlq replay stuck --to-group --all -o table", "", 1, `is ordered.*0 replayed, 2 remaining.*2 of 2 dead letters were not replayed`)
+	s.ok("group delete ordered --yes", "")
+	s.expect("dlq replay stuck --all -o table", "", 1, `was deleted.*0 replayed, 2 remaining.*2 of 2 dead letters were not replayed`)
+	s.ok("pop stuck -g ordered --batch 2 --auto-ack", "")
 	_, listed, _ := runQueenWithStdin("", s.args("dlq list stuck -o table")...)
 	rows := strings.Split(listed, "\n")
 	ids := strings.Fields(rows[1])[0] + " " + strings.Fields(rows[2])[0]

@@ -50,7 +50,7 @@ func TestTopicAndFileCommands(t *testing.T) {
 		"topics": cliSession.topics, "offsets": cliSession.offsets, "output": cliSession.output, "follow": cliSession.follow,
 		"purge": cliSession.purge, "pages": cliSession.pages, "files": cliSession.files, "rerun": cliSession.rerun,
 		"csv": cliSession.csv, "last messages": cliSession.lastMessages, "hints": cliSession.hints,
-		"lookup then push": cliSession.lookupThenPush, "forced replay": cliSession.replayInACompactedTopic, "tables": cliSession.tables,
+		"lookup then push": cliSession.lookupThenPush, "replay in a compacted topic": cliSession.replayInACompactedTopic, "tables": cliSession.tables,
 		"jobs": cliSession.jobs, "replay all": cliSession.replayAll, "replay to a group, then purge": cliSession.replayThenPurge,
 		"dedup options": cliSession.dedupOptions, "push without order": cliSession.pushWithoutOrder, "find in a transaction": cliSession.findInTransaction,
 	} {

@@ -91,18 +91,16 @@ func TestManualInboxAppliesEachMessageOnce(t *testing.T) {
 			}
 			a.pushWithOneID("none", "a")
 			deliver("dlq", "a")
-			a.call("dlq/replay", fields{"queue": a.name, "toGroup": true}, nil)
+			a.call("dlq/replay", fields{"queue": a.name}, nil)
 			deliver("completed", "a")
 			purgeAfter(29)
 			seek()
 			deliver("completed", "a")
 
-			// The page warns of these two repeats.
+			// The page warns of this repeat.
 			purgeAfter(31)
 			seek()
-			deliver("dlq", "a", "a")
-			a.call("dlq/replay", fields{"queue": a.name}, nil)
-			deliver("completed", "a", "a", "a")
+			deliver("completed", "a", "a")
 		})
 	}
 }

@@ -177,8 +177,8 @@ var cases = []struct {
 		for _, op := range []operation{
 			pop(f.a, "", false), seek(defaultGroup, f.a, 9), deleteOffsets(defaultGroup, f.a),
 			{http: "POST lease/" + *batch.LeaseID + "/extend"},
-			{http: fmt.Sprintf(`POST ack {"partitionId":"%d","transactionId":"id-0","status":"completed"}`, m.PartitionID)},
-			{http: fmt.Sprintf(`POST transaction {"operations":[{"type":"ack","partitionId":"%d","transactionId":"id-0","status":"completed"}]}`, m.PartitionID)},
+			{http: fmt.Sprintf(`POST ack {"partitionId":"%d","leaseId":%q,"transactionId":"id-0","status":"completed"}`, m.PartitionID, *batch.LeaseID)},
+			{http: fmt.Sprintf(`POST transaction {"operations":[{"type":"ack","partitionId":"%d","leaseId":%q,"transactionId":"id-0","status":"completed"}]}`, m.PartitionID, *batch.LeaseID)},
 		} {
 			f.want(denied, op)
 		}

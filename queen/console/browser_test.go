@@ -152,12 +152,11 @@ func TestBrowserFlows(t *testing.T) {
 	b.press("#purge-all", "Purge 1 dead letter of orders?")
 	b.press("#confirm", "Nothing matches the filter")
 	b.press("#clear", "Purge all")
-	b.click("[name=toGroup]") // not a selection, so the buttons for all letters stay
 	b.press("#purge-all", "cannot be undone")
 	b.press("#confirm", "Purged 1")
 	open("/group", "group", "billing", "topic", "orders")
 	b.press("#submit", "Reset the offsets of billing?")
-	b.press("#confirm", "Total lag 4")
+	b.press("#confirm", "Total lag 3")
 
 	t.Log("live charts and search")
 	open("/")

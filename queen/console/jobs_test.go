@@ -125,8 +125,8 @@ func jobsOfAnOrderedGroup(s *site, v *visitor) {
 	s.push(queen.Message{Queue: "ordered", ID: []byte("old"), Value: []byte("1")})
 	s.reject("ordered", "g", "declined", 1)
 	dead := v.get("/topic/job", "topic", "ordered", "id", "old").want(200, "State dead")
-	v.act(dead, "/topic/retry-job").want(200, "every group receives it again")
-	v.act(dead, "/topic/retry-job", "confirm", "yes").want(200, "Note: the group is ordered", "State waiting", "Offset 1 of")
+	v.act(dead, "/topic/retry-job").want(200, "only to this group")
+	v.act(dead, "/topic/retry-job", "confirm", "yes").want(200, "State retrying", "Offset 0 of")
 }
 
 func pausedGroups(s *site, v *visitor) {

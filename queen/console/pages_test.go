@@ -91,7 +91,11 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 	v.post("/topic/purge", "topic", "q", "confirm", "yes").want(400, "select at least one")
 	v.post("/topic/purge", "topic", "q", "all", "yes").want(200, "Purge all dead letters of q?")
 	v.post("/topic/replay", "topic", "q", "letter", ids[1], "confirm", "yes").want(200, "Replayed 1", "3 dead letters")
-	v.get("/topic", "topic", "q").want(200, "m1#replay")
+	replayed := must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "g", AutoAck: true}))
+	if id := string(replayed[0].Messages[0].TransactionID); id != "m1" {
+		t.Errorf("the group got %s, want m1", id)
+	}
+	s.push(queen.Message{Queue: "q", ID: []byte("m4"), Value: []byte("4")})
 	v.post("/topic/purge", "topic", "q", "letter", ids[0], "confirm", "yes").want(200, "Purged 1", "2 dead letters")
 	v.post("/topic/purge", "topic", "q", "all", "yes", "confirm", "yes").want(200, "Purged 2", "No dead letters")
 

@@ -13,7 +13,7 @@ func TestBadRequestsAreNamed(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{})
 	pool := storetest.Pool(t, e.db)
-	const leased = `"partitionId":"1","status":"completed"`
+	const leased = `"partitionId":"1","leaseId":"01900000-0000-7000-8000-0000000000ff","status":"completed"`
 	for name, tc := range map[string]struct {
 		method, target, body string
 		status               int
@@ -87,6 +87,7 @@ func TestBadRequestsAreNamed(t *testing.T) {
 		"ack: twice":         {"POST", "/api/v1/ack", `{"transactionId":"a","transactionId":"b",` + leased + `}`, 400, "invalid_request", "given twice"},
 		"ack: lease type":    {"POST", "/api/v1/ack", `{"transactionId":"a","leaseId":5,` + leased + `}`, 400, "invalid_request", "leaseId: must be a string"},
 		"ack: array":         {"POST", "/api/v1/ack", `[]`, 400, "invalid_request", "must be an object"},
+		"ack: no lease":      {"POST", "/api/v1/ack", `{"transactionId":"a","partitionId":"1","leaseId":null,"status":"completed"}`, 400, "invalid_request", "leaseId is missing"},
 		"ack: trailing":      {"POST", "/api/v1/ack", `{"transactionId":"a",` + leased + `}}`, 400, "bad_json", "at byte"},
 		"ack batch: missing": {"POST", "/api/v1/ack/batch", `{"consumerGroup":"g"}`, 400, "invalid_request", "acknowledgments"},
 		"ack batch: member":  {"POST", "/api/v1/ack/batch", `{"acknowledgments":[],"leaseId":"x"}`, 400, "unknown_field", "leaseId"},

@@ -37,8 +37,8 @@ func TestDeliveryOptionsAndFields(t *testing.T) {
 
 	expect("POST", "push", `{"items":[{"queue":"q","payload":1,"transactionId":"a"}]}`, "queued")
 	for range 2 {
-		expect("GET", "pop/queue/q?consumerGroup=g", "", `"partitionId":"1"`)
-		expect("POST", "ack", `{"transactionId":"a","partitionId":"1","consumerGroup":"g","status":"retry"}`, `"success":true`)
+		lease := leaseField(expect("GET", "pop/queue/q?consumerGroup=g", "", `"partitionId":"1"`))
+		expect("POST", "ack", `{`+lease+`"transactionId":"a","partitionId":"1","consumerGroup":"g","status":"retry"}`, `"success":true`)
 	}
 	expect("GET", "pop/queue/q?consumerGroup=g", "", `"deliveryCount":3`)
 	lease, _, _ := strings.Cut(expect("GET", "pop/queue/q", "", `"leaseId":"`), `"`)

@@ -64,22 +64,23 @@ func TestReplaySaysHowManyRemain(t *testing.T) {
 	s := newSecured(t)
 	s.deadLetters("q", "g&ordered=false", 250)
 	s.rejectAll("q", "hidden&ordered=false")
-	s.wantReplay("", `POST dlq/replay {"queue":"q","toGroup":true,"consumerGroup":"g"}`, "100 0 150 true")
-	s.wantReplay("", `POST dlq/replay {"queue":"q","toGroup":true,"limit":1}`, "1 0 399 true")
-	s.wantReplay("", `POST dlq/replay {"queue":"q","toGroup":true,"limit":2,"ids":["1","201","202","203"]}`, "2 0 1 true")
+	s.wantReplay("", `POST dlq/replay {"queue":"q","consumerGroup":"g"}`, "100 0 150 true")
+	s.wantReplay("", `POST dlq/replay {"queue":"q","limit":1}`, "1 0 399 true")
+	s.wantReplay("", `POST dlq/replay {"queue":"q","limit":2,"ids":["1","201","202","203"]}`, "2 0 1 true")
 	ann := s.bearer("read:topic:q", "write:topic:q", "read:group:g")
-	s.wantReplay(ann, `POST dlq/replay {"queue":"q","toGroup":true,"limit":7}`, "7 0 140 true")
-	s.wantReplay(ann, `POST dlq/replay {"queue":"q","toGroup":true,"limit":140}`, "140 0 0 false")
+	s.wantReplay(ann, `POST dlq/replay {"queue":"q","limit":7}`, "7 0 140 true")
+	s.wantReplay(ann, `POST dlq/replay {"queue":"q","limit":140}`, "140 0 0 false")
 }
 
 //tier:gate
 func TestReplayCursorVisitsEachLetterOnce(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
-	s.deadLetters("q", "ordered", 3) // these cannot be replayed to their group
+	s.deadLetters("q", "deleted", 3)
+	s.send("", "DELETE consumer-groups/deleted", 200) // so these cannot be replayed
 	s.rejectAll("q", "g&ordered=false")
-	const request = `POST dlq/replay {"queue":"q","toGroup":true,"limit":2,"cursor":%q}`
-	next := s.wantReplay("", `POST dlq/replay {"queue":"q","toGroup":true,"limit":2}`, "2 2 4 true")
+	const request = `POST dlq/replay {"queue":"q","limit":2,"cursor":%q}`
+	next := s.wantReplay("", `POST dlq/replay {"queue":"q","limit":2}`, "2 2 4 true")
 	s.rejectAll("q", "g")
 	s.wantReplay("", fmt.Sprintf(request, next), "1 0 5 false")
 	s.send("", fmt.Sprintf(request, "1-"), 400)

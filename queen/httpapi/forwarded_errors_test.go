@@ -16,9 +16,7 @@ func TestAForwardedErrorGetsTheSameResponse(t *testing.T) {
 	t.Parallel()
 	all := []error{queen.ErrIDHeld, queen.ErrJobCanceled, context.Canceled, context.DeadlineExceeded, errors.New("a secret")}
 	for _, row := range slices.Concat(refinedErrors, errorTable) {
-		if !errors.Is(row.err, queen.ErrSuperseded) { // only a replay has it
-			all = append(all, row.err)
-		}
+		all = append(all, row.err)
 	}
 	for _, err := range all {
 		local := fmt.Errorf("pop: %w", err)

@@ -49,20 +49,20 @@ func TestAckHandsOnWhatWasSaid(t *testing.T) {
 	lease := uuid.MustParse("01900000-0000-7000-8000-0000000000ff")
 	w := do(s, "POST", "/api/v1/ack/batch", `{"consumerGroup":"g","acknowledgments":[
 		{"transactionId":"a","partitionId":"3","leaseId":"01900000-0000-7000-8000-0000000000ff","status":"failed","error":"why"},
-		{"transactionId":"b","partitionId":4,"consumerGroup":"own","status":"retry"},
-		{"transactionId":"c","partitionId":"5","consumerGroup":null,"status":"completed"}]}`)
+		{"transactionId":"b","partitionId":4,"leaseId":"01900000-0000-7000-8000-0000000000ff","consumerGroup":"own","status":"retry"},
+		{"transactionId":"c","partitionId":"5","leaseId":"01900000-0000-7000-8000-0000000000ff","consumerGroup":null,"status":"completed","receipt":true}]}`)
 	if w.Code != 200 {
 		t.Fatal(w.Body)
 	}
 	want := []queen.Ack{
 		{TransactionID: []byte("a"), PartitionID: 3, LeaseID: lease, Group: "g", Status: queen.AckFailed, Reason: "why"},
-		{TransactionID: []byte("b"), PartitionID: 4, Group: "own", Status: queen.AckRetry},
-		{TransactionID: []byte("c"), PartitionID: 5, Group: "g", Status: queen.AckCompleted},
+		{TransactionID: []byte("b"), PartitionID: 4, LeaseID: lease, Group: "own", Status: queen.AckRetry},
+		{TransactionID: []byte("c"), PartitionID: 5, LeaseID: lease, Group: "g", Status: queen.AckCompleted, Receipt: true},
 	}
 	if !reflect.DeepEqual(e.lastAcks, want) {
 		t.Errorf("\n got %+v\nwant %+v", e.lastAcks, want)
 	}
-	do(s, "POST", "/api/v1/ack", `{"transactionId":"a","partitionId":"3","status":"completed","consumerGroup":"__QUEUE_MODE__"}`)
+	do(s, "POST", "/api/v1/ack", `{"transactionId":"a","partitionId":"3","leaseId":"01900000-0000-7000-8000-0000000000ff","status":"completed","consumerGroup":"__QUEUE_MODE__"}`)
 	if len(e.lastAcks) != 1 || e.lastAcks[0].Group != "" {
 		t.Errorf("the group-less mode: %+v", e.lastAcks)
 	}
@@ -78,7 +78,7 @@ func (unknownAcks) Ack(_ context.Context, acks []queen.Ack) []queen.Acked {
 func TestAckAnswers503OnlyWhereNothingIsKnown(t *testing.T) {
 	t.Parallel()
 	s := serverOn(unknownAcks{}, Config{})
-	const one = `{"transactionId":"a","partitionId":"3","status":"completed"}`
+	const one = `{"transactionId":"a","partitionId":"3","leaseId":"01900000-0000-7000-8000-0000000000ff","status":"completed"}`
 	if w := do(s, "POST", "/api/v1/ack", one); w.Code != 503 || !strings.Contains(w.Body.String(), `"code":"outcome_unknown"`) {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}

@@ -71,7 +71,7 @@ func TestUnorderedGroupOverHTTP(t *testing.T) {
 
 	expect("POST lease/"+second.LeaseID+"/extend", 200, `"renewed":1`)
 	const ack = `POST ack {"transactionId":"b","partitionId":%q,"leaseId":%q,"consumerGroup":"g","status":"completed"}`
-	expect(fmt.Sprintf(ack, second.PartitionID, ""), 200, "needs the leaseId")
+	s.send(worker, fmt.Sprintf(ack, second.PartitionID, ""), 400)
 	expect(fmt.Sprintf(ack, second.PartitionID, second.LeaseID), 200, `"success":true`)
 	expect("GET consumer-groups/g", 200, `"kind":"unordered","totalLag":2`)
 }

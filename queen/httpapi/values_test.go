@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"net/http/httptest"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,15 +16,21 @@ import (
 )
 
 // wantResponse checks that the response to "METHOD path" contains each of want.
-func wantResponse(t *testing.T, s *Server, request, body string, want ...string) {
+func wantResponse(t *testing.T, s *Server, request, body string, want ...string) (got string) {
 	t.Helper()
 	method, path, _ := strings.Cut(request, " ")
-	got := do(s, method, "/api/v1/"+path, body).Body.String()
+	got = do(s, method, "/api/v1/"+path, body).Body.String()
 	for _, w := range want {
 		if !strings.Contains(got, w) {
 			t.Errorf("%s %q: got %s, want %s", request, body, got, w)
 		}
 	}
+	return got
+}
+
+// leaseField returns the field leaseId of a pop's response, with its comma.
+func leaseField(popped string) string {
+	return regexp.MustCompile(`"leaseId":".*?",`).FindString(popped)
 }
 
 func TestIntegersAreTheirDecimalText(t *testing.T) {
@@ -34,8 +41,8 @@ func TestIntegersAreTheirDecimalText(t *testing.T) {
 	wantResponse(t, s, "POST push", item(`"payload":1,"transactionId":"`+id+`","partition":"0"`), "duplicate")
 	wantResponse(t, s, "POST push", item(`"payload":1,"transactionId":1e3`), "exponent")
 	wantResponse(t, s, "POST fetch", `{"entries":[{"queue":"q","partition":0,"offset":0}]}`, `"key":"-12"`)
-	wantResponse(t, s, "POST pop/queue/q", "", id)
-	wantResponse(t, s, "POST ack", `{"transactionId":`+id+`,"partitionId":1,"status":"completed"}`, `"success":true`)
+	lease := leaseField(wantResponse(t, s, "POST pop/queue/q", "", id))
+	wantResponse(t, s, "POST ack", `{`+lease+`"transactionId":`+id+`,"partitionId":1,"status":"completed"}`, `"success":true`)
 	wantResponse(t, s, "POST consumer-groups/g/queues/q/seek", `{"offset":0,"partition":0}`, `"partition":"0"`)
 	wantResponse(t, s, "POST timers", `[{"op":"schedule","queue":"q","timerKey":7,"txn":8,"partition":0,"delayMs":1,"data":1}]`, `"timerKey":"7","txn":"8"`)
 	wantResponse(t, s, "POST kv", kvOf(`"op":"put","ns":"n","key":5,"value":1,"forever":true`), `"key":"5"`)
@@ -99,8 +106,8 @@ func TestKeywordsIgnoreCase(t *testing.T) {
 	wantResponse(t, s, "POST transaction", `{"operations":[{"type":"PUSH","queue":"q","payload":1,"transactionId":"a"}]}`, `"success":true`)
 	wantResponse(t, s, "GET messages?queue=q&status=PENDING", "", `"data":1`)
 	wantResponse(t, s, "POST pop/queue/q?consumerGroup=g&autoAck=True&subscriptionMode=ALL", "", `"leaseId":null`)
-	wantResponse(t, s, "POST pop/queue/q?autoAck=False", "", `"leaseId":"`)
-	wantResponse(t, s, "POST ack", `{"transactionId":"a","partitionId":"1","status":"COMPLETED"}`, `"success":true`)
+	lease := leaseField(wantResponse(t, s, "POST pop/queue/q?autoAck=False", "", `"leaseId":"`))
+	wantResponse(t, s, "POST ack", `{`+lease+`"transactionId":"a","partitionId":"1","status":"COMPLETED"}`, `"success":true`)
 	wantResponse(t, s, "POST kv", kvOf(`"op":"PUTIFABSENT","ns":"n","key":"k","value":1,"forever":true`), `"op":"putIfAbsent"`)
 	wantResponse(t, s, "POST timers", `[{"op":"Cancel","queue":"q","timerKey":"k"}]`, "absent")
 }

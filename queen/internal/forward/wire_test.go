@@ -40,6 +40,8 @@ func fill(v reflect.Value, n int) {
 		v.Set(reflect.ValueOf(map[int64][]int64{1: {2}}))
 	case v.Kind() == reflect.Array:
 		v.Index(0).SetUint(uint64(n))
+	case v.Type() == reflect.TypeOf(ackedDead):
+		v.Set(reflect.ValueOf(ackedDead))
 	case v.Kind() == reflect.String:
 		v.SetString("\xff"[:n])
 	case v.Kind() == reflect.Bool:
@@ -108,6 +110,14 @@ func TestARequestWithAnUnknownFieldIsRefused(t *testing.T) {
 	newer := must(encoder.Marshal(map[string]any{"Pop": map[string]any{"Queue": "q", "Later": true}}))
 	if err := decoder.Unmarshal(newer, &request{}); err == nil {
 		t.Error("the field was ignored")
+	}
+}
+
+func TestEachResultOfAnAckArrivesUnchanged(t *testing.T) {
+	for _, ack := range []queentype.Acked{{}, {Dead: true}, {Held: true}} {
+		for _, ack.NoReceipt = range []bool{false, true} {
+			wantSame(t, travel(t, reply{Acked: []acked{ackedOf(&ack)}}).Acked[0].value(), ack)
+		}
 	}
 }
 

@@ -419,7 +419,7 @@ func TestTransactionRollbackReasons(t *testing.T) {
 		"empty id":          {queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(queen.Message{Queue: "q", ID: []byte{}})}}, queen.RollbackBadRequest, 0},
 		"too large":         {queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "", "1"), enginetest.Msg("q", "", "", strings.Repeat("x", 1<<20)))}}, queen.RollbackTooLarge, 1},
 		"too much":          {queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(slices.Repeat([]queen.Message{enginetest.Msg("q", "", "", strings.Repeat("x", 1<<20-1000))}, 17)...)}}, queen.RollbackTooLarge, -1},
-		"ack of no group":   {queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "", "1")), {Ack: &queen.Ack{TransactionID: []byte("a"), PartitionID: 99, Status: queen.AckCompleted}}}}, queen.RollbackAckRejected, 1},
+		"ack of no group":   {queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "", "1")), {Ack: &queen.Ack{TransactionID: []byte("a"), PartitionID: 99, LeaseID: uuid.Max, Status: queen.AckCompleted}}}}, queen.RollbackAckRejected, 1},
 		"ack status":        {queen.Transaction{Operations: []queen.Operation{{Ack: &queen.Ack{TransactionID: []byte("a"), PartitionID: 99, Status: "x"}}}}, queen.RollbackBadRequest, 0},
 		"prefix":            {queen.Transaction{KV: []queen.KVOp{{Op: queen.KVCheck, NS: "n", Key: "k", Expect: new(int64)}, {Op: queen.KVGetPrefix, NS: "n", Prefix: "p"}}}, queen.RollbackBadRequest, 0},
 		"timer horizon":     {queen.Transaction{Timers: []queen.TimerOp{{Queue: "q", Key: "k", Delay: queen.TimerHorizon + time.Millisecond}}}, queen.RollbackBadRequest, 1},

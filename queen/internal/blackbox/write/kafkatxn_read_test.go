@@ -133,7 +133,9 @@ func TestHiddenRecordsCannotBeReachedByID(t *testing.T) {
 		id := []byte(queentype.IDBase{Hi: hi, Lo: lo}.ID(offset).String())
 		_, _, _, err := q.e.FindMessage(t.Context(), got.PartitionID, id)
 		wantErr(t, err, want)
-		wantErr(t, q.e.Ack(t.Context(), []queen.Ack{{TransactionID: id, PartitionID: got.PartitionID, Group: "g", Status: queen.AckCompleted}})[0].Err, want)
+		if offset != 2 { // the lease does not hold that one
+			wantErr(t, q.e.Ack(t.Context(), []queen.Ack{{TransactionID: id, PartitionID: got.PartitionID, LeaseID: got.LeaseID, Group: "g", Status: queen.AckCompleted}})[0].Err, want)
+		}
 	}
 	wantResolved(1, queen.ErrUnresolvable)
 	p.end(abort)
