@@ -2,6 +2,7 @@ package queen
 
 import (
 	"context"
+	"fmt"
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
@@ -26,7 +27,16 @@ func (e *Engine) FindID(ctx context.Context, q IDQuery) (IDSearch, error) {
 	if err := e.outbox.AwaitID(ctx, q.Queue, q.ID); err != nil {
 		return IDSearch{}, err
 	}
-	return e.reader.FindID(ctx, q)
+	rejection, err := e.outbox.Rejection(ctx, q.Queue, q.ID)
+	if err != nil {
+		return IDSearch{}, err
+	}
+	found, err := e.reader.FindID(ctx, q)
+	if err != nil && rejection != "" {
+		return IDSearch{}, fmt.Errorf("%w; %s", err, rejection)
+	}
+	found.Rejection = rejection
+	return found, err
 }
 
 // GaplessEnds returns for each range an offset below which every offset of the range holds one

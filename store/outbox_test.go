@@ -249,7 +249,7 @@ func TestPushAsAnApplicationRole(t *testing.T) {
 		`push('q', '1', headers => '{"a": []}')`:                  "headers must",
 		`push('q', '1', headers => '{"a": {}}')`:                  "headers must",
 		`push_bytes('q', NULL)`:                                   "needs a key",
-		`push('q', '1', key => repeat(repeat('k', 1024), 65536))`: "64 MiB",
+		`push('q', '1', key => repeat(repeat('k', 1024), 65536))`: "maxMessageBytes",
 		`partitions_ensure('q', '{p}')`:                           "permission denied",
 		`grant_monitor(current_user::text::regrole)`:              "permission denied",
 	} {

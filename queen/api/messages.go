@@ -62,6 +62,8 @@ type IDSearch struct {
 	Matches  []IDMatch `json:"matches"`
 	// TimedOut means that some partitions were not searched at all, so the ID may still be deduplicated.
 	TimedOut bool `json:"timedOut,omitempty"`
+	// Rejection says why the queue has rejected a message with the ID that was pushed from SQL, or that a timer has.
+	Rejection string `json:"rejection,omitempty"`
 }
 
 // IDMatch is a message that has the requested transaction id.

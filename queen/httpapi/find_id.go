@@ -50,7 +50,9 @@ func (s *Server) findID(x *exchange) (response, error) {
 		return response{}, err
 	}
 	stored := slices.ContainsFunc(found.Matches, func(m queen.IDMatch) bool { return m.Stored })
-	return okJSON(api.IDSearch{Stored: stored, Complete: found.Complete, TimedOut: found.TimedOut, Matches: convert(found.Matches, apiIDMatch)}), nil
+	return okJSON(api.IDSearch{
+		Stored: stored, Complete: found.Complete, TimedOut: found.TimedOut, Rejection: found.Rejection, Matches: convert(found.Matches, apiIDMatch),
+	}), nil
 }
 
 func apiIDMatch(m *queen.IDMatch) api.IDMatch {

@@ -41,6 +41,8 @@ type IDSearch struct {
 	// TimedOut means that the context's deadline left no time for some partitions. Name the
 	// partition to search it.
 	TimedOut bool
+	// Rejection says why the queue has rejected a message with the id that was pushed from SQL, or that a timer has.
+	Rejection string
 }
 
 // WriteTotals counts the messages that a broker has received since it started.

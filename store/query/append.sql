@@ -105,6 +105,22 @@ SELECT o.id FROM outbox_pending o
                    FROM queues q WHERE q.name = @queue AND q.deleted_at IS NULL))
  ORDER BY o.id DESC LIMIT 1
 
+-- name: id_rejected
+-- Why queue @queue has rejected the latest outbox row that has the id @id, as in outbox_find, or else a due timer that has it.
+-- Locks: none. Indexes: outbox_rejected_pkey, timers_failing, and that of queues by name.
+-- Engine: read on the admin pool, to find a rejected message.
+(SELECT o.reason, o.id AS row, NULL::text AS timer_key FROM outbox_rejected o
+  WHERE o.queue = @queue
+    AND COALESCE(convert_to(o.transaction_id, 'UTF8') = @id::bytea,
+                 (SELECT CASE q.dedup_source WHEN 'key' THEN o.key ELSE convert_to(o.headers ->> substring(q.dedup_source FROM '^header:(.*)'), 'UTF8') END = @id
+                    FROM queues q WHERE q.name = @queue AND q.deleted_at IS NULL))
+  ORDER BY o.id DESC LIMIT 1)
+UNION ALL
+SELECT t.last_error, 0, t.timer_key FROM timers t
+ WHERE t.queue = @queue AND t.attempts > 0 AND t.last_error IS NOT NULL
+   AND (COALESCE(NULLIF(t.txn, ''), t.headers[2]) = @id OR convert_to(t.timer_key, 'UTF8') = @id)
+ LIMIT 1
+
 -- name: outbox_backlog
 -- The totals of the outbox, as JSON with the field names of store.OutboxBacklog. It reads every row.
 SELECT json_build_object(

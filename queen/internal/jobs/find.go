@@ -31,7 +31,7 @@ func (svc *Service) find(ctx context.Context, ref queentype.JobRef) (s *scope, j
 	if err := validateRef(&ref); err != nil {
 		return nil, job, err
 	}
-	defer func() { err = svc.pointToTimer(ctx, &ref, err) }()
+	defer func() { err = svc.explainMissing(ctx, &ref, err) }()
 	if ref.Offset == nil {
 		if err := svc.cfg.Outbox.AwaitID(ctx, ref.Queue, ref.ID); err != nil {
 			return nil, job, err

@@ -293,7 +293,7 @@ func (q *search) searchFinished(ctx context.Context) error {
 		}
 	}
 	if err == nil && len(q.copies) == 0 && !found.Complete {
-		return fmt.Errorf("%w: queue %q has no unfinished job or dead letter %.80q; its finished messages are too many to search", model.ErrUnresolvable, q.ref.Queue, q.ref.ID)
+		return fmt.Errorf("%w: queue %q has no unfinished job or dead letter %.80q; %w", model.ErrUnresolvable, q.ref.Queue, q.ref.ID, errUnsearched)
 	}
 	return err
 }

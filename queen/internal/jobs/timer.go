@@ -32,13 +32,27 @@ var timerByID = store.Query[timerSearch, foundTimer]("timer_by_id")
 // errNoJob marks the error for an id of which a queue has no message.
 var errNoJob = errors.New("a finished job is forgotten once its id and its message are deleted, and a timer is no job until it fires")
 
-// pointToTimer adds to the error for a job that was not found that it still waits as a timer, if it does.
-func (svc *Service) pointToTimer(ctx context.Context, ref *queentype.JobRef, err error) error {
+// errUnsearched marks the error for an id that only a finished message could have.
+var errUnsearched = errors.New("its finished messages are too many to search")
+
+// explainMissing adds to the error for a job that was not found that the queue has rejected it, or that it still waits as a timer.
+func (svc *Service) explainMissing(ctx context.Context, ref *queentype.JobRef, err error) error {
 	noJob := errors.Is(err, errNoJob)
-	if !noJob && !errors.Is(err, model.ErrUnknownQueue) && !errors.Is(err, model.ErrUnknownGroup) {
+	missing := noJob || errors.Is(err, errUnsearched) || errors.Is(err, model.ErrUnknownQueue) || errors.Is(err, model.ErrUnknownGroup)
+	if !missing || ref.Offset != nil {
 		return err
 	}
-	switch note := svc.timerNote(ctx, ref); {
+	var note error
+	rejection, failure := svc.cfg.Outbox.Rejection(ctx, ref.Queue, ref.ID)
+	switch {
+	case failure != nil:
+		return failure
+	case rejection != "":
+		note = errors.New(rejection)
+	default:
+		note = svc.timerNote(ctx, ref)
+	}
+	switch {
 	case note == nil:
 		return err
 	case noJob:
@@ -53,9 +67,6 @@ func (svc *Service) pointToTimer(ctx context.Context, ref *queentype.JobRef, err
 //
 // A cancel does not delete that timer: it concerns one group, and needs no permission to write to the queue.
 func (svc *Service) timerNote(ctx context.Context, ref *queentype.JobRef) error {
-	if ref.Offset != nil {
-		return nil
-	}
 	search := timerSearch{Queue: ref.Queue, ID: ref.ID, Limit: timersSearchedMax}
 	if key := string(ref.ID); model.ValidateKey("timer key", key) == nil {
 		search.Key = &key

@@ -31,6 +31,10 @@ func (c *findCommand) Run(env *command.Env) error {
 	switch {
 	case err != nil:
 		return err
+	case got.Rejection != "" && len(got.Matches) == 0:
+		return command.Exit(command.ExitNotFound, fmt.Errorf("queue %s has not stored the ID %s: %s", excerpt(c.Queue), excerpt(c.ID), got.Rejection))
+	case got.Rejection != "":
+		notice(env, "another message with this ID is not stored: %s", got.Rejection)
 	case got.TimedOut && len(got.Matches) == 0:
 		return command.Exit(command.ExitRetry, fmt.Errorf(
 			"queue %s has too many partitions to search them all in time; name the partition with --partition", excerpt(c.Queue)))

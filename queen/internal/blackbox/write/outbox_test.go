@@ -140,12 +140,15 @@ func TestPublishing(t *testing.T) {
 	})
 	a.run("failed rows", func(a app) {
 		enginetest.CompactedTopic(a.T, a.Broker, "strict", func(o *queen.QueueOptions) { o.MaxMessageBytes = 1024 })
-		a.Exec(`SELECT push('strict', rpad('1', 2000), key => 'k'), push('strict', '2'), push('strict', '3', NULL, 'eu', 'k'), push('strict', '4', key => 'k')`)
+		a.Exec(`SELECT push('lax', rpad('1', 2000), key => 'k'), push('lax', '2'), push('lax', '3', NULL, 'eu', 'k'), push('lax', '4', key => 'k');
+			UPDATE outbox_pending SET queue = 'strict' WHERE queue = 'lax' -- as if the options had changed meanwhile`)
 		a.Want(a.numbers("strict", "0"), "[4]")
 		for payload, reason := range map[int]string{1: "maxMessageBytes", 2: "without a key", 3: `no partition "eu"`} {
 			a.Want(a.Count(fmt.Sprintf(`outbox_failed WHERE payload LIKE '%d%%' AND reason ~ '%s'`, payload, reason)), 1)
 		}
-		a.Exec(`UPDATE queues SET max_message_bytes = 4096 WHERE name = 'strict'; SELECT outbox_retry(id) FROM outbox_failed ORDER BY id`)
+		a.Exec(`UPDATE queues SET max_message_bytes = 4096 WHERE name = 'strict'; SELECT outbox_retry(id) FROM outbox_failed WHERE payload LIKE '1%'`)
+		_, err := a.Pool.Exec(ctx, `SELECT outbox_retry(id) FROM outbox_failed ORDER BY id`)
+		a.Want(strings.Contains(fmt.Sprint(err), "without a key"), true)
 		a.Want(a.numbers("strict", "0"), "[4 1]")
 		a.Want(a.Count(`outbox_backlog WHERE pending = 0 AND failed = 2`), 1)
 		a.Want(a.Count(`outbox_failed WHERE outbox_discard(id) AND NOT outbox_discard(id) AND NOT outbox_retry(id)`), 2)

@@ -45,7 +45,8 @@ func TestRefusedTimerFromSQLStaysWithItsReason(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e.Broker, "t", 1)
-	e.Exec(`SELECT schedule('t', 'plain', '1', now(), partition_name => '1'), schedule('t', 'keyed', '2', now(), partition_name => '1', key => 'k')`)
+	e.Exec(`SELECT schedule('t', 'plain', '1', now(), partition_name => '0'), schedule('t', 'keyed', '2', now(), partition_name => '0', key => 'k');
+		UPDATE timers SET partition = '1' -- as if the topic had been created after them`)
 	poll.Until(t, "both timers have failed", func() bool { return e.Count("timer_info WHERE attempts > 0 AND last_error LIKE '%partition%'") == 2 })
 	e.Want(e.Count("timers WHERE due_at = '-infinity' AND keyed_due_at > deliver_at + interval '0.9 s'"), 1)
 	e.Must(enginetest.ErrorOf(e.AddPartitions(t.Context(), "t", 2, false)))

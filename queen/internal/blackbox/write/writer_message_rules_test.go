@@ -70,22 +70,26 @@ func TestEveryPathAppliesTheQueuesRules(t *testing.T) {
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t), func(c *queen.Config) { c.Registry = registry })
 	enginetest.CompactedTopic(t, e.Broker, "compacted")
 	enginetest.CompactedTopic(t, e.Broker, "small", func(o *queen.QueueOptions) { o.CleanupDelete, o.CleanupCompact, o.MaxMessageBytes = true, false, 1024 })
+	reasons := map[string]string{"compacted": "without a key", "small": "allows 1024 (maxMessageBytes)"}
 	for queue, want := range map[string]error{"compacted": queen.ErrInvalidRecord, "small": queen.ErrTooLarge} {
 		for name, send := range allPaths(e) {
 			err := send(queue, 1000) // has no key, and over 1024 bytes
-			if !strings.HasPrefix(name, "SQL") {
-				if !errors.Is(err, want) {
-					t.Errorf("%s to %s: %v, want %v", name, queue, err, want)
-				}
-				continue
+			refused := errors.Is(err, want)
+			if strings.HasPrefix(name, "SQL") {
+				refused = strings.Contains(fmt.Sprint(err), reasons[queue])
 			}
-			e.Must(err) // a broker refuses it later
-			e.Exec(`UPDATE timers SET keyed_due_at = now()`)
-			poll.Until(t, "the refusal of "+name+" to "+queue, func() bool {
-				return e.Count(`(SELECT reason FROM outbox_failed UNION ALL SELECT last_error FROM timer_info) r WHERE reason ~ '`+want.Error()+`'`) == 1
-			})
-			e.Exec(`DELETE FROM timers; SELECT outbox_discard(id) FROM outbox_failed`)
+			if !refused {
+				t.Errorf("%s to %s: %v, want %v", name, queue, err, want)
+			}
 		}
+		// A broker refuses a message whose queue's options have changed since it was accepted.
+		e.Exec(`SELECT push('laxer', '1', headers => h), schedule('laxer', 'k', '1', now(), headers => h)
+			  FROM (SELECT jsonb_object_agg(n, '') FROM generate_series(1, 1000) n) u(h);
+			UPDATE outbox_pending SET queue = '` + queue + `'; UPDATE timers SET queue = '` + queue + `'`)
+		poll.Until(t, "the refusals of "+queue, func() bool {
+			return e.Count(`(SELECT reason FROM outbox_failed UNION ALL SELECT last_error FROM timer_info) r WHERE reason ~ '`+want.Error()+`'`) == 2
+		})
+		e.Exec(`DELETE FROM timers; SELECT outbox_discard(id) FROM outbox_failed`)
 	}
 	e.Want(e.Count("log_segments"), 0)
 

@@ -210,6 +210,7 @@ DECLARE
     v_random  bytea := uuid_send(gen_random_uuid());
     v_hi      bigint;
     v_lo      bigint;
+    v_id      bytea;
 BEGIN
     p_headers := message_check(p_queue, p_id, p_partition, p_headers);
     PERFORM timer_key_check(p_key), push_target_check(p_queue);
@@ -232,9 +233,11 @@ BEGIN
     -- The layout of segment.IDBase: milliseconds, version 7 and 12 random bits; then the bits 100 and 61 random bits.
     v_hi := ((extract(epoch FROM v_now) * 1000)::bigint << 16) | 28672 | ((get_byte(v_random, 0) & 15) << 8) | get_byte(v_random, 1);
     v_lo := ('x' || encode(set_byte(substr(v_random, 9), 0, 128 | (get_byte(v_random, 8) & 31)), 'hex'))::bit(64)::bigint;
-    PERFORM timer_put(p_queue, p_key, p_partition,
-        convert_to(COALESCE(p_id, encode(int8send(v_hi) || int8send(v_lo), 'hex')::uuid::text), 'UTF8'::name),
-        p_payload, p_record_key, v_headers, v_hi, v_lo, GREATEST(p_at, v_now));
+    v_id := convert_to(COALESCE(p_id, encode(int8send(v_hi) || int8send(v_lo), 'hex')::uuid::text), 'UTF8'::name);
+    -- A message with a key or headers is stored without the generated id. See messageOf in queen/internal/timer.
+    PERFORM message_admit(p_queue, p_partition, CASE WHEN p_id IS NOT NULL OR p_record_key IS NULL AND p_headers IS NULL THEN v_id END,
+                          p_record_key, p_headers, octet_length(p_payload));
+    PERFORM timer_put(p_queue, p_key, p_partition, v_id, p_payload, p_record_key, v_headers, v_hi, v_lo, GREATEST(p_at, v_now));
 END
 $function$;
 

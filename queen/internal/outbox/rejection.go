@@ -1,0 +1,39 @@
+package outbox
+
+import (
+	"context"
+	"fmt"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/model"
+	"queenmq/store"
+)
+
+type queueAndID struct {
+	Queue string
+	ID    []byte
+}
+
+type rejection struct {
+	Reason   string
+	Row      int64   // of the view outbox_failed
+	TimerKey *string // nil unless it is a timer
+}
+
+var idRejected = store.Query[queueAndID, rejection]("id_rejected")
+
+// Rejection explains why a queue has not stored the message of an id that was accepted earlier, from SQL or as a timer.
+// That happens if the queue's options change meanwhile. It returns "" if the queue has rejected no such message.
+func (svc *Service) Rejection(ctx context.Context, queue string, id []byte) (string, error) {
+	found, err := idRejected(ctx, svc.cfg.DB, queueAndID{queue, id})
+	if len(found) == 0 {
+		return "", dbcall.Wrap("find a rejected message", err)
+	}
+	r := found[0]
+	if r.TimerKey != nil {
+		return fmt.Sprintf("its timer is due, but the message was rejected (%s); it is retried until the queue accepts it (to see it, run: %s)",
+			r.Reason, model.Command("timer show", []string{queue, *r.TimerKey}, nil)), nil
+	}
+	return fmt.Sprintf("it was pushed from SQL, but the queue rejected it (%s); change the queue's options and call the SQL function outbox_retry(%d), or outbox_discard(%[2]d)",
+		r.Reason, r.Row), nil
+}
