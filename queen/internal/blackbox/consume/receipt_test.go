@@ -139,7 +139,7 @@ func TestCompletingAJobInSQL(t *testing.T) {
 		"open": completeBesideAnOpenAttempt, "batch": completeABatch, "twice": completeTwiceInOneTransaction, "late ack": completeAndAckLate,
 		"failed": completeAndFail, "repeated id": completeOneCopyOfAnID, "cumulative": completeWithCumulativeAcks,
 		"until completed": completeReleasesTheID, "arguments": completeWithBadArguments, "serializable": completeSideBySide,
-		"id twice": completeAndGetTheIDTwice,
+		"id twice": completeAndGetTheIDTwice, "beside a refusal": completeBesideARefusal,
 	})
 }
 
@@ -373,6 +373,28 @@ func completeSideBySide(q receipts) {
 	for _, a := range attempts {
 		a.commit()
 	}
+}
+
+// A rollback to a savepoint keeps predicate locks, and the packages call complete after one.
+func completeBesideARefusal(q receipts) {
+	q.push("0", "abcde")
+	p := q.pop(9, "a1 b1 c1 d1 e1")
+	q.Must(q.settle(p, "e", queen.AckCompleted))
+	refused, other := q.open(pgx.Serializable), q.open(pgx.Serializable)
+	q.Want(q.try(p, "a"), accepted)
+	for ids, want := range map[string]string{"a": completed, "ab": inProgress} {
+		nested, err := refused.tx.Begin(q.T.Context())
+		q.Must(err)
+		q.Want(attempt{q, nested}.complete(p, ids), want)
+	}
+	nested, err := refused.tx.Begin(q.T.Context())
+	q.Must(err)
+	q.Want(attempt{q, nested}.complete(p, "e"), leaseLost)
+	q.Want(q.Count(`pg_locks WHERE mode = 'SIReadLock' AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+		AND relation::regclass::text LIKE '%job_receipts%'`), 0)
+	q.Want([]any{other.complete(p, "c"), refused.complete(p, "d")}, []any{accepted, accepted})
+	other.commit()
+	refused.commit()
 }
 
 func TestTheSweepRunsByItself(t *testing.T) {

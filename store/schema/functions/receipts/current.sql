@@ -58,8 +58,7 @@ DECLARE
     v_as_of    CONSTANT timestamptz := CASE WHEN current_setting('transaction_isolation') LIKE 'read %' THEN clock_timestamp() ELSE now() END;
     v_result   text := 'lost';
     v_jobs     text;
-    v_found    integer;
-    v_own      boolean;
+    v_found    text;
     k          record;
 BEGIN
     IF (lease_id COLLATE "C" ~ '^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$') IS NOT TRUE THEN
@@ -89,13 +88,14 @@ BEGIN
     END IF;
 
     -- A caller acknowledges the jobs after QJ002. So each must have a receipt, and none that this error would roll back.
-    SELECT count(*), bool_or(r.xact = pg_current_xact_id_if_assigned()::text::bigint) INTO v_found, v_own
-      FROM unnest(k.receipts) j, job_receipt(j.partition_id, j.group_name, j.record_offset) r;
+    IF v_result <> 'open' THEN
+        v_found := receipts_probe(k.receipts, v_result = 'lost');
+    END IF;
     v_jobs := CASE cardinality(partition_ids) WHEN 1 THEN format('the job at offset %s of partition %s', record_offsets[array_lower(record_offsets, 1)], partition_ids[array_lower(partition_ids, 1)])
                    ELSE 'one of these jobs' END;
-    IF v_own THEN
+    IF v_found = 'own' THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = format('this transaction has already completed %s', v_jobs), HINT = 'Complete each job once.';
-    ELSIF v_found = cardinality(k.receipts) OR v_result = 'taken' AND cardinality(k.receipts) = 1 THEN
+    ELSIF v_found = 'all' OR v_result = 'taken' AND cardinality(k.receipts) = 1 THEN
         RAISE SQLSTATE 'QJ002' USING MESSAGE = format('%s is already completed', CASE cardinality(partition_ids) WHEN 1 THEN v_jobs ELSE 'each of these jobs' END),
             HINT = 'Roll back, and acknowledge with the status completed.';
     ELSIF v_result = 'lost' THEN
@@ -176,6 +176,50 @@ EXCEPTION
         RETURN 'taken';
     WHEN lock_not_available OR deadlock_detected THEN
         RETURN 'open';
+END
+$function$;
+
+-- Returns own if this transaction has inserted one of the receipts, all if other transactions have committed them all, and
+-- otherwise missing. With p_first_missing, it stops at the first receipt that is missing.
+--
+-- It finds a receipt by inserting it and rolling that back, because the check of a unique index takes no predicate lock.
+-- Locks: each receipt in turn, until its probe has ended.
+CREATE FUNCTION receipts_probe(p_receipts job_receipts[], p_first_missing boolean)
+ RETURNS text
+ LANGUAGE plpgsql
+AS $function$
+DECLARE
+    c_wait CONSTANT text := '100ms';  -- enough for a broker that is marking the receipt
+    v_found text := CASE WHEN p_receipts IS NULL THEN 'missing' ELSE 'all' END;
+    v_probe text;
+    r       job_receipts;
+BEGIN
+    FOREACH r IN ARRAY COALESCE(p_receipts, '{}') LOOP
+        BEGIN
+            v_probe := receipts_insert(ARRAY[r], c_wait);
+            IF v_probe = 'taken' THEN
+                BEGIN
+                    PERFORM set_config('lock_timeout', c_wait, true);
+                    INSERT INTO job_receipts AS x (partition_id, group_name, record_offset, generation)
+                    VALUES (r.partition_id, r.group_name, r.record_offset, r.generation)
+                        ON CONFLICT ON CONSTRAINT job_receipts_pkey DO UPDATE SET xact = x.xact WHERE x.xact = excluded.xact;
+                    v_probe := CASE WHEN FOUND THEN 'own' ELSE 'taken' END;
+                EXCEPTION WHEN serialization_failure OR lock_not_available OR deadlock_detected THEN
+                    NULL;  -- the receipt is newer than the snapshot, or another transaction has locked it, so it is not this one's
+                END;
+            END IF;
+            RAISE SQLSTATE 'QJ000';
+        EXCEPTION WHEN SQLSTATE 'QJ000' THEN
+            NULL;  -- the rollback has also restored lock_timeout
+        END;
+        IF v_probe = 'own' THEN
+            RETURN 'own';
+        ELSIF v_probe <> 'taken' THEN
+            v_found := 'missing';
+            EXIT WHEN p_first_missing OR v_probe = 'open';
+        END IF;
+    END LOOP;
+    RETURN v_found;
 END
 $function$;
 
