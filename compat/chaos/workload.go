@@ -281,7 +281,10 @@ func (t transport) pushBatch(ctx context.Context, addr string, batch []item) ([]
 	if err != nil {
 		return nil, err
 	}
-	if status != http.StatusCreated {
+	var partial struct{ Items json.RawMessage }
+	if status == http.StatusUnprocessableEntity && json.Unmarshal(text, &partial) == nil {
+		text = partial.Items
+	} else if status != http.StatusCreated {
 		return nil, fmt.Errorf("answered %d: %s", status, text)
 	}
 	var answers []answer

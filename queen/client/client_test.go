@@ -188,3 +188,11 @@ func TestResponsesThatAreNotFromABroker(t *testing.T) {
 		}
 	}
 }
+
+func TestPushWithARejectedItemReturnsAnErrorAndEachResult(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	got, err := c.Push(t.Context(), []byte(`{"queue":"q","payload":1}`), []byte(`{"queue":"q"}`))
+	want(t, "true 2", client.HasCode(err, "items_failed"), len(got))
+	want(t, "queued error", got[0].Status, got[1].Status)
+}

@@ -24,7 +24,7 @@ type Error struct {
 	RequestID string
 	// RetryAfter is how long to wait before repeating a request that got status 429 or 503.
 	RetryAfter time.Duration
-	// Items is the array of results of a push or a batch ack in which every item failed.
+	// Items is the array of results of a push in which an item failed, or of a batch ack in which every item failed.
 	Items json.RawMessage
 	// Warning says, with the code queue_exists, how the existing queue differs from the request.
 	Warning string

@@ -152,8 +152,8 @@ func itemError(code, message string) *Error {
 	return &Error{Status: status, Code: code, Message: message}
 }
 
-// itemResults returns the n results of a request, which are in its error if every item failed. It
-// returns an error if there are none.
+// itemResults returns the n results of a request, which may be in its error. It returns an error
+// if there are none.
 func itemResults[T any](results []T, err error, n int) ([]T, error) {
 	if e, ok := errors.AsType[*Error](err); ok && e.Items != nil {
 		results, _ = decode[[]T](e.Items, nil)

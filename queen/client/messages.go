@@ -14,9 +14,15 @@ import (
 // Push stores messages and returns one result for each. An item is a JSON object such as
 // {"queue":"orders","transactionId":"a","payload":1}. It is sent unchanged, so consumers get
 // exactly the bytes of its payload.
+//
+// If any item fails, Push returns the results together with an [*Error]. The other items are stored.
 func (c *Client) Push(ctx context.Context, items ...[]byte) ([]api.PushResult, error) {
 	body := slices.Concat([]byte(`{"items":[`), bytes.Join(items, []byte(",")), []byte("]}"))
-	return decode[[]api.PushResult](c.Do(ctx, "POST", Path(nil, "push"), body))
+	results, err := decode[[]api.PushResult](c.Do(ctx, "POST", Path(nil, "push"), body))
+	if err != nil {
+		results, _ = itemResults(results, err, len(items))
+	}
+	return results, err
 }
 
 // Pop leases messages from a partition, or from any partition if it is empty. If none are

@@ -74,7 +74,7 @@ func (p *Producer) attempt(ctx context.Context, batch []*Receipt) (results []api
 	err = p.brokers.try(ctx, p.brokers.timeout(), func(ctx context.Context, c *Client) error {
 		got, refusal := c.Push(ctx, items...)
 		results, err = itemResults(got, refusal, len(batch))
-		if err != nil || refusal != nil {
+		if err != nil || refusal != nil && !HasCode(refusal, "items_failed") {
 			return cmp.Or(refusal, err)
 		}
 		for i := range results { // another broker may be able to store them

@@ -126,7 +126,7 @@ type problem struct {
 	cause  string // refines word
 	text   string
 	allow  string // the Allow header, with 405
-	items  []byte // JSON array of per-item results, if every item failed or a pop failed after its acks
+	items  []byte // JSON array of per-item results, if an item of a push or every ack failed, or a pop failed after its acks
 
 	warning string // how an existing queue differs from the request
 }

@@ -63,14 +63,14 @@ func FuzzPushJSON(f *testing.F) {
 
 		defer e.deleteQueues(t)
 		w := do(s, "POST", "/api/v1/push", string(body)+" ")
-		if w.Code != 201 && w.Code != 400 && w.Code != 413 {
+		if w.Code != 201 && w.Code != 400 && w.Code != 413 && w.Code != 422 {
 			t.Fatalf("%d %s", w.Code, w.Body)
 		}
-		if !json.Valid(w.Body.Bytes()) {
+		if !json.Valid(w.Body.Bytes()) || w.Code == 201 && bytes.Contains(w.Body.Bytes(), []byte(`"status":"error"`)) {
 			t.Fatalf("answered %s", w.Body)
 		}
 		for queue, stored := range e.stored(t) {
-			if w.Code != 201 && stored > 0 {
+			if w.Code != 201 && w.Code != 422 && stored > 0 {
 				t.Fatalf("%d, but %d stored", w.Code, stored)
 			}
 			parts, _, err := e.Partitions(t.Context(), queue, 0, 0)

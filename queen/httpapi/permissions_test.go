@@ -164,9 +164,11 @@ func TestPartialPermissionsGivePartialResults(t *testing.T) {
 			t.Errorf("%s should name common and last only: %s", request, got)
 		}
 	}
-	var items []struct{ Status, Code string }
-	s.must(json.Unmarshal([]byte(s.send(client, `POST push {"items":[{"queue":"hidden","payload":3},{"queue":"last","payload":3}]}`, 201)), &items))
-	if items[0].Code != "forbidden" || items[1].Status != "queued" {
+	var pushed struct {
+		Items []struct{ Status, Code string }
+	}
+	s.must(json.Unmarshal([]byte(s.send(client, `POST push {"items":[{"queue":"hidden","payload":3},{"queue":"last","payload":3}]}`, 422)), &pushed))
+	if items := pushed.Items; items[0].Code != "forbidden" || items[1].Status != "queued" {
 		t.Errorf("push results: %+v", items)
 	}
 	var popped struct {

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -11,11 +12,8 @@ import (
 )
 
 // push serves POST /api/v1/push {"items":[…]}. It responds 201 with one result per item, in request
-// order. A rejected item does not affect the others.
-//
-// If every item fails, the response is an error with the results under "items". Its status is 4xx
-// if all failures are client errors, and 5xx (usually 503) if all are server errors. A mix of the
-// two is still a 201.
+// order. If any item fails, the response is an error with the same results under "items". A failed
+// item does not affect the others.
 func (s *Server) push(x *exchange) (response, error) {
 	items, err := x.readPush()
 	if err != nil {
@@ -45,7 +43,7 @@ func (s *Server) push(x *exchange) (response, error) {
 			s.metrics.items.WithLabelValues(string(c.status)).Add(float64(c.n))
 		}
 	}
-	if p := noneTaken(outcomes); p != nil {
+	if p := pushProblem(outcomes); p != nil {
 		p.items = b
 		return response{}, p
 	}
@@ -82,36 +80,46 @@ func (s *Server) pushAll(x *exchange, items *pushItems) []queen.Pushed {
 	return outcomes
 }
 
-// noneTaken returns the error response for a push in which every item failed. It returns nil if any
-// item was stored or is a duplicate, or if client and server errors are mixed.
-func noneTaken(outcomes []queen.Pushed) *problem {
+// pushProblem returns the error response for a push in which an item failed, or nil.
+//
+// If every item has a client error, or every item a server error, the response has that kind of status. Otherwise it has
+// 422: clients repeat a request after a 5xx status, which would store an item without a checked id again.
+func pushProblem(outcomes []queen.Pushed) *problem {
 	var first *problem
-	status, retry := 0, 0
+	at, failed, serverErrors, sameStatus := 0, 0, 0, true
 	for i := range outcomes {
 		if outcomes[i].Status != queen.Failed {
-			return nil
+			continue
 		}
 		p := problemOf(outcomes[i].Err)
+		if first == nil {
+			first, at = p, i
+		}
+		failed, sameStatus = failed+1, sameStatus && p.status == first.status
 		if p.status >= http.StatusInternalServerError {
-			retry++
-		}
-		switch {
-		case first == nil:
-			first, status = p, p.status
-			if status < http.StatusInternalServerError {
-				first = &problem{status: status, word: p.word, text: itemText(i, outcomes[i].Err)}
-			}
-		case status != p.status:
-			status = http.StatusBadRequest
+			serverErrors++
 		}
 	}
-	if first == nil || retry > 0 && retry < len(outcomes) {
+	switch {
+	case failed == 0:
 		return nil
+	case serverErrors == len(outcomes):
+		p := &problem{status: first.status, word: first.word, cause: first.cause, text: first.text}
+		if !sameStatus {
+			p.status = http.StatusServiceUnavailable
+		}
+		return p
+	case serverErrors == 0 && failed == len(outcomes):
+		p := &problem{status: first.status, word: first.word, text: itemText(at, outcomes[at].Err)}
+		if !sameStatus {
+			p.status = http.StatusBadRequest
+		}
+		return p
 	}
-	if retry > 0 && status < http.StatusInternalServerError {
-		status = http.StatusServiceUnavailable // the items failed with different 5xx statuses
+	return &problem{
+		status: http.StatusUnprocessableEntity, word: "items_failed",
+		text: fmt.Sprintf("%d of %d items failed; the first is %s", failed, len(outcomes), itemText(at, outcomes[at].Err)),
 	}
-	return &problem{status: status, word: first.word, cause: first.cause, text: first.text}
 }
 
 // sameText caches the encoded queue, partition and status of the previous result, because

@@ -37,6 +37,20 @@ func push(t *testing.T, s *Server, body string) []pushedJSON {
 	return got
 }
 
+// pushInPart returns the results of a push in which some items fail.
+func pushInPart(t *testing.T, s *Server, body string) []pushedJSON {
+	t.Helper()
+	w := do(s, "POST", "/api/v1/push", body)
+	var got struct {
+		Code  string
+		Items []pushedJSON
+	}
+	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != http.StatusUnprocessableEntity || got.Code != "items_failed" {
+		t.Fatalf("push: %d %s", w.Code, w.Body)
+	}
+	return got.Items
+}
+
 func item(members string) string { return `{"items":[{"queue":"q",` + members + `}]}` }
 
 func TestPushRefusesABodyOfTheWrongForm(t *testing.T) {
@@ -135,7 +149,7 @@ func TestPushRefusesAnItemAlone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			e.deleteQueues(t)
-			got := push(t, s, `{"items":[{"queue":"ok","payload":1},`+tc.item+`,{"queue":"ok","payload":2}]}`)
+			got := pushInPart(t, s, `{"items":[{"queue":"ok","payload":1},`+tc.item+`,{"queue":"ok","payload":2}]}`)
 			if len(got) != 3 || got[0].Status != "queued" || got[2].Status != "queued" || *got[2].Offset != 1 {
 				t.Fatalf("the neighbours: %+v", got)
 			}
@@ -214,14 +228,14 @@ func TestPushAnswers503OnlyWhereNothingIsKnown(t *testing.T) {
 		t.Fatalf("the failed push poisoned its ids: %+v", got)
 	}
 
-	got := push(t, s, `{"items":[{"queue":"q","payload":"poison","transactionId":"c"},{"queue":"q","payload":3,"transactionId":"d"}]}`)
+	got := pushInPart(t, s, `{"items":[{"queue":"q","payload":"poison","transactionId":"c"},{"queue":"q","payload":3,"transactionId":"d"}]}`)
 	if got[0].Status != "error" || got[0].Code != "outcome_unknown" || got[1].Status != "queued" {
 		t.Errorf("one of two: %+v", got)
 	}
 	if *got[0].ID != "c" {
 		t.Errorf("a failed item does not say which: %+v", got[0])
 	}
-	got = push(t, s, `{"items":[{"queue":"q","payload":"poison"},{"queue":"q"}]}`)
+	got = pushInPart(t, s, `{"items":[{"queue":"q","payload":"poison"},{"queue":"q"}]}`)
 	if got[0].Code != "outcome_unknown" || got[1].Code != "invalid_request" {
 		t.Errorf("a refusal is a definite outcome: %+v", got)
 	}
@@ -256,6 +270,27 @@ func TestPushToAFixedQueueRefusesAnUnknownPartition(t *testing.T) {
 	w := do(s, "POST", "/api/v1/push", `{"items":[{"queue":"t","partition":"x","payload":1}]}`)
 	if w.Code != 400 || !strings.Contains(w.Body.String(), `"code":"unknown_partition"`) {
 		t.Errorf("%d %s", w.Code, w.Body)
+	}
+}
+
+func TestTransactionWithARejectedMessageHasAnErrorStatus(t *testing.T) {
+	t.Parallel()
+	s, e := newTestServer(t, Config{})
+	_, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "t", Partitions: 1, Options: queen.TopicOptions()})
+	must(t, err)
+	for members, want := range map[string]string{
+		`"partition":"x","payload":1`:                    "400 bad_request unknown_partition 1",
+		`"payload":"` + strings.Repeat("x", 2<<20) + `"`: "413 payload_too_large message_too_large 1",
+	} {
+		w := do(s, "POST", "/api/v1/transaction", `{"operations":[{"type":"push","items":[{"queue":"t","payload":1},{"queue":"t",`+members+`}]}]}`)
+		var got struct {
+			Reason, Code string
+			FailedIndex  int
+		}
+		must(t, json.Unmarshal(w.Body.Bytes(), &got))
+		if fmt.Sprint(w.Code, " ", got.Reason, " ", got.Code, " ", got.FailedIndex) != want {
+			t.Errorf("%d %s, want %s", w.Code, w.Body, want)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 
@@ -20,8 +21,8 @@ type txBody struct {
 }
 
 // transaction serves POST /api/v1/transaction {"operations":[{"type":"push"|"ack", …}], "kv":[…],
-// "timers":[…], "requiredLeases":[…]}. It applies all parts atomically. If a well-formed
-// transaction rolls back, the response is 200 with success false and the reason. If requiredLeases
+// "timers":[…], "requiredLeases":[…]}. It applies all parts atomically. A rollback has
+// success false and the reason, with status 200 unless that is in transactionRefusals. If requiredLeases
 // has exactly one lease, acks without a leaseId use it.
 func (s *Server) transaction(x *exchange) (response, error) {
 	r, err := x.jsonBody()
@@ -76,10 +77,23 @@ func (s *Server) transaction(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
+	if refusal, refused := transactionRefusals[got.Reason]; refused {
+		b := t.appendRollback(nil, &got)
+		b = appendString(append(b[:len(b)-1], `,"code":`...), problemOf(got.Err).word)
+		b = appendString(append(b, `,"requestId":`...), x.id)
+		return response{status: refusal, body: append(b, '}')}, nil
+	}
 	if got.Reason != "" {
 		return ok(t.appendRollback(nil, &got)), nil
 	}
 	return ok(t.appendCommit(nil, &got)), nil
+}
+
+// transactionRefusals has the status of each rollback that no earlier attempt or other worker can have caused.
+var transactionRefusals = map[queen.Rollback]int{
+	queen.RollbackBadRequest:    http.StatusBadRequest,
+	queen.RollbackTooLarge:      http.StatusRequestEntityTooLarge,
+	queen.RollbackQueueNotFound: http.StatusNotFound,
 }
 
 // leaseOf parses a lease id. A malformed or nil id becomes uuid.Max, which matches no

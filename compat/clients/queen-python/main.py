@@ -93,6 +93,16 @@ class Program:
         await self.queen.flush_all_buffers()
         same(data(await self.pop(q, batch=100)), list(range(25)), "messages")
 
+    async def push_with_a_rejected_item(self):
+        """The SDK raises, and keeps the results in its error."""
+        q = name("rejected")
+        try:
+            await self.queen.queue(q).push([{"data": 1}, {"data": "x" * (2 << 20)}])
+            expect(False, "the push succeeded")
+        except httpx.HTTPStatusError as error:
+            same([item["status"] for item in error.response.json()["items"]], ["queued", "error"], "status")
+        same(data(await self.pop(q, batch=100)), [1], "messages")
+
     async def push_callbacks(self):
         q, seen = name("callbacks"), []
 

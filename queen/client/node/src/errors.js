@@ -84,7 +84,7 @@ export function overQuota(error) {
 }
 
 /**
- * Returns the results of a push or an ack, or its error. The error has the results if every item has failed.
+ * Returns the results of a push or an ack, or its error. The results may be in the error.
  * @param {Result[] | QueenError | undefined} response
  * @param {number} count
  */

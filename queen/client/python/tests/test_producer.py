@@ -1,5 +1,6 @@
 import asyncio
 import base64
+import json
 import os
 import socket
 import uuid
@@ -63,6 +64,13 @@ def test_push_many_keeps_order_and_reports_each_failure(broker, queen, queue):
     results = list(raised.value.results)
     assert results.pop(1200).code == "message_too_large"
     assert [r.offset for r in results] == list(range(2499))
+
+
+def test_an_item_that_one_broker_cannot_store_goes_to_the_next(broker, proxy, queue):
+    items = [{"status": "queued", "partition": "Default", "offset": 7}, {"status": "error", "code": "unavailable"}]
+    partial = json.dumps({"error": "1 of 2 items failed", "code": "items_failed", "items": items}).encode()
+    with Queen([proxy(lambda *_: (422, partial)), broker.url]) as queen:
+        assert [pushed.offset for pushed in queen.push_many([Message(queue, 1), Message(queue, 2)])] == [7, 0]
 
 
 def test_push_many_adapts_to_the_body_limit_of_a_proxy(proxy, queue):

@@ -192,7 +192,7 @@ def over_quota(error: QueenError) -> bool:
 
 
 def item_results(response: Any, count: int) -> list[Any] | QueenError:
-    """Return the results of a push or an ack, or its error. The error has the results if every item has failed."""
+    """Return the results of a push or an ack, or its error. The results may be in the error."""
     results = response.body.get("items") if isinstance(response, BrokerError) else response
     if isinstance(results, list) and len(results) == count and all(isinstance(r, dict) for r in results):
         return results

@@ -230,6 +230,6 @@ class Producer:
             for id, r in zip(ids, results, strict=True)
         ]
         retriable = [e for e in got if isinstance(e, QueenError) and self._brokers.retriable(e)]
-        if retriable and results is response:  # another broker may be able to store them
-            self._brokers.failed(retriable[0])
+        if retriable and isinstance(response, BrokerError) and response.code == "items_failed":
+            self._brokers.failed(retriable[0])  # another broker may be able to store them
         return list(got)
