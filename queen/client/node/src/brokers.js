@@ -5,6 +5,7 @@ import https from "node:https";
 import { unescape } from "node:querystring";
 import { setTimeout as sleep } from "node:timers/promises";
 import { BrokerError, overQuota, QueenError, Unreachable } from "./errors.js";
+import { parse } from "./json.js";
 
 /** @import { QueenOptions } from "../index.js" */
 /** @typedef {{ urls: URL[] } & Pick<QueenOptions, "login" | "token" | "tls">} Cluster */
@@ -52,7 +53,7 @@ export class Brokers {
    * @param {{ signal?: AbortSignal, decode?: (body: Buffer) => T }} [options]
    * @returns {Promise<T | QueenError>}
    */
-  async send(path, body, timeoutMs, { signal, decode = (body) => JSON.parse(body.toString()) } = {}) {
+  async send(path, body, timeoutMs, { signal, decode = (body) => parse(body.toString()) } = {}) {
     const at = this.#current;
     const url = this.#cluster.urls[at];
     try {
@@ -233,7 +234,7 @@ async function within(timeoutMs, signal, work) {
 function refusal(url, { status, headers, body }) {
   const retryAfterMs = Math.min(Number(headers["retry-after"]) || 0, 3600) * 1000;
   try {
-    const fields = JSON.parse(body.toString());
+    const fields = parse(body.toString());
     if (typeof fields.code === "string" && fields.error)
       return new BrokerError(fields.error, status, fields, retryAfterMs);
   } catch {

@@ -1,6 +1,7 @@
 // Checks and encodes the arguments of pushes and timers.
 
 import { inspect } from "node:util";
+import { stringify } from "./json.js";
 
 /** @import { Id, PushOptions } from "../index.js" */
 /** @typedef {PushOptions & { delayMs?: number, at?: Date, everyMs?: number, cron?: string, timeZone?: string }} TimerOptions */
@@ -37,7 +38,9 @@ export function delay(ms) {
 export function idText(id) {
   // Any other value, such as an object or NaN, would give different jobs the same id.
   if (typeof id === "string" || typeof id === "bigint" || Number.isSafeInteger(id)) return String(id);
-  throw new TypeError(`an id, a key or a timer's name must be a string or a whole number, not ${inspect(id)}`);
+  throw new TypeError(
+    `an id, a key or a timer's name must be a string, a safe integer or a bigint, not ${inspect(id)}`,
+  );
 }
 
 /**
@@ -52,7 +55,7 @@ export function fields(queue, payload, options) {
   refuseUnknown(rest);
   if (losesItsContent(payload)) throw new TypeError(`the payload is ${payload}; pass a JSON value or a Uint8Array`);
   if (losesItsContent(headers)) throw new TypeError(`the headers are ${headers}; pass a plain object`);
-  const value = payload instanceof Uint8Array ? payload : JSON.stringify(payload);
+  const value = payload instanceof Uint8Array ? payload : stringify(payload);
   if (value === undefined) throw new TypeError(`the payload is ${typeof payload}; pass a JSON value, such as {}`);
   if (typeof queue !== "string") throw new TypeError(`the queue is ${inspect(queue)}, must be a name`);
   return {
@@ -71,7 +74,7 @@ export function fields(queue, payload, options) {
  */
 function losesItsContent(value) {
   const opaque = value instanceof Object && Symbol.toStringTag in value && !(value instanceof Uint8Array);
-  return opaque && JSON.stringify(value) === "{}";
+  return opaque && stringify(value) === "{}";
 }
 
 /**

@@ -1,5 +1,7 @@
 // What a worker's next pop asks for.
 
+import { parse } from "./json.js";
+
 /** @import { Batch } from "./wire.js" */
 
 // A worker leases as many jobs for each handler as it finishes in PREFETCH_MS, so that short jobs do not wait for a
@@ -101,7 +103,7 @@ export class Pops {
  * @returns {{ batch: Batch, size: number }}
  */
 export function decodeBatch(body) {
-  const batch = body.length > 0 ? JSON.parse(body.toString()) : { messages: [] };
+  const batch = body.length > 0 ? parse(body.toString()) : { messages: [] };
   if (batch.messages.length > 0 && !batch.leaseId) throw new Error("the batch has no lease");
   return { batch, size: body.length };
 }

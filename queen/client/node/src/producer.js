@@ -11,6 +11,7 @@ import {
   OutcomeUnknown,
   QueenError,
 } from "./errors.js";
+import { stringify } from "./json.js";
 import { fields, idText, schedule } from "./message.js";
 
 /** @import { Id, Message, Pushed, PushOptions, Timer } from "../index.js" */
@@ -142,7 +143,7 @@ export class Producer {
     const wait = this.#retries();
     for (let unknown = false; ; ) {
       /** @type {T | QueenError} */
-      const response = await this.#brokers.send(path, JSON.stringify(body), this.#options.timeoutMs);
+      const response = await this.#brokers.send(path, stringify(body), this.#options.timeoutMs);
       if (!(response instanceof QueenError)) return response;
       unknown ||= mayHaveApplied(response);
       if (await wait(response)) continue;
@@ -205,11 +206,12 @@ export class Producer {
       }
       item.unknown ||= item.result instanceof QueenError && mayHaveApplied(item.result);
     }
-    // The request has succeeded, but another broker may be able to store the rest.
+    // Another broker may be able to store the rest.
     const retriable = batch.find(
       ({ result }) => result instanceof QueenError && this.#brokers.retriable(result),
     )?.result;
-    if (retriable instanceof QueenError && Array.isArray(response)) this.#brokers.failed(retriable);
+    if (retriable instanceof QueenError && response instanceof BrokerError && response.code === "items_failed")
+      this.#brokers.failed(retriable);
   }
 }
 

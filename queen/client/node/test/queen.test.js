@@ -30,6 +30,35 @@ test("an id is stored once, and its job has the fields of its message", async ()
   assert.ok(Date.now() - jobs[0].createdAt < 3600_000);
 });
 
+test("an integer beyond 2^53 stays exact", async () => {
+  const [queen, queue, payloads] = [client(), await newQueue(), []];
+  const text = `a "9007199254740993" \\`;
+  const payload = { id: 9007199254740993n, list: [-9007199254740992n, 9007199254740991, 1e21, 0.1 + 0.2], text };
+  await queen.push(queue, payload);
+  await queen.push(queue, Buffer.from("18446744073709551615"));
+  await queen.push(queue, Buffer.from(`[\n\t9007199254740993, "${"\\\\".repeat(400_000)}", 1234567890123456789e-19]`));
+  await queen.worker(queue, { idleTimeoutMs: 0 }, (job) => payloads.push(job.payload)).run();
+  assert.deepEqual(payloads, [
+    payload,
+    2n ** 64n - 1n,
+    [9007199254740993n, "\\".repeat(400_000), Number("0.1234567890123456789")],
+  ]);
+  await assert.rejects(queen.push(queue, { total: Infinity }), /"total" is Infinity/);
+  await assert.rejects(queen.push(queue, 1, { id: 2 ** 53 }), /a safe integer or a bigint/);
+});
+
+test("an item that one broker cannot store goes to the next", async (t) => {
+  const queue = await newQueue();
+  const items = [
+    { status: "queued", partition: "Default", offset: 7 },
+    { status: "error", code: "unavailable" },
+  ];
+  const partial = JSON.stringify({ error: "1 of 2 items failed", code: "items_failed", items });
+  const queen = client({ urls: [await proxy(t, () => [422, partial]), url] });
+  const [first, second] = await queen.pushMany([1, 2].map((payload) => ({ queue, payload })));
+  assert.deepEqual([first.offset, second.offset], [7, 0]);
+});
+
 test("a push is retried with its id at the next broker", async (t) => {
   const queue = await newQueue();
   const queen = client({ urls: `${await proxy(t, loseResponse)}, ${url}` });
