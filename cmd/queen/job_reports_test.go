@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"queenmq/cmd/queen/internal/command"
+
 	"queenmq/compat/testkit/poll"
 )
 
@@ -20,6 +22,33 @@ func TestCommandsReportOnGroupsAndJobs(t *testing.T) {
 	url := readyPattern.FindStringSubmatch(b.ready)[2]
 	t.Run("failing jobs", func(t *testing.T) { adviceSession{t, url}.failingJobs() })
 	t.Run("mistyped seek", func(t *testing.T) { adviceSession{t, url}.mistypedSeek() })
+	t.Run("uncommitted job", func(t *testing.T) { adviceSession{t, url}.uncommittedJob() })
+	t.Run("rejected push", func(t *testing.T) { adviceSession{t, url}.rejectedPush(applicationSQL(t, b)) })
+}
+
+func (s adviceSession) uncommittedJob() {
+	s.run(0, "queue", "create", "credits", "--preset", "jobs")
+	s.run(0, "push", "credits", "1", "--id", "a")
+	_, log := s.run(0, "work", "credits", "--require-complete", "--idle-timeout", "1ms", "--", "true")
+	job, _ := s.run(0, "job", "get", "credits", "a")
+	s.contains(log, "job failed", "did not commit")
+	s.contains(job, "did not commit")
+}
+
+func (s adviceSession) rejectedPush(app func(sql, refusal string)) {
+	s.run(0, "queue", "create", "photos", "--preset", "jobs")
+	app(`SELECT queen.push('photos', rpad('1', 1100000), 'a')`, "maxMessageBytes")
+	results, summary := s.run(command.ExitFailed, "push", "photos", "1", `"`+strings.Repeat("x", 1100000)+`"`)
+	s.contains(results, "queued", "message_too_large")
+	s.contains(summary, "1 of 2 messages were not stored")
+
+	app(`BEGIN; SELECT queen.push('photos', rpad('1', 2000), 'b')`, "")
+	s.run(0, "queue", "set", "photos", "maxMessageBytes=1024")
+	app(`COMMIT`, "")
+	_, found := s.run(command.ExitNotFound, "find", "photos", "b")
+	_, job := s.run(command.ExitFailed, "job", "get", "photos", "b")
+	s.contains(found, "rejected it", "maxMessageBytes", "outbox_retry")
+	s.contains(job, "rejected it", "maxMessageBytes", "outbox_retry")
 }
 
 func (s adviceSession) failingJobs() {

@@ -15,8 +15,10 @@ var scenarios = []func(*rig){
 	reportsEachOutcome, runsUpToItsConcurrency, carriesAcksInPops, keepsOrderAfterAFailure, keepsOrderWithCumulativeAcks,
 	explainsASerialQueue, runsAwkwardJobs, failsAJobAtItsTimeout, givesUpOnStuckHandlers, interruptsACanceledJob, stopsWhenIdle,
 
+	failsAJobWhoseTransactionDoesNotCommit, keepsOrderAfterAnUncommittedJob, requiresTheReceiptAfterARefusal,
+
 	keepsASlowJob, interruptsAJobWhoseLeaseIsLost, survivesAKilledBroker, leavesAFrozenBroker, repeatsAnAckUntilItIsStored,
-	neverRepeatsTheAckOfARepeatedID, isolatesAJobThatCrashesIt, survivesItsLogReader,
+	repeatsTheAckOfARepeatedID, isolatesAJobThatCrashesIt, survivesItsLogReader,
 
 	finishesItsJobAtEachSignal, returnsUnstartedJobs, returnsAJobAtTheShutdownTimeout, exitsDespiteAnOpenHandle,
 	exitsAtARepeatedSignal, stopsWhileNoBrokerResponds,

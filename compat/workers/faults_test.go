@@ -135,32 +135,33 @@ func repeatsAnAckUntilItIsStored(r *rig) {
 	}
 }
 
-// A second ack would complete the second copy, which is still running.
-func neverRepeatsTheAckOfARepeatedID(r *rig) {
+// The resent ack of the first copy must not complete the second, which is still running.
+func repeatsTheAckOfARepeatedID(r *rig) {
 	var acks atomic.Int64
 	r.create(fields{"dedupWindowSeconds": 0})
-	r.push("warm-up")
-	var gate sync.Mutex // keeps the worker from popping the first copy alone
-	p := r.start(settings{Concurrency: 4, URLs: r.behind(func(q request, forward relay) (int, string) {
-		q.path = strings.Replace(q.path, "wait=true", "wait=false", 1)
-		gate.Lock()
-		defer gate.Unlock()
-		status, response := forward(q)
-		if strings.Contains(q.body, `"twice"`) && acks.Add(1) == 1 {
+	r.push("twice:quick")
+	r.push("twice:hold")
+	r.start(settings{Concurrency: 4, URLs: r.behind(func(q request, forward relay) (int, string) {
+		if !strings.Contains(q.body, `"twice"`) {
+			return forward(q)
+		}
+		status, response := forward(request{"ack/batch", q.body}) // the lease of a lost pop would outlast the test
+		if acks.Add(1) == 1 {
 			return hangUp, ""
+		}
+		if strings.HasPrefix(q.path, "pop/") {
+			return status, `{"success":true,"messages":[],"acknowledgments":` + response + "}"
 		}
 		return status, response
 	})})
-	r.awaitOutput(p, "started warm-up")
-	gate.Lock()
-	r.push("twice:quick")
-	r.push("twice:hold")
-	gate.Unlock()
-	r.awaitOutput(p, "interrupted twice")
-	r.signal(p, syscall.SIGTERM)
-	r.awaitExit(p, 0)
-	if left := r.pending(); acks.Load() != 1 || left != 1 {
-		r.Errorf("%d requests had acks, and %d jobs are left; want 1 and 1", acks.Load(), left)
+	poll.Until(r, "the second ack, and the start of the second copy", func() bool { return acks.Load() > 1 && r.printed("started twice") == 2 })
+	if left := r.pending(); left != 1 {
+		r.Errorf("%d jobs are left, want 1", left)
+	}
+	r.release()
+	r.awaitPending(0)
+	if r.printed("started twice") != 2 || r.printed("may run again") > 0 {
+		r.Error("a job ran again, or the worker gave up its lease")
 	}
 }
 

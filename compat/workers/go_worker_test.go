@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"queenmq/queen/client"
 )
 
@@ -89,6 +91,14 @@ func handle(ctx context.Context, job *client.Job) error {
 		if job.Attempt == 1 {
 			return client.RetryAfter(200*time.Millisecond, nil)
 		}
+	case "sql-commit":
+		return completeInSQL(ctx, job, true)
+	case "sql-rollback":
+		return completeInSQL(ctx, job, false)
+	case "sql-rollback-once":
+		return completeInSQL(ctx, job, job.Attempt > 1)
+	case "sql-twice":
+		return errors.Join(completeInSQL(ctx, job, true), completeInSQL(ctx, job, true))
 	case "crash":
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		select {}
@@ -108,4 +118,23 @@ func handle(ctx context.Context, job *client.Job) error {
 		}
 	}
 	return nil
+}
+
+func completeInSQL(ctx context.Context, job *client.Job, commit bool) error {
+	conn, err := pgx.Connect(ctx, os.Getenv("DATABASE_URL"))
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	tx, err := conn.Begin(ctx)
+	if err != nil {
+		return err
+	}
+	if err := client.Complete(ctx, job, tx.Exec); err != nil {
+		return err
+	}
+	if commit {
+		return tx.Commit(ctx)
+	}
+	return tx.Rollback(ctx)
 }

@@ -43,6 +43,7 @@ type rig struct {
 	queue   string
 	group   string // empty for the default group
 	dir     string
+	env     []string    // further variables of its workers
 	output  logs.Buffer // of all its workers
 	stderr  io.Writer   // replaces output for the log
 }
@@ -108,6 +109,7 @@ func (r *rig) start(s settings) *process.Process {
 	cmd.Dir, cmd.Stdout, cmd.Stderr = r.dir, &r.output, cmp.Or[io.Writer](r.stderr, &r.output)
 	cmd.Env = append(os.Environ(), "WORKER="+string(config), "QUEEN_URL="+strings.Join(s.URLs, ","), "QUEEN_USER="+s.User, "QUEEN_PASSWORD="+s.Password, "QUEEN_CA="+s.CA,
 		"QUEEN_PASSWORD_FILE=")
+	cmd.Env = append(cmd.Env, r.env...)
 	p, err := process.Start(cmd, syscall.SIGKILL)
 	if err != nil {
 		r.Fatal(err)

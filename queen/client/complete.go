@@ -17,12 +17,17 @@ var (
 	ErrInProgress = errors.New("the job is in progress elsewhere")
 )
 
+// abortTimeout limits the statement that aborts a transaction.
+const abortTimeout = 10 * time.Second
+
 var errPushWithComplete = errors.New("client: Job.Push cannot be combined with Complete; call the SQL function push in the same transaction instead")
 
 // Complete completes a job in a transaction on Queen's database. Of all attempts of the job, at most one commits such a
 // transaction. Once it has, the job is completed, whatever the handler returns and even if the worker dies.
 //
 // exec is the transaction's method: tx.ExecContext of database/sql, or tx.Exec of pgx. Begin the transaction in the handler.
+// Outside a transaction, Complete fails. If the transaction has not committed when the job is acknowledged, the job fails
+// although the handler has returned nil; see [Job.RequireComplete].
 //
 // After an error, roll back and return the error from the handler, wrapped or not. These refusals count no failure:
 //
@@ -30,19 +35,26 @@ var errPushWithComplete = errors.New("client: Job.Push cannot be combined with C
 //   - [ErrInProgress] postpones it by a second.
 //   - [ErrLeaseLost] leaves it to its next worker.
 //
-// A job cannot use both Complete and [Job.Push].
+// A job cannot use both Complete and [Job.Push]. The second of the two keeps the transaction from committing.
 func Complete[Result any](ctx context.Context, job *Job, exec func(context.Context, string, ...any) (Result, error)) error {
 	if len(job.results) > 0 {
 		return errPushWithComplete
 	}
-	job.completing = true
+	job.RequireComplete()
 	schema := `"` + strings.ReplaceAll(cmp.Or(job.schema, "queen"), `"`, `""`) + `"`
-	_, err := exec(ctx, "SELECT "+schema+".complete($1::text, $2::bigint, $3::bigint)", job.LeaseID, job.PartitionID, job.Offset)
+	// This fails outside a transaction, where the job would be completed apart from its effect.
+	_, err := exec(ctx, "SAVEPOINT queen_complete")
 	if err == nil {
+		_, err = exec(ctx, "SELECT "+schema+".complete($1::text, $2::bigint, $3::bigint)", job.LeaseID, job.PartitionID, job.Offset)
+	}
+	if err == nil {
+		job.abort = func() { abort(ctx, exec) }
 		return nil
 	}
 	if refused := sqlError(nil); errors.As(err, &refused) {
 		switch refused.SQLState() {
+		case "25P01":
+			return fmt.Errorf("client: Complete needs an open transaction; pass the method of the transaction, and not that of its pool: %w", err)
 		case "QJ001":
 			return &outcomeError{interrupted, fmt.Errorf("%w: %w", ErrLeaseLost, err)}
 		case "QJ002":
@@ -52,6 +64,17 @@ func Complete[Result any](ctx context.Context, job *Job, exec func(context.Conte
 		}
 	}
 	return fmt.Errorf("complete the job: %w", err)
+}
+
+// abort keeps a transaction from committing, by a statement that fails. If that does not reach PostgreSQL, as while the
+// connection is reading rows, it panics so that the handler does not go on to the commit.
+func abort[Result any](ctx context.Context, exec func(context.Context, string, ...any) (Result, error)) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
+	defer cancel()
+	_, err := exec(ctx, "DO $$BEGIN RAISE '"+errPushWithComplete.Error()+"'; END$$")
+	if refused := sqlError(nil); !errors.As(err, &refused) {
+		panic(errPushWithComplete)
+	}
 }
 
 // sqlError is an error from PostgreSQL, as pgx and lib/pq return it.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -123,18 +125,65 @@ func TestCompleteCannotBeCombinedWithPush(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t).application()
 	a.configure(jobs, `{"retryLimit":0}`)
-	a.push("before", "after")
+	a.push("before", "after", "reading")
 	result := client.Message{Queue: "results", Payload: []byte("1")}
 	a.start(a.config(groupKind{}), func(ctx context.Context, job *client.Job) error {
 		if job.ID == "before" {
 			job.Push(result)
 			return a.withPgx(ctx, job)
 		}
-		tx := ok(a.pool.Begin(ctx))
-		must(t, errors.Join(client.Complete(ctx, job, tx.Exec), tx.Rollback(ctx)))
-		job.Push(result)
-		return nil
+		return pgx.BeginFunc(ctx, a.pool, func(tx pgx.Tx) error {
+			ok(tx.Exec(ctx, `INSERT INTO effects VALUES ($1)`, job.ID))
+			must(t, client.Complete(ctx, job, tx.Exec))
+			if job.ID == "reading" { // the connection can run no statement
+				defer ok(tx.Query(ctx, `SELECT 1`)).Close()
+			}
+			job.Push(result)
+			return nil
+		})
 	}).drain()
 	const reason = "client: Job.Push cannot be combined with Complete; call the SQL function push in the same transaction instead"
-	want(t, "[before: "+reason+" after: "+reason+"] [] []", a.deadLetters(), a.effects(), a.stored("results"))
+	want(t, "[before: "+reason+" after: "+reason+" reading: panic: "+reason+"] [] []", a.deadLetters(), a.effects(), a.stored("results"))
+}
+
+func TestCompleteOutsideATransactionIsRefused(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t).application()
+	a.configure(jobs, `{"retryLimit":0}`)
+	a.push("pgx", "sql")
+	db := stdlib.OpenDBFromPool(a.pool)
+	defer func() { must(t, db.Close()) }()
+	a.start(a.config(groupKind{}), func(ctx context.Context, job *client.Job) error {
+		if job.ID == "pgx" {
+			return client.Complete(ctx, job, a.pool.Exec)
+		}
+		return client.Complete(ctx, job, db.ExecContext)
+	}).drain()
+	want(t, "2", strings.Count(fmt.Sprint(a.deadLetters()), "Complete needs an open transaction"))
+}
+
+func TestJobWhoseTransactionDoesNotCommitFails(t *testing.T) {
+	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
+		a := c.application()
+		a.configure(jobs, `{"retryLimit":0}`)
+		a.push("committed", "undone", "required", "plain")
+		var reported journal
+		cfg := a.config(kind)
+		cfg.OnUncommitted = func(job *client.Job) { reported.add(job.ID) }
+		a.start(cfg, func(ctx context.Context, job *client.Job) error {
+			switch job.ID {
+			case "committed":
+				return a.withPgx(ctx, job)
+			case "undone":
+				tx := ok(a.pool.Begin(ctx))
+				return errors.Join(client.Complete(ctx, job, tx.Exec), tx.Rollback(ctx))
+			case "required":
+				job.RequireComplete()
+			}
+			return nil
+		}).drain()
+		const reason = ": complete was called, but its transaction did not commit"
+		want(t, "[required"+reason+" undone"+reason+"] [committed] [required undone]",
+			slices.Sorted(slices.Values(a.deadLetters())), a.effects(), slices.Sorted(strings.FieldsSeq(reported.String())))
+	})
 }

@@ -53,16 +53,26 @@ type Job struct {
 	invalid error    // of the first message that could not be encoded
 
 	schema     string // WorkerConfig.Schema
-	completing bool   // Complete was called
+	completing bool   // see RequireComplete
+	abort      func() // of the transaction in which Complete has succeeded
 }
+
+// RequireComplete says that a transaction completes the job with the SQL function complete. If the handler returns nil
+// and no such transaction has committed, the job fails; see [WorkerConfig.OnUncommitted]. [Complete] calls it, so only a
+// handler that calls the SQL function in another way needs it.
+func (j *Job) RequireComplete() { j.completing = true }
 
 // Push adds a copy of each message to the job's completion. If the handler returns nil, one
 // transaction stores them and completes the job. Otherwise they are discarded. So they are stored
 // once however often the job runs, even in a queue without deduplication.
 //
 // A message whose ID is already stored is left out. If the broker rejects a message, nothing is
-// stored and the job fails with that error. A job that uses [Complete] must push from SQL instead.
+// stored and the job fails with that error. A job that uses [Complete] must push from SQL instead:
+// after Complete, Push aborts that transaction and fails the job.
 func (j *Job) Push(messages ...Message) {
+	if j.abort != nil && len(messages) > 0 {
+		j.abort()
+	}
 	for _, m := range messages {
 		own := m.Headers
 		m.Headers = slices.Clip(own) // append must not write to the caller's array

@@ -67,6 +67,10 @@ type WorkerConfig struct {
 	// handler's error, or one for its panic. The messages that the handler pushes are kept only from
 	// the last call of next, and only if that returns nil. The hook must not return while next runs.
 	Hook func(ctx context.Context, job *Job, next func(context.Context) error) error
+	// OnUncommitted, if set, is called for a job that has failed because the transaction of its [Complete] did not commit,
+	// although the handler and the hook reported success. Only the response to the job's ack shows that, so the hook
+	// cannot. It runs in a goroutine of its own, for which Run waits.
+	OnUncommitted func(job *Job)
 }
 
 // withDefaults validates the configuration and fills in its defaults.

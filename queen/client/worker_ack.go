@@ -26,7 +26,10 @@ type acks struct {
 
 func (s *session) queueAck(t *task, o outcome) {
 	t.ack.Status, t.ack.Error, t.ack.DelayMs = o.status, o.reason, o.delayMs()
-	t.job, t.queued = nil, true
+	t.queued = true
+	if !t.ack.Receipt {
+		t.job = nil
+	}
 	t.lane.acking++
 	t.lane.lease.finish(t)
 	s.acks.pending = append(s.acks.pending, t)
@@ -51,6 +54,7 @@ func (s *session) takeAcks() (taken []*task) {
 			a.pending[0], a.pending = nil, a.pending[1:]
 			if t.lane.lease.abandoned {
 				s.settle(t)
+				s.resumeLane(t, false)
 			} else {
 				taken = append(taken, t)
 			}
@@ -97,6 +101,8 @@ func (s *session) handleAckResults(tasks []*task, results []api.AckResult, reque
 			s.noteCanceled(t)
 		} else if results != nil && !results[i].Success {
 			err = itemError(results[i].Code, results[i].Error)
+		} else if results != nil && results[i].NoReceipt {
+			s.noteUncommitted(t)
 		}
 		resend := false
 		if err != nil {
@@ -106,6 +112,8 @@ func (s *session) handleAckResults(tasks []*task, results []api.AckResult, reque
 			again, cause = append(again, t), cmp.Or(cause, err)
 		} else {
 			s.settle(t)
+			// The response to a resent ack may not show that the first has failed the job.
+			s.resumeLane(t, err == nil && !results[i].NoReceipt && !t.resent)
 		}
 	}
 	a := &s.acks
@@ -122,6 +130,14 @@ func (s *session) handleAckResults(tasks []*task, results []api.AckResult, reque
 	s.spawn(func() { sleep(s.requests, min(pause, s.cfg.Lease/4)) }, func() { a.inFlight = false })
 }
 
+// noteUncommitted reports a job that the broker has failed, because no transaction had completed it.
+func (s *session) noteUncommitted(t *task) {
+	s.logFailure(t, outcome{status: statusFailed, reason: "complete was called, but its transaction did not commit"})
+	if job := t.job; s.cfg.OnUncommitted != nil {
+		s.spawn(func() { s.cfg.OnUncommitted(job) }, func() {})
+	}
+}
+
 // handleAckError handles the error of an ack, and reports whether to send it again.
 func (s *session) handleAckError(t *task, err error) (again bool) {
 	l := t.lane.lease
@@ -136,8 +152,6 @@ func (s *session) handleAckError(t *task, err error) (again bool) {
 	s.requestFailed("ack", err)
 	t.resent = t.resent || mayHaveApplied(err)
 	switch {
-	case t.resent && t.repeated:
-		s.abandonLease(l, "the response to an ack was lost, and its id is not unique")
 	case !s.brokers.retriable(err), l.lost:
 		s.abandonLease(l, "an ack failed")
 	case s.handlers.Err() != nil && s.acks.failures >= len(s.brokers.clients):

@@ -32,15 +32,12 @@ func (s *session) commit(ln *lane) {
 		s.jobEnded(t, interrupted)
 		return
 	}
-	// A transaction is safe to repeat, because the broker rolls it back once its ack has committed. But if the
-	// lease has the id twice, the repeated ack could complete the other job.
-	repeatable := !t.repeated
 	var result commitResult
 	var err error
 	ack, items := t.ack, t.job.results
 	ack.Status = statusCompleted
 	l.finish(t)
-	s.spawn(func() { result, err = s.transact(l, ack, items, repeatable) }, func() {
+	s.spawn(func() { result, err = s.transact(l, ack, items) }, func() {
 		if isDenied(err) {
 			s.stop(err)
 		}
@@ -57,9 +54,6 @@ func (s *session) commit(ln *lane) {
 			if result == commitRejected {
 				s.loseLease(l, "the broker rejected a transaction")
 			}
-			if result == commitUnknown && t.repeated {
-				s.abandonLease(l, "the response to a transaction was lost, and its job's id is not unique")
-			}
 			// If the transaction has committed, this ack changes nothing. Otherwise it ends the
 			// job's lease, so that the transaction cannot commit later and the job runs again.
 			s.jobEnded(t, interruption(l.ctx))
@@ -67,9 +61,9 @@ func (s *session) commit(ln *lane) {
 	})
 }
 
-// transact sends a transaction until its outcome is known or the lease has ended. It is called
-// outside the event loop.
-func (s *session) transact(l *lease, ack api.Ack, items [][]byte, repeatable bool) (commitResult, error) {
+// transact sends a transaction until its outcome is known or the lease has ended. That is safe, because
+// the broker rolls it back once its ack has committed. It is called outside the event loop.
+func (s *session) transact(l *lease, ack api.Ack, items [][]byte) (commitResult, error) {
 	unknown := false
 	for failures := 0; ; {
 		var got transacted
@@ -99,10 +93,7 @@ func (s *session) transact(l *lease, ack api.Ack, items [][]byte, repeatable boo
 			return commitRefused, fmt.Errorf("push the job's results: %w", err)
 		}
 		failures++
-		retry := !unknown || repeatable
-		if retry {
-			retry = sleep(l.ctx, min(s.brokers.pause(failures, err), s.cfg.Lease/4))
-		}
+		retry := sleep(l.ctx, min(s.brokers.pause(failures, err), s.cfg.Lease/4))
 		if !retry {
 			if unknown {
 				return commitUnknown, nil

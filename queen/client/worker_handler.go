@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,13 +79,12 @@ func (s *session) handle(ctx context.Context, job *Job) (o outcome) {
 
 // run calls h. A pushed message that could not be encoded counts as its error.
 func (h Handler) run(ctx context.Context, job *Job) error {
-	if err := h(ctx, job); err != nil {
-		return err
-	}
-	if job.completing && len(job.results) > 0 {
+	err := h(ctx, job)
+	// After an abort, the handler's error says only that its transaction has failed.
+	if job.completing && len(job.results) > 0 && (err == nil || job.abort != nil) {
 		return errPushWithComplete
 	}
-	return job.invalid
+	return cmp.Or(err, job.invalid)
 }
 
 // panicError describes a panic that is being recovered. It fails the job, even during a shutdown.

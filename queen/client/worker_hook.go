@@ -8,7 +8,8 @@ import (
 // AckStatus returns the status with which a worker acknowledges a job whose handler has returned err.
 // ctx is the context that [WorkerConfig.Hook] got. The statuses are those of the HTTP API:
 //
-//   - "completed" for nil, and for [ErrAlreadyCompleted] from [Complete].
+//   - "completed" for nil, and for [ErrAlreadyCompleted] from [Complete]. After Complete, the
+//     job can still fail; see [WorkerConfig.OnUncommitted].
 //   - "failed" for an error, a panic or [RetryAfter]. The broker dead-letters the job if that
 //     exceeds the queue's retry limit.
 //   - "retry" for [Snooze], and for an error after [ErrLeaseLost], or that error from [Complete].

@@ -18,7 +18,6 @@ type task struct {
 
 	lane     *lane
 	ack      api.Ack
-	repeated bool                    // its lease has another message with this id in this partition
 	finished bool                    // it has an outcome
 	queued   bool                    // its ack has entered the queue of acks
 	canceled bool                    // at the broker, so its ack has no effect
@@ -34,6 +33,7 @@ type lane struct {
 	bytes      int     // of their payloads when they were popped
 	acking     int     // acks that are queued or in flight
 	committing *task   // a job whose transaction waits for those acks
+	confirming *task   // a job whose ack must show that its transaction has committed, before the next starts
 }
 
 // lanes holds a session's lanes.
@@ -44,34 +44,25 @@ type lanes struct {
 }
 
 // addLanes divides a batch into lanes. A partition is one lane if its order matters, to the group or
-// to cumulative acks. Otherwise only messages with the same id share a lane, because an ack applies
-// to the earliest of them.
+// to cumulative acks. Otherwise each job has a lane of its own.
 func (s *session) addLanes(l *lease, batch *api.Batch) {
-	type key struct {
-		partition int64
-		id        string
-	}
-	byKey, firsts := map[key]*lane{}, make(map[key]*task, len(batch.Messages))
+	byPartition := map[int64]*lane{}
 	for i := range batch.Messages {
 		m := &batch.Messages[i]
 		job := &Job{
 			Message: messageOf(&m.Message), Offset: m.Offset, CreatedAt: m.CreatedAt.Time, Attempt: m.DeliveryCount,
 			LeaseID: l.id, PartitionID: m.PartitionID, schema: s.cfg.Schema,
 		}
-		t, k := &task{job: job, id: job.ID, partition: job.Partition, attempt: job.Attempt, offset: job.Offset, ack: m.Ack("")}, key{m.PartitionID, job.ID}
-		if first := firsts[k]; first != nil {
-			first.repeated, t.repeated = true, true
-		} else {
-			firsts[k] = t
+		ln := byPartition[m.PartitionID]
+		if ln == nil {
+			ln = &lane{lease: l}
+			s.lanes.waiting = append(s.lanes.waiting, ln)
 		}
 		if !batch.Unordered || batch.CumulativeAck {
-			k.id = ""
+			byPartition[m.PartitionID] = ln
 		}
-		if byKey[k] == nil {
-			byKey[k] = &lane{lease: l}
-			s.lanes.waiting = append(s.lanes.waiting, byKey[k])
-		}
-		t.lane, l.tasks = byKey[k], append(l.tasks, t)
+		t := &task{job: job, id: job.ID, partition: job.Partition, attempt: job.Attempt, offset: job.Offset, lane: ln, ack: m.Ack("")}
+		l.tasks = append(l.tasks, t)
 		t.lane.tasks = append(t.lane.tasks, t)
 		t.lane.bytes += len(job.Payload)
 		s.lanes.waitingBytes += len(job.Payload)
@@ -131,11 +122,29 @@ func (s *session) runNext(ln *lane) {
 // does not complete, unless that was canceled.
 func (s *session) jobEnded(t *task, o outcome) {
 	s.logFailure(t, o)
+	t.ack.Receipt = o.status == statusCompleted && t.job.completing
 	s.queueAck(t, o)
-	if o.status == statusCompleted || t.canceled || t.lane.lease.unordered {
-		s.runNext(t.lane)
+	switch ln := t.lane; {
+	case t.ack.Receipt && !ln.lease.unordered && len(ln.tasks) > 0:
+		ln.confirming = t
+	case o.status == statusCompleted || t.canceled || ln.lease.unordered:
+		s.runNext(ln)
+	default:
+		s.endLane(ln)
+	}
+}
+
+// resumeLane continues or ends the lane that has waited for a job's ack, if one has.
+func (s *session) resumeLane(t *task, completed bool) {
+	ln := t.lane
+	if ln.confirming != t {
+		return
+	}
+	ln.confirming = nil
+	if completed {
+		s.runNext(ln)
 	} else {
-		s.endLane(t.lane)
+		s.endLane(ln)
 	}
 }
 

@@ -119,8 +119,7 @@ func (s *session) loseLease(l *lease, reason string) {
 }
 
 // abandonLease lets a lease expire without further acks. It is needed when the outcome of one ack
-// stays unknown, because a later ack could then apply to the wrong job: a cumulative ack completes
-// the jobs before it, and the ack of a repeated id applies to the earliest copy that is still leased.
+// stays unknown, because a later cumulative ack would then complete that job too.
 func (s *session) abandonLease(l *lease, reason string) {
 	l.abandoned = true
 	s.loseLease(l, reason)

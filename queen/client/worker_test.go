@@ -134,31 +134,6 @@ func TestUnorderedJobIsNotCompletedByAnother(t *testing.T) {
 }
 
 //tier:gate
-func TestAckOfARepeatedIDIsNotResent(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t)
-	c.configure(jobs, `{"dedupWindowSeconds":0}`)
-	c.push("a", "a")
-	var acks journal
-	url := c.oneBatch(func(r *request) {
-		if r.hasAcks() && acks.add("") == 1 {
-			r.loseResponse()
-		}
-		r.pass()
-	})
-	var completed atomic.Bool
-	c.start(client.WorkerConfig{URLs: []string{url}, Lease: 2 * time.Second}, func(ctx context.Context, job *client.Job) error {
-		if job.Offset == 1 && job.Attempt == 1 {
-			<-ctx.Done()
-			return ctx.Err()
-		}
-		completed.CompareAndSwap(false, job.Offset == 1)
-		return nil
-	}).drain()
-	want(t, "true", completed.Load())
-}
-
-//tier:gate
 func TestWorkerMovesToAnotherBrokerAndResendsItsAcks(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.push("a", "b", "c")

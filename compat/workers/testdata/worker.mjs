@@ -1,5 +1,6 @@
 // The worker that the conformance test drives. go_worker_test.go describes its settings and its jobs.
 import { existsSync } from "node:fs";
+import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DeadLetter, Postpone, Queen, RetryAfter, Snooze } from "queen-client";
 
@@ -16,6 +17,19 @@ const options = {
   idleTimeoutMs: config.idle_timeout,
 };
 
+async function completeInSql(job, commit) {
+  const { Client } = createRequire(import.meta.url)("pg"); // only the scenarios with a database have it, in NODE_PATH
+  const connection = new Client({ connectionString: process.env.DATABASE_URL });
+  await connection.connect();
+  try {
+    await connection.query("BEGIN");
+    await job.complete(connection);
+    await connection.query(commit ? "COMMIT" : "ROLLBACK");
+  } finally {
+    await connection.end();
+  }
+}
+
 queen.worker(config.queue, options, async (job) => {
   console.log(`started ${job.id} ${job.attempt}`);
   if (job.payload === "fail") throw new Error(`no such address \0 \ud800${"\u{1f600}".repeat(5000)}`);
@@ -24,6 +38,10 @@ queen.worker(config.queue, options, async (job) => {
   if (job.payload === "snooze") throw new Snooze(3600_000);
   if (job.payload === "postpone") throw new Postpone(3600_000);
   if (job.payload === "fail-once" && job.attempt === 1) throw new RetryAfter(200);
+  if (job.payload === "sql-commit") await completeInSql(job, true);
+  if (job.payload === "sql-rollback") await completeInSql(job, false);
+  if (job.payload === "sql-rollback-once") await completeInSql(job, job.attempt > 1);
+  if (job.payload === "sql-twice") await completeInSql(job, true).then(() => completeInSql(job, true));
   if (job.payload === "crash") process.kill(process.pid, "SIGKILL");
   if (job.payload === "stuck") await sleep(3600_000);
   if (job.payload === "leak") setInterval(() => {}, 1000);

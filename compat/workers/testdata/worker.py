@@ -17,6 +17,15 @@ def say(text):
     os.write(1, text.encode(errors="replace") + b"\n")
 
 
+def complete_in_sql(job, commit):
+    import psycopg  # only the scenarios with a database have it
+
+    with psycopg.connect(os.environ["DATABASE_URL"]) as connection:
+        job.complete(connection)
+        if not commit:
+            connection.rollback()
+
+
 def begin(job):
     say(f"started {job.id} {job.attempt}")
     match job.payload:
@@ -32,6 +41,15 @@ def begin(job):
             raise Postpone(3600)
         case "fail-once" if job.attempt == 1:
             raise RetryAfter(0.2)
+        case "sql-commit":
+            complete_in_sql(job, True)
+        case "sql-rollback":
+            complete_in_sql(job, False)
+        case "sql-rollback-once":
+            complete_in_sql(job, job.attempt > 1)
+        case "sql-twice":
+            complete_in_sql(job, True)
+            complete_in_sql(job, True)
         case "crash":
             os.kill(os.getpid(), signal.SIGKILL)
 

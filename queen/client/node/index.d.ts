@@ -82,7 +82,7 @@ export interface Connection {
 
 export interface Job<Payload = unknown> {
   readonly id: string;
-  /** The parsed JSON, or a `Buffer` if the payload is not JSON. */
+  /** The parsed JSON, or a `Buffer` if the payload is not JSON. An integer beyond `Number.MAX_SAFE_INTEGER` is a `bigint`. */
   readonly payload: Payload;
   /** The number of this delivery, from 1. */
   readonly attempt: number;
@@ -97,6 +97,7 @@ export interface Job<Payload = unknown> {
   /**
    * Completes the job in the connection's open transaction. Of all its attempts, at most one commits that.
    * Rejects with `LeaseLost`, `AlreadyCompleted` or `InProgress`; roll back and throw it again.
+   * If the handler returns and that transaction has not committed, the job fails.
    */
   complete(connection: Connection): Promise<void>;
 }

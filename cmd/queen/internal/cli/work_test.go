@@ -10,10 +10,11 @@ import (
 func TestWorkRejectsAnInvalidCommandLine(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
-		"q":                                `expected "<command> ..."`,
-		"q --":                             "then -- and the program",
-		"q no-such-program -c 1":           "then -- and the program",
-		"q --concurency 2 -- cat":          "unknown flag --concurency",
+		"q":                       `expected "<command> ..."`,
+		"q --":                    "then -- and the program",
+		"q no-such-program -c 1":  "then -- and the program",
+		"q --concurency 2 -- cat": "unknown flag --concurency",
+		"q --require-complete --result-queue r -- cat": "cannot be combined",
 		"q -c 0 -- cat":                    "--concurrency is 0",
 		"q --lease 1500ms -- cat":          "--lease is 1.5s",
 		"q --timeout=-1s -- cat":           "negative",

@@ -53,6 +53,8 @@ type Config struct {
 	Snooze  time.Duration
 	// UncountedSnooze makes exit code 75 postpone the job instead of snoozing it.
 	UncountedSnooze bool
+	// RequireComplete says that the program completes each job in SQL.
+	RequireComplete bool
 	// ResultQueue, if set, receives the program's stdout as a message.
 	ResultQueue string
 	// ResultPartition, if set, returns the partition of a job's result. With "", the broker chooses it.
@@ -97,6 +99,9 @@ func New(cfg Config) (*Program, error) {
 // Handle is a client.Handler. When ctx ends, the program's process group gets SIGTERM, and later
 // SIGKILL. No process of the group outlives the call.
 func (p *Program) Handle(ctx context.Context, job *client.Job) error {
+	if p.cfg.RequireComplete {
+		job.RequireComplete()
+	}
 	relay := newRelay(ctx, p.killDelay, p.cfg.Log.With("queue", job.Queue, "id", job.ID, "partition", job.Partition))
 	defer relay.close()
 	stdout, stderr := relay.to(p.stdout), relay.to(p.stderr)

@@ -73,11 +73,13 @@ export class Acks {
     const again = tasks.filter((task, n) => {
       const result = results instanceof QueenError ? undefined : results[n];
       if (result?.canceled) this.#worker.noteCanceled(task);
+      else if (result?.noReceipt) this.#worker.noteUncommitted(task);
       else if (!result?.success) {
         const error = result ? itemError(result) : /** @type {QueenError} */ (results);
         if (this.#shouldResend(task, error)) return (cause ??= error);
       }
-      this.#worker.settle(task);
+      // The response to a resent ack may not show that the first has failed the job.
+      this.#worker.settle(task, Boolean(result?.canceled || result?.success) && !result?.noReceipt && !task.resent);
       return false;
     });
     this.#inFlight = false;
@@ -105,9 +107,7 @@ export class Acks {
     }
     worker.requestFailed("ack", error);
     task.resent ||= mayHaveApplied(error);
-    if (task.resent && task.repeated)
-      worker.abandon(lease, "the response to an ack was lost, and its id is not unique");
-    else if (lease.lost || !this.#brokers.retriable(error)) worker.abandon(lease, "an ack failed");
+    if (lease.lost || !this.#brokers.retriable(error)) worker.abandon(lease, "an ack failed");
     else if (worker.overdue && this.#failures >= this.#brokers.count)
       worker.abandon(lease, "no broker took its acks before the shutdown timeout");
     return !lease.abandoned;

@@ -74,6 +74,8 @@ const REFUSALS = { QJ001: LeaseLost, QJ002: AlreadyCompleted, QJ003: InProgress 
 export class Call {
   /** @type {Outcome | undefined} The reason for its interruption. */
   cause;
+  /** The handler has called complete, so only the commit of that transaction completes the job. */
+  completing = false;
   /** @type {AbortController | undefined} Set once the handler has asked for its signal, so that it may return early. */
   #controller;
 
@@ -168,6 +170,7 @@ export class Job {
    */
   complete = async (connection) => {
     const { leaseId, partitionId, offset } = this.#message;
+    this.#call.completing = true;
     try {
       // This fails outside a transaction, where the job would be completed apart from its effect.
       await connection.query("SAVEPOINT queen_complete", []);

@@ -7,9 +7,9 @@
  * @typedef {object} Task One job of a lease.
  * @property {Lane} lane
  * @property {Message} message
- * @property {{ status: Status, error?: string, delayMs?: number }} [ack]
+ * @property {{ status: Status, error?: string, delayMs?: number, receipt?: true }} [ack]
  * @property {{ call: Call, abandon: (afterMs: number) => void, timer?: NodeJS.Timeout }} [running]
- * @property {boolean} [repeated] The lease has another job with its id in its partition.
+ * @property {(completed: boolean) => void} [confirm] Resumes the lane that waits for the result of its ack.
  * @property {boolean} [finished] It has an outcome, so its ack may end the lease in its partition.
  * @property {boolean} [canceled] At the broker.
  * @property {boolean} [resent] An earlier request may have acknowledged it.
@@ -37,21 +37,14 @@ export class Lease {
     this.size = size;
     this.unordered = batch.unordered === true;
     this.unsettled = batch.messages.length; // the jobs whose ack may still be sent
-    // A partition is one lane if its order matters, to the group or to cumulative acks. Otherwise only jobs with the
-    // same id share a lane, because an ack applies to the earliest of them.
-    /** @type {Map<string, Lane>} */
+    // A partition is one lane if its order matters, to the group or to cumulative acks. Otherwise each job is one.
+    /** @type {Map<string | number, Lane>} */
     const lanes = new Map();
-    /** @type {Map<string, Task>} */
-    const firsts = new Map();
-    this.tasks = batch.messages.map((message) => {
-      const identity = `${message.partitionId} ${message.transactionIdBase64 ?? ""} ${message.transactionId}`;
-      const key = this.unordered && !batch.cumulativeAck ? identity : message.partitionId;
+    this.tasks = batch.messages.map((message, n) => {
+      const key = this.unordered && !batch.cumulativeAck ? n : message.partitionId;
       const lane = lanes.get(key) ?? { lease: this, unstarted: [] };
-      const first = firsts.get(identity);
       /** @type {Task} */
-      const task = { lane, message, repeated: first !== undefined };
-      if (first) first.repeated = true;
-      else firsts.set(identity, task);
+      const task = { lane, message };
       lanes.set(key, lane);
       lane.unstarted.push(task);
       this.unfinished.set(message.partitionId, (this.unfinished.get(message.partitionId) ?? 0) + 1);

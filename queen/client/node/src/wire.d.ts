@@ -47,6 +47,7 @@ export interface Result {
   items?: Result[];
   success?: boolean;
   canceled?: boolean;
+  noReceipt?: boolean;
   status?: string;
   partition?: string;
   offset?: number | null;

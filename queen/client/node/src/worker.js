@@ -300,7 +300,13 @@ export class Worker {
     const outcome = await call.run(handler, new Job(task.message, call, schema));
     if (task.running) {
       this.#pops.observe(performance.now() - began);
-      this.#jobEnded(task, outcome);
+      this.#jobEnded(task, outcome, call.completing);
+      const { lane } = task;
+      if (task.ack?.receipt && !lane.lease.unordered && lane.unstarted.length > 0) {
+        // Only the ack's result shows whether the transaction has committed, and so whether the next job may start.
+        const completed = await new Promise((resolve) => (task.confirm = resolve));
+        if (!completed) this.#returnJobs(lane);
+      }
     } else {
       this.#abandoned--;
       this.#warn(`the abandoned handler of ${describe(task)} has returned; its result is discarded`);
@@ -310,17 +316,32 @@ export class Worker {
   /**
    * @param {Task} task
    * @param {Outcome | undefined} outcome
+   * @param {boolean} completing The handler has called complete.
    */
-  #jobEnded(task, outcome) {
+  #jobEnded(task, outcome, completing = false) {
     clearTimeout(task.running?.timer);
     task.running = undefined;
     const status = task.canceled ? "retry" : (outcome?.status ?? "completed");
     const error = outcome && (status === "failed" || status === "dlq") ? reason(outcome) : undefined;
-    if (error) this.#warn(`${describe(task)} failed in attempt ${task.message.deliveryCount}: ${error}`, "error");
-    this.#acks.add(task, { status, error, delayMs: task.canceled ? undefined : outcome?.delayMs });
+    if (error) this.#logFailure(task, error);
+    const receipt = (completing && status === "completed") || undefined;
+    this.#acks.add(task, { status, error, delayMs: task.canceled ? undefined : outcome?.delayMs, receipt });
     // An ordered lane stops at the first job that does not complete.
     if (status !== "completed" && !task.canceled && !task.lane.lease.unordered) this.#returnJobs(task.lane);
     this.#wake();
+  }
+
+  /**
+   * @param {Task} task
+   * @param {string} error
+   */
+  #logFailure(task, error) {
+    this.#warn(`${describe(task)} failed in attempt ${task.message.deliveryCount}: ${error}`, "error");
+  }
+
+  /** @param {Task} task */
+  noteUncommitted(task) {
+    this.#logFailure(task, "complete was called, but its transaction did not commit");
   }
 
   /** @param {Lane} lane */
@@ -420,7 +441,7 @@ export class Worker {
   }
 
   /**
-   * Lets a lease expire without further acks. When the outcome of one stays unknown, a later one could apply to the wrong job.
+   * Lets a lease expire without further acks. When the outcome of one stays unknown, a later cumulative ack would complete that job too.
    * @param {Lease} lease
    * @param {string} why
    */
@@ -432,8 +453,10 @@ export class Worker {
   /**
    * Records that the worker has nothing more to send for a job.
    * @param {Task} task
+   * @param {boolean} completed The lane that waits for it may go on.
    */
-  settle({ lane: { lease } }) {
+  settle({ lane: { lease }, confirm }, completed = false) {
+    confirm?.(completed);
     if (--lease.unsettled > 0) return;
     this.#leases.delete(lease);
     this.#activeAt = performance.now();

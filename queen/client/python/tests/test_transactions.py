@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import itertools
 import uuid
 from datetime import UTC, datetime
 
@@ -176,6 +177,85 @@ def test_complete_outside_a_transaction_is_refused(broker, queen, queue):
     queen.worker(queue, idle_timeout=0)(lambda job: job.complete(django.db.connection))
     queen.run()
     assert "needs an open transaction" in broker.await_job(queue, "a", "dead")["lastError"]
+
+
+def django_cursor(_):
+    return django.db.connection.cursor()
+
+
+def psycopg_cursor(url):
+    return psycopg.connect(url, autocommit=True).cursor()
+
+
+def psycopg_raw_cursor(url):
+    return psycopg.connect(url, autocommit=True, cursor_factory=psycopg.RawCursor).cursor()
+
+
+def psycopg_server_cursor(url):
+    return psycopg.connect(url, autocommit=True).cursor("rows", withhold=True)
+
+
+def psycopg2_cursor(url):
+    connection = psycopg2.connect(url)
+    connection.autocommit = True
+    return connection.cursor()
+
+
+@pytest.mark.parametrize(
+    "open_cursor", [django_cursor, psycopg_cursor, psycopg_raw_cursor, psycopg_server_cursor, psycopg2_cursor]
+)
+def test_a_cursor_keeps_its_rows(broker, queen, queue, open_cursor):
+    with open_cursor(broker.database) as cursor:
+        cursor.execute("SELECT generate_series(1, 3)")
+        for (n,) in itertools.islice(cursor, 9):
+            queen.using(cursor).push(queue, n)
+    assert [message["data"] for message in broker.take(queue, 3)] == [1, 2, 3]
+
+
+def test_an_async_cursor_keeps_its_rows(broker, queen, queue):
+    async def main():
+        async with with_async_psycopg(broker.database) as connection:
+            cursor = await connection.execute("SELECT generate_series(1, 3)")
+            for _ in range(3):
+                await queen.using(cursor).push_async(queue, (await cursor.fetchone())[0])
+
+    asyncio.run(main())
+    assert [message["data"] for message in broker.take(queue, 3)] == [1, 2, 3]
+
+
+def test_a_result_is_read_in_a_pipeline_and_despite_a_row_factory(broker, queen, queue):
+    def own_rows(_):
+        return lambda values: values[5]
+
+    with psycopg.connect(broker.database, row_factory=own_rows) as connection, connection.pipeline():
+        queen.using(connection).schedule(queue, 1, "later", delay=3600)
+        assert [queen.using(connection).cancel_timer(queue, 1) for _ in range(2)] == [True, False]
+        with pytest.raises(psycopg.errors.ProgramLimitExceeded, match="maxMessageBytes"):
+            queen.using(connection).push(queue, "x" * 1_100_000)
+        connection.rollback()
+
+
+def swallow_an_error(connection, job):
+    job.complete(connection)
+    with contextlib.suppress(psycopg.errors.DivisionByZero):
+        connection.execute("SELECT 1 / 0")
+    connection.commit()
+
+
+def complete_after_the_block(connection, job):
+    with connection.transaction():
+        connection.execute("SELECT 1")
+    job.complete(connection)
+
+
+@pytest.mark.parametrize("handle", [swallow_an_error, complete_after_the_block])
+def test_a_job_whose_transaction_does_not_commit_fails(broker, queen, queue, handle, caplog):
+    queen.push(queue, 1, id="a")
+    with contextlib.closing(psycopg.connect(broker.database)) as connection:
+        queen.worker(queue, idle_timeout=0)(lambda job: handle(connection, job))
+        queen.run()
+    assert "did not commit" in broker.await_job(queue, "a", "dead")["lastError"]
+    assert "did not commit" in caplog.text
 
 
 def test_a_connection_of_the_wrong_kind_is_refused(broker, queen, queue):

@@ -58,14 +58,18 @@ class Acks:
         results, again = item_results(response, len(tasks)), []
         for n, task in enumerate(tasks):
             error = results if isinstance(results, QueenError) else None
-            if isinstance(results, list) and results[n].get("canceled"):
+            result = results[n] if isinstance(results, list) else {}
+            if result.get("canceled"):
                 self._worker.note_canceled(task)
-            elif isinstance(results, list) and not results[n].get("success"):
-                error = item_error(results[n])
+            elif result.get("noReceipt"):
+                self._worker.note_uncommitted(task)
+            elif not error and not result.get("success"):
+                error = item_error(result)
             if error and self._should_resend(task, error):
                 again.append((task, error))
             else:
-                self._worker.settle(task)
+                # The response to a resent ack may not show that the first has failed the job.
+                self._worker.settle(task, completed=not (error or result.get("noReceipt") or task.resent))
         self._in_flight, self._failures = False, self._failures + 1 if again else 0
         if again:
             self._pending.extendleft(task for task, _ in reversed(again))
@@ -84,9 +88,7 @@ class Acks:
             return False
         worker.request_failed("ack", error)
         task.resent = task.resent or may_have_applied(error)
-        if task.resent and task.repeated:
-            worker.lose(lease, "the response to an ack was lost, and its id is not unique", abandon=True)
-        elif lease.lost or not self._brokers.retriable(error):
+        if lease.lost or not self._brokers.retriable(error):
             worker.lose(lease, "an ack failed", abandon=True)
         elif worker.overdue and self._failures >= self._brokers.count:
             worker.lose(lease, "no broker took its acks before the shutdown timeout", abandon=True)

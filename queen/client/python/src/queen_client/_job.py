@@ -101,6 +101,7 @@ class Job:
         self._schema = schema
         self._interrupted = threading.Event()
         self._watching = False  # the handler can notice an interruption, so it may return early
+        self._completing = False  # complete was called, so only the commit of its transaction completes the job
 
     def __repr__(self) -> str:
         return f"<Job {self.id!r} of queue {self.queue!r}, attempt {self.attempt}>"
@@ -122,12 +123,15 @@ class Job:
         """Complete the job in the connection's open transaction. Of all its attempts, at most one commits that.
 
         Raises `LeaseLost`, `AlreadyCompleted` or `InProgress`, which must roll the transaction back.
+        If the handler returns and that transaction has not committed, the job fails.
         """
+        self._completing = True
         with _refusals():
             execute(connection, _REQUIRE_TRANSACTION)
             execute(connection, self._complete_sql(), self._place)
 
     async def complete_async(self, connection: Any) -> None:
+        self._completing = True
         with _refusals():
             await execute_async(connection, _REQUIRE_TRANSACTION)
             await execute_async(connection, self._complete_sql(), self._place)

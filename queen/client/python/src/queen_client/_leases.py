@@ -18,7 +18,6 @@ class Task:
     message: dict[str, Any]
     ack: dict[str, Any]
     call: Call | None = None  # while its handler runs
-    repeated: bool = False  # the lease has another job with its id in its partition
     finished: bool = False  # it has an outcome, so its ack may end the lease in its partition
     canceled: bool = False  # at the broker
     resent: bool = False  # an earlier request may have acknowledged it
@@ -34,6 +33,7 @@ class Lane:
 
     lease: "Lease"
     unstarted: deque[Task] = field(default_factory=deque)
+    confirming: Task | None = None  # its ack must show that its transaction has committed, before the next job starts
 
 
 class Lease:
@@ -51,17 +51,12 @@ class Lease:
         self.unfinished = Counter(m["partitionId"] for m in batch["messages"])
         self.unsettled = len(batch["messages"])  # the jobs whose ack may still be sent
 
-        # A partition is one lane if its order matters, to the group or to cumulative acks. Otherwise only jobs with
-        # the same id share a lane, because an ack applies to the earliest of them.
+        # A partition is one lane if its order matters, to the group or to cumulative acks. Otherwise each job is one.
         by_partition = not self.unordered or batch.get("cumulativeAck")
         lanes: dict[object, Lane] = {}
-        firsts: dict[object, Task] = {}
-        for message in batch["messages"]:
-            identity = (message["partitionId"], message.get("transactionId"), message.get("transactionIdBase64"))
-            lane = lanes.setdefault(identity[0] if by_partition else identity, Lane(self))
+        for n, message in enumerate(batch["messages"]):
+            lane = lanes.setdefault(message["partitionId"] if by_partition else n, Lane(self))
             task = Task(lane, message, {name: message[name] for name in _ACK_FIELDS if message.get(name)})
-            if (first := firsts.setdefault(identity, task)) is not task:
-                first.repeated = task.repeated = True
             lane.unstarted.append(task)
             self.tasks[message["partitionId"], message["offset"]] = task
         self.lanes = list(lanes.values())

@@ -319,7 +319,11 @@ class Worker:
             if call.cancelled and not call.cause and self._sentinel.cancelling():
                 call.cause = Shutdown()
             status = self._job_ended(task, call.outcome())
-            if status == "completed" or task.canceled or lease.unordered:
+            if status == "completed" and call.job._completing:
+                task.ack["receipt"] = True
+            if task.ack.get("receipt") and not lease.unordered and lane.unstarted:
+                lane.confirming = task
+            elif status == "completed" or task.canceled or lease.unordered:
                 self._run_next(lane)
             else:  # an ordered lane stops at the first job that does not complete
                 self._end_lane(lane)
@@ -420,11 +424,15 @@ class Worker:
             task.canceled = True
             self._warn("job %r was canceled", task.id)
 
+    def note_uncommitted(self, task: Task) -> None:
+        error = Outcome("complete was called, but its transaction did not commit")
+        self._warn("job %r failed in attempt %d", task.id, task.message["deliveryCount"], error=error)
+
     def lose(self, lease: Lease, why: str, abandon: bool = False) -> None:
         """Interrupt a lease's handlers and start none of its other jobs.
 
         Their acks are still sent once, in case the broker holds a part of the lease. `abandon` prevents that. It is
-        needed when the outcome of an ack stays unknown, because a later ack could then apply to the wrong job.
+        needed when the outcome of an ack stays unknown, because a later cumulative ack would complete that job too.
         """
         lease.abandoned = lease.abandoned or abandon
         if not lease.lost and lease.unsettled:
@@ -433,9 +441,16 @@ class Worker:
             self._interrupt_all(lease, LeaseLost("the job's lease is lost"))
             self._return_waiting(lambda lane: lane.lease is lease)
 
-    def settle(self, task: Task) -> None:
-        """Record that the worker has nothing more to send for a job."""
-        lease = task.lane.lease
+    def settle(self, task: Task, completed: bool = False) -> None:
+        """Record that the worker has nothing more to send for a job. A lane that waits for it needs `completed`."""
+        lane, lease = task.lane, task.lane.lease
+        if lane.confirming is task:
+            lane.confirming = None
+            if completed:
+                self._run_next(lane)
+            else:
+                self._end_lane(lane)
+            self._changed.set()
         lease.unsettled -= 1
         if not lease.unsettled:
             self._leases.remove(lease)
