@@ -1,7 +1,7 @@
 package main
 
 func init() {
-	const schema, probes = "store/schema/0080_receipts.sql", "store/schema/0082_receipt_probes.sql"
+	const schema, probes = "store/schema/0080_receipts.sql", "store/schema/0085_receipt_probes.sql"
 	underLoad := func(name, says, file, from, to string) {
 		register(mutant{
 			name: "receipts: " + name, pkg: "./compat/chaos", test: underFaults, workload: "complete",
