@@ -27,7 +27,9 @@ func (r *rig) withDatabase() {
 		r.Fatal(err)
 	}
 	packages, _ := filepath.Glob(filepath.Dir(python) + "/../lib/*/site-packages") // the pattern is valid
-	url := regexp.MustCompile(` application=(\S+)`).FindStringSubmatch(r.broker.Ready)[1]
+	field := regexp.MustCompile(`application="(.+?)"`)
+	poll.Until(r, "the application's URL in the log", func() bool { return field.MatchString(r.broker.Log()) })
+	url := field.FindStringSubmatch(r.broker.Log())[1]
 	r.env = []string{"DATABASE_URL=" + url, "PYTHONPATH=" + strings.Join(packages, ":"), "NODE_PATH=" + modules}
 }
 
