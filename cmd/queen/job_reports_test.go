@@ -46,7 +46,7 @@ func (s adviceSession) rejectedPush(app func(sql, refusal string)) {
 	s.run(0, "queue", "set", "photos", "maxMessageBytes=1024")
 	app(`COMMIT`, "")
 	_, found := s.run(command.ExitNotFound, "find", "photos", "b")
-	_, job := s.run(command.ExitFailed, "job", "get", "photos", "b")
+	_, job := s.run(command.ExitNotFound, "job", "get", "photos", "b")
 	s.contains(found, "rejected it", "maxMessageBytes", "outbox_retry")
 	s.contains(job, "rejected it", "maxMessageBytes", "outbox_retry")
 }

@@ -25,8 +25,8 @@ function markIntegers(text) {
   let inString = false;
   return text.replace(tokens, (token) => {
     if (token === '"') inString = !inString;
-    const unsafe = !inString && !/[.eE"]/.test(token) && !Number.isSafeInteger(Number(token));
-    return unsafe ? `"${MARK}${token}"` : token;
+    const integer = inString ? undefined : /^(-?\d{16,})(\.0+)?$/.exec(token)?.[1];
+    return integer && !Number.isSafeInteger(Number(integer)) ? `"${MARK}${integer}"` : token;
   });
 }
 

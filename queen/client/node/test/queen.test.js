@@ -35,7 +35,7 @@ test("an integer beyond 2^53 stays exact", async () => {
   const text = `a "9007199254740993" \\`;
   const payload = { id: 9007199254740993n, list: [-9007199254740992n, 9007199254740991, 1e21, 0.1 + 0.2], text };
   await queen.push(queue, payload);
-  await queen.push(queue, Buffer.from("18446744073709551615"));
+  await queen.push(queue, Buffer.from("18446744073709551615.00"));
   await queen.push(queue, Buffer.from(`[\n\t9007199254740993, "${"\\\\".repeat(400_000)}", 1234567890123456789e-19]`));
   await queen.worker(queue, { idleTimeoutMs: 0 }, (job) => payloads.push(job.payload)).run();
   assert.deepEqual(payloads, [
