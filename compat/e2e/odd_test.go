@@ -102,12 +102,12 @@ func TestOddThingsOverHTTP(t *testing.T) {
 		q := run + "-n"
 		status, text := raw(ctx, t, p, "POST", "/api/v1/push", `{"items":[{"queue":"`+q+`","payload":1,"transactionId":"a"},{"queue":"`+q+`","payload":2,"transactionId":"\ud800"},`+
 			`{"queue":"`+q+`\u0001","payload":3},{"queue":"`+q+`","payload":"`+strings.Repeat("y", 2_000_000)+`"},{"queue":"`+q+`","payload":5,"transactionIdBase64":"AP8="}]}`)
-		var vs []harness.Verdict
-		if status != http.StatusCreated || json.Unmarshal([]byte(text), &vs) != nil || len(vs) != 5 {
+		var failed struct{ Items []harness.Verdict }
+		if status != http.StatusUnprocessableEntity || json.Unmarshal([]byte(text), &failed) != nil || len(failed.Items) != 5 {
 			t.Fatalf("%d %.500s", status, text)
 		}
 		got := ""
-		for _, v := range vs {
+		for _, v := range failed.Items {
 			got += v.Status + " "
 		}
 		if got != "queued error error error queued " {
