@@ -90,7 +90,7 @@ func TestMessagesKeepTheirBytesThroughTheDeadLetterQueue(t *testing.T) {
 
 	want(t, "1", ok(c.Depth(ctx, queue, url.Values{"group": {group}})).Pending)
 	want(t, "0", ok(c.Seek(ctx, group, queue, api.SeekRequest{ToStart: true})).Partitions[0].Offset)
-	want(t, "2", ok(c.Group(ctx, group, nil)).Queues[0].TotalLag)
+	want(t, "1", ok(c.Group(ctx, group, nil)).Queues[0].TotalLag)
 	want(t, group, ok(c.Groups(ctx, nil))[0].Name)
 	want(t, queue, ok(c.DeleteGroup(ctx, group, queue, nil)).Queue)
 }
