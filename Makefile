@@ -191,7 +191,7 @@ migrate-test: ## Move topics, groups, Streams and Flink from Apache Kafka with q
 clients: ## Test third-party clients, serializers and the Queen MQ SDK (CLIENTS='sarama kafkajs'; ARGS=-kafka runs them on Apache Kafka)
 	@.ci/need postgresql kcat jdk maven node npm venv gcc $(if $(ARGS)$(CLIENTS),,burrow)
 	$(GO) run ./compat/clients/run $(ARGS) $(CLIENTS)
-	$(if $(ARGS)$(CLIENTS),,$(GO) test -count=1 -timeout 20m -tags clients -run 'BearerToken|Burrow|Debezium|JobQueues|JavaAPI|Serializers' ./compat/clients)
+	$(if $(ARGS)$(CLIENTS),,$(GO) test -count=1 -timeout 20m -tags clients -run 'BearerToken|Burrow|Debezium|JobQueues|JavaAPI|ReplicasAreBrokers|Serializers' ./compat/clients)
 	$(if $(ARGS)$(CLIENTS),,$(GO) test -count=1 -tags clients -run JavaAvro ./queen/internal/registry/avro)
 	$(if $(ARGS)$(CLIENTS),,$(GO) test -count=1 -tags clients,long -run JUnit ./cmd/queen)
 

@@ -19,11 +19,23 @@ func liveBrokers(ids ...int32) (live []queen.Broker) {
 }
 
 // replicasIn returns the replicas of each partition of the topic "t". All must be in sync, with the leader first.
+// Each must be a broker of the same response, and be repeated only if all brokers are used.
 func replicasIn(c *client, version int16) (all [][]int32) {
 	c.t.Helper()
 	req := at(kmsg.NewPtrMetadataRequest(), version)
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: new("t")}}
-	for _, p := range ask[*kmsg.MetadataResponse](c, req).Topics[0].Partitions {
+	resp := ask[*kmsg.MetadataResponse](c, req)
+	for _, p := range resp.Topics[0].Partitions {
+		used := 0
+		for _, b := range resp.Brokers {
+			if slices.Contains(p.Replicas, b.NodeID) {
+				used++
+			}
+		}
+		distinct := len(slices.Compact(slices.Sorted(slices.Values(p.Replicas))))
+		if used != distinct || used != min(len(p.Replicas), len(resp.Brokers)) {
+			c.t.Errorf("Metadata v%d: replicas %v on the brokers %+v", version, p.Replicas, resp.Brokers)
+		}
 		if p.ErrorCode != 0 || p.Replicas[0] != p.Leader || !slices.Equal(p.ISR, p.Replicas) || len(p.OfflineReplicas) > 0 {
 			c.t.Errorf("Metadata v%d: %+v", version, p)
 		}
@@ -36,8 +48,8 @@ func wantFactor(c *client, want int) {
 	c.t.Helper()
 	all := replicasIn(c, 12)
 	for _, replicas := range all {
-		if distinct := slices.Compact(slices.Sorted(slices.Values(replicas))); len(replicas) != want || len(distinct) != want {
-			c.t.Errorf("replicas %v, want %d distinct ones", replicas, want)
+		if len(replicas) != want {
+			c.t.Errorf("replicas %v, want %d", replicas, want)
 		}
 	}
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
@@ -67,14 +79,17 @@ func TestReplicaCountDoesNotDependOnTheLiveBrokers(t *testing.T) {
 		listed string
 	}{
 		{liveBrokers(1, 2, 3), "[1 2 3]"},
-		{liveBrokers(1, 3), "[1 2 3]"},
-		{liveBrokers(1), "[1 2 3]"},
-		{liveBrokers(9, 1), "[1 2 9]"},
+		{liveBrokers(1, 3), "[1 3]"},
+		{liveBrokers(1), "[1]"},
+		{liveBrokers(9, 1), "[1 9]"},
 		{liveBrokers(1, 4, 5, 6, 7), "[1 4 5 6 7]"},
-		{[]queen.Broker{{ID: 1, Host: "h", Port: 1}, {ID: 7, Host: "h", Port: 1}, {ID: 8, Host: "h", Port: 1}}, "[1 2 3]"}, // one address
+		{[]queen.Broker{{ID: 1, Host: "h", Port: 1}, {ID: 7, Host: "h", Port: 1}, {ID: 8, Host: "h", Port: 1}}, "[1]"}, // one address
 	} {
 		d.fake.setBrokers(tc.live...)
 		wantFactor(c, 3)
+		for version := range int16(14) {
+			replicasIn(c, version)
+		}
 		if got := slices.Compact(slices.Sorted(slices.Values(slices.Concat(replicasIn(c, 12)...)))); fmt.Sprint(got) != tc.listed {
 			t.Errorf("brokers %v: replicas on %v, want %s", tc.live, got, tc.listed)
 		}
@@ -183,8 +198,12 @@ func TestReassignmentsChangeOnlyTheFactor(t *testing.T) {
 	mayChange = true
 	d.fake.setBrokers(liveBrokers(1)...)
 	f("[0]", 3, []int32{1, 2, 3})
-	f("[0]", 2, []int32{1, 3}) // Metadata has listed 3
+	f("[0]", 2, []int32{1, 3}) // 3 may be down
 	f("[39]", 2, []int32{1, 3})
+	f("[0]", 3, []int32{1, 1, 1})
+	f("[0]", 1, replicasIn(c, 12)[0][:1]) // as Terraform's provider lowers the factor
+	f("[39]", 1, []int32{1, 1})
+	f("[0]", 2, []int32{1, 2})
 	tooMany := make([]int32, topicconfig.ReplicationFactorMax+1)
 	for i := range tooMany {
 		tooMany[i] = int32(i + 1)

@@ -11,17 +11,16 @@ import (
 // tools read back the replication factor that they asked for.
 //
 // The count never depends on the live brokers, or a restart would look like a changed topic. If there
-// are too few, the lowest unused ids fill the list. Clients expect replicas that are not
-// among the brokers, because Kafka lists those that are down. They do not expect repeated ids.
+// are too few, their ids are repeated. An id without a broker would crash older clients that wrap
+// librdkafka, and fail the requests that go to each replica.
 type Replicas struct {
 	factor int
-	ring   []int32 // the ids in ascending order, twice
+	ring   []int32 // the live ids in ascending order, repeated so that factor ids follow each
 }
 
-// NewReplicas returns the replicas for a replication factor.
+// NewReplicas returns the replicas for a replication factor. live must not be empty.
 func NewReplicas(factor int, live []queen.Broker) Replicas {
-	ids := replicaIDs(factor, live)
-	return Replicas{factor, slices.Concat(ids, ids)}
+	return Replicas{factor, slices.Repeat(sortedIDs(live), factor/len(live)+2)}
 }
 
 // Of returns the replicas of a partition. Its live leader is first, and so is the preferred leader.
@@ -31,27 +30,29 @@ func (r Replicas) Of(leader int32) []int32 {
 	return r.ring[i : i+r.factor : i+r.factor]
 }
 
-func replicaIDs(factor int, live []queen.Broker) []int32 {
-	ids := make([]int32, len(live), max(len(live), factor))
-	for i, b := range live {
+func sortedIDs(brokers []queen.Broker) []int32 {
+	ids := make([]int32, len(brokers))
+	for i, b := range brokers {
 		ids[i] = b.ID
-	}
-	for id := int32(1); len(ids) < factor; id++ {
-		if !slices.Contains(ids, id) {
-			ids = append(ids, id)
-		}
 	}
 	slices.Sort(ids)
 	return ids
 }
 
-// CheckReplicas requires distinct ids that Metadata can list, for a topic's present factor or for
-// their own count. So a tool can send back what it has read.
+// CheckReplicas requires distinct ids of live brokers. If there are too few for the topic's present factor
+// or for the count of replicas, the lowest unused ids stand for brokers that are down. If Metadata repeats
+// ids for the present factor, so may the replicas: a tool can send back what it has read.
 func CheckReplicas(replicas []int32, factor int, live []queen.Broker) error {
-	ids := replicaIDs(max(factor, len(replicas)), live)
+	ids := sortedIDs(live)
+	for id := int32(1); len(ids) < max(factor, len(replicas)); id++ {
+		if !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
 	for i, id := range replicas {
 		switch {
-		case slices.Contains(replicas[:i], id):
+		case factor <= len(live) && slices.Contains(replicas[:i], id):
 			return fmt.Errorf("broker %d is listed twice", id)
 		case !slices.Contains(ids, id):
 			return fmt.Errorf("broker %d is not live; choose from %v", id, ids)
