@@ -28,9 +28,8 @@ type Config struct {
 	// Peer authenticates the requests that brokers forward to each other. It needs Access.
 	// If it is nil, only the requests of superusers are forwarded.
 	Peer *PeerIdentity
-	// PeerProtocols serves other protocols between brokers on the same ports, by their ALPN name.
-	// A function gets only connections whose other end has the key of a live broker. It needs Peer.
-	PeerProtocols map[string]func(context.Context, net.Conn)
+	// PeerProtocols serves other protocols between brokers on the same ports, by their ALPN name. It needs Peer.
+	PeerProtocols map[string]PeerProtocol
 
 	// AutoCreate lets a Metadata request that asks for it create missing topics.
 	AutoCreate bool

@@ -79,11 +79,12 @@ func (c *conn) startTLS(transport net.Conn) error {
 	}
 	c.nc, c.in = tc, bufio.NewReaderSize(tc, readBufferBytes)
 	state := tc.ConnectionState()
-	c.verifiedPeer = state.NegotiatedProtocol != "" // see tlsConfig
-	if c.verifiedPeer {
-		c.serveOther = c.srv.cfg.PeerProtocols[state.NegotiatedProtocol]
+	if name := state.NegotiatedProtocol; name != "" { // see tlsConfig
+		protocol := c.srv.cfg.PeerProtocols[name]
+		c.verifiedPeer, c.serveOther = !protocol.AnyKey, protocol.Serve
+		return nil
 	}
-	if c.verifiedPeer || c.listener.SASL {
+	if c.listener.SASL {
 		return nil
 	}
 	if c.listener.Restricted {
@@ -107,8 +108,9 @@ func rejectedByPeer(tc *tls.Conn, err error) bool {
 // tlsConfig chooses between the configuration for brokers and the listener's.
 func (c *conn) tlsConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	for _, protocol := range hello.SupportedProtos {
-		if key := c.srv.cfg.Peer; key != nil && (protocol == peer.Protocol || c.srv.cfg.PeerProtocols[protocol] != nil) {
-			cfg := key.TLSConfig(c.awaitLivePeer)
+		other := c.srv.cfg.PeerProtocols[protocol]
+		if key := c.srv.cfg.Peer; key != nil && (protocol == peer.Protocol || other.Serve != nil) {
+			cfg := key.TLSConfig(func(fingerprint string) bool { return other.AnyKey || c.awaitLivePeer(fingerprint) })
 			cfg.NextProtos = []string{protocol}
 			return cfg, c.readDeadline(access.LoginTimeout)
 		}
@@ -125,7 +127,7 @@ func (c *conn) tlsConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		cfg = cmp.Or(current, cfg)
 	}
 	cfg = cfg.Clone()
-	cfg.NextProtos = nil              // so only a verified broker can negotiate a protocol
+	cfg.NextProtos = nil              // so only the configuration for brokers negotiates a protocol
 	cfg.SessionTicketsDisabled = true // every connection is checked against the current CAs
 	if !c.listener.SASL && !c.listener.Restricted {
 		if cfg.ClientCAs == nil { // crypto/tls would trust every public CA

@@ -34,6 +34,14 @@ type PeerIdentity = peer.Key
 // NewPeerIdentity generates the key of a broker process.
 func NewPeerIdentity() (*PeerIdentity, error) { return peer.NewKey() }
 
+// PeerProtocol is a protocol that other brokers can choose instead of Kafka's.
+type PeerProtocol struct {
+	// Serve gets only connections whose other end has the key of a live broker, unless AnyKey is set.
+	Serve func(context.Context, net.Conn)
+	// AnyKey leaves it to Serve to authenticate the other end.
+	AnyKey bool
+}
+
 func peerKey(b queen.Broker) string {
 	if b.Endpoints == nil {
 		return ""
@@ -63,7 +71,7 @@ func (c *conn) awaitLivePeer(fingerprint string) bool {
 	return true
 }
 
-// handOver gives a verified broker's connection to the protocol that it has chosen.
+// handOver gives another broker's connection to the protocol that it has chosen.
 func (c *conn) handOver() {
 	c.endLogin()
 	_ = c.socket.SetDeadline(time.Time{}) // fails only on a closed connection, as the first read will

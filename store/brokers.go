@@ -149,6 +149,11 @@ func (db *DB) LiveBrokers(ctx context.Context) ([]BrokerRow, error) {
 	return readRows(ctx, db, db.heartbeat, "list brokers", scanBroker, brokerListSQL, BrokerDeadAfter.Milliseconds())
 }
 
+// RegisteredBrokers is LiveBrokers, but includes the brokers that have fallen silent without unregistering.
+func (db *DB) RegisteredBrokers(ctx context.Context) ([]BrokerRow, error) {
+	return readRows(ctx, db, db.heartbeat, "list brokers", scanBroker, brokerListSQL, nil)
+}
+
 func scanBroker(row pgx.CollectableRow) (b BrokerRow, err error) {
 	err = row.Scan(append(b.fields(), &b.Endpoints)...)
 	if b.Endpoints != nil && b.Endpoints.PeerKey == "" && len(b.Endpoints.Listeners) == 0 {

@@ -41,6 +41,7 @@ var faults = []fault{
 	{name: "freeze-resume", inject: freezeAndResume, mayGiveUp: []string{"sarama", "kafka-go"}},
 	{name: "postgres-refused", queenOnly: true, inject: refuseDatabase, mayGiveUp: []string{"sarama"}},
 	{name: "postgres-silent", queenOnly: true, inject: silenceDatabase, mayGiveUp: []string{"sarama"}},
+	{name: "postgres-alone", queenOnly: true, inject: refuseDatabaseToTheLastBroker, mayGiveUp: []string{"sarama"}},
 	{name: "postgres-slow", queenOnly: true, inject: delayDatabase},
 	stalls("stall-short", time.Second, 3*time.Second, 7*time.Second),
 	stalls("stall-12", 12*time.Second),
@@ -102,6 +103,23 @@ func freezeAndResume(s *scenario) {
 
 func refuseDatabase(s *scenario) {
 	s.database.link.Refuse()
+	s.hold(detectionTime)
+	s.requireProgress(whileAway)
+	s.database.link.Admit()
+	s.hold(detectionTime)
+}
+
+// refuseDatabaseToTheLastBroker starts the other brokers again when the victim can no longer read their registrations.
+func refuseDatabaseToTheLastBroker(s *scenario) {
+	for _, n := range s.nodes[1:] {
+		n.stop(syscall.SIGTERM)
+	}
+	s.requireProgress("at the last broker")
+	s.database.link.Refuse()
+	s.hold(detectionTime / 2)
+	for _, n := range s.nodes[1:] {
+		n.restart()
+	}
 	s.hold(detectionTime)
 	s.requireProgress(whileAway)
 	s.database.link.Admit()

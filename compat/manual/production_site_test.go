@@ -57,7 +57,7 @@ type brokerHost struct {
 func newSite(t *testing.T) *site {
 	t.Helper()
 	s := &site{t: t, page: readRepoFile(t, "docs/production.md"), dir: t.TempDir()}
-	password, port := rand.Text(), reservePort(t)
+	password, port := rand.Text(), harness.ReservePort(t)
 	s.local = []string{"DATABASE_PASSWORD", password, "db.example.com", "127.0.0.1", "5432", port, "-U postgres", "-U dba"}
 	s.startPostgreSQL(port)
 	s.write(s.dir, "pgpass", "*:*:*:queen:"+password+"\n*:*:*:*:existing\n")
@@ -67,7 +67,7 @@ func newSite(t *testing.T) *site {
 		h := &brokerHost{name: fmt.Sprintf("queen%d.example.com", i+1), etc: t.TempDir()}
 		h.local = []string{"/etc/queen", h.etc, "/var/lib/queen", t.TempDir(), "sudo -u queen ", ""}
 		for _, port := range []string{":9092", ":6632", ":9464"} {
-			addr := "127.0.0.1:" + reservePort(t)
+			addr := "127.0.0.1:" + harness.ReservePort(t)
 			h.local, s.local = append(h.local, "0.0.0.0"+port, addr), append(s.local, h.name+port, addr)
 		}
 		s.local = append(s.local, h.name, "127.0.0.1")

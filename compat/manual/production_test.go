@@ -161,7 +161,7 @@ func (s *site) checkPrometheus(t *testing.T, rules int) {
 	if err != nil {
 		t.Skip("put prometheus on PATH to check that it loads the rules")
 	}
-	addr, log := "127.0.0.1:"+reservePort(t), &logs.Buffer{}
+	addr, log := "127.0.0.1:"+harness.ReservePort(t), &logs.Buffer{}
 	cmd := exec.CommandContext(t.Context(), binary, "--config.file=prometheus.yml", "--storage.tsdb.path="+t.TempDir(), "--web.listen-address="+addr)
 	cmd.Dir, cmd.Stderr = s.dir, log
 	server, err := process.Start(cmd, syscall.SIGKILL)

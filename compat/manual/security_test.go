@@ -3,7 +3,6 @@
 package manual
 
 import (
-	"net"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,33 +11,10 @@ import (
 	"queenmq/compat/internal/harness"
 )
 
-// reservePort returns a port on which a child process can listen, and which nobody who asks for a
-// free port gets until the test ends. An open connection holds it, which does not block a listener.
-func reservePort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	client, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = client.Close() })
-	server, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = server.Close() })
-	_, port, _ := net.SplitHostPort(l.Addr().String())
-	return port
-}
-
 // The walkthrough starts its own broker, so it cannot run as console examples.
 func TestManualSecurityWalkthrough(t *testing.T) {
 	t.Parallel()
-	port, dir := reservePort(t), t.TempDir()
+	port, dir := harness.ReservePort(t), t.TempDir()
 	page := strings.NewReplacer("9092", "0", "9093", port, "0.0.0.0", "127.0.0.1",
 		"tls.crt", filepath.Join(dir, "tls.crt"), "tls.key", filepath.Join(dir, "tls.key")).Replace(readRepoFile(t, "docs/security.md"))
 	blocks := fencedBlock.FindAllStringSubmatch(page, 5)

@@ -14,5 +14,8 @@ func init() {
 	add("a last attempt is counted early", consume, "TestAPopOfAFrozenBroker", "queen/internal/delivery/leases.go", "last && p.handover != nil", "false")
 	add("a stale call runs", link, "TestAFrozenServer", "queen/internal/peerlink/server.go", "now.Before(s.staleUntil) || ", "")
 	add("a drain cuts calls", link, "TestADrainingServer", "queen/internal/peerlink/client.go", " && len(c.calls) == 0", "")
+	const introduction, refused = "queen/internal/forward/introduction.go", "TestAServingBrokerAcceptsNoIntroduction"
+	add("anyone can introduce itself", "./queen/broker", refused, introduction, "instance[:]) != 1", "instance[:]) > 1")
+	add("a copy's broker can introduce itself", "./queen/broker", refused, introduction, "Sub(heartbeatAt) > store.BrokerDeadAfter", "Sub(heartbeatAt) > time.Hour")
 	add("any key is trusted", "./queen/broker", "TestABrokerThatExpectsAnotherKey", "queen/broker/forwarding.go", "fingerprint == to.Endpoints.PeerKey", "true")
 }

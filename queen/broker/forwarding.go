@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"net"
 
+	"queenmq/kafkawire"
 	"queenmq/queen"
 	"queenmq/queen/httpapi"
 	"queenmq/queen/internal/cluster"
@@ -32,13 +33,16 @@ func (b *Broker) startForwarding(ctx context.Context, e *queen.Engine) httpapi.E
 }
 
 // peerProtocols returns what the Kafka listeners serve to other brokers.
-func peerProtocols(e *queen.Engine) map[string]func(context.Context, net.Conn) {
-	return map[string]func(context.Context, net.Conn){cluster.ForwardProtocol: forward.Of(e).Serve}
+func peerProtocols(e *queen.Engine) map[string]kafkawire.PeerProtocol {
+	return map[string]kafkawire.PeerProtocol{
+		cluster.ForwardProtocol:      {Serve: forward.Of(e).Serve},
+		cluster.IntroductionProtocol: {Serve: forward.Of(e).ServeIntroduction, AnyKey: true},
+	}
 }
 
 // dialPeer connects to another broker's Kafka listener. Each end proves that it has its registered key.
-func (b *Broker) dialPeer(ctx context.Context, to queen.Broker) (net.Conn, error) {
+func (b *Broker) dialPeer(ctx context.Context, to queen.Broker, protocol string) (net.Conn, error) {
 	cfg := b.peer.TLSConfig(func(fingerprint string) bool { return fingerprint == to.Endpoints.PeerKey })
-	cfg.NextProtos = []string{cluster.ForwardProtocol}
+	cfg.NextProtos = []string{protocol}
 	return (&tls.Dialer{Config: cfg}).DialContext(ctx, "tcp", to.PeerAddr)
 }

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"crypto/tls"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"log/slog"
@@ -9,6 +10,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/google/uuid"
 
 	"queenmq/compat/testkit/logs"
 	"queenmq/compat/testkit/poll"
@@ -43,13 +47,37 @@ func TestOnlyABrokerWithARegisteredKeyMayForward(t *testing.T) {
 	}
 }
 
+// A broker on a copy of the database knows the instances of the original's brokers, but only their old heartbeats.
+func TestAServingBrokerAcceptsNoIntroduction(t *testing.T) {
+	t.Parallel()
+	b := start(t, testConfig(t))
+	unregistered, err := kafkawire.NewPeerIdentity()
+	check(t, err)
+	replyTo := func(instance uuid.UUID, heartbeatAt time.Time) string {
+		cfg := unregistered.TLSConfig(func(string) bool { return true })
+		cfg.NextProtos = []string{cluster.IntroductionProtocol}
+		conn, err := tls.Dial("tcp", b.KafkaAddr(), cfg)
+		check(t, err)
+		defer conn.Close()
+		_, sent := conn.Write(binary.BigEndian.AppendUint64(instance[:], uint64(heartbeatAt.UnixMicro())))
+		reply, _ := io.ReadAll(io.LimitReader(conn, 1)) // the broker may reset the connection
+		check(t, sent)
+		return fmt.Sprint(reply)
+	}
+	old, current := time.Now().Add(-time.Minute), time.Now().Add(time.Minute)
+	got := []string{replyTo(uuid.New(), old), replyTo(b.instance, old), replyTo(b.instance, current)}
+	if want := "[[] [2] []]"; fmt.Sprint(got) != want {
+		t.Errorf("the replies to another instance, an old heartbeat and the current one are %v, want %s", got, want)
+	}
+}
+
 // After a restart, the other brokers expect the former key until their next heartbeat.
 func TestABrokerThatExpectsAnotherKeyCausesNoWarning(t *testing.T) {
 	t.Parallel()
 	cfg, log := testConfig(t), &logs.Buffer{}
 	cfg.Log = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	b := start(t, cfg)
-	if _, err := b.dialPeer(t.Context(), queen.Broker{PeerAddr: b.KafkaAddr(), Endpoints: &queen.Endpoints{PeerKey: "former"}}); err == nil {
+	if _, err := b.dialPeer(t.Context(), queen.Broker{PeerAddr: b.KafkaAddr(), Endpoints: &queen.Endpoints{PeerKey: "former"}}, cluster.ForwardProtocol); err == nil {
 		t.Fatal("a broker would forward to an address that has another key")
 	}
 	poll.Until(t, "the connection's end is logged", func() bool { return regexp.MustCompile(`msg="?closed`).MatchString(log.String()) })

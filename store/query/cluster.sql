@@ -30,14 +30,15 @@ RETURNING id
 -- name: broker_list
 -- The brokers with a heartbeat in the last $1 milliseconds, by id. One far ahead
 -- comes from a clock that was set back since. A heartbeat that was copied with the
--- database does not count. The last column is a store.Endpoints.
+-- database does not count. If $1 is null, all rows do. The last column is a store.Endpoints.
 -- Indexes: brokers_pkey, broker_endpoints_pkey.
 SELECT id, instance, host, port, peer_addr, version, functions, started_at, heartbeat_at,
        (SELECT json_build_object('Listeners', e.listeners, 'PeerKey', e.peer_key, 'HTTPNeedsLogin', e.http_needs_login,
                                  'Forwarding', e.forwarding, 'Unreachable', e.unreachable, 'Busy', e.busy)
           FROM broker_endpoints e WHERE e.id = b.id AND e.instance = b.instance)
   FROM brokers b
- WHERE abs(extract(epoch FROM clock_timestamp() - heartbeat_at)) * 1000 < $1::bigint
+ WHERE $1::bigint IS NULL
+    OR abs(extract(epoch FROM clock_timestamp() - heartbeat_at)) * 1000 < $1::bigint
    AND NOT EXISTS (SELECT FROM cluster c WHERE instance || '/' || beats = ANY (c.inherited_heartbeats))
  ORDER BY id
 

@@ -16,6 +16,10 @@ import (
 // ForwardProtocol names the protocol of package forward, in TLS and in a broker's registration.
 const ForwardProtocol = "queen-forward-1"
 
+// IntroductionProtocol names in TLS the protocol with which a broker reports its health to one that cannot read its
+// registration.
+const IntroductionProtocol = "queen-introduction-1"
+
 // HealthOnly is registered in place of ForwardProtocol by a broker that uses that protocol only to exchange its
 // health state.
 const HealthOnly = "health-only"

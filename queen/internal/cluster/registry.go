@@ -28,6 +28,7 @@ type Registry struct {
 	cfg         queentype.BrokerConfig
 	log         *slog.Logger
 	health      *healthwatch.Watch
+	earlier     []store.BrokerRow
 
 	stale       chan struct{}                      // capacity 1; asks the task for an early round
 	nextRound   atomic.Pointer[chan struct{}]      // closed after the round that the task begins next
@@ -67,6 +68,11 @@ func Open(ctx context.Context, cfg Config) (*Registry, error) {
 	b.peerKeys = map[string]time.Time{}
 	if b.cfg.Instance == uuid.Nil {
 		b.cfg.Instance = uuid.New()
+	}
+	var err error
+	b.earlier, err = b.db.RegisteredBrokers(ctx) // first, because the registration may take over an expired row
+	if err != nil {
+		return nil, fmt.Errorf("register this broker: %w", err)
 	}
 	if err := b.register(ctx, b.cfg.ID); err != nil {
 		return nil, err
@@ -234,6 +240,9 @@ func (b *Registry) heartbeat(ctx context.Context) error {
 
 // Instance identifies this process.
 func (b *Registry) Instance() uuid.UUID { return b.cfg.Instance }
+
+// Earlier returns the registrations from just before this broker's own, including the expired ones.
+func (b *Registry) Earlier() []store.BrokerRow { return b.earlier }
 
 func (b *Registry) selfID() int32 {
 	b.mu.RLock()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -71,7 +72,10 @@ func Link(t *testing.T, brokers ...*Broker) *Links {
 	}
 	for _, b := range brokers { // a router serves as soon as another has started
 		router := forward.Of(b)
-		router.Start(t.Context(), func(_ context.Context, to queen.Broker) (net.Conn, error) {
+		router.Start(t.Context(), func(_ context.Context, to queen.Broker, protocol string) (net.Conn, error) {
+			if protocol != cluster.ForwardProtocol {
+				return nil, errors.ErrUnsupported
+			}
 			near, far := net.Pipe()
 			serving.Go(func() { forward.Of(brokers[to.ID-1]).Serve(t.Context(), lossyConn{far, l}) })
 			l.mu.Lock()

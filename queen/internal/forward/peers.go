@@ -58,7 +58,7 @@ func (p *peer) ready() bool {
 	return link != nil && link.Ready()
 }
 
-// healthOf returns the health of the other members, and of the dropped brokers.
+// healthOf returns the health of the other members, of the dropped brokers, and of those that have introduced themselves.
 func (r *Router) healthOf(members []int32) map[int32]health.Peer {
 	v, all := r.view.Load(), make(map[int32]health.Peer, len(members))
 	for _, id := range members {
@@ -69,7 +69,11 @@ func (r *Router) healthOf(members []int32) map[int32]health.Peer {
 			all[p.ID] = p.health()
 		}
 	}
-	for i, p := range v.dropped { // a member may have its id by now
+	unlisted := slices.Clone(v.dropped)
+	for p := range r.introduced.Range {
+		unlisted = append(unlisted, p.(*peer))
+	}
+	for i, p := range unlisted { // a member may have its id by now
 		dropped := p.health()
 		dropped.Dropped = true
 		all[int32(-1-i)] = dropped
@@ -107,6 +111,10 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
+func exchangesHealth(b queentype.Broker) bool {
+	return cluster.Forwards(b) || b.Endpoints != nil && b.Endpoints.Forwarding == cluster.HealthOnly
+}
+
 // followMembership keeps the view current until ctx ends.
 func (r *Router) followMembership(ctx context.Context, dial Dialer) {
 	var known []*peer
@@ -114,7 +122,7 @@ func (r *Router) followMembership(ctx context.Context, dial Dialer) {
 		c, now := r.cfg.Brokers.Cluster(), time.Now()
 		v := &view{self: c.Self, spread: cluster.Spreads(c)}
 		for _, b := range c.Brokers {
-			if b.ID == c.Self || !cluster.Forwards(b) && (b.Endpoints == nil || b.Endpoints.Forwarding != cluster.HealthOnly) {
+			if b.ID == c.Self || !exchangesHealth(b) {
 				continue
 			}
 			i := slices.IndexFunc(known, func(p *peer) bool { return p.ID == b.ID && p.Endpoints.PeerKey == b.Endpoints.PeerKey })
@@ -190,7 +198,7 @@ func (r *Router) stayConnected(ctx context.Context, p *peer, dial Dialer) {
 func connect(ctx context.Context, p *peer, dial Dialer) (*peerlink.Client, error) {
 	dialing, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	nc, err := dial(dialing, p.Broker)
+	nc, err := dial(dialing, p.Broker, cluster.ForwardProtocol)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,8 @@
 // certainly had no effect at the other broker runs locally. A call is never split between brokers, and the broker that
 // receives it never forwards it again.
 //
-// The same connections carry each broker's health report, also between brokers that do not forward.
+// The same connections carry each broker's health report, also between brokers that do not forward. A broker that cannot
+// read the membership gets the reports of newer brokers by their introductions.
 package forward
 
 import (
@@ -56,8 +57,10 @@ type Config struct {
 	Stopping  <-chan struct{} // closed when waiting pops must respond
 }
 
-// Dialer opens a connection that the other broker passes to Router.Serve. Both ends must have authenticated.
-type Dialer func(context.Context, queentype.Broker) (net.Conn, error)
+// Dialer opens a connection to a broker, which must prove its key. With cluster.ForwardProtocol, that broker
+// authenticates this one too, and passes the connection to Router.Serve. With cluster.IntroductionProtocol, it
+// passes it to Router.ServeIntroduction.
+type Dialer func(ctx context.Context, to queentype.Broker, protocol string) (net.Conn, error)
 
 // Router runs each call here or at another broker. It is safe for concurrent use.
 type Router struct {
@@ -72,8 +75,9 @@ type Router struct {
 	// out the pushes that would wake them.
 	popMemory, writeMemory *budget.Budget
 
-	view     atomic.Pointer[view]
-	draining atomic.Bool // set under mu
+	view       atomic.Pointer[view]
+	draining   atomic.Bool // set under mu
+	introduced sync.Map    // its keys are the *peer of each connection in ServeIntroduction
 
 	stop    context.CancelFunc // set by Start
 	running sync.WaitGroup
@@ -110,6 +114,9 @@ func (r *Router) Start(ctx context.Context, dial Dialer) {
 	ctx, r.stop = context.WithCancel(context.WithoutCancel(ctx))
 	r.running.Go(func() { r.followMembership(ctx, dial) })
 	r.running.Go(func() { r.runChecks(ctx) })
+	for _, row := range r.cfg.Brokers.Earlier() {
+		r.running.Go(func() { r.introduce(ctx, row, dial) })
+	}
 }
 
 // Drain makes this broker decline all further calls from other brokers, and sends their waiting pops back to them. This

@@ -37,6 +37,8 @@ func (r *Router) status() peerlink.Status {
 	return peerlink.Accepting
 }
 
+func (r *Router) report() uint64 { return r.cfg.Health.Now().Encode() }
+
 // session serves one other broker.
 type session struct {
 	*Router
@@ -52,8 +54,7 @@ func (r *Router) Serve(ctx context.Context, nc net.Conn) {
 	}
 	r.mu.Unlock()
 	s := &session{Router: r}
-	report := func() uint64 { return r.cfg.Health.Now().Encode() }
-	peerlink.Serve(ctx, nc, peerlink.Handler{Handle: s.handle, Status: r.status, Report: report, Cause: causeOf, StallMax: r.stallMax})
+	peerlink.Serve(ctx, nc, peerlink.Handler{Handle: s.handle, Status: r.status, Report: r.report, Cause: causeOf, StallMax: r.stallMax})
 }
 
 func (s *session) handle(ctx context.Context, call *peerlink.Call) {

@@ -71,5 +71,5 @@ func Decode(n uint64) Report {
 type Peer struct {
 	Report
 	Reached bool // it has responded at some time, so its silence is no matter of configuration
-	Dropped bool // it is not in the last known membership, but may return while this broker cannot read the next one
+	Dropped bool // it is not in the last known membership, but may join it while this broker cannot read the next one
 }

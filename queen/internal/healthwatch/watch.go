@@ -81,6 +81,9 @@ type Snapshot struct {
 // another commit holds, and once for the call's own.
 func (s *Snapshot) Timeout(usual time.Duration) time.Duration { return usual + 2*s.CommitTime }
 
+// HeartbeatAt returns the database's time just before the last heartbeat that committed.
+func (s *Snapshot) HeartbeatAt() time.Time { return s.heartbeat.database }
+
 // New returns the Watch of a broker that is about to send its first heartbeat. registry may be nil.
 func New(log *slog.Logger, registry prometheus.Registerer) *Watch {
 	w := &Watch{log: log, facts: health.Facts{Renewed: time.Now()}, peers: silentPeers}
