@@ -12,6 +12,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/clientinstall"
+	"queenmq/compat/internal/harness"
 	"queenmq/compat/testkit/poll"
 )
 
@@ -40,7 +41,7 @@ func TestReplicasAreBrokersForOldAndNewClients(t *testing.T) {
 		for _, requirements := range []string{"../clientfaults/programs/librdkafka-2.3/requirements.txt", "confluent-python/requirements.txt"} {
 			python, err := clientinstall.Python(t.Context(), requirements)
 			mustSucceed(t, err)
-			cmd := exec.CommandContext(t.Context(), python, "confluent-python/describe.py", first.Kafka)
+			cmd := exec.CommandContext(harness.Within(t, harness.CaseMax), python, "confluent-python/describe.py", first.Kafka)
 			cmd.Stderr = t.Output()
 			if out, err := cmd.Output(); err != nil || string(out) != "3\n" {
 				t.Errorf("%s, with %s: %v, replica lists of the sizes %q, want 3", when, requirements, err, out)

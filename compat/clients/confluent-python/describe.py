@@ -2,7 +2,7 @@
 
 import sys
 
-from confluent_kafka import Node, TopicCollection
+from confluent_kafka import KafkaError, KafkaException, Node, TopicCollection
 from confluent_kafka.admin import AdminClient
 
 TOPIC = "replicated"
@@ -13,6 +13,16 @@ def check_addresses(nodes: list[Node]) -> None:
     for node in nodes:
         if not node.host or node.port <= 0:
             sys.exit(f"broker {node.id} has no address")
+
+
+def coordinator(admin: AdminClient) -> Node:
+    """Groups move for a moment after a broker has joined or died, and librdkafka leaves the retry to its caller."""
+    while True:
+        try:
+            return admin.describe_consumer_groups(["readers"])["readers"].result(TIMEOUT).coordinator
+        except KafkaException as failure:
+            if failure.args[0].code() != KafkaError.NOT_COORDINATOR:
+                raise
 
 
 def main() -> None:
@@ -29,7 +39,7 @@ def main() -> None:
 
     cluster = admin.describe_cluster().result(TIMEOUT)
     check_addresses([cluster.controller, *cluster.nodes])
-    check_addresses([admin.describe_consumer_groups(["readers"])["readers"].result(TIMEOUT).coordinator])
+    check_addresses([coordinator(admin)])
     print(*sorted(sizes))
 
 
