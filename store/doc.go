@@ -32,8 +32,8 @@
 // Each directory of schema/functions has a page on its tables, entry functions and locks.
 // docs/architecture.md has the lock order.
 //
-// Every exported name is promised for good, although only the engine needs most of them. New
-// statements therefore get no method: the engine runs them through [Query].
+// Only the engine needs most of the exported names, and they can change in any release. New
+// statements get no method: the engine runs them through [Query].
 //
 // # Files
 //

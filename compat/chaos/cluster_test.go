@@ -13,10 +13,7 @@ import (
 	"queenmq/compat/internal/released"
 )
 
-// previousRelease is the release from which the cluster is upgraded.
-const previousRelease = "0.7.0"
-
-// laterWorkloads start after the upgrade, because they need features or fixes that release lacks.
+// laterWorkloads start after the upgrade, because they need features or fixes that the newest release lacks.
 var laterWorkloads []string
 
 // leaderTTL is ttl in patroni.yml.
@@ -40,7 +37,7 @@ func TestClusterSurvivesAnUpgradeAndFailovers(t *testing.T) {
 	}
 	// The cluster's servers leave the clients less of two cores than the other fault tests do.
 	s := newScenario(t, plan{span: time.Duration(max(rounds, 1)) * 15 * time.Minute, longest: 2 * time.Second, slowdown: 3}, uint64(time.Now().Unix()))
-	source, err := released.Extract(s.ctx, previousRelease, t.TempDir())
+	source, err := released.Extract(s.ctx, released.Newest, t.TempDir())
 	s.must(err)
 	previous, err := released.Build(s.ctx, source)
 	s.must(err)
@@ -53,7 +50,7 @@ func TestClusterSurvivesAnUpgradeAndFailovers(t *testing.T) {
 	f.running = s.startWorkloads(func(name string) bool { return !slices.Contains(laterWorkloads, name) })
 	f.probes = f.startProbes()
 	s.awaitProgress(f.running)
-	f.step("Rolling upgrade from "+previousRelease, f.upgrade)
+	f.step("Rolling upgrade from "+released.Newest, f.upgrade)
 
 	f.running = append(f.running, s.startWorkloads(func(name string) bool { return slices.Contains(laterWorkloads, name) })...)
 	s.awaitProgress(f.running)

@@ -67,7 +67,7 @@ func TestManualListsTheMetrics(t *testing.T) {
 		harness.Call(t.Context(), t, p, http.MethodGet, "/api/v1/jobs/expiring/a", nil, &job, http.StatusOK)
 		return job.Outcome == "expired"
 	})
-	runExamples(t, p, consoleExamples(t, text))
+	current.run(t, t.TempDir(), p, current.consoleExamples(t, page))
 	duplicate := map[string]any{"type": "push", "queue": "sensors", "transactionId": "reading-1", "payload": 1}
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/transaction", map[string]any{"operations": []any{duplicate}}, nil, http.StatusOK)
 	var body []byte

@@ -4,7 +4,6 @@ package manual
 
 import (
 	"path/filepath"
-	"regexp"
 	"testing"
 
 	"queenmq/compat/broker"
@@ -17,9 +16,9 @@ func TestManualExamplesPrintWhatTheyShow(t *testing.T) {
 	for _, page := range manualPages(t)[1:] {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
-			if len(consoleExamples(t, readRepoFile(t, page))) > 0 {
+			if len(current.consoleExamples(t, page)) > 0 {
 				dir := broker.TempDataDir(t)
-				runPage(t, harness.Start(t, broker.Config{DataDir: dir}), dir, page)
+				current.runPage(t, harness.Start(t, broker.Config{DataDir: dir}), dir, page)
 			}
 		})
 	}
@@ -30,12 +29,11 @@ func TestManualExamplesShareOneBroker(t *testing.T) {
 	t.Parallel()
 	dir := broker.TempDataDir(t)
 	p := harness.Start(t, broker.Config{DataDir: dir})
-	runPage(t, p, dir, "README.md")
-	rows := regexp.MustCompile(`(?m)^\| \[.+?\]\((docs/.+?)\)`).FindAllStringSubmatch(readRepoFile(t, "README.md"), -1)
-	if pages := manualPages(t)[1:]; len(rows) != len(pages) {
-		t.Fatalf("the README's tables have %d rows for %d pages", len(rows), len(pages))
+	listed := current.listedPages(t)
+	if pages := manualPages(t); len(listed) != len(pages) {
+		t.Fatalf("the README's tables have %d rows for %d pages", len(listed)-1, len(pages)-1)
 	}
-	for _, row := range rows {
-		runPage(t, p, dir, row[1])
+	for _, page := range listed {
+		current.runPage(t, p, dir, page)
 	}
 }

@@ -6,16 +6,25 @@ import (
 	"queenmq/compat/internal/harness"
 )
 
+// pagesWithSQL have sql blocks that run before their console blocks.
+var pagesWithSQL = []string{"docs/outbox.md", "docs/timers.md"}
+
 // runSQLExamples runs the sql blocks of a page in one session.
-func runSQLExamples(t *testing.T, dataDir, page string) {
+func (e edition) runSQLExamples(t *testing.T, dataDir, page string) {
 	t.Helper()
 	conn := harness.Database(t.Context(), t, dataDir)
-	for _, block := range fencedBlock.FindAllStringSubmatch(readRepoFile(t, page), -1) {
-		if block[1] != "sql" {
-			continue
+	for _, block := range e.codeBlocks(t, page, "sql") {
+		at := location(page, block.line)
+		_, err := conn.Exec(t.Context(), block.code)
+		if known, broken := e.breaks[at]; broken {
+			if err == nil {
+				t.Errorf(noLongerBroken, at)
+				continue
+			}
+			_, err = conn.Exec(t.Context(), "ROLLBACK; "+known.upgraded)
 		}
-		if _, err := conn.Exec(t.Context(), block[2]); err != nil {
-			t.Fatalf("%sfailed: %v", block[2], err)
+		if err != nil {
+			t.Fatalf("%s: %sfailed: %v", at, block.code, err)
 		}
 	}
 }

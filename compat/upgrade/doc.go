@@ -2,6 +2,6 @@
 //
 //	make test TAGS=long PKG=./compat/upgrade
 //
-// The tests build each release from git history. They check that its data and the programs written
-// against its Go packages keep working, and that only the previous release runs beside this one.
+// The tests build each release from git history. They check that its data opens, and that only the
+// previous release runs beside this one.
 package upgrade

@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// release is a commit whose data and programs must keep working.
+// release is a commit whose data must open.
 type release struct {
 	name           string
 	featureLevel   int
@@ -48,7 +48,7 @@ type release struct {
 }
 
 var (
-	previousRelease = newRelease("0.7.0", 7)
+	previousRelease = newRelease(released.Newest, 7)
 	releases        = []release{
 		newRelease("0.1.0", 0), newRelease("0.2.0", 3), newRelease("0.3.0", 4), newRelease("0.4.0", 5), newRelease("0.5.0", 6),
 		newRelease("0.6.0", 6), previousRelease,

@@ -9,6 +9,9 @@ import (
 	"strings"
 )
 
+// Newest is the last release. Only its brokers run beside the current code, and programs that follow its manual keep working.
+const Newest = "0.7.0"
+
 // commits has the commit of each release.
 var commits = map[string]string{
 	"0.1.0": "1bac6cae0a837a063621619f6c26297965656209",
