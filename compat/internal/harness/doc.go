@@ -7,5 +7,6 @@
 //	brokers.go  the binary, brokers and their databases
 //	kafka.go    Kafka clients, and steps with the helpers of the suite
 //	http.go     HTTP requests
+//	port.go     a port for a broker that must keep its address
 //	usage.go    CPU time and memory of processes
 package harness
