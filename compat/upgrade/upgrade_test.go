@@ -60,13 +60,15 @@ func TestRollingUpgrade(t *testing.T) {
 	newLoad.stop(t)
 	verifyLoads(t, current, oldLoad, newLoad)
 	sameState(t, "new broker alone", readState(t, current), want)
-	stored.resume(t, current, db)
-	wantNoSQLErrors(t, old, current)
 
 	restarted := start(t, r.binary, cfg)
-	equal(t, "push to a restarted released broker", restarted.push(t, "many", "new", "newer"), "[duplicate queued]")
+	equal(t, "push to a restarted released broker", restarted.push(t, "many", "0", "newer"), "[duplicate queued]")
 	testJobQueuesAreShared(t, restarted, current)
 	testConversion(t, restarted, current)
+	check(t, restarted.Stop(timeout))
+
+	stored.resume(t, current, db) // last, because it may raise the feature level
+	wantNoSQLErrors(t, old, restarted, current)
 }
 
 // wantNoSQLErrors reads the logs, because retries and background tasks would hide SQL that no longer fits the schema.
