@@ -122,7 +122,7 @@ func (e *Engine) buildLog(cfg Config) {
 		ReadBytesMax: cfg.ReadBytesMax, Registry: cfg.Registry, WatchFor: cfg.WatchFor,
 	})
 	e.hints = hints.New(hints.Config{DB: cfg.DB, Log: cfg.Log, Alone: e.brokers.Alone, Reader: e.reader})
-	e.workerChecking = workercheck.Hold(cfg.DB)
+	e.workerChecking = workercheck.Hold(cfg.DB, e.catalog)
 	e.keyChecking = keycheck.Hold(keycheck.New(keycheck.Config{DB: cfg.DB, Log: cfg.Log, CallTimeout: cfg.CallTimeout}))
 	e.writer = writer.New(writer.Config{
 		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Catalog: e.catalog, LogCache: e.logCache,

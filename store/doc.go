@@ -144,7 +144,7 @@
 //	lag.go                     consumer lag and queue depth
 //	block_counts.go            their stored totals in large queues
 //	idle_groups.go             groups that have stopped reading and hold deletion back
-//	worker_warnings.go         job queues that guess their workers, or have late ones
+//	worker_warnings.go         queues whose workers are missing or late
 //	usage.go                   queue sizes and totals for metrics
 //	share.go share_groups.go   record locks, and Kafka share groups
 //	share_retries.go           records that wait for a retry, and replayed dead letters

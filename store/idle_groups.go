@@ -33,12 +33,13 @@ type IdleGroup struct {
 	Group, Queue string        // an empty Group is the default group
 	Idle         time.Duration // how long it has left due messages alone
 	Kept         int64         // the offsets from its position to that of the furthest group
-	Reads        bool          // it has a subscription or an offset, and is not only a name in RetentionGroups or a job queue's missing workers
+	Reads        bool          // it has a subscription or an offset, and is not only a name in an option
 
 	// The options of the queue. An empty name is the default group.
 	DeleteCompleted bool
 	RetentionGroups []string
 	WorkerGroups    []string
+	AllReaders      bool // deletion waits for every group that reads the queue
 }
 
 // IdleGroups is the result of a search for idle groups.
@@ -80,10 +81,8 @@ type consumedQueue struct {
 	deleteCompleted bool
 	retentionGroups []string
 	workerGroups    []string
+	allReaders      bool // as in the function retention_due
 }
-
-// awaitsAllReaders is all_readers of the function retention_due.
-func (q *consumedQueue) awaitsAllReaders() bool { return q.deleteCompleted && len(q.workerGroups) == 0 }
 
 // findIdleGroups examines each queue wholly or not at all. A sample could miss the partitions in
 // which a group is working.
@@ -91,7 +90,7 @@ func findIdleGroups(query rowScanner, partitionsMax int) (found IdleGroups, _ er
 	var queues []consumedQueue
 	err := query(func(row pgx.CollectableRow) error {
 		var q consumedQueue
-		err := row.Scan(&q.id, &q.name, &q.partitions, &q.deleteCompleted, &q.retentionGroups, &q.workerGroups, &found.Unchecked)
+		err := row.Scan(&q.id, &q.name, &q.partitions, &q.deleteCompleted, &q.retentionGroups, &q.workerGroups, &q.allReaders, &found.Unchecked)
 		queues = append(queues, q)
 		return err
 	}, idleQueuesSQL, idleQueuesMax)
@@ -126,12 +125,12 @@ func (q *consumedQueue) hasOldMessages(query rowScanner) (old bool, err error) {
 }
 
 // awaitedGroups returns the workers and Kafka consumer groups for which retention waits without an offset, each
-// with the partition id above which it does. The default group may stand for workers that have yet to arrive.
+// with the partition id above which it does.
 func (q *consumedQueue) awaitedGroups(query rowScanner) (names []string, above []int64, _ error) {
 	err := query(func(row pgx.CollectableRow) error {
 		names, above = append(names, ""), append(above, 0)
 		return row.Scan(&names[len(names)-1], &above[len(above)-1])
-	}, idleAwaitedSQL, q.id, q.awaitsAllReaders())
+	}, idleAwaitedSQL, q.id, q.allReaders)
 	return names, above, err
 }
 
@@ -160,7 +159,7 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 			return err
 		}
 		if groups[name] == nil {
-			groups[name] = &groupActivity{reads: slices.Contains(awaited, name) && shownGroup(name) != "" && len(q.workerGroups) == 0, inactiveMs: math.MaxInt64}
+			groups[name] = &groupActivity{reads: slices.Contains(awaited, name) && !slices.Contains(q.workerGroups, name), inactiveMs: math.MaxInt64}
 		}
 		g := groups[name]
 		g.reads, g.kept, g.waitingMs = g.reads || step.reads, g.kept+step.kept, max(g.waitingMs, step.waitingMs)
@@ -170,7 +169,7 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 		return nil
 	}
 	for from := 0; from < q.partitions; from += idleStep {
-		if err := query(add, idleGroupsSQL, q.id, from, from+idleStep, names, q.awaitsAllReaders(), above); err != nil {
+		if err := query(add, idleGroupsSQL, q.id, from, from+idleStep, names, q.allReaders, above); err != nil {
 			return nil, err
 		}
 	}
@@ -179,6 +178,7 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 			idle = append(idle, IdleGroup{
 				Group: shownGroup(name), Queue: q.name, Idle: idleFor, Kept: g.kept, Reads: g.reads,
 				DeleteCompleted: q.deleteCompleted, RetentionGroups: shownGroups(q.retentionGroups), WorkerGroups: shownGroups(q.workerGroups),
+				AllReaders: q.allReaders,
 			})
 		}
 	}

@@ -320,7 +320,7 @@ func TestRetentionByConsumptionWaitsForAllItsGroups(t *testing.T) {
 	}
 	commit("reader", 10)
 	f("no group decides", -1)
-	l.exec(`UPDATE queues SET retention_groups = '{a,b}'`)
+	l.exec(`UPDATE queues SET retention_groups = '{a,b}', worker_groups = '{a}'`)
 	f("neither has a position", -1)
 	commit("a", 5)
 	f("one has none", -1)

@@ -18,7 +18,7 @@ import (
 func startCompaction(s *scenario) workload {
 	const topic, group = "compacted", "table"
 	s.createTopic(topic, 2, fields{"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0", "max.compaction.lag.ms": "1000", "delete.retention.ms": "5000"},
-		fields{"retentionGroups": []string{group}})
+		fields{"retentionGroups": []string{group}, "workerGroups": []string{group}})
 	producer, want, version := s.kafka(kgo.MetadataMaxAge(2*time.Second)), map[string]string{}, 0
 	s.write(200*time.Millisecond, func(r *rand.Rand) error {
 		var records []*kgo.Record

@@ -42,7 +42,7 @@ type returning struct {
 
 func startReturning(s *scenario) workload {
 	w := &returning{scenario: s, received: map[string]map[position]bool{"ordered": {}, "unordered": {}}}
-	options := fields{"deleteIdlePartitionsSeconds": 900, "retentionGroups": []string{"returning-ordered", "returning-unordered"}}
+	options := fields{"deleteIdlePartitionsSeconds": 900, "workerGroups": []string{"returning-ordered"}, "retentionGroups": []string{"returning-unordered"}}
 	s.must(s.call(http.MethodPost, "configure", fields{"queue": returningQueue, "options": options}, nil))
 	s.write(300*time.Millisecond, w.pushNext)
 	s.write(time.Second, func(*rand.Rand) error {

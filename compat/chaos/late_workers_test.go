@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// startLateWorkers checks that a queue keeps all jobs for a named worker that completes none. Another group completes them
-// all, while the worker's group is deleted and starts again at the end.
+// startLateWorkers checks that a queue keeps all jobs for its workers, the default group, which complete none. Another group
+// completes them all, while the default group is deleted and starts again at the end.
 func startLateWorkers(s *scenario) workload {
-	const queue, group = "late-workers", "late-worker"
+	const queue, group = "late-workers", "__QUEUE_MODE__"
 	const path = "consumer-groups/" + group + "/queues/" + queue
 	var pushed, starts atomic.Int64
-	s.must(s.call(http.MethodPost, "configure", fields{"queue": queue, "options": fields{"deleteCompleted": true, "workerGroups": []string{group}}}, nil))
+	s.must(s.call(http.MethodPost, "configure", fields{"queue": queue, "options": fields{"deleteCompleted": true}}, nil))
 	s.write(time.Second, func(r *rand.Rand) error {
 		if _, err := s.push(queue, "p", fmt.Sprint("job-", pushed.Load())); err != nil {
 			return err

@@ -24,7 +24,7 @@ func startNewGroups(s *scenario) workload {
 	w := &newGroups{scenario: s}
 	s.must(s.call(http.MethodPost, "configure", fields{"queue": newGroupsQueue, "options": fields{"deleteCompleted": true, "dedupWindowSeconds": 86400}}, nil))
 	s.consume(100*time.Millisecond, func(*rand.Rand) error { // lets retention delete all that the other group does not hold
-		got, err := s.pop(newGroupsQueue, "eager", "")
+		got, err := s.pop(newGroupsQueue, "__QUEUE_MODE__", "")
 		return errors.Join(err, s.ack("completed", got))
 	})
 	s.write(200*time.Millisecond, w.round)

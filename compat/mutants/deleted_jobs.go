@@ -7,7 +7,7 @@ func init() {
 		register(mutant{name: "deleted jobs: " + name, pkg: pkg, test: test, changes: []change{{file, old, replacement}}})
 	}
 	const keys = "TestKeysAndHoldsFollowTheModel"
-	add("a job queue does not wait", model, "TestBrokersFollowTheModelInEachVariant/kafka", "awaited_workers.sql", "ARRAY[c_default_group]", "'{}'")
+	add("a queue does not wait for the default group", model, "TestWorkersFollowTheModel", "queue_workers.sql", "ARRAY[chr(1)]", "'{}'")
 	add("a held job leaves no letter", model, keys, "holds_expire.sql", "dead_letters_add(v_letters)", "dead_letters_add('[]')")
 	add("a removed job is completed", model, keys, "removal_record.sql", "HAVING p_start > p.txns_start", "HAVING false")
 	add("a cancel takes the next job", consume, "TestEndingAllHolds", "holds_end.sql", "THEN p_before", "THEN c_log_end")

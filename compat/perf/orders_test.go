@@ -148,7 +148,7 @@ func buildRelease(t *testing.T, version string) string {
 
 // configure makes retention delete the messages of a queue that the groups have completed.
 func (s *finishedSite) configure(queue string, groups ...string) {
-	options := map[string]any{"queue": queue, "options": map[string]any{"retentionGroups": groups}}
+	options := map[string]any{"queue": queue, "options": map[string]any{"retentionGroups": groups, "workerGroups": groups}}
 	harness.Call(s.t.Context(), s.t, s.p, http.MethodPost, "/api/v1/configure", options, nil, http.StatusOK)
 }
 

@@ -53,7 +53,7 @@ func (q *queenEffects) open(ctx context.Context, pool *pgxpool.Pool) (err error)
 		order = "partition"
 	}
 	q.pool = pool
-	q.queue, err = q.lab.createJobQueue(ctx, q.target, order)
+	q.queue, err = q.lab.createJobQueue(ctx, q.target, order, "workerGroups="+effectGroup)
 	if err == nil {
 		q.broker, err = client.New(client.Config{URL: q.queue.url})
 	}

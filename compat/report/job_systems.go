@@ -49,9 +49,10 @@ type (
 
 type jobQueue struct{ url, name string }
 
-func (l *lab) createJobQueue(ctx context.Context, t target, order string) (jobQueue, error) {
+func (l *lab) createJobQueue(ctx context.Context, t target, order string, options ...string) (jobQueue, error) {
 	q := jobQueue{url: "http://" + t.http, name: l.name()}
-	out, err := exec.CommandContext(ctx, l.queen, "queue", "create", q.name, "--preset=jobs", "order="+order, "--url="+q.url).CombinedOutput()
+	args := append([]string{"queue", "create", "--preset=jobs", "--url=" + q.url, q.name, "order=" + order}, options...)
+	out, err := exec.CommandContext(ctx, l.queen, args...).CombinedOutput()
 	if err != nil {
 		return q, fmt.Errorf("create the job queue: %w\n%s", err, out)
 	}

@@ -38,6 +38,9 @@ func (l *load) startHTTP() {
 func (l *load) workedQueue(name, preset string, workers int, options map[string]any) *pending {
 	options["retentionSeconds"], options["dedupWindowSeconds"] = retention.Seconds(), retention.Seconds()
 	options["retryDelay"], options["retryLimit"], options["leaseTime"] = 200, 5, 5
+	if preset == "jobs" {
+		options["workerGroups"] = []string{name}
+	}
 	encoded, err := json.Marshal(options)
 	must(l.t, err)
 	_, err = l.via(0).Configure(l.t.Context(), api.ConfigureRequest{Queue: name, Preset: preset, Options: encoded})

@@ -26,17 +26,17 @@ func ExplainIdleGroup(g *queen.IdleGroup, all []queen.IdleGroup) (problem, fix, 
 	if g.Kept == 1 {
 		kept = "keeps 1 message that another group has finished"
 	}
-	if slices.Contains(g.WorkerGroups, g.Group) { // deleting the group would not help
+	// Deleting a group of workers would not help.
+	fix, command = "start its workers. If other groups run the jobs, then with their names for GROUP, run:", model.SetOptionsCommand(g.Queue, "workerGroups=GROUP")
+	if slices.Contains(g.WorkerGroups, g.Group) {
 		state := "does not read it"
 		if g.Reads {
 			state = "has not read it for " + idle
 		}
-		return fmt.Sprintf("workerGroups of queue %q names %s, which %s, and so %s", g.Queue, name, state, kept),
-			"start its workers. If other groups run the jobs, then with their names for GROUP, run:", model.SetOptionsCommand(g.Queue, "workerGroups=GROUP")
+		return fmt.Sprintf("workerGroups of queue %q names %s, which %s, and so %s", g.Queue, name, state, kept), fix, command
 	}
-	if !g.Reads && !slices.Contains(g.RetentionGroups, g.Group) {
-		return fmt.Sprintf("the job queue %q has no workers yet, and so %s", g.Queue, kept), "start its workers. If only Kafka consumer groups will read it, run:",
-			model.SetOptionsCommand(g.Queue, "order=partition", "maxDeliveries=0")
+	if g.Reads && g.Group == "" && len(g.WorkerGroups) == 0 {
+		return fmt.Sprintf("the workers of queue %q are the default group, which has not read it for %s, and so %s", g.Queue, idle, kept), fix, command
 	}
 	if g.Reads {
 		problem = fmt.Sprintf("group %s has not read queue %q for %s, and so %s", name, g.Queue, idle, kept)
@@ -88,7 +88,7 @@ func releaseCommands(g *queen.IdleGroup, others []queen.IdleGroup) string {
 		}
 		commands = append(commands, model.SetOptionsCommand(g.Queue, options...))
 	}
-	if g.Reads && (waitsForReaders && len(g.WorkerGroups) == 0 || commands == nil) {
+	if g.Reads && (g.AllReaders || waitsForReaders && len(g.WorkerGroups) == 0 || commands == nil) {
 		commands = append(commands, model.DeleteGroupCommand(g.Group, g.Queue))
 	}
 	return strings.Join(commands, " && ")

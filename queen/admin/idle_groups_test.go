@@ -93,7 +93,7 @@ func TestIdleGroupsAreThoseThatHoldDeletionBack(t *testing.T) {
 	}
 	want := map[string]string{
 		"typo/wroker": `queen queue set typo 'retentionGroups=[]' deleteCompleted=true`,
-		"listed/":     `queen queue set listed 'retentionGroups=["worker"]'`,
+		"listed/":     `queen queue set listed workerGroups=GROUP`,
 		"last/old":    `queen queue set last 'retentionGroups=[]' deleteCompleted=true && queen group delete old --queue last --yes`,
 		"both/old":    `queen queue set both 'retentionGroups=[]' && queen group delete old --queue both --yes`,
 

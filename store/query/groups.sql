@@ -222,7 +222,8 @@ SELECT q.name
 -- The queues that delete messages once groups have completed them, as in the statement retention_due: at most $1,
 -- the smallest first. total counts all of them.
 -- Locks: none. It reads the table queues once.
-SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, q.worker_groups, count(*) OVER () AS total
+SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, q.worker_groups,
+       q.delete_completed AND (q.worker_groups = '{}' OR q.workers_recorded) AS all_readers, count(*) OVER () AS total
   FROM queues q
  CROSS JOIN LATERAL (SELECT COALESCE(max(p.number) + 1, 0) AS partitions FROM log_partitions p WHERE p.queue_id = q.id) c
  WHERE q.deleted_at IS NULL AND q.partitions > 0 AND (q.delete_completed OR q.retention_groups <> '{}')
@@ -231,8 +232,12 @@ SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, q.wor
  LIMIT $1
 
 -- name: idle_awaited_groups
--- The call of awaited_workers, and of kafka_groups if $2 says that retention waits for all readers.
-SELECT w, 0::bigint FROM awaited_workers($1) w UNION ALL SELECT group_name, last_partition FROM kafka_groups($1) WHERE $2
+-- The workers of queue $1, and its kafka_groups if $2 says that retention waits for all readers. It leaves out a default group that
+-- no option names and that has never read the queue, because worker_warnings reports that. Locks: none. Indexes: the primary keys.
+SELECT w, 0::bigint FROM queues q, unnest(queue_workers(q)) w
+ WHERE q.id = $1 AND (q.worker_groups <> '{}' OR EXISTS (SELECT FROM subscriptions b WHERE b.queue_id = $1 AND b.group_name = w))
+ UNION ALL
+SELECT group_name, last_partition FROM kafka_groups($1) WHERE $2
 
 -- name: idle_segments
 -- Whether queue $1 stores a segment that is at least $4 milliseconds old, in the partitions numbered
@@ -284,6 +289,11 @@ SELECT m.group_name, bool_or(m.reads), COALESCE(sum(m.behind) FILTER (WHERE m.ke
   FROM marked m
  WHERE m.group_name COLLATE "C" NOT IN (SELECT s.group_name FROM subscribed s WHERE s.paused)
  GROUP BY m.group_name
+
+-- name: seek_effects
+-- The call of seek_effects.
+-- Engine: read on the read pool, to seek.
+SELECT skipped, gone FROM seek_effects(p_group => @group, p_partitions => @partitions, p_offsets => @offsets, p_time => @time)
 
 -- name: groups_by_key
 -- The queues and groups that keep order by key. Locks: none. Index: subscriptions_key_order.

@@ -110,18 +110,18 @@ var OptionSpecs = []*OptionSpec{
 	},
 	{
 		Field: "RetentionGroups", Name: "retentionGroups", Max: RetentionGroupsMax, check: validGroup,
-		Help: "Delete messages of any age once all these groups have completed them.",
+		Help: "Delete messages of any age once the workers and all these groups have completed them.",
 	},
 	{
-		Field: "WorkerGroups", Name: "workerGroups", Max: RetentionGroupsMax, check: validWorkerGroup, Kept: true,
+		Field: "WorkerGroups", Name: "workerGroups", Max: RetentionGroupsMax, check: ValidateWorkerGroup, Kept: true,
 		Section: SectionConsumers, Label: "Worker groups",
-		Help:   "The groups that run the jobs. Deleting completed jobs waits for these and for `retentionGroups`, even while they do not exist, and for no other group.",
+		Help:   "The groups that run the jobs, if not the default group. Deleting completed jobs then waits for these and for `retentionGroups`, and for no other group.",
 		Config: "queen.worker.groups", ConfigDoc: "The groups that run the topic's jobs. Deleting completed jobs waits for them, and they start at the oldest record.",
 	},
 	{
 		Field: "DeleteCompleted", Name: "deleteCompleted",
 		Section: SectionConsumers, Label: "Delete completed messages",
-		Help: "Delete messages of any age once every group that reads the queue has completed them, or the `workerGroups` if it has any.",
+		Help: "Delete messages of any age once the workers have completed them. Without `workerGroups`, these are the default group, and every other group that reads the queue must complete them too.",
 	},
 	{
 		Field: "DeleteIdlePartitionsSeconds", Name: "deleteIdlePartitionsSeconds", Unit: Seconds, Max: math.MaxInt32, Kept: true,

@@ -105,8 +105,8 @@ func validGroup(name string) error {
 	return err
 }
 
-// validWorkerGroup refuses the names that a list in a topic config cannot hold, and the pieces of a mistyped list.
-func validWorkerGroup(name string) error {
+// ValidateWorkerGroup refuses the names that a list in a topic config cannot hold, and the pieces of a mistyped list.
+func ValidateWorkerGroup(name string) error {
 	if strings.Contains(name, ",") || name != strings.TrimSpace(name) || strings.IndexAny(name, `["'`) == 0 {
 		return fmt.Errorf("%w: workerGroups (queen.worker.groups) has %.80q; write a list such as billing,audit, and use names without commas, "+
 			"without spaces at their ends, and without a leading quote or bracket",

@@ -1,14 +1,17 @@
-// Package workercheck warns about queues that may delete jobs too early, or that keep them for late workers.
+// Package workercheck warns about queues that keep jobs for workers that are missing or late.
 // SQL decides which queues those are; see worker_warnings.sql.
 package workercheck
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/singleflight"
 
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -18,13 +21,22 @@ const (
 	// A search of all queues that takes slowSearch is reused for reuseFactor times its duration.
 	slowSearch  = 100 * time.Millisecond
 	reuseFactor = 50
+	// popInterval is how long pops share a lookup.
+	popInterval = 10 * time.Second
+
+	reasonLate = "late"
 )
 
 // Service looks up the warnings.
 type Service struct {
 	db       *store.DB
+	catalog  *catalog.Catalog
 	searches singleflight.Group
 	last     atomic.Pointer[search] // the latest slow search, or nil
+
+	mu          sync.Mutex                             // guards the fields below
+	recent      map[int64]func() []store.WorkerWarning // by queue
+	recentSince time.Time
 }
 
 type search struct {
@@ -36,7 +48,9 @@ type search struct {
 type Holder struct{ workers *Service }
 
 // Hold returns the Holder of a new Service.
-func Hold(db *store.DB) Holder { return Holder{&Service{db: db}} }
+func Hold(db *store.DB, queues *catalog.Catalog) Holder {
+	return Holder{&Service{db: db, catalog: queues}}
+}
 
 func (h Holder) workerCheck() *Service { return h.workers }
 
@@ -56,12 +70,43 @@ func (svc *Service) Warnings(ctx context.Context, queue int64, seesSettings func
 	}
 	for _, w := range svc.find(ctx, queue) {
 		if seesSettings(w.Queue) {
-			w.Groups = filter(w.Groups, func(group string) bool { return seesGroup(w.Queue, group) })
-			problem, fix := Explain(&w)
-			texts = append(texts, problem+". To fix that, "+fix)
+			texts = append(texts, describe(w, seesGroup))
 		}
 	}
 	return texts
+}
+
+// PopWarning returns the warning for a named group's pop that got messages, if its queue keeps them because only named groups read it.
+func (svc *Service) PopWarning(ctx context.Context, got *queentype.Popped, seesGroup func(queue, group string) bool) string {
+	if svc == nil {
+		return ""
+	}
+	q, err := svc.catalog.QueueUnchecked(ctx, queentype.QueueRef{Name: got.Queue})
+	if err != nil {
+		return ""
+	}
+	if o := &q.Desc.Load().Options; len(o.WorkerGroups) > 0 || !o.DeleteCompleted && len(o.RetentionGroups) == 0 {
+		return ""
+	}
+	for _, w := range svc.recentLookup(ctx, q.ID)() {
+		if w.Reason != reasonLate {
+			return describe(w, seesGroup)
+		}
+	}
+	return ""
+}
+
+// recentLookup returns the lookup that the pops of a queue share until the end of the current popInterval.
+func (svc *Service) recentLookup(ctx context.Context, queue int64) func() []store.WorkerWarning {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	if time.Since(svc.recentSince) > popInterval {
+		svc.recent, svc.recentSince = map[int64]func() []store.WorkerWarning{}, time.Now()
+	}
+	if svc.recent[queue] == nil {
+		svc.recent[queue] = sync.OnceValue(func() []store.WorkerWarning { return svc.query(context.WithoutCancel(ctx), queue) })
+	}
+	return svc.recent[queue]
 }
 
 // find shares the searches of all queues, because each open overview page repeats them.

@@ -17,16 +17,28 @@ const groupsShown = 10
 
 // Explain says why a queue needs attention, and how to fix that. The fix ends with a shell command.
 func Explain(w *store.WorkerWarning) (problem, fix string) {
-	if w.Reason == "late" {
+	if w.Reason == reasonLate {
 		return fmt.Sprintf("the workers of queue %q%s started after its oldest jobs and have not run them, so it keeps these and the later jobs of their partitions",
 				w.Queue, groupList(w.Groups)),
-			"start the intended workers and name them in workerGroups, or drop the old jobs with queen queue purge --before. To make a group run all stored jobs, run: " +
-				"queen group seek GROUP QUEUE --to-start"
+			"drop the old jobs with queen queue purge --before. To make a group run all stored jobs instead, run: queen group seek GROUP QUEUE --to-start"
 	}
-	return fmt.Sprintf("job queue %q has no workerGroups, so Queen has to guess which groups run its jobs%s, and can delete a job that only another group has read",
-			w.Queue, groupList(w.Groups)),
-		"name the workers in workerGroups, and other groups that need every job in retentionGroups. With their names for GROUP, run: " +
+	problem = fmt.Sprintf("queue %q keeps finished jobs, because its workers are the default group, and only named groups%s read it", w.Queue, groupList(w.Groups))
+	unfit := func(group string) bool { return model.ValidateWorkerGroup(group) != nil }
+	if len(w.Groups) == 0 || len(w.Groups) > groupsShown || slices.ContainsFunc(w.Groups, unfit) {
+		return problem, "start the default group's workers. If other groups run the jobs, then with their names for GROUP, run: " +
 			model.SetOptionsCommand(w.Queue, "workerGroups=GROUP")
+	}
+	return problem, "start the default group's workers. If these groups run the jobs, run: " +
+		model.SetOptionsCommand(w.Queue, "workerGroups="+strings.Join(w.Groups, ","))
+}
+
+// describe returns a warning as one text. It names no group unless the user sees all of them, so that its command leaves none out.
+func describe(w store.WorkerWarning, sees func(queue, group string) bool) string {
+	if slices.ContainsFunc(w.Groups, func(group string) bool { return !sees(w.Queue, group) }) {
+		w.Groups = nil
+	}
+	problem, fix := Explain(&w)
+	return problem + ". To fix that, " + fix
 }
 
 // ChangeWarnings names the groups for which deletion has stopped waiting, now that the options of q have replaced before.

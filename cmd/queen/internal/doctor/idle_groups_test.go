@@ -22,14 +22,14 @@ func TestIdleGroupCheckNamesTheGroupAndTheFix(t *testing.T) {
 	want(t, checkIdleGroups, f, statusOK, "no idle group")
 
 	f = after(`UPDATE queues SET delete_completed = true`)
-	want(t, checkIdleGroups, f, statusWarn, `group "__QUEUE_MODE__" (the default group) has not read queue "jobs" for 1h3`)
-	want(t, checkIdleGroups, f, statusWarn, "queen group delete __QUEUE_MODE__ --queue jobs --yes")
+	want(t, checkIdleGroups, f, statusWarn, `the workers of queue "jobs" are the default group, which has not read it for 1h3`)
+	want(t, checkIdleGroups, f, statusWarn, "queen queue set jobs workerGroups=GROUP")
 
 	f.db.IdleGroups = store.IdleGroups{Groups: slices.Repeat(f.db.IdleGroups.Groups, idleGroupsShown+2), Unchecked: 3}
 	want(t, checkIdleGroups, f, statusWarn, "further idle groups: 2")
 	want(t, checkIdleGroups, f, statusSkip, "limits of this check: 3")
 
-	f = after(`DELETE FROM cursors WHERE group_name = chr(1); UPDATE cursors SET kafka = true; UPDATE queues SET unordered = true`)
-	want(t, checkIdleGroups, f, statusWarn, `the job queue "jobs" has no workers yet, and so keeps 1 message`)
-	want(t, checkIdleGroups, f, statusWarn, "queen queue set jobs order=partition maxDeliveries=0")
+	f = after(`UPDATE cursors SET next_offset = 1 - next_offset`)
+	want(t, checkIdleGroups, f, statusWarn, `group "workers" has not read queue "jobs" for 1h3`)
+	want(t, checkIdleGroups, f, statusWarn, "queen group delete workers --queue jobs --yes")
 }

@@ -26,5 +26,5 @@ func checkWorkers(_ context.Context, f *facts, r *report) {
 	if more := len(found) - workerWarningsShown; more > 0 {
 		r.warn(fmt.Sprintf("further such warnings: at least %d", more), "fix the queues above, and run queen doctor again")
 	}
-	r.otherwiseOK("no job queue has to guess among groups, or keeps jobs that its workers have skipped")
+	r.otherwiseOK("no queue keeps jobs for workers that are missing or have skipped them")
 }

@@ -6,14 +6,15 @@ import "testing"
 func TestWorkerCheckNamesTheOption(t *testing.T) {
 	t.Parallel()
 	after := diagnoseAfter(t)
+	const fine = "no queue keeps jobs"
 	want(t, checkWorkers, after(`
-		INSERT INTO queues (name, fixed, unordered, delete_completed) VALUES ('jobs', false, true, true), ('plain', false, false, true), ('kept', false, true, false);
+		INSERT INTO queues (name, fixed, delete_completed) VALUES ('jobs', true, true), ('kept', true, false);
+		INSERT INTO log_partitions (queue_id, number, name) SELECT id, 0, '0' FROM queues`), statusOK, fine)
+	f := after(`
 		INSERT INTO subscriptions (queue_id, group_name) SELECT id, 'a' FROM queues;
-		INSERT INTO subscriptions (queue_id, group_name) SELECT id, 'b' FROM queues WHERE name <> 'jobs'`), statusOK, "no job queue has to guess")
-	want(t, checkWorkers, after(`
-		INSERT INTO kafka_subscriptions (queue_id, group_name, last_partition) SELECT id, 'kafka', 0 FROM queues;
-		UPDATE queues SET retention_groups = '{kafka}' WHERE name = 'jobs'`), statusOK, "no job queue has to guess")
-	want(t, checkWorkers, after(`INSERT INTO subscriptions (queue_id, group_name) SELECT id, chr(1) FROM queues`), statusWarn,
-		`job queue "jobs" has no workerGroups, so Queen has to guess which groups run its jobs ("__QUEUE_MODE__", "a")`)
-	want(t, checkWorkers, after(`UPDATE queues SET worker_groups = '{a}' WHERE name = 'jobs'`), statusOK, "no job queue has to guess")
+		INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at) SELECT id, 'kafka', 0, true, now() FROM log_partitions`)
+	want(t, checkWorkers, f, statusWarn, `queue "jobs" keeps finished jobs, because its workers are the default group, and only named groups ("a", "kafka") read it`)
+	want(t, checkWorkers, f, statusWarn, "queen queue set jobs workerGroups=a,kafka")
+	want(t, checkWorkers, after(`UPDATE queues SET worker_groups = '{a}' WHERE name = 'jobs'`), statusOK, fine)
+	want(t, checkWorkers, after(`UPDATE queues SET worker_groups = '{}'; INSERT INTO subscriptions (queue_id, group_name) SELECT id, chr(1) FROM queues`), statusOK, fine)
 }

@@ -175,7 +175,7 @@ func TestBlocksAreVisitedOnlyWhenWorkIsDue(t *testing.T) {
 	l.Want([]int{l.Count(`log_txns`), l.Count(late)}, []int{orders, 0})
 
 	// A new option applies to the old partitions, and so do the acks that follow.
-	l.configure(queen.OptionsPatch{DeleteCompleted: new(true)})
+	l.configure(queen.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"g"}})
 	l.complete("g", 1100)
 	l.visit()
 	l.Want(l.Count(`log_segments`), orders-1100)

@@ -29,7 +29,7 @@ func TestDeleteCompletedWaitsForAGroupFromItsFirstRequest(t *testing.T) {
 				p.configure(p.a, queen.OptionsPatch{DeleteCompleted: new(true)})
 				register(p, change)
 				p.push(p.b, "p", "1")
-				p.take(queen.PopRequest{Group: "other"}, "1")
+				enginetest.PopBatch(p.T, p.a.Broker, queen.PopRequest{Queue: "q", AutoAck: true, Wait: time.Minute}) // the workers finish first
 				p.a.Must(p.a.Retention.RetainOnce(p.Context()))
 				p.take(queen.PopRequest{}, "1")
 			})

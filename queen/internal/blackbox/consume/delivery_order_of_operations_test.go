@@ -279,7 +279,7 @@ func TestASeekResetsFailureCounts(t *testing.T) {
 //tier:gate
 func TestRetentionRespectsASeekAfterItHasChosen(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
-		p.configure(p.a, queen.OptionsPatch{DeleteCompleted: new(true)})
+		p.configure(p.a, queen.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"g"}})
 		p.push(p.a, "p", "1", "2")
 		p.take(queen.PopRequest{}, "1 2")
 		var sought atomic.Bool

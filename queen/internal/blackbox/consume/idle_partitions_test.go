@@ -16,7 +16,7 @@ import (
 	"queenmq/store/storetest"
 )
 
-var deletesIdle = queen.OptionsPatch{DeleteIdlePartitionsSeconds: new(900), DeleteCompleted: new(true)}
+var deletesIdle = queen.OptionsPatch{DeleteIdlePartitionsSeconds: new(900), DeleteCompleted: new(true), WorkerGroups: &[]string{"g"}}
 
 func (l orderLog) names() string {
 	l.T.Helper()

@@ -10,7 +10,7 @@ import (
 )
 
 //tier:gate
-func TestAJobQueueWaitsForItsWorkers(t *testing.T) {
+func TestAQueueWaitsForTheDefaultGroup(t *testing.T) {
 	t.Parallel()
 	waits := func(options queen.OptionsPatch) func(topic) {
 		return func(q topic) {
@@ -19,9 +19,11 @@ func TestAJobQueueWaitsForItsWorkers(t *testing.T) {
 			q.commitAs("audit", 2)
 			q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), "moved", q.name, "", queen.SeekTo{End: true})))
 			q.Want(q.logStart(), 0)
-			batch := q.popAsItIs("a1 b1")
+			q.Must(q.settle(q.popAsItIs("a1 b1"), "ab", queen.AckCompleted))
 			q.Want(q.logStart(), 0)
-			q.Must(q.settle(batch, "ab", queen.AckCompleted))
+			batch := q.popWith(queen.PopRequest{Queue: q.name, Batch: 9}, "a1 b1")
+			q.Want(q.logStart(), 0)
+			enginetest.AckAll(q.T, q.Broker, batch, queen.AckCompleted)
 			q.Want(q.logStart(), 2)
 			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
 		}
@@ -36,14 +38,20 @@ func TestAJobQueueWaitsForItsWorkers(t *testing.T) {
 			q.configure("fixed = false")
 			waits(queen.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)})(q)
 		},
-		"a plain topic needs no workers": func(q topic) {
+		"a plain topic":                      waits(queen.OptionsPatch{DeleteCompleted: new(true)}),
+		"a plain topic with retentionGroups": waits(queen.OptionsPatch{RetentionGroups: audit}),
+		"after it is deleted": func(q topic) {
 			q.merge(queen.OptionsPatch{DeleteCompleted: new(true)})
+			q.completeAs("", "")
 			q.push("0", "ab")
-			q.commitAs("audit", 2)
+			q.completeAs("look", "a1 b1")
+			q.Must(q.DeleteGroupOffsets(q.T.Context(), queen.GroupDeletion{Queue: q.name}))
+			q.Want(q.logStart(), 0)
+			q.completeAs("", "a1 b1")
 			q.Want(q.logStart(), 2)
 		},
-		"retentionGroups names the workers": func(q topic) {
-			q.merge(queen.OptionsPatch{Unordered: new(true), RetentionGroups: &[]string{q.name}})
+		"retentionGroups waits for no other reader": func(q topic) {
+			q.merge(queen.OptionsPatch{Unordered: new(true), RetentionGroups: &[]string{q.name}, WorkerGroups: &[]string{q.name}})
 			q.popWith(queen.PopRequest{Queue: q.name, Group: "optional"}, "")
 			q.push("0", "ab")
 			q.Must(q.settle(q.popAsItIs("a1 b1"), "ab", queen.AckCompleted))
@@ -162,14 +170,14 @@ func expiryInAKafkaGroup(q topic) {
 	q.Want(q.outcomes("ab"), "[finished:completed finished:expired]")
 	q.Want(q.expired(), 0) // its records are not jobs
 
-	q.merge(queen.OptionsPatch{RetentionGroups: &[]string{"absent"}})
+	q.merge(queen.OptionsPatch{WorkerGroups: &[]string{"absent"}})
 	q.push("0", "c")
 	q.outliveRetention()
 	q.Want([]int64{q.logStart(), q.expired()}, "[3 1]")
 }
 
 func deletionBeforeAGroup(q topic) {
-	q.merge(queen.OptionsPatch{DeleteCompleted: new(true)})
+	q.merge(queen.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"earlier"}})
 	q.push("0", "a")
 	q.Must(q.settle(q.popWith(queen.PopRequest{Queue: q.name, Group: "earlier"}, "a1"), "a", queen.AckCompleted))
 	q.Want(q.logStart(), 1)

@@ -90,7 +90,7 @@ func TestAStartIsNotACompletion(t *testing.T) {
 			start(q)
 			q.Want(q.logStart(), 0)
 			q.Want(q.outcomes("ab"), "[finished:skipped finished:skipped]")
-			q.completeAs("workers", "a1 b1")
+			q.completeAs("", "a1 b1")
 			q.Want(q.logStart(), 2)
 			q.Want(q.outcomes("ab"), "[finished:skipped finished:skipped]")
 			q.Want(q.expired(), 0)
@@ -101,6 +101,8 @@ func TestAStartIsNotACompletion(t *testing.T) {
 			start(q)
 			q.Want(q.logStart(), 0)
 			q.commitAs("reader", 2)
+			q.Want(q.logStart(), 0)
+			q.completeAs("", "a1 b1")
 			q.Want(q.logStart(), 2)
 		}
 		cases[name+" of a named worker keeps it from all"] = func(q topic) {
@@ -115,13 +117,12 @@ func TestAStartIsNotACompletion(t *testing.T) {
 			q.Want(q.outcomes("ab"), "[finished:expired finished:expired]")
 		}
 	}
-	delete(cases, "Kafka resets of an HTTP group keeps it with deleteCompleted alone") // they may be a consumer's commits
 	cases["the default group's first seek keeps the backlog"] = func(q topic) {
 		q.withBacklog()
 		q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), "", q.name, "", queen.SeekTo{End: true})))
 		q.Want(q.logStart(), 0)
-		q.completeAs("workers", "a1 b1")
-		q.Want(q.logStart(), 2)
+		q.completeAs("reader", "a1 b1")
+		q.Want(q.logStart(), 0)
 	}
 	runCases(t, cases)
 }
@@ -149,7 +150,7 @@ func TestAGroupThatStartsInTheFuture(t *testing.T) {
 		cases["starts at once after a seek, "+kind] = func(q topic) {
 			pop(q, "")
 			q.seekTo(queen.SeekTo{End: true})
-			q.withBacklog()
+			q.withBacklog(q.name)
 			pop(q, "a1 b1")
 			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
 			q.Want(q.logStart(), 2)
@@ -170,7 +171,7 @@ func TestWorkersThatStartLate(t *testing.T) {
 	t.Parallel()
 	rewinds := func(rewind func(topic)) func(topic) {
 		return func(q topic) {
-			q.withBacklog()
+			q.withBacklog(q.name)
 			q.popNew(true)
 			rewind(q)
 			q.completeAs(q.name, "a1 b1")
@@ -183,7 +184,7 @@ func TestWorkersThatStartLate(t *testing.T) {
 		"run the backlog after a seek":        rewinds(func(q topic) { q.seekTo(queen.SeekTo{Start: true}) }),
 		"run the backlog after a Kafka reset": rewinds(func(q topic) { q.commitAs(q.name, 0) }),
 		"start earlier after a move that records no start, as those of 0.6.0": func(q topic) {
-			q.withBacklog()
+			q.withBacklog(q.name)
 			q.popNew(true)
 			q.Exec(`DELETE FROM cursors WHERE group_name = $1`, q.name)
 			q.Exec(`INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at)
@@ -192,7 +193,7 @@ func TestWorkersThatStartLate(t *testing.T) {
 				WHERE q.id = p.queue_id AND q.name = $1 AND p.number = 0`, q.name), 0)
 		},
 		"go on after a purge": func(q topic) {
-			q.withBacklog()
+			q.withBacklog(q.name)
 			q.popNew(false)
 			q.push("0", "c")
 			q.completeAs(q.name, "c1")
@@ -202,13 +203,13 @@ func TestWorkersThatStartLate(t *testing.T) {
 			q.Want(q.outcomes("abc"), "[finished:skipped finished:skipped finished:completed]")
 		},
 		"count the backlog that expires": func(q topic) {
-			q.withBacklog()
+			q.withBacklog(q.name)
 			q.popNew(false)
 			q.outliveRetention()
 			q.Want([]int64{q.logStart(), q.expired()}, "[2 2]")
 		},
 		"get an open transaction": func(q topic) {
-			q.merge(queen.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)})
+			q.merge(queen.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true), WorkerGroups: &[]string{q.name}})
 			end := q.begin("t")
 			q.popNew(false)
 			end(true)
@@ -216,27 +217,21 @@ func TestWorkersThatStartLate(t *testing.T) {
 			q.Want(q.logStart() > 0, true)
 		},
 		"keep their start if the subscription moves": func(q topic) {
-			q.withBacklog()
+			q.withBacklog(q.name)
 			q.completeAs(q.name, "a1 b1")
 			q.Must(q.SetSubscription(q.T.Context(), q.name, time.Now().Add(time.Hour)))
 			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
 			q.Want(q.logStart(), 2)
 		},
 		"keep the offsets that they have committed over Kafka": func(q topic) {
-			q.withBacklog()
+			q.withBacklog(q.name)
 			q.commitAs(q.name, 0)
 			q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, FromEnd: true, Batch: 9, AutoAck: true}, "a1 b1")
 			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
 			q.Want(q.logStart(), 2)
 		},
-		"may commit over Kafka outside a job queue": func(q topic) {
-			q.withBacklog()
-			q.merge(queen.OptionsPatch{Unordered: new(false)})
-			lateStarts["Kafka resets of an HTTP group"](q)
-			q.Want(q.logStart(), 2)
-		},
 		"ignore a Kafka reset that a later one has overtaken": func(q topic) {
-			q.withBacklog()
+			q.withBacklog(q.name)
 			q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1", Ordered: new(true)}, "")
 			q.Exec(`SELECT offsets_commit($1, s.slot, s.epoch, c.serial, ARRAY[p.id], ARRAY[c.target], '{-1}', ARRAY[''::bytea], true, group_lock($1, false))
 				FROM group_slots s, log_partitions p, (VALUES (2, 0::bigint), (1, 2)) c(serial, target)
@@ -245,7 +240,7 @@ func TestWorkersThatStartLate(t *testing.T) {
 			q.Want(q.logStart(), 2)
 		},
 		"leave no rows": func(q topic) {
-			q.withBacklog()
+			q.withBacklog(q.name)
 			q.seekTo(queen.SeekTo{End: true})
 			q.Want(q.rows("group_skips") > 0, true)
 			q.Must(q.DeleteGroup(q.T.Context(), q.name, queen.Fence{}))
@@ -258,7 +253,7 @@ func TestWorkersThatStartLate(t *testing.T) {
 func TestASeekOfRunningWorkersDropsTheJobsThatItPasses(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"to the end": func(q jobs) {
-		q.withBacklog()
+		q.withBacklog(q.name)
 		q.Must(q.settle(q.pop(1, "a1"), "a", queen.AckCompleted))
 		q.seekTo(queen.SeekTo{End: true})
 		q.Want(q.outcomes("ab"), "[finished:completed finished:skipped]")
@@ -266,14 +261,14 @@ func TestASeekOfRunningWorkersDropsTheJobsThatItPasses(t *testing.T) {
 		q.Want(q.outcomes("ab"), "[finished:completed finished:skipped]")
 		q.Want(q.expired(), 0)
 	}, "back and forward": func(q jobs) {
-		q.withBacklog()
+		q.withBacklog(q.name)
 		q.seekTo(queen.SeekTo{Start: true})
 		q.Must(q.settle(q.pop(1, "a1"), "a", queen.AckCompleted))
 		q.seekTo(queen.SeekTo{Start: true})
 		q.seekTo(queen.SeekTo{End: true})
 		q.Want(q.logStart(), 2)
 	}, "while their first job runs": func(q jobs) {
-		q.withBacklog()
+		q.withBacklog(q.name)
 		q.seekTo(queen.SeekTo{Start: true})
 		q.pop(1, "a1")
 		q.seekTo(queen.SeekTo{End: true})
@@ -281,7 +276,7 @@ func TestASeekOfRunningWorkersDropsTheJobsThatItPasses(t *testing.T) {
 	}, "in a partition that is new to them": func(q jobs) {
 		q.push("1", "x")
 		q.completeAs(q.name, "x1")
-		q.withBacklog()
+		q.withBacklog(q.name)
 		q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queen.SeekTo{End: true})))
 		q.Want(q.logStart(), 2)
 	}})
@@ -292,7 +287,7 @@ func TestANewShareGroupStartsAtTheOldestJob(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){
 		"in a job queue": func(q topic) {
-			q.withBacklog()
+			q.withBacklog(q.name)
 			q.Want(q.fetch("m", 9), "0-1x1 b0 b1")
 			q.Want(q.logStart(), 0)
 			q.Must(q.ack("m", acks(0, 1, queen.ShareAccept)))
@@ -301,8 +296,8 @@ func TestANewShareGroupStartsAtTheOldestJob(t *testing.T) {
 		},
 		"and keeps it after a reset that includes a queue which it has read": func(q topic) {
 			unread := newTopic(q.StoredLog, q.other, q.name+"-unread")
-			unread.withBacklog()
-			q.withBacklog()
+			unread.withBacklog(q.name)
+			q.withBacklog(q.name)
 			q.Want(q.fetch("m", 9), "0-1x1 b0 b1")
 			q.Must(q.ack("m", acks(0, 1, queen.ShareAccept)))
 			q.push("0", "c")
@@ -311,7 +306,7 @@ func TestANewShareGroupStartsAtTheOldestJob(t *testing.T) {
 			q.Want([]int64{q.logStart(), unread.logStart()}, "[3 0]")
 		},
 		"and drops it by a reset back and forward": func(q topic) {
-			q.withBacklog()
+			q.withBacklog(q.name)
 			q.Want(q.fetch("m", 9), "0-1x1 b0 b1")
 			q.Must(q.ack("m", acks(0, 1, queen.ShareRelease)))
 			q.resetShareGroup(0)
@@ -388,6 +383,61 @@ func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
 			q.Want(got.Queue.Options.WorkerGroups, []string{"", q.name})
 			q.completeAs("audit", "a1 b1")
 			q.Want(q.logStart(), 0)
+		},
+	})
+}
+
+//tier:gate
+func TestAKafkaGroupThatBecomesAWorkerHasNotRunEarlierJobs(t *testing.T) {
+	t.Parallel()
+	name := func(q topic) { q.merge(queen.OptionsPatch{WorkerGroups: &[]string{q.name}}) }
+	join := func(q topic) {
+		q.Exec(`INSERT INTO group_records (slot, group_id, key, value) VALUES (63, convert_to($1, 'UTF8'), 1, '')`, q.name)
+	}
+	keeps := func(q topic) {
+		q.push("0", "c")
+		q.commitAs(q.name, 3)
+		q.Want(q.logStart(), 0)
+		q.Want(q.outcomes("abc"), "[finished:skipped finished:skipped finished:completed]")
+	}
+	runCases(t, map[string]func(topic){
+		"until they are purged": func(q topic) {
+			q.withBacklog()
+			q.commitAs(q.name, 2)
+			name(q)
+			keeps(q)
+			q.purge(0, 2, time.Time{})
+			q.Want(q.logStart(), 3)
+		},
+		"until it is moved back": func(q topic) {
+			q.withBacklog()
+			q.commitAs(q.name, 2)
+			name(q)
+			keeps(q)
+			q.commitAs(q.name, 0)
+			q.commitAs(q.name, 3)
+			q.Want(q.logStart(), 3)
+		},
+		"if its member has yet to commit": func(q topic) {
+			q.withBacklog()
+			join(q)
+			name(q)
+			keeps(q)
+		},
+		"unless it is at the oldest job": func(q topic) {
+			q.withBacklog()
+			q.commitAs(q.name, 0)
+			name(q)
+			q.commitAs(q.name, 2)
+			name(q)
+			q.Want(q.logStart(), 2)
+		},
+		"unless a seek has set its start": func(q topic) {
+			q.withBacklog()
+			q.seekTo(queen.SeekTo{Start: true})
+			q.commitAs(q.name, 2)
+			name(q)
+			q.Want(q.logStart(), 2)
 		},
 	})
 }

@@ -14,7 +14,7 @@ import (
 	"queenmq/store/storetest"
 )
 
-// kafkaOrders is the queue "orders" with deleteCompleted, an HTTP group "workers" and a Kafka group "kafka".
+// kafkaOrders is the queue "orders" with deleteCompleted, workers in the default group and a Kafka group "kafka".
 // The Kafka group's calls go to another broker.
 type kafkaOrders struct {
 	enginetest.StoredLog
@@ -32,7 +32,7 @@ func openKafkaOrders(t *testing.T) kafkaOrders {
 func (o kafkaOrders) finish(partitions ...string) {
 	for _, p := range partitions {
 		enginetest.PushTo(o.T, o.Broker, "orders", p, 1)
-		enginetest.PopBatch(o.T, o.Broker, queen.PopRequest{Queue: "orders", Partition: p, Group: "workers", AutoAck: true})
+		enginetest.PopBatch(o.T, o.Broker, queen.PopRequest{Queue: "orders", Partition: p, AutoAck: true})
 	}
 }
 
@@ -147,7 +147,7 @@ func TestKafkaGroupWithoutOffsetsCountsWhileItHasMembers(t *testing.T) {
 	o := openKafkaOrders(t)
 	enginetest.PushTo(t, o.Broker, "orders", "order-1", 2)
 	o.subscribe()
-	enginetest.PopBatch(t, o.Broker, queen.PopRequest{Queue: "orders", Group: "workers", Batch: 2, AutoAck: true})
+	enginetest.PopBatch(t, o.Broker, queen.PopRequest{Queue: "orders", Batch: 2, AutoAck: true})
 	o.finish("order-2")
 	o.subscribe() // a rebalance
 	o.wantOffsets(-1, 0)

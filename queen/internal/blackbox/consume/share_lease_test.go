@@ -278,7 +278,7 @@ func seekAndDelete(q topic) {
 }
 
 func retentionGroups(q topic) {
-	q.configure("retention_groups = ARRAY[name]")
+	q.configure("retention_groups = ARRAY[name], worker_groups = ARRAY[name]")
 	q.push("0", "abcd")
 	q.Must(q.settle(q.pop(3, "a1 b1 c1"), "ac", queen.AckCompleted), q.Retention.RetainOnce(q.T.Context()))
 	q.popWith(queen.PopRequest{Queue: q.name, Batch: 9}, "b1 c1 d1")

@@ -21,8 +21,12 @@ func TestRetriesOfAJobQueue(t *testing.T) {
 	})
 }
 
-// options changes the queue's options, and makes it a job queue whose groups are unordered.
+// options changes the queue's options, and makes it a job queue whose groups are unordered. With deleteCompleted,
+// the topic's own group becomes its workers.
 func (q topic) options(p queen.OptionsPatch) {
+	if p.DeleteCompleted != nil {
+		p.WorkerGroups = &[]string{q.name}
+	}
 	p.Merge, p.Unordered = true, new(true)
 	q.Must(enginetest.ErrorOf(q.Configure(q.T.Context(), q.name, p)))
 }
@@ -187,7 +191,7 @@ func (q topic) logStart() int64 {
 }
 
 func deleteCompleted(q topic) {
-	q.options(queen.OptionsPatch{DeleteCompleted: new(true), RetryDelayMs: new(hourMs)})
+	q.options(queen.OptionsPatch{DeleteCompleted: new(true), RetryDelayMs: new(hourMs), RetentionGroups: &[]string{q.name + "-audit"}})
 	q.push("0", "abcd")
 	q.Want(q.logStart(), 0) // no group has read it
 	audit := q.popWith(queen.PopRequest{Queue: q.name, Group: q.name + "-audit", Batch: 9, Ordered: new(true)}, "a1 b1 c1 d1")

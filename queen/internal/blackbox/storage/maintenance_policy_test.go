@@ -18,7 +18,7 @@ func TestRetentionNeedsTheDeletePolicy(t *testing.T) {
 	t.Parallel()
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	for rule, set := range map[string]func(*queen.QueueOptions){
-		"groups": func(o *queen.QueueOptions) { o.RetentionGroups = []string{"g"} },
+		"groups": func(o *queen.QueueOptions) { o.RetentionGroups, o.WorkerGroups = []string{"g"}, []string{"g"} },
 		"time":   func(o *queen.QueueOptions) { o.RetentionMs = 0 },
 		"size":   func(o *queen.QueueOptions) { o.RetentionBytes = 0 },
 	} {

@@ -8,12 +8,12 @@ import (
 	"queenmq/store/storetest"
 )
 
-// completedLog returns a queue with deleteCompleted whose two messages both its groups have completed.
+// completedLog returns a queue with deleteCompleted whose two messages all its groups have completed.
 func completedLog(t *testing.T) enginetest.StoredLog {
 	l := enginetest.OpenStoredLog(t, enginetest.OpenNamed(t))
 	l.Must(enginetest.ErrorOf(l.Configure(t.Context(), "q", queen.OptionsPatch{DeleteCompleted: new(true)})))
 	enginetest.PushTo(t, l.Broker, "q", "p", 2)
-	for group, ordered := range map[string]bool{"ordered": true, "unordered": false} {
+	for group, ordered := range map[string]bool{"": true, "ordered": true, "unordered": false} {
 		l.Want(len(enginetest.PopBatch(t, l.Broker, queen.PopRequest{Queue: "q", Group: group, Ordered: &ordered, Batch: 2, AutoAck: true}).Messages), 2)
 	}
 	return l

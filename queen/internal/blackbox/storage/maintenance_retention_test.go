@@ -59,7 +59,7 @@ func TestRetentionDoesNotFollowTheWorkersOfABusyQueue(t *testing.T) {
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, l.Broker, "t", 1)
 	expiredSegments(t, l.Broker, enginetest.At("t", 0), 50)
-	l.Exec(`UPDATE queues SET retention_ms = -1, retention_groups = '{g}';
+	l.Exec(`UPDATE queues SET retention_ms = -1, retention_groups = '{g}', worker_groups = '{g}';
 		INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at) SELECT id, 'g', 3, true, now() FROM log_partitions;
 		CREATE FUNCTION work() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN UPDATE cursors SET next_offset = LEAST(next_offset + 1, 49); RETURN NULL; END';
 		CREATE TRIGGER work AFTER UPDATE OF start_offset ON log_partitions EXECUTE FUNCTION work()`)

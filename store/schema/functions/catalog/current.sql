@@ -84,6 +84,8 @@ CREATE TABLE queues (
     hold_failed boolean NOT NULL DEFAULT false,  -- a job is held after its last failure
     -- The groups that run the queue's jobs. Read it through awaited_workers.
     worker_groups text[] COLLATE "C" NOT NULL DEFAULT '{}'::text[],
+    -- An upgrade has filled worker_groups, and nobody has changed them since. So delete_completed still waits for all readers.
+    workers_recorded boolean NOT NULL DEFAULT false,
     CONSTRAINT queues_pkey PRIMARY KEY (id),
     CONSTRAINT queues_topic_id_key UNIQUE (topic_id),
     CHECK (compaction_lag_max_ms > 0),

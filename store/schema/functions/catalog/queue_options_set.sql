@@ -2,7 +2,7 @@
 -- catalog version. A topic inherits the cluster-wide defaults it does not override.
 -- Every option column must be listed here.
 --
--- Locks: the queue's row, which the caller holds; its rows of lease_limits, if max_leased is turned on; then the cluster row.
+-- Locks: the queue's row, which the caller holds; its rows of lease_limits, if max_leased is turned on; those of kafka_workers_start; then the cluster row.
 -- The trigger hold_retention takes the retention lock (shared). Index: queues_pkey.
 CREATE FUNCTION queue_options_set(p_queue queues) RETURNS SETOF queues
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
@@ -13,6 +13,8 @@ DECLARE
 BEGIN
     -- The trigger on this column locks lease_limits, which comes before cluster in the lock order.
     UPDATE queues SET max_leased = p_queue.max_leased WHERE id = p_queue.id AND max_leased <> p_queue.max_leased;
+    PERFORM kafka_workers_start(q.id, ARRAY(SELECT unnest(p_queue.worker_groups) EXCEPT SELECT unnest(q.worker_groups)))
+       FROM queues q WHERE q.id = p_queue.id AND NOT p_queue.worker_groups <@ q.worker_groups;
     p_queue := topic_defaults_apply(p_queue, NULL);
     UPDATE cluster SET catalog_version = catalog_version + 1 RETURNING catalog_version INTO v_version;
     RETURN QUERY UPDATE queues SET
@@ -50,6 +52,7 @@ BEGIN
         delay_seconds = p_queue.delay_seconds,
         retention_groups = p_queue.retention_groups,
         worker_groups = p_queue.worker_groups,
+        workers_recorded = workers_recorded AND worker_groups = p_queue.worker_groups,
         max_deliveries = p_queue.max_deliveries,
         cumulative_ack = p_queue.cumulative_ack,
         dlq_disabled = p_queue.dlq_disabled,

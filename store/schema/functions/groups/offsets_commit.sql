@@ -7,7 +7,7 @@
 -- A seek (p_kafka false) is always stored, and is itself a reset. Its partitions belong to
 -- one queue. If the group is not ordered there, share_reset stores it.
 --
--- A Kafka commit for an HTTP group without Kafka members comes from a tool. In a job queue, it skips jobs as a seek does.
+-- A Kafka commit for an HTTP group without Kafka members comes from a tool. It skips jobs as a seek does.
 --
 -- A Kafka commit with p_commit_set names no partition twice. It passes only its changed offsets to cursors_commit;
 -- see cursor_unchanged. If the slot has moved, cursors_commit refuses the whole commit, even without any offset.
@@ -60,7 +60,7 @@ BEGIN
         SELECT skips_of_seek(p_group, array_agg(u.id ORDER BY u.i), array_agg(u.target ORDER BY u.i)) INTO v_skips
           FROM unnest(p_partition, p_offset) WITH ORDINALITY u(id, target, i)
          WHERE (SELECT group_members(p_slot, convert_to(p_group, 'UTF8'))) = 0
-           AND (SELECT b.protocol = 'http' AND (SELECT is_job_queue(q) FROM queues q WHERE q.id = b.queue_id) FROM subscriptions b
+           AND (SELECT b.protocol = 'http' FROM subscriptions b
                  WHERE b.group_name = p_group AND b.queue_id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.id));
     END IF;
     stored := ARRAY(SELECT p FROM cursors_commit(p_group, p_slot, p_slot_epoch, p_slot_serial,

@@ -11,9 +11,11 @@ AS $$
 DECLARE
     p record;
 BEGIN
-    SELECT x.queue_id, x.start_offset, x.txns_start, q.retention_groups, q.worker_groups,
+    SELECT x.queue_id, x.start_offset, x.txns_start, q.worker_groups, q.workers || q.retention_groups AS awaited,
            ARRAY(SELECT late_workers(p_partition) WHERE p_counted AND (q.delete_completed OR q.retention_groups <> '{}')) AS late INTO p
-      FROM log_partitions x CROSS JOIN LATERAL (SELECT y.* FROM queues y WHERE y.id = x.queue_id LIMIT 1) q WHERE x.id = p_partition;
+      FROM log_partitions x
+     CROSS JOIN LATERAL (SELECT y.worker_groups, y.retention_groups, y.delete_completed, queue_workers(y) AS workers FROM queues y WHERE y.id = x.queue_id LIMIT 1) q
+     WHERE x.id = p_partition;
     WITH lost AS MATERIALIZED (
         SELECT g.name, bool_or(g.works) AS works, unfinished_offsets(p_partition, g.name, max(g.since), p.start_offset, p_start) AS offsets,
                CASE WHEN p_start > p.txns_start OR g.name = ANY (p.late)
@@ -22,9 +24,7 @@ BEGIN
                  UNION ALL
                 SELECT c.group_name, NULL, false FROM cursors c WHERE c.partition_id = p_partition AND p_start > p.txns_start
                  UNION ALL
-                SELECT w, NULL, true FROM awaited_workers(p.queue_id) w WHERE p_counted
-                 UNION ALL
-                SELECT unnest(p.retention_groups), NULL, true WHERE p_counted) g(name, since, works)
+                SELECT unnest(p.awaited), NULL, true WHERE p_counted) g(name, since, works)
          GROUP BY g.name
     ), recorded AS (
         INSERT INTO log_removals (partition_id, next_offset, first_offset, outcome, groups, unfinished, skipped)

@@ -13,10 +13,10 @@
 --   consumable   it has messages that may be deleted once groups complete them
 --   finished     every group has finished the messages below log_start. It is known only if retention waits for all readers
 --
--- By consumption, a segment may be deleted once all retention_groups have completed it. A group
--- without an offset keeps everything. delete_completed places such a group where it would start. Unless the queue has
+-- By consumption, a segment may be deleted once queue_workers and retention_groups have completed it, unless there are late_workers.
+-- A group without an offset keeps everything. delete_completed places such a group where it would start. Unless a user has set
 -- worker_groups, it also adds all readers: every group that has a subscription to the queue or a cursor in the partition, and those
--- of kafka_groups that are older than the partition. Both options wait for awaited_workers, and delete nothing beside late_workers.
+-- of kafka_groups that are older than the partition.
 -- Time, size and consumption apply only if cleanup.policy includes delete, and not to a mirror. Only
 -- segments that lie wholly below the last stable offset are deleted.
 --
@@ -52,7 +52,7 @@ BEGIN
                              THEN make_interval(secs => LEAST(x.retention_ms, 3155760000000) / 1000.0) END AS retention
               FROM (SELECT y.id, y.deleted_at, y.retention_ms, y.retention_bytes, y.retention_groups, y.delete_completed, y.delete_idle_partitions_seconds,
                            y.cleanup_delete AND NOT y.retention_disabled AND NOT y.mirrored AS deletes,
-                           y.delete_completed AND y.worker_groups = '{}' AS all_readers,
+                           y.delete_completed AND (y.worker_groups = '{}' OR y.workers_recorded) AS all_readers, queue_workers(y) AS workers,
                            make_interval(secs => GREATEST(y.dedup_window_seconds, y.completed_retention_seconds, p_keep_seconds)) AS keep
                       FROM queues y WHERE y.id = p.queue_id LIMIT 1) x
              LIMIT 1
@@ -75,17 +75,13 @@ BEGIN
       LEFT JOIN LATERAL (
             SELECT CASE WHEN m.position > f.end_offset THEN (SELECT m.position WHERE NOT EXISTS (SELECT FROM late_workers(p.id))) END AS next_start
               FROM (SELECT min(c.lowest) AS position
-                      FROM (SELECT unnest(q.retention_groups)
+                      FROM (SELECT unnest(q.workers || q.retention_groups)
                             UNION ALL
-                            SELECT w FROM awaited_workers(q.id) w
-                             WHERE NOT q.all_readers  -- otherwise the next branch has the workers, which saves the call
-                                OR (SELECT true FROM subscriptions y WHERE y.queue_id = q.id AND y.protocol = 'http' LIMIT 1) IS NULL
-                            UNION ALL
-                            SELECT y.group_name FROM subscriptions y WHERE q.all_readers AND y.queue_id = q.id
+                            SELECT y.group_name FROM subscriptions y WHERE q.all_readers AND y.queue_id = q.id AND y.group_name <> ALL (q.workers)
                             UNION ALL
                             SELECT y.group_name FROM kafka_groups(q.id) y WHERE q.all_readers AND p.id > y.last_partition
                             UNION ALL
-                            SELECT y.group_name FROM cursors y WHERE q.all_readers AND y.partition_id = p.id) r(name)
+                            SELECT y.group_name FROM cursors y WHERE q.all_readers AND y.partition_id = p.id AND y.group_name <> ALL (q.workers)) r(name)
                      CROSS JOIN LATERAL group_position(p.id, r.name, (SELECT y.created_at FROM subscriptions y
                                                                          WHERE q.delete_completed AND y.queue_id = q.id AND y.group_name = r.name)) c) m
              WHERE f.end_offset IS NOT NULL AND (q.retention_groups <> '{}' OR q.delete_completed) AND q.deletes
