@@ -3,6 +3,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,6 +13,7 @@ import (
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/compat/testkit/poll"
+	"queenmq/queen/api"
 )
 
 // adviceSession runs commands, and the commands that their warnings advise.
@@ -78,18 +80,30 @@ func TestAdvisedCommandsWork(t *testing.T) {
 }
 
 func (s adviceSession) workers() {
-	s.warnsUntilFixed("queue set audited --preset jobs retentionGroups=audit", "has no workerGroups", `("audit")`)
+	s.warnsUntilFixed("queue set billed retentionGroups=billing", "keeps finished jobs", "workerGroups=billing")
+
+	s.run(0, "queue", "create", "mail", "--preset", "jobs")
+	s.run(0, "push", "mail", "1", "2")
+	var batch api.Batch
+	popped, _ := s.run(0, "pop", "mail", "--group", "mailers", "--batch", "1")
+	if err := json.Unmarshal([]byte(popped), &batch); err != nil {
+		s.Fatal(err)
+	}
+	s.contains(batch.Warning, `queue "mail" keeps finished jobs`, "workerGroups=mailers")
+	s.follow(batch.Warning)
+	popped, _ = s.run(0, "pop", "mail", "--group", "mailers")
+	if strings.Contains(popped, "warning") {
+		s.Errorf("a named worker gets a warning: %s", popped)
+	}
 
 	s.run(0, "queue", "create", "shared", "--preset", "jobs")
 	s.run(0, "push", "shared", "1")
 	s.run(0, "pop", "shared")
-	if _, warning := s.run(0, "queue", "set", "shared", "retryLimit=5"); warning != "" {
-		s.Errorf("a queue with one group gets the warning %s", warning)
+	popped, _ = s.run(0, "pop", "shared", "--group", "look")
+	if _, warning := s.run(0, "queue", "set", "shared", "retryLimit=5"); strings.Contains(popped, "warning") || warning != "" {
+		s.Errorf("a queue with workers gets a warning: %s%s", popped, warning)
 	}
-	s.run(0, "pop", "shared", "--group", "look")
-	_, warning := s.run(0, "queue", "set", "shared", "retryLimit=5")
-	s.contains(warning, "has no workerGroups", `("__QUEUE_MODE__", "look")`)
-	_, warning = s.run(0, "queue", "set", "shared", "workerGroups=__QUEUE_MODE__")
+	_, warning := s.run(0, "queue", "set", "shared", "workerGroups=__QUEUE_MODE__")
 	s.contains(warning, `does not wait for the other groups of "shared" ("look")`)
 	_, warning = s.run(0, "topic", "alter-config", "shared", "--set", "queen.worker.groups=look")
 	s.contains(warning, `its former workers ("__QUEUE_MODE__") have not run`)
@@ -97,9 +111,9 @@ func (s adviceSession) workers() {
 	s.contains(warning, `its former workers ("look") have not run`)
 
 	s.run(0, "push", "unread", "1")
-	s.run(0, "group", "seek", "late", "unread", "--to-end")
+	s.run(0, "group", "seek", "__QUEUE_MODE__", "unread", "--to-end")
 	_, warning = s.run(0, "queue", "set", "unread", "deleteCompleted=true")
-	s.contains(warning, `queue "unread" ("late") started after its oldest jobs`)
+	s.contains(warning, `queue "unread" ("__QUEUE_MODE__") started after its oldest jobs`)
 }
 
 func (s adviceSession) conversion() {

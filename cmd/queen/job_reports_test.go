@@ -95,6 +95,7 @@ func (s adviceSession) mistypedSeek() {
 	for _, args := range [][]string{{"--", group, "-a b"}, {"-p", "Default", "--", group, "-a b"}, {"typo", "fixed"}, {"__QUEUE_MODE__", "empty"}} {
 		seek := append([]string{"group", "seek", "--to-end"}, args...)
 		_, warning := s.run(0, seek...)
+		warning = strings.TrimPrefix(warning, "queen: unfinished messages that this seek skips: 1\n")
 		s.contains(warning, "the seek created")
 		if _, again := s.run(0, seek...); again != "" {
 			s.Errorf("queen %q warns of an existing group: %s", seek, again)

@@ -112,12 +112,18 @@ type GroupDeleted struct {
 
 // SeekResult is the response of POST /consumer-groups/{group}/queues/{queue}/seek.
 type SeekResult struct {
+	// Warning says that the seek creates the group.
+	Warning string `json:"warning,omitempty"`
 	Success bool   `json:"success"`
 	Group   string `json:"consumerGroup"`
 	Queue   string `json:"queue"`
+	// Skipped counts the unfinished messages that the seek passes in Partitions.
+	Skipped int64 `json:"skipped"`
+	// Gone counts the Partitions in which messages that the seek asks for have been deleted.
+	Gone int `json:"gone"`
 	// Next is the FromPartition of the next page, or 0 after the last.
 	Next int `json:"next,omitempty"`
-	// Timestamp accompanies Next in a seek by time. Send it with later pages, so that a relative time stays fixed.
+	// Timestamp accompanies Next or a dry run in a seek by time. Send it with later requests, so that a relative time stays fixed.
 	Timestamp  *Time             `json:"timestamp,omitempty"`
 	Partitions []PartitionOffset `json:"partitions"`
 }

@@ -42,6 +42,8 @@ type SeekRequest struct {
 	Partition string `json:"partition,omitempty"` // empty selects all
 	// FromPartition limits the seek to a page of partitions that starts at this number.
 	FromPartition *int `json:"fromPartition,omitempty"`
+	// DryRun returns the result of the seek, but moves nothing.
+	DryRun bool `json:"dryRun,omitempty"`
 }
 
 // ReplayRequest is the body of POST /dlq/replay. Only Queue is required.

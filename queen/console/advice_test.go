@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
@@ -26,7 +27,7 @@ func (s *site) finish(queue string, groups ...string) {
 func (s *site) abandon(queue string, groups ...string) {
 	s.finish(queue, groups...)
 	s.finish(queue)
-	must(s.engine.Pop(s.t.Context(), queen.PopRequest{Queue: queue, Group: "workers", Batch: 100, AutoAck: true}))
+	must(s.engine.Pop(s.t.Context(), queen.PopRequest{Queue: queue, Batch: 100, AutoAck: true}))
 	must(s.engine.Configure(s.t.Context(), queue, queen.OptionsPatch{Merge: true, DeleteCompleted: new(true)}))
 	enginetest.PassAnHour(s.t, s.db)
 }
@@ -84,9 +85,8 @@ func TestPagesAskForTheWorkersOfAJobQueue(t *testing.T) {
 	v.post("/topics/new-jobs", "queue", "jobs").want(200)
 	s.push(queen.Message{Queue: "jobs", Value: []byte("{}")})
 	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "jobs", Group: "<i>", FromEnd: true}))
-	v.get("/topic", "topic", "jobs").want(200, `queue "jobs" ("<i>") started after its oldest jobs`).lacks("<i>")
 	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "jobs", Group: "w"}))
-	v.get("/").want(200, `Job queue "jobs" has no workerGroups`, `("<i>", "w")`).lacks("oldest jobs")
+	v.get("/").want(200, `Queue "jobs" keeps finished jobs`, `("<i>", "w")`, `queen queue set jobs 'workerGroups=<i>,w'`).lacks("<i>")
 
 	v.post("/topics/new-jobs", "queue", "edited").want(200)
 	s.finish("edited", "look")
@@ -95,9 +95,31 @@ func TestPagesAskForTheWorkersOfAJobQueue(t *testing.T) {
 
 	s.addUser("u", accesstest.Allow("u", access.DescribeConfigs, access.Topic("jobs")), accesstest.Allow("u", access.Describe, access.Topic("jobs")),
 		accesstest.Allow("u", access.Describe, access.Group("w")))
-	s.logIn("u").get("/topic/partitions", "topic", "jobs").want(200, `its jobs ("w")`)
+	s.logIn("u").get("/topic/partitions", "topic", "jobs").want(200, "only named groups read it", "workerGroups=GROUP")
 	s.addUser("other", accesstest.Allow("other", access.Describe, access.Topic("jobs")))
 	s.logIn("other").get("/topic/partitions", "topic", "jobs").want(200).lacks("workerGroups")
+
+	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "jobs", FromEnd: true}))
+	v.get("/topic", "topic", "jobs").want(200, `queue "jobs" ("__QUEUE_MODE__") started after its oldest jobs`).lacks("keeps finished jobs")
+}
+
+func TestAResetShowsWhatItSkips(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	v := visit(t, s.url)
+	for range 4 {
+		s.push(queen.Message{Queue: "q", Value: []byte("{}")})
+	}
+	reset := func(params ...any) response {
+		return v.post("/group/reset", append([]any{"group", "g", "topic", "q"}, params...)...)
+	}
+	ahead := time.Now().Add(50 * time.Minute).UTC().Format(time.RFC3339)
+	reset("to", "time", "at", ahead).want(400, "in the future")
+	reset("to", "time", "at", ahead, "confirm", "yes").want(400, "in the future")
+	reset("to", "end").want(200, "This skips 4 unfinished messages.")
+	reset("to", "end", "confirm", "yes").want(200, "That skipped 4 unfinished messages.")
+	check(s.engine.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("q", 0), Before: 4}})[0].Err)
+	reset("to", "time", "at", "-1h").want(200, "This skips 0 unfinished messages.", "In 1 partition, the log no longer reaches back that far")
 }
 
 func TestPagesNameIdleGroups(t *testing.T) {

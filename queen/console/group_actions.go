@@ -43,37 +43,63 @@ func (c *Console) resetOffsets(r *request) error {
 		scope = "Partition " + partition
 	}
 	back := link("/group", "group", groupName(group), "topic", topic)
-	if ok, err := r.confirmed(confirmation{
+	question := confirmation{
 		Title: "Reset the offsets of " + groupLabel(group) + "?", Button: "Reset offsets", Back: back,
 		Text: "The group will skip earlier messages and receive all later ones, even if it has processed them. " +
 			"Leases of HTTP consumers end. Kafka consumers rejoin the group and continue at its committed offsets.",
-		Details: []string{scope + " of " + topic + " → " + target},
-	}); !ok {
-		return err
 	}
-	moved, err := r.seek(group, topic, partition, to)
-	if err != nil && moved > 0 {
-		return fmt.Errorf("stopped after at least %s: %w", plural(moved, "partition"), err)
+	to.DryRun = !r.Has("confirm")
+	sum, err := r.seek(group, topic, partition, to)
+	if err != nil && sum.partitions > 0 && !to.DryRun {
+		return fmt.Errorf("stopped after at least %s: %w", plural(sum.partitions, "partition"), err)
 	} else if err != nil {
 		return err
 	}
-	return r.done(back, "Reset %s to %s.", plural(moved, "partition"), target)
+	question.Details = []string{scope + " of " + topic + " → " + target, sum.effects("This skips")}
+	if ok, err := r.confirmed(question); !ok {
+		return err
+	}
+	return r.done(back, "Reset %s to %s. %s", plural(sum.partitions, "partition"), target, sum.effects("That skipped"))
 }
 
-// seek moves a group in one partition or in all, and returns their number.
-func (r *request) seek(group, topic, partition string, to queen.SeekTo) (moved int, _ error) {
+// seekSum sums up the results of a seek.
+type seekSum struct{ partitions, skipped, gone int }
+
+func (s *seekSum) add(moved []queen.Sought) {
+	s.partitions += len(moved)
+	for _, p := range moved {
+		s.skipped += int(p.Skipped)
+		if p.Gone {
+			s.gone++
+		}
+	}
+}
+
+// effects returns sentences on the messages that the group does not get. They begin with the given words.
+func (s *seekSum) effects(skips string) string {
+	text := skips + " " + plural(s.skipped, "unfinished message") + "."
+	if s.gone > 0 {
+		text += " In " + plural(s.gone, "partition") + ", the log no longer reaches back that far, so the deleted messages will not come again."
+	}
+	return text
+}
+
+// seek moves a group in one partition or in all.
+func (r *request) seek(group, topic, partition string, to queen.SeekTo) (sum seekSum, _ error) {
 	ctx, cancel := r.stepContext()
 	defer cancel()
 	if partition != "" {
 		one, err := r.caller.Seek(ctx, group, topic, partition, to)
-		return len(one), err
+		sum.add(one)
+		return sum, err
 	}
 	for from := 0; ; {
 		page, next, err := r.caller.SeekPage(ctx, group, topic, from, to)
-		moved, from = moved+len(page), next
+		sum.add(page)
 		if err != nil || next == 0 {
-			return moved, err
+			return sum, err
 		}
+		from = next
 	}
 }
 

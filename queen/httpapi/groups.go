@@ -174,7 +174,7 @@ func (s *Server) deleteGroup(x *exchange) (response, error) {
 const oneTarget = "toEnd, toStart, timestamp or offset"
 
 // seekGroup serves POST /api/v1/consumer-groups/{group}/queues/{queue}/seek {"toEnd":true |
-// "toStart":true | "timestamp":"…" | "offset":N, "partition"?, "fromPartition"?}. It moves the group's committed
+// "toStart":true | "timestamp":"…" | "offset":N, "partition"?, "fromPartition"?, "dryRun"?}. It moves the group's committed
 // offset in the named partition, in a page of partitions, or in all. "offset" requires "partition".
 func (s *Server) seekGroup(x *exchange) (response, error) {
 	r, err := x.jsonBody()
@@ -198,7 +198,7 @@ func (s *Server) seekGroup(x *exchange) (response, error) {
 		}
 		null := r.skipNull()
 		if null { // same as omitting the field
-			if name == "toEnd" || name == "toStart" || name == "timestamp" || name == "offset" || name == "fromPartition" {
+			if name == "toEnd" || name == "toStart" || name == "timestamp" || name == "offset" || name == "fromPartition" || name == "dryRun" {
 				return nil
 			}
 			return refuse("unknown_field", notKnown)
@@ -206,6 +206,11 @@ func (s *Server) seekGroup(x *exchange) (response, error) {
 		if name == "fromPartition" {
 			var err error
 			from, err = r.integer(0, math.MaxInt32)
+			return err
+		}
+		if name == "dryRun" {
+			var err error
+			to.DryRun, err = r.boolean()
 			return err
 		}
 		targets++
@@ -228,7 +233,7 @@ func (s *Server) seekGroup(x *exchange) (response, error) {
 	defer cancel()
 	var warning string
 	if from <= 0 {
-		warning = s.newGroupWarning(ctx, x)
+		warning = s.newGroupWarning(ctx, x, to.DryRun)
 	}
 	switch {
 	case from >= 0:
@@ -240,7 +245,7 @@ func (s *Server) seekGroup(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	return okJSON(seekResult(x, moved, warning)), nil
+	return okJSON(seekResult(x, to, moved, warning)), nil
 }
 
 func seekMember(r *reader, name string, to *queen.SeekTo) error {

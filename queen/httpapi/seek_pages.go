@@ -16,14 +16,9 @@ import (
 	"queenmq/queen/internal/model"
 )
 
-type seekResponse struct {
-	Warning string `json:"warning,omitempty"`
-	api.SeekResult
-}
-
 // newGroupWarning returns the warning for a seek that is about to create its group in the queue. A
 // mistyped group would never read, and could keep messages from being deleted.
-func (s *Server) newGroupWarning(ctx context.Context, x *exchange) string {
+func (s *Server) newGroupWarning(ctx context.Context, x *exchange, dryRun bool) string {
 	group, queue := x.names.group, x.names.queue
 	if !x.caller.Can(admin.SeekGroup, queue, group) {
 		return ""
@@ -31,15 +26,33 @@ func (s *Server) newGroupWarning(ctx context.Context, x *exchange) string {
 	if queues, err := s.optional.QueuesOfGroup(ctx, group); err != nil || slices.Contains(queues, queue) {
 		return ""
 	}
+	if dryRun {
+		return fmt.Sprintf("the seek would create group %q in queue %q", groupName(group), queue)
+	}
 	return fmt.Sprintf("the seek created group %q in queue %q; if that was a mistake, run: %s", groupName(group), queue, model.DeleteGroupCommand(group, queue))
 }
 
 // seekResult returns the response to a seek that moved the given partitions.
-func seekResult(x *exchange, moved []queen.Sought, warning string) seekResponse {
-	offsets := convert(moved, func(p *queen.Sought) api.PartitionOffset {
+func seekResult(x *exchange, to queen.SeekTo, moved []queen.Sought, warning string) api.SeekResult {
+	result := api.SeekResult{Warning: warning, Success: true, Group: groupName(x.names.group), Queue: x.names.queue}
+	result.Partitions = addSought(&result, moved)
+	if to.DryRun {
+		result.Timestamp = timeOrNull(to.Time)
+	}
+	return result
+}
+
+// addSought adds the effects of a seek in some partitions to a result's totals, and returns their offsets.
+func addSought(result *api.SeekResult, moved []queen.Sought) []api.PartitionOffset {
+	for _, p := range moved {
+		result.Skipped += p.Skipped
+		if p.Gone {
+			result.Gone++
+		}
+	}
+	return convert(moved, func(p *queen.Sought) api.PartitionOffset {
 		return api.PartitionOffset{Partition: p.Partition, PartitionID: p.PartitionID, Number: p.Number, Offset: p.Offset}
 	})
-	return seekResponse{warning, api.SeekResult{Success: true, Group: groupName(x.names.group), Queue: x.names.queue, Partitions: offsets}}
 }
 
 // seekPage seeks in one page of partitions.
@@ -48,7 +61,7 @@ func seekPage(ctx context.Context, x *exchange, from int, to queen.SeekTo, warni
 	if err != nil {
 		return response{}, err
 	}
-	result := seekResult(x, moved, warning)
+	result := seekResult(x, to, moved, warning)
 	if next != 0 {
 		result.Next, result.Timestamp = next, timeOrNull(to.Time)
 	}
@@ -63,18 +76,18 @@ func seekAll(ctx context.Context, x *exchange, to queen.SeekTo, warning string) 
 		return response{}, err
 	}
 	if next == 0 {
-		return okJSON(seekResult(x, moved, warning)), nil
+		return okJSON(seekResult(x, to, moved, warning)), nil
 	}
 	const tail = "]}" // the partitions are the last member
-	body := newCompressedBody()
-	body.add(bytes.TrimSuffix(encode(seekResult(x, nil, warning)), []byte(tail)))
+	totals, body := seekResult(x, to, nil, warning), newCompressedBody()
 	for separator := ""; ; {
 		if len(moved) > 0 {
-			list := encode(seekResult(x, moved, warning).Partitions)
+			list := encode(addSought(&totals, moved))
 			body.add(append([]byte(separator), list[1:len(list)-1]...))
 			separator = ","
 		}
 		if next == 0 {
+			body.head = bytes.TrimSuffix(encode(totals), []byte(tail))
 			body.add([]byte(tail))
 			return response{handler: body}, nil
 		}
@@ -87,7 +100,8 @@ func seekAll(ctx context.Context, x *exchange, to queen.SeekTo, warning string) 
 
 // compressedBody is a JSON response that is compressed only while it is in memory.
 type compressedBody struct {
-	size   int // before compression
+	head   []byte // sent before the data
+	size   int    // of the data before compression
 	data   bytes.Buffer
 	writer *flate.Writer
 }
@@ -110,6 +124,7 @@ func (b *compressedBody) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	h.Set("Cache-Control", "no-store")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Content-Type", "application/json")
-	h.Set("Content-Length", strconv.Itoa(b.size))
+	h.Set("Content-Length", strconv.Itoa(len(b.head)+b.size))
+	_, _ = w.Write(b.head)
 	_, _ = io.CopyN(w, flate.NewReader(&b.data), int64(b.size)) // fails only if the client has gone
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"queenmq/queen"
 	"queenmq/queen/api"
@@ -28,8 +29,17 @@ func TestASeekListsAllPartitionsUnlessAskedForPages(t *testing.T) {
 		must(t, json.Unmarshal(w.Body.Bytes(), &result))
 		return result
 	}
-	all := seek(`{"toEnd":true,"fromPartition":null}`, http.StatusOK)
-	first := seek(`{"timestamp":"-1h","fromPartition":0}`, http.StatusOK)
+	for _, partition := range []string{"0", "2000"} {
+		must(t, e.Push(t.Context(), []queen.Message{{Queue: "q", Partition: partition, Value: []byte("1")}})[0].Err)
+	}
+	planned := seek(`{"toEnd":true,"dryRun":true}`, http.StatusOK)
+	all := seek(`{"toEnd":true,"fromPartition":null,"dryRun":null}`, http.StatusOK)
+	if planned.Skipped != 2 || all.Skipped != 2 || !slices.Equal(planned.Partitions, all.Partitions) {
+		t.Errorf("the dry run skips %d messages, and the seek %d", planned.Skipped, all.Skipped)
+	}
+	seek(`{"timestamp":"2999-01-01T00:00:00Z"}`, http.StatusBadRequest)
+	seek(`{"toEnd":true,"dryRun":"yes"}`, http.StatusBadRequest)
+	first := seek(`{"timestamp":"`+time.Now().Add(time.Second).UTC().Format(time.RFC3339Nano)+`","fromPartition":0}`, http.StatusOK)
 	last := seek(`{"toEnd":true,"fromPartition":2000}`, http.StatusOK)
 	if len(all.Partitions) != 2001 || all.Next != 0 || !all.Success || !slices.Equal(all.Partitions, append(first.Partitions, last.Partitions...)) {
 		t.Errorf("%d partitions at once, %d and %d in pages", len(all.Partitions), len(first.Partitions), len(last.Partitions))

@@ -69,6 +69,7 @@ func TestEveryTimeTakesEveryForm(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{})
 	wantResponse(t, s, "POST push", item(`"payload":1`), "queued")
+	wantResponse(t, s, "POST consumer-groups/g/queues/q/seek", `{"toStart":true}`, `"success":true`) // creates the group
 	const schedule = `[{"op":"schedule","queue":"timed","timerKey":"k","data":1,"deliverAt":`
 	day := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, 2)
 	for field, want := range map[string]time.Time{
@@ -79,7 +80,7 @@ func TestEveryTimeTakesEveryForm(t *testing.T) {
 	} {
 		began, relative, param := time.Now(), want.IsZero(), url.QueryEscape(strings.Trim(field, `"`))
 		right := func(got time.Time) bool { return got.Equal(want) || relative && since(began, got.Add(time.Hour)) }
-		wantResponse(t, s, "POST consumer-groups/g/queues/q/seek", `{"timestamp":`+field+`}`, `"success":true`)
+		wantResponse(t, s, "POST consumer-groups/g/queues/q/seek", `{"timestamp":`+field+`}`, map[bool]string{true: `"success":true`, false: "in the future"}[relative])
 		var subscription api.Subscription
 		must(t, json.Unmarshal(do(s, "POST", "/api/v1/consumer-groups/g/subscription", `{"subscriptionTimestamp":`+field+`}`).Body.Bytes(), &subscription))
 		wantResponse(t, s, "POST partitions/changed", `{"entries":[{"queue":"q","since":`+field+`}]}`, "safeTime")

@@ -22,12 +22,13 @@ type Expiry struct {
 	Seen   time.Duration
 }
 
-// SeekTo is the target of a seek. Set exactly one field.
+// SeekTo is the target of a seek. Set exactly one of Start, End, Time and Offset.
 type SeekTo struct {
 	Start  bool      // the log start
 	End    bool      // the last stable offset, for new messages only
-	Time   time.Time // the first message with this timestamp or later, or else the log end
+	Time   time.Time // the first message with this timestamp or later, or else the log end; it must not lie in the future
 	Offset *int64    // this offset in each selected partition
+	DryRun bool      // return the result, but move nothing
 }
 
 // Sought is a group's offset in a partition after Seek.
@@ -36,6 +37,10 @@ type Sought struct {
 	PartitionID int64
 	Number      int
 	Offset      int64
+	// Skipped counts the offsets below Offset that the group had yet to finish when the seek began.
+	Skipped int64
+	// Gone means that the log no longer reaches back to the target. For Start, it means that all messages were deleted.
+	Gone bool
 }
 
 // GroupDeletion selects the offsets of a group to delete.

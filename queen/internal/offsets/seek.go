@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
@@ -15,6 +16,9 @@ import (
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
+
+// clockSkewMax is how far the time of a seek may lie ahead of the broker's clock, because a client's clock may too.
+const clockSkewMax = 5 * time.Second
 
 // seek is one request to move a group in a queue.
 type seek struct {
@@ -26,6 +30,10 @@ type seek struct {
 }
 
 func (svc *Service) newSeek(ctx context.Context, group, queueName string, to queentype.SeekTo) (s seek, err error) {
+	if now := time.Now(); to.Time.After(now.Add(clockSkewMax)) {
+		return s, fmt.Errorf("%w: the time %s lies in the future, because it is now %s; check its time zone, or seek to the end to skip all stored messages",
+			model.ErrInvalidRequest, to.Time.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
+	}
 	s = seek{Service: svc, to: to}
 	s.group, err = model.StoredHTTPGroup(group)
 	if err == nil {
@@ -51,7 +59,7 @@ func (svc *Service) Seek(ctx context.Context, group, queueName, partitionName st
 		if err != nil {
 			return nil, err
 		}
-		return s.store(ctx, moves)
+		return s.apply(ctx, moves)
 	}
 	var all []queentype.Sought
 	for from := 0; ; {
@@ -87,7 +95,7 @@ func (s seek) page(ctx context.Context, from int) (page []queentype.Sought, next
 		}
 	}
 	if err == nil {
-		page, err = s.store(ctx, moves)
+		page, err = s.apply(ctx, moves)
 	}
 	if err != nil {
 		return nil, 0, err
@@ -95,7 +103,7 @@ func (s seek) page(ctx context.Context, from int) (page []queentype.Sought, next
 	return page, next, nil
 }
 
-func (s seek) pageTargets(ctx context.Context, from int) (moves []move, next int, err error) {
+func (s seek) pageTargets(ctx context.Context, from int) (moves []target, next int, err error) {
 	parts, next, err := s.catalog.PartitionPage(ctx, s.queue, from, commitRowsMax)
 	if err != nil {
 		return nil, 0, err
@@ -106,7 +114,7 @@ func (s seek) pageTargets(ctx context.Context, from int) (moves []move, next int
 }
 
 // targets returns a move for each partition that still exists.
-func (s seek) targets(ctx context.Context, parts []*catalog.Partition) ([]move, error) {
+func (s seek) targets(ctx context.Context, parts []*catalog.Partition) ([]target, error) {
 	ids := make([]int64, len(parts))
 	for i, p := range parts {
 		ids[i] = p.ID
@@ -127,28 +135,76 @@ func (s seek) targets(ctx context.Context, parts []*catalog.Partition) ([]move, 
 			return nil, err
 		}
 	}
-	moves := make([]move, 0, len(parts))
+	moves := make([]target, 0, len(parts))
 	for i, p := range parts {
 		m := watermarks[i]
-		target := m.LastStable()
+		offset := m.LastStable()
 		switch {
 		case !m.Found:
 			continue
 		case s.to.Offset != nil:
-			target = *s.to.Offset
-			if target < m.LogStart || target > m.NextOffset {
+			offset = *s.to.Offset
+			if offset < m.LogStart || offset > m.NextOffset {
 				return nil, fmt.Errorf("%w: partition %q has offsets %d to %d; cannot seek to %d",
-					model.ErrOffsetOutOfRange, p.Name, m.LogStart, m.NextOffset, target)
+					model.ErrOffsetOutOfRange, p.Name, m.LogStart, m.NextOffset, offset)
 			}
 		case s.to.Start:
-			target = m.LogStart
+			offset = m.LogStart
 		}
 		if atTime != nil && atTime[i] >= 0 { // otherwise all messages are older
-			target = min(atTime[i], m.LastStable())
+			offset = min(atTime[i], m.LastStable())
 		}
-		moves = append(moves, move{len(moves), p, store.CursorRow{Partition: p.ID, Offset: target, Epoch: -1}})
+		moves = append(moves, target{
+			move{len(moves), p, store.CursorRow{Partition: p.ID, Offset: offset, Epoch: -1}}, m.LogStart > 0 && m.LogStart == m.NextOffset,
+		})
 	}
 	return moves, nil
+}
+
+// target is the move that a seek makes in one partition.
+type target struct {
+	move
+	emptied bool // all messages of the partition were deleted
+}
+
+type effectsQuery struct {
+	Group      string
+	Partitions []int64
+	Offsets    []int64
+	Time       *time.Time
+}
+
+type effect struct {
+	Skipped int64
+	Gone    bool
+}
+
+var seekEffects = store.Query[effectsQuery, effect]("seek_effects")
+
+// apply returns the result of the seek for each target, and moves the group there unless the seek is a dry run.
+func (s seek) apply(ctx context.Context, targets []target) ([]queentype.Sought, error) {
+	query, moves := effectsQuery{Group: s.group}, make([]move, len(targets))
+	if !s.to.Time.IsZero() {
+		query.Time = &s.to.Time
+	}
+	for i, t := range targets {
+		query.Partitions, query.Offsets, moves[i] = append(query.Partitions, t.to.ID), append(query.Offsets, t.row.Offset), t.move
+	}
+	effects, err := seekEffects(ctx, s.db, query)
+	if err != nil {
+		return nil, dbcall.Wrap("seek", err)
+	}
+	out := make([]queentype.Sought, len(targets))
+	for i, t := range targets {
+		out[i] = queentype.Sought{
+			Partition: t.to.Name, PartitionID: t.to.ID, Number: int(t.to.Number), Offset: t.row.Offset,
+			Skipped: effects[i].Skipped, Gone: effects[i].Gone || s.to.Start && t.emptied,
+		}
+	}
+	if s.to.DryRun {
+		return out, nil
+	}
+	return s.store(ctx, moves, out)
 }
 
 type backlogs struct {
@@ -174,8 +230,9 @@ func (s seek) skipBacklogs(ctx context.Context, moves []move) error {
 	}
 }
 
-// store moves the group to the targets, or to the log start where retention has passed them since.
-func (s seek) store(ctx context.Context, moves []move) ([]queentype.Sought, error) {
+// store moves the group to the targets, or to the log start where retention has passed them since. It updates
+// and returns out, which has the expected result of each move.
+func (s seek) store(ctx context.Context, moves []move, out []queentype.Sought) ([]queentype.Sought, error) {
 	if err := s.skipBacklogs(ctx, moves); err != nil {
 		return nil, err
 	}
@@ -192,13 +249,12 @@ func (s seek) store(ctx context.Context, moves []move) ([]queentype.Sought, erro
 		_, err := write(nil)
 		return nil, dbcall.Wrap("seek", err)
 	}
-	out := make([]queentype.Sought, len(moves))
 	var missing *catalog.Partition
 	_, err := s.commit(s.group, moves, write, func(m move, deleted bool) {
 		if deleted {
-			missing = m.to
-		} else {
-			out[m.i] = queentype.Sought{Partition: m.to.Name, PartitionID: m.to.ID, Number: int(m.to.Number), Offset: offsets[0]}
+			missing, out[m.i] = m.to, queentype.Sought{}
+		} else if offsets[0] > m.row.Offset {
+			out[m.i].Offset, out[m.i].Gone = offsets[0], true
 		}
 		offsets = offsets[1:]
 	})

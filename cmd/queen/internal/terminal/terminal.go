@@ -11,6 +11,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/sys/unix"
 )
 
 // Escape replaces control characters (including C1), bidirectional overrides, other
@@ -66,6 +68,20 @@ func escapeRunes(s string, escape func(b *strings.Builder, r rune, raw string)) 
 		s = s[n:]
 	}
 	return b.String()
+}
+
+// Interactive reports whether both streams are terminals, so that a person can answer a question. Unlike Is, it rules out /dev/null.
+func Interactive(in io.Reader, out io.Writer) bool {
+	for _, stream := range []any{in, out} {
+		f, ok := stream.(*os.File)
+		if !ok {
+			return false
+		}
+		if _, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ); err != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // Is reports whether w is a terminal or another character device.

@@ -119,7 +119,7 @@ func TestSeekMovesAGroup(t *testing.T) {
 		t.Errorf("ack after the seek: %v, want lease lost", late[0].Err)
 	}
 	f("", queen.SeekTo{Time: first}, " a=0 b=0")
-	f("", queen.SeekTo{Time: time.Now().Add(24 * time.Hour)}, " a=3 b=2")
+	f("", queen.SeekTo{Time: time.Now().Add(time.Second)}, " a=3 b=2")
 	f("", queen.SeekTo{Start: true}, " a=0 b=0")
 	f("a", offset(2), " a=2")
 	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Partition: "a", Group: "g", Batch: 9}); len(got.Messages) != 1 || got.Messages[0].Offset != 2 {
