@@ -3,6 +3,7 @@ package deliverymodel_test
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"queenmq/queen"
 )
@@ -43,6 +44,16 @@ func (s *sequence) seekTo(target string) {
 			to = queen.SeekTo{Offset: new(p.start + s.rand.Int64N(int64(len(p.log))-p.start+1))}
 		}
 	}
+	if s.chance(10) {
+		_, err := s.broker.Seek(s.ctx, s.groupName, q.name, name, queen.SeekTo{Time: time.Now().Add(time.Hour)})
+		s.wantError(err, queen.ErrInvalidRequest)
+	}
+	if s.chance(10) { // later steps would notice a move
+		to.DryRun = true
+		_, err := s.broker.Seek(s.ctx, s.groupName, q.name, name, to)
+		s.must(err)
+		return
+	}
 	got, err := s.broker.Seek(s.ctx, s.groupName, q.name, name, to)
 	s.logf("seek group %q in %s/%s to the %s: %v %v", s.groupName, q.name, name, target, got, err)
 	if q.groups[s.groupName] == nil && s.shareGroups[s.groupName] {
@@ -52,7 +63,6 @@ func (s *sequence) seekTo(target string) {
 	s.must(err)
 	if q.groups[s.groupName] == nil {
 		s.subscribe(q, s.groupName, q.defaultKind(), 0)
-		q.groups[s.groupName].onlyMoved = s.groupName != ""
 	}
 	if len(got) != len(partitions) {
 		s.t.Fatalf("the seek moved %d partitions, want %d", len(got), len(partitions))
@@ -64,6 +74,10 @@ func (s *sequence) seekTo(target string) {
 		want := map[string]*int64{"start": &p.start, "end": new(int64(len(p.log))), "offset": to.Offset}[target]
 		if moved.Offset != *want {
 			s.t.Fatalf("the seek returned offset %d in %s, want %d", moved.Offset, p.name, *want)
+		}
+		skipped, gone := q.progressIn(g, p).skippedBy(*want), target == "start" && p.start > 0 && p.start == int64(len(p.log))
+		if s.withWorkers && moved.Skipped != skipped || moved.Gone != gone {
+			s.t.Fatalf("the seek returned %+v, want %d skipped and gone %t", moved, skipped, gone)
 		}
 		s.discard(q.progressIn(g, p))
 		s.restartRuns(q.progressIn(g, p), *want)

@@ -72,7 +72,11 @@ func (s *sequence) retainAroundAChange() {
 		return
 	}
 	if s.chance(70) {
-		s.setOptions(queen.OptionsPatch{Merge: true, DeleteCompleted: new(true)})
+		patch := queen.OptionsPatch{Merge: true, DeleteCompleted: new(true)}
+		if s.groupName != "" && s.chance(50) {
+			patch.WorkerGroups = &[]string{s.groupName}
+		}
+		s.setOptions(patch)
 		s.drain()
 	}
 	s.logf("retention chooses")

@@ -20,7 +20,7 @@ func TestWorkersFollowTheModel(t *testing.T) {
 		s := c.newSequence(t, []kind{ordered, unordered, share})
 		defer s.cleanUp()
 		s.drawChoices(t)
-		s.withWorkers, s.withControl, s.withKafkaGroup, s.withConversions = true, true, s.chance(40), s.chance(30)
+		s.withWorkers, s.withControl, s.withKafkaGroup, s.withConversions = true, true, s.chance(60), s.chance(30)
 		s.run((*sequence).nameWorkers)
 		s.runDelivery()
 	})
@@ -37,10 +37,16 @@ var workerOperations = []operation[*sequence]{
 
 // nameWorkers makes the queue a job queue that deletes completed jobs, with or without workerGroups.
 func (s *sequence) nameWorkers() {
+	workers := pick(s, []string{}, []string{}, []string{s.groupName}, s.groupNames[:2])
+	if s.withKafkaGroup && s.chance(40) {
+		workers = append(slices.Clone(workers), s.kafkaGroupName())
+	}
+	if q := s.queues[s.queueName]; q != nil && !slices.ContainsFunc(q.options.WorkerGroups, isKafkaGroup) && slices.ContainsFunc(workers, isKafkaGroup) {
+		q.kafka.becomeWorker(q)
+	}
 	s.setOptions(queen.OptionsPatch{
 		Merge: true, Unordered: new(s.chance(70)), MaxDeliveries: new(pick(s, 0, 25, 25)), DeleteCompleted: new(s.chance(85)),
-		WorkerGroups:    new(pick(s, []string{}, []string{}, []string{s.groupName}, s.groupNames[:2])),
-		RetentionGroups: new(pick(s, []string{}, []string{}, s.groupNames[2:])),
+		WorkerGroups: &workers, RetentionGroups: new(pick(s, []string{}, []string{}, s.groupNames[2:])),
 	})
 }
 
@@ -74,14 +80,11 @@ func (s *sequence) drainAndRetain() {
 
 // shareStart returns the step after which a new share group gets the messages of a queue.
 func (s *sequence) shareStart(q *queue) int {
-	if reset := s.shareResets[s.groupName]; reset == "earliest" || reset == "" && q.isJobQueue() {
+	o := &q.options
+	if reset := s.shareResets[s.groupName]; reset == "earliest" || reset == "" && (len(o.WorkerGroups) > 0 || o.Unordered || o.MaxDeliveries > 0) {
 		return 0
 	}
 	return s.now
-}
-
-func (q *queue) isJobQueue() bool {
-	return len(q.options.WorkerGroups) > 0 || q.options.Unordered || q.options.MaxDeliveries > 0
 }
 
 // awaitsWorker reports whether a group in workerGroups has yet to start.
@@ -89,36 +92,52 @@ func (q *queue) awaitsWorker() bool {
 	return slices.ContainsFunc(q.options.WorkerGroups, func(name string) bool { return q.groups[name] == nil })
 }
 
-// workers returns the groups for which a job queue keeps its jobs.
-func (q *queue) workers() []string {
+// deletableTo returns the offset below which retention may delete. The workers must have run every message below it, and the
+// other groups for which the queue waits must have passed them.
+func (q *queue) deletableTo(p *partition) int64 {
 	o := &q.options
-	if len(o.WorkerGroups) > 0 || !q.isJobQueue() {
-		return o.WorkerGroups
+	if !o.DeleteCompleted && len(o.RetentionGroups) == 0 {
+		return p.start
 	}
-	started := slices.DeleteFunc(slices.Sorted(maps.Keys(q.groups)), func(name string) bool { return q.groups[name].onlyMoved })
-	chosen := slices.DeleteFunc(slices.Clone(started), func(name string) bool { return !slices.Contains(o.RetentionGroups, name) })
-	switch {
-	case len(chosen) > 0 && !o.DeleteCompleted:
-		return chosen
-	case len(started) > 0:
-		return started
+	workers, others, to := o.WorkerGroups, o.RetentionGroups, int64(len(p.log))
+	if len(workers) == 0 {
+		workers = []string{""}
 	}
-	return []string{""}
-}
-
-// keptForWorkers reports whether a partition's oldest job lies before the start of a named worker, or of all guessed ones.
-// With deleteCompleted alone, all groups count.
-func (q *queue) keptForWorkers(p *partition) bool {
-	workers, late := q.workers(), 0
-	if !q.isJobQueue() && q.options.DeleteCompleted && q.kafka.offset(p) < 0 {
-		workers = slices.Collect(maps.Keys(q.groups))
-	}
-	for _, name := range workers {
-		if g := q.groups[name]; g != nil && q.progressIn(g, p).started > p.start {
-			late++
+	if o.DeleteCompleted && len(o.WorkerGroups) == 0 {
+		others = slices.AppendSeq(slices.Clone(others), maps.Keys(q.groups))
+		if offset := q.kafkaOffset(p); offset >= 0 {
+			to = max(p.start, offset)
 		}
 	}
-	return late > 0 && (late == len(workers) || len(q.options.WorkerGroups) > 0)
+	for _, name := range slices.Concat(workers, others) {
+		if isKafkaGroup(name) {
+			if q.kafka == nil || q.kafka.starts[p] > p.start {
+				return p.start
+			}
+			to = min(to, max(p.start, q.kafkaOffset(p)))
+			continue
+		}
+		g := q.groups[name]
+		if g == nil || slices.Contains(workers, name) && q.progressIn(g, p).started > p.start {
+			return p.start
+		}
+		for _, offset := range q.progressIn(g, p).unfinished() {
+			if offset >= p.start {
+				to = min(to, offset)
+			}
+		}
+	}
+	return to
+}
+
+// skippedBy counts the unfinished jobs that a seek to target passes. Replays are dead letters again afterwards.
+func (pr *progress) skippedBy(target int64) (n int64) {
+	for _, offset := range pr.unfinished() {
+		if offset < target && pr.record(offset).replay == nil {
+			n++
+		}
+	}
+	return n
 }
 
 // skipped reports whether a group has passed a stored job without running it.
