@@ -60,16 +60,15 @@ type message struct {
 
 // group is a group in one queue.
 type group struct {
-	name      string
-	kind      kind
-	since     int // where it has no offset, it gets the messages stored after this step
-	paused    bool
-	byKey     bool
-	onlyMoved bool // a seek has created it, and it has yet to consume
-	progress  map[*partition]*progress
-	outcomes  map[place]string // of the finished jobs that were not completed
-	removed   map[place]string // expired, purged or skipped, for the jobs that it had not finished when their messages were deleted
-	replays   map[place]string // the ids for which jobs were replayed under dedupUntil=completed
+	name     string
+	kind     kind
+	since    int // where it has no offset, it gets the messages stored after this step
+	paused   bool
+	byKey    bool
+	progress map[*partition]*progress
+	outcomes map[place]string // of the finished jobs that were not completed
+	removed  map[place]string // expired, purged or skipped, for the jobs that it had not finished when their messages were deleted
+	replays  map[place]string // the ids for which jobs were replayed under dedupUntil=completed
 }
 
 // progress is a group's state in a partition. A seek replaces it.
@@ -269,34 +268,4 @@ func (pr *progress) cancelReplays(below int64) {
 			r.done, r.replay, r.lease = true, nil, nil
 		}
 	}
-}
-
-// deletableTo returns the offset below which retention may delete.
-func (q *queue) deletableTo(p *partition) int64 {
-	if !q.options.DeleteCompleted && len(q.options.RetentionGroups) == 0 || q.keptForWorkers(p) {
-		return p.start
-	}
-	names := slices.Concat(q.options.RetentionGroups, q.workers())
-	allReaders := q.options.DeleteCompleted && len(q.options.WorkerGroups) == 0
-	if allReaders {
-		names = slices.AppendSeq(names, maps.Keys(q.groups))
-	}
-	to := int64(len(p.log))
-	if offset := q.kafka.offset(p); allReaders && offset >= 0 {
-		to = max(p.start, offset)
-	} else if len(names) == 0 {
-		return p.start
-	}
-	for _, name := range names {
-		g := q.groups[name]
-		if g == nil {
-			return p.start
-		}
-		for _, o := range q.progressIn(g, p).unfinished() {
-			if o >= p.start {
-				to = min(to, o)
-			}
-		}
-	}
-	return to
 }

@@ -119,7 +119,6 @@ func (s *sequence) join(r *queen.PopRequest, early bool, err error) (states []*p
 				q.groups[r.Group].byKey = byKey
 			}
 		}
-		q.groups[r.Group].onlyMoved = false
 		for _, pr := range q.progressOf(q.groups[r.Group]) {
 			if r.Partition == "" || r.Partition == pr.p.name {
 				states = append(states, pr)
