@@ -32,6 +32,8 @@ type Batch struct {
 	CumulativeAck bool `json:"cumulativeAck,omitempty"`
 	// LastDelivery means that maxDeliveries permits no other delivery of the message.
 	LastDelivery bool `json:"lastDelivery,omitempty"`
+	// Warning says that the queue keeps finished jobs because only named groups read it, and ends with the command that fixes that.
+	Warning string `json:"warning,omitempty"`
 	// Acknowledgments has the results of the acks that the pop carried.
 	Acknowledgments []AckResult `json:"acknowledgments,omitempty"`
 }

@@ -91,6 +91,7 @@ func (s *Server) pop(x *exchange) (response, error) {
 	}
 	b := s.appendPopped(nil, &p, got)
 	b = appendLeaseKind(b, got)
+	b = s.appendWorkerWarning(b, x, got)
 	if acking {
 		b = appendAckResults(append(b, `,"acknowledgments":`...), items, acked)
 	}

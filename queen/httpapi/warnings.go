@@ -9,11 +9,26 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/internal/workercheck"
 )
 
 // warningOf returns the field "warning" of a response, which has one warning on each line.
 func warningOf(warnings ...string) string {
 	return strings.Join(slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), "\n")
+}
+
+// appendWorkerWarning tells a named group if its queue keeps the jobs that it finishes.
+func (s *Server) appendWorkerWarning(b []byte, x *exchange, got []queen.Popped) []byte {
+	if len(got) == 0 || got[0].Group == "" {
+		return b
+	}
+	warning := workercheck.Of(s.engine).PopWarning(x.req.Context(), &got[0], func(queue, group string) bool {
+		return group == got[0].Group || x.caller.Can(admin.DescribeLag, queue, group)
+	})
+	if warning == "" {
+		return b
+	}
+	return appendString(append(b, `,"warning":`...), warning)
 }
 
 // withDifferences adds a warning to an ErrQueueExists, if the caller may see the existing queue and
