@@ -12,6 +12,7 @@ import (
 )
 
 var scenarios = []func(*rig){
+	logsThatItsGroupIsNotNamed,
 	reportsEachOutcome, runsUpToItsConcurrency, carriesAcksInPops, keepsOrderAfterAFailure, keepsOrderWithCumulativeAcks,
 	explainsASerialQueue, runsAwkwardJobs, failsAJobAtItsTimeout, givesUpOnStuckHandlers, interruptsACanceledJob, stopsWhenIdle,
 

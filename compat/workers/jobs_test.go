@@ -39,6 +39,20 @@ func reportsEachOutcome(r *rig) {
 	}
 }
 
+func logsThatItsGroupIsNotNamed(r *rig) {
+	r.create(fields{})
+	r.group = r.queue + "-workers"
+	r.push("a")
+	p := r.start(settings{Concurrency: 1})
+	advice := "queen queue set " + r.queue + " workerGroups=" + r.group
+	r.awaitOutput(p, advice)
+	r.push("b")
+	r.awaitJob("b", "completed")
+	if n := r.printed(advice); n != 1 {
+		r.Errorf("the worker logged the advice %d times", n)
+	}
+}
+
 func runsUpToItsConcurrency(r *rig) {
 	r.create(fields{})
 	r.push("a:hold", "b:hold", "c:hold", "d:hold")

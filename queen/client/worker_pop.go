@@ -205,6 +205,10 @@ func (s *session) popped(batch *api.Batch, sent time.Time) {
 	}
 	p.unordered, p.cumulative = batch.Unordered, batch.CumulativeAck
 	s.hintConcurrency(batch)
+	if batch.Warning != "" && batch.Warning != s.brokerWarning {
+		s.brokerWarning = batch.Warning
+		s.log.warn(batch.Warning)
+	}
 	l := s.newLease(batch, sent)
 	p.spread = 2 * len(l.unfinished)
 	s.addLanes(l, batch)

@@ -33,6 +33,8 @@ type session struct {
 
 	isolation isolation
 	hint      hint
+	// brokerWarning is the warning of a pop that was logged last.
+	brokerWarning string
 
 	stopping bool
 	err      error // the first fatal error

@@ -42,6 +42,7 @@ export class Worker {
   #popFailures = 0;
   #endPolls = new AbortController();
   #warnedAt = -Infinity;
+  #brokerWarning = ""; // the last one that was logged
   #wake = () => {};
   #brokers;
   #stopAll;
@@ -212,6 +213,10 @@ export class Worker {
     this.#popFailures = 0;
     this.#pops.backlog = batch.messages.length >= jobs;
     this.#pops.popped(batch, this.#leases.size);
+    if (batch.warning && batch.warning !== this.#brokerWarning) {
+      this.#brokerWarning = batch.warning;
+      this.#warn(batch.warning);
+    }
     if (batch.messages.length > 0) return this.#hold(new Lease(batch, size), sent);
     if (performance.now() - sent < waitMs / 2) this.#popAt = this.wakeAfter(BACKOFF_MIN_MS); // a broker that is stopping does not wait
     // Only a pop that began after the timeout shows that there is no job.

@@ -70,6 +70,7 @@ class Worker:
         self._active_at = time.monotonic()
 
         self._pops = Pops(options.concurrency)
+        self._broker_warning = ""  # the last one that was logged
         self._popping = False
         self._pop_at, self._pop_failures = 0.0, 0
         self._end_poll: Callable[[], None] | None = None  # aborts a pop that may wait
@@ -248,6 +249,9 @@ class Worker:
             if idle is not None and everywhere and not self._leases and sent - self._active_at > idle + 0.001:
                 self.stop()
             return
+        if batch.get("warning", self._broker_warning) != self._broker_warning:
+            self._broker_warning = batch["warning"]
+            self._warn("%s", self._broker_warning)
         lease = Lease(batch, size)
         # A long poll hides when the lease began, but the broker sends none that is a quarter used.
         self._renewed(lease, max(sent, now - self.options.lease / 4))
