@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-
 	"queenmq/store"
 )
 

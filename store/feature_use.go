@@ -11,7 +11,6 @@ import (
 )
 
 var (
-	featureLevelHeldSQL  = statement("feature_level_held")
 	featureLevelRaiseSQL = statement("feature_level_raise")
 )
 
@@ -23,15 +22,6 @@ var ErrOlderBroker = errors.New("an older broker holds the feature level back")
 func isOlderBrokerError(err error) bool {
 	pe, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && pe.Code == "QF001"
-}
-
-// FeatureHeldBack reports whether a running broker would keep a write from raising the feature level
-// to the given one. It changes nothing.
-func (db *DB) FeatureHeldBack(ctx context.Context, level FeatureLevel) (bool, error) {
-	if db.FeatureLevel() >= level {
-		return false, nil
-	}
-	return only(readRows(ctx, db, db.admin, "find older brokers", pgx.RowTo[bool], featureLevelHeldSQL, level, outdatedBrokerGrace.Milliseconds()))
 }
 
 // RaiseFeatureLevel raises the feature level to the given one if all live brokers support it, and

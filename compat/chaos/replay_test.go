@@ -32,7 +32,7 @@ func startReplay(s *scenario) workload {
 			err = s.untilDeadLetters(r, queue, 0, func() error { return s.call(http.MethodPost, "dlq/replay", fields{"queue": queue}, nil) })
 		}
 		if err == nil {
-			err = s.completeReplays(r, queue)
+			err = s.completeReplays(queue)
 		}
 		if err != nil {
 			return err
@@ -53,14 +53,11 @@ func startReplay(s *scenario) workload {
 }
 
 // completeReplays pops until each group has received the replayed message.
-func (s *scenario) completeReplays(r *rand.Rand, queue string) error {
+func (s *scenario) completeReplays(queue string) error {
 	for group, query := range httpGroups {
 		for again := false; !again; {
-			if !wait(s.ctx, r, 10*time.Millisecond) {
-				return s.ctx.Err()
-			}
 			messages, err := s.pop(queue, group, query)
-			if err = errors.Join(err, s.ack("completed", messages)); err != nil {
+			if err := errors.Join(err, s.ack("completed", messages), s.ctx.Err()); err != nil {
 				return err
 			}
 			again = len(messages) == 1 && messages[0].TransactionID == "rejected"

@@ -4,7 +4,10 @@ import "cmp"
 
 // knownBreaks lists the examples in the manual of released.Newest that the current code breaks on purpose. A key is the
 // location that a failed test prints, such as "docs/jobs.md:154". Empty the list after a release.
-var knownBreaks = map[string]knownBreak{}
+var knownBreaks = map[string]knownBreak{
+	"docs/groups.md:83":       {changelog: "It now prints on stderr how many unfinished messages it skips"},
+	"docs/http-queues.md:137": {changelog: "A replay now reaches only the group that failed the message"},
+}
 
 // knownBreak explains why an example of the newest release fails, or prints something else.
 type knownBreak struct {

@@ -165,11 +165,6 @@ SELECT set_config('queen.feature_level', $1::integer::text, false)
 -- The call of feature_level_use, unless the level is null.
 SELECT WHERE CASE WHEN $1::integer IS NOT NULL THEN feature_level_use($1, $2) END
 
--- name: feature_level_held
--- Whether a broker that supports less than level $1 was alive in the last $2 ms. Locks: none.
-SELECT EXISTS (SELECT FROM brokers b WHERE broker_feature_level(b.functions) < $1
-                  AND abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < $2::bigint)
-
 -- name: version_comment
 -- Copies the schema version into a comment, which a dump without rows keeps. Locks: schema_version, against vacuum only.
 DO $$

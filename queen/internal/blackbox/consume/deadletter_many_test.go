@@ -84,4 +84,3 @@ func TestLargeDeadLettersAreListedInOrder(t *testing.T) {
 	b.Must(b.Pool.QueryRow(t.Context(), `SELECT array_agg(record_offset ORDER BY id) FROM dead_letters`).Scan(&want))
 	b.Want([]any{slices.Equal(offsets, want), pages}, "[true 5]")
 }
-
