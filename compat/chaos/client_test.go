@@ -31,9 +31,12 @@ type received struct {
 // requestTimeout is the time after which a client gives up on a response.
 const requestTimeout = 15 * time.Second
 
-// decode reads a successful response into a value, which may be nil.
+// decode reads a successful response into a value, which may be nil. For a push in which only some items
+// have failed, it reads their results.
 func decode(path string, status int, text []byte, response any) error {
 	switch {
+	case status == http.StatusUnprocessableEntity && response != nil:
+		return json.Unmarshal(text, &struct{ Items any }{response})
 	case status >= http.StatusMultipleChoices:
 		return fmt.Errorf("%s: status %d: %s", path, status, text)
 	case response == nil || status == http.StatusNoContent:

@@ -152,7 +152,7 @@ func (s *sequence) raiseStart(q *queue, p *partition, start int64, outcome strin
 	var overtaken []*progress
 	for _, g := range sorted(q.groups) {
 		pr := q.progressIn(g, p)
-		if slices.ContainsFunc(pr.unfinished(), func(o int64) bool { return o < start }) {
+		if slices.ContainsFunc(pr.inLog(), func(o int64) bool { return o < start }) {
 			overtaken = append(overtaken, pr)
 		}
 		pr.remove(start, outcome)
