@@ -78,7 +78,7 @@ func (e *Engine) DeleteOffsets(ctx context.Context, group string, fence Fence, r
 }
 
 // SetSubscription makes a group start with messages stored after at, in partitions where
-// it has no offset. It returns ErrUnknownGroup if the group is in no queue.
+// it has no offset. It refuses a time in the future, and returns ErrUnknownGroup if the group is in no queue.
 func (e *Engine) SetSubscription(ctx context.Context, group string, at time.Time) error {
 	return e.groupOffsets.SetSubscription(ctx, group, at)
 }

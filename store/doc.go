@@ -70,7 +70,6 @@
 //	older_releases.go   excluding the brokers that are older than the previous release
 //	release_names.go    the numbers of the releases that reported none
 //	versions.go         schema compatibility and feature levels
-//	feature_use.go      raising the level in the commit of the write that needs it
 //	shared_schema.go    finding installations, and name conflicts with an application
 //	schema_objects.go   finding tables and other objects that were dropped
 //	empty_schema.go     making a new installation of tables without rows

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -9,8 +10,9 @@ import (
 // Only tests call the methods in this file.
 
 var (
-	retentionDueSQL  = statement("retention_due")
-	logStartRaiseSQL = statement("log_start_raise")
+	retentionDueSQL      = statement("retention_due")
+	logStartRaiseSQL     = statement("log_start_raise")
+	featureLevelRaiseSQL = statement("feature_level_raise")
 )
 
 // RetentionDue is CheckRetention for up to partitionsMax partitions with ids above after.
@@ -37,4 +39,17 @@ func (db *DB) RaiseLogStart(ctx context.Context, partition, start int64) (int64,
 // CheckpointsDue is CheckpointsDueFor for all groups.
 func (db *DB) CheckpointsDue(ctx context.Context, partitionsMin int) ([]Checkpoint, error) {
 	return db.checkpointsDue(ctx, partitionsMin, nil, nil)
+}
+
+// RaiseFeatureLevel raises the feature level as the first write in a new format does. It reports whether the cluster has the level now.
+func (db *DB) RaiseFeatureLevel(ctx context.Context, level FeatureLevel) (bool, error) {
+	if level > db.cfg.supportedLevel() {
+		return false, nil
+	}
+	_, err := writeRows(ctx, db, db.admin, "raise feature level", noColumns, featureLevelRaiseSQL, level, outdatedBrokerGrace.Milliseconds())
+	if err != nil && !errors.Is(err, ErrOlderBroker) {
+		return false, err
+	}
+	current, err := db.refreshVersions(ctx, db.admin)
+	return current >= level, err
 }

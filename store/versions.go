@@ -156,12 +156,12 @@ func (db *DB) SyncVersions(ctx context.Context) error {
 // FeatureLevel returns the cluster's feature level as last read.
 func (db *DB) FeatureLevel() FeatureLevel { return FeatureLevel(db.featureLevel.Load()) }
 
-// FeatureEnabled reports whether the formats of a level may be written. It asks
-// PostgreSQL before it says no, because another broker may just have raised the level.
-func (db *DB) FeatureEnabled(ctx context.Context, level FeatureLevel) (bool, error) {
-	if db.FeatureLevel() >= level {
-		return true, nil
-	}
-	current, err := db.refreshVersions(ctx, db.admin)
-	return current >= level, err
+// ErrOlderBroker means that a write needs a feature level that a running broker does not support.
+// Nothing was written.
+var ErrOlderBroker = errors.New("an older broker holds the feature level back")
+
+// isOlderBrokerError reports an error from feature_level_use.
+func isOlderBrokerError(err error) bool {
+	pe, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && pe.Code == "QF001"
 }

@@ -139,11 +139,8 @@ func TestFeatureLevelFollowsTheOldestBroker(t *testing.T) {
 	brokers := []leveledBroker{joinWithLevels(t, cfg, 0), joinWithLevels(t, cfg, 1), joinWithLevels(t, cfg, 2)}
 	for i, oldest := range brokers {
 		brokers[2].wantLevel(t, store.FeatureLevel(i))
-		for extra := range 3 { // oldest has not synced since the level rose
-			got, err := oldest.FeatureEnabled(t.Context(), store.NewestFeatureLevel+store.FeatureLevel(extra))
-			if err != nil || got != (extra <= i) {
-				t.Errorf("at level +%d, FeatureEnabled(+%d) = %v, %v", i, extra, got, err)
-			}
+		if err := oldest.SyncVersions(t.Context()); err != nil || oldest.FeatureLevel() != store.NewestFeatureLevel+store.FeatureLevel(i) {
+			t.Errorf("at level +%d, the oldest broker reads level %d, %v", i, oldest.FeatureLevel(), err)
 		}
 		if err := oldest.Unregister(t.Context(), oldest.row.ID, oldest.row.Instance); err != nil {
 			t.Fatal(err)

@@ -35,7 +35,7 @@ var errPushWithComplete = errors.New("client: Job.Push cannot be combined with C
 //   - [ErrInProgress] postpones it by a second.
 //   - [ErrLeaseLost] leaves it to its next worker.
 //
-// A job cannot use both Complete and [Job.Push]. The second of the two keeps the transaction from committing.
+// A job cannot use both Complete and [Job.Push]. Complete after Push returns an error, and Push after Complete keeps the transaction from committing.
 func Complete[Result any](ctx context.Context, job *Job, exec func(context.Context, string, ...any) (Result, error)) error {
 	if len(job.results) > 0 {
 		return errPushWithComplete

@@ -207,7 +207,7 @@ func TestSubscriptionNeedsReadOnEveryQueueOfTheGroup(t *testing.T) {
 	client := s.bearer("read:group:*", "read:topic:other")
 	for _, group := range []string{"g", noGroup} {
 		s.send("", "POST pop/queue/hidden?wait=false&consumerGroup="+group, 200)
-		request := "POST consumer-groups/" + group + `/subscription {"subscriptionTimestamp":"2100-01-01T00:00:00Z"}`
+		request := "POST consumer-groups/" + group + `/subscription {"subscriptionTimestamp":"2020-01-01T00:00:00Z"}`
 		if got := s.send(client, request, 403); strings.Contains(got, "hidden") {
 			t.Errorf("the refusal reveals a queue: %s", got)
 		}

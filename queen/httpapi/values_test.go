@@ -80,7 +80,9 @@ func TestEveryTimeTakesEveryForm(t *testing.T) {
 	} {
 		began, relative, param := time.Now(), want.IsZero(), url.QueryEscape(strings.Trim(field, `"`))
 		right := func(got time.Time) bool { return got.Equal(want) || relative && since(began, got.Add(time.Hour)) }
-		wantResponse(t, s, "POST consumer-groups/g/queues/q/seek", `{"timestamp":`+field+`}`, map[bool]string{true: `"success":true`, false: "in the future"}[relative])
+		moved := map[bool]string{true: `"success":true`, false: want.Format(time.RFC3339) + " lies in the future"}[relative]
+		wantResponse(t, s, "POST consumer-groups/g/queues/q/seek", `{"timestamp":`+field+`}`, moved)
+		wantResponse(t, s, "POST consumer-groups/g/subscription", `{"subscriptionTimestamp":`+field+`}`, moved)
 		var subscription api.Subscription
 		must(t, json.Unmarshal(do(s, "POST", "/api/v1/consumer-groups/g/subscription", `{"subscriptionTimestamp":`+field+`}`).Body.Bytes(), &subscription))
 		wantResponse(t, s, "POST partitions/changed", `{"entries":[{"queue":"q","since":`+field+`}]}`, "safeTime")
@@ -88,7 +90,7 @@ func TestEveryTimeTakesEveryForm(t *testing.T) {
 		wantResponse(t, s, "GET dlq?queue=q&to="+param, "", `"total":0`)
 		wantResponse(t, s, "POST timers", schedule+field+`}]`, "scheduled")
 		do(s, "POST", "/api/v1/pop/queue/q?subscriptionFrom="+param, "")
-		if !right(e.lastSeek.Time) || !right(subscription.Timestamp.Time) || !right(e.lastPop.From) {
+		if !right(e.lastSeek.Time) || relative && !right(subscription.Timestamp.Time) || !right(e.lastPop.From) {
 			t.Errorf("%s: seek to %v, subscription at %v, pop from %v", field, e.lastSeek.Time, subscription.Timestamp, e.lastPop.From)
 		}
 		if at := e.lastTimers[0].DeliverAt; !right(at) {

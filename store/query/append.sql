@@ -107,9 +107,9 @@ SELECT o.id FROM outbox_pending o
 
 -- name: id_rejected
 -- Why queue @queue has rejected the latest outbox row that has the id @id, as in outbox_find, or else a due timer that has it.
--- Locks: none. Indexes: outbox_rejected_pkey, timers_failing, and that of queues by name.
+-- It reads the latest 100,000 rejected rows. Locks: none. Indexes: outbox_rejected_pkey, timers_failing, and that of queues by name.
 -- Engine: read on the admin pool, to find a rejected message.
-(SELECT o.reason, o.id AS row, NULL::text AS timer_key FROM outbox_rejected o
+(SELECT o.reason, o.id AS row, NULL::text AS timer_key FROM (SELECT x.* FROM outbox_rejected x ORDER BY x.id DESC LIMIT 100000) o
   WHERE o.queue = @queue
     AND COALESCE(convert_to(o.transaction_id, 'UTF8') = @id::bytea,
                  (SELECT CASE q.dedup_source WHEN 'key' THEN o.key ELSE convert_to(o.headers ->> substring(q.dedup_source FROM '^header:(.*)'), 'UTF8') END = @id

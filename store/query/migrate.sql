@@ -162,8 +162,8 @@ $$
 SELECT set_config('queen.feature_level', $1::integer::text, false)
 
 -- name: feature_level_raise
--- The call of feature_level_use, unless the level is null.
-SELECT WHERE CASE WHEN $1::integer IS NOT NULL THEN feature_level_use($1, $2) END
+-- The call of feature_level_use.
+SELECT WHERE feature_level_use($1, $2)
 
 -- name: version_comment
 -- Copies the schema version into a comment, which a dump without rows keeps. Locks: schema_version, against vacuum only.

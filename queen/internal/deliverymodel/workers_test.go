@@ -133,7 +133,7 @@ func (q *queue) deletableTo(p *partition) int64 {
 // skippedBy counts the unfinished jobs that a seek to target passes. Replays are dead letters again afterwards.
 func (pr *progress) skippedBy(target int64) (n int64) {
 	for _, offset := range pr.unfinished() {
-		if offset < target && pr.record(offset).replay == nil {
+		if offset < target {
 			n++
 		}
 	}

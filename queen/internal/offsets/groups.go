@@ -197,6 +197,9 @@ var startsRecord = store.Query[startsPage, int64]("starts_record")
 // SetSubscription makes a group start with messages stored after at, in partitions where
 // it has no offset. It returns ErrUnknownGroup if the group is in no queue.
 func (svc *Service) SetSubscription(ctx context.Context, group string, at time.Time) error {
+	if err := refuseFuture(at); err != nil {
+		return err
+	}
 	name, err := model.StoredHTTPGroup(group)
 	if err != nil {
 		return err

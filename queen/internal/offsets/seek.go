@@ -29,10 +29,18 @@ type seek struct {
 	named bool // the request names its partition, which must therefore exist
 }
 
+// refuseFuture returns an error for a time in the future, with which a group would skip every stored message.
+func refuseFuture(at time.Time) error {
+	if now := time.Now(); at.After(now.Add(clockSkewMax)) {
+		return fmt.Errorf("%w: the time %s lies in the future, because it is now %s; check its time zone, or seek to the end to skip all stored messages",
+			model.ErrInvalidRequest, at.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
+	}
+	return nil
+}
+
 func (svc *Service) newSeek(ctx context.Context, group, queueName string, to queentype.SeekTo) (s seek, err error) {
-	if now := time.Now(); to.Time.After(now.Add(clockSkewMax)) {
-		return s, fmt.Errorf("%w: the time %s lies in the future, because it is now %s; check its time zone, or seek to the end to skip all stored messages",
-			model.ErrInvalidRequest, to.Time.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
+	if err := refuseFuture(to.Time); err != nil {
+		return s, err
 	}
 	s = seek{Service: svc, to: to}
 	s.group, err = model.StoredHTTPGroup(group)

@@ -18,7 +18,7 @@ const groupsShown = 10
 // Explain says why a queue needs attention, and how to fix that. The fix ends with a shell command.
 func Explain(w *store.WorkerWarning) (problem, fix string) {
 	if w.Reason == reasonLate {
-		return fmt.Sprintf("the workers of queue %q%s started after its oldest jobs and have not run them, so it keeps these and the later jobs of their partitions",
+		return fmt.Sprintf("the workers of queue %q%s started after its oldest jobs and may not have run them, so it keeps these and the later jobs of their partitions",
 				w.Queue, groupList(w.Groups)),
 			"drop the old jobs with queen queue purge --before. To make a group run all stored jobs instead, run: queen group seek GROUP QUEUE --to-start"
 	}

@@ -63,10 +63,14 @@ func (c *groupSeekCommand) Run(env *command.Env) error {
 				return err
 			}
 		}
+		expected := result.Skipped
 		request.DryRun = false
 		result, err = c.seek(env, &request)
 		if err != nil {
 			return err
+		}
+		if result.Skipped != expected {
+			notice(env, "the queue changed meanwhile; unfinished messages that the seek has skipped: %d", result.Skipped)
 		}
 	}
 	warn(env, result.Warning)

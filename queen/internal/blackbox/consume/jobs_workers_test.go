@@ -219,7 +219,7 @@ func TestWorkersThatStartLate(t *testing.T) {
 		"keep their start if the subscription moves": func(q topic) {
 			q.withBacklog(q.name)
 			q.completeAs(q.name, "a1 b1")
-			q.Must(q.SetSubscription(q.T.Context(), q.name, time.Now().Add(time.Hour)))
+			q.Must(q.SetSubscription(q.T.Context(), q.name, enginetest.Query[time.Time](q.T, q.DB, `SELECT clock_timestamp()`)))
 			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
 			q.Want(q.logStart(), 2)
 		},
