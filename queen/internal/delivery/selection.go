@@ -93,5 +93,5 @@ func popKeyOf(r *queentype.PopRequest) (k popKey, err error) {
 			}
 		}
 	}
-	return k, nil
+	return k, model.ValidateGroupTime(r.From)
 }

@@ -197,7 +197,7 @@ var startsRecord = store.Query[startsPage, int64]("starts_record")
 // SetSubscription makes a group start with messages stored after at, in partitions where
 // it has no offset. It returns ErrUnknownGroup if the group is in no queue.
 func (svc *Service) SetSubscription(ctx context.Context, group string, at time.Time) error {
-	if err := refuseFuture(at); err != nil {
+	if err := model.ValidateGroupTime(at); err != nil {
 		return err
 	}
 	name, err := model.StoredHTTPGroup(group)

@@ -17,9 +17,6 @@ import (
 	"queenmq/store"
 )
 
-// clockSkewMax is how far the time of a seek may lie ahead of the broker's clock, because a client's clock may too.
-const clockSkewMax = 5 * time.Second
-
 // seek is one request to move a group in a queue.
 type seek struct {
 	*Service
@@ -29,17 +26,8 @@ type seek struct {
 	named bool // the request names its partition, which must therefore exist
 }
 
-// refuseFuture returns an error for a time in the future, with which a group would skip every stored message.
-func refuseFuture(at time.Time) error {
-	if now := time.Now(); at.After(now.Add(clockSkewMax)) {
-		return fmt.Errorf("%w: the time %s lies in the future, because it is now %s; check its time zone, or seek to the end to skip all stored messages",
-			model.ErrInvalidRequest, at.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
-	}
-	return nil
-}
-
 func (svc *Service) newSeek(ctx context.Context, group, queueName string, to queentype.SeekTo) (s seek, err error) {
-	if err := refuseFuture(to.Time); err != nil {
+	if err := model.ValidateGroupTime(to.Time); err != nil {
 		return s, err
 	}
 	s = seek{Service: svc, to: to}

@@ -28,7 +28,7 @@ func Explain(w *store.WorkerWarning) (problem, fix string) {
 		return problem, "start the default group's workers. If other groups run the jobs, then with their names for GROUP, run: " +
 			model.SetOptionsCommand(w.Queue, "workerGroups=GROUP")
 	}
-	return problem, "start the default group's workers. If these groups run the jobs, run: " +
+	return problem, "start the default group's workers. If these groups are the workers, and what they have finished may be deleted, run: " +
 		model.SetOptionsCommand(w.Queue, "workerGroups="+strings.Join(w.Groups, ","))
 }
 

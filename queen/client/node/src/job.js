@@ -172,13 +172,10 @@ export class Job {
     const { leaseId, partitionId, offset } = this.#message;
     this.#call.completing = true;
     try {
-      // This fails outside a transaction, where the job would be completed apart from its effect.
-      await connection.query("SAVEPOINT queen_complete", []);
-      await connection.query(`SELECT "${this.#schema}".complete($1::text, $2::bigint, $3::bigint)`, [
-        leaseId,
-        partitionId,
-        offset,
-      ]);
+      // SAVEPOINT fails outside a transaction, where the job would be completed apart from its effect. One query holds both
+      // statements, so that a COMMIT or ROLLBACK cannot come between them if the handler omits await. It can have no parameters.
+      const args = `'${leaseId.replace(/[^\w-]/g, "")}'::text, ${BigInt(partitionId)}::bigint, ${BigInt(offset)}::bigint`;
+      await connection.query(`SAVEPOINT queen_complete; SELECT "${this.#schema}".complete(${args})`, []);
     } catch (cause) {
       const { code = "", message } = /** @type {NodeJS.ErrnoException} */ (cause);
       if (code === "25P01")

@@ -72,3 +72,12 @@ test("complete outside a transaction is refused", async () => {
   await queen.worker(queue, { idleTimeoutMs: 0 }, (job) => job.complete(pool)).run();
   assert.match((await awaitJob(queue, "a", "dead")).lastError, /needs an open transaction/);
 });
+
+test("complete without await stays in its transaction", async () => {
+  const [queen, queue, ends] = [client(), await newQueue(), ["ROLLBACK", "COMMIT"]];
+  await queen.pushMany(ends.map((id) => ({ queue, id, payload: 1 })));
+  const handler = (job) => transaction((tx) => void job.complete(tx), job.id);
+  await queen.worker(queue, { idleTimeoutMs: 0 }, handler).run();
+  await awaitJob(queue, "COMMIT", "completed");
+  assert.match((await awaitJob(queue, "ROLLBACK", "dead")).lastError, /did not commit/);
+});

@@ -349,12 +349,14 @@ func TestFirstPopSetsTheStartingPoint(t *testing.T) {
 		}
 	}
 	f(queen.PopRequest{Group: "new", FromEnd: true}, "")
-	f(queen.PopRequest{Group: "future", From: time.Now().Add(time.Hour)}, "")
+	if _, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "future", From: time.Now().Add(time.Hour)}); !errors.Is(err, queen.ErrInvalidRequest) {
+		t.Errorf("a start in the future: %v", err)
+	}
 	enginetest.PushOne(t, e, "q", "fresh")
 	f(queen.PopRequest{Group: "new"}, " q/Default:1")
 	f(queen.PopRequest{Group: "all"}, " q/Default:01")
 	f(queen.PopRequest{Group: "since", From: time.Now().Add(-time.Hour)}, " q/Default:01")
-	f(queen.PopRequest{Group: "future"}, "")
+	f(queen.PopRequest{Group: "future"}, " q/Default:01")
 	enginetest.PushTo(t, e, "q", "later", 1)
 	f(queen.PopRequest{Group: "new"}, " q/later:0")
 }

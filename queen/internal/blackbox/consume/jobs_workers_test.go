@@ -127,14 +127,21 @@ func TestAStartIsNotACompletion(t *testing.T) {
 	runCases(t, cases)
 }
 
+// Release 0.7.0 has stored such subscriptions.
+//
 //tier:gate
 func TestAGroupThatStartsInTheFuture(t *testing.T) {
 	t.Parallel()
+	subscribe := func(q topic, kind string) {
+		q.Exec(`INSERT INTO subscriptions (queue_id, group_name, created_at, kind)
+			SELECT id, name, now() + interval '1 hour', $2 FROM queues WHERE name = $1 ON CONFLICT DO NOTHING`, q.name, kind)
+	}
 	cases := map[string]func(topic){}
 	for kind, ordered := range map[string]bool{"ordered": true, "unordered": false} {
 		pop := func(q topic, want string) {
 			q.T.Helper()
-			q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Ordered: &ordered, From: time.Now().Add(time.Hour), Batch: 9, AutoAck: true}, want)
+			subscribe(q, kind)
+			q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Ordered: &ordered, Batch: 9, AutoAck: true}, want)
 		}
 		cases["gets no earlier job, "+kind] = func(q topic) {
 			for _, id := range []string{"a", "b", "c"} {
@@ -157,7 +164,8 @@ func TestAGroupThatStartsInTheFuture(t *testing.T) {
 		}
 	}
 	cases["starts at once after a Kafka commit"] = func(q topic) {
-		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, From: time.Now().Add(time.Hour)}, "")
+		subscribe(q, "ordered")
+		q.completeAs(q.name, "")
 		q.commitAs(q.name, 0)
 		q.push("0", "a")
 		q.completeAs(q.name, "a1")

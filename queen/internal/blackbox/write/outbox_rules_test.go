@@ -84,10 +84,23 @@ func TestSQLRejectsWhatABrokerRejects(t *testing.T) {
 		many[fmt.Sprint(i)] = new("é")
 	}
 	for _, m := range []sqlMessage{
-		{}, {payload: 57}, {payload: 58}, {payload: 63}, {payload: 64}, {payload: 8191}, {payload: 8192}, {payload: 1 << 20}, {payload: -1, key: "k"},
-		{id: "é", key: strings.Repeat("k", 64)}, {headers: many}, {headers: map[string]*string{"h": new("id"), "": nil}}, {headers: map[string]*string{"h": new("")}},
-		{headers: map[string]*string{"queen-trace-id": nil}}, {id: "a", headers: map[string]*string{"queen-trace-id": nil, "z": nil}},
-		{headers: map[string]*string{"queen-transaction-id": new("x")}}, {headers: map[string]*string{"Z": nil, "queen-transaction-id": nil}},
+		{},
+		{payload: 57},
+		{payload: 58},
+		{payload: 63},
+		{payload: 64},
+		{payload: 8191},
+		{payload: 8192},
+		{payload: 1 << 20},
+		{payload: -1, key: "k"},
+		{id: "é", key: strings.Repeat("k", 64)},
+		{headers: many},
+		{headers: map[string]*string{"h": new("id"), "": nil}},
+		{headers: map[string]*string{"h": new("")}},
+		{headers: map[string]*string{"queen-trace-id": nil}},
+		{id: "a", headers: map[string]*string{"queen-trace-id": nil, "z": nil}},
+		{headers: map[string]*string{"queen-transaction-id": new("x")}},
+		{headers: map[string]*string{"Z": nil, "queen-transaction-id": nil}},
 	} {
 		for i, source := range sources {
 			errs := a.verdicts(fmt.Sprint("tiny", i), m)
@@ -104,8 +117,14 @@ func TestSQLRejectsWhatABrokerRejects(t *testing.T) {
 	}
 	rejected := 0
 	for _, m := range []sqlMessage{
-		{partition: "1"}, {partition: "2"}, {partition: "01"}, {partition: "Default"}, {key: strings.Repeat("k", 65535)}, {key: strings.Repeat("k", 65536)},
-		{headers: map[string]*string{"h": new(strings.Repeat("k", 65536))}}, {id: "a", headers: map[string]*string{"queen-dedup-ttl-ms": nil}},
+		{partition: "1"},
+		{partition: "2"},
+		{partition: "01"},
+		{partition: "Default"},
+		{key: strings.Repeat("k", 65535)},
+		{key: strings.Repeat("k", 65536)},
+		{headers: map[string]*string{"h": new(strings.Repeat("k", 65536))}},
+		{id: "a", headers: map[string]*string{"queen-dedup-ttl-ms": nil}},
 		ttl(nil), ttl(new("")), ttl(new("0")), ttl(new("007")), ttl(new("+1")), ttl(new("1\n")), ttl(new("1.5")), ttl(new("١")),
 		ttl(new("9223372036854775807")), ttl(new("9223372036854775808")),
 	} {

@@ -1,5 +1,6 @@
 -- worker_warnings returns the first queues that keep jobs for workers that do not run them. A p_queue of 0 selects all queues.
---   unnamed  the queue waits for the default group, but only these named groups read it, or are all that retention_groups lists
+--   unnamed  the queue waits for the default group, but only these named groups read it, or are all that retention_groups lists.
+--            With delete_completed, that option lists readers other than the workers, so groups leaves them out
 --   late     it keeps jobs for these late_workers
 -- It looks for cursors and late workers in a queue's first 1,000 partitions.
 --
@@ -15,7 +16,7 @@ BEGIN
     SELECT q.name, w.reason, ARRAY(SELECT replace(n, c_default_group, '') FROM unnest(w.names) n ORDER BY n)
       FROM queues q
      CROSS JOIN LATERAL (
-            SELECT 'unnamed' AS reason, array_agg(r.name) AS names
+            SELECT 'unnamed' AS reason, array_agg(r.name) FILTER (WHERE NOT q.delete_completed OR r.name <> ALL (q.retention_groups)) AS names
               FROM (SELECT b.group_name FROM subscriptions b WHERE b.queue_id = q.id AND b.protocol <> 'none'
                      UNION
                     SELECT c.group_name FROM log_partitions p
