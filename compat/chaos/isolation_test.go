@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -72,8 +73,9 @@ func (s *scenario) checkUnreadablePartition(prefix string) error {
 		return err
 	}
 	readers := s.readersAt(reader, topic)
+	var pushes atomic.Int64
 	delayed := s.eachEventually(readers, func(read readFunc) error {
-		fresh, err := s.push(topic, "1", "fresh")
+		fresh, err := s.push(topic, "1", fmt.Sprint("fresh-", pushes.Add(1))) // a batch ends before a repeated id
 		if err != nil {
 			return err
 		}

@@ -58,7 +58,7 @@ func TestAServingBrokerAcceptsNoIntroduction(t *testing.T) {
 		cfg.NextProtos = []string{cluster.IntroductionProtocol}
 		conn, err := tls.Dial("tcp", b.KafkaAddr(), cfg)
 		check(t, err)
-		defer conn.Close()
+		defer func() { _ = conn.Close() }()
 		_, sent := conn.Write(binary.BigEndian.AppendUint64(instance[:], uint64(heartbeatAt.UnixMicro())))
 		reply, _ := io.ReadAll(io.LimitReader(conn, 1)) // the broker may reset the connection
 		check(t, sent)
