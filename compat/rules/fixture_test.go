@@ -192,7 +192,8 @@ func (f *fixture) ackNext(group, status string) {
 	var batch api.Batch
 	f.setUp("POST pop/queue/"+f.a+"?batch=1&consumerGroup="+group, &batch)
 	m := batch.Messages[0]
-	f.setUp(fmt.Sprintf(`POST ack {"partitionId":"%d","transactionId":%q,"consumerGroup":%q,"status":%q,"error":"by %[3]s"}`, m.PartitionID, *m.TransactionID, group, status))
+	f.setUp(fmt.Sprintf(`POST ack {"partitionId":"%d","transactionId":%q,"consumerGroup":%q,"status":%q,"leaseId":%q,"error":"by %[3]s"}`,
+		m.PartitionID, *m.TransactionID, group, status, *batch.LeaseID))
 }
 
 // wantJob checks the state of a group's job in topic a, and whether the group is paused.

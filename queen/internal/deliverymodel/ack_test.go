@@ -159,7 +159,10 @@ func (s *sequence) transact(r *ackRequest, acks []queen.Ack) {
 	s.must(err)
 	originals := s.originalsOf(&msgs[0])
 	if got.Reason == queen.RollbackDuplicate {
-		s.logf("transaction with the acks %v and the duplicate %s", r.acks, msgs[0].ID)
+		s.logf("transaction with the acks %v and the duplicate %s to %s/%s", r.acks, msgs[0].ID, msgs[0].Queue, msgs[0].Partition)
+		if q := s.queues[msgs[0].Queue]; q != nil && slices.ContainsFunc(originals, r.releases) {
+			originals = append(originals, q.sharedOriginals(string(msgs[0].ID))...) // the next one takes its place
+		}
 		s.wantDuplicate(got.Pushed[0], slices.DeleteFunc(originals, r.releases)...)
 		return
 	}

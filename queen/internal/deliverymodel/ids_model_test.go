@@ -142,17 +142,22 @@ func (q *queue) ownOriginals(p *partition, id string) []place {
 	return slices.DeleteFunc(copies, func(at place) bool { return !q.counts(at) })
 }
 
-// sharedOriginal returns the copy of an id that counts in all partitions.
-func (q *queue) sharedOriginal(id string) (place, bool) {
+// sharedOriginals returns the copies of an id that count in all partitions.
+func (q *queue) sharedOriginals(id string) []place {
 	latest, ok := q.shared[id]
 	if !ok || !q.wide() {
-		return place{}, false
+		return nil
 	}
 	all := []place{latest}
 	for _, p := range sorted(q.partitions) {
 		all = append(all, slices.DeleteFunc(p.copiesOf(id), func(at place) bool { return !q.replayed(at) })...)
 	}
-	all = slices.DeleteFunc(all, func(at place) bool { return !q.counts(at) })
+	return slices.DeleteFunc(all, func(at place) bool { return !q.counts(at) })
+}
+
+// sharedOriginal returns the one of them that a duplicate names.
+func (q *queue) sharedOriginal(id string) (place, bool) {
+	all := q.sharedOriginals(id)
 	if len(all) == 0 {
 		return place{}, false
 	}

@@ -76,7 +76,7 @@ func TestClientUsageErrorsNameTheCause(t *testing.T) {
 	f("--replace", "queue", "set", "q", "leaseTime=null")
 	f("--from-partition", "queue", "browse", "q", "--offset", "3")
 	f("--id is empty", "push", "q", "1", "--id", "")
-	f("--lease is empty", "ack", "7", "a", "--lease=")
+	f("add --lease with the lease ID", "ack", "7", "a", "--lease=")
 	f("--group is empty", "pop", "q", "-g", "")
 	f("<queue> is empty", "queue", "get", "")
 	f("which messages", "ack", "7")

@@ -167,8 +167,11 @@ func cancelAfterAPurge(q jobs) {
 
 func cancelBeforeTheGroupStarts(q jobs) {
 	later, ref := q.popRequest(9), q.ref("a")
-	later.Group, later.From = q.name+"-later", time.Now().Add(time.Hour)
+	later.Group = q.name + "-later"
 	ref.Group = later.Group
+	// Release 0.7.0 has stored such subscriptions.
+	q.Exec(`INSERT INTO subscriptions (queue_id, group_name, created_at, kind)
+		SELECT id, $2, now() + interval '1 hour', $3 FROM queues WHERE name = $1`, q.name, later.Group, map[bool]string{true: "ordered", false: "unordered"}[q.ordered])
 	q.push("0", "a")
 	q.popWith(later, "")
 	q.Want(q.changed(q.CancelJob(q.T.Context(), ref)), "finished")

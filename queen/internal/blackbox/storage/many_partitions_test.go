@@ -62,7 +62,7 @@ func TestSeekPagesCoverEachPartitionOnce(t *testing.T) {
 				t.Fatalf("%d partitions in %d pages, %d at once, %v", len(paged), pages, len(all), err)
 			}
 			for _, p := range []queen.Sought{all[0], all[299], all[total-1]} {
-				if one, err := e.Seek(t.Context(), "g", "q", p.Partition, queen.SeekTo{End: true}); err != nil || one[0] != p {
+				if one, err := e.Seek(t.Context(), "alone", "q", p.Partition, queen.SeekTo{End: true}); err != nil || one[0] != p {
 					t.Errorf("alone %+v, %v; in a page %+v", one, err, p)
 				}
 			}

@@ -142,12 +142,14 @@ var edges = map[string]func(*fixture){
 		r.window("q", 0)
 		r.push("q", "a")
 		r.want(r.push("q", "a"), queen.Queued, queen.Pushed{})
-		p := enginetest.PopBatch(r.t, r.Broker, queen.PopRequest{Queue: "q", Batch: 5})
-		r.reopen() // the cached lease is gone, so the stored hashes are used
-		if len(p.Messages) != 2 {
-			r.t.Fatalf("%d messages, want both", len(p.Messages))
+		for offset := range int64(2) { // a batch ends before a repeated id
+			p := enginetest.PopBatch(r.t, r.Broker, queen.PopRequest{Queue: "q", Batch: 5})
+			r.reopen() // the cached lease is gone, so the stored hashes are used
+			if len(p.Messages) != 1 || p.Messages[0].Offset != offset {
+				r.t.Fatalf("%+v, want only offset %d", p.Messages, offset)
+			}
+			enginetest.AckAll(r.t, r.Broker, p, queen.AckCompleted)
 		}
-		enginetest.AckAll(r.t, r.Broker, p, queen.AckCompleted)
 	},
 	"configure is a full replace, merge keeps": func(r *fixture) {
 		r.window("q", 60)
