@@ -3,7 +3,6 @@ package consume_test
 import (
 	"math"
 	"testing"
-	"time"
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
