@@ -229,7 +229,7 @@ var cases = []struct {
 		f.wantJob(f.group, "id-0", "dead", false)
 		f.acl("allow write topic", f.a)
 		f.want(done, changeJob("retry", f.group, f.a, "id-0"))
-		f.wantJob(f.group, "id-0", "finished", false)
+		f.wantJob(f.group, "id-0", "retrying", false)
 	}},
 	{"jobs of the default group", notKafka, func(f *fixture) {
 		f.ackNext(defaultGroup, "completed")
