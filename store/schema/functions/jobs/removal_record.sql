@@ -1,6 +1,6 @@
 -- removal_record records which jobs each group loses when a partition's log start rises to p_start. Call it before the rise.
 -- p_outcome is expired or purged. With p_counted, the jobs that workers and retention_groups lose are added to expired_jobs.
--- That includes the jobs before the start of late_workers.
+-- That includes the jobs before the start of late_workers, and those of a queue with options for jobs that no worker has read yet.
 --
 -- Locks: the caller holds the partition, and for p_counted the retention lock. Then rows of expired_jobs, for which it never waits.
 -- Indexes: the primary keys.
@@ -11,10 +11,13 @@ AS $$
 DECLARE
     p record;
 BEGIN
-    SELECT x.queue_id, x.start_offset, x.txns_start, q.worker_groups, q.workers || q.retention_groups AS awaited,
+    SELECT x.queue_id, x.start_offset, x.txns_start, q.worker_groups, q.workers || q.retention_groups || ARRAY(
+               SELECT chr(1) WHERE q.workers = '{}' AND (q.unordered OR q.max_deliveries > 0)
+                  AND NOT EXISTS (SELECT FROM subscriptions b WHERE b.queue_id = x.queue_id AND b.protocol = 'http')) AS awaited,
            ARRAY(SELECT late_workers(p_partition) WHERE p_counted AND (q.delete_completed OR q.retention_groups <> '{}')) AS late INTO p
       FROM log_partitions x
-     CROSS JOIN LATERAL (SELECT y.worker_groups, y.retention_groups, y.delete_completed, queue_workers(y) AS workers FROM queues y WHERE y.id = x.queue_id LIMIT 1) q
+     CROSS JOIN LATERAL (SELECT y.worker_groups, y.retention_groups, y.delete_completed, y.unordered, y.max_deliveries, queue_workers(y) AS workers
+                           FROM queues y WHERE y.id = x.queue_id LIMIT 1) q
      WHERE x.id = p_partition;
     WITH lost AS MATERIALIZED (
         SELECT g.name, bool_or(g.works) AS works, unfinished_offsets(p_partition, g.name, max(g.since), p.start_offset, p_start) AS offsets,
