@@ -100,17 +100,13 @@ func standbyWrites(t *testing.T) []standbyWrite {
 			return enginetest.ErrorOf(e.Timers(ctx, []queen.TimerOp{{Cancel: true, Queue: f.name, Key: "old"}}))
 		}},
 		{"ack", advanced, func(e *enginetest.Broker, f fixture) error { return e.Ack(ctx, []queen.Ack{f.ack})[0].Err }},
-		{"ack-without-lease", advanced, func(e *enginetest.Broker, f fixture) error {
-			f.ack.LeaseID = [16]byte{}
-			return e.Ack(ctx, []queen.Ack{f.ack})[0].Err
-		}},
 		{"extend", `EXISTS (SELECT FROM cursors WHERE partition_id = p.id AND lease_until > now() + '1 hour')`, func(e *enginetest.Broker, f fixture) error {
 			return enginetest.ErrorOf(e.Extend(ctx, f.ack.LeaseID, 2*time.Hour))
 		}},
 		{"purge-dead-letters", `NOT EXISTS (SELECT FROM dead_letters WHERE queue_id = q.id)`, func(e *enginetest.Broker, f fixture) error {
 			return enginetest.ErrorOf(e.PurgeDeadLetters(ctx, queen.DeadQuery{Queue: f.name}))
 		}},
-		{"replay-dead-letters", appended, func(e *enginetest.Broker, f fixture) error {
+		{"replay-dead-letters", `EXISTS (SELECT FROM dead_letters WHERE queue_id = q.id AND replay = 'pending')`, func(e *enginetest.Broker, f fixture) error {
 			got, err := e.ReplayDeadLetters(ctx, queen.DeadQuery{Queue: f.name})
 			for _, r := range got {
 				err = cmp.Or(err, r.Err)

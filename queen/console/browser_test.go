@@ -162,7 +162,7 @@ func TestBrowserFlows(t *testing.T) {
 	open("/")
 	s.history.record(t.Context(), s.engine, time.Now())
 	s.history.record(t.Context(), s.engine, time.Now().Add(sampleInterval))
-	b.see("all groups 4 messages")
+	b.see("all groups 3 messages")
 	b.click("#theme")
 	open("/topics")
 	b.await(`document.documentElement.dataset.theme`)

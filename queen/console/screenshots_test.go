@@ -168,7 +168,8 @@ func (s *site) fill() {
 
 	must(storetest.Pool(s.t, s.db).Exec(ctx, `SELECT schedule('reminders', gen_random_uuid(), '{}', now() + n * interval '1 hour') FROM generate_series(1, 10000) n;
 		SELECT schedule('orders', 'expire/order-' || n, jsonb_build_object('order', n), now() + (n - 2) * (n - 2) * interval '31 hours',
-			partition_name => CASE n WHEN 2 THEN 'eu' END, key => 'customer-7', headers => '{"source": "checkout"}') FROM generate_series(1, 6) n`))
+			key => 'customer-7', headers => '{"source": "checkout"}') FROM generate_series(1, 6) n;
+		UPDATE timers SET partition = 'eu' WHERE timer_key = 'expire/order-2' -- the topic has no such partition`))
 
 	const samples = 62
 	start, order := time.Now().Add(-samples*sampleInterval), 0
