@@ -75,7 +75,7 @@ export interface Timer {
   dueAt: Date;
 }
 
-/** A client of node-postgres, or anything else with its `query`. */
+/** A client of node-postgres, or anything else with its `query`, which runs several statements if `values` is empty. */
 export interface Connection {
   query(text: string, values: unknown[]): Promise<{ rows: unknown[] }>;
 }
