@@ -150,6 +150,7 @@ func (e *estimator) observe(limit int64, parts []part) {
 func (e *estimator) estimate(limit int64, parts []part, samples map[string][]sampled) usage {
 	e.observe(limit, parts)
 	u, allDead := usage{queues: map[string]int64{}, excessOf: map[string]int64{}, dead: map[string]int64{}}, int64(0)
+	reserved := int64(0) // for the messages of timers and outbox rows
 	for id, h := range e.parts {
 		// Timers and outbox rows count twice, because the log cannot reuse their space when they are published.
 		copies := 1.0
@@ -171,7 +172,8 @@ func (e *estimator) estimate(limit int64, parts []part, samples map[string][]sam
 			u.queues[*q.Queue] += int64(copies * own * min((used-dead)/max(sampled, 1), overheadMax))
 			u.excessOf[*q.Queue] += int64(excess * own / max(sampled, 1))
 		}
-		u.files, u.used, u.excess = u.files+h.last.Bytes, u.used+int64(used+(copies-1)*min(used-dead, sampled)), u.excess+int64(excess)
+		reserved += int64((copies - 1) * min(used-dead, sampled))
+		u.files, u.used, u.excess = u.files+h.last.Bytes, u.used+int64(used), u.excess+int64(excess)
 		unexplained := max(dead, used-sampled) // the counters lag behind a deletion
 		allDead += int64(unexplained)
 		if !h.last.Vacuumed {
@@ -181,6 +183,7 @@ func (e *estimator) estimate(limit int64, parts []part, samples map[string][]sam
 			u.dead[id.Table] += int64(dead)
 		}
 	}
+	u.used = withReserve(limit, u.used, reserved)
 	u.free = max(limit-u.used, 0)
 	// While space is short, a large queue keeps its size until vacuum has removed what it lost. It would otherwise
 	// take the space of the small ones meanwhile.
@@ -191,4 +194,14 @@ func (e *estimator) estimate(limit int64, parts []part, samples map[string][]sam
 	}
 	e.queues = u.queues
 	return u
+}
+
+// withReserve adds the space that is reserved for publishing. A row that is being published is already in the log's files,
+// while the sample of its own table still finds it. That must not refuse every queue. So the reserve leaves a hundredth
+// of the limit free, unless it exceeds the limit by a tenth.
+func withReserve(limit, used, reserved int64) int64 {
+	if used+reserved > limit+limit/excessShare {
+		return used + reserved
+	}
+	return max(used, min(used+reserved, limit-limit/100))
 }

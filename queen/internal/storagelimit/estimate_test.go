@@ -109,6 +109,27 @@ func TestAQueueOfMostlyDeadRowsIsRefusedBeforeASmallOne(t *testing.T) {
 	}
 }
 
+// The timers fill 45 % of the limit. The log's files have grown by 100 MiB of them that the sample still finds.
+func TestPublishingTimersRefusesNoSmallQueue(t *testing.T) {
+	for _, step := range []struct {
+		what      string
+		log, live int64
+		all       bool
+	}{
+		{"a batch is in both tables", 110, 450, false},
+		{"more than a tenth is missing", 210, 450, true},
+		{"the files are full", 560, 1, true},
+	} {
+		var e estimator
+		parts := []part{toastOf("timers", 450, 450, 450-step.live, 450-step.live), toastOf("log", step.log, step.log, 0, 0)}
+		sample := append(live(step.log), sampled{Queue: new("small"), ToastBytes: mib})
+		r := (refusals{}).next(1000*mib, e.estimate(1000*mib, parts, map[string][]sampled{"timers": live(step.live), "log": sample}))
+		if r.all != step.all || !slices.Contains(r.brokers, "q") || slices.Contains(r.brokers, "small") != step.all {
+			t.Errorf("%s: %+v", step.what, r)
+		}
+	}
+}
+
 func TestMuchNewDataIsSampledEvenAfterASlowFailure(t *testing.T) {
 	g := Guard{rounds: rounds{limit: 1000 * mib, usage: usage{free: 800 * mib}, sampleFailed: true, sampleTook: time.Hour}}
 	for _, step := range []struct {

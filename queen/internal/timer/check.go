@@ -34,6 +34,7 @@ func (svc *Service) Check(ctx context.Context, ops []queentype.TimerOp, call []s
 			if err := svc.cfg.Storage.Admit(ctx, c.Queue, size, nil); err != nil && !svc.isDeclared(ctx, &c) {
 				return nil, i, err
 			}
+			svc.cfg.Storage.Count(size) // a timer counts twice, because its message needs space in the log
 			msgs, at = append(msgs, messageOf(&store.DueTimer{
 				Queue: c.Queue, Partition: c.Partition, ID: c.ID, IDHi: c.IDHi, IDLo: c.IDLo, Payload: c.Payload, RecordKey: c.RecordKey, Headers: c.Headers,
 				Repeat: c.Repeat,
