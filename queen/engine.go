@@ -83,6 +83,7 @@ type Engine struct {
 	checkpoints    *checkpoint.Service
 	blocks         *blocks.Service
 	storageLimit   *storagelimit.Guard
+	trimmer        *maintenance.Trimmer
 	compactor      *maintenance.Compactor
 	merger         *merge.Merger
 	objects        *objectstore.Service // nil without an object store

@@ -207,9 +207,10 @@ func (e *Engine) buildServices(cfg Config) {
 
 // buildMaintenance creates the services that delete and rewrite stored data.
 func (e *Engine) buildMaintenance(cfg Config) {
+	e.trimmer = maintenance.NewTrimmer(maintenance.TrimmerConfig{DB: cfg.DB, LogCache: e.logCache, Objects: e.objects, Every: cfg.RetentionEvery})
 	e.retention = maintenance.NewRetention(maintenance.RetentionConfig{
 		DB: cfg.DB, Catalog: e.catalog, LogCache: e.logCache,
-		OnPurge: e.purged, Registry: cfg.Registry, RetentionEvery: cfg.RetentionEvery,
+		OnPurge: e.purged, OnCheck: e.trimmer.Observe, Registry: cfg.Registry, RetentionEvery: cfg.RetentionEvery,
 	})
 	e.checkpoints = checkpoint.New(checkpoint.Config{DB: cfg.DB, Maintains: e.brokers.Maintains, Scanning: e.readySet.Scanning})
 	e.merger = merge.New(merge.Config{
@@ -238,7 +239,7 @@ func (e *Engine) tasks(cfg Config) []task.Task {
 	tasks := []task.Task{
 		e.brokers.Task(), e.catalog.Task(cfg.CatalogEvery, cfg.CallTimeout), keycheck.Of(e).Task(),
 		e.scheduler.Task(), e.outbox.Task(), e.shares.Task(), e.jobs.Task(mine), e.checkpoints.Task(),
-		e.retention.Task(), e.compactor.Task(), e.merger.Task(mine), e.offsetsTopic.Task(),
+		e.retention.Task(), e.trimmer.Task(), e.compactor.Task(), e.merger.Task(mine), e.offsetsTopic.Task(),
 		{Name: "stuck_sessions", Every: healthCheckEvery, Round: e.checkHealth},
 	}
 	if e.objects != nil {

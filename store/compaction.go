@@ -12,6 +12,7 @@ var (
 	compactionDueSQL   = statement("compaction_due")
 	segmentScanSQL     = statement("segment_scan")
 	segmentsCompactSQL = statement("segments_compact")
+	segmentsTrimSQL    = statement("segments_trim")
 	compactionDoneSQL  = statement("compaction_done")
 )
 
@@ -90,6 +91,27 @@ var ErrNotCompacted = errors.New("the queue is not compacted")
 // the partition's last segment. It changes nothing else, so a call with an unknown outcome may be
 // retried or abandoned. It returns ErrNotCompacted if the queue is no longer compacted.
 func (db *DB) CompactSegments(ctx context.Context, partition int64, segs []CompactedSegment) (done int, err error) {
+	n, err := only(pollRows(ctx, db, db.admin, "compact segments", pgx.RowTo[*int], segmentsCompactSQL, editColumns(segs, partition)...))
+	switch {
+	case err != nil:
+		return 0, err
+	case n == nil:
+		return 0, ErrNotCompacted
+	}
+	for _, s := range segs[:*n] {
+		db.vacuumAfterRewrite(ctx, int64(len(s.Data)))
+	}
+	return *n, nil
+}
+
+// TrimSegments replaces segments with versions that have only the kept offsets. It changes nothing and returns false
+// if one of them has changed, or a group needs another offset of them.
+func (db *DB) TrimSegments(ctx context.Context, partition int64, kept []int64, segs []CompactedSegment) (bool, error) {
+	return only(pollRows(ctx, db, db.admin, "delete finished jobs", pgx.RowTo[bool], segmentsTrimSQL, editColumns(segs, partition, kept)...))
+}
+
+// editColumns returns args, followed by the fields of segs as arrays.
+func editColumns(segs []CompactedSegment, args ...any) []any {
 	var (
 		end     = make([]int64, len(segs))
 		was     = make([][]byte, len(segs))
@@ -102,18 +124,7 @@ func (db *DB) CompactSegments(ctx context.Context, partition int64, segs []Compa
 	for i, s := range segs {
 		end[i], was[i], newEnd[i], records[i], size[i], header[i], data[i] = s.End, s.Was, s.NewEnd, int32(s.Records), int32(s.Size), s.Header, s.Data
 	}
-	n, err := only(pollRows(ctx, db, db.admin, "compact segments", pgx.RowTo[*int], segmentsCompactSQL,
-		partition, end, was, newEnd, records, size, header, data))
-	switch {
-	case err != nil:
-		return 0, err
-	case n == nil:
-		return 0, ErrNotCompacted
-	}
-	for _, s := range segs[:*n] {
-		db.vacuumAfterRewrite(ctx, int64(len(s.Data)))
-	}
-	return *n, nil
+	return append(args, end, was, newEnd, records, size, header, data)
 }
 
 // Compacted is the compaction progress of a partition.

@@ -37,6 +37,15 @@ type RetentionCheck struct {
 	Idle       bool           // the partition may be deleted
 	In         *time.Duration // until time alone may make more due; nil for never. If it has passed, that time is unknown
 	Consumable bool           // messages may become due when groups complete them
+
+	Consumption Consumption // zero unless Consumable
+}
+
+// Consumption is the progress of the groups for which retention waits in a partition.
+type Consumption struct {
+	Lowest  int64 // they have finished all lower offsets
+	Passed  int64 // they have finished or begun all lower offsets
+	Version int64 // changes when a job between the two does
 }
 
 // CheckRetention returns a row for each of the given partitions that exists, in ascending id. It
@@ -45,7 +54,8 @@ type RetentionCheck struct {
 func (db *DB) CheckRetention(ctx context.Context, partitions []int64, segmentsMax, keepSeconds int) ([]RetentionCheck, error) {
 	return readRows(ctx, db, db.admin, "find expired data", func(row pgx.CollectableRow) (c RetentionCheck, err error) {
 		var start, bytes *int64
-		err = row.Scan(&c.Partition, &c.Queue, &start, &bytes, &c.Sidecar, &c.Quiet, &c.Idle, &c.In, &c.Consumable)
+		err = row.Scan(&c.Partition, &c.Queue, &start, &bytes, &c.Sidecar, &c.Quiet, &c.Idle, &c.In, &c.Consumable,
+			&c.Consumption.Lowest, &c.Consumption.Passed, &c.Consumption.Version)
 		c.LogStart, c.LastBytes = orMinus1(start), orMinus1(bytes)
 		return c, err
 	}, retentionCheckSQL, partitions, segmentsMax, keepSeconds)

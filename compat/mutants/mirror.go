@@ -13,7 +13,7 @@ func init() {
 	add("a retry is stored again", "TestAnImportWhoseResponseIsLost", imports, "WHEN next_offset <> p_from[k.i] THEN c_moved", "")
 	add("another source is accepted", "TestInvalidImportsStoreNothing", "mirror_source_is.sql", " AND p_mirror.source_topic IN ('', p_topic)", "")
 	add("history is dated now", "TestRetentionGoesByRecordTime", imports, "LEAST(v_now, to_timestamp(p_created[s] / 1000.0))", "v_now")
-	add("retention runs during the copy", "TestRetentionGoesByRecordTime", "retention_due.sql", " AND NOT y.mirrored", "")
+	add("retention runs during the copy", "TestRetentionGoesByRecordTime", "deletes_messages.sql", " AND NOT p_queue.mirrored", "")
 	add("log_txns has gaps", "TestDeduplicationWorksAfterThePromotion", imports, "p_next[k.i] - 1, mirror_import.next_offset,", "p_next[k.i] - 1, p_next[k.i] - 1,")
 	add("the log start stays", "TestTheLogStartFollowsTheSource", imports, "IF p_start[k.i] > log_start THEN", "IF false THEN")
 	add("a gap at the end stays open", "TestKafkaReadersReachTheEnd", "queen/internal/writer/import_layout.go", "im.Close(it.End-1, it.EndTimestamp)", "_ = im")

@@ -10,8 +10,8 @@ func init() {
 		waits   = "TestRetentionWaitsForAKafkaGroup"
 		running = "TestKafkaGroupWithoutOffsets"
 	)
-	add("retention ignores a Kafka group", consume, waits, "retention_due.sql", "kafka_groups(q.id) y WHERE q.all_readers", "kafka_groups(q.id) y WHERE false")
-	add("retention waits in partitions that a group skips", consume, waits, "retention_due.sql", " AND p.id > y.last_partition", "")
+	add("retention ignores a Kafka group", consume, waits, "awaited_groups.sql", "kafka_groups(p_queue) y WHERE q.all_readers", "kafka_groups(p_queue) y WHERE false")
+	add("retention waits in partitions that a group skips", consume, waits, "awaited_groups.sql", " AND p_partition > y.last_partition", "")
 	add("a broker reports a stale partition count", write, "TestEveryBrokerReportsANewPartition", "queen/internal/catalog/admin.go", "!adm.brokers.Alone()", "false")
 	add("a new partition has no start", consume, waits, "kafka_offset.sql", "OR p_partition >", "OR 0 >")
 	add("a subscription ends before the offsets", consume, "TestDeletedKafkaGroup", "kafka_unsubscribe.sql",

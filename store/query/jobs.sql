@@ -25,6 +25,10 @@ SELECT u.o, j.state, COALESCE(j.deliveries, 0), COALESCE(j.failures, 0), COALESC
 -- How a finished job has ended. Indexes: the primary keys.
 -- Engine: read on the admin pool, to read jobs.
 SELECT COALESCE((SELECT o.outcome FROM job_outcomes o WHERE o.partition_id = @partition AND o.record_offset = @offset AND o.group_name = @group),
+                (SELECT CASE WHEN t.skipped[array_position(t.groups, @group)] @> @offset::bigint THEN 'skipped'
+                             WHEN (t.unfinished[array_position(t.groups, @group)] @> @offset::bigint) IS NOT FALSE THEN 'expired'
+                             ELSE 'completed' END
+                   FROM log_trims t WHERE t.partition_id = @partition AND t.next_offset > @offset AND t.removed @> @offset::bigint ORDER BY t.trimmed_at LIMIT 1),
                 (SELECT CASE WHEN r.first_offset > @offset THEN NULL
                              WHEN r.skipped[array_position(r.groups, @group)] @> @offset::bigint THEN 'skipped'
                              WHEN (r.unfinished[array_position(r.groups, @group)] @> @offset::bigint) IS NOT FALSE THEN r.outcome END

@@ -202,20 +202,21 @@ SELECT statement_timestamp(), pg_current_xact_id()::text::bigint, pg_snapshot_xm
 
 -- name: size_list
 -- The bytes that each of the partitions $1 holds from its log start on. The running totals give the size, except in the
--- compacted range, whose segments are added up. i is the position in $1, from 1.
--- Indexes: log_partitions_pkey, log_segments_pkey, log_compactions_pkey.
-SELECT s.i, COALESCE(n.total_size - GREATEST(c.clean_total, f.total_size - f.size, 0) + COALESCE(k.size, 0), 0)::bigint
+-- compacted or trimmed range, whose segments are added up. i is the position in $1, from 1.
+-- Indexes: log_partitions_pkey, log_segments_pkey, log_compactions_pkey, log_trims_pkey.
+SELECT s.i, (COALESCE(n.total_size - f.total_size + f.size, 0) + COALESCE(k.size, 0))::bigint
   FROM unnest($1::bigint[]) WITH ORDINALITY s(partition_id, i)
- CROSS JOIN LATERAL (SELECT x.start_offset FROM log_partitions x WHERE x.id = s.partition_id LIMIT 1) p
-  LEFT JOIN LATERAL (SELECT x.* FROM log_compactions x WHERE x.partition_id = s.partition_id LIMIT 1) c ON true
+ CROSS JOIN LATERAL (SELECT x.start_offset,
+                            GREATEST(x.start_offset, (SELECT c.clean_to FROM log_compactions c WHERE c.partition_id = x.id), trimmed_to(x.id)) AS exact_from
+                       FROM log_partitions x WHERE x.id = s.partition_id LIMIT 1) p
   LEFT JOIN LATERAL (SELECT x.total_size FROM log_segments x WHERE x.partition_id = s.partition_id
                       ORDER BY x.end_offset DESC LIMIT 1) n ON true
   LEFT JOIN LATERAL (SELECT x.size, x.total_size FROM log_segments x
-                      WHERE x.partition_id = s.partition_id AND x.end_offset >= p.start_offset
+                      WHERE x.partition_id = s.partition_id AND x.end_offset >= p.exact_from
                       ORDER BY x.end_offset LIMIT 1) f ON true
   LEFT JOIN LATERAL (SELECT sum(x.size) AS size FROM log_segments x
                       WHERE x.partition_id = s.partition_id AND x.end_offset >= p.start_offset
-                        AND x.end_offset < c.clean_to) k ON true
+                        AND x.end_offset < p.exact_from) k ON true
 
 -- name: producer_list
 -- The idempotent producers of partition $1 that wrote in the last $2 seconds, by

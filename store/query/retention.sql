@@ -7,7 +7,8 @@ SELECT partition_id, log_start, old_ids
 
 -- name: retention_check
 -- The call of retention_due.
-SELECT partition_id, queue_id, log_start, last_bytes, old_ids, quiet, idle, NULLIF(next_at, 'infinity') - now(), consumable FROM retention_due($1, $2, $3)
+SELECT partition_id, queue_id, log_start, last_bytes, old_ids, quiet, idle, NULLIF(next_at, 'infinity') - now(), consumable, lowest, passed, version
+  FROM retention_due($1, $2, $3)
 
 -- name: retention_raise
 -- The call of retention_raise.
@@ -45,6 +46,41 @@ SELECT deleted, more FROM txns_purge($1, $2, $3, $4, $5)
 -- name: log_purge
 -- The call of log_purge.
 SELECT log_start, resume FROM log_purge($1, $2, $3, $4)
+
+-- name: trim_due
+-- The call of trim_due.
+-- Engine: read on the admin pool, to find finished jobs.
+SELECT end_offset, size, due, header, kept FROM trim_due(p_partition => @partition, p_from => @from, p_before => @before)
+
+-- name: segments_trim
+-- The call of segments_trim.
+SELECT segments_trim($1, $2, $3, $4, $5, $6, $7, $8, $9)
+
+-- name: dead_segments_trimmable
+-- A page of dead_segments. letters has the offsets of a row's dead letters if it is large, and at most half of its records are dead
+-- letters or still in the log. Indexes: dead_letters_segment and the primary keys.
+-- Engine: read on the admin pool, to check the copies of dead letters.
+SELECT d.partition_id AS partition, d.end_offset AS key,
+       CASE WHEN d.size >= 8192 AND d.records > 1 THEN (
+           SELECT array_agg(l.record_offset)
+             FROM (SELECT DISTINCT x.record_offset FROM dead_letters x
+                    WHERE x.partition_id = d.partition_id AND x.segment_end = d.end_offset AND 2 * g.records < d.records) l
+           HAVING 2 * (count(*) + g.records) <= d.records) END AS letters
+  FROM (SELECT x.partition_id, x.end_offset, x.base_offset, COALESCE(x.last_offset, x.end_offset) AS last_offset, x.records, x.size FROM dead_segments x
+         WHERE (x.partition_id, x.end_offset) > (@partition::bigint, @key::bigint) ORDER BY x.partition_id, x.end_offset LIMIT @limit::integer) d
+ CROSS JOIN LATERAL (
+        SELECT COALESCE(sum(s.records), 0) AS records
+          FROM (SELECT x.base_offset, x.records FROM log_segments x WHERE x.partition_id = d.partition_id AND x.end_offset >= d.base_offset AND x.end_offset < d.last_offset
+                 UNION ALL
+                (SELECT x.base_offset, x.records FROM log_segments x WHERE x.partition_id = d.partition_id AND x.end_offset >= d.last_offset ORDER BY x.end_offset LIMIT 1)) s
+         WHERE d.size >= 8192 AND s.base_offset <= d.last_offset) g
+ ORDER BY d.partition_id, d.end_offset
+
+-- name: dead_segment_trim
+-- The call of dead_segment_trim.
+-- Engine: poll on the admin pool, to trim the copy of a dead letter.
+SELECT dead_segment_trim(p_partition => @partition, p_key => @key, p_kept => @kept, p_was => @was, p_new_end => @new_end,
+                         p_records => @records, p_size => @size, p_header => @header, p_data => @data)
 
 -- name: compaction_due
 -- The compaction state of up to $3 partitions of compacted queues, after queue id $1 and partition number $2.

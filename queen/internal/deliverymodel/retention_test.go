@@ -27,7 +27,7 @@ func newPausedRetention(t *testing.T, b *enginetest.Broker) *pausedRetention {
 		}
 		return true
 	})
-	r.Retention = maintenance.NewRetention(maintenance.RetentionConfig{DB: db, Catalog: b.Catalog, LogCache: b.LogCache})
+	r.Retention = maintenance.NewRetention(maintenance.RetentionConfig{DB: db, Catalog: b.Catalog, LogCache: b.LogCache, OnCheck: b.Trimmer.Observe})
 	return r
 }
 
@@ -114,4 +114,25 @@ func (s *sequence) checkLogStarts() {
 			}
 		}
 	}
+}
+
+// trim deletes the finished jobs behind unfinished ones, and checks that no group needs them. It reports whether it has
+// deleted any. The sequence must then end, because only the model of a topic knows gaps in the log.
+func (s *sequence) trim() (trimmed bool) {
+	s.logf("trimming")
+	s.must(s.broker.TrimNow(s.ctx))
+	s.checkLogStarts()
+	for _, q := range sorted(s.queues) {
+		for _, p := range sorted(q.partitions) {
+			var missing []int64
+			s.must(s.pool.QueryRow(s.ctx, `SELECT ARRAY(SELECT o FROM generate_series($2::bigint, $3::bigint - 1) o
+				WHERE NOT EXISTS (SELECT FROM log_segments WHERE partition_id = $1 AND o BETWEEN base_offset AND end_offset))`, p.id, p.start, len(p.log)).Scan(&missing))
+			for _, offset := range missing {
+				if trimmed = true; q.firstNeeded(p, offset) <= offset {
+					s.t.Fatalf("deleted unread: offset %d of %s/%s", offset, q.name, p.name)
+				}
+			}
+		}
+	}
+	return trimmed
 }

@@ -353,6 +353,9 @@ func (s *sequence) checkLetters(q *queue) {
 
 // drainAll checks that every group gets all its messages, and that retention then deletes them.
 func (s *sequence) drainAll() {
+	if s.trim() {
+		return
+	}
 	s.logf("draining all groups")
 	for _, l := range s.leases {
 		s.expire(l)

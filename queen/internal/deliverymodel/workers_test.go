@@ -94,7 +94,10 @@ func (q *queue) awaitsWorker() bool {
 
 // deletableTo returns the offset below which retention may delete. The workers must have run every message below it, and the
 // other groups for which the queue waits must have passed them.
-func (q *queue) deletableTo(p *partition) int64 {
+func (q *queue) deletableTo(p *partition) int64 { return q.firstNeeded(p, p.start) }
+
+// firstNeeded is deletableTo for the messages from an offset on. A result below that offset means that none may be deleted.
+func (q *queue) firstNeeded(p *partition, from int64) int64 {
 	o := &q.options
 	if !o.DeleteCompleted && len(o.RetentionGroups) == 0 {
 		return p.start
@@ -122,7 +125,7 @@ func (q *queue) deletableTo(p *partition) int64 {
 			return p.start
 		}
 		for _, offset := range q.progressIn(g, p).unfinished() {
-			if offset >= p.start {
+			if offset >= from {
 				to = min(to, offset)
 			}
 		}

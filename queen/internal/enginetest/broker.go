@@ -91,6 +91,7 @@ type Broker struct {
 	Blocks         *blocks.Service
 	StorageLimit   *storagelimit.Guard
 	Shares         *share.Service
+	Trimmer        *maintenance.Trimmer
 	Compactor      *maintenance.Compactor
 	Merger         *merge.Merger
 	Objects        *objectstore.Service
@@ -126,6 +127,7 @@ func Start(ctx context.Context, cfg queen.Config) (*Broker, error) {
 		Blocks:         service[blocks.Service](e),
 		StorageLimit:   service[storagelimit.Guard](e),
 		Shares:         service[share.Service](e),
+		Trimmer:        service[maintenance.Trimmer](e),
 		Compactor:      service[maintenance.Compactor](e),
 		Merger:         service[merge.Merger](e),
 		Objects:        service[objectstore.Service](e),

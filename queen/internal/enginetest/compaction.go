@@ -2,7 +2,9 @@ package enginetest
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -66,6 +68,12 @@ func CompactNow(t testing.TB, e *Broker) {
 	if err := e.Compactor.CompactOnce(t.Context(), AnyPartition); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// TrimNow lets retention run, and deletes the finished jobs that lie behind unfinished ones.
+func (e *Broker) TrimNow(ctx context.Context) error {
+	e.Trimmer.Reset()
+	return errors.Join(e.Retention.RetainOnce(ctx), e.Trimmer.TrimOnce(ctx), e.Trimmer.TrimOnce(ctx))
 }
 
 // Contents reads a partition from the database as a Kafka consumer would, and returns each

@@ -4,14 +4,27 @@ import (
 	"context"
 	"time"
 
+	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/internal/segment"
 	"queenmq/store"
 )
 
+// withObjects calls keepInObjects, and then commit, which stores the edits in PostgreSQL.
+func withObjects(ctx context.Context, objects *objectstore.Service, edits []store.CompactedSegment, commit func() error) error {
+	if err := keepInObjects(ctx, objects, edits); err != nil {
+		return err
+	}
+	err := commit()
+	if store.IsObjectClosed(err) {
+		objects.Retire()
+	}
+	return err
+}
+
 // keepInObjects writes the edits of segments that were in objects to a new object, and makes them
 // refer to it. Otherwise one pass could bring a whole partition back into PostgreSQL. While the
 // store cannot be written, the pass fails and is repeated later.
-func (svc *Compactor) keepInObjects(ctx context.Context, edits []store.CompactedSegment) error {
+func keepInObjects(ctx context.Context, objects *objectstore.Service, edits []store.CompactedSegment) error {
 	var moved []*store.CompactedSegment
 	var pieces [][]byte
 	for i := range edits {
@@ -19,10 +32,10 @@ func (svc *Compactor) keepInObjects(ctx context.Context, edits []store.Compacted
 			moved, pieces = append(moved, &edits[i]), append(pieces, edits[i].Data)
 		}
 	}
-	if len(moved) == 0 || svc.cfg.Objects == nil {
+	if len(moved) == 0 || objects == nil {
 		return nil
 	}
-	refs, err := svc.cfg.Objects.Write(ctx, pieces)
+	refs, err := objects.Write(ctx, pieces)
 	if err != nil {
 		return err
 	}

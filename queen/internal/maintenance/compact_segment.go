@@ -1,7 +1,6 @@
 package maintenance
 
 import (
-	"fmt"
 	"math"
 	"time"
 
@@ -32,57 +31,12 @@ func newCompaction(latest *latestKeys, now time.Time, tombstoneRetentionMs int64
 	return c
 }
 
-// compacted is the result of compacting a segment.
-type compacted struct {
-	store.CompactedSegment
-	changed       bool
-	removed       int    // number of records
-	tombstonesDue uint32 // earliest tombstone expiry, or 0 if none remain
-}
-
 // segment compacts one segment. If it is the partition's last, its final record is always
 // kept, so that a row still marks the log end.
-func (c *compaction) segment(row store.SegmentRow, filter segment.Filter, last bool) (out compacted, err error) {
-	h, err := segment.DecodeHeader(row.Header)
-	if err != nil {
-		return out, segment.DecodeError(row.End, err)
-	}
-	s, err := segment.LoadRow(row)
-	if err != nil {
-		return out, err
-	}
-	out.CompactedSegment = store.CompactedSegment{End: row.End, Was: row.Header, NewEnd: row.End}
-	entries := h.Entries[:0:0]
-	data := make([]byte, 0, len(s.Data))
-	next := s.Base
-	for i := range s.Batches {
-		b := &s.Batches[i]
-		kept, entry, err := c.batch(b, filter, last && i == len(s.Batches)-1)
-		if err != nil {
-			return out, fmt.Errorf("batch at offset %d: %w", b.Base, err)
-		}
-		out.removed += int(b.Entry.Records - entry.Records)
-		out.changed = out.changed || entry != b.Entry
-		if entry.Records == 0 {
-			continue
-		}
-		entry.Gap = uint32(b.Base - next)
-		entries = append(entries, entry)
-		data = append(data, kept...)
-		next = b.Last() + 1
-		out.Records += int(entry.Records)
-		if due := entry.TombstonesDue; due != 0 && (out.tombstonesDue == 0 || due < out.tombstonesDue) {
-			out.tombstonesDue = due
-		}
-	}
-	out.Size = len(data)
-	if !out.changed || out.Records == 0 {
-		return out, nil
-	}
-	h.Entries = entries
-	out.NewEnd = next - 1
-	out.Header, out.Data = segment.Encode(h, data)
-	return out, nil
+func (c *compaction) segment(row store.SegmentRow, filter segment.Filter, last bool) (compacted, error) {
+	return rewriteSegment(row, func(b *segment.Batch, lastBatch bool) ([]byte, segment.BatchEntry, error) {
+		return c.batch(b, filter, last && lastBatch)
+	})
 }
 
 // records compacts a batch of committed records and returns its remaining data and header entry.
@@ -123,17 +77,5 @@ func (c *compaction) records(b *segment.Batch, last bool) ([]byte, segment.Batch
 	case entry.TombstonesDue == 0:
 		entry.TombstonesDue = c.tombstonesDue
 	}
-	switch removed {
-	case 0:
-		return b.Data, entry, nil
-	case int(entry.Records):
-		entry.Records = 0
-		return nil, entry, nil
-	}
-	data, info, err := record.DropRecords(b.Data, func(delta int) bool { return out[delta] }, segment.StoredRecordsMax)
-	if err != nil {
-		return nil, entry, err
-	}
-	entry.Length, entry.Records, entry.MaxTimestamp = uint32(len(data)), uint32(info.Records), info.MaxTimestamp
-	return data, entry, nil
+	return dropRecords(b, entry, removed, func(delta int) bool { return out[delta] })
 }

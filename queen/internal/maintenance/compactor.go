@@ -238,7 +238,7 @@ func (svc *Compactor) rewrite(ctx context.Context, r *store.CompactionRow, c *co
 		if len(edits) == 0 {
 			return nil
 		}
-		if err := svc.keepInObjects(ctx, edits); err != nil {
+		if err := keepInObjects(ctx, svc.cfg.Objects, edits); err != nil {
 			svc.unwritten.Store(r.Partition, time.Now())
 			return err
 		}

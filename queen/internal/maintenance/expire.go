@@ -46,6 +46,7 @@ func (svc *Retention) expire(ctx context.Context, partitions []int64) (o blocks.
 			return found
 		}), again...)
 	}
+	svc.cfg.OnCheck(checks)
 	idle := map[int64][]int64{} // by queue
 	for _, c := range checks {
 		switch {

@@ -23,6 +23,7 @@ type RetentionConfig struct {
 	LogCache *logcache.Cache  // is invalidated when records are removed
 	Registry prometheus.Registerer
 	OnPurge  func(*catalog.Partition) // reports a partition whose log start a user has raised
+	OnCheck  func([]store.RetentionCheck) // reports what a check has found
 
 	RetentionEvery time.Duration // is the pause between rounds
 }

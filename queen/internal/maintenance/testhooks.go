@@ -20,6 +20,13 @@ var (
 
 func (svc *Retention) StartsOver() bool { return svc.pass == store.PassCursor{} }
 
+// Reset drops what the Trimmer has observed, so that no partition rests.
+func (svc *Trimmer) Reset() {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	clear(svc.stalled)
+}
+
 func (l *latestKeys) Add(key []byte, offset int64) { l.add(key, offset) }
 
 func (c *compaction) Segment(row store.SegmentRow, last bool) (compacted, error) {

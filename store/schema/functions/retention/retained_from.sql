@@ -1,10 +1,10 @@
 -- retained_from returns the log start that retention by size allows, or null if no segment may be deleted. As in Kafka, the
 -- oldest segments are deleted as long as the remaining ones still have p_bytes bytes.
 --
--- It uses binary search on the running total_size. Compaction does not update those totals, so in a compacted partition it
+-- It uses binary search on the running total_size. Compaction and trimming do not update those totals, so after them it
 -- adds up the segments' sizes, from the newest down.
 --
--- Locks: none. Indexes: log_segments_pkey, log_compactions_pkey.
+-- Locks: none. Indexes: log_segments_pkey, log_compactions_pkey, log_trims_pkey.
 CREATE FUNCTION retained_from(p_partition bigint, p_bytes bigint) RETURNS bigint
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -20,12 +20,12 @@ BEGIN
      ORDER BY x.end_offset DESC LIMIT 1;
     SELECT x.end_offset, x.total_size INTO s FROM log_segments x WHERE x.partition_id = p_partition
      ORDER BY x.end_offset LIMIT 1;
-    -- Compaction makes this sum too large, never too small.
+    -- Compaction and trimming make this sum too large, never too small.
     IF NOT FOUND OR v_sum - s.total_size < p_bytes THEN
         RETURN NULL;
     END IF;
     PERFORM FROM log_compactions c WHERE c.partition_id = p_partition;
-    IF FOUND THEN
+    IF FOUND OR trimmed_to(p_partition) > s.end_offset THEN
         v_sum := 0;
         FOR s IN SELECT x.end_offset, x.size FROM log_segments x WHERE x.partition_id = p_partition
                   ORDER BY x.end_offset DESC

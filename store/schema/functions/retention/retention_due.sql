@@ -12,13 +12,12 @@
 --                than it was stored, or is in an open transaction
 --   consumable   it has messages that may be deleted once groups complete them
 --   finished     every group has finished the messages below log_start. It is known only if retention waits for all readers
+--   lowest       if it is consumable: all awaited_groups have finished the offsets below it; otherwise 0
+--   passed       they have finished or begun the offsets below it. segments_trim can delete between the two
+--   version      where the two differ, a number that changes with the record locks of any group
 --
--- By consumption, a segment may be deleted once queue_workers and retention_groups have completed it, unless there are late_workers.
--- A group without an offset keeps everything. delete_completed places such a group where it would start. Unless a user has set
--- worker_groups, it also adds all readers: every group that has a subscription to the queue or a cursor in the partition, and those
--- of kafka_groups that are older than the partition.
--- Time, size and consumption apply only if cleanup.policy includes delete, and not to a mirror. Only
--- segments that lie wholly below the last stable offset are deleted.
+-- By consumption, a segment may be deleted once awaited_groups have completed it, unless there are late_workers.
+-- Time, size and consumption apply only with deletes_messages. Only segments that lie wholly below the last stable offset are deleted.
 --
 -- If nothing is due, it reads one row of the log and two of log_txns, however long they are:
 -- created_at rises with the offset. An exceeded size costs about 20 more.
@@ -27,7 +26,7 @@
 CREATE FUNCTION retention_due(p_partitions bigint[], p_segments integer, p_keep_seconds integer)
 RETURNS TABLE (
     partition_id bigint, queue_id bigint, log_start bigint, last_bytes bigint, old_ids boolean, quiet boolean, idle boolean,
-    next_at timestamptz, consumable boolean, finished boolean
+    next_at timestamptz, consumable boolean, finished boolean, lowest bigint, passed bigint, version bigint
 )
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -43,7 +42,7 @@ BEGIN
            LEAST(f.created_at + q.retention,
                  t.created_at + q.keep, i.idle_at),
            COALESCE(f.end_offset IS NOT NULL AND q.deletes AND (q.retention_groups <> '{}' OR q.delete_completed), false),
-           COALESCE(q.all_readers AND g.end_offset < d.next_start, false)
+           COALESCE(q.all_readers AND g.end_offset < d.next_start, false), COALESCE(d.position, 0), COALESCE(d.passed, 0), COALESCE(d.version, 0)
       FROM unnest(p_partitions) u(id)
      CROSS JOIN LATERAL (SELECT x.id, x.queue_id, x.start_offset, x.txns_start FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
       LEFT JOIN LATERAL (
@@ -51,8 +50,7 @@ BEGIN
                              -- At most a hundred years, because a timestamp overflow in one queue would fail the call for all.
                              THEN make_interval(secs => LEAST(x.retention_ms, 3155760000000) / 1000.0) END AS retention
               FROM (SELECT y.id, y.deleted_at, y.retention_ms, y.retention_bytes, y.retention_groups, y.delete_completed, y.delete_idle_partitions_seconds,
-                           y.cleanup_delete AND NOT y.retention_disabled AND NOT y.mirrored AS deletes,
-                           y.delete_completed AND (y.worker_groups = '{}' OR y.workers_recorded) AS all_readers, queue_workers(y) AS workers,
+                           deletes_messages(y) AS deletes, waits_for_all_readers(y) AS all_readers,
                            make_interval(secs => GREATEST(y.dedup_window_seconds, y.completed_retention_seconds, p_keep_seconds)) AS keep
                       FROM queues y WHERE y.id = p.queue_id LIMIT 1) x
              LIMIT 1
@@ -73,17 +71,13 @@ BEGIN
             OFFSET 0
            ) b ON q.id IS NOT NULL
       LEFT JOIN LATERAL (
-            SELECT CASE WHEN m.position > f.end_offset THEN (SELECT m.position WHERE NOT EXISTS (SELECT FROM late_workers(p.id))) END AS next_start
-              FROM (SELECT min(c.lowest) AS position
-                      FROM (SELECT unnest(q.workers || q.retention_groups)
-                            UNION ALL
-                            SELECT y.group_name FROM subscriptions y WHERE q.all_readers AND y.queue_id = q.id AND y.group_name <> ALL (q.workers)
-                            UNION ALL
-                            SELECT y.group_name FROM kafka_groups(q.id) y WHERE q.all_readers AND p.id > y.last_partition
-                            UNION ALL
-                            SELECT y.group_name FROM cursors y WHERE q.all_readers AND y.partition_id = p.id AND y.group_name <> ALL (q.workers)) r(name)
-                     CROSS JOIN LATERAL group_position(p.id, r.name, (SELECT y.created_at FROM subscriptions y
-                                                                         WHERE q.delete_completed AND y.queue_id = q.id AND y.group_name = r.name)) c) m
+            SELECT CASE WHEN m.position > f.end_offset THEN (SELECT m.position WHERE NOT EXISTS (SELECT FROM late_workers(p.id))) END AS next_start,
+                   m.position, m.passed,
+                   (SELECT sum((SELECT z.version FROM share_progress z WHERE z.partition_id = y.partition_id AND z.group_name = y.group_name
+                                 ORDER BY z.version DESC LIMIT 1))::bigint
+                      FROM share_partitions y WHERE m.passed > m.position AND y.partition_id = p.id) AS version
+              FROM (SELECT min(c.lowest) AS position, min(c.next_offset) AS passed
+                      FROM awaited_groups(q.id, p.id) r CROSS JOIN LATERAL group_position(p.id, r.group_name, r.since) c) m
              WHERE f.end_offset IS NOT NULL AND (q.retention_groups <> '{}' OR q.delete_completed) AND q.deletes
             OFFSET 0
            ) d ON true
