@@ -58,6 +58,12 @@ func TestProduceNeverReturnsUnknownServerError(t *testing.T) {
 	}
 }
 
+func TestOldProducersRetryWhenStorageIsFull(t *testing.T) {
+	if code := produceCode(queen.ErrStorageFull); code != errcode.NotEnoughReplicas {
+		t.Errorf("got code %d, want NOT_ENOUGH_REPLICAS", code)
+	}
+}
+
 func TestErrorsHaveKafkasCodes(t *testing.T) {
 	t.Parallel()
 	f := func(err error, code int16) {

@@ -62,7 +62,7 @@ func newMetrics(s *Server) *metrics {
 	// The series that alerts use start at 0, because a rate misses the first value of a new series.
 	m.byAPI[kmsg.Produce.Int16()]()
 	for _, err := range []error{queen.ErrUnavailable, queen.ErrTimedOut, queen.ErrStorageFull} {
-		m.errors.WithLabelValues(kmsg.Produce.Name(), errorLabel(codeOf(err)))
+		m.errors.WithLabelValues(kmsg.Produce.Name(), errorLabel(produceCode(err)))
 	}
 	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "queen_kafka_connections", Help: "Open Kafka connections."}, func() float64 {
 		s.mu.Lock()

@@ -189,12 +189,17 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 }
 
 // produceCode is codeOf without UNKNOWN_SERVER_ERROR. Producers take that code to mean
-// "not written", which is wrong when the outcome is unknown.
+// "not written", which is wrong when the outcome is unknown. It also avoids KAFKA_STORAGE_ERROR, which
+// aiokafka and older kafka-python do not retry. An idempotent aiokafka producer is unusable afterwards.
 func produceCode(err error) int16 {
-	if code := codeOf(err); code != errcode.UnknownServerError {
+	switch code := codeOf(err); code {
+	case errcode.UnknownServerError:
+		return errcode.RequestTimedOut
+	case errcode.KafkaStorage:
+		return errcode.NotEnoughReplicas
+	default:
 		return code
 	}
-	return errcode.RequestTimedOut
 }
 
 // recordErrors lists the records that caused a batch to be rejected, if known (KIP-467).

@@ -17,6 +17,9 @@ import (
 	"queenmq/store/objects"
 )
 
+// StorageUnlimited, as Config.StorageBytesMax, asks for no storage limit.
+const StorageUnlimited = storagelimit.Unlimited
+
 // Config configures an Engine. Only DB is required; a zero value selects the default.
 type Config struct {
 	DB  *store.DB
@@ -39,8 +42,9 @@ type Config struct {
 	CallTimeout         time.Duration // for one SQL call; default 8 s
 	RetryMin, RetryMax  time.Duration // backoff between attempts; defaults 5 ms and 500 ms
 
-	// StorageBytesMax limits the space of Queen's tables in PostgreSQL, for the whole cluster; default no limit. The
-	// lowest limit of the running engines applies. Near it, writes to the largest queues fail with ErrStorageFull.
+	// StorageBytesMax limits the space of Queen's tables in PostgreSQL, for the whole cluster; default 10 GB, or twice their size
+	// if that is more. It may be [StorageUnlimited]. The lowest value that a running engine has set applies. Near it, writes to
+	// the largest queues fail with ErrStorageFull.
 	StorageBytesMax int64
 
 	// DedupCacheBytesMax limits the dedup cache; default 512 MiB.
@@ -167,8 +171,8 @@ func (c Config) validate() error {
 		return fmt.Errorf("queen: Config.DefaultStorage is %q, must be one of %q", c.DefaultStorage, StorageModes())
 	case min(c.LocalRetention, c.ObjectDeleteDelay, c.ObjectEraseAfter, c.StorageEvery) < 0 || c.DirectBytesMin < 0:
 		return errors.New("queen: Config.LocalRetention, ObjectDeleteDelay, ObjectEraseAfter, StorageEvery and DirectBytesMin must not be negative")
-	case c.StorageBytesMax != 0 && c.StorageBytesMax < storagelimit.BytesMin:
-		return fmt.Errorf("queen: Config.StorageBytesMax is %d, must be 0 or at least 32 MiB", c.StorageBytesMax)
+	case c.StorageBytesMax != 0 && c.StorageBytesMax != StorageUnlimited && c.StorageBytesMax < storagelimit.BytesMin:
+		return fmt.Errorf("queen: Config.StorageBytesMax is %d, must be 0, StorageUnlimited or at least 32 MiB", c.StorageBytesMax)
 	case c.UnpackMax < 1 || c.UnpackMax > 1024:
 		return fmt.Errorf("queen: Config.UnpackMax is %d, must be 1 to 1024", c.UnpackMax)
 	case c.SegmentBytesMax < 1<<10 || c.SegmentBytesMax > 64<<20:

@@ -50,7 +50,7 @@ func Open(ctx context.Context, cfg Config) (*Engine, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	if cfg.StorageBytesMax > 0 {
+	if cfg.StorageBytesMax != StorageUnlimited {
 		if err := storagelimit.CheckServer(ctx, cfg.DB); err != nil {
 			return nil, err
 		}

@@ -33,7 +33,6 @@ type Diagnosis struct {
 	Freezing Freezing
 
 	Installations []string      // the schemas of the database in which Queen is installed
-	OtherTables   bool          // the database also has tables that are not theirs
 	Publications  []Publication // those that cover tables of Queen, or will
 	DumpErr       error         // why an application's pg_dump fails on those tables, or why that is unknown
 
@@ -195,10 +194,6 @@ func (d *Diagnosis) readServer(ctx context.Context, conn *pgx.Conn, schema strin
 		d.Denied = append(d.Denied, SourcePublications)
 	} else if err != nil {
 		return fmt.Errorf("list publications: %w", err)
-	}
-	otherTables := withTableNames(findStatement("other_tables").text) // the engine runs it too
-	if err := conn.QueryRow(ctx, otherTables).Scan(&d.OtherTables); err != nil && !isDenied(err) {
-		return fmt.Errorf("look for other tables: %w", err)
 	}
 	d.Installations, err = installations(ctx, conn)
 	if err == nil {

@@ -40,8 +40,8 @@ func produceUntilRefused(t *testing.T, addr string) {
 		_, _ = rand.Read(value)
 		err = client.ProduceSync(t.Context(), &kgo.Record{Topic: "big", Value: value}, &kgo.Record{Topic: "kept", Value: value[:200_000]}).FirstErr()
 	}
-	if !errors.Is(err, kerr.KafkaStorageError) {
-		t.Fatalf("producing ended with %v, want KAFKA_STORAGE_ERROR", err)
+	if !errors.Is(err, kerr.NotEnoughReplicas) {
+		t.Fatalf("producing ended with %v, want NOT_ENOUGH_REPLICAS", err)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 	"queenmq/store/storetest"
 )
 
-// The broker's role is no superuser, and an application has a table in its database.
+// The broker's role is no superuser.
 func TestARunawayProducerIsStoppedAndShown(t *testing.T) {
 	t.Parallel()
 	server := storetest.NewServer(t)
@@ -28,14 +28,19 @@ func TestARunawayProducerIsStoppedAndShown(t *testing.T) {
 		return strings.Join(strings.Fields(stdout), " ")
 	}
 	s := adviceSession{T: t}
-	s.contains(doctor(), "ok storage limit none is set")
-	server.Run(t, []byte("CREATE TABLE public.orders (id integer)"), "psql", server.URL)
-	s.contains(doctor(), "WARN storage limit the database also has other tables", "--max-storage")
 	for _, command := range []string{"serve", "doctor"} {
-		if code, _, stderr := runQueen(command, database, "--max-storage=50"); code != 2 || !strings.Contains(stderr, "give a unit") {
-			t.Errorf("%s with a limit without a unit: code %d, %s", command, code, stderr)
+		for value, want := range map[string]string{"50": "give a unit", "0": "write unlimited", "none": "write unlimited"} {
+			if code, _, stderr := runQueen(command, database, "--max-storage="+value); code != 2 || !strings.Contains(stderr, want) {
+				t.Errorf("%s with the limit %s: code %d, %s", command, value, code, stderr)
+			}
 		}
 	}
+	byDefault := serve(t, t.TempDir(), database)
+	poll.Until(t, "the default limit applies", func() bool { return strings.Contains(doctor(), "of 9.3 GiB used") })
+	byDefault.end(t, os.Interrupt)
+	unlimited := serve(t, t.TempDir(), database, "--max-storage=Unlimited")
+	poll.Until(t, "no limit applies", func() bool { return strings.Contains(doctor(), "ok storage limit none applies") })
+	unlimited.end(t, os.Interrupt)
 
 	b := serve(t, t.TempDir(), database, "--max-storage=32MiB", "--metrics-series-max=6")
 	defer b.end(t, os.Interrupt)
@@ -49,7 +54,7 @@ func TestARunawayProducerIsStoppedAndShown(t *testing.T) {
 	}
 	kcat.Stdin = strings.NewReader(lines.String())
 	out, _ := kcat.CombinedOutput()
-	s.contains(string(out[:min(len(out), 1000)]), "Disk error")
+	s.contains(string(out[:min(len(out), 1000)]), "Not enough in-sync replicas")
 
 	get := func(path string) string {
 		response, err := http.Get("http://" + s.url + path)

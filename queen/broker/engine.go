@@ -70,6 +70,9 @@ func (b *Broker) openEngine(ctx context.Context, db *store.DB, self queen.Broker
 		ObjectDeleteDelay: b.settings.ObjectDeleteDelay, ObjectEraseAfter: b.settings.ObjectEraseAfter,
 		MergeAfter: cmp.Or(b.settings.MergeAfter, -1), StorageEvery: min(b.settings.MergeAfter/2, storagePauseMax),
 	}
+	if b.cfg.DatabaseURL == "" { // the embedded PostgreSQL has a disk guard instead
+		cfg.StorageBytesMax = cmp.Or(cfg.StorageBytesMax, queen.StorageUnlimited)
+	}
 	if b.settings.DefaultStorage != storageAuto {
 		cfg.DefaultStorage = b.settings.DefaultStorage
 	}

@@ -31,7 +31,9 @@ type Settings struct {
 	ReadCacheMB      int  // cache of recent records in Config.DataDir, in MiB; capped at 5% of system memory
 	MetricsSeriesMax int  // metric series with a topic label
 
-	MaxStorage int64 // the most that Queen's tables may take in PostgreSQL, for the whole cluster, in bytes; 0 for no limit
+	// MaxStorage is the most that Queen's tables may take in PostgreSQL, for the whole cluster, in bytes, or queen.StorageUnlimited.
+	// 0 selects the default limit, which only an external PostgreSQL has.
+	MaxStorage int64
 
 	DefaultStorage    string        // storage mode of topics that set none: auto, database, tiered or direct
 	DirectMinBytes    int           // smaller writes of direct topics go to PostgreSQL first; 0 chooses by the kind of store
@@ -102,8 +104,8 @@ func (s *Settings) validate() error {
 		return fmt.Errorf("--dedup-cache-mb is %d, must be 1 to %d", s.DedupCacheMB, 1<<20)
 	case s.ReadCacheMB < 0 || s.ReadCacheMB > 1<<20:
 		return fmt.Errorf("--read-cache-mb is %d, must be 0 to %d", s.ReadCacheMB, 1<<20)
-	case s.MaxStorage != 0 && s.MaxStorage < storagelimit.BytesMin:
-		return fmt.Errorf("--max-storage is %d bytes, must be 0 for no limit, or at least 32MiB; give a unit, as in 50GB", s.MaxStorage)
+	case s.MaxStorage != 0 && s.MaxStorage != storagelimit.Unlimited && s.MaxStorage < storagelimit.BytesMin:
+		return fmt.Errorf("--max-storage is %d bytes, must be at least 32MiB, or unlimited; give a unit, as in 50GB", s.MaxStorage)
 	case s.MetricsSeriesMax < 0:
 		return fmt.Errorf("--metrics-series-max is %d, must not be negative", s.MetricsSeriesMax)
 	case s.DatabaseWait < 0:

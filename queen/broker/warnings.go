@@ -38,7 +38,6 @@ func (b *Broker) logWarnings(ctx context.Context, db *store.DB, logged []warning
 		return logged // the store has logged the error
 	}
 	current = append(b.openListenerWarnings(), userWarnings(b.access.Image())...)
-	current = append(current, b.storageLimitWarnings(ctx, db, logged)...)
 	for _, p := range publications {
 		problem, fix := p.Warning(b.cfg.DatabaseSchema)
 		current = append(current, warning{problem, fix})
@@ -49,24 +48,6 @@ func (b *Broker) logWarnings(ctx context.Context, db *store.DB, logged []warning
 		}
 	}
 	return current
-}
-
-var (
-	otherTables = store.Query[struct{}, bool]("other_tables")
-	noLimit     = warning{"the database also has other tables, and nothing keeps a runaway producer from filling its disk", "set --max-storage, such as 50GB"}
-)
-
-// storageLimitWarnings recommends a limit once, unless the database is temporary.
-func (b *Broker) storageLimitWarnings(ctx context.Context, db *store.DB, logged []warning) []warning {
-	if b.settings.MaxStorage > 0 || b.cfg.DatabaseURL == "" && b.cfg.DataDir == "" {
-		return nil
-	}
-	if !slices.Contains(logged, noLimit) {
-		if found, _ := otherTables(ctx, db, struct{}{}); !slices.Contains(found, true) { // the store has logged an error
-			return nil
-		}
-	}
-	return []warning{noLimit}
 }
 
 // userWarnings names the users to whom release 0.2.0 has left a replaced password.

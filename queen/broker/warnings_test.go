@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -55,25 +54,5 @@ func TestPasswordsThatAnOlderReleaseLeftWorkingAreLogged(t *testing.T) {
 	check(t, b.access.SetDisabled(t.Context(), nil, "leaver", true)) // a change reloads the users
 	if got := userWarnings(b.access.Image()); len(got) != 1 || !strings.HasSuffix(got[0].problem, `["bob"]`) {
 		t.Errorf("got %+v", got)
-	}
-}
-
-//tier:gate
-func TestAStorageLimitIsRecommendedBesideOtherTables(t *testing.T) {
-	t.Parallel()
-	cfg := testConfig(t)
-	db, exec := openStore(t, cfg)
-	b := start(t, cfg)
-	if got := b.storageLimitWarnings(t.Context(), db, nil); got != nil {
-		t.Errorf("without other tables: %v", got)
-	}
-	exec(`CREATE TABLE public.orders (id integer)`)
-	if got := b.logWarnings(t.Context(), db, nil); !slices.Contains(got, noLimit) {
-		t.Errorf("with another table: %v", got)
-	}
-	cfg.Settings, cfg.DataDir = DefaultSettings(), t.TempDir()
-	cfg.Settings.MaxStorage, cfg.Settings.KafkaGroupDrain = 1<<30, 0
-	if got := start(t, cfg).storageLimitWarnings(t.Context(), db, nil); got != nil {
-		t.Errorf("with a limit: %v", got)
 	}
 }

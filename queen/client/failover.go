@@ -120,7 +120,7 @@ func isTLSFailure(err error) bool {
 // mayHaveApplied reports whether a request that failed with err may have taken effect.
 func mayHaveApplied(err error) bool {
 	if e, ok := errors.AsType[*Error](err); ok {
-		return e.Status >= http.StatusInternalServerError
+		return e.Status >= http.StatusInternalServerError && e.Code != "storage_full"
 	}
 	network, ok := errors.AsType[*net.OpError](err)
 	unsent := ok && network.Op == "dial" || isTLSFailure(err)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/bits"
 	"slices"
 
 	"queenmq/queen/api"
@@ -93,6 +94,9 @@ func (s *session) transact(l *lease, ack api.Ack, items [][]byte) (commitResult,
 			return commitRefused, fmt.Errorf("push the job's results: %w", err)
 		}
 		failures++
+		if bits.OnesCount(uint(failures)) == 1 { // ever more rarely
+			s.log.warn("cannot push the job's results; retrying", "error", err)
+		}
 		retry := sleep(l.ctx, min(s.brokers.pause(failures, err), s.cfg.Lease/4))
 		if !retry {
 			if unknown {

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"net/http/httptest"
 	"slices"
+	"log/slog"
 	"strings"
 	"testing"
 
+	"queenmq/compat/testkit/logs"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
 )
@@ -89,6 +91,16 @@ func TestRunThatLostItsLeaseStoresNoResult(t *testing.T) {
 		c.start(client.WorkerConfig{URLs: []string{url}, Unordered: kind.unordered}, pushResult).drain()
 		want(t, "[a]", c.stored(results))
 	})
+}
+
+func TestWorkerLogsWhyItsResultWaits(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.push("a")
+	url := c.once(route("transaction"), func(r *request) { r.respond(503, `{"error":"near --max-storage","code":"storage_full"}`) })
+	var log logs.Buffer
+	c.start(client.WorkerConfig{URLs: []string{url}, Logger: slog.New(slog.NewTextHandler(&log, nil))}, pushResult).drain()
+	want(t, "[a] true", c.stored(results), strings.Contains(log.String(), "near --max-storage"))
 }
 
 func TestForbiddenResultEndsRunAndKeepsTheJob(t *testing.T) {

@@ -5,6 +5,12 @@
 -- Engine: poll on the admin pool, to read the storage limit.
 SELECT max_bytes, mine, base_bytes FROM storage_limit_declare(p_instance => @instance, p_max_bytes => @max_bytes, p_dead_ms => @dead_ms)
 
+-- name: storage_default_limit
+-- The call of storage_default_limit.
+-- Engine: poll on the admin pool, to read the default storage limit.
+SELECT storage_default_limit(p_instance => @instance, p_stated => @stated, p_dead_ms => @dead_ms, p_min_bytes => @min_bytes,
+                             p_tables => string_to_array('all_queen_tables', ','))
+
 -- name: storage_files
 -- The call of storage_files.
 -- Engine: read on the admin pool, to measure the tables.
@@ -26,13 +32,3 @@ UPDATE storage_limit
 -- name: storage_use
 -- The last measurement as a store.StorageUse, or null without a limit. Index: storage_limit_pkey.
 SELECT (SELECT report || jsonb_build_object('measuredAt', measured_at) FROM storage_limit WHERE one)
-
--- name: other_tables
--- Whether the database has tables besides those of Queen's installations and of extensions. Locks: none.
--- Engine: optional on the admin pool, to look for other tables.
-SELECT EXISTS (
-    SELECT FROM pg_class c JOIN pg_namespace s ON s.oid = c.relnamespace
-     WHERE c.relkind IN ('r', 'p') AND s.nspname !~ '^(pg_|information_schema$)'
-       AND NOT (c.relname = ANY (string_to_array('all_queen_tables', ',')::name[])
-                AND EXISTS (SELECT FROM pg_class f WHERE f.relname = 'schema_files' AND f.relnamespace = s.oid))
-       AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype = 'e'))

@@ -9,7 +9,6 @@ services:
       dockerfile: cmd/queen/packaging/Dockerfile
     environment:
       QUEEN_DATABASE_URL: postgres://queen:queen@postgres/queen
-      QUEEN_MAX_STORAGE: 10GB
       # Kafka clients in other services use queen:9092, and those on the host 127.0.0.1:9092.
       QUEEN_KAFKA_ADDR: 0.0.0.0:9092=queen:9092,0.0.0.0:19092=127.0.0.1:9092
       QUEEN_REGISTRY_ADDR: 0.0.0.0:8081

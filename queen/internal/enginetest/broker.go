@@ -36,7 +36,7 @@ func Open(t testing.TB, db *store.DB, change ...func(*queen.Config)) *Broker {
 	t.Helper()
 	cfg := queen.Config{
 		DB: db, Broker: queen.BrokerConfig{ID: -1, Host: "127.0.0.1", Port: 9092, Version: "test"},
-		CatalogEvery: 20 * time.Millisecond,
+		CatalogEvery: 20 * time.Millisecond, StorageBytesMax: queen.StorageUnlimited,
 		// A machine that runs many tests at once may be slow; no test waits for these.
 		WriteTimeout: time.Hour, CallTimeout: 5 * time.Minute,
 	}

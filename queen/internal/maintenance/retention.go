@@ -22,7 +22,7 @@ type RetentionConfig struct {
 	Catalog  *catalog.Catalog // resolves queues and partitions
 	LogCache *logcache.Cache  // is invalidated when records are removed
 	Registry prometheus.Registerer
-	OnPurge  func(*catalog.Partition) // reports a partition whose log start a user has raised
+	OnPurge  func(*catalog.Partition)     // reports a partition whose log start a user has raised
 	OnCheck  func([]store.RetentionCheck) // reports what a check has found
 
 	RetentionEvery time.Duration // is the pause between rounds

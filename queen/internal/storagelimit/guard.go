@@ -20,8 +20,14 @@ import (
 // KeyValues stands for the key-value store, which is limited like a queue.
 const KeyValues = ""
 
-// BytesMin is the lowest limit. An empty installation takes a few MiB.
-const BytesMin = 32 << 20
+const (
+	// Unlimited, as Config.MaxBytes, asks for no limit.
+	Unlimited = -1
+	// BytesMin is the lowest limit. An empty installation takes a few MiB.
+	BytesMin = 32 << 20
+	// DefaultBytesMin is the default limit, unless the tables take more than half of it already.
+	DefaultBytesMin = 10_000_000_000
+)
 
 // rowBytes is about what a write takes besides its data.
 const rowBytes = 512
@@ -34,7 +40,7 @@ type Config struct {
 	Retrier  *dbcall.Retrier       // says how long a write may wait
 	Registry prometheus.Registerer // may be nil
 
-	MaxBytes int64        // this broker's limit, or 0. Another broker's may be lower
+	MaxBytes int64        // this broker's limit, Unlimited, or 0 for the default. Another broker's may apply
 	Instance uuid.UUID    // of this broker
 	Brokers  func() int   // counts the live brokers
 	Unstored func() int64 // returns the bytes that this broker has admitted but not yet committed
@@ -62,13 +68,13 @@ type decision struct {
 	replaced       chan struct{} // closed after the next measurement
 }
 
-// New returns a Guard. If cfg has a limit, writes wait for the first round of its tasks.
+// New returns a Guard. Unless cfg is Unlimited, writes wait for the first round of its tasks.
 func New(cfg Config) *Guard {
 	g := &Guard{cfg: cfg, wake: make(chan struct{}, 1)}
 	g.refusals = promauto.With(cfg.Registry).NewCounter(prometheus.CounterOpts{
 		Name: "queen_storage_limit_refusals_total", Help: "Writes that this broker refused because of --max-storage.",
 	})
-	if cfg.MaxBytes > 0 {
+	if cfg.MaxBytes != Unlimited {
 		g.decide(&decision{})
 	}
 	g.measureSoon()

@@ -35,6 +35,11 @@ type (
 		Instance         uuid.UUID
 		MaxBytes, DeadMs int64
 	}
+	defaultQuery struct {
+		Instance         uuid.UUID
+		Stated           bool
+		DeadMs, MinBytes int64
+	}
 	declared struct {
 		MaxBytes  int64
 		Mine      bool
@@ -56,6 +61,7 @@ type (
 
 var (
 	declare     = store.Query[declaration, declared]("storage_limit_declare")
+	readDefault = store.Query[defaultQuery, int64]("storage_default_limit")
 	readFiles   = store.Query[struct{}, part]("storage_files")
 	readSample  = store.Query[sampleQuery, sampled]("storage_sample")
 	storeReport = store.Query[storedReport, struct{}]("storage_report")
@@ -86,7 +92,7 @@ func CheckServer(ctx context.Context, db *store.DB) error {
 		_, err = readSample(ctx, db, sampleQuery{"cluster", 1})
 	}
 	if dbcall.IsDenied(err) {
-		return fmt.Errorf("--max-storage cannot measure the tables; grant the missing privilege, or remove the limit: %w", err)
+		return fmt.Errorf("--max-storage cannot measure the tables; grant the missing privilege, or pass --max-storage unlimited: %w", err)
 	}
 	return nil
 }
@@ -115,13 +121,9 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 			delay.Sleep(ctx, exhaustedPause)
 		}
 	}()
-	limits, err := declare(ctx, g.cfg.DB, declaration{g.cfg.Instance, g.cfg.MaxBytes, store.BrokerDeadAfter.Milliseconds()})
-	if err != nil {
+	limit, err := g.readLimit(ctx)
+	if err != nil || g.limit == 0 {
 		return err
-	}
-	g.setLimit(limits[0].MaxBytes)
-	if g.limit == 0 {
-		return nil
 	}
 	before, spent := g.current.Load(), int64(0)
 	if before != nil {
@@ -136,7 +138,7 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 	if g.samplesAreDue(parts) {
 		err = g.sample(ctx, parts)
 	}
-	if stored := limits[0].BaseBytes; stored != nil { // otherwise each start would allow another tenth
+	if stored := limit.BaseBytes; stored != nil { // otherwise each start would allow another tenth
 		g.base = stored
 	}
 	g.usage = g.estimate(g.limit, parts, g.samples)
@@ -150,7 +152,7 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 	default:
 	}
 	g.decide(next)
-	if !limits[0].Mine {
+	if !limit.Mine {
 		g.reported = storedReport{}
 		g.vacuumDue.Store(nil)
 		return err
@@ -159,20 +161,39 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 	return errors.Join(err, g.report(ctx))
 }
 
-func (g *Guard) setLimit(limit int64) {
+// readLimit declares this broker's limit or the default, and adopts the one that applies.
+func (g *Guard) readLimit(ctx context.Context) (declared, error) {
+	deadMs := store.BrokerDeadAfter.Milliseconds()
+	defaults, err := readDefault(ctx, g.cfg.DB, defaultQuery{g.cfg.Instance, g.cfg.MaxBytes != 0, deadMs, DefaultBytesMin})
+	if err != nil {
+		return declared{}, err
+	}
+	limits, err := declare(ctx, g.cfg.DB, declaration{g.cfg.Instance, max(g.cfg.MaxBytes, defaults[0]), deadMs})
+	if err != nil {
+		return declared{}, err
+	}
+	g.setLimit(limits[0].MaxBytes, defaults[0])
+	return limits[0], nil
+}
+
+func (g *Guard) setLimit(limit, byDefault int64) {
 	switch {
 	case limit == g.limit:
 	case limit == 0:
-		g.cfg.Log.Info("no broker has --max-storage any more, so storage is not limited")
+		g.cfg.Log.Info("storage is no longer limited")
 		g.rounds = rounds{}
-		g.decide(nil)
 		g.vacuumDue.Store(nil)
+	case limit == byDefault:
+		g.cfg.Log.Info("storage is limited by default; choose another limit with --max-storage", "max_bytes", limit)
 	case limit != g.cfg.MaxBytes:
-		g.cfg.Log.Warn("the lower --max-storage of another broker applies; give all brokers the same", "max_bytes", limit, "own_max_bytes", g.cfg.MaxBytes)
+		g.cfg.Log.Warn("the storage limit of another broker applies; give all brokers the same --max-storage", "max_bytes", limit, "own_max_bytes", g.cfg.MaxBytes)
 	default:
 		g.cfg.Log.Info("storage is limited", "max_bytes", limit)
 	}
 	g.limit = limit
+	if limit == 0 {
+		g.decide(nil)
+	}
 }
 
 func (g *Guard) setRefusals(r refusals) {

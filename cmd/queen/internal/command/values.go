@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -23,6 +24,7 @@ type normalizer func(string) (string, error)
 //	bool                   true, yes, on, 1 and their opposites, in any case
 //	enum:"..."             any case
 //	placeholder:"BYTES"    1GB, 64KiB
+//	placeholder:"LIMIT"    the same, or unlimited, which becomes -1
 //	a name ending in -mb   the same, converted to MiB
 //	address:"url"          a base URL or HOST:PORT
 //	address:"SCHEME,..."   HOST:PORT, or a URL with one of these schemes
@@ -53,6 +55,8 @@ func normalizerFor(v *kong.Value) normalizer {
 		return eachItem(sizeIn(1))
 	case v.Tag.PlaceHolder == "BYTES":
 		return sizeIn(1)
+	case v.Tag.PlaceHolder == "LIMIT":
+		return sizeOrUnlimited
 	case strings.HasSuffix(v.Name, "-mb"):
 		return sizeIn(1 << 20)
 	case address == "url":
@@ -76,6 +80,21 @@ func sizeIn(unit int64) normalizer {
 		n, err := parse.SizeIn(s, unit)
 		return strconv.FormatInt(n, 10), err
 	}
+}
+
+// sizeOrUnlimited refuses 0, which some programs take for no limit and others for nothing.
+func sizeOrUnlimited(s string) (string, error) {
+	if _, err := parse.Keyword(s, "unlimited"); err == nil {
+		return "-1", nil
+	}
+	size, err := sizeIn(1)(s)
+	if err == nil && size == "0" {
+		err = errors.New("the size must not be 0")
+	}
+	if err != nil {
+		return "", fmt.Errorf("%w; for no limit, write unlimited", err)
+	}
+	return size, nil
 }
 
 // eachItem applies a normalizer to the items of a comma-separated list.

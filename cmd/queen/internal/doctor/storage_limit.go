@@ -5,6 +5,7 @@ import (
 
 	"queenmq/cmd/queen/internal/storage"
 	"queenmq/cmd/queen/internal/terminal"
+	"queenmq/queen"
 	"queenmq/store"
 )
 
@@ -14,10 +15,10 @@ func checkStorageLimit(_ context.Context, f *facts, r *report) {
 		reportStorageUse(f.db.Storage, r)
 	case own > 0:
 		r.otherwiseOK("%s, once a broker runs with it", terminal.ByteSize(own))
-	case f.db.OtherTables:
-		r.warn("the database also has other tables, and nothing keeps a runaway producer from filling its disk", "start the brokers with --max-storage, such as 50GB")
-	default:
+	case own == queen.StorageUnlimited:
 		r.otherwiseOK("none is set")
+	default:
+		r.otherwiseOK("none applies now; a broker with --database-url and without --max-storage sets one of at least 10 GB")
 	}
 }
 

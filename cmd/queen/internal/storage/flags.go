@@ -61,7 +61,7 @@ func (f *ServeFlags) CheckStorage(set command.SetFlags) error {
 
 // LimitFlag is the storage limit, for queen serve and queen doctor.
 type LimitFlag struct {
-	MaxStorage int64 `env:"QUEEN_MAX_STORAGE" placeholder:"BYTES" help:"The most that Queen's tables may take in PostgreSQL, for the whole cluster, such as 50GB. Near it, the largest queues are refused first (default: no limit)."`
+	MaxStorage int64 `env:"QUEEN_MAX_STORAGE" placeholder:"LIMIT" help:"The most that Queen's tables may take in PostgreSQL, for the whole cluster, such as 50GB, or unlimited. Near it, the largest queues are refused first (default with --database-url: 10GB, or twice their size if that is more)."`
 }
 
 // CheckLimit applies the rule of queen serve.

@@ -75,7 +75,8 @@ export function itemError(result) {
 
 /** @param {QueenError} error */
 export function mayHaveApplied(error) {
-  return error instanceof BrokerError ? error.status >= 500 : !(error instanceof Unreachable) || error.sent;
+  if (error instanceof BrokerError) return error.status >= 500 && error.code !== "storage_full";
+  return !(error instanceof Unreachable) || error.sent;
 }
 
 /** @param {unknown} error */

@@ -59,6 +59,12 @@ test("an item that one broker cannot store goes to the next", async (t) => {
   assert.deepEqual([first.offset, second.offset], [7, 0]);
 });
 
+test("a full queue is no unknown outcome", async (t) => {
+  const full = JSON.stringify({ error: "storage full", code: "storage_full" });
+  const queen = client({ urls: await proxy(t, () => [503, full]), retryForMs: 0 });
+  await assert.rejects(queen.push("jobs", 1), { name: "BrokerError", code: "storage_full" });
+});
+
 test("a push is retried with its id at the next broker", async (t) => {
   const queue = await newQueue();
   const queen = client({ urls: `${await proxy(t, loseResponse)}, ${url}` });

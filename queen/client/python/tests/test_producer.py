@@ -73,6 +73,15 @@ def test_an_item_that_one_broker_cannot_store_goes_to_the_next(broker, proxy, qu
         assert [pushed.offset for pushed in queen.push_many([Message(queue, 1), Message(queue, 2)])] == [7, 0]
 
 
+def test_a_full_queue_is_no_unknown_outcome(proxy, queue):
+    full = json.dumps({"error": "storage full", "code": "storage_full"}).encode()
+    with Queen(proxy(lambda *_: (503, full)), retry_for=0) as queen:
+        for write in (lambda: queen.push(queue, 1), lambda: queen.schedule(queue, "later", 1, delay=timedelta(1))):
+            with pytest.raises(BrokerError) as refused:
+                write()
+            assert refused.value.code == "storage_full"
+
+
 def test_push_many_adapts_to_the_body_limit_of_a_proxy(proxy, queue):
     with Queen(proxy(lambda request, forward: (413, b"") if len(request.body) > 5000 else forward())) as queen:
         assert [r.offset for r in queen.push_many(Message(queue, n) for n in range(200))] == list(range(200))

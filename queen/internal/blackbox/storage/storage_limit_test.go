@@ -25,7 +25,7 @@ import (
 	"queenmq/store/storetest"
 )
 
-const testLimit = 32 << 20
+const testLimit, unlimited = 32 << 20, queen.StorageUnlimited
 
 // limited is a cluster with a storage limit.
 type limited struct {
@@ -231,7 +231,7 @@ func TestTheLargestQueueIsRefusedFirstAndResumes(t *testing.T) {
 func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 	t.Parallel()
 	db := compacted(t, storetest.Isolated(t))
-	l := openLimited(t, db, 0)
+	l := openLimited(t, db, unlimited)
 	ctx := t.Context()
 	enginetest.CreateTopic(t, l.Broker, "old", 4)
 	for i := range testLimit/(900<<10) + 1 {
@@ -274,7 +274,7 @@ func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 //tier:gate
 func TestTheLowestStorageLimitOfTheRunningBrokersApplies(t *testing.T) {
 	t.Parallel()
-	l := openLimited(t, compacted(t, storetest.Isolated(t)), 0, 2*testLimit, testLimit)
+	l := openLimited(t, compacted(t, storetest.Isolated(t)), unlimited, 2*testLimit, testLimit)
 	l.untilUse("the lowest applies", func(u store.StorageUse) bool { return u.MaxBytes == testLimit })
 	for _, e := range l.brokers {
 		poll.Until(t, "each broker has a limit", e.StorageLimit.Limited)
@@ -426,7 +426,7 @@ func TestAStorageLimitFailsNoSerializableTransaction(t *testing.T) {
 func TestRepeatingTimerWaitsAtTheStorageLimit(t *testing.T) {
 	t.Parallel()
 	db := compacted(t, storetest.Isolated(t))
-	l := openLimited(t, db, 0)
+	l := openLimited(t, db, unlimited)
 	declare := func(payload string) error {
 		return enginetest.ErrorOf(l.Timers(t.Context(), []queen.TimerOp{{Queue: "q", Key: "k", Payload: []byte(payload), Every: time.Hour}}))
 	}
@@ -502,9 +502,9 @@ func TestOnlyALimitNeedsTheSizeFunctions(t *testing.T) {
 	}
 	enginetest.Psql(t, server, "REVOKE ALL ON FUNCTION pg_relation_size(regclass), pg_relation_size(regclass, text), pg_total_relation_size FROM PUBLIC")
 	db := storetest.OpenConfig(t, cfg)
-	l := openLimited(t, db, 0)
+	l := openLimited(t, db, unlimited)
 	l.must(l.sqlPush("q", 1), l.push("q", 1))
-	if _, err := queen.Open(t.Context(), queen.Config{DB: db, StorageBytesMax: testLimit}); err == nil || !strings.Contains(err.Error(), "pg_total_relation_size") {
+	if _, err := queen.Open(t.Context(), queen.Config{DB: db}); err == nil || !strings.Contains(err.Error(), "pg_total_relation_size") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -170,6 +170,8 @@ CREATE TRIGGER delete_mirror_state AFTER DELETE ON log_partitions
     FOR EACH ROW EXECUTE FUNCTION delete_mirror_state();
 CREATE TRIGGER delete_old_outcomes AFTER DELETE OR UPDATE OF start_offset, txns_start ON log_partitions
     FOR EACH ROW EXECUTE FUNCTION delete_old_outcomes();
+CREATE TRIGGER delete_old_trims AFTER DELETE OR UPDATE OF start_offset, txns_start ON log_partitions
+    FOR EACH ROW EXECUTE FUNCTION delete_old_trims();
 CREATE TRIGGER end_deleted_delays AFTER UPDATE OF start_offset ON log_partitions
     FOR EACH ROW WHEN (new.start_offset > old.start_offset)
     EXECUTE FUNCTION end_deleted_delays();

@@ -107,6 +107,16 @@ CREATE TABLE broker_endpoints (
     CONSTRAINT broker_endpoints_pkey PRIMARY KEY (id)
 );
 
+-- storage_default, one row: the storage limit of brokers without --max-storage, or the broker that overrides it; the table has at most one row.
+-- The storage limit of brokers without --max-storage. See storage_default_limit.
+CREATE TABLE storage_default (
+    one boolean NOT NULL DEFAULT true,
+    max_bytes bigint,  -- null until the default applies
+    overridden_by uuid,  -- a broker instance that has --max-storage
+    CONSTRAINT storage_default_pkey PRIMARY KEY (one),
+    CHECK (one)
+);
+
 -- storage_limit, one row: the storage limit that applies, and the last measurement; the table has at most one row.
 -- The row exists while a broker has a limit. That broker keeps it current, for SQL clients and for monitoring.
 CREATE TABLE storage_limit (

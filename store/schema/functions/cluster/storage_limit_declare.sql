@@ -1,5 +1,5 @@
 -- storage_limit_declare returns the cluster's storage limit, or 0, and whether it is the caller's. That is the
--- lowest limit of the running brokers. p_max_bytes is the caller's own, or 0 for none. base_bytes is that column of storage_limit.
+-- lowest limit of the running brokers. p_max_bytes is the caller's own or the default, or 0 for none. base_bytes is that column of storage_limit.
 --
 -- A broker with the same limit takes over from one that was silent for p_dead_ms. A higher limit, or none, needs six
 -- times that, so that a slow heartbeat does not lift the limit.
@@ -19,7 +19,7 @@ BEGIN
         IF p_max_bytes > 0 THEN
             INSERT INTO storage_limit (max_bytes, broker) VALUES (p_max_bytes, p_instance) ON CONFLICT DO NOTHING;
         END IF;
-    ELSIF p_max_bytes BETWEEN 1 AND max_bytes - 1 OR v_broker <> p_instance AND NOT EXISTS (
+    ELSIF p_max_bytes BETWEEN 1 AND max_bytes - 1 OR v_broker = p_instance AND p_max_bytes <> max_bytes OR v_broker <> p_instance AND NOT EXISTS (
         SELECT FROM brokers b
          WHERE b.instance = v_broker
            AND abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < p_dead_ms * CASE WHEN p_max_bytes = max_bytes THEN 1 ELSE 6 END

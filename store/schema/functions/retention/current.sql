@@ -11,6 +11,20 @@ CREATE TABLE log_compactions (
     CONSTRAINT log_compactions_pkey PRIMARY KEY (partition_id)
 );
 
+-- log_trims, one row: the offsets of finished jobs that were deleted behind unfinished ones, and what each group had done with them.
+-- A row is written when the records at the offsets in removed are deleted. It lasts as long as one of their ids. The
+-- highest row of a partition lasts until the log start has passed it too.
+CREATE TABLE log_trims (
+    partition_id bigint NOT NULL,
+    next_offset bigint NOT NULL,  -- the segments ended below it
+    trimmed_at timestamptz NOT NULL DEFAULT clock_timestamp(),
+    removed int8multirange NOT NULL,
+    groups text[] NOT NULL,  -- any other group had finished none of the offsets
+    unfinished int8multirange[] NOT NULL,  -- for each of groups
+    skipped int8multirange[] NOT NULL,  -- for each of groups
+    CONSTRAINT log_trims_pkey PRIMARY KEY (partition_id, next_offset, trimmed_at)
+);
+
 -- log_merges, one row: how far a pass of merging or offloading has come in a partition.
 -- How far each pass of the merger has come. Losing a row only repeats a scan.
 CREATE TABLE log_merges (
@@ -74,6 +88,18 @@ CREATE FUNCTION delete_merge_progress()
 AS $function$
 BEGIN
     DELETE FROM log_merges m WHERE m.partition_id = OLD.id;
+    RETURN NULL;
+END
+$function$;
+
+-- A trigger does this for brokers of every version.
+CREATE FUNCTION delete_old_trims()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+BEGIN
+    DELETE FROM log_trims t WHERE t.partition_id = OLD.id AND t.next_offset <= COALESCE(LEAST(NEW.start_offset, NEW.txns_start), 9223372036854775807);
     RETURN NULL;
 END
 $function$;

@@ -12,7 +12,7 @@ database:
   secret: "" # Required. Holds the connection URL.
   key: url
   schema: queen
-  maxStorage: "" # The most that Queen's tables may take, such as 50GB. Empty for no limit.
+  maxStorage: "" # The most that Queen's tables may take, such as 50GB, or unlimited. Empty for the default of 10GB.
 
 admin:
   secret: "" # Required. Holds the password of the superuser admin.

@@ -67,5 +67,5 @@ def item_error(result: Mapping[str, Any]) -> BrokerError:
 
 def may_have_applied(error: QueenError) -> bool:
     if isinstance(error, BrokerError):
-        return error.status >= 500
+        return error.status >= 500 and error.code != "storage_full"
     return not isinstance(error, Unreachable) or error.sent
