@@ -11,6 +11,7 @@ func init() {
 	add("a producer outruns the measurement", blackbox, "TestTheLargestQueueIsRefusedFirstAndResumes", dir+"guard.go", "if spent > d.allowance/2 {", "if spent = 0; false {")
 	add("stored rows are refused", blackbox, "TestAtTheLimitOnlyNewDataIsRefused", "queen/internal/writer/storage_limit.go", "if mode == RouteStored {", "if false {")
 	add("a lower limit is ignored", blackbox, "TestTheLowestStorageLimitOfTheRunningBrokersApplies", "storage_limit_declare.sql", "LEAST(max_bytes, NULLIF(p_max_bytes, 0))", "p_max_bytes")
+	add("an old default returns", blackbox, "TestTheDefaultStorageLimitIsChosenOnce", "storage_default_limit.sql", "max_bytes = NULL, overridden_by", "overridden_by")
 	add("keys are not limited", blackbox, "TestEveryKindOfRunawayIsRefusedBeforeOthers", "queen/internal/kv/kv.go", "if bytes == 0 {", "if bytes >= 0 {")
 	add("a purged runaway takes the rest", "./queen/internal/storagelimit", "TestUsedSpaceFollowsATable", dir+"estimate.go", "e.queues = u.queues", "e.queues = nil")
 	add("a restart allows another tenth", blackbox, "TestFilesOutgrowTheLimitOnlyALittleWhenFreeSpaceIsInAnotherTable", dir+"measure.go", "g.base = stored", "_ = stored")

@@ -3,9 +3,9 @@ package client_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http/httptest"
 	"slices"
-	"log/slog"
 	"strings"
 	"testing"
 

@@ -35,6 +35,9 @@ BEGIN
                         UNION ALL
                         SELECT int8range(r.record_offset, r.record_offset + 1) FROM share_retries r
                          WHERE r.partition_id = p_partition AND r.group_name = g.group_name AND r.record_offset >= p_from AND r.record_offset < p_before
+                        UNION ALL
+                        SELECT int8range(r.record_offset, r.record_offset + 1) FROM cursor_replays r
+                         WHERE r.partition_id = p_partition AND r.group_name = g.group_name AND r.record_offset >= p_from AND r.record_offset < p_before
                         OFFSET 0) u(offsets)) k(offsets));
 END
 $$;
