@@ -21,7 +21,7 @@ func TestCommandsNameARedirectOrFollowItWithTheirBody(t *testing.T) {
 	schema := writeTemp(t, `"string"`)
 	followed, moved := proxy(http.StatusPermanentRedirect), proxy(http.StatusMovedPermanently)
 	followed.ok("push q 1", "queued")
-	followed.ok("schema register s --type avro "+schema, `"id":1`)
+	followed.ok("schema register s --type avro "+schema, `"version":1`)
 	for _, line := range []string{
 		"status", "queue delete q --yes", "queue set q retryLimit=1", "topic create t", "acl deny User:u read topic:q", "push q 1", "produce q 1", "pop q",
 		"consume q --follow", "kv delete n k", "timer cancel q k", "group delete g --yes", "dlq replay q --all", "user remove u", "quota list",

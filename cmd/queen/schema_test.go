@@ -7,13 +7,14 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
 
-// schemaSession starts a broker with an empty registry.
+// schemaSession starts a broker with an empty registry, whose ids count from 1 as those of other registries do.
 func schemaSession(t *testing.T, args ...string) cliSession {
-	return cliSession{T: t, http: readyPattern.FindStringSubmatch(serve(t, openTempDir(t), args...).ready)[2]}
+	return cliSession{T: t, http: regexp.MustCompile(` http=(\S+)`).FindStringSubmatch(serveEphemeral(t, openTempDir(t), args...).ready)[1]}
 }
 
 // avroRecord returns a record with a required field for each NAME:TYPE.

@@ -64,6 +64,10 @@ func (p *databasePool) createTemplate(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = conn.Close(ctx) }()
+	// Schema ids count from 1, as for an ephemeral broker.
+	if _, err := conn.Exec(ctx, "UPDATE "+templateName+".registry_state SET epoch = NULL"); err != nil {
+		return err
+	}
 	if err := conn.QueryRow(ctx, resetScriptSQL).Scan(&p.resetScript); err != nil {
 		return err
 	}

@@ -45,6 +45,16 @@ func TestNoRestoreReusesAnID(t *testing.T) {
 	}
 }
 
+// Confluent's registry counts from 1, and Confluent Cloud from 100,001.
+//
+//tier:gate
+func TestANewRegistryAvoidsTheIDsOfOthers(t *testing.T) {
+	t.Parallel()
+	if id := register(t, open(t, storetest.New(t)), fixed("first", 1)).ID; id < 100_000_000 {
+		t.Errorf("the first id is %d", id)
+	}
+}
+
 func TestIDsStayBehindTheClockAndWrap(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

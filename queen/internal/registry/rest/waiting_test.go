@@ -2,6 +2,7 @@ package rest_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
@@ -61,7 +62,10 @@ func TestOnlyProducersWaitForTheStandby(t *testing.T) {
 	primary := storetest.NewServer(t, "synchronous_standby_names='standby'")
 	standby := primary.Standby(t, "standby")
 	s := newSiteOn(t, primary.Config(t, nil))
-	s.run(`POST /subjects/c/versions {$A} => …`)
+	var registered struct{ ID int }
+	if err := json.Unmarshal([]byte(s.run(`POST /subjects/c/versions {$A} => …`)), &registered); err != nil {
+		t.Fatal(err)
+	}
 	standby.Stop(t, "fast")
 	defer standby.Start(t)
 	for _, path := range []string{"/subjects/c/versions/latest", "/subjects/c/metadata"} {
@@ -71,5 +75,5 @@ func TestOnlyProducersWaitForTheStandby(t *testing.T) {
 		}
 		cancel()
 	}
-	s.run("GET /schemas/ids/1 => …\nGET /subjects/c/versions/1 => …")
+	s.run(fmt.Sprintf("GET /schemas/ids/%d => …\nGET /subjects/c/versions/1 => …", registered.ID))
 }

@@ -18,7 +18,7 @@ DECLARE
     v_counter    bigint;
     v_id         integer;
 BEGIN
-    SELECT r.counter, r.epoch <> v_epoch OR EXISTS (SELECT FROM mirrors) INTO v_counter, v_jump FROM registry_state r WHERE r.one;
+    SELECT r.counter, r.epoch IS NOT NULL OR EXISTS (SELECT FROM mirrors) INTO v_counter, v_jump FROM registry_state r WHERE r.one;
     IF v_jump THEN
         -- An epoch after the first is the second in which it began, rounded up.
         v_counter := GREATEST(v_counter, LEAST(v_now, c_first_tick + v_epoch::bigint * c_per_second));
@@ -28,7 +28,7 @@ BEGIN
         v_id := CASE WHEN v_counter < c_first_tick THEN v_counter ELSE c_first_tick + (v_counter + v_offset) % c_ticks END;
         EXIT WHEN NOT EXISTS (SELECT FROM registry_schemas s WHERE s.id = v_id);
     END LOOP;
-    UPDATE registry_state r SET epoch = v_epoch, counter = v_counter WHERE r.one;
+    UPDATE registry_state r SET epoch = CASE WHEN v_jump THEN v_epoch END, counter = v_counter WHERE r.one;
     IF v_counter > v_now THEN
         PERFORM pg_sleep(1.0 / c_per_second);
     END IF;
