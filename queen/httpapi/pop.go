@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"net/url"
@@ -49,7 +50,7 @@ const partitionsAuto = 16
 // A POST may have the body of ackBatch. The response then has the results in "acknowledgments",
 // and is 200 even without messages. An error has them in "items", if the acks were attempted.
 func (s *Server) pop(x *exchange) (response, error) {
-	p := popParams{s: s, batch: s.cfg.PopBatchDefault}
+	p := popParams{s: s}
 	if err := p.read(x.req.URL.RawQuery); err != nil {
 		return response{}, err
 	}
@@ -60,13 +61,10 @@ func (s *Server) pop(x *exchange) (response, error) {
 	if x.names.queue == "" && p.namespace == "" && p.task == "" {
 		return response{}, badRequest("invalid_request", "namespace or task is missing; to pop from one queue, use /api/v1/pop/queue/{queue}")
 	}
-	if p.autopilot && p.partitions == 0 {
-		p.partitions = partitionsAuto
-	}
-	p.partitions = max(p.partitions, 1)
+	p.chooseLimits()
 	r := queen.PopRequest{
 		Queue: x.names.queue, Partition: x.names.partition, Namespace: p.namespace, Task: p.task, Group: groupOf(p.group),
-		Batch: p.batch, Partitions: p.partitions, MaxBytes: x.meter.Allowance(s.cfg.PopBytesMax),
+		Batch: p.batch, UnorderedBatch: p.unorderedBatch, Partitions: p.partitions, MaxBytes: x.meter.Allowance(s.cfg.PopBytesMax),
 		Lease: p.lease, AutoAck: p.autoAck, FromEnd: p.fromEnd, From: p.from, Room: &x.responseMemory, Ordered: p.ordered, Order: p.order,
 	}
 	if p.wait {
@@ -152,6 +150,22 @@ type popParams struct {
 	fromEnd    bool
 	from       time.Time
 	autopilot  bool // the server chooses the limits and reports them in the response
+
+	unorderedBatch int // see chooseLimits
+}
+
+// chooseLimits sets the limits that the request has omitted.
+//
+// Queen MQ's SDK sends autopilot. After a failure, its each() skips the batch's other messages of that partition, which only
+// an ordered group takes back. An unordered group therefore gets one message, so that none stays leased without running.
+func (p *popParams) chooseLimits() {
+	if p.autopilot && p.partitions == 0 {
+		p.partitions = partitionsAuto
+	}
+	if p.autopilot && p.batch == 0 && !p.autoAck {
+		p.unorderedBatch = 1
+	}
+	p.batch, p.partitions = cmp.Or(p.batch, p.s.cfg.PopBatchDefault), max(p.partitions, 1)
 }
 
 func (p *popParams) read(query string) error {
@@ -273,6 +287,9 @@ func (s *Server) appendPopped(b []byte, p *popParams, got []queen.Popped) []byte
 	}
 	b = append(b, ']')
 	if p.autopilot {
+		if got[0].Unordered {
+			p.batch = cmp.Or(p.unorderedBatch, p.batch)
+		}
 		b = append(b, `,"autopilot":{"partitions":`...)
 		b = appendInt(b, int64(p.partitions))
 		b = append(b, `,"batch":`...)

@@ -39,8 +39,10 @@ func TestPopHandsOnWhatWasAsked(t *testing.T) {
 	f("?subscriptionMode=all", queen.PopRequest{Batch: 7})
 	f("?subscriptionFrom=2026-01-02T03:04:05Z", queen.PopRequest{Batch: 7, From: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)})
 	f("?partitions=5&namespace=n&task=t", queen.PopRequest{Batch: 7, Partitions: 5, Namespace: "n", Task: "t"})
-	f("?autopilot=true", queen.PopRequest{Batch: 7, Partitions: partitionsAuto})
-	f("?autopilot=true&partitions=3", queen.PopRequest{Batch: 7, Partitions: 3})
+	f("?autopilot=true", queen.PopRequest{Batch: 7, UnorderedBatch: 1, Partitions: partitionsAuto})
+	f("?autopilot=true&batch=5", queen.PopRequest{Batch: 5, Partitions: partitionsAuto})
+	f("?autopilot=true&autoAck=true", queen.PopRequest{Batch: 7, Partitions: partitionsAuto, AutoAck: true})
+	f("?autopilot=true&partitions=3", queen.PopRequest{Batch: 7, UnorderedBatch: 1, Partitions: 3})
 }
 
 func TestAckHandsOnWhatWasSaid(t *testing.T) {

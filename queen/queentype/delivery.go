@@ -36,6 +36,8 @@ type PopRequest struct {
 	// Order is Ordered with a third value: "partition" is true, "none" is false, and "key" runs the messages of
 	// each key in sequence. If both are set, they must agree.
 	Order string
+	// UnorderedBatch, if set, replaces Batch for an unordered group.
+	UnorderedBatch int `cbor:",omitempty"`
 	// Acks, if set, are applied before the pop waits, where possible in one commit with its lease.
 	Acks *PopAcks
 }

@@ -40,8 +40,7 @@ async def create_keeps_the_options(queen: Queen, http: httpx.AsyncClient) -> Non
     same((await queen.admin.get_queue("tuned"))["options"], options | {"leaseTime": 20})
 
 
-async def each_leaves_a_batch_leased(queen: Queen, http: httpx.AsyncClient) -> None:
-    """If this fails with a newer SDK, the manual's advice is out of date."""
+async def each_runs_the_jobs_after_a_failure(queen: Queen, http: httpx.AsyncClient) -> None:
     await create_job_queue(http, "batched", retryDelay="1h")
     await queen.queue("batched").push([{"data": n} for n in range(JOBS)])
     seen = []
@@ -51,7 +50,7 @@ async def each_leaves_a_batch_leased(queen: Queen, http: httpx.AsyncClient) -> N
         raise ValueError("no such address")
 
     await queen.queue("batched").wait(False).idle_millis(2000).each().consume(send)
-    same(seen, [0])
+    same(seen, list(range(JOBS)))
     same(await queen.queue("batched").wait(False).pop(), [])
 
 
@@ -77,7 +76,7 @@ async def the_manuals_consumer_skips_nothing(queen: Queen, http: httpx.AsyncClie
 async def main(url: str) -> None:
     print("version", version("queen-mq"), flush=True)
     async with Queen(url=url) as queen, httpx.AsyncClient(base_url=url + "/api/v1/", timeout=TIMEOUT) as http:
-        for step in (create_keeps_the_options, each_leaves_a_batch_leased, the_manuals_consumer_skips_nothing):
+        for step in (create_keeps_the_options, each_runs_the_jobs_after_a_failure, the_manuals_consumer_skips_nothing):
             await asyncio.wait_for(step(queen, http), TIMEOUT)
             print("PASS", step.__name__.replace("_", "-"), flush=True)
 

@@ -78,6 +78,7 @@ func (svc *Service) runPop(ctx context.Context, p *pop) (got []queentype.Popped,
 	}
 	r.Lease = min(max(r.Lease, 0), model.LeaseMax)
 	r.Batch = min(max(r.Batch, 1), popBatchMax)
+	r.UnorderedBatch = min(max(r.UnorderedBatch, 0), popBatchMax)
 	r.Partitions = min(max(r.Partitions, 1), popPartitionsMax)
 	if r.MaxBytes <= 0 || r.MaxBytes > popBytesMax {
 		r.MaxBytes = popBytesMax

@@ -20,7 +20,7 @@ func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype
 	s, parts := r.set, r.attempt.Partitions
 	req := share.LeaseRequest{
 		Group: s.key.group, Order: s.key.order, Lease: svc.leaseID(r, true), Duration: r.Lease, Forwarded: r.handover != nil,
-		Partitions: parts, Batch: r.Batch, MaxBytes: r.MaxBytes, Room: r.Room,
+		Partitions: parts, Batch: cmp.Or(r.UnorderedBatch, r.Batch), MaxBytes: r.MaxBytes, Room: r.Room,
 	}
 	if r.AutoAck {
 		req.Duration = autoAckLease
