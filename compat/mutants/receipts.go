@@ -35,6 +35,7 @@ func init() {
 	add("a seek voids the receipts below it", engine, operations, schema, "VALUES (p_partition, p_group, p_from, v_generation);", "VALUES (p_partition, p_group, 0, v_generation) ON CONFLICT DO NOTHING;")
 	add("a conversion voids receipts", engine, operations, schema,
 		"AND NOT EXISTS (SELECT FROM share_progress s WHERE s.partition_id = OLD.partition_id AND s.group_name = OLD.group_name)", "")
+	add("a new group inherits a late receipt", engine, operations, "store/schema/0090_group_history.sql", "LIKE 'queen/%'", "= ''")
 	add("an ack needs no receipt", engine, operations, "acks_apply.sql", "IF p_acks @? '$[*].receipts' THEN", "IF false THEN")
 	add("a deleted group's dead letter stays", engine, operations, "receipts_settle.sql", "AND l.replay IS NULL LIMIT 1) THEN true", "AND l.replay IS NULL LIMIT 1) THEN NOT d.group_deleted")
 	add("another lease completes a job", "./queen/internal/deliverymodel", model, propose, " AND x.member = p_lease::text", "")

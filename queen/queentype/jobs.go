@@ -46,7 +46,8 @@ type Job struct {
 	State JobState
 	// Outcome is empty unless the job is finished. It is then "canceled", "replayed" for a dead letter that an earlier release
 	// has appended again, "discarded" for one that was purged, "expired" or "purged" if retention or a purge deleted the unfinished job,
-	// "skipped" if it lies before the group's start or a seek has passed it, and otherwise "completed".
+	// "skipped" if it lies before the group's start or a seek has passed it, "committed" if a Kafka offset commit has passed it,
+	// "compacted" if compaction may have removed it before it ran, and otherwise "completed".
 	Outcome string
 	// Attempts counts the deliveries. For a dead letter it is a lower bound, and for a finished job it is 0.
 	Attempts  int

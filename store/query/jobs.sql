@@ -22,19 +22,30 @@ SELECT u.o, j.state, COALESCE(j.deliveries, 0), COALESCE(j.failures, 0), COALESC
  ORDER BY u.i
 
 -- name: job_outcome
--- How a finished job has ended. Indexes: the primary keys.
+-- How a finished job has ended. @deleted says that its message is gone. Indexes: the primary keys.
 -- Engine: read on the admin pool, to read jobs.
 SELECT COALESCE((SELECT o.outcome FROM job_outcomes o WHERE o.partition_id = @partition AND o.record_offset = @offset AND o.group_name = @group),
                 (SELECT CASE WHEN t.skipped[array_position(t.groups, @group)] @> @offset::bigint THEN 'skipped'
                              WHEN (t.unfinished[array_position(t.groups, @group)] @> @offset::bigint) IS NOT FALSE THEN 'expired'
-                             ELSE 'completed' END
+                             ELSE k.passed END
                    FROM log_trims t WHERE t.partition_id = @partition AND t.next_offset > @offset AND t.removed @> @offset::bigint ORDER BY t.trimmed_at LIMIT 1),
                 (SELECT CASE WHEN r.first_offset > @offset THEN NULL
                              WHEN r.skipped[array_position(r.groups, @group)] @> @offset::bigint THEN 'skipped'
                              WHEN (r.unfinished[array_position(r.groups, @group)] @> @offset::bigint) IS NOT FALSE THEN r.outcome END
                    FROM log_removals r WHERE r.partition_id = @partition AND r.next_offset > @offset ORDER BY r.next_offset LIMIT 1),
                 CASE WHEN skipped_offsets(@partition, @group) @> @offset::bigint THEN 'skipped' END,
-                'completed')
+                CASE WHEN @deleted::boolean AND NOT k.receipt
+                          AND (job_unfinished(@partition, @group, @offset)
+                               OR k.passed = 'completed' AND (o.finished @> @offset::bigint) IS NOT TRUE
+                                  AND @offset < GREATEST(o.checked_to, (SELECT c.clean_to FROM log_compactions c WHERE c.partition_id = @partition)))
+                     THEN 'compacted' ELSE k.passed END)
+  FROM (SELECT EXISTS (SELECT FROM job_receipt(@partition, @group, @offset)) AS receipt) e
+  LEFT JOIN LATERAL (SELECT x.* FROM outcome_ranges x WHERE x.partition_id = @partition AND x.group_name = @group LIMIT 1) o ON true
+ CROSS JOIN LATERAL (
+       SELECT e.receipt,
+              CASE WHEN NOT e.receipt
+                        AND COALESCE(o.committed @> @offset::bigint, (SELECT c.kafka FROM cursors c WHERE c.partition_id = @partition AND c.group_name = @group))
+                   THEN 'committed' ELSE 'completed' END AS passed) k
 
 -- name: jobs_started
 -- Up to $6 rows of started_jobs for group $2 in queue $1 and the state $3, from offset $5 of partition $4

@@ -166,6 +166,11 @@ SELECT w.partition_id, w.end_offset, w.base_offset, w.created_at, w.max_timestam
 -- The call of segments_compact.
 SELECT segments_compact($1, $2, $3, $4, $5, $6, $7, $8)
 
+-- name: compaction_begin
+-- The call of compaction_begin.
+-- Engine: poll on the admin pool, to begin a compaction.
+SELECT true FROM compaction_begin(p_partition => @partition, p_from => @from, p_before => @before)
+
 -- name: compaction_done
 -- The call of compaction_done.
 SELECT compaction_done($1, $2, $3, $4, $5)

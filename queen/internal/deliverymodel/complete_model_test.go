@@ -29,6 +29,7 @@ type run struct {
 	generation int
 	holder     *attempt // the open transaction that has completed it
 	completed  bool     // by a commit
+	orphan     bool     // that commit came while its group was deleted
 	readBy     [2]bool  // the brokers whose sweeps have seen the commit
 	swept      bool
 }

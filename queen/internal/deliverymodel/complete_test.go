@@ -209,6 +209,7 @@ func (s *sequence) closeAttempt(a *attempt, commit bool) {
 			s.t.Fatalf("completed twice: %v of group %q", r.place, r.group)
 		}
 		r.holder, r.completed = nil, r.completed || commit
+		r.orphan = r.orphan || commit && !s.hasState(r.groupJob)
 	}
 }
 
@@ -234,8 +235,7 @@ func (s *sequence) swept(q *queue, r *run) {
 	r.swept = true
 	q.letters = slices.DeleteFunc(q.letters, func(l *letter) bool { return l.group == r.group && l.p == r.p && l.offset == r.offset })
 	g := q.groups[r.group]
-	if g == nil || !s.exists(`(SELECT partition_id, group_name FROM cursors UNION ALL SELECT partition_id, group_name FROM share_progress) x
-		WHERE partition_id = $1 AND group_name = $2`, r.p.id, g.storedName()) {
+	if g == nil || !s.hasState(r.groupJob) {
 		return
 	}
 	pr := q.progressIn(g, r.p)
@@ -249,7 +249,26 @@ func (s *sequence) swept(q *queue, r *run) {
 	}
 }
 
+// hasState reports whether a job's group has a cursor or record locks in its partition.
+func (s *sequence) hasState(j groupJob) bool {
+	return s.exists(`(SELECT partition_id, group_name FROM cursors UNION ALL SELECT partition_id, group_name FROM share_progress) x
+		WHERE partition_id = $1 AND group_name = $2`, j.p.id, cmp.Or(j.group, model.DefaultGroup))
+}
+
+// forgetInheritedRuns applies the return of a deleted group to a partition. A job that was completed meanwhile runs again.
+// That may also restart the runs of open transactions.
+func (s *sequence) forgetInheritedRuns(q *queue) {
+	for _, orphan := range slices.Collect(maps.Values(q.runs)) {
+		if orphan.orphan && s.hasState(orphan.groupJob) {
+			maps.DeleteFunc(q.runs, func(j groupJob, r *run) bool {
+				return r == orphan || j.group == orphan.group && j.p == orphan.p && r.generation != s.generationOf(j)
+			})
+		}
+	}
+}
+
 func (s *sequence) runOf(q *queue, j groupJob) *run {
+	s.forgetInheritedRuns(q)
 	if q.runs[j] == nil {
 		q.runs[j] = &run{groupJob: j, generation: s.generationOf(j)}
 	}

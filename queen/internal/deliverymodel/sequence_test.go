@@ -261,6 +261,9 @@ func (s *sequence) run(op func(*sequence)) {
 		s.broker = s.other()
 	}
 	op(s)
+	for _, q := range sorted(s.queues) {
+		s.forgetInheritedRuns(q)
+	}
 	s.advanceCheckpoints()
 	if q := s.queues[s.queueName]; q != nil {
 		s.checkDepth(q, q.groups[s.groupName])

@@ -59,6 +59,7 @@ type outcomeQuery struct {
 	Partition int64
 	Group     string
 	Offset    int64
+	Deleted   bool
 }
 
 var jobOutcome = store.Query[outcomeQuery, string]("job_outcome")
@@ -71,7 +72,7 @@ func (s *scope) addDetails(ctx context.Context, j *queentype.Job) error {
 	if j.State != queentype.JobFinished {
 		return nil
 	}
-	outcomes, err := jobOutcome(ctx, s.cfg.DB, outcomeQuery{j.PartitionID, s.Group, j.Offset})
+	outcomes, err := jobOutcome(ctx, s.cfg.DB, outcomeQuery{j.PartitionID, s.Group, j.Offset, j.CreatedAt.IsZero()})
 	if err == nil {
 		j.Outcome = outcomes[0]
 	}

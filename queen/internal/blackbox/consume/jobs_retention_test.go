@@ -167,7 +167,7 @@ func expiryInAKafkaGroup(q topic) {
 	q.commitAs(q.name, 1)
 	q.outliveRetention()
 	q.Want(q.logStart(), 2)
-	q.Want(q.outcomes("ab"), "[finished:completed finished:expired]")
+	q.Want(q.outcomes("ab"), "[finished:committed finished:expired]")
 	q.Want(q.expired(), 0) // its records are not jobs
 
 	q.merge(queen.OptionsPatch{WorkerGroups: &[]string{"absent"}})

@@ -406,7 +406,7 @@ func TestAKafkaGroupThatBecomesAWorkerHasNotRunEarlierJobs(t *testing.T) {
 		q.push("0", "c")
 		q.commitAs(q.name, 3)
 		q.Want(q.logStart(), 0)
-		q.Want(q.outcomes("abc"), "[finished:skipped finished:skipped finished:completed]")
+		q.Want(q.outcomes("abc"), "[finished:skipped finished:skipped finished:committed]")
 	}
 	runCases(t, map[string]func(topic){
 		"until they are purged": func(q topic) {

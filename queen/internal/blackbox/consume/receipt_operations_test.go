@@ -87,13 +87,17 @@ func receiptAndDeletedGroup(q receipts) {
 	q.Want(q.try(q.pop(9, "a1 b1"), "ab"), accepted)
 }
 
-// The group has no other receipt, so its deletion begins no generation.
+// The group has no other receipt, so its deletion begins no generation. A new group of that name runs the job again.
 func receiptAfterTheGroupsDeletion(q receipts) {
 	_, open := q.killWhileOpen()
 	q.Must(q.DeleteGroupFrom(q.T.Context(), q.name, q.name, true))
 	open.commit()
 	q.sweep()
 	q.Want([]any{q.letters(), q.unsettled(), q.rows("cursors"), q.rows("share_progress")}, "[[] 0 0 0]")
+	p := q.pop(9, "a1")
+	q.Want([]any{q.try(p, "a"), q.try(p, "a")}, []any{accepted, completed})
+	q.sweep()
+	q.Want(q.outcomes("a"), "[finished:completed]")
 }
 
 // ackCommitted sends the acks of attempts that have called complete, and describes each result.

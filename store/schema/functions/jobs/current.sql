@@ -83,6 +83,19 @@ CREATE TABLE group_skips (
     CONSTRAINT group_skips_pkey PRIMARY KEY (group_name, partition_id)
 );
 
+-- outcome_ranges, one row: the offsets of a group that Kafka commits have passed, and those that it had finished before compaction.
+-- A row exists only beside the group's cursor or record locks.
+CREATE TABLE outcome_ranges (
+    partition_id bigint NOT NULL,
+    group_name text COLLATE "C" NOT NULL,
+    -- The offsets that Kafka commits have passed, without an upper end while the cursor's last change is such a commit.
+    -- If this is null or the row is missing, they have passed all offsets in that case, and otherwise none.
+    committed int8multirange,
+    finished int8multirange NOT NULL DEFAULT '{}'::int8multirange,  -- the offsets that the group had finished when compaction first reached them
+    checked_to bigint NOT NULL DEFAULT 0,  -- compaction may have removed messages below it
+    CONSTRAINT outcome_ranges_pkey PRIMARY KEY (partition_id, group_name)
+);
+
 -- log_removals, one row: a rise of a log start, with the offsets below it that each group had yet to finish or had skipped.
 -- A row covers the offsets from first_offset to below next_offset. It lasts as long as one of their ids.
 CREATE TABLE log_removals (
@@ -164,6 +177,41 @@ BEGIN
            AND (SELECT true FROM retries r WHERE r.partition_id = x.partition_id AND r.group_name = x.group_name AND r.record_offset >= NEW.start_offset
                    AND (r.held OR x.not_before < 'infinity') LIMIT 1) IS NULL
            FOR NO KEY UPDATE SKIP LOCKED));
+    RETURN NULL;
+END
+$function$;
+
+-- Keeps outcome_ranges true when a cursor changes between Kafka and HTTP, and when a group is moved back, converted or deleted.
+CREATE FUNCTION update_outcome_ranges()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+DECLARE
+    c_all       CONSTANT int8multirange := '{[0,)}';
+    v_kept      CONSTANT int8multirange := int8multirange(int8range(NULL, LEAST(OLD.next_offset, NEW.next_offset)));
+    v_before    int8multirange := '{}';  -- committed, if nothing is stored
+    v_after     int8multirange := '{}';  -- the same after the change
+    v_acked     int8multirange;
+    v_committed int8multirange;
+BEGIN
+    IF TG_OP = 'DELETE' AND NOT EXISTS (SELECT FROM cursors c WHERE c.partition_id = OLD.partition_id AND c.group_name = OLD.group_name)
+       AND NOT EXISTS (SELECT FROM share_progress s WHERE s.partition_id = OLD.partition_id AND s.group_name = OLD.group_name) THEN
+        DELETE FROM outcome_ranges r WHERE r.partition_id = OLD.partition_id AND r.group_name = OLD.group_name;
+        RETURN NULL;
+    END IF;
+    IF TG_TABLE_NAME = 'cursors' THEN
+        v_before := CASE WHEN OLD.kafka THEN c_all ELSE '{}' END;
+        v_after := CASE WHEN NEW.kafka THEN c_all ELSE '{}' END;
+        v_acked := (SELECT range_agg(int8range(o, o + 1)) FROM unnest(OLD.acked) o WHERE o < NEW.next_offset);
+    END IF;
+    SELECT r.committed INTO v_committed FROM outcome_ranges r WHERE r.partition_id = OLD.partition_id AND r.group_name = OLD.group_name;
+    v_committed := COALESCE(v_committed, v_before) * v_kept + (v_after - v_kept - COALESCE(v_acked, '{}'));
+    IF FOUND OR v_committed <> v_after THEN
+        INSERT INTO outcome_ranges AS r (partition_id, group_name, committed) VALUES (OLD.partition_id, OLD.group_name, v_committed)
+            ON CONFLICT (partition_id, group_name) DO UPDATE
+           SET committed = EXCLUDED.committed, finished = r.finished * int8multirange(int8range(NULL, NEW.next_offset));
+    END IF;
     RETURN NULL;
 END
 $function$;

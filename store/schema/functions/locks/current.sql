@@ -74,6 +74,13 @@ CREATE TRIGGER record_moved_progress AFTER UPDATE OF reset_id, retry_at ON share
 CREATE TRIGGER refuse_outdated_broker BEFORE UPDATE ON share_progress
     FOR EACH STATEMENT WHEN (current_setting('queen.feature_level'::text, true) IS DISTINCT FROM '8'::text)
     EXECUTE FUNCTION refuse_outdated_broker();
+CREATE TRIGGER update_outcome_ranges_on_delete AFTER DELETE ON share_progress
+    FOR EACH ROW EXECUTE FUNCTION update_outcome_ranges();
+CREATE TRIGGER update_outcome_ranges_on_move AFTER UPDATE OF reset_id ON share_progress
+    FOR EACH ROW WHEN (new.reset_id <> old.reset_id)
+    EXECUTE FUNCTION update_outcome_ranges();
+CREATE TRIGGER void_earlier_receipts AFTER INSERT ON share_progress
+    FOR EACH ROW EXECUTE FUNCTION void_earlier_receipts();
 
 -- share_ranges, one row: a range of a group's unfinished records, with their lock and delivery count.
 -- Unfinished records. An offset below next_offset without a range is finished, and ranges

@@ -91,6 +91,13 @@ CREATE TRIGGER set_protocol_on_first_commit AFTER INSERT ON cursors
 CREATE TRIGGER subscribe_kafka_group AFTER INSERT ON cursors
     FOR EACH ROW WHEN (new.kafka)
     EXECUTE FUNCTION subscribe_kafka_group();
+CREATE TRIGGER update_outcome_ranges_on_delete AFTER DELETE ON cursors
+    FOR EACH ROW EXECUTE FUNCTION update_outcome_ranges();
+CREATE TRIGGER update_outcome_ranges_on_move AFTER UPDATE OF kafka ON cursors
+    FOR EACH ROW WHEN (new.kafka <> old.kafka OR new.next_offset < old.next_offset)
+    EXECUTE FUNCTION update_outcome_ranges();
+CREATE TRIGGER void_earlier_receipts AFTER INSERT ON cursors
+    FOR EACH ROW EXECUTE FUNCTION void_earlier_receipts();
 
 -- retries, one row: the failure count and last error of a group's unfinished message.
 CREATE TABLE retries (

@@ -265,6 +265,24 @@ BEGIN
 END
 $function$;
 
+-- A transaction can commit a receipt after its group was deleted. A group that has just got its state in a partition has
+-- leased nothing there, so no receipt is its own. A conversion still has the other kind of state, and keeps the receipts.
+CREATE FUNCTION void_earlier_receipts()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+BEGIN
+    IF current_setting('application_name') LIKE 'queen/%'  -- and not a restore
+       AND (SELECT true FROM job_receipts r WHERE r.partition_id = NEW.partition_id AND r.group_name = NEW.group_name ORDER BY r.record_offset DESC LIMIT 1) THEN
+        PERFORM receipts_void(NEW.partition_id, NEW.group_name, 0)
+          WHERE NOT (EXISTS (SELECT FROM cursors c WHERE c.partition_id = NEW.partition_id AND c.group_name = NEW.group_name)
+                     AND EXISTS (SELECT FROM share_partitions s WHERE s.partition_id = NEW.partition_id AND s.group_name = NEW.group_name));
+    END IF;
+    RETURN NULL;
+END
+$function$;
+
 -- Lets a role complete the jobs of the queues whose names start with a prefix. It replaces the role's earlier prefix.
 CREATE FUNCTION grant_complete(grantee regrole, queue_prefix text DEFAULT ''::text)
  RETURNS void
