@@ -51,9 +51,14 @@ type Config struct {
 	// UnsafeDatabase accepts a server that runs with fsync or full_page_writes
 	// off, which loses acknowledged messages when the machine stops.
 	UnsafeDatabase bool
-	// AllowPublications lets Migrate install Queen although a publication would cover its tables and the
-	// database has a logical replication slot. A subscriber then stops until it has those tables too.
+	// AllowPublications lets Migrate add tables and columns although a publication would cover them and the
+	// database has a logical replication slot. A subscriber then stops until it has them too.
 	AllowPublications bool
+	// DumpsExcludeQueen lets Migrate install Queen although an application's role could then no longer dump the whole database.
+	DumpsExcludeQueen bool
+	// InitializeEmptySchema lets Migrate make a new installation of tables without rows. Only a user can know
+	// that no restore is about to fill them, so a broker's start never sets it.
+	InitializeEmptySchema bool
 
 	// Application is "<version>/<broker>". PostgreSQL shows it in application_name, after "queen/".
 	Application string

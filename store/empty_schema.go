@@ -24,7 +24,7 @@ var (
 var errEmptySchema error = &adviceError{
 	ErrNotMigrated,
 	"Queen's tables are empty, as after pg_dump --schema-only or TRUNCATE",
-	"run queen migrate or start a broker, which makes them a new installation; if a restore or a subscription is to fill them, wait for that instead",
+	"if a restore or a subscription is to fill them, wait for that; otherwise run queen migrate, which makes them a new installation",
 }
 
 // initialRows matches the statements with which migrations insert rows.
@@ -44,6 +44,9 @@ func initializeEmptySchema(ctx context.Context, conn *pgx.Conn, cfg Config, migr
 	applied, err := checkEmptySchema(ctx, conn, cfg.Schema, migrations)
 	if err != nil {
 		return err
+	}
+	if !cfg.InitializeEmptySchema {
+		return errEmptySchema
 	}
 	missing, err := missingFunctions(ctx, conn, fileNames(functions))
 	if err != nil {

@@ -58,6 +58,7 @@ func TestASchemaOnlyDumpBecomesANewInstallation(t *testing.T) {
 
 	for name, dump := range dumps {
 		cfg, pool := loadDump(t, s, name, dump)
+		cfg.InitializeEmptySchema = true
 		exec(t, pool, `SELECT push('q', '1')`) // an application need not wait for the broker
 		if d, err := store.Diagnose(t.Context(), cfg); err != nil || !errors.Is(d.SchemaErr, store.ErrNotMigrated) || !strings.Contains(d.SchemaErr.Error(), "--schema-only") {
 			t.Errorf("%s: Diagnose: %+v, %v", name, d, err)
@@ -81,11 +82,30 @@ func TestASchemaOnlyDumpBecomesANewInstallation(t *testing.T) {
 	}
 }
 
+// A service manager may start a broker at any moment of a restore.
+//
+//tier:gate
+func TestABrokerWaitsForTheDataOfADump(t *testing.T) {
+	t.Parallel()
+	s := storetest.NewServer(t, "fsync=off")
+	source := storetest.OpenConfig(t, s.Config(t, func(c *store.Config) { c.Schema, c.UnsafeDatabase = "queen", true }))
+	partitions(t, source, "q", 1)
+	cfg, pool := loadDump(t, s, "restored", s.Run(t, nil, "pg_dump", "--schema-only"))
+	if err := store.Migrate(t.Context(), cfg); !errors.Is(err, store.ErrNotMigrated) || !strings.Contains(err.Error(), "run queen migrate") {
+		t.Fatalf("before the data: %v", err)
+	}
+	s.Run(t, s.Run(t, nil, "pg_dump", "--data-only"), "psql", "--single-transaction", "-v", "ON_ERROR_STOP=1", "-f", "-", "restored")
+	if err := store.Migrate(t.Context(), cfg); err != nil || query[string](t, pool, `SELECT name FROM queues`) != "q" {
+		t.Errorf("after the data: %v", err)
+	}
+}
+
 //tier:gate
 func TestTruncatedTablesBecomeANewInstallation(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
 	cfg, pool := db.Config(), storetest.Pool(t, db)
+	cfg.InitializeEmptySchema = true
 	want := describeInstallation(t, pool)
 	role := newRole(t, pool, cfg.Schema)
 	exec(t, pool, fmt.Sprintf(`GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA %[1]s TO %[2]s`, cfg.Schema, role))
@@ -109,6 +129,7 @@ func TestOnlyACompleteAndEmptySchemaIsInitialized(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
 	cfg, pool := db.Config(), storetest.Pool(t, db)
+	cfg.InitializeEmptySchema = true
 	partitions(t, db, "q", 1)
 	for _, c := range []struct {
 		change string

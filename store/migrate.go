@@ -28,14 +28,15 @@ var (
 const versionTable = "schema_version"
 
 // Migrate creates or upgrades the schema for this binary. It applies missing migrations, installs
-// missing functions, and drops those of releases that can no longer start on the schema. Tables without any rows, as
-// from pg_dump --schema-only, become a new installation.
+// missing functions, and drops those of releases that can no longer start on the schema. It refuses tables without
+// any rows, as from pg_dump --schema-only; see Config.InitializeEmptySchema.
 //
 // Concurrent calls are safe, and an interrupted call is continued by the next.
 // While another session locks a table that it must change, it retries
 // until ctx ends. A newer schema is accepted unless one of its migrations or its feature level
 // excludes this binary (ErrNewerSchema). While a broker that is older than the previous release is running,
-// Migrate fails and changes nothing. So does a first installation that would stop a logical replica; see Config.AllowPublications.
+// Migrate fails and changes nothing. So does a migration that would stop a logical replica, and a first installation that would
+// break an application's pg_dump; see Config.AllowPublications and Config.DumpsExcludeQueen.
 func Migrate(ctx context.Context, cfg Config) error {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -138,8 +139,13 @@ func migrateLocked(ctx context.Context, conn *pgx.Conn, cfg Config, rights schem
 			return err
 		}
 	}
-	if err := checkPublications(ctx, conn, cfg, migrations, stored.schema, installed); err != nil {
+	if err := checkPublications(ctx, conn, cfg, migrations, stored.schema); err != nil {
 		return err
+	}
+	if !installed && !cfg.DumpsExcludeQueen {
+		if err := checkDumpsSurvive(ctx, conn, cfg.Schema, schemas); err != nil {
+			return err
+		}
 	}
 	if !rights.exists {
 		if _, err := conn.Exec(ctx, "CREATE SCHEMA "+quote(cfg.Schema)); err != nil {

@@ -33,7 +33,7 @@ func (p Publication) Warning(schema string) (problem, fix string) {
 	debezium := fmt.Sprintf("give Debezium a table.include.list without Queen's tables in schema %q and publication.autocreate.mode=filtered", schema)
 	if p.Tables == 0 {
 		return fmt.Sprintf("publication %q will cover Queen's tables; %s", p.Name, risk),
-			fmt.Sprintf("while the database has a logical slot, Queen installs itself only with --allow-publications; instead, use another database, or %s, and run: %s",
+			fmt.Sprintf("while the database has a logical slot, Queen installs and upgrades itself only with --allow-publications; instead, use another database, or %s, and run: %s",
 				debezium, p.limitSQL())
 	}
 	return fmt.Sprintf("publication %q covers %d of Queen's tables; %s", p.Name, p.Tables, risk),
@@ -48,41 +48,41 @@ func (p Publication) limitSQL() string {
 	return "ALTER PUBLICATION " + quote(p.Name) + " SET TABLE your_tables;"
 }
 
-// checkPublications runs before the migrations after the first applied ones. It refuses a first installation that would stop a
-// subscriber, and warns of any other migration that may. A server that denies the catalogs passes.
-func checkPublications(ctx context.Context, conn *pgx.Conn, cfg Config, migrations fs.FS, applied int, installed bool) error {
+// checkPublications runs before the migrations after the first applied ones. It refuses them if they would stop a
+// subscriber, and warns if it sees no slot or the user has accepted that. A server that denies the catalogs passes.
+func checkPublications(ctx context.Context, conn *pgx.Conn, cfg Config, migrations fs.FS, applied int) error {
 	if applied >= countMigrations(migrations) {
 		return nil
 	}
+	added, err := addedTablesAndColumns(migrations, applied)
+	if err != nil || len(added) == 0 {
+		return err
+	}
 	var publications []Publication
-	if err := conn.QueryRow(ctx, publicationsSQL, cfg.Schema, tableNames()).Scan(&publications); err != nil && !isDenied(err) {
+	err = conn.QueryRow(ctx, publicationsSQL, cfg.Schema, column(added, func(o *schemaObject) string { return o.name })).Scan(&publications)
+	if err != nil && !isDenied(err) {
 		return fmt.Errorf("list publications: %w", err)
 	}
 	if len(publications) == 0 {
 		return nil
 	}
-	names := column(publications, func(p *Publication) string { return p.Name })
-	if !installed && !cfg.AllowPublications {
-		var slots []string
-		if err := conn.QueryRow(ctx, logicalSlotsSQL).Scan(&slots); err != nil && !isDenied(err) {
-			return fmt.Errorf("list replication slots: %w", err)
-		}
-		if len(slots) > 0 {
-			return fmt.Errorf("the publications %q would cover Queen's tables, and a subscriber on the logical slots %q would stop because it lacks them; nothing was changed: "+
-				"install Queen in another database; or limit the publications to your tables with %s or pass --allow-publications, and then %s",
-				names, slots, strings.Join(column(publications, (*Publication).limitSQL), " "), mendSubscriber)
-		}
+	names, labels := column(publications, func(p *Publication) string { return p.Name }), column(added, func(o *schemaObject) string { return o.label })
+	var slots []string
+	if err := conn.QueryRow(ctx, logicalSlotsSQL).Scan(&slots); err != nil && !isDenied(err) {
+		return fmt.Errorf("list replication slots: %w", err)
 	}
-	added, err := addedTablesAndColumns(migrations, applied)
-	if len(added) > 0 {
-		cfg.Log.WarnContext(ctx, "this migration adds tables or columns to a publication; a subscriber that lacks them stops",
-			"publications", names, "added", listMissing(added), "fix", mendSubscriber)
+	if len(slots) > 0 && !cfg.AllowPublications {
+		return fmt.Errorf("the publications %q would cover Queen's new tables and columns (%s), and a subscriber on the logical slots %q would stop because it lacks them; "+
+			"nothing was changed: limit the publications to your tables with %s or pass --allow-publications, and then %s",
+			names, listMissing(labels), slots, strings.Join(column(publications, (*Publication).limitSQL), " "), mendSubscriber)
 	}
-	return err
+	cfg.Log.WarnContext(ctx, "this migration adds tables or columns to a publication; a subscriber that lacks them stops",
+		"publications", names, "added", listMissing(labels), "fix", mendSubscriber)
+	return nil
 }
 
 // addedTablesAndColumns lists what the migrations after the first applied ones add, without the columns of new tables.
-func addedTablesAndColumns(migrations fs.FS, applied int) (added []string, err error) {
+func addedTablesAndColumns(migrations fs.FS, applied int) (added []schemaObject, err error) {
 	files, err := readFiles(migrations, migrationPattern)
 	if err != nil {
 		return nil, err
@@ -90,8 +90,8 @@ func addedTablesAndColumns(migrations fs.FS, applied int) (added []string, err e
 	before := schemaObjects(files[:applied])
 	for _, o := range schemaObjects(files) {
 		replicated := strings.HasPrefix(o.label, "table ") || strings.HasPrefix(o.label, "column ")
-		if replicated && !slices.Contains(before, o) && !slices.Contains(added, "table "+o.name) {
-			added = append(added, o.label)
+		if replicated && !slices.Contains(before, o) && !slices.ContainsFunc(added, func(a schemaObject) bool { return a.label == "table "+o.name }) {
+			added = append(added, o)
 		}
 	}
 	return added, nil

@@ -67,7 +67,6 @@ func TestTheManualMendsAStoppedSubscriber(t *testing.T) {
 		t.Errorf("the subscriber has %d of Queen's slots", n)
 	}
 
-	cfg.AllowPublications = false
 	if err := store.Migrate(t.Context(), cfg); err != nil {
 		t.Fatal(err)
 	}

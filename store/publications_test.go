@@ -12,7 +12,7 @@ import (
 )
 
 //tier:gate
-func TestAFirstInstallationSparesALogicalReplica(t *testing.T) {
+func TestAMigrationSparesALogicalReplica(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t, "wal_level=logical", "fsync=off")
 	admin := poolIn(t, s.URL, "public")
@@ -50,14 +50,10 @@ func TestAFirstInstallationSparesALogicalReplica(t *testing.T) {
 		return strings.ReplaceAll(fix, "your_tables", "orders")
 	}
 
-	// An installation that a failure interrupts began without a slot of this database.
-	cfg.Schema = "interrupted"
-	if err := <-startMigration(t, cfg, `SELECT 1 / 0`); !strings.Contains(fmt.Sprint(err), "division by zero") {
-		t.Fatal(err)
-	}
+	install("a database without a logical slot", "early")
 	exec(t, admin, `SELECT pg_create_logical_replication_slot('replica', 'pgoutput')`)
 	if err := store.Migrate(t.Context(), cfg); err != nil {
-		t.Errorf("the rest of an interrupted installation: %v", err)
+		t.Errorf("a start without a migration: %v", err)
 	}
 	fix := refused("queen", `all of "it"`)
 
@@ -65,7 +61,13 @@ func TestAFirstInstallationSparesALogicalReplica(t *testing.T) {
 	allowed := cfg
 	allowed.AllowPublications = true
 	migrateToVersion(t, allowed, poolIn(t, cfg.URL, cfg.Schema), 69)
+	refused(cfg.Schema, `all of "it"`)
+	if version := query[int](t, admin, `SELECT version FROM upgraded.schema_version`); version != 69 {
+		t.Errorf("the refused upgrade has reached version %d", version)
+	}
+	cfg.AllowPublications = true
 	install("an upgrade", cfg.Schema)
+	cfg.AllowPublications = false
 	if got := log.String(); !strings.Contains(got, "table group_skips") || !strings.Contains(got, "column broker_endpoints.failing_tasks") || strings.Contains(got, "table queues") {
 		t.Errorf("the upgrade logged %s", got)
 	}

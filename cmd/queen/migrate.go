@@ -30,7 +30,7 @@ func (c *migrateCommand) Run(env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	db.Install = c.InstallFlags
+	db.Install, db.InitializeEmptySchema = c.InstallFlags, true
 	migrated := db.Migrate(env.Ctx)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(env.Ctx), time.Minute)
 	defer cancel()

@@ -122,7 +122,8 @@ func (c *serveCommand) config() broker.Config {
 	return broker.Config{
 		DatabaseURL: string(c.DatabaseURL), DatabaseSchema: string(c.DatabaseSchema), DataDir: string(c.DataDir),
 		DatabaseMaxConnections: int(c.DatabaseMaxConnections), UnsafeDatabase: c.UnsafeDatabase, AllowPublications: c.AllowPublications,
-		Topics: c.topics, Queues: c.queues,
+		DumpsExcludeQueen: c.DumpsExcludeQueen,
+		Topics:            c.topics, Queues: c.queues,
 		// A variable that is set but empty must be an error, so the space keeps the default away.
 		KafkaAddr: cmp.Or(c.KafkaAddr, " "), HTTPAddr: cmp.Or(c.HTTPAddr, " "),
 		AdvertisedAddr: c.AdvertisedAddr, PeerAddr: c.PeerAddr, Insecure: c.Insecure, HTTPAllowedHosts: c.HTTPAllowedHosts,

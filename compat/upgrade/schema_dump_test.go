@@ -26,6 +26,7 @@ func TestSchemaOnlyDumpOfThePreviousReleaseOpens(t *testing.T) {
 	_, dumpErr := run(t.Context(), ".", filepath.Join(filepath.Dir(server), "pg_dump"), "--schema-only", "--no-owner", "--no-privileges", "--file", dump, source.url)
 	_, loadErr := run(t.Context(), ".", filepath.Join(filepath.Dir(server), "psql"), "--set=ON_ERROR_STOP=1", "--single-transaction", "--file", dump, url)
 	check(t, err, dumpErr, loadErr)
+	check(t, database{url: url}.migrate(t, currentBinary))
 
 	current := start(t, currentBinary, broker.Config{DatabaseURL: url})
 	equal(t, "push", current.push(t, "orders", "a"), "[queued]")

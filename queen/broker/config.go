@@ -29,7 +29,8 @@ type Config struct {
 	DatabaseSchema         string // holds the tables; each schema is a separate installation; default "queen"
 	DatabaseMaxConnections int    // at least 4; default 15
 	UnsafeDatabase         bool   // accept a server with fsync or full_page_writes off
-	AllowPublications      bool   // install although a publication with a logical slot would cover the tables
+	AllowPublications      bool   // migrate although a publication with a logical slot would cover new tables or columns
+	DumpsExcludeQueen      bool   // install although the application's role could then no longer dump the whole database
 	// StartDatabase replaces DatabaseURL with a server that starts and stops with the broker.
 	// It is called once the ports are bound, and may register metrics. If DataDir is set, the
 	// function must create and lock it, as localpg.Start does.

@@ -82,7 +82,8 @@ func lockDataDir(dir string) (unlock func() error, err error) {
 func (b *Broker) connect(ctx context.Context, url string, deadline time.Time) (db *store.DB, err error) {
 	cfg := store.Config{
 		URL: url, Schema: b.cfg.DatabaseSchema, MaxConns: b.cfg.DatabaseMaxConnections,
-		UnsafeDatabase: b.cfg.UnsafeDatabase, AllowPublications: b.cfg.AllowPublications, Application: b.cfg.Version, Log: b.log,
+		UnsafeDatabase: b.cfg.UnsafeDatabase, AllowPublications: b.cfg.AllowPublications, DumpsExcludeQueen: b.cfg.DumpsExcludeQueen,
+		Application: b.cfg.Version, Log: b.log,
 	}
 	if err := b.retryUnavailable(ctx, deadline, func() (err error) {
 		err = store.Migrate(ctx, cfg)

@@ -37,7 +37,7 @@ func TestARunningBrokerServesAgainAfterTruncateAndMigrate(t *testing.T) {
 		return b.Engine().Push(ctx, []queen.Message{{Queue: "orders", ID: []byte("a"), Value: []byte(`1`)}})[0]
 	}
 	poll.Until(t, "the log says what to do", func() bool { return try().Err != nil && strings.Contains(log.String(), "run queen migrate") })
-	check(t, store.Migrate(t.Context(), store.Config{URL: cfg.DatabaseURL, Schema: cfg.DatabaseSchema}))
+	check(t, store.Migrate(t.Context(), store.Config{URL: cfg.DatabaseURL, Schema: cfg.DatabaseSchema, InitializeEmptySchema: true}))
 	poll.Until(t, "a push succeeds", func() bool { return try().Err == nil })
 	consume(t, b, "1").Close()
 }

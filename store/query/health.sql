@@ -164,7 +164,8 @@ SELECT ARRAY(SELECT slot_name::text FROM pg_replication_slots WHERE slot_type = 
 
 -- name: dump_readers
 -- The roles whose pg_dump fails on the relations $2 of schema $1, or will once Queen is installed there: of the owner of the database and
--- the owners of tables other than those of Queen's installations $3. Also the owner of Queen's tables, and whether the schema has other tables.
+-- the owners of tables other than those of Queen's installations $3. Then those of them that own such a table and may read all
+-- tables and sequences, the owner of Queen's tables, and whether the schema has other tables.
 WITH ours AS (
     SELECT c.oid, c.relkind, c.relowner, c.relnamespace FROM pg_class c JOIN pg_namespace s ON s.oid = c.relnamespace
      WHERE s.nspname = $1 AND s.nspname = ANY ($3::name[])
@@ -176,16 +177,24 @@ WITH ours AS (
      WHERE c.relkind IN ('r', 'p') AND s.nspname !~ '^(pg_|information_schema$)' AND NOT (s.nspname = ANY ($3::name[]) AND c.relname = ANY ($2::name[]))
 ), owners(id) AS (
     SELECT relowner FROM others UNION SELECT datdba FROM pg_database WHERE datname = current_database()
+), failing AS (
+    SELECT r.id, pg_get_userbyid(r.id)::text AS name FROM owners r
+     WHERE CASE WHEN $1 = ANY ($3::name[])
+                THEN EXISTS (SELECT FROM ours o
+                              WHERE NOT (has_schema_privilege(r.id, o.relnamespace, 'USAGE') AND has_table_privilege(r.id, o.oid, 'SELECT')))
+                ELSE NOT (pg_has_role(r.id, current_user, 'USAGE') OR pg_has_role(r.id, 'pg_read_all_data', 'USAGE')
+                          OR EXISTS (SELECT FROM pg_default_acl d LEFT JOIN pg_namespace s ON s.oid = d.defaclnamespace, aclexplode(d.defaclacl) a
+                                      WHERE pg_get_userbyid(d.defaclrole) = current_user AND COALESCE(s.nspname, $1) = $1 AND d.defaclobjtype = 'r'
+                                        AND a.privilege_type = 'SELECT' AND (a.grantee = 0 OR pg_has_role(r.id, a.grantee, 'USAGE'))))
+           END
 )
-SELECT ARRAY(SELECT pg_get_userbyid(r.id)::text FROM owners r
-              WHERE CASE WHEN $1 = ANY ($3::name[])
-                         THEN EXISTS (SELECT FROM ours o
-                                       WHERE NOT (has_schema_privilege(r.id, o.relnamespace, 'USAGE') AND has_table_privilege(r.id, o.oid, 'SELECT')))
-                         ELSE NOT (pg_has_role(r.id, current_user, 'USAGE') OR pg_has_role(r.id, 'pg_read_all_data', 'USAGE')
-                                   OR EXISTS (SELECT FROM pg_default_acl d LEFT JOIN pg_namespace s ON s.oid = d.defaclnamespace, aclexplode(d.defaclacl) a
-                                               WHERE pg_get_userbyid(d.defaclrole) = current_user AND COALESCE(s.nspname, $1) = $1 AND d.defaclobjtype = 'r'
-                                                 AND a.privilege_type = 'SELECT' AND (a.grantee = 0 OR pg_has_role(r.id, a.grantee, 'USAGE'))))
-                    END
+SELECT ARRAY(SELECT r.name FROM failing r ORDER BY 1),
+       ARRAY(SELECT r.name FROM failing r
+              WHERE EXISTS (SELECT FROM others o WHERE pg_has_role(r.id, o.relowner, 'USAGE'))
+                AND NOT EXISTS (SELECT FROM pg_class c JOIN pg_namespace s ON s.oid = c.relnamespace
+                                 WHERE c.relkind IN ('r', 'p', 'S') AND s.nspname !~ '^(pg_|information_schema$)'
+                                   AND NOT (has_schema_privilege(r.id, s.oid, 'USAGE') AND has_table_privilege(r.id, c.oid, 'SELECT'))
+                                   AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype = 'e'))
               ORDER BY 1),
        COALESCE((SELECT pg_get_userbyid(relowner) FROM ours LIMIT 1), current_user)::text,
        EXISTS (SELECT FROM others WHERE nspname = $1)

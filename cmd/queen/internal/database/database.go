@@ -34,7 +34,8 @@ type Flags struct {
 
 // InstallFlags are the flags of the commands that may create the schema.
 type InstallFlags struct {
-	AllowPublications bool `env:"QUEEN_ALLOW_PUBLICATIONS" help:"Install Queen although a publication would cover its tables and the database has a logical replication slot. Subscribers stop until they have those tables too."`
+	AllowPublications bool `env:"QUEEN_ALLOW_PUBLICATIONS" help:"Install or upgrade Queen although a publication would cover its new tables or columns and the database has a logical replication slot. Subscribers stop until they have them too."`
+	DumpsExcludeQueen bool `env:"QUEEN_DUMPS_EXCLUDE_QUEEN" help:"State that the application's own pg_dump, if it has one, excludes Queen's schema. Otherwise Queen is not installed where it would make that dump fail."`
 }
 
 // RejectUnused implements command.UnusedChecker.
@@ -48,6 +49,8 @@ func (f *Flags) RejectUnused(set command.SetFlags) error {
 type Server struct {
 	Embedded *localpg.Server // nil when external
 	Install  InstallFlags    // for Migrate
+	// InitializeEmptySchema is for Migrate. Only queen migrate sets it.
+	InitializeEmptySchema bool
 
 	config store.Config
 	dir    string // the data directory of Embedded
@@ -108,10 +111,11 @@ func open(ctx context.Context, f Flags, version string, log *slog.Logger) (*Serv
 	return db, nil
 }
 
-// Migrate brings the schema to the version of this binary.
+// Migrate brings the schema to the version of this binary. It refuses tables without rows unless InitializeEmptySchema is set.
 func (db *Server) Migrate(ctx context.Context) error {
 	cfg := db.config
-	cfg.AllowPublications = db.Install.AllowPublications
+	cfg.AllowPublications, cfg.DumpsExcludeQueen = db.Install.AllowPublications, db.Install.DumpsExcludeQueen
+	cfg.InitializeEmptySchema = db.InitializeEmptySchema
 	return db.annotate(store.Migrate(ctx, cfg))
 }
 

@@ -42,5 +42,5 @@ func TestEmptyTablesAreNotBlamedOnPrivileges(t *testing.T) {
 	t.Parallel()
 	after := diagnoseAfter(t)
 	want(t, checkSchema, after(`TRUNCATE cluster`), statusFail, "others have rows")
-	want(t, checkSchema, after(`TRUNCATE group_slots, access_state, access_users, registry_state CASCADE`), statusWarn, "run queen migrate or start a broker")
+	want(t, checkSchema, after(`TRUNCATE group_slots, access_state, access_users, registry_state CASCADE`), statusWarn, "otherwise run queen migrate")
 }
