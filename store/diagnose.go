@@ -17,6 +17,7 @@ var (
 	diagnosisSettingsSQL = statement("diagnosis_settings")
 	failingTasksSQL      = statement("broker_tasks_failing")
 	brokersClearSQL      = statement("brokers_clear")
+	noFeedbackSQL        = statement("standbys_without_feedback")
 	anonymousBypassSQL   = statement("anonymous_bypass")
 )
 
@@ -35,6 +36,8 @@ type Diagnosis struct {
 	Installations []string      // the schemas of the database in which Queen is installed
 	Publications  []Publication // those that cover tables of Queen, or will
 	DumpErr       error         // why an application's pg_dump fails on those tables, or why that is unknown
+	// StandbysWithoutFeedback names the standbys on which Queen's dead rows can cancel the queries of an application.
+	StandbysWithoutFeedback []string
 
 	Pooled        bool            // the connection goes through a pooler in session mode
 	TightestLimit ConnectionLimit // the limit with the fewest connections left; zero if unknown
@@ -197,6 +200,9 @@ func (d *Diagnosis) readServer(ctx context.Context, conn *pgx.Conn, schema strin
 	}
 	d.Installations, err = installations(ctx, conn)
 	if err == nil {
+		if err := conn.QueryRow(ctx, noFeedbackSQL, d.Installations, tableNames()).Scan(&d.StandbysWithoutFeedback); err != nil && !isDenied(err) {
+			return fmt.Errorf("find standbys without feedback: %w", err)
+		}
 		d.DumpErr = checkDumpReaders(ctx, conn, schema, d.Installations)
 	}
 	return err

@@ -45,7 +45,7 @@ func TestCopyDoesNotListTheBrokersOfItsSource(t *testing.T) {
 		copied := storetest.Open(t, db)
 		wantLive := func(want int) {
 			t.Helper()
-			exec(t, pool, `UPDATE brokers SET heartbeat_at = now() + interval '4 seconds'`) // recent even on a slow machine
+			exec(t, pool, `UPDATE brokers SET heartbeat_at = now() + interval '4 seconds', beats = (SELECT beats FROM current_brokers)`) // recent even on a slow machine
 			if live, err := copied.LiveBrokers(t.Context()); err != nil || len(live) != want {
 				t.Errorf("%s: %d live brokers, %v; want %d", change, len(live), err, want)
 			}

@@ -153,7 +153,7 @@ func (r *reference) brokersReached(p promotion) error {
 	}
 	defer conn.Close(r.ctx)
 	var moved int
-	err = conn.QueryRow(r.ctx, `SELECT count(*) FROM queen.brokers WHERE heartbeat_at > $1`, p.promoted).Scan(&moved)
+	err = conn.QueryRow(r.ctx, `SELECT count(*) FROM queen.current_brokers WHERE heartbeat_at > $1`, p.promoted).Scan(&moved)
 	if err == nil && moved < len(r.cluster.Brokers) {
 		return fmt.Errorf("only %d brokers have moved to %s", moved, p.primary.Name)
 	}

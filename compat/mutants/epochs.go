@@ -13,7 +13,7 @@ func init() {
 		foreign  = "TestNewEpochRestartsOnlyForeign"
 	)
 	add("a crash recovery keeps the epoch", "./store", "TestServerThatStoppedIsUnavailable", marker, "CREATE UNLOGGED TABLE", "CREATE TABLE")
-	add("another broker stays in the old epoch", "./store", "TestHeartbeatLeavesAnEpoch", observe, "UPDATE brokers SET beats = 0;", "")
+	add("another broker stays in the old epoch", "./store", "TestHeartbeatLeavesAnEpoch", observe, "THEN 0 ELSE x.beats END", "THEN x.beats ELSE x.beats END")
 	add("replicated rows keep the epoch", "./store", "TestHeartbeatLeavesAnEpoch", marker, "DELETE FROM epoch_marker WHERE one;", "")
 	add("an append trusts the id in another queue", writes, refused, verified, "WHERE q.id = p.queue_id) = p_topic", "WHERE q.id = p.queue_id) IS NOT NULL")
 	add("an append trusts the id of another name", writes, refused, verified, "p.name = p_name AND ", "")

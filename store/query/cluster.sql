@@ -13,19 +13,17 @@ SELECT r.taken, (r.broker).id, (r.broker).instance, (r.broker).host, (r.broker).
 -- Records a heartbeat of broker $1, process $2. It returns no row if that process has lost the id. Otherwise it returns values
 -- that can change under an open connection: the count of heartbeats, which goes back if commits were lost, whether commits
 -- are durable (see server_check), the backend's process id, and whether epoch_marker has its row.
-UPDATE brokers SET heartbeat_at = clock_timestamp(), beats = beats + 1 WHERE id = $1 AND instance = $2
-RETURNING beats,
-          current_setting('fsync') = 'on' AND (current_setting('full_page_writes') = 'on' OR EXISTS (SELECT FROM pg_proc WHERE proname = 'aurora_version')),
-          pg_backend_pid(), EXISTS (SELECT FROM epoch_marker WHERE one)
+SELECT beats,
+       current_setting('fsync') = 'on' AND (current_setting('full_page_writes') = 'on' OR EXISTS (SELECT FROM pg_proc WHERE proname = 'aurora_version')),
+       pg_backend_pid(), EXISTS (SELECT FROM epoch_marker WHERE one)
+  FROM broker_beat($1, $2, 1) beats
 
 -- name: broker_extend
 -- Moves the heartbeat of a broker to the present, without waiting for the disk or the standby. A broker calls it right after
 -- a heartbeat that was slow to commit, and so is old already. A crash may lose the change, but also ends the writes that
 -- were sent under it. Locks: its row of brokers. Index: brokers_pkey.
 -- Engine: poll on the heartbeat pool, to extend the heartbeat.
-UPDATE brokers SET heartbeat_at = clock_timestamp()
- WHERE id = @id AND instance = @instance AND set_config('synchronous_commit', 'off', true) = 'off'
-RETURNING id
+SELECT @id::integer FROM broker_beat(p_id => @id, p_instance => @instance, p_beats => 0) WHERE set_config('synchronous_commit', 'off', true) = 'off'
 
 -- name: broker_list
 -- The brokers with a heartbeat in the last $1 milliseconds, by id. One far ahead
@@ -36,7 +34,7 @@ SELECT id, instance, host, port, peer_addr, version, functions, started_at, hear
        (SELECT json_build_object('Listeners', e.listeners, 'PeerKey', e.peer_key, 'HTTPNeedsLogin', e.http_needs_login,
                                  'Forwarding', e.forwarding, 'Unreachable', e.unreachable, 'Busy', e.busy)
           FROM broker_endpoints e WHERE e.id = b.id AND e.instance = b.instance)
-  FROM brokers b
+  FROM current_brokers b
  WHERE $1::bigint IS NULL
     OR abs(extract(epoch FROM clock_timestamp() - heartbeat_at)) * 1000 < $1::bigint
    AND NOT EXISTS (SELECT FROM cluster c WHERE instance || '/' || beats = ANY (c.inherited_heartbeats))
@@ -49,7 +47,8 @@ DELETE FROM broker_endpoints WHERE id = (SELECT id FROM deleted)
 
 -- name: broker_expire
 -- Dates the heartbeat of broker $1, process $2, back by $3 milliseconds.
-UPDATE brokers SET heartbeat_at = clock_timestamp() - $3::bigint * interval '1 millisecond' WHERE id = $1 AND instance = $2
+UPDATE brokers SET heartbeat_at = clock_timestamp() - $3::bigint * interval '1 millisecond', beats = (SELECT b.beats FROM current_brokers b WHERE b.id = $1)
+ WHERE id = $1 AND instance = $2
 
 -- name: broker_forwarding
 -- Stores whether a broker is busy, and which others it cannot reach. Locks: its row of broker_endpoints. Index: broker_endpoints_pkey.
@@ -59,7 +58,7 @@ UPDATE broker_endpoints SET busy = @busy, unreachable = NULLIF(@unreachable::int
 -- name: broker_others
 -- The count of broker registrations, and whether a process other than $1 sent a heartbeat in the last $2 milliseconds.
 -- If two reads find the same count and no such process, no other broker has written between them.
-SELECT c.registrations, EXISTS (SELECT FROM brokers b WHERE b.instance <> $1
+SELECT c.registrations, EXISTS (SELECT FROM current_brokers b WHERE b.instance <> $1
                                    AND abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < $2::bigint)
   FROM cluster c
 
@@ -72,7 +71,7 @@ UPDATE broker_endpoints SET failing_tasks = @tasks, tasks_reported_at = clock_ti
 -- The failing tasks of the brokers with a heartbeat in the last $1 milliseconds, each as a store.FailingTask. A report
 -- expires unless its broker repeats it, because a failover may lose the write that withdrew it.
 SELECT t || jsonb_build_object('Broker', id)
-  FROM brokers b JOIN broker_endpoints e USING (id, instance), jsonb_array_elements(e.failing_tasks) t
+  FROM current_brokers b JOIN broker_endpoints e USING (id, instance), jsonb_array_elements(e.failing_tasks) t
  WHERE abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < $1::bigint
    AND e.tasks_reported_at > clock_timestamp() - interval '1 minute'
  ORDER BY id, t ->> 'Name'

@@ -109,7 +109,7 @@ WITH waiting AS MATERIALIZED (
                       FROM pg_locks l LEFT JOIN pg_class c ON c.oid = l.relation WHERE l.pid = w.pid) held
      WHERE held.ours AND NOT held.migrates
        AND (w.writes OR held.only_hashes IS NOT TRUE
-            OR EXISTS (SELECT FROM brokers b
+            OR EXISTS (SELECT FROM current_brokers b
                         WHERE b.heartbeat_at + @dead_ms::bigint * interval '1 millisecond' BETWEEN w.query_start AND statement_timestamp()))
 )
 SELECT ARRAY(SELECT pid FROM stuck WHERE pg_terminate_backend(pid))

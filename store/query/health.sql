@@ -105,6 +105,17 @@ SELECT 'slot', s.slot_name, COALESCE(s.active_pid, 0), GREATEST(age(s.xmin), age
 -- The standbys without a slot whose feedback keeps vacuum from freezing, with the columns of store.Holder.
 SELECT 'standby', r.application_name, r.pid, age(r.backend_xmin) FROM pg_stat_replication r WHERE r.backend_xmin IS NOT NULL
 
+-- name: standbys_without_feedback
+-- The physical standbys that cancel queries after a cleanup, if the database has tables other than the tables $2 of Queen's installations $1.
+-- The feedback of a standby with a slot is in that slot. Without pg_read_all_stats, state and replay_lsn are null.
+SELECT ARRAY(SELECT r.application_name FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid)
+              WHERE a.datid IS NULL AND r.application_name NOT IN ('pg_basebackup', 'pg_receivewal') AND (r.state IS NULL OR r.replay_lsn IS NOT NULL)
+                AND r.backend_xmin IS NULL AND NOT EXISTS (SELECT FROM pg_replication_slots s WHERE s.active_pid = r.pid AND s.xmin IS NOT NULL)
+                AND EXISTS (SELECT FROM pg_class c JOIN pg_namespace s ON s.oid = c.relnamespace
+                             WHERE c.relkind IN ('r', 'p') AND s.nspname !~ '^(pg_|information_schema$)'
+                               AND (s.nspname = ANY ($1::name[]) AND c.relname = ANY ($2::name[])) IS NOT TRUE)
+              ORDER BY 1)
+
 -- name: diagnosis
 -- The vacuum statistics of schema $1, as JSON with the field names of store.Diagnosis.
 SELECT json_build_object(

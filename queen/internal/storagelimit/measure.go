@@ -83,6 +83,8 @@ type rounds struct {
 
 	reported   storedReport // zero unless it is stored
 	reportedAt time.Time
+	// reportedActivity is the sum of the sizes and counters at that time.
+	reportedActivity int64
 }
 
 // CheckServer fails if the server denies a function that the measurement needs. Every write would wait for it in vain.
@@ -158,7 +160,7 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 		return err
 	}
 	g.vacuumDue.Store(new(tablesToVacuum(g.limit, g.usage)))
-	return errors.Join(err, g.report(ctx))
+	return errors.Join(err, g.report(ctx, parts))
 }
 
 // readLimit declares this broker's limit or the default, and adopts the one that applies.
@@ -268,7 +270,14 @@ func (g *Guard) sample(ctx context.Context, parts []part) (failed error) {
 }
 
 // report stores the last measurement if a refusal or a thousandth of the limit has changed, or the stored one is old.
-func (g *Guard) report(ctx context.Context) error {
+// It stores nothing while the tables are idle, because each update leaves a dead row that can cancel queries on a standby.
+func (g *Guard) report(ctx context.Context, parts []part) error {
+	var activity int64
+	for _, p := range parts {
+		if p.Table != "broker_beats" {
+			activity += p.Bytes + p.Inserted + p.Deleted
+		}
+	}
 	was := &g.reported
 	now := storedReport{g.cfg.Instance, report(g.limit, g.usage, g.last), g.last.all, g.last.sql, g.usage.pending + g.usage.free/2, g.base}
 	sameQueue := func(a, b store.QueueStorage) bool {
@@ -277,13 +286,13 @@ func (g *Guard) report(ctx context.Context) error {
 	same := was.RefusesAll == now.RefusesAll && slices.Equal(was.RefusedQueues, now.RefusedQueues) &&
 		slices.EqualFunc(was.Report.Largest, now.Report.Largest, sameQueue) && was.Report.MaxBytes == g.limit && maps.Equal(was.BaseBytes, g.base) &&
 		max(was.Report.FreeBytes-g.usage.free, g.usage.free-was.Report.FreeBytes) < g.limit/1000
-	if same && time.Since(g.reportedAt) < reportEvery {
+	if same && (activity == g.reportedActivity || time.Since(g.reportedAt) < reportEvery) {
 		return nil
 	}
 	*was = storedReport{}
 	_, err := storeReport(ctx, g.cfg.DB, now)
 	if err == nil {
-		g.reported, g.reportedAt = now, time.Now()
+		g.reported, g.reportedAt, g.reportedActivity = now, time.Now(), activity
 	}
 	return err
 }

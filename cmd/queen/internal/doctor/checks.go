@@ -25,6 +25,7 @@ var checks = []check{
 	{"schema", true, checkSchema},
 	{"durability", true, checkDurability},
 	{"standby", true, checkStandby},
+	{"read replicas", true, checkReadReplicas},
 	{"replication slots", true, checkSlots},
 	{"publications", true, checkPublications},
 	{"dumps", true, checkDumps},

@@ -40,6 +40,21 @@ func checkStandby(_ context.Context, f *facts, r *report) {
 	r.otherwiseOK("replication is synchronous; %d connected", len(db.Standbys))
 }
 
+// checkReadReplicas cannot see whether anybody queries a standby, or its max_standby_streaming_delay.
+func checkReadReplicas(_ context.Context, f *facts, r *report) {
+	for _, source := range []string{store.SourceStandbys, store.SourceSlots, store.SourceSessions} {
+		skipped := r.skipIfDenied(f, source)
+		if skipped {
+			return
+		}
+	}
+	for _, name := range f.db.StandbysWithoutFeedback {
+		r.warn(fmt.Sprintf("standby %q sends no feedback, so Queen's traffic can cancel the application's long queries there; if it runs none, pass --skip='read replicas'", name),
+			"set hot_standby_feedback = on there, with a statement_timeout because its queries then hold back vacuum; or raise its max_standby_streaming_delay")
+	}
+	r.otherwiseOK("no standby would cancel an application's queries")
+}
+
 func checkSlots(_ context.Context, f *facts, r *report) {
 	skipped := r.skipIfDenied(f, store.SourceSlots)
 	if skipped {

@@ -96,7 +96,7 @@ func describeHolder(h store.Holder) (who, fix string) {
 		}
 		return "inactive replication slot " + h.Name, fmt.Sprintf("start its replica, or if that is gone: SELECT pg_drop_replication_slot('%s');", h.Name)
 	case store.HolderStandby:
-		return fmt.Sprintf("standby %q", h.Name), "end the long queries on that standby, or turn its hot_standby_feedback off"
+		return fmt.Sprintf("standby %q", h.Name), "end the long queries on that standby, and limit them with statement_timeout; without its hot_standby_feedback, Queen's traffic would cancel them"
 	default:
 		return fmt.Sprintf("the %s of process %d (%q)", h.Kind, h.PID, h.Name), fmt.Sprintf("let it finish, or end it: SELECT pg_terminate_backend(%d);", h.PID)
 	}

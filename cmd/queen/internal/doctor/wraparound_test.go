@@ -123,6 +123,20 @@ func TestTransactionsThatHoldVacuumBackAreNamed(t *testing.T) {
 	awaitFindings(t, server, judgeHolders)
 }
 
+func TestAStandbyWithoutFeedbackIsNamedBesideAnApplication(t *testing.T) {
+	t.Parallel()
+	server := storetest.NewServer(t, "wal_receiver_status_interval = 1")
+	judge := func(db *store.Diagnosis, r *report) { checkReadReplicas(t.Context(), &facts{db: db}, r) }
+	admin := session(t, server.URL)
+	admin(`CREATE ROLE limited LOGIN`)
+	standby := session(t, server.Standby(t, "reports").URL)
+	awaitFindings(t, server, judge, "no standby would cancel")
+	admin(`CREATE TABLE orders ()`)
+	awaitFindings(t, server, judge, `warn…standby "reports"…hot_standby_feedback = on`)
+	standby(`ALTER SYSTEM SET hot_standby_feedback = on`, `SELECT pg_reload_conf()`)
+	awaitFindings(t, server, judge, "no standby would cancel")
+}
+
 func TestStandbyThatHoldsVacuumBackIsNamed(t *testing.T) {
 	t.Parallel()
 	server := storetest.NewServer(t, "hot_standby_feedback = on", "wal_receiver_status_interval = 1", "synchronous_commit = off")

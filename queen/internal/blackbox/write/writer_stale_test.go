@@ -146,7 +146,7 @@ func TestWritesAreSentHoweverSlowTheHeartbeatsCommit(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	e.Exec(`CREATE FUNCTION slow_commit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(5.5); RETURN NULL; END'`)
-	e.Exec(`CREATE TRIGGER slow_commit AFTER UPDATE OF beats ON brokers FOR EACH ROW EXECUTE FUNCTION slow_commit()`)
+	e.Exec(`CREATE TRIGGER slow_commit AFTER UPDATE ON broker_beats FOR EACH ROW WHEN (NEW.beats > OLD.beats) EXECUTE FUNCTION slow_commit()`)
 	poll.Until(t, "a slow heartbeat commits", func() bool { return e.Health.Now().CommitTime > store.BrokerDeadAfter })
 	ctx, cancel := enginetest.ContextWithTimeout()
 	defer cancel()

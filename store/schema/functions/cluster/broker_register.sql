@@ -37,13 +37,13 @@ BEGIN
         SELECT b.id INTO v_id FROM brokers b WHERE b.instance IN (p_instance, p_previous) ORDER BY b.id LIMIT 1;
         IF NOT FOUND THEN
             SELECT n INTO v_id FROM generate_series(1, (SELECT count(*)::integer + 1 FROM brokers)) n
-             WHERE NOT EXISTS (SELECT 1 FROM brokers b
+             WHERE NOT EXISTS (SELECT 1 FROM current_brokers b
                                 WHERE b.id = n AND abs(extract(epoch FROM v_now - b.heartbeat_at)) * 1000 < p_dead_ms)
              ORDER BY n LIMIT 1;
         END IF;
     END IF;
     -- A heartbeat far ahead comes from a clock that was set back since.
-    SELECT b.* INTO broker FROM brokers b
+    SELECT b.* INTO broker FROM current_brokers b
      WHERE b.id = v_id AND b.instance <> p_instance AND b.instance IS DISTINCT FROM p_previous
        AND abs(extract(epoch FROM v_now - b.heartbeat_at)) * 1000 < p_dead_ms;
     taken := FOUND;
@@ -55,7 +55,7 @@ BEGIN
     ON CONFLICT (id) DO UPDATE
        SET instance = EXCLUDED.instance, host = EXCLUDED.host, port = EXCLUDED.port, peer_addr = EXCLUDED.peer_addr, version = EXCLUDED.version,
            functions = EXCLUDED.functions, started_at = EXCLUDED.started_at, heartbeat_at = EXCLUDED.heartbeat_at,
-           beats = CASE WHEN b.instance = EXCLUDED.instance THEN b.beats ELSE 0 END
+           beats = CASE WHEN b.instance = EXCLUDED.instance THEN (SELECT x.beats FROM current_brokers x WHERE x.id = v_id) ELSE 0 END
     RETURNING b.* INTO broker;
     DELETE FROM broker_endpoints e WHERE e.id = v_id;
     INSERT INTO broker_endpoints (id, instance, listeners, peer_key, http_needs_login, forwarding)

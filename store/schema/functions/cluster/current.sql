@@ -47,6 +47,9 @@ CREATE TRIGGER advance_outbox_sequence AFTER UPDATE OF epoch ON cluster
 CREATE TRIGGER invalidate_group_records AFTER UPDATE OF epoch ON cluster
     FOR EACH ROW WHEN (new.system_identifier <> old.system_identifier OR new.timeline <> old.timeline OR new.home <> old.home OR new.started_at = old.started_at AND new.epoch <> old.epoch)
     EXECUTE FUNCTION invalidate_group_records();
+CREATE TRIGGER log_broker_beats AFTER UPDATE OF registrations ON cluster
+    FOR EACH ROW WHEN (current_setting('queen.feature_level'::text, true) = '7'::text)
+    EXECUTE FUNCTION log_broker_beats();
 -- This must be an AFTER trigger. With a BEFORE trigger on cluster, concurrent calls of
 -- incarnation_observe_1 each start an epoch of their own.
 CREATE TRIGGER record_inherited_heartbeats AFTER UPDATE OF epoch ON cluster
@@ -65,7 +68,7 @@ CREATE UNLOGGED TABLE epoch_marker (
     CHECK (one)
 );
 
--- brokers, one row: a broker's id, process, address and last heartbeat.
+-- brokers, one row: a broker's id, process, address and last logged heartbeat.
 CREATE TABLE brokers (
     id integer NOT NULL,
     instance uuid NOT NULL,
@@ -80,6 +83,8 @@ CREATE TABLE brokers (
     CONSTRAINT brokers_pkey PRIMARY KEY (id),
     CHECK (id >= 0)
 );
+CREATE TRIGGER delete_broker_beats AFTER INSERT OR DELETE OR UPDATE ON brokers
+    FOR EACH ROW EXECUTE FUNCTION delete_broker_beats();
 -- The condition is needed after ENABLE TRIGGER ALL, which makes this an ordinary trigger.
 CREATE TRIGGER end_epoch AFTER INSERT OR DELETE OR UPDATE ON brokers
     FOR EACH ROW WHEN (current_setting('session_replication_role'::text) = 'replica'::text)
@@ -88,6 +93,18 @@ ALTER TABLE brokers ENABLE REPLICA TRIGGER end_epoch;
 -- Registration and heartbeats. A row trigger runs once the row is locked, so it sees
 -- a level that was raised while it waited.
 CREATE TRIGGER refuse_outdated_broker BEFORE INSERT OR UPDATE ON brokers
+    FOR EACH ROW EXECUTE FUNCTION refuse_outdated_broker();
+
+-- broker_beats, one row: a broker's later heartbeat; the table is unlogged.
+-- A row replaces these columns of the broker's row in brokers, whose lock guards it. Read both through current_brokers.
+-- The table is never analyzed, because that updates pg_statistic, which is logged.
+CREATE UNLOGGED TABLE broker_beats (
+    id integer NOT NULL,
+    heartbeat_at timestamptz NOT NULL,
+    beats bigint NOT NULL,
+    CONSTRAINT broker_beats_pkey PRIMARY KEY (id)
+) WITH (autovacuum_analyze_threshold=2000000000);
+CREATE TRIGGER refuse_outdated_broker BEFORE INSERT ON broker_beats
     FOR EACH ROW EXECUTE FUNCTION refuse_outdated_broker();
 
 -- broker_endpoints, one row: a broker's listeners, the fingerprint of its peer key, its state of forwarding, and its failing tasks.
@@ -194,6 +211,47 @@ BEGIN
 END
 $function$;
 
+-- The rows of brokers with their latest heartbeats.
+CREATE VIEW current_brokers AS
+ SELECT b.id,
+    b.instance,
+    b.host,
+    b.port,
+    b.peer_addr,
+    b.version,
+    b.functions,
+    b.started_at,
+    COALESCE(h.heartbeat_at, b.heartbeat_at) AS heartbeat_at,
+    COALESCE(h.beats, b.beats) AS beats
+   FROM brokers b
+     LEFT JOIN broker_beats h ON h.id = b.id;
+
+-- Whatever is written to brokers is newer than broker_beats.
+CREATE FUNCTION delete_broker_beats()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+BEGIN
+    DELETE FROM broker_beats h WHERE h.id = COALESCE(NEW.id, OLD.id);
+    RETURN NULL;
+END
+$function$;
+
+-- Release 0.7.0 reads only brokers. This copies the heartbeats there before such a broker chooses its id.
+-- From its registration on, broker_beat writes them there.
+CREATE FUNCTION log_broker_beats()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'queen', 'pg_temp'
+AS $function$
+BEGIN
+    PERFORM FROM brokers ORDER BY id FOR NO KEY UPDATE;
+    UPDATE brokers b SET heartbeat_at = h.heartbeat_at, beats = h.beats FROM broker_beats h WHERE h.id = b.id;
+    RETURN NULL;
+END
+$function$;
+
 -- Ids are not reused after a restore or a failover that loses commits.
 --
 -- Sequences go back with the data, while brokers and clients still hold the ids of
@@ -228,7 +286,7 @@ CREATE FUNCTION record_inherited_heartbeats()
  SET search_path TO 'queen', 'pg_temp'
 AS $function$
 BEGIN
-    UPDATE cluster SET inherited_heartbeats = ARRAY(SELECT b.instance || '/' || b.beats FROM brokers b);
+    UPDATE cluster SET inherited_heartbeats = ARRAY(SELECT b.instance || '/' || b.beats FROM current_brokers b);
     RETURN NULL;
 END
 $function$;

@@ -8,6 +8,9 @@
 -- After logical replication, another broker may still be connected in the old epoch, and never see the marker missing.
 -- Its count of heartbeats is therefore reset, which makes it connect again.
 --
+-- The heartbeats in broker_beats are lost with the marker. So each broker that writes them there counts as having just
+-- fallen silent: it is not live, but may still return and write.
+--
 -- Locks: on Aurora, those of server_start. Then those of epoch_of_server. Without the marker, the row of cluster, then those of brokers.
 CREATE FUNCTION epoch_observe(
     p_floor        integer,
@@ -20,6 +23,7 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
+    c_dead_after CONSTANT interval := '5 seconds';  -- store.BrokerDeadAfter
     v_marked     boolean;
     v_before     integer;
     v_started_at timestamptz;
@@ -36,8 +40,14 @@ BEGIN
     END IF;
     SELECT c.epoch, c.started_at INTO epoch, v_started_at FROM cluster c FOR NO KEY UPDATE;
     INSERT INTO epoch_marker DEFAULT VALUES ON CONFLICT DO NOTHING;
-    IF FOUND AND epoch = v_before THEN
-        UPDATE brokers SET beats = 0;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+    UPDATE brokers b SET (heartbeat_at, beats) = (
+        SELECT CASE WHEN 'feature_level=7' = ANY (b.functions) THEN x.heartbeat_at ELSE GREATEST(x.heartbeat_at, clock_timestamp() - c_dead_after) END,
+               CASE WHEN epoch = v_before THEN 0 ELSE x.beats END
+          FROM current_brokers x WHERE x.id = b.id);
+    IF epoch = v_before THEN
         UPDATE cluster SET started_at = '-infinity';
         SELECT o.epoch INTO epoch FROM epoch_advance(system_id, timeline, v_started_at, p_floor) o;
     END IF;

@@ -22,7 +22,7 @@ BEGIN
     END;
     WHILE (SELECT c.feature_level FROM cluster c) < p_level LOOP
         -- abs: a heartbeat far in the future comes from a clock that was set back.
-        IF EXISTS (SELECT FROM brokers b WHERE broker_feature_level(b.functions) < p_level
+        IF EXISTS (SELECT FROM current_brokers b WHERE broker_feature_level(b.functions) < p_level
                       AND abs(extract(epoch FROM clock_timestamp() - GREATEST(b.heartbeat_at, v_start))) * 1000 < p_silent_ms) THEN
             RAISE EXCEPTION 'an older broker keeps the feature level below %', p_level USING ERRCODE = 'QF001';
         ELSIF v_locked THEN

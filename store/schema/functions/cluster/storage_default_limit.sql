@@ -16,7 +16,7 @@ BEGIN
     SELECT x.* INTO d FROM storage_default x WHERE x.one;
     -- As in storage_limit_declare, a slow heartbeat must not change the limit.
     IF d.overridden_by = p_instance OR EXISTS (
-        SELECT FROM brokers b
+        SELECT FROM current_brokers b
          WHERE b.instance = d.overridden_by
            AND abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < p_dead_ms * CASE WHEN p_stated THEN 1 ELSE 6 END
     ) THEN

@@ -26,7 +26,7 @@ BEGIN
     v_owners := ARRAY(SELECT s.owner FROM group_slots s WHERE s.slot = ANY (p_slot));
     PERFORM 1 FROM brokers b WHERE b.instance = ANY (v_owners) ORDER BY b.id FOR SHARE;
     v_now := clock_timestamp();
-    v_live := ARRAY(SELECT b.instance FROM brokers b
+    v_live := ARRAY(SELECT b.instance FROM current_brokers b
                      WHERE b.instance = ANY (v_owners)
                        AND abs(extract(epoch FROM v_now - b.heartbeat_at)) * 1000 < p_dead_ms);
     UPDATE group_slots s SET owner = u.owner, epoch = s.epoch + 1
