@@ -24,12 +24,16 @@ const (
 	secretBytesMin  = 32
 )
 
-var errNotJWKS = errors.New(`not a JWKS: expected JSON of the form {"keys": [...]}, with at least one key`)
+var (
+	errNotJWKS          = errors.New(`not a JWKS: expected JSON of the form {"keys": [...]}, with at least one key`)
+	errNotForSignatures = errors.New("it is not for signatures")
+)
 
 // keySet is one version of the JWKS, with the tokens that it has verified.
 type keySet struct {
-	source []byte
-	keys   []key
+	source  []byte
+	keys    []key
+	skipped []error // why each of the other keys cannot be used
 
 	mu       sync.RWMutex
 	verified map[[sha256.Size]byte]Claims
@@ -49,31 +53,33 @@ func parseKeySet(data []byte, allowSecrets bool) (*keySet, error) {
 		return nil, errNotJWKS
 	}
 	set := &keySet{source: data}
-	var skipped error
-	for _, raw := range document.Keys {
-		if k, err := parseKey(raw, allowSecrets); err != nil {
-			skipped = err
+	for i, raw := range document.Keys {
+		var fields jwkset.JWKMarshal
+		var k key
+		err := json.Unmarshal(raw, &fields)
+		if err == nil {
+			k, err = parseKey(fields, allowSecrets)
+		}
+		if err != nil {
+			set.skipped = append(set.skipped, fmt.Errorf("key %d (kid %.80q): %w", i+1, fields.KID, err))
 		} else {
 			set.keys = append(set.keys, k)
 		}
 	}
-	if len(set.keys) == 0 && skipped != nil {
-		return nil, fmt.Errorf("no usable key: %w", skipped)
+	if len(set.keys) == 0 && len(set.skipped) > 0 {
+		return nil, fmt.Errorf("no usable key: %w", set.skipped[len(set.skipped)-1])
 	}
 	return set, nil
 }
 
-func parseKey(raw []byte, allowSecrets bool) (key, error) {
-	var fields jwkset.JWKMarshal
-	if err := json.Unmarshal(raw, &fields); err != nil {
-		return key{}, err
-	}
+func parseKey(fields jwkset.JWKMarshal, allowSecrets bool) (key, error) {
+	fields.X5C = nil // unused, and Go refuses some certificates, such as those with a negative serial number
 	secret := fields.KTY == jwkset.KtyOct
 	if secret && !allowSecrets {
 		return key{}, errors.New("shared secrets (oct) are accepted only from a file")
 	}
 	if fields.USE != "" && fields.USE != jwkset.UseSig {
-		return key{}, fmt.Errorf("key %q is not for signatures", fields.KID)
+		return key{}, errNotForSignatures
 	}
 	parsed, err := jwkset.NewJWKFromMarshal(fields, jwkset.JWKMarshalOptions{Private: secret}, jwkset.JWKValidateOptions{SkipAll: true})
 	if err != nil {
@@ -81,8 +87,8 @@ func parseKey(raw []byte, allowSecrets bool) (key, error) {
 	}
 	algorithms := slices.DeleteFunc(algorithmsOf(parsed.Key()), func(a string) bool { return fields.ALG != "" && a != string(fields.ALG) })
 	if len(algorithms) == 0 {
-		return key{}, fmt.Errorf("key %q must be RSA of at least %d bits, EC, Ed25519 or a secret of at least %d bytes, with a matching alg",
-			fields.KID, rsaBitsMin, secretBytesMin)
+		return key{}, fmt.Errorf("it must be RSA of at least %d bits, EC, Ed25519 or a secret of at least %d bytes, with a matching alg",
+			rsaBitsMin, secretBytesMin)
 	}
 	material, isSecret := parsed.Key().([]byte)
 	if !isSecret {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -138,8 +139,18 @@ func (v *Verifier) reload(ctx context.Context) error {
 	if err == nil && !bytes.Equal(data, v.keys.Load().source) {
 		v.keys.Store(keys)
 		v.cfg.Log.Info("JWKS loaded", "keys", len(keys.keys))
+		v.logSkipped(keys.skipped)
 	}
 	return err
+}
+
+// logSkipped warns of the signing keys that cannot be used. Providers list their encryption keys as a matter of course.
+func (v *Verifier) logSkipped(reasons []error) {
+	const linesMax = 10
+	reasons = slices.DeleteFunc(slices.Clone(reasons), func(err error) bool { return errors.Is(err, errNotForSignatures) })
+	for _, reason := range reasons[:min(len(reasons), linesMax)] {
+		v.cfg.Log.Warn("a key of the JWKS cannot be used, so its tokens are refused", "error", reason)
+	}
 }
 
 func (v *Verifier) read(ctx context.Context) ([]byte, error) {
