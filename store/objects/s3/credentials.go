@@ -34,7 +34,7 @@ func newCredentials(getenv func(string) string) (*credentials.Credentials, error
 	if role != "" || !strings.EqualFold(value("AWS_EC2_METADATA_DISABLED"), "true") {
 		sources = append(sources, &credentials.IAM{Client: &http.Client{Timeout: credentialsTimeout, CheckRedirect: checkRedirect}})
 	}
-	return credentials.New(&chain{sources: sources}), nil
+	return credentials.New(&renewer{source: &chain{sources: sources}}), nil
 }
 
 // checkRedirect keeps a request for credentials at its origin, because its headers or its body hold a token.
@@ -51,7 +51,7 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 // why the sources failed instead of continuing anonymously.
 type chain struct {
 	sources []credentials.Provider
-	current credentials.Provider // guarded by the lock of credentials.Credentials
+	current credentials.Provider // renewer makes one call at a time
 }
 
 func (c *chain) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
