@@ -79,10 +79,10 @@ func TestMirrorBetweenSecuredClusters(t *testing.T) {
 	mirror("run", untrusting+annLogin, 1, "certificate.*ssl.truststore.location")
 	mirror("run", base+strings.Replace(annLogin, "ann\"", "wrong", 1), 1, "check the user and password")
 	mirror("run", credentials+`"wrong-s3cret";`, 1, "status 401 and invalid_client")
-	for status, want := range map[int]string{http.StatusFound: "redirects to " + endpoint.URL, http.StatusTemporaryRedirect: "status 401"} {
+	for _, status := range []int{http.StatusFound, http.StatusTemporaryRedirect} {
 		moved := httptest.NewServer(http.RedirectHandler(endpoint.URL, status)) // another port gets no secret
 		t.Cleanup(moved.Close)
-		mirror("check", strings.Replace(credentials, endpoint.URL, moved.URL, 1)+`"app-s3cret";`, 1, want)
+		mirror("check", strings.Replace(credentials, endpoint.URL, moved.URL, 1)+`"app-s3cret";`, 1, "redirects to "+endpoint.URL)
 	}
 	mirror("run", "bootstrap.servers="+source.kafka, 1, "needs TLS or a login")
 

@@ -4,10 +4,11 @@ package workers
 
 import (
 	"net/http"
+	"net/http/httputil"
+	"net/url"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync/atomic"
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
@@ -58,8 +59,8 @@ func exitsAfterARefusal(r *rig) {
 	r.awaitPending(1)
 }
 
-func refusesARedirectToGet(r *rig) {
-	for _, status := range []int{http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther} {
+func refusesARedirectToAnotherServer(r *rig) {
+	for _, status := range []int{http.StatusMovedPermanently, http.StatusTemporaryRedirect, http.StatusPermanentRedirect} {
 		target := r.serve(func(_ http.ResponseWriter, in *http.Request) {
 			r.Errorf("status %d was followed with %s", status, in.Method)
 		})[0]
@@ -69,33 +70,27 @@ func refusesARedirectToGet(r *rig) {
 	}
 }
 
-func followsARedirectWithoutItsLogin(r *rig) {
-	var refuse atomic.Bool
-	redirect := func(out http.ResponseWriter, in *http.Request, wantUser, target string, status int) {
-		if user, _, _ := in.BasicAuth(); user != wantUser {
-			r.Errorf("%s has the user %q, want %q", in.RequestURI, user, wantUser)
-		}
-		http.Redirect(out, in, target, status)
+func followsARedirectThatKeepsTheBody(r *rig) {
+	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: r.broker.HTTP})
+	moving := func(status int) settings {
+		return settings{User: "worker", Password: "secret", URLs: r.serve(func(out http.ResponseWriter, in *http.Request) {
+			if user, _, _ := in.BasicAuth(); user != "worker" {
+				r.Errorf("%s has the user %q", in.RequestURI, user)
+			}
+			if strings.HasPrefix(in.RequestURI, "/moved") {
+				http.StripPrefix("/moved", forward).ServeHTTP(out, in)
+			} else {
+				http.Redirect(out, in, "/moved"+in.RequestURI, status)
+			}
+		})}
 	}
-	otherPort := r.serve(func(out http.ResponseWriter, in *http.Request) {
-		if refuse.Load() {
-			out.WriteHeader(http.StatusUnauthorized)
-			return
-		}
-		redirect(out, in, "", "http://"+r.broker.HTTP+in.RequestURI, http.StatusTemporaryRedirect)
-	})[0]
 	r.create(fields{})
 	r.push("job")
-	p := r.start(settings{User: "worker", Password: "secret", URLs: r.serve(func(out http.ResponseWriter, in *http.Request) {
-		if path, moved := strings.CutPrefix(in.RequestURI, "/moved"); moved {
-			redirect(out, in, "worker", otherPort+path, http.StatusPermanentRedirect)
-		} else {
-			redirect(out, in, "worker", "/moved"+path, http.StatusTemporaryRedirect)
-		}
-	})})
+	for _, status := range []int{http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther} {
+		p := r.start(moving(status))
+		r.awaitExit(p, 1)
+		r.awaitOutput(p, "/moved")
+	}
+	r.start(moving(http.StatusTemporaryRedirect))
 	r.awaitJob("job", "completed") // the ack has kept its body
-	refuse.Store(true)
-	r.push("next")
-	r.awaitExit(p, 1)
-	r.awaitOutput(p, "which got no credentials")
 }

@@ -24,7 +24,7 @@ var scenarios = []func(*rig){
 	finishesItsJobAtEachSignal, returnsUnstartedJobs, returnsAJobAtTheShutdownTimeout, exitsDespiteAnOpenHandle,
 	exitsAtARepeatedSignal, stopsWhileNoBrokerResponds,
 
-	logsInOverTLS, exitsAfterARefusal, refusesARedirectToGet, followsARedirectWithoutItsLogin,
+	logsInOverTLS, exitsAfterARefusal, refusesARedirectToAnotherServer, followsARedirectThatKeepsTheBody,
 }
 
 // The workers of all languages behave alike.

@@ -126,11 +126,7 @@ func (c *Client) send(ctx context.Context, method, path, contentType string, bod
 	case res.StatusCode == http.StatusNoContent:
 		return nil, nil
 	case res.StatusCode >= http.StatusMultipleChoices:
-		refusal := newError(res, buffer.Bytes())
-		if last := res.Request; refusal.Status == http.StatusUnauthorized && last != nil && last.Response != nil && last.Header.Get("Authorization") == "" {
-			refusal.Message = fmt.Sprintf("%v; the request was redirected to %s://%s, which got no credentials, so use that address in the URL", refusal, last.URL.Scheme, last.URL.Host)
-		}
-		return nil, refusal
+		return nil, newError(res, buffer.Bytes())
 	}
 	return buffer.Bytes(), nil
 }

@@ -15,8 +15,8 @@
 //   - [*net/url.Error]: no complete response arrived. The request may have taken effect.
 //   - [ErrBadResponse]: the response is not what the route returns.
 //
-// Redirects with status 307 or 308 are followed, and any other is an [*Error]. The credentials follow only to the
-// same host name, with the same scheme and port or from http to https.
+// Redirects with status 307 or 308 are followed to the same host name, with the same scheme and port or from http
+// to https. Any other redirect is an [*Error].
 //
 // A push, an ack and a replay can succeed as a request while some items fail, so check each result.
 package client

@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -19,12 +20,12 @@ func (c *cluster) redirecting(status int) string {
 	return c.gateway(func(r *request) { http.Redirect(r.w, r.Request, c.url+r.URL.RequestURI(), status) })
 }
 
-func TestRedirectThatDropsTheBodyIsAnError(t *testing.T) {
+func TestRedirectToAnotherServerIsAnError(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	_, err := c.Configure(t.Context(), api.ConfigureRequest{Queue: "q"})
 	must(t, err)
-	for _, status := range []int{301, 302, 303} {
+	for _, status := range []int{301, 302, 303, 307, 308} {
 		url := c.redirecting(status)
 		_, deleted := connect(t, client.Config{URL: url}).DeleteQueue(t.Context(), "q")
 		if deleted == nil {
@@ -47,10 +48,18 @@ func TestRedirectThatDropsTheBodyIsAnError(t *testing.T) {
 func TestRedirectThatKeepsTheBodyIsFollowed(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	for _, status := range []int{307, 308} {
-		got, err := connect(t, client.Config{URL: c.redirecting(status)}).Configure(t.Context(), api.ConfigureRequest{Queue: strconv.Itoa(status)})
-		if err != nil || !got.Created {
-			t.Errorf("status %d: %+v, %v", status, got, err)
+	for status, followed := range map[int]bool{301: false, 302: false, 303: false, 307: true, 308: true} {
+		moved := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if path, old := strings.CutPrefix(r.URL.Path, "/old"); old {
+				http.Redirect(w, r, path, status)
+			} else {
+				_, _ = io.Copy(w, r.Body)
+			}
+		}))
+		t.Cleanup(moved.Close)
+		got, err := connect(t, client.Config{URL: moved.URL + "/old"}).Do(t.Context(), "POST", "/echo", []byte("1"))
+		if (err == nil) != followed || followed && string(got) != "1" {
+			t.Errorf("status %d: %q, %v", status, got, err)
 		}
 	}
 	loop := c.gateway(func(r *request) { http.Redirect(r.w, r.Request, "/again?token=SECRET", http.StatusTemporaryRedirect) })
@@ -60,7 +69,7 @@ func TestRedirectThatKeepsTheBodyIsFollowed(t *testing.T) {
 	}
 }
 
-func TestRedirectKeepsCredentialsOnlyAtTheSameHost(t *testing.T) {
+func TestRedirectIsFollowedOnlyAtTheSameServer(t *testing.T) {
 	t.Parallel()
 	for route, kept := range map[string]bool{
 		"http://a.test http://a.test":                  true,
@@ -79,8 +88,8 @@ func TestRedirectKeepsCredentialsOnlyAtTheSameHost(t *testing.T) {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if hop, _ := strconv.Atoi(r.URL.Path[1:]); hop+1 < len(hops) {
 				http.Redirect(w, r, hops[hop+1]+"/"+strconv.Itoa(hop+1), http.StatusPermanentRedirect)
-			} else if r.Header.Get("Authorization") == "" {
-				w.WriteHeader(http.StatusUnauthorized)
+			} else if !kept || r.Header.Get("Authorization") == "" {
+				t.Errorf("%s: the last hop got a request with the credentials %q", route, r.Header.Get("Authorization"))
 			}
 		}))
 		t.Cleanup(server.Close)
@@ -90,8 +99,8 @@ func TestRedirectKeepsCredentialsOnlyAtTheSameHost(t *testing.T) {
 		for _, cfg := range []client.Config{{URL: hops[0], Token: "t"}, {URL: hops[0], User: "u"}, {URL: strings.Replace(hops[0], "//", "//u:p@", 1)}} {
 			cfg.Transport = &http.Transport{DialContext: dial, DialTLSContext: dial, DisableKeepAlives: true}
 			_, err := connect(t, cfg).Do(t.Context(), "POST", "/0", []byte("{}"))
-			if (err == nil) != kept || err != nil && !strings.Contains(err.Error(), "got no credentials") {
-				t.Errorf("%s from %s: got %v, want the credentials kept: %t", route, cfg.URL, err, kept)
+			if (err == nil) != kept || err != nil && !strings.Contains(err.Error(), "redirects to") {
+				t.Errorf("%s from %s: got %v, want it followed: %t", route, cfg.URL, err, kept)
 			}
 		}
 	}

@@ -1,5 +1,5 @@
 // Package redirect decides which HTTP redirects a client follows. The default of net/http repeats a write
-// as a GET after 301, 302 and 303, and sends credentials to subdomains, to other ports and over plain HTTP.
+// as a GET after 301, 302 and 303. It sends a body to any host, and credentials to subdomains, to other ports and over plain HTTP.
 //
 // The library and the command line cannot share an internal package. So this file is in queen/internal and
 // in cmd/queen/internal, and a test keeps the two equal.
@@ -15,24 +15,23 @@ import (
 
 const hopsMax = 10
 
-// Check is a CheckRedirect of http.Client. It follows only 307 and 308, which keep the method and the body.
-// Pass any other redirect's response to Describe.
+// Check is a CheckRedirect of http.Client. It follows only 307 and 308, which keep the method and the body, and only
+// to the same server. Pass any other redirect's response to Describe.
 func Check(next *http.Request, via []*http.Request) error {
-	if status := next.Response.StatusCode; status != http.StatusTemporaryRedirect && status != http.StatusPermanentRedirect || len(via) >= hopsMax {
+	status, last := next.Response.StatusCode, via[len(via)-1]
+	keepsBody := status == http.StatusTemporaryRedirect || status == http.StatusPermanentRedirect
+	if !keepsBody || !sameServer(last.URL, next.URL) || len(via) >= hopsMax {
 		return http.ErrUseLastResponse
 	}
 	next.URL.User = nil
 	next.Header.Del("Referer")
-	next.Header.Del("Authorization")
 	// Unlike via, the request that was sent has the header for a URL's user and password.
-	if sent := cmp.Or(next.Response.Request, via[len(via)-1]); keepsCredentials(via[len(via)-1].URL, next.URL) {
-		next.Header["Authorization"] = sent.Header["Authorization"]
-	}
+	next.Header["Authorization"] = cmp.Or(next.Response.Request, last).Header["Authorization"]
 	return nil
 }
 
-// keepsCredentials is true for the same host name, with the same scheme and port or from http to https.
-func keepsCredentials(from, to *url.URL) bool {
+// sameServer is true for the same host name, with the same scheme and port or from http to https.
+func sameServer(from, to *url.URL) bool {
 	port := func(u *url.URL) string {
 		return cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
 	}

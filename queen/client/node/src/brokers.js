@@ -25,6 +25,16 @@ export function parseUrl(text, base) {
   return url?.protocol === "http:" || url?.protocol === "https:" ? url : undefined;
 }
 
+/**
+ * Reports whether a redirect may take the login and the body along.
+ * @param {URL} from
+ * @param {URL} to
+ */
+function sameServer(from, to) {
+  const upgrade = to.hostname === from.hostname && from.protocol === "http:" && to.protocol === "https:";
+  return upgrade || to.origin === from.origin;
+}
+
 /** Sends requests to one broker, and moves to the next when that one fails. */
 export class Brokers {
   #cluster;
@@ -109,8 +119,7 @@ export class Brokers {
    * @param {AbortSignal} [signal]
    */
   async #follow(base, path, body, timeoutMs, signal) {
-    const login = await this.#authorization(base, timeoutMs, signal);
-    let authorization = login;
+    const authorization = await this.#authorization(base, timeoutMs, signal);
     let url = base;
     path = `${base.pathname.replace(/\/+$/, "")}/api/v1/${path}`; // not parsed, because ".." is an ordinary name
     for (let requests = 1; ; requests++) {
@@ -122,19 +131,13 @@ export class Brokers {
         timeoutMs,
       );
       if (response.status < 300) return response.body;
-      if (response.status === 401 && login.authorization && !authorization.authorization) {
-        const advice = "which got no credentials; use that as the broker's URL";
-        throw new BrokerError(`${base.origin} redirects to ${url.origin}, ${advice}`, 401);
-      }
       const target = response.status < 400 && response.headers.location && parseUrl(response.headers.location, url);
       if (!target) throw refusal(url, response);
-      // The other redirects would turn a write into a GET.
-      if (![307, 308].includes(response.status) || requests === REQUESTS_MAX) {
+      // The other statuses would turn a write into a GET.
+      if (![307, 308].includes(response.status) || !sameServer(url, target) || requests === REQUESTS_MAX) {
         const where = target.origin + target.pathname.split("/api/v1/")[0];
         throw new BrokerError(`${url.origin} redirects to ${where}; use that as the broker's URL`, response.status);
       }
-      const upgrade = target.hostname === url.hostname && url.protocol === "http:" && target.protocol === "https:";
-      if (target.origin !== url.origin && !upgrade) authorization = {};
       [url, path] = [target, target.pathname + target.search];
     }
   }

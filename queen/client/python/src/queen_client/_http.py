@@ -70,9 +70,6 @@ class Transport:
             response, body = self._exchange(url, request, headers)
             if response.status < 300:
                 return body
-            if response.status == 401 and login and "Authorization" not in headers:
-                advice = "which got no credentials; use that as the broker's URL"
-                raise BrokerError(f"{_origin(base)} redirects to {_origin(url)!r}, {advice}", 401)
             location = response.getheader("Location")
             if response.status >= 400 or not location:
                 raise _refusal(url, response, body)
@@ -80,11 +77,9 @@ class Transport:
                 target = _parse(urljoin(url.geturl(), location))
             except ValueError:
                 raise _refusal(url, response, body) from None
-            if response.status not in (307, 308):  # the others would turn a write into a GET
+            # The other statuses would turn a write into a GET.
+            if response.status not in (307, 308) or not _same_server(url, target):
                 break
-            upgrade = (url.scheme, target.scheme) == ("http", "https")
-            if target.hostname != url.hostname or not (upgrade or _origin(target) == _origin(url)):
-                headers.pop("Authorization", None)
             url = target
         where = _origin(target) + target.path.partition("/api/v1/")[0]
         raise BrokerError(f"{_origin(url)} redirects to {where!r}; use that as the broker's URL", response.status)
@@ -211,6 +206,14 @@ def _parse(url: str) -> SplitResult:
 
 def _origin(url: SplitResult) -> str:
     return f"{url.scheme}://{url.netloc.rpartition('@')[2]}"
+
+
+def _same_server(url: SplitResult, target: SplitResult) -> bool:
+    """Report whether a redirect may take the login and the body along."""
+    if url.scheme != target.scheme:
+        return url.hostname == target.hostname and target.scheme == "https"
+    default = 443 if url.scheme == "https" else 80
+    return (url.hostname, url.port or default) == (target.hostname, target.port or default)
 
 
 def _is_tls_refusal(error: BaseException | None) -> bool:
