@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
 	"queenmq/queen/access"
 	"queenmq/queen/internal/proxy"
@@ -92,8 +91,8 @@ func (c *Console) topicSubjects(r *request) error {
 		return err
 	}
 	subjects, err := r.subjects(topic.Name+"-", func(e registry.Entry) bool {
-		owner, shared := registry.TopicOf(e.Subject)
-		return owner == topic.Name || shared && !strings.Contains(e.Subject[len(topic.Name)+1:], "-")
+		owner, _ := registry.TopicOf(e.Subject)
+		return owner == topic.Name
 	})
 	if err != nil {
 		return err

@@ -3,6 +3,8 @@ package registry
 import (
 	"context"
 	"fmt"
+	"path"
+	"slices"
 	"strings"
 
 	"queenmq/queen/access"
@@ -25,15 +27,18 @@ func (s *Service) As(ctx context.Context, client *access.Identity) Caller {
 	return Caller{Service: s, client: client, check: s.access.Checker(ctx, client)}
 }
 
-// TopicOf returns the topic whose ACLs apply to a subject. A shared subject belongs to no topic, and takes
-// the ACLs for its own name.
+// TopicOf returns the topic whose ACLs apply to a subject: TOPIC-key, TOPIC-value or TOPIC-RECORD. A record's name has
+// no hyphen. A shared subject, such as a record's name or an imported file, takes the ACLs for its own name.
+//
+// Only the name decides, so a subject is protected before its topic exists, and after it is deleted.
 func TopicOf(subject string) (topic string, shared bool) {
-	for _, suffix := range []string{"-key", "-value"} {
-		if topic, ok := strings.CutSuffix(subject, suffix); ok && topic != "" {
-			return topic, false
-		}
+	hyphen := strings.LastIndexByte(subject, '-')
+	suffix := subject[hyphen+1:]
+	isFile := strings.Contains(subject, "/") || slices.Contains([]string{".proto", ".json", ".avsc"}, path.Ext(suffix))
+	if hyphen <= 0 || isFile && suffix != "key" && suffix != "value" {
+		return subject, true
 	}
-	return subject, true
+	return subject[:hyphen], false
 }
 
 // mayRead opens a shared subject to the clients of all topics, because a consumer cannot know in

@@ -91,6 +91,20 @@ func TestLoginsAndACLsApply(t *testing.T) {
 	as("stranger", `
 		GET /subjects => []
 		GET /schemas/ids/3 => !40301`)
+	s.header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("admin:secret")))
+	s.run(`
+		POST /subjects/private-com.shop.Salary/versions {$String} => …
+		POST /subjects/c-eu-com.shop.Order/versions {$String} => …
+		POST /subjects/my-types.proto/versions {$String} => …
+		POST /subjects/my-lib%2Fmoney/versions {$String} => …`)
+	as("producer", `
+		POST /subjects/c-com.shop.Order/versions {$String} => …
+		POST /subjects/private-com.shop.Bonus/versions {$String} => !40301 on topic "private"`)
+	as("consumer", `
+		GET /subjects => ["c-com.shop.Order","c-key","c-value","lib/own.proto","masked","my-lib/money","my-types.proto","shared","wrapper"]
+		GET /subjects/c-com.shop.Order/versions => [1]
+		GET /subjects/private-com.shop.Salary/versions/1 => !40301 on topic "private"
+		GET /subjects/c-eu-com.shop.Order/versions/1 => !40301 on topic "c-eu"`)
 	as("owner", `
 		PUT /config {"compatibility":"NONE"} => !40301 cluster
 		PUT /mode/c-value?force=true {"mode":"IMPORT"} => …
