@@ -8,7 +8,7 @@ services:
       context: ../../..
       dockerfile: cmd/queen/packaging/Dockerfile
     environment:
-      QUEEN_DATABASE_URL: postgres://queen:queen@postgres/queen
+      QUEEN_DATABASE_URL: postgres://queen@/queen?host=/sockets
       # Kafka clients in other services use queen:9092, and those on the host 127.0.0.1:9092.
       QUEEN_KAFKA_ADDR: 0.0.0.0:9092=queen:9092,0.0.0.0:19092=127.0.0.1:9092
       QUEEN_REGISTRY_ADDR: 0.0.0.0:8081
@@ -20,6 +20,7 @@ services:
       - 127.0.0.1:8081:8081
     volumes:
       - broker:/var/lib/queen
+      - sockets:/sockets
     depends_on:
       postgres:
         condition: service_healthy
@@ -30,12 +31,21 @@ services:
     image: postgres:17
     environment:
       POSTGRES_USER: queen
+      # The image requires it, but no connection can use it.
       POSTGRES_PASSWORD: queen
-    # The passwords are in this file, so the port is published on loopback only.
+      # The superuser can log in only through the Unix socket, which the host cannot reach.
+      HBA: |
+        local all all trust
+        host all queen all reject
+        host all all all scram-sha-256
+    # The image would write these rules only to a new volume.
+    command: [sh, -ec, 'printenv HBA >/tmp/pg_hba.conf; exec docker-entrypoint.sh postgres -c hba_file=/tmp/pg_hba.conf']
+    # The application's password is in this file, so the port is published on loopback only.
     ports:
       - 127.0.0.1:${POSTGRES_PORT:-5433}:5432
     volumes:
       - postgres:/var/lib/postgresql/data
+      - sockets:/var/run/postgresql
     shm_size: 256mb
     healthcheck:
       # Over TCP, because the image's setup phase already listens on the Unix socket.
@@ -52,9 +62,8 @@ services:
     image: postgres:17
     init: true
     environment:
-      PGHOST: postgres
+      PGHOST: /sockets
       PGUSER: queen
-      PGPASSWORD: queen
       # The superuser must not call an operator that the application has defined in public.
       PGOPTIONS: -c search_path=pg_catalog
     command:
@@ -71,6 +80,8 @@ services:
         SQL
         touch /tmp/ready
         exec sleep infinity
+    volumes:
+      - sockets:/sockets
     healthcheck:
       test: [CMD, test, -e, /tmp/ready]
       interval: 2s
@@ -82,3 +93,4 @@ services:
 volumes:
   broker:
   postgres:
+  sockets:

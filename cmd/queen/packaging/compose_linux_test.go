@@ -41,6 +41,8 @@ func (i image) checkCompose(t *testing.T) {
 	queen := services["queen"]
 	wantFiles(t, queen.Build.Context, queen.Build.Dockerfile, "go.mod")
 	must(t, os.WriteFile(filepath.Join(i.root, "etc/hosts"), []byte("127.0.0.1 localhost\n127.0.0.2 queen\n127.0.0.3 postgres\n"), 0o644))
+	must(t, os.MkdirAll(filepath.Join(i.root, "sockets"), 0o777))
+	must(t, os.Chmod(filepath.Join(i.root, "sockets"), 0o777))
 
 	broker := i.serviceSandbox(t, queen, shared).start(i.command()...)
 	await(t, "the container", func() error { return broker.exec("test", "-x", "/usr/local/bin/queen-healthcheck").Run() })
@@ -74,7 +76,8 @@ func (i image) checkComposeRole(t *testing.T, services map[string]composeService
 	setUp()
 	broker.checkApplication("postgresql://queen_app:queen_app" + database)
 
-	output(t, broker.exec("psql", "postgresql://queen:queen"+database, "-c", "SELECT queen.grant_push('queen_app', 'mail')"))
+	broker.wantSQLError("postgresql://queen:queen"+database, "SELECT", "pg_hba.conf rejects")
+	output(t, broker.exec("psql", "host=/sockets user=queen", "-c", "SELECT queen.grant_push('queen_app', 'mail')"))
 	setUp()
 	broker.wantSQLError("postgresql://queen_app:queen_app"+database, "SELECT queen.push('other', '1')", "may not write")
 }
@@ -94,8 +97,9 @@ func (i image) startPostgres(t *testing.T, service composeService, shared networ
 	s.env = append(s.env, "PGDATA=/var/lib/queen/pg", "PATH=/usr/lib/postgresql/"+strings.TrimPrefix(service.Image, "postgres:")+"/bin:/usr/bin")
 	s.shell(`echo "$POSTGRES_PASSWORD" >/tmp/password
 		initdb --no-sync -E UTF8 -A scram-sha-256 -U "$POSTGRES_USER" --pwfile /tmp/password
-		echo "CREATE DATABASE $POSTGRES_USER" | postgres --single postgres`)
-	s.start("postgres", "-h", "0.0.0.0", "-k", "/tmp")
+		echo "CREATE DATABASE $POSTGRES_USER" | postgres --single postgres
+		printenv HBA >"$PGDATA/pg_hba.conf"`)
+	s.start("postgres", "-h", "0.0.0.0", "-k", "/sockets")
 	await(t, "PostgreSQL's health check", func() error { return s.command(service.Healthcheck.Test[1:]...).Run() })
 }
 

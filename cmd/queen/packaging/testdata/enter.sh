@@ -18,6 +18,9 @@ mount -t tmpfs -o mode=755 tmpfs "$root/dev"
 cp -a /dev/null /dev/zero /dev/random /dev/urandom /dev/fd /dev/stdin /dev/stdout /dev/stderr "$root/dev"
 mkdir "$root/dev/shm"
 mount -t tmpfs -o size=64m tmpfs "$root/dev/shm" # This is Docker's default size.
+if [ -d "$root/sockets" ]; then # This mount stays writable, like a volume that all containers share.
+	mount --bind "$root/sockets" "$root/sockets"
+fi
 if [ -n "$volume" ]; then
 	mount --bind "$volume" "$root/var/lib/queen"
 	mount -o remount,bind,ro "$root"
