@@ -242,6 +242,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 	remote.must(remote.UpdateUser(t.Context(), nil, "root", new("new"), nil))
 	root.closed()
 
+	remote.grant(access.AnonymousUser, access.Read, access.Topic("t")) // root has ended its time as a superuser
 	park(admin)
 	remote.must(remote.DeleteUser(t.Context(), nil, access.AnonymousUser))
 	_, _ = io.Copy(io.Discard, admin.conn) // until it is closed

@@ -109,6 +109,7 @@ func TestForwardingKeepsTheUser(t *testing.T) {
 	front.fake.setBrokers(both...)
 	commit("to a broker without a key", front.as("other"), errcode.NotCoordinator)
 	front.realm.must(front.realm.CreateUser(t.Context(), nil, "root", "secret", true))
+	owner.realm.grant(access.AnonymousUser, access.Read, access.Group("g"), access.Topic("t")) // unlike such a broker, this one does check them
 	c = front.stranger()
 	c.login(sasl.Plain, "\x00root\x00secret")
 	commit("from a superuser to a broker without a key", c, errcode.None)

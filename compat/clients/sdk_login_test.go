@@ -15,7 +15,7 @@ import (
 // The user is not a superuser, so every request of the SDK goes through the ACLs.
 func TestPythonSDKWorksWithABearerToken(t *testing.T) {
 	p := broker.Temporary(t)
-	for _, line := range []string{"user add sdk --new-password-file=-", "acl allow sdk admin", "user add admin --superuser", "user remove ANONYMOUS"} {
+	for _, line := range []string{"user add sdk --new-password-file=-", "acl allow sdk admin", "user add admin --superuser"} {
 		cmd := exec.CommandContext(t.Context(), "go", strings.Fields("run queenmq/cmd/queen "+line+" --url=http://"+p.HTTP)...)
 		cmd.Stdin = strings.NewReader("secret")
 		if out, err := cmd.CombinedOutput(); err != nil {

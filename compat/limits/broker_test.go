@@ -21,7 +21,7 @@ const memoryCap = 768 << 20
 // cappedBroker starts a broker that crashes if it allocates more than memoryCap.
 func cappedBroker(t *testing.T) *broker.Process {
 	t.Helper()
-	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), Env: []string{"QUEEN_ADMIN_PASSWORD=secret"}})
+	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t)})
 	if err := unix.Prlimit(p.PID(), unix.RLIMIT_DATA, &unix.Rlimit{Cur: memoryCap, Max: memoryCap}, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +34,10 @@ const superuser = "a superuser"
 func asEachUser(ctx context.Context, t *testing.T, p *broker.Process, send func(user string)) {
 	t.Helper()
 	send(superuser)
-	harness.Call(ctx, t, p, "PATCH", "/api/v1/users/ANONYMOUS", map[string]any{"superuser": false}, nil, http.StatusOK)
+	// Without any ACL, HTTP would ask for a login before it reads a request.
+	unrelated := map[string]any{"principal": "User:ANONYMOUS", "operation": "describe", "resourceType": "topic", "resourceName": "unrelated"}
+	harness.Call(ctx, t, p, "POST", "/api/v1/acls", map[string]any{"acls": []any{unrelated}}, nil, http.StatusCreated)
+	harness.Call(ctx, t, p, "POST", "/api/v1/users", map[string]any{"name": "admin", "password": "secret", "superuser": true}, nil, http.StatusCreated)
 	send("a user without ACLs")
 	_, peak := harness.ResidentMB(t, p.PID())
 	t.Logf("peak resident memory: %d MB", peak)

@@ -42,6 +42,6 @@ func (e edition) runSecurityWalkthrough(t *testing.T) {
 		example(lock, "", "{\"success\":true}\n"),
 		{securityPage, "curl -s $QUEEN_URL/status | jq -r .code\n", "unauthorized\n"},
 		{securityPage, "queen user list | jq -r '.users[].name'\n", "admin\nbilling\n"},
-		{securityPage, "queen user add ANONYMOUS --superuser >/dev/null 2>&1; curl -s $QUEEN_URL/status | jq .brokerId\n", "1\n"},
+		{securityPage, "{ queen user add ANONYMOUS && queen acl allow ANONYMOUS view; } >/dev/null 2>&1; curl -s $QUEEN_URL/status | jq .brokerId\n", "1\n"},
 	})
 }

@@ -59,7 +59,7 @@ func startCluster(t *testing.T) []*broker.Process {
 	f := &fixture{t: t, ctx: t.Context(), broker: cluster[1]}
 	f.until("the second broker forwards", func() bool {
 		f.setUp("POST pop/queue/none")
-		_, metrics, err := harness.Try(f.ctx, f.broker, "GET", "/metrics", nil)
+		metrics, err := f.client(superuser).Do(f.ctx, "GET", "/metrics", nil)
 		f.must(err)
 		return regexp.MustCompile(`queen_http_forwarded_total [1-9]`).Match(metrics)
 	})
@@ -121,10 +121,16 @@ func (f *fixture) kafka(user string, opts ...kgo.Opt) *kgo.Client {
 	return harness.Kafka(f.t, f.cluster[0], append(opts, kgo.WithContext(f.ctx), kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism()))...)
 }
 
-// request sends METHOD PATH BODY to the HTTP API.
-func (f *fixture) request(user, request string) (string, error) {
+func (f *fixture) client(user string) *client.Client {
 	c, err := client.New(client.Config{URL: "http://" + f.broker.HTTP, User: user, Password: password})
 	f.must(err)
+	f.t.Cleanup(c.Close)
+	return c
+}
+
+// request sends METHOD PATH BODY to the HTTP API.
+func (f *fixture) request(user, request string) (string, error) {
+	c := f.client(user)
 	defer c.Close()
 	parts := append(strings.SplitN(request, " ", 3), "")
 	response, err := c.Do(f.ctx, parts[0], "/api/v1/"+parts[1], []byte(parts[2]))

@@ -30,7 +30,10 @@ func logsInOverTLS(r *rig) {
 		urls = regexp.MustCompile(`https://127[\d.:]+`).FindAllString(r.broker.Log(), 1)
 		return urls != nil
 	})
-	r.call(http.MethodPost, "users", fields{"name": "worker", "password": password, "superuser": true}, nil)
+	r.call(http.MethodPost, "users", fields{"name": "worker", "password": password}, nil)
+	for _, kind := range []string{"topic", "group"} {
+		r.call(http.MethodPost, "acls", fields{"acls": []fields{{"principal": "User:worker", "operation": "all", "resourceType": kind, "resourceName": "*"}}}, nil)
+	}
 	r.create(fields{})
 	r.push("job")
 	for reason, s := range map[string]settings{

@@ -92,6 +92,14 @@ func (x aclIndex) eachSet(id *Identity, kind Kind, visit func(*ruleSet)) {
 	}
 }
 
+// mentions reports whether an ACL has one of id's principals.
+func (x aclIndex) mentions(id *Identity) (found bool) {
+	for kind := range kindNames {
+		x.eachSet(id, kind, func(*ruleSet) { found = true })
+	}
+	return found
+}
+
 // decide returns a matching deny if there is one, or else a matching allow, or else nil.
 func (x aclIndex) decide(id *Identity, op Operation, resource Resource) (decisive *ACL) {
 	consider := func(rules []rule) {

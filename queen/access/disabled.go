@@ -40,7 +40,7 @@ func (s *Service) SetDisabled(ctx context.Context, by *Identity, name string, di
 		case len(m.disabled) >= UsersMax:
 			return change, invalid("a cluster holds at most %d disabled users: enable those whose tokens and certificates have expired", UsersMax)
 		case m.users[name].Superuser:
-			if err := checkDemotion(m, by, name); err != nil {
+			if err := checkDemotion(m, name); err != nil {
 				return change, err
 			}
 		}

@@ -44,15 +44,15 @@ func Anonymous(host string) *Identity {
 }
 
 // AnonymousTLS returns the identity of a client on a TLS listener that asks for no login. Such
-// a listener is meant for other hosts, so the client is never a superuser and never has Alter
-// on the cluster, with which it could become one.
+// a listener is meant for other hosts, so the client is never a superuser.
 func AnonymousTLS(host string) *Identity {
 	return &Identity{User: AnonymousUser, Proof: ProofNoneTLS, Host: host}
 }
 
-// needsLogin reports whether no ACL can allow the operation to id. See AnonymousTLS.
+// needsLogin reports whether no ACL can allow the operation to id. With Alter on the cluster, a
+// client that has not logged in could add a superuser.
 func (id *Identity) needsLogin(op Operation, kind Kind) bool {
-	return id.Proof == ProofNoneTLS && op == Alter && kind == KindCluster
+	return (id.Proof == ProofNone || id.Proof == ProofNoneTLS) && op == Alter && kind == KindCluster
 }
 
 // Principal returns the name that ACLs use for the user.

@@ -24,7 +24,9 @@ type Image struct {
 	quotas   map[QuotaEntity]map[string]float64
 	replaced chan struct{}
 
-	protected protectedResources
+	// loginRequired is set once an enabled superuser has a password. ANONYMOUS is then no superuser, whatever is stored.
+	loginRequired bool
+	protected     protectedResources
 
 	// passwords maps the HMAC of a correct name and password to a credential id.
 	passwords sync.Map
@@ -40,6 +42,12 @@ func newImage(rows store.AccessRows) *Image {
 	}
 	for _, name := range rows.Disabled {
 		m.disabled[name] = true
+	}
+	for _, u := range m.users {
+		m.loginRequired = m.loginRequired || u.Superuser && len(u.Credentials) > 0 && !m.disabled[u.Name]
+	}
+	if _, exists := m.users[AnonymousUser]; exists && m.loginRequired {
+		m.users[AnonymousUser] = User{Name: AnonymousUser}
 	}
 	for _, row := range rows.ACLs {
 		m.acls = append(m.acls, aclFromRow(row))

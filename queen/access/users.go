@@ -128,6 +128,9 @@ func (s *Service) AlterCredentials(ctx context.Context, by *Identity, name strin
 
 var errAnonymousPassword = fmt.Errorf("%w: %s stands for clients that do not log in, and cannot have a password", ErrBadCredential, AnonymousUser)
 
+var errAnonymousSuperuser = fmt.Errorf("%w: a superuser has a password, so %s cannot be one: give it ACLs instead, as with `queen acl allow %[2]s admin 'topic:*'`",
+	ErrUnsafeChange, AnonymousUser)
+
 var errUserName = fmt.Errorf("%w: a user name must be %s, and not *", ErrBadCredential, nameRule)
 
 // changeUser lets edit modify a copy of the user, and then stores or deletes it.
@@ -142,14 +145,16 @@ func (s *Service) changeUser(ctx context.Context, by *Identity, name string, edi
 		switch {
 		case err != nil:
 			return change, err
-		case keep == exists && before.Superuser == after.Superuser && sameCredentials(before, after):
-			return change, nil
 		case name == AnonymousUser && len(after.Credentials) > 0:
 			return change, errAnonymousPassword
+		case name == AnonymousUser && keep && after.Superuser && m.loginRequired:
+			return change, errAnonymousSuperuser
+		case name != AnonymousUser && keep == exists && before.Superuser == after.Superuser && sameCredentials(before, after):
+			return change, nil // the stored flag of ANONYMOUS may differ from the image's
 		case !exists && len(m.users) >= UsersMax:
 			return change, invalid("a cluster holds at most %d users: use tokens or certificates", UsersMax)
 		case before.Superuser && (!keep || !after.Superuser):
-			err = checkDemotion(m, by, name)
+			err = checkDemotion(m, name)
 		}
 		change.DeleteUsers = []string{name}
 		if keep {
@@ -166,11 +171,8 @@ func sameCredentials(a, b User) bool {
 }
 
 // checkDemotion decides whether name may stop being a superuser.
-func checkDemotion(m *Image, by *Identity, name string) error {
-	// ANONYMOUS counts only if it is the caller, which proves that an open listener exists.
-	remains := func(u User) bool {
-		return u.Superuser && u.Name != name && !m.disabled[u.Name] && (len(u.Credentials) > 0 || by != nil && by.Proof == ProofNone)
-	}
+func checkDemotion(m *Image, name string) error {
+	remains := func(u User) bool { return u.Superuser && u.Name != name && !m.disabled[u.Name] }
 	if !slices.ContainsFunc(m.Users(), remains) {
 		return fmt.Errorf("%w: %q is the last superuser: first add another with `queen user add NAME --superuser`", ErrUnsafeChange, name)
 	}

@@ -18,22 +18,40 @@ import (
 const adminPassword = "correct horse"
 
 //tier:gate
-func TestOpenListenerBesideAnAdminPasswordIsReported(t *testing.T) {
+func TestAnOpenListenerIsReportedUntilASuperuserHasAPassword(t *testing.T) {
 	t.Parallel()
-	for addr, open := range map[string]bool{anyPort: true, "http://" + anyPort: false} {
-		cfg := testConfig(t)
-		cfg.HTTPAddr, cfg.AdminPassword = addr, adminPassword
+	cfg := testConfig(t)
+	first := start(t, cfg)
+	check(t, first.access.CreateUser(t.Context(), nil, "ann", adminPassword, false), first.Close(t.Context()))
+	for _, cfg.AdminPassword = range []string{"", adminPassword} {
 		log := captureLog(&cfg)
 		b := start(t, cfg)
 		const text = "is the superuser ANONYMOUS"
 		page, err := get(b.HTTPURL() + "/console/")
 		check(t, err)
 		d, err := store.Diagnose(t.Context(), store.Config{URL: cfg.DatabaseURL, Schema: cfg.DatabaseSchema})
-		check(t, err)
-		if strings.Contains(log.String(), text) != open || strings.Contains(page, text) != open || d.Brokers[0].Endpoints.HTTPNeedsLogin == open {
-			t.Errorf("%s: want a warning: %t; got %+v\n%s\n%s", addr, open, d.Brokers[0].Endpoints, log, page)
+		check(t, err, b.Close(t.Context()))
+		open := cfg.AdminPassword == ""
+		if strings.Contains(log.String(), text) != open || strings.Contains(page, text) != open || d.AnonymousBypassesLogin != open {
+			t.Errorf("want a warning: %t; the diagnosis has one: %t\n%s\n%s", open, d.AnonymousBypassesLogin, log, page)
 		}
 	}
+}
+
+//tier:gate
+func TestABrokerBehindAProxyNeedsASuperuserWithAPassword(t *testing.T) {
+	t.Parallel()
+	cfg := testConfig(t)
+	cfg.HTTPTrustedProxies = []string{"127.0.0.1"}
+	b, err := Start(t.Context(), cfg)
+	if err == nil {
+		check(t, b.Close(t.Context()))
+	}
+	if err == nil || !strings.Contains(err.Error(), "every visitor of the proxy") {
+		t.Fatalf("got %v, want a refusal", err)
+	}
+	cfg.AdminPassword = adminPassword
+	start(t, cfg)
 }
 
 // browser visits a broker through a proxy that terminates TLS and publishes it at /queen/.
@@ -109,6 +127,9 @@ func TestAPIAndConsoleWorkBehindAProxy(t *testing.T) {
 	log := captureLog(&cfg)
 	b := start(t, cfg)
 	push(t, b, "a")
+	if d, err := store.Diagnose(t.Context(), store.Config{URL: cfg.DatabaseURL, Schema: cfg.DatabaseSchema}); err != nil || !d.Brokers[0].Endpoints.HTTPNeedsLogin {
+		t.Errorf("the broker has not registered that it needs a login: %v", err)
+	}
 	check(t, b.access.CreateUser(t.Context(), nil, "ann", adminPassword, false), b.access.CreateACLs(t.Context(), nil, []access.ACL{{
 		Principal: "User:ann", Host: "192.0.2.1", Operation: access.Describe, Permission: access.Allow, Kind: access.Topic("").Kind, Name: "orders", Pattern: access.Literal,
 	}}))

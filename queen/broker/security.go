@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -89,6 +90,10 @@ func (b *Broker) openAccess(ctx context.Context, db *store.DB, deadline time.Tim
 		return u.Superuser && !image.Disabled(u.Name) && (open || len(u.Credentials) > 0)
 	}) {
 		return fmt.Errorf("no superuser could log in to this broker: set QUEEN_ADMIN_PASSWORD or --admin-password-file to create the user %s", adminUser)
+	}
+	proxied := len(b.cfg.HTTPTrustedProxies) > 0 || b.cfg.HTTPPathPrefix != ""
+	if proxied && !b.cfg.Insecure && image.Superuser(access.Anonymous("")) && slices.ContainsFunc(slices.Concat(b.listeners.http, b.listeners.registry), listener.Open) {
+		return errors.New("every visitor of the proxy would be a superuser: set QUEEN_ADMIN_PASSWORD or --admin-password-file, or --insecure if the proxy admits only administrators")
 	}
 	return nil
 }

@@ -68,21 +68,13 @@ func userWarnings(image *access.Image) (warnings []warning) {
 	return warnings
 }
 
-// openListenerWarnings names the HTTP listeners that make a superuser of every client, although
-// the operator has set up login or a proxy. Requests do not reveal a proxy: nginx adds no header
-// by default.
+// openListenerWarnings names the HTTP listeners that make a superuser of every client, although the operator has set up login.
 func (b *Broker) openListenerWarnings() (warnings []warning) {
-	proxied := len(b.cfg.HTTPTrustedProxies) > 0 || b.cfg.HTTPPathPrefix != ""
-	exposed := b.access.AnonymousBypassesLogin() || proxied && b.access.Image().Superuser(access.Anonymous(""))
-	for i, l := range slices.Concat(b.listeners.http, b.listeners.registry) {
-		flag := "--http-addr"
-		if i >= len(b.listeners.http) {
-			flag = "--registry-addr"
-		}
-		if address := l.socket.Addr().String(); exposed && l.Open() {
+	for _, l := range slices.Concat(b.listeners.http, b.listeners.registry) {
+		if l.Open() && b.access.AnonymousBypassesLogin() {
 			warnings = append(warnings, warning{
-				"every client of " + address + " is the superuser ANONYMOUS without login, including every visitor of a proxy in front of it",
-				"require login with " + flag + " http://" + address + ", or create a superuser and run queen user set ANONYMOUS --no-superuser",
+				"every client of " + l.socket.Addr().String() + " is the superuser ANONYMOUS without login, including every visitor of a proxy in front of it",
+				"give a superuser a password, with queen user add admin --superuser or QUEEN_ADMIN_PASSWORD",
 			})
 		}
 	}

@@ -25,9 +25,12 @@ func TestAuthorizationIsIgnoredUntilAUserExists(t *testing.T) {
 	s.send("Bearer for-a-proxy", "GET /status", 200)
 	s.must(service.EnsureSuperuser(t.Context(), "admin", "secret"))
 	s.send("Bearer for-a-proxy", "GET /status", 401)
-	s.send("", "DELETE users/ANONYMOUS", 200)
 	s.send("", "GET resources/queues", 401)
-	s.send("Basic "+encodeLogin("admin:secret"), `POST users {"name":"ANONYMOUS"}`, 201)
+	admin := "Basic " + encodeLogin("admin:secret")
+	s.send(admin, "DELETE users/ANONYMOUS", 200)
+	s.must(service.CreateACLs(t.Context(), nil, []access.ACL{accesstest.Allow(access.Wildcard, access.Read, access.Topic("q"))}))
+	s.send("", "GET resources/queues", 401)
+	s.send(admin, `POST users {"name":"ANONYMOUS"}`, 201)
 	s.send("", "GET resources/queues", 200)
 	s.send("", "GET /status", 403)
 }
@@ -153,7 +156,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 	}
 	s.send("Basic "+encodeLogin("admin:old"), "POST pop?task=common", 401)
 	s.engine = engine.Engine
-	if got := s.send("", "POST pop/queue/common", 200); got == "" {
+	if got := s.send("Basic "+encodeLogin("admin:new"), "POST pop/queue/common", 200); got == "" {
 		t.Error("the refused messages are still leased")
 	}
 

@@ -151,9 +151,10 @@ END
 $$
 
 -- name: anonymous_bypass
--- Whether ANONYMOUS is a superuser although other users exist.
+-- Whether ANONYMOUS is a superuser although other users exist. It is none once an enabled superuser has a password.
 SELECT EXISTS (SELECT FROM access_users WHERE name = 'ANONYMOUS' AND superuser)
    AND EXISTS (SELECT FROM access_users WHERE name <> 'ANONYMOUS')
+   AND NOT EXISTS (SELECT FROM access_users WHERE name <> 'ANONYMOUS' AND superuser AND name NOT IN (SELECT d.name FROM access_disabled d))
 
 -- name: publications
 -- The publications that cover any of the tables $2 of schema $1, or would cover a new table there, as a JSON array. The view

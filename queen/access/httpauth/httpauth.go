@@ -70,11 +70,11 @@ func Authenticate(service *access.Service, r *http.Request) (*access.Identity, e
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
 		return service.LoginCertificate(ctx, host, r.TLS.VerifiedChains)
 	}
-	anonymous := access.Anonymous
-	if Restricted(ctx) {
-		anonymous = access.AnonymousTLS
+	anonymous, admitted := access.Anonymous, (*access.Checker).HasAnyAccess
+	if Restricted(ctx) { // the operator has asked for anonymous clients
+		anonymous, admitted = access.AnonymousTLS, (*access.Checker).Valid
 	}
-	if id := anonymous(host); !LoginRequired(ctx) && service.Checker(ctx, id).Valid() {
+	if id := anonymous(host); !LoginRequired(ctx) && admitted(service.Checker(ctx, id)) {
 		return id, nil
 	}
 	return nil, ErrNoCredentials

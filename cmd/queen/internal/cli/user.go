@@ -75,7 +75,7 @@ func (c *passwordFlags) setPassword(env *command.Env, user string, send func(bro
 type userAddCommand struct {
 	passwordFlags
 	Name      string `arg:"" help:"Name of the new user."`
-	Superuser bool   `help:"Exempt the user from ACLs."`
+	Superuser bool   `help:"Exempt the user from ACLs. From then on, clients without a login are no superusers."`
 }
 
 // Run creates a user.

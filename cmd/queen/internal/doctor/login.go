@@ -21,6 +21,6 @@ func checkLogin(_ context.Context, f *facts, r *report) {
 		r.otherwiseOK("every HTTP listener requires login")
 	default:
 		r.warn("users exist, but every client of an HTTP listener without login is the superuser ANONYMOUS, including every visitor of a proxy in front of it",
-			"require login with --http-addr http://HOST:PORT, or create a superuser and run queen user set ANONYMOUS --no-superuser")
+			"give a superuser a password, with queen user add admin --superuser or QUEEN_ADMIN_PASSWORD")
 	}
 }

@@ -288,7 +288,7 @@ func TestServerMetadataNamesTheClusterAndTheRelease(t *testing.T) {
 
 func TestRegistryPortServesNothingElse(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, func(c *broker.Config) { c.HTTPPathPrefix = "/queen" })
+	s := newSite(t, func(c *broker.Config) { c.HTTPPathPrefix, c.Insecure = "/queen", true })
 	own, shared := s.brokers[1].RegistryURL(), s.brokers[1].HTTPURL()
 	for url, want := range map[string]string{
 		own + "/livez": "200", own + "/metrics": `404 {"error_code":404`, own + "/console/": "404", own + "/api/v1/users": "404",
