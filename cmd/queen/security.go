@@ -25,7 +25,7 @@ type securityFlags struct {
 	JWTUser     string `env:"QUEEN_JWT_USER" name:"jwt-user" default:"sub" placeholder:"CLAIM" help:"Claim that names the user (default: ${default})."`
 	JWTRoles    string `env:"QUEEN_JWT_ROLES" name:"jwt-roles" default:"roles" placeholder:"CLAIM" help:"Claim that lists the user's roles; dots select a nested claim (default: ${default})."`
 
-	AllowIfNoACL      bool   `env:"QUEEN_ALLOW_IF_NO_ACL" name:"allow-if-no-acl" help:"Let every user do anything with a resource that no ACL matches, including the cluster, like Kafka's allow.everyone.if.no.acl.found."`
+	AllowIfNoACL      bool   `env:"QUEEN_ALLOW_IF_NO_ACL" name:"allow-if-no-acl" help:"Let every user do anything with a resource that no ACL matches, except administer the cluster, like Kafka's allow.everyone.if.no.acl.found."`
 	AdminPasswordFile string `env:"QUEEN_ADMIN_PASSWORD_FILE" placeholder:"FILE" help:"Make admin a superuser with the password in this file at each start. QUEEN_ADMIN_PASSWORD does the same without a file."`
 }
 

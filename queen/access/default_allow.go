@@ -29,6 +29,13 @@ func (p protectedResources) open(resource Resource) bool {
 	return open
 }
 
+// allows is open, except for the operations that administer the cluster. Kafka opens those too, so that any
+// user can make itself an administrator.
+func (p protectedResources) allows(op Operation, resource Resource) bool {
+	administers := resource.Kind == KindCluster && (op == Alter || op == AlterConfigs || op == ClusterAction)
+	return !administers && p.open(resource)
+}
+
 // Lockout returns a warning if creating a would take access from other users. That happens under
 // Config.AllowIfNoACL, where the first ACL of a resource closes it.
 func (m *Image) Lockout(a ACL) string {

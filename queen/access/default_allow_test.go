@@ -22,6 +22,11 @@ func TestAllowIfNoACLOpensOnlyResourcesWithoutACLs(t *testing.T) {
 				t.Errorf("AllowIfNoACL %v, %s: allowed is %v", on, resource, got)
 			}
 		}
+		for _, op := range []Operation{Alter, AlterConfigs, ClusterAction} {
+			if image.Allowed(ann, op, Cluster()) {
+				t.Errorf("AllowIfNoACL %v: %s on the cluster needs no ACL", on, op)
+			}
+		}
 		if got := image.AllowedAny(ann, Write, Topic("").Kind); got != on {
 			t.Errorf("AllowIfNoACL %v: writing some topic is allowed: %v", on, got)
 		}

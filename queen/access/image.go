@@ -140,7 +140,7 @@ func (m *Image) Decide(id *Identity, op Operation, resource Resource) Decision {
 		return Decision{Allowed: superuser, Superuser: superuser, Disabled: !valid && id != nil && m.disables(id)}
 	}
 	acl := m.index.decide(id, op, resource)
-	return Decision{Allowed: acl != nil && acl.Permission == Allow || m.protected.open(resource), ACL: acl}
+	return Decision{Allowed: acl != nil && acl.Permission == Allow || m.protected.allows(op, resource), ACL: acl}
 }
 
 // Allowed reports whether id may perform op on the resource.
