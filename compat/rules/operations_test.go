@@ -172,6 +172,10 @@ func createUser(name string) operation {
 	}
 }
 
+func removeUser(name string) operation {
+	return operation{http: "DELETE users/" + name, console: []string{"POST /users/delete", "user", name, "confirm", "yes"}, cli: []string{"user", "remove", name}}
+}
+
 // denyRead creates, and removeDeny removes, an ACL that denies Read on a literal topic name.
 func denyRead(principal, topic string) operation {
 	return operation{

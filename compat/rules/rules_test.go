@@ -279,6 +279,14 @@ var cases = []struct {
 			f.t.Errorf("not removed: %+v", left)
 		}
 	}},
+	{"remove a user", notKafka, func(f *fixture) {
+		f.acl("allow alter cluster")
+		f.acl("allow read topic", f.a)
+		f.want(done, browse(f.a))
+		f.want(done, removeUser(f.user))
+		f.setUp(createUser(f.user).http)
+		f.want(denied, browse(f.a))
+	}},
 	{"delete a classic group with members", all, func(f *fixture) { deleteLiveGroup(f) }},
 	{"delete a KIP-848 group with members", all, func(f *fixture) { deleteLiveGroup(f, kgo.ServerSideBalancer()) }},
 	{"delete a share group with members", all, func(f *fixture) {

@@ -33,6 +33,7 @@ func TestAnonymousTLSClientIsNeverAnAdministrator(t *testing.T) {
 
 	must(t, service.CreateUser(ctx, nil, "root", "secret", true))
 	wantError(t, service.DeleteUser(ctx, id, "root"), access.ErrUnsafeChange) // id does not prove that an open listener exists
+	must(t, service.CreateACLs(ctx, nil, []access.ACL{accesstest.Allow("root", access.Read, orders)})) // keeps the topic closed
 	must(t, service.DeleteUser(ctx, nil, access.AnonymousUser))
 	wantEqual(t, service.Image().Valid(id), false)
 }

@@ -2,6 +2,7 @@ package access
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -59,4 +60,19 @@ func (m *Image) Lockout(a ACL) string {
 		warning += "; to revoke only one user, use queen user disable instead"
 	}
 	return warning
+}
+
+// checkStaysClosed refuses to remove a user's ACLs if that would open a resource to all users.
+func (m *Image) checkStaysClosed(own Filter) error {
+	if m.protected == nil {
+		return nil
+	}
+	after := &Image{protected: newProtectedResources(slices.DeleteFunc(slices.Clone(m.acls), own.Matches))}
+	for _, a := range m.ACLs(own) {
+		if after.Lockout(a) != "" {
+			return fmt.Errorf("%w: the broker runs with --allow-if-no-acl, so removing the user's ACL (%s) would open that resource to all users: "+
+				"disable the user instead, or first give the resource another ACL, or remove this one", ErrUnsafeChange, a)
+		}
+	}
+	return nil
 }

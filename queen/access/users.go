@@ -72,13 +72,28 @@ func (s *Service) UpdateUser(ctx context.Context, by *Identity, name string, pas
 	})
 }
 
-// DeleteUser removes a user. Its ACLs stay, because they also apply to tokens and certificates.
+// DeleteUser removes a user with its ACLs, which a later user of that name would otherwise inherit.
 func (s *Service) DeleteUser(ctx context.Context, by *Identity, name string) error {
-	return s.changeUser(ctx, by, name, func(_ *User, exists bool) (keep bool, err error) {
+	if !validUserName(name) {
+		return errUserName
+	}
+	return s.change(ctx, by, func(m *Image) (change store.AccessChange, err error) {
+		u, exists := m.users[name]
 		if !exists {
-			return false, fmt.Errorf("%w: user %q", ErrNotFound, name)
+			return change, fmt.Errorf("%w: user %q", ErrNotFound, name)
 		}
-		return false, nil
+		if u.Superuser {
+			if err := checkDemotion(m, name); err != nil {
+				return change, err
+			}
+		}
+		own := AnyACL()
+		own.Principal = new("User:" + name)
+		change.DeleteUsers = []string{name}
+		for _, a := range m.ACLs(own) {
+			change.DeleteACLs = append(change.DeleteACLs, a.row())
+		}
+		return change, m.checkStaysClosed(own)
 	})
 }
 
@@ -101,7 +116,7 @@ func (s *Service) EnsureSuperuser(ctx context.Context, name, password string) er
 }
 
 // AlterCredentials changes the verifiers of one user atomically. As in Kafka, the first
-// credential creates the user, and removing the last one deletes it.
+// credential creates the user, and removing the last one deletes it but keeps its ACLs.
 //
 // A password from CreateUser or UpdateUser is one password for all mechanisms, so setting any
 // credential replaces all of it. Credentials that were set here stay separate.

@@ -150,3 +150,15 @@ func TestADisabledNameIsGivenWithoutMistakes(t *testing.T) {
 	must(t, s.SetDisabled(ctx, nil, name, false))
 	wantEqual(t, len(s.Image().DisabledUsers()), 0)
 }
+
+func TestRemovingAUserRemovesItsACLsUnlessThatOpensAResource(t *testing.T) {
+	t.Parallel()
+	ctx, s := t.Context(), accesstest.Open(t, access.Config{DB: storetest.Isolated(t), AllowIfNoACL: true})
+	must(t, s.CreateUser(ctx, nil, "ann", "secret", false))
+	must(t, s.CreateACLs(ctx, nil, []access.ACL{accesstest.Allow("ann", access.Read, orders), accesstest.Allow("ann", access.Write, orders)}))
+	wantError(t, s.DeleteUser(ctx, nil, "ann"), access.ErrUnsafeChange)
+	other := []access.ACL{accesstest.Allow("anna", access.Read, orders)}
+	must(t, s.CreateACLs(ctx, nil, other))
+	must(t, s.DeleteUser(ctx, nil, "ann"))
+	wantEqual(t, s.Image().ACLs(access.AnyACL()), other)
+}

@@ -75,7 +75,7 @@ func (c *Console) deleteUser(r *request) error {
 	name := r.Get("user")
 	question := confirmation{
 		Title: "Delete " + name + "?", Button: "Delete user", Back: link("/users"),
-		Text: "Its clients are disconnected. Its ACLs remain, because they also apply to tokens and certificates with that name.",
+		Text: "Its clients are disconnected, and its ACLs are deleted. To refuse tokens and certificates with that name too, disable the user.",
 	}
 	if name == access.AnonymousUser {
 		question.Text, question.Typed = "Every client that does not log in loses access, on all listeners and in this console.", name
