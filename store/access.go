@@ -20,6 +20,8 @@ type AccessRows struct {
 	ACLs     []ACLRow
 	Quotas   []QuotaRow
 	Disabled []string // user names
+
+	Disablings map[string]int // how often each name has been disabled
 }
 
 // UserRow is a user with its SCRAM verifiers.

@@ -16,7 +16,7 @@ func init() {
 	add("last superuser removed", "TestLastSuperuserStays", "queen/access/users.go", " && u.Name != name", "")
 	add("users: the old password stays", "TestANewCredentialReplacesTheWholePassword", "queen/access/credential.go", "return !c.fromClient &&", "return false &&")
 	add("users: a client's credential is replaced", "TestANewCredentialReplacesTheWholePassword", "queen/access/users.go", "c.fromClient = true", "")
-	add("users: a disabled user keeps its session", "TestADisabledUserLosesEveryKindOfLogin", "queen/access/image.go", " || m.disables(id)", "")
+	add("users: enabling revives a session", "TestADisabledUserLosesEveryKindOfLogin", "queen/access/image.go", " || m.disabledSinceLogin(id)", "")
 	add("users: a disabled superuser counts", "TestDisablingKeepsASuperuser", "queen/access/users.go", " && !m.disabled[u.Name]", "")
 	add("users: no lockout warning", "TestAnACLThatClosesAResourceHasAWarning", "queen/access/default_allow.go", "if !m.protected.open(resource) ||", "if resource.Kind != 0 ||")
 	add("no refresh before a denial", "TestChangesReachOtherBrokers", "queen/access/checker.go", "_ = c.service.Refresh(c.ctx)", "")

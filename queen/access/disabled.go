@@ -50,10 +50,20 @@ func (s *Service) SetDisabled(ctx context.Context, by *Identity, name string, di
 
 // admit ends a login whose credentials were correct.
 func (s *Service) admit(ctx context.Context, id *Identity) (*Identity, error) {
-	if s.Checker(ctx, id).holds(func(m *Image) bool { return !m.disables(id) }) {
-		return id, nil
+	if !s.Checker(ctx, id).holds(func(m *Image) bool { return !m.disables(id) }) {
+		return nil, s.FailLogin(ctx, id.Host, id.User, "the user is disabled")
 	}
-	return nil, s.FailLogin(ctx, id.Host, id.User, "the user is disabled")
+	id.disablings = new(s.Image().timesDisabled(id))
+	return id, nil
 }
 
 func (m *Image) disables(id *Identity) bool { return m.disabled[id.User] || m.disabled[id.formerUser] }
+
+func (m *Image) timesDisabled(id *Identity) int {
+	return m.disablings[id.User] + m.disablings[id.formerUser]
+}
+
+// disabledSinceLogin keeps a session from working again when its user is enabled.
+func (m *Image) disabledSinceLogin(id *Identity) bool {
+	return id.disablings != nil && *id.disablings != m.timesDisabled(id)
+}

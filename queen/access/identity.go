@@ -33,6 +33,9 @@ type Identity struct {
 	Credential string `json:"credential,omitempty"`
 
 	formerUser string // another spelling of a certificate's subject, which ACLs also match
+	// disablings is how often the user had been disabled before this login. Like withdrawn, only the
+	// broker of the login has it.
+	disablings *int
 	// withdrawn reports whether a token's key or a certificate is no longer trusted. It is nil
 	// for other proofs, and on the brokers that requests are forwarded to.
 	withdrawn func() bool

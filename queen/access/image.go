@@ -24,6 +24,8 @@ type Image struct {
 	quotas   map[QuotaEntity]map[string]float64
 	replaced chan struct{}
 
+	disablings map[string]int // how often each name has been disabled
+
 	// loginRequired is set once an enabled superuser has a password. ANONYMOUS is then no superuser, whatever is stored.
 	loginRequired bool
 	protected     protectedResources
@@ -35,7 +37,7 @@ type Image struct {
 func newImage(rows store.AccessRows) *Image {
 	m := &Image{
 		version: rows.Version, secret: rows.Secret, users: map[string]User{}, disabled: map[string]bool{},
-		quotas: quotasFromRows(rows.Quotas), replaced: make(chan struct{}),
+		quotas: quotasFromRows(rows.Quotas), replaced: make(chan struct{}), disablings: rows.Disablings,
 	}
 	for _, row := range rows.Users {
 		m.users[row.Name] = userFromRow(row, rows.Secret)
@@ -93,7 +95,7 @@ func (m *Image) ACLs(f Filter) []ACL {
 // standing reports whether id still holds, and whether it is a superuser. A token or
 // certificate never is, or else its issuer could appoint superusers.
 func (m *Image) standing(id *Identity) (valid, superuser bool) {
-	if id == nil || m.disables(id) || id.withdrawn != nil && id.withdrawn() {
+	if id == nil || m.disables(id) || m.disabledSinceLogin(id) || id.withdrawn != nil && id.withdrawn() {
 		return false, false
 	}
 	user, exists := m.users[id.User]

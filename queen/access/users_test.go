@@ -97,7 +97,17 @@ func TestADisabledUserLosesEveryKindOfLogin(t *testing.T) {
 	logIn("leaver", access.ErrLoginFailed)
 
 	must(t, other.SetDisabled(ctx, nil, "leaver", false))
-	wantAccess(logIn("leaver", nil), nil)
+	returned := logIn("leaver", nil)
+	wantAccess(returned, nil)
+	wantAccess(leaver, access.ErrRevoked)
+
+	// Sessions also end at a broker that never sees the user disabled.
+	must(t, other.SetDisabled(ctx, nil, "leaver", true))
+	must(t, other.SetDisabled(ctx, nil, "leaver", false))
+	must(t, s.Refresh(ctx))
+	wantAccess(returned, access.ErrRevoked)
+	leaver = logIn("leaver", nil)
+	wantAccess(leaver, nil)
 
 	// Its tokens stay revoked when the stored user goes.
 	must(t, s.SetDisabled(ctx, nil, "leaver", true))

@@ -151,6 +151,9 @@ func TestAPIAndConsoleWorkBehindAProxy(t *testing.T) {
 			v.open("/queen/api/v1/resources/queues/orders", nil, status, "")
 			v.open("/queen/console/topic/partitions?topic=orders", nil, status, "")
 		}
+		v.address = "192.0.2.1"
+		check(t, b.access.SetDisabled(t.Context(), nil, "ann", true), b.access.SetDisabled(t.Context(), nil, "ann", false))
+		v.open("/queen/console/topics", nil, 200, `name="password"`)
 		v.open("/queen/console/login", url.Values{"user": {"ann"}, "password": {"wrong"}}, 403, "")
 	}
 	for _, want := range []string{`"access denied" audit=true host=192.0.2.2`, `"login failed" audit=true host=192.0.2.`} {

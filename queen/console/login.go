@@ -32,6 +32,7 @@ func (c *Console) loginPage(r *request) error {
 func (c *Console) login(r *request) (err error) {
 	var user *access.Identity
 	host := access.HostOf(r.http.RemoteAddr)
+	_ = c.cfg.Access.Refresh(r.ctx) // or a user who has just been enabled again could get a session that has already ended
 	if r.Has("token") {
 		user, err = c.cfg.Access.LoginToken(r.ctx, host, strings.TrimSpace(r.Get("token")))
 	} else {

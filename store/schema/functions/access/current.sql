@@ -44,6 +44,14 @@ CREATE TABLE access_disabled (
     CONSTRAINT access_disabled_pkey PRIMARY KEY (name)
 );
 
+-- access_disablings, one row: a name that has ever been disabled, and how often.
+-- A session holds the count of its login. A broker need not have seen the name while it was disabled.
+CREATE TABLE access_disablings (
+    name text COLLATE "C" NOT NULL,
+    times integer NOT NULL,
+    CONSTRAINT access_disablings_pkey PRIMARY KEY (name)
+);
+
 -- acls, one row: an ACL.
 -- kind, pattern and operation hold the numbers of the Kafka protocol.
 CREATE TABLE acls (
