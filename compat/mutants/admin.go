@@ -22,6 +22,7 @@ func init() {
 	rule("share members are ignored", "delete_a_share", "queen/admin/groups.go", `!share && d.Queue == ""`, `d.Queue == ""`)
 	rule("a deny on the default group is ignored", "deny_on_the_default", "queen/admin/permissions.go", "op := c.deniedOn(r, named)", "var op access.Operation")
 	rule("a read-only client consumes", "read-only", "queen/admin/permissions.go", `op == 0 && queue != ""`, "false")
+	rule("the default group needs no ACL", "take_the_default", "queen/admin/permissions.go", "!c.check.ReadsDefaultGroup(queue)", "false")
 	rule("dead letters are not filtered", "dead_letters", "queen/admin/dead_letters.go", "q.Among = permitted", "_ = permitted")
 	rule("an ACL that cannot match is stored", "users_and_ACLs", "queen/access/acl_check.go", `problem != ""`, `problem == "never"`)
 }

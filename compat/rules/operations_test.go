@@ -222,10 +222,11 @@ func listACLs(topic string) operation {
 	}
 }
 
-func grantReadOnly(user, topic string) operation {
+// grant takes an operation or a preset.
+func grant(user, what, topic string) operation {
 	return operation{
-		console: []string{"POST /acls", "permission", "allow", "principal", user, "operation", "read-only", "kind", "topic", "pattern", "literal", "name", topic},
-		cli:     []string{"acl", "allow", user, "read-only", topic},
+		console: []string{"POST /acls", "permission", "allow", "principal", user, "operation", what, "kind", "topic", "pattern", "literal", "name", topic},
+		cli:     []string{"acl", "allow", user, what, topic},
 	}
 }
 

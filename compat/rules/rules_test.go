@@ -148,8 +148,26 @@ var cases = []struct {
 		f.want(notFound, deleteGroup(defaultGroup))
 		f.wantOffsets(defaultGroup, -1, 4)
 	}},
+	{"take the default group's jobs", "console cli", func(f *fixture) {
+		f.reject(defaultGroup)
+		f.acl("allow alter cluster")
+		f.acl("allow read group", f.group)
+		f.want(done, grant(f.user, "read", f.a))
+		f.want(done, pop(f.a, f.group, false))
+		f.want(denied, pop(f.a, "", false), defaultGroup+":"+f.a)
+		f.want(denied, showJob(defaultGroup, f.a, "id-1"))
+		if shown := f.want(done, listDeadLetters(f.a)); strings.Contains(shown, "by "+defaultGroup) {
+			f.t.Errorf("the default group's dead letter is shown: %s", shown)
+		}
+		f.want(done, grant(f.user, "consume", f.b))
+		f.want(denied, pop(f.a, "", false))
+		f.want(done, pop(f.b, "", false))
+		f.wantOffsets(defaultGroup, 1, 1)
+	}},
 	{"deny on the default group", notKafka, func(f *fixture) {
 		f.acl("allow read topic", f.a)
+		f.want(denied, pop(f.a, "", false))
+		f.acl("allow read group", defaultGroup+":"+f.a)
 		f.want(done, pop(f.a, "", false))
 		f.want(denied, seek(defaultGroup, f.a, 9))
 		f.acl("allow read group *")
@@ -168,7 +186,7 @@ var cases = []struct {
 		f.acl("allow alter cluster")
 		f.acl("allow read topic", f.b)
 		f.acl("allow all group", defaultGroup)
-		f.want(done, grantReadOnly(f.user, f.a))
+		f.want(done, grant(f.user, "read-only", f.a))
 		var batch api.Batch
 		f.setUp("POST pop/queue/"+f.a+"?batch=1", &batch)
 		m := batch.Messages[0]
@@ -235,6 +253,7 @@ var cases = []struct {
 		f.ackNext(defaultGroup, "completed")
 		f.ackNext(defaultGroup, "failed")
 		f.acl("allow read topic", f.a)
+		f.acl("allow read group", defaultGroup+":"+f.a)
 		f.want(done, showJob(defaultGroup, f.a, "id-1"), "retrying")
 		for _, op := range jobChanges(defaultGroup, f.a) {
 			f.want(denied, op)

@@ -158,5 +158,5 @@ func (s *level3State) resume(t *testing.T, n node, db database) {
 	equal(t, "quota", quotas[0].Values[0].Value, "1e+06")
 	equal(t, "default retention", at(n.call(t, "POST /api/v1/resources/queues/later", `{"partitions":1}`), "options", "retentionSeconds"), "864000")
 	equal(t, "users", pluck(at(n.call(t, "GET /api/v1/users", ""), "users"), "name"), "[ANONYMOUS ann]")
-	equal(t, "ACLs", pluck(at(n.call(t, "GET /api/v1/acls", ""), "acls"), "resourceName"), "[events]")
+	equal(t, "ACLs", pluck(at(n.call(t, "GET /api/v1/acls", ""), "acls"), "resourceName"), "[events __QUEUE_MODE__:events]")
 }

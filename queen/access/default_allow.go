@@ -24,6 +24,9 @@ func newProtectedResources(acls []ACL) protectedResources {
 // open reports whether everyone may use the resource because no ACL matches it.
 func (p protectedResources) open(resource Resource) bool {
 	open := p != nil
+	if resource.Kind == KindGroup && strings.HasPrefix(resource.Name, DefaultGroupName+":") {
+		open = p.open(Group(DefaultGroupName)) // an ACL for the default group closes it in every queue
+	}
 	if set := p[resource.Kind]; set != nil {
 		set.eachMatch(resource.Name, func(rules []rule) { open = open && len(rules) == 0 })
 	}
@@ -43,7 +46,7 @@ func (m *Image) Lockout(a ACL) string {
 	resource, what := Resource{a.Kind, a.Name}, fmt.Sprintf("%s %.80q", a.Kind, a.Name)
 	switch {
 	case a.Kind == KindGroup && strings.HasPrefix(a.Name, DefaultGroupName+":"):
-		return "" // only a deny counts there
+		return "" // it leaves the default group open
 	case a.Kind == KindCluster:
 		resource, what = Cluster(), "the cluster"
 	case a.Pattern == Prefixed:

@@ -46,8 +46,8 @@ const (
 type rule struct {
 	cluster, group access.Operation
 	queue          []access.Operation
-	// everyday marks what a consumer does to its own group. The default group allows that to
-	// every client with the permissions on the queue, unless an ACL denies it.
+	// everyday marks what a consumer does to its own group. For the default group, an ACL in one
+	// queue can allow that. Its lag is the queue's depth, so describing it needs no ACL.
 	everyday bool
 }
 
@@ -147,6 +147,9 @@ func (c Caller) missing(a Action, queue, group string) (access.Operation, access
 	if op == 0 && queue != "" {
 		named = access.DefaultGroupOf(queue)
 		op = c.deniedOn(r, named)
+		if op == 0 && r.group == access.Read && !c.check.ReadsDefaultGroup(queue) {
+			op = access.Read
+		}
 	}
 	return op, named
 }

@@ -48,7 +48,9 @@ func startSecured(t *testing.T, kafkaScheme, httpScheme string) *securedBroker {
 	s.log = captureLog(&cfg)
 	s.Broker = start(t, cfg)
 	push(t, s.Broker, "first")
-	check(t, s.access.CreateACLs(t.Context(), nil, []access.ACL{accesstest.Allow(access.Wildcard, access.Read, access.Topic("orders"))}))
+	check(t, s.access.CreateACLs(t.Context(), nil, []access.ACL{
+		accesstest.Allow(access.Wildcard, access.Read, access.Topic("orders")), accesstest.Allow(access.Wildcard, access.Read, access.DefaultGroupOf("orders")),
+	}))
 	return s
 }
 

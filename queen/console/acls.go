@@ -30,7 +30,7 @@ func aclFromForm(r *request, operation string) (access.ACL, error) {
 
 // aclsToCreate reads the form that adds an ACL, and fills in its defaults.
 func aclsToCreate(r *request) ([]access.ACL, error) {
-	a, err := aclFromForm(r, strings.Replace(r.Get("operation"), "read-only", "read", 1))
+	a, err := aclFromForm(r, strings.NewReplacer("read-only", "read", "consume", "read").Replace(r.Get("operation")))
 	a.Name, a.Principal = strings.TrimSpace(a.Name), strings.TrimSpace(a.Principal)
 	a.Host = access.HostOf(cmp.Or(strings.TrimSpace(a.Host), access.Wildcard))
 	if a.Principal != "" && !strings.Contains(a.Principal, ":") {
@@ -39,10 +39,15 @@ func aclsToCreate(r *request) ([]access.ACL, error) {
 	if a.Kind == access.KindCluster {
 		a.Name = cmp.Or(a.Name, access.ClusterName)
 	}
-	if err := cmp.Or(err, a.Check()); err != nil || r.Get("operation") != "read-only" {
-		return []access.ACL{a}, err
+	switch err := cmp.Or(err, a.Check()); {
+	case err != nil:
+		return nil, err
+	case r.Get("operation") == "read-only":
+		return a.ReadOnly()
+	case r.Get("operation") == "consume" && a.Kind == access.KindTopic:
+		return []access.ACL{a.OnDefaultGroup(), a}, nil
 	}
-	return a.ReadOnly()
+	return []access.ACL{a}, nil
 }
 
 func (c *Console) createACL(r *request) error {

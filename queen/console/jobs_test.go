@@ -158,7 +158,7 @@ func jobPermissions(s *site, _ *visitor) {
 	}
 	deny := read("outsider", access.Group(access.DefaultGroupName))
 	deny.Permission = access.Deny
-	s.addUser("viewer", read("viewer", access.Topic("shared")))
+	s.addUser("viewer", read("viewer", access.Topic("shared")), read("viewer", access.DefaultGroupOf("shared")))
 	s.addUser("member", read("member", access.Topic("shared")), read("member", access.Group("team")))
 	s.addUser("outsider", read("outsider", access.Topic("shared")), deny)
 

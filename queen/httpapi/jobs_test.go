@@ -46,7 +46,7 @@ func TestJobQueueOverHTTP(t *testing.T) {
 	expect("", strings.Replace(first, "failed", "completed", 1), 200, `"success":false`, "no meaning")
 	expect("", first, 200, `"success":true`)
 	expect("", ack(2, `"status":"failed","delayMs":null`), 200, `"deadLettered":true`)
-	expect(s.bearer("read:topic:q", "write:topic:q"), `POST dlq/replay {"queue":"q","toGroup":true}`, 200, `"replayed":1`, `"transaction_id":"a"`, `"offset":0`)
+	expect(s.bearer("read:topic:q", "write:topic:q", "read:group:__QUEUE_MODE__"), `POST dlq/replay {"queue":"q","toGroup":true}`, 200, `"replayed":1`, `"transaction_id":"a"`, `"offset":0`)
 	expect("", ack(1, `"status":"retry","delayMs":3600000`), 200, `"success":true`)
 	expect("", "POST pop/queue/q", 204)
 	expect("", "POST pop/queue/q?ordered=true", 409, "the kind of the default group is unordered")

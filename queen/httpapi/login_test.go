@@ -136,7 +136,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 		"POST pop?task=last&wait=true&timeout=20000",
 		`POST fetch {"maxWaitMs":20000,"minBytes":1,"entries":[{"queue":"last","offset":2}]}`,
 	} {
-		revoked(s.bearer("read:topic:last"), request, 403, deleteACLs)
+		revoked(s.bearer("read:topic:last", "read:group:__QUEUE_MODE__"), request, 403, deleteACLs)
 		s.must(otherBroker.EnsureSuperuser(t.Context(), "admin", "old"))
 		revoked("Basic "+encodeLogin("admin:old"), request, 401, func() error { return otherBroker.EnsureSuperuser(t.Context(), "admin", "new") })
 	}
@@ -147,7 +147,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 		<-ctx.Done()
 		return t.Context()
 	}
-	s.send(s.bearer("read:topic:common"), "POST pop/queue/common", 403)
+	s.send(s.bearer("read:topic:common", "read:group:__QUEUE_MODE__"), "POST pop/queue/common", 403)
 	s.must(otherBroker.EnsureSuperuser(t.Context(), "admin", "old"))
 	engine.before = func(ctx context.Context) context.Context {
 		s.must(otherBroker.EnsureSuperuser(t.Context(), "admin", "new"))

@@ -155,7 +155,7 @@ func TestPartialPermissionsGivePartialResults(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
 	s.seed()
-	client := s.bearer("read:topic:common", "read:topic:last", "write:topic:last", "read:group:g")
+	client := s.bearer("read:topic:common", "read:topic:last", "write:topic:last", "read:group:g", "read:group:__QUEUE_MODE__")
 	for _, request := range []string{
 		"GET resources/queues", "GET resources/partitions", "GET resources/tasks", "GET consumer-groups", "GET consumer-groups/g",
 		"GET consumer-groups/g?limit=1", "GET consumer-groups/lagging?minLagSeconds=0", "POST pop?namespace=shared&partitions=9",

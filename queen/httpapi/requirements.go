@@ -29,7 +29,7 @@ var (
 	healthCheck   = requirement{public: true, monitoring: true}
 	scraping      = requirement{action: admin.DescribeCluster, monitoring: true}
 	producing     = inHandler("write queue; create it if new")
-	consuming     = inHandler("read queue; read group if named")
+	consuming     = inHandler("read queue; read group")
 	usingKV       = inHandler("read or write namespace")
 	replaying     = inHandler("read and write queue; read group of each dead letter")
 	purging       = inHandler("delete queue; read group of each dead letter")

@@ -11,7 +11,7 @@ import (
 func TestQuotasApplyOnlyIfConfigured(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
-	ann := s.bearer("all:topic:q")
+	ann := s.bearer("all:topic:q", "read:group:__QUEUE_MODE__")
 	item := `{"queue":"q","payload":"` + strings.Repeat("x", 400) + `"}`
 	push, pop := `POST push {"items":[`+item+`,`+item+`]}`, "POST pop/queue/q?autoAck=true&batch=1"
 	s.send("", `POST quotas {"quotas":[{"user":"ann","limits":{"producer_byte_rate":1,"consumer_byte_rate":1}}]}`, 200)

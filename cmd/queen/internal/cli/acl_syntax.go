@@ -16,7 +16,7 @@ type aclArguments struct {
 	Principal string `arg:"" help:"A user name, Role:NAME, or * for everybody."`
 	Operation string `arg:"" help:"Operations such as read,write, or a preset: produce, consume, read-only, view, admin."`
 	Resource  string `arg:"" optional:"" help:"[topic:]NAME, group:NAME, transactional-id:NAME or cluster. A final * makes the name a prefix. A name in double quotes is exact. view and admin default to everything."`
-	Group     string `short:"g" placeholder:"NAME" help:"With consume: the consumer group, or a prefix that ends in *."`
+	Group     string `short:"g" placeholder:"NAME" help:"With consume: the consumer group, or a prefix that ends in * (default: the default group of those topics)."`
 	Host      string `default:"*" placeholder:"IP" help:"Apply only to clients at this address."`
 }
 
@@ -57,6 +57,9 @@ func (a *aclArguments) expand(permission access.Permission) (acls []access.ACL, 
 	}
 	if preset == "read-only" {
 		return acls[0].ReadOnly()
+	}
+	if (preset == "consume" || preset == "admin") && len(acls) == 1 && acls[0].Kind == access.KindTopic {
+		acls = append(acls, acls[0].OnDefaultGroup())
 	}
 	return acls, nil
 }

@@ -17,6 +17,8 @@ func TestACLArgumentsExpand(t *testing.T) {
 		"* alter,DescribeConfigs cluster":        "[User:* alter cluster User:* describe-configs cluster]",
 		"spiffe://a/b write TransactionalId:a:b": "[User:spiffe://a/b write transactional-id:a:b]",
 		"a admin":                                "[User:a all cluster User:a all topic:* User:a all group:* User:a all transactional-id:*]",
+		"ann consume or*":                        "[User:ann read topic:or* User:ann read group:__QUEUE_MODE__:or*]",
+		"ann admin or":                           "[User:ann all topic:or User:ann read group:__QUEUE_MODE__:or]",
 		"ann read-only or*":                      "[User:ann read group:__QUEUE_MODE__:or* User:ann read topic:or*]",
 		"ann read-only *":                        "[User:ann read group:__QUEUE_MODE__:* User:ann read topic:*]",
 		"ann read-only group:g":                  "only on topics",
