@@ -179,6 +179,7 @@ DECLARE
          WHERE p.proname ~ '^group_lag_[0-9a-f]+$' AND p.pronamespace = quote_ident(current_schema())::regnamespace
          ORDER BY f.schema_version DESC, f.used_at DESC, f.name DESC LIMIT 1);
 BEGIN
+    PERFORM grant_check('consumer_lag_rows(bigint)');
     IF v_function IS NULL THEN
         RAISE undefined_function USING MESSAGE = 'the function group_lag is not installed: run queen migrate';
     END IF;

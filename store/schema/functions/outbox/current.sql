@@ -220,6 +220,7 @@ AS $function$
 DECLARE
     m record;
 BEGIN
+    PERFORM grant_check('outbox_retry(bigint)');
     DELETE FROM outbox_rejected r WHERE r.id = outbox_retry.id RETURNING r.* INTO m;
     IF NOT FOUND THEN
         RETURN false;
@@ -237,6 +238,7 @@ CREATE FUNCTION outbox_discard(id bigint)
  SET search_path TO 'queen', 'pg_temp'
 AS $function$
 BEGIN
+    PERFORM grant_check('outbox_discard(bigint)');
     DELETE FROM outbox_rejected r WHERE r.id = outbox_discard.id;
     RETURN FOUND;
 END
@@ -602,6 +604,37 @@ EXCEPTION
 END
 $function$;
 
+-- Reports whether a role may call a function other than through PUBLIC.
+CREATE FUNCTION grant_held(p_role name, p_function regprocedure)
+ RETURNS boolean
+ LANGUAGE plpgsql
+ STABLE
+AS $function$
+BEGIN
+    IF NOT has_function_privilege('public', p_function, 'EXECUTE') THEN
+        RETURN has_function_privilege(p_role, p_function, 'EXECUTE');  -- unlike the query, it sees grants that are newer than the snapshot
+    END IF;
+    RETURN EXISTS (SELECT FROM pg_proc p, aclexplode(COALESCE(p.proacl, acldefault('f', p.proowner))) a
+                    WHERE p.oid = p_function AND CASE WHEN a.grantee <> 0 THEN pg_has_role(p_role, a.grantee, 'USAGE') END);
+END
+$function$;
+
+-- Raises an error if the session may have reached a function only because PUBLIC may call it.
+CREATE FUNCTION grant_check(p_function regprocedure)
+ RETURNS void
+ LANGUAGE plpgsql
+ STABLE
+AS $function$
+DECLARE
+    v_role name := COALESCE(NULLIF(current_setting('role'), 'none'), session_user);
+BEGIN
+    IF has_function_privilege('public', p_function, 'EXECUTE') AND NOT grant_held(v_role, p_function) THEN
+        RAISE insufficient_privilege USING MESSAGE = format('role %I has no grant for %s, and that of PUBLIC does not count', v_role, p_function),
+            HINT = 'Ask the owner of the schema for a grant, as with grant_push, grant_complete or grant_monitor.';
+    END IF;
+END
+$function$;
+
 -- A role's prefix is stored as the privilege to execute a marker function, one for each prefix.
 -- Unlike a row that names the role, a privilege follows membership, a renamed or dropped role, a
 -- REVOKE on all functions, and a dump. Reading it causes no serialization failure.
@@ -686,9 +719,9 @@ BEGIN
 END
 $function$;
 
--- Raises an error if a prefix keeps the session from using a queue. p_action names that use in the error. p_any and p_needs
--- are the kind's two markers, which the caller's plan has already looked up. In a SECURITY DEFINER function, PostgreSQL
--- shows only the session's roles, and not the owners of the functions between.
+-- Raises an error if a prefix or the lack of a grant keeps the session from using a queue. p_action names that use in the error.
+-- p_any and p_needs are the kind's two markers, which the caller's plan has already looked up. In a SECURITY DEFINER function,
+-- PostgreSQL shows only the session's roles, and not the owners of the functions between.
 CREATE FUNCTION prefix_check(p_kind text, p_any regprocedure, p_needs regprocedure, p_action text, p_queue text)
  RETURNS void
  LANGUAGE plpgsql
@@ -702,23 +735,27 @@ BEGIN
     IF (SELECT cardinality(p.proacl) > 1 FROM pg_proc p WHERE p.oid = p_needs) THEN
         PERFORM push_maintenance_check();
     END IF;
-    IF has_function_privilege(v_role, p_any, 'EXECUTE') THEN
+    IF grant_held(v_role, p_any) THEN
         RETURN;
-    ELSIF has_function_privilege(v_role, p_needs, 'EXECUTE') THEN
+    ELSIF grant_held(v_role, p_needs) THEN
         -- These lookups cost the same however many prefixes there are.
         FOR n IN 1 .. length(p_queue) LOOP
-            IF has_function_privilege(v_role, to_regproc(prefix_marker_name(p_kind, left(p_queue, n)))::oid, 'EXECUTE') THEN
+            IF grant_held(v_role, to_regproc(prefix_marker_name(p_kind, left(p_queue, n)))::oid) THEN
                 RETURN;
             END IF;
         END LOOP;
         v_prefixes := ARRAY(SELECT m.queue_prefix FROM prefix_markers(p_kind) m WHERE pg_has_role(v_role, m.grantee, 'USAGE'));
-    ELSIF has_function_privilege(session_user, p_any, 'EXECUTE') THEN
-        RETURN;
     ELSE
-        -- The role has a plain GRANT, or came through a SECURITY DEFINER function. The session may
-        -- have created that function as any role that it can assume, so their prefixes apply.
+        -- The role has a plain GRANT, came through a SECURITY DEFINER function, or has only what PUBLIC has.
+        PERFORM grant_check(p.oid) FROM pg_proc p
+          WHERE p.proname = ANY (CASE p_kind WHEN 'push' THEN '{push, push_bytes, schedule, schedule_bytes, cancel_timer}' ELSE '{complete, complete_batch}' END::name[])
+            AND p.prosecdef AND p.pronamespace = (SELECT m.pronamespace FROM pg_proc m WHERE m.oid = p_any);
+        IF grant_held(session_user, p_any) THEN
+            RETURN;
+        END IF;
+        -- The session may have created a SECURITY DEFINER function as any role that it can assume, so their prefixes apply.
         v_prefixes := ARRAY(SELECT m.queue_prefix FROM prefix_markers(p_kind) m WHERE pg_has_role(session_user, m.grantee, 'MEMBER'));
-        IF v_prefixes = '{}' AND NOT has_function_privilege(session_user, p_needs, 'EXECUTE') THEN
+        IF v_prefixes = '{}' AND NOT grant_held(session_user, p_needs) THEN
             RETURN;
         END IF;
         v_whose := format('it has no grant_%s, and the roles that login %I can assume have the queue prefixes', p_kind, session_user);
