@@ -40,6 +40,7 @@ type TimerOp struct {
 	At        time.Time `json:"at,omitzero"`
 	RecordKey []byte    `json:"record_key,omitzero"`
 	Headers   [][]byte  `json:"headers,omitempty"` // name, value, name, value and so on
+	Author    []byte    `json:"author,omitempty"`  // in a format that only the engine knows
 
 	// Repeat, unless nil, is the rule of a repeating timer, in a format that only the engine knows. Its first time
 	// is the first of Times that is still ahead, or without Times, DelayMs from now.
@@ -108,6 +109,7 @@ type DueTimer struct {
 
 	DeliverAt time.Time // the time for which it was scheduled; failed attempts make DueAt later
 	Repeat    []byte    // as in TimerOp; set only if the timer is due
+	Author    []byte    // likewise
 }
 
 // TimerQuery selects timers by due time. A zero bound does not apply.
@@ -150,6 +152,7 @@ func scanDueTimer(row pgx.CollectableRow) (t DueTimer, err error) {
 	err = row.Scan(&t.Queue, &t.Key, &t.Partition, &t.ID, &t.Payload, &t.RecordKey, &t.Headers, &t.IDHi, &t.IDLo, &t.Attempts, &wait, &t.DueAt, &t.Size, &t.TooManyHeaders,
 		&t.DeliverAt)
 	t.Repeat, t.ID, t.Headers = unpackRepeating(t.ID, t.Headers)
+	t.Headers, t.Author = unpackAuthor(t.Headers)
 	t.Wait = time.Duration(wait) * time.Millisecond
 	return t, err
 }
@@ -161,6 +164,14 @@ func unpackRepeating(txn []byte, elements [][]byte) (rule, id []byte, headers []
 		return nil, txn, elements
 	}
 	return elements[0], elements[1], elements[3:]
+}
+
+// unpackAuthor splits off the element that follows the names and values of the headers, if there is one.
+func unpackAuthor(elements [][]byte) (headers [][]byte, author []byte) {
+	if len(elements)%2 == 0 {
+		return elements, nil
+	}
+	return elements[:len(elements)-1], elements[len(elements)-1]
 }
 
 // FiringTimer is a timer with the segment that holds its message. The segment's id base is the
@@ -336,6 +347,7 @@ type TimerRow struct {
 func scanTimerRow(row pgx.CollectableRow) (t TimerRow, err error) {
 	err = row.Scan(&t.Key, &t.Partition, &t.ID, &t.Payload, &t.RecordKey, &t.Headers, &t.IDHi, &t.IDLo, &t.DeliverAt, &t.Attempts, &t.LastError)
 	t.Repeat, t.ID, t.Headers = unpackRepeating(t.ID, t.Headers)
+	t.Headers, _ = unpackAuthor(t.Headers)
 	return t, err
 }
 

@@ -237,6 +237,13 @@ func scheduleTimer(topic, key string) operation {
 	}
 }
 
+func repeatTimer(topic, key string) operation {
+	return operation{
+		http: fmt.Sprintf(`POST timers [{"op":"schedule","queue":%q,"timerKey":%q,"data":1,"every":"1s"}]`, topic, key),
+		cli:  []string{"timer", "schedule", topic, key, "1", "--every", "1s"},
+	}
+}
+
 func listTimerQueues(search string) operation {
 	return operation{http: "GET timers?search=" + search, console: []string{"GET /timers"}, cli: []string{"timer", "list"}}
 }

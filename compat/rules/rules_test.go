@@ -138,6 +138,20 @@ var cases = []struct {
 		f.acl("allow create topic", topic)
 		f.want(done, scheduleTimer(topic, "k"))
 	}},
+	{"a timer outlives its author", "http cli", func(f *fixture) {
+		f.acl("allow write topic", f.a)
+		f.want(done, repeatTimer(f.a, "k"))
+		f.want(done, operation{http: fmt.Sprintf(`POST transaction {"timers":[{"op":"schedule","queue":%q,"timerKey":"tx","data":1,"every":"1s"}]}`, f.a)})
+		f.setUp(removeUser(f.user).http)
+		for _, key := range []string{"k", "tx"} {
+			f.until("the timer waits", func() bool {
+				timer, err := f.request(superuser, showTimer(f.a, key).http)
+				f.must(err)
+				return strings.Contains(timer, "author User:"+f.user+" was removed")
+			})
+			f.setUp(cancelTimer(f.a, key).http)
+		}
+	}},
 	{"delete the default group", notKafka, func(f *fixture) {
 		f.setUp(seek(defaultGroup, f.a, 3).http)
 		f.setUp(seek(defaultGroup, f.b, 4).http)

@@ -106,9 +106,7 @@ func (c *Checker) Denied(op Operation, resource Resource) bool {
 
 // RequireCreate requires Create on the topic or on the cluster.
 func (c *Checker) RequireCreate(topic string) error {
-	if c.holds(func(m *Image) bool {
-		return m.Allowed(c.id, Create, Topic(topic)) || m.Allowed(c.id, Create, Cluster())
-	}) {
+	if c.holds(func(m *Image) bool { return m.mayCreate(c.id, topic) }) {
 		return nil
 	}
 	return c.Require(Create, Topic(topic))

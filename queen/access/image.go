@@ -34,7 +34,7 @@ type Image struct {
 	passwords sync.Map
 }
 
-func newImage(rows store.AccessRows) *Image {
+func newImage(rows store.AccessRows, allowIfNoACL bool) *Image {
 	m := &Image{
 		version: rows.Version, secret: rows.Secret, users: map[string]User{}, disabled: map[string]bool{},
 		quotas: quotasFromRows(rows.Quotas), replaced: make(chan struct{}), disablings: rows.Disablings,
@@ -55,17 +55,14 @@ func newImage(rows store.AccessRows) *Image {
 		m.acls = append(m.acls, aclFromRow(row))
 	}
 	m.index = newACLIndex(m.acls)
-	return m
-}
-
-// imageOf builds an image under the service's configuration.
-func (s *Service) imageOf(rows store.AccessRows) *Image {
-	m := newImage(rows)
-	if s.cfg.AllowIfNoACL {
+	if allowIfNoACL {
 		m.protected = newProtectedResources(m.acls)
 	}
 	return m
 }
+
+// imageOf builds an image under the service's configuration.
+func (s *Service) imageOf(rows store.AccessRows) *Image { return newImage(rows, s.cfg.AllowIfNoACL) }
 
 // Replaced is closed once [Service.Image] returns a newer image.
 func (m *Image) Replaced() <-chan struct{} { return m.replaced }
@@ -148,6 +145,11 @@ func (m *Image) Decide(id *Identity, op Operation, resource Resource) Decision {
 // Allowed reports whether id may perform op on the resource.
 func (m *Image) Allowed(id *Identity, op Operation, resource Resource) bool {
 	return m.Decide(id, op, resource).Allowed
+}
+
+// mayCreate reports whether id has Create on the topic or on the cluster.
+func (m *Image) mayCreate(id *Identity, topic string) bool {
+	return m.Allowed(id, Create, Topic(topic)) || m.Allowed(id, Create, Cluster())
 }
 
 // Denied reports whether a deny ACL applies. The lack of an allow ACL does not count.

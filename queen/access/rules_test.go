@@ -17,7 +17,7 @@ func imageOf(acls ...ACL) *Image {
 	for _, a := range acls {
 		rows.ACLs = append(rows.ACLs, a.row())
 	}
-	return newImage(rows)
+	return newImage(rows, false)
 }
 
 var ann = &Identity{User: "ann", Roles: []string{"ops"}, Proof: ProofToken, Host: "::1"}
@@ -130,7 +130,7 @@ func TestQuotaPrecedence(t *testing.T) {
 		{{none, byDefault}, {none, client}},
 	}) {
 		rows.Quotas = append(rows.Quotas, c[0].row(ProducerByteRate, float64(rank+1)))
-		if limit, bucket, _ := newImage(rows).Quota("ann", "app", ProducerByteRate); limit != float64(rank+1) || bucket != c[1] {
+		if limit, bucket, _ := newImage(rows, false).Quota("ann", "app", ProducerByteRate); limit != float64(rank+1) || bucket != c[1] {
 			t.Errorf("%v: got limit %v for %v", c[0], limit, bucket)
 		}
 	}

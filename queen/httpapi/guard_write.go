@@ -23,7 +23,19 @@ func (g guard) Timers(ctx context.Context, ops []queen.TimerOp) ([]queen.TimerRe
 	if err := g.requireParts(ctx, queen.Transaction{Timers: ops}); err != nil {
 		return nil, err
 	}
+	g.setAuthor(ops)
 	return g.s.engine.Timers(ctx, ops)
+}
+
+// setAuthor makes timers depend on the client's rights when they fire.
+func (g guard) setAuthor(ops []queen.TimerOp) {
+	if len(ops) == 0 {
+		return
+	}
+	author := g.Checker().Author()
+	for i := range ops {
+		ops[i].Author = author
+	}
 }
 
 func (g guard) KV(ctx context.Context, ops []queen.KVOp) (queen.KVAnswer, error) {
@@ -39,6 +51,7 @@ func (g guard) Transact(ctx context.Context, tx queen.Transaction) (queen.Transa
 	if err := g.requireParts(ctx, tx); err != nil {
 		return queen.Transacted{}, err
 	}
+	g.setAuthor(tx.Timers)
 	result, err := g.s.engine.Transact(ctx, tx)
 	g.hideValues(tx.KV, result.KV, result.Lost)
 	return result, err

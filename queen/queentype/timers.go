@@ -28,6 +28,9 @@ type TimerOp struct {
 	Cron     string        `cbor:",omitempty"` // five fields, as in "30 9 * * MON-FRI"
 	TimeZone string        `cbor:",omitempty"` // the IANA name of the zone of Cron; empty is UTC
 	Every    time.Duration `cbor:",omitempty"` // at least a second; the first time is one interval from now
+
+	// Author is set by the HTTP API, to the client whose rights the timer needs when it fires. nil needs none.
+	Author []byte `cbor:",omitempty"`
 }
 
 // TimerRepeat says when a timer repeats: by Cron in TimeZone, or at the interval Every.

@@ -51,7 +51,7 @@ WITH chosen AS (
                     FOR KEY SHARE SKIP LOCKED))
       ORDER BY t.due, t.timer_key LIMIT @limit)
 ), counted AS MATERIALIZED (
-    SELECT t.*, CASE WHEN t.due <= statement_timestamp() THEN COALESCE(cardinality(t.headers) / 2, 0) END AS header_count FROM chosen t
+    SELECT t.*, CASE WHEN t.due <= statement_timestamp() THEN COALESCE((cardinality(t.headers) - (t.txn = '')::integer) / 2, 0) END AS header_count FROM chosen t
 ), sized AS MATERIALIZED (
     SELECT t.*, CASE WHEN t.header_count <= COALESCE(@headers_max::integer, t.header_count)  -- null for a message that is left out
                      THEN octet_length(t.txn) + COALESCE(octet_length(t.payload), 0) + COALESCE(octet_length(t.record_key), 0)

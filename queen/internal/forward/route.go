@@ -145,7 +145,7 @@ func sizeOfTransaction(tx *queentype.Transaction) (n int) {
 		n += itemBytes + len(op.Key) + len(op.Value)
 	}
 	for _, op := range tx.Timers {
-		n += itemBytes + len(op.ID) + len(op.RecordKey) + len(op.Payload) + len(op.Cron) + len(op.TimeZone) + sizeOfHeaders(op.Headers)
+		n += itemBytes + len(op.ID) + len(op.RecordKey) + len(op.Payload) + len(op.Cron) + len(op.TimeZone) + len(op.Author) + sizeOfHeaders(op.Headers)
 	}
 	return n
 }

@@ -20,6 +20,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -60,6 +61,22 @@ type Publisher struct {
 // New returns a Publisher. callTimeout limits a wait for write barriers.
 func New(w *writer.Writer, c *catalog.Catalog, callTimeout time.Duration) *Publisher {
 	return &Publisher{writer: w, catalog: c, callTimeout: callTimeout, slots: make(chan struct{}, isolatedBatchesMax)}
+}
+
+// MissingQueues returns those of the names that have no queue, so that routing a message would create it.
+func (p *Publisher) MissingQueues(ctx context.Context, names ...string) (map[string]bool, error) {
+	refs := make([]queentype.QueueRef, len(names))
+	for i, name := range names {
+		refs[i].Name = name
+	}
+	queues, err := p.catalog.Queues(ctx, refs)
+	missing := map[string]bool{}
+	for i, q := range queues {
+		if q == nil {
+			missing[names[i]] = true
+		}
+	}
+	return missing, err
 }
 
 // Store takes the write barriers of shares, which are in partition order, and passes the shares

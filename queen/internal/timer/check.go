@@ -30,7 +30,7 @@ func (svc *Service) Check(ctx context.Context, ops []queentype.TimerOp, call []s
 	var at []int
 	for i, c := range call {
 		if !ops[i].Cancel {
-			size := len(c.Key) + len(c.ID) + len(c.Payload) + len(c.RecordKey) + message.HeadersSize(ops[i].Headers)
+			size := len(c.Key) + len(c.ID) + len(c.Payload) + len(c.RecordKey) + len(c.Author) + message.HeadersSize(ops[i].Headers)
 			if err := svc.cfg.Storage.Admit(ctx, c.Queue, size, nil); err != nil && !svc.isDeclared(ctx, &c) {
 				return nil, i, err
 			}

@@ -5,7 +5,8 @@
 // Every broker fires timers. One SQL call deletes a timer and stores its message, so it
 // fires once, and never early by the database's clock. The queue's dedup window applies.
 // For a repeating timer, that call moves the timer to its next time instead; see repeat.go.
-// A timer whose message is rejected is retried with a backoff of up to a minute.
+// A timer whose message is rejected, or whose author may no longer write to the queue, is retried
+// with a backoff of up to a minute.
 //
 // All queues share one poll, which barely waits for a partition. A queue with a backlog or a
 // failing partition gets its own goroutine until it has caught up.

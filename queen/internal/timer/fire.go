@@ -32,12 +32,25 @@ type share struct {
 
 // route groups timers by ascending partition id. It postpones those that cannot fire.
 func (svc *Service) route(ctx context.Context, due []store.DueTimer) (shares []*share, err error) {
+	queues := make([]string, len(due))
+	for i := range due {
+		queues[i] = due[i].Queue
+	}
+	missing, err := svc.publisher.MissingQueues(ctx, slices.Compact(queues)...)
+	if err != nil {
+		return nil, err
+	}
+	denials, err := svc.authorize(ctx, due, missing)
+	if err != nil {
+		return nil, err
+	}
 	var rejected []store.TimerDelay
 	var read []store.DueTimer
 	var msgs []queentype.Message
 	var nexts []time.Time
-	for _, t := range due {
+	for i, t := range due {
 		next, why := nextTime(&t)
+		why = cmp.Or(denials[i], why)
 		if why == nil && t.Repeat != nil { // each occurrence is new data, whereas another timer only moves its own
 			why = svc.cfg.Storage.Refusal(t.Queue)
 		}

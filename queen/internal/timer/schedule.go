@@ -162,7 +162,7 @@ func ToStore(ops []queentype.TimerOp) ([]store.TimerOp, error) {
 		if !o.Cancel {
 			base := segment.NewIDBase(now)
 			c.Op, c.IDHi, c.IDLo, c.ID, c.Payload, c.DelayMs = "schedule", base.Hi, base.Lo, o.ID, o.Payload, o.Delay.Milliseconds()
-			c.RecordKey, c.Headers = o.RecordKey, headersToStore(o.Headers)
+			c.RecordKey, c.Headers, c.Author = o.RecordKey, headersToStore(o.Headers), o.Author
 			if o.DeliverAt.After(time.Unix(0, 0)) { // rounded up, so that the timer never fires early
 				c.At = o.DeliverAt.Add(time.Microsecond - 1).Truncate(time.Microsecond).UTC()
 			}

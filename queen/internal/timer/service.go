@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"queenmq/queen/access"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/publish"
@@ -42,6 +43,7 @@ type Service struct {
 	metrics   *metrics
 	publisher *publish.Publisher
 	isolated  isolatedQueues
+	authors   access.Authors
 	timerSet  chan struct{} // buffered: a timer is due soon
 }
 

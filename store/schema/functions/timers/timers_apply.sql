@@ -27,7 +27,7 @@ BEGIN
                FROM jsonb_array_elements(p_ops) WITH ORDINALITY e(o, n)
               CROSS JOIN LATERAL jsonb_to_record(e.o) AS x(op text, queue text, key text, partition text, txn text, payload text,
                                                            record_key text, headers text[], hi bigint, lo bigint, delay bigint, at timestamptz,
-                                                           repeat text, times timestamptz[])
+                                                           repeat text, times timestamptz[], author text)
               ORDER BY x.queue COLLATE "C", x.key COLLATE "C", e.n
     LOOP
         v_n := o.n;
@@ -38,7 +38,7 @@ BEGIN
         IF o.repeat IS NOT NULL THEN
             v_results[o.n] := timer_declare(o.queue, o.key, o.partition, decode(o.txn, 'base64'), decode(o.payload, 'base64'),
                                             decode(o.record_key, 'base64'), v_headers, o.hi, o.lo,
-                                            decode(o.repeat, 'base64'), o.delay * interval '1 millisecond', o.times);
+                                            decode(o.repeat, 'base64'), o.delay * interval '1 millisecond', o.times, decode(o.author, 'base64'));
             CONTINUE;
         ELSIF o.op = 'cancel' THEN
             LOOP  -- as in cancel_timer, for a timer that was cancelled and scheduled again during the wait
@@ -51,6 +51,9 @@ BEGIN
             PERFORM FROM timers t WHERE t.queue = o.queue AND t.timer_key = o.key FOR UPDATE;
             v_status := CASE WHEN FOUND THEN 'rescheduled' ELSE 'scheduled' END;
             v_at := GREATEST(o.at, clock_timestamp() + o.delay * interval '1 millisecond');
+            IF o.author IS NOT NULL THEN
+                v_headers := v_headers || decode(o.author, 'base64');
+            END IF;
             PERFORM timer_put(o.queue, o.key, o.partition, decode(o.txn, 'base64'), decode(o.payload, 'base64'),
                               decode(o.record_key, 'base64'), v_headers, o.hi, o.lo, v_at);
         END IF;
