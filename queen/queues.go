@@ -66,7 +66,12 @@ func (e *Engine) CreateQueue(ctx context.Context, n NewQueue) (Queue, error) {
 	return e.admin.CreateQueue(ctx, n)
 }
 
-// DeleteQueue frees the name immediately. The rows are removed in the background. It works
+// Inbound counts the timers and outbox rows under a queue's name.
+func (e *Engine) Inbound(ctx context.Context, name string) (Inbound, error) {
+	return e.admin.Inbound(ctx, name)
+}
+
+// DeleteQueue deletes the queue's timers and outbox rows, and frees the name. The other rows are removed in the background. It works
 // even when the database disk is full. Once it has returned, no broker that can reach the
 // database serves the queue.
 func (e *Engine) DeleteQueue(ctx context.Context, ref QueueRef) (Queue, error) {

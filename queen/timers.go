@@ -14,6 +14,7 @@ type (
 	TimerStatus  = queentype.TimerStatus
 	TimerResult  = queentype.TimerResult
 	TimerRepeat  = queentype.TimerRepeat
+	Inbound      = queentype.Inbound
 	PendingTimer = queentype.PendingTimer
 
 	// TimerCount is the number of timers of a queue.

@@ -227,11 +227,34 @@ func (db *DB) AddPartitions(ctx context.Context, call uuid.UUID, queueID int64, 
 	return w.Queue, w.Added, err
 }
 
+// Errors of DeleteQueue, after which the queue still exists.
+var (
+	// ErrInboundRemains means that the call has deleted only some of the queue's timers and outbox rows. Repeat it.
+	ErrInboundRemains = errors.New("timers or outbox rows remain")
+	// ErrInboundLocked means that another transaction holds one of them.
+	ErrInboundLocked = errors.New("a timer or an outbox row is locked")
+)
+
 // DeleteQueue frees a queue's name and hides its rows, which SweepDeleted removes later. When it
 // returns, no append to the queue is in flight. It returns ErrNotFound if the queue does not exist.
 // A retry with the same call id returns the first attempt's result.
 func (db *DB) DeleteQueue(ctx context.Context, call uuid.UUID, id int64) (QueueRow, error) {
-	return found(writeRows(ctx, db, db.admin, "delete queue", pgx.RowTo[*QueueRow], queueDeleteSQL, call, id))
+	type result struct {
+		Queue   *QueueRow
+		Inbound string
+	}
+	r, err := only(writeRows(ctx, db, db.admin, "delete queue", pgx.RowToStructByPos[result], queueDeleteSQL, call, id))
+	switch {
+	case err != nil:
+		return QueueRow{}, err
+	case r.Inbound == "more":
+		return QueueRow{}, ErrInboundRemains
+	case r.Inbound == "locked":
+		return QueueRow{}, ErrInboundLocked
+	case r.Queue == nil:
+		return QueueRow{}, ErrNotFound
+	}
+	return *r.Queue, nil
 }
 
 // SweepDeleted removes up to rowsMax rows of a deleted queue, and stops once it has removed

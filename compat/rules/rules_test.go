@@ -138,6 +138,28 @@ var cases = []struct {
 		f.acl("allow create topic", topic)
 		f.want(done, scheduleTimer(topic, "k"))
 	}},
+	{"delete a topic with timers", all, func(f *fixture) {
+		f.acl("allow delete topic", f.a)
+		for _, topic := range []string{f.a, f.b} {
+			f.setUp(scheduleTimer(topic, "later").http)
+			f.setUp(repeatTimer(topic, "often").http)
+		}
+		unconfirmed := operation{console: []string{"POST /topic/delete", "topic", f.a}, cli: []string{"topic", "delete", f.a}}
+		if entry := entryPoints[f.entry]; entry.offers(unconfirmed) {
+			if _, question := entry.send(f, unconfirmed); !strings.Contains(question, "timers (2)") {
+				f.t.Errorf("the confirmation does not count the timers: %s", question)
+			}
+		}
+		f.want(done, deleteTopic(f.a))
+		for topic, want := range map[string]int{f.a: 0, f.b: 2} {
+			var left api.Inbound
+			f.setUp("GET resources/queues/"+topic+"/inbound", &left)
+			if left.Timers != want {
+				f.t.Errorf("%s has %d timers, want %d", topic, left.Timers, want)
+			}
+		}
+		f.setUp(cancelTimer(f.b, "often").http)
+	}},
 	{"a timer outlives its author", "http cli", func(f *fixture) {
 		f.acl("allow write topic", f.a)
 		f.want(done, repeatTimer(f.a, "k"))

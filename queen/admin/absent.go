@@ -115,6 +115,10 @@ func (absent) CountTimers(context.Context, []string) ([]queen.TimerCount, error)
 	return nil, errUnsupported
 }
 
+func (absent) Inbound(context.Context, string) (queen.Inbound, error) {
+	return queen.Inbound{}, errUnsupported
+}
+
 func (absent) CheckMirror(context.Context, queen.MirrorSpec) error { return errUnsupported }
 
 func (absent) BeginMirror(context.Context, queen.MirrorSpec) error { return errUnsupported }

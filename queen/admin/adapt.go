@@ -36,6 +36,7 @@ func adapt(given any) *engine {
 		groupConverter:    partOf[groupConverter](given, none),
 		timerEngine:       partOf[timerEngine](given, none),
 		timerInspector:    partOf[timerInspector](given, none),
+		inboundCounter:    partOf[inboundCounter](given, none),
 		timerQueueFilter:  partOf[timerQueueFilter](given, basic),
 		mirrorReader:      partOf[mirrorReader](given, none),
 		mirrorGroupCopier: partOf[mirrorGroupCopier](given, basic),

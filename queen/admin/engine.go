@@ -39,6 +39,7 @@ type engine struct {
 	timerEngine
 	timerInspector
 	timerQueueFilter
+	inboundCounter
 	mirrorEngine
 	mirrorReader
 	mirrorGroupCopier
@@ -142,6 +143,9 @@ type (
 		ListFailingTimers(ctx context.Context, queue, after string, limit int) ([]queen.PendingTimer, bool, error)
 		TimerQueues(ctx context.Context) ([]string, error)
 		CountTimers(ctx context.Context, queues []string) ([]queen.TimerCount, error)
+	}
+	inboundCounter interface {
+		Inbound(ctx context.Context, name string) (queen.Inbound, error)
 	}
 	timerQueueFilter interface {
 		TimerQueuesWhere(ctx context.Context, keep func(queue string) bool) ([]string, error)

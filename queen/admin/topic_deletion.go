@@ -7,7 +7,15 @@ import (
 	"queenmq/queen/access"
 )
 
-// DeleteQueue deletes a queue and its messages.
+// Inbound is [queen.Engine.Inbound].
+func (c Caller) Inbound(ctx context.Context, name string) (queen.Inbound, error) {
+	if err := c.Require(DescribeQueue, name, ""); err != nil {
+		return queen.Inbound{}, err
+	}
+	return c.engine.Inbound(ctx, name)
+}
+
+// DeleteQueue deletes a queue with its messages, timers and outbox rows.
 func (c Caller) DeleteQueue(ctx context.Context, name string) (queen.Queue, error) {
 	a := c.DeleteQueues(ctx, []queen.QueueRef{{Name: name}})[0]
 	return a.Queue, a.Err

@@ -53,6 +53,12 @@ type QueueDeleted struct {
 	TopicID string `json:"topicId"`
 }
 
+// Inbound is the response of GET /resources/queues/{queue}/inbound. Each count ends at a million.
+type Inbound struct {
+	Timers int `json:"timers"`
+	Outbox int `json:"outbox"` // pushed from SQL, and not yet published or rejected by the queue
+}
+
 // TopicConfigs is the response of GET and POST /resources/queues/{queue}/configs.
 type TopicConfigs struct {
 	Configs    map[string]string `json:"configs"`

@@ -29,7 +29,12 @@ func (c *Client) Configure(ctx context.Context, r api.ConfigureRequest) (api.Que
 	return call[api.QueueConfigured](ctx, c, "POST", Path(nil, "configure"), r)
 }
 
-// DeleteQueue deletes a queue or topic with its messages.
+// Inbound counts the timers and outbox rows of a queue.
+func (c *Client) Inbound(ctx context.Context, queue string) (api.Inbound, error) {
+	return call[api.Inbound](ctx, c, "GET", queuePath(nil, queue, "inbound"), nil)
+}
+
+// DeleteQueue deletes a queue or topic with its messages, timers and outbox rows.
 func (c *Client) DeleteQueue(ctx context.Context, queue string) (api.QueueDeleted, error) {
 	return call[api.QueueDeleted](ctx, c, "DELETE", queuePath(nil, queue), nil)
 }

@@ -154,8 +154,12 @@ func (c *Console) deleteTopic(r *request) error {
 	if err := queen.ValidateName("topic", name); err != nil {
 		return err
 	}
+	inbound := "timers and unpublished pushes from SQL"
+	if counts, err := r.caller.Inbound(r.ctx, name); err == nil { // the deletion must not depend on a count
+		inbound = fmt.Sprintf("timers (%s) and unpublished pushes from SQL (%s)", formatNumber(counts.Timers), formatNumber(counts.Outbox))
+	}
 	if ok, err := r.confirmed(confirmation{
-		Title: "Delete " + name + "?", Text: "Its messages, dead letters and committed offsets will be deleted. Its timers stay, and create it again. This cannot be undone.",
+		Title: "Delete " + name + "?", Text: "Its messages, dead letters, committed offsets, " + inbound + " will be deleted. This cannot be undone.",
 		Typed: name, Button: "Delete topic", Back: link("/topic", "topic", name),
 	}); !ok {
 		return err

@@ -45,8 +45,19 @@ func (s *Server) getQueue(x *exchange) (response, error) {
 	return okJSON(described), nil
 }
 
-// deleteQueue serves DELETE /api/v1/resources/queues/{queue}. It deletes the queue and its
-// messages. The name can be reused immediately.
+// inbound serves GET /api/v1/resources/queues/{queue}/inbound.
+func (s *Server) inbound(x *exchange) (response, error) {
+	ctx, cancel := x.context()
+	defer cancel()
+	counts, err := x.caller.Inbound(ctx, x.names.queue)
+	if err != nil {
+		return response{}, err
+	}
+	return okJSON(api.Inbound(counts)), nil
+}
+
+// deleteQueue serves DELETE /api/v1/resources/queues/{queue}. It deletes the queue with its
+// messages, timers and outbox rows. The name can be reused immediately.
 func (s *Server) deleteQueue(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()

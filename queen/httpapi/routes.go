@@ -82,6 +82,7 @@ var routes = []route{
 	{method: "DELETE", path: "/api/v1/resources/queues/{queue}", needs: allowedTo(admin.DeleteQueue), handle: (*Server).deleteQueue},
 	{method: "GET", path: "/api/v1/resources/queues/{queue}/partitions", query: ownQuery, safe: true, needs: allowedTo(admin.DescribeQueue), handle: (*Server).listPartitions},
 	{method: "GET", path: "/api/v1/resources/queues/{queue}/depth", query: ownQuery, safe: true, needs: inHandler("describe queue; describe group if named"), handle: (*Server).depth},
+	{method: "GET", path: "/api/v1/resources/queues/{queue}/inbound", safe: true, needs: allowedTo(admin.DescribeQueue), handle: (*Server).inbound},
 	{method: "GET", path: "/api/v1/resources/queues/{queue}/ids", query: ownQuery, safe: true, needs: allowedTo(admin.ReadQueue), handle: (*Server).findID},
 	{method: "POST", path: "/api/v1/resources/queues/{queue}", body: optionalBody, needs: inHandler("create queue"), handle: (*Server).createTopic},
 	{method: "POST", path: "/api/v1/resources/queues/{queue}/partitions", body: smallBody, needs: allowedTo(admin.AddPartitions), handle: (*Server).growTopic},

@@ -84,3 +84,12 @@ type PendingTimer struct {
 	RecordKey []byte
 	Headers   []Header
 }
+
+// InboundCountMax limits each count of Inbound.
+const InboundCountMax = 1_000_000
+
+// Inbound counts the messages that wait to enter a queue. They are deleted with it.
+type Inbound struct {
+	Timers int
+	Outbox int // pushed from SQL, and not yet published or rejected by the queue
+}

@@ -105,6 +105,11 @@ SELECT o.id FROM outbox_pending o
                    FROM queues q WHERE q.name = @queue AND q.deleted_at IS NULL))
  ORDER BY o.id DESC LIMIT 1
 
+-- name: outbox_remaining
+-- Those of the outbox rows @ids that still exist. Locks: none. Index: outbox_pending_pkey.
+-- Engine: read on the read pool, to read the outbox.
+SELECT o.id FROM outbox_pending o WHERE o.id = ANY (@ids::bigint[])
+
 -- name: id_rejected
 -- Why queue @queue has rejected the latest outbox row that has the id @id, as in outbox_find, or else a due timer that has it.
 -- It reads the latest 100,000 rejected rows. Locks: none. Indexes: outbox_rejected_pkey, timers_failing, and that of queues by name.

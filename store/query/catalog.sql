@@ -48,8 +48,17 @@ SELECT queue_first_id($1, $2)
 SELECT topic_to_queue(p_queue => @queue, p_name => @name, p_topic => @topic, p_options => @options)
 
 -- name: queue_delete
--- The call of queue_delete.
-SELECT queue_json(queue_delete($1, $2))
+-- The call of queue_delete: the queue, or else why its timers or outbox rows remain.
+SELECT CASE WHEN jsonb_typeof(r) = 'object' THEN queue_json(r) END, CASE WHEN jsonb_typeof(r) = 'string' THEN r #>> '{}' ELSE '' END
+  FROM queue_delete($1, $2) r
+
+-- name: queue_inbound
+-- The timers and the outbox rows under the name @queue, each counted up to @limit.
+-- Engine: read on the admin pool, to count timers and outbox rows.
+-- Locks: none. Index: timers_pkey. It reads the whole outbox.
+SELECT (SELECT count(*) FROM (SELECT FROM timers t WHERE t.queue = @queue LIMIT @limit) t) AS timers,
+       (SELECT count(*) FROM (SELECT FROM outbox_pending o WHERE o.queue = @queue
+                              UNION ALL SELECT FROM outbox_rejected o WHERE o.queue = @queue LIMIT @limit) o) AS outbox
 
 -- name: partition_ensure
 -- The call of partition_ensure: the queue, the partition (with id 0 if there is none) and its watermarks.

@@ -85,6 +85,12 @@ SELECT e.due, e.key
          WHERE (w.alike AND w.next_alike) IS NOT TRUE ORDER BY w.due, w.key LIMIT 1) e
  WHERE e.alike
 
+-- name: timers_remaining
+-- Those of the keys @keys that still have a timer in @queue.
+-- Engine: read on the read pool, to find due timers.
+-- Locks: none. Index: timers_pkey.
+SELECT t.timer_key FROM timers t WHERE t.queue = @queue AND t.timer_key = ANY (@keys::text[])
+
 -- name: timers_fire
 -- The call of timers_fire, segments in order: see schema/functions/timers/timers_fire.sql.
 SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, created_at, open_from, last_abort

@@ -142,7 +142,26 @@ func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queent
 	return describeRow(row), nil
 }
 
-// DeleteQueue frees the name immediately. The rows are removed in the background. It works
+type queueAndLimit struct {
+	Queue string
+	Limit int
+}
+
+var queueInbound = store.Query[queueAndLimit, queentype.Inbound]("queue_inbound")
+
+// Inbound counts what a deletion of the queue would delete besides its messages.
+func (adm *Admin) Inbound(ctx context.Context, name string) (queentype.Inbound, error) {
+	if err := model.ValidateName("queue", name); err != nil {
+		return queentype.Inbound{}, err
+	}
+	rows, err := queueInbound(ctx, adm.db, queueAndLimit{name, queentype.InboundCountMax})
+	if err != nil {
+		return queentype.Inbound{}, dbcall.Wrap("count timers and outbox rows", err)
+	}
+	return rows[0], nil
+}
+
+// DeleteQueue deletes the queue's timers and outbox rows, and frees the name. The other rows are removed in the background. It works
 // even when the database disk is full. Once it has returned, no broker that can reach the
 // database serves the queue.
 func (adm *Admin) DeleteQueue(ctx context.Context, ref queentype.QueueRef) (queentype.Queue, error) {
@@ -166,14 +185,25 @@ func (adm *Admin) DeleteQueues(ctx context.Context, refs []queentype.QueueRef) [
 	return out
 }
 
+// inboundLockWaitsMax lets a deletion wait about five seconds for timers and outbox rows that are locked.
+const inboundLockWaitsMax = 20
+
 func (adm *Admin) deleteByRef(ctx context.Context, ref queentype.QueueRef) (queentype.Queue, error) {
-	for {
+	for lockWaits := 0; ; {
 		q, err := adm.catalog.QueueUnchecked(ctx, ref)
 		if err != nil {
 			return queentype.Queue{}, err
 		}
 		deleted, err := adm.deleteQueue(ctx, q)
+		remains, locked := errors.Is(err, store.ErrInboundRemains), errors.Is(err, store.ErrInboundLocked)
 		switch {
+		case remains && ctx.Err() != nil:
+			return queentype.Queue{}, fmt.Errorf("%w: only some of the queue's timers and outbox rows are deleted; retry to go on", model.ErrTimedOut)
+		case locked && (lockWaits == inboundLockWaitsMax || ctx.Err() != nil):
+			return queentype.Queue{}, fmt.Errorf("%w: a timer or outbox row of the queue is locked by an open transaction; retry when that has ended", model.ErrUnavailable)
+		case remains:
+		case locked:
+			lockWaits++
 		case errors.Is(err, store.ErrNotFound) && ref.Name != "":
 			// Another broker deleted the cached queue, and a new queue may have its name. The stale
 			// entry is gone now, so look the name up again.
@@ -196,8 +226,11 @@ func (adm *Admin) deleteQueue(ctx context.Context, q *Queue) (queentype.Queue, e
 	err := adm.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		row, err = adm.db.DeleteQueue(ctx, call, q.ID)
 		outcomeUnknown = outcomeUnknown || errors.Is(err, store.ErrOutcomeUnknown)
-		return err
+		return err // after an unknown outcome, it also repeats a call that leaves timers or outbox rows
 	})
+	if errors.Is(err, store.ErrInboundRemains) || errors.Is(err, store.ErrInboundLocked) {
+		return queentype.Queue{}, err
+	}
 	if err == nil || errors.Is(err, store.ErrNotFound) {
 		adm.catalog.ownChanges.Add(1)
 		adm.catalog.remove(q.Topic)

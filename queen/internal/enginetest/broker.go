@@ -22,6 +22,7 @@ import (
 	"queenmq/queen/internal/merge"
 	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/internal/offsetstopic"
+	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/receipt"
 	"queenmq/queen/internal/share"
@@ -84,6 +85,7 @@ type Broker struct {
 	Lag            *lag.Service
 	Delivery       *delivery.Service
 	Scheduler      *timer.Service
+	Outbox         *outbox.Service
 	DLQ            *deadletter.Service
 	Receipts       *receipt.Service
 	Retention      *maintenance.Retention
@@ -120,6 +122,7 @@ func Start(ctx context.Context, cfg queen.Config) (*Broker, error) {
 		Lag:            service[lag.Service](e),
 		Delivery:       service[delivery.Service](e),
 		Scheduler:      service[timer.Service](e),
+		Outbox:         service[outbox.Service](e),
 		DLQ:            service[deadletter.Service](e),
 		Receipts:       service[receipt.Service](e),
 		Retention:      service[maintenance.Retention](e),

@@ -27,6 +27,10 @@ type routing struct {
 func (svc *Service) route(ctx context.Context, epoch store.OutboxEpoch, rows []store.OutboxRow) ([]*share, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
+	rows, err := svc.dropDeleted(ctx, rows)
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
 	r, err := svc.assign(ctx, rows)
 	if err == nil && len(r.rejected) > 0 {
 		// Another broker may just have raised the limit or added the partition.
@@ -47,6 +51,28 @@ func (svc *Service) route(ctx context.Context, epoch store.OutboxEpoch, rows []s
 		svc.publisher.Warn(svc.cfg.Log, "a queue rejects messages pushed from SQL; see the view outbox_failed", "queue", rows[0].Queue, "error", r.reasons[0])
 	}
 	return slices.Collect(maps.Values(r.shares)), nil
+}
+
+type rowIDs struct{ IDs []int64 }
+
+var outboxRemaining = store.Query[rowIDs, int64]("outbox_remaining")
+
+// dropDeleted leaves out the rows of a missing queue that no longer exist. If they were read just before
+// their queue was deleted, routing them would create it again.
+func (svc *Service) dropDeleted(ctx context.Context, rows []store.OutboxRow) ([]store.OutboxRow, error) {
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	missing, err := svc.publisher.MissingQueues(ctx, rows[0].Queue)
+	if len(missing) == 0 {
+		return rows, err
+	}
+	var read rowIDs
+	for i := range rows {
+		read.IDs = append(read.IDs, rows[i].ID)
+	}
+	ids, err := outboxRemaining(ctx, svc.cfg.DB, read)
+	return slices.DeleteFunc(slices.Clone(rows), func(r store.OutboxRow) bool { return !slices.Contains(ids, r.ID) }), err
 }
 
 // assign routes rows by the cached options of their queue. It creates the queue and its

@@ -40,6 +40,12 @@ func (svc *Service) route(ctx context.Context, due []store.DueTimer) (shares []*
 	if err != nil {
 		return nil, err
 	}
+	for queue := range missing {
+		due, err = svc.dropDeleted(ctx, due, queue)
+		if err != nil {
+			return nil, err
+		}
+	}
 	denials, err := svc.authorize(ctx, due, missing)
 	if err != nil {
 		return nil, err
@@ -82,6 +88,27 @@ func (svc *Service) route(ctx context.Context, due []store.DueTimer) (shares []*
 		s.timers, s.next, s.Routes = append(s.timers, t), append(s.next, nexts[i]), append(s.Routes, &routes[i])
 	}
 	return shares, svc.postpone(ctx, rejected)
+}
+
+type queueAndKeys struct {
+	Queue string
+	Keys  []string
+}
+
+var timersRemaining = store.Query[queueAndKeys, string]("timers_remaining")
+
+// dropDeleted leaves out the timers of a missing queue that no longer exist. If they were read just before
+// their queue was deleted, routing them would create it again.
+func (svc *Service) dropDeleted(ctx context.Context, due []store.DueTimer, queue string) ([]store.DueTimer, error) {
+	q := queueAndKeys{Queue: queue}
+	for i := range due {
+		if due[i].Queue == queue {
+			q.Keys = append(q.Keys, due[i].Key)
+		}
+	}
+	keys, err := timersRemaining(ctx, svc.db, q)
+	gone := func(t store.DueTimer) bool { return t.Queue == queue && !slices.Contains(keys, t.Key) }
+	return slices.DeleteFunc(slices.Clone(due), gone), dbcall.Wrap("poll due timers", err)
 }
 
 // pinPartition replaces a round-robin choice with a hash of the timer's key. Each cursor of a pass routes the timer

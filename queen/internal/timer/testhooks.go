@@ -7,12 +7,19 @@ import (
 	"time"
 
 	dto "github.com/prometheus/client_model/go"
+
+	"queenmq/store"
 )
 
 const PollInterval = pollInterval
 
 func FireDue(ctx context.Context, svc *Service) (time.Duration, error) {
 	return svc.fireDue(ctx, &lookback{})
+}
+
+func Route(ctx context.Context, svc *Service, due ...store.DueTimer) error {
+	_, err := svc.route(ctx, due)
+	return err
 }
 
 func Dropped(svc *Service) float64 {

@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
 	"queenmq/queen/client"
 )
 
@@ -114,12 +115,24 @@ type queueDeleteCommand struct {
 // Run deletes a queue.
 func (c *queueDeleteCommand) Run(env *command.Env) error {
 	if !c.Yes {
-		return command.Exit(command.ExitUsage, fmt.Errorf("this deletes %s with all its messages, but not its timers, which would create it again; confirm with --yes", strconv.Quote(c.Queue)))
+		return command.Exit(command.ExitUsage, fmt.Errorf("this deletes %q with all its messages, %s; confirm with --yes", c.Queue, c.inbound(env)))
 	}
 	return c.report(env, func(broker *client.Client) (*table, error) {
 		_, err := broker.DeleteQueue(env.Ctx, c.Queue)
 		return oneCell("DELETED", c.Queue), err
 	})
+}
+
+// inbound describes the queue's timers and outbox rows, with their numbers if the broker tells them.
+func (c *queueDeleteCommand) inbound(env *command.Env) string {
+	var counts api.Inbound
+	if _, err := c.call(env, func(broker *client.Client) (err error) {
+		counts, err = broker.Inbound(env.Ctx, c.Queue)
+		return err
+	}); err != nil {
+		return "timers and unpublished pushes from SQL"
+	}
+	return fmt.Sprintf("timers (%d) and unpublished pushes from SQL (%d)", counts.Timers, counts.Outbox)
 }
 
 // partitionPage holds the flags that page through partitions.

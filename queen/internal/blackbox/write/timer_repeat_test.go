@@ -319,14 +319,13 @@ func TestRepeatingTimerThatCannotFireStaysAndDelaysNoOther(t *testing.T) {
 	}
 }
 
-func TestRepeatingTimerRecreatesItsQueue(t *testing.T) {
+func TestRepeatingTimerEndsWithItsQueue(t *testing.T) {
 	t.Parallel()
 	r := openRepeater(t, storetest.Isolated(t), noDedup)
 	r.declare(repeatEvery(time.Hour, "1"))
-	next := r.fire(time.Hour)
-	r.Must(enginetest.ErrorOf(r.DeleteQueue(t.Context(), queen.QueueRef{Name: "q"})))
 	r.fire(time.Hour)
-	r.Want(r.stored(1)[0].ID, next.MessageID)
+	r.Must(enginetest.ErrorOf(r.DeleteQueue(t.Context(), queen.QueueRef{Name: "q"})))
+	r.Want(r.Count("timers"), 0)
 }
 
 func TestOnlyACommittedTransactionStoresARepeatingTimer(t *testing.T) {
