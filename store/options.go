@@ -152,7 +152,6 @@ type QueuePatch struct {
 	Unordered       *bool    `json:"unordered,omitempty"`
 	DeleteCompleted *bool    `json:"delete_completed,omitempty"`
 
-	// ConfigureReplace keeps the options from here on unless they are set.
 	DeleteIdlePartitionsSeconds *int      `json:"delete_idle_partitions_seconds,omitempty"`
 	DedupQueueWide              *bool     `json:"dedup_queue_wide,omitempty"`
 	DedupUntilCompleted         *bool     `json:"dedup_until_completed,omitempty"`
@@ -228,19 +227,12 @@ type seenColumns struct {
 	Fixed bool  `json:"fixed"`
 }
 
-// keptColumns lists the options that are newer than release 0.3.0. Its clients cannot name them, so a
-// replacement of all options keeps them.
-var keptColumns = []string{"delete_idle_partitions_seconds", "dedup_queue_wide", "dedup_until_completed", "max_leased", "key_order", "hold_failed", "worker_groups"}
-
-// withDefaults adds the default of each option that the JSON form of a patch omits, except for keptColumns.
+// withDefaults adds the default of each option that the JSON form of a patch omits.
 func withDefaults(patch []byte) ([]byte, error) {
 	defaults, err := json.Marshal(DefaultQueueOptions())
 	var columns map[string]json.RawMessage
 	if err := cmp.Or(err, json.Unmarshal(defaults, &columns)); err != nil {
 		return nil, err
-	}
-	for _, name := range keptColumns {
-		delete(columns, name)
 	}
 	if err := json.Unmarshal(patch, &columns); err != nil {
 		return nil, err

@@ -34,10 +34,9 @@ func (s cliSession) dedupOptions() {
 	s.ok("topic alter-config spread --set cleanup.policy=compact", `"cleanup.policy":"compact"`)
 	s.expect("queue set spread dedupSource=key", "", 1, "cannot be combined with compaction.*header:NAME")
 
-	// A client of an earlier release cannot name the options.
 	_, err := s.api().Configure(s.Context(), api.ConfigureRequest{Queue: "spread"})
 	s.must(err)
-	s.ok("queue get spread", `"dedupSource":"none","dedupScope":"queue","dedupUntil":"completed"`)
+	s.ok("queue get spread", `"dedupSource":"header:id","dedupScope":"queue","dedupUntil":"completed"`)
 }
 
 func (s cliSession) findInTransaction() {

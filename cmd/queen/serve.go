@@ -48,7 +48,6 @@ type serveCommand struct {
 	Console    bool `env:"QUEEN_CONSOLE" default:"true" negatable:"" help:"Serve the web console at /console/ on the HTTP addresses."`
 	HTTPQuotas bool `env:"QUEEN_HTTP_QUOTAS" name:"http-quotas" help:"Apply the byte rate quotas to HTTP clients too. Above its quota, a client gets status 429 with Retry-After."`
 
-	HTTPConfigureMerge bool `env:"QUEEN_HTTP_CONFIGURE_MERGE" name:"http-configure-merge" help:"Make a /configure request without a mode keep the queue options that it does not set, instead of resetting them. Use it with Queen MQ's SDKs."`
 	HTTPForwarding     bool `env:"QUEEN_HTTP_FORWARDING" name:"http-forwarding" default:"true" negatable:"" help:"Run pushes, pops and acks at their queue's preferred broker, where they share commits."`
 
 	SchemaRegistry string `env:"QUEEN_SCHEMA_REGISTRY" placeholder:"URL" help:"Another schema registry with which the console decodes Avro, Protobuf and JSON Schema messages (default: the built-in one)."`
@@ -152,7 +151,6 @@ func (c *serveCommand) config() broker.Config {
 			Console:                    c.Console,
 			HTTPQuotas:                 c.HTTPQuotas,
 			HTTPForwarding:             c.HTTPForwarding,
-			HTTPConfigureMerge:         c.HTTPConfigureMerge,
 			MaxStorage:                 c.MaxStorage,
 			DefaultStorage:             c.DefaultStorage,
 			DirectMinBytes:             c.DirectMinBytes,

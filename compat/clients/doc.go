@@ -22,7 +22,7 @@
 // directory, and runs the programs sequentially.
 //
 // queen-python tests the Queen MQ Python SDK against the HTTP API, so it is not run against
-// Apache Kafka. Its jobs.py needs a broker with --http-configure-merge, so a test runs it.
+// Apache Kafka. Its jobs.py needs a new broker, so a test runs it.
 //
 // The dedup-* programs test deduplication across partitions and in transactions, so they are
 // not run against Apache Kafka either. compat/e2e has their cases for franz-go.

@@ -9,7 +9,6 @@ import (
 )
 
 func TestPythonSDKIsSafeOnJobQueues(t *testing.T) {
-	t.Setenv("QUEEN_HTTP_CONFIGURE_MERGE", "true")
 	p := broker.Temporary(t)
 	sdk := Client{Name: "queen-python", prepare: pythonScript("queen-python", "jobs.py")}
 	if r := Run(t.Context(), sdk, p.HTTP, t.Output()); r.Failed() {

@@ -28,7 +28,6 @@ func init() {
 	add("the console pages by number", "./queen/console", "TestPagesSkipDeleted", "queen/admin/purge.go", "if q.FreeNumbers == 0 {", "if true {")
 	add("consume misses a number that is used again", "./cmd/queen", "TestQueueThatDeletesIdle", "cmd/queen/internal/cli/consume.go",
 		"r.listed, r.cursors = 0, ", "r.cursors = ")
-	add("a full configure resets the option", "./cmd/queen", "TestQueueThatDeletesIdle", "queen/admin/options.go", " && !o.Kept", "")
 
 	add("a claim of many partitions ignores the batch size", "./store", "TestClaimOfManyPartitions", "claim_plain.sql",
 		"LEAST(r.due, p_batch - r.offsets_before)", "r.due")

@@ -83,7 +83,7 @@ func asMerge(given queen.OptionsPatch, seen *queen.Queue) queen.OptionsPatch {
 		p.WindowFrom = queen.WindowDefault
 	}
 	for _, o := range queueopt.Options {
-		reset := !given.Merge && o.Name != "" && !o.Kept && !o.In(&given)
+		reset := !given.Merge && o.Name != "" && !o.In(&given)
 		if reset {
 			o.Set(&p, o.DefaultValue())
 		}
@@ -97,8 +97,8 @@ func asMerge(given queen.OptionsPatch, seen *queen.Queue) queen.OptionsPatch {
 			p.Configs[o.Config] = nil
 		}
 	}
-	if given.Unordered == nil && *cmp.Or(given.KeyOrder, &seen.Options.KeyOrder) { // a reset would end order=key
-		p.Unordered = nil
+	if given.Unordered != nil || given.KeyOrder != nil && *given.KeyOrder { // the reset of one form of the order must not undo the other
+		p.Unordered = given.Unordered
 	}
 	maps.Copy(p.Configs, given.Configs)
 	return p

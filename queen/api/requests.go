@@ -10,8 +10,8 @@ type ConfigureRequest struct {
 	Queue     string `json:"queue"`
 	Namespace string `json:"namespace,omitempty"`
 	Task      string `json:"task,omitempty"`
-	// Mode is "merge" to keep the omitted options, or "replace" to reset them. With "create", the
-	// request fails if the queue exists. The Go client sends an empty mode as "replace".
+	// Mode is empty or "merge" to keep the omitted options, or "replace" to reset them. With "create", the
+	// request fails if the queue exists.
 	Mode    string          `json:"mode,omitempty"`
 	Options json.RawMessage `json:"options,omitempty"` // an object
 	// Preset names a set of values for the omitted options: "jobs".

@@ -154,7 +154,6 @@ func (b *Broker) startServers(ctx context.Context, e *queen.Engine) error {
 	apiConfig := httpapi.Config{
 		Logger: b.log, Registry: b.metrics, Version: b.cfg.Version, Access: b.access, Quotas: b.settings.HTTPQuotas, Topics: kafka.Topics(), Groups: kafka, Console: ui,
 		AllowedHosts: strings.Join(b.cfg.HTTPAllowedHosts, ","), TrustedProxies: strings.Join(b.cfg.HTTPTrustedProxies, ","), PathPrefix: b.cfg.HTTPPathPrefix,
-		ConfigureMerge: b.settings.HTTPConfigureMerge,
 	}
 	registry.Attach(&apiConfig, b.registry)
 	api := httpapi.New(apiConfig, b.startForwarding(ctx, e))

@@ -13,7 +13,6 @@ type Settings struct {
 	Console    bool // serve the web console at /console/ on the HTTP listeners
 	HTTPQuotas bool // apply the byte rate quotas to HTTP clients too
 
-	HTTPConfigureMerge bool // a /configure request without a mode keeps the options that it omits
 	HTTPForwarding     bool // run pushes, pops and acks at their queue's preferred broker
 
 	KafkaAutoCreate            bool          // create a topic when a Kafka client asks for one that does not exist

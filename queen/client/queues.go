@@ -22,10 +22,9 @@ func (c *Client) Queue(ctx context.Context, queue string) (api.Queue, error) {
 	return call[api.Queue](ctx, c, "GET", queuePath(nil, queue), nil)
 }
 
-// Configure creates a queue or changes its options. An empty Mode is sent as "replace", so that
-// the call means the same at a broker that merges by default.
+// Configure creates a queue, or changes the options that the request names.
 func (c *Client) Configure(ctx context.Context, r api.ConfigureRequest) (api.QueueConfigured, error) {
-	r.Mode = cmp.Or(r.Mode, "replace")
+	r.Mode = cmp.Or(r.Mode, "merge")
 	return call[api.QueueConfigured](ctx, c, "POST", Path(nil, "configure"), r)
 }
 

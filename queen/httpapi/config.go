@@ -22,10 +22,6 @@ type Config struct {
 	// Quotas applies the byte rates of Access to the routes that produce and consume (429).
 	Quotas bool
 
-	// ConfigureMerge makes a /configure request without a mode keep the options that it omits, and
-	// those that Queen MQ's SDK fills with its defaults. Otherwise such a request resets them.
-	ConfigureMerge bool
-
 	// Console, if set, serves the paths below /console. The server checks AllowedHosts for
 	// it. Login, permissions and CSRF protection are the handler's job.
 	Console http.Handler

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 
 	"queenmq/queen"
@@ -25,28 +24,23 @@ var stillOptions = map[string]string{
 	"encryptionEnabled": "false",
 }
 
-// sdkOptions are the other options that the SDK always sends. Its defaults for them equal this broker's.
-var sdkOptions = []string{"leaseTime", "retryLimit", "delayedProcessing", "retentionSeconds", "completedRetentionSeconds"}
-
 // configureBody is a parsed configure request.
 type configureBody struct {
 	queue  string
-	mode   string // empty if the request has none
 	preset string
 	patch  queen.OptionsPatch
 	seen   map[string]bool
 }
 
-// configure serves POST /api/v1/configure {"queue", "options"?, "preset"?, "mode"?}. With
-// "mode":"replace", an omitted or null option returns to its default, and is listed under "reset" in the
-// response if that changed it. With "mode":"merge", such options keep their values.
-// With "mode":"create", the queue must be new. Without a mode, Config.ConfigureMerge decides.
+// configure serves POST /api/v1/configure {"queue", "options"?, "preset"?, "mode"?}. An omitted or null option
+// keeps its value. With "mode":"replace" it returns to its default, and is listed under "reset" in the response if
+// that changed it. With "mode":"create", the queue must be new.
 func (s *Server) configure(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
 		return response{}, err
 	}
-	c := configureBody{seen: make(map[string]bool)}
+	c := configureBody{patch: queen.OptionsPatch{Merge: true}, seen: make(map[string]bool)}
 	if err := r.object(func(name []byte) error { return c.member(r, string(name)) }); err != nil {
 		return response{}, err
 	}
@@ -56,18 +50,8 @@ func (s *Server) configure(x *exchange) (response, error) {
 	if !c.seen["queue"] {
 		return response{}, badRequest("invalid_request", "queue is missing")
 	}
-	// ordered=false ends order=key only in a merge. A replacement may come from a client that does not know that order.
-	if c.patch.Merge && c.patch.Unordered != nil && c.patch.KeyOrder == nil {
+	if c.patch.Unordered != nil && c.patch.KeyOrder == nil { // ordered=false alone is order=none
 		c.patch.KeyOrder = new(false)
-	}
-	filled := c.sdkDefaults()
-	var ignored queen.OptionsPatch
-	if c.mode == "" && s.cfg.ConfigureMerge {
-		c.patch.Merge = true
-		for _, o := range filled {
-			o.Unset(&c.patch)
-			o.Set(&ignored, o.DefaultValue())
-		}
 	}
 	given := c.patch
 	if c.preset != "" {
@@ -83,24 +67,17 @@ func (s *Server) configure(x *exchange) (response, error) {
 			return queueopt.OptionDifferences(q, given, c.preset, errors.Is(err, queueopt.ErrExistsForKafka))
 		})
 	}
-	s.resets.record(x, c.mode, &got, c.resetOptions(&got, filled))
 	request := queueopt.PatchRequest(&given)
 	request.Set = queueopt.PatchRequest(&c.patch).Set
 	lookedUp := lookupWarning(&got)
 	c.patch.New = c.patch.New && lookedUp == "" // the topic may have groups
 	warnings := append(request.Warnings(&got.Queue), lookedUp, queueopt.HistoryWarning(&c.patch, &got.Queue), x.caller.KindWarning(ctx, c.queue, &c.patch))
 	warnings = append(warnings, s.workerWarnings(ctx, x, &got.Before, &got.Queue)...)
-	// The user may have meant one of the ignored values.
-	warnings = append(warnings, queueopt.OptionDifferences(&got.Queue, ignored, "", false)...)
-	reset := []string{}
-	for _, o := range c.resetOptions(&got, nil) {
-		reset = append(reset, o.Name)
-	}
 	o := &got.Queue.Options
 	return okJSON(api.QueueConfigured{
 		Success: true, Configured: true, Queue: got.Queue.Name, Created: got.Created,
 		Namespace: orNull(o.Namespace), Task: orNull(o.Task),
-		Options: encodeOptions(o), Reset: reset, Warning: warningOf(warnings...),
+		Options: encodeOptions(o), Reset: c.resetOptions(&got), Warning: warningOf(warnings...),
 	}), nil
 }
 
@@ -137,33 +114,15 @@ func ParseOptions(object []byte) (queen.OptionsPatch, error) {
 	return c.patch, r.end()
 }
 
-// sdkDefaults returns the options that Queen MQ's SDK may have filled in. Only the SDK sends all of
-// stillOptions. Its request does not show whether the user chose a value that equals the default.
-func (c *configureBody) sdkDefaults() (filled []*queueopt.Option) {
-	for name := range stillOptions {
-		if !c.seen["options."+name] {
-			return nil
-		}
-	}
-	asked := c.patch.Apply(queueopt.DefaultOptions(), queueopt.DefaultOptions())
-	for _, o := range queueopt.Options {
-		if slices.Contains(sdkOptions, o.Name) && o.In(&c.patch) && o.Get(&asked) == o.DefaultValue() {
-			filled = append(filled, o)
-		}
-	}
-	return filled
-}
-
-// resetOptions returns the options that went back to their default because the request did not
-// name them, or because they are among filled.
-func (c *configureBody) resetOptions(got *queen.Configured, filled []*queueopt.Option) (reset []*queueopt.Option) {
+// resetOptions returns the names of the options that went back to their default because the request omitted them.
+func (c *configureBody) resetOptions(got *queen.Configured) []string {
+	reset := []string{}
 	if c.patch.Merge || got.Created {
-		return nil
+		return reset
 	}
 	for _, o := range queueopt.Options {
-		chosen := o.In(&c.patch) && !slices.Contains(filled, o)
-		if o.Name != "" && !o.Kept && !chosen && !reflect.DeepEqual(o.Get(&got.Before), o.Get(&got.Queue.Options)) {
-			reset = append(reset, o)
+		if o.Name != "" && !o.In(&c.patch) && !reflect.DeepEqual(o.Get(&got.Before), o.Get(&got.Queue.Options)) {
+			reset = append(reset, o.Name)
 		}
 	}
 	return reset
@@ -184,7 +143,7 @@ func (c *configureBody) member(r *reader, name string) error {
 		if v != "" {
 			v, err = keyword(v, "replace", "merge", "create")
 		}
-		c.mode, c.patch.Merge, c.patch.New = v, v == "merge", v == "create"
+		c.patch.Merge, c.patch.New = v != "replace", v == "create"
 		return err
 	case "preset":
 		v, err := r.optional()

@@ -37,7 +37,6 @@ type Server struct {
 	document func() ([]byte, error)
 
 	partitionQueues partitionQueues
-	resets          resetLog
 	depthTotal      atomic.Pointer[depthTotal]
 
 	heldByWaits atomic.Int64 // bytes of budget; see holdWhileWaiting

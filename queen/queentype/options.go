@@ -234,7 +234,6 @@ type OptionsPatch struct {
 	Unordered       *bool
 	DeleteCompleted *bool
 
-	// These keep their stored values unless they are set, even without Merge.
 	DeleteIdlePartitionsSeconds *int
 	DedupQueueWide              *bool
 	DedupUntilCompleted         *bool
@@ -254,9 +253,6 @@ func (p OptionsPatch) Apply(stored, defaults QueueOptions) QueueOptions {
 	if p.Merge {
 		o = stored
 	}
-	o.DeleteIdlePartitionsSeconds, o.MaxLeased = stored.DeleteIdlePartitionsSeconds, stored.MaxLeased
-	o.DedupQueueWide, o.DedupUntilCompleted = stored.DedupQueueWide, stored.DedupUntilCompleted
-	o.KeyOrder, o.HoldFailed, o.WorkerGroups = stored.KeyOrder, stored.HoldFailed, stored.WorkerGroups
 	if p.DedupWindowSeconds != nil {
 		o.WindowFrom = cmp.Or(p.WindowFrom, WindowConfigured)
 	}

@@ -1,6 +1,6 @@
 """Checks the advice of docs/http-api.md for job queues with Queen MQ's Python SDK.
 
-Takes the HTTP address of a new broker that runs with --http-configure-merge.
+Takes the HTTP address of a new broker.
 """
 
 import ast
@@ -31,13 +31,9 @@ async def create_job_queue(http: httpx.AsyncClient, queue: str, **options: objec
 
 
 async def create_keeps_the_options(queen: Queen, http: httpx.AsyncClient) -> None:
-    options = await create_job_queue(
-        http, "tuned", dedupWindowSeconds="2d", retentionSeconds="7d", leaseTime=60, delayedProcessing=5, completedRetentionSeconds=70
-    )
-    await queen.queue("tuned").create()
-    same((await queen.admin.get_queue("tuned"))["options"], options)
+    options = await create_job_queue(http, "tuned", dedupWindowSeconds="2d", retentionGroups=["audit"], leaseTime=60)
     await queen.queue("tuned").config({"lease_time": 20}).create()
-    same((await queen.admin.get_queue("tuned"))["options"], options | {"leaseTime": 20})
+    same((await queen.admin.get_queue("tuned"))["options"], options | {"leaseTime": 20, "retryLimit": 3})
 
 
 async def each_runs_the_jobs_after_a_failure(queen: Queen, http: httpx.AsyncClient) -> None:

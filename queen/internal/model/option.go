@@ -20,8 +20,6 @@ type OptionSpec struct {
 	Choices   []string // of a string, or the names of false and true
 	Multiple  bool     // the value lists any number of Choices, separated by commas
 	Negated   bool     // the field holds the opposite of the value
-	// Kept marks an option that is newer than release 0.3.0. A full configure keeps it unless it names it.
-	Kept bool
 	// Pattern marks a string of the form KEYWORD or KEYWORD:NAME, and describes it in OpenAPI.
 	Pattern string
 	check   func(string) error // of a string, or of each element of a list

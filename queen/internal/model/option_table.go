@@ -24,12 +24,12 @@ var OptionSpecs = []*OptionSpec{
 		Config: "queen.dedup.source", ConfigDoc: "Where the id of a record comes from: none, key or header:NAME. A record whose id is stored within the window is dropped.",
 	},
 	{
-		Field: "DedupQueueWide", Name: "dedupScope", Choices: []string{"partition", "queue"}, Kept: true,
+		Field: "DedupQueueWide", Name: "dedupScope", Choices: []string{"partition", "queue"},
 		Section: SectionDedup, Label: "Ids are unique per", Help: "With `queue`, an id is stored once across all partitions, whatever its key.",
 		Config: "queen.dedup.scope", ConfigDoc: "Where an id must be unique: in its partition, or in the whole queue whatever the key.",
 	},
 	{
-		Field: "DedupUntilCompleted", Name: "dedupUntil", Choices: []string{"window", "completed"}, Kept: true,
+		Field: "DedupUntilCompleted", Name: "dedupUntil", Choices: []string{"window", "completed"},
 		Section: SectionDedup, Label: "Ids count until", Help: "With `completed`, an id can be stored again as soon as all HTTP and share groups have finished its message.",
 		Config: "queen.dedup.until", ConfigDoc: "window deduplicates an id for the whole window. completed stops once all HTTP and share groups have finished its latest record.",
 	},
@@ -95,12 +95,12 @@ var OptionSpecs = []*OptionSpec{
 		Help: "Another form of `order`: `true` is `partition`, and `false` is `none`. It is also `false` with `order=key`.",
 	},
 	{
-		Field: "KeyOrder", get: groupOrder, Name: "order", Choices: Orders(), Kept: true,
+		Field: "KeyOrder", get: groupOrder, Name: "order", Choices: Orders(),
 		Section: SectionConsumers, Label: "Order of new groups",
 		Help: "Which messages a new HTTP group runs in sequence: those of a `partition`, those of a `key`, or `none`. Existing groups keep their order.",
 	},
 	{
-		Field: "HoldFailed", Name: "onLastFailure", Choices: []string{"deadLetter", "hold"}, Kept: true,
+		Field: "HoldFailed", Name: "onLastFailure", Choices: []string{"deadLetter", "hold"},
 		Section: SectionConsumers, Label: "After the last failure",
 		Help: "With `hold`, a job that has used up its attempts keeps its place until it is retried or canceled. Its key or ordered partition waits.",
 	},
@@ -113,7 +113,7 @@ var OptionSpecs = []*OptionSpec{
 		Help: "Delete messages of any age once the workers and all these groups have completed them.",
 	},
 	{
-		Field: "WorkerGroups", Name: "workerGroups", Max: RetentionGroupsMax, check: ValidateWorkerGroup, Kept: true,
+		Field: "WorkerGroups", Name: "workerGroups", Max: RetentionGroupsMax, check: ValidateWorkerGroup,
 		Section: SectionConsumers, Label: "Worker groups",
 		Help:   "The groups that run the jobs, if not the default group. Deleting completed jobs then waits for these and for `retentionGroups`, and for no other group.",
 		Config: "queen.worker.groups", ConfigDoc: "The groups that run the topic's jobs. Deleting completed jobs waits for them, and they start at the oldest record.",
@@ -124,7 +124,7 @@ var OptionSpecs = []*OptionSpec{
 		Help: "Delete messages of any age once the workers have completed them. Without `workerGroups`, these are the default group, and every other group that reads the queue must complete them too.",
 	},
 	{
-		Field: "DeleteIdlePartitionsSeconds", Name: "deleteIdlePartitionsSeconds", Unit: Seconds, Max: math.MaxInt32, Kept: true,
+		Field: "DeleteIdlePartitionsSeconds", Name: "deleteIdlePartitionsSeconds", Unit: Seconds, Max: math.MaxInt32,
 		Section: SectionStorage, Label: "Delete idle partitions",
 		Help: "Delete a partition that holds nothing and was not used for this long, which must be at least 15 minutes. 0 keeps all partitions. Kafka clients cannot use such a queue.",
 	},
@@ -138,7 +138,7 @@ var OptionSpecs = []*OptionSpec{
 		Help: "Deliveries to one group before a message is dead-lettered, even if no failure was reported. The last permitted delivery holds only that message.",
 	},
 	{
-		Field: "MaxLeased", Name: "maxLeased", Max: store.AckedMax, Unlimited: true, Kept: true,
+		Field: "MaxLeased", Name: "maxLeased", Max: store.AckedMax, Unlimited: true,
 		Section: SectionConsumers, Label: "Lease limit",
 		Help: "How many messages an HTTP group or share group may hold at once, across all its workers.",
 	},

@@ -81,9 +81,6 @@ func (o *Option) Set(p *queentype.OptionsPatch, value any) {
 	f.Set(reflect.ValueOf(value).Convert(f.Type()))
 }
 
-// Unset removes the option from a patch. The option must have a single field there.
-func (o *Option) Unset(p *queentype.OptionsPatch) { o.FieldOf(p).SetZero() }
-
 // In reports whether a patch sets the option.
 func (o *Option) In(p *queentype.OptionsPatch) bool {
 	if o.Field != "" {

@@ -73,15 +73,6 @@ func ParseGroups(text string) []string {
 	return groups
 }
 
-// Assignments returns the options as KEY=VALUE, separated by spaces.
-func Assignments(options []*Option, from *queentype.QueueOptions) string {
-	pairs := make([]string, len(options))
-	for i, o := range options {
-		pairs[i] = o.assignment(from)
-	}
-	return strings.Join(pairs, " ")
-}
-
 // configAssignment returns the option as a topic config, in the form that the CLI reads.
 func (o *Option) configAssignment(from *queentype.QueueOptions) string {
 	value := o.ConfigValue(from)

@@ -53,8 +53,8 @@ func validateOptions(options []string, allowNull bool) error {
 // Run configures a queue.
 func (c *queueSetCommand) Run(env *command.Env) error {
 	request := api.ConfigureRequest{Queue: c.Queue, Namespace: c.Namespace, Task: c.Task, Preset: c.Preset, Options: optionsObject(c.Option)}
-	if !c.Replace {
-		request.Mode = "merge"
+	if c.Replace {
+		request.Mode = "replace"
 	}
 	return c.report(env, func(broker *client.Client) (*table, error) {
 		got, err := broker.Configure(env.Ctx, request)
