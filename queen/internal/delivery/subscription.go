@@ -229,6 +229,10 @@ func (svc *Service) checkKind(ctx context.Context, s *popSet, arrived time.Time)
 	if c.kind == store.GroupShare {
 		return fmt.Errorf("%w: the kind of %s is share; use another name, or delete the group first", model.ErrGroupType, name)
 	}
+	if c.kind == model.GroupByKey && s.key.order == model.OrderNone {
+		return fmt.Errorf("%w: %s is ordered by key in queue %q, but the pop asks for no order; remove --unordered, order=none or ordered=false from the worker. "+
+			"To give up the order instead, run: %s", model.ErrGroupType, name, c.queue, model.Command("queue convert", []string{c.queue, "order=none"}, nil))
+	}
 	return fmt.Errorf("%w: the kind of %s is %s in queue %q; pop without an order, use another name, or convert the queue and the group: %s",
 		model.ErrGroupType, name, model.DescribeKind(c.kind, c.kind == model.GroupByKey), c.queue,
 		model.Command("queue convert", []string{c.queue, "order=" + s.key.order}, model.Flag("group", model.GroupName(model.DisplayGroup(s.key.group)))))

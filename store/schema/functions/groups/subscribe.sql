@@ -2,6 +2,7 @@
 -- parameters and for where the group starts. If the group has another kind than p_kind in any queue, nothing is stored.
 -- Otherwise its protocol in the queues becomes http.
 -- In p_kind and in the result, 'key' is an unordered group that keeps order by key, and 'unordered' one that does not.
+-- In a queue with key_order, a new group counts as 'key' against a pop that asks for no order.
 -- A topic's group that only a seek has created first gets the topic's order, unless the pop asks for an ordered group.
 --
 -- Locks: those of group_convert and subscriptions_add, then subscriptions, skipped if locked; the next pop calls again. Index: subscriptions_pkey.
@@ -25,14 +26,15 @@ BEGIN
       ORDER BY u.id;
     IF v_kind = 'unordered' THEN
         PERFORM group_lock(p_group, p_queues <> '{}');
-        v_kinds := ARRAY(SELECT COALESCE((SELECT b.kind FROM subscriptions b
-                                           WHERE b.queue_id = u.id AND b.group_name = p_group AND b.key_order <> (p_kind = 'key')), '')
+        v_kinds := ARRAY(SELECT COALESCE((SELECT CASE WHEN b.key_order <> (p_kind = 'key') THEN b.kind ELSE '' END FROM subscriptions b
+                                           WHERE b.queue_id = u.id AND b.group_name = p_group),
+                                         (SELECT 'key' FROM queues q WHERE q.id = u.id AND q.key_order AND p_kind = 'unordered'), '')
                            FROM unnest(p_queues) WITH ORDINALITY u(id, i) ORDER BY u.i);
     END IF;
     IF ('' <> ANY (v_kinds)) IS NOT TRUE THEN  -- no subscription has another order
         v_kinds := subscriptions_add(p_queues, p_group, p_from, p_ago_ms, v_kind, p_slot, p_id, p_selection);
-        UPDATE subscriptions b SET key_order = NOT b.key_order  -- the pop overrides the queue's option
-         WHERE v_kind = 'unordered' AND b.queue_id = ANY (p_queues) AND b.group_name = p_group AND b.kind = v_kind AND b.key_order <> (p_kind = 'key');
+        UPDATE subscriptions b SET key_order = true  -- a pop may ask for more order than its queue's option
+         WHERE p_kind = 'key' AND b.queue_id = ANY (p_queues) AND b.group_name = p_group AND b.kind = v_kind AND NOT b.key_order;
     END IF;
     v_kinds := ARRAY(SELECT CASE WHEN u.kind = 'unordered' AND (SELECT b.key_order FROM subscriptions b WHERE b.queue_id = u.id AND b.group_name = p_group)
                                  THEN 'key' ELSE u.kind END
