@@ -19,7 +19,6 @@ type Forecast map[int]prediction
 type prediction struct {
 	id             []byte // may come from the queue's dedup source; nil if the message has none
 	duplicateUntil time.Time
-	window         time.Duration // for which the queue will drop the client's id, once it is stored
 }
 
 // Check tests the messages of scheduled timers against the storage limit, and their queues as they are now.
@@ -63,11 +62,10 @@ func (svc *Service) Check(ctx context.Context, ops []queentype.TimerOp, call []s
 	}
 	f = Forecast{}
 	for k, i := range at {
-		p := prediction{id: routes[k].Message().ID, duplicateUntil: until[&routes[k]]}
-		if o := &routes[k].Partition.Queue.Desc.Load().Options; ops[i].ID != nil && !o.DedupUntilCompleted {
-			p.window = time.Duration(o.DedupWindowSeconds) * time.Second
+		f[i] = prediction{id: routes[k].Message().ID, duplicateUntil: until[&routes[k]]}
+		if err := checkFixedID(&ops[i], call[i].Repeat, &routes[k].Partition.Queue.Desc.Load().Options); err != nil {
+			return nil, i, err
 		}
-		f[i] = p
 	}
 	return f, 0, svc.proposeTimes(ctx, ops, call)
 }

@@ -21,6 +21,10 @@ const (
 	dueFormat = "2006-01-02T15:04:05.000Z"
 
 	timesShown = 5 // of a repeating timer, in results
+
+	timesChecked = 64 // of a timer with a fixed id
+	// lateFiring allows for an id's window beginning when its occurrence is stored, which is after the due time.
+	lateFiring = time.Minute
 )
 
 // storedRule validates how a timer repeats. It returns nil for a timer that fires once.
@@ -113,12 +117,24 @@ func describeRule(stored []byte, due time.Time) (*queentype.TimerRepeat, error) 
 	return repeat, err
 }
 
-// repeatsWithin reports whether two of the next times are less than a window apart.
-func repeatsWithin(r *queentype.TimerRepeat, window time.Duration) bool {
-	for i := 1; r != nil && i < len(r.Next); i++ {
-		if r.Next[i].Sub(r.Next[i-1]) < window {
-			return true
+// checkFixedID refuses a repeating timer whose queue would drop occurrences as duplicates of earlier ones.
+func checkFixedID(o *queentype.TimerOp, rule []byte, queue *queentype.QueueOptions) error {
+	window := time.Duration(queue.DedupWindowSeconds) * time.Second
+	if rule == nil || o.ID == nil || window == 0 || queue.DedupUntilCompleted {
+		return nil
+	}
+	schedule, err := recurrence.Decode(rule)
+	if err != nil {
+		return err
+	}
+	now := time.Now()
+	times := schedule.Upcoming(schedule.Next(now, now), now, timesChecked)
+	for i := 1; i < len(times); i++ {
+		if times[i].Sub(times[i-1]) < window+lateFiring {
+			return fmt.Errorf("%w: timer %q repeats with the fixed id %.80q, which queue %q deduplicates for %s, so it would drop occurrences. "+
+				"Omit the id. To skip an occurrence only while the previous job is unfinished, run: %s", model.ErrInvalidRequest, o.Key, o.ID, o.Queue,
+				model.FormatExact(window.Milliseconds(), model.MillisecondUnits), model.SetOptionsCommand(o.Queue, "dedupUntil=completed"))
 		}
 	}
-	return false
+	return nil
 }

@@ -227,7 +227,7 @@ func FromStore(ops []queentype.TimerOp, call []store.TimerOp, got []store.TimerR
 			o.ID = expected.id
 		}
 		o.Repeat, _ = describeRule(call[i].Repeat, o.DeliverAt) // ToStore has validated it
-		o.Duplicate = expected.duplicateUntil.After(o.DeliverAt) || repeatsWithin(o.Repeat, expected.window)
+		o.Duplicate = expected.duplicateUntil.After(o.DeliverAt)
 	}
 	return out
 }

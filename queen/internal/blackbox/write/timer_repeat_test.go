@@ -269,9 +269,20 @@ func TestOccurrencesHaveTheirOwnIDsDespiteADedupSource(t *testing.T) {
 		r.Want([]any{string(m.TransactionID), string(m.Key), m.Headers[0], len(m.Headers)}, []any{m.ID, "key", o.Headers[0], 2})
 	}
 	o.ID = []byte("fixed")
-	r.Want([]any{r.declare(o).Duplicate, string(r.timer().ID), r.timer().Headers, string(pending(t, r.Broker, "q")[0].ID)}, []any{true, "fixed", o.Headers, "fixed"})
 	o.Every = 25 * time.Hour
-	r.Want(r.declare(o).Duplicate, false)
+	r.Want([]any{r.declare(o).Duplicate, string(r.timer().ID), r.timer().Headers, string(pending(t, r.Broker, "q")[0].ID)}, []any{false, "fixed", o.Headers, "fixed"})
+}
+
+func TestRepeatingTimerWhoseIDWouldDropOccurrencesIsRefused(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	for _, o := range []queen.TimerOp{repeatEvery(time.Second, "1"), repeatEvery(time.Hour, "1"), repeatAt("0 1,3,5,7,9,11,13,14 * * *")} {
+		o.ID = []byte("fixed")
+		_, err := e.Timers(t.Context(), []queen.TimerOp{o})
+		if !errors.Is(err, queen.ErrInvalidRequest) || !strings.Contains(err.Error(), "queen queue set q dedupUntil=completed") {
+			t.Errorf("every %v, cron %q: %v", o.Every, o.Cron, err)
+		}
+	}
 }
 
 func TestRunsWithAFixedIDDoNotOverlap(t *testing.T) {
