@@ -32,7 +32,7 @@ var errNoTopics = fmt.Errorf("%w: this server does not manage topics", ErrNotSer
 
 // CreateTopic creates a topic from topic configs, through Config.Topics.
 func (c Caller) CreateTopic(ctx context.Context, name string, partitions int, configs map[string]*string) (queen.Queue, error) {
-	if err := c.check.RequireCreate(name); err != nil {
+	if err := cmp.Or(c.check.RequireCreate(name), model.RefuseZeroRetention(configs)); err != nil {
 		return queen.Queue{}, err
 	}
 	if c.service.cfg.Topics == nil {
@@ -107,7 +107,7 @@ func (c Caller) DescribeConfigs(ctx context.Context, name string) (queen.Queue, 
 // Without configs, it returns the queue as PostgreSQL has it.
 func (c Caller) AlterConfigs(ctx context.Context, name string, configs map[string]*string) (queen.Queue, error) {
 	q, err := c.queueFor(model.WithoutQueueCache(ctx), AlterQueueConfigs, name)
-	if err != nil || len(configs) == 0 {
+	if err := cmp.Or(err, model.RefuseZeroRetention(configs)); err != nil || len(configs) == 0 {
 		return q, err
 	}
 	if topics := c.service.alterer; topics != nil {

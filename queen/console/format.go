@@ -30,6 +30,7 @@ var templateFuncs = template.FuncMap{
 	"field":          func(s string) string { return excerpt([]byte(s), fieldBytes) },
 	"words":          strings.Fields,
 	"seconds":        func(n int) string { return model.FormatExact(int64(n)*1000, model.MillisecondUnits) },
+	"shownRetention": model.ShownRetentionMs,
 	"millis":         func(n int64) string { return model.FormatExact(n, model.MillisecondUnits) },
 }
 

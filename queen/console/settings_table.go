@@ -39,7 +39,9 @@ func sectionOf(title string) settingSection {
 		if title == model.SectionStorage {
 			s.Name = cmp.Or(o.Config, o.Name)
 		}
-		if o.Unlimited {
+		if o.Name == model.RetentionSeconds {
+			s.Help += " 0 is unlimited."
+		} else if o.Unlimited {
 			s.Help += fmt.Sprintf(" %d is unlimited.", o.Min)
 		}
 		if _, list := o.DefaultValue().([]string); list {
@@ -65,7 +67,11 @@ func (s setting) get(from *queen.QueueOptions) string {
 	if _, list := v.([]string); list {
 		return s.ConfigValue(from)
 	}
-	switch n, _ := v.(int64); s.Unit {
+	n, _ := v.(int64)
+	if s.Option.Name == model.RetentionSeconds {
+		n = model.ShownRetentionMs(n)
+	}
+	switch s.Unit {
 	case model.Bytes:
 		return model.FormatExact(n, byteUnits)
 	case model.Seconds, model.Milliseconds:
@@ -82,6 +88,9 @@ func (s setting) set(p *queen.OptionsPatch, text string) (err error) {
 	switch s.DefaultValue().(type) {
 	case int64:
 		v, err = s.parseNumber(text)
+		if s.Option.Name == model.RetentionSeconds && v == int64(0) {
+			v = model.DefaultRetentionMs
+		}
 	case float64:
 		v, err = strconv.ParseFloat(text, 64)
 		if err != nil {

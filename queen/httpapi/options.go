@@ -95,7 +95,8 @@ func (o queueOption) value(from *queen.QueueOptions) any {
 		return convert(groups, func(g *string) string { return groupName(*g) })
 	}
 	if ms, _ := v.(int64); o.Name == model.RetentionSeconds {
-		return ms/1000 + min(max(ms%1000, 0), 1)
+		ms = model.ShownRetentionMs(ms)
+		return ms/1000 + min(ms%1000, 1)
 	}
 	return v
 }

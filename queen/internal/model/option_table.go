@@ -212,6 +212,24 @@ var OptionSpecs = []*OptionSpec{
 // RetentionSeconds is the HTTP name of QueueOptions.RetentionMs.
 const RetentionSeconds = "retentionSeconds"
 
+// ShownRetentionMs returns a retention time as it is written outside Kafka's topic configs. There 0 is unlimited, so
+// Kafka's 0, which deletes everything, becomes the shortest time.
+func ShownRetentionMs(stored int64) int64 {
+	if stored < 0 {
+		return 0
+	}
+	return max(stored, 1)
+}
+
+// RefuseZeroRetention refuses retention.ms=0 among topic configs that a person has typed.
+func RefuseZeroRetention(configs map[string]*string) error {
+	text := configs["retention.ms"]
+	if text == nil || !strings.Contains(*text, "0") || strings.ContainsAny(*text, "123456789") {
+		return nil
+	}
+	return fmt.Errorf("%w: retention.ms=0 would delete every message; use -1 to keep them all, or a time such as 1h", ErrInvalidConfig)
+}
+
 const storageDoc = "database keeps records in PostgreSQL, tiered moves old records to the object store, and direct also sends large writes straight there. No effect without an object store."
 
 func storageMode(options any) any { return options.(interface{ Storage() string }).Storage() }

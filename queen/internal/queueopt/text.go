@@ -31,8 +31,8 @@ func (o *Option) assignment(from *queentype.QueueOptions) string {
 		value = string(list)
 	case int64:
 		switch {
-		case o.Name == model.RetentionSeconds && v < 0:
-			value = "0"
+		case o.Name == model.RetentionSeconds:
+			value = formatMillis(model.ShownRetentionMs(v))
 		case o.Unit == model.Milliseconds:
 			value = formatMillis(v)
 		case o.Unit == model.Seconds:

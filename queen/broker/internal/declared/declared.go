@@ -15,6 +15,7 @@ import (
 	"queenmq/kafkawire"
 	"queenmq/queen"
 	"queenmq/queen/httpapi"
+	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/queueopt"
 )
 
@@ -124,7 +125,7 @@ func (d *Queue) resolve() (err error) {
 		}
 	}
 	base, err := kafkawire.TopicAdmin{}.Options(configs)
-	if err != nil {
+	if err := cmp.Or(err, model.RefuseZeroRetention(d.configs)); err != nil {
 		return err
 	}
 	d.options = d.patch.Apply(base, base)

@@ -1,4 +1,4 @@
-package consume
+package consume_test
 
 import (
 	"errors"
