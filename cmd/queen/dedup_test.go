@@ -17,10 +17,8 @@ import (
 func (s cliSession) dedupOptions() {
 	const warning = `within each of the 3 partitions.*run: queen queue set \S+ dedupScope=queue\n`
 	const source = " -c queen.dedup.source=header:id -c queen.dedup.window.seconds=1h"
-	s.ok("queue create plain", `"plain" is a Kafka topic, with deduplication off and a retention of 7d.*--preset jobs\n$`)
-	s.ok("queue create plain --if-not-exists", `}\n$`)
-	s.ok("queue create tuned -c retention.ms=-1"+source, `with a deduplication window of 1h and no retention limit by time\. .*jobs\n$`)
-	s.ok("queue create keyed -c cleanup.policy=compact", "deduplication off and the given cleanup.policy")
+	s.ok("topic create plain", "")
+	s.ok("topic create tuned -c retention.ms=-1"+source, "")
 	s.ok("topic add-partitions tuned --total 3", warning)
 	s.ok("topic create spread -p 3"+source, warning)
 	s.ok("queue set spread dedupSource=header:other", warning)

@@ -44,7 +44,7 @@ func TestNewQueueIsExplainedOnATerminal(t *testing.T) {
 	t.Parallel()
 	s := newSession(t)
 	for _, c := range [][2]string{
-		{"queue create topic", `"topic" is a Kafka topic, with deduplication off and a retention of 7d`},
+		{"queue create bare", `"bare" is a queue, with a deduplication window of 1h\. It keeps messages forever`},
 		{"queue set plain", `"plain" is a queue, with a deduplication window of 1h\. It keeps messages forever, even completed ones\. .*deleteCompleted=true`},
 		{"queue set plain retryLimit=1", `^$`},
 		{"queue set aged retentionSeconds=2d dedupWindowSeconds=0", `deduplication off\. It keeps messages for 2d, read or not\n$`},

@@ -19,7 +19,7 @@ type queueCommands struct {
 	List       queueListCommand       `cmd:"" help:"List queues by name."`
 	Get        queueGetCommand        `cmd:"" help:"Show a queue and its options."`
 	Set        queueSetCommand        `cmd:"" help:"Create a queue, or change its options."`
-	Create     queueCreateCommand     `cmd:"" help:"Create a job queue with --preset jobs. Without a preset, same as queen topic create."`
+	Create     queueCreateCommand     `cmd:"" help:"Create a queue, or with --preset jobs a job queue."`
 	Convert    queueConvertCommand    `cmd:"" help:"Apply a preset or an order to a queue and to its existing HTTP groups, which keep their positions."`
 	Purge      purgeCommand           `cmd:"" help:"Delete a queue's messages, or its oldest ones."`
 	Delete     queueDeleteCommand     `cmd:"" help:"Delete a queue with all its messages."`

@@ -2,9 +2,6 @@ package cli
 
 import (
 	"encoding/json"
-	"fmt"
-	"slices"
-	"strconv"
 	"strings"
 
 	"queenmq/cmd/queen/internal/command"
@@ -50,19 +47,6 @@ func dedupText(windowSeconds int) string {
 		return "deduplication off"
 	}
 	return "a deduplication window of " + periodText(1000*int64(windowSeconds))
-}
-
-// topicNotice tells a user who has asked for a queue how a topic's defaults differ.
-func (c *queueCreateCommand) topicNotice(q *api.Queue) string {
-	retention := "no retention limit by time"
-	switch ms, err := strconv.ParseInt(string(optionValues(q.Options)["retentionMs"]), 10, 64); {
-	case slices.ContainsFunc(c.TopicConfig, func(pair string) bool { return strings.HasPrefix(pair, "cleanup.policy=") }):
-		retention = "the given cleanup.policy"
-	case err == nil && ms >= 0:
-		retention = "a retention of " + periodText(ms) + ", also for unread messages"
-	}
-	return fmt.Sprintf("%s is a Kafka topic, with %s and %s. Change that with queen queue set; for a job queue, use queen queue create NAME --preset jobs",
-		excerpt(q.Name), dedupText(q.DedupWindowSeconds), retention)
 }
 
 // periodText writes milliseconds in the largest unit that divides them, such as 7d.

@@ -124,28 +124,41 @@ func configuredTable(got *api.QueueConfigured) *table {
 }
 
 type queueCreateCommand struct {
-	topicCreateCommand
-	Option []string `arg:"" optional:"" sep:"none" placeholder:"OPTION=VALUE" help:"With --preset, options that differ from it, such as retryLimit=5 or workerGroups=mailers."`
-	Preset string   `placeholder:"NAME" help:"Create an HTTP queue with the options of a preset. jobs sets unordered groups, backoff, a delivery limit and the deletion of completed messages."`
+	clientFlags
+	Queue  string   `arg:"" help:"Queue to create."`
+	Option []string `arg:"" optional:"" sep:"none" placeholder:"OPTION=VALUE" help:"Options, such as retryLimit=5 or workerGroups=mailers."`
+
+	Partitions  *int     `short:"p" placeholder:"N" help:"Run queen topic create with this number of partitions instead."`
+	TopicConfig []string `short:"c" sep:"none" placeholder:"NAME=VALUE" help:"Run queen topic create with this topic config instead. Can be repeated."`
+	IfNotExists bool     `help:"If the queue exists, show it instead of failing, and warn if its options differ."`
+	Preset      string   `placeholder:"NAME" help:"Start from the options of a preset. jobs sets unordered groups, retries for 12 hours and the deletion of completed messages."`
 }
 
-// Validate keeps the arguments for a topic and those for a preset apart.
+// topic returns the command that the flags of a topic ask for, or nil.
+func (c *queueCreateCommand) topic() *topicCreateCommand {
+	if c.Partitions == nil && c.TopicConfig == nil {
+		return nil
+	}
+	return &topicCreateCommand{clientFlags: c.clientFlags, Topic: c.Queue, Partitions: c.Partitions, TopicConfig: c.TopicConfig, IfNotExists: c.IfNotExists}
+}
+
+// Validate keeps the arguments for a topic and those for a queue apart.
 func (c *queueCreateCommand) Validate() error {
-	switch {
-	case c.Preset == "" && len(c.Option) > 0:
-		return errors.New("options need --preset; to create a queue without one, use queen queue set")
-	case c.Preset != "" && (c.Partitions != nil || len(c.TopicConfig) > 0):
-		return errors.New("--partitions and --topic-config are for a topic; create it without --preset, then run queen queue set NAME --preset " + c.Preset + " deleteCompleted=true")
+	if err := cmp.Or(validateOptions(c.Option, true), c.clientFlags.Validate()); err != nil || c.topic() == nil {
+		return err
 	}
-	return errors.Join(validateOptions(c.Option, true), c.topicCreateCommand.Validate())
+	if c.Preset != "" || c.Option != nil {
+		return errors.New("--partitions and --topic-config are for a topic; use queen topic create, and then queen queue set for the preset and the options")
+	}
+	return c.topic().Validate()
 }
 
-// Run creates a queue or a topic.
+// Run creates a queue.
 func (c *queueCreateCommand) Run(env *command.Env) error {
-	if c.Preset == "" {
-		return c.create(env, func(q *api.Queue) { notice(env, "%s", c.topicNotice(q)) })
+	if topic := c.topic(); topic != nil {
+		return topic.Run(env)
 	}
-	request := api.ConfigureRequest{Queue: c.Topic, Mode: "create", Preset: c.Preset, Options: optionsObject(c.Option)}
+	request := api.ConfigureRequest{Queue: c.Queue, Mode: "create", Preset: c.Preset, Options: optionsObject(c.Option)}
 	return c.report(env, func(broker *client.Client) (*table, error) {
 		got, err := broker.Configure(env.Ctx, request)
 		if !client.HasCode(err, "queue_exists") {
@@ -154,10 +167,17 @@ func (c *queueCreateCommand) Run(env *command.Env) error {
 			return configuredTable(&got), err
 		}
 		if !c.IfNotExists {
-			return nil, fmt.Errorf("queue %q exists; to change it, use queen queue convert NAME --preset %s", c.Topic, c.Preset)
+			return nil, c.existsError()
 		}
 		warnOfExisting(env, err)
-		q, err := broker.Queue(env.Ctx, c.Topic)
+		q, err := broker.Queue(env.Ctx, c.Queue)
 		return configuredTable(&api.QueueConfigured{Options: q.Options}), err
 	})
+}
+
+func (c *queueCreateCommand) existsError() error {
+	if c.Preset == "" {
+		return fmt.Errorf("queue %q exists; to change it, use queen queue set", c.Queue)
+	}
+	return fmt.Errorf("queue %q exists; to change it, use queen queue convert NAME --preset %s", c.Queue, c.Preset)
 }

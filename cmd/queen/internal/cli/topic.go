@@ -52,19 +52,14 @@ func (c *topicCreateCommand) Validate() error {
 }
 
 // Run creates a topic.
-func (c *topicCreateCommand) Run(env *command.Env) error { return c.create(env, func(*api.Queue) {}) }
-
-// create calls created if the topic is new.
-func (c *topicCreateCommand) create(env *command.Env, created func(*api.Queue)) error {
+func (c *topicCreateCommand) Run(env *command.Env) error {
 	return c.report(env, func(broker *client.Client) (*table, error) {
 		configs, err := configChanges(c.TopicConfig, nil)
 		if err != nil {
 			return nil, err
 		}
 		q, err := broker.CreateTopic(env.Ctx, c.Topic, api.TopicRequest{Partitions: orZero(c.Partitions), Configs: configs})
-		if err == nil {
-			created(&q)
-		} else if c.IfNotExists && client.HasCode(err, "queue_exists") {
+		if c.IfNotExists && client.HasCode(err, "queue_exists") {
 			warnOfExisting(env, err)
 			q, err = broker.Queue(env.Ctx, c.Topic)
 		}
