@@ -34,7 +34,7 @@ func TestQueueThatDeletesIdlePartitions(t *testing.T) {
 	s := idleSession{cliSession{T: t, http: readyPattern.FindStringSubmatch(b.ready)[2]}, storetest.Pool(t, storetest.OpenConfig(t, cfg))}
 	s.ok("queue set orders deleteIdlePartitionsSeconds=900 retryLimit=7", `"deleteIdlePartitionsSeconds":900`)
 
-	// A full configure keeps the option.
+	// A request without a mode keeps the options.
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+s.http+"/api/v1/configure", strings.NewReader(`{"queue":"orders"}`))
 	if err != nil {
 		t.Fatal(err)

@@ -166,7 +166,7 @@ func (s cliSession) hints() {
 
 	const workers = `"workerGroups":\["mailers","__QUEUE_MODE__"\]`
 	s.ok("queue create staffed --preset jobs workerGroups=mailers,__QUEUE_MODE__", workers)
-	s.ok("queue set staffed --replace retryLimit=1", workers)
+	s.ok("queue set staffed retryLimit=1", workers)
 	s.ok("topic describe staffed", `"queen.worker.groups":"mailers,__QUEUE_MODE__"`)
 	s.ok("topic alter-config staffed --set queen.worker.groups=a,b", `"queen.worker.groups":"a,b"`)
 	s.ok("queue get staffed", `"workerGroups":\["a","b"\]`)

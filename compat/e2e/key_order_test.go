@@ -30,8 +30,9 @@ func TestOrderAndOrderedAreOneSetting(t *testing.T) {
 	t.Parallel()
 	q := newJobQueue(t)
 	for _, c := range []struct{ mode, preset, options, want string }{ // each starts from order=key
-		{"replace", "", `{}`, "{key false}"},
-		{"replace", "", `{"ordered":false}`, "{key false}"},
+		{"", "", `{}`, "{key false}"},
+		{"replace", "", `{}`, "{ true}"},
+		{"replace", "", `{"ordered":false}`, "{ false}"},
 		{"replace", "", `{"ordered":true}`, "{ true}"},
 		{"replace", "jobs", `{"order":"partition"}`, "{ true}"},
 		{"replace", "", `{"order":"key","ordered":false}`, "{key false}"},

@@ -32,8 +32,7 @@ func deduplication() []comparison {
 	}
 }
 
-// configuredPush is a push load whose queue has further options. They must be options that a full
-// /configure keeps.
+// configuredPush is a push load whose queue has further options.
 type configuredPush struct {
 	*bench.Push
 	options string

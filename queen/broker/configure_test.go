@@ -118,7 +118,7 @@ func TestConcurrentOptionChangesRunOneAfterTheOther(t *testing.T) {
 	}{
 		"replace": {
 			configure("merge", "", `"order":"key"`), configure("replace", "", `"retryLimit":7`), nil,
-			func(o queen.QueueOptions) bool { return o.KeyOrder && o.RetryLimit == 7 },
+			func(o queen.QueueOptions) bool { return !o.KeyOrder && !o.Unordered && o.RetryLimit == 7 },
 		},
 		"preset": {
 			configure("merge", "", `"order":"key","deleteCompleted":true`), configure("merge", "jobs", ""), nil,

@@ -20,12 +20,11 @@ func TestDeliveryOptionsAndFields(t *testing.T) {
 	}
 	configure := func(options, want string) {
 		t.Helper()
-		expect("POST", "configure", `{"queue":"q","options":{`+options+`}}`, want)
+		expect("POST", "configure", `{"queue":"q","mode":"replace","options":{`+options+`}}`, want)
 	}
 	const all = `"maxDeliveries":5,"maxLeased":7,"ackMode":"cumulative","deadLetterQueue":false,"dlqAfterMaxRetries":false,"retentionEnabled":false`
 	configure(all, all)
-	configure(`"ackMode":null`, `"reset":["maxDeliveries","ackMode","deadLetterQueue","dlqAfterMaxRetries","retentionEnabled"]`)
-	configure(``, `"maxLeased":7`) // it is newer than the clients that send all options
+	configure(`"ackMode":null`, `"reset":["maxDeliveries","maxLeased","ackMode","deadLetterQueue","dlqAfterMaxRetries","retentionEnabled"]`)
 	configure(`"maxLeased":0`, `"maxLeased":0`)
 	configure(`"deadLetterQueue":false,"dlqAfterMaxRetries":true`, `"deadLetterQueue":false,"dlqAfterMaxRetries":true,"retentionEnabled":true`)
 	configure(`"storage":"Tiered"`, `"storage":"tiered"`)

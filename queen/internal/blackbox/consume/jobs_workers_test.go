@@ -384,9 +384,9 @@ func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
 			q.commitAs(q.name, 1)
 			q.Want([]queen.PushStatus{q.pushed("0", "a"), q.pushed("0", "b")}, []queen.PushStatus{queen.Queued, queen.Duplicate})
 		},
-		"also after a full configure": func(q topic) {
+		"also after another option has changed": func(q topic) {
 			q.withBacklog("", q.name)
-			got, err := q.Configure(q.T.Context(), q.name, queen.OptionsPatch{DeleteCompleted: new(true)})
+			got, err := q.Configure(q.T.Context(), q.name, queen.OptionsPatch{Merge: true, DeleteCompleted: new(true)})
 			q.Must(err)
 			q.Want(got.Queue.Options.WorkerGroups, []string{"", q.name})
 			q.completeAs("audit", "a1 b1")
