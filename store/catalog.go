@@ -44,8 +44,18 @@ type QueueRow struct {
 	AutoCreated  bool  `json:"auto_created"`  // as in NewQueue, until PrepareFirstID or topic_to_queue
 	Mirrored     bool  `json:"mirrored"`      // see Mirror
 	// FreeNumbers counts the numbers below Partitions that deleted partitions have left free.
-	FreeNumbers int `json:"free_numbers"`
+	FreeNumbers int    `json:"free_numbers"`
+	Intent      Intent `json:"intent"`
 }
+
+// Intent says whether somebody has chosen what a queue is for. A queue of an older release has neither of the values.
+type Intent string
+
+// The known intents.
+const (
+	IntentUnstated Intent = "unstated" // a first use or a bare request has created the queue, and nobody has configured it
+	IntentStated   Intent = "stated"
+)
 
 // Deleted reports whether the row is the tombstone of a deleted queue.
 func (q *QueueRow) Deleted() bool { return q.DeletedAt != nil }
@@ -152,14 +162,19 @@ type NewQueue struct {
 	Fixed      bool
 	Partitions int // 0 unless Fixed is set
 	QueueOptions
-	AutoCreated bool // created by a lookup; see PrepareFirstID and topic_to_queue
+	AutoCreated bool   // created by a lookup; see PrepareFirstID and topic_to_queue
+	Intent      Intent // if empty, it is stated unless AutoCreated is set
 }
 
 // CreateQueue creates a queue with the partitions "0" to "n-1", or returns ErrExists. A retry with
 // the same call id returns the first attempt's result.
 func (db *DB) CreateQueue(ctx context.Context, call uuid.UUID, q NewQueue) (QueueRow, error) {
+	columns := struct {
+		QueueOptions
+		Intent Intent `json:"intent,omitempty"`
+	}{q.withoutNulls(), q.Intent}
 	row, err := found(writeRows(ctx, db, db.admin, "create queue", pgx.RowTo[*QueueRow], queueCreateSQL,
-		call, q.Name, q.Fixed, q.Partitions, q.withoutNulls(), q.AutoCreated))
+		call, q.Name, q.Fixed, q.Partitions, columns, q.AutoCreated))
 	if errors.Is(err, ErrNotFound) {
 		return row, fmt.Errorf("create queue %q: %w", q.Name, ErrExists)
 	}

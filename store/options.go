@@ -73,12 +73,16 @@ type QueueOptions struct {
 
 	// WorkerGroups is never nil when read.
 	WorkerGroups []string `json:"worker_groups"`
+
+	// These are set while nobody has chosen the retry delays, or MaxDeliveries.
+	DefaultBackoff    bool `json:"default_backoff"`
+	DefaultDeliveries bool `json:"default_deliveries"`
 }
 
 // DedupMaxIDsNone as QueueOptions.DedupMaxIDs sets no limit.
 const DedupMaxIDsNone = math.MaxInt64
 
-// DefaultQueueOptions returns the table's defaults, which apply to an unconfigured HTTP queue.
+// DefaultQueueOptions returns the options of an unconfigured HTTP queue, as queue_insert stores them.
 func DefaultQueueOptions() QueueOptions {
 	return QueueOptions{
 		DedupWindowSeconds: 3600,
@@ -99,9 +103,11 @@ func DefaultQueueOptions() QueueOptions {
 		Compression:          "producer",
 
 		LeaseSeconds:    300,
-		RetryLimit:      3,
 		RetentionGroups: []string{},
 		WorkerGroups:    []string{},
+
+		RetryLimit: 8, RetryDelayMs: 1000, RetryBackoff: 2, RetryDelayMaxMs: 60_000, DefaultBackoff: true,
+		MaxDeliveries: 20, DefaultDeliveries: true,
 
 		Configs: map[string]string{},
 	}
@@ -160,8 +166,12 @@ type QueuePatch struct {
 	HoldFailed                  *bool     `json:"hold_failed,omitempty"`
 	WorkerGroups                *[]string `json:"worker_groups,omitempty"`
 
+	DefaultBackoff    *bool  `json:"default_backoff,omitempty"`
+	DefaultDeliveries *bool  `json:"default_deliveries,omitempty"`
+	Intent            Intent `json:"intent,omitempty"`
+
 	// Seen, unless it is nil, is the row from which the patch was derived. Configure returns ErrNotFound if
-	// its options, ID or Fixed have changed. For a missing queue, pass a row with only DefaultQueueOptions.
+	// its options, ID, Fixed or Intent have changed. For a missing queue, pass a row with only DefaultQueueOptions.
 	Seen *QueueRow `json:"-"`
 }
 
@@ -208,7 +218,7 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 	}
 	var seen *seenColumns
 	if p.Seen != nil {
-		seen = &seenColumns{p.Seen.withoutNulls(), p.Seen.ID, p.Seen.Fixed}
+		seen = &seenColumns{p.Seen.withoutNulls(), p.Seen.ID, p.Seen.Fixed, p.Seen.Intent}
 	}
 	type change struct {
 		After, Before QueueRow
@@ -223,8 +233,9 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 // each new partition, and can recur in a new database epoch.
 type seenColumns struct {
 	QueueOptions
-	ID    int64 `json:"id,omitempty"`
-	Fixed bool  `json:"fixed"`
+	ID     int64  `json:"id,omitempty"`
+	Fixed  bool   `json:"fixed"`
+	Intent Intent `json:"intent,omitempty"`
 }
 
 // withDefaults adds the default of each option that the JSON form of a patch omits.

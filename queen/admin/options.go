@@ -77,6 +77,9 @@ func (c Caller) configureFrom(ctx context.Context, name string, seen queen.Queue
 // asMerge adds the resets and the topic configs that a patch implies. seen is the queue to which it
 // applies, or zero.
 func asMerge(given queen.OptionsPatch, seen *queen.Queue) queen.OptionsPatch {
+	if !given.Merge {
+		given = given.Complete(new(queen.DefaultOptions()))
+	}
 	p := given
 	p.Merge, p.Configs = true, map[string]*string{}
 	if given.DedupWindowSeconds == nil && !given.Merge {

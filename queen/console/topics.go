@@ -128,7 +128,7 @@ func (c *Console) createTopic(r *request) error {
 }
 
 func (c *Console) createJobQueue(r *request) error {
-	name, patch := strings.TrimSpace(r.Get("queue")), queen.OptionsPatch{New: true, WorkerGroups: new(queueopt.ParseGroups(r.Get("workers")))}
+	name, patch := strings.TrimSpace(r.Get("queue")), queen.OptionsPatch{New: true, Merge: true, WorkerGroups: new(queueopt.ParseGroups(r.Get("workers")))}
 	if err := queueopt.ApplyPreset(&patch, queueopt.PresetJobs); err != nil {
 		return err
 	}

@@ -116,6 +116,10 @@ type QueueOptions struct {
 	// WorkerGroups names the groups that run the queue's jobs. Retention by consumption then waits for these
 	// and for RetentionGroups, whether or not they exist, and for no others. An empty name is the default group.
 	WorkerGroups []string
+	// DefaultBackoff means that nobody has set RetryDelayMs, RetryBackoff or RetryDelayMaxMs. See OptionsPatch.Complete.
+	DefaultBackoff bool
+	// DefaultDeliveries means that nobody has set MaxDeliveries, which then follows RetryLimit.
+	DefaultDeliveries bool
 }
 
 // TopicConfig returns the text of a topic config that was set for this topic or,
@@ -242,10 +246,32 @@ type OptionsPatch struct {
 	HoldFailed                  *bool
 	WorkerGroups                *[]string
 
+	// Complete sets these.
+	DefaultBackoff, DefaultDeliveries *bool
+
 	optionsPatchState //nolint:unused // reached through package private
 }
 
 type optionsPatchState = private.Field[private.OptionsPatch] //nolint:unused // reached through package private
+
+// Complete returns the patch with the changes that keep the defaults in base from overriding it. A chosen delay
+// neither grows nor is capped by default, and the default limit on deliveries leaves room for a chosen retry limit.
+// A patch that is complete stays as it is.
+func (p OptionsPatch) Complete(base *QueueOptions) OptionsPatch {
+	if p.DefaultBackoff != nil {
+		return p
+	}
+	chosen := p.RetryDelayMs != nil || p.RetryBackoff != nil
+	p.DefaultBackoff = new(base.DefaultBackoff && !chosen && p.RetryDelayMaxMs == nil)
+	if base.DefaultBackoff && chosen {
+		p.RetryBackoff, p.RetryDelayMaxMs = cmp.Or(p.RetryBackoff, new(0.0)), cmp.Or(p.RetryDelayMaxMs, new(int64(0)))
+	}
+	p.DefaultDeliveries = new(base.DefaultDeliveries && p.MaxDeliveries == nil)
+	if *p.DefaultDeliveries && p.RetryLimit != nil {
+		p.MaxDeliveries = new(model.DefaultDeliveriesFor(*p.RetryLimit))
+	}
+	return p
+}
 
 // Apply returns the patched options. For a new queue, pass its defaults as stored too.
 func (p OptionsPatch) Apply(stored, defaults QueueOptions) QueueOptions {
@@ -253,6 +279,7 @@ func (p OptionsPatch) Apply(stored, defaults QueueOptions) QueueOptions {
 	if p.Merge {
 		o = stored
 	}
+	p = p.Complete(&o)
 	if p.DedupWindowSeconds != nil {
 		o.WindowFrom = cmp.Or(p.WindowFrom, WindowConfigured)
 	}

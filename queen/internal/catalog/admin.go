@@ -101,6 +101,7 @@ func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queent
 		// Defaults cannot fill the gaps, because 0 is a valid retention, for example.
 		return queentype.Queue{}, fmt.Errorf("%w: only some options are set; start from queen.TopicOptions(), or leave all of them zero", model.ErrInvalidConfig)
 	}
+	queueopt.MarkChosen(&n.Options)
 	if err := n.Options.Validate(); err != nil {
 		return queentype.Queue{}, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/google/uuid"
 
@@ -29,7 +30,11 @@ func (adm *Admin) Configure(ctx context.Context, name string, p queentype.Option
 		if err := queueopt.Revise(ctx, &p, &current); err != nil {
 			return queentype.Configured{}, err
 		}
-		patch := p
+		base := current.Options
+		if !p.Merge && !p.Existing {
+			base = queueopt.DefaultOptions()
+		}
+		patch := p.Complete(&base)
 		if queueopt.HasHistory(&current, t.ReadByKafka) {
 			queueopt.KeepHistory(&patch, &current)
 		}
@@ -84,6 +89,17 @@ func (t *target) describe() queentype.Queue {
 	return q
 }
 
+// intentAfter returns the queue's intent once it has the patch.
+func (t *target) intentAfter(p *queentype.OptionsPatch) store.Intent {
+	switch {
+	case !t.isNew() && t.Queue.Intent != store.IntentUnstated:
+		return t.Queue.Intent
+	case len(p.Configs) > 0 || slices.ContainsFunc(queueopt.Options, func(o *queueopt.Option) bool { return o.In(p) }):
+		return store.IntentStated
+	}
+	return store.IntentUnstated
+}
+
 // findTarget reads a queue from PostgreSQL, and checks that it exists or is new if p requires that.
 func (adm *Admin) findTarget(ctx context.Context, name string, p *queentype.OptionsPatch) (target, error) {
 	rows, err := queueToConfigure(ctx, adm.db, targetQuery{name, autoCreatedOptions()})
@@ -117,7 +133,7 @@ func validateQueue(q *queentype.Queue) error {
 func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.OptionsPatch) (queentype.Configured, error) {
 	name, options := t.Queue.Name, p.Apply(queueopt.DefaultOptions(), queueopt.DefaultOptions())
 	patch := patchRow(p)
-	patch.Seen = &t.Queue
+	patch.Seen, patch.Intent = &t.Queue, t.intentAfter(&p)
 	mode := store.ConfigureReplace
 	switch {
 	case t.Unused:
@@ -131,7 +147,7 @@ func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.Optio
 	epoch := adm.db.Incarnation().Epoch
 	err := adm.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		if p.New && !t.Unused {
-			row, err = adm.db.CreateQueue(ctx, call, store.NewQueue{Name: name, QueueOptions: optionsRow(options)})
+			row, err = adm.db.CreateQueue(ctx, call, store.NewQueue{Name: name, QueueOptions: optionsRow(options), Intent: patch.Intent})
 			created = true
 			return err
 		}

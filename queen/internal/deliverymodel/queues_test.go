@@ -15,7 +15,7 @@ var partitionNames = []string{"a", "a", "a", "b"}
 func (s *sequence) ensureQueue(name string) *queue {
 	if s.queues[name] == nil {
 		s.queues[name] = &queue{
-			name: name, options: queen.QueueOptions{DedupWindowSeconds: 3600, RetryLimit: 3},
+			name: name, options: queen.DefaultOptions(),
 			partitions: map[string]*partition{}, groups: map[string]*group{}, deletedAt: map[string]int{}, shared: map[string]place{},
 			runs: map[groupJob]*run{},
 		}

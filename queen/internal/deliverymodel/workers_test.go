@@ -81,7 +81,7 @@ func (s *sequence) drainAndRetain() {
 // shareStart returns the step after which a new share group gets the messages of a queue.
 func (s *sequence) shareStart(q *queue) int {
 	o := &q.options
-	if reset := s.shareResets[s.groupName]; reset == "earliest" || reset == "" && (len(o.WorkerGroups) > 0 || o.Unordered || o.MaxDeliveries > 0) {
+	if reset := s.shareResets[s.groupName]; reset == "earliest" || reset == "" && (len(o.WorkerGroups) > 0 || o.Unordered || o.MaxDeliveries > 0 && !o.DefaultDeliveries) {
 		return 0
 	}
 	return s.now

@@ -74,16 +74,17 @@ var OptionSpecs = []*OptionSpec{
 		Section: SectionConsumers, Label: "Retry limit", Help: "How many times a failed message is redelivered to a group. The next failure dead-letters it.",
 	},
 	{
-		Field: "RetryDelayMs", Name: "retryDelay", Unit: Milliseconds, Max: 1000 * delaySecondsMax,
-		Section: SectionConsumers, Label: "Retry delay", Help: "How long a message waits after its first failure. In an ordered group, its partition waits too.",
+		Field: "RetryDelayMs", Name: "retryDelay", Default: DefaultRetryDelayMs, Unit: Milliseconds, Max: 1000 * delaySecondsMax,
+		Section: SectionConsumers, Label: "Retry delay",
+		Help: "How long a message waits after its first failure. In an ordered group, its partition waits too. Setting it or `retryBackoff` ends the defaults of `retryBackoff` and `retryDelayMax`.",
 	},
 	{
-		Field: "RetryBackoff", Name: "retryBackoff", Max: retryBackoffMax,
+		Field: "RetryBackoff", Name: "retryBackoff", Default: DefaultRetryBackoff, Max: retryBackoffMax,
 		Section: SectionConsumers, Label: "Retry backoff",
 		Help: "Multiplies the retry delay with each further failure. 0 and 1 keep it constant. With a higher value, a retry delay of 0 stands for 1 s.",
 	},
 	{
-		Field: "RetryDelayMaxMs", Name: "retryDelayMax", Unit: Milliseconds, Max: 1000 * delaySecondsMax,
+		Field: "RetryDelayMaxMs", Name: "retryDelayMax", Default: DefaultRetryDelayMaxMs, Unit: Milliseconds, Max: 1000 * delaySecondsMax,
 		Section: SectionConsumers, Label: "Longest retry delay", Help: "The limit of the retry delay. 0 stands for 90 days.",
 	},
 	{
@@ -133,9 +134,9 @@ var OptionSpecs = []*OptionSpec{
 		Help: "Keep ids available for acks at least this long. It deletes no messages.",
 	},
 	{
-		Field: "MaxDeliveries", Name: "maxDeliveries", Max: RetryLimitMax, Unlimited: true,
+		Field: "MaxDeliveries", Name: "maxDeliveries", Default: DefaultMaxDeliveries, Max: RetryLimitMax, Unlimited: true,
 		Section: SectionConsumers, Label: "Delivery limit",
-		Help: "Deliveries to one group before a message is dead-lettered, even if no failure was reported. The last permitted delivery holds only that message.",
+		Help: "Deliveries to one group before a message is dead-lettered, even if no failure was reported. The last permitted delivery holds only that message. The default rises with `retryLimit`.",
 	},
 	{
 		Field: "MaxLeased", Name: "maxLeased", Max: store.AckedMax, Unlimited: true,

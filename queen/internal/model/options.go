@@ -9,7 +9,12 @@ const (
 	DefaultMaxMessageBytes          = 1_048_588 // Apache Kafka's default
 	DefaultRetentionMs        int64 = -1
 	DefaultLeaseSeconds             = 300
-	DefaultRetryLimit               = 3
+	// A message that keeps failing is tried 9 times in about 3 minutes.
+	DefaultRetryLimit      = 8
+	DefaultRetryDelayMs    = 1000
+	DefaultRetryBackoff    = 2.0
+	DefaultRetryDelayMaxMs = 60_000
+	DefaultMaxDeliveries   = 20
 	// DefaultTimestampAfterMaxMs is an hour, as in Apache Kafka since 4.0.
 	DefaultTimestampAfterMaxMs int64 = 3_600_000
 	TopicRetentionMs           int64 = 7 * 24 * 3600 * 1000
@@ -17,6 +22,15 @@ const (
 	DefaultTombstoneRetentionMs int64   = 24 * 3600 * 1000 // Apache Kafka's delete.retention.ms
 	DefaultDirtyRatioMin        float64 = 0.5              // Apache Kafka's min.cleanable.dirty.ratio
 )
+
+// DefaultDeliveriesFor returns the default of MaxDeliveries, which leaves room for all retries and for some crashes.
+func DefaultDeliveriesFor(retryLimit int) int {
+	n := max(DefaultMaxDeliveries, retryLimit+DefaultMaxDeliveries-DefaultRetryLimit)
+	if n > RetryLimitMax {
+		return 0
+	}
+	return n
+}
 
 // The values of QueueOptions.DedupSource.
 const (

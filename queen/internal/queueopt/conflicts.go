@@ -221,8 +221,8 @@ func (r OptionRequest) subjects(c *conflict, o *queentype.QueueOptions) (subject
 	chosen := c.intended || r.Named(cause)
 	for _, key := range c.subjects {
 		subject := optionByKey(key)
-		// Apart from retryLimit, an option at its default is off, so nothing cancels it.
-		on := !subject.equal(o, &defaultOptions)
+		// Nothing cancels an option that is off. Only retryLimit is on in offOptions.
+		on := !subject.equal(o, &offOptions)
 		named := r.Named(subject) && (on || key == "retryLimit")
 		implied := !chosen && (r.Set(cause) || r.Set(subject)) && on && (c.unusual || !subject.inherited(o))
 		if named || implied {

@@ -14,7 +14,10 @@ import (
 
 func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 	t.Parallel()
-	rowless := []string{"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level", "Seen", "optionsPatchState"}
+	rowless := []string{
+		"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level", "Seen", "optionsPatchState",
+		"DefaultBackoff", "DefaultDeliveries", "Intent", "Declare",
+	}
 	structs := []reflect.Type{
 		reflect.TypeFor[queentype.QueueOptions](), reflect.TypeFor[store.QueueOptions](),
 		reflect.TypeFor[queentype.OptionsPatch](), reflect.TypeFor[store.QueuePatch](),

@@ -42,7 +42,7 @@ BEGIN
             INSERT INTO log_partitions (queue_id, number, name)
             SELECT p_queue, n, n::text FROM generate_series(v_queue.partitions, p_count - 1) n;
             UPDATE cluster SET catalog_version = catalog_version + 1 RETURNING catalog_version INTO v_version;
-            UPDATE queues q SET partitions = p_count, version = v_version,
+            UPDATE queues q SET partitions = p_count, version = v_version, intent = CASE q.intent WHEN 'unstated' THEN 'stated' ELSE q.intent END,
                    former_counts = q.former_counts || q.partitions, grown_at = clock_timestamp()
              WHERE q.id = p_queue RETURNING q.* INTO v_queue;
         END IF;

@@ -1,5 +1,5 @@
 -- partitions_ensure creates the named partitions of a queue that are missing, and returns the
--- queue's row. A missing queue is created as an HTTP queue with the table's defaults. A topic is
+-- queue's row. A missing queue is created as an HTTP queue with the default options. A topic is
 -- left unchanged.
 --
 -- Locks: the queue's row, new rows, then those of partitions_announce. Index: queues_name.
@@ -11,8 +11,7 @@ DECLARE
     v_queue queues;
 BEGIN
     LOOP
-        INSERT INTO queues (name, fixed) VALUES (p_queue, false)
-        ON CONFLICT (name) WHERE deleted_at IS NULL DO NOTHING;
+        PERFORM queue_insert(p_queue);
         SELECT x.* INTO v_queue FROM queues x WHERE x.name = p_queue AND x.deleted_at IS NULL FOR NO KEY UPDATE;
         EXIT WHEN FOUND;  -- retry if it was deleted between the two statements
     END LOOP;

@@ -39,9 +39,7 @@ BEGIN
     END IF;
     LOOP
         IF c_create THEN
-            INSERT INTO queues (name, fixed) VALUES (p_name, false)
-            ON CONFLICT (name) WHERE deleted_at IS NULL DO NOTHING;
-            v_created := FOUND;
+            v_created := queue_insert(p_name);
         END IF;
         SELECT q.* INTO v_before FROM queues q WHERE q.name = p_name AND q.deleted_at IS NULL FOR NO KEY UPDATE;
         EXIT WHEN FOUND OR NOT c_create;  -- retry if it was deleted between the two statements

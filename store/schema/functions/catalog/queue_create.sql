@@ -24,7 +24,8 @@ BEGIN
     IF v_answer IS NOT NULL THEN
         RETURN v_answer;
     END IF;
-    INSERT INTO queues AS x (name, fixed, partitions, auto_created) VALUES (p_name, p_fixed, p_partitions, p_auto)
+    INSERT INTO queues AS x (name, fixed, partitions, auto_created, intent)
+    VALUES (p_name, p_fixed, p_partitions, p_auto, CASE WHEN p_auto THEN 'unstated' ELSE 'stated' END)
     ON CONFLICT (name) WHERE deleted_at IS NULL DO NOTHING
     RETURNING x.* INTO v_queue;
     IF v_queue.id IS NULL THEN

@@ -11,6 +11,10 @@ DECLARE
     v_ids   bigint[];
 BEGIN
     SELECT q.* INTO v_queue FROM queues q WHERE q.id = p_queue AND q.auto_created AND q.deleted_at IS NULL AND q.former_counts = '{}';
+    IF v_queue.intent = 'unknown' THEN  -- an older release had other defaults for these
+        p_topic := p_topic || '{"retry_limit": 3, "retry_delay_ms": 0, "retry_backoff": 0, "retry_delay_max_ms": 0, "default_backoff": false,
+                                "max_deliveries": 0, "default_deliveries": false, "dedup_queue_wide": false}';
+    END IF;
     IF NOT FOUND OR p_topic IS NOT NULL AND to_jsonb(v_queue) <> to_jsonb(topic_defaults_apply(jsonb_populate_record(v_queue, p_topic), NULL)) THEN
         RETURN false;
     END IF;

@@ -12,11 +12,12 @@ DECLARE
     p record;
 BEGIN
     SELECT x.queue_id, x.start_offset, x.txns_start, q.worker_groups, q.workers || q.retention_groups || ARRAY(
-               SELECT chr(1) WHERE q.workers = '{}' AND (q.unordered OR q.max_deliveries > 0)
+               SELECT chr(1) WHERE q.workers = '{}' AND (q.unordered OR q.limited)
                   AND NOT EXISTS (SELECT FROM subscriptions b WHERE b.queue_id = x.queue_id AND b.protocol = 'http')) AS awaited,
            ARRAY(SELECT late_workers(p_partition) WHERE p_counted AND (q.delete_completed OR q.retention_groups <> '{}')) AS late INTO p
       FROM log_partitions x
-     CROSS JOIN LATERAL (SELECT y.worker_groups, y.retention_groups, y.delete_completed, y.unordered, y.max_deliveries, queue_workers(y) AS workers
+     CROSS JOIN LATERAL (SELECT y.worker_groups, y.retention_groups, y.delete_completed, y.unordered, queue_workers(y) AS workers,
+                                y.max_deliveries > 0 AND NOT y.default_deliveries AS limited
                            FROM queues y WHERE y.id = x.queue_id LIMIT 1) q
      WHERE x.id = p_partition;
     WITH lost AS MATERIALIZED (

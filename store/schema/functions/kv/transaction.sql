@@ -116,8 +116,7 @@ BEGIN
                   ORDER BY x.queue COLLATE "C", x.segment
         LOOP
             LOOP
-                INSERT INTO queues (name, fixed) VALUES (n.queue, false)
-                ON CONFLICT (name) WHERE deleted_at IS NULL DO NOTHING;
+                PERFORM queue_insert(n.queue);
                 SELECT q.* INTO v_queue FROM queues q WHERE q.name = n.queue AND q.deleted_at IS NULL FOR NO KEY UPDATE;
                 EXIT WHEN FOUND;  -- retry if it was deleted between the two statements
             END LOOP;

@@ -2,7 +2,7 @@
 -- subscribed there and starts at the given offsets; other partitions start at 0. The result is
 -- false, and nothing is stored, if another kind of group has the name. It is idempotent.
 --
--- In a queue with workerGroups, maxDeliveries or another order than by partition, a group without the config
+-- In a queue with workerGroups, a maxDeliveries of its own or another order than by partition, a group without the config
 -- share.auto.offset.reset starts at the oldest job instead.
 --
 -- Locks: the group's advisory lock, then the new rows. Indexes: cursors_group,
@@ -29,7 +29,7 @@ BEGIN
     IF NOT FOUND THEN
         RETURN true;
     END IF;
-    IF (SELECT q.worker_groups <> '{}' OR q.unordered OR q.max_deliveries > 0 FROM queues q WHERE q.id = p_queue)
+    IF (SELECT q.worker_groups <> '{}' OR q.unordered OR q.max_deliveries > 0 AND NOT q.default_deliveries FROM queues q WHERE q.id = p_queue)
        AND NOT EXISTS (SELECT FROM group_configs c WHERE c.group_name = p_group AND c.configs ? 'share.auto.offset.reset') THEN
         p_offsets := ARRAY(SELECT COALESCE((SELECT p.start_offset FROM log_partitions p WHERE p.id = u.id), 0)
                              FROM unnest(p_partitions) WITH ORDINALITY u(id, i) ORDER BY u.i);

@@ -47,7 +47,7 @@ BEGIN
     END IF;
     IF p_configs IS NOT NULL THEN
         UPDATE cluster SET catalog_version = catalog_version + 1 RETURNING catalog_version INTO v_version;
-        UPDATE queues q SET mirrored = true, auto_created = false, version = v_version WHERE q.id = p_queue;
+        UPDATE queues q SET mirrored = true, auto_created = false, intent = 'stated', version = v_version WHERE q.id = p_queue;
         INSERT INTO mirrors (queue_id, source_cluster, source_topic, configs) VALUES (p_queue, p_cluster, p_topic, p_configs);
     END IF;
     RETURN 'ok';
