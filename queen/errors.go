@@ -36,6 +36,8 @@ var (
 	ErrUnknownPartition = model.ErrUnknownPartition
 	// ErrQueueExists: the name is taken.
 	ErrQueueExists = model.ErrQueueExists
+	// ErrQueueConflict is the ErrPolicy of a declaration that an existing queue contradicts.
+	ErrQueueConflict = model.ErrQueueConflict
 	// ErrInvalidName: a name is empty, too long or has invalid characters.
 	ErrInvalidName = model.ErrInvalidName
 	// ErrInvalidPartitions: a partition count is out of range.

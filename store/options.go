@@ -193,9 +193,12 @@ const (
 	ConfigureMerge                         // omitted options are kept; a missing queue is created
 	ConfigureExisting                      // omitted options are kept; a missing queue is ErrNotFound
 	ConfigureUnused                        // an unused auto-created topic is configured like a new queue; any other is ErrNotFound
+	ConfigureConvert                       // the same for a topic that may have records
 )
 
-var configureModes = map[ConfigureMode]string{ConfigureReplace: "replace", ConfigureMerge: "merge", ConfigureExisting: "existing", ConfigureUnused: "unused"}
+var configureModes = map[ConfigureMode]string{
+	ConfigureReplace: "replace", ConfigureMerge: "merge", ConfigureExisting: "existing", ConfigureUnused: "unused", ConfigureConvert: "convert",
+}
 
 // Configure applies a patch under the queue's row lock. It returns the row after and before the
 // change, and whether it created the queue. For a new queue, before holds the defaults. If the
@@ -207,7 +210,7 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 		p.WindowFrom = &configured
 	}
 	options, err := json.Marshal(p)
-	if err == nil && (mode == ConfigureReplace || mode == ConfigureUnused) {
+	if err == nil && (mode == ConfigureReplace || mode == ConfigureUnused || mode == ConfigureConvert) {
 		options, err = withDefaults(options)
 	}
 	if err != nil {

@@ -21,6 +21,11 @@ import (
 // On a Kafka topic, an option that is set or reset overrides the cluster-wide default, whatever its
 // value. To inherit the default again, call AlterConfigs with a nil value.
 func (c Caller) Configure(ctx context.Context, name string, p queen.OptionsPatch) (queen.Configured, error) {
+	if p.Declare {
+		// A conflict describes the queue, and a conversion changes it.
+		p.Declare = c.Can(DescribeQueue, name, "")
+		p.New = p.New || !p.Declare || !c.Can(AlterQueueConfigs, name, "")
+	}
 	var err error
 	switch {
 	case p.Existing:

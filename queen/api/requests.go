@@ -11,7 +11,7 @@ type ConfigureRequest struct {
 	Namespace string `json:"namespace,omitempty"`
 	Task      string `json:"task,omitempty"`
 	// Mode is empty or "merge" to keep the omitted options, or "replace" to reset them. With "create", the
-	// request fails if the queue exists.
+	// request fails if the queue exists. "declare" also converts a queue that nobody has configured.
 	Mode    string          `json:"mode,omitempty"`
 	Options json.RawMessage `json:"options,omitempty"` // an object
 	// Preset names a set of values for the omitted options: "jobs".

@@ -34,7 +34,7 @@ type configureBody struct {
 
 // configure serves POST /api/v1/configure {"queue", "options"?, "preset"?, "mode"?}. An omitted or null option
 // keeps its value. With "mode":"replace" it returns to its default, and is listed under "reset" in the response if
-// that changed it. With "mode":"create", the queue must be new.
+// that changed it. With "mode":"create", the queue must be new. For "mode":"declare", see queen.OptionsPatch.Declare.
 func (s *Server) configure(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -70,7 +70,7 @@ func (s *Server) configure(x *exchange) (response, error) {
 	request := queueopt.PatchRequest(&given)
 	request.Set = queueopt.PatchRequest(&c.patch).Set
 	lookedUp := lookupWarning(&got)
-	c.patch.New = c.patch.New && lookedUp == "" // the topic may have groups
+	c.patch.New = got.Created && lookedUp == "" // the topic may have groups
 	warnings := append(request.Warnings(&got.Queue), lookedUp, queueopt.HistoryWarning(&c.patch, &got.Queue), x.caller.KindWarning(ctx, c.queue, &c.patch))
 	warnings = append(warnings, s.workerWarnings(ctx, x, &got.Before, &got.Queue)...)
 	o := &got.Queue.Options
@@ -88,8 +88,11 @@ func (s *Server) workerWarnings(ctx context.Context, x *exchange, before *queen.
 		func(queue, group string) bool { return x.caller.Can(admin.DescribeLag, queue, group) })...)
 }
 
-// lookupWarning says that the new queue has replaced an unused topic. Any other new queue has no partitions.
+// lookupWarning says that a queue was converted, or that the new queue has replaced an unused topic. Any other new queue has no partitions.
 func lookupWarning(got *queen.Configured) string {
+	if got.Converted {
+		return fmt.Sprintf("%q existed, but nobody had configured it. It now has the declared options, and keeps its messages", got.Queue.Name)
+	}
 	if !got.Created || got.Queue.Partitions == 0 {
 		return ""
 	}
@@ -141,9 +144,9 @@ func (c *configureBody) member(r *reader, name string) error {
 	case "mode":
 		v, err := r.optional()
 		if v != "" {
-			v, err = keyword(v, "replace", "merge", "create")
+			v, err = keyword(v, "replace", "merge", "create", "declare")
 		}
-		c.patch.Merge, c.patch.New = v != "replace", v == "create"
+		c.patch.Merge, c.patch.New, c.patch.Declare = v != "replace", v == "create", v == "declare"
 		return err
 	case "preset":
 		v, err := r.optional()

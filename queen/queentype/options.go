@@ -195,6 +195,10 @@ type OptionsPatch struct {
 	Existing bool
 	// New returns ErrQueueExists instead of changing an existing queue.
 	New bool
+	// Declare is New, except that it converts a queue whose kind and options nobody has chosen, and keeps its messages.
+	// It returns ErrQueueConflict if the queue was made as something else, or if its readers rule a conversion out.
+	// With New as well, it converts nothing. It requires Merge.
+	Declare bool
 	// Validate returns the result without storing it.
 	Validate bool
 
@@ -304,7 +308,8 @@ var applyFields = model.FieldCopier[QueueOptions, OptionsPatch]("WindowFrom", "C
 
 // Configured is the result of a configure request.
 type Configured struct {
-	Queue   Queue        // after the change
-	Before  QueueOptions // read under the same row lock; the defaults if Created
-	Created bool         // the queue did not exist, or only as an unused auto-created topic
+	Queue     Queue        // after the change
+	Before    QueueOptions // read under the same row lock; the defaults if Created
+	Created   bool         // the queue did not exist, or only as an unused auto-created topic
+	Converted bool         // a declaration has changed a queue that nobody had configured
 }

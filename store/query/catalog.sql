@@ -125,6 +125,19 @@ SELECT queue_json(to_jsonb(q)) AS queue, topic_unused(p_queue => q.id, p_topic =
        EXISTS (SELECT FROM kafka_groups(p_queue => q.id)) AS read_by_kafka
   FROM queues q WHERE q.name = @name AND q.deleted_at IS NULL
 
+-- name: queue_readers
+-- The orders of a queue's groups, with 'kafka' for a group of Kafka clients.
+-- Locks: none. Indexes: log_partitions_queue_id_number_key and the primary keys.
+-- Engine: read on the read pool, to list the readers of a queue.
+SELECT CASE WHEN b.kind = 'share' OR b.protocol = 'kafka' THEN 'kafka' WHEN b.key_order THEN 'key' WHEN b.kind = 'unordered' THEN 'none' ELSE 'partition' END
+  FROM subscriptions b WHERE b.queue_id = @queue
+ UNION
+SELECT 'kafka' FROM kafka_subscriptions k WHERE k.queue_id = @queue
+ UNION
+SELECT 'kafka' FROM log_partitions p
+ CROSS JOIN LATERAL (SELECT FROM cursors c WHERE c.partition_id = p.id AND c.kafka LIMIT 1) c
+ WHERE p.queue_id = @queue AND (SELECT q.fixed FROM queues q WHERE q.id = @queue)
+
 -- name: topic_defaults
 -- The cluster-wide topic defaults, as one object of values by topic config name.
 SELECT COALESCE(jsonb_object_agg(name, value), '{}') FROM topic_defaults

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/google/uuid"
 
@@ -26,7 +25,7 @@ func (adm *Admin) Configure(ctx context.Context, name string, p queentype.Option
 		if err != nil {
 			return queentype.Configured{}, err
 		}
-		current := t.describe()
+		current := t.describe(&p)
 		if err := queueopt.Revise(ctx, &p, &current); err != nil {
 			return queentype.Configured{}, err
 		}
@@ -44,7 +43,7 @@ func (adm *Admin) Configure(ctx context.Context, name string, p queentype.Option
 			}
 			patch.KeyOrder = new(false)
 		}
-		c := queentype.Configured{Queue: current, Before: current.Options, Created: t.isNew()}
+		c := queentype.Configured{Queue: current, Before: current.Options, Created: t.isNew(), Converted: t.isConverted(&p)}
 		c.Queue.Options = patch.Apply(c.Before, queueopt.DefaultOptions())
 		if err := validateQueue(&c.Queue); err != nil || p.Validate {
 			return c, err
@@ -71,6 +70,9 @@ type target struct {
 	ReadByKafka bool
 }
 
+// isConverted reports whether p, which findTarget has accepted, is a declaration of an existing queue.
+func (t *target) isConverted(p *queentype.OptionsPatch) bool { return p.Declare && !t.isNew() }
+
 type targetQuery struct {
 	Name  string
 	Topic store.QueueOptions
@@ -81,9 +83,9 @@ var queueToConfigure = store.Query[targetQuery, target]("queue_to_configure")
 func (t *target) isNew() bool { return t.Queue.ID == 0 || t.Unused }
 
 // describe returns the queue to which the patch applies.
-func (t *target) describe() queentype.Queue {
+func (t *target) describe(p *queentype.OptionsPatch) queentype.Queue {
 	q := describeRow(t.Queue)
-	if t.isNew() {
+	if t.isNew() || t.isConverted(p) && q.Fixed {
 		q.Fixed, q.Options = false, queueopt.DefaultOptions()
 	}
 	return q
@@ -94,7 +96,7 @@ func (t *target) intentAfter(p *queentype.OptionsPatch) store.Intent {
 	switch {
 	case !t.isNew() && t.Queue.Intent != store.IntentUnstated:
 		return t.Queue.Intent
-	case len(p.Configs) > 0 || slices.ContainsFunc(queueopt.Options, func(o *queueopt.Option) bool { return o.In(p) }):
+	case namesAnything(p):
 		return store.IntentStated
 	}
 	return store.IntentUnstated
@@ -113,13 +115,17 @@ func (adm *Admin) findTarget(ctx context.Context, name string, p *queentype.Opti
 	}
 	t := rows[0]
 	t.Unused = t.Unused && !p.Existing // a request that cannot create a queue means the topic
-	switch {
-	case !p.New || t.Unused:
+	if !p.New && !p.Declare || t.Unused {
 		return t, nil
-	case t.ReadByKafka:
-		return t, fmt.Errorf("%w: %q", queueopt.ErrExistsForKafka, name)
 	}
-	return t, fmt.Errorf("%w: %q", model.ErrQueueExists, name)
+	err = fmt.Errorf("%w: %q", model.ErrQueueExists, name)
+	if t.ReadByKafka {
+		err = fmt.Errorf("%w: %q", queueopt.ErrExistsForKafka, name)
+	}
+	if p.Declare {
+		err = adm.checkDeclaration(ctx, &t, p, err)
+	}
+	return t, err
 }
 
 func validateQueue(q *queentype.Queue) error {
@@ -138,6 +144,8 @@ func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.Optio
 	switch {
 	case t.Unused:
 		mode = store.ConfigureUnused
+	case t.isConverted(&p) && t.Queue.Fixed:
+		mode = store.ConfigureConvert
 	case p.Merge || p.Existing:
 		mode = store.ConfigureMerge
 	}
@@ -146,7 +154,7 @@ func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.Optio
 	var created bool
 	epoch := adm.db.Incarnation().Epoch
 	err := adm.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		if p.New && !t.Unused {
+		if (p.New || p.Declare) && t.Queue.ID == 0 {
 			row, err = adm.db.CreateQueue(ctx, call, store.NewQueue{Name: name, QueueOptions: optionsRow(options), Intent: patch.Intent})
 			created = true
 			return err
@@ -164,7 +172,7 @@ func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.Optio
 	}
 	adm.catalog.ownChanges.Add(1)
 	adm.catalog.update(ctx, epoch, row)
-	return queentype.Configured{Queue: describeRow(row), Before: t.describe().Options, Created: created || t.Unused}, nil
+	return queentype.Configured{Queue: describeRow(row), Before: t.describe(&p).Options, Created: created || t.Unused, Converted: t.isConverted(&p)}, nil
 }
 
 // update applies the row that a change returned, if the queue is cached. It waits for a load in

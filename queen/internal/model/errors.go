@@ -31,6 +31,8 @@ var (
 	ErrUnknownPartition = errors.New("unknown partition")
 	// ErrQueueExists: the name is taken.
 	ErrQueueExists = errors.New("queue already exists")
+	// ErrQueueConflict is the ErrPolicy of a declaration that an existing queue contradicts.
+	ErrQueueConflict error = policyError("queue conflict")
 	// ErrInvalidName: a name is empty, too long or has invalid characters.
 	ErrInvalidName = errors.New("invalid name")
 	// ErrInvalidPartitions: a partition count is out of range.

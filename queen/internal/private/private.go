@@ -37,7 +37,8 @@ func DeadLetterOf(owner interface{ pointer() *DeadLetter }) *DeadLetter { return
 
 // OptionsPatch is the state of a queentype.OptionsPatch.
 type OptionsPatch struct {
-	PresetDeletes bool // DeleteCompleted comes from a preset, and not from the user
+	Preset        string // the name of the preset that it includes, if any
+	PresetDeletes bool   // DeleteCompleted comes from a preset, and not from the user
 }
 
 // OptionsPatchOf returns the state of owner.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 )
 
@@ -81,6 +82,34 @@ func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset 
 		verb = "queue convert" // existing groups would keep their order
 	}
 	return keptWarning(q, current, model.Command(verb, args, flags))
+}
+
+// ExpiresByDefault reports whether a topic deletes old messages although nobody has set its retention.
+func ExpiresByDefault(q *queentype.Queue) bool {
+	o := &q.Options
+	return q.Fixed && o.CleanupDelete && !o.RetentionDisabled && o.RetentionMs >= 0 && o.Configs["retention.ms"] == ""
+}
+
+// ConvertCommand returns the command that gives a queue and its groups the options of a declaration.
+func ConvertCommand(q *queentype.Queue, declared *queentype.OptionsPatch) string {
+	preset := private.OptionsPatchOf(declared).Preset
+	byPreset, _ := withPreset(q, queentype.OptionsPatch{}, preset)
+	wanted := declared.Apply(q.Options, q.Options)
+	if ExpiresByDefault(q) && declared.RetentionMs == nil {
+		wanted.RetentionMs = model.DefaultRetentionMs
+	}
+	var flags []string
+	if preset != "" {
+		flags = model.Flag("preset", preset)
+	}
+	args := []string{q.Name}
+	for _, o := range Options {
+		differs := !o.equal(&wanted, &byPreset) || o.Name == model.RetentionSeconds && ExpiresByDefault(q)
+		if differs && o.Name != "" && o.Name != "ordered" && !o.TopLevel {
+			args = append(args, o.assignment(&wanted))
+		}
+	}
+	return model.Command("queue convert", args, flags)
 }
 
 // withPreset returns a queue's options after a patch and a preset, which may be empty.

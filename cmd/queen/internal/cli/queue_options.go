@@ -130,7 +130,7 @@ type queueCreateCommand struct {
 
 	Partitions  *int     `short:"p" placeholder:"N" help:"Run queen topic create with this number of partitions instead."`
 	TopicConfig []string `short:"c" sep:"none" placeholder:"NAME=VALUE" help:"Run queen topic create with this topic config instead. Can be repeated."`
-	IfNotExists bool     `help:"If the queue exists, show it instead of failing, and warn if its options differ."`
+	IfNotExists bool     `help:"Accept an existing queue of this kind, and warn if its options differ. Convert one that nobody has configured."`
 	Preset      string   `placeholder:"NAME" help:"Start from the options of a preset. jobs sets unordered groups, retries for 12 hours and the deletion of completed messages."`
 }
 
@@ -159,6 +159,9 @@ func (c *queueCreateCommand) Run(env *command.Env) error {
 		return topic.Run(env)
 	}
 	request := api.ConfigureRequest{Queue: c.Queue, Mode: "create", Preset: c.Preset, Options: optionsObject(c.Option)}
+	if c.IfNotExists && (c.Preset != "" || c.Option != nil) {
+		request.Mode = "declare"
+	}
 	return c.report(env, func(broker *client.Client) (*table, error) {
 		got, err := broker.Configure(env.Ctx, request)
 		if !client.HasCode(err, "queue_exists") {

@@ -20,45 +20,64 @@ type Creator struct {
 	Log               *slog.Logger
 }
 
-// Create creates the queues that are missing, and logs how the others differ. It creates none
-// unless it accepts all. If all exist it writes nothing, so that a broker starts on a full disk.
+// Create creates the queues that are missing, converts those that nobody has configured, and logs how the others differ.
+// It creates none unless it accepts all. Otherwise it writes nothing, so that a broker starts on a full disk.
 func (c Creator) Create(ctx context.Context, all []*Queue) error {
-	var missing []*Queue
+	var changed []*Queue
 	var checked, created admin.TopicNames
 	for _, d := range all {
-		err := c.compare(ctx, d)
-		if errors.Is(err, queen.ErrUnknownQueue) {
-			missing = append(missing, d)
+		_, err := c.Admin.AlterConfigs(ctx, d.name, nil) // reads it from PostgreSQL
+		if errors.Is(err, queen.ErrUnknownQueue) || err == nil && !d.topic {
 			_, err = c.create(ctx, d, &checked, true)
+			if err == nil {
+				changed = append(changed, d)
+				continue
+			}
 		}
-		if err != nil && !errors.Is(err, queen.ErrQueueExists) {
+		if err := c.explain(ctx, d, err); err != nil {
 			return d.wrap(err)
 		}
 	}
-	for _, d := range missing {
-		q, err := c.create(ctx, d, &created, false)
-		if err == nil {
+	for _, d := range changed {
+		got, err := c.create(ctx, d, &created, false)
+		switch {
+		case err != nil: // another broker may be starting too
+			if err := c.explain(ctx, d, err); err != nil {
+				return d.wrap(err)
+			}
+			continue
+		case got.Converted:
+			c.Log.InfoContext(ctx, "converted a declared queue that nobody had configured", "queue", d.name)
+		default:
 			c.Log.InfoContext(ctx, "created a declared queue", "queue", d.name)
-			c.warn(ctx, "a declared queue has settings that conflict", d, queueopt.OptionWarnings(&q))
-		} else if errors.Is(err, queen.ErrQueueExists) { // another broker starts too
-			err = c.compare(ctx, d)
 		}
-		if err != nil {
-			return d.wrap(err)
-		}
+		c.warn(ctx, "a declared queue has settings that conflict", d, queueopt.OptionWarnings(&got.Queue))
 	}
 	return nil
 }
 
-func (c Creator) create(ctx context.Context, d *Queue, names *admin.TopicNames, dryRun bool) (queen.Queue, error) {
+// explain logs how an existing queue differs from its declaration. It returns err if that means anything else.
+// A conflict does not stop the broker, because the command that resolves it needs one.
+func (c Creator) explain(ctx context.Context, d *Queue, err error) error {
+	switch {
+	case errors.Is(err, queen.ErrQueueConflict):
+		c.Log.ErrorContext(ctx, "a queue contradicts its declaration, and is not changed", "queue", d.name, "error", err)
+		return nil
+	case err == nil, errors.Is(err, queen.ErrQueueExists):
+		return c.compare(ctx, d)
+	}
+	return err
+}
+
+func (c Creator) create(ctx context.Context, d *Queue, names *admin.TopicNames, dryRun bool) (queen.Configured, error) {
 	if d.topic {
 		topic := queen.NewQueue{Name: d.name, Partitions: cmp.Or(d.partitions, c.DefaultPartitions), Options: d.options, Validate: dryRun}
-		return c.Admin.CreateQueue(ctx, admin.NewTopic{NewQueue: topic, Names: names})
+		q, err := c.Admin.CreateQueue(ctx, admin.NewTopic{NewQueue: topic, Names: names})
+		return queen.Configured{Queue: q}, err
 	}
 	patch := d.patch
-	patch.New, patch.Validate = true, dryRun
-	configured, err := c.Admin.Configure(ctx, d.name, patch)
-	return configured.Queue, err
+	patch.Merge, patch.Declare, patch.Validate = true, true, dryRun
+	return c.Admin.Configure(ctx, d.name, patch)
 }
 
 // compare logs the declared settings that the existing queue lacks.

@@ -45,7 +45,7 @@ export class Producer {
     /** @type {{ created?: boolean, warning?: string }} */
     let response;
     try {
-      response = await this.#call("configure", { queue, mode: "create", preset: "jobs", options }, { harmless: true });
+      response = await this.#call("configure", { queue, mode: "declare", preset: "jobs", options }, { harmless: true });
     } catch (error) {
       const exists = () => this.#call(`resources/queues/${encodeURIComponent(queue)}`, undefined).catch(() => false);
       if (

@@ -1,20 +1,21 @@
--- queue_configure changes a queue's options. p_mode is 'replace', 'merge', 'existing' or 'unused'.
+-- queue_configure changes a queue's options. p_mode is 'replace', 'merge', 'existing', 'unused' or 'convert'.
 -- The first two create a missing queue, unless p_seen has an id.
 --
 -- p_options holds columns by name; the others keep their values. p_configs is merged
--- into the topic configs, or replaces them in the modes 'replace' and 'unused'; a null removes a config.
+-- into the topic configs, or replaces them in the modes 'replace', 'unused' and 'convert'; a null removes a config.
 -- The change is made under the row lock, so concurrent merges keep each other's keys.
 --
 -- p_seen, unless it is null, holds the columns from which the caller derived the change. They must be unchanged.
 -- In the mode 'unused', the queue must be an unused topic. It becomes a queue whose only partition is the default one, as if
 -- the lookup had come second. If that is not possible, pushes and Kafka records of one key would go to different partitions.
 -- It then stays a topic until a push names a partition (see topic_to_queue), unless its new options exclude Kafka clients.
+-- The mode 'convert' does the same to a topic that may have records, and keeps them.
 --
 -- It returns {after, before, created}, or JSON null if the queue does not exist or fails one of these conditions.
 -- A retry with the same p_call returns the result of the first attempt.
 --
--- Locks: the call's advisory lock, the queue's row, an unused topic's partitions in ascending id, those of
--- queue_options_set, then the row of calls. Indexes: queues_name and those of topic_unused.
+-- Locks: the call's advisory lock, the queue's row, a converted topic's partitions in ascending id, those of
+-- queue_options_set, then the row of calls. Indexes: queues_name and those of topic_convert.
 CREATE FUNCTION queue_configure(
     p_call     uuid,
     p_name     text,
@@ -28,7 +29,7 @@ SET search_path FROM CURRENT
 AS $$
 DECLARE
     c_create  CONSTANT boolean := p_mode IN ('replace', 'merge') AND p_seen -> 'id' IS NULL;
-    c_unused  CONSTANT boolean := p_mode = 'unused';
+    c_convert CONSTANT boolean := p_mode IN ('unused', 'convert');
     v_answer  jsonb := call_begin(p_call);
     v_before  queues;
     v_new     queues;
@@ -44,17 +45,17 @@ BEGIN
         SELECT q.* INTO v_before FROM queues q WHERE q.name = p_name AND q.deleted_at IS NULL FOR NO KEY UPDATE;
         EXIT WHEN FOUND OR NOT c_create;  -- retry if it was deleted between the two statements
     END LOOP;
-    IF c_unused THEN
+    IF c_convert THEN
         PERFORM FROM log_partitions p WHERE p.queue_id = v_before.id ORDER BY p.id FOR NO KEY UPDATE;
     END IF;
     IF v_before.id IS NULL
        OR NOT v_created AND to_jsonb(v_before) <> to_jsonb(jsonb_populate_record(v_before, p_seen))
-       OR c_unused AND NOT topic_unused(v_before.id, NULL) THEN
+       OR p_mode = 'unused' AND NOT topic_convert(v_before.id, NULL) THEN
         v_answer := 'null';
     ELSE
         v_new := jsonb_populate_record(v_before, p_options);
-        v_new.configs := jsonb_strip_nulls(CASE WHEN p_mode = 'replace' OR c_unused THEN '{}' ELSE v_before.configs END || p_configs);
-        IF c_unused THEN
+        v_new.configs := jsonb_strip_nulls(CASE WHEN p_mode = 'replace' OR c_convert THEN '{}' ELSE v_before.configs END || p_configs);
+        IF c_convert THEN
             UPDATE log_partitions p SET name = 'Default' WHERE p.queue_id = v_new.id AND v_new.partitions = 1;
             IF FOUND OR v_new.delete_idle_partitions_seconds > 0 THEN
                 UPDATE queues q SET fixed = false, auto_created = false WHERE q.id = v_new.id;

@@ -72,12 +72,14 @@ class Producer:
         self._brokers, self._timeout, self._retry_for = brokers, timeout, retry_for
 
     def declare(self, queue: str, options: Mapping[str, Any] | None = None) -> bool:
-        """Create a job queue, and return whether it is new. An existing queue stays as it is.
+        """Create a job queue, and return whether it is new.
+
+        A queue that a first push created is converted. One that was set up as something else raises a `BrokerError`.
 
         `options` has the names and units of the manual, as in `{"order": "key", "retryDelay": "30s"}`.
         A duration may also be a `timedelta`.
         """
-        body = {"queue": queue, "mode": "create", "preset": "jobs", "options": dict(options or {})}
+        body = {"queue": queue, "mode": "declare", "preset": "jobs", "options": dict(options or {})}
         try:
             response = self._call(
                 "configure", json.dumps(body, default=lambda d: f"{milliseconds(d)}ms").encode(), harmless=True

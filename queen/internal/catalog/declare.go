@@ -1,0 +1,58 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+// kafkaReaders stands beside the orders in the result of queueReaders.
+const kafkaReaders = "kafka"
+
+var queueReaders = store.Query[struct{ Queue int64 }, string]("queue_readers")
+
+// checkDeclaration returns nil if a declaration may convert the existing queue. Otherwise it returns an ErrQueueConflict,
+// or errExists if the queue can serve as it is.
+//
+// A group that begins after this check keeps the order with which it began, so the check needs no lock.
+func (adm *Admin) checkDeclaration(ctx context.Context, t *target, p *queentype.OptionsPatch, errExists error) error {
+	q := describeRow(t.Queue)
+	declared := p.Apply(q.Options, q.Options)
+	order, wanted := model.OrderOf(q.Options.Unordered, q.Options.KeyOrder), model.OrderOf(declared.Unordered, declared.KeyOrder)
+	expires := queueopt.ExpiresByDefault(&q) && p.RetentionMs == nil
+	conflict := func(reason string) error {
+		return fmt.Errorf("%w: %q %s. Declare another name, or convert it and keep its messages: %s",
+			model.ErrQueueConflict, q.Name, reason, queueopt.ConvertCommand(&q, p))
+	}
+	switch stated := t.Queue.Intent == store.IntentStated; {
+	case stated && expires:
+		return conflict("was set up as a Kafka topic, which deletes old messages even if they are unfinished")
+	case stated && order != wanted:
+		return conflict(fmt.Sprintf("was set up with order=%s, but is declared with order=%s", order, wanted))
+	case t.Queue.Intent != store.IntentUnstated, !expires && !namesAnything(p):
+		return errExists
+	}
+	readers, err := queueReaders(ctx, adm.db, struct{ Queue int64 }{q.ID})
+	switch {
+	case err != nil:
+		return dbcall.Wrap("list the queue's readers", err)
+	case q.Fixed && slices.Contains(readers, kafkaReaders):
+		return conflict("is a topic that a Kafka group reads")
+	case order != wanted && slices.ContainsFunc(readers, func(r string) bool { return r != wanted && r != kafkaReaders }):
+		return conflict("has a group that does not read it with order=" + wanted)
+	case p.New:
+		return conflict("exists with the default options, which this user may not change")
+	}
+	return nil
+}
+
+// namesAnything reports whether a patch sets an option or a topic config.
+func namesAnything(p *queentype.OptionsPatch) bool {
+	return len(p.Configs) > 0 || slices.ContainsFunc(queueopt.Options, func(o *queueopt.Option) bool { return o.In(p) })
+}
