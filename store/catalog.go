@@ -195,8 +195,7 @@ func (o QueueOptions) withoutNulls() QueueOptions {
 	return o
 }
 
-// PrepareFirstID gives an auto-created topic a dedup window, unless it has been configured or
-// written to. Only the first call has an effect.
+// PrepareFirstID gives a topic a dedup window, unless somebody has set one. Only the first call has an effect.
 func (db *DB) PrepareFirstID(ctx context.Context, queueID int64, windowSeconds int) error {
 	_, err := writeRows(ctx, db, db.admin, "set the default dedup window", pgx.RowTo[bool], queueFirstIDSQL, queueID, windowSeconds)
 	return err

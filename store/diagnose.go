@@ -21,7 +21,10 @@ var (
 	anonymousBypassSQL   = statement("anonymous_bypass")
 )
 
-var keyWarningsSQL = statement("key_warnings_all")
+var (
+	keyWarningsSQL          = statement("key_warnings_all")
+	partitionScopeTopicsSQL = statement("partition_scope_topics")
+)
 
 // KeyWarning describes writers of a queue that disagree on the partition of a key.
 type KeyWarning struct{ Queue, Problem, Fix string }
@@ -56,6 +59,10 @@ type Diagnosis struct {
 	// KeyWarnings is nil if SchemaErr or KeyWarningsErr is set.
 	KeyWarnings    []KeyWarning
 	KeyWarningsErr error
+
+	// PartitionScopeTopics still have the dedup scope that was the default in older releases.
+	PartitionScopeTopics []string
+	PartitionScopeErr    error
 
 	Timers    TimerTotals // zero if SchemaErr or TimersErr is set
 	TimersErr error       // why the timers could not be counted
@@ -157,6 +164,8 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 	if d.SchemaErr == nil {
 		rows, _ := conn.Query(ctx, keyWarningsSQL) // CollectRows returns the error
 		d.KeyWarnings, d.KeyWarningsErr = pgx.CollectRows(rows, pgx.RowToStructByPos[KeyWarning])
+		topics, _ := conn.Query(ctx, partitionScopeTopicsSQL) // CollectRows returns the error
+		d.PartitionScopeTopics, d.PartitionScopeErr = pgx.CollectRows(topics, pgx.RowTo[string])
 		d.OutboxErr = conn.QueryRow(ctx, outboxBacklogSQL).Scan(&d.Outbox)
 		d.TimersErr = conn.QueryRow(ctx, timerTotalsSQL, timerTotalsCounted).Scan(&d.Timers)
 		jobs, _ := conn.Query(ctx, jobsDiagnosisSQL) // CollectRows returns the error

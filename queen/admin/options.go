@@ -95,7 +95,11 @@ func asMerge(given queen.OptionsPatch, seen *queen.Queue) queen.OptionsPatch {
 		if reset {
 			o.Set(&p, o.DefaultValue())
 		}
+		if reset && o.Config == model.DedupScopeConfig {
+			p.DedupQueueWide = new(seen.Fixed)
+		}
 		switch {
+		case o.Config == model.DedupScopeConfig && o.In(&given): // the engine records the choice
 		case o.Config == "" || !reset && !o.In(&given):
 		case seen.Fixed && o.BrokerConfig != "":
 			p.Configs[o.Config] = new(o.ConfigValue(new(p.Apply(queen.QueueOptions{}, queen.QueueOptions{}))))

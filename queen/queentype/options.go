@@ -154,6 +154,11 @@ func (o QueueOptions) Validate() error {
 	return nil
 }
 
+// WindowUnset reports whether a topic still has the window 0 with which it was created. The first push with an id gives it the default window.
+func (o QueueOptions) WindowUnset() bool {
+	return o.WindowFrom == WindowKafka && o.DedupWindowSeconds == 0
+}
+
 // Storage returns the storage mode that was set for the queue.
 func (o QueueOptions) Storage() string {
 	return cmp.Or(o.Configs[model.StorageConfig], model.StorageDefault)
@@ -179,7 +184,7 @@ type WindowFrom string
 
 // The sources of a window.
 const (
-	WindowDefault    WindowFrom = "default"    // created by a push and never configured
+	WindowDefault    WindowFrom = "default"    // never set, in a queue or in a topic that has had a push with an id
 	WindowConfigured WindowFrom = "configured" // set explicitly
 	WindowKafka      WindowFrom = "kafka"      // created by a Kafka client, with a window of 0
 )

@@ -66,8 +66,7 @@ type NewQueue struct {
 	Validate   bool // check only, create nothing
 	// Options must be complete, or zero for the defaults of queen.TopicOptions.
 	Options QueueOptions
-	// AutoCreated marks a topic that a lookup created. It gets the default dedup window if it is
-	// not configured and its first write is a push with an id.
+	// AutoCreated marks a topic that a lookup created.
 	// A push with a partition name turns it into a queue, unless it has been written or configured.
 	AutoCreated bool
 }

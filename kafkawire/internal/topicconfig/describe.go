@@ -114,7 +114,9 @@ func (c *Config) value(q *queen.Queue) (string, kmsg.ConfigSource) {
 	case c.get == nil, c.enforces(o, v):
 		return v, source
 	case c.Name == dedupWindow && o.WindowFrom == queen.WindowDefault:
-		return c.get(o), sourceBuiltin // a topic that was reset to the HTTP API's defaults
+		return c.get(o), sourceBuiltin // a topic that has had a push with an id, or was reset
+	case c.Name == "queen.dedup.scope" && q.Fixed && source == sourceBuiltin:
+		return c.get(o), sourceBuiltin // the default of the release that created the topic
 	}
 	return c.get(o), sourceTopic
 }

@@ -34,6 +34,7 @@ func (adm *Admin) Configure(ctx context.Context, name string, p queentype.Option
 			base = queueopt.DefaultOptions()
 		}
 		patch := p.Complete(&base)
+		queueopt.RecordScope(&patch)
 		if queueopt.HasHistory(&current, t.ReadByKafka) {
 			queueopt.KeepHistory(&patch, &current)
 		}

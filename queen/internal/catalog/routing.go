@@ -17,7 +17,7 @@ import (
 type Routing struct {
 	Count        int   // partitions of a topic; 0 for an HTTP queue
 	FormerCounts []int // the count before each growth
-	AutoCreated  bool  // PrepareFirstID or ConvertUnusedTopic may still change the topic
+	AutoCreated  bool  // ConvertUnusedTopic may still change the topic
 
 	// GrowthAge is a lower bound on the seconds since the last growth, by the database's clock.
 	GrowthAge atomic.Int64
@@ -30,8 +30,7 @@ func routingOf(row *store.QueueRow) *Routing {
 	return &Routing{Count: row.Partitions, FormerCounts: row.FormerCounts, AutoCreated: row.AutoCreated}
 }
 
-// PrepareFirstID gives an auto-created topic the default dedup window, unless it has been
-// configured or written to. Otherwise a mere lookup would turn deduplication off for later pushes.
+// PrepareFirstID gives a topic the default dedup window, unless somebody has set one.
 func (c *Catalog) PrepareFirstID(ctx context.Context, q *Queue) error {
 	if err := c.Retry(ctx, func(ctx context.Context) error {
 		return c.db.PrepareFirstID(ctx, q.ID, model.DefaultDedupWindowSeconds)

@@ -15,8 +15,8 @@ import (
 var OptionSpecs = []*OptionSpec{
 	{
 		Field: "DedupWindowSeconds", Name: "dedupWindowSeconds", Default: DefaultDedupWindowSeconds, Unit: Seconds, Max: DedupWindowSecondsMax,
-		Section: SectionDedup, Label: "Deduplication window", Help: "How long an id is remembered. 0 disables deduplication, and is the default for a Kafka topic.",
-		Config: "queen.dedup.window.seconds", ConfigDoc: "How long an id is remembered. 0 turns deduplication off. Queues created over HTTP default to 3600.",
+		Section: SectionDedup, Label: "Deduplication window", Help: "How long an id is remembered. 0 disables deduplication. A Kafka topic has 0 until you set this or a push has an id.",
+		Config: "queen.dedup.window.seconds", ConfigDoc: "How long an id is remembered. 0 turns deduplication off. Unless it is set, the first push with an id makes it 3600, as in queues created over HTTP.",
 	},
 	{
 		Field: "DedupSource", Name: "dedupSource", Default: DedupSourceNone, Pattern: "^(none|key|header:.+)$", check: ValidateDedupSource,
@@ -25,8 +25,8 @@ var OptionSpecs = []*OptionSpec{
 	},
 	{
 		Field: "DedupQueueWide", Name: "dedupScope", Choices: []string{"partition", "queue"},
-		Section: SectionDedup, Label: "Ids are unique per", Help: "With `queue`, an id is stored once across all partitions, whatever its key.",
-		Config: "queen.dedup.scope", ConfigDoc: "Where an id must be unique: in its partition, or in the whole queue whatever the key.",
+		Section: SectionDedup, Label: "Ids are unique per", Help: "With `queue`, an id is stored once across all partitions, whatever its key. That is the default for a Kafka topic.",
+		Config: DedupScopeConfig, ConfigDoc: "Where an id must be unique: in its partition, or in the whole queue whatever the key.",
 	},
 	{
 		Field: "DedupUntilCompleted", Name: "dedupUntil", Choices: []string{"window", "completed"},
@@ -209,6 +209,9 @@ var OptionSpecs = []*OptionSpec{
 		ConfigDoc: "How far a record's timestamp may be ahead of the broker's clock.",
 	},
 }
+
+// DedupScopeConfig is in QueueOptions.Configs if somebody has chosen the scope.
+const DedupScopeConfig = "queen.dedup.scope"
 
 // RetentionSeconds is the HTTP name of QueueOptions.RetentionMs.
 const RetentionSeconds = "retentionSeconds"

@@ -119,13 +119,13 @@ var conflicts = []conflict{
 	{
 		subjects: []string{"dedupMaxIds"}, cause: "dedupWindowSeconds", intended: true,
 		applies: func(o *queentype.QueueOptions) bool {
-			return o.DedupWindowSeconds == 0 && o.DedupMaxIDs != math.MaxInt64
+			return o.DedupWindowSeconds == 0 && !o.WindowUnset() && o.DedupMaxIDs != math.MaxInt64
 		},
 		fix: fixWith("deduplicate", "dedupWindowSeconds=1h"),
 	},
 	{
 		subjects: []string{"dedupScope", "dedupUntil"}, cause: "dedupWindowSeconds", intended: true,
-		applies: func(o *queentype.QueueOptions) bool { return o.DedupWindowSeconds == 0 },
+		applies: func(o *queentype.QueueOptions) bool { return o.DedupWindowSeconds == 0 && !o.WindowUnset() },
 		fix:     fixWith("deduplicate", "dedupWindowSeconds=1h"),
 	},
 	{

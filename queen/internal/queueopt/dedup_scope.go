@@ -2,11 +2,22 @@ package queueopt
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
+
+// RecordScope makes a patch that sets the scope store it as a topic config too, so that no default replaces it later.
+func RecordScope(p *queentype.OptionsPatch) {
+	if _, named := p.Configs[model.DedupScopeConfig]; named || p.DedupQueueWide == nil {
+		return
+	}
+	configs := map[string]*string{model.DedupScopeConfig: new(optionByKey("dedupScope").ConfigValue(&queentype.QueueOptions{DedupQueueWide: *p.DedupQueueWide}))}
+	maps.Copy(configs, p.Configs)
+	p.Configs = configs
+}
 
 // scopeWarning returns a warning if the request leaves ids from a header unique only within each of several
 // partitions. The key chooses the partition, so a resend with another key or none can be stored again.

@@ -36,10 +36,11 @@ func MarkChosen(o *queentype.QueueOptions) {
 }
 
 // TopicOptions returns the defaults of a topic created by a Kafka client. Deduplication is
-// off, because records carry no id by default and generated ids never repeat.
+// off until a push has an id, because records carry none by default and generated ids never repeat.
 func TopicOptions() queentype.QueueOptions {
 	o := DefaultOptions()
 	o.DedupWindowSeconds, o.WindowFrom = 0, queentype.WindowKafka
+	o.DedupQueueWide = true // writers hash a key to different partitions
 	o.RetentionMs = model.TopicRetentionMs
 	return o
 }

@@ -120,6 +120,9 @@ func describeRule(stored []byte, due time.Time) (*queentype.TimerRepeat, error) 
 // checkFixedID refuses a repeating timer whose queue would drop occurrences as duplicates of earlier ones.
 func checkFixedID(o *queentype.TimerOp, rule []byte, queue *queentype.QueueOptions) error {
 	window := time.Duration(queue.DedupWindowSeconds) * time.Second
+	if queue.WindowUnset() {
+		window = model.DefaultDedupWindowSeconds * time.Second
+	}
 	if rule == nil || o.ID == nil || window == 0 || queue.DedupUntilCompleted {
 		return nil
 	}

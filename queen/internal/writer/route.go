@@ -56,9 +56,8 @@ type queueView struct {
 	last *catalog.Partition // the latest result of namedPartition
 	// earlier has the results before last. A request must get one value per partition, although
 	// the catalog may evict it meanwhile. A nil value is a partition that a lookup did not find.
-	earlier  map[string]*catalog.Partition
-	prepared bool // PrepareFirstID has run
-	sampled  bool // the partitioner check wants no more keys
+	earlier map[string]*catalog.Partition
+	sampled bool // the partitioner check wants no more keys
 }
 
 // Route validates messages and chooses their ids and partitions. Every native write starts here.
@@ -122,6 +121,9 @@ func (w *Writer) viewQueue(ctx context.Context, msgs []queentype.Message, mode R
 	if err == nil && mode != RoutePreview {
 		err = w.catalog.RequireWritable(ctx, q)
 	}
+	if err == nil && mode != RoutePreview && q.Desc.Load().Options.WindowUnset() && hasID(msgs) {
+		q, err = w.enableDedup(ctx, q)
+	}
 	if errors.Is(err, model.ErrUnknownQueue) {
 		q = &catalog.Queue{}
 		q.Desc.Store(&queentype.Queue{Name: name, Options: queueopt.DefaultOptions()})
@@ -133,6 +135,21 @@ func (w *Writer) viewQueue(ctx context.Context, msgs []queentype.Message, mode R
 	// A timer that is only being scheduled is no original yet.
 	wide := o.DedupQueueWide && o.DedupWindowSeconds > 0 && mode != RoutePreview
 	return &queueView{queue: q, routing: routing, basis: basisOf(routing, o), wide: wide}
+}
+
+// hasID reports whether a valid message for the queue of msgs[0] has an id.
+func hasID(msgs []queentype.Message) bool {
+	return slices.ContainsFunc(msgs, func(m queentype.Message) bool {
+		return m.ID != nil && m.Queue == msgs[0].Queue && message.Validate(&m) == nil
+	})
+}
+
+// enableDedup gives a topic the default window, and returns it with that.
+func (w *Writer) enableDedup(ctx context.Context, q *catalog.Queue) (*catalog.Queue, error) {
+	if err := w.catalog.PrepareFirstID(ctx, q); err != nil {
+		return nil, err
+	}
+	return w.catalog.QueueUnchecked(ctx, queentype.QueueRef{Name: q.Name()})
 }
 
 // queueFor looks up the queue of msgs[0]. If that is an unused auto-created topic, and a message names a
@@ -206,10 +223,7 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queen
 	if v.wide {
 		v.identified = append(v.identified, r)
 	}
-	if v.routing.AutoCreated && !v.prepared && mode != RoutePreview {
-		v.prepared, v.err = true, w.catalog.PrepareFirstID(ctx, v.queue)
-	}
-	return v.err
+	return nil
 }
 
 // namedPartition resolves the partition that msgs[0] names, or the default partition.

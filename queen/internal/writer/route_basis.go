@@ -13,9 +13,10 @@ import (
 // routeBasis is the state of a queue that a route depends on. A message is stored only while
 // its basis holds.
 type routeBasis struct {
-	count  int // see catalog.Routing
-	source string
-	window int // searched for originals under former counts; 0 if the topic never grew
+	count       int // see catalog.Routing
+	source      string
+	window      int  // searched for originals under former counts; 0 if the topic never grew
+	windowUnset bool // a message with an id must first turn deduplication on
 }
 
 // countNever is a partition count that no queue has. SQL reports the duplicates of a segment
@@ -31,7 +32,7 @@ var errStaleRoute = fmt.Errorf("%w: the queue changed during every attempt; retr
 const routeAttempts = 8
 
 func basisOf(r *catalog.Routing, o *queentype.QueueOptions) routeBasis {
-	b := routeBasis{count: r.Count, source: o.DedupSource}
+	b := routeBasis{count: r.Count, source: o.DedupSource, windowUnset: o.WindowUnset()}
 	if len(r.FormerCounts) > 0 {
 		b.window = o.DedupWindowSeconds
 	}

@@ -62,6 +62,9 @@ BEGIN
                 v_new.fixed := false;
             END IF;
         END IF;
+        IF v_new.fixed AND (c_convert OR v_before.dedup_window_seconds = 0 AND v_new.dedup_window_seconds > 0) THEN
+            v_new := scope_default_apply(v_new);
+        END IF;
         IF v_new.fixed THEN
             -- An option set over HTTP overrides the cluster-wide default, whatever its value.
             SELECT v_new.configs || COALESCE(jsonb_object_agg(c.name, p_options ->> c.col), '{}') INTO v_new.configs

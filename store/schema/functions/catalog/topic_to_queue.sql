@@ -29,7 +29,7 @@ BEGIN
     END IF;
     UPDATE queues q SET fixed = false, auto_created = false WHERE q.id = p_queue RETURNING q.* INTO v_queue;
     v_queue.configs := v_queue.configs - ARRAY(SELECT 'default:' || d.name FROM topic_defaults d);
-    PERFORM queue_options_set(jsonb_populate_record(v_queue, p_options));
+    PERFORM queue_options_set(scope_default_apply(jsonb_populate_record(v_queue, p_options)));
     PERFORM partitions_ensure(v_queue.name, ARRAY[p_name]);
     RETURN true;
 END
