@@ -40,9 +40,10 @@ type QueueRow struct {
 	Version   int64      `json:"version"`    // the catalog version of its last change
 	DeletedAt *time.Time `json:"deleted_at"` // only ChangedQueues and DeleteQueue return such rows
 
-	FormerCounts []int `json:"former_counts"` // the partition counts before each AddPartitions
-	AutoCreated  bool  `json:"auto_created"`  // as in NewQueue, until PrepareFirstID or topic_to_queue
-	Mirrored     bool  `json:"mirrored"`      // see Mirror
+	FormerCounts []int     `json:"former_counts"` // the partition counts before each AddPartitions
+	GrownAt      time.Time `json:"grown_at"`      // of the last AddPartitions
+	AutoCreated  bool      `json:"auto_created"`  // as in NewQueue, until PrepareFirstID or topic_to_queue
+	Mirrored     bool      `json:"mirrored"`      // see Mirror
 	// FreeNumbers counts the numbers below Partitions that deleted partitions have left free.
 	FreeNumbers int    `json:"free_numbers"`
 	Intent      Intent `json:"intent"`

@@ -105,7 +105,7 @@ func (o queueOption) value(from *queen.QueueOptions) any {
 func encodeOptions(from *queen.QueueOptions) json.RawMessage {
 	b := []byte{'{'}
 	for _, o := range queueOptions {
-		if o.Config == queen.StorageConfig && from.Storage() == queen.StorageDefault {
+		if o.Field == "" && o.Get(from) == o.DefaultValue() { // storage and keyHash
 			continue
 		}
 		if o.Name == "order" && !from.KeyOrder { // an older client may change ordered, and send the rest back
@@ -150,7 +150,7 @@ func optionSchemas() map[string]json.RawMessage {
 		switch {
 		case o.Name == "order":
 			response["description"], response["enum"] = "Absent unless it is key; see ordered.", []string{model.OrderKey}
-		case o.Config == queen.StorageConfig:
+		case o.Field == "":
 			response["description"], response["enum"] = "Absent if the queue uses the broker's default.", o.Choices[1:]
 		default:
 			required = append(required, o.Name)

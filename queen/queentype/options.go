@@ -164,6 +164,11 @@ func (o QueueOptions) Storage() string {
 	return cmp.Or(o.Configs[model.StorageConfig], model.StorageDefault)
 }
 
+// KeyHash returns the hash of keys that was set for the topic.
+func (o QueueOptions) KeyHash() string {
+	return cmp.Or(o.Configs[model.KeyHashConfig], model.KeyHashDefault)
+}
+
 // LocalRetention returns how long segments stay in PostgreSQL before they move to the object
 // store, according to local.retention.ms. A century stands for "always".
 func (o QueueOptions) LocalRetention(byDefault time.Duration) time.Duration {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
@@ -15,9 +16,10 @@ import (
 
 // Routing holds what the writer needs to choose partitions, all from one version of the queue's row.
 type Routing struct {
-	Count        int   // partitions of a topic; 0 for an HTTP queue
-	FormerCounts []int // the count before each growth
-	AutoCreated  bool  // ConvertUnusedTopic may still change the topic
+	Count        int       // partitions of a topic; 0 for an HTTP queue
+	FormerCounts []int     // the count before each growth
+	GrownAt      time.Time // of the last one, by the database's clock
+	AutoCreated  bool      // ConvertUnusedTopic may still change the topic
 
 	// GrowthAge is a lower bound on the seconds since the last growth, by the database's clock.
 	GrowthAge atomic.Int64
@@ -27,7 +29,7 @@ func routingOf(row *store.QueueRow) *Routing {
 	if !row.Fixed {
 		return &Routing{}
 	}
-	return &Routing{Count: row.Partitions, FormerCounts: row.FormerCounts, AutoCreated: row.AutoCreated}
+	return &Routing{Count: row.Partitions, FormerCounts: row.FormerCounts, GrownAt: row.GrownAt, AutoCreated: row.AutoCreated}
 }
 
 // PrepareFirstID gives a topic the default dedup window, unless somebody has set one.

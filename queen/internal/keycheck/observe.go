@@ -39,7 +39,7 @@ type notes struct {
 
 // withBudget calls note if the writer has budget left in the queue, and reports whether it has. note may be nil.
 func (svc *Service) withBudget(q *catalog.Queue, w Writer, note func(n *notes, writer int)) bool {
-	if svc == nil || q.Desc.Load().Partitions < 2 {
+	if svc == nil || q.Desc.Load().Partitions < 2 || Required(q.Desc.Load()) != nil {
 		return false
 	}
 	n := svc.notesOf(q.ID)

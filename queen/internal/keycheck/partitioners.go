@@ -60,13 +60,8 @@ var partitioners = []struct {
 	partition func(key []byte, n int) int
 }{
 	{"murmur2", "", Partition},
-	{"CRC32", librdkafkaSetting + " in librdkafka, or " + kafkaGoSetting + " in kafka-go", func(key []byte, n int) int {
-		return int(crc32.ChecksumIEEE(key) % uint32(n))
-	}},
-	{"FNV-1a", goSettings, func(key []byte, n int) int {
-		p := int(int32(fnv1a(key))) % n
-		return max(p, -p)
-	}},
+	{"CRC32", librdkafkaSetting + " in librdkafka, or " + kafkaGoSetting + " in kafka-go", byCRC32},
+	{"FNV-1a", goSettings, byFNV1a},
 	{"the reference variant of FNV-1a", goSettings, func(key []byte, n int) int { return int(fnv1a(key)&0x7fffffff) % n }},
 	{"KafkaJS's legacy partitioner", kafkaJSSetting + " in KafkaJS 2", func(key []byte, n int) int { return int(legacyMurmur2(key)&0x7fffffff) % n }},
 }
@@ -79,6 +74,13 @@ func matching(key []byte, partition int32, n int) (set partitionerSet) {
 		}
 	}
 	return set
+}
+
+func byCRC32(key []byte, n int) int { return int(crc32.ChecksumIEEE(key) % uint32(n)) }
+
+func byFNV1a(key []byte, n int) int {
+	p := int(int32(fnv1a(key))) % n
+	return max(p, -p)
 }
 
 func fnv1a(key []byte) uint32 {

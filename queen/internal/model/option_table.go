@@ -101,6 +101,11 @@ var OptionSpecs = []*OptionSpec{
 		Help: "Which messages a new HTTP group runs in sequence: those of a `partition`, those of a `key`, or `none`. Existing groups keep their order.",
 	},
 	{
+		get: keyHash, Name: "keyHash", Choices: []string{KeyHashDefault, KeyHashMurmur2, KeyHashCRC32, KeyHashFNV1a, KeyHashAny},
+		Section: SectionConsumers, Label: "Hash of keys", Help: keyHashDoc,
+		Config: KeyHashConfig, ConfigDoc: keyHashDoc,
+	},
+	{
 		Field: "HoldFailed", Name: "onLastFailure", Choices: []string{"deadLetter", "hold"},
 		Section: SectionConsumers, Label: "After the last failure",
 		Help: "With `hold`, a job that has used up its attempts keeps its place until it is retried or canceled. Its key or ordered partition waits.",

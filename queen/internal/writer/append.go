@@ -158,6 +158,9 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 	o := p.Queue.Describe().Options
 	now := time.Now()
 	info, ids, err := w.validateBatch(ctx, it.Batch, txn != nil, &o, now)
+	if err == nil {
+		err = w.admitKeys(ctx, p, &it)
+	}
 	if err != nil {
 		return refuse(err)
 	}

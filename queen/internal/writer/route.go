@@ -8,6 +8,7 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/keycheck"
 	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/queueopt"
@@ -48,6 +49,7 @@ type queueView struct {
 	queue      *catalog.Queue // a placeholder with ID 0 if the queue does not exist
 	routing    *catalog.Routing
 	basis      routeBasis
+	keys       *keycheck.Hash // chooses the partition of a key
 	err        error
 	hashed     []*Route // routes whose id may be stored under a former partition count
 	wide       bool     // an id is unique in the whole queue
@@ -134,7 +136,7 @@ func (w *Writer) viewQueue(ctx context.Context, msgs []queentype.Message, mode R
 	routing, o := q.Routing.Load(), &q.Desc.Load().Options
 	// A timer that is only being scheduled is no original yet.
 	wide := o.DedupQueueWide && o.DedupWindowSeconds > 0 && mode != RoutePreview
-	return &queueView{queue: q, routing: routing, basis: basisOf(routing, o), wide: wide}
+	return &queueView{queue: q, routing: routing, basis: basisOf(routing, o), keys: keycheck.ForPushes(q.Desc.Load()), wide: wide}
 }
 
 // hasID reports whether a valid message for the queue of msgs[0] has an id.
@@ -208,8 +210,11 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queen
 		if err != nil {
 			return err
 		}
+		if h := keycheck.Required(v.queue.Desc.Load()); h != nil && !h.Admits(v.routing, m.Key, r.Partition.Number) {
+			return h.RefusePush(r.Partition)
+		}
 	case m.Key != nil || m.ID != nil:
-		r.Partition = v.queue.Partition(r.item.hashedPartition(n))
+		r.Partition = v.queue.Partition(r.item.hashedPartition(v.keys, n))
 	default:
 		r.Partition = v.queue.Partition(int32(v.queue.RoundRobin.Add(1) % uint32(n)))
 	}

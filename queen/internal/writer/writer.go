@@ -57,6 +57,8 @@ type Config struct {
 // Writer batches appends and pushes into calls of store.Append. It is safe for concurrent
 // use.
 type Writer struct {
+	keyRefusalLogged atomic.Int64 // the second of the last log line of admitKeys
+
 	cfg        Config
 	ctx        context.Context
 	db         *store.DB

@@ -1,0 +1,69 @@
+package keycheck
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
+)
+
+// Hash is a way to choose the partition of a key.
+type Hash struct {
+	Partition func(key []byte, n int) int
+	name      string
+	settings  string // select it in the common clients
+}
+
+var hashes = map[string]*Hash{
+	model.KeyHashMurmur2: {
+		Partition, model.KeyHashMurmur2,
+		librdkafkaSetting + " in librdkafka, " + saramaSetting + " in Sarama, " + kafkaGoSetting + " in kafka-go, " + kafkaJSSetting + " in KafkaJS, or the default partitioner in Java and franz-go",
+	},
+	model.KeyHashCRC32: {byCRC32, model.KeyHashCRC32, "partitioner=consistent_random in librdkafka, or Balancer: kafka.CRC32Balancer{} in kafka-go"},
+	model.KeyHashFNV1a: {byFNV1a, model.KeyHashFNV1a, "Producer.Partitioner = sarama.NewHashPartitioner in Sarama, Balancer: &kafka.Hash{} in kafka-go, or partitioner=fnv1a_random in librdkafka"},
+}
+
+// Required returns the hash that all writers of a topic must use, or nil.
+func Required(q *queentype.Queue) *Hash {
+	if !q.Fixed || q.Partitions < 2 {
+		return nil
+	}
+	name := q.Options.KeyHash()
+	if name == model.KeyHashDefault && q.Options.KeyOrder {
+		name = model.KeyHashMurmur2
+	}
+	return hashes[name]
+}
+
+// ForPushes returns the hash by which the broker chooses partitions in a topic.
+func ForPushes(q *queentype.Queue) *Hash {
+	if h := Required(q); h != nil {
+		return h
+	}
+	return hashes[model.KeyHashMurmur2]
+}
+
+// Admits reports whether the hash sends a key to a partition. A client learns of added partitions only at its next
+// metadata refresh, and does not route a refused record again, so the former counts hold for that long.
+func (h *Hash) Admits(r *catalog.Routing, key []byte, partition int32) bool {
+	sends := func(n int) bool { return h.Partition(key, n) == int(partition) }
+	return key == nil || r.Count == 0 || sends(r.Count) || time.Since(r.GrownAt) < growthGrace && slices.ContainsFunc(r.FormerCounts, sends)
+}
+
+// RefusePush returns the error for a push that names a partition which the hash does not admit.
+func (h *Hash) RefusePush(p *catalog.Partition) error {
+	return h.refuse(p, "omit the partition")
+}
+
+// RefuseBatch returns the error for a Kafka batch with a key that the hash does not admit.
+func (h *Hash) RefuseBatch(p *catalog.Partition) error {
+	return h.refuse(p, "name no partition in records, and set "+h.settings+". If all writers use another hash, state it with the topic config "+model.KeyHashConfig)
+}
+
+func (h *Hash) refuse(p *catalog.Partition, fix string) error {
+	return fmt.Errorf("%w: topic %q keeps each key in the partition that %s gives it, which for this key is not %d; %s",
+		model.ErrInvalidRecord, p.Queue.Name(), h.name, p.Number, fix)
+}
