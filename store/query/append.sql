@@ -110,6 +110,22 @@ SELECT o.id FROM outbox_pending o
 -- Engine: read on the read pool, to read the outbox.
 SELECT o.id FROM outbox_pending o WHERE o.id = ANY (@ids::bigint[])
 
+-- name: outbox_keys
+-- The id of the last outbox row up to @last that has one of the keys @keys in queue @queue, or 0. It reads only the rows of the transactions
+-- @open, and of those from @since on. An earlier call in database epoch @epoch has returned these two, as all that can have rows for the queue.
+-- So each row of another queue is read once, and the outbox needs no index of keys.
+-- Locks: none. Index: outbox_pending_xact.
+-- Engine: read on the read pool, to read the outbox.
+WITH pending AS MATERIALIZED (
+    SELECT o.id, o.xact, o.key = ANY (@keys::bytea[]) AS awaited FROM outbox_pending o
+     WHERE o.xact >= (SELECT CASE WHEN c.epoch = @epoch THEN @since::bigint ELSE 0 END FROM cluster c) AND o.queue = @queue
+     UNION ALL
+    SELECT o.id, o.xact, o.key = ANY (@keys::bytea[]) FROM outbox_pending o WHERE o.xact = ANY (@open::bigint[]) AND o.queue = @queue
+)
+SELECT COALESCE((SELECT max(p.id) FROM pending p WHERE p.awaited AND p.id <= @last::bigint), 0) AS last,
+       (SELECT c.epoch FROM cluster c) AS epoch, pg_snapshot_xmax(pg_current_snapshot())::text::bigint AS since,
+       ARRAY(SELECT x::text::bigint FROM pg_snapshot_xip(pg_current_snapshot()) x UNION SELECT p.xact FROM pending p) AS open
+
 -- name: id_rejected
 -- Why queue @queue has rejected the latest outbox row that has the id @id, as in outbox_find, or else a due timer that has it.
 -- It reads the latest 100,000 rejected rows. Locks: none. Indexes: outbox_rejected_pkey, timers_failing, and that of queues by name.

@@ -26,6 +26,9 @@ type Queue struct {
 	RoundRobin atomic.Uint32                   // counter for choosing the next partition
 	Routing    atomic.Pointer[Routing]         // replaced after the partitions that it counts are cached
 
+	// Outbox is from any earlier search for the queue's rows in the outbox, or nil.
+	Outbox atomic.Pointer[OutboxHorizon]
+
 	mirroredAt atomic.Pointer[time.Time] // when a reload began that confirmed Desc.Mirrored
 
 	version atomic.Int64 // catalog version of Desc; stored after it, under Catalog.loading
@@ -39,6 +42,13 @@ type Queue struct {
 	parts  []*Partition // the listed partitions, by number
 	byName map[string]*Partition
 	byID   map[int64]*Partition
+}
+
+// OutboxHorizon lists the transactions that can have rows for a queue in the outbox, now or later.
+type OutboxHorizon struct {
+	Epoch int32   // the database epoch of the transaction ids
+	Since int64   // this one and all later ones
+	Open  []int64 // and these
 }
 
 // listedMax is the number of an HTTP queue's partitions that a broker loads with the queue. It looks

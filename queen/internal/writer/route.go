@@ -54,6 +54,7 @@ type queueView struct {
 	hashed     []*Route // routes whose id may be stored under a former partition count
 	wide       bool     // an id is unique in the whole queue
 	identified []*Route // if wide, the routes with an id
+	ordered    [][]byte // the keys that must not overtake the outbox
 
 	last *catalog.Partition // the latest result of namedPartition
 	// earlier has the results before last. A request must get one value per partition, although
@@ -83,9 +84,16 @@ func (w *Writer) Route(ctx context.Context, msgs []queentype.Message, mode Route
 		}
 		routes[i].Err = w.route(ctx, v, &routes[i], msgs[i:], mode)
 		w.sampleRoute(v, &routes[i], mode)
+		if key := msgs[i].Key; key != nil && routes[i].Err == nil && (mode == RouteCreate || mode == RouteDeferred) && v.queue.Desc.Load().Options.KeyOrder {
+			v.ordered = append(v.ordered, key)
+		}
 	}
 	for _, v := range views {
-		if err := w.routeToOriginals(ctx, v); err != nil {
+		err := w.awaitOutbox(ctx, v.queue, v.ordered)
+		if err == nil {
+			err = w.routeToOriginals(ctx, v)
+		}
+		if err != nil {
 			for i := range msgs {
 				if msgs[i].Queue == v.queue.Name() {
 					routes[i].Err = cmp.Or(routes[i].Err, err)
