@@ -44,7 +44,7 @@ func TestQueueThatDeletesIdlePartitions(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = res.Body.Close()
-	s.ok("queue get orders", `"retryLimit":3,.*"deleteIdlePartitionsSeconds":900|"deleteIdlePartitionsSeconds":900.*"retryLimit":3,`)
+	s.ok("queue get orders", `"retryLimit":7,.*"deleteIdlePartitionsSeconds":900`)
 	if t.Failed() {
 		return
 	}

@@ -39,6 +39,8 @@ func TestRepeatingTimerCommands(t *testing.T) {
 	s.run(0, "then  ", "timer schedule q a 1 --cron @yearly --time-zone Asia/Tokyo -o table")
 	s.run(0, "unchanged", "timer schedule q a 1 --cron @yearly --time-zone Asia/Tokyo")
 	s.run(1, "set q dedupUntil=completed", "timer schedule q b 1 --every 30m --id job-1")
+	s.run(0, "", "queue set q dedupUntil=completed")
+	s.run(0, "scheduled", "timer schedule q b 1 --every 30m --id job-1")
 	s.run(0, "every 30m", "timer list q -o table")
 	s.run(0, "@yearly (Asia/Tokyo)", "timer show q a -o table")
 	s.run(1, "queen timer cancel q b", "job cancel q job-1")

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"fmt"
-	"hash/crc32"
 	"strings"
 	"testing"
 	"time"
@@ -29,14 +28,14 @@ func TestWritersThatDisagreeAreNamedUntilTheyAgree(t *testing.T) {
 	db, _ := openStore(t, cfg)
 	a, b := start(t, cfg), start(t, cfg)
 	id, software := kgo.ClientID("<b>shop\x00\xff\x1b"), kgo.SoftwareNameAndVersion("librdkafka", "2")
-	byCRC := kgo.StickyKeyPartitioner(func(key []byte, n int) int { return int(crc32.ChecksumIEEE(key) % uint32(n)) })
-	wrong, right := userOf(t, a, id, software, kgo.RecordPartitioner(byCRC)), userOf(t, b, id, software)
+	wrong, right := userOf(t, a, id, software, crc32Partitioner), userOf(t, b, id, software)
 	var keys []string
 	for i := range 30 {
 		keys = append(keys, fmt.Sprint("order-", i))
 	}
 	const dedup = `"dedupSource":"key","dedupWindowSeconds":600`
-	topics := map[string]string{"order": `"order":"key"`, "group": "", "dedup": dedup, "alone": `"order":"key"`, "plain": "", "wide": dedup + `,"dedupScope":"queue"`}
+	const order = `"order":"key","keyHash":"any"`
+	topics := map[string]string{"order": order, "group": "", "dedup": dedup + `,"dedupScope":"partition"`, "alone": order, "plain": "", "wide": dedup}
 	for topic, options := range topics {
 		wrong.createTopic(topic, 6)
 		wrong.configure(topic, "merge", "", options)
@@ -77,7 +76,7 @@ func TestAddingPartitionsWarnsThatKeysMove(t *testing.T) {
 	u := userOf(t, start(t, cfg))
 	for topic, c := range map[string]struct{ options, advice string }{
 		"order": {`"order":"key"`, "stop the writers"}, "group": {"", "stop the writers"}, "plain": {},
-		"dedup": {`"dedupSource":"key","dedupWindowSeconds":600`, "dedupScope=queue"},
+		"dedup": {`"dedupSource":"key","dedupWindowSeconds":600,"dedupScope":"partition"`, "dedupScope=queue"},
 	} {
 		u.createTopic(topic, 1)
 		u.configure(topic, "merge", "", c.options)

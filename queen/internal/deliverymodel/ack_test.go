@@ -325,6 +325,9 @@ func (l *lease) settle(acks []ack) {
 		}
 		r := l.record(a.offset)
 		r.lastError = cmp.Or(a.reason, r.lastError)
+		if l.g.kind == ordered && !l.live && r.replay == nil {
+			r.deliveries++
+		}
 		if a.status == queen.AckFailed {
 			r.failures++
 		}
@@ -344,7 +347,11 @@ func (l *lease) settle(acks []ack) {
 	if returned && l.g.kind == ordered && l.live {
 		l.live = false
 		for _, o := range l.open {
-			l.record(o).lease = nil
+			r := l.record(o)
+			r.lease = nil
+			if r.replay == nil {
+				r.deliveries-- // unless a late ack returns it
+			}
 		}
 	}
 }

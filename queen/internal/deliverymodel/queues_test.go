@@ -19,6 +19,8 @@ func (s *sequence) ensureQueue(name string) *queue {
 			partitions: map[string]*partition{}, groups: map[string]*group{}, deletedAt: map[string]int{}, shared: map[string]place{},
 			runs: map[groupJob]*run{},
 		}
+		// The default delays would end in real time. The acks of the model set their own.
+		s.exec(`UPDATE queues SET retry_delay_ms = 0, retry_backoff = 0 WHERE name = $1`, name)
 	}
 	return s.queues[name]
 }

@@ -13,4 +13,6 @@ func TestPartitionerCheckShowsCurrentWarnings(t *testing.T) {
 	want(t, checkPartitioners, after(`
 		UPDATE queues SET dedup_queue_wide = false;
 		UPDATE key_samples SET warnings = jsonb_set(warnings, '{0,until}', to_jsonb(now()))`), statusOK, "no sampled writers")
+	want(t, checkPartitioners, after(`UPDATE queues SET partitions = 2`), statusWarn, "queen queue set t dedupScope=queue")
+	want(t, checkPartitioners, after(`UPDATE queues SET configs = '{"queen.dedup.scope": "partition"}'`), statusOK, "no sampled writers")
 }

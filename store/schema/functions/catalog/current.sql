@@ -86,6 +86,13 @@ CREATE TABLE queues (
     worker_groups text[] COLLATE "C" NOT NULL DEFAULT '{}'::text[],
     -- An upgrade has filled worker_groups, and nobody has changed them since. So delete_completed still waits for all readers.
     workers_recorded boolean NOT NULL DEFAULT false,
+    -- 'unstated' if a first use or a bare request created the queue, 'stated' once somebody has chosen its kind or an option,
+    -- and 'unknown' if an older release created it.
+    intent text NOT NULL DEFAULT 'unknown'::text,
+    -- Nobody has set the retry delays, so setting one of them ends their default growth.
+    default_backoff boolean NOT NULL DEFAULT false,
+    -- Nobody has set max_deliveries. It follows retry_limit, and does not make the queue a job queue.
+    default_deliveries boolean NOT NULL DEFAULT false,
     CONSTRAINT queues_pkey PRIMARY KEY (id),
     CONSTRAINT queues_topic_id_key UNIQUE (topic_id),
     CHECK (compaction_lag_max_ms > 0),

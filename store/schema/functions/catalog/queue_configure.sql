@@ -15,7 +15,7 @@
 -- A retry with the same p_call returns the result of the first attempt.
 --
 -- Locks: the call's advisory lock, the queue's row, a converted topic's partitions in ascending id, those of
--- queue_options_set, then the row of calls. Indexes: queues_name and those of topic_convert.
+-- queue_options_set, then the row of calls. Indexes: queues_name and those of topic_unused.
 CREATE FUNCTION queue_configure(
     p_call     uuid,
     p_name     text,
@@ -50,7 +50,7 @@ BEGIN
     END IF;
     IF v_before.id IS NULL
        OR NOT v_created AND to_jsonb(v_before) <> to_jsonb(jsonb_populate_record(v_before, p_seen))
-       OR p_mode = 'unused' AND NOT topic_convert(v_before.id, NULL) THEN
+       OR p_mode = 'unused' AND NOT topic_unused(v_before.id, NULL) THEN
         v_answer := 'null';
     ELSE
         v_new := jsonb_populate_record(v_before, p_options);
