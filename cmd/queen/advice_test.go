@@ -144,7 +144,7 @@ func (s adviceSession) conversion() {
 	s.contains(options, `"ordered":true`)
 	paused := func() bool { out, _ := line(0, "group get g"); return strings.Contains(out, `"paused":true`) }
 	_, refusal := line(command.ExitRetry, "queue convert fixed --preset jobs order=key --wait 1ms")
-	s.contains(refusal, "still has running jobs", "retryLimit was 3, and is now 24")
+	s.contains(refusal, "still has running jobs", "retryLimit was 8, and is now 24")
 	options, _ = line(0, "queue get fixed")
 	s.contains(options, `"deleteCompleted":false`, `"order":"key"`)
 	if paused() {
@@ -193,12 +193,18 @@ func (s adviceSession) deletion() {
 
 func (s adviceSession) existing() {
 	s.run(0, "push", "pushed", "1")
-	before, _ := s.run(0, "queue", "get", "pushed")
-	if stdout, _ := s.run(0, "queue", "create", "pushed", "--preset", "jobs", "--if-not-exists"); stdout != before {
+	converted, _ := s.run(0, "queue", "create", "pushed", "--preset", "jobs", "--if-not-exists")
+	s.contains(converted, `"ordered":false`)
+	s.run(0, "queue", "set", "ordered", "leaseTime=9")
+	_, conflict := s.run(1, "queue", "create", "ordered", "--preset", "jobs", "--if-not-exists", "retryLimit=3")
+	s.contains(conflict, "queen queue convert ordered retryLimit=3 --preset jobs")
+	s.run(0, "queue", "set", "unordered", "ordered=false")
+	before, _ := s.run(0, "queue", "get", "unordered")
+	if stdout, _ := s.run(0, "queue", "create", "unordered", "--preset", "jobs", "--if-not-exists"); stdout != before {
 		s.Errorf("stdout is %s, want %s", stdout, before)
 	}
-	s.warnsUntilFixed("queue create pushed --preset jobs --if-not-exists retryLimit=3 retentionSeconds=2d",
-		"ordered=true", "queen queue convert pushed retentionSeconds=2d retryLimit=3 --preset jobs\n")
+	s.warnsUntilFixed("queue create unordered --preset jobs --if-not-exists retryLimit=3 retentionSeconds=2d",
+		"deleteCompleted=false", "queen queue set unordered retentionSeconds=2d retryLimit=3 --preset jobs\n")
 	_, warning := s.run(0, "topic", "create", "pushed", "-p", "1", "--if-not-exists")
 	s.contains(warning, "cannot become a topic")
 

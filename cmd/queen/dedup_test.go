@@ -16,7 +16,7 @@ import (
 
 func (s cliSession) dedupOptions() {
 	const warning = `within each of the 3 partitions.*run: queen queue set \S+ dedupScope=queue\n`
-	const source = " -c queen.dedup.source=header:id -c queen.dedup.window.seconds=1h"
+	const source = " -c queen.dedup.source=header:id -c queen.dedup.window.seconds=1h -c queen.dedup.scope=partition"
 	s.ok("topic create plain", "")
 	s.ok("topic create tuned -c retention.ms=-1"+source, "")
 	s.ok("topic add-partitions tuned --total 3", warning)
@@ -28,7 +28,7 @@ func (s cliSession) dedupOptions() {
 	s.ok("queue set spread dedupUntil=completed", `"dedupScope":"queue","dedupUntil":"completed"`)
 	s.expect("queue set spread dedupScope=topic", "", 1, "partition.*queue")
 	s.expect("queue set spread dedupScope=true", "", 1, "partition, queue")
-	s.ok("queue set plain dedupScope=queue", "dedupScope=queue has no effect with dedupWindowSeconds=0")
+	s.ok("queue set plain dedupScope=queue dedupWindowSeconds=0", "dedupScope=queue has no effect with dedupWindowSeconds=0")
 	s.ok("topic alter-config spread --set cleanup.policy=compact", `"cleanup.policy":"compact"`)
 	s.expect("queue set spread dedupSource=key", "", 1, "cannot be combined with compaction.*header:NAME")
 

@@ -24,7 +24,7 @@ func (s cliSession) lookupThenPush() {
 }
 
 func (s cliSession) replayInACompactedTopic() {
-	s.ok("topic create prices -c cleanup.policy=compact", "prices")
+	s.ok("topic create prices -c cleanup.policy=compact -c queen.dedup.window.seconds=0", "prices")
 	s.ok("push prices 1 --key k --id old", `"warning":"dedup_off"`)
 	_, popped, _ := runQueenWithStdin("", s.args("pop prices")...)
 	s.expect("ack --status dlq", popped, 0, "deadLettered")

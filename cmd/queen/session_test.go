@@ -74,6 +74,7 @@ func (s cliSession) topics() {
 	s.expect("topic alter-config a.b --delete retention", "", 1, "retention")
 	s.ok("topic describe a.b -o TABLE", `policy +topic +compact\n.*bytes +topic +1000000000\nretention.ms +default +604800000\n.*\n4 +0 +0 +4\n$`)
 	s.expect("topic purge a.b --yes", "", 1, "compacted")
+	s.ok("topic set a.b dedupWindowSeconds=0", `"windowFrom":"configured"`)
 	s.ok("push a.b 1 --key k --id 1", "deduplication is off")
 	s.ok("topic set a.b dedupWindowSeconds=7d deadLetterQueue=False", `"dedupWindowSeconds":604800.*"deadLetterQueue":false`)
 	s.ok("topic set a.b --replace retentionSeconds=1d", `"retentionSeconds":86400`)

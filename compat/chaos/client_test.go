@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -148,17 +149,16 @@ func deadLetters[T any](s *scenario, queue string) (all []T, _ error) {
 // createTopic creates a topic with Kafka configs and queue options.
 func (s *scenario) createTopic(name string, partitions int, configs, options fields) {
 	s.Helper()
-	if configs == nil {
-		configs = fields{}
-	}
-	status, text, again, err := s.ask(http.MethodPost, "resources/queues/"+name, fields{"partitions": partitions, "configs": configs})
+	// Unless a workload chooses otherwise, it takes the fast paths of partition scope, and its checker expects prompt retries.
+	allConfigs, allOptions := fields{"queen.dedup.scope": "partition"}, fields{"retryLimit": 3, "retryDelay": 0, "maxDeliveries": 0}
+	maps.Copy(allConfigs, configs)
+	maps.Copy(allOptions, options)
+	status, text, again, err := s.ask(http.MethodPost, "resources/queues/"+name, fields{"partitions": partitions, "configs": allConfigs})
 	s.must(err)
 	if !again || status != http.StatusConflict { // a retry may find the topic
 		s.must(decode("create "+name, status, text, nil))
 	}
-	if options != nil {
-		s.must(s.call(http.MethodPost, "configure", fields{"queue": name, "mode": "merge", "options": options}, nil))
-	}
+	s.must(s.call(http.MethodPost, "configure", fields{"queue": name, "mode": "merge", "options": allOptions}, nil))
 }
 
 // url returns the base URL of a broker's proxy, for package client and the queen commands. Both

@@ -184,7 +184,8 @@ func TestWorkRoutesResultsByKeyWhereTheKeyMatters(t *testing.T) {
 	t.Parallel()
 	for name, options := range map[string]string{
 		"queue": `{"order":"key"}`, "named": `{"order":"key"}`,
-		"topic": `{"order":"key"}`, "group": `{}`, "dedup": `{"dedupSource":"key","dedupWindowSeconds":600}`,
+		"topic": `{"order":"key"}`, "group": `{}`, "dedup": `{"dedupSource":"key","dedupWindowSeconds":600,"dedupScope":"partition"}`,
+		"hash": `{"keyHash":"crc32"}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			q := newJobQueue(t)

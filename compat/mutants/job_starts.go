@@ -9,7 +9,7 @@ func init() {
 	const workers = "TestWorkersFollowTheModel"
 	add("a start is a completion", model, workers, "retention_due.sql", "WHERE NOT EXISTS (SELECT FROM late_workers(p.id))", "")
 	add("workerGroups is ignored", model, workers, "queue_workers.sql", "p_queue.worker_groups = '{}' AND ", "")
-	add("a share group starts at the end", model, workers, "share_init.sql", "q.worker_groups <> '{}' OR q.unordered OR q.max_deliveries > 0", "false")
+	add("a share group starts at the end", model, workers, "share_init.sql", "q.worker_groups <> '{}' OR q.unordered OR q.max_deliveries > 0 AND NOT q.default_deliveries", "false")
 	add("a skipped job is completed", model, workers, "skipped_offsets.sql", "int8range(NULL, s.start_offset)", "int8range(0, 0)")
 	const starts, named = "TestAStartIsNotACompletion", "TestAJobQueueWaitsForExactlyItsWorkerGroups"
 	const kafka = "TestAKafkaGroupThatBecomesAWorker"

@@ -68,7 +68,7 @@ func idTransactions(source bool) load {
 	return func(l *lab, t target) bench.Side {
 		s := stream{kind: bench.Text, size: 256, partitions: 12}
 		if source {
-			s.config = map[string]string{"queen.dedup.source": "header:id", "queen.dedup.window.seconds": "3600"}
+			s.config = map[string]string{"queen.dedup.source": "header:id", "queen.dedup.window.seconds": "3600", "queen.dedup.scope": "partition"}
 		}
 		return &idTxn{Kafka: s.side(l, t, 8, linger)}
 	}

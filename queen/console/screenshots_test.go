@@ -104,7 +104,7 @@ func TestBrowserLayout(t *testing.T) {
 
 	s.finish("mail", "")
 	s.abandon("reports", "")
-	must(s.engine.Configure(t.Context(), "reports", queen.OptionsPatch{Merge: true, RetryLimit: new(100), MaxDeliveries: new(25), RetentionGroups: &[]string{"wrokers"}}))
+	must(s.engine.Configure(t.Context(), "reports", queen.OptionsPatch{Merge: true, RetryDelayMs: new(int64(0)), RetryLimit: new(100), MaxDeliveries: new(25), RetentionGroups: &[]string{"wrokers"}}))
 	const idle = "/group?group=__QUEUE_MODE__&topic=reports"
 	for state, width := range map[string]int64{"advice": 1280, "phone advice": 390} {
 		b.do(chromedp.EmulateViewport(width, 800))

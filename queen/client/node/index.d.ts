@@ -119,7 +119,8 @@ export interface Outbox {
 export class Queen {
   constructor(options?: QueenOptions);
   /**
-   * Creates a job queue, and returns whether it is new. An existing queue stays as it is.
+   * Creates a job queue, and returns whether it is new.
+   * A queue that a first push created is converted. One that was set up as something else is a `BrokerError`.
    * The options have the names and units of the manual, as in `{ order: "key", retryDelay: "30s" }`.
    */
   declare(queue: string, options?: Record<string, unknown>): Promise<boolean>;

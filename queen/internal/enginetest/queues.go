@@ -30,12 +30,23 @@ func LookUpQueue(t *testing.T, e *Broker, name string) queen.QueueAnswer {
 	return got[0]
 }
 
-// CreateTopic creates a topic with a fixed number of partitions.
+// RetryAtOnce creates a queue, or changes one, so that a failed message returns without a delay.
+func RetryAtOnce(t *testing.T, e *Broker, queue string) {
+	t.Helper()
+	if _, err := e.Configure(t.Context(), queue, queen.OptionsPatch{Merge: true, RetryDelayMs: new(int64(0))}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// CreateTopic creates a topic with a fixed number of partitions. It stores repeated ids, and retries a failed
+// message three times at once.
 func CreateTopic(t *testing.T, e *Broker, name string, partitions int) {
 	t.Helper()
-	_, err := e.CreateQueue(t.Context(), queen.NewQueue{
-		Name: name, Partitions: partitions, Options: queen.TopicOptions(),
-	})
+	plain := queen.OptionsPatch{
+		Merge: true, DedupWindowSeconds: new(0), DedupQueueWide: new(false), RetryLimit: new(3), RetryDelayMs: new(int64(0)), MaxDeliveries: new(0),
+	}
+	o := plain.Apply(queen.TopicOptions(), queen.TopicOptions())
+	_, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: name, Partitions: partitions, Options: o})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -100,6 +100,7 @@ func TestAckAfterAnExpiredLeaseTakesOneCall(t *testing.T) {
 func TestAPopAndItsAcksShareOneCommit(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, ordered bool) {
 		e := enginetest.Open(t, storetest.Isolated(t))
+		enginetest.RetryAtOnce(t, e, "q")
 		enginetest.PushTo(t, e, "q", "a", 9)
 		c := newCarrier(t, e, "g", ordered)
 		c.request.Batch = 2

@@ -113,7 +113,7 @@ func TestFailuresEndAsDeadLetters(t *testing.T) {
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	limit, delay := 1, int64(3_600_000)
-	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{RetryLimit: &limit}); err != nil {
+	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{RetryLimit: &limit, RetryDelayMs: new(int64(0))}); err != nil {
 		t.Fatal(err)
 	}
 	enginetest.PushTo(t, e, "q", "a", 3)
@@ -402,6 +402,7 @@ func TestClaimsAndAcksSurviveLostResponses(t *testing.T) {
 	l, db := enginetest.OpenThroughProxy(t)
 	e := enginetest.Open(t, db)
 	const group = "group whose responses are lost"
+	enginetest.RetryAtOnce(t, e, "q")
 	enginetest.PushTo(t, e, "q", "a", 3)
 	first := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: group, Batch: 2})
 	e.Release(t.Context(), first.LeaseID)

@@ -45,6 +45,9 @@ func option[T any](v T) *T { return &v }
 func (w worker) configure(options queen.OptionsPatch) {
 	w.t.Helper()
 	options.DedupWindowSeconds = option(0)
+	if options.RetryDelayMs == nil && options.RetryBackoff == nil {
+		options.RetryDelayMs = new(int64(0))
+	}
 	if _, err := w.engine.Configure(w.t.Context(), "q", options); err != nil {
 		w.t.Fatal(err)
 	}
@@ -189,7 +192,7 @@ func TestAckAfterAFailureIsRefusedOnceTheMessageIsLeasedAgain(t *testing.T) {
 	first := w.pop(9, "A1 B1 C1 D1")
 	w.ack(first, "A", queen.AckFailed)
 	w.send(w.engine, queen.ErrLeaseLost, acksFor(first, "A", queen.AckFailed)...)
-	second := w.pop(2, "A2 B2")
+	second := w.pop(2, "A2 B1")
 	w.send(w.engine, queen.ErrLeaseLost, acksFor(first, "B", queen.AckCompleted)...)
 	w.ack(first, "C", queen.AckCompleted)
 	w.ack(first, "D", queen.AckFailed)

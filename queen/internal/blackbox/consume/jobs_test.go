@@ -156,7 +156,7 @@ func jobStates(q jobs) {
 	q.Want(q.listed(queen.JobRunning), "c:running:1/0 d:running:1/0 e:running:1/0")
 	q.Must(q.settle(p, "ce", queen.AckFailed))
 	q.Want(q.listed(queen.JobRetrying), "c:retrying:1/1:why:in 2h e:retrying:1/1:why:in 2h")
-	q.Want(q.states("df"), q.byKind("d:waiting:1/0:in 2h f:waiting:in 2h", "d:running:1/0 f:waiting"))
+	q.Want(q.states("df"), q.byKind("d:waiting:in 2h f:waiting:in 2h", "d:running:1/0 f:waiting"))
 	q.Want(q.listed(queen.JobRunning), q.byKind("", "d:running:1/0"))
 
 	q.trim(2)

@@ -148,6 +148,7 @@ func TestMetricsShowFailingJobsAndPausedGroups(t *testing.T) {
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	for queue, failures := range map[string]int{"once": 1, "twice": 2} {
+		enginetest.RetryAtOnce(t, e, queue)
 		enginetest.PushTo(t, e, queue, "p", 3)
 		for range failures {
 			enginetest.AckAll(t, e, enginetest.PopBatch(t, e, queen.PopRequest{Queue: queue, Batch: 3}), queen.AckFailed)

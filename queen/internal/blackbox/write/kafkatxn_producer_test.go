@@ -34,6 +34,7 @@ type topic struct {
 func newTopic(t *testing.T, e *enginetest.Broker, change ...func(*queen.QueueOptions)) topic {
 	t.Helper()
 	q := queen.NewQueue{Name: fmt.Sprint("t", topicCount.Add(1)), Partitions: 2, Options: queen.TopicOptions()}
+	q.Options.DedupQueueWide = false // unless a change sets it
 	for _, f := range change {
 		f(&q.Options)
 	}

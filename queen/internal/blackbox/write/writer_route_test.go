@@ -45,7 +45,7 @@ func TestDedupSourceAppliesToEveryWriteWithoutAnID(t *testing.T) {
 }
 
 //tier:gate
-func TestFirstPushWithAnIDGivesAnAutoCreatedTopicTheDefaultWindow(t *testing.T) {
+func TestFirstPushWithAnIDGivesATopicTheDefaultWindow(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)
 	create := func(name string, auto bool) {
@@ -68,10 +68,8 @@ func TestFirstPushWithAnIDGivesAnAutoCreatedTopicTheDefaultWindow(t *testing.T) 
 	create("configured", true)
 	a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "configured", queen.OptionsPatch{Merge: true, DedupWindowSeconds: new(int)})))
 	for _, name := range []string{"explicit", "produced", "anonymous", "configured"} {
-		for range 2 {
-			if got := enginetest.PushOne(t, b.Broker, name, "id"); got.Status != queen.Queued || !got.Unchecked {
-				t.Errorf("%s: %+v, want queued and unchecked", name, got)
-			}
-		}
+		first, second := enginetest.PushOne(t, b.Broker, name, "id"), enginetest.PushOne(t, b.Broker, name, "id")
+		off := name == "configured"
+		a.Want([]any{name, first.Status, first.Unchecked, second.Status == queen.Queued}, []any{name, queen.Queued, off, off})
 	}
 }
