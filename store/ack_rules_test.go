@@ -75,7 +75,7 @@ func newRuleQueue(t *testing.T) consumer {
 func TestOnlyOneAckOfAMessageCounts(t *testing.T) {
 	t.Parallel()
 	c := newRuleQueue(t)
-	c.exec(`UPDATE queues SET retry_limit = 5`)
+	c.exec(`UPDATE queues SET retry_limit = 5, retry_delay_ms = 0, retry_backoff = 0`)
 	delays := []*int64{new(3 * time.Hour.Milliseconds()), new(time.Hour.Milliseconds()), new(2 * time.Hour.Milliseconds())}
 	c.inBothKinds("dead 0 e3", sending(nil, store.Failed, store.Completed, store.Dead))
 	c.inBothKinds("finished", sending(nil, store.Failed, store.Completed))

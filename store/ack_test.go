@@ -144,7 +144,7 @@ func TestFailuresAreCountedUntilTheMessageIsADeadLetter(t *testing.T) {
 	c := newConsumer(t)
 	p := partitions(t, c.db, "q", 1)
 	fill(t, c.pool, p[0], stored{records: 3, size: 1}, stored{records: 3, size: 1})
-	c.exec(`UPDATE queues SET retry_limit = 2`)
+	c.exec(`UPDATE queues SET retry_limit = 2, retry_delay_ms = 0, retry_backoff = 0`)
 	r := store.ClaimRequest{Partitions: p, Batch: 6}
 	f := func(next int64, live bool, dead []int64, offsets []int64, outcomes ...store.Outcome) {
 		t.Helper()

@@ -18,8 +18,8 @@ func BenchmarkAcks(b *testing.B) {
 		name, options string
 		outcomes      []store.Outcome // of each delivery
 	}{
-		{"completed", "retry_limit = 1", []store.Outcome{store.Completed}},
-		{"retried", "retry_limit = 1", []store.Outcome{store.Failed, store.Completed}},
+		{"completed", "retry_limit = 1, retry_delay_ms = 0, retry_backoff = 0", []store.Outcome{store.Completed}},
+		{"retried", "retry_limit = 1, retry_delay_ms = 0, retry_backoff = 0", []store.Outcome{store.Failed, store.Completed}},
 		{"delayed", "retry_limit = 1, retry_delay_ms = 1, retry_jitter = 100", []store.Outcome{store.Failed, store.Completed}},
 		{"dead", "retry_limit = 0", []store.Outcome{store.Failed}},
 	} {

@@ -210,7 +210,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 		return after, before, err
 	}()
 	if err != nil || !reflect.DeepEqual(fresh.QueueOptions, store.DefaultQueueOptions()) {
-		t.Errorf("the table's defaults are %+v, want %+v, %v", fresh.QueueOptions, store.DefaultQueueOptions(), err)
+		t.Errorf("the defaults are %+v, want %+v, %v", fresh.QueueOptions, store.DefaultQueueOptions(), err)
 	}
 	want := store.QueueOptions{
 		DedupWindowSeconds: 7, WindowFrom: "kafka", DedupSource: "none", DedupMaxIDs: 11, MaxMessageBytes: 13,
@@ -222,6 +222,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 		LeaseSeconds: 53, RetryLimit: 59, RetryDelayMs: 61, DelaySeconds: 67, RetentionGroups: []string{"g"},
 		RetryBackoff: 1.5, RetryDelayMaxMs: 73, RetryJitter: 79, Unordered: true, DeleteCompleted: true, DeleteIdlePartitionsSeconds: 983,
 		DedupQueueWide: true, DedupUntilCompleted: true, MaxLeased: 89, KeyOrder: true, HoldFailed: true, WorkerGroups: []string{"w"}, Namespace: "n", Task: "t",
+		DefaultBackoff: true, DefaultDeliveries: true,
 	}
 	if v := reflect.ValueOf(want); !allSet(v) {
 		t.Fatalf("%+v leaves an option out", want)
@@ -258,6 +259,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 		Unordered: &want.Unordered, DeleteCompleted: &want.DeleteCompleted, DeleteIdlePartitionsSeconds: &want.DeleteIdlePartitionsSeconds,
 		DedupQueueWide: &want.DedupQueueWide, DedupUntilCompleted: &want.DedupUntilCompleted, MaxLeased: &want.MaxLeased,
 		KeyOrder: &want.KeyOrder, HoldFailed: &want.HoldFailed, WorkerGroups: &want.WorkerGroups,
+		DefaultBackoff: &want.DefaultBackoff, DefaultDeliveries: &want.DefaultDeliveries, Intent: store.IntentStated,
 		Configs: map[string]*string{"segment.ms": &value},
 		Seen:    &store.QueueRow{QueueOptions: store.DefaultQueueOptions()},
 	}

@@ -284,7 +284,7 @@ func TestClaimSaysWhenToComeAgain(t *testing.T) {
 	c := newConsumer(t)
 	p := partitions(t, c.db, "q", 1)
 	fill(t, c.pool, p[0], stored{records: 1, size: 1})
-	c.exec(`UPDATE queues SET delay_seconds = 3000, retry_delay_ms = 1000000`)
+	c.exec(`UPDATE queues SET delay_seconds = 3000, retry_delay_ms = 1000000, retry_delay_max_ms = 0`)
 	c.subscribe("g", store.Subscription{})
 	r := store.ClaimRequest{Partitions: p, Batch: 9, LeaseFor: 100 * time.Minute}
 	later := func(what string, least, most time.Duration) {

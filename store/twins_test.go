@@ -39,6 +39,7 @@ func newTwins(t *testing.T, partitionCount int, tables ...string) *twins {
 	w := &twins{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, fast: newConsumer(t), general: newConsumer(t), tables: tables, counts: map[string]int{}}
 	w.partitions = partitions(t, w.fast.db, "q", partitionCount)
 	w.same("partitions", w.partitions, partitions(t, w.general.db, "q", partitionCount))
+	w.exec(`UPDATE queues SET retry_limit = 3, retry_delay_ms = 0, retry_backoff = 0, retry_delay_max_ms = 0, max_deliveries = 0`) // a delay would end at different times
 	return w
 }
 

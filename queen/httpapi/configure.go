@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"reflect"
 	"strings"
 
@@ -62,6 +63,9 @@ func (s *Server) configure(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	got, err := x.caller.Configure(ctx, c.queue, c.patch)
+	if errors.Is(err, queen.ErrQueueConflict) { // only this route has it, and brokers never forward it
+		return response{}, &problem{status: http.StatusConflict, word: "queue_conflict", text: err.Error()}
+	}
 	if err != nil {
 		return response{}, x.withDifferences(ctx, err, c.queue, func(q *queen.Queue) []string {
 			return queueopt.OptionDifferences(q, given, c.preset, errors.Is(err, queueopt.ErrExistsForKafka))

@@ -72,7 +72,6 @@ var errorTable = []errorRow{
 // refinedErrors wrap an error of errorTable, so they are matched first.
 var refinedErrors = []errorRow{
 	{err: queen.ErrGroupType, status: http.StatusConflict, word: "group_kind_conflict"},
-	{err: queen.ErrQueueConflict, status: http.StatusConflict, word: "queue_conflict"},
 	{err: queen.ErrMirrored, status: http.StatusConflict, word: "topic_mirrored"},
 	{err: queen.ErrMirrorConflict, status: http.StatusConflict, word: "mirror_conflict"},
 	{err: queen.ErrObjectStore, status: http.StatusServiceUnavailable, word: "unavailable"},

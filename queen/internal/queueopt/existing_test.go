@@ -20,7 +20,8 @@ func TestAPresetIsAdvisedOnlyForOptionsAtTheirDefault(t *testing.T) {
 		{jobs, settings{"retryLimit": 100, "retryDelay": 7_200_000}, nil, ""},
 		{jobs, settings{"maxDeliveries": 50, "deleteCompleted": false}, nil, "set q deleteCompleted=true"},
 		{jobs, settings{"maxDeliveries": 50, "retryLimit": 40}, settings{"retryLimit": 30}, "set q retryLimit=30"},
-		{jobs, settings{"maxDeliveries": 0, "retryLimit": 100}, nil, "set q maxDeliveries=101"},
+		{jobs, settings{"maxDeliveries": 20, "retryLimit": 100}, nil, "set q maxDeliveries=101"},
+		{jobs, settings{"maxDeliveries": 0, "retryLimit": 100}, nil, ""},
 		{jobs, nil, settings{"order": "key"}, "convert q order=key --preset jobs"},
 	} {
 		created := patchOf(c.created).Apply(DefaultOptions(), queentype.QueueOptions{})
