@@ -86,6 +86,9 @@ func (s *sequence) join(r *queen.PopRequest, early bool, err error) (states []*p
 	}
 	conflicts := func(q *queue) bool {
 		g := q.groups[r.Group]
+		if g == nil && asked == unordered && !byKey && q.options.KeyOrder {
+			return true
+		}
 		return s.shareGroups[r.Group] || g != nil && asked != "" && (g.kind != asked || g.byKey != byKey)
 	}
 	ok, remembers := !slices.ContainsFunc(queues, conflicts), r.Queue == "" || len(queues) == 0

@@ -105,7 +105,7 @@ BEGIN
     END IF;
     IF NOT v_all_completed THEN
         IF v_verdicts.returned THEN  -- a late ack does not end another consumer's lease
-            c := cursor_return(c, p_ack, v_verdicts, v_open, p_ends_lease => v_live AND NOT v_late);
+            c := cursor_return(c, p_ack, v_verdicts, v_open, p_ends_lease => v_live AND NOT v_late, p_late => v_late);
         END IF;
         v_result := v_result || jsonb_build_object(
             'wait_ms', v_verdicts.wait_ms, 'dead', v_verdicts.dead, 'now_held', v_verdicts.held, 'letters', v_verdicts.letters);

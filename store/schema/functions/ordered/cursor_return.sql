@@ -2,12 +2,12 @@
 -- delivery counts. p_verdicts is the result of cursor_verdicts, and p_open has the offsets of the batch that awaited an ack.
 --
 -- Locks: none.
-CREATE FUNCTION cursor_return(c cursors, p_ack record, p_verdicts record, p_open bigint[], p_ends_lease boolean) RETURNS cursors
+CREATE FUNCTION cursor_return(c cursors, p_ack record, p_verdicts record, p_open bigint[], p_ends_lease boolean, p_late boolean) RETURNS cursors
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-    c_change  CONSTANT integer := CASE WHEN p_ends_lease THEN -1 ELSE 1 END;
+    c_change  CONSTANT integer := CASE WHEN p_late THEN 1 ELSE -1 END;
     v_others  bigint[];  -- the batch's messages without an ack
     v_offsets bigint[];  -- whose counts change
 BEGIN
@@ -20,9 +20,11 @@ BEGIN
     -- batch's first messages would use up the deliveries of the rest. A late ack that is no postponement makes it count again.
     IF p_ends_lease THEN
         v_others := ARRAY(SELECT unnest(p_open) EXCEPT SELECT unnest(p_ack.offsets) ORDER BY 1);
-        v_offsets := v_others || ARRAY(SELECT unnest(p_open) INTERSECT SELECT unnest(p_verdicts.postponed));
-    ELSE
+    END IF;
+    IF p_late THEN
         v_offsets := ARRAY(SELECT unnest(p_open) INTERSECT SELECT unnest(p_ack.offsets) EXCEPT SELECT unnest(p_verdicts.postponed));
+    ELSE
+        v_offsets := v_others || ARRAY(SELECT unnest(p_open) INTERSECT SELECT unnest(p_verdicts.postponed));
     END IF;
     -- A count changes at its offset, and changes back for the offsets below it.
     IF v_offsets <> '{}' THEN
@@ -33,7 +35,7 @@ BEGIN
                         UNION ALL SELECT o, c_change, false FROM unnest(v_offsets) o
                         UNION ALL SELECT o - 1, -c_change, false FROM unnest(v_offsets) o) d
                  WHERE d.upto >= c.next_offset GROUP BY d.upto HAVING bool_or(d.lease_ended) OR sum(d.times) <> 0) g;
-        IF p_ends_lease AND c.isolated_offset = ANY (v_offsets) THEN
+        IF NOT p_late AND c.isolated_offset = ANY (v_offsets) THEN
             c.isolated_offset := NULL;
         END IF;
     END IF;
