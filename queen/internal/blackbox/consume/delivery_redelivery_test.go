@@ -164,7 +164,7 @@ func TestAcksHaveTheSameEffectHoweverTheyAreSent(t *testing.T) {
 			acks = acksFor(w.pop(9, "D1 E1 F1 G1"), "EF", queen.AckCompleted)
 			acks[0].Status = queen.AckFailed
 			send(w, acks...)
-			w.pop(9, "E2 G2")
+			w.pop(9, "E2 G1")
 		})
 	}
 }
