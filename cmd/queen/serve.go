@@ -48,7 +48,7 @@ type serveCommand struct {
 	Console    bool `env:"QUEEN_CONSOLE" default:"true" negatable:"" help:"Serve the web console at /console/ on the HTTP addresses."`
 	HTTPQuotas bool `env:"QUEEN_HTTP_QUOTAS" name:"http-quotas" help:"Apply the byte rate quotas to HTTP clients too. Above its quota, a client gets status 429 with Retry-After."`
 
-	HTTPForwarding     bool `env:"QUEEN_HTTP_FORWARDING" name:"http-forwarding" default:"true" negatable:"" help:"Run pushes, pops and acks at their queue's preferred broker, where they share commits."`
+	HTTPForwarding bool `env:"QUEEN_HTTP_FORWARDING" name:"http-forwarding" default:"true" negatable:"" help:"Run pushes, pops and acks at their queue's preferred broker, where they share commits."`
 
 	SchemaRegistry string `env:"QUEEN_SCHEMA_REGISTRY" placeholder:"URL" help:"Another schema registry with which the console decodes Avro, Protobuf and JSON Schema messages (default: the built-in one)."`
 	loginflags.RegistryFlags

@@ -13,7 +13,7 @@ type Settings struct {
 	Console    bool // serve the web console at /console/ on the HTTP listeners
 	HTTPQuotas bool // apply the byte rate quotas to HTTP clients too
 
-	HTTPForwarding     bool // run pushes, pops and acks at their queue's preferred broker
+	HTTPForwarding bool // run pushes, pops and acks at their queue's preferred broker
 
 	KafkaAutoCreate            bool          // create a topic when a Kafka client asks for one that does not exist
 	KafkaDefaultPartitions     int           // of topics created without a partition count
