@@ -33,7 +33,7 @@ var initialRows = regexp.MustCompile(`(?ms)^INSERT INTO .*?;$`)
 // rowsWithoutCluster names the tables that may have rows in an empty schema. An application can push and schedule
 // before a broker starts, and a test framework may spare what looks like the tables of a migration tool. A broker that
 // ran during a TRUNCATE may have registered again.
-var rowsWithoutCluster = []string{"outbox_pending", "timers", "epoch_marker", "schema_files", versionTable, "brokers", "broker_beats", "broker_endpoints", "calls", "storage_limit"}
+var rowsWithoutCluster = []string{"outbox_pending", "timers", "epoch_marker", "schema_files", versionTable, "brokers", "broker_beats", "broker_endpoints", "calls", "storage_limit", "storage_default"}
 
 // initializeEmptySchema makes a new installation of tables that have lost all their rows. It keeps every object, because
 // an application's grants, views and triggers may depend on them. It does nothing to any other installation.

@@ -127,8 +127,9 @@ func (s *sequence) trim() (trimmed bool) {
 			var missing []int64
 			s.must(s.pool.QueryRow(s.ctx, `SELECT ARRAY(SELECT o FROM generate_series($2::bigint, $3::bigint - 1) o
 				WHERE NOT EXISTS (SELECT FROM log_segments WHERE partition_id = $1 AND o BETWEEN base_offset AND end_offset))`, p.id, p.start, len(p.log)).Scan(&missing))
+			trimmed = trimmed || len(missing) > 0
 			for _, offset := range missing {
-				if trimmed = true; q.firstNeeded(p, offset) <= offset {
+				if q.firstNeeded(p, offset) <= offset {
 					s.t.Fatalf("deleted unread: offset %d of %s/%s", offset, q.name, p.name)
 				}
 			}
