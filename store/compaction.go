@@ -11,8 +11,8 @@ import (
 var (
 	compactionDueSQL   = statement("compaction_due")
 	segmentScanSQL     = statement("segment_scan")
-	segmentsCompactSQL = statement("segments_compact")
-	segmentsTrimSQL    = statement("segments_trim")
+	segmentsCompactSQL = statementWithNames("segments_compact")
+	segmentsTrimSQL    = statementWithNames("segments_trim")
 	compactionDoneSQL  = statement("compaction_done")
 )
 
@@ -91,7 +91,8 @@ var ErrNotCompacted = errors.New("the queue is not compacted")
 // the partition's last segment. It changes nothing else, so a call with an unknown outcome may be
 // retried or abandoned. It returns ErrNotCompacted if the queue is no longer compacted.
 func (db *DB) CompactSegments(ctx context.Context, partition int64, segs []CompactedSegment) (done int, err error) {
-	n, err := only(pollRows(ctx, db, db.admin, "compact segments", pgx.RowTo[*int], segmentsCompactSQL, editColumns(segs, partition)...))
+	n, err := only(pollRows(ctx, db, db.admin, "compact segments", pgx.RowTo[*int], segmentsCompactSQL.text,
+		segmentsCompactSQL.bind(editArgs(partition, segs))...))
 	switch {
 	case err != nil:
 		return 0, err
@@ -107,11 +108,12 @@ func (db *DB) CompactSegments(ctx context.Context, partition int64, segs []Compa
 // TrimSegments replaces segments with versions that have only the kept offsets. It changes nothing and returns false
 // if one of them has changed, or a group needs another offset of them.
 func (db *DB) TrimSegments(ctx context.Context, partition int64, kept []int64, segs []CompactedSegment) (bool, error) {
-	return only(pollRows(ctx, db, db.admin, "delete finished jobs", pgx.RowTo[bool], segmentsTrimSQL, editColumns(segs, partition, kept)...))
+	args := append(editArgs(partition, segs), namedArgs{{"kept", kept}}...)
+	return only(pollRows(ctx, db, db.admin, "delete finished jobs", pgx.RowTo[bool], segmentsTrimSQL.text, segmentsTrimSQL.bind(args)...))
 }
 
-// editColumns returns args, followed by the fields of segs as arrays.
-func editColumns(segs []CompactedSegment, args ...any) []any {
+// editArgs returns the fields of segs as arrays.
+func editArgs(partition int64, segs []CompactedSegment) namedArgs {
 	var (
 		end     = make([]int64, len(segs))
 		was     = make([][]byte, len(segs))
@@ -124,7 +126,9 @@ func editColumns(segs []CompactedSegment, args ...any) []any {
 	for i, s := range segs {
 		end[i], was[i], newEnd[i], records[i], size[i], header[i], data[i] = s.End, s.Was, s.NewEnd, int32(s.Records), int32(s.Size), s.Header, s.Data
 	}
-	return append(args, end, was, newEnd, records, size, header, data)
+	return namedArgs{
+		{"partition", partition}, {"end", end}, {"was", was}, {"new_end", newEnd}, {"records", records}, {"size", size}, {"header", header}, {"data", data},
+	}
 }
 
 // Compacted is the compaction progress of a partition.

@@ -72,7 +72,7 @@ func TestPublicationsOfQueensTablesAreFound(t *testing.T) {
 	pool := storetest.Pool(t, db)
 	exec(t, pool, `CREATE TABLE orders (); CREATE TABLE public.queues (); CREATE PUBLICATION app FOR TABLE orders, public.queues;
 		CREATE PUBLICATION everything FOR ALL TABLES; CREATE PUBLICATION "my list" FOR TABLE orders, log_segments, cursors`)
-	tables := query[int](t, pool, `SELECT count(*) - 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename <> 'epoch_marker'`) // it is unlogged
+	tables := query[int](t, pool, `SELECT count(*) - 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename NOT IN ('epoch_marker', 'broker_beats')`) // they are unlogged
 	want := []store.Publication{{Name: "everything", AllTables: true, Tables: tables}, {Name: "my list", Tables: 2}}
 	if query[int](t, pool, `SELECT current_setting('server_version_num')::int`) >= 150000 {
 		exec(t, pool, `CREATE PUBLICATION one_schema FOR TABLES IN SCHEMA CURRENT_SCHEMA`)

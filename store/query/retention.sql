@@ -54,7 +54,8 @@ SELECT end_offset, size, due, header, kept FROM trim_due(p_partition => @partiti
 
 -- name: segments_trim
 -- The call of segments_trim.
-SELECT segments_trim($1, $2, $3, $4, $5, $6, $7, $8, $9)
+SELECT segments_trim(p_partition => @partition, p_kept => @kept, p_end => @end, p_was => @was, p_new_end => @new_end,
+                     p_records => @records, p_size => @size, p_header => @header, p_data => @data)
 
 -- name: dead_segments_trimmable
 -- A page of dead_segments. letters has the offsets of a row's dead letters if it is large, and at most half of its records are dead
@@ -164,7 +165,8 @@ SELECT w.partition_id, w.end_offset, w.base_offset, w.created_at, w.max_timestam
 
 -- name: segments_compact
 -- The call of segments_compact.
-SELECT segments_compact($1, $2, $3, $4, $5, $6, $7, $8)
+SELECT segments_compact(p_partition => @partition, p_end => @end, p_was => @was, p_new_end => @new_end,
+                        p_records => @records, p_size => @size, p_header => @header, p_data => @data)
 
 -- name: compaction_begin
 -- The call of compaction_begin.

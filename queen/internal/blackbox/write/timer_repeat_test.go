@@ -207,7 +207,7 @@ func TestChangedScheduleSkipsATimeThatHasJustFired(t *testing.T) {
 func TestConcurrentFirstDeclarationsAgree(t *testing.T) {
 	t.Parallel()
 	r := openRepeater(t, storetest.Isolated(t), noDedup)
-	const declare = `SELECT timer_declare('q', 'k', NULL, NULL, '%s', NULL, NULL, 1, 1, '{"cron":"@yearly"}', NULL, '{%s}')`
+	const declare = `SELECT timer_declare('q', 'k', NULL, NULL, '%s', NULL, NULL, 1, 1, '{"cron":"@yearly"}', NULL, '{%s}', NULL)`
 	first := begin(t, r.StoredLog, storetest.SQL(fmt.Sprintf(declare, "1", "2099-01-01 00:00Z")))
 	r.commitAgainst(first, fmt.Sprintf(declare, "2", "2100-01-01 00:00Z"))
 	r.Want([]any{string(r.timer().Payload), r.timer().DeliverAt.UTC()}, "[2 2099-01-01 00:00:00 +0000 UTC]")
