@@ -32,7 +32,7 @@ func TestAnonymousTLSClientIsNeverAnAdministrator(t *testing.T) {
 	wantEqual(t, strings.Contains(err.Error(), "requires a login"), true)
 
 	must(t, service.CreateUser(ctx, nil, "root", "secret", true))
-	wantError(t, service.DeleteUser(ctx, id, "root"), access.ErrUnsafeChange) // id does not prove that an open listener exists
+	wantError(t, service.DeleteUser(ctx, id, "root"), access.ErrUnsafeChange)
 	must(t, service.CreateACLs(ctx, nil, []access.ACL{accesstest.Allow("root", access.Read, orders)})) // keeps the topic closed
 	must(t, service.DeleteUser(ctx, nil, access.AnonymousUser))
 	wantEqual(t, service.Image().Valid(id), false)
