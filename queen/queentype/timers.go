@@ -30,7 +30,7 @@ type TimerOp struct {
 	Every    time.Duration `cbor:",omitempty"` // at least a second; the first time is one interval from now
 
 	// Author is set by the HTTP API, to the client whose rights the timer needs when it fires. nil needs none.
-	Author []byte `cbor:",omitempty"`
+	Author []byte `cbor:",omitzero"`
 }
 
 // TimerRepeat says when a timer repeats: by Cron in TimeZone, or at the interval Every.
