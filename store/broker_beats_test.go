@@ -54,6 +54,9 @@ func TestABrokerMayStillWriteAfterItsHeartbeatsAreLost(t *testing.T) {
 	if _, others, err := after.Registrations(t.Context(), uuid.New()); !others || err != nil {
 		t.Errorf("other brokers: %v, %v", others, err)
 	}
+	if rows, err := after.RegisteredBrokers(t.Context()); err != nil || !rows[0].HeartbeatAt.Equal(rows[0].StartedAt) {
+		t.Errorf("a guessed heartbeat passes for a real one: %+v, %v", rows, err)
+	}
 	if id, err := after.Register(t.Context(), broker(), 1, uuid.Nil); err != nil {
 		t.Errorf("its id is not free: %d, %v", id, err)
 	}

@@ -67,6 +67,9 @@ func (s setting) get(from *queen.QueueOptions) string {
 	if _, list := v.([]string); list {
 		return s.ConfigValue(from)
 	}
+	if s.Field == "DedupWindowSeconds" && from.WindowUnset() {
+		return "" // so that a user can choose 0
+	}
 	n, _ := v.(int64)
 	if s.Option.Name == model.RetentionSeconds {
 		n = model.ShownRetentionMs(n)

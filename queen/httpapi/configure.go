@@ -95,7 +95,7 @@ func (s *Server) workerWarnings(ctx context.Context, x *exchange, before *queen.
 // lookupWarning says that a queue was converted, or that the new queue has replaced an unused topic. Any other new queue has no partitions.
 func lookupWarning(got *queen.Configured) string {
 	if got.Converted {
-		return fmt.Sprintf("%q existed, but nobody had configured it. It now has the declared options, and keeps its messages", got.Queue.Name)
+		return fmt.Sprintf("%q existed, but nobody had configured it. It now has the declared options, and keeps its unfinished messages", got.Queue.Name)
 	}
 	if !got.Created || got.Queue.Partitions == 0 {
 		return ""

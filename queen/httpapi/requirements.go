@@ -30,6 +30,7 @@ var (
 	scraping      = requirement{action: admin.DescribeCluster, monitoring: true}
 	producing     = inHandler("write queue; create it if new")
 	consuming     = inHandler("read queue; read group")
+	browsing      = inHandler("read queue; read group if named")
 	usingKV       = inHandler("read or write namespace")
 	replaying     = inHandler("read and write queue; read group of each dead letter")
 	purging       = inHandler("delete queue; read group of each dead letter")

@@ -98,7 +98,7 @@ var routes = []route{
 	{method: "GET", path: "/api/v1/status/queues", query: ownQuery, safe: true, needs: allowedTo(admin.DescribeCluster), handle: (*Server).queueTotals},
 	{method: "GET", path: "/api/v1/status/queues/{queue}", query: ownQuery, safe: true, needs: allowedTo(admin.DescribeQueue), handle: (*Server).queueStatus},
 	{method: "POST", path: "/api/v1/stats/refresh", body: optionalBody, needs: allowedTo(admin.DescribeCluster), handle: (*Server).refresh},
-	{method: "GET", path: "/api/v1/messages", query: ownQuery, safe: true, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).browse},
+	{method: "GET", path: "/api/v1/messages", query: ownQuery, safe: true, needs: browsing, quota: access.ConsumerByteRate, handle: (*Server).browse},
 	{method: "GET", path: "/api/v1/messages/{partition}/{message}", tail: true, safe: true, needs: inHandler("read queue"), quota: access.ConsumerByteRate, handle: (*Server).getMessage},
 	{method: "DELETE", path: "/api/v1/messages/{partition}/{message}", tail: true, needs: purging, handle: (*Server).deleteMessage},
 	{method: "POST", path: "/api/v1/messages/{partition}/{message}/retry", body: optionalBody, needs: replaying, handle: (*Server).retryMessage},

@@ -201,7 +201,7 @@ func (adm *Admin) deleteByRef(ctx context.Context, ref queentype.QueueRef) (quee
 		case remains && ctx.Err() != nil:
 			return queentype.Queue{}, fmt.Errorf("%w: only some of the queue's timers and outbox rows are deleted; retry to go on", model.ErrTimedOut)
 		case locked && (lockWaits == inboundLockWaitsMax || ctx.Err() != nil):
-			return queentype.Queue{}, fmt.Errorf("%w: a timer or outbox row of the queue is locked by an open transaction; retry when that has ended", model.ErrUnavailable)
+			return queentype.Queue{}, fmt.Errorf("%w: a timer or outbox row of the queue is locked by an open transaction; others may be deleted already, so retry when that has ended", model.ErrUnavailable)
 		case remains:
 		case locked:
 			lockWaits++

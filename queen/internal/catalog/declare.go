@@ -44,6 +44,8 @@ func (adm *Admin) checkDeclaration(ctx context.Context, t *target, p *queentype.
 		return dbcall.Wrap("list the queue's readers", err)
 	case q.Fixed && slices.Contains(readers, kafkaReaders):
 		return conflict("is a topic that a Kafka group reads")
+	case q.Options.CleanupCompact:
+		return conflict("is a compacted topic")
 	case order != wanted && slices.ContainsFunc(readers, func(r string) bool { return r != wanted && r != kafkaReaders }):
 		return conflict("has a group that does not read it with order=" + wanted)
 	case p.New:

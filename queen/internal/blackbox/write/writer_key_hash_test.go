@@ -1,9 +1,12 @@
 package write_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
@@ -26,5 +29,28 @@ func TestAnUpgradeEnforcesNoHashOnExistingTopics(t *testing.T) {
 	for _, partition := range []string{"0", "1"} {
 		l.Must(l.Catalog.ReloadNamed(t.Context(), "keyed"))
 		l.Must(l.Push(t.Context(), []queen.Message{{Queue: "keyed", Partition: partition, Key: []byte("k"), Value: []byte("1")}})[0].Err)
+		l.Exec(`SELECT push('keyed', '1', partition_name => $1, key => 'k')`, partition)
+	}
+
+	l.Exec(`UPDATE queues SET configs = configs - 'queen.key.hash'`)
+	l.Exec(`SELECT push('keyed', '1', key => 'k'), push('keyed', '1', partition_name => '0'), push('plain', '1', partition_name => '0', key => 'k')`)
+	_, err = l.Pool.Exec(t.Context(), `SELECT push('keyed', '1', partition_name => '0', key => 'k')`)
+	l.Want(strings.Contains(fmt.Sprint(err), "in the partition of its hash"), true)
+}
+
+func TestAnUpgradeKeepsTheOccurrencesOfATimerWithAFixedID(t *testing.T) {
+	t.Parallel()
+	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	for name, id := range map[string][]byte{"fixed": []byte("x"), "minted": nil} {
+		enginetest.CreateTopic(t, l.Broker, name, 1)
+		enginetest.Schedule(t, l.Broker, queen.TimerOp{Queue: name, Key: "k", ID: id, Payload: []byte("1"), Every: 2 * time.Hour})
+	}
+	migration, err := os.ReadFile("../../../../store/schema/0099_keep_timer_occurrences.sql")
+	l.Must(err)
+	l.Exec(string(migration))
+	for name, want := range map[string]queen.PushStatus{"fixed": queen.Queued, "minted": queen.Duplicate} {
+		l.Must(l.Catalog.ReloadNamed(t.Context(), name))
+		enginetest.PushOne(t, l.Broker, name, "x")
+		l.Want(enginetest.PushOne(t, l.Broker, name, "x").Status, want)
 	}
 }
