@@ -8,16 +8,19 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"queenmq/queen/client"
 )
 
 // backoff checks retry delays and replays to one group, in a queue that deletes completed jobs. Each
-// job fails, snoozes or is dead-lettered for a while, and must then write its result exactly once.
+// job fails, snoozes or is dead-lettered for a while, and must then write its result exactly once. A few snooze until the
+// end, so that the jobs behind them are trimmed.
 type backoff struct {
 	*scenario
 	pushed []string // written by the one writer
+	ending atomic.Bool
 
 	mu   sync.Mutex
 	runs map[string]int // guarded by mu
@@ -39,6 +42,9 @@ func startBackoff(s *scenario) workload {
 	}
 	s.write(200*time.Millisecond, func(r *rand.Rand) error {
 		id := fmt.Sprint([]string{"flaky-", "snoozing-", "rejected-", "exhausted-"}[len(b.pushed)%4], len(b.pushed))
+		if len(b.pushed)%25 == 0 {
+			id = fmt.Sprint("stuck-", len(b.pushed))
+		}
 		b.pushed = append(b.pushed, id)
 		_, err := s.push(backoffQueue, fmt.Sprint(r.IntN(2)), id)
 		return err
@@ -57,6 +63,8 @@ func (b *backoff) handle(_ context.Context, job *client.Job) error {
 		return errors.New("not yet")
 	case kind == "snoozing" && run <= 2:
 		return client.Snooze(300 * time.Millisecond)
+	case kind == "stuck" && !b.ending.Load():
+		return client.Snooze(4 * time.Second)
 	case kind == "rejected" && run <= 2:
 		return client.DeadLetter(errors.New("replay it"))
 	}
@@ -70,6 +78,7 @@ func (b *backoff) replay() error {
 }
 
 func (b *backoff) check() (summary string, _ error) {
+	b.ending.Store(true)
 	unfinished := b.eventually(func() error {
 		if err := b.replay(); err != nil {
 			return err
@@ -95,5 +104,6 @@ func (b *backoff) check() (summary string, _ error) {
 			found = append(found, fmt.Sprintf("%s has %d results", id, results[id]))
 		}
 	}
-	return fmt.Sprintf("%d jobs retried or replayed", len(b.pushed)), errors.Join(unfinished, err, violations(found))
+	trims, trimsErr := b.queryInt(`SELECT count(*) FROM log_trims t, log_partitions p, queues q WHERE p.id = t.partition_id AND q.id = p.queue_id AND q.name = $1`, backoffQueue)
+	return fmt.Sprintf("%d jobs retried or replayed, %d trims", len(b.pushed), trims), errors.Join(unfinished, err, trimsErr, violations(found))
 }
