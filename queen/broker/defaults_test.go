@@ -44,7 +44,8 @@ func TestDeclarationConvertsOnlyWhatNobodyHasConfigured(t *testing.T) {
 		create(name)
 		got := u.configure(name, "declare", "jobs", `"order":"key"`)
 		q := u.stored(name)
-		if o := q.Options; got.Created || q.Fixed || !o.KeyOrder || !o.DeleteCompleted || o.RetentionMs != -1 || o.DedupWindowSeconds != 3600 || o.DedupQueueWide || o.RetryLimit != 24 {
+		if o := q.Options; got.Created || q.Fixed != (name == "produced") || o.DedupQueueWide != q.Fixed ||
+			!o.KeyOrder || !o.DeleteCompleted || o.RetentionMs != -1 || o.DedupWindowSeconds != 3600 || o.RetryLimit != 24 {
 			t.Errorf("%s: created %t, %+v", name, got.Created, q)
 		}
 		other.produce(name, "l") // this broker may not know of the conversion yet
@@ -55,6 +56,11 @@ func TestDeclarationConvertsOnlyWhatNobodyHasConfigured(t *testing.T) {
 		if _, err := u.tryConfigure(name, "declare", "jobs", `"retryLimit":1`); !client.HasCode(err, "queue_exists") {
 			t.Errorf("%s: a second declaration: %v", name, err)
 		}
+	}
+
+	named := queen.Message{Queue: "produced", Partition: "0", ID: []byte("b"), Value: []byte("1")}
+	if got := u.broker.engine.Push(t.Context(), []queen.Message{named})[0]; got.Status != queen.Duplicate {
+		t.Errorf("a push that names the converted topic's partition: %+v", got)
 	}
 
 	for name, c := range map[string]struct {

@@ -38,6 +38,7 @@ func (b *Broker) logWarnings(ctx context.Context, db *store.DB, logged []warning
 		return logged // the store has logged the error
 	}
 	current = append(b.openListenerWarnings(), userWarnings(b.access.Image())...)
+	current = append(current, b.lockedListenerWarnings()...)
 	for _, p := range publications {
 		problem, fix := p.Warning(b.cfg.DatabaseSchema)
 		current = append(current, warning{problem, fix})
@@ -75,6 +76,23 @@ func (b *Broker) openListenerWarnings() (warnings []warning) {
 			warnings = append(warnings, warning{
 				"every client of " + l.socket.Addr().String() + " is the superuser ANONYMOUS without login, including every visitor of a proxy in front of it",
 				"give a superuser a password, with queen user add admin --superuser or QUEEN_ADMIN_PASSWORD",
+			})
+		}
+	}
+	return warnings
+}
+
+// lockedListenerWarnings names the Kafka listeners without login whose clients may do nothing. Unlike an HTTP client, a Kafka
+// client cannot log in there, and only sees an empty cluster.
+func (b *Broker) lockedListenerWarnings() (warnings []warning) {
+	usable := slices.ContainsFunc([]access.Operation{access.Describe, access.Read, access.Write}, func(op access.Operation) bool {
+		return b.access.Image().AllowedAny(access.Anonymous("127.0.0.1"), op, access.KindTopic)
+	})
+	for _, l := range b.listeners.kafka {
+		if address := l.socket.Addr().String(); l.Open() && !usable {
+			warnings = append(warnings, warning{
+				"Kafka clients of " + address + " cannot log in, and without a login they may use no topic",
+				"require login with --kafka-addr sasl_plaintext://" + address + ", or give ANONYMOUS an ACL with queen acl allow",
 			})
 		}
 	}

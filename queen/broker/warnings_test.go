@@ -42,6 +42,19 @@ func TestEachPublicationIsLoggedOnce(t *testing.T) {
 }
 
 //tier:gate
+func TestAKafkaListenerThatNobodyCanUseIsLogged(t *testing.T) {
+	t.Parallel()
+	b := start(t, testConfig(t))
+	if got := b.lockedListenerWarnings(); got != nil {
+		t.Errorf("without a password: %v", got)
+	}
+	check(t, b.access.CreateUser(t.Context(), nil, "admin", "secret", true))
+	if got := b.lockedListenerWarnings(); len(got) != 1 || !strings.Contains(got[0].fix, "sasl_plaintext://") {
+		t.Errorf("with a password: %v", got)
+	}
+}
+
+//tier:gate
 func TestPasswordsThatAnOlderReleaseLeftWorkingAreLogged(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)

@@ -32,8 +32,12 @@ func HistoryWarning(p *queentype.OptionsPatch, q *queentype.Queue) string {
 	} else if q.Options.CleanupCompact {
 		reason = "is compacted"
 	}
-	return fmt.Sprintf("%q %s, so it keeps its history and the preset leaves deleteCompleted off. To delete the messages that all groups have completed, run: %s",
+	warning := fmt.Sprintf("%q %s, so it keeps its history and the preset leaves deleteCompleted off. To delete the messages that all groups have completed, run: %s",
 		q.Name, reason, model.SetOptionsCommand(q.Name, "deleteCompleted=true"))
+	if o := &q.Options; o.CleanupDelete && !o.RetentionDisabled && o.RetentionMs >= 0 {
+		return fmt.Sprintf("%q deletes unfinished jobs at the end of its retention time, unless you set retentionSeconds=0. %s", q.Name, warning)
+	}
+	return warning
 }
 
 // ErrExistsForKafka is the ErrQueueExists of a queue with named partitions that a Kafka group reads.

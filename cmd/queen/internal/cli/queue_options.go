@@ -182,5 +182,5 @@ func (c *queueCreateCommand) existsError() error {
 	if c.Preset == "" {
 		return fmt.Errorf("queue %q exists; to change it, use queen queue set", c.Queue)
 	}
-	return fmt.Errorf("queue %q exists; to change it, use queen queue convert NAME --preset %s", c.Queue, c.Preset)
+	return fmt.Errorf("queue %q exists; to change it, use queen queue convert NAME --preset %s, and add retentionSeconds=0 if it is a topic", c.Queue, c.Preset)
 }

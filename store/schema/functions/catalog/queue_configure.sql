@@ -9,7 +9,7 @@
 -- In the mode 'unused', the queue must be an unused topic. It becomes a queue whose only partition is the default one, as if
 -- the lookup had come second. If that is not possible, pushes and Kafka records of one key would go to different partitions.
 -- It then stays a topic until a push names a partition (see topic_to_queue), unless its new options exclude Kafka clients.
--- The mode 'convert' does the same to a topic that may have records, and keeps them.
+-- The mode 'convert' is for a topic that may have records. Writers may name its partitions, so those keep their names.
 --
 -- It returns {after, before, created}, or JSON null if the queue does not exist or fails one of these conditions.
 -- A retry with the same p_call returns the result of the first attempt.
@@ -56,7 +56,7 @@ BEGIN
         v_new := jsonb_populate_record(v_before, p_options);
         v_new.configs := jsonb_strip_nulls(CASE WHEN p_mode = 'replace' OR c_convert THEN '{}' ELSE v_before.configs END || p_configs);
         IF c_convert THEN
-            UPDATE log_partitions p SET name = 'Default' WHERE p.queue_id = v_new.id AND v_new.partitions = 1;
+            UPDATE log_partitions p SET name = 'Default' WHERE p.queue_id = v_new.id AND v_new.partitions = 1 AND p_mode = 'unused';
             IF FOUND OR v_new.delete_idle_partitions_seconds > 0 THEN
                 UPDATE queues q SET fixed = false, auto_created = false WHERE q.id = v_new.id;
                 v_new.fixed := false;
