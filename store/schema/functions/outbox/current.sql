@@ -390,6 +390,9 @@ BEGIN
         RAISE invalid_parameter_value USING
             MESSAGE = format('%s is a Kafka topic with a fixed set of partitions, and has no partition %s', to_json(p_queue), to_json(p_partition)),
             HINT = 'Omit partition_name, or pass the number of one of its partitions.';
+    ELSIF v_rules.hashes_keys AND p_partition IS NOT NULL AND p_key IS NOT NULL THEN  -- SQL cannot compute the hash
+        RAISE invalid_parameter_value USING MESSAGE = format('topic %s keeps each key in the partition of its hash', to_json(p_queue)),
+            HINT = 'Omit partition_name.';
     ELSIF v_rules.compacted AND p_key IS NULL THEN
         RAISE invalid_parameter_value USING MESSAGE = format('queue %s is compacted and rejects a message without a key', to_json(p_queue)),
             HINT = 'Pass the argument key.';
@@ -402,11 +405,11 @@ END
 $function$;
 
 -- Returns the options that decide whether a queue accepts a message, and whether it is a topic without the partition p_partition.
--- A missing queue has the default options. So has an unused, auto-created topic that the partition turns into a queue (see topic_to_queue).
+-- hashes_keys is keycheck.Required. A missing queue has the default options. So has an unused, auto-created topic that the partition turns into a queue (see topic_to_queue).
 --
 -- No application writes to the tables that it reads, so it causes no serialization failure. Its caller's transaction keeps no
 -- lock of them, which would delay migrations. Indexes: queues_name, log_partitions_queue_id_name_key, and the primary key of log_txns.
-CREATE FUNCTION message_rules(p_queue text, p_partition text, OUT bytes_max integer, OUT compacted boolean, OUT dedup_source text, OUT lacks_partition boolean)
+CREATE FUNCTION message_rules(p_queue text, p_partition text, OUT bytes_max integer, OUT compacted boolean, OUT dedup_source text, OUT lacks_partition boolean, OUT hashes_keys boolean)
  RETURNS record
  LANGUAGE plpgsql
  STABLE
@@ -420,7 +423,9 @@ DECLARE
     v_defaults boolean;
     v_converts boolean;
 BEGIN
-    SELECT q.id, q.fixed, q.max_message_bytes, q.cleanup_compact, q.dedup_source INTO v_queue, v_fixed, bytes_max, compacted, dedup_source
+    SELECT q.id, q.fixed, q.max_message_bytes, q.cleanup_compact, q.dedup_source,
+           q.fixed AND q.partitions > 1 AND COALESCE(NULLIF(q.configs ->> 'queen.key.hash', 'default') <> 'any', q.key_order)
+      INTO v_queue, v_fixed, bytes_max, compacted, dedup_source, hashes_keys
       FROM queues q WHERE q.name = p_queue AND q.deleted_at IS NULL;
     v_defaults := NOT FOUND;
     IF v_fixed AND p_partition IS NOT NULL THEN
