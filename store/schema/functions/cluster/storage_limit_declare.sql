@@ -19,7 +19,7 @@ BEGIN
         IF p_max_bytes > 0 THEN
             INSERT INTO storage_limit (max_bytes, broker) VALUES (p_max_bytes, p_instance) ON CONFLICT DO NOTHING;
         END IF;
-    ELSIF p_max_bytes BETWEEN 1 AND max_bytes - 1 OR v_broker = p_instance AND p_max_bytes <> max_bytes OR v_broker <> p_instance AND NOT EXISTS (
+    ELSIF p_max_bytes BETWEEN 1 AND max_bytes - 1 OR v_broker = p_instance AND p_max_bytes = 0 OR v_broker <> p_instance AND NOT EXISTS (
         SELECT FROM current_brokers b
          WHERE b.instance = v_broker
            AND abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < p_dead_ms * CASE WHEN p_max_bytes = max_bytes THEN 1 ELSE 6 END
