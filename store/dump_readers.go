@@ -46,7 +46,7 @@ func (r *dumpReaders) remedies(roles []string, excluded string) string {
 	if r.shared { // excluding the schema would leave the application's tables out of its backup
 		other = "give Queen a schema of its own"
 	}
-	return other + "; or let those roles read all messages and password hashes: " + grant
+	return other + "; or, as an administrator of the database, let those roles read all messages and password hashes: " + grant
 }
 
 // checkDumpReaders returns ErrForbidden if Queen's tables make the pg_dump of an application's role fail.

@@ -22,9 +22,9 @@ type userCommands struct {
 	List     userListCommand     `cmd:"" help:"List users."`
 	Password userPasswordCommand `cmd:"" help:"Replace a user's password, which ends its sessions."`
 	Set      userSetCommand      `cmd:"" help:"Make a user a superuser, or an ordinary user."`
-	Disable  userDisableCommand  `cmd:"" help:"Refuse a user's password, tokens and certificates, and end its sessions. Other users are not affected."`
+	Disable  userDisableCommand  `cmd:"" help:"Refuse a user's password, tokens and certificates, end its sessions, and stop its timers. Other users are not affected."`
 	Enable   userEnableCommand   `cmd:"" help:"Let a disabled user log in again."`
-	Remove   userRemoveCommand   `cmd:"" help:"Delete a user and its ACLs. Removing ANONYMOUS ends access without login."`
+	Remove   userRemoveCommand   `cmd:"" help:"Delete a user and its ACLs, and stop its timers. Removing ANONYMOUS ends access without login."`
 }
 
 // passwordFlags is shared by the commands that set a password.

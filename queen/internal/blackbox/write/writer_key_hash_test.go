@@ -42,7 +42,7 @@ func TestAnUpgradeKeepsTheOccurrencesOfATimerWithAFixedID(t *testing.T) {
 	t.Parallel()
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	for name, id := range map[string][]byte{"fixed": []byte("x"), "minted": nil} {
-		enginetest.CreateTopic(t, l.Broker, name, 1)
+		l.Must(enginetest.ErrorOf(l.CreateQueue(t.Context(), queen.NewQueue{Name: name, Partitions: 1, Options: queen.TopicOptions()})))
 		enginetest.Schedule(t, l.Broker, queen.TimerOp{Queue: name, Key: "k", ID: id, Payload: []byte("1"), Every: 2 * time.Hour})
 	}
 	migration, err := os.ReadFile("../../../../store/schema/0099_keep_timer_occurrences.sql")
