@@ -24,7 +24,7 @@ func init() {
 	add("a forwarded write outlives its lease", writes, "TestSQLRefusesAForwardedWriteAfterItsLease", "queen/internal/healthwatch/fence.go", "; !by.IsZero()", "; false")
 	add("a slow heartbeat expires on arrival", writes, "TestWritesAreSentHoweverSlowTheHeartbeatsCommit", "queen/internal/cluster/round.go", "slow && !b.isResigned()", "slow && false")
 	add("a dropped broker is forgotten", "./queen/internal/health", "TestNoClientStaysAtABrokerThatCannotCommitWhileAnotherCan", machine, "p.Dropped && p.State == Unknown", "p.Dropped")
-	add("a replaced broker runs its old requests", "./queen/internal/health", "TestAPausedSoleBrokerIsCutOffOnlyIfAnotherHasStartedMeanwhile", machine, "f.Joined.After(f.Renewed) &&", "false &&")
+	add("a replaced broker runs its old requests", "./queen/internal/health", "TestAPausedSoleBrokerIsCutOffOnlyIfAnotherHasStartedMeanwhile", machine, "m.sole && expired", "false && expired")
 	add("a write outlives its term", writes, "TestAWriteFromBeforeACutOffIsNotSentAfterwards", "queen/internal/writer/stale.go", "e.term != nil && e.term.Err() != nil", "false")
 	add("SQL accepts a late write", writes, "TestSQLRefusesTheWritesOfADroppedBroker", "refuse_late_write.sql", "IF statement_timestamp() >= p_deadline", "IF false")
 	add("a connection outlives its term", "./compat/chaos", resumed, "queen/httpapi/term.go", "term = opened", "_ = opened")

@@ -63,6 +63,7 @@ type Status struct {
 type Machine struct {
 	stepped  time.Time
 	outageAt time.Time // when the heartbeats of all brokers were last overdue
+	sole     bool      // it has been the only member at some time since its heartbeat was last valid, and was not cut off afterwards
 	cutOff   episode   // at is its beginning
 	degraded episode   // at is the last time that its cause held
 }
@@ -108,6 +109,8 @@ func (m *Machine) Step(now time.Time, f *Facts) Status {
 func (m *Machine) stepCutOff(now time.Time, f *Facts) {
 	age := now.Sub(f.Renewed)
 	paused := !m.stepped.IsZero() && (now.Sub(m.stepped) >= DroppedAfter || f.Woke.After(m.stepped))
+	expired := age >= DroppedAfter || f.Woke.After(f.Renewed)
+	otherMember := f.anyPeer(func(p Peer) bool { return !p.Dropped })
 	switch {
 	case f.Resigned:
 	case paused && !f.alone():
@@ -118,12 +121,18 @@ func (m *Machine) stepCutOff(now time.Time, f *Facts) {
 		if rejoined || !now.Before(earliest) && f.othersOverdue(age, DroppedAfter) {
 			m.cutOff = episode{}
 		}
-	case f.alone() && f.Joined.After(f.Renewed) && (age >= DroppedAfter || f.Woke.After(f.Renewed)):
-		// A sole broker learns only from its next heartbeat that another one has started in its place.
+	case m.sole && expired && (f.Joined.After(f.Renewed) || otherMember):
+		// A sole broker learns only from PostgreSQL that another one has started in its place.
 		m.cutOff = episode{HeartbeatFailed, now}
 	case age >= DroppedAfter && !m.inOutage(now, f) && f.anyPeer(func(p Peer) bool { return p.Reached }):
 		// Either another broker commits, or this one has lost them along with the database.
 		m.cutOff = episode{HeartbeatFailed, now}
+	}
+	switch {
+	case m.cutOff.cause != NoCause:
+		m.sole = false
+	case !expired || f.alone():
+		m.sole = !otherMember
 	}
 	if age >= lateAfter && (f.alone() || f.othersOverdue(age, lateAfter)) {
 		m.outageAt = now

@@ -254,3 +254,30 @@ func TestAPausedSoleBrokerIsCutOffOnlyIfAnotherHasStartedMeanwhile(t *testing.T)
 	}
 	c.want("8 unavailable heartbeat_failed, 9 serving, 18 cut_off heartbeat_failed, 20 serving")
 }
+
+// After the pause, the broker that has started can make itself known before a heartbeat finds its registration.
+func TestAReplacedBrokerIsCutOffHoweverItLearnsOfTheOther(t *testing.T) {
+	began := time.Unix(1000, 0)
+	resumed := began.Add(6 * time.Second)
+	introduction := func(f *Facts) {
+		f.Peers = map[int32]Peer{-1: {Report: Report{State: Serving}, Reached: true, Dropped: true}}
+	}
+	membership := func(f *Facts) { f.Peers = map[int32]Peer{2: {}} } // read by a round that began before the pause
+	registration := func(f *Facts) { f.Joined = resumed }
+	for name, events := range map[string][]func(*Facts){
+		"an introduction, then the registration": {introduction, registration},
+		"the membership":                         {membership},
+	} {
+		var m Machine
+		f := Facts{Renewed: began}
+		m.Step(began, &f)
+		s := m.Step(resumed, &f)
+		for _, event := range events {
+			event(&f)
+			s = m.Step(resumed, &f)
+		}
+		if s.State != CutOff {
+			t.Errorf("after %s: %+v", name, s)
+		}
+	}
+}
