@@ -85,11 +85,11 @@ func TestKafkaTopicsStoreEveryRecord(t *testing.T) {
 			if last.Offset != n-1 {
 				t.Errorf("last offset %d, want %d", last.Offset, n-1)
 			}
-			// With a window of 0, two pushes of one id are two messages.
+			// An id that a caller gives is deduplicated, because nobody has set the window to 0.
 			first := harness.Push(ctx, t, p, harness.Item{Queue: topic, Payload: 1, TransactionID: "x"})[0]
 			again := harness.Push(ctx, t, p, harness.Item{Queue: topic, Payload: 1, TransactionID: "x"})[0]
-			if first.Status != "queued" || again.Status != "queued" || again.Offset != first.Offset+1 {
-				t.Errorf("pushes of one id where the window is 0: %+v, %+v", first, again)
+			if first.Status != "queued" || again.Status != "duplicate" || again.Offset != first.Offset {
+				t.Errorf("two pushes of one id: %+v, %+v", first, again)
 			}
 		})
 	}
