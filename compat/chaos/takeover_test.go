@@ -79,8 +79,23 @@ func startLinked(t *testing.T, server *storetest.Server, args ...string) (*broke
 
 func TestASoleBrokerThatWasReplacedRunsNoOldRequest(t *testing.T) {
 	t.Parallel()
+	for name, returning := range map[string]bool{"by a new broker": false, "by a broker that returns": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			replaceSoleBroker(t, returning)
+		})
+	}
+}
+
+func replaceSoleBroker(t *testing.T, returning bool) {
 	server, p := storetest.NewServer(t), &pair{T: t, ctx: harness.Within(t, 4*time.Minute)}
 	p.faulty, _ = startLinked(t, server)
+	if returning {
+		p.healthy, _ = startLinked(t, server)
+		p.awaitStates(p.faulty, "serving serving")
+		p.must(p.healthy.Signal(syscall.SIGSTOP))
+		p.awaitStates(p.faulty, "serving")
+	}
 	harness.Call(p.ctx, t, p.faulty, "POST", "/api/v1/resources/queues/t", fields{"partitions": 1}, nil, http.StatusCreated)
 	send := func(addr string, request []byte) (await func()) {
 		c, err := net.Dial("tcp", addr)
@@ -93,7 +108,11 @@ func TestASoleBrokerThatWasReplacedRunsNoOldRequest(t *testing.T) {
 	}
 	send(p.faulty.Kafka, produceFrame("t", "created"))()
 	p.must(p.faulty.Signal(syscall.SIGSTOP))
-	p.healthy, _ = startLinked(t, server)
+	if returning {
+		p.must(p.healthy.Signal(syscall.SIGCONT))
+	} else {
+		p.healthy, _ = startLinked(t, server)
+	}
 	p.awaitStates(p.healthy, "serving")
 	produced, pushed := send(p.faulty.Kafka, produceFrame("t", "paid")), send(p.faulty.HTTP, pushRequest("paid"))
 	p.must(p.producerAt(p.healthy)("paid"))

@@ -81,9 +81,13 @@ SELECT * FROM result WHERE (SELECT set_config('synchronous_commit', 'local', tru
 SELECT 'placeholder for the write' WHERE statement_timestamp() < $1::timestamptz OR refuse_late_write($1)
 
 -- name: database_clock
--- The server's time, and the count of broker registrations. Takes no locks.
+-- The server's time, the count of broker registrations, and whether a process outside @known sent a heartbeat in the last
+-- @dead_ms milliseconds. Takes no locks.
 -- Engine: read on the heartbeat pool, to read the database's clock.
-SELECT clock_timestamp() AS now, registrations FROM cluster
+SELECT clock_timestamp() AS now, c.registrations,
+       EXISTS (SELECT FROM current_brokers b
+                WHERE b.instance <> ALL (@known::uuid[]) AND abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < @dead_ms::bigint) AS joined
+  FROM cluster c
 
 -- name: stuck_sessions_end
 -- Ends the sessions that hold locks in this schema while they wait for a frozen or unreachable broker, and returns their

@@ -23,10 +23,17 @@ const (
 	stepTimeout = 3 * time.Second
 )
 
-// reading is the result of the statement database_clock.
+// clockQuery has the arguments of the statement database_clock.
+type clockQuery struct {
+	Known  []uuid.UUID // this process, and those of the last membership
+	DeadMs int64
+}
+
+// reading is its result.
 type reading struct {
 	Now           time.Time
 	Registrations int64
+	Joined        bool // a dropped broker can return without registering again
 }
 
 // identity has the arguments of the statement broker_extend.
@@ -36,7 +43,7 @@ type identity struct {
 }
 
 var (
-	databaseClock   = store.Query[struct{}, reading]("database_clock")
+	databaseClock   = store.Query[clockQuery, reading]("database_clock")
 	extendHeartbeat = store.Query[identity, int32]("broker_extend")
 )
 
@@ -176,8 +183,14 @@ func (b *Registry) renew(ctx context.Context, timeout, commitTimeout time.Durati
 func (b *Registry) readClock(ctx context.Context, timeout time.Duration) (began, clock time.Time, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	query := clockQuery{Known: []uuid.UUID{b.cfg.Instance}, DeadMs: store.BrokerDeadAfter.Milliseconds()}
+	b.mu.RLock()
+	for _, r := range b.live {
+		query.Known = append(query.Known, r.Instance)
+	}
+	b.mu.RUnlock()
 	began = time.Now()
-	rows, err := databaseClock(ctx, b.db, struct{}{})
+	rows, err := databaseClock(ctx, b.db, query)
 	if err != nil {
 		return began, clock, err
 	}
@@ -191,7 +204,7 @@ func (b *Registry) readClock(ctx context.Context, timeout time.Duration) (began,
 			copy(f.RoundTrips[1:], f.RoundTrips[:])
 		}
 		f.RoundTrips[0] = roundTrip
-		if b.registrations != 0 && b.registrations != rows[0].Registrations {
+		if b.registrations != 0 && (b.registrations != rows[0].Registrations || rows[0].Joined) {
 			f.Joined = began
 		}
 	})

@@ -41,7 +41,7 @@ const (
 type Facts struct {
 	Renewed    time.Time                 // when it began the last heartbeat that committed and read the membership
 	CommitTime time.Duration             // of that heartbeat
-	Joined     time.Time                 // when it began the last heartbeat that found a new registration
+	Joined     time.Time                 // when it began the last heartbeat that found a new or returning broker
 	Failed     bool                      // its latest heartbeat failed
 	Woke       time.Time                 // when it last found that its host had been suspended
 	RoundTrips [RoundTrips]time.Duration // of its recent queries, the newest first
@@ -122,7 +122,7 @@ func (m *Machine) stepCutOff(now time.Time, f *Facts) {
 			m.cutOff = episode{}
 		}
 	case m.sole && expired && (f.Joined.After(f.Renewed) || otherMember):
-		// A sole broker learns only from PostgreSQL that another one has started in its place.
+		// A sole broker learns only from PostgreSQL that another one has taken its place.
 		m.cutOff = episode{HeartbeatFailed, now}
 	case age >= DroppedAfter && !m.inOutage(now, f) && f.anyPeer(func(p Peer) bool { return p.Reached }):
 		// Either another broker commits, or this one has lost them along with the database.
