@@ -63,6 +63,11 @@ func TestDeclarationConvertsOnlyWhatNobodyHasConfigured(t *testing.T) {
 		t.Errorf("a push that names the converted topic's partition: %+v", got)
 	}
 
+	other.produce("used", "k")
+	if _, err := u.tryConfigure("used", "declare", "jobs", `"deleteIdlePartitionsSeconds":86400`); !client.HasCode(err, "queue_conflict") || !u.stored("used").Fixed {
+		t.Errorf("a declaration that would move the keys of a topic: %v", err)
+	}
+
 	for name, c := range map[string]struct {
 		create  func(string)
 		command string

@@ -44,6 +44,9 @@ func (adm *Admin) checkDeclaration(ctx context.Context, t *target, p *queentype.
 		return dbcall.Wrap("list the queue's readers", err)
 	case q.Fixed && slices.Contains(readers, kafkaReaders):
 		return conflict("is a topic that a Kafka group reads")
+	case q.Fixed && declared.DeleteIdlePartitionsSeconds > 0: // it would stop hashing keys, and so move them
+		return fmt.Errorf("%w: %q is a Kafka topic that is in use, so it keeps its partitions. Declare it without deleteIdlePartitionsSeconds, or declare another name",
+			model.ErrQueueConflict, q.Name)
 	case q.Options.CleanupCompact:
 		return conflict("is a compacted topic")
 	case order != wanted && slices.ContainsFunc(readers, func(r string) bool { return r != wanted && r != kafkaReaders }):
