@@ -71,6 +71,7 @@ BEGIN
            AND (q.window_from <> 'kafka' OR NOT EXISTS (SELECT FROM jsonb_object_keys(q.configs) k WHERE k NOT LIKE 'default:%'))
            AND NOT EXISTS (SELECT FROM log_txns t WHERE t.partition_id = ANY (ARRAY(SELECT p.id FROM log_partitions p WHERE p.queue_id = v_queue)));
         lacks_partition := v_converts IS NULL;
+        hashes_keys := hashes_keys AND lacks_partition;
     END IF;
     IF v_defaults THEN
         SELECT c_bytes_default, false, 'none' INTO bytes_max, compacted, dedup_source;

@@ -50,6 +50,11 @@ func TestPushWithAPartitionNameTurnsAnUnusedTopicIntoAQueue(t *testing.T) {
 	a.lookUp("scheduled", b)
 	a.Exec(`SELECT schedule('scheduled', 'k', '1'::json, now(), partition_name => 'order-17')`)
 	enginetest.UntilStored(t, a.Broker, "scheduled", "order-17", 1)
+
+	a.lookUp("keyed", b) // its hash no longer applies once it is a queue
+	a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "keyed", queen.OptionsPatch{Merge: true, KeyOrder: new(true)})))
+	a.Exec(`SELECT push('keyed', '1', partition_name => 'order-17', key => 'k')`)
+	enginetest.UntilStored(t, a.Broker, "keyed", "order-17", 1)
 }
 
 //tier:gate
