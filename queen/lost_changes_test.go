@@ -96,7 +96,7 @@ func TestAdminChangesSurviveLostResponses(t *testing.T) {
 		}
 		return err
 	})
-	losing("delete", number(id, 8)+"\x00\x01", func() error { // the last argument, followed by the result format
+	losing("delete", number(id, 8)+"\x00\x02", func() error { // the last argument, followed by the number of result formats
 		q, err := e.DeleteQueue(t.Context(), queen.QueueRef{Name: "lost-created"})
 		if q.Name != "lost-created" {
 			t.Errorf("deleted %+v", q)

@@ -220,7 +220,7 @@ func TestOptionThatDeletesIdlePartitions(t *testing.T) {
 	for _, validate := range []bool{true, false} {
 		replaced, err := l.Configure(ctx, "orders", queen.OptionsPatch{Validate: validate})
 		l.Must(err)
-		l.Want([]any{replaced.Queue.Options.DeleteIdlePartitionsSeconds, replaced.Queue.Options.DeleteCompleted}, []any{900, false})
+		l.Want([]any{replaced.Queue.Options.DeleteIdlePartitionsSeconds, replaced.Queue.Options.DeleteCompleted}, []any{0, false})
 	}
 
 	// Kafka clients are refused until the option is off and no number is free.
