@@ -15,6 +15,8 @@ import (
 
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
+	"queenmq/queen/access"
+	"queenmq/queen/access/accesstest"
 	"queenmq/store/storetest"
 )
 
@@ -100,12 +102,15 @@ func TestBrowserFlows(t *testing.T) {
 	check(s.cfg.Access.CreateUser(t.Context(), nil, "admin", testPassword, true))
 	b := newBrowser(t)
 	open := func(page string, pairs ...any) { b.open(s.loginURL + link(page, pairs...)) }
+	logIn := func() {
+		b.open(s.loginURL)
+		b.enter("user", "admin")
+		b.enter("password", testPassword)
+		b.press("#submit", "Throughput")
+	}
 
 	t.Log("log in and create a topic")
-	b.open(s.loginURL)
-	b.enter("user", "admin")
-	b.enter("password", testPassword)
-	b.press("#submit", "Throughput")
+	logIn()
 	b.press(`nav [href$="/topics"]`, "No topics")
 	b.press("#create", "Cleanup policy")
 	b.enter("topic", "orders")
@@ -187,7 +192,11 @@ func TestBrowserFlows(t *testing.T) {
 	b.see("no address")
 
 	t.Log("abort a transaction")
+	check(s.cfg.Access.CreateACLs(t.Context(), nil, []access.ACL{ // the Kafka listener has no login
+		accesstest.Allow("ANONYMOUS", access.Write, access.TransactionalID("stuck")), accesstest.Allow("ANONYMOUS", access.Write, access.Topic("orders")),
+	}))
 	s.begin("stuck", "orders")
+	check(s.cfg.Access.DeleteUser(t.Context(), nil, "ANONYMOUS"))
 	open("/transactions")
 	b.press(".actions button", "Abort the transaction of stuck?")
 	b.press("#confirm", "No open transactions")
@@ -216,7 +225,7 @@ func TestBrowserFlows(t *testing.T) {
 	b.enter("confirm", "orders")
 	b.press("#confirm", "Deleted orders")
 	b.press("#logout", "You have logged out")
-	b.open(s.url)
+	logIn()
 	check(s.api.Shutdown(t.Context()))
 	b.see("could not be refreshed")
 }
