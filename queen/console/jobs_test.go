@@ -68,7 +68,7 @@ func TestJobPages(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
 	for name, test := range map[string]func(*site, *visitor){
-		"states and actions": jobStatesAndActions, "ordered group": jobsOfAnOrderedGroup, "pause": pausedGroups, "permissions": jobPermissions,
+		"states and actions": jobStatesAndActions, "ordered group": jobsOfAnOrderedGroup, "permissions": jobPermissions,
 		"held": heldJobs, "awkward text": awkwardJobs, "paging": jobPaging, "waiting": waitingJobPaging, "choice of group": jobGroupChoice,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -129,7 +129,13 @@ func jobsOfAnOrderedGroup(s *site, v *visitor) {
 	v.act(dead, "/topic/retry-job", "confirm", "yes").want(200, "State retrying", "Offset 0 of")
 }
 
-func pausedGroups(s *site, v *visitor) {
+// The overview lists only the groups with the highest lag, so this test cannot share a database.
+//
+//tier:gate
+func TestPausedGroupPages(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	v := visit(t, s.url)
 	s.addJobs("held", "eu", "a", "b")
 	s.work("held", "mailers", queen.AckFailed, "down", 1)
 	running := v.get("/topic/jobs", "topic", "held")
@@ -137,7 +143,7 @@ func pausedGroups(s *site, v *visitor) {
 	v.act(running, "/group/pause").want(200, "already paused")
 	v.act(paused, "/topic/retry-job").want(200, "Note: the job is due, but its group is paused", "After the pause")
 	for _, page := range []string{"/topic", "/topic/groups", "/groups", "/"} {
-		poll.Until(s.t, "the mark on "+page, func() bool { return strings.Contains(v.get(page, "topic", "held").text(), "mailers Paused") })
+		poll.Until(t, "the mark on "+page, func() bool { return strings.Contains(v.get(page, "topic", "held").text(), "mailers Paused") })
 	}
 	group := v.get("/group", "group", "mailers").want(200, "This group is paused in held")
 	group = v.act(group, "/group/resume").want(200, "Resumed mailers in held.", "Partitions of held")
