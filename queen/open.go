@@ -15,6 +15,7 @@ import (
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/forward"
 	"queenmq/queen/internal/groupconfig"
+	"queenmq/queen/internal/health"
 	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/hints"
 	"queenmq/queen/internal/httptxn"
@@ -250,6 +251,7 @@ func (e *Engine) tasks(cfg Config) []task.Task {
 
 // start starts the periodic tasks and the event loops. Close waits for them.
 func (e *Engine) start(cfg Config) {
+	e.health.Observe(func(f *health.Facts) { f.Starting = false })
 	runner := task.NewRunner(cfg.Log, cfg.Registry)
 	runner.Start(e.ctx, append(e.tasks(cfg), e.brokers.ReportTask(runner.Failing))...)
 	e.wg.Go(func() {

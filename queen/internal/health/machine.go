@@ -46,6 +46,7 @@ type Facts struct {
 	Woke       time.Time                 // when it last found that its host had been suspended
 	RoundTrips [RoundTrips]time.Duration // of its recent queries, the newest first
 	Store      Cause                     // StoreFailing, WrongStore or NoCause
+	Starting   bool                      // it accepts no request yet, and its steps may be far apart
 	Stopping   bool
 	Resigned   bool           // it has left the cluster, and sends no more heartbeats
 	Peers      map[int32]Peer // by broker id; a dropped broker has a negative key
@@ -81,7 +82,9 @@ func (m *Machine) Step(now time.Time, f *Facts) Status {
 	s := Status{Report: Report{
 		State: Serving, LacksStore: f.Store != NoCause, HeartbeatAge: max(age, f.CommitTime), RoundTrip: slices.Min(f.RoundTrips[:]),
 	}}
-	m.stepCutOff(now, f)
+	if !f.Starting {
+		m.stepCutOff(now, f)
+	}
 	m.stepDegraded(now, f, s.Report)
 	m.stepped = now
 	s.Outage, s.Slow = m.inOutage(now, f), age >= lateAfter || f.CommitTime >= SlowCommit

@@ -85,8 +85,9 @@ func (s *Snapshot) Timeout(usual time.Duration) time.Duration { return usual + 2
 func (s *Snapshot) HeartbeatAt() time.Time { return s.heartbeat.database }
 
 // New returns the Watch of a broker that is about to send its first heartbeat. registry may be nil.
+// The caller must clear Facts.Starting before the first request: until then, the broker cannot be cut off.
 func New(log *slog.Logger, registry prometheus.Registerer) *Watch {
-	w := &Watch{log: log, facts: health.Facts{Renewed: time.Now()}, peers: silentPeers}
+	w := &Watch{log: log, facts: health.Facts{Renewed: time.Now(), Starting: true}, peers: silentPeers}
 	w.current.Store(&Snapshot{Status: health.Status{Report: health.Report{State: health.Serving}}, Term: w.beginTerm()})
 	if registry != nil {
 		desc := prometheus.NewDesc("queen_broker_state",
