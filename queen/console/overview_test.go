@@ -56,11 +56,13 @@ func TestEveryBrokerShowsTheStateOfJobs(t *testing.T) {
 func TestTheStorageLimitNamesOnlyTopicsThatTheUserMaySee(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	s := newSite(t, db)
+	// Without the rules, the site's broker would replace the report, or lift the limit.
 	must(storetest.Pool(t, db).Exec(t.Context(), `
 		INSERT INTO storage_limit (max_bytes, broker, measured_at, report)
-		SELECT 1 << 30, instance, now(), '{"maxBytes": 1073741824, "largest": [{"queue": "secret"}, {"queue": "<i>mail"}, {"queue": ""}]}' FROM brokers;
-		CREATE RULE keep_report AS ON UPDATE TO storage_limit DO INSTEAD NOTHING`))
+		VALUES (1 << 30, gen_random_uuid(), now(), '{"maxBytes": 1073741824, "largest": [{"queue": "secret"}, {"queue": "<i>mail"}, {"queue": ""}]}');
+		CREATE RULE keep_report AS ON UPDATE TO storage_limit DO INSTEAD NOTHING;
+		CREATE RULE keep_limit AS ON DELETE TO storage_limit DO INSTEAD NOTHING`))
+	s := newSite(t, db)
 	s.addUser("viewer", accesstest.Allow("viewer", access.Describe, access.Cluster()), accesstest.Allow("viewer", access.Describe, access.Topic("<i>mail")))
 	visit(t, s.url).get("/").want(200, "Storage limit", "secret", "<i>mail", "Key-value store")
 	viewer := s.logIn("viewer")
