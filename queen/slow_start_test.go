@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/health"
 	"queenmq/store"
@@ -32,7 +32,11 @@ func TestASlowStartDoesNotCutTheBrokerOff(t *testing.T) {
 			var delayed atomic.Bool
 			slow := storetest.Intercept(t, db, func(request []byte) bool {
 				if bytes.Contains(request, []byte(statement)) && delayed.CompareAndSwap(false, true) {
-					time.Sleep(health.DroppedAfter)
+					register() // so that the wait lasts as long as a heartbeat does
+					poll.Until(t, "the heartbeats expire", func() bool {
+						live, err := db.LiveBrokers(t.Context())
+						return err == nil && len(live) == 0
+					})
 					register()
 				}
 				return true
