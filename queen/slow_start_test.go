@@ -2,8 +2,10 @@ package queen_test
 
 import (
 	"bytes"
+	"fmt"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -29,14 +31,20 @@ func TestASlowStartDoesNotCutTheBrokerOff(t *testing.T) {
 					t.Error(err)
 				}
 			}
+			noneLive := func() error {
+				live, err := db.LiveBrokers(t.Context())
+				if len(live) > 0 {
+					return fmt.Errorf("%d heartbeats have not expired", len(live))
+				}
+				return err
+			}
 			var delayed atomic.Bool
 			slow := storetest.Intercept(t, db, func(request []byte) bool {
 				if bytes.Contains(request, []byte(statement)) && delayed.CompareAndSwap(false, true) {
-					register() // so that the wait lasts as long as a heartbeat does
-					poll.Until(t, "the heartbeats expire", func() bool {
-						live, err := db.LiveBrokers(t.Context())
-						return err == nil && len(live) == 0
-					})
+					register() // the wait for this heartbeat to expire makes the call slow
+					if err := poll.Within(2*time.Minute).Retry(t.Context(), noneLive); err != nil {
+						t.Error(err)
+					}
 					register()
 				}
 				return true
