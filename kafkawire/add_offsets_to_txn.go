@@ -26,7 +26,7 @@ func (c *conn) addOffsetsToTxn(ctx context.Context, r *request) (kmsg.Response, 
 		err = queen.ErrInvalidGroup
 	default:
 		var serial int64
-		serial, err = c.srv.txns.AddTxnGroup(ctx, txnProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch), req.Group)
+		serial, err = c.srv.engine.AddTxnGroup(ctx, txnProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch), req.Group)
 		c.lastTxn.remember(req.ProducerID, serial)
 	}
 	resp.ErrorCode = c.fencingCode(r, err, 2)

@@ -56,7 +56,7 @@ func (c *conn) addTxnPartitions(ctx context.Context, r *request, req *kmsg.AddPa
 	if rejected || len(refs) == 0 {
 		return errs, nil
 	}
-	serial, errs, err := c.srv.txns.AddTxnPartitions(ctx, txnProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch), refs)
+	serial, errs, err := c.srv.engine.AddTxnPartitions(ctx, txnProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch), refs)
 	c.lastTxn.remember(req.ProducerID, serial)
 	return errs, err
 }

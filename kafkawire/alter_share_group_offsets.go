@@ -35,7 +35,7 @@ func (c *conn) alterShareGroupOffsets(ctx context.Context, r *request) (kmsg.Res
 	var errs []error
 	err = cmp.Or(err, c.srv.checkShareGroupEmpty(req.GroupID, fence))
 	if err == nil && len(offsets) > 0 {
-		errs, err = c.srv.shares.AlterShareOffsets(ctx, req.GroupID, fence, offsets)
+		errs, err = c.srv.engine.AlterShareOffsets(ctx, req.GroupID, fence, offsets)
 	}
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = coordinatorCode(c.logUnexpected(r, err)), message(err)

@@ -45,10 +45,6 @@ type api struct {
 	beforeLogin bool
 	// security marks a request that is served only if Config.Access is set.
 	security bool
-	// transactions marks a request that is served only with a TransactionEngine.
-	transactions bool
-	// shares marks a request that is served only while Server.sharesEnabled.
-	shares bool
 
 	// groups marks a group request, which may have to be forwarded. See conn.forward.
 	groups bool
@@ -104,11 +100,11 @@ func apiTable(cfg Config) []api {
 		{key: 21, advertised: 0, min: 0, max: 2, bytesMax: medium, decodeFactor: decodeFactorMax, handle: (*conn).deleteRecords, requires: needs{onTopic(access.Delete)}},
 		{key: 22, advertised: 0, min: 0, max: 5, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).initProducerID, requires: needs{onCluster(access.IdempotentWrite)}},
 		{key: 23, advertised: 2, min: 2, max: 4, bytesMax: medium, decodeFactor: decodeFactorMax, handle: (*conn).offsetForLeaderEpoch, requires: needs{onTopic(access.Describe)}},
-		{key: 24, transactions: true, advertised: 0, min: 0, max: 3, bytesMax: medium, decodeFactor: decodeFactorMax, handle: (*conn).addPartitionsToTxn, requires: needs{onTxnID(access.Write), onTopic(access.Write)}},
-		{key: 25, transactions: true, advertised: 0, min: 0, max: 4, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).addOffsetsToTxn, requires: needs{onTxnID(access.Write), onGroup(access.Read)}},
-		{key: 26, transactions: true, advertised: 0, min: 0, max: 5, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).endTxn, requires: needs{onTxnID(access.Write)}},
-		{key: 27, transactions: true, advertised: 1, min: 1, max: 2, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).writeTxnMarkers, requires: needs{onCluster(access.Alter)}},
-		{key: 28, transactions: true, groups: true, advertised: 0, min: 0, max: 6, bytesMax: large, decodeFactor: decodeFactorMax, handle: (*conn).txnOffsetCommit, requires: needs{onTxnID(access.Write), onGroup(access.Read), onTopic(access.Read)}},
+		{key: 24, advertised: 0, min: 0, max: 3, bytesMax: medium, decodeFactor: decodeFactorMax, handle: (*conn).addPartitionsToTxn, requires: needs{onTxnID(access.Write), onTopic(access.Write)}},
+		{key: 25, advertised: 0, min: 0, max: 4, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).addOffsetsToTxn, requires: needs{onTxnID(access.Write), onGroup(access.Read)}},
+		{key: 26, advertised: 0, min: 0, max: 5, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).endTxn, requires: needs{onTxnID(access.Write)}},
+		{key: 27, advertised: 1, min: 1, max: 2, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).writeTxnMarkers, requires: needs{onCluster(access.Alter)}},
+		{key: 28, groups: true, advertised: 0, min: 0, max: 6, bytesMax: large, decodeFactor: decodeFactorMax, handle: (*conn).txnOffsetCommit, requires: needs{onTxnID(access.Write), onGroup(access.Read), onTopic(access.Read)}},
 		{key: 29, security: true, advertised: 0, min: 0, max: 3, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).describeACLs, requires: needs{onCluster(access.Describe)}},
 		{key: 30, security: true, advertised: 0, min: 0, max: 3, bytesMax: medium, decodeFactor: decodeFactorMax, handle: (*conn).createACLs, requires: needs{onCluster(access.Alter)}},
 		{key: 31, security: true, advertised: 0, min: 0, max: 3, bytesMax: small, decodeFactor: decodeFactorMax, handle: (*conn).deleteACLs, requires: needs{onCluster(access.Alter)}},
@@ -134,19 +130,19 @@ func apiTable(cfg Config) []api {
 		{key: 51, security: true, advertised: 0, min: 0, max: 0, bytesMax: small, decodeFactor: decodeFactorMax, survivesDisconnect: true, handle: (*conn).alterUserSCRAMCredentials, requires: needs{onCluster(access.Alter)}},
 		{key: 60, advertised: 0, min: 0, max: 2, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).describeCluster, requires: needs{}},
 		{key: 61, advertised: 0, min: 0, max: 0, bytesMax: medium, decodeFactor: decodeFactorMax, handle: (*conn).describeProducers, requires: needs{onTopic(access.Read)}},
-		{key: 65, transactions: true, advertised: 0, min: 0, max: 0, bytesMax: small, decodeFactor: decodeFactorMax, handle: (*conn).describeTransactions, requires: needs{onTxnID(access.Describe)}},
-		{key: 66, transactions: true, advertised: 0, min: 0, max: 2, bytesMax: small, decodeFactor: decodeFactorMax, handle: (*conn).listTransactions, requires: needs{onTxnID(access.Describe)}},
+		{key: 65, advertised: 0, min: 0, max: 0, bytesMax: small, decodeFactor: decodeFactorMax, handle: (*conn).describeTransactions, requires: needs{onTxnID(access.Describe)}},
+		{key: 66, advertised: 0, min: 0, max: 2, bytesMax: small, decodeFactor: decodeFactorMax, handle: (*conn).listTransactions, requires: needs{onTxnID(access.Describe)}},
 		{key: 68, groups: true, advertised: 0, min: 0, max: 1, bytesMax: small, decodeFactor: decodeFactorMax, survivesDisconnect: true, handle: (*conn).consumerGroupHeartbeat, requires: needs{onGroup(access.Read), onTopic(access.Describe)}},
 		{key: 69, groups: true, advertised: 0, min: 0, max: 1, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).consumerGroupDescribe, requires: needs{onGroup(access.Describe)}},
 		{key: 74, advertised: 0, min: 0, max: 1, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).listConfigResources, requires: needs{onCluster(access.DescribeConfigs)}},
 		{key: 75, advertised: 0, min: 0, max: 0, bytesMax: medium, decodeFactor: decodeFactorMax, handle: (*conn).describeTopicPartitions, requires: needs{onTopic(access.Describe)}},
-		{key: 76, shares: true, groups: true, advertised: 1, min: 1, max: 1, bytesMax: small, decodeFactor: decodeFactorMax, survivesDisconnect: true, handle: (*conn).shareGroupHeartbeat, requires: needs{onGroup(access.Read), onTopic(access.Describe)}},
-		{key: 77, shares: true, groups: true, advertised: 1, min: 1, max: 1, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).shareGroupDescribe, requires: needs{onGroup(access.Describe)}},
-		{key: 78, shares: true, advertised: 1, min: 1, max: 2, bytesMax: small, decodeFactor: decodeFactorMax, reserve: reserveInHandler, handle: (*conn).shareFetch, requires: needs{onGroup(access.Read), onTopic(access.Read)}},
-		{key: 79, shares: true, advertised: 1, min: 1, max: 2, bytesMax: small, decodeFactor: decodeFactorMax, survivesDisconnect: true, handle: (*conn).shareAcknowledge, requires: needs{onGroup(access.Read), onTopic(access.Read)}},
-		{key: 90, shares: true, groups: true, advertised: 0, min: 0, max: 1, bytesMax: small, decodeFactor: decodeFactorMax, handle: (*conn).describeShareGroupOffsets, requires: needs{onGroup(access.Describe), onTopic(access.Describe)}},
-		{key: 91, shares: true, groups: true, advertised: 0, min: 0, max: 0, bytesMax: small, decodeFactor: decodeFactorMax, handle: (*conn).alterShareGroupOffsets, requires: needs{onGroup(access.Read), onTopic(access.Read)}},
-		{key: 92, shares: true, groups: true, advertised: 0, min: 0, max: 0, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).deleteShareGroupOffsets, requires: needs{onGroup(access.Delete), onTopic(access.Read)}},
+		{key: 76, groups: true, advertised: 1, min: 1, max: 1, bytesMax: small, decodeFactor: decodeFactorMax, survivesDisconnect: true, handle: (*conn).shareGroupHeartbeat, requires: needs{onGroup(access.Read), onTopic(access.Describe)}},
+		{key: 77, groups: true, advertised: 1, min: 1, max: 1, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).shareGroupDescribe, requires: needs{onGroup(access.Describe)}},
+		{key: 78, advertised: 1, min: 1, max: 2, bytesMax: small, decodeFactor: decodeFactorMax, reserve: reserveInHandler, handle: (*conn).shareFetch, requires: needs{onGroup(access.Read), onTopic(access.Read)}},
+		{key: 79, advertised: 1, min: 1, max: 2, bytesMax: small, decodeFactor: decodeFactorMax, survivesDisconnect: true, handle: (*conn).shareAcknowledge, requires: needs{onGroup(access.Read), onTopic(access.Read)}},
+		{key: 90, groups: true, advertised: 0, min: 0, max: 1, bytesMax: small, decodeFactor: decodeFactorMax, handle: (*conn).describeShareGroupOffsets, requires: needs{onGroup(access.Describe), onTopic(access.Describe)}},
+		{key: 91, groups: true, advertised: 0, min: 0, max: 0, bytesMax: small, decodeFactor: decodeFactorMax, handle: (*conn).alterShareGroupOffsets, requires: needs{onGroup(access.Read), onTopic(access.Read)}},
+		{key: 92, groups: true, advertised: 0, min: 0, max: 0, bytesMax: tiny, decodeFactor: decodeFactorMax, handle: (*conn).deleteShareGroupOffsets, requires: needs{onGroup(access.Delete), onTopic(access.Read)}},
 	}
 	for i := range rows {
 		rows[i].name, rows[i].responseSizes = kmsg.NameForKey(rows[i].key), new([2]sizeEstimate)
@@ -160,8 +156,6 @@ func (s *Server) lookup(p frame.Prefix) (*api, error) {
 	switch {
 	case a == nil:
 		return nil, frame.Errorf("request key %d is not supported", p.Key)
-	case a.shares && !s.sharesEnabled():
-		return nil, frame.Errorf("%s is not supported until all brokers are upgraded", a.name)
 	case int(p.Size) > a.bytesMax:
 		return nil, frame.Errorf("%s frame of %d bytes is above its limit of %d; the client must send smaller requests", a.name, p.Size, a.bytesMax)
 	case a.key == int16(kmsg.ApiVersions) && p.Version > a.max:

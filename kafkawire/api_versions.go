@@ -50,23 +50,15 @@ func (c *conn) apiVersions(_ context.Context, r *request) (kmsg.Response, error)
 // from v4, because older Java clients reject that (KAFKA-17011). The cluster feature level
 // only rises, so it serves as their epoch.
 func (s *Server) addFeatures(resp *kmsg.ApiVersionsResponse) {
-	var clusterLevel int32
-	if s.txns != nil {
-		clusterLevel = s.txns.FeatureLevel()
-	}
-	resp.FinalizedFeaturesEpoch = int64(clusterLevel)
+	resp.FinalizedFeaturesEpoch = int64(s.engine.FeatureLevel())
 	for _, f := range []struct {
-		name    string
-		level   int16
-		enabled bool
+		name  string
+		level int16
 	}{
-		{"group.version", 1, true},                // KIP-848
-		{"share.version", 1, s.sharesEnabled()},   // KIP-932
-		{"transaction.version", 2, s.txns != nil}, // KIP-890
+		{"group.version", 1},       // KIP-848
+		{"share.version", 1},       // KIP-932
+		{"transaction.version", 2}, // KIP-890
 	} {
-		if !f.enabled {
-			continue
-		}
 		if resp.Version >= 4 {
 			resp.SupportedFeatures = append(resp.SupportedFeatures, kmsg.ApiVersionsResponseSupportedFeature{Name: f.name, MaxVersion: f.level})
 		}
@@ -94,9 +86,6 @@ func (c *conn) isMisrouted(req *kmsg.ApiVersionsRequest) bool {
 func (s *Server) advertised() []kmsg.ApiVersionsResponseApiKey {
 	keys := make([]kmsg.ApiVersionsResponseApiKey, 0, len(s.apis))
 	for _, a := range s.apis {
-		if a.shares && !s.sharesEnabled() {
-			continue
-		}
 		k := kmsg.NewApiVersionsResponseApiKey()
 		k.ApiKey, k.MinVersion, k.MaxVersion = a.key, a.advertised, a.max
 		keys = append(keys, k)

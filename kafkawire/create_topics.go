@@ -30,7 +30,7 @@ func (c *conn) createTopics(ctx context.Context, r *request) (kmsg.Response, err
 		counts[t.Topic]++
 	}
 	caller, names := c.caller(ctx, r), &admin.TopicNames{}
-	defaults := sync.OnceValues(func() (map[string]string, error) { return c.srv.topicDefaults(ctx) })
+	defaults := sync.OnceValues(func() (map[string]string, error) { return c.srv.engine.TopicDefaults(ctx) })
 	for _, t := range req.Topics {
 		if counts[t.Topic] == 0 {
 			continue // a duplicate, already reported

@@ -33,7 +33,7 @@ func (c *conn) deleteShareGroupOffsets(ctx context.Context, r *request) (kmsg.Re
 	var errs []error
 	err = cmp.Or(err, c.srv.checkShareGroupEmpty(req.GroupID, fence))
 	if err == nil && len(refs) > 0 {
-		errs, err = c.srv.shares.DeleteShareOffsets(ctx, req.GroupID, fence, refs)
+		errs, err = c.srv.engine.DeleteShareOffsets(ctx, req.GroupID, fence, refs)
 	}
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = coordinatorCode(c.logUnexpected(r, err)), message(err)

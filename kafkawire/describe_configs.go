@@ -125,7 +125,7 @@ func (c *conn) describeResource(ctx context.Context, r *request, res configResou
 		}
 		return topicconfig.Describe(&q), nil
 	}
-	defaults, err := c.srv.topicDefaults(ctx)
+	defaults, err := c.srv.engine.TopicDefaults(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -143,19 +143,11 @@ func (c *conn) describeResource(ctx context.Context, r *request, res configResou
 	return entries, nil
 }
 
-// topicDefaults returns the cluster-wide topic defaults, if the engine stores any.
-func (s *Server) topicDefaults(ctx context.Context) (map[string]string, error) {
-	if s.engine.defaults != nil {
-		return s.engine.defaults.TopicDefaults(ctx)
-	}
-	return map[string]string{}, nil
-}
-
 // readOnlyConfigs returns the broker configs that tools look up and that are fixed at startup.
 func (s *Server) readOnlyConfigs(id string) []topicconfig.Entry {
 	static, builtin := kmsg.ConfigSourceStaticBrokerConfig, kmsg.ConfigSourceDefaultConfig
 	g := s.cfg.Groups
-	entries := []topicconfig.Entry{
+	return []topicconfig.Entry{
 		topicconfig.ReadOnly("broker.id", id, static, kmsg.ConfigTypeInt),
 		topicconfig.ReadOnly("node.id", id, static, kmsg.ConfigTypeInt),
 		topicconfig.ReadOnly("auto.create.topics.enable", strconv.FormatBool(s.cfg.AutoCreate), static, kmsg.ConfigTypeBoolean),
@@ -174,10 +166,4 @@ func (s *Server) readOnlyConfigs(id string) []topicconfig.Entry {
 		topicconfig.ReadOnly("group.initial.rebalance.delay.ms", strconv.FormatInt(g.InitialDelay.Milliseconds(), 10), static, kmsg.ConfigTypeInt),
 		topicconfig.ReadOnly("group.max.size", strconv.Itoa(g.MembersMax), static, kmsg.ConfigTypeInt),
 	}
-	if s.engine.bounds == nil {
-		for name, value := range g.sessionBoundDefaults() {
-			entries = append(entries, topicconfig.ReadOnly(name, value, static, kmsg.ConfigTypeInt))
-		}
-	}
-	return entries
 }

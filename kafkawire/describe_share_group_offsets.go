@@ -58,7 +58,7 @@ func (c *conn) shareOffsets(ctx context.Context, r *request, g kmsg.DescribeShar
 	if g.Topics != nil && refs == nil {
 		return offsets, nil
 	}
-	stored, err := c.srv.shares.ShareOffsets(ctx, g.GroupID, refs)
+	stored, err := c.srv.engine.ShareOffsets(ctx, g.GroupID, refs)
 	if err == nil && g.Topics == nil {
 		stored, err = withoutUnlisted(ctx, c.srv, stored, func(o *queen.ShareOffset) string { return o.Partition.Queue.Name })
 	}

@@ -40,7 +40,7 @@ func (c *conn) describeTransaction(ctx context.Context, r *request, state *kmsg.
 	if err := r.require(access.Describe, access.TransactionalID(state.TransactionalID)); err != nil {
 		return err
 	}
-	txn, err := c.srv.txns.DescribeTxn(ctx, state.TransactionalID)
+	txn, err := c.srv.engine.DescribeTxn(ctx, state.TransactionalID)
 	if err != nil {
 		return err
 	}

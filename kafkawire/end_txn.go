@@ -22,7 +22,7 @@ func (c *conn) endTxn(ctx context.Context, r *request) (kmsg.Response, error) {
 		resp.ErrorCode = c.txnCode(r, err)
 		return resp, nil
 	}
-	ended, err := c.srv.txns.EndTxn(ctx, queen.TxnEnd{
+	ended, err := c.srv.engine.EndTxn(ctx, queen.TxnEnd{
 		TxnProducer: txnProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch),
 		Commit:      req.Commit, V2: req.Version >= 5, Serial: c.lastTxn.serialOf(req.ProducerID),
 	})

@@ -16,6 +16,8 @@ import (
 // fake is an in-memory Engine. Its times, ids and cluster are fixed, so responses are
 // deterministic.
 type fake struct {
+	Engine // nil: a test adds the other methods that it needs
+
 	cluster queen.Cluster
 
 	mu        sync.Mutex
@@ -107,6 +109,28 @@ func (f *fake) Queues(ctx context.Context, refs []queen.QueueRef) ([]queen.Queue
 	return as, nil
 }
 
+func (f *fake) CurrentQueue(ctx context.Context, name string) (queen.Queue, error) {
+	found, err := f.Queues(ctx, []queen.QueueRef{{Name: name}})
+	if err != nil {
+		return queen.Queue{}, err
+	}
+	return found[0].Queue, found[0].Err
+}
+
+func (f *fake) QueueExists(_ context.Context, name string) (bool, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.queues[name] != nil, f.fail
+}
+
+func (f *fake) DeleteQueues(ctx context.Context, refs []queen.QueueRef) []queen.QueueAnswer {
+	results := make([]queen.QueueAnswer, len(refs))
+	for i, ref := range refs {
+		results[i].Queue, results[i].Err = f.DeleteQueue(ctx, ref)
+	}
+	return results
+}
+
 func (f *fake) find(r queen.QueueRef) (*fakeQueue, error) {
 	if r.Name != "" {
 		if q := f.queues[r.Name]; q != nil {
@@ -167,13 +191,19 @@ func (f *fake) CreateQueue(ctx context.Context, n queen.NewQueue) (queen.Queue, 
 	return q.Queue, nil
 }
 
-func (f *fake) Configure(ctx context.Context, name string, p queen.OptionsPatch) (queen.Configured, error) {
+func (f *fake) Reconfigure(
+	_ context.Context, name string, _ queen.OptionsPatch, derive func(*queen.Queue) (queen.OptionsPatch, error),
+) (queen.Configured, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fail != nil {
 		return queen.Configured{}, f.fail
 	}
 	q, err := f.find(queen.QueueRef{Name: name})
+	if err != nil {
+		return queen.Configured{}, err
+	}
+	p, err := derive(&q.Queue)
 	if err != nil {
 		return queen.Configured{}, err
 	}

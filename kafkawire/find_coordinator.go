@@ -1,7 +1,6 @@
 package kafkawire
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -48,7 +47,7 @@ func (c *conn) findCoordinator(ctx context.Context, r *request) (kmsg.Response, 
 			ensureOffsetsTopic()
 			c.setCoordinator(c.srv.awaitHandover(ctx, key, began), &a)
 		case coordinatorOfTransaction:
-			if err := cmp.Or(r.require(access.Describe, access.TransactionalID(key)), c.srv.checkTransactions()); err != nil {
+			if err := r.require(access.Describe, access.TransactionalID(key)); err != nil {
 				a.ErrorCode, a.ErrorMessage = coordinatorCode(err), message(err)
 				break
 			}

@@ -221,13 +221,13 @@ func writeRebalance(t *testing.T, dir string) {
 
 // writeSmallest makes one conversation for each request in its lowest and its
 // highest version. Groups have transcripts of their own.
-// The plain fake engine serves no security, transaction or share requests.
+// The compatibility suite covers the requests of security, transactions and share groups.
 func writeSmallest(t *testing.T, dir string) {
 	t.Helper()
 	d := &testServer{t: t, fake: newFake()}
 	d.fake.topic("t", 1)
 	for _, a := range apiTable(Config{}.withDefaults()) {
-		if a.key >= 8 && a.key <= 16 || a.security || a.transactions || a.shares {
+		if a.key >= 8 && a.key <= 16 || a.security || strings.Contains(a.name, "Txn") || strings.Contains(a.name, "Transactions") || strings.Contains(a.name, "Share") {
 			continue
 		}
 		for _, version := range []int16{a.min, a.max} {

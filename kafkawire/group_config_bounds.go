@@ -11,20 +11,9 @@ import (
 	"queenmq/queen"
 )
 
-// groupBoundsEngine is implemented by an Engine that stores the bounds of group configs. With
-// any other Engine, they are not broker configs.
-type groupBoundsEngine interface {
-	GroupConfigBounds(ctx context.Context) (map[string]string, error)
-	AlterGroupConfigBounds(ctx context.Context, c queen.GroupConfigChange) error
-}
-
 // describeGroupBounds returns the broker configs that bound group configs.
 func (s *Server) describeGroupBounds(ctx context.Context) (entries []topicconfig.Entry, _ error) {
-	engine := s.engine.bounds
-	if engine == nil {
-		return nil, nil
-	}
-	set, err := engine.GroupConfigBounds(ctx)
+	set, err := s.engine.GroupConfigBounds(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -40,10 +29,6 @@ func (s *Server) describeGroupBounds(ctx context.Context) (entries []topicconfig
 // alterBrokerConfigs changes topic defaults and the bounds of group configs. They are stored in
 // two calls, so it validates the second before it makes the first.
 func (c *conn) alterBrokerConfigs(ctx context.Context, u configUpdate) error {
-	engine := c.srv.engine.bounds
-	if engine == nil {
-		return c.alterTopicDefaults(ctx, u)
-	}
 	keys := queen.GroupConfigBoundKeys()
 	bounds, defaults := u, u
 	bounds.changes, defaults.changes = nil, nil
@@ -59,12 +44,12 @@ func (c *conn) alterBrokerConfigs(ctx context.Context, u configUpdate) error {
 		return err
 	}
 	change.ValidateOnly = true
-	if err := engine.AlterGroupConfigBounds(ctx, change); err != nil {
+	if err := c.srv.engine.AlterGroupConfigBounds(ctx, change); err != nil {
 		return err
 	}
 	if err := c.alterTopicDefaults(ctx, defaults); err != nil {
 		return err
 	}
 	change.ValidateOnly = u.validateOnly
-	return engine.AlterGroupConfigBounds(ctx, change)
+	return c.srv.engine.AlterGroupConfigBounds(ctx, change)
 }

@@ -16,19 +16,6 @@ import (
 	"queenmq/queen/admin"
 )
 
-// GroupConfigEngine is implemented by an Engine that stores group configs. With any other
-// Engine, all groups have the defaults, and requests to alter them are rejected.
-type GroupConfigEngine interface {
-	// GroupSettings returns a group's effective configs. It is called for every heartbeat.
-	GroupSettings(ctx context.Context, group string) (queen.GroupSettings, error)
-	// GroupConfigs returns the configs that are set on a group, by name.
-	GroupConfigs(ctx context.Context, group string) (map[string]string, error)
-	// AlterGroupConfigs validates a change and applies it atomically.
-	AlterGroupConfigs(ctx context.Context, group string, c queen.GroupConfigChange) error
-	// ConfiguredGroups lists the groups that have configs.
-	ConfiguredGroups(ctx context.Context) ([]string, error)
-}
-
 // groupSettings returns a group's settings, with this server's defaults for the timeouts of
 // members.
 func (s *Server) groupSettings(ctx context.Context, group string) (queen.GroupSettings, error) {
@@ -103,9 +90,6 @@ func alterGroupConfigs(ctx context.Context, caller admin.Caller, id string, u co
 		return err
 	}
 	err = caller.AlterGroupConfigs(ctx, group, change)
-	if errors.Is(err, admin.ErrNotServed) {
-		return fmt.Errorf("%w: this server does not store group configs", queen.ErrInvalidRequest)
-	}
 	if errors.Is(err, queen.ErrGroupType) { // its usual code would claim that the group does not exist
 		return fmt.Errorf("%w: %s", queen.ErrInvalidConfig, err.Error())
 	}

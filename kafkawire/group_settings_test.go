@@ -18,7 +18,6 @@ import (
 // fixedSettings is an engine whose groups have fixed settings.
 type fixedSettings struct {
 	Engine
-	GroupConfigEngine
 	byGroup map[string]queen.GroupSettings
 }
 

@@ -66,11 +66,7 @@ func (c *conn) alterResource(ctx context.Context, r *request, res configResource
 }
 
 func (c *conn) alterTopicDefaults(ctx context.Context, u configUpdate) error {
-	engine := c.srv.engine.defaults
-	if engine == nil {
-		return fmt.Errorf("%w: this server does not store cluster-wide defaults; set the config on each topic", queen.ErrInvalidRequest)
-	}
-	current, err := engine.TopicDefaults(ctx)
+	current, err := c.srv.engine.TopicDefaults(ctx)
 	if err != nil {
 		return err
 	}
@@ -78,5 +74,5 @@ func (c *conn) alterTopicDefaults(ctx context.Context, u configUpdate) error {
 	if err != nil || u.validateOnly || len(updates) == 0 {
 		return err
 	}
-	return engine.SetTopicDefaults(ctx, updates)
+	return c.srv.engine.SetTopicDefaults(ctx, updates)
 }

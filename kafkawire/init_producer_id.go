@@ -59,11 +59,8 @@ func (c *conn) initTxnProducer(ctx context.Context, r *request, req *kmsg.InitPr
 	if err := r.require(access.Write, access.TransactionalID(*req.TransactionalID)); err != nil {
 		return queen.ProducerID{}, err
 	}
-	if c.srv.txns == nil {
-		return queen.ProducerID{}, queen.ErrTransactional
-	}
 	ctx, cancel := withRequestTimeout(ctx, 0)
 	defer cancel()
 	timeout := time.Duration(req.TransactionTimeoutMillis) * time.Millisecond
-	return c.srv.txns.InitTxnProducer(ctx, txnProducer(*req.TransactionalID, req.ProducerID, req.ProducerEpoch), timeout)
+	return c.srv.engine.InitTxnProducer(ctx, txnProducer(*req.TransactionalID, req.ProducerID, req.ProducerEpoch), timeout)
 }

@@ -56,7 +56,7 @@ func (c *conn) collectGroups(ctx context.Context, r *request, retry bool) (_ []k
 	switch {
 	case s.engine.Coordinator("").InDoubt, !c.peer && before.anyDown():
 		return nil, errcode.CoordinatorNotAvailable, nil
-	case !c.peer && s.engine.groupStore != nil && !before.allOwned(): // other engines count no slots
+	case !c.peer && !before.allOwned():
 		return nil, 0, coordinator.ErrSlotsMoved
 	}
 	groups, err := c.ownGroups(ctx, r)
@@ -103,8 +103,8 @@ func (c *conn) ownGroups(ctx context.Context, r *request) (groups []kmsg.ListGro
 	req := r.body.(*kmsg.ListGroupsRequest)
 	names, err := c.srv.engine.Groups(ctx)
 	var shareNames []string
-	if err == nil && c.srv.sharesEnabled() {
-		shareNames, err = c.srv.shares.ShareGroups(ctx)
+	if err == nil {
+		shareNames, err = c.srv.engine.ShareGroups(ctx)
 	}
 	var listed map[string]coordinator.Listing
 	if err == nil {

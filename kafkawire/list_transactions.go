@@ -38,7 +38,7 @@ func (c *conn) listTransactions(ctx context.Context, r *request) (kmsg.Response,
 	resp.UnknownStateFilters = slices.DeleteFunc(slices.Compact(slices.Clone(req.StateFilters)), func(s string) bool { return slices.Contains(txnStates, s) })
 	self := c.self()
 	var others []kmsg.ListTransactionsResponseTransactionState
-	err = c.srv.txns.ListTxns(ctx, func(txn queen.TxnInfo) bool {
+	err = c.srv.engine.ListTxns(ctx, func(txn queen.TxnInfo) bool {
 		id := txn.TransactionalID
 		if !matchesTxnFilters(req, txn) || !pattern.MatchString(id) || !r.checker.Allowed(access.Describe, access.TransactionalID(id)) {
 			return true

@@ -84,9 +84,6 @@ func (s *Server) GroupMembership(ctx context.Context, as *access.Identity, group
 }
 
 func (s *Server) shareMembership(ctx context.Context, as *access.Identity, b queen.Broker, group string) (out queen.GroupMembership, _ error) {
-	if !s.sharesEnabled() {
-		return out, nil
-	}
 	resp, err := s.queryBroker(ctx, as, b, group, &kmsg.ShareGroupDescribeRequest{Version: 1, GroupIDs: []string{group}})
 	if err != nil {
 		return out, err

@@ -80,9 +80,9 @@ func (c *conn) offsetDelete(ctx context.Context, r *request) (kmsg.Response, err
 
 // hasOffsets reports whether a group has a committed offset, or one pending in a transaction.
 func (s *Server) hasOffsets(ctx context.Context, group string) (bool, error) {
-	if has, err := s.engine.HasPositions(ctx, group); has || err != nil || s.txns == nil {
+	if has, err := s.engine.HasPositions(ctx, group); has || err != nil {
 		return has, err
 	}
-	offsets, err := s.txns.FetchStableOffsets(ctx, group, nil)
+	offsets, err := s.engine.FetchStableOffsets(ctx, group, nil)
 	return len(offsets) > 0, err
 }

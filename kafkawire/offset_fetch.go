@@ -94,8 +94,8 @@ func (c *conn) fetchGroupOffsets(ctx context.Context, r *request, g kmsg.OffsetF
 	var cursors []queen.Cursor
 	if code == errcode.None && (g.Topics == nil || len(g.Topics) > 0) {
 		fetch := c.srv.engine.FetchOffsets
-		if c.srv.txns != nil && r.body.(*kmsg.OffsetFetchRequest).RequireStable {
-			fetch = c.srv.txns.FetchStableOffsets
+		if r.body.(*kmsg.OffsetFetchRequest).RequireStable {
+			fetch = c.srv.engine.FetchStableOffsets
 		}
 		var err error
 		cursors, err = fetch(ctx, g.Group, offsetFetchRefs(r.version, g.Topics))

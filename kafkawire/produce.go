@@ -43,10 +43,7 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 	switch {
 	case req.Acks != -1 && req.Acks != 0 && req.Acks != 1:
 		requestErr = errInvalidAcks
-	case transactionalID == "":
-	case c.srv.txns == nil:
-		requestErr = queen.ErrTransactional
-	default:
+	case transactionalID != "":
 		requestErr = r.require(access.Write, access.TransactionalID(transactionalID))
 	}
 	p.resp.ThrottleMillis = c.charge(r, access.ProducerByteRate, r.size)

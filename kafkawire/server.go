@@ -25,11 +25,9 @@ import (
 // goroutines.
 type Server struct {
 	cfg            Config // immutable after New
-	engine         adaptedEngine
+	engine         Engine
 	admin          *admin.Service
-	trusted        admin.Caller      // for operations that were already authorized
-	txns           TransactionEngine // nil if the engine has no transactions
-	shares         ShareEngine       // nil if the engine has no share groups
+	trusted        admin.Caller // for operations that were already authorized
 	log            *slog.Logger
 	apis           map[int16]*api // immutable after New
 	metrics        *metrics
@@ -77,6 +75,7 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 	visible := func(q queen.Queue) bool { return cfg.lists(&q) }
 	s := &Server{
 		cfg:            cfg,
+		engine:         cfg.Engine,
 		log:            cfg.Logger,
 		apis:           make(map[int16]*api),
 		requestMemory:  newRequestMemory(cfg.InFlightBytesMax),
@@ -92,16 +91,15 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	s.admin = admin.New(admin.Config{Engine: cfg.Engine, Access: cfg.Access, Groups: s, PartitionsMax: cfg.PartitionsMax})
 	s.trusted = admin.New(admin.Config{Engine: cfg.Engine, PartitionsMax: cfg.PartitionsMax}).As(ctx, nil)
-	s.engine, s.txns, s.shares = adapt(cfg.Engine)
 	s.engine.FillOffsetsTopic(cfg.lists, groupmetadata.Value)
 	for _, a := range apiTable(cfg) {
-		if (!a.security || cfg.Access != nil) && (!a.transactions || s.txns != nil) && (!a.shares || s.shares != nil) {
+		if !a.security || cfg.Access != nil {
 			s.apis[a.key] = &a
 		}
 	}
 	s.ctx, s.kill = context.WithCancel(ctx)
 	groups := cfg.Groups.coordinatorConfig(s.topicCache)
-	groups.Store = s.engine.groupStore
+	groups.Store = cfg.Engine
 	groups.Log = s.log
 	s.groups = coordinator.Open(s.ctx, groups, cfg.Engine.Coordinator)
 	s.metrics = newMetrics(s)

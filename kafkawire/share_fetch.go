@@ -144,7 +144,7 @@ func (c *conn) runShareFetch(ctx context.Context, r *request, fetch queen.ShareF
 	}
 	watched, stop := c.srv.cfg.Access.Watch(ctx, func(*access.Image) error { return permitted(ctx) })
 	defer stop()
-	got, err := c.srv.shares.ShareFetch(watched, fetch)
+	got, err := c.srv.engine.ShareFetch(watched, fetch)
 	// A last attempt outlasts a shutdown or timeout, which hides a later disconnect or revocation from the engine.
 	if got.Unsent != nil && watched.Err() != nil && (errors.Is(context.Cause(c.ctx), errDisconnected) || permitted(context.WithoutCancel(ctx)) != nil) {
 		got.Unsent()

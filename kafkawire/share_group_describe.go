@@ -44,7 +44,7 @@ func (c *conn) shareGroupDescribe(ctx context.Context, r *request) (kmsg.Respons
 func (c *conn) describeShareGroup(ctx context.Context, r *request, name string, fence queen.Fence) (d kmsg.ShareGroupDescribeResponseGroup, _ error) {
 	d.GroupState, d.Assignor = sharegroup.StateEmpty, sharegroup.Assignor
 	if c.srv.groups.ViewShare(name, fence, func(g *sharegroup.Group) { describeShareMembers(g, &d) }) != coordinator.Found {
-		stored, err := c.srv.shares.IsShareGroup(ctx, name)
+		stored, err := c.srv.engine.IsShareGroup(ctx, name)
 		if err == nil && !stored {
 			err = fmt.Errorf("%w: %q is not a share group", queen.ErrUnknownGroup, name)
 		}

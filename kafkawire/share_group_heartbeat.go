@@ -96,7 +96,7 @@ func (c *conn) shareSubscription(ctx context.Context, r *request, req *kmsg.Shar
 		}
 	}) == coordinator.WrongProtocol {
 		// If both kinds took the name at once, the stored share group wins.
-		if stored, err := c.srv.shares.IsShareGroup(ctx, req.GroupID); !stored {
+		if stored, err := c.srv.engine.IsShareGroup(ctx, req.GroupID); !stored {
 			return next, cmp.Or(err, errWrongGroupType(req.GroupID, "consumer"))
 		}
 	}
@@ -131,5 +131,5 @@ func (c *conn) shareSubscription(ctx context.Context, r *request, req *kmsg.Shar
 	if isMember && slices.Equal(next.Topics, current.Topics) {
 		return next, nil
 	}
-	return next, c.srv.shares.InitShareGroup(ctx, req.GroupID, refs)
+	return next, c.srv.engine.InitShareGroup(ctx, req.GroupID, refs)
 }

@@ -40,7 +40,7 @@ func (c *conn) closeShareSessions(sessions ...*sharesession.Session) {
 	err := c.srv.ctx.Err()
 	for _, s := range sessions {
 		if partitions := c.shareSessions.Close(s); err == nil && len(partitions) > 0 {
-			err = c.srv.shares.CloseShareSession(c.srv.ctx, s.Consumer, partitions)
+			err = c.srv.engine.CloseShareSession(c.srv.ctx, s.Consumer, partitions)
 		}
 		if err != nil {
 			c.log.Debug("the locks of a closed share session were not released and will expire", "group", s.Consumer.Group, "reason", err)

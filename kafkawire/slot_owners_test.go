@@ -20,11 +20,9 @@ import (
 
 // reloadingEngine lets a test act when the broker reloads the membership.
 type reloadingEngine struct {
-	fakeTxns
+	*fake
 	reload atomic.Pointer[func() error]
 }
-
-func (*reloadingEngine) Term() context.Context { return fallback{}.Term() }
 
 func (e *reloadingEngine) Ready(context.Context) error {
 	if reload := e.reload.Load(); reload != nil {

@@ -25,7 +25,7 @@ func (c *conn) txnOffsetCommit(ctx context.Context, r *request) (kmsg.Response, 
 	}
 	stored := c.storeOffsets(ctx, r, commit, code, func(ctx context.Context, cursors []queen.Cursor) ([]queen.Cursor, error) {
 		producer := txnProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch)
-		return c.srv.txns.CommitTxnOffsets(ctx, producer, req.Group, fence, cursors, req.Version >= 5)
+		return c.srv.engine.CommitTxnOffsets(ctx, producer, req.Group, fence, cursors, req.Version >= 5)
 	}, func(err error) int16 { return abortable(c.txnCode(r, err), req.Version >= 4) })
 	// If the group rebalanced during the write, the next owner may have read the old offset
 	// before this one was pending. Both would then commit, so this transaction must abort.

@@ -1,39 +1,12 @@
 package kafkawire
 
 import (
-	"context"
-	"time"
-
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/queen"
 )
 
-// TransactionEngine is implemented by an Engine that supports Kafka transactions. With any
-// other Engine, the transaction requests are not advertised and transactional ids are
-// rejected. The methods are documented on queen.Engine.
-type TransactionEngine interface {
-	FeatureLevel() int32
-	InitTxnProducer(ctx context.Context, p queen.TxnProducer, timeout time.Duration) (queen.ProducerID, error)
-	AddTxnPartitions(ctx context.Context, p queen.TxnProducer, refs []queen.PartitionRef) (serial int64, errs []error, err error)
-	AddTxnGroup(ctx context.Context, p queen.TxnProducer, group string) (serial int64, err error)
-	CommitTxnOffsets(ctx context.Context, p queen.TxnProducer, group string, fence queen.Fence, c []queen.Cursor, v2 bool) ([]queen.Cursor, error)
-	FetchStableOffsets(ctx context.Context, group string, refs []queen.PartitionRef) ([]queen.Cursor, error)
-	EndTxn(ctx context.Context, r queen.TxnEnd) (queen.TxnEnded, error)
-	AbortTxn(ctx context.Context, producer queen.ProducerID, ref queen.PartitionRef) error
-	DescribeTxn(ctx context.Context, transactionalID string) (queen.TxnInfo, error)
-	ListTxns(ctx context.Context, f func(queen.TxnInfo) bool) error
-}
-
 // readCommitted is the isolation level of Fetch and ListOffsets that hides open transactions.
 const readCommitted = 1
-
-// checkTransactions returns queen.ErrTransactional if the engine does not support transactions.
-func (s *Server) checkTransactions() error {
-	if s.txns == nil {
-		return queen.ErrTransactional
-	}
-	return nil
-}
 
 func txnProducer(transactionalID string, id int64, epoch int16) queen.TxnProducer {
 	return queen.TxnProducer{TransactionalID: transactionalID, Producer: queen.ProducerID{ID: id, Epoch: epoch}}

@@ -25,8 +25,6 @@ type fakeTxns struct {
 
 func (f *fakeTxns) install(c *Config) { f.fake, c.Engine = c.Engine.(*fake), f }
 
-func (f *fakeTxns) FeatureLevel() int32 { return 1 }
-
 func (f *fakeTxns) InitTxnProducer(ctx context.Context, _ queen.TxnProducer, _ time.Duration) (queen.ProducerID, error) {
 	return f.NewProducer(ctx)
 }
@@ -79,22 +77,19 @@ func (c *client) findTxnCoordinatorCode() int16 {
 	return ask[*kmsg.FindCoordinatorResponse](c, req).ErrorCode
 }
 
-func TestTransactionsNeedAnEngineThatHasThem(t *testing.T) {
+func TestTransactionsAreAdvertisedAtTheFeatureLevel(t *testing.T) {
 	t.Parallel()
-	clients := []*client{open(t).dial(), open(t, new(fakeTxns).install).dial()}
-	for epoch, want := range []struct{ version, code int16 }{{0, errcode.TransactionalIDAuth}, {2, errcode.None}} {
-		c := clients[epoch]
-		got := ask[*kmsg.ApiVersionsResponse](c, &kmsg.ApiVersionsRequest{Version: 4, ClientSoftwareName: "test", ClientSoftwareVersion: "1"})
-		levels := map[string]int16{}
-		for _, f := range got.FinalizedFeatures {
-			levels[f.Name] = f.MaxVersionLevel
-		}
-		if levels["transaction.version"] != want.version || got.FinalizedFeaturesEpoch != int64(epoch) {
-			t.Errorf("features %v at epoch %d, want transaction.version %d at %d", levels, got.FinalizedFeaturesEpoch, want.version, epoch)
-		}
-		c.want("FindCoordinator", c.findTxnCoordinatorCode(), want.code)
-		c.want("InitProducerId", c.initTxnCode(), want.code)
+	c := open(t, new(fakeTxns).install).dial()
+	got := ask[*kmsg.ApiVersionsResponse](c, &kmsg.ApiVersionsRequest{Version: 4, ClientSoftwareName: "test", ClientSoftwareVersion: "1"})
+	levels := map[string]int16{}
+	for _, f := range got.FinalizedFeatures {
+		levels[f.Name] = f.MaxVersionLevel
 	}
+	if levels["transaction.version"] != 2 || got.FinalizedFeaturesEpoch != 1 {
+		t.Errorf("features %v at epoch %d, want transaction.version 2 at 1", levels, got.FinalizedFeaturesEpoch)
+	}
+	c.want("FindCoordinator", c.findTxnCoordinatorCode(), errcode.None)
+	c.want("InitProducerId", c.initTxnCode(), errcode.None)
 }
 
 func TestTransactionErrorsHaveCodes(t *testing.T) {

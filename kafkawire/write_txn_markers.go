@@ -32,7 +32,7 @@ func (c *conn) writeTxnMarkers(ctx context.Context, r *request) (kmsg.Response, 
 				case !validTopicName(t.Topic):
 					err = queen.ErrUnknownQueue
 				case !aborted:
-					err = c.srv.txns.AbortTxn(ctx, queen.ProducerID{ID: m.ProducerID, Epoch: m.ProducerEpoch}, partitionRef(t.Topic, [16]byte{}, number))
+					err = c.srv.engine.AbortTxn(ctx, queen.ProducerID{ID: m.ProducerID, Epoch: m.ProducerEpoch}, partitionRef(t.Topic, [16]byte{}, number))
 					aborted = err == nil
 				}
 				rt.Partitions = append(rt.Partitions, kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: number, ErrorCode: codeOf(c.logUnexpected(r, err))})

@@ -1,8 +1,6 @@
 package queen
 
 import (
-	"context"
-
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -24,21 +22,3 @@ type (
 	// Address is an advertised host and port.
 	Address = store.Address
 )
-
-// Cluster returns this broker's cached view of the live brokers.
-func (e *Engine) Cluster() Cluster { return e.brokers.Cluster() }
-
-// Coordinator returns the coordinator of a consumer group, from the cached view.
-func (e *Engine) Coordinator(group string) Coordination { return e.brokers.Coordinator(group) }
-
-// Drain hands this broker's groups to the other brokers for good. The engine keeps serving, and
-// Coordinator stays current, so that members can be redirected. Follow it with Resign or Close.
-func (e *Engine) Drain(ctx context.Context) error { return e.brokers.Drain(ctx) }
-
-// TrustsPeerKey reports whether a fingerprint is the Endpoints.PeerKey of a broker that is live, or
-// was within the last minute. That includes a draining broker, which Cluster omits.
-func (e *Engine) TrustsPeerKey(fingerprint string) bool { return e.brokers.TrustsPeerKey(fingerprint) }
-
-// Resign unregisters this broker and hands its groups to the other brokers, so that
-// members need not wait for a timeout. The engine keeps serving. Close also resigns.
-func (e *Engine) Resign(ctx context.Context) error { return e.brokers.Resign(ctx) }

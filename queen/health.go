@@ -14,8 +14,8 @@ import (
 
 // Ready returns an error unless the database is reachable and accepts writes, and this broker has the
 // cluster's object store. It waits for a new heartbeat. If ctx ends first, it goes by the earlier ones.
-func (e *Engine) Ready(ctx context.Context) error {
-	e.brokers.Refresh(ctx)
+func (e *Services) Ready(ctx context.Context) error {
+	e.Registry.Refresh(ctx)
 	switch now := e.health.Now(); {
 	case now.State == health.CutOff && !errors.Is(now.Failure, store.ErrNewerSchema):
 		return healthwatch.ErrCutOff
@@ -34,10 +34,7 @@ func (e *Engine) Ready(ctx context.Context) error {
 //
 // A listener calls Term when it accepts a connection, and again before each request. It must not run the request
 // if the first context has ended, because the client may have retried elsewhere and gone on.
-func (e *Engine) Term() context.Context {
-	if e == nil { // a partial implementation for a listener may embed a nil Engine
-		return context.Background() //nolint:forbidigo // a term belongs to no caller
-	}
+func (e *Services) Term() context.Context {
 	return e.health.Now().Term
 }
 
@@ -45,17 +42,17 @@ func (e *Engine) Term() context.Context {
 const healthCheckEvery = 3 * time.Second
 
 // checkHealth has a task apart from the heartbeats, which a stuck session can block.
-func (e *Engine) checkHealth(ctx context.Context) error {
+func (e *Services) checkHealth(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, e.retrier.CallTimeout)
 	defer cancel()
-	if e.objects != nil || !e.brokers.Alone() { // only another broker can add a store
+	if e.objects != nil || !e.Registry.Alone() { // only another broker can add a store
 		e.checkObjectStore(ctx)
 	}
-	return e.brokers.EndStuckSessions(ctx)
+	return e.Registry.EndStuckSessions(ctx)
 }
 
 // checkObjectStore tells the health state whether this broker can use the cluster's object store.
-func (e *Engine) checkObjectStore(ctx context.Context) {
+func (e *Services) checkObjectStore(ctx context.Context) {
 	var err error
 	switch {
 	case e.objects != nil:

@@ -1,10 +1,6 @@
 package queen
 
 import (
-	"context"
-	"fmt"
-
-	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -19,35 +15,6 @@ type (
 	// OffsetRange is a range of offsets in a partition, which is given by its id.
 	OffsetRange = store.OffsetRange
 )
-
-// FindID reports whether a queue has a transaction id, where, and until when it is
-// deduplicated. A producer that got no response should retry instead of calling FindID,
-// because its first attempt may still be in flight.
-func (e *Engine) FindID(ctx context.Context, q IDQuery) (IDSearch, error) {
-	if err := e.outbox.AwaitID(ctx, q.Queue, q.ID); err != nil {
-		return IDSearch{}, err
-	}
-	rejection, err := e.outbox.Rejection(ctx, q.Queue, q.ID)
-	if err != nil {
-		return IDSearch{}, err
-	}
-	found, err := e.reader.FindID(ctx, q)
-	if err != nil && rejection != "" {
-		return IDSearch{}, fmt.Errorf("%w; %s", err, rejection)
-	}
-	found.Rejection = rejection
-	return found, err
-}
-
-// GaplessEnds returns for each range an offset below which every offset of the range holds one
-// message. It reads no message data, so the offset may be lower than necessary.
-func (e *Engine) GaplessEnds(ctx context.Context, ranges []OffsetRange) ([]int64, error) {
-	ends, err := e.db.GaplessEnds(ctx, ranges)
-	return ends, dbcall.Wrap("count messages", err)
-}
-
-// WriteTotals returns this broker's counters. It does not query the database.
-func (e *Engine) WriteTotals() WriteTotals { return e.writer.Totals() }
 
 // GroupMembership describes a Kafka group as its coordinator sees it. The Kafka listener
 // provides it.

@@ -5,7 +5,7 @@ import "queenmq/queen/internal/catalog"
 // syncEpoch drops every cache when the database epoch has changed, because a
 // failover or restore may have lost what they hold. Reads call it before they use
 // a cache. Writes check the epoch again on their own connection.
-func (e *Engine) syncEpoch() {
+func (e *Services) syncEpoch() {
 	now := e.db.Incarnation().Epoch
 	e.epochMu.Lock()
 	defer e.epochMu.Unlock()
@@ -15,14 +15,14 @@ func (e *Engine) syncEpoch() {
 	if e.epoch != 0 {
 		e.log.Warn("the database has crashed, or was restarted, promoted or restored; caches dropped", "epoch", now)
 		e.logCache.InvalidateAll()
-		e.catalog.ResetWatermarks()
+		e.Catalog.ResetWatermarks()
 		e.dedupCache.ForgetAll()
 	}
 	e.epoch = now
 }
 
 // releaseQueue frees the memory of a deleted queue and wakes its waiting readers.
-func (e *Engine) releaseQueue(q *catalog.Queue) {
+func (e *Services) releaseQueue(q *catalog.Queue) {
 	for _, p := range q.CachedPartitions() {
 		e.logCache.Invalidate(p.ID)
 		e.dedupCache.Forget(p.ID)
@@ -31,38 +31,38 @@ func (e *Engine) releaseQueue(q *catalog.Queue) {
 }
 
 // offsetMoved reports that a group's offset in a partition was set, or its records were released.
-func (e *Engine) offsetMoved(group string, p *catalog.Partition) {
+func (e *Services) offsetMoved(group string, p *catalog.Partition) {
 	e.readySet.OnOffsetMoved(group, p)
 	e.blocks.Touch(p)
 }
 
 // jobChanged reports that a job was canceled or made due.
-func (e *Engine) jobChanged(group string, p *catalog.Partition) {
+func (e *Services) jobChanged(group string, p *catalog.Partition) {
 	e.offsetMoved(group, p)
 	e.readySet.OnSettled(group)
 }
 
 // groupResumed reports that a group may get messages again.
-func (e *Engine) groupResumed(group string) {
-	e.shares.InvalidateGroup(group)
+func (e *Services) groupResumed(group string) {
+	e.RecordLocks.InvalidateGroup(group)
 	e.readySet.Rescan(group)
 }
 
 // written reports a write that this broker has committed, to its own pops and to the other brokers.
-func (e *Engine) written(p *catalog.Partition) {
+func (e *Services) written(p *catalog.Partition) {
 	e.waiters.Mark(p.ID) // the writer may acknowledge before it wakes the readers
-	e.reader.Announce(p)
+	e.Reader.Announce(p)
 	e.hints.Written(p.Queue.ID, p.ID)
 }
 
 // writtenUncached is written for a partition that is not in memory. This broker's readers poll it like the others'.
-func (e *Engine) writtenUncached(queue, partition int64) {
-	e.reader.Hint(queue, []int64{partition})
+func (e *Services) writtenUncached(queue, partition int64) {
+	e.Reader.Hint(queue, []int64{partition})
 	e.hints.Written(queue, partition)
 }
 
 // purged reports that a request has raised a partition's log start.
-func (e *Engine) purged(p *catalog.Partition) {
+func (e *Services) purged(p *catalog.Partition) {
 	e.blocks.Touch(p)
 	e.waiters.Mark(p.ID)
 	e.hints.Written(p.Queue.ID, p.ID)

@@ -1,8 +1,6 @@
 package queen
 
 import (
-	"context"
-
 	"queenmq/queen/internal/kv"
 	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
@@ -36,9 +34,3 @@ const (
 	// KVKeyBytesMax limits the keys of the key-value store.
 	KVKeyBytesMax = model.KVKeyBytesMax
 )
-
-// KV runs the operations atomically and in order. A read-only call sees one snapshot. A
-// key that has expired by the database's clock is absent.
-func (e *Engine) KV(ctx context.Context, ops []KVOp) (KVAnswer, error) {
-	return e.keyValues.Apply(ctx, ops)
-}

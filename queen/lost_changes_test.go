@@ -84,7 +84,7 @@ func TestAdminChangesSurviveLostResponses(t *testing.T) {
 	if _, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence, []queen.Cursor{{Partition: enginetest.At("lost-created", 0), Epoch: -1}}); err != nil {
 		t.Fatal(err)
 	}
-	losing("delete group", group, func() error { return e.DeleteGroupFrom(t.Context(), group, "", true) })
+	losing("delete group", group, func() error { return e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: group}) })
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `SELECT setval(pg_get_serial_sequence('dead_letters', 'id'), 77777777)`); err != nil {
 		t.Fatal(err)
 	}

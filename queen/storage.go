@@ -45,7 +45,7 @@ type ObjectStoreStatus struct {
 }
 
 // ObjectStore returns the status of the object store from memory, or nil if there is none.
-func (e *Engine) ObjectStore() *ObjectStoreStatus {
+func (e *Services) ObjectStore() *ObjectStoreStatus {
 	if e.objects == nil {
 		return nil
 	}
@@ -53,7 +53,7 @@ func (e *Engine) ObjectStore() *ObjectStoreStatus {
 }
 
 // openObjectStore fails if the configured store is not the cluster's.
-func (e *Engine) openObjectStore(ctx context.Context, cfg Config) (err error) {
+func (e *Services) openObjectStore(ctx context.Context, cfg Config) (err error) {
 	if cfg.ObjectStore == nil {
 		_, err = cfg.DB.CheckObjectStore(ctx, nil)
 		return err

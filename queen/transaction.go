@@ -1,8 +1,6 @@
 package queen
 
 import (
-	"context"
-
 	"queenmq/queen/internal/httptxn"
 	"queenmq/queen/queentype"
 )
@@ -28,11 +26,3 @@ const (
 	RollbackAckRejected      = queentype.RollbackAckRejected
 	RollbackKVPrecondition   = queentype.RollbackKVPrecondition
 )
-
-// Transact runs tx in one SQL call. A push whose id is already stored rolls everything
-// back, so a transaction that sets its own ids is safe to retry within the dedup window. A
-// rollback is a result, not an error. An error is one of Errors and means that nothing was
-// done or that the outcome is unknown.
-func (e *Engine) Transact(ctx context.Context, tx Transaction) (Transacted, error) {
-	return e.transactions.Transact(e.health.WithTerm(ctx), tx)
-}

@@ -94,7 +94,7 @@ func (c Caller) Browse(ctx context.Context, q BrowseQuery) (*BrowsePage, error) 
 	if q.Group == "" { // a read-only client may not use the default group
 		action = ReadQueue
 	}
-	err := cmp.Or(c.Require(action, q.Queue, q.Group), unsupported(c.engine.scans))
+	err := c.Require(action, q.Queue, q.Group)
 	switch {
 	case err != nil:
 		return nil, err
@@ -270,7 +270,7 @@ func (c Caller) Message(ctx context.Context, queue, partition string, offset int
 	if err := c.Require(ReadQueue, queue, ""); err != nil {
 		return none, err
 	}
-	got, err := fetch(ctx, c.engine.scans, queen.FetchItem{Queue: queue, Partition: partition, Offset: offset, MaxBytes: 1}, nil)
+	got, err := fetch(ctx, c.engine, queen.FetchItem{Queue: queue, Partition: partition, Offset: offset, MaxBytes: 1}, nil)
 	if err != nil || len(got) == 0 || got[0].Offset != offset {
 		return none, cmp.Or(err, fmt.Errorf("%w: the message at offset %d no longer exists", queen.ErrUnresolvable, offset))
 	}

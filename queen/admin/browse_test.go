@@ -42,7 +42,7 @@ func (e *counted) GaplessEnds(ctx context.Context, ranges []queen.OffsetRange) (
 }
 
 // browse returns the partition and offset of each message on a page.
-func browse(t *testing.T, engine any, q BrowseQuery) (places []string, page *BrowsePage) {
+func browse(t *testing.T, engine Engine, q BrowseQuery) (places []string, page *BrowsePage) {
 	t.Helper()
 	page, err := New(Config{Engine: engine}).As(t.Context(), nil).Browse(t.Context(), q)
 	must(t, err)
@@ -53,7 +53,7 @@ func browse(t *testing.T, engine any, q BrowseQuery) (places []string, page *Bro
 }
 
 // follow returns the messages of all pages.
-func follow(t *testing.T, engine any, q BrowseQuery) (all []string) {
+func follow(t *testing.T, engine Engine, q BrowseQuery) (all []string) {
 	t.Helper()
 	for range 1000 {
 		places, page := browse(t, engine, q)
@@ -75,10 +75,17 @@ func follow(t *testing.T, engine any, q BrowseQuery) (all []string) {
 	return nil
 }
 
+// allGaps knows no range without gaps, so a scan reads the messages that it skips.
+type allGaps struct{ Engine }
+
+func (allGaps) GaplessEnds(_ context.Context, ranges []queen.OffsetRange) ([]int64, error) {
+	return make([]int64, len(ranges)), nil
+}
+
 // wantPages checks that every way of paging lists the same messages.
 func wantPages(t *testing.T, e *queen.Engine, queue string, want []string) {
 	t.Helper()
-	for _, engine := range []any{e, struct{ scanEngine }{e}} { // the second cannot find gaps
+	for _, engine := range []Engine{e, allGaps{e}} {
 		for skip := range len(want) + 2 {
 			q, rest := BrowseQuery{Queue: queue, Limit: 2, Skip: int64(skip)}, want[min(skip, len(want)):]
 			if got, _ := browse(t, engine, q); !slices.Equal(got, rest[:min(2, len(rest))]) {

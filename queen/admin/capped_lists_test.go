@@ -30,7 +30,7 @@ func TestHiddenTimerQueuesDoNotFillTheList(t *testing.T) {
 		SELECT schedule('mine', 'k', '1', '2099-01-01')`)
 	names, err := describer(e, "mine").TimerQueues(t.Context())
 	e.Want([]any{names, err}, "[[mine] <nil>]")
-	names, err = e.TimerQueues(t.Context())
+	names, err = e.TimerQueues(t.Context(), func(string) bool { return true })
 	e.Want([]any{len(names), err}, "[100000 <nil>]")
 }
 

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -11,7 +10,7 @@ import (
 // A dead letter belongs to the group that rejected the message. A caller lists, replays and
 // purges only those of the groups that it may read.
 
-// DeadLetters is [queen.Engine.DeadLetters].
+// DeadLetters is [Engine.DeadLetters].
 func (c Caller) DeadLetters(ctx context.Context, q queen.DeadQuery) ([]queen.DeadLetter, int, error) {
 	if err := c.restrict(ctx, ReadQueue, &q); err != nil {
 		return nil, 0, err
@@ -19,7 +18,7 @@ func (c Caller) DeadLetters(ctx context.Context, q queen.DeadQuery) ([]queen.Dea
 	return c.engine.DeadLetters(ctx, q)
 }
 
-// ReplayDeadLetters is [queen.Engine.ReplayDeadLetters].
+// ReplayDeadLetters is [Engine.ReplayDeadLetters].
 func (c Caller) ReplayDeadLetters(ctx context.Context, q queen.DeadQuery) ([]queen.Replayed, error) {
 	if err := c.restrict(ctx, ReplayDeadLetters, &q); err != nil {
 		return nil, err
@@ -27,8 +26,7 @@ func (c Caller) ReplayDeadLetters(ctx context.Context, q queen.DeadQuery) ([]que
 	return c.engine.ReplayDeadLetters(ctx, q)
 }
 
-// ReplayDeadLetterPage is [queen.Engine.ReplayDeadLetterPage]. An engine without that method has no
-// cursors, so its first page is the last.
+// ReplayDeadLetterPage is [Engine.ReplayDeadLetterPage].
 func (c Caller) ReplayDeadLetterPage(ctx context.Context, q queen.DeadQuery, cursor string) (page queen.ReplayPage, _ error) {
 	if err := c.restrict(ctx, ReplayDeadLetters, &q); err != nil {
 		return page, err
@@ -36,7 +34,7 @@ func (c Caller) ReplayDeadLetterPage(ctx context.Context, q queen.DeadQuery, cur
 	return c.engine.ReplayDeadLetterPage(ctx, q, cursor)
 }
 
-// PurgeDeadLetters is [queen.Engine.PurgeDeadLetters].
+// PurgeDeadLetters is [Engine.PurgeDeadLetters].
 func (c Caller) PurgeDeadLetters(ctx context.Context, q queen.DeadQuery) (int, error) {
 	if err := c.restrict(ctx, DeleteQueue, &q); err != nil {
 		return 0, err
@@ -46,7 +44,7 @@ func (c Caller) PurgeDeadLetters(ctx context.Context, q queen.DeadQuery) (int, e
 
 // restrict authorizes an action on a queue's dead letters, and limits q to the caller's groups.
 func (c Caller) restrict(ctx context.Context, a Action, q *queen.DeadQuery) error {
-	err := cmp.Or(c.Require(a, q.Queue, ""), unsupported(c.engine.deadLetterEngine))
+	err := c.Require(a, q.Queue, "")
 	if err != nil || c.Exempt() {
 		return err
 	}
@@ -55,15 +53,7 @@ func (c Caller) restrict(ctx context.Context, a Action, q *queen.DeadQuery) erro
 			return err
 		}
 	}
-	var groups []string
-	switch {
-	case c.engine.deadLetterGroups != absent{}:
-		groups, err = c.engine.DeadLetterGroups(ctx, q.Queue)
-	case q.Group != nil:
-		groups = []string{*q.Group}
-	default:
-		err = invalid("name a group: this server's engine cannot filter dead letters by permission")
-	}
+	groups, err := c.engine.DeadLetterGroups(ctx, q.Queue)
 	permitted := []string{}
 	for _, group := range groups {
 		if c.Can(UseGroup, q.Queue, group) && (q.Among == nil || slices.Contains(q.Among, group)) {

@@ -8,9 +8,6 @@
 // One table gives the permissions of each [Action]. An entry point also uses it to refuse a request
 // early, to hide a control, or to authorize an operation that only it offers.
 //
-// [New] adapts the engine once. Operations call one typed value (engine.go), in which a missing part
-// is replaced by a fallback (adapt.go) or by methods that return [ErrNotServed] (absent.go).
-//
 // Queue options come from the engine's option table. [Caller.Configure] is the one rule for changing
 // them, and [OptionConfigs] gives the Kafka listener the topic configs that set them.
 //

@@ -15,11 +15,6 @@ import (
 	"queenmq/queen/parse"
 )
 
-// groupTimeouts is implemented by Groups that have their own defaults for the timeouts of members.
-type groupTimeouts interface {
-	GroupTimeouts() (session, heartbeat time.Duration)
-}
-
 // GroupConfig is a group config with its value for one group.
 type GroupConfig struct {
 	Key        queen.GroupConfigKey
@@ -40,7 +35,7 @@ func (c Caller) GroupConfigs(ctx context.Context, group string) ([]GroupConfig, 
 	return c.groupConfigs(ctx, id)
 }
 
-// AlterGroupConfigs is [queen.Engine.AlterGroupConfigs]. Values must be in Kafka's form.
+// AlterGroupConfigs is [Engine.AlterGroupConfigs]. Values must be in Kafka's form.
 func (c Caller) AlterGroupConfigs(ctx context.Context, group string, change queen.GroupConfigChange) error {
 	id, err := c.configurableID(AlterGroupConfigs, group)
 	if err != nil {
@@ -88,7 +83,7 @@ func (c Caller) groupConfigs(ctx context.Context, id string) (configs []GroupCon
 		return nil, err
 	}
 	var listenerDefaults map[string]time.Duration
-	if listener := c.service.timeouts; listener != nil {
+	if listener := c.service.cfg.Groups; listener != nil {
 		session, heartbeat := listener.GroupTimeouts()
 		listenerDefaults = map[string]time.Duration{
 			"consumer.heartbeat.interval.ms": heartbeat, "consumer.session.timeout.ms": session,

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +11,7 @@ import (
 	"queenmq/queen/access"
 )
 
-// Seek is [queen.Engine.Seek].
+// Seek is [Engine.Seek].
 func (c Caller) Seek(ctx context.Context, group, queue, partition string, to queen.SeekTo) ([]queen.Sought, error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return nil, err
@@ -20,7 +19,7 @@ func (c Caller) Seek(ctx context.Context, group, queue, partition string, to que
 	return c.engine.Seek(ctx, group, queue, partition, to)
 }
 
-// SeekPage is [queen.Engine.SeekPage].
+// SeekPage is [Engine.SeekPage].
 func (c Caller) SeekPage(ctx context.Context, group, queue string, from int, to queen.SeekTo) (page []queen.Sought, next int, err error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return nil, 0, err
@@ -34,10 +33,10 @@ func (c Caller) SeekPage(ctx context.Context, group, queue string, from int, to 
 	return c.engine.SeekPage(ctx, group, queue, from, to)
 }
 
-// SetSubscription is [queen.Engine.SetSubscription]. It can make consumers skip messages, so it
+// SetSubscription is [Engine.SetSubscription]. It can make consumers skip messages, so it
 // needs the permissions for a seek in every queue of the group.
 func (c Caller) SetSubscription(ctx context.Context, group string, at time.Time) error {
-	if err := cmp.Or(c.Require(SetSubscription, "", group), unsupported(c.engine.groupEngine)); err != nil {
+	if err := c.Require(SetSubscription, "", group); err != nil {
 		return err
 	}
 	if !c.Exempt() {
@@ -102,9 +101,6 @@ func (c Caller) deleteDefaultGroup(ctx context.Context, d queen.GroupDeletion) e
 }
 
 func (c Caller) deleteOffsets(ctx context.Context, d queen.GroupDeletion) (err error) {
-	if c.engine.groupDeleter == (absent{}) && !d.Force {
-		return c.engine.DeleteGroupFrom(ctx, d.Group, d.Queue, !d.KeepSubscriptions)
-	}
 	d.IgnoreMembers = false
 	if !d.Force && d.Group != "" && c.service.cfg.Groups != nil {
 		d.IgnoreMembers, err = c.checkMembers(ctx, d)

@@ -10,7 +10,7 @@ import (
 // Seeing a group's jobs needs the permissions to consume them. Changing a job or pausing the group
 // needs those of a seek.
 
-// Job is [queen.Engine.Job].
+// Job is [Engine.Job].
 func (c Caller) Job(ctx context.Context, ref queen.JobRef) (queen.Job, error) {
 	if err := c.Require(Consume, ref.Queue, ref.Group); err != nil {
 		return queen.Job{}, err
@@ -18,7 +18,7 @@ func (c Caller) Job(ctx context.Context, ref queen.JobRef) (queen.Job, error) {
 	return c.engine.Job(ctx, ref)
 }
 
-// Jobs is [queen.Engine.Jobs].
+// Jobs is [Engine.Jobs].
 func (c Caller) Jobs(ctx context.Context, q queen.JobQuery) (queen.JobPage, error) {
 	if err := c.Require(Consume, q.Queue, q.Group); err != nil {
 		return queen.JobPage{}, err
@@ -26,7 +26,7 @@ func (c Caller) Jobs(ctx context.Context, q queen.JobQuery) (queen.JobPage, erro
 	return c.engine.Jobs(ctx, q)
 }
 
-// CancelJob is [queen.Engine.CancelJob].
+// CancelJob is [Engine.CancelJob].
 func (c Caller) CancelJob(ctx context.Context, ref queen.JobRef) (queen.JobChange, error) {
 	if err := c.Require(SeekGroup, ref.Queue, ref.Group); err != nil {
 		return queen.JobChange{}, err
@@ -34,7 +34,7 @@ func (c Caller) CancelJob(ctx context.Context, ref queen.JobRef) (queen.JobChang
 	return c.engine.CancelJob(ctx, ref)
 }
 
-// RetryJob is [queen.Engine.RetryJob], but also replays a dead letter, with the permissions of a replay.
+// RetryJob is [Engine.RetryJob], but also replays a dead letter, with the permissions of a replay.
 func (c Caller) RetryJob(ctx context.Context, ref queen.JobRef) (queen.JobChange, error) {
 	if err := c.Require(SeekGroup, ref.Queue, ref.Group); err != nil {
 		return queen.JobChange{}, err
@@ -71,7 +71,7 @@ func (c Caller) replayJob(ctx context.Context, dead *queen.Job) (queen.JobChange
 	return change, nil
 }
 
-// EndHolds is [queen.Engine.EndHolds].
+// EndHolds is [Engine.EndHolds].
 func (c Caller) EndHolds(ctx context.Context, group, queue, cursor string, cancel bool) (changed int, next string, err error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return 0, "", err
@@ -79,7 +79,7 @@ func (c Caller) EndHolds(ctx context.Context, group, queue, cursor string, cance
 	return c.engine.EndHolds(ctx, group, queue, cursor, cancel)
 }
 
-// PauseGroup is [queen.Engine.PauseGroup].
+// PauseGroup is [Engine.PauseGroup].
 func (c Caller) PauseGroup(ctx context.Context, group, queue string, paused bool) (changed bool, err error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return false, err
@@ -87,10 +87,10 @@ func (c Caller) PauseGroup(ctx context.Context, group, queue string, paused bool
 	return c.engine.PauseGroup(ctx, group, queue, paused)
 }
 
-// ConvertGroup is [queen.Engine.ConvertGroup].
-func (c Caller) ConvertGroup(ctx context.Context, group, queue string) (changed bool, err error) {
+// ConvertGroup is [Engine.ConvertGroup].
+func (c Caller) ConvertGroup(ctx context.Context, group, queue string, pause bool) (changed bool, err error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return false, err
 	}
-	return c.engine.ConvertGroup(ctx, group, queue)
+	return c.engine.ConvertGroup(ctx, group, queue, pause)
 }

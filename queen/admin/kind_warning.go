@@ -23,7 +23,7 @@ func (c Caller) KindWarning(ctx context.Context, queue string, p *queen.OptionsP
 	if err != nil {
 		return ""
 	}
-	q, err := c.Queue(model.WithoutQueueCache(ctx), queue)
+	q, err := c.currentQueueFor(ctx, DescribeQueue, queue)
 	if err != nil {
 		return ""
 	}

@@ -50,7 +50,7 @@ func (c Caller) DescribeGroup(ctx context.Context, group string) (queen.GroupMem
 	if err != nil || len(m.Members) > 0 {
 		return m, err
 	}
-	offsets, err := c.GroupPositions(model.WithoutWaitingOffsets(ctx), queen.PositionsQuery{Group: group, Limit: 1})
+	offsets, err := c.GroupPositions(ctx, queen.PositionsQuery{Group: group, Limit: 1, SkipWaiting: true})
 	if err == nil && len(offsets.Partitions) == 0 && !c.readsEmptiedQueue(ctx, group) {
 		err = fmt.Errorf("%w: %q has no members and no committed offsets", queen.ErrUnknownGroup, cmp.Or(group, access.DefaultGroupName))
 	}

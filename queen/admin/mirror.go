@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -32,9 +31,9 @@ func checkMirrorSource(s queen.MirrorSource) error {
 	return checkMirrorText("source", s.ClusterID, s.TopicID)
 }
 
-// Import is [queen.Engine.Import].
+// Import is [Engine.Import].
 func (c Caller) Import(ctx context.Context, items []queen.ImportItem) ([]queen.Imported, error) {
-	err := cmp.Or(c.Require(Mirror, "", ""), unsupported(c.engine.mirrorEngine))
+	err := c.Require(Mirror, "", "")
 	for i := 0; i < len(items) && err == nil; i++ {
 		err = checkMirrorSource(items[i].Source)
 	}
@@ -44,13 +43,7 @@ func (c Caller) Import(ctx context.Context, items []queen.ImportItem) ([]queen.I
 	return c.engine.Import(ctx, items)
 }
 
-// MirrorOffsets is [queen.Engine.MirrorOffsets].
-func (c Caller) MirrorOffsets(ctx context.Context, id string, share bool, offsets []queen.Cursor) (queen.MirrorGroup, error) {
-	copied, err := c.CopyMirrorGroup(ctx, queen.MirrorPosition{GroupID: id, Share: share, Offsets: offsets})
-	return copied.MirrorGroup, err
-}
-
-// CopyMirrorGroup is [queen.Engine.CopyMirrorGroup].
+// CopyMirrorGroup is [Engine.CopyMirrorGroup].
 func (c Caller) CopyMirrorGroup(ctx context.Context, p queen.MirrorPosition) (queen.MirrorGroupCopy, error) {
 	if err := c.Require(Mirror, "", ""); err != nil {
 		return queen.MirrorGroupCopy{}, err
@@ -58,7 +51,7 @@ func (c Caller) CopyMirrorGroup(ctx context.Context, p queen.MirrorPosition) (qu
 	return c.engine.CopyMirrorGroup(ctx, p)
 }
 
-// MirrorBatches is [queen.Engine.MirrorBatches].
+// MirrorBatches is [Engine.MirrorBatches].
 func (c Caller) MirrorBatches(ctx context.Context, at queen.PartitionRef, offset int64) (queen.MirrorBatches, error) {
 	if err := c.Require(Mirror, "", ""); err != nil {
 		return queen.MirrorBatches{}, err
@@ -66,7 +59,7 @@ func (c Caller) MirrorBatches(ctx context.Context, at queen.PartitionRef, offset
 	return c.engine.MirrorBatches(ctx, at, offset)
 }
 
-// MirrorTransactions is [queen.Engine.MirrorTransactions].
+// MirrorTransactions is [Engine.MirrorTransactions].
 func (c Caller) MirrorTransactions(ctx context.Context, list []queen.MirrorTransaction) error {
 	if err := c.Require(Mirror, "", ""); err != nil {
 		return err
@@ -74,9 +67,9 @@ func (c Caller) MirrorTransactions(ctx context.Context, list []queen.MirrorTrans
 	return c.engine.MirrorTransactions(ctx, list)
 }
 
-// ReportMirrors is [queen.Engine.ReportMirrors]. It shortens long errors.
+// ReportMirrors is [Engine.ReportMirrors]. It shortens long errors.
 func (c Caller) ReportMirrors(ctx context.Context, reports []queen.MirrorReport) error {
-	err := cmp.Or(c.Require(Mirror, "", ""), unsupported(c.engine.mirrorEngine))
+	err := c.Require(Mirror, "", "")
 	for i := 0; i < len(reports) && err == nil; i++ {
 		r := &reports[i]
 		r.Error, r.Stalled = storableText(r.Error), storableText(r.Stalled)
@@ -88,7 +81,7 @@ func (c Caller) ReportMirrors(ctx context.Context, reports []queen.MirrorReport)
 	return c.engine.ReportMirrors(ctx, reports)
 }
 
-// PromoteMirror is [queen.Engine.PromoteMirror]. It returns the promoted topic.
+// PromoteMirror is [Engine.PromoteMirror]. It returns the promoted topic.
 func (c Caller) PromoteMirror(ctx context.Context, topic string, p queen.Promotion) (queen.MirrorState, error) {
 	err := c.Require(Mirror, "", "")
 	if err == nil {
@@ -100,7 +93,7 @@ func (c Caller) PromoteMirror(ctx context.Context, topic string, p queen.Promoti
 	return c.engine.Mirror(ctx, topic)
 }
 
-// Mirror is [queen.Engine.Mirror].
+// Mirror is [Engine.Mirror].
 func (c Caller) Mirror(ctx context.Context, topic string) (queen.MirrorState, error) {
 	action := DescribeQueue
 	if c.Can(Mirror, "", "") {
@@ -112,7 +105,7 @@ func (c Caller) Mirror(ctx context.Context, topic string) (queen.MirrorState, er
 	return c.engine.Mirror(ctx, topic)
 }
 
-// Mirrors is [queen.Engine.Mirrors]. A caller that may not mirror gets the topics and groups that it
+// Mirrors is [Engine.Mirrors]. A caller that may not mirror gets the topics and groups that it
 // may describe.
 func (c Caller) Mirrors(ctx context.Context) ([]queen.Mirror, []queen.MirrorGroup, error) {
 	topics, groups, err := c.engine.Mirrors(ctx)

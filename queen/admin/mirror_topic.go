@@ -9,19 +9,6 @@ import (
 	"queenmq/queen"
 )
 
-// mirrorTopics is the part of kafkawire.TopicAdmin that a mirror needs.
-type mirrorTopics interface {
-	topicAlterer
-	Configs(q *queen.Queue) (values map[string]string, overridden []string)
-	ReviewConfig(c SourceConfig) (copied bool, note string, err error)
-	PartitionsMax() int
-}
-
-// alterChecker is an optional method of mirrorTopics.
-type alterChecker interface {
-	CheckAlter(q *queen.Queue, configs map[string]*string) error
-}
-
 // SourceTopic is a topic of the Kafka cluster that is copied.
 type SourceTopic struct {
 	Name       string
@@ -48,17 +35,17 @@ type ConfigNote struct {
 //
 // A config is applied when it first appears or changes at the source. So a change made here lasts.
 func (c Caller) SyncMirror(ctx context.Context, t SourceTopic, validate bool) (queen.MirrorState, []ConfigNote, error) {
-	err := cmp.Or(c.Require(Mirror, "", ""), unsupported(c.engine.mirrorEngine))
-	topics := c.service.mirrorTopics
+	err := c.Require(Mirror, "", "")
+	topics := c.service.cfg.Topics
 	if err == nil && topics == nil {
 		err = errNoTopics
 	}
 	if err != nil {
 		return queen.MirrorState{}, nil, err
 	}
-	trusted := &Service{cfg: Config{PartitionsMax: topics.PartitionsMax()}, engine: c.engine}
+	trusted := New(Config{Engine: c.engine, PartitionsMax: topics.PartitionsMax()})
 	s := mirrorSync{
-		engine: c.engine, topics: topics, checker: c.service.alterChecker, trusted: trusted.As(ctx, nil),
+		engine: c.engine, topics: topics, trusted: trusted.As(ctx, nil),
 		spec: queen.MirrorSpec{Topic: t.Name, Source: t.Source, Partitions: t.Partitions, Configs: map[string]string{}},
 	}
 	if err := cmp.Or(checkTopicName(t.Name), checkMirrorSource(t.Source), s.trusted.checkPartitions(t.Partitions), s.review(t.Configs)); err != nil {
@@ -71,9 +58,8 @@ func (c Caller) SyncMirror(ctx context.Context, t SourceTopic, validate bool) (q
 // mirrorSync is one call of SyncMirror. Each step is idempotent, so a later call completes one that
 // was interrupted.
 type mirrorSync struct {
-	engine  *engine
-	topics  mirrorTopics
-	checker alterChecker // may be nil
+	engine  Engine
+	topics  Topics
 	trusted Caller
 	spec    queen.MirrorSpec
 	configs []SourceConfig // those to copy
@@ -170,10 +156,10 @@ func (s *mirrorSync) changes(q *queen.Queue, applied map[string]string) map[stri
 
 func (s *mirrorSync) checkConfigs(q *queen.Queue, applied map[string]string) error {
 	changes := s.changes(q, applied)
-	if s.checker == nil || len(changes) == 0 {
+	if len(changes) == 0 {
 		return nil
 	}
-	return s.configConflict(s.checker.CheckAlter(q, changes))
+	return s.configConflict(s.topics.CheckAlter(q, changes))
 }
 
 func (s *mirrorSync) applyConfigs(ctx context.Context, applied map[string]string) error {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"reflect"
 	"slices"
 	"strconv"
 
@@ -35,52 +34,26 @@ func (c Caller) Configure(ctx context.Context, name string, p queen.OptionsPatch
 	default:
 		err = c.RequireOrCreate(ctx, AlterQueueConfigs, name)
 	}
-	if err := cmp.Or(err, unsupported(c.engine.configurer), queen.ValidateName("queue", name)); err != nil {
-		return queen.Configured{}, err
-	}
-	found, err := c.engine.Queues(model.WithoutQueueCache(ctx), []queen.QueueRef{{Name: name}})
 	if err != nil {
 		return queen.Configured{}, err
 	}
-	return c.configureFrom(ctx, name, found[0].Queue, func(*queen.Queue) (queen.OptionsPatch, error) { return p, nil })
+	return c.engine.Reconfigure(ctx, name, p, func(q *queen.Queue) (queen.OptionsPatch, error) { return asMerge(p, q), nil })
 }
 
 // Reconfigure is Configure for an existing queue, with a patch that depends on its options. If they
 // change before the patch is stored, derive is called again.
 func (c Caller) Reconfigure(ctx context.Context, name string, derive func(*queen.Queue) (queen.OptionsPatch, error)) (queen.Configured, error) {
-	seen, err := c.queueFor(model.WithoutQueueCache(ctx), AlterQueueConfigs, name)
-	if err != nil {
+	if err := c.Require(AlterQueueConfigs, name, ""); err != nil {
 		return queen.Configured{}, err
 	}
-	return c.configureFrom(ctx, name, seen, func(q *queen.Queue) (queen.OptionsPatch, error) {
+	return c.engine.Reconfigure(ctx, name, queen.OptionsPatch{Existing: true}, func(q *queen.Queue) (queen.OptionsPatch, error) {
 		p, err := derive(q)
 		p.Existing, p.New = true, false
-		return p, err
+		return asMerge(p, q), err
 	})
 }
 
-// configureFrom gives the engine a complete patch for the queue as it was seen, because an application's own
-// engine may inspect or store it. The patch is replaced only if the queue turns out to differ.
-func (c Caller) configureFrom(ctx context.Context, name string, seen queen.Queue, derive func(*queen.Queue) (queen.OptionsPatch, error)) (queen.Configured, error) {
-	given, err := derive(&seen)
-	if err != nil {
-		return queen.Configured{}, err
-	}
-	ctx = queueopt.WithRevision(ctx, func(p *queen.OptionsPatch, current *queen.Queue) error {
-		same := current.ID == seen.ID && (seen.ID == 0 || current.Fixed == seen.Fixed && reflect.DeepEqual(current.Options, seen.Options))
-		if same || current.Name != name {
-			return nil
-		}
-		seen = *current
-		given, err := derive(current)
-		*p = asMerge(given, current)
-		return err
-	})
-	return c.engine.Configure(ctx, name, asMerge(given, &seen))
-}
-
-// asMerge adds the resets and the topic configs that a patch implies. seen is the queue to which it
-// applies, or zero.
+// asMerge adds the resets and the topic configs that a patch implies. seen is the queue to which it applies.
 func asMerge(given queen.OptionsPatch, seen *queen.Queue) queen.OptionsPatch {
 	if !given.Merge {
 		given = given.Complete(new(queen.DefaultOptions()))

@@ -75,15 +75,21 @@ func TestAnOptionOverridesTheClusterDefaultWhateverItsValue(t *testing.T) {
 	}
 }
 
-// lateTopic is an engine on which a topic is created right after each lookup.
+// lateTopic is an engine on which a topic is created right after the first lookup.
 type lateTopic struct {
 	*enginetest.Broker
 	t *testing.T
 }
 
-func (e lateTopic) Queues(ctx context.Context, refs []queen.QueueRef) ([]queen.QueueAnswer, error) {
-	defer enginetest.CreateTopic(e.t, e.Broker, refs[0].Name, 1)
-	return e.Broker.Queues(ctx, refs)
+func (e lateTopic) Reconfigure(
+	ctx context.Context, name string, request queen.OptionsPatch, derive func(*queen.Queue) (queen.OptionsPatch, error),
+) (queen.Configured, error) {
+	return e.Broker.Reconfigure(ctx, name, request, func(q *queen.Queue) (queen.OptionsPatch, error) {
+		if q.ID == 0 {
+			enginetest.CreateTopic(e.t, e.Broker, name, 1)
+		}
+		return derive(q)
+	})
 }
 
 func TestRetentionHoldsOnATopicThatIsCreatedMeanwhile(t *testing.T) {

@@ -1,14 +1,12 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/model"
 )
 
 // OffsetPage holds an offset for each partition of a page.
@@ -24,7 +22,7 @@ func (c Caller) OffsetsAt(ctx context.Context, queue string, fromPartition, limi
 	if err := c.Require(DescribeQueue, queue, ""); err != nil {
 		return page, err
 	}
-	return readOffsets(ctx, c.engine.offsets, queue, fromPartition, limit, &at)
+	return readOffsets(ctx, c.engine, queue, fromPartition, limit, &at)
 }
 
 // PartitionNumber returns the number of the partition that has index others before it. The two differ
@@ -37,7 +35,7 @@ func (c Caller) PartitionNumber(ctx context.Context, q queen.Queue, index int) (
 		return 0, err
 	}
 	for index > 0 {
-		page, next, err := c.engine.offsets.Partitions(ctx, q.Name, number, index)
+		page, next, err := c.engine.Partitions(ctx, q.Name, number, index)
 		if err != nil || next == 0 {
 			return q.Partitions, err
 		}
@@ -47,7 +45,7 @@ func (c Caller) PartitionNumber(ctx context.Context, q queen.Queue, index int) (
 }
 
 // readOffsets is OffsetsAt. Without a time, it returns the ends of the logs.
-func readOffsets(ctx context.Context, engine offsetEngine, queue string, from, limit int, at *time.Time) (page OffsetPage, err error) {
+func readOffsets(ctx context.Context, engine Engine, queue string, from, limit int, at *time.Time) (page OffsetPage, err error) {
 	if limit < 1 || limit > partitionsMax {
 		limit = partitionsMax
 	}
@@ -89,11 +87,10 @@ type Purge struct {
 	BeforeOffset  *int64 // requires Partition
 }
 
-// Purge deletes messages with [queen.Engine.Truncate]. It returns the partitions as they were, and
+// Purge deletes messages with [Engine.Truncate]. It returns the partitions as they were, and
 // their new log starts.
 func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
-	purges := c.engine.purges
-	err := cmp.Or(c.Require(DeleteQueue, p.Queue, ""), unsupported(purges))
+	err := c.Require(DeleteQueue, p.Queue, "")
 	limit := partitionsMax
 	unknown := fmt.Errorf("%w: %q of queue %q", queen.ErrUnknownPartition, p.Partition, p.Queue)
 	switch {
@@ -106,7 +103,7 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 	case p.Partition != "" && p.FromPartition > 0:
 		return page, invalid("fromPartition: cannot be combined with partition")
 	case p.Partition != "":
-		found, err := purges.GroupPositions(model.WithoutWaitingOffsets(ctx), queen.PositionsQuery{Queue: p.Queue, Partition: p.Partition, Limit: 1})
+		found, err := c.engine.GroupPositions(ctx, queen.PositionsQuery{Queue: p.Queue, Partition: p.Partition, Limit: 1, SkipWaiting: true})
 		if err != nil {
 			return page, err
 		}
@@ -115,7 +112,7 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 		}
 		p.FromPartition, limit = found.Partitions[0].Number, 1
 	}
-	page, err = readOffsets(ctx, purges, p.Queue, p.FromPartition, limit, p.Before)
+	page, err = readOffsets(ctx, c.engine, p.Queue, p.FromPartition, limit, p.Before)
 	if err != nil {
 		return page, err
 	}
@@ -135,7 +132,7 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 		}
 	}
 	purged := OffsetPage{Next: page.Next}
-	for i, t := range purges.Truncate(ctx, truncations) {
+	for i, t := range c.engine.Truncate(ctx, truncations) {
 		page.Offsets[i] = t.LogStart
 		switch {
 		case t.Err == nil:

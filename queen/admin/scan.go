@@ -9,8 +9,6 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 )
 
 // A partition is read in chunks that grow, so that a merge reads little from each of many.
@@ -24,7 +22,7 @@ const (
 
 // scan is the state of one call of Browse.
 type scan struct {
-	engine       *engine
+	engine       Engine
 	q            *BrowseQuery
 	text         searchText
 	bytes, reads int // the remaining budget
@@ -81,7 +79,7 @@ func (s *scan) position(p *partitionScan) int64 {
 func (s *scan) open(ctx context.Context, first int, step int64) (parts []*partitionScan, next int, _ error) {
 	q := s.q
 	s.reads--
-	listed, err := s.engine.scans.GroupPositions(model.WithoutWaitingOffsets(ctx), queen.PositionsQuery{Group: q.Group, Queue: q.Queue, Partition: q.Partition, From: first, Limit: q.Partitions})
+	listed, err := s.engine.GroupPositions(ctx, queen.PositionsQuery{Group: q.Group, Queue: q.Queue, Partition: q.Partition, From: first, Limit: q.Partitions, SkipWaiting: true})
 	if err != nil {
 		return nil, 0, err
 	}
@@ -141,7 +139,7 @@ func (s *scan) offsetsAt(ctx context.Context, timestamp int64, parts ...*partiti
 		ref := queen.PartitionRef{Queue: queen.QueueRef{Name: s.q.Queue}, Number: int32(p.Number)}
 		queries[i] = queen.OffsetQuery{Partition: ref, Timestamp: timestamp, CurrentEpoch: -1, ReadCommitted: true}
 	}
-	results, err := s.engine.scans.Offsets(ctx, queries)
+	results, err := s.engine.Offsets(ctx, queries)
 	offsets := make([]int64, len(results))
 	for i, r := range results {
 		offsets[i], err = r.Offset, cmp.Or(err, r.Err)
@@ -165,7 +163,7 @@ func (s *scan) readTogether(ctx context.Context, parts []*partitionScan) error {
 		}
 		items[i] = s.item(p, from, offsets*offsetBytes)
 	}
-	got, err := s.engine.scans.Fetch(ctx, queen.FetchRequest{Items: items, MaxBytes: s.bytes, Room: s.q.Room})
+	got, err := s.engine.Fetch(ctx, queen.FetchRequest{Items: items, MaxBytes: s.bytes, Room: s.q.Room})
 	for i := range got {
 		if got[i].Err == nil {
 			parts[i].early, parts[i].earlyAt = got[i].Messages, items[i].Offset
@@ -186,9 +184,9 @@ func (s *scan) read(ctx context.Context, p *partitionScan) error {
 	}
 	before := s.bytes
 	chunk, err := readChunk(ctx, p)
-	if state := private.PartitionLagOf(p.PartitionLag); err == nil && len(chunk) > 0 && state.LoadWaiting != nil {
+	if err == nil && len(chunk) > 0 && p.LoadWaiting != nil {
 		a, b := chunk[0].Offset, chunk[len(chunk)-1].Offset
-		state.Waiting, err = state.LoadWaiting(ctx, min(a, b), max(a, b))
+		p.Waiting, err = p.LoadWaiting(ctx, min(a, b), max(a, b))
 	}
 	if before-s.bytes < chunkBytesMax/8 {
 		p.step = min(4*p.step, stepMax)
@@ -246,7 +244,7 @@ func (s *scan) readLast(ctx context.Context, p *partitionScan) (chunk []queen.St
 func (s *scan) crossGap(ctx context.Context, p *partitionScan) error {
 	for low, stride := p.from, int64(stepMax); p.to-low > stepMax; {
 		stride = min(stride, (p.to-low)/2)
-		messages, err := fetch(ctx, s.engine.scans, queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.to - stride, MaxBytes: 1}, nil)
+		messages, err := fetch(ctx, s.engine, queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.to - stride, MaxBytes: 1}, nil)
 		if err != nil {
 			return err
 		}
@@ -265,7 +263,7 @@ func (s *scan) crossGap(ctx context.Context, p *partitionScan) error {
 func (s *scan) readRange(ctx context.Context, p *partitionScan, from, to, size int64) (messages []queen.StoredMessage, next int64, err error) {
 	messages, p.early = p.early, nil
 	if len(messages) == 0 || p.earlyAt != from {
-		messages, err = fetch(ctx, s.engine.scans, s.item(p, from, size), s.q.Room)
+		messages, err = fetch(ctx, s.engine, s.item(p, from, size), s.q.Room)
 	}
 	messages, next = below(messages, to)
 	s.reads--
@@ -285,7 +283,7 @@ func below(messages []queen.StoredMessage, to int64) ([]queen.StoredMessage, int
 }
 
 // fetch reads from one partition. It skips offsets that retention has just deleted.
-func fetch(ctx context.Context, engine scanEngine, item queen.FetchItem, memory *queen.AnswerRoom) ([]queen.StoredMessage, error) {
+func fetch(ctx context.Context, engine Engine, item queen.FetchItem, memory *queen.AnswerRoom) ([]queen.StoredMessage, error) {
 	got, err := engine.Fetch(ctx, queen.FetchRequest{Items: []queen.FetchItem{item}, MaxBytes: item.MaxBytes, Room: memory})
 	if err != nil {
 		return nil, err

@@ -14,7 +14,8 @@ import (
 )
 
 // Decoder returns the text of an encoded key or value, or nil. Searches cover that text too.
-type Decoder func(ctx context.Context, data []byte) []byte
+// header is the value of the header that names the schema of data, or nil.
+type Decoder func(ctx context.Context, header, data []byte) []byte
 
 // searchText is the text of a search, in lower case.
 type searchText []byte
@@ -24,7 +25,7 @@ func newSearchText(text string) searchText { return searchText(strings.ToLower(t
 // inMessage searches the key, id, value and headers. decode may be nil.
 func (t searchText) inMessage(ctx context.Context, m *queen.StoredMessage, decode Decoder) bool {
 	inDecoded := func(header string, data []byte) bool {
-		return t.in(decode(wire.WithHeader(ctx, wire.LastHeader(m.Headers, header)), data))
+		return t.in(decode(ctx, wire.LastHeader(m.Headers, header), data))
 	}
 	return len(t) == 0 || t.in(m.Key) || t.in(m.TransactionID) || t.in(m.Value) ||
 		slices.ContainsFunc(m.Headers, func(h queen.Header) bool { return t.in([]byte(h.Key)) || t.in(h.Value) }) ||

@@ -59,7 +59,7 @@ func TestASearchOfAllPartitionsFindsEachMatchOnce(t *testing.T) {
 		}{{BrowseQuery{}, 1}, {BrowseQuery{Limit: 3}, 4}, {BrowseQuery{BytesMax: 1}, partitions}, {BrowseQuery{TimeMax: time.Nanosecond}, len(messages)}} {
 			q := c.q
 			q.Queue, q.Order, q.Partitions, q.AllPartitions, q.Contains = "t", order, 2, true, "wanted"
-			q.Decode = func(_ context.Context, data []byte) []byte {
+			q.Decode = func(_ context.Context, _, data []byte) []byte {
 				return bytes.ReplaceAll(data, []byte("encoded"), []byte("Wanted"))
 			}
 			got, pages := searchAll(t, e.Engine, q, partitions)
@@ -72,7 +72,7 @@ func TestASearchOfAllPartitionsFindsEachMatchOnce(t *testing.T) {
 }
 
 // searchAll follows the pages of a search, and checks that each one reports progress.
-func searchAll(t *testing.T, engine any, q BrowseQuery, partitions float64) (all []string, pages int) {
+func searchAll(t *testing.T, engine Engine, q BrowseQuery, partitions float64) (all []string, pages int) {
 	t.Helper()
 	for covered := 0.0; ; {
 		places, page := browse(t, engine, q)

@@ -4,26 +4,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"queenmq/queen"
 	"queenmq/queen/access"
 )
 
 // Groups provides the members of Kafka groups, wherever they are coordinated.
-// *kafkawire.Server implements it. If it also has that type's method GroupTimeouts, group configs
-// show those timeouts as their defaults.
+// *kafkawire.Server implements it.
 type Groups interface {
 	// GroupStates returns the state of each group that a user may describe, by Kafka group id.
 	GroupStates(ctx context.Context, as *access.Identity) (map[string]string, error)
 	// GroupMembership describes a group to a user. An unknown group has no members.
 	GroupMembership(ctx context.Context, as *access.Identity, id string) (queen.GroupMembership, error)
+	// GroupTimeouts returns the timeouts of the members of groups without configs.
+	GroupTimeouts() (session, heartbeat time.Duration)
 }
 
 // Config holds the dependencies of a Service.
 type Config struct {
-	// Engine is a *queen.Engine. The listeners also accept values with only some of its methods,
-	// so any value is allowed. An operation that needs a missing method returns ErrNotServed.
-	Engine any
+	Engine Engine
 	// Access authorizes callers. If it is nil, everything is allowed.
 	Access *access.Service
 	// Groups is optional. Without it, members cannot be listed, and a share group counts as in
@@ -39,44 +39,22 @@ type Config struct {
 var ErrNotServed = errors.New("not served")
 
 // Service runs administrative operations. It has no state of its own.
-type Service struct {
-	cfg    Config
-	engine *engine
-
-	// Each is nil unless Config.Topics or Config.Groups implements it.
-	grower       topicGrower
-	alterer      topicAlterer
-	alterChecker alterChecker
-	mirrorTopics mirrorTopics
-	timeouts     groupTimeouts
-}
+type Service struct{ cfg Config }
 
 // New returns a Service.
-func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, engine: adapt(cfg.Engine)}
-	s.grower, _ = cfg.Topics.(topicGrower)
-	s.alterer, _ = cfg.Topics.(topicAlterer)
-	s.alterChecker, _ = cfg.Topics.(alterChecker)
-	s.mirrorTopics, _ = cfg.Topics.(mirrorTopics)
-	s.timeouts, _ = cfg.Groups.(groupTimeouts)
-	return s
-}
+func New(cfg Config) *Service { return &Service{cfg} }
 
 // Caller runs the operations of one request on behalf of a client.
 type Caller struct {
 	service *Service
-	engine  *engine
+	engine  Engine
 	id      *access.Identity
 	check   *access.Checker // nil without Config.Access
 }
 
 // As returns the Caller for a request that lasts as long as ctx. id may be nil without Config.Access.
 func (s *Service) As(ctx context.Context, id *access.Identity) Caller {
-	e := s.engine
-	if e == nil { // the zero Service
-		e = adapt(nil)
-	}
-	return Caller{s, e, id, s.cfg.Access.Checker(ctx, id)}
+	return Caller{s, s.cfg.Engine, id, s.cfg.Access.Checker(ctx, id)}
 }
 
 // Checker returns the checker of the caller's request.

@@ -49,7 +49,7 @@ func (s *scan) skip(ctx context.Context, p *partitionScan) error {
 	}
 	var memory queen.AnswerRoom
 	defer memory.Release()
-	messages, err := fetch(ctx, s.engine.scans, queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.from, MaxBytes: readBytesMax}, &memory)
+	messages, err := fetch(ctx, s.engine, queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.from, MaxBytes: readBytesMax}, &memory)
 	if err != nil {
 		return fmt.Errorf("%w, with %d messages still to skip; start from an offset instead", err, s.page.Skip)
 	}

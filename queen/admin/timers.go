@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +14,7 @@ import (
 // Timers do not create their queue until one fires, so a name can have timers and no queue. Their
 // number needs the permission to describe the queue, and their keys and messages that to read it.
 
-// Timer is [queen.Engine.Timer].
+// Timer is [Engine.Timer].
 func (c Caller) Timer(ctx context.Context, queue, key string) (t queen.PendingTimer, found bool, err error) {
 	if err := c.Require(ReadQueue, queue, ""); err != nil {
 		return t, false, err
@@ -23,15 +22,12 @@ func (c Caller) Timer(ctx context.Context, queue, key string) (t queen.PendingTi
 	return c.engine.Timer(ctx, queue, key)
 }
 
-// ListTimers is [queen.Engine.ListTimers], or with failing, [queen.Engine.ListFailingTimers].
+// ListTimers is [Engine.ListTimers].
 func (c Caller) ListTimers(ctx context.Context, queue, after string, limit int, failing bool) (page []queen.PendingTimer, more bool, err error) {
-	if err := cmp.Or(c.Require(ReadQueue, queue, ""), unsupported(c.engine.timerEngine)); err != nil {
+	if err := c.Require(ReadQueue, queue, ""); err != nil {
 		return nil, false, err
 	}
-	if !failing {
-		return c.engine.ListTimers(ctx, queue, after, limit)
-	}
-	return c.engine.ListFailingTimers(ctx, queue, after, limit)
+	return c.engine.ListTimers(ctx, queue, after, limit, failing)
 }
 
 // CancelTimer cancels one timer. The status is queen.TimerAbsent if it was not pending.
@@ -48,10 +44,10 @@ func (c Caller) CancelTimer(ctx context.Context, queue, key string) (queen.Timer
 
 // TimerQueues returns the visible names that have pending timers, in order.
 func (c Caller) TimerQueues(ctx context.Context) ([]string, error) {
-	return c.engine.TimerQueuesWhere(ctx, c.sees)
+	return c.engine.TimerQueues(ctx, c.sees)
 }
 
-// CountTimers is [queen.Engine.CountTimers], for the queues that the caller may describe.
+// CountTimers is [Engine.CountTimers], for the queues that the caller may describe.
 func (c Caller) CountTimers(ctx context.Context, queues ...string) ([]queen.TimerCount, error) {
 	return c.engine.CountTimers(ctx, visible(c, queues, c.sees))
 }
@@ -60,9 +56,6 @@ func (c Caller) CountTimers(ctx context.Context, queues ...string) ([]queen.Time
 // queues, which are in name order.
 func (c Caller) TimerOnlyQueues(ctx context.Context, existing []queen.Queue) ([]string, error) {
 	names, err := c.TimerQueues(ctx)
-	if errors.Is(err, ErrNotServed) {
-		return nil, nil
-	}
 	return slices.DeleteFunc(names, func(name string) bool {
 		_, exists := slices.BinarySearchFunc(existing, name, func(q queen.Queue, name string) int { return strings.Compare(q.Name, name) })
 		return exists

@@ -7,7 +7,7 @@ import (
 	"queenmq/queen/access"
 )
 
-// Inbound is [queen.Engine.Inbound].
+// Inbound is [Engine.Inbound].
 func (c Caller) Inbound(ctx context.Context, name string) (queen.Inbound, error) {
 	if err := c.Require(DescribeQueue, name, ""); err != nil {
 		return queen.Inbound{}, err
@@ -21,13 +21,13 @@ func (c Caller) DeleteQueue(ctx context.Context, name string) (queen.Queue, erro
 	return a.Queue, a.Err
 }
 
-// DeleteQueues is [queen.Engine.DeleteQueues]. Each queue is authorized separately.
+// DeleteQueues is [Engine.DeleteQueues]. Each queue is authorized separately.
 func (c Caller) DeleteQueues(ctx context.Context, refs []queen.QueueRef) []queen.QueueAnswer {
 	failure := func(err error) queen.QueueAnswer { return queen.QueueAnswer{Err: err} }
 	return callPermitted(refs, c.mayDelete(ctx, refs), failure, func(refs []queen.QueueRef) []queen.QueueAnswer { return c.engine.DeleteQueues(ctx, refs) })
 }
 
-// Truncate is [queen.Engine.Truncate]. Each queue is authorized separately.
+// Truncate is [Engine.Truncate]. Each queue is authorized separately.
 func (c Caller) Truncate(ctx context.Context, ts []queen.Truncation) []queen.Truncated {
 	refs := make([]queen.QueueRef, len(ts))
 	for i, t := range ts {

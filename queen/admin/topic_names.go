@@ -39,7 +39,7 @@ type TopicNames struct {
 
 // add rejects a name that differs from another only in '.' and '_', as Kafka does because their
 // metric names would collide.
-func (t *TopicNames) add(ctx context.Context, engine queueLister, name string) error {
+func (t *TopicNames) add(ctx context.Context, engine Engine, name string) error {
 	if !strings.ContainsAny(name, "._") {
 		return nil
 	}

@@ -13,20 +13,22 @@ import (
 
 // Topics translates Kafka's topic configs and knows the Kafka listener's limits. It checks no
 // permissions. kafkawire.TopicAdmin implements it on top of [Caller.CreateQueue],
-// [Caller.AddPartitions] and [Caller.Configure]. Its methods Grow and Alter are used if it has them.
+// [Caller.AddPartitions] and [Caller.Configure].
 type Topics interface {
 	// Create creates a topic. A partition count of 0 selects the broker's default.
 	Create(ctx context.Context, name string, partitions int, configs map[string]*string) (queen.Queue, error)
+	// Grow raises a topic's partition count to total.
+	Grow(ctx context.Context, name string, total int) (queen.Queue, error)
+	PartitionsMax() int
+	// Configs returns all topic configs of a queue, and the names of those set on it.
+	Configs(q *queen.Queue) (values map[string]string, overridden []string)
+	// Alter changes topic configs. A nil value restores the default.
+	Alter(ctx context.Context, q *queen.Queue, configs map[string]*string) (queen.Queue, error)
+	// CheckAlter returns the error that Alter would, and changes nothing.
+	CheckAlter(q *queen.Queue, configs map[string]*string) error
+	// ReviewConfig decides whether a mirror copies a config of its source.
+	ReviewConfig(c SourceConfig) (copied bool, note string, err error)
 }
-
-type (
-	topicGrower interface {
-		Grow(ctx context.Context, name string, total int) (queen.Queue, error)
-	}
-	topicAlterer interface {
-		Alter(ctx context.Context, q *queen.Queue, configs map[string]*string) (queen.Queue, error)
-	}
-)
 
 var errNoTopics = fmt.Errorf("%w: this server does not manage topics", ErrNotServed)
 
@@ -53,7 +55,7 @@ type NewTopic struct {
 
 // CreateQueue creates a topic under Kafka's rules for names and Config.PartitionsMax.
 func (c Caller) CreateQueue(ctx context.Context, t NewTopic) (queen.Queue, error) {
-	err := cmp.Or(c.check.RequireCreate(t.Name), unsupported(c.engine.topicEngine), checkTopicName(t.Name), t.PartitionsErr, c.checkPartitions(t.Partitions), t.OptionsErr)
+	err := cmp.Or(c.check.RequireCreate(t.Name), checkTopicName(t.Name), t.PartitionsErr, c.checkPartitions(t.Partitions), t.OptionsErr)
 	if err == nil {
 		err = cmp.Or(t.Names, &TopicNames{}).add(ctx, c.engine, t.Name)
 	}
@@ -77,17 +79,17 @@ func (c Caller) checkPartitions(n int) error {
 	return nil
 }
 
-// AddPartitions is [queen.Engine.AddPartitions], within the limit of Config.PartitionsMax or
+// AddPartitions is [Engine.AddPartitions], within the limit of Config.PartitionsMax or
 // Config.Topics.
 func (c Caller) AddPartitions(ctx context.Context, name string, total int, validate bool) (queen.Queue, error) {
 	if err := cmp.Or(c.Require(AddPartitions, name, ""), queen.ValidateName("queue", name)); err != nil {
 		return queen.Queue{}, err
 	}
-	if topics := c.service.grower; topics != nil && !validate {
+	if topics := c.service.cfg.Topics; topics != nil && !validate {
 		return topics.Grow(ctx, name, total)
 	}
 	// For a total below 1, the engine first reports whether the topic exists.
-	if err := cmp.Or(unsupported(c.engine.topicEngine), c.checkPartitions(max(total, 1))); err != nil {
+	if err := c.checkPartitions(max(total, 1)); err != nil {
 		return queen.Queue{}, err
 	}
 	return c.engine.AddPartitions(ctx, name, total, validate)
@@ -106,11 +108,11 @@ func (c Caller) DescribeConfigs(ctx context.Context, name string) (queen.Queue, 
 // AlterConfigs changes topic configs through Config.Topics. A nil value restores the default.
 // Without configs, it returns the queue as PostgreSQL has it.
 func (c Caller) AlterConfigs(ctx context.Context, name string, configs map[string]*string) (queen.Queue, error) {
-	q, err := c.queueFor(model.WithoutQueueCache(ctx), AlterQueueConfigs, name)
+	q, err := c.currentQueueFor(ctx, AlterQueueConfigs, name)
 	if err := cmp.Or(err, model.RefuseZeroRetention(configs)); err != nil || len(configs) == 0 {
 		return q, err
 	}
-	if topics := c.service.alterer; topics != nil {
+	if topics := c.service.cfg.Topics; topics != nil {
 		return topics.Alter(ctx, &q, configs)
 	}
 	return queen.Queue{}, errNoTopics
@@ -127,7 +129,15 @@ func (c Caller) queueFor(ctx context.Context, a Action, name string) (queen.Queu
 	return found[0].Queue, found[0].Err
 }
 
-// FindID is [queen.Engine.FindID].
+// currentQueueFor is queueFor without the cache.
+func (c Caller) currentQueueFor(ctx context.Context, a Action, name string) (queen.Queue, error) {
+	if err := c.Require(a, name, ""); err != nil {
+		return queen.Queue{}, err
+	}
+	return c.engine.CurrentQueue(ctx, name)
+}
+
+// FindID is [Engine.FindID].
 func (c Caller) FindID(ctx context.Context, q queen.IDQuery) (queen.IDSearch, error) {
 	if err := c.Require(ReadQueue, q.Queue, ""); err != nil {
 		return queen.IDSearch{}, err

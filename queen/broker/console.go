@@ -7,7 +7,6 @@ import (
 	"queenmq/kafkawire"
 	"queenmq/queen"
 	"queenmq/queen/console"
-	"queenmq/queen/internal/registry"
 	"queenmq/queen/schemaregistry"
 )
 
@@ -28,9 +27,8 @@ func (b *Broker) openConsole(ctx context.Context, e *queen.Engine, kafka *kafkaw
 	cfg := console.Config{
 		Engine: e, Access: b.access, Groups: kafka, Topics: kafka.Topics(),
 		Log: b.log, Version: b.cfg.Version, PartitionsMax: b.settings.KafkaMaxPartitions, PathPrefix: b.cfg.HTTPPathPrefix,
-		SchemaRegistry: b.schemas,
+		Schemas: b.registry, SchemaRegistry: b.schemas,
 	}
-	registry.Attach(&cfg, b.registry)
 	ui, err := console.Open(ctx, cfg)
 	if err != nil {
 		return nil, err

@@ -20,8 +20,6 @@ import (
 	"queenmq/queen/broker/internal/declared"
 	"queenmq/queen/httpapi"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/forward"
-	"queenmq/queen/internal/registry"
 	"queenmq/store"
 	"queenmq/store/datadir"
 	"queenmq/store/fileowner"
@@ -152,16 +150,15 @@ func (b *Broker) startServers(ctx context.Context, e *queen.Engine) error {
 		return err
 	}
 	apiConfig := httpapi.Config{
-		Logger: b.log, Registry: b.metrics, Version: b.cfg.Version, Access: b.access, Quotas: b.settings.HTTPQuotas, Topics: kafka.Topics(), Groups: kafka, Console: ui,
+		Logger: b.log, Registry: b.metrics, Version: b.cfg.Version, Access: b.access, Quotas: b.settings.HTTPQuotas, Topics: kafka.Topics(), Groups: kafka, Console: ui, Schemas: b.registry,
 		AllowedHosts: strings.Join(b.cfg.HTTPAllowedHosts, ","), TrustedProxies: strings.Join(b.cfg.HTTPTrustedProxies, ","), PathPrefix: b.cfg.HTTPPathPrefix,
 	}
-	registry.Attach(&apiConfig, b.registry)
-	api := httpapi.New(apiConfig, b.startForwarding(ctx, e))
+	api := httpapi.New(apiConfig, e.Services, b.startForwarding(ctx, e))
 	b.onClose("http server", api.Shutdown)
 	// This runs first at shutdown. It completes long polls so that the servers can drain, and
 	// sends group members and load balancers to other brokers while this one still serves.
 	b.onClose("waiting requests", func(ctx context.Context) error {
-		forward.Of(e).Drain()
+		e.Router.Drain()
 		probed := api.Drain()
 		if probed {
 			b.drain(ctx, e, hasSeveralBrokers)

@@ -7,36 +7,25 @@ import (
 
 	"queenmq/kafkawire"
 	"queenmq/queen"
-	"queenmq/queen/httpapi"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/forward"
 )
 
-// forwardingEngine is an engine whose pushes, pops and acks run at their queue's preferred broker.
-type forwardingEngine struct {
-	forward.Calls
-	otherMethods
-}
-
-// otherMethods embeds the engine one level deeper than the methods that replace some of its own.
-type otherMethods struct{ *queen.Engine }
-
-// startForwarding connects to the other brokers, and returns the engine for the HTTP listeners.
-func (b *Broker) startForwarding(ctx context.Context, e *queen.Engine) httpapi.Engine {
-	router := forward.Of(e)
-	router.Start(ctx, b.dialPeer)
-	b.onClose("forwarding", router.Close)
+// startForwarding connects to the other brokers, and returns where the pushes, pops and acks of HTTP clients go.
+func (b *Broker) startForwarding(ctx context.Context, e *queen.Engine) forward.Calls {
+	e.Router.Start(ctx, b.dialPeer)
+	b.onClose("forwarding", e.Router.Close)
 	if !b.settings.HTTPForwarding {
-		return e
+		return e.Services
 	}
-	return forwardingEngine{router, otherMethods{e}}
+	return e.Router
 }
 
 // peerProtocols returns what the Kafka listeners serve to other brokers.
 func peerProtocols(e *queen.Engine) map[string]kafkawire.PeerProtocol {
 	return map[string]kafkawire.PeerProtocol{
-		cluster.ForwardProtocol:      {Serve: forward.Of(e).Serve},
-		cluster.IntroductionProtocol: {Serve: forward.Of(e).ServeIntroduction, AnyKey: true},
+		cluster.ForwardProtocol:      {Serve: e.Router.Serve},
+		cluster.IntroductionProtocol: {Serve: e.Router.ServeIntroduction, AnyKey: true},
 	}
 }
 

@@ -19,7 +19,6 @@ import (
 	"queenmq/kafkawire"
 	"queenmq/queen"
 	"queenmq/queen/internal/cluster"
-	"queenmq/queen/internal/forward"
 	"queenmq/queen/internal/peerlink"
 )
 
@@ -108,7 +107,7 @@ func TestTheClientsOwnBrokerAuthorizesAndCountsAForwardedRequest(t *testing.T) {
 	}
 	want := func(status, user, path, body string) {
 		t.Helper()
-		poll.Until(t, "the first broker is preferred", func() bool { return forward.Of(front.engine).Target("q") == 1 })
+		poll.Until(t, "the first broker is preferred", func() bool { return front.engine.Router.Target("q") == 1 })
 		got := send(front, user, "POST", "/api/v1/"+path, body)
 		if !strings.HasPrefix(got, status) {
 			t.Fatalf("%s as %s: got %s, want %s", path, user, got, status)

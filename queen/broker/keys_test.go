@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen/internal/keycheck"
 	"queenmq/store/storetest"
 )
 
@@ -50,8 +49,8 @@ func TestWritersThatDisagreeAreNamedUntilTheyAgree(t *testing.T) {
 					check(t, right.push(topic, "", "another key").Err)
 				}
 			}
-			check(t, keycheck.Of(a.Engine()).Round(t.Context(), time.Hour), keycheck.Of(b.Engine()).Round(t.Context(), time.Hour))
-			return len(keycheck.Of(a.Engine()).Warnings(t.Context(), 0)) == warnings
+			check(t, a.Engine().KeyCheck.Round(t.Context(), time.Hour), b.Engine().KeyCheck.Round(t.Context(), time.Hour))
+			return len(a.Engine().KeyCheck.KeyWarnings(t.Context(), 0)) == warnings
 		})
 	}
 	writeUntil(wrong, 3)
@@ -102,10 +101,10 @@ func TestAKeyInTwoNamedPartitionsIsReported(t *testing.T) {
 	u := userOf(t, start(t, testConfig(t)), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	u.configure("bookings", "create", "jobs", `"order":"key"`)
 	check(t, u.push("bookings", "first", "another key").Err)
-	keys := keycheck.Of(u.broker.Engine())
+	keys := u.broker.Engine().KeyCheck
 	poll.Until(t, "a warning", func() bool {
 		u.produce("bookings", "k")
 		check(t, u.push("bookings", "", "k").Err, keys.Round(t.Context(), time.Hour))
-		return len(keys.Warnings(t.Context(), 0)) == 1
+		return len(keys.KeyWarnings(t.Context(), 0)) == 1
 	})
 }

@@ -26,7 +26,7 @@ func newServer(t testing.TB, db *store.DB, cfg httpapi.Config) *httpapi.Server {
 	must(t, err)
 	t.Cleanup(func() { must(t, kafka.Shutdown(ctx)) })
 	cfg.Logger, cfg.Topics, cfg.RequestTimeout, cfg.ReadyTimeout = log, kafka.Topics(), time.Minute, time.Minute
-	return httpapi.New(cfg, engine)
+	return httpapi.New(cfg, engine, engine)
 }
 
 // serve returns the URL of an HTTP API on a new database.

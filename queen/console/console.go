@@ -3,7 +3,7 @@
 //
 //	ui, err := console.Open(ctx, console.Config{Engine: engine, Access: service, Groups: kafka, Topics: kafka.Topics()})
 //	defer ui.Close()
-//	server := httpapi.New(httpapi.Config{Access: service, Console: ui}, engine)
+//	server := httpapi.New(httpapi.Config{Access: service, Console: ui}, engine, engine.Router)
 //
 // Pages are rendered with html/template, and every change is a form POST. JavaScript only
 // refreshes parts of a page. To add a page, write a handler and a template, and add a row
@@ -28,31 +28,19 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/proxy"
+	"queenmq/queen/internal/registry"
 	"queenmq/queen/schemaregistry"
 )
 
 //go:embed templates static
 var embedded embed.FS
 
-// Groups provides the members of Kafka groups, wherever they are coordinated.
-// *kafkawire.Server implements it.
-type Groups interface {
-	GroupStates(ctx context.Context, as *access.Identity) (map[string]string, error)
-	GroupMembership(ctx context.Context, as *access.Identity, group string) (queen.GroupMembership, error)
-}
-
-// Topics applies Kafka's rules for topic names and configs. kafkawire.TopicAdmin implements it.
-type Topics interface {
-	Create(ctx context.Context, name string, partitions int, configs map[string]*string) (queen.Queue, error)
-	Configs(q *queen.Queue) (values map[string]string, overridden []string)
-}
-
 // Config configures a Console. Engine, Access, Groups and Topics are required.
 type Config struct {
 	Engine        *queen.Engine
 	Access        *access.Service
-	Groups        Groups
-	Topics        Topics
+	Groups        admin.Groups
+	Topics        admin.Topics
 	Log           *slog.Logger // default: slog.Default()
 	Version       string
 	PartitionsMax int // per topic; default 10,000
@@ -61,10 +49,10 @@ type Config struct {
 	// redirects and cookies get it. The server must remove it from requests.
 	PathPrefix string
 
-	// SchemaRegistry, if set, decodes keys and values. The caller closes it.
+	// Schemas is the built-in schema registry, or nil if it is off.
+	Schemas *registry.Service
+	// SchemaRegistry, if set, decodes keys and values instead. The caller closes it.
 	SchemaRegistry *schemaregistry.Registry
-
-	builtInRegistry //nolint:unused // registry.Of reaches it through an interface
 }
 
 // Console is the web console of one broker. It is safe for concurrent use.

@@ -36,7 +36,7 @@ func (r *request) decode(ctx context.Context, header, data []byte) decoded {
 		}
 		return d
 	}
-	d := decoded{r.console.decoder.DecodeWithHeader(wire.WithSchema(ctx, found.schema), header, data), found.link}
+	d := decoded{r.console.decoder.DecodeWithSchema(ctx, found.schema, header, data), found.link}
 	if d.Err != nil && d.Format != "" && d.SchemaGUID == "" { // two registries can give one id to different schemas
 		d.Err = fmt.Errorf("%w; %s", d.Err, otherRegistryAdvice)
 	}
@@ -44,8 +44,8 @@ func (r *request) decode(ctx context.Context, header, data []byte) decoded {
 }
 
 // decodeForSearch is an admin.Decoder. The search limits its own time.
-func (r *request) decodeForSearch(ctx context.Context, data []byte) []byte {
-	d := r.decode(ctx, wire.HeaderOf(ctx), data)
+func (r *request) decodeForSearch(ctx context.Context, header, data []byte) []byte {
+	d := r.decode(ctx, header, data)
 	if d.Err != nil && (r.Undecoded == "" || errors.Is(d.Err, errTooManyIDs)) {
 		r.Undecoded = d.describe().Text
 	}

@@ -15,7 +15,7 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
+	"queenmq/queen/queentype"
 )
 
 // groupName converts the engine's name of a group to the one in pages and URLs.
@@ -54,7 +54,7 @@ type httpWorkers struct {
 }
 
 func (w *httpWorkers) add(count *queen.Count, g *queen.GroupLag) {
-	if private.CountOf(count).HTTP[private.GroupQueue{Group: g.Group, Queue: g.Queue}] {
+	if count.HTTP[queentype.GroupQueue{Group: g.Group, Queue: g.Queue}] {
 		w.Seen = true
 		w.Leases += g.Leases
 	}
@@ -249,7 +249,7 @@ func (c *Console) groupPartitions(r *request, group string, members []queen.Grou
 		return shown, err
 	}
 	shown.Pager = pager
-	positions, err := r.caller.GroupPositions(model.WithoutWaitingOffsets(r.ctx), queen.PositionsQuery{Group: group, Queue: topic.Name, From: first, Limit: pageSize})
+	positions, err := r.caller.GroupPositions(r.ctx, queen.PositionsQuery{Group: group, Queue: topic.Name, From: first, Limit: pageSize, SkipWaiting: true})
 	if err != nil {
 		return shown, err
 	}

@@ -34,7 +34,7 @@ func (s *site) mirror(failure string) {
 		SET reported_at = now() + CASE WHEN lag = 7 OR stalled <> '' THEN interval '-1 hour' ELSE interval '1 hour' END,
 		    stalled_at = stalled_at + CASE stalled WHEN 'no reply' THEN interval '-1 hour' ELSE interval '1 hour' END`))
 	for group, offset := range map[string]int64{"invoices": 0, "reports": 40} {
-		must(s.engine.MirrorOffsets(ctx, group, false, []queen.Cursor{{Partition: queen.PartitionRef{Queue: queen.QueueRef{Name: "copying"}}, Offset: offset}}))
+		must(s.engine.CopyMirrorGroup(ctx, queen.MirrorPosition{GroupID: group, Offsets: []queen.Cursor{{Partition: queen.PartitionRef{Queue: queen.QueueRef{Name: "copying"}}, Offset: offset}}}))
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/cluster"
-	"queenmq/queen/internal/private"
+	"queenmq/queen/queentype"
 )
 
 const (
@@ -22,7 +22,7 @@ type clusterTotals struct {
 	Messages, DeadLetters, Bytes int64
 	Lagging                      []queen.GroupLag
 	FailingJobs                  int64
-	Failing                      []private.FailingJobs
+	Failing                      []queentype.FailingJobs
 	MoreFailing                  int // groups that the user may see, beyond Failing
 }
 
@@ -38,7 +38,7 @@ func (c *Console) overview(r *request) error {
 	database, err := c.engine.DatabaseHealth(ctx)
 	if err == nil {
 		page["Database"] = database
-		page["Storage"] = private.StorageSeen(database.Storage, func(queue string) bool { return r.caller.Can(admin.DescribeQueue, queue, "") })
+		page["Storage"] = queentype.StorageSeen(database.Storage, func(queue string) bool { return r.caller.Can(admin.DescribeQueue, queue, "") })
 		err = c.engine.Ready(ctx)
 	}
 	if err == nil {
@@ -96,20 +96,20 @@ func (r *request) totals(ctx context.Context) (*clusterTotals, error) {
 	})
 	slices.SortStableFunc(t.Lagging, func(a, b queen.GroupLag) int { return cmp.Compare(b.Pending, a.Pending) })
 	t.Lagging = t.Lagging[:min(len(t.Lagging), overviewRows)]
-	r.addFailing(t, private.UsageOf(usage).Failing)
+	r.addFailing(t, usage.Failing)
 	return t, nil
 }
 
 // addFailing puts the groups with held or expired jobs first, because those need a person.
-func (r *request) addFailing(t *clusterTotals, all []private.FailingJobs) {
-	var visible []private.FailingJobs
+func (r *request) addFailing(t *clusterTotals, all []queentype.FailingJobs) {
+	var visible []queentype.FailingJobs
 	for _, f := range all {
 		t.FailingJobs += f.Jobs
 		if r.caller.Can(admin.DescribeLag, f.Queue, f.Group) {
 			visible = append(visible, f)
 		}
 	}
-	slices.SortStableFunc(visible, func(a, b private.FailingJobs) int { return first(a.Held+a.Expired > 0, b.Held+b.Expired > 0) })
+	slices.SortStableFunc(visible, func(a, b queentype.FailingJobs) int { return first(a.Held+a.Expired > 0, b.Held+b.Expired > 0) })
 	t.Failing = visible[:min(len(visible), overviewRows)]
 	t.MoreFailing = len(visible) - len(t.Failing)
 }

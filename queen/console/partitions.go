@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/keycheck"
 )
 
 type partitionRow struct {
@@ -76,7 +75,7 @@ func (c *Console) addPartitions(r *request) error {
 	if ok, err := r.confirmed(confirmation{
 		Title: fmt.Sprintf("Increase %s to %d partitions?", name, n), Button: "Add partitions", Back: back,
 		Text:   "Keys and ids will map to different partitions, so ordering and deduplication do not hold across the change. Partitions cannot be removed.",
-		Advice: adviceList(keycheck.Of(c.engine).Dependents(r.ctx, topic.ID).GrowthWarning(name)),
+		Advice: adviceList(c.engine.KeyDependents(r.ctx, topic.ID).GrowthWarning(name)),
 	}); !ok {
 		return err
 	}

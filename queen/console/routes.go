@@ -1,9 +1,6 @@
 package console
 
-import (
-	"queenmq/queen/admin"
-	"queenmq/queen/internal/registry"
-)
+import "queenmq/queen/admin"
 
 // root is the path below which the console is served.
 const root = "/console"
@@ -91,7 +88,7 @@ func (c *Console) routeTable() map[string]route {
 		"POST /acls":           {c.createACL, admin.AlterAccess, "/acls"},
 		"POST /acls/delete":    {c.deleteACL, admin.AlterAccess, "/acls"},
 	}
-	if registry.Of(&c.cfg) != nil {
+	if c.cfg.Schemas != nil {
 		routes["GET /schemas"] = route{c.listSubjects, inHandler, ""}
 		routes["GET /schemas/subject"] = route{c.subjectPage, inHandler, ""}
 		routes["GET /schemas/id"] = route{c.findSchema, inHandler, ""}

@@ -13,11 +13,8 @@ import (
 	"queenmq/queen/internal/registry/rest"
 )
 
-// builtInRegistry lets package broker put its schema registry in a Config.
-type builtInRegistry = registry.Holder //nolint:unused // registry.Of reaches it through an interface
-
 // HasRegistry reports whether the console has a built-in registry.
-func (r *request) HasRegistry() bool { return registry.Of(&r.console.cfg) != nil }
+func (r *request) HasRegistry() bool { return r.console.cfg.Schemas != nil }
 
 // UsesOtherRegistry reports whether messages are decoded with an external registry.
 func (r *request) UsesOtherRegistry() bool { return r.console.cfg.SchemaRegistry != nil }
@@ -32,7 +29,7 @@ func (r *request) RegistryURL() string {
 }
 
 // schemas returns the built-in registry, with the user's permissions.
-func (r *request) schemas() registry.Caller { return registry.Of(&r.console.cfg).As(r.ctx, r.User) }
+func (r *request) schemas() registry.Caller { return r.console.cfg.Schemas.As(r.ctx, r.User) }
 
 func (c *Console) listSubjects(r *request) error {
 	subjects, err := r.subjects("", func(e registry.Entry) bool { return r.searched(e.Subject) && (!e.Deleted || r.Has("deleted")) })

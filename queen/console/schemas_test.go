@@ -19,7 +19,7 @@ import (
 	"queenmq/store/storetest"
 )
 
-func (s *site) schemas() registry.Caller { return registry.Of(&s.cfg).As(s.t.Context(), nil) }
+func (s *site) schemas() registry.Caller { return s.cfg.Schemas.As(s.t.Context(), nil) }
 
 func (s *site) register(subject string, schema registry.Schema) *registry.Version {
 	return must(s.schemas().Register(s.t.Context(), registry.Version{Entry: registry.Entry{Subject: subject}, Schema: schema}))
@@ -206,7 +206,7 @@ func TestFalseSchemaIDsCauseFewLookups(t *testing.T) {
 	own := s.register("t-value", intRecord("R", "n"))
 	r := &request{console: s.Console, ctx: t.Context(), Values: url.Values{"topic": {"t"}}}
 	for i := range int32(10_000) {
-		r.decodeForSearch(r.ctx, withID(own.ID+1+i/2, ""))
+		r.decodeForSearch(r.ctx, nil, withID(own.ID+1+i/2, ""))
 	}
 	if got := r.decode(r.ctx, nil, withID(own.ID, "\x02")); got.JSON == nil || r.lookups.read != failedLookupsMax+1 {
 		t.Errorf("%d lookups, and the topic's own schema gives %v", r.lookups.read, got.Err)
@@ -226,7 +226,7 @@ func TestASearchWaitsOnceForABlockedRegistry(t *testing.T) {
 	must(tx.Exec(t.Context(), "LOCK registry_schemas"))
 	r := &request{console: s.Console, ctx: t.Context()}
 	for id := range int32(2) {
-		r.decodeForSearch(r.ctx, withID(id+1, ""))
+		r.decodeForSearch(r.ctx, nil, withID(id+1, ""))
 	}
 	if r.lookups.read != 1 || r.Undecoded == "" || strings.Contains(r.Undecoded, "internal error") {
 		t.Errorf("%d lookups, and the note %q", r.lookups.read, r.Undecoded)
@@ -237,14 +237,14 @@ func TestASearchWaitsOnceForABlockedRegistry(t *testing.T) {
 func TestOtherPagesNeedNoRegistry(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
-	registry.Attach(&s.cfg, registry.New(nil, nil, nil)) // a query would panic
+	s.cfg.Schemas = registry.New(nil, nil, nil) // a query would panic
 	s.push(queen.Message{Queue: "t", Value: []byte("{}")})
 	v := visit(t, s.url)
 	for _, path := range []string{"/", "/topics", "/topic", "/topic/partitions", "/topic/dead-letters"} {
 		v.get(path, "topic", "t").want(200, "Schemas")
 	}
 
-	registry.Attach(&s.cfg, nil)
+	s.cfg.Schemas = nil
 	s.routes = s.routeTable()
 	s.push(queen.Message{Queue: "t", Value: withID(2, "")})
 	v.get("/topic", "topic", "t").want(200, "id 2, not decoded: no schema registry is set").lacks("Schemas")

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/private"
 )
 
 func (c *Console) sendPage(r *request) error {
@@ -35,7 +34,7 @@ func (c *Console) send(r *request) error {
 	switch pushed := c.engine.Push(r.ctx, []queen.Message{m})[0]; pushed.Status {
 	case queen.Queued:
 		warning := ""
-		if private.PushedOf(&pushed).Unordered {
+		if pushed.Unordered {
 			warning = " This queue keeps no order, so workers can run the messages of a partition at the same time."
 		}
 		return r.done(back, "Stored at offset %d of partition %s.%s", pushed.Offset, pushed.Partition, warning)

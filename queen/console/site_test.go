@@ -67,13 +67,13 @@ func newSite(t *testing.T, db *store.DB, change ...func(*Console)) *site {
 	service := accesstest.Open(t, access.Config{DB: db, VerifyToken: s.issuer.Verifier(t).Verify})
 	kafka := must(kafkawire.New(t.Context(), kafkawire.Config{Engine: engine, Access: service, Peer: peer, Logger: log}))
 	cfg := Config{Engine: engine, Access: service, Groups: kafka, Topics: kafka.Topics(), Log: log, Version: queen.Version}
-	registry.Attach(&cfg, registry.New(db, service, log))
+	cfg.Schemas = registry.New(db, service, log)
 	s.Console = must(newConsole(cfg, os.DirFS(".")))
 	s.searchTime, s.countWait, s.summaryWait = time.Minute, time.Minute, time.Minute
 	for _, f := range change {
 		f(s.Console)
 	}
-	s.api = httpapi.New(httpapi.Config{Access: service, Console: s.Console, Logger: log}, engine)
+	s.api = httpapi.New(httpapi.Config{Access: service, Console: s.Console, Logger: log}, engine, engine)
 	go func() { _ = kafka.Serve(s.kafka) }()
 	t.Cleanup(func() {
 		_ = s.api.Shutdown(t.Context())

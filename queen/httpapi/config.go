@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
+	"queenmq/queen/internal/registry"
 )
 
 // Config configures a [Server]. A zero field selects its default.
@@ -40,13 +41,11 @@ type Config struct {
 	// are served with and without it. Give the console the same value.
 	PathPrefix string
 
-	// Topics serves the routes that create, grow and configure Kafka topics. If it is nil,
-	// they fail with not_served.
-	Topics TopicAdmin
-
-	// Groups provides the members of Kafka groups. If it is nil, they cannot be listed, and a share
-	// group can be deleted whenever it has no locked record.
+	// Topics and Groups are the Kafka listener's. They create and configure topics, and list the members of groups.
+	Topics admin.Topics
 	Groups admin.Groups
+	// Schemas is the built-in schema registry, or nil if it is off.
+	Schemas *registry.Service
 
 	PushBytesMax     int64         // body limit of push, batch ack, transaction, KV batch and timer requests (413); default 64 MiB
 	BodyBytesMax     int64         // body limit of other requests (413); default 1 MiB
@@ -73,8 +72,6 @@ type Config struct {
 	IdleTimeout       time.Duration // how long an idle connection stays open; default 2 min
 	RequestTimeout    time.Duration // timeout of an engine call, added to any long-poll time; default 30 s
 	ReadyTimeout      time.Duration // timeout of the database check of /readyz and /health; default 2 s
-
-	schemaRegistry //nolint:unused // registry.Of reaches it through an interface
 }
 
 func orDefault[T int | int64 | time.Duration](field *T, value T) {

@@ -87,7 +87,7 @@ func (s *Server) configure(x *exchange) (response, error) {
 
 // workerWarnings returns the warnings about a queue's workers after a change of its options.
 func (s *Server) workerWarnings(ctx context.Context, x *exchange, before *queen.QueueOptions, q *queen.Queue) []string {
-	return append(workercheck.ChangeWarnings(ctx, before, q, x.caller.CountQueue), workercheck.Of(s.engine).Warnings(ctx, q.ID,
+	return append(workercheck.ChangeWarnings(ctx, before, q, x.caller.CountQueue), s.engine.WorkerWarnings(ctx, q.ID,
 		func(queue string) bool { return x.caller.Can(admin.DescribeQueueConfigs, queue, "") },
 		func(queue, group string) bool { return x.caller.Can(admin.DescribeLag, queue, group) })...)
 }

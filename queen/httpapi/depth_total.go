@@ -22,7 +22,7 @@ func (s *Server) totalPending(ctx context.Context, queue string, group *string, 
 	if t := s.depthTotal.Load(); laterPage && t != nil && t.queue == queue && reflect.DeepEqual(t.group, group) && time.Since(t.at) < depthTotalAge {
 		return t.pending, nil
 	}
-	pending, err := s.optional.TotalPending(ctx, queue, group)
+	pending, err := s.engine.TotalPending(ctx, queue, group)
 	if err == nil {
 		s.depthTotal.Store(&depthTotal{queue, group, pending, time.Now()})
 	}

@@ -13,6 +13,7 @@ import (
 	"queenmq/compat/testkit/inprocess"
 	"queenmq/kafkawire"
 	"queenmq/queen"
+	"queenmq/queen/internal/forward"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -59,14 +60,20 @@ func newTestServer(t testing.TB, cfg Config) (*Server, *testEngine) {
 	return serverOn(e, withKafka(t, e.Engine, cfg)), e
 }
 
+// localEngine also runs the calls that a broker could forward.
+type localEngine interface {
+	Engine
+	forward.Calls
+}
+
 // serverOn returns a server without log output. e is nil if no request may reach the engine.
-func serverOn(e Engine, cfg Config) *Server {
+func serverOn(e localEngine, cfg Config) *Server {
 	cfg.Logger, cfg.Version = slog.New(slog.DiscardHandler), "test"
 	if cfg.RequestTimeout == 0 {
 		cfg.RequestTimeout = 5 * time.Minute
 	}
 	cfg.ReadyTimeout = cfg.RequestTimeout
-	return New(cfg, e)
+	return New(cfg, e, e)
 }
 
 func must(t testing.TB, err error) {

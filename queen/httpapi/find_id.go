@@ -2,14 +2,11 @@ package httpapi
 
 import (
 	"encoding/base64"
-	"errors"
-	"net/http"
 	"slices"
 
 	"github.com/google/uuid"
 
 	"queenmq/queen"
-	"queenmq/queen/admin"
 	"queenmq/queen/api"
 )
 
@@ -44,9 +41,7 @@ func (s *Server) findID(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	found, err := x.caller.FindID(ctx, q)
-	if errors.Is(err, admin.ErrNotServed) {
-		return response{}, &problem{status: http.StatusNotFound, word: "no_such_route", text: "this server's engine cannot find ids"}
-	} else if err != nil {
+	if err != nil {
 		return response{}, err
 	}
 	stored := slices.ContainsFunc(found.Matches, func(m queen.IDMatch) bool { return m.Stored })

@@ -53,13 +53,13 @@ func TestGoldenExchanges(t *testing.T) {
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".http"), func(t *testing.T) {
 			t.Parallel()
-			replay(t, file, func(e *testEngine) Engine { return e }, nil)
+			replay(t, file)
 		})
 	}
 }
 
-// replay checks the exchanges of a file on a new database. adjust is optional.
-func replay(t *testing.T, file string, wrap func(*testEngine) Engine, adjust func(*goldenExchange) (skip bool)) {
+// replay checks the exchanges of a file on a new database.
+func replay(t *testing.T, file string) {
 	text, err := os.ReadFile(file)
 	must(t, err)
 	e := openEngine(t)
@@ -68,14 +68,8 @@ func replay(t *testing.T, file string, wrap func(*testEngine) Engine, adjust fun
 		cfg.Access = accesstest.Open(t, access.Config{DB: e.db})
 	}
 	n := newNormalizer(e.Cluster().ID)
-	s := serverOn(wrap(e), cfg)
+	s := serverOn(e, cfg)
 	for _, x := range parseExchanges(t, string(text)) {
-		if adjust != nil {
-			skip := adjust(&x)
-			if skip {
-				continue
-			}
-		}
 		w := do(s, x.method, n.request(x.target), n.request(x.body))
 		if w.Code != x.status {
 			t.Errorf("line %d: %s %s: status %d, want %d: %s", x.line, x.method, x.target, w.Code, x.status, w.Body)

@@ -71,7 +71,8 @@ func (s *Server) describeGroup(x *exchange) (response, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	page, err := x.caller.GroupPositions(model.WithoutWaitingOffsets(ctx), q)
+	q.SkipWaiting = true
+	page, err := x.caller.GroupPositions(ctx, q)
 	if err != nil {
 		return response{}, err
 	}

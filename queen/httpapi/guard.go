@@ -26,7 +26,7 @@ func (g guard) requirePartition(ctx context.Context, a admin.Action, id int64, g
 	if g.Exempt() {
 		return nil
 	}
-	queue, err := g.s.partitionQueues.lookup(ctx, g.s.optional, id)
+	queue, err := g.s.partitionQueues.lookup(ctx, g.s.engine, id)
 	if err == nil {
 		err = g.Require(a, queue, group)
 	}
@@ -44,7 +44,7 @@ type partitionQueues struct {
 	names map[int64]string
 }
 
-func (c *partitionQueues) lookup(ctx context.Context, r resolver, id int64) (string, error) {
+func (c *partitionQueues) lookup(ctx context.Context, r Engine, id int64) (string, error) {
 	c.mu.RLock()
 	queue, ok := c.names[id]
 	c.mu.RUnlock()

@@ -64,7 +64,7 @@ func (g guard) Pop(ctx context.Context, r queen.PopRequest) (batches []queen.Pop
 	}
 	r.Wait = g.untilExpiry(r.Wait)
 	err = g.whileAllowed(ctx, admin.Consume, queues, r.Group, func(ctx context.Context) (err error) {
-		batches, err = g.s.engine.Pop(ctx, r)
+		batches, err = g.s.router.Pop(ctx, r)
 		return err
 	})
 	return g.withholdOnError(ctx, r, batches, err)
@@ -86,7 +86,7 @@ func (g guard) AckAndPop(ctx context.Context, acks []queen.Ack, r queen.PopReque
 			}
 			attempted = err == nil
 			if attempted { // the engine is a program's own, and ignores r.Acks
-				return g.s.engine.Ack(ctx, allowed)
+				return g.s.router.Ack(ctx, allowed)
 			}
 			return make([]queen.Acked, len(allowed))
 		},
@@ -108,7 +108,7 @@ func (g guard) withholdOnError(ctx context.Context, r queen.PopRequest, batches 
 	case r.AutoAck: // already completed: withholding the messages would lose them
 		return batches, nil
 	default:
-		g.s.engine.Release(ctx, batches[0].LeaseID)
+		g.s.router.Release(ctx, batches[0].LeaseID)
 		return nil, err
 	}
 }
@@ -122,7 +122,7 @@ func (g guard) popAsSuperuser(ctx context.Context, r queen.PopRequest) ([]queen.
 		return nil
 	})
 	defer stop()
-	batches, err := g.s.engine.Pop(ctx, r)
+	batches, err := g.s.router.Pop(ctx, r)
 	if !g.Exempt() { // the pop's last attempt can outlast the watch on a shutdown, timeout or cut-off
 		err = access.ErrRevoked
 	}
@@ -173,7 +173,7 @@ func (g guard) requireCursor(ctx context.Context, c groupPartition) error {
 func (g guard) Ack(ctx context.Context, acks []queen.Ack) []queen.Acked {
 	return callAllowed(acks, cursorOf,
 		func(c groupPartition) error { return g.requireCursor(ctx, c) },
-		func(allowed []queen.Ack) []queen.Acked { return g.s.engine.Ack(ctx, allowed) },
+		func(allowed []queen.Ack) []queen.Acked { return g.s.router.Ack(ctx, allowed) },
 		func(err error) queen.Acked { return queen.Acked{Err: err} })
 }
 
@@ -181,7 +181,7 @@ func (g guard) Extend(ctx context.Context, lease uuid.UUID, by time.Duration) (q
 	if g.Exempt() {
 		return g.s.engine.Extend(ctx, lease, by)
 	}
-	group, partitions, err := g.s.optional.LeaseScope(ctx, lease)
+	group, partitions, err := g.s.engine.LeaseScope(ctx, lease)
 	if err != nil {
 		return queen.Extended{}, err
 	}

@@ -10,12 +10,12 @@ import (
 
 func (g guard) Push(ctx context.Context, msgs []queen.Message) []queen.Pushed {
 	if g.Exempt() {
-		return g.s.engine.Push(ctx, msgs)
+		return g.s.router.Push(ctx, msgs)
 	}
 	return callAllowed(msgs,
 		func(m *queen.Message) string { return m.Queue },
 		func(queue string) error { return g.RequireOrCreate(ctx, admin.WriteQueue, queue) },
-		func(allowed []queen.Message) []queen.Pushed { return g.s.engine.Push(ctx, allowed) },
+		func(allowed []queen.Message) []queen.Pushed { return g.s.router.Push(ctx, allowed) },
 		func(err error) queen.Pushed { return queen.Pushed{Status: queen.Failed, Offset: -1, Err: err} })
 }
 
@@ -52,7 +52,7 @@ func (g guard) Transact(ctx context.Context, tx queen.Transaction) (queen.Transa
 		return queen.Transacted{}, err
 	}
 	g.setAuthor(tx.Timers)
-	result, err := g.s.engine.Transact(ctx, tx)
+	result, err := g.s.router.Transact(ctx, tx)
 	g.hideValues(tx.KV, result.KV, result.Lost)
 	return result, err
 }

@@ -159,9 +159,6 @@ func (s *Server) convertGroup(x *exchange) (response, error) {
 	}
 	ctx, cancel := x.stepContext()
 	defer cancel()
-	if pause {
-		ctx = model.WithConversionPause(ctx)
-	}
-	changed, err := x.caller.ConvertGroup(ctx, x.names.group, x.names.queue)
+	changed, err := x.caller.ConvertGroup(ctx, x.names.group, x.names.queue, pause)
 	return okJSON(map[string]any{"consumerGroup": groupName(x.names.group), "queue": x.names.queue, "changed": changed}), err
 }

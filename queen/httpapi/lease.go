@@ -50,7 +50,7 @@ func (s *Server) extendLease(x *exchange) (response, error) {
 			return response{}, err
 		}
 		// This comes second, so that it has every job whose cancellation has ended the lease in a partition.
-		canceled, err = s.optional.CanceledJobs(ctx, lease)
+		canceled, err = s.engine.CanceledJobs(ctx, lease)
 		if err != nil {
 			return response{}, err
 		}

@@ -34,7 +34,7 @@ func (x *exchange) findMessage(ctx context.Context, a admin.Action) (foundMessag
 	id := []byte(x.names.message)
 	queue, m, dead, err := x.s.engine.FindMessage(ctx, partition, id)
 	if errors.Is(err, queen.ErrUnresolvable) && a != admin.ReadQueue {
-		err = cmp.Or(x.s.optional.AwaitStandby(ctx), err) // an earlier attempt may have removed the dead letter
+		err = cmp.Or(x.s.engine.AwaitStandby(ctx), err) // an earlier attempt may have removed the dead letter
 	}
 	return foundMessage{m, queen.DeadQuery{Queue: queue, Partition: m.Partition, TransactionID: id}, dead == nil}, err
 }
@@ -57,7 +57,7 @@ func (x *exchange) noLetter(ctx context.Context, m *foundMessage, advice string)
 	for _, l := range letters {
 		err = cmp.Or(err, access.Redact(x.caller.Require(admin.UseGroup, l.Queue, l.Group), "the group of this dead letter"))
 	}
-	err = cmp.Or(err, x.s.optional.AwaitStandby(ctx))
+	err = cmp.Or(err, x.s.engine.AwaitStandby(ctx))
 	switch {
 	case err != nil:
 		return err

@@ -11,7 +11,7 @@ import (
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
 	"queenmq/queen/internal/cluster"
-	"queenmq/queen/internal/private"
+	"queenmq/queen/queentype"
 )
 
 // overview serves GET /api/v1/resources/overview and /api/v1/status. It returns cluster-wide totals
@@ -67,12 +67,12 @@ type overviewResponse struct {
 func (s *Server) withReports(ctx context.Context, x *exchange, o api.Overview) overviewResponse {
 	ctx, cancel := context.WithTimeout(ctx, jobCountWait)
 	defer cancel()
-	health, _ := s.optional.DatabaseHealth(ctx)
-	out := overviewResponse{Overview: o, Storage: private.StorageSeen(health.Storage, func(queue string) bool {
+	health, _ := s.engine.DatabaseHealth(ctx)
+	out := overviewResponse{Overview: o, Storage: queentype.StorageSeen(health.Storage, func(queue string) bool {
 		return x.caller.Can(admin.DescribeQueue, queue, "")
 	})}
-	if usage, _ := s.optional.Usage(ctx); usage != nil { // an error comes with the previous report
-		for _, f := range private.UsageOf(usage).Failing {
+	if usage, _ := s.engine.Usage(ctx); usage != nil { // an error comes with the previous report
+		for _, f := range usage.Failing {
 			out.FailingJobs += f.Jobs
 			out.HeldJobs += f.Held
 		}

@@ -96,7 +96,7 @@ func (s *Server) pop(x *exchange) (response, error) {
 	a := ok(append(b, '}'))
 	if len(got) > 0 && got[0].LeaseID != uuid.Nil {
 		lease := got[0].LeaseID
-		a.undelivered = func() { s.engine.Release(x.req.Context(), lease) }
+		a.undelivered = func() { s.router.Release(x.req.Context(), lease) }
 	}
 	return a, nil
 }

@@ -76,7 +76,7 @@ func TestAPopsAcksReachAnEngineThatIgnoresThem(t *testing.T) {
 
 // parking is an engine whose pops report whether they may wait, and then do until they are ended.
 type parking struct {
-	Engine
+	localEngine
 	waits chan bool
 	end   chan struct{}
 }

@@ -44,8 +44,6 @@ func (s *Server) purge(x *exchange) (response, error) {
 	defer cancel()
 	purged, err := x.caller.Purge(ctx, p)
 	switch {
-	case errors.Is(err, admin.ErrNotServed):
-		return response{}, badRequest("not_served", "this server's engine cannot purge queues")
 	case errors.Is(err, queen.ErrInvalidRequest): // like every error about a field, it starts with the field
 		return response{}, badRequest("invalid_request", strings.TrimPrefix(err.Error(), queen.ErrInvalidRequest.Error()+": "))
 	case err != nil:

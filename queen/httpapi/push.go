@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/private"
 )
 
 // push serves POST /api/v1/push {"items":[…]}. It responds 201 with one result per item, in request
@@ -175,7 +174,7 @@ func (t *sameText) appendPushed(b []byte, index int, m *queen.Message, o *queen.
 	}
 	if o.Unchecked {
 		b = append(b, `,"warning":"dedup_off"`...)
-	} else if private.PushedOf(o).Unordered {
+	} else if o.Unordered {
 		b = append(b, `,"warning":"unordered"`...)
 	}
 	return append(b, '}')

@@ -41,7 +41,7 @@ func (s *Server) getQueue(x *exchange) (response, error) {
 		return response{}, err
 	}
 	described := apiQueue(&q)
-	described.KeyDependent = keycheck.Of(s.engine).Dependents(ctx, q.ID).Any() || keycheck.Required(&q) != nil
+	described.KeyDependent = s.engine.KeyDependents(ctx, q.ID).Any() || keycheck.Required(&q) != nil
 	return okJSON(described), nil
 }
 

@@ -10,9 +10,6 @@ import (
 	"queenmq/queen/internal/registry/rest"
 )
 
-// schemaRegistry lets package broker put its schema registry in a Config.
-type schemaRegistry = registry.Holder //nolint:unused // registry.Of reaches it through an interface
-
 // registryRoute stands for all routes of the schema registry in metrics and logs.
 const registryRoute = rest.Path + "/"
 
@@ -60,7 +57,7 @@ func (x *exchange) runRegistry(path string) (response, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	defer context.AfterFunc(x.s.optional.Term(), cancel)()
+	defer context.AfterFunc(x.s.engine.Term(), cancel)()
 	body, err := x.s.schemas.Serve(ctx, req)
 	if refusal, is := errors.AsType[*registry.Error](err); is {
 		if refusal.Code == registry.CodeBusy {

@@ -23,7 +23,7 @@ func (s *Server) newGroupWarning(ctx context.Context, x *exchange, dryRun bool) 
 	if !x.caller.Can(admin.SeekGroup, queue, group) {
 		return ""
 	}
-	if queues, err := s.optional.QueuesOfGroup(ctx, group); err != nil || slices.Contains(queues, queue) {
+	if queues, err := s.engine.QueuesOfGroup(ctx, group); err != nil || slices.Contains(queues, queue) {
 		return ""
 	}
 	if dryRun {

@@ -13,7 +13,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/budget"
-	"queenmq/queen/internal/registry"
+	"queenmq/queen/internal/forward"
 	"queenmq/queen/internal/registry/rest"
 )
 
@@ -21,18 +21,18 @@ import (
 // http.Server.
 type Server struct {
 	// Immutable after New.
-	cfg      Config
-	engine   Engine
-	optional optionalEngine
-	admin    *admin.Service
-	schemas  *rest.Server // nil without a schema registry
-	log      *slog.Logger
-	metrics  *metrics
-	budget   *budget.Budget // of all request bodies in flight
-	http     *http.Server
-	origin   *http.CrossOriginProtection
-	proxies  proxies
-	started  time.Time
+	cfg     Config
+	engine  Engine
+	router  forward.Calls
+	admin   *admin.Service
+	schemas *rest.Server // nil without a schema registry
+	log     *slog.Logger
+	metrics *metrics
+	budget  *budget.Budget // of all request bodies in flight
+	http    *http.Server
+	origin  *http.CrossOriginProtection
+	proxies proxies
+	started time.Time
 	// document returns the OpenAPI document, which is merged on first use.
 	document func() ([]byte, error)
 
@@ -47,11 +47,12 @@ type Server struct {
 	parked  parked                          // long polls in progress, which Shutdown interrupts
 }
 
-// New returns a server for the engine and registers its metrics.
-func New(cfg Config, e Engine) *Server {
+// New returns a server for the engine and registers its metrics. Pushes, pops and acks go to router,
+// which may run them at another broker.
+func New(cfg Config, e Engine, router forward.Calls) *Server {
 	cfg = cfg.withDefaults()
 	s := &Server{
-		cfg: cfg, engine: e, optional: adapt(e), log: cfg.Logger,
+		cfg: cfg, engine: e, router: router, log: cfg.Logger,
 		admin:   admin.New(admin.Config{Engine: e, Access: cfg.Access, Groups: cfg.Groups, Topics: cfg.Topics}),
 		metrics: newMetrics(cfg.Registry),
 		budget:  budget.New(cfg.InFlightBytesMax, budget.FirstFit),
@@ -61,8 +62,8 @@ func New(cfg Config, e Engine) *Server {
 
 		document: sync.OnceValues(func() ([]byte, error) { return document(fragments, cfg.Version) }),
 	}
-	if schemas := registry.Of(&cfg); schemas != nil {
-		s.schemas = rest.New(schemas, rest.Broker{Version: cfg.Version, ClusterID: func() string { return e.Cluster().ID }})
+	if cfg.Schemas != nil {
+		s.schemas = rest.New(cfg.Schemas, rest.Broker{Version: cfg.Version, ClusterID: func() string { return e.Cluster().ID }})
 	}
 	s.http = &http.Server{
 		Handler:           s.Handler(),

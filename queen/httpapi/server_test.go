@@ -49,7 +49,7 @@ func (panicky) Cluster() queen.Cluster { panic("a bug") }
 func TestAPanicAnswers500AndTheProcessGoesOn(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
-	s := New(Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}, panicky{})
+	s := New(Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}, panicky{}, panicky{})
 	w := do(s, "GET", "/status", "")
 	if w.Code != 500 || !strings.Contains(w.Body.String(), `"code":"internal"`) || strings.Contains(w.Body.String(), "a bug") {
 		t.Errorf("%d %s", w.Code, w.Body)

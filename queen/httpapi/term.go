@@ -5,18 +5,11 @@ import (
 	"net"
 )
 
-// terms tells whether the broker has been cut off from the cluster. See queen.Engine.Term.
-type terms interface {
-	Term() context.Context
-}
-
-func (fallback) Term() context.Context { return context.Background() } //nolint:forbidigo // a term belongs to no caller
-
 type termKey struct{}
 
 // connContext records a new connection and its term in the context of its requests.
 func (s *Server) connContext(ctx context.Context, c net.Conn) context.Context {
-	term := s.optional.Term()
+	term := s.engine.Term()
 	previous := s.term.Swap(&term)
 	if previous == nil || *previous != term {
 		context.AfterFunc(term, func() {
@@ -32,7 +25,7 @@ func (s *Server) connContext(ctx context.Context, c net.Conn) context.Context {
 // checkTerm closes the connection after the response if the broker has been cut off since it was opened. It then
 // also refuses the request, unless that is read-only.
 func (x *exchange) checkTerm(readOnly bool) error {
-	term := x.s.optional.Term()
+	term := x.s.engine.Term()
 	if opened, ok := x.req.Context().Value(termKey{}).(context.Context); ok {
 		term = opened
 	}

@@ -1,30 +1,13 @@
 package httpapi
 
 import (
-	"context"
 	"math"
 	"net/http"
 
 	"queenmq/queen"
 	"queenmq/queen/api"
-	"queenmq/queen/internal/keycheck"
 	"queenmq/queen/internal/queueopt"
 )
-
-// TopicAdmin manages topics under the rules of the Kafka API. kafkawire.Server.Topics
-// returns an implementation.
-type TopicAdmin interface {
-	// Create creates a topic. A partition count of 0 selects the broker's default.
-	Create(ctx context.Context, name string, partitions int, configs map[string]*string) (queen.Queue, error)
-	// Grow raises a topic's partition count to total.
-	Grow(ctx context.Context, name string, total int) (queen.Queue, error)
-	// Configs returns all topic configs of a queue, and the names of those set on it.
-	Configs(q *queen.Queue) (values map[string]string, overridden []string)
-	// Alter changes topic configs. A nil value restores the default.
-	Alter(ctx context.Context, q *queen.Queue, configs map[string]*string) (queen.Queue, error)
-}
-
-var errNoTopicAdmin = badRequest("not_served", "this server does not manage topics; the program that embeds it must set httpapi.Config.Topics")
 
 // readFields is readBodyFields for routes whose body may be absent.
 func (x *exchange) readFields(fields fieldReaders) error {
@@ -77,8 +60,6 @@ func (s *Server) createTopic(x *exchange) (response, error) {
 	switch err := x.readFields(fieldReaders{"partitions": t.readPartitions, "configs": t.readConfigs}); {
 	case err != nil:
 		return response{}, err
-	case s.cfg.Topics == nil:
-		return response{}, errNoTopicAdmin
 	}
 	ctx, cancel := x.context()
 	defer cancel()
@@ -100,8 +81,6 @@ func (s *Server) growTopic(x *exchange) (response, error) {
 		return response{}, err
 	case t.partitions == 0:
 		return response{}, badRequest("invalid_request", "total is missing")
-	case s.cfg.Topics == nil:
-		return response{}, errNoTopicAdmin
 	}
 	ctx, cancel := x.context()
 	defer cancel()
@@ -110,7 +89,7 @@ func (s *Server) growTopic(x *exchange) (response, error) {
 		return response{}, err
 	}
 	grown := apiQueue(&q)
-	grown.Warning = warningOf(append(queueopt.ScopeWarning(&q, true), keycheck.Of(s.engine).Dependents(ctx, q.ID).GrowthWarning(q.Name))...)
+	grown.Warning = warningOf(append(queueopt.ScopeWarning(&q, true), s.engine.KeyDependents(ctx, q.ID).GrowthWarning(q.Name))...)
 	return okJSON(grown), nil
 }
 
@@ -123,8 +102,6 @@ func (s *Server) topicConfigs(x *exchange) (response, error) {
 		return response{}, err
 	case x.req.Method == http.MethodPost && t.configs == nil:
 		return response{}, badRequest("invalid_request", "configs is missing")
-	case s.cfg.Topics == nil:
-		return response{}, errNoTopicAdmin
 	}
 	ctx, cancel := x.context()
 	defer cancel()

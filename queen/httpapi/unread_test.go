@@ -50,7 +50,7 @@ func TestAnAnswerNobodyReadsIsCut(t *testing.T) {
 	if p := e.Push(t.Context(), []queen.Message{{Queue: "q", Value: make([]byte, size)}})[0]; p.Err != nil {
 		t.Fatal(p.Err)
 	}
-	s := New(Config{Logger: slog.New(slog.DiscardHandler), AnswerTimeout: time.Hour}, e)
+	s := New(Config{Logger: slog.New(slog.DiscardHandler), AnswerTimeout: time.Hour}, e, e)
 	l := &pipes{conns: make(chan net.Conn), done: make(chan struct{})}
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(l) }()

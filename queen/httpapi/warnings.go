@@ -9,7 +9,6 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/queueopt"
-	"queenmq/queen/internal/workercheck"
 )
 
 // warningOf returns the field "warning" of a response, which has one warning on each line.
@@ -22,7 +21,7 @@ func (s *Server) appendWorkerWarning(b []byte, x *exchange, got []queen.Popped) 
 	if len(got) == 0 || got[0].Group == "" {
 		return b
 	}
-	warning := workercheck.Of(s.engine).PopWarning(x.req.Context(), &got[0], func(queue, group string) bool {
+	warning := s.engine.PopWarning(x.req.Context(), &got[0], func(queue, group string) bool {
 		return group == got[0].Group || x.caller.Can(admin.DescribeLag, queue, group)
 	})
 	if warning == "" {

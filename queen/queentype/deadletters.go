@@ -1,10 +1,6 @@
 package queentype
 
-import (
-	"time"
-
-	"queenmq/queen/internal/private"
-)
+import "time"
 
 // DeadQuery selects dead letters of a queue. Nil and zero fields match everything.
 type DeadQuery struct {
@@ -36,8 +32,7 @@ type DeadLetter struct {
 	// dead-lettered, and only Offset, Partition and PartitionID are known.
 	Message StoredMessage
 	Lost    bool
-
-	deadLetterState //nolint:unused // reached through package private
+	LoadErr error // why the message could not be read; Lost is then set too
 }
 
 // Replayed is the result of replaying one dead letter.
@@ -55,5 +50,3 @@ type ReplayPage struct {
 	// Next continues the replay. It is empty after the last page.
 	Next string
 }
-
-type deadLetterState = private.Field[private.DeadLetter] //nolint:unused // reached through package private

@@ -2,10 +2,10 @@ package queentype
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
-	"queenmq/queen/internal/private"
 	"queenmq/store"
 )
 
@@ -14,9 +14,12 @@ type Count struct {
 	At     time.Time     // when counting started
 	Queues []QueueTotals // sorted by name
 	Groups []GroupLag    // sorted by group, then queue
-
-	countState //nolint:unused // reached through package private
+	// HTTP has the groups that HTTP workers have popped for. Only a count of all queues sets it.
+	HTTP map[GroupQueue]bool
 }
+
+// GroupQueue names a group in a queue. An empty Group is the default group.
+type GroupQueue struct{ Group, Queue string }
 
 // GroupLag is a group's lag in one queue.
 type GroupLag struct {
@@ -60,7 +63,13 @@ type PartitionLag struct {
 	Paused     bool // the group, in this queue; set only by GroupPositions
 	KeyOrder   bool // likewise: it keeps order by key
 
-	partitionLagState //nolint:unused // reached through package private
+	// These describe record locks, for Status. See store.LagRow.
+	AcquiredTo int64
+	Unfinished [][]int64
+	Waiting    []int64
+	ReadyAt    time.Time
+	// LoadWaiting, unless it is nil, returns Waiting from one offset to another. See PositionsQuery.SkipWaiting.
+	LoadWaiting func(ctx context.Context, first, last int64) ([]int64, error)
 }
 
 // CompletedEnd returns an offset above every offset that the group has completed.
@@ -68,18 +77,17 @@ func (l *PartitionLag) CompletedEnd() int64 {
 	if n := len(l.Ahead); n > 0 {
 		return l.Ahead[n-1] + 1
 	}
-	return max(l.Position, private.PartitionLagOf(l).AcquiredTo)
+	return max(l.Position, l.AcquiredTo)
 }
 
 // Status reports whether the group has completed an offset, or holds a lease on it.
 func (l *PartitionLag) Status(offset int64) (completed, leased bool) {
-	state := private.PartitionLagOf(l)
-	if offset < state.AcquiredTo {
-		i, _ := slices.BinarySearchFunc(state.Unfinished, offset, func(r []int64, o int64) int { return cmp.Compare(r[1], o) })
-		if i < len(state.Unfinished) && offset >= state.Unfinished[i][0] {
-			return false, state.Unfinished[i][2] == 1
+	if offset < l.AcquiredTo {
+		i, _ := slices.BinarySearchFunc(l.Unfinished, offset, func(r []int64, o int64) int { return cmp.Compare(r[1], o) })
+		if i < len(l.Unfinished) && offset >= l.Unfinished[i][0] {
+			return false, l.Unfinished[i][2] == 1
 		}
-		_, waiting := slices.BinarySearch(state.Waiting, offset)
+		_, waiting := slices.BinarySearch(l.Waiting, offset)
 		return !waiting, false
 	}
 	_, ahead := slices.BinarySearch(l.Ahead, offset)
@@ -113,6 +121,9 @@ type PositionsQuery struct {
 	FromQueue string
 	From      int
 	Limit     int // page size; 0 means LagPageMax
+	// SkipWaiting leaves out the offsets that wait for a retry or a key, which may be millions.
+	// PartitionLag.Status is then valid only after LoadWaiting.
+	SkipWaiting bool
 }
 
 // PositionsPage is a page of a group's lag by partition.
@@ -122,7 +133,3 @@ type PositionsPage struct {
 	NextQueue  string
 	Next       int
 }
-
-type partitionLagState = private.Field[private.PartitionLag] //nolint:unused // reached through package private
-
-type countState = private.Field[private.Count] //nolint:unused // reached through package private

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-
-	"queenmq/queen/internal/private"
 )
 
 // Header is one record header. Value nil is null, distinct from empty.
@@ -50,11 +48,9 @@ type Pushed struct {
 	// Unchecked is set if the message has an id but was stored without a search for it, because
 	// the queue has no dedup window.
 	Unchecked bool
-
-	pushedState //nolint:unused // reached through package private
+	// Unordered is set if the message was stored in a partition that it named, but its queue's HTTP groups keep no order.
+	Unordered bool
 }
-
-type pushedState = private.Field[private.Pushed] //nolint:unused // reached through package private
 
 // StoredMessage is a message read from the log. Its slices alias its segment and keep that
 // segment in memory.

@@ -1,18 +1,13 @@
 package queentype
 
-import (
-	"time"
-
-	"queenmq/queen/internal/private"
-)
+import "time"
 
 // Usage is a Count with sizes, write totals and dead letters.
 type Usage struct {
-	At     time.Time    // when counting started
-	Queues []QueueUsage // sorted by name
-	Groups []GroupUsage // sorted by group, then queue
-
-	usageState //nolint:unused // reached through package private
+	At      time.Time     // when counting started
+	Queues  []QueueUsage  // sorted by name
+	Groups  []GroupUsage  // sorted by group, then queue
+	Failing []FailingJobs // sorted by FailuresMax, descending
 }
 
 // QueueUsage holds a queue's totals across all brokers.
@@ -32,4 +27,11 @@ type GroupUsage struct {
 	OffsetSum float64 // sum of the committed offsets
 }
 
-type usageState = private.Field[private.Usage] //nolint:unused // reached through package private
+// FailingJobs counts a group's unfinished jobs that have failed.
+type FailingJobs struct {
+	GroupQueue
+	Jobs        int64
+	Held        int64 // also counted in Jobs, unless they were held without a failure
+	Expired     int64 // deleted unfinished in the last hour; not counted in Jobs
+	FailuresMax int   // of one job
+}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 )
 
 // QueueOptions is a queue's configuration, set through /configure or Kafka topic configs.
@@ -263,10 +262,9 @@ type OptionsPatch struct {
 	// Complete sets these.
 	DefaultBackoff, DefaultDeliveries *bool
 
-	optionsPatchState //nolint:unused // reached through package private
+	Preset        string // the name of the preset that the patch includes, if any
+	PresetDeletes bool   // DeleteCompleted comes from a preset, and not from the user
 }
-
-type optionsPatchState = private.Field[private.OptionsPatch] //nolint:unused // reached through package private
 
 // Complete returns the patch with the changes that keep the defaults in base from overriding it. A chosen delay
 // neither grows nor is capped by default, and the default limit on deliveries leaves room for a chosen retry limit.

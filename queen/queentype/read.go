@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/budget"
-	"queenmq/queen/internal/private"
 	"queenmq/store"
 )
 
@@ -145,35 +144,37 @@ type ReadAnswer struct {
 	// Aborted lists the transactions whose batches a read-committed client must drop.
 	Aborted []store.AbortedTxn
 
-	readAnswerState //nolint:unused // reached through package private
+	Buffers *PooledBuffers // nil if the batches are shared with the cache
+	Room    *AnswerRoom    // shared by all results of one Read
 }
+
+// PooledBuffers holds buffers that belong to a single result.
+type PooledBuffers struct{ Rows [][]byte }
 
 // Release recycles the result's buffers. Batches must not be used afterwards, even through
 // a copy. Every result must be released. The first Release among the results of a Read
 // frees the memory reservation for all of them.
 func (a *ReadAnswer) Release() {
-	state := private.ReadAnswerOf(a)
-	if state.Reservation != nil {
-		state.Reservation.Release()
-		state.Reservation = nil
+	if a.Room != nil {
+		a.Room.Release()
+		a.Room = nil
 	}
-	if state.Buffers == nil {
+	if a.Buffers == nil {
 		return
 	}
-	for _, row := range state.Buffers.Rows {
+	for _, row := range a.Buffers.Rows {
 		store.Recycle(row)
 	}
-	state.Buffers.Rows, a.Batches = nil, nil
+	a.Buffers.Rows, a.Batches = nil, nil
 }
 
 // CutWhenWanted calls CutWhenWanted of the [AnswerRoom] shared by all results
 // of the Read.
 func (a *ReadAnswer) CutWhenWanted(cut func()) (stop func()) {
-	state := private.ReadAnswerOf(a)
-	if state.Reservation == nil {
+	if a.Room == nil {
 		return func() {}
 	}
-	return state.Reservation.CutWhenWanted(cut)
+	return a.Room.CutWhenWanted(cut)
 }
 
 // EpochEnd is the end offset of a leader epoch.
@@ -181,8 +182,6 @@ type EpochEnd struct {
 	Epoch     int32
 	EndOffset int64
 }
-
-type readAnswerState = private.Field[private.ReadAnswer] //nolint:unused // reached through package private
 
 // AnswerRoom is one response's share of the response budget. The zero value is empty. Call
 // Release() once the response is sent or abandoned. While it is being sent,

@@ -1,24 +1,25 @@
 package queentype
 
-import "queenmq/queen/internal/private"
-
 // ReadSession lets successive reads leave out the partitions that an earlier one found at their high
 // watermark. Call Changed before each read, and add those partitions again. A read that waits returns
 // ErrReadAgain when any partition of the session may have changed.
 //
 // The zero value is ready to use. It is not safe for concurrent use.
 type ReadSession struct {
-	readSessionState //nolint:unused // reached through package private
+	// State belongs to the reader. It is nil before the first read.
+	State interface {
+		Changed() (partitions []PartitionRef, all bool)
+		Close()
+	}
 }
 
 // Changed returns the partitions that may have changed since the last call. If all is true, the next read
 // must have every partition.
 func (s *ReadSession) Changed() (partitions []PartitionRef, all bool) {
-	current, ok := private.ReadSessionOf(s).Current.(interface{ Changed() ([]PartitionRef, bool) })
-	if !ok {
+	if s.State == nil {
 		return nil, true
 	}
-	partitions, all = current.Changed()
+	partitions, all = s.State.Changed()
 	if all {
 		s.Reset()
 	}
@@ -27,10 +28,8 @@ func (s *ReadSession) Changed() (partitions []PartitionRef, all bool) {
 
 // Reset forgets all partitions.
 func (s *ReadSession) Reset() {
-	if state := private.ReadSessionOf(s); state.Current != nil {
-		state.Current.Close()
-		state.Current = nil
+	if s.State != nil {
+		s.State.Close()
+		s.State = nil
 	}
 }
-
-type readSessionState = private.Field[private.ReadSession] //nolint:unused // reached through package private

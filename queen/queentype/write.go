@@ -3,8 +3,6 @@ package queentype
 import (
 	"sync/atomic"
 	"time"
-
-	"queenmq/queen/internal/private"
 )
 
 // ProducerID identifies an idempotent producer. Ids are never reused.
@@ -62,17 +60,13 @@ type RecordError struct {
 // RecordErrors lists the records that caused a batch to be rejected (KIP-467). It wraps
 // ErrInvalidTimestamp if any timestamp is out of range, and ErrInvalidRecord otherwise.
 type RecordErrors struct {
-	recordErrorsState               //nolint:unused // reached through package private
-	Records           []RecordError // the first 1,000
+	Kind    error // ErrInvalidTimestamp or ErrInvalidRecord
+	Text    string
+	Records []RecordError // the first 1,000
 }
 
 // Error implements error.
-func (e *RecordErrors) Error() string {
-	state := private.RecordErrorsOf(e)
-	return state.Kind.Error() + ": " + state.Text
-}
+func (e *RecordErrors) Error() string { return e.Kind.Error() + ": " + e.Text }
 
 // Unwrap returns ErrInvalidTimestamp or ErrInvalidRecord.
-func (e *RecordErrors) Unwrap() error { return private.RecordErrorsOf(e).Kind }
-
-type recordErrorsState = private.Field[private.RecordErrors] //nolint:unused // reached through package private
+func (e *RecordErrors) Unwrap() error { return e.Kind }

@@ -29,8 +29,8 @@ type reference struct {
 	text string
 }
 
-func (r *Registry) fetch(ctx context.Context, id wire.ID) (*sources, error) {
-	if given := wire.SchemaOf(ctx); given != nil {
+func (r *Registry) fetch(ctx context.Context, id wire.ID, given *wire.Schema) (*sources, error) {
+	if given != nil {
 		return sourcesOf(given)
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)

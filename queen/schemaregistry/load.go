@@ -29,7 +29,7 @@ var (
 // loadOnce loads and caches a schema. Calls for one id are serialized, so later ones find the result of
 // the first. If its context ends before the compilation begins, the next call takes over. A
 // compilation cannot be cancelled, so it continues in the background.
-func (r *Registry) loadOnce(ctx context.Context, id wire.ID) (*schema, error) {
+func (r *Registry) loadOnce(ctx context.Context, id wire.ID, given *wire.Schema) (*schema, error) {
 	unlock, ok := r.cache.lock(ctx, id)
 	if !ok {
 		return nil, errNoTime
@@ -38,7 +38,7 @@ func (r *Registry) loadOnce(ctx context.Context, id wire.ID) (*schema, error) {
 		unlock()
 		return cached, err
 	}
-	sources, release, err := r.prepare(ctx, id)
+	sources, release, err := r.prepare(ctx, id, given)
 	if err != nil {
 		unlock()
 		return nil, err
@@ -62,8 +62,8 @@ func (r *Registry) loadOnce(ctx context.Context, id wire.ID) (*schema, error) {
 }
 
 // prepare fetches a schema and waits for a compilation slot, which it holds until release.
-func (r *Registry) prepare(ctx context.Context, id wire.ID) (_ *sources, release func(), _ error) {
-	sources, err := r.fetch(ctx, id)
+func (r *Registry) prepare(ctx context.Context, id wire.ID, given *wire.Schema) (_ *sources, release func(), _ error) {
+	sources, err := r.fetch(ctx, id, given)
 	switch {
 	case ctx.Err() != nil:
 		return nil, nil, errNoTime

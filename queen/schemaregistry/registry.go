@@ -71,6 +71,11 @@ func (r *Registry) Decode(ctx context.Context, data []byte) Decoded {
 // the last header __key_schema_id for a key, or __value_schema_id for a value. It is nil if there is none.
 // Nil data is not decoded, but empty data is.
 func (r *Registry) DecodeWithHeader(ctx context.Context, header, data []byte) Decoded {
+	return r.DecodeWithSchema(ctx, nil, header, data)
+}
+
+// DecodeWithSchema is DecodeWithHeader with a schema that the caller has looked up. If it is nil, the registry is asked.
+func (r *Registry) DecodeWithSchema(ctx context.Context, given *wire.Schema, header, data []byte) Decoded {
 	frame, err := wire.Split(header, data)
 	if frame.ID == (wire.ID{}) {
 		return Decoded{Err: err}
@@ -79,15 +84,15 @@ func (r *Registry) DecodeWithHeader(ctx context.Context, header, data []byte) De
 	if d.SchemaID == 0 {
 		d.SchemaGUID = frame.ID.GUID.String()
 	}
-	d.Format, d.JSON, d.Err = r.decode(ctx, frame)
+	d.Format, d.JSON, d.Err = r.decode(ctx, frame, given)
 	return d
 }
 
-func (r *Registry) decode(ctx context.Context, frame wire.Frame) (format string, text []byte, _ error) {
+func (r *Registry) decode(ctx context.Context, frame wire.Frame, given *wire.Schema) (format string, text []byte, _ error) {
 	if r == nil {
 		return "", nil, errNoRegistry
 	}
-	s, err := r.schema(ctx, frame.ID)
+	s, err := r.schema(ctx, frame.ID, given)
 	if err != nil {
 		return "", nil, err
 	}
@@ -116,14 +121,14 @@ func (s *schema) toJSON(payload []byte) ([]byte, error) {
 }
 
 // schema returns a schema from the cache or the registry.
-func (r *Registry) schema(ctx context.Context, id wire.ID) (*schema, error) {
-	if given := wire.SchemaOf(ctx); given != nil {
+func (r *Registry) schema(ctx context.Context, id wire.ID, given *wire.Schema) (*schema, error) {
+	if given != nil {
 		id = wire.ID{GUID: given.Hash}
 	}
 	cached, current, err := r.cache.get(id, time.Now())
 	if !current {
 		var loaded *schema
-		loaded, err = r.loadOnce(ctx, id)
+		loaded, err = r.loadOnce(ctx, id, given)
 		if loaded != nil {
 			return loaded, nil
 		}

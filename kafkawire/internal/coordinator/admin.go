@@ -96,10 +96,7 @@ var ErrSlotsMoved = errors.New("coordinator slots have moved")
 
 // List returns the groups of this broker's slots that have members or are retained after they left.
 func (c *Coordinator) List(ctx context.Context) (map[string]Listing, error) {
-	var owned []queen.Fence
-	if c.cfg.Store != nil {
-		owned = c.cfg.Store.OwnedSlots()
-	}
+	owned := c.cfg.Store.OwnedSlots()
 	if err := c.LoadAll(ctx); err != nil {
 		return nil, err
 	}

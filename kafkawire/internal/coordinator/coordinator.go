@@ -24,8 +24,8 @@ type Config struct {
 	Share     sharegroup.Limits
 	Topics    *TopicCache
 
-	Store Store        // if nil, groups exist only in memory
-	Log   *slog.Logger // required with a Store
+	Store Store
+	Log   *slog.Logger
 }
 
 // Coordinator is the registry of the groups that this broker owns. It holds a group while
@@ -67,9 +67,7 @@ func Open(ctx context.Context, cfg Config, ownerOf func(string) queen.Coordinati
 	}
 	c.ctx, c.stop = context.WithCancel(ctx)
 	c.background.Go(func() { c.runTimers(c.ctx) })
-	if cfg.Store != nil {
-		c.background.Go(c.watchSlots)
-	}
+	c.background.Go(c.watchSlots)
 	return c
 }
 
@@ -169,7 +167,7 @@ func (c *Coordinator) lockFor(user, name string, fence queen.Fence, create bool)
 		c.mu.Lock()
 		e := c.byName[name]
 		if e == nil && create && c.groups.Fits(user, 1) {
-			if s := c.loaded(fence); s != nil || c.cfg.Store == nil {
+			if s := c.loaded(fence); s != nil {
 				e = c.newEntry(name, fence, s)
 				e.user = user
 				c.add(e)

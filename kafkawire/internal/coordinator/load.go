@@ -12,15 +12,13 @@ import (
 	"queenmq/queen"
 )
 
-// Store is the part of the engine that stores groups. queen.Engine documents the methods.
+// Store is the part of the engine that stores groups. Package cluster of the engine documents the methods.
 type Store interface {
 	Cluster() queen.Cluster
 	OwnedSlots() []queen.Fence
 	ReadGroupRecords(ctx context.Context, fences []queen.Fence) ([]queen.SlotRecords, error)
 	WriteGroupRecords(ctx context.Context, changes queen.SlotRecords) (int64, error)
 }
-
-var _ Store = (*queen.Engine)(nil)
 
 // storeTimeout limits how long a request waits for its group to be loaded or stored.
 const storeTimeout = 10 * time.Second
@@ -59,7 +57,7 @@ func (c *Coordinator) loaded(fence queen.Fence) *slot {
 func (c *Coordinator) isLoaded(fence queen.Fence) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.cfg.Store == nil || c.loaded(fence) != nil
+	return c.loaded(fence) != nil
 }
 
 // UnlessMoved returns code, or NOT_COORDINATOR if the slot was unloaded during the request.
@@ -87,9 +85,6 @@ func (c *Coordinator) Load(ctx context.Context, fence queen.Fence) int16 {
 
 // LoadAll loads the slots that this broker has gained, with one query.
 func (c *Coordinator) LoadAll(ctx context.Context) error {
-	if c.cfg.Store == nil {
-		return nil
-	}
 	select {
 	case c.loading <- struct{}{}:
 		defer func() { <-c.loading }()

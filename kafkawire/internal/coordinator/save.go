@@ -37,9 +37,6 @@ func checksumsOf(records grouprecord.Set) checksums {
 // code. A response that reveals a change may be sent only if the code is zero. Otherwise the
 // next coordinator could issue the same generation or partition again.
 func (c *Coordinator) AwaitStored(ctx context.Context, name string, fence queen.Fence) int16 {
-	if c.cfg.Store == nil {
-		return errcode.None
-	}
 	// Responses are delivered under the group's lock, before their change is marked.
 	if e := c.lock(name, fence, false); e != nil {
 		e.mu.Unlock()

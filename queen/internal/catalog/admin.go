@@ -53,24 +53,16 @@ func NewAdmin(cfg AdminConfig) *Admin {
 }
 
 // Queues describes queues, with one result per ref, in order. The partition counts and options include the
-// changes at other brokers, unless PostgreSQL is slow. See model.WithoutQueueCache, which needs refs with names.
+// changes at other brokers, unless PostgreSQL is slow.
 func (adm *Admin) Queues(ctx context.Context, refs []queentype.QueueRef) ([]queentype.QueueAnswer, error) {
 	if err := adm.catalog.SyncDeletions(ctx); err != nil {
 		return nil, err
 	}
-	uncached := model.SkipsQueueCache(ctx)
-	if uncached {
-		for _, ref := range refs {
-			if err := adm.catalog.ReloadNamed(ctx, ref.Name); err != nil {
-				return nil, err
-			}
-		}
-	}
-	qs, err := adm.catalog.Queues(ctx, refs)
+	qs, err := adm.catalog.LookUp(ctx, refs)
 	if err != nil {
 		return nil, err
 	}
-	if !uncached && !adm.brokers.Alone() {
+	if !adm.brokers.Alone() {
 		adm.catalog.reloadChanged(ctx, qs)
 	}
 	out := make([]queentype.QueueAnswer, len(refs))
@@ -82,6 +74,26 @@ func (adm *Admin) Queues(ctx context.Context, refs []queentype.QueueRef) ([]quee
 		}
 	}
 	return out, nil
+}
+
+// CurrentQueue describes a queue as PostgreSQL has it, and fails if it cannot read that. Use it to derive a
+// change from the queue's options.
+func (adm *Admin) CurrentQueue(ctx context.Context, name string) (queentype.Queue, error) {
+	if err := adm.catalog.SyncDeletions(ctx); err != nil {
+		return queentype.Queue{}, err
+	}
+	if err := adm.catalog.ReloadNamed(ctx, name); err != nil {
+		return queentype.Queue{}, err
+	}
+	ref := queentype.QueueRef{Name: name}
+	qs, err := adm.catalog.LookUp(ctx, []queentype.QueueRef{ref})
+	switch {
+	case err != nil:
+		return queentype.Queue{}, err
+	case qs[0] == nil:
+		return queentype.Queue{}, UnknownQueueError(ref)
+	}
+	return qs[0].Describe(), nil
 }
 
 // partitionBytes is about the space of an empty partition.
@@ -332,4 +344,24 @@ func (adm *Admin) addPartitions(ctx context.Context, name string, count int, val
 		}
 	}
 	return describeRow(row), nil
+}
+
+// QueueExists reports whether a queue exists. It sees every deletion that any broker
+// acknowledged before the call.
+func (adm *Admin) QueueExists(ctx context.Context, name string) (bool, error) {
+	if err := adm.catalog.SyncDeletions(ctx); err != nil {
+		return false, err
+	}
+	found, err := adm.catalog.LookUp(ctx, []queentype.QueueRef{{Name: name}})
+	return err == nil && found[0] != nil, err
+}
+
+// QueueOfPartition returns the name of the queue that a partition id belongs to, or
+// ErrUnresolvable. The name never changes.
+func (adm *Admin) QueueOfPartition(ctx context.Context, id int64) (string, error) {
+	queue, _, _, err := adm.db.PartitionPlace(ctx, id)
+	if errors.Is(err, store.ErrNotFound) {
+		return "", fmt.Errorf("%w: there is no partition %d", model.ErrUnresolvable, id)
+	}
+	return queue, dbcall.Wrap("find partition", err)
 }

@@ -80,9 +80,9 @@ func (c *Catalog) Cached(ref queentype.QueueRef) *Queue {
 	return c.byTopic[ref.TopicID]
 }
 
-// Queues resolves refs in order and looks up all misses in one query. An unknown queue is
+// LookUp resolves refs in order and looks up all misses in one query. An unknown queue is
 // nil. Readers call SyncDeletions first.
-func (c *Catalog) Queues(ctx context.Context, refs []queentype.QueueRef) ([]*Queue, error) {
+func (c *Catalog) LookUp(ctx context.Context, refs []queentype.QueueRef) ([]*Queue, error) {
 	out := make([]*Queue, len(refs))
 	missing := false
 	for i, r := range refs {
@@ -145,7 +145,7 @@ func (c *Catalog) QueueUnchecked(ctx context.Context, ref queentype.QueueRef) (*
 	if q := c.Cached(ref); q != nil {
 		return q, nil
 	}
-	qs, err := c.Queues(ctx, []queentype.QueueRef{ref})
+	qs, err := c.LookUp(ctx, []queentype.QueueRef{ref})
 	if err != nil {
 		return nil, err
 	}

@@ -14,19 +14,28 @@ import (
 	"queenmq/store"
 )
 
-// Configure creates the queue or changes its options. It derives and validates the change from the stored
-// options. SQL applies it under the queue's row lock only if they are still the same, and otherwise it starts again.
+// Configure creates the queue or changes its options, under its row lock.
 func (adm *Admin) Configure(ctx context.Context, name string, p queentype.OptionsPatch) (queentype.Configured, error) {
+	return adm.Reconfigure(ctx, name, p, func(*queentype.Queue) (queentype.OptionsPatch, error) { return p, nil })
+}
+
+// Reconfigure is Configure for a patch that depends on the queue's options. request says whether the queue must exist,
+// must be new or is declared, and derive returns the patch for the queue as it is stored. SQL applies that under the
+// queue's row lock only if the options are still the same, and otherwise derive is called again.
+func (adm *Admin) Reconfigure(
+	ctx context.Context, name string, request queentype.OptionsPatch, derive func(*queentype.Queue) (queentype.OptionsPatch, error),
+) (queentype.Configured, error) {
 	if err := model.ValidateName("queue", name); err != nil {
 		return queentype.Configured{}, err
 	}
 	for {
-		t, err := adm.findTarget(ctx, name, &p)
+		t, err := adm.findTarget(ctx, name, &request)
 		if err != nil {
 			return queentype.Configured{}, err
 		}
-		current := t.describe(&p)
-		if err := queueopt.Revise(ctx, &p, &current); err != nil {
+		current := t.describe(&request)
+		p, err := derive(&current)
+		if err != nil {
 			return queentype.Configured{}, err
 		}
 		base := current.Options

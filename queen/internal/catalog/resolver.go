@@ -136,7 +136,7 @@ func (r *Resolver) prefetch(ctx context.Context) {
 	flush := func() {
 		var found []*Queue
 		if failed == nil {
-			found, failed = r.c.Queues(ctx, batch)
+			found, failed = r.c.LookUp(ctx, batch)
 		}
 		for i, ref := range batch {
 			switch {

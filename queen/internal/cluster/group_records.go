@@ -35,7 +35,9 @@ func (b *Registry) ReadGroupRecords(ctx context.Context, fences []store.Fence) (
 	return slots, b.groupRecordsError(ctx, "load consumer groups", err)
 }
 
-// WriteGroupRecords makes one attempt to change the group records of a slot.
+// WriteGroupRecords applies changes atomically and returns the slot's new version. It returns
+// ErrNotCoordinator if the slot has moved. After any other error, write all of the slot's
+// records again with ReplaceRecords. The failed write cannot apply after that.
 func (b *Registry) WriteGroupRecords(ctx context.Context, changes store.SlotRecords) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.health.Now().Timeout(b.callTimeout))
 	defer cancel()

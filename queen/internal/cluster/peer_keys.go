@@ -23,7 +23,8 @@ func (b *Registry) notePeerKeys(live []store.BrokerRow) {
 	}
 }
 
-// TrustsPeerKey reports whether a key belongs to a broker that is live, or was until recently.
+// TrustsPeerKey reports whether a fingerprint is the Endpoints.PeerKey of a broker that is live, or
+// was within the last minute. That includes a draining broker, which Cluster omits.
 func (b *Registry) TrustsPeerKey(fingerprint string) bool {
 	b.mu.RLock()
 	defer b.mu.RUnlock()

@@ -157,7 +157,8 @@ func (b *Registry) Drain(ctx context.Context) error {
 	return dbcall.Wrap("hand over consumer groups", b.Round(ctx))
 }
 
-// Resign permanently unregisters this broker and hands its slots to the remaining brokers.
+// Resign unregisters this broker and hands its groups to the other brokers, so that
+// members need not wait for a timeout. The engine keeps serving. Close also resigns.
 func (b *Registry) Resign(ctx context.Context) error {
 	b.mu.Lock()
 	b.resigned, b.draining = true, false
@@ -183,7 +184,7 @@ func (b *Registry) Resign(ctx context.Context) error {
 	return nil
 }
 
-// Coordinator returns the cached coordinator of a group.
+// Coordinator returns the coordinator of a consumer group, from the cached view.
 func (b *Registry) Coordinator(group string) queentype.Coordination {
 	slot := slotOf(group)
 	b.mu.RLock()
@@ -344,3 +345,6 @@ func (b *Registry) SoleBroker(ctx context.Context) (store.Registrations, error) 
 	}
 	return r, nil
 }
+
+// FeatureLevel returns the cluster's feature level as last read.
+func (r *Registry) FeatureLevel() int32 { return int32(r.db.FeatureLevel()) }

@@ -17,7 +17,7 @@ import (
 
 // FindMessage looks up an id in a partition's log, then in its dead letters, in which case
 // dead is set. It returns ErrUnresolvable if there is no match.
-func (svc *Service) FindMessage(ctx context.Context, partitionID int64, id []byte) (queue string, m queentype.StoredMessage, dead *queentype.DeadLetter, err error) {
+func (svc *DeadLetterQueue) FindMessage(ctx context.Context, partitionID int64, id []byte) (queue string, m queentype.StoredMessage, dead *queentype.DeadLetter, err error) {
 	queue, name, start, err := svc.db.PartitionPlace(ctx, partitionID)
 	if errors.Is(err, store.ErrNotFound) {
 		return "", m, nil, fmt.Errorf("%w: there is no partition %d", model.ErrUnresolvable, partitionID)
@@ -74,7 +74,7 @@ func (svc *Service) FindMessage(ctx context.Context, partitionID int64, id []byt
 
 // currentCopy returns the offset that an id stands for, given its first. Where an id returns after each
 // job, that is its latest.
-func (svc *Service) currentCopy(ctx context.Context, queue, partition string, id []byte, first int64) (int64, error) {
+func (svc *DeadLetterQueue) currentCopy(ctx context.Context, queue, partition string, id []byte, first int64) (int64, error) {
 	p, err := svc.catalog.PartitionByName(ctx, queue, partition)
 	if err != nil || !p.Queue.Desc.Load().Options.DedupUntilCompleted {
 		return first, err

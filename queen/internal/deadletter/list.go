@@ -9,7 +9,6 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -22,7 +21,7 @@ const deadLetterBytes = 32 << 20
 
 // newPage reserves the memory of a response. The dead letters of one id have no next page, so the
 // load on the broker must not shorten their list.
-func (svc *Service) newPage(ctx context.Context, q *queentype.DeadQuery) (*budget.Page, error) {
+func (svc *DeadLetterQueue) newPage(ctx context.Context, q *queentype.DeadQuery) (*budget.Page, error) {
 	if q.TransactionID != nil {
 		return &budget.Page{Limit: deadLetterBytes}, nil
 	}
@@ -43,7 +42,7 @@ func pageSize(q *queentype.DeadQuery) int {
 
 // DeadLetters returns a page of dead letters, oldest first, and the total count. Large
 // messages may shorten the page.
-func (svc *Service) DeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.DeadLetter, int, error) {
+func (svc *DeadLetterQueue) DeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.DeadLetter, int, error) {
 	memory, err := svc.newPage(ctx, &q)
 	if err != nil {
 		return nil, 0, err
@@ -52,7 +51,7 @@ func (svc *Service) DeadLetters(ctx context.Context, q queentype.DeadQuery) ([]q
 	letters, total, err := svc.list(ctx, q, memory.Limit)
 	for i := range letters {
 		memory.Used += letterSize(&letters[i])
-		if err := private.DeadLetterOf(&letters[i]).LoadErr; err != nil {
+		if err := letters[i].LoadErr; err != nil {
 			return nil, 0, err
 		}
 	}
@@ -60,7 +59,7 @@ func (svc *Service) DeadLetters(ctx context.Context, q queentype.DeadQuery) ([]q
 }
 
 // list is DeadLetters, but includes those whose message cannot be read.
-func (svc *Service) list(ctx context.Context, q queentype.DeadQuery, bytesMax int) ([]queentype.DeadLetter, int, error) {
+func (svc *DeadLetterQueue) list(ctx context.Context, q queentype.DeadQuery, bytesMax int) ([]queentype.DeadLetter, int, error) {
 	f, err := svc.deadFilter(ctx, q)
 	if err != nil {
 		return nil, 0, err
@@ -81,7 +80,7 @@ func (svc *Service) list(ctx context.Context, q queentype.DeadQuery, bytesMax in
 }
 
 // listByScan is list for a query that SQL cannot count, or need not.
-func (svc *Service) listByScan(ctx context.Context, q queentype.DeadQuery, f store.DeadFilter, bytesMax int) (found []queentype.DeadLetter, total int, _ error) {
+func (svc *DeadLetterQueue) listByScan(ctx context.Context, q queentype.DeadQuery, f store.DeadFilter, bytesMax int) (found []queentype.DeadLetter, total int, _ error) {
 	left := quota{q.Limit, bytesMax}
 	for s := (scan{svc: svc, query: q, filter: f, bytesMax: bytesMax}); !s.done; {
 		letters, err := s.next(ctx, q.Limit)
@@ -104,8 +103,8 @@ func (svc *Service) listByScan(ctx context.Context, q queentype.DeadQuery, f sto
 	return found, total, nil
 }
 
-// Groups returns the groups that have dead letters in a queue. An empty name is the default group.
-func (svc *Service) Groups(ctx context.Context, queue string) ([]string, error) {
+// DeadLetterGroups returns the groups that have dead letters in a queue. An empty name is the default group.
+func (svc *DeadLetterQueue) DeadLetterGroups(ctx context.Context, queue string) ([]string, error) {
 	q, err := svc.catalog.Queue(ctx, queentype.QueueRef{Name: queue})
 	if err != nil {
 		return nil, err
@@ -118,7 +117,7 @@ func (svc *Service) Groups(ctx context.Context, queue string) ([]string, error) 
 }
 
 // deadFilter resolves a query's names to ids.
-func (svc *Service) deadFilter(ctx context.Context, q queentype.DeadQuery) (store.DeadFilter, error) {
+func (svc *DeadLetterQueue) deadFilter(ctx context.Context, q queentype.DeadQuery) (store.DeadFilter, error) {
 	f := store.DeadFilter{IDs: q.IDs, AfterID: q.AfterID, From: q.From, To: q.To}
 	queue, err := svc.catalog.Queue(ctx, queentype.QueueRef{Name: q.Queue})
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -45,7 +44,7 @@ const (
 // loadLetters returns the dead letters of rows that have the query's transaction id, if it names one.
 // It stops before bytesMax, but returns at least one. read is the number of rows
 // that it covers.
-func (svc *Service) loadLetters(ctx context.Context, q *queentype.DeadQuery, rows []store.DeadLetter, bytesMax int) (letters []queentype.DeadLetter, read int, _ error) {
+func (svc *DeadLetterQueue) loadLetters(ctx context.Context, q *queentype.DeadQuery, rows []store.DeadLetter, bytesMax int) (letters []queentype.DeadLetter, read int, _ error) {
 	l := loader{id: q.TransactionID, rows: rows, letters: make([]queentype.DeadLetter, len(rows)), states: make([]loadState, len(rows)), bytesLeft: bytesMax}
 	for i, r := range rows {
 		l.letters[i] = queentype.DeadLetter{
@@ -115,7 +114,7 @@ func (l *loader) loadSegment(row store.SegmentRow, members []int) {
 	seg, err := segment.LoadRow(row)
 	if err != nil {
 		for _, i := range members {
-			private.DeadLetterOf(&l.letters[i]).LoadErr, l.states[i] = err, loaded
+			l.letters[i].LoadErr, l.states[i] = err, loaded
 		}
 		return
 	}
@@ -157,7 +156,7 @@ func (l *loader) decode(seg *segment.Segment, members []int) (rest []int) {
 	for _, i := range members[:n] {
 		l.settle(i, nil)
 		if err != nil {
-			private.DeadLetterOf(&l.letters[i]).LoadErr, l.states[i] = fmt.Errorf("read a dead letter: %w", err), loaded
+			l.letters[i].LoadErr, l.states[i] = fmt.Errorf("read a dead letter: %w", err), loaded
 		}
 	}
 	return members[n:]

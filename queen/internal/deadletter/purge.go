@@ -11,7 +11,7 @@ import (
 
 // PurgeDeadLetters deletes all matching dead letters, ignoring Limit, and returns their
 // number.
-func (svc *Service) PurgeDeadLetters(ctx context.Context, q queentype.DeadQuery) (int, error) {
+func (svc *DeadLetterQueue) PurgeDeadLetters(ctx context.Context, q queentype.DeadQuery) (int, error) {
 	s, err := svc.scanFrom(ctx, q, cursor{})
 	if err != nil {
 		return 0, err
@@ -35,7 +35,7 @@ func (svc *Service) PurgeDeadLetters(ctx context.Context, q queentype.DeadQuery)
 }
 
 // deleteLetters deletes dead letters and returns their number.
-func (svc *Service) deleteLetters(ctx context.Context, ids []int64) (n int, err error) {
+func (svc *DeadLetterQueue) deleteLetters(ctx context.Context, ids []int64) (n int, err error) {
 	call := uuid.Must(uuid.NewV7())
 	err = svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		n, err = svc.db.DeleteDeadLetters(ctx, call, ids)

@@ -12,7 +12,7 @@ import (
 
 // replay is the state of one request.
 type replay struct {
-	*Service
+	*DeadLetterQueue
 	ids *idIndex // of the current page; nil unless the queue has dedupUntil=completed
 
 	results       []queentype.Replayed
@@ -28,7 +28,7 @@ func (b quota) spent() bool { return b.letters <= 0 || b.bytes <= 0 }
 
 // ReplayDeadLetters returns up to Limit matching dead letters to the groups that failed them. A retry delivers nothing twice.
 // Dead letters that cannot be replayed stay and do not count, and up to Limit of them are reported too.
-func (svc *Service) ReplayDeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.Replayed, error) {
+func (svc *DeadLetterQueue) ReplayDeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.Replayed, error) {
 	r, err := svc.runReplay(ctx, q, cursor{}, time.Time{})
 	if err != nil {
 		return nil, err
@@ -38,7 +38,7 @@ func (svc *Service) ReplayDeadLetters(ctx context.Context, q queentype.DeadQuery
 
 // runReplay visits the dead letters of a cursor until the limit is reached. Unless stopAt is zero,
 // it also stops at the first batch that it finishes after that time.
-func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cursor, stopAt time.Time) (*replay, error) {
+func (svc *DeadLetterQueue) runReplay(ctx context.Context, q queentype.DeadQuery, at cursor, stopAt time.Time) (*replay, error) {
 	queue, err := svc.freshQueue(ctx, q.Queue)
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cur
 	defer memory.Close()
 	s.bytesMax = memory.Limit
 	limit := quota{pageSize(&q), memory.Limit}
-	r := &replay{Service: svc, results: []queentype.Replayed{}, passed: limit, tried: limit}
+	r := &replay{DeadLetterQueue: svc, results: []queentype.Replayed{}, passed: limit, tried: limit}
 	late := func() bool { return ctx.Err() != nil || !stopAt.IsZero() && time.Now().After(stopAt) }
 	skip := q.Skip
 	for size := limit.letters; !s.done && r.rest == (cursor{}); size = DeadLettersMax {
@@ -95,7 +95,7 @@ func (svc *Service) runReplay(ctx context.Context, q queentype.DeadQuery, at cur
 }
 
 // freshQueue resolves a queue with its current options, which another broker may have changed.
-func (svc *Service) freshQueue(ctx context.Context, name string) (*catalog.Queue, error) {
+func (svc *DeadLetterQueue) freshQueue(ctx context.Context, name string) (*catalog.Queue, error) {
 	if err := svc.catalog.ReloadNamed(ctx, name); err != nil {
 		return nil, err
 	}

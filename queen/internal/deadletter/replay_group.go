@@ -11,7 +11,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -58,7 +57,7 @@ func (r *replay) batch(ctx context.Context, letters []queentype.DeadLetter) []er
 	byGroup := map[string][]int{}
 	for i := range n {
 		l := &letters[i]
-		errs[i] = private.DeadLetterOf(l).LoadErr
+		errs[i] = l.LoadErr
 		if errs[i] == nil && l.Lost {
 			errs[i] = errLost
 		}

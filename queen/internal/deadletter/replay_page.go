@@ -30,9 +30,9 @@ func parseCursor(text string) (c cursor, _ error) {
 }
 
 // ReplayDeadLetterPage is ReplayDeadLetters from a cursor, which is empty or the previous page's Next.
-// The pages visit each dead letter that existed at the first call once. A page ends early if the
-// deadline of ctx is near.
-func (svc *Service) ReplayDeadLetterPage(ctx context.Context, q queentype.DeadQuery, from string) (queentype.ReplayPage, error) {
+// It also counts the dead letters that remain. The pages visit each dead letter that existed at the
+// first call once, so they end even if messages fail again. A page ends early if the deadline of ctx is near.
+func (svc *DeadLetterQueue) ReplayDeadLetterPage(ctx context.Context, q queentype.DeadQuery, from string) (queentype.ReplayPage, error) {
 	at, err := parseCursor(from)
 	if err != nil {
 		return queentype.ReplayPage{}, err
@@ -60,7 +60,7 @@ func (svc *Service) ReplayDeadLetterPage(ctx context.Context, q queentype.DeadQu
 }
 
 // scanFrom starts a scan of the cursor's range. The zero cursor covers the dead letters that exist now.
-func (svc *Service) scanFrom(ctx context.Context, q queentype.DeadQuery, at cursor) (*scan, error) {
+func (svc *DeadLetterQueue) scanFrom(ctx context.Context, q queentype.DeadQuery, at cursor) (*scan, error) {
 	f, err := svc.deadFilter(ctx, q)
 	if err != nil {
 		return nil, err

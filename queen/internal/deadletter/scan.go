@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -12,7 +11,7 @@ import (
 // scan reads the dead letters of a query in pages, oldest first. It continues by id, so it returns
 // none twice, and a page costs the same however many dead letters the queue has.
 type scan struct {
-	svc      *Service
+	svc      *DeadLetterQueue
 	query    queentype.DeadQuery
 	filter   store.DeadFilter // AfterID is the last dead letter that was read
 	bytesMax int              // of a page
@@ -38,7 +37,7 @@ func (s *scan) next(ctx context.Context, limit int) ([]queentype.DeadLetter, err
 		s.filter.AfterID = rows[read-1].ID
 	}
 	for i := range letters {
-		if err := private.DeadLetterOf(&letters[i]).LoadErr; err != nil && s.query.TransactionID != nil {
+		if err := letters[i].LoadErr; err != nil && s.query.TransactionID != nil {
 			return nil, err // it may be a match
 		}
 	}

@@ -10,10 +10,10 @@ import (
 
 // Config configures a Service.
 type Config struct {
-	DB      *store.DB        // runs the SQL calls
-	Retrier *dbcall.Retrier  // retries calls whose outcome is unknown
-	Catalog *catalog.Catalog // resolves queues and partitions
-	Shares  *share.Service   // caches the state of unordered groups and share groups
+	DB      *store.DB          // runs the SQL calls
+	Retrier *dbcall.Retrier    // retries calls whose outcome is unknown
+	Catalog *catalog.Catalog   // resolves queues and partitions
+	Shares  *share.RecordLocks // caches the state of unordered groups and share groups
 
 	// OnReplay reports that a group has messages available in a partition again.
 	OnReplay func(group string, p *catalog.Partition)
@@ -21,19 +21,19 @@ type Config struct {
 	Responses *reader.ResponseBudget // limits the pages of a list or replay
 }
 
-// Service manages dead letters.
-type Service struct {
+// DeadLetterQueue manages dead letters.
+type DeadLetterQueue struct {
 	db        *store.DB
 	retrier   *dbcall.Retrier
 	catalog   *catalog.Catalog
-	shares    *share.Service
+	shares    *share.RecordLocks
 	responses *reader.ResponseBudget
 	onReplay  func(group string, p *catalog.Partition)
 }
 
 // New returns a Service. It starts no goroutines.
-func New(cfg Config) *Service {
-	return &Service{
+func New(cfg Config) *DeadLetterQueue {
+	return &DeadLetterQueue{
 		db:        cfg.DB,
 		retrier:   cfg.Retrier,
 		catalog:   cfg.Catalog,

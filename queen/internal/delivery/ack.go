@@ -17,7 +17,7 @@ import (
 
 // Ack returns one result per ack, in order. All acks share one idempotent SQL call, which
 // is retried until its outcome is known. Each cursor succeeds or fails independently.
-func (svc *Service) Ack(ctx context.Context, acks []queentype.Ack) []queentype.Acked {
+func (svc *Leases) Ack(ctx context.Context, acks []queentype.Ack) []queentype.Acked {
 	out := make([]queentype.Acked, len(acks))
 	cursors := svc.ResolveAcks(ctx, acks, out)
 	svc.confirmUnresolvable(ctx, out)
@@ -27,7 +27,7 @@ func (svc *Service) Ack(ctx context.Context, acks []queentype.Ack) []queentype.A
 }
 
 // applyAll stores resolved acks and writes their results to out.
-func (svc *Service) applyAll(ctx context.Context, cursors []CursorAcks, out []queentype.Acked) {
+func (svc *Leases) applyAll(ctx context.Context, cursors []CursorAcks, out []queentype.Acked) {
 	for len(cursors) > 0 {
 		cursors = svc.applyAcks(ctx, cursors, out)
 	}
@@ -35,7 +35,7 @@ func (svc *Service) applyAll(ctx context.Context, cursors []CursorAcks, out []qu
 
 // applyAcks stores acks and writes their results to out. It returns the acks of unordered
 // groups that were refused only because of another message in the request.
-func (svc *Service) applyAcks(ctx context.Context, cursors []CursorAcks, out []queentype.Acked) (again []CursorAcks) {
+func (svc *Leases) applyAcks(ctx context.Context, cursors []CursorAcks, out []queentype.Acked) (again []CursorAcks) {
 	rows := make([]store.CursorAck, len(cursors))
 	for i := range cursors {
 		rows[i] = cursors[i].CursorAck
@@ -76,7 +76,7 @@ func (svc *Service) applyAcks(ctx context.Context, cursors []CursorAcks, out []q
 
 // confirmUnresolvable replaces ErrUnresolvable with a retriable error while PostgreSQL's standby is missing. The
 // earlier ack that completed the message could still be lost in a failover.
-func (svc *Service) confirmUnresolvable(ctx context.Context, out []queentype.Acked) {
+func (svc *Leases) confirmUnresolvable(ctx context.Context, out []queentype.Acked) {
 	unresolvable := func(a queentype.Acked) bool { return errors.Is(a.Err, model.ErrUnresolvable) }
 	if !slices.ContainsFunc(out, unresolvable) {
 		return
@@ -91,7 +91,7 @@ func (svc *Service) confirmUnresolvable(ctx context.Context, out []queentype.Ack
 }
 
 // ackUntilKnown applies acks in lock order and reports ended leases to the ready set.
-func (svc *Service) ackUntilKnown(ctx context.Context, acks []store.CursorAck) ([]store.Acked, error) {
+func (svc *Leases) ackUntilKnown(ctx context.Context, acks []store.CursorAck) ([]store.Acked, error) {
 	order := make([]int, len(acks))
 	for i := range order {
 		order[i] = i
@@ -120,7 +120,7 @@ func (svc *Service) ackUntilKnown(ctx context.Context, acks []store.CursorAck) (
 }
 
 // storeAcks runs the SQL call for sorted acks until its outcome is known.
-func (svc *Service) storeAcks(ctx context.Context, acks []store.CursorAck) (results []store.Acked, err error) {
+func (svc *Leases) storeAcks(ctx context.Context, acks []store.CursorAck) (results []store.Acked, err error) {
 	if fast := svc.fastAckOf(&acks[0]); len(acks) == 1 && fast != nil {
 		svc.sendFast(ctx, fast)
 		decided := svc.recordFastAck(fast)
@@ -143,7 +143,7 @@ func (svc *Service) storeAcks(ctx context.Context, acks []store.CursorAck) (resu
 }
 
 // LeaseEnded tells the ready set that a group's lease on a partition has ended.
-func (svc *Service) LeaseEnded(group string, partition int64, v store.Acked) {
+func (svc *Leases) LeaseEnded(group string, partition int64, v store.Acked) {
 	if v.Unordered {
 		svc.returned(group, partition)
 		return
@@ -152,7 +152,7 @@ func (svc *Service) LeaseEnded(group string, partition int64, v store.Acked) {
 }
 
 // Settled tells the ready set that a group has acknowledged messages.
-func (svc *Service) Settled(group string) { svc.readySet.OnSettled(group) }
+func (svc *Leases) Settled(group string) { svc.readySet.OnSettled(group) }
 
 // AckError translates the store's rejection of an ack into a public error.
 func AckError(c *store.CursorAck, err error) error {

@@ -15,7 +15,7 @@ import (
 // resolveCanceled resolves the acks of jobs that were canceled while they were leased. The lease no longer holds those
 // jobs, but SQL must still see their acks. missing lists the unresolved indexes of offsets, and the result lists the
 // indexes that remain unresolved.
-func (svc *Service) resolveCanceled(ctx context.Context, k ackKey, acks []queentype.Ack, index []int, offsets []int64, missing []int) ([]int, error) {
+func (svc *Leases) resolveCanceled(ctx context.Context, k ackKey, acks []queentype.Ack, index []int, offsets []int64, missing []int) ([]int, error) {
 	if len(missing) == 0 {
 		return missing, nil
 	}
@@ -41,7 +41,7 @@ var receiptsAmong = store.Query[receiptsQuery, int64]("receipts_among")
 
 // endedResults returns the result of each ack that had no effect, because its job had left the lease. The ack succeeds if an
 // SQL transaction has completed the job. Otherwise the job was canceled.
-func (svc *Service) endedResults(ctx context.Context, c *CursorAcks, offsets []int64) map[int64]error {
+func (svc *Leases) endedResults(ctx context.Context, c *CursorAcks, offsets []int64) map[int64]error {
 	if len(offsets) == 0 {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 // resolveRemoved resolves the missing ids of a lease whose messages were deleted before this broker read the batch.
 // A message's entry in the id index usually outlives the message. Only an offset that the lease holds, and for
 // which the log has no message, is accepted.
-func (svc *Service) resolveRemoved(ctx context.Context, k ackKey, batch *leasedBatch, ids [][]byte, offsets []int64, missing []int) error {
+func (svc *Leases) resolveRemoved(ctx context.Context, k ackKey, batch *leasedBatch, ids [][]byte, offsets []int64, missing []int) error {
 	ranges, err := svc.awaitedRanges(ctx, k)
 	if err != nil {
 		return err

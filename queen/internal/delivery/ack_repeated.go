@@ -14,7 +14,7 @@ import (
 // acceptRepeated makes completing a message idempotent for unordered groups. It clears the error of a refused ack with
 // the status completed, if the ack's lease received the message and the message is already completed. A transaction
 // must not do this, because its pushes would be stored twice.
-func (svc *Service) acceptRepeated(ctx context.Context, acks []queentype.Ack, out []queentype.Acked) {
+func (svc *Leases) acceptRepeated(ctx context.Context, acks []queentype.Ack, out []queentype.Acked) {
 	var refused map[ackKey][]int
 	for i := range acks {
 		a, err := &acks[i], out[i].Err
@@ -41,7 +41,7 @@ func (svc *Service) acceptRepeated(ctx context.Context, acks []queentype.Ack, ou
 }
 
 // completedAmong returns the elements of index whose messages are completed.
-func (svc *Service) completedAmong(ctx context.Context, k ackKey, acks []queentype.Ack, index []int) (completed []int, err error) {
+func (svc *Leases) completedAmong(ctx context.Context, k ackKey, acks []queentype.Ack, index []int) (completed []int, err error) {
 	done, err := svc.db.CompletedOffsets(ctx, k.group, k.partition, k.lease)
 	if len(done) == 0 {
 		return nil, dbcall.Wrap("ack", err)

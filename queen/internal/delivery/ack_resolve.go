@@ -40,7 +40,7 @@ type CursorAcks struct {
 
 // ResolveAcks validates acks, resolves their offsets and groups them by cursor. It writes
 // the errors of rejected acks to out.
-func (svc *Service) ResolveAcks(ctx context.Context, acks []queentype.Ack, out []queentype.Acked) []CursorAcks {
+func (svc *Leases) ResolveAcks(ctx context.Context, acks []queentype.Ack, out []queentype.Acked) []CursorAcks {
 	byKey := map[ackKey][]int{}
 	var order []ackKey
 	for i, a := range acks {
@@ -131,7 +131,7 @@ const (
 )
 
 // resolve maps acknowledged ids to the offsets that their lease has delivered.
-func (svc *Service) resolve(ctx context.Context, k ackKey, acks []queentype.Ack, index []int) (offsets []int64, err error) {
+func (svc *Leases) resolve(ctx context.Context, k ackKey, acks []queentype.Ack, index []int) (offsets []int64, err error) {
 	batch, cached := svc.leases.get(leaseKey{k.lease, k.partition})
 	if !cached {
 		batch, err = svc.readLease(ctx, k)
@@ -168,7 +168,7 @@ func (svc *Service) resolve(ctx context.Context, k ackKey, acks []queentype.Ack,
 
 // lookUpIDs searches the stored id index. For each n in missing, it sets offsets[n] to the first offset of ids[n] that
 // is at least from, or to unknownID.
-func (svc *Service) lookUpIDs(ctx context.Context, partition, from int64, ids [][]byte, offsets []int64, missing []int) error {
+func (svc *Leases) lookUpIDs(ctx context.Context, partition, from int64, ids [][]byte, offsets []int64, missing []int) error {
 	hashes := make([][16]byte, len(missing))
 	uids := make([]store.UID, 0, len(missing))
 	uidOf := make([]int, 0, len(missing))
@@ -197,7 +197,7 @@ func (svc *Service) lookUpIDs(ctx context.Context, partition, from int64, ids []
 
 // readLease reads the batch of an uncached lease from the log and the dead letters. The batch is the zero value if the
 // lease no longer accepts acks.
-func (svc *Service) readLease(ctx context.Context, k ackKey) (leasedBatch, error) {
+func (svc *Leases) readLease(ctx context.Context, k ackKey) (leasedBatch, error) {
 	ranges, err := svc.awaitedRanges(ctx, k)
 	if len(ranges) == 0 {
 		return leasedBatch{}, dbcall.Wrap("resolve ids", err)
@@ -228,7 +228,7 @@ var leasedSpans = store.Query[leasedSpanQuery, offsetSpan]("leased_spans")
 
 // awaitedRanges returns the ascending ranges of offsets for which a lease may still send acks. They include the jobs
 // that were canceled under it.
-func (svc *Service) awaitedRanges(ctx context.Context, k ackKey) (ranges [][2]int64, _ error) {
+func (svc *Leases) awaitedRanges(ctx context.Context, k ackKey) (ranges [][2]int64, _ error) {
 	if store.IsUnorderedLease(k.lease) {
 		return svc.db.AwaitedRanges(ctx, k.group, k.partition, k.lease)
 	}

@@ -34,7 +34,7 @@ func offsetsOf(got []queentype.Popped, holes map[int64][]int64) map[int64][]int6
 //
 // If the ack failed after a last permitted delivery was counted, all batches are kept and the ack is retried in the
 // background. An undo might come only after another broker has dead-lettered a message that was never sent.
-func (svc *Service) KeepCompleted(ctx context.Context, h *Handover, got []queentype.Popped, partitions []int64, ackErr error) ([]queentype.Popped, error) {
+func (svc *Leases) KeepCompleted(ctx context.Context, h *Handover, got []queentype.Popped, partitions []int64, ackErr error) ([]queentype.Popped, error) {
 	if ackErr != nil && h.counted && share.MaySend(ctx, true) {
 		svc.undos.Add(h.Group, svc.ackCall(h.acks()))
 		return got, nil
@@ -46,7 +46,7 @@ func (svc *Service) KeepCompleted(ctx context.Context, h *Handover, got []queent
 }
 
 // ackCall returns an idempotent call that makes one attempt to store acks.
-func (svc *Service) ackCall(acks []store.CursorAck) func(context.Context) error {
+func (svc *Leases) ackCall(acks []store.CursorAck) func(context.Context) error {
 	call := uuid.Must(uuid.NewV7())
 	return func(ctx context.Context) error {
 		results, err := svc.db.Ack(ctx, call, acks)
@@ -71,7 +71,7 @@ func (h *Handover) acks() (acks []store.CursorAck) {
 //
 // An ack that is slow or has an unknown outcome may still commit. Complete then returns all partitions, so that the
 // batches are sent before the client gives up. If the ack does not commit, they are delivered again.
-func (svc *Service) Complete(ctx context.Context, h *Handover) ([]int64, error) {
+func (svc *Leases) Complete(ctx context.Context, h *Handover) ([]int64, error) {
 	got, acks := slices.Sorted(maps.Keys(h.AutoAck)), h.acks()
 	var results []store.Acked
 	done := make(chan error, 1)

@@ -22,7 +22,7 @@ type carriedAcks struct {
 
 // carry resolves the acks of a pop. If they form a single fast-path ack, it returns them unsent, to share the commit of
 // the pop's claim. Otherwise it applies them at once and returns nil.
-func (svc *Service) carry(ctx context.Context, acks *queentype.PopAcks) *carriedAcks {
+func (svc *Leases) carry(ctx context.Context, acks *queentype.PopAcks) *carriedAcks {
 	if acks == nil {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (c *carriedAcks) leasedAgain(cursor heldKey) {
 
 // applyCarried stores the results of the carried acks. If no shared commit has decided them, it first sends them in a
 // call of their own. It is idempotent.
-func (svc *Service) applyCarried(ctx context.Context, c *carriedAcks) {
+func (svc *Leases) applyCarried(ctx context.Context, c *carriedAcks) {
 	if c == nil || c.settled {
 		return
 	}

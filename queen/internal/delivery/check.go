@@ -26,7 +26,7 @@ var (
 )
 
 // checkPartitions finds out with one query which of an attempt's partitions have nothing to claim.
-func (svc *Service) checkPartitions(ctx context.Context, p *pop) error {
+func (svc *Leases) checkPartitions(ctx context.Context, p *pop) error {
 	defer svc.readySet.update(p.attempt.End)
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
@@ -53,7 +53,7 @@ func (svc *Service) checkPartitions(ctx context.Context, p *pop) error {
 // sortByLastService sorts partitions by when the group last got messages from them, least recently first. Partitions
 // that never served the group come before all others. The order comes from PostgreSQL, so turns stay fair after a set
 // has been dropped from memory.
-func (svc *Service) sortByLastService(ctx context.Context, group string, parts []*catalog.Partition) ([]*catalog.Partition, error) {
+func (svc *Leases) sortByLastService(ctx context.Context, group string, parts []*catalog.Partition) ([]*catalog.Partition, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	order, err := byLastService(ctx, svc.db, groupPartitions{group, idsOf(parts)})

@@ -21,7 +21,7 @@ import (
 // claim tries to lease up to batch messages for an ordered group from parts, in their order. parts is a subset of
 // r.attempt.Partitions. The SQL call finishes even if the caller cancels, so that its lease is known and can be
 // released.
-func (svc *Service) claim(ctx context.Context, r *pop, parts []*catalog.Partition, batch int) ([]queentype.Popped, error) {
+func (svc *Leases) claim(ctx context.Context, r *pop, parts []*catalog.Partition, batch int) ([]queentype.Popped, error) {
 	held := reservation{svc: svc, group: r.set.key.group, lease: svc.leaseID(r, false), response: r.Room}
 	defer held.scratch.Release()
 	got, holes, err := svc.tryClaim(ctx, r, &held, parts, batch)
@@ -50,7 +50,7 @@ type corruptClaimError struct{ error }
 
 // tryClaim leases, decodes and confirms messages. It releases nothing itself, but keeps held up
 // to date. holes lists the leased offsets without a message, by partition.
-func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation, parts []*catalog.Partition, batch int) (got []queentype.Popped, holes map[int64][]int64, err error) {
+func (svc *Leases) tryClaim(ctx context.Context, r *pop, held *reservation, parts []*catalog.Partition, batch int) (got []queentype.Popped, holes map[int64][]int64, err error) {
 	if err := held.reserveMemory(ctx, reader.DecodedSizeFactor*r.MaxBytes); err != nil {
 		return nil, nil, err
 	}
@@ -114,7 +114,7 @@ func (svc *Service) tryClaim(ctx context.Context, r *pop, held *reservation, par
 // handOver prepares leased batches for the response, and caches their ids for the acks. With AutoAck it completes the
 // batches instead. A forwarded pop only records their offsets, because the client's broker starts that step.
 // counted says that the batches include a last permitted delivery that has been counted.
-func (svc *Service) handOver(ctx context.Context, r *pop, group string, lease uuid.UUID, got []queentype.Popped, holes map[int64][]int64, counted bool) ([]queentype.Popped, error) {
+func (svc *Leases) handOver(ctx context.Context, r *pop, group string, lease uuid.UUID, got []queentype.Popped, holes map[int64][]int64, counted bool) ([]queentype.Popped, error) {
 	if len(got) == 0 {
 		return nil, nil
 	}
@@ -137,7 +137,7 @@ func (svc *Service) handOver(ctx context.Context, r *pop, group string, lease uu
 
 // claimSeparately claims candidates one at a time until one yields messages, so that an
 // unreadable partition does not block the others.
-func (svc *Service) claimSeparately(ctx context.Context, r *pop, parts []*catalog.Partition, batch int, readErr error) ([]queentype.Popped, error) {
+func (svc *Leases) claimSeparately(ctx context.Context, r *pop, parts []*catalog.Partition, batch int, readErr error) ([]queentype.Popped, error) {
 	if len(parts) == 1 {
 		svc.reader.LogUnreadable(parts[0], readErr)
 		svc.skipUnreadable(r, parts[0], readErr)
@@ -154,7 +154,7 @@ func (svc *Service) claimSeparately(ctx context.Context, r *pop, parts []*catalo
 
 // recordClaims reports a claim's results to its attempt. It returns the sorted ids of queues where the group
 // has neither an offset nor a subscription.
-func (svc *Service) recordClaims(a *attempt, parts []*catalog.Partition, result *claimResult) (unknown []int64) {
+func (svc *Leases) recordClaims(a *attempt, parts []*catalog.Partition, result *claimResult) (unknown []int64) {
 	byID := make(map[int64]*catalog.Partition, len(parts))
 	for _, p := range parts {
 		byID[p.ID] = p

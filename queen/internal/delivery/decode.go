@@ -21,7 +21,7 @@ import (
 // decodeClaims decodes the claimed messages. It completes holes, the leased offsets without a message, since no
 // consumer can ack them. With AutoAck it returns the holes of each batch instead, by partition. It skips unreadable
 // partitions, which the caller must release.
-func (svc *Service) decodeClaims(ctx context.Context, r *pop, group string, lease uuid.UUID, parts []*catalog.Partition, result *claimResult,
+func (svc *Leases) decodeClaims(ctx context.Context, r *pop, group string, lease uuid.UUID, parts []*catalog.Partition, result *claimResult,
 	budget *reader.DecodeBudget,
 ) (got []queentype.Popped, batchHoles map[int64][]int64, err error) {
 	var empty []store.CursorAck

@@ -36,7 +36,7 @@ type fastRequest struct {
 
 // commitFast makes one SQL call for the requests that Service.fast has batched. After a lost response it retries only
 // the acks, because storeClaim retries each claim separately under its lease id.
-func (svc *Service) commitFast(ctx context.Context, requests []*fastRequest) {
+func (svc *Leases) commitFast(ctx context.Context, requests []*fastRequest) {
 	var acks []store.RangeAck
 	var claims []store.FastClaim
 	for _, r := range requests {
@@ -78,7 +78,7 @@ func shift[T any](results *[]*T) (first *T) {
 }
 
 // fastAckOf converts an ack for the fast path. It returns nil if the fast path would skip the ack.
-func (svc *Service) fastAckOf(ack *store.CursorAck) *share.FastAck {
+func (svc *Leases) fastAckOf(ack *store.CursorAck) *share.FastAck {
 	if svc.leases.bypassesFastPath(leaseKey{ack.Lease, ack.Partition}) {
 		return nil
 	}
@@ -89,7 +89,7 @@ func (svc *Service) fastAckOf(ack *store.CursorAck) *share.FastAck {
 }
 
 // sendFast sends an ack on the fast path of its kind of group.
-func (svc *Service) sendFast(ctx context.Context, ack *share.FastAck) {
+func (svc *Leases) sendFast(ctx context.Context, ack *share.FastAck) {
 	if store.IsUnorderedLease(ack.Lease) {
 		svc.cfg.Shares.AckFast(ctx, ack)
 	} else {
@@ -99,7 +99,7 @@ func (svc *Service) sendFast(ctx context.Context, ack *share.FastAck) {
 
 // recordFastAck reports whether the fast path has decided an ack. If the ack was skipped, it marks the leased batch so
 // that its later acks go straight to the general call.
-func (svc *Service) recordFastAck(ack *share.FastAck) (decided bool) {
+func (svc *Leases) recordFastAck(ack *share.FastAck) (decided bool) {
 	skipped := ack.Sent && ack.Result == nil && ack.Err == nil
 	if skipped {
 		svc.leases.setBypassFastPath(leaseKey{ack.Lease, ack.Partition})
@@ -117,7 +117,7 @@ type claimResult struct {
 
 // storeClaim runs a claim until its outcome is known. The acks that the pop carries are applied
 // in the same commit or before it.
-func (svc *Service) storeClaim(ctx context.Context, r *pop, req store.ClaimRequest, parts []*catalog.Partition) (out claimResult, err error) {
+func (svc *Leases) storeClaim(ctx context.Context, r *pop, req store.ClaimRequest, parts []*catalog.Partition) (out claimResult, err error) {
 	options := &parts[0].Queue.Desc.Load().Options
 	fast := len(parts) == 1 && req.Batch <= fastBatchMax && options.DelaySeconds == 0 && options.MaxDeliveries != 1 && options.MaxLeased == 0
 	if ack := r.carried.pending(); !fast || ack != nil && store.IsUnorderedLease(ack.Lease) {
@@ -140,7 +140,7 @@ func (svc *Service) storeClaim(ctx context.Context, r *pop, req store.ClaimReque
 }
 
 // claimFast sets out if the fast path grants the claim.
-func (svc *Service) claimFast(ctx context.Context, carried *carriedAcks, p *catalog.Partition, req store.ClaimRequest, out *claimResult) error {
+func (svc *Leases) claimFast(ctx context.Context, carried *carriedAcks, p *catalog.Partition, req store.ClaimRequest, out *claimResult) error {
 	cursor := heldKey{req.Group, req.Partitions[0]}
 	held := svc.heldSegments.get(cursor)
 	r := &fastRequest{ack: carried.pending(), claim: &store.FastClaim{ClaimRequest: req, Held: held.version()}}

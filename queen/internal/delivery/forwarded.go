@@ -45,7 +45,7 @@ type Handover struct {
 }
 
 // leaseID returns the id for a pop's next claim.
-func (svc *Service) leaseID(p *pop, unordered bool) (id uuid.UUID) {
+func (svc *Leases) leaseID(p *pop, unordered bool) (id uuid.UUID) {
 	switch {
 	case p.leases != nil && p.claims < math.MaxUint16:
 		id = p.leases.Ordered
@@ -66,7 +66,7 @@ var leasesOfPop = store.Query[struct{ First []uuid.UUID }, uuid.UUID]("leases_of
 
 // Abandon undoes the leases of a forwarded pop whose reply was lost. It repeats that twice in the background, because a
 // claim that was still in flight may commit later.
-func (svc *Service) Abandon(ctx context.Context, ids LeaseIDs) {
+func (svc *Leases) Abandon(ctx context.Context, ids LeaseIDs) {
 	undo := func(ctx context.Context) error {
 		leases, err := leasesOfPop(ctx, svc.db, struct{ First []uuid.UUID }{[]uuid.UUID{ids.Ordered, ids.Unordered}})
 		for _, lease := range leases {
@@ -82,7 +82,7 @@ func (svc *Service) Abandon(ctx context.Context, ids LeaseIDs) {
 
 // Confirm counts a last permitted delivery, if there is one, and returns the batches to send. If there are none,
 // the caller must release the lease.
-func (svc *Service) Confirm(ctx context.Context, h *Handover, got []queentype.Popped) (send []queentype.Popped, err error) {
+func (svc *Leases) Confirm(ctx context.Context, h *Handover, got []queentype.Popped) (send []queentype.Popped, err error) {
 	counted := false
 	switch {
 	case h.LastOrdered:

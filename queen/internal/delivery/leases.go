@@ -19,7 +19,7 @@ import (
 
 // Extend makes a live lease last at least the given time from now; 0 means its original
 // duration. An ended lease is not an error and reports zero partitions.
-func (svc *Service) Extend(ctx context.Context, lease uuid.UUID, by time.Duration) (x queentype.Extended, err error) {
+func (svc *Leases) Extend(ctx context.Context, lease uuid.UUID, by time.Duration) (x queentype.Extended, err error) {
 	if by < 0 || by > model.LeaseMax {
 		return x, fmt.Errorf("%w: a lease extension must be between 0 and %v", model.ErrInvalidRequest, model.LeaseMax)
 	}
@@ -32,10 +32,10 @@ func (svc *Service) Extend(ctx context.Context, lease uuid.UUID, by time.Duratio
 
 // Release undoes a lease whose messages never reached the consumer. If the database is
 // unreachable, it is retried in the background.
-func (svc *Service) Release(ctx context.Context, lease uuid.UUID) { svc.release(ctx, "", lease, nil) }
+func (svc *Leases) Release(ctx context.Context, lease uuid.UUID) { svc.release(ctx, "", lease, nil) }
 
 // release undoes a lease, except in the partitions that have a batch in keep.
-func (svc *Service) release(ctx context.Context, group string, lease uuid.UUID, keep []queentype.Popped) {
+func (svc *Leases) release(ctx context.Context, group string, lease uuid.UUID, keep []queentype.Popped) {
 	var kept []int64
 	for i := range keep {
 		kept = append(kept, keep[i].PartitionID)
@@ -43,7 +43,7 @@ func (svc *Service) release(ctx context.Context, group string, lease uuid.UUID, 
 	svc.undos.Do(ctx, group, svc.undoCall(lease, kept))
 }
 
-func (svc *Service) undoCall(lease uuid.UUID, kept []int64) func(context.Context) error {
+func (svc *Leases) undoCall(lease uuid.UUID, kept []int64) func(context.Context) error {
 	return func(ctx context.Context) error {
 		group, partitions, err := svc.db.UndoLease(ctx, lease, kept)
 		for _, id := range partitions {
@@ -56,7 +56,7 @@ func (svc *Service) undoCall(lease uuid.UUID, kept []int64) func(context.Context
 // confirm is the last step before an ordered group's batches are sent. It returns the batches that the lease still
 // holds. It needs a commit only to count a last permitted delivery, or to renew the lease after a slow claim. counted
 // reports that a last delivery may have been counted.
-func (svc *Service) confirm(ctx context.Context, p *pop, group string, lease uuid.UUID, requested time.Time, claims []store.Claim, got []queentype.Popped) (send []queentype.Popped, counted bool, err error) {
+func (svc *Leases) confirm(ctx context.Context, p *pop, group string, lease uuid.UUID, requested time.Time, claims []store.Claim, got []queentype.Popped) (send []queentype.Popped, counted bool, err error) {
 	needed := func(c store.Claim) bool { return c.Uncounted || share.NeedsRenewal(requested, c.Left) }
 	if len(got) == 0 || !slices.ContainsFunc(claims, needed) {
 		return got, false, nil
@@ -72,7 +72,7 @@ func (svc *Service) confirm(ctx context.Context, p *pop, group string, lease uui
 
 // confirmLease renews a lease in PostgreSQL, and counts its last permitted delivery if last is set. Its results are
 // those of confirm.
-func (svc *Service) confirmLease(ctx context.Context, group string, lease uuid.UUID, last bool, got []queentype.Popped) (send []queentype.Popped, counted bool, err error) {
+func (svc *Leases) confirmLease(ctx context.Context, group string, lease uuid.UUID, last bool, got []queentype.Popped) (send []queentype.Popped, counted bool, err error) {
 	// After an outage, the claim's delivery counts may include attempts that were never sent. Undo those first.
 	svc.undos.Await(ctx, group)
 	if ctx.Err() != nil {

@@ -53,7 +53,7 @@ type pop struct {
 // Pop leases one batch from each of up to r.Partitions partitions, under a single lease.
 // It waits up to r.Wait without holding a database connection, and returns no batches on
 // timeout. A missing queue counts as empty. A canceled caller gets no lease.
-func (svc *Service) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
+func (svc *Leases) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
 	got, _, err := svc.PopFrom(ctx, ctx, r, Origin{})
 	return got, err
 }
@@ -61,7 +61,7 @@ func (svc *Service) Pop(ctx context.Context, r queentype.PopRequest) ([]queentyp
 // PopFrom is Pop for a request that may have been at another broker. It returns a Handover if o.Leases is set. The
 // context waits governs only the wait for messages, and must end no later than ctx. Ending it earlier interrupts no SQL
 // call.
-func (svc *Service) PopFrom(ctx, waits context.Context, r queentype.PopRequest, o Origin) ([]queentype.Popped, *Handover, error) {
+func (svc *Leases) PopFrom(ctx, waits context.Context, r queentype.PopRequest, o Origin) ([]queentype.Popped, *Handover, error) {
 	p := &pop{PopRequest: r, arrived: time.Now(), waits: waits, ageOnArrival: o.Age, leases: o.Leases}
 	if o.Leases != nil {
 		p.handover = &Handover{}
@@ -70,7 +70,7 @@ func (svc *Service) PopFrom(ctx, waits context.Context, r queentype.PopRequest, 
 	return got, p.handover, err
 }
 
-func (svc *Service) runPop(ctx context.Context, p *pop) (got []queentype.Popped, err error) {
+func (svc *Leases) runPop(ctx context.Context, p *pop) (got []queentype.Popped, err error) {
 	r := &p.PopRequest
 	key, err := popKeyOf(r)
 	if err != nil {
@@ -109,7 +109,7 @@ func (svc *Service) runPop(ctx context.Context, p *pop) (got []queentype.Popped,
 }
 
 // runSteps runs the steps that the scheduler chooses, until the pop has messages, fails or must respond without any.
-func (svc *Service) runSteps(ctx context.Context, p *pop) (got []queentype.Popped, err error) {
+func (svc *Leases) runSteps(ctx context.Context, p *pop) (got []queentype.Popped, err error) {
 	leasing := model.WithLoadWait(ctx)
 	for stopping := false; err == nil && len(got) == 0 && !stopping && !p.overdue; {
 		if ctx.Err() != nil {
@@ -140,7 +140,7 @@ func (svc *Service) runSteps(ctx context.Context, p *pop) (got []queentype.Poppe
 }
 
 // lease leases from the attempt's partitions in the way that the group's kind requires.
-func (svc *Service) lease(ctx context.Context, p *pop) ([]queentype.Popped, error) {
+func (svc *Leases) lease(ctx context.Context, p *pop) ([]queentype.Popped, error) {
 	defer svc.readySet.update(p.attempt.End)
 	if p.attempt.Unordered {
 		return svc.leaseUnordered(ctx, p)
@@ -149,7 +149,7 @@ func (svc *Service) lease(ctx context.Context, p *pop) ([]queentype.Popped, erro
 }
 
 // wait waits until a parked pop is woken, for at most d. stopping means that the broker is shutting down.
-func (svc *Service) wait(p *pop, d time.Duration) (stopping bool, err error) {
+func (svc *Leases) wait(p *pop, d time.Duration) (stopping bool, err error) {
 	svc.watch(p.set)
 	woken, err := svc.reader.Await(p.waits, p.steps.Wake(), d)
 	if err != nil || !woken && svc.reader.Stopping() {
@@ -210,7 +210,7 @@ func (rs *ReadySet) takeYield(s *popSet) bool {
 
 // skipUnreadable makes a pop continue without a partition that it could not read. The pop fails with err only if no
 // other partition has messages. A partition that is still loading is not an error.
-func (svc *Service) skipUnreadable(p *pop, partition *catalog.Partition, err error) {
+func (svc *Leases) skipUnreadable(p *pop, partition *catalog.Partition, err error) {
 	loading := errors.Is(err, model.ErrLoading)
 	if !loading {
 		p.readErr = cmp.Or(p.readErr, err)

@@ -11,7 +11,7 @@ import (
 // reservation tracks the resources of one claim: a lease and response memory. The claim records how much of each goes
 // into the response, and release frees the rest.
 type reservation struct {
-	svc   *Service
+	svc   *Leases
 	group string
 
 	lease      uuid.UUID

@@ -32,7 +32,7 @@ type queuePage struct {
 
 // scan adds the next page of each set's claimable partitions to the ready set, and returns its estimated
 // cost. A scan's first page also subscribes the group where needed.
-func (svc *Service) scan(ctx context.Context, sets []*popSet) (cost time.Duration, err error) {
+func (svc *Leases) scan(ctx context.Context, sets []*popSet) (cost time.Duration, err error) {
 	began := time.Now()
 	pages, err := svc.startPages(ctx, sets)
 	if err != nil {
@@ -73,7 +73,7 @@ func (svc *Service) scan(ctx context.Context, sets []*popSet) (cost time.Duratio
 }
 
 // startPages returns where each set's scan continues, or starts a new one.
-func (svc *Service) startPages(ctx context.Context, sets []*popSet) (pages []*setPage, err error) {
+func (svc *Leases) startPages(ctx context.Context, sets []*popSet) (pages []*setPage, err error) {
 	start := scanStart{at: time.Now(), catalogVersion: svc.catalog.SeenVersion.Load()}
 	var starting []*popSet
 	svc.readySet.mu.Lock()
@@ -109,7 +109,7 @@ func (svc *Service) startPages(ctx context.Context, sets []*popSet) (pages []*se
 }
 
 // readPages reads a page for each element of query with one SQL call, and records where each scan continues.
-func (svc *Service) readPages(ctx context.Context, query []queuePage) error {
+func (svc *Leases) readPages(ctx context.Context, query []queuePage) error {
 	selections, cursors := make([]store.Selection, len(query)), make([]store.ScanCursor, len(query))
 	for i, q := range query {
 		selections[i], cursors[i] = store.Selection{Queue: q.queue.ID, Partition: q.set.key.partition, Group: q.set.key.group}, q.cursor

@@ -30,7 +30,7 @@ const (
 )
 
 // scanInterval returns the base scan interval for parked pops.
-func (svc *Service) scanInterval() time.Duration {
+func (svc *Leases) scanInterval() time.Duration {
 	if svc.brokers.Alone() {
 		return scanIntervalAlone
 	}
@@ -39,7 +39,7 @@ func (svc *Service) scanInterval() time.Duration {
 
 // Run makes partitions ready when their leases or delays end, scans on behalf of parked pops and drops idle sets, until
 // ctx ends. It sleeps while there are no sets.
-func (svc *Service) Run(ctx context.Context) {
+func (svc *Leases) Run(ctx context.Context) {
 	failed := dbcall.ErrorLogger(svc.log, "scan for messages to pop")
 	var lastCheck time.Time // last check for due sets
 	var next time.Time      // earliest start of the next scan
@@ -108,7 +108,7 @@ func (rs *ReadySet) Scanning() (groups []store.GroupQueue) {
 }
 
 // scanFor reads the next page of a scan for a pop, and tells the scheduler if the scan is complete.
-func (svc *Service) scanFor(ctx context.Context, p *pop) error {
+func (svc *Leases) scanFor(ctx context.Context, p *pop) error {
 	complete, err := svc.scanShared(ctx, p.set, p.arrived)
 	if complete {
 		p.steps.Scanned()
@@ -119,7 +119,7 @@ func (svc *Service) scanFor(ctx context.Context, p *pop) error {
 // scanShared reads the next page of a scan for one set. All pops that arrived before a scan began share that scan. It
 // reports whether the set is up to date for a pop that arrived at the given time: either such a scan is complete, or
 // none is needed.
-func (svc *Service) scanShared(ctx context.Context, s *popSet, arrived time.Time) (bool, error) {
+func (svc *Leases) scanShared(ctx context.Context, s *popSet, arrived time.Time) (bool, error) {
 	if known, err := svc.canSkipScan(ctx, s); known || err != nil {
 		return known, err
 	}
@@ -150,7 +150,7 @@ func (s *popSet) share(ctx context.Context, done func() bool, work func() error)
 
 // canSkipScan reports whether a scan can be skipped: the last one is recent and no other
 // broker has run since. This check reads only one row.
-func (svc *Service) canSkipScan(ctx context.Context, s *popSet) (bool, error) {
+func (svc *Leases) canSkipScan(ctx context.Context, s *popSet) (bool, error) {
 	svc.readySet.mu.Lock()
 	scans := s.scans.summary()
 	was, recent := s.scans.complete.sole, s.turns.Complete(scans) && time.Since(scans.Began) < scans.Interval(scanIntervalAlone)
@@ -163,7 +163,7 @@ func (svc *Service) canSkipScan(ctx context.Context, s *popSet) (bool, error) {
 }
 
 // prepareSets resolves the queues of sets and subscribes the groups there.
-func (svc *Service) prepareSets(ctx context.Context, sets []*popSet) error {
+func (svc *Leases) prepareSets(ctx context.Context, sets []*popSet) error {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	began := time.Now()
@@ -177,7 +177,7 @@ func (svc *Service) prepareSets(ctx context.Context, sets []*popSet) error {
 }
 
 // selectQueues resolves each set's queues by name or by label.
-func (svc *Service) selectQueues(ctx context.Context, sets []*popSet) error {
+func (svc *Leases) selectQueues(ctx context.Context, sets []*popSet) error {
 	var refs []queentype.QueueRef
 	var named []*popSet
 	var all []queentype.Queue
@@ -199,13 +199,13 @@ func (svc *Service) selectQueues(ctx context.Context, sets []*popSet) error {
 				labelled = append(labelled, queentype.QueueRef{Name: q.Name})
 			}
 		}
-		queues, err := svc.catalog.Queues(ctx, labelled)
+		queues, err := svc.catalog.LookUp(ctx, labelled)
 		if err != nil {
 			return err
 		}
 		svc.readySet.setQueues(s, queues)
 	}
-	queues, err := svc.catalog.Queues(ctx, refs)
+	queues, err := svc.catalog.LookUp(ctx, refs)
 	if err != nil {
 		return err
 	}

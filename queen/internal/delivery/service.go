@@ -1,13 +1,18 @@
 package delivery
 
 import (
+	"context"
+	"errors"
 	"log/slog"
 	"time"
+
+	"github.com/google/uuid"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/groupcommit"
+	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
 	"queenmq/store"
@@ -23,14 +28,14 @@ type Config struct {
 	ResponseBudget *reader.ResponseBudget   // limits the memory held by responses
 	ReadySet       *ReadySet                // suggests partitions to claim
 	Reader         *reader.Reader           // reads and watches the log
-	Shares         *share.Service           // leases messages to unordered groups
+	Shares         *share.RecordLocks       // leases messages to unordered groups
 	OnConsume      func(*catalog.Partition) // reports that an ordered group has leased messages
 
 	CallTimeout time.Duration // limits one SQL call
 }
 
-// Service serves pops and acks.
-type Service struct {
+// Leases serves pops and acks.
+type Leases struct {
 	cfg            Config
 	db             *store.DB
 	log            *slog.Logger
@@ -48,8 +53,8 @@ type Service struct {
 }
 
 // New returns a Service. It starts no goroutines.
-func New(cfg Config) *Service {
-	svc := &Service{
+func New(cfg Config) *Leases {
+	svc := &Leases{
 		cfg:            cfg,
 		db:             cfg.DB,
 		log:            cfg.Log,
@@ -64,4 +69,13 @@ func New(cfg Config) *Service {
 	}
 	svc.fast = groupcommit.New(svc.commitFast)
 	return svc
+}
+
+// LeaseScope returns the group and the partition ids of a lease. An unknown lease has none.
+func (svc *Leases) LeaseScope(ctx context.Context, lease uuid.UUID) (group string, partitions []int64, err error) {
+	row, err := svc.db.Lease(ctx, lease)
+	if errors.Is(err, store.ErrNotFound) {
+		return "", nil, nil
+	}
+	return model.DisplayGroup(row.Group), row.Partitions, dbcall.Wrap("find lease", err)
 }

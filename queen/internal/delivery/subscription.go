@@ -82,7 +82,7 @@ func (rs *ReadySet) startOf(s *popSet) (start store.Subscription, popping bool) 
 }
 
 // subscribeShared subscribes a set's group, unless a check has begun since the pop arrived.
-func (svc *Service) subscribeShared(ctx context.Context, s *popSet, arrived time.Time) error {
+func (svc *Leases) subscribeShared(ctx context.Context, s *popSet, arrived time.Time) error {
 	return s.share(ctx, func() bool { return svc.readySet.checkedSince(s, arrived) }, func() error { return svc.prepareSets(ctx, []*popSet{s}) })
 }
 
@@ -107,7 +107,7 @@ func (rs *ReadySet) checkedSince(s *popSet, t time.Time) bool {
 
 // subscribe looks up the subscriptions of all sets in one query, and stores the missing ones. began
 // is when the sets' queues were resolved.
-func (svc *Service) subscribe(ctx context.Context, sets []*popSet, began time.Time) (err error) {
+func (svc *Leases) subscribe(ctx context.Context, sets []*popSet, began time.Time) (err error) {
 	checks := make([]store.SubscriptionCheck, len(sets))
 	for i, s := range sets {
 		c := &checks[i]
@@ -149,14 +149,14 @@ func (k *popKey) acceptsAll(kinds []store.GroupKind) bool {
 }
 
 // storeSubscriptions subscribes a set's group and returns its kind in each queue.
-func (svc *Service) storeSubscriptions(ctx context.Context, s *popSet, queues []int64, start store.Subscription) ([]store.GroupKind, error) {
+func (svc *Leases) storeSubscriptions(ctx context.Context, s *popSet, queues []int64, start store.Subscription) ([]store.GroupKind, error) {
 	defer svc.readySet.needScan(s) // a new group may have messages in any partition
 	kinds, err := svc.db.SubscribeAs(ctx, queues, s.key.group, start, s.key.kind())
 	return kinds, dbcall.Wrap("subscribe", err)
 }
 
 // subscribeTo subscribes a set's group to queues in which a claim did not find it with the expected kind.
-func (svc *Service) subscribeTo(ctx context.Context, s *popSet, queues []int64) error {
+func (svc *Leases) subscribeTo(ctx context.Context, s *popSet, queues []int64) error {
 	began := time.Now()
 	start, _ := svc.readySet.startOf(s) // the set has a pop, namely the caller
 	kinds, err := svc.storeSubscriptions(ctx, s, queues, start)
@@ -211,7 +211,7 @@ type kindConflict struct {
 
 // checkKind returns ErrGroupType if the group has a kind that the selection does not accept. If that conflict was found
 // before the pop arrived, it queries PostgreSQL again, because the group may have been deleted since.
-func (svc *Service) checkKind(ctx context.Context, s *popSet, arrived time.Time) error {
+func (svc *Leases) checkKind(ctx context.Context, s *popSet, arrived time.Time) error {
 	c := s.subscriptions.conflict.Load()
 	for ; c != nil && c.began.Before(arrived); c = s.subscriptions.conflict.Load() {
 		if err := svc.prepareSets(ctx, []*popSet{s}); err != nil {

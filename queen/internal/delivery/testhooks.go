@@ -22,17 +22,17 @@ const (
 type PopSet = popSet
 
 var (
-	CheckKind  = (*Service).checkKind
-	ScanShared = (*Service).scanShared
+	CheckKind  = (*Leases).checkKind
+	ScanShared = (*Leases).scanShared
 )
 
 // Scan reads the next page of each set's scan.
-func Scan(ctx context.Context, svc *Service, sets []*PopSet) error {
+func Scan(ctx context.Context, svc *Leases, sets []*PopSet) error {
 	_, err := svc.scan(ctx, sets)
 	return err
 }
 
-func Claim(ctx context.Context, svc *Service, r *queentype.PopRequest, s *PopSet, parts []*catalog.Partition) ([]queentype.Popped, error) {
+func Claim(ctx context.Context, svc *Leases, r *queentype.PopRequest, s *PopSet, parts []*catalog.Partition) ([]queentype.Popped, error) {
 	p := &pop{PopRequest: *r, set: s, steps: s.turns.NewPop(schedule.Request{})}
 	svc.readySet.update(func(now time.Time) { p.attempt = p.steps.Try(parts, now) })
 	return svc.lease(ctx, p)
@@ -111,7 +111,7 @@ func (s *popSet) ScanInterval(every time.Duration) time.Duration {
 	return s.scans.summary().Interval(every)
 }
 
-func (svc *Service) ExtendUndoWait(d time.Duration) { svc.undos.ExtendWait(d) }
+func (svc *Leases) ExtendUndoWait(d time.Duration) { svc.undos.ExtendWait(d) }
 
 // Waiting reports whether a pop of a queue or a namespace is parked.
 func (rs *ReadySet) Waiting(queue, namespace string) bool {

@@ -16,7 +16,7 @@ import (
 )
 
 // leaseUnordered leases messages for an unordered group from the partitions of the pop's attempt.
-func (svc *Service) leaseUnordered(ctx context.Context, r *pop) (got []queentype.Popped, err error) {
+func (svc *Leases) leaseUnordered(ctx context.Context, r *pop) (got []queentype.Popped, err error) {
 	s, parts := r.set, r.attempt.Partitions
 	req := share.LeaseRequest{
 		Group: s.key.group, Order: s.key.order, Lease: svc.leaseID(r, true), Duration: r.Lease, Forwarded: r.handover != nil,
@@ -100,7 +100,7 @@ func isDrained(l *share.Leased) bool {
 
 // returned tells the ready set and package share that a group may have messages available in a partition again. It
 // follows an unordered group's ack, or the undo of any group's lease.
-func (svc *Service) returned(group string, partition int64) {
+func (svc *Leases) returned(group string, partition int64) {
 	p := svc.cfg.Shares.Invalidate(store.ShareKey{Partition: partition, Group: group})
 	if p != nil {
 		svc.readySet.OnOffsetMoved(group, p)
@@ -110,7 +110,7 @@ func (svc *Service) returned(group string, partition int64) {
 }
 
 // stillLeased returns the acks of c whose messages the lease still holds.
-func (svc *Service) stillLeased(ctx context.Context, c *CursorAcks) (CursorAcks, error) {
+func (svc *Leases) stillLeased(ctx context.Context, c *CursorAcks) (CursorAcks, error) {
 	ranges, err := svc.db.LeasedRanges(ctx, c.Group, c.Partition, c.Lease)
 	held := *c
 	held.Index, held.Offsets, held.Outcomes, held.Reasons, held.DelaysMs = nil, nil, nil, nil, nil

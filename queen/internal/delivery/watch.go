@@ -8,7 +8,7 @@ import (
 )
 
 // watch asks the reader to poll for other brokers' writes to a set whose pops are parked.
-func (svc *Service) watch(s *popSet) {
+func (svc *Leases) watch(s *popSet) {
 	if svc.brokers.Alone() {
 		return
 	}

@@ -11,7 +11,6 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/forward"
 )
 
 // ackRequest is a request with acks for one lease.
@@ -119,11 +118,11 @@ func (s *sequence) send(r *ackRequest) {
 	case how <= 2 && !r.plain:
 		pop := s.newPop(l.g.kind)
 		pop.Acks = &queen.PopAcks{Acks: acks}
-		got, err := forward.Of(s.broker).Pop(s.ctx, pop)
+		got, err := s.broker.Router.Pop(s.ctx, pop)
 		s.acked(r, "in a pop", errorsOf(pop.Acks.Results))
 		s.popped(&pop, got, err)
 	default:
-		s.acked(r, "alone", errorsOf(forward.Of(s.broker).Ack(s.ctx, acks)))
+		s.acked(r, "alone", errorsOf(s.broker.Router.Ack(s.ctx, acks)))
 	}
 }
 
@@ -133,7 +132,7 @@ func (s *sequence) sendWithoutLease(acks []queen.Ack) {
 	for i := range acks {
 		acks[i].LeaseID = uuid.Nil
 	}
-	for _, got := range forward.Of(s.broker).Ack(s.ctx, acks) {
+	for _, got := range s.broker.Router.Ack(s.ctx, acks) {
 		s.wantError(got.Err, queen.ErrInvalidRequest)
 	}
 }
@@ -155,7 +154,7 @@ func (s *sequence) transact(r *ackRequest, acks []queen.Ack) {
 	for i := range acks {
 		tx.Operations = append(tx.Operations, queen.Operation{Ack: &acks[i]})
 	}
-	got, err := forward.Of(s.broker).Transact(s.ctx, tx)
+	got, err := s.broker.Router.Transact(s.ctx, tx)
 	s.must(err)
 	originals := s.originalsOf(&msgs[0])
 	if got.Reason == queen.RollbackDuplicate {

@@ -55,7 +55,7 @@ func (s *sequence) convertWithPause(q *queue, g *group, order string) {
 	if g.kind == share || g.order() == order || !slices.ContainsFunc(q.progressOf(g), (*progress).leased) {
 		return
 	}
-	_, err := s.broker.ConvertGroup(model.WithConversionPause(s.ctx), g.name, q.name)
+	_, err := s.broker.ConvertGroup(s.ctx, g.name, q.name, true)
 	s.wantError(err, queen.ErrGroupNotEmpty)
 	page, err := s.other().Jobs(s.ctx, queen.JobQuery{Queue: q.name, Group: g.name, State: queen.JobRunning})
 	if err != nil || !page.Paused {
@@ -67,7 +67,7 @@ func (s *sequence) convertWithPause(q *queue, g *group, order string) {
 }
 
 func (s *sequence) convertTo(q *queue, g *group, order string) {
-	changed, err := s.broker.ConvertGroup(s.ctx, g.name, q.name)
+	changed, err := s.broker.ConvertGroup(s.ctx, g.name, q.name, false)
 	s.logf("convert group %q in %s from %s to %s: %t %v", g.name, q.name, g.order(), order, changed, err)
 	switch states := q.progressOf(g); {
 	case g.kind == share:

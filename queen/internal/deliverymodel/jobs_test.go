@@ -11,7 +11,6 @@ import (
 	"pgregory.net/rapid"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/forward"
 )
 
 // Each sequence is one of those that the other tests run, with the job commands mixed in.
@@ -286,7 +285,7 @@ func (s *sequence) popUnsent() {
 		s.canceled(l.progress, offset, got, err)
 	}
 	s.logf("the response is not sent")
-	forward.Of(s.broker).Release(s.ctx, unsent[0].id)
+	s.broker.Router.Release(s.ctx, unsent[0].id)
 	for _, l := range unsent {
 		for _, o := range l.open {
 			r := l.record(o)

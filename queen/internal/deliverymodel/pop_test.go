@@ -10,7 +10,6 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/forward"
 	"queenmq/queen/internal/model"
 	"queenmq/store/storetest"
 )
@@ -138,7 +137,7 @@ func (s *sequence) exists(from string, args ...any) (found bool) {
 
 // pop sends a pop and checks its result. It returns the number of messages.
 func (s *sequence) pop(r queen.PopRequest) int {
-	got, err := forward.Of(s.broker).Pop(s.ctx, r)
+	got, err := s.broker.Router.Pop(s.ctx, r)
 	return s.popped(&r, got, err)
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/forward"
 )
 
 var partitionNames = []string{"a", "a", "a", "b"}
@@ -54,7 +53,7 @@ func (s *sequence) push() {
 		for n < len(msgs) && !slices.ContainsFunc(msgs[:n], func(m queen.Message) bool { return bytes.Equal(m.ID, msgs[n].ID) }) {
 			n++
 		}
-		for i, got := range forward.Of(s.broker).Push(s.ctx, msgs[:n]) {
+		for i, got := range s.broker.Router.Push(s.ctx, msgs[:n]) {
 			s.stored(&msgs[i], got)
 		}
 		msgs = msgs[n:]

@@ -13,7 +13,6 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/forward"
 )
 
 // topicSequence is a sequence on one Kafka topic. Its logs have markers, aborted records and gaps, which the
@@ -257,7 +256,7 @@ func (s *topicSequence) consume() {
 	s.logf("group %s reads everything", name)
 	got := map[string][]int64{}
 	for more := true; more; {
-		batches, err := forward.Of(s.broker).Pop(s.ctx, queen.PopRequest{
+		batches, err := s.broker.Router.Pop(s.ctx, queen.PopRequest{
 			Queue: s.q.name, Group: name, Ordered: new(name == "ordered"), Batch: 1000, Partitions: len(s.q.partitions), AutoAck: true,
 		})
 		s.must(err)

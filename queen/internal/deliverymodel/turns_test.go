@@ -7,7 +7,6 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/forward"
 )
 
 // takeTurns has one worker work on a backlog in several partitions, at one broker, which sometimes forgets
@@ -56,7 +55,7 @@ func (s *sequence) pushBacklog(q *queue) {
 		for i := range msgs {
 			msgs[i] = enginetest.Msg(q.name, "abc"[n:n+1], fmt.Sprintf("t%d-%d-%d", s.now, n, i), "1")
 		}
-		for i, got := range forward.Of(s.broker).Push(s.ctx, msgs) {
+		for i, got := range s.broker.Router.Push(s.ctx, msgs) {
 			s.stored(&msgs[i], got)
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/forward"
 	"queenmq/store"
 )
 
@@ -86,11 +85,11 @@ func (s *sequence) write(q *queue, via path, msgs []queen.Message) {
 func (c *cluster) submit(b *enginetest.Broker, via path, msgs []queen.Message) (r response) {
 	switch via {
 	case byPush:
-		r.results = forward.Of(b).Push(c.ctx, msgs)
+		r.results = b.Router.Push(c.ctx, msgs)
 		r.err = r.results[0].Err
 		return r
 	case byTransaction:
-		got, err := forward.Of(b).Transact(c.ctx, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(msgs...)}})
+		got, err := b.Router.Transact(c.ctx, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(msgs...)}})
 		if got.Reason == queen.RollbackDuplicate {
 			return response{results: got.Pushed, rolledBack: true}
 		}

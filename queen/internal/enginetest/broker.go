@@ -81,18 +81,18 @@ type Broker struct {
 	ReadySet       *delivery.ReadySet
 	Reader         *reader.Reader
 	Writer         *writer.Writer
-	OffsetsTopic   *offsetstopic.Service
-	Lag            *lag.Service
-	Delivery       *delivery.Service
-	Scheduler      *timer.Service
+	OffsetsTopic   *offsetstopic.OffsetsTopic
+	Lag            *lag.LagCounter
+	Delivery       *delivery.Leases
+	Scheduler      *timer.Scheduler
 	Outbox         *outbox.Service
-	DLQ            *deadletter.Service
-	Receipts       *receipt.Service
+	DLQ            *deadletter.DeadLetterQueue
+	Receipts       *receipt.Receipts
 	Retention      *maintenance.Retention
 	Checkpoints    *checkpoint.Service
 	Blocks         *blocks.Service
 	StorageLimit   *storagelimit.Guard
-	Shares         *share.Service
+	Shares         *share.RecordLocks
 	Trimmer        *maintenance.Trimmer
 	Compactor      *maintenance.Compactor
 	Merger         *merge.Merger
@@ -118,18 +118,18 @@ func Start(ctx context.Context, cfg queen.Config) (*Broker, error) {
 		ReadySet:       service[delivery.ReadySet](e),
 		Reader:         service[reader.Reader](e),
 		Writer:         service[writer.Writer](e),
-		OffsetsTopic:   service[offsetstopic.Service](e),
-		Lag:            service[lag.Service](e),
-		Delivery:       service[delivery.Service](e),
-		Scheduler:      service[timer.Service](e),
+		OffsetsTopic:   service[offsetstopic.OffsetsTopic](e),
+		Lag:            service[lag.LagCounter](e),
+		Delivery:       service[delivery.Leases](e),
+		Scheduler:      service[timer.Scheduler](e),
 		Outbox:         service[outbox.Service](e),
-		DLQ:            service[deadletter.Service](e),
-		Receipts:       service[receipt.Service](e),
+		DLQ:            service[deadletter.DeadLetterQueue](e),
+		Receipts:       service[receipt.Receipts](e),
 		Retention:      service[maintenance.Retention](e),
 		Checkpoints:    service[checkpoint.Service](e),
 		Blocks:         service[blocks.Service](e),
 		StorageLimit:   service[storagelimit.Guard](e),
-		Shares:         service[share.Service](e),
+		Shares:         service[share.RecordLocks](e),
 		Trimmer:        service[maintenance.Trimmer](e),
 		Compactor:      service[maintenance.Compactor](e),
 		Merger:         service[merge.Merger](e),
@@ -149,7 +149,7 @@ func (b *Broker) VisitBlocks(ctx context.Context) error {
 // service returns the engine's field of type *T. It uses reflection so that
 // Engine needs no exported accessors for tests.
 func service[T any](e *queen.Engine) *T {
-	v := reflect.ValueOf(e).Elem()
+	v := reflect.ValueOf(e.Services).Elem()
 	for i := range v.NumField() {
 		if f := v.Field(i); f.Type() == reflect.TypeFor[*T]() {
 			return (*T)(f.UnsafePointer())

@@ -14,7 +14,6 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/cluster"
-	"queenmq/queen/internal/forward"
 )
 
 // Forwarding registers a broker for Link.
@@ -61,7 +60,7 @@ func Link(t *testing.T, brokers ...*Broker) *Links {
 	var serving sync.WaitGroup
 	t.Cleanup(serving.Wait)
 	for _, b := range brokers {
-		router := forward.Of(b)
+		router := b.Router
 		router.TolerateStalls()
 		router.SetCPUClock(func() time.Duration {
 			if l.Busy.Load() {
@@ -71,13 +70,13 @@ func Link(t *testing.T, brokers ...*Broker) *Links {
 		})
 	}
 	for _, b := range brokers { // a router serves as soon as another has started
-		router := forward.Of(b)
+		router := b.Router
 		router.Start(t.Context(), func(_ context.Context, to queen.Broker, protocol string) (net.Conn, error) {
 			if protocol != cluster.ForwardProtocol {
 				return nil, errors.ErrUnsupported
 			}
 			near, far := net.Pipe()
-			serving.Go(func() { forward.Of(brokers[to.ID-1]).Serve(t.Context(), lossyConn{far, l}) })
+			serving.Go(func() { brokers[to.ID-1].Router.Serve(t.Context(), lossyConn{far, l}) })
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			l.conns = append(l.conns, near)
@@ -86,7 +85,7 @@ func Link(t *testing.T, brokers ...*Broker) *Links {
 		t.Cleanup(func() { _ = router.Close(context.Background()) })
 	}
 	for _, b := range brokers {
-		poll.Until(t, "the first broker is preferred", func() bool { return forward.Of(b).Target("") == 1 })
+		poll.Until(t, "the first broker is preferred", func() bool { return b.Router.Target("") == 1 })
 	}
 	return l
 }

@@ -1,5 +1,5 @@
 // Package forward runs the pushes, pops and acks of a queue at one preferred broker, so that they share commits and
-// caches as with a single broker. The engine creates a [Router]. A broker gets it with [Of], calls
+// caches as with a single broker. The engine creates a [Router]. A broker calls
 // [Router.Start], and gives it the calls of its HTTP listener and the connections of its peers.
 //
 // Only the engine call is forwarded. The broker to which the client is connected does everything else: login, ACLs,
@@ -47,7 +47,7 @@ type Calls interface {
 // Config holds the parts of the engine that a Router needs.
 type Config struct {
 	Local     Calls
-	Delivery  *delivery.Service
+	Delivery  *delivery.Leases
 	Log       *slog.Logger
 	Registry  prometheus.Registerer
 	Brokers   *cluster.Registry
@@ -97,17 +97,6 @@ func New(cfg Config) *Router {
 	cfg.Health.SetPeerSource(r.healthOf)
 	return r
 }
-
-// Holder lets the engine have a Router without exporting it. The engine embeds it under an unexported alias.
-type Holder struct{ held *Router }
-
-// Hold returns the Holder of r.
-func Hold(r *Router) Holder { return Holder{r} }
-
-func (h Holder) router() *Router { return h.held }
-
-// Of returns an engine's Router.
-func Of(engine interface{ router() *Router }) *Router { return engine.router() }
 
 // Start connects to the other brokers, until Close.
 func (r *Router) Start(ctx context.Context, dial Dialer) {

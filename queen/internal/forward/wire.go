@@ -8,7 +8,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/delivery"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 )
 
@@ -77,15 +76,15 @@ type pushed struct {
 	_ struct{} `cbor:",toarray"`
 	queentype.Pushed
 	Err       *remoteError
-	Unordered bool
+	Unordered bool // follows Err on the wire
 }
 
 func pushedOf(p *queentype.Pushed) pushed {
-	return pushed{Pushed: *p, Err: errorOf(p.Err), Unordered: private.PushedOf(p).Unordered}
+	return pushed{Pushed: *p, Err: errorOf(p.Err), Unordered: p.Unordered}
 }
 
 func (p *pushed) value() queentype.Pushed {
-	p.Pushed.Err, private.PushedOf(&p.Pushed).Unordered = p.Err.value(), p.Unordered
+	p.Pushed.Err, p.Pushed.Unordered = p.Err.value(), p.Unordered
 	return p.Pushed
 }
 

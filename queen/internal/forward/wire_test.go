@@ -11,7 +11,6 @@ import (
 
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 )
 
@@ -84,7 +83,6 @@ func TestResultsArriveUnchanged(t *testing.T) {
 	for n := range 2 {
 		tx, batch, ack := filled[queentype.Transacted](n), filled[queentype.Popped](n), filled[queentype.Acked](n)
 		ack.Held = !ack.Dead
-		*private.PushedOf(&tx.Pushed[0]) = filled[private.Pushed](n)
 		batch.Messages[0].Timestamp, batch.Messages[0].CreatedAt = time.UnixMilli(math.MaxInt64), time.UnixMicro(7)
 		got := travel(t, reply{Transacted: transactedOf(&tx), Popped: []popped{poppedOf(&batch)}, Acked: []acked{ackedOf(&ack)}})
 		wantSame(t, got.Transacted.value(), tx)

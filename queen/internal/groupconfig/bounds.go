@@ -77,23 +77,23 @@ func (b bounds) clamp(values map[string]string) {
 	}
 }
 
-// Bounds reads the bounds that are set, by broker config name.
-func (s *Service) Bounds(ctx context.Context) (map[string]string, error) {
+// GroupConfigBounds reads the bounds that are set, by broker config name.
+func (s *ConfigStore) GroupConfigBounds(ctx context.Context) (map[string]string, error) {
 	set, err := s.cfg.DB.GroupConfigBounds(ctx)
 	return set, dbcall.Wrap("read the bounds of group configs", err)
 }
 
 // boundsFor reads the bounds, unless none of the values has any.
-func (s *Service) boundsFor(ctx context.Context, values map[string]string) (bounds, error) {
+func (s *ConfigStore) boundsFor(ctx context.Context, values map[string]string) (bounds, error) {
 	if !slices.ContainsFunc(keys, func(k key) bool { _, set := values[k.Name]; return set && k.Type == "INT" }) {
 		return bounds{}, nil
 	}
-	return s.Bounds(ctx)
+	return s.GroupConfigBounds(ctx)
 }
 
-// AlterBounds applies a change to the bounds. It returns ErrInvalidConfig, and changes nothing,
+// AlterGroupConfigBounds applies a change to the bounds. It returns ErrInvalidConfig, and changes nothing,
 // if a name or value in Set is invalid. The stored configs of groups stay as they are.
-func (s *Service) AlterBounds(ctx context.Context, c queentype.GroupConfigChange) (err error) {
+func (s *ConfigStore) AlterGroupConfigBounds(ctx context.Context, c queentype.GroupConfigChange) (err error) {
 	set := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
 		i := slices.IndexFunc(boundKeys, func(k key) bool { return k.Name == name })

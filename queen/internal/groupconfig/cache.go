@@ -22,9 +22,9 @@ type cached struct {
 	reloadAt time.Time               // guarded by Service.mu; after a failure, Settings does not reload earlier
 }
 
-// Settings is like Current, but returns the last settings that it read while PostgreSQL is
+// GroupSettings is like Current, but returns the last settings that it read while PostgreSQL is
 // unavailable or slow. Heartbeats use it, because they must not fail for that reason.
-func (s *Service) Settings(ctx context.Context, group string) (queentype.GroupSettings, error) {
+func (s *ConfigStore) GroupSettings(ctx context.Context, group string) (queentype.GroupSettings, error) {
 	s.mu.Lock()
 	c := s.cache[group]
 	failedRecently := c != nil && time.Now().Before(c.reloadAt)
@@ -51,7 +51,7 @@ func (s *Service) Settings(ctx context.Context, group string) (queentype.GroupSe
 
 // Current returns a group's settings, usually from memory. They include every change that has
 // returned at any broker. It fails if they may have changed and cannot be read.
-func (s *Service) Current(ctx context.Context, group string) (queentype.GroupSettings, error) {
+func (s *ConfigStore) Current(ctx context.Context, group string) (queentype.GroupSettings, error) {
 	version, err := s.cfg.CatalogVersion(ctx)
 	if err != nil {
 		return queentype.GroupSettings{}, err
@@ -62,7 +62,7 @@ func (s *Service) Current(ctx context.Context, group string) (queentype.GroupSet
 	if c != nil && c.version == version {
 		return c.settings, nil
 	}
-	values, err := s.Values(ctx, group)
+	values, err := s.GroupConfigs(ctx, group)
 	if err != nil {
 		return queentype.GroupSettings{}, err
 	}
@@ -83,14 +83,14 @@ func (s *Service) Current(ctx context.Context, group string) (queentype.GroupSet
 	return settings, nil
 }
 
-func (s *Service) invalidate(group string) {
+func (s *ConfigStore) invalidate(group string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.writes++
 	delete(s.cache, group)
 }
 
-func (s *Service) invalidateAll() {
+func (s *ConfigStore) invalidateAll() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.writes++

@@ -28,9 +28,10 @@ type cachedBounds struct {
 	writes  uint64
 }
 
-// ClassicSessionBounds returns the bounds of a classic member's session timeout, usually from
-// memory. A bound that is not set is zero. With an error, it returns the last bounds that it read.
-func (s *Service) ClassicSessionBounds(ctx context.Context) (low, high time.Duration, err error) {
+// ClassicSessionBounds returns group.min.session.timeout.ms and group.max.session.timeout.ms, usually
+// from memory. A bound that is not set is zero. If PostgreSQL does not respond within a second, it
+// returns the last known bounds together with the error.
+func (s *ConfigStore) ClassicSessionBounds(ctx context.Context) (low, high time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
 	defer cancel()
 	set, err := s.currentBounds(ctx)
@@ -41,7 +42,7 @@ func (s *Service) ClassicSessionBounds(ctx context.Context) (low, high time.Dura
 	return duration(classicSessionMin), duration(classicSessionMax), err
 }
 
-func (s *Service) currentBounds(ctx context.Context) (bounds, error) {
+func (s *ConfigStore) currentBounds(ctx context.Context) (bounds, error) {
 	version, err := s.cfg.CatalogVersion(ctx)
 	s.mu.Lock()
 	last, writes := s.bounds, s.writes
@@ -49,7 +50,7 @@ func (s *Service) currentBounds(ctx context.Context) (bounds, error) {
 	if err != nil || last.loaded && last.version == version && last.writes == writes {
 		return last.set, err
 	}
-	set, err := s.Bounds(ctx)
+	set, err := s.GroupConfigBounds(ctx)
 	if err != nil {
 		return last.set, err
 	}

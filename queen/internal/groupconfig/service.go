@@ -35,8 +35,8 @@ type Config struct {
 	AwaitBrokers func(context.Context)
 }
 
-// Service reads, changes and caches group configs. It is safe for concurrent use.
-type Service struct {
+// ConfigStore reads, changes and caches group configs. It is safe for concurrent use.
+type ConfigStore struct {
 	cfg Config
 
 	mu     sync.Mutex
@@ -46,7 +46,7 @@ type Service struct {
 }
 
 // New returns a Service with an empty cache.
-func New(cfg Config) *Service { return &Service{cfg: cfg, cache: map[string]*cached{}} }
+func New(cfg Config) *ConfigStore { return &ConfigStore{cfg: cfg, cache: map[string]*cached{}} }
 
 // removedNames returns the names of the keys that c deletes.
 func removedNames(c queentype.GroupConfigChange, keys []key) (names []string) {
@@ -58,9 +58,9 @@ func removedNames(c queentype.GroupConfigChange, keys []key) (names []string) {
 	return names
 }
 
-// Alter applies a change. It returns ErrInvalidConfig, and changes nothing, if a name or
+// AlterGroupConfigs applies a change. It returns ErrInvalidConfig, and changes nothing, if a name or
 // value in Set is invalid. The group need not exist.
-func (s *Service) Alter(ctx context.Context, group string, c queentype.GroupConfigChange) error {
+func (s *ConfigStore) AlterGroupConfigs(ctx context.Context, group string, c queentype.GroupConfigChange) error {
 	stored, err := model.StoredGroupName(group)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (s *Service) Alter(ctx context.Context, group string, c queentype.GroupConf
 }
 
 // write commits a change, and waits until it applies at the other brokers.
-func (s *Service) write(ctx context.Context, verb string, call func(context.Context) error) error {
+func (s *ConfigStore) write(ctx context.Context, verb string, call func(context.Context) error) error {
 	if err := s.cfg.Retrier.UntilKnown(ctx, call); err != nil {
 		return dbcall.Wrap(verb, err)
 	}
@@ -101,9 +101,9 @@ func (s *Service) write(ctx context.Context, verb string, call func(context.Cont
 	return nil
 }
 
-// Values reads the configs that are set on a group, by name. A value outside the cluster's
+// GroupConfigs reads the configs that are set on a group, by name. A value outside the cluster's
 // current range is returned as the nearest bound.
-func (s *Service) Values(ctx context.Context, group string) (map[string]string, error) {
+func (s *ConfigStore) GroupConfigs(ctx context.Context, group string) (map[string]string, error) {
 	stored, err := model.StoredGroupName(group)
 	if err != nil {
 		return nil, err
@@ -120,8 +120,8 @@ func (s *Service) Values(ctx context.Context, group string) (map[string]string, 
 	return values, nil
 }
 
-// Groups lists the groups that have configs.
-func (s *Service) Groups(ctx context.Context) ([]string, error) {
+// ConfiguredGroups lists the groups that have configs.
+func (s *ConfigStore) ConfiguredGroups(ctx context.Context) ([]string, error) {
 	groups, err := s.cfg.DB.ConfiguredGroups(ctx)
 	for i, stored := range groups {
 		groups[i] = model.KafkaGroupID(stored)

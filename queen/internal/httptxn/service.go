@@ -20,30 +20,30 @@ type Config struct {
 	Retrier   *dbcall.Retrier     // retries while PostgreSQL is unavailable
 	Catalog   *catalog.Catalog    // resolves queues and partitions
 	Writer    *writer.Writer      // stages the pushes
-	Delivery  *delivery.Service   // resolves the acks
-	Scheduler *timer.Service      // notified of new timers
+	Delivery  *delivery.Leases    // resolves the acks
+	Scheduler *timer.Scheduler    // notified of new timers
 	Storage   *storagelimit.Guard // admits new values of keys
 
 	CallTimeout time.Duration         // timeout of one SQL call
 	Registry    prometheus.Registerer // receives the metrics; may be nil
 }
 
-// Service runs transactions. It is safe for concurrent use.
-type Service struct {
+// Transactor runs transactions. It is safe for concurrent use.
+type Transactor struct {
 	cfg       Config
 	db        *store.DB
 	retrier   *dbcall.Retrier
 	catalog   *catalog.Catalog
 	writer    *writer.Writer
-	delivery  *delivery.Service
-	scheduler *timer.Service
+	delivery  *delivery.Leases
+	scheduler *timer.Scheduler
 
 	metrics *metrics
 }
 
 // New returns a Service.
-func New(cfg Config) *Service {
-	return &Service{
+func New(cfg Config) *Transactor {
+	return &Transactor{
 		cfg:       cfg,
 		db:        cfg.DB,
 		retrier:   cfg.Retrier,

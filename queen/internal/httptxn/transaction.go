@@ -27,9 +27,12 @@ const (
 // RollbackNone is the Reason of a transaction that committed.
 const RollbackNone queentype.Rollback = ""
 
-// Transact runs tx in one SQL call. A rollback is a result, not an error. An error is one
-// of queen.Errors and means that nothing was done or that the outcome is unknown.
-func (svc *Service) Transact(ctx context.Context, tx queentype.Transaction) (queentype.Transacted, error) {
+// Transact runs tx in one SQL call. A push whose id is already stored rolls everything
+// back, so a transaction that sets its own ids is safe to retry within the dedup window. A
+// rollback is a result, not an error. An error is one of Errors and means that nothing was
+// done or that the outcome is unknown.
+func (svc *Transactor) Transact(ctx context.Context, tx queentype.Transaction) (queentype.Transacted, error) {
+	ctx = svc.retrier.Health.WithTerm(ctx)
 	t := &transaction{svc: svc, id: uuid.Must(uuid.NewV7())}
 	if out := t.validate(tx); out != nil {
 		return *out, nil
@@ -70,7 +73,7 @@ func orZero(t *queentype.Transacted) queentype.Transacted {
 
 // transaction is the state of one call of Transact.
 type transaction struct {
-	svc      *Service
+	svc      *Transactor
 	id       uuid.UUID       // the same for all attempts, so that SQL recognizes a retry
 	again    bool            // an earlier attempt may still be running
 	gone     map[string]bool // the queues that were found deleted, or without one of their partitions

@@ -16,8 +16,8 @@ import (
 
 const canceling = "canceling a job"
 
-// Retry makes a job that waits for a retry, or is held, due now.
-func (svc *Service) Retry(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error) {
+// RetryJob makes a job that waits for a retry due now. It does not replay a dead letter.
+func (svc *Control) RetryJob(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error) {
 	s, job, err := svc.find(ctx, ref)
 	if err != nil {
 		return queentype.JobChange{}, err
@@ -46,8 +46,8 @@ func retryNote(c *queentype.JobChange) string {
 	return "the job is " + string(c.Was)
 }
 
-// Cancel makes a group skip an unfinished job.
-func (svc *Service) Cancel(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error) {
+// CancelJob makes a group skip an unfinished job. If it is running, its lease keeps its other messages.
+func (svc *Control) CancelJob(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error) {
 	s, job, err := svc.find(ctx, ref)
 	if err != nil {
 		return queentype.JobChange{}, err

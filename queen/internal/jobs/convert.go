@@ -44,8 +44,10 @@ type conversionResult struct {
 
 var groupConvert = store.Query[conversion, conversionResult]("group_convert")
 
-// Convert gives a group the order of its queue, and reports whether that changed it. See queen.Engine.ConvertGroup.
-func (svc *Service) Convert(ctx context.Context, group, queue string) (changed bool, err error) {
+// ConvertGroup gives an HTTP group the order that its queue's options name, in one commit, and reports whether that
+// changed it. Finished jobs stay finished, and the others keep their counts, delays and holds. It returns ErrGroupNotEmpty
+// while a job is leased, and with pause it then pauses the group. It returns ErrGroupType for a group of Kafka clients.
+func (svc *Control) ConvertGroup(ctx context.Context, group, queue string, pause bool) (changed bool, err error) {
 	s, err := svc.open(ctx, group, queue)
 	if err != nil {
 		return false, err
@@ -59,7 +61,7 @@ func (svc *Service) Convert(ctx context.Context, group, queue string) (changed b
 		return false, err
 	}
 	defer svc.cfg.OnResume(s.Group) // also after an unknown outcome
-	c := conversion{Queue: s.Queue, Group: s.Group, Rows: convertRowsMax, Begun: convertBegunMax, Pause: model.PausesForConversion(ctx)}
+	c := conversion{Queue: s.Queue, Group: s.Group, Rows: convertRowsMax, Begun: convertBegunMax, Pause: pause}
 	if kafka := cluster.KafkaGroup(s.Group); kafka != nil {
 		c.Slot, c.ID = kafka.Slot, []byte(kafka.ID)
 	}

@@ -93,7 +93,7 @@ func rangesOf(offsets []int64) (ranges [][2]int64) {
 
 // messagesAt returns the ids, keys and times of the messages at ascending offsets, from the log or from the
 // group's unfinished replays. An offset without a message is left out.
-func (svc *Service) messagesAt(ctx context.Context, k store.ShareKey, offsets []int64) (map[int64]*queentype.StoredMessage, error) {
+func (svc *Control) messagesAt(ctx context.Context, k store.ShareKey, offsets []int64) (map[int64]*queentype.StoredMessage, error) {
 	wanted := &wantedMessages{partition: k.Partition, offsets: offsets}
 	err := svc.readMessages(ctx, k.Group, wanted)
 	return wanted.found, err
@@ -111,7 +111,7 @@ func (w *wantedMessages) add(m queentype.StoredMessage) {
 }
 
 // readMessages is messagesAt for several partitions, whose logs it reads together.
-func (svc *Service) readMessages(ctx context.Context, group string, wanted ...*wantedMessages) error {
+func (svc *Control) readMessages(ctx context.Context, group string, wanted ...*wantedMessages) error {
 	scans := make([]*reader.IDScan, len(wanted))
 	for i, w := range wanted {
 		w.found = make(map[int64]*queentype.StoredMessage, len(w.offsets))

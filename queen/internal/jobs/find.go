@@ -17,8 +17,9 @@ import (
 // choicesMax limits the partitions or offsets that the error for an ambiguous id names.
 const choicesMax = 5
 
-// Get returns one job.
-func (svc *Service) Get(ctx context.Context, ref queentype.JobRef) (queentype.Job, error) {
+// Job finds a job. An id that was stored more than once stands for its unfinished message, or else its
+// latest. It returns ErrUnresolvable if there is none, and ErrInvalidRequest if the reference must say more.
+func (svc *Control) Job(ctx context.Context, ref queentype.JobRef) (queentype.Job, error) {
 	s, job, err := svc.find(ctx, ref)
 	if err != nil {
 		return job, err
@@ -27,7 +28,7 @@ func (svc *Service) Get(ctx context.Context, ref queentype.JobRef) (queentype.Jo
 	return job, dbcall.Wrap("read jobs", err)
 }
 
-func (svc *Service) find(ctx context.Context, ref queentype.JobRef) (s *scope, job queentype.Job, err error) {
+func (svc *Control) find(ctx context.Context, ref queentype.JobRef) (s *scope, job queentype.Job, err error) {
 	if err := validateRef(&ref); err != nil {
 		return nil, job, err
 	}

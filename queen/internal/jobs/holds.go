@@ -26,8 +26,9 @@ type holdsQuery struct {
 // endHolds returns the partition and offset of each job.
 var endHolds = store.Query[holdsQuery, [][2]int64]("holds_end")
 
-// EndHolds retries or cancels some of a group's held jobs. See queen.Engine.EndHolds.
-func (svc *Service) EndHolds(ctx context.Context, group, queue, cursor string, cancel bool) (changed int, next string, _ error) {
+// EndHolds retries up to 100 of a group's held jobs in one commit, or with cancel cancels them. Start with an empty cursor, and
+// pass next until it is empty. That takes each job once, and never a job that was waiting behind one.
+func (svc *Control) EndHolds(ctx context.Context, group, queue, cursor string, cancel bool) (changed int, next string, _ error) {
 	from, err := parseCursor(cursor)
 	if err != nil {
 		return 0, "", err

@@ -40,8 +40,9 @@ func (s *scope) listState(ctx context.Context, state queentype.JobState, from [2
 	return l, err
 }
 
-// List returns a page of a group's waiting, running, retrying or held jobs. Long ids and errors shorten it.
-func (svc *Service) List(ctx context.Context, q queentype.JobQuery) (page queentype.JobPage, _ error) {
+// Jobs lists a group's waiting, running, retrying or held jobs. The cost does not depend on the backlog.
+// Long ids may shorten the page.
+func (svc *Control) Jobs(ctx context.Context, q queentype.JobQuery) (page queentype.JobPage, _ error) {
 	from, err := parseCursor(q.Cursor)
 	if err := cmp.Or(err, checkListable(&q)); err != nil {
 		return page, err

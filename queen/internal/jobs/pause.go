@@ -10,8 +10,9 @@ import (
 
 const pausing = "pausing a group"
 
-// Pause pauses or resumes a group in a queue, and reports whether that changed it.
-func (svc *Service) Pause(ctx context.Context, group, queue string, paused bool) (changed bool, err error) {
+// PauseGroup pauses or resumes an HTTP group or a share group in a queue, and reports whether that changed
+// it. A paused group gets no messages at any broker. Its leases continue.
+func (svc *Control) PauseGroup(ctx context.Context, group, queue string, paused bool) (changed bool, err error) {
 	s, err := svc.open(ctx, group, queue)
 	if err != nil {
 		return false, err

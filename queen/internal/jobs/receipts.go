@@ -11,7 +11,7 @@ import (
 )
 
 // IDsAt returns the id of the message at each of the ascending offsets, or nil where it is gone.
-func (svc *Service) IDsAt(ctx context.Context, k store.ShareKey, offsets []int64) ([][]byte, error) {
+func (svc *Control) IDsAt(ctx context.Context, k store.ShareKey, offsets []int64) ([][]byte, error) {
 	messages, err := svc.messagesAt(ctx, k, offsets)
 	ids := make([][]byte, len(offsets))
 	for i, o := range offsets {
@@ -22,8 +22,8 @@ func (svc *Service) IDsAt(ctx context.Context, k store.ShareKey, offsets []int64
 	return ids, err
 }
 
-// Changed tells this broker's pops that a group may have finished jobs in a partition.
-func (svc *Service) Changed(ctx context.Context, k store.ShareKey) error {
+// NotifyChanged tells this broker's pops that a group may have finished jobs in a partition.
+func (svc *Control) NotifyChanged(ctx context.Context, k store.ShareKey) error {
 	svc.cfg.Shares.Invalidate(k)
 	queue, name, _, err := svc.cfg.DB.PartitionPlace(ctx, k.Partition)
 	if err != nil {
@@ -38,8 +38,8 @@ func (svc *Service) Changed(ctx context.Context, k store.ShareKey) error {
 
 var canceledJobs = store.Query[struct{ Lease string }, queentype.CanceledJob]("receipts_of_lease")
 
-// Canceled returns the jobs of a lease that were canceled, or finished by their receipts, and for which it has sent no ack yet.
-func (svc *Service) Canceled(ctx context.Context, lease uuid.UUID) ([]queentype.CanceledJob, error) {
+// CanceledJobs returns the jobs of a lease that were canceled, or finished by their receipts, and for which it has sent no ack yet.
+func (svc *Control) CanceledJobs(ctx context.Context, lease uuid.UUID) ([]queentype.CanceledJob, error) {
 	jobs, err := canceledJobs(ctx, svc.cfg.DB, struct{ Lease string }{lease.String()})
 	if len(jobs) == 0 {
 		jobs = nil

@@ -36,7 +36,7 @@ type unsureQuery struct {
 var unsureJobs = store.Query[unsureQuery, unsureJob]("jobs_unsure")
 
 // Task cancels such jobs whose messages are gone, in the partitions that mine accepts.
-func (svc *Service) Task(mine func(partition int64) bool) task.Task {
+func (svc *Control) Task(mine func(partition int64) bool) task.Task {
 	var after unsureJob
 	round := func(ctx context.Context) (err error) {
 		after, err = svc.checkRemoved(ctx, after, mine)
@@ -46,7 +46,7 @@ func (svc *Service) Task(mine func(partition int64) bool) task.Task {
 }
 
 // checkRemoved checks a page of jobs. It returns the last one, or zero at the end.
-func (svc *Service) checkRemoved(ctx context.Context, after unsureJob, mine func(partition int64) bool) (last unsureJob, _ error) {
+func (svc *Control) checkRemoved(ctx context.Context, after unsureJob, mine func(partition int64) bool) (last unsureJob, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.Retrier.CallTimeout)
 	defer cancel()
 	epoch := svc.cfg.DB.Incarnation().Epoch
@@ -66,7 +66,7 @@ func (svc *Service) checkRemoved(ctx context.Context, after unsureJob, mine func
 }
 
 // endIfGone does nothing once the database epoch has changed, since the offset may then be given to another message.
-func (svc *Service) endIfGone(ctx context.Context, j unsureJob, epoch int32) error {
+func (svc *Control) endIfGone(ctx context.Context, j unsureJob, epoch int32) error {
 	k := store.ShareKey{Partition: j.Partition, Group: j.Group}
 	found, err := svc.messagesAt(ctx, k, []int64{j.Offset})
 	if err != nil || len(found) > 0 || epoch != svc.cfg.DB.Incarnation().Epoch {

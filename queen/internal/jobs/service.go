@@ -26,23 +26,23 @@ type Config struct {
 	Catalog     *catalog.Catalog
 	Reader      *reader.Reader
 	Responses   *reader.ResponseBudget
-	Shares      *share.Service
-	DeadLetters *deadletter.Service
+	Shares      *share.RecordLocks
+	DeadLetters *deadletter.DeadLetterQueue
 	Outbox      *outbox.Service
 	// OnChange reports that a group may have messages available in a partition, or has finished some.
 	OnChange func(group string, p *catalog.Partition)
 	OnResume func(group string)
 }
 
-// Service serves the operations on jobs.
-type Service struct{ cfg Config }
+// Control serves the operations on jobs.
+type Control struct{ cfg Config }
 
 // New returns a Service.
-func New(cfg Config) *Service { return &Service{cfg} }
+func New(cfg Config) *Control { return &Control{cfg} }
 
 // scope is a group in a queue.
 type scope struct {
-	*Service
+	*Control
 	store.GroupQueue // with the group's stored name
 	store.JobGroup
 	queue *catalog.Queue
@@ -50,7 +50,7 @@ type scope struct {
 
 // open looks a group up. It must read the queue, except that the default group stands for the first
 // consumers of a queue that has none yet. A group in workerGroups need not have started either.
-func (svc *Service) open(ctx context.Context, group, queue string) (*scope, error) {
+func (svc *Control) open(ctx context.Context, group, queue string) (*scope, error) {
 	stored, err := model.StoredHTTPGroup(group)
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func (svc *Service) open(ctx context.Context, group, queue string) (*scope, erro
 	if err != nil {
 		return nil, err
 	}
-	s := &scope{Service: svc, GroupQueue: store.GroupQueue{Queue: q.ID, Group: stored}, queue: q}
+	s := &scope{Control: svc, GroupQueue: store.GroupQueue{Queue: q.ID, Group: stored}, queue: q}
 	s.JobGroup, err = svc.cfg.DB.JobGroup(ctx, s.GroupQueue, cluster.KafkaGroup(stored))
 	if errors.Is(err, store.ErrNotFound) {
 		return nil, catalog.UnknownQueueError(queentype.QueueRef{Name: queue})

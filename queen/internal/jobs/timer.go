@@ -36,7 +36,7 @@ var errNoJob = errors.New("a finished job is forgotten once its id and its messa
 var errUnsearched = errors.New("its finished messages are too many to search")
 
 // explainMissing adds to the error for a job that was not found that the queue has rejected it, or that it still waits as a timer.
-func (svc *Service) explainMissing(ctx context.Context, ref *queentype.JobRef, err error) error {
+func (svc *Control) explainMissing(ctx context.Context, ref *queentype.JobRef, err error) error {
 	noJob := errors.Is(err, errNoJob)
 	missing := noJob || errors.Is(err, errUnsearched) || errors.Is(err, model.ErrUnknownQueue) || errors.Is(err, model.ErrUnknownGroup)
 	if !missing || ref.Offset != nil {
@@ -66,7 +66,7 @@ func (svc *Service) explainMissing(ctx context.Context, ref *queentype.JobRef, e
 // the search fails.
 //
 // A cancel does not delete that timer: it concerns one group, and needs no permission to write to the queue.
-func (svc *Service) timerNote(ctx context.Context, ref *queentype.JobRef) error {
+func (svc *Control) timerNote(ctx context.Context, ref *queentype.JobRef) error {
 	search := timerSearch{Queue: ref.Queue, ID: ref.ID, Limit: timersSearchedMax}
 	if key := string(ref.ID); model.ValidateKey("timer key", key) == nil {
 		search.Key = &key

@@ -10,9 +10,10 @@ import (
 	"queenmq/store"
 )
 
-// AddPartitions adds all partitions to the producer's transaction, or none, and returns the
-// transaction's serial. If a partition cannot be resolved, errs has an error for each ref.
-func (svc *Service) AddPartitions(ctx context.Context, p queentype.TxnProducer, refs []queentype.PartitionRef) (serial int64, errs []error, err error) {
+// AddTxnPartitions adds all partitions to a transaction, or none, and begins it if necessary.
+// It returns the serial for TxnEnd. If a partition cannot be resolved, errs has an error for
+// each ref, which is ErrNotAttempted for the valid ones.
+func (svc *TxnCoordinator) AddTxnPartitions(ctx context.Context, p queentype.TxnProducer, refs []queentype.PartitionRef) (serial int64, errs []error, err error) {
 	ref, err := svc.current(ctx, p, false)
 	if err != nil {
 		return 0, nil, err
@@ -43,8 +44,8 @@ func (svc *Service) AddPartitions(ctx context.Context, p queentype.TxnProducer, 
 	return serial, nil, err
 }
 
-// AddGroup lets the producer's transaction commit offsets of a group, and returns its serial.
-func (svc *Service) AddGroup(ctx context.Context, p queentype.TxnProducer, group string) (serial int64, err error) {
+// AddTxnGroup lets the producer's transaction commit offsets of a group, and returns its serial.
+func (svc *TxnCoordinator) AddTxnGroup(ctx context.Context, p queentype.TxnProducer, group string) (serial int64, err error) {
 	ref, err := svc.current(ctx, p, false)
 	if err != nil {
 		return 0, err
@@ -56,9 +57,9 @@ func (svc *Service) AddGroup(ctx context.Context, p queentype.TxnProducer, group
 	return svc.add(ctx, ref, nil, group)
 }
 
-// CommitOffsets stores offsets that take effect if the producer's transaction commits. With
-// v2 it adds the group first.
-func (svc *Service) CommitOffsets(ctx context.Context, p queentype.TxnProducer, group string, fence store.Fence, cs []queentype.Cursor, v2 bool) ([]queentype.Cursor, error) {
+// CommitTxnOffsets is CommitOffsets for offsets that take effect if the transaction commits.
+// With v2 it adds the group first. The caller checks group membership before and after.
+func (svc *TxnCoordinator) CommitTxnOffsets(ctx context.Context, p queentype.TxnProducer, group string, fence store.Fence, cs []queentype.Cursor, v2 bool) ([]queentype.Cursor, error) {
 	ref, err := svc.current(ctx, p, v2)
 	if err != nil {
 		return nil, err
@@ -67,7 +68,7 @@ func (svc *Service) CommitOffsets(ctx context.Context, p queentype.TxnProducer, 
 }
 
 // current identifies the transaction that a request belongs to.
-func (svc *Service) current(ctx context.Context, p queentype.TxnProducer, v2 bool) (ref store.TxnRef, err error) {
+func (svc *TxnCoordinator) current(ctx context.Context, p queentype.TxnProducer, v2 bool) (ref store.TxnRef, err error) {
 	ref = txnRef(p)
 	if err := model.ValidateTransactionalID(p.TransactionalID); err != nil || v2 {
 		return ref, err
@@ -76,7 +77,7 @@ func (svc *Service) current(ctx context.Context, p queentype.TxnProducer, v2 boo
 	return ref, dbcall.Wrap("find transaction", err)
 }
 
-func (svc *Service) add(ctx context.Context, ref store.TxnRef, partitions []int64, group string) (serial int64, err error) {
+func (svc *TxnCoordinator) add(ctx context.Context, ref store.TxnRef, partitions []int64, group string) (serial int64, err error) {
 	var status store.TxnStatus
 	if err := svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		status, err = svc.db.AddToTxn(ctx, ref, partitions, group)

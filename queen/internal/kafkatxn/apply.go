@@ -17,7 +17,7 @@ import (
 
 // apply stores a transition and returns the current producer. It returns ErrTxnChanged if
 // row is out of date.
-func (svc *Service) apply(ctx context.Context, row store.TxnRow, t transition) (queentype.ProducerID, error) {
+func (svc *TxnCoordinator) apply(ctx context.Context, row store.TxnRow, t transition) (queentype.ProducerID, error) {
 	if t == (transition{}) {
 		return queentype.ProducerID(row.Producer), svc.cfg.Retrier.AwaitStandby(ctx)
 	}

@@ -29,7 +29,7 @@ type ending struct {
 
 // store runs an ending until its outcome is known. The first attempt shares its commit with those
 // of other producers, which would otherwise take turns at the same partition locks.
-func (svc *Service) store(ctx context.Context, e *ending) error {
+func (svc *TxnCoordinator) store(ctx context.Context, e *ending) error {
 	attempts := 0
 	return svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
 		var held map[*catalog.Partition]bool
@@ -54,7 +54,7 @@ func (svc *Service) store(ctx context.Context, e *ending) error {
 }
 
 // commitShared is the call of Service.endings.
-func (svc *Service) commitShared(ctx context.Context, endings []*ending) {
+func (svc *TxnCoordinator) commitShared(ctx context.Context, endings []*ending) {
 	ends := make([]store.TxnEnd, len(endings))
 	var partitions []store.TxnPartition
 	for i, e := range endings {
@@ -72,7 +72,7 @@ func (svc *Service) commitShared(ctx context.Context, endings []*ending) {
 }
 
 // report passes a committed result to the caches. The caller still has the barriers in held.
-func (svc *Service) report(e *ending, ended *store.TxnEnded, held map[*catalog.Partition]bool) {
+func (svc *TxnCoordinator) report(e *ending, ended *store.TxnEnded, held map[*catalog.Partition]bool) {
 	e.decided, e.applied = true, ended.Applied
 	for i := range ended.Markers {
 		m := &ended.Markers[i]
@@ -91,7 +91,7 @@ func (svc *Service) report(e *ending, ended *store.TxnEnded, held map[*catalog.P
 
 // acquireBarriers takes the write barriers of all cached partitions, or of none if that takes
 // too long. release is idempotent.
-func (svc *Service) acquireBarriers(ctx context.Context, partitions []store.TxnPartition) (held map[*catalog.Partition]bool, release func()) {
+func (svc *TxnCoordinator) acquireBarriers(ctx context.Context, partitions []store.TxnPartition) (held map[*catalog.Partition]bool, release func()) {
 	held = make(map[*catalog.Partition]bool, len(partitions))
 	var parts []*catalog.Partition
 	for _, ref := range partitions {
@@ -107,7 +107,7 @@ func (svc *Service) acquireBarriers(ctx context.Context, partitions []store.TxnP
 }
 
 // cached returns a partition if this broker has it in memory, and nil otherwise.
-func (svc *Service) cached(topic uuid.UUID, partition int64) *catalog.Partition {
+func (svc *TxnCoordinator) cached(topic uuid.UUID, partition int64) *catalog.Partition {
 	if q := svc.cfg.Catalog.Cached(queentype.QueueRef{TopicID: topic}); q != nil {
 		return q.PartitionByID(partition)
 	}

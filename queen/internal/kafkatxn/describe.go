@@ -28,8 +28,8 @@ func infoOf(row store.TxnRow) queentype.TxnInfo {
 	return info
 }
 
-// Describe returns a transactional id, or ErrUnknownTransactionalID.
-func (svc *Service) Describe(ctx context.Context, id string) (queentype.TxnInfo, error) {
+// DescribeTxn returns a transactional id, or ErrUnknownTransactionalID.
+func (svc *TxnCoordinator) DescribeTxn(ctx context.Context, id string) (queentype.TxnInfo, error) {
 	if err := model.ValidateTransactionalID(id); err != nil {
 		return queentype.TxnInfo{}, err
 	}
@@ -37,8 +37,8 @@ func (svc *Service) Describe(ctx context.Context, id string) (queentype.TxnInfo,
 	return infoOf(row), err
 }
 
-// List calls f for each transactional id of the cluster, in order, until f returns false.
-func (svc *Service) List(ctx context.Context, f func(queentype.TxnInfo) bool) error {
+// ListTxns calls f for each transactional id of the cluster, in order, until f returns false.
+func (svc *TxnCoordinator) ListTxns(ctx context.Context, f func(queentype.TxnInfo) bool) error {
 	for after := ""; ; {
 		rows, err := svc.db.ListTxns(ctx, after, pageRows)
 		for _, row := range rows {

@@ -12,8 +12,8 @@ import (
 	"queenmq/store"
 )
 
-// End commits or aborts a transaction. A retry of a request that succeeded succeeds again.
-func (svc *Service) End(ctx context.Context, r queentype.TxnEnd) (queentype.TxnEnded, error) {
+// EndTxn commits or aborts a transaction. A retry of a request that succeeded succeeds again.
+func (svc *TxnCoordinator) EndTxn(ctx context.Context, r queentype.TxnEnd) (queentype.TxnEnded, error) {
 	if err := model.ValidateTransactionalID(r.TxnProducer.TransactionalID); err != nil {
 		return queentype.TxnEnded{}, err
 	}
@@ -26,7 +26,7 @@ func (svc *Service) End(ctx context.Context, r queentype.TxnEnd) (queentype.TxnE
 
 // commitOfSource responds to a repeated commit as the source of a mirror would, or else with unknown.
 // A restored Flink job commits the transactions in its checkpoint again, and fails on an unknown id.
-func (svc *Service) commitOfSource(ctx context.Context, r queentype.TxnEnd, unknown error) (queentype.TxnEnded, error) {
+func (svc *TxnCoordinator) commitOfSource(ctx context.Context, r queentype.TxnEnd, unknown error) (queentype.TxnEnded, error) {
 	source, err := svc.db.MirrorTransaction(ctx, r.TransactionalID, r.Producer.ID)
 	// Version 2 bumps the epoch at a commit. Its request with the new epoch is for a later transaction.
 	bumps := source.CommittedEpoch - int32(r.Producer.Epoch)
@@ -42,7 +42,7 @@ func (svc *Service) commitOfSource(ctx context.Context, r queentype.TxnEnd, unkn
 	return queentype.TxnEnded{Producer: queentype.ProducerID{ID: source.ProducerID, Epoch: int16(source.CommittedEpoch)}}, nil
 }
 
-func (svc *Service) end(ctx context.Context, r queentype.TxnEnd) (queentype.TxnEnded, error) {
+func (svc *TxnCoordinator) end(ctx context.Context, r queentype.TxnEnd) (queentype.TxnEnded, error) {
 	row, err := svc.find(ctx, r.TransactionalID)
 	if err != nil {
 		return queentype.TxnEnded{}, err
@@ -55,8 +55,9 @@ func (svc *Service) end(ctx context.Context, r queentype.TxnEnd) (queentype.TxnE
 	return out, err
 }
 
-// Abort ends a producer's whole transaction as a timeout would, if it includes the partition.
-func (svc *Service) Abort(ctx context.Context, producer queentype.ProducerID, ref queentype.PartitionRef) error {
+// AbortTxn aborts a producer's whole transaction as a timeout would. It returns
+// ErrInvalidTxnState unless the producer has an open transaction that includes the partition.
+func (svc *TxnCoordinator) AbortTxn(ctx context.Context, producer queentype.ProducerID, ref queentype.PartitionRef) error {
 	p, err := svc.cfg.Catalog.Partition(ctx, ref)
 	if err != nil {
 		return err

@@ -14,9 +14,9 @@ import (
 // initAttemptsMax limits how often Init starts over because the old producer is still active.
 const initAttemptsMax = 10
 
-// Init gives a transactional id to a producer. It aborts an open transaction and fences
+// InitTxnProducer gives a transactional id to a producer. It aborts an open transaction and fences
 // earlier producers. p.Producer.ID is -1, unless a running producer asks for a new epoch.
-func (svc *Service) Init(ctx context.Context, p queentype.TxnProducer, timeout time.Duration) (queentype.ProducerID, error) {
+func (svc *TxnCoordinator) InitTxnProducer(ctx context.Context, p queentype.TxnProducer, timeout time.Duration) (queentype.ProducerID, error) {
 	if err := model.ValidateTransactionalID(p.TransactionalID); err != nil {
 		return queentype.ProducerID{}, err
 	}
@@ -32,7 +32,7 @@ func (svc *Service) Init(ctx context.Context, p queentype.TxnProducer, timeout t
 	}
 }
 
-func (svc *Service) initOnce(ctx context.Context, p queentype.TxnProducer, timeout time.Duration) (queentype.ProducerID, error) {
+func (svc *TxnCoordinator) initOnce(ctx context.Context, p queentype.TxnProducer, timeout time.Duration) (queentype.ProducerID, error) {
 	row, err := svc.find(ctx, p.TransactionalID)
 	if errors.Is(err, model.ErrUnknownTransactionalID) {
 		return svc.create(ctx, p.TransactionalID, timeout)
@@ -48,7 +48,7 @@ func (svc *Service) initOnce(ctx context.Context, p queentype.TxnProducer, timeo
 	return svc.apply(ctx, row, t)
 }
 
-func (svc *Service) create(ctx context.Context, id string, timeout time.Duration) (queentype.ProducerID, error) {
+func (svc *TxnCoordinator) create(ctx context.Context, id string, timeout time.Duration) (queentype.ProducerID, error) {
 	producer, err := svc.cfg.Writer.NewProducer(ctx)
 	if err != nil {
 		return producer, err

@@ -24,7 +24,7 @@ type Config struct {
 	Retrier *dbcall.Retrier
 	Catalog *catalog.Catalog
 	Writer  *writer.Writer
-	Offsets *offsets.Service
+	Offsets *offsets.OffsetStore
 	OnMove  func(group string, p *catalog.Partition) // called after a commit changed a group's offset
 	// OnUncachedWrite reports a marker in a partition that this broker does not have in memory.
 	OnUncachedWrite func(queue, partition int64)
@@ -34,8 +34,8 @@ type Config struct {
 	Registry   prometheus.Registerer
 }
 
-// Service coordinates transactions. It is safe for concurrent use.
-type Service struct {
+// TxnCoordinator coordinates transactions. It is safe for concurrent use.
+type TxnCoordinator struct {
 	cfg     Config
 	db      *store.DB
 	metrics *metrics
@@ -43,8 +43,8 @@ type Service struct {
 }
 
 // New returns a Service. It starts no goroutines.
-func New(cfg Config) *Service {
-	svc := &Service{cfg: cfg, db: cfg.DB, metrics: newMetrics(cfg.Registry)}
+func New(cfg Config) *TxnCoordinator {
+	svc := &TxnCoordinator{cfg: cfg, db: cfg.DB, metrics: newMetrics(cfg.Registry)}
 	svc.endings = groupcommit.New(svc.commitShared)
 	return svc
 }
@@ -54,7 +54,7 @@ func txnRef(p queentype.TxnProducer) store.TxnRef {
 }
 
 // find reads a transactional id, or returns ErrUnknownTransactionalID.
-func (svc *Service) find(ctx context.Context, id string) (store.TxnRow, error) {
+func (svc *TxnCoordinator) find(ctx context.Context, id string) (store.TxnRow, error) {
 	row, err := svc.db.FindTxn(ctx, id)
 	if errors.Is(err, store.ErrNotFound) {
 		return row, dbcall.TxnError(store.TxnUnknownID, store.TxnRef{ID: id})

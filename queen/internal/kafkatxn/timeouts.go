@@ -18,7 +18,7 @@ const (
 )
 
 // Tasks abort overdue transactions and expire unused ids. Every broker runs them.
-func (svc *Service) Tasks() []task.Task {
+func (svc *TxnCoordinator) Tasks() []task.Task {
 	return []task.Task{
 		{Name: "transaction_timeouts", Every: timeoutCheckEvery, Round: svc.abortOverdue},
 		{Name: "transaction_ids", Every: max(timeoutCheckEvery, min(expiryCheckEvery, svc.cfg.IDExpiry)), Round: svc.expireIDs},
@@ -27,7 +27,7 @@ func (svc *Service) Tasks() []task.Task {
 
 // abortOverdue updates the gauges and aborts overdue transactions. It continues past a
 // failure and returns the first error.
-func (svc *Service) abortOverdue(ctx context.Context) error {
+func (svc *TxnCoordinator) abortOverdue(ctx context.Context) error {
 	open, err := svc.db.OpenTxns(ctx, pageRows)
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func (svc *Service) abortOverdue(ctx context.Context) error {
 	return failed
 }
 
-func (svc *Service) expireIDs(ctx context.Context) error {
+func (svc *TxnCoordinator) expireIDs(ctx context.Context) error {
 	after := ""
 	return dbcall.RepeatStep(ctx, func() (more bool, err error) {
 		after, err = svc.db.ExpireTxnIDs(ctx, after, pageRows, svc.cfg.IDExpiry)

@@ -38,8 +38,8 @@ type notes struct {
 }
 
 // withBudget calls note if the writer has budget left in the queue, and reports whether it has. note may be nil.
-func (svc *Service) withBudget(q *catalog.Queue, w Writer, note func(n *notes, writer int)) bool {
-	if svc == nil || q.Desc.Load().Partitions < 2 || Required(q.Desc.Load()) != nil {
+func (svc *KeyCheck) withBudget(q *catalog.Queue, w Writer, note func(n *notes, writer int)) bool {
+	if q.Desc.Load().Partitions < 2 || Required(q.Desc.Load()) != nil {
 		return false
 	}
 	n := svc.notesOf(q.ID)
@@ -67,7 +67,7 @@ func (svc *Service) withBudget(q *catalog.Queue, w Writer, note func(n *notes, w
 }
 
 // notesOf returns nil if too many queues have notes.
-func (svc *Service) notesOf(queue int64) *notes {
+func (svc *KeyCheck) notesOf(queue int64) *notes {
 	svc.mu.RLock()
 	n, full := svc.notes[queue], len(svc.notes) >= queuesMax
 	svc.mu.RUnlock()
@@ -83,10 +83,10 @@ func (svc *Service) notesOf(queue int64) *notes {
 }
 
 // Wants reports whether a writer's next records in the queue would be noted.
-func (svc *Service) Wants(q *catalog.Queue, w Writer) bool { return svc.withBudget(q, w, nil) }
+func (svc *KeyCheck) Wants(q *catalog.Queue, w Writer) bool { return svc.withBudget(q, w, nil) }
 
 // Note notes that a writer sends a key to a partition. It returns false if the writer's budget is used up.
-func (svc *Service) Note(p *catalog.Partition, w Writer, key []byte) bool {
+func (svc *KeyCheck) Note(p *catalog.Partition, w Writer, key []byte) bool {
 	return svc.withBudget(p.Queue, w, func(n *notes, writer int) {
 		n.spent[writer]++
 		if len(key) > 0 && len(key) <= keyBytesMax { // librdkafka gives an empty key a random partition
@@ -104,7 +104,7 @@ func placementOf(key []byte, partition int32, count int) placement {
 var errEnough = errors.New("enough records")
 
 // NoteBatch notes the first keys of a valid batch.
-func (svc *Service) NoteBatch(p *catalog.Partition, w Writer, batch []byte) {
+func (svc *KeyCheck) NoteBatch(p *catalog.Partition, w Writer, batch []byte) {
 	records := 0
 	_ = record.Each(batch, decompressedBytesMax, func(r record.Record) error { // a larger batch is left out
 		records++

@@ -33,8 +33,8 @@ type Config struct {
 	CallTimeout time.Duration
 }
 
-// Service samples keys and reports disagreements. It is safe for concurrent use. A nil Service notes and finds nothing.
-type Service struct {
+// KeyCheck samples keys and reports disagreements. It is safe for concurrent use. A nil Service notes and finds nothing.
+type KeyCheck struct {
 	cfg Config
 
 	mu    sync.RWMutex
@@ -42,23 +42,7 @@ type Service struct {
 }
 
 // New returns a Service.
-func New(cfg Config) *Service { return &Service{cfg: cfg, notes: map[int64]*notes{}} }
-
-// Holder lets the engine have a Service without exporting it. The engine embeds it under an unexported alias.
-type Holder struct{ keys *Service }
-
-// Hold returns the Holder of svc.
-func Hold(svc *Service) Holder { return Holder{svc} }
-
-func (h Holder) keyCheck() *Service { return h.keys }
-
-// Of returns an engine's Service, or nil for an application's own engine.
-func Of(engine any) *Service {
-	if holder, ok := engine.(interface{ keyCheck() *Service }); ok {
-		return holder.keyCheck()
-	}
-	return nil
-}
+func New(cfg Config) *KeyCheck { return &KeyCheck{cfg: cfg, notes: map[int64]*notes{}} }
 
 type (
 	queueArgs struct{ Queue int64 }
@@ -86,23 +70,20 @@ var (
 	readWarnings   = store.Query[queueArgs, store.KeyWarning]("key_warnings")
 )
 
-// Dependents returns the features of a queue that depend on the key, or none if they cannot be read.
-func (svc *Service) Dependents(ctx context.Context, queue int64) Dependents {
+// KeyDependents returns the features of a queue that depend on the key, or none if they cannot be read.
+func (svc *KeyCheck) KeyDependents(ctx context.Context, queue int64) Dependents {
 	if rows := lookUp(ctx, svc, readDependents, queue); len(rows) > 0 {
 		return rows[0]
 	}
 	return Dependents{}
 }
 
-// Warnings returns the warnings of a queue, or for 0 the first of all queues. It returns none if they cannot be read.
-func (svc *Service) Warnings(ctx context.Context, queue int64) []store.KeyWarning {
+// KeyWarnings returns the warnings of a queue, or for 0 the first of all queues. It returns none if they cannot be read.
+func (svc *KeyCheck) KeyWarnings(ctx context.Context, queue int64) []store.KeyWarning {
 	return lookUp(ctx, svc, readWarnings, queue)
 }
 
-func lookUp[Row any](ctx context.Context, svc *Service, query func(context.Context, *store.DB, queueArgs) ([]Row, error), queue int64) []Row {
-	if svc == nil {
-		return nil
-	}
+func lookUp[Row any](ctx context.Context, svc *KeyCheck, query func(context.Context, *store.DB, queueArgs) ([]Row, error), queue int64) []Row {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	rows, _ := query(ctx, svc.cfg.DB, queueArgs{queue}) // the store logs a failure
@@ -110,12 +91,12 @@ func lookUp[Row any](ctx context.Context, svc *Service, query func(context.Conte
 }
 
 // Task exchanges samples.
-func (svc *Service) Task() task.Task {
+func (svc *KeyCheck) Task() task.Task {
 	return task.Task{Name: "key_check", Every: roundEvery, Round: func(ctx context.Context) error { return svc.Round(ctx, 0) }}
 }
 
 // Round exchanges the samples that are due within the given time, the oldest first. A queue without new keys costs no query.
-func (svc *Service) Round(ctx context.Context, within time.Duration) error {
+func (svc *KeyCheck) Round(ctx context.Context, within time.Duration) error {
 	exchanged := 0
 	for _, n := range svc.dueAt(time.Now().Add(within)) {
 		count, writers := n.take()
@@ -131,7 +112,7 @@ func (svc *Service) Round(ctx context.Context, within time.Duration) error {
 	return nil
 }
 
-func (svc *Service) dueAt(t time.Time) []*notes {
+func (svc *KeyCheck) dueAt(t time.Time) []*notes {
 	svc.mu.RLock()
 	defer svc.mu.RUnlock()
 	all := slices.SortedFunc(maps.Values(svc.notes), func(a, b *notes) int { return a.due.Compare(b.due) })
@@ -139,7 +120,7 @@ func (svc *Service) dueAt(t time.Time) []*notes {
 }
 
 // schedule sets a queue's next exchange. It drops the queue if it had no keys, or if others wait for its slot.
-func (svc *Service) schedule(n *notes, active bool) {
+func (svc *KeyCheck) schedule(n *notes, active bool) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	n.due, n.exchanges = time.Now(), n.exchanges+1
@@ -152,7 +133,7 @@ func (svc *Service) schedule(n *notes, active bool) {
 }
 
 // exchange merges new placements into a queue's stored sample. It starts again if another broker came first.
-func (svc *Service) exchange(ctx context.Context, queue int64, count int, fresh []writerSample) error {
+func (svc *KeyCheck) exchange(ctx context.Context, queue int64, count int, fresh []writerSample) error {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	for range saveAttempts {
@@ -181,7 +162,7 @@ func (svc *Service) exchange(ctx context.Context, queue int64, count int, fresh 
 }
 
 // logChanges logs the warnings that are new, so that the cluster logs each once.
-func (svc *Service) logChanges(before *sampleRow, warnings []storedWarning) {
+func (svc *KeyCheck) logChanges(before *sampleRow, warnings []storedWarning) {
 	for _, w := range warnings {
 		if !slices.ContainsFunc(before.Warnings, func(old storedWarning) bool { return old.Writer == w.Writer && old.Until.After(before.Now) }) {
 			svc.cfg.Log.Warn("writers disagree on the partition of a key", "queue", before.Name, "detail", w.Problem, "fix", w.Fix)

@@ -23,8 +23,9 @@ const (
 	responseBytesMax = 8 << 20       // value bytes in one response; the rest is truncated
 )
 
-// Apply runs the operations atomically and in order.
-func (svc *Service) Apply(ctx context.Context, ops []queentype.KVOp) (queentype.KVAnswer, error) {
+// KV runs the operations atomically and in order. A read-only call sees one snapshot. A
+// key that has expired by the database's clock is absent.
+func (svc *Store) KV(ctx context.Context, ops []queentype.KVOp) (queentype.KVAnswer, error) {
 	write, err := Validate(ops)
 	if err != nil {
 		return queentype.KVAnswer{}, err

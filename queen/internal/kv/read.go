@@ -10,7 +10,7 @@ import (
 )
 
 // read runs a read-only call in one statement.
-func (svc *Service) read(ctx context.Context, ops []queentype.KVOp) (queentype.KVAnswer, error) {
+func (svc *Store) read(ctx context.Context, ops []queentype.KVOp) (queentype.KVAnswer, error) {
 	keys, pages := readArguments(ops)
 	read := newRowCollector(len(keys), pages)
 	if len(pages) > 0 {

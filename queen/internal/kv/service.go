@@ -20,16 +20,16 @@ type Config struct {
 	CallTimeout time.Duration // timeout of a read
 }
 
-// Service reads and writes keys. It is safe for concurrent use.
-type Service struct {
+// Store reads and writes keys. It is safe for concurrent use.
+type Store struct {
 	cfg     Config
 	db      *store.DB
 	retrier *dbcall.Retrier
 }
 
 // New returns a Service.
-func New(cfg Config) *Service {
-	return &Service{
+func New(cfg Config) *Store {
+	return &Store{
 		cfg:     cfg,
 		db:      cfg.DB,
 		retrier: cfg.Retrier,

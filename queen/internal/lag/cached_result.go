@@ -38,7 +38,7 @@ type snapshot[T any] struct {
 
 // get returns a result computed after the call began, or the previous result if refreshing
 // is slow. It always waits for the first result.
-func (c *cachedResult[T]) get(ctx context.Context, svc *Service, compute func(context.Context) (T, error)) (*snapshot[T], error) {
+func (c *cachedResult[T]) get(ctx context.Context, svc *LagCounter, compute func(context.Context) (T, error)) (*snapshot[T], error) {
 	arrived := time.Now()
 	var waited bool // waited for a refresh that began after this call
 	for {
@@ -106,7 +106,7 @@ func (c *cachedResult[T]) finish(result T, err error) {
 }
 
 // Run executes requested refreshes, one at a time, until ctx ends.
-func (svc *Service) Run(ctx context.Context) {
+func (svc *LagCounter) Run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():

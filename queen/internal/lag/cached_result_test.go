@@ -15,7 +15,7 @@ func TestSlowRefreshReturnsThePreviousResult(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
-		svc := &Service{ctx: ctx, refreshes: make(chan func(context.Context), 2)}
+		svc := &LagCounter{ctx: ctx, refreshes: make(chan func(context.Context), 2)}
 		var wg sync.WaitGroup
 		wg.Go(func() { svc.Run(ctx) })
 		defer wg.Wait()

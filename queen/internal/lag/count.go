@@ -18,7 +18,7 @@ const directCountMax = 4000
 
 // Count reports on all queues. If counting is slow it returns the previous report; see
 // Count.At.
-func (svc *Service) Count(ctx context.Context) (*queentype.Count, error) {
+func (svc *LagCounter) Count(ctx context.Context) (*queentype.Count, error) {
 	t, err := svc.counts.get(ctx, svc, svc.count)
 	if err != nil {
 		return nil, err
@@ -27,7 +27,7 @@ func (svc *Service) Count(ctx context.Context) (*queentype.Count, error) {
 }
 
 // CountQueue is like Count for a single queue.
-func (svc *Service) CountQueue(ctx context.Context, name string) (*queentype.Count, error) {
+func (svc *LagCounter) CountQueue(ctx context.Context, name string) (*queentype.Count, error) {
 	list, err := svc.catalog.AllQueues(ctx)
 	if err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func (svc *Service) CountQueue(ctx context.Context, name string) (*queentype.Cou
 }
 
 // TotalPending returns the sum of Depth over all of a queue's partitions. It does not use the shared report, which may be old.
-func (svc *Service) TotalPending(ctx context.Context, name string, group *string) (int64, error) {
+func (svc *LagCounter) TotalPending(ctx context.Context, name string, group *string) (int64, error) {
 	all, err := svc.catalog.AllQueues(ctx)
 	if err != nil {
 		return 0, err
@@ -89,7 +89,7 @@ func (svc *Service) TotalPending(ctx context.Context, name string, group *string
 	return c.Queues[0].Messages, nil // a new group would get them all
 }
 
-func (svc *Service) count(ctx context.Context) (*queentype.Count, error) {
+func (svc *LagCounter) count(ctx context.Context) (*queentype.Count, error) {
 	all, err := svc.catalog.AllQueues(ctx)
 	if err != nil {
 		return nil, err
@@ -102,7 +102,7 @@ func (svc *Service) count(ctx context.Context) (*queentype.Count, error) {
 }
 
 // countOf counts the queues, which must be sorted by name.
-func (svc *Service) countOf(ctx context.Context, queues []queentype.Queue) (*queentype.Count, error) {
+func (svc *LagCounter) countOf(ctx context.Context, queues []queentype.Queue) (*queentype.Count, error) {
 	s, err := svc.survey(ctx, queues)
 	if err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func (svc *Service) countOf(ctx context.Context, queues []queentype.Queue) (*que
 	return svc.countSurveyed(ctx, s)
 }
 
-func (svc *Service) countSurveyed(ctx context.Context, s *survey) (*queentype.Count, error) {
+func (svc *LagCounter) countSurveyed(ctx context.Context, s *survey) (*queentype.Count, error) {
 	c := &queentype.Count{At: time.Now()}
 	counted := make([]spanCounts, len(s.queues))
 	if err := svc.countSpans(ctx, s.queues, s.spans, func(queue int, rows []store.LagSummary) { counted[queue].add(rows) }); err != nil {
@@ -161,7 +161,7 @@ func (svc *Service) countSurveyed(ctx context.Context, s *survey) (*queentype.Co
 }
 
 // countSpans calls add with the counts of each span and the index of its queue.
-func (svc *Service) countSpans(ctx context.Context, queues []queentype.Queue, spans []queueSpan, add func(queue int, rows []store.LagSummary)) error {
+func (svc *LagCounter) countSpans(ctx context.Context, queues []queentype.Queue, spans []queueSpan, add func(queue int, rows []store.LagSummary)) error {
 	return svc.inSteps(ctx, queues, spans, func(ctx context.Context, spans []store.Span, queueIndex []int) error {
 		rows, err := svc.db.LagSummaries(ctx, spans)
 		eachSpan(rows, func(span int, rows []store.LagSummary) { add(queueIndex[span], rows) })

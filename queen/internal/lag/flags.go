@@ -5,7 +5,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -24,7 +23,7 @@ var groupsWithoutConsumer = store.Query[queueIDs, store.GroupQueue]("groups_with
 type flagsFunc func(queue, group string, stored store.GroupKind) (kind store.GroupKind, paused, byKey bool)
 
 // groupFlags reads the flags of the groups in the queues, which must be sorted by name.
-func (svc *Service) groupFlags(ctx context.Context, queues []queentype.Queue) (flagsFunc, error) {
+func (svc *LagCounter) groupFlags(ctx context.Context, queues []queentype.Queue) (flagsFunc, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	paused, err := groupSet(svc.db.PausedGroups(ctx))
@@ -50,7 +49,7 @@ func (svc *Service) groupFlags(ctx context.Context, queues []queentype.Queue) (f
 }
 
 // pendingConversions returns the groups that a seek has created in a topic, and to which their first pop will give its order.
-func (svc *Service) pendingConversions(ctx context.Context, queues []queentype.Queue) (map[store.GroupQueue]bool, error) {
+func (svc *LagCounter) pendingConversions(ctx context.Context, queues []queentype.Queue) (map[store.GroupQueue]bool, error) {
 	var topics []int64
 	for i := range queues {
 		if q := &queues[i]; q.Fixed && q.Options.Unordered {
@@ -64,17 +63,17 @@ func (svc *Service) pendingConversions(ctx context.Context, queues []queentype.Q
 }
 
 // markHTTPGroups records which groups of a count are read over HTTP. The queues must be sorted by name.
-func (svc *Service) markHTTPGroups(ctx context.Context, queues []queentype.Queue, c *queentype.Count) error {
+func (svc *LagCounter) markHTTPGroups(ctx context.Context, queues []queentype.Queue, c *queentype.Count) error {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	byID, err := groupSet(groupsOverHTTP(ctx, svc.db, struct{}{}))
-	byName := make(map[private.GroupQueue]bool, len(byID))
+	byName := make(map[queentype.GroupQueue]bool, len(byID))
 	for _, g := range c.Groups {
 		if q, _ := queueNamed(queues, g.Queue); byID[store.GroupQueue{Queue: q.ID, Group: g.Group}] {
-			byName[private.GroupQueue{Group: g.Group, Queue: g.Queue}] = true
+			byName[queentype.GroupQueue{Group: g.Group, Queue: g.Queue}] = true
 		}
 	}
-	private.CountOf(c).HTTP = byName
+	c.HTTP = byName
 	return err
 }
 

@@ -9,7 +9,7 @@ import (
 
 // IdleGroups reports the groups that have stopped reading and keep completed messages from being
 // deleted. If the search is slow it returns the previous report, which must not be modified.
-func (svc *Service) IdleGroups(ctx context.Context) (store.IdleGroups, error) {
+func (svc *LagCounter) IdleGroups(ctx context.Context) (store.IdleGroups, error) {
 	t, err := svc.idle.get(ctx, svc, func(ctx context.Context) (store.IdleGroups, error) {
 		ctx, cancel := context.WithTimeout(ctx, idleTimeoutCalls*svc.cfg.CallTimeout)
 		defer cancel()

@@ -9,16 +9,15 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // GroupPositions lists a group's lag, sorted by queue and partition number. A named queue
 // is listed even if the group has no offset in it.
-func (svc *Service) GroupPositions(ctx context.Context, q queentype.PositionsQuery) (*queentype.PositionsPage, error) {
-	read, lazy := svc.db.Lag, model.SkipsWaitingOffsets(ctx)
-	if lazy {
+func (svc *LagCounter) GroupPositions(ctx context.Context, q queentype.PositionsQuery) (*queentype.PositionsPage, error) {
+	read := svc.db.Lag
+	if q.SkipWaiting {
 		read = svc.db.LagCounts
 	}
 	page, err := svc.positions(ctx, q, read)
@@ -36,8 +35,8 @@ func (svc *Service) GroupPositions(ctx context.Context, q queentype.PositionsQue
 	for i := range page.Partitions {
 		p := &page.Partitions[i]
 		p.Kind, p.Paused, p.KeyOrder = flags(p.Queue, p.Group, p.Kind)
-		if state := private.PartitionLagOf(p); lazy && p.Position < state.AcquiredTo {
-			state.LoadWaiting = svc.waitingLoader(p.PartitionID, p.Group)
+		if q.SkipWaiting && p.Position < p.AcquiredTo {
+			p.LoadWaiting = svc.waitingLoader(p.PartitionID, p.Group)
 		}
 	}
 	return page, nil
@@ -51,7 +50,7 @@ type waitingQuery struct {
 
 var waitingOffsets = store.Query[waitingQuery, int64]("share_waiting")
 
-func (svc *Service) waitingLoader(partition int64, group string) func(context.Context, int64, int64) ([]int64, error) {
+func (svc *LagCounter) waitingLoader(partition int64, group string) func(context.Context, int64, int64) ([]int64, error) {
 	return func(ctx context.Context, first, last int64) ([]int64, error) {
 		offsets, err := waitingOffsets(ctx, svc.db, waitingQuery{partition, cmp.Or(group, model.DefaultGroup), first, last})
 		return offsets, dbcall.Wrap("list lag", err)
@@ -61,7 +60,7 @@ func (svc *Service) waitingLoader(partition int64, group string) func(context.Co
 // lagReader is store.DB.Lag or a cheaper variant.
 type lagReader func(context.Context, []store.Span, []store.SpanGroup) ([]store.LagRow, error)
 
-func (svc *Service) positions(ctx context.Context, q queentype.PositionsQuery, read lagReader) (*queentype.PositionsPage, error) {
+func (svc *LagCounter) positions(ctx context.Context, q queentype.PositionsQuery, read lagReader) (*queentype.PositionsPage, error) {
 	name, err := model.StoredHTTPGroup(q.Group)
 	if err != nil {
 		return nil, err
@@ -159,9 +158,8 @@ func partitionLags(rows []store.LagRow, queue func(span int) string) []queentype
 			LogStart: r.LogStart, LogEnd: r.LogEnd, Position: r.Next, Known: r.Known, Ahead: r.Acked, Pending: r.Pending,
 			CommittedAt: dbcall.TimeOrZero(r.CommittedAt), LeaseEnd: -1, LeaseUntil: dbcall.TimeOrZero(r.LeaseUntil),
 			OldestAt: dbcall.TimeOrZero(r.OldestAt), OldestAge: dbcall.DurationFromMillis(r.AgeMs),
-			Kind: r.Kind,
+			Kind: r.Kind, AcquiredTo: r.AcquiredTo, Unfinished: r.Unfinished, Waiting: r.Waiting, ReadyAt: dbcall.TimeOrZero(r.ReadyAt),
 		}
-		*private.PartitionLagOf(&out[i]) = private.PartitionLag{AcquiredTo: r.AcquiredTo, Unfinished: r.Unfinished, Waiting: r.Waiting, ReadyAt: dbcall.TimeOrZero(r.ReadyAt)}
 		if r.LeaseEnd != nil {
 			out[i].LeaseEnd = *r.LeaseEnd
 		}
@@ -173,7 +171,7 @@ func partitionLags(rows []store.LagRow, queue func(span int) string) []queentype
 // default and maximum limit is LagPageMax. A nil group means each partition's slowest
 // group, or all stored messages if there are no groups. next starts the next page and is 0
 // on the last.
-func (svc *Service) Depth(ctx context.Context, queueName string, group *string, from, limit int) (depth []queentype.Depth, next int, err error) {
+func (svc *LagCounter) Depth(ctx context.Context, queueName string, group *string, from, limit int) (depth []queentype.Depth, next int, err error) {
 	if queueName == "" {
 		return nil, 0, fmt.Errorf("%w: the queue name is empty", model.ErrInvalidName)
 	}

@@ -8,13 +8,14 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// Lagging returns the partitions with a pending message at least age old. See queen.Engine.Lagging.
-func (svc *Service) Lagging(ctx context.Context, age time.Duration) ([]queentype.PartitionLag, time.Time, error) {
+// Lagging returns up to LagPageMax partitions with a pending message at least age old,
+// oldest first, and the time of the report. If refreshing is slow it uses the previous
+// report. If they do not all fit, each group's oldest partition in each queue has priority.
+func (svc *LagCounter) Lagging(ctx context.Context, age time.Duration) ([]queentype.PartitionLag, time.Time, error) {
 	t, err := svc.lagging.get(ctx, svc, svc.oldestPending)
 	if err != nil {
 		return nil, time.Time{}, err
@@ -52,7 +53,7 @@ func laggingPage(age time.Duration, all []queentype.PartitionLag) (page []queent
 
 // LaggingWhere is Lagging for the pairs of queue and group that keep accepts. It makes a report of
 // its own only if other pairs may have displaced them from the shared one.
-func (svc *Service) LaggingWhere(ctx context.Context, age time.Duration, keep func(queue, group string) bool) ([]queentype.PartitionLag, time.Time, error) {
+func (svc *LagCounter) LaggingWhere(ctx context.Context, age time.Duration, keep func(queue, group string) bool) ([]queentype.PartitionLag, time.Time, error) {
 	all, at, err := svc.Lagging(ctx, age)
 	kept := slices.DeleteFunc(slices.Clone(all), func(l queentype.PartitionLag) bool { return !keep(l.Queue, l.Group) })
 	if len(all) < model.LagPageMax || len(kept) == len(all) {
@@ -73,7 +74,7 @@ func (svc *Service) LaggingWhere(ctx context.Context, age time.Duration, keep fu
 }
 
 // oldestPending makes the report of all groups.
-func (svc *Service) oldestPending(ctx context.Context) ([]queentype.PartitionLag, error) {
+func (svc *LagCounter) oldestPending(ctx context.Context) ([]queentype.PartitionLag, error) {
 	queues, err := svc.catalog.AllQueues(ctx)
 	if err != nil {
 		return nil, err
@@ -87,7 +88,7 @@ func (svc *Service) oldestPending(ctx context.Context) ([]queentype.PartitionLag
 
 // laggingReport is oldestOf, and adds the oldest partition of each subscription that others have displaced,
 // from the list or from the blocks that were searched.
-func (svc *Service) laggingReport(ctx context.Context, queues []queentype.Queue, groups []queentype.GroupLag, query laggingQuery) ([]queentype.PartitionLag, error) {
+func (svc *LagCounter) laggingReport(ctx context.Context, queues []queentype.Queue, groups []queentype.GroupLag, query laggingQuery) ([]queentype.PartitionLag, error) {
 	all, err := svc.oldestOf(ctx, queues, groups, query)
 	if err != nil {
 		return nil, err
@@ -118,7 +119,7 @@ func (svc *Service) laggingReport(ctx context.Context, queues []queentype.Queue,
 }
 
 func oldestFirst(a, b queentype.PartitionLag) int {
-	return cmp.Or(private.PartitionLagOf(&a).ReadyAt.Compare(private.PartitionLagOf(&b).ReadyAt), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.Number, b.Number))
+	return cmp.Or(a.ReadyAt.Compare(b.ReadyAt), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.Number, b.Number))
 }
 
 // groupsByQueue returns the stored names of groups.
@@ -138,7 +139,7 @@ func groupsByQueue(lags []queentype.GroupLag) (map[string][]string, error) {
 type laggingQuery func(ctx context.Context, spans []store.Span, groups []store.SpanGroup, before *time.Time, limit int) ([]store.LagRow, error)
 
 // oldestOf returns the LagPageMax partitions in which the groups have their oldest pending messages.
-func (svc *Service) oldestOf(ctx context.Context, queues []queentype.Queue, lags []queentype.GroupLag, query laggingQuery) ([]queentype.PartitionLag, error) {
+func (svc *LagCounter) oldestOf(ctx context.Context, queues []queentype.Queue, lags []queentype.GroupLag, query laggingQuery) ([]queentype.PartitionLag, error) {
 	groups, err := groupsByQueue(lags)
 	if err != nil {
 		return nil, err
@@ -162,7 +163,7 @@ func (svc *Service) oldestOf(ctx context.Context, queues []queentype.Queue, lags
 		}
 		var before *time.Time
 		if len(all) == model.LagPageMax {
-			before = &private.PartitionLagOf(&all[model.LagPageMax-1]).ReadyAt
+			before = &all[model.LagPageMax-1].ReadyAt
 		}
 		rows, err := query(ctx, spans, named, before, model.LagPageMax)
 		if err != nil {

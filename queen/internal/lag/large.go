@@ -33,7 +33,7 @@ type survey struct {
 	stored map[int][]store.BlockCount // the other partitions, by the index of their queue
 }
 
-func (svc *Service) survey(ctx context.Context, queues []queentype.Queue) (*survey, error) {
+func (svc *LagCounter) survey(ctx context.Context, queues []queentype.Queue) (*survey, error) {
 	s := &survey{queues: queues, stored: map[int][]store.BlockCount{}}
 	for i := range queues {
 		q, from := &queues[i], 0
@@ -58,7 +58,7 @@ type backlogs struct {
 	spans  []queueSpan
 }
 
-func (svc *Service) backlogs(ctx context.Context, s *survey, queue int) (b backlogs, err error) {
+func (svc *LagCounter) backlogs(ctx context.Context, s *survey, queue int) (b backlogs, err error) {
 	b.groups, err = svc.db.GroupBacklogs(ctx, s.queues[queue].ID, backlogMax)
 	slices.SortFunc(b.groups, func(x, y store.GroupBacklog) int { return cmp.Compare(len(x.Numbers), len(y.Numbers)) })
 	b.exact = map[string]bool{}
@@ -80,7 +80,7 @@ func (svc *Service) backlogs(ctx context.Context, s *survey, queue int) (b backl
 
 // sparseGroups returns the groups of the sparse queues that are counted whole, by queue id. There can be
 // thousands of such queues, so none gets a query of its own.
-func (svc *Service) sparseGroups(ctx context.Context, s *survey) (map[int64][]store.GroupBacklog, error) {
+func (svc *LagCounter) sparseGroups(ctx context.Context, s *survey) (map[int64][]store.GroupBacklog, error) {
 	var ids []int64
 	for i := range s.queues {
 		if q := &s.queues[i]; s.stored[i] == nil && catalog.Sparse(q) {
@@ -99,7 +99,7 @@ func (svc *Service) sparseGroups(ctx context.Context, s *survey) (map[int64][]st
 }
 
 // correct replaces the figures of a queue that stored counts or deleted partitions have left inexact.
-func (svc *Service) correct(ctx context.Context, s *survey, queue int, b backlogs, totals *queentype.QueueTotals, groups []queentype.GroupLag) ([]queentype.GroupLag, error) {
+func (svc *LagCounter) correct(ctx context.Context, s *survey, queue int, b backlogs, totals *queentype.QueueTotals, groups []queentype.GroupLag) ([]queentype.GroupLag, error) {
 	q := &s.queues[queue]
 	var counted spanCounts
 	if err := svc.countSpans(ctx, s.queues, b.spans, func(_ int, rows []store.LagSummary) { counted.add(rows) }); err != nil {
@@ -139,7 +139,7 @@ func (svc *Service) correct(ctx context.Context, s *survey, queue int, b backlog
 }
 
 // laggingSpans returns the spans in which the named groups of each queue have their oldest messages.
-func (svc *Service) laggingSpans(ctx context.Context, s *survey, groups map[string][]string) ([]queueSpan, error) {
+func (svc *LagCounter) laggingSpans(ctx context.Context, s *survey, groups map[string][]string) ([]queueSpan, error) {
 	byQueue := make([][]queueSpan, len(s.queues))
 	for _, span := range s.spans {
 		byQueue[span.queue] = append(byQueue[span.queue], span)
@@ -165,7 +165,7 @@ func (svc *Service) laggingSpans(ctx context.Context, s *survey, groups map[stri
 }
 
 // VisitBlock is the task that stores the counts of blocks.
-func (svc *Service) VisitBlock(ctx context.Context, b store.Block) (o blocks.Outcome, err error) {
+func (svc *LagCounter) VisitBlock(ctx context.Context, b store.Block) (o blocks.Outcome, err error) {
 	spans := []store.Span{b.Span}
 	usage, err := svc.db.Usage(ctx, spans)
 	if err != nil {

@@ -18,8 +18,8 @@ type Config struct {
 	CallTimeout time.Duration // limits one SQL call
 }
 
-// Service computes lag and depth reports.
-type Service struct {
+// LagCounter computes lag and depth reports.
+type LagCounter struct {
 	cfg     Config
 	ctx     context.Context
 	db      *store.DB
@@ -34,8 +34,8 @@ type Service struct {
 }
 
 // New returns a Service. It starts no goroutines.
-func New(cfg Config) *Service {
-	return &Service{
+func New(cfg Config) *LagCounter {
+	return &LagCounter{
 		cfg:       cfg,
 		ctx:       cfg.Context,
 		db:        cfg.DB,

@@ -46,7 +46,7 @@ type stepFunc func(ctx context.Context, spans []store.Span, queueIndex []int) er
 
 // inSteps calls step for all spans, in chunks sized by the previous step's duration, because a single
 // query could exceed the statement timeout.
-func (svc *Service) inSteps(ctx context.Context, queues []queentype.Queue, all []queueSpan, step stepFunc) error {
+func (svc *LagCounter) inSteps(ctx context.Context, queues []queentype.Queue, all []queueSpan, step stepFunc) error {
 	size := svc.steps.initial
 	var spans []store.Span
 	var queueIndex []int

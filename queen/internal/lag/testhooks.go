@@ -3,7 +3,7 @@
 package lag
 
 // SetStepSize fixes the number of partitions per query.
-func (svc *Service) SetStepSize(n int) { svc.steps = stepSizes{n, n, n} }
+func (svc *LagCounter) SetStepSize(n int) { svc.steps = stepSizes{n, n, n} }
 
 // SetLargeFrom sets the number of partitions from which a queue's stored counts are used.
-func (svc *Service) SetLargeFrom(n int) { svc.largeFrom = n }
+func (svc *LagCounter) SetLargeFrom(n int) { svc.largeFrom = n }

@@ -11,8 +11,8 @@ import (
 	"queenmq/store"
 )
 
-// Usage reports on all queues. It is not cached.
-func (svc *Service) Usage(ctx context.Context) (*queentype.Usage, error) {
+// CountUsage reports on all queues. It is not cached.
+func (svc *LagCounter) CountUsage(ctx context.Context) (*queentype.Usage, error) {
 	queues, err := svc.catalog.AllQueues(ctx)
 	if err != nil {
 		return nil, err
@@ -81,7 +81,7 @@ func (svc *Service) Usage(ctx context.Context) (*queentype.Usage, error) {
 
 // VisitPartitions calls visit for each partition of the queues and each group that
 // groupsOf names for that queue. Partitions created after the queue was counted are skipped.
-func (svc *Service) VisitPartitions(ctx context.Context, counted []queentype.QueueUsage, groupsOf func(queue string) []string, visit func(queentype.PartitionLag)) error {
+func (svc *LagCounter) VisitPartitions(ctx context.Context, counted []queentype.QueueUsage, groupsOf func(queue string) []string, visit func(queentype.PartitionLag)) error {
 	all, err := svc.catalog.AllQueues(ctx)
 	if err != nil {
 		return err

@@ -13,8 +13,8 @@ import (
 // batchBytesMax limits the result of Batches, except that its first batch may have any size.
 const batchBytesMax = 512 << 10
 
-// Batches reads a topic that is still mirrored, so that a mirror can compare it with the source.
-func (svc *Service) Batches(ctx context.Context, at queentype.PartitionRef, offset int64) (queentype.MirrorBatches, error) {
+// MirrorBatches reads a topic that is still mirrored, so that a mirror can compare it with the source.
+func (svc *Target) MirrorBatches(ctx context.Context, at queentype.PartitionRef, offset int64) (queentype.MirrorBatches, error) {
 	q, err := svc.cfg.Catalog.Queue(ctx, at.Queue)
 	if err != nil {
 		return queentype.MirrorBatches{}, err

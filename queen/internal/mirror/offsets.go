@@ -15,9 +15,9 @@ import (
 	"queenmq/store"
 )
 
-// CopyOffsets gives a group its position on the source, in each topic in which it was not used here.
+// CopyMirrorGroup gives a group its position on the source, in each topic in which it was not used here.
 // It ignores negative offsets, and topics that were never mirrored.
-func (svc *Service) CopyOffsets(ctx context.Context, p queentype.MirrorPosition) (g store.MirrorGroupCopy, err error) {
+func (svc *Target) CopyMirrorGroup(ctx context.Context, p queentype.MirrorPosition) (g store.MirrorGroupCopy, err error) {
 	name, err := model.StoredGroupName(p.GroupID)
 	if err != nil {
 		return g, err
@@ -34,7 +34,7 @@ func (svc *Service) CopyOffsets(ctx context.Context, p queentype.MirrorPosition)
 }
 
 // cursorRows resolves the partitions, and sorts the result by them.
-func (svc *Service) cursorRows(ctx context.Context, cursors []queentype.Cursor) (rows []store.CursorRow, _ error) {
+func (svc *Target) cursorRows(ctx context.Context, cursors []queentype.Cursor) (rows []store.CursorRow, _ error) {
 	resolver := svc.cfg.Catalog.Resolver(len(cursors), func(i int) queentype.QueueRef { return cursors[i].Partition.Queue })
 	for _, c := range cursors {
 		p, err := resolver.Partition(ctx, c.Partition)

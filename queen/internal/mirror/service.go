@@ -24,21 +24,21 @@ type Config struct {
 	Reader  *reader.Reader
 }
 
-// Service manages mirrored topics. It has no state of its own.
-type Service struct{ cfg Config }
+// Target manages mirrored topics. It has no state of its own.
+type Target struct{ cfg Config }
 
 // New returns a Service.
-func New(cfg Config) *Service { return &Service{cfg} }
+func New(cfg Config) *Target { return &Target{cfg} }
 
-// Check returns the error that Begin would, and changes nothing.
-func (svc *Service) Check(ctx context.Context, s queentype.MirrorSpec) error {
+// CheckMirror returns the error that Begin would, and changes nothing.
+func (svc *Target) CheckMirror(ctx context.Context, s queentype.MirrorSpec) error {
 	_, err := svc.begin(ctx, s, nil)
 	return err
 }
 
-// Begin makes an existing, empty topic a mirror, or updates one, and adds the missing partitions.
+// BeginMirror makes an existing, empty topic a mirror, or updates one, and adds the missing partitions.
 // It leaves a promoted mirror of the same source unchanged.
-func (svc *Service) Begin(ctx context.Context, s queentype.MirrorSpec) error {
+func (svc *Target) BeginMirror(ctx context.Context, s queentype.MirrorSpec) error {
 	if s.Configs == nil {
 		s.Configs = map[string]string{}
 	}
@@ -56,7 +56,7 @@ func (svc *Service) Begin(ctx context.Context, s queentype.MirrorSpec) error {
 	return err
 }
 
-func (svc *Service) begin(ctx context.Context, s queentype.MirrorSpec, configs map[string]string) (*catalog.Queue, error) {
+func (svc *Target) begin(ctx context.Context, s queentype.MirrorSpec, configs map[string]string) (*catalog.Queue, error) {
 	q, verdict, err := svc.decide(ctx, s.Topic, "begin mirror", func(ctx context.Context, queue int64) (store.MirrorVerdict, error) {
 		return svc.cfg.DB.BeginMirror(ctx, queue, s.Source, s.Partitions, configs)
 	})
@@ -87,11 +87,11 @@ func (svc *Service) begin(ctx context.Context, s queentype.MirrorSpec, configs m
 	return nil, fmt.Errorf("%w: %q %s; delete it here to copy the source's topic, or leave it out", model.ErrMirrorConflict, s.Topic, why)
 }
 
-// Promote makes a mirrored topic writable on all brokers. It may be repeated.
+// PromoteMirror makes a mirrored topic writable on all brokers. It may be repeated.
 //
 // Kafka deletes whole segment files, so it keeps records that are past their retention. The promotion
 // would delete those at once. It is therefore refused while a group has yet to read one.
-func (svc *Service) Promote(ctx context.Context, topic string, p store.Promotion) error {
+func (svc *Target) PromoteMirror(ctx context.Context, topic string, p store.Promotion) error {
 	var result store.Promoted
 	q, verdict, err := svc.decide(ctx, topic, "promote mirror", func(ctx context.Context, queue int64) (_ store.MirrorVerdict, err error) {
 		result, err = svc.cfg.DB.PromoteMirror(ctx, queue, p)
@@ -116,7 +116,7 @@ func (svc *Service) Promote(ctx context.Context, topic string, p store.Promotion
 }
 
 // decide makes an idempotent call for a topic.
-func (svc *Service) decide(ctx context.Context, topic, verb string, call func(context.Context, int64) (store.MirrorVerdict, error),
+func (svc *Target) decide(ctx context.Context, topic, verb string, call func(context.Context, int64) (store.MirrorVerdict, error),
 ) (q *catalog.Queue, verdict store.MirrorVerdict, err error) {
 	q, err = svc.cfg.Catalog.Queue(ctx, queentype.QueueRef{Name: topic})
 	if err != nil {
@@ -129,8 +129,8 @@ func (svc *Service) decide(ctx context.Context, topic, verb string, call func(co
 	return q, verdict, dbcall.Wrap(verb, err)
 }
 
-// State returns a topic that is or was mirrored. Any other topic is ErrUnknownQueue.
-func (svc *Service) State(ctx context.Context, topic string) (s queentype.MirrorState, err error) {
+// Mirror returns a topic that is or was mirrored. Any other topic is ErrUnknownQueue.
+func (svc *Target) Mirror(ctx context.Context, topic string) (s queentype.MirrorState, err error) {
 	q, err := svc.cfg.Catalog.Queue(ctx, queentype.QueueRef{Name: topic})
 	if err != nil {
 		return s, err
@@ -147,7 +147,7 @@ func (svc *Service) State(ctx context.Context, topic string) (s queentype.Mirror
 	return s, svc.cfg.Retrier.AwaitStandby(ctx)
 }
 
-func (svc *Service) find(ctx context.Context, q *catalog.Queue) (store.Mirror, error) {
+func (svc *Target) find(ctx context.Context, q *catalog.Queue) (store.Mirror, error) {
 	m, err := svc.cfg.DB.Mirror(ctx, q.ID)
 	if errors.Is(err, store.ErrNotFound) {
 		return m, notMirrored(q.Name())
@@ -159,20 +159,21 @@ func notMirrored(topic string) error {
 	return fmt.Errorf("%w: %q was never mirrored", model.ErrUnknownQueue, topic)
 }
 
-// List returns all topics and groups that are or were mirrored, by name.
-func (svc *Service) List(ctx context.Context) ([]store.Mirror, []store.MirrorGroup, error) {
+// Mirrors returns all topics and groups that are or were mirrored, by name.
+func (svc *Target) Mirrors(ctx context.Context) ([]store.Mirror, []store.MirrorGroup, error) {
 	topics, topicsErr := svc.cfg.DB.Mirrors(ctx)
 	groups, groupsErr := svc.cfg.DB.MirrorGroups(ctx)
 	return topics, groups, dbcall.Wrap("list mirrors", cmp.Or(topicsErr, groupsErr))
 }
 
-// Report stores the progress of topics.
-func (svc *Service) Report(ctx context.Context, reports []store.MirrorReport) error {
+// ReportMirrors stores the progress of topics.
+func (svc *Target) ReportMirrors(ctx context.Context, reports []store.MirrorReport) error {
 	return dbcall.Wrap("store mirror progress", svc.cfg.DB.ReportMirrors(ctx, reports))
 }
 
-// CopyTransactions stores transactional ids of the source, so that a repeated commit succeeds here.
-func (svc *Service) CopyTransactions(ctx context.Context, list []store.MirrorTransaction) error {
+// MirrorTransactions stores transactional ids of the source, so that EndTxn accepts a repeat of the
+// commits that were made there. They expire like other transactional ids.
+func (svc *Target) MirrorTransactions(ctx context.Context, list []store.MirrorTransaction) error {
 	for _, t := range list {
 		if err := model.ValidateTransactionalID(t.ID); err != nil {
 			return err

@@ -11,7 +11,7 @@ import (
 )
 
 // collectBroker sends the metrics that need no query.
-func (svc *Service) collectBroker(ch chan<- prometheus.Metric) {
+func (svc *Monitor) collectBroker(ch chan<- prometheus.Metric) {
 	live := svc.cfg.Brokers.Cluster().Brokers
 	ch <- brokerCount.with(float64(len(live)))
 	for _, b := range live {
@@ -30,8 +30,8 @@ func (svc *Service) collectBroker(ch chan<- prometheus.Metric) {
 	}
 }
 
-func (svc *Service) collectHealth(ctx context.Context, ch chan<- prometheus.Metric) {
-	h, err := svc.Health(ctx)
+func (svc *Monitor) collectHealth(ctx context.Context, ch chan<- prometheus.Metric) {
+	h, err := svc.DatabaseHealth(ctx)
 	if err != nil {
 		ch <- databaseUp.with(0)
 		return

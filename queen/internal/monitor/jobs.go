@@ -9,7 +9,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -23,7 +22,7 @@ type heldCount struct {
 var heldJobs = store.Query[struct{}, heldCount]("jobs_held")
 
 // readFailing counts the failing, held and expired jobs of the groups in a report.
-func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]private.FailingJobs, error) {
+func (svc *Monitor) readFailing(ctx context.Context, usage *queentype.Usage) ([]queentype.FailingJobs, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	failing, err := svc.cfg.DB.FailingJobs(ctx)
@@ -34,9 +33,9 @@ func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]
 	if err != nil {
 		return nil, dbcall.Wrap("count held jobs", err)
 	}
-	counts := make(map[store.GroupQueue]private.FailingJobs, len(failing))
+	counts := make(map[store.GroupQueue]queentype.FailingJobs, len(failing))
 	for _, f := range failing {
-		counts[f.GroupQueue] = private.FailingJobs{Jobs: f.Jobs, FailuresMax: f.FailuresMax}
+		counts[f.GroupQueue] = queentype.FailingJobs{Jobs: f.Jobs, FailuresMax: f.FailuresMax}
 	}
 	for _, h := range held {
 		key := store.GroupQueue{Queue: h.Queue, Group: h.Group}
@@ -48,14 +47,14 @@ func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]
 	for _, q := range usage.Queues {
 		names[q.ID] = q.Queue
 	}
-	var groups []private.FailingJobs
+	var groups []queentype.FailingJobs
 	for key, f := range counts {
 		f.Group, f.Queue = model.DisplayGroup(key.Group), names[key.Queue]
 		if f.Queue != "" {
 			groups = append(groups, f)
 		}
 	}
-	slices.SortFunc(groups, func(a, b private.FailingJobs) int {
+	slices.SortFunc(groups, func(a, b queentype.FailingJobs) int {
 		return cmp.Or(cmp.Compare(b.FailuresMax, a.FailuresMax), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Queue, b.Queue))
 	})
 	return groups, nil
@@ -70,7 +69,7 @@ func (s *topicSample) addJobs(limit int) (series, omitted int) {
 			paused = append(paused, groupPaused.with(1, groupLabel(g.Group), g.Queue))
 		}
 	}
-	for _, f := range private.UsageOf(s.usage).Failing {
+	for _, f := range s.usage.Failing {
 		label := groupLabel(f.Group)
 		if f.Held > 0 {
 			held = append(held, groupHeldJobs.with(float64(f.Held), label, f.Queue))

@@ -16,7 +16,7 @@ const (
 
 // addMirrors adds the series of the mirrors that are not promoted, and returns how many have a
 // topic label. Those that most need attention come first.
-func (svc *Service) addMirrors(ctx context.Context, s *topicSample) (series int, _ error) {
+func (svc *Monitor) addMirrors(ctx context.Context, s *topicSample) (series int, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	mirrors, err := svc.cfg.DB.Mirrors(ctx)

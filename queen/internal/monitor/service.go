@@ -32,15 +32,15 @@ type Config struct {
 	DB       *store.DB
 	Log      *slog.Logger
 	Brokers  *cluster.Registry
-	Lag      *lag.Service
+	Lag      *lag.LagCounter
 	Registry prometheus.Registerer // may be nil
 
 	CallTimeout time.Duration // limits one SQL call
 	SeriesMax   int           // limits the series with a topic label; negative disables the topic metrics
 }
 
-// Service samples the cluster's state.
-type Service struct {
+// Monitor samples the cluster's state.
+type Monitor struct {
 	cfg    Config
 	health *sampler[store.Health]
 	topics *sampler[topicSample]
@@ -49,8 +49,8 @@ type Service struct {
 }
 
 // New returns a Service. It starts no goroutines.
-func New(cfg Config) *Service {
-	svc := &Service{cfg: cfg}
+func New(cfg Config) *Monitor {
+	svc := &Monitor{cfg: cfg}
 	svc.health = sampleCall(cfg, "read database health", cfg.DB.Health)
 	svc.topics = newSampler(svc.readTopics)
 	svc.outbox = sampleCall(cfg, "count outbox", cfg.DB.OutboxBacklog)
@@ -72,7 +72,7 @@ func sampleCall[T any](cfg Config, verb string, call func(context.Context) (T, e
 }
 
 // Run executes requested refreshes until ctx ends.
-func (svc *Service) Run(ctx context.Context) {
+func (svc *Monitor) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { svc.health.run(ctx, dbcall.ErrorLogger(svc.cfg.Log, "read database health")) })
 	wg.Go(func() { svc.outbox.run(ctx, dbcall.ErrorLogger(svc.cfg.Log, "count outbox")) })
@@ -81,17 +81,20 @@ func (svc *Service) Run(ctx context.Context) {
 	wg.Wait()
 }
 
-// Health returns the cached state of PostgreSQL.
-func (svc *Service) Health(ctx context.Context) (store.Health, error) { return svc.health.get(ctx) }
+// DatabaseHealth returns the state of PostgreSQL, cached for 5 seconds or more.
+func (svc *Monitor) DatabaseHealth(ctx context.Context) (store.Health, error) {
+	return svc.health.get(ctx)
+}
 
-// Usage returns the cached totals of all queues. The result must not be modified.
-func (svc *Service) Usage(ctx context.Context) (*queentype.Usage, error) {
+// Usage reports on all queues, cached for 5 seconds or more; see Usage.At. The result is
+// shared and must not be modified.
+func (svc *Monitor) Usage(ctx context.Context) (*queentype.Usage, error) {
 	sample, err := svc.topics.get(ctx)
 	return sample.usage, err
 }
 
 // Describe implements prometheus.Collector.
-func (svc *Service) Describe(ch chan<- *prometheus.Desc) {
+func (svc *Monitor) Describe(ch chan<- *prometheus.Desc) {
 	for _, f := range families {
 		ch <- f.desc
 	}
@@ -99,7 +102,7 @@ func (svc *Service) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector. It never fails, because the broker's other
 // metrics matter most while PostgreSQL is down.
-func (svc *Service) Collect(ch chan<- prometheus.Metric) {
+func (svc *Monitor) Collect(ch chan<- prometheus.Metric) {
 	svc.collectBroker(ch) // first, so that the queries below do not show as pool use
 	ctx, cancel := context.WithTimeout(svc.cfg.Context, scrapeWait)
 	defer cancel()

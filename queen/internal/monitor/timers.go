@@ -8,12 +8,12 @@ import (
 	"queenmq/store"
 )
 
-// TimerTotals returns the cached totals of all timers.
-func (svc *Service) TimerTotals(ctx context.Context) (store.TimerTotals, error) {
+// TimerTotals returns the totals of all timers. The result may be cached.
+func (svc *Monitor) TimerTotals(ctx context.Context) (store.TimerTotals, error) {
 	return svc.timers.get(ctx)
 }
 
-func (svc *Service) collectTimers(ctx context.Context, ch chan<- prometheus.Metric) {
+func (svc *Monitor) collectTimers(ctx context.Context, ch chan<- prometheus.Metric) {
 	if totals, err := svc.TimerTotals(ctx); err == nil {
 		ch <- timersPending.with(float64(totals.Pending))
 		ch <- timersFailing.with(float64(totals.Failing))

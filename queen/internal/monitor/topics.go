@@ -11,7 +11,6 @@ import (
 
 	"queenmq/queen/internal/lag"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 )
 
@@ -25,12 +24,12 @@ func (s *topicSample) add(f family, value float64, labels ...string) {
 	s.series = append(s.series, f.with(value, labels...))
 }
 
-func (svc *Service) readTopics(ctx context.Context) (s topicSample, err error) {
-	s.usage, err = svc.cfg.Lag.Usage(ctx)
+func (svc *Monitor) readTopics(ctx context.Context) (s topicSample, err error) {
+	s.usage, err = svc.cfg.Lag.CountUsage(ctx)
 	if err != nil {
 		return s, err
 	}
-	private.UsageOf(s.usage).Failing, err = svc.readFailing(ctx, s.usage)
+	s.usage.Failing, err = svc.readFailing(ctx, s.usage)
 	if err != nil || svc.cfg.SeriesMax < 0 {
 		return s, err
 	}
@@ -50,8 +49,8 @@ func (svc *Service) readTopics(ctx context.Context) (s topicSample, err error) {
 }
 
 // addLargestTopics adds the use of the storage limit by topic, within a quarter of the series limit.
-func (svc *Service) addLargestTopics(ctx context.Context, s *topicSample) (series, omitted int) {
-	h, err := svc.Health(ctx)
+func (svc *Monitor) addLargestTopics(ctx context.Context, s *topicSample) (series, omitted int) {
+	h, err := svc.DatabaseHealth(ctx)
 	if err != nil || h.Storage == nil { // queen_database_up shows the error
 		return 0, 0
 	}
@@ -93,7 +92,7 @@ func (s *topicSample) addTotals(selected selection) {
 	}
 }
 
-func (s *topicSample) addPartitions(ctx context.Context, source *lag.Service, selected selection) error {
+func (s *topicSample) addPartitions(ctx context.Context, source *lag.LagCounter, selected selection) error {
 	groups := map[string][]string{}
 	for _, g := range selected.groups {
 		groups[g.Queue] = append(groups[g.Queue], g.Group)

@@ -30,7 +30,7 @@ const commitRowsMax = 2000
 // the commit-time log end if it is above that, and at the point of loss if a failover lost
 // messages. A non-nil error means that nothing is known to be stored; ErrNotCoordinator
 // means another broker owns the group.
-func (svc *Service) CommitOffsets(ctx context.Context, group string, fence store.Fence, cs []queentype.Cursor) ([]queentype.Cursor, error) {
+func (svc *OffsetStore) CommitOffsets(ctx context.Context, group string, fence store.Fence, cs []queentype.Cursor) ([]queentype.Cursor, error) {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (svc *Service) CommitOffsets(ctx context.Context, group string, fence store
 }
 
 // resolveCommit returns a copy of cs with the errors of rejected offsets, and the offsets to store.
-func (svc *Service) resolveCommit(ctx context.Context, cs []queentype.Cursor) ([]queentype.Cursor, []move) {
+func (svc *OffsetStore) resolveCommit(ctx context.Context, cs []queentype.Cursor) ([]queentype.Cursor, []move) {
 	out := make([]queentype.Cursor, len(cs))
 	moves := make([]move, 0, len(cs))
 	resolver := svc.catalog.Resolver(len(cs), func(i int) queentype.QueueRef { return cs[i].Partition.Queue })
@@ -102,7 +102,7 @@ type move struct {
 // valid offset. An offset beyond the log end would otherwise hide messages from HTTP
 // consumers and let retention by consumption delete them. It is clamped at commit time,
 // because clamping at the next pop would skip the messages written in between.
-func (svc *Service) commit(group string, moves []move, write func([]store.CursorRow) (deleted []bool, err error), report func(m move, deleted bool)) (int, error) {
+func (svc *OffsetStore) commit(group string, moves []move, write func([]store.CursorRow) (deleted []bool, err error), report func(m move, deleted bool)) (int, error) {
 	slices.SortStableFunc(moves, func(a, b move) int { return cmp.Compare(a.row.Partition, b.row.Partition) })
 	done := 0
 	for step := range slices.Chunk(moves, commitRowsMax) {
@@ -131,8 +131,11 @@ type subscription struct {
 
 var kafkaSubscribe = store.Query[subscription, struct{}]("kafka_subscribe")
 
-// Subscribe records that a member of a Kafka consumer group begins to read queues. It skips unknown queues.
-func (svc *Service) Subscribe(ctx context.Context, group string, refs []queentype.QueueRef) error {
+// SubscribeKafkaGroup records that a member of a Kafka consumer group begins to read queues, as the
+// group's first commit in a queue also does. It has an effect only on queues with named partitions:
+// the group starts at the beginning of those that are created later, and DeleteCompleted waits for it
+// there. The subscription ends when the group has neither offsets nor members there.
+func (svc *OffsetStore) SubscribeKafkaGroup(ctx context.Context, group string, refs []queentype.QueueRef) error {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return err
@@ -140,7 +143,7 @@ func (svc *Service) Subscribe(ctx context.Context, group string, refs []queentyp
 	if err := svc.catalog.SyncDeletions(ctx); err != nil {
 		return err
 	}
-	queues, err := svc.catalog.Queues(ctx, refs)
+	queues, err := svc.catalog.LookUp(ctx, refs)
 	var ids []int64
 	for _, q := range queues {
 		if q != nil {
@@ -158,7 +161,7 @@ func (svc *Service) Subscribe(ctx context.Context, group string, refs []queentyp
 
 // FetchOffsets returns a group's committed offsets, or all of them if refs is nil. A partition
 // without one has offset −1, or its log start if it is a named partition that is newer than the group.
-func (svc *Service) FetchOffsets(ctx context.Context, group string, refs []queentype.PartitionRef) ([]queentype.Cursor, error) {
+func (svc *OffsetStore) FetchOffsets(ctx context.Context, group string, refs []queentype.PartitionRef) ([]queentype.Cursor, error) {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return nil, err
@@ -199,7 +202,7 @@ func (svc *Service) FetchOffsets(ctx context.Context, group string, refs []queen
 	return out, nil
 }
 
-func (svc *Service) allOffsets(ctx context.Context, group string) (_ []queentype.Cursor, err error) {
+func (svc *OffsetStore) allOffsets(ctx context.Context, group string) (_ []queentype.Cursor, err error) {
 	var rows []store.CursorRow
 	if svc.listMax > 0 {
 		rows, err = svc.db.CursorsInSmallQueues(ctx, group, svc.listMax)

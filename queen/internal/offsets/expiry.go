@@ -19,7 +19,7 @@ const expiryRowsMax = 500
 
 // OldOffsets calls f, in name order, for each group with a Kafka commit at least age old.
 // It stops at the first error.
-func (svc *Service) OldOffsets(ctx context.Context, age time.Duration, f func(group string) error) error {
+func (svc *OffsetStore) OldOffsets(ctx context.Context, age time.Duration, f func(group string) error) error {
 	after := ""
 	for {
 		rows, err := svc.db.ExpirableGroups(ctx, after, expiryGroupsMax, age)
@@ -47,7 +47,7 @@ func (svc *Service) OldOffsets(ctx context.Context, age time.Duration, f func(gr
 
 // GroupsSeen records for ExpireOffsets that the groups recently had members. It deletes
 // the records of groups that have no offsets and were last seen more than retention ago.
-func (svc *Service) GroupsSeen(ctx context.Context, ids []string, retention time.Duration) (err error) {
+func (svc *OffsetStore) GroupsSeen(ctx context.Context, ids []string, retention time.Duration) (err error) {
 	groups := make([]string, len(ids))
 	for i, id := range ids {
 		groups[i], err = model.StoredGroupName(id)
@@ -69,7 +69,7 @@ func (svc *Service) GroupsSeen(ctx context.Context, ids []string, retention time
 
 // ExpireOffsets deletes a group's expired offsets under its coordinator's fence and
 // returns their number. Offsets leased or last written by an HTTP consumer never expire.
-func (svc *Service) ExpireOffsets(ctx context.Context, group string, fence store.Fence, x queentype.Expiry) (int, error) {
+func (svc *OffsetStore) ExpireOffsets(ctx context.Context, group string, fence store.Fence, x queentype.Expiry) (int, error) {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return 0, err

@@ -19,7 +19,7 @@ type fastCommit struct {
 
 // storeCommit is store.CommitCursors for a Kafka commit. It first tries the fast path, on which
 // all groups share commits.
-func (svc *Service) storeCommit(ctx context.Context, c store.OffsetCommit) (deleted []bool, err error) {
+func (svc *OffsetStore) storeCommit(ctx context.Context, c store.OffsetCommit) (deleted []bool, err error) {
 	if len(c.Cursors) <= fastRowsMax {
 		fast := &fastCommit{OffsetCommit: c}
 		svc.fast.Do(ctx, fast)
@@ -31,7 +31,7 @@ func (svc *Service) storeCommit(ctx context.Context, c store.OffsetCommit) (dele
 }
 
 // commitFast is the call of Service.fast.
-func (svc *Service) commitFast(ctx context.Context, requests []*fastCommit) {
+func (svc *OffsetStore) commitFast(ctx context.Context, requests []*fastCommit) {
 	commits := make([]store.OffsetCommit, len(requests))
 	for i, r := range requests {
 		commits[i] = r.OffsetCommit

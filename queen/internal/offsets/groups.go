@@ -20,7 +20,7 @@ import (
 
 // Groups returns the sorted names of groups with committed offsets, except the default
 // group.
-func (svc *Service) Groups(ctx context.Context) ([]string, error) {
+func (svc *OffsetStore) Groups(ctx context.Context) ([]string, error) {
 	names, err := svc.db.Groups(ctx)
 	if err != nil {
 		return nil, dbcall.Wrap("list groups", err)
@@ -36,7 +36,7 @@ func (svc *Service) Groups(ctx context.Context) ([]string, error) {
 }
 
 // HasPositions reports whether a group has a committed offset in an existing queue.
-func (svc *Service) HasPositions(ctx context.Context, group string) (bool, error) {
+func (svc *OffsetStore) HasPositions(ctx context.Context, group string) (bool, error) {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return false, err
@@ -49,7 +49,7 @@ func (svc *Service) HasPositions(ctx context.Context, group string) (bool, error
 // It returns ErrUnknownGroup if there are none, and ErrGroupNotEmpty if an HTTP consumer
 // holds a lease. The coordinator must check for Kafka members. A failed call may be partly
 // applied and is safe to retry. Every deletion includes the offsets pending in transactions.
-func (svc *Service) DeleteGroup(ctx context.Context, group string, fence store.Fence) error {
+func (svc *OffsetStore) DeleteGroup(ctx context.Context, group string, fence store.Fence) error {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return err
@@ -61,8 +61,11 @@ func (svc *Service) DeleteGroup(ctx context.Context, group string, fence store.F
 // partition that is new to the group during the call.
 const forceAttempts = 5
 
-// Delete deletes a group's offsets at any broker.
-func (svc *Service) Delete(ctx context.Context, d queentype.GroupDeletion) error {
+// DeleteGroupOffsets deletes a group's offsets at any broker. It returns ErrUnknownGroup if there
+// are none. Unless forced, it returns ErrGroupNotEmpty if the group has a Kafka consumer, a lease
+// or a locked record. Members of share groups are not stored, so package admin checks for them.
+// A failed call may be partly applied and is safe to retry.
+func (svc *OffsetStore) DeleteGroupOffsets(ctx context.Context, d queentype.GroupDeletion) error {
 	name, err := model.StoredHTTPGroup(d.Group)
 	if err != nil {
 		return err
@@ -91,11 +94,11 @@ func (svc *Service) Delete(ctx context.Context, d queentype.GroupDeletion) error
 
 // Unsubscribe deletes a group's state in one queue under its coordinator's fence. It takes the
 // stored name, and fails like DeleteGroup.
-func (svc *Service) Unsubscribe(ctx context.Context, name string, fence store.Fence, q *catalog.Queue) error {
+func (svc *OffsetStore) Unsubscribe(ctx context.Context, name string, fence store.Fence, q *catalog.Queue) error {
 	return svc.deleteGroup(ctx, name, fence, q.Name(), store.CursorScope{Queue: q.ID, Subscriptions: true})
 }
 
-func (svc *Service) deleteGroup(ctx context.Context, name string, fence store.Fence, queueName string, scope store.CursorScope) error {
+func (svc *OffsetStore) deleteGroup(ctx context.Context, name string, fence store.Fence, queueName string, scope store.CursorScope) error {
 	n, err := svc.deleteCursors(ctx, name, fence, scope)
 	switch shown := model.DisplayGroup(name); {
 	case err != nil:
@@ -110,7 +113,7 @@ func (svc *Service) deleteGroup(ctx context.Context, name string, fence store.Fe
 
 // deleteCursors deletes in chunks and returns the number of offsets and subscriptions
 // deleted.
-func (svc *Service) deleteCursors(ctx context.Context, group string, fence store.Fence, scope store.CursorScope) (deleted int, err error) {
+func (svc *OffsetStore) deleteCursors(ctx context.Context, group string, fence store.Fence, scope store.CursorScope) (deleted int, err error) {
 	defer svc.onDelete(group)
 	w := svc.order.begin(group, fence)
 	defer svc.order.end(w)
@@ -137,7 +140,7 @@ func (svc *Service) deleteCursors(ctx context.Context, group string, fence store
 	}
 }
 
-func (svc *Service) deleteStep(ctx context.Context, w *orderedWrite, scope store.CursorScope, after int64) (n int, next int64, err error) {
+func (svc *OffsetStore) deleteStep(ctx context.Context, w *orderedWrite, scope store.CursorScope, after int64) (n int, next int64, err error) {
 	call := uuid.Must(uuid.NewV7())
 	err = svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		n, next, err = svc.db.DeleteCursors(ctx, call, w.group, w.fence, scope, after, commitRowsMax)
@@ -162,7 +165,7 @@ func GroupError(verb, group string, err error) error {
 
 // DeleteOffsets deletes a group's offsets in the given partitions under its coordinator's
 // fence. It returns one error per partition; a missing offset is not an error.
-func (svc *Service) DeleteOffsets(ctx context.Context, group string, fence store.Fence, refs []queentype.PartitionRef) ([]error, error) {
+func (svc *OffsetStore) DeleteOffsets(ctx context.Context, group string, fence store.Fence, refs []queentype.PartitionRef) ([]error, error) {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return nil, err
@@ -196,7 +199,7 @@ var startsRecord = store.Query[startsPage, int64]("starts_record")
 
 // SetSubscription makes a group start with messages stored after at, in partitions where
 // it has no offset. It returns ErrUnknownGroup if the group is in no queue.
-func (svc *Service) SetSubscription(ctx context.Context, group string, at time.Time) error {
+func (svc *OffsetStore) SetSubscription(ctx context.Context, group string, at time.Time) error {
 	if err := model.ValidateGroupTime(at); err != nil {
 		return err
 	}
@@ -227,4 +230,15 @@ func (svc *Service) SetSubscription(ctx context.Context, group string, at time.T
 	}
 	svc.onDelete(name) // for the partitions that are not cached
 	return nil
+}
+
+// QueuesOfGroup returns the queues in which a group has an offset or a subscription. An
+// empty group is the default group.
+func (svc *OffsetStore) QueuesOfGroup(ctx context.Context, group string) ([]string, error) {
+	name, err := model.StoredHTTPGroup(group)
+	if err != nil {
+		return nil, err
+	}
+	queues, err := svc.db.GroupQueues(ctx, name)
+	return queues, dbcall.Wrap("list the queues of a group", err)
 }

@@ -19,18 +19,18 @@ import (
 
 // seek is one request to move a group in a queue.
 type seek struct {
-	*Service
+	*OffsetStore
 	group string // the stored name
 	queue *catalog.Queue
 	to    queentype.SeekTo
 	named bool // the request names its partition, which must therefore exist
 }
 
-func (svc *Service) newSeek(ctx context.Context, group, queueName string, to queentype.SeekTo) (s seek, err error) {
+func (svc *OffsetStore) newSeek(ctx context.Context, group, queueName string, to queentype.SeekTo) (s seek, err error) {
 	if err := model.ValidateGroupTime(to.Time); err != nil {
 		return s, err
 	}
-	s = seek{Service: svc, to: to}
+	s = seek{OffsetStore: svc, to: to}
 	s.group, err = model.StoredHTTPGroup(group)
 	if err == nil {
 		s.queue, err = svc.catalog.Queue(ctx, queentype.QueueRef{Name: queueName})
@@ -38,9 +38,14 @@ func (svc *Service) newSeek(ctx context.Context, group, queueName string, to que
 	return s, err
 }
 
-// Seek sets a group's offset in the named partition, or in all partitions of the queue. See
-// queen.Engine.Seek.
-func (svc *Service) Seek(ctx context.Context, group, queueName, partitionName string, to queentype.SeekTo) ([]queentype.Sought, error) {
+// Seek sets a group's offset in the named partition, or in all partitions of the queue. An empty
+// group is the default group. Partitions created later start at 0. A failed call may be partly
+// applied and is safe to retry.
+//
+// Running consumers cannot undo a seek. Their leases in these partitions end, and offsets
+// pending in transactions are dropped. All Kafka consumers are removed from the group, so they
+// rejoin and continue at its committed offsets.
+func (svc *OffsetStore) Seek(ctx context.Context, group, queueName, partitionName string, to queentype.SeekTo) ([]queentype.Sought, error) {
 	s, err := svc.newSeek(ctx, group, queueName, to)
 	if err != nil {
 		return nil, err
@@ -70,8 +75,9 @@ func (svc *Service) Seek(ctx context.Context, group, queueName, partitionName st
 	}
 }
 
-// SeekPage is Seek for one page of partitions. See queen.Engine.SeekPage.
-func (svc *Service) SeekPage(ctx context.Context, group, queueName string, from int, to queentype.SeekTo) (page []queentype.Sought, next int, err error) {
+// SeekPage is Seek for up to 2,000 partitions, starting at number from. next is the start of the
+// following page, or 0 after the last. The page at 0 checks to.Offset against all partitions.
+func (svc *OffsetStore) SeekPage(ctx context.Context, group, queueName string, from int, to queentype.SeekTo) (page []queentype.Sought, next int, err error) {
 	if from < 0 || from > math.MaxInt32 {
 		return nil, 0, fmt.Errorf("%w: the first partition is %d, must be 0 to %d", model.ErrInvalidRequest, from, math.MaxInt32)
 	}

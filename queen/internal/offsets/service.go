@@ -21,8 +21,8 @@ type Config struct {
 	ListMax  int                                      // if positive, a list of all offsets omits queues with more partitions
 }
 
-// Service reads and writes committed offsets.
-type Service struct {
+// OffsetStore reads and writes committed offsets.
+type OffsetStore struct {
 	db       *store.DB
 	retrier  *dbcall.Retrier
 	brokers  *cluster.Registry
@@ -36,8 +36,8 @@ type Service struct {
 }
 
 // New returns a Service. It starts no goroutines.
-func New(cfg Config) *Service {
-	svc := &Service{
+func New(cfg Config) *OffsetStore {
+	svc := &OffsetStore{
 		db:       cfg.DB,
 		retrier:  cfg.Retrier,
 		brokers:  cfg.Brokers,

@@ -14,7 +14,7 @@ import (
 
 // CommitInTxn is CommitOffsets for offsets that take effect when a transaction commits. The
 // accepted offsets are stored together or not at all.
-func (svc *Service) CommitInTxn(ctx context.Context, txn store.TxnRef, group string, fence store.Fence, cs []queentype.Cursor) ([]queentype.Cursor, error) {
+func (svc *OffsetStore) CommitInTxn(ctx context.Context, txn store.TxnRef, group string, fence store.Fence, cs []queentype.Cursor) ([]queentype.Cursor, error) {
 	group, err := model.StoredGroupName(group)
 	if err != nil {
 		return nil, err
@@ -46,9 +46,9 @@ func (svc *Service) CommitInTxn(ctx context.Context, txn store.TxnRef, group str
 	return out, nil
 }
 
-// FetchStable is FetchOffsets, except that a partition with an offset pending in a
+// FetchStableOffsets is FetchOffsets, except that a partition with an offset pending in a
 // transaction has ErrUnstableOffset, even if it has no committed offset.
-func (svc *Service) FetchStable(ctx context.Context, group string, refs []queentype.PartitionRef) ([]queentype.Cursor, error) {
+func (svc *OffsetStore) FetchStableOffsets(ctx context.Context, group string, refs []queentype.PartitionRef) ([]queentype.Cursor, error) {
 	name, err := model.StoredGroupName(group)
 	if err != nil {
 		return nil, err

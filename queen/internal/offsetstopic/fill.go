@@ -27,7 +27,7 @@ const (
 )
 
 // fill runs one round.
-func (svc *Service) fill(ctx context.Context, l *Listener) error {
+func (svc *OffsetsTopic) fill(ctx context.Context, l *Listener) error {
 	q, err := svc.cfg.Catalog.Queue(ctx, queentype.QueueRef{Name: model.OffsetsTopic})
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func (svc *Service) fill(ctx context.Context, l *Listener) error {
 }
 
 // nextSequence ignores the producer's expiry, because appends are checked against its state until that is purged.
-func (svc *Service) nextSequence(ctx context.Context, partition queentype.PartitionRef) (int32, error) {
+func (svc *OffsetsTopic) nextSequence(ctx context.Context, partition queentype.PartitionRef) (int32, error) {
 	p, err := svc.cfg.Catalog.Partition(ctx, partition)
 	if err != nil {
 		return 0, err
@@ -70,7 +70,7 @@ func (svc *Service) nextSequence(ctx context.Context, partition queentype.Partit
 }
 
 // compactIfNew configures the topic before its first record, whichever release or client created it.
-func (svc *Service) compactIfNew(ctx context.Context, q *catalog.Queue) error {
+func (svc *OffsetsTopic) compactIfNew(ctx context.Context, q *catalog.Queue) error {
 	if o := q.Describe().Options; svc.contents.end > 0 || o.CleanupCompact && o.Configs["segment.bytes"] != "" {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (svc *Service) compactIfNew(ctx context.Context, q *catalog.Queue) error {
 
 // update appends the records of one round.
 type update struct {
-	svc      *Service
+	svc      *OffsetsTopic
 	bytesMax int             // of a batch
 	sequence int32           // of the next batch
 	current  map[string]bool // the keys that still exist

@@ -50,7 +50,7 @@ var (
 )
 
 // eachRecord calls f with each record that describes the current state: the offsets, and then the groups.
-func (svc *Service) eachRecord(ctx context.Context, l *Listener, f func(key, value []byte, repeat bool) error) error {
+func (svc *OffsetsTopic) eachRecord(ctx context.Context, l *Listener, f func(key, value []byte, repeat bool) error) error {
 	queues, err := svc.cfg.Catalog.AllQueues(ctx)
 	if err != nil {
 		return err

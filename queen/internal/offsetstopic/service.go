@@ -39,14 +39,14 @@ type Config struct {
 	Writer  *writer.Writer
 }
 
-// Listener is the part that only the Kafka listener knows. queen.Engine.FillOffsetsTopic documents the fields.
+// Listener is the part that only the Kafka listener knows. FillOffsetsTopic documents the fields.
 type Listener struct {
 	Lists    func(*queentype.Queue) bool
 	Describe func(records map[int64][]byte) []byte
 }
 
-// Service fills the topic. It does nothing until it has a Listener.
-type Service struct {
+// OffsetsTopic fills the topic. It does nothing until it has a Listener.
+type OffsetsTopic struct {
 	cfg            Config
 	wake           chan struct{}
 	firstRoundWait time.Duration
@@ -62,20 +62,22 @@ type Service struct {
 }
 
 // New returns a Service.
-func New(cfg Config) *Service {
-	return &Service{cfg: cfg, wake: make(chan struct{}, 1), firstRoundWait: firstRoundWait, repeatEvery: repeatEvery}
+func New(cfg Config) *OffsetsTopic {
+	return &OffsetsTopic{cfg: cfg, wake: make(chan struct{}, 1), firstRoundWait: firstRoundWait, repeatEvery: repeatEvery}
 }
 
-// SetListener enables the Service.
-func (svc *Service) SetListener(l Listener) {
+// FillOffsetsTopic makes the engine fill __consumer_offsets while clients read it. The Kafka listener calls it.
+// The topic gets the offsets in the queues for which lists is true. describe turns the records of a group, by key, into
+// the value of its record in the topic. It gets none for a group that only has offsets, and returns nil to keep the previous value.
+func (svc *OffsetsTopic) FillOffsetsTopic(lists func(*queentype.Queue) bool, describe func(records map[int64][]byte) []byte) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
-	svc.listener = &l
+	svc.listener = &Listener{Lists: lists, Describe: describe}
 }
 
 // BeforeRead keeps the rounds running if r reads the topic. After an idle time it waits for one,
 // so that a client that stops at the end of the log sees the current state.
-func (svc *Service) BeforeRead(ctx context.Context, r *queentype.ReadRequest) {
+func (svc *OffsetsTopic) BeforeRead(ctx context.Context, r *queentype.ReadRequest) {
 	if !svc.readsTopic(r.Items) {
 		return
 	}
@@ -103,7 +105,7 @@ func (svc *Service) BeforeRead(ctx context.Context, r *queentype.ReadRequest) {
 }
 
 // readsTopic works from memory. If the topic's id is not cached, this read caches it for the next one.
-func (svc *Service) readsTopic(items []queentype.ReadItem) bool {
+func (svc *OffsetsTopic) readsTopic(items []queentype.ReadItem) bool {
 	var id uuid.UUID
 	if q := svc.cfg.Catalog.Cached(queentype.QueueRef{Name: model.OffsetsTopic}); q != nil {
 		id = q.Describe().TopicID
@@ -115,11 +117,11 @@ func (svc *Service) readsTopic(items []queentype.ReadItem) bool {
 }
 
 // Task returns the task that fills the topic.
-func (svc *Service) Task() task.Task {
+func (svc *OffsetsTopic) Task() task.Task {
 	return task.Task{Name: "consumer_offsets", Every: roundEvery, Wake: svc.wake, Round: svc.round}
 }
 
-func (svc *Service) round(ctx context.Context) error {
+func (svc *OffsetsTopic) round(ctx context.Context) error {
 	svc.mu.Lock()
 	listener, filled, idle := svc.listener, svc.filled, time.Now().After(svc.readUntil)
 	svc.mu.Unlock()

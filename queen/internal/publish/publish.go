@@ -69,7 +69,7 @@ func (p *Publisher) MissingQueues(ctx context.Context, names ...string) (map[str
 	for i, name := range names {
 		refs[i].Name = name
 	}
-	queues, err := p.catalog.Queues(ctx, refs)
+	queues, err := p.catalog.LookUp(ctx, refs)
 	missing := map[string]bool{}
 	for i, q := range queues {
 		if q == nil {

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 )
 
@@ -92,7 +91,7 @@ func ExpiresByDefault(q *queentype.Queue) bool {
 
 // ConvertCommand returns the command that gives a queue and its groups the options of a declaration.
 func ConvertCommand(q *queentype.Queue, declared *queentype.OptionsPatch) string {
-	preset := private.OptionsPatchOf(declared).Preset
+	preset := declared.Preset
 	byPreset, _ := withPreset(q, queentype.OptionsPatch{}, preset)
 	wanted := declared.Apply(q.Options, q.Options)
 	if ExpiresByDefault(q) && declared.RetentionMs == nil {

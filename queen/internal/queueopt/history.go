@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 )
 
@@ -16,14 +15,14 @@ func HasHistory(q *queentype.Queue, readByKafka bool) bool {
 
 // KeepHistory keeps the preset of a patch from turning deleteCompleted on.
 func KeepHistory(p *queentype.OptionsPatch, q *queentype.Queue) {
-	if private.OptionsPatchOf(p).PresetDeletes {
+	if p.PresetDeletes {
 		p.DeleteCompleted = new(q.Options.DeleteCompleted)
 	}
 }
 
 // HistoryWarning tells the user what KeepHistory has left out, if anything. q is the result of the patch.
 func HistoryWarning(p *queentype.OptionsPatch, q *queentype.Queue) string {
-	if !private.OptionsPatchOf(p).PresetDeletes || q.Options.DeleteCompleted {
+	if !p.PresetDeletes || q.Options.DeleteCompleted {
 		return ""
 	}
 	reason := "is read by a Kafka group"

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 )
 
@@ -36,8 +35,8 @@ func ApplyPreset(p *queentype.OptionsPatch, name string) error {
 	if limit, _ := values["retryDelayMax"].(int); p.RetryDelayMs != nil && p.RetryDelayMaxMs == nil {
 		p.RetryDelayMaxMs = new(max(int64(limit), *p.RetryDelayMs))
 	}
-	private.OptionsPatchOf(p).Preset = name
-	private.OptionsPatchOf(p).PresetDeletes = p.DeleteCompleted == nil && values["deleteCompleted"] == true
+	p.Preset = name
+	p.PresetDeletes = p.DeleteCompleted == nil && values["deleteCompleted"] == true
 	for _, o := range Options {
 		if value, ok := values[o.Name]; ok && !o.In(p) {
 			o.Set(p, value)

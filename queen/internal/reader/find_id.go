@@ -288,3 +288,10 @@ func (rd *Reader) fetchRetained(ctx context.Context, item queentype.FetchItem) (
 		item.Offset = got[0].LogStart
 	}
 }
+
+// GaplessEnds returns for each range an offset below which every offset of the range holds one
+// message. It reads no message data, so the offset may be lower than necessary.
+func (rd *Reader) GaplessEnds(ctx context.Context, ranges []store.OffsetRange) ([]int64, error) {
+	ends, err := rd.db.GaplessEnds(ctx, ranges)
+	return ends, dbcall.Wrap("count messages", err)
+}

@@ -8,7 +8,6 @@ import (
 	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
@@ -125,7 +124,7 @@ func (rd *Reader) Read(ctx context.Context, r queentype.ReadRequest) ([]queentyp
 			rd.Watches.Add(items[i].p, now)
 		}
 		if budget.Reserved(&held.AnswerRoom) > 0 {
-			private.ReadAnswerOf(&out[i]).Reservation = &held.AnswerRoom
+			out[i].Room = &held.AnswerRoom
 		}
 	}
 	return out, nil

@@ -10,7 +10,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -44,7 +43,7 @@ func (l *attemptBudget) settle(items []readState) {
 	for i := range items {
 		a := &items[i].result
 		rows := 0
-		if buffers := private.ReadAnswerOf(a).Buffers; buffers != nil {
+		if buffers := a.Buffers; buffers != nil {
 			for _, r := range buffers.Rows {
 				rows += len(r)
 			}
@@ -218,7 +217,7 @@ func (rd *Reader) readDisk(s *readState, m catalog.Watermarks, limit int) []*seg
 	}
 	s.result = s.cacheResult(m)
 	if s.recycle {
-		private.ReadAnswerOf(&s.result).Buffers = &private.PooledBuffers{Rows: rows}
+		s.result.Buffers = &queentype.PooledBuffers{Rows: rows}
 	}
 	rd.Metrics.spillReads.Inc()
 	return segs
@@ -259,7 +258,7 @@ func (rd *Reader) applySpan(s *readState, r store.SpanRead, limit int, first boo
 		return 0
 	}
 	segs := make([]*segment.Segment, 0, len(r.Segments))
-	buffers := &private.PooledBuffers{}
+	buffers := &queentype.PooledBuffers{}
 	for _, row := range r.Segments {
 		seg, err := segment.LoadRow(row)
 		if err != nil {
@@ -279,7 +278,7 @@ func (rd *Reader) applySpan(s *readState, r store.SpanRead, limit int, first boo
 		}
 	}
 	if s.recycle {
-		private.ReadAnswerOf(&s.result).Buffers = buffers
+		s.result.Buffers = buffers
 	}
 	return s.appendBatches(segs, limit, first)
 }

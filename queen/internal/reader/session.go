@@ -6,7 +6,6 @@ import (
 
 	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 )
 
@@ -43,12 +42,12 @@ func (rd *Reader) joinSession(ctx context.Context, r *request, items []readState
 	if err := rd.catalog.SyncDeletions(ctx); err != nil { // also for the partitions that are no items
 		return err
 	}
-	state, epoch := private.ReadSessionOf(r.Session), rd.db.Incarnation().Epoch
-	s, continued := state.Current.(*session)
+	epoch := rd.db.Incarnation().Epoch
+	s, continued := r.Session.State.(*session)
 	if !continued {
 		s = &session{waiter: rd.waiters.New(), epoch: epoch, refs: make(map[int64]queentype.PartitionRef, len(items))}
 		s.expiry = time.AfterFunc(rd.cfg.WatchFor/sessionsPerWatch, s.waiter.Expire)
-		state.Current = s
+		r.Session.State = s
 	}
 	var added []int64
 	for i := range items {

@@ -21,31 +21,31 @@ const (
 // Config holds the dependencies of the service.
 type Config struct {
 	DB          *store.DB
-	Jobs        *jobs.Service
+	Jobs        *jobs.Control
 	Active      func() bool           // reports whether this broker should do the work
 	CallTimeout time.Duration         // limits one SQL call
 	Registry    prometheus.Registerer // may be nil
 }
 
-// Service sweeps and purges receipts.
-type Service struct {
+// Receipts sweeps and purges receipts.
+type Receipts struct {
 	cfg       Config
 	completed prometheus.Counter
 	manual    atomic.Bool // a test runs the rounds
 }
 
 // New returns a Service. It starts no goroutines.
-func New(cfg Config) *Service {
-	return &Service{cfg: cfg, completed: promauto.With(cfg.Registry).NewCounter(prometheus.CounterOpts{
+func New(cfg Config) *Receipts {
+	return &Receipts{cfg: cfg, completed: promauto.With(cfg.Registry).NewCounter(prometheus.CounterOpts{
 		Name: "queen_jobs_completed_without_ack_total", Help: "Jobs that this broker finished because a transaction had completed them, and no ack followed within a second.",
 	})}
 }
 
-func (svc *Service) active() bool { return svc.cfg.Active() && !svc.manual.Load() }
+func (svc *Receipts) active() bool { return svc.cfg.Active() && !svc.manual.Load() }
 
 // Tasks returns the sweep and the purge.
-func (svc *Service) Tasks() []task.Task {
-	s, p := &sweep{Service: svc}, &purge{Service: svc}
+func (svc *Receipts) Tasks() []task.Task {
+	s, p := &sweep{Receipts: svc}, &purge{Receipts: svc}
 	return []task.Task{
 		{Name: "receipts", Every: sweepEvery, Round: s.round},
 		{Name: "old_receipts", Every: purgeEvery, Round: p.round},
@@ -53,7 +53,7 @@ func (svc *Service) Tasks() []task.Task {
 }
 
 // call runs a statement within the timeout of one call.
-func call[Args, Row any](ctx context.Context, svc *Service, query func(context.Context, *store.DB, Args) ([]Row, error), args Args) ([]Row, error) {
+func call[Args, Row any](ctx context.Context, svc *Receipts, query func(context.Context, *store.DB, Args) ([]Row, error), args Args) ([]Row, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	return query(ctx, svc.cfg.DB, args)
@@ -82,7 +82,7 @@ var purgeReceipts = store.Query[purgeQuery, purged]("receipts_purge")
 
 // purge deletes old receipts.
 type purge struct {
-	*Service
+	*Receipts
 	from time.Time // the receipts that were settled earlier are deleted
 	full rescan
 }
@@ -93,7 +93,7 @@ func (p *purge) round(ctx context.Context) error {
 		if full {
 			from = time.Time{}
 		}
-		rows, err := call(ctx, p.Service, purgeReceipts, purgeQuery{from, purgeRows})
+		rows, err := call(ctx, p.Receipts, purgeReceipts, purgeQuery{from, purgeRows})
 		if full {
 			p.full.ran(began)
 		}

@@ -69,7 +69,7 @@ var (
 
 // sweep finishes the jobs that have a receipt.
 type sweep struct {
-	*Service
+	*Receipts
 	epoch   int32 // of after
 	after   cursor
 	full    rescan
@@ -79,7 +79,7 @@ type sweep struct {
 func (s *sweep) round(ctx context.Context) error {
 	active := s.active()
 	if epoch := s.cfg.DB.Incarnation().Epoch; !active || s.waiting == nil || epoch != s.epoch {
-		*s = sweep{Service: s.Service, epoch: epoch, waiting: map[key]struct{}{}}
+		*s = sweep{Receipts: s.Receipts, epoch: epoch, waiting: map[key]struct{}{}}
 	}
 	if !active {
 		return nil
@@ -95,7 +95,7 @@ func (s *sweep) read(ctx context.Context) error {
 		if full {
 			from = cursor{}
 		}
-		rows, err := call(ctx, s.Service, readPage, pageQuery{from.From, from.Running, pageRows})
+		rows, err := call(ctx, s.Receipts, readPage, pageQuery{from.From, from.Running, pageRows})
 		if full {
 			s.full.ran(began)
 		}
@@ -126,7 +126,7 @@ func (s *sweep) settle(ctx context.Context) (failed error) {
 			c.Partitions, c.Groups = append(c.Partitions, k.Partition), append(c.Groups, k.Group)
 			c.Offsets, c.Generations = append(c.Offsets, k.offset), append(c.Generations, k.generation)
 		}
-		positions, err := call(ctx, s.Service, settleReceipts, c)
+		positions, err := call(ctx, s.Receipts, settleReceipts, c)
 		if err != nil {
 			return err
 		}
@@ -166,7 +166,7 @@ func (s *sweep) complete(ctx context.Context, k store.ShareKey, offsets []int64)
 	}
 	finished, err := completeJobs(ctx, s.cfg.DB, completeQuery{k.Partition, k.Group, offsets, ids, store.AckedMax})
 	if err != nil || finished[0] > 0 { // an error may hide a commit
-		err = cmp.Or(err, s.cfg.Jobs.Changed(ctx, k))
+		err = cmp.Or(err, s.cfg.Jobs.NotifyChanged(ctx, k))
 	}
 	if len(finished) > 0 {
 		s.completed.Add(float64(finished[0]))

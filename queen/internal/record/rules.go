@@ -8,7 +8,6 @@ import (
 
 	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/queentype"
 )
 
@@ -71,12 +70,11 @@ func (l rules) Check(b []byte, info BatchInfo, decompressedMax int) error {
 	if err != nil {
 		return err
 	}
-	state := private.RecordErrorsOf(e)
-	state.Kind = model.ErrInvalidRecord
-	state.Text = fmt.Sprintf("%d of %d records have no key, which a compacted topic needs", keyless, info.Records)
+	e.Kind = model.ErrInvalidRecord
+	e.Text = fmt.Sprintf("%d of %d records have no key, which a compacted topic needs", keyless, info.Records)
 	if outOfRange > 0 {
-		state.Kind = model.ErrInvalidTimestamp
-		state.Text = fmt.Sprintf("%d of %d records have a timestamp too far from the broker's clock (message.timestamp.before.max.ms, message.timestamp.after.max.ms)", outOfRange, info.Records)
+		e.Kind = model.ErrInvalidTimestamp
+		e.Text = fmt.Sprintf("%d of %d records have a timestamp too far from the broker's clock (message.timestamp.before.max.ms, message.timestamp.after.max.ms)", outOfRange, info.Records)
 	}
 	return e
 }

@@ -47,17 +47,6 @@ func New(db *store.DB, acls *access.Service, log *slog.Logger) *Service {
 	return s
 }
 
-// Holder lets an exported struct have a Service without exporting it. The struct embeds it under an unexported alias.
-type Holder struct{ held *Service }
-
-func (h *Holder) holder() *Holder { return h }
-
-// Attach gives owner a Service.
-func Attach(owner interface{ holder() *Holder }, s *Service) { owner.holder().held = s }
-
-// Of returns the Service of owner, or nil.
-func Of(owner interface{ holder() *Holder }) *Service { return owner.holder().held }
-
 // slots is a semaphore.
 type slots chan struct{}
 

@@ -121,7 +121,7 @@ func (f *fetch) endAcks(ctx context.Context) {
 }
 
 // sendEach commits acks with the other waiting operations of their partitions.
-func (svc *Service) sendEach(ctx context.Context, acks []*carriedAck) {
+func (svc *RecordLocks) sendEach(ctx context.Context, acks []*carriedAck) {
 	if len(acks) == 0 {
 		return
 	}
@@ -134,9 +134,9 @@ func (svc *Service) sendEach(ctx context.Context, acks []*carriedAck) {
 	}
 }
 
-// CloseSession releases the locks that a share session holds in the partitions. It makes its own SQL calls, because a
+// CloseShareSession releases the locks that a share session holds in the partitions. It makes its own SQL calls, because a
 // shared commit could not be canceled through ctx.
-func (svc *Service) CloseSession(ctx context.Context, c queentype.ShareConsumer, refs []queentype.PartitionRef) error {
+func (svc *RecordLocks) CloseShareSession(ctx context.Context, c queentype.ShareConsumer, refs []queentype.PartitionRef) error {
 	group, err := model.StoredGroupName(c.Group)
 	if err != nil {
 		return err

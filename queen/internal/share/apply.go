@@ -14,7 +14,7 @@ import (
 
 // apply commits writes of one group, retries until their outcomes are known, and stores the results in their
 // operations. If there are several writes, each must have a plan for the fast path.
-func (svc *Service) apply(ctx context.Context, writes []*write) {
+func (svc *RecordLocks) apply(ctx context.Context, writes []*write) {
 	if len(writes) == 0 {
 		return
 	}
@@ -37,7 +37,7 @@ func (svc *Service) apply(ctx context.Context, writes []*write) {
 
 // applyGeneral calls share_apply for each write that is not applied yet, except optional writes that certainly had no
 // effect. It reuses the write's call id, so it is also the retry of a fast-path call whose response was lost.
-func (svc *Service) applyGeneral(ctx context.Context, writes []*write) error {
+func (svc *RecordLocks) applyGeneral(ctx context.Context, writes []*write) error {
 	for _, w := range writes {
 		if w.applied || w.optional && !w.unknown {
 			continue
@@ -59,7 +59,7 @@ func (svc *Service) applyGeneral(ctx context.Context, writes []*write) error {
 
 // settle finishes a write. If the write was not applied, its operations fail with err. Otherwise settle caches the new
 // state, stores rejected records as dead letters, gives the operations their results and wakes waiting requests.
-func (svc *Service) settle(ctx context.Context, w *write, requested time.Time, err error) {
+func (svc *RecordLocks) settle(ctx context.Context, w *write, requested time.Time, err error) {
 	p, result := w.p, &w.result
 	for i := range w.call.Wants {
 		// A call whose response was lost may have granted records that will not be sent. That is possible even if the

@@ -72,7 +72,7 @@ type write struct {
 
 // acquire runs op, and repeats its acquisition while nothing is granted although the partition has more records. That
 // happens when another broker was faster, or when the proposal had only holes and records that wait for their keys.
-func (svc *Service) acquire(ctx context.Context, p *partition, op *operation) {
+func (svc *RecordLocks) acquire(ctx context.Context, p *partition, op *operation) {
 	began := time.Now()
 	svc.run(ctx, p, op)
 	for op.shouldRetry(ctx, p) {
@@ -105,7 +105,7 @@ func (op *operation) shouldRetry(ctx context.Context, p *partition) bool {
 
 // run commits op with the partition's other waiting operations. It returns when that is done, even
 // if ctx is canceled. An extra operation is skipped if the partition has a commit in flight, which may wait for a lock.
-func (svc *Service) run(ctx context.Context, p *partition, op *operation) {
+func (svc *RecordLocks) run(ctx context.Context, p *partition, op *operation) {
 	ctx = context.WithoutCancel(ctx)
 	if !op.isExtra() {
 		p.commits.Do(ctx, op)
@@ -125,7 +125,7 @@ func (op *operation) isExtra() bool {
 }
 
 // commit serves a partition's waiting operations. It makes no SQL call if there is nothing to write.
-func (svc *Service) commit(ctx context.Context, p *partition, ops []*operation) {
+func (svc *RecordLocks) commit(ctx context.Context, p *partition, ops []*operation) {
 	svc.commitLeaseAcks(ctx, ops)
 	defer svc.trimReadAhead(p)
 	w := svc.prepare(ctx, p, ops...)
@@ -146,7 +146,7 @@ func (svc *Service) commit(ctx context.Context, p *partition, ops []*operation) 
 
 // prepare builds the write for ops. If any of them has a want, the caller must be running the partition's commit or
 // have locked p.commits, because a proposal uses p.readAhead and p.newFirst.
-func (svc *Service) prepare(ctx context.Context, p *partition, ops ...*operation) *write {
+func (svc *RecordLocks) prepare(ctx context.Context, p *partition, ops ...*operation) *write {
 	w := &write{p: p, id: uuid.Must(uuid.NewV7()), ops: ops}
 	_, w.before = p.view()
 	w.call = store.ShareCall{ShareKey: p.ShareKey, Kind: p.kind, Reset: w.before.Reset, Epoch: w.before.StoredEpoch}
@@ -169,7 +169,7 @@ func (svc *Service) prepare(ctx context.Context, p *partition, ops ...*operation
 }
 
 // prepareCarried returns the writes of the unsent acks that can take the fast path of g.
-func (svc *Service) prepareCarried(ctx context.Context, g *group, acks []*carriedAck) (writes []*write) {
+func (svc *RecordLocks) prepareCarried(ctx context.Context, g *group, acks []*carriedAck) (writes []*write) {
 	for _, a := range acks {
 		if a.sent || a.p.group != g {
 			continue
@@ -183,7 +183,7 @@ func (svc *Service) prepareCarried(ctx context.Context, g *group, acks []*carrie
 }
 
 // propose reads records for the operations. If it finds any offset to propose, it adds their wants to call.
-func (svc *Service) propose(ctx context.Context, p *partition, state *snapshot, wanting []*operation, call *store.ShareCall) *proposal {
+func (svc *RecordLocks) propose(ctx context.Context, p *partition, state *snapshot, wanting []*operation, call *store.ShareCall) *proposal {
 	if len(wanting) == 0 || state.Kind != p.kind {
 		return nil
 	}
@@ -238,7 +238,7 @@ func retriesWanted(wanting []*operation) (n int) {
 	return n
 }
 
-func (svc *Service) demands(wanting []*operation, state *snapshot) (demands []demand) {
+func (svc *RecordLocks) demands(wanting []*operation, state *snapshot) (demands []demand) {
 	records, attempt := 0, 0
 	for _, op := range wanting {
 		d := demand{records: min(op.want.Records, op.want.LocksMax), bytes: op.want.Bytes}
@@ -254,7 +254,7 @@ func (svc *Service) demands(wanting []*operation, state *snapshot) (demands []de
 	return demands
 }
 
-func (svc *Service) trimReadAhead(p *partition) {
+func (svc *RecordLocks) trimReadAhead(p *partition) {
 	_, s := p.view()
 	p.readAhead.trim(&s, &svc.readAheadBytes)
 	p.mu.Lock()

@@ -38,7 +38,7 @@ type group struct {
 }
 
 // joinGroup finds or creates the group of a new partition, and counts the partition. The caller holds mu.
-func (svc *Service) joinGroup(key groupKey) *group {
+func (svc *RecordLocks) joinGroup(key groupKey) *group {
 	g := svc.groups[key]
 	if g == nil {
 		g = &group{groupKey: key}
@@ -54,7 +54,7 @@ func (svc *Service) joinGroup(key groupKey) *group {
 }
 
 // leaveGroup undoes joinGroup. The caller holds mu.
-func (svc *Service) leaveGroup(g *group) {
+func (svc *RecordLocks) leaveGroup(g *group) {
 	g.partitions--
 	if g.partitions == 0 {
 		delete(svc.groups, g.groupKey)
@@ -89,7 +89,7 @@ func withoutRepeatedAcks(writes []*write) []*write {
 }
 
 // applyFast makes one SQL call, and records in each partition whether its write was skipped.
-func (svc *Service) applyFast(ctx context.Context, key groupKey, writes []*write) {
+func (svc *RecordLocks) applyFast(ctx context.Context, key groupKey, writes []*write) {
 	log, _ := writes[0].p.view()
 	// The call waits for another broker's lock only if the queue has a single partition. Waiting then delays no request
 	// that could have been served.

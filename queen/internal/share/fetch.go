@@ -18,7 +18,7 @@ const fetchPartitionsMax = 32
 // fetch is the state of one call of Fetch.
 type fetch struct {
 	queentype.ShareFetchRequest
-	svc      *Service
+	svc      *RecordLocks
 	group    string // the group's name as stored in PostgreSQL
 	settings queentype.GroupSettings
 	result   queentype.ShareFetchResult
@@ -33,9 +33,11 @@ type fetch struct {
 	ackErrs []*error // where to store the error of each entry of acks
 }
 
-// Fetch applies acknowledgements and acquires records. It waits until it has a record or a
-// partition fails, for at most MaxWait. If it returns an error, nothing was done.
-func (svc *Service) Fetch(ctx context.Context, r queentype.ShareFetchRequest) (_ queentype.ShareFetchResult, err error) {
+// ShareFetch applies acknowledgements and acquires records, on any broker. It waits until it
+// has a record or a partition fails, for at most MaxWait. Without Partitions it only
+// acknowledges. Malformed acknowledgements get ErrInvalidRequest, and those without a live lock
+// ErrRecordState. If the call itself returns an error, nothing was done.
+func (svc *RecordLocks) ShareFetch(ctx context.Context, r queentype.ShareFetchRequest) (_ queentype.ShareFetchResult, err error) {
 	f := &fetch{ShareFetchRequest: r, svc: svc, grants: map[int]*granted{}}
 	f.group, err = model.StoredGroupName(r.Group)
 	if err != nil {
@@ -171,7 +173,7 @@ func (f *fetch) subscribe(ctx context.Context, since time.Time) error {
 	if topics == nil {
 		return nil
 	}
-	return f.svc.InitGroup(ctx, f.Group, topics)
+	return f.svc.InitShareGroup(ctx, f.Group, topics)
 }
 
 // acquire tries each partition once, and reports whether there is something to respond with.

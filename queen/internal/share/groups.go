@@ -16,8 +16,8 @@ import (
 	"queenmq/store"
 )
 
-// Groups returns the sorted ids of the share groups.
-func (svc *Service) Groups(ctx context.Context) ([]string, error) {
+// ShareGroups returns the sorted ids of the share groups.
+func (svc *RecordLocks) ShareGroups(ctx context.Context) ([]string, error) {
 	names, err := svc.db.ShareGroups(ctx)
 	for i, name := range names {
 		names[i] = model.KafkaGroupID(name)
@@ -26,8 +26,8 @@ func (svc *Service) Groups(ctx context.Context) ([]string, error) {
 	return names, dbcall.Wrap("list share groups", err)
 }
 
-// IsGroup reports whether a share group exists.
-func (svc *Service) IsGroup(ctx context.Context, id string) (bool, error) {
+// IsShareGroup reports whether a share group of this name is stored.
+func (svc *RecordLocks) IsShareGroup(ctx context.Context, id string) (bool, error) {
 	g, err := svc.find(ctx, id)
 	return g.exists, err
 }
@@ -38,7 +38,7 @@ type storedGroup struct {
 	topics []uuid.UUID
 }
 
-func (svc *Service) find(ctx context.Context, id string) (g storedGroup, err error) {
+func (svc *RecordLocks) find(ctx context.Context, id string) (g storedGroup, err error) {
 	g.name, err = model.StoredGroupName(id)
 	if err != nil {
 		return g, err
@@ -51,8 +51,10 @@ func (svc *Service) find(ctx context.Context, id string) (g storedGroup, err err
 	return g, dbcall.Wrap("find share group", err)
 }
 
-// InitGroup creates a share group if needed, and stores its start offsets in each existing topic where it has none yet.
-func (svc *Service) InitGroup(ctx context.Context, id string, topics []queentype.QueueRef) error {
+// InitShareGroup creates a share group if needed, and stores its first position in each topic
+// that is new to it. Call it before assigning a topic's partitions. Unknown topics are skipped,
+// and partitions added later start at 0. It returns ErrGroupType if the name is in use.
+func (svc *RecordLocks) InitShareGroup(ctx context.Context, id string, topics []queentype.QueueRef) error {
 	g, err := svc.find(ctx, id)
 	if err != nil {
 		return err
@@ -80,7 +82,7 @@ func (svc *Service) InitGroup(ctx context.Context, id string, topics []queentype
 
 // create stores a new share group, unless another kind of group uses the name. A consumer group uses its name as soon
 // as it has members, even before its first offset commit.
-func (svc *Service) create(ctx context.Context, name string) error {
+func (svc *RecordLocks) create(ctx context.Context, name string) error {
 	members, err := svc.db.GroupMembers(ctx, cluster.KafkaGroup(name))
 	if members > 0 {
 		err = store.ErrGroupType
@@ -95,7 +97,7 @@ func (svc *Service) create(ctx context.Context, name string) error {
 const initPartitionsStep = 2000
 
 // initTopic applies share.auto.offset.reset to every partition of a topic.
-func (svc *Service) initTopic(ctx context.Context, group string, q *catalog.Queue) error {
+func (svc *RecordLocks) initTopic(ctx context.Context, group string, q *catalog.Queue) error {
 	settings, err := svc.cfg.GroupConfigs.Current(ctx, model.KafkaGroupID(group))
 	if err != nil {
 		return err
@@ -142,7 +144,7 @@ func (svc *Service) initTopic(ctx context.Context, group string, q *catalog.Queu
 	return svc.storeStart(ctx, group, q.ID, partitions, starts)
 }
 
-func (svc *Service) storeStart(ctx context.Context, group string, queue int64, partitions, offsets []int64) error {
+func (svc *RecordLocks) storeStart(ctx context.Context, group string, queue int64, partitions, offsets []int64) error {
 	err := svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
 		return svc.db.InitShareGroup(ctx, group, queue, partitions, offsets)
 	})
@@ -153,15 +155,15 @@ func (svc *Service) storeStart(ctx context.Context, group string, queue int64, p
 }
 
 // queues resolves topics. The entry for an unknown topic is nil.
-func (svc *Service) queues(ctx context.Context, topics []queentype.QueueRef) ([]*catalog.Queue, error) {
+func (svc *RecordLocks) queues(ctx context.Context, topics []queentype.QueueRef) ([]*catalog.Queue, error) {
 	if err := svc.cfg.Catalog.SyncDeletions(ctx); err != nil {
 		return nil, err
 	}
-	return svc.cfg.Catalog.Queues(ctx, topics)
+	return svc.cfg.Catalog.LookUp(ctx, topics)
 }
 
 // resolve returns a partition or an error for each ref.
-func (svc *Service) resolve(ctx context.Context, refs []queentype.PartitionRef) ([]*catalog.Partition, []error) {
+func (svc *RecordLocks) resolve(ctx context.Context, refs []queentype.PartitionRef) ([]*catalog.Partition, []error) {
 	logs, errs := make([]*catalog.Partition, len(refs)), make([]error, len(refs))
 	resolver := svc.cfg.Catalog.Resolver(len(refs), func(i int) queentype.QueueRef { return refs[i].Queue })
 	for i, ref := range refs {

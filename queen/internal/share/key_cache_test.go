@@ -68,7 +68,7 @@ func TestPartitionsAndKeysShareTheReadAheadMemory(t *testing.T) {
 // A waiting fetch keeps its partitions in use without any commit, for example while all keys are held.
 func TestStuckPartitionsLeaveReadAheadMemoryToOthers(t *testing.T) {
 	t.Parallel()
-	svc := &Service{partitions: map[partitionKey]*partition{}}
+	svc := &RecordLocks{partitions: map[partitionKey]*partition{}}
 	seg := tenantSegment(t, 0)
 	for n := range int64(100) {
 		p := &partition{users: 1, commits: groupcommit.NewSerial[*operation](nil)}

@@ -68,7 +68,7 @@ type Leased struct {
 
 // Lease locks messages without waiting. It returns a result for each partition that it tried,
 // in order. After an error, the caller must release the lease.
-func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, err error) {
+func (svc *RecordLocks) Lease(ctx context.Context, r LeaseRequest) (out []Leased, err error) {
 	limit, err := svc.responseLimit(ctx, r.Room, responseSizeFactor*r.MaxBytes)
 	if err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func (svc *Service) Lease(ctx context.Context, r LeaseRequest) (out []Leased, er
 // leasing is the state of one call of Lease.
 type leasing struct {
 	*LeaseRequest
-	svc     *Service
+	svc     *RecordLocks
 	began   time.Time
 	want    store.ShareWant // Records and Bytes shrink as messages are granted
 	carried []*carriedAck   // Ack, while it may share the commit of another partition

@@ -25,7 +25,7 @@ type FastAck struct {
 // ScatteredAck converts an ack that only completes messages to a FastAck, even if their offsets are not consecutive.
 // Such acks are usual in a group that keeps order by key. It returns nil for any other ack or group, for a large ack,
 // and if the partition is not in memory.
-func (svc *Service) ScatteredAck(ack *store.CursorAck) *FastAck {
+func (svc *RecordLocks) ScatteredAck(ack *store.CursorAck) *FastAck {
 	completes := !slices.ContainsFunc(ack.Outcomes, func(o store.Outcome) bool { return o != store.Completed })
 	if !completes || ack.Receipts != nil || !store.IsUnorderedLease(ack.Lease) || len(ack.Offsets) == 0 || len(ack.Offsets) > combinedAcksMax {
 		return nil
@@ -51,21 +51,21 @@ func (svc *Service) ScatteredAck(ack *store.CursorAck) *FastAck {
 
 // AckFast sends an unordered group's ack on the fast path. It does nothing if the group has not
 // recently popped the partition on this broker.
-func (svc *Service) AckFast(ctx context.Context, ack *FastAck) {
+func (svc *RecordLocks) AckFast(ctx context.Context, ack *FastAck) {
 	svc.runIfCached(ctx, ack.Partition, ack.Group, &operation{fastAck: ack})
 }
 
 // AckLease applies an unordered group's acks in one commit with those of other workers, so that
 // they do not each hold a connection while waiting for the same row. It does nothing, and done is
 // false, if the ack is large or the group has not recently popped the partition on this broker.
-func (svc *Service) AckLease(ctx context.Context, ack *store.CursorAck) (result store.Acked, done bool, err error) {
+func (svc *RecordLocks) AckLease(ctx context.Context, ack *store.CursorAck) (result store.Acked, done bool, err error) {
 	op := &operation{leaseAck: ack}
 	done = len(ack.Offsets) <= combinedAcksMax && svc.runIfCached(ctx, ack.Partition, ack.Group, op)
 	return op.leaseAcked, done, op.ackErr
 }
 
 // runIfCached runs op if the partition is in memory for the unordered group.
-func (svc *Service) runIfCached(ctx context.Context, partition int64, group string, op *operation) bool {
+func (svc *RecordLocks) runIfCached(ctx context.Context, partition int64, group string, op *operation) bool {
 	p := svc.enterCached(store.ShareKey{Partition: partition, Group: group})
 	if p == nil {
 		return false
@@ -76,7 +76,7 @@ func (svc *Service) runIfCached(ctx context.Context, partition int64, group stri
 }
 
 // commitLeaseAcks serves the operations that have a leaseAck, in a commit of their own.
-func (svc *Service) commitLeaseAcks(ctx context.Context, ops []*operation) {
+func (svc *RecordLocks) commitLeaseAcks(ctx context.Context, ops []*operation) {
 	var acking []*operation
 	var acks []store.CursorAck
 	for _, op := range ops {

@@ -14,7 +14,7 @@ import (
 // It returns an operation for each partition of that prefix, including the empty partitions. It returns none if the
 // first partition needs a commit of its own. An operation that is proposed but not sent was skipped by the fast path,
 // and its records are left for a later request. The caller deducts the grants from the request's want.
-func (svc *Service) acquireMany(ctx context.Context, parts []*partition, request operation, partitionsMax int) []*operation {
+func (svc *RecordLocks) acquireMany(ctx context.Context, parts []*partition, request operation, partitionsMax int) []*operation {
 	passed, chosen := chooseMany(parts, &request, partitionsMax)
 	ops := make([]*operation, passed)
 	for i := range ops {
@@ -71,7 +71,7 @@ func chooseMany(parts []*partition, request *operation, partitionsMax int) (pass
 // prepareMany divides the request's want among a prefix of parts, and returns a write for each of those partitions.
 // Each write asks for exactly its portion, so the total stays within the want even if the writes are retried
 // separately. The caller has locked the partitions' commits.
-func (svc *Service) prepareMany(ctx context.Context, parts []*partition, request *operation) (writes []*write) {
+func (svc *RecordLocks) prepareMany(ctx context.Context, parts []*partition, request *operation) (writes []*write) {
 	left := *request.want
 	left.First = false
 	for _, p := range svc.readMany(ctx, parts, request) {
@@ -95,7 +95,7 @@ func (svc *Service) prepareMany(ctx context.Context, parts []*partition, request
 
 // readMany fills the read-ahead caches that lack their partition's next segment, with one query. It returns the
 // partitions before the first one that could not be read.
-func (svc *Service) readMany(ctx context.Context, parts []*partition, request *operation) []*partition {
+func (svc *RecordLocks) readMany(ctx context.Context, parts []*partition, request *operation) []*partition {
 	var reads []reader.SegmentRead
 	var lacking []int
 	for i, p := range parts {

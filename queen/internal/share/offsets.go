@@ -17,8 +17,8 @@ import (
 	"queenmq/store"
 )
 
-// Offsets returns a share group's start offset and lag in each of refs, or in all its topics if refs is nil.
-func (svc *Service) Offsets(ctx context.Context, id string, refs []queentype.PartitionRef) ([]queentype.ShareOffset, error) {
+// ShareOffsets returns a share group's start offset and lag in each of refs, or in all its topics if refs is nil.
+func (svc *RecordLocks) ShareOffsets(ctx context.Context, id string, refs []queentype.PartitionRef) ([]queentype.ShareOffset, error) {
 	g, err := svc.find(ctx, id)
 	if err == nil && refs == nil {
 		refs, err = svc.partitionsOf(ctx, g.topics)
@@ -53,7 +53,7 @@ func (svc *Service) Offsets(ctx context.Context, id string, refs []queentype.Par
 	return out, nil
 }
 
-func (svc *Service) partitionsOf(ctx context.Context, topics []uuid.UUID) (refs []queentype.PartitionRef, err error) {
+func (svc *RecordLocks) partitionsOf(ctx context.Context, topics []uuid.UUID) (refs []queentype.PartitionRef, err error) {
 	byID := make([]queentype.QueueRef, len(topics))
 	for i, id := range topics {
 		byID[i].TopicID = id
@@ -69,9 +69,10 @@ func (svc *Service) partitionsOf(ctx context.Context, topics []uuid.UUID) (refs 
 	return refs, err
 }
 
-// AlterOffsets restarts a share group at the given offsets and returns one error per offset.
-// A failed call may be partly applied and is safe to retry.
-func (svc *Service) AlterOffsets(ctx context.Context, id string, fence store.Fence, targets []queentype.ShareOffset) ([]error, error) {
+// AlterShareOffsets restarts a share group at the given offsets, creating it if needed, and
+// returns one error per offset. It fails with ErrGroupNotEmpty while a record is locked. The
+// coordinator must check for members.
+func (svc *RecordLocks) AlterShareOffsets(ctx context.Context, id string, fence store.Fence, targets []queentype.ShareOffset) ([]error, error) {
 	group, err := model.StoredGroupName(id)
 	if err != nil {
 		return nil, err
@@ -91,7 +92,7 @@ func (svc *Service) AlterOffsets(ctx context.Context, id string, fence store.Fen
 			topics, valid = append(topics, t.Partition.Queue), append(valid, i)
 		}
 	}
-	if err := svc.InitGroup(ctx, id, topics); err != nil {
+	if err := svc.InitShareGroup(ctx, id, topics); err != nil {
 		return nil, err
 	}
 	for chunk := range slices.Chunk(valid, partitionsPerCall) {
@@ -116,9 +117,10 @@ func (svc *Service) AlterOffsets(ctx context.Context, id string, fence store.Fen
 	return errs, nil
 }
 
-// DeleteOffsets deletes a share group's state in topics and returns one error per topic.
-// A failed call may be partly applied and is safe to retry.
-func (svc *Service) DeleteOffsets(ctx context.Context, id string, fence store.Fence, topics []queentype.QueueRef) ([]error, error) {
+// DeleteShareOffsets deletes a share group's state in topics and returns one error per topic,
+// ErrUnknownQueue if there was none. It fails with ErrUnknownGroup or like AlterShareOffsets.
+// DeleteGroup deletes the whole group.
+func (svc *RecordLocks) DeleteShareOffsets(ctx context.Context, id string, fence store.Fence, topics []queentype.QueueRef) ([]error, error) {
 	g, err := svc.find(ctx, id)
 	if err != nil {
 		return nil, err

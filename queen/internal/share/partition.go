@@ -72,7 +72,7 @@ func (s *snapshot) hasRedeliveries(locksMax int) bool {
 }
 
 // enter returns a group's partition, which stays in memory until leave.
-func (svc *Service) enter(log *catalog.Partition, group string, kind store.GroupKind) *partition {
+func (svc *RecordLocks) enter(log *catalog.Partition, group string, kind store.GroupKind) *partition {
 	key := partitionKey{store.ShareKey{Partition: log.ID, Group: group}, kind}
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
@@ -92,7 +92,7 @@ func (svc *Service) enter(log *catalog.Partition, group string, kind store.Group
 }
 
 // enterCached is enter for an unordered group. It returns nil unless the partition is in memory.
-func (svc *Service) enterCached(key store.ShareKey) *partition {
+func (svc *RecordLocks) enterCached(key store.ShareKey) *partition {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	p := svc.partitions[partitionKey{key, store.GroupUnordered}]
@@ -102,7 +102,7 @@ func (svc *Service) enterCached(key store.ShareKey) *partition {
 	return p
 }
 
-func (svc *Service) leave(parts ...*partition) {
+func (svc *RecordLocks) leave(parts ...*partition) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	for _, p := range parts {
@@ -111,7 +111,7 @@ func (svc *Service) leave(parts ...*partition) {
 	}
 }
 
-func (svc *Service) dropUnused(age time.Duration) {
+func (svc *RecordLocks) dropUnused(age time.Duration) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	for key, p := range svc.partitions {
@@ -125,7 +125,7 @@ func (svc *Service) dropUnused(age time.Duration) {
 
 // dropIdleReadAhead empties the caches of the partitions that have had no commit for age. A waiting fetch keeps such a
 // partition in memory, and only a commit would make it give up memory that others need.
-func (svc *Service) dropIdleReadAhead(age time.Duration) {
+func (svc *RecordLocks) dropIdleReadAhead(age time.Duration) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	for _, p := range svc.partitions {
@@ -144,7 +144,7 @@ func (svc *Service) dropIdleReadAhead(age time.Duration) {
 // Invalidate marks a group's cached state in a partition as stale, and wakes the waiting fetches. Call it after a
 // change that bypassed the cache. It returns the log partition if the group has recently used it on this broker, and
 // otherwise nil.
-func (svc *Service) Invalidate(key store.ShareKey) (log *catalog.Partition) {
+func (svc *RecordLocks) Invalidate(key store.ShareKey) (log *catalog.Partition) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	for _, kind := range [...]store.GroupKind{store.GroupShare, store.GroupUnordered} {
@@ -159,7 +159,7 @@ func (svc *Service) Invalidate(key store.ShareKey) (log *catalog.Partition) {
 }
 
 // InvalidateGroup is Invalidate for all partitions.
-func (svc *Service) InvalidateGroup(group string) {
+func (svc *RecordLocks) InvalidateGroup(group string) {
 	svc.mu.Lock()
 	keys := slices.Collect(maps.Keys(svc.partitions))
 	svc.mu.Unlock()
@@ -180,7 +180,7 @@ func (p *partition) view() (*catalog.Partition, snapshot) {
 }
 
 // observe caches a state, unless a newer one has arrived meanwhile.
-func (svc *Service) observe(p *partition, s store.ShareState, requested time.Time) {
+func (svc *RecordLocks) observe(p *partition, s store.ShareState, requested time.Time) {
 	log, _ := p.view()
 	if s.Gone {
 		svc.cfg.Catalog.Invalidate(log.Queue)
@@ -200,7 +200,7 @@ func (svc *Service) observe(p *partition, s store.ShareState, requested time.Tim
 
 // refresh rereads the cached states that are stale or were requested before since. All partitions must belong to groups
 // of the same name.
-func (svc *Service) refresh(ctx context.Context, since time.Time, parts ...*partition) error {
+func (svc *RecordLocks) refresh(ctx context.Context, since time.Time, parts ...*partition) error {
 	maxAge, epoch := pollEvery, svc.db.Incarnation().Epoch
 	if svc.cfg.Brokers.Alone() {
 		maxAge = stateAgeAlone

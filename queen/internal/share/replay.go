@@ -54,7 +54,7 @@ func (p *proposal) addReplay(ctx context.Context, offset, key int64) (err error)
 }
 
 // ReplayedIDs returns the id, key, offset and time of each of the offsets that is an unfinished replay.
-func (svc *Service) ReplayedIDs(ctx context.Context, k store.ShareKey, offsets []int64) (msgs []queentype.StoredMessage, err error) {
+func (svc *RecordLocks) ReplayedIDs(ctx context.Context, k store.ShareKey, offsets []int64) (msgs []queentype.StoredMessage, err error) {
 	if len(offsets) == 0 {
 		return nil, nil
 	}

@@ -11,7 +11,7 @@ import (
 
 // responseLimit waits for response memory and returns how much of maxBytes a response may use.
 // The caller charges the records once it has them, because reading them needs the budget too.
-func (svc *Service) responseLimit(ctx context.Context, reservation *queentype.AnswerRoom, maxBytes int) (int, error) {
+func (svc *RecordLocks) responseLimit(ctx context.Context, reservation *queentype.AnswerRoom, maxBytes int) (int, error) {
 	n, err := svc.cfg.ResponseBudget.Reserve(ctx, reservation, max(maxBytes, 1))
 	svc.cfg.ResponseBudget.Adjust(reservation, n, 0)
 	return n, err

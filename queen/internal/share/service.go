@@ -27,16 +27,16 @@ type Config struct {
 	Reader         *reader.Reader
 	Waiters        *logcache.Waiters
 	ResponseBudget *reader.ResponseBudget
-	GroupConfigs   *groupconfig.Service
-	Offsets        *offsets.Service
+	GroupConfigs   *groupconfig.ConfigStore
+	Offsets        *offsets.OffsetStore
 	OnReleased     func(group string, p *catalog.Partition) // reports messages that an unordered group can pop again
 	OnConsume      func(*catalog.Partition)                 // reports that records were acquired or acknowledged
 	Stopping       <-chan struct{}                          // closed at shutdown to end all waits
 	Registry       prometheus.Registerer
 }
 
-// Service acquires and acknowledges records. It is safe for concurrent use.
-type Service struct {
+// RecordLocks acquires and acknowledges records. It is safe for concurrent use.
+type RecordLocks struct {
 	cfg     Config
 	db      *store.DB
 	metrics *metrics
@@ -53,8 +53,8 @@ type Service struct {
 }
 
 // New returns a Service. It starts no goroutines.
-func New(cfg Config) *Service {
-	svc := &Service{cfg: cfg, db: cfg.DB, partitions: map[partitionKey]*partition{}, groups: map[groupKey]*group{}}
+func New(cfg Config) *RecordLocks {
+	svc := &RecordLocks{cfg: cfg, db: cfg.DB, partitions: map[partitionKey]*partition{}, groups: map[groupKey]*group{}}
 	svc.Undos = dbcall.NewUndoQueue(cfg.Log, cfg.Retrier.CallTimeout)
 	svc.metrics = newMetrics(cfg.Registry, &svc.readAheadBytes)
 	return svc

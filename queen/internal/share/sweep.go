@@ -22,7 +22,7 @@ const (
 // Task expires locks and stores dead letters. Requests do the same for the partitions that they use, so
 // the task checks only one page of states each second. It covers the partitions with numbers below store.BlocksFrom, and
 // VisitBlock covers the rest.
-func (svc *Service) Task() task.Task {
+func (svc *RecordLocks) Task() task.Task {
 	var pass sweepPass
 	var orphans store.ShareScan
 	rounds := 0
@@ -48,7 +48,7 @@ type sweepPass struct {
 	next       store.PassCursor
 }
 
-func (svc *Service) sweepPage(ctx context.Context, p *sweepPass) (err error) {
+func (svc *RecordLocks) sweepPage(ctx context.Context, p *sweepPass) (err error) {
 	if p.after == (store.ShareKey{}) {
 		p.partitions, p.next, err = svc.db.FirstPartitions(ctx, p.next, partitionsPerCall, true)
 		slices.Sort(p.partitions)
@@ -62,7 +62,7 @@ func (svc *Service) sweepPage(ctx context.Context, p *sweepPass) (err error) {
 }
 
 // VisitBlock expires locks and stores dead letters in one block of a large queue's partitions.
-func (svc *Service) VisitBlock(ctx context.Context, b store.Block) (o blocks.Outcome, err error) {
+func (svc *RecordLocks) VisitBlock(ctx context.Context, b store.Block) (o blocks.Outcome, err error) {
 	for scan, more := (store.ShareScan{}), true; more && err == nil; more = scan.Next != (store.ShareKey{}) {
 		scan, err = svc.db.CheckShares(ctx, b.Partitions, scan.Next, partitionsPerCall)
 		err = cmp.Or(err, svc.sweepFound(ctx, scan, func(int64) bool { return true }))
@@ -75,7 +75,7 @@ func (svc *Service) VisitBlock(ctx context.Context, b store.Block) (o blocks.Out
 }
 
 // sweepFound sweeps the states that a scan has found due, in the partitions for which take returns true.
-func (svc *Service) sweepFound(ctx context.Context, scan store.ShareScan, take func(partition int64) bool) (err error) {
+func (svc *RecordLocks) sweepFound(ctx context.Context, scan store.ShareScan, take func(partition int64) bool) (err error) {
 	for _, key := range scan.Due {
 		if take(key.Partition) {
 			err = cmp.Or(err, svc.sweep(ctx, key))
@@ -88,7 +88,7 @@ func (svc *Service) sweepFound(ctx context.Context, scan store.ShareScan, take f
 	return err
 }
 
-func (svc *Service) sweep(ctx context.Context, key store.ShareKey) error {
+func (svc *RecordLocks) sweep(ctx context.Context, key store.ShareKey) error {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.Retrier.CallTimeout)
 	defer cancel()
 	defer svc.Invalidate(key)

@@ -12,11 +12,11 @@ import (
 )
 
 // Forget drops the unused partitions from memory, as the passing of time would.
-func (svc *Service) Forget() { svc.dropUnused(0) }
+func (svc *RecordLocks) Forget() { svc.dropUnused(0) }
 
 // ApplyFast sends calls of one group as the fast path would. A call that it does not serve has no result.
 // Half of the single calls wait for their lock, as in a queue with one partition.
-func (svc *Service) ApplyFast(ctx context.Context, queue int64, ids []uuid.UUID, calls []store.ShareCall, byKey bool) ([]*store.ShareResult, error) {
+func (svc *RecordLocks) ApplyFast(ctx context.Context, queue int64, ids []uuid.UUID, calls []store.ShareCall, byKey bool) ([]*store.ShareResult, error) {
 	results, all := make([]*store.ShareResult, len(calls)), make([]*write, len(calls))
 	for i := range calls {
 		all[i] = &write{id: ids[i], call: calls[i], plan: planOf(&calls[i], 0)}

@@ -32,7 +32,7 @@ func attemptOf(id uuid.UUID, call *store.ShareCall, want int) *store.ShareAttemp
 	return &store.ShareAttempt{ShareKey: call.ShareKey, Call: id, Index: want, Want: call.Wants[want]}
 }
 
-func (svc *Service) undoCall(a *store.ShareAttempt) func(context.Context) error {
+func (svc *RecordLocks) undoCall(a *store.ShareAttempt) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if err := svc.db.UndoShare(ctx, a); err != nil {
 			return err
@@ -47,7 +47,7 @@ func (svc *Service) undoCall(a *store.ShareAttempt) func(context.Context) error 
 
 // confirm is the last step before granted records are sent. It needs a commit only for a last
 // attempt or a late grant. If it returns false, the grant is undone and must not be sent.
-func (svc *Service) confirm(ctx context.Context, g *granted) (send bool, err error) {
+func (svc *RecordLocks) confirm(ctx context.Context, g *granted) (send bool, err error) {
 	send = true
 	needed := g.lastAttempt || NeedsRenewal(g.requested, time.Duration(g.origin.Want.LockMs)*time.Millisecond)
 	if g.lastAttempt { // a request has at most one last attempt, so it waits only once
@@ -74,7 +74,7 @@ func (svc *Service) confirm(ctx context.Context, g *granted) (send bool, err err
 
 // ConfirmLast counts the last attempt of a forwarded pop, which another broker has leased. If it returns false, the
 // grant is undone and must not be sent.
-func (svc *Service) ConfirmLast(ctx context.Context, a *store.ShareAttempt) (send bool, err error) {
+func (svc *RecordLocks) ConfirmLast(ctx context.Context, a *store.ShareAttempt) (send bool, err error) {
 	return svc.confirm(ctx, &granted{origin: a, lastAttempt: true})
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 // authorize returns, for each timer, why its author may not write to its queue now. missing has the queues that do not exist.
-func (svc *Service) authorize(ctx context.Context, due []store.DueTimer, missing map[string]bool) (denials []error, err error) {
+func (svc *Scheduler) authorize(ctx context.Context, due []store.DueTimer, missing map[string]bool) (denials []error, err error) {
 	denials = make([]error, len(due))
 	if !slices.ContainsFunc(due, func(t store.DueTimer) bool { return t.Author != nil }) {
 		return denials, nil

@@ -24,7 +24,7 @@ type prediction struct {
 // Check tests the messages of scheduled timers against the storage limit, and their queues as they are now.
 // call is the value ToStore returned for ops, to which Check adds the first times of cron expressions.
 // If a queue rejects a message, failed is the operation's index.
-func (svc *Service) Check(ctx context.Context, ops []queentype.TimerOp, call []store.TimerOp) (f Forecast, failed int, err error) {
+func (svc *Scheduler) Check(ctx context.Context, ops []queentype.TimerOp, call []store.TimerOp) (f Forecast, failed int, err error) {
 	var msgs []queentype.Message
 	var at []int
 	for i, c := range call {
@@ -72,7 +72,7 @@ func (svc *Service) Check(ctx context.Context, ops []queentype.TimerOp, call []s
 
 // preview routes messages without creating anything. It confirms rejections with fresh options,
 // which another broker may just have changed.
-func (svc *Service) preview(ctx context.Context, msgs []queentype.Message) ([]writer.Route, error) {
+func (svc *Scheduler) preview(ctx context.Context, msgs []queentype.Message) ([]writer.Route, error) {
 	routes := svc.writer.Route(ctx, msgs, writer.RoutePreview)
 	reloaded := map[string]bool{}
 	for i := range routes {
@@ -98,7 +98,7 @@ func explain(err error, m *queentype.Message) error {
 }
 
 // describe converts stored timers. A timer that its queue would reject shows why, even before it is due.
-func (svc *Service) describe(ctx context.Context, queue string, rows ...store.TimerRow) (timers []queentype.PendingTimer) {
+func (svc *Scheduler) describe(ctx context.Context, queue string, rows ...store.TimerRow) (timers []queentype.PendingTimer) {
 	var msgs []queentype.Message
 	for _, r := range rows {
 		timers, msgs = append(timers, pendingTimer(&r)), append(msgs, messageOf(&store.DueTimer{

@@ -15,9 +15,9 @@ const (
 	queuesPage    = 10_000  // names read by one query
 )
 
-// Queues returns the names that have pending timers and that keep accepts, in order. Such a queue
+// TimerQueues returns the names that have pending timers and that keep accepts, in order. Such a queue
 // need not exist yet. Other names do not count against the limit.
-func (svc *Service) Queues(ctx context.Context, keep func(queue string) bool) ([]string, error) {
+func (svc *Scheduler) TimerQueues(ctx context.Context, keep func(queue string) bool) ([]string, error) {
 	names := []string{}
 	for after := ""; ; {
 		page, err := svc.db.TimerQueuesAfter(ctx, after, queuesPage)
@@ -35,8 +35,8 @@ func (svc *Service) Queues(ctx context.Context, keep func(queue string) bool) ([
 	}
 }
 
-// Count counts up to TimerCountMax timers of each queue.
-func (svc *Service) Count(ctx context.Context, queues []string) ([]store.TimerCount, error) {
+// CountTimers counts up to TimerCountMax timers of each queue.
+func (svc *Scheduler) CountTimers(ctx context.Context, queues []string) ([]store.TimerCount, error) {
 	for _, name := range queues {
 		if err := model.ValidateName("queue", name); err != nil {
 			return nil, err

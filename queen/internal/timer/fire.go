@@ -31,7 +31,7 @@ type share struct {
 }
 
 // route groups timers by ascending partition id. It postpones those that cannot fire.
-func (svc *Service) route(ctx context.Context, due []store.DueTimer) (shares []*share, err error) {
+func (svc *Scheduler) route(ctx context.Context, due []store.DueTimer) (shares []*share, err error) {
 	queues := make([]string, len(due))
 	for i := range due {
 		queues[i] = due[i].Queue
@@ -99,7 +99,7 @@ var timersRemaining = store.Query[queueAndKeys, string]("timers_remaining")
 
 // dropDeleted leaves out the timers of a missing queue that no longer exist. If they were read just before
 // their queue was deleted, routing them would create it again.
-func (svc *Service) dropDeleted(ctx context.Context, due []store.DueTimer, queue string) ([]store.DueTimer, error) {
+func (svc *Scheduler) dropDeleted(ctx context.Context, due []store.DueTimer, queue string) ([]store.DueTimer, error) {
 	q := queueAndKeys{Queue: queue}
 	for i := range due {
 		if due[i].Queue == queue {
@@ -121,7 +121,7 @@ func pinPartition(r *writer.Route, timerKey string) {
 
 // fire stores the messages of shares in one call, and records the outcome in each. With wait, it
 // waits longer for their partitions.
-func (svc *Service) fire(ctx context.Context, shares []*share, wait bool) {
+func (svc *Scheduler) fire(ctx context.Context, shares []*share, wait bool) {
 	lockWait := publish.SharedWait
 	if wait {
 		lockWait = isolatedWait
@@ -139,7 +139,7 @@ type firing struct {
 }
 
 // send makes the SQL call. The caller holds the write barriers.
-func (svc *Service) send(ctx context.Context, shares []*share, lockWait time.Duration) error {
+func (svc *Scheduler) send(ctx context.Context, shares []*share, lockWait time.Duration) error {
 	var all []firing
 	var timers []store.FiringTimer
 	for _, s := range shares {
@@ -175,7 +175,7 @@ func (svc *Service) send(ctx context.Context, shares []*share, lockWait time.Dur
 }
 
 // applyResult handles the result of a timer that this broker claimed.
-func (svc *Service) applyResult(ctx context.Context, x firing, r *store.SegmentResult) {
+func (svc *Scheduler) applyResult(ctx context.Context, x firing, r *store.SegmentResult) {
 	s := x.share
 	if r.Next >= 0 {
 		s.Partition.Observe(r.Epoch, r.LogStart, r.Next, r.Txn)
@@ -199,7 +199,7 @@ func retryDelay(attempts int) time.Duration {
 
 // postpone delays rejected timers and records why. SQL clients can schedule any number of them,
 // so they share one call.
-func (svc *Service) postpone(ctx context.Context, rejected []store.TimerDelay) error {
+func (svc *Scheduler) postpone(ctx context.Context, rejected []store.TimerDelay) error {
 	if len(rejected) == 0 {
 		return nil
 	}

@@ -47,7 +47,7 @@ func backlogged(due []store.DueTimer) (queues []string) {
 }
 
 // isolate fires a queue's timers apart from the others, until none is due.
-func (svc *Service) isolate(ctx context.Context, queue string) {
+func (svc *Scheduler) isolate(ctx context.Context, queue string) {
 	q := &svc.isolated
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -65,10 +65,10 @@ func (svc *Service) isolate(ctx context.Context, queue string) {
 	})
 }
 
-func (svc *Service) drain(ctx context.Context, queue string) {
+func (svc *Scheduler) drain(ctx context.Context, queue string) {
 	logError := dbcall.ErrorLogger(svc.log, fmt.Sprintf("fire timers of queue %q", queue))
 	for ctx.Err() == nil {
-		p := pass{Service: svc, queue: queue, bursts: map[int64]*cursor{}}
+		p := pass{Scheduler: svc, queue: queue, bursts: map[int64]*cursor{}}
 		p.run(ctx)
 		fault := svc.publisher.EndPass(queue, p.Err)
 		switch {

@@ -30,7 +30,7 @@ const (
 // A partition belongs to one cursor at a time, which has fired all its timers up to its position. That
 // keeps the partition's order.
 type pass struct {
-	*Service
+	*Scheduler
 	publish.Pass
 	queue  string
 	main   cursor

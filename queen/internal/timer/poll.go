@@ -26,7 +26,7 @@ const (
 )
 
 // NotifyScheduled wakes the task if one of the committed ops is due before the next poll.
-func (svc *Service) NotifyScheduled(ops []queentype.TimerOp) {
+func (svc *Scheduler) NotifyScheduled(ops []queentype.TimerOp) {
 	if slices.ContainsFunc(ops, func(o queentype.TimerOp) bool {
 		return !o.Cancel && max(o.Delay, time.Until(o.DeliverAt)) < pollInterval
 	}) {
@@ -34,7 +34,7 @@ func (svc *Service) NotifyScheduled(ops []queentype.TimerOp) {
 	}
 }
 
-func (svc *Service) wake() {
+func (svc *Scheduler) wake() {
 	select {
 	case svc.timerSet <- struct{}{}:
 	default:
@@ -42,7 +42,7 @@ func (svc *Service) wake() {
 }
 
 // Task fires due timers.
-func (svc *Service) Task() task.Task {
+func (svc *Scheduler) Task() task.Task {
 	var back lookback
 	var wait time.Duration
 	return task.Task{
@@ -58,7 +58,7 @@ func (svc *Service) Task() task.Task {
 }
 
 // findDue reads a batch of timers. If it is full, more may follow.
-func (svc *Service) findDue(ctx context.Context, q store.TimerQuery, rows int) (timers []store.DueTimer, full bool, err error) {
+func (svc *Scheduler) findDue(ctx context.Context, q store.TimerQuery, rows int) (timers []store.DueTimer, full bool, err error) {
 	q.RowsMax, q.BytesMax, q.HeadersMax, q.HeaderOverhead = rows, batchBytesMax, model.HeadersMax, model.HeaderOverhead
 	timers, err = svc.db.FindDueTimers(ctx, q)
 	size := 0
@@ -69,7 +69,7 @@ func (svc *Service) findDue(ctx context.Context, q store.TimerQuery, rows int) (
 }
 
 // fireDue fires one batch of due timers and returns the time until the next poll.
-func (svc *Service) fireDue(ctx context.Context, back *lookback) (wait time.Duration, err error) {
+func (svc *Scheduler) fireDue(ctx context.Context, back *lookback) (wait time.Duration, err error) {
 	call, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	skipped, rejoined := svc.isolated.list()

@@ -50,7 +50,7 @@ func storedRule(o *queentype.TimerOp) ([]byte, error) {
 
 // isDeclared reports whether a repeating timer is stored with the same message, so that it needs no more space.
 // A worker that declares its timers must be able to start at the storage limit.
-func (svc *Service) isDeclared(ctx context.Context, c *store.TimerOp) bool {
+func (svc *Scheduler) isDeclared(ctx context.Context, c *store.TimerOp) bool {
 	if c.Repeat == nil {
 		return false
 	}
@@ -64,7 +64,7 @@ type timerNames struct{ Queues, Keys []string }
 var timerClocks = store.Query[timerNames, time.Time]("timer_clocks")
 
 // proposeTimes sets the first times of the timers with a cron expression, by the database's clock.
-func (svc *Service) proposeTimes(ctx context.Context, ops []queentype.TimerOp, call []store.TimerOp) error {
+func (svc *Scheduler) proposeTimes(ctx context.Context, ops []queentype.TimerOp, call []store.TimerOp) error {
 	var names timerNames
 	var crons []*store.TimerOp
 	for i := range ops {

@@ -28,8 +28,9 @@ const (
 	TimerPageMax         = 1000
 )
 
-// Apply schedules and cancels timers in one call, all or nothing.
-func (svc *Service) Apply(ctx context.Context, ops []queentype.TimerOp) ([]queentype.TimerResult, error) {
+// Timers schedules and cancels timers in one call, all or nothing.
+func (svc *Scheduler) Timers(ctx context.Context, ops []queentype.TimerOp) ([]queentype.TimerResult, error) {
+	ctx = svc.retrier.Health.WithTerm(ctx)
 	call, err := ToStore(ops)
 	if err != nil || len(ops) == 0 {
 		return nil, err
@@ -62,8 +63,8 @@ func (svc *Service) Apply(ctx context.Context, ops []queentype.TimerOp) ([]queen
 	return FromStore(ops, call, got, forecast), nil
 }
 
-// Get returns a pending timer. found is false if it does not exist or has fired.
-func (svc *Service) Get(ctx context.Context, queue, key string) (t queentype.PendingTimer, found bool, err error) {
+// Timer returns a pending timer. found is false if it does not exist or has fired.
+func (svc *Scheduler) Timer(ctx context.Context, queue, key string) (t queentype.PendingTimer, found bool, err error) {
 	if err := cmp.Or(model.ValidateName("queue", queue), model.ValidateKey("timer key", key)); err != nil {
 		return t, false, err
 	}
@@ -77,10 +78,10 @@ func (svc *Service) Get(ctx context.Context, queue, key string) (t queentype.Pen
 	return svc.describe(ctx, queue, r)[0], true, nil
 }
 
-// List returns a queue's pending timers with keys greater than after, in key order, and
+// ListTimers returns a queue's pending timers with keys greater than after, in key order, and
 // whether more follow. limit defaults to TimerPageDefault and is capped at TimerPageMax.
 // With failing, it lists only the timers with a failed attempt.
-func (svc *Service) List(ctx context.Context, queue, after string, limit int, failing bool) (page []queentype.PendingTimer, more bool, err error) {
+func (svc *Scheduler) ListTimers(ctx context.Context, queue, after string, limit int, failing bool) (page []queentype.PendingTimer, more bool, err error) {
 	if err := model.ValidateName("queue", queue); err != nil {
 		return nil, false, err
 	}

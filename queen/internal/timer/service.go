@@ -31,8 +31,8 @@ type Config struct {
 	Registry    prometheus.Registerer // receives the metrics; may be nil
 }
 
-// Service schedules and fires timers. It is safe for concurrent use.
-type Service struct {
+// Scheduler schedules and fires timers. It is safe for concurrent use.
+type Scheduler struct {
 	cfg     Config
 	db      *store.DB
 	log     *slog.Logger
@@ -48,8 +48,8 @@ type Service struct {
 }
 
 // New returns a Service. It fires no timers until its task runs.
-func New(cfg Config) *Service {
-	return &Service{
+func New(cfg Config) *Scheduler {
+	return &Scheduler{
 		cfg:       cfg,
 		db:        cfg.DB,
 		log:       cfg.Log,

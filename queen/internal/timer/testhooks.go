@@ -13,16 +13,16 @@ import (
 
 const PollInterval = pollInterval
 
-func FireDue(ctx context.Context, svc *Service) (time.Duration, error) {
+func FireDue(ctx context.Context, svc *Scheduler) (time.Duration, error) {
 	return svc.fireDue(ctx, &lookback{})
 }
 
-func Route(ctx context.Context, svc *Service, due ...store.DueTimer) error {
+func Route(ctx context.Context, svc *Scheduler, due ...store.DueTimer) error {
 	_, err := svc.route(ctx, due)
 	return err
 }
 
-func Dropped(svc *Service) float64 {
+func Dropped(svc *Scheduler) float64 {
 	var m dto.Metric
 	_ = svc.metrics.timersDropped.Write(&m)
 	return m.GetCounter().GetValue()

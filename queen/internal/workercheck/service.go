@@ -27,8 +27,8 @@ const (
 	reasonLate = "late"
 )
 
-// Service looks up the warnings.
-type Service struct {
+// WorkerCheck looks up the warnings.
+type WorkerCheck struct {
 	db       *store.DB
 	catalog  *catalog.Catalog
 	searches singleflight.Group
@@ -44,30 +44,14 @@ type search struct {
 	validUntil time.Time
 }
 
-// Holder lets the engine have a Service without exporting it. The engine embeds it under an unexported alias.
-type Holder struct{ workers *Service }
-
-// Hold returns the Holder of a new Service.
-func Hold(db *store.DB, queues *catalog.Catalog) Holder {
-	return Holder{&Service{db: db, catalog: queues}}
+// New returns a WorkerCheck.
+func New(db *store.DB, queues *catalog.Catalog) *WorkerCheck {
+	return &WorkerCheck{db: db, catalog: queues}
 }
 
-func (h Holder) workerCheck() *Service { return h.workers }
-
-// Of returns an engine's Service, or nil for an application's own engine.
-func Of(engine any) *Service {
-	if holder, ok := engine.(interface{ workerCheck() *Service }); ok {
-		return holder.workerCheck()
-	}
-	return nil
-}
-
-// Warnings returns texts for the user about a queue, or for 0 about the first of all queues. The texts name only
+// WorkerWarnings returns texts for the user about a queue, or for 0 about the first of all queues. The texts name only
 // the queues and groups that the user sees. There are none if the lookup fails.
-func (svc *Service) Warnings(ctx context.Context, queue int64, seesSettings func(queue string) bool, seesGroup func(queue, group string) bool) (texts []string) {
-	if svc == nil {
-		return nil
-	}
+func (svc *WorkerCheck) WorkerWarnings(ctx context.Context, queue int64, seesSettings func(queue string) bool, seesGroup func(queue, group string) bool) (texts []string) {
 	for _, w := range svc.find(ctx, queue) {
 		if seesSettings(w.Queue) {
 			texts = append(texts, describe(w, seesGroup))
@@ -77,10 +61,7 @@ func (svc *Service) Warnings(ctx context.Context, queue int64, seesSettings func
 }
 
 // PopWarning returns the warning for a named group's pop that got messages, if its queue keeps them because only named groups read it.
-func (svc *Service) PopWarning(ctx context.Context, got *queentype.Popped, seesGroup func(queue, group string) bool) string {
-	if svc == nil {
-		return ""
-	}
+func (svc *WorkerCheck) PopWarning(ctx context.Context, got *queentype.Popped, seesGroup func(queue, group string) bool) string {
 	q, err := svc.catalog.QueueUnchecked(ctx, queentype.QueueRef{Name: got.Queue})
 	if err != nil {
 		return ""
@@ -97,7 +78,7 @@ func (svc *Service) PopWarning(ctx context.Context, got *queentype.Popped, seesG
 }
 
 // recentLookup returns the lookup that the pops of a queue share until the end of the current popInterval.
-func (svc *Service) recentLookup(ctx context.Context, queue int64) func() []store.WorkerWarning {
+func (svc *WorkerCheck) recentLookup(ctx context.Context, queue int64) func() []store.WorkerWarning {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	if time.Since(svc.recentSince) > popInterval {
@@ -110,7 +91,7 @@ func (svc *Service) recentLookup(ctx context.Context, queue int64) func() []stor
 }
 
 // find shares the searches of all queues, because each open overview page repeats them.
-func (svc *Service) find(ctx context.Context, queue int64) []store.WorkerWarning {
+func (svc *WorkerCheck) find(ctx context.Context, queue int64) []store.WorkerWarning {
 	if queue != 0 {
 		return svc.query(ctx, queue)
 	}
@@ -132,7 +113,7 @@ type queueArgs struct{ Queue int64 }
 
 var workerWarnings = store.Query[queueArgs, store.WorkerWarning]("worker_warnings")
 
-func (svc *Service) query(ctx context.Context, queue int64) []store.WorkerWarning {
+func (svc *WorkerCheck) query(ctx context.Context, queue int64) []store.WorkerWarning {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	rows, _ := workerWarnings(ctx, svc.db, queueArgs{queue}) // the store logs a failure

@@ -67,8 +67,8 @@ func CompletedPending(res queentype.Appended, err error) *Pending {
 }
 
 // Append starts the appends in order and returns one Pending per item. It does not wait
-// for the commit, but blocks while the memory budget is exhausted or a transaction is being
-// extended, until ctx ends.
+// for the commit, but blocks while the memory budget is exhausted, until ctx ends. While the
+// database is slow or away, the batches wait in order; see Config.WriteTimeout and AppendItem.Halt.
 func (w *Writer) Append(ctx context.Context, items []queentype.AppendItem) []*Pending {
 	return w.append(ctx, items, false)
 }

@@ -7,7 +7,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -201,7 +200,7 @@ func markUnordered(f *flush, it *pushItem) {
 	options := &f.p.Queue.Desc.Load().Options
 	unordered := options.Unordered && (!options.KeyOrder || it.msg.Key == nil)
 	if name := it.msg.Partition; name != "" && unordered && name != model.DefaultPartition {
-		private.PushedOf(it.out).Unordered = true
+		it.out.Unordered = true
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// Totals reads the counters from memory.
-func (w *Writer) Totals() queentype.WriteTotals {
+// WriteTotals returns this broker's counters. It does not query the database.
+func (w *Writer) WriteTotals() queentype.WriteTotals {
 	t := queentype.WriteTotals{Stored: counterValue(w.metrics.stored)}
 	for _, verdicts := range w.metrics.verdicts {
 		t.Duplicates += counterValue(verdicts[1])

@@ -40,7 +40,7 @@ type Config struct {
 
 	Objects *objectstore.Service          // receives the batches of direct topics
 	Tailed  func(*catalog.Partition) bool // reports whether a partition has a caught-up reader
-	Keys    *keycheck.Service             // samples the partitions of keys
+	Keys    *keycheck.KeyCheck            // samples the partitions of keys
 	Storage *storagelimit.Guard           // admits new data
 
 	BundleBytesMax       int                   // bytes in one SQL call

@@ -72,7 +72,7 @@ func (l orderLog) complete(group string, n int) {
 // report formats all that the lag service says about the queues, except for ages.
 func (l orderLog) report() string {
 	l.T.Helper()
-	usage, err := l.Lag.Usage(l.T.Context())
+	usage, err := l.Lag.CountUsage(l.T.Context())
 	l.Must(err)
 	var text strings.Builder
 	for _, q := range usage.Queues {
@@ -140,7 +140,7 @@ func TestStoredCountsEqualAFullCount(t *testing.T) {
 
 func (l orderLog) groupLag(group string) queen.GroupLag {
 	l.T.Helper()
-	usage, err := l.Lag.Usage(l.T.Context())
+	usage, err := l.Lag.CountUsage(l.T.Context())
 	l.Must(err)
 	for _, g := range usage.Groups {
 		if g.Group == group {

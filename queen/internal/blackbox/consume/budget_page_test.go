@@ -57,7 +57,7 @@ func TestPagesReserveResponseMemory(t *testing.T) {
 			return page, err
 		},
 		"timers": func(ctx context.Context, skip int) (page []string, _ error) {
-			got, more, err := small.ListTimers(ctx, "q", fmt.Sprintf("%02d", skip), 0)
+			got, more, err := small.ListTimers(ctx, "q", fmt.Sprintf("%02d", skip), 0, false)
 			for _, timer := range got {
 				page = append(page, timer.Key)
 			}

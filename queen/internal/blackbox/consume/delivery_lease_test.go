@@ -328,7 +328,7 @@ func TestParkedPopSeesItsGroupDeleted(t *testing.T) {
 		}
 		got <- p
 	}()
-	if err := e.DeleteGroupFrom(t.Context(), "g", "q", true); err != nil {
+	if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "g", Queue: "q"}); err != nil {
 		t.Fatal(err)
 	}
 	if p := <-got; formatPopped(p) != " q/a:01" {

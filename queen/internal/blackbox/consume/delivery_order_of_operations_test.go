@@ -100,7 +100,7 @@ func (p *pair) seek(at enginetest.StoredLog, to queen.SeekTo) {
 
 func (p *pair) deleteGroup(at enginetest.StoredLog) {
 	p.Helper()
-	at.Must(at.DeleteGroupFrom(p.Context(), "g", "q", true))
+	at.Must(at.DeleteGroupOffsets(p.Context(), queen.GroupDeletion{Group: "g", Queue: "q"}))
 }
 
 // waitForNew starts a pop for new messages at broker a, and returns once it waits.
@@ -259,7 +259,7 @@ func TestAPopForNewMessagesGetsTheFirstOnesOfALaterQueue(t *testing.T) {
 			p.a.Want(p.a.Count(`pending_subscriptions WHERE expires_at > now() + interval '7 days'`), 1)
 		})
 		run("expired", "", func(p *pair) { p.a.Exec(`UPDATE pending_subscriptions SET renew_at = now(), expires_at = now()`) })
-		run("deleted", "", func(p *pair) { p.a.Must(p.a.DeleteGroupFrom(p.Context(), "g", "", true)) })
+		run("deleted", "", func(p *pair) { p.a.Must(p.a.DeleteGroupOffsets(p.Context(), queen.GroupDeletion{Group: "g"})) })
 	}
 }
 

@@ -74,7 +74,7 @@ func (e *slowBroker) scanner(t *testing.T, r queen.PopRequest) func() error {
 
 func (e *slowBroker) deleteGroup(t *testing.T) {
 	t.Helper()
-	if err := e.DeleteGroupFrom(t.Context(), slowGroup, "q", true); err != nil {
+	if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: slowGroup, Queue: "q"}); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -36,7 +36,7 @@ func openForwardingPair(t *testing.T) (p forwardingPair) {
 	p.preferred = enginetest.Open(t, db, enginetest.Forwarding, func(c *queen.Config) { c.CatalogEvery = time.Hour })
 	p.frontMetrics = prometheus.NewRegistry()
 	p.front = enginetest.Open(t, storetest.Open(t, db), enginetest.Forwarding, func(c *queen.Config) { c.Registry = p.frontMetrics })
-	p.links, p.Router = enginetest.Link(t, p.preferred, p.front), forward.Of(p.front)
+	p.links, p.Router = enginetest.Link(t, p.preferred, p.front), p.front.Router
 	return p
 }
 
@@ -80,7 +80,7 @@ func TestAForwardedPushGetsTheOptionsThatItsBrokerHasJustSet(t *testing.T) {
 func TestAWaitingPopLeavesAPreferredBrokerThatStops(t *testing.T) {
 	p, acks := openForwardingPair(t), &queen.PopAcks{}
 	result := p.waitingPop(t.Context(), t, acks)
-	if err := forward.Of(p.preferred).Close(t.Context()); err != nil {
+	if err := p.preferred.Router.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	enginetest.PushOne(t, p.front, "q", "second")
@@ -186,7 +186,7 @@ func TestQueuesAreSpreadWhileThePreferredBrokerIsBusy(t *testing.T) {
 			for i := range 20 {
 				queue := fmt.Sprint("q", i)
 				shown := *cluster.Preferred(p.front.Cluster(), queue)
-				if p.Target(queue) != shown || forward.Of(p.preferred).Target(queue) != shown {
+				if p.Target(queue) != shown || p.preferred.Router.Target(queue) != shown {
 					return false
 				}
 				brokers[shown] = true

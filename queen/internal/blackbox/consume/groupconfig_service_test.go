@@ -76,7 +76,7 @@ func TestCacheFollowsOtherBrokers(t *testing.T) {
 		}
 	}
 	get := func(ctx context.Context) int {
-		settings, err := s.Settings(ctx, "g")
+		settings, err := s.GroupSettings(ctx, "g")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -117,7 +117,7 @@ func TestReturningNameStartsAboveItsOffsetsAndReachesEveryGroup(t *testing.T) {
 			}
 		}
 		next += 2
-		usage, err := l.Lag.Usage(t.Context())
+		usage, err := l.Lag.CountUsage(t.Context())
 		l.Must(err)
 		l.Want([]any{usage.Queues[0].Partitions, usage.Queues[0].Appended, usage.Groups[0].OffsetSum}, []any{1, next + 1, next + 1})
 	}
@@ -200,7 +200,7 @@ func TestTablesLevelOffUnderEndlessNewNames(t *testing.T) {
 		sizes = append(sizes, enginetest.Query[string](t, l.DB, `
 			SELECT concat_ws(' ', (SELECT count(*) FROM log_partitions), (SELECT count(*) FROM log_txns), (SELECT count(*) FROM cursors),
 			       (SELECT count(*) FROM partition_numbers), (SELECT count(*) FROM block_tasks), (SELECT count(*) FROM block_counts))`))
-		usage, err := l.Lag.Usage(t.Context())
+		usage, err := l.Lag.CountUsage(t.Context())
 		l.Must(err)
 		l.Want([]any{usage.Queues[0].Partitions, usage.Queues[0].Appended, len(usage.Groups)}, []any{0, (round + 1) * orders, 1})
 	}

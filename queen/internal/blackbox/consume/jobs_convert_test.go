@@ -28,7 +28,7 @@ func (q topic) popAsItIs(want string) queen.Popped {
 
 func (q topic) convertToKeys() error {
 	q.merge(queen.OptionsPatch{KeyOrder: new(true), Unordered: new(true)})
-	_, err := q.ConvertGroup(q.T.Context(), q.name, q.name)
+	_, err := q.ConvertGroup(q.T.Context(), q.name, q.name, false)
 	return err
 }
 

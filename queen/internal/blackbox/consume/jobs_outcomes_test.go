@@ -24,12 +24,12 @@ func TestAKafkaCommitIsNotACompletion(t *testing.T) {
 			q.Want(q.outcomes("abc"), want)
 
 			q.merge(queen.OptionsPatch{Unordered: new(true)})
-			q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name)))
+			q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name, false)))
 			q.Want(q.outcomes("abc"), want)
 			q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queen.SeekTo{Offset: new(int64(1))})))
 			work(q, "b1")
 			q.Want(q.outcomes("ab"), "[finished:committed finished:completed]")
-			q.Must(q.DeleteGroupFrom(q.T.Context(), q.name, q.name, true))
+			q.Must(q.DeleteGroupOffsets(q.T.Context(), queen.GroupDeletion{Group: q.name, Queue: q.name}))
 			q.Want(q.rows("outcome_ranges"), 0)
 		},
 		"a consumer takes over": func(q topic) {
@@ -71,7 +71,7 @@ func TestAJobThatCompactionReplacedIsNotCompleted(t *testing.T) {
 		const want = "[finished:completed finished:compacted finished:completed]"
 		q.Want(q.outcomes("abc"), want)
 
-		q.Must(q.DeleteGroupFrom(q.T.Context(), q.name, q.name, true))
+		q.Must(q.DeleteGroupOffsets(q.T.Context(), queen.GroupDeletion{Group: q.name, Queue: q.name}))
 		q.Must(q.settle(q.pop(9, "c1 d1"), "cd", queen.AckCompleted))
 		q.Want(q.outcomes("abc"), "[finished:compacted finished:compacted finished:completed]")
 	}})

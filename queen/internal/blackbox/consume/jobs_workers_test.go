@@ -71,7 +71,7 @@ var lateStarts = map[string]func(topic){
 	"a conversion": func(q topic) {
 		q.seekTo(queen.SeekTo{End: true})
 		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Ordered: new(true)}, "")
-		q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name)))
+		q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name, false)))
 	},
 	"a share group at latest": func(q topic) {
 		q.set("share.auto.offset.reset", "latest")

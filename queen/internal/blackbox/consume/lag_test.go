@@ -175,7 +175,7 @@ func TestGroupIsDeletedFromOneQueue(t *testing.T) {
 	}
 	f := func(queue string, subscriptions bool, want error) {
 		t.Helper()
-		if err := e.DeleteGroupFrom(t.Context(), "g", queue, subscriptions); !errors.Is(err, want) {
+		if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "g", Queue: queue, KeepSubscriptions: !subscriptions}); !errors.Is(err, want) {
 			t.Errorf("delete from %q: %v, want %v", queue, err, want)
 		}
 	}
@@ -201,7 +201,7 @@ func TestGroupIsDeletedFromOneQueue(t *testing.T) {
 	f("", true, queen.ErrUnknownGroup)
 	// An empty name selects the default group.
 	enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", AutoAck: true})
-	if err := e.DeleteGroupFrom(t.Context(), "", "q", true); err != nil {
+	if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "", Queue: "q"}); err != nil {
 		t.Error(err)
 	}
 }

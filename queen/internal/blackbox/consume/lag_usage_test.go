@@ -16,7 +16,7 @@ func TestUsageAddsUpTheStepsOfAQueue(t *testing.T) {
 	enginetest.DeadLetter(t, e, "q", "g", 2)
 	enginetest.PushTo(t, e, "q", "other", 3)
 	enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Partition: "other", Group: "g", Batch: 1, AutoAck: true})
-	u, err := e.Lag.Usage(t.Context())
+	u, err := e.Lag.CountUsage(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -117,18 +117,18 @@ func TestLargeGroupIsDeletedInChunks(t *testing.T) {
 		}
 	}
 	left(n)
-	if err := e.DeleteGroupFrom(t.Context(), "g", "", true); !errors.Is(err, queen.ErrGroupNotEmpty) {
+	if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "g"}); !errors.Is(err, queen.ErrGroupNotEmpty) {
 		t.Errorf("with a lease in the last step: %v, want ErrGroupNotEmpty", err)
 	}
 	left(10)
-	if err := e.DeleteGroupFrom(t.Context(), "g", "", true); !errors.Is(err, queen.ErrGroupNotEmpty) {
+	if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "g"}); !errors.Is(err, queen.ErrGroupNotEmpty) {
 		t.Errorf("with a lease: %v, want ErrGroupNotEmpty", err)
 	}
 	left(10)
 	if _, err := pool.Exec(t.Context(), `UPDATE cursors SET lease_until = now()`); err != nil {
 		t.Fatal(err)
 	}
-	if err := e.DeleteGroupFrom(t.Context(), "g", "", true); err != nil {
+	if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "g"}); err != nil {
 		t.Error(err)
 	}
 	left(0)

@@ -37,7 +37,7 @@ func TestKafkaGroupIDsFollowKafkasRules(t *testing.T) {
 	if err := e.GroupsSeen(ctx, ids, 0); err != nil {
 		t.Error(err)
 	}
-	if err := e.DeleteGroupFrom(ctx, "", "t", true); !errors.Is(err, queen.ErrUnknownGroup) {
+	if err := e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: "", Queue: "t"}); !errors.Is(err, queen.ErrUnknownGroup) {
 		t.Errorf("HTTP consumers without a group share offsets with a Kafka group: %v", err)
 	}
 	for i, id := range ids {
@@ -53,7 +53,7 @@ func TestKafkaGroupIDsFollowKafkasRules(t *testing.T) {
 			_, err = e.ExpireOffsets(ctx, id, e.Coordinator(id).Fence, queen.Expiry{Live: true})
 		case 3:
 			name, _ := model.StoredGroupName(id)
-			err = e.DeleteGroupFrom(ctx, name, "t", true)
+			err = e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: name, Queue: "t"})
 		}
 		if has, hasErr := e.HasPositions(ctx, id); has || err != nil || hasErr != nil {
 			t.Errorf("delete %.20q: %v; offsets remain: %v, %v", id, err, has, hasErr)

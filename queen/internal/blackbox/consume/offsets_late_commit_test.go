@@ -30,7 +30,7 @@ func testLateCommitAfterReset(t *testing.T, repeats int) {
 			return enginetest.ErrorOf(other.Seek(ctx, g, "t", "", queen.SeekTo{Start: true}))
 		}, 0},
 		{"group deleted", func(g string) error { return e.DeleteGroup(ctx, g, queen.Fence{}) }, -1},
-		{"group deleted from a queue", func(g string) error { return other.DeleteGroupFrom(ctx, g, "t", true) }, -1},
+		{"group deleted from a queue", func(g string) error { return other.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: g, Queue: "t"}) }, -1},
 		{"group whose offsets are deleted", func(g string) error { return enginetest.ErrorOf(e.DeleteOffsets(ctx, g, queen.Fence{}, refs)) }, -1},
 	} {
 		commit := func(offset int64) error {

@@ -117,7 +117,7 @@ func TestDeletionIsRefusedWhileMembersAreStored(t *testing.T) {
 	fence := e.join("g")
 	for _, committed := range []int64{-1, 5} {
 		for _, queue := range []string{"", "t"} {
-			if err := e.DeleteGroupFrom(ctx, "g", queue, true); !errors.Is(err, queen.ErrGroupNotEmpty) {
+			if err := e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: "g", Queue: queue}); !errors.Is(err, queen.ErrGroupNotEmpty) {
 				t.Errorf("from %q: %v", queue, err)
 			}
 		}

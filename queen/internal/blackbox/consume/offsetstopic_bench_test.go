@@ -8,7 +8,6 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/offsetstopic"
 	"queenmq/store/storetest"
 )
 
@@ -34,7 +33,7 @@ func BenchmarkOffsetsTopicRound(b *testing.B) {
 			}
 		}
 		svc := e.OffsetsTopic.Copy()
-		svc.SetListener(offsetstopic.Listener{Lists: func(*queen.Queue) bool { return true }, Describe: func(map[int64][]byte) []byte { return nil }})
+		svc.FillOffsetsTopic(func(*queen.Queue) bool { return true }, func(map[int64][]byte) []byte { return nil })
 		svc.ReadFor(time.Hour)
 		commit()
 		must(nil, svc.Round(b.Context()))

@@ -21,17 +21,17 @@ import (
 // offsetsCopy runs the rounds for __consumer_offsets by hand, as a broker with a reader would.
 type offsetsCopy struct {
 	*testing.T
-	*offsetstopic.Service
+	*offsetstopic.OffsetsTopic
 	e        *enginetest.Broker
 	describe func() []byte // runs after the offsets were read, and before they are appended
 }
 
 func newOffsetsCopy(t *testing.T, e *enginetest.Broker) *offsetsCopy {
-	c := &offsetsCopy{T: t, Service: e.OffsetsTopic.Copy(), e: e, describe: func() []byte { return []byte("group") }}
-	c.SetListener(offsetstopic.Listener{
-		Lists:    func(q *queen.Queue) bool { return q.Name != "hidden" },
-		Describe: func(map[int64][]byte) []byte { return c.describe() },
-	})
+	c := &offsetsCopy{T: t, OffsetsTopic: e.OffsetsTopic.Copy(), e: e, describe: func() []byte { return []byte("group") }}
+	c.FillOffsetsTopic(
+		func(q *queen.Queue) bool { return q.Name != "hidden" },
+		func(map[int64][]byte) []byte { return c.describe() },
+	)
 	c.ReadFor(time.Hour)
 	c.SetRepeatEvery(time.Hour)
 	return c

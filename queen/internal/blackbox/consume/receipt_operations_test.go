@@ -80,7 +80,7 @@ func receiptAndDeletedGroup(q receipts) {
 	q.Want(q.try(p, "a"), accepted)
 	open := q.hold(p, "b")
 	q.lose(p)
-	q.Must(q.DeleteGroupFrom(q.T.Context(), q.name, q.name, true))
+	q.Must(q.DeleteGroupOffsets(q.T.Context(), queen.GroupDeletion{Group: q.name, Queue: q.name}))
 	open.commit()
 	q.sweep()
 	q.Want([]any{q.unsettled(), q.rows("cursors"), q.rows("share_progress")}, "[0 0 0]")
@@ -90,7 +90,7 @@ func receiptAndDeletedGroup(q receipts) {
 // The group has no other receipt, so its deletion begins no generation. A new group of that name runs the job again.
 func receiptAfterTheGroupsDeletion(q receipts) {
 	_, open := q.killWhileOpen()
-	q.Must(q.DeleteGroupFrom(q.T.Context(), q.name, q.name, true))
+	q.Must(q.DeleteGroupOffsets(q.T.Context(), queen.GroupDeletion{Group: q.name, Queue: q.name}))
 	open.commit()
 	q.sweep()
 	q.Want([]any{q.letters(), q.unsettled(), q.rows("cursors"), q.rows("share_progress")}, "[[] 0 0 0]")
@@ -158,7 +158,7 @@ func receiptAndConversion(q receipts) {
 		q.Must(q.settle(p, "ab", queen.AckCompleted))
 	}
 	q.merge(queen.OptionsPatch{Unordered: &q.ordered})
-	q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name)))
+	q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name, false)))
 	q.ordered = !q.ordered
 	q.Want([]any{frozen.complete(p, "a"), q.try(p, "a"), q.try(p, "b"), q.rows("job_generations")}, []any{completed, completed, leaseLost, 0})
 	q.sweep()

@@ -8,7 +8,6 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/private"
 )
 
 // The model test has the rules. These cases need time, size, concurrency or Kafka's features.
@@ -64,9 +63,9 @@ func stuckKey(q topic) {
 	q.wantPending(12_001)
 	q.Want(q.listed(queen.JobRetrying), "")
 
-	page, err := q.GroupPositions(model.WithoutWaitingOffsets(q.T.Context()), queen.PositionsQuery{Group: q.name})
+	page, err := q.GroupPositions(q.T.Context(), queen.PositionsQuery{Group: q.name, SkipWaiting: true})
 	q.Must(err)
-	state := private.PartitionLagOf(&page.Partitions[0])
+	state := &page.Partitions[0]
 	last, err := state.LoadWaiting(q.T.Context(), 11_999, 12_001)
 	q.Must(err)
 	q.Want(fmt.Sprint(state.Waiting, last), "[] [11999 12000]")

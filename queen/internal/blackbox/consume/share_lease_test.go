@@ -267,10 +267,10 @@ func seekAndDelete(q topic) {
 	q.Must(enginetest.ErrorOf(q.other.Seek(ctx, q.name, q.name, "", queen.SeekTo{Start: true})))
 	q.wantErr(q.settle(revoked, "a", queen.AckCompleted), queen.ErrLeaseLost)
 	q.popWith(follow, "a1")
-	q.wantErr(q.DeleteGroupFrom(ctx, q.name, q.name, true), queen.ErrGroupNotEmpty)
+	q.wantErr(q.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: q.name, Queue: q.name}), queen.ErrGroupNotEmpty)
 	for _, kind := range []string{"unordered", "ordered"} {
 		q.expire()
-		q.Must(q.other.DeleteGroupFrom(ctx, q.name, "", kind == "ordered"))
+		q.Must(q.other.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: q.name, KeepSubscriptions: kind != "ordered"}))
 		q.popWith(follow, "a1")
 		q.Want(q.lag()[0], kind)
 	}

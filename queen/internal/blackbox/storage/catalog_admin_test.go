@@ -10,7 +10,6 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/model"
 	"queenmq/store/storetest"
 )
 
@@ -149,9 +148,9 @@ func TestQueuesHasTheOptionsThatAnotherBrokerHasSet(t *testing.T) {
 		e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "q", queen.OptionsPatch{Merge: true, LeaseSeconds: &seconds})))
 	}
 	setLease(11)
-	got, err := stale.Queues(model.WithoutQueueCache(t.Context()), []queen.QueueRef{{Name: "q"}})
+	got, err := stale.CurrentQueue(t.Context(), "q")
 	e.Must(err)
-	e.Want(got[0].Queue.Options.LeaseSeconds, 11)
+	e.Want(got.Options.LeaseSeconds, 11)
 	setLease(12)
 	poll.Until(t, "a lookup finds the change without a refresh", func() bool {
 		return enginetest.LookUpQueue(t, stale, "q").Queue.Options.LeaseSeconds == 12

@@ -38,8 +38,10 @@ func TestDeletionAndSeekDropPendingOffsets(t *testing.T) {
 		remove     func(topic) error
 	}{
 		{"group", "[-1 -1 -1]", topic.deleteGroup},
-		{"group over HTTP", "[-1 -1 -1]", func(q topic) error { return e.DeleteGroupFrom(ctx, q.name, "", true) }},
-		{"one queue", "[-1 -1 7]", func(q topic) error { return e.DeleteGroupFrom(ctx, q.name, q.name, false) }},
+		{"group over HTTP", "[-1 -1 -1]", func(q topic) error { return e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: q.name}) }},
+		{"one queue", "[-1 -1 7]", func(q topic) error {
+			return e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: q.name, Queue: q.name, KeepSubscriptions: true})
+		}},
 		{"seek", "[0 7 7]", func(q topic) error {
 			return enginetest.ErrorOf(e.Seek(ctx, q.name, q.name, "0", queen.SeekTo{Start: true}))
 		}},

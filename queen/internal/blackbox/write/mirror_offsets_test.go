@@ -12,7 +12,7 @@ import (
 
 func (m mirrored) copyAs(group string, share bool, offset int64, metadata string) string {
 	m.T.Helper()
-	g, err := m.MirrorOffsets(m.T.Context(), group, share, []queen.Cursor{{Partition: enginetest.At("t", 0), Offset: offset, Metadata: metadata, Epoch: 9}})
+	g, err := m.CopyMirrorGroup(m.T.Context(), queen.MirrorPosition{GroupID: group, Share: share, Offsets: []queen.Cursor{{Partition: enginetest.At("t", 0), Offset: offset, Metadata: metadata, Epoch: 9}}})
 	m.Must(err)
 	if g.Active {
 		return "active"
@@ -109,7 +109,7 @@ func TestOffsetsNeverPassTheCopy(t *testing.T) {
 	m.Want([]string{m.copy("g", 12, ""), m.committed("g")}, []string{"behind 3", `9 "" epoch -1`})
 
 	enginetest.CreateTopic(t, m.Broker, "own", 1)
-	_, err := m.MirrorOffsets(t.Context(), "h", false, []queen.Cursor{{Partition: enginetest.At("own", 0)}})
+	_, err := m.CopyMirrorGroup(t.Context(), queen.MirrorPosition{GroupID: "h", Offsets: []queen.Cursor{{Partition: enginetest.At("own", 0)}}})
 	m.Must(err)
 	m.Want(m.Count(`cursors WHERE group_name = 'h'`), 0)
 }
