@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/coordinator"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // addOffsetsToTxn handles AddOffsetsToTxn (25) v0–4, which adds a group to a transaction.
@@ -23,7 +23,7 @@ func (c *conn) addOffsetsToTxn(ctx context.Context, r *request) (kmsg.Response, 
 	switch {
 	case err != nil:
 	case !coordinator.ValidGroupID(req.Group):
-		err = queen.ErrInvalidGroup
+		err = queentype.ErrInvalidGroup
 	default:
 		var serial int64
 		serial, err = c.srv.engine.AddTxnGroup(ctx, txnProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch), req.Group)

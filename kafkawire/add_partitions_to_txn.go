@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // addPartitionsToTxn handles AddPartitionsToTxn (24) v0–3. Later versions are for brokers.
@@ -36,20 +36,20 @@ func (c *conn) addTxnPartitions(ctx context.Context, r *request, req *kmsg.AddPa
 	if err := r.require(access.Write, access.TransactionalID(req.TransactionalID)); err != nil {
 		return nil, err
 	}
-	var refs []queen.PartitionRef
+	var refs []queentype.PartitionRef
 	rejected := false
 	for _, t := range req.Topics {
 		err := r.require(access.Write, access.Topic(t.Topic))
 		switch {
 		case err != nil:
 		case !validTopicName(t.Topic):
-			err = queen.ErrUnknownQueue
-		case queen.IsInternalTopic(t.Topic):
-			err = queen.ErrInvalidName
+			err = queentype.ErrUnknownQueue
+		case queentype.IsInternalTopic(t.Topic):
+			err = queentype.ErrInvalidName
 		}
 		for _, number := range t.Partitions {
 			refs = append(refs, partitionRef(t.Topic, [16]byte{}, number))
-			errs = append(errs, cmp.Or(err, queen.ErrNotAttempted))
+			errs = append(errs, cmp.Or(err, queentype.ErrNotAttempted))
 			rejected = rejected || err != nil
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/frame"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // The allowed allocation per byte of records, in either direction. One copy would be 1.
@@ -48,10 +48,10 @@ func onConn(t testing.TB, e Engine) (c *conn, read *bytes.Reader) {
 // discardEngine is an engine that discards appends and responds immediately.
 type discardEngine struct{ *fake }
 
-func (f discardEngine) Append(_ context.Context, items []queen.AppendItem) []*queen.Pending {
-	out := make([]*queen.Pending, len(items))
+func (f discardEngine) Append(_ context.Context, items []queentype.AppendItem) []*queentype.Pending {
+	out := make([]*queentype.Pending, len(items))
 	for i := range out {
-		out[i] = queen.CompletedPending(queen.Appended{}, nil)
+		out[i] = queentype.CompletedPending(queentype.Appended{}, nil)
 	}
 	return out
 }
@@ -105,7 +105,7 @@ func TestSmallProduceAllocatesLittle(t *testing.T) {
 func engineWithBatch(t testing.TB, size int) *fake {
 	f := newFake()
 	f.topic("t", 1)
-	if _, err := f.Append(t.Context(), []queen.AppendItem{{
+	if _, err := f.Append(t.Context(), []queentype.AppendItem{{
 		Partition: partitionRef("t", [16]byte{}, 0), Batch: batch(nil, record{value: strings.Repeat("x", size)}),
 	}})[0].Result(t.Context()); err != nil {
 		t.Fatal(err)
@@ -129,10 +129,10 @@ func TestFetchAllocatesLessThanItsRecords(t *testing.T) {
 func TestFetchCopiesSmallBatchesOnce(t *testing.T) {
 	const batches, size = 1000, 900
 	f := engineWithBatch(t, size)
-	item := queen.AppendItem{Partition: partitionRef("t", [16]byte{}, 0)}
+	item := queentype.AppendItem{Partition: partitionRef("t", [16]byte{}, 0)}
 	for range batches - 1 {
 		item.Batch = batch(nil, record{value: strings.Repeat("x", size)})
-		f.Append(t.Context(), []queen.AppendItem{item})
+		f.Append(t.Context(), []queentype.AppendItem{item})
 	}
 	c, in := onConn(t, f)
 	buf := kmsg.NewRequestFormatter().AppendRequest(nil, fetchRequest(11, "t", 0, 0), 1)

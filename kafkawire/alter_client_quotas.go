@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // alterClientQuotas handles AlterClientQuotas (49) v0–1 for users and client ids. Each
@@ -56,7 +56,7 @@ func quotaChanges(e kmsg.AlterClientQuotasRequestEntry) (changes []access.QuotaC
 		case part.Type == entityClientID && entity.Client.Scope == access.ScopeNone:
 			entity.Client = name
 		default:
-			return nil, fmt.Errorf("%w: entity type %.40q is unsupported or repeated; use user and client-id, once each", queen.ErrInvalidRequest, part.Type)
+			return nil, fmt.Errorf("%w: entity type %.40q is unsupported or repeated; use user and client-id, once each", queentype.ErrInvalidRequest, part.Type)
 		}
 	}
 	for _, op := range e.Ops {
@@ -65,7 +65,7 @@ func quotaChanges(e kmsg.AlterClientQuotasRequestEntry) (changes []access.QuotaC
 			return nil, err
 		}
 		if slices.ContainsFunc(changes, func(c access.QuotaChange) bool { return c.Key == op.Key }) {
-			return nil, fmt.Errorf("%w: quota %s is listed more than once", queen.ErrInvalidRequest, op.Key)
+			return nil, fmt.Errorf("%w: quota %s is listed more than once", queentype.ErrInvalidRequest, op.Key)
 		}
 		changes = append(changes, change)
 	}

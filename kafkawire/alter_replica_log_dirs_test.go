@@ -8,14 +8,14 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/placement"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 func TestAlterReplicaLogDirsAcceptsPartitionsThisBrokerLeads(t *testing.T) {
 	t.Parallel()
 	d := open(t)
 	q := d.fake.topic("a", 2)
-	d.fake.setBrokers(queen.Broker{ID: 1, Host: "h", Port: 1}, queen.Broker{ID: 2, Host: "h", Port: 2})
+	d.fake.setBrokers(queentype.Broker{ID: 1, Host: "h", Port: 1}, queentype.Broker{ID: 2, Host: "h", Port: 2})
 	want := map[int32]int16{-1: errcode.UnknownTopicOrPartition, 2: errcode.UnknownTopicOrPartition}
 	for number, leader := range placement.Leaders(q, d.fake.Cluster().Brokers) {
 		want[int32(number)] = map[int32]int16{1: errcode.None, 2: errcode.ReplicaNotAvailable}[leader]

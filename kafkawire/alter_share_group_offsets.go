@@ -7,8 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // alterShareGroupOffsets handles AlterShareGroupOffsets (91) v0. It creates the group if
@@ -16,7 +17,7 @@ import (
 func (c *conn) alterShareGroupOffsets(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.AlterShareGroupOffsetsRequest)
 	resp := req.ResponseKind().(*kmsg.AlterShareGroupOffsetsResponse)
-	var fence queen.Fence
+	var fence store.Fence
 	fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.GroupID)
 	if resp.ErrorCode != errcode.None {
 		return resp, nil
@@ -24,11 +25,11 @@ func (c *conn) alterShareGroupOffsets(ctx context.Context, r *request) (kmsg.Res
 	ctx, cancel := withRequestTimeout(ctx, 0)
 	defer cancel()
 	topics, err := c.readableTopics(ctx, r, len(req.Topics), func(i int) string { return req.Topics[i].Topic })
-	var offsets []queen.ShareOffset
+	var offsets []queentype.ShareOffset
 	for i, t := range topics {
 		for _, p := range req.Topics[i].Partitions {
 			if t.Err == nil {
-				offsets = append(offsets, queen.ShareOffset{Partition: partitionRef(t.Queue.Name, [16]byte{}, p.Partition), Start: p.StartOffset})
+				offsets = append(offsets, queentype.ShareOffset{Partition: partitionRef(t.Queue.Name, [16]byte{}, p.Partition), Start: p.StartOffset})
 			}
 		}
 	}
@@ -58,13 +59,13 @@ func (c *conn) alterShareGroupOffsets(ctx context.Context, r *request) (kmsg.Res
 }
 
 // readableTopics looks up n topics by name. A topic that the client may not read has only an error.
-func (c *conn) readableTopics(ctx context.Context, r *request, n int, name func(i int) string) ([]queen.QueueAnswer, error) {
-	topics := make([]queen.QueueAnswer, n)
-	var refs []queen.QueueRef
+func (c *conn) readableTopics(ctx context.Context, r *request, n int, name func(i int) string) ([]queentype.QueueAnswer, error) {
+	topics := make([]queentype.QueueAnswer, n)
+	var refs []queentype.QueueRef
 	for i := range topics {
 		topics[i].Err = r.requireTopic(access.Read, name(i))
 		if topics[i].Err == nil {
-			refs = append(refs, queen.QueueRef{Name: name(i)})
+			refs = append(refs, queentype.QueueRef{Name: name(i)})
 		}
 	}
 	found, err := c.srv.engine.Queues(ctx, refs)

@@ -8,9 +8,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // permission is an operation on a type of resource.
@@ -61,7 +61,7 @@ func (c *conn) requireOnCluster(ctx context.Context, r *request, a admin.Action)
 // requireTopic is require for a topic. A name that Kafka forbids counts as unknown.
 func (r *request) requireTopic(op access.Operation, topic string) error {
 	if !validTopicName(topic) {
-		return queen.ErrUnknownQueue
+		return queentype.ErrUnknownQueue
 	}
 	return r.require(op, access.Topic(topic))
 }
@@ -102,19 +102,19 @@ func (c *conn) watchPermission(ctx context.Context, r *request, op access.Operat
 
 // deniedTopics authorizes op on n topics, given by name or id, and returns the errors of
 // those that must not be served. That includes ids that could not be resolved.
-func (c *conn) deniedTopics(ctx context.Context, r *request, op access.Operation, n int, topic func(i int) queen.QueueRef) map[queen.QueueRef]error {
+func (c *conn) deniedTopics(ctx context.Context, r *request, op access.Operation, n int, topic func(i int) queentype.QueueRef) map[queentype.QueueRef]error {
 	if c.srv.unrestricted(r.identity) {
 		return nil
 	}
-	denied := map[queen.QueueRef]error{}
-	check := func(ref queen.QueueRef, name string) {
+	denied := map[queentype.QueueRef]error{}
+	check := func(ref queentype.QueueRef, name string) {
 		if err := r.require(op, access.Topic(name)); ref.Name == "" && errors.Is(err, errTopicDenied) {
 			denied[ref] = errTopicDenied // the full message would reveal the name
 		} else if err != nil {
 			denied[ref] = err
 		}
 	}
-	var unresolved []queen.QueueRef
+	var unresolved []queentype.QueueRef
 	for i := range n {
 		ref := topic(i)
 		if i > 0 && ref == topic(i-1) {
@@ -157,7 +157,7 @@ type topicIDCache struct {
 const topicIDsMax = 200_000
 
 // name returns the name of a topic, or "" for an id that is not cached.
-func (t *topicIDCache) name(ref queen.QueueRef) string {
+func (t *topicIDCache) name(ref queentype.QueueRef) string {
 	if ref.Name != "" {
 		return ref.Name
 	}

@@ -5,33 +5,33 @@ import (
 	"errors"
 	"sync"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // autoCreate creates a topic for a Metadata request. Concurrent requests for the same
 // name share one attempt, so each must be authorized before.
-func (s *Server) autoCreate(ctx context.Context, name string) (queen.Queue, error) {
+func (s *Server) autoCreate(ctx context.Context, name string) (queentype.Queue, error) {
 	attempt, first := s.creations.join(name)
 	if !first {
 		select {
 		case <-attempt.done:
 			return attempt.queue, attempt.err
 		case <-ctx.Done():
-			return queen.Queue{}, context.Cause(ctx)
+			return queentype.Queue{}, context.Cause(ctx)
 		}
 	}
 	defer s.creations.leave(name, attempt)
-	attempt.err = queen.ErrUnavailable // the waiters get this error if the next line panics
+	attempt.err = queentype.ErrUnavailable // the waiters get this error if the next line panics
 	attempt.queue, attempt.err = s.createDefaultTopic(ctx, name)
 	return attempt.queue, attempt.err
 }
 
-func (s *Server) createDefaultTopic(ctx context.Context, name string) (queen.Queue, error) {
-	q, err := s.trusted.CreateQueue(ctx, admin.NewTopic{NewQueue: queen.NewQueue{
-		Name: name, Partitions: s.cfg.DefaultPartitions, Options: queen.TopicOptions(), AutoCreated: true,
+func (s *Server) createDefaultTopic(ctx context.Context, name string) (queentype.Queue, error) {
+	q, err := s.trusted.CreateQueue(ctx, admin.NewTopic{NewQueue: queentype.NewQueue{
+		Name: name, Partitions: s.cfg.DefaultPartitions, Options: queentype.TopicOptions(), AutoCreated: true,
 	}})
-	if errors.Is(err, queen.ErrQueueExists) { // another broker created it first
+	if errors.Is(err, queentype.ErrQueueExists) { // another broker created it first
 		return s.trusted.Queue(ctx, name)
 	}
 	return q, err
@@ -45,7 +45,7 @@ type creations struct {
 
 type creation struct {
 	done  chan struct{}
-	queue queen.Queue // set before done is closed
+	queue queentype.Queue // set before done is closed
 	err   error
 }
 

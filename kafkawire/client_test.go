@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/testkit/logs"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // pipes is a listener whose connections are made by dial, without a network, so
@@ -254,7 +254,7 @@ func fetched(r *kmsg.FetchResponse) kmsg.FetchResponseTopicPartition {
 func (d *testServer) end(topic string, number int32) int64 {
 	d.fake.mu.Lock()
 	defer d.fake.mu.Unlock()
-	l, err := d.fake.log(queen.PartitionRef{Queue: queen.QueueRef{Name: topic}, Number: number})
+	l, err := d.fake.log(queentype.PartitionRef{Queue: queentype.QueueRef{Name: topic}, Number: number})
 	if err != nil {
 		d.t.Fatal(err)
 	}

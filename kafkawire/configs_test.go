@@ -12,7 +12,7 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/topicconfig"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // describe asks for one resource's configs.
@@ -165,7 +165,7 @@ func TestDescribeConfigsListsSynonyms(t *testing.T) {
 func TestDescribeConfigsOfABroker(t *testing.T) {
 	t.Parallel()
 	d := open(t, func(c *Config) { c.DefaultPartitions = 3 })
-	d.fake.setBrokers(queen.Broker{ID: 1, Host: "a", Port: 1}, queen.Broker{ID: 2, Host: "b", Port: 2})
+	d.fake.setBrokers(queentype.Broker{ID: 1, Host: "a", Port: 1}, queentype.Broker{ID: 2, Host: "b", Port: 2})
 	c := d.dial()
 	got := make(map[string]string)
 	for _, rc := range describe(c, 1, kmsg.ConfigResourceTypeBroker, "1").Configs {
@@ -197,7 +197,7 @@ func TestIncrementalAlterConfigs(t *testing.T) {
 		op("queen.dedup.source", opSet, "header:id"), op("queen.dedup.window.seconds", opSet, "60"), op("queen.dedup.max.ids", opSet, "9"))
 	o := d.fake.queues["t"].Options
 	if o.RetentionMs != 1000 || o.RetentionBytes != 5000 || o.MaxMessageBytes != 2000 || !o.LogAppendTime ||
-		o.DedupSource != "header:id" || o.DedupWindowSeconds != 60 || o.WindowFrom != queen.WindowConfigured || o.DedupMaxIDs != 9 {
+		o.DedupSource != "header:id" || o.DedupWindowSeconds != 60 || o.WindowFrom != queentype.WindowConfigured || o.DedupMaxIDs != 9 {
 		t.Fatalf("options: %+v", o)
 	}
 	wantConfigs(t, described(c, "t"), "retention.ms", "1000 1", "retention.bytes", "5000 1", "flush.ms", "7 1", "max.message.bytes", "2000 1",
@@ -206,7 +206,7 @@ func TestIncrementalAlterConfigs(t *testing.T) {
 	alterTopic(c, 0, "t", op("retention.ms", opDelete, ""), op("flush.ms", opDelete, ""), op("never.heard.of.it", opDelete, ""),
 		op("queen.dedup.source", opDelete, ""), op("queen.dedup.window.seconds", opDelete, ""))
 	o = d.fake.queues["t"].Options
-	if o.RetentionMs != queen.TopicRetentionMs || o.RetentionBytes != 5000 || o.DedupSource != "none" || o.DedupWindowSeconds != 0 || o.WindowFrom != queen.WindowKafka {
+	if o.RetentionMs != queentype.TopicRetentionMs || o.RetentionBytes != 5000 || o.DedupSource != "none" || o.DedupWindowSeconds != 0 || o.WindowFrom != queentype.WindowKafka {
 		t.Fatalf("options: %+v", o)
 	}
 	wantConfigs(t, described(c, "t"), "retention.ms", "604800000 5", "flush.ms", "9223372036854775807 5", "retention.bytes", "5000 1")
@@ -268,7 +268,7 @@ func TestIncrementalAlterConfigsRejectsInvalidChanges(t *testing.T) {
 	alterTopic(c, 17, "two words", op("retention.ms", opSet, "5"))
 	alterTopic(c, 42, "", op("retention.ms", opSet, "5"))
 	set := op("num.partitions", opSet, "5")
-	for i, rr := range alter(c, false, alteration(4, "1", set), alteration(4, "", set), alteration(8, "1", set), alteration(32, "g", set)) {
+	for i, rr := range alter(c, false, alteration(4, "1", set), alteration(4, "", set), alteration(8, "1", set)) {
 		if rr.ErrorCode != 42 {
 			t.Errorf("resource %d: %+v, want code 42", i, rr)
 		}

@@ -17,8 +17,8 @@ import (
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/frame"
 	"queenmq/kafkawire/internal/sharesession"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // request is one decoded frame.
@@ -46,7 +46,7 @@ type request struct {
 	cancelWait context.CancelFunc
 	// appends read from the frame and can outlive the response. The frame and its
 	// reservation are kept until they are done.
-	appends []*queen.Pending
+	appends []*queentype.Pending
 
 	identity *access.Identity // nil before login
 	checker  *access.Checker  // authorizes identity; nil without Config.Access
@@ -204,7 +204,7 @@ func (c *conn) serve() {
 		defer close(c.queue)
 		readErr = c.readLoop()
 		c.cancel(readErr)
-		if why := context.Cause(c.ctx); !errors.Is(why, queen.ErrClosing) && !errors.Is(why, errHalted) {
+		if why := context.Cause(c.ctx); !errors.Is(why, queentype.ErrClosing) && !errors.Is(why, errHalted) {
 			c.haltAfterDisconnect()
 		}
 	})

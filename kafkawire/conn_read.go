@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/frame"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // readAheadBytesMax limits conn.readAhead. Without it, a client that pipelines requests and
@@ -244,7 +244,7 @@ func (c *conn) reserveRequest(held *reservation, pool int, n int64) error {
 // readError classifies a read error in the middle of a frame.
 func readError(err error) error {
 	switch {
-	case errors.Is(err, errRequestMemory), errors.Is(err, errDisconnected), errors.Is(err, queen.ErrClosing):
+	case errors.Is(err, errRequestMemory), errors.Is(err, errDisconnected), errors.Is(err, queentype.ErrClosing):
 		return err
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return fmt.Errorf("%w in the middle of a frame", errDisconnected)

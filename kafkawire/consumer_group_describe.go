@@ -9,8 +9,8 @@ import (
 
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/store"
 )
 
 // The values of MemberType, from v1 (KIP-1099).
@@ -35,7 +35,7 @@ func (c *conn) consumerGroupDescribe(_ context.Context, r *request) (kmsg.Respon
 		g.Group = name
 		g.AuthorizedOperations = r.operations(req.IncludeAuthorizedOperations, groupOperations, access.Group(name))
 		describe := func(group *consumergroup.Group) { describeConsumerGroup(group, &g) }
-		var fence queen.Fence
+		var fence store.Fence
 		fence, g.ErrorCode = c.checkCoordinator(r, access.Describe, name)
 		if g.ErrorCode == errcode.None && !c.srv.groups.ViewConsumer(name, fence, describe) {
 			g.ErrorCode, g.ErrorMessage = c.srv.groups.UnlessMoved(fence, errcode.GroupIDNotFound), message(fmt.Errorf("%w of the consumer protocol", errNoGroup))

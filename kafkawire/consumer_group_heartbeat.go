@@ -12,8 +12,9 @@ import (
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/wait"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // memberTextMax limits the member, instance and rack id of a heartbeat. A longer id gets
@@ -30,7 +31,7 @@ func (c *conn) consumerGroupHeartbeat(ctx context.Context, r *request) (kmsg.Res
 	req := r.body.(*kmsg.ConsumerGroupHeartbeatRequest)
 	resp := req.ResponseKind().(*kmsg.ConsumerGroupHeartbeatResponse)
 	result := checkHeartbeat(req)
-	var fence queen.Fence
+	var fence store.Fence
 	if result.Code == errcode.None {
 		fence, result.Code = c.checkCoordinator(r, access.Read, req.Group)
 	}
@@ -45,7 +46,7 @@ func (c *conn) consumerGroupHeartbeat(ctx context.Context, r *request) (kmsg.Res
 		result.Code, result.Message = offsetFetchCode(c.logUnexpected(r, err)), text(message(err))
 	}
 	var image *consumergroup.TopicImage
-	var settings queen.GroupSettings
+	var settings queentype.GroupSettings
 	heartbeat := newHeartbeatRequest(req, r.clientID, c.clientHost())
 	joins := req.MemberEpoch >= 0
 	if result.Code == errcode.None && joins {
@@ -98,7 +99,7 @@ func (c *conn) consumerGroupHeartbeat(ctx context.Context, r *request) (kmsg.Res
 }
 
 // submitHeartbeat passes a heartbeat to its group, and again after the group's initial delay.
-func (c *conn) submitHeartbeat(ctx context.Context, r *request, group string, fence queen.Fence, heartbeat *consumergroup.HeartbeatRequest,
+func (c *conn) submitHeartbeat(ctx context.Context, r *request, group string, fence store.Fence, heartbeat *consumergroup.HeartbeatRequest,
 	image *consumergroup.TopicImage,
 ) consumergroup.Response {
 	heartbeat.User = r.user()
@@ -216,7 +217,7 @@ func newHeartbeatRequest(req *kmsg.ConsumerGroupHeartbeatRequest, clientID, host
 
 // imageFor returns the topic image for a heartbeat. A new subscription sees every topic
 // created before it.
-func (s *Server) imageFor(ctx context.Context, group string, fence queen.Fence, b *consumergroup.HeartbeatRequest) (*consumergroup.TopicImage, error) {
+func (s *Server) imageFor(ctx context.Context, group string, fence store.Fence, b *consumergroup.HeartbeatRequest) (*consumergroup.TopicImage, error) {
 	if s.groups.NeedsFreshImage(group, fence, b) {
 		return s.topicCache.Fresh(ctx)
 	}

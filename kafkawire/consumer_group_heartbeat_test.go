@@ -13,7 +13,7 @@ import (
 
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // consumerHeartbeat returns a heartbeat with no changed fields.
@@ -157,7 +157,7 @@ func TestConsumerHeartbeatErrors(t *testing.T) {
 		r.SubscribedTopicRegex = kmsg.StringPtr("(" + strings.Repeat("x?", 100) + "){1000}")
 	})
 	d.wantGroups(0)
-	d.fake.setFail(queen.ErrUnavailable)
+	d.fake.setFail(queentype.ErrUnavailable)
 	f("no database", errcode.CoordinatorNotAvailable, func(*kmsg.ConsumerGroupHeartbeatRequest) {})
 	d.fake.setFail(nil)
 	d.fake.setCoordinator(2)
@@ -185,12 +185,12 @@ func TestConsumerGroupFollowsTopics(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-time.After(time.Second)
-		d.fake.setFail(queen.ErrUnavailable)
+		d.fake.setFail(queentype.ErrUnavailable)
 		c.wantHeartbeat(consumerHeartbeat("g", "m", 2), errcode.None, 2, "-")
 		d.fake.setFail(nil)
 		<-time.After(time.Second)
 		c.wantHeartbeat(consumerHeartbeat("g", "m", 2), errcode.None, 3, "[0 1] [0 1]")
-		if _, err := d.fake.DeleteQueue(t.Context(), queen.QueueRef{Name: "t2"}); err != nil {
+		if _, err := d.fake.DeleteQueue(t.Context(), queentype.QueueRef{Name: "t2"}); err != nil {
 			t.Fatal(err)
 		}
 		// A joining member sees the current topics, and so do all later heartbeats.
@@ -253,7 +253,7 @@ func TestConsumerJoinSurvivesATimeout(t *testing.T) {
 	d := open(t)
 	d.fake.topic("t", 1)
 	c := d.dial()
-	d.fake.setFail(queen.ErrTimedOut)
+	d.fake.setFail(queentype.ErrTimedOut)
 	c.want("join", c.heartbeat(consumerJoin("g", "m", "t")).ErrorCode, errcode.CoordinatorNotAvailable)
 	d.fake.setFail(nil)
 	c.wantHeartbeat(consumerJoin("g", "m", "t"), errcode.None, 1, "[0]")

@@ -8,8 +8,8 @@ import (
 
 	"queenmq/kafkawire/internal/placement"
 	"queenmq/kafkawire/internal/topicconfig"
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // createPartitions handles CreatePartitions (37) v0–3. An assignment is checked, but has no effect.
@@ -61,7 +61,7 @@ func (c *conn) addPartitions(ctx context.Context, caller admin.Caller, t kmsg.Cr
 }
 
 // checkAddedPartitions checks the assignment of a queue's new partitions.
-func (c *conn) checkAddedPartitions(q *queen.Queue, t kmsg.CreatePartitionsRequestTopic) error {
+func (c *conn) checkAddedPartitions(q *queentype.Queue, t kmsg.CreatePartitionsRequestTopic) error {
 	if n := int(t.Count) - q.Partitions; len(t.Assignment) != n {
 		return fmt.Errorf("%w: %d partitions are added, %d are assigned", errAssignment, n, len(t.Assignment))
 	}

@@ -12,8 +12,8 @@ import (
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/placement"
 	"queenmq/kafkawire/internal/topicconfig"
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // createTopics handles CreateTopics (19) v0–7. The replication factor may exceed the number of
@@ -38,12 +38,12 @@ func (c *conn) createTopics(ctx context.Context, r *request) (kmsg.Response, err
 		rt := kmsg.NewCreateTopicsResponseTopic()
 		rt.Topic, rt.NumPartitions, rt.ReplicationFactor = t.Topic, -1, -1
 		rt.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
-		var q queen.Queue
+		var q queentype.Queue
 		var err error
 		if counts[t.Topic] > 1 {
 			err = cmp.Or(caller.Checker().RequireCreate(t.Topic), listedTwice(t.Topic))
 		} else {
-			topic := admin.NewTopic{NewQueue: queen.NewQueue{Name: t.Topic, Validate: req.ValidateOnly}, Names: names}
+			topic := admin.NewTopic{NewQueue: queentype.NewQueue{Name: t.Topic, Validate: req.ValidateOnly}, Names: names}
 			var factor int
 			topic.Partitions, factor, topic.PartitionsErr = c.topicLayout(t)
 			if factor > 1 {
@@ -73,11 +73,11 @@ func (c *conn) createTopics(ctx context.Context, r *request) (kmsg.Response, err
 }
 
 func listedTwice(topic string) error {
-	return fmt.Errorf("%w: the request lists topic %q more than once", queen.ErrInvalidRequest, topic)
+	return fmt.Errorf("%w: the request lists topic %q more than once", queentype.ErrInvalidRequest, topic)
 }
 
 // createdConfigs returns the configs of a new topic for the response.
-func createdConfigs(q *queen.Queue) []kmsg.CreateTopicsResponseTopicConfig {
+func createdConfigs(q *queentype.Queue) []kmsg.CreateTopicsResponseTopicConfig {
 	entries := topicconfig.Describe(q)
 	configs := make([]kmsg.CreateTopicsResponseTopicConfig, len(entries))
 	for i, e := range entries {
@@ -92,7 +92,7 @@ func (c *conn) topicLayout(t kmsg.CreateTopicsRequestTopic) (partitions, factor 
 	switch {
 	case len(t.ReplicaAssignment) > 0:
 		if partitions != -1 || factor != -1 {
-			return 0, 0, fmt.Errorf("%w: topic %q has a replica assignment, so its partition count and replication factor must be -1", queen.ErrInvalidRequest, t.Topic)
+			return 0, 0, fmt.Errorf("%w: topic %q has a replica assignment, so its partition count and replication factor must be -1", queentype.ErrInvalidRequest, t.Topic)
 		}
 		return len(t.ReplicaAssignment), len(t.ReplicaAssignment[0].Replicas), c.checkAssignment(t.ReplicaAssignment)
 	case factor == 0 || factor < -1 || factor > topicconfig.ReplicationFactorMax:

@@ -8,7 +8,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 func newTopic(name string, partitions int32, replication int16, configs ...string) kmsg.CreateTopicsRequestTopic {
@@ -42,13 +42,13 @@ func TestCreateTopics(t *testing.T) {
 		}
 	}
 	o := d.fake.queues["tuned"].Options
-	if o.RetentionMs != 1000 || o.MaxMessageBytes != 2000 || o.DedupWindowSeconds != 0 || o.WindowFrom != queen.WindowKafka {
+	if o.RetentionMs != 1000 || o.MaxMessageBytes != 2000 || o.DedupWindowSeconds != 0 || o.WindowFrom != queentype.WindowKafka {
 		t.Errorf("options: %+v", o)
 	}
-	if o := d.fake.queues["plain"].Options; o.DedupWindowSeconds != 0 || o.WindowFrom != queen.WindowKafka || o.RetentionMs != 604800000 {
+	if o := d.fake.queues["plain"].Options; o.DedupWindowSeconds != 0 || o.WindowFrom != queentype.WindowKafka || o.RetentionMs != 604800000 {
 		t.Errorf("options of a plain topic: %+v", o)
 	}
-	if o := d.fake.queues["exact"].Options; o.DedupWindowSeconds != 60 || o.WindowFrom != queen.WindowConfigured {
+	if o := d.fake.queues["exact"].Options; o.DedupWindowSeconds != 60 || o.WindowFrom != queentype.WindowConfigured {
 		t.Errorf("options with a window: %+v", o)
 	}
 	configs := make(map[string]string)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // The dead broker stays registered, and keeps its groups, until its heartbeat expires.
@@ -30,7 +30,7 @@ func TestClientsAreNotSentToADeadBroker(t *testing.T) {
 				}
 			}
 		})
-		d.fake.setBrokers(queen.Broker{ID: 1, Host: "one.test", Port: 9092}, queen.Broker{ID: 2, Host: "two.test", Port: 9092, PeerAddr: "two"})
+		d.fake.setBrokers(queentype.Broker{ID: 1, Host: "one.test", Port: 9092}, queentype.Broker{ID: 2, Host: "two.test", Port: 9092, PeerAddr: "two"})
 		d.fake.setCoordinator(2)
 		c := d.dial()
 		want := func(when string, brokers int, coordinator int32) {

@@ -9,8 +9,9 @@ import (
 
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // deleteGroups handles DeleteGroups (42) v0–2. It deletes groups with their committed
@@ -28,7 +29,7 @@ func (c *conn) deleteGroups(ctx context.Context, r *request) (kmsg.Response, err
 		seen[name] = true
 		rg := kmsg.NewDeleteGroupsResponseGroup()
 		rg.Group = name
-		var fence queen.Fence
+		var fence store.Fence
 		fence, rg.ErrorCode = c.checkCoordinatorAllowEmpty(r, access.Delete, name)
 		if rg.ErrorCode == errcode.None {
 			err := c.deleteGroup(ctx, name, fence)
@@ -42,12 +43,12 @@ func (c *conn) deleteGroups(ctx context.Context, r *request) (kmsg.Response, err
 	return resp, nil
 }
 
-func (c *conn) deleteGroup(ctx context.Context, name string, fence queen.Fence) error {
+func (c *conn) deleteGroup(ctx context.Context, name string, fence store.Fence) error {
 	if _, _, empty := c.srv.groups.Subscriptions(name, fence); !empty || c.srv.groups.ViewShare(name, fence, nil) == coordinator.Found {
-		return fmt.Errorf("%w: %q has members", queen.ErrGroupNotEmpty, name)
+		return fmt.Errorf("%w: %q has members", queentype.ErrGroupNotEmpty, name)
 	}
 	err := c.srv.engine.DeleteGroup(ctx, name, fence)
-	if err != nil && !errors.Is(err, queen.ErrUnknownGroup) {
+	if err != nil && !errors.Is(err, queentype.ErrUnknownGroup) {
 		return err
 	}
 	deleted := c.srv.groups.DeleteEmpty(name, fence)

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // deleteRecords handles DeleteRecords (21) v0–2. Offset -1 means the high watermark. As
@@ -17,11 +17,11 @@ func (c *conn) deleteRecords(ctx context.Context, r *request) (kmsg.Response, er
 	ctx, cancel := withRequestTimeout(ctx, req.TimeoutMillis)
 	defer cancel()
 	caller := c.caller(ctx, r)
-	var truncations []queen.Truncation
+	var truncations []queentype.Truncation
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			if validTopicName(t.Topic) {
-				truncations = append(truncations, queen.Truncation{Partition: partitionRef(t.Topic, [16]byte{}, p.Partition), Before: p.Offset})
+				truncations = append(truncations, queentype.Truncation{Partition: partitionRef(t.Topic, [16]byte{}, p.Partition), Before: p.Offset})
 			}
 		}
 	}
@@ -29,7 +29,7 @@ func (c *conn) deleteRecords(ctx context.Context, r *request) (kmsg.Response, er
 	for _, t := range req.Topics {
 		rt := kmsg.NewDeleteRecordsResponseTopic()
 		rt.Topic = t.Topic
-		result, valid := queen.Truncated{LogStart: -1}, validTopicName(t.Topic)
+		result, valid := queentype.Truncated{LogStart: -1}, validTopicName(t.Topic)
 		if !valid {
 			result.Err = unknownTopic(caller, admin.DeleteQueue, t.Topic)
 		}

@@ -7,8 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // deleteShareGroupOffsets handles DeleteShareGroupOffsets (92) v0. The group must have no members
@@ -16,7 +17,7 @@ import (
 func (c *conn) deleteShareGroupOffsets(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.DeleteShareGroupOffsetsRequest)
 	resp := req.ResponseKind().(*kmsg.DeleteShareGroupOffsetsResponse)
-	var fence queen.Fence
+	var fence store.Fence
 	fence, resp.ErrorCode = c.checkCoordinator(r, access.Delete, req.GroupID)
 	if resp.ErrorCode != errcode.None {
 		return resp, nil
@@ -24,10 +25,10 @@ func (c *conn) deleteShareGroupOffsets(ctx context.Context, r *request) (kmsg.Re
 	ctx, cancel := withRequestTimeout(ctx, 0)
 	defer cancel()
 	topics, err := c.readableTopics(ctx, r, len(req.Topics), func(i int) string { return req.Topics[i].Topic })
-	var refs []queen.QueueRef
+	var refs []queentype.QueueRef
 	for _, t := range topics {
 		if t.Err == nil {
-			refs = append(refs, queen.QueueRef{Name: t.Queue.Name})
+			refs = append(refs, queentype.QueueRef{Name: t.Queue.Name})
 		}
 	}
 	var errs []error

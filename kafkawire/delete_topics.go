@@ -7,7 +7,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // deleteTopics handles DeleteTopics (20) v0–6. Topics are identified by name or, from
@@ -29,9 +29,9 @@ func (c *conn) deleteTopics(ctx context.Context, r *request) (kmsg.Response, err
 		}
 	}
 	// A topic listed more than once gets a single error and is not deleted.
-	counts := make(map[queen.QueueRef]int)
-	refOf := func(t kmsg.DeleteTopicsRequestTopic) queen.QueueRef {
-		ref := queen.QueueRef{TopicID: t.TopicID}
+	counts := make(map[queentype.QueueRef]int)
+	refOf := func(t kmsg.DeleteTopicsRequestTopic) queentype.QueueRef {
+		ref := queentype.QueueRef{TopicID: t.TopicID}
 		if t.Topic != nil {
 			ref.Name = *t.Topic
 		}
@@ -40,7 +40,7 @@ func (c *conn) deleteTopics(ctx context.Context, r *request) (kmsg.Response, err
 	for _, t := range topics {
 		counts[refOf(t)]++
 	}
-	var refs []queen.QueueRef
+	var refs []queentype.QueueRef
 	var indexes []int // the index of each ref in resp.Topics
 	for _, t := range topics {
 		ref := refOf(t)
@@ -70,15 +70,15 @@ func (c *conn) deleteTopics(ctx context.Context, r *request) (kmsg.Response, err
 }
 
 // checkDeletion validates a topic that a DeleteTopics request names the given number of times.
-func checkDeletion(ref queen.QueueRef, times int) error {
+func checkDeletion(ref queentype.QueueRef, times int) error {
 	byID := ref.TopicID != uuid.Nil
 	switch {
 	case byID == (ref.Name != ""):
-		return fmt.Errorf("%w: specify either the topic name or the topic id", queen.ErrInvalidRequest)
+		return fmt.Errorf("%w: specify either the topic name or the topic id", queentype.ErrInvalidRequest)
 	case times > 1:
-		return fmt.Errorf("%w: the request lists the topic more than once", queen.ErrInvalidRequest)
+		return fmt.Errorf("%w: the request lists the topic more than once", queentype.ErrInvalidRequest)
 	case !byID && !validTopicName(ref.Name):
-		return queen.ErrUnknownQueue
+		return queentype.ErrUnknownQueue
 	}
 	return nil
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // Quota entity types. There are no quotas for IP addresses.
@@ -50,11 +50,11 @@ func checkQuotaFilter(components []kmsg.DescribeClientQuotasRequestComponent) er
 	for _, f := range components {
 		switch {
 		case !unused[f.EntityType]:
-			return fmt.Errorf("%w: entity type %.40q is unknown or repeated; use user and client-id, once each", queen.ErrInvalidRequest, f.EntityType)
+			return fmt.Errorf("%w: entity type %.40q is unknown or repeated; use user and client-id, once each", queentype.ErrInvalidRequest, f.EntityType)
 		case f.MatchType < kmsg.QuotasMatchTypeExact || f.MatchType > kmsg.QuotasMatchTypeAny:
-			return fmt.Errorf("%w: unknown match type %d", queen.ErrInvalidRequest, f.MatchType)
+			return fmt.Errorf("%w: unknown match type %d", queentype.ErrInvalidRequest, f.MatchType)
 		case f.MatchType == kmsg.QuotasMatchTypeExact && f.Match == nil:
-			return fmt.Errorf("%w: an exact match needs a name", queen.ErrInvalidRequest)
+			return fmt.Errorf("%w: an exact match needs a name", queentype.ErrInvalidRequest)
 		}
 		delete(unused, f.EntityType)
 	}

@@ -12,15 +12,15 @@ import (
 
 	"queenmq/kafkawire/internal/placement"
 	"queenmq/kafkawire/internal/topicconfig"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // describedGroupsMax limits the groups in one DescribeConfigs request. Any name is a group,
 // so nothing else would limit the response.
 const describedGroupsMax = 10_000
 
-var errTooManyGroups = fmt.Errorf("%w: describe at most %d groups in one request", queen.ErrInvalidRequest, describedGroupsMax)
+var errTooManyGroups = fmt.Errorf("%w: describe at most %d groups in one request", queentype.ErrInvalidRequest, describedGroupsMax)
 
 // describeConfigs handles DescribeConfigs (32) v0–4 for topics, groups and brokers. Any
 // broker describes any live broker, using its own settings.
@@ -88,11 +88,11 @@ func (c *conn) checkConfigResource(r *request, op access.Operation, res configRe
 	switch {
 	case res.kind == kmsg.ConfigResourceTypeTopic:
 		if !validTopicName(res.name) {
-			return fmt.Errorf("%w: %q is not a valid topic name", queen.ErrInvalidName, res.name)
+			return fmt.Errorf("%w: %q is not a valid topic name", queentype.ErrInvalidName, res.name)
 		}
 		return nil
 	case res.kind != kmsg.ConfigResourceTypeBroker:
-		return fmt.Errorf("%w: resource type %d is not supported; only topics, groups and brokers have configs", queen.ErrInvalidRequest, res.kind)
+		return fmt.Errorf("%w: resource type %d is not supported; only topics, groups and brokers have configs", queentype.ErrInvalidRequest, res.kind)
 	case res.name == "":
 		return nil
 	}
@@ -102,11 +102,11 @@ func (c *conn) checkConfigResource(r *request, op access.Operation, res configRe
 func (c *conn) checkBrokerID(name string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
-		return fmt.Errorf("%w: broker id must be an integer, but it is: %s", queen.ErrInvalidRequest, name)
+		return fmt.Errorf("%w: broker id must be an integer, but it is: %s", queentype.ErrInvalidRequest, name)
 	}
 	cl := c.cluster()
-	if !slices.ContainsFunc(placement.Brokers(cl), func(b queen.Broker) bool { return b.ID == int32(id) }) {
-		return fmt.Errorf("%w: unexpected broker id, expected %d or empty string, but received %s", queen.ErrInvalidRequest, cl.Self, name)
+	if !slices.ContainsFunc(placement.Brokers(cl), func(b queentype.Broker) bool { return b.ID == int32(id) }) {
+		return fmt.Errorf("%w: unexpected broker id, expected %d or empty string, but received %s", queentype.ErrInvalidRequest, cl.Self, name)
 	}
 	return nil
 }

@@ -9,8 +9,8 @@ import (
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/store"
 )
 
 // groupOperations is the bit set of ACL operations on a group: READ, DELETE, DESCRIBE,
@@ -44,7 +44,7 @@ func (c *conn) describeGroups(ctx context.Context, r *request) (kmsg.Response, e
 		g := kmsg.NewDescribeGroupsResponseGroup()
 		g.Group = name
 		g.AuthorizedOperations = r.operations(req.IncludeAuthorizedOperations, groupOperations, access.Group(name))
-		var fence queen.Fence
+		var fence store.Fence
 		fence, g.ErrorCode = c.checkCoordinatorAllowEmpty(r, access.Describe, name)
 		if g.ErrorCode == errcode.None {
 			switch c.srv.groups.ViewClassic(name, fence, func(group *classicgroup.Group) { describeClassic(group, &g) }) {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 func TestDescribeGroups(t *testing.T) {
@@ -53,7 +53,7 @@ func TestDescribeGroups(t *testing.T) {
 				t.Errorf("v%d: operations %d", version, ops)
 			}
 		}
-		for _, err := range []error{queen.ErrUnavailable, queen.ErrOutcomeUnknown} {
+		for _, err := range []error{queentype.ErrUnavailable, queentype.ErrOutcomeUnknown} {
 			d.fake.setFail(err)
 			r := at(kmsg.NewPtrDescribeGroupsRequest(), 6)
 			r.Groups = []string{"positions"}

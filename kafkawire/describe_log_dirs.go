@@ -8,8 +8,8 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/placement"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // logDir is the log directory reported for the database. Its free space is unknown.
@@ -42,9 +42,9 @@ func (c *conn) fillLogDir(ctx context.Context, req *kmsg.DescribeLogDirsRequest,
 	if err != nil || len(local) == 0 {
 		return err
 	}
-	refs := make([]queen.PartitionRef, len(local))
+	refs := make([]queentype.PartitionRef, len(local))
 	for i, l := range local {
-		refs[i] = queen.PartitionRef{Queue: queen.QueueRef{TopicID: l.queue.TopicID}, Number: l.number}
+		refs[i] = queentype.PartitionRef{Queue: queentype.QueueRef{TopicID: l.queue.TopicID}, Number: l.number}
 	}
 	sizes, err := c.srv.engine.Sizes(ctx, refs)
 	if err != nil {
@@ -67,7 +67,7 @@ func (c *conn) fillLogDir(ctx context.Context, req *kmsg.DescribeLogDirsRequest,
 
 // localPartition is a partition of which this broker is a replica.
 type localPartition struct {
-	queue  queen.Queue
+	queue  queentype.Queue
 	number int32
 }
 
@@ -76,7 +76,7 @@ type localPartition struct {
 func (c *conn) localPartitions(ctx context.Context, req *kmsg.DescribeLogDirsRequest) (local []localPartition, err error) {
 	cl := c.cluster()
 	live := placement.Brokers(cl)
-	add := func(q queen.Queue, requested func(number int32) bool) {
+	add := func(q queentype.Queue, requested func(number int32) bool) {
 		if c.srv.cfg.unusable(&q) != "" {
 			return
 		}
@@ -98,14 +98,14 @@ func (c *conn) localPartitions(ctx context.Context, req *kmsg.DescribeLogDirsReq
 		}
 		return local, nil
 	}
-	var names []queen.QueueRef
+	var names []queentype.QueueRef
 	wanted := make(map[string][]int32)
 	for _, t := range req.Topics {
 		if !validTopicName(t.Topic) {
 			continue
 		}
 		if _, seen := wanted[t.Topic]; !seen {
-			names = append(names, queen.QueueRef{Name: t.Topic})
+			names = append(names, queentype.QueueRef{Name: t.Topic})
 		}
 		wanted[t.Topic] = append(wanted[t.Topic], t.Partitions...)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/placement"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 func TestDescribeLogDirsReportsPartitionsThisBrokerLeads(t *testing.T) {
@@ -16,12 +16,12 @@ func TestDescribeLogDirsReportsPartitionsThisBrokerLeads(t *testing.T) {
 	d := open(t)
 	a, b := d.fake.topic("a", 40), d.fake.topic("b", 1)
 	d.fake.topic("two words", 1)
-	d.fake.setBrokers(queen.Broker{ID: 1, Host: "h", Port: 1}, queen.Broker{ID: 2, Host: "h", Port: 2})
+	d.fake.setBrokers(queentype.Broker{ID: 1, Host: "h", Port: 1}, queentype.Broker{ID: 2, Host: "h", Port: 2})
 	d.fake.queues["a"].logs[7].end = 5
 	c := d.dial()
 	live := d.fake.Cluster().Brokers
 	var want []string
-	for _, q := range []queen.Queue{a, b} {
+	for _, q := range []queentype.Queue{a, b} {
 		for n := range int32(q.Partitions) {
 			if placement.Leaders(q, live)[n] == 1 {
 				size := 0

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // describeShareGroupOffsets handles DescribeShareGroupOffsets (90) v0–1. v1 adds the lag. A
@@ -37,9 +37,9 @@ func (c *conn) describeShareGroupOffsets(ctx context.Context, r *request) (kmsg.
 }
 
 // shareOffsets returns the requested positions of a group, or all that the client may see.
-func (c *conn) shareOffsets(ctx context.Context, r *request, g kmsg.DescribeShareGroupOffsetsRequestGroup) (offsets []queen.ShareOffset, _ error) {
-	var refs []queen.PartitionRef
-	seen := map[queen.PartitionRef]bool{}
+func (c *conn) shareOffsets(ctx context.Context, r *request, g kmsg.DescribeShareGroupOffsetsRequestGroup) (offsets []queentype.ShareOffset, _ error) {
+	var refs []queentype.PartitionRef
+	seen := map[queentype.PartitionRef]bool{}
 	for _, t := range g.Topics {
 		err := r.requireTopic(access.Describe, t.Topic)
 		for _, number := range t.Partitions {
@@ -51,7 +51,7 @@ func (c *conn) shareOffsets(ctx context.Context, r *request, g kmsg.DescribeShar
 			if err == nil {
 				refs = append(refs, ref)
 			} else {
-				offsets = append(offsets, queen.ShareOffset{Partition: ref, Err: err})
+				offsets = append(offsets, queentype.ShareOffset{Partition: ref, Err: err})
 			}
 		}
 	}
@@ -60,7 +60,7 @@ func (c *conn) shareOffsets(ctx context.Context, r *request, g kmsg.DescribeShar
 	}
 	stored, err := c.srv.engine.ShareOffsets(ctx, g.GroupID, refs)
 	if err == nil && g.Topics == nil {
-		stored, err = withoutUnlisted(ctx, c.srv, stored, func(o *queen.ShareOffset) string { return o.Partition.Queue.Name })
+		stored, err = withoutUnlisted(ctx, c.srv, stored, func(o *queentype.ShareOffset) string { return o.Partition.Queue.Name })
 	}
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (c *conn) shareOffsets(ctx context.Context, r *request, g kmsg.DescribeShar
 	return offsets, nil
 }
 
-func shareOffsetTopics(offsets []queen.ShareOffset) (topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) {
+func shareOffsetTopics(offsets []queentype.ShareOffset) (topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) {
 	index := map[string]int{}
 	for _, o := range offsets {
 		q := o.Partition.Queue

@@ -10,8 +10,8 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/placement"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // describedPartitionsMax limits the partitions in one response, like Kafka's
@@ -50,7 +50,7 @@ func (c *conn) describeTopicPartitions(ctx context.Context, r *request) (kmsg.Re
 			break
 		}
 		t := kmsg.NewDescribeTopicPartitionsResponseTopic()
-		t.Topic, t.TopicID, t.IsInternal = &name, f.Queue.TopicID, queen.IsInternalTopic(name)
+		t.Topic, t.TopicID, t.IsInternal = &name, f.Queue.TopicID, queentype.IsInternalTopic(name)
 		t.AuthorizedOperations = r.operations(true, topicOperations, access.Topic(name))
 		switch {
 		case f.Err != nil:
@@ -87,10 +87,10 @@ func (c *conn) describeTopicPartitions(ctx context.Context, r *request) (kmsg.Re
 
 // topicsFrom returns the requested topics, or all topics, in name order starting at
 // from. A missing topic is returned with its error.
-func (c *conn) topicsFrom(ctx context.Context, r *request, requested []kmsg.DescribeTopicPartitionsRequestTopic, from string) ([]queen.QueueAnswer, error) {
+func (c *conn) topicsFrom(ctx context.Context, r *request, requested []kmsg.DescribeTopicPartitionsRequestTopic, from string) ([]queentype.QueueAnswer, error) {
 	if len(requested) == 0 {
 		all, err := c.visibleTopics(ctx, r)
-		return slices.DeleteFunc(all, func(a queen.QueueAnswer) bool { return a.Queue.Name < from }), err
+		return slices.DeleteFunc(all, func(a queentype.QueueAnswer) bool { return a.Queue.Name < from }), err
 	}
 	names := make([]string, 0, len(requested))
 	for _, t := range requested {

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // describeTransactions handles DescribeTransactions (65) v0 on any broker. A repeated id
@@ -21,13 +21,13 @@ func (c *conn) describeTransactions(ctx context.Context, r *request) (kmsg.Respo
 	seen := make(map[string]bool)
 	for _, id := range req.TransactionalIDs {
 		state := kmsg.DescribeTransactionsResponseTransactionState{TransactionalID: id}
-		err := queen.ErrInvalidRequest
+		err := queentype.ErrInvalidRequest
 		if !seen[id] {
 			err = c.describeTransaction(ctx, r, &state)
 		}
 		seen[id] = true
 		state.ErrorCode = c.txnCode(r, err)
-		if errors.Is(err, queen.ErrUnknownTransactionalID) {
+		if errors.Is(err, queentype.ErrUnknownTransactionalID) {
 			state.ErrorCode = errcode.TransactionalIDNotFound
 		}
 		resp.TransactionStates = append(resp.TransactionStates, state)

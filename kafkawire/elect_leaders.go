@@ -7,8 +7,8 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/placement"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // electLeaders handles ElectLeaders (43) v0–2. Every partition always has its preferred
@@ -26,7 +26,7 @@ func (c *conn) electLeaders(ctx context.Context, r *request) (kmsg.Response, err
 	for _, t := range req.Topics {
 		rt := kmsg.NewElectLeadersResponseTopic()
 		rt.Topic = t.Topic
-		q, err := queen.Queue{}, denied
+		q, err := queentype.Queue{}, denied
 		if err == nil {
 			q, err = c.srv.lookupTopic(ctx, t.Topic)
 		}

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // endTxn handles EndTxn (26) v0–5. v5 bumps the producer epoch (KIP-890). Unlike in Kafka,
@@ -22,13 +22,13 @@ func (c *conn) endTxn(ctx context.Context, r *request) (kmsg.Response, error) {
 		resp.ErrorCode = c.txnCode(r, err)
 		return resp, nil
 	}
-	ended, err := c.srv.engine.EndTxn(ctx, queen.TxnEnd{
+	ended, err := c.srv.engine.EndTxn(ctx, queentype.TxnEnd{
 		TxnProducer: txnProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch),
 		Commit:      req.Commit, V2: req.Version >= 5, Serial: c.lastTxn.serialOf(req.ProducerID),
 	})
 	c.lastTxn.remember(req.ProducerID, ended.Serial)
 	resp.ErrorCode = c.fencingCode(r, err, 2)
-	if errors.Is(err, queen.ErrIDDeadlock) {
+	if errors.Is(err, queentype.ErrIDDeadlock) {
 		resp.ErrorCode = c.deadlockCode(req.Version >= 4)
 	}
 	if err == nil {

@@ -7,8 +7,8 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/sharesession"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // errorRow maps an error to a Kafka error code.
@@ -23,71 +23,71 @@ type errorRow struct {
 // retrying has a retriable code. In particular an unknown outcome is a timeout, never
 // UNKNOWN_SERVER_ERROR, which clients treat as final.
 var errorTable = []errorRow{
-	{err: queen.ErrUnavailable, code: errcode.NotLeaderOrFollower, coordinator: errcode.CoordinatorNotAvailable},
-	{err: queen.ErrClosing, code: errcode.NotLeaderOrFollower, coordinator: errcode.NotCoordinator},
-	{err: queen.ErrOutcomeUnknown, code: errcode.RequestTimedOut, coordinator: errcode.CoordinatorNotAvailable},
-	{err: queen.ErrTimedOut, code: errcode.RequestTimedOut, coordinator: errcode.CoordinatorNotAvailable},
-	{err: queen.ErrOverloaded, code: errcode.RequestTimedOut, coordinator: errcode.CoordinatorLoading},
-	{err: queen.ErrStorageFull, code: errcode.KafkaStorage, coordinator: errcode.CoordinatorNotAvailable},
+	{err: queentype.ErrUnavailable, code: errcode.NotLeaderOrFollower, coordinator: errcode.CoordinatorNotAvailable},
+	{err: queentype.ErrClosing, code: errcode.NotLeaderOrFollower, coordinator: errcode.NotCoordinator},
+	{err: queentype.ErrOutcomeUnknown, code: errcode.RequestTimedOut, coordinator: errcode.CoordinatorNotAvailable},
+	{err: queentype.ErrTimedOut, code: errcode.RequestTimedOut, coordinator: errcode.CoordinatorNotAvailable},
+	{err: queentype.ErrOverloaded, code: errcode.RequestTimedOut, coordinator: errcode.CoordinatorLoading},
+	{err: queentype.ErrStorageFull, code: errcode.KafkaStorage, coordinator: errcode.CoordinatorNotAvailable},
 
-	{err: queen.ErrUnknownPartition, code: errcode.UnknownTopicOrPartition},
-	{err: queen.ErrUnknownQueue, code: errcode.UnknownTopicOrPartition},
-	{err: queen.ErrUnknownQueueID, code: errcode.UnknownTopicID},
-	{err: queen.ErrQueueExists, code: errcode.TopicAlreadyExists},
-	{err: queen.ErrInvalidName, code: errcode.InvalidTopic},
-	{err: queen.ErrInvalidPartitions, code: errcode.InvalidPartitions},
-	{err: queen.ErrInvalidConfig, code: errcode.InvalidConfig},
-	{err: queen.ErrPolicy, code: errcode.PolicyViolation},
-	{err: queen.ErrInvalidRequest, code: errcode.InvalidRequest},
+	{err: queentype.ErrUnknownPartition, code: errcode.UnknownTopicOrPartition},
+	{err: queentype.ErrUnknownQueue, code: errcode.UnknownTopicOrPartition},
+	{err: queentype.ErrUnknownQueueID, code: errcode.UnknownTopicID},
+	{err: queentype.ErrQueueExists, code: errcode.TopicAlreadyExists},
+	{err: queentype.ErrInvalidName, code: errcode.InvalidTopic},
+	{err: queentype.ErrInvalidPartitions, code: errcode.InvalidPartitions},
+	{err: queentype.ErrInvalidConfig, code: errcode.InvalidConfig},
+	{err: queentype.ErrPolicy, code: errcode.PolicyViolation},
+	{err: queentype.ErrInvalidRequest, code: errcode.InvalidRequest},
 
 	// A transactional batch without an id also matches ErrInvalidRecord. Kafka returns this code.
-	{err: queen.ErrTransactional, code: errcode.TransactionalIDAuth},
-	{err: queen.ErrCorruptBatch, code: errcode.CorruptMessage},
-	{err: queen.ErrInvalidRecord, code: errcode.InvalidRecord},
-	{err: queen.ErrInvalidTimestamp, code: errcode.InvalidTimestamp},
-	{err: queen.ErrTooLarge, code: errcode.MessageTooLarge},
-	{err: queen.ErrUnsupportedCompression, code: errcode.UnsupportedCompression},
+	{err: queentype.ErrTransactional, code: errcode.TransactionalIDAuth},
+	{err: queentype.ErrCorruptBatch, code: errcode.CorruptMessage},
+	{err: queentype.ErrInvalidRecord, code: errcode.InvalidRecord},
+	{err: queentype.ErrInvalidTimestamp, code: errcode.InvalidTimestamp},
+	{err: queentype.ErrTooLarge, code: errcode.MessageTooLarge},
+	{err: queentype.ErrUnsupportedCompression, code: errcode.UnsupportedCompression},
 
-	{err: queen.ErrOutOfOrderSequence, code: errcode.OutOfOrderSequence},
-	{err: queen.ErrDuplicateSequence, code: errcode.DuplicateSequence},
-	{err: queen.ErrProducerFenced, code: errcode.InvalidProducerEpoch},
-	{err: queen.ErrUnknownProducer, code: errcode.UnknownProducerID},
+	{err: queentype.ErrOutOfOrderSequence, code: errcode.OutOfOrderSequence},
+	{err: queentype.ErrDuplicateSequence, code: errcode.DuplicateSequence},
+	{err: queentype.ErrProducerFenced, code: errcode.InvalidProducerEpoch},
+	{err: queentype.ErrUnknownProducer, code: errcode.UnknownProducerID},
 
-	{err: queen.ErrOffsetOutOfRange, code: errcode.OffsetOutOfRange},
-	{err: queen.ErrFencedEpoch, code: errcode.FencedLeaderEpoch},
-	{err: queen.ErrUnknownEpoch, code: errcode.UnknownLeaderEpoch},
+	{err: queentype.ErrOffsetOutOfRange, code: errcode.OffsetOutOfRange},
+	{err: queentype.ErrFencedEpoch, code: errcode.FencedLeaderEpoch},
+	{err: queentype.ErrUnknownEpoch, code: errcode.UnknownLeaderEpoch},
 
-	{err: queen.ErrInvalidGroup, code: errcode.InvalidGroupID},
-	{err: queen.ErrNotCoordinator, code: errcode.NotCoordinator},
-	{err: queen.ErrUnknownGroup, code: errcode.GroupIDNotFound},
-	{err: queen.ErrGroupNotEmpty, code: errcode.NonEmptyGroup},
-	{err: queen.ErrMetadataTooLarge, code: errcode.OffsetMetadataTooLarge},
+	{err: queentype.ErrInvalidGroup, code: errcode.InvalidGroupID},
+	{err: queentype.ErrNotCoordinator, code: errcode.NotCoordinator},
+	{err: queentype.ErrUnknownGroup, code: errcode.GroupIDNotFound},
+	{err: queentype.ErrGroupNotEmpty, code: errcode.NonEmptyGroup},
+	{err: queentype.ErrMetadataTooLarge, code: errcode.OffsetMetadataTooLarge},
 	// Only HTTP requests can cause these errors.
-	{err: queen.ErrLeaseLost, code: errcode.UnknownServerError},
-	{err: queen.ErrUnresolvable, code: errcode.UnknownServerError},
+	{err: queentype.ErrLeaseLost, code: errcode.UnknownServerError},
+	{err: queentype.ErrUnresolvable, code: errcode.UnknownServerError},
 }
 
 // txnErrors maps queen.TxnErrors to Kafka error codes.
 var txnErrors = []errorRow{
-	{err: queen.ErrUnknownTransactionalID, code: errcode.InvalidProducerIDMapping},
-	{err: queen.ErrProducerIDMapping, code: errcode.InvalidProducerIDMapping},
-	{err: queen.ErrInvalidTxnState, code: errcode.InvalidTxnState},
-	{err: queen.ErrInvalidTxnTimeout, code: errcode.InvalidTxnTimeout},
-	{err: queen.ErrTxnChanged, code: errcode.RequestTimedOut, coordinator: errcode.CoordinatorLoading},
-	{err: queen.ErrNotAttempted, code: errcode.OperationNotAttempted},
-	{err: queen.ErrUnstableOffset, code: errcode.UnstableOffsetCommit},
+	{err: queentype.ErrUnknownTransactionalID, code: errcode.InvalidProducerIDMapping},
+	{err: queentype.ErrProducerIDMapping, code: errcode.InvalidProducerIDMapping},
+	{err: queentype.ErrInvalidTxnState, code: errcode.InvalidTxnState},
+	{err: queentype.ErrInvalidTxnTimeout, code: errcode.InvalidTxnTimeout},
+	{err: queentype.ErrTxnChanged, code: errcode.RequestTimedOut, coordinator: errcode.CoordinatorLoading},
+	{err: queentype.ErrNotAttempted, code: errcode.OperationNotAttempted},
+	{err: queentype.ErrUnstableOffset, code: errcode.UnstableOffsetCommit},
 }
 
 // dedupErrors refines an error of errorTable.
 var dedupErrors = []errorRow{
 	// Producers retry this code without a search for another leader, and know that nothing was stored.
-	{err: queen.ErrIDHeld, code: errcode.NotEnoughReplicas},
+	{err: queentype.ErrIDHeld, code: errcode.NotEnoughReplicas},
 }
 
 // shareErrors maps the errors of share groups. Some of them wrap an error of errorTable.
 var shareErrors = []errorRow{
-	{err: queen.ErrGroupType, code: errcode.GroupIDNotFound},
-	{err: queen.ErrRecordState, code: errcode.InvalidRecordState},
+	{err: queentype.ErrGroupType, code: errcode.GroupIDNotFound},
+	{err: queentype.ErrRecordState, code: errcode.InvalidRecordState},
 	{err: sharesession.ErrNotFound, code: errcode.ShareSessionNotFound},
 	{err: sharesession.ErrEpoch, code: errcode.InvalidShareSessionEpoch},
 	{err: sharesession.ErrLimit, code: errcode.ShareSessionLimitReached},
@@ -184,7 +184,7 @@ func coordinatorCode(err error) int16 {
 // logUnexpected logs err, at a limited rate, if it has no Kafka error code, or if the code
 // hides the cause from the client. It returns err.
 func (c *conn) logUnexpected(r *request, err error) error {
-	if errors.Is(err, queen.ErrGroupType) { // clients report "the group id does not exist", or nothing
+	if errors.Is(err, queentype.ErrGroupType) { // clients report "the group id does not exist", or nothing
 		c.srv.clientWarnings.log(c.log, "refused a request for a group of another kind", "request", r.api.name, "err", err)
 	}
 	if err != nil && rowOf(err) == nil && !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded) {

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 func TestEveryEngineErrorHasACode(t *testing.T) {
@@ -22,7 +22,7 @@ func TestEveryEngineErrorHasACode(t *testing.T) {
 	for _, row := range errorTable {
 		rows[row.err]++
 	}
-	for _, err := range queen.Errors {
+	for _, err := range queentype.Errors {
 		if rows[err] != 1 {
 			t.Errorf("%v has %d rows in errorTable, want 1", err, rows[err])
 		}
@@ -37,8 +37,8 @@ func TestEveryEngineErrorHasACode(t *testing.T) {
 func TestTransientErrorsAreRetriable(t *testing.T) {
 	t.Parallel()
 	for _, err := range []error{
-		queen.ErrOutcomeUnknown, queen.ErrUnavailable, queen.ErrStorageFull, queen.ErrTimedOut,
-		queen.ErrOverloaded, queen.ErrClosing, errors.New("an unmapped error"),
+		queentype.ErrOutcomeUnknown, queentype.ErrUnavailable, queentype.ErrStorageFull, queentype.ErrTimedOut,
+		queentype.ErrOverloaded, queentype.ErrClosing, errors.New("an unmapped error"),
 	} {
 		wrapped := fmt.Errorf("append segment: %w", err)
 		for _, code := range []int16{codeOf(wrapped), coordinatorCode(wrapped), produceCode(wrapped), metadataCode(wrapped)} {
@@ -51,7 +51,7 @@ func TestTransientErrorsAreRetriable(t *testing.T) {
 
 func TestProduceNeverReturnsUnknownServerError(t *testing.T) {
 	t.Parallel()
-	for _, err := range append([]error{errors.New("an unmapped error")}, queen.Errors...) {
+	for _, err := range append([]error{errors.New("an unmapped error")}, queentype.Errors...) {
 		if code := produceCode(err); code == errcode.UnknownServerError || code == errcode.None {
 			t.Errorf("%v maps to %d", err, code)
 		}
@@ -59,7 +59,7 @@ func TestProduceNeverReturnsUnknownServerError(t *testing.T) {
 }
 
 func TestOldProducersRetryWhenStorageIsFull(t *testing.T) {
-	if code := produceCode(queen.ErrStorageFull); code != errcode.NotEnoughReplicas {
+	if code := produceCode(queentype.ErrStorageFull); code != errcode.NotEnoughReplicas {
 		t.Errorf("got code %d, want NOT_ENOUGH_REPLICAS", code)
 	}
 }
@@ -73,17 +73,17 @@ func TestErrorsHaveKafkasCodes(t *testing.T) {
 		}
 	}
 	f(nil, 0)
-	f(queen.ErrUnknownQueue, 3)
-	f(queen.ErrUnknownQueueID, 100)
-	f(queen.ErrOutcomeUnknown, 7)
-	f(queen.ErrUnavailable, 6)
-	f(queen.ErrStorageFull, 56)
-	f(queen.ErrCorruptBatch, 2)
-	f(queen.ErrInvalidRecord, 87)
-	f(queen.ErrTooLarge, 10)
-	f(queen.ErrProducerFenced, 47)
-	f(queen.ErrOutOfOrderSequence, 45)
-	f(queen.ErrDuplicateSequence, 46)
+	f(queentype.ErrUnknownQueue, 3)
+	f(queentype.ErrUnknownQueueID, 100)
+	f(queentype.ErrOutcomeUnknown, 7)
+	f(queentype.ErrUnavailable, 6)
+	f(queentype.ErrStorageFull, 56)
+	f(queentype.ErrCorruptBatch, 2)
+	f(queentype.ErrInvalidRecord, 87)
+	f(queentype.ErrTooLarge, 10)
+	f(queentype.ErrProducerFenced, 47)
+	f(queentype.ErrOutOfOrderSequence, 45)
+	f(queentype.ErrDuplicateSequence, 46)
 }
 
 // Client errors are not logged, and unexpected errors are logged at a limited rate.
@@ -128,7 +128,7 @@ func TestGroupKindConflictIsLogged(t *testing.T) {
 	var out strings.Builder
 	c := &conn{srv: &Server{clientWarnings: newLogSampler(10, time.Hour)}, log: slog.New(slog.NewTextHandler(&out, nil))}
 	r := &request{api: &api{name: "OffsetCommit"}}
-	for _, err := range []error{nil, queen.ErrTimedOut, errWrongGroupType("billing", "share")} {
+	for _, err := range []error{nil, queentype.ErrTimedOut, errWrongGroupType("billing", "share")} {
 		_ = c.logUnexpected(r, err)
 	}
 	if got := out.String(); strings.Count(got, "WARN") != 1 || !strings.Contains(got, "billing") {

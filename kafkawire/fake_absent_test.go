@@ -4,7 +4,8 @@ import (
 	"context"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // The fake is always healthy. It has no standby, no configs, no share groups and no open transactions, and it keeps
@@ -23,8 +24,8 @@ func (*fake) GroupConfigs(context.Context, string) (map[string]string, error) { 
 func (*fake) GroupConfigBounds(context.Context) (map[string]string, error)    { return nil, nil }
 func (*fake) ConfiguredGroups(context.Context) ([]string, error)              { return nil, nil }
 
-func (*fake) GroupSettings(context.Context, string) (queen.GroupSettings, error) {
-	return queen.DefaultGroupSettings(), nil
+func (*fake) GroupSettings(context.Context, string) (queentype.GroupSettings, error) {
+	return queentype.GroupSettings{}, nil
 }
 
 func (*fake) ClassicSessionBounds(context.Context) (low, high time.Duration, err error) {
@@ -34,58 +35,60 @@ func (*fake) ClassicSessionBounds(context.Context) (low, high time.Duration, err
 func (*fake) IsShareGroup(context.Context, string) (bool, error) { return false, nil }
 func (*fake) ShareGroups(context.Context) ([]string, error)      { return nil, nil }
 
-func (*fake) ShareOffsets(context.Context, string, []queen.PartitionRef) ([]queen.ShareOffset, error) {
-	return nil, queen.ErrUnknownGroup
+func (*fake) ShareOffsets(context.Context, string, []queentype.PartitionRef) ([]queentype.ShareOffset, error) {
+	return nil, queentype.ErrUnknownGroup
 }
 
 // It refuses to store them too.
 
-func (*fake) SetTopicDefaults(context.Context, map[string]*queen.TopicDefault) error {
-	return queen.ErrPolicy
+func (*fake) SetTopicDefaults(context.Context, map[string]*queentype.TopicDefault) error {
+	return queentype.ErrPolicy
 }
-func (*fake) AlterGroupConfigs(context.Context, string, queen.GroupConfigChange) error {
-	return queen.ErrPolicy
+func (*fake) AlterGroupConfigs(context.Context, string, queentype.GroupConfigChange) error {
+	return queentype.ErrPolicy
 }
-func (*fake) InitShareGroup(context.Context, string, []queen.QueueRef) error { return queen.ErrPolicy }
-func (*fake) CloseShareSession(context.Context, queen.ShareConsumer, []queen.PartitionRef) error {
+func (*fake) InitShareGroup(context.Context, string, []queentype.QueueRef) error {
+	return queentype.ErrPolicy
+}
+func (*fake) CloseShareSession(context.Context, queentype.ShareConsumer, []queentype.PartitionRef) error {
 	return nil
 }
 
-func (*fake) AlterGroupConfigBounds(_ context.Context, c queen.GroupConfigChange) error {
+func (*fake) AlterGroupConfigBounds(_ context.Context, c queentype.GroupConfigChange) error {
 	if len(c.Set) > 0 {
-		return queen.ErrPolicy
+		return queentype.ErrPolicy
 	}
 	return nil
 }
 
-func (*fake) ShareFetch(context.Context, queen.ShareFetchRequest) (queen.ShareFetchResult, error) {
-	return queen.ShareFetchResult{}, queen.ErrPolicy
+func (*fake) ShareFetch(context.Context, queentype.ShareFetchRequest) (queentype.ShareFetchResult, error) {
+	return queentype.ShareFetchResult{}, queentype.ErrPolicy
 }
 
-func (*fake) AlterShareOffsets(context.Context, string, queen.Fence, []queen.ShareOffset) ([]error, error) {
-	return nil, queen.ErrPolicy
+func (*fake) AlterShareOffsets(context.Context, string, store.Fence, []queentype.ShareOffset) ([]error, error) {
+	return nil, queentype.ErrPolicy
 }
 
-func (*fake) DeleteShareOffsets(context.Context, string, queen.Fence, []queen.QueueRef) ([]error, error) {
-	return nil, queen.ErrPolicy
+func (*fake) DeleteShareOffsets(context.Context, string, store.Fence, []queentype.QueueRef) ([]error, error) {
+	return nil, queentype.ErrPolicy
 }
 
-func (*fake) SubscribeKafkaGroup(context.Context, string, []queen.QueueRef) error     { return nil }
-func (*fake) FillOffsetsTopic(func(*queen.Queue) bool, func(map[int64][]byte) []byte) {}
+func (*fake) SubscribeKafkaGroup(context.Context, string, []queentype.QueueRef) error     { return nil }
+func (*fake) FillOffsetsTopic(func(*queentype.Queue) bool, func(map[int64][]byte) []byte) {}
 
-func (f *fake) FetchStableOffsets(ctx context.Context, group string, refs []queen.PartitionRef) ([]queen.Cursor, error) {
+func (f *fake) FetchStableOffsets(ctx context.Context, group string, refs []queentype.PartitionRef) ([]queentype.Cursor, error) {
 	return f.FetchOffsets(ctx, group, refs)
 }
 
-func (f *fake) OwnedSlots() []queen.Fence {
+func (f *fake) OwnedSlots() []store.Fence {
 	if c := f.Coordinator(""); c.Mine {
-		return []queen.Fence{c.Fence}
+		return []store.Fence{c.Fence}
 	}
 	return nil
 }
 
-func (*fake) ReadGroupRecords(_ context.Context, fences []queen.Fence) ([]queen.SlotRecords, error) {
-	return []queen.SlotRecords{{Fence: fences[0]}}, nil
+func (*fake) ReadGroupRecords(_ context.Context, fences []store.Fence) ([]store.SlotRecords, error) {
+	return []store.SlotRecords{{Fence: fences[0]}}, nil
 }
 
-func (*fake) WriteGroupRecords(context.Context, queen.SlotRecords) (int64, error) { return 1, nil }
+func (*fake) WriteGroupRecords(context.Context, store.SlotRecords) (int64, error) { return 1, nil }

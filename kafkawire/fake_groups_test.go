@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // coordination is the owner of all groups and its epoch.
@@ -18,10 +19,10 @@ type coordination struct {
 	inDoubt bool
 }
 
-func (f *fake) Coordinator(string) queen.Coordination {
+func (f *fake) Coordinator(string) queentype.Coordination {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	c := queen.Coordination{Fence: queen.Fence{Slot: 9, Epoch: f.groups.epoch}, InDoubt: f.groups.inDoubt}
+	c := queentype.Coordination{Fence: store.Fence{Slot: 9, Epoch: f.groups.epoch}, InDoubt: f.groups.inDoubt}
 	if c.InDoubt {
 		return c
 	}
@@ -50,21 +51,21 @@ func (f *fake) setInDoubt(yes bool) {
 }
 
 // fenced reports whether the fence is stale. The caller holds f.mu.
-func (f *fake) fenced(fence queen.Fence) bool {
-	return fence != queen.Fence{Slot: 9, Epoch: f.groups.epoch}
+func (f *fake) fenced(fence store.Fence) bool {
+	return fence != store.Fence{Slot: 9, Epoch: f.groups.epoch}
 }
 
-func (f *fake) CommitOffsets(ctx context.Context, group string, fence queen.Fence, cs []queen.Cursor) ([]queen.Cursor, error) {
+func (f *fake) CommitOffsets(ctx context.Context, group string, fence store.Fence, cs []queentype.Cursor) ([]queentype.Cursor, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fail != nil {
 		return nil, f.fail
 	}
 	if f.fenced(fence) {
-		return nil, queen.ErrNotCoordinator
+		return nil, queentype.ErrNotCoordinator
 	}
 	if f.cursors[group] == nil {
-		f.cursors[group] = make(map[string]queen.Cursor)
+		f.cursors[group] = make(map[string]queentype.Cursor)
 	}
 	as := slices.Clone(cs)
 	for i := range as {
@@ -74,11 +75,11 @@ func (f *fake) CommitOffsets(ctx context.Context, group string, fence queen.Fenc
 		case err != nil:
 			c.Err = err
 		case c.Partition.Number < 0 || int(c.Partition.Number) >= len(q.logs):
-			c.Err = queen.ErrUnknownPartition
+			c.Err = queentype.ErrUnknownPartition
 		case len(c.Metadata) > 4096:
-			c.Err = queen.ErrMetadataTooLarge
+			c.Err = queentype.ErrMetadataTooLarge
 		default:
-			c.Partition.Queue = queen.QueueRef{Name: q.Name, TopicID: q.TopicID}
+			c.Partition.Queue = queentype.QueueRef{Name: q.Name, TopicID: q.TopicID}
 			c.CommittedAt = time.Now()
 			f.cursors[group][fmt.Sprint(q.ID, "/", c.Partition.Number)] = *c
 		}
@@ -92,18 +93,18 @@ func (f *fake) HasPositions(_ context.Context, group string) (bool, error) {
 	return len(f.cursors[group]) > 0, f.fail
 }
 
-func (f *fake) FetchOffsets(ctx context.Context, group string, refs []queen.PartitionRef) ([]queen.Cursor, error) {
+func (f *fake) FetchOffsets(ctx context.Context, group string, refs []queentype.PartitionRef) ([]queentype.Cursor, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fail != nil {
 		return nil, f.fail
 	}
-	var as []queen.Cursor
+	var as []queentype.Cursor
 	if refs == nil {
 		for _, c := range f.cursors[group] {
 			as = append(as, c)
 		}
-		slices.SortFunc(as, func(a, b queen.Cursor) int {
+		slices.SortFunc(as, func(a, b queentype.Cursor) int {
 			if d := strings.Compare(a.Partition.Queue.Name, b.Partition.Queue.Name); d != 0 {
 				return d
 			}
@@ -112,18 +113,18 @@ func (f *fake) FetchOffsets(ctx context.Context, group string, refs []queen.Part
 		return as, nil
 	}
 	for _, r := range refs {
-		c := queen.Cursor{Partition: r, Offset: -1, Epoch: -1}
+		c := queentype.Cursor{Partition: r, Offset: -1, Epoch: -1}
 		q, err := f.find(r.Queue)
 		switch {
 		case err != nil:
 			c.Err = err
 		case r.Number < 0 || int(r.Number) >= len(q.logs):
-			c.Err = queen.ErrUnknownPartition
+			c.Err = queentype.ErrUnknownPartition
 		default:
 			if stored, ok := f.cursors[group][fmt.Sprint(q.ID, "/", r.Number)]; ok {
 				c = stored
 			}
-			c.Partition.Queue = queen.QueueRef{Name: q.Name, TopicID: q.TopicID}
+			c.Partition.Queue = queentype.QueueRef{Name: q.Name, TopicID: q.TopicID}
 		}
 		as = append(as, c)
 	}
@@ -143,17 +144,17 @@ func (f *fake) Groups(ctx context.Context) ([]string, error) {
 	return names, f.fail
 }
 
-func (f *fake) DeleteGroup(ctx context.Context, group string, fence queen.Fence) error {
+func (f *fake) DeleteGroup(ctx context.Context, group string, fence store.Fence) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fail != nil {
 		return f.fail
 	}
 	if f.fenced(fence) {
-		return queen.ErrNotCoordinator
+		return queentype.ErrNotCoordinator
 	}
 	if len(f.cursors[group]) == 0 {
-		return queen.ErrUnknownGroup
+		return queentype.ErrUnknownGroup
 	}
 	delete(f.cursors, group)
 	return nil
@@ -176,11 +177,11 @@ func (f *fake) GroupsSeen(ctx context.Context, groups []string, forget time.Dura
 	return f.fail
 }
 
-func (f *fake) ExpireOffsets(ctx context.Context, group string, fence queen.Fence, x queen.Expiry) (int, error) {
+func (f *fake) ExpireOffsets(ctx context.Context, group string, fence store.Fence, x queentype.Expiry) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fenced(fence) {
-		return 0, queen.ErrNotCoordinator
+		return 0, queentype.ErrNotCoordinator
 	}
 	if seen, ok := f.seen[group]; ok && !x.Live && time.Since(seen) < x.Seen {
 		return 0, f.fail
@@ -195,11 +196,11 @@ func (f *fake) ExpireOffsets(ctx context.Context, group string, fence queen.Fenc
 	return n, f.fail
 }
 
-func (f *fake) DeleteOffsets(ctx context.Context, group string, fence queen.Fence, refs []queen.PartitionRef) ([]error, error) {
+func (f *fake) DeleteOffsets(ctx context.Context, group string, fence store.Fence, refs []queentype.PartitionRef) ([]error, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fenced(fence) {
-		return nil, queen.ErrNotCoordinator
+		return nil, queentype.ErrNotCoordinator
 	}
 	out := make([]error, len(refs))
 	for i, r := range refs {

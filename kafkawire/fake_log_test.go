@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 type fakeLog struct {
@@ -46,7 +46,7 @@ func (f *fake) release() {
 	}
 }
 
-func (f *fake) log(p queen.PartitionRef) (*fakeLog, error) {
+func (f *fake) log(p queentype.PartitionRef) (*fakeLog, error) {
 	if f.fail != nil {
 		return nil, f.fail
 	}
@@ -55,27 +55,27 @@ func (f *fake) log(p queen.PartitionRef) (*fakeLog, error) {
 		return nil, err
 	}
 	if p.Number < 0 || int(p.Number) >= len(q.logs) {
-		return nil, queen.ErrUnknownPartition
+		return nil, queentype.ErrUnknownPartition
 	}
 	return q.logs[p.Number], nil
 }
 
-func (f *fake) Append(ctx context.Context, items []queen.AppendItem) []*queen.Pending {
+func (f *fake) Append(ctx context.Context, items []queentype.AppendItem) []*queentype.Pending {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.contexts != nil {
 		f.contexts = append(f.contexts, ctx)
 	}
-	ps := make([]*queen.Pending, len(items))
+	ps := make([]*queentype.Pending, len(items))
 	for i, it := range items {
 		res, err := f.append(it)
 		if !f.hold {
-			ps[i] = queen.CompletedPending(res, err)
+			ps[i] = queentype.CompletedPending(res, err)
 			continue
 		}
-		p, done := queen.NewPending()
+		p := queentype.NewPending()
 		ps[i] = p
-		f.held = append(f.held, func() { done(res, err) })
+		f.held = append(f.held, func() { p.Complete(res, err) })
 		f.batches = append(f.batches, it.Batch)
 	}
 	close(f.changed)
@@ -83,17 +83,17 @@ func (f *fake) Append(ctx context.Context, items []queen.AppendItem) []*queen.Pe
 	return ps
 }
 
-func (f *fake) append(it queen.AppendItem) (queen.Appended, error) {
+func (f *fake) append(it queentype.AppendItem) (queentype.Appended, error) {
 	if len(it.Batch) == 0 {
 		panic("the handler let a Produce without records pass")
 	}
 	l, err := f.log(it.Partition)
 	if err != nil {
-		return queen.Appended{}, err
+		return queentype.Appended{}, err
 	}
 	b, err := checkBatch(it.Batch)
 	if err != nil {
-		return queen.Appended{}, err
+		return queentype.Appended{}, err
 	}
 	if b.ProducerID >= 0 {
 		p := l.producers[b.ProducerID]
@@ -103,14 +103,14 @@ func (f *fake) append(it queen.AppendItem) (queen.Appended, error) {
 		}
 		for _, s := range p.last {
 			if s.first == b.FirstSequence {
-				return queen.Appended{BaseOffset: s.base, LogStart: l.start}, nil
+				return queentype.Appended{BaseOffset: s.base, LogStart: l.start}, nil
 			}
 		}
 		switch {
 		case p.epoch > b.ProducerEpoch:
-			return queen.Appended{}, queen.ErrProducerFenced
+			return queentype.Appended{}, queentype.ErrProducerFenced
 		case len(p.last) == 0 && b.FirstSequence != 0, len(p.last) > 0 && p.last[len(p.last)-1].next != b.FirstSequence:
-			return queen.Appended{}, queen.ErrOutOfOrderSequence
+			return queentype.Appended{}, queentype.ErrOutOfOrderSequence
 		}
 		p.last = append(p.last, fakeSequence{b.FirstSequence, b.FirstSequence + b.NumRecords, l.end})
 		p.last = p.last[max(0, len(p.last)-5):]
@@ -121,31 +121,31 @@ func (f *fake) append(it queen.AppendItem) (queen.Appended, error) {
 	base := l.end
 	l.batches = append(l.batches, fakeBatch{base: base, bytes: kept})
 	l.end += int64(b.NumRecords)
-	return queen.Appended{BaseOffset: base, LogStart: l.start, CreatedAt: time.Unix(1_700_000_000, 0)}, nil
+	return queentype.Appended{BaseOffset: base, LogStart: l.start, CreatedAt: time.Unix(1_700_000_000, 0)}, nil
 }
 
 // checkBatch is the subset of the engine's batch validation that these tests need.
 func checkBatch(b []byte) (*kmsg.RecordBatch, error) {
 	if len(b) < 61 || b[16] != 2 {
-		return nil, fmt.Errorf("%w: no batch of magic 2", queen.ErrInvalidRecord)
+		return nil, fmt.Errorf("%w: no batch of magic 2", queentype.ErrInvalidRecord)
 	}
 	if n := int(binary.BigEndian.Uint32(b[8:])) + 12; n != len(b) {
-		return nil, fmt.Errorf("%w: not exactly one batch", queen.ErrInvalidRecord)
+		return nil, fmt.Errorf("%w: not exactly one batch", queentype.ErrInvalidRecord)
 	}
 	if crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)) != binary.BigEndian.Uint32(b[17:]) {
-		return nil, queen.ErrCorruptBatch
+		return nil, queentype.ErrCorruptBatch
 	}
 	var rb kmsg.RecordBatch
 	if err := rb.ReadFrom(b); err != nil || rb.NumRecords < 1 || rb.LastOffsetDelta != rb.NumRecords-1 {
-		return nil, fmt.Errorf("%w: bad counts", queen.ErrInvalidRecord)
+		return nil, fmt.Errorf("%w: bad counts", queentype.ErrInvalidRecord)
 	}
 	if rb.Attributes&0x30 != 0 {
-		return nil, fmt.Errorf("%w: attributes", queen.ErrInvalidRecord)
+		return nil, fmt.Errorf("%w: attributes", queentype.ErrInvalidRecord)
 	}
 	return &rb, nil
 }
 
-func (f *fake) Read(ctx context.Context, r queen.ReadRequest) ([]queen.ReadAnswer, error) {
+func (f *fake) Read(ctx context.Context, r queentype.ReadRequest) ([]queentype.ReadAnswer, error) {
 	deadline := time.NewTimer(r.MaxWait)
 	defer deadline.Stop()
 	f.mu.Lock()
@@ -172,8 +172,8 @@ func (f *fake) Read(ctx context.Context, r queen.ReadRequest) ([]queen.ReadAnswe
 	}
 }
 
-func (f *fake) read(r queen.ReadRequest) (as []queen.ReadAnswer, bytes int, ready bool) {
-	as = make([]queen.ReadAnswer, len(r.Items))
+func (f *fake) read(r queentype.ReadRequest) (as []queentype.ReadAnswer, bytes int, ready bool) {
+	as = make([]queentype.ReadAnswer, len(r.Items))
 	for i, it := range r.Items {
 		a := &as[i]
 		a.LogStart, a.HighWatermark, a.LastStable = -1, -1, -1
@@ -183,14 +183,14 @@ func (f *fake) read(r queen.ReadRequest) (as []queen.ReadAnswer, bytes int, read
 			err = f.checkEpoch(it.CurrentEpoch)
 		}
 		if err == nil && (it.Offset < l.start || it.Offset > l.end) {
-			err = queen.ErrOffsetOutOfRange
+			err = queentype.ErrOffsetOutOfRange
 		}
 		if err != nil {
 			a.Err, ready = err, true
 			continue
 		}
 		if it.LastFetchedEpoch > f.cluster.Epoch {
-			a.Diverging, ready = &queen.EpochEnd{Epoch: f.cluster.Epoch, EndOffset: l.end}, true
+			a.Diverging, ready = &queentype.EpochEnd{Epoch: f.cluster.Epoch, EndOffset: l.end}, true
 			continue
 		}
 		size := 0
@@ -214,21 +214,21 @@ func (f *fake) checkEpoch(e int32) error {
 	case e < 0 || e == f.cluster.Epoch:
 		return nil
 	case e < f.cluster.Epoch:
-		return queen.ErrFencedEpoch
+		return queentype.ErrFencedEpoch
 	}
-	return queen.ErrUnknownEpoch
+	return queentype.ErrUnknownEpoch
 }
 
-func (f *fake) Offsets(ctx context.Context, qs []queen.OffsetQuery) ([]queen.OffsetAnswer, error) {
+func (f *fake) Offsets(ctx context.Context, qs []queentype.OffsetQuery) ([]queentype.OffsetAnswer, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	as := make([]queen.OffsetAnswer, len(qs))
+	as := make([]queentype.OffsetAnswer, len(qs))
 	for i, q := range qs {
 		l, err := f.log(q.Partition)
 		if err == nil {
 			err = f.checkEpoch(q.CurrentEpoch)
 		}
-		as[i] = queen.OffsetAnswer{Offset: -1, Timestamp: -1, Epoch: -1, Err: err}
+		as[i] = queentype.OffsetAnswer{Offset: -1, Timestamp: -1, Epoch: -1, Err: err}
 		if err == nil {
 			as[i].Offset, as[i].Timestamp = l.offsetAt(q.Timestamp)
 			if as[i].Offset >= 0 {
@@ -242,9 +242,9 @@ func (f *fake) Offsets(ctx context.Context, qs []queen.OffsetQuery) ([]queen.Off
 // offsetAt supports uncompressed batches only.
 func (l *fakeLog) offsetAt(t int64) (offset, timestamp int64) {
 	switch t {
-	case queen.AtEnd:
+	case queentype.AtEnd:
 		return l.end, -1
-	case queen.AtStart:
+	case queentype.AtStart:
 		return l.start, -1
 	}
 	offset, timestamp = -1, -1
@@ -258,7 +258,7 @@ func (l *fakeLog) offsetAt(t int64) (offset, timestamp int64) {
 			_ = records[i].ReadFrom(rest[:n+int(size)])
 			rest = rest[n+int(size):]
 			at := rb.FirstTimestamp + records[i].TimestampDelta64
-			if t == queen.AtMaxTimestamp && at > timestamp {
+			if t == queentype.AtMaxTimestamp && at > timestamp {
 				offset, timestamp = b.base+int64(i), at
 			}
 			if t >= 0 && at >= t {
@@ -269,37 +269,37 @@ func (l *fakeLog) offsetAt(t int64) (offset, timestamp int64) {
 	return offset, timestamp
 }
 
-func (f *fake) EpochEnds(ctx context.Context, qs []queen.EpochQuery) ([]queen.EpochAnswer, error) {
+func (f *fake) EpochEnds(ctx context.Context, qs []queentype.EpochQuery) ([]queentype.EpochAnswer, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	as := make([]queen.EpochAnswer, len(qs))
+	as := make([]queentype.EpochAnswer, len(qs))
 	for i, q := range qs {
 		l, err := f.log(q.Partition)
 		if err == nil {
 			err = f.checkEpoch(q.CurrentEpoch)
 		}
-		as[i] = queen.EpochAnswer{Err: err, End: queen.EpochEnd{Epoch: -1, EndOffset: -1}}
+		as[i] = queentype.EpochAnswer{Err: err, End: queentype.EpochEnd{Epoch: -1, EndOffset: -1}}
 		if err == nil && q.Epoch == f.cluster.Epoch {
-			as[i].End = queen.EpochEnd{Epoch: q.Epoch, EndOffset: l.end}
+			as[i].End = queentype.EpochEnd{Epoch: q.Epoch, EndOffset: l.end}
 		}
 	}
 	return as, nil
 }
 
-func (f *fake) NewProducer(ctx context.Context) (queen.ProducerID, error) {
+func (f *fake) NewProducer(ctx context.Context) (queentype.ProducerID, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fail != nil {
-		return queen.ProducerID{}, f.fail
+		return queentype.ProducerID{}, f.fail
 	}
 	f.producers++
-	return queen.ProducerID{ID: 4000 + f.producers}, nil
+	return queentype.ProducerID{ID: 4000 + f.producers}, nil
 }
 
-func (f *fake) Truncate(ctx context.Context, ts []queen.Truncation) []queen.Truncated {
+func (f *fake) Truncate(ctx context.Context, ts []queentype.Truncation) []queentype.Truncated {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	out := make([]queen.Truncated, len(ts))
+	out := make([]queentype.Truncated, len(ts))
 	for i, t := range ts {
 		out[i].LogStart = -1
 		l, err := f.log(t.Partition)
@@ -308,11 +308,11 @@ func (f *fake) Truncate(ctx context.Context, ts []queen.Truncation) []queen.Trun
 			continue
 		}
 		to := t.Before
-		if to == queen.ToLogEnd {
+		if to == queentype.ToLogEnd {
 			to = l.end
 		}
 		if to < 0 || to > l.end {
-			out[i].Err = queen.ErrOffsetOutOfRange
+			out[i].Err = queentype.ErrOffsetOutOfRange
 			continue
 		}
 		l.start = max(l.start, to)
@@ -322,13 +322,13 @@ func (f *fake) Truncate(ctx context.Context, ts []queen.Truncation) []queen.Trun
 }
 
 // Sizes counts ten bytes per offset.
-func (f *fake) Sizes(_ context.Context, refs []queen.PartitionRef) ([]queen.SizeAnswer, error) {
+func (f *fake) Sizes(_ context.Context, refs []queentype.PartitionRef) ([]queentype.SizeAnswer, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fail != nil {
 		return nil, f.fail
 	}
-	out := make([]queen.SizeAnswer, len(refs))
+	out := make([]queentype.SizeAnswer, len(refs))
 	for i, r := range refs {
 		l, err := f.log(r)
 		out[i].Err = err
@@ -340,7 +340,7 @@ func (f *fake) Sizes(_ context.Context, refs []queen.PartitionRef) ([]queen.Size
 }
 
 // Producers reports one producer for each non-empty partition.
-func (f *fake) Producers(_ context.Context, ref queen.PartitionRef) ([]queen.ActiveProducer, error) {
+func (f *fake) Producers(_ context.Context, ref queentype.PartitionRef) ([]queentype.ActiveProducer, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fail != nil {
@@ -350,5 +350,5 @@ func (f *fake) Producers(_ context.Context, ref queen.PartitionRef) ([]queen.Act
 	if err != nil || l.end == 0 {
 		return nil, err
 	}
-	return []queen.ActiveProducer{{ProducerID: queen.ProducerID{ID: 7, Epoch: 3}, LastSequence: 11, LastWrite: time.UnixMilli(5)}}, nil
+	return []queentype.ActiveProducer{{ProducerID: queentype.ProducerID{ID: 7, Epoch: 3}, LastSequence: 11, LastWrite: time.UnixMilli(5)}}, nil
 }

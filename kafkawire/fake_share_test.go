@@ -5,36 +5,37 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // These methods make fakeTxns a ShareEngine that stores nothing, for the tests that cover every
 // request and those that need a fake clock. share_fetch_test.go uses the real engine.
 
-func (*fakeTxns) InitShareGroup(context.Context, string, []queen.QueueRef) error { return nil }
+func (*fakeTxns) InitShareGroup(context.Context, string, []queentype.QueueRef) error { return nil }
 
 func (*fakeTxns) IsShareGroup(context.Context, string) (bool, error) { return false, nil }
 
 func (*fakeTxns) ShareGroups(context.Context) ([]string, error) { return nil, nil }
 
-func (f *fakeTxns) ShareFetch(ctx context.Context, r queen.ShareFetchRequest) (queen.ShareFetchResult, error) {
+func (f *fakeTxns) ShareFetch(ctx context.Context, r queentype.ShareFetchRequest) (queentype.ShareFetchResult, error) {
 	_, err := f.AllQueues(ctx) // follows setFail
-	return queen.ShareFetchResult{AckErrs: make([]error, len(r.Acks)), Partitions: make([]queen.ShareFetched, len(r.Partitions))}, err
+	return queentype.ShareFetchResult{AckErrs: make([]error, len(r.Acks)), Partitions: make([]queentype.ShareFetched, len(r.Partitions))}, err
 }
 
-func (*fakeTxns) CloseShareSession(context.Context, queen.ShareConsumer, []queen.PartitionRef) error {
+func (*fakeTxns) CloseShareSession(context.Context, queentype.ShareConsumer, []queentype.PartitionRef) error {
 	return nil
 }
 
-func (*fakeTxns) ShareOffsets(_ context.Context, _ string, refs []queen.PartitionRef) ([]queen.ShareOffset, error) {
-	return make([]queen.ShareOffset, len(refs)), nil
+func (*fakeTxns) ShareOffsets(_ context.Context, _ string, refs []queentype.PartitionRef) ([]queentype.ShareOffset, error) {
+	return make([]queentype.ShareOffset, len(refs)), nil
 }
 
-func (*fakeTxns) AlterShareOffsets(_ context.Context, _ string, _ queen.Fence, offsets []queen.ShareOffset) ([]error, error) {
+func (*fakeTxns) AlterShareOffsets(_ context.Context, _ string, _ store.Fence, offsets []queentype.ShareOffset) ([]error, error) {
 	return make([]error, len(offsets)), nil
 }
 
-func (*fakeTxns) DeleteShareOffsets(_ context.Context, _ string, _ queen.Fence, topics []queen.QueueRef) ([]error, error) {
+func (*fakeTxns) DeleteShareOffsets(_ context.Context, _ string, _ store.Fence, topics []queentype.QueueRef) ([]error, error) {
 	return make([]error, len(topics)), nil
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // fake is an in-memory Engine. Its times, ids and cluster are fixed, so responses are
@@ -18,7 +18,7 @@ import (
 type fake struct {
 	Engine // nil: a test adds the other methods that it needs
 
-	cluster queen.Cluster
+	cluster queentype.Cluster
 
 	mu        sync.Mutex
 	groups    coordination
@@ -28,38 +28,38 @@ type fake struct {
 	lastID    int64
 	version   int64
 	producers int64
-	cursors   map[string]map[string]queen.Cursor // group, then queue id and partition number
-	fail      error                              // returned by every call while set
-	created   int                                // queues ever created
-	reads     int                                // calls of Read
-	held      []func()                           // appends waiting for release, while hold is set
+	cursors   map[string]map[string]queentype.Cursor // group, then queue id and partition number
+	fail      error                                  // returned by every call while set
+	created   int                                    // queues ever created
+	reads     int                                    // calls of Read
+	held      []func()                               // appends waiting for release, while hold is set
 	hold      bool
 	batches   [][]byte          // of the held appends, not copied
 	contexts  []context.Context // of the appends; recorded only if not nil
 }
 
 type fakeQueue struct {
-	queen.Queue
+	queentype.Queue
 	logs []*fakeLog
 }
 
 func newFake() *fake {
 	return &fake{
-		cluster: queen.Cluster{
+		cluster: queentype.Cluster{
 			ID: "AAAAAAAAAAAAAAAAAAAAAA", Self: 1, Epoch: 7,
-			Brokers: []queen.Broker{{ID: 1, Host: "queen.test", Port: 9092}},
+			Brokers: []queentype.Broker{{ID: 1, Host: "queen.test", Port: 9092}},
 		},
 		groups:  coordination{broker: 1, epoch: 1},
 		seen:    make(map[string]time.Time),
 		changed: make(chan struct{}),
 		queues:  make(map[string]*fakeQueue),
-		cursors: make(map[string]map[string]queen.Cursor),
+		cursors: make(map[string]map[string]queentype.Cursor),
 	}
 }
 
 // topic creates a topic.
-func (f *fake) topic(name string, partitions int) queen.Queue {
-	q, err := f.CreateQueue(context.Background(), queen.NewQueue{Name: name, Partitions: partitions, Options: queen.TopicOptions()})
+func (f *fake) topic(name string, partitions int) queentype.Queue {
+	q, err := f.CreateQueue(context.Background(), queentype.NewQueue{Name: name, Partitions: partitions, Options: queentype.TopicOptions()})
 	if err != nil {
 		panic(err)
 	}
@@ -72,10 +72,15 @@ func (f *fake) setFail(err error) {
 	f.fail = err
 }
 
-func (f *fake) Cluster() queen.Cluster {
+func (f *fake) Cluster() queentype.Cluster {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.cluster
+	c := f.cluster
+	if len(c.Brokers) > 0 && !slices.ContainsFunc(c.Brokers, func(b queentype.Broker) bool { return b.Slots > 0 }) {
+		c.Brokers = slices.Clone(c.Brokers)
+		c.Brokers[0].Slots = groupSlots // unless a test shares them out
+	}
+	return c
 }
 
 // setSelf changes this broker's id.
@@ -86,19 +91,19 @@ func (f *fake) setSelf(id int32) {
 }
 
 // setBrokers replaces the list of live brokers.
-func (f *fake) setBrokers(bs ...queen.Broker) {
+func (f *fake) setBrokers(bs ...queentype.Broker) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.cluster.Brokers = bs
 }
 
-func (f *fake) Queues(ctx context.Context, refs []queen.QueueRef) ([]queen.QueueAnswer, error) {
+func (f *fake) Queues(ctx context.Context, refs []queentype.QueueRef) ([]queentype.QueueAnswer, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fail != nil {
 		return nil, f.fail
 	}
-	as := make([]queen.QueueAnswer, len(refs))
+	as := make([]queentype.QueueAnswer, len(refs))
 	for i, r := range refs {
 		q, err := f.find(r)
 		as[i].Err = err
@@ -109,10 +114,10 @@ func (f *fake) Queues(ctx context.Context, refs []queen.QueueRef) ([]queen.Queue
 	return as, nil
 }
 
-func (f *fake) CurrentQueue(ctx context.Context, name string) (queen.Queue, error) {
-	found, err := f.Queues(ctx, []queen.QueueRef{{Name: name}})
+func (f *fake) CurrentQueue(ctx context.Context, name string) (queentype.Queue, error) {
+	found, err := f.Queues(ctx, []queentype.QueueRef{{Name: name}})
 	if err != nil {
-		return queen.Queue{}, err
+		return queentype.Queue{}, err
 	}
 	return found[0].Queue, found[0].Err
 }
@@ -123,27 +128,27 @@ func (f *fake) QueueExists(_ context.Context, name string) (bool, error) {
 	return f.queues[name] != nil, f.fail
 }
 
-func (f *fake) DeleteQueues(ctx context.Context, refs []queen.QueueRef) []queen.QueueAnswer {
-	results := make([]queen.QueueAnswer, len(refs))
+func (f *fake) DeleteQueues(ctx context.Context, refs []queentype.QueueRef) []queentype.QueueAnswer {
+	results := make([]queentype.QueueAnswer, len(refs))
 	for i, ref := range refs {
 		results[i].Queue, results[i].Err = f.DeleteQueue(ctx, ref)
 	}
 	return results
 }
 
-func (f *fake) find(r queen.QueueRef) (*fakeQueue, error) {
+func (f *fake) find(r queentype.QueueRef) (*fakeQueue, error) {
 	if r.Name != "" {
 		if q := f.queues[r.Name]; q != nil {
 			return q, nil
 		}
-		return nil, fmt.Errorf("%w: %q", queen.ErrUnknownQueue, r.Name)
+		return nil, fmt.Errorf("%w: %q", queentype.ErrUnknownQueue, r.Name)
 	}
 	for _, q := range f.queues {
 		if q.TopicID == r.TopicID {
 			return q, nil
 		}
 	}
-	return nil, queen.ErrUnknownQueueID
+	return nil, queentype.ErrUnknownQueueID
 }
 
 func (f *fake) CatalogVersion() int64 {
@@ -152,30 +157,30 @@ func (f *fake) CatalogVersion() int64 {
 	return f.version
 }
 
-func (f *fake) AllQueues(ctx context.Context) ([]queen.Queue, error) {
+func (f *fake) AllQueues(ctx context.Context) ([]queentype.Queue, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fail != nil {
 		return nil, f.fail
 	}
-	var all []queen.Queue
+	var all []queentype.Queue
 	for _, q := range f.queues {
 		all = append(all, q.Queue)
 	}
-	slices.SortFunc(all, func(a, b queen.Queue) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b queentype.Queue) int { return strings.Compare(a.Name, b.Name) })
 	return all, nil
 }
 
-func (f *fake) CreateQueue(ctx context.Context, n queen.NewQueue) (queen.Queue, error) {
+func (f *fake) CreateQueue(ctx context.Context, n queentype.NewQueue) (queentype.Queue, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fail != nil {
-		return queen.Queue{}, f.fail
+		return queentype.Queue{}, f.fail
 	}
 	if f.queues[n.Name] != nil {
-		return queen.Queue{}, fmt.Errorf("%w: %q", queen.ErrQueueExists, n.Name)
+		return queentype.Queue{}, fmt.Errorf("%w: %q", queentype.ErrQueueExists, n.Name)
 	}
-	q := &fakeQueue{Queue: queen.Queue{Name: n.Name, Partitions: n.Partitions, Fixed: true, Options: n.Options}}
+	q := &fakeQueue{Queue: queentype.Queue{Name: n.Name, Partitions: n.Partitions, Fixed: true, Options: n.Options}}
 	if err := n.Options.Validate(); err != nil || n.Validate {
 		return q.Queue, err
 	}
@@ -192,28 +197,28 @@ func (f *fake) CreateQueue(ctx context.Context, n queen.NewQueue) (queen.Queue, 
 }
 
 func (f *fake) Reconfigure(
-	_ context.Context, name string, _ queen.OptionsPatch, derive func(*queen.Queue) (queen.OptionsPatch, error),
-) (queen.Configured, error) {
+	_ context.Context, name string, _ queentype.OptionsPatch, derive func(*queentype.Queue) (queentype.OptionsPatch, error),
+) (queentype.Configured, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fail != nil {
-		return queen.Configured{}, f.fail
+		return queentype.Configured{}, f.fail
 	}
-	q, err := f.find(queen.QueueRef{Name: name})
+	q, err := f.find(queentype.QueueRef{Name: name})
 	if err != nil {
-		return queen.Configured{}, err
+		return queentype.Configured{}, err
 	}
 	p, err := derive(&q.Queue)
 	if err != nil {
-		return queen.Configured{}, err
+		return queentype.Configured{}, err
 	}
 	if !p.Existing || !p.Merge {
 		panic("the handler would create or reset a queue")
 	}
-	c := queen.Configured{Queue: q.Queue, Before: q.Options}
-	c.Queue.Options = p.Apply(q.Options, queen.DefaultOptions())
+	c := queentype.Configured{Queue: q.Queue, Before: q.Options}
+	c.Queue.Options = p.Apply(q.Options, queentype.DefaultOptions())
 	if err := c.Queue.Options.Validate(); err != nil {
-		return queen.Configured{}, err
+		return queentype.Configured{}, err
 	}
 	if !p.Validate {
 		q.Queue = c.Queue
@@ -221,33 +226,33 @@ func (f *fake) Reconfigure(
 	return c, nil
 }
 
-func (f *fake) DeleteQueue(ctx context.Context, ref queen.QueueRef) (queen.Queue, error) {
+func (f *fake) DeleteQueue(ctx context.Context, ref queentype.QueueRef) (queentype.Queue, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fail != nil {
-		return queen.Queue{}, f.fail
+		return queentype.Queue{}, f.fail
 	}
 	q, err := f.find(ref)
 	if err != nil {
-		return queen.Queue{}, err
+		return queentype.Queue{}, err
 	}
 	delete(f.queues, q.Name)
 	f.version++
 	return q.Queue, nil
 }
 
-func (f *fake) AddPartitions(ctx context.Context, name string, count int, validate bool) (queen.Queue, error) {
+func (f *fake) AddPartitions(ctx context.Context, name string, count int, validate bool) (queentype.Queue, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fail != nil {
-		return queen.Queue{}, f.fail
+		return queentype.Queue{}, f.fail
 	}
-	q, err := f.find(queen.QueueRef{Name: name})
+	q, err := f.find(queentype.QueueRef{Name: name})
 	if err != nil {
-		return queen.Queue{}, err
+		return queentype.Queue{}, err
 	}
 	if count <= q.Partitions {
-		return queen.Queue{}, queen.ErrInvalidPartitions
+		return queentype.Queue{}, queentype.ErrInvalidPartitions
 	}
 	f.version++
 	for !validate && q.Partitions < count {

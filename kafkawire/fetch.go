@@ -13,8 +13,8 @@ import (
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/fetchsession"
 	"queenmq/kafkawire/internal/frame"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // fetch handles Fetch (1) v4–18. v7 adds sessions and v13 topic ids. The long poll happens
@@ -112,7 +112,7 @@ const (
 )
 
 func failedPartition(code int16) fetchsession.Result {
-	return fetchsession.Result{Code: code, ReadAnswer: queen.ReadAnswer{LogStart: -1, HighWatermark: -1, LastStable: -1}}
+	return fetchsession.Result{Code: code, ReadAnswer: queentype.ReadAnswer{LogStart: -1, HighWatermark: -1, LastStable: -1}}
 }
 
 // readPlan returns a result for each of plan.Partitions, to which it adds those that change during the wait.
@@ -122,7 +122,7 @@ func (c *conn) readPlan(ctx context.Context, r *request, req *kmsg.FetchRequest,
 	for deadline := time.Now().Add(wait); ; {
 		results, err := c.readPartitions(ctx, r, req, plan, wait)
 		switch {
-		case errors.Is(err, queen.ErrReadAgain):
+		case errors.Is(err, queentype.ErrReadAgain):
 			wait = max(time.Until(deadline), time.Nanosecond) // 0 would read all partitions, and wait for slow objects
 		case errors.Is(err, errReadRevoked):
 			wait = 0
@@ -137,9 +137,9 @@ func (c *conn) readPartitions(ctx context.Context, r *request, req *kmsg.FetchRe
 	session := plan.Select(wait > 0 && req.MinBytes > 0)
 	parts := plan.Partitions
 	results := make([]fetchsession.Result, len(parts))
-	items := make([]queen.ReadItem, 0, len(parts))
+	items := make([]queentype.ReadItem, 0, len(parts))
 	at := make([]int, 0, len(parts))
-	denied := c.deniedTopics(ctx, r, access.Read, len(parts), func(i int) queen.QueueRef {
+	denied := c.deniedTopics(ctx, r, access.Read, len(parts), func(i int) queentype.QueueRef {
 		return queueRef(parts[i].Topic, parts[i].TopicID)
 	})
 	for i, p := range parts {
@@ -148,7 +148,7 @@ func (c *conn) readPartitions(ctx context.Context, r *request, req *kmsg.FetchRe
 			continue
 		}
 		at = append(at, i)
-		items = append(items, queen.ReadItem{
+		items = append(items, queentype.ReadItem{
 			Partition: partitionRef(p.Topic, p.TopicID, p.Number), Offset: p.Offset, MaxBytes: int(max(0, p.MaxBytes)),
 			CurrentEpoch: p.CurrentEpoch, LastFetchedEpoch: p.LastFetchedEpoch,
 		})
@@ -159,16 +159,16 @@ func (c *conn) readPartitions(ctx context.Context, r *request, req *kmsg.FetchRe
 	bytesMax := c.fetchBytesMax(r, req.MaxBytes)
 	ctx, stop := c.watchReads(ctx, r, items)
 	defer stop()
-	got, err := c.srv.engine.Read(ctx, queen.ReadRequest{
+	got, err := c.srv.engine.Read(ctx, queentype.ReadRequest{
 		Items: items, MaxWait: wait, ReadCommitted: req.IsolationLevel == readCommitted,
 		MinBytes: min(int(max(0, req.MinBytes)), bytesMax), MaxBytes: bytesMax, Session: session,
 	})
-	if errors.Is(err, queen.ErrReadAgain) {
+	if errors.Is(err, queentype.ErrReadAgain) {
 		return nil, err
 	}
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
-		if !errors.Is(err, queen.ErrClosing) {
+		if !errors.Is(err, queentype.ErrClosing) {
 			return nil, fmt.Errorf("fetch canceled: %w", err)
 		}
 	}
@@ -181,7 +181,7 @@ func (c *conn) readPartitions(ctx context.Context, r *request, req *kmsg.FetchRe
 			results[i] = failedPartition(fetchCode(c.logUnexpected(r, err)))
 			continue
 		}
-		if errors.Is(got[k].Err, queen.ErrObjectStore) && c.srv.degraded() {
+		if errors.Is(got[k].Err, queentype.ErrObjectStore) && c.srv.degraded() {
 			c.stop(got[k].Err) // behind a load balancer, only a new connection can reach another broker
 		}
 		results[i] = fetchsession.Result{ReadAnswer: got[k], Code: fetchCode(c.logUnexpected(r, got[k].Err))}
@@ -213,9 +213,9 @@ func (c *conn) parkFetch(r *request, n int64, waitMillis int32) int32 {
 var errReadRevoked = errors.New("the client may no longer read one of the topics")
 
 // watchReads returns a context that ends with errReadRevoked if an item is no longer allowed.
-func (c *conn) watchReads(ctx context.Context, r *request, items []queen.ReadItem) (context.Context, context.CancelFunc) {
+func (c *conn) watchReads(ctx context.Context, r *request, items []queentype.ReadItem) (context.Context, context.CancelFunc) {
 	return c.srv.cfg.Access.Watch(ctx, func(*access.Image) error {
-		if len(c.deniedTopics(ctx, r, access.Read, len(items), func(i int) queen.QueueRef { return items[i].Partition.Queue })) > 0 {
+		if len(c.deniedTopics(ctx, r, access.Read, len(items), func(i int) queentype.QueueRef { return items[i].Partition.Queue })) > 0 {
 			return errReadRevoked
 		}
 		return nil

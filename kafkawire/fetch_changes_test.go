@@ -12,6 +12,7 @@ import (
 	"queenmq/compat/testkit/inprocess"
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -23,7 +24,7 @@ type countedReads struct {
 	calls, items atomic.Int64
 }
 
-func (e *countedReads) Read(ctx context.Context, r queen.ReadRequest) ([]queen.ReadAnswer, error) {
+func (e *countedReads) Read(ctx context.Context, r queentype.ReadRequest) ([]queentype.ReadAnswer, error) {
 	e.items.Add(int64(len(r.Items)))
 	e.calls.Add(1)
 	return e.Engine.Read(ctx, r)
@@ -38,7 +39,7 @@ func openCounted(t *testing.T, cfg queen.Config) (*countedReads, *testServer) {
 }
 
 func (e *countedReads) create() {
-	q, err := e.CreateQueue(e.t.Context(), queen.NewQueue{Name: "t", Partitions: 10, Options: queen.TopicOptions()})
+	q, err := e.CreateQueue(e.t.Context(), queentype.NewQueue{Name: "t", Partitions: 10, Options: queentype.TopicOptions()})
 	if err != nil {
 		e.t.Error(err)
 	}
@@ -46,13 +47,13 @@ func (e *countedReads) create() {
 }
 
 func (e *countedReads) delete() {
-	if _, err := e.DeleteQueue(e.t.Context(), queen.QueueRef{Name: "t"}); err != nil {
+	if _, err := e.DeleteQueue(e.t.Context(), queentype.QueueRef{Name: "t"}); err != nil {
 		e.t.Error(err)
 	}
 }
 
 func (e *countedReads) write(partition int32, value any) {
-	if got := e.Push(e.t.Context(), []queen.Message{{Queue: "t", Partition: fmt.Sprint(partition), Value: fmt.Append(nil, value)}})[0]; got.Err != nil {
+	if got := e.Push(e.t.Context(), []queentype.Message{{Queue: "t", Partition: fmt.Sprint(partition), Value: fmt.Append(nil, value)}})[0]; got.Err != nil {
 		e.t.Error(got.Err)
 	}
 }
@@ -125,7 +126,7 @@ func TestReadingOnlyChangesGivesTheResponsesOfReadingAll(t *testing.T) {
 					e.write(n, step)
 					ends[n]++
 				case kind == 3:
-					if err := e.Truncate(t.Context(), []queen.Truncation{{Partition: partitionRef("t", [16]byte{}, n), Before: ends[n]}})[0].Err; err != nil {
+					if err := e.Truncate(t.Context(), []queentype.Truncation{{Partition: partitionRef("t", [16]byte{}, n), Before: ends[n]}})[0].Err; err != nil {
 						t.Fatal(err)
 					}
 				case kind == 4 && n > 0:

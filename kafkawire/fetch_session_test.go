@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // sessionClient fetches through a session from the partitions of one topic.
@@ -161,7 +161,7 @@ func TestSessionOfRecreatedTopicForgetsIt(t *testing.T) {
 	if got := s.fetch(t, 13, "t", map[int32]int64{0: 0}); got != "0: 0[]" {
 		t.Fatal(got)
 	}
-	if _, err := d.fake.DeleteQueue(t.Context(), queen.QueueRef{Name: "t"}); err != nil {
+	if _, err := d.fake.DeleteQueue(t.Context(), queentype.QueueRef{Name: "t"}); err != nil {
 		t.Fatal(err)
 	}
 	d.fake.topic("t", 1)

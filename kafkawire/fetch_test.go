@@ -14,14 +14,15 @@ import (
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/fetchsession"
 	"queenmq/kafkawire/internal/frame"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // put appends single-record batches directly to the engine.
 func (d *testServer) put(topic string, number int32, values ...string) {
 	for _, v := range values {
-		res, err := d.fake.Append(d.t.Context(), []queen.AppendItem{{
-			Partition: queen.PartitionRef{Queue: queen.QueueRef{Name: topic}, Number: number},
+		res, err := d.fake.Append(d.t.Context(), []queentype.AppendItem{{
+			Partition: queentype.PartitionRef{Queue: queentype.QueueRef{Name: topic}, Number: number},
 			Batch:     batch(nil, record{value: v}),
 		}})[0].Result(d.t.Context())
 		if err != nil {
@@ -100,10 +101,10 @@ func TestFetchResponseMatchesKmsg(t *testing.T) {
 			}
 		}
 		results := []fetchsession.Result{
-			{ReadAnswer: queen.ReadAnswer{HighWatermark: 10, LastStable: 9, LogStart: 1, Batches: [][]byte{[]byte("small"), big, []byte("s"), big, big}}},
-			{ReadAnswer: queen.ReadAnswer{HighWatermark: 5, LastStable: 5, Aborted: []queen.AbortedTxn{{ProducerID: 7, FirstOffset: 1}, {ProducerID: 8, FirstOffset: 3}}}},
-			{Code: 1, ReadAnswer: queen.ReadAnswer{HighWatermark: -1, LastStable: -1, LogStart: -1, Diverging: &queen.EpochEnd{Epoch: 3, EndOffset: 4}}},
-			{ReadAnswer: queen.ReadAnswer{HighWatermark: 6, Batches: [][]byte{big}}},
+			{ReadAnswer: queentype.ReadAnswer{HighWatermark: 10, LastStable: 9, LogStart: 1, Batches: [][]byte{[]byte("small"), big, []byte("s"), big, big}}},
+			{ReadAnswer: queentype.ReadAnswer{HighWatermark: 5, LastStable: 5, Aborted: []store.AbortedTxn{{ProducerID: 7, FirstOffset: 1}, {ProducerID: 8, FirstOffset: 3}}}},
+			{Code: 1, ReadAnswer: queentype.ReadAnswer{HighWatermark: -1, LastStable: -1, LogStart: -1, Diverging: &queentype.EpochEnd{Epoch: 3, EndOffset: 4}}},
+			{ReadAnswer: queentype.ReadAnswer{HighWatermark: 6, Batches: [][]byte{big}}},
 		}
 		f := (&fetchResponse{FetchResponse: resp, results: results}).fill(parts, []bool{true, true, true, false})
 		w := frame.Writer{Buf: make([]byte, 0, 16)} // small: it must survive growing
@@ -270,9 +271,9 @@ func TestFetchErrorsReturnImmediately(t *testing.T) {
 		if got := ask[*kmsg.FetchResponse](c, mixed); got.Topics[0].Partitions[0].ErrorCode != 0 || got.Topics[1].Partitions[0].ErrorCode != 3 {
 			t.Errorf("mixed: %+v", got.Topics)
 		}
-		d.fake.setFail(queen.ErrUnavailable)
+		d.fake.setFail(queentype.ErrUnavailable)
 		f("no database", 12, 6, func(*kmsg.FetchRequestTopic) {})
-		for _, err := range []error{queen.ErrTimedOut, queen.ErrOverloaded, errors.New("an unmapped error")} {
+		for _, err := range []error{queentype.ErrTimedOut, queentype.ErrOverloaded, errors.New("an unmapped error")} {
 			d.fake.setFail(err)
 			f(err.Error(), 12, 6, func(*kmsg.FetchRequestTopic) {})
 		}

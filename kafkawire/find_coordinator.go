@@ -12,8 +12,8 @@ import (
 	"queenmq/kafkawire/internal/peerwatch"
 	"queenmq/kafkawire/internal/placement"
 	"queenmq/kafkawire/internal/wait"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // Coordinator key types.
@@ -78,7 +78,7 @@ const (
 // awaitHandover returns a group's coordinator. It waits for the group to have one, and for the
 // successor of one that has died. A classic franz-go consumer gives up its partitions if it asks a
 // stopped broker and then gets any error from the next, so each further lookup is a risk.
-func (s *Server) awaitHandover(ctx context.Context, group string, began time.Time) queen.Coordination {
+func (s *Server) awaitHandover(ctx context.Context, group string, began time.Time) queentype.Coordination {
 	limit := handoverWaitMax
 	for {
 		at := s.engine.Coordinator(group)
@@ -97,7 +97,7 @@ func (s *Server) awaitHandover(ctx context.Context, group string, began time.Tim
 }
 
 // setCoordinator fills in the coordinator's address, or an error if it has none.
-func (c *conn) setCoordinator(at queen.Coordination, a *kmsg.FindCoordinatorResponseCoordinator) {
+func (c *conn) setCoordinator(at queentype.Coordination, a *kmsg.FindCoordinatorResponseCoordinator) {
 	switch {
 	case at.InDoubt:
 		// Name the last known coordinator. A KafkaJS consumer stops for good if every broker returns an error.
@@ -110,7 +110,7 @@ func (c *conn) setCoordinator(at queen.Coordination, a *kmsg.FindCoordinatorResp
 		return
 	}
 	b := c.contactFor(at.Broker)
-	listed := slices.DeleteFunc(c.cluster().Brokers, func(other queen.Broker) bool { return !placement.SameAddress(b, other) })
+	listed := slices.DeleteFunc(c.cluster().Brokers, func(other queentype.Broker) bool { return !placement.SameAddress(b, other) })
 	if len(listed) == 1 {
 		b = listed[0]
 	}

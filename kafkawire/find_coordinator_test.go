@@ -32,8 +32,8 @@ func TestFindCoordinator(t *testing.T) {
 				t.Errorf("v%d: %+v", version, r)
 			}
 		}
-		c.want("of a transaction", find(6, 1, "x").Coordinators[0].ErrorCode, errcode.TransactionalIDAuth)
-		c.want("of a transaction, before v4", find(2, 1, "x").ErrorCode, errcode.TransactionalIDAuth)
+		c.want("of a transaction", find(6, 1, "x").Coordinators[0].ErrorCode, errcode.None)
+		c.want("of a transaction, before v4", find(2, 1, "x").ErrorCode, errcode.None)
 		c.want("of a share", find(6, 2, "g:t:0").Coordinators[0].ErrorCode, errcode.InvalidRequest)
 		d.fake.setCoordinator(0)
 		none := find(6, 0, "g").Coordinators[0]

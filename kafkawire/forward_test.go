@@ -15,14 +15,14 @@ import (
 
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // openSharedAddress opens two brokers behind one advertised address; the second one
 // coordinates all groups.
 func openSharedAddress(t *testing.T, change ...func(*Config)) (front, owner *testServer) {
 	t.Helper()
-	both := []queen.Broker{
+	both := []queentype.Broker{
 		{ID: 1, Host: "front.test", Port: 9092, PeerAddr: "one"}, {ID: 2, Host: "front.test", Port: 9092, PeerAddr: "two"},
 	}
 	owner = open(t, append(change, func(c *Config) {
@@ -149,7 +149,7 @@ func TestListGroupsDoesNotWaitForADeadBroker(t *testing.T) {
 		list := at(kmsg.NewPtrListGroupsRequest(), 5)
 		corr := c.send(list)
 		<-hello
-		front.fake.setBrokers(queen.Broker{ID: 1, Host: "front.test", Port: 9092, PeerAddr: "one"})
+		front.fake.setBrokers(queentype.Broker{ID: 1, Host: "front.test", Port: 9092, PeerAddr: "one"})
 		c.want("ListGroups", c.receive(list, corr).(*kmsg.ListGroupsResponse).ErrorCode, errcode.CoordinatorNotAvailable)
 	})
 }
@@ -205,10 +205,10 @@ func TestFailedForwardingReturnsNotCoordinator(t *testing.T) {
 		owner.fake.setCoordinator(1) // each broker now takes the other for the coordinator
 		refused("while they disagree")
 		owner.fake.setCoordinator(2)
-		front.fake.setBrokers(queen.Broker{ID: 1, Host: "one.test", Port: 9092, PeerAddr: "one"}, queen.Broker{ID: 2, Host: "two.test", Port: 9092, PeerAddr: "two"})
+		front.fake.setBrokers(queentype.Broker{ID: 1, Host: "one.test", Port: 9092, PeerAddr: "one"}, queentype.Broker{ID: 2, Host: "two.test", Port: 9092, PeerAddr: "two"})
 		refused("with addresses of their own")
 		front.fake.setBrokers(
-			queen.Broker{ID: 1, Host: "front.test", Port: 9092, PeerAddr: "one"}, queen.Broker{ID: 2, Host: "front.test", Port: 9092, PeerAddr: "nobody"})
+			queentype.Broker{ID: 1, Host: "front.test", Port: 9092, PeerAddr: "one"}, queentype.Broker{ID: 2, Host: "front.test", Port: 9092, PeerAddr: "nobody"})
 		refused("while the coordinator cannot be reached")
 		list := ask[*kmsg.ListGroupsResponse](c, at(kmsg.NewPtrListGroupsRequest(), 5))
 		c.want("ListGroups", list.ErrorCode, errcode.CoordinatorNotAvailable)

@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/topicconfig"
-	"queenmq/queen"
+	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // describeGroupBounds returns the broker configs that bound group configs.
@@ -18,7 +19,7 @@ func (s *Server) describeGroupBounds(ctx context.Context) (entries []topicconfig
 		return nil, err
 	}
 	defaults := s.cfg.Groups.sessionBoundDefaults()
-	for _, k := range queen.GroupConfigBoundKeys() {
+	for _, k := range admin.GroupConfigBoundKeys() {
 		c := topicconfig.Config{Type: kmsg.ConfigTypeInt, Default: cmp.Or(defaults[k.Name], k.Default), Doc: k.Doc}
 		value, isSet := set[k.Name]
 		entries = append(entries, c.DescribeClusterWide(k.Name, value, isSet))
@@ -29,11 +30,11 @@ func (s *Server) describeGroupBounds(ctx context.Context) (entries []topicconfig
 // alterBrokerConfigs changes topic defaults and the bounds of group configs. They are stored in
 // two calls, so it validates the second before it makes the first.
 func (c *conn) alterBrokerConfigs(ctx context.Context, u configUpdate) error {
-	keys := queen.GroupConfigBoundKeys()
+	keys := admin.GroupConfigBoundKeys()
 	bounds, defaults := u, u
 	bounds.changes, defaults.changes = nil, nil
 	for _, change := range u.changes {
-		if slices.ContainsFunc(keys, func(k queen.GroupConfigKey) bool { return k.Name == change.Name }) {
+		if slices.ContainsFunc(keys, func(k queentype.GroupConfigKey) bool { return k.Name == change.Name }) {
 			bounds.changes = append(bounds.changes, change)
 		} else {
 			defaults.changes = append(defaults.changes, change)

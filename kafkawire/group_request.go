@@ -5,13 +5,14 @@ import (
 
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // checkCoordinator is checkCoordinatorAllowEmpty for the requests in which Kafka rejects the
 // empty group id: all but OffsetCommit, OffsetFetch, DescribeGroups and DeleteGroups.
-func (c *conn) checkCoordinator(r *request, op access.Operation, group string) (fence queen.Fence, code int16) {
+func (c *conn) checkCoordinator(r *request, op access.Operation, group string) (fence store.Fence, code int16) {
 	if group == "" {
 		return fence, errcode.InvalidGroupID
 	}
@@ -21,7 +22,7 @@ func (c *conn) checkCoordinator(r *request, op access.Operation, group string) (
 // checkCoordinatorAllowEmpty checks that the client may perform op on the group and that
 // this broker coordinates it, and waits until the group is loaded. It returns the fence for the
 // group's writes. If the group moves to another broker first, the write is rejected.
-func (c *conn) checkCoordinatorAllowEmpty(r *request, op access.Operation, group string) (fence queen.Fence, code int16) {
+func (c *conn) checkCoordinatorAllowEmpty(r *request, op access.Operation, group string) (fence store.Fence, code int16) {
 	if !coordinator.ValidGroupID(group) {
 		return fence, errcode.InvalidGroupID
 	}
@@ -46,7 +47,7 @@ func (c *conn) releaseFrame(r *request) {
 // interruptedCode maps a wait ended by shutdown or a revoked ACL to its code. It passes on
 // any other error, which closes the connection.
 func interruptedCode(err error) (int16, error) {
-	if errors.Is(err, queen.ErrClosing) || errors.Is(err, errGroupDenied) {
+	if errors.Is(err, queentype.ErrClosing) || errors.Is(err, errGroupDenied) {
 		return coordinatorCode(err), nil
 	}
 	return errcode.None, err

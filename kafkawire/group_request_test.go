@@ -13,7 +13,7 @@ import (
 
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // wantEmptyGroups checks that the coordinator holds only this many retained empty groups.
@@ -40,7 +40,7 @@ func (d *testServer) wantGroups(groups int) {
 
 // twoBrokers makes this broker one of two, the first, which coordinates all groups.
 func (d *testServer) twoBrokers() {
-	d.fake.setBrokers(queen.Broker{ID: 1, Host: "one.test", Port: 9092}, queen.Broker{ID: 2, Host: "two.test", Port: 9093})
+	d.fake.setBrokers(queentype.Broker{ID: 1, Host: "one.test", Port: 9092}, queentype.Broker{ID: 2, Host: "two.test", Port: 9093})
 }
 
 func TestOnlyTheCoordinatorServesAGroup(t *testing.T) {
@@ -149,7 +149,7 @@ func TestFindCoordinatorWaitsForAHandover(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		stale := &staleEngine{}
-		stale.at.Store(&queen.Coordination{})
+		stale.at.Store(&queentype.Coordination{})
 		d := open(t, func(c *Config) { stale.fake, c.Engine = c.Engine.(*fake), stale })
 		c, find := d.dial(), &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}
 		c.want("without a successor", ask[*kmsg.FindCoordinatorResponse](c, find).ErrorCode, errcode.CoordinatorNotAvailable)
@@ -161,10 +161,10 @@ func TestFindCoordinatorWaitsForAHandover(t *testing.T) {
 // staleEngine reports an outdated coordinator.
 type staleEngine struct {
 	*fake
-	at atomic.Pointer[queen.Coordination]
+	at atomic.Pointer[queentype.Coordination]
 }
 
-func (s *staleEngine) Coordinator(group string) queen.Coordination { return *s.at.Load() }
+func (s *staleEngine) Coordinator(group string) queentype.Coordination { return *s.at.Load() }
 
 // A slot that is lost and regained has a new epoch, without the old members.
 func TestNewSlotEpochUnloadsTheGroup(t *testing.T) {

@@ -11,14 +11,14 @@ import (
 
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/topicconfig"
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // groupSettings returns a group's settings, with this server's defaults for the timeouts of
 // members.
-func (s *Server) groupSettings(ctx context.Context, group string) (queen.GroupSettings, error) {
+func (s *Server) groupSettings(ctx context.Context, group string) (queentype.GroupSettings, error) {
 	settings, err := s.engine.GroupSettings(ctx, group)
 	s.completeTimeouts(&settings.ConsumerSession, &settings.ConsumerHeartbeat)
 	s.completeTimeouts(&settings.ShareSession, &settings.ShareHeartbeat)
@@ -41,7 +41,7 @@ func (s *Server) GroupTimeouts() (session, heartbeat time.Duration) {
 func adminGroupName(id string) (string, error) {
 	name, err := admin.GroupName(id)
 	if err != nil {
-		return "", fmt.Errorf("%w: the group id must be 1 to %d bytes of UTF-8", queen.ErrInvalidRequest, coordinator.IDLengthMax)
+		return "", fmt.Errorf("%w: the group id must be 1 to %d bytes of UTF-8", queentype.ErrInvalidRequest, coordinator.IDLengthMax)
 	}
 	return name, nil
 }
@@ -90,18 +90,18 @@ func alterGroupConfigs(ctx context.Context, caller admin.Caller, id string, u co
 		return err
 	}
 	err = caller.AlterGroupConfigs(ctx, group, change)
-	if errors.Is(err, queen.ErrGroupType) { // its usual code would claim that the group does not exist
-		return fmt.Errorf("%w: %s", queen.ErrInvalidConfig, err.Error())
+	if errors.Is(err, queentype.ErrGroupType) { // its usual code would claim that the group does not exist
+		return fmt.Errorf("%w: %s", queentype.ErrInvalidConfig, err.Error())
 	}
 	return denial(access.KindGroup, err)
 }
 
 // groupConfigChange converts an update of group configs or of their bounds.
-func groupConfigChange(u configUpdate) (queen.GroupConfigChange, error) {
+func groupConfigChange(u configUpdate) (queentype.GroupConfigChange, error) {
 	if err := topicconfig.CheckChanges(u.changes); err != nil {
-		return queen.GroupConfigChange{}, err
+		return queentype.GroupConfigChange{}, err
 	}
-	change := queen.GroupConfigChange{Set: map[string]string{}, Replace: u.replace, ValidateOnly: u.validateOnly}
+	change := queentype.GroupConfigChange{Set: map[string]string{}, Replace: u.replace, ValidateOnly: u.validateOnly}
 	for _, c := range u.changes {
 		switch c.Op {
 		case kmsg.IncrementalAlterConfigOpSet:
@@ -109,9 +109,9 @@ func groupConfigChange(u configUpdate) (queen.GroupConfigChange, error) {
 		case kmsg.IncrementalAlterConfigOpDelete:
 			change.Delete = append(change.Delete, c.Name)
 		case kmsg.IncrementalAlterConfigOpAppend, kmsg.IncrementalAlterConfigOpSubtract:
-			return change, fmt.Errorf("%w: cannot %s to %.100s, because it is not a list", queen.ErrInvalidConfig, c.Op, c.Name)
+			return change, fmt.Errorf("%w: cannot %s to %.100s, because it is not a list", queentype.ErrInvalidConfig, c.Op, c.Name)
 		default:
-			return change, fmt.Errorf("%w: unknown operation %d for %.100s", queen.ErrInvalidRequest, c.Op, c.Name)
+			return change, fmt.Errorf("%w: unknown operation %d for %.100s", queentype.ErrInvalidRequest, c.Op, c.Name)
 		}
 	}
 	return change, nil

@@ -11,17 +11,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // fixedSettings is an engine whose groups have fixed settings.
 type fixedSettings struct {
 	Engine
-	byGroup map[string]queen.GroupSettings
+	byGroup map[string]queentype.GroupSettings
 }
 
-func (e fixedSettings) GroupSettings(_ context.Context, group string) (queen.GroupSettings, error) {
+func (e fixedSettings) GroupSettings(_ context.Context, group string) (queentype.GroupSettings, error) {
 	return e.byGroup[group], nil
 }
 
@@ -30,7 +31,7 @@ func TestGroupSettingsReplaceTheServersTimeouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := open(t, func(c *Config) {
 			c.Groups.ConsumerSession = 12 * time.Second
-			c.Engine = fixedSettings{Engine: c.Engine, byGroup: map[string]queen.GroupSettings{
+			c.Engine = fixedSettings{Engine: c.Engine, byGroup: map[string]queentype.GroupSettings{
 				"patient":     {ConsumerSession: time.Minute, ConsumerHeartbeat: 15 * time.Second},
 				"conflicting": {ConsumerHeartbeat: 15 * time.Second},
 			}}
@@ -135,7 +136,7 @@ func TestListConfigResourcesFiltersByType(t *testing.T) {
 func groupConfigTable() string {
 	var b strings.Builder
 	b.WriteString("| Group config | Default | Values | Effect |\n|---|---|---|---|\n")
-	for _, k := range queen.GroupConfigKeys() {
+	for _, k := range admin.GroupConfigKeys() {
 		fmt.Fprintf(&b, "| `%s` | `%s` | %s | %s |\n", k.Name, k.Default, k.Values, k.Doc)
 	}
 	return b.String()
@@ -145,7 +146,7 @@ func groupConfigTable() string {
 func groupBoundTable() string {
 	var b strings.Builder
 	b.WriteString("| Broker config | Default | Values |\n|---|---|---|\n")
-	for _, k := range queen.GroupConfigBoundKeys() {
+	for _, k := range admin.GroupConfigBoundKeys() {
 		fmt.Fprintf(&b, "| `%s` | `%s` | %s |\n", k.Name, k.Default, k.Values)
 	}
 	return b.String()

@@ -5,16 +5,17 @@ import (
 	"fmt"
 
 	"queenmq/kafkawire/internal/coordinator"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 func errWrongGroupType(group, kind string) error {
-	return fmt.Errorf("%w: %q is a %s group; choose another group id", queen.ErrGroupType, group, kind)
+	return fmt.Errorf("%w: %q is a %s group; choose another group id", queentype.ErrGroupType, group, kind)
 }
 
 // checkNotShareGroup returns queen.ErrGroupType if a consumer tries to join a share group. It
 // needs a query only for the first member of a group.
-func (s *Server) checkNotShareGroup(ctx context.Context, group string, fence queen.Fence) error {
+func (s *Server) checkNotShareGroup(ctx context.Context, group string, fence store.Fence) error {
 	if s.groups.ViewShare(group, fence, nil) == coordinator.WrongProtocol {
 		return nil
 	}
@@ -28,10 +29,10 @@ func (s *Server) checkNotShareGroup(ctx context.Context, group string, fence que
 }
 
 // checkShareGroupEmpty returns an error if the group has members or is a consumer group.
-func (s *Server) checkShareGroupEmpty(group string, fence queen.Fence) error {
+func (s *Server) checkShareGroupEmpty(group string, fence store.Fence) error {
 	switch s.groups.ViewShare(group, fence, nil) {
 	case coordinator.Found:
-		return fmt.Errorf("%w: %q has members; stop them first", queen.ErrGroupNotEmpty, group)
+		return fmt.Errorf("%w: %q has members; stop them first", queentype.ErrGroupNotEmpty, group)
 	case coordinator.WrongProtocol:
 		return errWrongGroupType(group, "consumer")
 	default:

@@ -7,7 +7,7 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/placement"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // reset ends a connection of a broker that was cut off. To its clients, such a broker is as good as dead, which
@@ -43,5 +43,5 @@ func (s *Server) inOutage(code int16, group string) bool {
 // degraded reports whether another broker would serve clients better than this one.
 func (s *Server) degraded() bool {
 	cl := s.engine.Cluster()
-	return !slices.ContainsFunc(placement.Fit(placement.Brokers(cl)), func(b queen.Broker) bool { return b.ID == cl.Self })
+	return !slices.ContainsFunc(placement.Fit(placement.Brokers(cl)), func(b queentype.Broker) bool { return b.ID == cl.Self })
 }

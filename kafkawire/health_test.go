@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // leaders returns the brokers of a Metadata response, and those that lead a partition of topic t.
@@ -36,9 +36,9 @@ func TestBrokersWithOneAddressAppearAsOneWithAStableID(t *testing.T) {
 	java := d.dial()
 	ask[*kmsg.ApiVersionsResponse](java, &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "apache-kafka-java", ClientSoftwareVersion: "1"})
 	for _, ids := range [][]int32{{1, 2, 3}, {2, 3}, {3}} {
-		var brokers []queen.Broker
+		var brokers []queentype.Broker
 		for _, n := range ids {
-			brokers = append(brokers, queen.Broker{ID: n, Host: "shared.test", Port: 9092})
+			brokers = append(brokers, queentype.Broker{ID: n, Host: "shared.test", Port: 9092})
 		}
 		d.fake.setBrokers(brokers...)
 		d.fake.setCoordinator(slices.Max(ids))
@@ -55,12 +55,12 @@ func TestBrokersWithOneAddressAppearAsOneWithAStableID(t *testing.T) {
 		}
 	}
 	const id = 100_000_000 + 0xa14d384a%900_000_000 // with the CRC-32 of "shared.test:9092"
-	d.fake.setBrokers(queen.Broker{ID: 1, Host: "a", Port: 1}, queen.Broker{ID: 2, Host: "shared.test", Port: 9092}, queen.Broker{ID: 3, Host: "shared.test", Port: 9092})
+	d.fake.setBrokers(queentype.Broker{ID: 1, Host: "a", Port: 1}, queentype.Broker{ID: 2, Host: "shared.test", Port: 9092}, queentype.Broker{ID: 3, Host: "shared.test", Port: 9092})
 	if listed, _ := c.leaders(12); !slices.Equal(listed, []int32{1, id}) {
 		t.Errorf("beside another address, %v are listed", listed)
 	}
 	// A predecessor at the same place does not make an address shared.
-	d.fake.setBrokers(queen.Broker{ID: 1, Host: "a", Port: 1}, queen.Broker{ID: 2, Host: "b", Port: 1, PeerAddr: "b"}, queen.Broker{ID: 3, Host: "b", Port: 1, PeerAddr: "b"})
+	d.fake.setBrokers(queentype.Broker{ID: 1, Host: "a", Port: 1}, queentype.Broker{ID: 2, Host: "b", Port: 1, PeerAddr: "b"}, queentype.Broker{ID: 3, Host: "b", Port: 1, PeerAddr: "b"})
 	if listed, _ := c.leaders(12); !slices.Equal(listed, []int32{1, 2}) {
 		t.Errorf("with a restarted broker, %v are listed", listed)
 	}
@@ -76,7 +76,7 @@ func TestLeadersAreFitAndKafkaJSSeesOnlyOne(t *testing.T) {
 		version int16
 		want    []int32
 	}{{"serving", 12, []int32{1, 2, 3}}, {"degraded", 12, []int32{2, 3}}, {"serving", 6, []int32{1}}, {"degraded", 6, []int32{2}}} {
-		d.fake.setBrokers(queen.Broker{ID: 1, Host: "a", Port: 1, State: step.state}, queen.Broker{ID: 2, Host: "b", Port: 1}, queen.Broker{ID: 3, Host: "c", Port: 1})
+		d.fake.setBrokers(queentype.Broker{ID: 1, Host: "a", Port: 1, State: step.state}, queentype.Broker{ID: 2, Host: "b", Port: 1}, queentype.Broker{ID: 3, Host: "c", Port: 1})
 		if listed, leading := c.leaders(step.version); len(listed) != 3 || !slices.Equal(leading, step.want) {
 			t.Errorf("%+v: %v are listed, and %v lead", step, listed, leading)
 		}
@@ -95,7 +95,7 @@ func TestListGroupsFailsWhileAGroupHasNoCoordinator(t *testing.T) {
 
 type outageEngine struct{ *fake }
 
-func (e outageEngine) Coordinator(group string) queen.Coordination {
+func (e outageEngine) Coordinator(group string) queentype.Coordination {
 	at := e.fake.Coordinator(group)
 	at.Outage = at.InDoubt
 	return at
@@ -119,12 +119,12 @@ func TestHeartbeatsSucceedWhileAllBrokersLackTheDatabase(t *testing.T) {
 // unknownProducers refuses the batches that must start at sequence 0.
 type unknownProducers struct{ *fake }
 
-func (unknownProducers) Append(_ context.Context, items []queen.AppendItem) []*queen.Pending {
+func (unknownProducers) Append(_ context.Context, items []queentype.AppendItem) []*queentype.Pending {
 	var err error
 	if items[0].StartsAtZero {
-		err = queen.ErrOutOfOrderSequence
+		err = queentype.ErrOutOfOrderSequence
 	}
-	return []*queen.Pending{queen.CompletedPending(queen.Appended{}, err)}
+	return []*queentype.Pending{queentype.CompletedPending(queentype.Appended{}, err)}
 }
 
 func TestOnlyProducersThatCanStartAgainMustStartAtZero(t *testing.T) {
@@ -148,8 +148,8 @@ func TestAProduceThatKafkaJSLeftEmptyGetsNoSuccess(t *testing.T) {
 // lostCoordinator is a stopping broker whose heartbeat has expired.
 type lostCoordinator struct{ *fake }
 
-func (lostCoordinator) Coordinator(string) queen.Coordination {
-	return queen.Coordination{InDoubt: true, Broker: queen.Broker{ID: -1, Port: -1}}
+func (lostCoordinator) Coordinator(string) queentype.Coordination {
+	return queentype.Coordination{InDoubt: true, Broker: queentype.Broker{ID: -1, Port: -1}}
 }
 
 func TestFindCoordinatorNamesARealBrokerWhileInDoubt(t *testing.T) {

@@ -6,15 +6,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/store"
 )
 
 // heartbeat handles Heartbeat (12) v0–4.
 func (c *conn) heartbeat(_ context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.HeartbeatRequest)
 	resp := req.ResponseKind().(*kmsg.HeartbeatResponse)
-	var fence queen.Fence
+	var fence store.Fence
 	fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.Group)
 	if resp.ErrorCode == errcode.None {
 		resp.ErrorCode = c.srv.groups.Heartbeat(req.Group, fence, req.MemberID, text(req.InstanceID), req.Generation)

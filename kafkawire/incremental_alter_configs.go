@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/topicconfig"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // incrementalAlterConfigs handles IncrementalAlterConfigs (44) v0–1 for topics, groups and
@@ -42,11 +42,11 @@ type configUpdate struct {
 func (c *conn) alterResource(ctx context.Context, r *request, res configResource, u configUpdate) error {
 	switch {
 	case u.duplicate:
-		return fmt.Errorf("%w: each resource must appear at most once", queen.ErrInvalidRequest)
+		return fmt.Errorf("%w: each resource must appear at most once", queentype.ErrInvalidRequest)
 	case res.kind == kmsg.ConfigResourceTypeGroupConfig:
 		return alterGroupConfigs(ctx, c.caller(ctx, r), res.name, u)
 	case res.kind == kmsg.ConfigResourceTypeTopic && res.name == "":
-		return fmt.Errorf("%w: default topic resources are not allowed", queen.ErrInvalidRequest)
+		return fmt.Errorf("%w: default topic resources are not allowed", queentype.ErrInvalidRequest)
 	}
 	if err := c.checkConfigResource(r, access.AlterConfigs, res); err != nil {
 		return err
@@ -57,7 +57,7 @@ func (c *conn) alterResource(ctx context.Context, r *request, res configResource
 		u.replace = u.replace && res.name == ""
 		return c.alterBrokerConfigs(ctx, u)
 	}
-	_, err := c.caller(ctx, r).Reconfigure(ctx, res.name, func(q *queen.Queue) (queen.OptionsPatch, error) {
+	_, err := c.caller(ctx, r).Reconfigure(ctx, res.name, func(q *queentype.Queue) (queentype.OptionsPatch, error) {
 		patch, err := topicconfig.Alter(q, u.changes, u.replace)
 		patch.Validate = u.validateOnly
 		return patch, err

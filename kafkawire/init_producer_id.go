@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // initProducerID handles InitProducerId (22) v0–5. An idempotent producer gets a new id on
@@ -55,9 +55,9 @@ func (c *conn) initProducerID(ctx context.Context, r *request) (kmsg.Response, e
 	return resp, nil
 }
 
-func (c *conn) initTxnProducer(ctx context.Context, r *request, req *kmsg.InitProducerIDRequest) (queen.ProducerID, error) {
+func (c *conn) initTxnProducer(ctx context.Context, r *request, req *kmsg.InitProducerIDRequest) (queentype.ProducerID, error) {
 	if err := r.require(access.Write, access.TransactionalID(*req.TransactionalID)); err != nil {
-		return queen.ProducerID{}, err
+		return queentype.ProducerID{}, err
 	}
 	ctx, cancel := withRequestTimeout(ctx, 0)
 	defer cancel()

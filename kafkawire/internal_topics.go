@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // offsetsTopic is the topic in which Kafka stores committed offsets. This broker stores them in a table,
@@ -34,15 +34,15 @@ func (s *Server) ensureOffsetsTopic(ctx context.Context) {
 }
 
 func (s *Server) findOrCreateOffsetsTopic(ctx context.Context) error {
-	found, err := s.engine.Queues(ctx, []queen.QueueRef{{Name: offsetsTopic}})
+	found, err := s.engine.Queues(ctx, []queentype.QueueRef{{Name: offsetsTopic}})
 	if err != nil {
 		return err
 	}
-	if !errors.Is(found[0].Err, queen.ErrUnknownQueue) {
+	if !errors.Is(found[0].Err, queentype.ErrUnknownQueue) {
 		return found[0].Err
 	}
-	_, err = s.engine.CreateQueue(ctx, queen.NewQueue{Name: offsetsTopic, Partitions: 1, Options: queen.TopicOptions()})
-	if errors.Is(err, queen.ErrQueueExists) { // another broker created it first
+	_, err = s.engine.CreateQueue(ctx, queentype.NewQueue{Name: offsetsTopic, Partitions: 1, Options: queentype.TopicOptions()})
+	if errors.Is(err, queentype.ErrQueueExists) { // another broker created it first
 		return nil
 	}
 	return err

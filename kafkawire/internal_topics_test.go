@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // As in Kafka, the first FindCoordinator for a group creates the offsets topic.
@@ -54,7 +54,7 @@ func TestOffsetsTopicCreationBacksOff(t *testing.T) {
 	c := d.dial()
 	find := at(kmsg.NewPtrFindCoordinatorRequest(), 6)
 	find.CoordinatorKeys = []string{"g"}
-	d.fake.setFail(queen.ErrUnavailable)
+	d.fake.setFail(queentype.ErrUnavailable)
 	c.want("FindCoordinator", ask[*kmsg.FindCoordinatorResponse](c, find).Coordinators[0].ErrorCode, errcode.None)
 	d.fake.setFail(nil)
 	c.want("FindCoordinator", ask[*kmsg.FindCoordinatorResponse](c, find).Coordinators[0].ErrorCode, errcode.None)

@@ -11,8 +11,9 @@ import (
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // joinGroup handles JoinGroup (11) v0–9. From v4 a new dynamic member first receives its id
@@ -24,7 +25,7 @@ func (c *conn) joinGroup(ctx context.Context, r *request) (kmsg.Response, error)
 	resp := req.ResponseKind().(*kmsg.JoinGroupResponse)
 	resp.Generation, resp.MemberID = -1, req.MemberID
 	session := time.Duration(req.SessionTimeoutMillis) * time.Millisecond
-	var fence queen.Fence
+	var fence store.Fence
 	fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.Group)
 	if resp.ErrorCode != errcode.None {
 		return resp, nil
@@ -39,7 +40,7 @@ func (c *conn) joinGroup(ctx context.Context, r *request) (kmsg.Response, error)
 	}
 	if err := c.srv.checkNotShareGroup(ctx, req.Group, fence); err != nil {
 		resp.ErrorCode = offsetFetchCode(c.logUnexpected(r, err))
-		if errors.Is(err, queen.ErrGroupType) {
+		if errors.Is(err, queentype.ErrGroupType) {
 			resp.ErrorCode = errcode.InconsistentProtocol // as in Kafka
 		}
 		return resp, nil

@@ -8,8 +8,8 @@ import (
 
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/store"
 )
 
 // leaveGroup handles LeaveGroup (13) v0–5. From v3 it removes several members, each with its
@@ -17,7 +17,7 @@ import (
 func (c *conn) leaveGroup(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.LeaveGroupRequest)
 	resp := req.ResponseKind().(*kmsg.LeaveGroupResponse)
-	var fence queen.Fence
+	var fence store.Fence
 	fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.Group)
 	if resp.ErrorCode != errcode.None {
 		return resp, nil

@@ -12,8 +12,8 @@ import (
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/sharegroup"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // listAttemptsMax limits how often ListGroups starts again because slots have moved.
@@ -63,7 +63,7 @@ func (c *conn) collectGroups(ctx context.Context, r *request, retry bool) (_ []k
 	if err != nil {
 		return nil, 0, err
 	}
-	var peers []queen.Broker
+	var peers []queentype.Broker
 	if !c.peer {
 		peers = c.forwarder.ListPeers(!before.settled())
 	}
@@ -90,7 +90,7 @@ func (s *Server) reloadOwners(ctx context.Context) error {
 	err := s.engine.Ready(ctx)
 	cl := s.engine.Cluster()
 	// Such a broker is never ready, although its heartbeats succeed.
-	lacksObjectStore := slices.ContainsFunc(cl.Brokers, func(b queen.Broker) bool { return b.ID == cl.Self && b.Cause == "wrong_object_store" })
+	lacksObjectStore := slices.ContainsFunc(cl.Brokers, func(b queentype.Broker) bool { return b.ID == cl.Self && b.Cause == "wrong_object_store" })
 	if err != nil && !lacksObjectStore {
 		return coordinator.ErrSlotsMoved
 	}

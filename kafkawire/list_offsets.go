@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // The special timestamps of ListOffsets. Without tiered storage, the earliest local
@@ -51,7 +51,7 @@ func (c *conn) listOffsets(ctx context.Context, r *request) (kmsg.Response, erro
 			counts[partitionKey{t.Topic, p.Partition}]++
 		}
 	}
-	var queries []queen.OffsetQuery
+	var queries []queentype.OffsetQuery
 	var targets []offsetTarget
 	for i, t := range req.Topics {
 		rt := kmsg.NewListOffsetsResponseTopic()
@@ -76,7 +76,7 @@ func (c *conn) listOffsets(ctx context.Context, r *request) (kmsg.Response, erro
 			case code != errcode.None:
 				rp.ErrorCode = code
 			default:
-				queries = append(queries, queen.OffsetQuery{
+				queries = append(queries, queentype.OffsetQuery{
 					Partition: partitionRef(t.Topic, [16]byte{}, p.Partition),
 					Timestamp: timestamp, CurrentEpoch: p.CurrentLeaderEpoch, ReadCommitted: req.IsolationLevel == readCommitted,
 				})
@@ -92,7 +92,7 @@ func (c *conn) listOffsets(ctx context.Context, r *request) (kmsg.Response, erro
 	results, err := c.srv.engine.Offsets(ctx, queries)
 	for k, target := range targets {
 		rp := &resp.Topics[target.topic].Partitions[target.partition]
-		var a queen.OffsetAnswer
+		var a queentype.OffsetAnswer
 		a.Err = err
 		if err == nil {
 			a = results[k]
@@ -120,11 +120,11 @@ func queryTimestamp(t int64, version int16) (int64, int16) {
 	case t >= 0 && version >= 1, t == timeLatest, t == timeEarliest:
 		return t, errcode.None
 	case t == timeMaxTimestamp && version >= 7:
-		return queen.AtMaxTimestamp, errcode.None
+		return queentype.AtMaxTimestamp, errcode.None
 	case t == timeEarliestLocal && version >= 8:
-		return queen.AtStart, errcode.None
+		return queentype.AtStart, errcode.None
 	case t == timeLatestTiered && version >= 9, t == timeEarliestPending && version >= 11:
-		return queen.AtStart, errcode.None
+		return queentype.AtStart, errcode.None
 	}
 	return 0, errcode.UnsupportedVersion
 }

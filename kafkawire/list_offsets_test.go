@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 func offsetAt(c *client, version int16, topic string, number int32, when int64, epoch int32) kmsg.ListOffsetsResponseTopicPartition {
@@ -90,7 +90,7 @@ func TestListOffsetsErrors(t *testing.T) {
 	f("t", -1, -1, errcode.UnknownTopicOrPartition)
 	f("missing", 0, -1, errcode.UnknownTopicOrPartition)
 	f("not legal!", 0, -1, errcode.UnknownTopicOrPartition)
-	d.fake.setFail(queen.ErrUnavailable)
+	d.fake.setFail(queentype.ErrUnavailable)
 	f("t", 0, -1, errcode.NotLeaderOrFollower)
 }
 

@@ -10,8 +10,8 @@ import (
 
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // txnStates are the state names that Kafka accepts in a filter. Only the first four occur.
@@ -38,7 +38,7 @@ func (c *conn) listTransactions(ctx context.Context, r *request) (kmsg.Response,
 	resp.UnknownStateFilters = slices.DeleteFunc(slices.Compact(slices.Clone(req.StateFilters)), func(s string) bool { return slices.Contains(txnStates, s) })
 	self := c.self()
 	var others []kmsg.ListTransactionsResponseTransactionState
-	err = c.srv.engine.ListTxns(ctx, func(txn queen.TxnInfo) bool {
+	err = c.srv.engine.ListTxns(ctx, func(txn queentype.TxnInfo) bool {
 		id := txn.TransactionalID
 		if !matchesTxnFilters(req, txn) || !pattern.MatchString(id) || !r.checker.Allowed(access.Describe, access.TransactionalID(id)) {
 			return true
@@ -76,7 +76,7 @@ func compileTxnPattern(pattern string) (*regexp.Regexp, error) {
 }
 
 // matchesTxnFilters applies the filters of req, whose lists must be sorted.
-func matchesTxnFilters(req *kmsg.ListTransactionsRequest, txn queen.TxnInfo) bool {
+func matchesTxnFilters(req *kmsg.ListTransactionsRequest, txn queentype.TxnInfo) bool {
 	_, state := slices.BinarySearch(req.StateFilters, string(txn.State))
 	_, producer := slices.BinarySearch(req.ProducerIDFilters, txn.Producer.ID)
 	return (state || len(req.StateFilters) == 0) && (producer || len(req.ProducerIDFilters) == 0) &&

@@ -9,7 +9,7 @@ import (
 	"queenmq/kafkawire/internal/placement"
 	"queenmq/kafkawire/internal/sasl"
 	"queenmq/kafkawire/internal/wait"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Listener describes how clients connect to one port. The zero value is an open plaintext
@@ -45,7 +45,7 @@ func (l *Listener) mechanisms() []string {
 }
 
 // address returns b with the address it advertises for this listener, if it has one.
-func (l *Listener) address(b queen.Broker) (_ queen.Broker, ok bool) {
+func (l *Listener) address(b queentype.Broker) (_ queentype.Broker, ok bool) {
 	name := cmp.Or(l.Name, defaultListener)
 	if b.Endpoints == nil || len(b.Endpoints.Listeners) == 0 {
 		return b, name == defaultListener
@@ -61,7 +61,7 @@ func (l *Listener) address(b queen.Broker) (_ queen.Broker, ok bool) {
 //
 // Java tells brokers apart by id, so it sees all of them. With only one, it would drop its metadata at each
 // disconnect, and its group would rebalance.
-func (c *conn) cluster() queen.Cluster {
+func (c *conn) cluster() queentype.Cluster {
 	cl, wasShared := c.srv.clusterAt(c.listener)
 	if c.library() == javaLibrary {
 		return cl
@@ -71,9 +71,9 @@ func (c *conn) cluster() queen.Cluster {
 
 // clusterAt returns the brokers that the clients of a listener can reach, and whether another broker has
 // ever advertised this one's address.
-func (s *Server) clusterAt(l *Listener) (cl queen.Cluster, wasShared bool) {
+func (s *Server) clusterAt(l *Listener) (cl queentype.Cluster, wasShared bool) {
 	cl, down, _ := s.observeCluster()
-	var all, reachable []queen.Broker
+	var all, reachable []queentype.Broker
 	for _, b := range cl.Brokers {
 		if b, ok := l.address(b); ok || b.ID == cl.Self {
 			all = append(all, b)
@@ -103,7 +103,7 @@ func (s *Server) watchAddress(l *Listener) {
 
 // contactFor returns the broker that this client must contact to reach b. If b lacks the
 // client's listener, that is this broker, which forwards the requests.
-func (c *conn) contactFor(b queen.Broker) queen.Broker {
+func (c *conn) contactFor(b queentype.Broker) queentype.Broker {
 	if b, ok := c.listener.address(b); ok {
 		return b
 	}
@@ -111,22 +111,22 @@ func (c *conn) contactFor(b queen.Broker) queen.Broker {
 }
 
 // self returns this broker as the client sees it.
-func (c *conn) self() queen.Broker {
+func (c *conn) self() queentype.Broker {
 	cl := c.cluster()
 	live := placement.WithSelf(cl)
-	return live[slices.IndexFunc(live, func(b queen.Broker) bool { return b.ID == cl.Self })]
+	return live[slices.IndexFunc(live, func(b queentype.Broker) bool { return b.ID == cl.Self })]
 }
 
 // forwardingView is the cluster as a connection's forwarder sees it. Every broker has the
 // address at which the client contacts it.
 type forwardingView struct{ c *conn }
 
-func (v forwardingView) readdress(b *queen.Broker) {
+func (v forwardingView) readdress(b *queentype.Broker) {
 	contact := v.c.contactFor(*b)
 	b.Host, b.Port = contact.Host, contact.Port
 }
 
-func (v forwardingView) Cluster() queen.Cluster {
+func (v forwardingView) Cluster() queentype.Cluster {
 	cl := v.c.srv.engine.Cluster()
 	cl.Brokers = slices.Clone(cl.Brokers)
 	for i := range cl.Brokers {
@@ -135,7 +135,7 @@ func (v forwardingView) Cluster() queen.Cluster {
 	return cl
 }
 
-func (v forwardingView) Coordinator(group string) queen.Coordination {
+func (v forwardingView) Coordinator(group string) queentype.Coordination {
 	at := v.c.srv.engine.Coordinator(group)
 	v.readdress(&at.Broker)
 	return at

@@ -15,8 +15,8 @@ import (
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/placement"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 const brokerQueryTimeout = 5 * time.Second
@@ -51,13 +51,13 @@ func (s *Server) GroupStates(ctx context.Context, as *access.Identity) (map[stri
 
 // GroupMembership describes a group to a user, whichever broker coordinates it. An unknown
 // group has no members.
-func (s *Server) GroupMembership(ctx context.Context, as *access.Identity, group string) (none queen.GroupMembership, _ error) {
+func (s *Server) GroupMembership(ctx context.Context, as *access.Identity, group string) (none queentype.GroupMembership, _ error) {
 	if err := s.cfg.Access.Checker(ctx, as).Require(access.Describe, access.Group(group)); err != nil {
 		return none, err
 	}
 	at := s.engine.Coordinator(group)
 	if !at.Known {
-		return none, fmt.Errorf("%w: the group has no coordinator at the moment; try again", queen.ErrNotCoordinator)
+		return none, fmt.Errorf("%w: the group has no coordinator at the moment; try again", queentype.ErrNotCoordinator)
 	}
 	resp, err := s.queryBroker(ctx, as, at.Broker, group, &kmsg.DescribeGroupsRequest{Version: 5, Groups: []string{group}})
 	if err != nil {
@@ -83,7 +83,7 @@ func (s *Server) GroupMembership(ctx context.Context, as *access.Identity, group
 	return s.shareMembership(ctx, as, at.Broker, group)
 }
 
-func (s *Server) shareMembership(ctx context.Context, as *access.Identity, b queen.Broker, group string) (out queen.GroupMembership, _ error) {
+func (s *Server) shareMembership(ctx context.Context, as *access.Identity, b queentype.Broker, group string) (out queentype.GroupMembership, _ error) {
 	resp, err := s.queryBroker(ctx, as, b, group, &kmsg.ShareGroupDescribeRequest{Version: 1, GroupIDs: []string{group}})
 	if err != nil {
 		return out, err
@@ -92,7 +92,7 @@ func (s *Server) shareMembership(ctx context.Context, as *access.Identity, b que
 		if g.ErrorCode == errcode.GroupIDNotFound {
 			continue
 		}
-		out, err = queen.GroupMembership{State: g.GroupState, Protocol: coordinator.TypeShare, Assignor: g.Assignor}, kerr.ErrorForCode(g.ErrorCode)
+		out, err = queentype.GroupMembership{State: g.GroupState, Protocol: coordinator.TypeShare, Assignor: g.Assignor}, kerr.ErrorForCode(g.ErrorCode)
 		for _, m := range g.Members {
 			member := groupMember(m.MemberID, nil, m.ClientID, m.ClientHost)
 			for _, t := range m.Assignment.TopicPartitions {
@@ -106,7 +106,7 @@ func (s *Server) shareMembership(ctx context.Context, as *access.Identity, b que
 
 // queryBroker runs a read-only group request at this broker or a peer, as if the user had
 // connected to it.
-func (s *Server) queryBroker(ctx context.Context, as *access.Identity, b queen.Broker, group string, req kmsg.Request) (kmsg.Response, error) {
+func (s *Server) queryBroker(ctx context.Context, as *access.Identity, b queentype.Broker, group string, req kmsg.Request) (kmsg.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerQueryTimeout)
 	defer cancel()
 	c := &conn{srv: s, ctx: ctx, host: as.Host, log: s.log, peer: true}
@@ -121,18 +121,18 @@ func (s *Server) queryBroker(ctx context.Context, as *access.Identity, b queen.B
 	return resp, brokerError(b, err)
 }
 
-func brokerError(b queen.Broker, err error) error {
+func brokerError(b queentype.Broker, err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.TopicAuthorizationFailed):
 		return fmt.Errorf("%w: this needs the describe permission on the group and on its members' topics", access.ErrDenied)
 	}
-	return fmt.Errorf("%w, and the request to broker %d failed; try again: %w", queen.ErrNotCoordinator, b.ID, err)
+	return fmt.Errorf("%w, and the request to broker %d failed; try again: %w", queentype.ErrNotCoordinator, b.ID, err)
 }
 
-func classicMembership(g kmsg.DescribeGroupsResponseGroup) queen.GroupMembership {
-	out := queen.GroupMembership{State: g.State, Assignor: g.Protocol}
+func classicMembership(g kmsg.DescribeGroupsResponseGroup) queentype.GroupMembership {
+	out := queentype.GroupMembership{State: g.State, Assignor: g.Protocol}
 	if g.ProtocolType != "" {
 		out.Protocol = coordinator.TypeClassic
 	}
@@ -149,8 +149,8 @@ func classicMembership(g kmsg.DescribeGroupsResponseGroup) queen.GroupMembership
 	return out
 }
 
-func consumerMembership(g kmsg.ConsumerGroupDescribeResponseGroup) queen.GroupMembership {
-	out := queen.GroupMembership{State: g.State, Protocol: coordinator.TypeConsumer, Assignor: g.AssignorName}
+func consumerMembership(g kmsg.ConsumerGroupDescribeResponseGroup) queentype.GroupMembership {
+	out := queentype.GroupMembership{State: g.State, Protocol: coordinator.TypeConsumer, Assignor: g.AssignorName}
 	for _, m := range g.Members {
 		member := groupMember(m.MemberID, m.InstanceID, m.ClientID, m.ClientHost)
 		for _, t := range m.Assignment.TopicPartitions {
@@ -161,8 +161,8 @@ func consumerMembership(g kmsg.ConsumerGroupDescribeResponseGroup) queen.GroupMe
 	return out
 }
 
-func groupMember(id string, instanceID *string, clientID, host string) queen.GroupMember {
-	m := queen.GroupMember{ID: id, ClientID: clientID, Host: strings.TrimPrefix(host, "/"), Assigned: map[string][]int32{}}
+func groupMember(id string, instanceID *string, clientID, host string) queentype.GroupMember {
+	m := queentype.GroupMember{ID: id, ClientID: clientID, Host: strings.TrimPrefix(host, "/"), Assigned: map[string][]int32{}}
 	if instanceID != nil {
 		m.InstanceID = *instanceID
 	}

@@ -11,8 +11,8 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/placement"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // kafkaJSMetadataVersion is the only sign of KafkaJS, which does not send its name. For it, one broker leads all
@@ -39,10 +39,10 @@ func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) 
 	resp.AuthorizedOperations = r.operations(req.IncludeClusterAuthorizedOperations, clusterOperations, access.Cluster())
 	leading := placement.Brokers(cl)
 	if req.Version == kafkaJSMetadataVersion {
-		leading = []queen.Broker{{ID: resp.ControllerID}}
+		leading = []queentype.Broker{{ID: resp.ControllerID}}
 	}
 
-	var found []queen.QueueAnswer
+	var found []queentype.QueueAnswer
 	var err error
 	if listsAll(req) {
 		found, err = c.visibleTopics(ctx, r)
@@ -69,7 +69,7 @@ func (c *conn) metadata(ctx context.Context, r *request) (kmsg.Response, error) 
 			t.ErrorCode, t.Topic, t.TopicID = c.unusableCode(req), &f.Queue.Name, f.Queue.TopicID
 			c.srv.logUnusable(&f.Queue)
 		default:
-			t.Topic, t.TopicID, t.IsInternal = &f.Queue.Name, f.Queue.TopicID, queen.IsInternalTopic(f.Queue.Name)
+			t.Topic, t.TopicID, t.IsInternal = &f.Queue.Name, f.Queue.TopicID, queentype.IsInternalTopic(f.Queue.Name)
 			t.Partitions = partitionMetadata(f.Queue, cl, leading)
 		}
 		t.AuthorizedOperations = r.operations(req.IncludeTopicAuthorizedOperations && t.ErrorCode != errcode.TopicAuth, topicOperations, access.Topic(text(t.Topic)))
@@ -89,9 +89,9 @@ func (c *conn) unusableCode(req *kmsg.MetadataRequest) int16 {
 }
 
 // visibleTopics returns the topics that the client may describe.
-func (c *conn) visibleTopics(ctx context.Context, r *request) ([]queen.QueueAnswer, error) {
+func (c *conn) visibleTopics(ctx context.Context, r *request) ([]queentype.QueueAnswer, error) {
 	all, err := c.srv.listTopics(ctx)
-	return slices.DeleteFunc(all, func(a queen.QueueAnswer) bool { return r.hides(a.Queue.Name) }), err
+	return slices.DeleteFunc(all, func(a queentype.QueueAnswer) bool { return r.hides(a.Queue.Name) }), err
 }
 
 // listsAll reports whether a request is for all topics: a null list, or an empty one in
@@ -120,7 +120,7 @@ func distinctTopics(topics []kmsg.MetadataRequestTopic) []kmsg.MetadataRequestTo
 }
 
 // partitionMetadata describes a queue's partitions, with leaders from some of the cluster's brokers.
-func partitionMetadata(q queen.Queue, cl queen.Cluster, leading []queen.Broker) []kmsg.MetadataResponseTopicPartition {
+func partitionMetadata(q queentype.Queue, cl queentype.Cluster, leading []queentype.Broker) []kmsg.MetadataResponseTopicPartition {
 	leaders, replicas := placement.Leaders(q, leading), replicasOf(&q, placement.Brokers(cl))
 	ps := make([]kmsg.MetadataResponseTopicPartition, len(leaders))
 	for n := range ps {
@@ -135,25 +135,25 @@ func partitionMetadata(q queen.Queue, cl queen.Cluster, leading []queen.Broker) 
 
 // resolveTopics looks up the requested topics. With create, it creates missing ones.
 // As in Kafka, the name beside an id is ignored. Java sends an empty one.
-func (c *conn) resolveTopics(ctx context.Context, r *request, topics []kmsg.MetadataRequestTopic, create bool) []queen.QueueAnswer {
-	found := make([]queen.QueueAnswer, len(topics))
-	var refs []queen.QueueRef
+func (c *conn) resolveTopics(ctx context.Context, r *request, topics []kmsg.MetadataRequestTopic, create bool) []queentype.QueueAnswer {
+	found := make([]queentype.QueueAnswer, len(topics))
+	var refs []queentype.QueueRef
 	var indexes []int
 	for i, t := range topics {
 		switch byID := uuid.UUID(t.TopicID) != uuid.Nil; {
 		case byID && r.version < 12, !byID && t.Topic == nil:
-			found[i].Err = fmt.Errorf("%w: a topic needs a name or, from Metadata v12, an id", queen.ErrInvalidRequest)
+			found[i].Err = fmt.Errorf("%w: a topic needs a name or, from Metadata v12, an id", queentype.ErrInvalidRequest)
 		case byID:
-			refs, indexes = append(refs, queen.QueueRef{TopicID: t.TopicID}), append(indexes, i)
+			refs, indexes = append(refs, queentype.QueueRef{TopicID: t.TopicID}), append(indexes, i)
 		case !validTopicName(*t.Topic):
-			found[i].Err = queen.ErrInvalidName
+			found[i].Err = queentype.ErrInvalidName
 		default:
 			found[i].Err = r.require(access.Describe, access.Topic(*t.Topic)) // whether or not it exists
 			if found[i].Err == nil && *t.Topic == offsetsTopic {
 				c.srv.ensureOffsetsTopic(ctx)
 			}
 			if found[i].Err == nil {
-				refs, indexes = append(refs, queen.QueueRef{Name: *t.Topic}), append(indexes, i)
+				refs, indexes = append(refs, queentype.QueueRef{Name: *t.Topic}), append(indexes, i)
 			}
 		}
 	}
@@ -168,13 +168,13 @@ func (c *conn) resolveTopics(ctx context.Context, r *request, topics []kmsg.Meta
 		}
 		found[i] = results[j]
 		switch {
-		case create && refs[j].Name != "" && errors.Is(results[j].Err, queen.ErrUnknownQueue):
+		case create && refs[j].Name != "" && errors.Is(results[j].Err, queentype.ErrUnknownQueue):
 			found[i].Err = r.requireCreate(refs[j].Name)
 			if found[i].Err == nil {
 				found[i].Queue, found[i].Err = c.srv.autoCreate(ctx, refs[j].Name)
 			}
 		case results[j].Err == nil && !validTopicName(results[j].Queue.Name): // by id
-			found[i].Err = queen.ErrUnknownQueueID
+			found[i].Err = queentype.ErrUnknownQueueID
 		case results[j].Err == nil && refs[j].Name == "":
 			found[i].Err = r.require(access.Describe, access.Topic(results[j].Queue.Name))
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // metadataRequest asks for topics by name; without names it requests no topics.
@@ -60,7 +60,7 @@ func TestMetadataDescribesPartitions(t *testing.T) {
 	t.Parallel()
 	d := open(t)
 	q := d.fake.topic("t", 2)
-	d.fake.setBrokers(queen.Broker{ID: 1, Host: "one", Port: 1}, queen.Broker{ID: 2, Host: "two", Port: 2}, queen.Broker{ID: 5, Host: "five", Port: 5})
+	d.fake.setBrokers(queentype.Broker{ID: 1, Host: "one", Port: 1}, queentype.Broker{ID: 2, Host: "two", Port: 2}, queentype.Broker{ID: 5, Host: "five", Port: 5})
 	c := d.dial()
 	resp := ask[*kmsg.MetadataResponse](c, metadataRequest(13, false, "t"))
 	rt := resp.Topics[0]
@@ -146,7 +146,7 @@ func TestAutoCreateOnlyWhenAskedAndAllowed(t *testing.T) {
 		t.Errorf("%d topics were created, want 52", n)
 	}
 	o := d.fake.queues["new0"].Options
-	if o.DedupWindowSeconds != 0 || o.WindowFrom != queen.WindowKafka || o.RetentionMs != 604800000 || o.MaxMessageBytes != 1048588 {
+	if o.DedupWindowSeconds != 0 || o.WindowFrom != queentype.WindowKafka || o.RetentionMs != 604800000 || o.MaxMessageBytes != 1048588 {
 		t.Errorf("options of a created topic: %+v", o)
 	}
 
@@ -210,7 +210,7 @@ func TestMetadataHidesQueuesThatAreNotValidTopics(t *testing.T) {
 func TestMetadataWithoutADatabase(t *testing.T) {
 	t.Parallel()
 	d := open(t)
-	d.fake.setFail(queen.ErrUnavailable)
+	d.fake.setFail(queentype.ErrUnavailable)
 	c := d.dial()
 	if rt := ask[*kmsg.MetadataResponse](c, metadataRequest(9, true, "t")).Topics[0]; rt.ErrorCode != errcode.LeaderNotAvailable {
 		t.Errorf("code %d, want 5", rt.ErrorCode)
@@ -244,7 +244,7 @@ func TestFailedLookupByIDKeepsJavasEmptyName(t *testing.T) {
 	c := d.dial()
 	req := metadataRequest(13, true)
 	req.Topics = []kmsg.MetadataRequestTopic{{TopicID: uuid.UUID{9}, Topic: new("")}}
-	for failure, want := range map[error]int16{nil: errcode.UnknownTopicID, queen.ErrUnavailable: errcode.LeaderNotAvailable} {
+	for failure, want := range map[error]int16{nil: errcode.UnknownTopicID, queentype.ErrUnavailable: errcode.LeaderNotAvailable} {
 		d.fake.setFail(failure)
 		if got := ask[*kmsg.MetadataResponse](c, req).Topics[0]; got.ErrorCode != want || got.Topic == nil {
 			t.Errorf("%+v, want code %d and an empty name", got, want)

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // metrics holds the server's request and connection metrics.
@@ -61,7 +61,7 @@ func newMetrics(s *Server) *metrics {
 	}
 	// The series that alerts use start at 0, because a rate misses the first value of a new series.
 	m.byAPI[kmsg.Produce.Int16()]()
-	for _, err := range []error{queen.ErrUnavailable, queen.ErrTimedOut, queen.ErrStorageFull} {
+	for _, err := range []error{queentype.ErrUnavailable, queentype.ErrTimedOut, queentype.ErrStorageFull} {
 		m.errors.WithLabelValues(kmsg.Produce.Name(), errorLabel(produceCode(err)))
 	}
 	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "queen_kafka_connections", Help: "Open Kafka connections."}, func() float64 {

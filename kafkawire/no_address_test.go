@@ -10,16 +10,17 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
 // fixedView is an engine whose view of the cluster survives late heartbeats.
 type fixedView struct {
 	Engine
-	cluster queen.Cluster
+	cluster queentype.Cluster
 }
 
-func (e *fixedView) Cluster() queen.Cluster { return e.cluster }
+func (e *fixedView) Cluster() queentype.Cluster { return e.cluster }
 
 func TestMetadataOmitsEnginesWithoutAnAddress(t *testing.T) {
 	t.Parallel()
@@ -36,7 +37,7 @@ func TestMetadataOmitsEnginesWithoutAnAddress(t *testing.T) {
 	}
 	wantOnly(embedded.client, embedded.engine.Cluster().Self) // there is no other broker to name
 
-	e := inprocess.Engine(t, queen.Config{DB: storetest.Open(t, db), Broker: queen.BrokerConfig{ID: 7, Host: "queen.test", Port: 9092}})
+	e := inprocess.Engine(t, queen.Config{DB: storetest.Open(t, db), Broker: queentype.BrokerConfig{ID: 7, Host: "queen.test", Port: 9092}})
 	for _, engine := range []*queen.Engine{e, embedded.engine.Engine} {
 		view := &fixedView{Engine: engine}
 		poll.Until(t, "the two see each other", func() bool {
@@ -50,8 +51,8 @@ func TestMetadataOmitsEnginesWithoutAnAddress(t *testing.T) {
 // foreignCoordinator is an engine whose groups belong to another engine, which has no address.
 type foreignCoordinator struct{ Engine }
 
-func (foreignCoordinator) Coordinator(string) queen.Coordination {
-	return queen.Coordination{Known: true, Broker: queen.Broker{ID: 9}}
+func (foreignCoordinator) Coordinator(string) queentype.Coordination {
+	return queentype.Coordination{Known: true, Broker: queentype.Broker{ID: 9}}
 }
 
 func TestFindCoordinatorDoesNotNameAnEngineWithoutAnAddress(t *testing.T) {

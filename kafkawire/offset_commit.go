@@ -9,8 +9,8 @@ import (
 
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // offsetCommit handles OffsetCommit (8) v0–10. v10 identifies topics by id. Each partition
@@ -31,7 +31,7 @@ func (c *conn) offsetCommit(ctx context.Context, r *request) (kmsg.Response, err
 				return commitPartitions(req, image)
 			})
 	}
-	return c.storeOffsets(ctx, r, req, groupCode, func(ctx context.Context, cursors []queen.Cursor) ([]queen.Cursor, error) {
+	return c.storeOffsets(ctx, r, req, groupCode, func(ctx context.Context, cursors []queentype.Cursor) ([]queentype.Cursor, error) {
 		defer c.srv.groups.KeepSession(c.ctx, req.Group, fence, req.MemberID)()
 		return c.srv.engine.CommitOffsets(ctx, req.Group, fence, cursors)
 	}, func(err error) int16 { return coordinatorCode(c.logUnexpected(r, err)) }), nil
@@ -40,17 +40,17 @@ func (c *conn) offsetCommit(ctx context.Context, r *request) (kmsg.Response, err
 // storeOffsets passes the valid, authorized offsets of req to store, and maps its errors
 // with code. If groupCode is an error, every partition gets it and nothing is stored.
 func (c *conn) storeOffsets(ctx context.Context, r *request, req *kmsg.OffsetCommitRequest, groupCode int16,
-	store func(context.Context, []queen.Cursor) ([]queen.Cursor, error), code func(error) int16,
+	store func(context.Context, []queentype.Cursor) ([]queentype.Cursor, error), code func(error) int16,
 ) *kmsg.OffsetCommitResponse {
 	resp := req.ResponseKind().(*kmsg.OffsetCommitResponse)
-	var denied map[queen.QueueRef]error
+	var denied map[queentype.QueueRef]error
 	if groupCode == errcode.None {
-		denied = c.deniedTopics(ctx, r, access.Read, len(req.Topics), func(i int) queen.QueueRef {
+		denied = c.deniedTopics(ctx, r, access.Read, len(req.Topics), func(i int) queentype.QueueRef {
 			return queueRef(req.Topics[i].Topic, req.Topics[i].TopicID)
 		})
 	}
-	var cursors []queen.Cursor
-	stored := map[queen.PartitionRef]int{} // index in cursors; the last entry for a partition wins
+	var cursors []queentype.Cursor
+	stored := map[queentype.PartitionRef]int{} // index in cursors; the last entry for a partition wins
 	for _, t := range req.Topics {
 		rt := kmsg.NewOffsetCommitResponseTopic()
 		rt.Topic, rt.TopicID = t.Topic, t.TopicID
@@ -61,7 +61,7 @@ func (c *conn) storeOffsets(ctx context.Context, r *request, req *kmsg.OffsetCom
 				rp.ErrorCode = cmp.Or(c.checkCommit(req.Version, t.Topic, p), coordinatorCode(denied[queueRef(t.Topic, t.TopicID)]))
 			}
 			if rp.ErrorCode == errcode.None {
-				cursor := queen.Cursor{
+				cursor := queentype.Cursor{
 					Partition: partitionRef(t.Topic, t.TopicID, p.Partition),
 					Offset:    p.Offset, Epoch: p.LeaderEpoch, Metadata: text(p.Metadata),
 				}
@@ -79,7 +79,7 @@ func (c *conn) storeOffsets(ctx context.Context, r *request, req *kmsg.OffsetCom
 	if len(cursors) == 0 {
 		return resp
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, c.srv.cfg.ProduceTimeout, queen.ErrTimedOut)
+	ctx, cancel := context.WithTimeoutCause(ctx, c.srv.cfg.ProduceTimeout, queentype.ErrTimedOut)
 	defer cancel()
 	results, err := store(ctx, cursors)
 	failed := code(err)

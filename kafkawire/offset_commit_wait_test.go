@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 func TestAnOffsetCommitWaitsForAStallButNotInFrontOfAHeartbeat(t *testing.T) {
@@ -43,7 +44,7 @@ type slowCommits struct {
 	delay time.Duration
 }
 
-func (e slowCommits) CommitOffsets(ctx context.Context, group string, fence queen.Fence, cs []queen.Cursor) ([]queen.Cursor, error) {
+func (e slowCommits) CommitOffsets(ctx context.Context, group string, fence store.Fence, cs []queentype.Cursor) ([]queentype.Cursor, error) {
 	<-time.After(e.delay)
 	return e.fake.CommitOffsets(ctx, group, fence, cs)
 }

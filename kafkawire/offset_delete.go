@@ -6,8 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // offsetDelete handles OffsetDelete (47) v0. A group of consumers must not be subscribed to
@@ -15,7 +16,7 @@ import (
 func (c *conn) offsetDelete(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.OffsetDeleteRequest)
 	resp := req.ResponseKind().(*kmsg.OffsetDeleteResponse)
-	var fence queen.Fence
+	var fence store.Fence
 	fence, resp.ErrorCode = c.checkCoordinator(r, access.Delete, req.Group)
 	if resp.ErrorCode != errcode.None {
 		return resp, nil
@@ -39,7 +40,7 @@ func (c *conn) offsetDelete(ctx context.Context, r *request) (kmsg.Response, err
 			return resp, nil
 		}
 	}
-	var refs []queen.PartitionRef
+	var refs []queentype.PartitionRef
 	denied := make([]error, len(req.Topics))
 	for i, t := range req.Topics {
 		denied[i] = r.require(access.Read, access.Topic(t.Topic))

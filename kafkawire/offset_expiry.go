@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // expiryInterval is the time between offset expiry runs (Kafka:
@@ -50,7 +50,7 @@ func (s *Server) expireOnce(ctx context.Context) error {
 		if !empty && !known {
 			return nil // the subscriptions are unknown, so keep all offsets
 		}
-		x := queen.Expiry{Age: g.OffsetsRetention, Seen: seen, Live: !empty}
+		x := queentype.Expiry{Age: g.OffsetsRetention, Seen: seen, Live: !empty}
 		for topic := range topics {
 			x.Topics = append(x.Topics, topic)
 		}
@@ -58,7 +58,7 @@ func (s *Server) expireOnce(ctx context.Context) error {
 		if n > 0 {
 			s.log.Info("deleted expired offsets", "group", group, "offsets", n)
 		}
-		if errors.Is(err, queen.ErrNotCoordinator) {
+		if errors.Is(err, queentype.ErrNotCoordinator) {
 			return nil
 		}
 		return err

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Retention starts when the group becomes empty. For unsubscribed topics, it starts at the
@@ -95,7 +95,7 @@ func TestOffsetsDoNotExpireAtStartup(t *testing.T) {
 		d := open(t)
 		d.fake.topic("t", 1)
 		d.fake.mu.Lock()
-		d.fake.cursors["g"] = map[string]queen.Cursor{"1/0": {Partition: queen.PartitionRef{Queue: queen.QueueRef{Name: "t"}}}}
+		d.fake.cursors["g"] = map[string]queentype.Cursor{"1/0": {Partition: queentype.PartitionRef{Queue: queentype.QueueRef{Name: "t"}}}}
 		d.fake.mu.Unlock()
 		have := func() int {
 			got, _ := d.fake.FetchOffsets(context.Background(), "g", nil)

@@ -8,8 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // offsetFetch handles OffsetFetch (9) v1–10. v8 adds multiple groups and v10 topic ids.
@@ -25,7 +26,7 @@ import (
 func (c *conn) offsetFetch(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.OffsetFetchRequest)
 	resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
-	ctx, cancel := context.WithTimeoutCause(ctx, c.srv.cfg.ProduceTimeout, queen.ErrTimedOut)
+	ctx, cancel := context.WithTimeoutCause(ctx, c.srv.cfg.ProduceTimeout, queentype.ErrTimedOut)
 	defer cancel()
 	groups := req.Groups
 	if req.Version < 8 {
@@ -91,7 +92,7 @@ func (c *conn) fetchGroupOffsets(ctx context.Context, r *request, g kmsg.OffsetF
 	if code == errcode.None {
 		code = offsetFetchCode(c.logUnexpected(r, c.subscribeGroup(ctx, r, g, fence)))
 	}
-	var cursors []queen.Cursor
+	var cursors []queentype.Cursor
 	if code == errcode.None && (g.Topics == nil || len(g.Topics) > 0) {
 		fetch := c.srv.engine.FetchOffsets
 		if r.body.(*kmsg.OffsetFetchRequest).RequireStable {
@@ -100,7 +101,7 @@ func (c *conn) fetchGroupOffsets(ctx context.Context, r *request, g kmsg.OffsetF
 		var err error
 		cursors, err = fetch(ctx, g.Group, offsetFetchRefs(r.version, g.Topics))
 		if err == nil && g.Topics == nil {
-			cursors, err = withoutUnlisted(ctx, c.srv, cursors, func(cursor *queen.Cursor) string { return cursor.Partition.Queue.Name })
+			cursors, err = withoutUnlisted(ctx, c.srv, cursors, func(cursor *queentype.Cursor) string { return cursor.Partition.Queue.Name })
 		}
 		code = offsetFetchCode(c.logUnexpected(r, err))
 	}
@@ -113,7 +114,7 @@ func (c *conn) fetchGroupOffsets(ctx context.Context, r *request, g kmsg.OffsetF
 	rg.ErrorCode = code
 	switch {
 	case g.Topics != nil:
-		denied := c.deniedTopics(ctx, r, access.Describe, len(g.Topics), func(i int) queen.QueueRef {
+		denied := c.deniedTopics(ctx, r, access.Describe, len(g.Topics), func(i int) queentype.QueueRef {
 			return queueRef(g.Topics[i].Topic, g.Topics[i].TopicID)
 		})
 		c.addRequestedOffsets(r, g.Topics, denied, cursors, rg)
@@ -125,7 +126,7 @@ func (c *conn) fetchGroupOffsets(ctx context.Context, r *request, g kmsg.OffsetF
 // subscribeGroup records that a group reads the requested topics. A member of either protocol fetches its
 // offsets before it reads, but may never commit. Monitoring tools send the same request, so a topic counts
 // only if the members subscribe to it and the client may read it for the group.
-func (c *conn) subscribeGroup(ctx context.Context, r *request, g kmsg.OffsetFetchRequestGroup, fence queen.Fence) error {
+func (c *conn) subscribeGroup(ctx context.Context, r *request, g kmsg.OffsetFetchRequestGroup, fence store.Fence) error {
 	if len(g.Topics) == 0 {
 		return nil
 	}
@@ -133,7 +134,7 @@ func (c *conn) subscribeGroup(ctx context.Context, r *request, g kmsg.OffsetFetc
 	if len(subscribed) == 0 || !r.checker.Allowed(access.Read, access.Group(g.Group)) {
 		return nil
 	}
-	refs := make([]queen.QueueRef, len(g.Topics))
+	refs := make([]queentype.QueueRef, len(g.Topics))
 	for i, t := range g.Topics {
 		refs[i] = queueRef(t.Topic, t.TopicID)
 	}
@@ -141,17 +142,17 @@ func (c *conn) subscribeGroup(ctx context.Context, r *request, g kmsg.OffsetFetc
 	if err != nil {
 		return err
 	}
-	var read []queen.QueueRef
+	var read []queentype.QueueRef
 	for i := range found {
 		if q := &found[i].Queue; found[i].Err == nil && subscribed[q.Name] && c.srv.cfg.lists(q) && r.checker.Allowed(access.Read, access.Topic(q.Name)) {
-			read = append(read, queen.QueueRef{TopicID: q.TopicID})
+			read = append(read, queentype.QueueRef{TopicID: q.TopicID})
 		}
 	}
 	return c.srv.engine.SubscribeKafkaGroup(ctx, g.Group, read)
 }
 
 func dropRepeatedPartitions(topics []kmsg.OffsetFetchRequestGroupTopic) {
-	seen := map[queen.PartitionRef]bool{}
+	seen := map[queentype.PartitionRef]bool{}
 	for i, t := range topics {
 		topics[i].Partitions = slices.DeleteFunc(t.Partitions, func(number int32) bool {
 			ref := partitionRef(t.Topic, t.TopicID, number)
@@ -163,11 +164,11 @@ func dropRepeatedPartitions(topics []kmsg.OffsetFetchRequestGroupTopic) {
 }
 
 // offsetFetchRefs lists the requested partitions that could exist. Nil means all partitions.
-func offsetFetchRefs(version int16, topics []kmsg.OffsetFetchRequestGroupTopic) []queen.PartitionRef {
+func offsetFetchRefs(version int16, topics []kmsg.OffsetFetchRequestGroupTopic) []queentype.PartitionRef {
 	if topics == nil {
 		return nil
 	}
-	refs := []queen.PartitionRef{}
+	refs := []queentype.PartitionRef{}
 	for _, t := range topics {
 		for _, p := range t.Partitions {
 			if fetchable(version, t, p) {
@@ -184,7 +185,7 @@ func fetchable(version int16, t kmsg.OffsetFetchRequestGroupTopic, partition int
 
 // addRequestedOffsets adds every requested partition to rg. cursors is parallel to the
 // result of offsetFetchRefs.
-func (c *conn) addRequestedOffsets(r *request, topics []kmsg.OffsetFetchRequestGroupTopic, denied map[queen.QueueRef]error, cursors []queen.Cursor, rg *kmsg.OffsetFetchResponseGroup) {
+func (c *conn) addRequestedOffsets(r *request, topics []kmsg.OffsetFetchRequestGroupTopic, denied map[queentype.QueueRef]error, cursors []queentype.Cursor, rg *kmsg.OffsetFetchResponseGroup) {
 	for _, t := range topics {
 		rt := kmsg.NewOffsetFetchResponseGroupTopic()
 		rt.Topic, rt.TopicID = t.Topic, t.TopicID
@@ -207,7 +208,7 @@ func (c *conn) addRequestedOffsets(r *request, topics []kmsg.OffsetFetchRequestG
 }
 
 // addAllOffsets adds all committed offsets to rg, grouped by topic.
-func addAllOffsets(r *request, cursors []queen.Cursor, rg *kmsg.OffsetFetchResponseGroup) {
+func addAllOffsets(r *request, cursors []queentype.Cursor, rg *kmsg.OffsetFetchResponseGroup) {
 	at := map[string]int{}
 	for _, cursor := range cursors {
 		name := cursor.Partition.Queue.Name
@@ -236,7 +237,7 @@ func noOffset(number int32) kmsg.OffsetFetchResponseGroupTopicPartition {
 }
 
 // setOffset fills in a committed offset or the error that prevented reading it.
-func setOffset(p *kmsg.OffsetFetchResponseGroupTopicPartition, cursor queen.Cursor, err error) {
+func setOffset(p *kmsg.OffsetFetchResponseGroupTopicPartition, cursor queentype.Cursor, err error) {
 	switch code := offsetFetchCode(err); {
 	case code == errcode.UnknownTopicOrPartition: // an unknown partition has no offset
 	case code != errcode.None:

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // offsetForLeaderEpoch handles OffsetForLeaderEpoch (23) v2–4. It returns the end offset
@@ -15,7 +15,7 @@ import (
 func (c *conn) offsetForLeaderEpoch(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.OffsetForLeaderEpochRequest)
 	resp := req.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
-	var queries []queen.EpochQuery
+	var queries []queentype.EpochQuery
 	var targets [][2]int
 	for i, t := range req.Topics {
 		rt := kmsg.NewOffsetForLeaderEpochResponseTopic()
@@ -28,7 +28,7 @@ func (c *conn) offsetForLeaderEpoch(ctx context.Context, r *request) (kmsg.Respo
 			case denied != nil:
 				rp.ErrorCode = codeOf(denied)
 			case validTopicName(t.Topic):
-				queries = append(queries, queen.EpochQuery{
+				queries = append(queries, queentype.EpochQuery{
 					Partition:    partitionRef(t.Topic, [16]byte{}, p.Partition),
 					CurrentEpoch: p.CurrentLeaderEpoch, Epoch: p.LeaderEpoch,
 				})
@@ -48,7 +48,7 @@ func (c *conn) offsetForLeaderEpoch(ctx context.Context, r *request) (kmsg.Respo
 	results, err := c.srv.engine.EpochEnds(ctx, queries)
 	for k, target := range targets {
 		rp := &resp.Topics[target[0]].Partitions[target[1]]
-		var a queen.EpochAnswer
+		var a queentype.EpochAnswer
 		a.Err = err
 		if err == nil {
 			a = results[k]

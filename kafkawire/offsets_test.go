@@ -12,7 +12,7 @@ import (
 
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 func offsetCommit(version int16, group, topic string, partition int32, offset int64) *kmsg.OffsetCommitRequest {
@@ -97,9 +97,9 @@ func TestCommittedOffsetRoundTrips(t *testing.T) {
 // failingLookup is an engine that cannot resolve the first partition of an OffsetFetch.
 type failingLookup struct{ Engine }
 
-func (e failingLookup) FetchOffsets(ctx context.Context, group string, refs []queen.PartitionRef) ([]queen.Cursor, error) {
+func (e failingLookup) FetchOffsets(ctx context.Context, group string, refs []queentype.PartitionRef) ([]queentype.Cursor, error) {
 	cursors, err := e.Engine.FetchOffsets(ctx, group, refs)
-	cursors[0].Err = queen.ErrUnavailable
+	cursors[0].Err = queentype.ErrUnavailable
 	return cursors, err
 }
 
@@ -123,7 +123,7 @@ func TestOffsetFetchDistinguishesNoOffsetFromError(t *testing.T) {
 					t.Errorf("v%d, %s: code %d, %+v", version, topic, code, p)
 				}
 			}
-			for _, err := range []error{queen.ErrUnavailable, queen.ErrOverloaded, queen.ErrTimedOut, queen.ErrOutcomeUnknown} {
+			for _, err := range []error{queentype.ErrUnavailable, queentype.ErrOverloaded, queentype.ErrTimedOut, queentype.ErrOutcomeUnknown} {
 				d.fake.setFail(err)
 				code, p := fetchedOffset(t, ask[*kmsg.OffsetFetchResponse](c, offsetFetch(version, "g", "t")))
 				d.fake.setFail(nil)
@@ -215,7 +215,7 @@ func TestOffsetCommitErrors(t *testing.T) {
 		f("control characters", 9, errcode.None, func(r *kmsg.OffsetCommitRequest) { r.Group = "a\tb\x00" })
 		f("the longest group id", 9, errcode.None, func(r *kmsg.OffsetCommitRequest) { r.Group = strings.Repeat("g", 1024) })
 		f("a group id that is too long", 9, errcode.InvalidGroupID, func(r *kmsg.OffsetCommitRequest) { r.Group = strings.Repeat("g", 1025) })
-		for _, err := range []error{queen.ErrUnavailable, queen.ErrOutcomeUnknown, queen.ErrStorageFull} {
+		for _, err := range []error{queentype.ErrUnavailable, queentype.ErrOutcomeUnknown, queentype.ErrStorageFull} {
 			d.fake.setFail(err)
 			f(err.Error(), 9, errcode.CoordinatorNotAvailable, func(*kmsg.OffsetCommitRequest) {})
 			d.fake.setFail(nil)

@@ -14,8 +14,8 @@ import (
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/peer"
 	"queenmq/kafkawire/internal/wait"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // PeerIdentity is the key with which a broker authenticates to other brokers. Register its
@@ -42,7 +42,7 @@ type PeerProtocol struct {
 	AnyKey bool
 }
 
-func peerKey(b queen.Broker) string {
+func peerKey(b queentype.Broker) string {
 	if b.Endpoints == nil {
 		return ""
 	}
@@ -61,7 +61,7 @@ func (c *conn) awaitLivePeer(fingerprint string) bool {
 	}
 	// Count polls instead of time, because a stalled process does not read the membership either.
 	const polls = 20
-	hasKey := func(b queen.Broker) bool { return peerKey(b) == fingerprint }
+	hasKey := func(b queentype.Broker) bool { return peerKey(b) == fingerprint }
 	for i := 0; !slices.ContainsFunc(c.srv.engine.Cluster().Brokers, hasKey); i++ {
 		if i == polls || c.ctx.Err() != nil {
 			return false
@@ -81,11 +81,13 @@ func (c *conn) handOver() {
 }
 
 // canAuthenticate reports whether this broker and b both have keys.
-func (s *Server) canAuthenticate(b queen.Broker) bool { return s.cfg.Peer != nil && peerKey(b) != "" }
+func (s *Server) canAuthenticate(b queentype.Broker) bool {
+	return s.cfg.Peer != nil && peerKey(b) != ""
+}
 
 // permitForwarding refuses to forward over an unauthenticated link, unless the client is a
 // superuser. The coordinator would not know whose ACLs to apply.
-func (c *conn) permitForwarding(to queen.Broker) error {
+func (c *conn) permitForwarding(to queentype.Broker) error {
 	if c.srv.canAuthenticate(to) || c.srv.unrestricted(c.identity.Load()) {
 		return nil
 	}
@@ -96,7 +98,7 @@ func (c *conn) permitForwarding(to queen.Broker) error {
 
 // dialPeer opens a link for this client. The greeting is the client's identity as JSON, or
 // only its address if the link is not authenticated.
-func (c *conn) dialPeer(ctx context.Context, to queen.Broker) (_ net.Conn, greeting string, err error) {
+func (c *conn) dialPeer(ctx context.Context, to queentype.Broker) (_ net.Conn, greeting string, err error) {
 	nc, err := c.srv.cfg.PeerDial(ctx, to.PeerAddr)
 	if err != nil {
 		return nil, "", err

@@ -12,20 +12,21 @@ import (
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/sasl"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // openPeers returns two brokers. The second coordinates all groups, but only the first
 // advertises the SASL listener.
-func openPeers(t *testing.T) (front, owner *securedServer, both []queen.Broker) {
+func openPeers(t *testing.T) (front, owner *securedServer, both []queentype.Broker) {
 	realm := newRealm(t)
 	front, owner = realm.open(t), realm.open(t)
-	both = []queen.Broker{
-		{ID: 1, PeerAddr: front.saslAddr, Endpoints: &queen.Endpoints{
-			PeerKey: front.cfg.Peer.Fingerprint(), Listeners: map[string]queen.Address{"SASL": {Host: "public", Port: 1}, "PLAINTEXT": {Host: "one", Port: 2}},
+	both = []queentype.Broker{
+		{ID: 1, PeerAddr: front.saslAddr, Endpoints: &store.Endpoints{
+			PeerKey: front.cfg.Peer.Fingerprint(), Listeners: map[string]store.Address{"SASL": {Host: "public", Port: 1}, "PLAINTEXT": {Host: "one", Port: 2}},
 		}},
-		{ID: 2, Host: "two", PeerAddr: owner.listen(Listener{}), Endpoints: &queen.Endpoints{PeerKey: owner.cfg.Peer.Fingerprint()}},
+		{ID: 2, Host: "two", PeerAddr: owner.listen(Listener{}), Endpoints: &store.Endpoints{PeerKey: owner.cfg.Peer.Fingerprint()}},
 	}
 	owner.fake.setSelf(2)
 	for _, d := range []*securedServer{front, owner} {
@@ -56,7 +57,7 @@ func TestNewPeerIsAwaited(t *testing.T) {
 	for after, want := range map[time.Duration]bool{time.Millisecond: true, newPeerWait - time.Millisecond: true, newPeerWait + time.Millisecond: false} {
 		synctest.Test(t, func(t *testing.T) {
 			d := open(t)
-			register := func() { d.fake.setBrokers(queen.Broker{ID: 2, Endpoints: &queen.Endpoints{PeerKey: "key"}}) }
+			register := func() { d.fake.setBrokers(queentype.Broker{ID: 2, Endpoints: &store.Endpoints{PeerKey: "key"}}) }
 			defer time.AfterFunc(after, register).Stop()
 			c := &conn{srv: d.Server, ctx: t.Context()}
 			if got := c.awaitLivePeer("key"); got != want {
@@ -100,7 +101,7 @@ func TestForwardingKeepsTheUser(t *testing.T) {
 	known := slices.Clone(both)
 	time.AfterFunc(100*time.Millisecond, func() { owner.fake.setBrokers(known...) })
 	commit("from a broker that has just started", front.as("u"), errcode.None)
-	both[1].Endpoints = &queen.Endpoints{PeerKey: "another key"}
+	both[1].Endpoints = &store.Endpoints{PeerKey: "another key"}
 	front.fake.setBrokers(both[0], both[1])
 	commit("to a broker with the wrong key", front.as("u"), errcode.NotCoordinator)
 

@@ -14,8 +14,8 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/frame"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // kafkaJSProduceVersion is the version that KafkaJS uses. If the id of a broker changes during a send, KafkaJS leaves
@@ -47,10 +47,10 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 		requestErr = r.require(access.Write, access.TransactionalID(transactionalID))
 	}
 	p.resp.ThrottleMillis = c.charge(r, access.ProducerByteRate, r.size)
-	denied := c.deniedTopics(ctx, r, access.Write, len(req.Topics), func(i int) queen.QueueRef {
+	denied := c.deniedTopics(ctx, r, access.Write, len(req.Topics), func(i int) queentype.QueueRef {
 		return queueRef(req.Topics[i].Topic, req.Topics[i].TopicID)
 	})
-	var items []queen.AppendItem
+	var items []queentype.AppendItem
 	for _, t := range req.Topics {
 		rt := kmsg.NewProduceResponseTopic()
 		rt.Topic, rt.TopicID = t.Topic, t.TopicID
@@ -61,8 +61,8 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 			err := cmp.Or(requestErr, denied[queueRef(t.Topic, t.TopicID)])
 			switch {
 			case err != nil:
-			case queen.IsInternalTopic(t.Topic): // even if it does not exist; the engine refuses it by id
-				err = fmt.Errorf("%w: the topic is internal", queen.ErrInvalidName)
+			case queentype.IsInternalTopic(t.Topic): // even if it does not exist; the engine refuses it by id
+				err = fmt.Errorf("%w: the topic is internal", queentype.ErrInvalidName)
 			default:
 				err = checkRecords(req.Version, t.Topic, part.Records)
 			}
@@ -74,12 +74,12 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 				h = c.haltOf(r, at)
 				flag = &h.flag
 			}
-			if h != nil && errors.Is(err, queen.ErrUnavailable) {
+			if h != nil && errors.Is(err, queentype.ErrUnavailable) {
 				flag.Store(true)
 			}
 			p.halts = append(p.halts, h)
 			if err == nil {
-				items = append(items, queen.AppendItem{
+				items = append(items, queentype.AppendItem{
 					Partition: at,
 					Batch:     part.Records,
 
@@ -103,7 +103,7 @@ func (c *conn) produce(ctx context.Context, r *request) awaitResponse {
 	} else if req.TimeoutMillis > 0 {
 		timeout = max(time.Second, time.Duration(req.TimeoutMillis)*time.Millisecond)
 	}
-	p.ctx, r.cancelWait = context.WithTimeoutCause(ctx, timeout, queen.ErrTimedOut)
+	p.ctx, r.cancelWait = context.WithTimeoutCause(ctx, timeout, queentype.ErrTimedOut)
 	if len(items) > 0 {
 		if err := c.checkTerm(); err != nil {
 			return func() (kmsg.Response, error) { return nil, err }
@@ -133,9 +133,9 @@ type pendingProduce struct {
 	canAbort bool // the producer understands TRANSACTION_ABORTABLE
 
 	resp     *kmsg.ProduceResponse
-	rejected []error          // one per partition; nil where an append was started
-	appends  []*queen.Pending // one per nil entry of rejected
-	halts    []*halt          // one per partition; nil where none applies
+	rejected []error              // one per partition; nil where an append was started
+	appends  []*queentype.Pending // one per nil entry of rejected
+	halts    []*halt              // one per partition; nil where none applies
 }
 
 // wait waits for the appends and completes the response, in request order.
@@ -149,7 +149,7 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 			err := rejected[0]
 			rejected = rejected[1:]
 			if err == nil {
-				var done queen.Appended
+				var done queentype.Appended
 				done, err = appends[0].Result(p.ctx)
 				if err == nil {
 					part.BaseOffset, part.LogStartOffset = done.BaseOffset, done.LogStart
@@ -159,13 +159,13 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 				}
 				appends = appends[1:]
 			}
-			if halts[0] != nil && errors.Is(err, queen.ErrTimedOut) {
+			if halts[0] != nil && errors.Is(err, queentype.ErrTimedOut) {
 				halts[0].flag.Store(true)
 			}
 			halts = halts[1:]
 			if err != nil {
 				part.ErrorCode, part.ErrorMessage = abortable(produceCode(p.c.logUnexpected(p.req, err)), p.canAbort), p.req.partitionMessage(err)
-				if errors.Is(err, queen.ErrIDDeadlock) {
+				if errors.Is(err, queentype.ErrIDDeadlock) {
 					part.ErrorCode = p.c.deadlockCode(p.canAbort)
 				}
 				part.ErrorRecords = recordErrors(err)
@@ -176,7 +176,7 @@ func (p *pendingProduce) wait() (kmsg.Response, error) {
 		}
 	}
 	if p.acks == 0 {
-		if errors.Is(firstErr, queen.ErrUnavailable) || errors.Is(firstErr, queen.ErrTimedOut) || errors.Is(firstErr, queen.ErrOutcomeUnknown) ||
+		if errors.Is(firstErr, queentype.ErrUnavailable) || errors.Is(firstErr, queentype.ErrTimedOut) || errors.Is(firstErr, queentype.ErrOutcomeUnknown) ||
 			firstErr != nil && p.c.srv.ctx.Err() != nil {
 			p.c.srv.clientWarnings.log(p.c.log, "records with acks=0 may be lost, because PostgreSQL did not confirm them", "error", firstErr)
 		}
@@ -201,7 +201,7 @@ func produceCode(err error) int16 {
 
 // recordErrors lists the records that caused a batch to be rejected, if known (KIP-467).
 func recordErrors(err error) (out []kmsg.ProduceResponseTopicPartitionErrorRecord) {
-	var e *queen.RecordErrors
+	var e *queentype.RecordErrors
 	if !errors.As(err, &e) {
 		return nil
 	}
@@ -216,11 +216,11 @@ func recordErrors(err error) (out []kmsg.ProduceResponseTopicPartitionErrorRecor
 func checkRecords(version int16, topic string, records []byte) error {
 	switch {
 	case version < 13 && !validTopicName(topic):
-		return fmt.Errorf("%w: %.250q is not a valid topic name", queen.ErrInvalidName, topic)
+		return fmt.Errorf("%w: %.250q is not a valid topic name", queentype.ErrInvalidName, topic)
 	case len(records) == 0:
-		return fmt.Errorf("%w: no record batch", queen.ErrInvalidRecord)
+		return fmt.Errorf("%w: no record batch", queentype.ErrInvalidRecord)
 	case version < 7 && compression(records) == zstd:
-		return fmt.Errorf("%w: zstd needs Produce version 7", queen.ErrUnsupportedCompression)
+		return fmt.Errorf("%w: zstd needs Produce version 7", queentype.ErrUnsupportedCompression)
 	}
 	return nil
 }
@@ -238,16 +238,16 @@ func compression(batch []byte) int {
 	return int(binary.BigEndian.Uint16(batch[attributes:]) & 7)
 }
 
-func partitionRef(topic string, id [16]byte, number int32) queen.PartitionRef {
-	return queen.PartitionRef{Queue: queueRef(topic, id), Number: number}
+func partitionRef(topic string, id [16]byte, number int32) queentype.PartitionRef {
+	return queentype.PartitionRef{Queue: queueRef(topic, id), Number: number}
 }
 
 // queueRef identifies a queue by name, or by id in request versions without names.
-func queueRef(topic string, id [16]byte) queen.QueueRef {
+func queueRef(topic string, id [16]byte) queentype.QueueRef {
 	if topic != "" {
-		return queen.QueueRef{Name: topic}
+		return queentype.QueueRef{Name: topic}
 	}
-	return queen.QueueRef{TopicID: uuid.UUID(id)}
+	return queentype.QueueRef{TopicID: uuid.UUID(id)}
 }
 
 // walkProduce checks the array lengths of a Produce body without allocating. The decoder

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // refusingTxns fails each append with the next of errs.
@@ -18,12 +18,12 @@ type refusingTxns struct {
 
 func (f *refusingTxns) install(c *Config) { f.fake, c.Engine = c.Engine.(*fake), f }
 
-func (f *refusingTxns) Append(context.Context, []queen.AppendItem) []*queen.Pending {
+func (f *refusingTxns) Append(context.Context, []queentype.AppendItem) []*queentype.Pending {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	err := f.errs[0]
 	f.errs = f.errs[1:]
-	return []*queen.Pending{queen.CompletedPending(queen.Appended{}, err)}
+	return []*queentype.Pending{queentype.CompletedPending(queentype.Appended{}, err)}
 }
 
 // refusedClient connects under a software name to a server whose appends fail with errs.
@@ -41,12 +41,12 @@ func TestProduceReportsHeldIDsAndDeadlocks(t *testing.T) {
 		transactional *string
 		version, want int16
 	}{
-		{queen.ErrIDHeld, "apache-kafka-java", nil, 9, errcode.NotEnoughReplicas},
-		{queen.ErrIDHeld, "librdkafka", new("x"), 12, errcode.NotEnoughReplicas},
-		{queen.ErrIDDeadlock, "apache-kafka-java", new("x"), 10, errcode.InvalidRecord},
-		{queen.ErrIDDeadlock, "librdkafka", new("x"), 10, errcode.UnknownProducerID},
-		{queen.ErrIDDeadlock, "confluent-kafka-python", new("x"), 10, errcode.UnknownProducerID},
-		{queen.ErrIDDeadlock, "apache-kafka-java", new("x"), 11, errcode.TransactionAbortable},
+		{queentype.ErrIDHeld, "apache-kafka-java", nil, 9, errcode.NotEnoughReplicas},
+		{queentype.ErrIDHeld, "librdkafka", new("x"), 12, errcode.NotEnoughReplicas},
+		{queentype.ErrIDDeadlock, "apache-kafka-java", new("x"), 10, errcode.InvalidRecord},
+		{queentype.ErrIDDeadlock, "librdkafka", new("x"), 10, errcode.UnknownProducerID},
+		{queentype.ErrIDDeadlock, "confluent-kafka-python", new("x"), 10, errcode.UnknownProducerID},
+		{queentype.ErrIDDeadlock, "apache-kafka-java", new("x"), 11, errcode.TransactionAbortable},
 	} {
 		req := produceRequest(c.version, -1, "t", batch(nil, record{value: "a"}))
 		req.TransactionID = c.transactional
@@ -62,15 +62,15 @@ type losingTxns struct{ fakeTxns }
 
 func (f *losingTxns) install(c *Config) { f.fake, c.Engine = c.Engine.(*fake), f }
 
-func (*losingTxns) Append(_ context.Context, items []queen.AppendItem) []*queen.Pending {
+func (*losingTxns) Append(_ context.Context, items []queentype.AppendItem) []*queentype.Pending {
 	if items[0].DeadlockAtCommit {
-		return []*queen.Pending{queen.CompletedPending(queen.Appended{}, nil)}
+		return []*queentype.Pending{queentype.CompletedPending(queentype.Appended{}, nil)}
 	}
-	return []*queen.Pending{queen.CompletedPending(queen.Appended{}, queen.ErrIDDeadlock)}
+	return []*queentype.Pending{queentype.CompletedPending(queentype.Appended{}, queentype.ErrIDDeadlock)}
 }
 
-func (*losingTxns) EndTxn(context.Context, queen.TxnEnd) (queen.TxnEnded, error) {
-	return queen.TxnEnded{}, queen.ErrIDDeadlock
+func (*losingTxns) EndTxn(context.Context, queentype.TxnEnd) (queentype.TxnEnded, error) {
+	return queentype.TxnEnded{}, queentype.ErrIDDeadlock
 }
 
 func TestOnlyAClientThatMayBeLibrdkafkaLearnsOfADeadlockAtItsCommit(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // A producer with acks=0 never sends a batch again. So whatever it has written to its connection is lost, unless
@@ -42,7 +42,7 @@ func (c *conn) shutDown() {
 	if c.noAcks.used.Load() && !c.noAcks.mixed.Load() { // other batches need their responses, or they would be sent again
 		c.srv.running.Go(c.readToEnd)
 	} else {
-		c.stop(queen.ErrClosing)
+		c.stop(queentype.ErrClosing)
 	}
 }
 

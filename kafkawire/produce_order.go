@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // A producer without idempotence may have many batches in flight, and sends a failed one again. If a later batch were
@@ -67,7 +67,7 @@ type halts struct {
 var haltSeed = maphash.MakeSeed()
 
 // haltOf returns the halt for a batch of r.
-func (c *conn) haltOf(r *request, at queen.PartitionRef) *halt {
+func (c *conn) haltOf(r *request, at queentype.PartitionRef) *halt {
 	c.halts.mu.Lock()
 	defer c.halts.mu.Unlock()
 	if c.halts.slots == nil {

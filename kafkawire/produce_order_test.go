@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // stalledEngine completes an append only when the test says so.
@@ -19,22 +19,22 @@ type stalledEngine struct {
 	*fake
 	server   *testServer
 	mu       sync.Mutex
-	items    []queen.AppendItem
-	complete []func(queen.Appended, error)
+	items    []queentype.AppendItem
+	complete []func(queentype.Appended, error)
 }
 
-func (e *stalledEngine) Append(_ context.Context, items []queen.AppendItem) (all []*queen.Pending) {
+func (e *stalledEngine) Append(_ context.Context, items []queentype.AppendItem) (all []*queentype.Pending) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, it := range items {
-		p, complete := queen.NewPending()
-		all, e.items, e.complete = append(all, p), append(e.items, it), append(e.complete, complete)
+		p := queentype.NewPending()
+		all, e.items, e.complete = append(all, p), append(e.items, it), append(e.complete, p.Complete)
 	}
 	return all
 }
 
 // started waits for the server, and returns the appends so far.
-func (e *stalledEngine) started() []queen.AppendItem {
+func (e *stalledEngine) started() []queentype.AppendItem {
 	synctest.Wait()
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -43,7 +43,7 @@ func (e *stalledEngine) started() []queen.AppendItem {
 
 func (e *stalledEngine) store(i int) {
 	e.started()
-	e.complete[i](queen.Appended{}, nil)
+	e.complete[i](queentype.Appended{}, nil)
 }
 
 func withStalledEngine(t *testing.T, test func(*testing.T, *stalledEngine, *client)) {
@@ -76,7 +76,7 @@ func TestATimeoutHaltsThePartitionUntilTheClientPauses(t *testing.T) {
 		if items := e.started(); !items[1].Halt.Load() || items[2].Halt.Load() || items[3].Halt != nil {
 			t.Errorf("only the second batch must be halted: %+v", items)
 		}
-		e.complete[1](queen.Appended{}, queen.ErrUnavailable)
+		e.complete[1](queentype.Appended{}, queentype.ErrUnavailable)
 		e.store(2)
 		e.store(3)
 		for i, want := range []int16{errcode.NotLeaderOrFollower, errcode.None, errcode.None} {
@@ -115,7 +115,7 @@ func TestAClientThatNeverPausesAfterAFailureIsDisconnected(t *testing.T) {
 			if !e.started()[1+i].Halt.Load() {
 				t.Fatalf("batch %d may be stored before the retry of the first", 1+i)
 			}
-			e.complete[1+i](queen.Appended{}, queen.ErrUnavailable)
+			e.complete[1+i](queentype.Appended{}, queentype.ErrUnavailable)
 			c.wantProduced(next, errcode.NotLeaderOrFollower)
 		}
 		c.closed()
@@ -131,7 +131,7 @@ func TestAShortRetryBackoffEndsAHaltLater(t *testing.T) {
 			if halted := e.started()[i].Halt.Load(); halted != (i < 50) {
 				t.Fatalf("retry %d is halted: %t", i, halted)
 			}
-			e.complete[i](queen.Appended{}, queen.ErrUnavailable)
+			e.complete[i](queentype.Appended{}, queentype.ErrUnavailable)
 			c.wantProduced(next, errcode.NotLeaderOrFollower)
 		}
 	})
@@ -166,7 +166,7 @@ func TestAHaltLastsWhileItsResponseWaitsForAnotherPartition(t *testing.T) {
 		both.Topics[0].Partitions[1].Partition = 1
 		c.send(both)
 		e.started()[0].Halt.Store(true)
-		e.complete[0](queen.Appended{}, queen.ErrIDHeld)
+		e.complete[0](queentype.Appended{}, queentype.ErrIDHeld)
 		<-time.After(time.Second)
 		c.send(plainProduce(-1))
 		if !e.started()[2].Halt.Load() {
@@ -185,7 +185,7 @@ func TestABatchThatHasOvertakenALookupGetsItsResponseFromAClosingConnection(t *t
 		e.store(1)
 		e.server.mu.Lock()
 		for conn := range e.server.conns {
-			conn.stop(queen.ErrClosing)
+			conn.stop(queentype.ErrClosing)
 		}
 		e.server.mu.Unlock()
 		c.wantProduced(1, errcode.RequestTimedOut)

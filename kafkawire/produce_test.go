@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Each partition needs exactly one valid batch. Otherwise nothing is stored.
@@ -88,7 +88,7 @@ func TestProduceByTopicID(t *testing.T) {
 		t.Errorf("code %d, id %x", p.ErrorCode, got.Topics[0].TopicID)
 	}
 	// A recreated topic does not accept its old id.
-	if _, err := d.fake.DeleteQueue(t.Context(), queen.QueueRef{Name: "t"}); err != nil {
+	if _, err := d.fake.DeleteQueue(t.Context(), queentype.QueueRef{Name: "t"}); err != nil {
 		t.Fatal(err)
 	}
 	d.fake.topic("t", 1)
@@ -111,10 +111,6 @@ func TestProduceRejectsUnsupportedFeatures(t *testing.T) {
 	}
 	f("acks 2", produceRequest(9, 2, "t", good), errcode.InvalidRequiredAcks)
 	f("acks -2", produceRequest(9, -2, "t", good), errcode.InvalidRequiredAcks)
-	txn := produceRequest(9, -1, "t", good)
-	id := "txn"
-	txn.TransactionID = &id
-	f("a transactional id", txn, errcode.TransactionalIDAuth)
 	zstd := batch(func(rb *kmsg.RecordBatch) { rb.Attributes = 4 }, record{value: "a"})
 	f("zstd in v6", produceRequest(6, -1, "t", zstd), errcode.UnsupportedCompression)
 	if n := d.end("t", 0); n != 0 {
@@ -152,7 +148,7 @@ func TestIdempotentRetryReturnsOriginalOffset(t *testing.T) {
 	}
 }
 
-func TestInitProducerIDRejectsTransactions(t *testing.T) {
+func TestInitProducerIDFailures(t *testing.T) {
 	t.Parallel()
 	d := open(t)
 	c := d.dial()
@@ -164,9 +160,8 @@ func TestInitProducerIDRejectsTransactions(t *testing.T) {
 			t.Errorf("transactional id %q: code %d, producer %d; want code %d", id, got.ErrorCode, got.ProducerID, want)
 		}
 	}
-	f("txn", errcode.TransactionalIDAuth)
 	f("", errcode.InvalidRequest)
-	d.fake.setFail(queen.ErrUnavailable)
+	d.fake.setFail(queentype.ErrUnavailable)
 	if got := ask[*kmsg.InitProducerIDResponse](c, at(kmsg.NewPtrInitProducerIDRequest(), 5)); got.ErrorCode != errcode.CoordinatorLoading {
 		t.Errorf("without a database: code %d, want 14", got.ErrorCode)
 	}

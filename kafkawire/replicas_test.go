@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/topicconfig"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
-func liveBrokers(ids ...int32) (live []queen.Broker) {
+func liveBrokers(ids ...int32) (live []queentype.Broker) {
 	for _, id := range ids {
-		live = append(live, queen.Broker{ID: id, Host: "h", Port: id})
+		live = append(live, queentype.Broker{ID: id, Host: "h", Port: id})
 	}
 	return live
 }
@@ -75,7 +75,7 @@ func TestReplicaCountDoesNotDependOnTheLiveBrokers(t *testing.T) {
 	c := d.dial()
 	createReplicated(c, newTopic("t", 6, 3), 3)
 	for _, tc := range []struct {
-		live   []queen.Broker
+		live   []queentype.Broker
 		listed string
 	}{
 		{liveBrokers(1, 2, 3), "[1 2 3]"},
@@ -83,7 +83,7 @@ func TestReplicaCountDoesNotDependOnTheLiveBrokers(t *testing.T) {
 		{liveBrokers(1), "[1]"},
 		{liveBrokers(9, 1), "[1 9]"},
 		{liveBrokers(1, 4, 5, 6, 7), "[1 4 5 6 7]"},
-		{[]queen.Broker{{ID: 1, Host: "h", Port: 1}, {ID: 7, Host: "h", Port: 1}, {ID: 8, Host: "h", Port: 1}}, "[1]"}, // one address
+		{[]queentype.Broker{{ID: 1, Host: "h", Port: 1}, {ID: 7, Host: "h", Port: 1}, {ID: 8, Host: "h", Port: 1}}, "[1]"}, // one address
 	} {
 		d.fake.setBrokers(tc.live...)
 		wantFactor(c, 3)

@@ -17,8 +17,8 @@ import (
 	"queenmq/kafkawire/internal/peerwatch"
 	"queenmq/kafkawire/internal/sharesession"
 	"queenmq/kafkawire/internal/wait"
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // Server serves the Kafka protocol. Create it with New. Shutdown waits for all of its
@@ -72,7 +72,7 @@ func New(ctx context.Context, cfg Config) (*Server, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	visible := func(q queen.Queue) bool { return cfg.lists(&q) }
+	visible := func(q queentype.Queue) bool { return cfg.lists(&q) }
 	s := &Server{
 		cfg:            cfg,
 		engine:         cfg.Engine,
@@ -273,7 +273,7 @@ func (s *Server) releaseRequest(r *request) {
 	})
 }
 
-func isDone(p *queen.Pending) bool {
+func isDone(p *queentype.Pending) bool {
 	select {
 	case <-p.Done():
 		return true

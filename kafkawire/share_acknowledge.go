@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/sharesession"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // shareAcknowledge handles ShareAcknowledge (79) v1–2. v2 adds lock renewal. Every offset
@@ -33,7 +33,7 @@ func (c *conn) shareAcknowledge(ctx context.Context, r *request) (kmsg.Response,
 			}
 		}
 	}
-	results := c.runShareFetch(ctx, r, queen.ShareFetchRequest{Consumer: session.Consumer, Acks: acks.list}, req.IsRenewAck)
+	results := c.runShareFetch(ctx, r, queentype.ShareFetchRequest{Consumer: session.Consumer, Acks: acks.list}, req.IsRenewAck)
 	if req.ShareSessionEpoch == sharesession.EpochClose {
 		c.closeShareSessions(session)
 	}
@@ -55,32 +55,32 @@ var errOpenWithAcknowledge = fmt.Errorf("%w: only ShareFetch can open a share se
 // shareAcks collects the acknowledgements of a request. It merges the entries of a repeated
 // partition, so that they are validated and applied together.
 type shareAcks struct {
-	list  []queen.ShareAcks
-	index map[queen.PartitionRef]int
+	list  []queentype.ShareAcks
+	index map[queentype.PartitionRef]int
 }
 
 // ackBytesFactor estimates the memory of collected acknowledgements, per request byte.
 const ackBytesFactor = 4
 
-func (a *shareAcks) add(p queen.PartitionRef, first, last int64, types []int8) {
+func (a *shareAcks) add(p queentype.PartitionRef, first, last int64, types []int8) {
 	if a.index == nil {
-		a.index = map[queen.PartitionRef]int{}
+		a.index = map[queentype.PartitionRef]int{}
 	}
 	i, ok := a.index[p]
 	if !ok {
 		i = len(a.list)
-		a.index[p], a.list = i, append(a.list, queen.ShareAcks{Partition: p})
+		a.index[p], a.list = i, append(a.list, queentype.ShareAcks{Partition: p})
 	}
-	batch := queen.ShareAckBatch{First: first, Last: last, Types: make([]queen.ShareAckType, len(types))}
+	batch := queentype.ShareAckBatch{First: first, Last: last, Types: make([]queentype.ShareAckType, len(types))}
 	for k, t := range types {
-		batch.Types[k] = queen.ShareAckType(t)
+		batch.Types[k] = queentype.ShareAckType(t)
 	}
 	a.list[i].Batches = append(a.list[i].Batches, batch)
 }
 
-func checkRenewal(acks queen.ShareAcks, mayRenew bool) error {
-	if !mayRenew && slices.ContainsFunc(acks.Batches, func(b queen.ShareAckBatch) bool { return slices.Contains(b.Types, queen.ShareRenew) }) {
-		return fmt.Errorf("%w: renewing a lock needs version 2 and IsRenewAck", queen.ErrInvalidRequest)
+func checkRenewal(acks queentype.ShareAcks, mayRenew bool) error {
+	if !mayRenew && slices.ContainsFunc(acks.Batches, func(b queentype.ShareAckBatch) bool { return slices.Contains(b.Types, queentype.ShareRenew) }) {
+		return fmt.Errorf("%w: renewing a lock needs version 2 and IsRenewAck", queentype.ErrInvalidRequest)
 	}
 	return nil
 }

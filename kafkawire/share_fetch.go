@@ -12,8 +12,8 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/sharesession"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // The values of ShareAcquireMode (KIP-1206).
@@ -37,7 +37,7 @@ func (c *conn) shareFetch(ctx context.Context, r *request) (kmsg.Response, error
 		resp.ErrorCode, resp.ErrorMessage = codeOf(err), message(err)
 		return resp.ShareFetchResponse, nil
 	}
-	fetch := queen.ShareFetchRequest{
+	fetch := queentype.ShareFetchRequest{
 		Consumer: session.Consumer, Acks: acks, Room: &resp.memory,
 		MaxRecords: int(req.MaxRecords), RecordLimit: req.ShareAcquireMode == acquireRecordLimit,
 		MaxBytes: c.fetchBytesMax(r, req.MaxBytes),
@@ -82,7 +82,7 @@ func (c *conn) shareFetch(ctx context.Context, r *request) (kmsg.Response, error
 }
 
 // decodeShareFetch validates a request and splits it into its session update and acknowledgements.
-func decodeShareFetch(req *kmsg.ShareFetchRequest) (sharesession.Request, []queen.ShareAcks, error) {
+func decodeShareFetch(req *kmsg.ShareFetchRequest) (sharesession.Request, []queentype.ShareAcks, error) {
 	update := sharesession.Request{Group: text(req.GroupID), Member: text(req.MemberID), Epoch: req.ShareSessionEpoch}
 	var acks shareAcks
 	for _, t := range req.Topics {
@@ -102,38 +102,38 @@ func decodeShareFetch(req *kmsg.ShareFetchRequest) (sharesession.Request, []quee
 	var err error
 	switch {
 	case req.ShareAcquireMode != acquireBatches && req.ShareAcquireMode != acquireRecordLimit:
-		err = fmt.Errorf("%w: the acquire mode is %d, must be 0 or 1", queen.ErrInvalidRequest, req.ShareAcquireMode)
+		err = fmt.Errorf("%w: the acquire mode is %d, must be 0 or 1", queentype.ErrInvalidRequest, req.ShareAcquireMode)
 	case req.IsRenewAck && cmp.Or(req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.MaxRecords) != 0:
-		err = fmt.Errorf("%w: with IsRenewAck, the wait time and the byte and record limits must be 0", queen.ErrInvalidRequest)
+		err = fmt.Errorf("%w: with IsRenewAck, the wait time and the byte and record limits must be 0", queentype.ErrInvalidRequest)
 	case req.ShareSessionEpoch == sharesession.EpochOpen && len(acks.list) > 0:
-		err = fmt.Errorf("%w: the request that opens a share session cannot acknowledge records", queen.ErrInvalidRequest)
+		err = fmt.Errorf("%w: the request that opens a share session cannot acknowledge records", queentype.ErrInvalidRequest)
 	}
 	return update, acks.list, err
 }
 
 // runShareFetch passes the valid and authorized partitions of fetch to the engine.
-func (c *conn) runShareFetch(ctx context.Context, r *request, fetch queen.ShareFetchRequest, mayRenew bool) shareResults {
-	results := shareResults{partitions: map[queen.PartitionRef]*shareResult{}}
+func (c *conn) runShareFetch(ctx context.Context, r *request, fetch queentype.ShareFetchRequest, mayRenew bool) shareResults {
+	results := shareResults{partitions: map[queentype.PartitionRef]*shareResult{}}
 	denied := c.deniedShareTopics(ctx, r, fetch)
-	check := func(p queen.PartitionRef) error {
-		if p.Queue == (queen.QueueRef{}) {
-			return queen.ErrUnknownQueueID
+	check := func(p queentype.PartitionRef) error {
+		if p.Queue == (queentype.QueueRef{}) {
+			return queentype.ErrUnknownQueueID
 		}
 		return denied[p.Queue]
 	}
-	fetch.Acks = slices.DeleteFunc(fetch.Acks, func(a queen.ShareAcks) bool {
+	fetch.Acks = slices.DeleteFunc(fetch.Acks, func(a queentype.ShareAcks) bool {
 		result := results.of(a.Partition)
 		result.ackErr = cmp.Or(check(a.Partition), checkRenewal(a, mayRenew))
 		return result.ackErr != nil
 	})
-	fetch.Partitions = slices.DeleteFunc(fetch.Partitions, func(p queen.PartitionRef) bool {
+	fetch.Partitions = slices.DeleteFunc(fetch.Partitions, func(p queentype.PartitionRef) bool {
 		err := check(p)
 		if err != nil {
 			results.of(p).Err, fetch.MaxWait = err, 0
 		}
 		return err != nil
 	})
-	ctx, cancel := context.WithTimeoutCause(ctx, fetch.MaxWait+c.srv.cfg.ProduceTimeout, queen.ErrTimedOut)
+	ctx, cancel := context.WithTimeoutCause(ctx, fetch.MaxWait+c.srv.cfg.ProduceTimeout, queentype.ErrTimedOut)
 	defer cancel()
 	// Losing a permission ends the wait. The client's next request gets the authorization error.
 	permitted := func(ctx context.Context) error {
@@ -152,7 +152,7 @@ func (c *conn) runShareFetch(ctx context.Context, r *request, fetch queen.ShareF
 	}
 	if err != nil {
 		got.AckErrs = slices.Repeat([]error{err}, len(fetch.Acks))
-		got.Partitions = slices.Repeat([]queen.ShareFetched{{Err: err}}, len(fetch.Partitions))
+		got.Partitions = slices.Repeat([]queentype.ShareFetched{{Err: err}}, len(fetch.Partitions))
 	}
 	results.lockMillis, results.unsent = int32(got.LockDuration.Milliseconds()), got.Unsent
 	for i, err := range got.AckErrs {
@@ -166,8 +166,8 @@ func (c *conn) runShareFetch(ctx context.Context, r *request, fetch queen.ShareF
 	return results
 }
 
-func (c *conn) deniedShareTopics(ctx context.Context, r *request, fetch queen.ShareFetchRequest) map[queen.QueueRef]error {
-	return c.deniedTopics(ctx, r, access.Read, len(fetch.Acks)+len(fetch.Partitions), func(i int) queen.QueueRef {
+func (c *conn) deniedShareTopics(ctx context.Context, r *request, fetch queentype.ShareFetchRequest) map[queentype.QueueRef]error {
+	return c.deniedTopics(ctx, r, access.Read, len(fetch.Acks)+len(fetch.Partitions), func(i int) queentype.QueueRef {
 		if i < len(fetch.Acks) {
 			return fetch.Acks[i].Partition.Queue
 		}

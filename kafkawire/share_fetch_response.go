@@ -10,23 +10,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/frame"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // shareResults holds the partitions to report in a ShareFetch or ShareAcknowledge response.
 type shareResults struct {
-	partitions map[queen.PartitionRef]*shareResult
+	partitions map[queentype.PartitionRef]*shareResult
 	lockMillis int32
 	unsent     func() // nil without records
 }
 
 type shareResult struct {
-	queen.ShareFetched
+	queentype.ShareFetched
 	ackErr error
 }
 
 // of returns the result of a partition, adding it if necessary.
-func (s shareResults) of(p queen.PartitionRef) *shareResult {
+func (s shareResults) of(p queentype.PartitionRef) *shareResult {
 	if s.partitions[p] == nil {
 		s.partitions[p] = &shareResult{}
 	}
@@ -34,8 +34,8 @@ func (s shareResults) of(p queen.PartitionRef) *shareResult {
 }
 
 // byTopic returns the sorted partitions of each topic.
-func (s shareResults) byTopic() (topics [][]queen.PartitionRef) {
-	sorted := slices.SortedFunc(maps.Keys(s.partitions), func(a, b queen.PartitionRef) int {
+func (s shareResults) byTopic() (topics [][]queentype.PartitionRef) {
+	sorted := slices.SortedFunc(maps.Keys(s.partitions), func(a, b queentype.PartitionRef) int {
 		return cmp.Or(bytes.Compare(a.Queue.TopicID[:], b.Queue.TopicID[:]), cmp.Compare(a.Number, b.Number))
 	})
 	start := 0
@@ -62,7 +62,7 @@ func (s shareResults) memoryEstimate() (n int64) {
 type shareFetchResponse struct {
 	*kmsg.ShareFetchResponse
 	batches [][][]byte // per partition, in the order of Topics
-	memory  queen.AnswerRoom
+	memory  queentype.AnswerRoom
 	unsent  func() // nil without records
 }
 

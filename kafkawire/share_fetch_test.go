@@ -16,6 +16,8 @@ import (
 	"queenmq/kafkawire/internal/sharegroup"
 	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // shareSite is a secured server on the real engine. Each case has a topic and a group of one name.
@@ -119,7 +121,7 @@ func (s *shareSite) locksSurviveTheBroker() {
 
 func (s *shareSite) groupConfigsSetTimeouts() {
 	set := map[string]string{"share.heartbeat.interval.ms": "9000", "share.session.timeout.ms": "60000"}
-	s.realm.must(s.engine.AlterGroupConfigs(s.t.Context(), s.name, queen.GroupConfigChange{Set: set}))
+	s.realm.must(s.engine.AlterGroupConfigs(s.t.Context(), s.name, queentype.GroupConfigChange{Set: set}))
 	start := time.Now()
 	interval := s.admin.shareHeartbeat(shareJoin(s.name, "m", s.name), errcode.None).HeartbeatIntervalMillis
 	var session time.Duration
@@ -143,7 +145,7 @@ func (s *shareSite) storedGroupWinsARaceForItsName() {
 		s.admin.shareHeartbeat(shareJoin(name, "m", s.name), errcode.None)
 		s.admin.want("second join", s.admin.heartbeat(consumerJoin(name, "c", s.name)).ErrorCode, errcode.GroupIDNotFound)
 		poll.Until(s.t, "the consumer's records are deleted", func() bool {
-			slots, err := s.engine.ReadGroupRecords(s.t.Context(), []queen.Fence{s.engine.Coordinator(name).Fence})
+			slots, err := s.engine.ReadGroupRecords(s.t.Context(), []store.Fence{s.engine.Coordinator(name).Fence})
 			return err == nil && len(slots) == 1 && len(slots[0].Records) == 0
 		})
 	}
@@ -207,7 +209,7 @@ func TestShareFetchReportsOutagesAsStorageErrors(t *testing.T) {
 	d := open(t, new(fakeTxns).install)
 	c, topic := d.dial(), d.fake.topic("t", 1).TopicID
 	ask[kmsg.Response](c, shareFetchRequest("g", topic, 0))
-	for i, err := range []error{queen.ErrUnavailable, queen.ErrOutcomeUnknown, queen.ErrTimedOut, queen.ErrClosing, errors.New("unmapped")} {
+	for i, err := range []error{queentype.ErrUnavailable, queentype.ErrOutcomeUnknown, queentype.ErrTimedOut, queentype.ErrClosing, errors.New("unmapped")} {
 		d.fake.setFail(err)
 		p := ask[*kmsg.ShareFetchResponse](c, shareFetchRequest("g", topic, int32(i+1), 0)).Topics[0].Partitions[0]
 		c.want(err.Error(), p.ErrorCode, errcode.KafkaStorage)
@@ -217,13 +219,13 @@ func TestShareFetchReportsOutagesAsStorageErrors(t *testing.T) {
 
 func TestShareFetchResponseMatchesKmsg(t *testing.T) {
 	t.Parallel()
-	results := shareResults{lockMillis: 30_000, partitions: map[queen.PartitionRef]*shareResult{}}
-	results.of(partitionRef("", [16]byte{1}, 0)).ShareFetched = queen.ShareFetched{
+	results := shareResults{lockMillis: 30_000, partitions: map[queentype.PartitionRef]*shareResult{}}
+	results.of(partitionRef("", [16]byte{1}, 0)).ShareFetched = queentype.ShareFetched{
 		Batches:  [][]byte{{1, 2}, make([]byte, frame.CopyThreshold)},
-		Acquired: []queen.ShareAcquired{{First: 1, Last: 2, DeliveryCount: 3}, {First: 4, Last: 5, DeliveryCount: 1}},
+		Acquired: []queentype.ShareAcquired{{First: 1, Last: 2, DeliveryCount: 3}, {First: 4, Last: 5, DeliveryCount: 1}},
 	}
-	results.of(partitionRef("", [16]byte{1}, 7)).ackErr = queen.ErrRecordState
-	results.of(partitionRef("", [16]byte{2}, 0)).Err = queen.ErrUnknownQueueID
+	results.of(partitionRef("", [16]byte{1}, 7)).ackErr = queentype.ErrRecordState
+	results.of(partitionRef("", [16]byte{2}, 0)).Err = queentype.ErrUnknownQueueID
 	for version := int16(1); version <= 2; version++ {
 		resp := &shareFetchResponse{ShareFetchResponse: &kmsg.ShareFetchResponse{Version: version, ThrottleMillis: 9}}
 		resp.fill(results, codeOf)
@@ -248,7 +250,7 @@ type observedShares struct {
 	acquired chan struct{}
 }
 
-func (e observedShares) ShareFetch(ctx context.Context, r queen.ShareFetchRequest) (queen.ShareFetchResult, error) {
+func (e observedShares) ShareFetch(ctx context.Context, r queentype.ShareFetchRequest) (queentype.ShareFetchResult, error) {
 	defer close(e.acquired)
 	return e.Engine.ShareFetch(ctx, r)
 }
@@ -270,11 +272,11 @@ type lateShares struct {
 	undone   chan struct{}
 }
 
-func (e *lateShares) ShareFetch(ctx context.Context, _ queen.ShareFetchRequest) (queen.ShareFetchResult, error) {
+func (e *lateShares) ShareFetch(ctx context.Context, _ queentype.ShareFetchRequest) (queentype.ShareFetchResult, error) {
 	e.fetching()
 	<-ctx.Done()
-	return queen.ShareFetchResult{
-		Partitions: []queen.ShareFetched{{Acquired: []queen.ShareAcquired{{DeliveryCount: 5}}}},
+	return queentype.ShareFetchResult{
+		Partitions: []queentype.ShareFetched{{Acquired: []queentype.ShareAcquired{{DeliveryCount: 5}}}},
 		Unsent:     func() { close(e.undone) },
 	}, nil
 }

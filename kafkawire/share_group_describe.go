@@ -9,8 +9,9 @@ import (
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/sharegroup"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // shareGroupDescribe handles ShareGroupDescribe (77) v1. Unlike in Kafka, an empty group has
@@ -41,12 +42,12 @@ func (c *conn) shareGroupDescribe(ctx context.Context, r *request) (kmsg.Respons
 	return resp, nil
 }
 
-func (c *conn) describeShareGroup(ctx context.Context, r *request, name string, fence queen.Fence) (d kmsg.ShareGroupDescribeResponseGroup, _ error) {
+func (c *conn) describeShareGroup(ctx context.Context, r *request, name string, fence store.Fence) (d kmsg.ShareGroupDescribeResponseGroup, _ error) {
 	d.GroupState, d.Assignor = sharegroup.StateEmpty, sharegroup.Assignor
 	if c.srv.groups.ViewShare(name, fence, func(g *sharegroup.Group) { describeShareMembers(g, &d) }) != coordinator.Found {
 		stored, err := c.srv.engine.IsShareGroup(ctx, name)
 		if err == nil && !stored {
-			err = fmt.Errorf("%w: %q is not a share group", queen.ErrUnknownGroup, name)
+			err = fmt.Errorf("%w: %q is not a share group", queentype.ErrUnknownGroup, name)
 		}
 		return d, err
 	}

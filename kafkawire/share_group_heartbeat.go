@@ -11,8 +11,9 @@ import (
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/sharegroup"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // shareGroupHeartbeat handles ShareGroupHeartbeat (76) v1. Unlike in Kafka, the first response
@@ -29,13 +30,13 @@ func (c *conn) shareGroupHeartbeat(ctx context.Context, r *request) (kmsg.Respon
 	if err := checkShareHeartbeat(req); err != nil {
 		return fail(err)
 	}
-	var fence queen.Fence
+	var fence store.Fence
 	fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.GroupID)
 	if resp.ErrorCode != errcode.None {
 		return resp, nil
 	}
 	member := sharegroup.Profile{ID: req.MemberID, Rack: req.RackID, User: r.user(), ClientID: r.clientID, ClientHost: c.clientHost()}
-	var settings queen.GroupSettings
+	var settings queentype.GroupSettings
 	stays := req.MemberEpoch != sharegroup.EpochLeave
 	if stays {
 		ctx, cancel := withRequestTimeout(ctx, 0)
@@ -75,11 +76,11 @@ func (c *conn) shareGroupHeartbeat(ctx context.Context, r *request) (kmsg.Respon
 func checkShareHeartbeat(req *kmsg.ShareGroupHeartbeatRequest) error {
 	switch {
 	case req.RackID != nil && (*req.RackID == "" || len(*req.RackID) > memberTextMax):
-		return fmt.Errorf("%w: the rack id is empty or has more than %d bytes", queen.ErrInvalidRequest, memberTextMax)
+		return fmt.Errorf("%w: the rack id is empty or has more than %d bytes", queentype.ErrInvalidRequest, memberTextMax)
 	case req.MemberEpoch < sharegroup.EpochLeave:
-		return fmt.Errorf("%w: the member epoch is below -1", queen.ErrInvalidRequest)
+		return fmt.Errorf("%w: the member epoch is below -1", queentype.ErrInvalidRequest)
 	case req.MemberEpoch == sharegroup.EpochJoin && len(req.SubscribedTopicNames) == 0:
-		return fmt.Errorf("%w: a joining member must subscribe to a topic", queen.ErrInvalidRequest)
+		return fmt.Errorf("%w: a joining member must subscribe to a topic", queentype.ErrInvalidRequest)
 	}
 	return checkShareMember(req.GroupID, req.MemberID)
 }
@@ -87,7 +88,7 @@ func checkShareHeartbeat(req *kmsg.ShareGroupHeartbeatRequest) error {
 // shareSubscription authorizes and resolves the topics of a heartbeat. It stores the group's
 // first position in a topic before that topic can be assigned, so a member that has its
 // assignment misses no later record.
-func (c *conn) shareSubscription(ctx context.Context, r *request, req *kmsg.ShareGroupHeartbeatRequest, fence queen.Fence) (next sharegroup.Subscription, _ error) {
+func (c *conn) shareSubscription(ctx context.Context, r *request, req *kmsg.ShareGroupHeartbeatRequest, fence store.Fence) (next sharegroup.Subscription, _ error) {
 	var current sharegroup.Subscription
 	isMember := false
 	if c.srv.groups.ViewShare(req.GroupID, fence, func(g *sharegroup.Group) {
@@ -121,11 +122,11 @@ func (c *conn) shareSubscription(ctx context.Context, r *request, req *kmsg.Shar
 	if err != nil {
 		return next, err
 	}
-	var refs []queen.QueueRef
+	var refs []queentype.QueueRef
 	for _, name := range next.Names {
 		if t, ok := image.ByName[name]; ok {
 			next.Topics = append(next.Topics, sharegroup.Topic{ID: t.ID, Name: name, Partitions: t.Partitions})
-			refs = append(refs, queen.QueueRef{TopicID: t.ID})
+			refs = append(refs, queentype.QueueRef{TopicID: t.ID})
 		}
 	}
 	if isMember && slices.Equal(next.Topics, current.Topics) {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // shareHeartbeat checks the error code, and turns req into the member's next heartbeat.
@@ -24,22 +24,17 @@ func (c *client) shareHeartbeat(req *kmsg.ShareGroupHeartbeatRequest, want int16
 	return resp
 }
 
-func TestShareGroupsNeedAnEngineThatHasThem(t *testing.T) {
+func TestShareGroupsAreAdvertised(t *testing.T) {
 	t.Parallel()
-	with, without := open(t, new(fakeTxns).install), open(t)
-	for _, d := range []*testServer{with, without} {
-		enabled := d == with
-		got := ask[*kmsg.ApiVersionsResponse](d.dial(), &kmsg.ApiVersionsRequest{Version: 4, ClientSoftwareName: "test", ClientSoftwareVersion: "1"})
-		if slices.ContainsFunc(got.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool { return f.Name == "share.version" }) != enabled {
-			t.Errorf("enabled %t: features %+v", enabled, got.FinalizedFeatures)
-		}
-		for _, key := range []int16{76, 77, 78, 79, 90, 91, 92} {
-			if slices.ContainsFunc(got.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key }) != enabled {
-				t.Errorf("key %d: want advertised %t", key, enabled)
-			}
+	got := ask[*kmsg.ApiVersionsResponse](open(t).dial(), &kmsg.ApiVersionsRequest{Version: 4, ClientSoftwareName: "test", ClientSoftwareVersion: "1"})
+	if !slices.ContainsFunc(got.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool { return f.Name == "share.version" }) {
+		t.Errorf("features %+v", got.FinalizedFeatures)
+	}
+	for _, key := range []int16{76, 77, 78, 79, 90, 91, 92} {
+		if !slices.ContainsFunc(got.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key }) {
+			t.Errorf("key %d is not advertised", key)
 		}
 	}
-	without.dial().refuses(shareJoin("g", "m", "t"))
 }
 
 func TestShareMembersFollowTopicsAndTimeOut(t *testing.T) {
@@ -105,7 +100,7 @@ func TestShareGroupsAreServedBehindOneAddress(t *testing.T) {
 	for _, want := range []int16{errcode.NonEmptyGroup, errcode.NotCoordinator} {
 		c.want("alter", ask[*kmsg.AlterShareGroupOffsetsResponse](c, sampleRequest(owner, 91, 0)).ErrorCode, want)
 		c.want("delete", ask[*kmsg.DeleteShareGroupOffsetsResponse](c, sampleRequest(owner, 92, 0)).ErrorCode, want)
-		front.fake.setBrokers(queen.Broker{ID: 1}, queen.Broker{ID: 2, PeerAddr: "unreachable"})
+		front.fake.setBrokers(queentype.Broker{ID: 1}, queentype.Broker{ID: 2, PeerAddr: "unreachable"})
 	}
 	c.shareHeartbeat(shareJoin("g", "m", "t"), errcode.NotCoordinator)
 }

@@ -7,17 +7,17 @@ import (
 
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/sharesession"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // checkShareMember validates the ids in a member's request. The member id is stored with its locks.
 func checkShareMember(group, member string) error {
 	switch {
 	case group == "" || !coordinator.ValidGroupID(group):
-		return fmt.Errorf("%w: the group id must be 1 to %d bytes of UTF-8", queen.ErrInvalidRequest, coordinator.IDLengthMax)
+		return fmt.Errorf("%w: the group id must be 1 to %d bytes of UTF-8", queentype.ErrInvalidRequest, coordinator.IDLengthMax)
 	case member == "" || len(member) > memberTextMax || !utf8.ValidString(member) || strings.ContainsRune(member, 0):
-		return fmt.Errorf("%w: the member id must be 1 to %d bytes of UTF-8 without NUL", queen.ErrInvalidRequest, memberTextMax)
+		return fmt.Errorf("%w: the member id must be 1 to %d bytes of UTF-8 without NUL", queentype.ErrInvalidRequest, memberTextMax)
 	}
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // A client gets the brokers from one of them, sends ListGroups or ListTransactions to each, and joins the responses.
@@ -61,7 +61,7 @@ type ownerHistory struct {
 }
 
 // observe records a view of the cluster, in which the brokers with the ids in down have died.
-func (h *ownerHistory) observe(brokers []queen.Broker, down []int32) ownerView {
+func (h *ownerHistory) observe(brokers []queentype.Broker, down []int32) ownerView {
 	var owners []slotOwner
 	for _, b := range brokers {
 		if b.Slots > 0 {
@@ -81,7 +81,7 @@ func (h *ownerHistory) observe(brokers []queen.Broker, down []int32) ownerView {
 
 // observeCluster returns the live brokers, the ids of those whose process has ended, and the owners of the slots.
 // Every view that a client gets must come from here.
-func (s *Server) observeCluster() (cl queen.Cluster, down []int32, owners ownerView) {
+func (s *Server) observeCluster() (cl queentype.Cluster, down []int32, owners ownerView) {
 	cl = s.engine.Cluster()
 	for _, b := range cl.Brokers {
 		if s.peers.Down(b) {

@@ -14,13 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
 // reloadingEngine lets a test act when the broker reloads the membership.
 type reloadingEngine struct {
-	*fake
+	fakeTxns
 	reload atomic.Pointer[func() error]
 }
 
@@ -44,7 +44,7 @@ func openOwnerPair(t *testing.T, secondHost string, secondSlots int) *ownerPair 
 	t.Helper()
 	p := &ownerPair{second: open(t), engine: new(reloadingEngine), secondHost: secondHost}
 	ask[*kmsg.JoinGroupResponse](p.second.dial(), staticJoin("g", "", "i"))
-	p.second.fake.setBrokers(queen.Broker{ID: 1, Host: secondHost, Port: 9092})
+	p.second.fake.setBrokers(queentype.Broker{ID: 1, Host: secondHost, Port: 9092})
 	p.first = open(t, func(c *Config) {
 		p.engine.fake, c.Engine = c.Engine.(*fake), p.engine
 		c.PeerDial = p.dialSecond
@@ -70,9 +70,9 @@ func (p *ownerPair) dialSecond(context.Context, string) (net.Conn, error) {
 
 // giveSecond changes the first broker's view. Without slots, the second broker is not registered.
 func (p *ownerPair) giveSecond(slots int) {
-	brokers := []queen.Broker{{ID: 1, Host: "one.test", Port: 9092, Slots: groupSlots - slots}}
+	brokers := []queentype.Broker{{ID: 1, Host: "one.test", Port: 9092, Slots: groupSlots - slots}}
 	if slots > 0 {
-		brokers = append(brokers, queen.Broker{ID: 2, Host: p.secondHost, Port: 9092, PeerAddr: "two", Slots: slots})
+		brokers = append(brokers, queentype.Broker{ID: 2, Host: p.secondHost, Port: 9092, PeerAddr: "two", Slots: slots})
 	}
 	p.first.fake.setBrokers(brokers...)
 	p.first.fake.setCoordinator(int32(len(brokers)))
@@ -156,7 +156,7 @@ func TestListGroupsNeedsCurrentOwners(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := openOwnerPair(t, "two.test", 30)
-		p.engine.reload.Store(new(func() error { return fmt.Errorf("not ready: %w", queen.ErrUnavailable) }))
+		p.engine.reload.Store(new(func() error { return fmt.Errorf("not ready: %w", queentype.ErrUnavailable) }))
 		p.wantGroups("without a heartbeat", errcode.CoordinatorNotAvailable)
 		brokers := slices.Clone(p.first.fake.Cluster().Brokers)
 		brokers[0].Cause = "wrong_object_store"

@@ -8,6 +8,7 @@ import (
 
 	"queenmq/compat/testkit/inprocess"
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -18,15 +19,15 @@ import (
 func TestUnreadFetchResponseIsAborted(t *testing.T) {
 	t.Parallel()
 	const size = 4 * writeBufferBytes
-	e := inprocess.Engine(t, queen.Config{DB: storetest.Isolated(t), Broker: queen.BrokerConfig{ID: -1}, AnswerBytesMax: size / 2})
-	if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "t", Partitions: 1, Options: queen.DefaultOptions()}); err != nil {
+	e := inprocess.Engine(t, queen.Config{DB: storetest.Isolated(t), Broker: queentype.BrokerConfig{ID: -1}, AnswerBytesMax: size / 2})
+	if _, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "t", Partitions: 1, Options: queentype.DefaultOptions()}); err != nil {
 		t.Fatal(err)
 	}
-	item := queen.AppendItem{
-		Partition: queen.PartitionRef{Queue: queen.QueueRef{Name: "t"}},
+	item := queentype.AppendItem{
+		Partition: queentype.PartitionRef{Queue: queentype.QueueRef{Name: "t"}},
 		Batch:     batch(nil, record{value: strings.Repeat("x", size)}),
 	}
-	if _, err := e.Append(t.Context(), []queen.AppendItem{item})[0].Result(t.Context()); err != nil {
+	if _, err := e.Append(t.Context(), []queentype.AppendItem{item})[0].Result(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	d := open(t, func(c *Config) { c.Engine, c.WriteTimeout = e, time.Hour })

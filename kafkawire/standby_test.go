@@ -7,13 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // standbyDown is an engine whose synchronous standby does not respond.
 type standbyDown struct{ Engine }
 
-func (standbyDown) AwaitStandby(context.Context) error { return queen.ErrOutcomeUnknown }
+func (standbyDown) AwaitStandby(context.Context) error { return queentype.ErrOutcomeUnknown }
 
 func TestOffsetsAreNotReportedGoneWithoutTheStandby(t *testing.T) {
 	t.Parallel()

@@ -7,8 +7,8 @@ import (
 
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/store"
 )
 
 // syncGroup handles SyncGroup (14) v0–5. The assignment is never null. From v5 the protocol
@@ -17,7 +17,7 @@ func (c *conn) syncGroup(ctx context.Context, r *request) (kmsg.Response, error)
 	req := r.body.(*kmsg.SyncGroupRequest)
 	resp := req.ResponseKind().(*kmsg.SyncGroupResponse)
 	resp.MemberAssignment = []byte{}
-	var fence queen.Fence
+	var fence store.Fence
 	fence, resp.ErrorCode = c.checkCoordinator(r, access.Read, req.Group)
 	if resp.ErrorCode != errcode.None {
 		return resp, nil

@@ -13,17 +13,18 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // recordWrite has the signature of Engine.WriteGroupRecords.
-type recordWrite = func(context.Context, queen.SlotRecords) (int64, error)
+type recordWrite = func(context.Context, store.SlotRecords) (int64, error)
 
 // soleOwner is a real engine that never doubts that it owns all slots, however late its
 // heartbeats are. Tests can intercept its calls for group records.
 type soleOwner struct {
 	*queen.Engine
-	fences     []queen.Fence
+	fences     []store.Fence
 	nextWrite  atomic.Pointer[recordWrite] // replaces one write
 	written    atomic.Int64                // records
 	unreadable atomic.Bool
@@ -40,20 +41,20 @@ func openSoleOwner(t testing.TB, cfg queen.Config) *soleOwner {
 	return e
 }
 
-func (e *soleOwner) OwnedSlots() []queen.Fence { return append([]queen.Fence{}, e.fences...) }
+func (e *soleOwner) OwnedSlots() []store.Fence { return append([]store.Fence{}, e.fences...) }
 
-func (e *soleOwner) Coordinator(group string) queen.Coordination {
-	return queen.Coordination{Fence: e.fences[e.Engine.Coordinator(group).Slot], Mine: true, Known: true, Broker: queen.Broker{ID: e.Cluster().Self}}
+func (e *soleOwner) Coordinator(group string) queentype.Coordination {
+	return queentype.Coordination{Fence: e.fences[e.Engine.Coordinator(group).Slot], Mine: true, Known: true, Broker: queentype.Broker{ID: e.Cluster().Self}}
 }
 
-func (e *soleOwner) ReadGroupRecords(ctx context.Context, fences []queen.Fence) ([]queen.SlotRecords, error) {
+func (e *soleOwner) ReadGroupRecords(ctx context.Context, fences []store.Fence) ([]store.SlotRecords, error) {
 	if e.unreadable.Load() {
-		return nil, queen.ErrUnavailable
+		return nil, queentype.ErrUnavailable
 	}
 	return e.Engine.ReadGroupRecords(ctx, fences)
 }
 
-func (e *soleOwner) WriteGroupRecords(ctx context.Context, changes queen.SlotRecords) (int64, error) {
+func (e *soleOwner) WriteGroupRecords(ctx context.Context, changes store.SlotRecords) (int64, error) {
 	e.written.Add(int64(len(changes.Records)))
 	if write := e.nextWrite.Swap(nil); write != nil {
 		return (*write)(ctx, changes)
@@ -95,7 +96,7 @@ func (b *storingBroker) takeOver(change ...func(*Config)) {
 
 func (b *storingBroker) createTopic(name string, partitions int) uuid.UUID {
 	b.t.Helper()
-	q, err := b.engine.CreateQueue(b.t.Context(), queen.NewQueue{Name: name, Partitions: partitions, Options: queen.DefaultOptions()})
+	q, err := b.engine.CreateQueue(b.t.Context(), queentype.NewQueue{Name: name, Partitions: partitions, Options: queentype.DefaultOptions()})
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -12,7 +12,8 @@ import (
 
 	"queenmq/compat/testkit/poll"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -90,7 +91,7 @@ func TestChangesAreStoredBeforeTheyAreRevealed(t *testing.T) {
 		"LeaveGroup":             func() int16 { return ask[*kmsg.LeaveGroupResponse](b.client, leaveGroup("stable", member)).ErrorCode },
 		"ConsumerGroupHeartbeat": func() int16 { return b.heartbeat(consumerJoin("consumer", "a", "t")).ErrorCode },
 	} {
-		b.engine.nextWrite.Store(new(func(ctx context.Context, changes queen.SlotRecords) (int64, error) {
+		b.engine.nextWrite.Store(new(func(ctx context.Context, changes store.SlotRecords) (int64, error) {
 			b.resign()
 			return b.engine.Engine.WriteGroupRecords(ctx, changes)
 		}))
@@ -113,7 +114,7 @@ func TestGroupWriteWithUnknownOutcome(t *testing.T) {
 		}
 		b.wantHeartbeat(consumerJoin(neighbor, "a", "t"), errcode.None, 1, "[0]")
 		writing, release := make(chan struct{}), make(chan struct{})
-		b.engine.nextWrite.Store(new(func(ctx context.Context, changes queen.SlotRecords) (int64, error) {
+		b.engine.nextWrite.Store(new(func(ctx context.Context, changes store.SlotRecords) (int64, error) {
 			if applied {
 				if _, err := b.engine.Engine.WriteGroupRecords(ctx, changes); err != nil {
 					t.Error(err)
@@ -124,7 +125,7 @@ func TestGroupWriteWithUnknownOutcome(t *testing.T) {
 			case <-release:
 			case <-ctx.Done():
 			}
-			return 0, queen.ErrOutcomeUnknown
+			return 0, queentype.ErrOutcomeUnknown
 		}))
 		c, join := b.server.dial(), consumerJoin(group, "a", "t")
 		corr := c.send(join)

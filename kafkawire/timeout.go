@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
-var errClientTimeout = fmt.Errorf("%w: the request's own timeout has passed; retry with a longer one", queen.ErrTimedOut)
+var errClientTimeout = fmt.Errorf("%w: the request's own timeout has passed; retry with a longer one", queentype.ErrTimedOut)
 
 // withRequestTimeout applies the client's timeout to a request, or 30 seconds if it gave none.
 //
@@ -17,7 +17,7 @@ var errClientTimeout = fmt.Errorf("%w: the request's own timeout has passed; ret
 // missed deadline as a database failure, but a client may ask for one that no database can meet.
 func withRequestTimeout(ctx context.Context, millis int32) (context.Context, context.CancelFunc) {
 	if millis <= 0 {
-		return context.WithTimeoutCause(ctx, 30*time.Second, queen.ErrTimedOut)
+		return context.WithTimeoutCause(ctx, 30*time.Second, queentype.ErrTimedOut)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(time.Duration(millis)*time.Millisecond, func() { cancel(errClientTimeout) })
@@ -30,7 +30,7 @@ func withRequestTimeout(ctx context.Context, millis int32) (context.Context, con
 // orClientTimeout replaces the error of an operation that the client's timeout interrupted before
 // anything was written. It returns other errors unchanged.
 func orClientTimeout(ctx context.Context, err error) error {
-	interrupted := errors.Is(err, queen.ErrUnavailable) || errors.Is(err, context.Canceled) && !errors.Is(err, queen.ErrOutcomeUnknown)
+	interrupted := errors.Is(err, queentype.ErrUnavailable) || errors.Is(err, context.Canceled) && !errors.Is(err, queentype.ErrOutcomeUnknown)
 	if interrupted && errors.Is(context.Cause(ctx), errClientTimeout) {
 		return errClientTimeout
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/topicconfig"
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // TopicAdmin lets other APIs manage topics with the names, limits and configs of the Kafka
@@ -19,17 +19,17 @@ type TopicAdmin struct{ srv *Server }
 func (s *Server) Topics() TopicAdmin { return TopicAdmin{s} }
 
 // Create creates a topic. A partition count of 0 selects Config.DefaultPartitions.
-func (a TopicAdmin) Create(ctx context.Context, name string, partitions int, configs map[string]*string) (queen.Queue, error) {
-	t := admin.NewTopic{NewQueue: queen.NewQueue{Name: name, Partitions: cmp.Or(partitions, a.srv.cfg.DefaultPartitions)}}
+func (a TopicAdmin) Create(ctx context.Context, name string, partitions int, configs map[string]*string) (queentype.Queue, error) {
+	t := admin.NewTopic{NewQueue: queentype.NewQueue{Name: name, Partitions: cmp.Or(partitions, a.srv.cfg.DefaultPartitions)}}
 	t.Options, t.OptionsErr = a.Options(configs)
 	return a.srv.trusted.CreateQueue(ctx, t)
 }
 
 // Options returns the options of a new topic with these configs. The zero TopicAdmin can call it.
-func (TopicAdmin) Options(configs map[string]*string) (queen.QueueOptions, error) {
+func (TopicAdmin) Options(configs map[string]*string) (queentype.QueueOptions, error) {
 	changes, err := topicconfig.ParseChanges(configs)
 	if err != nil {
-		return queen.QueueOptions{}, err
+		return queentype.QueueOptions{}, err
 	}
 	var given []kmsg.CreateTopicsRequestTopicConfig
 	for _, c := range changes {
@@ -41,34 +41,34 @@ func (TopicAdmin) Options(configs map[string]*string) (queen.QueueOptions, error
 }
 
 // Grow raises a topic's partition count to total.
-func (a TopicAdmin) Grow(ctx context.Context, name string, total int) (queen.Queue, error) {
+func (a TopicAdmin) Grow(ctx context.Context, name string, total int) (queentype.Queue, error) {
 	return a.srv.trusted.AddPartitions(ctx, name, total, false)
 }
 
 // Configs returns all topic configs of a queue, and the names of those set on it.
-func (TopicAdmin) Configs(q *queen.Queue) (values map[string]string, overridden []string) {
+func (TopicAdmin) Configs(q *queentype.Queue) (values map[string]string, overridden []string) {
 	return topicconfig.Values(q)
 }
 
 // Alter changes topic configs. A nil value restores the default.
-func (a TopicAdmin) Alter(ctx context.Context, q *queen.Queue, configs map[string]*string) (queen.Queue, error) {
-	configured, err := a.srv.trusted.Reconfigure(ctx, q.Name, func(current *queen.Queue) (queen.OptionsPatch, error) { return patchOf(current, configs) })
+func (a TopicAdmin) Alter(ctx context.Context, q *queentype.Queue, configs map[string]*string) (queentype.Queue, error) {
+	configured, err := a.srv.trusted.Reconfigure(ctx, q.Name, func(current *queentype.Queue) (queentype.OptionsPatch, error) { return patchOf(current, configs) })
 	return configured.Queue, err
 }
 
 // CheckAlter returns the error with which Alter would refuse the configs. The topic need not exist.
-func (TopicAdmin) CheckAlter(q *queen.Queue, configs map[string]*string) error {
+func (TopicAdmin) CheckAlter(q *queentype.Queue, configs map[string]*string) error {
 	patch, err := patchOf(q, configs)
 	if err != nil {
 		return err
 	}
-	return patch.Apply(q.Options, queen.TopicOptions()).Validate()
+	return patch.Apply(q.Options, queentype.TopicOptions()).Validate()
 }
 
-func patchOf(q *queen.Queue, configs map[string]*string) (queen.OptionsPatch, error) {
+func patchOf(q *queentype.Queue, configs map[string]*string) (queentype.OptionsPatch, error) {
 	changes, err := topicconfig.ParseChanges(configs)
 	if err != nil {
-		return queen.OptionsPatch{}, err
+		return queentype.OptionsPatch{}, err
 	}
 	return topicconfig.Alter(q, changes, false)
 }

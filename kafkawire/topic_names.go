@@ -6,22 +6,22 @@ import (
 	"fmt"
 	"sync"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 func validTopicName(name string) bool { return admin.ValidTopicName(name) }
 
 // listTopics returns all queues that are visible to Kafka clients.
-func (s *Server) listTopics(ctx context.Context) ([]queen.QueueAnswer, error) {
+func (s *Server) listTopics(ctx context.Context) ([]queentype.QueueAnswer, error) {
 	all, err := s.engine.AllQueues(ctx)
 	if err != nil {
 		return nil, err
 	}
-	visible := make([]queen.QueueAnswer, 0, len(all))
+	visible := make([]queentype.QueueAnswer, 0, len(all))
 	for _, q := range all {
 		if s.cfg.lists(&q) {
-			visible = append(visible, queen.QueueAnswer{Queue: q})
+			visible = append(visible, queentype.QueueAnswer{Queue: q})
 			continue
 		}
 		added := s.hidden.add(q.Name)
@@ -56,14 +56,14 @@ func (h *hiddenNames) add(name string) bool {
 }
 
 // lookupTopic returns the queue behind a topic name.
-func (s *Server) lookupTopic(ctx context.Context, name string) (queen.Queue, error) {
+func (s *Server) lookupTopic(ctx context.Context, name string) (queentype.Queue, error) {
 	if !validTopicName(name) {
-		return queen.Queue{}, fmt.Errorf("%w: %q is not a valid topic name", queen.ErrUnknownQueue, name)
+		return queentype.Queue{}, fmt.Errorf("%w: %q is not a valid topic name", queentype.ErrUnknownQueue, name)
 	}
 	return s.trusted.Queue(ctx, name)
 }
 
 // unknownTopic returns the error of an action on a name that Kafka forbids. A denial comes first.
 func unknownTopic(caller admin.Caller, a admin.Action, name string) error {
-	return cmp.Or(caller.Require(a, name, ""), fmt.Errorf("%w: %q", queen.ErrUnknownQueue, name))
+	return cmp.Or(caller.Require(a, name, ""), fmt.Errorf("%w: %q", queentype.ErrUnknownQueue, name))
 }

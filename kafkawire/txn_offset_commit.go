@@ -8,8 +8,9 @@ import (
 
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // txnOffsetCommit handles TxnOffsetCommit (28) v0–6 on the group's coordinator. v3 names the
@@ -18,12 +19,12 @@ func (c *conn) txnOffsetCommit(ctx context.Context, r *request) (kmsg.Response, 
 	req := r.body.(*kmsg.TxnOffsetCommitRequest)
 	resp := req.ResponseKind().(*kmsg.TxnOffsetCommitResponse)
 	commit := asOffsetCommit(req)
-	var fence queen.Fence
+	var fence store.Fence
 	code := c.txnCode(r, r.require(access.Write, access.TransactionalID(req.TransactionalID)))
 	if code == errcode.None {
 		fence, code = c.checkTxnMember(r, commit)
 	}
-	stored := c.storeOffsets(ctx, r, commit, code, func(ctx context.Context, cursors []queen.Cursor) ([]queen.Cursor, error) {
+	stored := c.storeOffsets(ctx, r, commit, code, func(ctx context.Context, cursors []queentype.Cursor) ([]queentype.Cursor, error) {
 		producer := txnProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch)
 		return c.srv.engine.CommitTxnOffsets(ctx, producer, req.Group, fence, cursors, req.Version >= 5)
 	}, func(err error) int16 { return abortable(c.txnCode(r, err), req.Version >= 4) })
@@ -59,7 +60,7 @@ func asOffsetCommit(req *kmsg.TxnOffsetCommitRequest) *kmsg.OffsetCommitRequest 
 }
 
 // checkTxnMember checks the coordinator and, if the request names one, the member.
-func (c *conn) checkTxnMember(r *request, req *kmsg.OffsetCommitRequest) (queen.Fence, int16) {
+func (c *conn) checkTxnMember(r *request, req *kmsg.OffsetCommitRequest) (store.Fence, int16) {
 	fence, code := c.checkCoordinator(r, access.Read, req.Group)
 	if code != errcode.None || req.Generation < 0 && req.MemberID == "" && req.InstanceID == nil {
 		return fence, code

@@ -2,14 +2,14 @@ package kafkawire
 
 import (
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // readCommitted is the isolation level of Fetch and ListOffsets that hides open transactions.
 const readCommitted = 1
 
-func txnProducer(transactionalID string, id int64, epoch int16) queen.TxnProducer {
-	return queen.TxnProducer{TransactionalID: transactionalID, Producer: queen.ProducerID{ID: id, Epoch: epoch}}
+func txnProducer(transactionalID string, id int64, epoch int16) queentype.TxnProducer {
+	return queentype.TxnProducer{TransactionalID: transactionalID, Producer: queentype.ProducerID{ID: id, Epoch: epoch}}
 }
 
 // txnCode maps an error for a transaction request. A transient error becomes

@@ -11,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // fakeTxns adds the transactional id "x" to the fake engine. It has just enough behavior to
@@ -25,45 +26,47 @@ type fakeTxns struct {
 
 func (f *fakeTxns) install(c *Config) { f.fake, c.Engine = c.Engine.(*fake), f }
 
-func (f *fakeTxns) InitTxnProducer(ctx context.Context, _ queen.TxnProducer, _ time.Duration) (queen.ProducerID, error) {
+func (f *fakeTxns) InitTxnProducer(ctx context.Context, _ queentype.TxnProducer, _ time.Duration) (queentype.ProducerID, error) {
 	return f.NewProducer(ctx)
 }
 
-func (f *fakeTxns) AddTxnPartitions(context.Context, queen.TxnProducer, []queen.PartitionRef) (int64, []error, error) {
+func (f *fakeTxns) AddTxnPartitions(context.Context, queentype.TxnProducer, []queentype.PartitionRef) (int64, []error, error) {
 	return f.serial.Add(1), nil, nil
 }
 
-func (f *fakeTxns) AddTxnGroup(context.Context, queen.TxnProducer, string) (int64, error) {
+func (f *fakeTxns) AddTxnGroup(context.Context, queentype.TxnProducer, string) (int64, error) {
 	return f.serial.Add(1), nil
 }
 
-func (f *fakeTxns) CommitTxnOffsets(ctx context.Context, _ queen.TxnProducer, group string, fence queen.Fence, c []queen.Cursor, _ bool) ([]queen.Cursor, error) {
+func (f *fakeTxns) CommitTxnOffsets(ctx context.Context, _ queentype.TxnProducer, group string, fence store.Fence, c []queentype.Cursor, _ bool) ([]queentype.Cursor, error) {
 	if f.duringWrite != nil {
 		f.duringWrite()
 	}
 	return f.CommitOffsets(ctx, group, fence, c)
 }
 
-func (f *fakeTxns) FetchStableOffsets(_ context.Context, _ string, refs []queen.PartitionRef) ([]queen.Cursor, error) {
-	return slices.Repeat([]queen.Cursor{{Offset: -1, Err: queen.ErrUnstableOffset}}, len(refs)), nil
+func (f *fakeTxns) FetchStableOffsets(_ context.Context, _ string, refs []queentype.PartitionRef) ([]queentype.Cursor, error) {
+	return slices.Repeat([]queentype.Cursor{{Offset: -1, Err: queentype.ErrUnstableOffset}}, len(refs)), nil
 }
 
-func (f *fakeTxns) EndTxn(_ context.Context, r queen.TxnEnd) (queen.TxnEnded, error) {
-	ended := queen.TxnEnded{Producer: r.Producer, Serial: f.serial.Load()}
+func (f *fakeTxns) EndTxn(_ context.Context, r queentype.TxnEnd) (queentype.TxnEnded, error) {
+	ended := queentype.TxnEnded{Producer: r.Producer, Serial: f.serial.Load()}
 	if r.Serial != 0 && r.Serial < ended.Serial {
-		return ended, queen.ErrTxnChanged
+		return ended, queentype.ErrTxnChanged
 	}
 	return ended, nil
 }
 
-func (f *fakeTxns) AbortTxn(context.Context, queen.ProducerID, queen.PartitionRef) error { return nil }
-
-func (f *fakeTxns) DescribeTxn(context.Context, string) (queen.TxnInfo, error) {
-	return queen.TxnInfo{Partitions: []queen.PartitionRef{partitionRef("secret", [16]byte{}, 0), partitionRef("t", [16]byte{}, 0)}}, nil
+func (f *fakeTxns) AbortTxn(context.Context, queentype.ProducerID, queentype.PartitionRef) error {
+	return nil
 }
 
-func (f *fakeTxns) ListTxns(_ context.Context, each func(queen.TxnInfo) bool) error {
-	each(queen.TxnInfo{TxnProducer: txnProducer("x", 7, 0), State: queen.TxnOngoing, Age: time.Second})
+func (f *fakeTxns) DescribeTxn(context.Context, string) (queentype.TxnInfo, error) {
+	return queentype.TxnInfo{Partitions: []queentype.PartitionRef{partitionRef("secret", [16]byte{}, 0), partitionRef("t", [16]byte{}, 0)}}, nil
+}
+
+func (f *fakeTxns) ListTxns(_ context.Context, each func(queentype.TxnInfo) bool) error {
+	each(queentype.TxnInfo{TxnProducer: txnProducer("x", 7, 0), State: store.TxnOngoing, Age: time.Second})
 	return nil
 }
 
@@ -94,7 +97,7 @@ func TestTransactionsAreAdvertisedAtTheFeatureLevel(t *testing.T) {
 
 func TestTransactionErrorsHaveCodes(t *testing.T) {
 	t.Parallel()
-	for _, err := range queen.TxnErrors {
+	for _, err := range queentype.TxnErrors {
 		if rowOf(err) == nil {
 			t.Errorf("%v has no error code", err)
 		}
@@ -102,8 +105,8 @@ func TestTransactionErrorsHaveCodes(t *testing.T) {
 	d := open(t, new(fakeTxns).install)
 	c := d.dial()
 	for err, want := range map[error]int16{
-		queen.ErrUnavailable: 14, queen.ErrOutcomeUnknown: 14, queen.ErrStorageFull: 14, queen.ErrTimedOut: 14,
-		queen.ErrClosing: 16, queen.ErrProducerFenced: 90,
+		queentype.ErrUnavailable: 14, queentype.ErrOutcomeUnknown: 14, queentype.ErrStorageFull: 14, queentype.ErrTimedOut: 14,
+		queentype.ErrClosing: 16, queentype.ErrProducerFenced: 90,
 	} {
 		d.fake.setFail(err)
 		c.want(err.Error(), c.initTxnCode(), want)
@@ -210,10 +213,10 @@ func TestListTransactionsIsSplitAmongBrokers(t *testing.T) {
 	check("own id", 1, errcode.None)
 	d.fake.setCoordinator(2)
 	check("another broker's id", 0, errcode.None)
-	d.fake.setBrokers(queen.Broker{ID: 1, Host: "shared.test", Port: 9092}, queen.Broker{ID: 2, Host: "shared.test", Port: 9092})
+	d.fake.setBrokers(queentype.Broker{ID: 1, Host: "shared.test", Port: 9092}, queentype.Broker{ID: 2, Host: "shared.test", Port: 9092})
 	check("behind one address", 1, errcode.None)
 	d.fake.setInDoubt(true)
 	check("owner unknown", 1, errcode.None)
-	d.fake.setFail(queen.ErrUnavailable)
+	d.fake.setFail(queentype.ErrUnavailable)
 	c.want("InitProducerId without a lease", c.initTxnCode(), errcode.NotCoordinator)
 }

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // unusableLogEvery limits the log lines about queues that Kafka clients cannot use.
 const unusableLogEvery = time.Minute
 
 // unusable returns why Kafka clients cannot use a queue, or "" if they can.
-func (c *Config) unusable(q *queen.Queue) string {
+func (c *Config) unusable(q *queentype.Queue) string {
 	switch {
 	case q.Options.DeleteIdlePartitionsSeconds > 0:
 		return "it deletes idle partitions (deleteIdlePartitionsSeconds), which leaves gaps in their numbers"
@@ -27,16 +27,16 @@ func (c *Config) unusable(q *queen.Queue) string {
 
 // lists reports whether a queue appears in the lists that Kafka clients get. Many clients fail on a list
 // in which any topic has an error, so a queue that they cannot use is left out.
-func (c *Config) lists(q *queen.Queue) bool { return validTopicName(q.Name) && c.unusable(q) == "" }
+func (c *Config) lists(q *queentype.Queue) bool { return validTopicName(q.Name) && c.unusable(q) == "" }
 
 // withoutUnlisted removes the elements whose queue is left out of lists. Tools look up every topic in a
 // list of offsets.
 func withoutUnlisted[T any](ctx context.Context, s *Server, list []T, queueName func(*T) string) ([]T, error) {
 	listed := map[string]bool{}
-	var refs []queen.QueueRef
+	var refs []queentype.QueueRef
 	for i := range list {
 		if name := queueName(&list[i]); !listed[name] {
-			listed[name], refs = true, append(refs, queen.QueueRef{Name: name})
+			listed[name], refs = true, append(refs, queentype.QueueRef{Name: name})
 		}
 	}
 	found, err := s.engine.Queues(ctx, refs)
@@ -50,7 +50,7 @@ func withoutUnlisted[T any](ctx context.Context, s *Server, list []T, queueName 
 }
 
 // logUnusable logs why a client was refused a queue that it named. Metadata responses have no message.
-func (s *Server) logUnusable(q *queen.Queue) {
+func (s *Server) logUnusable(q *queentype.Queue) {
 	last := s.unusableLogged.Load()
 	if last != nil && time.Since(*last) < unusableLogEvery {
 		return

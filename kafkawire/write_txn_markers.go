@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // writeTxnMarkers handles WriteTxnMarkers (27) v1–2 for `kafka-transactions.sh abort`.
@@ -28,11 +28,11 @@ func (c *conn) writeTxnMarkers(ctx context.Context, r *request) (kmsg.Response, 
 				switch {
 				case err != nil:
 				case m.Committed:
-					err = queen.ErrInvalidRequest
+					err = queentype.ErrInvalidRequest
 				case !validTopicName(t.Topic):
-					err = queen.ErrUnknownQueue
+					err = queentype.ErrUnknownQueue
 				case !aborted:
-					err = c.srv.engine.AbortTxn(ctx, queen.ProducerID{ID: m.ProducerID, Epoch: m.ProducerEpoch}, partitionRef(t.Topic, [16]byte{}, number))
+					err = c.srv.engine.AbortTxn(ctx, queentype.ProducerID{ID: m.ProducerID, Epoch: m.ProducerEpoch}, partitionRef(t.Topic, [16]byte{}, number))
 					aborted = err == nil
 				}
 				rt.Partitions = append(rt.Partitions, kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: number, ErrorCode: codeOf(c.logUnexpected(r, err))})

@@ -10,6 +10,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -22,7 +23,7 @@ func TestCloseLeavesNothingRunning(t *testing.T) { //nolint:paralleltest // see 
 	if err != nil {
 		t.Fatal(err)
 	}
-	e, err := enginetest.Start(t.Context(), queen.Config{DB: db, Broker: queen.BrokerConfig{ID: -1}})
+	e, err := enginetest.Start(t.Context(), queen.Config{DB: db, Broker: queentype.BrokerConfig{ID: -1}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,14 +32,14 @@ func TestCloseLeavesNothingRunning(t *testing.T) { //nolint:paralleltest // see 
 	enginetest.PushOne(t, e, "q", "a")
 	waited := make(chan error, 2)
 	go func() {
-		_, err := e.Read(t.Context(), queen.ReadRequest{
-			Items:    []queen.ReadItem{{Partition: enginetest.At("t", 1), MaxBytes: 1, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+		_, err := e.Read(t.Context(), queentype.ReadRequest{
+			Items:    []queentype.ReadItem{{Partition: enginetest.At("t", 1), MaxBytes: 1, CurrentEpoch: -1, LastFetchedEpoch: -1}},
 			MinBytes: 1, MaxBytes: 1, MaxWait: time.Hour,
 		})
 		waited <- err
 	}()
 	go func() {
-		_, err := e.Pop(t.Context(), queen.PopRequest{Queue: "nothing", Wait: time.Hour})
+		_, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "nothing", Wait: time.Hour})
 		waited <- err
 	}()
 	e.UntilWaiting(t)
@@ -52,8 +53,8 @@ func TestCloseLeavesNothingRunning(t *testing.T) { //nolint:paralleltest // see 
 			t.Error(err)
 		}
 	}
-	_, err = e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1)}})[0].Result(t.Context())
-	if !errors.Is(err, queen.ErrClosing) {
+	_, err = e.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1)}})[0].Result(t.Context())
+	if !errors.Is(err, queentype.ErrClosing) {
 		t.Errorf("append after close: %v, want closing", err)
 	}
 	db.Close()

@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -31,10 +31,10 @@ func newCounter(t *testing.T, s *storetest.Server, cfg store.Config) counter {
 }
 
 // pop waits for a job, also through an outage.
-func (c counter) pop(want string) (p queen.Popped) {
+func (c counter) pop(want string) (p queentype.Popped) {
 	c.t.Helper()
 	poll.Until(c.t, "a job", func() bool {
-		got, _ := c.Pop(c.t.Context(), queen.PopRequest{Queue: "q", Batch: 1, Ordered: new(false), Lease: time.Hour})
+		got, _ := c.Pop(c.t.Context(), queentype.PopRequest{Queue: "q", Batch: 1, Ordered: new(false), Lease: time.Hour})
 		p = append(got, p)[0]
 		return len(got) > 0
 	})
@@ -45,7 +45,7 @@ func (c counter) pop(want string) (p queen.Popped) {
 }
 
 // attempt runs a job's transaction on a connection of its own, up to the statement end. It checks for an error with a text, if that is not empty.
-func (c counter) attempt(url string, p queen.Popped, end, failure string) {
+func (c counter) attempt(url string, p queentype.Popped, end, failure string) {
 	c.t.Helper()
 	conn, err := pgx.Connect(c.t.Context(), url+" default_query_exec_mode=simple_protocol")
 	if err == nil {

@@ -13,6 +13,7 @@ import (
 
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/storagelimit"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/objects"
 )
@@ -114,7 +115,7 @@ func (c Config) withDefaults() Config {
 	def(&c.BundleBytesMax, 1<<20)
 	def(&c.SegmentBytesMax, 1<<20)
 	def(&c.PendingBytesMax, 128<<20)
-	def(&c.DecompressedBytesMax, DecompressedBytesMax)
+	def(&c.DecompressedBytesMax, queentype.DecompressedBytesMax)
 	def(&c.UnpackMax, max(2, runtime.GOMAXPROCS(0)))
 	def(&c.ReadBytesMax, 64<<20)
 	def(&c.AnswerBytesMax, 256<<20)
@@ -135,7 +136,7 @@ func (c Config) withDefaults() Config {
 	dur(&c.ObjectEraseAfter, 7*24*time.Hour)
 	dur(&c.MergeAfter, time.Minute)
 	dur(&c.StorageEvery, 10*time.Second)
-	c.DefaultStorage = cmp.Or(c.DefaultStorage, StorageDefault)
+	c.DefaultStorage = cmp.Or(c.DefaultStorage, queentype.StorageDefault)
 	dur(&c.WatchFor, 10*time.Second)
 	dur(&c.RetentionEvery, 5*time.Second)
 	dur(&c.CompactEvery, 5*time.Second)
@@ -167,8 +168,8 @@ func (c Config) validate() error {
 		return fmt.Errorf("queen: Config.BundlePartitionsMax is %d, must be 1 to 1024", c.BundlePartitionsMax)
 	case c.TxnTimeoutMax < 0 || c.TxnIDExpiry < 0:
 		return fmt.Errorf("queen: Config.TxnTimeoutMax is %v and TxnIDExpiry is %v, both must be positive", c.TxnTimeoutMax, c.TxnIDExpiry)
-	case !slices.Contains(StorageModes(), c.DefaultStorage):
-		return fmt.Errorf("queen: Config.DefaultStorage is %q, must be one of %q", c.DefaultStorage, StorageModes())
+	case !slices.Contains(queentype.StorageModes(), c.DefaultStorage):
+		return fmt.Errorf("queen: Config.DefaultStorage is %q, must be one of %q", c.DefaultStorage, queentype.StorageModes())
 	case min(c.LocalRetention, c.ObjectDeleteDelay, c.ObjectEraseAfter, c.StorageEvery) < 0 || c.DirectBytesMin < 0:
 		return errors.New("queen: Config.LocalRetention, ObjectDeleteDelay, ObjectEraseAfter, StorageEvery and DirectBytesMin must not be negative")
 	case c.StorageBytesMax != 0 && c.StorageBytesMax != StorageUnlimited && c.StorageBytesMax < storagelimit.BytesMin:

@@ -8,6 +8,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -23,10 +24,10 @@ func TestAppendAndReadBack(t *testing.T) {
 	}
 	cold := enginetest.Open(t, storetest.Open(t, db))
 	for name, reader := range map[string]*enginetest.Broker{"from the cache": e, "from the database": cold} {
-		read := func(offset int64, maxBytes int) queen.ReadAnswer {
+		read := func(offset int64, maxBytes int) queentype.ReadAnswer {
 			t.Helper()
-			a, err := reader.Read(t.Context(), queen.ReadRequest{
-				Items:    []queen.ReadItem{{Partition: enginetest.At("t", 1), Offset: offset, MaxBytes: maxBytes, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+			a, err := reader.Read(t.Context(), queentype.ReadRequest{
+				Items:    []queentype.ReadItem{{Partition: enginetest.At("t", 1), Offset: offset, MaxBytes: maxBytes, CurrentEpoch: -1, LastFetchedEpoch: -1}},
 				MaxBytes: 1 << 20,
 			})
 			if err != nil {
@@ -51,7 +52,7 @@ func TestAppendAndReadBack(t *testing.T) {
 			t.Fatalf("%s: %v, %d batches at the end, want none", name, a.Err, len(a.Batches))
 		}
 		a = read(51, 1)
-		if !errors.Is(a.Err, queen.ErrOffsetOutOfRange) || a.HighWatermark != 50 {
+		if !errors.Is(a.Err, queentype.ErrOffsetOutOfRange) || a.HighWatermark != 50 {
 			t.Fatalf("%s: %v past the end, want out of range", name, a.Err)
 		}
 	}
@@ -64,14 +65,14 @@ func TestDeletedAndRecreatedQueueStartsOver(t *testing.T) {
 	enginetest.CreateTopic(t, e, "t", 1)
 	enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 3))
 	enginetest.AppendBatch(t, other, enginetest.At("t", 0), enginetest.KafkaBatch(t, 3)) // other now caches the old queue
-	old, err := e.DeleteQueue(t.Context(), queen.QueueRef{Name: "t"})
+	old, err := e.DeleteQueue(t.Context(), queentype.QueueRef{Name: "t"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	enginetest.CreateTopic(t, e, "t", 2)
 	for _, eng := range []*enginetest.Broker{e, other} {
-		res, err := eng.Append(t.Context(), []queen.AppendItem{{Partition: queen.PartitionRef{Queue: queen.QueueRef{TopicID: old.TopicID}}, Batch: enginetest.KafkaBatch(t, 1)}})[0].Result(t.Context())
-		if !errors.Is(err, queen.ErrUnknownQueueID) {
+		res, err := eng.Append(t.Context(), []queentype.AppendItem{{Partition: queentype.PartitionRef{Queue: queentype.QueueRef{TopicID: old.TopicID}}, Batch: enginetest.KafkaBatch(t, 1)}})[0].Result(t.Context())
+		if !errors.Is(err, queentype.ErrUnknownQueueID) {
 			t.Fatalf("append by the old id: %+v, %v; want unknown queue id", res, err)
 		}
 	}

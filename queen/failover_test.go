@@ -14,6 +14,7 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -35,7 +36,7 @@ func TestFailoverLosesNothingThatWasAcknowledged(t *testing.T) {
 	epoch := b[0].DB.Incarnation().Epoch
 
 	var mu sync.Mutex
-	results := map[string]queen.Pushed{}
+	results := map[string]queentype.Pushed{}
 	var pushed atomic.Int64
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -43,16 +44,16 @@ func TestFailoverLosesNothingThatWasAcknowledged(t *testing.T) {
 	for w := range 4 {
 		wg.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
-				m := queen.Message{Queue: "q", Partition: fmt.Sprint(w % 2), ID: fmt.Appendf(nil, "%d-%d", w, n), Value: []byte(`1`)}
+				m := queentype.Message{Queue: "q", Partition: fmt.Sprint(w % 2), ID: fmt.Appendf(nil, "%d-%d", w, n), Value: []byte(`1`)}
 				for i := w; ; i++ {
-					p := b[i%2].Push(t.Context(), []queen.Message{m})[0]
+					p := b[i%2].Push(t.Context(), []queentype.Message{m})[0]
 					if p.Err == nil {
 						mu.Lock()
 						results[m.Partition+"/"+string(m.ID)] = p
 						mu.Unlock()
 						break
 					}
-					if !errors.Is(p.Err, queen.ErrOutcomeUnknown) && !errors.Is(p.Err, queen.ErrUnavailable) {
+					if !errors.Is(p.Err, queentype.ErrOutcomeUnknown) && !errors.Is(p.Err, queentype.ErrUnavailable) {
 						t.Error(p.Err)
 						return
 					}
@@ -72,7 +73,7 @@ func TestFailoverLosesNothingThatWasAcknowledged(t *testing.T) {
 	more(100)
 	stop()
 	wg.Wait()
-	stored := map[string]queen.StoredMessage{}
+	stored := map[string]queentype.StoredMessage{}
 	for _, p := range []string{"0", "1"} {
 		for _, m := range enginetest.FetchAll(t, b[1].Broker, "q", p) {
 			id := p + "/" + string(m.TransactionID)
@@ -106,7 +107,7 @@ func TestAFormerPrimaryCallsNoOffsetOutOfRange(t *testing.T) {
 	e := enginetest.Open(t, storetest.OpenConfig(t, former.Config(t, nil)), func(c *queen.Config) { c.CallTimeout = 3 * time.Second })
 	enginetest.PushOne(t, e, "q", "a")
 	readAhead := func() error {
-		return enginetest.ReadPartition(t, e, queen.ReadItem{Partition: enginetest.At("q", 0), Offset: 2, LastFetchedEpoch: -1}, 0).Err
+		return enginetest.ReadPartition(t, e, queentype.ReadItem{Partition: enginetest.At("q", 0), Offset: 2, LastFetchedEpoch: -1}, 0).Err
 	}
 	setStandby := func(name string) {
 		former.Run(t, nil, "psql", "-c", "ALTER SYSTEM SET synchronous_standby_names = '"+name+"'", "-c", "SELECT pg_reload_conf()")
@@ -122,14 +123,14 @@ func TestAFormerPrimaryCallsNoOffsetOutOfRange(t *testing.T) {
 	}
 	setStandby("promoted")
 	defer setStandby("") // so that the engine can close after a failure
-	await(queen.ErrUnavailable)
-	later := queen.EpochQuery{Partition: enginetest.At("q", 0), CurrentEpoch: -1, Epoch: e.DB.Incarnation().Epoch + 1}
-	if got, err := e.EpochEnds(t.Context(), []queen.EpochQuery{later}); err != nil || !errors.Is(got[0].Err, queen.ErrUnavailable) {
+	await(queentype.ErrUnavailable)
+	later := queentype.EpochQuery{Partition: enginetest.At("q", 0), CurrentEpoch: -1, Epoch: e.DB.Incarnation().Epoch + 1}
+	if got, err := e.EpochEnds(t.Context(), []queentype.EpochQuery{later}); err != nil || !errors.Is(got[0].Err, queentype.ErrUnavailable) {
 		t.Errorf("the end of a later epoch: %+v, %v", got, err)
 	}
-	if got := enginetest.FetchAll(t, e, "q", queen.DefaultPartition); len(got) != 1 {
+	if got := enginetest.FetchAll(t, e, "q", queentype.DefaultPartition); len(got) != 1 {
 		t.Errorf("a read within the log returned %d messages", len(got))
 	}
 	setStandby("")
-	await(queen.ErrOffsetOutOfRange)
+	await(queentype.ErrOffsetOutOfRange)
 }

@@ -10,6 +10,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/objects"
 	"queenmq/store/storetest"
 )
@@ -18,7 +19,7 @@ import (
 func TestCloseEndsWithItsContext(t *testing.T) {
 	t.Parallel()
 	db := enginetest.OpenNamed(t)
-	e, err := enginetest.Start(t.Context(), queen.Config{DB: db, Broker: queen.BrokerConfig{ID: -1}, WriteTimeout: time.Hour})
+	e, err := enginetest.Start(t.Context(), queen.Config{DB: db, Broker: queentype.BrokerConfig{ID: -1}, WriteTimeout: time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,9 +32,9 @@ func TestCloseEndsWithItsContext(t *testing.T) {
 	if _, err := tx.Exec(t.Context(), `SELECT FROM log_partitions FOR UPDATE`); err != nil {
 		t.Fatal(err)
 	}
-	var pending []*queen.Pending
+	var pending []*queentype.Pending
 	for range 3 { // the first one is sent, the others wait for it
-		pending = append(pending, e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1)}})...)
+		pending = append(pending, e.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1)}})...)
 		e.UntilBlocked(t)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -43,7 +44,7 @@ func TestCloseEndsWithItsContext(t *testing.T) {
 	}
 	ctx, cancel = enginetest.ContextWithTimeout()
 	defer cancel()
-	for i, want := range []error{queen.ErrOutcomeUnknown, queen.ErrUnavailable, queen.ErrUnavailable} {
+	for i, want := range []error{queentype.ErrOutcomeUnknown, queentype.ErrUnavailable, queentype.ErrUnavailable} {
 		if _, err := pending[i].Result(ctx); !errors.Is(err, want) {
 			t.Errorf("append %d: %v, want %v", i, err, want)
 		}
@@ -52,13 +53,13 @@ func TestCloseEndsWithItsContext(t *testing.T) {
 
 func TestAppendsFailIfTheirPartitionIsReleasedAfterClose(t *testing.T) {
 	t.Parallel()
-	for _, storage := range []string{queen.StorageDatabase, queen.StorageDirect} {
+	for _, storage := range []string{queentype.StorageDatabase, queentype.StorageDirect} {
 		files, err := objects.Open("file://" + t.TempDir())
 		if err != nil {
 			t.Fatal(err)
 		}
 		e, err := enginetest.Start(t.Context(), queen.Config{
-			DB: enginetest.OpenNamed(t), Broker: queen.BrokerConfig{ID: -1}, ObjectStore: files, DefaultStorage: storage, DirectBytesMin: 1, SegmentBytesMax: 1024,
+			DB: enginetest.OpenNamed(t), Broker: queentype.BrokerConfig{ID: -1}, ObjectStore: files, DefaultStorage: storage, DirectBytesMin: 1, SegmentBytesMax: 1024,
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -72,8 +73,8 @@ func TestAppendsFailIfTheirPartitionIsReleasedAfterClose(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		item := queen.AppendItem{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1)}
-		pending := e.Append(t.Context(), slices.Repeat([]queen.AppendItem{item}, 100))
+		item := queentype.AppendItem{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1)}
+		pending := e.Append(t.Context(), slices.Repeat([]queentype.AppendItem{item}, 100))
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if err := e.Close(ctx); !errors.Is(err, context.Canceled) {
@@ -81,8 +82,8 @@ func TestAppendsFailIfTheirPartitionIsReleasedAfterClose(t *testing.T) {
 		}
 		release()
 		for i, p := range pending {
-			if _, err := p.Result(ctx); !errors.Is(err, queen.ErrUnavailable) {
-				t.Errorf("%s, append %d: %v, want %v", storage, i, err, queen.ErrUnavailable)
+			if _, err := p.Result(ctx); !errors.Is(err, queentype.ErrUnavailable) {
+				t.Errorf("%s, append %d: %v, want %v", storage, i, err, queentype.ErrUnavailable)
 			}
 		}
 	}
@@ -108,10 +109,10 @@ func TestPollGetsPastStoppedConnections(t *testing.T) {
 	other := enginetest.Open(t, storetest.OpenConfig(t, cfg))
 	enginetest.CreateTopic(t, e, "t", 1)
 	enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1))
-	results := make(chan []queen.ReadAnswer, 1)
+	results := make(chan []queentype.ReadAnswer, 1)
 	go func() {
-		a, err := e.Read(t.Context(), queen.ReadRequest{
-			Items:    []queen.ReadItem{{Partition: enginetest.At("t", 0), Offset: 1, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+		a, err := e.Read(t.Context(), queentype.ReadRequest{
+			Items:    []queentype.ReadItem{{Partition: enginetest.At("t", 0), Offset: 1, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
 			MinBytes: 1, MaxBytes: 1 << 20, MaxWait: time.Hour,
 		})
 		if err != nil {

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -35,18 +35,18 @@ func TestAdminChangesSurviveLostResponses(t *testing.T) {
 		return string(append(b, binary.BigEndian.AppendUint64(nil, uint64(n))[8-size:]...))
 	}
 	// The statements are prepared by now, so the lost response is that of an execution.
-	if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "first", Partitions: 1, Options: queen.DefaultOptions()}); err != nil {
+	if _, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "first", Partitions: 1, Options: queentype.DefaultOptions()}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := e.AddPartitions(t.Context(), "first", 2, false); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := e.DeleteQueue(t.Context(), queen.QueueRef{Name: "first"}); err != nil {
+	if _, err := e.DeleteQueue(t.Context(), queentype.QueueRef{Name: "first"}); err != nil {
 		t.Fatal(err)
 	}
 
 	losing("create", "lost-created", func() error {
-		q, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "lost-created", Partitions: 3, Options: queen.DefaultOptions()})
+		q, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "lost-created", Partitions: 3, Options: queentype.DefaultOptions()})
 		if q.Partitions != 3 {
 			t.Errorf("created %+v", q)
 		}
@@ -63,41 +63,41 @@ func TestAdminChangesSurviveLostResponses(t *testing.T) {
 	// The mode follows the name only in the write, and not in the read before it.
 	losing("configure", "lost-configured\x00\x00\x00\x07replace", func() error {
 		window := 60
-		c, err := e.Configure(t.Context(), "lost-configured", queen.OptionsPatch{DedupWindowSeconds: &window})
-		if !c.Created || c.Before.DedupWindowSeconds != queen.DefaultDedupWindowSeconds || c.Queue.Options.DedupWindowSeconds != 60 {
+		c, err := e.Configure(t.Context(), "lost-configured", queentype.OptionsPatch{DedupWindowSeconds: &window})
+		if !c.Created || c.Before.DedupWindowSeconds != queentype.DefaultDedupWindowSeconds || c.Queue.Options.DedupWindowSeconds != 60 {
 			t.Errorf("configured %+v", c)
 		}
 		return err
 	})
 	// A separate call for an existing name must still fail, without retries.
 	losing("create again", "lost-created", func() error {
-		if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "lost-created", Partitions: 3, Options: queen.DefaultOptions()}); !errors.Is(err, queen.ErrQueueExists) {
+		if _, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "lost-created", Partitions: 3, Options: queentype.DefaultOptions()}); !errors.Is(err, queentype.ErrQueueExists) {
 			t.Errorf("created again: %v, want ErrQueueExists", err)
 		}
 		return nil
 	})
-	if _, err := e.AddPartitions(t.Context(), "lost-created", 7, false); !errors.Is(err, queen.ErrInvalidPartitions) {
+	if _, err := e.AddPartitions(t.Context(), "lost-created", 7, false); !errors.Is(err, queentype.ErrInvalidPartitions) {
 		t.Errorf("adding the same partitions again: %v, want ErrInvalidPartitions", err)
 	}
 
 	const group = "group that is lost"
-	if _, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence, []queen.Cursor{{Partition: enginetest.At("lost-created", 0), Epoch: -1}}); err != nil {
+	if _, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence, []queentype.Cursor{{Partition: enginetest.At("lost-created", 0), Epoch: -1}}); err != nil {
 		t.Fatal(err)
 	}
-	losing("delete group", group, func() error { return e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: group}) })
+	losing("delete group", group, func() error { return e.DeleteGroupOffsets(t.Context(), queentype.GroupDeletion{Group: group}) })
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `SELECT setval(pg_get_serial_sequence('dead_letters', 'id'), 77777777)`); err != nil {
 		t.Fatal(err)
 	}
 	enginetest.DeadLetter(t, e, "dead", "g", 3)
 	losing("purge dead letters", number(enginetest.Query[int64](t, db, `SELECT min(id) FROM dead_letters`), 8), func() error {
-		n, err := e.PurgeDeadLetters(t.Context(), queen.DeadQuery{Queue: "dead"})
+		n, err := e.PurgeDeadLetters(t.Context(), queentype.DeadQuery{Queue: "dead"})
 		if n != 3 {
 			t.Errorf("%d dead letters were purged, want 3", n)
 		}
 		return err
 	})
 	losing("delete", number(id, 8)+"\x00\x02", func() error { // the last argument, followed by the number of result formats
-		q, err := e.DeleteQueue(t.Context(), queen.QueueRef{Name: "lost-created"})
+		q, err := e.DeleteQueue(t.Context(), queentype.QueueRef{Name: "lost-created"})
 		if q.Name != "lost-created" {
 			t.Errorf("deleted %+v", q)
 		}

@@ -29,6 +29,7 @@ import (
 	"queenmq/queen/internal/merge"
 	"queenmq/queen/internal/mirror"
 	"queenmq/queen/internal/monitor"
+	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/internal/offsets"
 	"queenmq/queen/internal/offsetstopic"
 	"queenmq/queen/internal/outbox"
@@ -269,4 +270,18 @@ func (e *Services) start(cfg Config) {
 	e.wg.Go(func() { e.LagCounter.Run(e.ctx) })
 	e.wg.Go(func() { e.Monitor.Run(e.ctx) })
 	e.wg.Go(func() { e.Writer.Run(e.ctx) })
+}
+
+// openObjectStore fails if the configured store is not the cluster's.
+func (e *Services) openObjectStore(ctx context.Context, cfg Config) (err error) {
+	if cfg.ObjectStore == nil {
+		_, err = cfg.DB.CheckObjectStore(ctx, nil)
+		return err
+	}
+	e.objects, err = objectstore.Open(ctx, objectstore.Config{
+		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Store: cfg.ObjectStore, Registry: cfg.Registry,
+		DefaultMode: cfg.DefaultStorage, DirectBytesMin: cfg.DirectBytesMin,
+		DeleteDelay: cfg.ObjectDeleteDelay, EraseAfter: cfg.ObjectEraseAfter, CollectEvery: cfg.StorageEvery, ReadTimeout: cfg.CallTimeout,
+	})
+	return err
 }

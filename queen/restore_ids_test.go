@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -27,7 +28,7 @@ func TestRestoreDoesNotReuseIDs(t *testing.T) {
 	enginetest.PushOne(t, e, "new", "b")
 	enginetest.PushOne(t, e, "new-too", "b")
 	enginetest.PushOne(t, stale, "lost", "c")
-	if q, err := stale.DeleteQueue(t.Context(), queen.QueueRef{Name: "lost-too"}); err == nil {
+	if q, err := stale.DeleteQueue(t.Context(), queentype.QueueRef{Name: "lost-too"}); err == nil {
 		t.Errorf("deleting a lost queue deleted %q", q.Name)
 	}
 	for _, c := range []struct{ queue, id string }{{"new", "b"}, {"new-too", "b"}, {"lost", "c"}} {

@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -41,9 +41,9 @@ func TestRestoreStartsANewDatabaseEpoch(t *testing.T) {
 			makeDatabase(t, s)
 			cfg := s.Config(t, func(c *store.Config) { c.URL = "host=" + s.Dir + " user=postgres dbname=d" })
 			b := enginetest.OpenTwo(t, cfg)
-			b.Push(t, 0, queen.Queued, 0, 10)
+			b.Push(t, 0, queentype.Queued, 0, 10)
 			restore := c.keep(t, s, cfg.Schema)
-			b.Push(t, 0, queen.Queued, 10, 30) // lost in the restore
+			b.Push(t, 0, queentype.Queued, 10, 30) // lost in the restore
 			for i := range b {
 				// Taking the backup may have closed connections, which each broker detects separately.
 				whenServed(t, func() error { return b[i].TryFetch(t.Context()) })
@@ -52,9 +52,9 @@ func TestRestoreStartsANewDatabaseEpoch(t *testing.T) {
 				}
 			}
 			for i := range b {
-				var popped []queen.Popped
+				var popped []queentype.Popped
 				whenServed(t, func() (err error) {
-					popped, err = b[i].Pop(t.Context(), queen.PopRequest{Queue: "q", Group: fmt.Sprint(i), Batch: 1, Lease: time.Hour}) // also lost
+					popped, err = b[i].Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: fmt.Sprint(i), Batch: 1, Lease: time.Hour}) // also lost
 					return err
 				})
 				if len(popped) != 1 {
@@ -80,13 +80,13 @@ func TestRestoreStartsANewDatabaseEpoch(t *testing.T) {
 				})
 			}
 			for i := range b {
-				f, err := b[i].Fetch(t.Context(), queen.FetchRequest{Items: []queen.FetchItem{{Queue: "q", Offset: 20, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
-				if err != nil || !errors.Is(f[0].Err, queen.ErrOffsetOutOfRange) {
+				f, err := b[i].Fetch(t.Context(), queentype.FetchRequest{Items: []queentype.FetchItem{{Queue: "q", Offset: 20, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
+				if err != nil || !errors.Is(f[0].Err, queentype.ErrOffsetOutOfRange) {
 					t.Errorf("fetch of lost offsets: %d messages, %v, %v", len(f[0].Messages), f[0].Err, err)
 				}
 			}
 			for i := range b { // both leases were lost
-				popped, err := b[i].Pop(t.Context(), queen.PopRequest{Queue: "q", Group: fmt.Sprint(i), Batch: 1, Wait: time.Minute})
+				popped, err := b[i].Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: fmt.Sprint(i), Batch: 1, Wait: time.Minute})
 				if err != nil || len(popped) != 1 || popped[0].Messages[0].Offset != 0 {
 					t.Errorf("popped %+v, %v", popped, err)
 				}
@@ -94,11 +94,11 @@ func TestRestoreStartsANewDatabaseEpoch(t *testing.T) {
 			if p, v := b.AllocateIDs(t); p <= producer || v <= version {
 				t.Errorf("producer id %d and version %d must exceed %d and %d from before the restore", p, v, producer, version)
 			}
-			b.Push(t, 1, queen.Queued, 50, 60) // reuses offsets 10 to 20, which the other broker had cached
-			b.Push(t, 0, queen.Duplicate, 50, 60)
-			b.Push(t, 0, queen.Duplicate, 0, 10)
-			b.Push(t, 0, queen.Queued, 10, 30)
-			b.Push(t, 1, queen.Duplicate, 10, 30)
+			b.Push(t, 1, queentype.Queued, 50, 60) // reuses offsets 10 to 20, which the other broker had cached
+			b.Push(t, 0, queentype.Duplicate, 50, 60)
+			b.Push(t, 0, queentype.Duplicate, 0, 10)
+			b.Push(t, 0, queentype.Queued, 10, 30)
+			b.Push(t, 1, queentype.Duplicate, 10, 30)
 			if got := enginetest.FetchAll(t, b[1].Broker, "q", ""); len(got) != 40 {
 				t.Errorf("%d messages are stored, want 40", len(got))
 			}
@@ -112,7 +112,7 @@ func whenServed(t *testing.T, ask func() error) {
 	t.Helper()
 	poll.NoError(t, "the request is served", func() error {
 		err := ask()
-		if err != nil && !errors.Is(err, queen.ErrUnavailable) {
+		if err != nil && !errors.Is(err, queentype.ErrUnavailable) {
 			t.Fatal(err)
 		}
 		return err

@@ -42,6 +42,7 @@ import (
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/workercheck"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -114,7 +115,7 @@ func (e *Services) Close(ctx context.Context) error {
 	e.Interrupt()
 	err := e.Writer.Close(ctx)
 	e.health.Observe(func(f *health.Facts) { f.Stopping, f.Resigned = true, true })
-	e.cancel(ErrClosing)
+	e.cancel(queentype.ErrClosing)
 	e.wg.Wait()
 	e.dedupCache.Close()
 	return errors.Join(err, e.Registry.Resign(ctx))
@@ -130,17 +131,17 @@ func (e *Services) Interrupt() {
 // FindID reports whether a queue has a transaction id, where, and until when it is
 // deduplicated. A producer that got no response should retry instead of calling FindID,
 // because its first attempt may still be in flight.
-func (e *Services) FindID(ctx context.Context, q IDQuery) (IDSearch, error) {
+func (e *Services) FindID(ctx context.Context, q queentype.IDQuery) (queentype.IDSearch, error) {
 	if err := e.outbox.AwaitID(ctx, q.Queue, q.ID); err != nil {
-		return IDSearch{}, err
+		return queentype.IDSearch{}, err
 	}
 	rejection, err := e.outbox.Rejection(ctx, q.Queue, q.ID)
 	if err != nil {
-		return IDSearch{}, err
+		return queentype.IDSearch{}, err
 	}
 	found, err := e.Reader.FindID(ctx, q)
 	if err != nil && rejection != "" {
-		return IDSearch{}, fmt.Errorf("%w; %s", err, rejection)
+		return queentype.IDSearch{}, fmt.Errorf("%w; %s", err, rejection)
 	}
 	found.Rejection = rejection
 	return found, err
@@ -148,7 +149,7 @@ func (e *Services) FindID(ctx context.Context, q IDQuery) (IDSearch, error) {
 
 // Read returns one result per item, in order. It waits until MinBytes are available, an
 // item fails, MaxWait passes or ctx is done. The caller must release every result.
-func (e *Services) Read(ctx context.Context, r ReadRequest) ([]ReadAnswer, error) {
+func (e *Services) Read(ctx context.Context, r queentype.ReadRequest) ([]queentype.ReadAnswer, error) {
 	e.OffsetsTopic.BeforeRead(ctx, &r)
 	return e.Reader.Read(ctx, r)
 }
@@ -156,7 +157,7 @@ func (e *Services) Read(ctx context.Context, r ReadRequest) ([]ReadAnswer, error
 // AddPartitions grows a Kafka topic to count partitions. With validate it is a dry run. It
 // returns ErrInvalidPartitions if count is not an increase, and ErrInvalidRequest for an
 // HTTP queue, whose partitions are created on first use.
-func (e *Services) AddPartitions(ctx context.Context, name string, count int, validate bool) (Queue, error) {
+func (e *Services) AddPartitions(ctx context.Context, name string, count int, validate bool) (queentype.Queue, error) {
 	q, err := e.Admin.AddPartitions(ctx, name, count, validate)
 	if err != nil || validate {
 		return q, err
@@ -173,4 +174,12 @@ func (e *Services) AddPartitions(ctx context.Context, name string, count int, va
 // read alone. The Engine's own write methods do so themselves.
 func (e *Services) AwaitStandby(ctx context.Context) error {
 	return e.retrier.AwaitStandby(ctx)
+}
+
+// ObjectStore returns the status of the object store from memory, or nil if there is none.
+func (e *Services) ObjectStore() *objectstore.Status {
+	if e.objects == nil {
+		return nil
+	}
+	return new(e.objects.Status())
 }

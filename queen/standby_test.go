@@ -15,6 +15,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -23,33 +24,33 @@ import (
 // share a name. Message "dead" is a dead letter and message "leased" is leased.
 type standbyFixture struct {
 	name string
-	ack  queen.Ack // completes message "leased"
+	ack  queentype.Ack // completes message "leased"
 }
 
 func newStandbyFixture(t *testing.T, e *enginetest.Broker, name string) standbyFixture {
 	t.Helper()
-	ctx, options := t.Context(), queen.TopicOptions()
+	ctx, options := t.Context(), queentype.TopicOptions()
 	options.DedupWindowSeconds = 3600
-	if _, err := e.CreateQueue(ctx, queen.NewQueue{Name: name, Partitions: 1, Options: options}); err != nil {
+	if _, err := e.CreateQueue(ctx, queentype.NewQueue{Name: name, Partitions: 1, Options: options}); err != nil {
 		t.Fatal(err)
 	}
-	lease := func(id string, status queen.AckStatus) queen.Ack {
+	lease := func(id string, status queentype.AckStatus) queentype.Ack {
 		enginetest.PushOne(t, e, name, id)
-		got, err := e.Pop(ctx, queen.PopRequest{Queue: name, Partition: "0", Lease: time.Hour, Wait: time.Minute})
+		got, err := e.Pop(ctx, queentype.PopRequest{Queue: name, Partition: "0", Lease: time.Hour, Wait: time.Minute})
 		if err != nil || len(got) != 1 {
 			t.Fatalf("pop: %v, %v", got, err)
 		}
-		return queen.Ack{TransactionID: []byte(id), PartitionID: got[0].PartitionID, LeaseID: got[0].LeaseID, Status: status}
+		return queentype.Ack{TransactionID: []byte(id), PartitionID: got[0].PartitionID, LeaseID: got[0].LeaseID, Status: status}
 	}
 	if err := errors.Join(
-		e.Ack(ctx, []queen.Ack{lease("dead", queen.AckDead)})[0].Err,
-		enginetest.ErrorOf(e.Seek(ctx, name, name, "", queen.SeekTo{Start: true})),
-		enginetest.ErrorOf(e.KV(ctx, []queen.KVOp{{Op: queen.KVPut, NS: name, Key: "old", Value: []byte(`1`), Forever: true}})),
-		enginetest.ErrorOf(e.Timers(ctx, []queen.TimerOp{{Queue: name, Key: "old", Payload: []byte(`1`), Delay: time.Hour}})),
+		e.Ack(ctx, []queentype.Ack{lease("dead", queentype.AckDead)})[0].Err,
+		enginetest.ErrorOf(e.Seek(ctx, name, name, "", queentype.SeekTo{Start: true})),
+		enginetest.ErrorOf(e.KV(ctx, []queentype.KVOp{{Op: queentype.KVPut, NS: name, Key: "old", Value: []byte(`1`), Forever: true}})),
+		enginetest.ErrorOf(e.Timers(ctx, []queentype.TimerOp{{Queue: name, Key: "old", Payload: []byte(`1`), Delay: time.Hour}})),
 	); err != nil {
 		t.Fatal(err)
 	}
-	return standbyFixture{name, lease("leased", queen.AckCompleted)}
+	return standbyFixture{name, lease("leased", queentype.AckCompleted)}
 }
 
 // standbyWrite is one kind of write. applied is an SQL condition on the fixture's
@@ -68,83 +69,83 @@ func standbyWrites(t *testing.T) []standbyWrite {
 	)
 	type fixture = standbyFixture
 	ctx, batch, one := t.Context(), enginetest.IdempotentBatch(t, 7, 0, 0, 1), []byte(`1`)
-	message := func(f fixture) []queen.Message {
-		return []queen.Message{{Queue: f.name, ID: []byte("new"), Value: one}}
+	message := func(f fixture) []queentype.Message {
+		return []queentype.Message{{Queue: f.name, ID: []byte("new"), Value: one}}
 	}
-	once := func(f fixture, required bool) []queen.KVOp {
-		return []queen.KVOp{{Op: queen.KVPutIfAbsent, NS: f.name, Key: "new", Value: one, Forever: true, Required: required}}
+	once := func(f fixture, required bool) []queentype.KVOp {
+		return []queentype.KVOp{{Op: queentype.KVPutIfAbsent, NS: f.name, Key: "new", Value: one, Forever: true, Required: required}}
 	}
 	return []standbyWrite{
 		{"push", appended, func(e *enginetest.Broker, f fixture) error { return e.Push(ctx, message(f))[0].Err }},
 		{"produce", appended, func(e *enginetest.Broker, f fixture) error {
-			item := queen.AppendItem{Partition: enginetest.At(f.name, 0), Batch: append([]byte(nil), batch...)}
-			return enginetest.ErrorOf(e.Append(ctx, []queen.AppendItem{item})[0].Result(ctx))
+			item := queentype.AppendItem{Partition: enginetest.At(f.name, 0), Batch: append([]byte(nil), batch...)}
+			return enginetest.ErrorOf(e.Append(ctx, []queentype.AppendItem{item})[0].Result(ctx))
 		}},
 		{"transaction-push", appended, func(e *enginetest.Broker, f fixture) error {
-			return enginetest.ErrorOf(e.Transact(ctx, queen.Transaction{Operations: []queen.Operation{{Push: message(f)}}}))
+			return enginetest.ErrorOf(e.Transact(ctx, queentype.Transaction{Operations: []queentype.Operation{{Push: message(f)}}}))
 		}},
 		{"transaction-once", keyPut, func(e *enginetest.Broker, f fixture) error {
-			return enginetest.ErrorOf(e.Transact(ctx, queen.Transaction{Operations: []queen.Operation{{Push: message(f)}}, KV: once(f, true)}))
+			return enginetest.ErrorOf(e.Transact(ctx, queentype.Transaction{Operations: []queentype.Operation{{Push: message(f)}}, KV: once(f, true)}))
 		}},
 		{"transaction-ack", advanced, func(e *enginetest.Broker, f fixture) error {
-			return enginetest.ErrorOf(e.Transact(ctx, queen.Transaction{Operations: []queen.Operation{{Ack: &f.ack}}}))
+			return enginetest.ErrorOf(e.Transact(ctx, queentype.Transaction{Operations: []queentype.Operation{{Ack: &f.ack}}}))
 		}},
 		{"put-if-absent", keyPut, func(e *enginetest.Broker, f fixture) error { return enginetest.ErrorOf(e.KV(ctx, once(f, false))) }},
 		{"delete-key", `NOT EXISTS (SELECT FROM kv WHERE ns = q.name)`, func(e *enginetest.Broker, f fixture) error {
-			return enginetest.ErrorOf(e.KV(ctx, []queen.KVOp{{Op: queen.KVDelete, NS: f.name, Key: "old"}}))
+			return enginetest.ErrorOf(e.KV(ctx, []queentype.KVOp{{Op: queentype.KVDelete, NS: f.name, Key: "old"}}))
 		}},
 		{"schedule-timer", `EXISTS (SELECT FROM timers WHERE queue = q.name AND timer_key = 'new')`, func(e *enginetest.Broker, f fixture) error {
-			return enginetest.ErrorOf(e.Timers(ctx, []queen.TimerOp{{Queue: f.name, Key: "new", Payload: one, Delay: time.Hour}}))
+			return enginetest.ErrorOf(e.Timers(ctx, []queentype.TimerOp{{Queue: f.name, Key: "new", Payload: one, Delay: time.Hour}}))
 		}},
 		{"cancel-timer", `NOT EXISTS (SELECT FROM timers WHERE queue = q.name)`, func(e *enginetest.Broker, f fixture) error {
-			return enginetest.ErrorOf(e.Timers(ctx, []queen.TimerOp{{Cancel: true, Queue: f.name, Key: "old"}}))
+			return enginetest.ErrorOf(e.Timers(ctx, []queentype.TimerOp{{Cancel: true, Queue: f.name, Key: "old"}}))
 		}},
-		{"ack", advanced, func(e *enginetest.Broker, f fixture) error { return e.Ack(ctx, []queen.Ack{f.ack})[0].Err }},
+		{"ack", advanced, func(e *enginetest.Broker, f fixture) error { return e.Ack(ctx, []queentype.Ack{f.ack})[0].Err }},
 		{"extend", `EXISTS (SELECT FROM cursors WHERE partition_id = p.id AND lease_until > now() + '1 hour')`, func(e *enginetest.Broker, f fixture) error {
 			return enginetest.ErrorOf(e.Extend(ctx, f.ack.LeaseID, 2*time.Hour))
 		}},
 		{"purge-dead-letters", `NOT EXISTS (SELECT FROM dead_letters WHERE queue_id = q.id)`, func(e *enginetest.Broker, f fixture) error {
-			return enginetest.ErrorOf(e.PurgeDeadLetters(ctx, queen.DeadQuery{Queue: f.name}))
+			return enginetest.ErrorOf(e.PurgeDeadLetters(ctx, queentype.DeadQuery{Queue: f.name}))
 		}},
 		{"replay-dead-letters", `EXISTS (SELECT FROM dead_letters WHERE queue_id = q.id AND replay = 'pending')`, func(e *enginetest.Broker, f fixture) error {
-			got, err := e.ReplayDeadLetters(ctx, queen.DeadQuery{Queue: f.name})
+			got, err := e.ReplayDeadLetters(ctx, queentype.DeadQuery{Queue: f.name})
 			for _, r := range got {
 				err = cmp.Or(err, r.Err)
 			}
 			return err
 		}},
 		{"commit-offsets", advanced, func(e *enginetest.Broker, f fixture) error {
-			got, err := e.CommitOffsets(ctx, f.name+"-kafka", queen.Fence{}, []queen.Cursor{{Partition: enginetest.At(f.name, 0), Offset: 2, Epoch: -1}})
+			got, err := e.CommitOffsets(ctx, f.name+"-kafka", store.Fence{}, []queentype.Cursor{{Partition: enginetest.At(f.name, 0), Offset: 2, Epoch: -1}})
 			if err != nil {
 				return err
 			}
 			return got[0].Err
 		}},
 		{"seek", advanced, func(e *enginetest.Broker, f fixture) error {
-			return enginetest.ErrorOf(e.Seek(ctx, f.name, f.name, "", queen.SeekTo{End: true}))
+			return enginetest.ErrorOf(e.Seek(ctx, f.name, f.name, "", queentype.SeekTo{End: true}))
 		}},
 		{"set-subscription", `EXISTS (SELECT FROM subscriptions WHERE group_name = q.name AND created_at = to_timestamp(1))`, func(e *enginetest.Broker, f fixture) error {
 			return e.SetSubscription(ctx, f.name, time.Unix(1, 0))
 		}},
-		{"delete-group", noOffsets, func(e *enginetest.Broker, f fixture) error { return e.DeleteGroup(ctx, f.name, queen.Fence{}) }},
+		{"delete-group", noOffsets, func(e *enginetest.Broker, f fixture) error { return e.DeleteGroup(ctx, f.name, store.Fence{}) }},
 		{"delete-offsets", noOffsets, func(e *enginetest.Broker, f fixture) error {
-			return enginetest.ErrorOf(e.DeleteOffsets(ctx, f.name, queen.Fence{}, []queen.PartitionRef{enginetest.At(f.name, 0)}))
+			return enginetest.ErrorOf(e.DeleteOffsets(ctx, f.name, store.Fence{}, []queentype.PartitionRef{enginetest.At(f.name, 0)}))
 		}},
 		{"delete-records", `p.start_offset = 1`, func(e *enginetest.Broker, f fixture) error {
-			return e.Truncate(ctx, []queen.Truncation{{Partition: enginetest.At(f.name, 0), Before: 1}})[0].Err
+			return e.Truncate(ctx, []queentype.Truncation{{Partition: enginetest.At(f.name, 0), Before: 1}})[0].Err
 		}},
 		{"create-queue", `EXISTS (SELECT FROM queues WHERE name = q.name || '-new')`, func(e *enginetest.Broker, f fixture) error {
-			return enginetest.ErrorOf(e.CreateQueue(ctx, queen.NewQueue{Name: f.name + "-new", Partitions: 1, Options: queen.TopicOptions()}))
+			return enginetest.ErrorOf(e.CreateQueue(ctx, queentype.NewQueue{Name: f.name + "-new", Partitions: 1, Options: queentype.TopicOptions()}))
 		}},
 		{"configure", `q.retry_limit = 9`, func(e *enginetest.Broker, f fixture) error {
 			limit := 9
-			return enginetest.ErrorOf(e.Configure(ctx, f.name, queen.OptionsPatch{Merge: true, RetryLimit: &limit}))
+			return enginetest.ErrorOf(e.Configure(ctx, f.name, queentype.OptionsPatch{Merge: true, RetryLimit: &limit}))
 		}},
 		{"add-partitions", `q.partitions = 2`, func(e *enginetest.Broker, f fixture) error {
 			return enginetest.ErrorOf(e.AddPartitions(ctx, f.name, 2, false))
 		}},
 		{"delete-queue", `q.id IS NULL`, func(e *enginetest.Broker, f fixture) error {
-			return enginetest.ErrorOf(e.DeleteQueue(ctx, queen.QueueRef{Name: f.name}))
+			return enginetest.ErrorOf(e.DeleteQueue(ctx, queentype.QueueRef{Name: f.name}))
 		}},
 	}
 }
@@ -200,7 +201,7 @@ func TestNoWriteIsAcknowledgedWithoutTheStandby(t *testing.T) {
 	standby.Stop(t, "fast")
 	stop := cancelStandbyWaits(t, pool)
 	unconfirmed := func(what string, err error) {
-		if !errors.Is(err, queen.ErrOutcomeUnknown) && !errors.Is(err, queen.ErrUnavailable) &&
+		if !errors.Is(err, queentype.ErrOutcomeUnknown) && !errors.Is(err, queentype.ErrUnavailable) &&
 			!errors.Is(err, store.ErrOutcomeUnknown) && !errors.Is(err, store.ErrUnavailable) {
 			t.Errorf("%s without the standby: %v, want a retriable error", what, err)
 		}
@@ -227,7 +228,7 @@ func TestNoWriteIsAcknowledgedWithoutTheStandby(t *testing.T) {
 		unconfirmed("producer id", enginetest.ErrorOf(hasty.NewProducer(ctx)))
 	}
 	unconfirmed("write that returns no row", hasty.SetSubscription(ctx, "no such group", time.Unix(1, 0)))
-	unconfirmed("replay that finds nothing", enginetest.ErrorOf(hasty.ReplayDeadLetters(ctx, queen.DeadQuery{Queue: claimed.name, IDs: []int64{-1}})))
+	unconfirmed("replay that finds nothing", enginetest.ErrorOf(hasty.ReplayDeadLetters(ctx, queentype.DeadQuery{Queue: claimed.name, IDs: []int64{-1}})))
 	wg.Wait()
 	stop()
 

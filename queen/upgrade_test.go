@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -28,7 +28,7 @@ func setSegmentVersion(t *testing.T, e *enginetest.Broker, end int64, version in
 
 func wantUpgradeAdvice(t *testing.T, call string, err error) {
 	t.Helper()
-	if !errors.Is(err, queen.ErrUnavailable) || errors.Is(err, queen.ErrCorruptBatch) || !strings.Contains(err.Error(), "upgrade this broker") {
+	if !errors.Is(err, queentype.ErrUnavailable) || errors.Is(err, queentype.ErrCorruptBatch) || !strings.Contains(err.Error(), "upgrade this broker") {
 		t.Errorf("%s: %v, want a retriable error that says to upgrade", call, err)
 	}
 }
@@ -55,17 +55,17 @@ func TestPopSkipsNothingInSegmentOfNewerVersion(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	push := func(partition string) {
-		if got := e.Push(t.Context(), []queen.Message{{Queue: "q", Partition: partition, Value: []byte("1")}})[0]; got.Err != nil {
+		if got := e.Push(t.Context(), []queentype.Message{{Queue: "q", Partition: partition, Value: []byte("1")}})[0]; got.Err != nil {
 			t.Fatal(got.Err)
 		}
 	}
 	push("newer")
 	setSegmentVersion(t, e, 0, 200)
 	push("readable")
-	named := queen.PopRequest{Queue: "q", Partition: "newer", Batch: 10, AutoAck: true}
+	named := queentype.PopRequest{Queue: "q", Partition: "newer", Batch: 10, AutoAck: true}
 	_, err := e.Pop(t.Context(), named)
 	wantUpgradeAdvice(t, "pop", err)
-	got, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "all", Partitions: 2, Batch: 10, AutoAck: true, Wait: time.Minute})
+	got, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: "all", Partitions: 2, Batch: 10, AutoAck: true, Wait: time.Minute})
 	if err != nil || len(got) != 1 || got[0].Partition != "readable" {
 		t.Errorf("pop from both partitions: %+v, %v, want the readable one", got, err)
 	}
@@ -92,7 +92,7 @@ func TestMaxDeliveriesSparesSegmentOfNewerVersion(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	push := func(partition string) {
-		if got := e.Push(t.Context(), []queen.Message{{Queue: "q", Partition: partition, Value: []byte("1")}})[0]; got.Err != nil {
+		if got := e.Push(t.Context(), []queentype.Message{{Queue: "q", Partition: partition, Value: []byte("1")}})[0]; got.Err != nil {
 			t.Fatal(got.Err)
 		}
 	}
@@ -102,14 +102,14 @@ func TestMaxDeliveriesSparesSegmentOfNewerVersion(t *testing.T) {
 	for range 5 {
 		push("readable")
 		poll.NoError(t, "the readable partition is served", func() error {
-			got, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Partitions: 2, Batch: 10, AutoAck: true})
+			got, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Partitions: 2, Batch: 10, AutoAck: true})
 			if len(got) == 0 {
 				return cmp.Or(err, errors.New("the pop is empty"))
 			}
 			return nil
 		})
 		enginetest.Query[int](t, e.DB, `WITH expired AS (UPDATE cursors SET lease_until = now() WHERE lease_id IS NOT NULL) SELECT 1`)
-		_, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Partition: "newer", Batch: 10})
+		_, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Partition: "newer", Batch: 10})
 		wantUpgradeAdvice(t, "pop", err)
 	}
 	if n := enginetest.Query[int](t, e.DB, `SELECT count(*) FROM dead_letters`); n != 0 {

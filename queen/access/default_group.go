@@ -1,10 +1,10 @@
 package access
 
-import "queenmq/queen/internal/model"
+import "queenmq/queen/queentype"
 
 // DefaultGroupName is the name under which ACLs, the HTTP API and the console know the group of
 // the HTTP consumers that name no group.
-const DefaultGroupName = model.DefaultGroupName
+const DefaultGroupName = queentype.DefaultGroupName
 
 // DefaultGroupOf is the default group in one queue.
 func DefaultGroupOf(queue string) Resource { return Group(DefaultGroupName + ":" + queue) }

@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // Errors of this package, for errors.Is. Their text may be shown to clients. Bad input is
@@ -30,7 +30,7 @@ var (
 )
 
 func invalid(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", model.ErrInvalidRequest, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w: %s", queentype.ErrInvalidRequest, fmt.Sprintf(format, args...))
 }
 
 // NameBytesMax limits the names of users, roles, resources and clients. A whole ACL must

@@ -7,7 +7,7 @@ import (
 	"hash/maphash"
 	"runtime"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 const hasherQueues = 256
@@ -63,7 +63,7 @@ func (s semaphore) acquire(ctx context.Context) error {
 	case s <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("%w: too many logins or access changes are in progress; retry", model.ErrTimedOut)
+		return fmt.Errorf("%w: too many logins or access changes are in progress; retry", queentype.ErrTimedOut)
 	}
 }
 

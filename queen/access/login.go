@@ -9,7 +9,7 @@ import (
 
 	"queenmq/queen/access/token"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // LoginConfigured reports whether there is a user with a password, or a way to verify tokens.
@@ -76,7 +76,7 @@ func (s *Service) LoginToken(ctx context.Context, host, raw string) (*Identity, 
 	claims, err := s.cfg.VerifyToken(ctx, raw)
 	switch {
 	case errors.Is(err, token.ErrKeysUnavailable):
-		return nil, fmt.Errorf("%w: %w", model.ErrTimedOut, err)
+		return nil, fmt.Errorf("%w: %w", queentype.ErrTimedOut, err)
 	case err != nil:
 		return nil, s.FailLogin(ctx, host, "", err.Error())
 	case !validUserName(claims.User) || claims.User == AnonymousUser:

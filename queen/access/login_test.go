@@ -17,7 +17,7 @@ import (
 
 	"github.com/xdg-go/scram"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -137,7 +137,7 @@ func TestPasswordIdentity(t *testing.T) {
 
 	db.Close() // the last image still admits, but its refusals are not final
 	login("admin", "changed", nil)
-	login("admin", "newer", model.ErrUnavailable)
+	login("admin", "newer", queentype.ErrUnavailable)
 }
 
 func TestFailureDelayDoubles(t *testing.T) {

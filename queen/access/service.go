@@ -18,8 +18,8 @@ import (
 	"queenmq/queen/access/token"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/throttle"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -134,7 +134,7 @@ func (s *Service) Image() *Image { return s.image.Load() }
 // database outage it fails without waiting.
 func (s *Service) Refresh(ctx context.Context) error {
 	if s.unreachable.Load() {
-		return fmt.Errorf("%w: read users and ACLs", model.ErrUnavailable)
+		return fmt.Errorf("%w: read users and ACLs", queentype.ErrUnavailable)
 	}
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
@@ -153,7 +153,7 @@ func (s *Service) awaitLoad(ctx context.Context, request chan<- struct{}) error 
 	case <-ctx.Done():
 		return dbcall.Wrap("read users and ACLs", ctx.Err())
 	case <-s.closed:
-		return model.ErrClosing
+		return queentype.ErrClosing
 	}
 }
 

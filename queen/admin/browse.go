@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Order is the order in which Browse lists messages. Each keeps the order within a partition.
@@ -50,12 +50,12 @@ type BrowseQuery struct {
 	BytesMax int           // soft limit on the bytes read for the page; default 32 MiB
 	TimeMax  time.Duration // soft limit on the time for the page; default none
 	// Room, if set, receives the memory reservations of the reads. The caller must release it.
-	Room *queen.AnswerRoom
+	Room *queentype.AnswerRoom
 }
 
 // BrowsedMessage is a message and its status for BrowseQuery.Group.
 type BrowsedMessage struct {
-	queen.StoredMessage
+	queentype.StoredMessage
 	Status string
 }
 
@@ -266,13 +266,13 @@ func (s *scan) fill(ctx context.Context, parts []*partitionScan) error {
 }
 
 // Message returns the message at an offset, or queen.ErrUnresolvable.
-func (c Caller) Message(ctx context.Context, queue, partition string, offset int64) (none queen.StoredMessage, _ error) {
+func (c Caller) Message(ctx context.Context, queue, partition string, offset int64) (none queentype.StoredMessage, _ error) {
 	if err := c.Require(ReadQueue, queue, ""); err != nil {
 		return none, err
 	}
-	got, err := fetch(ctx, c.engine, queen.FetchItem{Queue: queue, Partition: partition, Offset: offset, MaxBytes: 1}, nil)
+	got, err := fetch(ctx, c.engine, queentype.FetchItem{Queue: queue, Partition: partition, Offset: offset, MaxBytes: 1}, nil)
 	if err != nil || len(got) == 0 || got[0].Offset != offset {
-		return none, cmp.Or(err, fmt.Errorf("%w: the message at offset %d no longer exists", queen.ErrUnresolvable, offset))
+		return none, cmp.Or(err, fmt.Errorf("%w: the message at offset %d no longer exists", queentype.ErrUnresolvable, offset))
 	}
 	return got[0], nil
 }

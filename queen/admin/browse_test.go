@@ -15,6 +15,8 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -31,12 +33,12 @@ type counted struct {
 	fetches, probes int
 }
 
-func (e *counted) Fetch(ctx context.Context, r queen.FetchRequest) ([]queen.Fetched, error) {
+func (e *counted) Fetch(ctx context.Context, r queentype.FetchRequest) ([]queentype.Fetched, error) {
 	e.fetches++
 	return e.Engine.Fetch(ctx, r)
 }
 
-func (e *counted) GaplessEnds(ctx context.Context, ranges []queen.OffsetRange) ([]int64, error) {
+func (e *counted) GaplessEnds(ctx context.Context, ranges []store.OffsetRange) ([]int64, error) {
 	e.probes++
 	return e.Engine.GaplessEnds(ctx, ranges)
 }
@@ -78,7 +80,7 @@ func follow(t *testing.T, engine Engine, q BrowseQuery) (all []string) {
 // allGaps knows no range without gaps, so a scan reads the messages that it skips.
 type allGaps struct{ Engine }
 
-func (allGaps) GaplessEnds(_ context.Context, ranges []queen.OffsetRange) ([]int64, error) {
+func (allGaps) GaplessEnds(_ context.Context, ranges []store.OffsetRange) ([]int64, error) {
 	return make([]int64, len(ranges)), nil
 }
 
@@ -106,7 +108,7 @@ func wantPages(t *testing.T, e *queen.Engine, queue string, want []string) {
 }
 
 // transactionalBatch returns a producer's first batch, with one record.
-func transactionalBatch(p queen.ProducerID) []byte {
+func transactionalBatch(p queentype.ProducerID) []byte {
 	record := kmsg.Record{Value: []byte("1")}
 	record.Length = int32(len(record.AppendTo(nil)) - 1)
 	b := (&kmsg.RecordBatch{
@@ -124,20 +126,20 @@ func TestPagesCountMessagesAndNotMarkersOrAbortedRecords(t *testing.T) {
 	log, ctx := enginetest.OpenStoredLog(t, storetest.Isolated(t)), t.Context()
 	e := log.Broker
 	enginetest.CreateTopic(t, e, "t", 2)
-	p := queen.TxnProducer{TransactionalID: "p", Producer: queen.ProducerID{ID: -1, Epoch: -1}}
+	p := queentype.TxnProducer{TransactionalID: "p", Producer: queentype.ProducerID{ID: -1, Epoch: -1}}
 	var err error
 	p.Producer, err = e.InitTxnProducer(ctx, p, 10*time.Minute)
 	must(t, err)
 	var want []string
 	for _, step := range "pccapccppcca" + "op" { // plain, committed, aborted, open
-		item := queen.AppendItem{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1)}
+		item := queentype.AppendItem{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1)}
 		if step != 'p' {
 			item.Batch, item.TransactionalID, item.TxnV2 = transactionalBatch(p.Producer), "p", true
 		}
-		appended, err := e.Append(ctx, []queen.AppendItem{item})[0].Result(ctx)
+		appended, err := e.Append(ctx, []queentype.AppendItem{item})[0].Result(ctx)
 		must(t, err)
 		if step == 'c' || step == 'a' {
-			ended, err := e.EndTxn(ctx, queen.TxnEnd{TxnProducer: p, Commit: step == 'c', V2: true})
+			ended, err := e.EndTxn(ctx, queentype.TxnEnd{TxnProducer: p, Commit: step == 'c', V2: true})
 			must(t, err)
 			p.Producer = ended.Producer
 		}
@@ -158,9 +160,9 @@ func TestPagesCountMessagesAndNotRemovedRecords(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	enginetest.CompactedTopic(t, e, "compacted")
-	options := queen.TopicOptions()
-	options.DedupWindowSeconds, options.DedupSource = 3600, queen.DedupSourceKey
-	must(t, enginetest.ErrorOf(e.CreateQueue(t.Context(), queen.NewQueue{Name: "deduplicated", Partitions: 1, Options: options})))
+	options := queentype.TopicOptions()
+	options.DedupWindowSeconds, options.DedupSource = 3600, queentype.DedupSourceKey
+	must(t, enginetest.ErrorOf(e.CreateQueue(t.Context(), queentype.NewQueue{Name: "deduplicated", Partitions: 1, Options: options})))
 	for _, topic := range []string{"compacted", "deduplicated"} {
 		for _, keys := range []string{"ab", "c", "de", "cf", "g", "dh", "i", "g", "jk"} {
 			var pairs []enginetest.Pair
@@ -185,9 +187,9 @@ func TestPagesCountMessagesAndNotRemovedRecords(t *testing.T) {
 func TestSkippingALogWithoutGapsReadsNoMessages(t *testing.T) {
 	t.Parallel()
 	b := enginetest.Open(t, storetest.Isolated(t))
-	var messages []queen.Message
+	var messages []queentype.Message
 	for i := range 300 {
-		messages = append(messages, queen.Message{Queue: "q", Partition: fmt.Sprintf("p%03d", i), Value: []byte("1")})
+		messages = append(messages, queentype.Message{Queue: "q", Partition: fmt.Sprintf("p%03d", i), Value: []byte("1")})
 	}
 	for range 3 {
 		for _, pushed := range b.Push(t.Context(), messages) {
@@ -204,7 +206,7 @@ func TestEveryPageAdvancesOverLargeMessages(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	for range 8 {
-		must(t, e.Push(t.Context(), []queen.Message{{Queue: "q", Value: bytes.Repeat([]byte("x"), 900_000)}})[0].Err)
+		must(t, e.Push(t.Context(), []queentype.Message{{Queue: "q", Value: bytes.Repeat([]byte("x"), 900_000)}})[0].Err)
 	}
 	for end := int64(8); end > 0; {
 		_, page := browse(t, e.Engine, BrowseQuery{Queue: "q", Order: NewestFirst, BytesMax: 1, Before: map[int]int64{0: end}})

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -40,7 +40,7 @@ func TestHiddenGroupsDoNotFillTheLaggingList(t *testing.T) {
 	enginetest.PushTo(t, e.Broker, "hidden", "p", 1)
 	enginetest.PushTo(t, e.Broker, "mine", "p", 1)
 	e.Exec(`INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at)
-		SELECT p.id, g, 0, true, now() FROM log_partitions p, (SELECT 'hidden' || generate_series(1, $1::int) UNION SELECT 'mine') x(g)`, queen.LagPageMax)
+		SELECT p.id, g, 0, true, now() FROM log_partitions p, (SELECT 'hidden' || generate_series(1, $1::int) UNION SELECT 'mine') x(g)`, queentype.LagPageMax)
 	lagging, _, err := describer(e, "mine").Lagging(t.Context(), 0)
 	e.Want([]any{len(lagging), err}, "[1 <nil>]")
 	e.Want([]any{lagging[0].Queue, lagging[0].Group, lagging[0].Pending}, "[mine mine 1]")
@@ -49,7 +49,7 @@ func TestHiddenGroupsDoNotFillTheLaggingList(t *testing.T) {
 func TestWideBacklogsDoNotFillTheLaggingList(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
-	const partitions, groups = 100, queen.LagPageMax / 100 // each wide queue would fill the list
+	const partitions, groups = 100, queentype.LagPageMax / 100 // each wide queue would fill the list
 	for _, queue := range []string{"wide", "later"} {
 		for n := range partitions {
 			enginetest.PushTo(t, e.Broker, queue, fmt.Sprint(n), 1)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // searchedAtOnce is the number of dead letters that a search reads with one call.
@@ -20,7 +20,7 @@ type DeadLetterMatches struct {
 // SearchDeadLetters finds the dead letters of q that have the text in their reason, id, key, value
 // or headers, ignoring case. It starts at q.Skip. It stops after q.Limit matches or the time limit,
 // because each message must be decoded. decode may be nil.
-func (c Caller) SearchDeadLetters(ctx context.Context, q queen.DeadQuery, text string, decode Decoder, timeLimit time.Duration) (DeadLetterMatches, error) {
+func (c Caller) SearchDeadLetters(ctx context.Context, q queentype.DeadQuery, text string, decode Decoder, timeLimit time.Duration) (DeadLetterMatches, error) {
 	found := DeadLetterMatches{Next: q.Skip}
 	if err := c.restrict(ctx, ReadQueue, &q); err != nil {
 		return found, err

@@ -7,6 +7,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -16,7 +17,7 @@ type fullReads struct {
 	n int
 }
 
-func (e *fullReads) DeadLetters(ctx context.Context, q queen.DeadQuery) ([]queen.DeadLetter, int, error) {
+func (e *fullReads) DeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.DeadLetter, int, error) {
 	letters, total, err := e.Engine.DeadLetters(ctx, q)
 	if total >= 0 || q.Skip > 0 {
 		e.n++
@@ -30,6 +31,6 @@ func TestDeadLetterSearchCountsOnceAndPagesByID(t *testing.T) {
 	e, ctx := enginetest.OpenStoredLog(t, storetest.Isolated(t)), t.Context()
 	enginetest.DeadLetter(t, e.Broker, "q", "g", n)
 	engine := &fullReads{Engine: e.Engine}
-	found, err := New(Config{Engine: engine}).As(ctx, nil).SearchDeadLetters(ctx, queen.DeadQuery{Queue: "q", Skip: 1}, "id-44", nil, time.Hour)
+	found, err := New(Config{Engine: engine}).As(ctx, nil).SearchDeadLetters(ctx, queentype.DeadQuery{Queue: "q", Skip: 1}, "id-44", nil, time.Hour)
 	e.Want([]any{len(found.IDs), found.Next, found.Total, engine.n, err}, []any{11, n, n, 1, nil})
 }

@@ -4,14 +4,14 @@ import (
 	"context"
 	"slices"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // A dead letter belongs to the group that rejected the message. A caller lists, replays and
 // purges only those of the groups that it may read.
 
 // DeadLetters is [Engine.DeadLetters].
-func (c Caller) DeadLetters(ctx context.Context, q queen.DeadQuery) ([]queen.DeadLetter, int, error) {
+func (c Caller) DeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.DeadLetter, int, error) {
 	if err := c.restrict(ctx, ReadQueue, &q); err != nil {
 		return nil, 0, err
 	}
@@ -19,7 +19,7 @@ func (c Caller) DeadLetters(ctx context.Context, q queen.DeadQuery) ([]queen.Dea
 }
 
 // ReplayDeadLetters is [Engine.ReplayDeadLetters].
-func (c Caller) ReplayDeadLetters(ctx context.Context, q queen.DeadQuery) ([]queen.Replayed, error) {
+func (c Caller) ReplayDeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.Replayed, error) {
 	if err := c.restrict(ctx, ReplayDeadLetters, &q); err != nil {
 		return nil, err
 	}
@@ -27,7 +27,7 @@ func (c Caller) ReplayDeadLetters(ctx context.Context, q queen.DeadQuery) ([]que
 }
 
 // ReplayDeadLetterPage is [Engine.ReplayDeadLetterPage].
-func (c Caller) ReplayDeadLetterPage(ctx context.Context, q queen.DeadQuery, cursor string) (page queen.ReplayPage, _ error) {
+func (c Caller) ReplayDeadLetterPage(ctx context.Context, q queentype.DeadQuery, cursor string) (page queentype.ReplayPage, _ error) {
 	if err := c.restrict(ctx, ReplayDeadLetters, &q); err != nil {
 		return page, err
 	}
@@ -35,7 +35,7 @@ func (c Caller) ReplayDeadLetterPage(ctx context.Context, q queen.DeadQuery, cur
 }
 
 // PurgeDeadLetters is [Engine.PurgeDeadLetters].
-func (c Caller) PurgeDeadLetters(ctx context.Context, q queen.DeadQuery) (int, error) {
+func (c Caller) PurgeDeadLetters(ctx context.Context, q queentype.DeadQuery) (int, error) {
 	if err := c.restrict(ctx, DeleteQueue, &q); err != nil {
 		return 0, err
 	}
@@ -43,7 +43,7 @@ func (c Caller) PurgeDeadLetters(ctx context.Context, q queen.DeadQuery) (int, e
 }
 
 // restrict authorizes an action on a queue's dead letters, and limits q to the caller's groups.
-func (c Caller) restrict(ctx context.Context, a Action, q *queen.DeadQuery) error {
+func (c Caller) restrict(ctx context.Context, a Action, q *queentype.DeadQuery) error {
 	err := c.Require(a, q.Queue, "")
 	if err != nil || c.Exempt() {
 		return err

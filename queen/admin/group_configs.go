@@ -9,21 +9,21 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/internal/groupconfig"
 	"queenmq/queen/parse"
+	"queenmq/queen/queentype"
 )
 
 // GroupConfig is a group config with its value for one group.
 type GroupConfig struct {
-	Key        queen.GroupConfigKey
+	Key        queentype.GroupConfigKey
 	Value      string // unless Overridden, the Kafka listener's default or Key.Default
 	Overridden bool   // the config is set on the group
 }
 
 // GroupName returns the name of the group with a Kafka id. It is the inverse of [queen.KafkaGroupID].
-func GroupName(id string) (string, error) { return model.StoredGroupName(id) }
+func GroupName(id string) (string, error) { return queentype.StoredGroupName(id) }
 
 // GroupConfigs returns every config of a group, sorted by name. The group need not exist. If the
 // engine stores no group configs, all groups have the defaults.
@@ -36,7 +36,7 @@ func (c Caller) GroupConfigs(ctx context.Context, group string) ([]GroupConfig, 
 }
 
 // AlterGroupConfigs is [Engine.AlterGroupConfigs]. Values must be in Kafka's form.
-func (c Caller) AlterGroupConfigs(ctx context.Context, group string, change queen.GroupConfigChange) error {
+func (c Caller) AlterGroupConfigs(ctx context.Context, group string, change queentype.GroupConfigChange) error {
 	id, err := c.configurableID(AlterGroupConfigs, group)
 	if err != nil {
 		return err
@@ -66,14 +66,14 @@ func (c Caller) configurableID(a Action, group string) (string, error) {
 	if err := c.Require(a, "", group); err != nil {
 		return "", err
 	}
-	id := queen.KafkaGroupID(group)
+	id := queentype.KafkaGroupID(group)
 	switch {
 	case group == "":
 		return "", invalid("%s has no group configs; set options on its queues instead", access.DefaultGroupName)
 	case id == "":
 		return "", invalid("the group with the empty id has no configs; name a group")
 	}
-	_, err := model.StoredHTTPGroup(group)
+	_, err := queentype.StoredHTTPGroup(group)
 	return id, err
 }
 
@@ -90,7 +90,7 @@ func (c Caller) groupConfigs(ctx context.Context, id string) (configs []GroupCon
 			"share.heartbeat.interval.ms": heartbeat, "share.session.timeout.ms": session,
 		}
 	}
-	for _, key := range queen.GroupConfigKeys() {
+	for _, key := range GroupConfigKeys() {
 		config := GroupConfig{Key: key, Value: key.Default}
 		if v, ok := stored[key.Name]; ok {
 			config.Value, config.Overridden = v, true
@@ -103,11 +103,11 @@ func (c Caller) groupConfigs(ctx context.Context, id string) (configs []GroupCon
 }
 
 // parseGroupConfigs converts values to Kafka's form. Unlike Kafka, it refuses to delete an unknown name.
-func parseGroupConfigs(values map[string]*string) (change queen.GroupConfigChange, err error) {
-	keys := queen.GroupConfigKeys()
+func parseGroupConfigs(values map[string]*string) (change queentype.GroupConfigChange, err error) {
+	keys := GroupConfigKeys()
 	change.Set = map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		switch i := slices.IndexFunc(keys, func(k queen.GroupConfigKey) bool { return k.Name == name }); {
+		switch i := slices.IndexFunc(keys, func(k queentype.GroupConfigKey) bool { return k.Name == name }); {
 		case i < 0:
 			return change, unknownGroupConfig(name, keys)
 		case values[name] == nil:
@@ -115,7 +115,7 @@ func parseGroupConfigs(values map[string]*string) (change queen.GroupConfigChang
 		default:
 			change.Set[name], err = groupConfigValue(keys[i], *values[name])
 			if err != nil {
-				return change, fmt.Errorf("%w: %s %w", queen.ErrInvalidConfig, name, err)
+				return change, fmt.Errorf("%w: %s %w", queentype.ErrInvalidConfig, name, err)
 			}
 		}
 	}
@@ -123,7 +123,7 @@ func parseGroupConfigs(values map[string]*string) (change queen.GroupConfigChang
 }
 
 // groupConfigValue converts one value. The engine checks the result.
-func groupConfigValue(key queen.GroupConfigKey, text string) (string, error) {
+func groupConfigValue(key queentype.GroupConfigKey, text string) (string, error) {
 	switch {
 	case strings.HasSuffix(key.Name, ".ms"):
 		n, err := parse.DurationIn(text, time.Millisecond)
@@ -142,7 +142,7 @@ func groupConfigValue(key queen.GroupConfigKey, text string) (string, error) {
 }
 
 // unknownGroupConfig suggests the names that contain the given one, or else lists all that have an effect.
-func unknownGroupConfig(name string, keys []queen.GroupConfigKey) error {
+func unknownGroupConfig(name string, keys []queentype.GroupConfigKey) error {
 	part := strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(strings.TrimSpace(name)))
 	var all, similar []string
 	for _, k := range keys {
@@ -157,5 +157,12 @@ func unknownGroupConfig(name string, keys []queen.GroupConfigKey) error {
 	if similar != nil {
 		fix = "did you mean " + strings.Join(similar, " or ") + "?"
 	}
-	return fmt.Errorf("%w: %.100q is not a group config; %s", queen.ErrInvalidConfig, name, fix)
+	return fmt.Errorf("%w: %.100q is not a group config; %s", queentype.ErrInvalidConfig, name, fix)
 }
+
+// GroupConfigKeys returns all group configs, sorted by name.
+func GroupConfigKeys() []queentype.GroupConfigKey { return groupconfig.Keys() }
+
+// GroupConfigBoundKeys returns the cluster settings that bound the numeric group configs, such as
+// group.share.min.record.lock.duration.ms, sorted by name.
+func GroupConfigBoundKeys() []queentype.GroupConfigKey { return groupconfig.BoundKeys() }

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // Seek is [Engine.Seek].
-func (c Caller) Seek(ctx context.Context, group, queue, partition string, to queen.SeekTo) ([]queen.Sought, error) {
+func (c Caller) Seek(ctx context.Context, group, queue, partition string, to queentype.SeekTo) ([]queentype.Sought, error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return nil, err
 	}
@@ -20,12 +20,12 @@ func (c Caller) Seek(ctx context.Context, group, queue, partition string, to que
 }
 
 // SeekPage is [Engine.SeekPage].
-func (c Caller) SeekPage(ctx context.Context, group, queue string, from int, to queen.SeekTo) (page []queen.Sought, next int, err error) {
+func (c Caller) SeekPage(ctx context.Context, group, queue string, from int, to queentype.SeekTo) (page []queentype.Sought, next int, err error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return nil, 0, err
 	}
 	if from == 0 { // an engine may embed another and override only Seek
-		if found, err := c.engine.Queues(ctx, []queen.QueueRef{{Name: queue}}); err == nil && found[0].Queue.Partitions < partitionsMax {
+		if found, err := c.engine.Queues(ctx, []queentype.QueueRef{{Name: queue}}); err == nil && found[0].Queue.Partitions < partitionsMax {
 			page, err = c.engine.Seek(ctx, group, queue, "", to)
 			return page, 0, err
 		}
@@ -58,7 +58,7 @@ func (c Caller) SetSubscription(ctx context.Context, group string, at time.Time)
 //
 // As in Kafka, the permission on a named group covers its offsets in all queues. The default group
 // is shared by everyone, so it is deleted only from the queues that the caller may read.
-func (c Caller) DeleteGroup(ctx context.Context, d queen.GroupDeletion) error {
+func (c Caller) DeleteGroup(ctx context.Context, d queentype.GroupDeletion) error {
 	action := DeleteOffsets
 	if d.Queue == "" {
 		action = DeleteGroup
@@ -71,13 +71,13 @@ func (c Caller) DeleteGroup(ctx context.Context, d queen.GroupDeletion) error {
 	default:
 		err = c.deleteOffsets(ctx, d)
 	}
-	if errors.Is(err, queen.ErrGroupNotEmpty) && !d.Force {
+	if errors.Is(err, queentype.ErrGroupNotEmpty) && !d.Force {
 		return fmt.Errorf("%w; stop its consumers, or force the deletion", err)
 	}
 	return err
 }
 
-func (c Caller) deleteDefaultGroup(ctx context.Context, d queen.GroupDeletion) error {
+func (c Caller) deleteDefaultGroup(ctx context.Context, d queentype.GroupDeletion) error {
 	queues, err := c.engine.QueuesOfGroup(ctx, "")
 	if err != nil {
 		return err
@@ -90,17 +90,17 @@ func (c Caller) deleteDefaultGroup(ctx context.Context, d queen.GroupDeletion) e
 		switch err := c.deleteOffsets(ctx, d); {
 		case err == nil:
 			deleted++
-		case !errors.Is(err, queen.ErrUnknownGroup) && !errors.Is(err, queen.ErrUnknownQueue):
+		case !errors.Is(err, queentype.ErrUnknownGroup) && !errors.Is(err, queentype.ErrUnknownQueue):
 			return fmt.Errorf("%w in queue %q (queues deleted before it: %d)", err, d.Queue, deleted)
 		}
 	}
 	if deleted == 0 {
-		return fmt.Errorf("%w: %q has no offsets in a queue that you may read", queen.ErrUnknownGroup, access.DefaultGroupName)
+		return fmt.Errorf("%w: %q has no offsets in a queue that you may read", queentype.ErrUnknownGroup, access.DefaultGroupName)
 	}
 	return nil
 }
 
-func (c Caller) deleteOffsets(ctx context.Context, d queen.GroupDeletion) (err error) {
+func (c Caller) deleteOffsets(ctx context.Context, d queentype.GroupDeletion) (err error) {
 	d.IgnoreMembers = false
 	if !d.Force && d.Group != "" && c.service.cfg.Groups != nil {
 		d.IgnoreMembers, err = c.checkMembers(ctx, d)
@@ -114,13 +114,13 @@ func (c Caller) deleteOffsets(ctx context.Context, d queen.GroupDeletion) (err e
 // checkMembers asks the coordinator for what the engine cannot check: the members of a share
 // group, and the topics that members read. It reports whether there are members that read only
 // other queues than d.Queue.
-func (c Caller) checkMembers(ctx context.Context, d queen.GroupDeletion) (elsewhere bool, _ error) {
-	share, err := c.engine.IsShareGroup(ctx, queen.KafkaGroupID(d.Group))
+func (c Caller) checkMembers(ctx context.Context, d queentype.GroupDeletion) (elsewhere bool, _ error) {
+	share, err := c.engine.IsShareGroup(ctx, queentype.KafkaGroupID(d.Group))
 	if err != nil || !share && d.Queue == "" {
 		return false, err
 	}
 	m, err := c.membership(ctx, d.Group)
-	reads := func(member queen.GroupMember) bool { return len(member.Assigned[d.Queue]) > 0 }
+	reads := func(member queentype.GroupMember) bool { return len(member.Assigned[d.Queue]) > 0 }
 	switch {
 	case err != nil && !share: // the engine refuses if there is any member
 		return false, nil
@@ -130,5 +130,5 @@ func (c Caller) checkMembers(ctx context.Context, d queen.GroupDeletion) (elsewh
 	case d.Queue != "" && m.State == "Stable" && !slices.ContainsFunc(m.Members, reads):
 		return true, nil
 	}
-	return false, fmt.Errorf("%w: %q has Kafka consumers", queen.ErrGroupNotEmpty, d.Group)
+	return false, fmt.Errorf("%w: %q has Kafka consumers", queentype.ErrGroupNotEmpty, d.Group)
 }

@@ -7,17 +7,17 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // ExplainIdleGroup says how an idle group holds deletion back, and how to fix that. The text of fix
 // introduces the shell command, which may name the queue's other retention groups.
 //
 // all holds the idle groups that are reported together. Their commands can run in any order.
-func ExplainIdleGroup(g *queen.IdleGroup, all []queen.IdleGroup) (problem, fix, command string) {
-	name := strconv.Quote(model.GroupName(g.Group))
+func ExplainIdleGroup(g *store.IdleGroup, all []store.IdleGroup) (problem, fix, command string) {
+	name := strconv.Quote(queentype.GroupName(g.Group))
 	if g.Group == "" {
 		name += " (the default group)"
 	}
@@ -27,7 +27,7 @@ func ExplainIdleGroup(g *queen.IdleGroup, all []queen.IdleGroup) (problem, fix, 
 		kept = "keeps 1 message that another group has finished"
 	}
 	// Deleting a group of workers would not help.
-	fix, command = "start its workers. If other groups run the jobs, then with their names for GROUP, run:", model.SetOptionsCommand(g.Queue, "workerGroups=GROUP")
+	fix, command = "start its workers. If other groups run the jobs, then with their names for GROUP, run:", queentype.SetOptionsCommand(g.Queue, "workerGroups=GROUP")
 	if slices.Contains(g.WorkerGroups, g.Group) {
 		state := "does not read it"
 		if g.Reads {
@@ -51,14 +51,14 @@ func ExplainIdleGroup(g *queen.IdleGroup, all []queen.IdleGroup) (problem, fix, 
 	}
 	var names []string
 	for _, other := range others {
-		names = append(names, strconv.Quote(model.GroupName(other.Group)))
+		names = append(names, strconv.Quote(queentype.GroupName(other.Group)))
 	}
 	fix += fmt.Sprintf(" The command also removes %s from retentionGroups. If none of these idle groups is needed, run:", strings.Join(names, ", "))
 	return problem, fix, releaseCommands(g, others)
 }
 
 // listedWith returns the other idle groups in the queue's retentionGroups, if that option names g.
-func listedWith(g *queen.IdleGroup, all []queen.IdleGroup) (others []queen.IdleGroup) {
+func listedWith(g *store.IdleGroup, all []store.IdleGroup) (others []store.IdleGroup) {
 	if !slices.Contains(g.RetentionGroups, g.Group) {
 		return nil
 	}
@@ -72,12 +72,12 @@ func listedWith(g *queen.IdleGroup, all []queen.IdleGroup) (others []queen.IdleG
 
 // releaseCommands returns the commands after which retention no longer waits for the group. A command
 // replaces all of retentionGroups, so it leaves out the others too, or it would undo their commands.
-func releaseCommands(g *queen.IdleGroup, others []queen.IdleGroup) string {
+func releaseCommands(g *store.IdleGroup, others []store.IdleGroup) string {
 	var commands []string
 	waitsForReaders := g.DeleteCompleted
 	if slices.Contains(g.RetentionGroups, g.Group) {
 		remaining, allRead := slices.Clone(g.RetentionGroups), true
-		for _, idle := range append([]queen.IdleGroup{*g}, others...) {
+		for _, idle := range append([]store.IdleGroup{*g}, others...) {
 			remaining = slices.DeleteFunc(remaining, func(name string) bool { return name == idle.Group })
 			allRead = allRead && idle.Reads
 		}
@@ -86,10 +86,10 @@ func releaseCommands(g *queen.IdleGroup, others []queen.IdleGroup) string {
 		if !waitsForReaders && (len(remaining) == 0 || !allRead) {
 			options, waitsForReaders = append(options, "deleteCompleted=true"), true
 		}
-		commands = append(commands, model.SetOptionsCommand(g.Queue, options...))
+		commands = append(commands, queentype.SetOptionsCommand(g.Queue, options...))
 	}
 	if g.Reads && (g.AllReaders || waitsForReaders && len(g.WorkerGroups) == 0 || commands == nil) {
-		commands = append(commands, model.DeleteGroupCommand(g.Group, g.Queue))
+		commands = append(commands, queentype.DeleteGroupCommand(g.Group, g.Queue))
 	}
 	return strings.Join(commands, " && ")
 }

@@ -6,8 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -15,19 +16,19 @@ func TestIdleGroupsAreThoseThatHoldDeletionBack(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	e, ctx := enginetest.Open(t, db), t.Context()
-	pop := func(r queen.PopRequest) queen.Popped { return enginetest.PopBatch(t, e, r) }
+	pop := func(r queentype.PopRequest) queentype.Popped { return enginetest.PopBatch(t, e, r) }
 	finish := func(queue, group string) {
-		pop(queen.PopRequest{Queue: queue, Group: group, Batch: 100, AutoAck: true})
+		pop(queentype.PopRequest{Queue: queue, Group: group, Batch: 100, AutoAck: true})
 	}
 	commit := func(queue, group string, partition int32) {
-		got, err := e.CommitOffsets(ctx, group, queen.Fence{}, []queen.Cursor{{Partition: enginetest.At(queue, partition)}})
+		got, err := e.CommitOffsets(ctx, group, store.Fence{}, []queentype.Cursor{{Partition: enginetest.At(queue, partition)}})
 		must(t, err)
 		must(t, got[0].Err)
 	}
 	// Each queue has three segments in its first partition. The options come last, so that retention deletes nothing early.
-	jobs := queen.OptionsPatch{DeleteCompleted: new(true)}
-	named := func(groups ...string) queen.OptionsPatch { return queen.OptionsPatch{RetentionGroups: &groups} }
-	options := map[string]queen.OptionsPatch{
+	jobs := queentype.OptionsPatch{DeleteCompleted: new(true)}
+	named := func(groups ...string) queentype.OptionsPatch { return queentype.OptionsPatch{RetentionGroups: &groups} }
+	options := map[string]queentype.OptionsPatch{
 		"jobs": jobs, "drained": jobs, "alone": jobs, "kept": {}, "typo": named("wroker"), "listed": named("worker", ""), "last": named("old"),
 		"both":      {DeleteCompleted: new(true), RetentionGroups: &[]string{"old"}},
 		"several":   named("old", "older", "worker"),
@@ -40,8 +41,8 @@ func TestIdleGroupsAreThoseThatHoldDeletionBack(t *testing.T) {
 	for queue := range options {
 		enginetest.CreateTopic(t, e, queue, 2)
 	}
-	must(t, enginetest.ErrorOf(e.Pop(ctx, queen.PopRequest{Queue: "jobs", Group: "subscribed"})))
-	must(t, e.InitShareGroup(ctx, "share", []queen.QueueRef{{Name: "jobs"}}))
+	must(t, enginetest.ErrorOf(e.Pop(ctx, queentype.PopRequest{Queue: "jobs", Group: "subscribed"})))
+	must(t, e.InitShareGroup(ctx, "share", []queentype.QueueRef{{Name: "jobs"}}))
 	for queue := range options {
 		for range 3 {
 			enginetest.PushTo(t, e, queue, "0", 1)
@@ -50,22 +51,22 @@ func TestIdleGroupsAreThoseThatHoldDeletionBack(t *testing.T) {
 			finish(queue, "worker")
 		}
 		if queue != "drained" && queue != "typo" {
-			pop(queen.PopRequest{Queue: queue, Group: "old"})
+			pop(queentype.PopRequest{Queue: queue, Group: "old"})
 		}
 	}
 	finish("drained", "old")
-	pop(queen.PopRequest{Queue: "several", Group: "older"})
-	pop(queen.PopRequest{Queue: "listed", AutoAck: true})
-	pop(queen.PopRequest{Queue: "jobs", Group: "unordered", Ordered: new(false)})
+	pop(queentype.PopRequest{Queue: "several", Group: "older"})
+	pop(queentype.PopRequest{Queue: "listed", AutoAck: true})
+	pop(queentype.PopRequest{Queue: "jobs", Group: "unordered", Ordered: new(false)})
 	commit("jobs", "kafka", 0)
 	commit("jobs", "kafka elsewhere", 1)
 	for group, ordered := range map[string]bool{"slow": true, "slow unordered": false} {
-		pop(queen.PopRequest{Queue: "jobs", Group: group, Ordered: &ordered, Lease: 3 * time.Hour})
+		pop(queentype.PopRequest{Queue: "jobs", Group: group, Ordered: &ordered, Lease: 3 * time.Hour})
 	}
-	failed := pop(queen.PopRequest{Queue: "jobs", Group: "backing off"})
-	must(t, e.Ack(ctx, []queen.Ack{{
+	failed := pop(queentype.PopRequest{Queue: "jobs", Group: "backing off"})
+	must(t, e.Ack(ctx, []queentype.Ack{{
 		TransactionID: failed.Messages[0].TransactionID, PartitionID: failed.PartitionID, LeaseID: failed.LeaseID, Group: "backing off",
-		Status: queen.AckRetry, Delay: new(3 * time.Hour),
+		Status: queentype.AckRetry, Delay: new(3 * time.Hour),
 	}})[0].Err)
 	commit("jobs", "behind", 0)
 	for queue, p := range options {

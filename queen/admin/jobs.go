@@ -4,65 +4,65 @@ import (
 	"context"
 	"fmt"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Seeing a group's jobs needs the permissions to consume them. Changing a job or pausing the group
 // needs those of a seek.
 
 // Job is [Engine.Job].
-func (c Caller) Job(ctx context.Context, ref queen.JobRef) (queen.Job, error) {
+func (c Caller) Job(ctx context.Context, ref queentype.JobRef) (queentype.Job, error) {
 	if err := c.Require(Consume, ref.Queue, ref.Group); err != nil {
-		return queen.Job{}, err
+		return queentype.Job{}, err
 	}
 	return c.engine.Job(ctx, ref)
 }
 
 // Jobs is [Engine.Jobs].
-func (c Caller) Jobs(ctx context.Context, q queen.JobQuery) (queen.JobPage, error) {
+func (c Caller) Jobs(ctx context.Context, q queentype.JobQuery) (queentype.JobPage, error) {
 	if err := c.Require(Consume, q.Queue, q.Group); err != nil {
-		return queen.JobPage{}, err
+		return queentype.JobPage{}, err
 	}
 	return c.engine.Jobs(ctx, q)
 }
 
 // CancelJob is [Engine.CancelJob].
-func (c Caller) CancelJob(ctx context.Context, ref queen.JobRef) (queen.JobChange, error) {
+func (c Caller) CancelJob(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error) {
 	if err := c.Require(SeekGroup, ref.Queue, ref.Group); err != nil {
-		return queen.JobChange{}, err
+		return queentype.JobChange{}, err
 	}
 	return c.engine.CancelJob(ctx, ref)
 }
 
 // RetryJob is [Engine.RetryJob], but also replays a dead letter, with the permissions of a replay.
-func (c Caller) RetryJob(ctx context.Context, ref queen.JobRef) (queen.JobChange, error) {
+func (c Caller) RetryJob(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error) {
 	if err := c.Require(SeekGroup, ref.Queue, ref.Group); err != nil {
-		return queen.JobChange{}, err
+		return queentype.JobChange{}, err
 	}
 	change, err := c.engine.RetryJob(ctx, ref)
-	if err != nil || change.Was != queen.JobDead {
+	if err != nil || change.Was != queentype.JobDead {
 		return change, err
 	}
 	return c.replayJob(ctx, &change.Job)
 }
 
-func (c Caller) replayJob(ctx context.Context, dead *queen.Job) (queen.JobChange, error) {
+func (c Caller) replayJob(ctx context.Context, dead *queentype.Job) (queentype.JobChange, error) {
 	if dead.DeadLetterID == 0 {
-		return queen.JobChange{}, fmt.Errorf("%w: the job is just becoming a dead letter, or was just replayed; try again", queen.ErrUnavailable)
+		return queentype.JobChange{}, fmt.Errorf("%w: the job is just becoming a dead letter, or was just replayed; try again", queentype.ErrUnavailable)
 	}
-	results, err := c.ReplayDeadLetters(ctx, queen.DeadQuery{
+	results, err := c.ReplayDeadLetters(ctx, queentype.DeadQuery{
 		Queue: dead.Queue, Group: &dead.Group, IDs: []int64{dead.DeadLetterID}, AfterID: dead.DeadLetterID - 1,
 	})
 	switch {
 	case err != nil:
-		return queen.JobChange{}, err
+		return queentype.JobChange{}, err
 	case len(results) == 0:
-		return queen.JobChange{}, fmt.Errorf("%w: the dead letter was purged or replayed meanwhile", queen.ErrUnresolvable)
+		return queentype.JobChange{}, fmt.Errorf("%w: the dead letter was purged or replayed meanwhile", queentype.ErrUnresolvable)
 	case results[0].Err != nil:
-		return queen.JobChange{}, results[0].Err
+		return queentype.JobChange{}, results[0].Err
 	}
-	change := queen.JobChange{Was: queen.JobDead, Changed: true, Job: queen.Job{
-		Queue: dead.Queue, Group: dead.Group, Kind: dead.Kind, Paused: dead.Paused, State: queen.JobRetrying,
+	change := queentype.JobChange{Was: queentype.JobDead, Changed: true, Job: queentype.Job{
+		Queue: dead.Queue, Group: dead.Group, Kind: dead.Kind, Paused: dead.Paused, State: queentype.JobRetrying,
 		ID: dead.ID, Partition: dead.Partition, PartitionID: dead.PartitionID, Offset: dead.Offset,
 	}}
 	if job, err := c.engine.Job(ctx, change.Job.Ref()); err == nil { // the replay has succeeded either way

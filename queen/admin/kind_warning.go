@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // kindWarningGroupsMax limits the groups that KindWarning names.
@@ -15,7 +15,7 @@ const kindWarningGroupsMax = 10
 
 // KindWarning returns a text for the user if a patch sets the kind of new groups while some existing
 // ones keep another. It is empty otherwise, and if the caller cannot list the groups.
-func (c Caller) KindWarning(ctx context.Context, queue string, p *queen.OptionsPatch) string {
+func (c Caller) KindWarning(ctx context.Context, queue string, p *queentype.OptionsPatch) string {
 	if p.Unordered == nil && p.KeyOrder == nil || p.New {
 		return ""
 	}
@@ -27,14 +27,14 @@ func (c Caller) KindWarning(ctx context.Context, queue string, p *queen.OptionsP
 	if err != nil {
 		return ""
 	}
-	q.Options = p.Apply(q.Options, queen.DefaultOptions()) // the patch may be a preview
-	wanted := model.OrderOf(q.Options.Unordered, q.Options.KeyOrder)
+	q.Options = p.Apply(q.Options, queentype.DefaultOptions()) // the patch may be a preview
+	wanted := queentype.OrderOf(q.Options.Unordered, q.Options.KeyOrder)
 	var groups, kept []string
-	for _, order := range model.Orders() {
+	for _, order := range queentype.Orders() {
 		var names []string
 		for _, g := range count.Groups {
-			if order != wanted && g.Kind != queen.GroupShare && model.OrderOf(g.Kind == queen.GroupUnordered, g.KeyOrder) == order && len(groups) < kindWarningGroupsMax {
-				groups, names = append(groups, g.Group), append(names, strconv.Quote(model.GroupName(g.Group)))
+			if order != wanted && g.Kind != store.GroupShare && queentype.OrderOf(g.Kind == store.GroupUnordered, g.KeyOrder) == order && len(groups) < kindWarningGroupsMax {
+				groups, names = append(groups, g.Group), append(names, strconv.Quote(queentype.GroupName(g.Group)))
 			}
 		}
 		if names != nil {
@@ -45,11 +45,11 @@ func (c Caller) KindWarning(ctx context.Context, queue string, p *queen.OptionsP
 		return ""
 	}
 	return fmt.Sprintf("existing groups stay %s. To make the HTTP groups %s and keep their positions, run: %s",
-		strings.Join(kept, ". Others stay "), orderTexts[wanted].kind, model.Command("queue convert", []string{q.Name, "order=" + wanted}, nil))
+		strings.Join(kept, ". Others stay "), orderTexts[wanted].kind, queentype.Command("queue convert", []string{q.Name, "order=" + wanted}, nil))
 }
 
 var orderTexts = map[string]struct{ kind, effect string }{
-	model.OrderPartition: {"ordered", "a failed message pauses their partition"},
-	model.OrderKey:       {"ordered by key", "only the messages of one key wait for each other"},
-	model.OrderNone:      {"unordered", "their messages run in any order"},
+	queentype.OrderPartition: {"ordered", "a failed message pauses their partition"},
+	queentype.OrderKey:       {"ordered by key", "only the messages of one key wait for each other"},
+	queentype.OrderNone:      {"unordered", "their messages run in any order"},
 }

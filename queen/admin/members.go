@@ -7,9 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 var errNoGroups = fmt.Errorf("%w: this server has no Kafka listener to ask for the members of groups", ErrNotServed)
@@ -23,7 +22,7 @@ func (c Caller) GroupStates(ctx context.Context) (map[string]string, error) {
 	byID, err := c.service.cfg.Groups.GroupStates(ctx, c.identity())
 	states := make(map[string]string, len(byID))
 	for id, state := range byID {
-		if name, err := model.StoredGroupName(id); err == nil && c.Can(DescribeGroup, "", name) {
+		if name, err := queentype.StoredGroupName(id); err == nil && c.Can(DescribeGroup, "", name) {
 			states[name] = state
 		}
 	}
@@ -32,9 +31,9 @@ func (c Caller) GroupStates(ctx context.Context) (map[string]string, error) {
 
 // GroupMembership returns a group's Kafka members, without the topics hidden from the caller. An
 // unknown group has no members.
-func (c Caller) GroupMembership(ctx context.Context, group string) (queen.GroupMembership, error) {
+func (c Caller) GroupMembership(ctx context.Context, group string) (queentype.GroupMembership, error) {
 	if err := c.Require(DescribeGroup, "", group); err != nil {
-		return queen.GroupMembership{}, err
+		return queentype.GroupMembership{}, err
 	}
 	m, err := c.membership(ctx, group)
 	for _, member := range m.Members {
@@ -45,14 +44,14 @@ func (c Caller) GroupMembership(ctx context.Context, group string) (queen.GroupM
 
 // DescribeGroup is GroupMembership for a group that must exist. A group with offsets but no Kafka
 // members is Empty. For a group with neither, it returns queen.ErrUnknownGroup.
-func (c Caller) DescribeGroup(ctx context.Context, group string) (queen.GroupMembership, error) {
+func (c Caller) DescribeGroup(ctx context.Context, group string) (queentype.GroupMembership, error) {
 	m, err := c.GroupMembership(ctx, group)
 	if err != nil || len(m.Members) > 0 {
 		return m, err
 	}
-	offsets, err := c.GroupPositions(ctx, queen.PositionsQuery{Group: group, Limit: 1, SkipWaiting: true})
+	offsets, err := c.GroupPositions(ctx, queentype.PositionsQuery{Group: group, Limit: 1, SkipWaiting: true})
 	if err == nil && len(offsets.Partitions) == 0 && !c.readsEmptiedQueue(ctx, group) {
-		err = fmt.Errorf("%w: %q has no members and no committed offsets", queen.ErrUnknownGroup, cmp.Or(group, access.DefaultGroupName))
+		err = fmt.Errorf("%w: %q has no members and no committed offsets", queentype.ErrUnknownGroup, cmp.Or(group, access.DefaultGroupName))
 	}
 	m.State = cmp.Or(m.State, "Empty")
 	return m, err
@@ -67,14 +66,14 @@ func (c Caller) readsEmptiedQueue(ctx context.Context, group string) bool {
 	})
 }
 
-func (c Caller) membership(ctx context.Context, group string) (none queen.GroupMembership, _ error) {
-	switch _, err := model.StoredHTTPGroup(group); {
+func (c Caller) membership(ctx context.Context, group string) (none queentype.GroupMembership, _ error) {
+	switch _, err := queentype.StoredHTTPGroup(group); {
 	case err != nil || group == "":
 		return none, err
 	case c.service.cfg.Groups == nil:
 		return none, errNoGroups
 	}
-	return c.service.cfg.Groups.GroupMembership(ctx, c.identity(), queen.KafkaGroupID(group))
+	return c.service.cfg.Groups.GroupMembership(ctx, c.identity(), queentype.KafkaGroupID(group))
 }
 
 // identity is never nil, because other brokers need one even if this broker has no users.

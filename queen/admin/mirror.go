@@ -6,7 +6,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // mirrorTextMax limits the texts that a mirror stores: an id or an error.
@@ -27,12 +28,12 @@ func storableText(text string) string {
 	return strings.ToValidUTF8(strings.ReplaceAll(text[:min(len(text), mirrorTextMax)], "\x00", ""), "")
 }
 
-func checkMirrorSource(s queen.MirrorSource) error {
+func checkMirrorSource(s store.MirrorSource) error {
 	return checkMirrorText("source", s.ClusterID, s.TopicID)
 }
 
 // Import is [Engine.Import].
-func (c Caller) Import(ctx context.Context, items []queen.ImportItem) ([]queen.Imported, error) {
+func (c Caller) Import(ctx context.Context, items []queentype.ImportItem) ([]queentype.Imported, error) {
 	err := c.Require(Mirror, "", "")
 	for i := 0; i < len(items) && err == nil; i++ {
 		err = checkMirrorSource(items[i].Source)
@@ -44,23 +45,23 @@ func (c Caller) Import(ctx context.Context, items []queen.ImportItem) ([]queen.I
 }
 
 // CopyMirrorGroup is [Engine.CopyMirrorGroup].
-func (c Caller) CopyMirrorGroup(ctx context.Context, p queen.MirrorPosition) (queen.MirrorGroupCopy, error) {
+func (c Caller) CopyMirrorGroup(ctx context.Context, p queentype.MirrorPosition) (store.MirrorGroupCopy, error) {
 	if err := c.Require(Mirror, "", ""); err != nil {
-		return queen.MirrorGroupCopy{}, err
+		return store.MirrorGroupCopy{}, err
 	}
 	return c.engine.CopyMirrorGroup(ctx, p)
 }
 
 // MirrorBatches is [Engine.MirrorBatches].
-func (c Caller) MirrorBatches(ctx context.Context, at queen.PartitionRef, offset int64) (queen.MirrorBatches, error) {
+func (c Caller) MirrorBatches(ctx context.Context, at queentype.PartitionRef, offset int64) (queentype.MirrorBatches, error) {
 	if err := c.Require(Mirror, "", ""); err != nil {
-		return queen.MirrorBatches{}, err
+		return queentype.MirrorBatches{}, err
 	}
 	return c.engine.MirrorBatches(ctx, at, offset)
 }
 
 // MirrorTransactions is [Engine.MirrorTransactions].
-func (c Caller) MirrorTransactions(ctx context.Context, list []queen.MirrorTransaction) error {
+func (c Caller) MirrorTransactions(ctx context.Context, list []store.MirrorTransaction) error {
 	if err := c.Require(Mirror, "", ""); err != nil {
 		return err
 	}
@@ -68,12 +69,12 @@ func (c Caller) MirrorTransactions(ctx context.Context, list []queen.MirrorTrans
 }
 
 // ReportMirrors is [Engine.ReportMirrors]. It shortens long errors.
-func (c Caller) ReportMirrors(ctx context.Context, reports []queen.MirrorReport) error {
+func (c Caller) ReportMirrors(ctx context.Context, reports []store.MirrorReport) error {
 	err := c.Require(Mirror, "", "")
 	for i := 0; i < len(reports) && err == nil; i++ {
 		r := &reports[i]
 		r.Error, r.Stalled = storableText(r.Error), storableText(r.Stalled)
-		err = queen.ValidateName("queue", r.Topic)
+		err = queentype.ValidateName("queue", r.Topic)
 	}
 	if err != nil {
 		return err
@@ -82,39 +83,39 @@ func (c Caller) ReportMirrors(ctx context.Context, reports []queen.MirrorReport)
 }
 
 // PromoteMirror is [Engine.PromoteMirror]. It returns the promoted topic.
-func (c Caller) PromoteMirror(ctx context.Context, topic string, p queen.Promotion) (queen.MirrorState, error) {
+func (c Caller) PromoteMirror(ctx context.Context, topic string, p store.Promotion) (queentype.MirrorState, error) {
 	err := c.Require(Mirror, "", "")
 	if err == nil {
 		err = c.engine.PromoteMirror(ctx, topic, p)
 	}
 	if err != nil {
-		return queen.MirrorState{}, err
+		return queentype.MirrorState{}, err
 	}
 	return c.engine.Mirror(ctx, topic)
 }
 
 // Mirror is [Engine.Mirror].
-func (c Caller) Mirror(ctx context.Context, topic string) (queen.MirrorState, error) {
+func (c Caller) Mirror(ctx context.Context, topic string) (queentype.MirrorState, error) {
 	action := DescribeQueue
 	if c.Can(Mirror, "", "") {
 		action = Mirror
 	}
 	if err := c.Require(action, topic, ""); err != nil {
-		return queen.MirrorState{}, err
+		return queentype.MirrorState{}, err
 	}
 	return c.engine.Mirror(ctx, topic)
 }
 
 // Mirrors is [Engine.Mirrors]. A caller that may not mirror gets the topics and groups that it
 // may describe.
-func (c Caller) Mirrors(ctx context.Context) ([]queen.Mirror, []queen.MirrorGroup, error) {
+func (c Caller) Mirrors(ctx context.Context) ([]store.Mirror, []store.MirrorGroup, error) {
 	topics, groups, err := c.engine.Mirrors(ctx)
 	if !c.Can(Mirror, "", "") {
-		topics = slices.DeleteFunc(topics, func(m queen.Mirror) bool { return !c.Can(DescribeQueue, m.Topic, "") })
+		topics = slices.DeleteFunc(topics, func(m store.Mirror) bool { return !c.Can(DescribeQueue, m.Topic, "") })
 		for i := range topics {
 			topics[i].Groups = slices.DeleteFunc(topics[i].Groups, func(group string) bool { return !c.Can(DescribeGroup, "", group) })
 		}
-		groups = slices.DeleteFunc(groups, func(g queen.MirrorGroup) bool { return !c.Can(DescribeGroup, "", g.Group) })
+		groups = slices.DeleteFunc(groups, func(g store.MirrorGroup) bool { return !c.Can(DescribeGroup, "", g.Group) })
 	}
 	return topics, groups, err
 }

@@ -6,13 +6,14 @@ import (
 	"errors"
 	"fmt"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // SourceTopic is a topic of the Kafka cluster that is copied.
 type SourceTopic struct {
 	Name       string
-	Source     queen.MirrorSource
+	Source     store.MirrorSource
 	Partitions int
 	Configs    []SourceConfig // the effective values
 }
@@ -34,22 +35,22 @@ type ConfigNote struct {
 // empty unless the topic is or was mirrored.
 //
 // A config is applied when it first appears or changes at the source. So a change made here lasts.
-func (c Caller) SyncMirror(ctx context.Context, t SourceTopic, validate bool) (queen.MirrorState, []ConfigNote, error) {
+func (c Caller) SyncMirror(ctx context.Context, t SourceTopic, validate bool) (queentype.MirrorState, []ConfigNote, error) {
 	err := c.Require(Mirror, "", "")
 	topics := c.service.cfg.Topics
 	if err == nil && topics == nil {
 		err = errNoTopics
 	}
 	if err != nil {
-		return queen.MirrorState{}, nil, err
+		return queentype.MirrorState{}, nil, err
 	}
 	trusted := New(Config{Engine: c.engine, PartitionsMax: topics.PartitionsMax()})
 	s := mirrorSync{
 		engine: c.engine, topics: topics, trusted: trusted.As(ctx, nil),
-		spec: queen.MirrorSpec{Topic: t.Name, Source: t.Source, Partitions: t.Partitions, Configs: map[string]string{}},
+		spec: queentype.MirrorSpec{Topic: t.Name, Source: t.Source, Partitions: t.Partitions, Configs: map[string]string{}},
 	}
 	if err := cmp.Or(checkTopicName(t.Name), checkMirrorSource(t.Source), s.trusted.checkPartitions(t.Partitions), s.review(t.Configs)); err != nil {
-		return queen.MirrorState{}, nil, err
+		return queentype.MirrorState{}, nil, err
 	}
 	state, err := s.run(ctx, validate)
 	return state, s.notes, err
@@ -61,7 +62,7 @@ type mirrorSync struct {
 	engine  Engine
 	topics  Topics
 	trusted Caller
-	spec    queen.MirrorSpec
+	spec    queentype.MirrorSpec
 	configs []SourceConfig // those to copy
 	notes   []ConfigNote
 }
@@ -70,7 +71,7 @@ func (s *mirrorSync) review(configs []SourceConfig) error {
 	for _, config := range configs {
 		copied, note, err := s.topics.ReviewConfig(config)
 		if err != nil {
-			return fmt.Errorf("%w: %q has a config that cannot be applied here; change it on the source: %w", queen.ErrMirrorConflict, s.spec.Topic, err)
+			return fmt.Errorf("%w: %q has a config that cannot be applied here; change it on the source: %w", queentype.ErrMirrorConflict, s.spec.Topic, err)
 		}
 		if note != "" {
 			s.notes = append(s.notes, ConfigNote{config, note})
@@ -82,7 +83,7 @@ func (s *mirrorSync) review(configs []SourceConfig) error {
 	return nil
 }
 
-func (s *mirrorSync) run(ctx context.Context, validate bool) (queen.MirrorState, error) {
+func (s *mirrorSync) run(ctx context.Context, validate bool) (queentype.MirrorState, error) {
 	state, exists, err := s.check(ctx)
 	if err != nil || validate || state.PromotedAt != nil {
 		return state, err
@@ -90,7 +91,7 @@ func (s *mirrorSync) run(ctx context.Context, validate bool) (queen.MirrorState,
 	if !exists {
 		_, err = s.create(ctx, false)
 	}
-	if errors.Is(err, queen.ErrQueueExists) { // by a second mirror or a client
+	if errors.Is(err, queentype.ErrQueueExists) { // by a second mirror or a client
 		state, _, err = s.check(ctx)
 	}
 	if err != nil || state.PromotedAt != nil {
@@ -107,14 +108,14 @@ func (s *mirrorSync) run(ctx context.Context, validate bool) (queen.MirrorState,
 
 // check returns the refusal that a later step would, before the first step creates or changes the
 // topic. The state is empty unless the topic is or was mirrored.
-func (s *mirrorSync) check(ctx context.Context) (state queen.MirrorState, exists bool, err error) {
+func (s *mirrorSync) check(ctx context.Context) (state queentype.MirrorState, exists bool, err error) {
 	err = s.engine.CheckMirror(ctx, s.spec)
-	if errors.Is(err, queen.ErrUnknownQueue) {
+	if errors.Is(err, queentype.ErrUnknownQueue) {
 		q, createErr := s.create(ctx, true)
 		if createErr == nil {
 			return state, false, s.checkConfigs(&q, nil)
 		}
-		if !errors.Is(createErr, queen.ErrQueueExists) {
+		if !errors.Is(createErr, queentype.ErrQueueExists) {
 			return state, false, createErr
 		}
 		err = s.engine.CheckMirror(ctx, s.spec) // a second mirror or a client has created it
@@ -123,7 +124,7 @@ func (s *mirrorSync) check(ctx context.Context) (state queen.MirrorState, exists
 		return state, true, err
 	}
 	state, err = s.engine.Mirror(ctx, s.spec.Topic)
-	if errors.Is(err, queen.ErrUnknownQueue) {
+	if errors.Is(err, queentype.ErrUnknownQueue) {
 		err = nil
 	}
 	if err != nil || state.PromotedAt != nil {
@@ -136,14 +137,14 @@ func (s *mirrorSync) check(ctx context.Context) (state queen.MirrorState, exists
 	return state, true, s.checkConfigs(&q, state.Configs)
 }
 
-func (s *mirrorSync) create(ctx context.Context, validate bool) (queen.Queue, error) {
-	return s.trusted.CreateQueue(ctx, NewTopic{NewQueue: queen.NewQueue{
-		Name: s.spec.Topic, Partitions: s.spec.Partitions, Options: queen.TopicOptions(), Validate: validate,
+func (s *mirrorSync) create(ctx context.Context, validate bool) (queentype.Queue, error) {
+	return s.trusted.CreateQueue(ctx, NewTopic{NewQueue: queentype.NewQueue{
+		Name: s.spec.Topic, Partitions: s.spec.Partitions, Options: queentype.TopicOptions(), Validate: validate,
 	}})
 }
 
 // changes returns the configs that differ from those applied before.
-func (s *mirrorSync) changes(q *queen.Queue, applied map[string]string) map[string]*string {
+func (s *mirrorSync) changes(q *queentype.Queue, applied map[string]string) map[string]*string {
 	current, _ := s.topics.Configs(q)
 	changes := map[string]*string{}
 	for _, c := range s.configs {
@@ -154,7 +155,7 @@ func (s *mirrorSync) changes(q *queen.Queue, applied map[string]string) map[stri
 	return changes
 }
 
-func (s *mirrorSync) checkConfigs(q *queen.Queue, applied map[string]string) error {
+func (s *mirrorSync) checkConfigs(q *queentype.Queue, applied map[string]string) error {
 	changes := s.changes(q, applied)
 	if len(changes) == 0 {
 		return nil
@@ -174,8 +175,8 @@ func (s *mirrorSync) applyConfigs(ctx context.Context, applied map[string]string
 }
 
 func (s *mirrorSync) configConflict(err error) error {
-	if errors.Is(err, queen.ErrInvalidConfig) {
-		return fmt.Errorf("%w: %q cannot take the source's configs: %w", queen.ErrMirrorConflict, s.spec.Topic, err)
+	if errors.Is(err, queentype.ErrInvalidConfig) {
+		return fmt.Errorf("%w: %q cannot take the source's configs: %w", queentype.ErrMirrorConflict, s.spec.Topic, err)
 	}
 	return err
 }

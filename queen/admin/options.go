@@ -7,9 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/queentype"
 )
 
 // Configure changes a queue's options, and creates the queue unless p.Existing is set.
@@ -19,7 +17,7 @@ import (
 //
 // On a Kafka topic, an option that is set or reset overrides the cluster-wide default, whatever its
 // value. To inherit the default again, call AlterConfigs with a nil value.
-func (c Caller) Configure(ctx context.Context, name string, p queen.OptionsPatch) (queen.Configured, error) {
+func (c Caller) Configure(ctx context.Context, name string, p queentype.OptionsPatch) (queentype.Configured, error) {
 	if p.Declare {
 		// A conflict describes the queue, and a conversion changes it.
 		p.Declare = c.Can(DescribeQueue, name, "")
@@ -35,18 +33,18 @@ func (c Caller) Configure(ctx context.Context, name string, p queen.OptionsPatch
 		err = c.RequireOrCreate(ctx, AlterQueueConfigs, name)
 	}
 	if err != nil {
-		return queen.Configured{}, err
+		return queentype.Configured{}, err
 	}
-	return c.engine.Reconfigure(ctx, name, p, func(q *queen.Queue) (queen.OptionsPatch, error) { return asMerge(p, q), nil })
+	return c.engine.Reconfigure(ctx, name, p, func(q *queentype.Queue) (queentype.OptionsPatch, error) { return asMerge(p, q), nil })
 }
 
 // Reconfigure is Configure for an existing queue, with a patch that depends on its options. If they
 // change before the patch is stored, derive is called again.
-func (c Caller) Reconfigure(ctx context.Context, name string, derive func(*queen.Queue) (queen.OptionsPatch, error)) (queen.Configured, error) {
+func (c Caller) Reconfigure(ctx context.Context, name string, derive func(*queentype.Queue) (queentype.OptionsPatch, error)) (queentype.Configured, error) {
 	if err := c.Require(AlterQueueConfigs, name, ""); err != nil {
-		return queen.Configured{}, err
+		return queentype.Configured{}, err
 	}
-	return c.engine.Reconfigure(ctx, name, queen.OptionsPatch{Existing: true}, func(q *queen.Queue) (queen.OptionsPatch, error) {
+	return c.engine.Reconfigure(ctx, name, queentype.OptionsPatch{Existing: true}, func(q *queentype.Queue) (queentype.OptionsPatch, error) {
 		p, err := derive(q)
 		p.Existing, p.New = true, false
 		return asMerge(p, q), err
@@ -54,28 +52,28 @@ func (c Caller) Reconfigure(ctx context.Context, name string, derive func(*queen
 }
 
 // asMerge adds the resets and the topic configs that a patch implies. seen is the queue to which it applies.
-func asMerge(given queen.OptionsPatch, seen *queen.Queue) queen.OptionsPatch {
+func asMerge(given queentype.OptionsPatch, seen *queentype.Queue) queentype.OptionsPatch {
 	if !given.Merge {
-		given = given.Complete(new(queen.DefaultOptions()))
+		given = given.Complete(new(queentype.DefaultOptions()))
 	}
 	p := given
 	p.Merge, p.Configs = true, map[string]*string{}
 	if given.DedupWindowSeconds == nil && !given.Merge {
-		p.WindowFrom = queen.WindowDefault
+		p.WindowFrom = queentype.WindowDefault
 	}
-	for _, o := range queueopt.Options {
+	for _, o := range queentype.Options {
 		reset := !given.Merge && o.Name != "" && !o.In(&given)
 		if reset {
 			o.Set(&p, o.DefaultValue())
 		}
-		if reset && o.Config == model.DedupScopeConfig {
+		if reset && o.Config == queentype.DedupScopeConfig {
 			p.DedupQueueWide = new(seen.Fixed)
 		}
 		switch {
-		case o.Config == model.DedupScopeConfig && o.In(&given): // the engine records the choice
+		case o.Config == queentype.DedupScopeConfig && o.In(&given): // the engine records the choice
 		case o.Config == "" || !reset && !o.In(&given):
 		case seen.Fixed && o.BrokerConfig != "":
-			p.Configs[o.Config] = new(o.ConfigValue(new(p.Apply(queen.QueueOptions{}, queen.QueueOptions{}))))
+			p.Configs[o.Config] = new(o.ConfigValue(new(p.Apply(queentype.QueueOptions{}, queentype.QueueOptions{}))))
 		case o.BrokerConfig != "" && seen.Options.Configs[o.Config] == "":
 			// An unused topic may stay a topic. Its override is recorded in SQL, unless the config is named.
 		default: // text that a Kafka client set earlier is now out of date
@@ -98,36 +96,36 @@ type OptionConfig struct {
 	Min, Max   int64    // of a number
 	Choices    []string // of a string or a list element; nil allows any
 
-	Get func(*queen.QueueOptions) string
+	Get func(*queentype.QueueOptions) string
 	// Set adds a value that matches the type, range and choices to a patch.
-	Set func(*queen.OptionsPatch, string)
+	Set func(*queentype.OptionsPatch, string)
 }
 
 // OptionConfigs returns the topic configs that set a queue option.
 func OptionConfigs() (configs []OptionConfig) {
-	for _, o := range queueopt.Options {
+	for _, o := range queentype.Options {
 		if o.Config == "" {
 			continue
 		}
-		limits := cmp.Or(o.ConfigRange, &model.Range{Min: o.Min, Max: o.Max})
+		limits := cmp.Or(o.ConfigRange, &queentype.Range{Min: o.Min, Max: o.Max})
 		kind, parse := configType(o)
 		configs = append(configs, OptionConfig{
 			Name: o.Config, BrokerName: o.BrokerConfig, Type: kind, Doc: o.ConfigDoc,
 			Min: limits.Min, Max: limits.Max, Choices: slices.Clone(o.Choices), Get: o.ConfigValue,
-			Set: func(p *queen.OptionsPatch, text string) { o.Set(p, parse(text)) },
+			Set: func(p *queentype.OptionsPatch, text string) { o.Set(p, parse(text)) },
 		})
 	}
 	return configs
 }
 
 // configType returns the type of an option's topic config, and the parser of its valid values.
-func configType(o *queueopt.Option) (kind string, parse func(string) any) {
+func configType(o *queentype.Option) (kind string, parse func(string) any) {
 	kind, parse = "string", func(text string) any { return text }
 	switch o.DefaultValue().(type) {
 	case bool:
 		kind, parse = "boolean", func(text string) any { return text == "true" }
 	case []string:
-		kind, parse = "list", func(text string) any { return queueopt.ParseGroups(text) }
+		kind, parse = "list", func(text string) any { return queentype.ParseGroups(text) }
 	case float64:
 		kind, parse = "double", func(text string) any { f, _ := strconv.ParseFloat(text, 64); return f }
 	case int64:

@@ -5,14 +5,14 @@ import (
 	"maps"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
 // configs returns the patch that a Kafka client's topic configs become.
-func configs(values map[string]string) queen.OptionsPatch {
-	p := queen.OptionsPatch{Merge: true, Configs: map[string]*string{}}
+func configs(values map[string]string) queentype.OptionsPatch {
+	p := queentype.OptionsPatch{Merge: true, Configs: map[string]*string{}}
 	for _, c := range OptionConfigs() {
 		if v, ok := values[c.Name]; ok {
 			c.Set(&p, v)
@@ -26,7 +26,7 @@ func configs(values map[string]string) queen.OptionsPatch {
 
 func setDefault(t *testing.T, e *enginetest.Broker, name, value, builtin string) {
 	t.Helper()
-	must(t, e.SetTopicDefaults(t.Context(), map[string]*queen.TopicDefault{name: {
+	must(t, e.SetTopicDefaults(t.Context(), map[string]*queentype.TopicDefault{name: {
 		Value: value, Options: configs(map[string]string{name: value}), Builtin: configs(map[string]string{name: builtin}),
 	}}))
 }
@@ -42,14 +42,14 @@ func TestAReplacementKeepsTheConfigsThatItCannotName(t *testing.T) {
 		for _, values := range []map[string]string{kept, {"retention.ms": "60000", "queen.dedup.window.seconds": "5", "queen.storage": "tiered"}} {
 			must(t, enginetest.ErrorOf(c.Configure(t.Context(), name, configs(values))))
 		}
-		got, err := c.Configure(t.Context(), name, queen.OptionsPatch{})
+		got, err := c.Configure(t.Context(), name, queentype.OptionsPatch{})
 		must(t, err)
 		o, want := got.Queue.Options, maps.Clone(kept)
 		if name == "topic" {
 			maps.Copy(want, map[string]string{"default:cleanup.policy": "compact", "retention.ms": "-1", "retention.bytes": "-1", "max.message.bytes": "1048588"})
 		}
 		if !maps.Equal(o.Configs, want) || o.CleanupCompact || o.Compression != "zstd" || o.TombstoneRetentionMs != 5 ||
-			o.RetentionMs != -1 || o.DedupWindowSeconds != 3600 || o.WindowFrom != queen.WindowDefault {
+			o.RetentionMs != -1 || o.DedupWindowSeconds != 3600 || o.WindowFrom != queentype.WindowDefault {
 			t.Errorf("%s: %+v", name, o)
 		}
 	}
@@ -61,7 +61,7 @@ func TestAnOptionOverridesTheClusterDefaultWhateverItsValue(t *testing.T) {
 	c := New(Config{Engine: e.Engine}).As(t.Context(), nil)
 	setDefault(t, e, "compression.type", "zstd", "producer")
 	enginetest.CreateTopic(t, e, "t", 1)
-	p := queen.OptionsPatch{Merge: true, Compression: new("producer")}
+	p := queentype.OptionsPatch{Merge: true, Compression: new("producer")}
 	got, err := c.Configure(t.Context(), "t", p)
 	must(t, err)
 	if got.Before.Compression != "zstd" || got.Queue.Options.Compression != "producer" {
@@ -82,9 +82,9 @@ type lateTopic struct {
 }
 
 func (e lateTopic) Reconfigure(
-	ctx context.Context, name string, request queen.OptionsPatch, derive func(*queen.Queue) (queen.OptionsPatch, error),
-) (queen.Configured, error) {
-	return e.Broker.Reconfigure(ctx, name, request, func(q *queen.Queue) (queen.OptionsPatch, error) {
+	ctx context.Context, name string, request queentype.OptionsPatch, derive func(*queentype.Queue) (queentype.OptionsPatch, error),
+) (queentype.Configured, error) {
+	return e.Broker.Reconfigure(ctx, name, request, func(q *queentype.Queue) (queentype.OptionsPatch, error) {
 		if q.ID == 0 {
 			enginetest.CreateTopic(e.t, e.Broker, name, 1)
 		}
@@ -97,9 +97,9 @@ func TestRetentionHoldsOnATopicThatIsCreatedMeanwhile(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t))
 	setDefault(t, e, "retention.ms", "3600000", "604800000")
 	setDefault(t, e, "retention.bytes", "1000000", "-1")
-	got, err := New(Config{Engine: lateTopic{e, t}}).As(t.Context(), nil).Configure(t.Context(), "t", queen.OptionsPatch{RetentionMs: new(queen.TopicRetentionMs)})
+	got, err := New(Config{Engine: lateTopic{e, t}}).As(t.Context(), nil).Configure(t.Context(), "t", queentype.OptionsPatch{RetentionMs: new(queentype.TopicRetentionMs)})
 	must(t, err)
-	if got.Created || got.Queue.Options.RetentionMs != queen.TopicRetentionMs || got.Queue.Options.RetentionBytes != -1 {
+	if got.Created || got.Queue.Options.RetentionMs != queentype.TopicRetentionMs || got.Queue.Options.RetentionBytes != -1 {
 		t.Errorf("%+v", got)
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"context"
 	"strings"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // Action is something that a client may be allowed to do.
@@ -136,7 +136,7 @@ func (c Caller) missing(a Action, queue, group string) (access.Operation, access
 	if r.group == 0 || c.Exempt() {
 		return 0, access.Resource{}
 	}
-	named := access.Group(queen.KafkaGroupID(cmp.Or(group, access.DefaultGroupName)))
+	named := access.Group(queentype.KafkaGroupID(cmp.Or(group, access.DefaultGroupName)))
 	if (group != "" || !r.everyday) && !c.check.Allowed(r.group, named) {
 		return r.group, named
 	}

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // OffsetPage holds an offset for each partition of a page.
 type OffsetPage struct {
-	Partitions []queen.Partition
+	Partitions []queentype.Partition
 	Offsets    []int64
 	Next       int // the first partition number of the next page, or 0 after the last
 }
@@ -27,7 +27,7 @@ func (c Caller) OffsetsAt(ctx context.Context, queue string, fromPartition, limi
 
 // PartitionNumber returns the number of the partition that has index others before it. The two differ
 // only where idle partitions were deleted. Beyond the last partition, it returns q.Partitions.
-func (c Caller) PartitionNumber(ctx context.Context, q queen.Queue, index int) (number int, _ error) {
+func (c Caller) PartitionNumber(ctx context.Context, q queentype.Queue, index int) (number int, _ error) {
 	if q.FreeNumbers == 0 {
 		return index, nil
 	}
@@ -53,11 +53,11 @@ func readOffsets(ctx context.Context, engine Engine, queue string, from, limit i
 	if err != nil {
 		return page, err
 	}
-	var queries []queen.OffsetQuery
+	var queries []queentype.OffsetQuery
 	for _, p := range page.Partitions {
 		page.Offsets = append(page.Offsets, p.LogEnd)
 		if at != nil { // negative timestamps have special meanings
-			queries = append(queries, queen.OffsetQuery{Partition: partitionOf(queue, p), Timestamp: max(at.UnixMilli(), 0), CurrentEpoch: -1})
+			queries = append(queries, queentype.OffsetQuery{Partition: partitionOf(queue, p), Timestamp: max(at.UnixMilli(), 0), CurrentEpoch: -1})
 		}
 	}
 	if queries == nil {
@@ -65,7 +65,7 @@ func readOffsets(ctx context.Context, engine Engine, queue string, from, limit i
 	}
 	found, err := engine.Offsets(ctx, queries)
 	for i, f := range found {
-		if f.Err != nil && !errors.Is(f.Err, queen.ErrUnknownPartition) { // a deleted partition has no messages
+		if f.Err != nil && !errors.Is(f.Err, queentype.ErrUnknownPartition) { // a deleted partition has no messages
 			return page, f.Err
 		} else if f.Err == nil && f.Offset >= 0 {
 			page.Offsets[i] = f.Offset
@@ -74,8 +74,8 @@ func readOffsets(ctx context.Context, engine Engine, queue string, from, limit i
 	return page, err
 }
 
-func partitionOf(queue string, p queen.Partition) queen.PartitionRef {
-	return queen.PartitionRef{Queue: queen.QueueRef{Name: queue}, Number: int32(p.Number)}
+func partitionOf(queue string, p queentype.Partition) queentype.PartitionRef {
+	return queentype.PartitionRef{Queue: queentype.QueueRef{Name: queue}, Number: int32(p.Number)}
 }
 
 // Purge selects the messages to delete. Without Before and BeforeOffset, it selects all.
@@ -92,7 +92,7 @@ type Purge struct {
 func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 	err := c.Require(DeleteQueue, p.Queue, "")
 	limit := partitionsMax
-	unknown := fmt.Errorf("%w: %q of queue %q", queen.ErrUnknownPartition, p.Partition, p.Queue)
+	unknown := fmt.Errorf("%w: %q of queue %q", queentype.ErrUnknownPartition, p.Partition, p.Queue)
 	switch {
 	case err != nil:
 		return page, err
@@ -103,7 +103,7 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 	case p.Partition != "" && p.FromPartition > 0:
 		return page, invalid("fromPartition: cannot be combined with partition")
 	case p.Partition != "":
-		found, err := c.engine.GroupPositions(ctx, queen.PositionsQuery{Queue: p.Queue, Partition: p.Partition, Limit: 1, SkipWaiting: true})
+		found, err := c.engine.GroupPositions(ctx, queentype.PositionsQuery{Queue: p.Queue, Partition: p.Partition, Limit: 1, SkipWaiting: true})
 		if err != nil {
 			return page, err
 		}
@@ -122,9 +122,9 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 		}
 		page.Next = 0
 	}
-	truncations := make([]queen.Truncation, len(page.Partitions))
+	truncations := make([]queentype.Truncation, len(page.Partitions))
 	for i, partition := range page.Partitions {
-		truncations[i] = queen.Truncation{Partition: partitionOf(p.Queue, partition), Before: page.Offsets[i]}
+		truncations[i] = queentype.Truncation{Partition: partitionOf(p.Queue, partition), Before: page.Offsets[i]}
 		if p.BeforeOffset != nil {
 			truncations[i].Before = *p.BeforeOffset
 		} else if p.Before != nil {
@@ -137,7 +137,7 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 		switch {
 		case t.Err == nil:
 			purged.Partitions, purged.Offsets = append(purged.Partitions, page.Partitions[i]), append(purged.Offsets, t.LogStart)
-		case p.Partition != "" || !errors.Is(t.Err, queen.ErrUnknownPartition): // a page omits those deleted meanwhile
+		case p.Partition != "" || !errors.Is(t.Err, queentype.ErrUnknownPartition): // a page omits those deleted meanwhile
 			return page, t.Err
 		}
 	}

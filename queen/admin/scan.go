@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/message"
+	"queenmq/queen/queentype"
 )
 
 // A partition is read in chunks that grow, so that a merge reads little from each of many.
@@ -32,15 +32,15 @@ type scan struct {
 
 // partitionScan is the state of a scan in one partition.
 type partitionScan struct {
-	*queen.PartitionLag
+	*queentype.PartitionLag
 	from, to  int64            // the offsets not read yet
 	started   bool             // from takes BrowseQuery.Since into account
 	step      int64            // offsets in the next chunk
 	ready     []BrowsedMessage // matches that are not on the page yet, in page order
 	gaplessTo int64            // each offset from "from" up to here holds a message; 0 if unknown
 
-	early   []queen.StoredMessage // the result of readTogether, unless it is empty
-	earlyAt int64                 // the offset that it was read from
+	early   []queentype.StoredMessage // the result of readTogether, unless it is empty
+	earlyAt int64                     // the offset that it was read from
 }
 
 func (p *partitionScan) more() bool { return len(p.ready) > 0 || p.from < p.to }
@@ -79,7 +79,7 @@ func (s *scan) position(p *partitionScan) int64 {
 func (s *scan) open(ctx context.Context, first int, step int64) (parts []*partitionScan, next int, _ error) {
 	q := s.q
 	s.reads--
-	listed, err := s.engine.GroupPositions(ctx, queen.PositionsQuery{Group: q.Group, Queue: q.Queue, Partition: q.Partition, From: first, Limit: q.Partitions, SkipWaiting: true})
+	listed, err := s.engine.GroupPositions(ctx, queentype.PositionsQuery{Group: q.Group, Queue: q.Queue, Partition: q.Partition, From: first, Limit: q.Partitions, SkipWaiting: true})
 	if err != nil {
 		return nil, 0, err
 	}
@@ -87,7 +87,7 @@ func (s *scan) open(ctx context.Context, first int, step int64) (parts []*partit
 		parts = append(parts, &partitionScan{PartitionLag: &listed.Partitions[i], step: step, started: q.Since.IsZero()})
 	}
 	// Stop at the last stable offset, or a later page would skip what a transaction hides now.
-	ends, err := s.offsetsAt(ctx, queen.AtEnd, parts...)
+	ends, err := s.offsetsAt(ctx, queentype.AtEnd, parts...)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -134,10 +134,10 @@ func (s *scan) start(ctx context.Context, parts ...*partitionScan) error {
 }
 
 func (s *scan) offsetsAt(ctx context.Context, timestamp int64, parts ...*partitionScan) ([]int64, error) {
-	queries := make([]queen.OffsetQuery, len(parts))
+	queries := make([]queentype.OffsetQuery, len(parts))
 	for i, p := range parts {
-		ref := queen.PartitionRef{Queue: queen.QueueRef{Name: s.q.Queue}, Number: int32(p.Number)}
-		queries[i] = queen.OffsetQuery{Partition: ref, Timestamp: timestamp, CurrentEpoch: -1, ReadCommitted: true}
+		ref := queentype.PartitionRef{Queue: queentype.QueueRef{Name: s.q.Queue}, Number: int32(p.Number)}
+		queries[i] = queentype.OffsetQuery{Partition: ref, Timestamp: timestamp, CurrentEpoch: -1, ReadCommitted: true}
 	}
 	results, err := s.engine.Offsets(ctx, queries)
 	offsets := make([]int64, len(results))
@@ -153,7 +153,7 @@ func (s *scan) readTogether(ctx context.Context, parts []*partitionScan) error {
 	if len(parts) < 2 || s.spent() {
 		return nil
 	}
-	items := make([]queen.FetchItem, min(len(parts), s.reads))
+	items := make([]queentype.FetchItem, min(len(parts), s.reads))
 	for i := range items {
 		p := parts[i]
 		from, offsets := p.from, p.step
@@ -163,7 +163,7 @@ func (s *scan) readTogether(ctx context.Context, parts []*partitionScan) error {
 		}
 		items[i] = s.item(p, from, offsets*offsetBytes)
 	}
-	got, err := s.engine.Fetch(ctx, queen.FetchRequest{Items: items, MaxBytes: s.bytes, Room: s.q.Room})
+	got, err := s.engine.Fetch(ctx, queentype.FetchRequest{Items: items, MaxBytes: s.bytes, Room: s.q.Room})
 	for i := range got {
 		if got[i].Err == nil {
 			parts[i].early, parts[i].earlyAt = got[i].Messages, items[i].Offset
@@ -172,8 +172,8 @@ func (s *scan) readTogether(ctx context.Context, parts []*partitionScan) error {
 	return err
 }
 
-func (s *scan) item(p *partitionScan, from, size int64) queen.FetchItem {
-	return queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: from, MaxBytes: int(min(size, readBytesMax))}
+func (s *scan) item(p *partitionScan, from, size int64) queentype.FetchItem {
+	return queentype.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: from, MaxBytes: int(min(size, readBytesMax))}
 }
 
 // read reads a chunk at one end of the unread range, and keeps its matches.
@@ -210,14 +210,14 @@ func (s *scan) read(ctx context.Context, p *partitionScan) error {
 	return err
 }
 
-func (s *scan) readFirst(ctx context.Context, p *partitionScan) (chunk []queen.StoredMessage, err error) {
+func (s *scan) readFirst(ctx context.Context, p *partitionScan) (chunk []queentype.StoredMessage, err error) {
 	chunk, p.from, err = s.readRange(ctx, p, p.from, p.to, min(p.step*offsetBytes, int64(s.bytes)))
 	return chunk, err
 }
 
 // readLast returns the newest message first. The log can only be read forward, so it has to
 // finish each chunk that it starts.
-func (s *scan) readLast(ctx context.Context, p *partitionScan) (chunk []queen.StoredMessage, _ error) {
+func (s *scan) readLast(ctx context.Context, p *partitionScan) (chunk []queentype.StoredMessage, _ error) {
 	from, before := p.lastChunk(), s.bytes
 	for at := from; at < p.to; {
 		if before-s.bytes > chunkBytesMax {
@@ -244,7 +244,7 @@ func (s *scan) readLast(ctx context.Context, p *partitionScan) (chunk []queen.St
 func (s *scan) crossGap(ctx context.Context, p *partitionScan) error {
 	for low, stride := p.from, int64(stepMax); p.to-low > stepMax; {
 		stride = min(stride, (p.to-low)/2)
-		messages, err := fetch(ctx, s.engine, queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.to - stride, MaxBytes: 1}, nil)
+		messages, err := fetch(ctx, s.engine, queentype.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.to - stride, MaxBytes: 1}, nil)
 		if err != nil {
 			return err
 		}
@@ -260,7 +260,7 @@ func (s *scan) crossGap(ctx context.Context, p *partitionScan) error {
 }
 
 // readRange makes one read, charges it to the budget, and returns the offset to continue from.
-func (s *scan) readRange(ctx context.Context, p *partitionScan, from, to, size int64) (messages []queen.StoredMessage, next int64, err error) {
+func (s *scan) readRange(ctx context.Context, p *partitionScan, from, to, size int64) (messages []queentype.StoredMessage, next int64, err error) {
 	messages, p.early = p.early, nil
 	if len(messages) == 0 || p.earlyAt != from {
 		messages, err = fetch(ctx, s.engine, s.item(p, from, size), s.q.Room)
@@ -274,8 +274,8 @@ func (s *scan) readRange(ctx context.Context, p *partitionScan, from, to, size i
 }
 
 // below returns the messages of a read that are below an offset, and the offset to continue from.
-func below(messages []queen.StoredMessage, to int64) ([]queen.StoredMessage, int64) {
-	n, _ := slices.BinarySearchFunc(messages, to, func(m queen.StoredMessage, to int64) int { return cmp.Compare(m.Offset, to) })
+func below(messages []queentype.StoredMessage, to int64) ([]queentype.StoredMessage, int64) {
+	n, _ := slices.BinarySearchFunc(messages, to, func(m queentype.StoredMessage, to int64) int { return cmp.Compare(m.Offset, to) })
 	if n == 0 || n < len(messages) {
 		return messages[:n], to
 	}
@@ -283,19 +283,19 @@ func below(messages []queen.StoredMessage, to int64) ([]queen.StoredMessage, int
 }
 
 // fetch reads from one partition. It skips offsets that retention has just deleted.
-func fetch(ctx context.Context, engine Engine, item queen.FetchItem, memory *queen.AnswerRoom) ([]queen.StoredMessage, error) {
-	got, err := engine.Fetch(ctx, queen.FetchRequest{Items: []queen.FetchItem{item}, MaxBytes: item.MaxBytes, Room: memory})
+func fetch(ctx context.Context, engine Engine, item queentype.FetchItem, memory *queentype.AnswerRoom) ([]queentype.StoredMessage, error) {
+	got, err := engine.Fetch(ctx, queentype.FetchRequest{Items: []queentype.FetchItem{item}, MaxBytes: item.MaxBytes, Room: memory})
 	if err != nil {
 		return nil, err
 	}
-	if errors.Is(got[0].Err, queen.ErrOffsetOutOfRange) && got[0].LogStart > item.Offset {
+	if errors.Is(got[0].Err, queentype.ErrOffsetOutOfRange) && got[0].LogStart > item.Offset {
 		item.Offset = got[0].LogStart
 		return fetch(ctx, engine, item, memory)
 	}
 	return got[0].Messages, got[0].Err
 }
 
-func statusOf(lag *queen.PartitionLag, offset int64) string {
+func statusOf(lag *queentype.PartitionLag, offset int64) string {
 	switch completed, leased := lag.Status(offset); {
 	case completed:
 		return StatusCompleted

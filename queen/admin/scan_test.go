@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -20,14 +20,14 @@ func TestOnePageCrossesTheGapsOfAMirroredTopic(t *testing.T) {
 	t.Parallel()
 	b := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, b, "t", 1)
-	must(t, b.BeginMirror(t.Context(), queen.MirrorSpec{Topic: "t", Partitions: 1}))
+	must(t, b.BeginMirror(t.Context(), queentype.MirrorSpec{Topic: "t", Partitions: 1}))
 	var batches [][]byte
 	var want []string
 	for _, offset := range []int64{1 << 30, 1<<30 + 1, 1<<30 + 3*stepMax, 1 << 33, 1<<33 + 20, 1 << 50} {
 		batches = append(batches, logtest.EncodeBatch(t, 0, []kmsg.Record{{Value: []byte("wanted")}}, func(b *kmsg.RecordBatch) { b.FirstOffset = offset }))
 		want = append(want, fmt.Sprint("0:", offset))
 	}
-	stored, err := b.Import(t.Context(), []queen.ImportItem{{Partition: enginetest.At("t", 0), End: 1 << 51, Batches: bytes.Join(batches, nil)}})
+	stored, err := b.Import(t.Context(), []queentype.ImportItem{{Partition: enginetest.At("t", 0), End: 1 << 51, Batches: bytes.Join(batches, nil)}})
 	must(t, err)
 	must(t, stored[0].Err)
 

@@ -9,8 +9,8 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/registry/wire"
+	"queenmq/queen/queentype"
 )
 
 // Decoder returns the text of an encoded key or value, or nil. Searches cover that text too.
@@ -23,12 +23,12 @@ type searchText []byte
 func newSearchText(text string) searchText { return searchText(strings.ToLower(text)) }
 
 // inMessage searches the key, id, value and headers. decode may be nil.
-func (t searchText) inMessage(ctx context.Context, m *queen.StoredMessage, decode Decoder) bool {
+func (t searchText) inMessage(ctx context.Context, m *queentype.StoredMessage, decode Decoder) bool {
 	inDecoded := func(header string, data []byte) bool {
 		return t.in(decode(ctx, wire.LastHeader(m.Headers, header), data))
 	}
 	return len(t) == 0 || t.in(m.Key) || t.in(m.TransactionID) || t.in(m.Value) ||
-		slices.ContainsFunc(m.Headers, func(h queen.Header) bool { return t.in([]byte(h.Key)) || t.in(h.Value) }) ||
+		slices.ContainsFunc(m.Headers, func(h queentype.Header) bool { return t.in([]byte(h.Key)) || t.in(h.Value) }) ||
 		decode != nil && (inDecoded(wire.KeyHeader, m.Key) || inDecoded(wire.ValueHeader, m.Value))
 }
 

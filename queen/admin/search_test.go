@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -39,10 +39,10 @@ func TestASearchOfAllPartitionsFindsEachMatchOnce(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t))
 	const partitions = 7
 	enginetest.CreateTopic(t, e, "t", partitions)
-	var messages []queen.Message
+	var messages []queentype.Message
 	var want []string
 	for i := range 4 * partitions {
-		m := queen.Message{Queue: "t", Partition: fmt.Sprint(i % partitions), Value: []byte("other")}
+		m := queentype.Message{Queue: "t", Partition: fmt.Sprint(i % partitions), Value: []byte("other")}
 		if i%3 == 0 {
 			m.Value, want = []byte("encoded"), append(want, fmt.Sprint(m.Partition, ":", i/partitions))
 		}

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // Groups provides the members of Kafka groups, wherever they are coordinated.
@@ -16,7 +16,7 @@ type Groups interface {
 	// GroupStates returns the state of each group that a user may describe, by Kafka group id.
 	GroupStates(ctx context.Context, as *access.Identity) (map[string]string, error)
 	// GroupMembership describes a group to a user. An unknown group has no members.
-	GroupMembership(ctx context.Context, as *access.Identity, id string) (queen.GroupMembership, error)
+	GroupMembership(ctx context.Context, as *access.Identity, id string) (queentype.GroupMembership, error)
 	// GroupTimeouts returns the timeouts of the members of groups without configs.
 	GroupTimeouts() (session, heartbeat time.Duration)
 }
@@ -64,5 +64,5 @@ func (c Caller) Checker() *access.Checker { return c.check }
 func (c Caller) Exempt() bool { return c.check == nil || c.service.cfg.Access.Image().Superuser(c.id) }
 
 func invalid(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", queen.ErrInvalidRequest, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w: %s", queentype.ErrInvalidRequest, fmt.Sprintf(format, args...))
 }

@@ -4,7 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // Transaction markers, aborted records, dropped duplicates and compaction leave offsets without a
@@ -20,11 +21,11 @@ func (s *scan) findGapless(ctx context.Context, parts []*partitionScan) error {
 	if !s.skipsAll() {
 		return nil
 	}
-	var ranges []queen.OffsetRange
+	var ranges []store.OffsetRange
 	for i, left := 0, s.page.Skip; i < len(parts) && left > 0 && parts[i].started; i++ {
 		p := parts[i]
 		n := min(max(p.to-p.from, 0), left)
-		ranges, left = append(ranges, queen.OffsetRange{Partition: p.PartitionID, From: p.from, To: p.from + n}), left-n
+		ranges, left = append(ranges, store.OffsetRange{Partition: p.PartitionID, From: p.from, To: p.from + n}), left-n
 	}
 	if ranges == nil {
 		return nil
@@ -47,9 +48,9 @@ func (s *scan) skip(ctx context.Context, p *partitionScan) error {
 		p.from, s.page.Skip = p.from+n, s.page.Skip-n
 		return nil
 	}
-	var memory queen.AnswerRoom
+	var memory queentype.AnswerRoom
 	defer memory.Release()
-	messages, err := fetch(ctx, s.engine, queen.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.from, MaxBytes: readBytesMax}, &memory)
+	messages, err := fetch(ctx, s.engine, queentype.FetchItem{Queue: s.q.Queue, Partition: p.Partition, Offset: p.from, MaxBytes: readBytesMax}, &memory)
 	if err != nil {
 		return fmt.Errorf("%w, with %d messages still to skip; start from an offset instead", err, s.page.Skip)
 	}

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strings"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // Timers do not create their queue until one fires, so a name can have timers and no queue. Their
 // number needs the permission to describe the queue, and their keys and messages that to read it.
 
 // Timer is [Engine.Timer].
-func (c Caller) Timer(ctx context.Context, queue, key string) (t queen.PendingTimer, found bool, err error) {
+func (c Caller) Timer(ctx context.Context, queue, key string) (t queentype.PendingTimer, found bool, err error) {
 	if err := c.Require(ReadQueue, queue, ""); err != nil {
 		return t, false, err
 	}
@@ -23,7 +23,7 @@ func (c Caller) Timer(ctx context.Context, queue, key string) (t queen.PendingTi
 }
 
 // ListTimers is [Engine.ListTimers].
-func (c Caller) ListTimers(ctx context.Context, queue, after string, limit int, failing bool) (page []queen.PendingTimer, more bool, err error) {
+func (c Caller) ListTimers(ctx context.Context, queue, after string, limit int, failing bool) (page []queentype.PendingTimer, more bool, err error) {
 	if err := c.Require(ReadQueue, queue, ""); err != nil {
 		return nil, false, err
 	}
@@ -31,13 +31,13 @@ func (c Caller) ListTimers(ctx context.Context, queue, after string, limit int, 
 }
 
 // CancelTimer cancels one timer. The status is queen.TimerAbsent if it was not pending.
-func (c Caller) CancelTimer(ctx context.Context, queue, key string) (queen.TimerResult, error) {
+func (c Caller) CancelTimer(ctx context.Context, queue, key string) (queentype.TimerResult, error) {
 	if err := c.Require(WriteQueue, queue, ""); err != nil {
-		return queen.TimerResult{}, err
+		return queentype.TimerResult{}, err
 	}
-	results, err := c.engine.Timers(ctx, []queen.TimerOp{{Cancel: true, Queue: queue, Key: key}})
+	results, err := c.engine.Timers(ctx, []queentype.TimerOp{{Cancel: true, Queue: queue, Key: key}})
 	if err != nil {
-		return queen.TimerResult{}, err
+		return queentype.TimerResult{}, err
 	}
 	return results[0], nil
 }
@@ -48,16 +48,16 @@ func (c Caller) TimerQueues(ctx context.Context) ([]string, error) {
 }
 
 // CountTimers is [Engine.CountTimers], for the queues that the caller may describe.
-func (c Caller) CountTimers(ctx context.Context, queues ...string) ([]queen.TimerCount, error) {
+func (c Caller) CountTimers(ctx context.Context, queues ...string) ([]store.TimerCount, error) {
 	return c.engine.CountTimers(ctx, visible(c, queues, c.sees))
 }
 
 // TimerOnlyQueues returns the visible names that have timers and are not among the existing
 // queues, which are in name order.
-func (c Caller) TimerOnlyQueues(ctx context.Context, existing []queen.Queue) ([]string, error) {
+func (c Caller) TimerOnlyQueues(ctx context.Context, existing []queentype.Queue) ([]string, error) {
 	names, err := c.TimerQueues(ctx)
 	return slices.DeleteFunc(names, func(name string) bool {
-		_, exists := slices.BinarySearchFunc(existing, name, func(q queen.Queue, name string) int { return strings.Compare(q.Name, name) })
+		_, exists := slices.BinarySearchFunc(existing, name, func(q queentype.Queue, name string) int { return strings.Compare(q.Name, name) })
 		return exists
 	}), err
 }
@@ -68,14 +68,14 @@ var ErrOnlyTimers = errors.New("the first timer that fires creates the queue")
 // ExplainUnknown returns err, unless that says that the queue is unknown although it has pending
 // timers. The result then says so, and also matches ErrOnlyTimers.
 func (c Caller) ExplainUnknown(ctx context.Context, err error, queue string) error {
-	if !errors.Is(err, queen.ErrUnknownQueue) {
+	if !errors.Is(err, queentype.ErrUnknownQueue) {
 		return err
 	}
-	if errors.Is(err, model.ErrStillTimer) { // it names the timer
+	if errors.Is(err, queentype.ErrStillTimer) { // it names the timer
 		return fmt.Errorf("%w; %w", err, ErrOnlyTimers)
 	}
 	if counts, _ := c.CountTimers(ctx, queue); len(counts) == 0 || counts[0].Pending == 0 { // without a count, err is still true
 		return err
 	}
-	return fmt.Errorf("%w: %q has pending timers but no messages yet: %w", queen.ErrUnknownQueue, queue, ErrOnlyTimers)
+	return fmt.Errorf("%w: %q has pending timers but no messages yet: %w", queentype.ErrUnknownQueue, queue, ErrOnlyTimers)
 }

@@ -3,48 +3,50 @@ package admin
 import (
 	"context"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // Inbound is [Engine.Inbound].
-func (c Caller) Inbound(ctx context.Context, name string) (queen.Inbound, error) {
+func (c Caller) Inbound(ctx context.Context, name string) (queentype.Inbound, error) {
 	if err := c.Require(DescribeQueue, name, ""); err != nil {
-		return queen.Inbound{}, err
+		return queentype.Inbound{}, err
 	}
 	return c.engine.Inbound(ctx, name)
 }
 
 // DeleteQueue deletes a queue with its messages, timers and outbox rows.
-func (c Caller) DeleteQueue(ctx context.Context, name string) (queen.Queue, error) {
-	a := c.DeleteQueues(ctx, []queen.QueueRef{{Name: name}})[0]
+func (c Caller) DeleteQueue(ctx context.Context, name string) (queentype.Queue, error) {
+	a := c.DeleteQueues(ctx, []queentype.QueueRef{{Name: name}})[0]
 	return a.Queue, a.Err
 }
 
 // DeleteQueues is [Engine.DeleteQueues]. Each queue is authorized separately.
-func (c Caller) DeleteQueues(ctx context.Context, refs []queen.QueueRef) []queen.QueueAnswer {
-	failure := func(err error) queen.QueueAnswer { return queen.QueueAnswer{Err: err} }
-	return callPermitted(refs, c.mayDelete(ctx, refs), failure, func(refs []queen.QueueRef) []queen.QueueAnswer { return c.engine.DeleteQueues(ctx, refs) })
+func (c Caller) DeleteQueues(ctx context.Context, refs []queentype.QueueRef) []queentype.QueueAnswer {
+	failure := func(err error) queentype.QueueAnswer { return queentype.QueueAnswer{Err: err} }
+	return callPermitted(refs, c.mayDelete(ctx, refs), failure, func(refs []queentype.QueueRef) []queentype.QueueAnswer { return c.engine.DeleteQueues(ctx, refs) })
 }
 
 // Truncate is [Engine.Truncate]. Each queue is authorized separately.
-func (c Caller) Truncate(ctx context.Context, ts []queen.Truncation) []queen.Truncated {
-	refs := make([]queen.QueueRef, len(ts))
+func (c Caller) Truncate(ctx context.Context, ts []queentype.Truncation) []queentype.Truncated {
+	refs := make([]queentype.QueueRef, len(ts))
 	for i, t := range ts {
 		refs[i] = t.Partition.Queue
 	}
-	return callPermitted(ts, c.mayDelete(ctx, refs), failedTruncation, func(ts []queen.Truncation) []queen.Truncated { return c.engine.Truncate(ctx, ts) })
+	return callPermitted(ts, c.mayDelete(ctx, refs), failedTruncation, func(ts []queentype.Truncation) []queentype.Truncated { return c.engine.Truncate(ctx, ts) })
 }
 
-func failedTruncation(err error) queen.Truncated { return queen.Truncated{Err: err, LogStart: -1} }
+func failedTruncation(err error) queentype.Truncated {
+	return queentype.Truncated{Err: err, LogStart: -1}
+}
 
 // mayDelete requires DeleteQueue for each queue. The denial of a topic id does not reveal the name.
-func (c Caller) mayDelete(ctx context.Context, refs []queen.QueueRef) []error {
+func (c Caller) mayDelete(ctx context.Context, refs []queentype.QueueRef) []error {
 	errs := make([]error, len(refs))
 	if c.Exempt() {
 		return errs
 	}
-	var ids []queen.QueueRef
+	var ids []queentype.QueueRef
 	var positions []int
 	for i, ref := range refs {
 		switch {
@@ -56,7 +58,7 @@ func (c Caller) mayDelete(ctx context.Context, refs []queen.QueueRef) []error {
 			errs[i] = c.Require(DeleteQueue, ref.Name, "")
 		}
 	}
-	var found []queen.QueueAnswer
+	var found []queentype.QueueAnswer
 	var err error
 	if ids != nil {
 		found, err = c.engine.Queues(ctx, ids)

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"strings"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // ValidTopicName reports whether name is a valid Kafka topic name. Queues with other names
 // are available only over HTTP.
 func ValidTopicName(name string) bool {
-	if name == "" || len(name) > queen.NameBytesMax || name == "." || name == ".." {
+	if name == "" || len(name) > queentype.NameBytesMax || name == "." || name == ".." {
 		return false
 	}
 	for i := range len(name) {
@@ -29,7 +29,7 @@ func checkTopicName(name string) error {
 		return nil
 	}
 	return fmt.Errorf("%w: %.255q is not a Kafka topic name; use 1 to %d letters, digits, '.', '_' and '-', but not '.' or '..'",
-		queen.ErrInvalidName, name, queen.NameBytesMax)
+		queentype.ErrInvalidName, name, queentype.NameBytesMax)
 }
 
 // TopicNames caches the names of topics for [Caller.CreateQueue]. The zero value is ready for use.
@@ -56,7 +56,7 @@ func (t *TopicNames) add(ctx context.Context, engine Engine, name string) error 
 		}
 	}
 	if other, ok := t.byMetricName[metricName(name)]; ok && other != name {
-		return fmt.Errorf("%w: topic %q collides with existing topic %q", queen.ErrInvalidName, name, other)
+		return fmt.Errorf("%w: topic %q collides with existing topic %q", queentype.ErrInvalidName, name, other)
 	}
 	t.byMetricName[metricName(name)] = name
 	return nil

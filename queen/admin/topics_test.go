@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -29,27 +29,27 @@ func TestTopicOperationsAuthorize(t *testing.T) {
 	errOf := func(_ any, err error) error { return err }
 	for name, err := range map[string]error{
 		"CreateTopic":     errOf(c.CreateTopic(ctx, "new", 1, nil)),
-		"CreateQueue":     errOf(c.CreateQueue(ctx, NewTopic{NewQueue: queen.NewQueue{Name: "not valid"}})),
+		"CreateQueue":     errOf(c.CreateQueue(ctx, NewTopic{NewQueue: queentype.NewQueue{Name: "not valid"}})),
 		"AddPartitions":   errOf(c.AddPartitions(ctx, "secret", 2, false)),
 		"Queue":           errOf(c.Queue(ctx, "secret")),
 		"DescribeConfigs": errOf(c.DescribeConfigs(ctx, "mine")),
 		"AlterConfigs":    errOf(c.AlterConfigs(ctx, "mine", nil)),
-		"Configure":       errOf(c.Configure(ctx, "mine", queen.OptionsPatch{})),
-		"Configure/merge": errOf(c.Configure(ctx, "mine", queen.OptionsPatch{Merge: true, Existing: true})),
-		"FindID":          errOf(c.FindID(ctx, queen.IDQuery{Queue: "mine", ID: []byte("a")})),
+		"Configure":       errOf(c.Configure(ctx, "mine", queentype.OptionsPatch{})),
+		"Configure/merge": errOf(c.Configure(ctx, "mine", queentype.OptionsPatch{Merge: true, Existing: true})),
+		"FindID":          errOf(c.FindID(ctx, queentype.IDQuery{Queue: "mine", ID: []byte("a")})),
 		"OffsetsAt":       errOf(c.OffsetsAt(ctx, "secret", 0, 0, enginetest.LookUpQueue(t, e, "secret").Queue.CreatedAt)),
 		"Purge":           errOf(c.Purge(ctx, Purge{Queue: "secret"})),
-		"Truncate":        c.Truncate(ctx, []queen.Truncation{{Partition: enginetest.At("secret", 0)}})[0].Err,
+		"Truncate":        c.Truncate(ctx, []queentype.Truncation{{Partition: enginetest.At("secret", 0)}})[0].Err,
 		"DeleteQueue":     errOf(c.DeleteQueue(ctx, "secret")),
 	} {
 		if !errors.Is(err, access.ErrDenied) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	byID := func(name string) queen.QueueRef {
-		return queen.QueueRef{TopicID: enginetest.LookUpQueue(t, e, name).Queue.TopicID}
+	byID := func(name string) queentype.QueueRef {
+		return queentype.QueueRef{TopicID: enginetest.LookUpQueue(t, e, name).Queue.TopicID}
 	}
-	got := c.DeleteQueues(ctx, []queen.QueueRef{byID("secret"), byID("mine")})
+	got := c.DeleteQueues(ctx, []queentype.QueueRef{byID("secret"), byID("mine")})
 	if !errors.Is(got[0].Err, access.ErrDenied) || strings.Contains(got[0].Err.Error(), "secret") || got[1].Queue.Name != "mine" {
 		t.Errorf("deleting by id: %+v", got)
 	}

@@ -24,6 +24,7 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/access/accesstest"
+	"queenmq/queen/queentype"
 	"queenmq/store/datadir"
 	"queenmq/store/storetest"
 )
@@ -86,9 +87,9 @@ func wantBody(t *testing.T, url, want string) {
 	}
 }
 
-func push(t *testing.T, b *Broker, id string) queen.PushStatus {
+func push(t *testing.T, b *Broker, id string) queentype.PushStatus {
 	t.Helper()
-	pushed := b.Engine().Push(t.Context(), []queen.Message{{Queue: "orders", ID: []byte(id), Value: []byte(`"` + id + `"`)}})[0]
+	pushed := b.Engine().Push(t.Context(), []queentype.Message{{Queue: "orders", ID: []byte(id), Value: []byte(`"` + id + `"`)}})[0]
 	check(t, pushed.Err)
 	return pushed.Status
 }
@@ -263,7 +264,7 @@ func TestTwoBrokersInOneProcess(t *testing.T) {
 	wantStartError(t, cfg, datadir.ErrInUse.Error())
 	cfg.DataDir = ""
 	second := start(t, cfg)
-	if a, b := push(t, first, "once"), push(t, second, "once"); a != queen.Queued || b != queen.Duplicate {
+	if a, b := push(t, first, "once"), push(t, second, "once"); a != queentype.Queued || b != queentype.Duplicate {
 		t.Errorf("the pushes are %s and %s, want the second to be a duplicate", a, b)
 	}
 	check(t, first.Close(t.Context()))
@@ -277,7 +278,7 @@ func TestGroupsAreDrainedOnlyToAPeerWithAnAddress(t *testing.T) {
 	db := storetest.Isolated(t)
 	cfg := Config{DatabaseURL: db.Config().URL, DatabaseSchema: db.Config().Schema, KafkaAddr: anyPort, HTTPAddr: anyPort, Settings: DefaultSettings()}
 	cfg.Settings.KafkaGroupDrain = 10 * time.Millisecond
-	inprocess.Engine(t, queen.Config{DB: db, Broker: queen.BrokerConfig{ID: -1}})
+	inprocess.Engine(t, queen.Config{DB: db, Broker: queentype.BrokerConfig{ID: -1}})
 
 	log := captureLog(&cfg)
 	b := start(t, cfg)

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -84,14 +84,14 @@ func (u user) produce(topic string, keys ...string) {
 	check(u.T, u.kafka.ProduceSync(u.Context(), records...).FirstErr())
 }
 
-func (u user) push(queue, partition, key string) queen.Pushed {
-	return u.broker.Engine().Push(u.Context(), []queen.Message{{Queue: queue, Partition: partition, Key: []byte(key), Value: []byte("1")}})[0]
+func (u user) push(queue, partition, key string) queentype.Pushed {
+	return u.broker.Engine().Push(u.Context(), []queentype.Message{{Queue: queue, Partition: partition, Key: []byte(key), Value: []byte("1")}})[0]
 }
 
 // stored reads a queue from PostgreSQL.
-func (u user) stored(name string) queen.Queue {
+func (u user) stored(name string) queentype.Queue {
 	u.Helper()
-	got, err := u.broker.Engine().Configure(u.Context(), name, queen.OptionsPatch{Merge: true, Existing: true, Validate: true})
+	got, err := u.broker.Engine().Configure(u.Context(), name, queentype.OptionsPatch{Merge: true, Existing: true, Validate: true})
 	check(u.T, err)
 	return got.Queue
 }
@@ -114,27 +114,29 @@ func TestConcurrentOptionChangesRunOneAfterTheOther(t *testing.T) {
 	for name, c := range map[string]struct {
 		first, second change
 		secondErr     error
-		holds         func(o queen.QueueOptions) bool
+		holds         func(o queentype.QueueOptions) bool
 	}{
 		"replace": {
 			configure("merge", "", `"order":"key"`), configure("replace", "", `"retryLimit":7`), nil,
-			func(o queen.QueueOptions) bool { return !o.KeyOrder && !o.Unordered && o.RetryLimit == 7 },
+			func(o queentype.QueueOptions) bool { return !o.KeyOrder && !o.Unordered && o.RetryLimit == 7 },
 		},
 		"preset": {
 			configure("merge", "", `"order":"key","deleteCompleted":true`), configure("merge", "jobs", ""), nil,
-			func(o queen.QueueOptions) bool { return o.KeyOrder && o.DeleteCompleted && o.RetryLimit == 24 },
+			func(o queentype.QueueOptions) bool { return o.KeyOrder && o.DeleteCompleted && o.RetryLimit == 24 },
 		},
 		"append": {
 			alter(set, "cleanup.policy", "compact"), alter(add, "cleanup.policy", "delete"), nil,
-			func(o queen.QueueOptions) bool { return o.CleanupCompact && o.CleanupDelete },
+			func(o queentype.QueueOptions) bool { return o.CleanupCompact && o.CleanupDelete },
 		},
 		"subtract": {
 			alter(add, "cleanup.policy", "compact"), alter(subtract, "cleanup.policy", "delete"), nil,
-			func(o queen.QueueOptions) bool { return o.CleanupCompact && !o.CleanupDelete },
+			func(o queentype.QueueOptions) bool { return o.CleanupCompact && !o.CleanupDelete },
 		},
 		"rule": {
 			alter(set, "min.compaction.lag.ms", "5000"), alter(set, "max.compaction.lag.ms", "1000"), kerr.InvalidConfig,
-			func(o queen.QueueOptions) bool { return o.CompactionLagMinMs == 5000 && o.CompactionLagMaxMs > 5000 },
+			func(o queentype.QueueOptions) bool {
+				return o.CompactionLagMinMs == 5000 && o.CompactionLagMaxMs > 5000
+			},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -8,23 +8,23 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"queenmq/queen"
 	"queenmq/queen/client"
 	"queenmq/queen/internal/keycheck"
+	"queenmq/queen/queentype"
 )
 
 var crc32Partitioner = kgo.RecordPartitioner(kgo.StickyKeyPartitioner(func(key []byte, n int) int { return int(crc32.ChecksumIEEE(key) % uint32(n)) }))
 
-func (u user) pushID(queue, key, id string) queen.Pushed {
+func (u user) pushID(queue, key, id string) queentype.Pushed {
 	u.Helper()
-	got := u.broker.Engine().Push(u.Context(), []queen.Message{{Queue: queue, Key: []byte(key), ID: []byte(id), Value: []byte("1")}})[0]
+	got := u.broker.Engine().Push(u.Context(), []queentype.Message{{Queue: queue, Key: []byte(key), ID: []byte(id), Value: []byte("1")}})[0]
 	check(u.T, got.Err)
 	return got
 }
 
 func (u user) popAll(queue, group string) (msgs int) {
 	u.Helper()
-	got, err := u.broker.Engine().Pop(u.Context(), queen.PopRequest{Queue: queue, Group: group, Batch: 1000, Partitions: 10})
+	got, err := u.broker.Engine().Pop(u.Context(), queentype.PopRequest{Queue: queue, Group: group, Batch: 1000, Partitions: 10})
 	check(u.T, err)
 	for _, p := range got {
 		msgs += len(p.Messages)
@@ -50,7 +50,7 @@ func TestDeclarationConvertsOnlyWhatNobodyHasConfigured(t *testing.T) {
 		}
 		other.produce(name, "l") // this broker may not know of the conversion yet
 		other.pushID(name, "m", "b")
-		if status, n := u.pushID(name, "m", "b").Status, u.popAll(name, ""); status != queen.Duplicate || n != 3 {
+		if status, n := u.pushID(name, "m", "b").Status, u.popAll(name, ""); status != queentype.Duplicate || n != 3 {
 			t.Errorf("%s: a repeated id is %v, and %d messages were popped, want 3", name, status, n)
 		}
 		if _, err := u.tryConfigure(name, "declare", "jobs", `"retryLimit":1`); !client.HasCode(err, "queue_exists") {
@@ -58,8 +58,8 @@ func TestDeclarationConvertsOnlyWhatNobodyHasConfigured(t *testing.T) {
 		}
 	}
 
-	named := queen.Message{Queue: "produced", Partition: "0", ID: []byte("b"), Value: []byte("1")}
-	if got := u.broker.engine.Push(t.Context(), []queen.Message{named})[0]; got.Status != queen.Duplicate {
+	named := queentype.Message{Queue: "produced", Partition: "0", ID: []byte("b"), Value: []byte("1")}
+	if got := u.broker.engine.Push(t.Context(), []queentype.Message{named})[0]; got.Status != queentype.Duplicate {
 		t.Errorf("a push that names the converted topic's partition: %+v", got)
 	}
 
@@ -156,12 +156,12 @@ func TestTopicDeduplicatesGivenIDsAcrossPartitions(t *testing.T) {
 	u := userOf(t, start(t, cfg), crc32Partitioner)
 	for name, c := range map[string]struct {
 		options          string
-		sameKey, another queen.PushStatus
+		sameKey, another queentype.PushStatus
 	}{
-		"plain":     {"", queen.Duplicate, queen.Duplicate},
-		"older":     {"", queen.Duplicate, queen.Duplicate},
-		"off":       {`"dedupWindowSeconds":0`, queen.Queued, queen.Queued},
-		"partition": {`"dedupScope":"partition"`, queen.Duplicate, queen.Queued},
+		"plain":     {"", queentype.Duplicate, queentype.Duplicate},
+		"older":     {"", queentype.Duplicate, queentype.Duplicate},
+		"off":       {`"dedupWindowSeconds":0`, queentype.Queued, queentype.Queued},
+		"partition": {`"dedupScope":"partition"`, queentype.Duplicate, queentype.Queued},
 	} {
 		u.createTopic(name, 4)
 		exec(`UPDATE queues SET dedup_queue_wide = false WHERE name = 'older' AND window_from = 'kafka'`)
@@ -172,7 +172,7 @@ func TestTopicDeduplicatesGivenIDsAcrossPartitions(t *testing.T) {
 			t.Errorf("%s: the window is %d before any id", name, window)
 		}
 		first, same, another := u.pushID(name, "a", "id"), u.pushID(name, "a", "id"), u.pushID(name, "c", "id")
-		if first.Status != queen.Queued || same.Status != c.sameKey || another.Status != c.another {
+		if first.Status != queentype.Queued || same.Status != c.sameKey || another.Status != c.another {
 			t.Errorf("%s: %+v, %+v, %+v", name, first, same, another)
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"queenmq/queen/broker/internal/declared"
 	"queenmq/queen/httpapi"
 	"queenmq/queen/internal/delay"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/datadir"
 	"queenmq/store/fileowner"
@@ -30,7 +31,7 @@ const storagePauseMax = 10 * time.Second
 
 // openEngine opens the engine. The broker ID is --broker-id if set, then the saved ID if it is free, then
 // the lowest free ID.
-func (b *Broker) openEngine(ctx context.Context, db *store.DB, self queen.BrokerConfig) (*queen.Engine, error) {
+func (b *Broker) openEngine(ctx context.Context, db *store.DB, self queentype.BrokerConfig) (*queen.Engine, error) {
 	dir := b.cfg.DataDir
 	var saved identity
 	if dir != "" {
@@ -175,7 +176,7 @@ func (b *Broker) startServers(ctx context.Context, e *queen.Engine) error {
 // drain hands over the consumer groups and keeps serving for a while, so that each member's next
 // heartbeat is redirected and a load balancer's next check fails. A franz-go consumer that finds
 // the port closed instead may give up its partitions. The drain lasts only while canMove is true.
-func (b *Broker) drain(ctx context.Context, e *queen.Engine, canMove func(queen.Cluster) bool) {
+func (b *Broker) drain(ctx context.Context, e *queen.Engine, canMove func(queentype.Cluster) bool) {
 	wait := min(b.settings.KafkaGroupDrain, b.closeTimeout/2)
 	if wait <= 0 || !canMove(e.Cluster()) {
 		return
@@ -199,14 +200,14 @@ func (b *Broker) drain(ctx context.Context, e *queen.Engine, canMove func(queen.
 }
 
 // hasSeveralBrokers reports whether a load balancer could send requests to another broker.
-func hasSeveralBrokers(c queen.Cluster) bool {
-	return slices.ContainsFunc(c.Brokers, func(b queen.Broker) bool { return b.HasAddress() && b.ID != c.Self })
+func hasSeveralBrokers(c queentype.Cluster) bool {
+	return slices.ContainsFunc(c.Brokers, func(b queentype.Broker) bool { return b.HasAddress() && b.ID != c.Self })
 }
 
 // hasSeveralAddresses reports whether clients could be redirected to another address.
-func hasSeveralAddresses(c queen.Cluster) bool {
-	live := slices.DeleteFunc(slices.Clone(c.Brokers), func(b queen.Broker) bool { return !b.HasAddress() })
-	return slices.ContainsFunc(live, func(b queen.Broker) bool { return b.Host != live[0].Host || b.Port != live[0].Port })
+func hasSeveralAddresses(c queentype.Cluster) bool {
+	live := slices.DeleteFunc(slices.Clone(c.Brokers), func(b queentype.Broker) bool { return !b.HasAddress() })
+	return slices.ContainsFunc(live, func(b queentype.Broker) bool { return b.Host != live[0].Host || b.Port != live[0].Port })
 }
 
 // serverStopped stops the broker if a server exited unexpectedly.

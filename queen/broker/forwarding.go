@@ -9,6 +9,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/forward"
+	"queenmq/queen/queentype"
 )
 
 // startForwarding connects to the other brokers, and returns where the pushes, pops and acks of HTTP clients go.
@@ -30,7 +31,7 @@ func peerProtocols(e *queen.Engine) map[string]kafkawire.PeerProtocol {
 }
 
 // dialPeer connects to another broker's Kafka listener. Each end proves that it has its registered key.
-func (b *Broker) dialPeer(ctx context.Context, to queen.Broker, protocol string) (net.Conn, error) {
+func (b *Broker) dialPeer(ctx context.Context, to queentype.Broker, protocol string) (net.Conn, error) {
 	cfg := b.peer.TLSConfig(func(fingerprint string) bool { return fingerprint == to.Endpoints.PeerKey })
 	cfg.NextProtos = []string{protocol}
 	return (&tls.Dialer{Config: cfg}).DialContext(ctx, "tcp", to.PeerAddr)

@@ -17,9 +17,10 @@ import (
 	"queenmq/compat/testkit/logs"
 	"queenmq/compat/testkit/poll"
 	"queenmq/kafkawire"
-	"queenmq/queen"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/peerlink"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 //tier:gate
@@ -76,7 +77,7 @@ func TestABrokerThatExpectsAnotherKeyCausesNoWarning(t *testing.T) {
 	cfg, log := testConfig(t), &logs.Buffer{}
 	cfg.Log = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	b := start(t, cfg)
-	if _, err := b.dialPeer(t.Context(), queen.Broker{PeerAddr: b.KafkaAddr(), Endpoints: &queen.Endpoints{PeerKey: "former"}}, cluster.ForwardProtocol); err == nil {
+	if _, err := b.dialPeer(t.Context(), queentype.Broker{PeerAddr: b.KafkaAddr(), Endpoints: &store.Endpoints{PeerKey: "former"}}, cluster.ForwardProtocol); err == nil {
 		t.Fatal("a broker would forward to an address that has another key")
 	}
 	poll.Until(t, "the connection's end is logged", func() bool { return regexp.MustCompile(`msg="?closed`).MatchString(log.String()) })

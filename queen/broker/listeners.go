@@ -11,12 +11,13 @@ import (
 	"strconv"
 
 	"queenmq/kafkawire"
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/broker/internal/listenaddr"
 	"queenmq/queen/httpapi"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/registry/rest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // listener is a bound entry of --kafka-addr, --http-addr or --registry-addr.
@@ -121,12 +122,12 @@ func closeListener(l net.Listener) func(context.Context) error {
 }
 
 // registration returns the addresses and the key under which this broker joins the cluster.
-func (b *Broker) registration() (cfg queen.BrokerConfig, err error) {
+func (b *Broker) registration() (cfg queentype.BrokerConfig, err error) {
 	b.peer, err = kafkawire.NewPeerIdentity()
 	if err != nil {
 		return cfg, err
 	}
-	cfg.Endpoints = &queen.Endpoints{PeerKey: b.peer.Fingerprint(), Listeners: map[string]queen.Address{}}
+	cfg.Endpoints = &store.Endpoints{PeerKey: b.peer.Fingerprint(), Listeners: map[string]store.Address{}}
 	cfg.Endpoints.HTTPNeedsLogin = !slices.ContainsFunc(b.listeners.http, listener.Open)
 	forPeers := b.listeners.kafka[0]
 	for i, l := range b.listeners.kafka {
@@ -134,7 +135,7 @@ func (b *Broker) registration() (cfg queen.BrokerConfig, err error) {
 		if err != nil {
 			return cfg, fmt.Errorf("Kafka listener %s: %w", l.Address, err)
 		}
-		cfg.Endpoints.Listeners[l.Name] = queen.Address{Host: host, Port: port}
+		cfg.Endpoints.Listeners[l.Name] = store.Address{Host: host, Port: port}
 		if i == 0 || l.Name == "PLAINTEXT" { // the address that lists of brokers show
 			cfg.Host, cfg.Port = host, port
 		}

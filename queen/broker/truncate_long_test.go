@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -31,10 +31,10 @@ func TestARunningBrokerServesAgainAfterTruncateAndMigrate(t *testing.T) {
 			END;
 		END LOOP;
 	END $$`)
-	try := func() queen.Pushed {
+	try := func() queentype.Pushed {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		return b.Engine().Push(ctx, []queen.Message{{Queue: "orders", ID: []byte("a"), Value: []byte(`1`)}})[0]
+		return b.Engine().Push(ctx, []queentype.Message{{Queue: "orders", ID: []byte("a"), Value: []byte(`1`)}})[0]
 	}
 	poll.Until(t, "the log says what to do", func() bool { return try().Err != nil && strings.Contains(log.String(), "run queen migrate") })
 	check(t, store.Migrate(t.Context(), store.Config{URL: cfg.DatabaseURL, Schema: cfg.DatabaseSchema, InitializeEmptySchema: true}))

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/store"
 )
 
 // advice is a warning, with the shell command that fixes it.
@@ -57,14 +57,14 @@ type idleGroups struct {
 
 // idleGroups returns the idle groups that the user may see and the page selects. A nil selects takes
 // all. The page does without them if the search fails.
-func (c *Console) idleGroups(r *request, selects func(*queen.IdleGroup) bool) (list idleGroups) {
+func (c *Console) idleGroups(r *request, selects func(*store.IdleGroup) bool) (list idleGroups) {
 	ctx, cancel := context.WithTimeout(r.ctx, idleGroupsWait)
 	defer cancel()
 	found, err := c.engine.IdleGroups(ctx)
 	if err != nil {
 		return list
 	}
-	visible := slices.DeleteFunc(slices.Clone(found.Groups), func(g queen.IdleGroup) bool {
+	visible := slices.DeleteFunc(slices.Clone(found.Groups), func(g store.IdleGroup) bool {
 		return !r.caller.Can(admin.DescribeLag, g.Queue, g.Group)
 	})
 	for i := range visible {

@@ -8,18 +8,18 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
 // finish pushes a message and moves the groups past it.
 func (s *site) finish(queue string, groups ...string) {
-	s.push(queen.Message{Queue: queue, Value: []byte("{}")})
+	s.push(queentype.Message{Queue: queue, Value: []byte("{}")})
 	for _, group := range groups {
-		must(s.engine.Seek(s.t.Context(), group, queue, "", queen.SeekTo{End: true}))
+		must(s.engine.Seek(s.t.Context(), group, queue, "", queentype.SeekTo{End: true}))
 	}
 }
 
@@ -27,8 +27,8 @@ func (s *site) finish(queue string, groups ...string) {
 func (s *site) abandon(queue string, groups ...string) {
 	s.finish(queue, groups...)
 	s.finish(queue)
-	must(s.engine.Pop(s.t.Context(), queen.PopRequest{Queue: queue, Batch: 100, AutoAck: true}))
-	must(s.engine.Configure(s.t.Context(), queue, queen.OptionsPatch{Merge: true, DeleteCompleted: new(true)}))
+	must(s.engine.Pop(s.t.Context(), queentype.PopRequest{Queue: queue, Batch: 100, AutoAck: true}))
+	must(s.engine.Configure(s.t.Context(), queue, queentype.OptionsPatch{Merge: true, DeleteCompleted: new(true)}))
 	enginetest.PassAnHour(s.t, s.db)
 }
 
@@ -83,9 +83,9 @@ func TestPagesAskForTheWorkersOfAJobQueue(t *testing.T) {
 	}
 
 	v.post("/topics/new-jobs", "queue", "jobs").want(200)
-	s.push(queen.Message{Queue: "jobs", Value: []byte("{}")})
-	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "jobs", Group: "<i>", FromEnd: true}))
-	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "jobs", Group: "w"}))
+	s.push(queentype.Message{Queue: "jobs", Value: []byte("{}")})
+	must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "jobs", Group: "<i>", FromEnd: true}))
+	must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "jobs", Group: "w"}))
 	v.get("/").want(200, `Queue "jobs" keeps finished jobs`, `("<i>", "w")`, `queen queue set jobs 'workerGroups=<i>,w'`).lacks("<i>")
 
 	v.post("/topics/new-jobs", "queue", "edited").want(200)
@@ -99,7 +99,7 @@ func TestPagesAskForTheWorkersOfAJobQueue(t *testing.T) {
 	s.addUser("other", accesstest.Allow("other", access.Describe, access.Topic("jobs")))
 	s.logIn("other").get("/topic/partitions", "topic", "jobs").want(200).lacks("workerGroups")
 
-	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "jobs", FromEnd: true}))
+	must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "jobs", FromEnd: true}))
 	v.get("/topic", "topic", "jobs").want(200, `queue "jobs" ("__QUEUE_MODE__") started after its oldest jobs`).lacks("keeps finished jobs")
 }
 
@@ -108,7 +108,7 @@ func TestAResetShowsWhatItSkips(t *testing.T) {
 	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
 	for range 4 {
-		s.push(queen.Message{Queue: "q", Value: []byte("{}")})
+		s.push(queentype.Message{Queue: "q", Value: []byte("{}")})
 	}
 	reset := func(params ...any) response {
 		return v.post("/group/reset", append([]any{"group", "g", "topic", "q"}, params...)...)
@@ -118,7 +118,7 @@ func TestAResetShowsWhatItSkips(t *testing.T) {
 	reset("to", "time", "at", ahead, "confirm", "yes").want(400, "in the future")
 	reset("to", "end").want(200, "This skips 4 unfinished messages.")
 	reset("to", "end", "confirm", "yes").want(200, "That skipped 4 unfinished messages.")
-	check(s.engine.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("q", 0), Before: 4}})[0].Err)
+	check(s.engine.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("q", 0), Before: 4}})[0].Err)
 	reset("to", "time", "at", "-1h").want(200, "This skips 0 unfinished messages.", "In 1 partition, the log no longer reaches back that far")
 }
 

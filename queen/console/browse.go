@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // cursor holds an offset for each partition number. In a URL it is "0.17_1.42".
@@ -64,7 +64,7 @@ func (c *Console) browse(r *request) error {
 	return r.render("messages", fields{"Topic": topic, "Result": page, "Jobs": jobs})
 }
 
-func (c *Console) readMessages(r *request, topic queen.Queue) (*messagePage, error) {
+func (c *Console) readMessages(r *request, topic queentype.Queue) (*messagePage, error) {
 	q, err := browseQuery(r)
 	if err != nil {
 		return nil, err
@@ -153,7 +153,7 @@ func (c *Console) downloadValue(r *request) error {
 	if err != nil {
 		return err
 	}
-	var m queen.StoredMessage
+	var m queentype.StoredMessage
 	if r.Has("letter") {
 		m, err = c.deadMessage(r)
 	} else {

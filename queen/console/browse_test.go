@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"testing"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -20,17 +20,17 @@ func TestBrowsingShowsEachMessageOnce(t *testing.T) {
 	v := visit(t, s.url)
 	s.addTopic("t", 3)
 	const total = 210
-	message := func(i int) queen.Message {
-		return queen.Message{Queue: "t", Partition: strconv.Itoa(i % 3), Key: fmt.Append(nil, i), Value: fmt.Append(nil, "Kind", i%2)}
+	message := func(i int) queentype.Message {
+		return queentype.Message{Queue: "t", Partition: strconv.Itoa(i % 3), Key: fmt.Append(nil, i), Value: fmt.Append(nil, "Kind", i%2)}
 	}
-	var messages []queen.Message
+	var messages []queentype.Message
 	for i := range total {
 		messages = append(messages, message(i))
 	}
 	for batch := range slices.Chunk(messages, 40) {
 		s.push(batch...)
 	}
-	check(s.engine.Truncate(t.Context(), []queen.Truncation{{Partition: partitionRef("t", 0), Before: 1}})[0].Err)
+	check(s.engine.Truncate(t.Context(), []queentype.Truncation{{Partition: partitionRef("t", 0), Before: 1}})[0].Err)
 
 	for query, selects := range map[string]func(i int) bool{
 		"start=newest":             func(int) bool { return true },
@@ -81,9 +81,9 @@ func TestNewestMessagesOfAPartitionPerOrder(t *testing.T) {
 	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
 	push := func(from, to int) {
-		var messages []queen.Message
+		var messages []queentype.Message
 		for i := from; i <= to; i++ {
-			messages = append(messages, queen.Message{Queue: "orders", Partition: fmt.Sprint("order-", i), Key: fmt.Append(nil, i), Value: []byte("1")})
+			messages = append(messages, queentype.Message{Queue: "orders", Partition: fmt.Sprint("order-", i), Key: fmt.Append(nil, i), Value: []byte("1")})
 		}
 		s.push(messages...)
 	}

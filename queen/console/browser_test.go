@@ -14,9 +14,9 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -127,7 +127,7 @@ func TestBrowserFlows(t *testing.T) {
 	b.await(`document.querySelector('.json-string')`)
 	b.click("#follow")
 	for _, value := range []string{"second " + markup, "third"} {
-		s.push(queen.Message{Queue: "orders", Value: []byte(value)})
+		s.push(queentype.Message{Queue: "orders", Value: []byte(value)})
 		b.see(value)
 	}
 	b.await(`document.querySelectorAll('#messages details').length === 3 && !document.querySelector('main img')`)
@@ -176,7 +176,7 @@ func TestBrowserFlows(t *testing.T) {
 
 	t.Log("run and cancel a job, pause its group")
 	s.addJobs("invoices", "eu", "a\x00\r\n\xff")
-	s.work("invoices", "", queen.AckFailed, "tax service is down", 1)
+	s.work("invoices", "", queentype.AckFailed, "tax service is down", 1)
 	open("/topic", "topic", "invoices")
 	b.await(fmt.Sprintf(`byId('job-summary').replaceChildren(), byId('job-summary').dataset.retry = %q, completeSummary(), true`, // as after a slow count
 		link("/topic/job-summary", "topic", "invoices")))
@@ -186,7 +186,7 @@ func TestBrowserFlows(t *testing.T) {
 	b.press(".pause", "Resume group")
 	b.press(".cancel", "Keep job")
 	b.press("#confirm", "Canceled the job 0x61000d0aff")
-	s.work("invoices", "mailers", queen.AckFailed, "no address", 1)
+	s.work("invoices", "mailers", queentype.AckFailed, "no address", 1)
 	open("/topic/jobs", "topic", "invoices")
 	b.replace("group", "mailers")
 	b.see("no address")

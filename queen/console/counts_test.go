@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -17,9 +17,9 @@ func TestPagesAreShownWhileCountingIsSlow(t *testing.T) {
 	db := storetest.OpenConfig(t, cfg)
 	s := newSite(t, db, func(c *Console) { c.countWait, c.summaryWait = 10*time.Millisecond, 10*time.Millisecond })
 	s.addTopic("orders", 3)
-	s.push(queen.Message{Queue: "orders", Value: []byte("1")})
+	s.push(queentype.Message{Queue: "orders", Value: []byte("1")})
 	s.addJobs("invoices", "eu", "invoice-1")
-	s.work("invoices", "", queen.AckFailed, "tax service is down", 1)
+	s.work("invoices", "", queentype.AckFailed, "tax service is down", 1)
 	v := visit(t, s.url)
 
 	lock := must(storetest.Pool(t, db).Begin(t.Context()))

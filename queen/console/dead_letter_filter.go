@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // letterSearchTime limits one search for text, so that it ends within the request timeout.
@@ -41,8 +41,8 @@ func (f letterFilter) Link(page string) string {
 }
 
 // query leaves out Text, which the engine cannot filter by.
-func (f letterFilter) query() queen.DeadQuery {
-	q := queen.DeadQuery{Queue: f.Topic, Partition: f.Partition}
+func (f letterFilter) query() queentype.DeadQuery {
+	q := queentype.DeadQuery{Queue: f.Topic, Partition: f.Partition}
 	if f.Group != "" {
 		q.Group = new(engineGroup(f.Group))
 	}

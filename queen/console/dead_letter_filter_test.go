@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -28,13 +28,13 @@ func TestDeadLettersAreFiltered(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
-	s.push(queen.Message{
+	s.push(queentype.Message{
 		Queue: "q", Partition: "eu", ID: []byte("order-a"), Key: []byte("Ann"), Value: []byte(`100% <b>Müller`),
-		Headers: []queen.Header{{Key: "source", Value: []byte("checkout")}},
+		Headers: []queentype.Header{{Key: "source", Value: []byte("checkout")}},
 	})
 	s.reject("q", "billing", "card declined", 1)
 	s.reject("q", "", "timeout", 1)
-	s.push(queen.Message{Queue: "q", Partition: "us", ID: []byte("order-b"), Value: []byte("Smith")})
+	s.push(queentype.Message{Queue: "q", Partition: "us", ID: []byte("order-b"), Value: []byte("Smith")})
 	s.reject("q", "billing", "timeout", 1)
 	ids := v.get("/topic/dead-letters", "topic", "q").letters()
 	for filter, rows := range map[string][]int{
@@ -67,7 +67,7 @@ func TestDeadLettersAreFiltered(t *testing.T) {
 	v.press(page, "purge-all").want(200, "Purge all matching dead letters of q?", "Group: billing", "Partition: eu")
 	v.press(page, "purge-all", "confirm", "yes").want(200, "Purged 1 dead letter", "Nothing matches the filter")
 	page = v.get("/topic/dead-letters", "topic", "q", "q", "smith").want(200, "Replay 1 matching")
-	s.push(queen.Message{Queue: "q", Partition: "us", Value: []byte("Smith, too late for the button")})
+	s.push(queentype.Message{Queue: "q", Partition: "us", Value: []byte("Smith, too late for the button")})
 	s.reject("q", "billing", "timeout", 1)
 	v.press(page, "replay-all", "confirm", "yes").want(200, "Replayed 1 dead letter", "too late")
 	v.get("/topic/dead-letters", "topic", "q").want(200, "2 dead letters", "Müller")
@@ -77,16 +77,16 @@ func TestDeadLetterSearchPagesAndContinues(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
-	var messages []queen.Message
+	var messages []queentype.Message
 	for i := range replayMax + 4 {
-		messages = append(messages, queen.Message{Queue: "q", Value: fmt.Append(nil, "wanted ", i)})
+		messages = append(messages, queentype.Message{Queue: "q", Value: fmt.Append(nil, "wanted ", i)})
 	}
 	messages[1].Value, messages[pageSize+5].Value = []byte("other"), []byte("other")
 	s.push(messages...)
-	batch := must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "g", Batch: len(messages)}))[0]
-	var acks []queen.Ack
+	batch := must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: "g", Batch: len(messages)}))[0]
+	var acks []queentype.Ack
 	for _, m := range batch.Messages {
-		acks = append(acks, queen.Ack{TransactionID: m.TransactionID, PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: "g", Status: queen.AckDead})
+		acks = append(acks, queentype.Ack{TransactionID: m.TransactionID, PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: "g", Status: queentype.AckDead})
 	}
 	check(s.engine.Ack(t.Context(), acks)[0].Err)
 
@@ -94,7 +94,7 @@ func TestDeadLetterSearchPagesAndContinues(t *testing.T) {
 	v.do("GET", first.all(`href="([^"]*)" rel="next"`)[0], "").want(200, "51–100 of 500", "wanted 101").lacks(">other<")
 	v.do("GET", first.all(`id="continue" href="([^"]*)"`)[0], "").want(200, "2 matching dead letters", "wanted 503", "Search from the start")
 
-	found := must(admin.New(admin.Config{Engine: s.engine}).As(t.Context(), nil).SearchDeadLetters(t.Context(), queen.DeadQuery{Queue: "q"}, "wanted", nil, 0))
+	found := must(admin.New(admin.Config{Engine: s.engine}).As(t.Context(), nil).SearchDeadLetters(t.Context(), queentype.DeadQuery{Queue: "q"}, "wanted", nil, 0))
 	if len(found.IDs) != 1 || found.Next != 1 {
 		t.Errorf("a search without time returned %+v, want only its first dead letter", found)
 	}

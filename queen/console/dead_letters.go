@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // replayMax limits one replay, so that it ends within the request timeout.
@@ -19,22 +19,22 @@ func (c *Console) deadLetterTopics(r *request) error {
 	if err != nil {
 		return err
 	}
-	usage = cmp.Or(usage, &queen.Usage{})
-	counts := slices.DeleteFunc(slices.Clone(usage.Queues), func(n queen.QueueUsage) bool {
+	usage = cmp.Or(usage, &queentype.Usage{})
+	counts := slices.DeleteFunc(slices.Clone(usage.Queues), func(n queentype.QueueUsage) bool {
 		return n.DeadLetters == 0 || !r.searched(n.Queue) || !r.caller.Can(admin.ReadQueue, n.Queue, "")
 	})
 	return r.render("dead_letter_topics", fields{"Topics": paginate(r, "page", counts), "CountedAt": usage.At})
 }
 
 type deadLetterRow struct {
-	queen.DeadLetter
+	queentype.DeadLetter
 	View messageView
 }
 
-func (r *request) viewDeadLetter(l queen.DeadLetter) deadLetterRow {
+func (r *request) viewDeadLetter(l queentype.DeadLetter) deadLetterRow {
 	view := r.viewMessage(l.Queue, l.Message)
 	view.Download += "&letter=" + strconv.FormatInt(l.ID, 10)
-	view.Job = jobLink("/topic/job", queen.JobRef{Queue: l.Queue, Group: l.Group, ID: l.Message.TransactionID, Partition: view.Partition, Offset: &view.Offset})
+	view.Job = jobLink("/topic/job", queentype.JobRef{Queue: l.Queue, Group: l.Group, ID: l.Message.TransactionID, Partition: view.Partition, Offset: &view.Offset})
 	l.Reason = excerpt([]byte(l.Reason), valueBytes)
 	return deadLetterRow{l, view}
 }
@@ -63,7 +63,7 @@ func (c *Console) listDeadLetters(r *request) error {
 // The buttons are for all dead letters of the filter's group and partition, for the listed matches
 // of a search, and for the checked rows. An empty selection is an error, because to the engine it
 // means all.
-func selectedLetters(r *request) (q queen.DeadQuery, phrase string, err error) {
+func selectedLetters(r *request) (q queentype.DeadQuery, phrase string, err error) {
 	filter, ids := r.letterFilter(), r.Values["letter"]
 	switch {
 	case r.Has("all") && filter.Text != "":
@@ -89,15 +89,15 @@ func selectedLetters(r *request) (q queen.DeadQuery, phrase string, err error) {
 	return q, plural(len(q.IDs), "dead letter") + " of " + q.Queue, nil
 }
 
-func (c *Console) deadMessage(r *request) (queen.StoredMessage, error) {
+func (c *Console) deadMessage(r *request) (queentype.StoredMessage, error) {
 	q, _, err := selectedLetters(r)
 	if err != nil {
-		return queen.StoredMessage{}, err
+		return queentype.StoredMessage{}, err
 	}
 	q.Limit, q.SkipCount = 1, true
 	letters, _, err := r.caller.DeadLetters(r.ctx, q)
 	if err != nil || len(letters) == 0 || letters[0].Lost {
-		return queen.StoredMessage{}, cmp.Or[error](err, errNoMessage)
+		return queentype.StoredMessage{}, cmp.Or[error](err, errNoMessage)
 	}
 	return letters[0].Message, nil
 }
@@ -126,7 +126,7 @@ func (c *Console) replayDeadLetters(r *request) error {
 	if page.Remaining > 0 {
 		left = ", with " + formatNumber(page.Remaining) + " remaining"
 	}
-	if failed := slices.DeleteFunc(page.Results, func(l queen.Replayed) bool { return l.Err == nil }); len(failed) > 0 {
+	if failed := slices.DeleteFunc(page.Results, func(l queentype.Replayed) bool { return l.Err == nil }); len(failed) > 0 {
 		return fmt.Errorf("replayed %d of %d%s; the first failure: %w", total-len(failed), total, left, failed[0].Err)
 	}
 	return r.done(back, "Replayed %s%s.", plural(total, "dead letter"), left)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -16,11 +16,11 @@ func TestJobQueueIsCreatedAndReplaysToItsGroup(t *testing.T) {
 	v.post("/topics/new-jobs", "queue", "q").want(409)
 	v.post("/topic/settings", "topic", "q", "retryBackoff", "1,5").want(400, "Retry backoff must be a number")
 	v.post("/topic/settings", "topic", "q", "retryBackoff", "1.5").want(200, "Retry backoff: 2 → 1.5")
-	s.push(queen.Message{Queue: "q", Value: []byte("job")})
+	s.push(queentype.Message{Queue: "q", Value: []byte("job")})
 	s.reject("q", "g", "card declined", 1)
 	v.post("/topic/replay", "topic", "q", "all", "yes").want(200, "only to the group that failed it")
 	v.post("/topic/replay", "topic", "q", "all", "yes", "confirm", "yes").want(200, "Replayed 1")
-	got, err := s.engine.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "g"})
+	got, err := s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: "g"})
 	if err != nil || len(got) != 1 || got[0].Messages[0].Offset != 0 {
 		t.Errorf("popped %+v, %v; want the original message", got, err)
 	}
@@ -32,7 +32,7 @@ func TestReplaySaysHowManyRemainAndAPurgeUndoesIt(t *testing.T) {
 	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
 	v.post("/topics/new-jobs", "queue", "q").want(200)
-	s.push(slices.Repeat([]queen.Message{{Queue: "q", Value: []byte("job")}}, replayMax+3)...)
+	s.push(slices.Repeat([]queentype.Message{{Queue: "q", Value: []byte("job")}}, replayMax+3)...)
 	s.reject("q", "g", "card declined", replayMax+3)
 	v.post("/topic/replay", "topic", "q", "all", "yes", "confirm", "yes").want(200, "Replayed 500 dead letters, with 3 remaining.")
 	v.post("/topic/purge-messages", "topic", "q", "confirm", "q").want(200, "Purged")

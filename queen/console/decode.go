@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/registry/wire"
+	"queenmq/queen/queentype"
 	"queenmq/queen/schemaregistry"
 )
 
@@ -53,7 +53,7 @@ func (r *request) decodeForSearch(ctx context.Context, header, data []byte) []by
 }
 
 // viewMessage returns the view of a message, with its key and value decoded if they name a schema.
-func (r *request) viewMessage(topic string, m queen.StoredMessage) messageView {
+func (r *request) viewMessage(topic string, m queentype.StoredMessage) messageView {
 	r.decodeUntil = cmp.Or(r.decodeUntil, time.Now().Add(registryWait))
 	ctx, cancel := context.WithDeadline(r.ctx, r.decodeUntil)
 	defer cancel()

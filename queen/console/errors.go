@@ -7,10 +7,9 @@ import (
 	"net/http"
 	"slices"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/registry"
+	"queenmq/queen/queentype"
 )
 
 // statusError is an error that the console itself found.
@@ -30,16 +29,16 @@ var errorStatuses = []struct {
 	status int
 	errs   []error
 }{
-	{http.StatusInternalServerError, []error{model.ErrSchemaDamaged}},
+	{http.StatusInternalServerError, []error{queentype.ErrSchemaDamaged}},
 	{http.StatusServiceUnavailable, []error{
-		queen.ErrOutcomeUnknown, queen.ErrUnavailable, queen.ErrStorageFull, queen.ErrTimedOut, queen.ErrOverloaded,
-		queen.ErrClosing, queen.ErrNotCoordinator, context.DeadlineExceeded, context.Canceled,
+		queentype.ErrOutcomeUnknown, queentype.ErrUnavailable, queentype.ErrStorageFull, queentype.ErrTimedOut, queentype.ErrOverloaded,
+		queentype.ErrClosing, queentype.ErrNotCoordinator, context.DeadlineExceeded, context.Canceled,
 	}},
 	{http.StatusForbidden, []error{access.ErrDenied, access.ErrRevoked, access.ErrLoginFailed}},
-	{http.StatusNotFound, []error{queen.ErrUnknownQueue, queen.ErrUnknownGroup, queen.ErrUnresolvable, queen.ErrUnknownTransactionalID, access.ErrNotFound}},
-	{http.StatusConflict, []error{queen.ErrQueueExists, queen.ErrGroupNotEmpty, queen.ErrGroupType, queen.ErrTxnChanged, queen.ErrMirrored, access.ErrUserExists, access.ErrUnsafeChange}},
-	{http.StatusInternalServerError, []error{queen.ErrCorruptBatch}},
-	{http.StatusBadRequest, append([]error{access.ErrBadCredential}, queen.Errors...)},
+	{http.StatusNotFound, []error{queentype.ErrUnknownQueue, queentype.ErrUnknownGroup, queentype.ErrUnresolvable, queentype.ErrUnknownTransactionalID, access.ErrNotFound}},
+	{http.StatusConflict, []error{queentype.ErrQueueExists, queentype.ErrGroupNotEmpty, queentype.ErrGroupType, queentype.ErrTxnChanged, queentype.ErrMirrored, access.ErrUserExists, access.ErrUnsafeChange}},
+	{http.StatusInternalServerError, []error{queentype.ErrCorruptBatch}},
+	{http.StatusBadRequest, append([]error{access.ErrBadCredential}, queentype.Errors...)},
 }
 
 // explain returns the status and the text to show for an error.

@@ -3,7 +3,7 @@ package console
 import (
 	"github.com/google/uuid"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // suggestionsMax limits the topic names offered for completion.
@@ -27,7 +27,7 @@ func (c *Console) findID(r *request) error {
 
 // searchID adds the matches to the page, and the message if there is exactly one.
 func (c *Console) searchID(r *request, page fields) error {
-	found, err := r.caller.FindID(r.ctx, queen.IDQuery{Queue: r.Get("topic"), Partition: r.Get("partition"), ID: []byte(r.Get("id"))})
+	found, err := r.caller.FindID(r.ctx, queentype.IDQuery{Queue: r.Get("topic"), Partition: r.Get("partition"), ID: []byte(r.Get("id"))})
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 var templateFuncs = template.FuncMap{
@@ -17,21 +17,21 @@ var templateFuncs = template.FuncMap{
 	"pendingAge":     pendingAge,
 	"errorLines":     errorLines,
 	"wholeError":     func(s string) string { return errorText(s, valueBytes) },
-	"internal":       model.IsInternalTopic,
+	"internal":       queentype.IsInternalTopic,
 	"since":          time.Since,
 	"until":          time.Until,
 	"partitionCount": partitionCountOf,
 	"plural":         plural,
 	"ranges":         formatRanges,
-	"groupKind":      model.DescribeKind,
+	"groupKind":      queentype.DescribeKind,
 	"groupLabel":     groupLabel,
 	"groupName":      groupName,
 	"timerCount":     formatTimerCount,
 	"field":          func(s string) string { return excerpt([]byte(s), fieldBytes) },
 	"words":          strings.Fields,
-	"seconds":        func(n int) string { return model.FormatExact(int64(n)*1000, model.MillisecondUnits) },
-	"shownRetention": model.ShownRetentionMs,
-	"millis":         func(n int64) string { return model.FormatExact(n, model.MillisecondUnits) },
+	"seconds":        func(n int) string { return queentype.FormatExact(int64(n)*1000, queentype.MillisecondUnits) },
+	"shownRetention": queentype.ShownRetentionMs,
+	"millis":         func(n int64) string { return queentype.FormatExact(n, queentype.MillisecondUnits) },
 }
 
 // formatNumber adds thousands separators to an integer of any type.
@@ -115,7 +115,7 @@ func errorLines(text string) []string {
 	return []string{line(0), "… " + line(len(all)-1)}
 }
 
-var byteUnits = []model.ExactUnit{
+var byteUnits = []queentype.ExactUnit{
 	{Size: 1 << 30, Suffix: "GiB"}, {Size: 1e9, Suffix: "GB"}, {Size: 1 << 20, Suffix: "MiB"}, {Size: 1e6, Suffix: "MB"}, {Size: 1 << 10, Suffix: "KiB"},
 }
 

@@ -4,28 +4,28 @@ import (
 	"fmt"
 	"slices"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // seekTarget reads the reset form, and describes the target in words.
-func seekTarget(r *request) (queen.SeekTo, string, error) {
+func seekTarget(r *request) (queentype.SeekTo, string, error) {
 	switch r.Get("to") {
 	case "oldest":
-		return queen.SeekTo{Start: true}, "the oldest message", nil
+		return queentype.SeekTo{Start: true}, "the oldest message", nil
 	case "end":
-		return queen.SeekTo{End: true}, "the end of the log", nil
+		return queentype.SeekTo{End: true}, "the end of the log", nil
 	case "offset":
 		offset, err := r.offsetParam("at")
-		return queen.SeekTo{Offset: &offset}, fmt.Sprint("offset ", offset), err
+		return queentype.SeekTo{Offset: &offset}, fmt.Sprint("offset ", offset), err
 	case "time":
 		at, err := r.timeParam("at")
 		if err == nil { // fixes a relative time, so that the user gets the one confirmed
 			r.Set("at", at.UTC().Format("2006-01-02T15:04:05.999Z"))
 		}
-		return queen.SeekTo{Time: at}, formatTime(at) + " UTC", err
+		return queentype.SeekTo{Time: at}, formatTime(at) + " UTC", err
 	}
-	return queen.SeekTo{}, "", badInput("the target must be oldest, end, offset or time")
+	return queentype.SeekTo{}, "", badInput("the target must be oldest, end, offset or time")
 }
 
 func (c *Console) resetOffsets(r *request) error {
@@ -65,7 +65,7 @@ func (c *Console) resetOffsets(r *request) error {
 // seekSum sums up the results of a seek.
 type seekSum struct{ partitions, skipped, gone int }
 
-func (s *seekSum) add(moved []queen.Sought) {
+func (s *seekSum) add(moved []queentype.Sought) {
 	s.partitions += len(moved)
 	for _, p := range moved {
 		s.skipped += int(p.Skipped)
@@ -85,7 +85,7 @@ func (s *seekSum) effects(skips string) string {
 }
 
 // seek moves a group in one partition or in all.
-func (r *request) seek(group, topic, partition string, to queen.SeekTo) (sum seekSum, _ error) {
+func (r *request) seek(group, topic, partition string, to queentype.SeekTo) (sum seekSum, _ error) {
 	ctx, cancel := r.stepContext()
 	defer cancel()
 	if partition != "" {
@@ -124,7 +124,7 @@ func (c *Console) deleteGroup(r *request) error {
 	if err != nil {
 		return err
 	}
-	if ok, err := r.deleteOffsets(question, queen.GroupDeletion{Group: group}); !ok {
+	if ok, err := r.deleteOffsets(question, queentype.GroupDeletion{Group: group}); !ok {
 		return err
 	}
 	return r.done(link("/groups"), "Deleted the offsets of %s.", groupLabel(group))
@@ -156,21 +156,21 @@ func (c *Console) deleteGroupInTopic(r *request) error {
 		return err
 	}
 	name, topic := groupName(group), r.Get("topic")
-	if err := queen.ValidateName("topic", topic); err != nil { // an empty name would select all topics
+	if err := queentype.ValidateName("topic", topic); err != nil { // an empty name would select all topics
 		return err
 	}
 	question := confirmation{
 		Title: "Delete the offsets of " + groupLabel(group) + " in " + topic + "?", Button: "Delete offsets", Back: link("/group", "group", name, "topic", topic),
 		Text: "The group loses its position in this topic only. " + deletionEffect,
 	}
-	if ok, err := r.deleteOffsets(question, queen.GroupDeletion{Group: group, Queue: topic}); !ok {
+	if ok, err := r.deleteOffsets(question, queentype.GroupDeletion{Group: group, Queue: topic}); !ok {
 		return err
 	}
 	return r.done(link("/groups"), "Deleted the offsets of %s in %s.", groupLabel(group), topic)
 }
 
 // deleteOffsets asks the question, and reports whether it has deleted the offsets.
-func (r *request) deleteOffsets(question confirmation, d queen.GroupDeletion) (bool, error) {
+func (r *request) deleteOffsets(question confirmation, d queentype.GroupDeletion) (bool, error) {
 	d.Force = r.Has("force")
 	if d.Force {
 		question.Details = append(question.Details, "Running consumers lose their partitions and leases, and may skip or repeat messages.")

@@ -11,15 +11,14 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // groupName converts the engine's name of a group to the one in pages and URLs.
-func groupName(group string) string { return model.GroupName(group) }
+func groupName(group string) string { return queentype.GroupName(group) }
 
 // groupLabel returns the text that a page shows for a group, given either of its names. It explains
 // the name of the default group.
@@ -43,7 +42,7 @@ func (r *request) group() (string, error) {
 	if r.Get("group") == "" {
 		return "", badInput("the group name is missing")
 	}
-	_, err := model.StoredHTTPGroup(r.Get("group"))
+	_, err := queentype.StoredHTTPGroup(r.Get("group"))
 	return engineGroup(r.Get("group")), err
 }
 
@@ -53,7 +52,7 @@ type httpWorkers struct {
 	Leases int
 }
 
-func (w *httpWorkers) add(count *queen.Count, g *queen.GroupLag) {
+func (w *httpWorkers) add(count *queentype.Count, g *queentype.GroupLag) {
 	if count.HTTP[queentype.GroupQueue{Group: g.Group, Queue: g.Queue}] {
 		w.Seen = true
 		w.Leases += g.Leases
@@ -89,7 +88,7 @@ func (c *Console) listGroups(r *request) error {
 	if err != nil {
 		return err
 	}
-	count = cmp.Or(count, &queen.Count{})
+	count = cmp.Or(count, &queentype.Count{})
 	groups := map[string]groupRow{}
 	states, statesErr := r.caller.GroupStates(r.ctx)
 	for name, state := range states {
@@ -100,7 +99,7 @@ func (c *Console) listGroups(r *request) error {
 		if row.Kinds == nil {
 			row.Kinds = map[string]bool{}
 		}
-		row.Kinds[model.DescribeKind(g.Kind, g.KeyOrder)] = true
+		row.Kinds[queentype.DescribeKind(g.Kind, g.KeyOrder)] = true
 		row.Topics++
 		if g.Paused {
 			row.Paused++
@@ -173,7 +172,7 @@ func (c *Console) topicGroups(r *request) error {
 	if err != nil {
 		return err
 	}
-	idle := c.idleGroups(r, func(g *queen.IdleGroup) bool { return g.Queue == topic.Name })
+	idle := c.idleGroups(r, func(g *store.IdleGroup) bool { return g.Queue == topic.Name })
 	return r.render("topic_groups", fields{"Topic": topic, "Groups": paginate(r, "page", count.Groups), "Idle": idle})
 }
 
@@ -186,13 +185,13 @@ func (c *Console) groupPage(r *request) error {
 	if err != nil {
 		return err
 	}
-	topics := slices.DeleteFunc(slices.Clone(count.Groups), func(g queen.GroupLag) bool { return g.Group != group })
+	topics := slices.DeleteFunc(slices.Clone(count.Groups), func(g queentype.GroupLag) bool { return g.Group != group })
 	membership, membersErr := r.caller.GroupMembership(r.ctx, group)
 	if membersErr != nil {
-		membership = queen.GroupMembership{State: "Unknown"}
+		membership = queentype.GroupMembership{State: "Unknown"}
 	}
 	if len(topics) == 0 && membership.Protocol == "" && membersErr == nil && r.Get("topic") == "" {
-		return fmt.Errorf("%w: %q has no members, and no offsets that you may see", queen.ErrUnknownGroup, groupName(group))
+		return fmt.Errorf("%w: %q has no members, and no offsets that you may see", queentype.ErrUnknownGroup, groupName(group))
 	}
 	var workers httpWorkers
 	for i := range topics {
@@ -201,7 +200,7 @@ func (c *Console) groupPage(r *request) error {
 	page := fields{
 		"Membership": membership, "Members": paginate(r, "members", membership.Members), "Problem": membersErr, "Workers": workers,
 		"Topics": paginate(r, "topics", topics), "Lag": totalLag(topics), "Named": group != "", "Partitions": nil, "Pause": pauseControl{},
-		"Idle": c.idleGroups(r, func(g *queen.IdleGroup) bool { return g.Group == group }),
+		"Idle": c.idleGroups(r, func(g *store.IdleGroup) bool { return g.Group == group }),
 	}
 	if r.Get("topic") == "" && len(topics) > 0 {
 		r.Set("topic", topics[0].Queue)
@@ -218,13 +217,13 @@ func (c *Console) groupPage(r *request) error {
 
 // groupPause describes the group in the request's topic. Its lag says whether it is paused, but may be
 // older than the user's last action.
-func (r *request) groupPause(group string, topics []queen.GroupLag) pauseControl {
+func (r *request) groupPause(group string, topics []queentype.GroupLag) pauseControl {
 	topic := r.Get("topic")
-	state := queen.JobPage{Paused: slices.ContainsFunc(topics, func(g queen.GroupLag) bool { return g.Queue == topic && g.Paused })}
+	state := queentype.JobPage{Paused: slices.ContainsFunc(topics, func(g queentype.GroupLag) bool { return g.Queue == topic && g.Paused })}
 	if r.caller.Can(admin.Consume, topic, group) {
 		if current, err := r.groupDelivery(topic, group); err == nil {
 			state = current
-		} else if errors.Is(err, queen.ErrUnknownGroup) {
+		} else if errors.Is(err, queentype.ErrUnknownGroup) {
 			return pauseControl{}
 		}
 	}
@@ -232,11 +231,11 @@ func (r *request) groupPause(group string, topics []queen.GroupLag) pauseControl
 }
 
 type partitionLagRow struct {
-	queen.PartitionLag
+	queentype.PartitionLag
 	Owner string // client id of the assigned member, or the number of members that share the partition
 }
 
-func (c *Console) groupPartitions(r *request, group string, members []queen.GroupMember) (shown list[partitionLagRow], err error) {
+func (c *Console) groupPartitions(r *request, group string, members []queentype.GroupMember) (shown list[partitionLagRow], err error) {
 	if err := r.caller.Require(admin.DescribeLag, r.Get("topic"), group); err != nil {
 		return shown, err
 	}
@@ -249,7 +248,7 @@ func (c *Console) groupPartitions(r *request, group string, members []queen.Grou
 		return shown, err
 	}
 	shown.Pager = pager
-	positions, err := r.caller.GroupPositions(r.ctx, queen.PositionsQuery{Group: group, Queue: topic.Name, From: first, Limit: pageSize, SkipWaiting: true})
+	positions, err := r.caller.GroupPositions(r.ctx, queentype.PositionsQuery{Group: group, Queue: topic.Name, From: first, Limit: pageSize, SkipWaiting: true})
 	if err != nil {
 		return shown, err
 	}

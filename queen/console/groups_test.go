@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -15,8 +15,8 @@ func TestPagesExplainTheNameOfTheDefaultGroup(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
 	s.addJobs("q", "p", "failing", "dead", "waiting")
-	s.work("q", "", queen.AckFailed, "timeout", 1)
-	s.work("q", "", queen.AckDead, "declined", 1)
+	s.work("q", "", queentype.AckFailed, "timeout", 1)
+	s.work("q", "", queentype.AckDead, "declined", 1)
 	v := visit(t, s.url)
 	const name, label = access.DefaultGroupName, "default group (__QUEUE_MODE__)"
 	explained := func(page string, request func(string, ...any) response) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 const (
@@ -16,7 +17,7 @@ const (
 
 type sample struct {
 	at       time.Time
-	written  queen.WriteTotals
+	written  queentype.WriteTotals
 	lag      int64
 	lagKnown bool
 }
@@ -66,7 +67,7 @@ func (h *history) view(now time.Time) []sample {
 	return slices.Clone(h.samples)
 }
 
-func totalLag(groups []queen.GroupLag) (lag int64) {
+func totalLag(groups []queentype.GroupLag) (lag int64) {
 	for _, g := range groups {
 		lag += g.Pending
 	}

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -19,13 +19,13 @@ func TestPagesSkipDeletedPartitions(t *testing.T) {
 	t.Parallel()
 	const deleted, kept = 70, 60
 	s := newSite(t, storetest.Isolated(t))
-	must(s.engine.Configure(t.Context(), "orders", queen.OptionsPatch{DeleteIdlePartitionsSeconds: new(900)}))
-	var messages []queen.Message
+	must(s.engine.Configure(t.Context(), "orders", queentype.OptionsPatch{DeleteIdlePartitionsSeconds: new(900)}))
+	var messages []queentype.Message
 	for i := range deleted + kept {
 		messages = append(messages, enginetest.Msg("orders", fmt.Sprintf("order-%03d", i), "id", fmt.Sprintf(`"value-%03d"`, i)))
 	}
 	s.push(messages...)
-	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "orders", Group: "g", Partition: "order-129"}))
+	must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "orders", Group: "g", Partition: "order-129"}))
 	must(storetest.Pool(t, s.db).Exec(t.Context(), fmt.Sprintf(storetest.SQL(`
 		UPDATE log_txns SET created_at = '2020-01-01';
 		UPDATE log_partitions SET created_at = '2020-01-01', start_offset = 1 WHERE number < %d;
@@ -34,7 +34,7 @@ func TestPagesSkipDeletedPartitions(t *testing.T) {
 
 	v := visit(t, s.url)
 	poll.Until(t, "the broker knows", func() bool {
-		return must(s.engine.Queues(t.Context(), []queen.QueueRef{{Name: "orders"}}))[0].Queue.FreeNumbers == deleted
+		return must(s.engine.Queues(t.Context(), []queentype.QueueRef{{Name: "orders"}}))[0].Queue.FreeNumbers == deleted
 	})
 	for _, page := range []struct {
 		path  string

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -15,9 +15,9 @@ func TestNamesShowTheirInvisibleCharacters(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
 	const name, shown = "a\u202eb", `a\u202eb`
-	s.push(queen.Message{Queue: name, Partition: name, Value: []byte("1")})
+	s.push(queentype.Message{Queue: name, Partition: name, Value: []byte("1")})
 	s.reject(name, name, "esc\x1b"+name, 1)
-	must(s.engine.Timers(t.Context(), []queen.TimerOp{{Queue: name, Key: name, Partition: name, Payload: []byte("1"), Delay: time.Hour}}))
+	must(s.engine.Timers(t.Context(), []queentype.TimerOp{{Queue: name, Key: name, Partition: name, Payload: []byte("1"), Delay: time.Hour}}))
 	s.addTopic("t", 1)
 	s.begin(name, "t")
 	s.join("kafka", "escape\x1b\x01\f\u0085\u200b"+name, "t")
@@ -41,7 +41,7 @@ func TestNamesShowTheirInvisibleCharacters(t *testing.T) {
 	}
 
 	// Forms keep the exact text, and a confirmation accepts the name as it is shown.
-	s.push(queen.Message{Queue: name, Value: []byte("1")})
+	s.push(queentype.Message{Queue: name, Value: []byte("1")})
 	if got := v.post("/topic/send", "topic", name, "key", name, "value", name, "format", "JSON"); len(got.all(`(value="|\n)`+name)) < 2 {
 		t.Errorf("the form lost its text: %s", got.html)
 	}

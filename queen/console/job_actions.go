@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"net/http"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/progress"
+	"queenmq/queen/queentype"
 )
 
 // Values of the parameter back, which names the page that an action returns to.
@@ -29,16 +29,16 @@ func (r *request) back(fallback string) string {
 	return fallback
 }
 
-func (r *request) namedJob() (queen.Job, error) {
+func (r *request) namedJob() (queentype.Job, error) {
 	ref, err := r.jobRef()
 	if err != nil {
-		return queen.Job{}, err
+		return queentype.Job{}, err
 	}
 	return r.caller.Job(r.ctx, ref)
 }
 
 // jobQuestion returns the confirmation of an action on a job.
-func (r *request) jobQuestion(verb string, j *queen.Job, text string) confirmation {
+func (r *request) jobQuestion(verb string, j *queentype.Job, text string) confirmation {
 	return confirmation{
 		Title: verb + " the job " + excerpt(j.ID, previewBytes) + "?", Text: text, Button: verb + " job", Back: r.back(jobLink("/topic/job", j.Ref())),
 		Details: []string{"A job of " + groupLabel(j.Group), fmt.Sprintf("Offset %d of partition %s in %s", j.Offset, j.Partition, j.Queue)},
@@ -51,7 +51,7 @@ func (c *Console) retryJob(r *request) error {
 	if err != nil {
 		return err
 	}
-	if job.State == queen.JobDead {
+	if job.State == queentype.JobDead {
 		if err := r.caller.Require(admin.ReplayDeadLetters, job.Queue, ""); err != nil {
 			return err
 		}
@@ -64,7 +64,7 @@ func (c *Console) retryJob(r *request) error {
 	if err != nil {
 		return err
 	}
-	if change.Was == queen.JobDead {
+	if change.Was == queentype.JobDead {
 		return r.jobChanged(&change, "Replayed the job "+excerpt(job.ID, noticeIDBytes)+".")
 	}
 	return r.jobChanged(&change, "The job "+excerpt(job.ID, noticeIDBytes)+" is due now.")
@@ -76,7 +76,7 @@ func (c *Console) cancelJob(r *request) error {
 		return err
 	}
 	text := "The group will skip this job. Other groups still get it. This cannot be undone."
-	if job.State == queen.JobRunning {
+	if job.State == queentype.JobRunning {
 		text = "The job is running. It loses its lease, but what its worker has already done remains. " + text
 	}
 	question := r.jobQuestion("Cancel", &job, text)
@@ -133,7 +133,7 @@ func (r *request) endHolds(cancelJobs bool, done string) error {
 }
 
 // jobChanged ends an action with its note. If nothing changed, the job's page shows why.
-func (r *request) jobChanged(change *queen.JobChange, notice string) error {
+func (r *request) jobChanged(change *queentype.JobChange, notice string) error {
 	if !change.Changed {
 		return &statusError{http.StatusConflict, "nothing was changed: " + change.Note}
 	}

@@ -7,8 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // Limits of the summary on a topic's main page.
@@ -28,17 +29,17 @@ type jobCounts struct {
 	Waiting, Running, Retrying, Held, Dead string
 	Failing                                []jobRow // only in a summary
 
-	retrying, held queen.JobPage // their first pages
+	retrying, held queentype.JobPage // their first pages
 }
 
-func newJobCounts(topic, group string, retrying, held queen.JobPage) *jobCounts {
+func newJobCounts(topic, group string, retrying, held queentype.JobPage) *jobCounts {
 	return &jobCounts{
 		Topic: topic, Group: groupName(group), Paused: retrying.Paused, Kafka: retrying.Kafka, retrying: retrying, held: held,
 		Waiting: unknownCount, Running: unknownCount, Retrying: formatJobTotal(retrying), Held: formatJobTotal(held), Dead: unknownCount,
 	}
 }
 
-func formatJobTotal(page queen.JobPage) string {
+func formatJobTotal(page queentype.JobPage) string {
 	if page.TotalCapped {
 		return formatNumber(page.Total) + "+"
 	}
@@ -46,7 +47,7 @@ func formatJobTotal(page queen.JobPage) string {
 }
 
 // setRunning also derives the waiting jobs from the lag, unless count is nil.
-func (n *jobCounts) setRunning(running queen.JobPage, count *queen.Count) {
+func (n *jobCounts) setRunning(running queentype.JobPage, count *queentype.Count) {
 	n.Running = formatJobTotal(running)
 	lag, known := lagOf(count, engineGroup(n.Group))
 	if !known {
@@ -59,11 +60,11 @@ func (n *jobCounts) setRunning(running queen.JobPage, count *queen.Count) {
 }
 
 // lagOf finds a group in the count of one topic. Without groups, all messages wait for the default group.
-func lagOf(count *queen.Count, group string) (lag int64, known bool) {
+func lagOf(count *queentype.Count, group string) (lag int64, known bool) {
 	if count == nil {
 		return 0, false
 	}
-	if i := slices.IndexFunc(count.Groups, func(g queen.GroupLag) bool { return g.Group == group }); i >= 0 {
+	if i := slices.IndexFunc(count.Groups, func(g queentype.GroupLag) bool { return g.Group == group }); i >= 0 {
 		return count.Groups[i].Pending, true
 	}
 	if group == "" && len(count.Groups) == 0 && len(count.Queues) == 1 {
@@ -74,7 +75,7 @@ func lagOf(count *queen.Count, group string) (lag int64, known bool) {
 
 // countDead reads all of the group's dead letters, so it comes last and may run out of time.
 func (r *request) countDead(ctx context.Context, n *jobCounts) error {
-	_, total, err := r.caller.DeadLetters(ctx, queen.DeadQuery{Queue: n.Topic, Group: new(engineGroup(n.Group)), Limit: 1})
+	_, total, err := r.caller.DeadLetters(ctx, queentype.DeadQuery{Queue: n.Topic, Group: new(engineGroup(n.Group)), Limit: 1})
 	if err == nil {
 		n.Dead = formatNumber(total)
 	}
@@ -93,18 +94,18 @@ func first(a, b bool) int {
 }
 
 // mayBeKafka reports whether only the engine can tell a group from a Kafka consumer group.
-func mayBeKafka(g queen.GroupLag) bool {
-	return g.Group != "" && g.Kind != queen.GroupUnordered && g.Kind != queen.GroupShare
+func mayBeKafka(g queentype.GroupLag) bool {
+	return g.Group != "" && g.Kind != store.GroupUnordered && g.Kind != store.GroupShare
 }
 
 // jobGroups returns the groups whose jobs the user may see: the default group, then the unordered and
 // share groups, then the others, each by name.
-func (r *request) jobGroups(count *queen.Count) []queen.GroupLag {
+func (r *request) jobGroups(count *queentype.Count) []queentype.GroupLag {
 	if count == nil {
 		return nil
 	}
-	groups := slices.DeleteFunc(slices.Clone(count.Groups), func(g queen.GroupLag) bool { return !r.caller.Can(admin.Consume, g.Queue, g.Group) })
-	slices.SortStableFunc(groups, func(a, b queen.GroupLag) int { return first(!mayBeKafka(a), !mayBeKafka(b)) })
+	groups := slices.DeleteFunc(slices.Clone(count.Groups), func(g queentype.GroupLag) bool { return !r.caller.Can(admin.Consume, g.Queue, g.Group) })
+	slices.SortStableFunc(groups, func(a, b queentype.GroupLag) int { return first(!mayBeKafka(a), !mayBeKafka(b)) })
 	return groups
 }
 
@@ -157,7 +158,7 @@ func (r *request) fillSummary(ctx context.Context, s *jobSummary) error {
 		return err
 	}
 	for _, n := range s.Groups {
-		running, err := r.caller.Jobs(ctx, queen.JobQuery{Queue: s.Topic, Group: engineGroup(n.Group), State: queen.JobRunning, Limit: 1})
+		running, err := r.caller.Jobs(ctx, queentype.JobQuery{Queue: s.Topic, Group: engineGroup(n.Group), State: queentype.JobRunning, Limit: 1})
 		if err != nil {
 			return err
 		}
@@ -173,17 +174,17 @@ func (r *request) fillSummary(ctx context.Context, s *jobSummary) error {
 
 // checkGroups lists the held and retrying jobs of a few groups, preferably of those with lag. Its result starts
 // with the groups that have some, followed by the paused ones. After an error it is incomplete.
-func (r *request) checkGroups(ctx context.Context, groups []queen.GroupLag) (found []*jobCounts, failure error) {
-	slices.SortStableFunc(groups, func(a, b queen.GroupLag) int {
+func (r *request) checkGroups(ctx context.Context, groups []queentype.GroupLag) (found []*jobCounts, failure error) {
+	slices.SortStableFunc(groups, func(a, b queentype.GroupLag) int {
 		return cmp.Or(first(!mayBeKafka(a), !mayBeKafka(b)), first(a.Pending > 0, b.Pending > 0))
 	})
 	for _, g := range groups[:min(len(groups), groupsChecked)] {
-		page, err := r.caller.Jobs(ctx, queen.JobQuery{Queue: g.Queue, Group: g.Group, State: queen.JobRetrying, Limit: failingShown})
-		var held queen.JobPage
+		page, err := r.caller.Jobs(ctx, queentype.JobQuery{Queue: g.Queue, Group: g.Group, State: queentype.JobRetrying, Limit: failingShown})
+		var held queentype.JobPage
 		if err == nil {
-			held, err = r.caller.Jobs(ctx, queen.JobQuery{Queue: g.Queue, Group: g.Group, State: queen.JobHeld, Limit: failingShown})
+			held, err = r.caller.Jobs(ctx, queentype.JobQuery{Queue: g.Queue, Group: g.Group, State: queentype.JobHeld, Limit: failingShown})
 		}
-		if errors.Is(err, queen.ErrUnknownGroup) { // deleted since it was counted
+		if errors.Is(err, queentype.ErrUnknownGroup) { // deleted since it was counted
 			continue
 		}
 		if err != nil {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // linkedIDBytesMax limits the id in a link. The partition and offset suffice without it.
@@ -17,7 +17,7 @@ const linkedIDBytesMax = 256
 
 // jobRow is a job with its text and links.
 type jobRow struct {
-	queen.Job
+	queentype.Job
 	Name, KeyText string
 	Link          string
 	Retry, Cancel string // URLs of the actions; empty unless they apply and the user may use them
@@ -26,7 +26,7 @@ type jobRow struct {
 
 // jobLink addresses a job as Job.Ref does. The id is in hex, because a form does not return every byte
 // unchanged. It keeps an old link from naming another job once the topic or partition is recreated.
-func jobLink(page string, ref queen.JobRef, pairs ...any) string {
+func jobLink(page string, ref queentype.JobRef, pairs ...any) string {
 	if len(ref.ID) <= linkedIDBytesMax {
 		pairs = append(slices.Clip(pairs), "idHex", hex.EncodeToString(ref.ID))
 	}
@@ -34,8 +34,8 @@ func jobLink(page string, ref queen.JobRef, pairs ...any) string {
 }
 
 // jobRef reads the parameters of jobLink or of the look-up form.
-func (r *request) jobRef() (ref queen.JobRef, err error) {
-	ref = queen.JobRef{Queue: r.Get("topic"), ID: []byte(r.Get("id")), Partition: r.Get("partition")}
+func (r *request) jobRef() (ref queentype.JobRef, err error) {
+	ref = queentype.JobRef{Queue: r.Get("topic"), ID: []byte(r.Get("id")), Partition: r.Get("partition")}
 	ref.Group, err = r.group()
 	if err != nil {
 		return ref, err
@@ -54,22 +54,22 @@ func (r *request) jobRef() (ref queen.JobRef, err error) {
 }
 
 // viewJob adds pairs to the URLs of the actions.
-func (r *request) viewJob(j *queen.Job, pairs ...any) jobRow {
+func (r *request) viewJob(j *queentype.Job, pairs ...any) jobRow {
 	row := jobRow{Job: *j, Name: excerpt(j.ID, previewBytes), KeyText: excerpt(j.Key, previewBytes), Link: jobLink("/topic/job", j.Ref()), CSRF: r.CSRF}
 	if !r.caller.Can(admin.SeekGroup, j.Queue, j.Group) {
 		return row
 	}
-	dead := j.State == queen.JobDead
-	if j.State == queen.JobHeld || j.State == queen.JobRetrying && j.NextRun.After(time.Now()) || dead && r.caller.Can(admin.ReplayDeadLetters, j.Queue, "") {
+	dead := j.State == queentype.JobDead
+	if j.State == queentype.JobHeld || j.State == queentype.JobRetrying && j.NextRun.After(time.Now()) || dead && r.caller.Can(admin.ReplayDeadLetters, j.Queue, "") {
 		row.Retry = jobLink("/topic/retry-job", j.Ref(), pairs...)
 	}
-	if !dead && j.State != queen.JobFinished && !j.Kafka {
+	if !dead && j.State != queentype.JobFinished && !j.Kafka {
 		row.Cancel = jobLink("/topic/cancel-job", j.Ref(), pairs...)
 	}
 	return row
 }
 
-func (r *request) jobRows(jobs []queen.Job, pairs ...any) (rows []jobRow) {
+func (r *request) jobRows(jobs []queentype.Job, pairs ...any) (rows []jobRow) {
 	for i := range jobs {
 		rows = append(rows, r.viewJob(&jobs[i], pairs...))
 	}
@@ -78,16 +78,16 @@ func (r *request) jobRows(jobs []queen.Job, pairs ...any) (rows []jobRow) {
 
 // groupChoice is the state of the field that selects a group.
 type groupChoice struct {
-	Groups   []queen.GroupLag
+	Groups   []queentype.GroupLag
 	Selected string // as pages name it; empty if there is none for the user
 	Unread   bool   // the topic has no group yet
 
-	count *queen.Count // nil while it is being counted
+	count *queentype.Count // nil while it is being counted
 }
 
 // chooseGroup sets the parameter group if it is missing.
 func (r *request) chooseGroup(topic string) (choice groupChoice, err error) {
-	choice.count, err = awaitCount(r, func(ctx context.Context) (*queen.Count, error) { return r.caller.CountQueue(ctx, topic) })
+	choice.count, err = awaitCount(r, func(ctx context.Context) (*queentype.Count, error) { return r.caller.CountQueue(ctx, topic) })
 	if err != nil {
 		return choice, err
 	}
@@ -105,17 +105,17 @@ func (r *request) chooseGroup(topic string) (choice groupChoice, err error) {
 		return choice, err
 	}
 	choice.Groups = groups[:min(len(groups), suggestionsMax)]
-	if !slices.ContainsFunc(choice.Groups, func(g queen.GroupLag) bool { return g.Group == group }) {
-		choice.Groups = append(choice.Groups, queen.GroupLag{Group: group})
+	if !slices.ContainsFunc(choice.Groups, func(g queentype.GroupLag) bool { return g.Group == group }) {
+		choice.Groups = append(choice.Groups, queentype.GroupLag{Group: group})
 	}
 	return choice, r.caller.Require(admin.Consume, topic, group)
 }
 
 // likelyGroup prefers a group whose jobs the broker hands out. It returns an empty name if there is no group.
-func (r *request) likelyGroup(topic string, groups []queen.GroupLag) string {
+func (r *request) likelyGroup(topic string, groups []queentype.GroupLag) string {
 	if len(groups) == 0 {
 		if r.caller.Can(admin.Consume, topic, "") {
-			if _, err := r.groupDelivery(topic, ""); !errors.Is(err, queen.ErrUnknownGroup) {
+			if _, err := r.groupDelivery(topic, ""); !errors.Is(err, queentype.ErrUnknownGroup) {
 				return groupName("")
 			}
 		}
@@ -137,10 +137,10 @@ func (r *request) likelyGroup(topic string, groups []queen.GroupLag) string {
 }
 
 // groupDelivery returns a page for its fields Paused and Kafka, if that takes little time.
-func (r *request) groupDelivery(topic, group string) (queen.JobPage, error) {
+func (r *request) groupDelivery(topic, group string) (queentype.JobPage, error) {
 	ctx, cancel := context.WithTimeout(r.ctx, r.console.summaryWait)
 	defer cancel()
-	return r.caller.Jobs(ctx, queen.JobQuery{Queue: topic, Group: group, State: queen.JobRunning, Limit: 1})
+	return r.caller.Jobs(ctx, queentype.JobQuery{Queue: topic, Group: group, State: queentype.JobRunning, Limit: 1})
 }
 
 // jobList is a page of the jobs in one state. Its cursor is the parameter named after the state.
@@ -155,9 +155,9 @@ func (r *request) jobCursors() []any {
 }
 
 // jobList also returns the start of the list, which has the total.
-func (r *request) jobList(state queen.JobState) (shown jobList, start queen.JobPage, _ error) {
+func (r *request) jobList(state queentype.JobState) (shown jobList, start queentype.JobPage, _ error) {
 	group, param := r.Get("group"), string(state)
-	q := queen.JobQuery{Queue: r.Get("topic"), Group: engineGroup(group), State: state, Cursor: r.Get(param), Limit: pageSize}
+	q := queentype.JobQuery{Queue: r.Get("topic"), Group: engineGroup(group), State: state, Cursor: r.Get(param), Limit: pageSize}
 	page, err := r.caller.Jobs(r.ctx, q)
 	if err != nil {
 		return shown, start, err
@@ -188,20 +188,20 @@ func (c *Console) listJobs(r *request) error {
 	if choice.Selected == "" {
 		return r.render("jobs", page)
 	}
-	retrying, retryingStart, err := r.jobList(queen.JobRetrying)
+	retrying, retryingStart, err := r.jobList(queentype.JobRetrying)
 	if err != nil {
 		return err
 	}
-	running, runningStart, err := r.jobList(queen.JobRunning)
+	running, runningStart, err := r.jobList(queentype.JobRunning)
 	if err != nil {
 		return err
 	}
-	held, heldStart, err := r.jobList(queen.JobHeld)
+	held, heldStart, err := r.jobList(queentype.JobHeld)
 	if err != nil {
 		return err
 	}
 	if !retryingStart.Kafka {
-		page["Waiting"], _, err = r.jobList(queen.JobWaiting)
+		page["Waiting"], _, err = r.jobList(queentype.JobWaiting)
 		if err != nil {
 			return err
 		}
@@ -248,10 +248,10 @@ func (r *request) lookUpJob(page fields) error {
 		return badInput("enter an id, or a partition and an offset")
 	}
 	job, err := r.caller.Job(r.ctx, ref)
-	if errors.Is(err, queen.ErrInvalidRequest) && ref.Partition == "" && ref.Offset == nil {
+	if errors.Is(err, queentype.ErrInvalidRequest) && ref.Partition == "" && ref.Offset == nil {
 		ctx, cancel := context.WithTimeout(r.ctx, r.console.countWait)
 		defer cancel()
-		found, _ := r.caller.FindID(ctx, queen.IDQuery{Queue: ref.Queue, ID: ref.ID}) // err names some of them too
+		found, _ := r.caller.FindID(ctx, queentype.IDQuery{Queue: ref.Queue, ID: ref.ID}) // err names some of them too
 		page["Partitions"] = found.Matches[:min(len(found.Matches), pageSize)]
 	}
 	if err != nil {

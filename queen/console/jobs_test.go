@@ -12,28 +12,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
 // addJobs pushes to an unordered queue, in which a failed job waits for an hour.
 func (s *site) addJobs(queue, partition string, ids ...string) {
-	must(s.engine.Configure(s.t.Context(), queue, queen.OptionsPatch{Merge: true, Unordered: new(true), RetryDelayMs: new(time.Hour.Milliseconds())}))
-	var messages []queen.Message
+	must(s.engine.Configure(s.t.Context(), queue, queentype.OptionsPatch{Merge: true, Unordered: new(true), RetryDelayMs: new(time.Hour.Milliseconds())}))
+	var messages []queentype.Message
 	for _, id := range ids {
-		messages = append(messages, queen.Message{Queue: queue, Partition: partition, ID: []byte(id), Value: []byte(`{"customer":7}`)})
+		messages = append(messages, queentype.Message{Queue: queue, Partition: partition, ID: []byte(id), Value: []byte(`{"customer":7}`)})
 	}
 	s.push(messages...)
 }
 
 // work pops n jobs of one partition, and acks them with a status.
-func (s *site) work(queue, group string, status queen.AckStatus, reason string, n int) {
-	batch := must(s.engine.Pop(s.t.Context(), queen.PopRequest{Queue: queue, Group: group, Batch: n, Wait: time.Minute}))[0]
-	var acks []queen.Ack
+func (s *site) work(queue, group string, status queentype.AckStatus, reason string, n int) {
+	batch := must(s.engine.Pop(s.t.Context(), queentype.PopRequest{Queue: queue, Group: group, Batch: n, Wait: time.Minute}))[0]
+	var acks []queentype.Ack
 	for _, m := range batch.Messages {
-		acks = append(acks, queen.Ack{TransactionID: m.TransactionID, PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: group, Status: status, Reason: reason})
+		acks = append(acks, queentype.Ack{TransactionID: m.TransactionID, PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: group, Status: status, Reason: reason})
 	}
 	for _, acked := range s.engine.Ack(s.t.Context(), acks) {
 		check(acked.Err)
@@ -85,10 +85,10 @@ func jobStatesAndActions(s *site, v *visitor) {
 	job := func(id string) response { return v.get("/topic/job", "topic", "q", "id", id) }
 	jobs().want(200, "default group", "Waiting 6 Running 0 Retrying 0 Dead 0", "No group reads this topic yet", "Next run done eu 0 In its turn")
 	v.act(job("last"), "/topic/cancel-job").want(200, "This creates the group")
-	s.work("q", "", queen.AckCompleted, "", 1)
-	s.work("q", "", queen.AckFailed, "tax service is down", 1)
-	s.work("q", "", queen.AckDead, "no such customer", 1)
-	must(s.engine.Pop(s.t.Context(), queen.PopRequest{Queue: "q", Lease: time.Hour}))
+	s.work("q", "", queentype.AckCompleted, "", 1)
+	s.work("q", "", queentype.AckFailed, "tax service is down", 1)
+	s.work("q", "", queentype.AckDead, "no such customer", 1)
+	must(s.engine.Pop(s.t.Context(), queentype.PopRequest{Queue: "q", Lease: time.Hour}))
 
 	main := v.get("/topic", "topic", "q").want(200, "2 waiting 1 running 1 retrying 1 dead", "failing tax service is down eu 1")
 	jobs().want(200, "Waiting 2 Running 1 Retrying 1 Dead 1", "Next run failing tax service is down eu 1", "Lease ends busy eu 1",
@@ -122,7 +122,7 @@ func jobStatesAndActions(s *site, v *visitor) {
 }
 
 func jobsOfAnOrderedGroup(s *site, v *visitor) {
-	s.push(queen.Message{Queue: "ordered", ID: []byte("old"), Value: []byte("1")})
+	s.push(queentype.Message{Queue: "ordered", ID: []byte("old"), Value: []byte("1")})
 	s.reject("ordered", "g", "declined", 1)
 	dead := v.get("/topic/job", "topic", "ordered", "id", "old").want(200, "State dead")
 	v.act(dead, "/topic/retry-job").want(200, "only to this group")
@@ -137,7 +137,7 @@ func TestPausedGroupPages(t *testing.T) {
 	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
 	s.addJobs("held", "eu", "a", "b")
-	s.work("held", "mailers", queen.AckFailed, "down", 1)
+	s.work("held", "mailers", queentype.AckFailed, "down", 1)
 	running := v.get("/topic/jobs", "topic", "held")
 	paused := v.act(running, "/group/pause").want(200, "Paused mailers in held.", "mailers (paused)", "This group is paused in held")
 	v.act(running, "/group/pause").want(200, "already paused")
@@ -155,8 +155,8 @@ func TestPausedGroupPages(t *testing.T) {
 func jobPermissions(s *site, _ *visitor) {
 	s.addJobs("shared", "eu", "a", "b")
 	for _, group := range []string{"", "team", "secret"} {
-		s.work("shared", group, queen.AckFailed, "error of "+groupName(group), 1)
-		s.work("shared", group, queen.AckDead, "", 1)
+		s.work("shared", group, queentype.AckFailed, "error of "+groupName(group), 1)
+		s.work("shared", group, queentype.AckDead, "", 1)
 	}
 	must(s.engine.PauseGroup(s.t.Context(), "secret", "shared", true))
 	read := func(user string, resource access.Resource) access.ACL {
@@ -190,7 +190,7 @@ func jobPermissions(s *site, _ *visitor) {
 func awkwardJobs(s *site, v *visitor) {
 	const markup = `"'><img src=x>&#?`
 	s.addJobs("text", markup, markup, "\x00\xff\r\n", "twin")
-	s.work("text", markup, queen.AckFailed, markup+"\x01\x1b[31m\u202e\n"+strings.Repeat("long ", 200)+"end", 2)
+	s.work("text", markup, queentype.AckFailed, markup+"\x01\x1b[31m\u202e\n"+strings.Repeat("long ", 200)+"end", 2)
 	for _, page := range []string{"/topic", "/topic/jobs", "/topic/job"} {
 		seen := v.get(page, "topic", "text", "id", markup).want(200, markup+`\x01\x1b[31m\u202e long`)
 		seen.lacks("<img src=x")
@@ -213,8 +213,8 @@ func jobPaging(s *site, v *visitor) {
 		ids = append(ids, fmt.Sprint("job-", i))
 	}
 	s.addJobs("many", "eu", ids...)
-	s.work("many", "", queen.AckFailed, "down", pageSize+2)
-	must(s.engine.Pop(s.t.Context(), queen.PopRequest{Queue: "many", Batch: pageSize + 2, Lease: time.Hour}))
+	s.work("many", "", queentype.AckFailed, "down", pageSize+2)
+	must(s.engine.Pop(s.t.Context(), queentype.PopRequest{Queue: "many", Batch: pageSize + 2, Lease: time.Hour}))
 	listed := func(page response, want ...[]string) {
 		s.t.Helper()
 		if got := page.all(`>(job-\d+)</a>`); !slices.Equal(got, slices.Concat(want...)) {
@@ -253,7 +253,7 @@ func waitingJobPaging(s *site, v *visitor) {
 
 func jobGroupChoice(s *site, v *visitor) {
 	s.addTopic("events", 1)
-	s.push(queen.Message{Queue: "events", ID: []byte("a"), Value: []byte("1")})
+	s.push(queentype.Message{Queue: "events", ID: []byte("a"), Value: []byte("1")})
 	kafka := must(kgo.NewClient(kgo.SeedBrokers(s.kafka.Addr().String())))
 	defer kafka.Close()
 	check(kadm.NewClient(kafka).CommitAllOffsets(s.t.Context(), "analytics", kadm.OffsetsList{{Topic: "events", LeaderEpoch: -1}}.Offsets()))
@@ -270,12 +270,12 @@ func jobGroupChoice(s *site, v *visitor) {
 			s.t.Errorf("selected %q, want %s", got, want)
 		}
 	}
-	s.work("events", "workers", queen.AckFailed, "down", 1)
+	s.work("events", "workers", queentype.AckFailed, "down", 1)
 	selected("workers")
 	for i := range groupsChecked {
-		s.work("events", fmt.Sprint("idle-", i), queen.AckCompleted, "", 1)
+		s.work("events", fmt.Sprint("idle-", i), queentype.AckCompleted, "", 1)
 	}
-	s.work("events", "", queen.AckCompleted, "", 1)
+	s.work("events", "", queentype.AckCompleted, "", 1)
 	selected(access.DefaultGroupName)
 	must(s.engine.PauseGroup(s.t.Context(), "idle-9", "events", true))
 	v.get("/topic", "topic", "events").want(200, "Jobs of workers 0 waiting 0 running 1 retrying", "Not shown: 10 groups, 1 paused")
@@ -283,19 +283,19 @@ func jobGroupChoice(s *site, v *visitor) {
 
 func TestCappedJobCountsSaySo(t *testing.T) {
 	t.Parallel()
-	n := newJobCounts("q", "", queen.JobPage{Total: 10_000, TotalCapped: true}, queen.JobPage{})
-	n.setRunning(queen.JobPage{Total: 5}, &queen.Count{Groups: []queen.GroupLag{{Pending: 30_005}}})
+	n := newJobCounts("q", "", queentype.JobPage{Total: 10_000, TotalCapped: true}, queentype.JobPage{})
+	n.setRunning(queentype.JobPage{Total: 5}, &queentype.Count{Groups: []queentype.GroupLag{{Pending: 30_005}}})
 	if got := []string{n.Waiting, n.Running, n.Retrying}; !slices.Equal(got, []string{"≤ 20,000", "5", "10,000+"}) {
 		t.Errorf("got %q", got)
 	}
 }
 
 func heldJobs(s *site, v *visitor) {
-	must(s.engine.Configure(s.t.Context(), "keys", queen.OptionsPatch{KeyOrder: new(true), HoldFailed: new(true), RetryLimit: new(0)}))
+	must(s.engine.Configure(s.t.Context(), "keys", queentype.OptionsPatch{KeyOrder: new(true), HoldFailed: new(true), RetryLimit: new(0)}))
 	for _, id := range []string{"created", "paid", "shipped"} {
-		s.push(queen.Message{Queue: "keys", ID: []byte(id), Key: []byte("<i>7"), Value: []byte("1")})
+		s.push(queentype.Message{Queue: "keys", ID: []byte(id), Key: []byte("<i>7"), Value: []byte("1")})
 	}
-	s.work("keys", "", queen.AckFailed, "<b>no customer</b>", 3)
+	s.work("keys", "", queentype.AckFailed, "<b>no customer</b>", 3)
 	v.get("/topic/job-summary", "topic", "keys").want(200, "1 held", "<b>no customer</b>")
 	v.get("/topic/jobs", "topic", "keys").want(200, "Waiting 2 Running 0 Retrying 0 Held 1 Dead 0", "<b>no customer</b>")
 	v.get("/topic/groups", "topic", "keys").want(200, "ordered by key")
@@ -303,7 +303,7 @@ func heldJobs(s *site, v *visitor) {
 	v.act(held.want(200, "with the key <i>7"), "/topic/retry-job").want(200, "is due now", "State retrying")
 
 	holdAgain := func() response {
-		s.work("keys", "", queen.AckFailed, "down", 3)
+		s.work("keys", "", queentype.AckFailed, "down", 3)
 		return v.get("/topic/jobs", "topic", "keys").want(200, "Held 1", "Key <i>7")
 	}
 	v.act(holdAgain(), "/topic/retry-held").want(200, "Retried 1 held job.", "Retrying 1")

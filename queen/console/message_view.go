@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/registry/wire"
+	"queenmq/queen/queentype"
 )
 
 // How much of a message a page shows. The download has the whole value.
@@ -43,7 +43,7 @@ type messageView struct {
 	Scheduled              bool   // a timer's message, which has no offset or timestamp yet
 }
 
-func viewMessage(topic string, m queen.StoredMessage) messageView {
+func viewMessage(topic string, m queentype.StoredMessage) messageView {
 	v := messageView{
 		Partition: m.Partition, Offset: m.Offset, Timestamp: m.Timestamp, CreatedAt: m.CreatedAt,
 		Key: excerpt(m.Key, fieldBytes), TransactionID: excerpt(m.TransactionID, fieldBytes),

@@ -4,14 +4,14 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/store"
 )
 
 // mirrorSilence is how long after its last report a mirror counts as not running.
 const mirrorSilence = 30 * time.Second
 
 // mirrorRow is a row of the list of mirrored topics.
-type mirrorRow struct{ queen.Mirror }
+type mirrorRow struct{ store.Mirror }
 
 // State returns the topic's state in words, and its style.
 func (m mirrorRow) State() struct{ Text, Class string } {
@@ -55,6 +55,6 @@ func (c *Console) listMirrors(r *request) error {
 			rows = append(rows, mirrorRow{m})
 		}
 	}
-	groups = slices.DeleteFunc(groups, func(g queen.MirrorGroup) bool { return !r.searched(g.Group) })
+	groups = slices.DeleteFunc(groups, func(g store.MirrorGroup) bool { return !r.searched(g.Group) })
 	return r.render("mirrors", fields{"Topics": paginate(r, "page", rows), "Groups": paginate(r, "groups", groups)})
 }

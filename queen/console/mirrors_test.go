@@ -4,9 +4,10 @@ import (
 	"errors"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -16,9 +17,9 @@ func (s *site) mirror(failure string) {
 	var errs []error
 	for _, name := range []string{"caught-up", "copying", "killed", "moved", "silent", "stalled", "stopped"} {
 		s.addTopic(name, 3)
-		errs = append(errs, s.engine.BeginMirror(ctx, queen.MirrorSpec{Topic: name, Partitions: 3}))
+		errs = append(errs, s.engine.BeginMirror(ctx, queentype.MirrorSpec{Topic: name, Partitions: 3}))
 	}
-	errs = append(errs, s.engine.PromoteMirror(ctx, "moved", queen.Promotion{}), s.engine.ReportMirrors(ctx, []queen.MirrorReport{
+	errs = append(errs, s.engine.PromoteMirror(ctx, "moved", store.Promotion{}), s.engine.ReportMirrors(ctx, []store.MirrorReport{
 		{Topic: "caught-up"},
 		{Topic: "copying", Lag: 1_250_000, SecondsLeft: new(int64(300))},
 		{Topic: "silent", Lag: 7},
@@ -34,7 +35,7 @@ func (s *site) mirror(failure string) {
 		SET reported_at = now() + CASE WHEN lag = 7 OR stalled <> '' THEN interval '-1 hour' ELSE interval '1 hour' END,
 		    stalled_at = stalled_at + CASE stalled WHEN 'no reply' THEN interval '-1 hour' ELSE interval '1 hour' END`))
 	for group, offset := range map[string]int64{"invoices": 0, "reports": 40} {
-		must(s.engine.CopyMirrorGroup(ctx, queen.MirrorPosition{GroupID: group, Offsets: []queen.Cursor{{Partition: queen.PartitionRef{Queue: queen.QueueRef{Name: "copying"}}, Offset: offset}}}))
+		must(s.engine.CopyMirrorGroup(ctx, queentype.MirrorPosition{GroupID: group, Offsets: []queentype.Cursor{{Partition: queentype.PartitionRef{Queue: queentype.QueueRef{Name: "copying"}}, Offset: offset}}}))
 	}
 }
 

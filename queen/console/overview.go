@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/queentype"
@@ -20,7 +19,7 @@ const (
 type clusterTotals struct {
 	Topics, Partitions, Groups   int
 	Messages, DeadLetters, Bytes int64
-	Lagging                      []queen.GroupLag
+	Lagging                      []queentype.GroupLag
 	FailingJobs                  int64
 	Failing                      []queentype.FailingJobs
 	MoreFailing                  int // groups that the user may see, beyond Failing
@@ -76,7 +75,7 @@ func (r *request) totals(ctx context.Context) (*clusterTotals, error) {
 	}
 	t := &clusterTotals{}
 	for _, q := range count.Queues {
-		if !queen.IsInternalTopic(q.Queue) {
+		if !queentype.IsInternalTopic(q.Queue) {
 			t.Topics++
 			t.Partitions += q.Partitions
 		}
@@ -91,10 +90,10 @@ func (r *request) totals(ctx context.Context) (*clusterTotals, error) {
 			t.Groups++
 		}
 	}
-	t.Lagging = slices.DeleteFunc(slices.Clone(count.Groups), func(g queen.GroupLag) bool {
+	t.Lagging = slices.DeleteFunc(slices.Clone(count.Groups), func(g queentype.GroupLag) bool {
 		return g.Pending == 0 || !r.caller.Can(admin.DescribeLag, g.Queue, g.Group)
 	})
-	slices.SortStableFunc(t.Lagging, func(a, b queen.GroupLag) int { return cmp.Compare(b.Pending, a.Pending) })
+	slices.SortStableFunc(t.Lagging, func(a, b queentype.GroupLag) int { return cmp.Compare(b.Pending, a.Pending) })
 	t.Lagging = t.Lagging[:min(len(t.Lagging), overviewRows)]
 	r.addFailing(t, usage.Failing)
 	return t, nil

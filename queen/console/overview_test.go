@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -22,16 +22,16 @@ func TestEveryBrokerShowsTheStateOfJobs(t *testing.T) {
 	s.addTopic("__consumer_offsets", 1)
 	traceback := "Traceback (most recent call last):\r\n" + strings.Repeat("  File \"é.py\", line 7\r\n", 300) + "KeyError: <b>\x1b\r\n\n"
 	s.addJobs("mail", "eu", "<i>first", "second", "third")
-	s.work("mail", "senders", queen.AckFailed, traceback, 2)
-	s.work("mail", "senders", queen.AckDead, traceback, 1)
+	s.work("mail", "senders", queentype.AckFailed, traceback, 2)
+	s.work("mail", "senders", queentype.AckDead, traceback, 1)
 	must(storetest.Pool(t, db).Exec(t.Context(), `UPDATE log_segments SET created_at = created_at - interval '49 hours'`))
-	must(s.engine.Configure(t.Context(), "orders", queen.OptionsPatch{HoldFailed: new(true), RetryLimit: new(0)}))
-	s.push(queen.Message{Queue: "orders", Value: []byte("1")})
+	must(s.engine.Configure(t.Context(), "orders", queentype.OptionsPatch{HoldFailed: new(true), RetryLimit: new(0)}))
+	s.push(queentype.Message{Queue: "orders", Value: []byte("1")})
 	for i := range overviewRows {
-		s.work("orders", fmt.Sprint("stuck-", i), queen.AckFailed, "no customer", 1)
+		s.work("orders", fmt.Sprint("stuck-", i), queentype.AckFailed, "no customer", 1)
 	}
-	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "orders", Group: "busy", Lease: time.Hour}))
-	must(s.engine.Seek(t.Context(), "unused", "orders", "", queen.SeekTo{End: true}))
+	must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "orders", Group: "busy", Lease: time.Hour}))
+	must(s.engine.Seek(t.Context(), "unused", "orders", "", queentype.SeekTo{End: true}))
 	s.addUser("viewer", accesstest.Allow("viewer", access.Describe, access.Cluster()),
 		accesstest.Allow("viewer", access.Describe, access.Topic("mail")), accesstest.Allow("viewer", access.Describe, access.Group("senders")))
 

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -20,7 +20,7 @@ func TestTopicLifecycle(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
-	stored := func() queen.Queue { return must(s.engine.AllQueues(t.Context()))[0] }
+	stored := func() queentype.Queue { return must(s.engine.AllQueues(t.Context()))[0] }
 	v.get("").want(200, "Send your first message", "Healthy", "This broker")
 
 	v.post("/topics/new", "topic", "a b", "partitions", 1).want(400, "not a Kafka topic name")
@@ -39,18 +39,18 @@ func TestTopicLifecycle(t *testing.T) {
 		got.header.Get("Content-Type") != "application/octet-stream" {
 		t.Errorf("downloaded %q with %v", got.html, got.header)
 	}
-	if got := s.engine.WriteTotals(); got != (queen.WriteTotals{Stored: 1, Duplicates: 1}) {
+	if got := s.engine.WriteTotals(); got != (queentype.WriteTotals{Stored: 1, Duplicates: 1}) {
 		t.Errorf("totals for the charts: %+v", got)
 	}
 	v.get("/find", "topic", "t", "id", "order-1").want(200, "Stored 1 0", "m left")
 	v.get("/find", "topic", "t", "id", "order-2").want(200, "Not stored")
-	must(s.engine.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true, DedupQueueWide: new(true)}))
+	must(s.engine.Configure(t.Context(), "t", queentype.OptionsPatch{Merge: true, DedupQueueWide: new(true)}))
 	v.post("/topic/send", "topic", "t", "partition", 1, "id", "order-3", "format", "text").want(200, "Stored at offset 1 of partition 1")
 	v.post("/topic/send", "topic", "t", "partition", 0, "id", "order-3", "format", "text").want(200, "The original is at offset 1 of partition 1")
 	v.get("/find", "topic", "t", "id", "order-3").want(200, "Stored 1 1", "left in all partitions")
-	must(s.engine.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true, Unordered: new(true)}))
+	must(s.engine.Configure(t.Context(), "t", queentype.OptionsPatch{Merge: true, Unordered: new(true)}))
 	v.post("/topic/send", "topic", "t", "partition", 0, "format", "text").want(200, "of partition 0. This queue keeps no order")
-	must(s.engine.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true, Unordered: new(false)}))
+	must(s.engine.Configure(t.Context(), "t", queentype.OptionsPatch{Merge: true, Unordered: new(false)}))
 
 	// The form also carries an unedited field that is out of date.
 	change := []any{"topic", "t", "retention.bytes", "1GB", "was.retention.bytes", -1, "retention.ms", "9d", "was.retention.ms", "9d"}
@@ -68,7 +68,7 @@ func TestTopicLifecycle(t *testing.T) {
 		t.Errorf("after the changes: %+v", q)
 	}
 	v.post("/topic/settings", "topic", "t", "dedupSource", "Header:Id", "was.dedupSource", "none").want(200, "none → header:Id")
-	must(s.engine.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true, KeyOrder: new(true)}))
+	must(s.engine.Configure(t.Context(), "t", queentype.OptionsPatch{Merge: true, KeyOrder: new(true)}))
 	v.post("/topic/partitions", "topic", "t", "partitions", 4).want(200, "moves keys", "stop the writers")
 	v.post("/topic/delete", "topic", "t", "confirm", "t").want(200, "Deleted t", "No topics")
 }
@@ -79,7 +79,7 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
 	for i := range 4 {
-		s.push(queen.Message{Queue: "q", ID: fmt.Append(nil, "m", i), Value: fmt.Append(nil, i)})
+		s.push(queentype.Message{Queue: "q", ID: fmt.Append(nil, "m", i), Value: fmt.Append(nil, i)})
 	}
 	s.reject("q", "g", "card declined", 4)
 	v.get("/dead-letters").want(200, "q 4")
@@ -91,11 +91,11 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 	v.post("/topic/purge", "topic", "q", "confirm", "yes").want(400, "select at least one")
 	v.post("/topic/purge", "topic", "q", "all", "yes").want(200, "Purge all dead letters of q?")
 	v.post("/topic/replay", "topic", "q", "letter", ids[1], "confirm", "yes").want(200, "Replayed 1", "3 dead letters")
-	replayed := must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "g", AutoAck: true}))
+	replayed := must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: "g", AutoAck: true}))
 	if id := string(replayed[0].Messages[0].TransactionID); id != "m1" {
 		t.Errorf("the group got %s, want m1", id)
 	}
-	s.push(queen.Message{Queue: "q", ID: []byte("m4"), Value: []byte("4")})
+	s.push(queentype.Message{Queue: "q", ID: []byte("m4"), Value: []byte("4")})
 	v.post("/topic/purge", "topic", "q", "letter", ids[0], "confirm", "yes").want(200, "Purged 1", "2 dead letters")
 	v.post("/topic/purge", "topic", "q", "all", "yes", "confirm", "yes").want(200, "Purged 2", "No dead letters")
 
@@ -113,8 +113,8 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 		t.Error("the group still has offsets")
 	}
 
-	must(s.engine.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "unordered", Ordered: new(bool)}))
-	check(s.engine.InitShareGroup(t.Context(), "share", []queen.QueueRef{{Name: "q"}}))
+	must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: "unordered", Ordered: new(bool)}))
+	check(s.engine.InitShareGroup(t.Context(), "share", []queentype.QueueRef{{Name: "q"}}))
 	for kind, state := range map[string]string{"unordered": "HTTP, no leases", "share": "No members"} {
 		v.post("/group/reset", "group", kind, "topic", "q", "to", "offset", "at", 2, "confirm", "yes").want(200, "Kind "+kind, "Default – 2 5 3")
 		v.get("/topic/groups", "topic", "q").want(200, kind+" "+kind)
@@ -188,7 +188,7 @@ func TestOpenTransactionHidesMessagesUntilAborted(t *testing.T) {
 	v := visit(t, s.url)
 	s.addTopic("t", 1)
 	s.begin("stuck", "t")
-	s.push(queen.Message{Queue: "t", ID: []byte("later"), Value: []byte("later")})
+	s.push(queentype.Message{Queue: "t", ID: []byte("later"), Value: []byte("later")})
 
 	v.get("/find", "topic", "t", "id", "later").want(200, "Stored 0 1")
 	newer := v.get("/topic", "topic", "t").want(200, "No messages", "open transaction hides 2 offsets").all(`data-newer="([^"]+)"`)[0]

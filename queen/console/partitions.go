@@ -4,23 +4,23 @@ import (
 	"errors"
 	"fmt"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 type partitionRow struct {
-	queen.Partition
+	queentype.Partition
 	Messages, Bytes int64
 }
 
-func partitionRef(topic string, number int) queen.PartitionRef {
-	return queen.PartitionRef{Queue: queen.QueueRef{Name: topic}, Number: int32(number)}
+func partitionRef(topic string, number int) queentype.PartitionRef {
+	return queentype.PartitionRef{Queue: queentype.QueueRef{Name: topic}, Number: int32(number)}
 }
 
 // partitionCountOf returns how many partitions a queue has now.
-func partitionCountOf(q queen.Queue) int { return q.Partitions - q.FreeNumbers }
+func partitionCountOf(q queentype.Queue) int { return q.Partitions - q.FreeNumbers }
 
 // partitionPager pages through a queue's partitions. first is the number at which the page starts.
-func (r *request) partitionPager(q *queen.Queue) (p pager, first int, err error) {
+func (r *request) partitionPager(q *queentype.Queue) (p pager, first int, err error) {
 	p = r.pager("page", partitionCountOf(*q))
 	first, err = r.caller.PartitionNumber(r.ctx, *q, p.From)
 	return p, first, err
@@ -40,7 +40,7 @@ func (c *Console) listPartitions(r *request) error {
 	if err != nil {
 		return err
 	}
-	refs := make([]queen.PartitionRef, len(partitions))
+	refs := make([]queentype.PartitionRef, len(partitions))
 	for i, p := range partitions {
 		refs[i] = partitionRef(topic.Name, p.Number)
 	}
@@ -50,7 +50,7 @@ func (c *Console) listPartitions(r *request) error {
 	}
 	largest := int64(1)
 	for i, p := range partitions {
-		if errors.Is(sizes[i].Err, queen.ErrUnknownPartition) {
+		if errors.Is(sizes[i].Err, queentype.ErrUnknownPartition) {
 			continue // deleted meanwhile
 		} else if sizes[i].Err != nil {
 			return sizes[i].Err

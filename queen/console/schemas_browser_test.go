@@ -9,9 +9,9 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/registry"
 	"queenmq/queen/internal/registry/wire"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -73,8 +73,8 @@ func (s *site) fillSchemas() {
 	latest := s.register("orders-value", schema)
 	must(s.schemas().Delete(s.t.Context(), "refunds-value", 0, false))
 	must(s.schemas().Delete(s.t.Context(), "orders-value", 1, false))
-	s.push(queen.Message{
+	s.push(queentype.Message{
 		Queue: "orders", Key: withID(999, "key"), Value: []byte{2, 4, 6, 8, 2, 42},
-		Headers: []queen.Header{{Key: wire.ValueHeader, Value: withGUID(latest.GUID, "")}},
+		Headers: []queentype.Header{{Key: wire.ValueHeader, Value: withGUID(latest.GUID, "")}},
 	})
 }

@@ -11,11 +11,11 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
 	"queenmq/queen/internal/registry"
 	"queenmq/queen/internal/registry/wire"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -128,7 +128,7 @@ func TestDecodingFollowsTheRegistryAtOnce(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
-	s.push(queen.Message{Queue: "t", Value: withID(7, "\x02")}, queen.Message{Queue: "t", Value: withID(7, "")})
+	s.push(queentype.Message{Queue: "t", Value: withID(7, "\x02")}, queentype.Message{Queue: "t", Value: withID(7, "")})
 	guid := uuid.NewString()
 	for _, field := range []string{"before", "after"} {
 		v.get("/topic", "topic", "t").want(200, "id 7, not decoded: "+errUnknownSchema.Error())
@@ -150,9 +150,9 @@ func TestSchemasNeedTheVisitorsPermission(t *testing.T) {
 	own := s.register("t-value", registry.Schema{Text: `["R"]`, References: []registry.Reference{{Name: "R", Subject: "other-value", Version: 1}}})
 	key := s.register("t-key", intRecord("K", "visible"))
 	s.push(
-		queen.Message{Queue: "t", Key: withID(key.ID, "\x02"), Value: withID(hidden.ID, "\x02")},
-		queen.Message{Queue: "t", Value: withID(own.ID, "\x00\x04")},
-		queen.Message{Queue: "t", Value: []byte{6}, Headers: []queen.Header{{Key: wire.ValueHeader, Value: withGUID(hidden.GUID, "")}}},
+		queentype.Message{Queue: "t", Key: withID(key.ID, "\x02"), Value: withID(hidden.ID, "\x02")},
+		queentype.Message{Queue: "t", Value: withID(own.ID, "\x00\x04")},
+		queentype.Message{Queue: "t", Value: []byte{6}, Headers: []queentype.Header{{Key: wire.ValueHeader, Value: withGUID(hidden.GUID, "")}}},
 	)
 	visit(t, s.url).get("/topic", "topic", "t").want(200, `{"secret":1}`, `{"secret":2}`, `{"secret":3}`) // fills the cache
 	s.addUser("ann", accesstest.Allow("ann", access.Read, access.Topic("t")))
@@ -174,15 +174,15 @@ func TestHeadersNameSchemas(t *testing.T) {
 	key := s.register("t-key", intRecord("K", "customer"))
 	value := s.register("t-value", registry.Schema{Type: registry.Protobuf, Text: `syntax = "proto3"; message A {} message B { int32 total = 1; }`})
 	plain := s.register("json", registry.Schema{Type: registry.JSONSchema, Text: "{}"})
-	headers := []queen.Header{
+	headers := []queentype.Header{
 		{Key: wire.ValueHeader, Value: withID(key.ID, "")},
 		{Key: wire.KeyHeader, Value: withID(key.ID, "")},
 		{Key: wire.ValueHeader, Value: withGUID(value.GUID, "\x02\x02")},
 	}
 	s.push(
-		queen.Message{Queue: "t", Key: []byte{2}, Value: []byte{8, 5}, Headers: headers},
-		queen.Message{Queue: "t", Value: []byte{}, Headers: headers},
-		queen.Message{Queue: "t", Value: []byte("[1]"), Headers: []queen.Header{{Key: wire.ValueHeader, Value: withID(plain.ID, "")}}},
+		queentype.Message{Queue: "t", Key: []byte{2}, Value: []byte{8, 5}, Headers: headers},
+		queentype.Message{Queue: "t", Value: []byte{}, Headers: headers},
+		queentype.Message{Queue: "t", Value: []byte("[1]"), Headers: []queentype.Header{{Key: wire.ValueHeader, Value: withID(plain.ID, "")}}},
 	)
 	s.reject("t", "g", "declined", 3)
 	v := visit(t, s.url)
@@ -194,7 +194,7 @@ func TestHeadersNameSchemas(t *testing.T) {
 	}
 
 	s.addRegistry()
-	s.push(queen.Message{Queue: "t", Value: []byte("\x02n\x02"), Headers: []queen.Header{{Key: wire.ValueHeader, Value: withID(2, "")}}})
+	s.push(queentype.Message{Queue: "t", Value: []byte("\x02n\x02"), Headers: []queentype.Header{{Key: wire.ValueHeader, Value: withID(2, "")}}})
 	v.get("/topic", "topic", "t", "q", "since").want(200, "1970-01-02").lacks("View schema")
 	v.get("/schemas").want(200, "--schema-registry names")
 }
@@ -238,7 +238,7 @@ func TestOtherPagesNeedNoRegistry(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
 	s.cfg.Schemas = registry.New(nil, nil, nil) // a query would panic
-	s.push(queen.Message{Queue: "t", Value: []byte("{}")})
+	s.push(queentype.Message{Queue: "t", Value: []byte("{}")})
 	v := visit(t, s.url)
 	for _, path := range []string{"/", "/topics", "/topic", "/topic/partitions", "/topic/dead-letters"} {
 		v.get(path, "topic", "t").want(200, "Schemas")
@@ -246,7 +246,7 @@ func TestOtherPagesNeedNoRegistry(t *testing.T) {
 
 	s.cfg.Schemas = nil
 	s.routes = s.routeTable()
-	s.push(queen.Message{Queue: "t", Value: withID(2, "")})
+	s.push(queentype.Message{Queue: "t", Value: withID(2, "")})
 	v.get("/topic", "topic", "t").want(200, "id 2, not decoded: no schema registry is set").lacks("Schemas")
 	v.get("/schemas").want(404)
 }

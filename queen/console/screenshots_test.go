@@ -17,9 +17,9 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -104,7 +104,7 @@ func TestBrowserLayout(t *testing.T) {
 
 	s.finish("mail", "")
 	s.abandon("reports", "")
-	must(s.engine.Configure(t.Context(), "reports", queen.OptionsPatch{Merge: true, RetryDelayMs: new(int64(0)), RetryLimit: new(100), MaxDeliveries: new(25), RetentionGroups: &[]string{"wrokers"}}))
+	must(s.engine.Configure(t.Context(), "reports", queentype.OptionsPatch{Merge: true, RetryDelayMs: new(int64(0)), RetryLimit: new(100), MaxDeliveries: new(25), RetentionGroups: &[]string{"wrokers"}}))
 	const idle = "/group?group=__QUEUE_MODE__&topic=reports"
 	for state, width := range map[string]int64{"advice": 1280, "phone advice": 390} {
 		b.do(chromedp.EmulateViewport(width, 800))
@@ -133,15 +133,15 @@ func TestBrowserLayout(t *testing.T) {
 // fillJobs adds a queue with jobs in every state, awkward text, and a paused group with a long name.
 func (s *site) fillJobs() {
 	s.addJobs("invoices", "eu", "invoice-1", "invoice-2", strings.Repeat("<b>long", 30), "invoice-4", "invoice-5", "invoice-6", "twin")
-	s.work("invoices", "", queen.AckFailed, "tax service: 503 Service Unavailable", 1)
+	s.work("invoices", "", queentype.AckFailed, "tax service: 503 Service Unavailable", 1)
 	const traceback = "Traceback (most recent call last):\n  File \"bill.py\", line 7\nKeyError: 'customer'\n"
-	s.work("invoices", "", queen.AckFailed, traceback, 1)
-	s.work("invoices", "", queen.AckFailed, "panic: "+strings.Repeat("x", 300)+strings.Repeat("\n\tat <main>.go:12 \x1b[0m", 80), 1)
-	s.work("invoices", "", queen.AckDead, traceback, 1)
-	must(s.engine.Pop(s.t.Context(), queen.PopRequest{Queue: "invoices", Batch: 2, Lease: time.Hour}))
+	s.work("invoices", "", queentype.AckFailed, traceback, 1)
+	s.work("invoices", "", queentype.AckFailed, "panic: "+strings.Repeat("x", 300)+strings.Repeat("\n\tat <main>.go:12 \x1b[0m", 80), 1)
+	s.work("invoices", "", queentype.AckDead, traceback, 1)
+	must(s.engine.Pop(s.t.Context(), queentype.PopRequest{Queue: "invoices", Batch: 2, Lease: time.Hour}))
 	s.addJobs("invoices", strings.Repeat("region", 20), "twin")
 	archive := strings.Repeat("archive", 20)
-	s.work("invoices", archive, queen.AckCompleted, "", 1)
+	s.work("invoices", archive, queentype.AckCompleted, "", 1)
 	must(s.engine.PauseGroup(s.t.Context(), archive, "invoices", true))
 	s.awaitTotals()
 }
@@ -152,15 +152,15 @@ func (s *site) fill() {
 	s.join("fulfilment", "warehouse-1", "orders")
 	s.join("fulfilment", "warehouse-2", "orders")
 	for i, name := range []string{"audit-log", "clickstream", "inventory.updates", "notifications", "payments", "shipments", "user-profiles"} {
-		must(s.engine.CreateQueue(ctx, queen.NewQueue{Name: name, Partitions: 1 + i*5%12, Options: queen.TopicOptions()}))
-		messages := make([]queen.Message, 100+random.IntN(2000))
+		must(s.engine.CreateQueue(ctx, queentype.NewQueue{Name: name, Partitions: 1 + i*5%12, Options: queentype.TopicOptions()}))
+		messages := make([]queentype.Message, 100+random.IntN(2000))
 		for i := range messages {
-			messages[i] = queen.Message{Queue: name, Value: []byte("{}")}
+			messages[i] = queentype.Message{Queue: name, Value: []byte("{}")}
 		}
 		s.push(messages...)
 	}
-	must(s.engine.Seek(ctx, "billing", "payments", "", queen.SeekTo{Start: true}))
-	image := queen.Message{Queue: "thumbnails", Key: []byte("A-17"), Value: []byte(strings.Repeat("\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR", 64))}
+	must(s.engine.Seek(ctx, "billing", "payments", "", queentype.SeekTo{Start: true}))
+	image := queentype.Message{Queue: "thumbnails", Key: []byte("A-17"), Value: []byte(strings.Repeat("\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR", 64))}
 	s.push(image, image)
 	s.begin("shipping-stream-0", "shipments")
 	s.addUser("billing", accesstest.Allow("billing", access.Read, access.Topic("orders")), accesstest.Allow("billing", access.Read, access.Group("billing")))
@@ -174,15 +174,15 @@ func (s *site) fill() {
 	const samples = 62
 	start, order := time.Now().Add(-samples*sampleInterval), 0
 	for i := range samples {
-		var batch []queen.Message
+		var batch []queentype.Message
 		for range 500 + 3*i + int(140*math.Sin(float64(i)/6)) + random.IntN(90) {
 			if retried := random.IntN(100) < max(2, 16-(i-40)*(i-40)); !retried {
 				order++
 			}
-			batch = append(batch, queen.Message{
+			batch = append(batch, queentype.Message{
 				Queue: "orders", ID: fmt.Append(nil, "order-", order), Key: fmt.Append(nil, "customer-", order*37%900),
 				Value:   fmt.Appendf(nil, `{"order":%d,"status":"paid","total":%d.90,"currency":"EUR","gift":false,"items":["A-%d"]}`, order, order*7%200, order%50),
-				Headers: []queen.Header{{Key: "content-type", Value: []byte("application/json")}, {Key: "source", Value: []byte("checkout")}},
+				Headers: []queentype.Header{{Key: "content-type", Value: []byte("application/json")}, {Key: "source", Value: []byte("checkout")}},
 			})
 		}
 		s.push(batch...)
@@ -191,7 +191,7 @@ func (s *site) fill() {
 		}
 		for group, every := range map[string]int{"billing": 19, "fulfilment": 4} {
 			if i%every == 0 {
-				must(s.engine.Seek(ctx, group, "orders", "", queen.SeekTo{End: true}))
+				must(s.engine.Seek(ctx, group, "orders", "", queentype.SeekTo{End: true}))
 			}
 		}
 		s.history.record(ctx, s.engine, start.Add(time.Duration(i)*sampleInterval))

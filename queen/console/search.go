@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // searchTime limits one request of a search, so that the page can show progress.
@@ -24,7 +24,7 @@ func (r *request) startSearch(q *admin.BrowseQuery) {
 }
 
 // searchProgress returns how far the search has come in a topic with that many partitions.
-func searchProgress(q *admin.BrowseQuery, found *admin.BrowsePage, topic *queen.Queue) *search {
+func searchProgress(q *admin.BrowseQuery, found *admin.BrowsePage, topic *queentype.Queue) *search {
 	partitions := partitionCountOf(*topic)
 	if q.Partition != "" {
 		partitions = 1

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -14,7 +14,7 @@ func TestBrowserContinuesASearch(t *testing.T) {
 	s := newSite(t, storetest.Isolated(t))
 	s.spread("t", 2*pageSize, func(i int) string { return map[int]string{2*pageSize - 1: "needle"}[i] + " and hay" })
 	for range 40 { // more than one request reads
-		s.push(queen.Message{Queue: "t", Partition: "0", Value: []byte(strings.Repeat("hay ", 240_000))})
+		s.push(queentype.Message{Queue: "t", Partition: "0", Value: []byte(strings.Repeat("hay ", 240_000))})
 	}
 	visit(t, s.url).get("/topic", "topic", "t", "q", "needle", "start", "oldest").want(200, "No match so far")
 

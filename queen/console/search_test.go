@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/queen/schemaregistry"
 	"queenmq/store/storetest"
 )
@@ -31,9 +31,9 @@ func TestMessagesAreShownAndSearchedDecoded(t *testing.T) {
 	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
 	s.push(
-		queen.Message{Queue: "t", Key: []byte("\x00\x00\x00\x00\x01\x04k1"), Value: []byte("\x00\x00\x00\x00\x02\x0a<img>\x02")},
-		queen.Message{Queue: "t", Value: []byte("\x00\x00\x00\x00\x09lost")},
-		queen.Message{Queue: "t", Value: []byte(`{"name":"M\u00fcller"}`)},
+		queentype.Message{Queue: "t", Key: []byte("\x00\x00\x00\x00\x01\x04k1"), Value: []byte("\x00\x00\x00\x00\x02\x0a<img>\x02")},
+		queentype.Message{Queue: "t", Value: []byte("\x00\x00\x00\x00\x09lost")},
+		queentype.Message{Queue: "t", Value: []byte(`{"name":"M\u00fcller"}`)},
 	)
 	s.reject("t", "g", "declined", 3)
 	v.get("/topic", "topic", "t").want(200, "0x00000000020a3c696d673e02", "id 2, not decoded: the built-in registry does not have this schema")
@@ -55,9 +55,9 @@ func TestMessagesAreShownAndSearchedDecoded(t *testing.T) {
 // spread stores one message in each partition. Its key is its partition number.
 func (s *site) spread(topic string, partitions int, value func(partition int) string) {
 	s.addTopic(topic, partitions)
-	var messages []queen.Message
+	var messages []queentype.Message
 	for i := range partitions {
-		messages = append(messages, queen.Message{Queue: topic, Partition: fmt.Sprint(i), Key: fmt.Append(nil, i), Value: []byte(value(i))})
+		messages = append(messages, queentype.Message{Queue: topic, Partition: fmt.Sprint(i), Key: fmt.Append(nil, i), Value: []byte(value(i))})
 	}
 	s.push(messages...)
 }

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
 	"queenmq/queen/httpapi"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -150,11 +150,11 @@ func TestPagesHideAndEscape(t *testing.T) {
 	const markup = `../"'><img src=x>&#?`
 	text := []byte(markup)
 	for _, topic := range []string{markup, "secret"} {
-		m := queen.Message{Queue: topic, Partition: markup, ID: text, Key: text, Value: text, Headers: []queen.Header{{Key: markup, Value: text}}}
-		s.push(m, queen.Message{Queue: topic, Partition: markup, Value: []byte("secret")})
+		m := queentype.Message{Queue: topic, Partition: markup, ID: text, Key: text, Value: text, Headers: []queentype.Header{{Key: markup, Value: text}}}
+		s.push(m, queentype.Message{Queue: topic, Partition: markup, Value: []byte("secret")})
 		s.reject(topic, markup, markup, 1)
 		s.reject(topic, "secret", "", 1)
-		must(s.engine.Timers(t.Context(), []queen.TimerOp{{Queue: topic, Key: markup, Partition: markup, ID: text, RecordKey: text, Payload: text, Headers: m.Headers, Delay: time.Hour}}))
+		must(s.engine.Timers(t.Context(), []queentype.TimerOp{{Queue: topic, Key: markup, Partition: markup, ID: text, RecordKey: text, Payload: text, Headers: m.Headers, Delay: time.Hour}}))
 	}
 	s.begin(markup, "secret")
 	s.begin("secret", "secret")

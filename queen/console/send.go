@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 func (c *Console) sendPage(r *request) error {
@@ -21,7 +21,7 @@ func (c *Console) send(r *request) error {
 	if err != nil {
 		return err
 	}
-	m := queen.Message{Queue: topic.Name, Partition: r.Get("partition"), ID: bytesOrNil(r.Get("id")), Key: bytesOrNil(r.Get("key"))}
+	m := queentype.Message{Queue: topic.Name, Partition: r.Get("partition"), ID: bytesOrNil(r.Get("id")), Key: bytesOrNil(r.Get("key"))}
 	m.Value, err = decodeValue(r.Get("format"), r.Get("value"))
 	if err != nil {
 		return err
@@ -31,14 +31,14 @@ func (c *Console) send(r *request) error {
 		return err
 	}
 	back := link("/topic", "topic", topic.Name)
-	switch pushed := c.engine.Push(r.ctx, []queen.Message{m})[0]; pushed.Status {
-	case queen.Queued:
+	switch pushed := c.engine.Push(r.ctx, []queentype.Message{m})[0]; pushed.Status {
+	case queentype.Queued:
 		warning := ""
 		if pushed.Unordered {
 			warning = " This queue keeps no order, so workers can run the messages of a partition at the same time."
 		}
 		return r.done(back, "Stored at offset %d of partition %s.%s", pushed.Offset, pushed.Partition, warning)
-	case queen.Duplicate:
+	case queentype.Duplicate:
 		return r.done(back, "Duplicate, so nothing was stored. The original is at offset %d of partition %s.", pushed.Offset, pushed.Partition)
 	default:
 		return pushed.Err
@@ -78,7 +78,7 @@ func decodeValue(format, text string) ([]byte, error) {
 }
 
 // parseHeaders reads one "name: value" per line.
-func parseHeaders(text string) (headers []queen.Header, err error) {
+func parseHeaders(text string) (headers []queentype.Header, err error) {
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		if line == "" {
@@ -88,7 +88,7 @@ func parseHeaders(text string) (headers []queen.Header, err error) {
 		if !ok || name == "" {
 			return nil, badInput("the header %.40q must have the form name: value", line)
 		}
-		headers = append(headers, queen.Header{Key: strings.TrimSpace(name), Value: []byte(strings.TrimSpace(value))})
+		headers = append(headers, queentype.Header{Key: strings.TrimSpace(name), Value: []byte(strings.TrimSpace(value))})
 	}
 	return headers, nil
 }

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/progress"
+	"queenmq/queen/queentype"
 )
 
 // Limits on requests.
@@ -90,7 +90,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 
 // stepContext replaces r.ctx for an action that works in steps. The timeout applies to each step.
 func (r *request) stepContext() (context.Context, context.CancelFunc) {
-	return progress.WithTimeout(r.http.Context(), requestTimeout, queen.ErrTimedOut)
+	return progress.WithTimeout(r.http.Context(), requestTimeout, queentype.ErrTimedOut)
 }
 
 // dispatch checks a request and runs its handler.
@@ -119,7 +119,7 @@ func (c *Console) dispatch(r *request) error {
 	}
 	if r.Path != "/login" { // failed logins are delayed, and must not occupy the slots
 		if err := c.running.Acquire(r.ctx, 1); err != nil {
-			return queen.ErrOverloaded
+			return queentype.ErrOverloaded
 		}
 		defer c.running.Release(1)
 	}

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/internal/workercheck"
+	"queenmq/queen/queentype"
 )
 
 func (c *Console) settingsPage(r *request) error {
@@ -30,8 +30,8 @@ func (c *Console) settingsPage(r *request) error {
 
 // changedSettings returns a patch of only the fields that the user edited, so that it
 // cannot undo a change made since the form was loaded.
-func changedSettings(r *request) (patch queen.OptionsPatch, changed []setting, err error) {
-	patch = queen.OptionsPatch{Merge: true, Existing: true}
+func changedSettings(r *request) (patch queentype.OptionsPatch, changed []setting, err error) {
+	patch = queentype.OptionsPatch{Merge: true, Existing: true}
 	for _, section := range settingSections {
 		for _, s := range section.Settings {
 			if !r.Has(s.Name) || r.Get(s.Name) == r.Get("was."+s.Name) {

@@ -9,15 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/parse"
+	"queenmq/queen/queentype"
 )
 
 // setting is a row of the option table as a field of the settings form.
 type setting struct {
-	*queueopt.Option
+	*queentype.Option
 	Name, Help string
 	Choices    []string // empty: free text
 }
@@ -27,25 +25,25 @@ type settingSection struct {
 	Settings []setting
 }
 
-var settingSections = []settingSection{sectionOf(model.SectionDedup), sectionOf(model.SectionStorage), sectionOf(model.SectionConsumers)}
+var settingSections = []settingSection{sectionOf(queentype.SectionDedup), sectionOf(queentype.SectionStorage), sectionOf(queentype.SectionConsumers)}
 
 func sectionOf(title string) settingSection {
 	section := settingSection{Title: title}
-	for _, o := range queueopt.Options {
+	for _, o := range queentype.Options {
 		if o.Section != title {
 			continue
 		}
 		s := setting{o, cmp.Or(o.Name, o.Config), strings.ReplaceAll(o.Help, "`", "") + unitHints[o.Unit], o.Choices}
-		if title == model.SectionStorage {
+		if title == queentype.SectionStorage {
 			s.Name = cmp.Or(o.Config, o.Name)
 		}
-		if o.Name == model.RetentionSeconds {
+		if o.Name == queentype.RetentionSeconds {
 			s.Help += " 0 is unlimited."
 		} else if o.Unlimited {
 			s.Help += fmt.Sprintf(" %d is unlimited.", o.Min)
 		}
 		if _, list := o.DefaultValue().([]string); list {
-			s.Help += " Separate names with commas. The default group is " + model.DefaultGroupName + "."
+			s.Help += " Separate names with commas. The default group is " + queentype.DefaultGroupName + "."
 		}
 		if _, flag := o.DefaultValue().(bool); flag {
 			s.Choices = []string{"true", "false"}
@@ -58,11 +56,11 @@ func sectionOf(title string) settingSection {
 }
 
 var (
-	unitHints     = map[model.Unit]string{model.Seconds: " Such as 90s or 1h.", model.Milliseconds: " Such as 30s or 7d.", model.Bytes: " Such as 10MB."}
-	unitDurations = map[model.Unit]time.Duration{model.Seconds: time.Second, model.Milliseconds: time.Millisecond}
+	unitHints     = map[queentype.Unit]string{queentype.Seconds: " Such as 90s or 1h.", queentype.Milliseconds: " Such as 30s or 7d.", queentype.Bytes: " Such as 10MB."}
+	unitDurations = map[queentype.Unit]time.Duration{queentype.Seconds: time.Second, queentype.Milliseconds: time.Millisecond}
 )
 
-func (s setting) get(from *queen.QueueOptions) string {
+func (s setting) get(from *queentype.QueueOptions) string {
 	v := s.Get(from)
 	if _, list := v.([]string); list {
 		return s.ConfigValue(from)
@@ -71,19 +69,19 @@ func (s setting) get(from *queen.QueueOptions) string {
 		return "" // so that a user can choose 0
 	}
 	n, _ := v.(int64)
-	if s.Option.Name == model.RetentionSeconds {
-		n = model.ShownRetentionMs(n)
+	if s.Option.Name == queentype.RetentionSeconds {
+		n = queentype.ShownRetentionMs(n)
 	}
 	switch s.Unit {
-	case model.Bytes:
-		return model.FormatExact(n, byteUnits)
-	case model.Seconds, model.Milliseconds:
-		return model.FormatExact(n*unitDurations[s.Unit].Milliseconds(), model.MillisecondUnits)
+	case queentype.Bytes:
+		return queentype.FormatExact(n, byteUnits)
+	case queentype.Seconds, queentype.Milliseconds:
+		return queentype.FormatExact(n*unitDurations[s.Unit].Milliseconds(), queentype.MillisecondUnits)
 	}
 	return fmt.Sprint(v)
 }
 
-func (s setting) set(p *queen.OptionsPatch, text string) (err error) {
+func (s setting) set(p *queentype.OptionsPatch, text string) (err error) {
 	if s.Choices != nil && !slices.Contains(s.Choices, text) {
 		return fmt.Errorf("must be one of %q, not %.40q", s.Choices, text)
 	}
@@ -91,8 +89,8 @@ func (s setting) set(p *queen.OptionsPatch, text string) (err error) {
 	switch s.DefaultValue().(type) {
 	case int64:
 		v, err = s.parseNumber(text)
-		if s.Option.Name == model.RetentionSeconds && v == int64(0) {
-			v = model.DefaultRetentionMs
+		if s.Option.Name == queentype.RetentionSeconds && v == int64(0) {
+			v = queentype.DefaultRetentionMs
 		}
 	case float64:
 		v, err = strconv.ParseFloat(text, 64)
@@ -102,7 +100,7 @@ func (s setting) set(p *queen.OptionsPatch, text string) (err error) {
 	case bool:
 		v = text == "true"
 	case []string:
-		v = queueopt.ParseGroups(text)
+		v = queentype.ParseGroups(text)
 	}
 	if lower := parse.LowerPrefix(text); s.Pattern != "" && regexp.MustCompile(s.Pattern).MatchString(lower) {
 		v = lower
@@ -115,7 +113,7 @@ func (s setting) set(p *queen.OptionsPatch, text string) (err error) {
 func (s setting) parseNumber(text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	switch {
-	case s.Unit == model.Bytes:
+	case s.Unit == queentype.Bytes:
 		return parse.Size(text)
 	case s.Unit != "" && err == nil && n > 0:
 		return 0, fmt.Errorf("needs a unit, such as %[1]ds, %[1]dh or %[1]dd", n)

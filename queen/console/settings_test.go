@@ -4,8 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -26,7 +25,7 @@ func TestRetentionOfZeroIsUnlimitedAndLimitsAreShown(t *testing.T) {
 	save("retention.bytes", "1GB")
 	v.get("/topic", "topic", "t").want(200, "retention: at most ")
 	for text, refused := range map[string]bool{"0": true, "0s": true, "10": false, "-1": false} {
-		if err := model.RefuseZeroRetention(map[string]*string{"retention.ms": &text}); errors.Is(err, queen.ErrInvalidConfig) != refused {
+		if err := queentype.RefuseZeroRetention(map[string]*string{"retention.ms": &text}); errors.Is(err, queentype.ErrInvalidConfig) != refused {
 			t.Errorf("retention.ms=%s: %v", text, err)
 		}
 	}

@@ -25,6 +25,7 @@ import (
 	"queenmq/queen/httpapi"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/registry"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -62,7 +63,7 @@ func newSite(t *testing.T, db *store.DB, change ...func(*Console)) *site {
 	engine := enginetest.Open(t, db, func(c *queen.Config) {
 		c.Log, c.CatalogEvery = log, 0
 		c.Broker.Port, c.Broker.PeerAddr = int32(s.kafka.Addr().(*net.TCPAddr).Port), s.kafka.Addr().String()
-		c.Broker.Endpoints = &queen.Endpoints{PeerKey: peer.Fingerprint()}
+		c.Broker.Endpoints = &store.Endpoints{PeerKey: peer.Fingerprint()}
 	}).Engine
 	service := accesstest.Open(t, access.Config{DB: db, VerifyToken: s.issuer.Verifier(t).Verify})
 	kafka := must(kafkawire.New(t.Context(), kafkawire.Config{Engine: engine, Access: service, Peer: peer, Logger: log}))
@@ -90,10 +91,10 @@ func (s *site) listen(options httpapi.Listener) string {
 }
 
 func (s *site) addTopic(name string, partitions int) {
-	must(s.engine.CreateQueue(s.t.Context(), queen.NewQueue{Name: name, Partitions: partitions, Options: queen.DefaultOptions()}))
+	must(s.engine.CreateQueue(s.t.Context(), queentype.NewQueue{Name: name, Partitions: partitions, Options: queentype.DefaultOptions()}))
 }
 
-func (s *site) push(messages ...queen.Message) {
+func (s *site) push(messages ...queentype.Message) {
 	for _, pushed := range s.engine.Push(s.t.Context(), messages) {
 		check(pushed.Err)
 	}
@@ -101,10 +102,10 @@ func (s *site) push(messages ...queen.Message) {
 
 // reject turns the next n messages of one partition into dead letters.
 func (s *site) reject(topic, group, reason string, n int) {
-	batch := must(s.engine.Pop(s.t.Context(), queen.PopRequest{Queue: topic, Group: group, Batch: n, Wait: time.Minute}))[0]
+	batch := must(s.engine.Pop(s.t.Context(), queentype.PopRequest{Queue: topic, Group: group, Batch: n, Wait: time.Minute}))[0]
 	for _, m := range batch.Messages {
-		check(s.engine.Ack(s.t.Context(), []queen.Ack{{
-			TransactionID: m.TransactionID, PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: group, Status: queen.AckDead, Reason: reason,
+		check(s.engine.Ack(s.t.Context(), []queentype.Ack{{
+			TransactionID: m.TransactionID, PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: group, Status: queentype.AckDead, Reason: reason,
 		}})[0].Err)
 	}
 }

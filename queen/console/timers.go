@@ -5,13 +5,14 @@ import (
 	"net/http"
 	"slices"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // formatTimerCount marks a count that stopped at its limit.
 func formatTimerCount(n int) string {
-	if n >= queen.TimerCountMax {
+	if n >= queentype.TimerCountMax {
 		return formatNumber(n) + "+"
 	}
 	return formatNumber(n)
@@ -27,7 +28,7 @@ func (c *Console) timerTopics(r *request) error {
 	if err != nil {
 		return err
 	}
-	return r.render("timer_topics", fields{"Topics": list[queen.TimerCount]{counts, page.Pager}})
+	return r.render("timer_topics", fields{"Topics": list[store.TimerCount]{counts, page.Pager}})
 }
 
 // ReadsTimers reports whether the user may list the timers of a topic.
@@ -44,7 +45,7 @@ func (c *Console) listTimers(r *request) error {
 	if err != nil {
 		return err
 	}
-	page := fields{"Topic": nil, "Timers": timers, "Count": queen.TimerCount{}, "Next": ""}
+	page := fields{"Topic": nil, "Timers": timers, "Count": store.TimerCount{}, "Next": ""}
 	if len(counts) > 0 {
 		page["Count"] = counts[0]
 	}
@@ -53,13 +54,13 @@ func (c *Console) listTimers(r *request) error {
 	}
 	if topic, err := c.topic(r); err == nil {
 		page["Topic"] = topic
-	} else if !errors.Is(err, queen.ErrUnknownQueue) {
+	} else if !errors.Is(err, queentype.ErrUnknownQueue) {
 		return err
 	}
 	return r.render("timers", page)
 }
 
-func (r *request) pendingTimer() (queen.PendingTimer, error) {
+func (r *request) pendingTimer() (queentype.PendingTimer, error) {
 	t, found, err := r.caller.Timer(r.ctx, r.Get("topic"), r.Get("timer"))
 	if err == nil && !found {
 		err = errNoTimer
@@ -74,7 +75,7 @@ func (c *Console) timerPage(r *request) error {
 	if err != nil {
 		return err
 	}
-	view := r.viewMessage(r.Get("topic"), queen.StoredMessage{Partition: t.Partition, TransactionID: t.ID, Key: t.RecordKey, Value: t.Payload, Headers: t.Headers})
+	view := r.viewMessage(r.Get("topic"), queentype.StoredMessage{Partition: t.Partition, TransactionID: t.ID, Key: t.RecordKey, Value: t.Payload, Headers: t.Headers})
 	view.Scheduled, view.Download = true, link("/topic/value", "topic", r.Get("topic"), "timer", t.Key)
 	return r.render("timer", fields{"Timer": t, "Message": view})
 }
@@ -95,7 +96,7 @@ func (c *Console) cancelTimer(r *request) error {
 	if err != nil {
 		return err
 	}
-	if result.Status == queen.TimerAbsent {
+	if result.Status == queentype.TimerAbsent {
 		return errNoTimer
 	}
 	return r.done(back, "Cancelled the timer %s.", excerpt([]byte(key), previewBytes))

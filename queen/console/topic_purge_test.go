@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -15,7 +15,7 @@ func TestTopicIsPurgedAfterConfirmation(t *testing.T) {
 	purge := func(pairs ...any) response { return v.post("/topic/purge-messages", append(pairs, "topic", "q")...) }
 	s.addTopic("q", 1001) // more than one call purges
 	for _, partition := range []string{"0", "0", "0", "1", "1000"} {
-		s.push(queen.Message{Queue: "q", Partition: partition, Value: []byte("m")})
+		s.push(queentype.Message{Queue: "q", Partition: partition, Value: []byte("m")})
 	}
 	purge().want(200, "Purge q?", "All messages of all partitions")
 	purge("confirm", "yes").want(400, "does not match")

@@ -8,15 +8,15 @@ import (
 	"strconv"
 	"strings"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/queentype"
 )
 
 type topicRow struct {
-	*queen.Queue
-	Totals queen.QueueUsage
+	*queentype.Queue
+	Totals queentype.QueueUsage
 }
 
 // Lag is that of the slowest group in each partition.
@@ -49,8 +49,8 @@ func (c *Console) listTopics(r *request) error {
 	if err != nil {
 		_, problem = r.explain(err)
 	}
-	count = cmp.Or(count, &queen.Usage{})
-	totals := make(map[string]queen.QueueUsage, len(count.Queues))
+	count = cmp.Or(count, &queentype.Usage{})
+	totals := make(map[string]queentype.QueueUsage, len(count.Queues))
 	for _, t := range count.Queues {
 		totals[t.Queue] = t
 	}
@@ -66,7 +66,7 @@ func (c *Console) listTopics(r *request) error {
 	return r.render("topics", fields{
 		"TimerOnly": len(slices.DeleteFunc(timerOnly, func(name string) bool { return !r.searched(name) })),
 		"Topics":    paginate(r, "page", rows), "CountedAt": count.At, "Problem": problem,
-		"Mirrored":  slices.ContainsFunc(all, func(q queen.Queue) bool { return q.Mirrored }),
+		"Mirrored":  slices.ContainsFunc(all, func(q queentype.Queue) bool { return q.Mirrored }),
 		"MayCreate": r.caller.Checker().AllowedAny(access.Create, access.KindTopic) || r.caller.Checker().Allowed(access.Create, access.Cluster()),
 	})
 }
@@ -77,17 +77,19 @@ func (r *request) SeesSettings(topic string) bool {
 }
 
 // topic returns the topic that the request names.
-func (c *Console) topic(r *request) (queen.Queue, error) { return c.topicNamed(r.ctx, r.Get("topic")) }
+func (c *Console) topic(r *request) (queentype.Queue, error) {
+	return c.topicNamed(r.ctx, r.Get("topic"))
+}
 
 // topicNamed uses the full list, which unlike a lookup by name includes the latest changes made through other brokers.
-func (c *Console) topicNamed(ctx context.Context, name string) (queen.Queue, error) {
+func (c *Console) topicNamed(ctx context.Context, name string) (queentype.Queue, error) {
 	all, err := c.engine.AllQueues(ctx)
 	if err != nil {
-		return queen.Queue{}, err
+		return queentype.Queue{}, err
 	}
-	i, found := slices.BinarySearchFunc(all, name, func(q queen.Queue, name string) int { return cmp.Compare(q.Name, name) })
+	i, found := slices.BinarySearchFunc(all, name, func(q queentype.Queue, name string) int { return cmp.Compare(q.Name, name) })
 	if !found {
-		return queen.Queue{}, fmt.Errorf("%w: %.255q", queen.ErrUnknownQueue, name)
+		return queentype.Queue{}, fmt.Errorf("%w: %.255q", queentype.ErrUnknownQueue, name)
 	}
 	return all[i], nil
 }
@@ -107,7 +109,7 @@ func (c *Console) createTopic(r *request) error {
 	if err != nil {
 		return err
 	}
-	options, configs := patch.Apply(queen.TopicOptions(), queen.TopicOptions()), map[string]*string{}
+	options, configs := patch.Apply(queentype.TopicOptions(), queentype.TopicOptions()), map[string]*string{}
 	for _, s := range changed {
 		if s.Config != "" {
 			configs[s.Config] = new(s.ConfigValue(&options))
@@ -128,7 +130,7 @@ func (c *Console) createTopic(r *request) error {
 }
 
 func (c *Console) createJobQueue(r *request) error {
-	name, patch := strings.TrimSpace(r.Get("queue")), queen.OptionsPatch{New: true, Merge: true, WorkerGroups: new(queueopt.ParseGroups(r.Get("workers")))}
+	name, patch := strings.TrimSpace(r.Get("queue")), queentype.OptionsPatch{New: true, Merge: true, WorkerGroups: new(queentype.ParseGroups(r.Get("workers")))}
 	if err := queueopt.ApplyPreset(&patch, queueopt.PresetJobs); err != nil {
 		return err
 	}
@@ -151,7 +153,7 @@ func (c *Console) partitionCount(r *request) (int, error) {
 
 func (c *Console) deleteTopic(r *request) error {
 	name := r.Get("topic")
-	if err := queen.ValidateName("topic", name); err != nil {
+	if err := queentype.ValidateName("topic", name); err != nil {
 		return err
 	}
 	inbound := "timers and unpublished pushes from SQL"

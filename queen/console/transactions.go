@@ -7,20 +7,21 @@ import (
 	"net/http"
 	"slices"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 type transactionRow struct {
-	queen.TxnInfo
+	queentype.TxnInfo
 	Topics map[string][]int32
 }
 
 // listTransactions shows the open Kafka transactions, oldest first.
 func (c *Console) listTransactions(r *request) error {
 	var open []transactionRow
-	if err := c.engine.ListTxns(r.ctx, func(t queen.TxnInfo) bool {
-		if t.State == queen.TxnOngoing && r.searched(t.TransactionalID) && r.caller.Checker().Allowed(access.Describe, access.TransactionalID(t.TransactionalID)) {
+	if err := c.engine.ListTxns(r.ctx, func(t queentype.TxnInfo) bool {
+		if t.State == store.TxnOngoing && r.searched(t.TransactionalID) && r.caller.Checker().Allowed(access.Describe, access.TransactionalID(t.TransactionalID)) {
 			open = append(open, transactionRow{t, map[string][]int32{}})
 		}
 		return true
@@ -58,11 +59,11 @@ func (c *Console) abortTransaction(r *request) error {
 		return err
 	}
 	// The producer may have begun another transaction since the list was shown.
-	if t.State != queen.TxnOngoing || len(t.Partitions) == 0 || fmt.Sprint(t.StartedAt.UnixMicro()) != r.Get("started") {
+	if t.State != store.TxnOngoing || len(t.Partitions) == 0 || fmt.Sprint(t.StartedAt.UnixMicro()) != r.Get("started") {
 		return errTransactionEnded
 	}
 	switch err := c.engine.AbortTxn(r.ctx, t.Producer, t.Partitions[0]); {
-	case errors.Is(err, queen.ErrInvalidTxnState), errors.Is(err, queen.ErrProducerFenced):
+	case errors.Is(err, queentype.ErrInvalidTxnState), errors.Is(err, queentype.ErrProducerFenced):
 		return errTransactionEnded
 	case err != nil:
 		return err

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 func TestValuesAreShownByFormat(t *testing.T) {
@@ -20,7 +20,7 @@ func TestValuesAreShownByFormat(t *testing.T) {
 		{strings.Repeat("é", valueBytes), "text", strings.Repeat("é", valueBytes/2) + "…"},
 		{"\x00\xffA", "binary", "00000000  00 ff 41" + strings.Repeat(" ", 42) + "|..A|\n"},
 	} {
-		if v := viewMessage("t", queen.StoredMessage{Value: []byte(c.value)}); v.Format != c.format || v.Value != c.shown {
+		if v := viewMessage("t", queentype.StoredMessage{Value: []byte(c.value)}); v.Format != c.format || v.Value != c.shown {
 			t.Errorf("%.40q is shown as %s %.100q", c.value, v.Format, v.Value)
 		}
 	}
@@ -32,12 +32,12 @@ func TestEverySettingReadsBackWhatItSets(t *testing.T) {
 		for _, s := range section.Settings {
 			accepted := 0
 			for _, text := range append([]string{"17", "90s", "36h", "3MiB"}, s.Choices...) {
-				var p queen.OptionsPatch
+				var p queentype.OptionsPatch
 				if err := s.set(&p, text); err != nil {
 					continue
 				}
 				accepted++
-				if got := s.get(new(p.Apply(queen.QueueOptions{}, queen.QueueOptions{}))); got != text {
+				if got := s.get(new(p.Apply(queentype.QueueOptions{}, queentype.QueueOptions{}))); got != text {
 					t.Errorf("%s: set %q, read %q", s.Name, text, got)
 				}
 			}
@@ -53,8 +53,8 @@ func TestChartsShowRatesAndGaps(t *testing.T) {
 	got := charts([]sample{
 		{at: time.Unix(0, 0)},
 		{at: time.Unix(5, 0), lag: 1000, lagKnown: true},
-		{at: time.Unix(10, 0), written: queen.WriteTotals{Stored: 100}},
-		{at: time.Unix(20, 0), written: queen.WriteTotals{Stored: 400, Duplicates: 100}, lag: 1500, lagKnown: true},
+		{at: time.Unix(10, 0), written: queentype.WriteTotals{Stored: 100}},
+		{at: time.Unix(20, 0), written: queentype.WriteTotals{Stored: 400, Duplicates: 100}, lag: 1500, lagKnown: true},
 	})
 	for i, want := range []string{"30", "1.5k", "25"} {
 		if got[i].Latest != want {

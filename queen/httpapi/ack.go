@@ -9,15 +9,14 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // ackItem is one acknowledgment in a request. Lease and partition ids are opaque to clients, so a
 // malformed id fails only its item and not the request.
 type ackItem struct {
-	ack     queen.Ack
+	ack     queentype.Ack
 	outcome error // set if the item fails without an engine call
 	grouped bool  // the item has its own consumerGroup
 }
@@ -124,7 +123,7 @@ func (r *reader) optional() (string, error) {
 func readLeasedAck(r *reader) (ackItem, error) {
 	it, err := readAck(r)
 	if err == nil && it.outcome == nil && it.ack.LeaseID == uuid.Nil {
-		err = refuse("", model.NoLease)
+		err = refuse("", queentype.NoLease)
 	}
 	return it, err
 }
@@ -153,7 +152,7 @@ func readAck(r *reader, known ...string) (ackItem, error) {
 			if v != "" {
 				it.ack.LeaseID, err = uuid.Parse(v)
 				if err != nil {
-					it.outcome, err = queen.ErrLeaseLost, nil
+					it.outcome, err = queentype.ErrLeaseLost, nil
 				}
 			}
 		case "consumerGroup":
@@ -172,7 +171,7 @@ func readAck(r *reader, known ...string) (ackItem, error) {
 			null := r.skipNull()
 			if !null {
 				var ms int64
-				ms, err = r.amount(inMillis, 0, model.RetryDelayMax.Milliseconds())
+				ms, err = r.amount(inMillis, 0, queentype.RetryDelayMax.Milliseconds())
 				it.ack.Delay = new(time.Duration(ms) * time.Millisecond)
 			}
 		default:
@@ -211,13 +210,13 @@ func (it *ackItem) partition(r *reader) error {
 	if id, bad := strconv.ParseInt(string(text), 10, 64); bad == nil && id > 0 {
 		it.ack.PartitionID = id
 	} else {
-		it.outcome = queen.ErrUnresolvable
+		it.outcome = queentype.ErrUnresolvable
 	}
 	return nil
 }
 
-func statusOf(word string) (queen.AckStatus, error) {
-	return keyword(word, queen.AckCompleted, queen.AckFailed, queen.AckRetry, queen.AckPostpone, queen.AckDead)
+func statusOf(word string) (queentype.AckStatus, error) {
+	return keyword(word, queentype.AckCompleted, queentype.AckFailed, queentype.AckRetry, queentype.AckPostpone, queentype.AckDead)
 }
 
 // ackAll sends the acks to the engine and responds 200 with one result per item, in order. If every
@@ -226,7 +225,7 @@ func statusOf(word string) (queen.AckStatus, error) {
 func (s *Server) ackAll(x *exchange, items []ackItem) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
-	var acked []queen.Acked
+	var acked []queentype.Acked
 	if acks := wellFormed(items); len(acks) > 0 {
 		acked = x.guard().Ack(ctx, acks)
 	}
@@ -249,8 +248,8 @@ func (s *Server) ackAll(x *exchange, items []ackItem) (response, error) {
 }
 
 // wellFormed returns the acks of the items that need an engine call.
-func wellFormed(items []ackItem) []queen.Ack {
-	acks := make([]queen.Ack, 0, len(items))
+func wellFormed(items []ackItem) []queentype.Ack {
+	acks := make([]queentype.Ack, 0, len(items))
 	for i := range items {
 		if items[i].outcome == nil {
 			acks = append(acks, items[i].ack)
@@ -260,10 +259,10 @@ func wellFormed(items []ackItem) []queen.Ack {
 }
 
 // appendAckResults appends a JSON array with one result per item. acked has those of wellFormed.
-func appendAckResults(b []byte, items []ackItem, acked []queen.Acked) []byte {
+func appendAckResults(b []byte, items []ackItem, acked []queentype.Acked) []byte {
 	b = append(b, '[')
 	for i := range items {
-		got := queen.Acked{Err: items[i].outcome}
+		got := queentype.Acked{Err: items[i].outcome}
 		if got.Err == nil {
 			got, acked = acked[0], acked[1:]
 		}
@@ -272,7 +271,7 @@ func appendAckResults(b []byte, items []ackItem, acked []queen.Acked) []byte {
 	return append(b, ']')
 }
 
-func appendAcked(b []byte, index int, a *queen.Ack, got queen.Acked) []byte {
+func appendAcked(b []byte, index int, a *queentype.Ack, got queentype.Acked) []byte {
 	b = append(b, `{"index":`...)
 	b = appendInt(b, int64(index))
 	b = append(b, ',')
@@ -300,7 +299,7 @@ func appendAcked(b []byte, index int, a *queen.Ack, got queen.Acked) []byte {
 
 // appendCanceled marks the refusal of an ack for a canceled job, which does not end its lease.
 func appendCanceled(b []byte, err error) []byte {
-	if errors.Is(err, queen.ErrJobCanceled) {
+	if errors.Is(err, queentype.ErrJobCanceled) {
 		return append(b, `,"canceled":true`...)
 	}
 	return b

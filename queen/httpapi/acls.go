@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/api"
+	"queenmq/queen/queentype"
 )
 
 // listACLs serves GET /api/v1/acls?principal=&resourceType=&resourceName=. A name selects
@@ -92,7 +92,7 @@ func (x *exchange) readACLs(check func(access.ACL) error) (acls []access.ACL, er
 			}
 			acls = append(acls, a)
 			if err := check(a); err != nil {
-				return refuse("", "%s", strings.TrimPrefix(err.Error(), queen.ErrInvalidRequest.Error()+": "))
+				return refuse("", "%s", strings.TrimPrefix(err.Error(), queentype.ErrInvalidRequest.Error()+": "))
 			}
 			return nil
 		})

@@ -5,28 +5,28 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // staleCounts reports its counts as 100 seconds old, as the engine does when counting is slow.
 type staleCounts struct{ *testEngine }
 
-func stale(c *queen.Count, err error) (*queen.Count, error) {
+func stale(c *queentype.Count, err error) (*queentype.Count, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &queen.Count{At: c.At.Add(-100 * time.Second), Queues: c.Queues, Groups: c.Groups}, nil
+	return &queentype.Count{At: c.At.Add(-100 * time.Second), Queues: c.Queues, Groups: c.Groups}, nil
 }
 
-func (e staleCounts) Count(ctx context.Context) (*queen.Count, error) {
+func (e staleCounts) Count(ctx context.Context) (*queentype.Count, error) {
 	return stale(e.testEngine.Count(ctx))
 }
 
-func (e staleCounts) CountQueue(ctx context.Context, queue string) (*queen.Count, error) {
+func (e staleCounts) CountQueue(ctx context.Context, queue string) (*queentype.Count, error) {
 	return stale(e.testEngine.CountQueue(ctx, queue))
 }
 
-func (e staleCounts) Lagging(ctx context.Context, age time.Duration) ([]queen.PartitionLag, time.Time, error) {
+func (e staleCounts) Lagging(ctx context.Context, age time.Duration) ([]queentype.PartitionLag, time.Time, error) {
 	lagging, at, err := e.testEngine.Lagging(ctx, age)
 	return lagging, at.Add(-100 * time.Second), err
 }

@@ -260,7 +260,7 @@ func TestPagesOfOtherOriginsCannotChangeAnything(t *testing.T) {
 
 func TestRequestIDIsOursUnlessItIsPlain(t *testing.T) {
 	t.Parallel()
-	s := serverOn(nil, Config{})
+	s := serverOn(noEngine{}, Config{})
 	f := func(sent string, kept bool) {
 		t.Helper()
 		got := do(s, "GET", "/livez", "", "X-Request-Id", sent).Header().Get("X-Request-Id")

@@ -15,30 +15,30 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // instant replaces Push and Pop with calls that neither allocate nor block, so that a test measures
 // only this package. The embedded engine is nil.
 type instant struct {
-	*queen.Engine
-	pushed []queen.Pushed
-	popped queen.Popped
+	noEngine
+	pushed []queentype.Pushed
+	popped queentype.Popped
 }
 
-func (e *instant) Push(_ context.Context, msgs []queen.Message) []queen.Pushed {
+func (e *instant) Push(_ context.Context, msgs []queentype.Message) []queentype.Pushed {
 	if cap(e.pushed) < len(msgs) {
-		e.pushed = make([]queen.Pushed, len(msgs))
+		e.pushed = make([]queentype.Pushed, len(msgs))
 	}
 	out := e.pushed[:len(msgs)]
 	for i := range msgs {
-		out[i] = queen.Pushed{Status: queen.Queued, TransactionID: msgs[i].ID, Partition: "Default", Offset: int64(i)}
+		out[i] = queentype.Pushed{Status: queentype.Queued, TransactionID: msgs[i].ID, Partition: "Default", Offset: int64(i)}
 	}
 	return out
 }
 
-func (e *instant) Pop(context.Context, queen.PopRequest) ([]queen.Popped, error) {
-	return []queen.Popped{e.popped}, nil
+func (e *instant) Pop(context.Context, queentype.PopRequest) ([]queentype.Popped, error) {
+	return []queentype.Popped{e.popped}, nil
 }
 
 func pushBody(items, size int) string {
@@ -121,9 +121,9 @@ func processTime(b *testing.B) time.Duration {
 
 func BenchmarkPop(b *testing.B) {
 	value := []byte(`{"text":"` + strings.Repeat("x", 245) + `"}`)
-	e := &instant{popped: queen.Popped{Queue: "orders", Partition: "p", PartitionID: 7, LeaseID: uuid.Max}}
+	e := &instant{popped: queentype.Popped{Queue: "orders", Partition: "p", PartitionID: 7, LeaseID: uuid.Max}}
 	for i := range 100 {
-		e.popped.Messages = append(e.popped.Messages, queen.StoredMessage{TransactionID: []byte("order"), Offset: int64(i), Value: value})
+		e.popped.Messages = append(e.popped.Messages, queentype.StoredMessage{TransactionID: []byte("order"), Offset: int64(i), Value: value})
 	}
 	s := serverOn(e, Config{})
 	b.SetBytes(100 * 256)
@@ -160,9 +160,9 @@ func TestPopAllocatesNothingPerMessage(t *testing.T) {
 	e := &instant{}
 	s := serverOn(e, Config{})
 	allocs := func(messages int) float64 {
-		e.popped = queen.Popped{Queue: "orders", Partition: "p", PartitionID: 7, LeaseID: uuid.Max}
+		e.popped = queentype.Popped{Queue: "orders", Partition: "p", PartitionID: 7, LeaseID: uuid.Max}
 		for i := range messages {
-			e.popped.Messages = append(e.popped.Messages, queen.StoredMessage{
+			e.popped.Messages = append(e.popped.Messages, queentype.StoredMessage{
 				TransactionID: fmt.Appendf(nil, "order-%d", i), Offset: int64(i), Value: []byte(`{"a":[1,"x\u0041"]}`),
 			})
 		}

@@ -56,7 +56,7 @@ func TestBodiesAreBounded(t *testing.T) {
 func TestAClientThatOnlySendsStillHears413(t *testing.T) {
 	t.Parallel()
 	const limit = 8 << 20 // larger than the socket buffers
-	s := serverOn(nil, Config{PushBytesMax: limit})
+	s := serverOn(noEngine{}, Config{PushBytesMax: limit})
 	addr := listen(t, s)
 	f := func(head, body string) {
 		t.Helper()
@@ -99,7 +99,7 @@ func TestUnknownEncodingsAndBinaryBodiesAreRefused(t *testing.T) {
 
 func TestABodyThatDoesNotArriveIsGivenUp(t *testing.T) {
 	t.Parallel()
-	s := serverOn(nil, Config{BodyTimeout: 20 * time.Millisecond})
+	s := serverOn(noEngine{}, Config{BodyTimeout: 20 * time.Millisecond})
 	c, err := net.Dial("tcp", listen(t, s))
 	if err != nil {
 		t.Fatal(err)
@@ -144,7 +144,7 @@ func TestBodiesShareABudget(t *testing.T) {
 func TestABodysDeadlineEndsWithTheBody(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{BodyTimeout: 50 * time.Millisecond})
-	s.engine = slow{e, 200 * time.Millisecond}
+	s.engine, s.router = slow{e, 200 * time.Millisecond}, slow{e, 200 * time.Millisecond}
 	r, err := http.Post("http://"+listen(t, s)+"/api/v1/fetch", "", strings.NewReader(`{"entries":[{"queue":"q","offset":0}],"maxWaitMs":1000}`))
 	if err != nil {
 		t.Fatal(err)
@@ -162,7 +162,7 @@ func isTimeout(err error) bool {
 
 // A malformed body allocates at most a small multiple of its actual size.
 func TestGarbageBodiesAllocateNoMoreThanTheirSize(t *testing.T) {
-	s := serverOn(nil, Config{})
+	s := serverOn(noEngine{}, Config{})
 	const size = 1 << 20
 	for name, unit := range map[string]string{
 		"brackets": "[", "braces": `{"a":`, "strings": `"a",`, "items": `{},`, "numbers": "9", "escapes": `\u0000`, "bytes": "\xff",

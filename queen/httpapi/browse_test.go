@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // walk follows all pages of a browse and returns the messages and the number of pages.
@@ -49,7 +49,7 @@ func walk(t *testing.T, s *Server, params string) (seen []string, pages int) {
 // narrowEngine returns one partition per GroupPositions call.
 type narrowEngine struct{ *testEngine }
 
-func (e narrowEngine) GroupPositions(ctx context.Context, q queen.PositionsQuery) (*queen.PositionsPage, error) {
+func (e narrowEngine) GroupPositions(ctx context.Context, q queentype.PositionsQuery) (*queentype.PositionsPage, error) {
 	q.Limit = 1
 	return e.testEngine.GroupPositions(ctx, q)
 }
@@ -60,9 +60,9 @@ type cutEngine struct {
 	below int64
 }
 
-func (e cutEngine) GroupPositions(ctx context.Context, q queen.PositionsQuery) (*queen.PositionsPage, error) {
+func (e cutEngine) GroupPositions(ctx context.Context, q queentype.PositionsQuery) (*queentype.PositionsPage, error) {
 	page, err := e.testEngine.GroupPositions(ctx, q)
-	cut := e.Truncate(ctx, []queen.Truncation{{Partition: queen.PartitionRef{Queue: queen.QueueRef{Name: q.Queue}}, Before: e.below}})
+	cut := e.Truncate(ctx, []queentype.Truncation{{Partition: queentype.PartitionRef{Queue: queentype.QueueRef{Name: q.Queue}}, Before: e.below}})
 	return page, cmp.Or(err, cut[0].Err)
 }
 

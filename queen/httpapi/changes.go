@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // changed serves POST /api/v1/partitions/changed {"entries":[{"queue", "since"?, "after"?,
@@ -19,7 +19,7 @@ func (s *Server) changed(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	var qs []queen.ChangesQuery
+	var qs []queentype.ChangesQuery
 	seen := false
 	err = r.object(func(name []byte) error {
 		if string(name) != "entries" {
@@ -63,8 +63,8 @@ func (s *Server) changed(x *exchange) (response, error) {
 	return ok(append(b, "]}"...)), nil
 }
 
-func readChange(r *reader) (queen.ChangesQuery, error) {
-	q := queen.ChangesQuery{Limit: 1000}
+func readChange(r *reader) (queentype.ChangesQuery, error) {
+	q := queentype.ChangesQuery{Limit: 1000}
 	seen := make(map[string]bool)
 	err := r.object(func(member []byte) error {
 		name := string(member)
@@ -94,7 +94,7 @@ func readChange(r *reader) (queen.ChangesQuery, error) {
 				}
 			}
 		case "limit":
-			n, err = r.integer(1, queen.ChangesMax)
+			n, err = r.integer(1, queentype.ChangesMax)
 			q.Limit = int(n)
 		default:
 			err = unknownName(r)
@@ -107,7 +107,7 @@ func readChange(r *reader) (queen.ChangesQuery, error) {
 	return q, err
 }
 
-func appendChanges(b []byte, queue string, c *queen.Changes) []byte {
+func appendChanges(b []byte, queue string, c *queentype.Changes) []byte {
 	b = append(b, `{"queue":`...)
 	b = appendString(b, queue)
 	b = append(b, `,"partitions":[`...)

@@ -8,11 +8,11 @@ import (
 	"reflect"
 	"strings"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
 	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/internal/workercheck"
+	"queenmq/queen/queentype"
 )
 
 // stillOptions maps the Queen MQ options that this broker does not implement to their "off" values.
@@ -29,7 +29,7 @@ var stillOptions = map[string]string{
 type configureBody struct {
 	queue  string
 	preset string
-	patch  queen.OptionsPatch
+	patch  queentype.OptionsPatch
 	seen   map[string]bool
 }
 
@@ -41,7 +41,7 @@ func (s *Server) configure(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	c := configureBody{patch: queen.OptionsPatch{Merge: true}, seen: make(map[string]bool)}
+	c := configureBody{patch: queentype.OptionsPatch{Merge: true}, seen: make(map[string]bool)}
 	if err := r.object(func(name []byte) error { return c.member(r, string(name)) }); err != nil {
 		return response{}, err
 	}
@@ -63,11 +63,11 @@ func (s *Server) configure(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	got, err := x.caller.Configure(ctx, c.queue, c.patch)
-	if errors.Is(err, queen.ErrQueueConflict) { // only this route has it, and brokers never forward it
+	if errors.Is(err, queentype.ErrQueueConflict) { // only this route has it, and brokers never forward it
 		return response{}, &problem{status: http.StatusConflict, word: "queue_conflict", text: err.Error()}
 	}
 	if err != nil {
-		return response{}, x.withDifferences(ctx, err, c.queue, func(q *queen.Queue) []string {
+		return response{}, x.withDifferences(ctx, err, c.queue, func(q *queentype.Queue) []string {
 			return queueopt.OptionDifferences(q, given, c.preset, errors.Is(err, queueopt.ErrExistsForKafka))
 		})
 	}
@@ -86,14 +86,14 @@ func (s *Server) configure(x *exchange) (response, error) {
 }
 
 // workerWarnings returns the warnings about a queue's workers after a change of its options.
-func (s *Server) workerWarnings(ctx context.Context, x *exchange, before *queen.QueueOptions, q *queen.Queue) []string {
+func (s *Server) workerWarnings(ctx context.Context, x *exchange, before *queentype.QueueOptions, q *queentype.Queue) []string {
 	return append(workercheck.ChangeWarnings(ctx, before, q, x.caller.CountQueue), s.engine.WorkerWarnings(ctx, q.ID,
 		func(queue string) bool { return x.caller.Can(admin.DescribeQueueConfigs, queue, "") },
 		func(queue, group string) bool { return x.caller.Can(admin.DescribeLag, queue, group) })...)
 }
 
 // lookupWarning says that a queue was converted, or that the new queue has replaced an unused topic. Any other new queue has no partitions.
-func lookupWarning(got *queen.Configured) string {
+func lookupWarning(got *queentype.Configured) string {
 	if got.Converted {
 		return fmt.Sprintf("%q existed, but nobody had configured it. It now has the declared options, and keeps its unfinished messages", got.Queue.Name)
 	}
@@ -108,26 +108,26 @@ func lookupWarning(got *queen.Configured) string {
 }
 
 // ParseOptions reads the JSON object "options" of a request to /api/v1/configure.
-func ParseOptions(object []byte) (queen.OptionsPatch, error) {
+func ParseOptions(object []byte) (queentype.OptionsPatch, error) {
 	const depthMax = 8
 	r, err := newReader(object, depthMax)
 	if err != nil {
-		return queen.OptionsPatch{}, err
+		return queentype.OptionsPatch{}, err
 	}
 	c := configureBody{seen: map[string]bool{}}
 	if err := c.member(r, "options"); err != nil {
-		return queen.OptionsPatch{}, err
+		return queentype.OptionsPatch{}, err
 	}
 	return c.patch, r.end()
 }
 
 // resetOptions returns the names of the options that went back to their default because the request omitted them.
-func (c *configureBody) resetOptions(got *queen.Configured) []string {
+func (c *configureBody) resetOptions(got *queentype.Configured) []string {
 	reset := []string{}
 	if c.patch.Merge || got.Created {
 		return reset
 	}
-	for _, o := range queueopt.Options {
+	for _, o := range queentype.Options {
 		if o.Name != "" && !o.In(&c.patch) && !reflect.DeepEqual(o.Get(&got.Before), o.Get(&got.Queue.Options)) {
 			reset = append(reset, o.Name)
 		}
@@ -163,7 +163,7 @@ func (c *configureBody) member(r *reader, name string) error {
 		}
 		return r.object(func(option []byte) error { return c.option(r, string(option)) })
 	}
-	for _, o := range queueopt.Options {
+	for _, o := range queentype.Options {
 		if o.TopLevel && o.Name == name {
 			v, err := r.optional()
 			if v != "" { // null is the same as omitting the field

@@ -29,7 +29,7 @@ func TestOnlyABrowserIsLedToTheConsole(t *testing.T) {
 		{Config{}, "GET", "/console/topics", page, 404, "console is turned off"},
 		{Config{}, "GET", "/", "*/*", 404, noRoute},
 	} {
-		w := do(serverOn(nil, c.cfg), c.method, c.path, "", "Accept", c.accept)
+		w := do(serverOn(noEngine{}, c.cfg), c.method, c.path, "", "Accept", c.accept)
 		if got := w.Header().Get("Location") + w.Body.String(); w.Code != c.status || !strings.Contains(got, c.want) ||
 			c.status == 404 && !strings.Contains(got, `"no_such_route"`) {
 			t.Errorf("%s %s accepting %s: %d %s, want %d %s", c.method, c.path, c.accept, w.Code, got, c.status, c.want)

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"queenmq/queen"
 	"queenmq/queen/api"
+	"queenmq/queen/queentype"
 )
 
 // dlqPage is the default limit of a dead letter listing or replay.
@@ -14,7 +14,7 @@ const dlqPage = 100
 
 // dlqParams holds the query parameters of the dead letter routes.
 type dlqParams struct {
-	q       queen.DeadQuery
+	q       queentype.DeadQuery
 	paged   bool // accept limit and offset instead of id
 	queried bool // the queue parameter was given
 }
@@ -33,7 +33,7 @@ func (p *dlqParams) set(name, v string) (err error) {
 	case name == "to":
 		p.q.To, err = timeOf(v)
 	case name == "limit" && p.paged:
-		p.q.Limit, err = number(v, 1, queen.DeadLettersMax)
+		p.q.Limit, err = number(v, 1, queentype.DeadLettersMax)
 	case name == "offset" && p.paged:
 		n, err = number(v, 0, math.MaxInt)
 		p.q.Skip = n
@@ -59,7 +59,7 @@ func (p *dlqParams) read(x *exchange) error {
 // listDLQ serves GET /api/v1/dlq?queue=&partition=&consumerGroup=&from=&to=&limit=&offset=. It
 // returns a page of a queue's dead letters, oldest first, and the total count.
 func (s *Server) listDLQ(x *exchange) (response, error) {
-	p := dlqParams{paged: true, q: queen.DeadQuery{Limit: dlqPage}}
+	p := dlqParams{paged: true, q: queentype.DeadQuery{Limit: dlqPage}}
 	if err := p.read(x); err != nil {
 		return response{}, err
 	}
@@ -103,7 +103,7 @@ func (s *Server) replayDLQ(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	q := queen.DeadQuery{Limit: dlqPage}
+	q := queentype.DeadQuery{Limit: dlqPage}
 	var cursor string
 	seen := map[string]bool{}
 	err = r.object(func(name []byte) (err error) {
@@ -126,7 +126,7 @@ func (s *Server) replayDLQ(x *exchange) (response, error) {
 			}
 		case "limit":
 			var n int64
-			n, err = r.integer(1, queen.DeadLettersMax)
+			n, err = r.integer(1, queentype.DeadLettersMax)
 			q.Limit = int(n)
 		case "toGroup": // every replay is
 			_, err = r.boolean()
@@ -135,7 +135,7 @@ func (s *Server) replayDLQ(x *exchange) (response, error) {
 		case "ids":
 			q.IDs = []int64{}
 			err = r.array(func(i int) error {
-				if i == queen.DeadLettersMax {
+				if i == queentype.DeadLettersMax {
 					return refuse("", "more than %d ids", i)
 				}
 				v, err := r.identifier()
@@ -169,7 +169,7 @@ func (s *Server) replayDLQ(x *exchange) (response, error) {
 	return okJSON(apiReplay(got)), err
 }
 
-func apiReplay(got queen.ReplayPage) api.Replay {
+func apiReplay(got queentype.ReplayPage) api.Replay {
 	replay := api.Replay{Results: convert(got.Results, apiReplayResult), Next: got.Next}
 	if got.Remaining >= 0 {
 		replay.Remaining = &got.Remaining
@@ -183,7 +183,7 @@ func apiReplay(got queen.ReplayPage) api.Replay {
 	return replay
 }
 
-func apiReplayResult(g *queen.Replayed) api.ReplayResult {
+func apiReplayResult(g *queentype.Replayed) api.ReplayResult {
 	if g.Err != nil {
 		p := problemOf(g.Err)
 		return api.ReplayResult{DeadLetterID: g.Letter.ID, Error: p.text, Code: p.word}
@@ -199,7 +199,7 @@ func apiReplayResult(g *queen.Replayed) api.ReplayResult {
 }
 
 // appendLetter appends an api.DeadLetter. It is written by hand to keep the payload unchanged.
-func (s *Server) appendLetter(b []byte, l *queen.DeadLetter) []byte {
+func (s *Server) appendLetter(b []byte, l *queentype.DeadLetter) []byte {
 	more := append([]byte(`,"deadLetterId":`), '"')
 	more = appendInt(more, l.ID)
 	more = append(more, `","consumerGroup":`...)

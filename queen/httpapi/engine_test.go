@@ -14,6 +14,7 @@ import (
 	"queenmq/kafkawire"
 	"queenmq/queen"
 	"queenmq/queen/internal/forward"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -26,12 +27,12 @@ type testEngine struct {
 	pops chan struct{} // receives a value when a long poll reaches the engine
 
 	mu         sync.Mutex // guards the writes below; tests read after the request has ended
-	lastPop    queen.PopRequest
-	lastFetch  queen.FetchRequest
-	lastAcks   []queen.Ack
-	lastKV     []queen.KVOp
-	lastSeek   queen.SeekTo
-	lastTimers []queen.TimerOp
+	lastPop    queentype.PopRequest
+	lastFetch  queentype.FetchRequest
+	lastAcks   []queentype.Ack
+	lastKV     []queentype.KVOp
+	lastSeek   queentype.SeekTo
+	lastTimers []queentype.TimerOp
 	released   []uuid.UUID
 }
 
@@ -39,7 +40,7 @@ type testEngine struct {
 func openEngine(t testing.TB) *testEngine {
 	t.Helper()
 	db := storetest.Isolated(t)
-	e := inprocess.Engine(t, queen.Config{DB: db, Broker: queen.BrokerConfig{ID: 4, Host: "127.0.0.1", Port: 9092}})
+	e := inprocess.Engine(t, queen.Config{DB: db, Broker: queentype.BrokerConfig{ID: 4, Host: "127.0.0.1", Port: 9092}})
 	return &testEngine{Engine: e, db: db, pops: make(chan struct{}, 100)}
 }
 
@@ -66,7 +67,12 @@ type localEngine interface {
 	forward.Calls
 }
 
-// serverOn returns a server without log output. e is nil if no request may reach the engine.
+// noEngine is healthy, and panics at any other call. Tests embed it and add the methods that they need.
+type noEngine struct{ localEngine }
+
+func (noEngine) Term() context.Context { return context.Background() }
+
+// serverOn returns a server without log output.
 func serverOn(e localEngine, cfg Config) *Server {
 	cfg.Logger, cfg.Version = slog.New(slog.DiscardHandler), "test"
 	if cfg.RequestTimeout == 0 {
@@ -89,7 +95,7 @@ func (e *testEngine) record(f func()) {
 	f()
 }
 
-func (e *testEngine) Pop(ctx context.Context, r queen.PopRequest) ([]queen.Popped, error) {
+func (e *testEngine) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
 	if r.Room == nil {
 		panic("a pop must reserve memory for its response")
 	}
@@ -103,7 +109,7 @@ func (e *testEngine) Pop(ctx context.Context, r queen.PopRequest) ([]queen.Poppe
 	return e.Engine.Pop(ctx, r)
 }
 
-func (e *testEngine) Fetch(ctx context.Context, r queen.FetchRequest) ([]queen.Fetched, error) {
+func (e *testEngine) Fetch(ctx context.Context, r queentype.FetchRequest) ([]queentype.Fetched, error) {
 	if r.Room == nil {
 		panic("a fetch must reserve memory for its response")
 	}
@@ -111,22 +117,22 @@ func (e *testEngine) Fetch(ctx context.Context, r queen.FetchRequest) ([]queen.F
 	return e.Engine.Fetch(ctx, r)
 }
 
-func (e *testEngine) Ack(ctx context.Context, acks []queen.Ack) []queen.Acked {
+func (e *testEngine) Ack(ctx context.Context, acks []queentype.Ack) []queentype.Acked {
 	e.record(func() { e.lastAcks = slices.Clone(acks) })
 	return e.Engine.Ack(ctx, acks)
 }
 
-func (e *testEngine) KV(ctx context.Context, ops []queen.KVOp) (queen.KVAnswer, error) {
+func (e *testEngine) KV(ctx context.Context, ops []queentype.KVOp) (queentype.KVAnswer, error) {
 	e.record(func() { e.lastKV = slices.Clone(ops) })
 	return e.Engine.KV(ctx, ops)
 }
 
-func (e *testEngine) Seek(ctx context.Context, group, queue, partition string, to queen.SeekTo) ([]queen.Sought, error) {
+func (e *testEngine) Seek(ctx context.Context, group, queue, partition string, to queentype.SeekTo) ([]queentype.Sought, error) {
 	e.record(func() { e.lastSeek = to })
 	return e.Engine.Seek(ctx, group, queue, partition, to)
 }
 
-func (e *testEngine) Timers(ctx context.Context, ops []queen.TimerOp) ([]queen.TimerResult, error) {
+func (e *testEngine) Timers(ctx context.Context, ops []queentype.TimerOp) ([]queentype.TimerResult, error) {
 	e.record(func() { e.lastTimers = slices.Clone(ops) })
 	return e.Engine.Timers(ctx, ops)
 }
@@ -159,17 +165,17 @@ func (e *testEngine) deleteQueues(t testing.TB) {
 	queues, err := e.AllQueues(t.Context())
 	must(t, err)
 	for _, q := range queues {
-		_, err := e.DeleteQueue(t.Context(), queen.QueueRef{Name: q.Name})
+		_, err := e.DeleteQueue(t.Context(), queentype.QueueRef{Name: q.Name})
 		must(t, err)
 	}
 }
 
 // messages returns the first messages of a partition.
-func (e *testEngine) messages(t testing.TB, queue, partition string) []queen.StoredMessage {
+func (e *testEngine) messages(t testing.TB, queue, partition string) []queentype.StoredMessage {
 	t.Helper()
 	const all = 16 << 20
-	got, err := e.Engine.Fetch(t.Context(), queen.FetchRequest{
-		Items: []queen.FetchItem{{Queue: queue, Partition: partition, MaxBytes: all}}, MaxBytes: all,
+	got, err := e.Engine.Fetch(t.Context(), queentype.FetchRequest{
+		Items: []queentype.FetchItem{{Queue: queue, Partition: partition, MaxBytes: all}}, MaxBytes: all,
 	})
 	must(t, err)
 	must(t, got[0].Err)

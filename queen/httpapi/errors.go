@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // errorRow maps an engine error to an HTTP status and an error code, called word here. Codes are
@@ -27,56 +26,56 @@ type errorRow struct {
 // errors precede general ones. A 503 carries Retry-After and means that the client should retry the
 // same request.
 var errorTable = []errorRow{
-	{err: queen.ErrOutcomeUnknown, status: http.StatusServiceUnavailable, word: "outcome_unknown"},
-	{err: queen.ErrUnavailable, status: http.StatusServiceUnavailable, word: "unavailable"},
-	{err: queen.ErrStorageFull, status: http.StatusServiceUnavailable, word: "storage_full"},
-	{err: queen.ErrTimedOut, status: http.StatusServiceUnavailable, word: "timed_out"},
-	{err: queen.ErrOverloaded, status: http.StatusServiceUnavailable, word: "overloaded"},
-	{err: queen.ErrClosing, status: http.StatusServiceUnavailable, word: "closing"},
+	{err: queentype.ErrOutcomeUnknown, status: http.StatusServiceUnavailable, word: "outcome_unknown"},
+	{err: queentype.ErrUnavailable, status: http.StatusServiceUnavailable, word: "unavailable"},
+	{err: queentype.ErrStorageFull, status: http.StatusServiceUnavailable, word: "storage_full"},
+	{err: queentype.ErrTimedOut, status: http.StatusServiceUnavailable, word: "timed_out"},
+	{err: queentype.ErrOverloaded, status: http.StatusServiceUnavailable, word: "overloaded"},
+	{err: queentype.ErrClosing, status: http.StatusServiceUnavailable, word: "closing"},
 
-	{err: queen.ErrUnknownQueue, status: http.StatusNotFound, word: "unknown_queue", fetch: "UNKNOWN_TOPIC_OR_PARTITION"},
-	{err: queen.ErrUnknownQueueID, status: http.StatusNotFound, word: "unknown_queue_id"},
-	{err: queen.ErrUnknownPartition, status: http.StatusBadRequest, word: "unknown_partition", fetch: "UNKNOWN_TOPIC_OR_PARTITION"},
-	{err: queen.ErrQueueExists, status: http.StatusConflict, word: "queue_exists"},
-	{err: queen.ErrInvalidGroup, status: http.StatusBadRequest, word: "invalid_group"},
-	{err: queen.ErrInvalidName, status: http.StatusBadRequest, word: "invalid_name"},
-	{err: queen.ErrNotCoordinator, status: http.StatusServiceUnavailable, word: "not_coordinator"},
-	{err: queen.ErrUnknownGroup, status: http.StatusNotFound, word: "unknown_group"},
-	{err: queen.ErrGroupNotEmpty, status: http.StatusConflict, word: "group_not_empty"},
-	{err: queen.ErrPolicy, status: http.StatusConflict, word: "policy"},
-	{err: queen.ErrInvalidPartitions, status: http.StatusBadRequest, word: "invalid_partitions"},
-	{err: queen.ErrInvalidConfig, status: http.StatusBadRequest, word: "invalid_config"},
-	{err: queen.ErrInvalidRequest, status: http.StatusBadRequest, word: "invalid_request"},
+	{err: queentype.ErrUnknownQueue, status: http.StatusNotFound, word: "unknown_queue", fetch: "UNKNOWN_TOPIC_OR_PARTITION"},
+	{err: queentype.ErrUnknownQueueID, status: http.StatusNotFound, word: "unknown_queue_id"},
+	{err: queentype.ErrUnknownPartition, status: http.StatusBadRequest, word: "unknown_partition", fetch: "UNKNOWN_TOPIC_OR_PARTITION"},
+	{err: queentype.ErrQueueExists, status: http.StatusConflict, word: "queue_exists"},
+	{err: queentype.ErrInvalidGroup, status: http.StatusBadRequest, word: "invalid_group"},
+	{err: queentype.ErrInvalidName, status: http.StatusBadRequest, word: "invalid_name"},
+	{err: queentype.ErrNotCoordinator, status: http.StatusServiceUnavailable, word: "not_coordinator"},
+	{err: queentype.ErrUnknownGroup, status: http.StatusNotFound, word: "unknown_group"},
+	{err: queentype.ErrGroupNotEmpty, status: http.StatusConflict, word: "group_not_empty"},
+	{err: queentype.ErrPolicy, status: http.StatusConflict, word: "policy"},
+	{err: queentype.ErrInvalidPartitions, status: http.StatusBadRequest, word: "invalid_partitions"},
+	{err: queentype.ErrInvalidConfig, status: http.StatusBadRequest, word: "invalid_config"},
+	{err: queentype.ErrInvalidRequest, status: http.StatusBadRequest, word: "invalid_request"},
 
-	{err: queen.ErrCorruptBatch, status: http.StatusInternalServerError, word: "corrupt_batch"},
-	{err: queen.ErrInvalidRecord, status: http.StatusBadRequest, word: "invalid_record"},
-	{err: queen.ErrInvalidTimestamp, status: http.StatusBadRequest, word: "invalid_timestamp"},
-	{err: queen.ErrTooLarge, status: http.StatusRequestEntityTooLarge, word: "message_too_large"},
-	{err: queen.ErrUnsupportedCompression, status: http.StatusBadRequest, word: "unsupported_compression"},
-	{err: queen.ErrTransactional, status: http.StatusBadRequest, word: "transactional"},
+	{err: queentype.ErrCorruptBatch, status: http.StatusInternalServerError, word: "corrupt_batch"},
+	{err: queentype.ErrInvalidRecord, status: http.StatusBadRequest, word: "invalid_record"},
+	{err: queentype.ErrInvalidTimestamp, status: http.StatusBadRequest, word: "invalid_timestamp"},
+	{err: queentype.ErrTooLarge, status: http.StatusRequestEntityTooLarge, word: "message_too_large"},
+	{err: queentype.ErrUnsupportedCompression, status: http.StatusBadRequest, word: "unsupported_compression"},
+	{err: queentype.ErrTransactional, status: http.StatusBadRequest, word: "transactional"},
 
-	{err: queen.ErrOutOfOrderSequence, status: http.StatusConflict, word: "out_of_order_sequence"},
-	{err: queen.ErrDuplicateSequence, status: http.StatusConflict, word: "duplicate_sequence"},
-	{err: queen.ErrProducerFenced, status: http.StatusConflict, word: "producer_fenced"},
-	{err: queen.ErrUnknownProducer, status: http.StatusConflict, word: "unknown_producer"},
+	{err: queentype.ErrOutOfOrderSequence, status: http.StatusConflict, word: "out_of_order_sequence"},
+	{err: queentype.ErrDuplicateSequence, status: http.StatusConflict, word: "duplicate_sequence"},
+	{err: queentype.ErrProducerFenced, status: http.StatusConflict, word: "producer_fenced"},
+	{err: queentype.ErrUnknownProducer, status: http.StatusConflict, word: "unknown_producer"},
 
-	{err: queen.ErrOffsetOutOfRange, status: http.StatusBadRequest, word: "offset_out_of_range"},
-	{err: queen.ErrFencedEpoch, status: http.StatusConflict, word: "fenced_epoch"},
-	{err: queen.ErrUnknownEpoch, status: http.StatusConflict, word: "unknown_epoch"},
+	{err: queentype.ErrOffsetOutOfRange, status: http.StatusBadRequest, word: "offset_out_of_range"},
+	{err: queentype.ErrFencedEpoch, status: http.StatusConflict, word: "fenced_epoch"},
+	{err: queentype.ErrUnknownEpoch, status: http.StatusConflict, word: "unknown_epoch"},
 
-	{err: queen.ErrMetadataTooLarge, status: http.StatusBadRequest, word: "metadata_too_large"},
-	{err: queen.ErrLeaseLost, status: http.StatusConflict, word: "lease_lost"},
-	{err: queen.ErrUnresolvable, status: http.StatusNotFound, word: "unresolvable"},
+	{err: queentype.ErrMetadataTooLarge, status: http.StatusBadRequest, word: "metadata_too_large"},
+	{err: queentype.ErrLeaseLost, status: http.StatusConflict, word: "lease_lost"},
+	{err: queentype.ErrUnresolvable, status: http.StatusNotFound, word: "unresolvable"},
 }
 
 // refinedErrors wrap an error of errorTable, so they are matched first.
 var refinedErrors = []errorRow{
-	{err: queen.ErrGroupType, status: http.StatusConflict, word: "group_kind_conflict"},
-	{err: queen.ErrMirrored, status: http.StatusConflict, word: "topic_mirrored"},
-	{err: queen.ErrMirrorConflict, status: http.StatusConflict, word: "mirror_conflict"},
-	{err: queen.ErrObjectStore, status: http.StatusServiceUnavailable, word: "unavailable"},
-	{err: queen.ErrNewerSegment, status: http.StatusServiceUnavailable, word: "unavailable"},
-	{err: model.ErrSchemaDamaged, status: http.StatusInternalServerError, word: "schema_damaged"},
+	{err: queentype.ErrGroupType, status: http.StatusConflict, word: "group_kind_conflict"},
+	{err: queentype.ErrMirrored, status: http.StatusConflict, word: "topic_mirrored"},
+	{err: queentype.ErrMirrorConflict, status: http.StatusConflict, word: "mirror_conflict"},
+	{err: queentype.ErrObjectStore, status: http.StatusServiceUnavailable, word: "unavailable"},
+	{err: queentype.ErrNewerSegment, status: http.StatusServiceUnavailable, word: "unavailable"},
+	{err: queentype.ErrSchemaDamaged, status: http.StatusInternalServerError, word: "schema_damaged"},
 }
 
 var allErrors = slices.Concat(refinedErrors, errorTable, accessErrors)
@@ -90,7 +89,7 @@ func rowOf(err error) (errorRow, bool) {
 		}
 	}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		return rowOf(queen.ErrTimedOut)
+		return rowOf(queentype.ErrTimedOut)
 	}
 	return errorRow{err: err, status: http.StatusInternalServerError, word: "internal"}, false
 }
@@ -103,7 +102,7 @@ func textOf(err error) string {
 		return "internal error"
 	}
 	text, is := err.Error(), row.err.Error()
-	if strings.HasPrefix(text, is) || errors.Is(err, queen.ErrIDHeld) { // the database is healthy then
+	if strings.HasPrefix(text, is) || errors.Is(err, queentype.ErrIDHeld) { // the database is healthy then
 		return text
 	}
 	return is + ": " + text
@@ -169,7 +168,7 @@ func causeOf(err error) string {
 		return "login_required"
 	case errors.Is(err, admin.ErrOnlyTimers):
 		return "only_timers"
-	case errors.Is(err, queen.ErrIDHeld):
+	case errors.Is(err, queentype.ErrIDHeld):
 		return "id_held"
 	}
 	return ""

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 func TestEveryEngineErrorHasARow(t *testing.T) {
 	t.Parallel()
 	words := map[string]bool{}
-	for _, err := range queen.Errors {
+	for _, err := range queentype.Errors {
 		row, known := rowOf(fmt.Errorf("somewhere: %w", err))
 		if !known || !errors.Is(err, row.err) {
 			t.Errorf("%v: no row", err)
@@ -34,7 +34,7 @@ func TestEveryEngineErrorHasARow(t *testing.T) {
 	if len(words) != len(errorTable) {
 		t.Errorf("%d rows for %d errors", len(errorTable), len(words))
 	}
-	both := fmt.Errorf("%w: %w", queen.ErrInvalidGroup, queen.ErrInvalidName)
+	both := fmt.Errorf("%w: %w", queentype.ErrInvalidGroup, queentype.ErrInvalidName)
 	if row, _ := rowOf(both); row.word != "invalid_group" {
 		t.Errorf("a bad group name is answered as %s", row.word)
 	}
@@ -45,10 +45,10 @@ func TestEveryEngineErrorHasARow(t *testing.T) {
 func TestOnlyUncertainOutcomesAskForARepeat(t *testing.T) {
 	t.Parallel()
 	again := map[error]bool{
-		queen.ErrOutcomeUnknown: true, queen.ErrUnavailable: true, queen.ErrStorageFull: true,
-		queen.ErrTimedOut: true, queen.ErrOverloaded: true, queen.ErrClosing: true, queen.ErrNotCoordinator: true,
+		queentype.ErrOutcomeUnknown: true, queentype.ErrUnavailable: true, queentype.ErrStorageFull: true,
+		queentype.ErrTimedOut: true, queentype.ErrOverloaded: true, queentype.ErrClosing: true, queentype.ErrNotCoordinator: true,
 	}
-	for _, err := range queen.Errors {
+	for _, err := range queentype.Errors {
 		if got := problemOf(err).status == http.StatusServiceUnavailable; got != again[err] {
 			t.Errorf("%v: 503 is %v", err, got)
 		}
@@ -64,9 +64,9 @@ func TestOnlyUncertainOutcomesAskForARepeat(t *testing.T) {
 
 func TestUnreadableRecordsAreNotBlamedOnTheDatabase(t *testing.T) {
 	t.Parallel()
-	for _, cause := range []error{queen.ErrObjectStore, queen.ErrNewerSegment} {
+	for _, cause := range []error{queentype.ErrObjectStore, queentype.ErrNewerSegment} {
 		// Like the engine's errors, this one wraps ErrUnavailable without including its text.
-		p := problemOf(fmt.Errorf("pop: %w%.0w", cause, queen.ErrUnavailable))
+		p := problemOf(fmt.Errorf("pop: %w%.0w", cause, queentype.ErrUnavailable))
 		if p.status != http.StatusServiceUnavailable || p.word != "unavailable" || !strings.HasPrefix(p.text, cause.Error()) || strings.Contains(p.text, "database") {
 			t.Errorf("%v: got %+v", cause, p)
 		}

@@ -12,13 +12,13 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
 	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/progress"
 	"queenmq/queen/internal/registry/rest"
+	"queenmq/queen/queentype"
 )
 
 // exchange holds the state of one request and its response.
@@ -33,13 +33,13 @@ type exchange struct {
 	caller         admin.Caller
 	meter          access.Meter // of the route's quota
 	lists          listLimits
-	body           []byte           // the complete request body, if the route takes one
-	responseMemory queen.AnswerRoom // response memory reserved in the engine, held until the write ends
-	taken          int64            // bytes reserved from the body budget, released when the request ends
-	scratch        *scratch         // pooled buffers; only for a push
-	unread         bool             // the engine no longer reads scratch, so it can be reused
-	route          string           // the route's path pattern, or "none" if no route matched
-	status         int              // 0 until the header is written
+	body           []byte               // the complete request body, if the route takes one
+	responseMemory queentype.AnswerRoom // response memory reserved in the engine, held until the write ends
+	taken          int64                // bytes reserved from the body budget, released when the request ends
+	scratch        *scratch             // pooled buffers; only for a push
+	unread         bool                 // the engine no longer reads scratch, so it can be reused
+	route          string               // the route's path pattern, or "none" if no route matched
+	status         int                  // 0 until the header is written
 }
 
 // response is a handler's response: either a status and a JSON body, or an http.Handler that writes
@@ -170,7 +170,7 @@ func (x *exchange) take(n int64) error {
 	ctx, cancel := context.WithTimeout(x.req.Context(), x.s.cfg.InFlightWait)
 	defer cancel()
 	if _, err := x.s.budget.Acquire(ctx, n); err != nil {
-		return queen.ErrOverloaded
+		return queentype.ErrOverloaded
 	}
 	x.taken += n
 	return nil
@@ -178,7 +178,7 @@ func (x *exchange) take(n int64) error {
 
 // context returns the context for an engine call that does not long-poll.
 func (x *exchange) context() (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(x.req.Context(), x.s.cfg.RequestTimeout, queen.ErrTimedOut)
+	return context.WithTimeoutCause(x.req.Context(), x.s.cfg.RequestTimeout, queentype.ErrTimedOut)
 }
 
 // pageContext is context for a call that returns a page of large rows. Their memory stays reserved
@@ -197,7 +197,7 @@ func (x *exchange) pageBuffer(start string) []byte {
 
 // stepContext is context for a call that works in steps. The timeout applies to each step.
 func (x *exchange) stepContext() (context.Context, context.CancelFunc) {
-	return progress.WithTimeout(x.req.Context(), x.s.cfg.RequestTimeout, queen.ErrTimedOut)
+	return progress.WithTimeout(x.req.Context(), x.s.cfg.RequestTimeout, queentype.ErrTimedOut)
 }
 
 // jsonBody returns a JSON reader for the request body.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // fetch serves POST /api/v1/fetch {"entries":[{"queue", "partition"?, "offset", "maxBytes"?}],
@@ -17,7 +17,7 @@ func (s *Server) fetch(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	var got []queen.Fetched
+	var got []queentype.Fetched
 	if len(q.Items) > 0 {
 		q.Room, q.MaxBytes = &x.responseMemory, x.meter.Allowance(q.MaxBytes)
 		ctx, cancel := s.waiting(x.req.Context(), q.MaxWait)
@@ -43,13 +43,13 @@ func (s *Server) fetch(x *exchange) (response, error) {
 }
 
 type fetchBody struct {
-	queen.FetchRequest
+	queentype.FetchRequest
 	base64 bool // encode JSON values too, which preserves the white space around them
 }
 
 func (x *exchange) readFetch() (fetchBody, error) {
 	c := &x.s.cfg
-	q := fetchBody{FetchRequest: queen.FetchRequest{MaxBytes: c.FetchBytesMax}}
+	q := fetchBody{FetchRequest: queentype.FetchRequest{MaxBytes: c.FetchBytesMax}}
 	r, err := x.jsonBody()
 	if err != nil {
 		return q, err
@@ -100,9 +100,9 @@ func (x *exchange) readFetch() (fetchBody, error) {
 	return q, nil
 }
 
-func (x *exchange) readFetchItem(r *reader) (queen.FetchItem, error) {
+func (x *exchange) readFetchItem(r *reader) (queentype.FetchItem, error) {
 	c := &x.s.cfg
-	it := queen.FetchItem{Offset: -1, MaxBytes: c.FetchEntryDefault}
+	it := queentype.FetchItem{Offset: -1, MaxBytes: c.FetchEntryDefault}
 	var sawQueue, sawPartition, sawBytes bool
 	err := r.object(func(name []byte) error {
 		var v []byte
@@ -149,13 +149,13 @@ func (x *exchange) readFetchItem(r *reader) (queen.FetchItem, error) {
 	return it, err
 }
 
-func (s *Server) appendFetched(b []byte, it *queen.FetchItem, f *queen.Fetched, base64 bool) []byte {
+func (s *Server) appendFetched(b []byte, it *queentype.FetchItem, f *queentype.Fetched, base64 bool) []byte {
 	b = append(b, `{"queue":`...)
 	b = appendString(b, it.Queue)
 	b = append(b, `,"partition":`...)
 	partition := it.Partition
 	if partition == "" {
-		partition = queen.DefaultPartition
+		partition = queentype.DefaultPartition
 	}
 	b = appendString(b, partition)
 	b = append(b, `,"records":[`...)

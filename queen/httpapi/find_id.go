@@ -6,13 +6,13 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/api"
+	"queenmq/queen/queentype"
 )
 
 // findID serves GET /api/v1/resources/queues/{queue}/ids.
 func (s *Server) findID(x *exchange) (response, error) {
-	q := queen.IDQuery{Queue: x.names.queue}
+	q := queentype.IDQuery{Queue: x.names.queue}
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
 		switch name {
 		case "partition":
@@ -44,13 +44,13 @@ func (s *Server) findID(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	stored := slices.ContainsFunc(found.Matches, func(m queen.IDMatch) bool { return m.Stored })
+	stored := slices.ContainsFunc(found.Matches, func(m queentype.IDMatch) bool { return m.Stored })
 	return okJSON(api.IDSearch{
 		Stored: stored, Complete: found.Complete, TimedOut: found.TimedOut, Rejection: found.Rejection, Matches: convert(found.Matches, apiIDMatch),
 	}), nil
 }
 
-func apiIDMatch(m *queen.IDMatch) api.IDMatch {
+func apiIDMatch(m *queentype.IDMatch) api.IDMatch {
 	match := api.IDMatch{
 		Partition: m.Partition, PartitionID: m.PartitionID, Offset: m.Offset, CreatedAt: api.Time{Time: m.StoredAt},
 		Stored: m.Stored, DeduplicatedUntil: timeOrNull(m.DeduplicatedUntil), AllPartitions: m.QueueWide, InTransaction: m.InTransaction,

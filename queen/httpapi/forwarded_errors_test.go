@@ -8,13 +8,13 @@ import (
 	"slices"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/forward"
+	"queenmq/queen/queentype"
 )
 
 func TestAForwardedErrorGetsTheSameResponse(t *testing.T) {
 	t.Parallel()
-	all := []error{queen.ErrIDHeld, queen.ErrJobCanceled, context.Canceled, context.DeadlineExceeded, errors.New("a secret")}
+	all := []error{queentype.ErrIDHeld, queentype.ErrJobCanceled, context.Canceled, context.DeadlineExceeded, errors.New("a secret")}
 	for _, row := range slices.Concat(refinedErrors, errorTable) {
 		all = append(all, row.err)
 	}

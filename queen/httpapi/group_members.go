@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"queenmq/queen"
 	"queenmq/queen/api"
+	"queenmq/queen/queentype"
 )
 
 // groupMembers serves GET /api/v1/consumer-groups/{group}/members.
@@ -22,7 +22,7 @@ func (s *Server) groupMembers(x *exchange) (response, error) {
 	}), nil
 }
 
-func apiGroupMember(m *queen.GroupMember) api.GroupMember {
+func apiGroupMember(m *queentype.GroupMember) api.GroupMember {
 	member := api.GroupMember{ID: m.ID, InstanceID: orNull(m.InstanceID), ClientID: m.ClientID, Host: m.Host, Assignments: []api.Assignment{}}
 	for _, queue := range slices.Sorted(maps.Keys(m.Assigned)) {
 		if numbers := m.Assigned[queue]; len(numbers) > 0 {

@@ -5,9 +5,8 @@ import (
 	"math"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/api"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // listGroups serves GET /api/v1/consumer-groups?search=&limit=&offset=. It returns an array with
@@ -27,11 +26,11 @@ func (s *Server) listGroups(x *exchange) (response, error) {
 }
 
 // groups returns the groups that match the filter and belong to the page.
-func (p *listPage) groups(all []queen.GroupLag) []api.GroupLag {
-	return convert(pageOf(p, all, func(g *queen.GroupLag) string { return groupName(g.Group) }), apiGroupLag)
+func (p *listPage) groups(all []queentype.GroupLag) []api.GroupLag {
+	return convert(pageOf(p, all, func(g *queentype.GroupLag) string { return groupName(g.Group) }), apiGroupLag)
 }
 
-func apiGroupLag(g *queen.GroupLag) api.GroupLag {
+func apiGroupLag(g *queentype.GroupLag) api.GroupLag {
 	return api.GroupLag{
 		Name: groupName(g.Group), Queue: g.Queue, Kind: string(g.Kind), Order: keyOrder(g.KeyOrder), Paused: g.Paused, Topics: []string{g.Queue},
 		Partitions: g.Partitions, Positions: g.Positions, Leases: g.Leases, PartitionsWithLag: g.Behind,
@@ -47,7 +46,7 @@ func seconds(d time.Duration) int64 { return max(int64(d/time.Second), 0) }
 // &fromPartition=&limit=. It returns the group's lag per partition, in one queue or in all of its
 // queues. "next" gives the start of the next page.
 func (s *Server) describeGroup(x *exchange) (response, error) {
-	q := queen.PositionsQuery{Group: x.names.group}
+	q := queentype.PositionsQuery{Group: x.names.group}
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
 		switch name {
 		case "queue":
@@ -57,7 +56,7 @@ func (s *Server) describeGroup(x *exchange) (response, error) {
 		case "fromPartition":
 			q.From, err = number(v, 0, math.MaxInt32)
 		case "limit":
-			q.Limit, err = number(v, 1, queen.LagPageMax)
+			q.Limit, err = number(v, 1, queentype.LagPageMax)
 		default:
 			err = noSuchParam()
 		}
@@ -87,11 +86,11 @@ func (s *Server) describeGroup(x *exchange) (response, error) {
 }
 
 func unknownGroup(group string) error {
-	return fmt.Errorf("%w: %q has no committed offset in any queue", queen.ErrUnknownGroup, groupName(group))
+	return fmt.Errorf("%w: %q has no committed offset in any queue", queentype.ErrUnknownGroup, groupName(group))
 }
 
 // apiGroupQueues groups partitions by queue. They must be ordered by queue.
-func apiGroupQueues(parts []queen.PartitionLag) []api.GroupQueue {
+func apiGroupQueues(parts []queentype.PartitionLag) []api.GroupQueue {
 	queues := []api.GroupQueue{}
 	for i := range parts {
 		p := &parts[i]
@@ -135,7 +134,7 @@ func (s *Server) lagging(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	return okJSONAt(at, convert(all, func(p *queen.PartitionLag) api.LaggingPartition {
+	return okJSONAt(at, convert(all, func(p *queentype.PartitionLag) api.LaggingPartition {
 		return api.LaggingPartition{
 			Group: groupName(p.Group), Queue: p.Queue, Partition: p.Partition, PartitionID: p.PartitionID,
 			Lag: p.Pending, TimeLag: seconds(p.OldestAge),
@@ -147,7 +146,7 @@ func (s *Server) lagging(x *exchange) (response, error) {
 // deleteGroup serves DELETE /api/v1/consumer-groups/{group}[/queues/{queue}]?deleteMetadata=&force=.
 // It deletes the group's committed offsets, and also its subscriptions unless deleteMetadata is false.
 func (s *Server) deleteGroup(x *exchange) (response, error) {
-	d, subscriptions := queen.GroupDeletion{Group: x.names.group, Queue: x.names.queue}, true
+	d, subscriptions := queentype.GroupDeletion{Group: x.names.group, Queue: x.names.queue}, true
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
 		switch name {
 		case "deleteMetadata":
@@ -182,7 +181,7 @@ func (s *Server) seekGroup(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	var to queen.SeekTo
+	var to queentype.SeekTo
 	var partition string
 	from := int64(-1)
 	seen, targets := make(map[string]bool), 0
@@ -249,7 +248,7 @@ func (s *Server) seekGroup(x *exchange) (response, error) {
 	return okJSON(seekResult(x, to, moved, warning)), nil
 }
 
-func seekMember(r *reader, name string, to *queen.SeekTo) error {
+func seekMember(r *reader, name string, to *queentype.SeekTo) error {
 	switch name {
 	case "toEnd", "toStart":
 		yes, err := r.boolean()
@@ -315,7 +314,7 @@ func (s *Server) setSubscription(x *exchange) (response, error) {
 // keyOrder returns the field order of a group.
 func keyOrder(byKey bool) string {
 	if byKey {
-		return model.OrderKey
+		return queentype.OrderKey
 	}
 	return ""
 }

@@ -7,9 +7,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // whileAllowed runs a read that may wait, and interrupts it if the client may no longer perform the
@@ -49,7 +49,7 @@ func (g guard) untilExpiry(wait time.Duration) time.Duration {
 	return max(0, min(wait, time.Until(g.client.Expires)))
 }
 
-func (g guard) Pop(ctx context.Context, r queen.PopRequest) (batches []queen.Popped, err error) {
+func (g guard) Pop(ctx context.Context, r queentype.PopRequest) (batches []queentype.Popped, err error) {
 	queues := []string{r.Queue}
 	if r.Queue == "" {
 		if g.Exempt() {
@@ -71,15 +71,15 @@ func (g guard) Pop(ctx context.Context, r queen.PopRequest) (batches []queen.Pop
 }
 
 // AckAndPop is Pop with acks. If it fails with nil results, nothing was acknowledged.
-func (g guard) AckAndPop(ctx context.Context, acks []queen.Ack, r queen.PopRequest) (results []queen.Acked, batches []queen.Popped, err error) {
+func (g guard) AckAndPop(ctx context.Context, acks []queentype.Ack, r queentype.PopRequest) (results []queentype.Acked, batches []queentype.Popped, err error) {
 	popped, attempted := false, true
 	results = callAllowed(acks, cursorOf,
 		func(c groupPartition) error { return g.requireCursor(ctx, c) },
-		func(allowed []queen.Ack) []queen.Acked {
+		func(allowed []queentype.Ack) []queentype.Acked {
 			if len(allowed) == 0 {
 				return nil
 			}
-			r.Acks, popped = &queen.PopAcks{Acks: allowed}, true
+			r.Acks, popped = &queentype.PopAcks{Acks: allowed}, true
 			batches, err = g.Pop(ctx, r)
 			if r.Acks.Results != nil {
 				return r.Acks.Results
@@ -88,9 +88,9 @@ func (g guard) AckAndPop(ctx context.Context, acks []queen.Ack, r queen.PopReque
 			if attempted { // the engine is a program's own, and ignores r.Acks
 				return g.s.router.Ack(ctx, allowed)
 			}
-			return make([]queen.Acked, len(allowed))
+			return make([]queentype.Acked, len(allowed))
 		},
-		func(err error) queen.Acked { return queen.Acked{Err: err} })
+		func(err error) queentype.Acked { return queentype.Acked{Err: err} })
 	if !popped {
 		batches, err = g.Pop(ctx, r)
 	}
@@ -101,7 +101,7 @@ func (g guard) AckAndPop(ctx context.Context, acks []queen.Ack, r queen.PopReque
 }
 
 // withholdOnError releases the batches of a pop whose client has lost its permission.
-func (g guard) withholdOnError(ctx context.Context, r queen.PopRequest, batches []queen.Popped, err error) ([]queen.Popped, error) {
+func (g guard) withholdOnError(ctx context.Context, r queentype.PopRequest, batches []queentype.Popped, err error) ([]queentype.Popped, error) {
 	switch {
 	case err == nil || len(batches) == 0:
 		return batches, err
@@ -114,7 +114,7 @@ func (g guard) withholdOnError(ctx context.Context, r queen.PopRequest, batches 
 }
 
 // popAsSuperuser pops by label from all queues, for as long as the client is a superuser.
-func (g guard) popAsSuperuser(ctx context.Context, r queen.PopRequest) ([]queen.Popped, error) {
+func (g guard) popAsSuperuser(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
 	ctx, stop := g.s.cfg.Access.Watch(ctx, func(image *access.Image) error {
 		if !image.Superuser(g.client) {
 			return access.ErrRevoked
@@ -129,7 +129,7 @@ func (g guard) popAsSuperuser(ctx context.Context, r queen.PopRequest) ([]queen.
 	return batches, err
 }
 
-func (g guard) consumableByLabel(ctx context.Context, r *queen.PopRequest) (names []string, err error) {
+func (g guard) consumableByLabel(ctx context.Context, r *queentype.PopRequest) (names []string, err error) {
 	all, err := g.s.engine.AllQueues(ctx)
 	image := g.s.cfg.Access.Image() // not the checker, which would query for each pop
 	for i := range all {
@@ -142,7 +142,7 @@ func (g guard) consumableByLabel(ctx context.Context, r *queen.PopRequest) (name
 	return names, err
 }
 
-func (g guard) Fetch(ctx context.Context, r queen.FetchRequest) (results []queen.Fetched, err error) {
+func (g guard) Fetch(ctx context.Context, r queentype.FetchRequest) (results []queentype.Fetched, err error) {
 	queues := make([]string, len(r.Items))
 	for i := range r.Items {
 		queues[i] = r.Items[i].Queue
@@ -161,7 +161,7 @@ type groupPartition struct {
 	partition int64
 }
 
-func cursorOf(a *queen.Ack) groupPartition { return groupPartition{a.Group, a.PartitionID} }
+func cursorOf(a *queentype.Ack) groupPartition { return groupPartition{a.Group, a.PartitionID} }
 
 func (g guard) requireCursor(ctx context.Context, c groupPartition) error {
 	if err := g.Require(admin.UseGroup, "", c.group); err != nil {
@@ -170,34 +170,34 @@ func (g guard) requireCursor(ctx context.Context, c groupPartition) error {
 	return g.requirePartition(ctx, admin.Consume, c.partition, c.group)
 }
 
-func (g guard) Ack(ctx context.Context, acks []queen.Ack) []queen.Acked {
+func (g guard) Ack(ctx context.Context, acks []queentype.Ack) []queentype.Acked {
 	return callAllowed(acks, cursorOf,
 		func(c groupPartition) error { return g.requireCursor(ctx, c) },
-		func(allowed []queen.Ack) []queen.Acked { return g.s.router.Ack(ctx, allowed) },
-		func(err error) queen.Acked { return queen.Acked{Err: err} })
+		func(allowed []queentype.Ack) []queentype.Acked { return g.s.router.Ack(ctx, allowed) },
+		func(err error) queentype.Acked { return queentype.Acked{Err: err} })
 }
 
-func (g guard) Extend(ctx context.Context, lease uuid.UUID, by time.Duration) (queen.Extended, error) {
+func (g guard) Extend(ctx context.Context, lease uuid.UUID, by time.Duration) (queentype.Extended, error) {
 	if g.Exempt() {
 		return g.s.engine.Extend(ctx, lease, by)
 	}
 	group, partitions, err := g.s.engine.LeaseScope(ctx, lease)
 	if err != nil {
-		return queen.Extended{}, err
+		return queentype.Extended{}, err
 	}
 	for _, id := range partitions {
 		if err := g.Require(admin.UseGroup, "", groupOf(group)); err != nil {
-			return queen.Extended{}, access.Redact(err, "the group of this lease")
+			return queentype.Extended{}, access.Redact(err, "the group of this lease")
 		}
 		// The lease stays valid in its other partitions if one queue has been deleted.
-		if err := g.requirePartition(ctx, admin.Consume, id, groupOf(group)); err != nil && !errors.Is(err, queen.ErrUnresolvable) {
-			return queen.Extended{}, err
+		if err := g.requirePartition(ctx, admin.Consume, id, groupOf(group)); err != nil && !errors.Is(err, queentype.ErrUnresolvable) {
+			return queentype.Extended{}, err
 		}
 	}
 	return g.s.engine.Extend(ctx, lease, by)
 }
 
-func (g guard) Changed(ctx context.Context, queries []queen.ChangesQuery) (time.Time, []queen.Changes, error) {
+func (g guard) Changed(ctx context.Context, queries []queentype.ChangesQuery) (time.Time, []queentype.Changes, error) {
 	for _, q := range queries {
 		if err := g.requireQueue(admin.DescribeQueue, q.Queue); err != nil {
 			return time.Time{}, nil, err

@@ -3,24 +3,26 @@ package httpapi
 import (
 	"context"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
-func (g guard) Push(ctx context.Context, msgs []queen.Message) []queen.Pushed {
+func (g guard) Push(ctx context.Context, msgs []queentype.Message) []queentype.Pushed {
 	if g.Exempt() {
 		return g.s.router.Push(ctx, msgs)
 	}
 	return callAllowed(msgs,
-		func(m *queen.Message) string { return m.Queue },
+		func(m *queentype.Message) string { return m.Queue },
 		func(queue string) error { return g.RequireOrCreate(ctx, admin.WriteQueue, queue) },
-		func(allowed []queen.Message) []queen.Pushed { return g.s.router.Push(ctx, allowed) },
-		func(err error) queen.Pushed { return queen.Pushed{Status: queen.Failed, Offset: -1, Err: err} })
+		func(allowed []queentype.Message) []queentype.Pushed { return g.s.router.Push(ctx, allowed) },
+		func(err error) queentype.Pushed {
+			return queentype.Pushed{Status: queentype.Failed, Offset: -1, Err: err}
+		})
 }
 
-func (g guard) Timers(ctx context.Context, ops []queen.TimerOp) ([]queen.TimerResult, error) {
-	if err := g.requireParts(ctx, queen.Transaction{Timers: ops}); err != nil {
+func (g guard) Timers(ctx context.Context, ops []queentype.TimerOp) ([]queentype.TimerResult, error) {
+	if err := g.requireParts(ctx, queentype.Transaction{Timers: ops}); err != nil {
 		return nil, err
 	}
 	g.setAuthor(ops)
@@ -28,7 +30,7 @@ func (g guard) Timers(ctx context.Context, ops []queen.TimerOp) ([]queen.TimerRe
 }
 
 // setAuthor makes timers depend on the client's rights when they fire.
-func (g guard) setAuthor(ops []queen.TimerOp) {
+func (g guard) setAuthor(ops []queentype.TimerOp) {
 	if len(ops) == 0 {
 		return
 	}
@@ -38,18 +40,18 @@ func (g guard) setAuthor(ops []queen.TimerOp) {
 	}
 }
 
-func (g guard) KV(ctx context.Context, ops []queen.KVOp) (queen.KVAnswer, error) {
-	if err := g.requireParts(ctx, queen.Transaction{KV: ops}); err != nil {
-		return queen.KVAnswer{}, err
+func (g guard) KV(ctx context.Context, ops []queentype.KVOp) (queentype.KVAnswer, error) {
+	if err := g.requireParts(ctx, queentype.Transaction{KV: ops}); err != nil {
+		return queentype.KVAnswer{}, err
 	}
 	result, err := g.s.engine.KV(ctx, ops)
 	g.hideValues(ops, result.Results, nil)
 	return result, err
 }
 
-func (g guard) Transact(ctx context.Context, tx queen.Transaction) (queen.Transacted, error) {
+func (g guard) Transact(ctx context.Context, tx queentype.Transaction) (queentype.Transacted, error) {
 	if err := g.requireParts(ctx, tx); err != nil {
-		return queen.Transacted{}, err
+		return queentype.Transacted{}, err
 	}
 	g.setAuthor(tx.Timers)
 	result, err := g.s.router.Transact(ctx, tx)
@@ -58,7 +60,7 @@ func (g guard) Transact(ctx context.Context, tx queen.Transaction) (queen.Transa
 }
 
 // requireParts authorizes every part of a transaction.
-func (g guard) requireParts(ctx context.Context, tx queen.Transaction) error {
+func (g guard) requireParts(ctx context.Context, tx queentype.Transaction) error {
 	if g.Exempt() {
 		return nil
 	}
@@ -93,8 +95,8 @@ func (g guard) requireParts(ctx context.Context, tx queen.Transaction) error {
 	return nil
 }
 
-func kvPermission(op queen.KVKind) admin.Action {
-	if op == queen.KVGet || op == queen.KVGetMany || op == queen.KVGetPrefix || op == queen.KVCheck {
+func kvPermission(op queentype.KVKind) admin.Action {
+	if op == queentype.KVGet || op == queentype.KVGetMany || op == queentype.KVGetPrefix || op == queentype.KVCheck {
 		return admin.ReadQueue
 	}
 	return admin.WriteQueue
@@ -102,7 +104,7 @@ func kvPermission(op queen.KVKind) admin.Action {
 
 // hideValues keeps a client without Read from learning stored values through writes, which
 // return the current value when their condition fails.
-func (g guard) hideValues(ops []queen.KVOp, results []queen.KVResult, failed *queen.KVResult) {
+func (g guard) hideValues(ops []queentype.KVOp, results []queentype.KVResult, failed *queentype.KVResult) {
 	if g.Exempt() {
 		return
 	}

@@ -1,8 +1,6 @@
 package httpapi
 
-import (
-	"queenmq/queen"
-)
+import "queenmq/queen/queentype"
 
 // headers reads message headers in one of two forms, preserving order and repeated keys:
 //
@@ -10,18 +8,18 @@ import (
 //	[{"key" | "keyBase64": …, "value" | "valueBase64": …}, …]
 //
 // The array form can also hold bytes that are not UTF-8, and responses use it.
-func (r *reader) headers() ([]queen.Header, error) {
+func (r *reader) headers() ([]queentype.Header, error) {
 	text, err := r.raw()
 	if err != nil {
 		return nil, err
 	}
 	// Use a separate reader, so that the outer one is past the whole value even after an error.
 	in := r.nested(text)
-	var hs []queen.Header
+	var hs []queentype.Header
 	switch in.next() {
 	case '{':
 		err = in.dictionary(func(name []byte) error {
-			h := queen.Header{Key: string(name)}
+			h := queentype.Header{Key: string(name)}
 			null := in.skipNull()
 			if !null {
 				h.Value, err = in.identifier()
@@ -44,7 +42,7 @@ func (r *reader) headers() ([]queen.Header, error) {
 	return hs, err
 }
 
-func (r *reader) header() (h queen.Header, err error) {
+func (r *reader) header() (h queentype.Header, err error) {
 	var sawKey, sawValue bool
 	err = r.object(func(name []byte) (err error) {
 		var key []byte

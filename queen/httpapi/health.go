@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/api"
+	"queenmq/queen/queentype"
 )
 
 // livez serves GET /livez, the liveness check. It never queries the database, so that a database
@@ -34,10 +34,10 @@ func (s *Server) health(x *exchange) (response, error) {
 
 func (s *Server) ready(ctx context.Context) error {
 	if s.closing.Load() {
-		return queen.ErrClosing
+		return queentype.ErrClosing
 	}
 	s.probed.Store(new(time.Now()))
-	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.ReadyTimeout, queen.ErrTimedOut)
+	ctx, cancel := context.WithTimeoutCause(ctx, s.cfg.ReadyTimeout, queentype.ErrTimedOut)
 	defer cancel()
 	return s.engine.Ready(ctx)
 }
@@ -52,7 +52,7 @@ func notReady(err error) *problem {
 // status serves GET /status. It describes this broker and its peers without a database query.
 func (s *Server) status(*exchange) (response, error) {
 	c := s.engine.Cluster()
-	brokers := convert(c.Brokers, func(b *queen.Broker) api.Broker {
+	brokers := convert(c.Brokers, func(b *queentype.Broker) api.Broker {
 		return api.Broker{ID: b.ID, Kafka: api.Address{Host: b.Host, Port: int(b.Port)}, GroupSlots: b.Slots, State: b.State, Cause: b.Cause}
 	})
 	return okJSON(api.BrokerStatus{

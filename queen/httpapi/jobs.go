@@ -6,22 +6,21 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"queenmq/queen"
 	"queenmq/queen/api"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // listJobs serves GET /api/v1/jobs/{queue}?state=&consumerGroup=&limit=&cursor=.
 func (s *Server) listJobs(x *exchange) (response, error) {
-	q := queen.JobQuery{Queue: x.names.queue, State: queen.JobRetrying}
+	q := queentype.JobQuery{Queue: x.names.queue, State: queentype.JobRetrying}
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
 		switch name {
 		case "consumerGroup":
 			q.Group = groupOf(v)
 		case "state":
-			q.State = queen.JobState(v)
+			q.State = queentype.JobState(v)
 		case "limit":
-			q.Limit, err = number(v, 1, model.JobPageMax)
+			q.Limit, err = number(v, 1, queentype.JobPageMax)
 		case "cursor":
 			q.Cursor = v
 		default:
@@ -39,8 +38,8 @@ func (s *Server) listJobs(x *exchange) (response, error) {
 }
 
 // jobRef reads the job that a request names by {queue}/{id}?consumerGroup=&partition=&offset=.
-func (x *exchange) jobRef() (queen.JobRef, error) {
-	ref := queen.JobRef{Queue: x.names.queue, ID: []byte(x.names.key)}
+func (x *exchange) jobRef() (queentype.JobRef, error) {
+	ref := queentype.JobRef{Queue: x.names.queue, ID: []byte(x.names.key)}
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) error {
 		switch name {
 		case "consumerGroup":
@@ -77,7 +76,7 @@ func (s *Server) retryJob(x *exchange) (response, error) { return x.changeJob(x.
 // cancelJob serves POST /api/v1/jobs/{queue}/{id}/cancel.
 func (s *Server) cancelJob(x *exchange) (response, error) { return x.changeJob(x.caller.CancelJob) }
 
-func (x *exchange) changeJob(change func(context.Context, queen.JobRef) (queen.JobChange, error)) (response, error) {
+func (x *exchange) changeJob(change func(context.Context, queentype.JobRef) (queentype.JobChange, error)) (response, error) {
 	ref, err := x.jobRef()
 	if err != nil {
 		return response{}, err
@@ -113,7 +112,7 @@ func (x *exchange) endHolds(cancelJobs bool) (response, error) {
 	}{changed, next}), err
 }
 
-func apiJob(j *queen.Job) api.Job {
+func apiJob(j *queentype.Job) api.Job {
 	job := api.Job{
 		Queue: j.Queue, Group: groupName(j.Group), Partition: j.Partition, PartitionID: j.PartitionID, Offset: j.Offset, CreatedAt: timeOrNull(j.CreatedAt),
 		State: string(j.State), Outcome: j.Outcome, Attempts: j.Attempts, Failures: j.Failures, LastError: j.LastError,

@@ -4,12 +4,12 @@ import (
 	"math"
 	"net/url"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // kvOp is a key-value operation parsed from a request.
 type kvOp struct {
-	queen.KVOp
+	queentype.KVOp
 	asked string // the "op" of the request; "once" runs as putIfAbsent
 }
 
@@ -48,7 +48,7 @@ func (s *Server) kv(x *exchange) (response, error) {
 	if ops == nil {
 		return response{}, badRequest("invalid_request", `body: "operations" is missing`)
 	}
-	got := queen.KVAnswer{Lost: -1}
+	got := queentype.KVAnswer{Lost: -1}
 	if len(ops) > 0 {
 		ctx, cancel := x.pageContext()
 		defer cancel()
@@ -79,8 +79,8 @@ func (s *Server) kv(x *exchange) (response, error) {
 	return ok(append(b, "]}"...)), nil
 }
 
-func engineOps(ops []kvOp) []queen.KVOp {
-	out := make([]queen.KVOp, len(ops))
+func engineOps(ops []kvOp) []queentype.KVOp {
+	out := make([]queentype.KVOp, len(ops))
 	for i := range ops {
 		out[i] = ops[i].KVOp
 	}
@@ -90,12 +90,12 @@ func engineOps(ops []kvOp) []queen.KVOp {
 // getKV serves GET /api/v1/kv/{ns}/{key}. The key is the rest of the path, including slashes. A
 // missing key is a 200 with found false.
 func (s *Server) getKV(x *exchange) (response, error) {
-	return s.oneKV(x, &kvOp{KVOp: queen.KVOp{Op: queen.KVGet}, asked: "get"})
+	return s.oneKV(x, &kvOp{KVOp: queentype.KVOp{Op: queentype.KVGet}, asked: "get"})
 }
 
 // putKV serves PUT /api/v1/kv/{ns}/{key} {"value", "ttlSeconds" | "forever", "expect"?}.
 func (s *Server) putKV(x *exchange) (response, error) {
-	o := &kvOp{KVOp: queen.KVOp{Op: queen.KVPut}, asked: "put"}
+	o := &kvOp{KVOp: queentype.KVOp{Op: queentype.KVPut}, asked: "put"}
 	if err := x.kvMembers(o, "value", "ttlSeconds", "forever", "expect"); err != nil {
 		return response{}, err
 	}
@@ -104,7 +104,7 @@ func (s *Server) putKV(x *exchange) (response, error) {
 
 // deleteKV serves DELETE /api/v1/kv/{ns}/{key}?expect=.
 func (s *Server) deleteKV(x *exchange) (response, error) {
-	o := &kvOp{KVOp: queen.KVOp{Op: queen.KVDelete}, asked: "delete"}
+	o := &kvOp{KVOp: queentype.KVOp{Op: queentype.KVDelete}, asked: "delete"}
 	values, err := url.ParseQuery(x.req.URL.RawQuery)
 	if err != nil {
 		return response{}, badRequest("bad_query", "the query string has invalid percent-encoding or an unescaped semicolon")
@@ -135,7 +135,7 @@ func (s *Server) postKV(x *exchange) (response, error) {
 	if err := x.kvMembers(o, "op", "value", "ttlSeconds", "forever", "expect", "delta", "min", "max"); err != nil {
 		return response{}, err
 	}
-	if o.Op == queen.KVGetMany || o.Op == queen.KVGetPrefix {
+	if o.Op == queentype.KVGetMany || o.Op == queentype.KVGetPrefix {
 		return response{}, under("op", refuse("", "%s is not a single-key operation; POST it to /api/v1/kv", o.Op))
 	}
 	return s.oneKV(x, o)
@@ -156,7 +156,7 @@ func (s *Server) oneKV(x *exchange, o *kvOp) (response, error) {
 	o.NS, o.Key = x.names.ns, x.names.key
 	ctx, cancel := x.context()
 	defer cancel()
-	got, err := x.guard().KV(ctx, []queen.KVOp{o.KVOp})
+	got, err := x.guard().KV(ctx, []queentype.KVOp{o.KVOp})
 	if err != nil {
 		return response{}, err
 	}

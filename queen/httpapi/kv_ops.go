@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // kvOpMembers lists the fields that each operation accepts besides op and ns.
@@ -31,7 +31,7 @@ var kvMembersAll = []string{
 // required: if its key exists, the transaction rolls back.
 func (r *reader) kvOps(ops *[]kvOp, alone bool) error {
 	return r.array(func(i int) error {
-		if i == queen.KVOpsMax {
+		if i == queentype.KVOpsMax {
 			return tooManyItems(i, "key-value operations")
 		}
 		var o kvOp
@@ -112,9 +112,9 @@ func (r *reader) kvMember(o *kvOp, name string) (err error) {
 				err = refuse("", "must be one of %s", strings.Join(ops, ", "))
 			}
 		}
-		o.Op = queen.KVKind(o.asked)
+		o.Op = queentype.KVKind(o.asked)
 		if o.asked == "once" {
-			o.Op = queen.KVPutIfAbsent
+			o.Op = queentype.KVPutIfAbsent
 		}
 	case "ns":
 		text(&o.NS)
@@ -122,7 +122,7 @@ func (r *reader) kvMember(o *kvOp, name string) (err error) {
 		text(&o.Key)
 	case "keys":
 		err = r.array(func(i int) error {
-			if i == queen.KVOpsMax {
+			if i == queentype.KVOpsMax {
 				return refuse("", "more than %d keys; split the request", i)
 			}
 			v, err := r.identifier()
@@ -142,7 +142,7 @@ func (r *reader) kvMember(o *kvOp, name string) (err error) {
 	case "value":
 		o.Value, err = r.raw()
 	case "ttlSeconds":
-		o.TTLSeconds, err = r.amount(inSeconds, 1, queen.KVTTLMax)
+		o.TTLSeconds, err = r.amount(inSeconds, 1, queentype.KVTTLMax)
 	case "forever":
 		o.Forever, err = r.boolean()
 		if err == nil && !o.Forever {

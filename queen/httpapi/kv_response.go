@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // appendLost appends the details of a required operation whose condition failed.
-func appendLost(b []byte, lost *queen.KVResult) []byte {
+func appendLost(b []byte, lost *queentype.KVResult) []byte {
 	b = append(b, `,"kvReason":`...)
 	b = appendString(b, lost.Reason)
 	b = append(b, `,"version":`...)
@@ -21,13 +21,13 @@ func appendLost(b []byte, lost *queen.KVResult) []byte {
 }
 
 // appendKV appends the fields of an operation's result.
-func appendKV(b []byte, o *kvOp, r *queen.KVResult) []byte {
+func appendKV(b []byte, o *kvOp, r *queentype.KVResult) []byte {
 	b = append(b, `"op":`...)
 	b = appendString(b, o.asked)
 	b = append(b, `,"ns":`...)
 	b = appendString(b, o.NS)
 	switch o.Op {
-	case queen.KVGetMany, queen.KVGetPrefix:
+	case queentype.KVGetMany, queentype.KVGetPrefix:
 		b = append(b, `,"rows":[`...)
 		for i := range r.Rows {
 			b = appendComma(b, i)
@@ -36,7 +36,7 @@ func appendKV(b []byte, o *kvOp, r *queen.KVResult) []byte {
 			b = append(appendKVRow(b, &r.Rows[i]), '}')
 		}
 		b = append(b, ']')
-		if o.Op == queen.KVGetMany {
+		if o.Op == queentype.KVGetMany {
 			missing, _ := json.Marshal(append([]string{}, r.Missing...))
 			b = append(b, `,"missing":`...)
 			b = append(b, missing...)
@@ -51,13 +51,13 @@ func appendKV(b []byte, o *kvOp, r *queen.KVResult) []byte {
 	}
 	b = append(b, `,"key":`...)
 	b = appendString(b, o.Key)
-	if o.Op == queen.KVGet {
+	if o.Op == queentype.KVGet {
 		b = append(b, `,"found":`...)
 		b = appendBool(b, r.Applied)
 	} else {
 		b = append(b, `,"applied":`...)
 		b = appendBool(b, r.Applied)
-		if o.Op == queen.KVPutIfAbsent {
+		if o.Op == queentype.KVPutIfAbsent {
 			b = append(b, `,"won":`...)
 			b = appendBool(b, r.Applied)
 		}
@@ -73,7 +73,7 @@ func appendKV(b []byte, o *kvOp, r *queen.KVResult) []byte {
 }
 
 // appendKVRow appends a key's value, version and times, or nothing if the key does not exist.
-func appendKVRow(b []byte, r *queen.KVRow) []byte {
+func appendKVRow(b []byte, r *queentype.KVRow) []byte {
 	if r.Version == 0 {
 		return b
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // extendLease serves POST /api/v1/lease/{lease}/extend {"leaseSeconds"?}. In each partition where
@@ -40,8 +40,8 @@ func (s *Server) extendLease(x *exchange) (response, error) {
 			return response{}, err
 		}
 	}
-	var got queen.Extended
-	var canceled []queen.CanceledJob
+	var got queentype.Extended
+	var canceled []queentype.CanceledJob
 	if lease, err := uuid.Parse(x.names.lease); err == nil {
 		ctx, cancel := x.context()
 		defer cancel()
@@ -73,15 +73,15 @@ func (s *Server) extendLease(x *exchange) (response, error) {
 	}
 	if got.Partitions == 0 {
 		b = append(b, `,"error":`...)
-		b = appendString(b, queen.ErrLeaseLost.Error()+": the lease has ended or does not exist")
+		b = appendString(b, queentype.ErrLeaseLost.Error()+": the lease has ended or does not exist")
 		b = append(b, `,"code":"lease_lost"`...)
 	}
 	return ok(append(appendEndedJobs(appendEndedJobs(b, "canceled", canceled, false), "completed", canceled, true), '}')), nil
 }
 
 // appendEndedJobs appends a field with the jobs that were completed, or with the others.
-func appendEndedJobs(b []byte, field string, jobs []queen.CanceledJob, completed bool) []byte {
-	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j queen.CanceledJob) bool { return j.Completed != completed })
+func appendEndedJobs(b []byte, field string, jobs []queentype.CanceledJob, completed bool) []byte {
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j queentype.CanceledJob) bool { return j.Completed != completed })
 	if len(jobs) == 0 {
 		return b
 	}

@@ -4,11 +4,11 @@ import (
 	"math"
 	"strings"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // listMax is the default and maximum number of elements in a list response.
-const listMax = queen.LagPageMax
+const listMax = queentype.LagPageMax
 
 // listPage applies a request's limit and offset while a list response is built.
 type listPage struct {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // countingEngine counts the queues whose partitions are listed.
@@ -16,7 +16,7 @@ type countingEngine struct {
 	lists int
 }
 
-func (e *countingEngine) Partitions(ctx context.Context, queue string, from, limit int) ([]queen.Partition, int, error) {
+func (e *countingEngine) Partitions(ctx context.Context, queue string, from, limit int) ([]queentype.Partition, int, error) {
 	e.lists++
 	return e.testEngine.Partitions(ctx, queue, from, limit)
 }
@@ -27,7 +27,7 @@ func (e *countingEngine) Partitions(ctx context.Context, queue string, from, lim
 func TestListsAreBounded(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{})
-	_, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "q", Partitions: listMax + 1, Options: queen.TopicOptions()})
+	_, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "q", Partitions: listMax + 1, Options: queentype.TopicOptions()})
 	must(t, err)
 	type page struct {
 		Partitions []struct{ Number int }

@@ -13,6 +13,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
+	"queenmq/queen/queentype"
 )
 
 func encodeLogin(pair string) string { return base64.StdEncoding.EncodeToString([]byte(pair)) }
@@ -94,11 +95,11 @@ type hookedEngine struct {
 	before func(context.Context) context.Context
 }
 
-func (e *hookedEngine) Pop(ctx context.Context, r queen.PopRequest) ([]queen.Popped, error) {
+func (e *hookedEngine) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
 	return e.Engine.Pop(e.before(ctx), r)
 }
 
-func (e *hookedEngine) Fetch(ctx context.Context, r queen.FetchRequest) ([]queen.Fetched, error) {
+func (e *hookedEngine) Fetch(ctx context.Context, r queentype.FetchRequest) ([]queentype.Fetched, error) {
 	return e.Engine.Fetch(e.before(ctx), r)
 }
 
@@ -110,7 +111,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 	// The pops below must find nothing. They cannot subscribe themselves, since they may be interrupted first.
 	s.send("", "POST pop/queue/last?subscriptionMode=new", 204)
 	engine := &hookedEngine{Engine: s.engine.(*queen.Engine)}
-	s.engine = engine
+	s.engine, s.router = engine, engine
 	otherBroker := accesstest.Open(t, access.Config{DB: s.db})
 	deleteACLs := func() error {
 		_, err := otherBroker.DeleteACLs(t.Context(), nil, []access.Filter{access.AnyACL()})
@@ -155,7 +156,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 		return t.Context()
 	}
 	s.send("Basic "+encodeLogin("admin:old"), "POST pop?task=common", 401)
-	s.engine = engine.Engine
+	s.engine, s.router = engine.Engine, engine.Engine
 	if got := s.send("Basic "+encodeLogin("admin:new"), "POST pop/queue/common", 200); got == "" {
 		t.Error("the refused messages are still leased")
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 var update = flag.Bool("update", false, "rewrite the tables of routes and options in the manual")
@@ -51,7 +51,7 @@ func TestManualListsEveryQueueOption(t *testing.T) {
 		if o.Choices != nil {
 			values = "`" + strings.Join(o.Choices, "`, `") + "`"
 		}
-		fmt.Fprintf(&table, "| `%s` | `%v` | %s | %s |\n", o.Name, o.value(new(queen.DefaultOptions())), values, o.Help)
+		fmt.Fprintf(&table, "| `%s` | `%v` | %s | %s |\n", o.Name, o.value(new(queentype.DefaultOptions())), values, o.Help)
 	}
 	wantSection(t, "../../docs/http-queues.md", "options", table.String())
 }

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"strconv"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // appendValue appends a message value as exactly one of three fields: name with the unchanged value
@@ -27,7 +27,7 @@ func appendValue(b []byte, name string, v []byte, depthMax int) []byte {
 
 // appendHeaders appends headers as an array of key-value objects, or null if there are none. It
 // preserves their order, repeated keys and null values.
-func appendHeaders(b []byte, headers []queen.Header) []byte {
+func appendHeaders(b []byte, headers []queentype.Header) []byte {
 	if len(headers) == 0 {
 		return append(b, `"headers":null`...)
 	}

@@ -8,18 +8,17 @@ import (
 	"net/http"
 	"strconv"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // foundMessage is the message that a path names by partition id and transaction id.
 type foundMessage struct {
-	queen.StoredMessage
-	letters queen.DeadQuery // selects its dead letters
-	inLog   bool            // otherwise only dead letters hold it
+	queentype.StoredMessage
+	letters queentype.DeadQuery // selects its dead letters
+	inLog   bool                // otherwise only dead letters hold it
 }
 
 // findMessage authorizes an action on the queue of the message in the path, and looks it up.
@@ -33,20 +32,20 @@ func (x *exchange) findMessage(ctx context.Context, a admin.Action) (foundMessag
 	}
 	id := []byte(x.names.message)
 	queue, m, dead, err := x.s.engine.FindMessage(ctx, partition, id)
-	if errors.Is(err, queen.ErrUnresolvable) && a != admin.ReadQueue {
+	if errors.Is(err, queentype.ErrUnresolvable) && a != admin.ReadQueue {
 		err = cmp.Or(x.s.engine.AwaitStandby(ctx), err) // an earlier attempt may have removed the dead letter
 	}
-	return foundMessage{m, queen.DeadQuery{Queue: queue, Partition: m.Partition, TransactionID: id}, dead == nil}, err
+	return foundMessage{m, queentype.DeadQuery{Queue: queue, Partition: m.Partition, TransactionID: id}, dead == nil}, err
 }
 
 // notFound is the error for a message that is not in the log, nor in a dead letter of the client's groups.
 func (m *foundMessage) notFound() error {
-	return fmt.Errorf("%w: no message %q in partition %d; it may have aged out", queen.ErrUnresolvable, m.letters.TransactionID, m.PartitionID)
+	return fmt.Errorf("%w: no message %q in partition %d; it may have aged out", queentype.ErrUnresolvable, m.letters.TransactionID, m.PartitionID)
 }
 
 // jobCommand returns a command for the message as a job.
 func (m *foundMessage) jobCommand(verb string) string {
-	return model.Command("job "+verb, []string{m.letters.Queue, string(m.letters.TransactionID)}, model.Flag("partition", m.Partition)) +
+	return queentype.Command("job "+verb, []string{m.letters.Queue, string(m.letters.TransactionID)}, queentype.Flag("partition", m.Partition)) +
 		" (with --group, unless it is for the default group)"
 }
 

@@ -11,7 +11,7 @@ import (
 
 func TestOpenConnectionsAreCounted(t *testing.T) {
 	t.Parallel()
-	s := New(Config{Registry: prometheus.NewRegistry()}, nil, nil)
+	s := New(Config{Registry: prometheus.NewRegistry()}, noEngine{}, noEngine{})
 	for _, state := range []http.ConnState{http.StateNew, http.StateActive, http.StateIdle, http.StateNew, http.StateActive, http.StateClosed} {
 		s.http.ConnState(nil, state)
 	}

@@ -4,9 +4,10 @@ import (
 	"math"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // Limits on the lists of the mirror routes.
@@ -31,7 +32,7 @@ func (s *Server) mirrorStatus(x *exchange) (response, error) {
 	}
 	for _, t := range topics {
 		for _, group := range t.Groups {
-			status.TopicGroups[t.Topic] = append(status.TopicGroups[t.Topic], queen.KafkaGroupID(group))
+			status.TopicGroups[t.Topic] = append(status.TopicGroups[t.Topic], queentype.KafkaGroupID(group))
 		}
 	}
 	return okJSON(status), err
@@ -64,7 +65,7 @@ func (s *Server) mirrorBatches(x *exchange) (response, error) {
 	}
 	ctx, cancel := x.context()
 	defer cancel()
-	got, err := x.caller.MirrorBatches(ctx, queen.PartitionRef{Queue: queen.QueueRef{Name: x.names.queue}, Number: int32(partition)}, int64(offset))
+	got, err := x.caller.MirrorBatches(ctx, queentype.PartitionRef{Queue: queentype.QueueRef{Name: x.names.queue}, Number: int32(partition)}, int64(offset))
 	return okJSON(api.MirrorBatches{LogStart: got.LogStart, End: got.End, Batches: got.Data}), err
 }
 
@@ -93,7 +94,7 @@ func (s *Server) syncMirror(x *exchange) (response, error) {
 
 // promoteMirror serves POST /api/v1/mirror/topics/{queue}/promote.
 func (s *Server) promoteMirror(x *exchange) (response, error) {
-	var p queen.Promotion
+	var p store.Promotion
 	if err := x.readFields(fieldReaders{"ends": listInto(&p.Ends, listLengthMax, offsetInto), "force": boolInto(&p.Force)}); err != nil {
 		return response{}, err
 	}
@@ -106,10 +107,10 @@ func (s *Server) promoteMirror(x *exchange) (response, error) {
 // mirrorOffsets serves POST /api/v1/mirror/groups.
 func (s *Server) mirrorOffsets(x *exchange) (response, error) {
 	var group *string
-	var p queen.MirrorPosition
+	var p queentype.MirrorPosition
 	err := x.readBodyFields(fieldReaders{
 		"group": ifPresent(&group, stringInto), "share": boolInto(&p.Share), "validate": boolInto(&p.Validate),
-		"offsets": listInto(&p.Offsets, listLengthMax, func(c *queen.Cursor) fieldReader {
+		"offsets": listInto(&p.Offsets, listLengthMax, func(c *queentype.Cursor) fieldReader {
 			c.Offset = -1
 			return fieldReaders{
 				"topic": stringInto(&c.Partition.Queue.Name), "partition": integerInto(&c.Partition.Number, 0, math.MaxInt32),
@@ -137,8 +138,8 @@ func (s *Server) mirrorOffsets(x *exchange) (response, error) {
 
 // mirrorTransactions serves POST /api/v1/mirror/transactions.
 func (s *Server) mirrorTransactions(x *exchange) (response, error) {
-	var list []queen.MirrorTransaction
-	err := x.readBodyFields(fieldReaders{"transactions": listInto(&list, mirrorTxnsMax, func(t *queen.MirrorTransaction) fieldReader {
+	var list []store.MirrorTransaction
+	err := x.readBodyFields(fieldReaders{"transactions": listInto(&list, mirrorTxnsMax, func(t *store.MirrorTransaction) fieldReader {
 		t.CommittedEpoch = -1
 		return fieldReaders{
 			"id": stringInto(&t.ID), "producerId": offsetInto(&t.ProducerID), "committedEpoch": integerInto(&t.CommittedEpoch, -1, math.MaxInt16),
@@ -154,8 +155,8 @@ func (s *Server) mirrorTransactions(x *exchange) (response, error) {
 
 // reportMirrors serves POST /api/v1/mirror/report.
 func (s *Server) reportMirrors(x *exchange) (response, error) {
-	var reports []queen.MirrorReport
-	err := x.readBodyFields(fieldReaders{"topics": listInto(&reports, mirrorReportsMax, func(m *queen.MirrorReport) fieldReader {
+	var reports []store.MirrorReport
+	err := x.readBodyFields(fieldReaders{"topics": listInto(&reports, mirrorReportsMax, func(m *store.MirrorReport) fieldReader {
 		return fieldReaders{
 			"topic": stringInto(&m.Topic), "lag": offsetInto(&m.Lag), "secondsLeft": ifPresent(&m.SecondsLeft, offsetInto), "error": stringInto(&m.Error),
 			"stalled":       stringInto(&m.Stalled),
@@ -172,18 +173,18 @@ func (s *Server) reportMirrors(x *exchange) (response, error) {
 
 func offsetInto(target *int64) fieldReader { return integerInto(target, 0, math.MaxInt64) }
 
-func mirrorSourceInto(s *queen.MirrorSource) fieldReader {
+func mirrorSourceInto(s *store.MirrorSource) fieldReader {
 	return fieldReaders{"clusterId": stringInto(&s.ClusterID), "topicId": stringInto(&s.TopicID)}.read
 }
 
-func (s *Server) apiMirrorState(m *queen.MirrorState) api.MirrorTopicState {
+func (s *Server) apiMirrorState(m *queentype.MirrorState) api.MirrorTopicState {
 	return api.MirrorTopicState{
 		MirrorTopic: apiMirror(&m.Mirror), Now: api.Time{Time: m.Now}, ImportBytesMax: int(s.cfg.PushBytesMax),
-		Logs: convert(m.Logs, func(p *queen.MirrorPartition) api.MirrorPartition { return api.MirrorPartition(*p) }),
+		Logs: convert(m.Logs, func(p *store.MirrorPartition) api.MirrorPartition { return api.MirrorPartition(*p) }),
 	}
 }
 
-func apiMirror(m *queen.Mirror) api.MirrorTopic {
+func apiMirror(m *store.Mirror) api.MirrorTopic {
 	optional := func(t *time.Time) *api.Time {
 		if t == nil {
 			return nil
@@ -197,6 +198,6 @@ func apiMirror(m *queen.Mirror) api.MirrorTopic {
 	}
 }
 
-func apiMirrorGroup(g *queen.MirrorGroup) api.MirrorGroup {
-	return api.MirrorGroup{Group: queen.KafkaGroupID(g.Group), Share: g.Share, Active: g.Active, Behind: g.Behind, ReportedAt: api.Time{Time: g.ReportedAt}}
+func apiMirrorGroup(g *store.MirrorGroup) api.MirrorGroup {
+	return api.MirrorGroup{Group: queentype.KafkaGroupID(g.Group), Share: g.Share, Active: g.Active, Behind: g.Behind, ReportedAt: api.Time{Time: g.ReportedAt}}
 }

@@ -5,14 +5,15 @@ import (
 	"fmt"
 	"math"
 
-	"queenmq/queen"
 	"queenmq/queen/api"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 const importItemsMax = 1000
 
-var importStatuses = map[queen.ImportStatus]string{
-	queen.ImportStored: "stored", queen.ImportMoved: "moved", queen.ImportPromoted: "promoted", queen.ImportUnknown: "unknown",
+var importStatuses = map[store.ImportStatus]string{
+	store.ImportStored: "stored", store.ImportMoved: "moved", store.ImportPromoted: "promoted", store.ImportUnknown: "unknown",
 }
 
 // importBatches serves POST /api/v1/mirror/import.
@@ -24,7 +25,7 @@ func (s *Server) importBatches(x *exchange) (response, error) {
 	ctx, cancel := x.context()
 	defer cancel()
 	results, err := x.caller.Import(ctx, items)
-	return okJSON(map[string]any{"results": convert(results, func(r *queen.Imported) api.MirrorImported {
+	return okJSON(map[string]any{"results": convert(results, func(r *queentype.Imported) api.MirrorImported {
 		if r.Err != nil {
 			return api.MirrorImported{Status: "failed", Error: textOf(r.Err)}
 		}
@@ -33,12 +34,12 @@ func (s *Server) importBatches(x *exchange) (response, error) {
 }
 
 // readImports reads a line of JSON that describes the items, and gives each its part of the rest.
-func (x *exchange) readImports() (items []queen.ImportItem, _ error) {
+func (x *exchange) readImports() (items []queentype.ImportItem, _ error) {
 	whole := x.body
 	defer func() { x.body = whole }() // the quota counts all of it
 	var batches []byte
 	x.body, batches, _ = bytes.Cut(whole, []byte("\n"))
-	err := x.readBodyFields(fieldReaders{"items": listInto(&items, importItemsMax, func(it *queen.ImportItem) fieldReader {
+	err := x.readBodyFields(fieldReaders{"items": listInto(&items, importItemsMax, func(it *queentype.ImportItem) fieldReader {
 		it.SourceEpoch = -1
 		return fieldReaders{
 			"topic": stringInto(&it.Partition.Queue.Name), "partition": integerInto(&it.Partition.Number, 0, math.MaxInt32),

@@ -23,7 +23,7 @@ type described struct {
 
 func readDocument(t *testing.T) described {
 	t.Helper()
-	s := serverOn(nil, Config{})
+	s := serverOn(noEngine{}, Config{})
 	w := do(s, "GET", "/api/v1/openapi.json", "")
 	if w.Code != 200 || w.Header().Get("Content-Type") != "application/json" {
 		t.Fatalf("%d %s", w.Code, w.Body)

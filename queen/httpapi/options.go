@@ -6,27 +6,25 @@ import (
 	"math"
 	"strings"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/parse"
+	"queenmq/queen/queentype"
 )
 
 // queueOption is a row of the option table as a member of the JSON object "options".
 type queueOption struct {
-	*queueopt.Option
-	unit   model.Unit
-	limits model.Range
+	*queentype.Option
+	unit   queentype.Unit
+	limits queentype.Range
 }
 
 var queueOptions = func() (options []queueOption) {
-	for _, row := range queueopt.Options {
-		o := queueOption{row, row.Unit, model.Range{Min: row.Min, Max: row.Max}}
+	for _, row := range queentype.Options {
+		o := queueOption{row, row.Unit, queentype.Range{Min: row.Min, Max: row.Max}}
 		if o.HTTPRange != nil {
 			o.limits = *o.HTTPRange
 		}
-		if o.Name == model.RetentionSeconds {
-			o.unit = model.Seconds
+		if o.Name == queentype.RetentionSeconds {
+			o.unit = queentype.Seconds
 		}
 		if o.Name != "" && !o.TopLevel {
 			options = append(options, o)
@@ -77,9 +75,9 @@ func (o queueOption) readNumber(r *reader) (n int64, err error) {
 	if o.unit == "" {
 		return r.integer(o.limits.Min, most)
 	}
-	in := map[model.Unit]unit{model.Seconds: inSeconds, model.Milliseconds: inMillis, model.Bytes: inBytes}[o.unit]
+	in := map[queentype.Unit]unit{queentype.Seconds: inSeconds, queentype.Milliseconds: inMillis, queentype.Bytes: inBytes}[o.unit]
 	n, err = r.amount(in, o.limits.Min, most)
-	if o.Name != model.RetentionSeconds {
+	if o.Name != queentype.RetentionSeconds {
 		return n, err
 	} else if n == 0 {
 		return -1, err
@@ -89,20 +87,20 @@ func (o queueOption) readNumber(r *reader) (n int64, err error) {
 
 // value returns the option for a response. retentionSeconds is rounded up, because Kafka clients
 // set retention in milliseconds.
-func (o queueOption) value(from *queen.QueueOptions) any {
+func (o queueOption) value(from *queentype.QueueOptions) any {
 	v := o.Get(from)
 	if groups, ok := v.([]string); ok {
 		return convert(groups, func(g *string) string { return groupName(*g) })
 	}
-	if ms, _ := v.(int64); o.Name == model.RetentionSeconds {
-		ms = model.ShownRetentionMs(ms)
+	if ms, _ := v.(int64); o.Name == queentype.RetentionSeconds {
+		ms = queentype.ShownRetentionMs(ms)
 		return ms/1000 + min(ms%1000, 1)
 	}
 	return v
 }
 
 // encodeOptions returns a queue's options, with the read-only members windowFrom and retentionMs.
-func encodeOptions(from *queen.QueueOptions) json.RawMessage {
+func encodeOptions(from *queentype.QueueOptions) json.RawMessage {
 	b := []byte{'{'}
 	for _, o := range queueOptions {
 		if o.Field == "" && o.Get(from) == o.DefaultValue() { // storage and keyHash
@@ -121,7 +119,7 @@ func encodeOptions(from *queen.QueueOptions) json.RawMessage {
 		switch o.Name {
 		case "dedupWindowSeconds":
 			b = appendString(append(b, `,"windowFrom":`...), string(from.WindowFrom))
-		case model.RetentionSeconds:
+		case queentype.RetentionSeconds:
 			b = appendInt(append(b, `,"retentionMs":`...), from.RetentionMs)
 		}
 		b = append(b, ',')
@@ -149,7 +147,7 @@ func optionSchemas() map[string]json.RawMessage {
 		in[o.Name], out[o.Name] = request, response
 		switch {
 		case o.Name == "order":
-			response["description"], response["enum"] = "Absent unless it is key; see ordered.", []string{model.OrderKey}
+			response["description"], response["enum"] = "Absent unless it is key; see ordered.", []string{queentype.OrderKey}
 		case o.Field == "":
 			response["description"], response["enum"] = "Absent if the queue uses the broker's default.", o.Choices[1:]
 		default:
@@ -187,12 +185,12 @@ func (o queueOption) schemas() (request, response jsonSchema) {
 		request["enum"], response["enum"] = append(convert(o.Choices, func(c *string) any { return *c }), nil), o.Choices
 	case o.Pattern != "":
 		request["pattern"] = o.Pattern
-	case o.unit == model.Bytes:
+	case o.unit == queentype.Bytes:
 		request = jsonSchema{"oneOf": []any{request, schemaRef("SizeText")}}
 	case o.unit != "":
 		request = jsonSchema{"oneOf": []any{request, schemaRef("DurationText")}}
 	}
-	request["description"], request["default"] = help, o.value(new(queen.DefaultOptions()))
+	request["description"], request["default"] = help, o.value(new(queentype.DefaultOptions()))
 	return request, response
 }
 

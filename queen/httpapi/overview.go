@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // overview serves GET /api/v1/resources/overview and /api/v1/status. It returns cluster-wide totals
@@ -42,7 +42,7 @@ func (s *Server) overview(x *exchange) (response, error) {
 		}
 	}
 	for _, q := range c.Queues {
-		if !queen.IsInternalTopic(q.Queue) {
+		if !queentype.IsInternalTopic(q.Queue) {
 			o.Queues++
 			o.Partitions += int64(q.Partitions)
 		}
@@ -60,7 +60,7 @@ type overviewResponse struct {
 	FailingJobs int64 `json:"failingJobs,omitempty"`
 	HeldJobs    int64 `json:"heldJobs,omitempty"`
 
-	Storage *queen.StorageUse `json:"storage,omitempty"`
+	Storage *store.StorageUse `json:"storage,omitempty"`
 }
 
 // withReports adds the latest use of storage and count of failing jobs, if there are any.
@@ -80,13 +80,13 @@ func (s *Server) withReports(ctx context.Context, x *exchange, o api.Overview) o
 	return out
 }
 
-func namespaceOf(o *queen.QueueOptions) api.Label { return api.Label{Namespace: o.Namespace} }
-func taskOf(o *queen.QueueOptions) api.Label      { return api.Label{Task: o.Task} }
+func namespaceOf(o *queentype.QueueOptions) api.Label { return api.Label{Namespace: o.Namespace} }
+func taskOf(o *queentype.QueueOptions) api.Label      { return api.Label{Task: o.Task} }
 
 func labelName(l *api.Label) string { return cmp.Or(l.Namespace, l.Task) }
 
 // labels counts the queues and partitions of each namespace or each task, in name order.
-func labels(all []queen.Queue, of func(*queen.QueueOptions) api.Label) []api.Label {
+func labels(all []queentype.Queue, of func(*queentype.QueueOptions) api.Label) []api.Label {
 	found := make(map[string]api.Label)
 	for i := range all {
 		l := of(&all[i].Options)
@@ -111,7 +111,7 @@ func (s *Server) tasks(x *exchange) (response, error) {
 	return okJSON(api.LabelList{Tasks: found, Total: total}), err
 }
 
-func (x *exchange) labelPage(of func(*queen.QueueOptions) api.Label) (found []api.Label, total int, err error) {
+func (x *exchange) labelPage(of func(*queentype.QueueOptions) api.Label) (found []api.Label, total int, err error) {
 	page, err := readPage(x.req.URL.RawQuery, "search")
 	if err != nil {
 		return nil, 0, err
@@ -138,11 +138,11 @@ func (s *Server) queueTotals(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	totals := pageOf(&page, c.Queues, func(t *queen.QueueTotals) string { return t.Queue })
+	totals := pageOf(&page, c.Queues, func(t *queentype.QueueTotals) string { return t.Queue })
 	return okJSONAt(c.At, api.QueueTotalsList{Queues: convert(totals, apiTotals), Total: page.total}), nil
 }
 
-func apiTotals(t *queen.QueueTotals) api.QueueTotals {
+func apiTotals(t *queentype.QueueTotals) api.QueueTotals {
 	return api.QueueTotals{Name: t.Queue, Partitions: t.Partitions, ConsumerGroups: t.Groups, TotalMessages: t.Messages, PendingMessages: t.Pending}
 }
 

@@ -16,6 +16,7 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
 	"queenmq/queen/access/httpauth"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -218,7 +219,7 @@ func TestSubscriptionNeedsReadOnEveryQueueOfTheGroup(t *testing.T) {
 func TestWriteDoesNotRecreateAQueueDeletedByAnotherBroker(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
-	engine := inprocess.Engine(t, queen.Config{DB: s.db, Log: s.log, Broker: queen.BrokerConfig{ID: -1}, CatalogEvery: time.Hour})
+	engine := inprocess.Engine(t, queen.Config{DB: s.db, Log: s.log, Broker: queentype.BrokerConfig{ID: -1}, CatalogEvery: time.Hour})
 	other := &secured{t: t, Server: New(Config{Logger: s.log, Access: s.cfg.Access}, engine, engine)}
 	const push = `POST push {"items":[{"queue":"q","payload":1}]}`
 	client := s.bearer("write:topic:q")

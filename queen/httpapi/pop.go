@@ -12,10 +12,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/api"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/parse"
+	"queenmq/queen/queentype"
 )
 
 // noGroup is the API's name for the default group, which is used when a request names none. The
@@ -62,7 +61,7 @@ func (s *Server) pop(x *exchange) (response, error) {
 		return response{}, badRequest("invalid_request", "namespace or task is missing; to pop from one queue, use /api/v1/pop/queue/{queue}")
 	}
 	p.chooseLimits()
-	r := queen.PopRequest{
+	r := queentype.PopRequest{
 		Queue: x.names.queue, Partition: x.names.partition, Namespace: p.namespace, Task: p.task, Group: groupOf(p.group),
 		Batch: p.batch, UnorderedBatch: p.unorderedBatch, Partitions: p.partitions, MaxBytes: x.meter.Allowance(s.cfg.PopBytesMax),
 		Lease: p.lease, AutoAck: p.autoAck, FromEnd: p.fromEnd, From: p.from, Room: &x.responseMemory, Ordered: p.ordered, Order: p.order,
@@ -209,7 +208,7 @@ func (p *popParams) set(name, v string) (err error) {
 		p.ordered = new(bool)
 		*p.ordered, err = truth(v)
 	case "order":
-		p.order, err = keyword(v, model.Orders()...)
+		p.order, err = keyword(v, queentype.Orders()...)
 	case "autoAck":
 		p.autoAck, err = truth(v)
 	case "leaseSeconds":
@@ -261,7 +260,7 @@ func number(v string, lo, hi int) (int, error) {
 }
 
 // appendPopped appends the response to a pop, without its closing brace.
-func (s *Server) appendPopped(b []byte, p *popParams, got []queen.Popped) []byte {
+func (s *Server) appendPopped(b []byte, p *popParams, got []queentype.Popped) []byte {
 	if len(got) == 0 {
 		return append(b, `{"success":true,"messages":[]`...)
 	}
@@ -300,22 +299,22 @@ func (s *Server) appendPopped(b []byte, p *popParams, got []queen.Popped) []byte
 }
 
 // appendLeaseKind tells a worker whether it may return its messages, and acknowledge them in any order.
-func appendLeaseKind(b []byte, got []queen.Popped) []byte {
-	if slices.ContainsFunc(got, func(p queen.Popped) bool { return p.LastDelivery }) {
+func appendLeaseKind(b []byte, got []queentype.Popped) []byte {
+	if slices.ContainsFunc(got, func(p queentype.Popped) bool { return p.LastDelivery }) {
 		b = append(b, `,"lastDelivery":true`...)
 	}
 	if len(got) == 0 || !got[0].Unordered {
 		return b
 	}
 	b = append(b, `,"unordered":true`...)
-	if slices.ContainsFunc(got, func(p queen.Popped) bool { return p.CumulativeAck }) {
+	if slices.ContainsFunc(got, func(p queentype.Popped) bool { return p.CumulativeAck }) {
 		b = append(b, `,"cumulativeAck":true`...)
 	}
 	return b
 }
 
 // batchMembers encodes, once per batch, the fields that all its messages share.
-func batchMembers(got *queen.Popped) []byte {
+func batchMembers(got *queentype.Popped) []byte {
 	var shared []byte
 	shared = append(shared, `,"partition":`...)
 	shared = appendString(shared, got.Partition)
@@ -336,7 +335,7 @@ func batchMembers(got *queen.Popped) []byte {
 
 // beginMessage opens a message's JSON object and appends the fields common to pop, browse and dead
 // letter responses.
-func (s *Server) beginMessage(b []byte, queue string, m *queen.StoredMessage) []byte {
+func (s *Server) beginMessage(b []byte, queue string, m *queentype.StoredMessage) []byte {
 	b = append(b, `{"id":`...)
 	b = appendUUID(b, m.ID)
 	b = append(b, ',')
@@ -357,7 +356,7 @@ func (s *Server) beginMessage(b []byte, queue string, m *queen.StoredMessage) []
 	return appendString(b, queue)
 }
 
-func (s *Server) appendMessage(b []byte, queue string, shared []byte, m *queen.StoredMessage) []byte {
+func (s *Server) appendMessage(b []byte, queue string, shared []byte, m *queentype.StoredMessage) []byte {
 	b = s.beginMessage(b, queue, m)
 	b = append(b, shared...)
 	b = append(b, ',')

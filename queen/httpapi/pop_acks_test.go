@@ -10,6 +10,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/api"
+	"queenmq/queen/queentype"
 )
 
 // leaseOne pops a message for group g, and returns its ack.
@@ -55,7 +56,7 @@ func TestAPopsAcksNeedTheirOwnPermissions(t *testing.T) {
 // ackless is a program's engine that was written before pops carried acks.
 type ackless struct{ *queen.Engine }
 
-func (e ackless) Pop(ctx context.Context, r queen.PopRequest) ([]queen.Popped, error) {
+func (e ackless) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
 	r.Acks = nil
 	return e.Engine.Pop(ctx, r)
 }
@@ -66,7 +67,7 @@ func TestAPopsAcksReachAnEngineThatIgnoresThem(t *testing.T) {
 	s := newSecured(t)
 	s.seed()
 	ack := s.leaseOne("common")
-	s.engine = ackless{s.engine.(*queen.Engine)}
+	s.router = ackless{s.engine.(*queen.Engine)}
 	for _, want := range []string{"[{}]", "[{lease_lost}]"} {
 		if got := s.ackCodes("", "common", 200, ack); got != want {
 			t.Errorf("%s, want %s", got, want)
@@ -76,12 +77,12 @@ func TestAPopsAcksReachAnEngineThatIgnoresThem(t *testing.T) {
 
 // parking is an engine whose pops report whether they may wait, and then do until they are ended.
 type parking struct {
-	localEngine
+	noEngine
 	waits chan bool
 	end   chan struct{}
 }
 
-func (e parking) Pop(_ context.Context, r queen.PopRequest) ([]queen.Popped, error) {
+func (e parking) Pop(_ context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
 	e.waits <- r.Wait > 0
 	if r.Wait > 0 {
 		<-e.end

@@ -5,8 +5,8 @@ import (
 	"math"
 	"strings"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // purge serves POST /api/v1/resources/queues/{queue}/purge. It raises log start offsets, like
@@ -44,8 +44,8 @@ func (s *Server) purge(x *exchange) (response, error) {
 	defer cancel()
 	purged, err := x.caller.Purge(ctx, p)
 	switch {
-	case errors.Is(err, queen.ErrInvalidRequest): // like every error about a field, it starts with the field
-		return response{}, badRequest("invalid_request", strings.TrimPrefix(err.Error(), queen.ErrInvalidRequest.Error()+": "))
+	case errors.Is(err, queentype.ErrInvalidRequest): // like every error about a field, it starts with the field
+		return response{}, badRequest("invalid_request", strings.TrimPrefix(err.Error(), queentype.ErrInvalidRequest.Error()+": "))
 	case err != nil:
 		return response{}, err
 	}

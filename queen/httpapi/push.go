@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // push serves POST /api/v1/push {"items":[…]}. It responds 201 with one result per item, in request
@@ -22,9 +22,9 @@ func (s *Server) push(x *exchange) (response, error) {
 	b := slices.Grow(x.memory().response[:0], 16+len(outcomes)*224)
 	b = append(b, '[')
 	counts := [...]struct {
-		status queen.PushStatus
+		status queentype.PushStatus
 		n      int
-	}{{status: queen.Queued}, {status: queen.Duplicate}, {status: queen.Failed}}
+	}{{status: queentype.Queued}, {status: queentype.Duplicate}, {status: queentype.Failed}}
 	var same sameText
 	for i := range outcomes {
 		b = appendComma(b, i)
@@ -51,7 +51,7 @@ func (s *Server) push(x *exchange) (response, error) {
 
 // pushAll sends the valid items to the engine and returns a result for every item, in request
 // order.
-func (s *Server) pushAll(x *exchange, items *pushItems) []queen.Pushed {
+func (s *Server) pushAll(x *exchange, items *pushItems) []queentype.Pushed {
 	ctx, cancel := x.context()
 	defer cancel()
 	defer func() { x.unread = ctx.Err() == nil }()
@@ -61,12 +61,12 @@ func (s *Server) pushAll(x *exchange, items *pushItems) []queen.Pushed {
 		}
 		return x.guard().Push(ctx, items.msgs)
 	}
-	good := make([]queen.Message, 0, len(items.msgs)-len(items.refused))
-	outcomes := make([]queen.Pushed, len(items.msgs))
+	good := make([]queentype.Message, 0, len(items.msgs)-len(items.refused))
+	outcomes := make([]queentype.Pushed, len(items.msgs))
 	at := make([]int, 0, cap(good))
 	for i := range items.msgs {
 		if bad := items.refused[i]; bad != nil {
-			outcomes[i] = queen.Pushed{Status: queen.Failed, Offset: -1, Err: bad}
+			outcomes[i] = queentype.Pushed{Status: queentype.Failed, Offset: -1, Err: bad}
 			continue
 		}
 		good, at = append(good, items.msgs[i]), append(at, i)
@@ -83,11 +83,11 @@ func (s *Server) pushAll(x *exchange, items *pushItems) []queen.Pushed {
 //
 // If every item has a client error, or every item a server error, the response has that kind of status. Otherwise it has
 // 422: clients repeat a request after a 5xx status, which would store an item without a checked id again.
-func pushProblem(outcomes []queen.Pushed) *problem {
+func pushProblem(outcomes []queentype.Pushed) *problem {
 	var first *problem
 	at, failed, serverErrors, sameStatus := 0, 0, 0, true
 	for i := range outcomes {
-		if outcomes[i].Status != queen.Failed {
+		if outcomes[i].Status != queentype.Failed {
 			continue
 		}
 		p := problemOf(outcomes[i].Err)
@@ -125,11 +125,11 @@ func pushProblem(outcomes []queen.Pushed) *problem {
 // consecutive items usually share them.
 type sameText struct {
 	queue, partition string
-	status           queen.PushStatus
+	status           queentype.PushStatus
 	text             []byte
 }
 
-func (t *sameText) of(queue, partition string, status queen.PushStatus) []byte {
+func (t *sameText) of(queue, partition string, status queentype.PushStatus) []byte {
 	if t.text != nil && t.queue == queue && t.partition == partition && t.status == status {
 		return t.text
 	}
@@ -146,10 +146,10 @@ func (t *sameText) of(queue, partition string, status queen.PushStatus) []byte {
 	return b
 }
 
-func (t *sameText) appendPushed(b []byte, index int, m *queen.Message, o *queen.Pushed) []byte {
+func (t *sameText) appendPushed(b []byte, index int, m *queentype.Message, o *queentype.Pushed) []byte {
 	b = append(b, `{"index":`...)
 	b = appendInt(b, int64(index))
-	failed := o.Status == queen.Failed
+	failed := o.Status == queentype.Failed
 	id := o.TransactionID
 	b = append(b, `,"message_id":`...)
 	if failed {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // idBytesMax is the maximum length of a transactionId.
@@ -13,14 +13,14 @@ const idBytesMax = 65_535
 // pushItems holds the items of a push, in request order. The messages point into the request body,
 // except for values that had to be decoded.
 type pushItems struct {
-	msgs []queen.Message
+	msgs []queentype.Message
 	// refused maps the index of each invalid item to its error. It is nil if all are valid.
 	refused map[int]*bodyError
 }
 
 // itemBytes is the budget charged per item in addition to the body. It covers the message, its
 // result and its part of the response.
-const itemBytes = int64(unsafe.Sizeof(queen.Message{})+unsafe.Sizeof(queen.Pushed{})) + 256
+const itemBytes = int64(unsafe.Sizeof(queentype.Message{})+unsafe.Sizeof(queentype.Pushed{})) + 256
 
 // itemsPerTake is the number of items for which budget is reserved at a time.
 const itemsPerTake = 256
@@ -101,9 +101,9 @@ func (x *exchange) readItem(r *reader, items *pushItems, i int) error {
 // itemReader parses one item. It keeps the first error and still consumes the rest of the item.
 type itemReader struct {
 	r    *reader
-	msg  queen.Message
-	last *queen.Message // the previous item, whose name strings are reused if equal
-	seen uint32         // the saw* bits of the fields read so far
+	msg  queentype.Message
+	last *queentype.Message // the previous item, whose name strings are reused if equal
+	seen uint32             // the saw* bits of the fields read so far
 	bad  *bodyError
 }
 
@@ -138,14 +138,14 @@ func (d *itemReader) read(name []byte) (err error) {
 	case "queue":
 		err = d.once(sawQueue, "queue")
 		if err == nil {
-			d.msg.Queue, err = d.name(r.str, func(m *queen.Message) string { return m.Queue })
+			d.msg.Queue, err = d.name(r.str, func(m *queentype.Message) string { return m.Queue })
 		}
 	case "partition":
 		present, err = d.optional(sawPartition, "partition")
 		if present {
-			d.msg.Partition, err = d.name(r.identifier, func(m *queen.Message) string { return m.Partition })
+			d.msg.Partition, err = d.name(r.identifier, func(m *queentype.Message) string { return m.Partition })
 			if err == nil && d.msg.Partition == "" {
-				err = refuse("invalid_name", "is empty; omit it to use %q", queen.DefaultPartition)
+				err = refuse("invalid_name", "is empty; omit it to use %q", queentype.DefaultPartition)
 			}
 		}
 	case "payload", "data":
@@ -232,7 +232,7 @@ func (d *itemReader) once(bit uint32, what string) error {
 
 // name reads a queue or partition name. If it equals the previous item's, it reuses that string to
 // avoid an allocation.
-func (d *itemReader) name(read func() ([]byte, error), of func(*queen.Message) string) (string, error) {
+func (d *itemReader) name(read func() ([]byte, error), of func(*queentype.Message) string) (string, error) {
 	v, err := read()
 	if err != nil {
 		return "", err

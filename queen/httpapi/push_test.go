@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -91,7 +91,7 @@ func TestPushRefusesABodyOfTheWrongForm(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := serverOn(nil, Config{})
+			s := serverOn(noEngine{}, Config{})
 			w := do(s, "POST", "/api/v1/push", tc.body)
 			var got struct{ Error, Code, RequestID string }
 			if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil {
@@ -203,12 +203,12 @@ type failingPush struct {
 	err    error
 }
 
-func (e *failingPush) Push(ctx context.Context, msgs []queen.Message) (out []queen.Pushed) {
+func (e *failingPush) Push(ctx context.Context, msgs []queentype.Message) (out []queentype.Pushed) {
 	for _, m := range msgs {
 		if strings.Contains(string(m.Value), e.marker) {
-			out = append(out, queen.Pushed{Status: queen.Failed, Offset: -1, Err: e.err})
+			out = append(out, queentype.Pushed{Status: queentype.Failed, Offset: -1, Err: e.err})
 		} else {
-			out = append(out, e.testEngine.Push(ctx, []queen.Message{m})...)
+			out = append(out, e.testEngine.Push(ctx, []queentype.Message{m})...)
 		}
 	}
 	return out
@@ -216,14 +216,14 @@ func (e *failingPush) Push(ctx context.Context, msgs []queen.Message) (out []que
 
 func TestPushAnswers503OnlyWhereNothingIsKnown(t *testing.T) {
 	t.Parallel()
-	e := &failingPush{testEngine: openEngine(t), err: queen.ErrUnavailable}
+	e := &failingPush{testEngine: openEngine(t), err: queentype.ErrUnavailable}
 	s := serverOn(e, Config{})
 	body := `{"items":[{"queue":"q","payload":1,"transactionId":"a"},{"queue":"q","payload":2,"transactionId":"b"}]}`
 	w := do(s, "POST", "/api/v1/push", body)
 	if w.Code != 503 || w.Header().Get("Retry-After") == "" || !strings.Contains(w.Body.String(), `"code":"unavailable","requestId":"r","items":[{"index":0`) {
 		t.Fatalf("database away: %d %v %s", w.Code, w.Header(), w.Body)
 	}
-	e.marker, e.err = "poison", queen.ErrOutcomeUnknown
+	e.marker, e.err = "poison", queentype.ErrOutcomeUnknown
 	if got := push(t, s, body); got[0].Status != "queued" || got[1].Status != "queued" {
 		t.Fatalf("the failed push poisoned its ids: %+v", got)
 	}
@@ -265,7 +265,7 @@ func TestPushStaysADuplicateAfterTheOriginalWasConsumed(t *testing.T) {
 func TestPushToAFixedQueueRefusesAnUnknownPartition(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{})
-	_, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "t", Partitions: 1, Options: queen.TopicOptions()})
+	_, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "t", Partitions: 1, Options: queentype.TopicOptions()})
 	must(t, err)
 	w := do(s, "POST", "/api/v1/push", `{"items":[{"queue":"t","partition":"x","payload":1}]}`)
 	if w.Code != 400 || !strings.Contains(w.Body.String(), `"code":"unknown_partition"`) {
@@ -276,7 +276,7 @@ func TestPushToAFixedQueueRefusesAnUnknownPartition(t *testing.T) {
 func TestTransactionWithARejectedMessageHasAnErrorStatus(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{})
-	_, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "t", Partitions: 1, Options: queen.TopicOptions()})
+	_, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "t", Partitions: 1, Options: queentype.TopicOptions()})
 	must(t, err)
 	for members, want := range map[string]string{
 		`"partition":"x","payload":1`:                    "400 bad_request unknown_partition 1",

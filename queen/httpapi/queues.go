@@ -5,10 +5,10 @@ import (
 	"errors"
 	"math"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
 	"queenmq/queen/internal/keycheck"
+	"queenmq/queen/queentype"
 )
 
 // listQueues serves GET /api/v1/resources/queues?search=&limit=&offset=, in name order.
@@ -27,7 +27,7 @@ func (s *Server) listQueues(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	queues := pageOf(&page, all, func(q *queen.Queue) string { return q.Name })
+	queues := pageOf(&page, all, func(q *queentype.Queue) string { return q.Name })
 	timerOnly = pageOf(&listPage{filter: page.filter, limit: timerQueuesMax}, timerOnly, itself)
 	return okJSON(api.QueueList{Queues: convert(queues, apiQueue), Total: page.total, TimerOnly: timerOnly}), nil
 }
@@ -96,11 +96,11 @@ func (s *Server) listPartitions(x *exchange) (response, error) {
 }
 
 // partitionPage converts a page of partitions. next is 0 on the last page.
-func partitionPage(queue string, parts []queen.Partition, next int) api.PartitionPage {
+func partitionPage(queue string, parts []queentype.Partition, next int) api.PartitionPage {
 	return api.PartitionPage{Queue: queue, Partitions: convert(parts, apiPartition), Next: orNull(next)}
 }
 
-func apiQueue(q *queen.Queue) api.Queue {
+func apiQueue(q *queentype.Queue) api.Queue {
 	o := &q.Options
 	return api.Queue{
 		Name: q.Name, TopicID: q.TopicID.String(), Partitions: q.Partitions - q.FreeNumbers, FixedPartitions: q.Fixed,
@@ -109,7 +109,7 @@ func apiQueue(q *queen.Queue) api.Queue {
 	}
 }
 
-func apiPartition(p *queen.Partition) api.Partition {
+func apiPartition(p *queentype.Partition) api.Partition {
 	return api.Partition{ID: p.ID, Number: p.Number, Name: p.Name, LogStartOffset: p.LogStart, HighWatermark: p.LogEnd}
 }
 
@@ -133,12 +133,12 @@ func (s *Server) allPartitions(x *exchange) (response, error) {
 		if count == 0 {
 			continue
 		}
-		var parts []queen.Partition
+		var parts []queentype.Partition
 		from, err := x.caller.PartitionNumber(ctx, of[i], from)
 		if err == nil {
 			parts, _, err = s.engine.Partitions(ctx, name, from, count)
 		}
-		if page.filter == "" && errors.Is(err, queen.ErrUnknownQueue) {
+		if page.filter == "" && errors.Is(err, queentype.ErrUnknownQueue) {
 			continue // deleted since it was listed
 		}
 		if err != nil {
@@ -153,12 +153,12 @@ func (s *Server) allPartitions(x *exchange) (response, error) {
 }
 
 // queuesNamed returns the named queue, or all visible queues in name order if name is empty.
-func (s *Server) queuesNamed(ctx context.Context, caller admin.Caller, name string) ([]queen.Queue, error) {
+func (s *Server) queuesNamed(ctx context.Context, caller admin.Caller, name string) ([]queentype.Queue, error) {
 	if name == "" {
 		return caller.AllQueues(ctx)
 	}
 	q, err := caller.Queue(ctx, name)
-	return []queen.Queue{q}, err
+	return []queentype.Queue{q}, err
 }
 
 // depth serves GET /api/v1/resources/queues/{queue}/depth?group=&fromPartition=&limit=. It returns
@@ -176,7 +176,7 @@ func (s *Server) depth(x *exchange) (response, error) {
 		case "fromPartition":
 			from, err = number(v, 0, math.MaxInt32)
 		case "limit":
-			limit, err = number(v, 1, queen.LagPageMax)
+			limit, err = number(v, 1, queentype.LagPageMax)
 		default:
 			err = depthHints.refuse("unknown_parameter", name)
 		}

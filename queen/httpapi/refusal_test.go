@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // wantUnchanged checks that an action leaves the queues and the dead letters as they were.
@@ -55,14 +56,14 @@ func TestARefusalChangesNothing(t *testing.T) {
 	s.wantRefused(reader, `POST mirror/topics/new {"partitions":1}`, 403)
 	s.wantRefused(reader, `POST dlq/replay {"queue":"jobs","toGroup":true}`, 403)
 
-	engine, jobs := s.engine.(*queen.Engine), queen.TopicOptions()
+	engine, jobs := s.engine.(*queen.Engine), queentype.TopicOptions()
 	jobs.WorkerGroups = []string{"w"}
 	s.wantUnchanged("the Go API", func() {
-		_, exists := engine.CreateQueue(ctx, queen.NewQueue{Name: "a.b", Partitions: 1, Options: jobs})
-		_, checked := engine.CreateQueue(ctx, queen.NewQueue{Name: "new", Partitions: 1, Options: jobs, Validate: true})
-		_, previewed := engine.Configure(ctx, "new", queen.OptionsPatch{WorkerGroups: &jobs.WorkerGroups, Validate: true})
-		conflict := engine.BeginMirror(ctx, queen.MirrorSpec{Topic: "jobs", Partitions: 1})
-		if !errors.Is(exists, queen.ErrQueueExists) || checked != nil || previewed != nil || !errors.Is(conflict, queen.ErrMirrorConflict) {
+		_, exists := engine.CreateQueue(ctx, queentype.NewQueue{Name: "a.b", Partitions: 1, Options: jobs})
+		_, checked := engine.CreateQueue(ctx, queentype.NewQueue{Name: "new", Partitions: 1, Options: jobs, Validate: true})
+		_, previewed := engine.Configure(ctx, "new", queentype.OptionsPatch{WorkerGroups: &jobs.WorkerGroups, Validate: true})
+		conflict := engine.BeginMirror(ctx, queentype.MirrorSpec{Topic: "jobs", Partitions: 1})
+		if !errors.Is(exists, queentype.ErrQueueExists) || checked != nil || previewed != nil || !errors.Is(conflict, queentype.ErrMirrorConflict) {
 			t.Errorf("errors: %v, %v, %v, %v", exists, checked, previewed, conflict)
 		}
 	})
@@ -84,8 +85,8 @@ type writesFirst struct {
 	t *testing.T
 }
 
-func (e writesFirst) BeginMirror(ctx context.Context, s queen.MirrorSpec) error {
-	if err := e.Push(ctx, []queen.Message{{Queue: s.Topic, Value: []byte("1")}})[0].Err; err != nil {
+func (e writesFirst) BeginMirror(ctx context.Context, s queentype.MirrorSpec) error {
+	if err := e.Push(ctx, []queentype.Message{{Queue: s.Topic, Value: []byte("1")}})[0].Err; err != nil {
 		e.t.Error(err)
 	}
 	return e.Engine.BeginMirror(ctx, s)

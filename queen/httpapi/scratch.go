@@ -3,7 +3,7 @@ package httpapi
 import (
 	"sync"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // scratch holds the pooled buffers of a push: the request body, the parsed messages and the
@@ -11,7 +11,7 @@ import (
 // package's allocations.
 type scratch struct {
 	body, response []byte
-	msgs           []queen.Message // these point into body
+	msgs           []queentype.Message // these point into body
 }
 
 // Larger buffers are not pooled, so that one large push does not pin its memory.

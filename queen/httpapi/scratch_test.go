@@ -8,22 +8,22 @@ import (
 	"strings"
 	"testing"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // lingering is an engine that keeps a push's messages after the request ends, as the real engine
 // does until they are stored.
 type lingering struct {
 	*testEngine
-	kept []queen.Message
+	kept []queentype.Message
 }
 
-func (e *lingering) Push(ctx context.Context, msgs []queen.Message) []queen.Pushed {
+func (e *lingering) Push(ctx context.Context, msgs []queentype.Message) []queentype.Pushed {
 	if ctx.Err() == nil {
 		return e.testEngine.Push(ctx, msgs)
 	}
 	e.kept = msgs
-	return slices.Repeat([]queen.Pushed{{Status: queen.Failed, Err: queen.ErrOutcomeUnknown}}, len(msgs))
+	return slices.Repeat([]queentype.Pushed{{Status: queentype.Failed, Err: queentype.ErrOutcomeUnknown}}, len(msgs))
 }
 
 // If a push outlives its request, later requests must not overwrite its messages.

@@ -10,10 +10,9 @@ import (
 	"slices"
 	"strconv"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // newGroupWarning returns the warning for a seek that is about to create its group in the queue. A
@@ -29,11 +28,11 @@ func (s *Server) newGroupWarning(ctx context.Context, x *exchange, dryRun bool) 
 	if dryRun {
 		return fmt.Sprintf("the seek would create group %q in queue %q", groupName(group), queue)
 	}
-	return fmt.Sprintf("the seek created group %q in queue %q; if that was a mistake, run: %s", groupName(group), queue, model.DeleteGroupCommand(group, queue))
+	return fmt.Sprintf("the seek created group %q in queue %q; if that was a mistake, run: %s", groupName(group), queue, queentype.DeleteGroupCommand(group, queue))
 }
 
 // seekResult returns the response to a seek that moved the given partitions.
-func seekResult(x *exchange, to queen.SeekTo, moved []queen.Sought, warning string) api.SeekResult {
+func seekResult(x *exchange, to queentype.SeekTo, moved []queentype.Sought, warning string) api.SeekResult {
 	result := api.SeekResult{Warning: warning, Success: true, Group: groupName(x.names.group), Queue: x.names.queue}
 	result.Partitions = addSought(&result, moved)
 	if to.DryRun {
@@ -43,20 +42,20 @@ func seekResult(x *exchange, to queen.SeekTo, moved []queen.Sought, warning stri
 }
 
 // addSought adds the effects of a seek in some partitions to a result's totals, and returns their offsets.
-func addSought(result *api.SeekResult, moved []queen.Sought) []api.PartitionOffset {
+func addSought(result *api.SeekResult, moved []queentype.Sought) []api.PartitionOffset {
 	for _, p := range moved {
 		result.Skipped += p.Skipped
 		if p.Gone {
 			result.Gone++
 		}
 	}
-	return convert(moved, func(p *queen.Sought) api.PartitionOffset {
+	return convert(moved, func(p *queentype.Sought) api.PartitionOffset {
 		return api.PartitionOffset{Partition: p.Partition, PartitionID: p.PartitionID, Number: p.Number, Offset: p.Offset}
 	})
 }
 
 // seekPage seeks in one page of partitions.
-func seekPage(ctx context.Context, x *exchange, from int, to queen.SeekTo, warning string) (response, error) {
+func seekPage(ctx context.Context, x *exchange, from int, to queentype.SeekTo, warning string) (response, error) {
 	moved, next, err := x.caller.SeekPage(ctx, x.names.group, x.names.queue, from, to)
 	if err != nil {
 		return response{}, err
@@ -70,7 +69,7 @@ func seekPage(ctx context.Context, x *exchange, from int, to queen.SeekTo, warni
 
 // seekAll seeks in all partitions. The status depends on the last page, so nothing can be sent before
 // it. The list of a million partitions has 80 MB, and is therefore kept compressed until then.
-func seekAll(ctx context.Context, x *exchange, to queen.SeekTo, warning string) (response, error) {
+func seekAll(ctx context.Context, x *exchange, to queentype.SeekTo, warning string) (response, error) {
 	moved, next, err := x.caller.SeekPage(ctx, x.names.group, x.names.queue, 0, to)
 	if err != nil {
 		return response{}, err

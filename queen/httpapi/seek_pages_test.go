@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/api"
+	"queenmq/queen/queentype"
 )
 
 func TestASeekListsAllPartitionsUnlessAskedForPages(t *testing.T) {
 	s, e := newTestServer(t, Config{})
-	_, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "q", Partitions: 2001, Options: queen.DefaultOptions()})
+	_, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "q", Partitions: 2001, Options: queentype.DefaultOptions()})
 	must(t, err)
 	seek := func(body string, status int) (result api.SeekResult) {
 		t.Helper()
@@ -30,7 +30,7 @@ func TestASeekListsAllPartitionsUnlessAskedForPages(t *testing.T) {
 		return result
 	}
 	for _, partition := range []string{"0", "2000"} {
-		must(t, e.Push(t.Context(), []queen.Message{{Queue: "q", Partition: partition, Value: []byte("1")}})[0].Err)
+		must(t, e.Push(t.Context(), []queentype.Message{{Queue: "q", Partition: partition, Value: []byte("1")}})[0].Err)
 	}
 	planned := seek(`{"toEnd":true,"dryRun":true}`, http.StatusOK)
 	all := seek(`{"toEnd":true,"fromPartition":null,"dryRun":null}`, http.StatusOK)

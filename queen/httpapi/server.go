@@ -10,11 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/forward"
 	"queenmq/queen/internal/registry/rest"
+	"queenmq/queen/queentype"
 )
 
 // Server serves the HTTP API. It starts no goroutines other than those of its
@@ -108,7 +108,7 @@ func (s *Server) Drain() (probed bool) {
 // connections and returns the context's error.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.closing.Store(true)
-	s.parked.end(queen.ErrClosing)
+	s.parked.end(queentype.ErrClosing)
 	err := s.http.Shutdown(ctx)
 	if err != nil {
 		err = errors.Join(err, s.http.Close())
@@ -119,7 +119,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 // waiting returns the context for an engine call that may long-poll. It ends when the client
 // disconnects, when Shutdown is called, or after wait plus RequestTimeout.
 func (s *Server) waiting(ctx context.Context, wait time.Duration) (context.Context, context.CancelFunc) {
-	ctx, end := context.WithTimeoutCause(ctx, wait+s.cfg.RequestTimeout, queen.ErrTimedOut)
+	ctx, end := context.WithTimeoutCause(ctx, wait+s.cfg.RequestTimeout, queentype.ErrTimedOut)
 	ctx, cancel := context.WithCancelCause(ctx)
 	leave := s.parked.enter(cancel)
 	return ctx, func() { leave(); cancel(nil); end() }

@@ -18,7 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // listen serves s on a loopback port until the test ends.
@@ -42,9 +42,9 @@ func listen(t *testing.T, s *Server) string {
 }
 
 // panicky is an engine that panics.
-type panicky struct{ *queen.Engine }
+type panicky struct{ noEngine }
 
-func (panicky) Cluster() queen.Cluster { panic("a bug") }
+func (panicky) Cluster() queentype.Cluster { panic("a bug") }
 
 func TestAPanicAnswers500AndTheProcessGoesOn(t *testing.T) {
 	t.Parallel()
@@ -68,7 +68,7 @@ func TestAPanicAnswers500AndTheProcessGoesOn(t *testing.T) {
 
 func TestGarbageIsAnsweredAndTheProcessGoesOn(t *testing.T) {
 	t.Parallel()
-	s := serverOn(nil, Config{HeaderBytesMax: 4096})
+	s := serverOn(noEngine{}, Config{HeaderBytesMax: 4096})
 	addr := listen(t, s)
 	f := func(sent string, want string) {
 		t.Helper()
@@ -99,7 +99,7 @@ func TestGarbageIsAnsweredAndTheProcessGoesOn(t *testing.T) {
 // net/http rejects unparsable requests before any handler runs. Those responses must be JSON too.
 func TestWhatHTTPRefusesIsAnsweredInJSON(t *testing.T) {
 	t.Parallel()
-	s := serverOn(nil, Config{HeaderBytesMax: 4096})
+	s := serverOn(noEngine{}, Config{HeaderBytesMax: 4096})
 	addr := listen(t, s)
 	f := func(sent string, status int, word, has string) {
 		t.Helper()
@@ -156,7 +156,7 @@ type slow struct {
 	takes time.Duration
 }
 
-func (e slow) Fetch(ctx context.Context, r queen.FetchRequest) ([]queen.Fetched, error) {
+func (e slow) Fetch(ctx context.Context, r queentype.FetchRequest) ([]queentype.Fetched, error) {
 	select {
 	case <-time.After(e.takes):
 		return e.testEngine.Fetch(ctx, r)
@@ -165,7 +165,7 @@ func (e slow) Fetch(ctx context.Context, r queen.FetchRequest) ([]queen.Fetched,
 	}
 }
 
-func (e slow) Pop(ctx context.Context, r queen.PopRequest) ([]queen.Popped, error) {
+func (e slow) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
 	select {
 	case <-time.After(r.Wait):
 		return nil, nil
@@ -265,7 +265,7 @@ func TestShutdownAnswersWhoWaits(t *testing.T) {
 
 func TestShutdownClosesWhatIsLeftAtItsDeadline(t *testing.T) {
 	t.Parallel()
-	s := serverOn(nil, Config{})
+	s := serverOn(noEngine{}, Config{})
 	c, err := net.Dial("tcp", listen(t, s))
 	if err != nil {
 		t.Fatal(err)
@@ -301,7 +301,7 @@ func TestHealthFollowsTheDatabase(t *testing.T) {
 	t.Parallel()
 	e := &unready{testEngine: openEngine(t)}
 	s := serverOn(e, Config{})
-	e.err = fmt.Errorf("%w: connection refused", queen.ErrUnavailable)
+	e.err = fmt.Errorf("%w: connection refused", queentype.ErrUnavailable)
 	for target, want := range map[string]int{"/health": 503, "/readyz": 503, "/livez": 200, "/status": 200, "/metrics/prometheus": 200} {
 		if w := do(s, "GET", target, ""); w.Code != want {
 			t.Errorf("%s: %d, want %d", target, w.Code, want)
@@ -315,7 +315,7 @@ func TestHealthFollowsTheDatabase(t *testing.T) {
 
 func TestConnectionsAreBounded(t *testing.T) {
 	t.Parallel()
-	s := serverOn(nil, Config{ConnectionsMax: 1})
+	s := serverOn(noEngine{}, Config{ConnectionsMax: 1})
 	addr := listen(t, s)
 	first, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -349,7 +349,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 
 func TestShutdownReturnsAtTheConnectionLimit(t *testing.T) {
 	t.Parallel()
-	s := serverOn(nil, Config{ConnectionsMax: 1, IdleTimeout: time.Hour})
+	s := serverOn(noEngine{}, Config{ConnectionsMax: 1, IdleTimeout: time.Hour})
 	c, err := net.Dial("tcp", listen(t, s))
 	if err != nil {
 		t.Fatal(err)

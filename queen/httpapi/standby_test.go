@@ -5,13 +5,13 @@ import (
 	"net/http"
 	"testing"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // standbyDown is an engine whose synchronous standby does not respond.
 type standbyDown struct{ *testEngine }
 
-func (standbyDown) AwaitStandby(context.Context) error { return queen.ErrOutcomeUnknown }
+func (standbyDown) AwaitStandby(context.Context) error { return queentype.ErrOutcomeUnknown }
 
 func TestDeadLetterIsNotReportedGoneWithoutTheStandby(t *testing.T) {
 	t.Parallel()

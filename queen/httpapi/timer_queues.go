@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"errors"
 
-	"queenmq/queen"
 	"queenmq/queen/api"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // timerQueuesMax limits the queues with timers in one response, because each is counted.
@@ -28,15 +29,15 @@ func (s *Server) listTimerQueues(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	queues := convert(counts, func(c *queen.TimerCount) api.TimerQueue { return api.TimerQueue(*c) })
-	return okJSON(api.TimerQueueList{Queues: queues, Total: page.total, CountMax: queen.TimerCountMax}), nil
+	queues := convert(counts, func(c *store.TimerCount) api.TimerQueue { return api.TimerQueue(*c) })
+	return okJSON(api.TimerQueueList{Queues: queues, Total: page.total, CountMax: queentype.TimerCountMax}), nil
 }
 
 func itself(name *string) string { return *name }
 
 // explainUnknown tells a client whose request names an unknown queue that the queue has timers.
 func (x *exchange) explainUnknown(err error) error {
-	if !errors.Is(err, queen.ErrUnknownQueue) {
+	if !errors.Is(err, queentype.ErrUnknownQueue) {
 		return err
 	}
 	ctx, cancel := x.context()

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/recurrence"
 	"queenmq/queen/parse"
+	"queenmq/queen/queentype"
 )
 
 // timers serves POST /api/v1/timers {"operations":[…]}, or the bare array. It schedules and cancels
@@ -18,7 +18,7 @@ func (s *Server) timers(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	var ops []queen.TimerOp
+	var ops []queentype.TimerOp
 	saw := false
 	if r.next() == '[' {
 		saw = true
@@ -44,7 +44,7 @@ func (s *Server) timers(x *exchange) (response, error) {
 	if !saw {
 		return response{}, badRequest("invalid_request", `body: "operations" is missing`)
 	}
-	var got []queen.TimerResult
+	var got []queentype.TimerResult
 	if len(ops) > 0 {
 		ctx, cancel := x.context()
 		defer cancel()
@@ -65,9 +65,9 @@ func (s *Server) timers(x *exchange) (response, error) {
 }
 
 // timerOps reads an array of operations.
-func (r *reader) timerOps(ops *[]queen.TimerOp) error {
+func (r *reader) timerOps(ops *[]queentype.TimerOp) error {
 	return r.array(func(i int) error {
-		if i == queen.TimerOpsMax {
+		if i == queentype.TimerOpsMax {
 			return tooManyItems(i, "timers")
 		}
 		o, err := r.timerOp()
@@ -82,7 +82,7 @@ var timerMembers = []string{
 	"key", "keyBase64", "headers", "tombstone", "cron", "timeZone", "every",
 }
 
-func (r *reader) timerOp() (o queen.TimerOp, err error) {
+func (r *reader) timerOp() (o queentype.TimerOp, err error) {
 	var seen []string
 	op := ""
 	err = r.object(func(name []byte) error {
@@ -142,7 +142,7 @@ func countOf(seen []string, names ...string) int {
 	return len(slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(seen, name) }))
 }
 
-func (r *reader) timerMember(o *queen.TimerOp, op *string, name string) error {
+func (r *reader) timerMember(o *queentype.TimerOp, op *string, name string) error {
 	var v []byte
 	var err error
 	switch name {
@@ -168,7 +168,7 @@ func (r *reader) timerMember(o *queen.TimerOp, op *string, name string) error {
 			v, err = r.identifier()
 			o.Partition = string(v)
 			if err == nil && o.Partition == "" {
-				err = refuse("invalid_name", "is empty; omit it to use %q", queen.DefaultPartition)
+				err = refuse("invalid_name", "is empty; omit it to use %q", queentype.DefaultPartition)
 			}
 		}
 	case "payload":
@@ -179,16 +179,16 @@ func (r *reader) timerMember(o *queen.TimerOp, op *string, name string) error {
 	case "data":
 		o.Payload, err = r.raw()
 	case "key", "keyBase64", "headers", "tombstone":
-		item := itemReader{r: r, msg: queen.Message{Key: o.RecordKey, Headers: o.Headers}}
+		item := itemReader{r: r, msg: queentype.Message{Key: o.RecordKey, Headers: o.Headers}}
 		err = item.read([]byte(name))
 		o.RecordKey, o.Headers = item.msg.Key, item.msg.Headers
 	case "delayMs":
 		var n int64
-		n, err = r.amount(inMillis, -queen.TimerHorizon.Milliseconds(), queen.TimerHorizon.Milliseconds())
+		n, err = r.amount(inMillis, -queentype.TimerHorizon.Milliseconds(), queentype.TimerHorizon.Milliseconds())
 		o.Delay = time.Duration(n) * time.Millisecond
 	case "deliverAt":
 		o.DeliverAt, err = r.timestamp()
-		if err == nil && time.Until(o.DeliverAt) > queen.TimerHorizon {
+		if err == nil && time.Until(o.DeliverAt) > queentype.TimerHorizon {
 			err = refuse("", "is more than 100 years from now")
 		}
 	case "cron":
@@ -233,7 +233,7 @@ func (r *reader) interval() (time.Duration, error) {
 }
 
 // appendRepeat appends the field repeat, unless the timer fires once.
-func appendRepeat(b []byte, r *queen.TimerRepeat) []byte {
+func appendRepeat(b []byte, r *queentype.TimerRepeat) []byte {
 	if r == nil {
 		return b
 	}
@@ -251,9 +251,9 @@ func appendRepeat(b []byte, r *queen.TimerRepeat) []byte {
 }
 
 // appendTimer appends the fields of an operation's result.
-func appendTimer(b []byte, o *queen.TimerOp, r *queen.TimerResult) []byte {
+func appendTimer(b []byte, o *queentype.TimerOp, r *queentype.TimerResult) []byte {
 	b = append(b, `"ok":`...)
-	b = appendBool(b, r.Status != queen.TimerAbsent)
+	b = appendBool(b, r.Status != queentype.TimerAbsent)
 	b = append(b, `,"status":`...)
 	b = appendString(b, string(r.Status))
 	b = append(b, `,"queue":`...)
@@ -276,7 +276,7 @@ func appendTimer(b []byte, o *queen.TimerOp, r *queen.TimerResult) []byte {
 // deleteTimer serves DELETE /api/v1/timers/{queue}/{timerKey}?txn=. It responds 200 even if no such
 // timer is pending. The key is the rest of the path. txn is only echoed in the response.
 func (s *Server) deleteTimer(x *exchange) (response, error) {
-	o := queen.TimerOp{Cancel: true, Queue: x.names.queue, Key: x.names.key}
+	o := queentype.TimerOp{Cancel: true, Queue: x.names.queue, Key: x.names.key}
 	values, err := url.ParseQuery(x.req.URL.RawQuery)
 	if err != nil {
 		return response{}, badRequest("bad_query", "the query string has invalid percent-encoding or an unescaped semicolon")
@@ -329,7 +329,7 @@ func (s *Server) getTimer(x *exchange) (response, error) {
 	return ok(append(b, `,"encrypted":false}`...)), nil
 }
 
-func appendPending(b []byte, t *queen.PendingTimer) []byte {
+func appendPending(b []byte, t *queentype.PendingTimer) []byte {
 	b = append(b, `"timerKey":`...)
 	b = appendString(b, t.Key)
 	b = append(b, `,"partition":`...)

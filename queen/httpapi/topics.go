@@ -4,9 +4,9 @@ import (
 	"math"
 	"net/http"
 
-	"queenmq/queen"
 	"queenmq/queen/api"
 	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/queentype"
 )
 
 // readFields is readBodyFields for routes whose body may be absent.
@@ -65,7 +65,7 @@ func (s *Server) createTopic(x *exchange) (response, error) {
 	defer cancel()
 	q, err := x.caller.CreateTopic(ctx, x.names.queue, t.partitions, t.configs)
 	if err != nil {
-		return response{}, x.withDifferences(ctx, err, x.names.queue, func(q *queen.Queue) []string { return s.topicDifferences(x, &t, err, q) })
+		return response{}, x.withDifferences(ctx, err, x.names.queue, func(q *queentype.Queue) []string { return s.topicDifferences(x, &t, err, q) })
 	}
 	created := apiQueue(&q)
 	created.Warning = warningOf(queueopt.ConfigsRequest(t.configs).Warnings(&q)...)

@@ -7,13 +7,13 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/access"
+	"queenmq/queen/queentype"
 )
 
 // txBody is a parsed transaction request.
 type txBody struct {
-	tx     queen.Transaction
+	tx     queentype.Transaction
 	kv     []kvOp
 	leases []uuid.UUID
 	seen   []string
@@ -64,7 +64,7 @@ func (s *Server) transaction(x *exchange) (response, error) {
 		return response{}, err
 	}
 	// A refused ack could outlast its lease, so only a transaction with messages counts.
-	if len(t.tx.Timers) > 0 || slices.ContainsFunc(t.tx.Operations, func(o queen.Operation) bool { return len(o.Push) > 0 }) {
+	if len(t.tx.Timers) > 0 || slices.ContainsFunc(t.tx.Operations, func(o queentype.Operation) bool { return len(o.Push) > 0 }) {
 		if err := x.checkQuota(access.ProducerByteRate); err != nil {
 			return response{}, err
 		}
@@ -90,10 +90,10 @@ func (s *Server) transaction(x *exchange) (response, error) {
 }
 
 // transactionRefusals has the status of each rollback that no earlier attempt or other worker can have caused.
-var transactionRefusals = map[queen.Rollback]int{
-	queen.RollbackBadRequest:    http.StatusBadRequest,
-	queen.RollbackTooLarge:      http.StatusRequestEntityTooLarge,
-	queen.RollbackQueueNotFound: http.StatusNotFound,
+var transactionRefusals = map[queentype.Rollback]int{
+	queentype.RollbackBadRequest:    http.StatusBadRequest,
+	queentype.RollbackTooLarge:      http.StatusRequestEntityTooLarge,
+	queentype.RollbackQueueNotFound: http.StatusNotFound,
 }
 
 // leaseOf parses a lease id. A malformed or nil id becomes uuid.Max, which matches no
@@ -142,7 +142,7 @@ func (x *exchange) readOperation(r *reader, t *txBody) error {
 // counted counts one message or ack against the transaction's limit, and charges it to the body
 // budget.
 func (x *exchange) counted(t *txBody) error {
-	if t.count == queen.TransactionPushesMax {
+	if t.count == queentype.TransactionPushesMax {
 		return tooManyItems(t.count, "messages and acks")
 	}
 	if t.count%itemsPerTake == 0 {
@@ -157,10 +157,10 @@ func (x *exchange) counted(t *txBody) error {
 // readPushOperation reads {"type":"push", "items":[…]}, or the same with the fields of a single
 // item in place of "items".
 func (x *exchange) readPushOperation(r *reader, t *txBody) error {
-	var o queen.Operation
+	var o queentype.Operation
 	one := itemReader{r: r}
 	many := false
-	item := func() (queen.Message, error) {
+	item := func() (queentype.Message, error) {
 		d := itemReader{r: r}
 		if n := len(o.Push); n > 0 {
 			d.last = &o.Push[n-1]
@@ -208,7 +208,7 @@ func (x *exchange) readPushOperation(r *reader, t *txBody) error {
 		if err := x.counted(t); err != nil {
 			return err
 		}
-		o.Push = []queen.Message{one.msg}
+		o.Push = []queentype.Message{one.msg}
 	}
 	t.tx.Operations = append(t.tx.Operations, o)
 	return nil
@@ -225,7 +225,7 @@ func (x *exchange) readAckOperation(r *reader, t *txBody) error {
 	if it.outcome != nil && it.ack.LeaseID == uuid.Nil && it.ack.PartitionID != 0 {
 		it.ack.LeaseID = leaseOf("") // the leaseId was malformed, so the ack must fail
 	}
-	t.tx.Operations = append(t.tx.Operations, queen.Operation{Ack: &it.ack})
+	t.tx.Operations = append(t.tx.Operations, queentype.Operation{Ack: &it.ack})
 	return nil
 }
 
@@ -253,7 +253,7 @@ func (t *txBody) lend() error {
 
 // appendCommit appends the response for a committed transaction. The results are in request order:
 // messages and acks first, then key-value operations, then timers.
-func (t *txBody) appendCommit(b []byte, got *queen.Transacted) []byte {
+func (t *txBody) appendCommit(b []byte, got *queentype.Transacted) []byte {
 	b = append(b, `{"success":true,"results":[`...)
 	var same sameText
 	at, pushed := 0, 0
@@ -276,7 +276,7 @@ func (t *txBody) appendCommit(b []byte, got *queen.Transacted) []byte {
 			pushed++
 			b = same.appendPushed(b, at-1, &o.Push[k], p)
 			b = append(b[:len(b)-1], `,"type":"push","success":true`...)
-			if p.Status == queen.Duplicate {
+			if p.Status == queentype.Duplicate {
 				b = append(b, `,"duplicate":true`...)
 			}
 			b = append(b, '}')
@@ -300,7 +300,7 @@ func (t *txBody) appendCommit(b []byte, got *queen.Transacted) []byte {
 }
 
 // appendRollback appends the response for a transaction that rolled back.
-func (t *txBody) appendRollback(b []byte, got *queen.Transacted) []byte {
+func (t *txBody) appendRollback(b []byte, got *queentype.Transacted) []byte {
 	b = append(b, `{"success":false,"reason":`...)
 	b = appendString(b, string(got.Reason))
 	if got.Failed >= 0 {
@@ -314,7 +314,7 @@ func (t *txBody) appendRollback(b []byte, got *queen.Transacted) []byte {
 	b = append(b, `,"error":`...)
 	b = appendString(b, string(got.Reason)+": "+got.Err.Error())
 	b = appendCanceled(b, got.Err)
-	if got.Reason == queen.RollbackDuplicate {
+	if got.Reason == queentype.RollbackDuplicate {
 		b = append(b, `,"duplicates":[`...)
 		var same sameText
 		at, pushed, first := 0, 0, true
@@ -324,7 +324,7 @@ func (t *txBody) appendRollback(b []byte, got *queen.Transacted) []byte {
 				at++
 			}
 			for k := range o.Push {
-				if p := &got.Pushed[pushed]; p.Status == queen.Duplicate {
+				if p := &got.Pushed[pushed]; p.Status == queentype.Duplicate {
 					if !first {
 						b = append(b, ',')
 					}

@@ -10,14 +10,14 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
 func TestPopHandsOnWhatWasAsked(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{PopBatchDefault: 7, PopBytesMax: 1000})
-	f := func(target string, want queen.PopRequest) {
+	f := func(target string, want queentype.PopRequest) {
 		t.Helper()
 		e.deleteQueues(t)
 		push(t, s, `{"items":[{"queue":"q","partition":"p/1","payload":1}]}`)
@@ -27,22 +27,22 @@ func TestPopHandsOnWhatWasAsked(t *testing.T) {
 			t.Errorf("%s\n got %+v\nwant %+v", target, e.lastPop, want)
 		}
 	}
-	f("", queen.PopRequest{Batch: 7})
-	f("/partition/p%2F1?batch=3", queen.PopRequest{Partition: "p/1", Batch: 3})
-	f("?consumerGroup=g&leaseSeconds=60", queen.PopRequest{Batch: 7, Group: "g", Lease: time.Minute})
-	f("?consumerGroup=__QUEUE_MODE__&autoAck=true", queen.PopRequest{Batch: 7, AutoAck: true})
-	f("?wait=true&timeout=1234", queen.PopRequest{Batch: 7, Wait: 1234 * time.Millisecond})
-	f("?wait=true", queen.PopRequest{Batch: 7, Wait: 30 * time.Second})
-	f("?wait=false&timeout=1234&frames=true&conflation=false", queen.PopRequest{Batch: 7})
-	f("?subscriptionMode=new", queen.PopRequest{Batch: 7, FromEnd: true})
-	f("?subscriptionFrom=now", queen.PopRequest{Batch: 7, FromEnd: true})
-	f("?subscriptionMode=all", queen.PopRequest{Batch: 7})
-	f("?subscriptionFrom=2026-01-02T03:04:05Z", queen.PopRequest{Batch: 7, From: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)})
-	f("?partitions=5&namespace=n&task=t", queen.PopRequest{Batch: 7, Partitions: 5, Namespace: "n", Task: "t"})
-	f("?autopilot=true", queen.PopRequest{Batch: 7, UnorderedBatch: 1, Partitions: partitionsAuto})
-	f("?autopilot=true&batch=5", queen.PopRequest{Batch: 5, Partitions: partitionsAuto})
-	f("?autopilot=true&autoAck=true", queen.PopRequest{Batch: 7, Partitions: partitionsAuto, AutoAck: true})
-	f("?autopilot=true&partitions=3", queen.PopRequest{Batch: 7, UnorderedBatch: 1, Partitions: 3})
+	f("", queentype.PopRequest{Batch: 7})
+	f("/partition/p%2F1?batch=3", queentype.PopRequest{Partition: "p/1", Batch: 3})
+	f("?consumerGroup=g&leaseSeconds=60", queentype.PopRequest{Batch: 7, Group: "g", Lease: time.Minute})
+	f("?consumerGroup=__QUEUE_MODE__&autoAck=true", queentype.PopRequest{Batch: 7, AutoAck: true})
+	f("?wait=true&timeout=1234", queentype.PopRequest{Batch: 7, Wait: 1234 * time.Millisecond})
+	f("?wait=true", queentype.PopRequest{Batch: 7, Wait: 30 * time.Second})
+	f("?wait=false&timeout=1234&frames=true&conflation=false", queentype.PopRequest{Batch: 7})
+	f("?subscriptionMode=new", queentype.PopRequest{Batch: 7, FromEnd: true})
+	f("?subscriptionFrom=now", queentype.PopRequest{Batch: 7, FromEnd: true})
+	f("?subscriptionMode=all", queentype.PopRequest{Batch: 7})
+	f("?subscriptionFrom=2026-01-02T03:04:05Z", queentype.PopRequest{Batch: 7, From: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)})
+	f("?partitions=5&namespace=n&task=t", queentype.PopRequest{Batch: 7, Partitions: 5, Namespace: "n", Task: "t"})
+	f("?autopilot=true", queentype.PopRequest{Batch: 7, UnorderedBatch: 1, Partitions: partitionsAuto})
+	f("?autopilot=true&batch=5", queentype.PopRequest{Batch: 5, Partitions: partitionsAuto})
+	f("?autopilot=true&autoAck=true", queentype.PopRequest{Batch: 7, Partitions: partitionsAuto, AutoAck: true})
+	f("?autopilot=true&partitions=3", queentype.PopRequest{Batch: 7, UnorderedBatch: 1, Partitions: 3})
 }
 
 func TestAckHandsOnWhatWasSaid(t *testing.T) {
@@ -56,10 +56,10 @@ func TestAckHandsOnWhatWasSaid(t *testing.T) {
 	if w.Code != 200 {
 		t.Fatal(w.Body)
 	}
-	want := []queen.Ack{
-		{TransactionID: []byte("a"), PartitionID: 3, LeaseID: lease, Group: "g", Status: queen.AckFailed, Reason: "why"},
-		{TransactionID: []byte("b"), PartitionID: 4, LeaseID: lease, Group: "own", Status: queen.AckRetry},
-		{TransactionID: []byte("c"), PartitionID: 5, LeaseID: lease, Group: "g", Status: queen.AckCompleted, Receipt: true},
+	want := []queentype.Ack{
+		{TransactionID: []byte("a"), PartitionID: 3, LeaseID: lease, Group: "g", Status: queentype.AckFailed, Reason: "why"},
+		{TransactionID: []byte("b"), PartitionID: 4, LeaseID: lease, Group: "own", Status: queentype.AckRetry},
+		{TransactionID: []byte("c"), PartitionID: 5, LeaseID: lease, Group: "g", Status: queentype.AckCompleted, Receipt: true},
 	}
 	if !reflect.DeepEqual(e.lastAcks, want) {
 		t.Errorf("\n got %+v\nwant %+v", e.lastAcks, want)
@@ -71,10 +71,10 @@ func TestAckHandsOnWhatWasSaid(t *testing.T) {
 }
 
 // unknownAcks is an engine that loses its database connection during every ack.
-type unknownAcks struct{ *queen.Engine }
+type unknownAcks struct{ noEngine }
 
-func (unknownAcks) Ack(_ context.Context, acks []queen.Ack) []queen.Acked {
-	return slices.Repeat([]queen.Acked{{Err: queen.ErrOutcomeUnknown}}, len(acks))
+func (unknownAcks) Ack(_ context.Context, acks []queentype.Ack) []queentype.Acked {
+	return slices.Repeat([]queentype.Acked{{Err: queentype.ErrOutcomeUnknown}}, len(acks))
 }
 
 func TestAckAnswers503OnlyWhereNothingIsKnown(t *testing.T) {
@@ -97,7 +97,7 @@ func TestAckAnswers503OnlyWhereNothingIsKnown(t *testing.T) {
 func TestFetchHandsOnWhatWasAsked(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{FetchBytesMax: 1000, FetchEntryDefault: 500})
-	f := func(body string, want queen.FetchRequest) {
+	f := func(body string, want queentype.FetchRequest) {
 		t.Helper()
 		if w := do(s, "POST", "/api/v1/fetch", body); w.Code != 200 {
 			t.Fatalf("%s: %s", body, w.Body)
@@ -106,12 +106,12 @@ func TestFetchHandsOnWhatWasAsked(t *testing.T) {
 			t.Errorf("%s\n got %+v\nwant %+v", body, e.lastFetch, want)
 		}
 	}
-	f(`{"entries":[{"queue":"q","partition":null,"offset":9223372036854775807}],"maxWaitMs":20,"minBytes":30}`, queen.FetchRequest{
-		Items:   []queen.FetchItem{{Queue: "q", Offset: 1<<63 - 1, MaxBytes: 500}},
+	f(`{"entries":[{"queue":"q","partition":null,"offset":9223372036854775807}],"maxWaitMs":20,"minBytes":30}`, queentype.FetchRequest{
+		Items:   []queentype.FetchItem{{Queue: "q", Offset: 1<<63 - 1, MaxBytes: 500}},
 		MaxWait: 20 * time.Millisecond, MinBytes: 30, MaxBytes: 1000,
 	})
-	f(`{"entries":[{"queue":"q","partition":"p","offset":5,"maxBytes":1001}],"maxBytes":999,"minBytes":2000}`, queen.FetchRequest{
-		Items:    []queen.FetchItem{{Queue: "q", Partition: "p", Offset: 5, MaxBytes: 1000}},
+	f(`{"entries":[{"queue":"q","partition":"p","offset":5,"maxBytes":1001}],"maxBytes":999,"minBytes":2000}`, queentype.FetchRequest{
+		Items:    []queentype.FetchItem{{Queue: "q", Partition: "p", Offset: 5, MaxBytes: 1000}},
 		MinBytes: 1000, MaxBytes: 999,
 	})
 	if w := do(s, "POST", "/api/v1/fetch", `{"entries":[]}`); w.Code != 200 || w.Body.String() != `{"entries":[]}` {
@@ -149,7 +149,7 @@ func TestNullEmptyAndJSONNullStayApart(t *testing.T) {
 func TestRetentionInMillisecondsIsRoundedUp(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{})
-	_, err := e.Configure(t.Context(), "t", queen.OptionsPatch{RetentionMs: new(int64(1001))})
+	_, err := e.Configure(t.Context(), "t", queentype.OptionsPatch{RetentionMs: new(int64(1001))})
 	must(t, err)
 	if w := do(s, "GET", "/api/v1/resources/queues/t", ""); !strings.Contains(w.Body.String(), `"retentionSeconds":2,"retentionMs":1001`) {
 		t.Errorf("%s", w.Body)
@@ -159,10 +159,10 @@ func TestRetentionInMillisecondsIsRoundedUp(t *testing.T) {
 func TestFetchNamesEveryError(t *testing.T) {
 	t.Parallel()
 	for err, want := range map[error]string{
-		queen.ErrOffsetOutOfRange: "OFFSET_OUT_OF_RANGE",
-		queen.ErrUnknownQueue:     "UNKNOWN_TOPIC_OR_PARTITION",
-		queen.ErrUnknownPartition: "UNKNOWN_TOPIC_OR_PARTITION",
-		queen.ErrUnavailable:      "UNAVAILABLE",
+		queentype.ErrOffsetOutOfRange: "OFFSET_OUT_OF_RANGE",
+		queentype.ErrUnknownQueue:     "UNKNOWN_TOPIC_OR_PARTITION",
+		queentype.ErrUnknownPartition: "UNKNOWN_TOPIC_OR_PARTITION",
+		queentype.ErrUnavailable:      "UNAVAILABLE",
 	} {
 		if got := fetchName(err); got != want {
 			t.Errorf("%v: %s, want %s", err, got, want)

@@ -7,7 +7,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // failingWriter simulates a connection that breaks while the response is written.
@@ -21,7 +21,7 @@ type leavingClient struct {
 	leave func()
 }
 
-func (e leavingClient) Pop(ctx context.Context, r queen.PopRequest) ([]queen.Popped, error) {
+func (e leavingClient) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
 	defer e.leave()
 	return e.testEngine.Pop(ctx, r)
 }
@@ -40,7 +40,7 @@ func TestPopGivesBackWhatCannotBeDelivered(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		if leave {
-			s.engine = leavingClient{e, cancel}
+			s.router = leavingClient{e, cancel}
 		}
 		r := httptest.NewRequestWithContext(ctx, "GET", "/api/v1/pop/queue/q", nil)
 		s.Handler().ServeHTTP(wrap(httptest.NewRecorder()), r)

@@ -13,6 +13,7 @@ import (
 
 	"queenmq/compat/testkit/inprocess"
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -46,8 +47,8 @@ func (p *pipes) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 func TestAnAnswerNobodyReadsIsCut(t *testing.T) {
 	t.Parallel()
 	const size = 200 << 10
-	e := inprocess.Engine(t, queen.Config{DB: storetest.Isolated(t), Broker: queen.BrokerConfig{ID: -1}, AnswerBytesMax: size / 2})
-	if p := e.Push(t.Context(), []queen.Message{{Queue: "q", Value: make([]byte, size)}})[0]; p.Err != nil {
+	e := inprocess.Engine(t, queen.Config{DB: storetest.Isolated(t), Broker: queentype.BrokerConfig{ID: -1}, AnswerBytesMax: size / 2})
+	if p := e.Push(t.Context(), []queentype.Message{{Queue: "q", Value: make([]byte, size)}})[0]; p.Err != nil {
 		t.Fatal(p.Err)
 	}
 	s := New(Config{Logger: slog.New(slog.DiscardHandler), AnswerTimeout: time.Hour}, e, e)

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/queentype"
 )
 
 // warningOf returns the field "warning" of a response, which has one warning on each line.
@@ -17,7 +17,7 @@ func warningOf(warnings ...string) string {
 }
 
 // appendWorkerWarning tells a named group if its queue keeps the jobs that it finishes.
-func (s *Server) appendWorkerWarning(b []byte, x *exchange, got []queen.Popped) []byte {
+func (s *Server) appendWorkerWarning(b []byte, x *exchange, got []queentype.Popped) []byte {
 	if len(got) == 0 || got[0].Group == "" {
 		return b
 	}
@@ -32,8 +32,8 @@ func (s *Server) appendWorkerWarning(b []byte, x *exchange, got []queen.Popped) 
 
 // withDifferences adds a warning to an ErrQueueExists, if the caller may see the existing queue and
 // compare finds that it differs from the request. It returns any other error unchanged.
-func (x *exchange) withDifferences(ctx context.Context, err error, name string, compare func(*queen.Queue) []string) error {
-	if !errors.Is(err, queen.ErrQueueExists) || !x.caller.Can(admin.DescribeQueue, name, "") {
+func (x *exchange) withDifferences(ctx context.Context, err error, name string, compare func(*queentype.Queue) []string) error {
+	if !errors.Is(err, queentype.ErrQueueExists) || !x.caller.Can(admin.DescribeQueue, name, "") {
 		return err
 	}
 	existing, lookupErr := x.caller.Queue(ctx, name)
@@ -46,14 +46,14 @@ func (x *exchange) withDifferences(ctx context.Context, err error, name string, 
 }
 
 // topicDifferences compares an existing queue with a request to create a topic, which failed with err.
-func (s *Server) topicDifferences(x *exchange, t *topicBody, err error, existing *queen.Queue) []string {
+func (s *Server) topicDifferences(x *exchange, t *topicBody, err error, existing *queentype.Queue) []string {
 	warnings := queueopt.PartitionDifference(existing, t.partitions)
 	refused, known := errors.AsType[*queueopt.TopicExistsError](err)
 	if !known || !x.caller.Can(admin.DescribeQueueConfigs, existing.Name, "") {
 		return warnings
 	}
 	configs, _ := s.cfg.Topics.Configs(existing)
-	all, _ := s.cfg.Topics.Configs(&queen.Queue{Fixed: true, Options: refused.Wanted})
+	all, _ := s.cfg.Topics.Configs(&queentype.Queue{Fixed: true, Options: refused.Wanted})
 	wanted := map[string]string{}
 	for name, value := range t.configs {
 		if value != nil {

@@ -14,6 +14,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/broker"
 	"queenmq/queen/queentest"
+	"queenmq/queen/queentype"
 )
 
 func must(t *testing.T, err error) {
@@ -70,12 +71,12 @@ func TestBrokersAreSeparateAndEndWithTheirTests(t *testing.T) {
 
 func createWithDefaults(t *testing.T, e *queen.Engine) {
 	t.Helper()
-	q, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "plain", Partitions: 2})
-	if err != nil || q.Options.RetentionMs != queen.TopicRetentionMs {
+	q, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "plain", Partitions: 2})
+	if err != nil || q.Options.RetentionMs != queentype.TopicRetentionMs {
 		t.Errorf("with zero options: %+v, %v", q, err)
 	}
-	_, err = e.CreateQueue(t.Context(), queen.NewQueue{Name: "partial", Partitions: 2, Options: queen.QueueOptions{RetryLimit: 3}})
-	if !errors.Is(err, queen.ErrInvalidConfig) || !strings.Contains(err.Error(), "TopicOptions") {
+	_, err = e.CreateQueue(t.Context(), queentype.NewQueue{Name: "partial", Partitions: 2, Options: queentype.QueueOptions{RetryLimit: 3}})
+	if !errors.Is(err, queentype.ErrInvalidConfig) || !strings.Contains(err.Error(), "TopicOptions") {
 		t.Errorf("with some options: %v", err)
 	}
 }

@@ -50,3 +50,6 @@ type ReplayPage struct {
 	// Next continues the replay. It is empty after the last page.
 	Next string
 }
+
+// DeadLettersMax limits the dead letters that one call lists or replays.
+const DeadLettersMax = 1000

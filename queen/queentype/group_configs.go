@@ -1,10 +1,6 @@
 package queentype
 
-import (
-	"time"
-
-	"queenmq/queen/internal/model"
-)
+import "time"
 
 // GroupSettings are the effective configs of a consumer group or share group.
 type GroupSettings struct {
@@ -12,7 +8,7 @@ type GroupSettings struct {
 	ConsumerSession, ConsumerHeartbeat time.Duration
 	ShareSession, ShareHeartbeat       time.Duration
 
-	ShareReset         model.OffsetReset
+	ShareReset         OffsetReset
 	ShareResetAge      time.Duration // for ResetByDuration
 	ShareReadCommitted bool
 	ShareLockDuration  time.Duration

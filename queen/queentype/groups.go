@@ -1,6 +1,11 @@
 package queentype
 
-import "time"
+import (
+	"fmt"
+	"time"
+
+	"queenmq/store"
+)
 
 // Cursor is a group's committed offset in a partition: the next offset to read.
 type Cursor struct {
@@ -55,3 +60,81 @@ type GroupDeletion struct {
 	// IgnoreMembers neither checks for nor removes Kafka consumers. Set it if none reads Queue.
 	IgnoreMembers bool
 }
+
+// GroupMembership describes a Kafka group as its coordinator sees it. The Kafka listener
+// provides it.
+type GroupMembership struct {
+	State    string // Kafka's name, such as Stable or Empty
+	Protocol string // classic, consumer or share; empty if the coordinator does not hold the group
+	Assignor string
+	Members  []GroupMember
+}
+
+// GroupMember is a member of a Kafka group.
+type GroupMember struct {
+	ID, InstanceID string
+	ClientID, Host string
+	Assigned       map[string][]int32 // partition numbers by topic
+}
+
+// MetadataBytesMax limits the metadata of a committed offset, like Kafka's
+// offset.metadata.max.bytes.
+const MetadataBytesMax = 4096
+
+// The orders that a group can keep.
+const (
+	OrderPartition = "partition"
+	OrderKey       = "key"
+	OrderNone      = "none"
+)
+
+// GroupByKey is the kind by which store.DB.SubscribeAs names an unordered group that keeps order by key.
+const GroupByKey store.GroupKind = "key"
+
+// Orders returns the names of the orders.
+func Orders() []string { return []string{OrderPartition, OrderKey, OrderNone} }
+
+// OrderOf names the order of a group, or the one that a queue's options give to new groups.
+func OrderOf(unordered, byKey bool) string {
+	switch {
+	case byKey:
+		return OrderKey
+	case unordered:
+		return OrderNone
+	}
+	return OrderPartition
+}
+
+// DescribeKind returns a group's kind and order in words.
+func DescribeKind(kind store.GroupKind, byKey bool) string {
+	switch {
+	case byKey && kind == store.GroupShare:
+		return "share, ordered by key"
+	case byKey:
+		return "ordered by key"
+	}
+	return string(kind)
+}
+
+// clockSkewMax is how far a client's clock may be ahead of the broker's.
+const clockSkewMax = 5 * time.Second
+
+// ValidateGroupTime checks a time at which a group starts or to which it seeks. With one in the future, it would skip messages
+// that nobody has seen.
+func ValidateGroupTime(at time.Time) error {
+	if now := time.Now(); at.After(now.Add(clockSkewMax)) {
+		return fmt.Errorf("%w: the time %s lies in the future, because it is now %s; check its time zone, or seek to the end to skip all stored messages",
+			ErrInvalidRequest, at.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
+	}
+	return nil
+}
+
+// OffsetReset says where a share group starts in a topic that it has not read before.
+type OffsetReset int8
+
+// The values of OffsetReset.
+const (
+	ResetLatest OffsetReset = iota
+	ResetEarliest
+	ResetByDuration
+)

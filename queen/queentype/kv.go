@@ -1,6 +1,9 @@
 package queentype
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // KVOp is one key-value operation in the namespace NS. Its kind determines which fields
 // apply.
@@ -75,3 +78,14 @@ type KVAnswer struct {
 	Results []KVResult
 	Lost    int
 }
+
+// Limits of the key-value store. A call that exceeds a limit is rejected, except that page
+// sizes are capped at KVPageMax.
+const (
+	KVOpsMax        = 256       // operations of a call, each key of a getMany counted
+	KVValueBytesMax = 256 << 10 // JSON text
+	KVPageDefault   = 100
+	KVPageMax       = 1000
+	KVTTLMax        = math.MaxInt32 // seconds
+	KVDigitsMax     = 38            // characters of an incr number, including point and sign
+)

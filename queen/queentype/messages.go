@@ -2,6 +2,7 @@ package queentype
 
 import (
 	"encoding/binary"
+	"fmt"
 	"time"
 
 	"github.com/google/uuid"
@@ -96,3 +97,27 @@ func (b IDBase) ID(i int64) uuid.UUID {
 	binary.BigEndian.PutUint64(id[8:], uint64(b.Lo+i))
 	return id
 }
+
+// IDBytesMax limits a client's id (transactionId).
+const IDBytesMax = 65_535
+
+// ValidateID checks the length of a client's id. A nil id is valid.
+func ValidateID(id []byte) error {
+	if id != nil && (len(id) == 0 || len(id) > IDBytesMax) {
+		return fmt.Errorf("%w: transactionId must have 1 to %d bytes, got %d; omit it to have one generated",
+			ErrInvalidRequest, IDBytesMax, len(id))
+	}
+	return nil
+}
+
+// Limits on headers. The SQL function headers_overhead has the same numbers.
+const (
+	// HeadersMax limits the headers of a new message or Kafka record.
+	HeadersMax = 10_000
+	// HeaderOverhead is charged for each header besides its name and value. An empty header
+	// takes two bytes in a record, but about this much memory once it is decoded.
+	HeaderOverhead = 64
+)
+
+// ErrTooManyHeaders is the ErrInvalidRecord of a message with more than HeadersMax headers.
+var ErrTooManyHeaders = fmt.Errorf("%w: the message has more than %d headers; move that data to the payload", ErrInvalidRecord, HeadersMax)

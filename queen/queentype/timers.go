@@ -93,3 +93,14 @@ type Inbound struct {
 	Timers int
 	Outbox int // pushed from SQL, and not yet published or rejected by the queue
 }
+
+// Limits of timers.
+const (
+	TimerOpsMax          = 256 // operations of a call
+	TimerKeyBytesMax     = 1024
+	TimerPayloadBytesMax = 1 << 20                // of the payload, record key and headers together
+	TimerHorizon         = 36525 * 24 * time.Hour // longest delay: 100 years
+	TimerPageDefault     = 100
+	TimerPageMax         = 1000
+	TimerCountMax        = 10_000 // timers counted per queue
+)

@@ -44,3 +44,11 @@ type Transacted struct {
 	KV     []KVResult
 	Timers []TimerResult
 }
+
+// Limits of one transaction.
+const (
+	TransactionPushesMax     = 10_000
+	TransactionAcksMax       = 10_000
+	TransactionPartitionsMax = 256      // pushed to
+	TransactionBytesMax      = 16 << 20 // pushed messages, measured as record batches
+)

@@ -1,6 +1,7 @@
 package queentype
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 )
@@ -70,3 +71,54 @@ func (e *RecordErrors) Error() string { return e.Kind.Error() + ": " + e.Text }
 
 // Unwrap returns ErrInvalidTimestamp or ErrInvalidRecord.
 func (e *RecordErrors) Unwrap() error { return e.Kind }
+
+// DecompressedBytesMax is the default of Config.DecompressedBytesMax. A topic's
+// max.decompressed.message.bytes can lower that limit but not raise it.
+const DecompressedBytesMax = 64 << 20
+
+// Pending is an append in flight. It is completed exactly once.
+type Pending struct {
+	// Explain, if set, turns the error of a failed append into the one to report. It may wait.
+	Explain func(ctx context.Context, err error) error
+
+	done chan struct{}
+	res  Appended
+	err  error
+}
+
+// NewPending returns an incomplete Pending.
+func NewPending() *Pending { return &Pending{done: make(chan struct{})} }
+
+// CompletedPending returns a Pending that already has its outcome.
+func CompletedPending(res Appended, err error) *Pending {
+	p := NewPending()
+	p.Complete(res, err)
+	return p
+}
+
+// Complete sets the outcome.
+func (p *Pending) Complete(res Appended, err error) {
+	p.res, p.err = res, err
+	close(p.done)
+}
+
+// Done is closed when the append has an outcome.
+func (p *Pending) Done() <-chan struct{} { return p.done }
+
+// Result waits for the outcome or until ctx ends. A failed append returns one of [Errors].
+func (p *Pending) Result(ctx context.Context) (Appended, error) {
+	select {
+	case <-p.done:
+		if p.err != nil && p.Explain != nil {
+			return p.res, p.Explain(ctx, p.err)
+		}
+		return p.res, p.err
+	case <-ctx.Done():
+		select {
+		case <-p.done:
+			return p.res, p.err
+		default:
+			return Appended{}, context.Cause(ctx)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Engine is the side that pushes as Push does, into an engine in this process:
@@ -34,7 +35,7 @@ func (e *Engine) Clients() int { return e.Connections }
 // Prepare makes the queue with its window.
 func (e *Engine) Prepare(ctx context.Context) error {
 	e.batches = batches{partitions: e.Partitions, batch: e.Batch, payload: e.Payload, ids: e.IDs, next: make([]uint64, e.Connections)}
-	if _, err := e.Engine.Configure(ctx, e.Queue, queen.OptionsPatch{DedupWindowSeconds: &e.Window}); err != nil {
+	if _, err := e.Engine.Configure(ctx, e.Queue, queentype.OptionsPatch{DedupWindowSeconds: &e.Window}); err != nil {
 		return fmt.Errorf("configure queue: %w", err)
 	}
 	e.made = true
@@ -45,15 +46,15 @@ func (e *Engine) Prepare(ctx context.Context) error {
 func (e *Engine) Round(ctx context.Context, t Times, m *Meter) error {
 	to := m.Begin(time.Now(), t)
 	return each(ctx, e.Connections, func(ctx context.Context, i int) error {
-		buffers, shard, messages := e.batches.newBuffers(), m.Shard(i), make([]queen.Message, e.Batch)
+		buffers, shard, messages := e.batches.newBuffers(), m.Shard(i), make([]queentype.Message, e.Batch)
 		for asked := time.Now(); asked.Before(to) && ctx.Err() == nil; {
 			e.batches.fill(&buffers, i)
 			partition := partitionName(e.batches.partition(i))
 			for k := range messages {
-				messages[k] = queen.Message{Queue: e.Queue, Partition: partition, ID: []byte(buffers.ids[k]), Value: buffers.values[k]}
+				messages[k] = queentype.Message{Queue: e.Queue, Partition: partition, ID: []byte(buffers.ids[k]), Value: buffers.values[k]}
 			}
 			for _, p := range e.Engine.Push(ctx, messages) {
-				if p.Status != queen.Queued {
+				if p.Status != queentype.Queued {
 					return fmt.Errorf("push: %s: %w", p.Status, errors.Join(p.Err, errors.New("not queued")))
 				}
 			}
@@ -72,13 +73,13 @@ func (e *Engine) Verify(ctx context.Context) (Verified, error) {
 	back := newSeen(e.batches.next)
 	for i := range e.Partitions {
 		for offset := int64(0); ; {
-			got, err := e.Engine.Fetch(ctx, queen.FetchRequest{MaxBytes: fetchRecordsMax, Items: []queen.FetchItem{{
+			got, err := e.Engine.Fetch(ctx, queentype.FetchRequest{MaxBytes: fetchRecordsMax, Items: []queentype.FetchItem{{
 				Queue: e.Queue, Partition: partitionName(i), Offset: offset, MaxBytes: fetchRecordsMax,
 			}}})
 			if err != nil {
 				return v, err
 			}
-			if err := got[0].Err; errors.Is(err, queen.ErrUnknownPartition) {
+			if err := got[0].Err; errors.Is(err, queentype.ErrUnknownPartition) {
 				break // nothing was ever pushed there
 			} else if err != nil {
 				return v, err
@@ -104,7 +105,7 @@ func (e *Engine) Close(ctx context.Context) error {
 		return nil
 	}
 	e.made = false
-	if _, err := e.Engine.DeleteQueue(ctx, queen.QueueRef{Name: e.Queue}); err != nil {
+	if _, err := e.Engine.DeleteQueue(ctx, queentype.QueueRef{Name: e.Queue}); err != nil {
 		return fmt.Errorf("delete queue %s: %w", e.Queue, err)
 	}
 	return nil

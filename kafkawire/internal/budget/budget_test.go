@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 func TestBudgetServesInOrder(t *testing.T) {
@@ -54,8 +54,8 @@ func TestBudgetServesInOrder(t *testing.T) {
 		if len(order) != 0 {
 			t.Error("the small one overtook the large one")
 		}
-		cancel(queen.ErrOverloaded)
-		if err := <-gaveUp; !errors.Is(err, queen.ErrOverloaded) {
+		cancel(queentype.ErrOverloaded)
+		if err := <-gaveUp; !errors.Is(err, queentype.ErrOverloaded) {
 			t.Errorf("take: %v", err)
 		}
 		synctest.Wait()

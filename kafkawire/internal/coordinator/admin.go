@@ -8,12 +8,12 @@ import (
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/sharegroup"
-	"queenmq/queen"
+	"queenmq/store"
 )
 
 // ViewConsumer calls view with the named KIP-848 group and reports whether the group exists.
 // view runs under the group's lock and must not modify or keep the group.
-func (c *Coordinator) ViewConsumer(name string, fence queen.Fence, view func(*consumergroup.Group)) bool {
+func (c *Coordinator) ViewConsumer(name string, fence store.Fence, view func(*consumergroup.Group)) bool {
 	e := c.lockConsumer(name, fence)
 	if e == nil {
 		return false
@@ -24,7 +24,7 @@ func (c *Coordinator) ViewConsumer(name string, fence queen.Fence, view func(*co
 }
 
 // DeleteEmpty removes a retained empty group and reports whether there was one.
-func (c *Coordinator) DeleteEmpty(name string, fence queen.Fence) bool {
+func (c *Coordinator) DeleteEmpty(name string, fence store.Fence) bool {
 	e := c.lock(name, fence, false)
 	if e == nil {
 		return false
@@ -44,7 +44,7 @@ func (c *Coordinator) DeleteEmpty(name string, fence queen.Fence) bool {
 
 // RetainsEmpty reports whether the named group is still in memory after its last member
 // left.
-func (c *Coordinator) RetainsEmpty(name string, fence queen.Fence) bool {
+func (c *Coordinator) RetainsEmpty(name string, fence store.Fence) bool {
 	e := c.lock(name, fence, false)
 	if e == nil {
 		return false
@@ -66,7 +66,7 @@ const (
 // ViewClassic calls view with the named classic group, if the group has members or is
 // retained after they left. view runs under the group's lock and must not modify or keep the
 // group.
-func (c *Coordinator) ViewClassic(name string, fence queen.Fence, view func(*classicgroup.Group)) Lookup {
+func (c *Coordinator) ViewClassic(name string, fence store.Fence, view func(*classicgroup.Group)) Lookup {
 	e := c.lock(name, fence, false)
 	if e == nil {
 		return NotFound

@@ -8,7 +8,7 @@ import (
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/groupmigration"
-	"queenmq/queen"
+	"queenmq/store"
 )
 
 // submission passes a JoinGroup or SyncGroup request to a locked group of either protocol. It
@@ -18,7 +18,7 @@ type submission func(e *entry, now time.Time, t classicgroup.Ticket) []classicgr
 // submitAndWait runs f on the named group with a new ticket and waits for the response, and
 // for the write of a successful one. If ctx ends first, the member stays in the group, as in
 // Kafka. create allows it to create the group.
-func (c *Coordinator) submitAndWait(ctx context.Context, user, name string, fence queen.Fence, create bool, f submission) (classicgroup.Response, error) {
+func (c *Coordinator) submitAndWait(ctx context.Context, user, name string, fence store.Fence, create bool, f submission) (classicgroup.Response, error) {
 	e := c.lockFor(user, name, fence, create)
 	if e == nil {
 		code := errcode.UnknownMemberID
@@ -54,7 +54,7 @@ func (c *Coordinator) submit(e *entry, f submission) <-chan classicgroup.Respons
 }
 
 // Join handles JoinGroup. It waits for the end of the join phase.
-func (c *Coordinator) Join(ctx context.Context, name string, fence queen.Fence, r classicgroup.JoinRequest) (classicgroup.Response, error) {
+func (c *Coordinator) Join(ctx context.Context, name string, fence store.Fence, r classicgroup.JoinRequest) (classicgroup.Response, error) {
 	admitted := c.admit(name, r.User, r.Size())
 	if !admitted {
 		return classicgroup.Response{Code: errcode.CoordinatorNotAvailable, MemberID: r.MemberID}, nil
@@ -79,7 +79,7 @@ func (c *Coordinator) Join(ctx context.Context, name string, fence queen.Fence, 
 }
 
 // Sync handles SyncGroup. It waits for the leader's assignments.
-func (c *Coordinator) Sync(ctx context.Context, name string, fence queen.Fence, r classicgroup.SyncRequest) (classicgroup.Response, error) {
+func (c *Coordinator) Sync(ctx context.Context, name string, fence store.Fence, r classicgroup.SyncRequest) (classicgroup.Response, error) {
 	if len(r.Assignments) > 0 {
 		admitted := c.admit(name, "", r.Size())
 		if !admitted {
@@ -96,7 +96,7 @@ func (c *Coordinator) Sync(ctx context.Context, name string, fence queen.Fence, 
 
 // Heartbeat handles a classic Heartbeat. Unless it sets a deadline for a rejoin, it only
 // extends one, so the timer needs no update.
-func (c *Coordinator) Heartbeat(name string, fence queen.Fence, memberID, instanceID string, generation int32) int16 {
+func (c *Coordinator) Heartbeat(name string, fence store.Fence, memberID, instanceID string, generation int32) int16 {
 	e := c.lock(name, fence, false)
 	if e == nil {
 		return c.UnlessMoved(fence, errcode.UnknownMemberID)
@@ -114,7 +114,7 @@ func (c *Coordinator) Heartbeat(name string, fence queen.Fence, memberID, instan
 
 // Leave handles LeaveGroup for a group of either protocol. It returns one error code per
 // member.
-func (c *Coordinator) Leave(name string, fence queen.Fence, leaving []classicgroup.MemberRef) []int16 {
+func (c *Coordinator) Leave(name string, fence store.Fence, leaving []classicgroup.MemberRef) []int16 {
 	e := c.lock(name, fence, false)
 	if e == nil {
 		codes := make([]int16, len(leaving))

@@ -6,12 +6,12 @@ import (
 
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/store"
 )
 
 // ConsumerHeartbeat handles a ConsumerGroupHeartbeat that joins or stays in a group. A join
 // converts a classic group.
-func (c *Coordinator) ConsumerHeartbeat(name string, fence queen.Fence, r *consumergroup.HeartbeatRequest, image *consumergroup.TopicImage) consumergroup.Response {
+func (c *Coordinator) ConsumerHeartbeat(name string, fence store.Fence, r *consumergroup.HeartbeatRequest, image *consumergroup.TopicImage) consumergroup.Response {
 	joins := r.Epoch == 0
 	full := !c.admit(name, r.User, r.Size())
 	if full && (joins || r.TopicNames != nil || r.Regex != nil) { // only these requests add to the stored state
@@ -48,7 +48,7 @@ func (c *Coordinator) ConsumerHeartbeat(name string, fence queen.Fence, r *consu
 }
 
 // ConsumerLeave handles a ConsumerGroupHeartbeat that leaves a group.
-func (c *Coordinator) ConsumerLeave(name string, fence queen.Fence, memberID, instanceID string, epoch int32) consumergroup.Response {
+func (c *Coordinator) ConsumerLeave(name string, fence store.Fence, memberID, instanceID string, epoch int32) consumergroup.Response {
 	e := c.lockConsumer(name, fence)
 	if e == nil {
 		return consumergroup.Failure(errcode.GroupIDNotFound, "there is no consumer group %q", name)
@@ -60,7 +60,7 @@ func (c *Coordinator) ConsumerLeave(name string, fence queen.Fence, memberID, in
 }
 
 // lockConsumer is like lock, but returns nil for a classic group.
-func (c *Coordinator) lockConsumer(name string, fence queen.Fence) *entry {
+func (c *Coordinator) lockConsumer(name string, fence store.Fence) *entry {
 	e := c.lock(name, fence, false)
 	if e != nil && e.consumer == nil {
 		e.mu.Unlock()
@@ -71,7 +71,7 @@ func (c *Coordinator) lockConsumer(name string, fence queen.Fence) *entry {
 
 // NeedsFreshImage reports whether a heartbeat joins the group, changes its member's
 // subscription, or is the first since the group was loaded.
-func (c *Coordinator) NeedsFreshImage(name string, fence queen.Fence, r *consumergroup.HeartbeatRequest) bool {
+func (c *Coordinator) NeedsFreshImage(name string, fence store.Fence, r *consumergroup.HeartbeatRequest) bool {
 	if r.Epoch == 0 {
 		return true
 	}

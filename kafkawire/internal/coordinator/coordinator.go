@@ -12,7 +12,8 @@ import (
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/fairshare"
 	"queenmq/kafkawire/internal/sharegroup"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // Config holds the limits and dependencies of a Coordinator. It has no defaults.
@@ -33,9 +34,9 @@ type Config struct {
 //
 // Lock order: entry.mu, then Coordinator.mu. No I/O happens under either lock.
 type Coordinator struct {
-	cfg                Config                                // immutable
-	ownerOf            func(group string) queen.Coordination // immutable
-	lastOwnershipCheck time.Time                             // owned by the timer goroutine
+	cfg                Config                                    // immutable
+	ownerOf            func(group string) queentype.Coordination // immutable
+	lastOwnershipCheck time.Time                                 // owned by the timer goroutine
 
 	wake    chan struct{} // capacity 1; signals that the earliest deadline changed
 	loading chan struct{} // semaphore with capacity 1, held while loading slots
@@ -59,7 +60,7 @@ type Coordinator struct {
 
 // Open starts a coordinator, which runs until Close or until ctx ends. ownerOf reports who
 // coordinates a group and must not block.
-func Open(ctx context.Context, cfg Config, ownerOf func(string) queen.Coordination) *Coordinator {
+func Open(ctx context.Context, cfg Config, ownerOf func(string) queentype.Coordination) *Coordinator {
 	c := &Coordinator{
 		cfg: cfg, ownerOf: ownerOf, groups: fairshare.New(cfg.GroupsMax), bytes: fairshare.New(cfg.BytesMax),
 		wake: make(chan struct{}, 1), loading: make(chan struct{}, 1), writes: make(chan struct{}, writesMax),
@@ -157,12 +158,12 @@ func (c *Coordinator) remove(e *entry) {
 
 // lock returns the named group of the fence's epoch with its mutex held, or nil. If create
 // is set, it creates a missing group unless GroupsMax is reached or the slot was unloaded.
-func (c *Coordinator) lock(name string, fence queen.Fence, create bool) *entry {
+func (c *Coordinator) lock(name string, fence store.Fence, create bool) *entry {
 	return c.lockFor("", name, fence, create)
 }
 
 // lockFor is lock for a request that can create a group, which then counts against user.
-func (c *Coordinator) lockFor(user, name string, fence queen.Fence, create bool) *entry {
+func (c *Coordinator) lockFor(user, name string, fence store.Fence, create bool) *entry {
 	for {
 		c.mu.Lock()
 		e := c.byName[name]

@@ -7,7 +7,7 @@ import (
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/sharegroup"
-	"queenmq/queen"
+	"queenmq/store"
 )
 
 // entry is a group in the registry, with its lock, timer and waiting requests.
@@ -34,7 +34,7 @@ type entry struct {
 }
 
 // newEntry returns an empty classic group that is not yet in the registry.
-func (c *Coordinator) newEntry(name string, fence queen.Fence, s *slot) *entry {
+func (c *Coordinator) newEntry(name string, fence store.Fence, s *slot) *entry {
 	return &entry{
 		name: name, epoch: fence.Epoch, slot: s, classic: classicgroup.New(c.cfg.Classic),
 		waiting: map[classicgroup.Ticket]chan<- classicgroup.Response{}, heapIndex: -1,

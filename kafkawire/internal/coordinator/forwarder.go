@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Cluster is the part of the engine that knows the brokers and the owner of each group.
 type Cluster interface {
-	Cluster() queen.Cluster
-	Coordinator(group string) queen.Coordination
+	Cluster() queentype.Cluster
+	Coordinator(group string) queentype.Coordination
 }
 
 // Forwarder sends the group requests of one client connection to their coordinator.
@@ -32,9 +32,9 @@ type Cluster interface {
 type Forwarder struct {
 	Cluster Cluster
 	// Permit is called before each request. An error keeps it from being forwarded.
-	Permit func(to queen.Broker) error
+	Permit func(to queentype.Broker) error
 	// Dial connects to a broker. The greeting tells that broker who the client is.
-	Dial func(ctx context.Context, to queen.Broker) (nc net.Conn, greeting string, err error)
+	Dial func(ctx context.Context, to queentype.Broker) (nc net.Conn, greeting string, err error)
 	Log  *slog.Logger
 
 	links map[string]*link // by peer address
@@ -89,21 +89,21 @@ func (f *Forwarder) Forward(ctx context.Context, r Request) (resp kmsg.Response,
 
 // remoteCoordinator returns the coordinator of a group, if it is another broker behind this
 // broker's advertised address.
-func (f *Forwarder) remoteCoordinator(group string) (queen.Broker, bool) {
+func (f *Forwarder) remoteCoordinator(group string) (queentype.Broker, bool) {
 	if !ValidGroupID(group) {
-		return queen.Broker{}, false
+		return queentype.Broker{}, false
 	}
 	at := f.Cluster.Coordinator(group)
 	if at.Mine || !at.Known || at.Broker.PeerAddr == "" {
-		return queen.Broker{}, false
+		return queentype.Broker{}, false
 	}
 	return at.Broker, f.sharesAddress(at.Broker)
 }
 
 // sharesAddress reports whether b is another broker with this broker's advertised address.
-func (f *Forwarder) sharesAddress(b queen.Broker) bool {
+func (f *Forwarder) sharesAddress(b queentype.Broker) bool {
 	cl := f.Cluster.Cluster()
-	return b.ID != cl.Self && slices.ContainsFunc(cl.Brokers, func(self queen.Broker) bool {
+	return b.ID != cl.Self && slices.ContainsFunc(cl.Brokers, func(self queentype.Broker) bool {
 		return self.ID == cl.Self && self.Host == b.Host && self.Port == b.Port
 	})
 }
@@ -111,7 +111,7 @@ func (f *Forwarder) sharesAddress(b queen.Broker) bool {
 // forwardSplit splits a multi-group request by coordinator and merges the responses. Groups
 // that cannot be forwarded go to the local handler.
 func (f *Forwarder) forwardSplit(ctx context.Context, r Request, names []string) (kmsg.Response, bool) {
-	remote := make(map[string]queen.Broker)
+	remote := make(map[string]queentype.Broker)
 	groupsAt := make(map[string][]string)
 	for _, name := range names {
 		if at, isRemote := f.remoteCoordinator(name); isRemote {
@@ -155,16 +155,16 @@ func (f *Forwarder) forwardSplit(ctx context.Context, r Request, names []string)
 
 // ListPeers returns the brokers whose groups this one must list too. Those behind its address always count, because
 // the client cannot reach them individually. With allOwners, so does every other owner of a slot.
-func (f *Forwarder) ListPeers(allOwners bool) []queen.Broker {
+func (f *Forwarder) ListPeers(allOwners bool) []queentype.Broker {
 	cl := f.Cluster.Cluster()
-	return slices.DeleteFunc(slices.Clone(cl.Brokers), func(b queen.Broker) bool {
+	return slices.DeleteFunc(slices.Clone(cl.Brokers), func(b queentype.Broker) bool {
 		wanted := f.sharesAddress(b) || allOwners && b.Slots > 0
 		return !wanted || b.ID == cl.Self || b.PeerAddr == ""
 	})
 }
 
 // List returns the groups that another broker coordinates, or an error code.
-func (f *Forwarder) List(ctx context.Context, at queen.Broker, clientID string, req *kmsg.ListGroupsRequest) ([]kmsg.ListGroupsResponseGroup, int16) {
+func (f *Forwarder) List(ctx context.Context, at queentype.Broker, clientID string, req *kmsg.ListGroupsRequest) ([]kmsg.ListGroupsResponseGroup, int16) {
 	resp, err := f.send(ctx, Request{ClientID: clientID}, req, at, "")
 	if err != nil {
 		f.Log.Debug("listing another broker's groups failed", "to", at.PeerAddr, "reason", err)
@@ -176,7 +176,7 @@ func (f *Forwarder) List(ctx context.Context, at queen.Broker, clientID string, 
 
 // send forwards req to a broker and waits for the response. It gives up when ctx ends or
 // the broker loses the group. For ListGroups, it gives up when the broker leaves the cluster.
-func (f *Forwarder) send(ctx context.Context, r Request, req kmsg.Request, at queen.Broker, group string) (kmsg.Response, error) {
+func (f *Forwarder) send(ctx context.Context, r Request, req kmsg.Request, at queentype.Broker, group string) (kmsg.Response, error) {
 	if err := f.Permit(at); err != nil {
 		return nil, err
 	}
@@ -188,7 +188,7 @@ func (f *Forwarder) send(ctx context.Context, r Request, req kmsg.Request, at qu
 	defer stop()
 	resp, err := l.roundTrip(req, r.ClientID, func() error {
 		if req.Key() == kmsg.ListGroups.Int16() {
-			if slices.ContainsFunc(f.Cluster.Cluster().Brokers, func(b queen.Broker) bool { return b.ID == at.ID }) {
+			if slices.ContainsFunc(f.Cluster.Cluster().Brokers, func(b queentype.Broker) bool { return b.ID == at.ID }) {
 				return nil
 			}
 			return errors.New("the broker has left the cluster")

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/frame"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 const (
@@ -38,7 +38,7 @@ type link struct {
 }
 
 // linkTo returns the link to a broker, and connects if necessary.
-func (f *Forwarder) linkTo(ctx context.Context, to queen.Broker) (*link, error) {
+func (f *Forwarder) linkTo(ctx context.Context, to queentype.Broker) (*link, error) {
 	addr := to.PeerAddr
 	if l := f.links[addr]; l != nil {
 		return l, nil

@@ -9,15 +9,16 @@ import (
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/grouprecord"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // Store is the part of the engine that stores groups. Package cluster of the engine documents the methods.
 type Store interface {
-	Cluster() queen.Cluster
-	OwnedSlots() []queen.Fence
-	ReadGroupRecords(ctx context.Context, fences []queen.Fence) ([]queen.SlotRecords, error)
-	WriteGroupRecords(ctx context.Context, changes queen.SlotRecords) (int64, error)
+	Cluster() queentype.Cluster
+	OwnedSlots() []store.Fence
+	ReadGroupRecords(ctx context.Context, fences []store.Fence) ([]store.SlotRecords, error)
+	WriteGroupRecords(ctx context.Context, changes store.SlotRecords) (int64, error)
 }
 
 // storeTimeout limits how long a request waits for its group to be loaded or stored.
@@ -25,7 +26,7 @@ const storeTimeout = 10 * time.Second
 
 // slot is a coordinator slot whose groups have been loaded.
 type slot struct {
-	fence queen.Fence // immutable
+	fence store.Fence // immutable
 	// ctx ends before the first of the slot's groups is unloaded. Until then, a group that is
 	// not in memory does not exist.
 	ctx   context.Context
@@ -47,14 +48,14 @@ type slot struct {
 }
 
 // loaded returns the slot of a fence, or nil if it is not loaded. The caller holds c.mu.
-func (c *Coordinator) loaded(fence queen.Fence) *slot {
+func (c *Coordinator) loaded(fence store.Fence) *slot {
 	if s := c.slots[fence.Slot]; s != nil && s.fence.Epoch == fence.Epoch && s.ctx.Err() == nil {
 		return s
 	}
 	return nil
 }
 
-func (c *Coordinator) isLoaded(fence queen.Fence) bool {
+func (c *Coordinator) isLoaded(fence store.Fence) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.loaded(fence) != nil
@@ -62,7 +63,7 @@ func (c *Coordinator) isLoaded(fence queen.Fence) bool {
 
 // UnlessMoved returns code, or NOT_COORDINATOR if the slot was unloaded during the request.
 // Its groups then look unknown, and saying so would make their members rejoin.
-func (c *Coordinator) UnlessMoved(fence queen.Fence, code int16) int16 {
+func (c *Coordinator) UnlessMoved(fence store.Fence, code int16) int16 {
 	if !c.isLoaded(fence) {
 		return errcode.NotCoordinator
 	}
@@ -71,7 +72,7 @@ func (c *Coordinator) UnlessMoved(fence queen.Fence, code int16) int16 {
 
 // Load waits until the groups of a slot are in memory, and returns an error code. It must
 // succeed before the fence is passed to any other method.
-func (c *Coordinator) Load(ctx context.Context, fence queen.Fence) int16 {
+func (c *Coordinator) Load(ctx context.Context, fence store.Fence) int16 {
 	if c.isLoaded(fence) {
 		return errcode.None
 	}
@@ -125,11 +126,11 @@ func (c *Coordinator) unloadSlot(number int) []unloadedGroup {
 
 // install adds a slot's groups to the registry, and then opens the slot for requests. It
 // ignores GroupsMax and BytesMax, because the members are already consuming.
-func (c *Coordinator) install(from queen.SlotRecords, databaseEpoch int32, unloaded []unloadedGroup) {
+func (c *Coordinator) install(from store.SlotRecords, databaseEpoch int32, unloaded []unloadedGroup) {
 	s := &slot{
 		fence: from.Fence, unstored: map[string]uint64{}, progress: make(chan struct{}),
 		writing: true, // a writer would take the groups that are not yet installed for deleted
-		rewrite: from.Version == queen.ReplaceRecords, databaseEpoch: databaseEpoch,
+		rewrite: from.Version == store.ReplaceRecords, databaseEpoch: databaseEpoch,
 		version: from.Version, stored: map[string]checksums{},
 	}
 	s.ctx, s.close = context.WithCancel(c.ctx)

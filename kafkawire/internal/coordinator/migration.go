@@ -7,7 +7,7 @@ import (
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/groupmigration"
-	"queenmq/queen"
+	"queenmq/store"
 )
 
 // upgrade passes a heartbeat to a classic group with members, which becomes a consumer group
@@ -35,7 +35,7 @@ func (c *Coordinator) downgrade(e *entry) {
 
 // imageForJoin returns the current topics if the named group is a consumer group. It returns
 // nil if they cannot be loaded, and the group then goes on with the topics that it knows.
-func (c *Coordinator) imageForJoin(ctx context.Context, name string, fence queen.Fence) *consumergroup.TopicImage {
+func (c *Coordinator) imageForJoin(ctx context.Context, name string, fence store.Fence) *consumergroup.TopicImage {
 	if !c.ViewConsumer(name, fence, func(*consumergroup.Group) {}) {
 		return nil
 	}

@@ -6,12 +6,12 @@ import (
 
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/store"
 )
 
 // ValidateOffsetFetch returns the error code for an OffsetFetch. Only KIP-848 groups check
 // the member.
-func (c *Coordinator) ValidateOffsetFetch(name string, fence queen.Fence, memberID *string, epoch int32) int16 {
+func (c *Coordinator) ValidateOffsetFetch(name string, fence store.Fence, memberID *string, epoch int32) int16 {
 	e := c.lockConsumer(name, fence)
 	if e == nil {
 		return c.UnlessMoved(fence, errcode.None)
@@ -30,7 +30,7 @@ func (c *Coordinator) ValidateOffsetFetch(name string, fence queen.Fence, member
 // For an unknown group, Kafka returns codes that the Java consumer treats as fatal. Here a
 // group is also unknown after a database restore. A member id that looks genuine
 // therefore gets UNKNOWN_MEMBER_ID, which makes the client rejoin.
-func (c *Coordinator) ValidateCommit(name string, fence queen.Fence, memberID, instanceID string, generation int32, version int16, refs func(*consumergroup.TopicImage) []consumergroup.TopicPartition) int16 {
+func (c *Coordinator) ValidateCommit(name string, fence store.Fence, memberID, instanceID string, generation int32, version int16, refs func(*consumergroup.TopicImage) []consumergroup.TopicPartition) int16 {
 	if c.isFenced(name, memberID) {
 		return errcode.UnknownMemberID // clients retry after STALE_MEMBER_EPOCH
 	}
@@ -59,7 +59,7 @@ func (c *Coordinator) ValidateCommit(name string, fence queen.Fence, memberID, i
 
 // Subscriptions returns the topics that a group subscribes to. known is false if a member's
 // subscription cannot be parsed. empty is true if the group has no members.
-func (c *Coordinator) Subscriptions(name string, fence queen.Fence) (topics map[string]bool, known, empty bool) {
+func (c *Coordinator) Subscriptions(name string, fence store.Fence) (topics map[string]bool, known, empty bool) {
 	e := c.lock(name, fence, false)
 	if e == nil {
 		return nil, true, true

@@ -5,11 +5,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Query sends a request to any other broker, whatever its advertised address. group is the
 // group that the request is about, or empty for ListGroups.
-func (f *Forwarder) Query(ctx context.Context, to queen.Broker, group string, req kmsg.Request) (kmsg.Response, error) {
+func (f *Forwarder) Query(ctx context.Context, to queentype.Broker, group string, req kmsg.Request) (kmsg.Response, error) {
 	return f.send(ctx, Request{ClientID: PeerSoftwareName}, req, to, group)
 }

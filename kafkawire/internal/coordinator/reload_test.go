@@ -16,31 +16,32 @@ import (
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/sharegroup"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // recordingSlot is a oneSlot that keeps its records.
 type recordingSlot struct {
 	oneSlot
 	mu      sync.Mutex
-	records []queen.GroupRecord
+	records []store.GroupRecord
 	stale   bool // PostgreSQL has a later epoch than the broker knows
 }
 
-func (s *recordingSlot) ReadGroupRecords(_ context.Context, fences []queen.Fence) ([]queen.SlotRecords, error) {
+func (s *recordingSlot) ReadGroupRecords(_ context.Context, fences []store.Fence) ([]store.SlotRecords, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stale {
 		return nil, nil
 	}
-	return []queen.SlotRecords{{Fence: fences[0], Records: slices.Clone(s.records)}}, nil
+	return []store.SlotRecords{{Fence: fences[0], Records: slices.Clone(s.records)}}, nil
 }
 
-func (s *recordingSlot) WriteGroupRecords(_ context.Context, changes queen.SlotRecords) (int64, error) {
+func (s *recordingSlot) WriteGroupRecords(_ context.Context, changes store.SlotRecords) (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range changes.Records {
-		s.records = slices.DeleteFunc(s.records, func(old queen.GroupRecord) bool { return old.Group == r.Group && old.Key == r.Key })
+		s.records = slices.DeleteFunc(s.records, func(old store.GroupRecord) bool { return old.Group == r.Group && old.Key == r.Key })
 		if r.Value != nil {
 			s.records = append(s.records, r)
 		}
@@ -52,7 +53,7 @@ func (s *recordingSlot) WriteGroupRecords(_ context.Context, changes queen.SlotR
 func (s *recordingSlot) fence(group string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.records = slices.DeleteFunc(s.records, func(r queen.GroupRecord) bool { return r.Group == group })
+	s.records = slices.DeleteFunc(s.records, func(r store.GroupRecord) bool { return r.Group == group })
 	owner := *s.owner.Load()
 	owner.Epoch++
 	s.owner.Store(&owner)
@@ -62,13 +63,13 @@ const session = 10 * time.Second
 
 func openRecordingSlot(t *testing.T) (*Coordinator, *recordingSlot) {
 	s := &recordingSlot{}
-	s.owner.Store(&queen.Coordination{Fence: ownFence, Mine: true, Known: true})
+	s.owner.Store(&queentype.Coordination{Fence: ownFence, Mine: true, Known: true})
 	c := Open(t.Context(), Config{
 		GroupsMax: 5, BytesMax: 1 << 20, Store: s, Log: slog.New(slog.DiscardHandler),
 		Classic:  classicgroup.Limits{MembersMax: 10, BytesMax: 1 << 20},
 		Consumer: consumergroup.Limits{MembersMax: 10, BytesMax: 1 << 20, SessionTimeout: session},
 		Share:    sharegroup.Limits{MembersMax: 10, BytesMax: 1 << 20},
-	}, func(string) queen.Coordination { return *s.owner.Load() })
+	}, func(string) queentype.Coordination { return *s.owner.Load() })
 	t.Cleanup(c.Close)
 	synctest.Wait()
 	return c, s

@@ -10,7 +10,8 @@ import (
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/grouprecord"
 	"queenmq/kafkawire/internal/wait"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // writesMax limits the slots that are written at once, to leave connections for producers.
@@ -36,7 +37,7 @@ func checksumsOf(records grouprecord.Set) checksums {
 // AwaitStored waits until all earlier changes to a group are stored, and returns an error
 // code. A response that reveals a change may be sent only if the code is zero. Otherwise the
 // next coordinator could issue the same generation or partition again.
-func (c *Coordinator) AwaitStored(ctx context.Context, name string, fence queen.Fence) int16 {
+func (c *Coordinator) AwaitStored(ctx context.Context, name string, fence store.Fence) int16 {
 	// Responses are delivered under the group's lock, before their change is marked.
 	if e := c.lock(name, fence, false); e != nil {
 		e.mu.Unlock()
@@ -52,7 +53,7 @@ func (c *Coordinator) AwaitStored(ctx context.Context, name string, fence queen.
 	return code
 }
 
-func (c *Coordinator) awaitWriter(ctx context.Context, name string, fence queen.Fence) int16 {
+func (c *Coordinator) awaitWriter(ctx context.Context, name string, fence store.Fence) int16 {
 	c.mu.Lock()
 	s := c.loaded(fence)
 	if s == nil {
@@ -118,7 +119,7 @@ func (c *Coordinator) runWriter(s *slot) {
 		switch {
 		case err == nil:
 			pause = retryMin
-		case errors.Is(err, queen.ErrNotCoordinator):
+		case errors.Is(err, queentype.ErrNotCoordinator):
 			s.close()
 		default:
 			c.cfg.Log.Debug("storing consumer groups failed; will retry", "slot", s.fence.Slot, "error", err)
@@ -146,9 +147,9 @@ func (c *Coordinator) write(s *slot) error {
 	s.rewrite = false
 	c.mu.Unlock()
 
-	changes := queen.SlotRecords{Fence: s.fence, Version: s.version}
+	changes := store.SlotRecords{Fence: s.fence, Version: s.version}
 	if rewrite {
-		changes.Version = queen.ReplaceRecords
+		changes.Version = store.ReplaceRecords
 		for name := range s.stored {
 			groups[name] = through
 		}
@@ -179,16 +180,16 @@ func (c *Coordinator) write(s *slot) error {
 
 // appendChanges appends the writes that turn a group's stored records into records, and
 // updates s.stored.
-func (s *slot) appendChanges(changes []queen.GroupRecord, name string, records grouprecord.Set) []queen.GroupRecord {
+func (s *slot) appendChanges(changes []store.GroupRecord, name string, records grouprecord.Set) []store.GroupRecord {
 	before, after := s.stored[name], checksumsOf(records)
 	for key, value := range records {
 		if before[key] != after[key] {
-			changes = append(changes, queen.GroupRecord{Group: name, Key: key, Value: value})
+			changes = append(changes, store.GroupRecord{Group: name, Key: key, Value: value})
 		}
 	}
 	for key := range before {
 		if records[key] == nil {
-			changes = append(changes, queen.GroupRecord{Group: name, Key: key})
+			changes = append(changes, store.GroupRecord{Group: name, Key: key})
 		}
 	}
 	s.stored[name] = after
@@ -199,7 +200,7 @@ func (s *slot) appendChanges(changes []queen.GroupRecord, name string, records g
 }
 
 // records encodes a group. It returns nil if the group is not in memory.
-func (c *Coordinator) records(name string, fence queen.Fence) grouprecord.Set {
+func (c *Coordinator) records(name string, fence store.Fence) grouprecord.Set {
 	e := c.lock(name, fence, false)
 	if e == nil {
 		return nil

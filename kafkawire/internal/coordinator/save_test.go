@@ -11,45 +11,46 @@ import (
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // oneSlot is an engine with one slot, for tests on synctest's clock. It keeps no records.
 type oneSlot struct {
-	owner atomic.Pointer[queen.Coordination]
+	owner atomic.Pointer[queentype.Coordination]
 	down  atomic.Bool
 	delay atomic.Int64 // of each write
 }
 
-func (*oneSlot) Cluster() queen.Cluster { return queen.Cluster{} }
+func (*oneSlot) Cluster() queentype.Cluster { return queentype.Cluster{} }
 
-func (s *oneSlot) OwnedSlots() []queen.Fence {
+func (s *oneSlot) OwnedSlots() []store.Fence {
 	if owner := s.owner.Load(); owner.Mine {
-		return []queen.Fence{owner.Fence}
+		return []store.Fence{owner.Fence}
 	}
 	return nil
 }
 
-func (*oneSlot) ReadGroupRecords(_ context.Context, fences []queen.Fence) ([]queen.SlotRecords, error) {
-	return []queen.SlotRecords{{Fence: fences[0]}}, nil
+func (*oneSlot) ReadGroupRecords(_ context.Context, fences []store.Fence) ([]store.SlotRecords, error) {
+	return []store.SlotRecords{{Fence: fences[0]}}, nil
 }
 
-func (s *oneSlot) WriteGroupRecords(context.Context, queen.SlotRecords) (int64, error) {
+func (s *oneSlot) WriteGroupRecords(context.Context, store.SlotRecords) (int64, error) {
 	<-time.After(time.Duration(s.delay.Load()))
 	if s.down.Load() {
-		return 0, queen.ErrUnavailable
+		return 0, queentype.ErrUnavailable
 	}
 	return 1, nil
 }
 
 func openOneSlot(t *testing.T) (*Coordinator, *oneSlot) {
 	s := &oneSlot{}
-	s.owner.Store(&queen.Coordination{Fence: ownFence, Mine: true, Known: true})
+	s.owner.Store(&queentype.Coordination{Fence: ownFence, Mine: true, Known: true})
 	c := Open(t.Context(), Config{
 		GroupsMax: 100, BytesMax: 1 << 20, Store: s, Log: slog.New(slog.DiscardHandler),
 		Classic:  classicgroup.Limits{MembersMax: 10, BytesMax: 1 << 20},
 		Consumer: consumergroup.Limits{MembersMax: 10, BytesMax: 1 << 20, SessionTimeout: time.Minute},
-	}, func(string) queen.Coordination { return *s.owner.Load() })
+	}, func(string) queentype.Coordination { return *s.owner.Load() })
 	t.Cleanup(c.Close)
 	synctest.Wait()
 	return c, s
@@ -115,11 +116,11 @@ func TestHandoverNeverMakesMembersUnknown(t *testing.T) {
 		var member string
 		c.ViewClassic("g", ownFence, func(g *classicgroup.Group) { member = g.Members()[0].ID })
 		for _, step := range []struct {
-			owner queen.Coordination
+			owner queentype.Coordination
 			want  int16
 		}{
-			{queen.Coordination{Fence: ownFence}, errcode.None}, // the handover may still fail
-			{queen.Coordination{Fence: queen.Fence{Slot: ownFence.Slot, Epoch: 2}, Known: true}, errcode.NotCoordinator},
+			{queentype.Coordination{Fence: ownFence}, errcode.None}, // the handover may still fail
+			{queentype.Coordination{Fence: store.Fence{Slot: ownFence.Slot, Epoch: 2}, Known: true}, errcode.NotCoordinator},
 		} {
 			s.owner.Store(&step.owner)
 			<-time.After(time.Minute)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"queenmq/kafkawire/internal/wait"
-	"queenmq/queen"
+	"queenmq/store"
 )
 
 // extendSessionEvery is well below the sessions of 1 s that applications use in their tests.
@@ -13,13 +13,13 @@ const extendSessionEvery = 250 * time.Millisecond
 
 // KeepSession extends a member's session until stop is called or ctx ends. It is for a request that waits for the
 // database: the member's heartbeats queue behind it on the same connection. The request must have a time limit.
-func (c *Coordinator) KeepSession(ctx context.Context, name string, fence queen.Fence, memberID string) (stop func()) {
+func (c *Coordinator) KeepSession(ctx context.Context, name string, fence store.Fence, memberID string) (stop func()) {
 	return c.keepSession(ctx, name, fence, memberID, false)
 }
 
 // keepSession with rebalancing also restarts the member's time for its SyncGroup. That is only for a JoinGroup or SyncGroup,
 // or else a member that keeps committing could hold up a rebalance for ever.
-func (c *Coordinator) keepSession(ctx context.Context, name string, fence queen.Fence, memberID string, rebalancing bool) (stop func()) {
+func (c *Coordinator) keepSession(ctx context.Context, name string, fence store.Fence, memberID string, rebalancing bool) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	timer := time.AfterFunc(extendSessionEvery, func() {
@@ -37,7 +37,7 @@ func (c *Coordinator) keepSession(ctx context.Context, name string, fence queen.
 }
 
 // extendSession only postpones a deadline, so the group's timer needs no update.
-func (c *Coordinator) extendSession(name string, fence queen.Fence, memberID string, rebalancing bool) {
+func (c *Coordinator) extendSession(name string, fence store.Fence, memberID string, rebalancing bool) {
 	e := c.lock(name, fence, false)
 	if e == nil {
 		return

@@ -6,7 +6,7 @@ import (
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/sharegroup"
-	"queenmq/queen"
+	"queenmq/store"
 )
 
 // TypeShare is both the type and the protocol type of a share group in ListGroups.
@@ -17,7 +17,7 @@ const TypeShare = "share"
 //
 // Before a join, the caller must have stored the name as a share group. Consumers that joined
 // under that name meanwhile could never commit, so the join removes them.
-func (c *Coordinator) ShareHeartbeat(name string, fence queen.Fence, p sharegroup.Profile, epoch int32) sharegroup.Response {
+func (c *Coordinator) ShareHeartbeat(name string, fence store.Fence, p sharegroup.Profile, epoch int32) sharegroup.Response {
 	joins := epoch == sharegroup.EpochJoin
 	e := c.lockFor(p.User, name, fence, joins)
 	if e == nil && joins {
@@ -64,7 +64,7 @@ func (c *Coordinator) removeConsumers(e *entry) {
 
 // ViewShare looks for a share group with members and calls view, unless that is nil. view runs
 // under the group's lock and must not modify or keep the group.
-func (c *Coordinator) ViewShare(name string, fence queen.Fence, view func(*sharegroup.Group)) Lookup {
+func (c *Coordinator) ViewShare(name string, fence store.Fence, view func(*sharegroup.Group)) Lookup {
 	e := c.lock(name, fence, false)
 	if e == nil {
 		return NotFound

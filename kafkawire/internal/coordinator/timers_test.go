@@ -1,24 +1,30 @@
 package coordinator
 
 import (
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // ownFence is the fence under which openOwner's coordinator owns every group.
-var ownFence = queen.Fence{Slot: 9, Epoch: 1}
+var ownFence = store.Fence{Slot: 9, Epoch: 1}
 
 func openOwner(t *testing.T) *Coordinator {
 	limits := classicgroup.Limits{MembersMax: 10, PendingMax: 10, BytesMax: 1 << 20, NewMemberTimeout: 5 * time.Minute, EmptyRetention: 10 * time.Minute}
-	c := Open(t.Context(), Config{GroupsMax: 100, BytesMax: 1 << 20, Classic: limits}, func(string) queen.Coordination {
-		return queen.Coordination{Fence: ownFence, Mine: true, Known: true}
-	})
+	s := &oneSlot{}
+	s.owner.Store(&queentype.Coordination{Fence: ownFence, Mine: true, Known: true})
+	cfg := Config{GroupsMax: 100, BytesMax: 1 << 20, Classic: limits, Store: s, Log: slog.New(slog.DiscardHandler)}
+	c := Open(t.Context(), cfg, func(string) queentype.Coordination { return *s.owner.Load() })
 	t.Cleanup(c.Close)
+	if err := c.LoadAll(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	return c
 }
 

@@ -6,20 +6,20 @@ import (
 	"time"
 
 	"queenmq/kafkawire/internal/consumergroup"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Catalog is the part of the engine that lists topics.
 type Catalog interface {
 	CatalogVersion() int64
-	AllQueues(ctx context.Context) ([]queen.Queue, error)
+	AllQueues(ctx context.Context) ([]queentype.Queue, error)
 }
 
 // TopicCache shares the latest topic image among all groups of a broker. It holds all topics
 // because lookups by name cannot resolve a regex subscription.
 type TopicCache struct {
-	catalog     Catalog                // immutable
-	visible     func(queen.Queue) bool // immutable
+	catalog     Catalog                    // immutable
+	visible     func(queentype.Queue) bool // immutable
 	minInterval time.Duration
 
 	loading chan struct{} // semaphore with one slot, held while loading
@@ -35,7 +35,7 @@ type TopicCache struct {
 const loadTimeout = 10 * time.Second
 
 // NewTopicCache returns a cache of the queues for which visible reports true.
-func NewTopicCache(catalog Catalog, visible func(queen.Queue) bool) *TopicCache {
+func NewTopicCache(catalog Catalog, visible func(queentype.Queue) bool) *TopicCache {
 	return &TopicCache{catalog: catalog, visible: visible, minInterval: time.Second, loading: make(chan struct{}, 1)}
 }
 
@@ -58,7 +58,7 @@ func (t *TopicCache) Current(ctx context.Context) (*consumergroup.TopicImage, er
 	default:
 		return image, nil
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, loadTimeout, queen.ErrTimedOut)
+	ctx, cancel := context.WithTimeoutCause(ctx, loadTimeout, queentype.ErrTimedOut)
 	defer cancel()
 	if newer, err := t.load(ctx); err == nil {
 		return newer, nil
@@ -70,7 +70,7 @@ func (t *TopicCache) Current(ctx context.Context) (*consumergroup.TopicImage, er
 // created earlier. Concurrent callers share one query.
 func (t *TopicCache) Fresh(ctx context.Context) (*consumergroup.TopicImage, error) {
 	at := time.Now()
-	ctx, cancel := context.WithTimeoutCause(ctx, loadTimeout, queen.ErrTimedOut)
+	ctx, cancel := context.WithTimeoutCause(ctx, loadTimeout, queentype.ErrTimedOut)
 	defer cancel()
 	select {
 	case t.loading <- struct{}{}:

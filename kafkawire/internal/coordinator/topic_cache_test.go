@@ -12,7 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/kafkawire/internal/consumergroup"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Concurrent joins share one topic query, and none gets an image older than its call.
@@ -20,7 +20,7 @@ func TestImagesAreFreshAndShared(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		slow := &slowCatalog{}
-		images := NewTopicCache(slow, func(queen.Queue) bool { return true })
+		images := NewTopicCache(slow, func(queentype.Queue) bool { return true })
 		seen := make(chan *consumergroup.TopicImage)
 		for range 50 {
 			go func() {
@@ -80,13 +80,13 @@ type slowCatalog struct {
 	err   error
 
 	mu     sync.Mutex
-	queues []queen.Queue
+	queues []queentype.Queue
 }
 
 func (s *slowCatalog) create(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.queues = append(s.queues, queen.Queue{Name: name, TopicID: uuid.New(), Partitions: 1})
+	s.queues = append(s.queues, queentype.Queue{Name: name, TopicID: uuid.New(), Partitions: 1})
 }
 
 func (s *slowCatalog) CatalogVersion() int64 {
@@ -95,7 +95,7 @@ func (s *slowCatalog) CatalogVersion() int64 {
 	return int64(len(s.queues))
 }
 
-func (s *slowCatalog) AllQueues(context.Context) ([]queen.Queue, error) {
+func (s *slowCatalog) AllQueues(context.Context) ([]queentype.Queue, error) {
 	s.lists++
 	<-time.After(time.Second)
 	s.mu.Lock()

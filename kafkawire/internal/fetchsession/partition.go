@@ -3,7 +3,7 @@ package fetchsession
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Partition holds the fetch parameters of one partition.
@@ -32,6 +32,6 @@ func partitionOf(t *kmsg.FetchRequestTopic, p *kmsg.FetchRequestTopicPartition) 
 
 // Result is the outcome of reading one Partition, with its Kafka error code.
 type Result struct {
-	queen.ReadAnswer
+	queentype.ReadAnswer
 	Code int16
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Plan is the session state of one Fetch in flight.
@@ -24,7 +24,7 @@ type Plan struct {
 
 // Select adds the partitions that have changed to p.Partitions, and returns the session for the engine's
 // read, or nil. A fetch that will not wait cannot learn of changes, so it reads all partitions.
-func (p *Plan) Select(waits bool) *queen.ReadSession {
+func (p *Plan) Select(waits bool) *queentype.ReadSession {
 	ses := p.session
 	if ses == nil {
 		return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // session is the fetch state of one consumer. It is guarded by Cache.mu.
@@ -24,7 +24,7 @@ type session struct {
 
 	lookup   map[Key]*sessionPartition
 	active   []*sessionPartition // to be read; the others were at their end, and reads reports their changes
-	reads    queen.ReadSession
+	reads    queentype.ReadSession
 	lastRank int64
 }
 

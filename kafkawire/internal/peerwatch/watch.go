@@ -20,7 +20,8 @@ import (
 	"time"
 
 	"queenmq/kafkawire/internal/wait"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 const (
@@ -40,19 +41,19 @@ const (
 
 // Watch tracks the other brokers. It is safe for concurrent use.
 type Watch struct {
-	cluster func() queen.Cluster
+	cluster func() queentype.Cluster
 	dial    func(ctx context.Context, addr string) (net.Conn, error)
 
 	closedAt sync.Map // peer address → time.Time; present until the broker is reached again
 }
 
 // New returns a Watch that reports no broker until Run is called.
-func New(cluster func() queen.Cluster, dial func(ctx context.Context, addr string) (net.Conn, error)) *Watch {
+func New(cluster func() queentype.Cluster, dial func(ctx context.Context, addr string) (net.Conn, error)) *Watch {
 	return &Watch{cluster: cluster, dial: dial}
 }
 
 // Down reports whether b has recently closed its connection and accepted none since.
-func (w *Watch) Down(b queen.Broker) bool { return w.down(b.PeerAddr) }
+func (w *Watch) Down(b queentype.Broker) bool { return w.down(b.PeerAddr) }
 
 func (w *Watch) down(addr string) bool {
 	at, closed := w.closedAt.Load(addr)
@@ -85,8 +86,8 @@ func (w *Watch) Run(ctx context.Context) {
 
 // peerAddrs returns the peer addresses of the brokers that clients can tell apart from this one. It
 // skips an address that several brokers have, as containers on different hosts can.
-func peerAddrs(cl queen.Cluster) (addrs []string) {
-	self := slices.IndexFunc(cl.Brokers, func(b queen.Broker) bool { return b.ID == cl.Self })
+func peerAddrs(cl queentype.Cluster) (addrs []string) {
+	self := slices.IndexFunc(cl.Brokers, func(b queentype.Broker) bool { return b.ID == cl.Self })
 	owners := map[string]int{}
 	for _, b := range cl.Brokers {
 		owners[b.PeerAddr]++
@@ -99,8 +100,8 @@ func peerAddrs(cl queen.Cluster) (addrs []string) {
 	return addrs
 }
 
-func advertiseAlike(a, b queen.Broker) bool {
-	none := &queen.Endpoints{}
+func advertiseAlike(a, b queentype.Broker) bool {
+	none := &store.Endpoints{}
 	return a.Host == b.Host && a.Port == b.Port && maps.Equal(cmp.Or(a.Endpoints, none).Listeners, cmp.Or(b.Endpoints, none).Listeners)
 }
 

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // remote is the other broker's port.
@@ -39,9 +39,9 @@ func (r *remote) kill() {
 
 // watch returns a function that lets time pass and then checks the state of the other broker.
 func watch(t *testing.T, r *remote, host string) func(when string, wait time.Duration, down bool) {
-	other := queen.Broker{ID: 2, Host: host, PeerAddr: "two"}
-	w := New(func() queen.Cluster {
-		return queen.Cluster{Self: 1, Brokers: []queen.Broker{{ID: 1, Host: "a", PeerAddr: "one"}, other}}
+	other := queentype.Broker{ID: 2, Host: host, PeerAddr: "two"}
+	w := New(func() queentype.Cluster {
+		return queentype.Cluster{Self: 1, Brokers: []queentype.Broker{{ID: 1, Host: "a", PeerAddr: "one"}, other}}
 	}, r.dial)
 	go w.Run(t.Context())
 	return func(when string, wait time.Duration, down bool) {
@@ -100,9 +100,9 @@ func TestBrokerBehindTheSameAddressIsNotWatched(t *testing.T) {
 
 func TestAPeerAddressOfSeveralBrokersIsNotWatched(t *testing.T) {
 	t.Parallel()
-	cl := queen.Cluster{Self: 1}
+	cl := queentype.Cluster{Self: 1}
 	for i, addr := range []string{"mine", "mine", "shared", "shared", "unique"} {
-		cl.Brokers = append(cl.Brokers, queen.Broker{ID: int32(i + 1), Port: int32(i + 1), PeerAddr: addr})
+		cl.Brokers = append(cl.Brokers, queentype.Broker{ID: int32(i + 1), Port: int32(i + 1), PeerAddr: addr})
 	}
 	if got := peerAddrs(cl); len(got) != 1 || got[0] != "unique" {
 		t.Errorf("watching %q", got)

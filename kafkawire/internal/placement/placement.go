@@ -8,40 +8,40 @@ import (
 	"math"
 	"slices"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Brokers returns the live brokers that clients are told about: those with an address, or all
 // if none has one. The result is never empty.
-func Brokers(cl queen.Cluster) []queen.Broker {
+func Brokers(cl queentype.Cluster) []queentype.Broker {
 	live := WithSelf(cl)
-	if !slices.ContainsFunc(live, queen.Broker.HasAddress) {
+	if !slices.ContainsFunc(live, queentype.Broker.HasAddress) {
 		return live
 	}
-	return slices.DeleteFunc(slices.Clone(live), func(b queen.Broker) bool { return !b.HasAddress() })
+	return slices.DeleteFunc(slices.Clone(live), func(b queentype.Broker) bool { return !b.HasAddress() })
 }
 
 // WithSelf returns the live brokers. This broker is always included.
-func WithSelf(cl queen.Cluster) []queen.Broker {
-	if slices.ContainsFunc(cl.Brokers, func(b queen.Broker) bool { return b.ID == cl.Self }) {
+func WithSelf(cl queentype.Cluster) []queentype.Broker {
+	if slices.ContainsFunc(cl.Brokers, func(b queentype.Broker) bool { return b.ID == cl.Self }) {
 		return cl.Brokers
 	}
-	return append([]queen.Broker{{ID: cl.Self}}, cl.Brokers...)
+	return append([]queentype.Broker{{ID: cl.Self}}, cl.Brokers...)
 }
 
 // Fit returns the brokers that are not degraded, or all if there are none.
-func Fit(live []queen.Broker) []queen.Broker {
+func Fit(live []queentype.Broker) []queentype.Broker {
 	if fit := slices.DeleteFunc(slices.Clone(live), isDegraded); len(fit) > 0 {
 		return fit
 	}
 	return live
 }
 
-func isDegraded(b queen.Broker) bool { return b.State == "degraded" }
+func isDegraded(b queentype.Broker) bool { return b.State == "degraded" }
 
 // Controller returns the fit broker with the lowest id. Clients need a controller for
 // admin requests, although any broker can serve them.
-func Controller(cl queen.Cluster) int32 {
+func Controller(cl queentype.Cluster) int32 {
 	id := int32(math.MaxInt32)
 	for _, b := range Fit(Brokers(cl)) {
 		id = min(id, b.ID)
@@ -55,7 +55,7 @@ func Controller(cl queen.Cluster) int32 {
 // It uses rendezvous hashing with bounded load: a partition goes to the broker with the
 // highest hash that is still below its fair share. Shares of a topic differ by at most
 // one partition, and few other partitions move when a broker joins or leaves.
-func Leaders(q queen.Queue, live []queen.Broker) []int32 {
+func Leaders(q queentype.Queue, live []queentype.Broker) []int32 {
 	live = Fit(live)
 	ids := make([]int32, VisiblePartitions(q))
 	share, extras := len(ids)/len(live), len(ids)%len(live)
@@ -88,12 +88,12 @@ func mix(x uint64) uint64 {
 // VisiblePartitions returns the partition count that Kafka clients see. A queue created
 // over HTTP has no partition until its first message, but a producer cannot write to
 // such a topic. The engine creates partition 0 when a client first uses it.
-func VisiblePartitions(q queen.Queue) int { return max(q.Partitions, 1) }
+func VisiblePartitions(q queentype.Queue) int { return max(q.Partitions, 1) }
 
 // CheckPartition requires a partition number that Kafka clients can see.
-func CheckPartition(q queen.Queue, number int32) error {
+func CheckPartition(q queentype.Queue, number int32) error {
 	if number < 0 || int(number) >= VisiblePartitions(q) {
-		return fmt.Errorf("%w: %s has no partition %d", queen.ErrUnknownPartition, q.Name, number)
+		return fmt.Errorf("%w: %s has no partition %d", queentype.ErrUnknownPartition, q.Name, number)
 	}
 	return nil
 }

@@ -6,16 +6,16 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 func TestFewLeadersMoveWhenABrokerLeaves(t *testing.T) {
 	t.Parallel()
-	three := []queen.Broker{{ID: 1}, {ID: 2}, {ID: 3}}
+	three := []queentype.Broker{{ID: 1}, {ID: 2}, {ID: 3}}
 	const n = 3000
 	share := make(map[int32]int)
 	moved := 0
-	q := queen.Queue{TopicID: uuid.UUID{1, 2, 3}, Partitions: n}
+	q := queentype.Queue{TopicID: uuid.UUID{1, 2, 3}, Partitions: n}
 	after := Leaders(q, three[:2])
 	for p, was := range Leaders(q, three) {
 		share[was]++
@@ -35,12 +35,12 @@ func TestFewLeadersMoveWhenABrokerLeaves(t *testing.T) {
 
 func TestLeadersOfEveryTopicAreSpreadEvenly(t *testing.T) {
 	t.Parallel()
-	var live []queen.Broker
+	var live []queentype.Broker
 	for id := range int32(6) {
-		live = append(live, queen.Broker{ID: id})
+		live = append(live, queentype.Broker{ID: id})
 		firstLeaders := make([]int, len(live))
 		for topic := range byte(240) {
-			q := queen.Queue{TopicID: uuid.UUID{15: topic}}
+			q := queentype.Queue{TopicID: uuid.UUID{15: topic}}
 			firstLeaders[Leaders(q, live)[0]]++
 			for q.Partitions = 1; q.Partitions <= 20; q.Partitions++ {
 				shares := make([]int, len(live))

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Replicas describes the replicas of a topic's partitions. They hold no data, and exist so that
@@ -19,7 +19,7 @@ type Replicas struct {
 }
 
 // NewReplicas returns the replicas for a replication factor. live must not be empty.
-func NewReplicas(factor int, live []queen.Broker) Replicas {
+func NewReplicas(factor int, live []queentype.Broker) Replicas {
 	return Replicas{factor, slices.Repeat(sortedIDs(live), factor/len(live)+2)}
 }
 
@@ -30,7 +30,7 @@ func (r Replicas) Of(leader int32) []int32 {
 	return r.ring[i : i+r.factor : i+r.factor]
 }
 
-func sortedIDs(brokers []queen.Broker) []int32 {
+func sortedIDs(brokers []queentype.Broker) []int32 {
 	ids := make([]int32, len(brokers))
 	for i, b := range brokers {
 		ids[i] = b.ID
@@ -42,7 +42,7 @@ func sortedIDs(brokers []queen.Broker) []int32 {
 // CheckReplicas requires distinct ids of live brokers. If there are too few for the topic's present factor
 // or for the count of replicas, the lowest unused ids stand for brokers that are down. If Metadata repeats
 // ids for the present factor, so may the replicas: a tool can send back what it has read.
-func CheckReplicas(replicas []int32, factor int, live []queen.Broker) error {
+func CheckReplicas(replicas []int32, factor int, live []queentype.Broker) error {
 	ids := sortedIDs(live)
 	for id := int32(1); len(ids) < max(factor, len(replicas)); id++ {
 		if !slices.Contains(ids, id) {

@@ -17,7 +17,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/kafkawire/internal/fairshare"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // The session epochs with which a request opens and closes a session.
@@ -64,13 +64,13 @@ func (b *Budget) take(user string, sessions, partitions int) bool {
 
 // Session is the share session of one member.
 type Session struct {
-	Consumer queen.ShareConsumer
+	Consumer queentype.ShareConsumer
 	// Fetching lists the partitions to acquire records from.
-	Fetching []queen.PartitionRef
+	Fetching []queentype.PartitionRef
 
 	user       string
 	nextEpoch  int32
-	partitions map[queen.PartitionRef]usage
+	partitions map[queentype.PartitionRef]usage
 }
 
 // usage says why a session remembers a partition.
@@ -78,7 +78,7 @@ type usage struct{ fetching, acquired bool }
 
 // Acquired notes that the session may hold locks in one of its Fetching partitions. Close then
 // returns the partition even if the client has stopped fetching it.
-func (s *Session) Acquired(p queen.PartitionRef) { s.partitions[p] = usage{true, true} }
+func (s *Session) Acquired(p queentype.PartitionRef) { s.partitions[p] = usage{true, true} }
 
 // Set holds the sessions of one connection. It is not safe for concurrent use.
 type Set struct {
@@ -93,7 +93,7 @@ type Request struct {
 	User          string
 	Group, Member string
 	Epoch         int32
-	Add, Forget   []queen.PartitionRef
+	Add, Forget   []queentype.PartitionRef
 }
 
 // Advance checks the epoch of a request and updates its session. An error changes nothing. A
@@ -106,7 +106,7 @@ func (set *Set) Advance(r Request) (*Session, error) {
 	case i >= 0:
 		s = set.sessions[i]
 	case r.Epoch == EpochOpen:
-		s = &Session{user: r.User, Consumer: queen.ShareConsumer{Group: r.Group, Member: r.Member, Session: uuid.New()}}
+		s = &Session{user: r.User, Consumer: queentype.ShareConsumer{Group: r.Group, Member: r.Member, Session: uuid.New()}}
 	default:
 		return nil, ErrNotFound
 	}
@@ -115,7 +115,7 @@ func (set *Set) Advance(r Request) (*Session, error) {
 		return s, nil
 	case r.Epoch != EpochOpen && r.Epoch != s.nextEpoch:
 		return nil, fmt.Errorf("%w: got %d, expected %d", ErrEpoch, r.Epoch, s.nextEpoch)
-	case r.Epoch == EpochOpen || len(r.Forget) > 0 || slices.ContainsFunc(r.Add, func(p queen.PartitionRef) bool { return !s.partitions[p].fetching }):
+	case r.Epoch == EpochOpen || len(r.Forget) > 0 || slices.ContainsFunc(r.Add, func(p queentype.PartitionRef) bool { return !s.partitions[p].fetching }):
 		if err := set.store(s, i < 0, s.updated(r)); err != nil {
 			return nil, err
 		}
@@ -125,8 +125,8 @@ func (set *Set) Advance(r Request) (*Session, error) {
 }
 
 // updated returns the session's partitions after r.
-func (s *Session) updated(r Request) map[queen.PartitionRef]usage {
-	next := make(map[queen.PartitionRef]usage, len(s.partitions))
+func (s *Session) updated(r Request) map[queentype.PartitionRef]usage {
+	next := make(map[queentype.PartitionRef]usage, len(s.partitions))
 	for p, u := range s.partitions {
 		if r.Epoch != EpochOpen || u.acquired {
 			next[p] = usage{u.fetching && r.Epoch != EpochOpen, u.acquired}
@@ -146,7 +146,7 @@ func (s *Session) updated(r Request) map[queen.PartitionRef]usage {
 }
 
 // store replaces the partitions of s if the limits allow it.
-func (set *Set) store(s *Session, isNew bool, partitions map[queen.PartitionRef]usage) error {
+func (set *Set) store(s *Session, isNew bool, partitions map[queentype.PartitionRef]usage) error {
 	sessions, growth := set.sessions, len(partitions)-len(s.partitions)
 	if isNew {
 		sessions = append(sessions, s)
@@ -172,7 +172,7 @@ func (set *Set) store(s *Session, isNew bool, partitions map[queen.PartitionRef]
 func (set *Set) Sessions() []*Session { return slices.Clone(set.sessions) }
 
 // Close ends an open session and returns the partitions in which it may hold locks.
-func (set *Set) Close(s *Session) []queen.PartitionRef {
+func (set *Set) Close(s *Session) []queentype.PartitionRef {
 	set.sessions = slices.DeleteFunc(set.sessions, func(other *Session) bool { return other == s })
 	set.partitions -= len(s.partitions)
 	set.Budget.take(s.user, -1, -len(s.partitions))

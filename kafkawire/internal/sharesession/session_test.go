@@ -7,19 +7,19 @@ import (
 	"slices"
 	"testing"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
-func refs(numbers ...int32) (ps []queen.PartitionRef) {
+func refs(numbers ...int32) (ps []queentype.PartitionRef) {
 	for _, n := range numbers {
-		ps = append(ps, queen.PartitionRef{Number: n})
+		ps = append(ps, queentype.PartitionRef{Number: n})
 	}
 	return ps
 }
 
-func wantPartitions(t *testing.T, got []queen.PartitionRef, want ...int32) {
+func wantPartitions(t *testing.T, got []queentype.PartitionRef, want ...int32) {
 	t.Helper()
-	slices.SortFunc(got, func(a, b queen.PartitionRef) int { return int(a.Number - b.Number) })
+	slices.SortFunc(got, func(a, b queentype.PartitionRef) int { return int(a.Number - b.Number) })
 	if !slices.Equal(got, refs(want...)) {
 		t.Errorf("partitions %v, want %v", got, want)
 	}
@@ -79,7 +79,7 @@ func TestLimits(t *testing.T) {
 	set := &Set{Budget: NewBudget(math.MaxInt32, math.MaxInt32)}
 	var huge Request
 	for n := range int32(connectionPartitionsMax + 1) {
-		huge.Add = append(huge.Add, queen.PartitionRef{Number: n})
+		huge.Add = append(huge.Add, queentype.PartitionRef{Number: n})
 	}
 	advance(t, set, huge, ErrLimit)
 	for i := range connectionSessionsMax {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Change is one operation on one config. The zero Op sets the value.
@@ -17,32 +17,32 @@ const opDelete = kmsg.IncrementalAlterConfigOpDelete
 
 // NewTopic returns the options of a new topic with the given configs. The engine adds
 // the cluster-wide defaults when it stores the topic.
-func NewTopic(configs []kmsg.CreateTopicsRequestTopicConfig) (queen.QueueOptions, error) {
-	p := queen.OptionsPatch{Merge: true, Configs: map[string]*string{}}
+func NewTopic(configs []kmsg.CreateTopicsRequestTopicConfig) (queentype.QueueOptions, error) {
+	p := queentype.OptionsPatch{Merge: true, Configs: map[string]*string{}}
 	for _, given := range configs {
 		c := byName(given.Name)
 		if c == nil {
-			return queen.QueueOptions{}, unknownConfig(given.Name)
+			return queentype.QueueOptions{}, unknownConfig(given.Name)
 		}
 		if given.Value == nil {
-			return queen.QueueOptions{}, fmt.Errorf("%w: null value not supported for topic config %s", queen.ErrInvalidConfig, given.Name)
+			return queentype.QueueOptions{}, fmt.Errorf("%w: null value not supported for topic config %s", queentype.ErrInvalidConfig, given.Name)
 		}
 		v, err := c.validate(*given.Value)
 		if err != nil {
-			return queen.QueueOptions{}, err
+			return queentype.QueueOptions{}, err
 		}
 		c.override(&p, v)
 	}
-	o := queen.TopicOptions()
+	o := queentype.TopicOptions()
 	return p.Apply(o, o), nil
 }
 
 // Inherit returns the options from NewTopic as they would be stored under the given
 // cluster-wide defaults.
-func Inherit(o queen.QueueOptions, defaults map[string]string) queen.QueueOptions {
-	p := queen.OptionsPatch{Merge: true, Configs: map[string]*string{}}
+func Inherit(o queentype.QueueOptions, defaults map[string]string) queentype.QueueOptions {
+	p := queentype.OptionsPatch{Merge: true, Configs: map[string]*string{}}
 	for name, v := range defaults {
-		p.Configs[queen.ClusterDefaultPrefix+name] = &v
+		p.Configs[queentype.ClusterDefaultPrefix+name] = &v
 		_, overridden := o.Configs[name]
 		if c := byName(name); c != nil && c.set != nil && !overridden {
 			if v, err := c.validate(v); err == nil {
@@ -57,8 +57,8 @@ func Inherit(o queen.QueueOptions, defaults map[string]string) queen.QueueOption
 //
 // With replace, the configs that changes omit return to their defaults. The queen.*
 // configs are exempt, so that a tool that does not know them cannot turn deduplication off.
-func Alter(q *queen.Queue, changes []Change, replace bool) (queen.OptionsPatch, error) {
-	p := queen.OptionsPatch{Merge: true, Existing: true, Configs: map[string]*string{}}
+func Alter(q *queentype.Queue, changes []Change, replace bool) (queentype.OptionsPatch, error) {
+	p := queentype.OptionsPatch{Merge: true, Existing: true, Configs: map[string]*string{}}
 	if err := CheckChanges(changes); err != nil {
 		return p, err
 	}
@@ -88,11 +88,11 @@ func Alter(q *queen.Queue, changes []Change, replace bool) (queen.OptionsPatch, 
 
 // AlterDefaults translates changes of broker configs into changes of the current
 // cluster-wide defaults. With replace, the defaults that changes omit are removed.
-func AlterDefaults(current map[string]string, changes []Change, replace bool) (map[string]*queen.TopicDefault, error) {
+func AlterDefaults(current map[string]string, changes []Change, replace bool) (map[string]*queentype.TopicDefault, error) {
 	if err := CheckChanges(changes); err != nil {
 		return nil, err
 	}
-	updates := make(map[string]*queen.TopicDefault)
+	updates := make(map[string]*queentype.TopicDefault)
 	after := make(map[string]string)
 	for name, v := range current {
 		if replace {
@@ -107,7 +107,7 @@ func AlterDefaults(current map[string]string, changes []Change, replace bool) (m
 		case c == nil:
 			return nil, fmt.Errorf("%w: cannot update broker config %s dynamically; only defaults of topic configs and bounds of group configs can be set, "+
 				"such as log.retention.ms and group.share.min.record.lock.duration.ms",
-				queen.ErrInvalidRequest, change.Name)
+				queentype.ErrInvalidRequest, change.Name)
 		case change.Op == opDelete:
 			updates[c.Name] = nil
 			delete(after, c.Name)
@@ -120,11 +120,11 @@ func AlterDefaults(current map[string]string, changes []Change, replace bool) (m
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", change.Name, err)
 			}
-			updates[c.Name] = &queen.TopicDefault{Value: v, Options: c.patch(v), Builtin: c.patch(c.Default)}
+			updates[c.Name] = &queentype.TopicDefault{Value: v, Options: c.patch(v), Builtin: c.patch(c.Default)}
 			after[c.Name] = v
 		}
 	}
-	return updates, Inherit(queen.TopicOptions(), after).Validate()
+	return updates, Inherit(queentype.TopicOptions(), after).Validate()
 }
 
 // CheckChanges rejects duplicate names and missing values.
@@ -132,11 +132,11 @@ func CheckChanges(changes []Change) error {
 	seen := make(map[string]bool)
 	for _, change := range changes {
 		if seen[change.Name] {
-			return fmt.Errorf("%w: duplicate config key %s", queen.ErrInvalidRequest, change.Name)
+			return fmt.Errorf("%w: duplicate config key %s", queentype.ErrInvalidRequest, change.Name)
 		}
 		seen[change.Name] = true
 		if change.Op != opDelete && change.Value == nil {
-			return fmt.Errorf("%w: null value not supported for: %s", queen.ErrInvalidRequest, change.Name)
+			return fmt.Errorf("%w: null value not supported for: %s", queentype.ErrInvalidRequest, change.Name)
 		}
 	}
 	return nil
@@ -149,9 +149,9 @@ func (c *Config) apply(current string, change Change) (string, error) {
 	case change.Op == kmsg.IncrementalAlterConfigOpSet:
 		return c.validate(*change.Value)
 	case !appending && change.Op != kmsg.IncrementalAlterConfigOpSubtract:
-		return "", fmt.Errorf("%w: unknown operation %d for %s", queen.ErrInvalidRequest, change.Op, change.Name)
+		return "", fmt.Errorf("%w: unknown operation %d for %s", queentype.ErrInvalidRequest, change.Op, change.Name)
 	case c.Type != kmsg.ConfigTypeList:
-		return "", fmt.Errorf("%w: can't %s to key %s because its type is not LIST", queen.ErrInvalidConfig, change.Op, change.Name)
+		return "", fmt.Errorf("%w: can't %s to key %s because its type is not LIST", queentype.ErrInvalidConfig, change.Op, change.Name)
 	}
 	list := c.elements(current)
 	for _, element := range c.elements(*change.Value) {
@@ -166,7 +166,7 @@ func (c *Config) apply(current string, change Change) (string, error) {
 }
 
 // override adds a validated value to a patch.
-func (c *Config) override(p *queen.OptionsPatch, v string) {
+func (c *Config) override(p *queentype.OptionsPatch, v string) {
 	p.Configs[c.Name] = &v
 	if c.set != nil {
 		c.set(p, v)
@@ -175,13 +175,13 @@ func (c *Config) override(p *queen.OptionsPatch, v string) {
 
 // reset makes a patch restore the built-in default. If a cluster-wide default applies,
 // the engine substitutes it in the same transaction.
-func (c *Config) reset(p *queen.OptionsPatch, q *queen.Queue) {
+func (c *Config) reset(p *queentype.OptionsPatch, q *queentype.Queue) {
 	c.override(p, c.builtin(q))
 	p.Configs[c.Name] = nil
 	if c.Name == dedupWindow {
-		p.WindowFrom = queen.WindowDefault
+		p.WindowFrom = queentype.WindowDefault
 		if q.Fixed {
-			p.WindowFrom = queen.WindowKafka
+			p.WindowFrom = queentype.WindowKafka
 		}
 	}
 }
@@ -190,5 +190,5 @@ func unknownConfig(name string) error {
 	if strings.HasSuffix(name, ".schema.validation") || strings.HasSuffix(name, ".schema.id.validation") {
 		name += "; the broker does not check records against schemas, so remove this config"
 	}
-	return fmt.Errorf("%w: unknown topic config name: %s", queen.ErrInvalidConfig, name)
+	return fmt.Errorf("%w: unknown topic config name: %s", queentype.ErrInvalidConfig, name)
 }

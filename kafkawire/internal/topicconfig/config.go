@@ -19,7 +19,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Config defines one topic config.
@@ -43,8 +43,8 @@ type Config struct {
 
 	// set writes a validated value to the options that enforce it, and get reads it
 	// back. Without them the value is only stored in QueueOptions.Configs.
-	set func(p *queen.OptionsPatch, v string)
-	get func(o *queen.QueueOptions) string
+	set func(p *queentype.OptionsPatch, v string)
+	get func(o *queentype.QueueOptions) string
 }
 
 // All returns every topic config, sorted by name.
@@ -70,7 +70,7 @@ func byBrokerName(name string) *Config {
 func (c *Config) validate(v string) (string, error) {
 	v = strings.TrimSpace(v)
 	invalid := func(reason string) (string, error) {
-		return "", fmt.Errorf("%w: invalid value %s for configuration %s: %s", queen.ErrInvalidConfig, v, c.Name, reason)
+		return "", fmt.Errorf("%w: invalid value %s for configuration %s: %s", queentype.ErrInvalidConfig, v, c.Name, reason)
 	}
 	switch c.Type {
 	case kmsg.ConfigTypeInt, kmsg.ConfigTypeLong:
@@ -103,7 +103,7 @@ func (c *Config) validate(v string) (string, error) {
 		}
 		if c.Type == kmsg.ConfigTypeList && c.allowed == nil && c.get != nil && strings.HasPrefix(v, "[") { // the option reads a JSON array too
 			p := c.patch(v)
-			options := p.Apply(queen.DefaultOptions(), queen.DefaultOptions())
+			options := p.Apply(queentype.DefaultOptions(), queentype.DefaultOptions())
 			if options.Validate() == nil { // otherwise the engine refuses it
 				v = c.get(&options)
 			}
@@ -128,8 +128,8 @@ func (c *Config) elements(v string) []string {
 }
 
 // patch returns the options that enforce a validated value.
-func (c *Config) patch(v string) queen.OptionsPatch {
-	p := queen.OptionsPatch{Merge: true}
+func (c *Config) patch(v string) queentype.OptionsPatch {
+	p := queentype.OptionsPatch{Merge: true}
 	if c.set != nil {
 		c.set(&p, v)
 	}
@@ -138,10 +138,10 @@ func (c *Config) patch(v string) queen.OptionsPatch {
 
 // builtin returns the built-in default for a queue. A queue created over HTTP has the
 // HTTP API's defaults: it deduplicates, and keeps its messages for ever.
-func (c *Config) builtin(q *queen.Queue) string {
+func (c *Config) builtin(q *queentype.Queue) string {
 	if q.Fixed || c.get == nil {
 		return c.Default
 	}
-	o := queen.DefaultOptions()
+	o := queentype.DefaultOptions()
 	return c.get(&o)
 }

@@ -3,7 +3,7 @@ package topicconfig
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Entry is one config in a DescribeConfigs response.
@@ -16,7 +16,7 @@ const (
 )
 
 // Values returns every config of a queue, and the names of those set on it.
-func Values(q *queen.Queue) (values map[string]string, overridden []string) {
+func Values(q *queentype.Queue) (values map[string]string, overridden []string) {
 	values = map[string]string{}
 	for i := range table {
 		c := &table[i]
@@ -30,7 +30,7 @@ func Values(q *queen.Queue) (values map[string]string, overridden []string) {
 }
 
 // Describe returns the configs of a queue that Kafka clients see, with synonyms in order of precedence.
-func Describe(q *queen.Queue) []Entry {
+func Describe(q *queentype.Queue) []Entry {
 	entries := make([]Entry, 0, len(table))
 	for i := range table {
 		c := &table[i]
@@ -42,7 +42,7 @@ func Describe(q *queen.Queue) []Entry {
 		if source == sourceTopic {
 			addSynonym(&e, c.Name, v, source)
 		}
-		if v, ok := q.Options.Configs[queen.ClusterDefaultPrefix+c.Name]; ok {
+		if v, ok := q.Options.Configs[queentype.ClusterDefaultPrefix+c.Name]; ok {
 			addSynonym(&e, c.brokerName, v, sourceCluster)
 		}
 		if c.brokerName != "" && !c.brokerUnset {
@@ -102,18 +102,18 @@ func addSynonym(e *Entry, name, v string, source kmsg.ConfigSource) {
 
 // value returns a queue's value of the config and where it comes from. The value reads
 // as it was set, unless the HTTP API has changed the option since.
-func (c *Config) value(q *queen.Queue) (string, kmsg.ConfigSource) {
+func (c *Config) value(q *queentype.Queue) (string, kmsg.ConfigSource) {
 	o := &q.Options
 	v, source := c.builtin(q), sourceBuiltin
 	if override, ok := o.Configs[c.Name]; ok {
 		v, source = override, sourceTopic
-	} else if inherited, ok := o.Configs[queen.ClusterDefaultPrefix+c.Name]; ok {
+	} else if inherited, ok := o.Configs[queentype.ClusterDefaultPrefix+c.Name]; ok {
 		v, source = inherited, sourceCluster
 	}
 	switch {
 	case c.get == nil, c.enforces(o, v):
 		return v, source
-	case c.Name == dedupWindow && o.WindowFrom == queen.WindowDefault:
+	case c.Name == dedupWindow && o.WindowFrom == queentype.WindowDefault:
 		return c.get(o), sourceBuiltin // a topic that has had a push with an id, or was reset
 	case c.Name == "queen.dedup.scope" && q.Fixed && source == sourceBuiltin:
 		return c.get(o), sourceBuiltin // the default of the release that created the topic
@@ -122,7 +122,7 @@ func (c *Config) value(q *queen.Queue) (string, kmsg.ConfigSource) {
 }
 
 // enforces reports whether setting the config to v would leave the options unchanged.
-func (c *Config) enforces(o *queen.QueueOptions, v string) bool {
+func (c *Config) enforces(o *queentype.QueueOptions, v string) bool {
 	current := c.get(o)
 	if current == v {
 		return true

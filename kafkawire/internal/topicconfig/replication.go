@@ -3,7 +3,7 @@ package topicconfig
 import (
 	"strconv"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // ReplicationFactorMax limits the replication factor, which multiplies the size of Metadata responses.
@@ -14,7 +14,7 @@ const ReplicationFactorMax = 32
 const ReplicationFactorName = "queen.replication.factor"
 
 // ReplicationFactor returns the number of replicas that Kafka clients see.
-func ReplicationFactor(q *queen.Queue) int {
+func ReplicationFactor(q *queentype.Queue) int {
 	n, _ := strconv.Atoi(q.Options.Configs[ReplicationFactorName]) // a program that embeds the engine can store any text
 	return min(max(n, 1), ReplicationFactorMax)
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // table lists the topic configs of Kafka 4.x and the queen.* configs, sorted by name. The rows
@@ -30,7 +30,7 @@ var table = withOptions([]Config{
 	{Name: "local.retention.bytes", Type: kmsg.ConfigTypeLong, Default: "-2", brokerName: "log.local.retention.bytes", min: -2, max: math.MaxInt64, Doc: tieredStorageDoc},
 	{Name: "local.retention.ms", Type: kmsg.ConfigTypeLong, Default: "-2", brokerName: "log.local.retention.ms", min: -2, max: math.MaxInt64, Doc: localRetentionDoc},
 	{
-		Name: "max.decompressed.message.bytes", Type: kmsg.ConfigTypeInt, Default: strconv.Itoa(queen.DecompressedBytesMax), brokerName: "max.decompressed.message.bytes",
+		Name: "max.decompressed.message.bytes", Type: kmsg.ConfigTypeInt, Default: strconv.Itoa(queentype.DecompressedBytesMax), brokerName: "max.decompressed.message.bytes",
 		min: 1, max: math.MaxInt32,
 		Doc: "The largest size of a batch after decompression. Values above 64 MiB act as 64 MiB.",
 	},
@@ -75,7 +75,7 @@ func withOptions(configs []Config) []Config {
 	}
 	for _, o := range admin.OptionConfigs() {
 		configs = append(configs, Config{
-			Name: o.Name, Type: types[o.Type], Default: o.Get(new(queen.TopicOptions())), Doc: o.Doc,
+			Name: o.Name, Type: types[o.Type], Default: o.Get(new(queentype.TopicOptions())), Doc: o.Doc,
 			brokerName: o.BrokerName, brokerUnset: o.Name == "retention.ms", // Kafka's default is in log.retention.hours
 			min: o.Min, max: o.Max, allowed: o.Choices, set: o.Set, get: o.Get,
 		})

@@ -9,12 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 func set(name, value string) Change { return Change{Name: name, Value: &value} }
 
-func alter(t *testing.T, q *queen.Queue, replace bool, changes ...Change) {
+func alter(t *testing.T, q *queentype.Queue, replace bool, changes ...Change) {
 	t.Helper()
 	p, err := Alter(q, changes, replace)
 	q.Options = p.Apply(q.Options, q.Options)
@@ -23,7 +23,7 @@ func alter(t *testing.T, q *queen.Queue, replace bool, changes ...Change) {
 	}
 }
 
-func wantOverrides(t *testing.T, q *queen.Queue, want ...string) {
+func wantOverrides(t *testing.T, q *queentype.Queue, want ...string) {
 	t.Helper()
 	var got []string
 	for _, e := range Describe(q) {
@@ -55,7 +55,7 @@ func TestEveryValueInRangeIsAcceptedAndReadsBackAsSet(t *testing.T) {
 			values = append(values, "true")
 		}
 		for _, v := range values {
-			q := &queen.Queue{Fixed: true, Options: queen.TopicOptions()}
+			q := &queentype.Queue{Fixed: true, Options: queentype.TopicOptions()}
 			alter(t, q, false, set(c.Name, v))
 			if values, overridden := Values(q); values[c.Name] != v || !slices.Equal(overridden, []string{c.Name}) {
 				t.Errorf("%s is %q, want %q; the overrides are %q", c.Name, values[c.Name], v, overridden)
@@ -76,23 +76,23 @@ func TestEveryValueInRangeIsAcceptedAndReadsBackAsSet(t *testing.T) {
 
 func TestHTTPQueueKeepsItsOwnDefaults(t *testing.T) {
 	t.Parallel()
-	q := &queen.Queue{Options: queen.DefaultOptions()}
+	q := &queentype.Queue{Options: queentype.DefaultOptions()}
 	wantOverrides(t, q)
 	alter(t, q, false, set("retention.ms", "5"), set(dedupWindow, "60"))
 	alter(t, q, true, Change{Name: dedupWindow, Op: opDelete})
 	wantOverrides(t, q)
-	if o := q.Options; o.RetentionMs != -1 || o.DedupWindowSeconds != 3600 || o.WindowFrom != queen.WindowDefault {
+	if o := q.Options; o.RetentionMs != -1 || o.DedupWindowSeconds != 3600 || o.WindowFrom != queentype.WindowDefault {
 		t.Errorf("options after the reset: %+v", o)
 	}
 }
 
 func TestOptionChangedOverHTTPReplacesTheStoredText(t *testing.T) {
 	t.Parallel()
-	q := &queen.Queue{Fixed: true, Options: queen.TopicOptions()}
+	q := &queentype.Queue{Fixed: true, Options: queentype.TopicOptions()}
 	alter(t, q, false, set("max.message.bytes", "104857600"))
 	q.Options.MaxMessageBytes = 2048
 	wantOverrides(t, q, "max.message.bytes=2048")
-	q.Options = queen.DefaultOptions()
+	q.Options = queentype.DefaultOptions()
 	wantOverrides(t, q, "retention.ms=-1")
 }
 
@@ -103,11 +103,11 @@ func TestAlterDefaultsRejectsInvalidChanges(t *testing.T) {
 		change Change
 		want   error
 	}{
-		{set("log.retention.ms", "soon"), queen.ErrInvalidConfig},
-		{set("log.cleaner.max.compaction.lag.ms", "9"), queen.ErrInvalidConfig},
-		{set("retention.ms", "1"), queen.ErrInvalidRequest},
-		{set("", "1"), queen.ErrInvalidRequest},
-		{Change{Name: "log.retention.ms"}, queen.ErrInvalidRequest},
+		{set("log.retention.ms", "soon"), queentype.ErrInvalidConfig},
+		{set("log.cleaner.max.compaction.lag.ms", "9"), queentype.ErrInvalidConfig},
+		{set("retention.ms", "1"), queentype.ErrInvalidRequest},
+		{set("", "1"), queentype.ErrInvalidRequest},
+		{Change{Name: "log.retention.ms"}, queentype.ErrInvalidRequest},
 	} {
 		if _, err := AlterDefaults(current, []Change{c.change}, false); !errors.Is(err, c.want) {
 			t.Errorf("%q: %v, want %v", c.change.Name, err, c.want)

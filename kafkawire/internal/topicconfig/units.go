@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/parse"
+	"queenmq/queen/queentype"
 )
 
 // ParseChanges converts configs as people type them, with units and with keywords in any
@@ -25,7 +25,7 @@ func ParseChanges(configs map[string]*string) ([]Change, error) {
 		default:
 			v, err := c.kafkaValue(*configs[name])
 			if err != nil {
-				return nil, fmt.Errorf("%w: %s %w", queen.ErrInvalidConfig, name, err)
+				return nil, fmt.Errorf("%w: %s %w", queentype.ErrInvalidConfig, name, err)
 			}
 			changes = append(changes, Change{Name: name, Value: &v})
 		}

@@ -13,8 +13,6 @@ import (
 
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -101,19 +99,19 @@ const partitionBytes = 256
 
 // CreateQueue creates a queue with a fixed set of partitions, like a Kafka topic.
 func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queentype.Queue, error) {
-	if err := model.ValidateName("queue", n.Name); err != nil {
+	if err := queentype.ValidateName("queue", n.Name); err != nil {
 		return queentype.Queue{}, err
 	}
 	if n.Partitions < 1 {
-		return queentype.Queue{}, fmt.Errorf("%w: %d, must be at least 1", model.ErrInvalidPartitions, n.Partitions)
+		return queentype.Queue{}, fmt.Errorf("%w: %d, must be at least 1", queentype.ErrInvalidPartitions, n.Partitions)
 	}
 	if reflect.ValueOf(n.Options).IsZero() {
-		n.Options = queueopt.TopicOptions()
+		n.Options = queentype.TopicOptions()
 	} else if n.Options.DedupSource == "" && n.Options.MaxMessageBytes == 0 {
 		// Defaults cannot fill the gaps, because 0 is a valid retention, for example.
-		return queentype.Queue{}, fmt.Errorf("%w: only some options are set; start from queen.TopicOptions(), or leave all of them zero", model.ErrInvalidConfig)
+		return queentype.Queue{}, fmt.Errorf("%w: only some options are set; start from queen.TopicOptions(), or leave all of them zero", queentype.ErrInvalidConfig)
 	}
-	queueopt.MarkChosen(&n.Options)
+	queentype.MarkChosen(&n.Options)
 	if err := n.Options.Validate(); err != nil {
 		return queentype.Queue{}, err
 	}
@@ -130,7 +128,7 @@ func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queent
 			return queentype.Queue{}, err
 		}
 		if a[0].Err == nil {
-			return queentype.Queue{}, fmt.Errorf("%w: %q", model.ErrQueueExists, n.Name)
+			return queentype.Queue{}, fmt.Errorf("%w: %q", queentype.ErrQueueExists, n.Name)
 		}
 		return queentype.Queue{Name: n.Name, Partitions: n.Partitions, Fixed: true, Options: n.Options}, noSpace
 	}
@@ -147,7 +145,7 @@ func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queent
 		return queentype.Queue{}, errInheritsCompaction
 	}
 	if errors.Is(err, store.ErrExists) {
-		return queentype.Queue{}, fmt.Errorf("%w: %q", model.ErrQueueExists, n.Name)
+		return queentype.Queue{}, fmt.Errorf("%w: %q", queentype.ErrQueueExists, n.Name)
 	}
 	if err != nil {
 		return queentype.Queue{}, dbcall.Wrap("create queue", err)
@@ -164,7 +162,7 @@ var queueInbound = store.Query[queueAndLimit, queentype.Inbound]("queue_inbound"
 
 // Inbound counts what a deletion of the queue would delete besides its messages.
 func (adm *Admin) Inbound(ctx context.Context, name string) (queentype.Inbound, error) {
-	if err := model.ValidateName("queue", name); err != nil {
+	if err := queentype.ValidateName("queue", name); err != nil {
 		return queentype.Inbound{}, err
 	}
 	rows, err := queueInbound(ctx, adm.db, queueAndLimit{name, queentype.InboundCountMax})
@@ -188,7 +186,7 @@ func (adm *Admin) DeleteQueues(ctx context.Context, refs []queentype.QueueRef) [
 	out := make([]queentype.QueueAnswer, len(refs))
 	for i, ref := range refs {
 		out[i].Queue, out[i].Err = adm.deleteByRef(ctx, ref)
-		if err := out[i].Err; errors.Is(err, model.ErrUnknownQueue) || errors.Is(err, model.ErrUnknownQueueID) {
+		if err := out[i].Err; errors.Is(err, queentype.ErrUnknownQueue) || errors.Is(err, queentype.ErrUnknownQueueID) {
 			out[i].Err = cmp.Or(adm.retrier.AwaitStandby(ctx), err) // an earlier attempt may have deleted it
 		}
 	}
@@ -211,9 +209,9 @@ func (adm *Admin) deleteByRef(ctx context.Context, ref queentype.QueueRef) (quee
 		remains, locked := errors.Is(err, store.ErrInboundRemains), errors.Is(err, store.ErrInboundLocked)
 		switch {
 		case remains && ctx.Err() != nil:
-			return queentype.Queue{}, fmt.Errorf("%w: only some of the queue's timers and outbox rows are deleted; retry to go on", model.ErrTimedOut)
+			return queentype.Queue{}, fmt.Errorf("%w: only some of the queue's timers and outbox rows are deleted; retry to go on", queentype.ErrTimedOut)
 		case locked && (lockWaits == inboundLockWaitsMax || ctx.Err() != nil):
-			return queentype.Queue{}, fmt.Errorf("%w: a timer or outbox row of the queue is locked by an open transaction; others may be deleted already, so retry when that has ended", model.ErrUnavailable)
+			return queentype.Queue{}, fmt.Errorf("%w: a timer or outbox row of the queue is locked by an open transaction; others may be deleted already, so retry when that has ended", queentype.ErrUnavailable)
 		case remains:
 		case locked:
 			lockWaits++
@@ -271,8 +269,8 @@ func (adm *Admin) Partitions(ctx context.Context, name string, from, limit int) 
 	if err != nil {
 		return nil, 0, err
 	}
-	if limit <= 0 || limit > model.LagPageMax {
-		limit = model.LagPageMax
+	if limit <= 0 || limit > queentype.LagPageMax {
+		limit = queentype.LagPageMax
 	}
 	rows, err := adm.db.PartitionPage(ctx, q.ID, min(from, math.MaxInt32), limit+1) // the extra row detects a next page
 	if err != nil {
@@ -309,7 +307,7 @@ func (adm *Admin) addPartitions(ctx context.Context, name string, count int, val
 		return queentype.Queue{}, UnknownQueueError(queentype.QueueRef{Name: name})
 	}
 	if rows[0].Mirrored && !mirror {
-		return queentype.Queue{}, model.MirroredError(name)
+		return queentype.Queue{}, queentype.MirroredError(name)
 	}
 	row, added := rows[0], rows[0].Fixed && rows[0].Partitions < count
 	if added && !validate {
@@ -330,12 +328,12 @@ func (adm *Admin) addPartitions(ctx context.Context, name string, count int, val
 	}
 	switch {
 	case !row.Fixed:
-		return queentype.Queue{}, fmt.Errorf("%w: %q is an HTTP queue; add a partition by pushing a message to it", model.ErrInvalidRequest, name)
+		return queentype.Queue{}, fmt.Errorf("%w: %q is an HTTP queue; add a partition by pushing a message to it", queentype.ErrInvalidRequest, name)
 	case !added:
 		if err := adm.retrier.AwaitStandby(ctx); err != nil { // an earlier attempt may have added them
 			return queentype.Queue{}, err
 		}
-		return queentype.Queue{}, fmt.Errorf("%w: %q has %d partitions, %d would not be an increase", model.ErrInvalidPartitions, name, row.Partitions, count)
+		return queentype.Queue{}, fmt.Errorf("%w: %q has %d partitions, %d would not be an increase", queentype.ErrInvalidPartitions, name, row.Partitions, count)
 	}
 	adm.catalog.ownChanges.Add(1)
 	if q := adm.catalog.Cached(queentype.QueueRef{Name: name}); q != nil && !validate {
@@ -361,7 +359,7 @@ func (adm *Admin) QueueExists(ctx context.Context, name string) (bool, error) {
 func (adm *Admin) QueueOfPartition(ctx context.Context, id int64) (string, error) {
 	queue, _, _, err := adm.db.PartitionPlace(ctx, id)
 	if errors.Is(err, store.ErrNotFound) {
-		return "", fmt.Errorf("%w: there is no partition %d", model.ErrUnresolvable, id)
+		return "", fmt.Errorf("%w: there is no partition %d", queentype.ErrUnresolvable, id)
 	}
 	return queue, dbcall.Wrap("find partition", err)
 }

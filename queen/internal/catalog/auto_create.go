@@ -8,7 +8,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -26,7 +25,7 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 	if q == nil {
 		var err error
 		q, err = c.QueueUnchecked(ctx, queentype.QueueRef{Name: queueName})
-		if err != nil && !errors.Is(err, model.ErrUnknownQueue) {
+		if err != nil && !errors.Is(err, queentype.ErrUnknownQueue) {
 			return nil, err
 		}
 	}
@@ -46,7 +45,7 @@ func (c *Catalog) EnsurePartition(ctx context.Context, queueName, name string, a
 		}
 		return nil, fmt.Errorf("%w: %q is a Kafka topic with a fixed set of partitions, and has no partition %q; "+
 			"omit the partition, use %s, or push to a new queue, which accepts any partition name",
-			model.ErrUnknownPartition, queueName, name, valid)
+			queentype.ErrUnknownPartition, queueName, name, valid)
 	}
 	epoch, more := c.db.Incarnation().Epoch, q.missingPartitions(queueName, name, after)
 	if q != nil {
@@ -110,7 +109,7 @@ func (c *Catalog) create(ctx context.Context, q *Queue, requests []*creation) {
 	if err == nil {
 		parts, err = c.adoptAll(ctx, q, rows)
 	}
-	if errors.Is(err, model.ErrUnknownQueue) {
+	if errors.Is(err, queentype.ErrUnknownQueue) {
 		err = nil
 	}
 	for _, r := range requests {

@@ -11,7 +11,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/groupcommit"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -107,7 +106,7 @@ func (c *Catalog) LookUp(ctx context.Context, refs []queentype.QueueRef) ([]*Que
 		switch {
 		case r.Name == "":
 			ids = append(ids, r.TopicID)
-		case model.ValidateName("queue", r.Name) == nil: // an invalid name could fail the whole query
+		case queentype.ValidateName("queue", r.Name) == nil: // an invalid name could fail the whole query
 			names = append(names, r.Name)
 		}
 	}
@@ -318,11 +317,11 @@ func (c *Catalog) dropLocked(q *Queue) {
 
 // PartitionByName finds a partition without creating it. Callers run SyncDeletions first.
 func (c *Catalog) PartitionByName(ctx context.Context, queueName, name string) (*Partition, error) {
-	if err := model.ValidateName("queue", queueName); err != nil {
+	if err := queentype.ValidateName("queue", queueName); err != nil {
 		return nil, err
 	}
 	if name == "" {
-		name = model.DefaultPartition
+		name = queentype.DefaultPartition
 	}
 	q, err := c.QueueUnchecked(ctx, queentype.QueueRef{Name: queueName})
 	if err != nil {
@@ -332,11 +331,11 @@ func (c *Catalog) PartitionByName(ctx context.Context, queueName, name string) (
 		return p, nil
 	}
 	var p *Partition
-	if model.ValidateName("partition", name) == nil { // an invalid name could fail the query
+	if queentype.ValidateName("partition", name) == nil { // an invalid name could fail the query
 		p, err = c.findByName(ctx, q, name)
 	}
 	if p == nil && err == nil {
-		err = fmt.Errorf("%w: %q has no partition %q", model.ErrUnknownPartition, queueName, name)
+		err = fmt.Errorf("%w: %q has no partition %q", queentype.ErrUnknownPartition, queueName, name)
 	}
 	return p, err
 }

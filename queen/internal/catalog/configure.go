@@ -8,7 +8,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -25,7 +24,7 @@ func (adm *Admin) Configure(ctx context.Context, name string, p queentype.Option
 func (adm *Admin) Reconfigure(
 	ctx context.Context, name string, request queentype.OptionsPatch, derive func(*queentype.Queue) (queentype.OptionsPatch, error),
 ) (queentype.Configured, error) {
-	if err := model.ValidateName("queue", name); err != nil {
+	if err := queentype.ValidateName("queue", name); err != nil {
 		return queentype.Configured{}, err
 	}
 	for {
@@ -40,7 +39,7 @@ func (adm *Admin) Reconfigure(
 		}
 		base := current.Options
 		if !p.Merge && !p.Existing {
-			base = queueopt.DefaultOptions()
+			base = queentype.DefaultOptions()
 		}
 		patch := p.Complete(&base)
 		queueopt.RecordScope(&patch)
@@ -49,12 +48,12 @@ func (adm *Admin) Reconfigure(
 		}
 		if patch.Unordered != nil && !*patch.Unordered {
 			if patch.KeyOrder != nil && *patch.KeyOrder {
-				return queentype.Configured{}, fmt.Errorf("%w: order=key disagrees with ordered=true; set only one", model.ErrInvalidConfig)
+				return queentype.Configured{}, fmt.Errorf("%w: order=key disagrees with ordered=true; set only one", queentype.ErrInvalidConfig)
 			}
 			patch.KeyOrder = new(false)
 		}
 		c := queentype.Configured{Queue: current, Before: current.Options, Created: t.isNew(), Converted: t.isConverted(&p)}
-		c.Queue.Options = patch.Apply(c.Before, queueopt.DefaultOptions())
+		c.Queue.Options = patch.Apply(c.Before, queentype.DefaultOptions())
 		if err := validateQueue(&c.Queue); err != nil || p.Validate {
 			return c, err
 		}
@@ -96,7 +95,7 @@ func (t *target) isNew() bool { return t.Queue.ID == 0 || t.Unused }
 func (t *target) describe(p *queentype.OptionsPatch) queentype.Queue {
 	q := describeRow(t.Queue)
 	if t.isNew() || t.isConverted(p) && q.Fixed {
-		q.Fixed, q.Options = false, queueopt.DefaultOptions()
+		q.Fixed, q.Options = false, queentype.DefaultOptions()
 	}
 	return q
 }
@@ -128,7 +127,7 @@ func (adm *Admin) findTarget(ctx context.Context, name string, p *queentype.Opti
 	if !p.New && !p.Declare || t.Unused {
 		return t, nil
 	}
-	err = fmt.Errorf("%w: %q", model.ErrQueueExists, name)
+	err = fmt.Errorf("%w: %q", queentype.ErrQueueExists, name)
 	if t.ReadByKafka {
 		err = fmt.Errorf("%w: %q", queueopt.ErrExistsForKafka, name)
 	}
@@ -147,7 +146,7 @@ func validateQueue(q *queentype.Queue) error {
 
 // storeOptions applies a valid patch, or returns errTargetChanged.
 func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.OptionsPatch) (queentype.Configured, error) {
-	name, options := t.Queue.Name, p.Apply(queueopt.DefaultOptions(), queueopt.DefaultOptions())
+	name, options := t.Queue.Name, p.Apply(queentype.DefaultOptions(), queentype.DefaultOptions())
 	patch := patchRow(p)
 	patch.Seen, patch.Intent = &t.Queue, t.intentAfter(&p)
 	mode := store.ConfigureReplace
@@ -174,7 +173,7 @@ func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.Optio
 	})
 	switch {
 	case errors.Is(err, store.ErrSourceOrCompact): // only SQL applies the cluster-wide defaults
-		return queentype.Configured{}, model.ErrKeySourceWithCompaction
+		return queentype.Configured{}, queentype.ErrKeySourceWithCompaction
 	case errors.Is(err, store.ErrExists), errors.Is(err, store.ErrNotFound):
 		return queentype.Configured{}, errTargetChanged
 	case err != nil:
@@ -203,5 +202,5 @@ func (c *Catalog) update(ctx context.Context, epoch int32, row store.QueueRow) {
 // topicKeepsPartitionsError refuses deleteIdlePartitionsSeconds on a topic.
 func topicKeepsPartitionsError(name string) error {
 	return fmt.Errorf("%w: deleteIdlePartitionsSeconds cannot apply to %q, which is a Kafka topic with a fixed set of partitions; "+
-		"use a queue that a push or /api/v1/configure has created", model.ErrInvalidConfig, name)
+		"use a queue that a push or /api/v1/configure has created", queentype.ErrInvalidConfig, name)
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -24,11 +23,11 @@ var queueReaders = store.Query[struct{ Queue int64 }, string]("queue_readers")
 func (adm *Admin) checkDeclaration(ctx context.Context, t *target, p *queentype.OptionsPatch, errExists error) error {
 	q := describeRow(t.Queue)
 	declared := p.Apply(q.Options, q.Options)
-	order, wanted := model.OrderOf(q.Options.Unordered, q.Options.KeyOrder), model.OrderOf(declared.Unordered, declared.KeyOrder)
+	order, wanted := queentype.OrderOf(q.Options.Unordered, q.Options.KeyOrder), queentype.OrderOf(declared.Unordered, declared.KeyOrder)
 	expires := queueopt.ExpiresByDefault(&q) && p.RetentionMs == nil
 	conflict := func(reason string) error {
 		return fmt.Errorf("%w: %q %s. Declare another name, or convert it and keep its messages: %s",
-			model.ErrQueueConflict, q.Name, reason, queueopt.ConvertCommand(&q, p))
+			queentype.ErrQueueConflict, q.Name, reason, queueopt.ConvertCommand(&q, p))
 	}
 	switch stated := t.Queue.Intent == store.IntentStated; {
 	case stated && expires:
@@ -46,7 +45,7 @@ func (adm *Admin) checkDeclaration(ctx context.Context, t *target, p *queentype.
 		return conflict("is a topic that a Kafka group reads")
 	case q.Fixed && declared.DeleteIdlePartitionsSeconds > 0: // it would stop hashing keys, and so move them
 		return fmt.Errorf("%w: %q is a Kafka topic that is in use, so it keeps its partitions. Declare it without deleteIdlePartitionsSeconds, or declare another name",
-			model.ErrQueueConflict, q.Name)
+			queentype.ErrQueueConflict, q.Name)
 	case q.Options.CleanupCompact:
 		return conflict("is a compacted topic")
 	case order != wanted && slices.ContainsFunc(readers, func(r string) bool { return r != wanted && r != kafkaReaders }):
@@ -59,5 +58,5 @@ func (adm *Admin) checkDeclaration(ctx context.Context, t *target, p *queentype.
 
 // namesAnything reports whether a patch sets an option or a topic config.
 func namesAnything(p *queentype.OptionsPatch) bool {
-	return len(p.Configs) > 0 || slices.ContainsFunc(queueopt.Options, func(o *queueopt.Option) bool { return o.In(p) })
+	return len(p.Configs) > 0 || slices.ContainsFunc(queentype.Options, func(o *queentype.Option) bool { return o.In(p) })
 }

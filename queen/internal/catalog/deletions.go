@@ -11,7 +11,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -58,7 +57,7 @@ func (c *Catalog) SyncDeletions(ctx context.Context) error {
 	d := &c.deletions
 	for arrived := time.Now(); d.needed(arrived); {
 		if ctx.Err() != nil {
-			return fmt.Errorf("%w: check for deleted queues: %w", model.ErrUnavailable, context.Cause(ctx))
+			return fmt.Errorf("%w: check for deleted queues: %w", queentype.ErrUnavailable, context.Cause(ctx))
 		}
 		select {
 		case d.running <- struct{}{}:

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // mirroredTrust is how long RequireWritable refuses without asking PostgreSQL again.
@@ -27,5 +27,5 @@ func (c *Catalog) RequireWritable(ctx context.Context, q *Queue) error {
 		}
 		q.mirroredAt.Store(&began)
 	}
-	return model.MirroredError(q.Name())
+	return queentype.MirroredError(q.Name())
 }

@@ -1,16 +1,15 @@
 package catalog
 
 import (
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // Most options have the same name and value in their stored form.
 var (
-	patchToRow     = model.FieldCopier[store.QueuePatch, queentype.OptionsPatch]("WindowFrom")
-	optionsToRow   = model.FieldCopier[store.QueueOptions, queentype.QueueOptions]("WindowFrom")
-	optionsFromRow = model.FieldCopier[queentype.QueueOptions, store.QueueOptions]("WindowFrom", "RetentionGroups", "WorkerGroups")
+	patchToRow     = queentype.FieldCopier[store.QueuePatch, queentype.OptionsPatch]("WindowFrom")
+	optionsToRow   = queentype.FieldCopier[store.QueueOptions, queentype.QueueOptions]("WindowFrom")
+	optionsFromRow = queentype.FieldCopier[queentype.QueueOptions, store.QueueOptions]("WindowFrom", "RetentionGroups", "WorkerGroups")
 )
 
 // patchRow converts a patch to its stored form.
@@ -62,7 +61,7 @@ func maxIDsRow(n int64) int64 {
 // describeGroups is the inverse of groupRows.
 func describeGroups(rows []string) (groups []string) {
 	for _, g := range rows {
-		groups = append(groups, model.DisplayGroup(g))
+		groups = append(groups, queentype.DisplayGroup(g))
 	}
 	return groups
 }
@@ -73,7 +72,7 @@ func groupRows(groups []string) []string {
 	for i, g := range groups {
 		rows[i] = g
 		if g == "" {
-			rows[i] = model.DefaultGroup
+			rows[i] = queentype.DefaultGroup
 		}
 	}
 	return rows

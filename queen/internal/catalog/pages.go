@@ -7,7 +7,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -59,5 +58,5 @@ func (c *Catalog) ExplainMissing(ctx context.Context, p *Partition) error {
 		c.Invalidate(p.Queue)
 		return UnknownQueueError(queentype.QueueRef{Name: p.Queue.Name()})
 	}
-	return fmt.Errorf("%w: %q has no partition %q", model.ErrUnknownPartition, p.Queue.Name(), p.Name)
+	return fmt.Errorf("%w: %q has no partition %q", queentype.ErrUnknownPartition, p.Queue.Name(), p.Name)
 }

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -94,7 +93,7 @@ func (p *Partition) Ref() queentype.PartitionRef {
 // GoneError returns the error for a partition that PostgreSQL no longer has. ref is how the request named its queue.
 func (p *Partition) GoneError(ref queentype.QueueRef) error {
 	if p.Queue.sparse && !p.Queue.Deleted.Load() {
-		return fmt.Errorf("%w: partition %q of %q was idle and has been deleted", model.ErrUnknownPartition, p.Name, p.Queue.Name())
+		return fmt.Errorf("%w: partition %q of %q was idle and has been deleted", queentype.ErrUnknownPartition, p.Name, p.Queue.Name())
 	}
 	return UnknownQueueError(ref)
 }

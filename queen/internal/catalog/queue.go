@@ -12,7 +12,6 @@ import (
 
 	"queenmq/queen/internal/groupcommit"
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -81,7 +80,7 @@ func (q *Queue) hasUnlisted() bool { return q.sparse || large(q.Desc.Load()) }
 // RequireNumbered returns an error if a Kafka client cannot address the queue's partitions by number.
 func (q *Queue) RequireNumbered() error {
 	if d := q.Desc.Load(); Sparse(d) {
-		return model.SparseQueueError(d.Name)
+		return queentype.SparseQueueError(d.Name)
 	}
 	return nil
 }
@@ -98,7 +97,7 @@ func (q *Queue) missingPartitions(queueName, name string, msgs []queentype.Messa
 	seen := map[string]bool{name: true}
 	for i := range msgs[:min(len(msgs), lookaheadMax)] {
 		m := &msgs[i]
-		p := cmp.Or(m.Partition, model.DefaultPartition)
+		p := cmp.Or(m.Partition, queentype.DefaultPartition)
 		if m.Queue != queueName || seen[p] || q != nil && q.PartitionByName(p) != nil || message.Validate(m) != nil {
 			continue
 		}
@@ -202,7 +201,7 @@ func (q *Queue) PartitionByName(name string) *Partition {
 
 // sparseCachedFor is how long writers trust the name of a partition that may be deleted. A write keeps it
 // for longer than this, so they seldom find it gone.
-const sparseCachedFor = model.IdlePartitionSecondsMin * time.Second / 3
+const sparseCachedFor = queentype.IdlePartitionSecondsMin * time.Second / 3
 
 // StablePartition is PartitionByName for readers. It returns nil if the name may have passed to another partition.
 func (q *Queue) StablePartition(name string) *Partition {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -71,7 +70,7 @@ func (r *Resolver) Partition(ctx context.Context, ref queentype.PartitionRef) (*
 	if p := q.Partition(ref.Number); p != nil {
 		return p, nil
 	}
-	errUnknown := fmt.Errorf("%w: %s has no partition %d", model.ErrUnknownPartition, q.Name(), ref.Number)
+	errUnknown := fmt.Errorf("%w: %s has no partition %d", queentype.ErrUnknownPartition, q.Name(), ref.Number)
 	if ref.Number < 0 {
 		return nil, errUnknown
 	}
@@ -173,6 +172,6 @@ func (c *Catalog) ensureFirstPartition(ctx context.Context, q *Queue) error {
 		return nil
 	}
 	return dbcall.Wrap("create first partition", c.Retry(ctx, func(ctx context.Context) error {
-		return c.db.EnsureFirstPartition(ctx, q.ID, model.DefaultPartition)
+		return c.db.EnsureFirstPartition(ctx, q.ID, queentype.DefaultPartition)
 	}))
 }

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -35,7 +33,7 @@ func routingOf(row *store.QueueRow) *Routing {
 // PrepareFirstID gives a topic the default dedup window, unless somebody has set one.
 func (c *Catalog) PrepareFirstID(ctx context.Context, q *Queue) error {
 	if err := c.Retry(ctx, func(ctx context.Context) error {
-		return c.db.PrepareFirstID(ctx, q.ID, model.DefaultDedupWindowSeconds)
+		return c.db.PrepareFirstID(ctx, q.ID, queentype.DefaultDedupWindowSeconds)
 	}); err != nil {
 		return dbcall.Wrap("set the default dedup window", err)
 	}
@@ -44,7 +42,7 @@ func (c *Catalog) PrepareFirstID(ctx context.Context, q *Queue) error {
 
 // autoCreatedOptions returns the stored options of a topic that a lookup has created.
 func autoCreatedOptions() store.QueueOptions {
-	o := optionsRow(queueopt.TopicOptions())
+	o := optionsRow(queentype.TopicOptions())
 	o.Configs = map[string]string{} // the column is not nullable
 	return o
 }
@@ -79,7 +77,7 @@ func (c *Catalog) ConvertUnusedTopic(ctx context.Context, q *Queue, partition st
 // ReloadNamed reloads a queue if it is cached. A deleted queue is evicted without an error.
 func (c *Catalog) ReloadNamed(ctx context.Context, name string) error {
 	if q := c.Cached(queentype.QueueRef{Name: name}); q != nil {
-		if err := c.Reload(ctx, q); !errors.Is(err, model.ErrUnknownQueue) {
+		if err := c.Reload(ctx, q); !errors.Is(err, queentype.ErrUnknownQueue) {
 			return err
 		}
 	}

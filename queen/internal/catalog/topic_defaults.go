@@ -8,8 +8,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -29,7 +27,7 @@ func (adm *Admin) SetTopicDefaults(ctx context.Context, changes map[string]*quee
 			rows[name] = nil
 			continue
 		}
-		if err := d.Options.Apply(queueopt.TopicOptions(), queueopt.TopicOptions()).Validate(); err != nil {
+		if err := d.Options.Apply(queentype.TopicOptions(), queentype.TopicOptions()).Validate(); err != nil {
 			return err
 		}
 		rows[name] = &store.TopicDefault{Value: d.Value, Options: patchRow(d.Options), Builtin: patchRow(d.Builtin)}
@@ -46,7 +44,7 @@ func (adm *Admin) SetTopicDefaults(ctx context.Context, changes map[string]*quee
 	return adm.catalog.reloadAll(ctx)
 }
 
-var errInheritsCompaction = fmt.Errorf("%w: a topic with queen.dedup.source=key cannot inherit log.cleanup.policy=compact; set cleanup.policy=delete on that topic", model.ErrInvalidConfig)
+var errInheritsCompaction = fmt.Errorf("%w: a topic with queen.dedup.source=key cannot inherit log.cleanup.policy=compact; set cleanup.policy=delete on that topic", queentype.ErrInvalidConfig)
 
 // reloadAll reads all cached queues again.
 func (c *Catalog) reloadAll(ctx context.Context) error {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -50,7 +50,7 @@ func (b *Registry) WriteGroupRecords(ctx context.Context, changes store.SlotReco
 func (b *Registry) groupRecordsError(ctx context.Context, verb string, err error) error {
 	if errors.Is(err, store.ErrFenced) {
 		b.SlotsChanged()
-		return fmt.Errorf("%w: %s", model.ErrNotCoordinator, verb)
+		return fmt.Errorf("%w: %s", queentype.ErrNotCoordinator, verb)
 	}
 	if err != nil && ctx.Err() == nil && !dbcall.AlreadyLogged(err) && !errors.Is(err, store.ErrRecordsChanged) {
 		b.log.Warn(verb+" failed; will retry", "error", err)

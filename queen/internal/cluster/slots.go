@@ -6,7 +6,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/zeebo/xxh3"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -23,10 +23,10 @@ func slotOf(group string) int {
 // KafkaGroup returns the Kafka consumer group that shares the offsets stored under a name, or
 // nil for the default group.
 func KafkaGroup(name string) *store.KafkaGroup {
-	if name == model.DefaultGroup {
+	if name == queentype.DefaultGroup {
 		return nil
 	}
-	id := model.KafkaGroupID(name)
+	id := queentype.KafkaGroupID(name)
 	return &store.KafkaGroup{ID: id, Slot: slotOf(id)}
 }
 

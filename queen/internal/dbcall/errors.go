@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"queenmq/queen/internal/healthwatch"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -70,27 +70,27 @@ func Wrap(verb string, err error) error {
 	case errors.Is(err, healthwatch.ErrCutOff):
 		return err
 	case errors.Is(err, store.ErrOutcomeUnknown):
-		return &Error{verb, model.ErrOutcomeUnknown, err}
+		return &Error{verb, queentype.ErrOutcomeUnknown, err}
 	case errors.Is(err, store.ErrStorageFull):
-		return &Error{verb + ": the database's disk is full; retry once space is freed or topics are deleted", model.ErrStorageFull, err}
+		return &Error{verb + ": the database's disk is full; retry once space is freed or topics are deleted", queentype.ErrStorageFull, err}
 	case errors.Is(err, store.ErrNewerSchema):
-		return &Error{verb + ": the schema is too new: upgrade this broker", model.ErrUnavailable, err}
+		return &Error{verb + ": the schema is too new: upgrade this broker", queentype.ErrUnavailable, err}
 	case errors.Is(err, store.ErrNotMigrated):
-		return &Error{verb + ": the schema is incomplete: run queen doctor", model.ErrUnavailable, err}
+		return &Error{verb + ": the schema is incomplete: run queen doctor", queentype.ErrUnavailable, err}
 	case errors.Is(err, store.ErrSchemaDamaged):
 		op := verb + ": " + store.MissingObject(err) + "; run queen doctor to list what is missing"
-		return &Error{op, model.ErrSchemaDamaged, fmt.Errorf("%w: %w", model.ErrUnavailable, err)}
+		return &Error{op, queentype.ErrSchemaDamaged, fmt.Errorf("%w: %w", queentype.ErrUnavailable, err)}
 	case errors.Is(err, healthwatch.ErrNoHeartbeat):
-		return &Error{verb + ": PostgreSQL does not confirm commits; it may be down, or lack its synchronous standby", model.ErrUnavailable, err}
+		return &Error{verb + ": PostgreSQL does not confirm commits; it may be down, or lack its synchronous standby", queentype.ErrUnavailable, err}
 	case errors.Is(err, store.ErrGroupType):
-		return &Error{"cannot " + verb + "; use another name, or see the kind and the queues of that group with queen group get", model.ErrGroupType, err}
+		return &Error{"cannot " + verb + "; use another name, or see the kind and the queues of that group with queen group get", queentype.ErrGroupType, err}
 	case errors.Is(err, store.ErrCorrupted):
-		return &Error{verb, model.ErrCorruptBatch, err}
-	case model.IsUnreadable(err): // from decoding a segment; safe to show
+		return &Error{verb, queentype.ErrCorruptBatch, err}
+	case queentype.IsUnreadable(err): // from decoding a segment; safe to show
 		return fmt.Errorf("%s: %w", verb, err)
 	default:
 		// This includes unexpected errors: the call was rolled back, so a retry is safe.
-		return &Error{verb, model.ErrUnavailable, err}
+		return &Error{verb, queentype.ErrUnavailable, err}
 	}
 }
 

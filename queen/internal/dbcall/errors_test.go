@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -14,7 +14,7 @@ func TestClientErrorsHideConnectionDetails(t *testing.T) {
 	t.Parallel()
 	cause := errors.New("failed to connect to `user=secret database=d`: /run/x/.s.PGSQL.5432")
 	err := Wrap("append", fmt.Errorf("append: %w: %w", store.ErrUnavailable, cause))
-	if err.Error() != "database unavailable: append" || !errors.Is(err, model.ErrUnavailable) || !errors.Is(err, cause) || !AlreadyLogged(err) {
+	if err.Error() != "database unavailable: append" || !errors.Is(err, queentype.ErrUnavailable) || !errors.Is(err, cause) || !AlreadyLogged(err) {
 		t.Errorf("%v", err)
 	}
 	if got := Cause(err).Error(); !strings.Contains(got, "user=secret") || strings.Count(got, "database unavailable") != 1 {

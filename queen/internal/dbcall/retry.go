@@ -11,7 +11,7 @@ import (
 
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/healthwatch"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -112,7 +112,7 @@ func (r *Retrier) UntilAvailable(ctx context.Context, verb string, call func(ctx
 		retry := errors.Is(err, store.ErrOutcomeUnknown) || errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrStorageFull)
 		if !retry || ctx.Err() != nil || r.GivesUp(err, unknown, began, deadline) {
 			if unknown {
-				return fmt.Errorf("%w: the database did not confirm in time; retry", model.ErrOutcomeUnknown)
+				return fmt.Errorf("%w: the database did not confirm in time; retry", queentype.ErrOutcomeUnknown)
 			}
 			if !retry && term.Err() == nil {
 				r.Log.Error(verb+" failed", "error", err)

@@ -8,7 +8,6 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
@@ -20,7 +19,7 @@ import (
 func (svc *DeadLetterQueue) FindMessage(ctx context.Context, partitionID int64, id []byte) (queue string, m queentype.StoredMessage, dead *queentype.DeadLetter, err error) {
 	queue, name, start, err := svc.db.PartitionPlace(ctx, partitionID)
 	if errors.Is(err, store.ErrNotFound) {
-		return "", m, nil, fmt.Errorf("%w: there is no partition %d", model.ErrUnresolvable, partitionID)
+		return "", m, nil, fmt.Errorf("%w: there is no partition %d", queentype.ErrUnresolvable, partitionID)
 	}
 	if err != nil {
 		return "", m, nil, dbcall.Wrap("find message", err)
@@ -67,7 +66,7 @@ func (svc *DeadLetterQueue) FindMessage(ctx context.Context, partitionID int64, 
 		return "", m, nil, err
 	}
 	if len(letters) == 0 {
-		return "", m, nil, fmt.Errorf("%w: no message %q in partition %d; it may have aged out", model.ErrUnresolvable, id, partitionID)
+		return "", m, nil, fmt.Errorf("%w: no message %q in partition %d; it may have aged out", queentype.ErrUnresolvable, id, partitionID)
 	}
 	return queue, letters[0].Message, &letters[0], nil
 }

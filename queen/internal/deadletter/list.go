@@ -8,13 +8,9 @@ import (
 	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
-
-// DeadLettersMax limits the dead letters that one call lists or replays.
-const DeadLettersMax = 1000
 
 // deadLetterBytes limits the pages of a purge or a search for one id. The first message is always returned.
 const deadLetterBytes = 32 << 20
@@ -35,9 +31,9 @@ func letterSize(l *queentype.DeadLetter) int {
 
 func pageSize(q *queentype.DeadQuery) int {
 	if q.Limit <= 0 {
-		return DeadLettersMax
+		return queentype.DeadLettersMax
 	}
-	return min(q.Limit, DeadLettersMax)
+	return min(q.Limit, queentype.DeadLettersMax)
 }
 
 // DeadLetters returns a page of dead letters, oldest first, and the total count. Large
@@ -110,7 +106,7 @@ func (svc *DeadLetterQueue) DeadLetterGroups(ctx context.Context, queue string) 
 		return nil, err
 	}
 	groups, err := svc.db.DeadLetterGroups(ctx, q.ID)
-	if i := slices.Index(groups, model.DefaultGroup); i >= 0 {
+	if i := slices.Index(groups, queentype.DefaultGroup); i >= 0 {
 		groups[i] = ""
 	}
 	return groups, dbcall.Wrap("list dead letters", err)
@@ -132,7 +128,7 @@ func (svc *DeadLetterQueue) deadFilter(ctx context.Context, q queentype.DeadQuer
 		f.Partition = p.ID
 	}
 	if q.Group != nil {
-		group, err := model.StoredHTTPGroup(*q.Group)
+		group, err := queentype.StoredHTTPGroup(*q.Group)
 		if err != nil {
 			return f, err
 		}
@@ -140,7 +136,7 @@ func (svc *DeadLetterQueue) deadFilter(ctx context.Context, q queentype.DeadQuer
 	}
 	f.Among = slices.Clone(q.Among)
 	for i, group := range f.Among {
-		f.Among[i] = cmp.Or(group, model.DefaultGroup)
+		f.Among[i] = cmp.Or(group, queentype.DefaultGroup)
 	}
 	return f, nil
 }

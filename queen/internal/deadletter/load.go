@@ -10,7 +10,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -48,7 +47,7 @@ func (svc *DeadLetterQueue) loadLetters(ctx context.Context, q *queentype.DeadQu
 	l := loader{id: q.TransactionID, rows: rows, letters: make([]queentype.DeadLetter, len(rows)), states: make([]loadState, len(rows)), bytesLeft: bytesMax}
 	for i, r := range rows {
 		l.letters[i] = queentype.DeadLetter{
-			ID: r.ID, Queue: q.Queue, Group: model.DisplayGroup(r.Group), Failures: r.Failures, Reason: r.Reason, DiedAt: r.DiedAt, Lost: true,
+			ID: r.ID, Queue: q.Queue, Group: queentype.DisplayGroup(r.Group), Failures: r.Failures, Reason: r.Reason, DiedAt: r.DiedAt, Lost: true,
 			Message: queentype.StoredMessage{Offset: r.Offset, Partition: r.PartitionName, PartitionID: r.Partition},
 		}
 		if r.SegmentEnd < 0 {

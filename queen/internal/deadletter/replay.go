@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -57,7 +56,7 @@ func (svc *DeadLetterQueue) runReplay(ctx context.Context, q queentype.DeadQuery
 	r := &replay{DeadLetterQueue: svc, results: []queentype.Replayed{}, passed: limit, tried: limit}
 	late := func() bool { return ctx.Err() != nil || !stopAt.IsZero() && time.Now().After(stopAt) }
 	skip := q.Skip
-	for size := limit.letters; !s.done && r.rest == (cursor{}); size = DeadLettersMax {
+	for size := limit.letters; !s.done && r.rest == (cursor{}); size = queentype.DeadLettersMax {
 		letters, err := s.next(ctx, size)
 		if err != nil {
 			return nil, err
@@ -107,7 +106,7 @@ func (r *replay) report(l *queentype.DeadLetter, err error) {
 	b := &r.tried
 	if err != nil {
 		r.failed++
-		if l.Lost || errors.Is(err, model.ErrGroupType) || errors.Is(err, model.ErrPolicy) {
+		if l.Lost || errors.Is(err, queentype.ErrGroupType) || errors.Is(err, queentype.ErrPolicy) {
 			b = &r.passed
 		}
 	}

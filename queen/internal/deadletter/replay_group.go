@@ -10,7 +10,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -21,16 +20,16 @@ const batchLettersMax = 256
 
 // refusals has the error for each status of the SQL function dead_letters_replay. That of "replayed" is nil.
 var refusals = map[string]error{
-	"gone":       fmt.Errorf("%w: the dead letter was purged or replayed meanwhile", model.ErrUnresolvable),
-	"unknown":    fmt.Errorf("%w: the dead letter's group was deleted; start its workers and replay again, or purge the dead letter", model.ErrPolicy),
-	"kafka":      fmt.Errorf("%w: Kafka consumers now read for the dead letter's group, and cannot get one message back; push it again, and purge the dead letter", model.ErrGroupType),
-	"unfinished": fmt.Errorf("%w: the group has yet to finish this message, as after a seek; purge the dead letter, or replay it afterwards", model.ErrPolicy),
+	"gone":       fmt.Errorf("%w: the dead letter was purged or replayed meanwhile", queentype.ErrUnresolvable),
+	"unknown":    fmt.Errorf("%w: the dead letter's group was deleted; start its workers and replay again, or purge the dead letter", queentype.ErrPolicy),
+	"kafka":      fmt.Errorf("%w: Kafka consumers now read for the dead letter's group, and cannot get one message back; push it again, and purge the dead letter", queentype.ErrGroupType),
+	"unfinished": fmt.Errorf("%w: the group has yet to finish this message, as after a seek; purge the dead letter, or replay it afterwards", queentype.ErrPolicy),
 	"held":       fmt.Errorf("%w; replay the dead letter once that has finished, or purge it", errHeld),
 }
 
 var (
-	errLost        = fmt.Errorf("%w: the message was deleted before it was dead-lettered; purge it", model.ErrUnresolvable)
-	errOlderBroker = fmt.Errorf("%w: a broker of an older release cannot deliver a replay to an ordered group; upgrade all brokers first", model.ErrPolicy)
+	errLost        = fmt.Errorf("%w: the message was deleted before it was dead-lettered; purge it", queentype.ErrUnresolvable)
+	errOlderBroker = fmt.Errorf("%w: a broker of an older release cannot deliver a replay to an ordered group; upgrade all brokers first", queentype.ErrPolicy)
 )
 
 // replayCall has the arguments of dead_letters_replay. Hash, Copies and Searched are those of an idCheck.
@@ -66,7 +65,7 @@ func (r *replay) batch(ctx context.Context, letters []queentype.DeadLetter) []er
 		}
 	}
 	for group, index := range byGroup {
-		statuses, err := r.toGroup(ctx, cmp.Or(group, model.DefaultGroup), letters, index)
+		statuses, err := r.toGroup(ctx, cmp.Or(group, queentype.DefaultGroup), letters, index)
 		for at, i := range index {
 			errs[i] = err
 			if err == nil {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -24,7 +23,7 @@ func parseCursor(text string) (c cursor, _ error) {
 	}
 	_, err := fmt.Sscanf(text, cursorFormat, &c.after, &c.last)
 	if err != nil || c.String() != text || c.after < 0 || c.last <= c.after {
-		return c, fmt.Errorf("%w: the cursor %.40q is not valid; use next of the previous response", model.ErrInvalidRequest, text)
+		return c, fmt.Errorf("%w: the cursor %.40q is not valid; use next of the previous response", queentype.ErrInvalidRequest, text)
 	}
 	return c, nil
 }

@@ -22,7 +22,7 @@ type scan struct {
 // so filtering by id decodes every dead letter, and a page before the last may be empty.
 func (s *scan) next(ctx context.Context, limit int) ([]queentype.DeadLetter, error) {
 	if s.query.TransactionID != nil {
-		limit = DeadLettersMax
+		limit = queentype.DeadLettersMax
 	}
 	rows, err := s.svc.db.NextDeadLetters(ctx, s.filter, limit)
 	if err != nil {
@@ -47,16 +47,16 @@ func (s *scan) next(ctx context.Context, limit int) ([]queentype.DeadLetter, err
 // nextIDs is next for a caller that needs no messages.
 func (s *scan) nextIDs(ctx context.Context) (ids []int64, _ error) {
 	if s.query.TransactionID != nil {
-		letters, err := s.next(ctx, DeadLettersMax)
+		letters, err := s.next(ctx, queentype.DeadLettersMax)
 		for _, l := range letters {
 			ids = append(ids, l.ID)
 		}
 		return ids, err
 	}
-	rows, err := s.svc.db.NextDeadLetters(ctx, s.filter, DeadLettersMax)
+	rows, err := s.svc.db.NextDeadLetters(ctx, s.filter, queentype.DeadLettersMax)
 	for _, r := range rows {
 		ids, s.filter.AfterID = append(ids, r.ID), r.ID
 	}
-	s.done = len(rows) < DeadLettersMax
+	s.done = len(rows) < queentype.DeadLettersMax
 	return ids, dbcall.Wrap("list dead letters", err)
 }

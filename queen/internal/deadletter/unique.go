@@ -7,14 +7,13 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // With dedupUntil=completed, a group has at most one unfinished job per id. A replay must keep to that.
 
-var errHeld = fmt.Errorf("%w: the queue has dedupUntil=completed, and the group has another unfinished job with this id", model.ErrPolicy)
+var errHeld = fmt.Errorf("%w: the queue has dedupUntil=completed, and the group has another unfinished job with this id", queentype.ErrPolicy)
 
 type (
 	copiesQuery struct {
@@ -71,7 +70,7 @@ func (x *idIndex) check(ctx context.Context, l *queentype.DeadLetter) (idCheck, 
 
 // search finds the copies for the dead letters that have the partition and group of l.
 func (x *idIndex) search(ctx context.Context, l *queentype.DeadLetter) error {
-	query := copiesQuery{Partition: l.Message.PartitionID, Group: cmp.Or(l.Group, model.DefaultGroup)}
+	query := copiesQuery{Partition: l.Message.PartitionID, Group: cmp.Or(l.Group, queentype.DefaultGroup)}
 	var letters []idCheck
 	for i := range x.letters {
 		if other := &x.letters[i]; other.Message.PartitionID == query.Partition && other.Group == l.Group {

@@ -10,7 +10,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -77,7 +76,7 @@ func (svc *Leases) applyAcks(ctx context.Context, cursors []CursorAcks, out []qu
 // confirmUnresolvable replaces ErrUnresolvable with a retriable error while PostgreSQL's standby is missing. The
 // earlier ack that completed the message could still be lost in a failover.
 func (svc *Leases) confirmUnresolvable(ctx context.Context, out []queentype.Acked) {
-	unresolvable := func(a queentype.Acked) bool { return errors.Is(a.Err, model.ErrUnresolvable) }
+	unresolvable := func(a queentype.Acked) bool { return errors.Is(a.Err, queentype.ErrUnresolvable) }
 	if !slices.ContainsFunc(out, unresolvable) {
 		return
 	}
@@ -158,16 +157,16 @@ func (svc *Leases) Settled(group string) { svc.readySet.OnSettled(group) }
 func AckError(c *store.CursorAck, err error) error {
 	switch {
 	case errors.Is(err, store.ErrJobCanceled):
-		return model.ErrJobCanceled
+		return queentype.ErrJobCanceled
 	case errors.Is(err, store.ErrAckRepeated):
-		return fmt.Errorf("%w: one of these messages was already acknowledged; lease %s keeps its others", model.ErrLeaseLost, c.Lease)
+		return fmt.Errorf("%w: one of these messages was already acknowledged; lease %s keeps its others", queentype.ErrLeaseLost, c.Lease)
 	case store.IsUnorderedLease(c.Lease):
-		return fmt.Errorf("%w: lease %s has expired or belongs to another consumerGroup, or one of these messages was already acknowledged", model.ErrLeaseLost, c.Lease)
+		return fmt.Errorf("%w: lease %s has expired or belongs to another consumerGroup, or one of these messages was already acknowledged", queentype.ErrLeaseLost, c.Lease)
 	case errors.Is(err, store.ErrLeaseLost):
-		return fmt.Errorf("%w: lease %s has ended and another consumer may have its messages; pop again", model.ErrLeaseLost, c.Lease)
+		return fmt.Errorf("%w: lease %s has ended and another consumer may have its messages; pop again", queentype.ErrLeaseLost, c.Lease)
 	case errors.Is(err, store.ErrNotFound):
-		return fmt.Errorf("%w: this group has popped nothing from partition %d; send the consumerGroup of the pop", model.ErrLeaseLost, c.Partition)
+		return fmt.Errorf("%w: this group has popped nothing from partition %d; send the consumerGroup of the pop", queentype.ErrLeaseLost, c.Partition)
 	default:
-		return fmt.Errorf("%w: %w; complete the earlier messages first", model.ErrOverloaded, err)
+		return fmt.Errorf("%w: %w; complete the earlier messages first", queentype.ErrOverloaded, err)
 	}
 }

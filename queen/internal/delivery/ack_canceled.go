@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -48,7 +47,7 @@ func (svc *Leases) endedResults(ctx context.Context, c *CursorAcks, offsets []in
 	completed, err := receiptsAmong(ctx, svc.db, receiptsQuery{c.Partition, c.Group, offsets})
 	results := make(map[int64]error, len(offsets))
 	for _, o := range offsets {
-		results[o] = cmp.Or(dbcall.Wrap("ack", err), model.ErrJobCanceled)
+		results[o] = cmp.Or(dbcall.Wrap("ack", err), queentype.ErrJobCanceled)
 	}
 	for _, o := range completed {
 		results[o] = nil

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -18,14 +17,14 @@ func (svc *Leases) acceptRepeated(ctx context.Context, acks []queentype.Ack, out
 	var refused map[ackKey][]int
 	for i := range acks {
 		a, err := &acks[i], out[i].Err
-		if err == nil || a.Status != queentype.AckCompleted || !store.IsUnorderedLease(a.LeaseID) || errors.Is(err, model.ErrJobCanceled) ||
-			!errors.Is(err, model.ErrLeaseLost) && !errors.Is(err, model.ErrUnresolvable) {
+		if err == nil || a.Status != queentype.AckCompleted || !store.IsUnorderedLease(a.LeaseID) || errors.Is(err, queentype.ErrJobCanceled) ||
+			!errors.Is(err, queentype.ErrLeaseLost) && !errors.Is(err, queentype.ErrUnresolvable) {
 			continue
 		}
 		if refused == nil {
 			refused = map[ackKey][]int{}
 		}
-		group, _ := model.StoredHTTPGroup(a.Group) // an ack with an invalid name was skipped above
+		group, _ := queentype.StoredHTTPGroup(a.Group) // an ack with an invalid name was skipped above
 		k := ackKey{group, a.PartitionID, a.LeaseID}
 		refused[k] = append(refused[k], i)
 	}

@@ -11,7 +11,6 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -44,7 +43,7 @@ func (svc *Leases) ResolveAcks(ctx context.Context, acks []queentype.Ack, out []
 	byKey := map[ackKey][]int{}
 	var order []ackKey
 	for i, a := range acks {
-		group, err := model.StoredHTTPGroup(a.Group)
+		group, err := queentype.StoredHTTPGroup(a.Group)
 		err = cmp.Or(err, validateAck(&a))
 		if err != nil {
 			out[i].Err = err
@@ -67,7 +66,7 @@ func (svc *Leases) ResolveAcks(ctx context.Context, acks []queentype.Ack, out []
 				out[i].Err = err
 			case offsets[n] == unknownID:
 				out[i].Err = fmt.Errorf("%w: no pending message %q in partition %d; it was already completed, belongs to another lease or has aged out",
-					model.ErrUnresolvable, acks[i].TransactionID, k.partition)
+					queentype.ErrUnresolvable, acks[i].TransactionID, k.partition)
 			default:
 				c.Index = append(c.Index, i)
 				c.Offsets = append(c.Offsets, offsets[n])
@@ -89,16 +88,16 @@ func (svc *Leases) ResolveAcks(ctx context.Context, acks []queentype.Ack, out []
 func validateAck(a *queentype.Ack) error {
 	switch _, known := outcomes[a.Status]; {
 	case !known:
-		return fmt.Errorf("%w: status %q; use completed, failed, retry, postpone or dlq", model.ErrInvalidRequest, a.Status)
+		return fmt.Errorf("%w: status %q; use completed, failed, retry, postpone or dlq", queentype.ErrInvalidRequest, a.Status)
 	case a.LeaseID == uuid.Nil:
-		return fmt.Errorf("%w: %s", model.ErrInvalidRequest, model.NoLease)
+		return fmt.Errorf("%w: %s", queentype.ErrInvalidRequest, queentype.NoLease)
 	case a.Receipt && a.Status != queentype.AckCompleted:
-		return fmt.Errorf("%w: receipt has no meaning with status %s; omit it, or use completed", model.ErrInvalidRequest, a.Status)
+		return fmt.Errorf("%w: receipt has no meaning with status %s; omit it, or use completed", queentype.ErrInvalidRequest, a.Status)
 	case a.Delay == nil:
 	case a.Status == queentype.AckCompleted || a.Status == queentype.AckDead:
-		return fmt.Errorf("%w: a delay has no meaning with status %s; omit it, or use failed, retry or postpone", model.ErrInvalidRequest, a.Status)
-	case *a.Delay < 0 || *a.Delay > model.RetryDelayMax:
-		return fmt.Errorf("%w: the delay is %s, must be 0 to 90 days", model.ErrInvalidRequest, *a.Delay)
+		return fmt.Errorf("%w: a delay has no meaning with status %s; omit it, or use failed, retry or postpone", queentype.ErrInvalidRequest, a.Status)
+	case *a.Delay < 0 || *a.Delay > queentype.RetryDelayMax:
+		return fmt.Errorf("%w: the delay is %s, must be 0 to 90 days", queentype.ErrInvalidRequest, *a.Delay)
 	}
 	return nil
 }

@@ -11,7 +11,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
@@ -33,7 +32,7 @@ func (svc *Leases) decodeClaims(ctx context.Context, r *pop, group string, lease
 		if shrink := (*shrinkError)(nil); errors.As(err, &shrink) && len(decoded) > 0 {
 			return nil, nil, &shrinkError{parts: decoded} // the earlier partitions fit
 		}
-		if model.IsUnreadable(err) {
+		if queentype.IsUnreadable(err) {
 			svc.reader.LogUnreadable(p, err)
 			svc.skipUnreadable(r, p, err)
 			continue

@@ -6,7 +6,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -14,9 +13,9 @@ import (
 func TestLeaseCacheIsLimitedByBytes(t *testing.T) {
 	t.Parallel()
 	l := newLeaseCache()
-	id := bytes.Repeat([]byte("i"), model.IDBytesMax)
+	id := bytes.Repeat([]byte("i"), queentype.IDBytesMax)
 	var all []uuid.UUID
-	for i := range 2 * leaseBytesMax / model.IDBytesMax {
+	for i := range 2 * leaseBytesMax / queentype.IDBytesMax {
 		all = append(all, uuid.New())
 		l.put(leaseKey{all[i], 1}, []queentype.StoredMessage{{TransactionID: id, Offset: int64(i)}})
 	}
@@ -31,7 +30,7 @@ func TestLeaseCacheIsLimitedByBytes(t *testing.T) {
 			held++
 		}
 	}
-	if most := leaseBytesMax / model.IDBytesMax; held > most || held < most*9/10 {
+	if most := leaseBytesMax / queentype.IDBytesMax; held > most || held < most*9/10 {
 		t.Errorf("%d ids of %d bytes are cached, want close to and at most %d", held, len(id), most)
 	}
 	if batch, _ := l.get(leaseKey{all[len(all)-1], 1}); len(batch.offsets) != 1 {

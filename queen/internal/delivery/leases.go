@@ -11,7 +11,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -20,8 +19,8 @@ import (
 // Extend makes a live lease last at least the given time from now; 0 means its original
 // duration. An ended lease is not an error and reports zero partitions.
 func (svc *Leases) Extend(ctx context.Context, lease uuid.UUID, by time.Duration) (x queentype.Extended, err error) {
-	if by < 0 || by > model.LeaseMax {
-		return x, fmt.Errorf("%w: a lease extension must be between 0 and %v", model.ErrInvalidRequest, model.LeaseMax)
+	if by < 0 || by > queentype.LeaseMax {
+		return x, fmt.Errorf("%w: a lease extension must be between 0 and %v", queentype.ErrInvalidRequest, queentype.LeaseMax)
 	}
 	err = svc.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		x.Partitions, x.Until, err = svc.db.ExtendLease(ctx, lease, by)

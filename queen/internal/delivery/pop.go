@@ -11,7 +11,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/schedule"
 	"queenmq/queen/queentype"
 )
@@ -76,7 +75,7 @@ func (svc *Leases) runPop(ctx context.Context, p *pop) (got []queentype.Popped, 
 	if err != nil {
 		return nil, err
 	}
-	r.Lease = min(max(r.Lease, 0), model.LeaseMax)
+	r.Lease = min(max(r.Lease, 0), queentype.LeaseMax)
 	r.Batch = min(max(r.Batch, 1), popBatchMax)
 	r.UnorderedBatch = min(max(r.UnorderedBatch, 0), popBatchMax)
 	r.Partitions = min(max(r.Partitions, 1), popPartitionsMax)
@@ -110,7 +109,7 @@ func (svc *Leases) runPop(ctx context.Context, p *pop) (got []queentype.Popped, 
 
 // runSteps runs the steps that the scheduler chooses, until the pop has messages, fails or must respond without any.
 func (svc *Leases) runSteps(ctx context.Context, p *pop) (got []queentype.Popped, err error) {
-	leasing := model.WithLoadWait(ctx)
+	leasing := queentype.WithLoadWait(ctx)
 	for stopping := false; err == nil && len(got) == 0 && !stopping && !p.overdue; {
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("pop: %w", context.Cause(ctx))
@@ -172,7 +171,7 @@ func (rs *ReadySet) join(key popKey, p *pop) (err error) {
 		return err
 	}
 	p.steps = p.set.turns.NewPop(schedule.Request{
-		Arrived: p.arrived, Wait: p.Wait, Partitions: p.Partitions, SubscribeFirst: key.fromEnd, LoadWait: model.LoadWait, Wake: make(chan struct{}, 1),
+		Arrived: p.arrived, Wait: p.Wait, Partitions: p.Partitions, SubscribeFirst: key.fromEnd, LoadWait: queentype.LoadWait, Wake: make(chan struct{}, 1),
 	})
 	return nil
 }
@@ -211,7 +210,7 @@ func (rs *ReadySet) takeYield(s *popSet) bool {
 // skipUnreadable makes a pop continue without a partition that it could not read. The pop fails with err only if no
 // other partition has messages. A partition that is still loading is not an error.
 func (svc *Leases) skipUnreadable(p *pop, partition *catalog.Partition, err error) {
-	loading := errors.Is(err, model.ErrLoading)
+	loading := errors.Is(err, queentype.ErrLoading)
 	if !loading {
 		p.readErr = cmp.Or(p.readErr, err)
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/schedule"
+	"queenmq/queen/queentype"
 )
 
 // popSetsMax limits the different selections that can have pops in progress at once.
@@ -82,7 +82,7 @@ func (rs *ReadySet) enter(key popKey, start popStart) (*popSet, *list.Element, e
 			rs.evict()
 		}
 		if len(rs.sets) >= popSetsMax {
-			return nil, nil, fmt.Errorf("%w: %d combinations of queue and group are already being popped; retry later", model.ErrOverloaded, len(rs.sets))
+			return nil, nil, fmt.Errorf("%w: %d combinations of queue and group are already being popped; retry later", queentype.ErrOverloaded, len(rs.sets))
 		}
 		s = rs.add(key)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -126,7 +126,7 @@ func (svc *Leases) readPages(ctx context.Context, query []queuePage) error {
 		parts := make([]*catalog.Partition, len(result.Unfinished))
 		for n, u := range result.Unfinished {
 			parts[n], err = svc.catalog.Adopt(ctx, q.queue, u.PartitionRow)
-			if errors.Is(err, model.ErrUnknownQueue) {
+			if errors.Is(err, queentype.ErrUnknownQueue) {
 				break
 			}
 			if err != nil {

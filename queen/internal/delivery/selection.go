@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -25,11 +24,11 @@ type popKey struct {
 // no order.
 func (k *popKey) kind() store.GroupKind {
 	switch k.order {
-	case model.OrderPartition:
+	case queentype.OrderPartition:
 		return store.GroupOrdered
-	case model.OrderKey:
-		return model.GroupByKey
-	case model.OrderNone:
+	case queentype.OrderKey:
+		return queentype.GroupByKey
+	case queentype.OrderNone:
 		return store.GroupUnordered
 	}
 	return ""
@@ -38,7 +37,7 @@ func (k *popKey) kind() store.GroupKind {
 // locksRecords reports whether an HTTP group of this kind leases single messages through package share, so that several
 // workers can consume one partition.
 func locksRecords(kind store.GroupKind) bool {
-	return kind == store.GroupUnordered || kind == model.GroupByKey
+	return kind == store.GroupUnordered || kind == queentype.GroupByKey
 }
 
 // target is the queue and partition that a selection names. An empty partition stands for all partitions.
@@ -61,7 +60,7 @@ func (k *popKey) coversQueue(q queentype.Queue) bool {
 
 // popKeyOf validates the request's names and returns its selection.
 func popKeyOf(r *queentype.PopRequest) (k popKey, err error) {
-	k.group, err = model.StoredHTTPGroup(r.Group)
+	k.group, err = queentype.StoredHTTPGroup(r.Group)
 	if err != nil {
 		return k, err
 	}
@@ -72,26 +71,26 @@ func popKeyOf(r *queentype.PopRequest) (k popKey, err error) {
 	}
 	k.order = r.Order
 	if r.Ordered != nil {
-		k.order = model.OrderOf(!*r.Ordered, false)
+		k.order = queentype.OrderOf(!*r.Ordered, false)
 	}
 	switch {
-	case r.Order != "" && !slices.Contains(model.Orders(), r.Order):
-		return k, fmt.Errorf("%w: order is %.40q, must be partition, key or none", model.ErrInvalidRequest, r.Order)
+	case r.Order != "" && !slices.Contains(queentype.Orders(), r.Order):
+		return k, fmt.Errorf("%w: order is %.40q, must be partition, key or none", queentype.ErrInvalidRequest, r.Order)
 	case r.Order != "" && r.Order != k.order:
-		return k, fmt.Errorf("%w: ordered=%t means order=%s, which disagrees with order=%s; send only order", model.ErrInvalidRequest, *r.Ordered, k.order, r.Order)
+		return k, fmt.Errorf("%w: ordered=%t means order=%s, which disagrees with order=%s; send only order", queentype.ErrInvalidRequest, *r.Ordered, k.order, r.Order)
 	case r.Queue == "" && r.Namespace == "" && r.Task == "":
-		return k, fmt.Errorf("%w: a pop must specify a queue, a namespace or a task", model.ErrInvalidRequest)
+		return k, fmt.Errorf("%w: a pop must specify a queue, a namespace or a task", queentype.ErrInvalidRequest)
 	case r.Queue == "" && r.Partition != "":
-		return k, fmt.Errorf("%w: a pop that specifies a partition must also specify its queue", model.ErrInvalidRequest)
+		return k, fmt.Errorf("%w: a pop that specifies a partition must also specify its queue", queentype.ErrInvalidRequest)
 	}
 	for _, n := range [...]struct{ what, name string }{
 		{"queue", k.queue}, {"partition", k.partition}, {"namespace", k.namespace}, {"task", k.task},
 	} {
 		if n.name != "" {
-			if err := model.ValidateName(n.what, n.name); err != nil {
+			if err := queentype.ValidateName(n.what, n.name); err != nil {
 				return k, err
 			}
 		}
 	}
-	return k, model.ValidateGroupTime(r.From)
+	return k, queentype.ValidateGroupTime(r.From)
 }

@@ -12,9 +12,9 @@ import (
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/groupcommit"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -77,5 +77,5 @@ func (svc *Leases) LeaseScope(ctx context.Context, lease uuid.UUID) (group strin
 	if errors.Is(err, store.ErrNotFound) {
 		return "", nil, nil
 	}
-	return model.DisplayGroup(row.Group), row.Partitions, dbcall.Wrap("find lease", err)
+	return queentype.DisplayGroup(row.Group), row.Partitions, dbcall.Wrap("find lease", err)
 }

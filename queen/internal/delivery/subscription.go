@@ -11,8 +11,8 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/schedule"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -223,17 +223,17 @@ func (svc *Leases) checkKind(ctx context.Context, s *popSet, arrived time.Time) 
 		return nil
 	}
 	name := strconv.Quote(s.key.group)
-	if s.key.group == model.DefaultGroup {
+	if s.key.group == queentype.DefaultGroup {
 		name = "the default group"
 	}
 	if c.kind == store.GroupShare {
-		return fmt.Errorf("%w: the kind of %s is share; use another name, or delete the group first", model.ErrGroupType, name)
+		return fmt.Errorf("%w: the kind of %s is share; use another name, or delete the group first", queentype.ErrGroupType, name)
 	}
-	if c.kind == model.GroupByKey && s.key.order == model.OrderNone {
+	if c.kind == queentype.GroupByKey && s.key.order == queentype.OrderNone {
 		return fmt.Errorf("%w: %s is ordered by key in queue %q, but the pop asks for no order; remove --unordered, order=none or ordered=false from the worker. "+
-			"To give up the order instead, run: %s", model.ErrGroupType, name, c.queue, model.Command("queue convert", []string{c.queue, "order=none"}, nil))
+			"To give up the order instead, run: %s", queentype.ErrGroupType, name, c.queue, queentype.Command("queue convert", []string{c.queue, "order=none"}, nil))
 	}
 	return fmt.Errorf("%w: the kind of %s is %s in queue %q; pop without an order, use another name, or convert the queue and the group: %s",
-		model.ErrGroupType, name, model.DescribeKind(c.kind, c.kind == model.GroupByKey), c.queue,
-		model.Command("queue convert", []string{c.queue, "order=" + s.key.order}, model.Flag("group", model.GroupName(model.DisplayGroup(s.key.group)))))
+		queentype.ErrGroupType, name, queentype.DescribeKind(c.kind, c.kind == queentype.GroupByKey), c.queue,
+		queentype.Command("queue convert", []string{c.queue, "order=" + s.key.order}, queentype.Flag("group", queentype.GroupName(queentype.DisplayGroup(s.key.group)))))
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -95,7 +94,7 @@ func recordLeases(a *attempt, results []share.Leased, now time.Time) {
 }
 
 func isDrained(l *share.Leased) bool {
-	return l.State == share.Drained || errors.Is(l.Err, model.ErrUnknownQueue)
+	return l.State == share.Drained || errors.Is(l.Err, queentype.ErrUnknownQueue)
 }
 
 // returned tells the ready set and package share that a group may have messages available in a partition again. It

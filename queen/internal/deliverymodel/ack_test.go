@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 // ackRequest is a request with acks for one lease.
@@ -23,13 +23,13 @@ type ackRequest struct {
 type ack struct {
 	id      string
 	offset  int64 // only a share member sends it
-	status  queen.AckStatus
+	status  queentype.AckStatus
 	delayed bool
 	reason  string
 	receipt bool // its attempt claims to have called complete
 }
 
-func (l *lease) acksOf(offsets []int64, status func(id string) queen.AckStatus) (acks []ack) {
+func (l *lease) acksOf(offsets []int64, status func(id string) queentype.AckStatus) (acks []ack) {
 	for _, o := range offsets {
 		acks = append(acks, ack{id: l.p.log[o].id, offset: o, status: status(l.p.log[o].id)})
 	}
@@ -61,12 +61,12 @@ func (s *sequence) ackAny() {
 		offsets = pick(s, []int64{foreign}, slices.Sorted(slices.Values(append(slices.Clone(offsets), foreign))))
 	}
 	r := &ackRequest{lease: l}
-	statuses := map[string]queen.AckStatus{} // the acks of one id agree, because a foreign one may have the id of a leased message
-	r.acks = l.acksOf(offsets, func(id string) queen.AckStatus {
+	statuses := map[string]queentype.AckStatus{} // the acks of one id agree, because a foreign one may have the id of a leased message
+	r.acks = l.acksOf(offsets, func(id string) queentype.AckStatus {
 		if statuses[id] == "" {
-			statuses[id] = queen.AckCompleted
+			statuses[id] = queentype.AckCompleted
 			if s.chance(40) || s.withControl && s.chance(30) {
-				statuses[id] = pick(s, queen.AckFailed, queen.AckFailed, queen.AckRetry, queen.AckPostpone, queen.AckDead, queen.AckDead)
+				statuses[id] = pick(s, queentype.AckFailed, queentype.AckFailed, queentype.AckRetry, queentype.AckPostpone, queentype.AckDead, queentype.AckDead)
 			}
 		}
 		return statuses[id]
@@ -75,11 +75,11 @@ func (s *sequence) ackAny() {
 	delayed := l.g.kind != share && s.chance(20)
 	reports := s.withControl && l.g.kind != share && s.chance(70)
 	for i, a := range r.acks {
-		if reports && (a.status == queen.AckFailed || a.status == queen.AckDead) {
+		if reports && (a.status == queentype.AckFailed || a.status == queentype.AckDead) {
 			r.acks[i].reason = fmt.Sprint(a.id, " in step ", s.now)
 		}
-		r.acks[i].receipt = receipts && a.status == queen.AckCompleted
-		r.acks[i].delayed = delayed && a.status != queen.AckCompleted && a.status != queen.AckDead
+		r.acks[i].receipt = receipts && a.status == queentype.AckCompleted
+		r.acks[i].delayed = delayed && a.status != queentype.AckCompleted && a.status != queentype.AckDead
 	}
 	s.requests = append(s.requests, r)
 	s.send(r)
@@ -102,9 +102,9 @@ func (s *sequence) send(r *ackRequest) {
 		s.sendShare(r)
 		return
 	}
-	acks := make([]queen.Ack, len(r.acks))
+	acks := make([]queentype.Ack, len(r.acks))
 	for i, a := range r.acks {
-		acks[i] = queen.Ack{TransactionID: []byte(a.id), PartitionID: l.p.id, Group: l.g.name, LeaseID: l.id, Status: a.status, Reason: a.reason, Receipt: a.receipt}
+		acks[i] = queentype.Ack{TransactionID: []byte(a.id), PartitionID: l.p.id, Group: l.g.name, LeaseID: l.id, Status: a.status, Reason: a.reason, Receipt: a.receipt}
 		if a.delayed {
 			acks[i].Delay = new(time.Hour)
 		}
@@ -117,7 +117,7 @@ func (s *sequence) send(r *ackRequest) {
 		s.transact(r, acks)
 	case how <= 2 && !r.plain:
 		pop := s.newPop(l.g.kind)
-		pop.Acks = &queen.PopAcks{Acks: acks}
+		pop.Acks = &queentype.PopAcks{Acks: acks}
 		got, err := s.broker.Router.Pop(s.ctx, pop)
 		s.acked(r, "in a pop", errorsOf(pop.Acks.Results))
 		s.popped(&pop, got, err)
@@ -127,17 +127,17 @@ func (s *sequence) send(r *ackRequest) {
 }
 
 // sendWithoutLease checks that acks are refused without their lease. The later steps would notice an effect.
-func (s *sequence) sendWithoutLease(acks []queen.Ack) {
+func (s *sequence) sendWithoutLease(acks []queentype.Ack) {
 	acks = slices.Clone(acks)
 	for i := range acks {
 		acks[i].LeaseID = uuid.Nil
 	}
 	for _, got := range s.broker.Router.Ack(s.ctx, acks) {
-		s.wantError(got.Err, queen.ErrInvalidRequest)
+		s.wantError(got.Err, queentype.ErrInvalidRequest)
 	}
 }
 
-func errorsOf(results []queen.Acked) (errs []error) {
+func errorsOf(results []queentype.Acked) (errs []error) {
 	for _, a := range results {
 		errs = append(errs, a.Err)
 	}
@@ -145,19 +145,19 @@ func errorsOf(results []queen.Acked) (errs []error) {
 }
 
 // transact sends acks together with a push. Both take effect, or neither.
-func (s *sequence) transact(r *ackRequest, acks []queen.Ack) {
+func (s *sequence) transact(r *ackRequest, acks []queentype.Ack) {
 	msgs := s.newMessages(1)
 	if s.withIDs && s.chance(80) { // a recurring job
 		msgs[0].ID, msgs[0].Partition = []byte(pick(s, r.acks...).id), pick(s, r.lease.p.name, msgs[0].Partition)
 	}
-	tx := queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(msgs...)}}
+	tx := queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(msgs...)}}
 	for i := range acks {
-		tx.Operations = append(tx.Operations, queen.Operation{Ack: &acks[i]})
+		tx.Operations = append(tx.Operations, queentype.Operation{Ack: &acks[i]})
 	}
 	got, err := s.broker.Router.Transact(s.ctx, tx)
 	s.must(err)
 	originals := s.originalsOf(&msgs[0])
-	if got.Reason == queen.RollbackDuplicate {
+	if got.Reason == queentype.RollbackDuplicate {
 		s.logf("transaction with the acks %v and the duplicate %s to %s/%s", r.acks, msgs[0].ID, msgs[0].Queue, msgs[0].Partition)
 		if q := s.queues[msgs[0].Queue]; q != nil && slices.ContainsFunc(originals, r.releases) {
 			originals = append(originals, q.sharedOriginals(string(msgs[0].ID))...) // the next one takes its place
@@ -185,7 +185,7 @@ func (r *ackRequest) releases(at place) bool {
 		return false
 	}
 	waits := func(g *group) bool { return g != l.g && !l.q.progressIn(g, at.p).record(at.offset).done }
-	return (r.acks[i].status == queen.AckCompleted || r.acks[i].status == queen.AckDead) && !slices.ContainsFunc(sorted(l.q.groups), waits) && !l.q.awaitsWorker()
+	return (r.acks[i].status == queentype.AckCompleted || r.acks[i].status == queentype.AckDead) && !slices.ContainsFunc(sorted(l.q.groups), waits) && !l.q.awaitsWorker()
 }
 
 func (s *sequence) sendShare(r *ackRequest) {
@@ -193,21 +193,21 @@ func (s *sequence) sendShare(r *ackRequest) {
 	if s.queues[l.q.name] != l.q || l.q.partitions[l.p.name] != l.p {
 		return // a Kafka client names its topic by id, and its partition by number
 	}
-	acks := queen.ShareAcks{Partition: enginetest.At(l.q.name, l.p.number)}
+	acks := queentype.ShareAcks{Partition: enginetest.At(l.q.name, l.p.number)}
 	for i, a := range r.acks {
-		t := queen.ShareRelease
+		t := queentype.ShareRelease
 		switch a.status {
-		case queen.AckCompleted:
-			t = queen.ShareAccept
-		case queen.AckDead:
-			t = queen.ShareReject
+		case queentype.AckCompleted:
+			t = queentype.ShareAccept
+		case queentype.AckDead:
+			t = queentype.ShareReject
 		default:
-			r.acks[i].status = queen.AckRetry
+			r.acks[i].status = queentype.AckRetry
 		}
-		acks.Batches = append(acks.Batches, queen.ShareAckBatch{First: a.offset, Last: a.offset, Types: []queen.ShareAckType{t}})
+		acks.Batches = append(acks.Batches, queentype.ShareAckBatch{First: a.offset, Last: a.offset, Types: []queentype.ShareAckType{t}})
 	}
-	got, err := s.broker.ShareFetch(s.ctx, queen.ShareFetchRequest{
-		Consumer: queen.ShareConsumer{Group: l.g.name, Member: l.id.String(), Session: l.id}, Acks: []queen.ShareAcks{acks},
+	got, err := s.broker.ShareFetch(s.ctx, queentype.ShareFetchRequest{
+		Consumer: queentype.ShareConsumer{Group: l.g.name, Member: l.id.String(), Session: l.id}, Acks: []queentype.ShareAcks{acks},
 	})
 	s.must(err)
 	s.acked(r, "by a share member", slices.Repeat(got.AckErrs, len(r.acks)))
@@ -260,14 +260,14 @@ func (s *sequence) acked(r *ackRequest, how string, errs []error) {
 	var settled []ack
 	for i, a := range r.acks {
 		switch err := errs[i]; {
-		case err != nil && !errors.Is(err, queen.ErrLeaseLost) && !errors.Is(err, queen.ErrUnresolvable) && !errors.Is(err, queen.ErrRecordState):
+		case err != nil && !errors.Is(err, queentype.ErrLeaseLost) && !errors.Is(err, queentype.ErrUnresolvable) && !errors.Is(err, queentype.ErrRecordState):
 			s.t.Fatalf("the ack of %s failed: %v", a.id, err)
 		case slices.Contains(canceled, targets[i]) && l.g.kind != share:
 			if l.q.completed(l.g.name, place{l.p, targets[i]}) {
 				if err != nil && !l.overtaken {
 					s.t.Fatalf("completed job: the ack of %s at offset %d got %v", a.id, targets[i], err)
 				}
-			} else if err == nil || !l.overtaken && !errors.Is(err, queen.ErrJobCanceled) {
+			} else if err == nil || !l.overtaken && !errors.Is(err, queentype.ErrJobCanceled) {
 				s.t.Fatalf("canceled job: the ack of %s at offset %d got %v", a.id, targets[i], err)
 			}
 			if !mayFail && len(l.open) > 0 || !slices.Contains(s.storedCanceled(l), targets[i]) {
@@ -281,7 +281,7 @@ func (s *sequence) acked(r *ackRequest, how string, errs []error) {
 		case targets[i] != noTarget:
 			a.offset = targets[i]
 			if a.receipt && !l.q.completed(l.g.name, place{l.p, a.offset}) {
-				a.status, a.reason = queen.AckFailed, "complete was called, but its transaction did not commit"
+				a.status, a.reason = queentype.AckFailed, "complete was called, but its transaction did not commit"
 			}
 			settled = append(settled, a)
 		case how == inTransaction && !slices.ContainsFunc(settled, func(other ack) bool { return other.id == a.id }):
@@ -310,9 +310,9 @@ func (l *lease) repeats(a ack) bool {
 // settle applies the acks for open offsets of the lease.
 func (l *lease) settle(acks []ack) {
 	for _, o := range l.open {
-		later := slices.ContainsFunc(acks, func(a ack) bool { return a.offset > o && a.status == queen.AckCompleted })
+		later := slices.ContainsFunc(acks, func(a ack) bool { return a.offset > o && a.status == queentype.AckCompleted })
 		if later && l.g.kind != share && l.q.options.CumulativeAck && !slices.ContainsFunc(acks, func(a ack) bool { return a.offset == o }) {
-			acks = append(acks, ack{offset: o, status: queen.AckCompleted})
+			acks = append(acks, ack{offset: o, status: queentype.AckCompleted})
 		}
 	}
 	returned := false
@@ -327,15 +327,15 @@ func (l *lease) settle(acks []ack) {
 		if l.g.kind == ordered && !l.live && r.replay == nil {
 			r.deliveries++
 		}
-		if a.status == queen.AckFailed {
+		if a.status == queentype.AckFailed {
 			r.failures++
 		}
 		switch {
-		case a.status == queen.AckCompleted:
+		case a.status == queentype.AckCompleted:
 			l.finish(a.offset)
-		case a.status == queen.AckDead:
+		case a.status == queentype.AckDead:
 			l.deadLetter(a.offset)
-		case a.status == queen.AckFailed && (r.failures > l.q.options.RetryLimit || l.exhausted(r)):
+		case a.status == queentype.AckFailed && (r.failures > l.q.options.RetryLimit || l.exhausted(r)):
 			held := l.giveUp(a.offset)
 			returned = returned || held
 		default:
@@ -357,7 +357,7 @@ func (l *lease) settle(acks []ack) {
 
 func (l *lease) giveBack(a ack) {
 	r := l.record(a.offset)
-	if a.status == queen.AckPostpone {
+	if a.status == queentype.AckPostpone {
 		r.deliveries, r.last = r.deliveries-1, false
 	}
 	if l.g.kind == ordered && r.replay == nil {

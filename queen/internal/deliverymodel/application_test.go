@@ -7,15 +7,15 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 // applicationTransaction stays open over many steps. It has a transaction id, so every position in
 // the feed that is taken meanwhile lists it as running.
 type applicationTransaction struct {
 	tx     pgx.Tx
-	pushed *queen.Message // nil if it has pushed nothing
+	pushed *queentype.Message // nil if it has pushed nothing
 }
 
 // stepApplication begins a transaction of the application, or ends the open one.
@@ -39,7 +39,7 @@ func (s *sequence) stepApplication() {
 	s.must(poll.Within(2*time.Minute).Retry(s.ctx, func() error {
 		return s.pool.QueryRow(s.ctx, `SELECT WHERE NOT EXISTS (TABLE outbox_backlog)`).Scan()
 	}))
-	s.stored(a.pushed, queen.Pushed{Status: queen.Queued})
+	s.stored(a.pushed, queentype.Pushed{Status: queentype.Queued})
 }
 
 // beginApplication mostly pushes to a new partition, which must not exist before the commit.

@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // attemptsMax leaves connections of the pool to the other steps.
@@ -76,7 +76,7 @@ func (s *sequence) completeAroundAChange() {
 	if s.chance(70) {
 		before := len(s.leases)
 		s.run(func(s *sequence) {
-			s.pop(queen.PopRequest{Queue: l.q.name, Partition: l.p.name, Group: l.g.name, Batch: 3, Partitions: 1, Lease: time.Hour})
+			s.pop(queentype.PopRequest{Queue: l.q.name, Partition: l.p.name, Group: l.g.name, Batch: 3, Partitions: 1, Lease: time.Hour})
 		})
 		if len(s.leases) > before && s.chance(65) {
 			s.complete(s.beginAttempt(s.leases[before]))
@@ -109,7 +109,7 @@ func (s *sequence) leaseNext() *lease {
 // killAndReplay dead-letters the jobs of the latest lease, and mostly replays a dead letter.
 func (s *sequence) killAndReplay() {
 	if l := s.leases[len(s.leases)-1]; len(l.open) > 0 {
-		s.send(&ackRequest{lease: l, plain: true, acks: l.acksOf(l.awaited(), func(string) queen.AckStatus { return queen.AckDead })})
+		s.send(&ackRequest{lease: l, plain: true, acks: l.acksOf(l.awaited(), func(string) queentype.AckStatus { return queentype.AckDead })})
 	}
 	for range pick(s, 0, 1, 1, 2) {
 		s.run((*sequence).replay)
@@ -252,7 +252,7 @@ func (s *sequence) swept(q *queue, r *run) {
 // hasState reports whether a job's group has a cursor or record locks in its partition.
 func (s *sequence) hasState(j groupJob) bool {
 	return s.exists(`(SELECT partition_id, group_name FROM cursors UNION ALL SELECT partition_id, group_name FROM share_progress) x
-		WHERE partition_id = $1 AND group_name = $2`, j.p.id, cmp.Or(j.group, model.DefaultGroup))
+		WHERE partition_id = $1 AND group_name = $2`, j.p.id, cmp.Or(j.group, queentype.DefaultGroup))
 }
 
 // forgetInheritedRuns applies the return of a deleted group to a partition. A job that was completed meanwhile runs again.
@@ -284,6 +284,6 @@ func (s *sequence) restartRuns(pr *progress, from int64) {
 }
 
 func (s *sequence) generationOf(j groupJob) (generation int) {
-	s.must(s.pool.QueryRow(s.ctx, "SELECT job_generation($1, $2, $3)", j.p.id, cmp.Or(j.group, model.DefaultGroup), j.offset).Scan(&generation))
+	s.must(s.pool.QueryRow(s.ctx, "SELECT job_generation($1, $2, $3)", j.p.id, cmp.Or(j.group, queentype.DefaultGroup), j.offset).Scan(&generation))
 	return generation
 }

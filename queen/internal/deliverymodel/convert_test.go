@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -34,8 +34,8 @@ func (s *sequence) convert() {
 	if q == nil || q.groups[s.groupName] == nil {
 		return
 	}
-	g, order := q.groups[s.groupName], pick(s, model.OrderKey, model.OrderKey, model.OrderNone, model.OrderPartition)
-	s.setOptions(queen.OptionsPatch{Merge: true, KeyOrder: new(order == model.OrderKey), Unordered: new(order != model.OrderPartition)})
+	g, order := q.groups[s.groupName], pick(s, queentype.OrderKey, queentype.OrderKey, queentype.OrderNone, queentype.OrderPartition)
+	s.setOptions(queentype.OptionsPatch{Merge: true, KeyOrder: new(order == queentype.OrderKey), Unordered: new(order != queentype.OrderPartition)})
 	lateAcks := slices.ContainsFunc(s.leases, func(l *lease) bool { return l.g == g && !l.live && len(l.open) > 0 }) // see TestConvertingAGroup
 	if !lateAcks && s.chance(50) {
 		s.convertTo(q, g, order)
@@ -56,8 +56,8 @@ func (s *sequence) convertWithPause(q *queue, g *group, order string) {
 		return
 	}
 	_, err := s.broker.ConvertGroup(s.ctx, g.name, q.name, true)
-	s.wantError(err, queen.ErrGroupNotEmpty)
-	page, err := s.other().Jobs(s.ctx, queen.JobQuery{Queue: q.name, Group: g.name, State: queen.JobRunning})
+	s.wantError(err, queentype.ErrGroupNotEmpty)
+	page, err := s.other().Jobs(s.ctx, queentype.JobQuery{Queue: q.name, Group: g.name, State: queentype.JobRunning})
 	if err != nil || !page.Paused {
 		s.t.Fatalf("the conversion has not paused the group: %v", err)
 	}
@@ -71,11 +71,11 @@ func (s *sequence) convertTo(q *queue, g *group, order string) {
 	s.logf("convert group %q in %s from %s to %s: %t %v", g.name, q.name, g.order(), order, changed, err)
 	switch states := q.progressOf(g); {
 	case g.kind == share:
-		s.wantError(err, queen.ErrGroupType)
+		s.wantError(err, queentype.ErrGroupType)
 	case g.order() != order && slices.ContainsFunc(states, (*progress).leased):
-		s.wantError(err, queen.ErrGroupNotEmpty)
-	case g.order() != order && order == model.OrderPartition && slices.ContainsFunc(states, (*progress).begun):
-		s.wantError(err, queen.ErrInvalidRequest)
+		s.wantError(err, queentype.ErrGroupNotEmpty)
+	case g.order() != order && order == queentype.OrderPartition && slices.ContainsFunc(states, (*progress).begun):
+		s.wantError(err, queentype.ErrInvalidRequest)
 	case err != nil || changed != (g.order() != order):
 		s.t.Fatalf("wrong result")
 	case changed:
@@ -105,8 +105,8 @@ func (pr *progress) leaveOrder() {
 	}
 	for _, o := range left {
 		r, state := pr.record(o), pr.job(o).State
-		r.delayed = pr.paused && (state == queen.JobRetrying || r.sent)
-		r.everDelayed, r.last = r.delayed || state != queen.JobWaiting, false
+		r.delayed = pr.paused && (state == queentype.JobRetrying || r.sent)
+		r.everDelayed, r.last = r.delayed || state != queentype.JobWaiting, false
 		if r.everDelayed || r.sent {
 			reached = o + 1
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // discard ends the leases and replays of states that a seek or a deletion replaces.
@@ -36,17 +36,17 @@ func (s *sequence) seekTo(target string) {
 		return
 	}
 	partitions, name := sorted(q.partitions), ""
-	to := queen.SeekTo{Start: target == "start", End: target != "start"}
+	to := queentype.SeekTo{Start: target == "start", End: target != "start"}
 	if len(partitions) > 0 && (target == "offset" || s.chance(20)) {
 		p := pick(s, partitions...)
 		partitions, name = []*partition{p}, p.name
 		if target == "offset" {
-			to = queen.SeekTo{Offset: new(p.start + s.rand.Int64N(int64(len(p.log))-p.start+1))}
+			to = queentype.SeekTo{Offset: new(p.start + s.rand.Int64N(int64(len(p.log))-p.start+1))}
 		}
 	}
 	if s.chance(10) {
-		_, err := s.broker.Seek(s.ctx, s.groupName, q.name, name, queen.SeekTo{Time: time.Now().Add(time.Hour)})
-		s.wantError(err, queen.ErrInvalidRequest)
+		_, err := s.broker.Seek(s.ctx, s.groupName, q.name, name, queentype.SeekTo{Time: time.Now().Add(time.Hour)})
+		s.wantError(err, queentype.ErrInvalidRequest)
 	}
 	if s.chance(10) { // later steps would notice a move
 		to.DryRun = true
@@ -57,7 +57,7 @@ func (s *sequence) seekTo(target string) {
 	got, err := s.broker.Seek(s.ctx, s.groupName, q.name, name, to)
 	s.logf("seek group %q in %s/%s to the %s: %v %v", s.groupName, q.name, name, target, got, err)
 	if q.groups[s.groupName] == nil && s.shareGroups[s.groupName] {
-		s.wantError(err, queen.ErrGroupType)
+		s.wantError(err, queentype.ErrGroupType)
 		return
 	}
 	s.must(err)
@@ -88,7 +88,7 @@ func (s *sequence) seekTo(target string) {
 
 // deleteGroup deletes the group in one queue or in all, and often uses its name again at once.
 func (s *sequence) deleteGroup() {
-	d := queen.GroupDeletion{Group: s.groupName, Force: s.chance(50)}
+	d := queentype.GroupDeletion{Group: s.groupName, Force: s.chance(50)}
 	queues := sorted(s.queues)
 	if q := s.queues[s.queueName]; q != nil && s.chance(60) {
 		d.Queue, queues = q.name, []*queue{q}
@@ -104,11 +104,11 @@ func (s *sequence) deleteGroup() {
 	err := s.broker.DeleteGroupOffsets(s.ctx, d)
 	s.logf("delete group %q in %q, force %t: %v", d.Group, d.Queue, d.Force, err)
 	if !d.Force && slices.ContainsFunc(states, (*progress).leased) {
-		s.wantError(err, queen.ErrGroupNotEmpty)
+		s.wantError(err, queentype.ErrGroupNotEmpty)
 		return
 	}
 	if !d.Force && d.Queue == "" && err != nil { // a lease in a deleted queue counts until that is swept
-		s.wantError(err, queen.ErrGroupNotEmpty)
+		s.wantError(err, queentype.ErrGroupNotEmpty)
 		return
 	}
 	s.must(err)

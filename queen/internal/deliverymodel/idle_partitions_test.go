@@ -3,8 +3,8 @@ package deliverymodel_test
 import (
 	"slices"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 // deleteIdlePartition empties a partition and lets it become idle. Retention must then delete it, unless
@@ -14,7 +14,7 @@ func (s *sequence) deleteIdlePartition() {
 	if q == nil || len(q.partitions) == 0 {
 		return
 	}
-	s.setOptions(queen.OptionsPatch{Merge: true, DeleteIdlePartitionsSeconds: new(900)})
+	s.setOptions(queentype.OptionsPatch{Merge: true, DeleteIdlePartitionsSeconds: new(900)})
 	p := pick(s, sorted(q.partitions)...)
 	for _, l := range s.leases {
 		if l.p == p {
@@ -23,7 +23,7 @@ func (s *sequence) deleteIdlePartition() {
 	}
 	s.endDelays()
 	p.start = int64(len(p.log))
-	s.must(s.broker.Truncate(s.ctx, []queen.Truncation{{Partition: enginetest.At(q.name, p.number), Before: p.start}})[0].Err)
+	s.must(s.broker.Truncate(s.ctx, []queentype.Truncation{{Partition: enginetest.At(q.name, p.number), Before: p.start}})[0].Err)
 	var states []*progress
 	for _, g := range sorted(q.groups) {
 		states = append(states, q.progressIn(g, p))

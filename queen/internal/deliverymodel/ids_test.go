@@ -10,6 +10,7 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 const (
@@ -72,7 +73,7 @@ func (s *sequence) replayRecurring() {
 		s.run((*sequence).popAny)
 		if len(s.leases) > before && s.leases[before].g.kind != share {
 			l := s.leases[before]
-			s.send(&ackRequest{lease: l, acks: l.acksOf(l.open, func(string) queen.AckStatus { return queen.AckDead })})
+			s.send(&ackRequest{lease: l, acks: l.acksOf(l.open, func(string) queentype.AckStatus { return queentype.AckDead })})
 		}
 	}
 	for range 3 {
@@ -83,7 +84,7 @@ func (s *sequence) replayRecurring() {
 
 // configureJobs changes one dedup option, or creates the queue with all of them.
 func (s *sequence) configureJobs() {
-	patch, created, n := queen.OptionsPatch{Merge: true}, s.queues[s.queueName] == nil, s.rand.IntN(5)
+	patch, created, n := queentype.OptionsPatch{Merge: true}, s.queues[s.queueName] == nil, s.rand.IntN(5)
 	if created {
 		patch.Unordered = new(pick(s, s.kinds...) == unordered)
 	}
@@ -105,7 +106,7 @@ func (s *sequence) configureJobs() {
 	s.setDedupOptions(patch)
 }
 
-func (s *sequence) setDedupOptions(patch queen.OptionsPatch) {
+func (s *sequence) setDedupOptions(patch queentype.OptionsPatch) {
 	s.setOptions(patch)
 	o := s.queues[s.queueName].options
 	s.logf("  queue scope %t, until completed %t, source %s", o.DedupQueueWide, o.DedupUntilCompleted, o.DedupSource)
@@ -128,9 +129,9 @@ func (s *sequence) writeJobs() {
 
 // checkFind compares the result of FindID with the model.
 func (s *sequence) checkFind(q *queue, id string) {
-	found, err := s.broker.FindID(s.ctx, queen.IDQuery{Queue: q.name, ID: []byte(id)})
+	found, err := s.broker.FindID(s.ctx, queentype.IDQuery{Queue: q.name, ID: []byte(id)})
 	s.must(err)
-	slices.SortFunc(found.Matches, func(a, b queen.IDMatch) int { return cmp.Compare(a.Partition, b.Partition) })
+	slices.SortFunc(found.Matches, func(a, b queentype.IDMatch) int { return cmp.Compare(a.Partition, b.Partition) })
 	var got []match
 	for _, m := range found.Matches {
 		got = append(got, match{place{q.partitions[m.Partition], m.Offset}.String(), m.Stored, m.InTransaction, !m.DeduplicatedUntil.IsZero(), m.QueueWide})

@@ -5,48 +5,48 @@ import (
 	"fmt"
 	"slices"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // job is the part of queen.Job that the model predicts.
 type job struct {
 	Offset             int64
-	State              queen.JobState
+	State              queentype.JobState
 	Attempts, Failures int
 	LastError, Outcome string
 	Delayed, Leased    bool
 }
 
-func unfinished(state queen.JobState) bool {
-	return state != queen.JobFinished && state != queen.JobDead
+func unfinished(state queentype.JobState) bool {
+	return state != queentype.JobFinished && state != queentype.JobDead
 }
 
 // job returns a message as the group sees it.
 func (pr *progress) job(offset int64) job {
 	r, left := pr.record(offset), pr.unfinished()
-	j := job{Offset: offset, State: queen.JobWaiting, Attempts: r.deliveries, Failures: r.failures, LastError: r.lastError}
+	j := job{Offset: offset, State: queentype.JobWaiting, Attempts: r.deliveries, Failures: r.failures, LastError: r.lastError}
 	switch {
 	case r.lease != nil:
-		j.State, j.Leased = queen.JobRunning, true
+		j.State, j.Leased = queentype.JobRunning, true
 	case !slices.Contains(left, offset):
-		j = job{Offset: offset, State: queen.JobFinished}
+		j = job{Offset: offset, State: queentype.JobFinished}
 		for _, l := range pr.q.letters {
 			if l.group == pr.g.name && l.p == pr.p && l.offset == offset && !l.hidden {
-				j = job{Offset: offset, State: queen.JobDead, Attempts: l.failures, Failures: l.failures, LastError: l.lastError}
+				j = job{Offset: offset, State: queentype.JobDead, Attempts: l.failures, Failures: l.failures, LastError: l.lastError}
 			}
 		}
-		if j.State == queen.JobFinished {
+		if j.State == queentype.JobFinished {
 			j.Outcome = cmp.Or(pr.g.outcomes[place{pr.p, offset}], pr.g.removed[place{pr.p, offset}], map[bool]string{true: "skipped", false: "completed"}[pr.skipped(offset)])
 		}
 	case r.held:
-		j.State, j.LastError = queen.JobHeld, cmp.Or(r.lastError, fmt.Sprintf("not completed after %d deliveries", r.deliveries))
+		j.State, j.LastError = queentype.JobHeld, cmp.Or(r.lastError, fmt.Sprintf("not completed after %d deliveries", r.deliveries))
 	case pr.g.kind == ordered && r.replay == nil:
 		j.Delayed = pr.paused
 		if r.failures > 0 || r.everHeld || offset == pr.inLog()[0] && (r.deliveries > 0 || pr.paused || pr.holds()) {
-			j.State = queen.JobRetrying
+			j.State = queentype.JobRetrying
 		}
 	case r.deliveries > 0 || r.everDelayed || r.replay != nil:
-		j.State, j.Delayed = queen.JobRetrying, r.delayed
+		j.State, j.Delayed = queentype.JobRetrying, r.delayed
 	}
 	return j
 }
@@ -54,7 +54,7 @@ func (pr *progress) job(offset int64) job {
 // knows reports whether the model can describe a job. Its message may have been deleted before the group existed.
 func (pr *progress) knows(offset int64) bool {
 	return pr.p.log[offset].id != "" &&
-		(offset >= pr.p.start || pr.job(offset).State != queen.JobFinished || pr.g.removed[place{pr.p, offset}] != "" && offset >= pr.p.idsFrom)
+		(offset >= pr.p.start || pr.job(offset).State != queentype.JobFinished || pr.g.removed[place{pr.p, offset}] != "" && offset >= pr.p.idsFrom)
 }
 
 // retry ends the delay of a job that is retrying, or gives a held one another attempt.
@@ -65,7 +65,7 @@ func (pr *progress) retry(offset int64) {
 
 // cancel makes the group skip an unfinished job. leases are all that the sequence has had.
 func (pr *progress) cancel(offset int64, leases []*lease) {
-	heldUp := pr.job(offset).State == queen.JobRetrying && !pr.replayed(offset)
+	heldUp := pr.job(offset).State == queentype.JobRetrying && !pr.replayed(offset)
 	for _, l := range leases {
 		if i := slices.Index(l.open, offset); l.progress == pr && i >= 0 {
 			l.open, l.canceled = slices.Delete(l.open, i, i+1), append(l.canceled, offset)

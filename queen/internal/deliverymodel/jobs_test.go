@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Each sequence is one of those that the other tests run, with the job commands mixed in.
@@ -68,7 +69,7 @@ func (s *sequence) createJobGroup(q *queue, g *group) {
 }
 
 // pickJob mostly picks a job in one of the preferred states. It returns nil if there is none to name.
-func (s *sequence) pickJob(preferred ...queen.JobState) (*progress, int64) {
+func (s *sequence) pickJob(preferred ...queentype.JobState) (*progress, int64) {
 	q := s.queues[s.queueName]
 	if q == nil {
 		return nil, 0
@@ -78,8 +79,8 @@ func (s *sequence) pickJob(preferred ...queen.JobState) (*progress, int64) {
 		return nil, 0
 	}
 	if g == nil {
-		_, err := s.broker.CancelJob(s.ctx, queen.JobRef{Queue: q.name, Group: s.groupName, ID: []byte("x")})
-		s.wantError(err, queen.ErrUnknownGroup)
+		_, err := s.broker.CancelJob(s.ctx, queentype.JobRef{Queue: q.name, Group: s.groupName, ID: []byte("x")})
+		s.wantError(err, queentype.ErrUnknownGroup)
 		return nil, 0
 	}
 	var all, best []place
@@ -103,19 +104,19 @@ func (s *sequence) pickJob(preferred ...queen.JobState) (*progress, int64) {
 	return q.progressIn(g, at.p), at.offset
 }
 
-func (pr *progress) ref(offset int64) queen.JobRef {
-	return queen.JobRef{Queue: pr.q.name, Group: pr.g.name, ID: []byte(pr.p.log[offset].id), Partition: pr.p.name, Offset: &offset}
+func (pr *progress) ref(offset int64) queentype.JobRef {
+	return queentype.JobRef{Queue: pr.q.name, Group: pr.g.name, ID: []byte(pr.p.log[offset].id), Partition: pr.p.name, Offset: &offset}
 }
 
 func (s *sequence) cancelAny() {
-	if pr, offset := s.pickJob(pick(s, queen.JobWaiting, queen.JobRunning, queen.JobRunning, queen.JobRetrying), queen.JobHeld); pr != nil {
+	if pr, offset := s.pickJob(pick(s, queentype.JobWaiting, queentype.JobRunning, queentype.JobRunning, queentype.JobRetrying), queentype.JobHeld); pr != nil {
 		got, err := s.broker.CancelJob(s.ctx, pr.ref(offset))
 		s.canceled(pr, offset, got, err)
 	}
 }
 
 // canceled checks the result of a cancellation, and applies it to the model.
-func (s *sequence) canceled(pr *progress, offset int64, got queen.JobChange, err error) {
+func (s *sequence) canceled(pr *progress, offset int64, got queentype.JobChange, err error) {
 	s.logf("cancel %s/%s %d for group %q: was %s, %v", pr.q.name, pr.p.name, offset, pr.g.name, got.Was, err)
 	s.must(err)
 	was := pr.job(offset).State
@@ -135,7 +136,7 @@ func (s *sequence) purgeLetters() {
 	if q == nil || len(q.letters) == 0 {
 		return
 	}
-	l, query := pick(s, q.letters...), queen.DeadQuery{Queue: q.name}
+	l, query := pick(s, q.letters...), queentype.DeadQuery{Queue: q.name}
 	for _, stored := range s.storedLetters(q) {
 		if stored.Message.PartitionID == l.p.id && stored.Message.Offset == l.offset {
 			query.IDs = append(query.IDs, stored.ID)
@@ -150,7 +151,7 @@ func (s *sequence) purgeLetters() {
 }
 
 func (s *sequence) retryAny() {
-	pr, offset := s.pickJob(queen.JobRetrying, queen.JobHeld)
+	pr, offset := s.pickJob(queentype.JobRetrying, queentype.JobHeld)
 	if pr == nil {
 		return
 	}
@@ -164,7 +165,7 @@ func (s *sequence) retry(pr *progress, offset int64) {
 	got, err := s.broker.RetryJob(s.ctx, pr.ref(offset))
 	s.logf("retry %s/%s %d for group %q: was %s, %v", pr.q.name, pr.p.name, offset, pr.g.name, got.Was, err)
 	s.must(err)
-	if was := pr.job(offset).State; got.Was != was || got.Changed != (was == queen.JobRetrying || was == queen.JobHeld) {
+	if was := pr.job(offset).State; got.Was != was || got.Changed != (was == queentype.JobRetrying || was == queentype.JobHeld) {
 		s.t.Fatalf("wrong job: changed %t, but it was %s", got.Changed, was)
 	}
 	if got.Changed {
@@ -181,7 +182,7 @@ func (s *sequence) pauseOrResume() {
 	g := s.jobGroup(q)
 	if g == nil {
 		_, err := s.broker.PauseGroup(s.ctx, s.groupName, q.name, true)
-		s.wantError(err, queen.ErrUnknownGroup)
+		s.wantError(err, queentype.ErrUnknownGroup)
 		return
 	}
 	if q.groups[g.name] == g && s.chance(60) { // so that a broker remembers available messages
@@ -212,7 +213,7 @@ func (s *sequence) setPaused(q *queue, g *group, paused bool) {
 
 func (s *sequence) limitLeases() {
 	if s.queues[s.queueName] != nil {
-		s.setOptions(queen.OptionsPatch{Merge: true, MaxLeased: new(pick(s, 0, 1, 2, 2, 3, 5))})
+		s.setOptions(queentype.OptionsPatch{Merge: true, MaxLeased: new(pick(s, 0, 1, 2, 2, 3, 5))})
 		s.logf("  maxLeased %d", s.queues[s.queueName].options.MaxLeased)
 	}
 }
@@ -232,7 +233,7 @@ func (s *sequence) failNext() {
 		return
 	}
 	l, delayed := s.leases[before], s.chance(50)
-	r := &ackRequest{lease: l, acks: l.acksOf(l.open, func(string) queen.AckStatus { return queen.AckFailed })}
+	r := &ackRequest{lease: l, acks: l.acksOf(l.open, func(string) queentype.AckStatus { return queentype.AckFailed })}
 	for i := range r.acks {
 		r.acks[i].delayed, r.acks[i].reason = delayed, fmt.Sprint("failed in step ", s.now)
 	}
@@ -311,10 +312,10 @@ func (s *sequence) storedCanceled(l *lease) (offsets []int64) {
 }
 
 // wantJob fails unless the broker describes a job as the model does.
-func (s *sequence) wantJob(pr *progress, offset int64, j *queen.Job) {
+func (s *sequence) wantJob(pr *progress, offset int64, j *queentype.Job) {
 	s.t.Helper()
 	got, want := job{j.Offset, j.State, j.Attempts, j.Failures, j.LastError, j.Outcome, !j.NextRun.IsZero(), !j.LeaseEnd.IsZero()}, pr.job(offset)
-	if got.State == queen.JobDead && want.State == queen.JobDead {
+	if got.State == queentype.JobDead && want.State == queentype.JobDead {
 		want.Attempts = max(want.Attempts, 1)
 		_, _ = fmt.Sscanf(got.LastError, "not completed after %d deliveries", &want.Attempts) // no match leaves it
 		if strings.HasPrefix(got.LastError, "not completed after ") || strings.HasPrefix(got.LastError, "held until ") || got.LastError == "rejected by the consumer" {
@@ -335,13 +336,13 @@ func (s *sequence) checkJobs(q *queue) {
 	if g == nil {
 		return
 	}
-	s.checkList(q, g, queen.JobWaiting)
-	s.checkList(q, g, queen.JobRunning)
-	s.checkList(q, g, queen.JobRetrying)
+	s.checkList(q, g, queentype.JobWaiting)
+	s.checkList(q, g, queentype.JobRunning)
+	s.checkList(q, g, queentype.JobRetrying)
 	if s.withKeys {
-		s.checkList(q, g, queen.JobHeld)
+		s.checkList(q, g, queentype.JobHeld)
 	}
-	if pr, offset := s.pickJob(pick(s, queen.JobWaiting, queen.JobDead)); pr != nil {
+	if pr, offset := s.pickJob(pick(s, queentype.JobWaiting, queentype.JobDead)); pr != nil {
 		s.checkGet(pr, offset)
 	}
 	for _, l := range s.leases {
@@ -353,7 +354,7 @@ func (s *sequence) checkJobs(q *queue) {
 	}
 }
 
-func (s *sequence) checkList(q *queue, g *group, state queen.JobState) {
+func (s *sequence) checkList(q *queue, g *group, state queentype.JobState) {
 	var want []place
 	for _, pr := range q.progressOf(g) {
 		for o := range int64(len(pr.p.log)) {
@@ -363,11 +364,11 @@ func (s *sequence) checkList(q *queue, g *group, state queen.JobState) {
 		}
 	}
 	slices.SortStableFunc(want, func(a, b place) int { return cmp.Compare(a.p.id, b.p.id) })
-	if state == queen.JobWaiting {
+	if state == queentype.JobWaiting {
 		slices.SortStableFunc(want, func(a, b place) int { return cmp.Compare(a.p.number, b.p.number) })
 	}
-	var got []queen.Job
-	for query := (queen.JobQuery{Queue: q.name, Group: g.name, State: state, Limit: pick(s, 0, 0, 2)}); ; {
+	var got []queentype.Job
+	for query := (queentype.JobQuery{Queue: q.name, Group: g.name, State: state, Limit: pick(s, 0, 0, 2)}); ; {
 		page, err := s.broker.Jobs(s.ctx, query)
 		s.must(err)
 		got, query.Cursor = append(got, page.Jobs...), page.Next
@@ -398,7 +399,7 @@ func (s *sequence) checkGet(pr *progress, offset int64) {
 			ref.Partition = ""
 		}
 		if len(open) > 1 || elsewhere && ref.Partition == "" {
-			refusal = queen.ErrInvalidRequest
+			refusal = queentype.ErrInvalidRequest
 		} else if !pr.knows(offset) {
 			return
 		}

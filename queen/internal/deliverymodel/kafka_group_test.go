@@ -5,8 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // kafkaGroup is the Kafka consumer group of a queue with named partitions.
@@ -53,11 +54,11 @@ func (s *sequence) stepKafkaGroup() {
 	switch {
 	case had && s.chance(20):
 		s.logf("delete the Kafka group in %s", q.name)
-		s.must(s.broker.DeleteGroupOffsets(s.ctx, queen.GroupDeletion{Group: name, Queue: q.name}))
+		s.must(s.broker.DeleteGroupOffsets(s.ctx, queentype.GroupDeletion{Group: name, Queue: q.name}))
 		q.kafka = nil
 	case len(q.partitions) == 0 || s.chance(40):
 		s.logf("a Kafka consumer begins to read %s", q.name)
-		s.must(s.broker.SubscribeKafkaGroup(s.ctx, name, []queen.QueueRef{{Name: q.name}}))
+		s.must(s.broker.SubscribeKafkaGroup(s.ctx, name, []queentype.QueueRef{{Name: q.name}}))
 	default:
 		p := pick(s, sorted(q.partitions)...)
 		offset := pick(s, p.start, int64(len(p.log)))
@@ -66,13 +67,13 @@ func (s *sequence) stepKafkaGroup() {
 		}
 		q.kafka.offsets[p] = offset
 		s.logf("the Kafka group commits %d in %s/%s", q.kafka.offsets[p], q.name, p.name)
-		got, err := s.broker.CommitOffsets(s.ctx, name, queen.Fence{}, []queen.Cursor{{Partition: enginetest.At(q.name, p.number), Offset: q.kafka.offsets[p], Epoch: -1}})
+		got, err := s.broker.CommitOffsets(s.ctx, name, store.Fence{}, []queentype.Cursor{{Partition: enginetest.At(q.name, p.number), Offset: q.kafka.offsets[p], Epoch: -1}})
 		s.must(err)
 		s.must(got[0].Err)
 		s.retain()
 	}
 	for _, p := range sorted(q.partitions) {
-		got, err := s.other().FetchOffsets(s.ctx, name, []queen.PartitionRef{enginetest.At(q.name, p.number)})
+		got, err := s.other().FetchOffsets(s.ctx, name, []queentype.PartitionRef{enginetest.At(q.name, p.number)})
 		s.must(err)
 		s.must(got[0].Err)
 		if want := q.kafkaOffset(p); got[0].Offset != want {

@@ -3,12 +3,12 @@ package deliverymodel_test
 import (
 	"slices"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // The rules of order by key, and of onLastFailure=hold.
 
-func (g *group) order() string { return model.OrderOf(g.kind != ordered, g.byKey) }
+func (g *group) order() string { return queentype.OrderOf(g.kind != ordered, g.byKey) }
 
 // blocker returns the offset of the message that another must wait for, or noTarget. With order by key, that is the
 // key's leased message, or else its lowest unfinished one. An ordered partition waits for its held messages.

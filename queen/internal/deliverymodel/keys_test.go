@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -25,7 +25,7 @@ func TestKeysAndHoldsFollowTheModel(t *testing.T) {
 				s.withKeys, s.withControl, s.withIDs, s.withOrders = true, true, s.chance(15), s.chance(15)
 				s.withOrders = s.withOrders && !s.withIDs // the model does not forget the ids of a deleted partition
 				s.run((*sequence).configureKeys)
-				s.setShareOrder(model.OrderKey)
+				s.setShareOrder(queentype.OrderKey)
 				s.runDelivery()
 			})
 		})
@@ -35,7 +35,9 @@ func TestKeysAndHoldsFollowTheModel(t *testing.T) {
 // keyOperations are mixed with all others.
 var keyOperations = []operation[*sequence]{
 	{2, (*sequence).configureKeys},
-	{1, func(s *sequence) { s.setShareOrder(pick(s, model.OrderKey, model.OrderKey, model.OrderNone)) }},
+	{1, func(s *sequence) {
+		s.setShareOrder(pick(s, queentype.OrderKey, queentype.OrderKey, queentype.OrderNone))
+	}},
 	{8, (*sequence).push},
 	{8, (*sequence).popAny},
 	{6, (*sequence).ackAny},
@@ -47,7 +49,7 @@ var keyOperations = []operation[*sequence]{
 
 func (s *sequence) configureKeys() {
 	byKey := new(pick(s, s.kinds...) != ordered)
-	patch := queen.OptionsPatch{
+	patch := queentype.OptionsPatch{
 		Merge: true, KeyOrder: byKey, Unordered: byKey, HoldFailed: new(s.chance(70)),
 		RetryLimit: new(s.rand.IntN(2)), MaxDeliveries: new(pick(s, 0, 0, 2, 3)),
 	}
@@ -60,22 +62,22 @@ func (s *sequence) setShareOrder(order string) {
 	if s.groupName == "" {
 		return
 	}
-	err := s.broker.AlterGroupConfigs(s.ctx, s.groupName, queen.GroupConfigChange{Set: map[string]string{"queen.order": order}})
+	err := s.broker.AlterGroupConfigs(s.ctx, s.groupName, queentype.GroupConfigChange{Set: map[string]string{"queen.order": order}})
 	s.logf("queen.order of %q is %s: %v", s.groupName, order, err)
 	var changing []*group
 	for _, q := range sorted(s.queues) {
 		if g := q.groups[s.groupName]; g != nil && g.kind == share && g.order() != order {
 			if slices.ContainsFunc(q.progressOf(g), (*progress).begun) {
-				s.wantError(err, queen.ErrGroupType)
+				s.wantError(err, queentype.ErrGroupType)
 				return
 			}
 			changing = append(changing, g)
 		}
 	}
 	s.must(err)
-	s.sharesByKey[s.groupName] = order == model.OrderKey
+	s.sharesByKey[s.groupName] = order == queentype.OrderKey
 	for _, g := range changing {
-		g.byKey = order == model.OrderKey
+		g.byKey = order == queentype.OrderKey
 	}
 }
 
@@ -86,7 +88,7 @@ func (s *sequence) exhaustNext() {
 		if s.usualKind() == share && s.groupName != "" {
 			s.shareFetch(1)
 		} else {
-			s.pop(queen.PopRequest{Queue: s.queueName, Group: s.groupName, Batch: 1, Partitions: 1, Lease: time.Hour})
+			s.pop(queentype.PopRequest{Queue: s.queueName, Group: s.groupName, Batch: 1, Partitions: 1, Lease: time.Hour})
 		}
 		if len(s.leases) == before {
 			return
@@ -94,7 +96,7 @@ func (s *sequence) exhaustNext() {
 		if l := s.leases[before]; s.chance(40) {
 			s.expire(l)
 		} else {
-			s.send(&ackRequest{lease: l, plain: true, acks: l.acksOf(l.open, func(string) queen.AckStatus { return queen.AckFailed })})
+			s.send(&ackRequest{lease: l, plain: true, acks: l.acksOf(l.open, func(string) queentype.AckStatus { return queentype.AckFailed })})
 		}
 	}
 }
@@ -112,10 +114,10 @@ func (s *sequence) noticePassed(pr *progress) {
 }
 
 // wantBlocker fails unless a job names the one that it waits for. A group knows only the keys that it has reached.
-func (s *sequence) wantBlocker(pr *progress, j *queen.Job) {
+func (s *sequence) wantBlocker(pr *progress, j *queentype.Job) {
 	s.t.Helper()
 	got, want := int64(noTarget), pr.blocker(j.Offset)
-	if j.State != queen.JobWaiting && j.State != queen.JobRetrying || pr.g.byKey && want >= pr.reached && pr.record(want).replay == nil {
+	if j.State != queentype.JobWaiting && j.State != queentype.JobRetrying || pr.g.byKey && want >= pr.reached && pr.record(want).replay == nil {
 		want = noTarget
 	}
 	if j.Behind != nil {

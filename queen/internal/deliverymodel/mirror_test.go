@@ -5,11 +5,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
-var mirrorSource = queen.MirrorSource{ClusterID: "cluster", TopicID: "topic"}
+var mirrorSource = store.MirrorSource{ClusterID: "cluster", TopicID: "topic"}
 
 // mirrorOperations are the steps of a topic until it is promoted.
 var mirrorOperations = []operation[*topicSequence]{
@@ -23,7 +24,7 @@ var mirrorOperations = []operation[*topicSequence]{
 // copyRecords imports records of several ages, with gaps between them. All are stored, whatever their ids.
 func (s *topicSequence) copyRecords() {
 	p := s.anyPartition()
-	item := queen.ImportItem{Partition: enginetest.At(s.q.name, p.number), Source: mirrorSource, From: int64(len(p.log)), SourceEpoch: -1}
+	item := queentype.ImportItem{Partition: enginetest.At(s.q.name, p.number), Source: mirrorSource, From: int64(len(p.log)), SourceEpoch: -1}
 	for _, r := range s.newRecords(3) {
 		p.log = append(p.log, make([]message, pick(s.sequence, 0, 0, 0, 1, 70))...)
 		age := pick[time.Duration](s.sequence, 0, 0, timeStep, 2*timeStep, 4*timeStep)
@@ -38,18 +39,18 @@ func (s *topicSequence) copyRecords() {
 		s.q.add(p, r)
 	}
 	item.End = int64(len(p.log))
-	got, err := s.broker.Import(s.ctx, []queen.ImportItem{item})
+	got, err := s.broker.Import(s.ctx, []queentype.ImportItem{item})
 	s.must(err)
-	if got[0].Status != queen.ImportStored || got[0].End != item.End {
+	if got[0].Status != store.ImportStored || got[0].End != item.End {
 		s.t.Fatalf("wrong result %+v", got[0])
 	}
 }
 
 func (s *topicSequence) promote() {
 	s.logf("promote the mirror")
-	s.must(s.broker.PromoteMirror(s.ctx, s.q.name, queen.Promotion{Force: true}))
+	s.must(s.broker.PromoteMirror(s.ctx, s.q.name, store.Promotion{Force: true}))
 	s.mirrored = false
-	s.setDedupOptions(queen.OptionsPatch{Merge: true, DedupSource: new(idSource)})
+	s.setDedupOptions(queentype.OptionsPatch{Merge: true, DedupSource: new(idSource)})
 	for _, id := range recurringIDs {
 		s.checkFind(s.q, id)
 	}

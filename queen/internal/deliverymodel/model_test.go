@@ -8,8 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // kind is the kind of a group.
@@ -26,7 +25,7 @@ const shareDeliveriesMax = 5
 
 type queue struct {
 	name       string
-	options    queen.QueueOptions
+	options    queentype.QueueOptions
 	partitions map[string]*partition
 	groups     map[string]*group
 	letters    []*letter
@@ -132,7 +131,7 @@ func sorted[V any](m map[string]V) (values []V) {
 	return values
 }
 
-func (g *group) storedName() string { return cmp.Or(g.name, model.DefaultGroup) }
+func (g *group) storedName() string { return cmp.Or(g.name, queentype.DefaultGroup) }
 
 func (q *queue) addGroup(name string, k kind, since int) {
 	q.groups[name] = &group{name: name, kind: k, byKey: k == unordered && q.options.KeyOrder, since: since, progress: map[*partition]*progress{}}

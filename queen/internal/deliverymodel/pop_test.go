@@ -8,9 +8,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -45,8 +44,8 @@ func (s *sequence) popAny() {
 	s.pop(s.newPop(k))
 }
 
-func (s *sequence) newPop(k kind) queen.PopRequest {
-	r := queen.PopRequest{
+func (s *sequence) newPop(k kind) queentype.PopRequest {
+	r := queentype.PopRequest{
 		Queue: s.queueName, Group: s.groupName, Batch: pick(s, 1, 2, 2, 3, 200), Partitions: pick(s, 1, 1, 4),
 		Lease: time.Hour, FromEnd: s.chance(40), AutoAck: s.chance(10),
 	}
@@ -54,7 +53,7 @@ func (s *sequence) newPop(k kind) queen.PopRequest {
 		r.Ordered = new(k == ordered)
 	}
 	if s.withKeys && k != ordered && r.Ordered != nil && s.chance(85) {
-		r.Ordered, r.Order = nil, model.OrderKey
+		r.Ordered, r.Order = nil, queentype.OrderKey
 	}
 	if s.chance(20) {
 		r.Wait = time.Millisecond
@@ -71,7 +70,7 @@ func (s *sequence) newPop(k kind) queen.PopRequest {
 // join applies a pop's effect on the existence of its group. It returns the states that the pop may
 // deliver from, or false if the group has another kind. A pop by label that ends early, with messages
 // or an error, need not have reached all its queues.
-func (s *sequence) join(r *queen.PopRequest, early bool, err error) (states []*progress, ok bool) {
+func (s *sequence) join(r *queentype.PopRequest, early bool, err error) (states []*progress, ok bool) {
 	queues := slices.DeleteFunc(sorted(s.queues), func(q *queue) bool {
 		return q.name != r.Queue && (r.Queue != "" || q.options.Namespace != r.Namespace)
 	})
@@ -79,7 +78,7 @@ func (s *sequence) join(r *queen.PopRequest, early bool, err error) (states []*p
 	if r.Ordered != nil {
 		asked = map[bool]kind{true: ordered, false: unordered}[*r.Ordered]
 	}
-	byKey := r.Order == model.OrderKey
+	byKey := r.Order == queentype.OrderKey
 	if byKey {
 		asked = unordered
 	}
@@ -92,7 +91,7 @@ func (s *sequence) join(r *queen.PopRequest, early bool, err error) (states []*p
 	}
 	ok, remembers := !slices.ContainsFunc(queues, conflicts), r.Queue == "" || len(queues) == 0
 	if r.Queue == "" && early {
-		stored := cmp.Or(r.Group, model.DefaultGroup)
+		stored := cmp.Or(r.Group, queentype.DefaultGroup)
 		ok, remembers = ok || err == nil, s.exists(`pending_subscriptions WHERE group_name = $1 AND namespace = $2`, stored, r.Namespace)
 		queues = slices.DeleteFunc(queues, func(q *queue) bool {
 			return conflicts(q) || !s.exists(`subscriptions, queues WHERE queue_id = id AND deleted_at IS NULL AND group_name = $1 AND name = $2`, stored, q.name)
@@ -136,12 +135,12 @@ func (s *sequence) exists(from string, args ...any) (found bool) {
 }
 
 // pop sends a pop and checks its result. It returns the number of messages.
-func (s *sequence) pop(r queen.PopRequest) int {
+func (s *sequence) pop(r queentype.PopRequest) int {
 	got, err := s.broker.Router.Pop(s.ctx, r)
 	return s.popped(&r, got, err)
 }
 
-func (s *sequence) popped(r *queen.PopRequest, got []queen.Popped, err error) (n int) {
+func (s *sequence) popped(r *queentype.PopRequest, got []queentype.Popped, err error) (n int) {
 	asked := cmp.Or(r.Order, "any kind")
 	if r.Ordered != nil {
 		asked = map[bool]string{true: "ordered", false: "unordered"}[*r.Ordered]
@@ -150,7 +149,7 @@ func (s *sequence) popped(r *queen.PopRequest, got []queen.Popped, err error) (n
 		r.Batch, r.Group, asked, r.Queue, r.Namespace, r.Partition, r.FromEnd, r.Wait, r.AutoAck, len(got), err)
 	states, ok := s.join(r, len(got) > 0 || err != nil, err)
 	if !ok {
-		s.wantError(err, queen.ErrGroupType)
+		s.wantError(err, queentype.ErrGroupType)
 		return 0
 	}
 	s.must(err)
@@ -218,7 +217,7 @@ func (s *sequence) noticeExhausted(pr *progress) {
 }
 
 // delivered checks a batch and records its lease.
-func (s *sequence) delivered(pr *progress, id uuid.UUID, msgs []queen.StoredMessage) *lease {
+func (s *sequence) delivered(pr *progress, id uuid.UUID, msgs []queentype.StoredMessage) *lease {
 	l := &lease{progress: pr, id: id, live: true}
 	available := pr.available()
 	for i, m := range msgs {
@@ -272,15 +271,15 @@ func (s *sequence) shareFetch(records int) int {
 
 func (s *sequence) shareFetchFrom(q *queue, p *partition, records int) int {
 	member := uuid.New()
-	result, err := s.broker.ShareFetch(s.ctx, queen.ShareFetchRequest{
-		Consumer:   queen.ShareConsumer{Group: s.groupName, Member: member.String(), Session: member},
-		Partitions: []queen.PartitionRef{enginetest.At(q.name, p.number)}, MaxRecords: records, RecordLimit: true, MaxBytes: 1 << 20,
+	result, err := s.broker.ShareFetch(s.ctx, queentype.ShareFetchRequest{
+		Consumer:   queentype.ShareConsumer{Group: s.groupName, Member: member.String(), Session: member},
+		Partitions: []queentype.PartitionRef{enginetest.At(q.name, p.number)}, MaxRecords: records, RecordLimit: true, MaxBytes: 1 << 20,
 	})
 	s.must(err)
 	got := result.Partitions[0]
 	s.logf("share fetch %d for group %q from %s/%s: %v %v", records, s.groupName, q.name, p.name, got.Acquired, got.Err)
 	if !s.shareGroups[s.groupName] && slices.ContainsFunc(sorted(s.queues), func(q *queue) bool { return q.groups[s.groupName] != nil }) {
-		s.wantError(got.Err, queen.ErrGroupType)
+		s.wantError(got.Err, queentype.ErrGroupType)
 		return 0
 	}
 	s.must(got.Err)
@@ -291,10 +290,10 @@ func (s *sequence) shareFetchFrom(q *queue, p *partition, records int) int {
 	}
 	pr := q.progressIn(q.groups[s.groupName], p)
 	s.noticePassed(pr)
-	var msgs []queen.StoredMessage
+	var msgs []queentype.StoredMessage
 	for _, a := range got.Acquired {
 		for o := a.First; o <= a.Last; o++ { // package share tests the batches
-			msgs = append(msgs, queen.StoredMessage{Offset: o, DeliveryCount: a.DeliveryCount, TransactionID: []byte(p.log[o].id), Value: []byte(p.log[o].value)})
+			msgs = append(msgs, queentype.StoredMessage{Offset: o, DeliveryCount: a.DeliveryCount, TransactionID: []byte(p.log[o].id), Value: []byte(p.log[o].value)})
 		}
 	}
 	if len(msgs) == 0 {
@@ -314,7 +313,7 @@ func (s *sequence) drain() {
 		return
 	}
 	next := func() int {
-		return s.pop(queen.PopRequest{Queue: q.name, Group: s.groupName, Batch: 200, Partitions: 1, Lease: time.Hour})
+		return s.pop(queentype.PopRequest{Queue: q.name, Group: s.groupName, Batch: 200, Partitions: 1, Lease: time.Hour})
 	}
 	if k == share && s.groupName != "" {
 		next = func() int {
@@ -328,6 +327,6 @@ func (s *sequence) drain() {
 	}
 	for next() > 0 {
 		l := s.leases[len(s.leases)-1]
-		s.send(&ackRequest{lease: l, plain: true, acks: l.acksOf(l.open, func(string) queen.AckStatus { return queen.AckCompleted })})
+		s.send(&ackRequest{lease: l, plain: true, acks: l.acksOf(l.open, func(string) queentype.AckStatus { return queentype.AckCompleted })})
 	}
 }

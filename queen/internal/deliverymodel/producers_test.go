@@ -8,17 +8,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/queentype"
 )
 
 // noProducer is the id of a producer that is not idempotent.
-var noProducer = queen.ProducerID{ID: -1, Epoch: -1}
+var noProducer = queentype.ProducerID{ID: -1, Epoch: -1}
 
 // producer is a Kafka producer.
 type producer struct {
-	queen.ProducerID
+	queentype.ProducerID
 	name      string // its transactional id, if it has one
 	v2        bool
 	txn       *transaction // nil unless one is open
@@ -27,16 +27,16 @@ type producer struct {
 }
 
 type sentBatch struct {
-	item queen.AppendItem
+	item queentype.AppendItem
 	base int64
 }
 
-func (pr *producer) txnProducer() queen.TxnProducer {
-	return queen.TxnProducer{TransactionalID: pr.name, Producer: pr.ProducerID}
+func (pr *producer) txnProducer() queentype.TxnProducer {
+	return queentype.TxnProducer{TransactionalID: pr.name, Producer: pr.ProducerID}
 }
 
 // adopt continues under an id and epoch. New ones restart the sequences.
-func (pr *producer) adopt(id queen.ProducerID) {
+func (pr *producer) adopt(id queentype.ProducerID) {
 	if id != pr.ProducerID {
 		pr.ProducerID, pr.sequences = id, map[*partition]int32{}
 	}
@@ -51,7 +51,7 @@ func (c *cluster) encode(records []message, change func(*kmsg.RecordBatch)) []by
 }
 
 // nextBatch returns a producer's next batch for a partition.
-func (s *sequence) nextBatch(q *queue, p *partition, records []message, pr *producer) queen.AppendItem {
+func (s *sequence) nextBatch(q *queue, p *partition, records []message, pr *producer) queentype.AppendItem {
 	batch := s.encode(records, func(b *kmsg.RecordBatch) {
 		if pr.ProducerID != noProducer {
 			b.ProducerID, b.ProducerEpoch, b.FirstSequence = pr.ID, pr.Epoch, pr.sequences[p]
@@ -60,11 +60,11 @@ func (s *sequence) nextBatch(q *queue, p *partition, records []message, pr *prod
 			b.Attributes = 0x10 // transactional
 		}
 	})
-	return queen.AppendItem{Partition: enginetest.At(q.name, p.number), Batch: batch, TransactionalID: pr.name, TxnV2: pr.v2}
+	return queentype.AppendItem{Partition: enginetest.At(q.name, p.number), Batch: batch, TransactionalID: pr.name, TxnV2: pr.v2}
 }
 
-func (s *sequence) append(item queen.AppendItem) (base int64, _ error) {
-	got, err := s.broker.Append(s.ctx, []queen.AppendItem{item})[0].Result(s.ctx)
+func (s *sequence) append(item queentype.AppendItem) (base int64, _ error) {
+	got, err := s.broker.Append(s.ctx, []queentype.AppendItem{item})[0].Result(s.ctx)
 	return got.BaseOffset, err
 }
 
@@ -80,14 +80,14 @@ func (s *sequence) produce(q *queue, p *partition, records []message, pr *produc
 	}
 	var want error
 	if held != nil {
-		want = queen.ErrIDHeld
+		want = queentype.ErrIDHeld
 	}
 	if held != nil && pr.txn != nil {
 		w := pr.txn.partitions[p]
 		w.ids, w.holders = append(w.ids, held...), holders
 		pr.txn.lost = pr.txn.lost || pr.txn.deadlocked(holders)
 		if pr.txn.lost {
-			want = queen.ErrIDDeadlock
+			want = queentype.ErrIDDeadlock
 		}
 	}
 	item := s.nextBatch(q, p, records, pr)
@@ -181,12 +181,12 @@ func (s *topicSequence) produceAs(pr *producer, p *partition, records []message)
 	if pr.txn.partitions[p] == nil {
 		pr.txn.partitions[p] = &waits{}
 		if !pr.v2 {
-			_, errs, err := s.broker.AddTxnPartitions(s.ctx, pr.txnProducer(), []queen.PartitionRef{enginetest.At(s.q.name, p.number)})
+			_, errs, err := s.broker.AddTxnPartitions(s.ctx, pr.txnProducer(), []queentype.PartitionRef{enginetest.At(s.q.name, p.number)})
 			s.must(errors.Join(append(errs, err)...))
 		}
 	}
 	err := s.produce(s.q, p, records, pr, s.openTransactions())
-	if errors.Is(err, queen.ErrIDDeadlock) && s.chance(60) {
+	if errors.Is(err, queentype.ErrIDDeadlock) && s.chance(60) {
 		s.end(pr, false)
 	}
 }
@@ -224,18 +224,18 @@ func (s *topicSequence) endSomehow(pr *producer) {
 	s.initProducer(pr)
 	pr.ended(false)
 	_, err := s.append(zombie)
-	s.wantError(err, queen.ErrProducerFenced)
+	s.wantError(err, queentype.ErrProducerFenced)
 }
 
 func (s *topicSequence) initProducer(pr *producer) {
-	id, err := s.broker.InitTxnProducer(s.ctx, queen.TxnProducer{TransactionalID: pr.name, Producer: noProducer}, 15*time.Minute)
+	id, err := s.broker.InitTxnProducer(s.ctx, queentype.TxnProducer{TransactionalID: pr.name, Producer: noProducer}, 15*time.Minute)
 	s.must(err)
 	pr.adopt(id)
 }
 
 func (s *topicSequence) end(pr *producer, commit bool) {
 	s.logf("producer %d %s ends its transaction, commit %t", pr.ID, pr.name, commit)
-	got, err := s.broker.EndTxn(s.ctx, queen.TxnEnd{TxnProducer: pr.txnProducer(), Commit: commit, V2: pr.v2})
+	got, err := s.broker.EndTxn(s.ctx, queentype.TxnEnd{TxnProducer: pr.txnProducer(), Commit: commit, V2: pr.v2})
 	s.must(err)
 	pr.adopt(got.Producer)
 	pr.ended(commit)

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 var partitionNames = []string{"a", "a", "a", "b"}
@@ -14,7 +14,7 @@ var partitionNames = []string{"a", "a", "a", "b"}
 func (s *sequence) ensureQueue(name string) *queue {
 	if s.queues[name] == nil {
 		s.queues[name] = &queue{
-			name: name, options: queen.DefaultOptions(),
+			name: name, options: queentype.DefaultOptions(),
 			partitions: map[string]*partition{}, groups: map[string]*group{}, deletedAt: map[string]int{}, shared: map[string]place{},
 			runs: map[groupJob]*run{},
 		}
@@ -24,8 +24,8 @@ func (s *sequence) ensureQueue(name string) *queue {
 	return s.queues[name]
 }
 
-func (s *sequence) newMessages(n int) []queen.Message {
-	msgs, partition := make([]queen.Message, n), pick(s, partitionNames...)
+func (s *sequence) newMessages(n int) []queentype.Message {
+	msgs, partition := make([]queentype.Message, n), pick(s, partitionNames...)
 	for i := range msgs {
 		value := fmt.Sprint(s.now*10 + i)
 		id := pick(s, "x", "x", "y", "m"+value)
@@ -50,7 +50,7 @@ func (s *sequence) push() {
 	}
 	for msgs := s.newMessages(1 + s.rand.IntN(4)); len(msgs) > 0; {
 		n := 1 // a request stores an id only once, even without a window
-		for n < len(msgs) && !slices.ContainsFunc(msgs[:n], func(m queen.Message) bool { return bytes.Equal(m.ID, msgs[n].ID) }) {
+		for n < len(msgs) && !slices.ContainsFunc(msgs[:n], func(m queentype.Message) bool { return bytes.Equal(m.ID, msgs[n].ID) }) {
 			n++
 		}
 		for i, got := range s.broker.Router.Push(s.ctx, msgs[:n]) {
@@ -61,7 +61,7 @@ func (s *sequence) push() {
 }
 
 func (s *sequence) configure() {
-	patch := queen.OptionsPatch{Merge: true}
+	patch := queentype.OptionsPatch{Merge: true}
 	if s.queues[s.queueName] == nil {
 		patch.DedupWindowSeconds = new(pick(s, 0, 0, 3600))
 		patch.Unordered = new(pick(s, s.kinds...) == unordered)
@@ -87,7 +87,7 @@ func (s *sequence) configure() {
 	s.setOptions(patch)
 }
 
-func (s *sequence) setOptions(patch queen.OptionsPatch) {
+func (s *sequence) setOptions(patch queentype.OptionsPatch) {
 	got, err := s.broker.Configure(s.ctx, s.queueName, patch)
 	s.must(err)
 	o := got.Queue.Options
@@ -113,7 +113,7 @@ func (s *sequence) deleteQueue() {
 		return
 	}
 	s.logf("delete queue %s", q.name)
-	_, err := s.broker.DeleteQueue(s.ctx, queen.QueueRef{Name: q.name})
+	_, err := s.broker.DeleteQueue(s.ctx, queentype.QueueRef{Name: q.name})
 	s.must(err)
 	delete(s.queues, q.name)
 	for _, g := range q.groups {
@@ -137,7 +137,7 @@ func (s *sequence) purge() {
 		}
 	}
 	s.logf("purge %s/%s below %d", q.name, p.name, before)
-	got := s.broker.Truncate(s.ctx, []queen.Truncation{{Partition: enginetest.At(q.name, p.number), Before: before}})[0]
+	got := s.broker.Truncate(s.ctx, []queentype.Truncation{{Partition: enginetest.At(q.name, p.number), Before: before}})[0]
 	s.must(got.Err)
 	s.raiseStart(q, p, before, "purged")
 	if got.LogStart != p.start {
@@ -185,13 +185,13 @@ func (s *sequence) replay() {
 	if q == nil {
 		return
 	}
-	stored := slices.DeleteFunc(s.storedLetters(q), func(l queen.DeadLetter) bool { return l.Lost })
+	stored := slices.DeleteFunc(s.storedLetters(q), func(l queentype.DeadLetter) bool { return l.Lost })
 	if len(stored) == 0 {
 		return
 	}
 	l := pick(s, stored...)
 	p, offset := q.partitions[l.Message.Partition], l.Message.Offset
-	got, err := s.broker.ReplayDeadLetters(s.ctx, queen.DeadQuery{Queue: q.name, IDs: []int64{l.ID}})
+	got, err := s.broker.ReplayDeadLetters(s.ctx, queentype.DeadQuery{Queue: q.name, IDs: []int64{l.ID}})
 	s.must(err)
 	s.logf("replay %s/%s %d of group %q: %v", q.name, p.name, offset, l.Group, got[0].Err)
 	same := func(other *letter) bool { return other.p == p && other.offset == offset && !other.hidden }
@@ -200,12 +200,12 @@ func (s *sequence) replay() {
 	conflicts := g != nil && q.uniqueJobs() && q.replayConflicts(g, dead)
 	switch {
 	case conflicts || g == nil:
-		s.wantError(got[0].Err, queen.ErrPolicy)
+		s.wantError(got[0].Err, queentype.ErrPolicy)
 	case slices.Contains(q.progressIn(g, p).unfinished(), offset) || q.progressIn(g, p).record(offset).lease != nil:
-		s.wantError(got[0].Err, queen.ErrPolicy)
+		s.wantError(got[0].Err, queentype.ErrPolicy)
 	default:
 		s.must(got[0].Err)
-		older := slices.DeleteFunc(stored, func(other queen.DeadLetter) bool {
+		older := slices.DeleteFunc(stored, func(other queentype.DeadLetter) bool {
 			return other.ID >= l.ID || other.Group != l.Group || other.Message.PartitionID != p.id || other.Message.Offset != offset
 		})
 		replayed := slices.DeleteFunc(slices.Clone(q.letters), func(other *letter) bool { return !same(other) || other.group != g.name })[len(older)]

@@ -4,9 +4,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/maintenance"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -57,9 +57,9 @@ func (s *sequence) exceedRetention() {
 		}
 	}
 	s.logf("all messages of %s expire", q.name)
-	s.setOptions(queen.OptionsPatch{Merge: true, RetentionBytes: new(int64(0))})
+	s.setOptions(queentype.OptionsPatch{Merge: true, RetentionBytes: new(int64(0))})
 	s.must(s.broker.Retention.RetainOnce(s.ctx))
-	s.setOptions(queen.OptionsPatch{Merge: true, RetentionBytes: new(int64(-1))})
+	s.setOptions(queentype.OptionsPatch{Merge: true, RetentionBytes: new(int64(-1))})
 	for _, p := range sorted(q.partitions) {
 		s.raiseStart(q, p, int64(len(p.log)), "expired")
 	}
@@ -72,7 +72,7 @@ func (s *sequence) retainAroundAChange() {
 		return
 	}
 	if s.chance(70) {
-		patch := queen.OptionsPatch{Merge: true, DeleteCompleted: new(true)}
+		patch := queentype.OptionsPatch{Merge: true, DeleteCompleted: new(true)}
 		if s.groupName != "" && s.chance(50) {
 			patch.WorkerGroups = &[]string{s.groupName}
 		}

@@ -18,6 +18,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -331,8 +332,8 @@ func (s *sequence) checkDepth(q *queue, g *group) {
 	}
 }
 
-func (s *sequence) storedLetters(q *queue) []queen.DeadLetter {
-	letters, _, err := s.broker.DeadLetters(s.ctx, queen.DeadQuery{Queue: q.name})
+func (s *sequence) storedLetters(q *queue) []queentype.DeadLetter {
+	letters, _, err := s.broker.DeadLetters(s.ctx, queentype.DeadQuery{Queue: q.name})
 	s.must(err)
 	return letters
 }
@@ -400,8 +401,8 @@ func (s *sequence) cleanUp() {
 		_ = a.tx.Rollback(s.ctx) // the sequence is over
 	}
 	_ = s.retention.resume() // it is still paused only after a failure
-	s.broker.DeleteQueues(s.ctx, []queen.QueueRef{{Name: s.queueNames[0]}, {Name: s.queueNames[1]}})
-	_ = s.broker.DeleteGroupOffsets(s.ctx, queen.GroupDeletion{Force: true}) // it may not exist
+	s.broker.DeleteQueues(s.ctx, []queentype.QueueRef{{Name: s.queueNames[0]}, {Name: s.queueNames[1]}})
+	_ = s.broker.DeleteGroupOffsets(s.ctx, queentype.GroupDeletion{Force: true}) // it may not exist
 	for _, b := range s.brokers {
 		_ = b.Retention.RetainOnce(s.ctx) // an error would also fail the next sequence
 	}

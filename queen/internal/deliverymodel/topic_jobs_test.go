@@ -3,7 +3,7 @@ package deliverymodel_test
 import (
 	"slices"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // topicControlOperations are mixed with the operations on a topic.
@@ -22,10 +22,10 @@ func (s *topicSequence) cancelInTopic() {
 	}
 	pr := s.q.progressIn(pick(s.sequence, sorted(s.q.groups)...), p)
 	offset := max(p.start, p.lastStable()-1-s.rand.Int64N(6))
-	got, err := s.broker.CancelJob(s.ctx, queen.JobRef{Queue: s.q.name, Group: pr.g.name, Partition: p.name, Offset: &offset})
+	got, err := s.broker.CancelJob(s.ctx, queentype.JobRef{Queue: s.q.name, Group: pr.g.name, Partition: p.name, Offset: &offset})
 	if !slices.Contains(p.readable(), offset) {
 		s.logf("cancel offset %d of partition %s, which has no message", offset, p.name)
-		s.wantError(err, queen.ErrUnresolvable)
+		s.wantError(err, queentype.ErrUnresolvable)
 		return
 	}
 	got.Job.ID = []byte(p.log[offset].id) // the model lacks the ids that the broker generates

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 // No multiple of timeStep is within 15 minutes of a limit, so the real time of a sequence does not matter.
@@ -55,7 +55,7 @@ func (s *topicSequence) purgeTopic() {
 	p := s.anyPartition()
 	p.start = max(p.start, p.lastStable()-s.rand.Int64N(3))
 	s.logf("purge partition %s below %d", p.name, p.start)
-	s.must(s.broker.Truncate(s.ctx, []queen.Truncation{{Partition: enginetest.At(s.q.name, p.number), Before: p.start}})[0].Err)
+	s.must(s.broker.Truncate(s.ctx, []queentype.Truncation{{Partition: enginetest.At(s.q.name, p.number), Before: p.start}})[0].Err)
 }
 
 // compact follows what compaction removes. Each such message must have a committed successor with its key.
@@ -72,16 +72,16 @@ func (s *topicSequence) compact() {
 		left, offsets := s.read(p), p.readable()
 		for i, o := range offsets {
 			replaced := slices.ContainsFunc(offsets[i+1:], func(later int64) bool { return p.log[later].key == p.log[o].key })
-			p.log[o].compacted = replaced && !slices.ContainsFunc(left, func(m queen.StoredMessage) bool { return m.Offset == o })
+			p.log[o].compacted = replaced && !slices.ContainsFunc(left, func(m queentype.StoredMessage) bool { return m.Offset == o })
 		}
 	}
 	s.checkLogs()
 }
 
 // read returns the committed messages of a partition.
-func (s *topicSequence) read(p *partition) (all []queen.StoredMessage) {
+func (s *topicSequence) read(p *partition) (all []queentype.StoredMessage) {
 	for from := p.start; ; from = all[len(all)-1].Offset + 1 {
-		got, err := s.broker.Fetch(s.ctx, queen.FetchRequest{Items: []queen.FetchItem{{Queue: s.q.name, Partition: p.name, Offset: from, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
+		got, err := s.broker.Fetch(s.ctx, queentype.FetchRequest{Items: []queentype.FetchItem{{Queue: s.q.name, Partition: p.name, Offset: from, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
 		s.must(err)
 		s.must(got[0].Err)
 		if len(got[0].Messages) == 0 {

@@ -11,8 +11,8 @@ import (
 	"pgregory.net/rapid"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 // topicSequence is a sequence on one Kafka topic. Its logs have markers, aborted records and gaps, which the
@@ -49,7 +49,7 @@ func runTopic(base *sequence) {
 	s := &topicSequence{sequence: base, counts: []int{2}, mirrored: base.chance(50)}
 	defer func() {
 		for _, pr := range s.openProducers() { // so that no write goes on waiting after a failure
-			_, _ = s.broker.EndTxn(s.ctx, queen.TxnEnd{TxnProducer: pr.txnProducer(), V2: pr.v2})
+			_, _ = s.broker.EndTxn(s.ctx, queentype.TxnEnd{TxnProducer: pr.txnProducer(), V2: pr.v2})
 		}
 	}()
 	s.createTopic()
@@ -61,7 +61,7 @@ func runTopic(base *sequence) {
 }
 
 func (s *topicSequence) createTopic() {
-	o := queen.TopicOptions()
+	o := queentype.TopicOptions()
 	o.RetentionMs = retentionAge.Milliseconds()
 	o.DedupWindowSeconds, o.DedupQueueWide, o.DedupUntilCompleted = pick(s.sequence, windows...), s.chance(65), s.chance(30)
 	if !s.mirrored || s.chance(70) {
@@ -72,19 +72,19 @@ func (s *topicSequence) createTopic() {
 	}
 	s.logf("create %s: window %d, queue scope %t, until completed %t, source %s, compacted %t, mirrored %t",
 		s.queueName, o.DedupWindowSeconds, o.DedupQueueWide, o.DedupUntilCompleted, o.DedupSource, o.CleanupCompact, s.mirrored)
-	_, err := s.broker.CreateQueue(s.ctx, queen.NewQueue{Name: s.queueName, Partitions: s.counts[0], Options: o})
+	_, err := s.broker.CreateQueue(s.ctx, queentype.NewQueue{Name: s.queueName, Partitions: s.counts[0], Options: o})
 	s.must(err)
 	s.q = s.ensureQueue(s.queueName)
 	s.q.options = o
 	for n := range s.counts[0] {
 		s.noticePartition(s.q, fmt.Sprint(n))
 	}
-	s.idempotent = &producer{ProducerID: queen.ProducerID{ID: 1<<40 + int64(s.sequences)}, sequences: map[*partition]int32{}}
+	s.idempotent = &producer{ProducerID: queentype.ProducerID{ID: 1<<40 + int64(s.sequences)}, sequences: map[*partition]int32{}}
 	for i := range 3 {
 		s.transactional = append(s.transactional, &producer{ProducerID: noProducer, name: fmt.Sprint(s.queueName, i), v2: s.chance(50)})
 	}
 	if s.mirrored {
-		s.must(s.broker.BeginMirror(s.ctx, queen.MirrorSpec{Topic: s.queueName, Source: mirrorSource, Partitions: s.counts[0]}))
+		s.must(s.broker.BeginMirror(s.ctx, queentype.MirrorSpec{Topic: s.queueName, Source: mirrorSource, Partitions: s.counts[0]}))
 		s.copyRecords()
 		s.copyRecords()
 	} else if s.chance(60) {
@@ -124,7 +124,7 @@ func (s *topicSequence) pad() {
 }
 
 func (s *topicSequence) configureTopic() {
-	patch := queen.OptionsPatch{Merge: true, DedupSource: new(idSource)}
+	patch := queentype.OptionsPatch{Merge: true, DedupSource: new(idSource)}
 	switch s.rand.IntN(3) {
 	case 0:
 		patch.DedupQueueWide = new(s.chance(60))
@@ -137,7 +137,7 @@ func (s *topicSequence) configureTopic() {
 }
 
 // holderOf returns the producer for whose transaction a native message must wait, or nil.
-func (s *topicSequence) holderOf(m *queen.Message) *producer {
+func (s *topicSequence) holderOf(m *queentype.Message) *producer {
 	holders := s.q.holders(s.q.partitions[m.Partition], string(m.ID), nil, nil)
 	for _, pr := range s.transactional {
 		if slices.Contains(holders, pr.txn) {
@@ -150,7 +150,7 @@ func (s *topicSequence) holderOf(m *queen.Message) *producer {
 // writeNative mostly leaves out the messages that would have to wait.
 func (s *topicSequence) writeNative() {
 	via := s.newPath()
-	var free, held []queen.Message
+	var free, held []queentype.Message
 	for _, m := range s.newWrite(s.q, via, slices.Sorted(maps.Keys(s.q.partitions))...) {
 		if s.holderOf(&m) == nil {
 			free = append(free, m)
@@ -159,7 +159,7 @@ func (s *topicSequence) writeNative() {
 		}
 	}
 	if held != nil && s.chance(40) {
-		behind := slices.DeleteFunc(free, func(m queen.Message) bool { return m.Partition != held[0].Partition })
+		behind := slices.DeleteFunc(free, func(m queentype.Message) bool { return m.Partition != held[0].Partition })
 		s.writeHeld(via, append(held[:1], behind...))
 	} else if free != nil {
 		s.write(s.q, via, free)
@@ -167,12 +167,12 @@ func (s *topicSequence) writeNative() {
 }
 
 // writeHeld writes messages to one partition, of which the first must wait. None may be stored until its holder ends.
-func (s *topicSequence) writeHeld(via path, msgs []queen.Message) {
+func (s *topicSequence) writeHeld(via path, msgs []queentype.Message) {
 	s.logf("a write of %s by %s must wait", msgs[0].ID, via)
 	before, b, done := s.heldAttempts(), s.broker, make(chan response, 1)
 	go func() {
 		r := s.submit(b, via, msgs)
-		for errors.Is(r.err, queen.ErrIDHeld) { // a slow machine may outlast the wait
+		for errors.Is(r.err, queentype.ErrIDHeld) { // a slow machine may outlast the wait
 			r = s.submit(b, via, msgs)
 		}
 		done <- r
@@ -222,7 +222,7 @@ func (s *topicSequence) addPartition() {
 // pushByKey lets the broker choose the partition. The id also counts where an earlier partition count put its key.
 func (s *topicSequence) pushByKey() {
 	r := s.newRecords(1)[0]
-	m := queen.Message{Queue: s.q.name, ID: []byte(r.id), Key: []byte(r.id), Value: []byte(r.value)}
+	m := queentype.Message{Queue: s.q.name, ID: []byte(r.id), Key: []byte(r.id), Value: []byte(r.value)}
 	routed := m
 	var earlier []place
 	for _, n := range slices.Backward(s.counts) {
@@ -237,9 +237,9 @@ func (s *topicSequence) pushByKey() {
 			earlier = append(earlier, originals[0])
 		}
 	}
-	got := s.submit(s.broker, byPush, []queen.Message{m})
+	got := s.submit(s.broker, byPush, []queentype.Message{m})
 	if earlier == nil {
-		s.written(s.q, byPush, []queen.Message{routed}, got)
+		s.written(s.q, byPush, []queentype.Message{routed}, got)
 		return
 	}
 	s.logf("push %s by its key", r.id)
@@ -256,7 +256,7 @@ func (s *topicSequence) consume() {
 	s.logf("group %s reads everything", name)
 	got := map[string][]int64{}
 	for more := true; more; {
-		batches, err := s.broker.Router.Pop(s.ctx, queen.PopRequest{
+		batches, err := s.broker.Router.Pop(s.ctx, queentype.PopRequest{
 			Queue: s.q.name, Group: name, Ordered: new(name == "ordered"), Batch: 1000, Partitions: len(s.q.partitions), AutoAck: true,
 		})
 		s.must(err)
@@ -289,6 +289,6 @@ func (s *topicSequence) resetGroup() {
 		return
 	}
 	s.logf("delete group %s", s.groupName)
-	s.must(s.broker.DeleteGroupOffsets(s.ctx, queen.GroupDeletion{Group: s.groupName, Queue: s.q.name, Force: true}))
+	s.must(s.broker.DeleteGroupOffsets(s.ctx, queentype.GroupDeletion{Group: s.groupName, Queue: s.q.name, Force: true}))
 	delete(s.q.groups, s.groupName)
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 // takeTurns has one worker work on a backlog in several partitions, at one broker, which sometimes forgets
@@ -17,7 +17,7 @@ func (s *sequence) takeTurns() {
 		s.push()
 		return
 	}
-	r := queen.PopRequest{Queue: q.name, Group: s.groupName, Batch: pick(s, 1, 2, 3), Partitions: pick(s, 1, 2, 4), Lease: time.Hour}
+	r := queentype.PopRequest{Queue: q.name, Group: s.groupName, Batch: pick(s, 1, 2, 3), Partitions: pick(s, 1, 2, 4), Lease: time.Hour}
 	s.drain() // after its last pop, the broker knows what the other one has done
 	g := q.groups[s.groupName]
 	s.pushBacklog(q)
@@ -42,8 +42,8 @@ func (s *sequence) takeTurns() {
 				}
 				overtaken[pr] = append(overtaken[pr], l.progress)
 			}
-			status := pick(s, queen.AckCompleted, queen.AckRetry)
-			s.send(&ackRequest{lease: l, plain: true, acks: l.acksOf(l.open, func(string) queen.AckStatus { return status })})
+			status := pick(s, queentype.AckCompleted, queentype.AckRetry)
+			s.send(&ackRequest{lease: l, plain: true, acks: l.acksOf(l.open, func(string) queentype.AckStatus { return status })})
 		}
 	}
 }
@@ -51,7 +51,7 @@ func (s *sequence) takeTurns() {
 // pushBacklog writes a few messages to each of three partitions, in any order.
 func (s *sequence) pushBacklog(q *queue) {
 	for _, n := range s.rand.Perm(3) {
-		msgs := make([]queen.Message, 1+s.rand.IntN(8))
+		msgs := make([]queentype.Message, 1+s.rand.IntN(8))
 		for i := range msgs {
 			msgs[i] = enginetest.Msg(q.name, "abc"[n:n+1], fmt.Sprintf("t%d-%d-%d", s.now, n, i), "1")
 		}

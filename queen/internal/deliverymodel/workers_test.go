@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 const offsetReset = "share.auto.offset.reset"
@@ -44,7 +45,7 @@ func (s *sequence) nameWorkers() {
 	if q := s.queues[s.queueName]; q != nil && !slices.ContainsFunc(q.options.WorkerGroups, isKafkaGroup) && slices.ContainsFunc(workers, isKafkaGroup) {
 		q.kafka.becomeWorker(q)
 	}
-	s.setOptions(queen.OptionsPatch{
+	s.setOptions(queentype.OptionsPatch{
 		Merge: true, Unordered: new(s.chance(70)), MaxDeliveries: new(pick(s, 0, 25, 25)), DeleteCompleted: new(s.chance(85)),
 		WorkerGroups: &workers, RetentionGroups: new(pick(s, []string{}, []string{}, s.groupNames[2:])),
 	})
@@ -58,9 +59,9 @@ func (s *sequence) startGroup() {
 	}
 	if s.groupName != "" {
 		reset := pick(s, "", "", "latest", "earliest")
-		change := queen.GroupConfigChange{Delete: []string{offsetReset}}
+		change := queentype.GroupConfigChange{Delete: []string{offsetReset}}
 		if reset != "" {
-			change = queen.GroupConfigChange{Set: map[string]string{offsetReset: reset}}
+			change = queentype.GroupConfigChange{Set: map[string]string{offsetReset: reset}}
 		}
 		s.logf("group %q has %s=%s", s.groupName, offsetReset, reset)
 		s.must(s.broker.AlterGroupConfigs(s.ctx, s.groupName, change))

@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -49,7 +49,7 @@ func (s *sequence) newRecords(n int) []message {
 }
 
 // newWrite returns messages for some of the named partitions.
-func (s *sequence) newWrite(q *queue, via path, partitions ...string) (msgs []queen.Message) {
+func (s *sequence) newWrite(q *queue, via path, partitions ...string) (msgs []queentype.Message) {
 	name := pick(s, partitions...)
 	for _, r := range s.newRecords(4) {
 		if via != byTimers && s.chance(40) { // timers keep their order only in one partition
@@ -66,31 +66,33 @@ func (s *sequence) newWrite(q *queue, via path, partitions ...string) (msgs []qu
 }
 
 // firstCopy returns the index of the message of a request that wins over m, or -1.
-func (q *queue) firstCopy(earlier []queen.Message, m *queen.Message) int {
-	return slices.IndexFunc(earlier, func(e queen.Message) bool { return bytes.Equal(e.ID, m.ID) && (e.Partition == m.Partition || q.wide()) })
+func (q *queue) firstCopy(earlier []queentype.Message, m *queentype.Message) int {
+	return slices.IndexFunc(earlier, func(e queentype.Message) bool {
+		return bytes.Equal(e.ID, m.ID) && (e.Partition == m.Partition || q.wide())
+	})
 }
 
 // response is the outcome of a write. SQL and timers have no results.
 type response struct {
-	results    []queen.Pushed
+	results    []queentype.Pushed
 	rolledBack bool // for a duplicate
 	err        error
 }
 
-func (s *sequence) write(q *queue, via path, msgs []queen.Message) {
+func (s *sequence) write(q *queue, via path, msgs []queentype.Message) {
 	s.written(q, via, msgs, s.submit(s.broker, via, msgs))
 }
 
 // submit writes messages, and returns once they are stored, dropped or refused. Any goroutine may call it.
-func (c *cluster) submit(b *enginetest.Broker, via path, msgs []queen.Message) (r response) {
+func (c *cluster) submit(b *enginetest.Broker, via path, msgs []queentype.Message) (r response) {
 	switch via {
 	case byPush:
 		r.results = b.Router.Push(c.ctx, msgs)
 		r.err = r.results[0].Err
 		return r
 	case byTransaction:
-		got, err := b.Router.Transact(c.ctx, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(msgs...)}})
-		if got.Reason == queen.RollbackDuplicate {
+		got, err := b.Router.Transact(c.ctx, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(msgs...)}})
+		if got.Reason == queentype.RollbackDuplicate {
 			return response{results: got.Pushed, rolledBack: true}
 		}
 		return response{results: got.Pushed, err: cmp.Or(err, got.Err)}
@@ -102,9 +104,9 @@ func (c *cluster) submit(b *enginetest.Broker, via path, msgs []queen.Message) (
 		_, r.err = c.pool.Exec(c.ctx, `SELECT push($1, r ->> 0, transaction_id => r ->> 1, partition_name => r ->> 2, key => r ->> 3)
 		                                 FROM jsonb_array_elements($2) r`, msgs[0].Queue, rows)
 	case byTimers:
-		var ops []queen.TimerOp
+		var ops []queentype.TimerOp
 		for i, m := range msgs {
-			ops = append(ops, queen.TimerOp{Queue: m.Queue, Key: fmt.Sprint(i), Partition: m.Partition, ID: m.ID, RecordKey: m.Key, Payload: m.Value})
+			ops = append(ops, queentype.TimerOp{Queue: m.Queue, Key: fmt.Sprint(i), Partition: m.Partition, ID: m.ID, RecordKey: m.Key, Payload: m.Value})
 		}
 		_, r.err = b.Timers(c.ctx, ops)
 	}
@@ -115,7 +117,7 @@ func (c *cluster) submit(b *enginetest.Broker, via path, msgs []queen.Message) (
 }
 
 // written checks the response to a write, and applies the write to the model.
-func (s *sequence) written(q *queue, via path, msgs []queen.Message, r response) {
+func (s *sequence) written(q *queue, via path, msgs []queentype.Message, r response) {
 	s.logf("write by %s, rolled back %t: %v", via, r.rolledBack, r.err)
 	s.must(r.err)
 	places, duplicates := make([]place, len(msgs)), 0
@@ -149,7 +151,7 @@ func (s *sequence) written(q *queue, via path, msgs []queen.Message, r response)
 }
 
 // originalsOf returns the originals of a message, whose queue may not exist.
-func (s *sequence) originalsOf(m *queen.Message) []place {
+func (s *sequence) originalsOf(m *queentype.Message) []place {
 	if q := s.queues[m.Queue]; q != nil {
 		return q.originals(q.partitions[m.Partition], string(m.ID))
 	}
@@ -157,19 +159,19 @@ func (s *sequence) originalsOf(m *queen.Message) []place {
 }
 
 // wantDuplicate fails unless a result names one of the originals.
-func (s *sequence) wantDuplicate(got queen.Pushed, originals ...place) {
+func (s *sequence) wantDuplicate(got queentype.Pushed, originals ...place) {
 	s.t.Helper()
 	named := func(at place) bool {
 		return got.Partition == at.p.name && got.Offset == at.offset && (got.MessageID == uuid.Nil) == at.deleted()
 	}
-	if got.Status != queen.Duplicate || !slices.ContainsFunc(originals, named) {
+	if got.Status != queentype.Duplicate || !slices.ContainsFunc(originals, named) {
 		s.t.Fatalf("%s is %v at %s@%d with the message id %s (%v), but its originals are %v",
 			got.TransactionID, got.Status, got.Partition, got.Offset, got.MessageID, got.Err, originals)
 	}
 }
 
 // stored checks the result of a push and applies it to the model. It returns where the id is.
-func (s *sequence) stored(m *queen.Message, got queen.Pushed) place {
+func (s *sequence) stored(m *queentype.Message, got queentype.Pushed) place {
 	s.logf("push %s to %s/%s: %v at offset %d", m.ID, m.Queue, m.Partition, got.Status, got.Offset)
 	s.must(got.Err)
 	if originals := s.originalsOf(m); len(originals) > 0 {
@@ -177,13 +179,13 @@ func (s *sequence) stored(m *queen.Message, got queen.Pushed) place {
 		return originals[0]
 	}
 	at := s.store(m)
-	if got.Status != queen.Queued || got.Offset != at.offset {
+	if got.Status != queentype.Queued || got.Offset != at.offset {
 		s.t.Fatalf("wrong status or offset, want a new message at %v", at)
 	}
 	return at
 }
 
-func (s *sequence) store(m *queen.Message) place {
+func (s *sequence) store(m *queentype.Message) place {
 	q := s.ensureQueue(m.Queue)
 	s.noticePartition(q, m.Partition)
 	if q.partitions[m.Partition] == nil {

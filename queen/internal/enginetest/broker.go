@@ -29,6 +29,7 @@ import (
 	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -36,7 +37,7 @@ import (
 func Open(t testing.TB, db *store.DB, change ...func(*queen.Config)) *Broker {
 	t.Helper()
 	cfg := queen.Config{
-		DB: db, Broker: queen.BrokerConfig{ID: -1, Host: "127.0.0.1", Port: 9092, Version: "test"},
+		DB: db, Broker: queentype.BrokerConfig{ID: -1, Host: "127.0.0.1", Port: 9092, Version: "test"},
 		CatalogEvery: 20 * time.Millisecond, StorageBytesMax: queen.StorageUnlimited,
 		// A machine that runs many tests at once may be slow; no test waits for these.
 		WriteTimeout: time.Hour, CallTimeout: 5 * time.Minute,

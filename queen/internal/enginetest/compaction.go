@@ -14,6 +14,7 @@ import (
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
 
 // AnyPartition is an ownership filter that accepts every partition.
@@ -34,9 +35,9 @@ func KeyValue(key, value string) Pair { return Pair{key, value} }
 // PairsBatch is a record batch of pairs in a codec.
 func PairsBatch(t *testing.T, codec int8, pairs ...Pair) []byte {
 	t.Helper()
-	msgs := make([]*queen.Message, len(pairs))
+	msgs := make([]*queentype.Message, len(pairs))
 	for i, p := range pairs {
-		msgs[i] = &queen.Message{Key: []byte(p.Key), Value: []byte(p.Value)}
+		msgs[i] = &queentype.Message{Key: []byte(p.Key), Value: []byte(p.Value)}
 		if p.Value == "" {
 			msgs[i].Value = nil
 		}
@@ -83,8 +84,8 @@ func Contents(t *testing.T, e *Broker, topic string) []string {
 	e.LogCache.InvalidateAll()
 	var out []string
 	for offset := int64(0); ; {
-		a, err := e.Read(t.Context(), queen.ReadRequest{
-			Items:    []queen.ReadItem{{Partition: At(topic, 0), Offset: offset, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+		a, err := e.Read(t.Context(), queentype.ReadRequest{
+			Items:    []queentype.ReadItem{{Partition: At(topic, 0), Offset: offset, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
 			MaxBytes: 1 << 20,
 		})
 		if err != nil || a[0].Err != nil {

@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -16,11 +15,11 @@ func DeadLetter(t *testing.T, e *Broker, queue, group string, n int) {
 	for i := range n {
 		PushOne(t, e, queue, fmt.Sprint("id-", i))
 	}
-	p := PopBatch(t, e, queen.PopRequest{Queue: queue, Group: group, Batch: n})
+	p := PopBatch(t, e, queentype.PopRequest{Queue: queue, Group: group, Batch: n})
 	if len(p.Messages) != n {
 		t.Fatalf("%d messages", len(p.Messages))
 	}
-	AckAll(t, e, p, queen.AckDead)
+	AckAll(t, e, p, queentype.AckDead)
 }
 
 // DepthOf formats a queue's depth for comparison.
@@ -38,24 +37,24 @@ func DepthOf(t *testing.T, e *Broker, queue string, group *string) string {
 }
 
 // PopBatch calls Pop and fails the test on an error.
-func PopBatch(t *testing.T, e *Broker, r queen.PopRequest) queen.Popped {
+func PopBatch(t *testing.T, e *Broker, r queentype.PopRequest) queentype.Popped {
 	t.Helper()
 	got, err := e.Pop(t.Context(), r)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(got) == 0 {
-		return queen.Popped{}
+		return queentype.Popped{}
 	}
 	return got[0]
 }
 
 // AckAll acknowledges all popped messages with one status.
-func AckAll(t *testing.T, e *Broker, p queen.Popped, status queen.AckStatus) {
+func AckAll(t *testing.T, e *Broker, p queentype.Popped, status queentype.AckStatus) {
 	t.Helper()
-	var acks []queen.Ack
+	var acks []queentype.Ack
 	for _, m := range p.Messages {
-		acks = append(acks, queen.Ack{TransactionID: m.TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: p.Group, Status: status})
+		acks = append(acks, queentype.Ack{TransactionID: m.TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: p.Group, Status: status})
 	}
 	for i, a := range e.Ack(t.Context(), acks) {
 		if a.Err != nil {
@@ -65,9 +64,9 @@ func AckAll(t *testing.T, e *Broker, p queen.Popped, status queen.AckStatus) {
 }
 
 // ExpireLease makes a batch's lease expire now, and tells the broker as the passing of time would.
-func ExpireLease(t *testing.T, e *Broker, p queen.Popped) {
+func ExpireLease(t *testing.T, e *Broker, p queentype.Popped) {
 	t.Helper()
-	group := cmp.Or(p.Group, model.DefaultGroup)
+	group := cmp.Or(p.Group, queentype.DefaultGroup)
 	Query[int](t, e.DB, ExpireSQL, p.LeaseID.String())
 	e.Delivery.LeaseEnded(group, p.PartitionID, store.Acked{Unordered: true})
 }

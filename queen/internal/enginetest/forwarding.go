@@ -14,11 +14,13 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/cluster"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // Forwarding registers a broker for Link.
 func Forwarding(c *queen.Config) {
-	c.Broker.Endpoints = &queen.Endpoints{PeerKey: rand.Text(), Forwarding: cluster.ForwardProtocol}
+	c.Broker.Endpoints = &store.Endpoints{PeerKey: rand.Text(), Forwarding: cluster.ForwardProtocol}
 }
 
 // Links are the connections between some brokers.
@@ -71,7 +73,7 @@ func Link(t *testing.T, brokers ...*Broker) *Links {
 	}
 	for _, b := range brokers { // a router serves as soon as another has started
 		router := b.Router
-		router.Start(t.Context(), func(_ context.Context, to queen.Broker, protocol string) (net.Conn, error) {
+		router.Start(t.Context(), func(_ context.Context, to queentype.Broker, protocol string) (net.Conn, error) {
 			if protocol != cluster.ForwardProtocol {
 				return nil, errors.ErrUnsupported
 			}

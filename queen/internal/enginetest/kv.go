@@ -3,13 +3,13 @@ package enginetest
 import (
 	"testing"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // MustKV runs one key-value operation and fails the test on an error.
-func (e *Broker) MustKV(t *testing.T, o queen.KVOp) queen.KVResult {
+func (e *Broker) MustKV(t *testing.T, o queentype.KVOp) queentype.KVResult {
 	t.Helper()
-	got, err := e.KV(t.Context(), []queen.KVOp{o})
+	got, err := e.KV(t.Context(), []queentype.KVOp{o})
 	if err != nil {
 		t.Fatal(err)
 	}

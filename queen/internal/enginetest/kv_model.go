@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"pgregory.net/rapid"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // KVModel is an in-memory reference model of the key-value store, with its own clock.
@@ -33,11 +33,11 @@ func (m *KVModel) Live(key string) (KVModelRow, bool) {
 
 // Apply runs an operation on the model and returns the expected result. The engine chooses
 // a write's version, which must exceed all earlier ones.
-func (m *KVModel) Apply(o queen.KVOp) (applied bool, reason string) {
+func (m *KVModel) Apply(o queentype.KVOp) (applied bool, reason string) {
 	row, live := m.Live(o.Key)
 	refuse := func(why string) (bool, string) { return false, why }
 	expect := o.Expect
-	if o.Op == queen.KVPutIfAbsent {
+	if o.Op == queentype.KVPutIfAbsent {
 		expect = new(int64)
 	}
 	switch {
@@ -47,15 +47,15 @@ func (m *KVModel) Apply(o queen.KVOp) (applied bool, reason string) {
 		return refuse("absent")
 	case expect != nil && *expect > 0 && *expect != row.Version:
 		return refuse("version")
-	case (o.Op == queen.KVGet || o.Op == queen.KVDelete) && !live:
+	case (o.Op == queentype.KVGet || o.Op == queentype.KVDelete) && !live:
 		return refuse("absent")
 	}
 	switch o.Op {
-	case queen.KVDelete:
+	case queentype.KVDelete:
 		delete(m.Keys, o.Key)
-	case queen.KVPut, queen.KVPutIfAbsent:
+	case queentype.KVPut, queentype.KVPutIfAbsent:
 		m.Keys[o.Key] = KVModelRow{Value: string(o.Value), Expires: m.ends(o)}
-	case queen.KVIncr:
+	case queentype.KVIncr:
 		old := int64(0)
 		if live {
 			var err error
@@ -79,7 +79,7 @@ func (m *KVModel) Apply(o queen.KVOp) (applied bool, reason string) {
 	return true, ""
 }
 
-func (m *KVModel) ends(o queen.KVOp) int64 {
+func (m *KVModel) ends(o queentype.KVOp) int64 {
 	if o.Forever {
 		return 0
 	}
@@ -99,29 +99,29 @@ func AgeKeys(t interface {
 }
 
 // DrawOp draws an operation, with conditions that often hold.
-func DrawOp(t *rapid.T, ns string, m *KVModel) queen.KVOp {
-	o := queen.KVOp{NS: ns, Key: rapid.SampledFrom([]string{"a", "b", "a/b", "é"}).Draw(t, "key")}
-	o.Op = rapid.SampledFrom([]queen.KVKind{queen.KVGet, queen.KVPut, queen.KVPutIfAbsent, queen.KVDelete, queen.KVIncr, queen.KVIncr, queen.KVCheck}).Draw(t, "op")
-	if o.Op != queen.KVGet {
+func DrawOp(t *rapid.T, ns string, m *KVModel) queentype.KVOp {
+	o := queentype.KVOp{NS: ns, Key: rapid.SampledFrom([]string{"a", "b", "a/b", "é"}).Draw(t, "key")}
+	o.Op = rapid.SampledFrom([]queentype.KVKind{queentype.KVGet, queentype.KVPut, queentype.KVPutIfAbsent, queentype.KVDelete, queentype.KVIncr, queentype.KVIncr, queentype.KVCheck}).Draw(t, "op")
+	if o.Op != queentype.KVGet {
 		o.Required = rapid.IntRange(0, 5).Draw(t, "required") == 0
 	}
 	switch o.Op {
-	case queen.KVPut, queen.KVPutIfAbsent, queen.KVIncr:
+	case queentype.KVPut, queentype.KVPutIfAbsent, queentype.KVIncr:
 		o.Forever = rapid.Bool().Draw(t, "forever")
 		if !o.Forever {
 			o.TTLSeconds = rapid.SampledFrom([]int64{1800, 5400}).Draw(t, "ttl")
 		}
 	}
 	switch o.Op {
-	case queen.KVPut, queen.KVPutIfAbsent:
+	case queentype.KVPut, queentype.KVPutIfAbsent:
 		o.Value = []byte(rapid.SampledFrom([]string{"null", "7", `"x\u0000"`, ` {"a": 1, "a": 2} `, "1e400", "-3"}).Draw(t, "value"))
-	case queen.KVIncr:
+	case queentype.KVIncr:
 		o.Delta = strconv.Itoa(rapid.IntRange(-5, 5).Draw(t, "delta"))
 		if rapid.Bool().Draw(t, "bounded") {
 			o.Min, o.Max = "-4", "9"
 		}
 	}
-	if o.Op == queen.KVCheck || (o.Op == queen.KVPut || o.Op == queen.KVDelete) && rapid.Bool().Draw(t, "conditional") {
+	if o.Op == queentype.KVCheck || (o.Op == queentype.KVPut || o.Op == queentype.KVDelete) && rapid.Bool().Draw(t, "conditional") {
 		v := int64(0)
 		row, live := m.Live(o.Key)
 		if live && rapid.IntRange(0, 3).Draw(t, "right version") > 0 {
@@ -148,11 +148,11 @@ func wrongVersion(row KVModelRow) int64 {
 func CheckKeys(t *rapid.T, e *Broker, ns string, m *KVModel) {
 	t.Helper()
 	all := []string{"a", "a/b", "b", "é"} // ascending by bytes
-	ops := []queen.KVOp{{Op: queen.KVGetMany, NS: ns, Keys: all}}
+	ops := []queentype.KVOp{{Op: queentype.KVGetMany, NS: ns, Keys: all}}
 	for _, k := range all {
-		ops = append(ops, queen.KVOp{Op: queen.KVGet, NS: ns, Key: k})
+		ops = append(ops, queentype.KVOp{Op: queentype.KVGet, NS: ns, Key: k})
 	}
-	ops = append(ops, queen.KVOp{Op: queen.KVGetPrefix, NS: ns, Prefix: "a", Limit: 1})
+	ops = append(ops, queentype.KVOp{Op: queentype.KVGetPrefix, NS: ns, Prefix: "a", Limit: 1})
 	got, err := e.KV(t.Context(), ops)
 	if err != nil {
 		t.Fatal(err)
@@ -185,7 +185,7 @@ func CheckKeys(t *rapid.T, e *Broker, ns string, m *KVModel) {
 		if !page.Truncated {
 			break
 		}
-		next, err := e.KV(t.Context(), []queen.KVOp{{Op: queen.KVGetPrefix, NS: ns, Prefix: "a", Limit: 1, After: page.NextAfter}})
+		next, err := e.KV(t.Context(), []queentype.KVOp{{Op: queentype.KVGetPrefix, NS: ns, Prefix: "a", Limit: 1, After: page.NextAfter}})
 		if err != nil {
 			t.Fatal(err)
 		}

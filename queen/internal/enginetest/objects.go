@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/objects"
 	"queenmq/store/storetest"
@@ -45,7 +46,7 @@ func WriteSpread(t *testing.T) Spread {
 	s := Spread{db: storetest.Isolated(t), dir: objects.Directory(filepath.Join(t.TempDir(), "objects"))}
 	s.Writer = s.Open(t, func() {})
 	for n := range 2 * SpreadPartitions {
-		if err := s.Writer.Push(t.Context(), []queen.Message{Msg("q", fmt.Sprint(n/2), fmt.Sprint("id-", n%2), "1")})[0].Err; err != nil {
+		if err := s.Writer.Push(t.Context(), []queentype.Message{Msg("q", fmt.Sprint(n/2), fmt.Sprint("id-", n%2), "1")})[0].Err; err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -56,7 +57,7 @@ func WriteSpread(t *testing.T) Spread {
 func (s Spread) Open(t *testing.T, onRead func(), change ...func(*queen.Config)) *Broker {
 	t.Helper()
 	return Open(t, s.db, append(change, ManualMaintenance, func(c *queen.Config) {
-		c.ObjectStore, c.DefaultStorage, c.DirectBytesMin = watchedBucket{s.dir, onRead}, queen.StorageDirect, 1
+		c.ObjectStore, c.DefaultStorage, c.DirectBytesMin = watchedBucket{s.dir, onRead}, queentype.StorageDirect, 1
 	})...)
 }
 

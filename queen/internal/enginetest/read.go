@@ -7,22 +7,22 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // FetchAll returns all messages of a partition.
-func FetchAll(t *testing.T, e *Broker, queue, partition string) []queen.StoredMessage {
+func FetchAll(t *testing.T, e *Broker, queue, partition string) []queentype.StoredMessage {
 	t.Helper()
 	return FetchFrom(t, e, queue, partition, 0)
 }
 
 // FetchFrom returns a partition's messages from offset on.
-func FetchFrom(t *testing.T, e *Broker, queue, partition string, offset int64) []queen.StoredMessage {
+func FetchFrom(t *testing.T, e *Broker, queue, partition string, offset int64) []queentype.StoredMessage {
 	t.Helper()
-	var out []queen.StoredMessage
+	var out []queentype.StoredMessage
 	for {
-		f, err := e.Fetch(t.Context(), queen.FetchRequest{
-			Items: []queen.FetchItem{{Queue: queue, Partition: partition, Offset: offset, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20,
+		f, err := e.Fetch(t.Context(), queentype.FetchRequest{
+			Items: []queentype.FetchItem{{Queue: queue, Partition: partition, Offset: offset, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20,
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -41,7 +41,7 @@ func FetchFrom(t *testing.T, e *Broker, queue, partition string, offset int64) [
 // CatalogEnd returns the end offset of partition 0.
 func (e *Broker) CatalogEnd(t *testing.T, queue string) int64 {
 	t.Helper()
-	a, err := e.Offsets(t.Context(), []queen.OffsetQuery{{Partition: At(queue, 0), Timestamp: queen.AtEnd, CurrentEpoch: -1}})
+	a, err := e.Offsets(t.Context(), []queentype.OffsetQuery{{Partition: At(queue, 0), Timestamp: queentype.AtEnd, CurrentEpoch: -1}})
 	if err != nil || a[0].Err != nil {
 		t.Fatal(err, a[0].Err)
 	}
@@ -55,13 +55,13 @@ func (e *Broker) UntilWaiting(t *testing.T) {
 }
 
 // ReadPartition is a Kafka fetch from one partition. Any goroutine may call it.
-func ReadPartition(t *testing.T, e *Broker, item queen.ReadItem, wait time.Duration) queen.ReadAnswer {
+func ReadPartition(t *testing.T, e *Broker, item queentype.ReadItem, wait time.Duration) queentype.ReadAnswer {
 	t.Helper()
 	item.MaxBytes, item.CurrentEpoch = 1<<20, -1
-	got, err := e.Read(t.Context(), queen.ReadRequest{Items: []queen.ReadItem{item}, MinBytes: 1, MaxBytes: 1 << 20, MaxWait: wait})
+	got, err := e.Read(t.Context(), queentype.ReadRequest{Items: []queentype.ReadItem{item}, MinBytes: 1, MaxBytes: 1 << 20, MaxWait: wait})
 	if err != nil {
 		t.Error(err)
-		return queen.ReadAnswer{Err: err}
+		return queentype.ReadAnswer{Err: err}
 	}
 	return got[0]
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -75,7 +76,7 @@ func (l StoredLog) Merge() {
 }
 
 // Messages reads the default partition without the log cache.
-func (l StoredLog) Messages() []queen.StoredMessage {
+func (l StoredLog) Messages() []queentype.StoredMessage {
 	l.T.Helper()
 	l.LogCache.InvalidateAll()
 	return FetchAll(l.T, l.Broker, "q", "")
@@ -84,13 +85,13 @@ func (l StoredLog) Messages() []queen.StoredMessage {
 // DeleteBefore deletes the segments of partition 0 that end below an offset.
 func (l StoredLog) DeleteBefore(offset int64) {
 	l.T.Helper()
-	l.Must(l.Truncate(l.T.Context(), []queen.Truncation{{Partition: At("q", 0), Before: offset}})[0].Err, l.Retention.RetainOnce(l.T.Context()))
+	l.Must(l.Truncate(l.T.Context(), []queentype.Truncation{{Partition: At("q", 0), Before: offset}})[0].Err, l.Retention.RetainOnce(l.T.Context()))
 }
 
 // DeadIDs returns the transaction ids of the dead letters.
 func (l StoredLog) DeadIDs() (ids []string) {
 	l.T.Helper()
-	letters, _, err := l.DeadLetters(l.T.Context(), queen.DeadQuery{Queue: "q"})
+	letters, _, err := l.DeadLetters(l.T.Context(), queentype.DeadQuery{Queue: "q"})
 	l.Must(err)
 	for _, d := range letters {
 		ids = append(ids, string(d.Message.TransactionID))

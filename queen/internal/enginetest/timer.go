@@ -4,11 +4,11 @@ import (
 	"errors"
 	"testing"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // Schedule runs timer operations and fails the test on an error.
-func Schedule(t *testing.T, e *Broker, ops ...queen.TimerOp) []queen.TimerResult {
+func Schedule(t *testing.T, e *Broker, ops ...queentype.TimerOp) []queentype.TimerResult {
 	t.Helper()
 	got, err := e.Timers(t.Context(), ops)
 	if err != nil {
@@ -34,13 +34,13 @@ func UntilFired(t *testing.T, e *Broker, queue string) {
 }
 
 // UntilStored waits until a partition has n messages, and returns them.
-func UntilStored(t *testing.T, e *Broker, queue, partition string, n int) []queen.StoredMessage {
+func UntilStored(t *testing.T, e *Broker, queue, partition string, n int) []queentype.StoredMessage {
 	t.Helper()
 	ctx, cancel := ContextWithTimeout()
 	defer cancel()
 	for {
 		parts, _, err := e.Partitions(ctx, queue, 0, 0)
-		if err != nil && !errors.Is(err, queen.ErrUnknownQueue) {
+		if err != nil && !errors.Is(err, queentype.ErrUnknownQueue) {
 			t.Fatal(err)
 		}
 		for _, p := range parts {
@@ -54,7 +54,7 @@ func UntilStored(t *testing.T, e *Broker, queue, partition string, n int) []quee
 	}
 }
 
-func untilRead(t *testing.T, e *Broker, queue, partition string, n int) []queen.StoredMessage {
+func untilRead(t *testing.T, e *Broker, queue, partition string, n int) []queentype.StoredMessage {
 	t.Helper()
 	for {
 		if got := FetchAll(t, e, queue, partition); len(got) == n {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -23,7 +24,7 @@ func OpenTwo(t *testing.T, cfg store.Config) (b twoBrokers) {
 	for i := range b {
 		b[i].DB = storetest.OpenConfig(t, cfg)
 		var err error
-		b[i].Broker, err = Start(t.Context(), queen.Config{DB: b[i].DB, Broker: queen.BrokerConfig{ID: -1, Host: "127.0.0.1", Port: 9092, Version: "test"}})
+		b[i].Broker, err = Start(t.Context(), queen.Config{DB: b[i].DB, Broker: queentype.BrokerConfig{ID: -1, Host: "127.0.0.1", Port: 9092, Version: "test"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -45,11 +46,11 @@ func (b *twoBrokers) Stop(t *testing.T) {
 }
 
 // Push pushes a range of numbered ids through one broker and expects status want for each.
-func (b *twoBrokers) Push(t *testing.T, broker int, want queen.PushStatus, from, to int) {
+func (b *twoBrokers) Push(t *testing.T, broker int, want queentype.PushStatus, from, to int) {
 	t.Helper()
-	var m []queen.Message
+	var m []queentype.Message
 	for i := from; i < to; i++ {
-		m = append(m, queen.Message{Queue: "q", ID: fmt.Appendf(nil, "id-%d", i), Value: []byte(`1`)})
+		m = append(m, queentype.Message{Queue: "q", ID: fmt.Appendf(nil, "id-%d", i), Value: []byte(`1`)})
 	}
 	for i, p := range b[broker].Push(t.Context(), m) {
 		if p.Err != nil || p.Status != want {
@@ -65,7 +66,7 @@ func (b *twoBrokers) AllocateIDs(t *testing.T) (producer, version int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, err := b[0].KV(t.Context(), []queen.KVOp{{Op: queen.KVPut, NS: "n", Key: "k", Value: []byte(`1`), Forever: true}})
+	a, err := b[0].KV(t.Context(), []queentype.KVOp{{Op: queentype.KVPut, NS: "n", Key: "k", Value: []byte(`1`), Forever: true}})
 	if err != nil || len(a.Results) != 1 {
 		t.Fatal(a, err)
 	}

@@ -7,18 +7,18 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
 
 // KafkaBatch returns a batch of n records, as a Kafka client would send it.
 func KafkaBatch(t *testing.T, n int) []byte {
 	t.Helper()
-	var msgs []*queen.Message
+	var msgs []*queentype.Message
 	for i := range n {
-		msgs = append(msgs, &queen.Message{Key: []byte("k"), Value: fmt.Appendf(nil, "v%d", i)})
+		msgs = append(msgs, &queentype.Message{Key: []byte("k"), Value: fmt.Appendf(nil, "v%d", i)})
 	}
 	data, entries := segment.AppendNative(nil, msgs, time.Now(), 1<<20)
 	if len(entries) != 1 {
@@ -28,9 +28,9 @@ func KafkaBatch(t *testing.T, n int) []byte {
 }
 
 // AppendBatch appends one batch and waits for the result.
-func AppendBatch(t *testing.T, e *Broker, ref queen.PartitionRef, batch []byte) queen.Appended {
+func AppendBatch(t *testing.T, e *Broker, ref queentype.PartitionRef, batch []byte) queentype.Appended {
 	t.Helper()
-	res, err := e.Append(t.Context(), []queen.AppendItem{{Partition: ref, Batch: batch}})[0].Result(t.Context())
+	res, err := e.Append(t.Context(), []queentype.AppendItem{{Partition: ref, Batch: batch}})[0].Result(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,13 +38,13 @@ func AppendBatch(t *testing.T, e *Broker, ref queen.PartitionRef, batch []byte) 
 }
 
 // PushOne pushes one message and returns its outcome.
-func PushOne(t *testing.T, e *Broker, queue, id string) queen.Pushed {
+func PushOne(t *testing.T, e *Broker, queue, id string) queentype.Pushed {
 	t.Helper()
-	m := queen.Message{Queue: queue, Value: []byte(`{"n":1}`)}
+	m := queentype.Message{Queue: queue, Value: []byte(`{"n":1}`)}
 	if id != "" {
 		m.ID = []byte(id)
 	}
-	p := e.Push(t.Context(), []queen.Message{m})[0]
+	p := e.Push(t.Context(), []queentype.Message{m})[0]
 	if p.Err != nil {
 		t.Fatal(p.Err)
 	}
@@ -55,7 +55,7 @@ func PushOne(t *testing.T, e *Broker, queue, id string) queen.Pushed {
 func PushTo(t *testing.T, e *Broker, queue, partition string, n int) {
 	t.Helper()
 	for range n {
-		if got := e.Push(t.Context(), []queen.Message{{Queue: queue, Partition: partition, Value: []byte("1")}}); got[0].Err != nil {
+		if got := e.Push(t.Context(), []queentype.Message{{Queue: queue, Partition: partition, Value: []byte("1")}}); got[0].Err != nil {
 			t.Fatal(got[0].Err)
 		}
 	}
@@ -63,7 +63,7 @@ func PushTo(t *testing.T, e *Broker, queue, partition string, n int) {
 
 // TryFetch fetches from queue "q", which exercises both the catalog and the log.
 func (e *Broker) TryFetch(ctx context.Context) error {
-	f, err := e.Fetch(ctx, queen.FetchRequest{Items: []queen.FetchItem{{Queue: "q", MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
+	f, err := e.Fetch(ctx, queentype.FetchRequest{Items: []queentype.FetchItem{{Queue: "q", MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
 	if err != nil {
 		return err
 	}
@@ -84,8 +84,8 @@ func IdempotentBatch(t *testing.T, producer int64, epoch int16, sequence int32, 
 func Transact(t interface {
 	Helper()
 	Fatal(...any)
-}, e *Broker, tx queen.Transaction,
-) queen.Transacted {
+}, e *Broker, tx queentype.Transaction,
+) queentype.Transacted {
 	t.Helper()
 	ctx, cancel := ContextWithTimeout()
 	defer cancel()
@@ -97,11 +97,11 @@ func Transact(t interface {
 }
 
 // PushOp returns a transaction operation that pushes msgs.
-func PushOp(msgs ...queen.Message) queen.Operation { return queen.Operation{Push: msgs} }
+func PushOp(msgs ...queentype.Message) queentype.Operation { return queentype.Operation{Push: msgs} }
 
 // Msg builds a message. If id is empty, the broker generates one.
-func Msg(queue, partition, id, value string) queen.Message {
-	m := queen.Message{Queue: queue, Partition: partition, Value: []byte(value)}
+func Msg(queue, partition, id, value string) queentype.Message {
+	m := queentype.Message{Queue: queue, Partition: partition, Value: []byte(value)}
 	if id != "" {
 		m.ID = []byte(id)
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/peerlink"
 	"queenmq/queen/queentype"
 )
@@ -38,7 +37,7 @@ func (r *Router) call(ctx context.Context, to *peer, req request, o peerlink.Opt
 	if err != nil {
 		r.metrics.lost.Inc()
 		r.cfg.Log.Debug("a forwarded request got no reply", "broker", to.ID, "error", err)
-		return nil, fmt.Errorf("%w: broker %d failed while it served this request; retry", model.ErrOutcomeUnknown, to.ID)
+		return nil, fmt.Errorf("%w: broker %d failed while it served this request; retry", queentype.ErrOutcomeUnknown, to.ID)
 	}
 	if !got.WaitEnded && req.Release == nil && req.Complete == nil {
 		r.metrics.forwarded.Inc()

@@ -5,15 +5,15 @@ import (
 	"errors"
 	"slices"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // sentinels lists the errors that errors.Is can still match in an error from another broker. It must include every
 // error that the HTTP listener distinguishes. Brokers send indexes into this list, so changing it needs a new
 // cluster.ForwardProtocol.
-var sentinels = slices.Concat(model.Errors, []error{
-	model.ErrGroupType, model.ErrMirrored, model.ErrMirrorConflict, model.ErrObjectStore, model.ErrNewerSegment,
-	model.ErrSchemaDamaged, model.ErrIDHeld, model.ErrJobCanceled, context.Canceled, context.DeadlineExceeded,
+var sentinels = slices.Concat(queentype.Errors, []error{
+	queentype.ErrGroupType, queentype.ErrMirrored, queentype.ErrMirrorConflict, queentype.ErrObjectStore, queentype.ErrNewerSegment,
+	queentype.ErrSchemaDamaged, queentype.ErrIDHeld, queentype.ErrJobCanceled, context.Canceled, context.DeadlineExceeded,
 })
 
 // remoteError is an error of another broker's engine.

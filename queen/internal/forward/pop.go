@@ -10,7 +10,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/delivery"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/peerlink"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/queentype"
@@ -65,8 +64,8 @@ func (r *Router) Pop(ctx context.Context, pop queentype.PopRequest) ([]queentype
 // isBrokerSpecific reports whether a pop's error may be specific to the broker that served it. Such a pop has leased
 // nothing, so it can be retried locally.
 func isBrokerSpecific(err error) bool {
-	return errors.Is(err, model.ErrOverloaded) || errors.Is(err, model.ErrClosing) ||
-		errors.Is(err, model.ErrObjectStore) || errors.Is(err, model.ErrNewerSegment)
+	return errors.Is(err, queentype.ErrOverloaded) || errors.Is(err, queentype.ErrClosing) ||
+		errors.Is(err, queentype.ErrObjectStore) || errors.Is(err, queentype.ErrNewerSegment)
 }
 
 // popAt forwards a pop to a peer, with the same results as call. The reply counts against this broker's response
@@ -100,7 +99,7 @@ func (r *Router) popAt(ctx context.Context, to *peer, pop queentype.PopRequest, 
 		used = copies * got.size
 	default:
 		r.Release(ctx, got.Handover.Lease)
-		got.Popped, got.Err = nil, errorOf(model.ErrOverloaded)
+		got.Popped, got.Err = nil, errorOf(queentype.ErrOverloaded)
 	}
 	memory.Adjust(room, held, used)
 	return got, err

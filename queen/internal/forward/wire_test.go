@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/cluster"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -22,7 +21,7 @@ func fill(v reflect.Value, n int) {
 	case v.Type() == reflect.TypeFor[time.Time]():
 		v.Set(reflect.ValueOf(time.UnixMilli(1234).UTC()))
 	case v.Type() == reflect.TypeFor[error]():
-		v.Set(reflect.ValueOf(errorOf(model.ErrJobCanceled)))
+		v.Set(reflect.ValueOf(errorOf(queentype.ErrJobCanceled)))
 	case v.Type() == reflect.TypeFor[[]byte]():
 		v.SetBytes(make([]byte, n))
 	case v.Kind() == reflect.Struct:

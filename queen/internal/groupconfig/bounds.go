@@ -12,7 +12,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -98,7 +97,7 @@ func (s *ConfigStore) AlterGroupConfigBounds(ctx context.Context, c queentype.Gr
 	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
 		i := slices.IndexFunc(boundKeys, func(k key) bool { return k.Name == name })
 		if i < 0 {
-			return fmt.Errorf("%w: %.100s is not a bound of a group config", model.ErrInvalidConfig, name)
+			return fmt.Errorf("%w: %.100s is not a bound of a group config", queentype.ErrInvalidConfig, name)
 		}
 		set[name], err = boundKeys[i].normalize(c.Set[name])
 		if err != nil {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -39,11 +38,13 @@ var keys = []key{
 		func(s *queentype.GroupSettings, b bool) { s.DeadLetters = b }),
 	{
 		GroupConfigKey: queentype.GroupConfigKey{
-			Name: "queen.order", Type: "STRING", Default: model.OrderNone, Values: "none or key",
+			Name: "queen.order", Type: "STRING", Default: queentype.OrderNone, Values: "none or key",
 			Doc: "Whether a share group gets the records of each key in sequence.",
 		},
 		// SQL applies it, so it has no setting.
-		parse: func(_ *queentype.GroupSettings, v string) bool { return v == model.OrderNone || v == model.OrderKey },
+		parse: func(_ *queentype.GroupSettings, v string) bool {
+			return v == queentype.OrderNone || v == queentype.OrderKey
+		},
 	},
 	integer("share.assignment.interval.ms", 0, 0, 15_000, noEffect, func(*queentype.GroupSettings, int) {}),
 	boolean("share.assignor.offload.enable", false, noEffect, func(*queentype.GroupSettings, bool) {}),
@@ -137,9 +138,9 @@ func (b bounds) normalize(name, value string) (string, error) {
 	switch {
 	case strings.HasPrefix(name, "errors.deadletterqueue."):
 		return "", fmt.Errorf("%w: %.100s is not supported: rejected records become dead letters of their own topic; see queen.dead.letters.enable",
-			model.ErrInvalidConfig, name)
+			queentype.ErrInvalidConfig, name)
 	case i < 0:
-		return "", fmt.Errorf("%w: unknown group config name: %.100s", model.ErrInvalidConfig, name)
+		return "", fmt.Errorf("%w: unknown group config name: %.100s", queentype.ErrInvalidConfig, name)
 	}
 	return b.apply(keys[i]).normalize(value)
 }
@@ -155,7 +156,7 @@ func (k key) normalize(value string) (string, error) {
 		v, valid = strconv.Itoa(n), err == nil && k.low <= n && n <= k.high
 	}
 	if !valid || !k.parse(&queentype.GroupSettings{}, v) {
-		return "", fmt.Errorf("%w: %s is %.100q, but must be %s", model.ErrInvalidConfig, k.Name, value, k.Values)
+		return "", fmt.Errorf("%w: %s is %.100q, but must be %s", queentype.ErrInvalidConfig, k.Name, value, k.Values)
 	}
 	return v, nil
 }

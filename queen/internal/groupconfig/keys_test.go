@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -33,7 +32,7 @@ func TestValuesAreChecked(t *testing.T) {
 			}
 		}
 		for v := range strings.SplitSeq(values.bad, "|") {
-			if _, err := (bounds{}).normalize(name, v); !errors.Is(err, model.ErrInvalidConfig) || !strings.Contains(err.Error(), name) {
+			if _, err := (bounds{}).normalize(name, v); !errors.Is(err, queentype.ErrInvalidConfig) || !strings.Contains(err.Error(), name) {
 				t.Errorf("%s=%q: %v, want an error that names the config", name, v, err)
 			}
 		}
@@ -56,7 +55,7 @@ func TestValuesBecomeSettings(t *testing.T) {
 	})
 	want = queentype.GroupSettings{
 		ConsumerSession: 46 * time.Second, ConsumerHeartbeat: 6 * time.Second, ShareSession: 47 * time.Second, ShareHeartbeat: 7 * time.Second,
-		ShareReset: model.ResetByDuration, ShareResetAge: 26*time.Hour + 3*time.Minute + 4500*time.Millisecond, ShareReadCommitted: true,
+		ShareReset: queentype.ResetByDuration, ShareResetAge: 26*time.Hour + 3*time.Minute + 4500*time.Millisecond, ShareReadCommitted: true,
 		ShareLockDuration: 16 * time.Second, ShareDeliveryLimit: 3, ShareLocksMax: 101,
 	}
 	if got != want {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -19,11 +18,11 @@ const resetAgeMax = 200 * 365 * 24 * time.Hour
 func parseOffsetReset(s *queentype.GroupSettings, v string) (ok bool) {
 	switch age, byDuration := strings.CutPrefix(v, "by_duration:"); {
 	case v == "latest":
-		s.ShareReset, ok = model.ResetLatest, true
+		s.ShareReset, ok = queentype.ResetLatest, true
 	case v == "earliest":
-		s.ShareReset, ok = model.ResetEarliest, true
+		s.ShareReset, ok = queentype.ResetEarliest, true
 	case byDuration:
-		s.ShareReset = model.ResetByDuration
+		s.ShareReset = queentype.ResetByDuration
 		s.ShareResetAge, ok = parseAge(strings.ToUpper(age))
 	}
 	return ok

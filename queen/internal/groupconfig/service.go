@@ -19,7 +19,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -61,7 +60,7 @@ func removedNames(c queentype.GroupConfigChange, keys []key) (names []string) {
 // AlterGroupConfigs applies a change. It returns ErrInvalidConfig, and changes nothing, if a name or
 // value in Set is invalid. The group need not exist.
 func (s *ConfigStore) AlterGroupConfigs(ctx context.Context, group string, c queentype.GroupConfigChange) error {
-	stored, err := model.StoredGroupName(group)
+	stored, err := queentype.StoredGroupName(group)
 	if err != nil {
 		return err
 	}
@@ -87,7 +86,7 @@ func (s *ConfigStore) AlterGroupConfigs(ctx context.Context, group string, c que
 	})
 	if errors.Is(err, store.ErrGroupType) {
 		return fmt.Errorf("%w: queen.order cannot change while share group %.100q has records that it has fetched and not finished; "+
-			"let its consumers finish them and stop, or seek the group", model.ErrGroupType, group)
+			"let its consumers finish them and stop, or seek the group", queentype.ErrGroupType, group)
 	}
 	return err
 }
@@ -104,7 +103,7 @@ func (s *ConfigStore) write(ctx context.Context, verb string, call func(context.
 // GroupConfigs reads the configs that are set on a group, by name. A value outside the cluster's
 // current range is returned as the nearest bound.
 func (s *ConfigStore) GroupConfigs(ctx context.Context, group string) (map[string]string, error) {
-	stored, err := model.StoredGroupName(group)
+	stored, err := queentype.StoredGroupName(group)
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +123,7 @@ func (s *ConfigStore) GroupConfigs(ctx context.Context, group string) (map[strin
 func (s *ConfigStore) ConfiguredGroups(ctx context.Context) ([]string, error) {
 	groups, err := s.cfg.DB.ConfiguredGroups(ctx)
 	for i, stored := range groups {
-		groups[i] = model.KafkaGroupID(stored)
+		groups[i] = queentype.KafkaGroupID(stored)
 	}
 	return groups, dbcall.Wrap("list group configs", err)
 }

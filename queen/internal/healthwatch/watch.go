@@ -25,7 +25,7 @@ import (
 
 	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/health"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -38,7 +38,7 @@ const (
 
 var (
 	// ErrCutOff is the cause with which a term ends.
-	ErrCutOff = fmt.Errorf("%w: this broker was cut off from the cluster; retry, if possible at another broker", model.ErrUnavailable)
+	ErrCutOff = fmt.Errorf("%w: this broker was cut off from the cluster; retry, if possible at another broker", queentype.ErrUnavailable)
 	// ErrNoHeartbeat means that this broker's heartbeats do not commit. A write that got it was not sent.
 	ErrNoHeartbeat = fmt.Errorf("%w: this broker cannot commit a heartbeat", store.ErrUnavailable)
 )

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"queenmq/queen/internal/delivery"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -25,12 +24,12 @@ func (t *transaction) resolveAcks(ctx context.Context) (*queentype.Transacted, e
 		if v := t.refuse(t.ackAt[i], err); v != nil {
 			return v, nil
 		}
-		if !errors.Is(err, model.ErrUnresolvable) {
+		if !errors.Is(err, queentype.ErrUnresolvable) {
 			return nil, err
 		}
 		t.unresolved, t.unresolvedAt = err, t.ackAt[i]
 		// Partition id 0 does not exist, so SQL rejects this ack after its duplicate check.
-		t.cursors, t.ackOf = []store.CursorAck{{Group: model.DefaultGroup}}, [][]int{{i}}
+		t.cursors, t.ackOf = []store.CursorAck{{Group: queentype.DefaultGroup}}, [][]int{{i}}
 		return nil, nil
 	}
 	slices.SortFunc(cursors, func(a, b delivery.CursorAcks) int {

@@ -7,7 +7,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/kv"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
@@ -44,7 +43,7 @@ func (t *transaction) refused(ctx context.Context, targets []*txTarget, out []qu
 		return nil, nil
 	case store.TransactionHeld:
 		t.svc.writer.CountHeld(1)
-		t.locked = model.ErrIDHeld
+		t.locked = queentype.ErrIDHeld
 		return nil, nil
 	case store.TransactionAck:
 		return t.ackRefused(got.At, got.Err), nil
@@ -67,7 +66,7 @@ func (t *transaction) refreshMetadata(ctx context.Context, targets []*txTarget, 
 		if q.ID == 0 {
 			return nil // a placeholder; the next attempt looks it up
 		}
-		if err := c.Reload(ctx, q); err != nil && !errors.Is(err, model.ErrUnknownQueue) && !errors.Is(err, model.ErrUnknownQueueID) {
+		if err := c.Reload(ctx, q); err != nil && !errors.Is(err, queentype.ErrUnknownQueue) && !errors.Is(err, queentype.ErrUnknownQueueID) {
 			return err
 		}
 		return nil

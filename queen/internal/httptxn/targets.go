@@ -9,7 +9,6 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
@@ -60,9 +59,9 @@ func (t *transaction) targets(ctx context.Context, out []queentype.Pushed) (targ
 		}
 		target.staged.Add(r, &out[i])
 	}
-	if len(targets) > TransactionPartitionsMax {
+	if len(targets) > queentype.TransactionPartitionsMax {
 		return nil, nil, t.rollback(queentype.RollbackBadRequest, -1, fmt.Errorf("%w: messages for %d partitions, a transaction has at most %d",
-			model.ErrInvalidRequest, len(targets), TransactionPartitionsMax)), nil
+			queentype.ErrInvalidRequest, len(targets), queentype.TransactionPartitionsMax)), nil
 	}
 	// Lock order: existing partitions by id, then new partitions by name.
 	slices.SortFunc(targets, func(a, b *txTarget) int {

@@ -8,21 +8,14 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/kv"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// Limits of one transaction.
-const (
-	TransactionPushesMax     = 10_000
-	TransactionAcksMax       = 10_000
-	TransactionPartitionsMax = 256      // pushed to
-	TransactionBytesMax      = 16 << 20 // pushed messages, measured as record batches
-	transactionAttempts      = 5        // attempts when cached metadata turns out to be stale
-)
+// transactionAttempts limits the attempts when cached metadata turns out to be stale.
+const transactionAttempts = 5
 
 // RollbackNone is the Reason of a transaction that committed.
 const RollbackNone queentype.Rollback = ""
@@ -61,7 +54,7 @@ func (svc *Transactor) Transact(ctx context.Context, tx queentype.Transaction) (
 			return queentype.Transacted{}, timer.Uncertain(err, t.again)
 		}
 	}
-	return queentype.Transacted{}, fmt.Errorf("%w: the transaction's queues changed during every attempt; retry", model.ErrUnavailable)
+	return queentype.Transacted{}, fmt.Errorf("%w: the transaction's queues changed during every attempt; retry", queentype.ErrUnavailable)
 }
 
 func orZero(t *queentype.Transacted) queentype.Transacted {

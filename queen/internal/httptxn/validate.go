@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"queenmq/queen/internal/kv"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/queentype"
@@ -15,7 +14,7 @@ import (
 // validate runs the checks that need no query, and numbers the elements.
 func (t *transaction) validate(tx queentype.Transaction) *queentype.Transacted {
 	bad := func(at int, format string, args ...any) *queentype.Transacted {
-		return t.rollback(queentype.RollbackBadRequest, at, fmt.Errorf("%w: "+format, append([]any{model.ErrInvalidRequest}, args...)...))
+		return t.rollback(queentype.RollbackBadRequest, at, fmt.Errorf("%w: "+format, append([]any{queentype.ErrInvalidRequest}, args...)...))
 	}
 	at, size := 0, 0
 	for i := range tx.Operations {
@@ -38,12 +37,12 @@ func (t *transaction) validate(tx queentype.Transaction) *queentype.Transacted {
 	switch {
 	case at == 0 && len(tx.KV) == 0 && len(tx.Timers) == 0:
 		return bad(-1, "the transaction has no operations")
-	case len(t.msgs) > TransactionPushesMax:
-		return t.rollback(queentype.RollbackTooLarge, -1, fmt.Errorf("%w: %d messages, a transaction has at most %d", model.ErrTooLarge, len(t.msgs), TransactionPushesMax))
-	case len(t.acks) > TransactionAcksMax:
-		return bad(-1, "%d acks, a transaction has at most %d", len(t.acks), TransactionAcksMax)
-	case size > TransactionBytesMax:
-		return t.rollback(queentype.RollbackTooLarge, -1, fmt.Errorf("%w: %d bytes of messages, a transaction has at most %d", model.ErrTooLarge, size, TransactionBytesMax))
+	case len(t.msgs) > queentype.TransactionPushesMax:
+		return t.rollback(queentype.RollbackTooLarge, -1, fmt.Errorf("%w: %d messages, a transaction has at most %d", queentype.ErrTooLarge, len(t.msgs), queentype.TransactionPushesMax))
+	case len(t.acks) > queentype.TransactionAcksMax:
+		return bad(-1, "%d acks, a transaction has at most %d", len(t.acks), queentype.TransactionAcksMax)
+	case size > queentype.TransactionBytesMax:
+		return t.rollback(queentype.RollbackTooLarge, -1, fmt.Errorf("%w: %d bytes of messages, a transaction has at most %d", queentype.ErrTooLarge, size, queentype.TransactionBytesMax))
 	}
 	if _, err := kv.Validate(tx.KV); err != nil {
 		return t.refuse(at, err)
@@ -76,12 +75,12 @@ func (t *transaction) checkTimers(ctx context.Context) (*queentype.Transacted, e
 // errors, such as an unavailable database.
 func (t *transaction) refuse(at int, err error) *queentype.Transacted {
 	switch {
-	case errors.Is(err, model.ErrTooLarge):
+	case errors.Is(err, queentype.ErrTooLarge):
 		return t.rollback(queentype.RollbackTooLarge, at, err)
-	case errors.Is(err, model.ErrUnknownQueue):
+	case errors.Is(err, queentype.ErrUnknownQueue):
 		return t.rollback(queentype.RollbackQueueNotFound, at, err)
-	case errors.Is(err, model.ErrInvalidName), errors.Is(err, model.ErrInvalidRequest), errors.Is(err, model.ErrUnknownPartition), errors.Is(err, model.ErrInvalidGroup),
-		errors.Is(err, model.ErrInvalidRecord):
+	case errors.Is(err, queentype.ErrInvalidName), errors.Is(err, queentype.ErrInvalidRequest), errors.Is(err, queentype.ErrUnknownPartition), errors.Is(err, queentype.ErrInvalidGroup),
+		errors.Is(err, queentype.ErrInvalidRecord):
 		return t.rollback(queentype.RollbackBadRequest, at, err)
 	}
 	return nil

@@ -9,7 +9,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -33,7 +32,7 @@ func (svc *Control) RetryJob(ctx context.Context, ref queentype.JobRef) (queenty
 func retryNote(c *queentype.JobChange) string {
 	switch {
 	case c.Changed && c.Job.Paused:
-		return "the job is due, but its group is paused; to resume it, run: " + model.ResumeGroupCommand(c.Job.Group, c.Job.Queue)
+		return "the job is due, but its group is paused; to resume it, run: " + queentype.ResumeGroupCommand(c.Job.Group, c.Job.Queue)
 	case c.Job.Behind != nil:
 		return fmt.Sprintf("the job waits for the job %.80q, which is %s", c.Job.Behind.ID, c.Job.Behind.State)
 	case c.Changed:
@@ -74,11 +73,11 @@ func (svc *Control) CancelJob(ctx context.Context, ref queentype.JobRef) (queent
 	})
 	if errors.Is(err, store.ErrTooManyAcked) {
 		return c, fmt.Errorf("%w: %d messages of partition %q are already canceled or completed ahead of the group; let it catch up, or seek past them",
-			model.ErrPolicy, store.AckedMax, job.Partition)
+			queentype.ErrPolicy, store.AckedMax, job.Partition)
 	}
 	if created {
 		c.Note = "the queue had no group, so the default group was created to skip the job. Workers that name a group will still run it; if yours do, run: " +
-			model.DeleteGroupCommand("", job.Queue)
+			queentype.DeleteGroupCommand("", job.Queue)
 	}
 	return canceled(c), s.writeError(canceling, err)
 }
@@ -92,7 +91,7 @@ func canceled(c queentype.JobChange) queentype.JobChange {
 	case queentype.JobDead:
 		c.Note = "the job is a dead letter, and does not run unless it is replayed"
 		if j.DeadLetterID != 0 {
-			c.Note += "; to delete it, run: " + model.Command("dlq purge", []string{j.Queue}, slices.Concat(model.Flag("letter", fmt.Sprint(j.DeadLetterID)), []string{"--yes"}))
+			c.Note += "; to delete it, run: " + queentype.Command("dlq purge", []string{j.Queue}, slices.Concat(queentype.Flag("letter", fmt.Sprint(j.DeadLetterID)), []string{"--yes"}))
 		}
 	case queentype.JobWaiting, queentype.JobRunning, queentype.JobRetrying, queentype.JobHeld:
 	}

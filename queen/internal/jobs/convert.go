@@ -8,8 +8,8 @@ import (
 
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/progress"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -105,21 +105,21 @@ func (s *scope) readKeys(ctx context.Context, c *conversion, jobs [][2]int64) er
 }
 
 func (s *scope) conversionError(verdict string) error {
-	name := model.GroupName(s.groupName())
+	name := queentype.GroupName(s.groupName())
 	switch verdict {
 	case "converted", "unchanged":
 		return nil
 	case "unknown":
 		return s.unknownGroup()
 	case "kafka":
-		return fmt.Errorf("%w: %q is a group of Kafka clients; only HTTP groups are converted", model.ErrGroupType, name)
+		return fmt.Errorf("%w: %q is a group of Kafka clients; only HTTP groups are converted", queentype.ErrGroupType, name)
 	case "large":
 		return fmt.Errorf("%w: %q is too large to convert, with over %d partitions or begun jobs, or over %d partitions with such jobs; "+
-			"let it finish the jobs, remove partitions with deleteIdlePartitionsSeconds, or send new jobs to a new queue", model.ErrInvalidRequest, name, convertRowsMax, convertBegunMax)
+			"let it finish the jobs, remove partitions with deleteIdlePartitionsSeconds, or send new jobs to a new queue", queentype.ErrInvalidRequest, name, convertRowsMax, convertBegunMax)
 	case "unfinished":
 		return fmt.Errorf("%w: %q can return to order=partition only once it has finished the jobs that it has begun; wait for them, or cancel them. To list them, also with --state held, run: %s",
-			model.ErrInvalidRequest, name, model.Command("job list", []string{s.queue.Name()}, model.Flag("group", name)))
+			queentype.ErrInvalidRequest, name, queentype.Command("job list", []string{s.queue.Name()}, queentype.Flag("group", name)))
 	default:
-		return fmt.Errorf("%w: workers of %q are running jobs; repeat the request with \"pause\":true until they finish, as queen queue convert does", model.ErrGroupNotEmpty, name)
+		return fmt.Errorf("%w: workers of %q are running jobs; repeat the request with \"pause\":true until they finish, as queen queue convert does", queentype.ErrGroupNotEmpty, name)
 	}
 }

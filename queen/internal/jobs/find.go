@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -56,10 +55,10 @@ func (svc *Control) find(ctx context.Context, ref queentype.JobRef) (s *scope, j
 
 func validateRef(ref *queentype.JobRef) error {
 	switch {
-	case len(ref.ID) > model.IDBytesMax || len(ref.ID) == 0 && ref.Offset == nil:
-		return fmt.Errorf("%w: the id has %d bytes, must have 1 to %d", model.ErrInvalidRequest, len(ref.ID), model.IDBytesMax)
+	case len(ref.ID) > queentype.IDBytesMax || len(ref.ID) == 0 && ref.Offset == nil:
+		return fmt.Errorf("%w: the id has %d bytes, must have 1 to %d", queentype.ErrInvalidRequest, len(ref.ID), queentype.IDBytesMax)
 	case ref.Offset != nil && (*ref.Offset < 0 || ref.Partition == ""):
-		return fmt.Errorf("%w: an offset must be 0 or more, and requires the partition", model.ErrInvalidRequest)
+		return fmt.Errorf("%w: an offset must be 0 or more, and requires the partition", queentype.ErrInvalidRequest)
 	}
 	return nil
 }
@@ -85,9 +84,9 @@ func (s *scope) at(ctx context.Context, ref *queentype.JobRef) (queentype.Job, e
 	case job.ID != nil && (len(ref.ID) == 0 || bytes.Equal(ref.ID, job.ID)):
 		return job, nil
 	case job.ID != nil:
-		return job, fmt.Errorf("%w: offset %d of partition %q has another id than %.80q", model.ErrUnresolvable, *ref.Offset, p.Name, ref.ID)
+		return job, fmt.Errorf("%w: offset %d of partition %q has another id than %.80q", queentype.ErrUnresolvable, *ref.Offset, p.Name, ref.ID)
 	}
-	return job, fmt.Errorf("%w: partition %q has no committed message at offset %d", model.ErrUnresolvable, p.Name, *ref.Offset)
+	return job, fmt.Errorf("%w: partition %q has no committed message at offset %d", queentype.ErrUnresolvable, p.Name, *ref.Offset)
 }
 
 // describe returns the jobs at ascending offsets. One whose message is gone has no id.
@@ -122,7 +121,7 @@ func (s *scope) describe(ctx context.Context, p place, offsets []int64) ([]queen
 // choose returns the job that an id stands for: its unfinished copy, or else its latest.
 func (s *scope) choose(ctx context.Context, ref *queentype.JobRef, copies map[place][]int64) (queentype.Job, error) {
 	if len(copies) == 0 {
-		return queentype.Job{}, fmt.Errorf("%w: queue %q has no job %.80q; %w", model.ErrUnresolvable, ref.Queue, ref.ID, errNoJob)
+		return queentype.Job{}, fmt.Errorf("%w: queue %q has no job %.80q; %w", queentype.ErrUnresolvable, ref.Queue, ref.ID, errNoJob)
 	}
 	var names []string
 	var p place
@@ -178,5 +177,5 @@ func ambiguous(ref *queentype.JobRef, where string, choices []string, missing st
 	if len(choices) > choicesMax {
 		choices = append(choices[:choicesMax], "and others")
 	}
-	return fmt.Errorf("%w: the id %.80q %s %s; name the %s", model.ErrInvalidRequest, ref.ID, where, strings.Join(choices, ", "), missing)
+	return fmt.Errorf("%w: the id %.80q %s %s; name the %s", queentype.ErrInvalidRequest, ref.ID, where, strings.Join(choices, ", "), missing)
 }

@@ -7,7 +7,6 @@ import (
 
 	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -56,7 +55,7 @@ func (svc *Control) Jobs(ctx context.Context, q queentype.JobQuery) (page queent
 		return page, err
 	}
 	defer memory.Close()
-	limit := min(cmp.Or(max(q.Limit, 0), pageDefault), model.JobPageMax)
+	limit := min(cmp.Or(max(q.Limit, 0), pageDefault), queentype.JobPageMax)
 	l, err := s.listState(ctx, q.State, from, limit+1)
 	if err != nil {
 		return page, dbcall.Wrap("list jobs", err)
@@ -65,7 +64,7 @@ func (svc *Control) Jobs(ctx context.Context, q queentype.JobQuery) (page queent
 	page.Jobs = []queentype.Job{}
 	read, limit := 0, min(limit, len(l.rows))
 	for read < limit && !memory.Full() {
-		step := l.rows[read:min(limit, read+memory.Rows(model.IDBytesMax))]
+		step := l.rows[read:min(limit, read+memory.Rows(queentype.IDBytesMax))]
 		jobs, err := s.describeStarted(ctx, step)
 		if err != nil {
 			return page, err
@@ -93,11 +92,11 @@ func checkListable(q *queentype.JobQuery) error {
 	case queentype.JobWaiting, queentype.JobRunning, queentype.JobRetrying, queentype.JobHeld:
 		return nil
 	case queentype.JobDead:
-		instead = "; for dead letters, run: " + model.Command("dlq list", []string{q.Queue}, nil)
+		instead = "; for dead letters, run: " + queentype.Command("dlq list", []string{q.Queue}, nil)
 	case queentype.JobFinished:
-		instead = "; to read the stored messages, run: " + model.Command("consume", []string{q.Queue}, nil)
+		instead = "; to read the stored messages, run: " + queentype.Command("consume", []string{q.Queue}, nil)
 	}
-	return fmt.Errorf("%w: the state is %.40q, must be waiting, running, retrying or held%s", model.ErrInvalidRequest, q.State, instead)
+	return fmt.Errorf("%w: the state is %.40q, must be waiting, running, retrying or held%s", queentype.ErrInvalidRequest, q.State, instead)
 }
 
 func parseCursor(text string) (from [2]int64, _ error) {
@@ -106,7 +105,7 @@ func parseCursor(text string) (from [2]int64, _ error) {
 	}
 	_, err := fmt.Sscanf(text, cursorFormat, &from[0], &from[1])
 	if err != nil || fmt.Sprintf(cursorFormat, from[0], from[1]) != text || from[0] <= 0 || from[1] < 0 {
-		return from, fmt.Errorf("%w: the cursor %.40q is not valid; use next of the previous response", model.ErrInvalidRequest, text)
+		return from, fmt.Errorf("%w: the cursor %.40q is not valid; use next of the previous response", queentype.ErrInvalidRequest, text)
 	}
 	return from, nil
 }

@@ -8,7 +8,6 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
@@ -86,9 +85,9 @@ func (q *search) add(p place, offsets ...int64) { q.copies[p] = append(q.copies[
 
 func (q *search) incomplete() error {
 	if q.ref.Partition == "" {
-		return fmt.Errorf("%w: queue %q has too many partitions or old messages to search for the id; name the partition", model.ErrInvalidRequest, q.ref.Queue)
+		return fmt.Errorf("%w: queue %q has too many partitions or old messages to search for the id; name the partition", queentype.ErrInvalidRequest, q.ref.Queue)
 	}
-	return fmt.Errorf("%w: partition %q has too many old messages to search for the id; name the offset", model.ErrInvalidRequest, q.ref.Partition)
+	return fmt.Errorf("%w: partition %q has too many old messages to search for the id; name the offset", queentype.ErrInvalidRequest, q.ref.Partition)
 }
 
 // noteBacklogs records the backlogs of partitions that have messages below their index.
@@ -113,7 +112,7 @@ func (q *search) noteBacklogs(ctx context.Context, rows []store.IDRow) error {
 // completeHit adds the other copies that matter, if the index of one partition has the id.
 func (q *search) completeHit(ctx context.Context, hit *store.IDRow) error {
 	if hit.Open {
-		return fmt.Errorf("%w: the message %.80q is in an open Kafka transaction, and no job until that commits", model.ErrUnresolvable, q.ref.ID)
+		return fmt.Errorf("%w: the message %.80q is in an open Kafka transaction, and no job until that commits", queentype.ErrUnresolvable, q.ref.ID)
 	}
 	p := place{hit.Partition, hit.Name}
 	positions, err := q.cfg.DB.JobPositions(ctx, q.GroupQueue, []int64{p.id})
@@ -199,12 +198,12 @@ func (q *search) searchStarted(ctx context.Context, only int64) error {
 		if q.late() {
 			return q.incomplete()
 		}
-		rows, _, err := q.cfg.DB.StartedJobs(ctx, q.GroupQueue, "begun", from, model.JobPageMax, model.JobPageMax)
+		rows, _, err := q.cfg.DB.StartedJobs(ctx, q.GroupQueue, "begun", from, queentype.JobPageMax, queentype.JobPageMax)
 		if len(rows) == 0 {
 			return dbcall.Wrap("find a job", err)
 		}
 		last := rows[len(rows)-1]
-		done := len(rows) < model.JobPageMax || only != 0 && (last.Partition != only || last.Offset >= last.IndexFrom)
+		done := len(rows) < queentype.JobPageMax || only != 0 && (last.Partition != only || last.Offset >= last.IndexFrom)
 		rows = slices.DeleteFunc(rows, func(r store.StartedJob) bool { return r.Offset >= r.IndexFrom || only != 0 && r.Partition != only })
 		for step := range slices.Chunk(rows, startedStep) {
 			jobs, err := q.describeStarted(ctx, step)
@@ -293,7 +292,7 @@ func (q *search) searchFinished(ctx context.Context) error {
 		}
 	}
 	if err == nil && len(q.copies) == 0 && !found.Complete {
-		return fmt.Errorf("%w: queue %q has no unfinished job or dead letter %.80q; %w", model.ErrUnresolvable, q.ref.Queue, q.ref.ID, errUnsearched)
+		return fmt.Errorf("%w: queue %q has no unfinished job or dead letter %.80q; %w", queentype.ErrUnresolvable, q.ref.Queue, q.ref.ID, errUnsearched)
 	}
 	return err
 }

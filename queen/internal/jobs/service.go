@@ -11,7 +11,6 @@ import (
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/deadletter"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
@@ -51,11 +50,11 @@ type scope struct {
 // open looks a group up. It must read the queue, except that the default group stands for the first
 // consumers of a queue that has none yet. A group in workerGroups need not have started either.
 func (svc *Control) open(ctx context.Context, group, queue string) (*scope, error) {
-	stored, err := model.StoredHTTPGroup(group)
+	stored, err := queentype.StoredHTTPGroup(group)
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(model.ValidateName("queue", queue), svc.cfg.Catalog.SyncDeletions(ctx)); err != nil {
+	if err := cmp.Or(queentype.ValidateName("queue", queue), svc.cfg.Catalog.SyncDeletions(ctx)); err != nil {
 		return nil, err
 	}
 	q, err := svc.cfg.Catalog.Queue(ctx, queentype.QueueRef{Name: queue})
@@ -71,27 +70,27 @@ func (svc *Control) open(ctx context.Context, group, queue string) (*scope, erro
 		return nil, dbcall.Wrap("find a group", err)
 	}
 	named := slices.Contains(q.Describe().Options.WorkerGroups, s.groupName())
-	if s.Kind == "" && !s.Offsets && !named && (s.Others || stored != model.DefaultGroup) {
+	if s.Kind == "" && !s.Offsets && !named && (s.Others || stored != queentype.DefaultGroup) {
 		return nil, s.unknownGroup()
 	}
 	return s, nil
 }
 
 // groupName returns the group's name in the engine's API.
-func (s *scope) groupName() string { return model.DisplayGroup(s.Group) }
+func (s *scope) groupName() string { return queentype.DisplayGroup(s.Group) }
 
 func (s *scope) unknownGroup() error {
-	if s.Group == model.DefaultGroup {
-		return fmt.Errorf("%w: the default group does not read queue %q; name one of its groups", model.ErrUnknownGroup, s.queue.Name())
+	if s.Group == queentype.DefaultGroup {
+		return fmt.Errorf("%w: the default group does not read queue %q; name one of its groups", queentype.ErrUnknownGroup, s.queue.Name())
 	}
 	return fmt.Errorf("%w: %q does not read queue %q; a group exists from its first pop or seek",
-		model.ErrUnknownGroup, s.groupName(), s.queue.Name())
+		queentype.ErrUnknownGroup, s.groupName(), s.queue.Name())
 }
 
 // requireBrokerDelivery refuses a Kafka consumer group, whose members would not notice a change.
 func (s *scope) requireBrokerDelivery(instead string) error {
 	if s.Kafka {
-		return fmt.Errorf("%w: %q is a Kafka consumer group, whose consumers decide what they read; %s", model.ErrGroupType, s.groupName(), instead)
+		return fmt.Errorf("%w: %q is a Kafka consumer group, whose consumers decide what they read; %s", queentype.ErrGroupType, s.groupName(), instead)
 	}
 	return nil
 }
@@ -101,7 +100,7 @@ func (s *scope) subscribe(ctx context.Context) error {
 	if s.Kind != "" {
 		return nil
 	}
-	if !s.Offsets && s.Group != model.DefaultGroup { // a group in workerGroups, whose first consumer decides its kind
+	if !s.Offsets && s.Group != queentype.DefaultGroup { // a group in workerGroups, whose first consumer decides its kind
 		return s.unknownGroup()
 	}
 	return dbcall.Wrap("subscribe", s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
@@ -109,7 +108,7 @@ func (s *scope) subscribe(ctx context.Context) error {
 		if err == nil {
 			s.Kind = kinds[0]
 		}
-		if s.Kind == model.GroupByKey {
+		if s.Kind == queentype.GroupByKey {
 			s.Kind = store.GroupUnordered
 		}
 		return err

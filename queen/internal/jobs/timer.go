@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -38,7 +37,7 @@ var errUnsearched = errors.New("its finished messages are too many to search")
 // explainMissing adds to the error for a job that was not found that the queue has rejected it, or that it still waits as a timer.
 func (svc *Control) explainMissing(ctx context.Context, ref *queentype.JobRef, err error) error {
 	noJob := errors.Is(err, errNoJob)
-	missing := noJob || errors.Is(err, errUnsearched) || errors.Is(err, model.ErrUnknownQueue) || errors.Is(err, model.ErrUnknownGroup)
+	missing := noJob || errors.Is(err, errUnsearched) || errors.Is(err, queentype.ErrUnknownQueue) || errors.Is(err, queentype.ErrUnknownGroup)
 	if !missing || ref.Offset != nil {
 		return err
 	}
@@ -56,7 +55,7 @@ func (svc *Control) explainMissing(ctx context.Context, ref *queentype.JobRef, e
 	case note == nil:
 		return err
 	case noJob:
-		return fmt.Errorf("%w: queue %q has no job %.80q; %w", model.ErrUnresolvable, ref.Queue, ref.ID, note)
+		return fmt.Errorf("%w: queue %q has no job %.80q; %w", queentype.ErrUnresolvable, ref.Queue, ref.ID, note)
 	default:
 		return fmt.Errorf("%w; %w", err, note)
 	}
@@ -68,7 +67,7 @@ func (svc *Control) explainMissing(ctx context.Context, ref *queentype.JobRef, e
 // A cancel does not delete that timer: it concerns one group, and needs no permission to write to the queue.
 func (svc *Control) timerNote(ctx context.Context, ref *queentype.JobRef) error {
 	search := timerSearch{Queue: ref.Queue, ID: ref.ID, Limit: timersSearchedMax}
-	if key := string(ref.ID); model.ValidateKey("timer key", key) == nil {
+	if key := string(ref.ID); queentype.ValidateKey("timer key", key) == nil {
 		search.Key = &key
 	}
 	found, _ := timerByID(ctx, svc.cfg.DB, search)
@@ -77,9 +76,9 @@ func (svc *Control) timerNote(ctx context.Context, ref *queentype.JobRef) error 
 		return nil
 	case found[0].Key == nil:
 		return fmt.Errorf("it may wait as a timer, because only the first %d were searched; to list them, run: %s",
-			timersSearchedMax, model.Command("timer list", []string{ref.Queue}, nil))
+			timersSearchedMax, queentype.Command("timer list", []string{ref.Queue}, nil))
 	}
 	name := []string{ref.Queue, *found[0].Key}
-	return fmt.Errorf("%w at %s (to see it, run: %s; to stop it for all groups, run: %s)", model.ErrStillTimer, found[0].DeliverAt.UTC().Format(time.RFC3339),
-		model.Command("timer show", name, nil), model.Command("timer cancel", name, nil))
+	return fmt.Errorf("%w at %s (to see it, run: %s; to stop it for all groups, run: %s)", queentype.ErrStillTimer, found[0].DeliverAt.UTC().Format(time.RFC3339),
+		queentype.Command("timer show", name, nil), queentype.Command("timer cancel", name, nil))
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -33,7 +32,7 @@ func (svc *TxnCoordinator) AddTxnPartitions(ctx context.Context, p queentype.Txn
 			continue
 		}
 		if errs == nil {
-			errs = slices.Repeat([]error{model.ErrNotAttempted}, len(refs))
+			errs = slices.Repeat([]error{queentype.ErrNotAttempted}, len(refs))
 		}
 		errs[i] = err
 	}
@@ -50,7 +49,7 @@ func (svc *TxnCoordinator) AddTxnGroup(ctx context.Context, p queentype.TxnProdu
 	if err != nil {
 		return 0, err
 	}
-	group, err = model.StoredGroupName(group)
+	group, err = queentype.StoredGroupName(group)
 	if err != nil {
 		return 0, err
 	}
@@ -70,7 +69,7 @@ func (svc *TxnCoordinator) CommitTxnOffsets(ctx context.Context, p queentype.Txn
 // current identifies the transaction that a request belongs to.
 func (svc *TxnCoordinator) current(ctx context.Context, p queentype.TxnProducer, v2 bool) (ref store.TxnRef, err error) {
 	ref = txnRef(p)
-	if err := model.ValidateTransactionalID(p.TransactionalID); err != nil || v2 {
+	if err := queentype.ValidateTransactionalID(p.TransactionalID); err != nil || v2 {
 		return ref, err
 	}
 	ref.Serial, err = svc.db.TxnSerial(ctx, ref.ID)

@@ -9,7 +9,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -34,12 +33,12 @@ func (svc *TxnCoordinator) apply(ctx context.Context, row store.TxnRow, t transi
 	e := &ending{TxnEnd: store.TxnEnd{Call: uuid.Must(uuid.NewV7()), Was: row, Next: next, Marker: marker}}
 	if err := svc.store(ctx, e); err != nil {
 		if lostDeadlock(err) {
-			return queentype.ProducerID{}, model.ErrIDDeadlock
+			return queentype.ProducerID{}, queentype.ErrIDDeadlock
 		}
 		return queentype.ProducerID{}, dbcall.Wrap("end transaction", err)
 	}
 	if !e.applied {
-		return queentype.ProducerID{}, model.ErrTxnChanged
+		return queentype.ProducerID{}, queentype.ErrTxnChanged
 	}
 	if row.State == store.TxnOngoing {
 		svc.metrics.ended.WithLabelValues(string(t.outcome)).Inc()

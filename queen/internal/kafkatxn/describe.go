@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -30,7 +29,7 @@ func infoOf(row store.TxnRow) queentype.TxnInfo {
 
 // DescribeTxn returns a transactional id, or ErrUnknownTransactionalID.
 func (svc *TxnCoordinator) DescribeTxn(ctx context.Context, id string) (queentype.TxnInfo, error) {
-	if err := model.ValidateTransactionalID(id); err != nil {
+	if err := queentype.ValidateTransactionalID(id); err != nil {
 		return queentype.TxnInfo{}, err
 	}
 	row, err := svc.find(ctx, id)

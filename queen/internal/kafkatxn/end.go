@@ -7,18 +7,17 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // EndTxn commits or aborts a transaction. A retry of a request that succeeded succeeds again.
 func (svc *TxnCoordinator) EndTxn(ctx context.Context, r queentype.TxnEnd) (queentype.TxnEnded, error) {
-	if err := model.ValidateTransactionalID(r.TxnProducer.TransactionalID); err != nil {
+	if err := queentype.ValidateTransactionalID(r.TxnProducer.TransactionalID); err != nil {
 		return queentype.TxnEnded{}, err
 	}
 	out, err := svc.end(ctx, r)
-	if r.Commit && (errors.Is(err, model.ErrUnknownTransactionalID) || errors.Is(err, model.ErrProducerIDMapping)) {
+	if r.Commit && (errors.Is(err, queentype.ErrUnknownTransactionalID) || errors.Is(err, queentype.ErrProducerIDMapping)) {
 		return svc.commitOfSource(ctx, r, err)
 	}
 	return out, err
@@ -67,7 +66,7 @@ func (svc *TxnCoordinator) AbortTxn(ctx context.Context, producer queentype.Prod
 	case err != nil && !errors.Is(err, store.ErrNotFound):
 		return dbcall.Wrap("find transaction", err)
 	case !slices.ContainsFunc(row.Partitions, func(t store.TxnPartition) bool { return t.Partition == p.ID }):
-		return fmt.Errorf("%w: producer %d has no open transaction in this partition", model.ErrInvalidTxnState, producer.ID)
+		return fmt.Errorf("%w: producer %d has no open transaction in this partition", queentype.ErrInvalidTxnState, producer.ID)
 	case row.Producer != store.ProducerEpoch(producer):
 		return dbcall.TxnError(store.TxnFenced, txnRef(queentype.TxnProducer{TransactionalID: row.ID, Producer: producer}))
 	}

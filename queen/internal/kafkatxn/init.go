@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -17,16 +16,16 @@ const initAttemptsMax = 10
 // InitTxnProducer gives a transactional id to a producer. It aborts an open transaction and fences
 // earlier producers. p.Producer.ID is -1, unless a running producer asks for a new epoch.
 func (svc *TxnCoordinator) InitTxnProducer(ctx context.Context, p queentype.TxnProducer, timeout time.Duration) (queentype.ProducerID, error) {
-	if err := model.ValidateTransactionalID(p.TransactionalID); err != nil {
+	if err := queentype.ValidateTransactionalID(p.TransactionalID); err != nil {
 		return queentype.ProducerID{}, err
 	}
 	if timeout < time.Millisecond || timeout > svc.cfg.TimeoutMax {
 		return queentype.ProducerID{}, fmt.Errorf("%w: transaction.timeout.ms is %d, must be 1 to %d",
-			model.ErrInvalidTxnTimeout, timeout.Milliseconds(), svc.cfg.TimeoutMax.Milliseconds())
+			queentype.ErrInvalidTxnTimeout, timeout.Milliseconds(), svc.cfg.TimeoutMax.Milliseconds())
 	}
 	for attempt := 1; ; attempt++ {
 		producer, err := svc.initOnce(ctx, p, timeout)
-		if !errors.Is(err, model.ErrTxnChanged) || attempt == initAttemptsMax {
+		if !errors.Is(err, queentype.ErrTxnChanged) || attempt == initAttemptsMax {
 			return producer, err
 		}
 	}
@@ -34,7 +33,7 @@ func (svc *TxnCoordinator) InitTxnProducer(ctx context.Context, p queentype.TxnP
 
 func (svc *TxnCoordinator) initOnce(ctx context.Context, p queentype.TxnProducer, timeout time.Duration) (queentype.ProducerID, error) {
 	row, err := svc.find(ctx, p.TransactionalID)
-	if errors.Is(err, model.ErrUnknownTransactionalID) {
+	if errors.Is(err, queentype.ErrUnknownTransactionalID) {
 		return svc.create(ctx, p.TransactionalID, timeout)
 	}
 	if err != nil {
@@ -59,7 +58,7 @@ func (svc *TxnCoordinator) create(ctx context.Context, id string, timeout time.D
 		return err
 	})
 	if err == nil && !created {
-		return queentype.ProducerID{}, model.ErrTxnChanged
+		return queentype.ProducerID{}, queentype.ErrTxnChanged
 	}
 	return producer, dbcall.Wrap("create transactional id", err)
 }

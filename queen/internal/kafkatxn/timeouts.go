@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/task"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -47,7 +47,7 @@ func (svc *TxnCoordinator) abortOverdue(ctx context.Context) error {
 		switch {
 		case err == nil:
 			svc.cfg.Log.Info("transaction timed out and was aborted", "transactional_id", row.ID, "timeout", row.Timeout)
-		case !errors.Is(err, model.ErrTxnChanged):
+		case !errors.Is(err, queentype.ErrTxnChanged):
 			failed = cmp.Or(failed, err)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -55,13 +54,13 @@ func onEnd(row store.TxnRow, r queentype.TxnEnd) (transition, error) {
 		return transition{}, dbcall.TxnError(store.TxnFenced, txnRef(r.TxnProducer))
 	case !r.V2 && r.Serial != 0 && r.Serial < row.Serial:
 		// The request may be a delayed one for an earlier transaction. Only a live client retries.
-		return transition{}, model.ErrTxnChanged
+		return transition{}, queentype.ErrTxnChanged
 	case row.State == store.TxnOngoing, r.V2 && !r.Commit:
 		return t, nil
 	case !r.V2 && row.State == t.state:
 		return transition{}, nil
 	}
-	return transition{}, fmt.Errorf("%w: cannot %s %q in state %s", model.ErrInvalidTxnState, t.outcome, row.ID, row.State)
+	return transition{}, fmt.Errorf("%w: cannot %s %q in state %s", queentype.ErrInvalidTxnState, t.outcome, row.ID, row.State)
 }
 
 // forcedAbort ends an open transaction without its producer. Only a version 2 producer can

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"testing"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -39,9 +38,9 @@ func TestEndDecisions(t *testing.T) {
 
 func decision(t transition, err error) string {
 	switch {
-	case errors.Is(err, model.ErrProducerFenced):
+	case errors.Is(err, queentype.ErrProducerFenced):
 		return "fenced"
-	case errors.Is(err, model.ErrInvalidTxnState):
+	case errors.Is(err, queentype.ErrInvalidTxnState):
 		return "state"
 	case err != nil:
 		return err.Error()

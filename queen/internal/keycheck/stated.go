@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -18,12 +17,12 @@ type Hash struct {
 }
 
 var hashes = map[string]*Hash{
-	model.KeyHashMurmur2: {
-		Partition, model.KeyHashMurmur2,
+	queentype.KeyHashMurmur2: {
+		Partition, queentype.KeyHashMurmur2,
 		librdkafkaSetting + " in librdkafka, " + saramaSetting + " in Sarama, " + kafkaGoSetting + " in kafka-go, " + kafkaJSSetting + " in KafkaJS, or the default partitioner in Java and franz-go",
 	},
-	model.KeyHashCRC32: {byCRC32, model.KeyHashCRC32, "partitioner=consistent_random in librdkafka, or Balancer: kafka.CRC32Balancer{} in kafka-go"},
-	model.KeyHashFNV1a: {byFNV1a, model.KeyHashFNV1a, "Producer.Partitioner = sarama.NewHashPartitioner in Sarama, Balancer: &kafka.Hash{} in kafka-go, or partitioner=fnv1a_random in librdkafka"},
+	queentype.KeyHashCRC32: {byCRC32, queentype.KeyHashCRC32, "partitioner=consistent_random in librdkafka, or Balancer: kafka.CRC32Balancer{} in kafka-go"},
+	queentype.KeyHashFNV1a: {byFNV1a, queentype.KeyHashFNV1a, "Producer.Partitioner = sarama.NewHashPartitioner in Sarama, Balancer: &kafka.Hash{} in kafka-go, or partitioner=fnv1a_random in librdkafka"},
 }
 
 // Required returns the hash that all writers of a topic must use, or nil.
@@ -32,8 +31,8 @@ func Required(q *queentype.Queue) *Hash {
 		return nil
 	}
 	name := q.Options.KeyHash()
-	if name == model.KeyHashDefault && q.Options.KeyOrder {
-		name = model.KeyHashMurmur2
+	if name == queentype.KeyHashDefault && q.Options.KeyOrder {
+		name = queentype.KeyHashMurmur2
 	}
 	return hashes[name]
 }
@@ -43,7 +42,7 @@ func ForPushes(q *queentype.Queue) *Hash {
 	if h := Required(q); h != nil {
 		return h
 	}
-	return hashes[model.KeyHashMurmur2]
+	return hashes[queentype.KeyHashMurmur2]
 }
 
 // Admits reports whether the hash sends a key to a partition. A client learns of added partitions only at its next
@@ -60,10 +59,10 @@ func (h *Hash) RefusePush(p *catalog.Partition) error {
 
 // RefuseBatch returns the error for a Kafka batch with a key that the hash does not admit.
 func (h *Hash) RefuseBatch(p *catalog.Partition) error {
-	return h.refuse(p, "name no partition in records, and set "+h.settings+". If all writers use another hash, state it with the topic config "+model.KeyHashConfig)
+	return h.refuse(p, "name no partition in records, and set "+h.settings+". If all writers use another hash, state it with the topic config "+queentype.KeyHashConfig)
 }
 
 func (h *Hash) refuse(p *catalog.Partition, fix string) error {
 	return fmt.Errorf("%w: topic %q keeps each key in the partition that %s gives it, which for this key is not %d; %s",
-		model.ErrInvalidRecord, p.Queue.Name(), h.name, p.Number, fix)
+		queentype.ErrInvalidRecord, p.Queue.Name(), h.name, p.Number, fix)
 }

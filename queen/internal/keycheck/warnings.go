@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // Dependents says which features of a queue need each key to stay in one partition.
@@ -43,7 +43,7 @@ func (d Dependents) GrowthWarning(topic string) string {
 	}
 	if d.Deduplication {
 		text += ". Pushes stay deduplicated, but a Kafka producer can repeat a key from before the change. To deduplicate later records across partitions, run: " +
-			model.SetOptionsCommand(topic, "dedupScope=queue")
+			queentype.SetOptionsCommand(topic, "dedupScope=queue")
 	}
 	return text
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -18,7 +17,7 @@ func ToStore(ops []queentype.KVOp) (call []store.KVOp, spans [][2]int, err error
 		from := len(call)
 		switch o.Op {
 		case queentype.KVGetPrefix:
-			return nil, nil, atOp(ops, i, fmt.Errorf("%w: getPrefix is allowed only in read-only calls; send it separately", model.ErrInvalidRequest))
+			return nil, nil, atOp(ops, i, fmt.Errorf("%w: getPrefix is allowed only in read-only calls; send it separately", queentype.ErrInvalidRequest))
 		case queentype.KVGetMany:
 			for _, k := range o.Keys {
 				call = append(call, store.KVOp{Op: "get", NS: o.NS, Key: k})

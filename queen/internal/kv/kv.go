@@ -2,7 +2,6 @@ package kv
 
 import (
 	"context"
-	"math"
 
 	"github.com/google/uuid"
 
@@ -11,17 +10,8 @@ import (
 	"queenmq/store"
 )
 
-// Limits of the key-value store. A call that exceeds a limit is rejected, except that page
-// sizes are capped at PageMax.
-const (
-	OpsMax           = 256       // operations of a call, each key of a getMany counted
-	ValueBytesMax    = 256 << 10 // JSON text
-	PageDefault      = 100
-	PageMax          = 1000
-	TTLMax           = math.MaxInt32 // seconds
-	DigitsMax        = 38            // characters of an incr number, including point and sign
-	responseBytesMax = 8 << 20       // value bytes in one response; the rest is truncated
-)
+// responseBytesMax limits the value bytes in one response. The rest is truncated.
+const responseBytesMax = 8 << 20
 
 // KV runs the operations atomically and in order. A read-only call sees one snapshot. A
 // key that has expired by the database's clock is absent.

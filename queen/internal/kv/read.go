@@ -44,10 +44,10 @@ func readArguments(ops []queentype.KVOp) (keys []store.KVKey, pages []store.KVPa
 		default:
 			limit := o.Limit
 			if limit <= 0 {
-				limit = PageDefault
+				limit = queentype.KVPageDefault
 			}
 			pages = append(pages, store.KVPage{
-				NS: o.NS, Prefix: o.Prefix, After: o.After, Rows: min(limit, PageMax) + 1, Values: !o.KeysOnly,
+				NS: o.NS, Prefix: o.Prefix, After: o.After, Rows: min(limit, queentype.KVPageMax) + 1, Values: !o.KeysOnly,
 			})
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -19,8 +18,8 @@ func Validate(ops []queentype.KVOp) (write bool, err error) {
 		}
 		write = write || !isRead(o)
 	}
-	if n > OpsMax {
-		return false, fmt.Errorf("%w: %d operations on keys, %d are allowed in a call", model.ErrInvalidRequest, n, OpsMax)
+	if n > queentype.KVOpsMax {
+		return false, fmt.Errorf("%w: %d operations on keys, %d are allowed in a call", queentype.ErrInvalidRequest, n, queentype.KVOpsMax)
 	}
 	return write, nil
 }
@@ -30,7 +29,7 @@ func atOp(ops []queentype.KVOp, i int, err error) error {
 	if len(ops) == 1 {
 		return err
 	}
-	for _, is := range []error{model.ErrInvalidName, model.ErrTooLarge, model.ErrInvalidRequest} {
+	for _, is := range []error{queentype.ErrInvalidName, queentype.ErrTooLarge, queentype.ErrInvalidRequest} {
 		if what, found := strings.CutPrefix(err.Error(), is.Error()+": "); found {
 			return fmt.Errorf("%w: operations[%d]: %s", is, i, what)
 		}
@@ -43,53 +42,53 @@ func isRead(o *queentype.KVOp) bool {
 }
 
 func validateOp(o *queentype.KVOp) error {
-	if err := model.ValidateName("namespace", o.NS); err != nil {
+	if err := queentype.ValidateName("namespace", o.NS); err != nil {
 		return err
 	}
 	switch o.Op {
 	case queentype.KVGetMany:
 		if len(o.Keys) == 0 {
-			return fmt.Errorf("%w: getMany needs keys", model.ErrInvalidRequest)
+			return fmt.Errorf("%w: getMany needs keys", queentype.ErrInvalidRequest)
 		}
 		for _, k := range o.Keys {
-			if err := model.ValidateKey("key", k); err != nil {
+			if err := queentype.ValidateKey("key", k); err != nil {
 				return err
 			}
 		}
 		return nil
 	case queentype.KVGetPrefix:
 		if o.After != "" {
-			if err := model.ValidateKey("after", o.After); err != nil {
+			if err := queentype.ValidateKey("after", o.After); err != nil {
 				return err
 			}
 		}
-		return model.ValidateKey("prefix", o.Prefix)
+		return queentype.ValidateKey("prefix", o.Prefix)
 	}
-	if err := model.ValidateKey("key", o.Key); err != nil {
+	if err := queentype.ValidateKey("key", o.Key); err != nil {
 		return err
 	}
 	switch o.Op {
 	case queentype.KVPut, queentype.KVPutIfAbsent, queentype.KVIncr:
-		if (o.TTLSeconds != 0) == o.Forever || o.TTLSeconds < 0 || o.TTLSeconds > TTLMax {
-			return fmt.Errorf("%w: the value needs a lifetime: set either ttlSeconds from 1 to %d, or forever", model.ErrInvalidRequest, TTLMax)
+		if (o.TTLSeconds != 0) == o.Forever || o.TTLSeconds < 0 || o.TTLSeconds > queentype.KVTTLMax {
+			return fmt.Errorf("%w: the value needs a lifetime: set either ttlSeconds from 1 to %d, or forever", queentype.ErrInvalidRequest, queentype.KVTTLMax)
 		}
-		if len(o.Value) > ValueBytesMax {
-			return fmt.Errorf("%w: the value of %q has %d bytes, %d are allowed", model.ErrTooLarge, o.Key, len(o.Value), ValueBytesMax)
+		if len(o.Value) > queentype.KVValueBytesMax {
+			return fmt.Errorf("%w: the value of %q has %d bytes, %d are allowed", queentype.ErrTooLarge, o.Key, len(o.Value), queentype.KVValueBytesMax)
 		}
 	}
 	switch {
 	case (o.Op == queentype.KVPut || o.Op == queentype.KVPutIfAbsent) && o.Value == nil:
-		return fmt.Errorf("%w: %s needs a value", model.ErrInvalidRequest, o.Op)
+		return fmt.Errorf("%w: %s needs a value", queentype.ErrInvalidRequest, o.Op)
 	case o.Op == queentype.KVCheck && o.Expect == nil:
-		return fmt.Errorf("%w: check needs expect: the version of the key, or 0 for none", model.ErrInvalidRequest)
+		return fmt.Errorf("%w: check needs expect: the version of the key, or 0 for none", queentype.ErrInvalidRequest)
 	case o.Expect != nil && *o.Expect < 0:
-		return fmt.Errorf("%w: expect is a version, or 0 for a key that must not exist", model.ErrInvalidRequest)
+		return fmt.Errorf("%w: expect is a version, or 0 for a key that must not exist", queentype.ErrInvalidRequest)
 	case o.Expect != nil && (o.Op == queentype.KVIncr || o.Op == queentype.KVGet):
-		return fmt.Errorf("%w: %s takes no expect", model.ErrInvalidRequest, o.Op)
+		return fmt.Errorf("%w: %s takes no expect", queentype.ErrInvalidRequest, o.Op)
 	case o.Op == queentype.KVPutIfAbsent && o.Expect != nil && *o.Expect != 0:
-		return fmt.Errorf("%w: putIfAbsent expects version 0; use put to expect another", model.ErrInvalidRequest)
+		return fmt.Errorf("%w: putIfAbsent expects version 0; use put to expect another", queentype.ErrInvalidRequest)
 	case o.Op == queentype.KVGet && o.Required:
-		return fmt.Errorf("%w: a get cannot be required; use check", model.ErrInvalidRequest)
+		return fmt.Errorf("%w: a get cannot be required; use check", queentype.ErrInvalidRequest)
 	}
 	switch o.Op {
 	case queentype.KVGet, queentype.KVPut, queentype.KVPutIfAbsent, queentype.KVDelete, queentype.KVCheck:
@@ -97,17 +96,17 @@ func validateOp(o *queentype.KVOp) error {
 	case queentype.KVIncr:
 		for name, n := range map[string]string{"delta": o.Delta, "min": o.Min, "max": o.Max} {
 			if (n != "" || name == "delta") && !decimal(n) {
-				return fmt.Errorf("%w: %s must be a number of at most %d characters, without an exponent", model.ErrInvalidRequest, name, DigitsMax)
+				return fmt.Errorf("%w: %s must be a number of at most %d characters, without an exponent", queentype.ErrInvalidRequest, name, queentype.KVDigitsMax)
 			}
 		}
 		return nil
 	}
-	return fmt.Errorf("%w: unknown key-value operation %q", model.ErrInvalidRequest, o.Op)
+	return fmt.Errorf("%w: unknown key-value operation %q", queentype.ErrInvalidRequest, o.Op)
 }
 
 // decimal tells whether n is a number as JSON writes it, without an exponent.
 func decimal(n string) bool {
-	if n == "" || len(n) > DigitsMax {
+	if n == "" || len(n) > queentype.KVDigitsMax {
 		return false
 	}
 	whole, fraction, point := strings.Cut(strings.TrimPrefix(n, "-"), ".")

@@ -8,7 +8,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -208,7 +207,7 @@ func (c *spanCounts) sum(queue string) (queentype.QueueTotals, []queentype.Group
 	sums := map[string]*queentype.GroupLag{}
 	for _, s := range c.spans {
 		for g, r := range s.groups {
-			sums[g] = &queentype.GroupLag{Group: model.DisplayGroup(g), Queue: queue, Kind: r.Kind}
+			sums[g] = &queentype.GroupLag{Group: queentype.DisplayGroup(g), Queue: queue, Kind: r.Kind}
 		}
 	}
 	totals := queentype.QueueTotals{Queue: queue, Groups: len(sums)}

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -81,7 +80,7 @@ func (svc *LagCounter) markHTTPGroups(ctx context.Context, queues []queentype.Qu
 func groupSet(list []store.GroupQueue, err error) (map[store.GroupQueue]bool, error) {
 	set := make(map[store.GroupQueue]bool, len(list))
 	for _, g := range list {
-		g.Group = model.DisplayGroup(g.Group)
+		g.Group = queentype.DisplayGroup(g.Group)
 		set[g] = true
 	}
 	return set, dbcall.Wrap("list groups", err)

@@ -8,7 +8,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -52,7 +51,7 @@ var waitingOffsets = store.Query[waitingQuery, int64]("share_waiting")
 
 func (svc *LagCounter) waitingLoader(partition int64, group string) func(context.Context, int64, int64) ([]int64, error) {
 	return func(ctx context.Context, first, last int64) ([]int64, error) {
-		offsets, err := waitingOffsets(ctx, svc.db, waitingQuery{partition, cmp.Or(group, model.DefaultGroup), first, last})
+		offsets, err := waitingOffsets(ctx, svc.db, waitingQuery{partition, cmp.Or(group, queentype.DefaultGroup), first, last})
 		return offsets, dbcall.Wrap("list lag", err)
 	}
 }
@@ -61,7 +60,7 @@ func (svc *LagCounter) waitingLoader(partition int64, group string) func(context
 type lagReader func(context.Context, []store.Span, []store.SpanGroup) ([]store.LagRow, error)
 
 func (svc *LagCounter) positions(ctx context.Context, q queentype.PositionsQuery, read lagReader) (*queentype.PositionsPage, error) {
-	name, err := model.StoredHTTPGroup(q.Group)
+	name, err := queentype.StoredHTTPGroup(q.Group)
 	if err != nil {
 		return nil, err
 	}
@@ -78,8 +77,8 @@ func (svc *LagCounter) positions(ctx context.Context, q queentype.PositionsQuery
 	}
 	page := &queentype.PositionsPage{}
 	left := q.Limit
-	if left <= 0 || left > model.LagPageMax {
-		left = model.LagPageMax
+	if left <= 0 || left > queentype.LagPageMax {
+		left = queentype.LagPageMax
 	}
 	var spans []store.Span
 	var names []string
@@ -154,7 +153,7 @@ func partitionLags(rows []store.LagRow, queue func(span int) string) []queentype
 	out := make([]queentype.PartitionLag, len(rows))
 	for i, r := range rows {
 		out[i] = queentype.PartitionLag{
-			Group: model.DisplayGroup(r.Group), Queue: queue(r.Span), Partition: r.Name, PartitionID: r.Partition, Number: r.Number,
+			Group: queentype.DisplayGroup(r.Group), Queue: queue(r.Span), Partition: r.Name, PartitionID: r.Partition, Number: r.Number,
 			LogStart: r.LogStart, LogEnd: r.LogEnd, Position: r.Next, Known: r.Known, Ahead: r.Acked, Pending: r.Pending,
 			CommittedAt: dbcall.TimeOrZero(r.CommittedAt), LeaseEnd: -1, LeaseUntil: dbcall.TimeOrZero(r.LeaseUntil),
 			OldestAt: dbcall.TimeOrZero(r.OldestAt), OldestAge: dbcall.DurationFromMillis(r.AgeMs),
@@ -173,7 +172,7 @@ func partitionLags(rows []store.LagRow, queue func(span int) string) []queentype
 // on the last.
 func (svc *LagCounter) Depth(ctx context.Context, queueName string, group *string, from, limit int) (depth []queentype.Depth, next int, err error) {
 	if queueName == "" {
-		return nil, 0, fmt.Errorf("%w: the queue name is empty", model.ErrInvalidName)
+		return nil, 0, fmt.Errorf("%w: the queue name is empty", queentype.ErrInvalidName)
 	}
 	if group != nil {
 		page, err := svc.positions(ctx, queentype.PositionsQuery{Group: *group, Queue: queueName, From: from, Limit: limit}, svc.db.LagCounts)
@@ -193,8 +192,8 @@ func (svc *LagCounter) Depth(ctx context.Context, queueName string, group *strin
 	if !ok {
 		return nil, 0, catalog.UnknownQueueError(queentype.QueueRef{Name: queueName})
 	}
-	if limit <= 0 || limit > model.LagPageMax {
-		limit = model.LagPageMax
+	if limit <= 0 || limit > queentype.LagPageMax {
+		limit = queentype.LagPageMax
 	}
 	_, end, err := svc.catalog.PageEnd(ctx, &q, from, limit)
 	if err != nil {
@@ -210,7 +209,7 @@ func (svc *LagCounter) Depth(ctx context.Context, queueName string, group *strin
 			return nil, 0, err
 		}
 		for _, g := range c.Groups {
-			name, err := model.StoredHTTPGroup(g.Group)
+			name, err := queentype.StoredHTTPGroup(g.Group)
 			if err != nil {
 				return nil, 0, err
 			}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -40,7 +39,7 @@ func firstIndexes(all []queentype.PartitionLag) map[subscription]int {
 func laggingPage(age time.Duration, all []queentype.PartitionLag) (page []queentype.PartitionLag) {
 	all = slices.DeleteFunc(slices.Clone(all), func(l queentype.PartitionLag) bool { return l.OldestAge < age })
 	first := firstIndexes(all)
-	spare := model.LagPageMax - len(first)
+	spare := queentype.LagPageMax - len(first)
 	for i, l := range all {
 		if first[subscription{l.Queue, l.Group}] == i {
 			page = append(page, l)
@@ -48,7 +47,7 @@ func laggingPage(age time.Duration, all []queentype.PartitionLag) (page []queent
 			page, spare = append(page, l), spare-1
 		}
 	}
-	return page[:min(len(page), model.LagPageMax)]
+	return page[:min(len(page), queentype.LagPageMax)]
 }
 
 // LaggingWhere is Lagging for the pairs of queue and group that keep accepts. It makes a report of
@@ -56,7 +55,7 @@ func laggingPage(age time.Duration, all []queentype.PartitionLag) (page []queent
 func (svc *LagCounter) LaggingWhere(ctx context.Context, age time.Duration, keep func(queue, group string) bool) ([]queentype.PartitionLag, time.Time, error) {
 	all, at, err := svc.Lagging(ctx, age)
 	kept := slices.DeleteFunc(slices.Clone(all), func(l queentype.PartitionLag) bool { return !keep(l.Queue, l.Group) })
-	if len(all) < model.LagPageMax || len(kept) == len(all) {
+	if len(all) < queentype.LagPageMax || len(kept) == len(all) {
 		return kept, at, err
 	}
 	count, err := svc.Count(ctx)
@@ -99,9 +98,9 @@ func (svc *LagCounter) laggingReport(ctx context.Context, queues []queentype.Que
 		return found || g.Behind == 0
 	})
 	slices.SortStableFunc(missing, func(a, b queentype.GroupLag) int { return cmp.Compare(b.OldestAge, a.OldestAge) })
-	for len(missing) > 0 && len(listed) < model.LagPageMax {
+	for len(missing) > 0 && len(listed) < queentype.LagPageMax {
 		n := 1 // those that are read together must not displace each other, even if their lag has grown
-		for rows := missing[0].Behind; n < len(missing) && rows+missing[n].Behind <= model.LagPageMax/2; n++ {
+		for rows := missing[0].Behind; n < len(missing) && rows+missing[n].Behind <= queentype.LagPageMax/2; n++ {
 			rows += missing[n].Behind
 		}
 		more, err := svc.oldestOf(ctx, queues, missing[:n], svc.db.LaggingNamed)
@@ -126,7 +125,7 @@ func oldestFirst(a, b queentype.PartitionLag) int {
 func groupsByQueue(lags []queentype.GroupLag) (map[string][]string, error) {
 	groups := map[string][]string{}
 	for _, g := range lags {
-		name, err := model.StoredHTTPGroup(g.Group)
+		name, err := queentype.StoredHTTPGroup(g.Group)
 		if err != nil {
 			return nil, err
 		}
@@ -162,16 +161,16 @@ func (svc *LagCounter) oldestOf(ctx context.Context, queues []queentype.Queue, l
 			}
 		}
 		var before *time.Time
-		if len(all) == model.LagPageMax {
-			before = &all[model.LagPageMax-1].ReadyAt
+		if len(all) == queentype.LagPageMax {
+			before = &all[queentype.LagPageMax-1].ReadyAt
 		}
-		rows, err := query(ctx, spans, named, before, model.LagPageMax)
+		rows, err := query(ctx, spans, named, before, queentype.LagPageMax)
 		if err != nil {
 			return dbcall.Wrap("list lagging groups", err)
 		}
 		all = append(all, partitionLags(rows, func(span int) string { return queues[queueIndex[span]].Name })...)
 		slices.SortFunc(all, oldestFirst)
-		all = all[:min(len(all), model.LagPageMax)]
+		all = all[:min(len(all), queentype.LagPageMax)]
 		return nil
 	})
 	return all, err

@@ -9,7 +9,6 @@ import (
 	"queenmq/queen/internal/blocks"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -23,7 +22,7 @@ const (
 	backlogMax  = 4000   // the most unfinished partitions of a group whose lag is counted exactly
 	backlogsMax = 10_000 // of all such groups in a queue
 	// laggingBlocksMax limits the blocks in which the oldest messages of the other groups are searched.
-	laggingBlocksMax = 2 * model.LagPageMax / store.BlockSize
+	laggingBlocksMax = 2 * queentype.LagPageMax / store.BlockSize
 )
 
 // survey says how to count some queues.
@@ -107,10 +106,10 @@ func (svc *LagCounter) correct(ctx context.Context, s *survey, queue int, b back
 	}
 	exactTotals, exact := counted.sum(q.Name)
 	for _, known := range b.groups {
-		named := func(g queentype.GroupLag) bool { return g.Group == model.DisplayGroup(known.Group) }
+		named := func(g queentype.GroupLag) bool { return g.Group == queentype.DisplayGroup(known.Group) }
 		at := slices.IndexFunc(groups, named)
 		if at < 0 { // the counted spans have no partitions
-			at, groups = len(groups), append(groups, queentype.GroupLag{Group: model.DisplayGroup(known.Group), Queue: q.Name, Kind: known.Kind})
+			at, groups = len(groups), append(groups, queentype.GroupLag{Group: queentype.DisplayGroup(known.Group), Queue: q.Name, Kind: known.Kind})
 		}
 		if !b.exact[known.Group] {
 			continue

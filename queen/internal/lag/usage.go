@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -32,7 +31,7 @@ func (svc *LagCounter) CountUsage(ctx context.Context) (*queentype.Usage, error)
 		q.DeadLetters += u.DeadLetters
 		deleted[name] += u.Deleted
 		for group, sum := range u.OffsetSums {
-			offsetSums[groupKey{name, model.DisplayGroup(group)}] += sum
+			offsetSums[groupKey{name, queentype.DisplayGroup(group)}] += sum
 		}
 	}
 	usage := &queentype.Usage{At: time.Now()}
@@ -98,7 +97,7 @@ func (svc *LagCounter) VisitPartitions(ctx context.Context, counted []queentype.
 			q := &queues[queueIndex[i]]
 			spans[i].To = min(spans[i].To, q.Partitions)
 			for _, g := range groupsOf(q.Name) {
-				groups = append(groups, store.SpanGroup{Span: i, Group: cmp.Or(g, model.DefaultGroup)})
+				groups = append(groups, store.SpanGroup{Span: i, Group: cmp.Or(g, queentype.DefaultGroup)})
 			}
 		}
 		rows, err := svc.db.LagCounts(ctx, spans, groups)

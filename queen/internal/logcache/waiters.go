@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // Waiters wakes readers when one of their partitions is written to. It is safe for
@@ -71,7 +71,7 @@ func (w *Waiter) Add(partitions []int64) error {
 		return nil
 	}
 	if ws.held+len(partitions) > ws.max {
-		return fmt.Errorf("fetches are waiting on %d partitions, and %d more would exceed the limit of %d: %w", ws.held, len(partitions), ws.max, model.ErrOverloaded)
+		return fmt.Errorf("fetches are waiting on %d partitions, and %d more would exceed the limit of %d: %w", ws.held, len(partitions), ws.max, queentype.ErrOverloaded)
 	}
 	ws.held += len(partitions)
 	for i, p := range partitions {

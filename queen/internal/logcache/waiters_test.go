@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 func woken(w *Waiter) bool {
@@ -68,7 +68,7 @@ func TestWaitersAreBounded(t *testing.T) {
 	t.Parallel()
 	ws := NewWaiters(5)
 	a := mustRegister(t, ws, 1, 2, 3)
-	if _, err := ws.Register([]int64{4, 5, 6}); !errors.Is(err, model.ErrOverloaded) {
+	if _, err := ws.Register([]int64{4, 5, 6}); !errors.Is(err, queentype.ErrOverloaded) {
 		t.Fatalf("the sixth was not refused: %v", err)
 	}
 	mustRegister(t, ws, 4, 5)

@@ -8,7 +8,7 @@ import (
 
 	"queenmq/queen/internal/blocks"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -107,7 +107,7 @@ func (svc *Retention) purgeTogether(ctx context.Context, checks []store.Retentio
 		flush()
 	}
 	for ids := range slices.Chunk(quiet, quietBatchMax) {
-		failed = cmp.Or(failed, svc.db.PurgeSidecars(ctx, ids, retentionRowsMax/len(ids), purgeBytesMax/int64(len(ids)), idIndexSecondsMin, model.ProducerExpirySeconds))
+		failed = cmp.Or(failed, svc.db.PurgeSidecars(ctx, ids, retentionRowsMax/len(ids), purgeBytesMax/int64(len(ids)), idIndexSecondsMin, queentype.ProducerExpirySeconds))
 	}
 	return served, failed
 }
@@ -155,7 +155,7 @@ func (svc *Retention) purgePartition(ctx context.Context, d store.DueRow) error 
 		}
 		if d.Sidecar {
 			if err := dbcall.RepeatStep(ctx, func() (more bool, err error) {
-				_, more, err = svc.db.PurgeSidecar(ctx, d.Partition, retentionRowsMax, purgeBytesMax, idIndexSecondsMin, model.ProducerExpirySeconds)
+				_, more, err = svc.db.PurgeSidecar(ctx, d.Partition, retentionRowsMax, purgeBytesMax, idIndexSecondsMin, queentype.ProducerExpirySeconds)
 				return more, err
 			}); err != nil {
 				return err

@@ -8,13 +8,9 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
-
-// ToLogEnd, as Truncation.Before, deletes all messages.
-const ToLogEnd = -1
 
 // truncationsPerCommit limits the partitions that one SQL call purges, and so the locks that it holds.
 const truncationsPerCommit = 500
@@ -60,9 +56,9 @@ func (svc *Retention) requireTruncatable(ctx context.Context, q *catalog.Queue) 
 	}
 	switch d := q.Describe(); {
 	case d.Mirrored:
-		return model.MirroredError(d.Name)
+		return queentype.MirroredError(d.Name)
 	case d.Options.CleanupCompact && !d.Options.CleanupDelete:
-		return fmt.Errorf("%w: %q is only compacted; add delete to its cleanup.policy to delete records", model.ErrPolicy, d.Name)
+		return fmt.Errorf("%w: %q is only compacted; add delete to its cleanup.policy to delete records", queentype.ErrPolicy, d.Name)
 	}
 	return nil
 }
@@ -117,11 +113,11 @@ func (svc *Retention) prepareTruncation(ctx context.Context, t *truncation, chec
 	if checked[q] != nil {
 		return checked[q]
 	}
-	if t.Before == ToLogEnd {
+	if t.Before == queentype.ToLogEnd {
 		t.Before = m.NextOffset
 	}
 	if t.Before < 0 || t.Before > m.NextOffset {
-		return fmt.Errorf("%w: offset %d is outside the log's range, %d to %d", model.ErrOffsetOutOfRange, t.Before, m.LogStart, m.NextOffset)
+		return fmt.Errorf("%w: offset %d is outside the log's range, %d to %d", queentype.ErrOffsetOutOfRange, t.Before, m.LogStart, m.NextOffset)
 	}
 	return nil
 }

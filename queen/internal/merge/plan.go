@@ -3,7 +3,6 @@ package merge
 import (
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -66,7 +65,7 @@ func (m *Merger) planFor(s *store.MergeState) (p plan, wanted bool) {
 		age = o.LocalRetention(m.cfg.LocalRetention)
 		p.span = min(p.span, age)
 		age += p.span
-		wanted = s.Segments > 0 && m.cfg.Objects.Mode(o) != model.StorageDatabase
+		wanted = s.Segments > 0 && m.cfg.Objects.Mode(o) != queentype.StorageDatabase
 	}
 	p.due = s.Now.Add(-age)
 	return p, wanted

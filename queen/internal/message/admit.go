@@ -3,7 +3,6 @@ package message
 import (
 	"fmt"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -25,24 +24,24 @@ type Facts struct {
 	Keyless bool
 }
 
-var errKeylessRecord = fmt.Errorf("%w: a compacted topic does not accept a record without a key", model.ErrInvalidRecord)
+var errKeylessRecord = fmt.Errorf("%w: a compacted topic does not accept a record without a key", queentype.ErrInvalidRecord)
 
 // Admit returns why a queue refuses a message, or nil. All writers ask here, except a mirror,
 // which copies whatever its source has admitted. It allocates only to refuse.
 func Admit(r Rules, f Facts) error {
 	switch {
-	case f.Headers > model.HeadersMax:
-		return model.ErrTooManyHeaders
+	case f.Headers > queentype.HeadersMax:
+		return queentype.ErrTooManyHeaders
 	case f.Keyless && r.Compacted:
 		if f.Queue == "" {
 			return errKeylessRecord
 		}
-		return fmt.Errorf("%w: queue %q is compacted and rejects a message without a key", model.ErrInvalidRecord, f.Queue)
+		return fmt.Errorf("%w: queue %q is compacted and rejects a message without a key", queentype.ErrInvalidRecord, f.Queue)
 	case f.Bytes > r.BytesMax:
 		if f.Queue == "" {
-			return fmt.Errorf("record batch has %d bytes, the limit is %d; send smaller batches or raise max.message.bytes: %w", f.Bytes, r.BytesMax, model.ErrTooLarge)
+			return fmt.Errorf("record batch has %d bytes, the limit is %d; send smaller batches or raise max.message.bytes: %w", f.Bytes, r.BytesMax, queentype.ErrTooLarge)
 		}
-		return fmt.Errorf("%w: the message takes %d bytes as a record batch, queue %q allows %d (maxMessageBytes)", model.ErrTooLarge, f.Bytes, f.Queue, r.BytesMax)
+		return fmt.Errorf("%w: the message takes %d bytes as a record batch, queue %q allows %d (maxMessageBytes)", queentype.ErrTooLarge, f.Bytes, f.Queue, r.BytesMax)
 	}
 	return nil
 }

@@ -7,13 +7,12 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/budget"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
 // HeadersSize returns the bytes that headers are charged.
 func HeadersSize(headers []queentype.Header) int {
-	n := len(headers) * model.HeaderOverhead
+	n := len(headers) * queentype.HeaderOverhead
 	for i := range headers {
 		n += len(headers[i].Key) + len(headers[i].Value)
 	}
@@ -25,15 +24,15 @@ func Validate(m *queentype.Message) error {
 	if err := validateNames(m); err != nil {
 		return err
 	}
-	return cmp.Or(model.ValidateID(m.ID), Admit(Rules{}, Facts{Headers: len(m.Headers)}))
+	return cmp.Or(queentype.ValidateID(m.ID), Admit(Rules{}, Facts{Headers: len(m.Headers)}))
 }
 
 func validateNames(m *queentype.Message) error {
-	if err := model.ValidateName("queue", m.Queue); err != nil {
+	if err := queentype.ValidateName("queue", m.Queue); err != nil {
 		return err
 	}
 	if m.Partition != "" {
-		if err := model.ValidateName("partition", m.Partition); err != nil {
+		if err := queentype.ValidateName("partition", m.Partition); err != nil {
 			return err
 		}
 	}
@@ -59,7 +58,7 @@ func Clone(m queentype.StoredMessage) queentype.StoredMessage {
 func EncodedSize(m *queentype.StoredMessage) int {
 	n := budget.TextSize(m.TransactionID) + budget.TextSize(m.Key) + len(m.Value)
 	for i := range m.Headers {
-		n += model.HeaderOverhead + budget.TextSize(m.Headers[i].Key) + budget.TextSize(m.Headers[i].Value)
+		n += queentype.HeaderOverhead + budget.TextSize(m.Headers[i].Key) + budget.TextSize(m.Headers[i].Value)
 	}
 	return n
 }

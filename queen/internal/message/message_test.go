@@ -3,7 +3,6 @@ package message
 import (
 	"testing"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -20,7 +19,7 @@ func TestClonedMessageSharesNoMemory(t *testing.T) {
 	if own.Headers[1].Value != nil || Clone(queentype.StoredMessage{}).Value != nil {
 		t.Error("null became empty")
 	}
-	if n := Size(&own); n != 2+3+5+1+6+4+2*model.HeaderOverhead {
+	if n := Size(&own); n != 2+3+5+1+6+4+2*queentype.HeaderOverhead {
 		t.Errorf("MessageSize is %d", n)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -28,7 +27,7 @@ func (svc *Target) MirrorBatches(ctx context.Context, at queentype.PartitionRef,
 	}
 	got := &results[0]
 	defer got.Release()
-	if got.Err != nil && !errors.Is(got.Err, model.ErrOffsetOutOfRange) {
+	if got.Err != nil && !errors.Is(got.Err, queentype.ErrOffsetOutOfRange) {
 		return queentype.MirrorBatches{}, got.Err
 	}
 	// After the read, so that no record that was written after the promotion is returned.
@@ -37,7 +36,7 @@ func (svc *Target) MirrorBatches(ctx context.Context, at queentype.PartitionRef,
 		return queentype.MirrorBatches{}, err
 	}
 	if m.PromotedAt != nil {
-		return queentype.MirrorBatches{}, fmt.Errorf("%w: %q is promoted; read it as a consumer", model.ErrMirrorConflict, m.Topic)
+		return queentype.MirrorBatches{}, fmt.Errorf("%w: %q is promoted; read it as a consumer", queentype.ErrMirrorConflict, m.Topic)
 	}
 	return queentype.MirrorBatches{LogStart: got.LogStart, End: got.HighWatermark, Data: bytes.Join(got.Batches, nil)}, nil
 }

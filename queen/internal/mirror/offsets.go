@@ -9,8 +9,6 @@ import (
 
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/offsets"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -18,7 +16,7 @@ import (
 // CopyMirrorGroup gives a group its position on the source, in each topic in which it was not used here.
 // It ignores negative offsets, and topics that were never mirrored.
 func (svc *Target) CopyMirrorGroup(ctx context.Context, p queentype.MirrorPosition) (g store.MirrorGroupCopy, err error) {
-	name, err := model.StoredGroupName(p.GroupID)
+	name, err := queentype.StoredGroupName(p.GroupID)
 	if err != nil {
 		return g, err
 	}
@@ -39,12 +37,12 @@ func (svc *Target) cursorRows(ctx context.Context, cursors []queentype.Cursor) (
 	for _, c := range cursors {
 		p, err := resolver.Partition(ctx, c.Partition)
 		switch {
-		case errors.Is(err, model.ErrUnknownQueue) || errors.Is(err, model.ErrUnknownPartition) || c.Offset < 0:
+		case errors.Is(err, queentype.ErrUnknownQueue) || errors.Is(err, queentype.ErrUnknownPartition) || c.Offset < 0:
 		case err != nil:
 			return nil, err
-		case len(c.Metadata) > offsets.MetadataBytesMax:
+		case len(c.Metadata) > queentype.MetadataBytesMax:
 			return nil, fmt.Errorf("%w: %d bytes in partition %d of %q, the limit is %d",
-				model.ErrMetadataTooLarge, len(c.Metadata), p.Number, p.Queue.Name(), offsets.MetadataBytesMax)
+				queentype.ErrMetadataTooLarge, len(c.Metadata), p.Number, p.Queue.Name(), queentype.MetadataBytesMax)
 		default:
 			rows = append(rows, store.CursorRow{Partition: p.ID, Offset: c.Offset, Metadata: []byte(c.Metadata)})
 		}

@@ -9,7 +9,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -50,7 +49,7 @@ func (svc *Target) BeginMirror(ctx context.Context, s queentype.MirrorSpec) erro
 		return err
 	}
 	_, err = svc.cfg.Admin.GrowMirror(ctx, s.Topic, s.Partitions)
-	if errors.Is(err, model.ErrInvalidPartitions) {
+	if errors.Is(err, queentype.ErrInvalidPartitions) {
 		return nil // a second mirror has added them
 	}
 	return err
@@ -84,7 +83,7 @@ func (svc *Target) begin(ctx context.Context, s queentype.MirrorSpec, configs ma
 	default:
 		return q, nil
 	}
-	return nil, fmt.Errorf("%w: %q %s; delete it here to copy the source's topic, or leave it out", model.ErrMirrorConflict, s.Topic, why)
+	return nil, fmt.Errorf("%w: %q %s; delete it here to copy the source's topic, or leave it out", queentype.ErrMirrorConflict, s.Topic, why)
 }
 
 // PromoteMirror makes a mirrored topic writable on all brokers. It may be repeated.
@@ -103,13 +102,13 @@ func (svc *Target) PromoteMirror(ctx context.Context, topic string, p store.Prom
 	case verdict == store.MirrorUnknown:
 		return notMirrored(topic)
 	case verdict == store.MirrorBehind:
-		return fmt.Errorf("%w: the copy of %q has not reached the source's end; promote it again", model.ErrMirrorConflict, topic)
+		return fmt.Errorf("%w: the copy of %q has not reached the source's end; promote it again", queentype.ErrMirrorConflict, topic)
 	case verdict == store.MirrorOtherData:
-		return fmt.Errorf("%w: a transaction has written to %q; delete the topic here to copy it again", model.ErrMirrorConflict, topic)
+		return fmt.Errorf("%w: a transaction has written to %q; delete the topic here to copy it again", queentype.ErrMirrorConflict, topic)
 	case verdict == store.MirrorUnread:
 		return fmt.Errorf("%w: group %q has yet to read offset %d of partition %d of %q, which retention would delete at once; "+
 			"let the group catch up, raise the topic's retention.ms or retention.bytes, or add --force",
-			model.ErrMirrorConflict, result.Unread.Group, result.Unread.Offset, result.Unread.Partition, topic)
+			queentype.ErrMirrorConflict, result.Unread.Group, result.Unread.Offset, result.Unread.Partition, topic)
 	}
 	defer delay.Sleep(context.WithoutCancel(ctx), catalog.PromotionWait)
 	return svc.cfg.Catalog.Reload(ctx, q)
@@ -156,7 +155,7 @@ func (svc *Target) find(ctx context.Context, q *catalog.Queue) (store.Mirror, er
 }
 
 func notMirrored(topic string) error {
-	return fmt.Errorf("%w: %q was never mirrored", model.ErrUnknownQueue, topic)
+	return fmt.Errorf("%w: %q was never mirrored", queentype.ErrUnknownQueue, topic)
 }
 
 // Mirrors returns all topics and groups that are or were mirrored, by name.
@@ -175,7 +174,7 @@ func (svc *Target) ReportMirrors(ctx context.Context, reports []store.MirrorRepo
 // commits that were made there. They expire like other transactional ids.
 func (svc *Target) MirrorTransactions(ctx context.Context, list []store.MirrorTransaction) error {
 	for _, t := range list {
-		if err := model.ValidateTransactionalID(t.ID); err != nil {
+		if err := queentype.ValidateTransactionalID(t.ID); err != nil {
 			return err
 		}
 	}

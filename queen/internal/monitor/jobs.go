@@ -8,7 +8,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -49,7 +48,7 @@ func (svc *Monitor) readFailing(ctx context.Context, usage *queentype.Usage) ([]
 	}
 	var groups []queentype.FailingJobs
 	for key, f := range counts {
-		f.Group, f.Queue = model.DisplayGroup(key.Group), names[key.Queue]
+		f.Group, f.Queue = queentype.DisplayGroup(key.Group), names[key.Queue]
 		if f.Queue != "" {
 			groups = append(groups, f)
 		}

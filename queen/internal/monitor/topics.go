@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/queen/internal/lag"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -64,7 +63,7 @@ func (svc *Monitor) addLargestTopics(ctx context.Context, s *topicSample) (serie
 func (s *topicSample) addTotals(selected selection) {
 	var topics, partitions, deadLetters float64
 	for _, q := range s.usage.Queues {
-		if !model.IsInternalTopic(q.Queue) {
+		if !queentype.IsInternalTopic(q.Queue) {
 			topics++
 			partitions += float64(q.Partitions)
 		}
@@ -130,9 +129,9 @@ func groupLabel(group string) string {
 	switch {
 	case group == "":
 		return defaultGroupLabel
-	case len(group) > model.NameBytesMax, strings.HasPrefix(group, defaultGroupLabel):
+	case len(group) > queentype.NameBytesMax, strings.HasPrefix(group, defaultGroupLabel):
 		sum := sha256.Sum256([]byte(group))
-		return fmt.Sprintf("%s~%x", strings.ToValidUTF8(group[:min(len(group), model.NameBytesMax)], ""), sum[:16])
+		return fmt.Sprintf("%s~%x", strings.ToValidUTF8(group[:min(len(group), queentype.NameBytesMax)], ""), sum[:16])
 	}
 	return group
 }

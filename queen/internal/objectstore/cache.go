@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -19,7 +19,7 @@ const (
 	// objects would otherwise fill the cache over hours, mostly with records that were deleted long ago.
 	resultKept = 5 * time.Minute
 	// failureKept is how long a slow read keeps its error for the readers that poll it.
-	failureKept = 4 * model.LoadWait
+	failureKept = 4 * queentype.LoadWait
 	// evictionsSpared is how often eviction passes over a slow read whose reader has not come back.
 	evictionsSpared = 8
 )
@@ -142,10 +142,10 @@ func (c *extentCache) accountLocked(p *partitionReads, slowBytes int64, silent i
 // await returns the bytes in a buffer that the caller owns, or ErrLoading after model.LoadDeadline.
 func (c *extentCache) await(ctx context.Context, e *cachedExtent) ([]byte, error) {
 	if e == nil {
-		return nil, model.ErrLoading
+		return nil, queentype.ErrLoading
 	}
 	var timeout <-chan time.Time
-	if deadline, ok := model.LoadDeadline(ctx, e.began); ok {
+	if deadline, ok := queentype.LoadDeadline(ctx, e.began); ok {
 		timeout = time.After(time.Until(deadline))
 	}
 	select {
@@ -163,7 +163,7 @@ func (c *extentCache) await(ctx context.Context, e *cachedExtent) ([]byte, error
 	c.mu.Unlock()
 	switch {
 	case running:
-		return nil, cmp.Or(ctx.Err(), model.ErrLoading)
+		return nil, cmp.Or(ctx.Err(), queentype.ErrLoading)
 	case private || e.err != nil:
 		return e.data, e.err
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/objects"
 )
@@ -41,7 +41,7 @@ func setLoaded(row *store.SegmentRow, data []byte, err error) {
 	case errors.Is(err, store.ErrObjectDamaged):
 		row.LoadErr = err
 	default:
-		row.LoadErr = &dbcall.Error{Op: fmt.Sprintf("offset %d", row.Base), Kind: model.ErrObjectStore, Cause: err}
+		row.LoadErr = &dbcall.Error{Op: fmt.Sprintf("offset %d", row.Base), Kind: queentype.ErrObjectStore, Cause: err}
 	}
 }
 
@@ -49,7 +49,7 @@ func setLoaded(row *store.SegmentRow, data []byte, err error) {
 // remote store.
 func (s *Service) load(ctx context.Context, all []*store.SegmentRow) {
 	if s.health.stalled.Load() { // background work must not wait for one timeout per partition
-		ctx = model.WithLoadWait(ctx)
+		ctx = queentype.WithLoadWait(ctx)
 	}
 	var rows []*store.SegmentRow
 	var refs []store.References
@@ -61,7 +61,7 @@ func (s *Service) load(ctx context.Context, all []*store.SegmentRow) {
 			rows, refs, extents = append(rows, row), append(refs, r), append(extents, partitionExtent{r.Extent(), row.Partition})
 		}
 	}
-	_, polls := model.LoadDeadline(ctx, time.Time{})
+	_, polls := queentype.LoadDeadline(ctx, time.Time{})
 	ends := map[int64]int64{} // of the partitions whose readers have advanced
 	complete := true
 	for i, e := range s.fetch(extents, polls) {
@@ -74,7 +74,7 @@ func (s *Service) load(ctx context.Context, all []*store.SegmentRow) {
 		}
 		setLoaded(rows[i], data, err)
 		complete = complete && err == nil
-		if !complete || s.Local() || model.SkipsReadAhead(ctx) {
+		if !complete || s.Local() || queentype.SkipsReadAhead(ctx) {
 			continue
 		}
 		wasUsed := e.used.Swap(true)

@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/objects"
 )
@@ -60,7 +60,7 @@ func tryLoad(ctx context.Context, s *Service, rows []store.SegmentRow) error {
 	for _, row := range rows {
 		copies = append(copies, &row)
 	}
-	s.load(model.WithLoadWait(ctx), copies)
+	s.load(queentype.WithLoadWait(ctx), copies)
 	return copies[0].LoadErr
 }
 
@@ -84,7 +84,7 @@ func TestHungReadsStarveNoOtherPartition(t *testing.T) {
 			for p := range c.partitions {
 				hung = append(hung, rowsAt(int64(p+1), 1, c.objects, c.size)...)
 			}
-			if err := tryLoad(t.Context(), s, hung); !errors.Is(err, model.ErrLoading) {
+			if err := tryLoad(t.Context(), s, hung); !errors.Is(err, queentype.ErrLoading) {
 				t.Fatal(err)
 			}
 			pollUntilLoaded(t, s, rowsAt(0, 0, 1, 10))
@@ -142,7 +142,7 @@ func TestScanDoesNotEvictASlowReadBeforeItsReaderReturns(t *testing.T) {
 	t.Parallel()
 	s, open := gatedService(t)
 	slow := rowsAt(1, 1, 1, 10)
-	if err := tryLoad(t.Context(), s, slow); !errors.Is(err, model.ErrLoading) {
+	if err := tryLoad(t.Context(), s, slow); !errors.Is(err, queentype.ErrLoading) {
 		t.Fatal(err)
 	}
 	open <- struct{}{} // a second download would hang

@@ -25,7 +25,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/task"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -60,8 +59,8 @@ type profile struct {
 }
 
 var (
-	localProfile  = profile{model.StorageDirect, 128 << 10, 3, 4}
-	remoteProfile = profile{model.StorageTiered, 512 << 10, 32, 32}
+	localProfile  = profile{queentype.StorageDirect, 128 << 10, 3, 4}
+	remoteProfile = profile{queentype.StorageTiered, 512 << 10, 32, 32}
 )
 
 // Service writes, reads and deletes objects. It is safe for concurrent use.
@@ -100,7 +99,7 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 	if s.Local() {
 		s.profile = localProfile
 	}
-	if cfg.DefaultMode != model.StorageDefault {
+	if cfg.DefaultMode != queentype.StorageDefault {
 		s.profile.mode = cfg.DefaultMode
 	}
 	attach, cancel := context.WithTimeout(ctx, 4*cfg.ReadTimeout)
@@ -229,11 +228,11 @@ func (s *Service) Failure() error {
 
 // Mode returns the storage mode in force for a queue.
 func (s *Service) Mode(o *queentype.QueueOptions) string {
-	if mode := o.Storage(); mode != model.StorageDefault {
+	if mode := o.Storage(); mode != queentype.StorageDefault {
 		return mode
 	}
 	if o.Configs["remote.storage.enable"] == "true" {
-		return model.StorageTiered
+		return queentype.StorageTiered
 	}
 	return s.profile.mode
 }
@@ -250,7 +249,7 @@ func (s *Service) Concurrency() int { return s.profile.concurrency }
 // Usage gives the embedded field of queen.ObjectStoreStatus its released name.
 type Usage = queentype.ObjectStoreUsage
 
-// Status is a broker's view of the store. It converts to queen.ObjectStoreStatus.
+// Status is a broker's view of the store.
 type Status struct {
 	Usage
 	Location    string

@@ -9,14 +9,9 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
-
-// MetadataBytesMax limits the metadata of a committed offset, like Kafka's
-// offset.metadata.max.bytes.
-const MetadataBytesMax = 4096
 
 // commitRowsMax limits the offsets written, and so the row locks held, by one SQL call. A
 // coordinator takeover waits for calls in flight. Larger commits are not atomic, which is
@@ -31,7 +26,7 @@ const commitRowsMax = 2000
 // messages. A non-nil error means that nothing is known to be stored; ErrNotCoordinator
 // means another broker owns the group.
 func (svc *OffsetStore) CommitOffsets(ctx context.Context, group string, fence store.Fence, cs []queentype.Cursor) ([]queentype.Cursor, error) {
-	group, err := model.StoredGroupName(group)
+	group, err := queentype.StoredGroupName(group)
 	if err != nil {
 		return nil, err
 	}
@@ -76,8 +71,8 @@ func (svc *OffsetStore) resolveCommit(ctx context.Context, cs []queentype.Cursor
 		switch {
 		case err != nil:
 			out[i].Err = err
-		case len(c.Metadata) > MetadataBytesMax:
-			out[i].Err = fmt.Errorf("%w: %d bytes, the limit is %d", model.ErrMetadataTooLarge, len(c.Metadata), MetadataBytesMax)
+		case len(c.Metadata) > queentype.MetadataBytesMax:
+			out[i].Err = fmt.Errorf("%w: %d bytes, the limit is %d", queentype.ErrMetadataTooLarge, len(c.Metadata), queentype.MetadataBytesMax)
 		default:
 			moves = append(moves, move{i, p, store.CursorRow{
 				Partition: p.ID, Offset: c.Offset, Epoch: c.Epoch, Metadata: []byte(c.Metadata),
@@ -136,7 +131,7 @@ var kafkaSubscribe = store.Query[subscription, struct{}]("kafka_subscribe")
 // the group starts at the beginning of those that are created later, and DeleteCompleted waits for it
 // there. The subscription ends when the group has neither offsets nor members there.
 func (svc *OffsetStore) SubscribeKafkaGroup(ctx context.Context, group string, refs []queentype.QueueRef) error {
-	group, err := model.StoredGroupName(group)
+	group, err := queentype.StoredGroupName(group)
 	if err != nil {
 		return err
 	}
@@ -162,7 +157,7 @@ func (svc *OffsetStore) SubscribeKafkaGroup(ctx context.Context, group string, r
 // FetchOffsets returns a group's committed offsets, or all of them if refs is nil. A partition
 // without one has offset −1, or its log start if it is a named partition that is newer than the group.
 func (svc *OffsetStore) FetchOffsets(ctx context.Context, group string, refs []queentype.PartitionRef) ([]queentype.Cursor, error) {
-	group, err := model.StoredGroupName(group)
+	group, err := queentype.StoredGroupName(group)
 	if err != nil {
 		return nil, err
 	}

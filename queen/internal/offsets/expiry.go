@@ -6,7 +6,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -31,7 +30,7 @@ func (svc *OffsetStore) OldOffsets(ctx context.Context, age time.Duration, f fun
 			if !r.Old {
 				continue
 			}
-			if err := f(model.KafkaGroupID(r.Group)); err != nil {
+			if err := f(queentype.KafkaGroupID(r.Group)); err != nil {
 				return err
 			}
 		}
@@ -50,7 +49,7 @@ func (svc *OffsetStore) OldOffsets(ctx context.Context, age time.Duration, f fun
 func (svc *OffsetStore) GroupsSeen(ctx context.Context, ids []string, retention time.Duration) (err error) {
 	groups := make([]string, len(ids))
 	for i, id := range ids {
-		groups[i], err = model.StoredGroupName(id)
+		groups[i], err = queentype.StoredGroupName(id)
 		if err != nil {
 			return err
 		}
@@ -70,7 +69,7 @@ func (svc *OffsetStore) GroupsSeen(ctx context.Context, ids []string, retention 
 // ExpireOffsets deletes a group's expired offsets under its coordinator's fence and
 // returns their number. Offsets leased or last written by an HTTP consumer never expire.
 func (svc *OffsetStore) ExpireOffsets(ctx context.Context, group string, fence store.Fence, x queentype.Expiry) (int, error) {
-	group, err := model.StoredGroupName(group)
+	group, err := queentype.StoredGroupName(group)
 	if err != nil {
 		return 0, err
 	}

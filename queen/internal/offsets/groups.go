@@ -12,7 +12,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/progress"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -27,8 +26,8 @@ func (svc *OffsetStore) Groups(ctx context.Context) ([]string, error) {
 	}
 	out := names[:0]
 	for _, name := range names {
-		if name != model.DefaultGroup {
-			out = append(out, model.KafkaGroupID(name))
+		if name != queentype.DefaultGroup {
+			out = append(out, queentype.KafkaGroupID(name))
 		}
 	}
 	slices.Sort(out)
@@ -37,7 +36,7 @@ func (svc *OffsetStore) Groups(ctx context.Context) ([]string, error) {
 
 // HasPositions reports whether a group has a committed offset in an existing queue.
 func (svc *OffsetStore) HasPositions(ctx context.Context, group string) (bool, error) {
-	group, err := model.StoredGroupName(group)
+	group, err := queentype.StoredGroupName(group)
 	if err != nil {
 		return false, err
 	}
@@ -50,7 +49,7 @@ func (svc *OffsetStore) HasPositions(ctx context.Context, group string) (bool, e
 // holds a lease. The coordinator must check for Kafka members. A failed call may be partly
 // applied and is safe to retry. Every deletion includes the offsets pending in transactions.
 func (svc *OffsetStore) DeleteGroup(ctx context.Context, group string, fence store.Fence) error {
-	group, err := model.StoredGroupName(group)
+	group, err := queentype.StoredGroupName(group)
 	if err != nil {
 		return err
 	}
@@ -66,7 +65,7 @@ const forceAttempts = 5
 // or a locked record. Members of share groups are not stored, so package admin checks for them.
 // A failed call may be partly applied and is safe to retry.
 func (svc *OffsetStore) DeleteGroupOffsets(ctx context.Context, d queentype.GroupDeletion) error {
-	name, err := model.StoredHTTPGroup(d.Group)
+	name, err := queentype.StoredHTTPGroup(d.Group)
 	if err != nil {
 		return err
 	}
@@ -86,7 +85,7 @@ func (svc *OffsetStore) DeleteGroupOffsets(ctx context.Context, d queentype.Grou
 	}
 	for attempt := 1; ; attempt++ {
 		err := svc.deleteGroup(ctx, name, store.Fence{}, d.Queue, scope)
-		if !d.Force || attempt == forceAttempts || !errors.Is(err, model.ErrGroupNotEmpty) {
+		if !d.Force || attempt == forceAttempts || !errors.Is(err, queentype.ErrGroupNotEmpty) {
 			return err
 		}
 	}
@@ -100,13 +99,13 @@ func (svc *OffsetStore) Unsubscribe(ctx context.Context, name string, fence stor
 
 func (svc *OffsetStore) deleteGroup(ctx context.Context, name string, fence store.Fence, queueName string, scope store.CursorScope) error {
 	n, err := svc.deleteCursors(ctx, name, fence, scope)
-	switch shown := model.DisplayGroup(name); {
+	switch shown := queentype.DisplayGroup(name); {
 	case err != nil:
 		return GroupError("delete group", shown, err)
 	case n == 0 && queueName != "":
-		return fmt.Errorf("%w: %q has no committed offset in queue %q", model.ErrUnknownGroup, shown, queueName)
+		return fmt.Errorf("%w: %q has no committed offset in queue %q", queentype.ErrUnknownGroup, shown, queueName)
 	case n == 0:
-		return fmt.Errorf("%w: %q", model.ErrUnknownGroup, shown)
+		return fmt.Errorf("%w: %q", queentype.ErrUnknownGroup, shown)
 	}
 	return nil
 }
@@ -154,11 +153,11 @@ func (svc *OffsetStore) deleteStep(ctx context.Context, w *orderedWrite, scope s
 func GroupError(verb, group string, err error) error {
 	switch {
 	case errors.Is(err, store.ErrLeased):
-		return fmt.Errorf("%w: a member of %q holds a lease", model.ErrGroupNotEmpty, group)
+		return fmt.Errorf("%w: a member of %q holds a lease", queentype.ErrGroupNotEmpty, group)
 	case errors.Is(err, store.ErrHasMembers):
-		return fmt.Errorf("%w: %q has Kafka consumers", model.ErrGroupNotEmpty, group)
+		return fmt.Errorf("%w: %q has Kafka consumers", queentype.ErrGroupNotEmpty, group)
 	case errors.Is(err, store.ErrFenced):
-		return fmt.Errorf("%w: another broker now coordinates %q; look up the coordinator again", model.ErrNotCoordinator, group)
+		return fmt.Errorf("%w: another broker now coordinates %q; look up the coordinator again", queentype.ErrNotCoordinator, group)
 	}
 	return dbcall.Wrap(verb, err)
 }
@@ -166,7 +165,7 @@ func GroupError(verb, group string, err error) error {
 // DeleteOffsets deletes a group's offsets in the given partitions under its coordinator's
 // fence. It returns one error per partition; a missing offset is not an error.
 func (svc *OffsetStore) DeleteOffsets(ctx context.Context, group string, fence store.Fence, refs []queentype.PartitionRef) ([]error, error) {
-	group, err := model.StoredGroupName(group)
+	group, err := queentype.StoredGroupName(group)
 	if err != nil {
 		return nil, err
 	}
@@ -200,10 +199,10 @@ var startsRecord = store.Query[startsPage, int64]("starts_record")
 // SetSubscription makes a group start with messages stored after at, in partitions where
 // it has no offset. It returns ErrUnknownGroup if the group is in no queue.
 func (svc *OffsetStore) SetSubscription(ctx context.Context, group string, at time.Time) error {
-	if err := model.ValidateGroupTime(at); err != nil {
+	if err := queentype.ValidateGroupTime(at); err != nil {
 		return err
 	}
-	name, err := model.StoredHTTPGroup(group)
+	name, err := queentype.StoredHTTPGroup(group)
 	if err != nil {
 		return err
 	}
@@ -219,7 +218,7 @@ func (svc *OffsetStore) SetSubscription(ctx context.Context, group string, at ti
 		return dbcall.Wrap("set subscription", err)
 	}
 	if len(queues) == 0 {
-		return fmt.Errorf("%w: %q", model.ErrUnknownGroup, group)
+		return fmt.Errorf("%w: %q", queentype.ErrUnknownGroup, group)
 	}
 	for _, queueName := range queues {
 		if q := svc.catalog.Cached(queentype.QueueRef{Name: queueName}); q != nil {
@@ -235,7 +234,7 @@ func (svc *OffsetStore) SetSubscription(ctx context.Context, group string, at ti
 // QueuesOfGroup returns the queues in which a group has an offset or a subscription. An
 // empty group is the default group.
 func (svc *OffsetStore) QueuesOfGroup(ctx context.Context, group string) ([]string, error) {
-	name, err := model.StoredHTTPGroup(group)
+	name, err := queentype.StoredHTTPGroup(group)
 	if err != nil {
 		return nil, err
 	}

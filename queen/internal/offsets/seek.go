@@ -11,7 +11,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/progress"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -27,11 +26,11 @@ type seek struct {
 }
 
 func (svc *OffsetStore) newSeek(ctx context.Context, group, queueName string, to queentype.SeekTo) (s seek, err error) {
-	if err := model.ValidateGroupTime(to.Time); err != nil {
+	if err := queentype.ValidateGroupTime(to.Time); err != nil {
 		return s, err
 	}
 	s = seek{OffsetStore: svc, to: to}
-	s.group, err = model.StoredHTTPGroup(group)
+	s.group, err = queentype.StoredHTTPGroup(group)
 	if err == nil {
 		s.queue, err = svc.catalog.Queue(ctx, queentype.QueueRef{Name: queueName})
 	}
@@ -79,7 +78,7 @@ func (svc *OffsetStore) Seek(ctx context.Context, group, queueName, partitionNam
 // following page, or 0 after the last. The page at 0 checks to.Offset against all partitions.
 func (svc *OffsetStore) SeekPage(ctx context.Context, group, queueName string, from int, to queentype.SeekTo) (page []queentype.Sought, next int, err error) {
 	if from < 0 || from > math.MaxInt32 {
-		return nil, 0, fmt.Errorf("%w: the first partition is %d, must be 0 to %d", model.ErrInvalidRequest, from, math.MaxInt32)
+		return nil, 0, fmt.Errorf("%w: the first partition is %d, must be 0 to %d", queentype.ErrInvalidRequest, from, math.MaxInt32)
 	}
 	s, err := svc.newSeek(ctx, group, queueName, to)
 	if err != nil {
@@ -148,7 +147,7 @@ func (s seek) targets(ctx context.Context, parts []*catalog.Partition) ([]target
 			offset = *s.to.Offset
 			if offset < m.LogStart || offset > m.NextOffset {
 				return nil, fmt.Errorf("%w: partition %q has offsets %d to %d; cannot seek to %d",
-					model.ErrOffsetOutOfRange, p.Name, m.LogStart, m.NextOffset, offset)
+					queentype.ErrOffsetOutOfRange, p.Name, m.LogStart, m.NextOffset, offset)
 			}
 		case s.to.Start:
 			offset = m.LogStart
@@ -275,7 +274,7 @@ func (s seek) store(ctx context.Context, moves []move, out []queentype.Sought) (
 // missingError returns nil if the seek goes on without a partition that has been deleted.
 func (s seek) missingError(ctx context.Context, p *catalog.Partition) error {
 	err := s.catalog.ExplainMissing(ctx, p)
-	if errors.Is(err, model.ErrUnknownPartition) && !s.named {
+	if errors.Is(err, queentype.ErrUnknownPartition) && !s.named {
 		return nil
 	}
 	return err

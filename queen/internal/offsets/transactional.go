@@ -7,7 +7,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -15,7 +14,7 @@ import (
 // CommitInTxn is CommitOffsets for offsets that take effect when a transaction commits. The
 // accepted offsets are stored together or not at all.
 func (svc *OffsetStore) CommitInTxn(ctx context.Context, txn store.TxnRef, group string, fence store.Fence, cs []queentype.Cursor) ([]queentype.Cursor, error) {
-	group, err := model.StoredGroupName(group)
+	group, err := queentype.StoredGroupName(group)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +48,7 @@ func (svc *OffsetStore) CommitInTxn(ctx context.Context, txn store.TxnRef, group
 // FetchStableOffsets is FetchOffsets, except that a partition with an offset pending in a
 // transaction has ErrUnstableOffset, even if it has no committed offset.
 func (svc *OffsetStore) FetchStableOffsets(ctx context.Context, group string, refs []queentype.PartitionRef) ([]queentype.Cursor, error) {
-	name, err := model.StoredGroupName(group)
+	name, err := queentype.StoredGroupName(group)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +73,7 @@ func (svc *OffsetStore) FetchStableOffsets(ctx context.Context, group string, re
 		in := func(q queentype.QueueRef) queentype.PartitionRef {
 			return queentype.PartitionRef{Queue: q, Number: p.Number}
 		}
-		unstable := queentype.Cursor{Partition: in(queentype.QueueRef{Name: p.Queue, TopicID: p.Topic}), Offset: -1, Epoch: -1, Err: model.ErrUnstableOffset}
+		unstable := queentype.Cursor{Partition: in(queentype.QueueRef{Name: p.Queue, TopicID: p.Topic}), Offset: -1, Epoch: -1, Err: queentype.ErrUnstableOffset}
 		found := slices.Concat(index[in(queentype.QueueRef{Name: p.Queue})], index[in(queentype.QueueRef{TopicID: p.Topic})])
 		for _, i := range found {
 			out[i] = unstable

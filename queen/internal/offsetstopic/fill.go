@@ -12,7 +12,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 )
@@ -28,7 +27,7 @@ const (
 
 // fill runs one round.
 func (svc *OffsetsTopic) fill(ctx context.Context, l *Listener) error {
-	q, err := svc.cfg.Catalog.Queue(ctx, queentype.QueueRef{Name: model.OffsetsTopic})
+	q, err := svc.cfg.Catalog.Queue(ctx, queentype.QueueRef{Name: queentype.OffsetsTopic})
 	if err != nil {
 		return err
 	}
@@ -74,7 +73,7 @@ func (svc *OffsetsTopic) compactIfNew(ctx context.Context, q *catalog.Queue) err
 	if o := q.Describe().Options; svc.contents.end > 0 || o.CleanupCompact && o.Configs["segment.bytes"] != "" {
 		return nil
 	}
-	_, err := svc.cfg.Admin.Configure(ctx, model.OffsetsTopic, queentype.OptionsPatch{
+	_, err := svc.cfg.Admin.Configure(ctx, queentype.OffsetsTopic, queentype.OptionsPatch{
 		Merge: true, Existing: true, CleanupCompact: new(true), CleanupDelete: new(false),
 		Configs: map[string]*string{"cleanup.policy": new("compact"), "segment.bytes": new(segmentBytes)},
 	})
@@ -99,7 +98,7 @@ func (u *update) set(ctx context.Context, key, value []byte, repeat bool) error 
 		return nil // a Kafka group has the name that stands for the default group
 	}
 	if len(u.current) >= keysMax {
-		return fmt.Errorf("%s is incomplete, because there are more than %d offsets and groups; delete unused groups", model.OffsetsTopic, keysMax)
+		return fmt.Errorf("%s is incomplete, because there are more than %d offsets and groups; delete unused groups", queentype.OffsetsTopic, keysMax)
 	}
 	u.current[string(key)] = true
 	was, ok := u.svc.contents.keys[string(key)]
@@ -112,7 +111,7 @@ func (u *update) set(ctx context.Context, key, value []byte, repeat bool) error 
 
 func (u *update) add(ctx context.Context, m *queentype.Message) error {
 	if size := record.NativeSize(m); size > u.bytesMax {
-		u.tooLarge = fmt.Errorf("the record for group %q takes %d bytes; raise max.message.bytes of %s", groupOf(m.Key), size, model.OffsetsTopic)
+		u.tooLarge = fmt.Errorf("the record for group %q takes %d bytes; raise max.message.bytes of %s", groupOf(m.Key), size, queentype.OffsetsTopic)
 		return nil
 	}
 	u.pending, u.bytes = append(u.pending, m), u.bytes+len(m.Key)+len(m.Value)
@@ -147,7 +146,7 @@ func (u *update) flush(ctx context.Context) error {
 			return err
 		}
 		if stored.CreatedAt.IsZero() { // taken for a resend of the other broker's batch, which had as many records
-			return model.ErrOutOfOrderSequence
+			return queentype.ErrOutOfOrderSequence
 		}
 		u.pending, u.sequence = u.pending[n:], (u.sequence+int32(n))&math.MaxInt32
 	}

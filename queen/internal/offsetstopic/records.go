@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -63,9 +62,9 @@ func (svc *OffsetsTopic) eachRecord(ctx context.Context, l *Listener, f func(key
 			return dbcall.Wrap("list offsets", err)
 		}
 		for _, r := range rows {
-			group := model.DefaultGroupName
-			if r.GroupName != model.DefaultGroup {
-				group = model.KafkaGroupID(r.GroupName)
+			group := queentype.DefaultGroupName
+			if r.GroupName != queentype.DefaultGroup {
+				group = queentype.KafkaGroupID(r.GroupName)
 			}
 			groups[group] = nil
 			if err := f(offsetKey(group, names[r.Queue], r.Number), offsetValue(&r), r.HTTPLags); err != nil {

@@ -11,7 +11,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/task"
 	"queenmq/queen/internal/writer"
@@ -107,12 +106,12 @@ func (svc *OffsetsTopic) BeforeRead(ctx context.Context, r *queentype.ReadReques
 // readsTopic works from memory. If the topic's id is not cached, this read caches it for the next one.
 func (svc *OffsetsTopic) readsTopic(items []queentype.ReadItem) bool {
 	var id uuid.UUID
-	if q := svc.cfg.Catalog.Cached(queentype.QueueRef{Name: model.OffsetsTopic}); q != nil {
+	if q := svc.cfg.Catalog.Cached(queentype.QueueRef{Name: queentype.OffsetsTopic}); q != nil {
 		id = q.Describe().TopicID
 	}
 	return slices.ContainsFunc(items, func(item queentype.ReadItem) bool {
 		ref := item.Partition.Queue
-		return ref.Name == model.OffsetsTopic || ref.TopicID == id && id != uuid.Nil
+		return ref.Name == queentype.OffsetsTopic || ref.TopicID == id && id != uuid.Nil
 	})
 }
 
@@ -138,7 +137,7 @@ func (svc *OffsetsTopic) round(ctx context.Context) error {
 	if svc.filled == filled {
 		svc.filled = nil
 	}
-	if errors.Is(err, model.ErrOutOfOrderSequence) || errors.Is(err, model.ErrUnknownQueue) || errors.Is(err, model.ErrUnknownQueueID) {
+	if errors.Is(err, queentype.ErrOutOfOrderSequence) || errors.Is(err, queentype.ErrUnknownQueue) || errors.Is(err, queentype.ErrUnknownQueueID) {
 		return nil // another broker is filling the topic, or it was deleted
 	}
 	return err

@@ -7,7 +7,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -25,7 +25,7 @@ var outboxFind = store.Query[pendingID, int64]("outbox_find")
 // AwaitID returns once the committed rows that may have an id have left the outbox. A search of the log then finds
 // what an application has pushed before.
 func (svc *Service) AwaitID(ctx context.Context, queue string, id []byte) error {
-	if err := model.ValidateName("queue", queue); err != nil {
+	if err := queentype.ValidateName("queue", queue); err != nil {
 		return err
 	}
 	query, deadline := pendingID{Queue: queue, ID: id, To: 1<<63 - 1}, time.Now().Add(awaitMax)
@@ -37,7 +37,7 @@ func (svc *Service) AwaitID(ctx context.Context, queue string, id []byte) error 
 		query.From, query.To = rows[0], rows[0]
 		delay.Sleep(ctx, pause)
 		if ctx.Err() != nil || time.Now().After(deadline) {
-			return fmt.Errorf("%w: the message %.80q was pushed from SQL, and still waits in the outbox; retry", model.ErrUnavailable, id)
+			return fmt.Errorf("%w: the message %.80q was pushed from SQL, and still waits in the outbox; retry", queentype.ErrUnavailable, id)
 		}
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/task"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -115,6 +115,6 @@ func (p *poller) poll(ctx context.Context) error {
 }
 
 func (svc *Service) read(ctx context.Context, q store.OutboxQuery) (store.OutboxBatch, error) {
-	q.RowsMax, q.BytesMax, q.HeadersMax = batchRowsMax, svc.cfg.BatchBytesMax, model.HeadersMax
+	q.RowsMax, q.BytesMax, q.HeadersMax = batchRowsMax, svc.cfg.BatchBytesMax, queentype.HeadersMax
 	return svc.cfg.DB.ReadOutbox(ctx, q)
 }

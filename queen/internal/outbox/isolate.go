@@ -8,8 +8,8 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/publish"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -50,7 +50,7 @@ func (svc *Service) drainIsolated(ctx context.Context, q store.OutboxQuery) stor
 			continue
 		}
 		pause := backoff.Delay(retries)
-		if !fault && pause == retryMax && ctx.Err() == nil && !errors.Is(p.Err, model.ErrClosing) && !errors.Is(p.Err, model.ErrMirrored) {
+		if !fault && pause == retryMax && ctx.Err() == nil && !errors.Is(p.Err, queentype.ErrClosing) && !errors.Is(p.Err, queentype.ErrMirrored) {
 			logError(p.Err) // brief contention is normal
 		}
 		if p.Batches < passBatchesMax {

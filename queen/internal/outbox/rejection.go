@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -32,7 +32,7 @@ func (svc *Service) Rejection(ctx context.Context, queue string, id []byte) (str
 	r := found[0]
 	if r.TimerKey != nil {
 		return fmt.Sprintf("its timer is due, but the message was rejected (%s); it is retried until the queue accepts it (to see it, run: %s)",
-			r.Reason, model.Command("timer show", []string{queue, *r.TimerKey}, nil)), nil
+			r.Reason, queentype.Command("timer show", []string{queue, *r.TimerKey}, nil)), nil
 	}
 	return fmt.Sprintf("it was pushed from SQL, but the queue rejected it (%s); change the queue's options and call the SQL function outbox_retry(%d), or outbox_discard(%[2]d)",
 		r.Reason, r.Row), nil

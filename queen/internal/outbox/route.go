@@ -9,7 +9,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
@@ -87,7 +86,7 @@ func (svc *Service) assign(ctx context.Context, rows []store.OutboxRow) (routing
 	var previous *catalog.Partition
 	for i, row := range rows {
 		if row.TooManyHeaders { // from an older release
-			routes[i].Err = model.ErrTooManyHeaders
+			routes[i].Err = queentype.ErrTooManyHeaders
 		}
 		p, err := target(row.ID, &routes[i])
 		switch {

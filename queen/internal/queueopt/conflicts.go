@@ -3,10 +3,8 @@ package queueopt
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -29,7 +27,7 @@ type conflict struct {
 }
 
 var (
-	retentionKeys  = []string{model.RetentionSeconds, "retentionBytes", "retentionGroups", "deleteCompleted"}
+	retentionKeys  = []string{queentype.RetentionSeconds, "retentionBytes", "retentionGroups", "deleteCompleted"}
 	retryDelayKeys = []string{"retryDelay", "retryBackoff", "retryDelayMax", "retryJitter"}
 )
 
@@ -40,7 +38,7 @@ var conflicts = []conflict{
 		applies: func(o *queentype.QueueOptions) bool { return o.MaxDeliveries > 0 && o.RetryLimit >= o.MaxDeliveries },
 		fix: func(o optionText) (string, string) {
 			deliveries := o.RetryLimit + 1
-			if deliveries > model.RetryLimitMax {
+			if deliveries > queentype.RetryLimitMax {
 				deliveries = 0
 			}
 			goal := fmt.Sprintf("allow %d retries instead of %d", o.RetryLimit, o.MaxDeliveries-1)
@@ -69,13 +67,13 @@ var conflicts = []conflict{
 	{
 		subjects: retryDelayKeys, cause: "retryLimit", intended: true,
 		applies: func(o *queentype.QueueOptions) bool { return o.RetryLimit == 0 },
-		fix:     fixWith("retry failed messages", fmt.Sprint("retryLimit=", model.DefaultRetryLimit)),
+		fix:     fixWith("retry failed messages", fmt.Sprint("retryLimit=", queentype.DefaultRetryLimit)),
 	},
 	{
 		subjects: retryDelayKeys, cause: "maxDeliveries", intended: true,
 		applies: func(o *queentype.QueueOptions) bool { return o.MaxDeliveries == 1 && o.RetryLimit > 0 },
 		fix: func(o optionText) (string, string) {
-			return "retry failed messages", fmt.Sprint("maxDeliveries=", min(o.RetryLimit+1, model.RetryLimitMax))
+			return "retry failed messages", fmt.Sprint("maxDeliveries=", min(o.RetryLimit+1, queentype.RetryLimitMax))
 		},
 	},
 	{
@@ -104,7 +102,7 @@ var conflicts = []conflict{
 		subjects: retentionKeys, cause: "cleanup.policy",
 		applies: func(o *queentype.QueueOptions) bool { return !o.CleanupDelete },
 		fix: func(o optionText) (string, string) {
-			return deletionGoal(o), optionByKey("cleanup.policy").assignment(&queentype.QueueOptions{CleanupCompact: o.CleanupCompact, CleanupDelete: true})
+			return deletionGoal(o), optionByKey("cleanup.policy").Assignment(&queentype.QueueOptions{CleanupCompact: o.CleanupCompact, CleanupDelete: true})
 		},
 	},
 	{
@@ -112,7 +110,7 @@ var conflicts = []conflict{
 		cause:    "cleanup.policy", intended: true,
 		applies: func(o *queentype.QueueOptions) bool { return !o.CleanupCompact },
 		fix: func(o optionText) (string, string) {
-			policy := optionByKey("cleanup.policy").assignment(&queentype.QueueOptions{CleanupCompact: true, CleanupDelete: o.CleanupDelete})
+			policy := optionByKey("cleanup.policy").Assignment(&queentype.QueueOptions{CleanupCompact: true, CleanupDelete: o.CleanupDelete})
 			return "delete all but the latest message of each key", policy
 		},
 	},
@@ -152,15 +150,15 @@ func firstRetryDelayMs(o queentype.QueueOptions) int64 {
 
 // raiseRetryDelayMax leaves room for one step of the backoff.
 func raiseRetryDelayMax(o optionText) (string, string) {
-	longest := min(firstRetryDelayMs(*o.QueueOptions)*int64(math.Ceil(max(o.RetryBackoff, 1))), model.RetryDelayMax.Milliseconds())
-	return "allow longer delays", "retryDelayMax=" + formatMillis(longest)
+	longest := min(firstRetryDelayMs(*o.QueueOptions)*int64(math.Ceil(max(o.RetryBackoff, 1))), queentype.RetryDelayMax.Milliseconds())
+	return "allow longer delays", "retryDelayMax=" + queentype.FormatMillis(longest)
 }
 
 // deletionGoal names every limit that would start to delete, including a default that the user never set.
 func deletionGoal(o optionText) string {
 	var limits []string
 	for _, key := range retentionKeys {
-		if option := optionByKey(key); !option.equal(o.QueueOptions, &defaultOptions) {
+		if option := optionByKey(key); !option.Equal(o.QueueOptions, new(queentype.DefaultOptions())) {
 			limits = append(limits, o.assignment(option))
 		}
 	}
@@ -169,23 +167,23 @@ func deletionGoal(o optionText) string {
 
 // OptionRequest says which options a request is about.
 type OptionRequest struct {
-	Named func(*Option) bool // the user gave the option
-	Set   func(*Option) bool // the same, or a preset did
+	Named func(*queentype.Option) bool // the user gave the option
+	Set   func(*queentype.Option) bool // the same, or a preset did
 
 	configs bool // the user gave topic configs, so warnings use their names
 }
 
 // PatchRequest returns the request of a patch without a preset.
 func PatchRequest(p *queentype.OptionsPatch) OptionRequest {
-	in := func(o *Option) bool { return o.In(p) }
+	in := func(o *queentype.Option) bool { return o.In(p) }
 	return OptionRequest{Named: in, Set: in}
 }
 
 // ConfigsRequest returns the request that changes topic configs. A nil value restores a default.
 func ConfigsRequest(configs map[string]*string) OptionRequest {
 	return OptionRequest{
-		Named: func(o *Option) bool { return configs[o.Config] != nil },
-		Set:   func(o *Option) bool { _, set := configs[o.Config]; return set },
+		Named: func(o *queentype.Option) bool { return configs[o.Config] != nil },
+		Set:   func(o *queentype.Option) bool { _, set := configs[o.Config]; return set },
 
 		configs: true,
 	}
@@ -208,11 +206,11 @@ func (r OptionRequest) Warnings(q *queentype.Queue) (warnings []string) {
 
 // OptionWarnings returns the warnings that apply to a queue without a request.
 func OptionWarnings(q *queentype.Queue) []string {
-	return OptionRequest{Named: func(*Option) bool { return false }, Set: func(*Option) bool { return true }}.Warnings(q)
+	return OptionRequest{Named: func(*queentype.Option) bool { return false }, Set: func(*queentype.Option) bool { return true }}.Warnings(q)
 }
 
 // subjects returns the subjects of a conflict that the user should hear about.
-func (r OptionRequest) subjects(c *conflict, o *queentype.QueueOptions) (subjects []*Option) {
+func (r OptionRequest) subjects(c *conflict, o *queentype.QueueOptions) (subjects []*queentype.Option) {
 	cause := optionByKey(c.cause)
 	if c.protects && r.Named(cause) {
 		return nil
@@ -222,9 +220,9 @@ func (r OptionRequest) subjects(c *conflict, o *queentype.QueueOptions) (subject
 	for _, key := range c.subjects {
 		subject := optionByKey(key)
 		// Nothing cancels an option that is off. Only retryLimit is on in offOptions.
-		on := !subject.equal(o, &offOptions)
+		on := !subject.Equal(o, &offOptions)
 		named := r.Named(subject) && (on || key == "retryLimit")
-		implied := !chosen && (r.Set(cause) || r.Set(subject)) && on && (c.unusual || !subject.inherited(o))
+		implied := !chosen && (r.Set(cause) || r.Set(subject)) && on && (c.unusual || !subject.Inherited(o))
 		if named || implied {
 			subjects = append(subjects, subject)
 		}
@@ -232,7 +230,7 @@ func (r OptionRequest) subjects(c *conflict, o *queentype.QueueOptions) (subject
 	return subjects
 }
 
-func (c *conflict) describe(queue string, o optionText, subjects []*Option) string {
+func (c *conflict) describe(queue string, o optionText, subjects []*queentype.Option) string {
 	var assignments []string
 	for _, subject := range subjects {
 		assignments = append(assignments, o.assignment(subject))
@@ -245,24 +243,16 @@ func (c *conflict) describe(queue string, o optionText, subjects []*Option) stri
 		effect = "have no effect with"
 	}
 	goal, setting := c.fix(o)
-	cause, fix := optionByKey(c.cause), model.SetOptionsCommand(queue, setting)
+	cause, fix := optionByKey(c.cause), queentype.SetOptionsCommand(queue, setting)
 	if cause.Name == "" {
-		fix = model.SetConfigsCommand(queue, setting)
+		fix = queentype.SetConfigsCommand(queue, setting)
 	}
 	return fmt.Sprintf("%s %s %s. To %s, run: %s", strings.Join(assignments, " and "), effect, o.assignment(cause), goal, fix)
 }
 
-// inherited reports whether the option has the default of a topic, built in or cluster-wide.
-func (o *Option) inherited(in *queentype.QueueOptions) bool {
-	_, own := in.Configs[o.Config]
-	return !own && in.Configs[model.ClusterDefaultPrefix+o.Config] != "" || o.equal(in, new(TopicOptions()))
-}
-
-// equal reports whether the option has the same value in a and b.
-func (o *Option) equal(a, b *queentype.QueueOptions) bool {
-	if groups, isList := o.Get(a).([]string); isList {
-		others, _ := o.Get(b).([]string)
-		return slices.Equal(slices.Sorted(slices.Values(groups)), slices.Sorted(slices.Values(others)))
-	}
-	return o.Get(a) == o.Get(b)
-}
+// offOptions is the defaults without retry delays. An option that has its value from here does nothing.
+var offOptions = func() queentype.QueueOptions {
+	o := queentype.DefaultOptions()
+	o.RetryDelayMs, o.RetryBackoff, o.RetryDelayMaxMs = 0, 0, 0
+	return o
+}()

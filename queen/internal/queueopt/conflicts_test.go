@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -20,7 +19,7 @@ func patchOf(values settings) *queentype.OptionsPatch {
 
 func TestARequestIsWarnedOfOptionsWithoutEffect(t *testing.T) {
 	t.Parallel()
-	jobs, topic := settings(presets[PresetJobs]), settings{model.RetentionSeconds: model.TopicRetentionMs, "dedupWindowSeconds": 0}
+	jobs, topic := settings(presets[PresetJobs]), settings{queentype.RetentionSeconds: queentype.TopicRetentionMs, "dedupWindowSeconds": 0}
 	const set, alter = ", run: queen queue set q ", ", run: queen topic alter-config q --set "
 	for _, c := range []struct {
 		stored, request settings
@@ -29,11 +28,11 @@ func TestARequestIsWarnedOfOptionsWithoutEffect(t *testing.T) {
 		{nil, jobs, ""},
 		{jobs, settings{"retryLimit": 24, "retryDelay": 3_600_000}, ""},
 		{jobs, settings{"retryLimit": 25}, "retryLimit=25 has no effect with maxDeliveries=25. To allow 25 retries instead of 24" + set + "maxDeliveries=26"},
-		{jobs, settings{"retryLimit": model.RetryLimitMax}, set + "maxDeliveries=0"},
+		{jobs, settings{"retryLimit": queentype.RetryLimitMax}, set + "maxDeliveries=0"},
 		{jobs, settings{"maxDeliveries": 5}, ""},
 		{jobs, settings{"retryDelayMax": 500}, ""},
 		{nil, settings{"maxDeliveries": 2}, ""},
-		{nil, settings{"maxDeliveries": 2, "retryLimit": model.DefaultRetryLimit}, set + "maxDeliveries=9"},
+		{nil, settings{"maxDeliveries": 2, "retryLimit": queentype.DefaultRetryLimit}, set + "maxDeliveries=9"},
 		{settings{"maxDeliveries": 2, "retryLimit": 9}, settings{"leaseTime": 5}, ""},
 		{jobs, settings{"retryDelay": 7_200_000}, "retryDelay=2h is limited by retryDelayMax=1h…" + set + "retryDelayMax=4h"},
 		{nil, settings{"retryBackoff": 2.0, "retryDelayMax": 500}, "retryBackoff=2 has no effect with retryDelayMax=500ms…" + set + "retryDelayMax=2s"},
@@ -44,9 +43,9 @@ func TestARequestIsWarnedOfOptionsWithoutEffect(t *testing.T) {
 		{nil, settings{"deadLetterQueue": false}, set + "dlqAfterMaxRetries=false"},
 		{nil, settings{"dlqAfterMaxRetries": false}, set + "deadLetterQueue=false"},
 		{nil, settings{"deadLetterQueue": false, "dlqAfterMaxRetries": false}, ""},
-		{nil, settings{"retentionEnabled": false, model.RetentionSeconds: -1, "retentionGroups": []string{}}, ""},
+		{nil, settings{"retentionEnabled": false, queentype.RetentionSeconds: -1, "retentionGroups": []string{}}, ""},
 		{jobs, settings{"retentionEnabled": false}, ""},
-		{nil, settings{"retentionEnabled": false, model.RetentionSeconds: 5000}, ""},
+		{nil, settings{"retentionEnabled": false, queentype.RetentionSeconds: 5000}, ""},
 		{settings{"retentionEnabled": false}, jobs, "deleteCompleted=true has no effect with retentionEnabled=false…" + set + "retentionEnabled=true"},
 		{topic, settings{"retentionEnabled": false}, ""},
 		{jobs, settings{"cleanup.policy": "compact"}, ""},
@@ -61,7 +60,7 @@ func TestARequestIsWarnedOfOptionsWithoutEffect(t *testing.T) {
 		{nil, settings{"message.timestamp.type": "LogAppendTime", "message.timestamp.after.max.ms": 1}, alter + "message.timestamp.type=CreateTime"},
 	} {
 		p := patchOf(c.request)
-		q := queentype.Queue{Name: "q", Options: p.Apply(patchOf(c.stored).Apply(DefaultOptions(), queentype.QueueOptions{}), queentype.QueueOptions{})}
+		q := queentype.Queue{Name: "q", Options: p.Apply(patchOf(c.stored).Apply(queentype.DefaultOptions(), queentype.QueueOptions{}), queentype.QueueOptions{})}
 		got := PatchRequest(p).Warnings(&q)
 		if len(got) != min(len(c.want), 1) {
 			t.Errorf("%v after %v: got %q, want %q", c.request, c.stored, got, c.want)
@@ -77,8 +76,8 @@ func TestARequestIsWarnedOfOptionsWithoutEffect(t *testing.T) {
 
 func TestAnInheritedRetentionGetsNoWarning(t *testing.T) {
 	t.Parallel()
-	q := queentype.Queue{Name: "q", Options: patchOf(settings{"cleanup.policy": "compact", model.RetentionSeconds: 5000}).Apply(TopicOptions(), queentype.QueueOptions{})}
-	q.Options.Configs = map[string]string{model.ClusterDefaultPrefix + "retention.ms": "5000"}
+	q := queentype.Queue{Name: "q", Options: patchOf(settings{"cleanup.policy": "compact", queentype.RetentionSeconds: 5000}).Apply(queentype.TopicOptions(), queentype.QueueOptions{})}
+	q.Options.Configs = map[string]string{queentype.ClusterDefaultPrefix + "retention.ms": "5000"}
 	if got := OptionWarnings(&q); got != nil {
 		t.Errorf("inherited: %q", got)
 	}
@@ -90,7 +89,7 @@ func TestAnInheritedRetentionGetsNoWarning(t *testing.T) {
 
 func TestARequestWithConfigsIsWarnedInTheirNames(t *testing.T) {
 	t.Parallel()
-	q := queentype.Queue{Name: "q", Options: patchOf(settings{"cleanup.policy": "compact", model.RetentionSeconds: 86_400_000}).Apply(TopicOptions(), queentype.QueueOptions{})}
+	q := queentype.Queue{Name: "q", Options: patchOf(settings{"cleanup.policy": "compact", queentype.RetentionSeconds: 86_400_000}).Apply(queentype.TopicOptions(), queentype.QueueOptions{})}
 	got := ConfigsRequest(map[string]*string{"cleanup.policy": new("compact"), "retention.ms": new("1d")}).Warnings(&q)
 	const want = "retention.ms=1d has no effect with cleanup.policy=compact. To delete messages by retention.ms=1d, " +
 		"run: queen topic alter-config q --set cleanup.policy=compact,delete"

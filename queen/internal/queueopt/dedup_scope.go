@@ -5,16 +5,15 @@ import (
 	"maps"
 	"strings"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
 // RecordScope makes a patch that sets the scope store it as a topic config too, so that no default replaces it later.
 func RecordScope(p *queentype.OptionsPatch) {
-	if _, named := p.Configs[model.DedupScopeConfig]; named || p.DedupQueueWide == nil {
+	if _, named := p.Configs[queentype.DedupScopeConfig]; named || p.DedupQueueWide == nil {
 		return
 	}
-	configs := map[string]*string{model.DedupScopeConfig: new(optionByKey("dedupScope").ConfigValue(&queentype.QueueOptions{DedupQueueWide: *p.DedupQueueWide}))}
+	configs := map[string]*string{queentype.DedupScopeConfig: new(optionByKey("dedupScope").ConfigValue(&queentype.QueueOptions{DedupQueueWide: *p.DedupQueueWide}))}
 	maps.Copy(configs, p.Configs)
 	p.Configs = configs
 }
@@ -31,10 +30,10 @@ func (r OptionRequest) scopeWarning(q *queentype.Queue) []string {
 
 // ScopeWarning is that warning for a queue that has got more partitions. With configs, it names topic configs.
 func ScopeWarning(q *queentype.Queue, configs bool) []string {
-	if q.Partitions < 2 || q.Options.DedupQueueWide || !strings.HasPrefix(q.Options.DedupSource, model.DedupSourceHeader) {
+	if q.Partitions < 2 || q.Options.DedupQueueWide || !strings.HasPrefix(q.Options.DedupSource, queentype.DedupSourceHeader) {
 		return nil
 	}
 	return []string{fmt.Sprintf("%s deduplicates within each of the %d partitions, so an id that is sent again without a key, or with another key, "+
 		"can be stored twice. To deduplicate across partitions, run: %s",
-		optionText{&q.Options, configs}.assignment(optionByKey("dedupSource")), q.Partitions, model.SetOptionsCommand(q.Name, "dedupScope=queue"))}
+		optionText{&q.Options, configs}.assignment(optionByKey("dedupSource")), q.Partitions, queentype.SetOptionsCommand(q.Name, "dedupScope=queue"))}
 }

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -34,7 +33,7 @@ func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset 
 	}
 	tuned := given
 	for name := range presets[preset] {
-		if o := optionByKey(name); !o.In(&given) && !o.equal(&q.Options, &defaultOptions) {
+		if o := optionByKey(name); !o.In(&given) && !o.Equal(&q.Options, new(queentype.DefaultOptions())) {
 			o.Set(&tuned, o.Get(&q.Options))
 		}
 	}
@@ -43,44 +42,44 @@ func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset 
 		return nil
 	}
 	reset, _ := withPreset(q, given, preset)
-	if slices.ContainsFunc(Options, func(o *Option) bool { return !o.equal(&wanted, &reset) }) {
+	if slices.ContainsFunc(queentype.Options, func(o *queentype.Option) bool { return !o.Equal(&wanted, &reset) }) {
 		preset = "" // it would undo the tuning, so the command names each option
 	}
 	var current, flags []string
 	labeled := false // with flags that only queue set has
 	args := []string{q.Name}
 	if preset != "" {
-		flags = model.Flag("preset", preset)
+		flags = queentype.Flag("preset", preset)
 	}
 	otherForm := "order" // of one setting
 	if q.Options.KeyOrder || wanted.KeyOrder {
 		otherForm = "ordered"
 	}
-	for _, o := range Options {
+	for _, o := range queentype.Options {
 		if o.Name == otherForm {
 			continue
 		}
-		differs := !o.equal(&q.Options, &wanted)
+		differs := !o.Equal(&q.Options, &wanted)
 		switch {
 		case differs && o.TopLevel:
 			current = append(current, fmt.Sprintf("%s=%q", o.Name, o.Get(&q.Options)))
-			flags, labeled = append(flags, model.Flag(o.Name, fmt.Sprint(o.Get(&wanted)))...), true
+			flags, labeled = append(flags, queentype.Flag(o.Name, fmt.Sprint(o.Get(&wanted)))...), true
 			continue
 		case differs:
-			current = append(current, o.assignment(&q.Options))
+			current = append(current, o.Assignment(&q.Options))
 		}
 		// An option that is right already must be repeated if the preset would replace it.
 		_, inPreset := presets[preset][o.Name]
 		inPreset = inPreset || preset != "" && o.Name == "order"
 		if differs && preset == "" || o.In(&given) && (differs || inPreset) {
-			args = append(args, o.assignment(&wanted))
+			args = append(args, o.Assignment(&wanted))
 		}
 	}
 	verb := "queue set"
 	if !labeled && (q.Options.KeyOrder != wanted.KeyOrder || q.Options.Unordered != wanted.Unordered) {
 		verb = "queue convert" // existing groups would keep their order
 	}
-	return keptWarning(q, current, model.Command(verb, args, flags))
+	return keptWarning(q, current, queentype.Command(verb, args, flags))
 }
 
 // ExpiresByDefault reports whether a topic deletes old messages although nobody has set its retention.
@@ -95,20 +94,20 @@ func ConvertCommand(q *queentype.Queue, declared *queentype.OptionsPatch) string
 	byPreset, _ := withPreset(q, queentype.OptionsPatch{}, preset)
 	wanted := declared.Apply(q.Options, q.Options)
 	if ExpiresByDefault(q) && declared.RetentionMs == nil {
-		wanted.RetentionMs = model.DefaultRetentionMs
+		wanted.RetentionMs = queentype.DefaultRetentionMs
 	}
 	var flags []string
 	if preset != "" {
-		flags = model.Flag("preset", preset)
+		flags = queentype.Flag("preset", preset)
 	}
 	args := []string{q.Name}
-	for _, o := range Options {
-		differs := !o.equal(&wanted, &byPreset) || o.Name == model.RetentionSeconds && ExpiresByDefault(q)
+	for _, o := range queentype.Options {
+		differs := !o.Equal(&wanted, &byPreset) || o.Name == queentype.RetentionSeconds && ExpiresByDefault(q)
 		if differs && o.Name != "" && o.Name != "ordered" && !o.TopLevel {
-			args = append(args, o.assignment(&wanted))
+			args = append(args, o.Assignment(&wanted))
 		}
 	}
-	return model.Command("queue convert", args, flags)
+	return queentype.Command("queue convert", args, flags)
 }
 
 // withPreset returns a queue's options after a patch and a preset, which may be empty.
@@ -131,7 +130,7 @@ func ConfigDifferences(q *queentype.Queue, configs, wanted map[string]string) []
 			current, changes = append(current, name+"="+configs[name]), append(changes, name+"="+wanted[name])
 		}
 	}
-	return keptWarning(q, current, model.SetConfigsCommand(q.Name, changes...))
+	return keptWarning(q, current, queentype.SetConfigsCommand(q.Name, changes...))
 }
 
 // PartitionDifference returns a warning if a queue is not a topic with that many partitions. 0 accepts any queue.
@@ -144,7 +143,7 @@ func PartitionDifference(q *queentype.Queue, wanted int) []string {
 	case q.Partitions > wanted:
 		return []string{fmt.Sprintf("%q exists and keeps partitions=%d, because partitions cannot be removed. To get %d, use another name", q.Name, q.Partitions, wanted)}
 	}
-	return keptWarning(q, []string{fmt.Sprint("partitions=", q.Partitions)}, model.Command("topic add-partitions", []string{q.Name}, model.Flag("total", strconv.Itoa(wanted))))
+	return keptWarning(q, []string{fmt.Sprint("partitions=", q.Partitions)}, queentype.Command("topic add-partitions", []string{q.Name}, queentype.Flag("total", strconv.Itoa(wanted))))
 }
 
 func keptWarning(q *queentype.Queue, current []string, fix string) []string {

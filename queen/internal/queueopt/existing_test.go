@@ -24,7 +24,7 @@ func TestAPresetIsAdvisedOnlyForOptionsAtTheirDefault(t *testing.T) {
 		{jobs, settings{"maxDeliveries": 0, "retryLimit": 100}, nil, ""},
 		{jobs, nil, settings{"order": "key"}, "convert q order=key --preset jobs"},
 	} {
-		created := patchOf(c.created).Apply(DefaultOptions(), queentype.QueueOptions{})
+		created := patchOf(c.created).Apply(queentype.DefaultOptions(), queentype.QueueOptions{})
 		q := queentype.Queue{Name: "q", Options: patchOf(c.tuned).Apply(created, queentype.QueueOptions{})}
 		warning := strings.Join(OptionDifferences(&q, *patchOf(c.given), PresetJobs, false), "")
 		if _, got, _ := strings.Cut(warning, "run: queen queue "); got != c.want {

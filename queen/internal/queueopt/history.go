@@ -3,7 +3,6 @@ package queueopt
 import (
 	"fmt"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -32,7 +31,7 @@ func HistoryWarning(p *queentype.OptionsPatch, q *queentype.Queue) string {
 		reason = "is compacted"
 	}
 	warning := fmt.Sprintf("%q %s, so it keeps its history and the preset leaves deleteCompleted off. To delete the messages that all groups have completed, run: %s",
-		q.Name, reason, model.SetOptionsCommand(q.Name, "deleteCompleted=true"))
+		q.Name, reason, queentype.SetOptionsCommand(q.Name, "deleteCompleted=true"))
 	if o := &q.Options; o.CleanupDelete && !o.RetentionDisabled && o.RetentionMs >= 0 {
 		return fmt.Sprintf("%q deletes unfinished jobs at the end of its retention time, unless you set retentionSeconds=0. %s", q.Name, warning)
 	}
@@ -40,4 +39,4 @@ func HistoryWarning(p *queentype.OptionsPatch, q *queentype.Queue) string {
 }
 
 // ErrExistsForKafka is the ErrQueueExists of a queue with named partitions that a Kafka group reads.
-var ErrExistsForKafka = fmt.Errorf("%w", model.ErrQueueExists)
+var ErrExistsForKafka = fmt.Errorf("%w", queentype.ErrQueueExists)

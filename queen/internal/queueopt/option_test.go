@@ -7,7 +7,6 @@ import (
 	"slices"
 	"testing"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -15,7 +14,7 @@ import (
 func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 	t.Parallel()
 	rowless := []string{
-		"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level", "Seen", "optionsPatchState",
+		"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level", "Seen", "Preset", "PresetDeletes",
 		"DefaultBackoff", "DefaultDeliveries", "Intent", "Declare",
 	}
 	structs := []reflect.Type{
@@ -24,12 +23,12 @@ func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 	}
 	for _, s := range structs {
 		for f := range s.Fields() {
-			if !slices.Contains(rowless, f.Name) && !slices.ContainsFunc(Options, func(o *Option) bool { return o.Field == f.Name }) {
+			if !slices.Contains(rowless, f.Name) && !slices.ContainsFunc(queentype.Options, func(o *queentype.Option) bool { return o.Field == f.Name }) {
 				t.Errorf("%v.%s has no row in Options", s, f.Name)
 			}
 		}
 	}
-	for _, o := range Options {
+	for _, o := range queentype.Options {
 		var fields []reflect.StructField
 		for _, s := range structs {
 			if f, ok := s.FieldByName(o.Field); ok {
@@ -53,19 +52,19 @@ func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 func TestTheStoreHasTheSameDefaults(t *testing.T) {
 	t.Parallel()
 	got := queentype.QueueOptions{WindowFrom: queentype.WindowFrom(store.DefaultQueueOptions().WindowFrom)}
-	model.FieldCopier[queentype.QueueOptions, store.QueueOptions]("WindowFrom", "DedupMaxIDs", "Configs", "RetentionGroups", "WorkerGroups")(&got, new(store.DefaultQueueOptions()))
-	if want := DefaultOptions(); !reflect.DeepEqual(got, want) {
+	queentype.FieldCopier[queentype.QueueOptions, store.QueueOptions]("WindowFrom", "DedupMaxIDs", "Configs", "RetentionGroups", "WorkerGroups")(&got, new(store.DefaultQueueOptions()))
+	if want := queentype.DefaultOptions(); !reflect.DeepEqual(got, want) {
 		t.Errorf("the store has %+v, want %+v", got, want)
 	}
 }
 
 func TestEveryOptionReadsBackAndKeepsItsRange(t *testing.T) {
 	t.Parallel()
-	for _, o := range Options {
+	for _, o := range queentype.Options {
 		check := func(value any, want error) {
 			var p queentype.OptionsPatch
 			o.Set(&p, value)
-			after := p.Apply(DefaultOptions(), DefaultOptions())
+			after := p.Apply(queentype.DefaultOptions(), queentype.DefaultOptions())
 			if err := after.Validate(); !errors.Is(err, want) || !o.In(&p) || !reflect.DeepEqual(o.Get(&after), value) {
 				t.Errorf("%s%s = %v: read %v, error %v, want %v", o.Name, o.Config, value, o.Get(&after), err, want)
 			}
@@ -78,16 +77,16 @@ func TestEveryOptionReadsBackAndKeepsItsRange(t *testing.T) {
 			check(!v, nil)
 		case float64:
 			check(float64(o.Max), nil)
-			check(float64(o.Max)+0.1, model.ErrInvalidConfig)
+			check(float64(o.Max)+0.1, queentype.ErrInvalidConfig)
 		case []string:
 			check(make([]string, o.Max), nil)
-			check(make([]string, o.Max+1), model.ErrInvalidConfig)
+			check(make([]string, o.Max+1), queentype.ErrInvalidConfig)
 		case int64:
 			check(o.Min, nil)
 			check(o.Max, nil)
-			check(o.Min-1, model.ErrInvalidConfig)
+			check(o.Min-1, queentype.ErrInvalidConfig)
 			if o.Max < math.MaxInt64 {
-				check(o.Max+1, model.ErrInvalidConfig)
+				check(o.Max+1, queentype.ErrInvalidConfig)
 			}
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -26,18 +25,18 @@ var presets = map[string]map[string]any{
 func ApplyPreset(p *queentype.OptionsPatch, name string) error {
 	values, known := presets[name]
 	if !known {
-		return fmt.Errorf("%w: there is no preset %.40q; use %s", model.ErrInvalidConfig, name, strings.Join(slices.Sorted(maps.Keys(presets)), " or "))
+		return fmt.Errorf("%w: there is no preset %.40q; use %s", queentype.ErrInvalidConfig, name, strings.Join(slices.Sorted(maps.Keys(presets)), " or "))
 	}
 	// A preset's limits must not cancel the values that the patch does set.
 	if limit, _ := values["maxDeliveries"].(int); p.RetryLimit != nil && p.MaxDeliveries == nil {
-		p.MaxDeliveries = new(min(max(limit, *p.RetryLimit+1), model.RetryLimitMax))
+		p.MaxDeliveries = new(min(max(limit, *p.RetryLimit+1), queentype.RetryLimitMax))
 	}
 	if limit, _ := values["retryDelayMax"].(int); p.RetryDelayMs != nil && p.RetryDelayMaxMs == nil {
 		p.RetryDelayMaxMs = new(max(int64(limit), *p.RetryDelayMs))
 	}
 	p.Preset = name
 	p.PresetDeletes = p.DeleteCompleted == nil && values["deleteCompleted"] == true
-	for _, o := range Options {
+	for _, o := range queentype.Options {
 		if value, ok := values[o.Name]; ok && !o.In(p) {
 			o.Set(p, value)
 		}

@@ -7,12 +7,8 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
-
-// ChangesMax is the largest page size.
-const ChangesMax = 10_000
 
 // Changed lists the partitions that were written to. The results cover every write by any
 // broker before safe, a time on the database clock. Pass safe as the next Since to miss no
@@ -24,8 +20,8 @@ func (rd *Reader) Changed(ctx context.Context, qs []queentype.ChangesQuery) (saf
 	}
 	out = make([]queentype.Changes, len(qs))
 	for i, q := range qs {
-		if q.Limit < 1 || q.Limit > ChangesMax {
-			out[i].Err = fmt.Errorf("%w: limit is %d, must be 1 to %d", model.ErrInvalidRequest, q.Limit, ChangesMax)
+		if q.Limit < 1 || q.Limit > queentype.ChangesMax {
+			out[i].Err = fmt.Errorf("%w: limit is %d, must be 1 to %d", queentype.ErrInvalidRequest, q.Limit, queentype.ChangesMax)
 			continue
 		}
 		out[i], err = rd.changed(ctx, q)
@@ -38,7 +34,7 @@ func (rd *Reader) Changed(ctx context.Context, qs []queentype.ChangesQuery) (saf
 
 func (rd *Reader) changed(ctx context.Context, q queentype.ChangesQuery) (c queentype.Changes, err error) {
 	cached, err := rd.catalog.Queue(ctx, queentype.QueueRef{Name: q.Queue})
-	if errors.Is(err, model.ErrUnknownQueue) {
+	if errors.Is(err, queentype.ErrUnknownQueue) {
 		return queentype.Changes{Err: err}, nil
 	}
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -20,7 +19,7 @@ func TestCancelledObjectReadIsNotLoggedAsAnOutage(t *testing.T) {
 	for cause, want := range map[error]bool{context.Canceled: false, io.ErrUnexpectedEOF: true} {
 		var log strings.Builder
 		rd := &Reader{log: slog.New(slog.NewTextHandler(&log, nil))}
-		rd.LogUnreadable(p, &dbcall.Error{Kind: model.ErrObjectStore, Cause: cause})
+		rd.LogUnreadable(p, &dbcall.Error{Kind: queentype.ErrObjectStore, Cause: cause})
 		if logged := log.Len() > 0; logged != want {
 			t.Errorf("%v: logged %q", cause, log.String())
 		}

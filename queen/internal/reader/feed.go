@@ -8,7 +8,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -97,7 +97,7 @@ func (rd *Reader) pollFeed(ctx context.Context, all bool) (found bool, read int,
 	for i, page := range pages {
 		for _, w := range page.Written {
 			p, err := rd.catalog.Adopt(ctx, queues[i], w.PartitionRow)
-			if err != nil && !errors.Is(err, model.ErrUnknownQueue) {
+			if err != nil && !errors.Is(err, queentype.ErrUnknownQueue) {
 				return found, read, err
 			}
 			if p != nil {

@@ -15,7 +15,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -37,8 +36,8 @@ const (
 // FindID looks an id up in the deduplication index. If it is not there, FindID scans the
 // messages that are older than the index. It stops early if ctx nears its deadline.
 func (rd *Reader) FindID(ctx context.Context, q queentype.IDQuery) (queentype.IDSearch, error) {
-	if len(q.ID) == 0 || len(q.ID) > model.IDBytesMax {
-		return queentype.IDSearch{}, fmt.Errorf("%w: the id has %d bytes, must have 1 to %d", model.ErrInvalidRequest, len(q.ID), model.IDBytesMax)
+	if len(q.ID) == 0 || len(q.ID) > queentype.IDBytesMax {
+		return queentype.IDSearch{}, fmt.Errorf("%w: the id has %d bytes, must have 1 to %d", queentype.ErrInvalidRequest, len(q.ID), queentype.IDBytesMax)
 	}
 	late := NearsDeadline(ctx)
 	span, wide, err := rd.spanToSearch(ctx, q)
@@ -76,13 +75,13 @@ func (rd *Reader) FindID(ctx context.Context, q queentype.IDQuery) (queentype.ID
 	reads.SetLimit(idMatchReadsMax)
 	for i, row := range indexed {
 		reads.Go(func() error {
-			matches[i], errs[i] = rd.describeMatch(model.WithoutReadAhead(ctx), q.Queue, row)
+			matches[i], errs[i] = rd.describeMatch(queentype.WithoutReadAhead(ctx), q.Queue, row)
 			return nil
 		})
 	}
 	_ = reads.Wait()
 	for i, row := range indexed {
-		if errors.Is(errs[i], model.ErrUnknownPartition) {
+		if errors.Is(errs[i], queentype.ErrUnknownPartition) {
 			continue
 		} else if errs[i] != nil {
 			return queentype.IDSearch{}, errs[i]
@@ -129,7 +128,7 @@ func (rd *Reader) describeMatch(ctx context.Context, queue string, row store.IDR
 
 // spanToSearch returns the selected partitions, and whether the queue's ids are unique across all.
 func (rd *Reader) spanToSearch(ctx context.Context, q queentype.IDQuery) (span store.Span, wide bool, _ error) {
-	if err := model.ValidateName("queue", q.Queue); err != nil {
+	if err := queentype.ValidateName("queue", q.Queue); err != nil {
 		return span, false, err
 	}
 	// The cached catalog may lack a partition that another broker has just created.
@@ -246,7 +245,7 @@ partitions:
 				return result, nil
 			}
 			messages, err := rd.fetchRetained(ctx, queentype.FetchItem{Queue: q.Queue, Partition: row.Name, Offset: offset, MaxBytes: idScanReadBytes})
-			if errors.Is(err, model.ErrUnknownPartition) {
+			if errors.Is(err, queentype.ErrUnknownPartition) {
 				continue partitions
 			} else if err != nil {
 				return queentype.IDSearch{}, err
@@ -278,11 +277,11 @@ func (rd *Reader) fetchRetained(ctx context.Context, item queentype.FetchItem) (
 		if err != nil {
 			return nil, err
 		}
-		if errors.Is(got[0].Err, model.ErrUnknownQueue) { // a read cannot tell which was deleted
+		if errors.Is(got[0].Err, queentype.ErrUnknownQueue) { // a read cannot tell which was deleted
 			_, err = rd.catalog.Queue(ctx, queentype.QueueRef{Name: item.Queue})
-			return nil, cmp.Or(err, model.ErrUnknownPartition)
+			return nil, cmp.Or(err, queentype.ErrUnknownPartition)
 		}
-		if !errors.Is(got[0].Err, model.ErrOffsetOutOfRange) || got[0].LogStart <= item.Offset {
+		if !errors.Is(got[0].Err, queentype.ErrOffsetOutOfRange) || got[0].LogStart <= item.Offset {
 			return got[0].Messages, got[0].Err
 		}
 		item.Offset = got[0].LogStart

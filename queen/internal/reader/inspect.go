@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -45,7 +44,7 @@ func (rd *Reader) Producers(ctx context.Context, ref queentype.PartitionRef) ([]
 	if err != nil {
 		return nil, err
 	}
-	rows, err := rd.db.Producers(ctx, p.ID, model.ProducerExpirySeconds, activeProducersMax)
+	rows, err := rd.db.Producers(ctx, p.ID, queentype.ProducerExpirySeconds, activeProducersMax)
 	if err != nil {
 		return nil, dbcall.Wrap("list producers", err)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -15,9 +14,9 @@ func (rd *Reader) checkEpoch(epoch int32) error {
 	case epoch < 0 || epoch == now:
 		return nil
 	case epoch < now:
-		return fmt.Errorf("%w: %d, the log is at %d; refresh metadata", model.ErrFencedEpoch, epoch, now)
+		return fmt.Errorf("%w: %d, the log is at %d; refresh metadata", queentype.ErrFencedEpoch, epoch, now)
 	default:
-		return fmt.Errorf("%w: %d, this broker knows %d", model.ErrUnknownEpoch, epoch, now)
+		return fmt.Errorf("%w: %d, this broker knows %d", queentype.ErrUnknownEpoch, epoch, now)
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -23,7 +23,7 @@ func (rd *Reader) confirmPrimary(ctx context.Context, epoch int32) error {
 		err = errEpochChanged // the commit may have gone to the new primary
 	}
 	if err != nil {
-		return &dbcall.Error{Op: "confirm the log end", Kind: model.ErrUnavailable, Cause: err}
+		return &dbcall.Error{Op: "confirm the log end", Kind: queentype.ErrUnavailable, Cause: err}
 	}
 	return nil
 }
@@ -31,7 +31,7 @@ func (rd *Reader) confirmPrimary(ctx context.Context, epoch int32) error {
 // confirmEnds applies confirmPrimary to the items whose offset is beyond the log end.
 func (rd *Reader) confirmEnds(ctx context.Context, items []*readState, reads []store.SpanRead) {
 	beyond := func(s *readState) bool {
-		return s.item.Offset > s.result.HighWatermark && errors.Is(s.result.Err, model.ErrOffsetOutOfRange)
+		return s.item.Offset > s.result.HighWatermark && errors.Is(s.result.Err, queentype.ErrOffsetOutOfRange)
 	}
 	first := slices.IndexFunc(items, beyond)
 	if first < 0 {

@@ -7,16 +7,8 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
-)
-
-// The special timestamps of OffsetQuery (Kafka's ListOffsets).
-const (
-	AtEnd          int64 = -1 // the high watermark
-	AtStart        int64 = -2 // the log start offset
-	AtMaxTimestamp int64 = -3 // the record with the highest timestamp (KIP-734)
 )
 
 // Offsets looks up offsets in PostgreSQL, with one result per query.
@@ -58,11 +50,11 @@ func (rd *Reader) Offsets(ctx context.Context, qs []queentype.OffsetQuery) ([]qu
 			continue
 		}
 		p.Observe(m.Incarnation, m.LogStart, m.NextOffset, m.Txn)
-		if q.Timestamp < 0 && q.Timestamp != AtMaxTimestamp {
+		if q.Timestamp < 0 && q.Timestamp != queentype.AtMaxTimestamp {
 			out[i] = rd.specialOffset(q, m)
 			continue
 		}
-		lookups = append(lookups, &timeLookup{partition: p.ID, at: q.Timestamp, newest: q.Timestamp == AtMaxTimestamp})
+		lookups = append(lookups, &timeLookup{partition: p.ID, at: q.Timestamp, newest: q.Timestamp == queentype.AtMaxTimestamp})
 		timed = append(timed, timedQuery{i, m.LastStable()})
 	}
 	if err := rd.lookUpTimes(ctx, lookups); err != nil {
@@ -91,12 +83,12 @@ func (rd *Reader) specialOffset(q queentype.OffsetQuery, m store.Mark) queentype
 	a := noOffset
 	epoch := rd.db.Incarnation().Epoch
 	switch q.Timestamp {
-	case AtEnd:
+	case queentype.AtEnd:
 		a.Offset, a.Epoch = m.NextOffset, epoch
 		if q.ReadCommitted {
 			a.Offset = m.LastStable()
 		}
-	case AtStart:
+	case queentype.AtStart:
 		// The epoch stays unknown if the first record may be from an earlier one. Tools commit this
 		// result, and librdkafka then commits no offset whose epoch is lower.
 		a.Offset = m.LogStart
@@ -104,7 +96,7 @@ func (rd *Reader) specialOffset(q queentype.OffsetQuery, m store.Mark) queentype
 			a.Epoch = epoch
 		}
 	default:
-		a.Err = fmt.Errorf("%w: timestamp %d is not supported; use Unix milliseconds, -1 (latest), -2 (earliest) or -3 (max timestamp)", model.ErrInvalidRequest, q.Timestamp)
+		a.Err = fmt.Errorf("%w: timestamp %d is not supported; use Unix milliseconds, -1 (latest), -2 (earliest) or -3 (max timestamp)", queentype.ErrInvalidRequest, q.Timestamp)
 	}
 	return a
 }

@@ -7,7 +7,6 @@ import (
 
 	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
@@ -192,7 +191,7 @@ func (rd *Reader) readOrWait(ctx context.Context, items []readState, r request, 
 			return err
 		}
 		if r.waiter != nil {
-			return model.ErrReadAgain
+			return queentype.ErrReadAgain
 		}
 	}
 }

@@ -9,7 +9,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -131,7 +130,7 @@ func (rd *Reader) readOnce(ctx context.Context, items []readState, minBytes int,
 	if len(spans) == 0 {
 		return n, failed, nil
 	}
-	n, err = rd.readMisses(model.WithLoadWait(ctx), misses, spans, n, budget.bytesMax)
+	n, err = rd.readMisses(queentype.WithLoadWait(ctx), misses, spans, n, budget.bytesMax)
 	return n, failed || slices.ContainsFunc(misses, func(s *readState) bool { return s.result.Err != nil }), err
 }
 
@@ -254,7 +253,7 @@ func (rd *Reader) applySpan(s *readState, r store.SpanRead, limit int, first boo
 	s.p.Observe(r.Incarnation, r.LogStart, r.NextOffset, r.Txn)
 	s.result = queentype.ReadAnswer{LogStart: r.LogStart, HighWatermark: r.NextOffset, LastStable: r.LastStable, Aborted: r.Aborted}
 	if s.item.Offset < r.LogStart || s.item.Offset > r.NextOffset {
-		s.result.Err = fmt.Errorf("%w: offset %d is outside the log's range, %d to %d", model.ErrOffsetOutOfRange, s.item.Offset, r.LogStart, r.NextOffset)
+		s.result.Err = fmt.Errorf("%w: offset %d is outside the log's range, %d to %d", queentype.ErrOffsetOutOfRange, s.item.Offset, r.LogStart, r.NextOffset)
 		return 0
 	}
 	segs := make([]*segment.Segment, 0, len(r.Segments))
@@ -263,7 +262,7 @@ func (rd *Reader) applySpan(s *readState, r store.SpanRead, limit int, first boo
 		seg, err := segment.LoadRow(row)
 		if err != nil {
 			rd.LogUnreadable(s.p, err)
-			if len(segs) == 0 && errors.Is(err, model.ErrLoading) {
+			if len(segs) == 0 && errors.Is(err, queentype.ErrLoading) {
 				s.loading = err
 			} else if len(segs) == 0 {
 				s.result.Err = err

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/budget"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -49,7 +48,7 @@ func (r *ResponseBudget) grant(ctx context.Context, want int) (int, error) {
 	case ctx.Err() != nil:
 		return 0, fmt.Errorf("wait for response memory: %w", context.Cause(ctx))
 	default:
-		return 0, fmt.Errorf("%w: response memory is exhausted by clients that read slowly; retry later", model.ErrUnavailable)
+		return 0, fmt.Errorf("%w: response memory is exhausted by clients that read slowly; retry later", queentype.ErrUnavailable)
 	}
 }
 

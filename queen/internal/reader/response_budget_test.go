@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -35,7 +34,7 @@ func TestSlowResponseIsCutUnderMemoryPressure(t *testing.T) {
 			t.Errorf("granted %d, %v with an unreleased response that nobody reads", n, err)
 		}
 		stop()
-		if _, err := r.Reserve(t.Context(), &c, 1<<20); !errors.Is(err, model.ErrUnavailable) {
+		if _, err := r.Reserve(t.Context(), &c, 1<<20); !errors.Is(err, queentype.ErrUnavailable) {
 			t.Errorf("with no memory released: %v, want ErrUnavailable", err)
 		}
 		b.Release()

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/logcache"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -61,7 +60,7 @@ func (rd *Reader) joinSession(ctx context.Context, r *request, items []readState
 	}
 	s.Close()
 	if continued {
-		return model.ErrReadAgain
+		return queentype.ErrReadAgain
 	}
 	return nil
 }

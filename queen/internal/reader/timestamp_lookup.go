@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/progress"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
@@ -63,7 +62,7 @@ func (rd *Reader) OffsetsAtTime(ctx context.Context, partitions []int64, at int6
 
 // lookUpTimes sets the answers of lookups. An answer has an error if its segment is unreadable.
 func (rd *Reader) lookUpTimes(ctx context.Context, lookups []*timeLookup) error {
-	ctx = model.WithoutReadAhead(ctx)
+	ctx = queentype.WithoutReadAhead(ctx)
 	for chunk := range slices.Chunk(lookups, timeLookupsAtOnce) {
 		pending, err := rd.locateTimes(ctx, chunk)
 		if err != nil {
@@ -73,8 +72,8 @@ func (rd *Reader) lookUpTimes(ctx context.Context, lookups []*timeLookup) error 
 			if err := rd.readTimes(ctx, pending); err != nil {
 				return err
 			}
-			if slices.ContainsFunc(pending, func(l *timeLookup) bool { return errors.Is(l.answer.Err, model.ErrObjectStore) }) {
-				ctx = model.WithLoadWait(ctx) // do not wait for one timeout per read
+			if slices.ContainsFunc(pending, func(l *timeLookup) bool { return errors.Is(l.answer.Err, queentype.ErrObjectStore) }) {
+				ctx = queentype.WithLoadWait(ctx) // do not wait for one timeout per read
 			}
 			pending = slices.DeleteFunc(pending, func(l *timeLookup) bool { return l.offset < 0 })
 			progress.Report(ctx)
@@ -141,7 +140,7 @@ func (rd *Reader) readTimes(ctx context.Context, lookups []*timeLookup) error {
 		case !crowded:
 			l.offset = -1 // deleted meanwhile
 		}
-		if model.IsUnreadable(err) {
+		if queentype.IsUnreadable(err) {
 			l.offset, l.answer.Err = -1, err
 		} else if err != nil {
 			return dbcall.Wrap("find a timestamp", err)

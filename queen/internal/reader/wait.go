@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/logcache"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 const loadPollEvery = 100 * time.Millisecond
@@ -15,7 +15,7 @@ const loadPollEvery = 100 * time.Millisecond
 // would let one client stop all consumers. It reports whether to read again.
 func (rd *Reader) awaitWithoutSlot(ctx context.Context, loading bool) (bool, error) {
 	if loading && rd.Stopping() {
-		return false, model.ErrClosing
+		return false, queentype.ErrClosing
 	}
 	_, err := rd.Await(ctx, nil, loadPollEvery)
 	return loading || !rd.Stopping(), err
@@ -24,7 +24,7 @@ func (rd *Reader) awaitWithoutSlot(ctx context.Context, loading bool) (bool, err
 // awaitLoading waits for a write, or until it is time to check a slow object again.
 func (rd *Reader) awaitLoading(ctx context.Context, w *logcache.Waiter) error {
 	if rd.Stopping() {
-		return model.ErrClosing
+		return queentype.ErrClosing
 	}
 	_, err := rd.Await(ctx, w.C, loadPollEvery)
 	return err

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // A record batch of magic 2, as Kafka clients send it and as it is stored:
@@ -93,7 +93,7 @@ func CheckBatch(b []byte, lim BatchLimits) (BatchInfo, error) {
 		return BatchInfo{}, err
 	}
 	if got, want := crc32.Checksum(b[BatchAtAttributes:], Castagnoli), binary.BigEndian.Uint32(b[BatchAtCRC:]); got != want {
-		return BatchInfo{}, fmt.Errorf("record batch has CRC %08x, but its header declares %08x; send it again: %w", got, want, model.ErrCorruptBatch)
+		return BatchInfo{}, fmt.Errorf("record batch has CRC %08x, but its header declares %08x; send it again: %w", got, want, queentype.ErrCorruptBatch)
 	}
 	if err := checkProducedHeader(b, info, lim.Transactional); err != nil {
 		return BatchInfo{}, err
@@ -134,20 +134,20 @@ func checkProducedHeader(b []byte, info BatchInfo, transactional bool) error {
 	attributes := binary.BigEndian.Uint16(b[BatchAtAttributes:])
 	switch {
 	case attributes&attrControl != 0:
-		return fmt.Errorf("clients may not produce control batches: %w", model.ErrInvalidRecord)
+		return fmt.Errorf("clients may not produce control batches: %w", queentype.ErrInvalidRecord)
 	case attributes&attrTransactional != 0 && !transactional:
-		return fmt.Errorf("%w: %w without a transactional id in the request", model.ErrInvalidRecord, model.ErrTransactional)
+		return fmt.Errorf("%w: %w without a transactional id in the request", queentype.ErrInvalidRecord, queentype.ErrTransactional)
 	case transactional && (attributes&attrTransactional == 0 || info.ProducerID < 0):
-		return fmt.Errorf("a request with a transactional id needs transactional batches with a producer id: %w", model.ErrInvalidRecord)
+		return fmt.Errorf("a request with a transactional id needs transactional batches with a producer id: %w", queentype.ErrInvalidRecord)
 	case attributes&^uint16(attrUsedByClients) != 0:
-		return fmt.Errorf("record batch attributes %#04x have unknown bits set: %w", attributes, model.ErrInvalidRecord)
+		return fmt.Errorf("record batch attributes %#04x have unknown bits set: %w", attributes, queentype.ErrInvalidRecord)
 	case info.LogAppendTime:
-		return fmt.Errorf("record batch has timestamp type LogAppendTime; producers must use CreateTime: %w", model.ErrInvalidTimestamp)
+		return fmt.Errorf("record batch has timestamp type LogAppendTime; producers must use CreateTime: %w", queentype.ErrInvalidTimestamp)
 	case int(info.Span) != info.Records:
-		return fmt.Errorf("record batch has %d records but last offset delta %d; deltas must be consecutive from 0: %w", info.Records, info.Span-1, model.ErrInvalidRecord)
+		return fmt.Errorf("record batch has %d records but last offset delta %d; deltas must be consecutive from 0: %w", info.Records, info.Span-1, queentype.ErrInvalidRecord)
 	case info.ProducerID >= 0 && (info.BaseSequence < 0 || info.ProducerEpoch < 0):
 		return fmt.Errorf("record batch of producer %d has epoch %d and base sequence %d; both must be 0 or more: %w",
-			info.ProducerID, info.ProducerEpoch, info.BaseSequence, model.ErrInvalidRecord)
+			info.ProducerID, info.ProducerEpoch, info.BaseSequence, queentype.ErrInvalidRecord)
 	}
 	return nil
 }
@@ -156,17 +156,17 @@ func checkProducedHeader(b []byte, info BatchInfo, transactional bool) error {
 // records.
 func ParseHeader(b []byte) (BatchInfo, error) {
 	if len(b) < BatchHeaderLen {
-		return BatchInfo{}, fmt.Errorf("%d bytes are too few for a record batch header: %w", len(b), model.ErrInvalidRecord)
+		return BatchInfo{}, fmt.Errorf("%d bytes are too few for a record batch header: %w", len(b), queentype.ErrInvalidRecord)
 	}
 	if magic := int8(b[BatchAtMagic]); magic != batchMagic {
-		return BatchInfo{}, fmt.Errorf("record batch has magic %d, only 2 is supported; use a client for Kafka 0.11 or later: %w", magic, model.ErrInvalidRecord)
+		return BatchInfo{}, fmt.Errorf("record batch has magic %d, only 2 is supported; use a client for Kafka 0.11 or later: %w", magic, queentype.ErrInvalidRecord)
 	}
 	length := int64(int32(binary.BigEndian.Uint32(b[batchAtLength:]))) + batchAtEpoch
 	if length < BatchHeaderLen || length > int64(len(b)) {
-		return BatchInfo{}, fmt.Errorf("record batch declares %d bytes but has %d: %w", length, len(b), model.ErrCorruptBatch)
+		return BatchInfo{}, fmt.Errorf("record batch declares %d bytes but has %d: %w", length, len(b), queentype.ErrCorruptBatch)
 	}
 	if length < int64(len(b)) {
-		return BatchInfo{}, fmt.Errorf("%d bytes follow the record batch; send exactly one batch per partition: %w", int64(len(b))-length, model.ErrInvalidRecord)
+		return BatchInfo{}, fmt.Errorf("%d bytes follow the record batch; send exactly one batch per partition: %w", int64(len(b))-length, queentype.ErrInvalidRecord)
 	}
 	attributes := binary.BigEndian.Uint16(b[BatchAtAttributes:])
 	info := BatchInfo{
@@ -184,7 +184,7 @@ func ParseHeader(b []byte) (BatchInfo, error) {
 	count := int32(binary.BigEndian.Uint32(b[batchAtCount:]))
 	lastDelta := int32(binary.BigEndian.Uint32(b[batchAtLastDelta:]))
 	if count <= 0 || lastDelta < count-1 || lastDelta == math.MaxInt32 {
-		return BatchInfo{}, fmt.Errorf("record batch has an invalid record count (%d) or last offset delta (%d): %w", count, lastDelta, model.ErrInvalidRecord)
+		return BatchInfo{}, fmt.Errorf("record batch has an invalid record count (%d) or last offset delta (%d): %w", count, lastDelta, queentype.ErrInvalidRecord)
 	}
 	info.Records, info.Span = int(count), lastDelta+1
 	return info, nil
@@ -332,7 +332,7 @@ func IterateOwned(b []byte, info BatchInfo, decompressedMax int) (Iterator, erro
 
 func iterateRecords(records []byte, info BatchInfo) (Iterator, error) {
 	if info.Records > len(records)/recordBytesMin {
-		return Iterator{}, fmt.Errorf("record batch declares %d records, which cannot fit in %d bytes: %w", info.Records, len(records), model.ErrInvalidRecord)
+		return Iterator{}, fmt.Errorf("record batch declares %d records, which cannot fit in %d bytes: %w", info.Records, len(records), queentype.ErrInvalidRecord)
 	}
 	return Iterator{rest: records, info: info, last: -1}, nil
 }
@@ -341,17 +341,17 @@ func iterateRecords(records []byte, info BatchInfo) (Iterator, error) {
 func (it *Iterator) Next(r *Record) (bool, error) {
 	if it.read == it.info.Records {
 		if len(it.rest) != 0 {
-			return false, fmt.Errorf("%d bytes after the last record of the batch: %w", len(it.rest), model.ErrInvalidRecord)
+			return false, fmt.Errorf("%d bytes after the last record of the batch: %w", len(it.rest), queentype.ErrInvalidRecord)
 		}
 		return false, nil
 	}
 	rest, err := readRecord(it.rest, r)
 	if err != nil {
-		return false, fmt.Errorf("record %d of the batch: %w: %w", it.read, err, model.ErrInvalidRecord)
+		return false, fmt.Errorf("record %d of the batch: %w: %w", it.read, err, queentype.ErrInvalidRecord)
 	}
 	if r.OffsetDelta <= it.last || r.OffsetDelta >= it.info.Span {
 		return false, fmt.Errorf("record %d of the batch has offset delta %d, must be above %d and below %d: %w",
-			it.read, r.OffsetDelta, it.last, it.info.Span, model.ErrInvalidRecord)
+			it.read, r.OffsetDelta, it.last, it.info.Span, queentype.ErrInvalidRecord)
 	}
 	if it.info.LogAppendTime {
 		r.Timestamp = it.info.MaxTimestamp

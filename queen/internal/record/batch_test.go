@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/queen/internal/logtest"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // sampleLimits are small, so that a bomb need not be big.
@@ -78,7 +78,7 @@ func TestCheckBatchReportsNoProducer(t *testing.T) {
 func TestSpanNeverOverflows(t *testing.T) {
 	t.Parallel()
 	b := logtest.EncodeBatch(t, CodecNone, logtest.SomeRecords(), func(b *kmsg.RecordBatch) { b.LastOffsetDelta = math.MaxInt32 })
-	if info, err := ParseHeader(b); !errors.Is(err, model.ErrInvalidRecord) {
+	if info, err := ParseHeader(b); !errors.Is(err, queentype.ErrInvalidRecord) {
 		t.Fatalf("got %+v, %v", info, err)
 	}
 }
@@ -102,36 +102,36 @@ func TestCheckBatchRejectsMalformedBatches(t *testing.T) {
 			}
 		})
 	}
-	f("nothing", nil, model.ErrInvalidRecord)
-	f("shorter than a header", good[:60], model.ErrInvalidRecord)
-	f("truncated", good[:len(good)-1], model.ErrCorruptBatch)
-	f("a byte after it", after(good, func(b []byte) []byte { return append(b, 0) }), model.ErrInvalidRecord)
-	f("two batches", append(bytes.Clone(good), good...), model.ErrInvalidRecord)
-	f("negative length", after(good, func(b []byte) []byte { binary.BigEndian.PutUint32(b[8:], 0xffffffff); return b }), model.ErrCorruptBatch)
-	f("length below the header", after(good, func(b []byte) []byte { binary.BigEndian.PutUint32(b[8:], 48); return b }), model.ErrCorruptBatch)
-	f("length of 2 GiB", after(good, func(b []byte) []byte { binary.BigEndian.PutUint32(b[8:], math.MaxInt32); return b }), model.ErrCorruptBatch)
-	f("magic 0", header(func(b *kmsg.RecordBatch) { b.Magic = 0 }), model.ErrInvalidRecord)
-	f("magic 1", header(func(b *kmsg.RecordBatch) { b.Magic = 1 }), model.ErrInvalidRecord)
-	f("magic 3", header(func(b *kmsg.RecordBatch) { b.Magic = 3 }), model.ErrInvalidRecord)
-	f("CRC", after(good, func(b []byte) []byte { b[len(b)-1] ^= 1; return b }), model.ErrCorruptBatch)
-	f("too large", raw(1, make([]byte, sampleLimits.BatchBytesMax)), model.ErrTooLarge)
-	f("control", header(func(b *kmsg.RecordBatch) { b.Attributes |= 0x20 }), model.ErrInvalidRecord)
-	f("control and transactional", header(func(b *kmsg.RecordBatch) { b.Attributes |= 0x30 }), model.ErrInvalidRecord)
-	f("transactional", header(func(b *kmsg.RecordBatch) { b.Attributes |= 0x10 }), model.ErrTransactional)
-	f("log append time", header(func(b *kmsg.RecordBatch) { b.Attributes |= 0x08 }), model.ErrInvalidTimestamp)
-	f("delete horizon", header(func(b *kmsg.RecordBatch) { b.Attributes |= 0x40 }), model.ErrInvalidRecord)
-	f("unknown attribute", header(func(b *kmsg.RecordBatch) { b.Attributes |= -0x8000 }), model.ErrInvalidRecord)
-	f("codec 5", header(func(b *kmsg.RecordBatch) { b.Attributes |= 5 }), model.ErrUnsupportedCompression)
-	f("no records", header(func(b *kmsg.RecordBatch) { b.NumRecords, b.LastOffsetDelta, b.Records = 0, -1, nil }), model.ErrInvalidRecord)
-	f("negative count", header(func(b *kmsg.RecordBatch) { b.NumRecords = -4 }), model.ErrInvalidRecord)
-	f("count above the records", header(func(b *kmsg.RecordBatch) { b.NumRecords, b.LastOffsetDelta = 5, 4 }), model.ErrInvalidRecord)
-	f("count below the records", header(func(b *kmsg.RecordBatch) { b.NumRecords, b.LastOffsetDelta = 3, 2 }), model.ErrInvalidRecord)
-	f("count of 2 Gi", header(func(b *kmsg.RecordBatch) { b.NumRecords, b.LastOffsetDelta = math.MaxInt32, math.MaxInt32-1 }), model.ErrInvalidRecord)
-	f("last delta above count", header(func(b *kmsg.RecordBatch) { b.LastOffsetDelta = 4 }), model.ErrInvalidRecord)
-	f("last delta below count", header(func(b *kmsg.RecordBatch) { b.LastOffsetDelta = 2 }), model.ErrInvalidRecord)
-	f("last delta at the top", header(func(b *kmsg.RecordBatch) { b.LastOffsetDelta = math.MaxInt32 }), model.ErrInvalidRecord)
-	f("producer without sequence", header(func(b *kmsg.RecordBatch) { b.ProducerID, b.ProducerEpoch = 1, 0 }), model.ErrInvalidRecord)
-	f("producer without epoch", header(func(b *kmsg.RecordBatch) { b.ProducerID, b.FirstSequence = 1, 0 }), model.ErrInvalidRecord)
+	f("nothing", nil, queentype.ErrInvalidRecord)
+	f("shorter than a header", good[:60], queentype.ErrInvalidRecord)
+	f("truncated", good[:len(good)-1], queentype.ErrCorruptBatch)
+	f("a byte after it", after(good, func(b []byte) []byte { return append(b, 0) }), queentype.ErrInvalidRecord)
+	f("two batches", append(bytes.Clone(good), good...), queentype.ErrInvalidRecord)
+	f("negative length", after(good, func(b []byte) []byte { binary.BigEndian.PutUint32(b[8:], 0xffffffff); return b }), queentype.ErrCorruptBatch)
+	f("length below the header", after(good, func(b []byte) []byte { binary.BigEndian.PutUint32(b[8:], 48); return b }), queentype.ErrCorruptBatch)
+	f("length of 2 GiB", after(good, func(b []byte) []byte { binary.BigEndian.PutUint32(b[8:], math.MaxInt32); return b }), queentype.ErrCorruptBatch)
+	f("magic 0", header(func(b *kmsg.RecordBatch) { b.Magic = 0 }), queentype.ErrInvalidRecord)
+	f("magic 1", header(func(b *kmsg.RecordBatch) { b.Magic = 1 }), queentype.ErrInvalidRecord)
+	f("magic 3", header(func(b *kmsg.RecordBatch) { b.Magic = 3 }), queentype.ErrInvalidRecord)
+	f("CRC", after(good, func(b []byte) []byte { b[len(b)-1] ^= 1; return b }), queentype.ErrCorruptBatch)
+	f("too large", raw(1, make([]byte, sampleLimits.BatchBytesMax)), queentype.ErrTooLarge)
+	f("control", header(func(b *kmsg.RecordBatch) { b.Attributes |= 0x20 }), queentype.ErrInvalidRecord)
+	f("control and transactional", header(func(b *kmsg.RecordBatch) { b.Attributes |= 0x30 }), queentype.ErrInvalidRecord)
+	f("transactional", header(func(b *kmsg.RecordBatch) { b.Attributes |= 0x10 }), queentype.ErrTransactional)
+	f("log append time", header(func(b *kmsg.RecordBatch) { b.Attributes |= 0x08 }), queentype.ErrInvalidTimestamp)
+	f("delete horizon", header(func(b *kmsg.RecordBatch) { b.Attributes |= 0x40 }), queentype.ErrInvalidRecord)
+	f("unknown attribute", header(func(b *kmsg.RecordBatch) { b.Attributes |= -0x8000 }), queentype.ErrInvalidRecord)
+	f("codec 5", header(func(b *kmsg.RecordBatch) { b.Attributes |= 5 }), queentype.ErrUnsupportedCompression)
+	f("no records", header(func(b *kmsg.RecordBatch) { b.NumRecords, b.LastOffsetDelta, b.Records = 0, -1, nil }), queentype.ErrInvalidRecord)
+	f("negative count", header(func(b *kmsg.RecordBatch) { b.NumRecords = -4 }), queentype.ErrInvalidRecord)
+	f("count above the records", header(func(b *kmsg.RecordBatch) { b.NumRecords, b.LastOffsetDelta = 5, 4 }), queentype.ErrInvalidRecord)
+	f("count below the records", header(func(b *kmsg.RecordBatch) { b.NumRecords, b.LastOffsetDelta = 3, 2 }), queentype.ErrInvalidRecord)
+	f("count of 2 Gi", header(func(b *kmsg.RecordBatch) { b.NumRecords, b.LastOffsetDelta = math.MaxInt32, math.MaxInt32-1 }), queentype.ErrInvalidRecord)
+	f("last delta above count", header(func(b *kmsg.RecordBatch) { b.LastOffsetDelta = 4 }), queentype.ErrInvalidRecord)
+	f("last delta below count", header(func(b *kmsg.RecordBatch) { b.LastOffsetDelta = 2 }), queentype.ErrInvalidRecord)
+	f("last delta at the top", header(func(b *kmsg.RecordBatch) { b.LastOffsetDelta = math.MaxInt32 }), queentype.ErrInvalidRecord)
+	f("producer without sequence", header(func(b *kmsg.RecordBatch) { b.ProducerID, b.ProducerEpoch = 1, 0 }), queentype.ErrInvalidRecord)
+	f("producer without epoch", header(func(b *kmsg.RecordBatch) { b.ProducerID, b.FirstSequence = 1, 0 }), queentype.ErrInvalidRecord)
 	deltas := func(d ...int32) []byte {
 		records := make([]kmsg.Record, len(d))
 		for i := range d {
@@ -139,41 +139,41 @@ func TestCheckBatchRejectsMalformedBatches(t *testing.T) {
 		}
 		return logtest.EncodeBatch(t, CodecNone, records, nil)
 	}
-	f("delta does not start at 0", deltas(1, 2), model.ErrInvalidRecord)
-	f("delta repeats", deltas(0, 0), model.ErrInvalidRecord)
-	f("delta goes back", deltas(0, 1, 0), model.ErrInvalidRecord)
-	f("delta is negative", deltas(-1), model.ErrInvalidRecord)
-	f("delta jumps", deltas(0, 2, 3), model.ErrInvalidRecord)
+	f("delta does not start at 0", deltas(1, 2), queentype.ErrInvalidRecord)
+	f("delta repeats", deltas(0, 0), queentype.ErrInvalidRecord)
+	f("delta goes back", deltas(0, 1, 0), queentype.ErrInvalidRecord)
+	f("delta is negative", deltas(-1), queentype.ErrInvalidRecord)
+	f("delta jumps", deltas(0, 2, 3), queentype.ErrInvalidRecord)
 
 	// length, attributes, timestamp delta, offset delta, key, value, headers
 	f("smallest record is fine", raw(1, []byte{12, 0, 0, 0, 1, 1, 0}), nil)
-	f("record length negative", raw(1, []byte{1, 0, 0, 0, 1, 1, 0}), model.ErrInvalidRecord)
-	f("record length past the end", raw(1, []byte{14, 0, 0, 0, 1, 1, 0}), model.ErrInvalidRecord)
-	f("record length short", raw(1, []byte{10, 0, 0, 0, 1, 1, 0}), model.ErrInvalidRecord)
-	f("record length unending", raw(1, []byte{0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0}), model.ErrInvalidRecord)
-	f("record length of 36 bits", raw(1, []byte{0x80, 0x80, 0x80, 0x80, 0x10, 0, 0}), model.ErrInvalidRecord)
-	f("bytes after the headers", raw(1, []byte{14, 0, 0, 0, 1, 1, 0, 0}), model.ErrInvalidRecord)
-	f("bytes after the record", raw(1, []byte{12, 0, 0, 0, 1, 1, 0, 0}), model.ErrInvalidRecord)
-	f("key length −2", raw(1, []byte{12, 0, 0, 0, 3, 1, 0}), model.ErrInvalidRecord)
-	f("key past the end", raw(1, []byte{12, 0, 0, 0, 6, 1, 0}), model.ErrInvalidRecord)
-	f("value past the end", raw(1, []byte{12, 0, 0, 0, 1, 4, 0}), model.ErrInvalidRecord)
-	f("value length −2", raw(1, []byte{12, 0, 0, 0, 1, 3, 0}), model.ErrInvalidRecord)
-	f("negative header count", raw(1, []byte{12, 0, 0, 0, 1, 1, 1}), model.ErrInvalidRecord)
-	f("huge header count", raw(1, []byte{20, 0, 0, 0, 1, 1, 0xfe, 0xff, 0xff, 0xff, 0x0f}), model.ErrInvalidRecord)
-	f("header without value", raw(1, []byte{14, 0, 0, 0, 1, 1, 2, 0}), model.ErrInvalidRecord)
+	f("record length negative", raw(1, []byte{1, 0, 0, 0, 1, 1, 0}), queentype.ErrInvalidRecord)
+	f("record length past the end", raw(1, []byte{14, 0, 0, 0, 1, 1, 0}), queentype.ErrInvalidRecord)
+	f("record length short", raw(1, []byte{10, 0, 0, 0, 1, 1, 0}), queentype.ErrInvalidRecord)
+	f("record length unending", raw(1, []byte{0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0}), queentype.ErrInvalidRecord)
+	f("record length of 36 bits", raw(1, []byte{0x80, 0x80, 0x80, 0x80, 0x10, 0, 0}), queentype.ErrInvalidRecord)
+	f("bytes after the headers", raw(1, []byte{14, 0, 0, 0, 1, 1, 0, 0}), queentype.ErrInvalidRecord)
+	f("bytes after the record", raw(1, []byte{12, 0, 0, 0, 1, 1, 0, 0}), queentype.ErrInvalidRecord)
+	f("key length −2", raw(1, []byte{12, 0, 0, 0, 3, 1, 0}), queentype.ErrInvalidRecord)
+	f("key past the end", raw(1, []byte{12, 0, 0, 0, 6, 1, 0}), queentype.ErrInvalidRecord)
+	f("value past the end", raw(1, []byte{12, 0, 0, 0, 1, 4, 0}), queentype.ErrInvalidRecord)
+	f("value length −2", raw(1, []byte{12, 0, 0, 0, 1, 3, 0}), queentype.ErrInvalidRecord)
+	f("negative header count", raw(1, []byte{12, 0, 0, 0, 1, 1, 1}), queentype.ErrInvalidRecord)
+	f("huge header count", raw(1, []byte{20, 0, 0, 0, 1, 1, 0xfe, 0xff, 0xff, 0xff, 0x0f}), queentype.ErrInvalidRecord)
+	f("header without value", raw(1, []byte{14, 0, 0, 0, 1, 1, 2, 0}), queentype.ErrInvalidRecord)
 	f("header is fine", raw(1, []byte{16, 0, 0, 0, 1, 1, 2, 0, 1}), nil)
-	f("header key is null", raw(1, []byte{16, 0, 0, 0, 1, 1, 2, 1, 1}), model.ErrInvalidRecord)
-	f("header value past the end", raw(1, []byte{16, 0, 0, 0, 1, 1, 2, 0, 2}), model.ErrInvalidRecord)
+	f("header key is null", raw(1, []byte{16, 0, 0, 0, 1, 1, 2, 1, 1}), queentype.ErrInvalidRecord)
+	f("header value past the end", raw(1, []byte{16, 0, 0, 0, 1, 1, 2, 0, 2}), queentype.ErrInvalidRecord)
 	for _, codec := range logtest.AllCodecs[1:] {
 		f(fmt.Sprintf("garbage for codec %d", codec), logtest.EncodeBatch(t, codec, logtest.SomeRecords(), func(b *kmsg.RecordBatch) {
 			b.Records = []byte("this is not compressed by anything")
-		}), model.ErrInvalidRecord)
+		}), queentype.ErrInvalidRecord)
 		f(fmt.Sprintf("truncated codec %d", codec), logtest.EncodeBatch(t, codec, logtest.SomeRecords(), func(b *kmsg.RecordBatch) {
 			b.Records = b.Records[:len(b.Records)-3]
-		}), model.ErrInvalidRecord)
+		}), queentype.ErrInvalidRecord)
 		f(fmt.Sprintf("empty codec %d", codec), logtest.EncodeBatch(t, codec, logtest.SomeRecords(), func(b *kmsg.RecordBatch) {
 			b.Records = nil
-		}), model.ErrInvalidRecord)
+		}), queentype.ErrInvalidRecord)
 	}
 }
 
@@ -184,7 +184,7 @@ func TestCheckBatchRejectsCodecExtensions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := logtest.EncodeBatch(t, codec, zeros, func(b *kmsg.RecordBatch) { b.Records = records })
-			if info, err := CheckBatch(b, sampleLimits); !errors.Is(err, model.ErrInvalidRecord) {
+			if info, err := CheckBatch(b, sampleLimits); !errors.Is(err, queentype.ErrInvalidRecord) {
 				t.Fatalf("got %+v, %v", info, err)
 			}
 		})
@@ -240,19 +240,19 @@ func TestDecompressionBombsStopAtTheLimit(t *testing.T) {
 		want    error
 		bytes   uint64
 	}{
-		{"gzip", codecGzip, logtest.CompressRecords(t, codecGzip, bomb), model.ErrTooLarge, growth},
-		{"lz4", codecLZ4, logtest.CompressRecords(t, codecLZ4, bomb), model.ErrTooLarge, growth},
-		{"zstd", codecZstd, logtest.CompressRecords(t, codecZstd, bomb), model.ErrTooLarge, growth},
-		{"zstd that declares its size", codecZstd, single.EncodeAll(bomb, nil), model.ErrTooLarge, little},
+		{"gzip", codecGzip, logtest.CompressRecords(t, codecGzip, bomb), queentype.ErrTooLarge, growth},
+		{"lz4", codecLZ4, logtest.CompressRecords(t, codecLZ4, bomb), queentype.ErrTooLarge, growth},
+		{"zstd", codecZstd, logtest.CompressRecords(t, codecZstd, bomb), queentype.ErrTooLarge, growth},
+		{"zstd that declares its size", codecZstd, single.EncodeAll(bomb, nil), queentype.ErrTooLarge, little},
 		// A frame that declares 4 MiB, the cap, and holds one byte.
-		{"zstd that lies about its size", codecZstd, []byte{0x28, 0xb5, 0x2f, 0xfd, 0xa0, 0, 0, 0x40, 0, 0x09, 0, 0, 'x'}, model.ErrInvalidRecord, growth},
+		{"zstd that lies about its size", codecZstd, []byte{0x28, 0xb5, 0x2f, 0xfd, 0xa0, 0, 0, 0x40, 0, 0x09, 0, 0, 'x'}, queentype.ErrInvalidRecord, growth},
 		// A window of 2^41 bytes, which a decoder might allocate at once.
-		{"zstd with a giant window", codecZstd, []byte{0x28, 0xb5, 0x2f, 0xfd, 0x00, 0xf8, 0x01, 0, 0}, model.ErrInvalidRecord, growth},
-		{"snappy that declares 4 GB", codecSnappy, []byte{0xff, 0xff, 0xff, 0xff, 0x0f, 0, 'x'}, model.ErrTooLarge, little},
-		{"snappy that declares the cap", codecSnappy, []byte{0x80, 0x80, 0x80, 0x02, 0, 'x'}, model.ErrInvalidRecord, little},
-		{"xerial that declares 2 GB", codecSnappy, []byte("\x82SNAPPY\x00\x00\x00\x00\x01\x00\x00\x00\x01\x7f\xff\xff\xffx"), model.ErrInvalidRecord, little},
-		{"lz4 that declares its size", codecLZ4, lz4Size, model.ErrInvalidRecord, growth},
-		{"nested gzip", codecGzip, logtest.CompressRecords(t, codecGzip, logtest.CompressRecords(t, codecGzip, bomb)), model.ErrInvalidRecord, growth},
+		{"zstd with a giant window", codecZstd, []byte{0x28, 0xb5, 0x2f, 0xfd, 0x00, 0xf8, 0x01, 0, 0}, queentype.ErrInvalidRecord, growth},
+		{"snappy that declares 4 GB", codecSnappy, []byte{0xff, 0xff, 0xff, 0xff, 0x0f, 0, 'x'}, queentype.ErrTooLarge, little},
+		{"snappy that declares the cap", codecSnappy, []byte{0x80, 0x80, 0x80, 0x02, 0, 'x'}, queentype.ErrInvalidRecord, little},
+		{"xerial that declares 2 GB", codecSnappy, []byte("\x82SNAPPY\x00\x00\x00\x00\x01\x00\x00\x00\x01\x7f\xff\xff\xffx"), queentype.ErrInvalidRecord, little},
+		{"lz4 that declares its size", codecLZ4, lz4Size, queentype.ErrInvalidRecord, growth},
+		{"nested gzip", codecGzip, logtest.CompressRecords(t, codecGzip, logtest.CompressRecords(t, codecGzip, bomb)), queentype.ErrInvalidRecord, growth},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := logtest.EncodeBatch(t, c.codec, []kmsg.Record{{}}, func(b *kmsg.RecordBatch) { b.Records = c.records })
@@ -281,10 +281,10 @@ func TestRecordsExactlyAtTheCapPass(t *testing.T) {
 		if _, err := CheckBatch(b, BatchLimits{len(b), size, false}); err != nil {
 			t.Errorf("codec %d at the cap: %v", codec, err)
 		}
-		if _, err := CheckBatch(b, BatchLimits{len(b), size - 1, false}); !errors.Is(err, model.ErrTooLarge) {
+		if _, err := CheckBatch(b, BatchLimits{len(b), size - 1, false}); !errors.Is(err, queentype.ErrTooLarge) {
 			t.Errorf("codec %d one byte over the cap: %v", codec, err)
 		}
-		if _, err := CheckBatch(b, BatchLimits{len(b) - 1, size, false}); !errors.Is(err, model.ErrTooLarge) {
+		if _, err := CheckBatch(b, BatchLimits{len(b) - 1, size, false}); !errors.Is(err, queentype.ErrTooLarge) {
 			t.Errorf("codec %d: batch one byte over its limit: %v", codec, err)
 		}
 	}
@@ -323,7 +323,7 @@ func TestStoredBatchMayHaveHoles(t *testing.T) {
 		t.Fatalf("deltas %v", got)
 	}
 	over := logtest.EncodeBatch(t, CodecNone, records, func(b *kmsg.RecordBatch) { b.LastOffsetDelta = 4 })
-	if err := Each(over, 1<<20, func(Record) error { return nil }); !errors.Is(err, model.ErrInvalidRecord) {
+	if err := Each(over, 1<<20, func(Record) error { return nil }); !errors.Is(err, queentype.ErrInvalidRecord) {
 		t.Fatalf("a delta above the last: %v", err)
 	}
 }

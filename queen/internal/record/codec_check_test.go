@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"queenmq/queen/internal/logtest"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // lz4Frame wraps blocks in a frame with a 64 KiB block size and no checksums.
@@ -104,7 +104,7 @@ func TestProduceAcceptsOnlyCompressionThatEveryConsumerReads(t *testing.T) {
 		{"zstd dictionary", codecZstd, zstdFrame(1, 10<<3, 7), rejected},
 	} {
 		b := logtest.EncodeBatch(t, c.codec, records, func(b *kmsg.RecordBatch) { b.Records = c.data })
-		want := model.ErrInvalidRecord
+		want := queentype.ErrInvalidRecord
 		if c.want == accepted {
 			want = nil
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -127,7 +126,7 @@ func compress(dst *bytes.Buffer, codec int8, level int, src []byte) error {
 		}
 		return w.Close()
 	}
-	return fmt.Errorf("codec %d is unknown; use none, gzip, snappy, lz4 or zstd: %w", codec, model.ErrUnsupportedCompression)
+	return fmt.Errorf("codec %d is unknown; use none, gzip, snappy, lz4 or zstd: %w", codec, queentype.ErrUnsupportedCompression)
 }
 
 // lz4Level translates Kafka's levels, 1 to 17. Its default, 9, selects the fast encoder.

@@ -14,7 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // The codec numbers in a batch's attributes.
@@ -73,7 +73,7 @@ func decompress(dst []byte, codec int8, src []byte, limit int) ([]byte, error) {
 	case codecZstd:
 		dst, err = unzstd(dst[:0], src, limit)
 	default:
-		return nil, fmt.Errorf("codec %d is unknown; use none, gzip, snappy, lz4 or zstd: %w", codec, model.ErrUnsupportedCompression)
+		return nil, fmt.Errorf("codec %d is unknown; use none, gzip, snappy, lz4 or zstd: %w", codec, queentype.ErrUnsupportedCompression)
 	}
 	return dst, decompressError(err, codec, limit)
 }
@@ -82,9 +82,9 @@ func decompress(dst []byte, codec int8, src []byte, limit int) ([]byte, error) {
 func decompressError(err error, codec int8, limit int) error {
 	switch {
 	case errors.Is(err, errOverCap):
-		return fmt.Errorf("records exceed %d bytes after decompression (%s); send smaller batches: %w", limit, CodecNames[codec], model.ErrTooLarge)
+		return fmt.Errorf("records exceed %d bytes after decompression (%s); send smaller batches: %w", limit, CodecNames[codec], queentype.ErrTooLarge)
 	case err != nil:
-		return fmt.Errorf("decompress records (%s): %w: %w", CodecNames[codec], err, model.ErrInvalidRecord)
+		return fmt.Errorf("decompress records (%s): %w: %w", CodecNames[codec], err, queentype.ErrInvalidRecord)
 	}
 	return nil
 }

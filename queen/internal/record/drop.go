@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // DropRecords returns a copy of b without the records for which drop is true. At least one
@@ -29,7 +29,7 @@ func DropRecords(b []byte, drop func(delta int) bool, decompressedMax int) ([]by
 		var r Record
 		rest, err := readRecord(records, &r)
 		if err != nil {
-			return nil, info, fmt.Errorf("drop records: %w: %w", err, model.ErrInvalidRecord)
+			return nil, info, fmt.Errorf("drop records: %w: %w", err, queentype.ErrInvalidRecord)
 		}
 		if !drop(int(r.OffsetDelta)) {
 			kept = append(kept, records[:len(records)-len(rest)]...)

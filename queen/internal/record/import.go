@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // attrDeleteHorizon marks a batch whose base timestamp says when Kafka removes its tombstones. The
@@ -38,7 +38,7 @@ func Import(src []byte, decompressedMax int) (batch Imported, rest []byte, err e
 	}
 	length := int64(int32(binary.BigEndian.Uint32(src[batchAtLength:]))) + batchAtEpoch
 	if length < BatchHeaderLen || length > int64(len(src)) || !ValidCRC(src[:length]) {
-		return batch, nil, fmt.Errorf("a record batch does not match its length or CRC: %w", model.ErrCorruptBatch)
+		return batch, nil, fmt.Errorf("a record batch does not match its length or CRC: %w", queentype.ErrCorruptBatch)
 	}
 	b, rest := src[:length:length], src[length:]
 	batch.Base, batch.LeaderEpoch = int64(binary.BigEndian.Uint64(b)), int32(binary.BigEndian.Uint32(b[batchAtEpoch:]))
@@ -47,17 +47,17 @@ func Import(src []byte, decompressedMax int) (batch Imported, rest []byte, err e
 		return batch, rest, nil
 	}
 	if attributes&^uint16(attrUsedByClients|attrDeleteHorizon) != 0 {
-		return batch, nil, fmt.Errorf("record batch attributes %#04x have unknown bits set: %w", attributes, model.ErrInvalidRecord)
+		return batch, nil, fmt.Errorf("record batch attributes %#04x have unknown bits set: %w", attributes, queentype.ErrInvalidRecord)
 	}
 	batch.Info, err = ParseHeader(b)
 	if err != nil {
 		return batch, nil, err
 	}
 	if batch.Info.Span > importedSpanMax {
-		return batch, nil, fmt.Errorf("record batch covers %d offsets, the limit is %d: %w", batch.Info.Span, importedSpanMax, model.ErrTooLarge)
+		return batch, nil, fmt.Errorf("record batch covers %d offsets, the limit is %d: %w", batch.Info.Span, importedSpanMax, queentype.ErrTooLarge)
 	}
 	newest, size, err := scanRecords(b, batch.Info, decompressedMax)
-	if err != nil && batch.Info.Codec != CodecNone && !errors.Is(err, model.ErrTooLarge) {
+	if err != nil && batch.Info.Codec != CodecNone && !errors.Is(err, queentype.ErrTooLarge) {
 		b, err = compressAgain(b, batch.Info.Codec, decompressedMax)
 		if err == nil {
 			newest, size, err = scanRecords(b, batch.Info, decompressedMax)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -15,7 +14,7 @@ import (
 const recordErrorsMax = 1000
 
 // invalidRecordPrefix is left out of a record's error, because the batch's error code says it.
-var invalidRecordPrefix = model.ErrInvalidRecord.Error() + ": "
+var invalidRecordPrefix = queentype.ErrInvalidRecord.Error() + ": "
 
 // rules are a queue's requirements for each record of a Kafka batch.
 type rules struct {
@@ -70,10 +69,10 @@ func (l rules) Check(b []byte, info BatchInfo, decompressedMax int) error {
 	if err != nil {
 		return err
 	}
-	e.Kind = model.ErrInvalidRecord
+	e.Kind = queentype.ErrInvalidRecord
 	e.Text = fmt.Sprintf("%d of %d records have no key, which a compacted topic needs", keyless, info.Records)
 	if outOfRange > 0 {
-		e.Kind = model.ErrInvalidTimestamp
+		e.Kind = queentype.ErrInvalidTimestamp
 		e.Text = fmt.Sprintf("%d of %d records have a timestamp too far from the broker's clock (message.timestamp.before.max.ms, message.timestamp.after.max.ms)", outOfRange, info.Records)
 	}
 	return e

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/queen/internal/logtest"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -29,7 +28,7 @@ func TestTimestampsAreCheckedAgainstTheClock(t *testing.T) {
 		}
 		o := queentype.QueueOptions{TimestampBeforeMaxMs: before.Milliseconds(), TimestampAfterMaxMs: after.Milliseconds()}
 		err = RulesOf(&o, now).Check(b, info, 1<<20)
-		if (err == nil) != ok || err != nil && !errors.Is(err, model.ErrInvalidTimestamp) {
+		if (err == nil) != ok || err != nil && !errors.Is(err, queentype.ErrInvalidTimestamp) {
 			t.Errorf("%v within -%v and +%v: %v, want accepted %v", offsets, before, after, err, ok)
 		}
 		if err == nil {

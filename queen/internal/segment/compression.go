@@ -6,8 +6,8 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -206,7 +206,7 @@ func Encode(h Header, data []byte) (header, stored []byte) {
 }
 
 // decompressedBytesMax limits the memory that a damaged row can make the broker allocate.
-const decompressedBytesMax = 2 * model.MessageBytesMax
+const decompressedBytesMax = 2 * queentype.MessageBytesMax
 
 // decompress returns the data as served and clears flagCompressed in the entries. It
 // returns data itself if no batch is compressed.

@@ -14,8 +14,8 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"queenmq/queen/internal/logtest"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 )
 
 // kafkaEntries returns the entries and the concatenated data of Kafka batches.
@@ -116,7 +116,7 @@ func TestLoadRejectsCorruptCompressedBatches(t *testing.T) {
 	f := func(name string, change func(h, d []byte) ([]byte, []byte)) {
 		t.Helper()
 		h, d := change(bytes.Clone(header), bytes.Clone(row))
-		if s, err := Load(0, 2, 1, time.Time{}, h, d); !errors.Is(err, model.ErrCorruptBatch) || !strings.Contains(err.Error(), "segment 0–2") {
+		if s, err := Load(0, 2, 1, time.Time{}, h, d); !errors.Is(err, queentype.ErrCorruptBatch) || !strings.Contains(err.Error(), "segment 0–2") {
 			t.Errorf("%s: %v, %v", name, s, err)
 		}
 	}
@@ -144,7 +144,7 @@ func TestLoadRejectsCorruptCompressedBatches(t *testing.T) {
 	promise := append(append(binary.BigEndian.AppendUint32(nil, uint32(len(block))), block...), row[first:]...)
 	for length, why := range map[uint32]string{1<<32 - 1: "the limit is", entries[0].Length: "declares 4294967295 bytes"} {
 		h := put(bytes.Clone(header), entriesAt, length)
-		if s, err := Load(0, 2, 1, time.Time{}, h, bytes.Clone(promise)); !errors.Is(err, model.ErrCorruptBatch) || !strings.Contains(err.Error(), why) {
+		if s, err := Load(0, 2, 1, time.Time{}, h, bytes.Clone(promise)); !errors.Is(err, queentype.ErrCorruptBatch) || !strings.Contains(err.Error(), why) {
 			t.Errorf("%v, %v; want an error with %q", s, err, why)
 		}
 	}
@@ -156,7 +156,7 @@ func TestLoadRejectsCorruptCompressedBatches(t *testing.T) {
 		switch {
 		case err == nil && !bytes.Equal(s.Batches[0].Data[record.BatchAtMagic:], data[record.BatchAtMagic:entries[0].Length]):
 			t.Fatal("a flipped bit was not detected")
-		case err != nil && !errors.Is(err, model.ErrCorruptBatch):
+		case err != nil && !errors.Is(err, queentype.ErrCorruptBatch):
 			t.Fatal(err)
 		case err != nil:
 			damaged++

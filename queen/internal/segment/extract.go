@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 )
 
 var errExtracted = errors.New("no further record is needed")
@@ -21,7 +21,7 @@ func (s *Segment) Extract(from, last int64, wanted func(offset int64, key []byte
 			continue
 		}
 		if !record.ValidCRC(b.Data) {
-			return fmt.Errorf("batch at offset %d does not match its CRC: %w", b.Base, model.ErrCorruptBatch)
+			return fmt.Errorf("batch at offset %d does not match its CRC: %w", b.Base, queentype.ErrCorruptBatch)
 		}
 		err := record.Each(b.Data, StoredRecordsMax, func(r record.Record) error {
 			offset := b.Base + int64(r.OffsetDelta)

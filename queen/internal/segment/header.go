@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strconv"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 )
@@ -216,7 +215,7 @@ func (h *Header) decodeExtendedPrefix(src []byte) (runs int, err error) {
 // DecodeHeader reads a whole header.
 func DecodeHeader(src []byte) (h Header, err error) {
 	if len(src) > 0 && src[0] > extendedVersion {
-		return h, fmt.Errorf("format version %d, and this broker reads up to %d: %w", src[0], extendedVersion, model.ErrNewerSegment)
+		return h, fmt.Errorf("format version %d, and this broker reads up to %d: %w", src[0], extendedVersion, queentype.ErrNewerSegment)
 	}
 	if len(src) < segmentPrefixLen {
 		return h, fmt.Errorf("header is truncated to %d bytes", len(src))

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"queenmq/dedup"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -30,7 +30,7 @@ type ImportedIDs struct {
 // them. The source has accepted the records, so none is refused: an id that is too long or an invalid TTL
 // is ignored.
 func (c *ImportedIDs) Read(b record.Imported, decompressedMax int) (IDSource, error) {
-	if c.Source == model.DedupSourceNone {
+	if c.Source == queentype.DedupSourceNone {
 		return IDsGenerated, nil
 	}
 	source, header := idSourceOf(c.Source)
@@ -40,7 +40,7 @@ func (c *ImportedIDs) Read(b record.Imported, decompressedMax int) (IDSource, er
 	entry := BatchEntry{Origin: originKafka, IDs: source}
 	err := record.Each(b.Data, decompressedMax, func(r record.Record) error {
 		id, _, _ := recordID(entry, header, &r)
-		if len(id) > model.IDBytesMax {
+		if len(id) > queentype.IDBytesMax {
 			source = IDsGenerated // an ack could not name it
 			return nil
 		}

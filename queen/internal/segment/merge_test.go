@@ -10,7 +10,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -94,7 +93,7 @@ func TestMergeKeepsEveryMessage(t *testing.T) {
 		t.Errorf("after compaction: %+v", s)
 	}
 	m.Data[len(m.Data)-1]++
-	if _, err := Load(10, m.LastEnd, 0, time.Time{}, m.Header, m.Data); !errors.Is(err, model.ErrCorruptBatch) {
+	if _, err := Load(10, m.LastEnd, 0, time.Time{}, m.Header, m.Data); !errors.Is(err, queentype.ErrCorruptBatch) {
 		t.Errorf("damaged data: %v", err)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"queenmq/dedup"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 )
@@ -36,7 +35,7 @@ type recordUID struct {
 
 // idSourceOf converts a dedup source other than none.
 func idSourceOf(source string) (_ IDSource, header string) {
-	if name, ok := strings.CutPrefix(source, model.DedupSourceHeader); ok {
+	if name, ok := strings.CutPrefix(source, queentype.DedupSourceHeader); ok {
 		return IDsNamedHeader, name
 	}
 	return IDsRecordKey, ""
@@ -51,8 +50,8 @@ func ReadRecordIDs(b []byte, info record.BatchInfo, source string, decompressedM
 	entry := BatchEntry{Origin: originKafka, IDs: ids.Source}
 	err := record.Each(b, decompressedMax, func(r record.Record) error {
 		id, _, _ := recordID(entry, ids.Header, &r)
-		if len(id) > model.IDBytesMax {
-			return fmt.Errorf("record %d has an id of %d bytes, at most %d are allowed: %w", r.OffsetDelta, len(id), model.IDBytesMax, model.ErrInvalidRecord)
+		if len(id) > queentype.IDBytesMax {
+			return fmt.Errorf("record %d has an id of %d bytes, at most %d are allowed: %w", r.OffsetDelta, len(id), queentype.IDBytesMax, queentype.ErrInvalidRecord)
 		}
 		ttl, ok := r.Header(HeaderTTL)
 		if ok {
@@ -91,14 +90,14 @@ func ReadMessageID(m *queentype.Message, source string) (id []byte, ttl int64, e
 		return nil, false
 	}
 	id = m.Key
-	if name, ok := strings.CutPrefix(source, model.DedupSourceHeader); ok {
+	if name, ok := strings.CutPrefix(source, queentype.DedupSourceHeader); ok {
 		id, _ = header(name)
 	}
 	switch {
 	case len(id) == 0:
 		id = nil
-	case len(id) > model.IDBytesMax:
-		return nil, 0, fmt.Errorf("%w: the id from the dedup source %q has %d bytes, at most %d are allowed", model.ErrInvalidRecord, source, len(id), model.IDBytesMax)
+	case len(id) > queentype.IDBytesMax:
+		return nil, 0, fmt.Errorf("%w: the id from the dedup source %q has %d bytes, at most %d are allowed", queentype.ErrInvalidRecord, source, len(id), queentype.IDBytesMax)
 	}
 	if text, ok := header(HeaderTTL); ok {
 		ttl, err = parseTTL(text)
@@ -109,8 +108,8 @@ func ReadMessageID(m *queentype.Message, source string) (id []byte, ttl int64, e
 func parseTTL(text []byte) (int64, error) {
 	ms, err := strconv.ParseUint(string(text), 10, 63)
 	if err != nil || ms < 1 {
-		return 0, fmt.Errorf("header %s is %q, must be milliseconds as a decimal number above 0: %w", HeaderTTL, text, model.ErrInvalidRecord)
+		return 0, fmt.Errorf("header %s is %q, must be milliseconds as a decimal number above 0: %w", HeaderTTL, text, queentype.ErrInvalidRecord)
 	}
 	// No window is longer, and a larger value could overflow a PostgreSQL interval.
-	return int64(min(ms, 1000*model.DedupWindowSecondsMax)), nil
+	return int64(min(ms, 1000*queentype.DedupWindowSecondsMax)), nil
 }

@@ -7,7 +7,6 @@ import (
 	"sort"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -16,7 +15,7 @@ import (
 // LoadRow calls Load for a row from the store. The caller must not use r.Data afterwards.
 func LoadRow(r store.SegmentRow) (*Segment, error) {
 	if r.InObject() && !r.Loaded {
-		return nil, DecodeError(r.End, cmp.Or(r.LoadErr, model.ErrObjectStore))
+		return nil, DecodeError(r.End, cmp.Or(r.LoadErr, queentype.ErrObjectStore))
 	}
 	seg, err := Load(r.Base, r.End, r.Epoch, r.CreatedAt, r.Header, r.Data)
 	if err != nil {
@@ -36,16 +35,16 @@ func DecodeError(end int64, err error) error {
 }
 
 func classify(err error) error {
-	if errors.Is(err, model.ErrNewerSegment) || errors.Is(err, model.ErrObjectStore) {
+	if errors.Is(err, queentype.ErrNewerSegment) || errors.Is(err, queentype.ErrObjectStore) {
 		return retriable{err}
 	}
-	return fmt.Errorf("%w: %w", err, model.ErrCorruptBatch)
+	return fmt.Errorf("%w: %w", err, queentype.ErrCorruptBatch)
 }
 
 // retriable matches ErrUnavailable without its text, which would blame the database.
 type retriable struct{ error }
 
-func (e retriable) Unwrap() []error { return []error{model.ErrUnavailable, e.error} }
+func (e retriable) Unwrap() []error { return []error{queentype.ErrUnavailable, e.error} }
 
 // Segment is a committed segment, ready to be served. It is immutable, and so
 // is every slice it hands out.
@@ -95,24 +94,24 @@ func New(base, end int64, epoch int32, createdAt time.Time, h Header, data []byt
 	next := base
 	for i, m := range h.Entries {
 		if int64(m.Length) > int64(len(data)) {
-			return nil, fmt.Errorf("segment %d–%d: batch %d needs %d bytes, but only %d are left: %w", base, end, i, m.Length, len(data), model.ErrCorruptBatch)
+			return nil, fmt.Errorf("segment %d–%d: batch %d needs %d bytes, but only %d are left: %w", base, end, i, m.Length, len(data), queentype.ErrCorruptBatch)
 		}
 		b := Batch{Base: next + int64(m.Gap), Data: data[:m.Length:m.Length], Entry: m}
 		data = data[m.Length:]
 		info, err := record.ParseHeader(b.Data)
 		if err != nil {
-			return nil, fmt.Errorf("segment %d–%d: batch %d: %w: %w", base, end, i, err, model.ErrCorruptBatch)
+			return nil, fmt.Errorf("segment %d–%d: batch %d: %w: %w", base, end, i, err, queentype.ErrCorruptBatch)
 		}
 		if int64(info.Span) != int64(m.Span) || int64(info.Records) != int64(m.Records) {
 			return nil, fmt.Errorf("segment %d–%d: batch %d has %d records over %d offsets, its entry says %d over %d: %w",
-				base, end, i, info.Records, info.Span, m.Records, m.Span, model.ErrCorruptBatch)
+				base, end, i, info.Records, info.Span, m.Records, m.Span, queentype.ErrCorruptBatch)
 		}
 		record.PatchBatch(b.Data, b.Base, epoch)
 		next = b.Last() + 1
 		s.Batches[i] = b
 	}
 	if len(data) != 0 || next != end+1 {
-		return nil, fmt.Errorf("segment %d–%d: %d bytes are left and its batches end at %d: %w", base, end, len(data), next-1, model.ErrCorruptBatch)
+		return nil, fmt.Errorf("segment %d–%d: %d bytes are left and its batches end at %d: %w", base, end, len(data), next-1, queentype.ErrCorruptBatch)
 	}
 	return s, nil
 }
@@ -177,7 +176,7 @@ func (s *Segment) Messages(from int64, max int, yield func(queentype.StoredMessa
 		}
 		// Kafka clients verify the CRC themselves. Consumers of decoded messages cannot.
 		if !record.ValidCRC(b.Data) {
-			return fmt.Errorf("batch at offset %d does not match its CRC: %w", b.Base, model.ErrCorruptBatch)
+			return fmt.Errorf("batch at offset %d does not match its CRC: %w", b.Base, queentype.ErrCorruptBatch)
 		}
 		it, err := record.IterateOwned(b.Data, info, StoredRecordsMax)
 		if err != nil {

@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/queen/internal/logtest"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 )
@@ -391,7 +390,7 @@ func TestDamagedSegmentIsRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			h, d := change(bytes.Clone(header), bytes.Clone(data))
-			if s, err := Load(100, end, 0, time.Time{}, h, d); !errors.Is(err, model.ErrCorruptBatch) {
+			if s, err := Load(100, end, 0, time.Time{}, h, d); !errors.Is(err, queentype.ErrCorruptBatch) {
 				t.Fatalf("got %+v, %v", s, err)
 			}
 		})

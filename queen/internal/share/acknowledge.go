@@ -13,7 +13,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -32,20 +31,20 @@ func encodeAcks(member string, batches []queentype.ShareAckBatch, settings *quee
 	previous, renews := int64(-1), false
 	for _, b := range batches {
 		if b.First <= previous || b.Last < b.First {
-			return nil, fmt.Errorf("%w: offsets %d to %d; acknowledgements must ascend and must not overlap", model.ErrInvalidRequest, b.First, b.Last)
+			return nil, fmt.Errorf("%w: offsets %d to %d; acknowledgements must ascend and must not overlap", queentype.ErrInvalidRequest, b.First, b.Last)
 		}
 		if len(b.Types) != 1 && int64(len(b.Types))-1 != b.Last-b.First {
-			return nil, fmt.Errorf("%w: %d types for offsets %d to %d; send one, or one per offset", model.ErrInvalidRequest, len(b.Types), b.First, b.Last)
+			return nil, fmt.Errorf("%w: %d types for offsets %d to %d; send one, or one per offset", queentype.ErrInvalidRequest, len(b.Types), b.First, b.Last)
 		}
 		for i, t := range b.Types {
 			first, last := b.First+int64(i), b.Last-int64(len(b.Types)-1-i)
 			switch n := len(ack.Ranges); {
 			case t < queentype.ShareGap || t > queentype.ShareRenew:
-				return nil, fmt.Errorf("%w: acknowledgement type %d; use 0 to 4", model.ErrInvalidRequest, t)
+				return nil, fmt.Errorf("%w: acknowledgement type %d; use 0 to 4", queentype.ErrInvalidRequest, t)
 			case n > 0 && previous+1 == first && ack.Ranges[n-1][2] == int64(t):
 				ack.Ranges[n-1][1] = last
 			case n == ackRangesMax:
-				return nil, fmt.Errorf("%w: more than %d acknowledgement ranges; split the request", model.ErrInvalidRequest, n)
+				return nil, fmt.Errorf("%w: more than %d acknowledgement ranges; split the request", queentype.ErrInvalidRequest, n)
 			default:
 				ack.Ranges = append(ack.Ranges, [3]int64{first, last, int64(t)})
 			}
@@ -53,7 +52,7 @@ func encodeAcks(member string, batches []queentype.ShareAckBatch, settings *quee
 		}
 	}
 	if renews && !settings.ShareRenew {
-		return nil, fmt.Errorf("%w for renewal: share.renew.acknowledge.enable is false", model.ErrRecordState)
+		return nil, fmt.Errorf("%w for renewal: share.renew.acknowledge.enable is false", queentype.ErrRecordState)
 	}
 	return ack, nil
 }
@@ -137,7 +136,7 @@ func (svc *RecordLocks) sendEach(ctx context.Context, acks []*carriedAck) {
 // CloseShareSession releases the locks that a share session holds in the partitions. It makes its own SQL calls, because a
 // shared commit could not be canceled through ctx.
 func (svc *RecordLocks) CloseShareSession(ctx context.Context, c queentype.ShareConsumer, refs []queentype.PartitionRef) error {
-	group, err := model.StoredGroupName(c.Group)
+	group, err := queentype.StoredGroupName(c.Group)
 	if err != nil {
 		return err
 	}
@@ -148,7 +147,7 @@ func (svc *RecordLocks) CloseShareSession(ctx context.Context, c queentype.Share
 	for i, log := range logs {
 		if log != nil {
 			parts = append(parts, svc.enter(log, group, store.GroupShare))
-		} else if errors.Is(errs[i], model.ErrUnavailable) {
+		} else if errors.Is(errs[i], queentype.ErrUnavailable) {
 			err = errs[i]
 		}
 	}
@@ -178,7 +177,7 @@ func inParallel(ctx context.Context, n int, f func(int) error) []error {
 	var next atomic.Int64
 	work := func() {
 		for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
-			errs[i] = model.ErrTimedOut
+			errs[i] = queentype.ErrTimedOut
 			if ctx.Err() == nil {
 				errs[i] = f(i)
 			}

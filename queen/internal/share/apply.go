@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -148,7 +148,7 @@ func (w *write) succeed(requested time.Time) {
 		}
 		if op.ack != nil {
 			if !acked[0] {
-				op.ackErr = fmt.Errorf("%w; it has expired, or the record was already acknowledged", model.ErrRecordState)
+				op.ackErr = fmt.Errorf("%w; it has expired, or the record was already acknowledged", queentype.ErrRecordState)
 			}
 			acked = acked[1:]
 		}

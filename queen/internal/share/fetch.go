@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -39,12 +38,12 @@ type fetch struct {
 // ErrRecordState. If the call itself returns an error, nothing was done.
 func (svc *RecordLocks) ShareFetch(ctx context.Context, r queentype.ShareFetchRequest) (_ queentype.ShareFetchResult, err error) {
 	f := &fetch{ShareFetchRequest: r, svc: svc, grants: map[int]*granted{}}
-	f.group, err = model.StoredGroupName(r.Group)
+	f.group, err = queentype.StoredGroupName(r.Group)
 	if err != nil {
 		return f.result, err
 	}
-	if err := model.ValidateKey("member id", r.Member); err != nil {
-		return f.result, fmt.Errorf("%w: %s", model.ErrInvalidRequest, err.Error())
+	if err := queentype.ValidateKey("member id", r.Member); err != nil {
+		return f.result, fmt.Errorf("%w: %s", queentype.ErrInvalidRequest, err.Error())
 	}
 	f.settings, err = svc.cfg.GroupConfigs.Current(ctx, r.Group)
 	if err != nil {
@@ -104,7 +103,7 @@ func (f *fetch) acquireOrWait(ctx context.Context) error {
 		if err := f.subscribe(ctx, since); err != nil {
 			return err
 		}
-		if done, err := f.acquire(model.WithLoadWait(ctx), since); done || err != nil {
+		if done, err := f.acquire(queentype.WithLoadWait(ctx), since); done || err != nil {
 			return err
 		}
 		if f.MaxWait > 0 { // even if reading the states took the whole wait, or each later fetch would read them too

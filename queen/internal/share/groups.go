@@ -11,7 +11,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -20,7 +19,7 @@ import (
 func (svc *RecordLocks) ShareGroups(ctx context.Context) ([]string, error) {
 	names, err := svc.db.ShareGroups(ctx)
 	for i, name := range names {
-		names[i] = model.KafkaGroupID(name)
+		names[i] = queentype.KafkaGroupID(name)
 	}
 	slices.Sort(names)
 	return names, dbcall.Wrap("list share groups", err)
@@ -39,7 +38,7 @@ type storedGroup struct {
 }
 
 func (svc *RecordLocks) find(ctx context.Context, id string) (g storedGroup, err error) {
-	g.name, err = model.StoredGroupName(id)
+	g.name, err = queentype.StoredGroupName(id)
 	if err != nil {
 		return g, err
 	}
@@ -72,7 +71,7 @@ func (svc *RecordLocks) InitShareGroup(ctx context.Context, id string, topics []
 		if q == nil || slices.Contains(g.topics, q.Topic) {
 			continue
 		}
-		if err := svc.initTopic(ctx, g.name, q); err != nil && !errors.Is(err, model.ErrUnknownQueue) {
+		if err := svc.initTopic(ctx, g.name, q); err != nil && !errors.Is(err, queentype.ErrUnknownQueue) {
 			return err
 		}
 		g.topics = append(g.topics, q.Topic)
@@ -98,7 +97,7 @@ const initPartitionsStep = 2000
 
 // initTopic applies share.auto.offset.reset to every partition of a topic.
 func (svc *RecordLocks) initTopic(ctx context.Context, group string, q *catalog.Queue) error {
-	settings, err := svc.cfg.GroupConfigs.Current(ctx, model.KafkaGroupID(group))
+	settings, err := svc.cfg.GroupConfigs.Current(ctx, queentype.KafkaGroupID(group))
 	if err != nil {
 		return err
 	}
@@ -119,7 +118,7 @@ func (svc *RecordLocks) initTopic(ctx context.Context, group string, q *catalog.
 			return dbcall.Wrap("read watermarks", err)
 		}
 		var atTime []int64
-		if settings.ShareReset == model.ResetByDuration {
+		if settings.ShareReset == queentype.ResetByDuration {
 			atTime, err = svc.cfg.Reader.OffsetsAtTime(ctx, ids, oldest)
 			if err != nil {
 				return err
@@ -133,7 +132,7 @@ func (svc *RecordLocks) initTopic(ctx context.Context, group string, q *catalog.
 			switch {
 			case !m.Found:
 				continue
-			case settings.ShareReset == model.ResetEarliest:
+			case settings.ShareReset == queentype.ResetEarliest:
 				start = m.LogStart
 			case atTime != nil && atTime[i] >= 0:
 				start = min(start, atTime[i])

@@ -8,7 +8,6 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -43,7 +42,7 @@ func KeyHash(key []byte) int64 {
 
 // hasOrder reports whether the group has the order that a pop asks for. An empty order matches any group.
 func (s *snapshot) hasOrder(order string) bool {
-	return order == "" || s.KeyOrder == (order == model.OrderKey)
+	return order == "" || s.KeyOrder == (order == queentype.OrderKey)
 }
 
 // addKey adds the key of a proposed record. It returns 1 if the record counts towards the current demand, and otherwise

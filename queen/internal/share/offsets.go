@@ -11,7 +11,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/offsets"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -73,7 +72,7 @@ func (svc *RecordLocks) partitionsOf(ctx context.Context, topics []uuid.UUID) (r
 // returns one error per offset. It fails with ErrGroupNotEmpty while a record is locked. The
 // coordinator must check for members.
 func (svc *RecordLocks) AlterShareOffsets(ctx context.Context, id string, fence store.Fence, targets []queentype.ShareOffset) ([]error, error) {
-	group, err := model.StoredGroupName(id)
+	group, err := queentype.StoredGroupName(id)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +85,7 @@ func (svc *RecordLocks) AlterShareOffsets(ctx context.Context, id string, fence 
 	var valid []int
 	for i, t := range targets {
 		if errs[i] == nil && t.Start < 0 {
-			errs[i] = fmt.Errorf("%w: start offset %d is negative", model.ErrInvalidRequest, t.Start)
+			errs[i] = fmt.Errorf("%w: start offset %d is negative", queentype.ErrInvalidRequest, t.Start)
 		}
 		if errs[i] == nil {
 			topics, valid = append(topics, t.Partition.Queue), append(valid, i)
@@ -126,7 +125,7 @@ func (svc *RecordLocks) DeleteShareOffsets(ctx context.Context, id string, fence
 		return nil, err
 	}
 	if !g.exists {
-		return nil, cmp.Or(svc.cfg.Retrier.AwaitStandby(ctx), fmt.Errorf("%w: there is no share group %q", model.ErrUnknownGroup, id))
+		return nil, cmp.Or(svc.cfg.Retrier.AwaitStandby(ctx), fmt.Errorf("%w: there is no share group %q", queentype.ErrUnknownGroup, id))
 	}
 	queues, err := svc.queues(ctx, topics)
 	if err != nil {
@@ -140,8 +139,8 @@ func (svc *RecordLocks) DeleteShareOffsets(ctx context.Context, id string, fence
 		}
 		err := svc.cfg.Offsets.Unsubscribe(ctx, g.name, fence, q)
 		switch {
-		case errors.Is(err, model.ErrUnknownGroup):
-			errs[i] = fmt.Errorf("%w: the group has no offsets in %q", model.ErrUnknownQueue, q.Name())
+		case errors.Is(err, queentype.ErrUnknownGroup):
+			errs[i] = fmt.Errorf("%w: the group has no offsets in %q", queentype.ErrUnknownQueue, q.Name())
 		case err != nil:
 			return nil, err
 		}

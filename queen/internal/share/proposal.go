@@ -11,7 +11,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
@@ -130,7 +129,7 @@ func (p *proposal) addRange(ctx context.Context, first, last int64) error {
 			continue
 		}
 		seg, err := p.segment(ctx, last)
-		if errors.Is(err, model.ErrOffsetOutOfRange) && p.next < p.log.Watermarks().LogStart {
+		if errors.Is(err, queentype.ErrOffsetOutOfRange) && p.next < p.log.Watermarks().LogStart {
 			continue
 		}
 		if seg == nil {

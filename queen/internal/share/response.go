@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -27,6 +26,6 @@ func (g *granted) deductFrom(want *store.ShareWant) bool {
 
 // databaseFailed reports whether err is a failure of PostgreSQL, which the request's other partitions would hit too.
 func databaseFailed(err error) bool {
-	return !model.IsUnreadable(err) &&
-		(errors.Is(err, model.ErrUnavailable) || errors.Is(err, model.ErrOutcomeUnknown) || errors.Is(err, model.ErrStorageFull))
+	return !queentype.IsUnreadable(err) &&
+		(errors.Is(err, queentype.ErrUnavailable) || errors.Is(err, queentype.ErrOutcomeUnknown) || errors.Is(err, queentype.ErrStorageFull))
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -93,7 +92,7 @@ func (r *round) record(i int, op *operation) {
 		r.keySearches++
 		r.done = r.done || r.keySearches >= keySearchesPerRound
 	}
-	if errors.Is(op.err, model.ErrLoading) {
+	if errors.Is(op.err, queentype.ErrLoading) {
 		op.err, r.loading = nil, true
 	}
 	*r.results[i] = queentype.ShareFetched{Err: op.err, Batches: op.batches, Acquired: op.ranges}

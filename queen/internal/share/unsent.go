@@ -9,7 +9,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/healthwatch"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -25,7 +24,7 @@ func NeedsRenewal(requested time.Time, lease time.Duration) bool {
 // ended the request by a shutdown, by a timeout or because it was cut off: the consumer still waits, and an undo may come too late.
 func MaySend(ctx context.Context, counted bool) bool {
 	cause := context.Cause(ctx)
-	return cause == nil || counted && (errors.Is(cause, model.ErrClosing) || errors.Is(cause, model.ErrTimedOut) || errors.Is(cause, healthwatch.ErrCutOff))
+	return cause == nil || counted && (errors.Is(cause, queentype.ErrClosing) || errors.Is(cause, queentype.ErrTimedOut) || errors.Is(cause, healthwatch.ErrCutOff))
 }
 
 func attemptOf(id uuid.UUID, call *store.ShareCall, want int) *store.ShareAttempt {

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -127,7 +127,7 @@ func (g *Guard) Admit(ctx context.Context, queue string, bytes int, beforeWait f
 		select {
 		case <-d.replaced:
 		case <-g.cfg.Context.Done():
-			return model.ErrClosing
+			return queentype.ErrClosing
 		case <-ctx.Done():
 			return errUnmeasured
 		case <-timeout:
@@ -154,7 +154,7 @@ type exemptKey struct{}
 // Exempt returns a context whose writes are always admitted. A broker must be able to start at the limit.
 func Exempt(ctx context.Context) context.Context { return context.WithValue(ctx, exemptKey{}, true) }
 
-var errUnmeasured = fmt.Errorf("%w: the write waited in vain for a check of --max-storage; retry", model.ErrUnavailable)
+var errUnmeasured = fmt.Errorf("%w: the write waited in vain for a check of --max-storage; retry", queentype.ErrUnavailable)
 
 // Count is Admit for data that only moves between tables, which is never refused. It may be a reason to measure.
 func (g *Guard) Count(bytes int) {
@@ -180,13 +180,13 @@ func (d *decision) refusal(queue string) error {
 	const fix = "; delete data or raise the limit, then retry"
 	switch {
 	case d.all:
-		return fmt.Errorf("%w: Queen's tables have reached --max-storage"+fix, model.ErrStorageFull)
+		return fmt.Errorf("%w: Queen's tables have reached --max-storage"+fix, queentype.ErrStorageFull)
 	case !slices.Contains(d.brokers, queue):
 		return nil
 	case d.outgrown:
-		return fmt.Errorf("%w: the files of Queen's tables have outgrown --max-storage, and their free space is in other tables; run queen doctor", model.ErrStorageFull)
+		return fmt.Errorf("%w: the files of Queen's tables have outgrown --max-storage, and their free space is in other tables; run queen doctor", queentype.ErrStorageFull)
 	case queue == KeyValues:
-		return fmt.Errorf("%w: Queen's tables are near --max-storage, and the key-value store is among the largest"+fix, model.ErrStorageFull)
+		return fmt.Errorf("%w: Queen's tables are near --max-storage, and the key-value store is among the largest"+fix, queentype.ErrStorageFull)
 	}
-	return fmt.Errorf("%w: Queen's tables are near --max-storage, and queue %q is among the largest"+fix, model.ErrStorageFull, queue)
+	return fmt.Errorf("%w: Queen's tables are near --max-storage, and queue %q is among the largest"+fix, queentype.ErrStorageFull, queue)
 }

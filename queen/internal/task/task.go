@@ -14,7 +14,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // Task is work that repeats in rounds. It needs Name, Every and Round. Its functions run on one goroutine.
@@ -113,7 +113,7 @@ func (r *Runner) run(ctx context.Context, t Task, s *state) {
 		if !backsOff(err) {
 			backoffs = 0
 		}
-		if ctx.Err() != nil || errors.Is(err, model.ErrClosing) || errors.Is(err, ErrSkipped) || dbcall.IsLocked(err) {
+		if ctx.Err() != nil || errors.Is(err, queentype.ErrClosing) || errors.Is(err, ErrSkipped) || dbcall.IsLocked(err) {
 			continue
 		}
 		midPass := t.MidPass != nil && t.MidPass()

@@ -12,7 +12,7 @@ import (
 
 	dto "github.com/prometheus/client_model/go"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 var errBroken = errors.New("broken")
@@ -23,7 +23,7 @@ func (lockTimeout) SQLState() string { return "55P03" }
 
 // results has the result of a round for each letter of a script. A capital letter ends in the middle of a pass.
 var results = map[string]error{
-	"s": nil, "f": errBroken, "b": BackOff(errBroken), "k": ErrSkipped, "c": model.ErrClosing, "l": lockTimeout{errBroken},
+	"s": nil, "f": errBroken, "b": BackOff(errBroken), "k": ErrSkipped, "c": queentype.ErrClosing, "l": lockTimeout{errBroken},
 }
 
 // play runs a round for each letter, and stops the task in the next round. It describes the outcome in seconds.

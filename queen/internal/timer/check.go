@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -91,7 +90,7 @@ func (svc *Scheduler) preview(ctx context.Context, msgs []queentype.Message) ([]
 
 // explain adds to the rejection of a keyless message that timerKey is no remedy.
 func explain(err error, m *queentype.Message) error {
-	if errors.Is(err, model.ErrInvalidRecord) && m.Key == nil && m.Headers == nil {
+	if errors.Is(err, queentype.ErrInvalidRecord) && m.Key == nil && m.Headers == nil {
 		return fmt.Errorf("%w; give the timer a record key, because its timer key is not part of the message", err)
 	}
 	return err

@@ -4,15 +4,14 @@ import (
 	"context"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 // Limits that keep counting cheap.
 const (
-	TimerCountMax = 10_000  // timers counted per queue
-	queuesMax     = 100_000 // queues listed
-	queuesPage    = 10_000  // names read by one query
+	queuesMax  = 100_000 // queues listed
+	queuesPage = 10_000  // names read by one query
 )
 
 // TimerQueues returns the names that have pending timers and that keep accepts, in order. Such a queue
@@ -38,10 +37,10 @@ func (svc *Scheduler) TimerQueues(ctx context.Context, keep func(queue string) b
 // CountTimers counts up to TimerCountMax timers of each queue.
 func (svc *Scheduler) CountTimers(ctx context.Context, queues []string) ([]store.TimerCount, error) {
 	for _, name := range queues {
-		if err := model.ValidateName("queue", name); err != nil {
+		if err := queentype.ValidateName("queue", name); err != nil {
 			return nil, err
 		}
 	}
-	counts, err := svc.db.CountTimers(ctx, queues, TimerCountMax)
+	counts, err := svc.db.CountTimers(ctx, queues, queentype.TimerCountMax)
 	return counts, dbcall.Wrap("count timers", err)
 }

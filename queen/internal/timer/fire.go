@@ -11,7 +11,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/writer"
@@ -62,7 +61,7 @@ func (svc *Scheduler) route(ctx context.Context, due []store.DueTimer) (shares [
 		}
 		switch {
 		case t.TooManyHeaders: // from an older release
-			rejected = append(rejected, store.TimerDelay{Timer: t, By: retryHopeless, Why: errorText(model.ErrTooManyHeaders)})
+			rejected = append(rejected, store.TimerDelay{Timer: t, By: retryHopeless, Why: errorText(queentype.ErrTooManyHeaders)})
 		case why != nil:
 			rejected = append(rejected, store.TimerDelay{Timer: t, By: retryDelay(t.Attempts), Why: errorText(why)})
 		default:

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -40,13 +39,13 @@ func (w *LockWait) Pause(ctx context.Context, cause error) error {
 
 // LockedError reports that another transaction holds the timer of an operation.
 func LockedError(o *queentype.TimerOp) error {
-	return fmt.Errorf("%w: timer %q of queue %q is locked by an open SQL transaction; retry when that has ended", model.ErrUnavailable, o.Key, o.Queue)
+	return fmt.Errorf("%w: timer %q of queue %q is locked by an open SQL transaction; retry when that has ended", queentype.ErrUnavailable, o.Key, o.Queue)
 }
 
 // Uncertain makes the error of a request an unknown outcome, if an earlier attempt may still commit.
 func Uncertain(err error, mayCommit bool) error {
-	if !mayCommit || errors.Is(err, model.ErrOutcomeUnknown) {
+	if !mayCommit || errors.Is(err, queentype.ErrOutcomeUnknown) {
 		return err
 	}
-	return fmt.Errorf("%w: the database did not confirm in time; retry", model.ErrOutcomeUnknown)
+	return fmt.Errorf("%w: the database did not confirm in time; retry", queentype.ErrOutcomeUnknown)
 }

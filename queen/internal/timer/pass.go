@@ -9,9 +9,9 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -135,7 +135,7 @@ func (p *pass) turn(ctx context.Context, c *cursor) progress {
 	}
 	fire := func(shares []*share, wait bool) { p.fire(ctx, shares, wait) }
 	goOn := publish.StoreBatch(&p.Pass, shares, fire, func(s *share) bool {
-		if errors.Is(s.Err, publish.ErrQueueChanged) || errors.Is(s.Err, model.ErrStorageFull) {
+		if errors.Is(s.Err, publish.ErrQueueChanged) || errors.Is(s.Err, queentype.ErrStorageFull) {
 			return false
 		}
 		p.Err = errors.Join(s.Err, p.db.RecordTimerFailure(ctx, s.timers, errorText(s.Err)))

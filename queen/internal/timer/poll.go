@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/task"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -59,7 +58,7 @@ func (svc *Scheduler) Task() task.Task {
 
 // findDue reads a batch of timers. If it is full, more may follow.
 func (svc *Scheduler) findDue(ctx context.Context, q store.TimerQuery, rows int) (timers []store.DueTimer, full bool, err error) {
-	q.RowsMax, q.BytesMax, q.HeadersMax, q.HeaderOverhead = rows, batchBytesMax, model.HeadersMax, model.HeaderOverhead
+	q.RowsMax, q.BytesMax, q.HeadersMax, q.HeaderOverhead = rows, batchBytesMax, queentype.HeadersMax, queentype.HeaderOverhead
 	timers, err = svc.db.FindDueTimers(ctx, q)
 	size := 0
 	for i := range timers {

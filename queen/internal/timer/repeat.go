@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/recurrence"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -40,12 +39,12 @@ func storedRule(o *queentype.TimerOp) ([]byte, error) {
 		err = errors.New("cron and every cannot be combined with a delay or a due time; set only one")
 	case slices.ContainsFunc(o.Headers, func(h queentype.Header) bool { return h.Key == dueHeader }):
 		err = errors.New("the broker sets the header " + dueHeader + " of a repeating timer; remove it")
-	case len(o.Headers) >= model.HeadersMax:
-		err = fmt.Errorf("a repeating timer has at most %d headers, because the broker adds %s", model.HeadersMax-1, dueHeader)
+	case len(o.Headers) >= queentype.HeadersMax:
+		err = fmt.Errorf("a repeating timer has at most %d headers, because the broker adds %s", queentype.HeadersMax-1, dueHeader)
 	default:
 		return schedule.Encode(), nil
 	}
-	return nil, fmt.Errorf("%w: timer %q: %w", model.ErrInvalidRequest, o.Key, err)
+	return nil, fmt.Errorf("%w: timer %q: %w", queentype.ErrInvalidRequest, o.Key, err)
 }
 
 // isDeclared reports whether a repeating timer is stored with the same message, so that it needs no more space.
@@ -121,7 +120,7 @@ func describeRule(stored []byte, due time.Time) (*queentype.TimerRepeat, error) 
 func checkFixedID(o *queentype.TimerOp, rule []byte, queue *queentype.QueueOptions) error {
 	window := time.Duration(queue.DedupWindowSeconds) * time.Second
 	if queue.WindowUnset() {
-		window = model.DefaultDedupWindowSeconds * time.Second
+		window = queentype.DefaultDedupWindowSeconds * time.Second
 	}
 	if rule == nil || o.ID == nil || window == 0 || queue.DedupUntilCompleted {
 		return nil
@@ -135,8 +134,8 @@ func checkFixedID(o *queentype.TimerOp, rule []byte, queue *queentype.QueueOptio
 	for i := 1; i < len(times); i++ {
 		if times[i].Sub(times[i-1]) < window+lateFiring {
 			return fmt.Errorf("%w: timer %q repeats with the fixed id %.80q, which queue %q deduplicates for %s, so it would drop occurrences. "+
-				"Omit the id. To skip an occurrence only while the previous job is unfinished, run: %s", model.ErrInvalidRequest, o.Key, o.ID, o.Queue,
-				model.FormatExact(window.Milliseconds(), model.MillisecondUnits), model.SetOptionsCommand(o.Queue, "dedupUntil=completed"))
+				"Omit the id. To skip an occurrence only while the previous job is unfinished, run: %s", queentype.ErrInvalidRequest, o.Key, o.ID, o.Queue,
+				queentype.FormatExact(window.Milliseconds(), queentype.MillisecondUnits), queentype.SetOptionsCommand(o.Queue, "dedupUntil=completed"))
 		}
 	}
 	return nil

@@ -12,20 +12,9 @@ import (
 	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
-)
-
-// Limits of timers.
-const (
-	TimerOpsMax          = 256 // operations of a call
-	TimerKeyBytesMax     = 1024
-	TimerPayloadBytesMax = 1 << 20                // of the payload, record key and headers together
-	TimerHorizon         = 36525 * 24 * time.Hour // longest delay: 100 years
-	TimerPageDefault     = 100
-	TimerPageMax         = 1000
 )
 
 // Timers schedules and cancels timers in one call, all or nothing.
@@ -65,7 +54,7 @@ func (svc *Scheduler) Timers(ctx context.Context, ops []queentype.TimerOp) ([]qu
 
 // Timer returns a pending timer. found is false if it does not exist or has fired.
 func (svc *Scheduler) Timer(ctx context.Context, queue, key string) (t queentype.PendingTimer, found bool, err error) {
-	if err := cmp.Or(model.ValidateName("queue", queue), model.ValidateKey("timer key", key)); err != nil {
+	if err := cmp.Or(queentype.ValidateName("queue", queue), queentype.ValidateKey("timer key", key)); err != nil {
 		return t, false, err
 	}
 	r, err := svc.db.Timer(ctx, queue, key)
@@ -82,18 +71,18 @@ func (svc *Scheduler) Timer(ctx context.Context, queue, key string) (t queentype
 // whether more follow. limit defaults to TimerPageDefault and is capped at TimerPageMax.
 // With failing, it lists only the timers with a failed attempt.
 func (svc *Scheduler) ListTimers(ctx context.Context, queue, after string, limit int, failing bool) (page []queentype.PendingTimer, more bool, err error) {
-	if err := model.ValidateName("queue", queue); err != nil {
+	if err := queentype.ValidateName("queue", queue); err != nil {
 		return nil, false, err
 	}
 	if after != "" {
-		if err := model.ValidateKey("after", after); err != nil {
+		if err := queentype.ValidateKey("after", after); err != nil {
 			return nil, false, err
 		}
 	}
 	if limit <= 0 {
-		limit = TimerPageDefault
+		limit = queentype.TimerPageDefault
 	}
-	limit = min(limit, TimerPageMax)
+	limit = min(limit, queentype.TimerPageMax)
 	list := svc.db.ListTimers
 	if failing {
 		list = svc.db.ListFailingTimers
@@ -105,7 +94,7 @@ func (svc *Scheduler) ListTimers(ctx context.Context, queue, after string, limit
 	defer memory.Close()
 	var rows []store.TimerRow
 	for last := false; !last && !more; {
-		n := min(limit+1-len(rows), memory.Rows(model.IDBytesMax))
+		n := min(limit+1-len(rows), memory.Rows(queentype.IDBytesMax))
 		step, err := list(ctx, queue, after, n)
 		if err != nil {
 			return nil, false, dbcall.Wrap("list timers", err)
@@ -149,8 +138,8 @@ func pendingTimer(r *store.TimerRow) queentype.PendingTimer {
 
 // ToStore validates operations, assigns message ids and converts them for the store.
 func ToStore(ops []queentype.TimerOp) ([]store.TimerOp, error) {
-	if len(ops) > TimerOpsMax {
-		return nil, fmt.Errorf("%w: %d timers, %d are allowed in a call", model.ErrInvalidRequest, len(ops), TimerOpsMax)
+	if len(ops) > queentype.TimerOpsMax {
+		return nil, fmt.Errorf("%w: %d timers, %d are allowed in a call", queentype.ErrInvalidRequest, len(ops), queentype.TimerOpsMax)
 	}
 	now := time.Now()
 	call := make([]store.TimerOp, len(ops))
@@ -187,26 +176,26 @@ func ToStore(ops []queentype.TimerOp) ([]store.TimerOp, error) {
 }
 
 func validateOp(o *queentype.TimerOp) error {
-	if err := model.ValidateKey("timer key", o.Key); err != nil {
+	if err := queentype.ValidateKey("timer key", o.Key); err != nil {
 		return err
 	}
 	if o.Cancel {
-		return model.ValidateName("queue", o.Queue)
+		return queentype.ValidateName("queue", o.Queue)
 	}
 	if err := message.Validate(&queentype.Message{Queue: o.Queue, Partition: o.Partition, ID: o.ID, Headers: o.Headers}); err != nil {
 		return err
 	}
 	size := len(o.Payload) + len(o.RecordKey) + message.HeadersSize(o.Headers)
 	switch {
-	case size > TimerPayloadBytesMax:
+	case size > queentype.TimerPayloadBytesMax:
 		return fmt.Errorf("%w: the payload, key and headers of timer %q have %d bytes, %d are allowed; each header counts %d bytes besides its name and value",
-			model.ErrTooLarge, o.Key, size, TimerPayloadBytesMax, model.HeaderOverhead)
+			queentype.ErrTooLarge, o.Key, size, queentype.TimerPayloadBytesMax, queentype.HeaderOverhead)
 	case o.Payload == nil && o.RecordKey == nil:
-		return fmt.Errorf("%w: timer %q: a message without a payload is a tombstone, which needs a key", model.ErrInvalidRequest, o.Key)
+		return fmt.Errorf("%w: timer %q: a message without a payload is a tombstone, which needs a key", queentype.ErrInvalidRequest, o.Key)
 	case o.Delay != 0 && !o.DeliverAt.IsZero():
-		return fmt.Errorf("%w: timer %q has both a delay and a due time; set only one", model.ErrInvalidRequest, o.Key)
-	case o.Delay > TimerHorizon || o.Delay < -TimerHorizon || time.Until(o.DeliverAt) > TimerHorizon:
-		return fmt.Errorf("%w: timer %q must be due within 100 years", model.ErrInvalidRequest, o.Key)
+		return fmt.Errorf("%w: timer %q has both a delay and a due time; set only one", queentype.ErrInvalidRequest, o.Key)
+	case o.Delay > queentype.TimerHorizon || o.Delay < -queentype.TimerHorizon || time.Until(o.DeliverAt) > queentype.TimerHorizon:
+		return fmt.Errorf("%w: timer %q must be due within 100 years", queentype.ErrInvalidRequest, o.Key)
 	}
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -23,13 +22,13 @@ func Explain(w *store.WorkerWarning) (problem, fix string) {
 			"drop the old jobs with queen queue purge --before. To make a group run all stored jobs instead, run: queen group seek GROUP QUEUE --to-start"
 	}
 	problem = fmt.Sprintf("queue %q keeps finished jobs, because its workers are the default group, and only named groups%s read it", w.Queue, groupList(w.Groups))
-	unfit := func(group string) bool { return model.ValidateWorkerGroup(group) != nil }
+	unfit := func(group string) bool { return queentype.ValidateWorkerGroup(group) != nil }
 	if len(w.Groups) == 0 || len(w.Groups) > groupsShown || slices.ContainsFunc(w.Groups, unfit) {
 		return problem, "start the default group's workers. If other groups run the jobs, then with their names for GROUP, run: " +
-			model.SetOptionsCommand(w.Queue, "workerGroups=GROUP")
+			queentype.SetOptionsCommand(w.Queue, "workerGroups=GROUP")
 	}
 	return problem, "start the default group's workers. If these groups are the workers, and what they have finished may be deleted, run: " +
-		model.SetOptionsCommand(w.Queue, "workerGroups="+strings.Join(w.Groups, ","))
+		queentype.SetOptionsCommand(w.Queue, "workerGroups="+strings.Join(w.Groups, ","))
 }
 
 // describe returns a warning as one text. It names no group unless the user sees all of them, so that its command leaves none out.
@@ -87,7 +86,7 @@ func groupList(groups []string) string {
 	}
 	var names []string
 	for _, group := range groups[:min(len(groups), groupsShown)] {
-		names = append(names, strconv.Quote(model.GroupName(group)))
+		names = append(names, strconv.Quote(queentype.GroupName(group)))
 	}
 	if more := len(groups) - len(names); more > 0 {
 		names = append(names, fmt.Sprint(more, " more"))

@@ -11,75 +11,25 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 )
 
-// Pending is an append in flight. It is completed exactly once.
-type Pending struct {
-	done chan struct{}
-	res  queentype.Appended
-	err  error
-	// Both are set for a transactional batch.
-	writer *Writer
-	txn    *entryTxn
-}
-
-// Done is closed when the append has an outcome.
-func (p *Pending) Done() <-chan struct{} { return p.done }
-
-// Result waits for the outcome or until ctx ends. A failed append returns one of
-// queen.Errors.
-func (p *Pending) Result(ctx context.Context) (queentype.Appended, error) {
-	select {
-	case <-p.done:
-		if p.txn != nil && p.err != nil && !p.txn.deadlockAtCommit {
-			return p.res, p.writer.shareDeadlock(ctx, p.txn.id, p.err)
-		}
-		return p.res, p.err
-	case <-ctx.Done():
-		select {
-		case <-p.done:
-			return p.res, p.err
-		default:
-			return queentype.Appended{}, context.Cause(ctx)
-		}
-	}
-}
-
-// NewPending returns an incomplete Pending and the function that completes it, which must
-// be called exactly once.
-func NewPending() (*Pending, func(queentype.Appended, error)) {
-	p := &Pending{done: make(chan struct{})}
-	return p, func(res queentype.Appended, err error) {
-		p.res, p.err = res, err
-		close(p.done)
-	}
-}
-
-// CompletedPending is a Pending that already has its outcome.
-func CompletedPending(res queentype.Appended, err error) *Pending {
-	p := &Pending{done: make(chan struct{}), res: res, err: err}
-	close(p.done)
-	return p
-}
-
 // Append starts the appends in order and returns one Pending per item. It does not wait
 // for the commit, but blocks while the memory budget is exhausted, until ctx ends. While the
 // database is slow or away, the batches wait in order; see Config.WriteTimeout and AppendItem.Halt.
-func (w *Writer) Append(ctx context.Context, items []queentype.AppendItem) []*Pending {
+func (w *Writer) Append(ctx context.Context, items []queentype.AppendItem) []*queentype.Pending {
 	return w.append(ctx, items, false)
 }
 
 // AppendInternal is Append for the broker's own writes to an internal topic.
-func (w *Writer) AppendInternal(ctx context.Context, item queentype.AppendItem) *Pending {
+func (w *Writer) AppendInternal(ctx context.Context, item queentype.AppendItem) *queentype.Pending {
 	return w.append(ctx, []queentype.AppendItem{item}, true)[0]
 }
 
-func (w *Writer) append(ctx context.Context, items []queentype.AppendItem, internal bool) []*Pending {
-	out := make([]*Pending, len(items))
+func (w *Writer) append(ctx context.Context, items []queentype.AppendItem, internal bool) []*queentype.Pending {
+	out := make([]*queentype.Pending, len(items))
 	resolver := w.catalog.WriteResolver(len(items), func(i int) queentype.QueueRef { return items[i].Partition.Queue })
 	var group entryGroup
 	from := w.originOf(ctx)
@@ -119,15 +69,15 @@ func (w *Writer) enqueueGroup(ctx context.Context, g *entryGroup) {
 	*g = entryGroup{}
 }
 
-func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.Resolver, group *entryGroup, it queentype.AppendItem, internal bool) *Pending {
+func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.Resolver, group *entryGroup, it queentype.AppendItem, internal bool) *queentype.Pending {
 	header, parseErr := record.ParseHeader(it.Batch)
 	from.sentOnce = it.Halt == nil && header.ProducerID < 0
-	refuse := func(err error) *Pending {
+	refuse := func(err error) *queentype.Pending {
 		if parseErr == nil {
 			w.failedBatches.failed(producerKey{ref: it.Partition.Queue, number: it.Partition.Number}, &header, err, time.Now())
 		}
 		from.failed(err)
-		return CompletedPending(queentype.Appended{BaseOffset: -1, LogStart: -1}, err)
+		return queentype.CompletedPending(queentype.Appended{BaseOffset: -1, LogStart: -1}, err)
 	}
 	if it.Halt != nil && it.Halt.Load() {
 		return refuse(errHalted)
@@ -142,8 +92,8 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 		}
 		return err
 	})
-	if err == nil && !internal && model.IsInternalTopic(p.Queue.Name()) { // only now is the name behind a topic id known
-		err = model.ValidateTarget(p.Queue.Name())
+	if err == nil && !internal && queentype.IsInternalTopic(p.Queue.Name()) { // only now is the name behind a topic id known
+		err = queentype.ValidateTarget(p.Queue.Name())
 	}
 	if err != nil {
 		return refuse(err)
@@ -186,7 +136,15 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 		batch = bytes.Clone(batch) // the caller's buffer must not change
 		record.StampBatch(batch, &info, now)
 	}
-	pending := &Pending{done: make(chan struct{}), writer: w, txn: txn}
+	pending := queentype.NewPending()
+	if txn != nil {
+		pending.Explain = func(ctx context.Context, err error) error {
+			if txn.deadlockAtCommit {
+				return err
+			}
+			return w.shareDeadlock(ctx, txn.id, err)
+		}
+	}
 	group.partitions, group.bytes = append(group.partitions, p), group.bytes+len(batch)
 	group.entries = append(group.entries, &entry{
 		batch: batch, held: len(batch), info: info, source: o.DedupSource, ids: ids, pending: pending,
@@ -214,7 +172,7 @@ func (w *Writer) validateBatch(ctx context.Context, batch []byte, transactional 
 	if err != nil {
 		return info, nil, err
 	}
-	if o.DedupSource != model.DedupSourceNone {
+	if o.DedupSource != queentype.DedupSourceNone {
 		ids, err = segment.ReadRecordIDs(batch, info, o.DedupSource, w.cfg.DecompressedBytesMax)
 	}
 	return info, ids, err
@@ -241,10 +199,6 @@ func (w *Writer) recompress(ctx context.Context, sent []byte, info *record.Batch
 	info.Codec = now.Codec
 	return batch, nil
 }
-
-// DecompressedBytesMax is the default of Config.DecompressedBytesMax. A topic's
-// max.decompressed.message.bytes can lower that limit but not raise it.
-const DecompressedBytesMax = 64 << 20
 
 func (w *Writer) batchLimits(o *queentype.QueueOptions) record.BatchLimits {
 	l := record.BatchLimits{BatchBytesMax: o.MaxMessageBytes, DecompressedBytesMax: w.cfg.DecompressedBytesMax}

@@ -9,7 +9,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // AcquireBarriers takes the write barrier of each partition: earlier flushes finish first,
@@ -60,7 +60,7 @@ func (w *Writer) takeBarriers(ctx context.Context, held []*flush, parts []*catal
 			continue
 		}
 		if err == nil {
-			err = fmt.Errorf("%w: earlier writes to partition %q are still in flight; retry", model.ErrTimedOut, p.Name)
+			err = fmt.Errorf("%w: earlier writes to partition %q are still in flight; retry", queentype.ErrTimedOut, p.Name)
 		}
 		go func() { <-barriers[i]; w.finish(&flush{p: p}) }() // a queued barrier is always granted
 	}
@@ -104,7 +104,7 @@ func (w *Writer) requestBarriers(parts []*catalog.Partition) ([]chan struct{}, e
 	w.addOpen(int64(len(parts))) // before the check, as in enqueue; undone by finish
 	if len(parts) > 0 && w.closing.Load() {
 		w.addOpen(-int64(len(parts)))
-		return nil, model.ErrClosing
+		return nil, queentype.ErrClosing
 	}
 	var ready []*catalog.Partition
 	w.barrierMu.Lock()

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"queenmq/queen/internal/budget"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // writeBudget limits the bytes that are accepted but not yet committed. Callers wait in FIFO
@@ -33,7 +33,7 @@ func (b writeBudget) acquire(ctx context.Context, n int) error {
 	}
 	granted, err := b.bytes.Acquire(ctx, int64(n))
 	if err != nil {
-		return fmt.Errorf("%w: %d bytes are waiting to be stored and the limit is %d; retry later", model.ErrOverloaded, b.bytes.Held(), b.bytes.Size())
+		return fmt.Errorf("%w: %d bytes are waiting to be stored and the limit is %d; retry later", queentype.ErrOverloaded, b.bytes.Held(), b.bytes.Size())
 	}
 	b.resize(int(granted), n)
 	return nil

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -31,7 +30,7 @@ func testBudget(t *testing.T) {
 		t.Fatal(err)
 	}
 	cancel()
-	if err := <-gaveUp; !errors.Is(err, model.ErrOverloaded) {
+	if err := <-gaveUp; !errors.Is(err, queentype.ErrOverloaded) {
 		t.Fatalf("%v, want overloaded", err)
 	}
 	if err := <-second; err != nil { // it fitted, but was queued behind the first
@@ -57,7 +56,7 @@ func testBudget(t *testing.T) {
 func TestBudgetIsReleasedBeforeCompletion(t *testing.T) {
 	t.Parallel()
 	w := &Writer{budget: newBudget(1)} // nothing is held, so the release panics and stops complete
-	e := &entry{batch: []byte("b"), held: 1, pending: &Pending{done: make(chan struct{})}}
+	e := &entry{batch: []byte("b"), held: 1, pending: queentype.NewPending()}
 	func() {
 		defer func() {
 			if recover() == nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/queentype"
 )
 
 // Close is called after an entry was accepted but before it reaches its partition.
@@ -17,7 +18,7 @@ func TestCloseWaitsForAcceptedWrites(t *testing.T) {
 	p := &catalog.Partition{}
 	stateOf(p).mu.Lock()
 	var entering sync.WaitGroup
-	entering.Go(func() { w.enqueue(p, &entry{pending: &Pending{done: make(chan struct{})}}) })
+	entering.Go(func() { w.enqueue(p, &entry{pending: queentype.NewPending()}) })
 	for n := 0; w.open.Load() == 0; n++ {
 		if n == 1_000_000 {
 			t.Fatal("an accepted entry is not counted")

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // Only the next segment is compressed. A batch that fails meanwhile leaks no memory, and its buffer is
@@ -17,7 +17,7 @@ func TestCompressionStaysOneSegmentAhead(t *testing.T) {
 		w, p := &Writer{cfg: cfg, budget: newBudget(1 << 20), compressors: make(chan struct{}, 4)}, busyPartition()
 		var entries []*entry
 		for range 50 {
-			e := &entry{batch: make([]byte, aheadBytesMin), pending: &Pending{done: make(chan struct{})}}
+			e := &entry{batch: make([]byte, aheadBytesMin), pending: queentype.NewPending()}
 			entries = append(entries, e)
 			w.enqueue(p, e)
 		}
@@ -30,7 +30,7 @@ func TestCompressionStaysOneSegmentAhead(t *testing.T) {
 			}
 			w.markReady(p)
 			w.take(true)
-			w.failEntry(e, model.ErrClosing)
+			w.failEntry(e, queentype.ErrClosing)
 			clear(e.batch)
 		}
 		synctest.Wait()

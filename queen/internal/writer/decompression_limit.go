@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // decompressionSlots limits how many batches are decompressed concurrently. Even a tiny
@@ -17,7 +17,7 @@ func (u decompressionSlots) acquire(ctx context.Context) error {
 	case u <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("%w: all %d decompression slots are busy; retry later", model.ErrOverloaded, cap(u))
+		return fmt.Errorf("%w: all %d decompression slots are busy; retry later", queentype.ErrOverloaded, cap(u))
 	}
 }
 

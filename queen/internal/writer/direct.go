@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -44,7 +44,7 @@ func (s *openSegment) callBytes() int {
 }
 
 func (w *Writer) isDirect(p *catalog.Partition) bool {
-	return w.cfg.Objects != nil && w.cfg.Objects.Mode(&p.Queue.Desc.Load().Options) == model.StorageDirect
+	return w.cfg.Objects != nil && w.cfg.Objects.Mode(&p.Queue.Desc.Load().Options) == queentype.StorageDirect
 }
 
 // uploadAhead starts the upload of the newest segment if it is half full, or if it is next and

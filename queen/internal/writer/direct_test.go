@@ -10,8 +10,8 @@ import (
 
 func TestUploadOfAFailedBatchIsNotReferredTo(t *testing.T) {
 	t.Parallel()
-	failed := &entry{batch: []byte("first"), pending: CompletedPending(queentype.Appended{}, nil)}
-	kept := &entry{batch: []byte("other"), pending: &Pending{done: make(chan struct{})}}
+	failed := &entry{batch: []byte("first"), pending: queentype.CompletedPending(queentype.Appended{}, nil)}
+	kept := &entry{batch: []byte("other"), pending: queentype.NewPending()}
 	u := &upload{batches: [][]byte{failed.batch, kept.batch}, refs: []store.Reference{{Length: 1}, {Length: 2}}}
 	f := &flush{seg: &openSegment{entries: []*entry{failed, kept}, upload: u}, batches: [][]byte{kept.batch}}
 	copy(failed.batch, kept.batch) // another request has got the buffer

@@ -25,7 +25,7 @@ type entry struct {
 	dropped  []bool             // by offset delta: the id is already stored; may be nil
 	repeated []bool             // by offset delta: the id occurs earlier in this batch; may be nil
 	first    int64              // if the first record is a duplicate, the offset of its original, or -1 if that is in another partition
-	pending  *Pending
+	pending  *queentype.Pending
 	ref      queentype.QueueRef // the queue as the request named it, for redirect
 	number   int32
 	retried  bool
@@ -176,7 +176,7 @@ func (e *entry) producerKey() producerKey { return producerKey{ref: e.ref, numbe
 // done reports whether a Kafka entry has its result.
 func (e *entry) done() bool {
 	select {
-	case <-e.pending.done:
+	case <-e.pending.Done():
 		return true
 	default:
 		return false

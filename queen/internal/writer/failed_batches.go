@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 )
@@ -56,7 +55,7 @@ const (
 
 // isRetriable reports whether clients resend a batch that failed with err.
 func isRetriable(err error) bool {
-	for _, e := range []error{model.ErrOutcomeUnknown, model.ErrUnavailable, model.ErrStorageFull, model.ErrTimedOut, model.ErrOverloaded} {
+	for _, e := range []error{queentype.ErrOutcomeUnknown, queentype.ErrUnavailable, queentype.ErrStorageFull, queentype.ErrTimedOut, queentype.ErrOverloaded} {
 		if errors.Is(err, e) {
 			return true
 		}
@@ -69,12 +68,12 @@ func isRetriable(err error) bool {
 func (s *failedBatches) failed(at producerKey, b *record.BatchInfo, err error, now time.Time) {
 	batch := failedBatch{epoch: b.ProducerEpoch, sequence: b.BaseSequence, last: b.BaseSequence, until: now.Add(failedBatchTTL), explained: b.BaseSequence}
 	switch {
-	case b.ProducerID < 0, errors.Is(err, model.ErrOutOfOrderSequence):
+	case b.ProducerID < 0, errors.Is(err, queentype.ErrOutOfOrderSequence):
 		return
-	case errors.Is(err, model.ErrIDDeadlock):
-		batch.idErr, batch.until = model.ErrIDDeadlock, now.Add(deadlockTTL)
-	case errors.Is(err, model.ErrIDHeld):
-		batch.idErr = model.ErrIDHeld
+	case errors.Is(err, queentype.ErrIDDeadlock):
+		batch.idErr, batch.until = queentype.ErrIDDeadlock, now.Add(deadlockTTL)
+	case errors.Is(err, queentype.ErrIDHeld):
+		batch.idErr = queentype.ErrIDHeld
 	case !isRetriable(err):
 		return
 	}
@@ -102,12 +101,12 @@ func (s *failedBatches) failed(at producerKey, b *record.BatchInfo, err error, n
 
 // merge returns the record after another failure in the same epoch.
 func (f failedBatch) merge(next failedBatch) failedBatch {
-	newDeadlock := errors.Is(next.idErr, model.ErrIDDeadlock) && !errors.Is(f.idErr, model.ErrIDDeadlock)
+	newDeadlock := errors.Is(next.idErr, queentype.ErrIDDeadlock) && !errors.Is(f.idErr, queentype.ErrIDDeadlock)
 	kept, other := next, f
 	if comesAfter(next.sequence, f.sequence) && !newDeadlock {
 		kept, other = f, next
 	}
-	if errors.Is(kept.idErr, model.ErrIDHeld) && comesAfter(other.last, kept.last) {
+	if errors.Is(kept.idErr, queentype.ErrIDHeld) && comesAfter(other.last, kept.last) {
 		kept.last = other.last
 	}
 	kept.explained = kept.sequence
@@ -138,7 +137,7 @@ func (s *failedBatches) follows(at producerKey, b *record.BatchInfo, now time.Ti
 // its unacknowledged batches again in a new epoch, including one that was stored. A producer that repeats b without
 // the earlier batch has given up on that one, and must be told of the gap.
 func (s *failedBatches) explain(at producerKey, b *record.BatchInfo, err error, now time.Time) error {
-	if !errors.Is(err, model.ErrOutOfOrderSequence) {
+	if !errors.Is(err, queentype.ErrOutOfOrderSequence) {
 		return err
 	}
 	switch earlier, ok := s.before(at, b, now); {
@@ -146,7 +145,7 @@ func (s *failedBatches) explain(at producerKey, b *record.BatchInfo, err error, 
 		return earlier.idErr
 	case ok && comesAfter(b.BaseSequence, earlier.explained):
 		s.setExplained(at, b)
-		return fmt.Errorf("%w: an earlier batch has failed: %w", model.ErrUnavailable, err)
+		return fmt.Errorf("%w: an earlier batch has failed: %w", queentype.ErrUnavailable, err)
 	}
 	return err
 }

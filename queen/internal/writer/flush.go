@@ -7,7 +7,6 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -20,7 +19,7 @@ func (f *flush) readIDs(source string, decompressedMax int, refuse func(*entry, 
 			continue
 		}
 		e.source, e.ids, e.dropped = source, nil, nil
-		if source == model.DedupSourceNone {
+		if source == queentype.DedupSourceNone {
 			continue
 		}
 		var err error

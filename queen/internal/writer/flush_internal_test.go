@@ -41,7 +41,7 @@ func TestFirstWriteNeedsNoWatermarkQuery(t *testing.T) {
 func DefaultConfig() Config {
 	return Config{
 		Flushers: 8, BundlePartitionsMax: 16, BundleBytesMax: 1 << 20, SegmentBytesMax: 1 << 20,
-		DecompressedBytesMax: DecompressedBytesMax, ProbeAloneOffsets: 50_000,
+		DecompressedBytesMax: queentype.DecompressedBytesMax, ProbeAloneOffsets: 50_000,
 		Retrier: &dbcall.Retrier{WriteTimeout: 10 * time.Second, CallTimeout: 8 * time.Second, Backoff: delay.Backoff{Min: 5 * time.Millisecond, Max: 500 * time.Millisecond}},
 	}
 }

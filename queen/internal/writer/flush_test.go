@@ -38,7 +38,7 @@ func TestSegmentBufferFitsTightly(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		result, _ := NewPending()
+		result := queentype.NewPending()
 		return &entry{batch: b, info: info, pending: result}
 	}
 	for what, entries := range map[string][]*entry{

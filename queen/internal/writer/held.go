@@ -11,7 +11,6 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -27,9 +26,9 @@ const heldWaitMax = 2 * time.Second
 var heldBackoff = delay.Backoff{Min: 5 * time.Millisecond, Max: 200 * time.Millisecond}
 
 var (
-	errBehindHeld = fmt.Errorf("an earlier message for this partition waits: %w", model.ErrIDHeld)
+	errBehindHeld = fmt.Errorf("an earlier message for this partition waits: %w", queentype.ErrIDHeld)
 	// errUnconfirmed ends a flush that must not be encoded again. See flush.mayChange.
-	errUnconfirmed = fmt.Errorf("%w: the database did not confirm an earlier attempt; retry", model.ErrOutcomeUnknown)
+	errUnconfirmed = fmt.Errorf("%w: the database did not confirm an earlier attempt; retry", queentype.ErrOutcomeUnknown)
 )
 
 // mayChange reports whether the flush can be sent without the messages that a result names. An attempt
@@ -50,7 +49,7 @@ func (w *Writer) failHeld(ctx context.Context, f *flush, r *store.SegmentResult)
 			w.log.Info("a transaction must abort, because it and an older one wait for each other's ids",
 				"transactional_id", e.txn.id, "queue", f.p.Queue.Name())
 			if !e.txn.deadlockAtCommit {
-				w.failEntry(e, model.ErrIDDeadlock)
+				w.failEntry(e, queentype.ErrIDDeadlock)
 			}
 		}
 	}
@@ -66,7 +65,7 @@ func (w *Writer) failHeld(ctx context.Context, f *flush, r *store.SegmentResult)
 		if e != loser {
 			doomed := w.forbidCommit(ctx, f, e, r.Verdicts[slices.Index(f.kafka, e)])
 			if !doomed {
-				w.failEntry(e, model.ErrIDHeld)
+				w.failEntry(e, queentype.ErrIDHeld)
 				continue
 			}
 			loser, e.first = e, -1
@@ -111,8 +110,8 @@ var txnLostDeadlock = store.Query[deadlockCheck, bool]("txn_lost_deadlock")
 // deadlock at any broker, its held batches get that error too, because a retry would only delay the abort.
 // It runs when the caller takes the result, which can be long after the flush.
 func (w *Writer) shareDeadlock(ctx context.Context, transactionalID string, refusal error) error {
-	lost := errors.Is(refusal, model.ErrIDDeadlock)
-	if !lost && !errors.Is(refusal, model.ErrIDHeld) {
+	lost := errors.Is(refusal, queentype.ErrIDDeadlock)
+	if !lost && !errors.Is(refusal, queentype.ErrIDHeld) {
 		return refusal
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.Retrier.CallTimeout)
@@ -121,7 +120,7 @@ func (w *Writer) shareDeadlock(ctx context.Context, transactionalID string, refu
 	if err != nil || !slices.Contains(recorded, true) { // the refusal is correct in either case
 		return refusal
 	}
-	return model.ErrIDDeadlock
+	return queentype.ErrIDDeadlock
 }
 
 // failFromHeld fails an entry's messages from the first that has a held id or follows one.
@@ -133,7 +132,7 @@ func (e *entry) failFromHeld(held map[dedup.Hash]bool) {
 		case behind:
 			it.settle(queentype.Failed, uuid.UUID{}, -1, errBehindHeld)
 		case held[it.hash]:
-			it.settle(queentype.Failed, uuid.UUID{}, -1, model.ErrIDHeld)
+			it.settle(queentype.Failed, uuid.UUID{}, -1, queentype.ErrIDHeld)
 			behind = true
 		}
 	}
@@ -156,7 +155,7 @@ func (r *pushRetries) next(out []queentype.Pushed, now time.Time) (at []int, pau
 		case err == nil:
 		case errors.Is(err, errStaleRoute):
 			at, stale = append(at, i), true
-		case errors.Is(err, model.ErrIDHeld):
+		case errors.Is(err, queentype.ErrIDHeld):
 			at, held = append(at, i), true
 		}
 	}

@@ -10,7 +10,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -33,7 +32,7 @@ func (w *Writer) Import(ctx context.Context, items []queentype.ImportItem) ([]qu
 	w.addOpen(1) // before the check, as in add
 	defer w.addOpen(-1)
 	if w.closing.Load() {
-		return nil, model.ErrClosing
+		return nil, queentype.ErrClosing
 	}
 	if err := w.admitImports(ctx, items); err != nil { // before Reserve, which takes from the allowance
 		return nil, err
@@ -66,7 +65,7 @@ func (w *Writer) prepareImports(ctx context.Context, items []queentype.ImportIte
 	var known []importing
 	for i := range items {
 		p, err := resolver.Partition(ctx, items[i].Partition)
-		if errors.Is(err, model.ErrUnknownQueue) || errors.Is(err, model.ErrUnknownPartition) {
+		if errors.Is(err, queentype.ErrUnknownQueue) || errors.Is(err, queentype.ErrUnknownPartition) {
 			out[i].Status = store.ImportUnknown
 			continue
 		}
@@ -82,7 +81,7 @@ func (w *Writer) prepareImports(ctx context.Context, items []queentype.ImportIte
 	slices.SortFunc(valid, func(a, b importing) int { return cmp.Compare(a.p.ID, b.p.ID) })
 	for i := 1; i < len(valid); i++ {
 		if p := valid[i].p; p.ID == valid[i-1].p.ID {
-			return nil, fmt.Errorf("%w: partition %d of %q occurs twice; send one item for it", model.ErrInvalidRequest, p.Number, p.Queue.Name())
+			return nil, fmt.Errorf("%w: partition %d of %q occurs twice; send one item for it", queentype.ErrInvalidRequest, p.Number, p.Queue.Name())
 		}
 	}
 	return valid, nil
@@ -164,11 +163,11 @@ func (w *Writer) resolveAgain(ctx context.Context, q *catalog.Queue) (replaced b
 func importError(s store.ImportStatus, p *catalog.Partition) error {
 	switch s {
 	case store.ImportOtherSource:
-		return fmt.Errorf("%w: %q is a copy of another cluster or topic id; delete it here to copy it again", model.ErrMirrorConflict, p.Queue.Name())
+		return fmt.Errorf("%w: %q is a copy of another cluster or topic id; delete it here to copy it again", queentype.ErrMirrorConflict, p.Queue.Name())
 	case store.ImportOtherData:
-		return fmt.Errorf("%w: a transaction has written to partition %d of %q; delete the topic here to copy it again", model.ErrMirrorConflict, p.Number, p.Queue.Name())
+		return fmt.Errorf("%w: a transaction has written to partition %d of %q; delete the topic here to copy it again", queentype.ErrMirrorConflict, p.Number, p.Queue.Name())
 	case store.ImportOverlap:
-		return fmt.Errorf("%w: the first batch overlaps one that partition %d of %q already has", model.ErrInvalidRequest, p.Number, p.Queue.Name())
+		return fmt.Errorf("%w: the first batch overlaps one that partition %d of %q already has", queentype.ErrInvalidRequest, p.Number, p.Queue.Name())
 	default:
 		return nil
 	}

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
 
 const (
@@ -54,7 +54,7 @@ func (w *Writer) layOutImports(ctx context.Context, items []importing) (valid []
 func (w *Writer) layOutImport(ctx context.Context, it *importing, budget importBudget) (decompressed int, _ error) {
 	if it.From < 0 || it.End < it.From || it.End > importOffsetMax || it.LogStart < 0 || it.LogStart > it.End {
 		return 0, fmt.Errorf("%w: from is %d and logStart is %d; both must be between 0 and end, which is %d and may be up to 2^61",
-			model.ErrInvalidRequest, it.From, it.LogStart, it.End)
+			queentype.ErrInvalidRequest, it.From, it.LogStart, it.End)
 	}
 	o := &it.p.Queue.Desc.Load().Options
 	im := segment.Importer{BytesMax: w.cfg.SegmentBytesMax, Now: time.Now(), Source: o.DedupSource}
@@ -75,7 +75,7 @@ func (w *Writer) layOutImport(ctx context.Context, it *importing, budget importB
 		}
 		hidden := len(im.Rows) == 0 && it.LogStart >= it.From && b.Base >= 0
 		if b.Base < next && !hidden || b.Base > it.End-int64(b.Info.Span) || b.Base+int64(b.Info.Span) <= next {
-			return decompressed, fmt.Errorf("%w: a batch of %d offsets at %d is not between %d and %d", model.ErrInvalidRequest, b.Info.Span, b.Base, next, it.End)
+			return decompressed, fmt.Errorf("%w: a batch of %d offsets at %d is not between %d and %d", queentype.ErrInvalidRequest, b.Info.Span, b.Base, next, it.End)
 		}
 		ids, err := w.importIDs(ctx, &it.ids, b)
 		if err != nil {
@@ -108,7 +108,7 @@ func (w *Writer) importBatch(ctx context.Context, src []byte) (batch record.Impo
 
 // importIDs reads the ids of a batch, if its queue has a dedup source.
 func (w *Writer) importIDs(ctx context.Context, ids *segment.ImportedIDs, b record.Imported) (segment.IDSource, error) {
-	if ids.Source != model.DedupSourceNone && record.IsCompressed(b.Data) {
+	if ids.Source != queentype.DedupSourceNone && record.IsCompressed(b.Data) {
 		if err := w.decompression.acquire(ctx); err != nil {
 			return 0, err
 		}

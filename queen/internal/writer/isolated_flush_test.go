@@ -6,18 +6,18 @@ import (
 	"testing/synctest"
 	"time"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // A flush that gets no slot by its deadline fails with ErrUnavailable, or with
 // ErrOutcomeUnknown if an earlier attempt may have committed.
 func TestIsolatedFlushWaitsUntilItsDeadline(t *testing.T) {
 	t.Parallel()
-	for unknown, want := range map[bool]error{false: model.ErrUnavailable, true: model.ErrOutcomeUnknown} {
+	for unknown, want := range map[bool]error{false: queentype.ErrUnavailable, true: queentype.ErrOutcomeUnknown} {
 		synctest.Test(t, func(t *testing.T) {
 			w := &Writer{cfg: DefaultConfig(), isolated: make(chan struct{}), wake: make(chan struct{}, 1)}
 			w.budget = newBudget(1 << 20)
-			pending := &Pending{done: make(chan struct{})}
+			pending := queentype.NewPending()
 			f := &flush{
 				p: busyPartition(), unknown: unknown,
 				seg: &openSegment{deadline: time.Now().Add(10 * time.Second), entries: []*entry{{batch: []byte("b"), pending: pending}}},

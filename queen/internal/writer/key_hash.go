@@ -7,14 +7,13 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/keycheck"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 )
 
 // admitKeys refuses a valid batch if its topic requires a hash that sends one of its keys to another partition.
 func (w *Writer) admitKeys(ctx context.Context, p *catalog.Partition, it *queentype.AppendItem) error {
-	if err := w.checkKeys(ctx, p, it.Batch); !errors.Is(err, model.ErrInvalidRecord) {
+	if err := w.checkKeys(ctx, p, it.Batch); !errors.Is(err, queentype.ErrInvalidRecord) {
 		return err
 	}
 	// The refusal is final, and another broker may just have added partitions or stated another hash.

@@ -9,7 +9,7 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -64,7 +64,7 @@ func (w *Writer) awaitOutbox(ctx context.Context, q *catalog.Queue, keys [][]byt
 		query.Last = row.Last // later rows need not come first
 		delay.Sleep(ctx, pause)
 		if ctx.Err() != nil || time.Now().After(deadline) {
-			return fmt.Errorf("%w: an earlier message with the same key was pushed to %q from SQL, and still waits in the outbox; retry", model.ErrUnavailable, q.Name())
+			return fmt.Errorf("%w: an earlier message with the same key was pushed to %q from SQL, and still waits in the outbox; retry", queentype.ErrUnavailable, q.Name())
 		}
 	}
 }

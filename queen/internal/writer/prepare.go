@@ -9,8 +9,8 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -32,7 +32,7 @@ func (w *Writer) prepare(ctx context.Context, f *flush) {
 	}
 	if f.state == needsReload {
 		err := w.retrierOf(f).WhileUnavailable(ctx, f.seg.deadline, func() error { return w.catalog.Reload(ctx, f.p.Queue) })
-		if err != nil && !errors.Is(err, model.ErrUnknownQueueID) && !errors.Is(err, model.ErrUnknownQueue) {
+		if err != nil && !errors.Is(err, queentype.ErrUnknownQueueID) && !errors.Is(err, queentype.ErrUnknownQueue) {
 			w.fail(f, err)
 			return
 		}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // producerBatchesMax is how many batches of a producer a partition remembers:
@@ -52,14 +52,14 @@ func sequenceAfter(sequence int32, n int64) int32 {
 func (s *producerState) judge(epoch int16, first, last int32, follows bool) (baseOffset int64, duplicate bool, err error) {
 	switch {
 	case !s.Known && follows:
-		return 0, false, fmt.Errorf("sequence %d before the first one: %w", first, model.ErrOutOfOrderSequence)
+		return 0, false, fmt.Errorf("sequence %d before the first one: %w", first, queentype.ErrOutOfOrderSequence)
 	case !s.Known:
 		return 0, false, nil
 	case epoch < s.Epoch:
-		return 0, false, fmt.Errorf("epoch %d, a producer of epoch %d has written: %w", epoch, s.Epoch, model.ErrProducerFenced)
+		return 0, false, fmt.Errorf("epoch %d, a producer of epoch %d has written: %w", epoch, s.Epoch, queentype.ErrProducerFenced)
 	case epoch > s.Epoch:
 		if first != 0 {
-			return 0, false, fmt.Errorf("new epoch %d starts at sequence %d, not 0: %w", epoch, first, model.ErrOutOfOrderSequence)
+			return 0, false, fmt.Errorf("new epoch %d starts at sequence %d, not 0: %w", epoch, first, queentype.ErrOutOfOrderSequence)
 		}
 		return 0, false, nil
 	}
@@ -76,9 +76,9 @@ func (s *producerState) judge(epoch int16, first, last int32, follows bool) (bas
 		return 0, false, nil
 	}
 	if oldest := s.Batches[0].First; len(s.Batches) == producerBatchesMax && sequenceBefore(last, oldest) {
-		return 0, false, fmt.Errorf("sequence %d–%d, the oldest batch remembered starts at %d: %w", first, last, oldest, model.ErrDuplicateSequence)
+		return 0, false, fmt.Errorf("sequence %d–%d, the oldest batch remembered starts at %d: %w", first, last, oldest, queentype.ErrDuplicateSequence)
 	}
-	return 0, false, fmt.Errorf("sequence %d after %d: %w", first, newest, model.ErrOutOfOrderSequence)
+	return 0, false, fmt.Errorf("sequence %d after %d: %w", first, newest, queentype.ErrOutOfOrderSequence)
 }
 
 // accept records a batch that passed judge and was stored at baseOffset.

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // send checks a batch and, if it passes, records it at the given offset.
@@ -59,23 +59,23 @@ func TestProducerSequences(t *testing.T) {
 	for name, history := range map[string][]sent{
 		"a duplicate of each of the last five": with(six,
 			again(0, 30, 5, 600), again(0, 25, 5, 500), again(0, 20, 5, 400), again(0, 11, 9, 300), again(0, 10, 1, 200), ok(0, 35, 1, 700)),
-		"an older duplicate":                    with(six, no(0, 0, 10, model.ErrDuplicateSequence)),
-		"an older range with other boundaries":  with(six, no(0, 3, 2, model.ErrDuplicateSequence)),
-		"a tracked range with other boundaries": with(six, no(0, 20, 4, model.ErrOutOfOrderSequence), no(0, 21, 4, model.ErrOutOfOrderSequence), no(0, 20, 10, model.ErrOutOfOrderSequence)),
-		"overlap with the oldest tracked batch": with(six, no(0, 8, 3, model.ErrOutOfOrderSequence)),
-		"a gap":                                 with(six, no(0, 36, 1, model.ErrOutOfOrderSequence), ok(0, 35, 1, 700), ok(0, 36, 1, 701)),
-		"overlap with the next sequence":        with(six, no(0, 34, 2, model.ErrOutOfOrderSequence)),
+		"an older duplicate":                    with(six, no(0, 0, 10, queentype.ErrDuplicateSequence)),
+		"an older range with other boundaries":  with(six, no(0, 3, 2, queentype.ErrDuplicateSequence)),
+		"a tracked range with other boundaries": with(six, no(0, 20, 4, queentype.ErrOutOfOrderSequence), no(0, 21, 4, queentype.ErrOutOfOrderSequence), no(0, 20, 10, queentype.ErrOutOfOrderSequence)),
+		"overlap with the oldest tracked batch": with(six, no(0, 8, 3, queentype.ErrOutOfOrderSequence)),
+		"a gap":                                 with(six, no(0, 36, 1, queentype.ErrOutOfOrderSequence), ok(0, 35, 1, 700), ok(0, 36, 1, 701)),
+		"overlap with the next sequence":        with(six, no(0, 34, 2, queentype.ErrOutOfOrderSequence)),
 		"an unknown producer starts anywhere":   {ok(4, 1000, 3, 10), ok(4, 1003, 1, 13)},
-		"before the first batch of a new state": {ok(0, 10, 10, 50), no(0, 5, 5, model.ErrOutOfOrderSequence), no(0, 0, 1, model.ErrOutOfOrderSequence)},
-		"a stale epoch":                         {ok(3, 0, 1, 1), no(2, 1, 1, model.ErrProducerFenced), no(2, 0, 1, model.ErrProducerFenced), ok(3, 1, 1, 2)},
-		"a new epoch starts at 0":               {ok(3, 0, 1, 1), no(4, 1, 1, model.ErrOutOfOrderSequence), ok(4, 0, 1, 2), no(3, 1, 1, model.ErrProducerFenced), again(4, 0, 1, 2)},
-		"a new epoch forgets the old batches":   {ok(3, 0, 1, 1), ok(3, 1, 1, 2), ok(4, 0, 1, 3), no(4, 2, 1, model.ErrOutOfOrderSequence), ok(4, 1, 1, 4)},
-		"a refused new epoch changes nothing":   {ok(3, 0, 1, 1), no(4, 5, 1, model.ErrOutOfOrderSequence), ok(3, 1, 1, 2)},
+		"before the first batch of a new state": {ok(0, 10, 10, 50), no(0, 5, 5, queentype.ErrOutOfOrderSequence), no(0, 0, 1, queentype.ErrOutOfOrderSequence)},
+		"a stale epoch":                         {ok(3, 0, 1, 1), no(2, 1, 1, queentype.ErrProducerFenced), no(2, 0, 1, queentype.ErrProducerFenced), ok(3, 1, 1, 2)},
+		"a new epoch starts at 0":               {ok(3, 0, 1, 1), no(4, 1, 1, queentype.ErrOutOfOrderSequence), ok(4, 0, 1, 2), no(3, 1, 1, queentype.ErrProducerFenced), again(4, 0, 1, 2)},
+		"a new epoch forgets the old batches":   {ok(3, 0, 1, 1), ok(3, 1, 1, 2), ok(4, 0, 1, 3), no(4, 2, 1, queentype.ErrOutOfOrderSequence), ok(4, 1, 1, 4)},
+		"a refused new epoch changes nothing":   {ok(3, 0, 1, 1), no(4, 5, 1, queentype.ErrOutOfOrderSequence), ok(3, 1, 1, 2)},
 		"wrap between batches":                  {ok(0, math.MaxInt32-1, 2, 10), ok(0, 0, 3, 12), ok(0, 3, 1, 15), again(0, math.MaxInt32-1, 2, 10)},
-		"wrap inside a batch":                   {ok(0, math.MaxInt32-1, 4, 10), ok(0, 2, 1, 14), again(0, math.MaxInt32-1, 4, 10), no(0, 1, 1, model.ErrOutOfOrderSequence)},
+		"wrap inside a batch":                   {ok(0, math.MaxInt32-1, 4, 10), ok(0, 2, 1, 14), again(0, math.MaxInt32-1, 4, 10), no(0, 1, 1, queentype.ErrOutOfOrderSequence)},
 		"an older duplicate beyond the wrap": {
 			ok(0, math.MaxInt32-3, 2, 1), ok(0, math.MaxInt32-1, 2, 3), ok(0, 0, 1, 5), ok(0, 1, 1, 6), ok(0, 2, 1, 7), ok(0, 3, 1, 8),
-			no(0, math.MaxInt32-3, 2, model.ErrDuplicateSequence), again(0, math.MaxInt32-1, 2, 3), no(0, math.MaxInt32-2, 2, model.ErrOutOfOrderSequence),
+			no(0, math.MaxInt32-3, 2, queentype.ErrDuplicateSequence), again(0, math.MaxInt32-1, 2, 3), no(0, math.MaxInt32-2, 2, queentype.ErrOutOfOrderSequence),
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -11,7 +11,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -187,7 +186,7 @@ func unknownPushes(msgs []queentype.Message) []queentype.Pushed {
 	for i := range out {
 		out[i] = queentype.Pushed{
 			Status: queentype.Failed, TransactionID: msgs[i].ID, Partition: msgs[i].Partition, Offset: -1,
-			Err: fmt.Errorf("%w: the request ended before the write was confirmed; retry", model.ErrOutcomeUnknown),
+			Err: fmt.Errorf("%w: the request ended before the write was confirmed; retry", queentype.ErrOutcomeUnknown),
 		}
 	}
 	return out

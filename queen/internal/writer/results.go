@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -143,14 +142,14 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 		case store.PartResend:
 			res.CreatedAt = time.Time{}
 		case store.PartOutOfOrder:
-			err = fmt.Errorf("%w: producer %d sent sequence %d", model.ErrOutOfOrderSequence, e.info.ProducerID, e.info.BaseSequence)
+			err = fmt.Errorf("%w: producer %d sent sequence %d", queentype.ErrOutOfOrderSequence, e.info.ProducerID, e.info.BaseSequence)
 		case store.PartFenced:
-			err = fmt.Errorf("%w: producer %d sent epoch %d", model.ErrProducerFenced, e.info.ProducerID, e.info.ProducerEpoch)
+			err = fmt.Errorf("%w: producer %d sent epoch %d", queentype.ErrProducerFenced, e.info.ProducerID, e.info.ProducerEpoch)
 		case store.PartForgotten:
 			// Clients take a duplicate as stored, but a producer that may start anywhere can have skipped this batch.
-			kind := model.ErrOutOfOrderSequence
+			kind := queentype.ErrOutOfOrderSequence
 			if e.fromZero {
-				kind = model.ErrDuplicateSequence
+				kind = queentype.ErrDuplicateSequence
 			}
 			err = fmt.Errorf("%w: producer %d sent sequence %d", kind, e.info.ProducerID, e.info.BaseSequence)
 		default:
@@ -181,7 +180,7 @@ func (w *Writer) countUnprotected(q *catalog.Queue, e *entry) {
 // markUnchecked reports a message that was stored without a search for duplicates, although it has an
 // id or its queue has a source.
 func (w *Writer) markUnchecked(f *flush, it *pushItem) {
-	if it.msg.ID == nil && it.basis != nil && it.basis.source != model.DedupSourceNone {
+	if it.msg.ID == nil && it.basis != nil && it.basis.source != queentype.DedupSourceNone {
 		w.metrics.withoutID.Inc()
 	}
 	if f.call.Window > 0 || it.msg.ID == nil {
@@ -199,7 +198,7 @@ func (w *Writer) markUnchecked(f *flush, it *pushItem) {
 func markUnordered(f *flush, it *pushItem) {
 	options := &f.p.Queue.Desc.Load().Options
 	unordered := options.Unordered && (!options.KeyOrder || it.msg.Key == nil)
-	if name := it.msg.Partition; name != "" && unordered && name != model.DefaultPartition {
+	if name := it.msg.Partition; name != "" && unordered && name != queentype.DefaultPartition {
 		it.out.Unordered = true
 	}
 }
@@ -294,7 +293,6 @@ func (w *Writer) complete(e *entry, res queentype.Appended, err error) {
 		}
 	}
 	w.releaseAhead(e)
-	e.pending.res, e.pending.err = res, err
 	w.budget.release(e.held) // first, so that the client's next append does not wait for it
-	close(e.pending.done)
+	e.pending.Complete(res, err)
 }

@@ -10,8 +10,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/keycheck"
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
-	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
@@ -124,7 +122,7 @@ func (v *queueView) routeRepeatsToFirst() {
 // viewQueue returns the view of the queue of msgs[0].
 func (w *Writer) viewQueue(ctx context.Context, msgs []queentype.Message, mode RouteMode) *queueView {
 	name := msgs[0].Queue
-	if err := model.ValidateTarget(name); err != nil {
+	if err := queentype.ValidateTarget(name); err != nil {
 		return &queueView{err: err}
 	}
 	q, err := w.queueFor(ctx, msgs)
@@ -134,9 +132,9 @@ func (w *Writer) viewQueue(ctx context.Context, msgs []queentype.Message, mode R
 	if err == nil && mode != RoutePreview && q.Desc.Load().Options.WindowUnset() && hasID(msgs) {
 		q, err = w.enableDedup(ctx, q)
 	}
-	if errors.Is(err, model.ErrUnknownQueue) {
+	if errors.Is(err, queentype.ErrUnknownQueue) {
 		q = &catalog.Queue{}
-		q.Desc.Store(&queentype.Queue{Name: name, Options: queueopt.DefaultOptions()})
+		q.Desc.Store(&queentype.Queue{Name: name, Options: queentype.DefaultOptions()})
 		q.Routing.Store(&catalog.Routing{})
 	} else if err != nil {
 		return &queueView{err: err}
@@ -194,14 +192,14 @@ func (w *Writer) queueFor(ctx context.Context, msgs []queentype.Message) (*catal
 // route fills in r for msgs[0]. The missing partitions of the other messages are created with its own.
 func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queentype.Message, mode RouteMode) (err error) {
 	m, ttl := &msgs[0], int64(0)
-	if err := cmp.Or(model.ValidateID(m.ID), v.err); err != nil {
+	if err := cmp.Or(queentype.ValidateID(m.ID), v.err); err != nil {
 		return err
 	}
 	facts := message.Facts{Queue: m.Queue, Headers: len(m.Headers)}
 	if err := message.Admit(message.Rules{}, facts); err != nil { // before a queue is created for it
 		return err
 	}
-	if m.ID == nil && v.basis.source != model.DedupSourceNone {
+	if m.ID == nil && v.basis.source != queentype.DedupSourceNone {
 		identified := *m
 		identified.ID, ttl, err = segment.ReadMessageID(m, v.basis.source)
 		if err != nil {
@@ -241,11 +239,11 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queen
 
 // namedPartition resolves the partition that msgs[0] names, or the default partition.
 func (w *Writer) namedPartition(ctx context.Context, v *queueView, msgs []queentype.Message, mode RouteMode) (p *catalog.Partition, err error) {
-	name := cmp.Or(msgs[0].Partition, model.DefaultPartition)
+	name := cmp.Or(msgs[0].Partition, queentype.DefaultPartition)
 	if v.last != nil && v.last.Name == name {
 		return v.last, nil
 	}
-	if err := model.ValidateName("partition", name); err != nil {
+	if err := queentype.ValidateName("partition", name); err != nil {
 		return nil, err
 	}
 	if v.last != nil {
@@ -283,6 +281,6 @@ func (v *queueView) remember(name string, p *catalog.Partition) {
 // IsRejection reports whether a route's error would recur until the queue is reconfigured.
 func IsRejection(err error) bool {
 	return slices.ContainsFunc([]error{
-		model.ErrTooLarge, model.ErrInvalidRecord, model.ErrUnknownPartition, model.ErrInvalidName, model.ErrInvalidRequest,
+		queentype.ErrTooLarge, queentype.ErrInvalidRecord, queentype.ErrUnknownPartition, queentype.ErrInvalidName, queentype.ErrInvalidRequest,
 	}, func(kind error) bool { return errors.Is(err, kind) })
 }

@@ -6,7 +6,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 )
 
@@ -27,7 +26,7 @@ const countNever = -1
 var duplicateOnly = routeBasis{count: countNever}
 
 // errStaleRoute makes Push route a message again. Clients see it only after routeAttempts.
-var errStaleRoute = fmt.Errorf("%w: the queue changed during every attempt; retry", model.ErrUnavailable)
+var errStaleRoute = fmt.Errorf("%w: the queue changed during every attempt; retry", queentype.ErrUnavailable)
 
 const routeAttempts = 8
 

@@ -11,7 +11,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -154,10 +154,10 @@ func (w *Writer) afterError(ctx context.Context, bundle []*flush, err error) (ag
 // have committed, the outcome stays unknown whatever later attempts report.
 func (w *Writer) clientError(f *flush, err error) error {
 	if f.unknown {
-		return fmt.Errorf("%w: the database did not confirm in time; retry", model.ErrOutcomeUnknown)
+		return fmt.Errorf("%w: the database did not confirm in time; retry", queentype.ErrOutcomeUnknown)
 	}
 	if errors.Is(err, store.ErrCorrupted) {
-		return &dbcall.Error{Op: "append", Kind: model.ErrUnavailable, Cause: err} // ErrCorruptBatch would blame the client's batch
+		return &dbcall.Error{Op: "append", Kind: queentype.ErrUnavailable, Cause: err} // ErrCorruptBatch would blame the client's batch
 	}
 	return dbcall.Wrap("append", err)
 }

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -77,11 +77,11 @@ func TestSequenceChecksAgreeWithAModel(t *testing.T) {
 				switch {
 				case resend:
 					want, wantOffset = store.PartResend, offset
-				case errors.Is(err, model.ErrProducerFenced):
+				case errors.Is(err, queentype.ErrProducerFenced):
 					want, wantOffset = store.PartFenced, -1
-				case errors.Is(err, model.ErrDuplicateSequence):
+				case errors.Is(err, queentype.ErrDuplicateSequence):
 					want, wantOffset = store.PartForgotten, -1
-				case errors.Is(err, model.ErrOutOfOrderSequence):
+				case errors.Is(err, queentype.ErrOutOfOrderSequence):
 					want, wantOffset = store.PartOutOfOrder, -1
 				default:
 					expected.accept(int16(p.ProducerEpoch), p.BaseSequence, last, next)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -73,7 +72,7 @@ func (s *Staged) Encode(ctx context.Context) (store.Segment, error) {
 	s.flush.seg.deadline, _ = ctx.Deadline()
 	s.w.prepare(ctx, &s.flush)
 	if s.flush.state == settled {
-		return store.Segment{}, cmp.Or(s.entry.items[0].out.Err, model.ErrUnavailable)
+		return store.Segment{}, cmp.Or(s.entry.items[0].out.Err, queentype.ErrUnavailable)
 	}
 	return s.flush.call, nil
 }

@@ -9,7 +9,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/healthwatch"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // A write waits in its place for as long as its client does. Once the client may have sent it again, it must not be
@@ -25,8 +25,8 @@ const (
 )
 
 var (
-	errNotSent = fmt.Errorf("%w: PostgreSQL did not take the write in time; it may be slow or down, or lack its synchronous standby", model.ErrUnavailable)
-	errHalted  = fmt.Errorf("%w: another batch of this connection has failed, so this one was not stored; retry", model.ErrUnavailable)
+	errNotSent = fmt.Errorf("%w: PostgreSQL did not take the write in time; it may be slow or down, or lack its synchronous standby", queentype.ErrUnavailable)
+	errHalted  = fmt.Errorf("%w: another batch of this connection has failed, so this one was not stored; retry", queentype.ErrUnavailable)
 )
 
 // origin describes the request of an entry when the writer accepted it. It is zero for a staged entry.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 )
@@ -43,7 +42,7 @@ func (w *Writer) admitImports(ctx context.Context, items []queentype.ImportItem)
 		if err == nil && len(items[i].Batches) > 0 {
 			err = w.cfg.Storage.Admit(ctx, q.Name(), len(items[i].Batches), nil)
 		}
-		if err != nil && !errors.Is(err, model.ErrUnknownQueue) && !errors.Is(err, model.ErrUnknownQueueID) { // prepareImports reports those
+		if err != nil && !errors.Is(err, queentype.ErrUnknownQueue) && !errors.Is(err, queentype.ErrUnknownQueueID) { // prepareImports reports those
 			return err
 		}
 	}

@@ -58,8 +58,8 @@ func (w *Writer) InFlight() int {
 	return w.inFlight
 }
 
-func (w *Writer) Redirect(queue string, batch []byte) *Pending {
-	pending, _ := NewPending()
+func (w *Writer) Redirect(queue string, batch []byte) *queentype.Pending {
+	pending := queentype.NewPending()
 	w.redirect(&entry{batch: batch, pending: pending, ref: queentype.QueueRef{Name: queue}})
 	return pending
 }

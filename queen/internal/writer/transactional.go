@@ -7,7 +7,6 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -29,7 +28,7 @@ const addRetriesMax = 3
 func newEntryTxn(it queentype.AppendItem) (txn *entryTxn, err error) {
 	if it.TransactionalID != "" {
 		txn = &entryTxn{id: it.TransactionalID, v2: it.TxnV2, deadlockAtCommit: it.DeadlockAtCommit}
-		err = model.ValidateTransactionalID(txn.id)
+		err = queentype.ValidateTransactionalID(txn.id)
 	}
 	return txn, err
 }
@@ -51,14 +50,14 @@ func (e *entry) txnRef() store.TxnRef {
 func (e *entry) txnError(v store.PartVerdict) error {
 	switch v {
 	case store.PartInsideTxn:
-		return fmt.Errorf("%w: producer %d sent a non-transactional batch while its transaction is open", model.ErrInvalidTxnState, e.info.ProducerID)
+		return fmt.Errorf("%w: producer %d sent a non-transactional batch while its transaction is open", queentype.ErrInvalidTxnState, e.info.ProducerID)
 	case store.PartWrongProducer:
 		return dbcall.TxnError(store.TxnWrongProducer, e.txnRef())
 	case store.PartNotAdded:
 		if e.txn.v2 {
-			return fmt.Errorf("%w: the partition could not be added to the transaction; retry", model.ErrUnavailable)
+			return fmt.Errorf("%w: the partition could not be added to the transaction; retry", queentype.ErrUnavailable)
 		}
-		return fmt.Errorf("%w: add the partition to the transaction of %q first", model.ErrInvalidTxnState, e.txn.id)
+		return fmt.Errorf("%w: add the partition to the transaction of %q first", queentype.ErrInvalidTxnState, e.txn.id)
 	default:
 		panic(fmt.Sprintf("BUG: part verdict %d", v))
 	}

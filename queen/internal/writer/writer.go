@@ -18,10 +18,10 @@ import (
 	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/keycheck"
 	"queenmq/queen/internal/logcache"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/storagelimit"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -133,7 +133,7 @@ func (w *Writer) add(idle []*catalog.Partition, p *catalog.Partition, e *entry) 
 	w.addOpen(1) // before the check, so that Close waits for every entry that passes it
 	defer w.addOpen(-1)
 	if w.closing.Load() {
-		w.failEntry(e, model.ErrClosing)
+		w.failEntry(e, queentype.ErrClosing)
 		return idle
 	}
 	state := stateOf(p)

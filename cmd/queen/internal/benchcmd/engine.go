@@ -12,6 +12,7 @@ import (
 
 	"queenmq/cmd/queen/internal/database"
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -51,7 +52,7 @@ func startEngine(ctx context.Context, version string, log *slog.Logger) (_ *loca
 	}
 	o.engine, err = queen.Open(ctx, queen.Config{
 		DB: o.db, Log: log,
-		Broker: queen.BrokerConfig{ID: -1, Instance: uuid.New(), Host: "127.0.0.1", Port: 1, Version: version}, // the address is unused
+		Broker: queentype.BrokerConfig{ID: -1, Instance: uuid.New(), Host: "127.0.0.1", Port: 1, Version: version}, // the address is unused
 	})
 	return o, err
 }

@@ -11,6 +11,7 @@ import (
 	"queenmq/compat/testkit/inprocess"
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -59,15 +60,15 @@ func TestFailingTasksShowUntilTheyRecover(t *testing.T) {
 		$$BEGIN IF TG_OP IN (SELECT op FROM broken) THEN RAISE 'out of order'; END IF; RETURN NULL; END$$;
 		CREATE TRIGGER refuse AFTER INSERT OR UPDATE OR DELETE ON log_segments FOR EACH ROW EXECUTE FUNCTION refuse()`)
 	e := inprocess.Engine(t, queen.Config{DB: db, Registry: registry, MergeAfter: -1, RetentionEvery: 50 * time.Millisecond, CompactEvery: 50 * time.Millisecond})
-	compacted := queen.TopicOptions()
+	compacted := queentype.TopicOptions()
 	compacted.CleanupDelete, compacted.CleanupCompact, compacted.Configs = false, true, map[string]string{"segment.bytes": "14"}
 	compacted.DirtyRatioMin = 0
-	for name, o := range map[string]queen.QueueOptions{"compacted": compacted, "expired": queen.TopicOptions()} {
-		if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: name, Partitions: 1, Options: o}); err != nil {
+	for name, o := range map[string]queentype.QueueOptions{"compacted": compacted, "expired": queentype.TopicOptions()} {
+		if _, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: name, Partitions: 1, Options: o}); err != nil {
 			t.Fatal(err)
 		}
 		for range 3 {
-			if err := e.Push(t.Context(), []queen.Message{{Queue: name, Key: []byte("k"), Value: []byte("1")}})[0].Err; err != nil {
+			if err := e.Push(t.Context(), []queentype.Message{{Queue: name, Key: []byte("k"), Value: []byte("1")}})[0].Err; err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"queenmq/kafkawire"
-	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/queentype"
 )
 
 // Creator creates declared queues.
@@ -27,7 +27,7 @@ func (c Creator) Create(ctx context.Context, all []*Queue) error {
 	var checked, created admin.TopicNames
 	for _, d := range all {
 		_, err := c.Admin.AlterConfigs(ctx, d.name, nil) // reads it from PostgreSQL
-		if errors.Is(err, queen.ErrUnknownQueue) || err == nil && !d.topic {
+		if errors.Is(err, queentype.ErrUnknownQueue) || err == nil && !d.topic {
 			_, err = c.create(ctx, d, &checked, true)
 			if err == nil {
 				changed = append(changed, d)
@@ -60,20 +60,20 @@ func (c Creator) Create(ctx context.Context, all []*Queue) error {
 // A conflict does not stop the broker, because the command that resolves it needs one.
 func (c Creator) explain(ctx context.Context, d *Queue, err error) error {
 	switch {
-	case errors.Is(err, queen.ErrQueueConflict):
+	case errors.Is(err, queentype.ErrQueueConflict):
 		c.Log.ErrorContext(ctx, "a queue contradicts its declaration, and is not changed", "queue", d.name, "error", err)
 		return nil
-	case err == nil, errors.Is(err, queen.ErrQueueExists):
+	case err == nil, errors.Is(err, queentype.ErrQueueExists):
 		return c.compare(ctx, d)
 	}
 	return err
 }
 
-func (c Creator) create(ctx context.Context, d *Queue, names *admin.TopicNames, dryRun bool) (queen.Configured, error) {
+func (c Creator) create(ctx context.Context, d *Queue, names *admin.TopicNames, dryRun bool) (queentype.Configured, error) {
 	if d.topic {
-		topic := queen.NewQueue{Name: d.name, Partitions: cmp.Or(d.partitions, c.DefaultPartitions), Options: d.options, Validate: dryRun}
+		topic := queentype.NewQueue{Name: d.name, Partitions: cmp.Or(d.partitions, c.DefaultPartitions), Options: d.options, Validate: dryRun}
 		q, err := c.Admin.CreateQueue(ctx, admin.NewTopic{NewQueue: topic, Names: names})
-		return queen.Configured{Queue: q}, err
+		return queentype.Configured{Queue: q}, err
 	}
 	patch := d.patch
 	patch.Merge, patch.Declare, patch.Validate = true, true, dryRun
@@ -87,7 +87,7 @@ func (c Creator) compare(ctx context.Context, d *Queue) error {
 		return err
 	}
 	configs, _ := kafkawire.TopicAdmin{}.Configs(&q)
-	all, _ := kafkawire.TopicAdmin{}.Configs(&queen.Queue{Fixed: true, Options: d.options})
+	all, _ := kafkawire.TopicAdmin{}.Configs(&queentype.Queue{Fixed: true, Options: d.options})
 	wanted := map[string]string{}
 	for name := range d.configs {
 		wanted[name] = all[name]
@@ -106,7 +106,7 @@ func (c Creator) readByKafka(ctx context.Context, d *Queue) bool {
 	if d.preset == "" {
 		return false
 	}
-	_, err := c.Admin.Configure(ctx, d.name, queen.OptionsPatch{New: true, Validate: true})
+	_, err := c.Admin.Configure(ctx, d.name, queentype.OptionsPatch{New: true, Validate: true})
 	return errors.Is(err, queueopt.ErrExistsForKafka)
 }
 

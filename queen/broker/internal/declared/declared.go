@@ -13,10 +13,9 @@ import (
 	"strings"
 
 	"queenmq/kafkawire"
-	"queenmq/queen"
 	"queenmq/queen/httpapi"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/queentype"
 )
 
 // Queue is a declared topic or queue.
@@ -25,10 +24,10 @@ type Queue struct {
 	topic      bool
 	partitions int // 0 unless it is given
 	preset     string
-	configs    map[string]*string // the given topic configs
-	given      queen.OptionsPatch // the given queue options
-	patch      queen.OptionsPatch // given, with the preset
-	options    queen.QueueOptions // all that it has if it is created
+	configs    map[string]*string     // the given topic configs
+	given      queentype.OptionsPatch // the given queue options
+	patch      queentype.OptionsPatch // given, with the preset
+	options    queentype.QueueOptions // all that it has if it is created
 }
 
 func (d *Queue) wrap(err error) error {
@@ -46,7 +45,7 @@ func Parse(topics, queues map[string]map[string]any) (all []*Queue, err error) {
 			if _, repeated := topics[name]; repeated && !d.topic {
 				return nil, d.wrap(errors.New("it is also declared as a topic; move its options there"))
 			}
-			if err := cmp.Or(queen.ValidateName("queue", name), d.read(section[name])); err != nil {
+			if err := cmp.Or(queentype.ValidateName("queue", name), d.read(section[name])); err != nil {
 				return nil, d.wrap(err)
 			}
 			if err := d.resolve(); err != nil {
@@ -110,12 +109,12 @@ func (d *Queue) resolve() (err error) {
 			return err
 		}
 	}
-	d.options = d.patch.Apply(queen.DefaultOptions(), queen.DefaultOptions())
+	d.options = d.patch.Apply(queentype.DefaultOptions(), queentype.DefaultOptions())
 	if !d.topic {
 		return d.options.Validate()
 	}
 	configs := maps.Clone(d.configs)
-	for _, o := range queueopt.Options {
+	for _, o := range queentype.Options {
 		switch {
 		case o.Config == "" || !o.In(&d.patch):
 		case configs[o.Config] != nil:
@@ -125,7 +124,7 @@ func (d *Queue) resolve() (err error) {
 		}
 	}
 	base, err := kafkawire.TopicAdmin{}.Options(configs)
-	if err := cmp.Or(err, model.RefuseZeroRetention(d.configs)); err != nil {
+	if err := cmp.Or(err, queentype.RefuseZeroRetention(d.configs)); err != nil {
 		return err
 	}
 	d.options = d.patch.Apply(base, base)

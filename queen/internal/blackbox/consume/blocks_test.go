@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -22,7 +22,7 @@ func openOrders(t *testing.T, db *store.DB) orderLog {
 	return orderLog{enginetest.OpenStoredLog(t, db)}
 }
 
-func (l orderLog) configure(p queen.OptionsPatch) {
+func (l orderLog) configure(p queentype.OptionsPatch) {
 	l.T.Helper()
 	p.Merge = true
 	l.Must(enginetest.ErrorOf(l.Configure(l.T.Context(), "orders", p)))
@@ -49,7 +49,7 @@ func (l orderLog) pass(d time.Duration) {
 }
 
 // pop leases one message from each of up to n partitions.
-func (l orderLog) pop(r queen.PopRequest, n int) []queen.Popped {
+func (l orderLog) pop(r queentype.PopRequest, n int) []queentype.Popped {
 	l.T.Helper()
 	r.Queue, r.Batch, r.Partitions = "orders", n, n
 	got, err := l.Pop(l.T.Context(), r)
@@ -61,7 +61,7 @@ func (l orderLog) pop(r queen.PopRequest, n int) []queen.Popped {
 func (l orderLog) complete(group string, n int) {
 	l.T.Helper()
 	for n > 0 {
-		got := l.pop(queen.PopRequest{Group: group, AutoAck: true}, min(n, 256))
+		got := l.pop(queentype.PopRequest{Group: group, AutoAck: true}, min(n, 256))
 		if len(got) == 0 {
 			l.T.Fatalf("%d partitions are missing", n)
 		}
@@ -105,21 +105,21 @@ func TestStoredCountsEqualAFullCount(t *testing.T) {
 			t.Fatalf("after %s:\n%swant\n%s", after, got, want)
 		}
 	}
-	pushOrders(t, l.Broker, 0, orders, queen.Queued)
+	pushOrders(t, l.Broker, 0, orders, queentype.Queued)
 	same("the pushes")
 	l.Exec(`UPDATE block_counts SET appended = appended + 1 WHERE block = 4`)
 	if l.report() == full.report() {
 		t.Fatal("the stored counts are not used")
 	}
-	l.Want(l.Push(t.Context(), []queen.Message{enginetest.Msg("orders", "order-1001", "paid", "2")})[0].Err, nil)
+	l.Want(l.Push(t.Context(), []queentype.Message{enginetest.Msg("orders", "order-1001", "paid", "2")})[0].Err, nil)
 	same("a push to an old partition")
 	l.complete("g", 1300)
 	same("pops")
-	l.Want(len(l.pop(queen.PopRequest{Group: "u", Ordered: new(false), Partition: "order-1100"}, 1)), 1)
+	l.Want(len(l.pop(queentype.PopRequest{Group: "u", Ordered: new(false), Partition: "order-1100"}, 1)), 1)
 	same("a pop of an unordered group")
-	l.Must(enginetest.ErrorOf(l.Seek(t.Context(), "g", "orders", "order-1002", queen.SeekTo{Start: true})))
+	l.Must(enginetest.ErrorOf(l.Seek(t.Context(), "g", "orders", "order-1002", queentype.SeekTo{Start: true})))
 	same("a seek")
-	l.Must(l.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("orders", 1400), Before: 1}})[0].Err)
+	l.Must(l.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("orders", 1400), Before: 1}})[0].Err)
 	same("a purge")
 
 	lagging, _, err := l.Lagging(t.Context(), 0)
@@ -134,11 +134,11 @@ func TestStoredCountsEqualAFullCount(t *testing.T) {
 	l.Want([]any{got.Pending, got.Behind, got.OldestAt}, []any{want.Pending, want.Behind, want.OldestAt})
 
 	l.Exec(`DELETE FROM share_progress; DELETE FROM share_ranges; DELETE FROM share_partitions; DELETE FROM subscriptions WHERE group_name = 'u'`)
-	l.Want(l.groupLag("u"), queen.GroupLag{})
+	l.Want(l.groupLag("u"), queentype.GroupLag{})
 	same("the deletion of a group")
 }
 
-func (l orderLog) groupLag(group string) queen.GroupLag {
+func (l orderLog) groupLag(group string) queentype.GroupLag {
 	l.T.Helper()
 	usage, err := l.Lag.CountUsage(l.T.Context())
 	l.Must(err)
@@ -147,7 +147,7 @@ func (l orderLog) groupLag(group string) queen.GroupLag {
 			return g.GroupLag
 		}
 	}
-	return queen.GroupLag{}
+	return queentype.GroupLag{}
 }
 
 //tier:gate
@@ -155,14 +155,14 @@ func TestBlocksAreVisitedOnlyWhenWorkIsDue(t *testing.T) {
 	t.Parallel()
 	const orders, late = 1600, `block_tasks WHERE due_at < 'infinity'`
 	l := openOrders(t, storetest.Isolated(t))
-	pushOrders(t, l.Broker, 0, orders, queen.Queued)
+	pushOrders(t, l.Broker, 0, orders, queentype.Queued)
 	l.visit()
 	l.Want(l.Count(`block_tasks WHERE task = 'retention'`), 3)
 	l.Want(l.Count(late), 0)
 
 	// Time alone makes merging due, and later the expiry of ids.
 	for _, id := range []string{"paid", "sent"} {
-		l.Must(l.Push(t.Context(), []queen.Message{enginetest.Msg("orders", "order-1300", id, "2")})[0].Err)
+		l.Must(l.Push(t.Context(), []queentype.Message{enginetest.Msg("orders", "order-1300", id, "2")})[0].Err)
 	}
 	l.visit()
 	l.Want(l.Count(late+` AND block = 5`), 2)
@@ -175,25 +175,25 @@ func TestBlocksAreVisitedOnlyWhenWorkIsDue(t *testing.T) {
 	l.Want([]int{l.Count(`log_txns`), l.Count(late)}, []int{orders, 0})
 
 	// A new option applies to the old partitions, and so do the acks that follow.
-	l.configure(queen.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"g"}})
+	l.configure(queentype.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"g"}})
 	l.complete("g", 1100)
 	l.visit()
 	l.Want(l.Count(`log_segments`), orders-1100)
-	leased := l.pop(queen.PopRequest{Group: "g", Partition: "order-1599"}, 1)
+	leased := l.pop(queentype.PopRequest{Group: "g", Partition: "order-1599"}, 1)
 	l.visit()
-	enginetest.AckAll(t, l.Broker, leased[0], queen.AckCompleted)
+	enginetest.AckAll(t, l.Broker, leased[0], queentype.AckCompleted)
 	l.pass(2 * time.Hour)
 	l.visit()
 	l.Want(l.Count(`log_segments`), orders-1101)
 
-	l.configure(queen.OptionsPatch{RetentionMs: new((4 * time.Hour).Milliseconds())})
+	l.configure(queentype.OptionsPatch{RetentionMs: new((4 * time.Hour).Milliseconds())})
 	l.visit()
 	l.Want(l.Count(`log_segments`), orders-1101)
 	l.pass(2 * time.Hour)
 	l.visit()
 	l.Want([]int{l.Count(`log_segments`), l.Count(late)}, []int{0, 0})
 
-	l.Must(enginetest.ErrorOf(l.DeleteQueue(t.Context(), queen.QueueRef{Name: "orders"})))
+	l.Must(enginetest.ErrorOf(l.DeleteQueue(t.Context(), queentype.QueueRef{Name: "orders"})))
 	l.Must(l.Retention.RetainOnce(t.Context()))
 	for _, table := range []string{"log_partitions", "log_txns", "cursors", "queues", "block_tasks", "block_counts", "block_checkpoints"} {
 		l.Want(fmt.Sprint(table, l.Count(table)), fmt.Sprint(table, 0))
@@ -204,8 +204,8 @@ func TestBlocksAreVisitedOnlyWhenWorkIsDue(t *testing.T) {
 func TestRecheckFindsAChangeThatNobodyReported(t *testing.T) {
 	t.Parallel()
 	l := openOrders(t, storetest.Isolated(t))
-	l.configure(queen.OptionsPatch{RetentionMs: new(time.Hour.Milliseconds())})
-	pushOrders(t, l.Broker, 0, 1300, queen.Queued)
+	l.configure(queentype.OptionsPatch{RetentionMs: new(time.Hour.Milliseconds())})
+	pushOrders(t, l.Broker, 0, 1300, queentype.Queued)
 	l.visit()
 	l.Exec(`UPDATE log_segments SET created_at = created_at - interval '2 hours', max_timestamp = 0`)
 	for _, left := range []int{300, 50, 0} {
@@ -219,7 +219,7 @@ func TestRecheckFindsAChangeThatNobodyReported(t *testing.T) {
 func TestChangeDuringAVisitKeepsTheBlockDue(t *testing.T) {
 	t.Parallel()
 	l := openOrders(t, storetest.Isolated(t))
-	pushOrders(t, l.Broker, 0, 1001, queen.Queued)
+	pushOrders(t, l.Broker, 0, 1001, queentype.Queued)
 	l.visit()
 	ctx, queue := t.Context(), enginetest.Query[int64](t, l.DB, `SELECT id FROM queues`)
 	mark := func() { l.Must(l.DB.MarkBlocks(ctx, queue, []store.BlockTask{store.TaskCount}, map[int]int{4: 1})) }
@@ -251,9 +251,9 @@ func TestChangedBlockOvertakesRechecks(t *testing.T) {
 func TestExpiredLockBecomesADeadLetterInABlock(t *testing.T) {
 	t.Parallel()
 	l := openOrders(t, storetest.Isolated(t))
-	l.configure(queen.OptionsPatch{MaxDeliveries: new(1)})
-	pushOrders(t, l.Broker, 0, 1100, queen.Queued)
-	l.Want(len(l.pop(queen.PopRequest{Group: "u", Ordered: new(false), Partition: "order-1050", Lease: 2 * time.Second}, 1)), 1)
+	l.configure(queentype.OptionsPatch{MaxDeliveries: new(1)})
+	pushOrders(t, l.Broker, 0, 1100, queentype.Queued)
+	l.Want(len(l.pop(queentype.PopRequest{Group: "u", Ordered: new(false), Partition: "order-1050", Lease: 2 * time.Second}, 1)), 1)
 	l.visit()
 	poll.Until(t, "the sweep has stored the dead letter", func() bool { return l.Count(`dead_letters`) == 1 })
 }

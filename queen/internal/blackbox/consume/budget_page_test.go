@@ -11,6 +11,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/budget"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -27,18 +28,18 @@ func TestPagesReserveResponseMemory(t *testing.T) {
 		id := fmt.Sprintf("%02d%s", i, strings.Repeat("x", 1000))
 		ids = append(ids, id)
 		enginetest.PushOne(t, e, "q", id)
-		e.MustKV(t, queen.KVOp{Op: queen.KVPut, NS: "n", Key: "k" + id, Value: []byte("1"), Forever: true})
-		if _, err := e.Timers(t.Context(), []queen.TimerOp{{Queue: "q", Key: id, Payload: []byte("1"), Delay: time.Hour}}); err != nil {
+		e.MustKV(t, queentype.KVOp{Op: queentype.KVPut, NS: "n", Key: "k" + id, Value: []byte("1"), Forever: true})
+		if _, err := e.Timers(t.Context(), []queentype.TimerOp{{Queue: "q", Key: id, Payload: []byte("1"), Delay: time.Hour}}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "running", Batch: rows})
-	enginetest.AckAll(t, e, enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "dead", Batch: rows}), queen.AckDead)
+	enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "running", Batch: rows})
+	enginetest.AckAll(t, e, enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "dead", Batch: rows}), queentype.AckDead)
 
 	// Each list returns the ids of the page that follows the first skip rows.
 	for name, list := range map[string]func(ctx context.Context, skip int) ([]string, error){
 		"jobs": func(ctx context.Context, skip int) (page []string, _ error) {
-			q := queen.JobQuery{Queue: "q", Group: "running", State: queen.JobRunning}
+			q := queentype.JobQuery{Queue: "q", Group: "running", State: queentype.JobRunning}
 			q.Cursor = fmt.Sprint(enginetest.Query[int64](t, db, `SELECT id FROM log_partitions`), "-", skip)
 			got, err := small.Jobs(ctx, q)
 			for _, j := range got.Jobs {
@@ -50,7 +51,7 @@ func TestPagesReserveResponseMemory(t *testing.T) {
 			return page, err
 		},
 		"dead letters": func(ctx context.Context, skip int) (page []string, _ error) {
-			got, _, err := small.DeadLetters(ctx, queen.DeadQuery{Queue: "q", Skip: skip})
+			got, _, err := small.DeadLetters(ctx, queentype.DeadQuery{Queue: "q", Skip: skip})
 			for _, l := range got {
 				page = append(page, string(l.Message.TransactionID))
 			}
@@ -67,7 +68,7 @@ func TestPagesReserveResponseMemory(t *testing.T) {
 			return page, err
 		},
 		"keys": func(ctx context.Context, skip int) (page []string, _ error) {
-			got, err := small.KV(ctx, []queen.KVOp{{Op: queen.KVGetPrefix, NS: "n", Prefix: "k", After: fmt.Sprintf("k%02d", skip), KeysOnly: true}})
+			got, err := small.KV(ctx, []queentype.KVOp{{Op: queentype.KVGetPrefix, NS: "n", Prefix: "k", After: fmt.Sprintf("k%02d", skip), KeysOnly: true}})
 			for _, result := range got.Results {
 				for _, row := range result.Rows {
 					page = append(page, row.Key[1:])
@@ -88,7 +89,7 @@ func TestPagesReserveResponseMemory(t *testing.T) {
 			t.Errorf("%s: the pages have %.2q", name, all)
 		}
 
-		var unsent queen.AnswerRoom
+		var unsent queentype.AnswerRoom
 		for i := 0; budget.Reserved(&unsent) < memory; i++ {
 			if _, err := list(budget.WithReservation(t.Context(), &unsent), 0); err != nil || i == rows {
 				t.Fatalf("%s: %d pages hold %d bytes, %v", name, i, budget.Reserved(&unsent), err)

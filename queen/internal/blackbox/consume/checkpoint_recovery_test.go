@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -47,7 +47,7 @@ func (b backlog) expect(partition string, offset int64) {
 // push stores the message at an offset in each of 20 partitions. It retries, as clients do after a failover.
 func (b backlog) push(t *testing.T, e *enginetest.Broker, prefix string, offset int64) {
 	t.Helper()
-	msgs := make([]queen.Message, 20)
+	msgs := make([]queentype.Message, 20)
 	for i := range msgs {
 		msgs[i] = enginetest.Msg("orders", fmt.Sprint(prefix, "-", i), fmt.Sprint("event-", offset), "1")
 		b.expect(msgs[i].Partition, offset)
@@ -70,7 +70,7 @@ func (b backlog) drain(t *testing.T, e *enginetest.Broker) {
 	t.Helper()
 	poll.NoError(t, "deliver the backlog", func() error {
 		for _, group := range backlogGroups {
-			got, err := e.Pop(t.Context(), queen.PopRequest{
+			got, err := e.Pop(t.Context(), queentype.PopRequest{
 				Queue: "orders", Group: group, Ordered: new(group == "ordered"), Batch: 256, Partitions: 256, AutoAck: true, Wait: 100 * time.Millisecond,
 			})
 			if err != nil {

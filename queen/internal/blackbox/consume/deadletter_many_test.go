@@ -10,6 +10,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -23,9 +24,9 @@ func (b broker) killAll(order string) {
 
 // fill pushes n messages with the ids id-0, id-1 and so on. Each request spreads over the partitions.
 func (b broker) fill(n, partitions, perRequest int, value []byte) {
-	msgs := make([]queen.Message, n)
+	msgs := make([]queentype.Message, n)
 	for i := range msgs {
-		msgs[i] = queen.Message{Queue: "q", Partition: fmt.Sprint(i % partitions), ID: fmt.Append(nil, "id-", i), Value: value}
+		msgs[i] = queentype.Message{Queue: "q", Partition: fmt.Sprint(i % partitions), ID: fmt.Append(nil, "id-", i), Value: value}
 	}
 	for request := range slices.Chunk(msgs, perRequest) {
 		for _, pushed := range b.Push(b.T.Context(), request) {
@@ -42,18 +43,18 @@ func TestManyDeadLettersTakeFewQueries(t *testing.T) {
 	db := storetest.Intercept(t, storetest.Isolated(t), func([]byte) bool { calls.Add(1); return true })
 	b, ctx := broker{enginetest.OpenStoredLog(t, db, func(c *queen.Config) { c.CatalogEvery = time.Hour })}, t.Context()
 	b.fill(n, 10, 500, []byte("1"))
-	enginetest.PopBatch(t, b.Broker, queen.PopRequest{Queue: "q", Group: "g"})
-	b.Must(enginetest.ErrorOf(b.Seek(ctx, "g", "q", "", queen.SeekTo{End: true})))
+	enginetest.PopBatch(t, b.Broker, queentype.PopRequest{Queue: "q", Group: "g"})
+	b.Must(enginetest.ErrorOf(b.Seek(ctx, "g", "q", "", queentype.SeekTo{End: true})))
 	b.killAll("o, p") // neighbors are in different segments
 	calls.Store(0)
 
-	last := queen.DeadQuery{Queue: "q", TransactionID: []byte("id-3999")}
+	last := queentype.DeadQuery{Queue: "q", TransactionID: []byte("id-3999")}
 	page, err := b.ReplayDeadLetterPage(ctx, last, "")
 	b.Must(err, page.Results[0].Err)
 	b.Want([]any{len(page.Results), string(page.Results[0].Letter.Message.TransactionID), page.Remaining}, "[1 id-3999 0]")
-	purged, err := b.PurgeDeadLetters(ctx, queen.DeadQuery{Queue: "q", TransactionID: []byte("id-3998")})
+	purged, err := b.PurgeDeadLetters(ctx, queentype.DeadQuery{Queue: "q", TransactionID: []byte("id-3998")})
 	b.Want([]any{purged, err}, "[1 <nil>]")
-	purged, err = b.PurgeDeadLetters(ctx, queen.DeadQuery{Queue: "q"})
+	purged, err = b.PurgeDeadLetters(ctx, queentype.DeadQuery{Queue: "q"})
 	b.Want([]any{purged, err, b.Count("dead_segments")}, []any{n - 2, nil, 1})
 	if calls.Load() > n { // that includes the broker's polls
 		t.Errorf("%d queries for two searches over %d dead letters", calls.Load(), n)
@@ -71,7 +72,7 @@ func TestLargeDeadLettersAreListedInOrder(t *testing.T) {
 	b.killAll("o % 5 DESC, o, p")
 	var offsets, want []int64
 	pages := 0
-	for q := (queen.DeadQuery{Queue: "q", SkipCount: true}); len(offsets) < 200; pages++ {
+	for q := (queentype.DeadQuery{Queue: "q", SkipCount: true}); len(offsets) < 200; pages++ {
 		letters, _, err := b.DeadLetters(t.Context(), q)
 		b.Must(err)
 		for _, l := range letters {

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -28,7 +28,7 @@ func TestReplayToAnOrderedGroup(t *testing.T) {
 func (q jobs) reject(ids string) {
 	q.T.Helper()
 	q.push("0", ids)
-	q.Must(q.settle(enginetest.PopBatch(q.T, q.Broker, q.popRequest(len(ids))), ids, queen.AckDead))
+	q.Must(q.settle(enginetest.PopBatch(q.T, q.Broker, q.popRequest(len(ids))), ids, queentype.AckDead))
 }
 
 func replaysComeFirst(q jobs) {
@@ -38,10 +38,10 @@ func replaysComeFirst(q jobs) {
 	q.Must(q.replay())
 	q.Want([]any{q.letters(), q.lag()}, "[[] [ordered 4 1]]")
 	q.pop(9, "")
-	q.Must(q.settle(running, "c", queen.AckCompleted))
+	q.Must(q.settle(running, "c", queentype.AckCompleted))
 	replayed := q.pop(9, "a1 b1")
 	q.elsewhere().pop(9, "")
-	q.Must(q.elsewhere().settle(replayed, "a", queen.AckCompleted), q.settle(replayed, "ab", queen.AckCompleted))
+	q.Must(q.elsewhere().settle(replayed, "a", queentype.AckCompleted), q.settle(replayed, "ab", queentype.AckCompleted))
 	q.pop(9, "d1")
 	q.Want([]any{q.outcomes("ab"), q.stored(), q.CatalogEnd(q.T, q.name)}, "[[finished:completed finished:completed] [0 0] 4]")
 }
@@ -49,34 +49,34 @@ func replaysComeFirst(q jobs) {
 func replayPassesADelay(q jobs) {
 	q.reject("a")
 	q.push("0", "b")
-	q.Must(q.delay(q.pop(9, "b1"), 'b', queen.AckFailed, time.Hour), q.replay())
-	q.Must(q.settle(q.pop(9, "a1"), "a", queen.AckCompleted))
+	q.Must(q.delay(q.pop(9, "b1"), 'b', queentype.AckFailed, time.Hour), q.replay())
+	q.Must(q.settle(q.pop(9, "a1"), "a", queentype.AckCompleted))
 	q.pop(9, "")
 }
 
 func replayWaitsForEarlierJobs(q jobs) {
 	q.push("0", "ab")
 	p := q.pop(9, "a1 b1")
-	q.Must(q.settle(p, "b", queen.AckDead), q.replay(), q.settle(p, "b", queen.AckDead), q.settle(p, "a", queen.AckRetry))
-	q.Must(q.settle(q.pop(9, "a2"), "a", queen.AckCompleted))
+	q.Must(q.settle(p, "b", queentype.AckDead), q.replay(), q.settle(p, "b", queentype.AckDead), q.settle(p, "a", queentype.AckRetry))
+	q.Must(q.settle(q.pop(9, "a2"), "a", queentype.AckCompleted))
 	q.pop(9, "b1")
 }
 
 func replayFailsAgain(q jobs) {
-	q.merge(queen.OptionsPatch{RetryLimit: new(1), DLQDisabled: new(true), DLQAfterRetriesDisabled: new(true)})
+	q.merge(queentype.OptionsPatch{RetryLimit: new(1), DLQDisabled: new(true), DLQAfterRetriesDisabled: new(true)})
 	q.reject("a")
 	q.trim(1)
 	q.push("0", "b")
-	q.Must(q.replay(), q.delay(q.pop(9, "a1"), 'a', queen.AckFailed, time.Hour))
+	q.Must(q.replay(), q.delay(q.pop(9, "a1"), 'a', queentype.AckFailed, time.Hour))
 	q.pop(9, "") // b waits
 	q.Want(q.retry("a"), "retrying>retrying")
-	q.Must(q.settle(q.pop(9, "a2"), "a", queen.AckFailed))
+	q.Must(q.settle(q.pop(9, "a2"), "a", queentype.AckFailed))
 	q.Want([]any{q.letters(), q.stored()}, "[[0:a:2:why] [1 1]]")
 	q.pop(9, "b1")
 }
 
 func replayHasALastDelivery(q jobs) {
-	q.merge(queen.OptionsPatch{MaxDeliveries: new(2)})
+	q.merge(queentype.OptionsPatch{MaxDeliveries: new(2)})
 	q.reject("ab")
 	q.Must(q.replay())
 	enginetest.ExpireLease(q.T, q.Broker, q.pop(9, "a1 b1"))
@@ -91,10 +91,10 @@ func replaysTakeLateAcks(q jobs) {
 	q.reject("abc")
 	q.Must(q.replay())
 	p := q.pop(9, "a1 b1 c1")
-	q.Must(q.settle(p, "a", queen.AckRetry), q.elsewhere().settle(p, "b", queen.AckCompleted))
-	q.wantErr(q.settle(p, "a", queen.AckCompleted), queen.ErrLeaseLost)
+	q.Must(q.settle(p, "a", queentype.AckRetry), q.elsewhere().settle(p, "b", queentype.AckCompleted))
+	q.wantErr(q.settle(p, "a", queentype.AckCompleted), queentype.ErrLeaseLost)
 	q.pop(9, "a2 c2")
-	q.wantErr(q.settle(p, "c", queen.AckCompleted), queen.ErrLeaseLost)
+	q.wantErr(q.settle(p, "c", queentype.AckCompleted), queentype.ErrLeaseLost)
 }
 
 func unsentReplayDoesNotCount(q jobs) {
@@ -108,8 +108,8 @@ func seekCancelsReplays(q jobs) {
 	q.reject("ab")
 	q.Must(q.replay())
 	p := q.pop(1, "a1")
-	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "", queen.SeekTo{End: true})))
-	q.wantErr(q.settle(p, "a", queen.AckCompleted), queen.ErrLeaseLost)
+	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "", queentype.SeekTo{End: true})))
+	q.wantErr(q.settle(p, "a", queentype.AckCompleted), queentype.ErrLeaseLost)
 	q.Want([]any{q.letters(), q.lag(), q.rows("cursor_replays")}, "[[0:a:0:why 1:b:0:why] [ordered 0 0] 0]")
 }
 
@@ -118,8 +118,8 @@ func purgeCancelsOrderedReplays(q jobs) {
 	q.Must(q.replay())
 	p := q.pop(9, "a1 b1")
 	q.purge(0, 1, time.Time{})
-	q.wantErr(q.settle(p, "a", queen.AckCompleted), queen.ErrLeaseLost)
-	q.Must(q.settle(p, "b", queen.AckCompleted))
+	q.wantErr(q.settle(p, "a", queentype.AckCompleted), queentype.ErrLeaseLost)
+	q.Must(q.settle(p, "b", queentype.AckCompleted))
 	q.Want([]any{q.letters(), q.lag()}, "[[0:a:0:why] [ordered 0 0]]")
 }
 
@@ -128,7 +128,7 @@ func replaysWithOneID(q jobs) {
 	q.reject("a")
 	q.Must(q.replay())
 	first := q.pop(9, "a1")
-	q.Must(q.settle(first, "a", queen.AckCompleted))
+	q.Must(q.settle(first, "a", queentype.AckCompleted))
 	q.Want([]int64{first.Messages[0].Offset, q.pop(9, "a1").Messages[0].Offset}, "[0 1]")
 }
 
@@ -138,21 +138,21 @@ func replayWakesAPop(q jobs) {
 		result := q.waitingPop(q.popRequest(9))
 		q.Must(at.replay())
 		q.Want(result(), "a1 <nil>")
-		q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "", queen.SeekTo{End: true})))
+		q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "", queentype.SeekTo{End: true})))
 	}
 }
 
 func replayRefusesAKafkaGroup(q jobs) {
 	q.reject("a")
 	q.Exec(`UPDATE subscriptions SET protocol = 'kafka' WHERE group_name = $1`, q.name) // as when a member joins
-	q.wantErr(q.replay(), queen.ErrGroupType)
+	q.wantErr(q.replay(), queentype.ErrGroupType)
 	q.Want(q.letters(), "[0:a:0:why]")
 }
 
 func replayAwaitsADeletedGroup(q jobs) {
 	q.reject("a")
 	q.trim(1)
-	q.Must(q.replay(), q.DeleteGroupOffsets(q.T.Context(), queen.GroupDeletion{Group: q.name, Force: true}))
+	q.Must(q.replay(), q.DeleteGroupOffsets(q.T.Context(), queentype.GroupDeletion{Group: q.name, Force: true}))
 	q.Want(strings.Contains(q.replay().Error(), "group was deleted"), true)
 	q.pop(9, "")
 	q.Must(q.replay())
@@ -162,12 +162,12 @@ func replayAwaitsADeletedGroup(q jobs) {
 func manyOrderedReplays(q jobs) {
 	const n = 700
 	q.pushMany("x", n)
-	enginetest.AckAll(q.T, q.Broker, enginetest.PopBatch(q.T, q.Broker, q.popRequest(n)), queen.AckDead)
+	enginetest.AckAll(q.T, q.Broker, enginetest.PopBatch(q.T, q.Broker, q.popRequest(n)), queentype.AckDead)
 	q.Must(q.replay())
 	for first := int64(0); first < n; first += 350 {
 		p := enginetest.PopBatch(q.T, q.Broker, q.popRequest(350))
 		q.Want([]any{len(p.Messages), p.Messages[0].Offset}, []any{350, first})
-		enginetest.AckAll(q.T, q.other, p, queen.AckCompleted)
+		enginetest.AckAll(q.T, q.other, p, queentype.AckCompleted)
 	}
 	q.Must(enginetest.ErrorOf(q.DB.PurgeReplayed(q.T.Context(), 2*n)))
 	q.Want([]any{q.lag(), q.stored()}, "[[ordered 0 0] [0 0]]")

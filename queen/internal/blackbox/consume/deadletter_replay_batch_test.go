@@ -5,8 +5,8 @@ import (
 	"sync"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -14,7 +14,7 @@ import (
 func withLetters(t *testing.T, n, partitions int, groups ...string) broker {
 	t.Helper()
 	b := broker{enginetest.OpenStoredLog(t, storetest.Isolated(t))}
-	b.Must(enginetest.ErrorOf(b.Configure(t.Context(), "q", queen.OptionsPatch{Unordered: new(true), DedupWindowSeconds: new(0)})))
+	b.Must(enginetest.ErrorOf(b.Configure(t.Context(), "q", queentype.OptionsPatch{Unordered: new(true), DedupWindowSeconds: new(0)})))
 	b.fill(n, partitions, n, []byte("1"))
 	for _, group := range groups {
 		for range partitions {
@@ -30,9 +30,9 @@ func TestReplayReturnsToGroupsInBatches(t *testing.T) {
 	t.Parallel()
 	const n = 150
 	b := withLetters(t, n, 3, "g", "h")
-	b.Want(b.replay(queen.DeadQuery{Queue: "q", Limit: 2*n - 1}), strings.Repeat("+", 2*n-1))
+	b.Want(b.replay(queentype.DeadQuery{Queue: "q", Limit: 2*n - 1}), strings.Repeat("+", 2*n-1))
 	b.Want([]int{b.Count("share_retries"), b.Count("(SELECT DISTINCT xmin::text FROM share_retries) x")}, []int{2*n - 1, 3})
-	b.Want(len(enginetest.PopBatch(t, b.Broker, queen.PopRequest{Queue: "q", Group: "g", Batch: n}).Messages) >= n/3, true)
+	b.Want(len(enginetest.PopBatch(t, b.Broker, queentype.PopRequest{Queue: "q", Group: "g", Batch: n}).Messages) >= n/3, true)
 }
 
 //tier:gate
@@ -42,9 +42,9 @@ func TestConcurrentReplaysReturnNothingTwice(t *testing.T) {
 	b := withLetters(t, n, 2, "g", "h")
 	var replays sync.WaitGroup
 	for _, limit := range []int{7, 50, 1000} {
-		replays.Go(func() { b.replay(queen.DeadQuery{Queue: "q", Limit: limit}) })
+		replays.Go(func() { b.replay(queentype.DeadQuery{Queue: "q", Limit: limit}) })
 	}
 	replays.Wait()
-	b.replay(queen.DeadQuery{Queue: "q", Limit: 1000})
+	b.replay(queentype.DeadQuery{Queue: "q", Limit: 1000})
 	b.Want([]int{b.Count("share_retries"), b.Count("dead_letters WHERE replay IS NULL")}, []int{2 * n, 0})
 }

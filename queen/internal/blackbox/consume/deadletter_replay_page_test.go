@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -18,10 +18,10 @@ func (nearlyLate) Deadline() (time.Time, bool) { return time.Now(), true }
 func TestReplayPageEndsBeforeItsDeadline(t *testing.T) {
 	t.Parallel()
 	b := broker{enginetest.OpenStoredLog(t, storetest.Isolated(t))}
-	b.Must(enginetest.ErrorOf(b.Configure(t.Context(), "q", queen.OptionsPatch{Unordered: new(true)})))
+	b.Must(enginetest.ErrorOf(b.Configure(t.Context(), "q", queentype.OptionsPatch{Unordered: new(true)})))
 	enginetest.PushTo(t, b.Broker, "q", "p", 3)
 	b.reject("q", "")
-	q := queen.DeadQuery{Queue: "q"}
+	q := queentype.DeadQuery{Queue: "q"}
 	first, err := b.ReplayDeadLetterPage(nearlyLate{t.Context()}, q, "")
 	b.Must(err)
 	b.Want([]any{len(first.Results), first.Results[0].Err, first.Remaining}, "[1 <nil> 2]")

@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -24,11 +24,11 @@ func ackNeedsItsLease(q jobs) {
 	p := q.pop(1, "a1")
 	p.LeaseID = uuid.Nil
 	for _, id := range "ab" {
-		err := q.settle(p, string(id), queen.AckCompleted)
-		q.wantErr(err, queen.ErrInvalidRequest)
+		err := q.settle(p, string(id), queentype.AckCompleted)
+		q.wantErr(err, queentype.ErrInvalidRequest)
 		q.Want(strings.Contains(err.Error(), "leaseId is missing"), true)
-		tx := queen.Transaction{Operations: []queen.Operation{{Ack: ackOf(p, id, queen.AckCompleted)}}}
-		q.Want(enginetest.Transact(q.T, q.other, tx).Reason, queen.RollbackBadRequest)
+		tx := queentype.Transaction{Operations: []queentype.Operation{{Ack: ackOf(p, id, queentype.AckCompleted)}}}
+		q.Want(enginetest.Transact(q.T, q.other, tx).Reason, queentype.RollbackBadRequest)
 	}
 	q.Want(q.outcomes("ab"), "[running: waiting:]")
 }
@@ -37,12 +37,12 @@ func batchEndsBeforeARepeatedID(q jobs) {
 	q.push("0", "ab")
 	q.push("0", "ac")
 	first := q.pop(9, "a1 b1")
-	q.Must(q.settle(first, "ab", queen.AckCompleted))
+	q.Must(q.settle(first, "ab", queentype.AckCompleted))
 	second := q.pop(9, "a1 c1")
 	for _, at := range []jobs{q, q.elsewhere()} {
-		_ = at.settle(first, "ab", queen.AckCompleted) // a resent ack may be refused
+		_ = at.settle(first, "ab", queentype.AckCompleted) // a resent ack may be refused
 	}
-	q.Must(q.settle(second, "a", queen.AckDead), q.settle(second, "c", queen.AckCompleted))
+	q.Must(q.settle(second, "a", queentype.AckDead), q.settle(second, "c", queentype.AckCompleted))
 	q.Want(q.letters(), "[2:a:0:why]")
 }
 
@@ -51,7 +51,7 @@ func autoAckTakesRepeatedIDs(q jobs) {
 	q.push("0", "a")
 	r := q.popRequest(9)
 	r.AutoAck = true
-	var got []queen.Popped
+	var got []queentype.Popped
 	for range 2 {
 		batches, err := q.Pop(q.T.Context(), r)
 		q.Must(err)
@@ -67,7 +67,7 @@ func canceledCopyIsNotInTheLease(q jobs) {
 	ref.Partition, ref.Offset = "0", new(int64(1))
 	q.Must(enginetest.ErrorOf(q.CancelJob(q.T.Context(), ref)))
 	for _, id := range []string{"x", "a"} {
-		q.Must(q.elsewhere().settle(q.pop(9, id+"1"), id, queen.AckDead))
+		q.Must(q.elsewhere().settle(q.pop(9, id+"1"), id, queentype.AckDead))
 	}
 	q.Want(q.letters(), "[0:x:0:why 2:a:0:why]")
 }
@@ -78,7 +78,7 @@ func ackOfADeletedIDSettlesNoOtherJob(q jobs) {
 	p := q.pop(9, "a1 b1")
 	q.trim(2)
 	q.forgetIDs()
-	q.wantErr(q.elsewhere().settle(p, "b", queen.AckDead), queen.ErrUnresolvable)
+	q.wantErr(q.elsewhere().settle(p, "b", queentype.AckDead), queentype.ErrUnresolvable)
 	q.Want(q.letters(), "[]")
-	q.Must(q.settle(p, "ab", queen.AckCompleted))
+	q.Must(q.settle(p, "ab", queentype.AckCompleted))
 }

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -15,11 +15,11 @@ func TestRetryDelaysOfAnOrderedGroup(t *testing.T) {
 	db := storetest.Isolated(t)
 	l := enginetest.OpenStoredLog(t, db)
 	ctx := t.Context()
-	l.Must(enginetest.ErrorOf(l.Configure(ctx, "q", queen.OptionsPatch{
+	l.Must(enginetest.ErrorOf(l.Configure(ctx, "q", queentype.OptionsPatch{
 		RetryLimit: new(9), RetryDelayMs: new(time.Hour.Milliseconds()), RetryBackoff: new(3.0), RetryDelayMaxMs: new(20 * time.Hour.Milliseconds()),
 	})))
 	enginetest.PushTo(t, l.Broker, "q", "p", 1)
-	pop := queen.PopRequest{Queue: "q", Partition: "p"}
+	pop := queentype.PopRequest{Queue: "q", Partition: "p"}
 	ageHours := func() float64 {
 		count, err := l.CountQueue(ctx, "q")
 		l.Must(err)
@@ -27,21 +27,21 @@ func TestRetryDelaysOfAnOrderedGroup(t *testing.T) {
 	}
 	l.Exec(`UPDATE log_segments SET created_at = created_at - interval '50 hours'`)
 	for _, c := range []struct {
-		status queen.AckStatus
+		status queentype.AckStatus
 		delay  *time.Duration
 		hours  int
 	}{
-		{queen.AckFailed, nil, 1},
-		{queen.AckFailed, nil, 3},
-		{queen.AckRetry, new(7 * time.Hour), 7},
-		{queen.AckFailed, nil, 9},
-		{queen.AckFailed, new(30 * time.Hour), 30},
-		{queen.AckFailed, nil, 20},
-		{queen.AckFailed, new(time.Duration(0)), 0},
-		{queen.AckRetry, nil, 0},
+		{queentype.AckFailed, nil, 1},
+		{queentype.AckFailed, nil, 3},
+		{queentype.AckRetry, new(7 * time.Hour), 7},
+		{queentype.AckFailed, nil, 9},
+		{queentype.AckFailed, new(30 * time.Hour), 30},
+		{queentype.AckFailed, nil, 20},
+		{queentype.AckFailed, new(time.Duration(0)), 0},
+		{queentype.AckRetry, nil, 0},
 	} {
 		p := enginetest.PopBatch(t, l.Broker, pop)
-		l.Must(l.Ack(ctx, []queen.Ack{{
+		l.Must(l.Ack(ctx, []queentype.Ack{{
 			TransactionID: p.Messages[0].TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: c.status, Delay: c.delay,
 		}})[0].Err)
 		l.Want(enginetest.Query[int](t, db, `SELECT round(extract(epoch FROM GREATEST(not_before, now()) - now()) / 3600)::integer FROM cursors`), c.hours)
@@ -56,6 +56,6 @@ func TestRetryDelaysOfAnOrderedGroup(t *testing.T) {
 	enginetest.PushTo(t, l.Broker, "q", "p", 1)
 	l.Exec(`UPDATE log_segments SET created_at = created_at - interval '5 hours'`)
 	l.Want(ageHours(), 5)
-	l.Must(enginetest.ErrorOf(l.Configure(ctx, "q", queen.OptionsPatch{Merge: true, DelaySeconds: new(4 * 3600)})))
+	l.Must(enginetest.ErrorOf(l.Configure(ctx, "q", queentype.OptionsPatch{Merge: true, DelaySeconds: new(4 * 3600)})))
 	l.Want(ageHours(), 1)
 }

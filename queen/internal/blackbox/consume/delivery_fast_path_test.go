@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -20,34 +20,34 @@ import (
 type carrier struct {
 	t       *testing.T
 	e       *enginetest.Broker
-	request queen.PopRequest
-	last    queen.Popped
+	request queentype.PopRequest
+	last    queentype.Popped
 }
 
 func newCarrier(t *testing.T, e *enginetest.Broker, group string, ordered bool) *carrier {
-	return &carrier{t: t, e: e, request: queen.PopRequest{Queue: "q", Group: group, Ordered: &ordered}}
+	return &carrier{t: t, e: e, request: queentype.PopRequest{Queue: "q", Group: group, Ordered: &ordered}}
 }
 
 // try returns the offsets and delivery counts of the next batch, as "3x1", and all errors.
-func (c *carrier) try(ctx context.Context, status queen.AckStatus) (string, error) {
+func (c *carrier) try(ctx context.Context, status queentype.AckStatus) (string, error) {
 	r := c.request
-	r.Acks = &queen.PopAcks{}
+	r.Acks = &queentype.PopAcks{}
 	for _, m := range c.last.Messages {
-		r.Acks.Acks = append(r.Acks.Acks, queen.Ack{TransactionID: m.TransactionID, PartitionID: c.last.PartitionID, LeaseID: c.last.LeaseID, Group: r.Group, Status: status})
+		r.Acks.Acks = append(r.Acks.Acks, queentype.Ack{TransactionID: m.TransactionID, PartitionID: c.last.PartitionID, LeaseID: c.last.LeaseID, Group: r.Group, Status: status})
 	}
 	got, err := c.e.Pop(ctx, r)
 	for i := range r.Acks.Acks {
 		err = errors.Join(err, r.Acks.Results[i].Err)
 	}
 	var words []string
-	c.last = append(got, queen.Popped{})[0]
+	c.last = append(got, queentype.Popped{})[0]
 	for _, m := range c.last.Messages {
 		words = append(words, fmt.Sprintf("%dx%d", m.Offset, m.DeliveryCount))
 	}
 	return strings.Join(words, " "), err
 }
 
-func (c *carrier) next(status queen.AckStatus, want string) {
+func (c *carrier) next(status queentype.AckStatus, want string) {
 	c.t.Helper()
 	if got, err := c.try(c.t.Context(), status); err != nil || got != want {
 		c.t.Fatalf("popped [%s], %v; want [%s]", got, err, want)
@@ -74,7 +74,7 @@ func TestAckAfterAnExpiredLeaseTakesOneCall(t *testing.T) {
 	link, db := enginetest.OpenThroughProxy(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	for i := range batches {
-		request := queen.PopRequest{Queue: "q", Partition: fmt.Sprint(i), Batch: 4}
+		request := queentype.PopRequest{Queue: "q", Partition: fmt.Sprint(i), Batch: 4}
 		enginetest.PushTo(t, e, "q", request.Partition, 4)
 		enginetest.ExpireLease(t, e, enginetest.PopBatch(t, e, request))
 		p := enginetest.PopBatch(t, e, request)
@@ -86,7 +86,7 @@ func TestAckAfterAnExpiredLeaseTakesOneCall(t *testing.T) {
 		if i%3 == 0 && acker == e {
 			link.Lose(string(p.LeaseID[:]))
 		}
-		enginetest.AckAll(t, acker, p, queen.AckCompleted)
+		enginetest.AckAll(t, acker, p, queentype.AckCompleted)
 		if n := enginetest.Query[int](t, db, `SELECT count(*) FROM calls WHERE called_at > $1`, since); n != 1 {
 			t.Errorf("the ack of batch %d took %d calls", i, n)
 		}
@@ -106,17 +106,17 @@ func TestAPopAndItsAcksShareOneCommit(t *testing.T) {
 		c.request.Batch = 2
 		c.next("", "0x1 1x1")
 		since := enginetest.Query[time.Time](t, e.DB, `SELECT clock_timestamp()`)
-		c.next(queen.AckCompleted, "2x1 3x1")
+		c.next(queentype.AckCompleted, "2x1 3x1")
 		const sameCommit = `SELECT bool_and(c.xmin = l.xmin) FROM calls c, leases l WHERE c.called_at > $1 AND l.id = $2`
 		if !enginetest.Query[bool](t, e.DB, sameCommit, since, c.last.LeaseID) {
 			t.Error("the acks and the lease have separate commits")
 		}
-		c.next(queen.AckRetry, "2x2 3x2")
-		c.next(queen.AckFailed, "2x3 3x3")
-		c.next(queen.AckCompleted, "4x1 5x1")
+		c.next(queentype.AckRetry, "2x2 3x2")
+		c.next(queentype.AckFailed, "2x3 3x3")
+		c.next(queentype.AckCompleted, "4x1 5x1")
 		c.request.Batch = 9
-		c.next(queen.AckCompleted, "6x1 7x1 8x1")
-		c.next(queen.AckCompleted, "")
+		c.next(queentype.AckCompleted, "6x1 7x1 8x1")
+		c.next(queentype.AckCompleted, "")
 		if depth := enginetest.DepthOf(t, e, "q", option("g")); depth != " a=0" {
 			t.Errorf("depth %s at the end", depth)
 		}
@@ -136,7 +136,7 @@ func TestAPopCommitsItsAcksBeforeItWaits(t *testing.T) {
 		defer cancel()
 		defer wg.Wait()
 		wg.Go(func() {
-			if got, err := c.try(ctx, queen.AckCompleted); err != nil || got != "1x1" {
+			if got, err := c.try(ctx, queentype.AckCompleted); err != nil || got != "1x1" {
 				t.Errorf("popped [%s], %v", got, err)
 			}
 		})
@@ -154,13 +154,13 @@ func TestAPopOutlivesItsRefusedAcksAndAcksOutliveTheirPop(t *testing.T) {
 		c := newCarrier(t, e, "g", ordered)
 		c.next("", "0x1")
 		stale := c.last
-		enginetest.AckAll(t, e, stale, queen.AckDead)
-		if got, err := c.try(t.Context(), queen.AckCompleted); got != "1x1" || !errors.Is(err, queen.ErrLeaseLost) {
+		enginetest.AckAll(t, e, stale, queentype.AckDead)
+		if got, err := c.try(t.Context(), queentype.AckCompleted); got != "1x1" || !errors.Is(err, queentype.ErrLeaseLost) {
 			t.Fatalf("popped [%s], %v; want the next message and a lost lease", got, err)
 		}
 		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
-		if got, err := c.try(canceled, queen.AckCompleted); got != "" || !errors.Is(err, context.Canceled) {
+		if got, err := c.try(canceled, queentype.AckCompleted); got != "" || !errors.Is(err, context.Canceled) {
 			t.Fatalf("a canceled pop got [%s], %v", got, err)
 		}
 		c.next("", "2x1")
@@ -183,12 +183,12 @@ func TestAPopWithAcksSurvivesALostOrLateCall(t *testing.T) {
 			return c.last.LeaseID.String()
 		}
 		proxy.Lose(lease())
-		c.next(queen.AckCompleted, "1x1")
+		c.next(queentype.AckCompleted, "1x1")
 		deliver := proxy.Delay(t, lease())
-		c.next(queen.AckCompleted, "2x1")
-		enginetest.AckAll(t, e, c.last, queen.AckCompleted)
+		c.next(queentype.AckCompleted, "2x1")
+		enginetest.AckAll(t, e, c.last, queentype.AckCompleted)
 		deliver() // must not lease the next message to nobody
-		c.last = queen.Popped{}
+		c.last = queentype.Popped{}
 		c.next("", "3x1")
 		if proxy.Count() != 2 {
 			t.Errorf("%d calls were intercepted, want 2", proxy.Count())
@@ -223,14 +223,14 @@ func TestOneWorkersFaultDoesNotAffectThoseItSharesCommitsWith(t *testing.T) {
 			var others, retrying sync.WaitGroup
 			retrying.Go(func() {
 				for batch := faulty.last; ctx.Err() == nil; faulty.last = batch {
-					_, _ = faulty.try(ctx, queen.AckCompleted)
+					_, _ = faulty.try(ctx, queentype.AckCompleted)
 				}
 			})
 			for i := range 8 {
 				others.Go(func() {
 					c := newCarrier(t, e, fmt.Sprint("g", i), true)
 					for offset := range messages {
-						if got, err := c.try(t.Context(), queen.AckCompleted); err != nil || got != fmt.Sprint(offset, "x1") {
+						if got, err := c.try(t.Context(), queentype.AckCompleted); err != nil || got != fmt.Sprint(offset, "x1") {
 							t.Errorf("worker %d popped [%s], %v; want offset %d", i, got, err, offset)
 							return
 						}
@@ -251,16 +251,16 @@ func TestOneWorkersFaultDoesNotAffectThoseItSharesCommitsWith(t *testing.T) {
 func TestPopsOfOneMessageReadTheirSegmentOnce(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
-	if err := e.Push(t.Context(), slices.Repeat([]queen.Message{enginetest.Msg("q", "a", "", "1")}, 5))[0].Err; err != nil {
+	if err := e.Push(t.Context(), slices.Repeat([]queentype.Message{enginetest.Msg("q", "a", "", "1")}, 5))[0].Err; err != nil {
 		t.Fatal(err)
 	}
 	c := newCarrier(t, e, "g", true)
 	c.next("", "0x1")
-	c.next(queen.AckCompleted, "1x1")
+	c.next(queentype.AckCompleted, "1x1")
 	enginetest.Query[int](t, e.DB, `UPDATE log_segments SET data = 'unreadable' RETURNING 1`)
-	c.next(queen.AckCompleted, "2x1")
+	c.next(queentype.AckCompleted, "2x1")
 	enginetest.Query[int](t, e.DB, `UPDATE log_segments SET size = size - 1 RETURNING 1`) // as compaction would
-	if got, err := c.try(t.Context(), queen.AckCompleted); !errors.Is(err, queen.ErrCorruptBatch) {
+	if got, err := c.try(t.Context(), queentype.AckCompleted); !errors.Is(err, queentype.ErrCorruptBatch) {
 		t.Errorf("popped [%s], %v; want the rewritten segment to be read", got, err)
 	}
 }

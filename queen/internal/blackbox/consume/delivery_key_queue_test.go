@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -14,18 +14,18 @@ func TestPopCannotStartAnUnorderedGroupInAQueueWithOrderByKey(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "q", "a")
-	enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "older", Order: "none", Batch: 1})
-	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{Merge: true, KeyOrder: new(true)}); err != nil {
+	enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "older", Order: "none", Batch: 1})
+	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{Merge: true, KeyOrder: new(true)}); err != nil {
 		t.Fatal(err)
 	}
 	for _, group := range []string{"", "workers"} {
-		_, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: group, Order: "none", Batch: 1})
-		if !errors.Is(err, queen.ErrGroupType) || !strings.Contains(err.Error(), "remove --unordered") {
+		_, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: group, Order: "none", Batch: 1})
+		if !errors.Is(err, queentype.ErrGroupType) || !strings.Contains(err.Error(), "remove --unordered") {
 			t.Errorf("group %q: %v", group, err)
 		}
-		enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: group, Order: "key", Batch: 1})
+		enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: group, Order: "key", Batch: 1})
 	}
-	enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "stricter", Order: "partition", Batch: 1})
+	enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "stricter", Order: "partition", Batch: 1})
 	enginetest.PushOne(t, e, "q", "b")
-	enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "older", Order: "none", Batch: 1})
+	enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "older", Order: "none", Batch: 1})
 }

@@ -10,16 +10,16 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
 // popAll calls Pop and returns all its batches.
-func popAll(t *testing.T, e *enginetest.Broker, r queen.PopRequest) []queen.Popped {
+func popAll(t *testing.T, e *enginetest.Broker, r queentype.PopRequest) []queentype.Popped {
 	t.Helper()
 	got, err := e.Pop(t.Context(), r)
 	if err != nil {
@@ -29,7 +29,7 @@ func popAll(t *testing.T, e *enginetest.Broker, r queen.PopRequest) []queen.Popp
 }
 
 // formatPopped formats batches as " queue/partition:offsets".
-func formatPopped(got []queen.Popped) string {
+func formatPopped(got []queentype.Popped) string {
 	s := ""
 	for _, p := range got {
 		s += " " + p.Queue + "/" + p.Partition + ":"
@@ -46,11 +46,11 @@ func TestPopOfManyPartitionsHasOneLease(t *testing.T) {
 	for _, p := range []string{"a", "b", "c"} {
 		enginetest.PushTo(t, e, "q", p, 2)
 	}
-	first := popAll(t, e, queen.PopRequest{Queue: "q", Partitions: 2, Batch: 9})
+	first := popAll(t, e, queentype.PopRequest{Queue: "q", Partitions: 2, Batch: 9})
 	if formatPopped(first) != " q/a:01 q/b:01" || first[0].LeaseID == uuid.Nil || first[0].LeaseID != first[1].LeaseID {
 		t.Fatalf("popped%s, %+v", formatPopped(first), first)
 	}
-	rest := popAll(t, e, queen.PopRequest{Queue: "q", Partitions: 9, Batch: 1})
+	rest := popAll(t, e, queentype.PopRequest{Queue: "q", Partitions: 9, Batch: 1})
 	if formatPopped(rest) != " q/c:0" {
 		t.Fatalf("popped%s while the first lease is live", formatPopped(rest))
 	}
@@ -59,9 +59,9 @@ func TestPopOfManyPartitionsHasOneLease(t *testing.T) {
 	if err != nil || x.Partitions != 2 || time.Until(x.Until) < 50*time.Minute {
 		t.Fatalf("extended: %+v, %v", x, err)
 	}
-	enginetest.AckAll(t, e, first[0], queen.AckCompleted)
+	enginetest.AckAll(t, e, first[0], queentype.AckCompleted)
 	e.Release(t.Context(), lease)
-	if again := popAll(t, e, queen.PopRequest{Queue: "q", Partitions: 9, Batch: 9}); formatPopped(again) != " q/b:01" {
+	if again := popAll(t, e, queentype.PopRequest{Queue: "q", Partitions: 9, Batch: 9}); formatPopped(again) != " q/b:01" {
 		t.Fatalf("popped%s after the release", formatPopped(again))
 	}
 	x, err = e.Extend(t.Context(), lease, 0)
@@ -75,34 +75,34 @@ func TestPopByLabels(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	ns, task := "n", "t"
-	f := func(queue string, p queen.OptionsPatch) {
+	f := func(queue string, p queentype.OptionsPatch) {
 		t.Helper()
 		if _, err := e.Configure(t.Context(), queue, p); err != nil {
 			t.Fatal(err)
 		}
 	}
-	got := make(chan []queen.Popped, 1)
+	got := make(chan []queentype.Popped, 1)
 	go func() {
-		p, err := e.Pop(t.Context(), queen.PopRequest{Namespace: ns, Task: task, Wait: time.Minute})
+		p, err := e.Pop(t.Context(), queentype.PopRequest{Namespace: ns, Task: task, Wait: time.Minute})
 		if err != nil {
 			t.Error(err)
 		}
 		got <- p
 	}()
-	f("other", queen.OptionsPatch{Namespace: &ns})
+	f("other", queentype.OptionsPatch{Namespace: &ns})
 	enginetest.PushOne(t, e, "other", "x")
-	f("q", queen.OptionsPatch{Namespace: &ns, Task: &task})
+	f("q", queentype.OptionsPatch{Namespace: &ns, Task: &task})
 	enginetest.PushOne(t, e, "q", "x")
 	if p := <-got; formatPopped(p) != " q/Default:0" {
 		t.Errorf("popped%s", formatPopped(p))
 	}
-	if p := popAll(t, e, queen.PopRequest{Namespace: ns, Partitions: 9, Group: "g", Batch: 9}); formatPopped(p) != " other/Default:0 q/Default:0" {
+	if p := popAll(t, e, queentype.PopRequest{Namespace: ns, Partitions: 9, Group: "g", Batch: 9}); formatPopped(p) != " other/Default:0 q/Default:0" {
 		t.Errorf("popped%s of the namespace", formatPopped(p))
 	}
-	if p := popAll(t, e, queen.PopRequest{Queue: "other", Task: task, Group: "h"}); formatPopped(p) != "" {
+	if p := popAll(t, e, queentype.PopRequest{Queue: "other", Task: task, Group: "h"}); formatPopped(p) != "" {
 		t.Errorf("popped%s of a queue without that label", formatPopped(p))
 	}
-	if _, err := e.Pop(t.Context(), queen.PopRequest{}); !errors.Is(err, queen.ErrInvalidRequest) {
+	if _, err := e.Pop(t.Context(), queentype.PopRequest{}); !errors.Is(err, queentype.ErrInvalidRequest) {
 		t.Errorf("pop without a selection: %v", err)
 	}
 }
@@ -113,31 +113,31 @@ func TestFailuresEndAsDeadLetters(t *testing.T) {
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	limit, delay := 1, int64(3_600_000)
-	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{RetryLimit: &limit, RetryDelayMs: new(int64(0))}); err != nil {
+	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{RetryLimit: &limit, RetryDelayMs: new(int64(0))}); err != nil {
 		t.Fatal(err)
 	}
 	enginetest.PushTo(t, e, "q", "a", 3)
-	f := func(status queen.AckStatus, dead bool, want string) {
+	f := func(status queentype.AckStatus, dead bool, want string) {
 		t.Helper()
-		p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 9})
-		if formatPopped([]queen.Popped{p}) != want {
-			t.Fatalf("popped%s, want%s", formatPopped([]queen.Popped{p}), want)
+		p := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 9})
+		if formatPopped([]queentype.Popped{p}) != want {
+			t.Fatalf("popped%s, want%s", formatPopped([]queentype.Popped{p}), want)
 		}
-		a := e.Ack(t.Context(), []queen.Ack{{TransactionID: p.Messages[0].TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: status, Reason: "a\x00b\xff"}})
+		a := e.Ack(t.Context(), []queentype.Ack{{TransactionID: p.Messages[0].TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: status, Reason: "a\x00b\xff"}})
 		if a[0].Err != nil || a[0].Dead != dead {
 			t.Fatalf("%s: %+v, want dead %v", status, a[0], dead)
 		}
 		e.Release(t.Context(), p.LeaseID)
 	}
-	f(queen.AckFailed, false, " q/a:012")
-	f(queen.AckRetry, false, " q/a:012")
-	f(queen.AckFailed, true, " q/a:012")
-	f(queen.AckDead, true, " q/a:12")
-	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{RetryDelayMs: &delay}); err != nil {
+	f(queentype.AckFailed, false, " q/a:012")
+	f(queentype.AckRetry, false, " q/a:012")
+	f(queentype.AckFailed, true, " q/a:012")
+	f(queentype.AckDead, true, " q/a:12")
+	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{RetryDelayMs: &delay}); err != nil {
 		t.Fatal(err)
 	}
-	f(queen.AckFailed, false, " q/a:2")
-	if p := popAll(t, e, queen.PopRequest{Queue: "q"}); len(p) != 0 {
+	f(queentype.AckFailed, false, " q/a:2")
+	if p := popAll(t, e, queentype.PopRequest{Queue: "q"}); len(p) != 0 {
 		t.Errorf("popped%s before the delay has passed", formatPopped(p))
 	}
 }
@@ -153,13 +153,13 @@ func TestLeasedMessagesCanBeAckedAfterTheirIDsExpire(t *testing.T) {
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `DELETE FROM log_txns WHERE end_offset < 3`); err != nil {
 		t.Fatal(err)
 	}
-	p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 2})
-	outside := queen.Ack{TransactionID: []byte("id-2"), PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: queen.AckCompleted}
-	if a := other.Ack(t.Context(), []queen.Ack{outside}); !errors.Is(a[0].Err, queen.ErrUnresolvable) {
+	p := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 2})
+	outside := queentype.Ack{TransactionID: []byte("id-2"), PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: queentype.AckCompleted}
+	if a := other.Ack(t.Context(), []queentype.Ack{outside}); !errors.Is(a[0].Err, queentype.ErrUnresolvable) {
 		t.Errorf("aged out and outside the lease: %v", a[0].Err)
 	}
-	enginetest.AckAll(t, other, p, queen.AckCompleted)
-	if rest := popAll(t, other, queen.PopRequest{Queue: "q", Batch: 9}); formatPopped(rest) != " q/Default:23" {
+	enginetest.AckAll(t, other, p, queentype.AckCompleted)
+	if rest := popAll(t, other, queentype.PopRequest{Queue: "q", Batch: 9}); formatPopped(rest) != " q/Default:23" {
 		t.Errorf("popped%s", formatPopped(rest))
 	}
 }
@@ -172,20 +172,20 @@ func TestAcksUnderAnEndedLeaseFail(t *testing.T) {
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	enginetest.PushTo(t, e, "q", "p", 3)
-	late := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 2})
+	late := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 2})
 	e.Release(t.Context(), late.LeaseID)
-	enginetest.AckAll(t, e, enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 1}), queen.AckCompleted)
-	ack := func(m queen.StoredMessage, lease uuid.UUID) queen.Ack {
-		return queen.Ack{TransactionID: m.TransactionID, PartitionID: late.PartitionID, LeaseID: lease, Status: queen.AckCompleted}
+	enginetest.AckAll(t, e, enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 1}), queentype.AckCompleted)
+	ack := func(m queentype.StoredMessage, lease uuid.UUID) queentype.Ack {
+		return queentype.Ack{TransactionID: m.TransactionID, PartitionID: late.PartitionID, LeaseID: lease, Status: queentype.AckCompleted}
 	}
 	other := enginetest.Open(t, storetest.Open(t, db))
 	for name, at := range map[string]*enginetest.Broker{"that granted the lease": e, "that has not seen the lease": other} {
 		for i, m := range late.Messages {
 			a := ack(m, late.LeaseID)
-			if got := at.Ack(t.Context(), []queen.Ack{a}); !errors.Is(got[0].Err, queen.ErrLeaseLost) {
+			if got := at.Ack(t.Context(), []queentype.Ack{a}); !errors.Is(got[0].Err, queentype.ErrLeaseLost) {
 				t.Errorf("message %d at the broker %s: %v, want ErrLeaseLost", i, name, got[0].Err)
 			}
-			if got := enginetest.Transact(t, at, queen.Transaction{Operations: []queen.Operation{{Ack: &a}}}); !errors.Is(got.Err, queen.ErrLeaseLost) {
+			if got := enginetest.Transact(t, at, queentype.Transaction{Operations: []queentype.Operation{{Ack: &a}}}); !errors.Is(got.Err, queentype.ErrLeaseLost) {
 				t.Errorf("message %d in a transaction at the broker %s: %+v, want ErrLeaseLost", i, name, got)
 			}
 		}
@@ -200,13 +200,13 @@ func TestCanceledPopGetsNoLease(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "q", "first")
-	popAll(t, e, queen.PopRequest{Queue: "q", AutoAck: true})
+	popAll(t, e, queentype.PopRequest{Queue: "q", AutoAck: true})
 	for i := range 60 {
 		auto := i%2 == 1
 		ctx, cancel := context.WithCancel(t.Context())
-		left := make(chan []queen.Popped, 1)
+		left := make(chan []queentype.Popped, 1)
 		go func() {
-			p, _ := e.Pop(ctx, queen.PopRequest{Queue: "q", Wait: time.Minute, AutoAck: auto})
+			p, _ := e.Pop(ctx, queentype.PopRequest{Queue: "q", Wait: time.Minute, AutoAck: auto})
 			left <- p
 		}()
 		if i < 20 {
@@ -229,7 +229,7 @@ func TestCanceledPopGetsNoLease(t *testing.T) {
 		if len(canceled) > 0 {
 			e.Release(t.Context(), canceled[0].LeaseID) // as the HTTP API does after a disconnect
 		}
-		next := popAll(t, e, queen.PopRequest{Queue: "q", Wait: time.Minute, Batch: 9, AutoAck: true})
+		next := popAll(t, e, queentype.PopRequest{Queue: "q", Wait: time.Minute, Batch: 9, AutoAck: true})
 		if len(next) != 1 || string(next[0].Messages[0].TransactionID) != fmt.Sprint("id-", i) {
 			t.Fatalf("round %d: popped%s", i, formatPopped(next))
 		}
@@ -261,7 +261,7 @@ func TestClaimReleasesItsLeaseIfSubscribingFails(t *testing.T) {
 	if _, err := e.DB.SubscribeAs(t.Context(), []int64{parts[0].Queue.ID}, "g", store.Subscription{}, ""); err != nil {
 		t.Fatal(err)
 	}
-	r := queen.PopRequest{Namespace: "n", Group: "g", Partitions: 2, Batch: 10, MaxBytes: delivery.PopBytesMax, Lease: time.Hour}
+	r := queentype.PopRequest{Namespace: "n", Group: "g", Partitions: 2, Batch: 10, MaxBytes: delivery.PopBytesMax, Lease: time.Hour}
 	s, err := e.ReadySet.Enter(r)
 	if err != nil {
 		t.Fatal(err)
@@ -271,7 +271,7 @@ func TestClaimReleasesItsLeaseIfSubscribingFails(t *testing.T) {
 	if got, err := delivery.Claim(canceled, e.Delivery, &r, s, parts); err == nil {
 		t.Fatalf("popped%s for a canceled caller", formatPopped(got))
 	}
-	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "known", Group: "g"}); len(got.Messages) != 1 {
+	if got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "known", Group: "g"}); len(got.Messages) != 1 {
 		t.Fatalf("%d messages, want the released message", len(got.Messages))
 	}
 }
@@ -283,9 +283,9 @@ func TestParkedPopsSeeOtherBrokers(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
-	got := make(chan []queen.Popped, 1)
+	got := make(chan []queentype.Popped, 1)
 	pop := func() {
-		p, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Wait: time.Minute, Lease: time.Minute})
+		p, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Wait: time.Minute, Lease: time.Minute})
 		if err != nil {
 			t.Error(err)
 		}
@@ -299,7 +299,7 @@ func TestParkedPopsSeeOtherBrokers(t *testing.T) {
 	}
 	go pop()
 	enginetest.PushOne(t, other, "q", "b")
-	enginetest.AckAll(t, other, p[0], queen.AckRetry) // ends the lease on the other broker
+	enginetest.AckAll(t, other, p[0], queentype.AckRetry) // ends the lease on the other broker
 	p = <-got
 	if formatPopped(p) != " q/Default:0" {
 		t.Fatalf("popped%s after the retry ack", formatPopped(p))
@@ -319,16 +319,16 @@ func TestParkedPopSeesItsGroupDeleted(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushTo(t, e, "q", "a", 2)
-	popAll(t, e, queen.PopRequest{Queue: "q", Group: "g", Batch: 2, AutoAck: true})
-	got := make(chan []queen.Popped, 1)
+	popAll(t, e, queentype.PopRequest{Queue: "q", Group: "g", Batch: 2, AutoAck: true})
+	got := make(chan []queentype.Popped, 1)
 	go func() {
-		p, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "g", Batch: 9, Wait: time.Minute})
+		p, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: "g", Batch: 9, Wait: time.Minute})
 		if err != nil {
 			t.Error(err)
 		}
 		got <- p
 	}()
-	if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "g", Queue: "q"}); err != nil {
+	if err := e.DeleteGroupOffsets(t.Context(), queentype.GroupDeletion{Group: "g", Queue: "q"}); err != nil {
 		t.Fatal(err)
 	}
 	if p := <-got; formatPopped(p) != " q/a:01" {
@@ -341,24 +341,24 @@ func TestFirstPopSetsTheStartingPoint(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "q", "old")
-	f := func(r queen.PopRequest, want string) {
+	f := func(r queentype.PopRequest, want string) {
 		t.Helper()
 		r.Queue, r.Batch = "q", 9
 		if p := popAll(t, e, r); formatPopped(p) != want {
 			t.Errorf("%+v: popped%s, want%s", r, formatPopped(p), want)
 		}
 	}
-	f(queen.PopRequest{Group: "new", FromEnd: true}, "")
-	if _, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "future", From: time.Now().Add(time.Hour)}); !errors.Is(err, queen.ErrInvalidRequest) {
+	f(queentype.PopRequest{Group: "new", FromEnd: true}, "")
+	if _, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: "future", From: time.Now().Add(time.Hour)}); !errors.Is(err, queentype.ErrInvalidRequest) {
 		t.Errorf("a start in the future: %v", err)
 	}
 	enginetest.PushOne(t, e, "q", "fresh")
-	f(queen.PopRequest{Group: "new"}, " q/Default:1")
-	f(queen.PopRequest{Group: "all"}, " q/Default:01")
-	f(queen.PopRequest{Group: "since", From: time.Now().Add(-time.Hour)}, " q/Default:01")
-	f(queen.PopRequest{Group: "future"}, " q/Default:01")
+	f(queentype.PopRequest{Group: "new"}, " q/Default:1")
+	f(queentype.PopRequest{Group: "all"}, " q/Default:01")
+	f(queentype.PopRequest{Group: "since", From: time.Now().Add(-time.Hour)}, " q/Default:01")
+	f(queentype.PopRequest{Group: "future"}, " q/Default:01")
 	enginetest.PushTo(t, e, "q", "later", 1)
-	f(queen.PopRequest{Group: "new"}, " q/later:0")
+	f(queentype.PopRequest{Group: "new"}, " q/later:0")
 }
 
 // Each message wakes one waiter, and no wake-up is lost.
@@ -368,10 +368,10 @@ func TestEveryParkedPopIsServed(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	const n = 40
-	got := make(chan []queen.Popped, n)
+	got := make(chan []queentype.Popped, n)
 	for range n {
 		go func() {
-			p, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Wait: time.Minute})
+			p, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Wait: time.Minute})
 			if err != nil {
 				t.Error(err)
 			}
@@ -404,18 +404,18 @@ func TestClaimsAndAcksSurviveLostResponses(t *testing.T) {
 	const group = "group whose responses are lost"
 	enginetest.RetryAtOnce(t, e, "q")
 	enginetest.PushTo(t, e, "q", "a", 3)
-	first := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: group, Batch: 2})
+	first := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: group, Batch: 2})
 	e.Release(t.Context(), first.LeaseID)
 
 	l.Lose(group)
-	p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: group, Batch: 2})
-	if l.Count() != 1 || formatPopped([]queen.Popped{p}) != " q/a:01" {
-		t.Fatalf("%d responses were lost; popped%s, want both messages", l.Count(), formatPopped([]queen.Popped{p}))
+	p := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: group, Batch: 2})
+	if l.Count() != 1 || formatPopped([]queentype.Popped{p}) != " q/a:01" {
+		t.Fatalf("%d responses were lost; popped%s, want both messages", l.Count(), formatPopped([]queentype.Popped{p}))
 	}
 	l.Lose(group)
-	a := e.Ack(t.Context(), []queen.Ack{
-		{TransactionID: p.Messages[0].TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: group, Status: queen.AckCompleted},
-		{TransactionID: p.Messages[1].TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: group, Status: queen.AckFailed},
+	a := e.Ack(t.Context(), []queentype.Ack{
+		{TransactionID: p.Messages[0].TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: group, Status: queentype.AckCompleted},
+		{TransactionID: p.Messages[1].TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: group, Status: queentype.AckFailed},
 	})
 	if l.Count() != 2 || a[0].Err != nil || a[1].Err != nil {
 		t.Fatalf("%d responses were lost; %+v", l.Count(), a)
@@ -423,8 +423,8 @@ func TestClaimsAndAcksSurviveLostResponses(t *testing.T) {
 	if n := enginetest.Query[int](t, db, `SELECT sum(failures) FROM retries`); n != 1 {
 		t.Errorf("the failure counts %d times", n)
 	}
-	if p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: group, Batch: 9}); formatPopped([]queen.Popped{p}) != " q/a:12" {
-		t.Errorf("popped%s", formatPopped([]queen.Popped{p}))
+	if p := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: group, Batch: 9}); formatPopped([]queentype.Popped{p}) != " q/a:12" {
+		t.Errorf("popped%s", formatPopped([]queentype.Popped{p}))
 	}
 }
 
@@ -437,12 +437,12 @@ func TestPartitionCreationSurvivesLostResponses(t *testing.T) {
 	e := enginetest.Open(t, db)
 	for lost, names := range [][]string{{"lost alone"}, {"lost with another", "another"}} {
 		l.Lose(names[0])
-		var msgs []queen.Message
+		var msgs []queentype.Message
 		for _, p := range names {
-			msgs = append(msgs, queen.Message{Queue: "q", Partition: p, ID: []byte("id"), Value: []byte("1")})
+			msgs = append(msgs, queentype.Message{Queue: "q", Partition: p, ID: []byte("id"), Value: []byte("1")})
 		}
 		for i, p := range e.Push(t.Context(), msgs) {
-			if p.Err != nil || p.Offset != 0 || p.Status != queen.Queued {
+			if p.Err != nil || p.Offset != 0 || p.Status != queentype.Queued {
 				t.Errorf("pushed to %q: %+v", names[i], p)
 			}
 		}

@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -49,7 +49,7 @@ func forEachPair(t *testing.T, test func(p *pair, change enginetest.StoredLog)) 
 	}
 }
 
-func (p *pair) configure(at enginetest.StoredLog, patch queen.OptionsPatch) {
+func (p *pair) configure(at enginetest.StoredLog, patch queentype.OptionsPatch) {
 	p.Helper()
 	patch.Merge, patch.Unordered = true, &p.unordered
 	at.Must(enginetest.ErrorOf(at.Configure(p.Context(), "q", patch)))
@@ -58,11 +58,11 @@ func (p *pair) configure(at enginetest.StoredLog, patch queen.OptionsPatch) {
 func (p *pair) push(at enginetest.StoredLog, partition string, ids ...string) {
 	p.Helper()
 	for _, id := range ids {
-		at.Must(at.Push(p.Context(), []queen.Message{enginetest.Msg("q", partition, id, "1")})[0].Err)
+		at.Must(at.Push(p.Context(), []queentype.Message{enginetest.Msg("q", partition, id, "1")})[0].Err)
 	}
 }
 
-func idsOf(batches []queen.Popped) string {
+func idsOf(batches []queentype.Popped) string {
 	var ids []string
 	for _, b := range batches {
 		for _, m := range b.Messages {
@@ -73,7 +73,7 @@ func idsOf(batches []queen.Popped) string {
 }
 
 // take pops and completes all messages at broker a, and compares their ids.
-func (p *pair) take(r queen.PopRequest, want string) {
+func (p *pair) take(r queentype.PopRequest, want string) {
 	p.Helper()
 	r.Batch, r.Partitions, r.AutoAck = 100, 10, true
 	if r.Namespace == "" {
@@ -87,27 +87,27 @@ func (p *pair) take(r queen.PopRequest, want string) {
 	}
 }
 
-func (p *pair) complete(at enginetest.StoredLog, batch queen.Popped, id string) error {
-	return at.Ack(p.Context(), []queen.Ack{{
-		TransactionID: []byte(id), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: "g", Status: queen.AckCompleted,
+func (p *pair) complete(at enginetest.StoredLog, batch queentype.Popped, id string) error {
+	return at.Ack(p.Context(), []queentype.Ack{{
+		TransactionID: []byte(id), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: "g", Status: queentype.AckCompleted,
 	}})[0].Err
 }
 
-func (p *pair) seek(at enginetest.StoredLog, to queen.SeekTo) {
+func (p *pair) seek(at enginetest.StoredLog, to queentype.SeekTo) {
 	p.Helper()
 	at.Must(enginetest.ErrorOf(at.Seek(p.Context(), "g", "q", "", to)))
 }
 
 func (p *pair) deleteGroup(at enginetest.StoredLog) {
 	p.Helper()
-	at.Must(at.DeleteGroupOffsets(p.Context(), queen.GroupDeletion{Group: "g", Queue: "q"}))
+	at.Must(at.DeleteGroupOffsets(p.Context(), queentype.GroupDeletion{Group: "g", Queue: "q"}))
 }
 
 // waitForNew starts a pop for new messages at broker a, and returns once it waits.
 func (p *pair) waitForNew() (result func() string) {
 	got := make(chan string, 1)
 	go func() {
-		batches, err := p.a.Pop(p.Context(), queen.PopRequest{Queue: "q", Group: "g", Batch: 100, FromEnd: true, AutoAck: true, Wait: time.Minute})
+		batches, err := p.a.Pop(p.Context(), queentype.PopRequest{Queue: "q", Group: "g", Batch: 100, FromEnd: true, AutoAck: true, Wait: time.Minute})
 		got <- strings.TrimSuffix(fmt.Sprint(idsOf(batches), " ", err), " <nil>")
 	}()
 	for waiting := false; !waiting && len(got) == 0; runtime.Gosched() {
@@ -120,34 +120,34 @@ func (p *pair) waitForNew() (result func() string) {
 	return func() string { return <-got }
 }
 
-var newOnly = queen.PopRequest{FromEnd: true}
+var newOnly = queentype.PopRequest{FromEnd: true}
 
 //tier:gate
 func TestAResentAckDoesNotSettleALaterCopyOfItsID(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
-		p.configure(p.a, queen.OptionsPatch{DedupWindowSeconds: new(0)})
+		p.configure(p.a, queentype.OptionsPatch{DedupWindowSeconds: new(0)})
 		p.push(p.a, "p", "x", "y", "x")
-		batch := enginetest.PopBatch(p.T, p.a.Broker, queen.PopRequest{Queue: "q", Group: "g", Batch: 2})
+		batch := enginetest.PopBatch(p.T, p.a.Broker, queentype.PopRequest{Queue: "q", Group: "g", Batch: 2})
 		p.a.Must(p.complete(p.a, batch, "x"))
-		withoutLease := queen.Popped{PartitionID: batch.PartitionID}
+		withoutLease := queentype.Popped{PartitionID: batch.PartitionID}
 		_ = p.complete(change, batch, "x") // a repeat may succeed or not
 		_ = p.complete(change, withoutLease, "x")
 		p.a.Must(p.complete(p.a, batch, "y"))
 		_ = p.complete(change, withoutLease, "x")
-		p.take(queen.PopRequest{}, "x")
+		p.take(queentype.PopRequest{}, "x")
 	})
 }
 
 //tier:gate
 func TestAnAckOutsideItsLeaseIsRefused(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
-		p.configure(p.a, queen.OptionsPatch{})
+		p.configure(p.a, queentype.OptionsPatch{})
 		p.push(p.a, "p", "a", "b", "c")
-		batch := enginetest.PopBatch(p.T, p.a.Broker, queen.PopRequest{Queue: "q", Group: "g", Batch: 1})
-		ack := func(id string) queen.Ack {
-			return queen.Ack{TransactionID: []byte(id), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: "g", Status: queen.AckCompleted}
+		batch := enginetest.PopBatch(p.T, p.a.Broker, queentype.PopRequest{Queue: "q", Group: "g", Batch: 1})
+		ack := func(id string) queentype.Ack {
+			return queentype.Ack{TransactionID: []byte(id), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: "g", Status: queentype.AckCompleted}
 		}
-		if got := enginetest.Transact(p, change.Broker, queen.Transaction{Operations: []queen.Operation{{Ack: new(ack("c"))}}}); got.Reason != queen.RollbackAckRejected {
+		if got := enginetest.Transact(p, change.Broker, queentype.Transaction{Operations: []queentype.Operation{{Ack: new(ack("c"))}}}); got.Reason != queentype.RollbackAckRejected {
 			p.Errorf("in a transaction: %+v, want a rollback", got)
 		}
 		// A broker that resolves ids wrongly must not get past SQL either.
@@ -161,36 +161,36 @@ func TestAnAckOutsideItsLeaseIsRefused(t *testing.T) {
 		if !errors.Is(general[0].Err, store.ErrLeaseLost) || fast.Acks[0] != nil {
 			p.Errorf("SQL took offsets beyond the lease: %+v, and on the fast path %+v", general[0], fast.Acks[0])
 		}
-		if got := change.Ack(p.Context(), []queen.Ack{ack("c"), ack("a")}); !errors.Is(got[0].Err, queen.ErrUnresolvable) || got[1].Err != nil {
+		if got := change.Ack(p.Context(), []queentype.Ack{ack("c"), ack("a")}); !errors.Is(got[0].Err, queentype.ErrUnresolvable) || got[1].Err != nil {
 			p.Errorf("acks of c and a: %v, want only c to be unresolvable", got)
 		}
-		p.take(queen.PopRequest{}, "b c")
+		p.take(queentype.PopRequest{}, "b c")
 	})
 }
 
 //tier:gate
 func TestADeletedGroupStartsWhereItsNextPopAsks(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
-		p.configure(p.a, queen.OptionsPatch{})
+		p.configure(p.a, queentype.OptionsPatch{})
 		for _, kind := range []*bool{nil, new(!p.unordered)} {
 			id := fmt.Sprint(kind != nil)
 			p.push(p.a, "p", "old-"+id)
-			popAll(p.T, p.a.Broker, queen.PopRequest{Queue: "q", Group: "g", Batch: 100, Ordered: kind, AutoAck: true})
-			p.take(queen.PopRequest{FromEnd: true, Ordered: kind}, "")
+			popAll(p.T, p.a.Broker, queentype.PopRequest{Queue: "q", Group: "g", Batch: 100, Ordered: kind, AutoAck: true})
+			p.take(queentype.PopRequest{FromEnd: true, Ordered: kind}, "")
 			p.deleteGroup(change)
-			p.take(queen.PopRequest{FromEnd: true, Ordered: kind}, "")
+			p.take(queentype.PopRequest{FromEnd: true, Ordered: kind}, "")
 			p.push(p.a, "p", "1-"+id, "2-"+id)
-			p.take(queen.PopRequest{FromEnd: true, Ordered: kind}, "1-"+id+" 2-"+id)
+			p.take(queentype.PopRequest{FromEnd: true, Ordered: kind}, "1-"+id+" 2-"+id)
 		}
 		p.deleteGroup(change)
-		p.take(queen.PopRequest{}, "old-false 1-false 2-false old-true 1-true 2-true")
+		p.take(queentype.PopRequest{}, "old-false 1-false 2-false old-true 1-true 2-true")
 	})
 }
 
 //tier:gate
 func TestAWaitingPopGetsTheFirstMessageAfterADeletion(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
-		p.configure(p.a, queen.OptionsPatch{})
+		p.configure(p.a, queentype.OptionsPatch{})
 		p.push(p.a, "p", "old")
 		result := p.waitForNew()
 		p.deleteGroup(change)
@@ -198,7 +198,7 @@ func TestAWaitingPopGetsTheFirstMessageAfterADeletion(t *testing.T) {
 		p.a.Want(result(), "after the group")
 
 		result = p.waitForNew()
-		change.Must(enginetest.ErrorOf(change.DeleteQueue(p.Context(), queen.QueueRef{Name: "q"})))
+		change.Must(enginetest.ErrorOf(change.DeleteQueue(p.Context(), queentype.QueueRef{Name: "q"})))
 		p.push(change, "p", "after the queue")
 		p.a.Want(result(), "after the queue")
 	})
@@ -207,9 +207,9 @@ func TestAWaitingPopGetsTheFirstMessageAfterADeletion(t *testing.T) {
 //tier:gate
 func TestAGroupThatASeekCreatedGetsNewPartitions(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
-		p.configure(p.a, queen.OptionsPatch{})
+		p.configure(p.a, queentype.OptionsPatch{})
 		p.push(p.a, "p", "old")
-		p.seek(change, queen.SeekTo{End: true})
+		p.seek(change, queentype.SeekTo{End: true})
 		p.push(p.a, "later", "1")
 		p.a.Want(enginetest.DepthOf(p.T, p.a.Broker, "q", new("g")), " p=0 later=1")
 		if !p.unordered && change == p.b {
@@ -222,10 +222,10 @@ func TestAGroupThatASeekCreatedGetsNewPartitions(t *testing.T) {
 //tier:gate
 func TestAGroupIsNewInARecreatedQueue(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
-		p.configure(p.a, queen.OptionsPatch{})
+		p.configure(p.a, queentype.OptionsPatch{})
 		p.take(newOnly, "")
-		change.Must(enginetest.ErrorOf(change.DeleteQueue(p.Context(), queen.QueueRef{Name: "q"})))
-		p.configure(change, queen.OptionsPatch{})
+		change.Must(enginetest.ErrorOf(change.DeleteQueue(p.Context(), queentype.QueueRef{Name: "q"})))
+		p.configure(change, queentype.OptionsPatch{})
 		p.push(change, "p", "old")
 		p.take(newOnly, "")
 		p.push(change, "p", "1")
@@ -236,7 +236,7 @@ func TestAGroupIsNewInARecreatedQueue(t *testing.T) {
 //tier:gate
 func TestAPopForNewMessagesGetsTheFirstOnesOfALaterQueue(t *testing.T) {
 	t.Parallel()
-	for name, r := range map[string]queen.PopRequest{
+	for name, r := range map[string]queentype.PopRequest{
 		"by name":  {Queue: "q", Group: "g", FromEnd: true},
 		"by label": {Namespace: "n", Group: "g", FromEnd: true},
 	} {
@@ -245,7 +245,7 @@ func TestAPopForNewMessagesGetsTheFirstOnesOfALaterQueue(t *testing.T) {
 				p := openPair(t)
 				popAll(t, p.b.Broker, r)
 				meanwhile(p)
-				p.configure(p.a, queen.OptionsPatch{Namespace: new("n")})
+				p.configure(p.a, queentype.OptionsPatch{Namespace: new("n")})
 				p.push(p.a, "p", "1")
 				p.take(r, want)
 				p.deleteGroup(p.b)
@@ -259,18 +259,18 @@ func TestAPopForNewMessagesGetsTheFirstOnesOfALaterQueue(t *testing.T) {
 			p.a.Want(p.a.Count(`pending_subscriptions WHERE expires_at > now() + interval '7 days'`), 1)
 		})
 		run("expired", "", func(p *pair) { p.a.Exec(`UPDATE pending_subscriptions SET renew_at = now(), expires_at = now()`) })
-		run("deleted", "", func(p *pair) { p.a.Must(p.a.DeleteGroupOffsets(p.Context(), queen.GroupDeletion{Group: "g"})) })
+		run("deleted", "", func(p *pair) { p.a.Must(p.a.DeleteGroupOffsets(p.Context(), queentype.GroupDeletion{Group: "g"})) })
 	}
 }
 
 //tier:gate
 func TestASeekResetsFailureCounts(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
-		p.configure(p.a, queen.OptionsPatch{RetryLimit: new(1)})
+		p.configure(p.a, queentype.OptionsPatch{RetryLimit: new(1)})
 		p.push(p.a, "p", "1")
 		for range 2 {
-			enginetest.AckAll(p.T, p.a.Broker, enginetest.PopBatch(p.T, p.a.Broker, queen.PopRequest{Queue: "q", Group: "g"}), queen.AckFailed)
-			p.seek(change, queen.SeekTo{Start: true})
+			enginetest.AckAll(p.T, p.a.Broker, enginetest.PopBatch(p.T, p.a.Broker, queentype.PopRequest{Queue: "q", Group: "g"}), queentype.AckFailed)
+			p.seek(change, queentype.SeekTo{Start: true})
 		}
 		p.a.Want(p.a.Count("dead_letters"), 0)
 	})
@@ -279,34 +279,34 @@ func TestASeekResetsFailureCounts(t *testing.T) {
 //tier:gate
 func TestRetentionRespectsASeekAfterItHasChosen(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
-		p.configure(p.a, queen.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"g"}})
+		p.configure(p.a, queentype.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"g"}})
 		p.push(p.a, "p", "1", "2")
-		p.take(queen.PopRequest{}, "1 2")
+		p.take(queentype.PopRequest{}, "1 2")
 		var sought atomic.Bool
 		sweeper := enginetest.OpenStoredLog(p.T, storetest.Intercept(p.T, p.a.DB, func(request []byte) bool {
 			if enginetest.ChoosesRetention(request) && sought.CompareAndSwap(false, true) {
-				if got, err := change.Seek(context.Background(), "g", "q", "", queen.SeekTo{Start: true}); err != nil || got[0].Offset != 0 {
+				if got, err := change.Seek(context.Background(), "g", "q", "", queentype.SeekTo{Start: true}); err != nil || got[0].Offset != 0 {
 					p.Errorf("seek: %+v, %v", got, err)
 				}
 			}
 			return true
 		}))
 		sweeper.Must(sweeper.Retention.RetainOnce(p.Context()))
-		p.take(queen.PopRequest{}, "1 2")
+		p.take(queentype.PopRequest{}, "1 2")
 	})
 }
 
 //tier:gate
 func TestAWaitingPopDoesNotRepeatWhatItsDeletedGroupHasCompleted(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
-		p.configure(p.a, queen.OptionsPatch{})
+		p.configure(p.a, queentype.OptionsPatch{})
 		p.push(p.a, "p", "old")
 		result := p.waitForNew()
 		p.a.ReadySet.Lock() // keeps the waiting pop from taking the message itself
 		unlock := sync.OnceFunc(p.a.ReadySet.Unlock)
 		defer unlock()
 		p.push(p.b, "p", "completed")
-		p.a.Want(idsOf(popAll(p.T, p.b.Broker, queen.PopRequest{Queue: "q", Group: "g", AutoAck: true})), "completed")
+		p.a.Want(idsOf(popAll(p.T, p.b.Broker, queentype.PopRequest{Queue: "q", Group: "g", AutoAck: true})), "completed")
 		p.deleteGroup(p.b)
 		unlock()
 		p.push(change, "p", "new")
@@ -317,12 +317,12 @@ func TestAWaitingPopDoesNotRepeatWhatItsDeletedGroupHasCompleted(t *testing.T) {
 //tier:gate
 func TestDeletingAGroupFromOneQueueKeepsItsStartInOthers(t *testing.T) {
 	p := openPair(t)
-	r := queen.PopRequest{Namespace: "n", Group: "g", FromEnd: true}
+	r := queentype.PopRequest{Namespace: "n", Group: "g", FromEnd: true}
 	p.take(r, "")
-	p.configure(p.a, queen.OptionsPatch{Namespace: new("n")})
+	p.configure(p.a, queentype.OptionsPatch{Namespace: new("n")})
 	p.push(p.a, "p", "completed")
 	p.take(r, "completed")
-	p.b.Must(enginetest.ErrorOf(p.b.Configure(t.Context(), "later", queen.OptionsPatch{Namespace: new("n")})))
+	p.b.Must(enginetest.ErrorOf(p.b.Configure(t.Context(), "later", queentype.OptionsPatch{Namespace: new("n")})))
 	enginetest.PushOne(t, p.b.Broker, "later", "first")
 	p.deleteGroup(p.b)
 	p.take(r, "first")
@@ -332,12 +332,12 @@ func TestDeletingAGroupFromOneQueueKeepsItsStartInOthers(t *testing.T) {
 //tier:gate
 func TestBusyPopsByLabelCheckTheirOtherQueuesOnlyAtIntervals(t *testing.T) {
 	p := openPair(t)
-	r := queen.PopRequest{Namespace: "n", Group: "g", Batch: 1, AutoAck: true}
+	r := queentype.PopRequest{Namespace: "n", Group: "g", Batch: 1, AutoAck: true}
 	p.a.ReadySet.DisableBackgroundScans() // they check the subscriptions too
-	p.configure(p.a, queen.OptionsPatch{Namespace: new("n")})
+	p.configure(p.a, queentype.OptionsPatch{Namespace: new("n")})
 	p.push(p.a, "p", "1", "2", "3", "4")
 	p.a.Want(idsOf(popAll(t, p.a.Broker, r)), "1")
-	p.b.Must(enginetest.ErrorOf(p.b.Configure(t.Context(), "later", queen.OptionsPatch{Namespace: new("n")})))
+	p.b.Must(enginetest.ErrorOf(p.b.Configure(t.Context(), "later", queentype.OptionsPatch{Namespace: new("n")})))
 	for i, next := range []time.Duration{time.Hour, 0} {
 		p.a.ReadySet.SetNextChecks(time.Now().Add(next))
 		p.a.Want(len(popAll(t, p.a.Broker, r)), 1)

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -25,7 +25,7 @@ func TestKafkaRecordsArePoppedWithGeneratedIDs(t *testing.T) {
 	}
 	ids := map[string]bool{}
 	for len(ids) < 1000 {
-		got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "t", Group: "g", Batch: 300})
+		got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "t", Group: "g", Batch: 300})
 		if len(got.Messages) == 0 {
 			t.Fatalf("nothing more after %d messages", len(ids))
 		}
@@ -36,9 +36,9 @@ func TestKafkaRecordsArePoppedWithGeneratedIDs(t *testing.T) {
 			ids[m.ID.String()] = true
 		}
 		// The other broker has not cached the lease, so it resolves the ids from the database.
-		enginetest.AckAll(t, other, got, queen.AckCompleted)
+		enginetest.AckAll(t, other, got, queentype.AckCompleted)
 	}
-	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "t", Group: "g", Batch: 10}); len(got.Messages) != 0 {
+	if got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "t", Group: "g", Batch: 10}); len(got.Messages) != 0 {
 		t.Fatalf("%d messages after the last was completed", len(got.Messages))
 	}
 }
@@ -58,14 +58,14 @@ func TestFailedAutoAckReleasesItsLease(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Batch: 2, AutoAck: true}); !errors.Is(err, queen.ErrUnavailable) {
+	if got, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Batch: 2, AutoAck: true}); !errors.Is(err, queentype.ErrUnavailable) {
 		t.Errorf("popped%s, %v; want an error", formatPopped(got), err)
 	}
 	if _, err := pool.Exec(t.Context(), `DROP TRIGGER refuse ON cursors`); err != nil {
 		t.Fatal(err)
 	}
-	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 3, AutoAck: true}); formatPopped([]queen.Popped{got}) != " q/a:012" {
-		t.Errorf("popped%s, want all three", formatPopped([]queen.Popped{got}))
+	if got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 3, AutoAck: true}); formatPopped([]queentype.Popped{got}) != " q/a:012" {
+		t.Errorf("popped%s, want all three", formatPopped([]queentype.Popped{got}))
 	}
 }
 
@@ -75,21 +75,21 @@ func TestPopLeasesAndRedelivers(t *testing.T) {
 	for i := range 4 {
 		enginetest.PushOne(t, e, "q", fmt.Sprint("id-", i))
 	}
-	first := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 3})
+	first := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 3})
 	if len(first.Messages) != 3 {
 		t.Fatalf("%d messages, want 3", len(first.Messages))
 	}
-	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 3}); len(got.Messages) != 0 {
+	if got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 3}); len(got.Messages) != 0 {
 		t.Fatalf("%d messages while the partition is leased", len(got.Messages))
 	}
 	// Other groups are not affected.
-	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "g", Batch: 9, AutoAck: true}); len(got.Messages) != 4 {
+	if got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "g", Batch: 9, AutoAck: true}); len(got.Messages) != 4 {
 		t.Fatalf("%d messages for another group, want 4", len(got.Messages))
 	}
-	middle := queen.Popped{Messages: first.Messages[1:2], PartitionID: first.PartitionID, LeaseID: first.LeaseID}
-	enginetest.AckAll(t, e, middle, queen.AckCompleted)
-	enginetest.AckAll(t, e, queen.Popped{Messages: first.Messages[:1], PartitionID: first.PartitionID, LeaseID: first.LeaseID}, queen.AckRetry)
-	again := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 9})
+	middle := queentype.Popped{Messages: first.Messages[1:2], PartitionID: first.PartitionID, LeaseID: first.LeaseID}
+	enginetest.AckAll(t, e, middle, queentype.AckCompleted)
+	enginetest.AckAll(t, e, queentype.Popped{Messages: first.Messages[:1], PartitionID: first.PartitionID, LeaseID: first.LeaseID}, queentype.AckRetry)
+	again := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 9})
 	var offsets []int64
 	for _, m := range again.Messages {
 		offsets = append(offsets, m.Offset)
@@ -97,12 +97,12 @@ func TestPopLeasesAndRedelivers(t *testing.T) {
 	if fmt.Sprint(offsets) != "[0 2 3]" {
 		t.Fatalf("redelivered %v, want all but the completed one", offsets)
 	}
-	late := e.Ack(t.Context(), []queen.Ack{{TransactionID: []byte("id-2"), PartitionID: first.PartitionID, LeaseID: first.LeaseID, Status: queen.AckCompleted}})
-	if !errors.Is(late[0].Err, queen.ErrLeaseLost) {
+	late := e.Ack(t.Context(), []queentype.Ack{{TransactionID: []byte("id-2"), PartitionID: first.PartitionID, LeaseID: first.LeaseID, Status: queentype.AckCompleted}})
+	if !errors.Is(late[0].Err, queentype.ErrLeaseLost) {
 		t.Fatalf("late ack: %v, want lease lost", late[0].Err)
 	}
-	unknown := e.Ack(t.Context(), []queen.Ack{{TransactionID: []byte("nobody"), PartitionID: first.PartitionID, LeaseID: again.LeaseID, Status: queen.AckCompleted}})
-	if !errors.Is(unknown[0].Err, queen.ErrUnresolvable) {
+	unknown := e.Ack(t.Context(), []queentype.Ack{{TransactionID: []byte("nobody"), PartitionID: first.PartitionID, LeaseID: again.LeaseID, Status: queentype.AckCompleted}})
+	if !errors.Is(unknown[0].Err, queentype.ErrUnresolvable) {
 		t.Fatalf("ack of an unknown id: %v, want unresolvable", unknown[0].Err)
 	}
 }
@@ -110,9 +110,9 @@ func TestPopLeasesAndRedelivers(t *testing.T) {
 func TestPopWaitsForTheQueueAndItsFirstMessage(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
-	got := make(chan []queen.Popped, 1)
+	got := make(chan []queentype.Popped, 1)
 	go func() {
-		p, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Wait: time.Minute})
+		p, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Wait: time.Minute})
 		if err != nil {
 			t.Error(err)
 		}
@@ -130,15 +130,15 @@ func TestKafkaAndHTTPShareCommittedOffsets(t *testing.T) {
 	for i := range 5 {
 		enginetest.PushOne(t, e, "q", fmt.Sprint("id-", i))
 	}
-	if _, err := e.CommitOffsets(t.Context(), "g", e.Coordinator("g").Fence, []queen.Cursor{{Partition: enginetest.At("q", 0), Offset: 3, Epoch: -1}}); err != nil {
+	if _, err := e.CommitOffsets(t.Context(), "g", e.Coordinator("g").Fence, []queentype.Cursor{{Partition: enginetest.At("q", 0), Offset: 3, Epoch: -1}}); err != nil {
 		t.Fatal(err)
 	}
-	p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "g", Batch: 1})
+	p := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "g", Batch: 1})
 	if len(p.Messages) != 1 || p.Messages[0].Offset != 3 {
 		t.Fatalf("%+v, want offset 3 after a Kafka commit of it", p.Messages)
 	}
-	enginetest.AckAll(t, e, p, queen.AckCompleted)
-	c, err := e.FetchOffsets(t.Context(), "g", []queen.PartitionRef{enginetest.At("q", 0)})
+	enginetest.AckAll(t, e, p, queentype.AckCompleted)
+	c, err := e.FetchOffsets(t.Context(), "g", []queentype.PartitionRef{enginetest.At("q", 0)})
 	if err != nil || c[0].Offset != 4 {
 		t.Fatalf("%+v, %v; want 4 after the native ack", c, err)
 	}
@@ -153,21 +153,21 @@ func TestOutOfRangeCommitHidesNoMessages(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t))
 	commit := func(group string, offset int64) {
 		t.Helper()
-		cs, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence, []queen.Cursor{{Partition: enginetest.At("q", 0), Offset: offset, Epoch: -1}})
+		cs, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence, []queentype.Cursor{{Partition: enginetest.At("q", 0), Offset: offset, Epoch: -1}})
 		if err != nil || cs[0].Err != nil {
 			t.Fatal(cs, err)
 		}
 	}
 	committed := func(group string, want int64) {
 		t.Helper()
-		c, err := e.FetchOffsets(t.Context(), group, []queen.PartitionRef{enginetest.At("q", 0)})
+		c, err := e.FetchOffsets(t.Context(), group, []queentype.PartitionRef{enginetest.At("q", 0)})
 		if err != nil || c[0].Offset != want {
 			t.Errorf("group %q: %+v, %v; want offset %d", group, c, err, want)
 		}
 	}
-	wantPopped := func(group, want string) queen.Popped {
+	wantPopped := func(group, want string) queentype.Popped {
 		t.Helper()
-		p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: group, Batch: 9})
+		p := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: group, Batch: 9})
 		var offsets []int64
 		for _, m := range p.Messages {
 			offsets = append(offsets, m.Offset)
@@ -196,7 +196,7 @@ func TestOutOfRangeCommitHidesNoMessages(t *testing.T) {
 	committed("far", 5) // unchanged until the next pop or ack
 	p := wantPopped("far", "[3 4 5 6]")
 	committed("far", 3)
-	enginetest.AckAll(t, e, p, queen.AckCompleted)
+	enginetest.AckAll(t, e, p, queentype.AckCompleted)
 	committed("far", 7)
 	wantPopped("lowest", "[0 1 2 3 4 5 6]")
 
@@ -204,7 +204,7 @@ func TestOutOfRangeCommitHidesNoMessages(t *testing.T) {
 
 	// Only deleted messages are skipped.
 	commit("below", 1)
-	if got := e.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("q", 0), Before: 6}}); got[0].Err != nil {
+	if got := e.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("q", 0), Before: 6}}); got[0].Err != nil {
 		t.Fatal(got[0].Err)
 	}
 	committed("below", 1)

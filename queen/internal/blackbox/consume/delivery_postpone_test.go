@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -14,7 +14,7 @@ import (
 type counted struct {
 	*testing.T
 	e    *enginetest.Broker
-	last queen.Popped
+	last queentype.Popped
 }
 
 // forEachKind runs a test for an ordered and an unordered group, on the messages a, b and c.
@@ -23,7 +23,7 @@ func forEachKind(t *testing.T, maxDeliveries int, test func(*counted)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e := enginetest.Open(t, storetest.Isolated(t))
-			if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{Unordered: new(!ordered), MaxDeliveries: &maxDeliveries, RetryDelayMs: new(int64(0))}); err != nil {
+			if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{Unordered: new(!ordered), MaxDeliveries: &maxDeliveries, RetryDelayMs: new(int64(0))}); err != nil {
 				t.Fatal(err)
 			}
 			for _, id := range []string{"a", "b", "c"} {
@@ -36,7 +36,7 @@ func forEachKind(t *testing.T, maxDeliveries int, test func(*counted)) {
 
 func (c *counted) pop(want string) {
 	c.Helper()
-	c.last = enginetest.PopBatch(c.T, c.e, queen.PopRequest{Queue: "q", Batch: 3, Lease: time.Hour, Wait: time.Minute})
+	c.last = enginetest.PopBatch(c.T, c.e, queentype.PopRequest{Queue: "q", Batch: 3, Lease: time.Hour, Wait: time.Minute})
 	got := ""
 	for _, m := range c.last.Messages {
 		got += fmt.Sprintf(" %s:%d/%d", m.TransactionID, m.DeliveryCount, m.ExpiredLeases)
@@ -46,15 +46,15 @@ func (c *counted) pop(want string) {
 	}
 }
 
-func (c *counted) send(delay *time.Duration, statuses ...queen.AckStatus) []queen.Acked {
-	acks := make([]queen.Ack, len(statuses))
+func (c *counted) send(delay *time.Duration, statuses ...queentype.AckStatus) []queentype.Acked {
+	acks := make([]queentype.Ack, len(statuses))
 	for i, status := range statuses {
-		acks[i] = queen.Ack{TransactionID: c.last.Messages[i].TransactionID, PartitionID: c.last.PartitionID, LeaseID: c.last.LeaseID, Status: status, Delay: delay}
+		acks[i] = queentype.Ack{TransactionID: c.last.Messages[i].TransactionID, PartitionID: c.last.PartitionID, LeaseID: c.last.LeaseID, Status: status, Delay: delay}
 	}
 	return c.e.Ack(c.Context(), acks)
 }
 
-func (c *counted) ack(delay *time.Duration, statuses ...queen.AckStatus) {
+func (c *counted) ack(delay *time.Duration, statuses ...queentype.AckStatus) {
 	c.Helper()
 	for _, a := range c.send(delay, statuses...) {
 		if a.Err != nil || a.Dead {
@@ -68,7 +68,7 @@ func (c *counted) expire() { enginetest.ExpireLease(c.T, c.e, c.last) }
 //tier:gate
 func TestPostponedDeliveriesDoNotCount(t *testing.T) {
 	t.Parallel()
-	const failed, retry, postpone, completed = queen.AckFailed, queen.AckRetry, queen.AckPostpone, queen.AckCompleted
+	const failed, retry, postpone, completed = queentype.AckFailed, queentype.AckRetry, queentype.AckPostpone, queentype.AckCompleted
 	t.Run("each message of a batch has its own count", func(t *testing.T) {
 		t.Parallel()
 		forEachKind(t, 0, func(c *counted) {
@@ -102,7 +102,7 @@ func TestPostponedDeliveriesDoNotCount(t *testing.T) {
 //tier:gate
 func TestPopsCountTheLeasesThatExpiredInARow(t *testing.T) {
 	t.Parallel()
-	const retry, postpone = queen.AckRetry, queen.AckPostpone
+	const retry, postpone = queentype.AckRetry, queentype.AckPostpone
 	forEachKind(t, 0, func(c *counted) {
 		c.pop("a:1/0 b:1/0 c:1/0")
 		c.expire()
@@ -117,10 +117,10 @@ func TestPopsCountTheLeasesThatExpiredInARow(t *testing.T) {
 		c.pop("a:5/1 b:5/1 c:5/1")
 		c.ack(new(time.Millisecond), postpone)
 		c.last.Messages = c.last.Messages[1:]
-		c.ack(nil, queen.AckCompleted, queen.AckCompleted)
+		c.ack(nil, queentype.AckCompleted, queentype.AckCompleted)
 		c.pop("a:5/0")
 		c.expire()
-		if _, err := c.e.Seek(c.Context(), "", "q", "", queen.SeekTo{Start: true}); err != nil {
+		if _, err := c.e.Seek(c.Context(), "", "q", "", queentype.SeekTo{Start: true}); err != nil {
 			c.Fatal(err)
 		}
 		c.pop("a:1/0 b:1/0 c:1/0")

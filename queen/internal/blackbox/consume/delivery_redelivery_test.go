@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -20,7 +20,7 @@ type worker struct {
 }
 
 // newWorker configures the queue without deduplication and pushes one message per letter of ids.
-func newWorker(t *testing.T, options queen.OptionsPatch, ids string) worker {
+func newWorker(t *testing.T, options queentype.OptionsPatch, ids string) worker {
 	t.Helper()
 	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
@@ -42,7 +42,7 @@ func (w worker) crash() {
 
 func option[T any](v T) *T { return &v }
 
-func (w worker) configure(options queen.OptionsPatch) {
+func (w worker) configure(options queentype.OptionsPatch) {
 	w.t.Helper()
 	options.DedupWindowSeconds = option(0)
 	if options.RetryDelayMs == nil && options.RetryBackoff == nil {
@@ -56,17 +56,17 @@ func (w worker) configure(options queen.OptionsPatch) {
 func (w worker) push(ids string) {
 	w.t.Helper()
 	for _, id := range []byte(ids) {
-		m := queen.Message{Queue: "q", ID: []byte{id}, Value: []byte("1")}
-		if err := w.engine.Push(w.t.Context(), []queen.Message{m})[0].Err; err != nil {
+		m := queentype.Message{Queue: "q", ID: []byte{id}, Value: []byte("1")}
+		if err := w.engine.Push(w.t.Context(), []queentype.Message{m})[0].Err; err != nil {
 			w.t.Fatal(err)
 		}
 	}
 }
 
 // pop checks the ids and delivery counts of the next pop, written as "A2 B1".
-func (w worker) pop(batch int, want string) (last queen.Popped) {
+func (w worker) pop(batch int, want string) (last queentype.Popped) {
 	w.t.Helper()
-	batches, err := w.engine.Pop(w.t.Context(), queen.PopRequest{Queue: "q", Group: "g", Batch: batch, Partitions: 9})
+	batches, err := w.engine.Pop(w.t.Context(), queentype.PopRequest{Queue: "q", Group: "g", Batch: batch, Partitions: 9})
 	var got []string
 	for _, last = range batches {
 		for _, m := range last.Messages {
@@ -79,16 +79,16 @@ func (w worker) pop(batch int, want string) (last queen.Popped) {
 	return last
 }
 
-func acksFor(p queen.Popped, ids string, status queen.AckStatus) (acks []queen.Ack) {
+func acksFor(p queentype.Popped, ids string, status queentype.AckStatus) (acks []queentype.Ack) {
 	for _, id := range []byte(ids) {
-		acks = append(acks, queen.Ack{
+		acks = append(acks, queentype.Ack{
 			TransactionID: []byte{id}, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: "g", Status: status, Reason: "reported",
 		})
 	}
 	return acks
 }
 
-func (w worker) send(e *enginetest.Broker, want error, acks ...queen.Ack) {
+func (w worker) send(e *enginetest.Broker, want error, acks ...queentype.Ack) {
 	w.t.Helper()
 	for i, a := range e.Ack(w.t.Context(), acks) {
 		if !errors.Is(a.Err, want) {
@@ -97,14 +97,14 @@ func (w worker) send(e *enginetest.Broker, want error, acks ...queen.Ack) {
 	}
 }
 
-func (w worker) ack(p queen.Popped, ids string, status queen.AckStatus) {
+func (w worker) ack(p queentype.Popped, ids string, status queentype.AckStatus) {
 	w.t.Helper()
 	w.send(w.engine, nil, acksFor(p, ids, status)...)
 }
 
 func (w worker) wantDeadLetters(want string) {
 	w.t.Helper()
-	letters, _, err := w.engine.DeadLetters(w.t.Context(), queen.DeadQuery{Queue: "q"})
+	letters, _, err := w.engine.DeadLetters(w.t.Context(), queentype.DeadQuery{Queue: "q"})
 	got := ""
 	for _, l := range letters {
 		got += fmt.Sprintf("%s: %s", l.Message.TransactionID, l.Reason)
@@ -117,24 +117,24 @@ func (w worker) wantDeadLetters(want string) {
 //tier:gate
 func TestAcksHaveTheSameEffectHoweverTheyAreSent(t *testing.T) {
 	t.Parallel()
-	inTransaction := func(w worker, acks ...queen.Ack) {
-		var tx queen.Transaction
+	inTransaction := func(w worker, acks ...queentype.Ack) {
+		var tx queentype.Transaction
 		for i := range acks {
-			tx.Operations = append(tx.Operations, queen.Operation{Ack: &acks[i]})
+			tx.Operations = append(tx.Operations, queentype.Operation{Ack: &acks[i]})
 		}
 		if got, err := w.engine.Transact(w.t.Context(), tx); err != nil || got.Err != nil {
 			w.t.Fatal(err, got.Err)
 		}
 	}
-	for name, send := range map[string]func(worker, ...queen.Ack){
-		"batch":       func(w worker, acks ...queen.Ack) { w.send(w.engine, nil, acks...) },
+	for name, send := range map[string]func(worker, ...queentype.Ack){
+		"batch":       func(w worker, acks ...queentype.Ack) { w.send(w.engine, nil, acks...) },
 		"transaction": inTransaction,
-		"one transaction each": func(w worker, acks ...queen.Ack) {
+		"one transaction each": func(w worker, acks ...queentype.Ack) {
 			for _, a := range acks {
 				inTransaction(w, a)
 			}
 		},
-		"singly, the last at another broker": func(w worker, acks ...queen.Ack) {
+		"singly, the last at another broker": func(w worker, acks ...queentype.Ack) {
 			for _, a := range acks[:len(acks)-1] {
 				w.send(w.engine, nil, a)
 			}
@@ -143,26 +143,26 @@ func TestAcksHaveTheSameEffectHoweverTheyAreSent(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorker(t, queen.OptionsPatch{}, "AAB")
-			send(w, acksFor(w.pop(2, "A1"), "A", queen.AckCompleted)...)
-			send(w, acksFor(w.pop(9, "A1 B1"), "AB", queen.AckCompleted)...)
+			w := newWorker(t, queentype.OptionsPatch{}, "AAB")
+			send(w, acksFor(w.pop(2, "A1"), "A", queentype.AckCompleted)...)
+			send(w, acksFor(w.pop(9, "A1 B1"), "AB", queentype.AckCompleted)...)
 
 			w.push("ABCDEFGHIJ")
 			first := w.pop(10, "A1 B1 C1 D1 E1 F1 G1 H1 I1 J1")
-			acks := acksFor(first, "ABCDEFGHIJ", queen.AckCompleted)
-			acks[1].Status = queen.AckFailed
+			acks := acksFor(first, "ABCDEFGHIJ", queentype.AckCompleted)
+			acks[1].Status = queentype.AckFailed
 			send(w, acks...)
 			again := w.pop(10, "B2")
 			if got, want := again.Messages[0].Offset, first.Messages[1].Offset; got != want {
 				t.Fatalf("offset %d was redelivered, but %d failed", got, want)
 			}
-			send(w, acksFor(again, "B", queen.AckCompleted)...)
+			send(w, acksFor(again, "B", queentype.AckCompleted)...)
 
-			w.configure(queen.OptionsPatch{CumulativeAck: option(true)})
+			w.configure(queentype.OptionsPatch{CumulativeAck: option(true)})
 			w.push("ABCDEFG")
-			send(w, acksFor(w.pop(3, "A1 B1 C1"), "C", queen.AckCompleted)...)
-			acks = acksFor(w.pop(9, "D1 E1 F1 G1"), "EF", queen.AckCompleted)
-			acks[0].Status = queen.AckFailed
+			send(w, acksFor(w.pop(3, "A1 B1 C1"), "C", queentype.AckCompleted)...)
+			acks = acksFor(w.pop(9, "D1 E1 F1 G1"), "EF", queentype.AckCompleted)
+			acks[0].Status = queentype.AckFailed
 			send(w, acks...)
 			w.pop(9, "E2 G1")
 		})
@@ -171,9 +171,9 @@ func TestAcksHaveTheSameEffectHoweverTheyAreSent(t *testing.T) {
 
 func TestOnlyTheDeadLetteredMessageIsReportedDead(t *testing.T) {
 	t.Parallel()
-	w := newWorker(t, queen.OptionsPatch{}, "AB")
-	acks := acksFor(w.pop(2, "A1 B1"), "AB", queen.AckCompleted)
-	acks[1].Status = queen.AckDead
+	w := newWorker(t, queentype.OptionsPatch{}, "AB")
+	acks := acksFor(w.pop(2, "A1 B1"), "AB", queentype.AckCompleted)
+	acks[1].Status = queentype.AckDead
 	if got := w.engine.Ack(t.Context(), acks); got[0].Dead || !got[1].Dead {
 		t.Errorf("%+v, want only the second dead", got)
 	}
@@ -181,66 +181,66 @@ func TestOnlyTheDeadLetteredMessageIsReportedDead(t *testing.T) {
 
 func TestCumulativeBatchEndsBeforeARepeatedID(t *testing.T) {
 	t.Parallel()
-	w := newWorker(t, queen.OptionsPatch{CumulativeAck: option(true)}, "ABAC")
-	w.ack(w.pop(9, "A1 B1"), "B", queen.AckCompleted)
+	w := newWorker(t, queentype.OptionsPatch{CumulativeAck: option(true)}, "ABAC")
+	w.ack(w.pop(9, "A1 B1"), "B", queentype.AckCompleted)
 	w.pop(9, "A1 C1")
 }
 
 func TestAckAfterAFailureIsRefusedOnceTheMessageIsLeasedAgain(t *testing.T) {
 	t.Parallel()
-	w := newWorker(t, queen.OptionsPatch{}, "ABCD")
+	w := newWorker(t, queentype.OptionsPatch{}, "ABCD")
 	first := w.pop(9, "A1 B1 C1 D1")
-	w.ack(first, "A", queen.AckFailed)
-	w.send(w.engine, queen.ErrLeaseLost, acksFor(first, "A", queen.AckFailed)...)
+	w.ack(first, "A", queentype.AckFailed)
+	w.send(w.engine, queentype.ErrLeaseLost, acksFor(first, "A", queentype.AckFailed)...)
 	second := w.pop(2, "A2 B1")
-	w.send(w.engine, queen.ErrLeaseLost, acksFor(first, "B", queen.AckCompleted)...)
-	w.ack(first, "C", queen.AckCompleted)
-	w.ack(first, "D", queen.AckFailed)
+	w.send(w.engine, queentype.ErrLeaseLost, acksFor(first, "B", queentype.AckCompleted)...)
+	w.ack(first, "C", queentype.AckCompleted)
+	w.ack(first, "D", queentype.AckFailed)
 	w.pop(9, "") // the second lease is still live
-	w.ack(second, "AB", queen.AckCompleted)
+	w.ack(second, "AB", queentype.AckCompleted)
 	w.pop(9, "D2")
 }
 
 //tier:gate
 func TestMaxDeliveriesDeadLettersOnlyTheMessageThatCrashesWorkers(t *testing.T) {
 	t.Parallel()
-	w := newWorker(t, queen.OptionsPatch{MaxDeliveries: option(3)}, "ABC")
+	w := newWorker(t, queentype.OptionsPatch{MaxDeliveries: option(3)}, "ABC")
 	w.pop(9, "A1 B1 C1")
 	w.crash()
 	w.engine.Release(t.Context(), w.pop(9, "A2 B2 C2").LeaseID) // never reached a worker
 	w.pop(9, "A2 B2 C2")
 	w.crash()
 	w.push("DE")
-	w.ack(w.pop(9, "A3"), "A", queen.AckCompleted)
+	w.ack(w.pop(9, "A3"), "A", queentype.AckCompleted)
 	w.engine.Release(t.Context(), w.pop(9, "B3").LeaseID)
 	w.pop(9, "B3")
 	w.crash()
-	w.ack(w.pop(9, "C3"), "C", queen.AckCompleted)
+	w.ack(w.pop(9, "C3"), "C", queentype.AckCompleted)
 	w.pop(9, "D1 E1")
 	w.wantDeadLetters("B: not completed after 3 deliveries (maxDeliveries is 3)")
 }
 
 func TestMaxDeliveriesSetOnABlockedQueueSparesNeighbours(t *testing.T) {
 	t.Parallel()
-	w := newWorker(t, queen.OptionsPatch{}, "AB")
+	w := newWorker(t, queentype.OptionsPatch{}, "AB")
 	w.pop(9, "A1 B1")
 	w.crash()
 	w.pop(9, "A2 B2")
 	w.crash()
-	w.configure(queen.OptionsPatch{MaxDeliveries: option(2)})
-	w.ack(w.pop(9, "A3"), "A", queen.AckCompleted)
-	w.ack(w.pop(9, "B3"), "B", queen.AckFailed)
+	w.configure(queentype.OptionsPatch{MaxDeliveries: option(2)})
+	w.ack(w.pop(9, "A3"), "A", queentype.AckCompleted)
+	w.ack(w.pop(9, "B3"), "B", queentype.AckFailed)
 	w.wantDeadLetters("B: reported")
 }
 
 //tier:gate
 func TestUnreadableLastDeliveryIsKeptAndBlocksNoOtherPartition(t *testing.T) {
 	t.Parallel()
-	w := newWorker(t, queen.OptionsPatch{MaxDeliveries: option(2)}, "A")
+	w := newWorker(t, queentype.OptionsPatch{MaxDeliveries: option(2)}, "A")
 	w.pop(9, "A1")
 	w.crash()
 	w.exec(`UPDATE log_segments SET header = set_byte(header, 0, get_byte(header, 0) # 128)`)
-	if err := w.engine.Push(t.Context(), []queen.Message{{Queue: "q", Partition: "other", ID: []byte("B"), Value: []byte("1")}})[0].Err; err != nil {
+	if err := w.engine.Push(t.Context(), []queentype.Message{{Queue: "q", Partition: "other", ID: []byte("B"), Value: []byte("1")}})[0].Err; err != nil {
 		t.Fatal(err)
 	}
 	w.engine = w.peer // discovers both partitions at once
@@ -252,17 +252,17 @@ func TestUnreadableLastDeliveryIsKeptAndBlocksNoOtherPartition(t *testing.T) {
 //tier:gate
 func TestExhaustedMessageIsSkippedOnlyIfBothDeadLetterOptionsAreOff(t *testing.T) {
 	t.Parallel()
-	options := queen.OptionsPatch{RetryLimit: option(0), MaxDeliveries: option(1), DLQDisabled: option(true), DLQAfterRetriesDisabled: option(true)}
+	options := queentype.OptionsPatch{RetryLimit: option(0), MaxDeliveries: option(1), DLQDisabled: option(true), DLQAfterRetriesDisabled: option(true)}
 	w := newWorker(t, options, "ABCDE")
-	w.ack(w.pop(1, "A1"), "A", queen.AckFailed)
+	w.ack(w.pop(1, "A1"), "A", queentype.AckFailed)
 	w.pop(1, "B1")
 	w.crash()
-	w.ack(w.pop(1, "C1"), "C", queen.AckDead)
+	w.ack(w.pop(1, "C1"), "C", queentype.AckDead)
 	w.wantDeadLetters("C: reported")
 	for i, id := range []string{"D", "E"} {
 		options.DLQDisabled, options.DLQAfterRetriesDisabled = option(i == 0), option(i == 1)
 		w.configure(options)
-		if got := w.engine.Ack(t.Context(), acksFor(w.pop(1, id+"1"), id, queen.AckFailed)); !got[0].Dead {
+		if got := w.engine.Ack(t.Context(), acksFor(w.pop(1, id+"1"), id, queentype.AckFailed)); !got[0].Dead {
 			t.Errorf("%s with one option on: %+v, want a dead letter", id, got)
 		}
 	}

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -23,12 +23,12 @@ func TestPopsParkedOnNamedPartitionsShareOneQuery(t *testing.T) {
 	const pops, group = 100, "parked-group"
 	db := storetest.Isolated(t)
 	a := enginetest.Open(t, db)
-	msgs := make([]queen.Message, pops)
+	msgs := make([]queentype.Message, pops)
 	for i := range msgs {
-		msgs[i] = queen.Message{Queue: "q", Partition: fmt.Sprint("p", i), Value: []byte("1")}
+		msgs[i] = queentype.Message{Queue: "q", Partition: fmt.Sprint("p", i), Value: []byte("1")}
 	}
 	a.Push(t.Context(), msgs[:pops/2])
-	leased, err := a.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: group, Batch: pops, Partitions: pops, Lease: time.Hour})
+	leased, err := a.Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: group, Batch: pops, Partitions: pops, Lease: time.Hour})
 	if err != nil || len(leased) != pops/2 {
 		t.Fatalf("%d partitions leased, %v", len(leased), err)
 	}
@@ -45,7 +45,7 @@ func TestPopsParkedOnNamedPartitionsShareOneQuery(t *testing.T) {
 	var wg sync.WaitGroup
 	for _, m := range msgs {
 		wg.Go(func() {
-			got, err := b.Pop(ctx, queen.PopRequest{Queue: "q", Partition: m.Partition, Group: group, Wait: time.Hour})
+			got, err := b.Pop(ctx, queentype.PopRequest{Queue: "q", Partition: m.Partition, Group: group, Wait: time.Hour})
 			if err != nil || len(got) != 1 || got[0].Partition != m.Partition {
 				t.Errorf("pop from %s: %+v, %v", m.Partition, got, err)
 			}
@@ -74,7 +74,7 @@ func TestConcurrentPopsShareAScan(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "t", 1)
-	s, err := e.ReadySet.Enter(queen.PopRequest{Queue: "t", Group: "g"})
+	s, err := e.ReadySet.Enter(queentype.PopRequest{Queue: "t", Group: "g"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +113,7 @@ func TestSingleBrokerSkipsNeedlessScans(t *testing.T) {
 	e := enginetest.Open(t, db)
 	pop := func() int {
 		t.Helper()
-		got, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "g", Batch: 10, Partitions: 10, AutoAck: true})
+		got, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: "g", Batch: 10, Partitions: 10, AutoAck: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -166,16 +166,16 @@ func TestScanLimitsPartitionsPerQuery(t *testing.T) {
 	e.ReadySet.SetScanPageMax(1)
 	labels := "many"
 	for _, name := range []string{"a", "b", "c"} {
-		if _, err := e.Configure(t.Context(), name, queen.OptionsPatch{Namespace: &labels}); err != nil {
+		if _, err := e.Configure(t.Context(), name, queentype.OptionsPatch{Namespace: &labels}); err != nil {
 			t.Fatal(err)
 		}
 		for _, part := range []string{"0", "1"} {
-			if got := e.Push(t.Context(), []queen.Message{{Queue: name, Partition: part, Value: []byte("1")}})[0]; got.Err != nil {
+			if got := e.Push(t.Context(), []queentype.Message{{Queue: name, Partition: part, Value: []byte("1")}})[0]; got.Err != nil {
 				t.Fatal(got.Err)
 			}
 		}
 	}
-	s, err := e.ReadySet.Enter(queen.PopRequest{Namespace: labels, Group: "g"})
+	s, err := e.ReadySet.Enter(queentype.PopRequest{Namespace: labels, Group: "g"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -206,7 +206,7 @@ func TestBlockedScanDoesNotDelayTheNext(t *testing.T) {
 	}
 	popped := make(chan error, 1)
 	go func() {
-		_, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Lease: time.Hour})
+		_, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Lease: time.Hour})
 		popped <- err
 	}()
 	for waited := false; !waited; {
@@ -241,7 +241,7 @@ func TestClaimTellsWhetherAPartitionHasMore(t *testing.T) {
 	enginetest.PushTo(t, a, "unknown", "p", 3)
 	for _, queue := range []string{"stale", "unknown"} {
 		for i := range 2 {
-			enginetest.AckAll(t, b, enginetest.PopBatch(t, b, queen.PopRequest{Queue: queue, Group: "g", Batch: 1}), queen.AckCompleted)
+			enginetest.AckAll(t, b, enginetest.PopBatch(t, b, queentype.PopRequest{Queue: queue, Group: "g", Batch: 1}), queentype.AckCompleted)
 			b.ReadySet.Lock()
 			got := b.ReadySet.Set(queue, "g").Ready()
 			b.ReadySet.Unlock()

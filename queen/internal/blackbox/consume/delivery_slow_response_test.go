@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -56,7 +56,7 @@ func (e *slowBroker) overtake(t *testing.T, slow func() error, meanwhile func())
 }
 
 // enter pins the set of a request until the test ends.
-func (e *slowBroker) enter(t *testing.T, r queen.PopRequest) *delivery.PopSet {
+func (e *slowBroker) enter(t *testing.T, r queentype.PopRequest) *delivery.PopSet {
 	t.Helper()
 	s, err := e.ReadySet.Enter(r)
 	if err != nil {
@@ -67,19 +67,19 @@ func (e *slowBroker) enter(t *testing.T, r queen.PopRequest) *delivery.PopSet {
 }
 
 // scanner returns a function that scans for a request's set.
-func (e *slowBroker) scanner(t *testing.T, r queen.PopRequest) func() error {
+func (e *slowBroker) scanner(t *testing.T, r queentype.PopRequest) func() error {
 	s := e.enter(t, r)
 	return func() error { return delivery.Scan(t.Context(), e.Delivery, []*delivery.PopSet{s}) }
 }
 
 func (e *slowBroker) deleteGroup(t *testing.T) {
 	t.Helper()
-	if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: slowGroup, Queue: "q"}); err != nil {
+	if err := e.DeleteGroupOffsets(t.Context(), queentype.GroupDeletion{Group: slowGroup, Queue: "q"}); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func (e *slowBroker) wantPop(t *testing.T, r queen.PopRequest, id string) queen.Popped {
+func (e *slowBroker) wantPop(t *testing.T, r queentype.PopRequest, id string) queentype.Popped {
 	t.Helper()
 	got := enginetest.PopBatch(t, e.Broker, r)
 	if len(got.Messages) != 1 || string(got.Messages[0].TransactionID) != id {
@@ -92,12 +92,12 @@ func (e *slowBroker) wantPop(t *testing.T, r queen.PopRequest, id string) queen.
 func TestASlowResponseDoesNotHideTheDeletionOfAGroup(t *testing.T) {
 	t.Parallel()
 	ordered, unordered := true, false
-	r := queen.PopRequest{Queue: "q", Group: slowGroup, Lease: time.Hour, Ordered: &ordered}
+	r := queentype.PopRequest{Queue: "q", Group: slowGroup, Lease: time.Hour, Ordered: &ordered}
 	t.Run("scan", func(t *testing.T) {
 		t.Parallel()
 		e := openSlow(t)
 		enginetest.PushOne(t, e.Broker, "q", "a")
-		enginetest.AckAll(t, e.Broker, e.wantPop(t, r, "a"), queen.AckCompleted)
+		enginetest.AckAll(t, e.Broker, e.wantPop(t, r, "a"), queentype.AckCompleted)
 		e.overtake(t, e.scanner(t, r), func() { e.deleteGroup(t) })
 		e.wantPop(t, r, "a")
 	})
@@ -114,7 +114,7 @@ func TestASlowResponseDoesNotHideTheDeletionOfAGroup(t *testing.T) {
 		t.Parallel()
 		e := openSlow(t)
 		enginetest.CreateTopic(t, e.Broker, "q", 1)
-		enginetest.PopBatch(t, e.Broker, queen.PopRequest{Queue: "q", Group: slowGroup, Ordered: &unordered})
+		enginetest.PopBatch(t, e.Broker, queentype.PopRequest{Queue: "q", Group: slowGroup, Ordered: &unordered})
 		s := e.enter(t, r)
 		var arrived time.Time // of a pop that follows the deletion
 		e.overtake(t, e.scanner(t, r), func() { e.deleteGroup(t); arrived = time.Now() })
@@ -129,7 +129,7 @@ func TestASlowResponseDoesNotHideTheDeletionOfAGroup(t *testing.T) {
 //tier:gate
 func TestASlowResponseDoesNotBringAnEndedLeaseBack(t *testing.T) {
 	t.Parallel()
-	r := queen.PopRequest{Queue: "q", Group: slowGroup, Lease: time.Hour}
+	r := queentype.PopRequest{Queue: "q", Group: slowGroup, Lease: time.Hour}
 	queries := map[string]func(*testing.T, *slowBroker) func() error{
 		"scan": func(t *testing.T, e *slowBroker) func() error { return e.scanner(t, r) },
 		"claim": func(t *testing.T, e *slowBroker) func() error {
@@ -142,17 +142,17 @@ func TestASlowResponseDoesNotBringAnEndedLeaseBack(t *testing.T) {
 		},
 	}
 	// Each ends the lease on "a", and returns the id of the next message.
-	endings := map[string]func(*testing.T, *slowBroker, queen.Popped) string{
-		"ack": func(t *testing.T, e *slowBroker, leased queen.Popped) string {
-			enginetest.AckAll(t, e.Broker, leased, queen.AckCompleted)
+	endings := map[string]func(*testing.T, *slowBroker, queentype.Popped) string{
+		"ack": func(t *testing.T, e *slowBroker, leased queentype.Popped) string {
+			enginetest.AckAll(t, e.Broker, leased, queentype.AckCompleted)
 			return "b"
 		},
-		"release": func(t *testing.T, e *slowBroker, leased queen.Popped) string {
+		"release": func(t *testing.T, e *slowBroker, leased queentype.Popped) string {
 			e.Release(t.Context(), leased.LeaseID)
 			return "a"
 		},
-		"seek": func(t *testing.T, e *slowBroker, _ queen.Popped) string {
-			if _, err := e.Seek(t.Context(), slowGroup, "q", "", queen.SeekTo{End: true}); err != nil {
+		"seek": func(t *testing.T, e *slowBroker, _ queentype.Popped) string {
+			if _, err := e.Seek(t.Context(), slowGroup, "q", "", queentype.SeekTo{End: true}); err != nil {
 				t.Fatal(err)
 			}
 			enginetest.PopBatch(t, e.Broker, r) // finds nothing, so the partition is no longer ready
@@ -170,7 +170,7 @@ func TestASlowResponseDoesNotBringAnEndedLeaseBack(t *testing.T) {
 				}
 				e.ReadySet.Take(e.enter(t, r), 1)
 				named := r
-				named.Partition = queen.DefaultPartition // so that only the slow response tells r's set of the lease
+				named.Partition = queentype.DefaultPartition // so that only the slow response tells r's set of the lease
 				leased := e.wantPop(t, named, "a")
 				var next string
 				e.overtake(t, query(t, e), func() { next = end(t, e, leased) })

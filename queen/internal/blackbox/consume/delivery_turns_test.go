@@ -8,15 +8,15 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
 // pushToOrders writes n messages to each of the partitions from first to last.
 func pushToOrders(t *testing.T, e *enginetest.Broker, queue string, first, last, n int, value string) {
 	t.Helper()
-	var msgs []queen.Message
+	var msgs []queentype.Message
 	for order := first; order <= last; order++ {
 		for range n {
 			msgs = append(msgs, enginetest.Msg(queue, fmt.Sprint("order-", order), "", value))
@@ -30,7 +30,7 @@ func pushToOrders(t *testing.T, e *enginetest.Broker, queue string, first, last,
 }
 
 // popAndAck returns the names of the partitions that a pop has served.
-func popAndAck(t *testing.T, e *enginetest.Broker, r queen.PopRequest, status queen.AckStatus) (served []string) {
+func popAndAck(t *testing.T, e *enginetest.Broker, r queentype.PopRequest, status queentype.AckStatus) (served []string) {
 	t.Helper()
 	got, err := e.Pop(t.Context(), r)
 	if err != nil {
@@ -46,12 +46,12 @@ func popAndAck(t *testing.T, e *enginetest.Broker, r queen.PopRequest, status qu
 }
 
 // forEachHTTPKind runs a test for an ordered and an unordered group.
-func forEachHTTPKind(t *testing.T, test func(t *testing.T, r queen.PopRequest)) {
+func forEachHTTPKind(t *testing.T, test func(t *testing.T, r queentype.PopRequest)) {
 	t.Parallel()
 	for _, ordered := range []bool{true, false} {
 		t.Run(fmt.Sprint("ordered=", ordered), func(t *testing.T) {
 			t.Parallel()
-			test(t, queen.PopRequest{Queue: "q", Group: "turns", Ordered: &ordered, Batch: 1, Lease: time.Hour})
+			test(t, queentype.PopRequest{Queue: "q", Group: "turns", Ordered: &ordered, Batch: 1, Lease: time.Hour})
 		})
 	}
 }
@@ -60,7 +60,7 @@ func forEachHTTPKind(t *testing.T, test func(t *testing.T, r queen.PopRequest)) 
 //
 //tier:gate
 func TestBusyOrderDelaysNoOther(t *testing.T) {
-	forEachHTTPKind(t, func(t *testing.T, r queen.PopRequest) {
+	forEachHTTPKind(t, func(t *testing.T, r queentype.PopRequest) {
 		e := enginetest.Open(t, storetest.Isolated(t))
 		for _, c := range []struct {
 			queue           string
@@ -76,7 +76,7 @@ func TestBusyOrderDelaysNoOther(t *testing.T) {
 			r.Queue, r.Batch, r.MaxBytes, r.Partitions = c.queue, c.batch, c.maxBytes, 256
 			served := map[string]bool{}
 			for pops := 0; len(served) < 11; pops++ {
-				for _, order := range popAndAck(t, e, r, queen.AckRetry) {
+				for _, order := range popAndAck(t, e, r, queentype.AckRetry) {
 					if served[order] {
 						t.Fatalf("%s was served twice, and only %d of 11 orders once", order, len(served))
 					}
@@ -94,18 +94,18 @@ func TestBusyOrderDelaysNoOther(t *testing.T) {
 //
 //tier:gate
 func TestTurnsSurviveTheLossOfTheReadySet(t *testing.T) {
-	forEachHTTPKind(t, func(t *testing.T, r queen.PopRequest) {
+	forEachHTTPKind(t, func(t *testing.T, r queentype.PopRequest) {
 		e := enginetest.Open(t, storetest.Isolated(t))
 		r.Queue, r.Namespace = "", "n"
 		for _, queue := range []string{"q", "r"} {
-			if _, err := e.Configure(t.Context(), queue, queen.OptionsPatch{Namespace: &r.Namespace}); err != nil {
+			if _, err := e.Configure(t.Context(), queue, queentype.OptionsPatch{Namespace: &r.Namespace}); err != nil {
 				t.Fatal(err)
 			}
 			pushToOrders(t, e, queue, 0, 1, 1, "1")
 		}
 		var served []string
 		for range 8 {
-			served = append(served, popAndAck(t, e, r, queen.AckRetry)...)
+			served = append(served, popAndAck(t, e, r, queentype.AckRetry)...)
 			e.ReadySet.DropUnused()
 		}
 		if got, want := fmt.Sprint(served), "[q/order-0 q/order-1 r/order-0 r/order-1 q/order-0 q/order-1 r/order-0 r/order-1]"; got != want {
@@ -116,7 +116,7 @@ func TestTurnsSurviveTheLossOfTheReadySet(t *testing.T) {
 
 //tier:gate
 func TestOrdersFinishedElsewhereCostFewCalls(t *testing.T) {
-	forEachHTTPKind(t, func(t *testing.T, r queen.PopRequest) {
+	forEachHTTPKind(t, func(t *testing.T, r queentype.PopRequest) {
 		const orders = 600
 		db := storetest.Isolated(t)
 		var calls atomic.Int64
@@ -148,7 +148,7 @@ func TestWorkerThatCarriesAcksGetsAnotherBrokersOrder(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	a, b := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
-	r := queen.PopRequest{Queue: "q", Group: "g", Batch: 1, Lease: time.Hour}
+	r := queentype.PopRequest{Queue: "q", Group: "g", Batch: 1, Lease: time.Hour}
 	pushToOrders(t, b, "q", 0, 0, 3, "1")
 	got := enginetest.PopBatch(t, b, r)
 	pushToOrders(t, a, "q", 1, 1, 1, "1")
@@ -157,8 +157,8 @@ func TestWorkerThatCarriesAcksGetsAnotherBrokersOrder(t *testing.T) {
 			t.Fatal("only the first order is served")
 		}
 		pushToOrders(t, b, "q", 0, 0, 1, "1")
-		r.Acks = &queen.PopAcks{Acks: []queen.Ack{
-			{TransactionID: got.Messages[0].TransactionID, PartitionID: got.PartitionID, LeaseID: got.LeaseID, Group: "g", Status: queen.AckCompleted},
+		r.Acks = &queentype.PopAcks{Acks: []queentype.Ack{
+			{TransactionID: got.Messages[0].TransactionID, PartitionID: got.PartitionID, LeaseID: got.LeaseID, Group: "g", Status: queentype.AckCompleted},
 		}}
 	}
 	if got.Partition != "order-1" {

@@ -18,6 +18,7 @@ import (
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/forward"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -41,36 +42,36 @@ func openForwardingPair(t *testing.T) (p forwardingPair) {
 }
 
 // waitingPop starts a pop that carries an ack if acks is set, and returns once it waits at the preferred broker.
-func (p forwardingPair) waitingPop(ctx context.Context, t *testing.T, acks *queen.PopAcks) (result func() ([]queen.Popped, error)) {
+func (p forwardingPair) waitingPop(ctx context.Context, t *testing.T, acks *queentype.PopAcks) (result func() ([]queentype.Popped, error)) {
 	enginetest.PushOne(t, p.preferred, "q", "first")
-	first := enginetest.PopBatch(t, p.preferred, queen.PopRequest{Queue: "q"})
+	first := enginetest.PopBatch(t, p.preferred, queentype.PopRequest{Queue: "q"})
 	if acks != nil {
-		acks.Acks = []queen.Ack{{TransactionID: []byte("first"), PartitionID: first.PartitionID, LeaseID: first.LeaseID, Status: queen.AckCompleted}}
+		acks.Acks = []queentype.Ack{{TransactionID: []byte("first"), PartitionID: first.PartitionID, LeaseID: first.LeaseID, Status: queentype.AckCompleted}}
 	} else {
-		enginetest.AckAll(t, p.preferred, first, queen.AckCompleted)
+		enginetest.AckAll(t, p.preferred, first, queentype.AckCompleted)
 	}
-	var got []queen.Popped
+	var got []queentype.Popped
 	done := make(chan error, 1)
 	poll.Until(t, "the first broker is preferred", func() bool { return p.Target("q") == 1 })
 	go func() {
 		var err error
-		got, err = p.Pop(ctx, queen.PopRequest{Queue: "q", Wait: time.Hour, Acks: acks})
+		got, err = p.Pop(ctx, queentype.PopRequest{Queue: "q", Wait: time.Hour, Acks: acks})
 		done <- err
 	}()
 	poll.Until(t, "the pop waits at the preferred broker", func() bool { return p.preferred.ReadySet.Waiting("q", "") })
-	return func() ([]queen.Popped, error) { err := <-done; return got, err }
+	return func() ([]queentype.Popped, error) { err := <-done; return got, err }
 }
 
 //tier:gate
 func TestAForwardedPushGetsTheOptionsThatItsBrokerHasJustSet(t *testing.T) {
 	p := openForwardingPair(t)
-	msgs := []queen.Message{{Queue: "q", Value: make([]byte, 5000)}}
+	msgs := []queentype.Message{{Queue: "q", Value: make([]byte, 5000)}}
 	for _, limit := range []int{10_000, 2000, 10_000} {
-		if _, err := p.front.Configure(t.Context(), "q", queen.OptionsPatch{MaxMessageBytes: &limit}); err != nil {
+		if _, err := p.front.Configure(t.Context(), "q", queentype.OptionsPatch{MaxMessageBytes: &limit}); err != nil {
 			t.Fatal(err)
 		}
 		got := p.Push(t.Context(), msgs)[0]
-		if errors.Is(got.Err, queen.ErrTooLarge) != (limit < 5000) {
+		if errors.Is(got.Err, queentype.ErrTooLarge) != (limit < 5000) {
 			t.Errorf("with a limit of %d bytes: %v", limit, got.Err)
 		}
 	}
@@ -78,7 +79,7 @@ func TestAForwardedPushGetsTheOptionsThatItsBrokerHasJustSet(t *testing.T) {
 
 //tier:gate
 func TestAWaitingPopLeavesAPreferredBrokerThatStops(t *testing.T) {
-	p, acks := openForwardingPair(t), &queen.PopAcks{}
+	p, acks := openForwardingPair(t), &queentype.PopAcks{}
 	result := p.waitingPop(t.Context(), t, acks)
 	if err := p.preferred.Router.Close(t.Context()); err != nil {
 		t.Fatal(err)
@@ -113,10 +114,10 @@ func TestAForwardedPopEndsWithItsClient(t *testing.T) {
 
 //tier:gate
 func TestALostPopWithAcksHasAnUnknownOutcome(t *testing.T) {
-	p, acks := openForwardingPair(t), &queen.PopAcks{}
+	p, acks := openForwardingPair(t), &queentype.PopAcks{}
 	result := p.waitingPop(t.Context(), t, acks)
 	p.links.Cut()
-	if _, err := result(); !errors.Is(err, queen.ErrOutcomeUnknown) || !errors.Is(acks.Results[0].Err, queen.ErrOutcomeUnknown) {
+	if _, err := result(); !errors.Is(err, queentype.ErrOutcomeUnknown) || !errors.Is(acks.Results[0].Err, queentype.ErrOutcomeUnknown) {
 		t.Errorf("got %v, with the acks %v", err, acks.Results)
 	}
 }
@@ -146,15 +147,15 @@ func TestALostPushIsNotRepeated(t *testing.T) {
 	}
 	ctx, cancel := enginetest.ContextWithTimeout()
 	defer cancel()
-	done := make(chan queen.Pushed, 1)
+	done := make(chan queentype.Pushed, 1)
 	poll.Until(t, "the first broker is preferred", func() bool { return p.Target("q") == 1 })
-	go func() { done <- p.Push(ctx, []queen.Message{{Queue: "q", Value: []byte("1")}})[0] }()
+	go func() { done <- p.Push(ctx, []queentype.Message{{Queue: "q", Value: []byte("1")}})[0] }()
 	poll.Until(t, "the push waits for the partition", func() bool {
 		return enginetest.Query[bool](t, p.front.DB, "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock' AND query LIKE '%append_%')")
 	})
 	p.links.Cut()
 	_ = tx.Rollback(t.Context())
-	if got := <-done; got.Status != queen.Failed || !errors.Is(got.Err, queen.ErrOutcomeUnknown) {
+	if got := <-done; got.Status != queentype.Failed || !errors.Is(got.Err, queentype.ErrOutcomeUnknown) {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -162,10 +163,10 @@ func TestALostPushIsNotRepeated(t *testing.T) {
 //tier:gate
 func TestALargeForwardedPopHoldsResponseMemoryAndCanBeUndone(t *testing.T) {
 	p, value := openForwardingPair(t), bytes.Repeat([]byte("abc"), 200_000)
-	p.Push(t.Context(), []queen.Message{{Queue: "q", Value: value}})
+	p.Push(t.Context(), []queentype.Message{{Queue: "q", Value: value}})
 	for range 2 {
-		var room queen.AnswerRoom
-		got, err := p.Pop(t.Context(), queen.PopRequest{Queue: "q", Room: &room, Wait: time.Minute})
+		var room queentype.AnswerRoom
+		got, err := p.Pop(t.Context(), queentype.PopRequest{Queue: "q", Room: &room, Wait: time.Minute})
 		if err != nil || len(got) != 1 || !bytes.Equal(got[0].Messages[0].Value, value) || got[0].Messages[0].DeliveryCount != 1 {
 			t.Fatalf("got %d batches and %v, want the first delivery", len(got), err)
 		}
@@ -204,8 +205,8 @@ func TestALostReplyCostsNoDelivery(t *testing.T) {
 	p := openForwardingPair(t)
 	for i := range 8 {
 		queue, limit := fmt.Sprint("q", i), 1+i&1
-		pop := queen.PopRequest{Queue: queue, Ordered: new(i&2 > 0), AutoAck: i&4 > 0, Wait: 20 * time.Second}
-		if _, err := p.front.Configure(t.Context(), queue, queen.OptionsPatch{MaxDeliveries: &limit}); err != nil {
+		pop := queentype.PopRequest{Queue: queue, Ordered: new(i&2 > 0), AutoAck: i&4 > 0, Wait: 20 * time.Second}
+		if _, err := p.front.Configure(t.Context(), queue, queentype.OptionsPatch{MaxDeliveries: &limit}); err != nil {
 			t.Fatal(err)
 		}
 		for _, id := range []string{"delivered at once", "lost at first"} {
@@ -218,11 +219,11 @@ func TestALostReplyCostsNoDelivery(t *testing.T) {
 			}
 			if limit == 1 && !pop.AutoAck { // it was counted, so it does not come back
 				enginetest.ExpireLease(t, p.preferred, got[0])
-				if again, err := p.front.Pop(t.Context(), queen.PopRequest{Queue: queue}); len(again) > 0 || err != nil {
+				if again, err := p.front.Pop(t.Context(), queentype.PopRequest{Queue: queue}); len(again) > 0 || err != nil {
 					t.Fatalf("%s: after the last delivery, got %+v and %v", queue, again, err)
 				}
 			} else if !pop.AutoAck {
-				enginetest.AckAll(t, p.preferred, got[0], queen.AckCompleted)
+				enginetest.AckAll(t, p.preferred, got[0], queentype.AckCompleted)
 			}
 		}
 		if p.links.LoseReplyWith.Load() != nil {
@@ -254,13 +255,13 @@ func TestAutoAckSendsACountedLastAttemptWhoseAckFails(t *testing.T) {
 		if i&2 > 0 {
 			pop = p.preferred.Pop
 		}
-		if _, err := p.front.Configure(t.Context(), name, queen.OptionsPatch{MaxDeliveries: new(1)}); err != nil {
+		if _, err := p.front.Configure(t.Context(), name, queentype.OptionsPatch{MaxDeliveries: new(1)}); err != nil {
 			t.Fatal(err)
 		}
 		enginetest.PushOne(t, p.preferred, name, "only")
 		poll.Until(t, "the first broker is preferred", func() bool { return p.Target(name) == 1 })
 		exec(`INSERT INTO refused VALUES ('` + name + `')`)
-		got, err := pop(t.Context(), queen.PopRequest{Queue: name, Group: name, Ordered: new(i&1 > 0), AutoAck: true, Wait: 20 * time.Second})
+		got, err := pop(t.Context(), queentype.PopRequest{Queue: name, Group: name, Ordered: new(i&1 > 0), AutoAck: true, Wait: 20 * time.Second})
 		if err != nil || len(got) != 1 {
 			t.Errorf("%s: got %+v and %v, want the message", name, got, err)
 			continue
@@ -274,7 +275,7 @@ func TestAutoAckSendsACountedLastAttemptWhoseAckFails(t *testing.T) {
 		}
 		exec(`DELETE FROM refused`)
 		poll.Until(t, "the ack is stored", completed)
-		if letters, _, err := p.front.DeadLetters(t.Context(), queen.DeadQuery{Queue: name}); err != nil || len(letters) > 0 {
+		if letters, _, err := p.front.DeadLetters(t.Context(), queentype.DeadQuery{Queue: name}); err != nil || len(letters) > 0 {
 			t.Errorf("%s: got the dead letters %+v and %v", name, letters, err)
 		}
 	}
@@ -286,11 +287,11 @@ func TestAPopOfAFrozenBrokerCommitsNothingFinal(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t))
 	for i := range 4 {
 		queue := fmt.Sprint("q", i)
-		if _, err := e.Configure(t.Context(), queue, queen.OptionsPatch{MaxDeliveries: new(1)}); err != nil {
+		if _, err := e.Configure(t.Context(), queue, queentype.OptionsPatch{MaxDeliveries: new(1)}); err != nil {
 			t.Fatal(err)
 		}
 		enginetest.PushOne(t, e, queue, "only")
-		pop := queen.PopRequest{Queue: queue, Ordered: new(i&1 > 0), AutoAck: i&2 > 0, Wait: 20 * time.Second}
+		pop := queentype.PopRequest{Queue: queue, Ordered: new(i&1 > 0), AutoAck: i&2 > 0, Wait: 20 * time.Second}
 		origin := delivery.Origin{Leases: &delivery.LeaseIDs{Ordered: uuid.New(), Unordered: store.NewUnorderedLease()}}
 		got, rest, err := e.Delivery.PopFrom(t.Context(), t.Context(), pop, origin)
 		if err != nil || len(got) != 1 {
@@ -310,7 +311,7 @@ func TestAPopForNewMessagesKeepsItsStartWhenItMoves(t *testing.T) {
 	t.Parallel()
 	e, arrived := enginetest.Open(t, storetest.Isolated(t)), time.Now().Add(-time.Minute)
 	enginetest.PushOne(t, e, "q", "meanwhile")
-	got, _, err := e.Delivery.PopFrom(t.Context(), t.Context(), queen.PopRequest{Queue: "q", Group: "g", FromEnd: true}, delivery.Origin{Age: time.Since(arrived)})
+	got, _, err := e.Delivery.PopFrom(t.Context(), t.Context(), queentype.PopRequest{Queue: "q", Group: "g", FromEnd: true}, delivery.Origin{Age: time.Since(arrived)})
 	if err != nil || len(got) != 1 {
 		t.Errorf("got %v and %v", got, err)
 	}
@@ -319,20 +320,20 @@ func TestAPopForNewMessagesKeepsItsStartWhenItMoves(t *testing.T) {
 //tier:gate
 func TestABrokerWithoutResponseMemoryDisturbsNoOther(t *testing.T) {
 	p := openForwardingPair(t)
-	var slowReaders queen.AnswerRoom
+	var slowReaders queentype.AnswerRoom
 	defer slowReaders.Release()
 	result := p.waitingPop(t.Context(), t, nil)
 	p.front.ResponseBudget.Adjust(&slowReaders, 0, 1<<40)
-	p.preferred.Push(t.Context(), []queen.Message{{Queue: "q", Value: make([]byte, 600_000)}})
+	p.preferred.Push(t.Context(), []queentype.Message{{Queue: "q", Value: make([]byte, 600_000)}})
 	poll.Until(t, "the waiting pop has got the message", func() bool {
 		got, _ := gather(t, p.frontMetrics)
 		return got["queen_http_forwarded_total"] > 0
 	})
-	released := enginetest.PopBatch(t, p.preferred, queen.PopRequest{Queue: "q", Wait: time.Minute})
+	released := enginetest.PopBatch(t, p.preferred, queentype.PopRequest{Queue: "q", Wait: time.Minute})
 	if len(released.Messages) != 1 || released.Messages[0].DeliveryCount != 1 {
 		t.Fatal("the unsent delivery was not undone")
 	}
-	enginetest.AckAll(t, p.preferred, released, queen.AckCompleted)
+	enginetest.AckAll(t, p.preferred, released, queentype.AckCompleted)
 	slowReaders.Release()
 	p.front.Interrupt()
 	if got, _ := result(); len(got) > 0 {
@@ -341,7 +342,7 @@ func TestABrokerWithoutResponseMemoryDisturbsNoOther(t *testing.T) {
 
 	p.preferred.ResponseBudget.Adjust(&slowReaders, 0, 1<<40)
 	enginetest.PushOne(t, p.front, "r", "next")
-	if got, err := p.Pop(t.Context(), queen.PopRequest{Queue: "r"}); err != nil || len(got) != 1 {
+	if got, err := p.Pop(t.Context(), queentype.PopRequest{Queue: "r"}); err != nil || len(got) != 1 {
 		t.Errorf("got %v and %v", got, err)
 	}
 }

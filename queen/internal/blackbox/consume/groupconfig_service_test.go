@@ -37,8 +37,8 @@ func TestChangesAreAtomicAndVisibleAtOnce(t *testing.T) {
 	}{
 		{queentype.GroupConfigChange{Set: values{limit: "3"}, ValidateOnly: true}, nil, nil, 5},
 		{queentype.GroupConfigChange{Set: values{limit: " 03"}}, nil, values{limit: "3"}, 3},
-		{queentype.GroupConfigChange{Set: values{limit: "4", "unknown": "1"}}, queen.ErrInvalidConfig, values{limit: "3"}, 3},
-		{queentype.GroupConfigChange{Set: values{"errors.deadletterqueue.topic.name": "dlq"}}, queen.ErrInvalidConfig, values{limit: "3"}, 3},
+		{queentype.GroupConfigChange{Set: values{limit: "4", "unknown": "1"}}, queentype.ErrInvalidConfig, values{limit: "3"}, 3},
+		{queentype.GroupConfigChange{Set: values{"errors.deadletterqueue.topic.name": "dlq"}}, queentype.ErrInvalidConfig, values{limit: "3"}, 3},
 		{queentype.GroupConfigChange{Set: values{renewKey: "False"}}, nil, values{limit: "3", renewKey: "false"}, 3},
 		{queentype.GroupConfigChange{Set: values{limit: "4"}, Replace: true}, nil, values{limit: "4"}, 4},
 		{queentype.GroupConfigChange{Delete: []string{limit, "\x00"}}, nil, nil, 5},
@@ -157,12 +157,12 @@ func TestBoundsLimitNewAndStoredValues(t *testing.T) {
 		valueErr       error
 		effectiveLimit int
 	}{
-		{queentype.GroupConfigChange{Set: values{limitMax: "26"}}, queen.ErrInvalidConfig, "11", queen.ErrInvalidConfig, 5},
-		{queentype.GroupConfigChange{Set: values{limitMax: "4"}}, queen.ErrInvalidConfig, "10", nil, 10},
-		{queentype.GroupConfigChange{Set: values{limitMax: "25", limit: "5"}}, queen.ErrInvalidConfig, "25", queen.ErrInvalidConfig, 10},
+		{queentype.GroupConfigChange{Set: values{limitMax: "26"}}, queentype.ErrInvalidConfig, "11", queentype.ErrInvalidConfig, 5},
+		{queentype.GroupConfigChange{Set: values{limitMax: "4"}}, queentype.ErrInvalidConfig, "10", nil, 10},
+		{queentype.GroupConfigChange{Set: values{limitMax: "25", limit: "5"}}, queentype.ErrInvalidConfig, "25", queentype.ErrInvalidConfig, 10},
 		{queentype.GroupConfigChange{Set: values{limitMax: " 25"}}, nil, "25", nil, 25},
-		{queentype.GroupConfigChange{Set: values{limitMax: "7"}}, nil, "8", queen.ErrInvalidConfig, 7},
-		{queentype.GroupConfigChange{Replace: true}, nil, "11", queen.ErrInvalidConfig, 10}, // 25 is still stored
+		{queentype.GroupConfigChange{Set: values{limitMax: "7"}}, nil, "8", queentype.ErrInvalidConfig, 7},
+		{queentype.GroupConfigChange{Replace: true}, nil, "11", queentype.ErrInvalidConfig, 10}, // 25 is still stored
 	} {
 		if err := e.AlterGroupConfigBounds(t.Context(), step.bounds); !errors.Is(err, step.boundsErr) {
 			t.Fatalf("step %d: bounds: %v, want %v", i, err, step.boundsErr)

@@ -8,6 +8,7 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -25,10 +26,10 @@ func TestWaitingFetchLearnsOfAnotherBrokersWriteWithoutAPoll(t *testing.T) {
 	enginetest.PushOne(t, a, "q", "first")
 	for offset := range int64(2) {
 		poll.Until(t, "both brokers listen", func() bool { return enginetest.Query[int](t, db, `SELECT count(*)`+listeners) == 2 })
-		fetched := make(chan []queen.Fetched)
+		fetched := make(chan []queentype.Fetched)
 		go func() {
-			got, err := b.Fetch(t.Context(), queen.FetchRequest{
-				Items: []queen.FetchItem{{Queue: "q", Offset: offset + 1, MaxBytes: 1000}}, MinBytes: 1, MaxBytes: 1000, MaxWait: 2 * time.Minute,
+			got, err := b.Fetch(t.Context(), queentype.FetchRequest{
+				Items: []queentype.FetchItem{{Queue: "q", Offset: offset + 1, MaxBytes: 1000}}, MinBytes: 1, MaxBytes: 1000, MaxWait: 2 * time.Minute,
 			})
 			if err != nil {
 				t.Error(err)
@@ -50,11 +51,11 @@ func TestWaitingFetchLearnsOfAnotherBrokersWriteWithoutAPoll(t *testing.T) {
 // returns the partitions that have records.
 func awaitWrite(t *testing.T, e *enginetest.Broker, from, to int32) func() []int32 {
 	t.Helper()
-	r := queen.ReadRequest{MinBytes: 1, MaxBytes: 1 << 20, MaxWait: time.Minute}
+	r := queentype.ReadRequest{MinBytes: 1, MaxBytes: 1 << 20, MaxWait: time.Minute}
 	for n := from; n < to; n++ {
-		r.Items = append(r.Items, queen.ReadItem{Partition: enginetest.At("t", n), MaxBytes: 1000, CurrentEpoch: -1, LastFetchedEpoch: -1})
+		r.Items = append(r.Items, queentype.ReadItem{Partition: enginetest.At("t", n), MaxBytes: 1000, CurrentEpoch: -1, LastFetchedEpoch: -1})
 	}
-	done := make(chan []queen.ReadAnswer, 1)
+	done := make(chan []queentype.ReadAnswer, 1)
 	go func() {
 		got, _ := e.Read(t.Context(), r) // a failed read has no records
 		done <- got
@@ -136,7 +137,7 @@ func TestAWriteWhoseHintIsLostIsFoundByThePoll(t *testing.T) {
 	link.Delay(t, "queen_written_")
 	enginetest.AppendBatch(t, a, enginetest.At("t", 200), enginetest.KafkaBatch(t, 1))
 	// The lookup updates the cached log end before the poll does.
-	if _, err := b.Offsets(t.Context(), []queen.OffsetQuery{{Partition: enginetest.At("t", 200), Timestamp: queen.AtEnd, CurrentEpoch: -1}}); err != nil {
+	if _, err := b.Offsets(t.Context(), []queentype.OffsetQuery{{Partition: enginetest.At("t", 200), Timestamp: queentype.AtEnd, CurrentEpoch: -1}}); err != nil {
 		t.Fatal(err)
 	}
 	if got := written(); !slices.Equal(got, []int32{200}) {

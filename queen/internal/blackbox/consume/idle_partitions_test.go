@@ -10,22 +10,22 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
-var deletesIdle = queen.OptionsPatch{DeleteIdlePartitionsSeconds: new(900), DeleteCompleted: new(true), WorkerGroups: &[]string{"g"}}
+var deletesIdle = queentype.OptionsPatch{DeleteIdlePartitionsSeconds: new(900), DeleteCompleted: new(true), WorkerGroups: &[]string{"g"}}
 
 func (l orderLog) names() string {
 	l.T.Helper()
 	return enginetest.Query[string](l.T, l.DB, `SELECT COALESCE(string_agg(name, ' ' ORDER BY name), '') FROM log_partitions`)
 }
 
-func (l orderLog) push(partition, id string) queen.Pushed {
+func (l orderLog) push(partition, id string) queentype.Pushed {
 	l.T.Helper()
-	got := l.Push(l.T.Context(), []queen.Message{enginetest.Msg("orders", partition, id, "1")})[0]
+	got := l.Push(l.T.Context(), []queentype.Message{enginetest.Msg("orders", partition, id, "1")})[0]
 	l.Must(got.Err)
 	return got
 }
@@ -38,20 +38,20 @@ func TestOnlyAPartitionThatHoldsNothingIsDeleted(t *testing.T) {
 	for _, name := range []string{"done", "unread", "dead", "leased", "sought"} {
 		l.push(name, "created")
 	}
-	take := func(name string) queen.Popped {
-		return l.pop(queen.PopRequest{Group: "g", Partition: name, Lease: 24 * time.Hour}, 1)[0]
+	take := func(name string) queentype.Popped {
+		return l.pop(queentype.PopRequest{Group: "g", Partition: name, Lease: 24 * time.Hour}, 1)[0]
 	}
-	enginetest.AckAll(t, l.Broker, take("done"), queen.AckCompleted)
-	enginetest.AckAll(t, l.Broker, take("sought"), queen.AckCompleted)
-	enginetest.AckAll(t, l.Broker, take("dead"), queen.AckDead)
+	enginetest.AckAll(t, l.Broker, take("done"), queentype.AckCompleted)
+	enginetest.AckAll(t, l.Broker, take("sought"), queentype.AckCompleted)
+	enginetest.AckAll(t, l.Broker, take("dead"), queentype.AckDead)
 	take("leased")
-	l.Must(l.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("orders", 3), Before: 1}})[0].Err)
+	l.Must(l.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("orders", 3), Before: 1}})[0].Err)
 
 	l.pass(59 * time.Minute) // the ids are still in the window
 	l.visit()
 	l.Want(l.names(), "dead done leased sought unread")
-	l.Want(l.push("done", "created").Status, queen.Duplicate)
-	l.Must(enginetest.ErrorOf(l.Seek(t.Context(), "g", "orders", "sought", queen.SeekTo{})))
+	l.Want(l.push("done", "created").Status, queentype.Duplicate)
+	l.Must(enginetest.ErrorOf(l.Seek(t.Context(), "g", "orders", "sought", queentype.SeekTo{})))
 	l.pass(2 * time.Minute)
 	l.visit()
 	l.Want(l.names(), "dead leased sought unread")
@@ -83,12 +83,12 @@ func TestReturningNameStartsAboveItsOffsetsAndReachesEveryGroup(t *testing.T) {
 	l.push("a", "0")
 	other.push("b", "0") // both brokers have listed the partitions
 	l.configure(deletesIdle)
-	groups := []queen.PopRequest{{Group: "g"}, {Group: "u", Ordered: new(false)}, {Group: "named", Partition: "a"}}
+	groups := []queentype.PopRequest{{Group: "g"}, {Group: "u", Ordered: new(false)}, {Group: "named", Partition: "a"}}
 	next := int64(1)
 	for round, write := range []func(id string){
 		func(id string) { other.push("a", id) },
 		func(id string) {
-			enginetest.Transact(t, l.Broker, queen.Transaction{Operations: []queen.Operation{
+			enginetest.Transact(t, l.Broker, queentype.Transaction{Operations: []queentype.Operation{
 				enginetest.PushOp(enginetest.Msg("orders", "a", id, "1")),
 			}})
 		},
@@ -101,13 +101,13 @@ func TestReturningNameStartsAboveItsOffsetsAndReachesEveryGroup(t *testing.T) {
 			r.AutoAck = true
 			other.pop(r, 10)
 		}
-		other.pop(queen.PopRequest{Group: "named", AutoAck: true}, 10)
+		other.pop(queentype.PopRequest{Group: "named", AutoAck: true}, 10)
 		l.pass(2 * time.Hour)
 		l.visit()
 		l.Want(l.names(), "")
 
 		write("0") // the window has passed
-		l.Want(l.push("a", "0").Status, queen.Duplicate)
+		l.Want(l.push("a", "0").Status, queentype.Duplicate)
 		l.Want(l.push("a", "1").Offset, next+1)
 		for _, r := range groups {
 			r.AutoAck = true
@@ -130,7 +130,7 @@ func TestPushThatRacesWithTheDeletionIsStoredOnce(t *testing.T) {
 	l, other := openOrders(t, db), openOrders(t, storetest.Open(t, db))
 	l.configure(deletesIdle)
 	for round := range 5 {
-		pushOrders(t, l.Broker, 0, orders, queen.Queued)
+		pushOrders(t, l.Broker, 0, orders, queentype.Queued)
 		l.complete("g", orders)
 		l.visit()
 		l.pass(2 * time.Hour)
@@ -138,7 +138,7 @@ func TestPushThatRacesWithTheDeletionIsStoredOnce(t *testing.T) {
 		for i := range 2 * orders {
 			wg.Go(func() {
 				m := enginetest.Msg("orders", fmt.Sprint("order-", i/2), "late", "1")
-				if got := [...]orderLog{l, other}[i%2].Push(t.Context(), []queen.Message{m})[0]; got.Err != nil {
+				if got := [...]orderLog{l, other}[i%2].Push(t.Context(), []queentype.Message{m})[0]; got.Err != nil {
 					t.Error(got.Err)
 				}
 			})
@@ -192,7 +192,7 @@ func TestTablesLevelOffUnderEndlessNewNames(t *testing.T) {
 	l.configure(deletesIdle)
 	var sizes []string
 	for round := range 3 {
-		pushOrders(t, l.Broker, round*orders, (round+1)*orders, queen.Queued)
+		pushOrders(t, l.Broker, round*orders, (round+1)*orders, queentype.Queued)
 		l.complete("g", orders)
 		l.visit()
 		l.pass(2 * time.Hour)
@@ -212,13 +212,13 @@ func TestOptionThatDeletesIdlePartitions(t *testing.T) {
 	l, ctx := openOrders(t, storetest.Isolated(t)), t.Context()
 	enginetest.CreateTopic(t, l.Broker, "topic", 1)
 	for name, seconds := range map[string]int{"orders": 899, "topic": 900} {
-		if _, err := l.Configure(ctx, name, queen.OptionsPatch{DeleteIdlePartitionsSeconds: &seconds}); !errors.Is(err, queen.ErrInvalidConfig) {
+		if _, err := l.Configure(ctx, name, queentype.OptionsPatch{DeleteIdlePartitionsSeconds: &seconds}); !errors.Is(err, queentype.ErrInvalidConfig) {
 			t.Errorf("%d seconds on %s: %v", seconds, name, err)
 		}
 	}
 	l.configure(deletesIdle)
 	for _, validate := range []bool{true, false} {
-		replaced, err := l.Configure(ctx, "orders", queen.OptionsPatch{Validate: validate})
+		replaced, err := l.Configure(ctx, "orders", queentype.OptionsPatch{Validate: validate})
 		l.Must(err)
 		l.Want([]any{replaced.Queue.Options.DeleteIdlePartitionsSeconds, replaced.Queue.Options.DeleteCompleted}, []any{0, false})
 	}
@@ -229,15 +229,15 @@ func TestOptionThatDeletesIdlePartitions(t *testing.T) {
 	l.complete("g", 1)
 	l.push("b", "1")
 	commit := func() error {
-		got, err := l.CommitOffsets(ctx, "kafka", queen.Fence{}, []queen.Cursor{{Partition: enginetest.At("orders", 1), Epoch: -1}})
+		got, err := l.CommitOffsets(ctx, "kafka", store.Fence{}, []queentype.Cursor{{Partition: enginetest.At("orders", 1), Epoch: -1}})
 		l.Must(err)
 		return got[0].Err
 	}
-	l.Want(errors.Is(commit(), queen.ErrPolicy), true)
+	l.Want(errors.Is(commit(), queentype.ErrPolicy), true)
 	l.pass(2 * time.Hour)
 	l.visit()
-	l.configure(queen.OptionsPatch{DeleteIdlePartitionsSeconds: new(0)})
-	l.Want(errors.Is(commit(), queen.ErrPolicy), true)
+	l.configure(queentype.OptionsPatch{DeleteIdlePartitionsSeconds: new(0)})
+	l.Want(errors.Is(commit(), queentype.ErrPolicy), true)
 	l.push("c", "1")
 	poll.Until(t, "Kafka clients can use the queue again", func() bool { return commit() == nil })
 }

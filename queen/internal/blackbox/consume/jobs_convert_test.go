@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 // The model test has the other rules.
@@ -21,24 +21,24 @@ func TestConvertingAGroup(t *testing.T) {
 	})
 }
 
-func (q topic) popAsItIs(want string) queen.Popped {
+func (q topic) popAsItIs(want string) queentype.Popped {
 	q.T.Helper()
-	return q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Batch: 10, Lease: time.Hour, Wait: 2 * time.Minute}, want)
+	return q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Batch: 10, Lease: time.Hour, Wait: 2 * time.Minute}, want)
 }
 
 func (q topic) convertToKeys() error {
-	q.merge(queen.OptionsPatch{KeyOrder: new(true), Unordered: new(true)})
+	q.merge(queentype.OptionsPatch{KeyOrder: new(true), Unordered: new(true)})
 	_, err := q.ConvertGroup(q.T.Context(), q.name, q.name, false)
 	return err
 }
 
 func convertBesideRunningJobs(q topic) {
-	q.merge(queen.OptionsPatch{RetryDelayMs: new(time.Hour.Milliseconds())})
+	q.merge(queentype.OptionsPatch{RetryDelayMs: new(time.Hour.Milliseconds())})
 	q.pushKeyed("ab", "kl")
 	batch := q.popAsItIs("a1 b1")
 	q.pushKeyed("cd", "kl")
-	for i, status := range []queen.AckStatus{queen.AckFailed, queen.AckCompleted} {
-		if err := q.convertToKeys(); !errors.Is(err, queen.ErrGroupNotEmpty) {
+	for i, status := range []queentype.AckStatus{queentype.AckFailed, queentype.AckCompleted} {
+		if err := q.convertToKeys(); !errors.Is(err, queentype.ErrGroupNotEmpty) {
 			q.T.Fatalf("after %d acks: %v", i, err)
 		}
 		q.Must(q.settle(batch, "ab"[i:i+1], status))
@@ -52,24 +52,24 @@ func convertBesideRunningJobs(q topic) {
 func convertBeforeALateAck(q topic) {
 	q.pushKeyed("ab", "kl")
 	batch := q.popAsItIs("a1 b1")
-	q.Must(q.settle(batch, "a", queen.AckFailed))
-	q.wantErr(q.convertToKeys(), queen.ErrGroupNotEmpty)
-	q.Must(q.settle(batch, "b", queen.AckCompleted))
+	q.Must(q.settle(batch, "a", queentype.AckFailed))
+	q.wantErr(q.convertToKeys(), queentype.ErrGroupNotEmpty)
+	q.Must(q.settle(batch, "b", queentype.AckCompleted))
 	q.Must(q.convertToKeys())
 	q.popByKey(10, "a2")
 }
 
 func convertBehindAFailure(q topic) {
 	q.push("0", "a")
-	q.Must(q.settle(q.popAsItIs("a1"), "a", queen.AckFailed))
+	q.Must(q.settle(q.popAsItIs("a1"), "a", queentype.AckFailed))
 	q.Exec(`UPDATE retries SET record_offset = 10000 WHERE group_name = $1`, q.name)
-	q.wantErr(q.convertToKeys(), queen.ErrInvalidRequest)
+	q.wantErr(q.convertToKeys(), queentype.ErrInvalidRequest)
 }
 
 func convertAfterTheLastDelivery(q topic) {
-	q.merge(queen.OptionsPatch{MaxDeliveries: new(1)})
+	q.merge(queentype.OptionsPatch{MaxDeliveries: new(1)})
 	q.pushKeyed("ab", "kk")
-	q.Must(q.settle(q.popAsItIs("a1"), "a", queen.AckRetry))
+	q.Must(q.settle(q.popAsItIs("a1"), "a", queentype.AckRetry))
 	q.Must(q.convertToKeys())
 	q.popByKey(10, "b1")
 }
@@ -91,20 +91,20 @@ func convertBesideAReplay(q topic) {
 func convertManyPartitions(q topic) {
 	const partitions = 1001
 	q.name += "-many"
-	msgs := make([]queen.Message, partitions)
+	msgs := make([]queentype.Message, partitions)
 	for i := range msgs {
-		msgs[i] = queen.Message{Queue: q.name, Partition: fmt.Sprint(i), Value: []byte("1")}
+		msgs[i] = queentype.Message{Queue: q.name, Partition: fmt.Sprint(i), Value: []byte("1")}
 	}
 	for _, pushed := range q.Push(q.T.Context(), msgs) {
 		q.Must(pushed.Err)
 	}
 	for n := 0; n < partitions; {
-		got, err := q.Pop(q.T.Context(), queen.PopRequest{Queue: q.name, Group: q.name, Batch: 256, Partitions: 256, Lease: time.Hour, Wait: time.Minute})
+		got, err := q.Pop(q.T.Context(), queentype.PopRequest{Queue: q.name, Group: q.name, Batch: 256, Partitions: 256, Lease: time.Hour, Wait: time.Minute})
 		q.Must(err)
 		n += len(got)
 	}
 	q.Exec(`UPDATE cursors SET lease_until = now() WHERE group_name = $1`, q.name)
-	if err := q.convertToKeys(); !errors.Is(err, queen.ErrInvalidRequest) || !strings.Contains(err.Error(), "too large") {
+	if err := q.convertToKeys(); !errors.Is(err, queentype.ErrInvalidRequest) || !strings.Contains(err.Error(), "too large") {
 		q.T.Fatal(err)
 	}
 }

@@ -3,8 +3,8 @@ package consume_test
 import (
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -30,15 +30,15 @@ func (q topic) endHolds(cancel bool, between func()) (steps []int) {
 func holdsEndInSteps(q jobs) {
 	q.holdMany(120)
 	q.push("1", "a")
-	q.Must(q.settle(q.pop(9, "a1"), "a", queen.AckFailed))
+	q.Must(q.settle(q.pop(9, "a1"), "a", queentype.AckFailed))
 	q.Want(q.endHolds(false, func() {}), "[100 21]")
-	q.Want(q.listed(queen.JobHeld), "")
+	q.Want(q.listed(queentype.JobHeld), "")
 	for left := 121; left > 0; {
-		batch := enginetest.PopBatch(q.T, q.Broker, queen.PopRequest{Queue: q.name, Group: q.name, Batch: 200})
+		batch := enginetest.PopBatch(q.T, q.Broker, queentype.PopRequest{Queue: q.name, Group: q.name, Batch: 200})
 		if len(batch.Messages) == 0 {
 			q.T.Fatalf("%d retried jobs were not delivered", left)
 		}
-		enginetest.AckAll(q.T, q.Broker, batch, queen.AckFailed)
+		enginetest.AckAll(q.T, q.Broker, batch, queentype.AckFailed)
 		left -= len(batch.Messages)
 	}
 	q.Want(q.endHolds(true, func() {}), "[100 21]")
@@ -51,28 +51,28 @@ func ackReportsTheHold(q jobs) {
 	q.holdAtOnce()
 	q.push("0", "abc")
 	p := q.pop(9, "a1 b1 c1")
-	got := q.Ack(q.T.Context(), []queen.Ack{*ackOf(p, 'a', queen.AckFailed), *ackOf(p, 'b', queen.AckDead), *ackOf(p, 'c', queen.AckRetry)})
-	q.Want(got, []queen.Acked{{Held: true}, {Dead: true}, {}})
+	got := q.Ack(q.T.Context(), []queentype.Ack{*ackOf(p, 'a', queentype.AckFailed), *ackOf(p, 'b', queentype.AckDead), *ackOf(p, 'c', queentype.AckRetry)})
+	q.Want(got, []queentype.Acked{{Held: true}, {Dead: true}, {}})
 
 	q.cancel("a")
 	p = q.popAsItIs("c2")
 	q.outliveRetention()
 	q.Want(q.logStart(), 3)
-	q.Want(q.Ack(q.T.Context(), []queen.Ack{*ackOf(p, 'c', queen.AckFailed)}), []queen.Acked{{}}) // nothing is left to hold
+	q.Want(q.Ack(q.T.Context(), []queentype.Ack{*ackOf(p, 'c', queentype.AckFailed)}), []queentype.Acked{{}}) // nothing is left to hold
 }
 
 // The outage lasts, so the workers hold each key again while the operator cancels.
 func cancelSparesTheNextJob(q topic) {
 	q.holdAtOnce()
-	var msgs []queen.Message
+	var msgs []queentype.Message
 	for i := range 240 {
-		msgs = append(msgs, queen.Message{Queue: q.name, Partition: "0", Key: []byte{byte(i % 120)}})
+		msgs = append(msgs, queentype.Message{Queue: q.name, Partition: "0", Key: []byte{byte(i % 120)}})
 	}
 	q.Must(q.Push(q.T.Context(), msgs)[0].Err)
 	fail := func(want int) {
-		batch := enginetest.PopBatch(q.T, q.Broker, queen.PopRequest{Queue: q.name, Group: q.name, Batch: 500, Order: "key"})
+		batch := enginetest.PopBatch(q.T, q.Broker, queentype.PopRequest{Queue: q.name, Group: q.name, Batch: 500, Order: "key"})
 		q.Want(len(batch.Messages), want)
-		enginetest.AckAll(q.T, q.Broker, batch, queen.AckFailed)
+		enginetest.AckAll(q.T, q.Broker, batch, queentype.AckFailed)
 	}
 	fail(120)
 	q.Want(q.endHolds(true, func() { fail(100) }), "[100 20]")

@@ -5,8 +5,8 @@ import (
 	"math"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -16,15 +16,15 @@ func TestJobsOfAQueueWithManyPartitions(t *testing.T) {
 	runForBothKinds(t, map[string]func(jobs){"list and pause": func(q jobs) {
 		ctx := q.T.Context()
 		q.name += "-orders"
-		q.merge(queen.OptionsPatch{RetryDelayMs: new(hourMs)})
+		q.merge(queentype.OptionsPatch{RetryDelayMs: new(hourMs)})
 		pushOrders := func(from, to int) {
-			var msgs []queen.Message
+			var msgs []queentype.Message
 			for i := from; i < to; i++ {
 				msgs = append(msgs, enginetest.Msg(q.name, fmt.Sprint("order-", i), fmt.Sprint(i), "v"))
 			}
 			q.Must(q.Push(ctx, msgs)[0].Err)
 		}
-		popOrder := func(i int) queen.Popped {
+		popOrder := func(i int) queentype.Popped {
 			r := q.popRequest(1)
 			r.Partition = fmt.Sprint("order-", i)
 			return q.popWith(r, "v1")
@@ -52,10 +52,10 @@ func TestJobsOfAQueueWithManyPartitions(t *testing.T) {
 		pushOrders(0, 300)
 		popOrder(7)
 		failed := popOrder(280)
-		q.Must(q.Ack(ctx, []queen.Ack{{TransactionID: []byte("280"), PartitionID: failed.PartitionID, LeaseID: failed.LeaseID, Group: q.name, Status: queen.AckFailed}})[0].Err)
+		q.Must(q.Ack(ctx, []queentype.Ack{{TransactionID: []byte("280"), PartitionID: failed.PartitionID, LeaseID: failed.LeaseID, Group: q.name, Status: queentype.AckFailed}})[0].Err)
 		before := blocksRead()
 		pushOrders(300, 3000)
-		q.Want([]any{q.listed(queen.JobRunning), q.listed(queen.JobRetrying)}, "[7:running:1/0 280:retrying:1/1:in 1h]")
+		q.Want([]any{q.listed(queentype.JobRunning), q.listed(queentype.JobRetrying)}, "[7:running:1/0 280:retrying:1/1:in 1h]")
 		if after := blocksRead(); after > before+1000 {
 			q.T.Errorf("a list read %d blocks, and %d with ten times the backlog", before, after)
 		}
@@ -64,7 +64,7 @@ func TestJobsOfAQueueWithManyPartitions(t *testing.T) {
 		q.pop(9, "")
 		q.elsewhere().pop(9, "")
 		q.Want(q.cancel("2999"), "waiting>finished")
-		q.merge(queen.OptionsPatch{MaxLeased: new(3)})
+		q.merge(queentype.OptionsPatch{MaxLeased: new(3)})
 		q.elsewhere().pause(false)
 		wide := q.popRequest(100)
 		wide.Partitions = 100

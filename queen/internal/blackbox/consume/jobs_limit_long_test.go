@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 func TestBacklogOfALimitedQueueDoesNotStopAPopByLabel(t *testing.T) {
@@ -18,16 +18,16 @@ func TestBacklogOfALimitedQueueDoesNotStopAPopByLabel(t *testing.T) {
 		const backlog = delivery.ReadyMax + 1500
 		ctx, q, limited := free.T.Context(), jobs{free, true}, free.name+"-limited"
 		q.name += "-free"
-		q.merge(queen.OptionsPatch{Namespace: &q.name})
-		q.Must(enginetest.ErrorOf(q.Configure(ctx, limited, queen.OptionsPatch{Namespace: &q.name, MaxLeased: new(1)})))
+		q.merge(queentype.OptionsPatch{Namespace: &q.name})
+		q.Must(enginetest.ErrorOf(q.Configure(ctx, limited, queentype.OptionsPatch{Namespace: &q.name, MaxLeased: new(1)})))
 		for from := 0; from < backlog; from += 500 {
-			msgs := make([]queen.Message, 500)
+			msgs := make([]queentype.Message, 500)
 			for i := range msgs {
 				msgs[i] = enginetest.Msg(limited, fmt.Sprint(from+i), "", "l")
 			}
 			q.Must(q.Push(ctx, msgs)[0].Err)
 		}
-		r := queen.PopRequest{Namespace: q.name, Group: q.name, Lease: time.Hour}
+		r := queentype.PopRequest{Namespace: q.name, Group: q.name, Lease: time.Hour}
 		q.popWith(r, "l1")
 		q.popWith(r, "") // fills the ready set
 		for i, pusher := range []jobs{q, q.elsewhere()} {
@@ -38,7 +38,7 @@ func TestBacklogOfALimitedQueueDoesNotStopAPopByLabel(t *testing.T) {
 			q.Want(received(), "b1 <nil>")
 		}
 
-		q.Must(enginetest.ErrorOf(q.Configure(ctx, limited, queen.OptionsPatch{Merge: true, MaxLeased: new(0)})))
+		q.Must(enginetest.ErrorOf(q.Configure(ctx, limited, queentype.OptionsPatch{Merge: true, MaxLeased: new(0)})))
 		r.Partitions, r.Batch = 256, 256
 		delivered := 1
 		for more := true; more; {

@@ -3,8 +3,8 @@ package consume_test
 import (
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -12,7 +12,7 @@ func TestAKafkaCommitIsNotACompletion(t *testing.T) {
 	t.Parallel()
 	work := func(q topic, want string) {
 		q.T.Helper()
-		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Batch: 1, AutoAck: true}, want)
+		q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Batch: 1, AutoAck: true}, want)
 	}
 	runCases(t, map[string]func(topic){
 		"workers take over": func(q topic) {
@@ -23,13 +23,13 @@ func TestAKafkaCommitIsNotACompletion(t *testing.T) {
 			const want = "[finished:committed finished:committed finished:completed]"
 			q.Want(q.outcomes("abc"), want)
 
-			q.merge(queen.OptionsPatch{Unordered: new(true)})
+			q.merge(queentype.OptionsPatch{Unordered: new(true)})
 			q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name, false)))
 			q.Want(q.outcomes("abc"), want)
-			q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queen.SeekTo{Offset: new(int64(1))})))
+			q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queentype.SeekTo{Offset: new(int64(1))})))
 			work(q, "b1")
 			q.Want(q.outcomes("ab"), "[finished:committed finished:completed]")
-			q.Must(q.DeleteGroupOffsets(q.T.Context(), queen.GroupDeletion{Group: q.name, Queue: q.name}))
+			q.Must(q.DeleteGroupOffsets(q.T.Context(), queentype.GroupDeletion{Group: q.name, Queue: q.name}))
 			q.Want(q.rows("outcome_ranges"), 0)
 		},
 		"a consumer takes over": func(q topic) {
@@ -49,13 +49,13 @@ func TestAKafkaCommitIsNotACompletion(t *testing.T) {
 func TestAJobThatCompactionReplacedIsNotCompleted(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"replaced": func(q jobs) {
-		q.merge(queen.OptionsPatch{CleanupCompact: new(true), DedupWindowSeconds: new(3600)})
+		q.merge(queentype.OptionsPatch{CleanupCompact: new(true), DedupWindowSeconds: new(3600)})
 		q.Exec(`UPDATE queues SET configs = '{"segment.ms": "0"}', dirty_ratio_min = 0 WHERE name = $1`, q.name)
 		push := func(ids string) {
 			for _, id := range ids {
 				m := enginetest.Msg(q.name, "0", string(id), string(id))
 				m.Key = []byte("key")
-				q.Must(q.Push(q.T.Context(), []queen.Message{m})[0].Err)
+				q.Must(q.Push(q.T.Context(), []queentype.Message{m})[0].Err)
 			}
 		}
 		compact := func() {
@@ -63,7 +63,7 @@ func TestAJobThatCompactionReplacedIsNotCompleted(t *testing.T) {
 			q.other.LogCache.InvalidateAll()
 		}
 		push("a")
-		q.Must(q.settle(q.pop(9, "a1"), "a", queen.AckCompleted))
+		q.Must(q.settle(q.pop(9, "a1"), "a", queentype.AckCompleted))
 		push("bcd") // the last segment is not compacted
 		compact()
 		q.Want(q.outcomes("ab"), "[finished:completed finished:compacted]")
@@ -71,8 +71,8 @@ func TestAJobThatCompactionReplacedIsNotCompleted(t *testing.T) {
 		const want = "[finished:completed finished:compacted finished:completed]"
 		q.Want(q.outcomes("abc"), want)
 
-		q.Must(q.DeleteGroupOffsets(q.T.Context(), queen.GroupDeletion{Group: q.name, Queue: q.name}))
-		q.Must(q.settle(q.pop(9, "c1 d1"), "cd", queen.AckCompleted))
+		q.Must(q.DeleteGroupOffsets(q.T.Context(), queentype.GroupDeletion{Group: q.name, Queue: q.name}))
+		q.Must(q.settle(q.pop(9, "c1 d1"), "cd", queentype.AckCompleted))
 		q.Want(q.outcomes("abc"), "[finished:compacted finished:compacted finished:completed]")
 	}})
 }

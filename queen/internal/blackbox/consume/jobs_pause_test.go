@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -20,7 +20,7 @@ func (q topic) pause(paused bool) (changed bool) {
 }
 
 // waitingPop starts a long poll, and returns a function that waits for its messages.
-func (q jobs) waitingPop(r queen.PopRequest) func() string {
+func (q jobs) waitingPop(r queentype.PopRequest) func() string {
 	r.Wait = time.Minute
 	result := make(chan string, 1)
 	go func() {
@@ -48,16 +48,16 @@ func pausedGroup(q jobs) {
 	q.push("1", "c")
 	q.Want(q.renewed(p), 1)
 	carrying := q.popRequest(1)
-	carrying.Partitions, carrying.Acks = 1, &queen.PopAcks{Acks: []queen.Ack{*ackOf(p, 'a', queen.AckCompleted)}}
+	carrying.Partitions, carrying.Acks = 1, &queentype.PopAcks{Acks: []queentype.Ack{*ackOf(p, 'a', queentype.AckCompleted)}}
 	q.popWith(carrying, "")
-	q.Must(carrying.Acks.Results[0].Err, enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "1", queen.SeekTo{Start: true})))
+	q.Must(carrying.Acks.Results[0].Err, enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "1", queentype.SeekTo{Start: true})))
 	named := q.popRequest(500)
 	named.Partition = "1"
 	for _, at := range []jobs{q, q.elsewhere()} {
 		at.pop(9, "")
 		at.popWith(named, "")
 	}
-	q.popWith(queen.PopRequest{Queue: q.name, Partition: "1", Group: q.name + "-other", AutoAck: true}, "c1")
+	q.popWith(queentype.PopRequest{Queue: q.name, Partition: "1", Group: q.name + "-other", AutoAck: true}, "c1")
 
 	count, err := q.elsewhere().CountQueue(q.T.Context(), q.name)
 	q.Want([]any{count.Groups[0].Paused, count.Groups[0].Pending, count.Groups[1].Paused, err}, "[true 2 false <nil>]")
@@ -79,17 +79,17 @@ func resumeWakesPops(q jobs) {
 func otherQueuesOfAPop(q jobs) {
 	ctx := q.T.Context()
 	for _, queue := range []string{q.name, q.name + "-limited", q.name + "-free"} {
-		q.Must(enginetest.ErrorOf(q.Configure(ctx, queue, queen.OptionsPatch{Merge: true, Namespace: &q.name})))
+		q.Must(enginetest.ErrorOf(q.Configure(ctx, queue, queentype.OptionsPatch{Merge: true, Namespace: &q.name})))
 	}
-	q.Must(enginetest.ErrorOf(q.Configure(ctx, q.name+"-limited", queen.OptionsPatch{Merge: true, MaxLeased: new(1)})))
+	q.Must(enginetest.ErrorOf(q.Configure(ctx, q.name+"-limited", queentype.OptionsPatch{Merge: true, MaxLeased: new(1)})))
 	q.pause(true)
 	q.push("0", "p")
 	for _, partition := range "123" {
-		q.Must(q.Push(ctx, []queen.Message{enginetest.Msg(q.name+"-limited", string(partition), "", "l"), enginetest.Msg(q.name+"-free", string(partition), "", "f")})[1].Err)
+		q.Must(q.Push(ctx, []queentype.Message{enginetest.Msg(q.name+"-limited", string(partition), "", "l"), enginetest.Msg(q.name+"-free", string(partition), "", "f")})[1].Err)
 	}
-	var all []queen.Popped
+	var all []queentype.Popped
 	for more := true; more; {
-		got, err := q.Pop(ctx, queen.PopRequest{Namespace: q.name, Group: q.name, Batch: 9, Partitions: 2, Ordered: &q.ordered})
+		got, err := q.Pop(ctx, queentype.PopRequest{Namespace: q.name, Group: q.name, Batch: 9, Partitions: 2, Ordered: &q.ordered})
 		q.Must(err)
 		all, more = append(all, got...), len(got) > 0
 	}
@@ -97,26 +97,26 @@ func otherQueuesOfAPop(q jobs) {
 }
 
 func leaseLimit(q jobs) {
-	q.merge(queen.OptionsPatch{MaxLeased: new(3), RetryDelayMs: new(hourMs)})
+	q.merge(queentype.OptionsPatch{MaxLeased: new(3), RetryDelayMs: new(hourMs)})
 	q.push("0", "ab")
 	first := q.pop(9, "a1 b1")
 	q.push("1", "cdefgh")
 	second := q.elsewhere().pop(9, "c1")
 	q.pop(9, "")
-	q.Must(q.elsewhere().settle(second, "c", queen.AckCompleted), q.settle(first, "b", queen.AckCompleted))
+	q.Must(q.elsewhere().settle(second, "c", queentype.AckCompleted), q.settle(first, "b", queentype.AckCompleted))
 	second = q.pop(9, "d1 e1")
 	enginetest.ExpireLease(q.T, q.Broker, second)
-	q.Must(q.settle(first, "a", queen.AckFailed)) // a retry that waits is not leased
+	q.Must(q.settle(first, "a", queentype.AckFailed)) // a retry that waits is not leased
 	second = q.pop(9, "d2 e2 f1")
-	q.Must(q.settle(second, "de", queen.AckCompleted))
+	q.Must(q.settle(second, "de", queentype.AckCompleted))
 	q.cancel("f")
-	q.merge(queen.OptionsPatch{MaxLeased: new(1)})
+	q.merge(queentype.OptionsPatch{MaxLeased: new(1)})
 	q.elsewhere().pop(9, "g1")
-	q.popWith(queen.PopRequest{Queue: q.name, Partition: "0", Group: q.name + "-other", Batch: 9}, "a1") // each group has its own
+	q.popWith(queentype.PopRequest{Queue: q.name, Partition: "0", Group: q.name + "-other", Batch: 9}, "a1") // each group has its own
 }
 
 func freedLeaseWakesPops(q jobs) {
-	q.merge(queen.OptionsPatch{MaxLeased: new(1)})
+	q.merge(queentype.OptionsPatch{MaxLeased: new(1)})
 	for i, acker := range []jobs{q, q.elsewhere()} {
 		held, next := string(rune('a'+2*i)), string(rune('b'+2*i))
 		q.push("0", held)
@@ -125,39 +125,39 @@ func freedLeaseWakesPops(q jobs) {
 		r := q.popRequest(9)
 		r.AutoAck = true
 		received := q.waitingPop(r)
-		q.Must(acker.settle(p, held, queen.AckCompleted))
+		q.Must(acker.settle(p, held, queentype.AckCompleted))
 		q.Want(received(), next+"1 <nil>")
 	}
 }
 
 func limitCountsEarlierLeases(q jobs) {
-	q.merge(queen.OptionsPatch{MaxLeased: new(2)})
+	q.merge(queentype.OptionsPatch{MaxLeased: new(2)})
 	q.push("1", "x")
-	q.Must(q.settle(q.pop(9, "x1"), "x", queen.AckCompleted))
-	q.merge(queen.OptionsPatch{MaxLeased: new(0)})
+	q.Must(q.settle(q.pop(9, "x1"), "x", queentype.AckCompleted))
+	q.merge(queentype.OptionsPatch{MaxLeased: new(0)})
 	q.push("0", "abc")
 	p := q.pop(9, "a1 b1 c1")
-	q.merge(queen.OptionsPatch{MaxLeased: new(2)})
+	q.merge(queentype.OptionsPatch{MaxLeased: new(2)})
 	q.push("1", "de")
 	q.elsewhere().pop(9, "")
-	q.Must(q.settle(p, "ab", queen.AckCompleted))
+	q.Must(q.settle(p, "ab", queentype.AckCompleted))
 	q.pop(9, "d1")
 }
 
 // An ack for a part of a batch does not take the fast path, and must still precede the pop.
 func carriedAckFreesTheLimit(q jobs) {
-	q.merge(queen.OptionsPatch{MaxLeased: new(2)})
+	q.merge(queentype.OptionsPatch{MaxLeased: new(2)})
 	q.push("0", "abc")
 	p := q.pop(9, "a1 b1")
 	r := q.popRequest(9)
-	r.Partitions, r.Acks = 1, &queen.PopAcks{Acks: []queen.Ack{*ackOf(p, 'a', queen.AckCompleted)}}
+	r.Partitions, r.Acks = 1, &queentype.PopAcks{Acks: []queentype.Ack{*ackOf(p, 'a', queentype.AckCompleted)}}
 	q.popWith(r, q.byKind("", "c1"))
 }
 
 // A lease is extended just before its end, and the commit takes until after it.
 func extensionThatCommitsLateCounts(q jobs) {
 	ctx := q.T.Context()
-	q.merge(queen.OptionsPatch{MaxLeased: new(1)})
+	q.merge(queentype.OptionsPatch{MaxLeased: new(1)})
 	q.push("0", "a")
 	p := q.pop(9, "a1")
 	q.push("1", "b")
@@ -181,8 +181,8 @@ func extensionThatCommitsLateCounts(q jobs) {
 func concurrentPopsKeepTheLimit(q jobs) {
 	const limit, total = 3, 120
 	ctx, queue := q.T.Context(), q.name+"-many"
-	q.Must(enginetest.ErrorOf(q.Configure(ctx, queue, queen.OptionsPatch{MaxLeased: new(limit)})))
-	msgs := make([]queen.Message, total)
+	q.Must(enginetest.ErrorOf(q.Configure(ctx, queue, queentype.OptionsPatch{MaxLeased: new(limit)})))
+	msgs := make([]queentype.Message, total)
 	for i := range msgs {
 		msgs[i] = enginetest.Msg(queue, fmt.Sprint(i%40), fmt.Sprint(i), "v")
 	}
@@ -195,11 +195,11 @@ func concurrentPopsKeepTheLimit(q jobs) {
 		at := []jobs{q, q.elsewhere()}[i%2]
 		workers.Go(func() {
 			for done.Load() < total && time.Since(*ackedAt.Load()) < 2*time.Minute && !q.T.Failed() {
-				got, err := at.Pop(ctx, queen.PopRequest{Queue: queue, Batch: 1 + i, Partitions: 1 + i, Ordered: &q.ordered, Wait: 100 * time.Millisecond})
-				var acks []queen.Ack
+				got, err := at.Pop(ctx, queentype.PopRequest{Queue: queue, Batch: 1 + i, Partitions: 1 + i, Ordered: &q.ordered, Wait: 100 * time.Millisecond})
+				var acks []queentype.Ack
 				for _, p := range got {
 					for _, m := range p.Messages {
-						acks = append(acks, queen.Ack{TransactionID: m.TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: queen.AckCompleted})
+						acks = append(acks, queentype.Ack{TransactionID: m.TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: queentype.AckCompleted})
 					}
 				}
 				if n := held.Add(int64(len(acks))); n > limit || err != nil {
@@ -230,14 +230,14 @@ func TestPausingAndLimitingAShareGroup(t *testing.T) {
 		q.produce(6)
 		q.Want(q.fetch("m", 1), "0-0x1 b5")
 		q.elsewhere().pause(true)
-		q.Must(q.ack("m", acks(0, 0, queen.ShareRelease)))
+		q.Must(q.ack("m", acks(0, 0, queentype.ShareRelease)))
 		q.Want([]any{q.fetch("m", 9), q.elsewhere().fetch("n", 9)}, "[ ]")
-		q.merge(queen.OptionsPatch{MaxLeased: new(3)})
+		q.merge(queentype.OptionsPatch{MaxLeased: new(3)})
 		q.pause(false)
 		wholeBatches := q.request("m", 9)
 		wholeBatches.RecordLimit = false
 		q.Want([]any{q.send(wholeBatches), q.elsewhere().fetch("n", 9)}, "[0-0x2 1-2x1 b5 ]")
-		q.Must(q.ack("m", acks(0, 1, queen.ShareAccept)))
+		q.Must(q.ack("m", acks(0, 1, queentype.ShareAccept)))
 		q.Want(q.elsewhere().fetch("n", 9), "3-4x1 b5")
 	}})
 }

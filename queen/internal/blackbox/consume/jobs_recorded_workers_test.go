@@ -5,8 +5,8 @@ import (
 	"os"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -14,14 +14,14 @@ import (
 func TestAnUpgradeRecordsThePresentWorkers(t *testing.T) {
 	t.Parallel()
 	log := enginetest.OpenStoredLog(t, storetest.Isolated(t), enginetest.ManualMaintenance)
-	jobs := queen.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)}
-	plain := queen.OptionsPatch{DeleteCompleted: new(true)}
-	listing := func(jobQueue bool, groups ...string) queen.OptionsPatch {
-		return queen.OptionsPatch{Unordered: &jobQueue, RetentionGroups: &groups}
+	jobs := queentype.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)}
+	plain := queentype.OptionsPatch{DeleteCompleted: new(true)}
+	listing := func(jobQueue bool, groups ...string) queentype.OptionsPatch {
+		return queentype.OptionsPatch{Unordered: &jobQueue, RetentionGroups: &groups}
 	}
 	// The groups have finished both jobs, or have started after them.
 	cases := map[string]struct {
-		options                   queen.OptionsPatch
+		options                   queentype.OptionsPatch
 		http, kafka, late, sought []string
 		want                      string // workerGroups, retentionGroups and the log start
 	}{
@@ -39,7 +39,7 @@ func TestAnUpgradeRecordsThePresentWorkers(t *testing.T) {
 		"listed readers":    {options: listing(true, "k"), http: []string{"", "a"}, kafka: []string{"k"}, want: `["" "a"] ["k"] 2`},
 		"listed default":    {options: listing(false, "", "a"), http: []string{"", "a"}, want: `[] ["" "a"] 2`},
 		"deletes nothing":   {options: listing(true), http: []string{"a"}, want: `[] [] 0`},
-		"names its workers": {options: queen.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"w"}}, http: []string{"a"}, want: `["w"] [] 0`},
+		"names its workers": {options: queentype.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"w"}}, http: []string{"a"}, want: `["w"] [] 0`},
 	}
 	topics := map[string]topic{}
 	for name, c := range cases {
@@ -53,10 +53,10 @@ func TestAnUpgradeRecordsThePresentWorkers(t *testing.T) {
 			q.commitAs(group, 2)
 		}
 		for _, group := range c.late {
-			q.popWith(queen.PopRequest{Queue: q.name, Group: group, FromEnd: true}, "")
+			q.popWith(queentype.PopRequest{Queue: q.name, Group: group, FromEnd: true}, "")
 		}
 		for _, group := range c.sought {
-			q.Must(enginetest.ErrorOf(q.Seek(t.Context(), group, q.name, "", queen.SeekTo{End: true})))
+			q.Must(enginetest.ErrorOf(q.Seek(t.Context(), group, q.name, "", queentype.SeekTo{End: true})))
 		}
 		q.merge(c.options)
 	}
@@ -67,7 +67,7 @@ func TestAnUpgradeRecordsThePresentWorkers(t *testing.T) {
 	log.Want(log.Count(fmt.Sprint(`queues WHERE workers_recorded <> (version > `, versions, `)`)), 0) // running brokers reload them
 
 	for name, q := range topics {
-		got, err := q.Configure(t.Context(), q.name, queen.OptionsPatch{Merge: true, RetryLimit: new(7)})
+		got, err := q.Configure(t.Context(), q.name, queentype.OptionsPatch{Merge: true, RetryLimit: new(7)})
 		q.Must(err)
 		o := got.Queue.Options
 		q.Want(fmt.Sprintf("%s: %q %q %d", name, o.WorkerGroups, o.RetentionGroups, q.logStart()), name+": "+cases[name].want)
@@ -80,6 +80,6 @@ func TestAnUpgradeRecordsThePresentWorkers(t *testing.T) {
 	q.completeAs("a", "c1")
 	q.completeAs("b", "c1")
 	q.Want(q.logStart(), 2)
-	q.merge(queen.OptionsPatch{WorkerGroups: &[]string{"a"}})
+	q.merge(queentype.OptionsPatch{WorkerGroups: &[]string{"a"}})
 	q.Want(q.logStart(), 3)
 }

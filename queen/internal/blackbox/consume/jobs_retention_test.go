@@ -5,56 +5,57 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 //tier:gate
 func TestAQueueWaitsForTheDefaultGroup(t *testing.T) {
 	t.Parallel()
-	waits := func(options queen.OptionsPatch) func(topic) {
+	waits := func(options queentype.OptionsPatch) func(topic) {
 		return func(q topic) {
 			q.merge(options)
 			q.push("0", "ab")
 			q.commitAs("audit", 2)
-			q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), "moved", q.name, "", queen.SeekTo{End: true})))
+			q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), "moved", q.name, "", queentype.SeekTo{End: true})))
 			q.Want(q.logStart(), 0)
-			q.Must(q.settle(q.popAsItIs("a1 b1"), "ab", queen.AckCompleted))
+			q.Must(q.settle(q.popAsItIs("a1 b1"), "ab", queentype.AckCompleted))
 			q.Want(q.logStart(), 0)
-			batch := q.popWith(queen.PopRequest{Queue: q.name, Batch: 9}, "a1 b1")
+			batch := q.popWith(queentype.PopRequest{Queue: q.name, Batch: 9}, "a1 b1")
 			q.Want(q.logStart(), 0)
-			enginetest.AckAll(q.T, q.Broker, batch, queen.AckCompleted)
+			enginetest.AckAll(q.T, q.Broker, batch, queentype.AckCompleted)
 			q.Want(q.logStart(), 2)
 			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
 		}
 	}
 	audit := &[]string{"audit"}
 	runCases(t, map[string]func(topic){
-		"a named Kafka group":     waits(queen.OptionsPatch{Unordered: new(true), KeyOrder: new(true), DeleteCompleted: new(true), RetentionGroups: audit}),
-		"any Kafka group":         waits(queen.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)}),
-		"order by partition":      waits(queen.OptionsPatch{MaxDeliveries: new(25), DeleteCompleted: new(true)}),
-		"without deleteCompleted": waits(queen.OptionsPatch{Unordered: new(true), RetentionGroups: audit}),
+		"a named Kafka group":     waits(queentype.OptionsPatch{Unordered: new(true), KeyOrder: new(true), DeleteCompleted: new(true), RetentionGroups: audit}),
+		"any Kafka group":         waits(queentype.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)}),
+		"order by partition":      waits(queentype.OptionsPatch{MaxDeliveries: new(25), DeleteCompleted: new(true)}),
+		"without deleteCompleted": waits(queentype.OptionsPatch{Unordered: new(true), RetentionGroups: audit}),
 		"named partitions": func(q topic) {
 			q.configure("fixed = false")
-			waits(queen.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)})(q)
+			waits(queentype.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)})(q)
 		},
-		"a plain topic":                      waits(queen.OptionsPatch{DeleteCompleted: new(true)}),
-		"a plain topic with retentionGroups": waits(queen.OptionsPatch{RetentionGroups: audit}),
+		"a plain topic":                      waits(queentype.OptionsPatch{DeleteCompleted: new(true)}),
+		"a plain topic with retentionGroups": waits(queentype.OptionsPatch{RetentionGroups: audit}),
 		"after it is deleted": func(q topic) {
-			q.merge(queen.OptionsPatch{DeleteCompleted: new(true)})
+			q.merge(queentype.OptionsPatch{DeleteCompleted: new(true)})
 			q.completeAs("", "")
 			q.push("0", "ab")
 			q.completeAs("look", "a1 b1")
-			q.Must(q.DeleteGroupOffsets(q.T.Context(), queen.GroupDeletion{Queue: q.name}))
+			q.Must(q.DeleteGroupOffsets(q.T.Context(), queentype.GroupDeletion{Queue: q.name}))
 			q.Want(q.logStart(), 0)
 			q.completeAs("", "a1 b1")
 			q.Want(q.logStart(), 2)
 		},
 		"retentionGroups waits for no other reader": func(q topic) {
-			q.merge(queen.OptionsPatch{Unordered: new(true), RetentionGroups: &[]string{q.name}, WorkerGroups: &[]string{q.name}})
-			q.popWith(queen.PopRequest{Queue: q.name, Group: "optional"}, "")
+			q.merge(queentype.OptionsPatch{Unordered: new(true), RetentionGroups: &[]string{q.name}, WorkerGroups: &[]string{q.name}})
+			q.popWith(queentype.PopRequest{Queue: q.name, Group: "optional"}, "")
 			q.push("0", "ab")
-			q.Must(q.settle(q.popAsItIs("a1 b1"), "ab", queen.AckCompleted))
+			q.Must(q.settle(q.popAsItIs("a1 b1"), "ab", queentype.AckCompleted))
 			q.Want(q.logStart(), 2)
 		},
 	})
@@ -63,14 +64,14 @@ func TestAQueueWaitsForTheDefaultGroup(t *testing.T) {
 // commitAs commits an offset in partition 0, as a Kafka consumer does.
 func (q topic) commitAs(group string, offset int64) {
 	q.T.Helper()
-	got, err := q.CommitOffsets(q.T.Context(), group, queen.Fence{}, []queen.Cursor{{Partition: q.at(0), Offset: offset, Epoch: -1}})
+	got, err := q.CommitOffsets(q.T.Context(), group, store.Fence{}, []queentype.Cursor{{Partition: q.at(0), Offset: offset, Epoch: -1}})
 	q.Must(err)
 	q.Must(got[0].Err)
 }
 
 // outliveRetention lets the stored messages expire at the next round of retention. Their ids stay.
 func (q topic) outliveRetention() {
-	q.merge(queen.OptionsPatch{RetentionMs: new(hourMs)})
+	q.merge(queentype.OptionsPatch{RetentionMs: new(hourMs)})
 	q.backdate(2)
 	q.Exec(`UPDATE log_segments SET max_timestamp = 0
 		WHERE partition_id IN (SELECT p.id FROM log_partitions p, queues q WHERE q.id = p.queue_id AND q.name = $1)`, q.name)
@@ -93,7 +94,7 @@ func (q jobs) pushEachState() {
 	q.holdAtOnce()
 	q.push("0", "abcde")
 	batch := q.pop(3, "a1 b1 c1")
-	q.Must(q.settle(batch, "ac", queen.AckCompleted), q.settle(batch, "b", queen.AckFailed))
+	q.Must(q.settle(batch, "ac", queentype.AckCompleted), q.settle(batch, "b", queentype.AckFailed))
 	q.cancel("d")
 }
 
@@ -102,7 +103,7 @@ func expiryOfEachState(q jobs) {
 	q.outliveRetention()
 	q.Want(q.logStart(), 5)
 	q.push("0", "f")
-	q.Must(q.settle(q.popAsItIs("f1"), "f", queen.AckCompleted))
+	q.Must(q.settle(q.popAsItIs("f1"), "f", queentype.AckCompleted))
 	q.Want(q.outcomes("abcde"), "[finished:completed dead: finished:completed finished:canceled finished:expired]")
 	q.Want(q.expired(), 1)
 }
@@ -122,7 +123,7 @@ func (q jobs) holdMany(n int) {
 	q.pushBacklog("", n)
 	batch := enginetest.PopBatch(q.T, q.Broker, q.popRequest(n))
 	q.Want(len(batch.Messages), n)
-	enginetest.AckAll(q.T, q.Broker, batch, queen.AckFailed)
+	enginetest.AckAll(q.T, q.Broker, batch, queentype.AckFailed)
 }
 
 func expiryOfManyHolds(q jobs) {
@@ -139,20 +140,20 @@ func expiryOfManyHolds(q jobs) {
 func expiryOfAHeldKey(q topic) {
 	q.holdAtOnce()
 	q.pushKeyed("cp", "kk")
-	q.Must(q.settle(q.popByKey(9, "c1"), "c", queen.AckFailed))
+	q.Must(q.settle(q.popByKey(9, "c1"), "c", queentype.AckFailed))
 	q.outliveRetention()
 	q.pushKeyed("s", "k")
 	q.popByKey(9, "")
 	q.Want(q.logStart(), 2)
 	q.Want(q.outcomes("cp"), "[dead: finished:expired]")
 	q.Want(q.expired(), 1)
-	q.Must(q.settle(q.popByKey(9, "s1"), "s", queen.AckCompleted), q.replay())
-	q.Must(q.settle(q.popByKey(9, "c1"), "c", queen.AckCompleted))
+	q.Must(q.settle(q.popByKey(9, "s1"), "s", queentype.AckCompleted), q.replay())
+	q.Must(q.settle(q.popByKey(9, "c1"), "c", queentype.AckCompleted))
 	q.Want(q.outcomes("cps"), "[finished:completed finished:expired finished:completed]")
 }
 
 func removalWithoutAGroup(q topic) {
-	q.merge(queen.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)})
+	q.merge(queentype.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)})
 	q.push("0", "abc")
 	q.purge(0, 1, time.Time{})
 	q.outliveRetention()
@@ -170,16 +171,16 @@ func expiryInAKafkaGroup(q topic) {
 	q.Want(q.outcomes("ab"), "[finished:committed finished:expired]")
 	q.Want(q.expired(), 0) // its records are not jobs
 
-	q.merge(queen.OptionsPatch{WorkerGroups: &[]string{"absent"}})
+	q.merge(queentype.OptionsPatch{WorkerGroups: &[]string{"absent"}})
 	q.push("0", "c")
 	q.outliveRetention()
 	q.Want([]int64{q.logStart(), q.expired()}, "[3 1]")
 }
 
 func deletionBeforeAGroup(q topic) {
-	q.merge(queen.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"earlier"}})
+	q.merge(queentype.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"earlier"}})
 	q.push("0", "a")
-	q.Must(q.settle(q.popWith(queen.PopRequest{Queue: q.name, Group: "earlier"}, "a1"), "a", queen.AckCompleted))
+	q.Must(q.settle(q.popWith(queentype.PopRequest{Queue: q.name, Group: "earlier"}, "a1"), "a", queentype.AckCompleted))
 	q.Want(q.logStart(), 1)
 	q.pop(1, "")
 	q.Want(q.outcomes("a"), "[finished:expired]")

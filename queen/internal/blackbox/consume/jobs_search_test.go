@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -18,7 +18,7 @@ func TestOldIDIsFoundWithoutReadingTheBacklogOfItsKey(t *testing.T) {
 		q.holdAtOnce()
 		q.pushKeyed("abw", "klk")
 		first := q.popByKey(2, "a1 b1")
-		q.Must(q.settle(first, "a", queen.AckFailed))
+		q.Must(q.settle(first, "a", queentype.AckFailed))
 		q.pushBacklog("k", backlog)
 		q.pushKeyed("zc", "km")
 		q.popByKey(1, "c1") // passes the backlog

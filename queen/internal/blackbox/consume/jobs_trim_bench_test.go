@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -39,16 +39,16 @@ func runStuckJobs(b *testing.B, stuck int64) (rate, space float64) {
 	defer cancel()
 	db := storetest.Isolated(b)
 	e, pool := enginetest.Open(b, db), storetest.Pool(b, db)
-	must(enginetest.ErrorOf(e.Configure(ctx, "q", queen.OptionsPatch{Merge: true, Unordered: new(true), DeleteCompleted: new(true), RetryDelayMs: new(hourMs)})))
+	must(enginetest.ErrorOf(e.Configure(ctx, "q", queentype.OptionsPatch{Merge: true, Unordered: new(true), DeleteCompleted: new(true), RetryDelayMs: new(hourMs)})))
 	var pushed, acked atomic.Int64
 	var running sync.WaitGroup
 	began := time.Now()
 	for range clients {
 		running.Go(func() {
 			for end := pushed.Add(batch); end <= jobs && !b.Failed(); end = pushed.Add(batch) {
-				msgs := make([]queen.Message, batch)
+				msgs := make([]queentype.Message, batch)
 				for i := range msgs {
-					msgs[i] = queen.Message{Queue: "q", ID: fmt.Append(nil, end-int64(i)), Value: make([]byte, 1000)}
+					msgs[i] = queentype.Message{Queue: "q", ID: fmt.Append(nil, end-int64(i)), Value: make([]byte, 1000)}
 					_, _ = rand.Read(msgs[i].Value)
 				}
 				must(e.Push(ctx, msgs)[0].Err)
@@ -56,14 +56,14 @@ func runStuckJobs(b *testing.B, stuck int64) (rate, space float64) {
 		})
 		running.Go(func() {
 			for acked.Load() < jobs && !b.Failed() {
-				got, err := e.Pop(ctx, queen.PopRequest{Queue: "q", Batch: batch, Wait: 100 * time.Millisecond})
+				got, err := e.Pop(ctx, queentype.PopRequest{Queue: "q", Batch: batch, Wait: 100 * time.Millisecond})
 				must(err)
 				for _, p := range got {
-					acks := make([]queen.Ack, len(p.Messages))
+					acks := make([]queentype.Ack, len(p.Messages))
 					for i, m := range p.Messages {
-						acks[i] = queen.Ack{TransactionID: m.TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: queen.AckCompleted}
+						acks[i] = queentype.Ack{TransactionID: m.TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: queentype.AckCompleted}
 						if stuck > 0 && m.Offset%(jobs/stuck) == 0 {
-							acks[i].Status = queen.AckFailed
+							acks[i].Status = queentype.AckFailed
 						}
 					}
 					must(e.Ack(ctx, acks)[0].Err)

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -32,7 +32,7 @@ func TestFinishedJobsAreDeletedBehindUnfinishedOnes(t *testing.T) {
 
 // deleteCompleted makes the topic's group its worker, with retries after an hour.
 func (q topic) deleteCompleted() {
-	q.options(queen.OptionsPatch{DeleteCompleted: new(true), RetryDelayMs: new(hourMs), DedupWindowSeconds: new(3600)})
+	q.options(queentype.OptionsPatch{DeleteCompleted: new(true), RetryDelayMs: new(hourMs), DedupWindowSeconds: new(3600)})
 }
 
 // trimmed deletes what it can, and returns the ids that partition 0 still has.
@@ -48,12 +48,12 @@ func (q topic) trimmed() (ids string) {
 
 // pushLarge stores jobs of 2 kB that cannot be compressed, in one segment.
 func (q topic) pushLarge(ids string) {
-	var msgs []queen.Message
+	var msgs []queentype.Message
 	for _, id := range ids {
 		msgs = append(msgs, enginetest.Msg(q.name, "0", string(id), string(id)))
 		noise := make([]byte, 2000)
 		_, _ = rand.Read(noise)
-		msgs[len(msgs)-1].Headers = []queen.Header{{Key: "noise", Value: noise}}
+		msgs[len(msgs)-1].Headers = []queentype.Header{{Key: "noise", Value: noise}}
 	}
 	for _, r := range q.Push(q.T.Context(), msgs) {
 		q.Must(r.Err)
@@ -61,7 +61,7 @@ func (q topic) pushLarge(ids string) {
 }
 
 // popAll pops the jobs with these ids for the first time.
-func (q topic) popAll(ids string) queen.Popped {
+func (q topic) popAll(ids string) queentype.Popped {
 	q.T.Helper()
 	return q.pop(len(ids), strings.Join(strings.Split(ids, ""), "1 ")+"1")
 }
@@ -79,17 +79,17 @@ func trimAroundEachState(q topic) {
 	q.deleteCompleted()
 	q.push("0", "abcdefghij")
 	p := q.popAll("abcdefgh")
-	q.Must(q.settle(p, "bdg", queen.AckCompleted), q.settle(p, "a", queen.AckFailed), q.delay(p, 'c', queen.AckRetry, time.Hour), q.settle(p, "f", queen.AckDead))
+	q.Must(q.settle(p, "bdg", queentype.AckCompleted), q.settle(p, "a", queentype.AckFailed), q.delay(p, 'c', queentype.AckRetry, time.Hour), q.settle(p, "f", queentype.AckDead))
 	q.cancel("h")
 	q.Want(q.trimmed(), "aceij") // e is running
 	q.Want(q.outcomes("bdfh"), "[finished:completed finished:completed dead: finished:canceled]")
-	q.Want(q.Push(q.T.Context(), []queen.Message{enginetest.Msg(q.name, "0", "b", "b")})[0].Status, queen.Duplicate)
-	sizes, err := q.Sizes(q.T.Context(), []queen.PartitionRef{q.at(0)})
+	q.Want(q.Push(q.T.Context(), []queentype.Message{enginetest.Msg(q.name, "0", "b", "b")})[0].Status, queentype.Duplicate)
+	sizes, err := q.Sizes(q.T.Context(), []queentype.PartitionRef{q.at(0)})
 	q.Must(err)
 	q.Want(sizes[0].Size, q.sum("size", "log_segments"))
 
 	q.retry("c")
-	q.Must(q.settle(p, "e", queen.AckCompleted), enginetest.ErrorOf(q.ReplayDeadLetters(q.T.Context(), queen.DeadQuery{Queue: q.name})))
+	q.Must(q.settle(p, "e", queentype.AckCompleted), enginetest.ErrorOf(q.ReplayDeadLetters(q.T.Context(), queentype.DeadQuery{Queue: q.name})))
 	q.elsewhere().finish("cfij")
 	q.Want(q.trimmed(), "aj") // the log's last record stays
 	q.retry("a")
@@ -112,21 +112,21 @@ func (q topic) finish(ids string) {
 			q.Want(strings.Contains(left, string(m.Value)), true)
 			left = strings.Replace(left, string(m.Value), "", 1)
 		}
-		enginetest.AckAll(q.T, q.Broker, p, queen.AckCompleted)
+		enginetest.AckAll(q.T, q.Broker, p, queentype.AckCompleted)
 	}
 }
 
 func trimAroundAKey(q topic) {
 	q.deleteCompleted()
-	q.merge(queen.OptionsPatch{KeyOrder: new(true)})
+	q.merge(queentype.OptionsPatch{KeyOrder: new(true)})
 	q.configure("fixed = false")
 	for i, id := range "abcdef" {
 		m := enginetest.Msg(q.name, "0", string(id), string(id))
 		m.Key = []byte{"xyxzxw"[i]}
-		q.Must(q.Push(q.T.Context(), []queen.Message{m})[0].Err)
+		q.Must(q.Push(q.T.Context(), []queentype.Message{m})[0].Err)
 	}
 	p := q.popAsItIs("a1 b1 d1 f1")
-	q.Must(q.settle(p, "a", queen.AckFailed), q.settle(p, "bdf", queen.AckCompleted))
+	q.Must(q.settle(p, "a", queentype.AckFailed), q.settle(p, "bdf", queentype.AckCompleted))
 	q.Want(q.trimmed(), "acef")
 	q.retry("a")
 	for _, id := range "ace" {
@@ -139,7 +139,7 @@ func trimWithinASegment(q topic) {
 	q.pushLarge("abcdefgh")
 	q.pushLarge("ijklmnop")
 	p := q.popAll("abcdefghijklmnop")
-	q.Must(q.settle(p, "bcdk", queen.AckFailed), q.settle(p, "aefghijlmnop", queen.AckCompleted))
+	q.Must(q.settle(p, "bcdk", queentype.AckFailed), q.settle(p, "aefghijlmnop", queentype.AckCompleted))
 	q.Want(q.trimmed(), "abcdefghkp") // a rewrite of the first would save too little
 	q.cancel("b")
 	q.Want(q.trimmed(), "cdkp")
@@ -151,13 +151,13 @@ func trimWithinASegment(q topic) {
 
 func trimForTwoGroups(q topic) {
 	q.deleteCompleted()
-	q.merge(queen.OptionsPatch{RetentionGroups: &[]string{q.name + "-audit", q.name + "-kafka"}})
+	q.merge(queentype.OptionsPatch{RetentionGroups: &[]string{q.name + "-audit", q.name + "-kafka"}})
 	q.push("0", "abcdef")
 	p := q.popAll("abcdef")
-	q.Must(q.settle(p, "a", queen.AckFailed), q.settle(p, "bcdef", queen.AckCompleted))
+	q.Must(q.settle(p, "a", queentype.AckFailed), q.settle(p, "bcdef", queentype.AckCompleted))
 	q.Want(q.trimmed(), "abcdef")
-	audit := q.popWith(queen.PopRequest{Queue: q.name, Group: q.name + "-audit", Batch: 9}, "a1 b1 c1 d1 e1 f1")
-	q.Must(q.settle(audit, "c", queen.AckFailed), q.settle(audit, "abdef", queen.AckCompleted))
+	audit := q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name + "-audit", Batch: 9}, "a1 b1 c1 d1 e1 f1")
+	q.Must(q.settle(audit, "c", queentype.AckFailed), q.settle(audit, "abdef", queentype.AckCompleted))
 	q.Want(q.trimmed(), "abcdef")
 	q.commitAs(q.name+"-kafka", 4)
 	q.Want(q.trimmed(), "acef")
@@ -167,7 +167,7 @@ func trimForTwoGroups(q topic) {
 func (q topic) failTheFirst(ids string) {
 	q.T.Helper()
 	p := q.popAll(ids)
-	q.Must(q.settle(p, ids[:1], queen.AckFailed), q.settle(p, ids[1:], queen.AckCompleted))
+	q.Must(q.settle(p, ids[:1], queentype.AckFailed), q.settle(p, ids[1:], queentype.AckCompleted))
 }
 
 func trimBeforeAGroup(q topic) {
@@ -176,8 +176,8 @@ func trimBeforeAGroup(q topic) {
 	q.failTheFirst("abcd")
 	q.Want(q.trimmed(), "ad")
 	for name, ordered := range map[string]bool{"-ordered": true, "-unordered": false} {
-		ref := queen.JobRef{Queue: q.name, Group: q.name + name, ID: []byte("b")}
-		q.popWith(queen.PopRequest{Queue: q.name, Group: ref.Group, Batch: 9, AutoAck: true, Ordered: &ordered}, "a1 d1")
+		ref := queentype.JobRef{Queue: q.name, Group: q.name + name, ID: []byte("b")}
+		q.popWith(queentype.PopRequest{Queue: q.name, Group: ref.Group, Batch: 9, AutoAck: true, Ordered: &ordered}, "a1 d1")
 		job, err := q.Job(q.T.Context(), ref)
 		q.Must(err)
 		q.Want(job.Outcome, "expired")
@@ -208,7 +208,7 @@ func trimAfterASeek(q topic) {
 	q.Want(deletes(rows[1]), true)
 
 	q.LogCache.InvalidateAll()
-	q.seekTo(queen.SeekTo{Start: true})
+	q.seekTo(queentype.SeekTo{Start: true})
 	q.Want(deletes(rows[2]), false)
 	q.finish("acd")
 }
@@ -220,7 +220,7 @@ func trimUnderASizeLimit(q topic) {
 	}
 	q.failTheFirst("abcdef")
 	q.Want(q.trimmed(), "af")
-	q.merge(queen.OptionsPatch{RetentionBytes: new(int64(5000))})
+	q.merge(queentype.OptionsPatch{RetentionBytes: new(int64(5000))})
 	q.Want(q.trimmed(), "af")
 }
 
@@ -239,7 +239,7 @@ func trimAroundTransactions(q topic) {
 }
 
 func trimOnlyWhereCompletedJobsAreDeleted(q topic) {
-	q.options(queen.OptionsPatch{RetryDelayMs: new(hourMs)})
+	q.options(queentype.OptionsPatch{RetryDelayMs: new(hourMs)})
 	q.push("0", "abcd")
 	q.failTheFirst("abcd")
 	q.Want(q.trimmed(), "abcd")
@@ -254,13 +254,13 @@ func trimACopy(q topic) {
 	q.deleteCompleted()
 	q.pushLarge("abcdefgh")
 	p := q.popAll("abcdefgh")
-	q.Must(q.settle(p, "cf", queen.AckDead), q.settle(p, "abdegh", queen.AckCompleted))
+	q.Must(q.settle(p, "cf", queentype.AckDead), q.settle(p, "abdegh", queentype.AckCompleted))
 	q.Want(q.sum("records", "dead_segments"), 8)
 	q.Want(q.trimmed(), "")
 	q.Want(q.sum("records", "dead_segments"), 2)
 	q.Want(q.sum("octet_length(data)", "dead_segments") < 2*2200, true)
 	q.Want(q.letters(), "[2:c:0:why 5:f:0:why]")
-	q.Must(enginetest.ErrorOf(q.ReplayDeadLetters(q.T.Context(), queen.DeadQuery{Queue: q.name})))
+	q.Must(enginetest.ErrorOf(q.ReplayDeadLetters(q.T.Context(), queentype.DeadQuery{Queue: q.name})))
 	q.elsewhere().finish("cf")
 }
 
@@ -270,10 +270,10 @@ func trimACopyBesideAJob(q topic) {
 	q.pushLarge("abcdefgh")
 	q.push("0", "i")
 	p := q.popAll("abcdefghi")
-	q.Must(q.settle(p, "a", queen.AckDead), q.settle(p, "bcdefgi", queen.AckCompleted))
+	q.Must(q.settle(p, "a", queentype.AckDead), q.settle(p, "bcdefgi", queentype.AckCompleted))
 	q.Want(q.trimmed(), "hi")
 	q.Want(q.sum("records", "dead_segments"), 2)
-	q.Must(q.settle(p, "h", queen.AckDead))
+	q.Must(q.settle(p, "h", queentype.AckDead))
 	q.Want(q.trimmed(), "")
 	q.Want(q.letters(), "[0:a:0:why 7:h:0:why]")
 }

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 // The model test compares the list with the state of each job. These cases need size or Kafka's features.
@@ -22,7 +22,7 @@ func TestWaitingJobsAreListed(t *testing.T) {
 // waitingPage describes a page as its jobs, its total, whether that is capped, and its next cursor.
 func (q topic) waitingPage(group, cursor string) string {
 	q.T.Helper()
-	page, err := q.Jobs(q.T.Context(), queen.JobQuery{Queue: q.name, Group: group, State: queen.JobWaiting, Cursor: cursor, Limit: 2})
+	page, err := q.Jobs(q.T.Context(), queentype.JobQuery{Queue: q.name, Group: group, State: queentype.JobWaiting, Cursor: cursor, Limit: 2})
 	q.Must(err)
 	var places []string
 	for _, j := range page.Jobs {
@@ -32,16 +32,16 @@ func (q topic) waitingPage(group, cursor string) string {
 }
 
 func onlyWaitingJobsAreListed(q jobs) {
-	q.merge(queen.OptionsPatch{RetryDelayMs: new(hourMs)})
+	q.merge(queentype.OptionsPatch{RetryDelayMs: new(hourMs)})
 	q.push("0", "abcdefg")
 	p := q.pop(3, "a1 b1 c1")
 	q.push("1", "hi")
 	q.cancel("e")
-	q.Want(q.listed(queen.JobWaiting), "d:waiting f:waiting g:waiting h:waiting i:waiting")
-	q.Must(q.settle(p, "a", queen.AckCompleted), q.settle(p, "b", queen.AckDead), q.settle(p, "c", queen.AckFailed))
-	q.Want(q.elsewhere().listed(queen.JobWaiting), q.states("dfghi"))
+	q.Want(q.listed(queentype.JobWaiting), "d:waiting f:waiting g:waiting h:waiting i:waiting")
+	q.Must(q.settle(p, "a", queentype.AckCompleted), q.settle(p, "b", queentype.AckDead), q.settle(p, "c", queentype.AckFailed))
+	q.Want(q.elsewhere().listed(queentype.JobWaiting), q.states("dfghi"))
 	q.trim(6)
-	q.Want(q.listed(queen.JobWaiting), "g:waiting h:waiting i:waiting")
+	q.Want(q.listed(queentype.JobWaiting), "g:waiting h:waiting i:waiting")
 }
 
 func waitingWithoutAGroup(q topic) {
@@ -90,7 +90,7 @@ func waitingBehindPartitions(q topic) {
 	q.Want(q.waitingPage("", ""), `[3/0] 1 true "10001-0"`)
 	q.Want(q.waitingPage("", "10001-0"), `[] 0 false ""`)
 
-	var msgs []queen.Message
+	var msgs []queentype.Message
 	for i := range 1001 {
 		msgs = append(msgs, enginetest.Msg(q.name, fmt.Sprint(i), "b", "b"))
 	}

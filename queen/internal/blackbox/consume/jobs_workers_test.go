@@ -4,37 +4,38 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // withBacklog makes the topic a job queue with the jobs a and b, and leaves its group without configs.
 func (q topic) withBacklog(workers ...string) {
-	q.Must(q.AlterGroupConfigs(q.T.Context(), q.name, queen.GroupConfigChange{Replace: true}))
-	q.merge(queen.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true), WorkerGroups: &workers})
+	q.Must(q.AlterGroupConfigs(q.T.Context(), q.name, queentype.GroupConfigChange{Replace: true}))
+	q.merge(queentype.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true), WorkerGroups: &workers})
 	q.push("0", "ab")
 }
 
 // completeAs lets a group complete all that it gets.
 func (q topic) completeAs(group, want string) {
 	q.T.Helper()
-	q.popWith(queen.PopRequest{Queue: q.name, Group: group, Batch: 9, AutoAck: true}, want)
+	q.popWith(queentype.PopRequest{Queue: q.name, Group: group, Batch: 9, AutoAck: true}, want)
 }
 
-func (q topic) seekTo(to queen.SeekTo) {
+func (q topic) seekTo(to queentype.SeekTo) {
 	q.T.Helper()
 	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "", to)))
 }
 
 func (q topic) resetShareGroup(offset int64) {
 	q.T.Helper()
-	errs, err := q.AlterShareOffsets(q.T.Context(), q.name, queen.Fence{}, []queen.ShareOffset{{Partition: q.at(0), Start: offset}})
+	errs, err := q.AlterShareOffsets(q.T.Context(), q.name, store.Fence{}, []queentype.ShareOffset{{Partition: q.at(0), Start: offset}})
 	q.Must(err, errs[0])
 }
 
 func (q topic) popNew(ordered bool) {
 	q.T.Helper()
-	q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Ordered: &ordered, FromEnd: true}, "")
+	q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Ordered: &ordered, FromEnd: true}, "")
 }
 
 // lateStarts has each way in which a group can start after the backlog.
@@ -42,35 +43,35 @@ var lateStarts = map[string]func(topic){
 	"new and ordered":   func(q topic) { q.popNew(true) },
 	"new and unordered": func(q topic) { q.popNew(false) },
 	"a seek": func(q topic) {
-		q.seekTo(queen.SeekTo{End: true})
+		q.seekTo(queentype.SeekTo{End: true})
 		q.completeAs(q.name, "")
 	},
 	"a seek after an empty pop": func(q topic) {
-		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
-		q.seekTo(queen.SeekTo{End: true})
+		q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
+		q.seekTo(queentype.SeekTo{End: true})
 	},
 	"several seeks": func(q topic) {
-		q.seekTo(queen.SeekTo{Start: true})
-		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
-		q.seekTo(queen.SeekTo{Start: true})
-		q.seekTo(queen.SeekTo{End: true})
+		q.seekTo(queentype.SeekTo{Start: true})
+		q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
+		q.seekTo(queentype.SeekTo{Start: true})
+		q.seekTo(queentype.SeekTo{End: true})
 	},
 	"a seek of a new share group": func(q topic) {
 		q.resetShareGroup(0)
-		q.seekTo(queen.SeekTo{End: true})
+		q.seekTo(queentype.SeekTo{End: true})
 	},
 	"Kafka resets of an HTTP group": func(q topic) {
-		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1", Ordered: new(true)}, "")
+		q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Partition: "1", Ordered: new(true)}, "")
 		q.commitAs(q.name, 0)
 		q.commitAs(q.name, 2)
 	},
 	"a moved subscription": func(q topic) {
-		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
+		q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
 		q.Must(q.SetSubscription(q.T.Context(), q.name, enginetest.Query[time.Time](q.T, q.DB, `SELECT clock_timestamp()`)))
 	},
 	"a conversion": func(q topic) {
-		q.seekTo(queen.SeekTo{End: true})
-		q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Ordered: new(true)}, "")
+		q.seekTo(queentype.SeekTo{End: true})
+		q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Ordered: new(true)}, "")
 		q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name, false)))
 	},
 	"a share group at latest": func(q topic) {
@@ -97,7 +98,7 @@ func TestAStartIsNotACompletion(t *testing.T) {
 		}
 		cases[name+" keeps it with deleteCompleted alone"] = func(q topic) {
 			q.withBacklog()
-			q.merge(queen.OptionsPatch{Unordered: new(false)})
+			q.merge(queentype.OptionsPatch{Unordered: new(false)})
 			start(q)
 			q.Want(q.logStart(), 0)
 			q.commitAs("reader", 2)
@@ -110,7 +111,7 @@ func TestAStartIsNotACompletion(t *testing.T) {
 			start(q)
 			q.completeAs("workers", "a1 b1")
 			q.Want(q.logStart(), 0)
-			q.seekTo(queen.SeekTo{Start: true})
+			q.seekTo(queentype.SeekTo{Start: true})
 			q.Want(q.outcomes("ab"), "[waiting: waiting:]")
 			q.outliveRetention()
 			q.Want(q.logStart(), 2)
@@ -119,7 +120,7 @@ func TestAStartIsNotACompletion(t *testing.T) {
 	}
 	cases["the default group's first seek keeps the backlog"] = func(q topic) {
 		q.withBacklog()
-		q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), "", q.name, "", queen.SeekTo{End: true})))
+		q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), "", q.name, "", queentype.SeekTo{End: true})))
 		q.Want(q.logStart(), 0)
 		q.completeAs("reader", "a1 b1")
 		q.Want(q.logStart(), 0)
@@ -141,7 +142,7 @@ func TestAGroupThatStartsInTheFuture(t *testing.T) {
 		pop := func(q topic, want string) {
 			q.T.Helper()
 			subscribe(q, kind)
-			q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Ordered: &ordered, Batch: 9, AutoAck: true}, want)
+			q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Ordered: &ordered, Batch: 9, AutoAck: true}, want)
 		}
 		cases["gets no earlier job, "+kind] = func(q topic) {
 			for _, id := range []string{"a", "b", "c"} {
@@ -156,7 +157,7 @@ func TestAGroupThatStartsInTheFuture(t *testing.T) {
 		}
 		cases["starts at once after a seek, "+kind] = func(q topic) {
 			pop(q, "")
-			q.seekTo(queen.SeekTo{End: true})
+			q.seekTo(queentype.SeekTo{End: true})
 			q.withBacklog(q.name)
 			pop(q, "a1 b1")
 			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
@@ -189,7 +190,7 @@ func TestWorkersThatStartLate(t *testing.T) {
 		}
 	}
 	runCases(t, map[string]func(topic){
-		"run the backlog after a seek":        rewinds(func(q topic) { q.seekTo(queen.SeekTo{Start: true}) }),
+		"run the backlog after a seek":        rewinds(func(q topic) { q.seekTo(queentype.SeekTo{Start: true}) }),
 		"run the backlog after a Kafka reset": rewinds(func(q topic) { q.commitAs(q.name, 0) }),
 		"start earlier after a move that records no start, as those of 0.6.0": func(q topic) {
 			q.withBacklog(q.name)
@@ -217,7 +218,7 @@ func TestWorkersThatStartLate(t *testing.T) {
 			q.Want([]int64{q.logStart(), q.expired()}, "[2 2]")
 		},
 		"get an open transaction": func(q topic) {
-			q.merge(queen.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true), WorkerGroups: &[]string{q.name}})
+			q.merge(queentype.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true), WorkerGroups: &[]string{q.name}})
 			end := q.begin("t")
 			q.popNew(false)
 			end(true)
@@ -234,13 +235,13 @@ func TestWorkersThatStartLate(t *testing.T) {
 		"keep the offsets that they have committed over Kafka": func(q topic) {
 			q.withBacklog(q.name)
 			q.commitAs(q.name, 0)
-			q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, FromEnd: true, Batch: 9, AutoAck: true}, "a1 b1")
+			q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, FromEnd: true, Batch: 9, AutoAck: true}, "a1 b1")
 			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
 			q.Want(q.logStart(), 2)
 		},
 		"ignore a Kafka reset that a later one has overtaken": func(q topic) {
 			q.withBacklog(q.name)
-			q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1", Ordered: new(true)}, "")
+			q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Partition: "1", Ordered: new(true)}, "")
 			q.Exec(`SELECT offsets_commit($1, s.slot, s.epoch, c.serial, ARRAY[p.id], ARRAY[c.target], '{-1}', ARRAY[''::bytea], true, group_lock($1, false))
 				FROM group_slots s, log_partitions p, (VALUES (2, 0::bigint), (1, 2)) c(serial, target)
 				WHERE s.slot = 0 AND p.number = 0 AND p.queue_id = (SELECT id FROM queues WHERE name = $1) ORDER BY c.target`, q.name)
@@ -249,9 +250,9 @@ func TestWorkersThatStartLate(t *testing.T) {
 		},
 		"leave no rows": func(q topic) {
 			q.withBacklog(q.name)
-			q.seekTo(queen.SeekTo{End: true})
+			q.seekTo(queentype.SeekTo{End: true})
 			q.Want(q.rows("group_skips") > 0, true)
-			q.Must(q.DeleteGroup(q.T.Context(), q.name, queen.Fence{}))
+			q.Must(q.DeleteGroup(q.T.Context(), q.name, store.Fence{}))
 			q.Want(q.rows("group_skips"), 0)
 		},
 	})
@@ -262,30 +263,30 @@ func TestASeekOfRunningWorkersDropsTheJobsThatItPasses(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"to the end": func(q jobs) {
 		q.withBacklog(q.name)
-		q.Must(q.settle(q.pop(1, "a1"), "a", queen.AckCompleted))
-		q.seekTo(queen.SeekTo{End: true})
+		q.Must(q.settle(q.pop(1, "a1"), "a", queentype.AckCompleted))
+		q.seekTo(queentype.SeekTo{End: true})
 		q.Want(q.outcomes("ab"), "[finished:completed finished:skipped]")
 		q.Want(q.logStart(), 2)
 		q.Want(q.outcomes("ab"), "[finished:completed finished:skipped]")
 		q.Want(q.expired(), 0)
 	}, "back and forward": func(q jobs) {
 		q.withBacklog(q.name)
-		q.seekTo(queen.SeekTo{Start: true})
-		q.Must(q.settle(q.pop(1, "a1"), "a", queen.AckCompleted))
-		q.seekTo(queen.SeekTo{Start: true})
-		q.seekTo(queen.SeekTo{End: true})
+		q.seekTo(queentype.SeekTo{Start: true})
+		q.Must(q.settle(q.pop(1, "a1"), "a", queentype.AckCompleted))
+		q.seekTo(queentype.SeekTo{Start: true})
+		q.seekTo(queentype.SeekTo{End: true})
 		q.Want(q.logStart(), 2)
 	}, "while their first job runs": func(q jobs) {
 		q.withBacklog(q.name)
-		q.seekTo(queen.SeekTo{Start: true})
+		q.seekTo(queentype.SeekTo{Start: true})
 		q.pop(1, "a1")
-		q.seekTo(queen.SeekTo{End: true})
+		q.seekTo(queentype.SeekTo{End: true})
 		q.Want(q.logStart(), 2)
 	}, "in a partition that is new to them": func(q jobs) {
 		q.push("1", "x")
 		q.completeAs(q.name, "x1")
 		q.withBacklog(q.name)
-		q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queen.SeekTo{End: true})))
+		q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queentype.SeekTo{End: true})))
 		q.Want(q.logStart(), 2)
 	}})
 }
@@ -298,7 +299,7 @@ func TestANewShareGroupStartsAtTheOldestJob(t *testing.T) {
 			q.withBacklog(q.name)
 			q.Want(q.fetch("m", 9), "0-1x1 b0 b1")
 			q.Want(q.logStart(), 0)
-			q.Must(q.ack("m", acks(0, 1, queen.ShareAccept)))
+			q.Must(q.ack("m", acks(0, 1, queentype.ShareAccept)))
 			q.Want(q.logStart(), 2)
 			q.Want(q.outcomes("ab"), "[finished:completed finished:completed]")
 		},
@@ -307,23 +308,23 @@ func TestANewShareGroupStartsAtTheOldestJob(t *testing.T) {
 			unread.withBacklog(q.name)
 			q.withBacklog(q.name)
 			q.Want(q.fetch("m", 9), "0-1x1 b0 b1")
-			q.Must(q.ack("m", acks(0, 1, queen.ShareAccept)))
+			q.Must(q.ack("m", acks(0, 1, queentype.ShareAccept)))
 			q.push("0", "c")
-			errs, err := q.AlterShareOffsets(q.T.Context(), q.name, queen.Fence{}, []queen.ShareOffset{{Partition: q.at(0), Start: 3}, {Partition: unread.at(0), Start: 2}})
+			errs, err := q.AlterShareOffsets(q.T.Context(), q.name, store.Fence{}, []queentype.ShareOffset{{Partition: q.at(0), Start: 3}, {Partition: unread.at(0), Start: 2}})
 			q.Must(err, errs[0], errs[1])
 			q.Want([]int64{q.logStart(), unread.logStart()}, "[3 0]")
 		},
 		"and drops it by a reset back and forward": func(q topic) {
 			q.withBacklog(q.name)
 			q.Want(q.fetch("m", 9), "0-1x1 b0 b1")
-			q.Must(q.ack("m", acks(0, 1, queen.ShareRelease)))
+			q.Must(q.ack("m", acks(0, 1, queentype.ShareRelease)))
 			q.resetShareGroup(0)
 			q.resetShareGroup(2)
 			q.Want(q.logStart(), 2)
 		},
 		"but not in a plain topic": func(q topic) {
 			q.withBacklog()
-			q.merge(queen.OptionsPatch{Unordered: new(false)})
+			q.merge(queentype.OptionsPatch{Unordered: new(false)})
 			q.Want(q.fetch("m", 9), "")
 		},
 	})
@@ -335,25 +336,25 @@ func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
 	runCases(t, map[string]func(topic){
 		"before they start": func(q topic) {
 			q.withBacklog(q.name)
-			q.merge(queen.OptionsPatch{RetentionGroups: &[]string{"audit"}})
+			q.merge(queentype.OptionsPatch{RetentionGroups: &[]string{"audit"}})
 			q.completeAs("audit", "a1 b1")
 			q.Want(q.logStart(), 0)
 			q.Want(q.outcomes("ab"), "[waiting: waiting:]")
-			q.wantErr(enginetest.ErrorOf(q.CancelJob(q.T.Context(), q.ref("a"))), queen.ErrUnknownGroup)
+			q.wantErr(enginetest.ErrorOf(q.CancelJob(q.T.Context(), q.ref("a"))), queentype.ErrUnknownGroup)
 			q.completeAs(q.name, "a1 b1")
 			q.Want(q.logStart(), 2)
 		},
 		"after one is deleted": func(q topic) {
 			q.withBacklog(q.name)
 			q.completeAs("audit", "a1 b1")
-			q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
-			q.Must(q.DeleteGroup(q.T.Context(), q.name, queen.Fence{}))
+			q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Partition: "1"}, "")
+			q.Must(q.DeleteGroup(q.T.Context(), q.name, store.Fence{}))
 			q.Want(q.logStart(), 0)
 		},
 		"and for retentionGroups, but no other group": func(q topic) {
 			q.withBacklog(q.name)
-			q.merge(queen.OptionsPatch{RetentionGroups: &[]string{"audit"}})
-			q.popWith(queen.PopRequest{Queue: q.name, Group: "look", Partition: "1"}, "")
+			q.merge(queentype.OptionsPatch{RetentionGroups: &[]string{"audit"}})
+			q.popWith(queentype.PopRequest{Queue: q.name, Group: "look", Partition: "1"}, "")
 			q.completeAs(q.name, "a1 b1")
 			q.Want(q.logStart(), 0)
 			q.completeAs("audit", "a1 b1")
@@ -362,7 +363,7 @@ func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
 		"which may be a Kafka consumer group": func(q topic) {
 			q.withBacklog(q.name)
 			for group, want := range map[string]int{q.name: 0, "other": -1} {
-				got, err := q.FetchOffsets(q.T.Context(), group, []queen.PartitionRef{q.at(0)})
+				got, err := q.FetchOffsets(q.T.Context(), group, []queentype.PartitionRef{q.at(0)})
 				q.Must(err)
 				q.Want(got[0].Offset, want)
 			}
@@ -372,7 +373,7 @@ func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
 		"which have no Kafka offsets if they are unordered": func(q topic) {
 			q.withBacklog(q.name)
 			q.completeAs(q.name, "a1 b1")
-			got, err := q.FetchOffsets(q.T.Context(), q.name, []queen.PartitionRef{q.at(0)})
+			got, err := q.FetchOffsets(q.T.Context(), q.name, []queentype.PartitionRef{q.at(0)})
 			q.Must(err)
 			q.Want(got[0].Offset, -1)
 		},
@@ -380,13 +381,13 @@ func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
 			q.untilCompleted(false)
 			q.withBacklog(q.name)
 			q.completeAs("audit", "a1 b1")
-			q.Want(q.pushed("0", "a"), queen.Duplicate)
+			q.Want(q.pushed("0", "a"), queentype.Duplicate)
 			q.commitAs(q.name, 1)
-			q.Want([]queen.PushStatus{q.pushed("0", "a"), q.pushed("0", "b")}, []queen.PushStatus{queen.Queued, queen.Duplicate})
+			q.Want([]queentype.PushStatus{q.pushed("0", "a"), q.pushed("0", "b")}, []queentype.PushStatus{queentype.Queued, queentype.Duplicate})
 		},
 		"also after another option has changed": func(q topic) {
 			q.withBacklog("", q.name)
-			got, err := q.Configure(q.T.Context(), q.name, queen.OptionsPatch{Merge: true, DeleteCompleted: new(true)})
+			got, err := q.Configure(q.T.Context(), q.name, queentype.OptionsPatch{Merge: true, DeleteCompleted: new(true)})
 			q.Must(err)
 			q.Want(got.Queue.Options.WorkerGroups, []string{"", q.name})
 			q.completeAs("audit", "a1 b1")
@@ -398,7 +399,7 @@ func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
 //tier:gate
 func TestAKafkaGroupThatBecomesAWorkerHasNotRunEarlierJobs(t *testing.T) {
 	t.Parallel()
-	name := func(q topic) { q.merge(queen.OptionsPatch{WorkerGroups: &[]string{q.name}}) }
+	name := func(q topic) { q.merge(queentype.OptionsPatch{WorkerGroups: &[]string{q.name}}) }
 	join := func(q topic) {
 		q.Exec(`INSERT INTO group_records (slot, group_id, key, value) VALUES (63, convert_to($1, 'UTF8'), 1, '')`, q.name)
 	}
@@ -442,7 +443,7 @@ func TestAKafkaGroupThatBecomesAWorkerHasNotRunEarlierJobs(t *testing.T) {
 		},
 		"unless a seek has set its start": func(q topic) {
 			q.withBacklog()
-			q.seekTo(queen.SeekTo{Start: true})
+			q.seekTo(queentype.SeekTo{Start: true})
 			q.commitAs(q.name, 2)
 			name(q)
 			q.Want(q.logStart(), 2)

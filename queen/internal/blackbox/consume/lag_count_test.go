@@ -6,8 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -27,22 +28,22 @@ func TestReportsDoNotDependOnStepOrPageSize(t *testing.T) {
 	enginetest.CreateTopic(t, whole, "none", 3) // empty
 	// "first" and "last" each have an offset in one partition of q, and "all" in every
 	// partition. "late" has only a subscription. "first" is a Kafka group, which has none.
-	commit := func(group string, cs ...queen.Cursor) {
+	commit := func(group string, cs ...queentype.Cursor) {
 		t.Helper()
-		if _, err := whole.CommitOffsets(t.Context(), group, queen.Fence{}, cs); err != nil {
+		if _, err := whole.CommitOffsets(t.Context(), group, store.Fence{}, cs); err != nil {
 			t.Fatal(err)
 		}
 	}
-	commit("first", queen.Cursor{Partition: enginetest.At("q", 0), Offset: 1, Epoch: -1})
+	commit("first", queentype.Cursor{Partition: enginetest.At("q", 0), Offset: 1, Epoch: -1})
 	// x and y are caught up in disjoint partitions.
-	commit("x", queen.Cursor{Partition: enginetest.At("r", 0), Offset: 1, Epoch: -1})
-	commit("y", queen.Cursor{Partition: enginetest.At("r", 1), Offset: 2, Epoch: -1}, queen.Cursor{Partition: enginetest.At("r", 2), Offset: 3, Epoch: -1}, queen.Cursor{Partition: enginetest.At("r", 3), Offset: 4, Epoch: -1})
-	pops := []queen.PopRequest{
+	commit("x", queentype.Cursor{Partition: enginetest.At("r", 0), Offset: 1, Epoch: -1})
+	commit("y", queentype.Cursor{Partition: enginetest.At("r", 1), Offset: 2, Epoch: -1}, queentype.Cursor{Partition: enginetest.At("r", 2), Offset: 3, Epoch: -1}, queentype.Cursor{Partition: enginetest.At("r", 3), Offset: 4, Epoch: -1})
+	pops := []queentype.PopRequest{
 		{Queue: "q", Partition: "part4", Group: "last", Batch: 3},
 		{Queue: "p", Group: "late", FromEnd: true},
 	}
 	for i := 1; i < 5; i++ {
-		pops = append(pops, queen.PopRequest{Queue: "q", Partition: fmt.Sprint("part", i), Group: "all", Batch: 1, AutoAck: true})
+		pops = append(pops, queentype.PopRequest{Queue: "q", Partition: fmt.Sprint("part", i), Group: "all", Batch: 1, AutoAck: true})
 	}
 	for _, r := range pops {
 		enginetest.PopBatch(t, whole, r)
@@ -53,7 +54,7 @@ func TestReportsDoNotDependOnStepOrPageSize(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := func(c *queen.Count) string {
+	text := func(c *queentype.Count) string {
 		s := ""
 		for _, q := range c.Queues {
 			s += fmt.Sprintf("%+v\n", q)
@@ -67,15 +68,15 @@ func TestReportsDoNotDependOnStepOrPageSize(t *testing.T) {
 	if got, err := small.Count(t.Context()); err != nil || text(got) != text(want) {
 		t.Errorf("%v\n%s\nwant\n%s", err, text(got), text(want))
 	}
-	if q := want.Queues[slices.IndexFunc(want.Queues, func(q queen.QueueTotals) bool { return q.Queue == "q" })]; q !=
-		(queen.QueueTotals{Queue: "q", Partitions: 4, Messages: 10, Pending: 10, Groups: 3}) { // "last" lags by 1, 2 and 3, and "first" by 4
+	if q := want.Queues[slices.IndexFunc(want.Queues, func(q queentype.QueueTotals) bool { return q.Queue == "q" })]; q !=
+		(queentype.QueueTotals{Queue: "q", Partitions: 4, Messages: 10, Pending: 10, Groups: 3}) { // "last" lags by 1, 2 and 3, and "first" by 4
 		t.Errorf("q: %+v", q)
 	}
 	if got, err := small.CountQueue(t.Context(), "q"); err != nil || len(got.Queues) != 1 || len(got.Groups) != 3 {
 		t.Errorf("q alone: %+v, %v", got, err)
 	}
 
-	lags := func(all []queen.PartitionLag) string {
+	lags := func(all []queentype.PartitionLag) string {
 		s := ""
 		for _, l := range all {
 			l.OldestAge = 0
@@ -92,14 +93,14 @@ func TestReportsDoNotDependOnStepOrPageSize(t *testing.T) {
 	}
 
 	for _, queue := range []string{"", "q", "p"} {
-		all, err := whole.GroupPositions(t.Context(), queen.PositionsQuery{Group: "all", Queue: queue})
+		all, err := whole.GroupPositions(t.Context(), queentype.PositionsQuery{Group: "all", Queue: queue})
 		if err != nil || all.More {
 			t.Fatal(all, err)
 		}
-		var paged []queen.PartitionLag
+		var paged []queentype.PartitionLag
 		pages := 0
-		for page := (&queen.PositionsPage{More: true}); page.More; pages++ {
-			page, err = whole.GroupPositions(t.Context(), queen.PositionsQuery{
+		for page := (&queentype.PositionsPage{More: true}); page.More; pages++ {
+			page, err = whole.GroupPositions(t.Context(), queentype.PositionsQuery{
 				Group: "all", Queue: queue, Limit: 3, FromQueue: page.NextQueue, From: page.Next,
 			})
 			if err != nil || len(page.Partitions) == 0 {
@@ -116,9 +117,9 @@ func TestReportsDoNotDependOnStepOrPageSize(t *testing.T) {
 		if err != nil || next != 0 || len(all) != 4 {
 			t.Fatal(all, next, err)
 		}
-		var paged []queen.Depth
+		var paged []queentype.Depth
 		for more := true; more; more = next > 0 {
-			var page []queen.Depth
+			var page []queentype.Depth
 			page, next, err = whole.Depth(t.Context(), "q", group, next, 1)
 			if err != nil {
 				t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -27,14 +28,14 @@ func TestLagCountsPendingMessages(t *testing.T) {
 	if got := enginetest.DepthOf(t, other, "q", &g); got != " a=5" {
 		t.Fatalf("unknown group: depth%s", got)
 	}
-	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: late, FromEnd: true}); len(got.Messages) != 0 {
+	if got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: late, FromEnd: true}); len(got.Messages) != 0 {
 		t.Fatalf("%d messages from before the subscription", len(got.Messages))
 	}
 	enginetest.PushTo(t, e, "q", "b", 2)
-	batch := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Partition: "a", Group: g, Batch: 4})
-	enginetest.AckAll(t, e, queen.Popped{Messages: batch.Messages[:1], PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: g}, queen.AckCompleted)
-	enginetest.AckAll(t, e, queen.Popped{Messages: batch.Messages[2:3], PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: g}, queen.AckCompleted)
-	enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Partition: "a", Batch: 9, AutoAck: true})
+	batch := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Partition: "a", Group: g, Batch: 4})
+	enginetest.AckAll(t, e, queentype.Popped{Messages: batch.Messages[:1], PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: g}, queentype.AckCompleted)
+	enginetest.AckAll(t, e, queentype.Popped{Messages: batch.Messages[2:3], PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: g}, queentype.AckCompleted)
+	enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Partition: "a", Batch: 9, AutoAck: true})
 
 	f := func(group *string, want string) {
 		t.Helper()
@@ -47,7 +48,7 @@ func TestLagCountsPendingMessages(t *testing.T) {
 	f(&none, " a=0 b=2")
 	f(nil, " a=3 b=2")
 
-	page, err := other.GroupPositions(t.Context(), queen.PositionsQuery{Group: g})
+	page, err := other.GroupPositions(t.Context(), queentype.PositionsQuery{Group: g})
 	if err != nil || len(page.Partitions) != 2 || page.More {
 		t.Fatalf("%+v, %v", page, err)
 	}
@@ -73,7 +74,7 @@ func TestLagCountsPendingMessages(t *testing.T) {
 	if text != want {
 		t.Errorf("%s\nwant\n%s", text, want)
 	}
-	if totals := count.Queues; len(totals) != 1 || totals[0] != (queen.QueueTotals{Queue: "q", Partitions: 2, Messages: 7, Pending: 5, Groups: 3}) {
+	if totals := count.Queues; len(totals) != 1 || totals[0] != (queentype.QueueTotals{Queue: "q", Partitions: 2, Messages: 7, Pending: 5, Groups: 3}) {
 		t.Errorf("totals %+v", totals)
 	}
 	all, _, err := other.Lagging(t.Context(), 0)
@@ -83,7 +84,7 @@ func TestLagCountsPendingMessages(t *testing.T) {
 	if none, _, err := other.Lagging(t.Context(), time.Hour); err != nil || len(none) != 0 {
 		t.Errorf("lagging for an hour: %+v, %v", none, err)
 	}
-	if _, _, err := e.Depth(t.Context(), "nope", nil, 0, 0); !errors.Is(err, queen.ErrUnknownQueue) {
+	if _, _, err := e.Depth(t.Context(), "nope", nil, 0, 0); !errors.Is(err, queentype.ErrUnknownQueue) {
 		t.Errorf("depth of an unknown queue: %v", err)
 	}
 }
@@ -97,10 +98,10 @@ func TestSeekMovesAGroup(t *testing.T) {
 	// other caches the queue before partition b exists.
 	enginetest.DepthOf(t, other, "q", nil)
 	enginetest.PushTo(t, e, "q", "b", 2)
-	leased := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Partition: "a", Group: "g", Batch: 2})
+	leased := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Partition: "a", Group: "g", Batch: 2})
 	first := leased.Messages[0].Timestamp
 
-	f := func(partition string, to queen.SeekTo, want string) {
+	f := func(partition string, to queentype.SeekTo, want string) {
 		t.Helper()
 		got, err := other.Seek(t.Context(), "g", "q", partition, to)
 		text := ""
@@ -111,32 +112,32 @@ func TestSeekMovesAGroup(t *testing.T) {
 			t.Errorf("to %+v:%s, %v; want%s", to, text, err, want)
 		}
 	}
-	offset := func(n int64) queen.SeekTo { return queen.SeekTo{Offset: &n} }
-	f("", queen.SeekTo{End: true}, " a=3 b=2")
+	offset := func(n int64) queentype.SeekTo { return queentype.SeekTo{Offset: &n} }
+	f("", queentype.SeekTo{End: true}, " a=3 b=2")
 	// The seek voids the lease.
-	late := e.Ack(t.Context(), []queen.Ack{{TransactionID: leased.Messages[0].TransactionID, PartitionID: leased.PartitionID, LeaseID: leased.LeaseID, Group: "g", Status: queen.AckCompleted}})
-	if !errors.Is(late[0].Err, queen.ErrLeaseLost) {
+	late := e.Ack(t.Context(), []queentype.Ack{{TransactionID: leased.Messages[0].TransactionID, PartitionID: leased.PartitionID, LeaseID: leased.LeaseID, Group: "g", Status: queentype.AckCompleted}})
+	if !errors.Is(late[0].Err, queentype.ErrLeaseLost) {
 		t.Errorf("ack after the seek: %v, want lease lost", late[0].Err)
 	}
-	f("", queen.SeekTo{Time: first}, " a=0 b=0")
-	f("", queen.SeekTo{Time: time.Now().Add(time.Second)}, " a=3 b=2")
-	f("", queen.SeekTo{Start: true}, " a=0 b=0")
+	f("", queentype.SeekTo{Time: first}, " a=0 b=0")
+	f("", queentype.SeekTo{Time: time.Now().Add(time.Second)}, " a=3 b=2")
+	f("", queentype.SeekTo{Start: true}, " a=0 b=0")
 	f("a", offset(2), " a=2")
-	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Partition: "a", Group: "g", Batch: 9}); len(got.Messages) != 1 || got.Messages[0].Offset != 2 {
+	if got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Partition: "a", Group: "g", Batch: 9}); len(got.Messages) != 1 || got.Messages[0].Offset != 2 {
 		t.Errorf("popped %+v, want offset 2", got.Messages)
 	}
 	for _, n := range []int64{-1, 4} {
-		if _, err := e.Seek(t.Context(), "g", "q", "a", offset(n)); !errors.Is(err, queen.ErrOffsetOutOfRange) {
+		if _, err := e.Seek(t.Context(), "g", "q", "a", offset(n)); !errors.Is(err, queentype.ErrOffsetOutOfRange) {
 			t.Errorf("to offset %d: %v", n, err)
 		}
 	}
-	if _, err := e.Seek(t.Context(), "g", "nope", "", queen.SeekTo{End: true}); !errors.Is(err, queen.ErrUnknownQueue) {
+	if _, err := e.Seek(t.Context(), "g", "nope", "", queentype.SeekTo{End: true}); !errors.Is(err, queentype.ErrUnknownQueue) {
 		t.Errorf("unknown queue: %v", err)
 	}
-	if _, err := e.Seek(t.Context(), "g", "q", "nope", queen.SeekTo{End: true}); !errors.Is(err, queen.ErrUnknownPartition) {
+	if _, err := e.Seek(t.Context(), "g", "q", "nope", queentype.SeekTo{End: true}); !errors.Is(err, queentype.ErrUnknownPartition) {
 		t.Errorf("unknown partition: %v", err)
 	}
-	if _, err := e.Seek(t.Context(), "a\nb", "q", "", queen.SeekTo{End: true}); !errors.Is(err, queen.ErrInvalidGroup) {
+	if _, err := e.Seek(t.Context(), "a\nb", "q", "", queentype.SeekTo{End: true}); !errors.Is(err, queentype.ErrInvalidGroup) {
 		t.Errorf("a bad name: %v", err)
 	}
 }
@@ -146,16 +147,16 @@ func TestSeekBackWakesAParkedPop(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushTo(t, e, "q", "a", 1)
-	enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "g", AutoAck: true})
-	got := make(chan []queen.Popped, 1)
+	enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "g", AutoAck: true})
+	got := make(chan []queentype.Popped, 1)
 	go func() {
-		p, err := e.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "g", Wait: time.Minute})
+		p, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: "g", Wait: time.Minute})
 		if err != nil {
 			t.Error(err)
 		}
 		got <- p
 	}()
-	if _, err := e.Seek(t.Context(), "g", "q", "", queen.SeekTo{Start: true}); err != nil {
+	if _, err := e.Seek(t.Context(), "g", "q", "", queentype.SeekTo{Start: true}); err != nil {
 		t.Fatal(err)
 	}
 	if p := <-got; len(p) != 1 || len(p[0].Messages) != 1 || p[0].Messages[0].Offset != 0 {
@@ -169,13 +170,13 @@ func TestGroupIsDeletedFromOneQueue(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t))
 	for _, q := range []string{"p", "q"} {
 		enginetest.PushTo(t, e, q, "a", 2)
-		enginetest.PopBatch(t, e, queen.PopRequest{Queue: q, Group: "g", Batch: 2, FromEnd: true})
+		enginetest.PopBatch(t, e, queentype.PopRequest{Queue: q, Group: "g", Batch: 2, FromEnd: true})
 		enginetest.PushTo(t, e, q, "a", 1)
-		enginetest.PopBatch(t, e, queen.PopRequest{Queue: q, Group: "g", Batch: 2, AutoAck: true})
+		enginetest.PopBatch(t, e, queentype.PopRequest{Queue: q, Group: "g", Batch: 2, AutoAck: true})
 	}
 	f := func(queue string, subscriptions bool, want error) {
 		t.Helper()
-		if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "g", Queue: queue, KeepSubscriptions: !subscriptions}); !errors.Is(err, want) {
+		if err := e.DeleteGroupOffsets(t.Context(), queentype.GroupDeletion{Group: "g", Queue: queue, KeepSubscriptions: !subscriptions}); !errors.Is(err, want) {
 			t.Errorf("delete from %q: %v, want %v", queue, err, want)
 		}
 	}
@@ -191,17 +192,17 @@ func TestGroupIsDeletedFromOneQueue(t *testing.T) {
 	if got := enginetest.DepthOf(t, e, "p", &g); got != " a=0" {
 		t.Errorf("the other queue: depth%s", got)
 	}
-	f("q", true, queen.ErrUnknownGroup)
-	f("nope", true, queen.ErrUnknownQueue)
-	leased := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "g"})
-	f("q", true, queen.ErrGroupNotEmpty)
-	f("", true, queen.ErrGroupNotEmpty)
-	enginetest.AckAll(t, e, leased, queen.AckCompleted)
+	f("q", true, queentype.ErrUnknownGroup)
+	f("nope", true, queentype.ErrUnknownQueue)
+	leased := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "g"})
+	f("q", true, queentype.ErrGroupNotEmpty)
+	f("", true, queentype.ErrGroupNotEmpty)
+	enginetest.AckAll(t, e, leased, queentype.AckCompleted)
 	f("", true, nil)
-	f("", true, queen.ErrUnknownGroup)
+	f("", true, queentype.ErrUnknownGroup)
 	// An empty name selects the default group.
-	enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", AutoAck: true})
-	if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "", Queue: "q"}); err != nil {
+	enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", AutoAck: true})
+	if err := e.DeleteGroupOffsets(t.Context(), queentype.GroupDeletion{Group: "", Queue: "q"}); err != nil {
 		t.Error(err)
 	}
 }
@@ -210,13 +211,13 @@ func TestSubscriptionIsMoved(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushTo(t, e, "q", "a", 2)
-	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "g", Batch: 9, FromEnd: true}); len(got.Messages) != 0 {
+	if got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "g", Batch: 9, FromEnd: true}); len(got.Messages) != 0 {
 		t.Fatalf("%d messages from before the subscription", len(got.Messages))
 	}
 	if err := e.SetSubscription(t.Context(), "g", time.Unix(0, 0)); err != nil {
 		t.Fatal(err)
 	}
-	got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "g", Batch: 9, AutoAck: true})
+	got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "g", Batch: 9, AutoAck: true})
 	if len(got.Messages) != 2 {
 		t.Fatalf("%d messages after the subscription was moved back, want 2", len(got.Messages))
 	}
@@ -224,10 +225,10 @@ func TestSubscriptionIsMoved(t *testing.T) {
 	if err := e.SetSubscription(t.Context(), "g", time.Unix(0, 0)); err != nil {
 		t.Fatal(err)
 	}
-	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: "g", Batch: 9}); len(got.Messages) != 0 {
+	if got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "g", Batch: 9}); len(got.Messages) != 0 {
 		t.Errorf("%d messages again", len(got.Messages))
 	}
-	if err := e.SetSubscription(t.Context(), "nobody", time.Unix(0, 0)); !errors.Is(err, queen.ErrUnknownGroup) {
+	if err := e.SetSubscription(t.Context(), "nobody", time.Unix(0, 0)); !errors.Is(err, queentype.ErrUnknownGroup) {
 		t.Errorf("unknown group: %v", err)
 	}
 }

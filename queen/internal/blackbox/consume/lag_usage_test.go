@@ -3,8 +3,8 @@ package consume_test
 import (
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -15,7 +15,7 @@ func TestUsageAddsUpTheStepsOfAQueue(t *testing.T) {
 	e.Lag.SetStepSize(1)
 	enginetest.DeadLetter(t, e, "q", "g", 2)
 	enginetest.PushTo(t, e, "q", "other", 3)
-	enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Partition: "other", Group: "g", Batch: 1, AutoAck: true})
+	enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Partition: "other", Group: "g", Batch: 1, AutoAck: true})
 	u, err := e.Lag.CountUsage(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -11,14 +11,15 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
 // pushOrders pushes one message to each of the partitions order-from to order-(to-1) of the queue "orders".
-func pushOrders(t *testing.T, e *enginetest.Broker, from, to int, want queen.PushStatus) {
+func pushOrders(t *testing.T, e *enginetest.Broker, from, to int, want queentype.PushStatus) {
 	t.Helper()
-	var msgs []queen.Message
+	var msgs []queentype.Message
 	for i := from; i < to; i++ {
 		msgs = append(msgs, enginetest.Msg("orders", fmt.Sprint("order-", i), "created", "1"))
 	}
@@ -35,7 +36,7 @@ func drainOrders(t *testing.T, e *enginetest.Broker, ordered bool) map[string]in
 	t.Helper()
 	counts := map[string]int{}
 	for {
-		got, err := e.Pop(t.Context(), queen.PopRequest{Queue: "orders", Group: "g", Ordered: &ordered, Batch: 256, Partitions: 256, AutoAck: true})
+		got, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "orders", Group: "g", Ordered: &ordered, Batch: 256, Partitions: 256, AutoAck: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -55,7 +56,7 @@ func TestEachOrderGetsItsOwnPartition(t *testing.T) {
 	db := storetest.Isolated(t)
 	smallCache := func(c *queen.Config) { c.CatalogPartitionsMax = 40 }
 	a, b := enginetest.Open(t, db, smallCache), enginetest.Open(t, storetest.Open(t, db), smallCache)
-	pushOrders(t, a, 0, orders, queen.Queued)
+	pushOrders(t, a, 0, orders, queentype.Queued)
 	if got := drainOrders(t, b, true); len(got) != orders {
 		t.Fatalf("%d partitions had messages, want %d", len(got), orders)
 	}
@@ -65,15 +66,15 @@ func TestEachOrderGetsItsOwnPartition(t *testing.T) {
 
 	const versions = `SELECT concat_ws(' ', q.xmin, c.catalog_version) FROM queues q, cluster c`
 	before := enginetest.Query[string](t, db, versions)
-	popped := make(chan []queen.Popped)
+	popped := make(chan []queentype.Popped)
 	go func() {
-		got, err := b.Pop(t.Context(), queen.PopRequest{Queue: "orders", Group: "g", Wait: time.Hour, AutoAck: true})
+		got, err := b.Pop(t.Context(), queentype.PopRequest{Queue: "orders", Group: "g", Wait: time.Hour, AutoAck: true})
 		if err != nil {
 			t.Error(err)
 		}
 		popped <- got
 	}()
-	pushOrders(t, a, orders, orders+1, queen.Queued)
+	pushOrders(t, a, orders, orders+1, queentype.Queued)
 	if got := <-popped; len(got) != 1 || got[0].Partition != fmt.Sprint("order-", orders) {
 		t.Errorf("the waiting pop got %+v", got)
 	}
@@ -84,15 +85,15 @@ func TestEachOrderGetsItsOwnPartition(t *testing.T) {
 	for i := range 2 * more {
 		wg.Go(func() {
 			m := enginetest.Msg("orders", fmt.Sprint("order-", orders+1+i/2), "created", "1")
-			if got := [...]*enginetest.Broker{a, b}[i%2].Push(t.Context(), []queen.Message{m})[0]; got.Err != nil {
+			if got := [...]*enginetest.Broker{a, b}[i%2].Push(t.Context(), []queentype.Message{m})[0]; got.Err != nil {
 				t.Error(got.Err)
 			}
 		})
 	}
 	wg.Wait()
-	pushOrders(t, b, 0, orders+1+more, queen.Duplicate)
+	pushOrders(t, b, 0, orders+1+more, queentype.Duplicate)
 	// A transaction writes to a partition that its broker has evicted, and creates another.
-	enginetest.Transact(t, a, queen.Transaction{Operations: []queen.Operation{
+	enginetest.Transact(t, a, queentype.Transaction{Operations: []queentype.Operation{
 		enginetest.PushOp(enginetest.Msg("orders", "order-1001", "paid", "1"), enginetest.Msg("orders", "last", "created", "1")),
 	}})
 	got := drainOrders(t, a, true)
@@ -110,7 +111,7 @@ func TestEachOrderGetsItsOwnPartition(t *testing.T) {
 
 	const total = orders + more + 2
 	all, err := b.AllQueues(t.Context())
-	configured, configureErr := b.Configure(t.Context(), "orders", queen.OptionsPatch{Merge: true})
+	configured, configureErr := b.Configure(t.Context(), "orders", queentype.OptionsPatch{Merge: true})
 	inSQL := enginetest.Query[int](t, db, `SELECT partitions FROM queue_info`)
 	if err != nil || configureErr != nil || all[0].Partitions != total || configured.Queue.Partitions != total || inSQL != total {
 		t.Errorf("the list has %+v (%v), Configure %d (%v) and SQL %d; want %d partitions", all, err, configured.Queue.Partitions, configureErr, inSQL, total)
@@ -118,7 +119,7 @@ func TestEachOrderGetsItsOwnPartition(t *testing.T) {
 	if got := enginetest.AppendBatch(t, b, enginetest.At("orders", total-1), enginetest.KafkaBatch(t, 1)); got.BaseOffset != 1 {
 		t.Errorf("a Kafka write to the last partition: %+v", got)
 	}
-	if sought, err := b.Seek(t.Context(), "g", "orders", "", queen.SeekTo{Start: true}); err != nil || len(sought) != total {
+	if sought, err := b.Seek(t.Context(), "g", "orders", "", queentype.SeekTo{Start: true}); err != nil || len(sought) != total {
 		t.Fatalf("the seek moved %d partitions, %v; want %d", len(sought), err, total)
 	}
 	if got := drainOrders(t, a, true); len(got) != total {
@@ -134,11 +135,11 @@ func TestPushCreatesADeletedLargeQueueAgain(t *testing.T) {
 	db := storetest.Isolated(t)
 	a := enginetest.Open(t, db, func(c *queen.Config) { c.CatalogEvery = time.Hour })
 	enginetest.Query[int](t, db, `SELECT partitions FROM partitions_ensure('orders', ARRAY(SELECT generate_series(1, 1001)::text))`)
-	pushOrders(t, a, 0, 2, queen.Queued)
-	if _, err := enginetest.Open(t, storetest.Open(t, db)).DeleteQueue(t.Context(), queen.QueueRef{Name: "orders"}); err != nil {
+	pushOrders(t, a, 0, 2, queentype.Queued)
+	if _, err := enginetest.Open(t, storetest.Open(t, db)).DeleteQueue(t.Context(), queentype.QueueRef{Name: "orders"}); err != nil {
 		t.Fatal(err)
 	}
-	pushOrders(t, a, 1, 3, queen.Queued)
+	pushOrders(t, a, 1, 3, queentype.Queued)
 	if got := enginetest.LookUpQueue(t, a, "orders").Queue.Partitions; got != 2 {
 		t.Errorf("the new queue has %d partitions, want 2", got)
 	}
@@ -150,9 +151,9 @@ func TestLargeQueueKeepsItsStateLevel(t *testing.T) {
 	const orders = 2500
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	l.Lag.SetLargeFrom(1001)
-	pushOrders(t, l.Broker, 0, orders, queen.Queued)
+	pushOrders(t, l.Broker, 0, orders, queentype.Queued)
 	for range 2 { // the empty pop makes the broker scan for the group
-		l.Must(enginetest.ErrorOf(l.Pop(t.Context(), queen.PopRequest{Queue: "orders", Partition: "order-7", Group: "named", AutoAck: true})))
+		l.Must(enginetest.ErrorOf(l.Pop(t.Context(), queentype.PopRequest{Queue: "orders", Partition: "order-7", Group: "named", AutoAck: true})))
 	}
 	l.Want(len(drainOrders(t, l.Broker, true)), orders)
 	poll.Until(t, "the checkpoint has ruled out all partitions", func() bool {
@@ -176,7 +177,7 @@ func TestLargeQueueKeepsItsStateLevel(t *testing.T) {
 	l.Must(l.VisitBlocks(t.Context()))
 	l.Want(enginetest.Query[string](t, l.DB, basis), before)
 	l.Want(l.Count(`group_checkpoints`)+l.Count(`unfinished_partitions`), 1) // a group that names its partition needs none
-	pushOrders(t, l.Broker, orders, orders+5, queen.Queued)
+	pushOrders(t, l.Broker, orders, orders+5, queentype.Queued)
 	l.Want([]int64{pending("g"), pending("named"), pending("unknown")}, []int{5, orders + 4, orders + 5})
 }
 
@@ -185,13 +186,13 @@ func TestConcurrentPushesShareTheCreationOfPartitions(t *testing.T) {
 	t.Parallel()
 	const orders = 40
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
-	pushOrders(t, l.Broker, 0, 1, queen.Queued)
+	pushOrders(t, l.Broker, 0, 1, queentype.Queued)
 	// Each call is slow, so that later requests find one in flight.
 	l.Exec(`CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.05); RETURN NULL; END';
 		CREATE TRIGGER slow AFTER INSERT ON log_partitions EXECUTE FUNCTION slow()`)
 	var wg sync.WaitGroup
 	for i := range orders {
-		wg.Go(func() { pushOrders(t, l.Broker, 1+i, 2+i, queen.Queued) })
+		wg.Go(func() { pushOrders(t, l.Broker, 1+i, 2+i, queentype.Queued) })
 	}
 	wg.Wait()
 	l.Want(l.Count(`log_partitions`), orders+1)

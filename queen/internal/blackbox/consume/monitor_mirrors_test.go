@@ -4,8 +4,9 @@ import (
 	"errors"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -17,11 +18,11 @@ func TestMetricsShowTheMirrorsThatNeedAttention(t *testing.T) {
 		var errs []error
 		for _, name := range []string{"behind", "close", "promoted", "stopped"} {
 			enginetest.CreateTopic(t, e, name, 1)
-			errs = append(errs, e.BeginMirror(t.Context(), queen.MirrorSpec{Topic: name, Partitions: 1}))
+			errs = append(errs, e.BeginMirror(t.Context(), queentype.MirrorSpec{Topic: name, Partitions: 1}))
 		}
-		errs = append(errs, e.ReportMirrors(t.Context(), []queen.MirrorReport{
+		errs = append(errs, e.ReportMirrors(t.Context(), []store.MirrorReport{
 			{Topic: "behind", Lag: 90}, {Topic: "close", Lag: 2}, {Topic: "promoted", Error: "why"}, {Topic: "stopped", Error: "why"},
-		}), e.PromoteMirror(t.Context(), "promoted", queen.Promotion{}))
+		}), e.PromoteMirror(t.Context(), "promoted", store.Promotion{}))
 		if err := errors.Join(errs...); err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -73,7 +74,7 @@ func TestMetricsDescribeTheCluster(t *testing.T) {
 	enginetest.DeadLetter(t, e, "jobs", "", 2)
 	commit := func(group, topic string, offset int64) {
 		t.Helper()
-		if _, err := e.CommitOffsets(t.Context(), group, queen.Fence{}, []queen.Cursor{{Partition: enginetest.At(topic, 0), Offset: offset, Epoch: -1}}); err != nil {
+		if _, err := e.CommitOffsets(t.Context(), group, store.Fence{}, []queentype.Cursor{{Partition: enginetest.At(topic, 0), Offset: offset, Epoch: -1}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -151,7 +152,7 @@ func TestMetricsShowFailingJobsAndPausedGroups(t *testing.T) {
 		enginetest.RetryAtOnce(t, e, queue)
 		enginetest.PushTo(t, e, queue, "p", 3)
 		for range failures {
-			enginetest.AckAll(t, e, enginetest.PopBatch(t, e, queen.PopRequest{Queue: queue, Batch: 3}), queen.AckFailed)
+			enginetest.AckAll(t, e, enginetest.PopBatch(t, e, queentype.PopRequest{Queue: queue, Batch: 3}), queentype.AckFailed)
 		}
 	}
 	if _, err := e.PauseGroup(t.Context(), "", "once", true); err != nil {
@@ -173,10 +174,10 @@ func TestMetricsShowHeldAndExpiredJobs(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	e := enginetest.OpenStoredLog(t, db)
-	e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "held", queen.OptionsPatch{HoldFailed: new(true), RetryLimit: new(0)})))
+	e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "held", queentype.OptionsPatch{HoldFailed: new(true), RetryLimit: new(0)})))
 	enginetest.PushTo(t, e.Broker, "held", "p", 3)
 	for order, batch := range map[string]int{"partition": 3, "key": 2} {
-		enginetest.AckAll(t, e.Broker, enginetest.PopBatch(t, e.Broker, queen.PopRequest{Queue: "held", Group: order, Order: order, Batch: batch}), queen.AckFailed)
+		enginetest.AckAll(t, e.Broker, enginetest.PopBatch(t, e.Broker, queentype.PopRequest{Queue: "held", Group: order, Order: order, Batch: batch}), queentype.AckFailed)
 	}
 	got, _ := scrape(t, db, 0, func(*enginetest.Broker) {})
 	got.want(t, samples{"queen_consumergroup_held_jobs partition held": 3, "queen_consumergroup_held_jobs key held": 2})

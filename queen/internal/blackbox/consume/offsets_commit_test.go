@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/offsets"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -35,11 +35,11 @@ func TestLargeCommitIsStoredInChunks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var cs []queen.Cursor
-	refs := make([]queen.PartitionRef, n)
+	var cs []queentype.Cursor
+	refs := make([]queentype.PartitionRef, n)
 	for i := range n { // descending, to check that chunks are sorted
 		refs[i] = enginetest.At("t", int32(i))
-		cs = append(cs, queen.Cursor{Partition: enginetest.At("t", int32(n-1-i)), Offset: -2, Epoch: -1})
+		cs = append(cs, queentype.Cursor{Partition: enginetest.At("t", int32(n-1-i)), Offset: -2, Epoch: -1})
 	}
 	cs[1].Partition.Number = n // does not exist
 	got, err := e.CommitOffsets(t.Context(), "g", e.Coordinator("g").Fence, cs)
@@ -50,9 +50,9 @@ func TestLargeCommitIsStoredInChunks(t *testing.T) {
 		var want error
 		switch number := n - 1 - i; {
 		case i == 1:
-			want = queen.ErrUnknownPartition
+			want = queentype.ErrUnknownPartition
 		case number >= 2*offsets.CommitRowsMax:
-			want = queen.ErrNotCoordinator
+			want = queentype.ErrNotCoordinator
 		}
 		if !errors.Is(c.Err, want) {
 			t.Fatalf("partition %d: %v, want %v", n-1-i, c.Err, want)
@@ -72,7 +72,7 @@ func TestLargeCommitIsStoredInChunks(t *testing.T) {
 		}
 	}
 	// A seek uses the same chunks.
-	if _, err := e.Seek(t.Context(), "h", "t", "", queen.SeekTo{Start: true}); err != nil {
+	if _, err := e.Seek(t.Context(), "h", "t", "", queentype.SeekTo{Start: true}); err != nil {
 		t.Fatal(err)
 	}
 	var most, sum int
@@ -92,7 +92,7 @@ func TestLargeGroupIsDeletedInChunks(t *testing.T) {
 	const n = 2*offsets.CommitRowsMax + 10
 	enginetest.CreateTopic(t, e, "t", n)
 	for _, group := range []string{"g", "h"} {
-		if _, err := e.Seek(t.Context(), group, "t", "", queen.SeekTo{Start: true}); err != nil {
+		if _, err := e.Seek(t.Context(), group, "t", "", queentype.SeekTo{Start: true}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -117,22 +117,22 @@ func TestLargeGroupIsDeletedInChunks(t *testing.T) {
 		}
 	}
 	left(n)
-	if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "g"}); !errors.Is(err, queen.ErrGroupNotEmpty) {
+	if err := e.DeleteGroupOffsets(t.Context(), queentype.GroupDeletion{Group: "g"}); !errors.Is(err, queentype.ErrGroupNotEmpty) {
 		t.Errorf("with a lease in the last step: %v, want ErrGroupNotEmpty", err)
 	}
 	left(10)
-	if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "g"}); !errors.Is(err, queen.ErrGroupNotEmpty) {
+	if err := e.DeleteGroupOffsets(t.Context(), queentype.GroupDeletion{Group: "g"}); !errors.Is(err, queentype.ErrGroupNotEmpty) {
 		t.Errorf("with a lease: %v, want ErrGroupNotEmpty", err)
 	}
 	left(10)
 	if _, err := pool.Exec(t.Context(), `UPDATE cursors SET lease_until = now()`); err != nil {
 		t.Fatal(err)
 	}
-	if err := e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "g"}); err != nil {
+	if err := e.DeleteGroupOffsets(t.Context(), queentype.GroupDeletion{Group: "g"}); err != nil {
 		t.Error(err)
 	}
 	left(0)
-	refs := make([]queen.PartitionRef, n)
+	refs := make([]queentype.PartitionRef, n)
 	for i := range n { // descending
 		refs[i] = enginetest.At("t", int32(n-1-i))
 	}
@@ -170,7 +170,7 @@ func testLateCommit(t *testing.T, repeats int) {
 	commit := func(partition int32, offset int64) error {
 		t.Helper()
 		got, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence,
-			slices.Repeat([]queen.Cursor{{Partition: enginetest.At("t", partition), Offset: offset, Epoch: -1, Metadata: metadata}}, repeats))
+			slices.Repeat([]queentype.Cursor{{Partition: enginetest.At("t", partition), Offset: offset, Epoch: -1, Metadata: metadata}}, repeats))
 		if err != nil {
 			return err
 		}
@@ -178,7 +178,7 @@ func testLateCommit(t *testing.T, repeats int) {
 	}
 	committed := func(partition int32, want int64) {
 		t.Helper()
-		if got, err := e.FetchOffsets(t.Context(), group, []queen.PartitionRef{enginetest.At("t", partition)}); err != nil || got[0].Offset != want {
+		if got, err := e.FetchOffsets(t.Context(), group, []queentype.PartitionRef{enginetest.At("t", partition)}); err != nil || got[0].Offset != want {
 			t.Errorf("partition %d is committed at %+v, %v; want %d", partition, got, err, want)
 		}
 	}
@@ -188,7 +188,7 @@ func testLateCommit(t *testing.T, repeats int) {
 			t.Fatal(err)
 		}
 		deliver := l.Delay(t, metadata)
-		if err := commit(partition, 5); !errors.Is(err, queen.ErrOutcomeUnknown) {
+		if err := commit(partition, 5); !errors.Is(err, queentype.ErrOutcomeUnknown) {
 			t.Fatalf("a commit whose connection is lost: %v, want ErrOutcomeUnknown", err)
 		}
 		want := int64(5) // without a newer commit, the late commit applies

@@ -7,9 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/offsets"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -25,13 +26,13 @@ func TestOnlyKafkaOffsetsExpire(t *testing.T) {
 		enginetest.PushOne(t, e, "q", id)
 	}
 	for _, group := range []string{"both", "kafka"} {
-		got, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence, []queen.Cursor{{Partition: enginetest.At("q", 0), Offset: 1, Epoch: -1}})
+		got, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence, []queentype.Cursor{{Partition: enginetest.At("q", 0), Offset: 1, Epoch: -1}})
 		if err != nil || got[0].Err != nil {
 			t.Fatal(got, err)
 		}
 	}
 	for _, group := range []string{"both", "native"} {
-		enginetest.AckAll(t, e, enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Group: group, Lease: time.Hour}), queen.AckCompleted)
+		enginetest.AckAll(t, e, enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: group, Lease: time.Hour}), queentype.AckCompleted)
 	}
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `UPDATE cursors SET committed_at = committed_at - interval '30 days'`); err != nil {
 		t.Fatal(err)
@@ -45,15 +46,15 @@ func TestOnlyKafkaOffsetsExpire(t *testing.T) {
 		t.Fatalf("groups with old offsets: %q", old)
 	}
 	for group, want := range map[string]int64{"both": 2, "native": 1, "kafka": -1} {
-		if _, err := e.ExpireOffsets(t.Context(), group, e.Coordinator(group).Fence, queen.Expiry{Age: week, Seen: week}); err != nil {
+		if _, err := e.ExpireOffsets(t.Context(), group, e.Coordinator(group).Fence, queentype.Expiry{Age: week, Seen: week}); err != nil {
 			t.Fatal(err)
 		}
-		got, err := e.FetchOffsets(t.Context(), group, []queen.PartitionRef{enginetest.At("q", 0)})
+		got, err := e.FetchOffsets(t.Context(), group, []queentype.PartitionRef{enginetest.At("q", 0)})
 		if err != nil || got[0].Offset != want {
 			t.Errorf("%q is at %+v, %v; want %d", group, got, err, want)
 		}
 	}
-	if _, err := e.ExpireOffsets(t.Context(), "both", queen.Fence{Slot: 1, Epoch: 99}, queen.Expiry{}); !errors.Is(err, queen.ErrNotCoordinator) {
+	if _, err := e.ExpireOffsets(t.Context(), "both", store.Fence{Slot: 1, Epoch: 99}, queentype.Expiry{}); !errors.Is(err, queentype.ErrNotCoordinator) {
 		t.Errorf("with a wrong fence: %v", err)
 	}
 }
@@ -98,11 +99,11 @@ func TestASeeksSubscriptionExpiresWithTheLastKafkaOffset(t *testing.T) {
 	t.Parallel()
 	l, ctx := enginetest.OpenStoredLog(t, storetest.Isolated(t)), t.Context()
 	enginetest.CreateTopic(t, l.Broker, "q", 2)
-	l.Must(enginetest.ErrorOf(l.Seek(ctx, "g", "q", "", queen.SeekTo{Start: true})))
+	l.Must(enginetest.ErrorOf(l.Seek(ctx, "g", "q", "", queentype.SeekTo{Start: true})))
 	for partition, want := range []int{1, 0} {
 		fence := l.Coordinator("g").Fence
-		l.Must(enginetest.ErrorOf(l.CommitOffsets(ctx, "g", fence, []queen.Cursor{{Partition: enginetest.At("q", int32(partition)), Epoch: -1}})))
-		l.Must(enginetest.ErrorOf(l.ExpireOffsets(ctx, "g", fence, queen.Expiry{})))
+		l.Must(enginetest.ErrorOf(l.CommitOffsets(ctx, "g", fence, []queentype.Cursor{{Partition: enginetest.At("q", int32(partition)), Epoch: -1}})))
+		l.Must(enginetest.ErrorOf(l.ExpireOffsets(ctx, "g", fence, queentype.Expiry{})))
 		l.Want(l.Count("subscriptions"), want)
 	}
 }

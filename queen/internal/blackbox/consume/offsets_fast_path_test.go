@@ -6,8 +6,9 @@ import (
 	"sync"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -15,7 +16,7 @@ import (
 func TestGroupsShareCommitsButNotFailures(t *testing.T) {
 	t.Parallel()
 	e := openCoordinated(t)
-	if err := e.commit("failing", queen.Fence{}, 0); err != nil {
+	if err := e.commit("failing", store.Fence{}, 0); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := storetest.Pool(t, e.DB).Exec(t.Context(), `
@@ -26,7 +27,7 @@ func TestGroupsShareCommitsButNotFailures(t *testing.T) {
 		t.Fatal(err)
 	}
 	var wg sync.WaitGroup
-	run := func(group string, fence queen.Fence, want error) {
+	run := func(group string, fence store.Fence, want error) {
 		wg.Go(func() {
 			for n := range int64(50) {
 				if err := e.commit(group, fence, n%10); !errors.Is(err, want) {
@@ -37,10 +38,10 @@ func TestGroupsShareCommitsButNotFailures(t *testing.T) {
 		})
 	}
 	for i := range 8 {
-		run(fmt.Sprint("g", i), queen.Fence{}, nil)
+		run(fmt.Sprint("g", i), store.Fence{}, nil)
 	}
-	run("failing", queen.Fence{}, queen.ErrUnavailable)
-	run("fenced", queen.Fence{Slot: 1, Epoch: 99}, queen.ErrNotCoordinator)
+	run("failing", store.Fence{}, queentype.ErrUnavailable)
+	run("fenced", store.Fence{Slot: 1, Epoch: 99}, queentype.ErrNotCoordinator)
 	wg.Wait()
 	if n := enginetest.Query[int](t, e.DB, `SELECT count(*) FROM cursors WHERE next_offset = 9`); n != 8 {
 		t.Errorf("%d groups have their last offset, want 8", n)

@@ -6,9 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -21,7 +20,7 @@ func TestKafkaGroupIDsFollowKafkasRules(t *testing.T) {
 	ids := []string{"", "\x01", "a\x00^@", "a\x00\x00", "a^@^@", "__kafka_group:x^", strings.Repeat("\t", 1024), strings.Repeat("g", 250)}
 	slices.Sort(ids)
 	for i, id := range ids {
-		if got, err := e.CommitOffsets(ctx, id, e.Coordinator(id).Fence, []queen.Cursor{{Partition: enginetest.At("t", 0), Offset: int64(i), Epoch: -1}}); err != nil || got[0].Err != nil {
+		if got, err := e.CommitOffsets(ctx, id, e.Coordinator(id).Fence, []queentype.Cursor{{Partition: enginetest.At("t", 0), Offset: int64(i), Epoch: -1}}); err != nil || got[0].Err != nil {
 			t.Fatalf("commit of %.20q: %v, %v", id, got, err)
 		}
 	}
@@ -37,7 +36,7 @@ func TestKafkaGroupIDsFollowKafkasRules(t *testing.T) {
 	if err := e.GroupsSeen(ctx, ids, 0); err != nil {
 		t.Error(err)
 	}
-	if err := e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: "", Queue: "t"}); !errors.Is(err, queen.ErrUnknownGroup) {
+	if err := e.DeleteGroupOffsets(ctx, queentype.GroupDeletion{Group: "", Queue: "t"}); !errors.Is(err, queentype.ErrUnknownGroup) {
 		t.Errorf("HTTP consumers without a group share offsets with a Kafka group: %v", err)
 	}
 	for i, id := range ids {
@@ -48,19 +47,19 @@ func TestKafkaGroupIDsFollowKafkasRules(t *testing.T) {
 		case 0:
 			err = e.DeleteGroup(ctx, id, e.Coordinator(id).Fence)
 		case 1:
-			_, err = e.DeleteOffsets(ctx, id, e.Coordinator(id).Fence, []queen.PartitionRef{enginetest.At("t", 0)})
+			_, err = e.DeleteOffsets(ctx, id, e.Coordinator(id).Fence, []queentype.PartitionRef{enginetest.At("t", 0)})
 		case 2:
-			_, err = e.ExpireOffsets(ctx, id, e.Coordinator(id).Fence, queen.Expiry{Live: true})
+			_, err = e.ExpireOffsets(ctx, id, e.Coordinator(id).Fence, queentype.Expiry{Live: true})
 		case 3:
-			name, _ := model.StoredGroupName(id)
-			err = e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: name, Queue: "t"})
+			name, _ := queentype.StoredGroupName(id)
+			err = e.DeleteGroupOffsets(ctx, queentype.GroupDeletion{Group: name, Queue: "t"})
 		}
 		if has, hasErr := e.HasPositions(ctx, id); has || err != nil || hasErr != nil {
 			t.Errorf("delete %.20q: %v; offsets remain: %v, %v", id, err, has, hasErr)
 		}
 	}
 	for _, id := range []string{"\xff", strings.Repeat("g", 1025)} {
-		if _, err := e.FetchOffsets(ctx, id, nil); !errors.Is(err, queen.ErrInvalidGroup) {
+		if _, err := e.FetchOffsets(ctx, id, nil); !errors.Is(err, queentype.ErrInvalidGroup) {
 			t.Errorf("%.20q: %v, want queen.ErrInvalidGroup", id, err)
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -20,7 +20,7 @@ func TestGroupsAreListedAndDeleted(t *testing.T) {
 	enginetest.CreateTopic(t, e, "gone", 1)
 	commit := func(group, queue string, partition int32) {
 		t.Helper()
-		got, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence, []queen.Cursor{{Partition: enginetest.At(queue, partition), Offset: 5, Epoch: -1}})
+		got, err := e.CommitOffsets(t.Context(), group, e.Coordinator(group).Fence, []queentype.Cursor{{Partition: enginetest.At(queue, partition), Offset: 5, Epoch: -1}})
 		if err != nil || got[0].Err != nil {
 			t.Fatal(err, got)
 		}
@@ -29,12 +29,12 @@ func TestGroupsAreListedAndDeleted(t *testing.T) {
 	commit("b", "t", 1)
 	commit("a", "t", 1)
 	commit("of the deleted", "gone", 0)
-	if _, err := e.DeleteQueue(t.Context(), queen.QueueRef{Name: "gone"}); err != nil {
+	if _, err := e.DeleteQueue(t.Context(), queentype.QueueRef{Name: "gone"}); err != nil {
 		t.Fatal(err)
 	}
 	enginetest.PushOne(t, e, "n", "1")
-	leased := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "n", Group: "native", Lease: time.Hour})
-	enginetest.PopBatch(t, e, queen.PopRequest{Queue: "n", Lease: time.Hour}) // the default group
+	leased := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "n", Group: "native", Lease: time.Hour})
+	enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "n", Lease: time.Hour}) // the default group
 	wantGroups := func(want ...string) {
 		t.Helper()
 		if got, err := e.Groups(t.Context()); err != nil || !slices.Equal(got, want) {
@@ -53,8 +53,8 @@ func TestGroupsAreListedAndDeleted(t *testing.T) {
 		}
 		return out
 	}
-	errs, err := e.DeleteOffsets(t.Context(), "b", e.Coordinator("b").Fence, []queen.PartitionRef{enginetest.At("t", 1), enginetest.At("t", 9), enginetest.At("none", 0), enginetest.At("n", 0)})
-	if err != nil || errs[0] != nil || !errors.Is(errs[1], queen.ErrUnknownPartition) || !errors.Is(errs[2], queen.ErrUnknownQueue) || errs[3] != nil {
+	errs, err := e.DeleteOffsets(t.Context(), "b", e.Coordinator("b").Fence, []queentype.PartitionRef{enginetest.At("t", 1), enginetest.At("t", 9), enginetest.At("none", 0), enginetest.At("n", 0)})
+	if err != nil || errs[0] != nil || !errors.Is(errs[1], queentype.ErrUnknownPartition) || !errors.Is(errs[2], queentype.ErrUnknownQueue) || errs[3] != nil {
 		t.Fatalf("%v, %v", errs, err)
 	}
 	if got := offsets("b"); !slices.Equal(got, []string{"t/0"}) {
@@ -63,21 +63,21 @@ func TestGroupsAreListedAndDeleted(t *testing.T) {
 	if got := offsets("a"); !slices.Equal(got, []string{"t/1"}) {
 		t.Fatalf("remaining offsets of another group: %q", got)
 	}
-	if err := e.DeleteGroup(t.Context(), "native", e.Coordinator("native").Fence); !errors.Is(err, queen.ErrGroupNotEmpty) {
+	if err := e.DeleteGroup(t.Context(), "native", e.Coordinator("native").Fence); !errors.Is(err, queentype.ErrGroupNotEmpty) {
 		t.Fatalf("with a lease: %v", err)
 	}
-	enginetest.AckAll(t, e, leased, queen.AckCompleted)
+	enginetest.AckAll(t, e, leased, queentype.AckCompleted)
 	for _, name := range []string{"native", "b"} {
 		if err := e.DeleteGroup(t.Context(), name, e.Coordinator(name).Fence); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if err := e.DeleteGroup(t.Context(), name, e.Coordinator(name).Fence); !errors.Is(err, queen.ErrUnknownGroup) {
+		if err := e.DeleteGroup(t.Context(), name, e.Coordinator(name).Fence); !errors.Is(err, queentype.ErrUnknownGroup) {
 			t.Fatalf("%s again: %v", name, err)
 		}
 	}
 	wantGroups("a")
 	// A native group starts over at the log's start.
-	if got := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "n", Group: "native"}); len(got.Messages) != 1 || got.Messages[0].Offset != 0 {
+	if got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "n", Group: "native"}); len(got.Messages) != 1 || got.Messages[0].Offset != 0 {
 		t.Fatalf("%+v, want the first message again", got.Messages)
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -27,11 +27,11 @@ func openCoordinated(t *testing.T) coordinated {
 }
 
 // join replaces the records of a slot with one member for each group, and returns the slot's fence.
-func (e coordinated) join(ids ...string) queen.Fence {
+func (e coordinated) join(ids ...string) store.Fence {
 	e.t.Helper()
-	records := queen.SlotRecords{Version: queen.ReplaceRecords}
+	records := store.SlotRecords{Version: store.ReplaceRecords}
 	for _, id := range ids {
-		records.Records = append(records.Records, queen.GroupRecord{Group: id, Value: []byte("group")}, queen.GroupRecord{Group: id, Key: 1, Value: []byte("member")})
+		records.Records = append(records.Records, store.GroupRecord{Group: id, Value: []byte("group")}, store.GroupRecord{Group: id, Key: 1, Value: []byte("member")})
 	}
 	records.Fence = e.fence(ids[0])
 	if _, err := e.WriteGroupRecords(e.t.Context(), records); err != nil {
@@ -40,7 +40,7 @@ func (e coordinated) join(ids ...string) queen.Fence {
 	return records.Fence
 }
 
-func (e coordinated) fence(id string) queen.Fence {
+func (e coordinated) fence(id string) store.Fence {
 	e.t.Helper()
 	if err := e.Brokers.Round(e.t.Context()); err != nil {
 		e.t.Fatal(err)
@@ -48,15 +48,15 @@ func (e coordinated) fence(id string) queen.Fence {
 	return e.Coordinator(id).Fence
 }
 
-func (e coordinated) commit(id string, fence queen.Fence, offset int64) error {
-	return enginetest.ErrorOf(e.CommitOffsets(e.t.Context(), id, fence, []queen.Cursor{{Partition: enginetest.At("t", 0), Offset: offset, Epoch: -1}}))
+func (e coordinated) commit(id string, fence store.Fence, offset int64) error {
+	return enginetest.ErrorOf(e.CommitOffsets(e.t.Context(), id, fence, []queentype.Cursor{{Partition: enginetest.At("t", 0), Offset: offset, Epoch: -1}}))
 }
 
 // state returns a group's offset, and the groups that a coordinator would load from its slot.
 func (e coordinated) state(id string) string {
 	e.t.Helper()
-	offsets, err := e.FetchOffsets(e.t.Context(), id, []queen.PartitionRef{enginetest.At("t", 0)})
-	slots, readErr := e.ReadGroupRecords(e.t.Context(), []queen.Fence{e.fence(id)})
+	offsets, err := e.FetchOffsets(e.t.Context(), id, []queentype.PartitionRef{enginetest.At("t", 0)})
+	slots, readErr := e.ReadGroupRecords(e.t.Context(), []store.Fence{e.fence(id)})
 	if err := errors.Join(err, readErr); err != nil {
 		e.t.Fatal(err)
 	}
@@ -81,21 +81,21 @@ func TestSeekAndForcedDeletionFenceOnlyTheGroupsMembers(t *testing.T) {
 	e, ctx := openCoordinated(t), t.Context()
 	changes := map[int64]func(name string) error{
 		0: func(name string) error {
-			return enginetest.ErrorOf(e.Seek(ctx, name, "t", "", queen.SeekTo{Start: true}))
+			return enginetest.ErrorOf(e.Seek(ctx, name, "t", "", queentype.SeekTo{Start: true}))
 		},
 		-1: func(name string) error {
-			return e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: name, Force: true})
+			return e.DeleteGroupOffsets(ctx, queentype.GroupDeletion{Group: name, Force: true})
 		},
 	}
 	for _, id := range []string{"g", "", "a\x00b"} {
-		name, _ := model.StoredGroupName(id)
+		name, _ := queentype.StoredGroupName(id)
 		for offset, change := range changes {
 			neighbor := e.neighbor(id)
 			fence := e.join(id, neighbor)
 			if err := errors.Join(e.commit(id, fence, 5), change(name)); err != nil {
 				t.Fatal(err)
 			}
-			if err := e.commit(id, fence, 6); !errors.Is(err, queen.ErrNotCoordinator) {
+			if err := e.commit(id, fence, 6); !errors.Is(err, queentype.ErrNotCoordinator) {
 				t.Errorf("%q: a removed member's commit: %v", id, err)
 			}
 			if got, want := e.state(id), fmt.Sprint(offset, map[string]bool{neighbor: true}); got != want {
@@ -117,7 +117,7 @@ func TestDeletionIsRefusedWhileMembersAreStored(t *testing.T) {
 	fence := e.join("g")
 	for _, committed := range []int64{-1, 5} {
 		for _, queue := range []string{"", "t"} {
-			if err := e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: "g", Queue: queue}); !errors.Is(err, queen.ErrGroupNotEmpty) {
+			if err := e.DeleteGroupOffsets(ctx, queentype.GroupDeletion{Group: "g", Queue: queue}); !errors.Is(err, queentype.ErrGroupNotEmpty) {
 				t.Errorf("from %q: %v", queue, err)
 			}
 		}
@@ -128,11 +128,11 @@ func TestDeletionIsRefusedWhileMembersAreStored(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	err := e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: "g", Queue: "t", IgnoreMembers: true})
+	err := e.DeleteGroupOffsets(ctx, queentype.GroupDeletion{Group: "g", Queue: "t", IgnoreMembers: true})
 	if got := e.state("g"); err != nil || got != "-1 map[g:true]" {
 		t.Errorf("ignoring members: %s, %v", got, err)
 	}
-	if err := e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: "g", Force: true}); err != nil {
+	if err := e.DeleteGroupOffsets(ctx, queentype.GroupDeletion{Group: "g", Force: true}); err != nil {
 		t.Errorf("a group with members and no offsets: %v", err)
 	}
 }
@@ -145,23 +145,23 @@ func TestForcedDeletionEndsLeasesOfBusyConsumers(t *testing.T) {
 		enginetest.PushTo(t, e.Broker, "q", fmt.Sprint(p), 3)
 	}
 	for group, ordered := range map[string]*bool{"": nil, "ordered": nil, "unordered": new(false)} {
-		pop := queen.PopRequest{Queue: "q", Group: group, Ordered: ordered, Batch: 1, Lease: time.Hour}
+		pop := queentype.PopRequest{Queue: "q", Group: group, Ordered: ordered, Batch: 1, Lease: time.Hour}
 		held, elsewhere := enginetest.PopBatch(t, e.Broker, pop), pop
 		elsewhere.Queue = "t"
 		kept := enginetest.PopBatch(t, e.Broker, elsewhere)
-		d := queen.GroupDeletion{Group: group, Queue: "q"}
-		if err := e.DeleteGroupOffsets(ctx, d); !errors.Is(err, queen.ErrGroupNotEmpty) {
+		d := queentype.GroupDeletion{Group: group, Queue: "q"}
+		if err := e.DeleteGroupOffsets(ctx, d); !errors.Is(err, queentype.ErrGroupNotEmpty) {
 			t.Errorf("%q with a lease: %v", group, err)
 		}
 		d.Force = true
 		if err := e.DeleteGroupOffsets(ctx, d); err != nil {
 			t.Fatalf("%q: %v", group, err)
 		}
-		ack := queen.Ack{PartitionID: held.PartitionID, Group: group, LeaseID: held.LeaseID, TransactionID: held.Messages[0].TransactionID, Status: queen.AckCompleted}
-		if err := e.Ack(ctx, []queen.Ack{ack})[0].Err; !errors.Is(err, queen.ErrLeaseLost) {
+		ack := queentype.Ack{PartitionID: held.PartitionID, Group: group, LeaseID: held.LeaseID, TransactionID: held.Messages[0].TransactionID, Status: queentype.AckCompleted}
+		if err := e.Ack(ctx, []queentype.Ack{ack})[0].Err; !errors.Is(err, queentype.ErrLeaseLost) {
 			t.Errorf("%q: an ack after the deletion: %v", group, err)
 		}
-		enginetest.AckAll(t, e.Broker, kept, queen.AckCompleted)
+		enginetest.AckAll(t, e.Broker, kept, queentype.AckCompleted)
 
 		for range 10 {
 			enginetest.PopBatch(t, e.Broker, pop)
@@ -186,17 +186,17 @@ func TestOtherKindsOfGroupCannotTakeTheNameOfAGroupWithMembers(t *testing.T) {
 	t.Parallel()
 	e, ctx := openCoordinated(t), t.Context()
 	unordered := func(group string) error {
-		return enginetest.ErrorOf(e.Pop(ctx, queen.PopRequest{Queue: "t", Group: group, Ordered: new(false), Batch: 1}))
+		return enginetest.ErrorOf(e.Pop(ctx, queentype.PopRequest{Queue: "t", Group: group, Ordered: new(false), Batch: 1}))
 	}
 	fence := e.join("g")
-	fetched, err := e.ShareFetch(ctx, queen.ShareFetchRequest{
-		Consumer: queen.ShareConsumer{Group: "g", Member: "m"}, Partitions: []queen.PartitionRef{enginetest.At("t", 0)}, MaxRecords: 1, MaxBytes: 1000,
+	fetched, err := e.ShareFetch(ctx, queentype.ShareFetchRequest{
+		Consumer: queentype.ShareConsumer{Group: "g", Member: "m"}, Partitions: []queentype.PartitionRef{enginetest.At("t", 0)}, MaxRecords: 1, MaxBytes: 1000,
 	})
 	if err == nil {
 		err = fetched.Partitions[0].Err
 	}
 	for kind, err := range map[string]error{"share": err, "unordered": unordered("g")} {
-		if !errors.Is(err, queen.ErrGroupType) {
+		if !errors.Is(err, queentype.ErrGroupType) {
 			t.Errorf("%s: %v", kind, err)
 		}
 	}

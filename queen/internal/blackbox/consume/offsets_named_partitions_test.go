@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -24,7 +25,7 @@ type kafkaOrders struct {
 func openKafkaOrders(t *testing.T) kafkaOrders {
 	db := storetest.Isolated(t)
 	o := kafkaOrders{enginetest.OpenStoredLog(t, db, enginetest.ManualMaintenance), enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance)}
-	o.Must(enginetest.ErrorOf(o.Configure(t.Context(), "orders", queen.OptionsPatch{Merge: true, DeleteCompleted: new(true)})))
+	o.Must(enginetest.ErrorOf(o.Configure(t.Context(), "orders", queentype.OptionsPatch{Merge: true, DeleteCompleted: new(true)})))
 	return o
 }
 
@@ -32,18 +33,18 @@ func openKafkaOrders(t *testing.T) kafkaOrders {
 func (o kafkaOrders) finish(partitions ...string) {
 	for _, p := range partitions {
 		enginetest.PushTo(o.T, o.Broker, "orders", p, 1)
-		enginetest.PopBatch(o.T, o.Broker, queen.PopRequest{Queue: "orders", Partition: p, AutoAck: true})
+		enginetest.PopBatch(o.T, o.Broker, queentype.PopRequest{Queue: "orders", Partition: p, AutoAck: true})
 	}
 }
 
 func (o kafkaOrders) commit(partition int32, offset int64) {
-	got, err := o.kafka.CommitOffsets(o.T.Context(), "kafka", queen.Fence{}, []queen.Cursor{{Partition: enginetest.At("orders", partition), Offset: offset, Epoch: -1}})
+	got, err := o.kafka.CommitOffsets(o.T.Context(), "kafka", store.Fence{}, []queentype.Cursor{{Partition: enginetest.At("orders", partition), Offset: offset, Epoch: -1}})
 	o.Must(err)
 	o.Must(got[0].Err)
 }
 
 func (o kafkaOrders) subscribe() {
-	o.Must(o.kafka.SubscribeKafkaGroup(o.T.Context(), "kafka", []queen.QueueRef{{Name: "orders"}, {Name: "unknown"}}))
+	o.Must(o.kafka.SubscribeKafkaGroup(o.T.Context(), "kafka", []queentype.QueueRef{{Name: "orders"}, {Name: "unknown"}}))
 }
 
 // wantKept runs retention, and compares the messages that remain, which must also be the Kafka group's lag.
@@ -56,7 +57,7 @@ func (o kafkaOrders) wantKept(want int64) {
 	for _, g := range count.Groups {
 		lag += g.Pending
 	}
-	page, err := o.GroupPositions(o.T.Context(), queen.PositionsQuery{Group: "kafka"})
+	page, err := o.GroupPositions(o.T.Context(), queentype.PositionsQuery{Group: "kafka"})
 	o.Must(err)
 	for _, p := range page.Partitions {
 		listed += p.Pending
@@ -75,11 +76,11 @@ func (o kafkaOrders) wantKept(want int64) {
 func (o kafkaOrders) wantOffsets(want ...int64) {
 	o.T.Helper()
 	o.Must(o.kafka.Catalog.ReloadNamed(o.T.Context(), "orders"))
-	var refs []queen.PartitionRef
+	var refs []queentype.PartitionRef
 	for n := range want {
 		refs = append(refs, enginetest.At("orders", int32(n)))
 	}
-	for _, refs := range [][]queen.PartitionRef{refs, nil} {
+	for _, refs := range [][]queentype.PartitionRef{refs, nil} {
 		cursors, err := o.kafka.FetchStableOffsets(o.T.Context(), "kafka", refs)
 		o.Must(err)
 		got := make([]int64, len(want))
@@ -97,7 +98,7 @@ func (o kafkaOrders) wantOffsets(want ...int64) {
 // expire runs the expiry of offsets as the coordinator does, with an hour between runs.
 func (o kafkaOrders) expire(topics ...string) {
 	const week = 7 * 24 * time.Hour
-	x := queen.Expiry{Age: week, Seen: week + time.Hour, Live: topics != nil, Topics: topics}
+	x := queentype.Expiry{Age: week, Seen: week + time.Hour, Live: topics != nil, Topics: topics}
 	var err error
 	poll.Until(o.T, "the coordinator has run the expiry", func() bool { // its slot may be moving
 		err = o.OldOffsets(o.T.Context(), week, func(group string) error {
@@ -107,7 +108,7 @@ func (o kafkaOrders) expire(topics ...string) {
 			}
 			return enginetest.ErrorOf(o.ExpireOffsets(o.T.Context(), group, at.Fence, x))
 		})
-		return !errors.Is(err, queen.ErrNotCoordinator)
+		return !errors.Is(err, queentype.ErrNotCoordinator)
 	})
 	o.Must(err)
 }
@@ -147,7 +148,7 @@ func TestKafkaGroupWithoutOffsetsCountsWhileItHasMembers(t *testing.T) {
 	o := openKafkaOrders(t)
 	enginetest.PushTo(t, o.Broker, "orders", "order-1", 2)
 	o.subscribe()
-	enginetest.PopBatch(t, o.Broker, queen.PopRequest{Queue: "orders", Batch: 2, AutoAck: true})
+	enginetest.PopBatch(t, o.Broker, queentype.PopRequest{Queue: "orders", Batch: 2, AutoAck: true})
 	o.finish("order-2")
 	o.subscribe() // a rebalance
 	o.wantOffsets(-1, 0)
@@ -172,10 +173,12 @@ func TestDeletedKafkaGroupHoldsNothing(t *testing.T) {
 	ctx := t.Context()
 	o.finish("order-1")
 	for i, remove := range []func() error{
-		func() error { return o.DeleteGroup(ctx, "kafka", queen.Fence{}) },
-		func() error { return o.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: "kafka", Queue: "orders"}) },
+		func() error { return o.DeleteGroup(ctx, "kafka", store.Fence{}) },
 		func() error {
-			return enginetest.ErrorOf(o.DeleteOffsets(ctx, "kafka", queen.Fence{}, []queen.PartitionRef{enginetest.At("orders", 0)}))
+			return o.DeleteGroupOffsets(ctx, queentype.GroupDeletion{Group: "kafka", Queue: "orders"})
+		},
+		func() error {
+			return enginetest.ErrorOf(o.DeleteOffsets(ctx, "kafka", store.Fence{}, []queentype.PartitionRef{enginetest.At("orders", 0)}))
 		},
 	} {
 		o.subscribe()
@@ -192,10 +195,10 @@ func TestDeletedKafkaGroupHoldsNothing(t *testing.T) {
 	o.commit(0, 1)
 	o.commit(1, 1)
 	o.finish("last")
-	o.Must(enginetest.ErrorOf(o.DeleteOffsets(ctx, "kafka", queen.Fence{}, []queen.PartitionRef{enginetest.At("orders", 0)})))
+	o.Must(enginetest.ErrorOf(o.DeleteOffsets(ctx, "kafka", store.Fence{}, []queentype.PartitionRef{enginetest.At("orders", 0)})))
 	o.wantKept(1) // another offset remains
-	o.Must(o.DeleteGroup(ctx, "kafka", queen.Fence{}))
-	o.Want(errors.Is(o.DeleteGroup(ctx, "kafka", queen.Fence{}), queen.ErrUnknownGroup), true)
+	o.Must(o.DeleteGroup(ctx, "kafka", store.Fence{}))
+	o.Want(errors.Is(o.DeleteGroup(ctx, "kafka", store.Fence{}), queentype.ErrUnknownGroup), true)
 }
 
 //tier:gate
@@ -203,7 +206,7 @@ func TestKafkaGroupStartsAtPartitionsThatAreNewerThanItsSeek(t *testing.T) {
 	t.Parallel()
 	o := openKafkaOrders(t)
 	o.finish("order-1")
-	o.Must(enginetest.ErrorOf(o.Seek(t.Context(), "kafka", "orders", "", queen.SeekTo{End: true})))
+	o.Must(enginetest.ErrorOf(o.Seek(t.Context(), "kafka", "orders", "", queentype.SeekTo{End: true})))
 	o.finish("order-2")
 	o.subscribe()
 	o.wantOffsets(1, 0)
@@ -230,10 +233,10 @@ func TestAddedPartitionsOfATopicHaveNoOffsetAndNoKafkaGroup(t *testing.T) {
 	t.Parallel()
 	for _, auto := range []bool{false, true} {
 		o := openKafkaOrders(t)
-		options := queen.TopicOptions()
+		options := queentype.TopicOptions()
 		options.DeleteCompleted = true
-		o.Must(enginetest.ErrorOf(o.DeleteQueue(t.Context(), queen.QueueRef{Name: "orders"})))
-		o.Must(enginetest.ErrorOf(o.CreateQueue(t.Context(), queen.NewQueue{Name: "orders", Partitions: 1, Options: options, AutoCreated: auto})))
+		o.Must(enginetest.ErrorOf(o.DeleteQueue(t.Context(), queentype.QueueRef{Name: "orders"})))
+		o.Must(enginetest.ErrorOf(o.CreateQueue(t.Context(), queentype.NewQueue{Name: "orders", Partitions: 1, Options: options, AutoCreated: auto})))
 		o.subscribe()
 		o.commit(0, 0)
 		o.Must(enginetest.ErrorOf(o.AddPartitions(t.Context(), "orders", 2, false)))

@@ -3,8 +3,8 @@ package consume_test
 import (
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -17,9 +17,9 @@ func TestAGroupThatASeekCreatesHasItsTopicsOrder(t *testing.T) {
 	}
 	afterSeek := func(want string, consume func(topic)) func(topic) {
 		return func(q topic) {
-			q.merge(queen.OptionsPatch{Unordered: new(true), KeyOrder: new(true)})
+			q.merge(queentype.OptionsPatch{Unordered: new(true), KeyOrder: new(true)})
 			q.pushKeyed("abcd", "kkkl")
-			q.Must(enginetest.ErrorOf(q.other.Seek(q.T.Context(), q.name, q.name, "0", queen.SeekTo{Offset: new(int64(1))})))
+			q.Must(enginetest.ErrorOf(q.other.Seek(q.T.Context(), q.name, q.name, "0", queentype.SeekTo{Offset: new(int64(1))})))
 			q.Want(order(q), "[unordered true]")
 			q.Must(q.convertToKeys())
 			consume(q)

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/offsets"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -18,8 +18,8 @@ import (
 type repeater struct {
 	enginetest.StoredLog
 	proxy   *enginetest.Proxy
-	fence   queen.Fence
-	cursors []queen.Cursor
+	fence   store.Fence
+	cursors []queentype.Cursor
 }
 
 func newRepeater(t *testing.T, partitions int) *repeater {
@@ -29,7 +29,7 @@ func newRepeater(t *testing.T, partitions int) *repeater {
 	enginetest.CreateTopic(t, r.Broker, "q", partitions)
 	enginetest.AppendBatch(t, r.Broker, enginetest.At("q", 0), enginetest.KafkaBatch(t, 5))
 	for n := range partitions {
-		r.cursors = append(r.cursors, queen.Cursor{Partition: enginetest.At("q", int32(n)), Epoch: -1})
+		r.cursors = append(r.cursors, queentype.Cursor{Partition: enginetest.At("q", int32(n)), Epoch: -1})
 	}
 	r.wantWrites("the first commit", partitions)
 	return r
@@ -43,7 +43,7 @@ func withRepeaters(t *testing.T, test func(*testing.T, *repeater)) {
 	}
 }
 
-func (r *repeater) commit(cursors ...queen.Cursor) error {
+func (r *repeater) commit(cursors ...queentype.Cursor) error {
 	results, err := r.CommitOffsets(r.T.Context(), "g", r.fence, cursors)
 	for _, c := range results {
 		err = errors.Join(err, c.Err)
@@ -67,8 +67,8 @@ func (r *repeater) wantWrites(after string, n int) {
 	r.wantStored()
 }
 
-func (r *repeater) first() queen.Cursor {
-	got, err := r.FetchOffsets(r.T.Context(), "g", []queen.PartitionRef{r.cursors[0].Partition})
+func (r *repeater) first() queentype.Cursor {
+	got, err := r.FetchOffsets(r.T.Context(), "g", []queentype.PartitionRef{r.cursors[0].Partition})
 	r.Must(err)
 	return got[0]
 }
@@ -108,12 +108,14 @@ func TestUnchangedOffsetsAreToldFromEachChange(t *testing.T) {
 			{"another offset", func() { c.Offset = 2 }},
 			{"metadata", func() { c.Metadata = "m" }},
 			{"a leader epoch", func() { c.Epoch = 0 }},
-			{"a lease", func() { enginetest.PopBatch(t, r.Broker, queen.PopRequest{Queue: "q", Group: "g", Lease: time.Hour}) }},
+			{"a lease", func() {
+				enginetest.PopBatch(t, r.Broker, queentype.PopRequest{Queue: "q", Group: "g", Lease: time.Hour})
+			}},
 			{"a seek", func() { seek(4) }},
 			{"a seek to the same offset", func() { seek(c.Offset) }},
 			{"that seek at an older broker", func() { r.Exec(`UPDATE cursors SET kafka = false WHERE next_offset > 0`) }},
 			{"a deletion", func() {
-				r.Must(enginetest.ErrorOf(r.DeleteOffsets(ctx, "g", r.fence, []queen.PartitionRef{c.Partition})))
+				r.Must(enginetest.ErrorOf(r.DeleteOffsets(ctx, "g", r.fence, []queentype.PartitionRef{c.Partition})))
 			}},
 		} {
 			change.make()
@@ -122,7 +124,7 @@ func TestUnchangedOffsetsAreToldFromEachChange(t *testing.T) {
 		r.pass(time.Hour)
 		r.wantWrites("an hour", len(r.cursors))
 
-		twice := append([]queen.Cursor{{Partition: c.Partition, Offset: 1}}, r.cursors...)
+		twice := append([]queentype.Cursor{{Partition: c.Partition, Offset: 1}}, r.cursors...)
 		r.Must(r.commit(twice...), r.commit(twice...))
 		r.wantStored()
 	})
@@ -132,19 +134,19 @@ func TestUnchangedOffsetsAreRefusedLikeOthers(t *testing.T) {
 	withRepeaters(t, func(_ *testing.T, r *repeater) {
 		before := r.first().CommittedAt
 		r.Exec(`UPDATE group_slots SET epoch = epoch + 1`)
-		r.Want(errors.Is(r.commit(r.cursors...), queen.ErrNotCoordinator), true)
+		r.Want(errors.Is(r.commit(r.cursors...), queentype.ErrNotCoordinator), true)
 		r.Want(r.first().CommittedAt, before)
 		r.fence.Epoch++
 		r.wantWrites("a takeover", len(r.cursors))
 		r.Exec(`UPDATE queues SET deleted_at = now()`)
-		r.Want(errors.Is(r.commit(r.cursors...), queen.ErrUnknownQueue), true)
+		r.Want(errors.Is(r.commit(r.cursors...), queentype.ErrUnknownQueue), true)
 	})
 }
 
 func TestUnchangedOffsetsDefeatEarlierWrites(t *testing.T) {
 	withRepeaters(t, func(t *testing.T, r *repeater) {
 		ctx := t.Context()
-		older := queen.Cursor{Partition: r.cursors[0].Partition, Offset: 3, Epoch: -1, Metadata: "the older commit"}
+		older := queentype.Cursor{Partition: r.cursors[0].Partition, Offset: 3, Epoch: -1, Metadata: "the older commit"}
 
 		deliver := r.proxy.Delay(t, older.Metadata)
 		r.Want(r.commit(older) != nil, true)
@@ -152,8 +154,8 @@ func TestUnchangedOffsetsDefeatEarlierWrites(t *testing.T) {
 		deliver()
 		r.wantStored()
 
-		id, err := r.InitTxnProducer(ctx, queen.TxnProducer{TransactionalID: "t", Producer: queen.ProducerID{ID: -1, Epoch: -1}}, time.Minute)
-		producer := queen.TxnProducer{TransactionalID: "t", Producer: id}
+		id, err := r.InitTxnProducer(ctx, queentype.TxnProducer{TransactionalID: "t", Producer: queentype.ProducerID{ID: -1, Epoch: -1}}, time.Minute)
+		producer := queentype.TxnProducer{TransactionalID: "t", Producer: id}
 		r.Must(err)
 
 		// This write is in flight while it waits for its transactional id, and then it is pending.
@@ -163,10 +165,10 @@ func TestUnchangedOffsetsDefeatEarlierWrites(t *testing.T) {
 		r.Must(enginetest.ErrorOf(tx.Exec(ctx, `SELECT FROM transactional_ids FOR UPDATE`)))
 		done := make(chan error, 1)
 		send := func() {
-			done <- enginetest.ErrorOf(r.CommitTxnOffsets(ctx, producer, "g", r.fence, []queen.Cursor{older}, true))
+			done <- enginetest.ErrorOf(r.CommitTxnOffsets(ctx, producer, "g", r.fence, []queentype.Cursor{older}, true))
 		}
 		end := func() {
-			ended, err := r.EndTxn(ctx, queen.TxnEnd{TxnProducer: producer, Commit: true, V2: true})
+			ended, err := r.EndTxn(ctx, queentype.TxnEnd{TxnProducer: producer, Commit: true, V2: true})
 			r.Must(err)
 			producer.Producer = ended.Producer
 			r.wantStored()
@@ -187,7 +189,7 @@ func TestUnchangedOffsetsCountAsCommitted(t *testing.T) {
 		const retention = 10 * time.Minute
 		expire := func() int {
 			r.Must(r.GroupsSeen(t.Context(), nil, retention))
-			n, err := r.ExpireOffsets(t.Context(), "g", r.fence, queen.Expiry{Age: retention, Seen: retention})
+			n, err := r.ExpireOffsets(t.Context(), "g", r.fence, queentype.Expiry{Age: retention, Seen: retention})
 			r.Must(err)
 			return n
 		}
@@ -218,7 +220,7 @@ func TestUnchangedOffsetsDoNotExpireDuringTheirCommit(t *testing.T) {
 		r.fence.Slot, r.fence.Epoch)))
 	done := make(chan error, 1)
 	go func() {
-		done <- enginetest.ErrorOf(r.ExpireOffsets(ctx, "g", r.fence, queen.Expiry{Age: 10 * time.Minute}))
+		done <- enginetest.ErrorOf(r.ExpireOffsets(ctx, "g", r.fence, queentype.Expiry{Age: 10 * time.Minute}))
 	}()
 	poll.Until(t, "the expiry to wait or end", func() bool {
 		return len(done) > 0 || r.Count(`pg_stat_activity WHERE datname = current_database() AND wait_event = 'advisory'`) > 0

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -21,19 +21,19 @@ func BenchmarkOffsetsTopicRound(b *testing.B) {
 	}
 	for _, size := range []struct{ partitions, groups int }{{100, 10}, {1000, 10}, {10_000, 10}} {
 		e := enginetest.Open(b, storetest.Isolated(b))
-		must(e.CreateQueue(b.Context(), queen.NewQueue{Name: model.OffsetsTopic, Partitions: 1, Options: queen.TopicOptions()}))
-		must(e.CreateQueue(b.Context(), queen.NewQueue{Name: "orders", Partitions: size.partitions, Options: queen.TopicOptions()}))
-		cursors := make([]queen.Cursor, size.partitions)
+		must(e.CreateQueue(b.Context(), queentype.NewQueue{Name: queentype.OffsetsTopic, Partitions: 1, Options: queentype.TopicOptions()}))
+		must(e.CreateQueue(b.Context(), queentype.NewQueue{Name: "orders", Partitions: size.partitions, Options: queentype.TopicOptions()}))
+		cursors := make([]queentype.Cursor, size.partitions)
 		commit := func() {
 			for p := range cursors {
 				cursors[p] = cursorAt("orders", int32(p), 0)
 			}
 			for g := range size.groups {
-				must(e.CommitOffsets(b.Context(), fmt.Sprint("group-", g), queen.Fence{}, cursors))
+				must(e.CommitOffsets(b.Context(), fmt.Sprint("group-", g), store.Fence{}, cursors))
 			}
 		}
 		svc := e.OffsetsTopic.Copy()
-		svc.FillOffsetsTopic(func(*queen.Queue) bool { return true }, func(map[int64][]byte) []byte { return nil })
+		svc.FillOffsetsTopic(func(*queentype.Queue) bool { return true }, func(map[int64][]byte) []byte { return nil })
 		svc.ReadFor(time.Hour)
 		commit()
 		must(nil, svc.Round(b.Context()))

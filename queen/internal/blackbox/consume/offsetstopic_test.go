@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/offsetstopic"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -29,7 +29,7 @@ type offsetsCopy struct {
 func newOffsetsCopy(t *testing.T, e *enginetest.Broker) *offsetsCopy {
 	c := &offsetsCopy{T: t, OffsetsTopic: e.OffsetsTopic.Copy(), e: e, describe: func() []byte { return []byte("group") }}
 	c.FillOffsetsTopic(
-		func(q *queen.Queue) bool { return q.Name != "hidden" },
+		func(q *queentype.Queue) bool { return q.Name != "hidden" },
 		func(map[int64][]byte) []byte { return c.describe() },
 	)
 	c.ReadFor(time.Hour)
@@ -39,7 +39,7 @@ func newOffsetsCopy(t *testing.T, e *enginetest.Broker) *offsetsCopy {
 
 func openOffsetsCopy(t *testing.T) *offsetsCopy {
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
-	enginetest.CreateTopic(t, e, model.OffsetsTopic, 1)
+	enginetest.CreateTopic(t, e, queentype.OffsetsTopic, 1)
 	enginetest.CreateTopic(t, e, "t", 1)
 	return newOffsetsCopy(t, e)
 }
@@ -51,23 +51,23 @@ func (c *offsetsCopy) must(err error) {
 	}
 }
 
-func (c *offsetsCopy) commit(group string, cursors ...queen.Cursor) {
+func (c *offsetsCopy) commit(group string, cursors ...queentype.Cursor) {
 	c.Helper()
-	got, err := c.e.CommitOffsets(c.Context(), group, queen.Fence{}, cursors)
+	got, err := c.e.CommitOffsets(c.Context(), group, store.Fence{}, cursors)
 	c.must(err)
 	for _, cursor := range got {
 		c.must(cursor.Err)
 	}
 }
 
-func cursorAt(topic string, partition int32, offset int64) queen.Cursor {
-	return queen.Cursor{Partition: enginetest.At(topic, partition), Offset: offset, Epoch: -1}
+func cursorAt(topic string, partition int32, offset int64) queentype.Cursor {
+	return queentype.Cursor{Partition: enginetest.At(topic, partition), Offset: offset, Epoch: -1}
 }
 
 // records describes the log from an offset on.
 func (c *offsetsCopy) records(from int64) (list []string) {
 	c.Helper()
-	for _, m := range enginetest.FetchFrom(c.T, c.e, model.OffsetsTopic, "0", from) {
+	for _, m := range enginetest.FetchFrom(c.T, c.e, queentype.OffsetsTopic, "0", from) {
 		var key kmsg.OffsetCommitKey
 		var value kmsg.OffsetCommitValue
 		switch {
@@ -88,7 +88,7 @@ func (c *offsetsCopy) records(from int64) (list []string) {
 }
 
 func (c *offsetsCopy) end() int64 {
-	got, err := c.e.Offsets(c.Context(), []queen.OffsetQuery{{Partition: enginetest.At(model.OffsetsTopic, 0), Timestamp: queen.AtEnd, CurrentEpoch: -1}})
+	got, err := c.e.Offsets(c.Context(), []queentype.OffsetQuery{{Partition: enginetest.At(queentype.OffsetsTopic, 0), Timestamp: queentype.AtEnd, CurrentEpoch: -1}})
 	c.must(err)
 	return got[0].Offset
 }
@@ -112,7 +112,7 @@ func TestOffsetsTopicGetsOnlyChangesAndOnlyWhileItIsRead(t *testing.T) {
 	c.commit("g", first, cursorAt("hidden", 0, 1))
 	c.commit("odd\x00", cursorAt("t", 0, 1))
 	c.ReadFor(-time.Second)
-	c.BeforeRead(t.Context(), &queen.ReadRequest{Items: []queen.ReadItem{{Partition: enginetest.At("t", 0)}}})
+	c.BeforeRead(t.Context(), &queentype.ReadRequest{Items: []queentype.ReadItem{{Partition: enginetest.At("t", 0)}}})
 	c.wantRound()
 
 	c.ReadFor(time.Hour)
@@ -123,12 +123,12 @@ func TestOffsetsTopicGetsOnlyChangesAndOnlyWhileItIsRead(t *testing.T) {
 	c.wantRound("g/t/0=30 note")
 
 	c.ReadFor(-time.Second)
-	c.must(c.e.DeleteGroup(t.Context(), "g", queen.Fence{}))
+	c.must(c.e.DeleteGroup(t.Context(), "g", store.Fence{}))
 	c.wantRound()
 	c.ReadFor(time.Hour)
 	c.wantRound("g/t/0=", "g=")
 	c.wantRound()
-	c.must(enginetest.ErrorOf(c.e.DeleteQueue(t.Context(), queen.QueueRef{Name: "t"})))
+	c.must(enginetest.ErrorOf(c.e.DeleteQueue(t.Context(), queentype.QueueRef{Name: "t"})))
 	c.wantRound("odd\x00/t/0=", "odd\x00=")
 }
 
@@ -138,21 +138,21 @@ func TestOffsetsTopicShowsHTTPGroups(t *testing.T) {
 	c := openOffsetsCopy(t)
 	c.describe = func() []byte { return nil }
 	enginetest.PushTo(t, c.e, "q", "a", 10)
-	enginetest.AckAll(t, c.e, enginetest.PopBatch(t, c.e, queen.PopRequest{Queue: "q", Batch: 3}), queen.AckCompleted)
-	unordered := queen.PopRequest{Queue: "q", Group: "jobs", Order: "none", Lease: time.Hour}
+	enginetest.AckAll(t, c.e, enginetest.PopBatch(t, c.e, queentype.PopRequest{Queue: "q", Batch: 3}), queentype.AckCompleted)
+	unordered := queentype.PopRequest{Queue: "q", Group: "jobs", Order: "none", Lease: time.Hour}
 	enginetest.PopBatch(t, c.e, unordered) // stays unfinished
-	enginetest.AckAll(t, c.e, enginetest.PopBatch(t, c.e, unordered), queen.AckFailed)
-	c.must(c.e.InitShareGroup(t.Context(), "share", []queen.QueueRef{{Name: "t"}}))
+	enginetest.AckAll(t, c.e, enginetest.PopBatch(t, c.e, unordered), queentype.AckFailed)
+	c.must(c.e.InitShareGroup(t.Context(), "share", []queentype.QueueRef{{Name: "t"}}))
 	enginetest.PushTo(t, c.e, "q", "never popped", 5)
 	c.wantRound("__QUEUE_MODE__/q/0=3", "__QUEUE_MODE__/q/1=0", "jobs/q/0=0", "jobs/q/1=0")
 
 	unordered.Partition, unordered.Batch = "a", 4
-	enginetest.AckAll(t, c.e, enginetest.PopBatch(t, c.e, unordered), queen.AckCompleted)
+	enginetest.AckAll(t, c.e, enginetest.PopBatch(t, c.e, unordered), queentype.AckCompleted)
 	c.wantRound("jobs/q/0=4")
 	if got := enginetest.DepthOf(t, c.e, "q", new("jobs")); got != " a=6 never popped=5" {
 		t.Errorf("depth%s", got)
 	}
-	for _, got := range c.e.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("q", 0), Before: 10}, {Partition: enginetest.At("q", 1), Before: 2}}) {
+	for _, got := range c.e.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("q", 0), Before: 10}, {Partition: enginetest.At("q", 1), Before: 2}}) {
 		c.must(got.Err)
 	}
 	c.wantRound("__QUEUE_MODE__/q/0=10", "__QUEUE_MODE__/q/1=2", "jobs/q/0=10", "jobs/q/1=2")
@@ -198,7 +198,7 @@ func TestOffsetsTopicEndsARoundWhoseBatchWasNotStored(t *testing.T) {
 	t.Parallel()
 	slow := openOffsetsCopy(t)
 	fast := newOffsetsCopy(t, slow.e)
-	slow.must(enginetest.ErrorOf(slow.e.Configure(t.Context(), model.OffsetsTopic, queen.OptionsPatch{Merge: true, MaxMessageBytes: new(120)})))
+	slow.must(enginetest.ErrorOf(slow.e.Configure(t.Context(), queentype.OffsetsTopic, queentype.OptionsPatch{Merge: true, MaxMessageBytes: new(120)})))
 	slow.commit("g", cursorAt("t", 0, 1))
 	fast.describe = func() []byte { return nil }
 	slow.describe = func() []byte {
@@ -213,22 +213,22 @@ func TestOffsetsTopicIsRepairedAfterADeletion(t *testing.T) {
 	c := openOffsetsCopy(t)
 	c.commit("g", cursorAt("t", 0, 1))
 	c.wantRound("g/t/0=1", "g=group")
-	if o := enginetest.LookUpQueue(t, c.e, model.OffsetsTopic).Queue.Options; !o.CleanupCompact || o.CleanupDelete {
+	if o := enginetest.LookUpQueue(t, c.e, queentype.OffsetsTopic).Queue.Options; !o.CleanupCompact || o.CleanupDelete {
 		t.Errorf("the topic is not compacted: %+v", o)
 	}
-	c.must(enginetest.ErrorOf(c.e.Configure(t.Context(), model.OffsetsTopic, queen.OptionsPatch{Merge: true, CleanupCompact: new(false), CleanupDelete: new(true)})))
+	c.must(enginetest.ErrorOf(c.e.Configure(t.Context(), queentype.OffsetsTopic, queentype.OptionsPatch{Merge: true, CleanupCompact: new(false), CleanupDelete: new(true)})))
 	c.wantRound()
-	c.must(c.e.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At(model.OffsetsTopic, 0), Before: 1}})[0].Err)
+	c.must(c.e.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At(queentype.OffsetsTopic, 0), Before: 1}})[0].Err)
 	c.wantRound("g/t/0=1")
 	newOffsetsCopy(t, c.e).wantRound()
 
-	c.must(enginetest.ErrorOf(c.e.DeleteQueue(t.Context(), queen.QueueRef{Name: model.OffsetsTopic})))
+	c.must(enginetest.ErrorOf(c.e.DeleteQueue(t.Context(), queentype.QueueRef{Name: queentype.OffsetsTopic})))
 	c.must(c.Round(t.Context()))
-	inherited := queen.TopicOptions()
+	inherited := queentype.TopicOptions()
 	inherited.CleanupCompact = true
-	c.must(enginetest.ErrorOf(c.e.CreateQueue(t.Context(), queen.NewQueue{Name: model.OffsetsTopic, Partitions: 1, Options: inherited})))
+	c.must(enginetest.ErrorOf(c.e.CreateQueue(t.Context(), queentype.NewQueue{Name: queentype.OffsetsTopic, Partitions: 1, Options: inherited})))
 	c.wantRound("g/t/0=1", "g=group")
-	if got := enginetest.LookUpQueue(t, c.e, model.OffsetsTopic).Queue.Options.Configs["segment.bytes"]; got != "4194304" {
+	if got := enginetest.LookUpQueue(t, c.e, queentype.OffsetsTopic).Queue.Options.Configs["segment.bytes"]; got != "4194304" {
 		t.Errorf("compaction spares %q bytes", got)
 	}
 }
@@ -268,9 +268,9 @@ func TestOffsetsTopicCoversManyPagesAndBatches(t *testing.T) {
 	want, metadata := map[string]bool{"g=group": true}, strings.Repeat(" ", 1000)
 	for topic, partitions := range map[string]int32{"a": 499, "b": 2, "c": 1001} {
 		enginetest.CreateTopic(t, c.e, topic, int(partitions))
-		var cursors []queen.Cursor
+		var cursors []queentype.Cursor
 		for p := range partitions {
-			cursors = append(cursors, queen.Cursor{Partition: enginetest.At(topic, p), Offset: int64(p), Epoch: -1, Metadata: metadata})
+			cursors = append(cursors, queentype.Cursor{Partition: enginetest.At(topic, p), Offset: int64(p), Epoch: -1, Metadata: metadata})
 			want[fmt.Sprintf("g/%s/%d=%[2]d%s", topic, p, metadata)] = true
 		}
 		c.commit("g", cursors...)
@@ -286,13 +286,13 @@ func TestFirstReadOfTheOffsetsTopicWaitsForARound(t *testing.T) {
 	c := openOffsetsCopy(t)
 	c.commit("g", cursorAt("t", 0, 1))
 	c.e.OffsetsTopic.SetFirstRoundWait(time.Hour)
-	c.e.FillOffsetsTopic(func(*queen.Queue) bool { return true }, func(map[int64][]byte) []byte { return nil })
-	byID := queen.PartitionRef{Queue: queen.QueueRef{TopicID: enginetest.LookUpQueue(t, c.e, model.OffsetsTopic).Queue.TopicID}}
-	if got := enginetest.ReadPartition(t, c.e, queen.ReadItem{Partition: byID, MaxBytes: 1000, CurrentEpoch: -1, LastFetchedEpoch: -1}, 0); got.HighWatermark != 1 {
+	c.e.FillOffsetsTopic(func(*queentype.Queue) bool { return true }, func(map[int64][]byte) []byte { return nil })
+	byID := queentype.PartitionRef{Queue: queentype.QueueRef{TopicID: enginetest.LookUpQueue(t, c.e, queentype.OffsetsTopic).Queue.TopicID}}
+	if got := enginetest.ReadPartition(t, c.e, queentype.ReadItem{Partition: byID, MaxBytes: 1000, CurrentEpoch: -1, LastFetchedEpoch: -1}, 0); got.HighWatermark != 1 {
 		t.Errorf("got %+v", got)
 	}
-	appended := c.e.Append(t.Context(), []queen.AppendItem{{Partition: byID, Batch: enginetest.PairsBatch(t, 0, enginetest.KeyValue("k", "v"))}})
-	if _, err := appended[0].Result(t.Context()); !errors.Is(err, queen.ErrInvalidName) {
+	appended := c.e.Append(t.Context(), []queentype.AppendItem{{Partition: byID, Batch: enginetest.PairsBatch(t, 0, enginetest.KeyValue("k", "v"))}})
+	if _, err := appended[0].Result(t.Context()); !errors.Is(err, queentype.ErrInvalidName) {
 		t.Errorf("an append by topic id got %v", err)
 	}
 }

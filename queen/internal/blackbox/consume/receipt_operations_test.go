@@ -7,8 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -38,16 +38,16 @@ func receiptAndSeek(q receipts) {
 		p := q.pop(9, "a1 b1")
 		q.Want(q.try(p, "a"), accepted)
 		if acknowledged {
-			q.Must(q.settle(p, "a", queen.AckCompleted))
+			q.Must(q.settle(p, "a", queentype.AckCompleted))
 		}
-		q.seekTo(queen.SeekTo{Start: true})
+		q.seekTo(queentype.SeekTo{Start: true})
 		q.sweep()
 		q.Want([]any{q.try(p, "a"), q.try(p, "b"), q.states("a"), q.unsettled()}, []any{leaseLost, leaseLost, "a:waiting", 0})
 	}
 	if q.ordered { // Kafka's tools move a group with a commit
 		p := q.pop(9, "a1 b1")
 		q.Want(q.try(p, "ab"), accepted)
-		q.Must(q.settle(p, "ab", queen.AckCompleted))
+		q.Must(q.settle(p, "ab", queentype.AckCompleted))
 		q.commitAs(q.name, 1)
 		q.Want(q.try(q.pop(9, "b1"), "b"), accepted)
 	}
@@ -55,11 +55,11 @@ func receiptAndSeek(q receipts) {
 }
 
 // killWhileOpen dead-letters job a while a transaction that has completed it is open.
-func (q receipts) killWhileOpen() (queen.Popped, attempt) {
+func (q receipts) killWhileOpen() (queentype.Popped, attempt) {
 	q.push("0", "a")
 	p := q.pop(9, "a1")
 	open := q.hold(p, "a")
-	q.Must(q.settle(p, "a", queen.AckDead))
+	q.Must(q.settle(p, "a", queentype.AckDead))
 	return p, open
 }
 
@@ -67,7 +67,7 @@ func receiptBelowASeek(q receipts) {
 	_, open := q.killWhileOpen()
 	q.push("0", "b")
 	q.Want(q.try(q.pop(9, "b1"), "b"), accepted)
-	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queen.SeekTo{Offset: new(int64(1))})))
+	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queentype.SeekTo{Offset: new(int64(1))})))
 	q.Want(q.try(q.pop(9, "b1"), "b"), accepted)
 	open.commit()
 	q.sweep()
@@ -80,7 +80,7 @@ func receiptAndDeletedGroup(q receipts) {
 	q.Want(q.try(p, "a"), accepted)
 	open := q.hold(p, "b")
 	q.lose(p)
-	q.Must(q.DeleteGroupOffsets(q.T.Context(), queen.GroupDeletion{Group: q.name, Queue: q.name}))
+	q.Must(q.DeleteGroupOffsets(q.T.Context(), queentype.GroupDeletion{Group: q.name, Queue: q.name}))
 	open.commit()
 	q.sweep()
 	q.Want([]any{q.unsettled(), q.rows("cursors"), q.rows("share_progress")}, "[0 0 0]")
@@ -90,7 +90,7 @@ func receiptAndDeletedGroup(q receipts) {
 // The group has no other receipt, so its deletion begins no generation. A new group of that name runs the job again.
 func receiptAfterTheGroupsDeletion(q receipts) {
 	_, open := q.killWhileOpen()
-	q.Must(q.DeleteGroupOffsets(q.T.Context(), queen.GroupDeletion{Group: q.name, Queue: q.name}))
+	q.Must(q.DeleteGroupOffsets(q.T.Context(), queentype.GroupDeletion{Group: q.name, Queue: q.name}))
 	open.commit()
 	q.sweep()
 	q.Want([]any{q.letters(), q.unsettled(), q.rows("cursors"), q.rows("share_progress")}, "[[] 0 0 0]")
@@ -101,10 +101,10 @@ func receiptAfterTheGroupsDeletion(q receipts) {
 }
 
 // ackCommitted sends the acks of attempts that have called complete, and describes each result.
-func (q receipts) ackCommitted(p queen.Popped, ids string) (results []string) {
-	var all []queen.Ack
+func (q receipts) ackCommitted(p queentype.Popped, ids string) (results []string) {
+	var all []queentype.Ack
 	for _, id := range ids {
-		all = append(all, *ackOf(p, id, queen.AckCompleted))
+		all = append(all, *ackOf(p, id, queentype.AckCompleted))
 		all[len(all)-1].Receipt = true
 	}
 	for _, got := range q.other.Ack(q.T.Context(), all) {
@@ -115,7 +115,7 @@ func (q receipts) ackCommitted(p queen.Popped, ids string) (results []string) {
 }
 
 func ackWithReceipt(q receipts) {
-	q.merge(queen.OptionsPatch{RetryLimit: new(1)})
+	q.merge(queentype.OptionsPatch{RetryLimit: new(1)})
 	q.push("0", "abc")
 	p := q.pop(9, "a1 b1 c1")
 	q.Want(q.try(p, "a"), accepted)
@@ -130,9 +130,9 @@ func ackWithReceipt(q receipts) {
 
 func transactionRefusesReceipt(q receipts) {
 	q.push("0", "a")
-	ack := ackOf(q.pop(9, "a1"), 'a', queen.AckCompleted)
+	ack := ackOf(q.pop(9, "a1"), 'a', queentype.AckCompleted)
 	ack.Receipt = true
-	q.Want(enginetest.Transact(q.T, q.Broker, queen.Transaction{Operations: []queen.Operation{{Ack: ack}}}).Reason, queen.RollbackBadRequest)
+	q.Want(enginetest.Transact(q.T, q.Broker, queentype.Transaction{Operations: []queentype.Operation{{Ack: ack}}}).Reason, queentype.RollbackBadRequest)
 	q.Want(q.outcomes("a"), "[running:]")
 }
 
@@ -155,9 +155,9 @@ func receiptAndConversion(q receipts) {
 	if q.ordered {
 		q.lose(p)
 	} else { // a cursor cannot hold begun jobs
-		q.Must(q.settle(p, "ab", queen.AckCompleted))
+		q.Must(q.settle(p, "ab", queentype.AckCompleted))
 	}
-	q.merge(queen.OptionsPatch{Unordered: &q.ordered})
+	q.merge(queentype.OptionsPatch{Unordered: &q.ordered})
 	q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name, false)))
 	q.ordered = !q.ordered
 	q.Want([]any{frozen.complete(p, "a"), q.try(p, "a"), q.try(p, "b"), q.rows("job_generations")}, []any{completed, completed, leaseLost, 0})
@@ -169,7 +169,7 @@ func receiptAndPurge(q receipts) {
 	q.push("0", "ab")
 	p := q.pop(9, "a1 b1")
 	open := q.hold(p, "a")
-	q.topic.purge(0, queen.ToLogEnd, time.Time{})
+	q.topic.purge(0, queentype.ToLogEnd, time.Time{})
 	q.Want(q.try(p, "b"), accepted)
 	q.sweep()
 	q.lose(p)
@@ -183,10 +183,10 @@ func receiptAndPurge(q receipts) {
 func receiptAndDeletedQueue(q receipts) {
 	q.push("0", "ab")
 	q.Want(q.try(q.pop(9, "a1 b1"), "a"), accepted)
-	q.seekTo(queen.SeekTo{Start: true})
+	q.seekTo(queentype.SeekTo{Start: true})
 	p := q.pop(9, "a1 b1")
 	open := q.hold(p, "a")
-	q.Must(enginetest.ErrorOf(q.DeleteQueue(q.T.Context(), queen.QueueRef{Name: q.name})))
+	q.Must(enginetest.ErrorOf(q.DeleteQueue(q.T.Context(), queentype.QueueRef{Name: q.name})))
 	q.Want(q.try(p, "b"), leaseLost)
 	open.commit()
 	q.sweep()
@@ -198,7 +198,7 @@ func receiptAndDeletedQueue(q receipts) {
 }
 
 func receiptAfterTheLastDelivery(q receipts) {
-	q.merge(queen.OptionsPatch{MaxDeliveries: new(1)})
+	q.merge(queentype.OptionsPatch{MaxDeliveries: new(1)})
 	q.push("0", "a")
 	p := q.pop(9, "a1")
 	q.Want(q.try(p, "a"), accepted)
@@ -275,7 +275,7 @@ func manyReceipts(q receipts) {
 	q.Want([]any{q.lag()[1], q.rows("job_receipts"), q.rows("canceled_deliveries")}, "[0 0 0]")
 }
 
-func (q receipts) popAny(batch int) queen.Popped {
+func (q receipts) popAny(batch int) queentype.Popped {
 	got, err := q.Pop(q.T.Context(), q.popRequest(batch))
 	q.Must(err)
 	return got[0]

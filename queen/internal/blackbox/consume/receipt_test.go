@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -89,7 +89,7 @@ func (a attempt) call(sql string, args ...any) string {
 }
 
 // complete calls the function for the first message with each one-letter id.
-func (a attempt) complete(p queen.Popped, ids string) string {
+func (a attempt) complete(p queentype.Popped, ids string) string {
 	a.q.T.Helper()
 	var partitions, offsets []int64
 	for _, id := range ids {
@@ -111,7 +111,7 @@ func (a attempt) commit()   { a.q.T.Helper(); a.q.Must(a.tx.Commit(a.q.T.Context
 func (a attempt) rollBack() { a.q.T.Helper(); a.q.Must(a.tx.Rollback(a.q.T.Context())) }
 
 // try completes jobs in a transaction of its own.
-func (q receipts) try(p queen.Popped, ids string) string {
+func (q receipts) try(p queentype.Popped, ids string) string {
 	q.T.Helper()
 	a := q.open(pgx.ReadCommitted)
 	result := a.complete(p, ids)
@@ -122,14 +122,14 @@ func (q receipts) try(p queen.Popped, ids string) string {
 }
 
 // hold completes a job, and leaves the transaction open.
-func (q receipts) hold(p queen.Popped, id string) attempt {
+func (q receipts) hold(p queentype.Popped, id string) attempt {
 	q.T.Helper()
 	a := q.open(pgx.ReadCommitted)
 	q.Want(a.complete(p, id), accepted)
 	return a
 }
 
-func (q receipts) lose(p queen.Popped) { enginetest.ExpireLease(q.T, q.Broker, p) }
+func (q receipts) lose(p queentype.Popped) { enginetest.ExpireLease(q.T, q.Broker, p) }
 
 //tier:gate
 func TestCompletingAJobInSQL(t *testing.T) {
@@ -147,7 +147,7 @@ func completeAndAck(q receipts) {
 	q.push("0", "ab")
 	p := q.pop(9, "a1 b1")
 	q.Want([]any{q.try(p, "a"), q.try(p, "a")}, []any{accepted, completed})
-	q.Must(q.settle(p, "ab", queen.AckCompleted))
+	q.Must(q.settle(p, "ab", queentype.AckCompleted))
 	q.Want([]any{q.try(p, "a"), q.try(p, "b")}, []any{completed, leaseLost})
 	q.sweep()
 	q.Want([]any{q.unsettled(), q.rows("canceled_deliveries"), q.outcomes("ab")}, "[0 0 [finished:completed finished:completed]]")
@@ -189,7 +189,7 @@ func completeWhileFrozen(q receipts) {
 		q.Want(q.try(first, "a"), leaseLost)
 		second := q.pop(9, "a2")
 		q.Want([]any{q.try(first, "a"), q.try(second, "a")}, []any{leaseLost, accepted})
-		q.Must(q.settle(second, "a", queen.AckCompleted))
+		q.Must(q.settle(second, "a", queentype.AckCompleted))
 		q.sweep()
 		q.Must(q.purge(q.T.Context()))
 		q.Want(frozen.complete(first, "a"), want)
@@ -225,7 +225,7 @@ func completeABatch(q receipts) {
 	q.Want([]any{q.try(p, "aba"), q.try(p, "ba"), q.try(p, "abc")}, []any{accepted, completed, inProgress}) // an ack of c would lose it
 	q.sweep()
 	q.Want([]any{q.try(p, "ab"), q.try(p, "abc"), q.rows("job_receipts")}, []any{completed, leaseLost, 2})
-	p.Messages = append(p.Messages, queen.StoredMessage{TransactionID: []byte("d"), Offset: 3})
+	p.Messages = append(p.Messages, queentype.StoredMessage{TransactionID: []byte("d"), Offset: 3})
 	q.Want([]any{q.try(p, "cd"), q.try(p, "c")}, []any{leaseLost, accepted})
 
 	q.sweep()
@@ -250,7 +250,7 @@ func completeTwiceInOneTransaction(q receipts) {
 
 func completeAndAckLate(q receipts) {
 	for _, acker := range []jobs{q.jobs, q.elsewhere()} { // the other broker does not know the batch
-		for _, status := range []queen.AckStatus{queen.AckCompleted, queen.AckFailed, queen.AckDead} {
+		for _, status := range []queentype.AckStatus{queentype.AckCompleted, queentype.AckFailed, queentype.AckDead} {
 			q.forgetIDs()
 			q.push("0", "abcd")
 			p := q.pop(9, "a1 b1 c1 d1")
@@ -259,8 +259,8 @@ func completeAndAckLate(q receipts) {
 			ended, err := q.CanceledJobs(q.T.Context(), p.LeaseID)
 			q.Must(err)
 			q.Want([]any{q.canceledUnder(p), ended[0].Completed, ended[1].Completed, q.renewed(p)}, "[acd true false 1]")
-			got := acker.Ack(q.T.Context(), []queen.Ack{*ackOf(p, 'a', status), *ackOf(p, 'b', queen.AckCompleted), *ackOf(p, 'c', status)})
-			q.Want([]any{got[0].Err, got[0].Dead, got[1].Err, got[2].Err}, []any{nil, false, nil, queen.ErrJobCanceled})
+			got := acker.Ack(q.T.Context(), []queentype.Ack{*ackOf(p, 'a', status), *ackOf(p, 'b', queentype.AckCompleted), *ackOf(p, 'c', status)})
+			q.Want([]any{got[0].Err, got[0].Dead, got[1].Err, got[2].Err}, []any{nil, false, nil, queentype.ErrJobCanceled})
 			q.Must(acker.settle(p, "d", status)) // the lease has ended
 			q.Want([]any{q.lag()[1], q.letters()}, "[0 []]")
 		}
@@ -268,9 +268,9 @@ func completeAndAckLate(q receipts) {
 }
 
 func completeAndFail(q receipts) {
-	q.merge(queen.OptionsPatch{RetryDelayMs: new(hourMs)})
+	q.merge(queentype.OptionsPatch{RetryDelayMs: new(hourMs)})
 	for _, held := range []bool{false, true} {
-		for _, status := range []queen.AckStatus{queen.AckFailed, queen.AckRetry, queen.AckDead} {
+		for _, status := range []queentype.AckStatus{queentype.AckFailed, queentype.AckRetry, queentype.AckDead} {
 			q.forgetIDs()
 			q.push("0", "a")
 			p := q.pop(9, "a1")
@@ -289,14 +289,14 @@ func completeOneCopyOfAnID(q receipts) {
 	q.Want(q.try(p, "a"), accepted)
 	q.sweep()
 	next := q.pop(9, "a1")
-	q.Must(q.settle(p, "a", queen.AckCompleted))
+	q.Must(q.settle(p, "a", queentype.AckCompleted))
 	q.Want(q.lag()[1], 1)
-	q.Must(q.settle(next, "a", queen.AckCompleted))
+	q.Must(q.settle(next, "a", queentype.AckCompleted))
 	q.Want(q.lag()[1], 0)
 }
 
 func completeWithCumulativeAcks(q receipts) {
-	q.merge(queen.OptionsPatch{CumulativeAck: new(true)})
+	q.merge(queentype.OptionsPatch{CumulativeAck: new(true)})
 	q.push("0", "ab")
 	q.Want(q.try(q.pop(9, "a1 b1"), "b"), accepted)
 	q.sweep()
@@ -306,18 +306,18 @@ func completeWithCumulativeAcks(q receipts) {
 func completeReleasesTheID(q receipts) {
 	for id, wide := range map[string]bool{"a": false, "b": true} {
 		q.untilCompleted(wide)
-		q.Want(q.pushed("0", id), queen.Queued)
+		q.Want(q.pushed("0", id), queentype.Queued)
 		p := q.pop(9, id+"1")
 		a := q.hold(p, id)
-		q.Want(q.pushed("0", id), queen.Duplicate)
+		q.Want(q.pushed("0", id), queentype.Duplicate)
 		q.Want(a.call("SELECT push($1, $2, $3, '0')", q.name, "7", id), accepted)
 		a.commit()
 		q.await("the outbox is empty", func() bool { return q.Count("outbox_pending") == 0 })
-		q.Want(q.pushed("0", id), queen.Duplicate)
-		q.Must(q.settle(p, id, queen.AckCompleted))
+		q.Want(q.pushed("0", id), queentype.Duplicate)
+		q.Must(q.settle(p, id, queentype.AckCompleted))
 		r := q.popRequest(9)
 		r.Wait = time.Minute
-		q.Must(q.settle(q.popWith(r, "71"), id, queen.AckCompleted))
+		q.Must(q.settle(q.popWith(r, "71"), id, queentype.AckCompleted))
 	}
 }
 
@@ -326,11 +326,11 @@ func completeAndGetTheIDTwice(q receipts) {
 	q.untilCompleted(false)
 	q.push("0", "a")
 	p := q.pop(9, "a1")
-	q.Want([]any{q.try(p, "a"), q.pushed("0", "a")}, []any{accepted, queen.Queued})
+	q.Want([]any{q.try(p, "a"), q.pushed("0", "a")}, []any{accepted, queentype.Queued})
 	q.lose(p)
 	again := q.pop(9, "a2")
 	q.Want(q.try(again, "a"), completed)
-	q.Must(q.settle(again, "a", queen.AckCompleted))
+	q.Must(q.settle(again, "a", queentype.AckCompleted))
 	next := q.pop(9, "a1")
 	q.Want([]any{next.Messages[0].Offset, q.try(next, "a")}, []any{1, accepted})
 }
@@ -365,7 +365,7 @@ func completeSideBySide(q receipts) {
 	q.push("0", "abcd")
 	p := q.pop(9, "a1 b1 c1 d1")
 	attempts := []attempt{q.open(pgx.Serializable), q.open(pgx.Serializable), q.open(pgx.Serializable)}
-	q.Must(q.settle(p, "d", queen.AckCompleted))
+	q.Must(q.settle(p, "d", queentype.AckCompleted))
 	q.Want(q.renewed(p), 1)
 	for i, a := range attempts {
 		q.Want(a.complete(p, "abc"[i:i+1]), accepted)
@@ -379,7 +379,7 @@ func completeSideBySide(q receipts) {
 func completeBesideARefusal(q receipts) {
 	q.push("0", "abcde")
 	p := q.pop(9, "a1 b1 c1 d1 e1")
-	q.Must(q.settle(p, "e", queen.AckCompleted))
+	q.Must(q.settle(p, "e", queentype.AckCompleted))
 	refused, other := q.open(pgx.Serializable), q.open(pgx.Serializable)
 	q.Want(q.try(p, "a"), accepted)
 	for ids, want := range map[string]string{"a": completed, "ab": inProgress} {

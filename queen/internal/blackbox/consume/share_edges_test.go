@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -21,18 +21,18 @@ func TestAckElsewhereAfterTheMessageWasTrimmed(t *testing.T) {
 		p := q.pop(4, "a1 b1 c1 d1")
 		q.Exec(`UPDATE log_partitions SET start_offset = 3 WHERE id = $1`, p.PartitionID)
 		q.Exec(`DELETE FROM log_segments WHERE partition_id = $1 AND end_offset < 3`, p.PartitionID)
-		q.Must(q.elsewhere().settle(p, "a", queen.AckCompleted))
+		q.Must(q.elsewhere().settle(p, "a", queentype.AckCompleted))
 
 		// A repeated ack must not take the place of another trimmed message.
-		repeated := []queen.Operation{{Ack: ackOf(p, 'a', queen.AckCompleted)}, enginetest.PushOp(enginetest.Msg(q.name, "0", "", "result"))}
-		q.Want(enginetest.Transact(q.T, q.other, queen.Transaction{Operations: repeated}).Reason, "ack_rejected")
+		repeated := []queentype.Operation{{Ack: ackOf(p, 'a', queentype.AckCompleted)}, enginetest.PushOp(enginetest.Msg(q.name, "0", "", "result"))}
+		q.Want(enginetest.Transact(q.T, q.other, queentype.Transaction{Operations: repeated}).Reason, "ack_rejected")
 		if !q.ordered {
-			q.Must(q.elsewhere().settle(p, "a", queen.AckCompleted))
+			q.Must(q.elsewhere().settle(p, "a", queentype.AckCompleted))
 			q.Want(q.Count("share_ranges WHERE first_offset = 1 AND last_offset = 3 AND group_name = '"+q.name+"'"), 1)
 		}
-		q.Must(q.elsewhere().settle(p, "cb", queen.AckCompleted))
-		q.wantErr(q.elsewhere().settle(p, "x", queen.AckCompleted), queen.ErrUnresolvable)
-		q.Must(q.elsewhere().settle(p, "d", queen.AckCompleted))
+		q.Must(q.elsewhere().settle(p, "cb", queentype.AckCompleted))
+		q.wantErr(q.elsewhere().settle(p, "x", queentype.AckCompleted), queentype.ErrUnresolvable)
+		q.Must(q.elsewhere().settle(p, "d", queentype.AckCompleted))
 		q.Want([]any{q.rows("share_ranges"), q.lag()[2]}, "[0 0]")
 	}})
 }
@@ -80,7 +80,7 @@ func TestConsumersTakeTurnsAtTheLockLimit(t *testing.T) {
 						return
 					}
 					for _, a := range got.Partitions[0].Acquired {
-						r.Acks = append(r.Acks, queen.ShareAcks{Partition: q.at(0), Batches: []queen.ShareAckBatch{acks(a.First, a.Last, queen.ShareAccept)}})
+						r.Acks = append(r.Acks, queentype.ShareAcks{Partition: q.at(0), Batches: []queentype.ShareAckBatch{acks(a.First, a.Last, queentype.ShareAccept)}})
 						shares[i] += a.Last - a.First + 1
 						if received.Add(a.Last-a.First+1) == total {
 							stop()

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -28,7 +28,7 @@ func openManyPartitions(t *testing.T, partitions ...string) manyPartitions {
 
 func (l manyPartitions) push(id string, partitions ...string) {
 	for _, name := range partitions {
-		l.Must(l.Push(l.T.Context(), []queen.Message{enginetest.Msg("q", name, id, "1")})[0].Err)
+		l.Must(l.Push(l.T.Context(), []queentype.Message{enginetest.Msg("q", name, id, "1")})[0].Err)
 	}
 }
 
@@ -38,9 +38,9 @@ func (l manyPartitions) commits() int {
 }
 
 // wantPop compares each message's partition, id and delivery count. The pop completes the batches of done.
-func (l manyPartitions) wantPop(batch int, want string, done ...queen.Popped) []queen.Popped {
+func (l manyPartitions) wantPop(batch int, want string, done ...queentype.Popped) []queentype.Popped {
 	l.T.Helper()
-	r := queen.PopRequest{Queue: "q", Group: "g", Ordered: new(false), Batch: batch, Partitions: 256, Acks: &queen.PopAcks{Acks: completions(done)}}
+	r := queentype.PopRequest{Queue: "q", Group: "g", Ordered: new(false), Batch: batch, Partitions: 256, Acks: &queentype.PopAcks{Acks: completions(done)}}
 	got, err := l.Pop(l.T.Context(), r)
 	l.Must(err)
 	var messages []string
@@ -56,10 +56,10 @@ func (l manyPartitions) wantPop(batch int, want string, done ...queen.Popped) []
 	return got
 }
 
-func completions(batches []queen.Popped) (acks []queen.Ack) {
+func completions(batches []queentype.Popped) (acks []queentype.Ack) {
 	for _, p := range batches {
 		for _, m := range p.Messages {
-			acks = append(acks, queen.Ack{TransactionID: m.TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: "g", Status: queen.AckCompleted})
+			acks = append(acks, queentype.Ack{TransactionID: m.TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: "g", Status: queentype.AckCompleted})
 		}
 	}
 	return acks
@@ -86,7 +86,7 @@ func TestOneCallLeasesManySmallPartitions(t *testing.T) {
 	second = l.wantPop(100, "[a2/2 d2/2 e1/2]")
 
 	acks := completions(append(first, second...))
-	acks[0].Status = queen.AckDead
+	acks[0].Status = queentype.AckDead
 	for _, result := range l.Ack(t.Context(), acks) {
 		l.Must(result.Err)
 	}
@@ -97,7 +97,7 @@ func TestOneCallLeasesManySmallPartitions(t *testing.T) {
 func TestPopCarriesTheAckOfAnotherPartition(t *testing.T) {
 	t.Parallel()
 	l := openManyPartitions(t, "a", "b", "c")
-	var job []queen.Popped
+	var job []queentype.Popped
 	for _, name := range []string{"a", "b", "c"} {
 		job = l.wantPop(1, "["+name+"1/1]", job...)
 	}
@@ -139,9 +139,9 @@ func TestLockedPartitionDelaysNoOtherOfItsGroup(t *testing.T) {
 	l.Must(enginetest.ErrorOf(tx.Exec(t.Context(), `SELECT FROM share_partitions ORDER BY partition_id LIMIT 1 FOR UPDATE`)))
 	l.wantPop(100, "[b2/1]")
 
-	popped := make(chan []queen.Popped)
+	popped := make(chan []queentype.Popped)
 	go func() {
-		got, err := l.Pop(t.Context(), queen.PopRequest{Queue: "q", Group: "g", Ordered: new(false), Wait: time.Hour})
+		got, err := l.Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: "g", Ordered: new(false), Wait: time.Hour})
 		if err != nil {
 			t.Error(err)
 		}
@@ -166,13 +166,13 @@ func TestShareAckDoesNotWaitForAnotherPartition(t *testing.T) {
 	r.Partitions = append(r.Partitions, q.at(1))
 	q.Want(strings.Count(q.send(r), "0-0x1"), 2)
 	release := q.request("m", 0)
-	release.Acks = []queen.ShareAcks{{Partition: q.at(1), Batches: []queen.ShareAckBatch{acks(0, 0, queen.ShareRelease)}}}
+	release.Acks = []queentype.ShareAcks{{Partition: q.at(1), Batches: []queentype.ShareAckBatch{acks(0, 0, queentype.ShareRelease)}}}
 	q.Want(q.send(release), "")
 	tx, err := l.Pool.Begin(t.Context())
 	q.Must(err)
 	q.Must(enginetest.ErrorOf(tx.Exec(t.Context(), `SELECT FROM share_partitions ORDER BY partition_id DESC LIMIT 1 FOR UPDATE`)))
 
-	r.Acks = []queen.ShareAcks{{Partition: q.at(0), Batches: []queen.ShareAckBatch{acks(0, 0, queen.ShareAccept)}}}
+	r.Acks = []queentype.ShareAcks{{Partition: q.at(0), Batches: []queentype.ShareAckBatch{acks(0, 0, queentype.ShareAccept)}}}
 	fetched := make(chan error, 1)
 	go func() { fetched <- enginetest.ErrorOf(q.ShareFetch(t.Context(), r)) }()
 	l.UntilBlocked(t)
@@ -194,8 +194,8 @@ func TestShareFetchCommitsAllItsPartitionsAtOnce(t *testing.T) {
 		q.push("0", fmt.Sprint(round))
 		q.push("1", fmt.Sprint(round))
 		q.Want(q.send(r), strings.Repeat(fmt.Sprintf(" %d-%[1]dx1 b%[1]d", round), 2)[1:])
-		accept := []queen.ShareAckBatch{acks(round, round, queen.ShareAccept)}
-		r.Acks = []queen.ShareAcks{{Partition: q.at(0), Batches: accept}, {Partition: q.at(1), Batches: accept}}
+		accept := []queentype.ShareAckBatch{acks(round, round, queentype.ShareAccept)}
+		r.Acks = []queentype.ShareAcks{{Partition: q.at(0), Batches: accept}, {Partition: q.at(1), Batches: accept}}
 	}
 	q.Want(q.send(r), "")
 	q.Want([]int{l.commits(), q.rows("share_ranges")}, []int{4, 0})

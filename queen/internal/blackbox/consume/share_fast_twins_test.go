@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -188,7 +188,7 @@ func (w *lockTwins) addAcks(call *store.ShareCall) {
 		if w.kind == store.GroupUnordered {
 			call.Done = append(call.Done, store.RangeAck{Lease: uuid.MustParse(h.member), First: h.first, Last: h.last})
 		} else {
-			call.Acks = append(call.Acks, store.ShareAck{Member: h.member, Ranges: [][3]int64{{h.first, h.last, int64(queen.ShareAccept)}}})
+			call.Acks = append(call.Acks, store.ShareAck{Member: h.member, Ranges: [][3]int64{{h.first, h.last, int64(queentype.ShareAccept)}}})
 		}
 		return wrong > 2 || w.oneIn(3)
 	})

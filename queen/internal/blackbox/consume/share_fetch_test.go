@@ -13,10 +13,12 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
-const accept, release, reject, renew = queen.ShareAccept, queen.ShareRelease, queen.ShareReject, queen.ShareRenew
+const accept, release, reject, renew = queentype.ShareAccept, queentype.ShareRelease, queentype.ShareReject, queentype.ShareRenew
 
 //tier:gate
 func TestShareGroup(t *testing.T) {
@@ -46,7 +48,7 @@ func fetchLimits(q topic) {
 	r.RecordLimit = false
 	q.Want(q.elsewhere().send(r), "2-7x1 b3 b7")
 	r.MaxRecords, r.MaxBytes = math.MaxInt32, 1
-	r.Acks = []queen.ShareAcks{{Partition: q.at(0), Batches: []queen.ShareAckBatch{acks(2, 7, accept)}}}
+	r.Acks = []queentype.ShareAcks{{Partition: q.at(0), Batches: []queentype.ShareAckBatch{acks(2, 7, accept)}}}
 	q.Want(q.send(r), "8-11x1 b11")
 	q.Want(q.position(), "[0 10]")
 	q.Want(q.lag(), "[share 10 2]")
@@ -73,14 +75,14 @@ func invalidAcks(q topic) {
 	q.produce(4)
 	q.Want(q.fetch("a", 3), "0-2x1 b3")
 	valid := acks(0, 0, accept)
-	for _, bad := range []queen.ShareAckBatch{valid, acks(2, 1, accept), acks(-1, 1, accept), acks(1, 1), acks(1, 1, 5), acks(1, 1, -1), acks(1, 1, accept, accept)} {
-		q.wantErr(q.ack("a", valid, bad), queen.ErrInvalidRequest)
+	for _, bad := range []queentype.ShareAckBatch{valid, acks(2, 1, accept), acks(-1, 1, accept), acks(1, 1), acks(1, 1, 5), acks(1, 1, -1), acks(1, 1, accept, accept)} {
+		q.wantErr(q.ack("a", valid, bad), queentype.ErrInvalidRequest)
 	}
-	for _, bad := range []queen.ShareAckBatch{acks(1, 3, accept), acks(1, math.MaxInt64, reject), acks(1, 1, renew)} {
-		q.wantErr(q.ack("a", valid, bad), queen.ErrRecordState)
+	for _, bad := range []queentype.ShareAckBatch{acks(1, 3, accept), acks(1, math.MaxInt64, reject), acks(1, 1, renew)} {
+		q.wantErr(q.ack("a", valid, bad), queentype.ErrRecordState)
 	}
-	q.wantErr(q.ack("b", valid), queen.ErrRecordState)
-	q.wantErr(q.ack("a\x00", valid), queen.ErrInvalidRequest)
+	q.wantErr(q.ack("b", valid), queentype.ErrRecordState)
+	q.wantErr(q.ack("a\x00", valid), queentype.ErrInvalidRequest)
 	q.set("share.renew.acknowledge.enable", "true")
 	q.Must(q.ack("a", acks(0, 0, renew)))
 	q.Want(q.Count("(SELECT DISTINCT group_name, due_at FROM share_ranges) r WHERE group_name = '"+q.name+"'"), 2)
@@ -109,7 +111,7 @@ func sessions(q topic) {
 	r := q.request("a", 1)
 	r.Session = uuid.New()
 	q.Want(q.send(r), "1-1x1 b1")
-	q.Must(q.CloseShareSession(q.T.Context(), r.Consumer, []queen.PartitionRef{q.at(0), q.at(1), q.at(9)}))
+	q.Must(q.CloseShareSession(q.T.Context(), r.Consumer, []queentype.PartitionRef{q.at(0), q.at(1), q.at(9)}))
 	q.Want(q.fetch("b", 9), "1-1x2 b1")
 }
 
@@ -150,11 +152,11 @@ func uncommittedRejects(q topic) {
 	q.Want(q.fetch("a", 9), "0-3x1 b0 b1 b2 b3")
 	q.Must(q.ack("a", acks(0, 3, reject)))
 	q.Want(q.letters(), "[3:v0:1:rejected by the consumer]")
-	q.Must(q.Truncate(q.T.Context(), []queen.Truncation{{Partition: q.at(0), Before: 1}})[0].Err)
+	q.Must(q.Truncate(q.T.Context(), []queentype.Truncation{{Partition: q.at(0), Before: 1}})[0].Err)
 	deleted(true)
 	aborted(false)
 	committed(true)
-	q.Must(q.DeleteGroup(q.T.Context(), q.name, queen.Fence{}))
+	q.Must(q.DeleteGroup(q.T.Context(), q.name, store.Fence{}))
 	q.Want(q.letters()[1:], "[2:committed:1:rejected by the consumer]")
 }
 
@@ -178,7 +180,7 @@ func compaction(q topic) {
 func logStart(q topic) {
 	q.produce(2, 2, 2)
 	q.Want(q.fetch("a", 2), "0-1x1 b1")
-	q.Must(q.ack("a", acks(0, 0, release)), q.other.Truncate(q.T.Context(), []queen.Truncation{{Partition: q.at(0), Before: 5}})[0].Err)
+	q.Must(q.ack("a", acks(0, 0, release)), q.other.Truncate(q.T.Context(), []queentype.Truncation{{Partition: q.at(0), Before: 5}})[0].Err)
 	q.Want(q.fetch("b", 9), "5-5x1 b5")
 	q.Must(q.ack("a", acks(1, 1, accept)))
 	q.Want(q.position(), "[5 1]")
@@ -198,48 +200,48 @@ func firstPosition(q topic) {
 		q.Want(q.position(), "[-1 -1]")
 		for _, reset := range []string{c[0], "latest"} { // only the first counts
 			q.set("share.auto.offset.reset", reset, "share.isolation.level", c[1])
-			q.Must(q.other.InitShareGroup(ctx, q.name, []queen.QueueRef{{Name: q.name}, {Name: "unknown"}}))
+			q.Must(q.other.InitShareGroup(ctx, q.name, []queentype.QueueRef{{Name: q.name}, {Name: "unknown"}}))
 			q.Want(q.position(), c[2])
 		}
-		q.Must(q.DeleteGroup(ctx, q.name, queen.Fence{}))
+		q.Must(q.DeleteGroup(ctx, q.name, store.Fence{}))
 	}
 	grown := q.name + "-grown"
 	enginetest.PushTo(q.T, q.Broker, grown, "first", 2)
-	q.Must(q.InitShareGroup(ctx, q.name, []queen.QueueRef{{Name: grown}}))
+	q.Must(q.InitShareGroup(ctx, q.name, []queentype.QueueRef{{Name: grown}}))
 	enginetest.PushTo(q.T, q.Broker, grown, "second", 1)
 	r := q.request("a", 9)
-	r.Partitions = []queen.PartitionRef{enginetest.At(grown, 0), enginetest.At(grown, 1)}
+	r.Partitions = []queentype.PartitionRef{enginetest.At(grown, 0), enginetest.At(grown, 1)}
 	q.Want(q.send(r), "0-0x1 b0")
 }
 
 func alterOffsets(q topic) {
-	ctx, topics := q.T.Context(), []queen.QueueRef{{Name: q.name}}
+	ctx, topics := q.T.Context(), []queentype.QueueRef{{Name: q.name}}
 	joined := func(errs []error, err error) error { return errors.Join(append(errs, err)...) }
-	alter := func(fence queen.Fence, start int64) error {
-		return joined(q.other.AlterShareOffsets(ctx, q.name, fence, []queen.ShareOffset{{Partition: q.at(0), Start: start}}))
+	alter := func(fence store.Fence, start int64) error {
+		return joined(q.other.AlterShareOffsets(ctx, q.name, fence, []queentype.ShareOffset{{Partition: q.at(0), Start: start}}))
 	}
-	refused := func(fence queen.Fence, want error) {
+	refused := func(fence store.Fence, want error) {
 		q.wantErr(alter(fence, 0), want)
 		q.wantErr(joined(q.DeleteShareOffsets(ctx, q.name, fence, topics)), want)
 		q.wantErr(q.DeleteGroup(ctx, q.name, fence), want)
 	}
 	q.produce(4)
-	q.wantErr(joined(q.DeleteShareOffsets(ctx, q.name, queen.Fence{}, topics)), queen.ErrUnknownGroup)
-	q.Must(alter(queen.Fence{}, 2))
+	q.wantErr(joined(q.DeleteShareOffsets(ctx, q.name, store.Fence{}, topics)), queentype.ErrUnknownGroup)
+	q.Must(alter(store.Fence{}, 2))
 	q.Want(q.fetch("a", 1), "2-2x1 b3")
-	refused(queen.Fence{}, queen.ErrGroupNotEmpty)
+	refused(store.Fence{}, queentype.ErrGroupNotEmpty)
 	q.expire()
-	refused(queen.Fence{Epoch: math.MaxInt32}, queen.ErrNotCoordinator)
-	q.wantErr(alter(queen.Fence{}, -1), queen.ErrInvalidRequest)
-	q.Must(alter(queen.Fence{}, 1))
+	refused(store.Fence{Epoch: math.MaxInt32}, queentype.ErrNotCoordinator)
+	q.wantErr(alter(store.Fence{}, -1), queentype.ErrInvalidRequest)
+	q.Must(alter(store.Fence{}, 1))
 	q.Want(q.fetch("a", 9), "1-3x1 b3")
 	q.expire()
-	q.Must(alter(queen.Fence{}, 99))
+	q.Must(alter(store.Fence{}, 99))
 	all, err := q.ShareOffsets(ctx, q.name, nil)
 	q.Want([]any{err, len(all), all[0].Start}, "[<nil> 2 4]")
-	q.Must(joined(q.DeleteShareOffsets(ctx, q.name, queen.Fence{}, topics)))
-	q.wantErr(joined(q.DeleteShareOffsets(ctx, q.name, queen.Fence{}, topics)), queen.ErrUnknownQueue)
-	q.Must(q.DeleteGroup(ctx, q.name, queen.Fence{}))
+	q.Must(joined(q.DeleteShareOffsets(ctx, q.name, store.Fence{}, topics)))
+	q.wantErr(joined(q.DeleteShareOffsets(ctx, q.name, store.Fence{}, topics)), queentype.ErrUnknownQueue)
+	q.Must(q.DeleteGroup(ctx, q.name, store.Fence{}))
 	q.Want(q.rows("share_groups")+q.rows("share_partitions")+q.rows("share_progress")+q.rows("subscriptions"), 0)
 }
 
@@ -247,7 +249,7 @@ func nameConflicts(q topic) {
 	ctx := q.T.Context()
 	pop := func(ordered bool) func() error {
 		return func() error {
-			return enginetest.ErrorOf(q.Pop(ctx, queen.PopRequest{Queue: q.name, Group: q.name, Ordered: &ordered, AutoAck: true}))
+			return enginetest.ErrorOf(q.Pop(ctx, queentype.PopRequest{Queue: q.name, Group: q.name, Ordered: &ordered, AutoAck: true}))
 		}
 	}
 	uses := []struct {
@@ -258,7 +260,7 @@ func nameConflicts(q topic) {
 		{"unordered", pop(false)},
 		{"ordered", pop(true)},
 		{"ordered", func() error {
-			return enginetest.ErrorOf(q.CommitOffsets(ctx, q.name, queen.Fence{}, []queen.Cursor{{Partition: q.at(0), Epoch: -1}}))
+			return enginetest.ErrorOf(q.CommitOffsets(ctx, q.name, store.Fence{}, []queentype.Cursor{{Partition: q.at(0), Epoch: -1}}))
 		}},
 	}
 	for range 2 { // without messages, then with
@@ -268,10 +270,10 @@ func nameConflicts(q topic) {
 				if err := second.use(); first.kind == second.kind {
 					q.Must(err)
 				} else {
-					q.wantErr(err, queen.ErrGroupType)
+					q.wantErr(err, queentype.ErrGroupType)
 				}
 			}
-			q.Must(q.DeleteGroup(ctx, q.name, queen.Fence{}))
+			q.Must(q.DeleteGroup(ctx, q.name, store.Fence{}))
 		}
 		q.produce(9)
 	}
@@ -285,7 +287,7 @@ func deletedTopic(q topic) {
 	got, err := q.ShareFetch(q.T.Context(), q.request("a", 1))
 	q.Must(err)
 	err = got.Partitions[0].Err
-	q.Want(errors.Is(err, queen.ErrUnknownQueue) || errors.Is(err, queen.ErrUnknownQueueID), true)
+	q.Want(errors.Is(err, queentype.ErrUnknownQueue) || errors.Is(err, queentype.ErrUnknownQueueID), true)
 }
 
 // competingMembers checks that members on two brokers get each record exactly once.
@@ -310,7 +312,7 @@ func competingMembers(q topic) {
 					}
 					return
 				}
-				r.Acks = []queen.ShareAcks{{Partition: via.at(0)}}
+				r.Acks = []queentype.ShareAcks{{Partition: via.at(0)}}
 				for _, a := range got.Partitions[0].Acquired {
 					r.Acks[0].Batches = append(r.Acks[0].Batches, acks(a.First, a.Last, accept))
 					for o := a.First; o <= a.Last; o++ {

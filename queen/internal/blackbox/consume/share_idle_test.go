@@ -7,6 +7,7 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -18,7 +19,7 @@ func TestIdleShareFetchOfManyPartitionsRarelyReadsTheirState(t *testing.T) {
 	e := enginetest.Open(t, db, func(c *queen.Config) { c.WatchFor = time.Hour })
 	other := enginetest.Open(t, storetest.Open(t, db))
 	enginetest.CreateTopic(t, e, "t", partitions)
-	r := queen.ShareFetchRequest{Consumer: queen.ShareConsumer{Group: group, Member: "m"}, MaxRecords: 10, MaxBytes: 1000}
+	r := queentype.ShareFetchRequest{Consumer: queentype.ShareConsumer{Group: group, Member: "m"}, MaxRecords: 10, MaxBytes: 1000}
 	for n := range int32(partitions) {
 		r.Partitions = append(r.Partitions, enginetest.At("t", n))
 	}

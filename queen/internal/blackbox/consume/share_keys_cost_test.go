@@ -9,10 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -61,16 +60,16 @@ func (k keyOffsets) deliver(q topic, offset int64, key, value []byte) {
 }
 
 // popNext pops at least one message, and returns the acks that complete the batch.
-func (q topic) popNext(left keyOffsets, batch int) []queen.Ack {
-	got := enginetest.PopBatch(q.T, q.Broker, queen.PopRequest{Queue: q.name, Group: "g", Batch: batch, Order: model.OrderKey, Lease: model.LeaseMax})
+func (q topic) popNext(left keyOffsets, batch int) []queentype.Ack {
+	got := enginetest.PopBatch(q.T, q.Broker, queentype.PopRequest{Queue: q.name, Group: "g", Batch: batch, Order: queentype.OrderKey, Lease: queentype.LeaseMax})
 	q.Want(len(got.Messages) > 0, true)
 	for _, m := range got.Messages {
 		left.deliver(q, m.Offset, m.Key, m.Value)
 	}
-	return completions([]queen.Popped{got})
+	return completions([]queentype.Popped{got})
 }
 
-func (q topic) complete(acks []queen.Ack) {
+func (q topic) complete(acks []queentype.Ack) {
 	for _, result := range q.Ack(q.T.Context(), acks) {
 		q.Must(result.Err)
 	}
@@ -104,7 +103,7 @@ func fetchHasOnlyAcquiredRecords(q topic, codec int8) {
 			for o := a.First; o <= a.Last; o++ {
 				acquired = append(acquired, o)
 			}
-			q.Must(q.ack("m", acks(a.First, a.Last, queen.ShareAccept)))
+			q.Must(q.ack("m", acks(a.First, a.Last, queentype.ShareAccept)))
 		}
 		response := &kmsg.FetchResponseTopicPartition{RecordBatches: slices.Concat(result.Partitions[0].Batches...)}
 		decoded, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{}, response, kgo.DefaultDecompressor(), nil)
@@ -124,7 +123,7 @@ func readyKeysLeaveFewRanges(q topic) {
 	first := q.popNext(left, keys)
 	const progress = `share_progress WHERE group_name = 'g' AND retries = `
 	q.await("the other records to wait", func() bool {
-		q.popWith(queen.PopRequest{Queue: q.name, Group: "g", Batch: keys}, "")
+		q.popWith(queentype.PopRequest{Queue: q.name, Group: "g", Batch: keys}, "")
 		return q.Count(fmt.Sprint(progress, 2*keys)) == 1
 	})
 	q.complete(first)

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -14,7 +14,7 @@ func TestLagAgesWhileJobsWait(t *testing.T) {
 		"behind a postponed job": func(q topic) {
 			q.pushKeyed("a", "k")
 			q.backdate(3)
-			q.Must(q.delay(q.popByKey(9, "a1"), 'a', queen.AckPostpone, time.Hour))
+			q.Must(q.delay(q.popByKey(9, "a1"), 'a', queentype.AckPostpone, time.Hour))
 			q.Want(q.ageHours(), 0) // it waits on purpose
 			q.pushBacklog("k", 499)
 			q.backdate(2)
@@ -26,7 +26,7 @@ func TestLagAgesWhileJobsWait(t *testing.T) {
 			q.push("0", "ab")
 			q.backdate(3)
 			batch := q.pop(9, "a1 b1")
-			q.Must(q.delay(batch, 'a', queen.AckPostpone, time.Hour), q.settle(batch, "b", queen.AckFailed))
+			q.Must(q.delay(batch, 'a', queentype.AckPostpone, time.Hour), q.settle(batch, "b", queentype.AckFailed))
 			q.Want(q.ageHours(), 3)
 		},
 	})

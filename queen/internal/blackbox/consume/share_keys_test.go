@@ -5,9 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 )
 
 // The model test has the rules. These cases need time, size, concurrency or Kafka's features.
@@ -24,7 +23,7 @@ func TestOrderByKey(t *testing.T) {
 
 // pushKeyed stores a batch in partition 0, with a message per letter of ids. keys has their keys.
 func (q topic) pushKeyed(ids, keys string) {
-	var msgs []queen.Message
+	var msgs []queentype.Message
 	for i := range len(ids) {
 		m := enginetest.Msg(q.name, "0", ids[i:i+1], ids[i:i+1])
 		m.Key = []byte(keys[i : i+1])
@@ -34,24 +33,26 @@ func (q topic) pushKeyed(ids, keys string) {
 }
 
 func (q topic) pushBacklog(key string, n int) {
-	msgs := make([]queen.Message, n)
+	msgs := make([]queentype.Message, n)
 	for i := range msgs {
-		msgs[i] = queen.Message{Queue: q.name, Partition: "0", Key: []byte(key), Value: fmt.Append(nil, i, ":")}
+		msgs[i] = queentype.Message{Queue: q.name, Partition: "0", Key: []byte(key), Value: fmt.Append(nil, i, ":")}
 	}
 	q.Must(q.Push(q.T.Context(), msgs)[0].Err)
 }
 
 // popByKey waits if it expects messages.
-func (q topic) popByKey(batch int, want string) queen.Popped {
+func (q topic) popByKey(batch int, want string) queentype.Popped {
 	q.T.Helper()
-	r := queen.PopRequest{Queue: q.name, Group: q.name, Batch: batch, Order: model.OrderKey}
+	r := queentype.PopRequest{Queue: q.name, Group: q.name, Batch: batch, Order: queentype.OrderKey}
 	if want != "" {
 		r.Wait = 2 * time.Minute
 	}
 	return q.popWith(r, want)
 }
 
-func (q topic) holdAtOnce() { q.merge(queen.OptionsPatch{HoldFailed: new(true), RetryLimit: new(0)}) }
+func (q topic) holdAtOnce() {
+	q.merge(queentype.OptionsPatch{HoldFailed: new(true), RetryLimit: new(0)})
+}
 
 // The backlog is longer than a proposal, and than the limit on locks.
 func stuckKey(q topic) {
@@ -59,18 +60,18 @@ func stuckKey(q topic) {
 	first := q.popByKey(1, "a1")
 	q.pushBacklog("k", 12_000)
 	q.pushKeyed("b", "l")
-	q.Must(q.settle(q.popByKey(1, "b1"), "b", queen.AckCompleted))
+	q.Must(q.settle(q.popByKey(1, "b1"), "b", queentype.AckCompleted))
 	q.wantPending(12_001)
-	q.Want(q.listed(queen.JobRetrying), "")
+	q.Want(q.listed(queentype.JobRetrying), "")
 
-	page, err := q.GroupPositions(q.T.Context(), queen.PositionsQuery{Group: q.name, SkipWaiting: true})
+	page, err := q.GroupPositions(q.T.Context(), queentype.PositionsQuery{Group: q.name, SkipWaiting: true})
 	q.Must(err)
 	state := &page.Partitions[0]
 	last, err := state.LoadWaiting(q.T.Context(), 11_999, 12_001)
 	q.Must(err)
 	q.Want(fmt.Sprint(state.Waiting, last), "[] [11999 12000]")
 
-	q.Must(q.settle(first, "a", queen.AckCompleted))
+	q.Must(q.settle(first, "a", queentype.AckCompleted))
 	q.elsewhere().popByKey(100, "0:1")
 }
 
@@ -85,11 +86,11 @@ func ackWakesPopForKey(q topic) {
 	first := q.popByKey(9, "a1")
 	got := make(chan string, 1)
 	go func() {
-		batches, err := q.Pop(q.T.Context(), queen.PopRequest{Queue: q.name, Group: q.name, Wait: 2 * time.Minute})
+		batches, err := q.Pop(q.T.Context(), queentype.PopRequest{Queue: q.name, Group: q.name, Wait: 2 * time.Minute})
 		got <- fmt.Sprint(describe(batches...), err)
 	}()
 	q.await("the pop to wait", func() bool { return q.ReadySet.Waiting(q.name, "") })
-	q.Must(q.settle(first, "a", queen.AckCompleted))
+	q.Must(q.settle(first, "a", queentype.AckCompleted))
 	q.Want(<-got, "b1<nil>")
 }
 
@@ -97,9 +98,9 @@ func ackWakesPopForKey(q topic) {
 func scatteredAck(q topic) {
 	q.pushKeyed("abcdefghi", "kkllmmnoo")
 	batch := q.popByKey(9, "a1 c1 e1 g1 h1")
-	q.Must(q.settle(batch, "ae", queen.AckCompleted))
+	q.Must(q.settle(batch, "ae", queentype.AckCompleted))
 	q.popByKey(9, "b1 f1")
-	q.Must(q.settle(batch, "cg", queen.AckCompleted))
+	q.Must(q.settle(batch, "cg", queentype.AckCompleted))
 	q.popByKey(9, "d1")
 	q.Want(q.states("cghi"), "c:finished g:finished h:running:1/0 i:waiting")
 }
@@ -107,16 +108,16 @@ func scatteredAck(q topic) {
 func replayBeforeWaiting(q topic) {
 	q.holdAtOnce()
 	q.pushKeyed("abc", "kkk")
-	q.Must(q.settle(q.popByKey(9, "a1"), "a", queen.AckDead))
+	q.Must(q.settle(q.popByKey(9, "a1"), "a", queentype.AckDead))
 	running := q.popByKey(9, "b1")
 	q.Must(q.replay())
 	q.popByKey(9, "")
-	q.Must(q.settle(running, "b", queen.AckFailed))
+	q.Must(q.settle(running, "b", queentype.AckFailed))
 	replayed := q.popByKey(9, "a1")
 	q.Want(q.retry("b"), "held>retrying")
 	q.popByKey(9, "")
-	q.Must(q.settle(replayed, "a", queen.AckCompleted))
-	q.Must(q.settle(q.popByKey(9, "b2"), "b", queen.AckCompleted))
+	q.Must(q.settle(replayed, "a", queentype.AckCompleted))
+	q.Must(q.settle(q.popByKey(9, "b2"), "b", queentype.AckCompleted))
 	q.popByKey(9, "c1")
 }
 
@@ -124,17 +125,17 @@ func compactedWhileWaiting(q topic) {
 	q.holdAtOnce()
 	q.pushKeyed("hdax", "hdkm") // the first two stay
 	batch := q.popByKey(4, "a1 d1 h1 x1")
-	q.Must(q.settle(batch, "ha", queen.AckFailed), q.delay(batch, 'd', queen.AckRetry, time.Hour), q.delay(batch, 'x', queen.AckRetry, time.Hour))
+	q.Must(q.settle(batch, "ha", queentype.AckFailed), q.delay(batch, 'd', queentype.AckRetry, time.Hour), q.delay(batch, 'x', queentype.AckRetry, time.Hour))
 	q.pushBacklog("k", 500)
 	q.pushKeyed("by", "km")
 	q.pushKeyed("c", "l") // compaction spares the last segment
 	q.popByKey(9, "c1")
-	q.merge(queen.OptionsPatch{CleanupCompact: new(true), DirtyRatioMin: new(0.0), Configs: map[string]*string{"segment.bytes": new("14")}})
+	q.merge(queentype.OptionsPatch{CleanupCompact: new(true), DirtyRatioMin: new(0.0), Configs: map[string]*string{"segment.bytes": new("14")}})
 	enginetest.CompactNow(q.T, q.Broker)
 	q.Want(len(enginetest.Contents(q.T, q.Broker, q.name)), 5)
-	var got []queen.Popped
+	var got []queentype.Popped
 	q.await("both keys to continue", func() bool {
-		got = append(got, enginetest.PopBatch(q.T, q.other, queen.PopRequest{Queue: q.name, Group: q.name}))
+		got = append(got, enginetest.PopBatch(q.T, q.other, queentype.PopRequest{Queue: q.name, Group: q.name}))
 		return len(describe(got...)) >= len("b1 y1")
 	})
 	q.Want(describe(got...), "b1 y1")
@@ -149,7 +150,7 @@ func abortedWhileHeld(q topic) {
 	end := q.begin("a")
 	for delivery := range 2 {
 		q.Want(q.fetch("m", 1), fmt.Sprintf("0-0x%d b0", delivery+1))
-		q.Must(q.ack("m", acks(0, 0, queen.ShareRelease)))
+		q.Must(q.ack("m", acks(0, 0, queentype.ShareRelease)))
 	}
 	q.Want(q.rows("share_retries"), 1)
 	end(false)
@@ -161,18 +162,18 @@ func abortedWhileHeld(q topic) {
 func groupWithANewOrder(q topic) {
 	q.pushKeyed("abcd", "kkll")
 	q.pop(1, "a1")
-	q.Must(q.other.DeleteGroupOffsets(q.T.Context(), queen.GroupDeletion{Group: q.name, Force: true}))
+	q.Must(q.other.DeleteGroupOffsets(q.T.Context(), queentype.GroupDeletion{Group: q.name, Force: true}))
 	q.elsewhere().popByKey(1, "a1")
-	q.wantErr(enginetest.ErrorOf(q.Pop(q.T.Context(), q.popRequest(9))), queen.ErrGroupType)
-	q.popWith(queen.PopRequest{Queue: q.name, Group: q.name, Batch: 9}, "c1")
+	q.wantErr(enginetest.ErrorOf(q.Pop(q.T.Context(), q.popRequest(9))), queentype.ErrGroupType)
+	q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Batch: 9}, "c1")
 }
 
 // The purge skips the locked cursor, so it cannot end the hold itself.
 func purgedWhileHeld(q topic) {
 	q.holdAtOnce()
 	q.push("0", "ab")
-	r := queen.PopRequest{Queue: q.name, Group: q.name, Wait: 2 * time.Minute}
-	q.Must(q.settle(q.popWith(r, "a1"), "a", queen.AckFailed))
+	r := queentype.PopRequest{Queue: q.name, Group: q.name, Wait: 2 * time.Minute}
+	q.Must(q.settle(q.popWith(r, "a1"), "a", queentype.AckFailed))
 	tx, err := q.Pool.Begin(q.T.Context())
 	q.Must(err)
 	defer func() { _ = tx.Rollback(q.T.Context()) }() // after a failure
@@ -184,9 +185,9 @@ func purgedWhileHeld(q topic) {
 
 // An ordered group would hold the job only in its next pop.
 func retriedBeforeHeld(q topic) {
-	q.merge(queen.OptionsPatch{HoldFailed: new(true), MaxDeliveries: new(1)})
+	q.merge(queentype.OptionsPatch{HoldFailed: new(true), MaxDeliveries: new(1)})
 	q.push("0", "a")
-	r := queen.PopRequest{Queue: q.name, Group: q.name}
+	r := queentype.PopRequest{Queue: q.name, Group: q.name}
 	enginetest.ExpireLease(q.T, q.Broker, q.popWith(r, "a1"))
 	q.Want(q.retry("a"), "retrying>retrying")
 	q.popWith(r, "a2")
@@ -210,12 +211,12 @@ func backlogIsDroppedInSteps(q topic) {
 	q.Exec(addAMillion, q.name)
 	q.Want([]any{dropBelow700(), q.rows("share_retries")}, "[true 1300]")
 	q.Want(enginetest.Query[string](q.T, q.DB, `SELECT skipped_offsets($1, $2)::text`, partition, q.name), "{[1,700)}")
-	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queen.SeekTo{Offset: new(int64(1300))})))
+	q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queentype.SeekTo{Offset: new(int64(1300))})))
 	q.popByKey(1, "1300:1")
 	q.popByKey(1, "a1")
 	q.Want(q.rows("share_retries"), 699)
 	q.Exec(addAMillion, q.name)
-	q.Must(enginetest.ErrorOf(q.DeleteQueue(q.T.Context(), queen.QueueRef{Name: q.name})))
+	q.Must(enginetest.ErrorOf(q.DeleteQueue(q.T.Context(), queentype.QueueRef{Name: q.name})))
 	q.await("the sweep", func() bool {
 		q.Must(enginetest.ErrorOf(q.DB.SweepDeleted(q.T.Context(), 100, 1<<20)))
 		return q.rows("share_retries") == 0

@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -27,16 +27,16 @@ func TestUnorderedGroup(t *testing.T) {
 // push stores one message per letter in a partition. The letter is its id and value.
 func (q topic) push(partition, letters string) {
 	for _, l := range letters {
-		q.Must(q.Push(q.T.Context(), []queen.Message{enginetest.Msg(q.name, partition, string(l), string(l))})[0].Err)
+		q.Must(q.Push(q.T.Context(), []queentype.Message{enginetest.Msg(q.name, partition, string(l), string(l))})[0].Err)
 	}
 }
 
-func (q topic) popRequest(batch int) queen.PopRequest {
-	return queen.PopRequest{Queue: q.name, Group: q.name, Batch: batch, Ordered: new(bool)}
+func (q topic) popRequest(batch int) queentype.PopRequest {
+	return queentype.PopRequest{Queue: q.name, Group: q.name, Batch: batch, Ordered: new(bool)}
 }
 
 // describe lists each message's value and delivery count, sorted.
-func describe(batches ...queen.Popped) string {
+func describe(batches ...queentype.Popped) string {
 	var words []string
 	for _, b := range batches {
 		for _, m := range b.Messages {
@@ -47,25 +47,25 @@ func describe(batches ...queen.Popped) string {
 	return strings.Join(words, " ")
 }
 
-func (q topic) popWith(r queen.PopRequest, want string) queen.Popped {
+func (q topic) popWith(r queentype.PopRequest, want string) queentype.Popped {
 	q.T.Helper()
 	got, err := q.Pop(q.T.Context(), r)
 	q.Must(err)
 	q.Want(describe(got...), want)
-	return append(got, queen.Popped{})[0]
+	return append(got, queentype.Popped{})[0]
 }
 
-func (q topic) pop(batch int, want string) queen.Popped {
+func (q topic) pop(batch int, want string) queentype.Popped {
 	q.T.Helper()
 	return q.popWith(q.popRequest(batch), want)
 }
 
-func ackOf(p queen.Popped, id rune, status queen.AckStatus) *queen.Ack {
-	return &queen.Ack{TransactionID: []byte(string(id)), PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: p.Group, Status: status, Reason: "why"}
+func ackOf(p queentype.Popped, id rune, status queentype.AckStatus) *queentype.Ack {
+	return &queentype.Ack{TransactionID: []byte(string(id)), PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: p.Group, Status: status, Reason: "why"}
 }
 
-func (q topic) settle(p queen.Popped, ids string, status queen.AckStatus) (err error) {
-	var all []queen.Ack
+func (q topic) settle(p queentype.Popped, ids string, status queentype.AckStatus) (err error) {
+	var all []queentype.Ack
 	for _, id := range ids {
 		all = append(all, *ackOf(p, id, status))
 	}
@@ -79,14 +79,14 @@ func singleLeases(q topic) {
 	ctx := q.T.Context()
 	q.push("0", "abcde")
 	first := q.pop(3, "a1 b1 c1")
-	second := q.elsewhere().popWith(queen.PopRequest{Queue: q.name, Partition: "0", Group: q.name}, "d1")
-	q.Must(q.settle(first, "b", queen.AckRetry), q.elsewhere().settle(first, "c", queen.AckCompleted))
-	q.wantErr(q.settle(second, "a", queen.AckCompleted), queen.ErrUnresolvable)
-	q.wantErr(q.settle(first, "bc", queen.AckCompleted), queen.ErrLeaseLost)
+	second := q.elsewhere().popWith(queentype.PopRequest{Queue: q.name, Partition: "0", Group: q.name}, "d1")
+	q.Must(q.settle(first, "b", queentype.AckRetry), q.elsewhere().settle(first, "c", queentype.AckCompleted))
+	q.wantErr(q.settle(second, "a", queentype.AckCompleted), queentype.ErrUnresolvable)
+	q.wantErr(q.settle(first, "bc", queentype.AckCompleted), queentype.ErrLeaseLost)
 	second.LeaseID = uuid.Nil
-	q.wantErr(q.settle(second, "d", queen.AckCompleted), queen.ErrInvalidRequest)
+	q.wantErr(q.settle(second, "d", queentype.AckCompleted), queentype.ErrInvalidRequest)
 	q.Want(q.lag(), "[unordered 4 2]")
-	page, err := q.GroupPositions(ctx, queen.PositionsQuery{Group: q.name})
+	page, err := q.GroupPositions(ctx, queentype.PositionsQuery{Group: q.name})
 	q.Must(err)
 	for offset, want := range []string{"false true", "false false", "true false", "false true", "false false"} {
 		q.Want(fmt.Sprint(page.Partitions[0].Status(int64(offset))), want)
@@ -101,7 +101,7 @@ func singleLeases(q topic) {
 	q.expire()
 	x, err := q.Extend(ctx, first.LeaseID, 0)
 	q.Want([]any{err, x.Partitions}, "[<nil> 0]")
-	q.wantErr(q.settle(first, "a", queen.AckCompleted), queen.ErrLeaseLost)
+	q.wantErr(q.settle(first, "a", queentype.AckCompleted), queentype.ErrLeaseLost)
 	q.pop(9, "a2 b3 d2 e2")
 }
 
@@ -109,24 +109,24 @@ func singleLeases(q topic) {
 func resentAcks(q topic) {
 	q.push("0", "abcde")
 	p := q.pop(9, "a1 b1 c1 d1 e1")
-	q.Must(q.settle(p, "b", queen.AckCompleted), q.settle(p, "d", queen.AckRetry))
+	q.Must(q.settle(p, "b", queentype.AckCompleted), q.settle(p, "d", queentype.AckRetry))
 	next := q.pop(9, "d2")
-	got := q.Ack(q.T.Context(), []queen.Ack{
-		*ackOf(p, 'a', queen.AckCompleted), *ackOf(p, 'b', queen.AckCompleted), *ackOf(p, 'c', queen.AckDead), *ackOf(p, 'd', queen.AckRetry),
+	got := q.Ack(q.T.Context(), []queentype.Ack{
+		*ackOf(p, 'a', queentype.AckCompleted), *ackOf(p, 'b', queentype.AckCompleted), *ackOf(p, 'c', queentype.AckDead), *ackOf(p, 'd', queentype.AckRetry),
 	})
-	q.Want([]queen.Acked{got[0], got[2]}, []queen.Acked{{}, {Dead: true}})
+	q.Want([]queentype.Acked{got[0], got[2]}, []queentype.Acked{{}, {Dead: true}})
 	q.Must(got[1].Err)
-	q.wantErr(got[3].Err, queen.ErrLeaseLost)
+	q.wantErr(got[3].Err, queentype.ErrLeaseLost)
 
 	// A transaction still applies all its acks or none.
-	both := []queen.Operation{{Ack: ackOf(p, 'a', queen.AckCompleted)}, {Ack: ackOf(p, 'e', queen.AckCompleted)}}
-	q.Want(enginetest.Transact(q.T, q.Broker, queen.Transaction{Operations: both}).Reason, "ack_rejected")
-	q.Must(q.settle(next, "d", queen.AckCompleted), q.settle(p, "e", queen.AckCompleted))
+	both := []queentype.Operation{{Ack: ackOf(p, 'a', queentype.AckCompleted)}, {Ack: ackOf(p, 'e', queentype.AckCompleted)}}
+	q.Want(enginetest.Transact(q.T, q.Broker, queentype.Transaction{Operations: both}).Reason, "ack_rejected")
+	q.Must(q.settle(next, "d", queentype.AckCompleted), q.settle(p, "e", queentype.AckCompleted))
 	q.Want([]any{q.letters(), q.lag()}, "[[2:c:0:why] [unordered 0 0]]")
 }
 
 func concurrentWorkers(q topic) {
-	results := make(chan []queen.Popped, 8)
+	results := make(chan []queentype.Popped, 8)
 	start := func(n int, wait time.Duration) {
 		r := q.popRequest(1)
 		r.Wait = wait
@@ -137,7 +137,7 @@ func concurrentWorkers(q topic) {
 			}()
 		}
 	}
-	collect := func(want string) (got []queen.Popped) {
+	collect := func(want string) (got []queentype.Popped) {
 		for range strings.Fields(want) {
 			got = append(got, <-results...)
 		}
@@ -149,7 +149,7 @@ func concurrentWorkers(q topic) {
 	// Each ack is sent twice, and they share commits.
 	acked := make(chan error, 16)
 	for _, p := range slices.Repeat(collect("a1 b1 c1 d1 e1 f1 g1 h1"), 2) {
-		go func() { acked <- q.settle(p, string(p.Messages[0].Value), queen.AckCompleted) }()
+		go func() { acked <- q.settle(p, string(p.Messages[0].Value), queentype.AckCompleted) }()
 	}
 	for range cap(acked) {
 		q.Must(<-acked)
@@ -163,8 +163,8 @@ func concurrentWorkers(q topic) {
 	held := q.pop(1, "z1")
 	start(1, time.Minute)
 	q.pop(1, "")
-	q.Must(q.settle(held, "z", queen.AckRetry))
-	q.Must(q.elsewhere().settle(collect("z2")[0], "z", queen.AckRetry))
+	q.Must(q.settle(held, "z", queentype.AckRetry))
+	q.Must(q.elsewhere().settle(collect("z2")[0], "z", queentype.AckRetry))
 	r := q.popRequest(1)
 	r.Lease = 50 * time.Millisecond
 	q.popWith(r, "z3")
@@ -175,17 +175,17 @@ func concurrentWorkers(q topic) {
 func failures(q topic) {
 	q.configure("retry_limit = 1, retry_delay_ms = 3600000")
 	q.push("0", "ab")
-	q.Must(q.settle(q.pop(1, "a1"), "a", queen.AckRetry))
-	q.Must(q.settle(q.pop(1, "a2"), "aa", queen.AckFailed))
-	q.Must(q.settle(q.pop(9, "b1"), "b", queen.AckDead))
+	q.Must(q.settle(q.pop(1, "a1"), "a", queentype.AckRetry))
+	q.Must(q.settle(q.pop(1, "a2"), "aa", queentype.AckFailed))
+	q.Must(q.settle(q.pop(9, "b1"), "b", queentype.AckDead))
 	q.pop(9, "")
 	q.advance("1 day")
-	q.Want(q.Ack(q.T.Context(), []queen.Ack{*ackOf(q.pop(9, "a3"), 'a', queen.AckFailed)}), []queen.Acked{{Dead: true}})
+	q.Want(q.Ack(q.T.Context(), []queentype.Ack{*ackOf(q.pop(9, "a3"), 'a', queentype.AckFailed)}), []queentype.Acked{{Dead: true}})
 
 	q.configure("retry_limit = 0, dlq_disabled = true, dlq_after_retries_disabled = true")
 	q.push("0", "cd")
 	p := q.pop(9, "c1 d1")
-	q.Must(q.settle(p, "c", queen.AckFailed), q.settle(p, "d", queen.AckDead))
+	q.Must(q.settle(p, "c", queentype.AckFailed), q.settle(p, "d", queentype.AckDead))
 	q.Want([]any{q.letters(), q.lag()}, "[[1:b:0:why 0:a:2:why 3:d:0:why] [unordered 0 0]]")
 }
 
@@ -205,7 +205,7 @@ func repeatedIDs(q topic) {
 	q.configure("cumulative_ack = true")
 	p := q.pop(9, "b1 c1 d1")
 	last := q.pop(9, "b1")
-	q.Must(q.settle(last, "b", queen.AckCompleted), q.settle(p, "c", queen.AckCompleted))
+	q.Must(q.settle(last, "b", queentype.AckCompleted), q.settle(p, "c", queentype.AckCompleted))
 	q.expire()
 	q.pop(9, "d2")
 }
@@ -223,15 +223,15 @@ func delayedMessages(q topic) {
 func ackInTransaction(q topic) {
 	q.push("0", "ab")
 	p := q.pop(9, "a1 b1")
-	ordered := q.popWith(queen.PopRequest{Queue: q.name, Group: "a"}, "a1")
-	transact := func(ops ...queen.Operation) []any {
-		out := enginetest.Transact(q.T, q.Broker, queen.Transaction{Operations: append(ops, enginetest.PushOp(enginetest.Msg(q.name, "0", "", "r")))})
+	ordered := q.popWith(queentype.PopRequest{Queue: q.name, Group: "a"}, "a1")
+	transact := func(ops ...queentype.Operation) []any {
+		out := enginetest.Transact(q.T, q.Broker, queentype.Transaction{Operations: append(ops, enginetest.PushOp(enginetest.Msg(q.name, "0", "", "r")))})
 		return []any{out.Reason, out.Failed}
 	}
-	done, other := queen.Operation{Ack: ackOf(p, 'a', queen.AckCompleted)}, queen.Operation{Ack: ackOf(ordered, 'a', queen.AckDead)}
+	done, other := queentype.Operation{Ack: ackOf(p, 'a', queentype.AckCompleted)}, queentype.Operation{Ack: ackOf(ordered, 'a', queentype.AckDead)}
 	q.Want(transact(done), "[ -1]")
 	q.Want(transact(other, done), "[ack_rejected 1]")
-	q.Want(transact(other, queen.Operation{Ack: ackOf(p, 'b', queen.AckRetry)}), "[ -1]")
+	q.Want(transact(other, queentype.Operation{Ack: ackOf(p, 'b', queentype.AckRetry)}), "[ -1]")
 	q.pop(9, "b2 r1 r1")
 }
 
@@ -248,8 +248,8 @@ func popByLabel(q topic) {
 	q.push("0", "a")
 	q.push("1", "b")
 	ordered.push("0", "c")
-	r = queen.PopRequest{Namespace: "mixed", Group: q.name, Batch: 9, Partitions: 9, AutoAck: true}
-	var got []queen.Popped
+	r = queentype.PopRequest{Namespace: "mixed", Group: q.name, Batch: 9, Partitions: 9, AutoAck: true}
+	var got []queentype.Popped
 	for range 3 {
 		batches, err := q.Pop(q.T.Context(), r)
 		q.Must(err)
@@ -257,31 +257,31 @@ func popByLabel(q topic) {
 	}
 	q.Want([]any{describe(got...), q.lag(), ordered.lag()}, "[a1 b1 c1 [unordered 0 0] [ordered 0 0]]")
 	r.Ordered = new(bool)
-	q.wantErr(enginetest.ErrorOf(q.Pop(q.T.Context(), r)), queen.ErrGroupType)
+	q.wantErr(enginetest.ErrorOf(q.Pop(q.T.Context(), r)), queentype.ErrGroupType)
 }
 
 func seekAndDelete(q topic) {
-	ctx, follow := q.T.Context(), queen.PopRequest{Queue: q.name, Group: q.name}
+	ctx, follow := q.T.Context(), queentype.PopRequest{Queue: q.name, Group: q.name}
 	q.push("0", "ab")
 	revoked := q.pop(1, "a1")
-	q.Must(enginetest.ErrorOf(q.other.Seek(ctx, q.name, q.name, "", queen.SeekTo{Start: true})))
-	q.wantErr(q.settle(revoked, "a", queen.AckCompleted), queen.ErrLeaseLost)
+	q.Must(enginetest.ErrorOf(q.other.Seek(ctx, q.name, q.name, "", queentype.SeekTo{Start: true})))
+	q.wantErr(q.settle(revoked, "a", queentype.AckCompleted), queentype.ErrLeaseLost)
 	q.popWith(follow, "a1")
-	q.wantErr(q.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: q.name, Queue: q.name}), queen.ErrGroupNotEmpty)
+	q.wantErr(q.DeleteGroupOffsets(ctx, queentype.GroupDeletion{Group: q.name, Queue: q.name}), queentype.ErrGroupNotEmpty)
 	for _, kind := range []string{"unordered", "ordered"} {
 		q.expire()
-		q.Must(q.other.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: q.name, KeepSubscriptions: kind != "ordered"}))
+		q.Must(q.other.DeleteGroupOffsets(ctx, queentype.GroupDeletion{Group: q.name, KeepSubscriptions: kind != "ordered"}))
 		q.popWith(follow, "a1")
 		q.Want(q.lag()[0], kind)
 	}
-	q.wantErr(enginetest.ErrorOf(q.Pop(ctx, q.popRequest(1))), queen.ErrGroupType)
+	q.wantErr(enginetest.ErrorOf(q.Pop(ctx, q.popRequest(1))), queentype.ErrGroupType)
 }
 
 func retentionGroups(q topic) {
 	q.configure("retention_groups = ARRAY[name], worker_groups = ARRAY[name]")
 	q.push("0", "abcd")
-	q.Must(q.settle(q.pop(3, "a1 b1 c1"), "ac", queen.AckCompleted), q.Retention.RetainOnce(q.T.Context()))
-	q.popWith(queen.PopRequest{Queue: q.name, Batch: 9}, "b1 c1 d1")
+	q.Must(q.settle(q.pop(3, "a1 b1 c1"), "ac", queentype.AckCompleted), q.Retention.RetainOnce(q.T.Context()))
+	q.popWith(queentype.PopRequest{Queue: q.name, Batch: 9}, "b1 c1 d1")
 }
 
 func hiddenRecords(q topic) {

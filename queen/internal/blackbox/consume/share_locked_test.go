@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 // lockLast locks the row of the highest partition in a table, until unlock or the end of the test.
@@ -39,21 +39,21 @@ func TestPopWithMessagesSkipsALockedPartition(t *testing.T) {
 			l := openManyPartitions(t)
 			q := topic{StoredLog: l.StoredLog}
 			push := func(first, last string) {
-				l.Must(l.Push(t.Context(), []queen.Message{enginetest.Msg("q", "a", first, first)})[0].Err)
-				l.Must(l.Push(t.Context(), []queen.Message{enginetest.Msg(c.lastQueue, "b", last, last)})[0].Err)
+				l.Must(l.Push(t.Context(), []queentype.Message{enginetest.Msg("q", "a", first, first)})[0].Err)
+				l.Must(l.Push(t.Context(), []queentype.Message{enginetest.Msg(c.lastQueue, "b", last, last)})[0].Err)
 			}
 			push("a", "b")
 			for _, q.name = range []string{"q", c.lastQueue} {
-				q.merge(queen.OptionsPatch{Namespace: new("n")})
+				q.merge(queentype.OptionsPatch{Namespace: new("n")})
 			}
-			r := queen.PopRequest{Namespace: "n", Group: "g", Order: c.order, Batch: 9, Partitions: 9, AutoAck: true}
+			r := queentype.PopRequest{Namespace: "n", Group: "g", Order: c.order, Batch: 9, Partitions: 9, AutoAck: true}
 			q.popWith(r, "a1 b1")
 			q.popWith(r, "")
 			push("c", "d")
 			unlock := lockLast(l.StoredLog, c.table)
 			var other sync.WaitGroup
 			popLast := func() {
-				q.popWith(queen.PopRequest{Queue: c.lastQueue, Partition: "b", Group: "g", Wait: time.Minute}, "d1")
+				q.popWith(queentype.PopRequest{Queue: c.lastQueue, Partition: "b", Group: "g", Wait: time.Minute}, "d1")
 			}
 			if c.otherWaits {
 				other.Go(popLast)

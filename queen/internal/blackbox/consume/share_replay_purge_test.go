@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -20,7 +20,7 @@ func TestPurgeCancelsReplays(t *testing.T) {
 // purge adds a truncation without effect, so that the request takes the path for many partitions.
 func (q topic) purge(partition int32, before int64, at time.Time) {
 	q.T.Helper()
-	q.Must(q.Truncate(q.T.Context(), []queen.Truncation{{Partition: q.at(partition), Before: before, Time: at}, {Partition: q.at(1 - partition)}})[0].Err)
+	q.Must(q.Truncate(q.T.Context(), []queentype.Truncation{{Partition: q.at(partition), Before: before, Time: at}, {Partition: q.at(1 - partition)}})[0].Err)
 }
 
 // wantPending compares both the lag and the depth of the unordered group.
@@ -34,22 +34,22 @@ func (q topic) wantPending(n int) {
 // replayRejected pushes messages, dead-letters them and gives them back to the group.
 func (q topic) replayRejected(letters string) {
 	q.push("0", letters)
-	q.Must(q.settle(q.take(len(letters)), letters, queen.AckDead), q.replay())
+	q.Must(q.settle(q.take(len(letters)), letters, queentype.AckDead), q.replay())
 }
 
 func purgeReplaysInEveryState(q topic) {
-	q.options(queen.OptionsPatch{RetryDelayMs: new(hourMs)})
+	q.options(queentype.OptionsPatch{RetryDelayMs: new(hourMs)})
 	q.replayRejected("abcd")
 	p := q.pop(3, "a1 b1 c1")
-	q.Must(q.settle(p, "b", queen.AckFailed), q.settle(p, "c", queen.AckRetry))
+	q.Must(q.settle(p, "b", queentype.AckFailed), q.settle(p, "c", queentype.AckRetry))
 	q.wantPending(4) // leased, delayed, returned and waiting
 
-	q.elsewhere().purge(0, queen.ToLogEnd, time.Time{})
+	q.elsewhere().purge(0, queentype.ToLogEnd, time.Time{})
 	const all = "[0:a:0:why 1:b:0:why 2:c:0:why 3:d:0:why]"
 	q.Want([]any{q.letters(), q.lag(), q.rows("share_ranges"), q.rows("share_retries")}, "["+all+" [unordered 0 0] 0 0]")
 	q.wantPending(0)
-	for _, status := range []queen.AckStatus{queen.AckRetry, queen.AckDead, queen.AckCompleted} {
-		q.wantErr(q.settle(p, "a", status), queen.ErrLeaseLost)
+	for _, status := range []queentype.AckStatus{queentype.AckRetry, queentype.AckDead, queentype.AckCompleted} {
+		q.wantErr(q.settle(p, "a", status), queentype.ErrLeaseLost)
 	}
 	q.advance("1 day")
 	q.expire()
@@ -57,29 +57,29 @@ func purgeReplaysInEveryState(q topic) {
 	q.elsewhere().pop(9, "")
 	q.Want(q.letters(), all)
 
-	q.Must(q.replay(), q.settle(q.pop(9, "a1 b1 c1 d1"), "abcd", queen.AckCompleted))
+	q.Must(q.replay(), q.settle(q.pop(9, "a1 b1 c1 d1"), "abcd", queentype.AckCompleted))
 	q.Want(q.stored(), "[0 0]")
 }
 
 func purgeShareReplays(q topic) {
 	q.produce(3)
 	q.Want(q.fetch("m", 9), "0-2x1 b2")
-	q.Must(q.ack("m", acks(0, 2, queen.ShareReject)), q.replay())
+	q.Must(q.ack("m", acks(0, 2, queentype.ShareReject)), q.replay())
 	q.Want(q.fetch("m", 1), "0-0x1 b2")
 	q.elsewhere().trim(2)
 	q.Want([]any{len(q.letters()), q.position()}, "[2 [2 1]]")
-	q.wantErr(q.ack("m", acks(0, 0, queen.ShareRelease)), queen.ErrRecordState)
+	q.wantErr(q.ack("m", acks(0, 0, queentype.ShareRelease)), queentype.ErrRecordState)
 	q.Want(q.fetch("m", 9), "2-2x1 b2")
-	q.trim(queen.ToLogEnd)
+	q.trim(queentype.ToLogEnd)
 	q.expire()
 	q.Want([]any{q.fetch("m", 9), len(q.letters()), q.position()}, "[ 3 [3 0]]")
 }
 
 // Retention has emptied the log, so no purge moves its start.
 func purgeSomeReplays(q topic) {
-	q.options(queen.OptionsPatch{DeleteCompleted: new(true)})
+	q.options(queentype.OptionsPatch{DeleteCompleted: new(true)})
 	q.push("0", "abc")
-	q.Must(q.settle(q.take(3), "abc", queen.AckDead))
+	q.Must(q.settle(q.take(3), "abc", queentype.AckDead))
 	q.Want(q.logStart(), 3)
 	q.Must(q.replay())
 	q.Want([]any{q.logStart(), q.letters()}, "[3 []]")
@@ -87,7 +87,7 @@ func purgeSomeReplays(q topic) {
 		partition int32
 		before    int64
 		letters   int
-	}{{1, queen.ToLogEnd, 0}, {0, 0, 0}, {0, 2, 2}, {0, queen.ToLogEnd, 3}} {
+	}{{1, queentype.ToLogEnd, 0}, {0, 0, 0}, {0, 2, 2}, {0, queentype.ToLogEnd, 3}} {
 		q.purge(step.partition, step.before, time.Time{})
 		q.Want(len(q.letters()), step.letters)
 		q.wantPending(3 - step.letters)
@@ -97,9 +97,9 @@ func purgeSomeReplays(q topic) {
 
 // The log no longer says when the replayed messages were written.
 func purgeReplaysByTime(q topic) {
-	q.options(queen.OptionsPatch{DeleteCompleted: new(true)})
+	q.options(queentype.OptionsPatch{DeleteCompleted: new(true)})
 	q.push("0", "ab")
-	q.Must(q.settle(q.take(2), "ab", queen.AckDead))
+	q.Must(q.settle(q.take(2), "ab", queentype.AckDead))
 	q.Want(q.logStart(), 2)
 	q.Must(q.replay())
 	q.Exec(fmt.Sprintf(`UPDATE dead_segments SET max_timestamp = 1 WHERE end_offset = 0
@@ -113,8 +113,8 @@ func purgeKeepsTheRestOfALease(q topic) {
 	q.replayRejected("ab")
 	p := q.pop(9, "a1 b1")
 	q.trim(1)
-	got := q.Ack(q.T.Context(), []queen.Ack{*ackOf(p, 'a', queen.AckCompleted), *ackOf(p, 'b', queen.AckCompleted)})
-	q.wantErr(got[0].Err, queen.ErrLeaseLost)
+	got := q.Ack(q.T.Context(), []queentype.Ack{*ackOf(p, 'a', queentype.AckCompleted), *ackOf(p, 'b', queentype.AckCompleted)})
+	q.wantErr(got[0].Err, queentype.ErrLeaseLost)
 	q.Must(got[1].Err)
 	q.Want(q.letters(), "[0:a:0:why]")
 	q.wantPending(0)
@@ -131,7 +131,7 @@ func purgeManyReplays(q topic) {
 		SELECT partition_id, group_name, n, due_at, 0, dead_segment FROM share_retries, generate_series(1, 10001) n WHERE group_name = '%[1]s';
 		UPDATE share_progress SET retries = 10002, next_offset = 10002 WHERE group_name = '%[1]s'`, q.name))
 	q.wantPending(10_002)
-	q.purge(0, queen.ToLogEnd, time.Time{})
+	q.purge(0, queentype.ToLogEnd, time.Time{})
 	q.wantPending(0)
 	q.Want(q.Count("dead_letters WHERE replay IS NULL AND group_name = '"+q.name+"'"), 10_002)
 }

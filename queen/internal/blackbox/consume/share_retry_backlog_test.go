@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -18,13 +18,13 @@ func TestWaitingRetriesDoNotStopAGroup(t *testing.T) {
 	db := storetest.Isolated(t)
 	log := enginetest.OpenStoredLog(t, db)
 	q := newTopic(log, log.Broker, "t")
-	q.Must(enginetest.ErrorOf(q.Configure(t.Context(), q.name, queen.OptionsPatch{Merge: true, RetryDelayMs: new(hourMs)})))
+	q.Must(enginetest.ErrorOf(q.Configure(t.Context(), q.name, queentype.OptionsPatch{Merge: true, RetryDelayMs: new(hourMs)})))
 	for i := range jobs / 5000 {
 		q.pushMany(fmt.Sprint(i, "-"), 5000)
 	}
 	r := q.popRequest(5000)
 	r.Wait = time.Minute
-	drain := func(status queen.AckStatus, deliveries int) {
+	drain := func(status queentype.AckStatus, deliveries int) {
 		seen := map[int64]bool{}
 		for len(seen) < jobs {
 			p := enginetest.PopBatch(t, q.Broker, r)
@@ -37,11 +37,11 @@ func TestWaitingRetriesDoNotStopAGroup(t *testing.T) {
 			enginetest.AckAll(t, q.Broker, p, status)
 		}
 	}
-	drain(queen.AckFailed, 1)
+	drain(queentype.AckFailed, 1)
 	q.push("0", "z")
-	q.Must(q.settle(q.popWith(r, "z1"), "z", queen.AckCompleted))
+	q.Must(q.settle(q.popWith(r, "z1"), "z", queentype.AckCompleted))
 	q.Want([]any{q.lag(), q.rows("share_ranges"), q.Count("consumer_lag WHERE lag = 100000")}, "[[unordered 100000 0] 0 1]")
 	q.advance("1 day")
-	drain(queen.AckCompleted, 2)
+	drain(queentype.AckCompleted, 2)
 	q.Want([]any{q.lag(), q.rows("share_retries")}, "[[unordered 0 0] 0]")
 }

@@ -8,6 +8,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/objects"
 	"queenmq/store/storetest"
@@ -53,7 +54,7 @@ func TestFetchSurvivesALostResponseAndReadsAheadLittle(t *testing.T) {
 	const member = "member whose response is lost"
 	q.Want(q.fetch(member, 1), "0-0x1 b2")
 	r := q.request(member, 1)
-	r.Acks = []queen.ShareAcks{{Partition: q.at(0), Batches: []queen.ShareAckBatch{acks(0, 0, accept)}}}
+	r.Acks = []queentype.ShareAcks{{Partition: q.at(0), Batches: []queentype.ShareAckBatch{acks(0, 0, accept)}}}
 	proxy.Lose(member)
 	q.Want([]any{q.send(r), proxy.Count(), q.position()}, "[1-1x1 b2 1 [1 59]]")
 
@@ -74,7 +75,7 @@ func TestFetchSurvivesALostResponseAndReadsAheadLittle(t *testing.T) {
 func TestShareGroupIsDeletedInSteps(t *testing.T) {
 	t.Parallel()
 	q := newTopic(enginetest.OpenStoredLog(t, storetest.Isolated(t)), nil, "q")
-	q.Must(q.InitShareGroup(t.Context(), "q", []queen.QueueRef{{Name: "q"}}))
+	q.Must(q.InitShareGroup(t.Context(), "q", []queentype.QueueRef{{Name: "q"}}))
 	for _, step := range []struct{ call, after, next, left int64 }{{1, 0, -1, 1}, {1, 0, -1, 1}, {2, -1, 0, 0}} {
 		_, next, err := q.DB.DeleteCursors(t.Context(), [16]byte{byte(step.call)}, "q", store.Fence{}, store.CursorScope{Subscriptions: true}, step.after, 1)
 		q.Want([]any{err, next, q.rows("share_partitions"), q.rows("share_groups")}, []any{nil, step.next, step.left, step.left})

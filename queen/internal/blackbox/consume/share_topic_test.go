@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -54,10 +54,10 @@ func (q topic) elsewhere() topic {
 	return q
 }
 
-func (q topic) at(n int32) queen.PartitionRef { return enginetest.At(q.name, n) }
+func (q topic) at(n int32) queentype.PartitionRef { return enginetest.At(q.name, n) }
 
 func (q topic) set(pairs ...string) {
-	change := queen.GroupConfigChange{Set: map[string]string{}}
+	change := queentype.GroupConfigChange{Set: map[string]string{}}
 	for ; len(pairs) > 0; pairs = pairs[2:] {
 		change.Set[pairs[0]] = pairs[1]
 	}
@@ -94,16 +94,16 @@ func (q topic) produce(lengths ...int) {
 // begin appends a record in a new transaction, and returns a function that ends it.
 func (q topic) begin(value string) (end func(commit bool)) {
 	ctx := q.T.Context()
-	p := queen.TxnProducer{TransactionalID: uuid.NewString(), Producer: queen.ProducerID{ID: -1, Epoch: -1}}
+	p := queentype.TxnProducer{TransactionalID: uuid.NewString(), Producer: queentype.ProducerID{ID: -1, Epoch: -1}}
 	var err error
 	p.Producer, err = q.InitTxnProducer(ctx, p, 10*time.Minute)
 	q.Must(err)
 	batch := logtest.ValuesBatch(q.T, logtest.CodecNone, func(b *kmsg.RecordBatch) {
 		b.Attributes, b.ProducerID, b.ProducerEpoch, b.FirstSequence = 0x10, p.Producer.ID, p.Producer.Epoch, 0
 	}, []byte(value))
-	q.Must(enginetest.ErrorOf(q.Append(ctx, []queen.AppendItem{{Partition: q.at(0), Batch: batch, TransactionalID: p.TransactionalID, TxnV2: true}})[0].Result(ctx)))
+	q.Must(enginetest.ErrorOf(q.Append(ctx, []queentype.AppendItem{{Partition: q.at(0), Batch: batch, TransactionalID: p.TransactionalID, TxnV2: true}})[0].Result(ctx)))
 	return func(commit bool) {
-		q.Must(enginetest.ErrorOf(q.EndTxn(ctx, queen.TxnEnd{TxnProducer: p, Commit: commit, V2: true})))
+		q.Must(enginetest.ErrorOf(q.EndTxn(ctx, queentype.TxnEnd{TxnProducer: p, Commit: commit, V2: true})))
 	}
 }
 
@@ -121,7 +121,7 @@ func (q topic) rows(table string) int { return q.Count(table + " WHERE group_nam
 
 // letters lists the dead letters as offset:value:failures:reason.
 func (q topic) letters() (out []string) {
-	letters, _, err := q.DeadLetters(q.T.Context(), queen.DeadQuery{Queue: q.name})
+	letters, _, err := q.DeadLetters(q.T.Context(), queentype.DeadQuery{Queue: q.name})
 	q.Must(err)
 	for _, l := range letters {
 		out = append(out, fmt.Sprintf("%d:%s:%d:%s", l.Message.Offset, l.Message.Value, l.Failures, l.Reason))
@@ -137,15 +137,15 @@ func (q topic) lag() []any {
 	return []any{count.Groups[0].Kind, count.Groups[0].Pending, count.Groups[0].Leases}
 }
 
-func (q topic) request(member string, records int) queen.ShareFetchRequest {
-	return queen.ShareFetchRequest{
-		Consumer:   queen.ShareConsumer{Group: q.name, Member: member, Session: uuid.UUID{member[0]}},
-		Partitions: []queen.PartitionRef{q.at(0)}, MaxRecords: records, RecordLimit: true, MaxBytes: 1 << 20,
+func (q topic) request(member string, records int) queentype.ShareFetchRequest {
+	return queentype.ShareFetchRequest{
+		Consumer:   queentype.ShareConsumer{Group: q.name, Member: member, Session: uuid.UUID{member[0]}},
+		Partitions: []queentype.PartitionRef{q.at(0)}, MaxRecords: records, RecordLimit: true, MaxBytes: 1 << 20,
 	}
 }
 
 // send describes a response: each range as first-last x deliveries, then the batches' last offsets.
-func (q topic) send(r queen.ShareFetchRequest) string {
+func (q topic) send(r queentype.ShareFetchRequest) string {
 	got, err := q.ShareFetch(q.T.Context(), r)
 	var words []string
 	for _, p := range got.Partitions {
@@ -165,20 +165,20 @@ func (q topic) send(r queen.ShareFetchRequest) string {
 
 func (q topic) fetch(member string, records int) string { return q.send(q.request(member, records)) }
 
-func acks(first, last int64, types ...queen.ShareAckType) queen.ShareAckBatch {
-	return queen.ShareAckBatch{First: first, Last: last, Types: types}
+func acks(first, last int64, types ...queentype.ShareAckType) queentype.ShareAckBatch {
+	return queentype.ShareAckBatch{First: first, Last: last, Types: types}
 }
 
-func (q topic) ack(member string, batches ...queen.ShareAckBatch) error {
+func (q topic) ack(member string, batches ...queentype.ShareAckBatch) error {
 	r := q.request(member, 0)
-	r.Acks = []queen.ShareAcks{{Partition: q.at(0), Batches: batches}}
+	r.Acks = []queentype.ShareAcks{{Partition: q.at(0), Batches: batches}}
 	got, err := q.ShareFetch(q.T.Context(), r)
 	return errors.Join(append(got.AckErrs, err)...)
 }
 
 // position returns the start offset and lag of partition 0.
 func (q topic) position() []int64 {
-	got, err := q.ShareOffsets(q.T.Context(), q.name, []queen.PartitionRef{q.at(0)})
+	got, err := q.ShareOffsets(q.T.Context(), q.name, []queentype.PartitionRef{q.at(0)})
 	q.Must(err)
 	return []int64{got[0].Start, got[0].Lag}
 }

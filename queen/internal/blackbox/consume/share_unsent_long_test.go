@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/healthwatch"
+	"queenmq/queen/queentype"
 )
 
 // The response to the call that counts the last attempt is lost, and another broker dead-letters
@@ -20,7 +20,7 @@ func TestCountedLastAttemptIsSent(t *testing.T) {
 		cause error
 		count int
 	}{
-		"running": {nil, 2}, "shutdown": {queen.ErrClosing, 2}, "timeout": {queen.ErrTimedOut, 2}, "cut off": {healthwatch.ErrCutOff, 2},
+		"running": {nil, 2}, "shutdown": {queentype.ErrClosing, 2}, "timeout": {queentype.ErrTimedOut, 2}, "cut off": {healthwatch.ErrCutOff, 2},
 		"consumer left": {context.Canceled, 0},
 	}
 	for _, kind := range groupKinds {

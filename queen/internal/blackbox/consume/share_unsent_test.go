@@ -12,6 +12,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -259,9 +260,9 @@ func TestAutoAckSendsMessagesThatMayBeCompleted(t *testing.T) {
 	t.Parallel()
 	q, intercept := interceptedTopic(t)
 	intercept(`"outcomes"`, func() bool { return false })
-	var got []queen.Popped
+	var got []queentype.Popped
 	q.await("the ack", func() bool {
-		got, _ = q.Pop(t.Context(), queen.PopRequest{Queue: q.name, AutoAck: true})
+		got, _ = q.Pop(t.Context(), queentype.PopRequest{Queue: q.name, AutoAck: true})
 		return got != nil || q.Count("cursors WHERE next_offset = 1") == 1
 	})
 	q.Want(describe(got...), "a1")
@@ -279,7 +280,7 @@ func TestLeaseThatExpiredDuringItsCommitStartsAgain(t *testing.T) {
 		return true
 	})
 	q.await("a delivery", func() bool {
-		got, _ := q.Pop(t.Context(), queen.PopRequest{Queue: q.name, Group: q.name, Lease: 50 * time.Millisecond})
+		got, _ := q.Pop(t.Context(), queentype.PopRequest{Queue: q.name, Group: q.name, Lease: 50 * time.Millisecond})
 		return got != nil
 	})
 	q.Want(q.Count("cursors WHERE lease_until > '"+expiredAt.Load().Format(time.RFC3339Nano)+"'"), 1)

@@ -10,6 +10,7 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -27,12 +28,12 @@ func TestAddedPartitionsAreVisibleOnEveryBroker(t *testing.T) {
 			t.Fatalf("to %d (validate %v): %d partitions, %v; want %d, %v", count, validate, q.Partitions, err, want, is)
 		}
 	}
-	f(2, false, 0, queen.ErrInvalidPartitions)
-	f(1, true, 0, queen.ErrInvalidPartitions)
-	f(-1, false, 0, queen.ErrInvalidPartitions)
+	f(2, false, 0, queentype.ErrInvalidPartitions)
+	f(1, true, 0, queentype.ErrInvalidPartitions)
+	f(-1, false, 0, queentype.ErrInvalidPartitions)
 	f(5, true, 2, nil)
 	f(5, false, 5, nil)
-	f(5, false, 0, queen.ErrInvalidPartitions)
+	f(5, false, 0, queentype.ErrInvalidPartitions)
 	// Another broker finds the new partitions on first use.
 	for i := range int32(5) {
 		enginetest.AppendBatch(t, other, enginetest.At("t", i), enginetest.KafkaBatch(t, 1))
@@ -56,11 +57,11 @@ func TestAddedPartitionsAreVisibleOnEveryBroker(t *testing.T) {
 	page(4, 0, []int32{4}, 0)
 	page(5, 2, nil, 0)
 	page(math.MaxInt32, 2, nil, 0)
-	if _, err := e.AddPartitions(t.Context(), "absent", 5, false); !errors.Is(err, queen.ErrUnknownQueue) {
+	if _, err := e.AddPartitions(t.Context(), "absent", 5, false); !errors.Is(err, queentype.ErrUnknownQueue) {
 		t.Fatalf("unknown queue: %v", err)
 	}
 	enginetest.PushOne(t, e, "native", "a")
-	if _, err := e.AddPartitions(t.Context(), "native", 5, false); !errors.Is(err, queen.ErrInvalidRequest) {
+	if _, err := e.AddPartitions(t.Context(), "native", 5, false); !errors.Is(err, queentype.ErrInvalidRequest) {
 		t.Fatalf("a native queue: %v", err)
 	}
 }
@@ -71,7 +72,7 @@ func TestQueueLabelsAreOptions(t *testing.T) {
 	db := storetest.Isolated(t)
 	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	ns, task := "billing", "invoice"
-	f := func(p queen.OptionsPatch, wantNS, wantTask string) {
+	f := func(p queentype.OptionsPatch, wantNS, wantTask string) {
 		t.Helper()
 		if _, err := e.Configure(t.Context(), "q", p); err != nil {
 			t.Fatal(err)
@@ -81,13 +82,13 @@ func TestQueueLabelsAreOptions(t *testing.T) {
 			t.Errorf("after %+v: %+v, %v; want %q and %q", p, all, err, wantNS, wantTask)
 		}
 	}
-	f(queen.OptionsPatch{Namespace: &ns, Task: &task}, ns, task)
-	f(queen.OptionsPatch{Merge: true}, ns, task)
-	f(queen.OptionsPatch{Task: &task}, "", task)
-	f(queen.OptionsPatch{}, "", "")
+	f(queentype.OptionsPatch{Namespace: &ns, Task: &task}, ns, task)
+	f(queentype.OptionsPatch{Merge: true}, ns, task)
+	f(queentype.OptionsPatch{Task: &task}, "", task)
+	f(queentype.OptionsPatch{}, "", "")
 	bad := "a\nb"
-	for _, p := range []queen.OptionsPatch{{Namespace: &bad}, {Task: &bad}} {
-		if _, err := e.Configure(t.Context(), "q", p); !errors.Is(err, queen.ErrInvalidName) {
+	for _, p := range []queentype.OptionsPatch{{Namespace: &bad}, {Task: &bad}} {
+		if _, err := e.Configure(t.Context(), "q", p); !errors.Is(err, queentype.ErrInvalidName) {
 			t.Errorf("%+v: %v, want ErrInvalidName", p, err)
 		}
 	}
@@ -129,11 +130,11 @@ func TestAllQueuesIsNeverStale(t *testing.T) {
 	enginetest.PushOne(t, b, "q", "")
 	check("q 1 -1", "t 2 604800000")
 	ms := int64(5)
-	if _, err := a.Configure(t.Context(), "q", queen.OptionsPatch{Merge: true, RetentionMs: &ms}); err != nil {
+	if _, err := a.Configure(t.Context(), "q", queentype.OptionsPatch{Merge: true, RetentionMs: &ms}); err != nil {
 		t.Fatal(err)
 	}
 	check("q 1 5", "t 2 604800000")
-	if _, err := b.DeleteQueue(t.Context(), queen.QueueRef{Name: "t"}); err != nil {
+	if _, err := b.DeleteQueue(t.Context(), queentype.QueueRef{Name: "t"}); err != nil {
 		t.Fatal(err)
 	}
 	check("q 1 5")
@@ -145,7 +146,7 @@ func TestQueuesHasTheOptionsThatAnotherBrokerHasSet(t *testing.T) {
 	stale := enginetest.Open(t, storetest.Open(t, e.DB), func(c *queen.Config) { c.CatalogEvery = 1 << 50 })
 	enginetest.PushOne(t, stale, "q", "a")
 	setLease := func(seconds int) {
-		e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "q", queen.OptionsPatch{Merge: true, LeaseSeconds: &seconds})))
+		e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "q", queentype.OptionsPatch{Merge: true, LeaseSeconds: &seconds})))
 	}
 	setLease(11)
 	got, err := stale.CurrentQueue(t.Context(), "q")

@@ -11,6 +11,8 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -21,7 +23,7 @@ func noRefresh(c *queen.Config) {
 
 func mustDelete(t *testing.T, e *enginetest.Broker, name string) {
 	t.Helper()
-	if _, err := e.DeleteQueue(t.Context(), queen.QueueRef{Name: name}); err != nil {
+	if _, err := e.DeleteQueue(t.Context(), queentype.QueueRef{Name: name}); err != nil {
 		t.Error(err)
 	}
 }
@@ -50,19 +52,19 @@ func TestNoBrokerServesADeletedTopic(t *testing.T) {
 	}
 	f("metadata", metadata)
 	f("list-offsets", func(name string) (any, bool) {
-		got, err := b.Offsets(ctx, []queen.OffsetQuery{{Partition: enginetest.At(name, 0), Timestamp: queen.AtEnd, CurrentEpoch: -1}})
+		got, err := b.Offsets(ctx, []queentype.OffsetQuery{{Partition: enginetest.At(name, 0), Timestamp: queentype.AtEnd, CurrentEpoch: -1}})
 		return got, err == nil && got[0].Offset == 3
 	})
 	f("kafka-fetch", func(name string) (any, bool) {
-		got := enginetest.ReadPartition(t, b, queen.ReadItem{Partition: enginetest.At(name, 0), LastFetchedEpoch: -1}, 0)
+		got := enginetest.ReadPartition(t, b, queentype.ReadItem{Partition: enginetest.At(name, 0), LastFetchedEpoch: -1}, 0)
 		return got.HighWatermark, got.HighWatermark == 3
 	})
 	f("commit", func(name string) (any, bool) {
-		got, err := b.CommitOffsets(ctx, "g", queen.Fence{}, []queen.Cursor{{Partition: enginetest.At(name, 0), Offset: 1}})
+		got, err := b.CommitOffsets(ctx, "g", store.Fence{}, []queentype.Cursor{{Partition: enginetest.At(name, 0), Offset: 1}})
 		return got, err == nil && got[0].Err == nil
 	})
 	f("produce", func(name string) (any, bool) {
-		_, err := b.Append(ctx, []queen.AppendItem{{Partition: enginetest.At(name, 1), Batch: enginetest.KafkaBatch(t, 1)}})[0].Result(ctx)
+		_, err := b.Append(ctx, []queentype.AppendItem{{Partition: enginetest.At(name, 1), Batch: enginetest.KafkaBatch(t, 1)}})[0].Result(ctx)
 		return err, err == nil
 	})
 	f("http-fetch", func(name string) (any, bool) {
@@ -74,11 +76,11 @@ func TestNoBrokerServesADeletedTopic(t *testing.T) {
 		return got, err == nil && len(got) == 2
 	})
 	f("pop", func(name string) (any, bool) {
-		got, err := b.Pop(ctx, queen.PopRequest{Queue: name, Batch: 10})
+		got, err := b.Pop(ctx, queentype.PopRequest{Queue: name, Batch: 10})
 		return got, err == nil && len(got) == 1 && len(got[0].Messages) == 3
 	})
 	f("push", func(name string) (any, bool) {
-		got := b.Push(ctx, []queen.Message{{Queue: name, Partition: "1", Value: []byte("1")}})[0]
+		got := b.Push(ctx, []queentype.Message{{Queue: name, Partition: "1", Value: []byte("1")}})[0]
 		return got.Err, got.Err == nil
 	})
 	f("swept", func(name string) (any, bool) {
@@ -117,10 +119,10 @@ func TestASlowLookupDoesNotBringADeletedQueueBack(t *testing.T) {
 				if text := []byte(path); path == "reload" {
 					text = old[:]
 					hold.Store(&text)
-					enginetest.ReadPartition(t, e, queen.ReadItem{Partition: enginetest.At("q", 9)}, 0)
+					enginetest.ReadPartition(t, e, queentype.ReadItem{Partition: enginetest.At("q", 9)}, 0)
 				} else {
 					hold.Store(&text)
-					if err := e.Push(t.Context(), []queen.Message{{Queue: "q", Partition: path, Value: []byte("1")}})[0].Err; err != nil {
+					if err := e.Push(t.Context(), []queentype.Message{{Queue: "q", Partition: path, Value: []byte("1")}})[0].Err; err != nil {
 						t.Errorf("push: %v, want it to create the queue again", err)
 					}
 				}
@@ -160,7 +162,7 @@ func TestAPausedBrokerNeitherBlocksNorMissesADeletion(t *testing.T) {
 	pause.Lock()
 	mustDelete(t, a, "q")
 	pause.Unlock()
-	if err := enginetest.LookUpQueue(t, b, "q").Err; !errors.Is(err, queen.ErrUnknownQueue) {
+	if err := enginetest.LookUpQueue(t, b, "q").Err; !errors.Is(err, queentype.ErrUnknownQueue) {
 		t.Errorf("%v, want ErrUnknownQueue", err)
 	}
 }
@@ -181,8 +183,8 @@ func TestCachedMetadataIsServedDuringAnOutage(t *testing.T) {
 	}
 	down.Store(false)
 	poll.Until(t, "the deletion is noticed", func() bool {
-		got, err := b.Queues(t.Context(), []queen.QueueRef{{Name: "deleted"}})
-		return err == nil && errors.Is(got[0].Err, queen.ErrUnknownQueue)
+		got, err := b.Queues(t.Context(), []queentype.QueueRef{{Name: "deleted"}})
+		return err == nil && errors.Is(got[0].Err, queentype.ErrUnknownQueue)
 	})
 }
 
@@ -195,8 +197,8 @@ func TestADeletionEndsWaitingFetchesAtEveryBroker(t *testing.T) {
 	var wg sync.WaitGroup
 	for _, e := range []*enginetest.Broker{a, b} {
 		wg.Go(func() {
-			got := enginetest.ReadPartition(t, e, queen.ReadItem{Partition: enginetest.At("t", 0), LastFetchedEpoch: -1}, 20*time.Second)
-			if !errors.Is(got.Err, queen.ErrUnknownQueue) {
+			got := enginetest.ReadPartition(t, e, queentype.ReadItem{Partition: enginetest.At("t", 0), LastFetchedEpoch: -1}, 20*time.Second)
+			if !errors.Is(got.Err, queentype.ErrUnknownQueue) {
 				t.Errorf("%v, want ErrUnknownQueue", got.Err)
 			}
 		})
@@ -211,8 +213,8 @@ func TestDeleteQueuesReportsEachQueue(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "a", 1)
 	enginetest.CreateTopic(t, e, "b", 1)
-	got := e.DeleteQueues(t.Context(), []queen.QueueRef{{Name: "a"}, {Name: "missing"}, {TopicID: enginetest.LookUpQueue(t, e, "b").Queue.TopicID}})
-	if got[0].Queue.Name != "a" || !errors.Is(got[1].Err, queen.ErrUnknownQueue) || got[2].Queue.Name != "b" {
+	got := e.DeleteQueues(t.Context(), []queentype.QueueRef{{Name: "a"}, {Name: "missing"}, {TopicID: enginetest.LookUpQueue(t, e, "b").Queue.TopicID}})
+	if got[0].Queue.Name != "a" || !errors.Is(got[1].Err, queentype.ErrUnknownQueue) || got[2].Queue.Name != "b" {
 		t.Errorf("%+v, want a, ErrUnknownQueue and b", got)
 	}
 	if left, err := e.AllQueues(t.Context()); err != nil || len(left) != 0 {

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -37,7 +37,7 @@ func openSlow(t *testing.T, db *store.DB) *slowBroker {
 }
 
 func setNamespace(t *testing.T, e *enginetest.Broker, namespace string) {
-	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{Merge: true, Namespace: &namespace}); err != nil {
+	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{Merge: true, Namespace: &namespace}); err != nil {
 		t.Error(err)
 	}
 }
@@ -84,7 +84,7 @@ func TestASlowReadDoesNotHideTheBrokersOwnChange(t *testing.T) {
 	t.Parallel()
 	e := openSlow(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e.Broker, "q", "a")
-	q := e.Catalog.Cached(queen.QueueRef{Name: "q"})
+	q := e.Catalog.Cached(queentype.QueueRef{Name: "q"})
 	configured := make(chan struct{})
 	e.next.Store(&delay{q.Topic[:], func() {
 		go func() { defer close(configured); setNamespace(t, e.Broker, "newer") }()

@@ -9,6 +9,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -66,9 +67,9 @@ func TestPushCreatesPartitionsInOneCall(t *testing.T) {
 		}
 		return v
 	}
-	var msgs []queen.Message
+	var msgs []queentype.Message
 	for i := range 50 {
-		msgs = append(msgs, queen.Message{Queue: []string{"a", "b"}[i%2], Partition: fmt.Sprint(i / 4), Value: []byte("x")})
+		msgs = append(msgs, queentype.Message{Queue: []string{"a", "b"}[i%2], Partition: fmt.Sprint(i / 4), Value: []byte("x")})
 	}
 	msgs[8].Partition = "bad\x00name"
 	msgs[9].Partition = "" // Default
@@ -82,12 +83,12 @@ func TestPushCreatesPartitionsInOneCall(t *testing.T) {
 		t.Errorf("the catalog changed %d times for new partitions of two queues, want twice", n)
 	}
 	for name, want := range map[string]string{"a": "0", "b": "0"} {
-		q := e.Catalog.Cached(queen.QueueRef{Name: name})
+		q := e.Catalog.Cached(queentype.QueueRef{Name: name})
 		if got := q.Partition(0).Name; got != want {
 			t.Errorf("partition 0 of %q is %q, want that of its first message", name, got)
 		}
 	}
-	if q := e.Catalog.Cached(queen.QueueRef{Name: "b"}); q.PartitionByName(queen.DefaultPartition) == nil {
+	if q := e.Catalog.Cached(queentype.QueueRef{Name: "b"}); q.PartitionByName(queentype.DefaultPartition) == nil {
 		t.Error("a message without a partition found no Default")
 	}
 }
@@ -98,11 +99,11 @@ func TestInvalidQueueNameIsUnknown(t *testing.T) {
 	db := storetest.Isolated(t)
 	enginetest.CreateTopic(t, enginetest.Open(t, db), "t", 1)
 	e := enginetest.Open(t, storetest.Open(t, db)) // cold cache
-	got, err := e.Queues(t.Context(), []queen.QueueRef{{Name: "a\x00b"}, {Name: "t"}, {Name: "\xff"}})
+	got, err := e.Queues(t.Context(), []queentype.QueueRef{{Name: "a\x00b"}, {Name: "t"}, {Name: "\xff"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, want := range []error{queen.ErrUnknownQueue, nil, queen.ErrUnknownQueue} {
+	for i, want := range []error{queentype.ErrUnknownQueue, nil, queentype.ErrUnknownQueue} {
 		if !errors.Is(got[i].Err, want) {
 			t.Errorf("%d: %v, want %v", i, got[i].Err, want)
 		}
@@ -119,11 +120,11 @@ func TestFailedLookupIsNotAMissingQueue(t *testing.T) {
 	enginetest.CreateTopic(t, enginetest.Open(t, storetest.Open(t, db)), "lost-look-up", 3)
 	e := enginetest.Open(t, db, func(c *queen.Config) { c.WriteTimeout = time.Nanosecond }) // so that the lookup is not retried
 	l.Lose("lost-look-up")
-	p := e.Push(t.Context(), []queen.Message{{Queue: "lost-look-up", Value: []byte("1")}})[0]
-	if l.Count() != 1 || !errors.Is(p.Err, queen.ErrUnavailable) {
+	p := e.Push(t.Context(), []queentype.Message{{Queue: "lost-look-up", Value: []byte("1")}})[0]
+	if l.Count() != 1 || !errors.Is(p.Err, queentype.ErrUnavailable) {
 		t.Errorf("%d responses were lost; %v, want ErrUnavailable", l.Count(), p.Err)
 	}
-	if p := e.Push(t.Context(), []queen.Message{{Queue: "lost-look-up", Value: []byte("1")}})[0]; p.Err != nil {
+	if p := e.Push(t.Context(), []queentype.Message{{Queue: "lost-look-up", Value: []byte("1")}})[0]; p.Err != nil {
 		t.Error(p.Err)
 	}
 }
@@ -138,27 +139,27 @@ func TestDeleteByNameIgnoresStaleCache(t *testing.T) {
 	other := enginetest.Open(t, storetest.Open(t, db))
 	push := func(e *enginetest.Broker) {
 		t.Helper()
-		if got := e.Push(t.Context(), []queen.Message{{Queue: "q", ID: []byte("a"), Value: []byte("1")}})[0]; got.Status != queen.Queued {
+		if got := e.Push(t.Context(), []queentype.Message{{Queue: "q", ID: []byte("a"), Value: []byte("1")}})[0]; got.Status != queentype.Queued {
 			t.Fatalf("%+v, want queued", got)
 		}
 	}
 	push(stale)
-	if _, err := other.DeleteQueue(t.Context(), queen.QueueRef{Name: "q"}); err != nil {
+	if _, err := other.DeleteQueue(t.Context(), queentype.QueueRef{Name: "q"}); err != nil {
 		t.Fatal(err)
 	}
 	push(other)
-	now, err := other.Queues(t.Context(), []queen.QueueRef{{Name: "q"}})
+	now, err := other.Queues(t.Context(), []queentype.QueueRef{{Name: "q"}})
 	if err != nil || now[0].Err != nil {
 		t.Fatal(err, now[0].Err)
 	}
-	got, err := stale.DeleteQueue(t.Context(), queen.QueueRef{Name: "q"})
+	got, err := stale.DeleteQueue(t.Context(), queentype.QueueRef{Name: "q"})
 	if err != nil || got.TopicID != now[0].Queue.TopicID {
 		t.Fatalf("deleted %s, %v; want %s, which has the name now", got.TopicID, err, now[0].Queue.TopicID)
 	}
-	if _, err := stale.DeleteQueue(t.Context(), queen.QueueRef{Name: "q"}); !errors.Is(err, queen.ErrUnknownQueue) {
+	if _, err := stale.DeleteQueue(t.Context(), queentype.QueueRef{Name: "q"}); !errors.Is(err, queentype.ErrUnknownQueue) {
 		t.Errorf("once more: %v, want an unknown queue", err)
 	}
-	if _, err := other.DeleteQueue(t.Context(), queen.QueueRef{TopicID: now[0].Queue.TopicID}); !errors.Is(err, queen.ErrUnknownQueueID) {
+	if _, err := other.DeleteQueue(t.Context(), queentype.QueueRef{TopicID: now[0].Queue.TopicID}); !errors.Is(err, queentype.ErrUnknownQueueID) {
 		t.Errorf("by its id through another broker: %v, want an unknown queue", err)
 	}
 }
@@ -177,7 +178,7 @@ func TestLargestQueueDoesNotCountTowardTheCacheLimit(t *testing.T) {
 	}
 	cached := func() (names string) {
 		for _, name := range []string{"a", "b", "c", "d"} {
-			if c.Cached(queen.QueueRef{Name: name}) != nil {
+			if c.Cached(queentype.QueueRef{Name: name}) != nil {
 				names += name
 			}
 		}

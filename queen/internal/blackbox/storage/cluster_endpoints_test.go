@@ -6,7 +6,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store"
 	"queenmq/store/storetest"
@@ -17,8 +16,8 @@ func TestEndpointsBelongToOneRegistration(t *testing.T) {
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	previous := uuid.Nil
-	for _, want := range []*queen.Endpoints{
-		{PeerKey: "ab12", Listeners: map[string]queen.Address{"SASL_SSL": {Host: "::1", Port: 9093}, "PLAINTEXT2": {Host: "b.test", Port: 1}}},
+	for _, want := range []*store.Endpoints{
+		{PeerKey: "ab12", Listeners: map[string]store.Address{"SASL_SSL": {Host: "::1", Port: 9093}, "PLAINTEXT2": {Host: "b.test", Port: 1}}},
 		nil, // a broker without endpoints takes over the id
 	} {
 		row := store.BrokerRow{Instance: uuid.New(), Host: "b.test", Endpoints: want}

@@ -8,6 +8,7 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -27,10 +28,10 @@ func awaitAllSlots(t *testing.T, e *enginetest.Broker, before func()) {
 func TestEngineWithoutAnAddressCoordinatesOnlyWithoutBrokers(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	e := enginetest.Open(t, db, func(c *queen.Config) { c.Broker = queen.BrokerConfig{ID: -1} })
+	e := enginetest.Open(t, db, func(c *queen.Config) { c.Broker = queentype.BrokerConfig{ID: -1} })
 	awaitAllSlots(t, e, func() {})
 	b := enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) {
-		c.Broker = queen.BrokerConfig{ID: -1, Endpoints: &queen.Endpoints{Listeners: map[string]queen.Address{"SSL": {Host: "b.test", Port: 1}}}}
+		c.Broker = queentype.BrokerConfig{ID: -1, Endpoints: &store.Endpoints{Listeners: map[string]store.Address{"SSL": {Host: "b.test", Port: 1}}}}
 	})
 	awaitAllSlots(t, b, func() {})
 	enginetest.PushOne(t, e, "q", "1")

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -29,9 +29,9 @@ func groupOf(t *testing.T, e *enginetest.Broker) string {
 }
 
 // awaitCoordinator waits until the group's coordinator satisfies ok.
-func awaitCoordinator(t *testing.T, e *enginetest.Broker, group, what string, ok func(queen.Coordination) bool) queen.Coordination {
+func awaitCoordinator(t *testing.T, e *enginetest.Broker, group, what string, ok func(queentype.Coordination) bool) queentype.Coordination {
 	t.Helper()
-	var c queen.Coordination
+	var c queentype.Coordination
 	poll.NoError(t, what, func() error {
 		c = e.Coordinator(group)
 		if !ok(c) {
@@ -51,7 +51,7 @@ func TestSlotsAreSharedAndReturned(t *testing.T) {
 	db := storetest.Isolated(t)
 	a := enginetest.Open(t, db)
 	enginetest.CreateTopic(t, a, "t", 1)
-	c := awaitCoordinator(t, a, "any", "coordinated locally", func(c queen.Coordination) bool { return c.Mine })
+	c := awaitCoordinator(t, a, "any", "coordinated locally", func(c queentype.Coordination) bool { return c.Mine })
 	if !c.Known || c.Broker.ID != a.Cluster().Self || c.Epoch != 1 {
 		t.Fatalf("alone: %+v", c)
 	}
@@ -60,13 +60,13 @@ func TestSlotsAreSharedAndReturned(t *testing.T) {
 	}
 	b := enginetest.Open(t, storetest.Open(t, db))
 	group := groupOf(t, b)
-	at := awaitCoordinator(t, a, group, "coordinated by the second broker", func(c queen.Coordination) bool { return c.Known && !c.Mine })
+	at := awaitCoordinator(t, a, group, "coordinated by the second broker", func(c queentype.Coordination) bool { return c.Known && !c.Mine })
 	if at.Broker.ID != b.Cluster().Self || at.Epoch != b.Coordinator(group).Epoch || at.Epoch < 2 {
 		t.Fatalf("the brokers disagree: %+v and %+v", at, b.Coordinator(group))
 	}
-	commit := func(e *enginetest.Broker, fence queen.Fence, offset int64) error {
+	commit := func(e *enginetest.Broker, fence store.Fence, offset int64) error {
 		t.Helper()
-		got, err := e.CommitOffsets(t.Context(), group, fence, []queen.Cursor{{Partition: queen.PartitionRef{Queue: queen.QueueRef{Name: "t"}}, Offset: offset, Epoch: -1}})
+		got, err := e.CommitOffsets(t.Context(), group, fence, []queentype.Cursor{{Partition: queentype.PartitionRef{Queue: queentype.QueueRef{Name: "t"}}, Offset: offset, Epoch: -1}})
 		if err == nil {
 			err = got[0].Err
 		}
@@ -76,10 +76,10 @@ func TestSlotsAreSharedAndReturned(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The previous coordinator is fenced.
-	if err := commit(a, queen.Fence{Slot: at.Slot, Epoch: 1}, 3); !errors.Is(err, queen.ErrNotCoordinator) {
+	if err := commit(a, store.Fence{Slot: at.Slot, Epoch: 1}, 3); !errors.Is(err, queentype.ErrNotCoordinator) {
 		t.Fatalf("a commit under an old epoch: %v", err)
 	}
-	if err := a.DeleteGroup(t.Context(), group, queen.Fence{Slot: at.Slot, Epoch: 1}); !errors.Is(err, queen.ErrNotCoordinator) {
+	if err := a.DeleteGroup(t.Context(), group, store.Fence{Slot: at.Slot, Epoch: 1}); !errors.Is(err, queentype.ErrNotCoordinator) {
 		t.Fatalf("a deletion under an old epoch: %v", err)
 	}
 	had := b.Coordinator(group).Fence
@@ -89,8 +89,8 @@ func TestSlotsAreSharedAndReturned(t *testing.T) {
 	if c := b.Coordinator(group); c.Mine {
 		t.Fatalf("after it resigned: %+v", c)
 	}
-	now := awaitCoordinator(t, a, group, "coordinated locally again", func(c queen.Coordination) bool { return c.Mine })
-	if err := commit(b, had, 4); !errors.Is(err, queen.ErrNotCoordinator) {
+	now := awaitCoordinator(t, a, group, "coordinated locally again", func(c queentype.Coordination) bool { return c.Mine })
+	if err := commit(b, had, 4); !errors.Is(err, queentype.ErrNotCoordinator) {
 		t.Fatalf("commit by the resigned broker: %v", err)
 	}
 	if got, err := a.FetchOffsets(t.Context(), group, nil); err != nil || len(got) != 1 || got[0].Offset != 7 {
@@ -114,7 +114,7 @@ func TestSlotsAreSharedAndReturned(t *testing.T) {
 func TestCoordinatorStopsWhenHeartbeatExpires(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
-	mine := func(c queen.Coordination) bool { return c.Mine }
+	mine := func(c queentype.Coordination) bool { return c.Mine }
 	before := awaitCoordinator(t, e, "g", "coordinated locally", mine)
 	resume := e.Brokers.ExpireLease()
 	if c := e.Coordinator("g"); !c.InDoubt || c.Mine || c.Known {
@@ -139,9 +139,9 @@ func TestDrainingBrokerRedirectsAndRemainsAWriter(t *testing.T) {
 	if !a.Brokers.Alone() || b.Brokers.Alone() {
 		t.Fatalf("alone: the remaining broker %t, the draining broker %t", a.Brokers.Alone(), b.Brokers.Alone())
 	}
-	awaitCoordinator(t, a, group, "taken over", func(c queen.Coordination) bool { return c.Mine })
+	awaitCoordinator(t, a, group, "taken over", func(c queentype.Coordination) bool { return c.Mine })
 	b.Brokers.ExpireLease()()
-	awaitCoordinator(t, b, group, "redirected", func(c queen.Coordination) bool { return c.Known && !c.Mine })
+	awaitCoordinator(t, b, group, "redirected", func(c queentype.Coordination) bool { return c.Known && !c.Mine })
 	if sole, err := a.Brokers.SoleBroker(t.Context()); err != nil || sole != (store.Registrations{}) {
 		t.Errorf("the remaining broker takes itself for the only writer: %+v, %v", sole, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -26,13 +27,13 @@ func TestLaggingReadsAreServedFromDisk(t *testing.T) {
 	const n = 20
 	for i := range n {
 		value := bytes.Repeat([]byte{byte(i)}, logcache.SpillBytesMin)
-		batch, _ := segment.AppendNative(nil, []*queen.Message{{Value: value}}, time.Now(), 1<<20)
+		batch, _ := segment.AppendNative(nil, []*queentype.Message{{Value: value}}, time.Now(), 1<<20)
 		enginetest.AppendBatch(t, e, enginetest.At("t", 0), batch)
 	}
-	read := func(e *enginetest.Broker, from int64) queen.ReadAnswer {
+	read := func(e *enginetest.Broker, from int64) queentype.ReadAnswer {
 		t.Helper()
-		results, err := e.Read(t.Context(), queen.ReadRequest{
-			Items:    []queen.ReadItem{{Partition: enginetest.At("t", 0), Offset: from, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+		results, err := e.Read(t.Context(), queentype.ReadRequest{
+			Items:    []queentype.ReadItem{{Partition: enginetest.At("t", 0), Offset: from, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
 			MaxBytes: 1 << 20,
 		})
 		if err != nil {
@@ -64,7 +65,7 @@ func TestLaggingReadsAreServedFromDisk(t *testing.T) {
 	if after := e.StoreReads(t); after != before {
 		t.Errorf("the database was queried %v times", after-before)
 	}
-	fetched, err := e.Fetch(t.Context(), queen.FetchRequest{Items: []queen.FetchItem{{Queue: "t", Partition: "0", Offset: 3, MaxBytes: 1}}, MaxBytes: 1})
+	fetched, err := e.Fetch(t.Context(), queentype.FetchRequest{Items: []queentype.FetchItem{{Queue: "t", Partition: "0", Offset: 3, MaxBytes: 1}}, MaxBytes: 1})
 	if err != nil || len(fetched[0].Messages) != 1 || fetched[0].Messages[0].Offset != 3 || fetched[0].Messages[0].Value[0] != 3 {
 		t.Errorf("Fetch returned %+v, %v", fetched, err)
 	}
@@ -73,7 +74,7 @@ func TestLaggingReadsAreServedFromDisk(t *testing.T) {
 	}
 
 	// Deleted records leave both tiers.
-	if got := e.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("t", 0), Before: 5}})[0]; got.Err != nil {
+	if got := e.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("t", 0), Before: 5}})[0]; got.Err != nil {
 		t.Fatal(got.Err)
 	}
 	if got := read(e, 4); got.Err == nil {

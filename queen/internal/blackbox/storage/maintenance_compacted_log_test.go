@@ -12,12 +12,12 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -27,12 +27,12 @@ func TestDuplicateOfACompactedMessageHasNoID(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	yes, ratio := true, 0.0
-	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{CleanupCompact: &yes, DirtyRatioMin: &ratio, Configs: map[string]*string{"segment.bytes": new("14")}}); err != nil {
+	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{CleanupCompact: &yes, DirtyRatioMin: &ratio, Configs: map[string]*string{"segment.bytes": new("14")}}); err != nil {
 		t.Fatal(err)
 	}
-	push := func(id, key string) queen.Pushed {
+	push := func(id, key string) queentype.Pushed {
 		t.Helper()
-		return e.Push(t.Context(), []queen.Message{{Queue: "q", ID: []byte(id), Key: []byte(key), Value: []byte(id)}})[0]
+		return e.Push(t.Context(), []queentype.Message{{Queue: "q", ID: []byte(id), Key: []byte(key), Value: []byte(id)}})[0]
 	}
 	push("1", "a")
 	kept := push("2", "b")
@@ -42,16 +42,16 @@ func TestDuplicateOfACompactedMessageHasNoID(t *testing.T) {
 	if got := enginetest.FetchAll(t, e, "q", ""); len(got) != 3 {
 		t.Fatalf("%d messages, want 3", len(got))
 	}
-	for id, want := range map[string]queen.Pushed{
-		"1": {Status: queen.Duplicate, Offset: 0, Partition: queen.DefaultPartition, TransactionID: []byte("1")},
-		"2": {Status: queen.Duplicate, Offset: 1, Partition: queen.DefaultPartition, TransactionID: []byte("2"), MessageID: kept.MessageID},
+	for id, want := range map[string]queentype.Pushed{
+		"1": {Status: queentype.Duplicate, Offset: 0, Partition: queentype.DefaultPartition, TransactionID: []byte("1")},
+		"2": {Status: queentype.Duplicate, Offset: 1, Partition: queentype.DefaultPartition, TransactionID: []byte("2"), MessageID: kept.MessageID},
 	} {
 		if got := push(id, "z"); !reflect.DeepEqual(got, want) {
 			t.Errorf("again %s: %+v, want %+v", id, got, want)
 		}
 	}
 	// A push without a key is rejected, like a produce.
-	if got := e.Push(t.Context(), []queen.Message{{Queue: "q", Value: []byte("x")}})[0]; !errors.Is(got.Err, queen.ErrInvalidRecord) {
+	if got := e.Push(t.Context(), []queentype.Message{{Queue: "q", Value: []byte("x")}})[0]; !errors.Is(got.Err, queentype.ErrInvalidRecord) {
 		t.Errorf("a message without a key: %+v, want ErrInvalidRecord", got)
 	}
 }
@@ -79,13 +79,13 @@ func TestPopSkipsCompactedGaps(t *testing.T) {
 	for _, auto := range []bool{false, true} {
 		var got []int64
 		for range 4 {
-			p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "t", Group: fmt.Sprint("g", auto), AutoAck: auto})
+			p := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "t", Group: fmt.Sprint("g", auto), AutoAck: auto})
 			if len(p.Messages) != 1 {
 				t.Fatalf("%d messages after %v", len(p.Messages), got)
 			}
 			got = append(got, p.Messages[0].Offset)
 			if !auto {
-				a := e.Ack(t.Context(), []queen.Ack{{TransactionID: p.Messages[0].TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: p.Group, Status: queen.AckCompleted}})
+				a := e.Ack(t.Context(), []queentype.Ack{{TransactionID: p.Messages[0].TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: p.Group, Status: queentype.AckCompleted}})
 				if a[0].Err != nil {
 					t.Fatal(a[0].Err)
 				}
@@ -97,10 +97,10 @@ func TestPopSkipsCompactedGaps(t *testing.T) {
 	}
 	// A gap between segments needs no claim. A gap inside a segment needs one.
 	for _, c := range []struct{ committed, next, last int64 }{{1, 1, 3000}, {3001, 5001, 7999}} {
-		if _, err := e.CommitOffsets(t.Context(), "h", e.Coordinator("h").Fence, []queen.Cursor{{Partition: enginetest.At("t", 0), Offset: c.committed}}); err != nil {
+		if _, err := e.CommitOffsets(t.Context(), "h", e.Coordinator("h").Fence, []queentype.Cursor{{Partition: enginetest.At("t", 0), Offset: c.committed}}); err != nil {
 			t.Fatal(err)
 		}
-		p := e.Catalog.Cached(queen.QueueRef{Name: "t"}).Partition(0)
+		p := e.Catalog.Cached(queentype.QueueRef{Name: "t"}).Partition(0)
 		claims, refused, err := e.DB.Claim(t.Context(), store.ClaimRequest{
 			Group: "h", Partitions: []int64{p.ID}, Most: 1, Batch: 1, MaxBytes: 1, Lease: uuid.New(), LeaseFor: time.Hour,
 		})
@@ -137,15 +137,15 @@ func TestEpochsOutliveTheirRecords(t *testing.T) {
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `UPDATE log_segments SET leader_epoch = end_offset - 3 + $1`, now); err != nil {
 		t.Fatal(err)
 	}
-	end := func(epoch int32) queen.EpochEnd {
+	end := func(epoch int32) queentype.EpochEnd {
 		t.Helper()
-		a, err := e.EpochEnds(t.Context(), []queen.EpochQuery{{Partition: enginetest.At("t", 0), CurrentEpoch: -1, Epoch: epoch}})
+		a, err := e.EpochEnds(t.Context(), []queentype.EpochQuery{{Partition: enginetest.At("t", 0), CurrentEpoch: -1, Epoch: epoch}})
 		if err != nil || a[0].Err != nil {
 			t.Fatal(err, a[0].Err)
 		}
 		return a[0].End
 	}
-	want := map[int32]queen.EpochEnd{}
+	want := map[int32]queentype.EpochEnd{}
 	for epoch := now - 4; epoch <= now; epoch++ { // the first epoch predates the log
 		want[epoch] = end(epoch)
 	}
@@ -155,7 +155,7 @@ func TestEpochsOutliveTheirRecords(t *testing.T) {
 		if got := end(epoch); got.EndOffset < before.EndOffset {
 			t.Errorf("epoch %d ended at %d and now ends at %d, which clients treat as truncation", epoch, before.EndOffset, got.EndOffset)
 		}
-		a, err := e.Read(t.Context(), queen.ReadRequest{Items: []queen.ReadItem{{Partition: enginetest.At("t", 0), Offset: 2, MaxBytes: 1, CurrentEpoch: -1, LastFetchedEpoch: epoch}}, MaxBytes: 1})
+		a, err := e.Read(t.Context(), queentype.ReadRequest{Items: []queentype.ReadItem{{Partition: enginetest.At("t", 0), Offset: 2, MaxBytes: 1, CurrentEpoch: -1, LastFetchedEpoch: epoch}}, MaxBytes: 1})
 		diverged := a[0].Diverging != nil
 		if err != nil || diverged && want[epoch].EndOffset >= 2 || !diverged && epoch == now-4 {
 			t.Errorf("fetch at 2 with last epoch %d: diverging %+v, %v", epoch, a[0].Diverging, err)
@@ -177,7 +177,7 @@ func TestTimestampLookupsIgnoreCompactedRecords(t *testing.T) {
 	}
 	newest := func(at int64) (int64, int64) {
 		t.Helper()
-		a, err := e.Offsets(t.Context(), []queen.OffsetQuery{{Partition: queen.PartitionRef{Queue: queen.QueueRef{Name: "t"}}, Timestamp: at, CurrentEpoch: -1}})
+		a, err := e.Offsets(t.Context(), []queentype.OffsetQuery{{Partition: queentype.PartitionRef{Queue: queentype.QueueRef{Name: "t"}}, Timestamp: at, CurrentEpoch: -1}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -186,7 +186,7 @@ func TestTimestampLookupsIgnoreCompactedRecords(t *testing.T) {
 		}
 		return a[0].Offset, a[0].Timestamp - now
 	}
-	if o, ms := newest(queen.AtMaxTimestamp); o != 1 || ms != 900 {
+	if o, ms := newest(queentype.AtMaxTimestamp); o != 1 || ms != 900 {
 		t.Fatalf("offset %d at %d, want 1 at 900", o, ms)
 	}
 	enginetest.CompactNow(t, e)
@@ -194,7 +194,7 @@ func TestTimestampLookupsIgnoreCompactedRecords(t *testing.T) {
 	if _, err := storetest.Pool(t, e.DB).Exec(t.Context(), `UPDATE log_segments SET data = 'not read' WHERE end_offset IN (0, 4)`); err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct{ at, offset, ms int64 }{{queen.AtMaxTimestamp, 3, 500}, {now + 400, 3, 500}, {now + 150, 2, 300}} {
+	for _, c := range []struct{ at, offset, ms int64 }{{queentype.AtMaxTimestamp, 3, 500}, {now + 400, 3, 500}, {now + 150, 2, 300}} {
 		if o, ms := newest(c.at); o != c.offset || ms != c.ms {
 			t.Errorf("at %d: offset %d at %d, want %d at %d", c.at, o, ms, c.offset, c.ms)
 		}
@@ -203,7 +203,7 @@ func TestTimestampLookupsIgnoreCompactedRecords(t *testing.T) {
 		t.Errorf("got offset %d for a time after all records", o)
 	}
 	// As in Kafka, records cannot be deleted from a topic that is only compacted.
-	if got := e.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("t", 0), Before: 2}})[0]; !errors.Is(got.Err, queen.ErrPolicy) {
+	if got := e.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("t", 0), Before: 2}})[0]; !errors.Is(got.Err, queentype.ErrPolicy) {
 		t.Errorf("deleting records: %+v, want ErrPolicy", got)
 	}
 }
@@ -265,7 +265,7 @@ func TestCompactionIsSeenThroughEveryBroker(t *testing.T) {
 func TestRetentionBySizeOfACompactedLog(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
-	enginetest.CompactedTopic(t, e, "t", func(o *queen.QueueOptions) { o.CleanupDelete = true })
+	enginetest.CompactedTopic(t, e, "t", func(o *queentype.QueueOptions) { o.CleanupDelete = true })
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("z", "1"))
 	for i := range 20 {
 		enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", strconv.Itoa(i%10)))
@@ -277,7 +277,7 @@ func TestRetentionBySizeOfACompactedLog(t *testing.T) {
 	enginetest.WantContents(t, e, "t", "0 z=1", "20 a=9", "21 b=1", "22 c=1", "23 d=1")
 	one := enginetest.Query[int64](t, e.DB, `SELECT max(size) FROM log_segments`)
 	for _, c := range []struct{ keep, start int64 }{{4*one + 1, 0}, {4 * one, 1}, {one, 23}} {
-		if _, err := e.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true, RetentionBytes: &c.keep}); err != nil {
+		if _, err := e.Configure(t.Context(), "t", queentype.OptionsPatch{Merge: true, RetentionBytes: &c.keep}); err != nil {
 			t.Fatal(err)
 		}
 		if err := e.Retention.RetainOnce(t.Context()); err != nil {

@@ -16,6 +16,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -38,7 +39,7 @@ func testLatestWhileCompacting(t *testing.T, tombstoneRetentionMs int64, readByt
 	db := storetest.Isolated(t)
 	fast := func(c *queen.Config) { c.CompactEvery, c.CompactKeysMax = time.Hour, 20 }
 	brokers := []*enginetest.Broker{enginetest.Open(t, db, fast), enginetest.Open(t, storetest.Open(t, db), fast)}
-	enginetest.CompactedTopic(t, brokers[0], "t", func(o *queen.QueueOptions) { o.TombstoneRetentionMs = tombstoneRetentionMs })
+	enginetest.CompactedTopic(t, brokers[0], "t", func(o *queentype.QueueOptions) { o.TombstoneRetentionMs = tombstoneRetentionMs })
 	const keys, writes = 40, 200
 
 	m := &latestModel{acked: map[string]int{}, tried: map[string][]int{}}
@@ -55,7 +56,7 @@ func testLatestWhileCompacting(t *testing.T, tombstoneRetentionMs int64, readByt
 				}
 				codec := int8(rnd.IntN(len(record.CodecNames)))
 				m.try(key, number)
-				if _, err := brokers[i].Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.PairsBatch(t, codec, p)}})[0].Result(t.Context()); err != nil {
+				if _, err := brokers[i].Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.PairsBatch(t, codec, p)}})[0].Result(t.Context()); err != nil {
 					t.Error(err)
 					return
 				}
@@ -120,8 +121,8 @@ func testLatestWhileCompacting(t *testing.T, tombstoneRetentionMs int64, readByt
 func latestOf(t *testing.T, e *enginetest.Broker, readBytes int) map[string]int {
 	got := map[string]int{}
 	for offset := int64(0); ; {
-		a, err := e.Read(t.Context(), queen.ReadRequest{
-			Items:    []queen.ReadItem{{Partition: enginetest.At("t", 0), Offset: offset, MaxBytes: readBytes, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+		a, err := e.Read(t.Context(), queentype.ReadRequest{
+			Items:    []queentype.ReadItem{{Partition: enginetest.At("t", 0), Offset: offset, MaxBytes: readBytes, CurrentEpoch: -1, LastFetchedEpoch: -1}},
 			MaxBytes: readBytes,
 		})
 		if err != nil || a[0].Err != nil {

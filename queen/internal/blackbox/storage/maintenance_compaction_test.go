@@ -12,6 +12,7 @@ import (
 	"queenmq/queen/internal/maintenance"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -63,7 +64,7 @@ func TestCompactionRespectsLagAndDirtyRatio(t *testing.T) {
 		enginetest.AppendPairs(t, e, topic, enginetest.KeyValue("a", "2"))
 		enginetest.AppendPairs(t, e, topic, enginetest.KeyValue("b", "1"))
 	}
-	enginetest.CompactedTopic(t, e, "young", func(o *queen.QueueOptions) { o.CompactionLagMinMs = 60_000 })
+	enginetest.CompactedTopic(t, e, "young", func(o *queentype.QueueOptions) { o.CompactionLagMinMs = 60_000 })
 	write("young")
 	enginetest.CompactNow(t, e)
 	enginetest.WantContents(t, e, "young", all...)
@@ -71,13 +72,13 @@ func TestCompactionRespectsLagAndDirtyRatio(t *testing.T) {
 	enginetest.CompactNow(t, e)
 	enginetest.WantContents(t, e, "young", all[1:]...)
 
-	enginetest.CompactedTopic(t, e, "never", func(o *queen.QueueOptions) { o.DirtyRatioMin = 1 })
+	enginetest.CompactedTopic(t, e, "never", func(o *queentype.QueueOptions) { o.DirtyRatioMin = 1 })
 	write("never")
 	enginetest.CompactNow(t, e)
 	enginetest.WantContents(t, e, "never", all...)
 	// The maximum lag overrides the ratio, and also applies to the last segment.
 	lag := int64(60_000)
-	if _, err := e.Configure(t.Context(), "never", queen.OptionsPatch{Merge: true, CompactionLagMaxMs: &lag}); err != nil {
+	if _, err := e.Configure(t.Context(), "never", queentype.OptionsPatch{Merge: true, CompactionLagMaxMs: &lag}); err != nil {
 		t.Fatal(err)
 	}
 	enginetest.CompactNow(t, e)
@@ -115,10 +116,10 @@ func TestCompactionLeavesRecordsWithoutKey(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
 	enginetest.CreateTopic(t, e, "t", 1)
-	noKey, _ := segment.AppendNative(nil, []*queen.Message{{Value: []byte("1")}, {Value: []byte("2")}}, time.Now(), 1<<20)
+	noKey, _ := segment.AppendNative(nil, []*queentype.Message{{Value: []byte("1")}, {Value: []byte("2")}}, time.Now(), 1<<20)
 	enginetest.AppendBatch(t, e, enginetest.At("t", 0), noKey)
 	yes, no, ratio := true, false, 0.0
-	if _, err := e.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true, CleanupCompact: &yes, CleanupDelete: &no, DirtyRatioMin: &ratio, Configs: map[string]*string{"segment.bytes": new("14")}}); err != nil {
+	if _, err := e.Configure(t.Context(), "t", queentype.OptionsPatch{Merge: true, CleanupCompact: &yes, CleanupDelete: &no, DirtyRatioMin: &ratio, Configs: map[string]*string{"segment.bytes": new("14")}}); err != nil {
 		t.Fatal(err)
 	}
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "1"), enginetest.KeyValue("a", "2"))
@@ -175,7 +176,7 @@ func TestALateCompactionChangesNothing(t *testing.T) {
 	}
 	enginetest.WantContents(t, e, "t", want...)
 	yes, no := true, false
-	if _, err := e.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true, CleanupCompact: &no, CleanupDelete: &yes}); err != nil {
+	if _, err := e.Configure(t.Context(), "t", queentype.OptionsPatch{Merge: true, CleanupCompact: &no, CleanupDelete: &yes}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := e.DB.CompactSegments(t.Context(), p.ID, late); err == nil {
@@ -186,11 +187,11 @@ func TestALateCompactionChangesNothing(t *testing.T) {
 func TestKeylessRecordsAreRejectedByIndex(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
-	enginetest.CompactedTopic(t, e, "t", func(o *queen.QueueOptions) { o.LogAppendTime = true })
-	batch, _ := segment.AppendNative(nil, []*queen.Message{{Key: []byte("a")}, {Value: []byte("1")}, {Key: []byte(""), Value: []byte("2")}, {Value: []byte("3")}}, time.Now(), 1<<20)
-	_, err := e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: batch}})[0].Result(t.Context())
-	var refused *queen.RecordErrors
-	if !errors.As(err, &refused) || !errors.Is(err, queen.ErrInvalidRecord) {
+	enginetest.CompactedTopic(t, e, "t", func(o *queentype.QueueOptions) { o.LogAppendTime = true })
+	batch, _ := segment.AppendNative(nil, []*queentype.Message{{Key: []byte("a")}, {Value: []byte("1")}, {Key: []byte(""), Value: []byte("2")}, {Value: []byte("3")}}, time.Now(), 1<<20)
+	_, err := e.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("t", 0), Batch: batch}})[0].Result(t.Context())
+	var refused *queentype.RecordErrors
+	if !errors.As(err, &refused) || !errors.Is(err, queentype.ErrInvalidRecord) {
 		t.Fatalf("%v, want ErrInvalidRecord with its records", err)
 	}
 	if len(refused.Records) != 2 || refused.Records[0].Index != 1 || refused.Records[1].Index != 3 {

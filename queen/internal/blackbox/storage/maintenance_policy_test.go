@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -17,16 +17,16 @@ import (
 func TestRetentionNeedsTheDeletePolicy(t *testing.T) {
 	t.Parallel()
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
-	for rule, set := range map[string]func(*queen.QueueOptions){
-		"groups": func(o *queen.QueueOptions) { o.RetentionGroups, o.WorkerGroups = []string{"g"}, []string{"g"} },
-		"time":   func(o *queen.QueueOptions) { o.RetentionMs = 0 },
-		"size":   func(o *queen.QueueOptions) { o.RetentionBytes = 0 },
+	for rule, set := range map[string]func(*queentype.QueueOptions){
+		"groups": func(o *queentype.QueueOptions) { o.RetentionGroups, o.WorkerGroups = []string{"g"}, []string{"g"} },
+		"time":   func(o *queentype.QueueOptions) { o.RetentionMs = 0 },
+		"size":   func(o *queentype.QueueOptions) { o.RetentionBytes = 0 },
 	} {
 		for _, policy := range []struct{ compact, expire bool }{{true, false}, {false, false}, {true, true}} {
 			topic := fmt.Sprint(rule, "-", policy.compact, "-", policy.expire)
-			enginetest.CompactedTopic(t, l.Broker, topic, set, func(o *queen.QueueOptions) { o.CleanupCompact, o.CleanupDelete = policy.compact, policy.expire })
+			enginetest.CompactedTopic(t, l.Broker, topic, set, func(o *queentype.QueueOptions) { o.CleanupCompact, o.CleanupDelete = policy.compact, policy.expire })
 			enginetest.AppendPairs(t, l.Broker, topic, enginetest.KeyValue("k", "only"))
-			enginetest.AckAll(t, l.Broker, enginetest.PopBatch(t, l.Broker, queen.PopRequest{Queue: topic, Group: "g"}), queen.AckCompleted)
+			enginetest.AckAll(t, l.Broker, enginetest.PopBatch(t, l.Broker, queentype.PopRequest{Queue: topic, Group: "g"}), queentype.AckCompleted)
 			l.Must(l.Retention.RetainOnce(t.Context()))
 			if deleted := logStart(t, l.Broker, enginetest.At(topic, 0)) > 0; deleted != policy.expire {
 				t.Errorf("retention by %s with %+v: deleted is %t", rule, policy, deleted)
@@ -54,7 +54,7 @@ func TestCompactionSparesTheNewestRecords(t *testing.T) {
 		{lagMs: 1_800_000, kept: [3]int{10, 1, 1}},
 	}
 	for i, c := range cases {
-		enginetest.CompactedTopic(t, l.Broker, strconv.Itoa(i), func(o *queen.QueueOptions) {
+		enginetest.CompactedTopic(t, l.Broker, strconv.Itoa(i), func(o *queentype.QueueOptions) {
 			o.Configs = c.configs
 			if c.lagMs > 0 {
 				o.CompactionLagMaxMs = c.lagMs
@@ -83,7 +83,7 @@ func TestRetentionCountsFromTheLaterOfRecordAndStorageTime(t *testing.T) {
 		enginetest.CreateTopic(t, l.Broker, "q", 1)
 		write := func(ahead ...time.Duration) {
 			for _, d := range ahead {
-				batch, _ := segment.AppendNative(nil, []*queen.Message{{Value: []byte("v")}}, time.Now().Add(d), 1<<20)
+				batch, _ := segment.AppendNative(nil, []*queentype.Message{{Value: []byte("v")}}, time.Now().Add(d), 1<<20)
 				enginetest.AppendBatch(t, l.Broker, enginetest.At("q", 0), batch)
 			}
 		}

@@ -3,18 +3,18 @@ package storage_test
 import (
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
 // completedLog returns a queue with deleteCompleted whose two messages all its groups have completed.
 func completedLog(t *testing.T) enginetest.StoredLog {
 	l := enginetest.OpenStoredLog(t, enginetest.OpenNamed(t))
-	l.Must(enginetest.ErrorOf(l.Configure(t.Context(), "q", queen.OptionsPatch{DeleteCompleted: new(true)})))
+	l.Must(enginetest.ErrorOf(l.Configure(t.Context(), "q", queentype.OptionsPatch{DeleteCompleted: new(true)})))
 	enginetest.PushTo(t, l.Broker, "q", "p", 2)
 	for group, ordered := range map[string]bool{"": true, "ordered": true, "unordered": false} {
-		l.Want(len(enginetest.PopBatch(t, l.Broker, queen.PopRequest{Queue: "q", Group: group, Ordered: &ordered, Batch: 2, AutoAck: true}).Messages), 2)
+		l.Want(len(enginetest.PopBatch(t, l.Broker, queentype.PopRequest{Queue: "q", Group: group, Ordered: &ordered, Batch: 2, AutoAck: true}).Messages), 2)
 	}
 	return l
 }
@@ -56,11 +56,11 @@ func TestASeekThatRetentionOvertakesReturnsTheNewStart(t *testing.T) {
 	l.Must(err)
 	defer func() { _ = tx.Rollback(ctx) }()
 	l.Must(enginetest.ErrorOf(tx.Exec(ctx, storetest.SQL(`SELECT retention_raise(ARRAY[id], 10) FROM log_partitions`))))
-	var got []queen.Sought
+	var got []queentype.Sought
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		got, err = l.Seek(ctx, "ordered", "q", "", queen.SeekTo{Start: true})
+		got, err = l.Seek(ctx, "ordered", "q", "", queentype.SeekTo{Start: true})
 		done <- err
 	}()
 	l.UntilBlocked(t)

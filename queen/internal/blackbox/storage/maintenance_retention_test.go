@@ -12,12 +12,13 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/maintenance"
 	"queenmq/queen/internal/task"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
-func logStart(t *testing.T, e *enginetest.Broker, ref queen.PartitionRef) int64 {
+func logStart(t *testing.T, e *enginetest.Broker, ref queentype.PartitionRef) int64 {
 	t.Helper()
-	a, err := e.Offsets(t.Context(), []queen.OffsetQuery{{Partition: ref, CurrentEpoch: -1, Timestamp: queen.AtStart}})
+	a, err := e.Offsets(t.Context(), []queentype.OffsetQuery{{Partition: ref, CurrentEpoch: -1, Timestamp: queentype.AtStart}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +26,7 @@ func logStart(t *testing.T, e *enginetest.Broker, ref queen.PartitionRef) int64 
 }
 
 // expiredSegments inserts n expired segments of one record each.
-func expiredSegments(t *testing.T, e *enginetest.Broker, ref queen.PartitionRef, n int) {
+func expiredSegments(t *testing.T, e *enginetest.Broker, ref queentype.PartitionRef, n int) {
 	t.Helper()
 	p, err := e.Catalog.Partition(t.Context(), ref)
 	if err != nil {

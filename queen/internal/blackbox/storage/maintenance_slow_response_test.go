@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -36,8 +36,8 @@ func TestASlowResponseDoesNotBringCompactedRecordsBack(t *testing.T) {
 			other := enginetest.Open(t, db, enginetest.ManualMaintenance)
 			enginetest.CompactedTopic(t, e, "t")
 			at, batch := enginetest.At("t", 0), enginetest.PairsBatch(t, logtest.CodecNone, enginetest.KeyValue("k", removed))
-			read := func() queen.ReadAnswer {
-				return enginetest.ReadPartition(t, e, queen.ReadItem{Partition: at, LastFetchedEpoch: -1}, 0)
+			read := func() queentype.ReadAnswer {
+				return enginetest.ReadPartition(t, e, queentype.ReadItem{Partition: at, LastFetchedEpoch: -1}, 0)
 			}
 			call, request := func() { enginetest.AppendBatch(t, e, at, batch) }, []byte(removed)
 			if slow == "read" {

@@ -5,9 +5,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -16,7 +16,7 @@ import (
 func TestTombstonesAreKeptUntilTheyExpire(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
-	enginetest.CompactedTopic(t, e, "t", func(o *queen.QueueOptions) { o.TombstoneRetentionMs = 3_600_000 })
+	enginetest.CompactedTopic(t, e, "t", func(o *queentype.QueueOptions) { o.TombstoneRetentionMs = 3_600_000 })
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "1"), enginetest.KeyValue("b", "1"))
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", ""))
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("c", "1"))
@@ -78,7 +78,7 @@ func expireTombstones(t *testing.T, db *store.DB) {
 func TestATombstoneAtTheEndOfTheLogStays(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
-	enginetest.CompactedTopic(t, e, "t", func(o *queen.QueueOptions) { o.TombstoneRetentionMs, o.CompactionLagMaxMs = 0, 1 })
+	enginetest.CompactedTopic(t, e, "t", func(o *queentype.QueueOptions) { o.TombstoneRetentionMs, o.CompactionLagMaxMs = 0, 1 })
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "1"))
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("b", ""), enginetest.KeyValue("a", ""))
 	age(t, e.DB, "1 min")

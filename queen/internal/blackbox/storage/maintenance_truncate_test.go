@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -24,20 +25,20 @@ func TestTruncateHidesLowerOffsets(t *testing.T) {
 	}
 	f := func(before, want int64, is error) {
 		t.Helper()
-		got := e.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("t", 0), Before: before}})[0]
+		got := e.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("t", 0), Before: before}})[0]
 		if !errors.Is(got.Err, is) || got.LogStart != want {
 			t.Fatalf("before %d: %+v, want %d, %v", before, got, want, is)
 		}
 	}
-	f(41, -1, queen.ErrOffsetOutOfRange)
-	f(-2, -1, queen.ErrOffsetOutOfRange)
+	f(41, -1, queentype.ErrOffsetOutOfRange)
+	f(-2, -1, queentype.ErrOffsetOutOfRange)
 	f(12, 12, nil)
 	f(3, 12, nil) // the log start never decreases
 	f(12, 12, nil)
 	for name, b := range map[string]*enginetest.Broker{"here": e, "fresh": enginetest.Open(t, storetest.Open(t, db))} {
 		for offset, bad := range map[int64]bool{11: true, 12: false} {
-			got, err := b.Read(t.Context(), queen.ReadRequest{Items: []queen.ReadItem{{Partition: enginetest.At("t", 0), Offset: offset, CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
-			if err != nil || errors.Is(got[0].Err, queen.ErrOffsetOutOfRange) != bad {
+			got, err := b.Read(t.Context(), queentype.ReadRequest{Items: []queentype.ReadItem{{Partition: enginetest.At("t", 0), Offset: offset, CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
+			if err != nil || errors.Is(got[0].Err, queentype.ErrOffsetOutOfRange) != bad {
 				t.Fatalf("%s, offset %d: %v, %v", name, offset, got[0].Err, err)
 			}
 		}
@@ -45,12 +46,12 @@ func TestTruncateHidesLowerOffsets(t *testing.T) {
 	if got := enginetest.FetchFrom(t, e, "t", "0", 12); len(got) != 28 || got[0].Offset != 12 {
 		t.Fatalf("%d messages from %d on, want 28 from 12", len(got), got[0].Offset)
 	}
-	f(queen.ToLogEnd, 40, nil)
-	f(queen.ToLogEnd, 40, nil)
+	f(queentype.ToLogEnd, 40, nil)
+	f(queentype.ToLogEnd, 40, nil)
 	if got := enginetest.AppendBatch(t, other, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1)); got.BaseOffset != 40 || got.LogStart != 40 {
 		t.Fatalf("%+v, want the offsets to continue", got)
 	}
-	if got := e.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("t", 7)}, {Partition: enginetest.At("none", 0)}}); !errors.Is(got[0].Err, queen.ErrUnknownPartition) || !errors.Is(got[1].Err, queen.ErrUnknownQueue) {
+	if got := e.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("t", 7)}, {Partition: enginetest.At("none", 0)}}); !errors.Is(got[0].Err, queentype.ErrUnknownPartition) || !errors.Is(got[1].Err, queentype.ErrUnknownQueue) {
 		t.Fatalf("%+v", got)
 	}
 }
@@ -62,10 +63,10 @@ func TestTruncateKeepsIDsDeduplicated(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	first := enginetest.PushOne(t, e, "q", "a")
-	if got := e.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("q", 0), Before: queen.ToLogEnd}})[0]; got.Err != nil || got.LogStart != 1 {
+	if got := e.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("q", 0), Before: queentype.ToLogEnd}})[0]; got.Err != nil || got.LogStart != 1 {
 		t.Fatalf("%+v", got)
 	}
-	if again := enginetest.PushOne(t, e, "q", "a"); again.Status != queen.Duplicate || again.Offset != first.Offset || again.MessageID != uuid.Nil {
+	if again := enginetest.PushOne(t, e, "q", "a"); again.Status != queentype.Duplicate || again.Offset != first.Offset || again.MessageID != uuid.Nil {
 		t.Fatalf("%+v, want a duplicate at %d without an id", again, first.Offset)
 	}
 }
@@ -76,9 +77,9 @@ func TestTruncateFollowsAPolicyThatAnotherBrokerHasJustSet(t *testing.T) {
 	stale := enginetest.Open(t, storetest.Open(t, e.DB), func(c *queen.Config) { c.CatalogEvery = time.Hour })
 	enginetest.CreateTopic(t, e.Broker, "t", 1)
 	enginetest.AppendPairs(t, stale, "t", enginetest.KeyValue("k", "v"))
-	for _, want := range []queen.Truncated{{LogStart: -1, Err: queen.ErrPolicy}, {LogStart: 1}} {
-		e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true, CleanupCompact: new(true), CleanupDelete: new(want.Err == nil)})))
-		got := stale.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("t", 0), Before: queen.ToLogEnd}})[0]
+	for _, want := range []queentype.Truncated{{LogStart: -1, Err: queentype.ErrPolicy}, {LogStart: 1}} {
+		e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "t", queentype.OptionsPatch{Merge: true, CleanupCompact: new(true), CleanupDelete: new(want.Err == nil)})))
+		got := stale.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("t", 0), Before: queentype.ToLogEnd}})[0]
 		if !errors.Is(got.Err, want.Err) || got.LogStart != want.LogStart {
 			t.Fatalf("got %+v, want %+v", got, want)
 		}

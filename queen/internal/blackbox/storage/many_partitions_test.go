@@ -15,6 +15,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/offsets"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -23,7 +24,7 @@ import (
 // whose numbers start after a large gap and have gaps between them.
 func sparseQueue(t *testing.T, e *enginetest.Broker, db *store.DB, n int) {
 	t.Helper()
-	var msgs []queen.Message
+	var msgs []queentype.Message
 	for i := range 300 {
 		msgs = append(msgs, enginetest.Msg("q", strconv.Itoa(i), "id", "1"))
 	}
@@ -48,38 +49,38 @@ func TestSeekPagesCoverEachPartitionOnce(t *testing.T) {
 			db := storetest.Isolated(t)
 			e := enginetest.Open(t, db)
 			sparseQueue(t, e, db, total-300)
-			var paged []queen.Sought
+			var paged []queentype.Sought
 			pages := 0
 			for from := 0; pages == 0 || from != 0; pages++ {
-				got, next, err := e.SeekPage(t.Context(), "paged", "q", from, queen.SeekTo{End: true})
+				got, next, err := e.SeekPage(t.Context(), "paged", "q", from, queentype.SeekTo{End: true})
 				if err != nil {
 					t.Fatal(err)
 				}
 				paged, from = append(paged, got...), next
 			}
-			all, err := e.Seek(t.Context(), "g", "q", "", queen.SeekTo{End: true})
+			all, err := e.Seek(t.Context(), "g", "q", "", queentype.SeekTo{End: true})
 			if err != nil || pages != wantPages || len(all) != total || !slices.Equal(all, paged) {
 				t.Fatalf("%d partitions in %d pages, %d at once, %v", len(paged), pages, len(all), err)
 			}
-			for _, p := range []queen.Sought{all[0], all[299], all[total-1]} {
-				if one, err := e.Seek(t.Context(), "alone", "q", p.Partition, queen.SeekTo{End: true}); err != nil || one[0] != p {
+			for _, p := range []queentype.Sought{all[0], all[299], all[total-1]} {
+				if one, err := e.Seek(t.Context(), "alone", "q", p.Partition, queentype.SeekTo{End: true}); err != nil || one[0] != p {
 					t.Errorf("alone %+v, %v; in a page %+v", one, err, p)
 				}
 			}
-			if got, next, err := e.SeekPage(t.Context(), "g", "q", 2_000_000, queen.SeekTo{End: true}); len(got) != 0 || next != 0 || err != nil {
+			if got, next, err := e.SeekPage(t.Context(), "g", "q", 2_000_000, queentype.SeekTo{End: true}); len(got) != 0 || next != 0 || err != nil {
 				t.Errorf("past the end: %d partitions, next %d, %v", len(got), next, err)
 			}
 
 			// Only the last partition lacks offset 0.
 			enginetest.Query[int](t, db, `UPDATE log_partitions SET start_offset = 1 WHERE id = $1 RETURNING 1`, all[total-1].PartitionID)
-			_, err = e.Seek(t.Context(), "refused", "q", "", queen.SeekTo{Offset: new(int64(0))})
+			_, err = e.Seek(t.Context(), "refused", "q", "", queentype.SeekTo{Offset: new(int64(0))})
 			moved := enginetest.Query[int](t, db, `SELECT count(*) FROM cursors WHERE group_name = 'refused'`)
-			if !errors.Is(err, queen.ErrOffsetOutOfRange) || moved != 0 {
+			if !errors.Is(err, queentype.ErrOffsetOutOfRange) || moved != 0 {
 				t.Errorf("a seek out of range moved %d partitions: %v", moved, err)
 			}
 
 			enginetest.Query[int](t, db, `UPDATE cursors SET lease_until = now() + interval '1 hour' WHERE partition_id = $1 RETURNING 1`, all[total-1].PartitionID)
-			err = e.DeleteGroupOffsets(t.Context(), queen.GroupDeletion{Group: "g", Force: true})
+			err = e.DeleteGroupOffsets(t.Context(), queentype.GroupDeletion{Group: "g", Force: true})
 			if left := enginetest.Query[int](t, db, `SELECT count(*) FROM cursors WHERE group_name = 'g'`); err != nil || left != 0 {
 				t.Errorf("a forced deletion left %d offsets: %v", left, err)
 			}
@@ -93,7 +94,7 @@ func TestAListOfAllOffsetsOmitsLargeQueues(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.KafkaPartitionsMax = 3 })
 	for topic, partitions := range map[string]int{"fits": 3, "large": 4} {
 		enginetest.CreateTopic(t, e, topic, partitions)
-		if _, err := e.Seek(t.Context(), "g", topic, "", queen.SeekTo{End: true}); err != nil {
+		if _, err := e.Seek(t.Context(), "g", topic, "", queentype.SeekTo{End: true}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -115,7 +116,7 @@ func TestBatchesAgreeWithSinglePartitions(t *testing.T) {
 	for _, topic := range []string{"batched", "single"} {
 		enginetest.CreateTopic(t, e, topic, partitions)
 		for round := range 4 {
-			var msgs []queen.Message
+			var msgs []queentype.Message
 			for _, n := range written[round:] {
 				value := "1"
 				if n == 499 { // too large for a batch of lookups, even if compressed
@@ -129,15 +130,15 @@ func TestBatchesAgreeWithSinglePartitions(t *testing.T) {
 		}
 	}
 
-	purges := func(topic string) (ts []queen.Truncation) {
+	purges := func(topic string) (ts []queentype.Truncation) {
 		for n := range int32(partitions) {
-			ts = append(ts, queen.Truncation{Partition: enginetest.At(topic, n), Before: int64(n % 3)}) // some are out of range
+			ts = append(ts, queentype.Truncation{Partition: enginetest.At(topic, n), Before: int64(n % 3)}) // some are out of range
 		}
-		return append(ts, queen.Truncation{Partition: enginetest.At(topic, 502), Before: 3}, queen.Truncation{Partition: enginetest.At(topic, 1), Before: queen.ToLogEnd})
+		return append(ts, queentype.Truncation{Partition: enginetest.At(topic, 502), Before: 3}, queentype.Truncation{Partition: enginetest.At(topic, 1), Before: queentype.ToLogEnd})
 	}
 	batched := e.Truncate(t.Context(), purges("batched"))
 	for i, one := range purges("single") {
-		want := e.Truncate(t.Context(), []queen.Truncation{one})[0]
+		want := e.Truncate(t.Context(), []queentype.Truncation{one})[0]
 		if got := batched[i]; got.LogStart != want.LogStart || fmt.Sprint(got.Err) != fmt.Sprint(want.Err) {
 			t.Errorf("purge %+v: %+v in a batch, %+v alone", one, got, want)
 		}
@@ -148,11 +149,11 @@ func TestBatchesAgreeWithSinglePartitions(t *testing.T) {
 	}
 
 	for _, at := range enginetest.Query[[]int64](t, db, `SELECT array_agg(DISTINCT max_timestamp + d) FROM log_segments, generate_series(0, 1) d`) {
-		var qs []queen.OffsetQuery
+		var qs []queentype.OffsetQuery
 		for n := range int32(partitions) {
-			qs = append(qs, queen.OffsetQuery{Partition: enginetest.At("batched", n), Timestamp: at, CurrentEpoch: -1})
+			qs = append(qs, queentype.OffsetQuery{Partition: enginetest.At("batched", n), Timestamp: at, CurrentEpoch: -1})
 		}
-		qs[3].Timestamp = queen.AtEnd
+		qs[3].Timestamp = queentype.AtEnd
 		got, err := e.Offsets(t.Context(), qs)
 		if err != nil {
 			t.Fatal(err)
@@ -171,10 +172,10 @@ func TestAPurgeTellsADeletedPartitionFromADeletedQueue(t *testing.T) {
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	enginetest.CreateTopic(t, e, "q", 3)
-	ts := []queen.Truncation{{Partition: enginetest.At("q", 0)}, {Partition: enginetest.At("q", 1)}, {Partition: enginetest.At("q", 2)}}
+	ts := []queentype.Truncation{{Partition: enginetest.At("q", 0)}, {Partition: enginetest.At("q", 1)}, {Partition: enginetest.At("q", 2)}}
 	e.Truncate(t.Context(), ts) // caches the partitions
 	enginetest.Query[int](t, db, `DELETE FROM log_partitions WHERE number = 1 RETURNING 1`)
-	if got := e.Truncate(t.Context(), ts); got[0].Err != nil || !errors.Is(got[1].Err, queen.ErrUnknownPartition) || got[2].Err != nil {
+	if got := e.Truncate(t.Context(), ts); got[0].Err != nil || !errors.Is(got[1].Err, queentype.ErrUnknownPartition) || got[2].Err != nil {
 		t.Errorf("%+v", got)
 	}
 }
@@ -197,9 +198,9 @@ func TestFindIDReturnsWhatItFoundBeforeTheDeadline(t *testing.T) {
 	e := enginetest.Open(t, db)
 	enginetest.CreateTopic(t, e, "q", 600)
 	for _, n := range []string{"0", "599"} {
-		e.Push(t.Context(), []queen.Message{enginetest.Msg("q", n, "x", "1")})
+		e.Push(t.Context(), []queentype.Message{enginetest.Msg("q", n, "x", "1")})
 	}
-	query := queen.IDQuery{Queue: "q", ID: []byte("x")}
+	query := queentype.IDQuery{Queue: "q", ID: []byte("x")}
 	if got, err := e.Reader.FindID(&lateContext{Context: t.Context()}, query); err != nil || len(got.Matches) != 1 || got.Complete || !got.TimedOut {
 		t.Errorf("late: %+v, %v", got, err)
 	}

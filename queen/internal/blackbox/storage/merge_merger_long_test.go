@@ -11,6 +11,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/objects"
 	"queenmq/store/storetest"
 )
@@ -20,16 +21,16 @@ func TestMergingIsInvisible(t *testing.T) {
 	l := openMerging(t, 300)
 	l.Age()
 	before := l.Messages()
-	leased, _ := pop(l, queen.PopRequest{Batch: 2})
+	leased, _ := pop(l, queentype.PopRequest{Batch: 2})
 	l.Merge()
 	l.Want(l.Rows(), "291 299")
 	l.Want(l.Messages(), before)
 	l.Want(l.Count("log_txns"), 300)
 	l.Want(enginetest.PushOne(t, l.Broker, "q", "id-7").MessageID, before[7].ID)
 
-	enginetest.AckAll(t, enginetest.Open(t, storetest.Open(t, l.DB), enginetest.ManualMaintenance), leased, queen.AckCompleted)
+	enginetest.AckAll(t, enginetest.Open(t, storetest.Open(t, l.DB), enginetest.ManualMaintenance), leased, queentype.AckCompleted)
 	l.Want(l.Count("cursors WHERE next_offset = 2"), 1)
-	_, offsets := pop(l, queen.PopRequest{Group: "late", Batch: 2, From: before[100].CreatedAt})
+	_, offsets := pop(l, queentype.PopRequest{Group: "late", Batch: 2, From: before[100].CreatedAt})
 	l.Want(offsets, "[101 102]")
 	oldest := enginetest.Query[time.Time](t, l.DB, `SELECT oldest_at FROM queues q, offset_lag(ARRAY[q.id], '{0}', '{1}', false, '{1}', '{late}')`)
 	l.Want(oldest.UnixMicro(), before[101].CreatedAt.UnixMicro())
@@ -74,8 +75,8 @@ func TestMergingRacesEverything(t *testing.T) {
 			got = append(got, m.ID.String())
 		}
 		l.Want(got, ids[i-backlog:])
-		p, _ := pop(l, queen.PopRequest{Wait: time.Minute})
-		enginetest.AckAll(t, l.Broker, p, queen.AckDead)
+		p, _ := pop(l, queentype.PopRequest{Wait: time.Minute})
+		enginetest.AckAll(t, l.Broker, p, queentype.AckDead)
 		l.DeleteBefore(int64(i - backlog))
 	}
 	l.Want(l.DeadIDs(), ids[:len(ids)-backlog])

@@ -7,6 +7,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -19,7 +20,7 @@ func openMerging(t *testing.T, messages int, change ...func(*queen.Config)) engi
 	return l
 }
 
-func pop(l enginetest.StoredLog, r queen.PopRequest) (p queen.Popped, offsets []int64) {
+func pop(l enginetest.StoredLog, r queentype.PopRequest) (p queentype.Popped, offsets []int64) {
 	r.Queue = "q"
 	p = enginetest.PopBatch(l.T, l.Broker, r)
 	for _, m := range p.Messages {
@@ -33,13 +34,13 @@ func TestDelayEndsInsideAMergedSegment(t *testing.T) {
 	t.Parallel()
 	l := openMerging(t, 4)
 	l.Exec(`UPDATE log_segments SET created_at = now() - CASE WHEN end_offset < 2 THEN interval '130 minutes' ELSE '105 minutes' END`)
-	l.Must(enginetest.ErrorOf(l.Configure(t.Context(), "q", queen.OptionsPatch{DelaySeconds: new(7200)})))
+	l.Must(enginetest.ErrorOf(l.Configure(t.Context(), "q", queentype.OptionsPatch{DelaySeconds: new(7200)})))
 	l.Merge()
 	l.Want(l.Rows(), "3")
-	p, offsets := pop(l, queen.PopRequest{Batch: 9})
+	p, offsets := pop(l, queentype.PopRequest{Batch: 9})
 	l.Want(offsets, "[0 1]")
-	enginetest.AckAll(t, l.Broker, p, queen.AckCompleted)
-	_, offsets = pop(l, queen.PopRequest{Batch: 9})
+	enginetest.AckAll(t, l.Broker, p, queentype.AckCompleted)
+	_, offsets = pop(l, queentype.PopRequest{Batch: 9})
 	l.Want(offsets, "[]")
 }
 
@@ -103,14 +104,14 @@ func TestUnreadableSegmentIsKept(t *testing.T) {
 func TestDeadLettersFromBeforeAndAfterAMerge(t *testing.T) {
 	t.Parallel()
 	l := openMerging(t, 3)
-	p, _ := pop(l, queen.PopRequest{Batch: 3})
+	p, _ := pop(l, queentype.PopRequest{Batch: 3})
 	p.Messages = p.Messages[2:]
-	enginetest.AckAll(t, l.Broker, p, queen.AckDead)
+	enginetest.AckAll(t, l.Broker, p, queentype.AckDead)
 	l.Age()
 	l.Merge()
 	l.Want(l.Rows(), "2")
-	p, _ = pop(l, queen.PopRequest{Group: "other", Batch: 3})
-	enginetest.AckAll(t, l.Broker, p, queen.AckDead)
+	p, _ = pop(l, queentype.PopRequest{Group: "other", Batch: 3})
+	enginetest.AckAll(t, l.Broker, p, queentype.AckDead)
 	l.DeleteBefore(3)
 	l.Want(l.DeadIDs(), "[id-2 id-0 id-1 id-2]")
 	l.Want(l.Count("dead_segments"), 2)

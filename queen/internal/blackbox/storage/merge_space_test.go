@@ -8,6 +8,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/objects"
 )
@@ -17,7 +18,7 @@ func TestRowsThatDoNotShrinkAreNotMerged(t *testing.T) {
 	t.Parallel()
 	l, random := openMerging(t, 0), rand.New(rand.NewPCG(1, 2))
 	for range 20 {
-		pushed := l.Push(t.Context(), []queen.Message{{Queue: "random", Value: logtest.RandomBytes(random, 1000)}, {Queue: "zeros", Value: make([]byte, 1000)}})
+		pushed := l.Push(t.Context(), []queentype.Message{{Queue: "random", Value: logtest.RandomBytes(random, 1000)}, {Queue: "zeros", Value: make([]byte, 1000)}})
 		l.Must(pushed[0].Err, pushed[1].Err)
 	}
 	l.Age()

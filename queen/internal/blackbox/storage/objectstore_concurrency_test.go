@@ -10,14 +10,15 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 // spreadOffsets returns the offset at a timestamp in each partition of an enginetest.Spread.
 func spreadOffsets(t *testing.T, e *enginetest.Broker, timestamp int64) (offsets []int64, _ error) {
 	t.Helper()
-	var qs []queen.OffsetQuery
+	var qs []queentype.OffsetQuery
 	for n := range int32(enginetest.SpreadPartitions) {
-		qs = append(qs, queen.OffsetQuery{Partition: enginetest.At("q", n), Timestamp: timestamp, CurrentEpoch: -1})
+		qs = append(qs, queentype.OffsetQuery{Partition: enginetest.At("q", n), Timestamp: timestamp, CurrentEpoch: -1})
 	}
 	got, err := e.Offsets(t.Context(), qs)
 	for _, a := range got {
@@ -30,7 +31,7 @@ func TestRequestsReadTheObjectsOfAllPartitionsAtOnce(t *testing.T) {
 	t.Parallel()
 	s := enginetest.WriteSpread(t)
 	for n := range enginetest.SpreadPartitions {
-		enginetest.PopBatch(t, s.Writer, queen.PopRequest{Queue: "q", Partition: fmt.Sprint(n), Group: "running", Wait: time.Minute})
+		enginetest.PopBatch(t, s.Writer, queentype.PopRequest{Queue: "q", Partition: fmt.Sprint(n), Group: "running", Wait: time.Minute})
 	}
 	lookUp := func(timestamp int64) func(*enginetest.Broker) (int, error) {
 		return func(e *enginetest.Broker) (int, error) {
@@ -39,17 +40,17 @@ func TestRequestsReadTheObjectsOfAllPartitionsAtOnce(t *testing.T) {
 		}
 	}
 	for name, request := range map[string]func(*enginetest.Broker) (results int, _ error){
-		"offsets for a time": lookUp(1), "max timestamps": lookUp(queen.AtMaxTimestamp),
+		"offsets for a time": lookUp(1), "max timestamps": lookUp(queentype.AtMaxTimestamp),
 		"seek to a time": func(e *enginetest.Broker) (int, error) {
-			sought, err := e.Seek(t.Context(), "sought", "q", "", queen.SeekTo{Time: time.UnixMilli(1)})
+			sought, err := e.Seek(t.Context(), "sought", "q", "", queentype.SeekTo{Time: time.UnixMilli(1)})
 			return len(sought), err
 		},
 		"running jobs": func(e *enginetest.Broker) (int, error) {
-			page, err := e.Jobs(t.Context(), queen.JobQuery{Queue: "q", Group: "running", State: queen.JobRunning})
+			page, err := e.Jobs(t.Context(), queentype.JobQuery{Queue: "q", Group: "running", State: queentype.JobRunning})
 			return len(page.Jobs), err
 		},
 		"find an id": func(e *enginetest.Broker) (int, error) {
-			found, err := e.FindID(t.Context(), queen.IDQuery{Queue: "q", ID: []byte("id-0")})
+			found, err := e.FindID(t.Context(), queentype.IDQuery{Queue: "q", ID: []byte("id-0")})
 			return len(found.Matches), err
 		},
 	} {
@@ -71,7 +72,7 @@ func TestTimeLookupsKeepToTheResponseLimitAndDoNotReadAhead(t *testing.T) {
 		if running.Add(1) > 1 {
 			t.Error("a second segment is read beyond the limit")
 		}
-		_, _ = s.Writer.Sizes(t.Context(), []queen.PartitionRef{enginetest.At("q", 0)}) // a query lets another read begin
+		_, _ = s.Writer.Sizes(t.Context(), []queentype.PartitionRef{enginetest.At("q", 0)}) // a query lets another read begin
 	}, func(c *queen.Config) { c.ReadBytesMax = 1 })
 	offsets, err := spreadOffsets(t, e, 1)
 	if err != nil || !slices.Equal(offsets, make([]int64, enginetest.SpreadPartitions)) || reads.Load() != enginetest.SpreadPartitions {

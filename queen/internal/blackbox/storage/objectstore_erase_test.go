@@ -5,8 +5,8 @@ import (
 	"os"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 // After an upgrade, all files become dirty at once. Rewriting them together would double the store.
@@ -48,7 +48,7 @@ func TestDeletedRecordsAreErasedFromASharedObject(t *testing.T) {
 			f.collect()
 		}
 		// A transaction goes to PostgreSQL, and the merger moves both topics into one object.
-		enginetest.Transact(f.T, f.Broker, queen.Transaction{Operations: []queen.Operation{
+		enginetest.Transact(f.T, f.Broker, queentype.Transaction{Operations: []queentype.Operation{
 			enginetest.PushOp(enginetest.Msg("q", "", "a", "a value that is longer than the other")), enginetest.PushOp(enginetest.Msg("gone", "", "b", secret)),
 		}})
 		f.Age()

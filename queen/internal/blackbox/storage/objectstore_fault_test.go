@@ -16,6 +16,7 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/objects"
 	"queenmq/store/storetest"
@@ -135,26 +136,26 @@ func TestUnreadableObjectIsAnError(t *testing.T) {
 		f.Must(err)
 		wantErrors := func(want error, text string) {
 			f.T.Helper()
-			for _, err := range []error{f.TryFetch(ctx), enginetest.ErrorOf(f.Pop(ctx, queen.PopRequest{Queue: "q", Batch: 2}))} {
+			for _, err := range []error{f.TryFetch(ctx), enginetest.ErrorOf(f.Pop(ctx, queentype.PopRequest{Queue: "q", Batch: 2}))} {
 				if !errors.Is(err, want) || !strings.Contains(err.Error(), text) || strings.Contains(err.Error(), f.dir) || strings.Contains(err.Error(), "database") {
 					f.T.Fatalf("got %v, want %v with %q", err, want, text)
 				}
 			}
-			f.Want(f.push(10, "a")[0], queen.Duplicate)
+			f.Want(f.push(10, "a")[0], queentype.Duplicate)
 		}
 		f.Must(os.WriteFile(path, make([]byte, len(intact)), 0o600))
-		wantErrors(queen.ErrCorruptBatch, name)
+		wantErrors(queentype.ErrCorruptBatch, name)
 		f.Must(os.Truncate(path, 5))
-		wantErrors(queen.ErrCorruptBatch, name)
+		wantErrors(queentype.ErrCorruptBatch, name)
 		f.Must(os.Remove(path))
-		wantErrors(queen.ErrCorruptBatch, name)
+		wantErrors(queentype.ErrCorruptBatch, name)
 
 		f.Must(os.WriteFile(path, intact, 0o600), os.Rename(f.dir, f.dir+"-away"))
 		f.Want(errors.Is(f.Objects.Check(ctx), store.ErrWrongStore), true)
-		wantErrors(queen.ErrUnavailable, "object store")
+		wantErrors(queentype.ErrUnavailable, "object store")
 		f.Want(errors.Is(f.Ready(ctx), store.ErrWrongStore), true)
 		f.Must(os.Rename(f.dir+"-away", f.dir))
-		f.Want(len(enginetest.PopBatch(f.T, f.Broker, queen.PopRequest{Queue: "q", Batch: 2}).Messages), 2)
+		f.Want(len(enginetest.PopBatch(f.T, f.Broker, queentype.PopRequest{Queue: "q", Batch: 2}).Messages), 2)
 	})
 }
 

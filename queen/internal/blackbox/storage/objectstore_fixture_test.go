@@ -11,6 +11,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/objects"
 	"queenmq/store/storetest"
@@ -56,7 +57,7 @@ func openOn(t *testing.T, db *store.DB, dir string, local bool, change ...func(*
 	t.Helper()
 	f := fixture{dir: dir, remote: &remote{Store: objects.Directory(dir)}}
 	f.StoredLog = enginetest.OpenStoredLog(t, db, func(c *queen.Config) {
-		c.ObjectStore, c.DefaultStorage, c.DirectBytesMin = f.remote, queen.StorageDirect, 1
+		c.ObjectStore, c.DefaultStorage, c.DirectBytesMin = f.remote, queentype.StorageDirect, 1
 		if local {
 			c.ObjectStore = f.Store
 		}
@@ -80,8 +81,8 @@ func inBothStores(t *testing.T, test func(fixture)) {
 }
 
 // push stores messages of a given size with one request.
-func (f fixture) push(size int, ids ...string) (statuses []queen.PushStatus) {
-	var msgs []queen.Message
+func (f fixture) push(size int, ids ...string) (statuses []queentype.PushStatus) {
+	var msgs []queentype.Message
 	for _, id := range ids {
 		value := make([]byte, size)
 		_, _ = rand.Read(value)

@@ -19,7 +19,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store/objects"
 	"queenmq/store/storetest"
 )
@@ -52,25 +52,25 @@ func TestHungObjectDelaysNoOtherPartition(t *testing.T) {
 		t.Cleanup(cancel)
 
 		// The hung partition comes first and uses up the byte limit.
-		fetched, err := f.Fetch(ctx, queen.FetchRequest{MaxBytes: 1, Items: []queen.FetchItem{
+		fetched, err := f.Fetch(ctx, queentype.FetchRequest{MaxBytes: 1, Items: []queentype.FetchItem{
 			{Queue: "q", Partition: "0", MaxBytes: 1}, {Queue: "q", Partition: "1", MaxBytes: 1},
 		}})
 		f.Must(err)
 		f.Want([]any{fetched[0].Err, len(fetched[0].Messages), len(fetched[1].Messages)}, "[<nil> 0 1]")
 
-		f.Must(f.AlterGroupConfigs(ctx, "share", queen.GroupConfigChange{Set: map[string]string{"share.auto.offset.reset": "earliest"}}))
-		shared, err := f.ShareFetch(ctx, queen.ShareFetchRequest{
-			Consumer: queen.ShareConsumer{Group: "share", Member: "m"}, MaxRecords: 10, MaxBytes: 1 << 20,
-			Partitions: []queen.PartitionRef{enginetest.At("q", 0), enginetest.At("q", 1)},
+		f.Must(f.AlterGroupConfigs(ctx, "share", queentype.GroupConfigChange{Set: map[string]string{"share.auto.offset.reset": "earliest"}}))
+		shared, err := f.ShareFetch(ctx, queentype.ShareFetchRequest{
+			Consumer: queentype.ShareConsumer{Group: "share", Member: "m"}, MaxRecords: 10, MaxBytes: 1 << 20,
+			Partitions: []queentype.PartitionRef{enginetest.At("q", 0), enginetest.At("q", 1)},
 		})
 		f.Must(err)
 		f.Want([]any{shared.Partitions[0].Err, shared.Partitions[1].Acquired}, "[<nil> [{0 0 1}]]")
 
 		popAll := func(partition string) {
-			for _, r := range []queen.PopRequest{{Group: "one"}, {Group: "both", Partitions: 2}, {Group: "auto", Partitions: 2, AutoAck: true}, {Group: "unordered", Ordered: new(bool)}} {
+			for _, r := range []queentype.PopRequest{{Group: "one"}, {Group: "both", Partitions: 2}, {Group: "auto", Partitions: 2, AutoAck: true}, {Group: "unordered", Ordered: new(bool)}} {
 				r.Queue, r.Batch, r.Wait = "q", 10, time.Hour
 				got, err := f.Pop(ctx, r)
-				for errors.Is(err, model.ErrObjectStore) && partition == "0" && ctx.Err() == nil {
+				for errors.Is(err, queentype.ErrObjectStore) && partition == "0" && ctx.Err() == nil {
 					got, err = f.Pop(ctx, r)
 				}
 				f.Must(err)
@@ -89,7 +89,7 @@ func TestPopDoesNotReportASkippedPartitionAsEmpty(t *testing.T) {
 	f, repair := hungPartition(t, true, func(*queen.Config) {})
 	defer repair()
 	for _, ordered := range []bool{true, false} {
-		r := queen.PopRequest{Queue: "q", Group: strconv.FormatBool(ordered), Ordered: &ordered, Partitions: 2, Batch: 10}
+		r := queentype.PopRequest{Queue: "q", Group: strconv.FormatBool(ordered), Ordered: &ordered, Partitions: 2, Batch: 10}
 		f.Want(enginetest.PopBatch(t, f.Broker, r).Partition, "1")
 		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		_, err := f.Pop(ctx, r)
@@ -106,9 +106,9 @@ func TestHungObjectFailsItsPartitionAndIsLogged(t *testing.T) {
 		c.CallTimeout, c.Log = 3*time.Second, slog.New(slog.NewTextHandler(&log, nil))
 	})
 	defer repair()
-	fetched, err := f.Fetch(t.Context(), queen.FetchRequest{MaxBytes: 1, Items: []queen.FetchItem{{Queue: "q", Partition: "0", MaxBytes: 1}}})
+	fetched, err := f.Fetch(t.Context(), queentype.FetchRequest{MaxBytes: 1, Items: []queentype.FetchItem{{Queue: "q", Partition: "0", MaxBytes: 1}}})
 	f.Must(err)
-	f.Want(errors.Is(fetched[0].Err, queen.ErrUnavailable), true)
+	f.Want(errors.Is(fetched[0].Err, queentype.ErrUnavailable), true)
 	f.Want(strings.Contains(log.String(), "the object store does not respond"), true)
 }
 
@@ -118,9 +118,9 @@ func TestSlowObjectsAreDownloadedOnce(t *testing.T) {
 	const partitions, timeout = 32, 3 * time.Second
 	w := openTiered(t, false)
 	enginetest.CreateTopic(t, w.Broker, "q", partitions)
-	var items []queen.FetchItem
+	var items []queentype.FetchItem
 	for i := range partitions {
-		items = append(items, queen.FetchItem{Queue: "q", Partition: strconv.Itoa(i), MaxBytes: 1 << 20})
+		items = append(items, queentype.FetchItem{Queue: "q", Partition: strconv.Itoa(i), MaxBytes: 1 << 20})
 		enginetest.PushTo(t, w.Broker, "q", items[i].Partition, 1)
 	}
 	f := openOn(t, storetest.Open(t, w.DB), w.dir, false, func(c *queen.Config) { c.CallTimeout = timeout })
@@ -134,7 +134,7 @@ func TestSlowObjectsAreDownloadedOnce(t *testing.T) {
 		return ctx.Err()
 	})))
 	for len(items) > 0 {
-		fetched, err := f.Fetch(t.Context(), queen.FetchRequest{Items: items, MaxBytes: 1 << 20})
+		fetched, err := f.Fetch(t.Context(), queentype.FetchRequest{Items: items, MaxBytes: 1 << 20})
 		f.Must(err)
 		for i, got := range slices.Backward(fetched) {
 			f.Must(got.Err)
@@ -169,7 +169,7 @@ func TestTimeLookupReservesTheMemoryOfItsSegment(t *testing.T) {
 				values := slices.Repeat([][]byte{make([]byte, r.size)}, int(r.records))
 				enginetest.AppendBatch(t, w.Broker, partition, logtest.ValuesBatch(t, 0, at, values...))
 			}
-			w.Must(w.Truncate(t.Context(), []queen.Truncation{{Partition: partition, Before: c.start}})[0].Err)
+			w.Must(w.Truncate(t.Context(), []queentype.Truncation{{Partition: partition, Before: c.start}})[0].Err)
 			f := openOn(t, storetest.Open(t, w.DB), w.dir, false, enginetest.ManualMaintenance)
 			free := f.ResponseBudget.Left()
 			var reserved atomic.Int64 // during the last read
@@ -177,7 +177,7 @@ func TestTimeLookupReservesTheMemoryOfItsSegment(t *testing.T) {
 				reserved.Store(int64(free - f.ResponseBudget.Left()))
 				return nil
 			})))
-			got, err := f.Offsets(t.Context(), []queen.OffsetQuery{{Partition: partition, Timestamp: now - 1000, CurrentEpoch: -1}})
+			got, err := f.Offsets(t.Context(), []queentype.OffsetQuery{{Partition: partition, Timestamp: now - 1000, CurrentEpoch: -1}})
 			f.Must(err)
 			f.Must(got[0].Err)
 			f.Want(got[0].Offset, c.offset)
@@ -203,11 +203,11 @@ func TestOffsetLookupsWaitForOneTimeout(t *testing.T) {
 	})))
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	got, err := f.Offsets(ctx, []queen.OffsetQuery{
+	got, err := f.Offsets(ctx, []queentype.OffsetQuery{
 		{Partition: enginetest.At("q", 0), CurrentEpoch: -1}, {Partition: enginetest.At("q", 1), CurrentEpoch: -1},
 	})
 	f.Must(err)
-	f.Want([]bool{errors.Is(got[0].Err, model.ErrObjectStore), errors.Is(got[1].Err, model.ErrLoading)}, "[true true]")
+	f.Want([]bool{errors.Is(got[0].Err, queentype.ErrObjectStore), errors.Is(got[1].Err, queentype.ErrLoading)}, "[true true]")
 }
 
 //tier:gate
@@ -215,7 +215,7 @@ func TestKafkaFetchEndsAtItsMaxWaitWhileAnObjectLoads(t *testing.T) {
 	t.Parallel()
 	f, repair := hungPartition(t, true, func(*queen.Config) {})
 	defer repair()
-	item := queen.ReadItem{Partition: enginetest.At("q", 0), LastFetchedEpoch: -1}
+	item := queentype.ReadItem{Partition: enginetest.At("q", 0), LastFetchedEpoch: -1}
 	got := enginetest.ReadPartition(t, f.Broker, item, time.Millisecond)
 	f.Want([]any{got.Err, len(got.Batches)}, "[<nil> 0]")
 }

@@ -10,6 +10,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 //tier:gate
@@ -17,8 +18,8 @@ func TestQueueInObjects(t *testing.T) {
 	t.Parallel()
 	inBothStores(t, func(f fixture) {
 		f.push(10, "a", "b")
-		f.Want(f.push(10, "c", "a", "d"), []queen.PushStatus{queen.Queued, queen.Duplicate, queen.Queued})
-		enginetest.Transact(f.T, f.Broker, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "e", "1"))}})
+		f.Want(f.push(10, "c", "a", "d"), []queentype.PushStatus{queentype.Queued, queentype.Duplicate, queentype.Queued})
+		enginetest.Transact(f.T, f.Broker, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "e", "1"))}})
 		f.Want(f.Rows(), "1* 3* 4")
 		f.Age()
 		before := f.Messages()
@@ -27,7 +28,7 @@ func TestQueueInObjects(t *testing.T) {
 		f.collect()
 		f.Want(f.Messages(), before)
 		f.Want(f.ids(), "[a b c d e]")
-		found, err := f.Offsets(f.T.Context(), []queen.OffsetQuery{{Partition: enginetest.At("q", 0), Timestamp: 1, CurrentEpoch: -1}})
+		found, err := f.Offsets(f.T.Context(), []queentype.OffsetQuery{{Partition: enginetest.At("q", 0), Timestamp: 1, CurrentEpoch: -1}})
 		f.Must(err, found[0].Err)
 		f.Want(found[0].Timestamp, before[0].Timestamp.UnixMilli())
 
@@ -105,17 +106,17 @@ func TestTopicsChooseTheirMode(t *testing.T) {
 	for i, configs := range []map[string]*string{
 		nil, {"queen.storage": new("database")}, {"remote.storage.enable": new("true")}, {"queen.storage": new("tiered"), "local.retention.ms": new("-1")},
 	} {
-		f.Must(enginetest.ErrorOf(f.Configure(t.Context(), fmt.Sprint(i), queen.OptionsPatch{Configs: configs})))
+		f.Must(enginetest.ErrorOf(f.Configure(t.Context(), fmt.Sprint(i), queentype.OptionsPatch{Configs: configs})))
 		for _, size := range []int{10, 200_000} {
-			f.Must(f.Push(t.Context(), []queen.Message{{Queue: fmt.Sprint(i), Value: make([]byte, size)}})[0].Err)
+			f.Must(f.Push(t.Context(), []queentype.Message{{Queue: fmt.Sprint(i), Value: make([]byte, size)}})[0].Err)
 		}
 	}
 	f.Want(f.Rows(), "0 1* 0 1 0 1 0 1")
 	f.Age()
 	f.Merge()
 	f.Want(f.Rows(), "0* 1* 0 1 0* 1* 0 1")
-	_, err := f.Configure(t.Context(), "q", queen.OptionsPatch{Configs: map[string]*string{"queen.storage": new("tape")}})
-	f.Want(errors.Is(err, queen.ErrInvalidConfig), true)
+	_, err := f.Configure(t.Context(), "q", queentype.OptionsPatch{Configs: map[string]*string{"queen.storage": new("tape")}})
+	f.Want(errors.Is(err, queentype.ErrInvalidConfig), true)
 }
 
 // Three uploads of one partition are in flight at once. Each holds a resend, which SQL cuts out.
@@ -129,10 +130,10 @@ func TestUploadsRunAheadAndCommitInOrder(t *testing.T) {
 	unblock, err := f.Writer.AcquireBarriers(t.Context(), []*catalog.Partition{p})
 	f.Must(err)
 	started, release := f.holdPuts()
-	var pending []*queen.Pending
+	var pending []*queentype.Pending
 	sequences := []int32{0, 0, 50, 100, 100, 150, 200, 200, 250}
 	for i, sequence := range sequences {
-		pending = append(pending, f.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("q", 0), Batch: enginetest.IdempotentBatch(t, 7, 0, sequence, 50)}})...)
+		pending = append(pending, f.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("q", 0), Batch: enginetest.IdempotentBatch(t, 7, 0, sequence, 50)}})...)
 		if i%3 == 2 {
 			<-started
 		}
@@ -173,7 +174,7 @@ func TestRemoteReadsRunAheadAndAreCached(t *testing.T) {
 	f.push(10, "b")
 	reads := make(chan struct{}, 100)
 	f.onRead.Store(new(hook(func(context.Context) error { reads <- struct{}{}; return nil })))
-	enginetest.PopBatch(t, f.Broker, queen.PopRequest{Queue: "q"})
+	enginetest.PopBatch(t, f.Broker, queentype.PopRequest{Queue: "q"})
 	<-reads
 	<-reads
 	f.Want(f.ids(), "[a b]")

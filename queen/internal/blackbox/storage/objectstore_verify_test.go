@@ -12,15 +12,15 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 func TestVerifyReadsAnIntactObjectOnceAndNamesTheDamagedSegment(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false)
-	var msgs []queen.Message
+	var msgs []queentype.Message
 	for partition := range 5 {
 		msgs = append(msgs, enginetest.Msg("q", fmt.Sprint(partition), "a", "value"))
 	}
@@ -56,7 +56,7 @@ func TestVerifyReadsALargeObjectInFewRanges(t *testing.T) {
 	for i := range 40 { // 20 MB, whose order in the file is not that of the partitions
 		value := make([]byte, 500_000)
 		_, _ = rand.Read(value)
-		f.Must(f.Push(t.Context(), []queen.Message{enginetest.Msg("q", fmt.Sprint(i%5), fmt.Sprint(i), string(value))})[0].Err)
+		f.Must(f.Push(t.Context(), []queentype.Message{enginetest.Msg("q", fmt.Sprint(i%5), fmt.Sprint(i), string(value))})[0].Err)
 	}
 	var reads atomic.Int64
 	f.onRead.Store(new(hook(func(context.Context) error { reads.Add(1); return nil })))

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -22,8 +22,8 @@ func TestChangedPartitionsMissNoWrite(t *testing.T) {
 	}
 	ask := func(since time.Time, from, limit int) (safe time.Time, text string, more int) {
 		t.Helper()
-		safe, got, err := other.Changed(t.Context(), []queen.ChangesQuery{{Queue: "q", Since: since, From: from, Limit: limit}, {Queue: "nope", Limit: 1}, {Queue: "q"}})
-		if err != nil || got[0].Err != nil || !errors.Is(got[1].Err, queen.ErrUnknownQueue) || !errors.Is(got[2].Err, queen.ErrInvalidRequest) {
+		safe, got, err := other.Changed(t.Context(), []queentype.ChangesQuery{{Queue: "q", Since: since, From: from, Limit: limit}, {Queue: "nope", Limit: 1}, {Queue: "q"}})
+		if err != nil || got[0].Err != nil || !errors.Is(got[1].Err, queentype.ErrUnknownQueue) || !errors.Is(got[2].Err, queentype.ErrInvalidRequest) {
 			t.Fatalf("%+v, %v", got, err)
 		}
 		for _, p := range got[0].Partitions {
@@ -43,7 +43,7 @@ func TestChangedPartitionsMissNoWrite(t *testing.T) {
 	settled := func() time.Time {
 		t.Helper()
 		for {
-			safe, got, err := other.Changed(t.Context(), []queen.ChangesQuery{{Queue: "q", Limit: 10}})
+			safe, got, err := other.Changed(t.Context(), []queentype.ChangesQuery{{Queue: "q", Limit: 10}})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -39,7 +39,7 @@ func TestCorruptSegmentFailsOnlyItsPartition(t *testing.T) {
 			// Incompressible, and of more than a page.
 			value := []byte(`"` + randomText() + `"`)
 			for _, p := range []string{"b", "b", "a", "c", "a", "c"} {
-				if got := b[0].Push(t.Context(), []queen.Message{{Queue: "q", Partition: p, Value: value}})[0]; got.Err != nil {
+				if got := b[0].Push(t.Context(), []queentype.Message{{Queue: "q", Partition: p, Value: value}})[0]; got.Err != nil {
 					t.Fatal(got.Err)
 				}
 			}
@@ -48,7 +48,7 @@ func TestCorruptSegmentFailsOnlyItsPartition(t *testing.T) {
 			b = enginetest.OpenTwo(t, cfg)
 			defer b.Stop(t)
 
-			f, err := b[0].Fetch(t.Context(), queen.FetchRequest{MaxBytes: 1 << 20, Items: []queen.FetchItem{
+			f, err := b[0].Fetch(t.Context(), queentype.FetchRequest{MaxBytes: 1 << 20, Items: []queentype.FetchItem{
 				{Queue: "q", Partition: "a", MaxBytes: 1 << 20},
 				{Queue: "q", Partition: "b", MaxBytes: 1 << 20},
 				{Queue: "q", Partition: "b", Offset: 1, MaxBytes: 1 << 20},
@@ -58,14 +58,14 @@ func TestCorruptSegmentFailsOnlyItsPartition(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i, want := range []int{2, c.reads[0], c.reads[1], 2} {
-				if len(f[i].Messages) != want || (want == 0) != errors.Is(f[i].Err, queen.ErrCorruptBatch) {
+				if len(f[i].Messages) != want || (want == 0) != errors.Is(f[i].Err, queentype.ErrCorruptBatch) {
 					t.Errorf("item %d: %d messages, %v, want %d", i, len(f[i].Messages), f[i].Err, want)
 				}
 			}
 			// A pop returns the readable records and reports the corruption.
 			for i := range c.reads[0] + 1 {
-				popped, err := b[1].Pop(t.Context(), queen.PopRequest{Queue: "q", Partition: "b", Group: "g", Batch: 10, AutoAck: true})
-				if last := i == c.reads[0]; last && !errors.Is(err, queen.ErrCorruptBatch) || !last && (err != nil || len(popped) != 1 || len(popped[0].Messages) != 1) {
+				popped, err := b[1].Pop(t.Context(), queentype.PopRequest{Queue: "q", Partition: "b", Group: "g", Batch: 10, AutoAck: true})
+				if last := i == c.reads[0]; last && !errors.Is(err, queentype.ErrCorruptBatch) || !last && (err != nil || len(popped) != 1 || len(popped[0].Messages) != 1) {
 					t.Fatalf("pop %d: %d batches, %v", i, len(popped), err)
 				}
 			}
@@ -75,8 +75,8 @@ func TestCorruptSegmentFailsOnlyItsPartition(t *testing.T) {
 				if time.Now().After(deadline) {
 					t.Fatalf("popped %v", got)
 				}
-				popped, err := b[1].Pop(t.Context(), queen.PopRequest{Queue: "q", Partitions: 3, Batch: 10, Lease: time.Minute})
-				if err != nil && !errors.Is(err, queen.ErrCorruptBatch) {
+				popped, err := b[1].Pop(t.Context(), queentype.PopRequest{Queue: "q", Partitions: 3, Batch: 10, Lease: time.Minute})
+				if err != nil && !errors.Is(err, queentype.ErrCorruptBatch) {
 					t.Fatal(err)
 				}
 				for _, p := range popped {
@@ -90,7 +90,7 @@ func TestCorruptSegmentFailsOnlyItsPartition(t *testing.T) {
 			}
 			// Writes still succeed.
 			for _, p := range []string{"a", "b"} {
-				if got := b[0].Push(t.Context(), []queen.Message{{Queue: "q", Partition: p, ID: []byte("new"), Value: value}})[0]; got.Err != nil || got.Offset != 2 {
+				if got := b[0].Push(t.Context(), []queentype.Message{{Queue: "q", Partition: p, ID: []byte("new"), Value: value}})[0]; got.Err != nil || got.Offset != 2 {
 					t.Errorf("push to %s: %+v", p, got)
 				}
 			}

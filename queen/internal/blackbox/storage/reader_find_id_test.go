@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -21,7 +22,7 @@ func TestFindIDAgreesWithTheNextPush(t *testing.T) {
 	const age = `UPDATE log_txns SET created_at = created_at - interval '2 hours' WHERE partition_id = $1`
 	for _, c := range []struct {
 		name      string
-		options   queen.OptionsPatch
+		options   queentype.OptionsPatch
 		generated bool
 		truncated bool
 		sql       []string
@@ -30,9 +31,9 @@ func TestFindIDAgreesWithTheNextPush(t *testing.T) {
 		{name: "in the window", window: time.Hour},
 		{name: "generated id", generated: true, window: time.Hour},
 		{name: "message deleted", truncated: true, window: time.Hour},
-		{name: "window off", options: queen.OptionsPatch{DedupWindowSeconds: new(0)}},
-		{name: "last of dedupMaxIds", options: queen.OptionsPatch{DedupMaxIDs: new(int64(2))}, window: time.Hour},
-		{name: "past dedupMaxIds", options: queen.OptionsPatch{DedupMaxIDs: new(int64(1))}},
+		{name: "window off", options: queentype.OptionsPatch{DedupWindowSeconds: new(0)}},
+		{name: "last of dedupMaxIds", options: queentype.OptionsPatch{DedupMaxIDs: new(int64(2))}, window: time.Hour},
+		{name: "past dedupMaxIds", options: queentype.OptionsPatch{DedupMaxIDs: new(int64(1))}},
 		{name: "own time to live", sql: []string{`UPDATE log_txns SET ttls = '{0,1800000}' WHERE partition_id = $1`}, window: 30 * time.Minute},
 		{name: "window over", sql: []string{age}},
 		{name: "id purged", sql: []string{age, `SELECT txns_purge($1, 100, 1000000, 900, 86400)`}},
@@ -41,12 +42,12 @@ func TestFindIDAgreesWithTheNextPush(t *testing.T) {
 			if _, err := e.Configure(t.Context(), c.name, c.options); err != nil {
 				t.Fatal(err)
 			}
-			m := queen.Message{Queue: c.name, ID: []byte("wanted")}
+			m := queentype.Message{Queue: c.name, ID: []byte("wanted")}
 			if c.generated {
 				m.ID = nil
 			}
-			first := e.Push(t.Context(), []queen.Message{{Queue: c.name, ID: []byte("before")}, m})[1]
-			e.Push(t.Context(), []queen.Message{{Queue: c.name, ID: []byte("after")}})
+			first := e.Push(t.Context(), []queentype.Message{{Queue: c.name, ID: []byte("before")}, m})[1]
+			e.Push(t.Context(), []queentype.Message{{Queue: c.name, ID: []byte("after")}})
 			m.ID = first.TransactionID
 			parts, _, err := e.Partitions(t.Context(), c.name, 0, 1)
 			if err != nil {
@@ -58,10 +59,10 @@ func TestFindIDAgreesWithTheNextPush(t *testing.T) {
 				}
 			}
 			if c.truncated {
-				e.Truncate(t.Context(), []queen.Truncation{{Partition: queen.PartitionRef{Queue: queen.QueueRef{Name: c.name}}, Before: 2}})
+				e.Truncate(t.Context(), []queentype.Truncation{{Partition: queentype.PartitionRef{Queue: queentype.QueueRef{Name: c.name}}, Before: 2}})
 			}
 
-			got, err := e.FindID(t.Context(), queen.IDQuery{Queue: c.name, ID: m.ID})
+			got, err := e.FindID(t.Context(), queentype.IDQuery{Queue: c.name, ID: m.ID})
 			if err != nil || len(got.Matches) != 1 || !got.Complete {
 				t.Fatalf("FindID = %+v, %v", got, err)
 			}
@@ -72,31 +73,31 @@ func TestFindIDAgreesWithTheNextPush(t *testing.T) {
 			if window := max(match.DeduplicatedUntil.Sub(match.StoredAt), 0); window != c.window {
 				t.Errorf("deduplicated for %s, want %s", window, c.window)
 			}
-			if again := e.Push(t.Context(), []queen.Message{m})[0]; (again.Status == queen.Duplicate) != (c.window > 0) {
+			if again := e.Push(t.Context(), []queentype.Message{m})[0]; (again.Status == queentype.Duplicate) != (c.window > 0) {
 				t.Errorf("the next push: %+v", again)
 			}
-			if got, err := e.FindID(t.Context(), queen.IDQuery{Queue: c.name, ID: []byte("absent")}); err != nil || len(got.Matches) != 0 || !got.Complete {
+			if got, err := e.FindID(t.Context(), queentype.IDQuery{Queue: c.name, ID: []byte("absent")}); err != nil || len(got.Matches) != 0 || !got.Complete {
 				t.Errorf("FindID of an absent id = %+v, %v", got, err)
 			}
 		})
 	}
 
 	t.Run("many partitions", func(t *testing.T) {
-		if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "wide", Partitions: 600, Options: queen.DefaultOptions()}); err != nil {
+		if _, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "wide", Partitions: 600, Options: queentype.DefaultOptions()}); err != nil {
 			t.Fatal(err)
 		}
 		for _, n := range []int{0, 249, 250, 599} {
-			e.Push(t.Context(), []queen.Message{{Queue: "wide", Partition: strconv.Itoa(n), ID: []byte("x")}})
+			e.Push(t.Context(), []queentype.Message{{Queue: "wide", Partition: strconv.Itoa(n), ID: []byte("x")}})
 		}
 		for partition, want := range map[string]int{"": 4, "250": 1, "1": 0} {
-			if got, err := e.FindID(t.Context(), queen.IDQuery{Queue: "wide", Partition: partition, ID: []byte("x")}); err != nil || len(got.Matches) != want {
+			if got, err := e.FindID(t.Context(), queentype.IDQuery{Queue: "wide", Partition: partition, ID: []byte("x")}); err != nil || len(got.Matches) != want {
 				t.Errorf("partition %q: %+v, %v; want %d matches", partition, got, err, want)
 			}
 		}
-		for want, q := range map[error]queen.IDQuery{
-			queen.ErrUnknownQueue:     {Queue: "absent", ID: []byte("x")},
-			queen.ErrUnknownPartition: {Queue: "wide", Partition: "600", ID: []byte("x")},
-			queen.ErrInvalidRequest:   {Queue: "wide"},
+		for want, q := range map[error]queentype.IDQuery{
+			queentype.ErrUnknownQueue:     {Queue: "absent", ID: []byte("x")},
+			queentype.ErrUnknownPartition: {Queue: "wide", Partition: "600", ID: []byte("x")},
+			queentype.ErrInvalidRequest:   {Queue: "wide"},
 		} {
 			if _, err := e.FindID(t.Context(), q); !errors.Is(err, want) {
 				t.Errorf("FindID(%+v): %v, want %v", q, err, want)

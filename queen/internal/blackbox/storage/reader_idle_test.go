@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -31,7 +32,7 @@ func TestAnIdleFetcherReadsOnceHoweverSlowTheDatabase(t *testing.T) {
 	})
 	enginetest.CreateTopic(t, e, "t", 2)
 	for i, lastEpoch := range []int32{-1, e.Cluster().Epoch - 1} {
-		item := queen.ReadItem{Partition: enginetest.At("t", int32(i)), LastFetchedEpoch: lastEpoch}
+		item := queentype.ReadItem{Partition: enginetest.At("t", int32(i)), LastFetchedEpoch: lastEpoch}
 		enginetest.ReadPartition(t, e, item, time.Nanosecond)
 		first := statements.Swap(0)
 		for range 20 {
@@ -49,9 +50,9 @@ func TestAFetchThatOutlastsWatchForSeesAnotherBrokersWrite(t *testing.T) {
 	db := storetest.Isolated(t)
 	a, b := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.WatchFor = watchFor })
 	enginetest.CreateTopic(t, a, "t", 1)
-	got := make(chan queen.ReadAnswer)
+	got := make(chan queentype.ReadAnswer)
 	go func() {
-		got <- enginetest.ReadPartition(t, b, queen.ReadItem{Partition: enginetest.At("t", 0), LastFetchedEpoch: -1}, 20*time.Second)
+		got <- enginetest.ReadPartition(t, b, queentype.ReadItem{Partition: enginetest.At("t", 0), LastFetchedEpoch: -1}, 20*time.Second)
 	}()
 	b.UntilWaiting(t)
 	<-time.After(4 * watchFor) // a watch that is not renewed has expired by now

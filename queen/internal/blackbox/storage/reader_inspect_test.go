@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -20,11 +20,11 @@ func TestSizesExcludeDeletedRecords(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db, enginetest.ManualMaintenance)
-	enginetest.CompactedTopic(t, e, "t", func(o *queen.QueueOptions) { o.CleanupDelete = true })
+	enginetest.CompactedTopic(t, e, "t", func(o *queentype.QueueOptions) { o.CleanupDelete = true })
 	size := func() int64 {
 		t.Helper()
-		a, err := e.Sizes(t.Context(), []queen.PartitionRef{enginetest.At("absent", 0), enginetest.At("t", 0), enginetest.At("t", 1)})
-		if err != nil || !errors.Is(a[0].Err, queen.ErrUnknownQueue) || a[1].Err != nil || !errors.Is(a[2].Err, queen.ErrUnknownPartition) {
+		a, err := e.Sizes(t.Context(), []queentype.PartitionRef{enginetest.At("absent", 0), enginetest.At("t", 0), enginetest.At("t", 1)})
+		if err != nil || !errors.Is(a[0].Err, queentype.ErrUnknownQueue) || a[1].Err != nil || !errors.Is(a[2].Err, queentype.ErrUnknownPartition) {
 			t.Fatalf("%+v, %v", a, err)
 		}
 		return a[1].Size
@@ -44,7 +44,7 @@ func TestSizesExcludeDeletedRecords(t *testing.T) {
 	check("compacted")
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "2"), enginetest.KeyValue("z", "1"))
 	check("written on")
-	if r := e.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("t", 0), Before: 4}})[0]; r.Err != nil {
+	if r := e.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("t", 0), Before: 4}})[0]; r.Err != nil {
 		t.Fatal(r.Err)
 	}
 	check("cut")
@@ -88,7 +88,7 @@ func TestProducersAreListed(t *testing.T) {
 	if err != nil || len(got) != 1 || got[0].ID != 101 {
 		t.Errorf("%+v, %v; want the one that wrote today", got, err)
 	}
-	if _, err := e.Producers(t.Context(), enginetest.At("t", 1)); !errors.Is(err, queen.ErrUnknownPartition) {
+	if _, err := e.Producers(t.Context(), enginetest.At("t", 1)); !errors.Is(err, queentype.ErrUnknownPartition) {
 		t.Errorf("%v, want ErrUnknownPartition", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/reader"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -67,8 +68,8 @@ func TestCacheSeesRemoteRecordDeletion(t *testing.T) {
 			}
 			read := func() error { // never waits
 				t.Helper()
-				results, err := e.Read(t.Context(), queen.ReadRequest{
-					Items:    []queen.ReadItem{{Partition: enginetest.At("t", 0), Offset: 1, MaxBytes: 1, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+				results, err := e.Read(t.Context(), queentype.ReadRequest{
+					Items:    []queentype.ReadItem{{Partition: enginetest.At("t", 0), Offset: 1, MaxBytes: 1, CurrentEpoch: -1, LastFetchedEpoch: -1}},
 					MaxBytes: 1,
 				})
 				if err != nil {
@@ -94,12 +95,12 @@ func TestCacheSeesRemoteRecordDeletion(t *testing.T) {
 			if n := e.StoreReads(t); wantReads > 0 && n != wantReads {
 				t.Errorf("20 reads asked the database %v times, want %v", n, wantReads)
 			}
-			if got := other.Truncate(t.Context(), []queen.Truncation{{Partition: enginetest.At("t", 0), Before: 3}})[0]; got.Err != nil {
+			if got := other.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("t", 0), Before: 3}})[0]; got.Err != nil {
 				t.Fatal(got.Err)
 			}
 			poll.Until(t, "the deleted record is out of range", func() bool {
 				err := read()
-				if err != nil && !errors.Is(err, queen.ErrOffsetOutOfRange) {
+				if err != nil && !errors.Is(err, queentype.ErrOffsetOutOfRange) {
 					t.Fatal(err)
 				}
 				return err != nil

@@ -8,6 +8,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -18,11 +19,11 @@ func TestReadWaitsForLocalAndRemoteWrites(t *testing.T) {
 	reader := enginetest.Open(t, db)
 	enginetest.CreateTopic(t, reader, "t", 1)
 	for name, writer := range map[string]*enginetest.Broker{"here": reader, "elsewhere": enginetest.Open(t, storetest.Open(t, db))} {
-		got := make(chan queen.ReadAnswer, 1)
+		got := make(chan queentype.ReadAnswer, 1)
 		begin := reader.CatalogEnd(t, "t")
 		go func() {
-			a, err := reader.Read(t.Context(), queen.ReadRequest{
-				Items:    []queen.ReadItem{{Partition: enginetest.At("t", 0), Offset: begin, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+			a, err := reader.Read(t.Context(), queentype.ReadRequest{
+				Items:    []queentype.ReadItem{{Partition: enginetest.At("t", 0), Offset: begin, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
 				MinBytes: 1, MaxBytes: 1 << 20, MaxWait: time.Minute,
 			})
 			if err != nil {
@@ -73,13 +74,13 @@ func TestBacklogSatisfiesMinBytes(t *testing.T) {
 			offset int64
 		}{{e, 0}, {e, 10}, {other, 10}} {
 			ctx, cancel := enginetest.ContextWithTimeout()
-			read := queen.ReadRequest{MinBytes: c.minBytes, MaxBytes: c.maxBytes, MaxWait: wait}
-			fetch := queen.FetchRequest{MinBytes: c.minBytes, MaxBytes: c.maxBytes, MaxWait: wait}
+			read := queentype.ReadRequest{MinBytes: c.minBytes, MaxBytes: c.maxBytes, MaxWait: wait}
+			fetch := queentype.FetchRequest{MinBytes: c.minBytes, MaxBytes: c.maxBytes, MaxWait: wait}
 			for n, offset := range []int64{from.offset, 0}[:c.partitions] {
-				read.Items = append(read.Items, queen.ReadItem{
+				read.Items = append(read.Items, queentype.ReadItem{
 					Partition: enginetest.At("t", int32(n)), Offset: offset, MaxBytes: c.partitionMax, CurrentEpoch: -1, LastFetchedEpoch: -1,
 				})
-				fetch.Items = append(fetch.Items, queen.FetchItem{Queue: "t", Partition: fmt.Sprint(n), Offset: offset, MaxBytes: c.partitionMax})
+				fetch.Items = append(fetch.Items, queentype.FetchItem{Queue: "t", Partition: fmt.Sprint(n), Offset: offset, MaxBytes: c.partitionMax})
 			}
 			began := time.Now()
 			if got, err := from.broker.Read(ctx, read); err != nil || len(got[0].Batches) != 2 {
@@ -101,9 +102,9 @@ func TestAReadWithoutAWaiterSlotStillGetsRecords(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.WaitersMax = 1 })
 	enginetest.CreateTopic(t, e, "t", 2)
 	read := func(wait time.Duration) int {
-		r := queen.ReadRequest{MinBytes: 1, MaxBytes: 1 << 20, MaxWait: wait}
+		r := queentype.ReadRequest{MinBytes: 1, MaxBytes: 1 << 20, MaxWait: wait}
 		for n := range int32(2) {
-			r.Items = append(r.Items, queen.ReadItem{Partition: enginetest.At("t", n), MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1})
+			r.Items = append(r.Items, queentype.ReadItem{Partition: enginetest.At("t", n), MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1})
 		}
 		a, err := e.Read(t.Context(), r)
 		if err != nil {
@@ -128,7 +129,7 @@ func TestOffsetsByTime(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "t", 1)
 	for _, ms := range []int64{2, 4, 6, 8} {
-		data, _ := segment.AppendNative(nil, []*queen.Message{{Value: []byte("x")}}, time.UnixMilli(ms), 1<<20)
+		data, _ := segment.AppendNative(nil, []*queentype.Message{{Value: []byte("x")}}, time.UnixMilli(ms), 1<<20)
 		enginetest.AppendBatch(t, e, enginetest.At("t", 0), data)
 	}
 	for _, q := range [][3]int64{
@@ -141,20 +142,20 @@ func TestOffsetsByTime(t *testing.T) {
 		{7, 3, 8},
 		{8, 3, 8},
 		{9, -1, -1},
-		{queen.AtEnd, 4, -1},
-		{queen.AtStart, 0, -1},
-		{queen.AtMaxTimestamp, 3, 8},
+		{queentype.AtEnd, 4, -1},
+		{queentype.AtStart, 0, -1},
+		{queentype.AtMaxTimestamp, 3, 8},
 	} {
-		a, err := e.Offsets(t.Context(), []queen.OffsetQuery{{Partition: enginetest.At("t", 0), Timestamp: q[0], CurrentEpoch: -1}})
+		a, err := e.Offsets(t.Context(), []queentype.OffsetQuery{{Partition: enginetest.At("t", 0), Timestamp: q[0], CurrentEpoch: -1}})
 		if err != nil || a[0].Err != nil || a[0].Offset != q[1] || a[0].Timestamp != q[2] {
 			t.Fatalf("time %d: %+v, %v; want offset %d, timestamp %d", q[0], a[0], err, q[1], q[2])
 		}
 	}
-	ends, err := e.EpochEnds(t.Context(), []queen.EpochQuery{
+	ends, err := e.EpochEnds(t.Context(), []queentype.EpochQuery{
 		{Partition: enginetest.At("t", 0), CurrentEpoch: -1, Epoch: e.Cluster().Epoch},
 		{Partition: enginetest.At("t", 0), CurrentEpoch: -1, Epoch: e.Cluster().Epoch + 1},
 	})
-	if err != nil || ends[0].End != (queen.EpochEnd{Epoch: e.Cluster().Epoch, EndOffset: 4}) || ends[1].End != (queen.EpochEnd{Epoch: -1, EndOffset: -1}) {
+	if err != nil || ends[0].End != (queentype.EpochEnd{Epoch: e.Cluster().Epoch, EndOffset: 4}) || ends[1].End != (queentype.EpochEnd{Epoch: -1, EndOffset: -1}) {
 		t.Fatalf("%+v, %v; want the current epoch to end at 4 and the next unknown", ends, err)
 	}
 }
@@ -165,7 +166,7 @@ func TestLogStartHasNoNewerEpochThanItsRecords(t *testing.T) {
 	ref := enginetest.At("t", 0)
 	startEpoch := func(e *enginetest.Broker) int32 {
 		t.Helper()
-		a, err := e.Offsets(t.Context(), []queen.OffsetQuery{{Partition: ref, Timestamp: queen.AtStart, CurrentEpoch: -1}})
+		a, err := e.Offsets(t.Context(), []queentype.OffsetQuery{{Partition: ref, Timestamp: queentype.AtStart, CurrentEpoch: -1}})
 		if err != nil || a[0].Err != nil {
 			t.Fatal(err, a)
 		}
@@ -195,13 +196,13 @@ func TestEpochEndsOfManyPartitionsShareAQuery(t *testing.T) {
 	const partitions = 200
 	enginetest.CreateTopic(t, e, "t", partitions)
 	enginetest.PushTo(t, e, "t", "7", 2)
-	var qs []queen.EpochQuery
+	var qs []queentype.EpochQuery
 	for n := range int32(partitions) {
-		qs = append(qs, queen.EpochQuery{Partition: enginetest.At("t", n), Epoch: n % 2, CurrentEpoch: -1})
+		qs = append(qs, queentype.EpochQuery{Partition: enginetest.At("t", n), Epoch: n % 2, CurrentEpoch: -1})
 	}
 	messages := proxy.Watch("")
 	got, err := e.EpochEnds(t.Context(), qs)
-	if err != nil || got[7].End != (queen.EpochEnd{Epoch: 1, EndOffset: 2}) || got[8].End != (queen.EpochEnd{}) {
+	if err != nil || got[7].End != (queentype.EpochEnd{Epoch: 1, EndOffset: 2}) || got[8].End != (queentype.EpochEnd{}) {
 		t.Fatalf("%+v, %v", got, err)
 	}
 	if n := messages(); n >= partitions {

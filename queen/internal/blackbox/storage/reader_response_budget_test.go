@@ -13,6 +13,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/reader"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -27,14 +28,14 @@ func TestResponsesShrinkAsBudgetFills(t *testing.T) {
 	for range 40 {
 		enginetest.AppendBatch(t, e, enginetest.At("t", 0), logtest.ValuesBatch(t, logtest.CodecNone, nil, value))
 	}
-	read := func(ctx context.Context) ([]queen.ReadAnswer, error) {
-		return e.Read(ctx, queen.ReadRequest{
-			Items:    []queen.ReadItem{{Partition: enginetest.At("t", 0), MaxBytes: 64 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+	read := func(ctx context.Context) ([]queentype.ReadAnswer, error) {
+		return e.Read(ctx, queentype.ReadRequest{
+			Items:    []queentype.ReadItem{{Partition: enginetest.At("t", 0), MaxBytes: 64 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
 			MaxBytes: 64 << 20, MinBytes: 64 << 20,
 		})
 	}
 	free := e.ResponseBudget.Left
-	var held [][]queen.ReadAnswer
+	var held [][]queentype.ReadAnswer
 	given, last := 0, budget
 	for free() > 0 {
 		a, err := read(t.Context())
@@ -94,7 +95,7 @@ func TestDecodedSizeIsLimited(t *testing.T) {
 	for range batches {
 		enginetest.AppendBatch(t, e, enginetest.At("t", 0), logtest.ValuesBatch(t, logtest.CodecGzip, nil, make([]byte, size), make([]byte, size)))
 	}
-	unpacked := func(what string, msgs []queen.StoredMessage, next int64) int64 {
+	unpacked := func(what string, msgs []queentype.StoredMessage, next int64) int64 {
 		t.Helper()
 		n := 0
 		for _, m := range msgs {
@@ -110,9 +111,9 @@ func TestDecodedSizeIsLimited(t *testing.T) {
 		return next
 	}
 	for next := int64(0); next < 2*batches; {
-		var held queen.AnswerRoom
-		got, err := e.Fetch(t.Context(), queen.FetchRequest{
-			Items: []queen.FetchItem{{Queue: "t", Partition: "0", Offset: next, MaxBytes: 8 << 20}}, MaxBytes: 8 << 20, Room: &held,
+		var held queentype.AnswerRoom
+		got, err := e.Fetch(t.Context(), queentype.FetchRequest{
+			Items: []queentype.FetchItem{{Queue: "t", Partition: "0", Offset: next, MaxBytes: 8 << 20}}, MaxBytes: 8 << 20, Room: &held,
 		})
 		if err != nil || got[0].Err != nil {
 			t.Fatal(err, got[0].Err)
@@ -124,12 +125,12 @@ func TestDecodedSizeIsLimited(t *testing.T) {
 		held.Release()
 	}
 	for _, auto := range []bool{false, true} {
-		r := queen.PopRequest{Queue: "t", Group: "g", Batch: 100, AutoAck: auto}
+		r := queentype.PopRequest{Queue: "t", Group: "g", Batch: 100, AutoAck: auto}
 		if auto {
 			r.Group = "auto"
 		}
 		for next := int64(0); next < 2*batches; {
-			var held queen.AnswerRoom
+			var held queentype.AnswerRoom
 			r.Room = &held
 			p := enginetest.PopBatch(t, e, r)
 			next = unpacked("a pop", p.Messages, next)
@@ -139,7 +140,7 @@ func TestDecodedSizeIsLimited(t *testing.T) {
 			held.Release()
 			r.Room = nil
 			if !auto {
-				enginetest.AckAll(t, e, p, queen.AckCompleted)
+				enginetest.AckAll(t, e, p, queentype.AckCompleted)
 			}
 		}
 		if p := enginetest.PopBatch(t, e, r); len(p.Messages) > 0 {
@@ -170,10 +171,10 @@ func TestFinishedReadsReleaseMemory(t *testing.T) {
 	e.LogCache.InvalidateAll() // force a database read
 	const offset = 1234        // recognizable in the query parameters
 	l.Lose(string(binary.BigEndian.AppendUint64([]byte{0, 0, 0, 8}, offset)))
-	_, err := e.Read(t.Context(), queen.ReadRequest{
-		Items: []queen.ReadItem{{Partition: enginetest.At("t", 0), Offset: offset, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}}, MaxBytes: 1 << 20,
+	_, err := e.Read(t.Context(), queentype.ReadRequest{
+		Items: []queentype.ReadItem{{Partition: enginetest.At("t", 0), Offset: offset, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}}, MaxBytes: 1 << 20,
 	})
-	if l.Count() != 1 || !errors.Is(err, queen.ErrUnavailable) {
+	if l.Count() != 1 || !errors.Is(err, queentype.ErrUnavailable) {
 		t.Fatalf("%d responses were lost; %v", l.Count(), err)
 	}
 	if got := e.ResponseBudget.Left(); got != budget {
@@ -182,8 +183,8 @@ func TestFinishedReadsReleaseMemory(t *testing.T) {
 	gone, hangUp := context.WithCancel(t.Context())
 	failed := make(chan error)
 	go func() {
-		_, err := e.Read(gone, queen.ReadRequest{
-			Items:    []queen.ReadItem{{Partition: enginetest.At("t", 0), MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+		_, err := e.Read(gone, queentype.ReadRequest{
+			Items:    []queentype.ReadItem{{Partition: enginetest.At("t", 0), MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
 			MinBytes: 1 << 20, MaxBytes: 1 << 20, MaxWait: time.Hour,
 		})
 		failed <- err

@@ -7,9 +7,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/storagelimit"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -77,10 +77,10 @@ func TestRowsThatArePartlyInTOASTCountInFullAfterARestart(t *testing.T) {
 	db := compacted(t, storetest.Isolated(t))
 	l := openLimited(t, db, unlimited)
 	for batch := range 20 {
-		timers := make([]queen.TimerOp, 100)
+		timers := make([]queentype.TimerOp, 100)
 		for i := range timers {
-			timers[i] = queen.TimerOp{
-				Queue: "q", Key: fmt.Sprint(batch, i), Delay: time.Hour, Payload: noise(1300), Headers: []queen.Header{{Key: "h", Value: noise(1200)}},
+			timers[i] = queentype.TimerOp{
+				Queue: "q", Key: fmt.Sprint(batch, i), Delay: time.Hour, Payload: noise(1300), Headers: []queentype.Header{{Key: "h", Value: noise(1200)}},
 			}
 		}
 		l.must(enginetest.ErrorOf(l.Timers(t.Context(), timers)))

@@ -21,6 +21,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/storagelimit"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -69,17 +70,17 @@ func noise(n int) []byte {
 func jsonNoise(n int) []byte { return []byte(`"` + hex.EncodeToString(noise(n/2)) + `"`) }
 
 func produce(ctx context.Context, e *enginetest.Broker, topic string, partition, bytes int) error {
-	batch, _ := segment.AppendNative(nil, []*queen.Message{{Value: noise(bytes)}}, time.Now(), 1<<20)
-	_, err := e.Append(ctx, []queen.AppendItem{{Partition: enginetest.At(topic, int32(partition)), Batch: batch}})[0].Result(ctx)
+	batch, _ := segment.AppendNative(nil, []*queentype.Message{{Value: noise(bytes)}}, time.Now(), 1<<20)
+	_, err := e.Append(ctx, []queentype.AppendItem{{Partition: enginetest.At(topic, int32(partition)), Batch: batch}})[0].Result(ctx)
 	return err
 }
 
 func (l limited) push(queue string, bytes int) error {
-	return l.Push(l.Context(), []queen.Message{{Queue: queue, Value: noise(bytes)}})[0].Err
+	return l.Push(l.Context(), []queentype.Message{{Queue: queue, Value: noise(bytes)}})[0].Err
 }
 
 func (l limited) put(key string, bytes int) error {
-	return enginetest.ErrorOf(l.KV(l.Context(), []queen.KVOp{{Op: queen.KVPut, NS: "n", Key: key, Value: jsonNoise(bytes), Forever: true}}))
+	return enginetest.ErrorOf(l.KV(l.Context(), []queentype.KVOp{{Op: queentype.KVPut, NS: "n", Key: key, Value: jsonNoise(bytes), Forever: true}}))
 }
 
 func (l limited) sqlPush(queue string, bytes int) error {
@@ -90,7 +91,7 @@ func (l limited) sqlPush(queue string, bytes int) error {
 func (l limited) exec(sql string, args ...any) error {
 	_, err := l.sql.Exec(l.Context(), sql, args...)
 	if pe, ok := errors.AsType[*pgconn.PgError](err); ok && pe.Code == "53100" {
-		return fmt.Errorf("%w: %s", queen.ErrStorageFull, pe.Message)
+		return fmt.Errorf("%w: %s", queentype.ErrStorageFull, pe.Message)
 	}
 	return err
 }
@@ -116,7 +117,7 @@ func (l limited) flood(writers int, write func(e *enginetest.Broker, writer int)
 	return int(stored.Load())
 }
 
-func refusedForSpace(err error) bool { return errors.Is(err, queen.ErrStorageFull) }
+func refusedForSpace(err error) bool { return errors.Is(err, queentype.ErrStorageFull) }
 
 func (l limited) floodTopic(topic string) int {
 	l.Helper()
@@ -201,19 +202,19 @@ func TestTheLargestQueueIsRefusedFirstAndResumes(t *testing.T) {
 		t.Errorf("the log has %d records, but %d were acknowledged", rows, stored)
 	}
 
-	message, timer := enginetest.Msg("runaway", "", "", "1"), queen.TimerOp{Queue: "runaway", Key: "k", Payload: []byte("1"), Delay: time.Hour}
+	message, timer := enginetest.Msg("runaway", "", "", "1"), queentype.TimerOp{Queue: "runaway", Key: "k", Payload: []byte("1"), Delay: time.Hour}
 	l.wantRefused(`queue "runaway" is among the largest`, produce(ctx, l.Broker, "runaway", 0, 1), l.push("runaway", 1),
-		enginetest.ErrorOf(l.Timers(ctx, []queen.TimerOp{timer})),
-		enginetest.ErrorOf(l.Transact(ctx, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(message)}})))
+		enginetest.ErrorOf(l.Timers(ctx, []queentype.TimerOp{timer})),
+		enginetest.ErrorOf(l.Transact(ctx, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(message)}})))
 	for _, e := range l.brokers {
 		l.must(produce(ctx, e, "orders", 0, 100))
 	}
 	l.must(l.push("jobs", 100), l.put("k", 100), l.sqlPush("from-sql", 100))
-	if mixed := l.Push(ctx, []queen.Message{message, enginetest.Msg("jobs", "", "", "1")}); !refusedForSpace(mixed[0].Err) || mixed[1].Err != nil {
+	if mixed := l.Push(ctx, []queentype.Message{message, enginetest.Msg("jobs", "", "", "1")}); !refusedForSpace(mixed[0].Err) || mixed[1].Err != nil {
 		t.Errorf("a push to both queues: %+v", mixed)
 	}
 	enginetest.UntilStored(t, l.Broker, "from-sql", "Default", 1)
-	enginetest.AckAll(t, l.Broker, enginetest.PopBatch(t, l.Broker, queen.PopRequest{Queue: "runaway", Batch: 1}), queen.AckCompleted)
+	enginetest.AckAll(t, l.Broker, enginetest.PopBatch(t, l.Broker, queentype.PopRequest{Queue: "runaway", Batch: 1}), queentype.AckCompleted)
 
 	// The deleted records are at the start of the file, so it cannot shrink. Their space must be used again, and no more.
 	l.purge("runaway", 0.5)
@@ -237,7 +238,7 @@ func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 	for i := range testLimit/(900<<10) + 1 {
 		l.must(produce(ctx, l.Broker, "old", i%4, 900<<10))
 	}
-	l.must(l.push("jobs", 1), l.put("k", 10), enginetest.ErrorOf(l.Timers(ctx, []queen.TimerOp{{Queue: "q", Key: "k", Payload: []byte("1"), Delay: time.Hour}})))
+	l.must(l.push("jobs", 1), l.put("k", 10), enginetest.ErrorOf(l.Timers(ctx, []queentype.TimerOp{{Queue: "q", Key: "k", Payload: []byte("1"), Delay: time.Hour}})))
 	tx, err := l.sql.Begin(ctx)
 	l.must(err)
 	defer func() { _ = tx.Rollback(ctx) }()
@@ -247,27 +248,27 @@ func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 	l = openLimited(t, db, testLimit)
 	const text = "have reached --max-storage"
 	l.wantRefused(text, l.push("new", 1), l.put("k", 10), produce(ctx, l.Broker, "old", 0, 1),
-		enginetest.ErrorOf(l.Transact(ctx, queen.Transaction{KV: []queen.KVOp{{Op: queen.KVPut, NS: "n", Key: "k", Value: []byte("1"), Forever: true}}})),
-		enginetest.ErrorOf(l.CreateQueue(ctx, queen.NewQueue{Name: "new", Partitions: 1})),
-		enginetest.ErrorOf(l.Configure(ctx, "new", queen.OptionsPatch{})),
+		enginetest.ErrorOf(l.Transact(ctx, queentype.Transaction{KV: []queentype.KVOp{{Op: queentype.KVPut, NS: "n", Key: "k", Value: []byte("1"), Forever: true}}})),
+		enginetest.ErrorOf(l.CreateQueue(ctx, queentype.NewQueue{Name: "new", Partitions: 1})),
+		enginetest.ErrorOf(l.Configure(ctx, "new", queentype.OptionsPatch{})),
 		enginetest.ErrorOf(l.AddPartitions(ctx, "old", 5, false)))
 	l.untilUse("the limit is reported", func(u store.StorageUse) bool { return u.Full })
 	l.wantRefused(text, l.sqlPush("new", 1), l.exec("SELECT schedule('new', 'k', '1', now())"))
 	if a := enginetest.LookUpQueue(t, l.Broker, "new"); a.Err == nil {
 		t.Error("a refused write has created its queue")
 	}
-	if _, err := l.CreateQueue(ctx, queen.NewQueue{Name: "old", Partitions: 4}); !errors.Is(err, queen.ErrQueueExists) {
+	if _, err := l.CreateQueue(ctx, queentype.NewQueue{Name: "old", Partitions: 4}); !errors.Is(err, queentype.ErrQueueExists) {
 		t.Errorf("declaring a topic again: %v", err)
 	}
 
-	l.must(enginetest.ErrorOf(l.CreateQueue(storagelimit.Exempt(ctx), queen.NewQueue{Name: "declared", Partitions: 1})),
-		enginetest.ErrorOf(l.Configure(ctx, "jobs", queen.OptionsPatch{})))
-	l.must(tx.Commit(ctx), enginetest.ErrorOf(l.Timers(ctx, []queen.TimerOp{{Queue: "q", Key: "k", Cancel: true}})),
-		enginetest.ErrorOf(l.KV(ctx, []queen.KVOp{{Op: queen.KVDelete, NS: "n", Key: "k"}})))
+	l.must(enginetest.ErrorOf(l.CreateQueue(storagelimit.Exempt(ctx), queentype.NewQueue{Name: "declared", Partitions: 1})),
+		enginetest.ErrorOf(l.Configure(ctx, "jobs", queentype.OptionsPatch{})))
+	l.must(tx.Commit(ctx), enginetest.ErrorOf(l.Timers(ctx, []queentype.TimerOp{{Queue: "q", Key: "k", Cancel: true}})),
+		enginetest.ErrorOf(l.KV(ctx, []queentype.KVOp{{Op: queentype.KVDelete, NS: "n", Key: "k"}})))
 	enginetest.UntilStored(t, l.Broker, "accepted", "Default", 1)
 	enginetest.UntilStored(t, l.Broker, "due", "Default", 1)
-	enginetest.AckAll(t, l.Broker, enginetest.PopBatch(t, l.Broker, queen.PopRequest{Queue: "jobs", Batch: 1}), queen.AckCompleted)
-	l.must(enginetest.ErrorOf(l.DeleteQueue(ctx, queen.QueueRef{Name: "old"})))
+	enginetest.AckAll(t, l.Broker, enginetest.PopBatch(t, l.Broker, queentype.PopRequest{Queue: "jobs", Batch: 1}), queentype.AckCompleted)
+	l.must(enginetest.ErrorOf(l.DeleteQueue(ctx, queentype.QueueRef{Name: "old"})))
 	poll.Until(t, "writes resume", func() bool { return l.push("new", 1) == nil && l.sqlPush("new", 1) == nil })
 }
 
@@ -297,8 +298,8 @@ func TestEveryKindOfRunawayIsRefusedBeforeOthers(t *testing.T) {
 	t.Parallel()
 	var serial atomic.Int64
 	name := func() string { return fmt.Sprint(serial.Add(1)) }
-	pushMany := func(l limited, of func() queen.Message) error {
-		msgs := make([]queen.Message, 50)
+	pushMany := func(l limited, of func() queentype.Message) error {
+		msgs := make([]queentype.Message, 50)
 		for i := range msgs {
 			msgs[i] = of()
 		}
@@ -307,7 +308,9 @@ func TestEveryKindOfRunawayIsRefusedBeforeOthers(t *testing.T) {
 	for kind, write := range map[string]func(limited) error{
 		"keys": func(l limited) error { return l.put(name(), 50<<10) },
 		"small rows": func(l limited) error {
-			return pushMany(l, func() queen.Message { return queen.Message{Queue: "runaway", Partition: name(), Value: noise(1000)} })
+			return pushMany(l, func() queentype.Message {
+				return queentype.Message{Queue: "runaway", Partition: name(), Value: noise(1000)}
+			})
 		},
 	} {
 		t.Run(kind, func(t *testing.T) {
@@ -428,7 +431,7 @@ func TestRepeatingTimerWaitsAtTheStorageLimit(t *testing.T) {
 	db := compacted(t, storetest.Isolated(t))
 	l := openLimited(t, db, unlimited)
 	declare := func(payload string) error {
-		return enginetest.ErrorOf(l.Timers(t.Context(), []queen.TimerOp{{Queue: "q", Key: "k", Payload: []byte(payload), Every: time.Hour}}))
+		return enginetest.ErrorOf(l.Timers(t.Context(), []queentype.TimerOp{{Queue: "q", Key: "k", Payload: []byte(payload), Every: time.Hour}}))
 	}
 	enginetest.CreateTopic(t, l.Broker, "old", 1)
 	for range testLimit/(900<<10) + 1 {
@@ -443,7 +446,7 @@ func TestRepeatingTimerWaitsAtTheStorageLimit(t *testing.T) {
 	poll.Until(t, "the timer shows why it waits", func() bool {
 		return enginetest.Query[bool](t, db, "SELECT EXISTS (SELECT FROM timer_info WHERE last_error LIKE '%--max-storage%')")
 	})
-	l.must(enginetest.ErrorOf(l.DeleteQueue(t.Context(), queen.QueueRef{Name: "old"})))
+	l.must(enginetest.ErrorOf(l.DeleteQueue(t.Context(), queentype.QueueRef{Name: "old"})))
 	enginetest.UntilStored(t, l.Broker, "q", "Default", 1)
 }
 
@@ -453,8 +456,8 @@ func TestTimersLeaveSpaceForTheirMessages(t *testing.T) {
 	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit)
 	var serial atomic.Int64
 	stored := l.flood(2, func(e *enginetest.Broker, _ int) error {
-		timer := queen.TimerOp{Queue: "runaway", Key: fmt.Sprint(serial.Add(1)), Payload: noise(50 << 10), Delay: time.Hour}
-		return enginetest.ErrorOf(e.Timers(t.Context(), []queen.TimerOp{timer}))
+		timer := queentype.TimerOp{Queue: "runaway", Key: fmt.Sprint(serial.Add(1)), Payload: noise(50 << 10), Delay: time.Hour}
+		return enginetest.ErrorOf(e.Timers(t.Context(), []queentype.TimerOp{timer}))
 	})
 	l.must(l.push("jobs", 100), enginetest.ErrorOf(l.sql.Exec(t.Context(), "UPDATE timers SET due_at = now()")))
 	poll.Until(t, "all have fired", func() bool {
@@ -483,10 +486,10 @@ func TestWritesPassALockedTableAndTheirOwnSize(t *testing.T) {
 	for range 20 {
 		l.must(produce(ctx, l.Broker, "t", 0, 900<<10))
 	}
-	var items []queen.ImportItem
+	var items []queentype.ImportItem
 	for i := range 8 {
-		batch, _ := segment.AppendNative(nil, []*queen.Message{{Value: noise(900 << 10)}}, time.Now(), 1<<20)
-		items = append(items, queen.ImportItem{Partition: enginetest.At("t", int32(i)), Batches: batch})
+		batch, _ := segment.AppendNative(nil, []*queentype.Message{{Value: noise(900 << 10)}}, time.Now(), 1<<20)
+		items = append(items, queentype.ImportItem{Partition: enginetest.At("t", int32(i)), Batches: batch})
 	}
 	l.must(enginetest.ErrorOf(l.Import(ctx, items)))
 }

@@ -14,13 +14,14 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/queentype"
 )
 
-func headerIDs(o *queen.QueueOptions) { o.DedupSource, o.DedupWindowSeconds = "header:id", 3600 }
+func headerIDs(o *queentype.QueueOptions) { o.DedupSource, o.DedupWindowSeconds = "header:id", 3600 }
 
-func queueWide(o *queen.QueueOptions) { o.DedupQueueWide = true }
+func queueWide(o *queentype.QueueOptions) { o.DedupQueueWide = true }
 
-func untilCompleted(o *queen.QueueOptions) { o.DedupUntilCompleted = true }
+func untilCompleted(o *queentype.QueueOptions) { o.DedupUntilCompleted = true }
 
 // eachCache runs a test with the dedup cache on and off, because SQL searches differently.
 func eachCache(t *testing.T, test func(*testing.T, *enginetest.Broker)) {
@@ -45,19 +46,19 @@ func idBatch(t *testing.T, change func(*kmsg.RecordBatch), ids ...string) []byte
 
 // produceIDs appends a plain batch, and returns its base offset.
 func (q topic) produceIDs(n int32, ids ...string) (int64, error) {
-	got, err := q.e.Append(q.t.Context(), []queen.AppendItem{{Partition: q.at(n), Batch: idBatch(q.t, nil, ids...)}})[0].Result(q.t.Context())
+	got, err := q.e.Append(q.t.Context(), []queentype.AppendItem{{Partition: q.at(n), Batch: idBatch(q.t, nil, ids...)}})[0].Result(q.t.Context())
 	return got.BaseOffset, err
 }
 
 // idItem returns a transactional batch with a sequence number.
-func (p *producer) idItem(n, sequence int32, ids ...string) queen.AppendItem {
+func (p *producer) idItem(n, sequence int32, ids ...string) queentype.AppendItem {
 	if !p.v2 {
 		wantErr(p.t, p.add(n), nil)
 	}
 	data := idBatch(p.t, func(b *kmsg.RecordBatch) {
 		b.Attributes, b.ProducerID, b.ProducerEpoch, b.FirstSequence = 0x10, p.Producer.ID, p.Producer.Epoch, sequence
 	}, ids...)
-	return queen.AppendItem{Partition: p.at(n), Batch: data, TransactionalID: p.TransactionalID, TxnV2: p.v2, DeadlockAtCommit: p.deadlockAtCommit}
+	return queentype.AppendItem{Partition: p.at(n), Batch: data, TransactionalID: p.TransactionalID, TxnV2: p.v2, DeadlockAtCommit: p.deadlockAtCommit}
 }
 
 // sendIDs sends the producer's next batch, and expects an error, which may be nil.
@@ -72,7 +73,7 @@ func (p *producer) sendIDs(want error, n int32, ids ...string) *producer {
 }
 
 // messages returns a message for each PARTITION/ID, with the id as its value.
-func (q topic) messages(places ...string) (msgs []queen.Message) {
+func (q topic) messages(places ...string) (msgs []queentype.Message) {
 	for _, place := range places {
 		partition, id, _ := strings.Cut(place, "/")
 		msgs = append(msgs, enginetest.Msg(q.name, partition, id, id))
@@ -86,15 +87,15 @@ func (q topic) wantPush(want string, places ...string) {
 	equal(q.t, fmt.Sprint("push of ", places), pushedText(q.e.Push(q.t.Context(), q.messages(places...))), want)
 }
 
-func pushedText(results []queen.Pushed) string {
+func pushedText(results []queentype.Pushed) string {
 	var texts []string
 	for _, r := range results {
 		switch {
-		case errors.Is(r.Err, queen.ErrIDHeld):
+		case errors.Is(r.Err, queentype.ErrIDHeld):
 			texts = append(texts, "held")
 		case r.Err != nil:
 			texts = append(texts, r.Err.Error())
-		case r.Status == queen.Duplicate:
+		case r.Status == queentype.Duplicate:
 			texts = append(texts, fmt.Sprintf("duplicate %s@%d", r.Partition, r.Offset))
 		default:
 			texts = append(texts, fmt.Sprintf("new %s@%d", r.Partition, r.Offset))
@@ -113,7 +114,7 @@ func (q topic) untilCommitted(want string) {
 	poll.Until(q.t, "the messages are "+want, func() bool { return q.committed() == want })
 }
 
-func (q topic) set(p queen.OptionsPatch) {
+func (q topic) set(p queentype.OptionsPatch) {
 	q.t.Helper()
 	p.Merge = true
 	wantErr(q.t, enginetest.ErrorOf(q.e.Configure(q.t.Context(), q.name, p)), nil)
@@ -122,7 +123,7 @@ func (q topic) set(p queen.OptionsPatch) {
 // wantFound looks an id up, and compares the matches.
 func (q topic) wantFound(id, want string) {
 	q.t.Helper()
-	found, err := q.e.FindID(q.t.Context(), queen.IDQuery{Queue: q.name, ID: []byte(id)})
+	found, err := q.e.FindID(q.t.Context(), queentype.IDQuery{Queue: q.name, ID: []byte(id)})
 	wantErr(q.t, err, nil)
 	var texts []string
 	for _, m := range found.Matches {
@@ -150,15 +151,15 @@ func (q topic) pushFromSQL(places ...string) {
 // schedule adds timers that are due in the given order.
 func (q topic) schedule(places ...string) {
 	q.t.Helper()
-	var ops []queen.TimerOp
+	var ops []queentype.TimerOp
 	for i, m := range q.messages(places...) {
-		ops = append(ops, queen.TimerOp{Queue: q.name, Key: fmt.Sprint(time.Now().UnixNano(), i), Partition: m.Partition, ID: m.ID, Payload: m.Value})
+		ops = append(ops, queentype.TimerOp{Queue: q.name, Key: fmt.Sprint(time.Now().UnixNano(), i), Partition: m.Partition, ID: m.ID, Payload: m.Value})
 	}
 	enginetest.Schedule(q.t, q.e, ops...)
 }
 
 // together enqueues writes while both partitions are held, so that they share one SQL call.
-func (q topic) together(items ...queen.AppendItem) (errs []error) {
+func (q topic) together(items ...queentype.AppendItem) (errs []error) {
 	release, err := q.e.Writer.AcquireBarriers(q.t.Context(), []*catalog.Partition{q.partition(0), q.partition(1)})
 	wantErr(q.t, err, nil)
 	pending := q.e.Append(q.t.Context(), items)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -24,14 +24,14 @@ func TestALargeResendToACompactedTopicEnds(t *testing.T) {
 	db := storetest.Isolated(t)
 	first := enginetest.Open(t, db, enginetest.ManualMaintenance)
 	enginetest.CompactedTopic(t, first, "prices", headerIDs)
-	var updates []queen.Message
+	var updates []queentype.Message
 	noise := rand.NewChaCha8([32]byte{})
-	var stored []queen.Pushed
+	var stored []queentype.Pushed
 	for i := range messages { // each odd update overwrites the one before it
 		value := make([]byte, 1000)
 		_, _ = noise.Read(value)
-		updates = append(updates, queen.Message{
-			Queue: "prices", Key: fmt.Append(nil, i/2), Value: value, Headers: []queen.Header{{Key: "id", Value: fmt.Append(nil, i)}},
+		updates = append(updates, queentype.Message{
+			Queue: "prices", Key: fmt.Append(nil, i/2), Value: value, Headers: []queentype.Header{{Key: "id", Value: fmt.Append(nil, i)}},
 		})
 		if len(updates)%perPush == 0 {
 			stored = append(stored, first.Push(t.Context(), updates[len(stored):])...)
@@ -69,7 +69,7 @@ func TestALargeResendToACompactedTopicEnds(t *testing.T) {
 			if want.Offset%2 == 0 && !fail {
 				want.MessageID = uuid.Nil
 			}
-			if got.Status != queen.Duplicate || got.Offset != want.Offset || got.MessageID != want.MessageID {
+			if got.Status != queentype.Duplicate || got.Offset != want.Offset || got.MessageID != want.MessageID {
 				t.Fatalf("reads fail: %t; got %+v, want a duplicate of %+v", fail, got, want)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -19,7 +20,7 @@ import (
 // resend is a way to send ids to one partition twice.
 type resend struct {
 	name     string
-	options  func(*queen.QueueOptions)
+	options  func(*queentype.QueueOptions)
 	cold     bool // another broker gets the resend
 	cacheOff bool
 	shuffled bool
@@ -36,7 +37,7 @@ var resends = []resend{
 	{name: "queue-scope", options: queueWide},
 	{name: "queue-scope-partial", options: queueWide, partial: true},
 	{name: "until-completed", options: untilCompleted},
-	{name: "compacted", options: func(o *queen.QueueOptions) { o.CleanupCompact = true }},
+	{name: "compacted", options: func(o *queentype.QueueOptions) { o.CleanupCompact = true }},
 }
 
 // run sends count messages of 100 bytes twice, in requests of 5,000. It passes each of the two sends to measure.
@@ -49,14 +50,14 @@ func (r resend) run(t testing.TB, db *store.DB, kafka bool, count int, measure f
 	open := func() *enginetest.Broker {
 		return enginetest.Open(t, db, enginetest.ManualMaintenance, func(c *queen.Config) { c.DedupCacheOff, c.CatalogEvery = r.cacheOff, time.Hour })
 	}
-	e, q := open(), queen.NewQueue{Name: fmt.Sprint("t", topicCount.Add(1)), Partitions: 1, Options: queen.TopicOptions()}
+	e, q := open(), queentype.NewQueue{Name: fmt.Sprint("t", topicCount.Add(1)), Partitions: 1, Options: queentype.TopicOptions()}
 	headerIDs(&q.Options)
 	if r.options != nil {
 		r.options(&q.Options)
 	}
 	must(enginetest.ErrorOf(e.CreateQueue(t.Context(), q)))
 	if q.Options.DedupUntilCompleted { // create a group
-		must(enginetest.ErrorOf(e.Pop(t.Context(), queen.PopRequest{Queue: q.Name, Group: "workers", Batch: 1})))
+		must(enginetest.ErrorOf(e.Pop(t.Context(), queentype.PopRequest{Queue: q.Name, Group: "workers", Batch: 1})))
 	}
 	ids := make([]int, count)
 	for i := range ids {
@@ -87,17 +88,17 @@ func idSender(t testing.TB, e *enginetest.Broker, topic string, kafka bool, ids 
 	noise := rand.NewChaCha8([32]byte{})
 	for part := range slices.Chunk(ids, 5000) {
 		var records []kmsg.Record
-		var msgs []queen.Message
+		var msgs []queentype.Message
 		for i, n := range part {
 			id, value := fmt.Append(nil, n), make([]byte, 100)
 			_, _ = noise.Read(value)
 			records = append(records, kmsg.Record{OffsetDelta: int32(i), Key: id, Value: value, Headers: []kmsg.Header{{Key: "id", Value: id}}})
-			msgs = append(msgs, queen.Message{Queue: topic, Key: id, Value: value, ID: id})
+			msgs = append(msgs, queentype.Message{Queue: topic, Key: id, Value: value, ID: id})
 		}
 		if kafka {
-			item := queen.AppendItem{Partition: enginetest.At(topic, 0), Batch: logtest.EncodeBatch(t, logtest.CodecNone, records, nil)}
+			item := queentype.AppendItem{Partition: enginetest.At(topic, 0), Batch: logtest.EncodeBatch(t, logtest.CodecNone, records, nil)}
 			requests = append(requests, func() {
-				got, err := e.Append(t.Context(), []queen.AppendItem{item})[0].Result(t.Context())
+				got, err := e.Append(t.Context(), []queentype.AppendItem{item})[0].Result(t.Context())
 				if err != nil || slices.Max(part) < stored && got.BaseOffset != int64(part[0]) {
 					t.Fatalf("the batch from id %d: %+v, %v", part[0], got, err)
 				}
@@ -106,7 +107,7 @@ func idSender(t testing.TB, e *enginetest.Broker, topic string, kafka bool, ids 
 		}
 		requests = append(requests, func() {
 			for i, got := range e.Push(t.Context(), msgs) {
-				if old := part[i] < stored; got.Err != nil || old != (got.Status == queen.Duplicate) || old && got.Offset != int64(part[i]) {
+				if old := part[i] < stored; got.Err != nil || old != (got.Status == queentype.Duplicate) || old && got.Offset != int64(part[i]) {
 					t.Fatalf("id %d: %+v", part[i], got)
 				}
 			}

@@ -14,6 +14,7 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -23,16 +24,16 @@ func TestQueueScopeStoresAnIDOnceOnEveryPath(t *testing.T) {
 		q := newTopic(t, e, headerIDs, queueWide)
 		first := e.Push(t.Context(), q.messages("1/a"))[0]
 		again := e.Push(t.Context(), q.messages("0/a"))[0]
-		equal(t, "the original", []any{again.Status, again.Partition, again.Offset, again.MessageID}, fmt.Sprint([]any{queen.Duplicate, "1", 0, first.MessageID}))
+		equal(t, "the original", []any{again.Status, again.Partition, again.Offset, again.MessageID}, fmt.Sprint([]any{queentype.Duplicate, "1", 0, first.MessageID}))
 		q.wantPush("new 1@1, duplicate 1@1, duplicate 1@0, new 0@0", "1/b", "0/b", "0/a", "0/c")
 
 		base, err := q.produceIDs(0, "a", "b")
 		equal(t, "a batch whose originals are in another partition", []any{base, err}, "[-1 <nil>]")
 		wantErr(t, enginetest.ErrorOf(q.produceIDs(1, "c", "d")), nil)
 
-		tx := enginetest.Transact(t, e, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(q.messages("0/d")...)}})
+		tx := enginetest.Transact(t, e, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(q.messages("0/d")...)}})
 		equal(t, "a transaction", []any{tx.Reason, pushedText(tx.Pushed)}, "[duplicate duplicate 1@3]")
-		tx = enginetest.Transact(t, e, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(q.messages("1/e", "0/e")...)}})
+		tx = enginetest.Transact(t, e, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(q.messages("1/e", "0/e")...)}})
 		equal(t, "a repeat in a transaction", pushedText(tx.Pushed), "new 1@4, duplicate 1@4")
 
 		q.pushFromSQL("0/e", "1/f", "0/f", "0/g")
@@ -41,7 +42,7 @@ func TestQueueScopeStoresAnIDOnceOnEveryPath(t *testing.T) {
 		enginetest.UntilFired(t, e, q.name)
 		q.untilCommitted(`[c "g" i] [a b d e "f" h]`)
 		q.wantFound("a", "1@0 stored counts everywhere")
-		timers := enginetest.Schedule(t, e, queen.TimerOp{Queue: q.name, Key: "later", Partition: "0", ID: []byte("a"), Payload: []byte("1"), Delay: time.Minute})
+		timers := enginetest.Schedule(t, e, queentype.TimerOp{Queue: q.name, Key: "later", Partition: "0", ID: []byte("a"), Payload: []byte("1"), Delay: time.Minute})
 		equal(t, "the forecast for a timer", timers[0].Duplicate, "true")
 	})
 }
@@ -49,7 +50,7 @@ func TestQueueScopeStoresAnIDOnceOnEveryPath(t *testing.T) {
 func TestQueueScopeFoldsOneIDInSeveralSegmentsOfACall(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t), headerIDs, queueWide)
-	errs := q.together(queen.AppendItem{Partition: q.at(0), Batch: idBatch(t, nil, "a", "b")}, queen.AppendItem{Partition: q.at(1), Batch: idBatch(t, nil, "b", "c")})
+	errs := q.together(queentype.AppendItem{Partition: q.at(0), Batch: idBatch(t, nil, "a", "b")}, queentype.AppendItem{Partition: q.at(1), Batch: idBatch(t, nil, "b", "c")})
 	wantErr(t, errors.Join(errs...), nil)
 	equal(t, "messages", q.committed(), "[a b] [c]")
 }
@@ -57,14 +58,14 @@ func TestQueueScopeFoldsOneIDInSeveralSegmentsOfACall(t *testing.T) {
 func TestRefusedWritesLeaveTheirIDsFree(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t), headerIDs, queueWide)
-	idempotent := func(sequence int32, ids ...string) queen.AppendItem {
-		return queen.AppendItem{Partition: q.at(0), Batch: idBatch(t, func(b *kmsg.RecordBatch) { b.ProducerID, b.ProducerEpoch, b.FirstSequence = 7, 0, sequence }, ids...)}
+	idempotent := func(sequence int32, ids ...string) queentype.AppendItem {
+		return queentype.AppendItem{Partition: q.at(0), Batch: idBatch(t, func(b *kmsg.RecordBatch) { b.ProducerID, b.ProducerEpoch, b.FirstSequence = 7, 0, sequence }, ids...)}
 	}
 	wantErr(t, q.append(idempotent(0, "a", "b")), nil)
 	// The resend and the refused batch are cut out, so "e" is stored at another offset than it was claimed for.
 	errs := q.together(idempotent(0, "a", "b"), idempotent(9, "c", "d"), idempotent(2, "e"))
 	wantErr(t, errors.Join(errs[0], errs[2]), nil)
-	wantErr(t, errs[1], queen.ErrOutOfOrderSequence)
+	wantErr(t, errs[1], queentype.ErrOutOfOrderSequence)
 	wantErr(t, enginetest.ErrorOf(q.produceIDs(0, "f", "g", "h", "i")), nil) // these take the offsets that were claimed
 	q.wantPush("duplicate 0@0, new 1@0, new 1@1, duplicate 0@2", "1/a", "1/c", "1/d", "1/e")
 	q.wantPush("duplicate 1@0", "0/c")
@@ -78,25 +79,25 @@ func TestScopeChangeAppliesToLaterIDs(t *testing.T) {
 	stale := q
 	stale.e = enginetest.Open(t, storetest.Open(t, q.e.DB), func(c *queen.Config) { c.CatalogEvery = time.Hour })
 	stale.wantPush("new 1@0", "1/warm")
-	q.set(queen.OptionsPatch{DedupQueueWide: new(true)})
+	q.set(queentype.OptionsPatch{DedupQueueWide: new(true)})
 	q.wantFound("old", "0@0 stored counts")
 	q.wantPush("duplicate 0@0, new 1@1, new 0@2", "0/old", "1/other", "0/new")
 	stale.wantPush("duplicate 0@2", "1/new")
-	tx := enginetest.Transact(t, stale.e, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(q.messages("1/both", "0/both")...)}})
+	tx := enginetest.Transact(t, stale.e, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(q.messages("1/both", "0/both")...)}})
 	equal(t, "a repeat in a transaction at the second broker", pushedText(tx.Pushed), "new 1@2, duplicate 1@2")
-	q.set(queen.OptionsPatch{DedupQueueWide: new(false)})
+	q.set(queentype.OptionsPatch{DedupQueueWide: new(false)})
 	q.wantPush("duplicate 0@2, new 1@3", "0/new", "1/new")
 }
 
 func TestQueueScopeKeepsTheLimitsOfTheWindow(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t), headerIDs, queueWide)
-	brief := queen.Message{Queue: q.name, Partition: "0", Value: []byte("1"), Headers: []queen.Header{{Key: "id", Value: []byte("brief")}, {Key: "queen-dedup-ttl-ms", Value: []byte("60000")}}}
-	wantErr(t, q.e.Push(t.Context(), []queen.Message{brief})[0].Err, nil)
+	brief := queentype.Message{Queue: q.name, Partition: "0", Value: []byte("1"), Headers: []queentype.Header{{Key: "id", Value: []byte("brief")}, {Key: "queen-dedup-ttl-ms", Value: []byte("60000")}}}
+	wantErr(t, q.e.Push(t.Context(), []queentype.Message{brief})[0].Err, nil)
 	q.wantPush("new 0@1, new 0@2, duplicate 0@0", "0/a", "0/b", "1/brief")
 	q.exec(`UPDATE log_txns SET created_at = created_at - interval '2 minutes'`)
 	q.wantPush("new 1@0, duplicate 0@1", "1/brief", "1/a")
-	q.set(queen.OptionsPatch{DedupMaxIDs: new(int64(1))})
+	q.set(queentype.OptionsPatch{DedupMaxIDs: new(int64(1))})
 	q.wantPush("new 1@1, duplicate 0@2", "1/a", "1/b")
 	enginetest.PassAnHour(t, q.e.DB)
 	q.wantPush("new 1@2", "1/b")
@@ -108,7 +109,7 @@ func TestIndexedIDsExpire(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
 	short, long, deleted := newTopic(t, e, headerIDs, queueWide), newTopic(t, e, headerIDs, queueWide), newTopic(t, e, headerIDs, queueWide)
-	long.set(queen.OptionsPatch{DedupWindowSeconds: new(3 * 3600)})
+	long.set(queentype.OptionsPatch{DedupWindowSeconds: new(3 * 3600)})
 	ids := make([]string, 6000) // more than one call deletes
 	for i := range ids {
 		ids[i] = fmt.Sprint(i)
@@ -150,7 +151,7 @@ func TestConcurrentWritersStoreEachIDOnceWithoutADeadlock(t *testing.T) {
 				for _, r := range e.Push(t.Context(), q.messages(places...)) {
 					if r.Err != nil {
 						t.Error(r.Err)
-					} else if r.Status == queen.Queued {
+					} else if r.Status == queentype.Queued {
 						stored.Add(1)
 					}
 				}
@@ -175,7 +176,7 @@ func TestLockedIDDelaysNoOtherPartitionOfItsCall(t *testing.T) {
 	wantErr(t, err, nil)
 	defer func() { _ = tx.Rollback(t.Context()) }()
 	wantErr(t, enginetest.ErrorOf(tx.Exec(t.Context(), `SELECT FROM dedup_index FOR UPDATE`)), nil)
-	pending := e.Append(t.Context(), []queen.AppendItem{{Partition: q.at(1), Batch: idBatch(t, nil, "a", "b")}, other.plain("x")})
+	pending := e.Append(t.Context(), []queentype.AppendItem{{Partition: q.at(1), Batch: idBatch(t, nil, "a", "b")}, other.plain("x")})
 	wantErr(t, enginetest.ErrorOf(pending[1].Result(t.Context())), nil)
 	poll.Until(t, "the isolated flush waits", func() bool {
 		return q.number(`SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`) > 0
@@ -189,22 +190,22 @@ func TestResentUpdateCannotOverwriteANewerOneInACompactedTopic(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
 	enginetest.CompactedTopic(t, e, "prices", headerIDs)
-	update := func(id, price string) queen.Message {
-		return queen.Message{Queue: "prices", Key: []byte("k"), Value: []byte(price), Headers: []queen.Header{{Key: "id", Value: []byte(id)}}}
+	update := func(id, price string) queentype.Message {
+		return queentype.Message{Queue: "prices", Key: []byte("k"), Value: []byte(price), Headers: []queentype.Header{{Key: "id", Value: []byte(id)}}}
 	}
 	old := func() []byte {
 		return recordsBatch(t, kmsg.Record{Key: []byte("k"), Value: []byte("1"), Headers: []kmsg.Header{{Key: "id", Value: []byte("v1")}}})
 	}
 	enginetest.AppendBatch(t, e, enginetest.At("prices", 0), old())
-	newer := e.Push(t.Context(), []queen.Message{update("v2", "2")})[0]
+	newer := e.Push(t.Context(), []queentype.Message{update("v2", "2")})[0]
 	enginetest.AppendPairs(t, e, "prices", enginetest.KeyValue("last", "0"))
 	enginetest.CompactNow(t, e)
 	equal(t, "the base offset of the resend", enginetest.AppendBatch(t, e, enginetest.At("prices", 0), old()).BaseOffset, "0")
-	got := e.Push(t.Context(), []queen.Message{update("v1", "1"), update("v2", "2")})
+	got := e.Push(t.Context(), []queentype.Message{update("v1", "1"), update("v2", "2")})
 	equal(t, "pushes", []any{pushedText(got), got[0].MessageID, got[1].MessageID == newer.MessageID}, "[duplicate 0@0, duplicate 0@1 00000000-0000-0000-0000-000000000000 true]")
-	tx := enginetest.Transact(t, e, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(update("v1", "1"), update("v2", "2"))}})
+	tx := enginetest.Transact(t, e, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(update("v1", "1"), update("v2", "2"))}})
 	equal(t, "the message ids in a transaction", []any{tx.Pushed[0].MessageID, tx.Pushed[1].MessageID}, fmt.Sprint([]any{got[0].MessageID, newer.MessageID}))
 	enginetest.CompactNow(t, e)
 	equal(t, "values", valuesOf(enginetest.FetchAll(t, e, "prices", "0")), "[2 0]")
-	wantErr(t, enginetest.ErrorOf(e.Configure(t.Context(), "prices", queen.OptionsPatch{Merge: true, DedupSource: new("key")})), queen.ErrInvalidConfig)
+	wantErr(t, enginetest.ErrorOf(e.Configure(t.Context(), "prices", queentype.OptionsPatch{Merge: true, DedupSource: new("key")})), queentype.ErrInvalidConfig)
 }

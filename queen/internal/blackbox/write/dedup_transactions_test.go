@@ -13,6 +13,7 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -37,8 +38,8 @@ func TestIDCountsOnceItsTransactionCommits(t *testing.T) {
 		t := q.t
 		a, b := q.producer("a", v2), q.producer("b", v2)
 		a.sendIDs(nil, 0, "x", "y", "x").sendIDs(nil, other, "y")
-		b.sendIDs(queen.ErrIDHeld, other, "z", "x")
-		wantErr(t, enginetest.ErrorOf(q.produceIDs(other, "y")), queen.ErrIDHeld)
+		b.sendIDs(queentype.ErrIDHeld, other, "z", "x")
+		wantErr(t, enginetest.ErrorOf(q.produceIDs(other, "y")), queentype.ErrIDHeld)
 		a.end(commit)
 		b.sendIDs(nil, other, "z", "x").end(commit)
 		wantErr(t, enginetest.ErrorOf(q.produceIDs(other, "y")), nil)
@@ -54,7 +55,7 @@ func TestAbortReleasesItsIDs(t *testing.T) {
 		p, neighbor := q.producer("p", v2), q.producer("neighbor", v2)
 		p.sendIDs(nil, 0, "kept").end(commit)
 		// One row holds the ids of two transactions and of a plain batch.
-		wantErr(t, errors.Join(q.together(p.idItem(0, p.sequences[0], "x", "y"), neighbor.idItem(0, 0, "n"), queen.AppendItem{Partition: q.at(0), Batch: idBatch(t, nil, "plain")})...), nil)
+		wantErr(t, errors.Join(q.together(p.idItem(0, p.sequences[0], "x", "y"), neighbor.idItem(0, 0, "n"), queentype.AppendItem{Partition: q.at(0), Batch: idBatch(t, nil, "plain")})...), nil)
 		p.sequences[0] += 2
 		everywhere := []string{"", " everywhere"}[other]
 		q.wantFound("x", "0@2 open counts"+everywhere)
@@ -103,13 +104,13 @@ func TestYoungerTransactionLosesADeadlock(t *testing.T) {
 		old, middle, young := q.producer("old", v2), q.producer("middle", v2), q.producer("young", v2)
 		old.sendIDs(nil, 0, "x")
 		middle.sendIDs(nil, 0, "y")
-		young.sendIDs(nil, 0, "z").sendIDs(queen.ErrIDHeld, other, "x")
-		middle.sendIDs(queen.ErrIDHeld, other, "z")
-		old.sendIDs(queen.ErrIDHeld, other, "y")
-		middle.sendIDs(queen.ErrIDHeld, other, "z")
-		young.sendIDs(queen.ErrIDDeadlock, other, "x").end(abort)
+		young.sendIDs(nil, 0, "z").sendIDs(queentype.ErrIDHeld, other, "x")
+		middle.sendIDs(queentype.ErrIDHeld, other, "z")
+		old.sendIDs(queentype.ErrIDHeld, other, "y")
+		middle.sendIDs(queentype.ErrIDHeld, other, "z")
+		young.sendIDs(queentype.ErrIDDeadlock, other, "x").end(abort)
 		// The loser must not take its id again before the winner's next attempt.
-		young.sendIDs(queen.ErrIDHeld, 0, "z")
+		young.sendIDs(queentype.ErrIDHeld, 0, "z")
 		middle.sendIDs(nil, other, "z").end(commit)
 		old.sendIDs(nil, other, "y").end(commit)
 		young.sendIDs(nil, 0, "z").sendIDs(nil, other, "x").end(commit)
@@ -124,15 +125,15 @@ func TestLoserOfADeadlockCanLearnOfItAtItsCommit(t *testing.T) {
 		old, young := q.producer("old", v2), q.producer("young", v2)
 		old.deadlockAtCommit, young.deadlockAtCommit = true, true
 		old.sendIDs(nil, 0, "x")
-		young.sendIDs(nil, 0, "y").sendIDs(queen.ErrIDHeld, 1, "z")
-		old.sendIDs(queen.ErrIDHeld, other, "y")
+		young.sendIDs(nil, 0, "y").sendIDs(queentype.ErrIDHeld, 1, "z")
+		old.sendIDs(queentype.ErrIDHeld, other, "y")
 		young.sendIDs(nil, 0, "a", "x", "b").sendIDs(nil, 1, "z").sendIDs(nil, 1, "c") // it no longer waits anywhere
-		old.sendIDs(queen.ErrIDHeld, other, "y")
+		old.sendIDs(queentype.ErrIDHeld, other, "y")
 		for range 2 {
-			wantErr(q.t, young.tryEnd(commit), queen.ErrIDDeadlock)
+			wantErr(q.t, young.tryEnd(commit), queentype.ErrIDDeadlock)
 		}
 		young.end(abort)
-		young.sendIDs(queen.ErrIDHeld, 1, "z")
+		young.sendIDs(queentype.ErrIDHeld, 1, "z")
 		old.sendIDs(nil, 0, "y").end(commit)
 		bystander.end(abort)
 		young.sendIDs(nil, 1, "z", "c").sendIDs(nil, 0, "y", "a", "x", "b").end(commit)
@@ -144,12 +145,14 @@ func TestHeldBatchDelaysOnlyItsProducer(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t), headerIDs, queueWide)
 	stuck, p := q.producer("stuck", true).sendIDs(nil, 1, "x"), q.producer("p", false)
-	batches := func() []queen.AppendItem { return []queen.AppendItem{p.idItem(0, 0, "a", "x"), p.idItem(0, 2, "b")} }
-	errs := q.together(append(batches(), queen.AppendItem{Partition: q.at(0), Batch: idBatch(t, nil, "other")})...)
-	wantErr(t, errs[0], queen.ErrIDHeld)
-	wantErr(t, errs[1], queen.ErrIDHeld)
+	batches := func() []queentype.AppendItem {
+		return []queentype.AppendItem{p.idItem(0, 0, "a", "x"), p.idItem(0, 2, "b")}
+	}
+	errs := q.together(append(batches(), queentype.AppendItem{Partition: q.at(0), Batch: idBatch(t, nil, "other")})...)
+	wantErr(t, errs[0], queentype.ErrIDHeld)
+	wantErr(t, errs[1], queentype.ErrIDHeld)
 	wantErr(t, errs[2], nil)
-	wantErr(t, q.append(batches()[1]), queen.ErrIDHeld)
+	wantErr(t, q.append(batches()[1]), queentype.ErrIDHeld)
 	stuck.end(abort)
 	wantErr(t, errors.Join(q.together(batches()...)...), nil)
 	p.end(commit)
@@ -164,14 +167,14 @@ func TestBatchBehindAHeldOneWaitsWhileEarlierOnesAreStored(t *testing.T) {
 	ids := []string{"a", "x", "y", "b"}
 	// sendFrom sends a batch for each remaining id. Only the first can be stored.
 	sendFrom := func(from int) {
-		var items []queen.AppendItem
+		var items []queentype.AppendItem
 		for i := from; i < len(ids); i++ {
 			items = append(items, p.idItem(0, int32(i), ids[i]))
 		}
 		errs := q.together(items...)
 		wantErr(t, errs[0], nil)
 		for _, err := range errs[1:] {
-			wantErr(t, err, queen.ErrIDHeld)
+			wantErr(t, err, queentype.ErrIDHeld)
 		}
 	}
 	sendFrom(0)
@@ -185,9 +188,9 @@ func TestBatchesBehindADeadlockGetItsError(t *testing.T) {
 	old, young := q.producer("old", false), q.producer("young", false)
 	old.sendIDs(nil, 0, "x")
 	young.sendIDs(nil, 0, "y")
-	old.sendIDs(queen.ErrIDHeld, 0, "y")
+	old.sendIDs(queentype.ErrIDHeld, 0, "y")
 	for _, err := range q.together(young.idItem(1, 0, "x"), young.idItem(1, 1, "a")) {
-		wantErr(t, err, queen.ErrIDDeadlock)
+		wantErr(t, err, queentype.ErrIDDeadlock)
 	}
 }
 
@@ -200,17 +203,17 @@ func TestEveryBrokerKnowsTheLoserOfADeadlock(t *testing.T) {
 	old, young := q.producer("old", false), q.producer("young", false)
 	old.sendIDs(nil, 0, "x")
 	young.sendIDs(nil, 0, "y")
-	old.sendIDs(queen.ErrIDHeld, 0, "y")
+	old.sendIDs(queentype.ErrIDHeld, 0, "y")
 	// This refusal precedes the deadlock, but is reported after it.
-	early := elsewhere.Append(t.Context(), []queen.AppendItem{young.idItem(1, 0, "z")})[0]
+	early := elsewhere.Append(t.Context(), []queentype.AppendItem{young.idItem(1, 0, "z")})[0]
 	<-early.Done()
-	young.sendIDs(queen.ErrIDDeadlock, 0, "x")
-	wantErr(t, enginetest.ErrorOf(early.Result(t.Context())), queen.ErrIDDeadlock)
+	young.sendIDs(queentype.ErrIDDeadlock, 0, "x")
+	wantErr(t, enginetest.ErrorOf(early.Result(t.Context())), queentype.ErrIDDeadlock)
 	young.e = elsewhere
-	young.sendIDs(queen.ErrIDDeadlock, 1, "z")
-	old.sendIDs(queen.ErrIDHeld, 0, "y")
+	young.sendIDs(queentype.ErrIDDeadlock, 1, "z")
+	old.sendIDs(queentype.ErrIDHeld, 0, "y")
 	young.end(abort)
-	young.sendIDs(queen.ErrIDHeld, 1, "z")
+	young.sendIDs(queentype.ErrIDHeld, 1, "z")
 	old.sendIDs(nil, 0, "y").end(commit)
 }
 
@@ -257,10 +260,10 @@ func TestPushAndHTTPTransactionWaitForAShortTransaction(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	e := openTopic(t, func(c *queen.Config) { c.Registry = registry })
 	attempts := func() float64 { return gathered(t, registry)["queen_dedup_held_total"] }
-	for _, write := range []func(topic) ([]queen.Pushed, error){
-		func(q topic) ([]queen.Pushed, error) { return e.Push(t.Context(), q.messages("0/x")), nil },
-		func(q topic) ([]queen.Pushed, error) {
-			tx, err := e.Transact(t.Context(), queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(q.messages("0/x")...)}})
+	for _, write := range []func(topic) ([]queentype.Pushed, error){
+		func(q topic) ([]queentype.Pushed, error) { return e.Push(t.Context(), q.messages("0/x")), nil },
+		func(q topic) ([]queentype.Pushed, error) {
+			tx, err := e.Transact(t.Context(), queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(q.messages("0/x")...)}})
 			return tx.Pushed, err
 		},
 	} {
@@ -297,8 +300,8 @@ func TestLateAttemptCannotRepeatAMessageBesideAReleasedID(t *testing.T) {
 	q := newTopic(t, enginetest.Open(t, db, enginetest.ManualMaintenance), headerIDs)
 	p := q.producer("p", true).sendIDs(nil, 0, "held-id")
 	deliver := proxy.Delay(t, "without an id")
-	errs := q.together(q.plain("without an id"), queen.AppendItem{Partition: q.at(0), Batch: idBatch(t, nil, "held-id")})
-	wantErr(t, errs[0], queen.ErrOutcomeUnknown)
+	errs := q.together(q.plain("without an id"), queentype.AppendItem{Partition: q.at(0), Batch: idBatch(t, nil, "held-id")})
+	wantErr(t, errs[0], queentype.ErrOutcomeUnknown)
 	p.end(abort)
 	deliver()
 	equal(t, "messages", q.stored(), "without an id held-id")

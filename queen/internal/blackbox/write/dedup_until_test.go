@@ -6,18 +6,18 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 // take pops up to n messages of partition 0.
-func (q topic) take(group string, n int) queen.Popped {
+func (q topic) take(group string, n int) queentype.Popped {
 	q.t.Helper()
-	return enginetest.PopBatch(q.t, q.e, queen.PopRequest{Queue: q.name, Partition: "0", Group: group, Batch: n})
+	return enginetest.PopBatch(q.t, q.e, queentype.PopRequest{Queue: q.name, Partition: "0", Group: group, Batch: n})
 }
 
 // only returns a batch with one of its messages.
-func only(p queen.Popped, i int) queen.Popped {
+func only(p queentype.Popped, i int) queentype.Popped {
 	p.Messages = p.Messages[i : i+1]
 	return p
 }
@@ -27,14 +27,14 @@ func only(p queen.Popped, i int) queen.Popped {
 func eachKind(t *testing.T, test func(q topic, other string)) {
 	eachCache(t, func(t *testing.T, e *enginetest.Broker) {
 		for _, unordered := range []bool{false, true} {
-			kind := func(o *queen.QueueOptions) { o.Unordered = unordered }
+			kind := func(o *queentype.QueueOptions) { o.Unordered = unordered }
 			test(newTopic(t, e, headerIDs, untilCompleted, kind), "0")
 			test(newTopic(t, e, headerIDs, untilCompleted, kind, queueWide), "1")
 		}
 	})
 }
 
-func (q topic) wantStatus(want queen.PushStatus, place string) {
+func (q topic) wantStatus(want queentype.PushStatus, place string) {
 	q.t.Helper()
 	got := q.e.Push(q.t.Context(), q.messages(place))
 	if got[0].Status != want {
@@ -49,22 +49,22 @@ func TestIDCountsUntilEveryGroupHasFinishedIt(t *testing.T) {
 		q.wantPush("new 0@0, new 0@1, new 0@2, new 0@3", "0/failed", "0/done", "0/dead", "0/running")
 		q.wantPush("duplicate 0@1", other+"/done") // there is no group yet
 		first, second := q.take("first", 4), q.take("second", 4)
-		enginetest.AckAll(t, q.e, only(first, 1), queen.AckCompleted)
+		enginetest.AckAll(t, q.e, only(first, 1), queentype.AckCompleted)
 		q.wantPush("duplicate 0@1", other+"/done")
-		enginetest.AckAll(t, q.e, only(second, 1), queen.AckCompleted)
-		for _, batch := range []queen.Popped{first, second} {
-			enginetest.AckAll(t, q.e, only(batch, 2), queen.AckDead)
+		enginetest.AckAll(t, q.e, only(second, 1), queentype.AckCompleted)
+		for _, batch := range []queentype.Popped{first, second} {
+			enginetest.AckAll(t, q.e, only(batch, 2), queentype.AckDead)
 		}
-		enginetest.AckAll(t, q.e, only(first, 0), queen.AckCompleted)
+		enginetest.AckAll(t, q.e, only(first, 0), queentype.AckCompleted)
 		later := time.Hour
-		failure := queen.Ack{TransactionID: []byte("failed"), PartitionID: second.PartitionID, LeaseID: second.LeaseID, Group: "second", Status: queen.AckFailed, Delay: &later}
-		wantErr(t, q.e.Ack(t.Context(), []queen.Ack{failure})[0].Err, nil)
+		failure := queentype.Ack{TransactionID: []byte("failed"), PartitionID: second.PartitionID, LeaseID: second.LeaseID, Group: "second", Status: queentype.AckFailed, Delay: &later}
+		wantErr(t, q.e.Ack(t.Context(), []queentype.Ack{failure})[0].Err, nil)
 
 		q.wantFound("done", "0@1 stored")
 		q.wantPush("duplicate 0@0, duplicate 0@3", other+"/failed", other+"/running")
 		for _, id := range []string{"/done", "/dead"} {
-			q.wantStatus(queen.Queued, other+id)
-			q.wantStatus(queen.Duplicate, "0"+id) // of the latest message
+			q.wantStatus(queentype.Queued, other+id)
+			q.wantStatus(queentype.Duplicate, "0"+id) // of the latest message
 		}
 	})
 }
@@ -76,8 +76,8 @@ func TestRecurringJobPushesItsOwnIDWithItsAck(t *testing.T) {
 		q.wantPush("new 0@0", "0/job")
 		for round := 1; round <= 3; round++ {
 			batch := q.take("", 1)
-			ack := queen.Ack{TransactionID: []byte("job"), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Status: queen.AckCompleted}
-			tx := queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(q.messages("0/job")...), {Ack: &ack}}}
+			ack := queentype.Ack{TransactionID: []byte("job"), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Status: queentype.AckCompleted}
+			tx := queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(q.messages("0/job")...), {Ack: &ack}}}
 			equal(t, "the push", pushedText(enginetest.Transact(t, q.e, tx).Pushed), fmt.Sprint("new 0@", round))
 			equal(t, "a retry of the transaction", pushedText(enginetest.Transact(t, q.e, tx).Pushed), fmt.Sprint("duplicate 0@", round))
 		}
@@ -109,10 +109,10 @@ func TestIDOfAJobThatNoGroupWillGetIsFree(t *testing.T) {
 		t := q.t
 		q.wantPush("new 0@0, new 0@1", "0/purged", "0/skipped")
 		q.exec(`UPDATE log_partitions SET start_offset = 1 WHERE id = $1`, q.partition(0).ID)
-		q.wantStatus(queen.Queued, other+"/purged")
-		q.wantStatus(queen.Duplicate, other+"/skipped")
-		enginetest.PopBatch(t, q.e, queen.PopRequest{Queue: q.name, Partition: "1", Group: "late", Batch: 1, FromEnd: true})
-		q.wantStatus(queen.Queued, other+"/skipped")
+		q.wantStatus(queentype.Queued, other+"/purged")
+		q.wantStatus(queentype.Duplicate, other+"/skipped")
+		enginetest.PopBatch(t, q.e, queentype.PopRequest{Queue: q.name, Partition: "1", Group: "late", Batch: 1, FromEnd: true})
+		q.wantStatus(queentype.Queued, other+"/skipped")
 	})
 }
 
@@ -123,29 +123,29 @@ func TestUntilCompletedAfterPartitionsWereAdded(t *testing.T) {
 	for i := range 20 {
 		places = append(places, fmt.Sprint("/", i))
 	}
-	wantAll := func(want queen.PushStatus) {
+	wantAll := func(want queentype.PushStatus) {
 		t.Helper()
 		for _, r := range q.e.Push(t.Context(), q.messages(places...)) {
 			equal(t, "status", []any{r.Status, r.Err}, fmt.Sprint([]any{want, nil}))
 		}
 	}
-	wantAll(queen.Queued)
+	wantAll(queentype.Queued)
 	wantErr(t, enginetest.ErrorOf(q.e.AddPartitions(t.Context(), q.name, 5, false)), nil)
-	wantAll(queen.Duplicate)
+	wantAll(queentype.Duplicate)
 	for range 2 {
-		enginetest.AckAll(t, q.e, enginetest.PopBatch(t, q.e, queen.PopRequest{Queue: q.name, Batch: 20}), queen.AckCompleted)
+		enginetest.AckAll(t, q.e, enginetest.PopBatch(t, q.e, queentype.PopRequest{Queue: q.name, Batch: 20}), queentype.AckCompleted)
 	}
-	wantAll(queen.Queued)
-	wantAll(queen.Duplicate)
+	wantAll(queentype.Queued)
+	wantAll(queentype.Duplicate)
 }
 
 func TestLatestCopyDecidesBehindASlowJob(t *testing.T) {
 	eachCache(t, func(t *testing.T, e *enginetest.Broker) {
-		q := newTopic(t, e, headerIDs, untilCompleted, func(o *queen.QueueOptions) { o.Unordered = true })
+		q := newTopic(t, e, headerIDs, untilCompleted, func(o *queentype.QueueOptions) { o.Unordered = true })
 		q.wantPush("new 0@0, new 0@1, new 0@2", "0/slow", "0/done", "0/again")
 		batch := q.take("", 3)
-		enginetest.AckAll(t, e, only(batch, 1), queen.AckCompleted)
-		enginetest.AckAll(t, e, only(batch, 2), queen.AckCompleted)
+		enginetest.AckAll(t, e, only(batch, 1), queentype.AckCompleted)
+		enginetest.AckAll(t, e, only(batch, 2), queentype.AckCompleted)
 		// The search goes back in steps, and finds the copies in different ones.
 		others := make([]string, 2000)
 		for i := range others {

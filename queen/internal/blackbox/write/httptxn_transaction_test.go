@@ -13,10 +13,9 @@ import (
 	"github.com/google/uuid"
 	"pgregory.net/rapid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/httptxn"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -46,10 +45,10 @@ func (m *txModel) clone() *txModel {
 }
 
 // apply returns the expected result of a transaction.
-func (m *txModel) apply(tx queen.Transaction, window map[string]bool) (reason queen.Rollback, failed []int) {
+func (m *txModel) apply(tx queentype.Transaction, window map[string]bool) (reason queentype.Rollback, failed []int) {
 	type placed struct{ ack, at int }
 	at, inside := 0, map[[3]string]bool{}
-	fail := func(r queen.Rollback, at int) {
+	fail := func(r queentype.Rollback, at int) {
 		if reason == httptxn.RollbackNone {
 			reason = r
 		}
@@ -67,13 +66,13 @@ func (m *txModel) apply(tx queen.Transaction, window map[string]bool) (reason qu
 		for _, p := range o.Push {
 			part := p.Partition
 			if part == "" {
-				part = queen.DefaultPartition
+				part = queentype.DefaultPartition
 			}
 			key, id := [2]string{p.Queue, part}, string(p.ID)
 			switch {
 			case id != "" && inside[[3]string{p.Queue, part, id}]:
 			case id != "" && window[p.Queue] && slices.Contains(m.logs[key], id):
-				fail(queen.RollbackDuplicate, at)
+				fail(queentype.RollbackDuplicate, at)
 			default:
 				inside[[3]string{p.Queue, part, id}] = true
 				m.logs[key] = append(m.logs[key], id)
@@ -95,10 +94,10 @@ func (m *txModel) apply(tx queen.Transaction, window map[string]bool) (reason qu
 		var off int
 		_, err := fmt.Sscanf(string(ack.TransactionID), "in-%d", &off)
 		if err != nil || repeats || m.lease == uuid.Nil || ack.LeaseID != m.lease || off >= min(m.end, messages) || off < m.next {
-			fail(queen.RollbackAckRejected, a.at)
+			fail(queentype.RollbackAckRejected, a.at)
 			continue
 		}
-		if ack.Status == queen.AckCompleted {
+		if ack.Status == queentype.AckCompleted {
 			m.done[off] = true
 		} else {
 			given = append(given, off)
@@ -115,7 +114,7 @@ func (m *txModel) apply(tx queen.Transaction, window map[string]bool) (reason qu
 	for i, o := range tx.KV {
 		if ok, _ := m.kv.Apply(o); !ok && o.Required && lost < 0 {
 			lost = i
-			fail(queen.RollbackKVPrecondition, at+i)
+			fail(queentype.RollbackKVPrecondition, at+i)
 		}
 	}
 	for _, o := range tx.Timers {
@@ -133,10 +132,10 @@ func checkTransactions(t *rapid.T, brokers []*enginetest.Broker, prefix string) 
 	zero := 0
 	ctx, cancel := enginetest.ContextWithTimeout()
 	defer cancel()
-	if _, err := brokers[0].Configure(ctx, off, queen.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
+	if _, err := brokers[0].Configure(ctx, off, queentype.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
 		t.Fatal(err)
 	}
-	var first []queen.Message
+	var first []queentype.Message
 	for i := range messages {
 		first = append(first, enginetest.Msg(in, "", fmt.Sprint("in-", i), "1"))
 	}
@@ -151,12 +150,12 @@ func checkTransactions(t *rapid.T, brokers []*enginetest.Broker, prefix string) 
 		logs: map[[2]string][]string{}, kv: &enginetest.KVModel{Keys: map[string]enginetest.KVModelRow{}}, timers: map[string]bool{}, done: map[int]bool{},
 	}
 	for _, f := range first {
-		m.logs[[2]string{in, queen.DefaultPartition}] = append(m.logs[[2]string{in, queen.DefaultPartition}], string(f.ID))
+		m.logs[[2]string{in, queentype.DefaultPartition}] = append(m.logs[[2]string{in, queentype.DefaultPartition}], string(f.ID))
 	}
 	for range rapid.IntRange(1, 5).Draw(t, "transactions") {
 		e := rapid.SampledFrom(brokers).Draw(t, "broker")
 		if m.lease == uuid.Nil && m.next < messages {
-			p, err := e.Pop(ctx, queen.PopRequest{Queue: in, Partition: queen.DefaultPartition, Group: "g", Batch: 3, Wait: time.Minute})
+			p, err := e.Pop(ctx, queentype.PopRequest{Queue: in, Partition: queentype.DefaultPartition, Group: "g", Batch: 3, Wait: time.Minute})
 			if err != nil || len(p) == 0 {
 				t.Fatalf("%+v, %v; want a batch from %d on", p, err, m.next)
 			}
@@ -168,17 +167,17 @@ func checkTransactions(t *rapid.T, brokers []*enginetest.Broker, prefix string) 
 		reason, failed := want.apply(tx, window)
 		got := enginetest.Transact(t, e, tx)
 		// Any rejected ack may be reported. For other failures it must be the first.
-		named := reason == httptxn.RollbackNone && got.Failed == -1 || reason == queen.RollbackAckRejected && slices.Contains(failed, got.Failed) ||
+		named := reason == httptxn.RollbackNone && got.Failed == -1 || reason == queentype.RollbackAckRejected && slices.Contains(failed, got.Failed) ||
 			len(failed) > 0 && got.Failed == failed[0]
 		if got.Reason != reason || !named {
 			t.Fatalf("%q at %d (%v), want %q at %d", got.Reason, got.Failed, got.Err, reason, failed)
 		}
-		if (got.Lost != nil) != (reason == queen.RollbackKVPrecondition) || got.Lost != nil && got.Lost.Applied {
+		if (got.Lost != nil) != (reason == queentype.RollbackKVPrecondition) || got.Lost != nil && got.Lost.Applied {
 			t.Fatalf("Lost is %+v, want the operation that did not apply", got.Lost)
 		}
 		if reason == httptxn.RollbackNone {
 			for i, o := range tx.KV {
-				if row, live := want.kv.Live(o.Key); live && got.KV[i].Applied && (o.Op == queen.KVPut || o.Op == queen.KVPutIfAbsent || o.Op == queen.KVIncr) {
+				if row, live := want.kv.Live(o.Key); live && got.KV[i].Applied && (o.Op == queentype.KVPut || o.Op == queentype.KVPutIfAbsent || o.Op == queentype.KVIncr) {
 					row.Version = got.KV[i].Version
 					want.kv.Keys[o.Key] = row
 				}
@@ -189,33 +188,33 @@ func checkTransactions(t *rapid.T, brokers []*enginetest.Broker, prefix string) 
 	}
 }
 
-func drawTransaction(t *rapid.T, m *txModel, in, wide, off string, partition int64, ns string) queen.Transaction {
-	var tx queen.Transaction
+func drawTransaction(t *rapid.T, m *txModel, in, wide, off string, partition int64, ns string) queentype.Transaction {
+	var tx queentype.Transaction
 	for range rapid.IntRange(0, 3).Draw(t, "operations") {
 		if m.lease != uuid.Nil && rapid.IntRange(0, 2).Draw(t, "ack") == 0 {
-			a := &queen.Ack{
+			a := &queentype.Ack{
 				TransactionID: fmt.Append(nil, "in-", rapid.IntRange(m.next, m.end-1).Draw(t, "offset")),
-				PartitionID:   partition, LeaseID: m.lease, Group: "g", Status: queen.AckCompleted,
+				PartitionID:   partition, LeaseID: m.lease, Group: "g", Status: queentype.AckCompleted,
 			}
 			switch rapid.IntRange(0, 9).Draw(t, "kind") {
 			case 0:
-				a.Status = queen.AckRetry
+				a.Status = queentype.AckRetry
 			case 1:
 				a.LeaseID = uuid.New()
 			case 2:
 				a.TransactionID = []byte("nobody's")
 			}
-			tx.Operations = append(tx.Operations, queen.Operation{Ack: a})
+			tx.Operations = append(tx.Operations, queentype.Operation{Ack: a})
 			continue
 		}
-		tx.Operations = append(tx.Operations, enginetest.PushOp(rapid.SliceOfN(rapid.Custom(func(t *rapid.T) queen.Message {
+		tx.Operations = append(tx.Operations, enginetest.PushOp(rapid.SliceOfN(rapid.Custom(func(t *rapid.T) queentype.Message {
 			return enginetest.Msg(rapid.SampledFrom([]string{wide, wide, off, in}).Draw(t, "queue"), rapid.SampledFrom([]string{"", "p"}).Draw(t, "partition"),
 				rapid.SampledFrom([]string{"", "a", "b", "c", "d", "e", "f", "g"}).Draw(t, "id"), "1")
 		}), 1, 3).Draw(t, "messages")...))
 	}
-	tx.KV = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) queen.KVOp { return enginetest.DrawOp(t, ns, m.kv) }), 0, 2).Draw(t, "kv")
+	tx.KV = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) queentype.KVOp { return enginetest.DrawOp(t, ns, m.kv) }), 0, 2).Draw(t, "kv")
 	for range rapid.IntRange(0, 2).Draw(t, "timers") {
-		tx.Timers = append(tx.Timers, queen.TimerOp{
+		tx.Timers = append(tx.Timers, queentype.TimerOp{
 			Cancel: rapid.Bool().Draw(t, "cancel"), Queue: wide, Key: rapid.SampledFrom([]string{"x", "y"}).Draw(t, "timer"),
 			Payload: []byte("1"), Delay: time.Hour,
 		})
@@ -232,11 +231,11 @@ func checkTransacted(t *rapid.T, e *enginetest.Broker, m *txModel, queues [3]str
 	ctx, cancel := enginetest.ContextWithTimeout()
 	defer cancel()
 	for _, q := range queues {
-		for _, p := range []string{queen.DefaultPartition, "p"} {
+		for _, p := range []string{queentype.DefaultPartition, "p"} {
 			want, there := m.logs[[2]string{q, p}]
 			end := int64(-1)
 			parts, _, err := e.Partitions(ctx, q, 0, 0) // asks the database
-			if err != nil && !errors.Is(err, queen.ErrUnknownQueue) {
+			if err != nil && !errors.Is(err, queentype.ErrUnknownQueue) {
 				t.Fatal(err)
 			}
 			for _, part := range parts {
@@ -256,7 +255,7 @@ func checkTransacted(t *rapid.T, e *enginetest.Broker, m *txModel, queues [3]str
 			}
 			var ids []string
 			for int64(len(ids)) < end { // another broker's write may be seen a little later
-				f, err := e.Fetch(ctx, queen.FetchRequest{Items: []queen.FetchItem{{Queue: q, Partition: p, Offset: int64(len(ids)), MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
+				f, err := e.Fetch(ctx, queentype.FetchRequest{Items: []queentype.FetchItem{{Queue: q, Partition: p, Offset: int64(len(ids)), MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
 				if err != nil || f[0].Err != nil {
 					t.Fatal(err, f)
 				}
@@ -297,28 +296,28 @@ func TestTransactionIsRetriedSafely(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "in", "a")
-	p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "in", Batch: 5})
-	step := queen.Transaction{
-		Operations: []queen.Operation{
-			{Ack: &queen.Ack{TransactionID: []byte("a"), PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: queen.AckCompleted}},
+	p := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "in", Batch: 5})
+	step := queentype.Transaction{
+		Operations: []queentype.Operation{
+			{Ack: &queentype.Ack{TransactionID: []byte("a"), PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: queentype.AckCompleted}},
 			enginetest.PushOp(enginetest.Msg("out", "", "invoice-a", "1")),
 		},
-		KV: []queen.KVOp{{Op: queen.KVPutIfAbsent, NS: "n", Key: "a", Value: []byte("1"), TTLSeconds: 3600, Required: true}},
+		KV: []queentype.KVOp{{Op: queentype.KVPutIfAbsent, NS: "n", Key: "a", Value: []byte("1"), TTLSeconds: 3600, Required: true}},
 	}
 	first := enginetest.Transact(t, e, step)
-	if first.Reason != httptxn.RollbackNone || first.Pushed[0].Status != queen.Queued || first.Pushed[0].Offset != 0 {
+	if first.Reason != httptxn.RollbackNone || first.Pushed[0].Status != queentype.Queued || first.Pushed[0].Offset != 0 {
 		t.Fatalf("first: %+v", first)
 	}
 	again := enginetest.Transact(t, e, step)
-	if d := again.Pushed[0]; again.Reason != queen.RollbackDuplicate || again.Failed != 1 || d.Offset != 0 || d.MessageID != first.Pushed[0].MessageID {
+	if d := again.Pushed[0]; again.Reason != queentype.RollbackDuplicate || again.Failed != 1 || d.Offset != 0 || d.MessageID != first.Pushed[0].MessageID {
 		t.Errorf("retried: %+v, want a duplicate of %+v", again, first.Pushed[0])
 	}
 	step.Operations[1].Push[0].ID = nil
-	if got := enginetest.Transact(t, e, step); got.Reason != queen.RollbackAckRejected || got.Failed != 0 || !errors.Is(got.Err, queen.ErrUnresolvable) && !errors.Is(got.Err, queen.ErrLeaseLost) {
+	if got := enginetest.Transact(t, e, step); got.Reason != queentype.RollbackAckRejected || got.Failed != 0 || !errors.Is(got.Err, queentype.ErrUnresolvable) && !errors.Is(got.Err, queentype.ErrLeaseLost) {
 		t.Errorf("retried without an id: %+v, want the ack rejected", got)
 	}
 	step.Operations = nil
-	if got := enginetest.Transact(t, e, step); got.Reason != queen.RollbackKVPrecondition || got.Failed != 0 || got.Lost.Reason != "exists" || string(got.Lost.Value) != "1" {
+	if got := enginetest.Transact(t, e, step); got.Reason != queentype.RollbackKVPrecondition || got.Failed != 0 || got.Lost.Reason != "exists" || string(got.Lost.Value) != "1" {
 		t.Errorf("only its marker: %+v, want it lost", got)
 	}
 	// The marker expires: the step runs again.
@@ -335,14 +334,14 @@ func TestTransactionOfManyBrokersTakesEffectOnce(t *testing.T) {
 	brokers := []*enginetest.Broker{enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))}
 	for _, gate := range []string{"marker", "id"} {
 		var mu sync.Mutex
-		reasons := map[queen.Rollback]int{}
+		reasons := map[queentype.Rollback]int{}
 		var wg sync.WaitGroup
 		for i := range 12 {
-			tx := queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("a-"+gate, "", "", "1"), enginetest.Msg("b-"+gate, "", "", "1"))}}
+			tx := queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("a-"+gate, "", "", "1"), enginetest.Msg("b-"+gate, "", "", "1"))}}
 			if gate == "id" {
 				tx.Operations[0].Push[1].ID = []byte("once")
 			} else {
-				tx.KV = []queen.KVOp{{Op: queen.KVPutIfAbsent, NS: "n", Key: "once", Value: []byte("1"), Forever: true, Required: true}}
+				tx.KV = []queentype.KVOp{{Op: queentype.KVPutIfAbsent, NS: "n", Key: "once", Value: []byte("1"), Forever: true, Required: true}}
 			}
 			if i%2 == 0 { // in either order
 				slices.Reverse(tx.Operations[0].Push)
@@ -358,7 +357,7 @@ func TestTransactionOfManyBrokersTakesEffectOnce(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		want := map[string]queen.Rollback{"marker": queen.RollbackKVPrecondition, "id": queen.RollbackDuplicate}[gate]
+		want := map[string]queentype.Rollback{"marker": queentype.RollbackKVPrecondition, "id": queentype.RollbackDuplicate}[gate]
 		if reasons[httptxn.RollbackNone] != 1 || reasons[want] != 11 {
 			t.Errorf("%s: %v, want one to take effect and the others %s", gate, reasons, want)
 		}
@@ -381,12 +380,12 @@ func TestTransactionsAndPushesLeaveNoGap(t *testing.T) {
 			for i := range 15 {
 				id := fmt.Sprint(w, "-", i)
 				if w%2 == 0 {
-					for _, p := range e.Push(t.Context(), []queen.Message{enginetest.Msg("q", "", id, "1"), enginetest.Msg("r", "", id, "1")}) {
-						if p.Status != queen.Queued {
+					for _, p := range e.Push(t.Context(), []queentype.Message{enginetest.Msg("q", "", id, "1"), enginetest.Msg("r", "", id, "1")}) {
+						if p.Status != queentype.Queued {
 							t.Errorf("push %s: %+v", id, p)
 						}
 					}
-				} else if got, err := e.Transact(t.Context(), queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("r", "", id, "1"), enginetest.Msg("q", "", id, "1"))}}); err != nil || got.Reason != httptxn.RollbackNone {
+				} else if got, err := e.Transact(t.Context(), queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("r", "", id, "1"), enginetest.Msg("q", "", id, "1"))}}); err != nil || got.Reason != httptxn.RollbackNone {
 					t.Errorf("transaction %s: %+v, %v", id, got, err)
 				}
 			}
@@ -409,23 +408,23 @@ func TestTransactionRollbackReasons(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "topic", 2)
 	for name, c := range map[string]struct {
-		tx     queen.Transaction
-		reason queen.Rollback
+		tx     queentype.Transaction
+		reason queentype.Rollback
 		failed int
 	}{
-		"nothing":           {queen.Transaction{}, queen.RollbackBadRequest, -1},
-		"no such partition": {queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("topic", "", "", "1"), enginetest.Msg("topic", "2", "", "1"))}}, queen.RollbackBadRequest, 1},
-		"bad name":          {queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q\x01", "", "", "1"))}}, queen.RollbackBadRequest, 0},
-		"empty id":          {queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(queen.Message{Queue: "q", ID: []byte{}})}}, queen.RollbackBadRequest, 0},
-		"too large":         {queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "", "1"), enginetest.Msg("q", "", "", strings.Repeat("x", 1<<20)))}}, queen.RollbackTooLarge, 1},
-		"too much":          {queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(slices.Repeat([]queen.Message{enginetest.Msg("q", "", "", strings.Repeat("x", 1<<20-1000))}, 17)...)}}, queen.RollbackTooLarge, -1},
-		"ack of no group":   {queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "", "1")), {Ack: &queen.Ack{TransactionID: []byte("a"), PartitionID: 99, LeaseID: uuid.Max, Status: queen.AckCompleted}}}}, queen.RollbackAckRejected, 1},
-		"ack status":        {queen.Transaction{Operations: []queen.Operation{{Ack: &queen.Ack{TransactionID: []byte("a"), PartitionID: 99, Status: "x"}}}}, queen.RollbackBadRequest, 0},
-		"prefix":            {queen.Transaction{KV: []queen.KVOp{{Op: queen.KVCheck, NS: "n", Key: "k", Expect: new(int64)}, {Op: queen.KVGetPrefix, NS: "n", Prefix: "p"}}}, queen.RollbackBadRequest, 0},
-		"timer horizon":     {queen.Transaction{Timers: []queen.TimerOp{{Queue: "q", Key: "k", Delay: queen.TimerHorizon + time.Millisecond}}}, queen.RollbackBadRequest, 1},
-		"large timer":       {queen.Transaction{Timers: []queen.TimerOp{{Queue: "q", Key: "k", Payload: make([]byte, queen.TimerPayloadBytesMax+1)}}}, queen.RollbackTooLarge, 1},
+		"nothing":           {queentype.Transaction{}, queentype.RollbackBadRequest, -1},
+		"no such partition": {queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("topic", "", "", "1"), enginetest.Msg("topic", "2", "", "1"))}}, queentype.RollbackBadRequest, 1},
+		"bad name":          {queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q\x01", "", "", "1"))}}, queentype.RollbackBadRequest, 0},
+		"empty id":          {queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(queentype.Message{Queue: "q", ID: []byte{}})}}, queentype.RollbackBadRequest, 0},
+		"too large":         {queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "", "1"), enginetest.Msg("q", "", "", strings.Repeat("x", 1<<20)))}}, queentype.RollbackTooLarge, 1},
+		"too much":          {queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(slices.Repeat([]queentype.Message{enginetest.Msg("q", "", "", strings.Repeat("x", 1<<20-1000))}, 17)...)}}, queentype.RollbackTooLarge, -1},
+		"ack of no group":   {queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "", "1")), {Ack: &queentype.Ack{TransactionID: []byte("a"), PartitionID: 99, LeaseID: uuid.Max, Status: queentype.AckCompleted}}}}, queentype.RollbackAckRejected, 1},
+		"ack status":        {queentype.Transaction{Operations: []queentype.Operation{{Ack: &queentype.Ack{TransactionID: []byte("a"), PartitionID: 99, Status: "x"}}}}, queentype.RollbackBadRequest, 0},
+		"prefix":            {queentype.Transaction{KV: []queentype.KVOp{{Op: queentype.KVCheck, NS: "n", Key: "k", Expect: new(int64)}, {Op: queentype.KVGetPrefix, NS: "n", Prefix: "p"}}}, queentype.RollbackBadRequest, 0},
+		"timer horizon":     {queentype.Transaction{Timers: []queentype.TimerOp{{Queue: "q", Key: "k", Delay: queentype.TimerHorizon + time.Millisecond}}}, queentype.RollbackBadRequest, 1},
+		"large timer":       {queentype.Transaction{Timers: []queentype.TimerOp{{Queue: "q", Key: "k", Payload: make([]byte, queentype.TimerPayloadBytesMax+1)}}}, queentype.RollbackTooLarge, 1},
 	} {
-		c.tx.KV = append(c.tx.KV, queen.KVOp{Op: queen.KVIncr, NS: "n", Key: "sum", Delta: "1", Forever: true})
+		c.tx.KV = append(c.tx.KV, queentype.KVOp{Op: queentype.KVIncr, NS: "n", Key: "sum", Delta: "1", Forever: true})
 		if name == "nothing" {
 			c.tx.KV = nil
 		}
@@ -434,10 +433,10 @@ func TestTransactionRollbackReasons(t *testing.T) {
 			t.Errorf("%s: %+v, want %s at %d", name, got, c.reason, c.failed)
 		}
 	}
-	if got := e.MustKV(t, queen.KVOp{Op: queen.KVGet, NS: "n", Key: "sum"}); got.Applied {
+	if got := e.MustKV(t, queentype.KVOp{Op: queentype.KVGet, NS: "n", Key: "sum"}); got.Applied {
 		t.Errorf("the counter is %s, want it untouched", got.Value)
 	}
-	if _, err := e.Catalog.Queue(t.Context(), queen.QueueRef{Name: "q"}); !errors.Is(err, queen.ErrUnknownQueue) {
+	if _, err := e.Catalog.Queue(t.Context(), queentype.QueueRef{Name: "q"}); !errors.Is(err, queentype.ErrUnknownQueue) {
 		t.Errorf("queue q: %v, want none", err)
 	}
 }
@@ -449,46 +448,46 @@ func TestLostResponsesTakeEffectOnce(t *testing.T) {
 	l, db := enginetest.OpenThroughProxy(t)
 	e := enginetest.Open(t, db)
 	enginetest.PushOne(t, e, "in", "a")
-	p := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "in", Batch: 5})
+	p := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "in", Batch: 5})
 
 	l.Lose("lost-incr")
-	if got := e.MustKV(t, queen.KVOp{Op: queen.KVIncr, NS: "n", Key: "lost-incr", Delta: "1", Forever: true}); string(got.Value) != "1" || l.Count() != 1 {
+	if got := e.MustKV(t, queentype.KVOp{Op: queentype.KVIncr, NS: "n", Key: "lost-incr", Delta: "1", Forever: true}); string(got.Value) != "1" || l.Count() != 1 {
 		t.Errorf("incr: %+v, %d responses lost; want 1 and 1", got, l.Count())
 	}
-	if got := e.MustKV(t, queen.KVOp{Op: queen.KVGet, NS: "n", Key: "lost-incr"}); string(got.Value) != "1" {
+	if got := e.MustKV(t, queentype.KVOp{Op: queentype.KVGet, NS: "n", Key: "lost-incr"}); string(got.Value) != "1" {
 		t.Errorf("the counter is %s, want 1", got.Value)
 	}
 
 	l.Lose("lost-transaction")
-	got := enginetest.Transact(t, e, queen.Transaction{
-		Operations: []queen.Operation{
+	got := enginetest.Transact(t, e, queentype.Transaction{
+		Operations: []queentype.Operation{
 			enginetest.PushOp(enginetest.Msg("in", "", "", "lost-transaction"), enginetest.Msg("new", "", "b", "2")),
-			{Ack: &queen.Ack{TransactionID: []byte("a"), PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: queen.AckCompleted}},
+			{Ack: &queentype.Ack{TransactionID: []byte("a"), PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: queentype.AckCompleted}},
 		},
-		KV:     []queen.KVOp{{Op: queen.KVIncr, NS: "n", Key: "sum", Delta: "1", Forever: true}},
-		Timers: []queen.TimerOp{{Queue: "later", Key: "k", Payload: []byte("1"), Delay: time.Hour}},
+		KV:     []queentype.KVOp{{Op: queentype.KVIncr, NS: "n", Key: "sum", Delta: "1", Forever: true}},
+		Timers: []queentype.TimerOp{{Queue: "later", Key: "k", Payload: []byte("1"), Delay: time.Hour}},
 	})
-	if got.Reason != httptxn.RollbackNone || string(got.KV[0].Value) != "1" || got.Timers[0].Status != queen.TimerScheduled || l.Count() != 2 {
+	if got.Reason != httptxn.RollbackNone || string(got.KV[0].Value) != "1" || got.Timers[0].Status != queentype.TimerScheduled || l.Count() != 2 {
 		t.Fatalf("transaction: %+v, %d responses lost", got, l.Count())
 	}
 	in, made := enginetest.FetchAll(t, e, "in", ""), enginetest.FetchAll(t, e, "new", "")
 	if len(in) != 2 || in[1].ID != got.Pushed[0].MessageID || in[1].Offset != got.Pushed[0].Offset || len(made) != 1 || made[0].ID != got.Pushed[1].MessageID {
 		t.Errorf("stored %+v and %+v, want the reported results: %+v", in, made, got.Pushed)
 	}
-	if c, err := db.Cursors(t.Context(), model.DefaultGroup, []int64{p.PartitionID}); err != nil || len(c) != 1 || c[0].Offset != 1 {
+	if c, err := db.Cursors(t.Context(), queentype.DefaultGroup, []int64{p.PartitionID}); err != nil || len(c) != 1 || c[0].Offset != 1 {
 		t.Errorf("cursor %+v, %v; want 1", c, err)
 	}
 
 	// A retried rollback is still a rollback.
 	l.Lose("lost-rollback")
-	again := enginetest.Transact(t, e, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("in", "", "", "lost-rollback"), enginetest.Msg("new", "", "b", "2"))}})
-	if again.Reason != queen.RollbackDuplicate || l.Count() != 3 || len(enginetest.FetchAll(t, e, "in", "")) != 2 {
+	again := enginetest.Transact(t, e, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("in", "", "", "lost-rollback"), enginetest.Msg("new", "", "b", "2"))}})
+	if again.Reason != queentype.RollbackDuplicate || l.Count() != 3 || len(enginetest.FetchAll(t, e, "in", "")) != 2 {
 		t.Errorf("rollback: %+v, %d responses lost", again, l.Count())
 	}
 
 	l.Lose("lost-timer")
-	timers, err := e.Timers(t.Context(), []queen.TimerOp{{Queue: "later", Key: "lost-timer", Payload: []byte("1"), Delay: time.Hour}})
-	if err != nil || timers[0].Status != queen.TimerScheduled || l.Count() != 4 {
+	timers, err := e.Timers(t.Context(), []queentype.TimerOp{{Queue: "later", Key: "lost-timer", Payload: []byte("1"), Delay: time.Hour}})
+	if err != nil || timers[0].Status != queentype.TimerScheduled || l.Count() != 4 {
 		t.Errorf("timer: %+v, %v, %d responses lost; want it scheduled, not rescheduled", timers, err, l.Count())
 	}
 }

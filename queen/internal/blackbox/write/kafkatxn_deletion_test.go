@@ -7,14 +7,14 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
 // offsets returns the committed offsets of the group that has the topic's name. None may be pending.
-func (q topic) offsets(refs ...queen.PartitionRef) (offsets []int64) {
+func (q topic) offsets(refs ...queentype.PartitionRef) (offsets []int64) {
 	q.t.Helper()
 	got, err := q.e.FetchStableOffsets(q.t.Context(), q.name, refs)
 	wantErr(q.t, err, nil)
@@ -38,15 +38,15 @@ func TestDeletionAndSeekDropPendingOffsets(t *testing.T) {
 		remove     func(topic) error
 	}{
 		{"group", "[-1 -1 -1]", topic.deleteGroup},
-		{"group over HTTP", "[-1 -1 -1]", func(q topic) error { return e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: q.name}) }},
+		{"group over HTTP", "[-1 -1 -1]", func(q topic) error { return e.DeleteGroupOffsets(ctx, queentype.GroupDeletion{Group: q.name}) }},
 		{"one queue", "[-1 -1 7]", func(q topic) error {
-			return e.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: q.name, Queue: q.name, KeepSubscriptions: true})
+			return e.DeleteGroupOffsets(ctx, queentype.GroupDeletion{Group: q.name, Queue: q.name, KeepSubscriptions: true})
 		}},
 		{"seek", "[0 7 7]", func(q topic) error {
-			return enginetest.ErrorOf(e.Seek(ctx, q.name, q.name, "0", queen.SeekTo{Start: true}))
+			return enginetest.ErrorOf(e.Seek(ctx, q.name, q.name, "0", queentype.SeekTo{Start: true}))
 		}},
 		{"one partition", "[-1 7 7]", func(q topic) error {
-			return enginetest.ErrorOf(e.DeleteOffsets(ctx, q.name, e.Coordinator(q.name).Fence, []queen.PartitionRef{q.at(0)}))
+			return enginetest.ErrorOf(e.DeleteOffsets(ctx, q.name, e.Coordinator(q.name).Fence, []queentype.PartitionRef{q.at(0)}))
 		}},
 	} {
 		q := newTopic(t, e)
@@ -76,9 +76,9 @@ func TestRefusedOrLateDeletionKeepsPendingOffsets(t *testing.T) {
 	wantErr(t, enginetest.ErrorOf(remove(uuid.New(), fence)), nil) // its serial is older than the offset's
 	wantErr(t, enginetest.ErrorOf(remove(uuid.New(), store.Fence{Slot: fence.Slot, Epoch: fence.Epoch + 1})), store.ErrFenced)
 	wantErr(t, q.append(q.plain("a")), nil)
-	enginetest.PopBatch(t, q.e, queen.PopRequest{Queue: q.name, Partition: "0", Group: q.name, Batch: 1})
+	enginetest.PopBatch(t, q.e, queentype.PopRequest{Queue: q.name, Partition: "0", Group: q.name, Batch: 1})
 	q.exec(`UPDATE cursors SET lease_until = now() + interval '1 hour'`)
-	wantErr(t, q.deleteGroup(), queen.ErrGroupNotEmpty)
+	wantErr(t, q.deleteGroup(), queentype.ErrGroupNotEmpty)
 	p.end(commit)
 	equal(t, "offset", q.offsets(q.at(1)), "[7]")
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -37,7 +37,7 @@ func TestDeleteRecordsKeepsAbortedRecordsHidden(t *testing.T) {
 	q := newTopic(t, openTopic(t))
 	p := q.producer("p", true).send(0, "a").send(0, "b")
 	truncate := func(before int64) {
-		wantErr(t, q.e.Truncate(t.Context(), []queen.Truncation{{Partition: q.at(0), Before: before}})[0].Err, nil)
+		wantErr(t, q.e.Truncate(t.Context(), []queentype.Truncation{{Partition: q.at(0), Before: before}})[0].Err, nil)
 	}
 	truncate(1)
 	wantErr(t, q.e.Retention.RetainOnce(t.Context()), nil)
@@ -53,14 +53,14 @@ func TestDeleteRecordsKeepsAbortedRecordsHidden(t *testing.T) {
 		given, _, err := q.e.DB.Claim(t.Context(), claim)
 		wantErr(t, err, nil)
 		equal(t, "aborted transactions of the claim", len(given[0].Aborted), "1")
-		truncate(queen.ToLogEnd)
+		truncate(queentype.ToLogEnd)
 	}
 }
 
 //tier:gate
 func TestCompactionRespectsTransactions(t *testing.T) {
 	t.Parallel()
-	q := newTopic(t, openTopic(t), func(o *queen.QueueOptions) {
+	q := newTopic(t, openTopic(t), func(o *queentype.QueueOptions) {
 		o.CleanupCompact, o.DirtyRatioMin, o.TombstoneRetentionMs = true, 0, 0
 		o.Configs = map[string]string{"segment.bytes": "14"}
 	})

@@ -16,6 +16,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -31,9 +32,9 @@ type topic struct {
 	name string
 }
 
-func newTopic(t *testing.T, e *enginetest.Broker, change ...func(*queen.QueueOptions)) topic {
+func newTopic(t *testing.T, e *enginetest.Broker, change ...func(*queentype.QueueOptions)) topic {
 	t.Helper()
-	q := queen.NewQueue{Name: fmt.Sprint("t", topicCount.Add(1)), Partitions: 2, Options: queen.TopicOptions()}
+	q := queentype.NewQueue{Name: fmt.Sprint("t", topicCount.Add(1)), Partitions: 2, Options: queentype.TopicOptions()}
 	q.Options.DedupQueueWide = false // unless a change sets it
 	for _, f := range change {
 		f(&q.Options)
@@ -62,7 +63,7 @@ func equal(t *testing.T, what string, got any, want string) {
 	}
 }
 
-func (q topic) at(n int32) queen.PartitionRef { return enginetest.At(q.name, n) }
+func (q topic) at(n int32) queentype.PartitionRef { return enginetest.At(q.name, n) }
 
 func (q topic) partition(n int32) *catalog.Partition {
 	p, err := q.e.Catalog.Partition(q.t.Context(), q.at(n))
@@ -81,12 +82,12 @@ func batch(t *testing.T, value string, change func(*kmsg.RecordBatch)) []byte {
 	return logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte(value[:1]), Value: []byte(value)}}, change)
 }
 
-func (q topic) plain(value string) queen.AppendItem {
-	return queen.AppendItem{Partition: q.at(0), Batch: batch(q.t, value, nil)}
+func (q topic) plain(value string) queentype.AppendItem {
+	return queentype.AppendItem{Partition: q.at(0), Batch: batch(q.t, value, nil)}
 }
 
 // append writes the items for partition 0 in one segment.
-func (q topic) append(items ...queen.AppendItem) (err error) {
+func (q topic) append(items ...queentype.AppendItem) (err error) {
 	release, err := q.e.Writer.AcquireBarriers(q.t.Context(), []*catalog.Partition{q.partition(0)})
 	wantErr(q.t, err, nil)
 	pending := q.e.Append(q.t.Context(), items)
@@ -97,9 +98,9 @@ func (q topic) append(items ...queen.AppendItem) (err error) {
 	return err
 }
 
-func (q topic) read(n int32, offset int64, wait time.Duration) queen.ReadAnswer {
-	got, err := q.e.Read(q.t.Context(), queen.ReadRequest{
-		Items:    []queen.ReadItem{{Partition: q.at(n), Offset: offset, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+func (q topic) read(n int32, offset int64, wait time.Duration) queentype.ReadAnswer {
+	got, err := q.e.Read(q.t.Context(), queentype.ReadRequest{
+		Items:    []queentype.ReadItem{{Partition: q.at(n), Offset: offset, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
 		MinBytes: 1, MaxBytes: 1 << 20, MaxWait: wait, ReadCommitted: true,
 	})
 	wantErr(q.t, err, nil)
@@ -119,7 +120,7 @@ func (q topic) consume(n int32, offset int64) (values []string) {
 			wantErr(q.t, rec.ReadFrom(b.Records), nil)
 			equal(q.t, "valid CRC", record.ValidCRC(data), "true")
 			offset = b.FirstOffset + 1
-			r.Aborted = slices.DeleteFunc(r.Aborted, func(a queen.AbortedTxn) bool {
+			r.Aborted = slices.DeleteFunc(r.Aborted, func(a store.AbortedTxn) bool {
 				dropping[a.ProducerID] = dropping[a.ProducerID] || a.FirstOffset < offset
 				return a.FirstOffset < offset
 			})
@@ -134,7 +135,7 @@ func (q topic) consume(n int32, offset int64) (values []string) {
 	return values
 }
 
-func valuesOf(msgs []queen.StoredMessage) (values []string) {
+func valuesOf(msgs []queentype.StoredMessage) (values []string) {
 	for _, m := range msgs {
 		values = append(values, string(m.Value))
 	}
@@ -144,11 +145,11 @@ func valuesOf(msgs []queen.StoredMessage) (values []string) {
 // pop pops and completes all that a group can get from partition 0, one offset at a time.
 func (q topic) pop(group string) (values []string) {
 	for {
-		got := enginetest.PopBatch(q.t, q.e, queen.PopRequest{Queue: q.name, Partition: "0", Group: group, Batch: 1})
+		got := enginetest.PopBatch(q.t, q.e, queentype.PopRequest{Queue: q.name, Partition: "0", Group: group, Batch: 1})
 		if len(got.Messages) == 0 {
 			return values
 		}
-		enginetest.AckAll(q.t, q.e, got, queen.AckCompleted)
+		enginetest.AckAll(q.t, q.e, got, queentype.AckCompleted)
 		values = append(values, valuesOf(got.Messages)...)
 	}
 }
@@ -167,7 +168,7 @@ func (q topic) wantVisible(want string) {
 // producer is a transactional client of one topic.
 type producer struct {
 	topic
-	queen.TxnProducer
+	queentype.TxnProducer
 	v2        bool
 	sequences [2]int32
 
@@ -176,12 +177,12 @@ type producer struct {
 
 func (q topic) producer(id string, v2 bool) *producer {
 	q.t.Helper()
-	p := &producer{topic: q, v2: v2, TxnProducer: queen.TxnProducer{TransactionalID: q.name + id, Producer: queen.ProducerID{ID: -1, Epoch: -1}}}
+	p := &producer{topic: q, v2: v2, TxnProducer: queentype.TxnProducer{TransactionalID: q.name + id, Producer: queentype.ProducerID{ID: -1, Epoch: -1}}}
 	wantErr(q.t, p.init(), nil)
 	return p
 }
 
-func (p *producer) adopt(id queen.ProducerID, err error) error {
+func (p *producer) adopt(id queentype.ProducerID, err error) error {
 	if err == nil && id != p.Producer {
 		p.Producer, p.sequences = id, [2]int32{}
 	}
@@ -193,17 +194,17 @@ func (p *producer) init() error {
 }
 
 func (p *producer) add(n int32) error {
-	_, errs, err := p.e.AddTxnPartitions(p.t.Context(), p.TxnProducer, []queen.PartitionRef{p.at(n)})
+	_, errs, err := p.e.AddTxnPartitions(p.t.Context(), p.TxnProducer, []queentype.PartitionRef{p.at(n)})
 	return errors.Join(append(errs, err)...)
 }
 
 // item returns the producer's next batch for a partition.
-func (p *producer) item(n int32, value string) queen.AppendItem {
+func (p *producer) item(n int32, value string) queentype.AppendItem {
 	data := batch(p.t, value, func(b *kmsg.RecordBatch) {
 		b.Attributes, b.ProducerID, b.ProducerEpoch, b.FirstSequence = 0x10, p.Producer.ID, p.Producer.Epoch, p.sequences[n]
 	})
 	p.sequences[n]++
-	return queen.AppendItem{Partition: p.at(n), Batch: data, TransactionalID: p.TransactionalID, TxnV2: p.v2}
+	return queentype.AppendItem{Partition: p.at(n), Batch: data, TransactionalID: p.TransactionalID, TxnV2: p.v2}
 }
 
 func (p *producer) send(n int32, value string) *producer {
@@ -216,13 +217,13 @@ func (p *producer) send(n int32, value string) *producer {
 }
 
 // sendOffset commits an offset of a partition for the group that has the topic's name.
-func (p *producer) sendOffset(ref queen.PartitionRef, offset int64) error {
+func (p *producer) sendOffset(ref queentype.PartitionRef, offset int64) error {
 	return enginetest.ErrorOf(p.e.CommitTxnOffsets(p.t.Context(), p.TxnProducer, p.name, p.e.Coordinator(p.name).Fence,
-		[]queen.Cursor{{Partition: ref, Offset: offset, Epoch: -1}}, p.v2))
+		[]queentype.Cursor{{Partition: ref, Offset: offset, Epoch: -1}}, p.v2))
 }
 
 func (p *producer) tryEnd(commit bool) error {
-	ended, err := p.e.EndTxn(p.t.Context(), queen.TxnEnd{TxnProducer: p.TxnProducer, Commit: commit, V2: p.v2})
+	ended, err := p.e.EndTxn(p.t.Context(), queentype.TxnEnd{TxnProducer: p.TxnProducer, Commit: commit, V2: p.v2})
 	return p.adopt(ended.Producer, err)
 }
 

@@ -14,9 +14,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -72,7 +72,7 @@ func TestProduceRacingAnAbortStaysHidden(t *testing.T) {
 		if produceFirst {
 			wantErr(t, errors.Join(q.race(func() {}, produce, end)...), nil)
 		} else {
-			wantErr(t, q.race(func() {}, end, produce)[1], queen.ErrInvalidTxnState)
+			wantErr(t, q.race(func() {}, end, produce)[1], queentype.ErrInvalidTxnState)
 		}
 		wantErr(t, q.append(q.plain("after")), nil)
 		q.wantVisible("[after]")
@@ -105,15 +105,15 @@ func TestDelayedCallsDoNotTouchALaterTransaction(t *testing.T) {
 	p.end(commit)
 	p.send(0, "b")
 	deliverLateCalls()
-	ended, err := q.e.EndTxn(t.Context(), queen.TxnEnd{TxnProducer: p.TxnProducer, Serial: was.Serial})
-	wantErr(t, err, queen.ErrTxnChanged)
-	wantErr(t, enginetest.ErrorOf(q.e.EndTxn(t.Context(), queen.TxnEnd{TxnProducer: p.TxnProducer, Serial: ended.Serial, Commit: true})), nil)
+	ended, err := q.e.EndTxn(t.Context(), queentype.TxnEnd{TxnProducer: p.TxnProducer, Serial: was.Serial})
+	wantErr(t, err, queentype.ErrTxnChanged)
+	wantErr(t, enginetest.ErrorOf(q.e.EndTxn(t.Context(), queentype.TxnEnd{TxnProducer: p.TxnProducer, Serial: ended.Serial, Commit: true})), nil)
 
 	p = q.producer("v2", true).send(0, "c")
 	late := *p
 	p.end(commit)
 	p.send(0, "d")
-	wantErr(t, late.tryEnd(commit), queen.ErrProducerFenced)
+	wantErr(t, late.tryEnd(commit), queentype.ErrProducerFenced)
 	q.wantVisible("[a b c]")
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
@@ -50,20 +49,20 @@ func TestEveryWriteKeepsTheLastStableOffset(t *testing.T) {
 	q.wantVisible("[before]")
 	enginetest.PushTo(t, q.e, q.name, "0", 1)
 	q.wantVisible("[before]")
-	enginetest.Transact(t, q.e, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg(q.name, "0", "", "2"))}})
+	enginetest.Transact(t, q.e, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg(q.name, "0", "", "2"))}})
 	equal(t, "cached offset after an HTTP transaction", q.partition(0).Watermarks().LastStable(), "1")
-	enginetest.Schedule(t, q.e, queen.TimerOp{Queue: q.name, Partition: "0", Key: "k", Payload: []byte("3")})
+	enginetest.Schedule(t, q.e, queentype.TimerOp{Queue: q.name, Partition: "0", Key: "k", Payload: []byte("3")})
 	poll.Until(t, "the timer", func() bool { return q.partition(0).Watermarks().Next == 6 })
 	equal(t, "cached offset after a timer", q.partition(0).Watermarks().LastStable(), "1")
 
-	found, err := q.e.Offsets(t.Context(), []queen.OffsetQuery{
-		{Partition: q.at(0), CurrentEpoch: -1, Timestamp: queen.AtEnd},
-		{Partition: q.at(0), CurrentEpoch: -1, Timestamp: queen.AtEnd, ReadCommitted: true},
+	found, err := q.e.Offsets(t.Context(), []queentype.OffsetQuery{
+		{Partition: q.at(0), CurrentEpoch: -1, Timestamp: queentype.AtEnd},
+		{Partition: q.at(0), CurrentEpoch: -1, Timestamp: queentype.AtEnd, ReadCommitted: true},
 		{Partition: q.at(0), CurrentEpoch: -1, Timestamp: 2000, ReadCommitted: true},
 	})
 	wantErr(t, err, nil)
 	equal(t, "offset lookups", []int64{found[0].Offset, found[1].Offset, found[2].Offset}, "[6 1 -1]")
-	wantErr(t, enginetest.ErrorOf(q.e.Seek(t.Context(), "late", q.name, "0", queen.SeekTo{End: true})), nil)
+	wantErr(t, enginetest.ErrorOf(q.e.Seek(t.Context(), "late", q.name, "0", queentype.SeekTo{End: true})), nil)
 	equal(t, "depth", enginetest.DepthOf(t, q.e, q.name, new("new")), " 0=1 1=0")
 	safe, _, err := q.e.Changed(t.Context(), nil)
 	wantErr(t, err, nil)
@@ -114,7 +113,7 @@ func TestFetchPassesAbortedRecordsBesideABusyPartition(t *testing.T) {
 	p := q.producer("p", true)
 	p.send(0, "a").send(0, "b").end(abort)
 	p.send(0, "c").send(1, "d").end(commit)
-	got, err := q.e.Fetch(t.Context(), queen.FetchRequest{MaxBytes: 1 << 20, Items: []queen.FetchItem{
+	got, err := q.e.Fetch(t.Context(), queentype.FetchRequest{MaxBytes: 1 << 20, Items: []queentype.FetchItem{
 		{Queue: q.name, Partition: "0", MaxBytes: 100}, {Queue: q.name, Partition: "1", MaxBytes: 100},
 	}})
 	wantErr(t, err, nil)
@@ -126,7 +125,7 @@ func TestHiddenRecordsCannotBeReachedByID(t *testing.T) {
 	q := newTopic(t, openTopic(t))
 	p := q.producer("p", true)
 	wantErr(t, q.append(q.plain("first"), p.item(0, "hidden"), q.plain("last")), nil)
-	got := enginetest.PopBatch(t, q.e, queen.PopRequest{Queue: q.name, Group: "g"})
+	got := enginetest.PopBatch(t, q.e, queentype.PopRequest{Queue: q.name, Group: "g"})
 	hi, lo, _ := segment.ParseID(got.Messages[0].TransactionID)
 	wantResolved := func(offset int64, want error) {
 		t.Helper()
@@ -134,12 +133,12 @@ func TestHiddenRecordsCannotBeReachedByID(t *testing.T) {
 		_, _, _, err := q.e.FindMessage(t.Context(), got.PartitionID, id)
 		wantErr(t, err, want)
 		if offset != 2 { // the lease does not hold that one
-			wantErr(t, q.e.Ack(t.Context(), []queen.Ack{{TransactionID: id, PartitionID: got.PartitionID, LeaseID: got.LeaseID, Group: "g", Status: queen.AckCompleted}})[0].Err, want)
+			wantErr(t, q.e.Ack(t.Context(), []queentype.Ack{{TransactionID: id, PartitionID: got.PartitionID, LeaseID: got.LeaseID, Group: "g", Status: queentype.AckCompleted}})[0].Err, want)
 		}
 	}
-	wantResolved(1, queen.ErrUnresolvable)
+	wantResolved(1, queentype.ErrUnresolvable)
 	p.end(abort)
-	wantResolved(1, queen.ErrUnresolvable)
+	wantResolved(1, queentype.ErrUnresolvable)
 	wantResolved(2, nil)
 	wantResolved(0, nil)
 
@@ -150,7 +149,7 @@ func TestHiddenRecordsCannotBeReachedByID(t *testing.T) {
 		wantErr(t, err, nil)
 		q.exec(`UPDATE cursors SET lease_until = now()`)
 	}
-	letters, _, err := q.e.DeadLetters(t.Context(), queen.DeadQuery{Queue: q.name, Limit: 10})
+	letters, _, err := q.e.DeadLetters(t.Context(), queentype.DeadQuery{Queue: q.name, Limit: 10})
 	if err != nil || len(letters) != 1 || !letters[0].Lost || letters[0].Message.Value != nil {
 		t.Fatalf("dead letters: %+v, %v, want one without a message", letters, err)
 	}

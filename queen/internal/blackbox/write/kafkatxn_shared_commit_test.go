@@ -7,8 +7,8 @@ import (
 	"sync"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -43,7 +43,7 @@ func TestConcurrentTransactionsShareCommitsButNotFailures(t *testing.T) {
 	done := make(chan struct{}, 1)
 	failing.Go(func() {
 		for len(done) == 0 {
-			if err := bad.tryEnd(commit); !errors.Is(err, queen.ErrUnavailable) {
+			if err := bad.tryEnd(commit); !errors.Is(err, queentype.ErrUnavailable) {
 				t.Errorf("the end that cannot be stored: %v", err)
 				return
 			}
@@ -97,7 +97,7 @@ func TestAnAdditionWaitsForItsOwnTransactionOnly(t *testing.T) {
 	wantErr(t, enginetest.ErrorOf(tx.Exec(t.Context(), `SELECT FROM transactional_ids WHERE id = $1 FOR UPDATE`, []byte(blocked.TransactionalID))), nil)
 	item, appended := blocked.item(0, "later"), make(chan error, 1)
 	go func() {
-		appended <- enginetest.ErrorOf(q.e.Append(t.Context(), []queen.AppendItem{item})[0].Result(t.Context()))
+		appended <- enginetest.ErrorOf(q.e.Append(t.Context(), []queentype.AppendItem{item})[0].Result(t.Context()))
 	}()
 	q.awaitBlocked(pool, 1)
 	free.send(0, "first").end(commit)

@@ -5,6 +5,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/objects"
 	"queenmq/store/storetest"
 )
@@ -16,7 +17,7 @@ func TestTransactionsInEachStorageMode(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance, func(c *queen.Config) { c.ObjectStore, c.DirectBytesMin = dir, 1 })
 	// The end offsets of the rows; * marks a row in an object. 3 is the abort marker, and 6 is open.
 	for mode, want := range map[string]string{"database": "2 3 5 6 7", "tiered": "2* 3 5* 6 7", "direct": "0* 1* 2* 3 4* 5* 6* 7*"} {
-		q := newTopic(t, e, func(o *queen.QueueOptions) { o.Configs = map[string]string{queen.StorageConfig: mode} })
+		q := newTopic(t, e, func(o *queentype.QueueOptions) { o.Configs = map[string]string{queentype.StorageConfig: mode} })
 		p := q.producer(mode, true)
 		p.send(0, "a").end(commit)
 		p.send(0, "b").end(abort)

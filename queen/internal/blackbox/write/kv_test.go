@@ -12,6 +12,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/kv"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -37,7 +38,7 @@ func TestKeysAndValuesAgreeWithAMap(t *testing.T) {
 				m.Now += 3600
 				enginetest.AgeKeys(t, pool, 3600)
 			}
-			ops := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) queen.KVOp { return enginetest.DrawOp(t, ns, m) }), 1, 6).Draw(t, "ops")
+			ops := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) queentype.KVOp { return enginetest.DrawOp(t, ns, m) }), 1, 6).Draw(t, "ops")
 			before := &enginetest.KVModel{Keys: map[string]enginetest.KVModelRow{}, Now: m.Now}
 			for k, v := range m.Keys {
 				before.Keys[k] = v
@@ -57,7 +58,7 @@ func TestKeysAndValuesAgreeWithAMap(t *testing.T) {
 					if r.Applied || r.Reason != "rolled_back" {
 						t.Fatalf("%d: %+v, want rolled back", i, r)
 					}
-					if row, live := m.Live(o.Key); live && o.Op != queen.KVCheck {
+					if row, live := m.Live(o.Key); live && o.Op != queentype.KVCheck {
 						row.Version = -1 // never given out
 						m.Keys[o.Key] = row
 					}
@@ -67,7 +68,7 @@ func TestKeysAndValuesAgreeWithAMap(t *testing.T) {
 					t.Fatalf("%d: %+v: applied %v %q, want %v %q", i, o, r.Applied, r.Reason, applied, reason)
 				}
 				row, live := m.Live(o.Key)
-				if applied && live && (o.Op == queen.KVPut || o.Op == queen.KVPutIfAbsent || o.Op == queen.KVIncr) {
+				if applied && live && (o.Op == queentype.KVPut || o.Op == queentype.KVPutIfAbsent || o.Op == queentype.KVIncr) {
 					row.Version = r.Version
 					m.Keys[o.Key] = row
 				}
@@ -89,7 +90,7 @@ func TestKeysAndValuesAgreeWithAMap(t *testing.T) {
 			} else {
 				most := newest
 				for i, o := range ops {
-					if r := got.Results[i]; r.Applied && (o.Op == queen.KVPut || o.Op == queen.KVPutIfAbsent || o.Op == queen.KVIncr) {
+					if r := got.Results[i]; r.Applied && (o.Op == queentype.KVPut || o.Op == queentype.KVPutIfAbsent || o.Op == queentype.KVIncr) {
 						if r.Version <= newest {
 							t.Fatalf("%d: version %d is not above the newest (%d)", i, r.Version, newest)
 						}
@@ -117,10 +118,10 @@ func TestOneOfManyWinsAKey(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range callers {
 		wg.Go(func() {
-			ops := []queen.KVOp{
-				{Op: queen.KVPutIfAbsent, NS: "n", Key: "a", Value: []byte("1"), Forever: true},
-				{Op: queen.KVPutIfAbsent, NS: "n", Key: "b", Value: []byte("1"), Forever: true},
-				{Op: queen.KVIncr, NS: "n", Key: "sum", Delta: strconv.Itoa(i), TTLSeconds: 60},
+			ops := []queentype.KVOp{
+				{Op: queentype.KVPutIfAbsent, NS: "n", Key: "a", Value: []byte("1"), Forever: true},
+				{Op: queentype.KVPutIfAbsent, NS: "n", Key: "b", Value: []byte("1"), Forever: true},
+				{Op: queentype.KVIncr, NS: "n", Key: "sum", Delta: strconv.Itoa(i), TTLSeconds: 60},
 			}
 			if i%2 == 1 {
 				ops[0], ops[1] = ops[1], ops[0]
@@ -143,7 +144,7 @@ func TestOneOfManyWinsAKey(t *testing.T) {
 	if won["a"] != 1 || won["b"] != 1 {
 		t.Errorf("winners: %v, want one of each", won)
 	}
-	got, err := brokers[0].KV(t.Context(), []queen.KVOp{{Op: queen.KVGet, NS: "n", Key: "sum"}})
+	got, err := brokers[0].KV(t.Context(), []queentype.KVOp{{Op: queentype.KVGet, NS: "n", Key: "sum"}})
 	if err != nil || string(got.Results[0].Value) != strconv.Itoa(callers*(callers-1)/2) {
 		t.Errorf("sum: %s, %v", got.Results[0].Value, err)
 	}
@@ -157,11 +158,11 @@ func TestPurgeDeletesExpiredKeys(t *testing.T) {
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db, func(c *queen.Config) { c.RetentionEvery = time.Hour })
 	pool := storetest.Pool(t, db)
-	var ops []queen.KVOp
+	var ops []queentype.KVOp
 	for i := range 20 {
-		ops = append(ops, queen.KVOp{Op: queen.KVPut, NS: "n", Key: fmt.Sprint(i), Value: []byte("1"), TTLSeconds: int64(1000 + 1000*(i%2) + i)})
+		ops = append(ops, queentype.KVOp{Op: queentype.KVPut, NS: "n", Key: fmt.Sprint(i), Value: []byte("1"), TTLSeconds: int64(1000 + 1000*(i%2) + i)})
 	}
-	ops = append(ops, queen.KVOp{Op: queen.KVPut, NS: "n", Key: "forever", Value: []byte("1"), Forever: true})
+	ops = append(ops, queentype.KVOp{Op: queentype.KVPut, NS: "n", Key: "forever", Value: []byte("1"), Forever: true})
 	if _, err := e.KV(t.Context(), ops); err != nil {
 		t.Fatal(err)
 	}

@@ -4,15 +4,16 @@ import (
 	"fmt"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // commitAt commits an offset of partition 0 for the Kafka group that is named like the topic.
 func (q topic) commitAt(offset int64) {
 	q.t.Helper()
-	cursors := []queen.Cursor{{Partition: q.at(0), Offset: offset, Epoch: -1}}
-	wantErr(q.t, enginetest.ErrorOf(q.e.CommitOffsets(q.t.Context(), q.name, queen.Fence{}, cursors)), nil)
+	cursors := []queentype.Cursor{{Partition: q.at(0), Offset: offset, Epoch: -1}}
+	wantErr(q.t, enginetest.ErrorOf(q.e.CommitOffsets(q.t.Context(), q.name, store.Fence{}, cursors)), nil)
 }
 
 // wantLag compares the group's lag in each report. Without lag, no report may have an age.

@@ -12,13 +12,15 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
 // far is an offset whose distance from the first does not fit in 32 bits.
 const far = int64(1) << 33
 
-var source = queen.MirrorSource{ClusterID: "cluster", TopicID: "topic"}
+var source = store.MirrorSource{ClusterID: "cluster", TopicID: "topic"}
 
 // mirrored is a broker with the mirrored topic t, which has one partition.
 type mirrored struct{ enginetest.StoredLog }
@@ -37,11 +39,11 @@ func (m mirrored) second() mirrored {
 }
 
 func (m mirrored) begin(topic string) error {
-	return m.BeginMirror(m.T.Context(), queen.MirrorSpec{Topic: topic, Source: source, Partitions: 1})
+	return m.BeginMirror(m.T.Context(), queentype.MirrorSpec{Topic: topic, Source: source, Partitions: 1})
 }
 
 func (m mirrored) promote() {
-	m.Must(m.PromoteMirror(m.T.Context(), "t", queen.Promotion{Force: true}))
+	m.Must(m.PromoteMirror(m.T.Context(), "t", store.Promotion{Force: true}))
 }
 
 func (m mirrored) is(err, want error) {
@@ -65,22 +67,22 @@ func (m mirrored) batch(age time.Duration, offsets ...int64) []byte {
 	})
 }
 
-func item(from, end int64, batches ...[]byte) queen.ImportItem {
-	return queen.ImportItem{Partition: enginetest.At("t", 0), Source: source, From: from, End: end, SourceEpoch: -1, Batches: bytes.Join(batches, nil)}
+func item(from, end int64, batches ...[]byte) queentype.ImportItem {
+	return queentype.ImportItem{Partition: enginetest.At("t", 0), Source: source, From: from, End: end, SourceEpoch: -1, Batches: bytes.Join(batches, nil)}
 }
 
-func (m mirrored) send(it queen.ImportItem) queen.Imported {
+func (m mirrored) send(it queentype.ImportItem) queentype.Imported {
 	m.T.Helper()
-	got, err := m.Import(m.T.Context(), []queen.ImportItem{it})
+	got, err := m.Import(m.T.Context(), []queentype.ImportItem{it})
 	m.Must(err)
 	return got[0]
 }
 
-func (m mirrored) store(it queen.ImportItem) {
+func (m mirrored) store(it queentype.ImportItem) {
 	m.T.Helper()
 	got := m.send(it)
 	m.Must(got.Err)
-	m.Want([]any{got.Status, got.End}, []any{queen.ImportStored, it.End})
+	m.Want([]any{got.Status, got.End}, []any{store.ImportStored, it.End})
 }
 
 // gappy has the offsets that storeGaps stores. The log ends at gappyEnd.
@@ -108,14 +110,14 @@ func (m mirrored) offsets() (offsets []int64) {
 	return offsets
 }
 
-func (m mirrored) log() queen.MirrorPartition {
+func (m mirrored) log() store.MirrorPartition {
 	m.T.Helper()
 	state, err := m.Mirror(m.T.Context(), "t")
 	m.Must(err)
 	return state.Logs[0]
 }
 
-func (m mirrored) configure(p queen.OptionsPatch) {
+func (m mirrored) configure(p queentype.OptionsPatch) {
 	m.T.Helper()
 	p.Merge = true
 	m.Must(enginetest.ErrorOf(m.Configure(m.T.Context(), "t", p)))

@@ -11,6 +11,8 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // copied returns a batch of a source with one record of the given age, id and further headers.
@@ -30,12 +32,12 @@ func TestMirroredRecordsEnterTheWindow(t *testing.T) {
 			m := openMirror(t, func(c *queen.Config) { c.DedupCacheOff = cacheOff })
 			stale := m.second()
 			stale.store(item(0, 1, m.copied(0, 0, "before")))
-			m.configure(queen.OptionsPatch{DedupSource: new("header:id"), DedupWindowSeconds: new(3600), DedupQueueWide: &wide})
+			m.configure(queentype.OptionsPatch{DedupSource: new("header:id"), DedupWindowSeconds: new(3600), DedupQueueWide: &wide})
 			ttl := func(ms string) kmsg.Header { return kmsg.Header{Key: "queen-dedup-ttl-ms", Value: []byte(ms)} }
 			records := item(1, far+9, m.copied(1, 2*time.Hour, "old"), m.copied(2, time.Minute, "recent"), m.copied(3, 0, strings.Repeat("x", 5000)),
 				m.copied(5, time.Minute, "brief", ttl("1000")), m.copied(6, 0, "invalid ttl", ttl("soon")), m.copied(7, 0, "twice"),
 				m.copied(900, 0, "twice"), m.copied(far, 0, "far", ttl("600000")))
-			m.Want(stale.send(records).Status, queen.ImportMoved) // it has not seen the source yet
+			m.Want(stale.send(records).Status, store.ImportMoved) // it has not seen the source yet
 			stale.store(records)
 			m.store(item(far+9, far+10, m.copied(far+9, 0, "last")))
 			m.Want(m.offsets(), []int64{0, 1, 2, 3, 5, 6, 7, 900, far, far + 9})
@@ -46,7 +48,7 @@ func TestMirroredRecordsEnterTheWindow(t *testing.T) {
 			q := topic{t, m.Broker, "t"}
 			original := enginetest.FetchFrom(t, m.Broker, "t", "0", 2)[0]
 			again := m.Push(t.Context(), q.messages("0/recent"))[0]
-			m.Want([]any{string(original.TransactionID), again.Status, again.MessageID}, []any{"recent", queen.Duplicate, original.ID})
+			m.Want([]any{string(original.TransactionID), again.Status, again.MessageID}, []any{"recent", queentype.Duplicate, original.ID})
 			q.wantPush(fmt.Sprintf("duplicate 0@6, duplicate 0@7, duplicate 0@%d, duplicate 0@%d", far, far+9), "0/invalid ttl", "0/twice", "0/far", "0/last")
 			q.wantPush(fmt.Sprintf("new 0@%d, new 0@%d, new 0@%d", far+10, far+11, far+12), "0/before", "0/old", "0/brief")
 			if wide {
@@ -62,14 +64,14 @@ func TestMirroredRecordIsFoundByTheIDThatItsJobShows(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)
 	m.store(item(0, 2, m.batch(0, 0, 1)))
-	popped := enginetest.PopBatch(t, m.Broker, queen.PopRequest{Queue: "t", Group: "g"})
+	popped := enginetest.PopBatch(t, m.Broker, queentype.PopRequest{Queue: "t", Group: "g"})
 	running, waiting := popped.Messages[0].TransactionID, enginetest.FetchFrom(t, m.Broker, "t", "0", 1)[0].TransactionID
 	want := func() {
 		t.Helper()
-		for state, id := range map[queen.JobState][]byte{queen.JobRunning: running, queen.JobWaiting: waiting} {
-			job, err := m.Job(t.Context(), queen.JobRef{Queue: "t", Group: "g", ID: id})
+		for state, id := range map[queentype.JobState][]byte{queentype.JobRunning: running, queentype.JobWaiting: waiting} {
+			job, err := m.Job(t.Context(), queentype.JobRef{Queue: "t", Group: "g", ID: id})
 			m.Must(err)
-			found, err := m.FindID(t.Context(), queen.IDQuery{Queue: "t", ID: id})
+			found, err := m.FindID(t.Context(), queentype.IDQuery{Queue: "t", ID: id})
 			m.Must(err)
 			m.Want([]any{job.State, len(found.Matches)}, []any{state, 1})
 		}

@@ -9,6 +9,8 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // zeros returns a gzipped batch whose one record has size bytes. Its leader epoch is its offset.
@@ -23,8 +25,8 @@ func TestItemsShareAnImportsLimitOfDecompressedBytes(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t, func(c *queen.Config) { c.DecompressedBytesMax = 1 << 20 })
 	enginetest.CreateTopic(t, m.Broker, "u", 2)
-	m.Must(m.BeginMirror(t.Context(), queen.MirrorSpec{Topic: "u", Source: source, Partitions: 2}))
-	from := func(first int64) queen.ImportItem {
+	m.Must(m.BeginMirror(t.Context(), queentype.MirrorSpec{Topic: "u", Source: source, Partitions: 2}))
+	from := func(first int64) queentype.ImportItem {
 		var batches [][]byte
 		for offset := first; offset < 20; offset++ {
 			batches = append(batches, m.zeros(offset, 1_000_000))
@@ -36,15 +38,15 @@ func TestItemsShareAnImportsLimitOfDecompressedBytes(t *testing.T) {
 	large, small := from(0), item(0, 1, m.batch(0, 0))
 	large.Partition, small.Partition = enginetest.At("u", 0), enginetest.At("u", 1)
 
-	got, err := m.Import(t.Context(), []queen.ImportItem{from(0), large, small})
+	got, err := m.Import(t.Context(), []queentype.ImportItem{from(0), large, small})
 	m.Must(err, got[0].Err, got[1].Err, got[2].Err)
-	m.Want([]any{got[0].Status, got[0].MirrorPartition}, []any{queen.ImportMoved, queen.MirrorPartition{LogStart: 2, End: 5, SourceEpoch: 4}})
-	m.Want([]any{got[1].Status, got[1].End}, []any{queen.ImportMoved, 4})
-	m.Want([]any{got[2].Status, got[2].End}, []any{queen.ImportStored, 1})
+	m.Want([]any{got[0].Status, got[0].MirrorPartition}, []any{store.ImportMoved, store.MirrorPartition{LogStart: 2, End: 5, SourceEpoch: 4}})
+	m.Want([]any{got[1].Status, got[1].End}, []any{store.ImportMoved, 4})
+	m.Want([]any{got[2].Status, got[2].End}, []any{store.ImportStored, 1})
 	next := m.send(from(5))
-	m.Want([]any{next.Status, next.MirrorPartition}, []any{queen.ImportMoved, queen.MirrorPartition{LogStart: 2, End: 14, SourceEpoch: 13}})
+	m.Want([]any{next.Status, next.MirrorPartition}, []any{store.ImportMoved, store.MirrorPartition{LogStart: 2, End: 14, SourceEpoch: 13}})
 	m.store(from(14))
-	m.Want(m.log(), queen.MirrorPartition{LogStart: 2, End: 25, SourceEpoch: 99})
+	m.Want(m.log(), store.MirrorPartition{LogStart: 2, End: 25, SourceEpoch: 99})
 	m.Want(len(enginetest.FetchFrom(t, m.Broker, "t", "0", 19)), 1)
 }
 
@@ -52,17 +54,17 @@ func TestRefusedBatchesCountTowardsTheLimitOfAnImport(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t, func(c *queen.Config) { c.DecompressedBytesMax = 1 << 10 })
 	enginetest.CreateTopic(t, m.Broker, "u", 10)
-	m.Must(m.BeginMirror(t.Context(), queen.MirrorSpec{Topic: "u", Source: source, Partitions: 10}))
-	items := make([]queen.ImportItem, 10)
+	m.Must(m.BeginMirror(t.Context(), queentype.MirrorSpec{Topic: "u", Source: source, Partitions: 10}))
+	items := make([]queentype.ImportItem, 10)
 	for i := range items {
 		items[i] = item(0, 8, m.zeros(7, 2<<10))
 		items[i].Partition, items[i].LogStart = enginetest.At("u", int32(i)), 7
 	}
 	got, err := m.Import(t.Context(), items)
 	m.Must(err)
-	m.is(got[7].Err, queen.ErrTooLarge)
+	m.is(got[7].Err, queentype.ErrTooLarge)
 	// A mirror that had to continue below the source's log start would report missing records.
-	m.Want([]any{got[8].Err, got[8].Status, got[8].LogStart, got[8].End}, []any{nil, queen.ImportMoved, 7, 7})
+	m.Want([]any{got[8].Err, got[8].Status, got[8].LogStart, got[8].End}, []any{nil, store.ImportMoved, 7, 7})
 }
 
 //tier:gate
@@ -76,7 +78,7 @@ func TestAnImportStopsAtItsLimitOfRows(t *testing.T) {
 	}
 	got := m.send(item(0, rows*gap, batches...))
 	m.Must(got.Err)
-	m.Want([]any{got.Status, got.End, m.Count("log_segments")}, []any{queen.ImportMoved, 4_999*gap + 1, 5_000})
+	m.Want([]any{got.Status, got.End, m.Count("log_segments")}, []any{store.ImportMoved, 4_999*gap + 1, 5_000})
 	m.store(item(got.End, rows*gap, batches[5_000:]...))
 	m.Want(len(m.offsets()), rows)
 }
@@ -108,7 +110,7 @@ func TestAnImportEndsWhenItsClientLeaves(t *testing.T) {
 	ctx, leave := context.WithCancel(t.Context())
 	defer leave()
 	polls := 100
-	_, err := m.Import(leavingClient{ctx, leave, &polls}, []queen.ImportItem{item(0, 1000, batches...)})
+	_, err := m.Import(leavingClient{ctx, leave, &polls}, []queentype.ImportItem{item(0, 1000, batches...)})
 	m.is(err, context.Canceled)
 	m.Want([]any{polls > -10, m.log().End}, []any{true, 0})
 }

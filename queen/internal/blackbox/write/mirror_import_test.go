@@ -10,6 +10,8 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/objects"
 )
 
@@ -17,9 +19,9 @@ import (
 func TestKafkaReadersReachTheEndAcrossGaps(t *testing.T) {
 	t.Parallel()
 	for mode, rows := range map[string]string{
-		queen.StorageDatabase: "4000 100000 8589934595 17179869188",
-		queen.StorageTiered:   "4000* 100000* 8589934595* 17179869188*",
-		queen.StorageDirect:   "4000* 100000* 8589934595* 17179869188*",
+		queentype.StorageDatabase: "4000 100000 8589934595 17179869188",
+		queentype.StorageTiered:   "4000* 100000* 8589934595* 17179869188*",
+		queentype.StorageDirect:   "4000* 100000* 8589934595* 17179869188*",
 	} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
@@ -31,7 +33,7 @@ func TestKafkaReadersReachTheEndAcrossGaps(t *testing.T) {
 				c.ObjectStore, c.DefaultStorage, c.DirectBytesMin, c.LocalRetention = files, mode, 1, time.Minute
 			})
 			m.storeGaps(time.Hour)
-			if mode != queen.StorageDirect {
+			if mode != queentype.StorageDirect {
 				m.Merge()
 			}
 			m.Want(m.Rows(), rows)
@@ -39,7 +41,7 @@ func TestKafkaReadersReachTheEndAcrossGaps(t *testing.T) {
 			for _, committed := range []bool{false, true} {
 				var bases []int64
 				for next := int64(0); next < gappyEnd; {
-					got, err := m.Read(t.Context(), queen.ReadRequest{ReadCommitted: committed, MaxBytes: 1, Items: []queen.ReadItem{
+					got, err := m.Read(t.Context(), queentype.ReadRequest{ReadCommitted: committed, MaxBytes: 1, Items: []queentype.ReadItem{
 						{Partition: enginetest.At("t", 0), Offset: next, MaxBytes: 1, CurrentEpoch: -1, LastFetchedEpoch: -1},
 					}})
 					m.Must(err, got[0].Err)
@@ -63,30 +65,30 @@ func TestTheLogStartFollowsTheSource(t *testing.T) {
 	empty := item(0, 7)
 	empty.LogStart = 7
 	m.store(empty)
-	m.Want([]any{m.log(), m.Rows()}, []any{queen.MirrorPartition{LogStart: 7, End: 7, SourceEpoch: -1}, ""})
+	m.Want([]any{m.log(), m.Rows()}, []any{store.MirrorPartition{LogStart: 7, End: 7, SourceEpoch: -1}, ""})
 
 	inside := item(7, 9, m.batch(0, 5, 6, 7, 8))
-	m.is(m.send(inside).Err, queen.ErrInvalidRequest) // nothing would hide 5 and 6
+	m.is(m.send(inside).Err, queentype.ErrInvalidRequest) // nothing would hide 5 and 6
 	inside = item(7, 9, m.batch(0, 5, 6, 7, 8))
 	inside.LogStart, inside.SourceEpoch = 7, 4
 	m.store(inside)
 	m.Want(m.offsets(), []int64{7, 8})
 	var popped []int64
-	for _, msg := range enginetest.PopBatch(t, m.Broker, queen.PopRequest{Queue: "t", Batch: 9}).Messages {
+	for _, msg := range enginetest.PopBatch(t, m.Broker, queentype.PopRequest{Queue: "t", Batch: 9}).Messages {
 		popped = append(popped, msg.Offset)
 	}
 	m.Want(popped, []int64{7, 8})
 
 	overlap := item(9, 11, m.batch(0, 8, 9, 10))
 	overlap.LogStart = 9
-	m.is(m.send(overlap).Err, queen.ErrInvalidRequest)
+	m.is(m.send(overlap).Err, queentype.ErrInvalidRequest)
 
 	raised := item(9, 9)
 	raised.LogStart = 9
 	m.store(raised)
 	m.store(item(9, 9)) // the start never falls
 	m.Must(m.Retention.RetainOnce(t.Context()))
-	m.Want([]any{m.log(), m.Rows()}, []any{queen.MirrorPartition{LogStart: 9, End: 9, SourceEpoch: 4}, ""})
+	m.Want([]any{m.log(), m.Rows()}, []any{store.MirrorPartition{LogStart: 9, End: 9, SourceEpoch: 4}, ""})
 	m.promote()
 	m.Want(enginetest.AppendBatch(t, m.Broker, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1)).BaseOffset, 9)
 }
@@ -99,22 +101,22 @@ func TestInvalidImportsStoreNothing(t *testing.T) {
 	damaged[len(damaged)-2] ^= 1
 	other.Source.TopicID = "another"
 	for _, c := range []struct {
-		queen.ImportItem
+		queentype.ImportItem
 		want error
 	}{
-		{item(2, 4, m.batch(0, 2), damaged), queen.ErrCorruptBatch},
-		{item(2, 4, m.batch(0, 2), m.batch(0, 3)[:62]), queen.ErrCorruptBatch},
-		{item(2, 4, m.batch(0, 3), m.batch(0, 2)), queen.ErrInvalidRequest},
-		{item(2, 4, m.batch(0, 2, 3), m.batch(0, 3)), queen.ErrInvalidRequest},
-		{item(2, 4, m.batch(0, 3, 4)), queen.ErrInvalidRequest},
-		{item(2, 4, m.batch(0, 1<<63-1)), queen.ErrInvalidRequest},
-		{item(2, 1<<62), queen.ErrInvalidRequest},
-		{item(2, far, m.batch(0, 2, 1<<30)), queen.ErrTooLarge},
-		{other, queen.ErrMirrorConflict},
+		{item(2, 4, m.batch(0, 2), damaged), queentype.ErrCorruptBatch},
+		{item(2, 4, m.batch(0, 2), m.batch(0, 3)[:62]), queentype.ErrCorruptBatch},
+		{item(2, 4, m.batch(0, 3), m.batch(0, 2)), queentype.ErrInvalidRequest},
+		{item(2, 4, m.batch(0, 2, 3), m.batch(0, 3)), queentype.ErrInvalidRequest},
+		{item(2, 4, m.batch(0, 3, 4)), queentype.ErrInvalidRequest},
+		{item(2, 4, m.batch(0, 1<<63-1)), queentype.ErrInvalidRequest},
+		{item(2, 1<<62), queentype.ErrInvalidRequest},
+		{item(2, far, m.batch(0, 2, 1<<30)), queentype.ErrTooLarge},
+		{other, queentype.ErrMirrorConflict},
 	} {
 		m.is(m.send(c.ImportItem).Err, c.want)
 	}
-	m.is(enginetest.ErrorOf(m.Import(t.Context(), []queen.ImportItem{item(2, 3), item(3, 4)})), queen.ErrInvalidRequest)
+	m.is(enginetest.ErrorOf(m.Import(t.Context(), []queentype.ImportItem{item(2, 3), item(3, 4)})), queentype.ErrInvalidRequest)
 	m.Want([]any{m.offsets(), m.log().End}, []any{[]int64{0, 1}, 2})
 }
 
@@ -127,13 +129,13 @@ func TestTwoMirrorsStoreEachRecordOnce(t *testing.T) {
 	for _, b := range []mirrored{m, m.second(), m.second()} {
 		wg.Go(func() {
 			for next := int64(0); next < end; {
-				got, err := b.Import(t.Context(), []queen.ImportItem{item(next, next+2, m.batch(0, next, next+1))})
+				got, err := b.Import(t.Context(), []queentype.ImportItem{item(next, next+2, m.batch(0, next, next+1))})
 				if err != nil || got[0].Err != nil || got[0].End <= next {
 					t.Error(got, err)
 					return
 				}
 				next = got[0].End
-				if got[0].Status == queen.ImportStored {
+				if got[0].Status == store.ImportStored {
 					stored.Add(2)
 				}
 			}
@@ -150,10 +152,10 @@ func TestAnImportWhoseResponseIsLostIsNotStoredTwice(t *testing.T) {
 	enginetest.CreateTopic(t, m.Broker, "t", 1)
 	m.Must(m.begin("t"))
 	proxy.Lose("v7654321")
-	it := func() queen.ImportItem { return item(0, 7654322, m.batch(0, 7654321)) }
-	m.is(enginetest.ErrorOf(m.Import(t.Context(), []queen.ImportItem{it()})), queen.ErrOutcomeUnknown)
+	it := func() queentype.ImportItem { return item(0, 7654322, m.batch(0, 7654321)) }
+	m.is(enginetest.ErrorOf(m.Import(t.Context(), []queentype.ImportItem{it()})), queentype.ErrOutcomeUnknown)
 	again := m.send(it())
-	m.Want([]any{again.Status, again.End}, []any{queen.ImportMoved, 7654322})
+	m.Want([]any{again.Status, again.End}, []any{store.ImportMoved, 7654322})
 	m.Want(m.offsets(), []int64{7654321})
 }
 
@@ -161,7 +163,7 @@ func TestRetentionGoesByRecordTimeAndWaitsForThePromotion(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)
 	const day = 24 * time.Hour
-	m.configure(queen.OptionsPatch{RetentionMs: new((7 * day).Milliseconds())})
+	m.configure(queentype.OptionsPatch{RetentionMs: new((7 * day).Milliseconds())})
 	m.store(item(0, 1, m.batch(30*day, 0)))
 	m.store(item(1, 3)) // a marker without a time must not make the later records new
 	m.store(item(3, far+3, m.batch(9*day, 3), m.batch(6*day, far), m.batch(20*day, far+1), m.batch(-day, far+2)))
@@ -171,15 +173,15 @@ func TestRetentionGoesByRecordTimeAndWaitsForThePromotion(t *testing.T) {
 	m.Want(m.offsets(), []int64{0, 3, far, far + 1, far + 2})
 
 	at := time.Now().Add(-8 * day)
-	found, err := m.Offsets(t.Context(), []queen.OffsetQuery{{Partition: enginetest.At("t", 0), Timestamp: at.UnixMilli(), CurrentEpoch: -1}})
+	found, err := m.Offsets(t.Context(), []queentype.OffsetQuery{{Partition: enginetest.At("t", 0), Timestamp: at.UnixMilli(), CurrentEpoch: -1}})
 	m.Must(err, found[0].Err)
 	m.Want(found[0].Offset, far)
-	m.Want(enginetest.PopBatch(t, m.Broker, queen.PopRequest{Queue: "t", From: at}).Messages[0].Offset, far)
+	m.Want(enginetest.PopBatch(t, m.Broker, queentype.PopRequest{Queue: "t", From: at}).Messages[0].Offset, far)
 
 	m.promote()
 	m.Must(m.Retention.RetainOnce(t.Context()))
 	m.Want(m.offsets(), []int64{far, far + 1, far + 2})
-	m.configure(queen.OptionsPatch{RetentionBytes: new(int64(1))})
+	m.configure(queentype.OptionsPatch{RetentionBytes: new(int64(1))})
 	m.Must(m.Retention.RetainOnce(t.Context()))
 	m.Want(m.offsets(), []int64{far + 2})
 }
@@ -187,7 +189,7 @@ func TestRetentionGoesByRecordTimeAndWaitsForThePromotion(t *testing.T) {
 func TestCompactionAndMergingWorkAcrossGaps(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)
-	m.configure(queen.OptionsPatch{CleanupCompact: new(true), CompactionLagMaxMs: new(int64(1)), TombstoneRetentionMs: new(int64(0))})
+	m.configure(queentype.OptionsPatch{CleanupCompact: new(true), CompactionLagMaxMs: new(int64(1)), TombstoneRetentionMs: new(int64(0))})
 	m.storeGaps(time.Hour)
 	for i := range int64(20) {
 		m.store(item(gappyEnd+2*i, gappyEnd+2*i+2, m.batch(time.Hour, gappyEnd+2*i)))
@@ -213,15 +215,15 @@ func TestGapsInsideBatchesEndARow(t *testing.T) {
 func TestDeduplicationWorksAfterThePromotion(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)
-	m.configure(queen.OptionsPatch{DedupWindowSeconds: new(3600)})
+	m.configure(queentype.OptionsPatch{DedupWindowSeconds: new(3600)})
 	m.storeGaps(0)
 	m.promote()
 	first := enginetest.PushOne(t, m.Broker, "t", "a")
-	m.Want([]any{first.Status, first.Offset}, []any{queen.Queued, gappyEnd})
+	m.Want([]any{first.Status, first.Offset}, []any{queentype.Queued, gappyEnd})
 	ctx, cancel := enginetest.ContextWithTimeout()
 	defer cancel()
 	for other := m.second(); other.DedupCache.Stats().Hashes == 0; {
 		again := enginetest.PushOne(t, other.Broker, "t", "a")
-		m.Want([]any{again.Status, again.Offset, other.DedupCache.Stats().ReadFailures, ctx.Err()}, []any{queen.Duplicate, gappyEnd, 0, nil})
+		m.Want([]any{again.Status, again.Offset, other.DedupCache.Stats().ReadFailures, ctx.Err()}, []any{queentype.Duplicate, gappyEnd, 0, nil})
 	}
 }

@@ -6,13 +6,14 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 func (m mirrored) copyAs(group string, share bool, offset int64, metadata string) string {
 	m.T.Helper()
-	g, err := m.CopyMirrorGroup(m.T.Context(), queen.MirrorPosition{GroupID: group, Share: share, Offsets: []queen.Cursor{{Partition: enginetest.At("t", 0), Offset: offset, Metadata: metadata, Epoch: 9}}})
+	g, err := m.CopyMirrorGroup(m.T.Context(), queentype.MirrorPosition{GroupID: group, Share: share, Offsets: []queentype.Cursor{{Partition: enginetest.At("t", 0), Offset: offset, Metadata: metadata, Epoch: 9}}})
 	m.Must(err)
 	if g.Active {
 		return "active"
@@ -27,7 +28,7 @@ func (m mirrored) copy(group string, offset int64, metadata string) string {
 
 func (m mirrored) committed(group string) string {
 	m.T.Helper()
-	got, err := m.FetchOffsets(m.T.Context(), group, []queen.PartitionRef{enginetest.At("t", 0)})
+	got, err := m.FetchOffsets(m.T.Context(), group, []queentype.PartitionRef{enginetest.At("t", 0)})
 	m.Must(err, got[0].Err)
 	return fmt.Sprintf("%d %q epoch %d", got[0].Offset, got[0].Metadata, got[0].Epoch)
 }
@@ -36,9 +37,9 @@ func (m mirrored) committed(group string) string {
 func (m mirrored) shareAll(group string) (offsets []int64) {
 	m.T.Helper()
 	at := enginetest.At("t", 0)
-	r := queen.ShareFetchRequest{
-		Consumer:   queen.ShareConsumer{Group: group, Member: "m", Session: uuid.New()},
-		Partitions: []queen.PartitionRef{at}, MaxRecords: 2, RecordLimit: true, MaxBytes: 1 << 20,
+	r := queentype.ShareFetchRequest{
+		Consumer:   queentype.ShareConsumer{Group: group, Member: "m", Session: uuid.New()},
+		Partitions: []queentype.PartitionRef{at}, MaxRecords: 2, RecordLimit: true, MaxBytes: 1 << 20,
 	}
 	for {
 		got, err := m.ShareFetch(m.T.Context(), r)
@@ -47,9 +48,9 @@ func (m mirrored) shareAll(group string) (offsets []int64) {
 		if len(got.Partitions[0].Acquired) == 0 {
 			return offsets
 		}
-		r.Acks = []queen.ShareAcks{{Partition: at}}
+		r.Acks = []queentype.ShareAcks{{Partition: at}}
 		for _, a := range got.Partitions[0].Acquired {
-			r.Acks[0].Batches = append(r.Acks[0].Batches, queen.ShareAckBatch{First: a.First, Last: a.Last, Types: []queen.ShareAckType{queen.ShareAccept}})
+			r.Acks[0].Batches = append(r.Acks[0].Batches, queentype.ShareAckBatch{First: a.First, Last: a.Last, Types: []queentype.ShareAckType{queentype.ShareAccept}})
 			for offset := a.First; offset <= a.Last; offset++ {
 				offsets = append(offsets, offset)
 			}
@@ -62,7 +63,7 @@ func TestEveryKindOfGroupReachesLagZeroAcrossGaps(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)
 	m.storeGaps(0)
-	for _, r := range []queen.PopRequest{
+	for _, r := range []queentype.PopRequest{
 		{Group: "one"},
 		{Group: "many", Batch: 1000},
 		{Group: "auto", Batch: 3, AutoAck: true},
@@ -76,7 +77,7 @@ func TestEveryKindOfGroupReachesLagZeroAcrossGaps(t *testing.T) {
 				offsets = append(offsets, msg.Offset)
 			}
 			if !r.AutoAck {
-				enginetest.AckAll(t, m.Broker, p, queen.AckCompleted)
+				enginetest.AckAll(t, m.Broker, p, queentype.AckCompleted)
 			}
 		}
 		m.Want([]any{r.Group, offsets, enginetest.DepthOf(t, m.Broker, "t", &r.Group)}, []any{r.Group, gappy, " 0=0"})
@@ -109,7 +110,7 @@ func TestOffsetsNeverPassTheCopy(t *testing.T) {
 	m.Want([]string{m.copy("g", 12, ""), m.committed("g")}, []string{"behind 3", `9 "" epoch -1`})
 
 	enginetest.CreateTopic(t, m.Broker, "own", 1)
-	_, err := m.CopyMirrorGroup(t.Context(), queen.MirrorPosition{GroupID: "h", Offsets: []queen.Cursor{{Partition: enginetest.At("own", 0)}}})
+	_, err := m.CopyMirrorGroup(t.Context(), queentype.MirrorPosition{GroupID: "h", Offsets: []queentype.Cursor{{Partition: enginetest.At("own", 0)}}})
 	m.Must(err)
 	m.Want(m.Count(`cursors WHERE group_name = 'h'`), 0)
 }
@@ -121,19 +122,19 @@ func TestAGroupThatWasUsedHereIsNotOverwritten(t *testing.T) {
 	m.store(item(0, 9, m.batch(0, 0, 1, 2, 3, 4, 5, 6, 7, 8)))
 	for group, use := range map[string]func(group string){
 		"commit": func(group string) { // even of the same offset
-			m.Must(enginetest.ErrorOf(m.CommitOffsets(ctx, group, queen.Fence{}, []queen.Cursor{{Partition: at, Offset: 2, Epoch: -1}})))
+			m.Must(enginetest.ErrorOf(m.CommitOffsets(ctx, group, store.Fence{}, []queentype.Cursor{{Partition: at, Offset: 2, Epoch: -1}})))
 		},
 		"pop": func(group string) {
-			m.Want(enginetest.PopBatch(t, m.Broker, queen.PopRequest{Queue: "t", Group: group}).Messages[0].Offset, 2)
+			m.Want(enginetest.PopBatch(t, m.Broker, queentype.PopRequest{Queue: "t", Group: group}).Messages[0].Offset, 2)
 		},
 		"seek": func(group string) {
-			m.Must(enginetest.ErrorOf(m.Seek(ctx, group, "t", "0", queen.SeekTo{Offset: new(int64(2))})))
+			m.Must(enginetest.ErrorOf(m.Seek(ctx, group, "t", "0", queentype.SeekTo{Offset: new(int64(2))})))
 		},
 	} {
 		m.copy(group, 2, "")
 		use(group)
 		m.Want([]string{group, m.copy(group, 5, ""), m.copyAs(group, true, 5, ""), m.committed(group)}, []string{group, "active", "active", `2 "" epoch -1`})
-		m.Must(m.DeleteGroupOffsets(ctx, queen.GroupDeletion{Group: group, Force: true}))
+		m.Must(m.DeleteGroupOffsets(ctx, queentype.GroupDeletion{Group: group, Force: true}))
 		m.Want([]string{group, m.copy(group, 5, ""), m.committed(group)}, []string{group, "behind 0", `5 "" epoch -1`})
 	}
 
@@ -154,7 +155,7 @@ func TestOnlyTheTopicsThatAGroupHasUsedAreLeftOut(t *testing.T) {
 	m.store(second)
 	m.store(item(0, 3, m.batch(0, 0, 1, 2)))
 	copyBoth := func(group string, share, validate bool, offset int64) []any {
-		g, err := m.CopyMirrorGroup(t.Context(), queen.MirrorPosition{GroupID: group, Share: share, Validate: validate, Offsets: []queen.Cursor{
+		g, err := m.CopyMirrorGroup(t.Context(), queentype.MirrorPosition{GroupID: group, Share: share, Validate: validate, Offsets: []queentype.Cursor{
 			{Partition: enginetest.At("t", 0), Offset: offset}, {Partition: second.Partition, Offset: offset},
 		}})
 		m.Must(err)
@@ -162,7 +163,7 @@ func TestOnlyTheTopicsThatAGroupHasUsedAreLeftOut(t *testing.T) {
 	}
 	copyBoth("g", false, false, 1)
 	copyBoth("share", true, false, 1)
-	enginetest.PopBatch(t, m.Broker, queen.PopRequest{Queue: "t", Group: "g"})
+	enginetest.PopBatch(t, m.Broker, queentype.PopRequest{Queue: "t", Group: "g"})
 	m.Want(m.shareAll("share"), []int64{1, 2})
 	for _, validate := range []bool{true, false} {
 		m.Want(m.Count(`mirror_offsets WHERE next_offset = 2`), 0)

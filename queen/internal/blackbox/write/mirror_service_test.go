@@ -5,8 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // writes returns the error of each kind of write to partition 0 of a topic.
@@ -14,10 +15,10 @@ func (m mirrored) writes(topic string) map[string]error {
 	ctx, at := m.T.Context(), enginetest.At(topic, 0)
 	msg := enginetest.Msg(topic, "0", "", "1")
 	errs := map[string]error{
-		"append": enginetest.ErrorOf(m.Append(ctx, []queen.AppendItem{{Partition: at, Batch: enginetest.KafkaBatch(m.T, 1)}})[0].Result(ctx)),
+		"append": enginetest.ErrorOf(m.Append(ctx, []queentype.AppendItem{{Partition: at, Batch: enginetest.KafkaBatch(m.T, 1)}})[0].Result(ctx)),
 	}
-	errs["push"] = m.Push(ctx, []queen.Message{msg})[0].Err
-	_, errs["transaction"] = m.Transact(ctx, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(msg)}})
+	errs["push"] = m.Push(ctx, []queentype.Message{msg})[0].Err
+	_, errs["transaction"] = m.Transact(ctx, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(msg)}})
 	return errs
 }
 
@@ -27,31 +28,31 @@ func TestOtherWritesAreRefusedUntilThePromotion(t *testing.T) {
 	other, ctx, at := m.second(), t.Context(), enginetest.At("t", 0)
 	m.store(item(0, 1, m.batch(0, 0)))
 	errs := other.writes("t")
-	errs["delete records"] = other.Truncate(ctx, []queen.Truncation{{Partition: at, Before: 1}})[0].Err
+	errs["delete records"] = other.Truncate(ctx, []queentype.Truncation{{Partition: at, Before: 1}})[0].Err
 	_, errs["add partitions"] = other.AddPartitions(ctx, "t", 2, false)
-	producer := queen.TxnProducer{TransactionalID: "x", Producer: queen.ProducerID{ID: -1, Epoch: -1}}
+	producer := queentype.TxnProducer{TransactionalID: "x", Producer: queentype.ProducerID{ID: -1, Epoch: -1}}
 	var err error
 	producer.Producer, err = other.InitTxnProducer(ctx, producer, time.Minute)
 	m.Must(err)
-	_, added, err := other.AddTxnPartitions(ctx, producer, []queen.PartitionRef{at})
+	_, added, err := other.AddTxnPartitions(ctx, producer, []queentype.PartitionRef{at})
 	m.Must(err)
 	errs["add to a transaction"] = added[0]
 	for kind, err := range errs {
-		m.is(err, queen.ErrMirrored)
+		m.is(err, queentype.ErrMirrored)
 		if !strings.Contains(err.Error(), "queen mirror promote") {
 			t.Errorf("%s: %v", kind, err)
 		}
 	}
-	m.Want(m.log(), queen.MirrorPartition{End: 1, SourceEpoch: -1})
+	m.Want(m.log(), store.MirrorPartition{End: 1, SourceEpoch: -1})
 
-	m.is(m.PromoteMirror(ctx, "t", queen.Promotion{Ends: []int64{2}}), queen.ErrMirrorConflict)
-	m.is(m.PromoteMirror(ctx, "t", queen.Promotion{Ends: []int64{1, 0}}), queen.ErrMirrorConflict)
-	m.Must(m.PromoteMirror(ctx, "t", queen.Promotion{Ends: []int64{1}}))
+	m.is(m.PromoteMirror(ctx, "t", store.Promotion{Ends: []int64{2}}), queentype.ErrMirrorConflict)
+	m.is(m.PromoteMirror(ctx, "t", store.Promotion{Ends: []int64{1, 0}}), queentype.ErrMirrorConflict)
+	m.Must(m.PromoteMirror(ctx, "t", store.Promotion{Ends: []int64{1}}))
 	for _, err := range other.writes("t") { // its cache still says that the topic is mirrored
 		m.Must(err)
 	}
-	m.Must(m.PromoteMirror(ctx, "t", queen.Promotion{Ends: []int64{1}}), m.begin("t"))
-	m.Want(m.send(item(4, 5)).Status, queen.ImportPromoted)
+	m.Must(m.PromoteMirror(ctx, "t", store.Promotion{Ends: []int64{1}}), m.begin("t"))
+	m.Want(m.send(item(4, 5)).Status, store.ImportPromoted)
 	m.Want([]any{m.log().End, enginetest.LookUpQueue(t, m.Broker, "t").Queue.Mirrored}, []any{1, false})
 }
 
@@ -68,26 +69,26 @@ func TestSQLRefusesTheWritesOfAStaleBroker(t *testing.T) {
 		m.store(it)
 	}
 	ctx := t.Context()
-	m.is(enginetest.ErrorOf(stale.Append(ctx, []queen.AppendItem{{Partition: enginetest.At("append", 0), Batch: enginetest.KafkaBatch(t, 1)}})[0].Result(ctx)), queen.ErrMirrored)
-	m.is(stale.Push(ctx, []queen.Message{enginetest.Msg("push", "0", "", "1")})[0].Err, queen.ErrMirrored)
-	_, err := stale.Transact(ctx, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("transaction", "0", "", "1"))}})
-	m.is(err, queen.ErrMirrored)
-	m.is(stale.Truncate(ctx, []queen.Truncation{{Partition: enginetest.At("purge", 0), Before: queen.ToLogEnd}})[0].Err, queen.ErrMirrored)
+	m.is(enginetest.ErrorOf(stale.Append(ctx, []queentype.AppendItem{{Partition: enginetest.At("append", 0), Batch: enginetest.KafkaBatch(t, 1)}})[0].Result(ctx)), queentype.ErrMirrored)
+	m.is(stale.Push(ctx, []queentype.Message{enginetest.Msg("push", "0", "", "1")})[0].Err, queentype.ErrMirrored)
+	_, err := stale.Transact(ctx, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("transaction", "0", "", "1"))}})
+	m.is(err, queentype.ErrMirrored)
+	m.is(stale.Truncate(ctx, []queentype.Truncation{{Partition: enginetest.At("purge", 0), Before: queentype.ToLogEnd}})[0].Err, queentype.ErrMirrored)
 	m.Want(m.Rows(), "0 0 0 0 0")
 
 	// Only the marker of an empty transaction gets through. It takes an offset, so the copy must stop.
-	producer := queen.TxnProducer{TransactionalID: "x", Producer: queen.ProducerID{ID: -1, Epoch: -1}}
+	producer := queentype.TxnProducer{TransactionalID: "x", Producer: queentype.ProducerID{ID: -1, Epoch: -1}}
 	producer.Producer, err = stale.InitTxnProducer(ctx, producer, time.Minute)
 	m.Must(err)
-	_, _, err = stale.AddTxnPartitions(ctx, producer, []queen.PartitionRef{enginetest.At("marker", 0)})
-	m.Must(err, enginetest.ErrorOf(stale.EndTxn(ctx, queen.TxnEnd{TxnProducer: producer})))
+	_, _, err = stale.AddTxnPartitions(ctx, producer, []queentype.PartitionRef{enginetest.At("marker", 0)})
+	m.Must(err, enginetest.ErrorOf(stale.EndTxn(ctx, queentype.TxnEnd{TxnProducer: producer})))
 	it := item(2, 3, m.batch(0, 2))
 	it.Partition.Queue.Name = "marker"
-	m.is(m.send(it).Err, queen.ErrMirrorConflict)
+	m.is(m.send(it).Err, queentype.ErrMirrorConflict)
 
 	// If the source has exactly one more record, the ends are equal and no import notices the marker.
-	m.is(m.PromoteMirror(ctx, "marker", queen.Promotion{Ends: []int64{2}}), queen.ErrMirrorConflict)
-	m.Must(m.PromoteMirror(ctx, "marker", queen.Promotion{})) // as it is, without the source
+	m.is(m.PromoteMirror(ctx, "marker", store.Promotion{Ends: []int64{2}}), queentype.ErrMirrorConflict)
+	m.Must(m.PromoteMirror(ctx, "marker", store.Promotion{})) // as it is, without the source
 }
 
 //tier:gate
@@ -96,7 +97,7 @@ func TestOutboxRowsAndTimersWaitForThePromotion(t *testing.T) {
 	m := openMirror(t)
 	m.store(item(0, 1, m.batch(0, 0)))
 	m.Exec(`SELECT push('t', '1'), push('other', '1')`)
-	enginetest.Schedule(t, m.Broker, queen.TimerOp{Queue: "t", Key: "k", Payload: []byte("1")})
+	enginetest.Schedule(t, m.Broker, queentype.TimerOp{Queue: "t", Key: "k", Payload: []byte("1")})
 	enginetest.UntilStored(t, m.Broker, "other", "Default", 1)
 	ctx, cancel := enginetest.ContextWithTimeout()
 	defer cancel()
@@ -116,40 +117,40 @@ func TestAPromotionDoesNotDeleteUnreadRecords(t *testing.T) {
 	m.store(item(0, 10, m.batch(9*time.Hour, 0, 1), m.batch(6*time.Hour, 2, 3), m.batch(0, 4, 5, 6, 7, 8)))
 	refused := func(why string) {
 		t.Helper()
-		err := m.PromoteMirror(t.Context(), "t", queen.Promotion{})
-		m.is(err, queen.ErrMirrorConflict)
+		err := m.PromoteMirror(t.Context(), "t", store.Promotion{})
+		m.is(err, queentype.ErrMirrorConflict)
 		if !strings.Contains(err.Error(), why) {
 			t.Fatal(err)
 		}
 	}
-	m.configure(queen.OptionsPatch{RetentionMs: new((5 * time.Hour).Milliseconds())})
+	m.configure(queentype.OptionsPatch{RetentionMs: new((5 * time.Hour).Milliseconds())})
 	m.copy("g", 3, "")
 	refused(`group "g" has yet to read offset 3 of partition 0`)
 	m.copy("g", 4, "")
 	m.copyAs("share", true, 1, "")
 	refused(`group "share" has yet to read offset 1`)
-	m.configure(queen.OptionsPatch{RetentionMs: new(int64(-1)), RetentionBytes: new(int64(1))})
+	m.configure(queentype.OptionsPatch{RetentionMs: new(int64(-1)), RetentionBytes: new(int64(1))})
 	refused(`group "share" has yet to read offset 1`)
 	m.copyAs("share", true, 4, "")
-	m.Must(m.PromoteMirror(t.Context(), "t", queen.Promotion{}), m.Retention.RetainOnce(t.Context()))
+	m.Must(m.PromoteMirror(t.Context(), "t", store.Promotion{}), m.Retention.RetainOnce(t.Context()))
 	m.Want(m.offsets(), []int64{4, 5, 6, 7, 8})
 }
 
 func TestTheLastRecordCountsAsUnreadAndMarkersDoNot(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)
-	m.configure(queen.OptionsPatch{RetentionMs: new(time.Hour.Milliseconds())})
+	m.configure(queentype.OptionsPatch{RetentionMs: new(time.Hour.Milliseconds())})
 	m.store(item(0, 2, m.batch(9*time.Hour, 0, 1)))
 	m.copy("g", 1, "")
-	m.is(m.PromoteMirror(t.Context(), "t", queen.Promotion{}), queen.ErrMirrorConflict)
+	m.is(m.PromoteMirror(t.Context(), "t", store.Promotion{}), queentype.ErrMirrorConflict)
 
 	// One marker follows a record in its row, and one has a row of its own.
 	m.store(item(2, 9, m.batch(9*time.Hour, 2)))
 	m.store(item(9, 12))
 	m.copy("g", 2, "")
-	m.is(m.PromoteMirror(t.Context(), "t", queen.Promotion{}), queen.ErrMirrorConflict)
+	m.is(m.PromoteMirror(t.Context(), "t", store.Promotion{}), queentype.ErrMirrorConflict)
 	m.copy("g", 3, "")
-	m.Must(m.PromoteMirror(t.Context(), "t", queen.Promotion{}))
+	m.Must(m.PromoteMirror(t.Context(), "t", store.Promotion{}))
 }
 
 func TestConflictsChangeNothing(t *testing.T) {
@@ -163,16 +164,16 @@ func TestConflictsChangeNothing(t *testing.T) {
 	}
 	enginetest.AppendBatch(t, m.Broker, enginetest.At("written", 0), enginetest.KafkaBatch(t, 1))
 	enginetest.AppendBatch(t, m.Broker, enginetest.At("emptied", 0), enginetest.KafkaBatch(t, 1))
-	m.Must(m.Truncate(ctx, []queen.Truncation{{Partition: enginetest.At("emptied", 0), Before: 1}})[0].Err, m.Retention.RetainOnce(ctx))
-	producer := queen.TxnProducer{TransactionalID: "x", Producer: queen.ProducerID{ID: -1, Epoch: -1}}
+	m.Must(m.Truncate(ctx, []queentype.Truncation{{Partition: enginetest.At("emptied", 0), Before: 1}})[0].Err, m.Retention.RetainOnce(ctx))
+	producer := queentype.TxnProducer{TransactionalID: "x", Producer: queentype.ProducerID{ID: -1, Epoch: -1}}
 	var err error
 	producer.Producer, err = m.InitTxnProducer(ctx, producer, time.Minute)
 	m.Must(err)
-	_, _, err = m.AddTxnPartitions(ctx, producer, []queen.PartitionRef{enginetest.At("pending", 0)})
+	_, _, err = m.AddTxnPartitions(ctx, producer, []queentype.PartitionRef{enginetest.At("pending", 0)})
 	m.Must(err)
 	for _, c := range []struct {
 		topic  string
-		source queen.MirrorSource
+		source store.MirrorSource
 		why    string
 	}{
 		{"http", source, "HTTP queue"},
@@ -180,19 +181,19 @@ func TestConflictsChangeNothing(t *testing.T) {
 		{"written", source, "other data"},
 		{"emptied", source, "other data"},
 		{"pending", source, "other data"},
-		{"t", queen.MirrorSource{ClusterID: "other", TopicID: "topic"}, `in cluster "other"`},
-		{"t", queen.MirrorSource{ClusterID: "cluster", TopicID: "new"}, `topic id "new"`},
+		{"t", store.MirrorSource{ClusterID: "other", TopicID: "topic"}, `in cluster "other"`},
+		{"t", store.MirrorSource{ClusterID: "cluster", TopicID: "new"}, `topic id "new"`},
 	} {
-		spec := queen.MirrorSpec{Topic: c.topic, Source: c.source, Partitions: 1}
+		spec := queentype.MirrorSpec{Topic: c.topic, Source: c.source, Partitions: 1}
 		for _, err := range []error{m.CheckMirror(ctx, spec), m.BeginMirror(ctx, spec)} {
-			m.is(err, queen.ErrMirrorConflict)
+			m.is(err, queentype.ErrMirrorConflict)
 			if !strings.Contains(err.Error(), c.why) {
 				t.Errorf("%s: %v", c.topic, err)
 			}
 		}
 	}
 	m.Want([]int{m.Count("queues WHERE mirrored"), m.Count("mirrors WHERE source_topic = 'topic'")}, []int{1, 1})
-	m.is(m.PromoteMirror(ctx, "wide", queen.Promotion{}), queen.ErrUnknownQueue)
+	m.is(m.PromoteMirror(ctx, "wide", store.Promotion{}), queentype.ErrUnknownQueue)
 }
 
 func TestAMirrorGrowsAndCanBeDeleted(t *testing.T) {
@@ -200,20 +201,20 @@ func TestAMirrorGrowsAndCanBeDeleted(t *testing.T) {
 	m := openMirror(t)
 	stale, ctx := m.second(), t.Context()
 	stale.store(item(0, 1, m.batch(0, 0)))
-	m.Must(m.BeginMirror(ctx, queen.MirrorSpec{Topic: "t", Source: source, Partitions: 3}))
+	m.Must(m.BeginMirror(ctx, queentype.MirrorSpec{Topic: "t", Source: source, Partitions: 3}))
 	added := item(0, 1, m.batch(0, 0))
 	added.Partition.Number, added.SourceEpoch = 2, 1
 	stale.store(added)
 	m.copy("g", 1, "")
 
-	m.Must(enginetest.ErrorOf(m.DeleteQueue(ctx, queen.QueueRef{Name: "t"})))
-	m.Want(m.send(item(1, 2)).Status, queen.ImportUnknown)
+	m.Must(enginetest.ErrorOf(m.DeleteQueue(ctx, queentype.QueueRef{Name: "t"})))
+	m.Want(m.send(item(1, 2)).Status, store.ImportUnknown)
 	m.Must(m.Retention.RetainOnce(ctx))
 	m.Want(m.Count("mirrors")+m.Count("mirror_partitions")+m.Count("mirror_offsets")+m.Count("mirror_groups"), 0)
 
 	// A broker that still has the old topic must not report the new one as deleted.
 	enginetest.CreateTopic(t, m.Broker, "t", 1)
 	m.Must(m.begin("t"))
-	m.is(enginetest.ErrorOf(stale.Import(ctx, []queen.ImportItem{item(0, 1)})), queen.ErrUnavailable)
+	m.is(enginetest.ErrorOf(stale.Import(ctx, []queentype.ImportItem{item(0, 1)})), queentype.ErrUnavailable)
 	stale.store(item(0, 1))
 }

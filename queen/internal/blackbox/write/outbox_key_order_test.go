@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -13,7 +13,7 @@ func TestPushFollowsACommittedSQLPushOfItsKey(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	l := enginetest.OpenStoredLog(t, db)
-	l.Must(enginetest.ErrorOf(l.Configure(t.Context(), "q", queen.OptionsPatch{KeyOrder: new(true)})))
+	l.Must(enginetest.ErrorOf(l.Configure(t.Context(), "q", queentype.OptionsPatch{KeyOrder: new(true)})))
 	pool, want := storetest.Pool(t, db), []string{}
 	for i := range 4 {
 		first, second := fmt.Sprint("sql-", i), enginetest.Msg("q", "", fmt.Sprint("http-", i), "1")
@@ -22,12 +22,12 @@ func TestPushFollowsACommittedSQLPushOfItsKey(t *testing.T) {
 		l.Must(err)
 		l.Must(enginetest.ErrorOf(tx.Exec(t.Context(), `SELECT push('q', '1'::jsonb, transaction_id => $1::text, key => 'k')`, first)))
 		// An open transaction holds up no push, and its row is still found once it has committed.
-		before := queen.Message{Queue: "q", ID: fmt.Append(nil, "before-", i), Key: second.Key, Value: []byte("1")}
-		l.Must(l.Push(t.Context(), []queen.Message{before})[0].Err, tx.Commit(t.Context()))
+		before := queentype.Message{Queue: "q", ID: fmt.Append(nil, "before-", i), Key: second.Key, Value: []byte("1")}
+		l.Must(l.Push(t.Context(), []queentype.Message{before})[0].Err, tx.Commit(t.Context()))
 		if i%2 == 0 {
-			l.Must(l.Push(t.Context(), []queen.Message{second})[0].Err)
+			l.Must(l.Push(t.Context(), []queentype.Message{second})[0].Err)
 		} else {
-			enginetest.Transact(t, l.Broker, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(second)}})
+			enginetest.Transact(t, l.Broker, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(second)}})
 		}
 		want = append(want, string(before.ID), first, string(second.ID))
 	}

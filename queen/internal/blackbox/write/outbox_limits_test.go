@@ -3,8 +3,7 @@ package write_test
 import (
 	"testing"
 
-	"queenmq/queen"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -20,12 +19,12 @@ func TestStoredRowsThatAreNowRefusedFailAndStopNoOthers(t *testing.T) {
 		INSERT INTO outbox_pending (size, queue, payload) VALUES (33, '__consumer_offsets', '1');
 		SELECT push('wide', '2', headers => jsonb_object_agg(n, '')) FROM generate_series(1, 10000) n;
 		SELECT push('other', '3')`)
-	read, err := db.ReadOutbox(t.Context(), store.OutboxQuery{RowsMax: 10, BytesMax: 500_000, HeadersMax: model.HeadersMax})
+	read, err := db.ReadOutbox(t.Context(), store.OutboxQuery{RowsMax: 10, BytesMax: 500_000, HeadersMax: queentype.HeadersMax})
 	a.Must(err)
 	a.Want([]any{len(read.Rows), read.Rows[0].TooManyHeaders, len(read.Rows[0].Headers)}, "[2 true 0]") // the third is charged 640 KB
 
 	a = openOutbox(t, db)
-	a.Want([][]int{a.numbers("wide", queen.DefaultPartition), a.numbers("other", queen.DefaultPartition)}, "[[2] [3]]")
+	a.Want([][]int{a.numbers("wide", queentype.DefaultPartition), a.numbers("other", queentype.DefaultPartition)}, "[[2] [3]]")
 	a.drained("__consumer_offsets")
 	a.Want(a.Count("outbox_failed WHERE reason LIKE '%more than 10000 headers%' AND payload = '1' AND headers ? '10001'"), 1)
 	a.Want(a.Count("outbox_failed WHERE reason LIKE '%internal topic%'"), 1)

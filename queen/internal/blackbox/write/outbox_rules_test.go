@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -34,12 +34,12 @@ func (a app) verdicts(queue string, m sqlMessage) (errs [4]error) {
 		}
 		return []byte(s)
 	}
-	msg := queen.Message{Queue: queue, Partition: m.partition, ID: bytes(m.id), Key: bytes(m.key)}
+	msg := queentype.Message{Queue: queue, Partition: m.partition, ID: bytes(m.id), Key: bytes(m.key)}
 	if m.payload >= 0 {
 		msg.Value = make([]byte, m.payload)
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.headers)) {
-		h := queen.Header{Key: name}
+		h := queentype.Header{Key: name}
 		if value := m.headers[name]; value != nil {
 			h.Value = []byte(*value)
 		}
@@ -55,10 +55,10 @@ func (a app) verdicts(queue string, m sqlMessage) (errs [4]error) {
 			queue, msg.Value, m.id, m.partition, msg.Key, string(headers)))
 	}
 	errs[1], errs[3] = inSQL("push_bytes($1, $2::bytea"), inSQL("schedule_bytes($1, 'k', $2::bytea, '2099-01-01'")
-	errs[2] = enginetest.ErrorOf(a.Timers(ctx, []queen.TimerOp{{
+	errs[2] = enginetest.ErrorOf(a.Timers(ctx, []queentype.TimerOp{{
 		Queue: queue, Key: "k", Partition: m.partition, ID: msg.ID, RecordKey: msg.Key, Payload: msg.Value, Headers: msg.Headers, Delay: time.Hour,
 	}}))
-	errs[0] = a.Push(ctx, []queen.Message{msg})[0].Err
+	errs[0] = a.Push(ctx, []queentype.Message{msg})[0].Err
 	return errs
 }
 
@@ -66,16 +66,16 @@ func (a app) verdicts(queue string, m sqlMessage) (errs [4]error) {
 func TestSQLRejectsWhatABrokerRejects(t *testing.T) {
 	t.Parallel()
 	a := openOutbox(t, storetest.Isolated(t))
-	topic := func(name string, change func(*queen.QueueOptions)) {
-		o := queen.TopicOptions()
+	topic := func(name string, change func(*queentype.QueueOptions)) {
+		o := queentype.TopicOptions()
 		o.DedupWindowSeconds = 60
 		change(&o)
-		a.Must(enginetest.ErrorOf(a.CreateQueue(t.Context(), queen.NewQueue{Name: name, Partitions: 2, Options: o})))
+		a.Must(enginetest.ErrorOf(a.CreateQueue(t.Context(), queentype.NewQueue{Name: name, Partitions: 2, Options: o})))
 	}
 	sources := []string{"none", "key", "header:h"}
 	for i, source := range sources {
-		topic(fmt.Sprint("tiny", i), func(o *queen.QueueOptions) { o.MaxMessageBytes, o.DedupSource = 1, source })
-		topic(fmt.Sprint("large", i), func(o *queen.QueueOptions) { o.DedupSource = source })
+		topic(fmt.Sprint("tiny", i), func(o *queentype.QueueOptions) { o.MaxMessageBytes, o.DedupSource = 1, source })
+		topic(fmt.Sprint("large", i), func(o *queentype.QueueOptions) { o.DedupSource = source })
 	}
 
 	size := regexp.MustCompile(`takes \d+ bytes as a record batch`)
@@ -140,7 +140,7 @@ func TestSQLRejectsWhatABrokerRejects(t *testing.T) {
 	}
 	a.Want(rejected, 3*3+2+8*2)
 
-	fitting := queen.DefaultOptions().MaxMessageBytes - 72
+	fitting := queentype.DefaultOptions().MaxMessageBytes - 72
 	a.Want([]bool{a.verdicts("missing", sqlMessage{payload: fitting + 1})[1] == nil, a.verdicts("absent", sqlMessage{payload: fitting})[1] == nil}, "[false true]")
 }
 
@@ -152,7 +152,7 @@ func TestPushLocksNoQueueAndFailsNoSerializableTransaction(t *testing.T) {
 	for n := range 3 {
 		open = append(open, a.begin(fmt.Sprintf(`SET TRANSACTION ISOLATION LEVEL SERIALIZABLE;
 			SELECT push('t', '1', partition_name => '0'), push('new', '1'), schedule('t', %d, '1', '2099-01-01')`, n)))
-		a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "t", queen.OptionsPatch{Merge: true, MaxMessageBytes: new(2000 + n)})))
+		a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "t", queentype.OptionsPatch{Merge: true, MaxMessageBytes: new(2000 + n)})))
 	}
 	for _, tx := range open {
 		var locks int
@@ -170,19 +170,19 @@ func TestSearchForAnIDShowsItsRejection(t *testing.T) {
 	a := openOutbox(t, storetest.Isolated(t))
 	enginetest.PushOne(t, a.Broker, "q", "stored")
 	tx := a.begin(`SELECT push('q', rpad('1', 2000), 'pushed'), schedule('q', 'key', rpad('1', 2000), now(), 'scheduled')`)
-	a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "q", queen.OptionsPatch{Merge: true, MaxMessageBytes: new(1024)})))
+	a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "q", queentype.OptionsPatch{Merge: true, MaxMessageBytes: new(1024)})))
 	a.Must(tx.Commit(t.Context()))
 	poll.Until(t, "the timer has failed", func() bool { return a.Count("timer_info WHERE attempts > 0") == 1 })
 	for id, advice := range map[string]string{"pushed": "outbox_retry(", "scheduled": "queen timer show q key", "key": "queen timer show q key"} {
-		found, err := a.FindID(t.Context(), queen.IDQuery{Queue: "q", ID: []byte(id)})
+		found, err := a.FindID(t.Context(), queentype.IDQuery{Queue: "q", ID: []byte(id)})
 		a.Must(err)
-		_, err = a.Job(t.Context(), queen.JobRef{Queue: "q", ID: []byte(id)})
+		_, err = a.Job(t.Context(), queentype.JobRef{Queue: "q", ID: []byte(id)})
 		for _, text := range []string{found.Rejection, fmt.Sprint(err)} {
 			if !strings.Contains(text, "maxMessageBytes") || !strings.Contains(text, advice) || strings.Contains(text, "finished") {
 				t.Errorf("%s: %s", id, text)
 			}
 		}
 	}
-	found, err := a.FindID(t.Context(), queen.IDQuery{Queue: "q", ID: []byte("stored")})
+	found, err := a.FindID(t.Context(), queentype.IDQuery{Queue: "q", ID: []byte("stored")})
 	a.Want([]any{len(found.Matches), found.Rejection == "", err}, "[1 true <nil>]")
 }

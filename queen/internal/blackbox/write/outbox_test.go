@@ -17,6 +17,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/task"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/objects"
 	"queenmq/store/storetest"
@@ -56,7 +57,7 @@ func (a app) drained(queue string) {
 }
 
 // messages returns the contents of a partition once its queue is drained.
-func (a app) messages(queue, partition string) []queen.StoredMessage {
+func (a app) messages(queue, partition string) []queentype.StoredMessage {
 	a.T.Helper()
 	a.drained(queue)
 	n := a.Count(fmt.Sprintf("partition_info, generate_series(1, end_offset) WHERE queue = '%s' AND partition_name = '%s'", queue, partition))
@@ -80,12 +81,12 @@ func TestPublishing(t *testing.T) {
 	a.run("fields", func(a app) {
 		a.Exec(`SELECT push('fields', '{"b":1,  "a":"é"}', 'id', 'p', 'k', '{"z": null, "long": 1.50, "e": ""}'),
 			push_bytes('fields', '\x00ff', 'bytes', 'p', ''), push_bytes('fields', NULL, 'null', 'p', '\xfe'), push_bytes('fields', '', 'empty', 'p', headers => '{}')`)
-		var got []queen.Message
+		var got []queentype.Message
 		for _, m := range a.messages("fields", "p") {
-			got = append(got, queen.Message{ID: m.TransactionID, Key: m.Key, Value: m.Value, Headers: append([]queen.Header(nil), m.Headers...)})
+			got = append(got, queentype.Message{ID: m.TransactionID, Key: m.Key, Value: m.Value, Headers: append([]queentype.Header(nil), m.Headers...)})
 		}
-		headers := []queen.Header{{Key: "e", Value: []byte{}}, {Key: "long", Value: []byte("1.50")}, {Key: "z"}}
-		a.Want(fmt.Sprintf("%#v", got), fmt.Sprintf("%#v", []queen.Message{
+		headers := []queentype.Header{{Key: "e", Value: []byte{}}, {Key: "long", Value: []byte("1.50")}, {Key: "z"}}
+		a.Want(fmt.Sprintf("%#v", got), fmt.Sprintf("%#v", []queentype.Message{
 			{ID: []byte("id"), Key: []byte("k"), Value: []byte(`{"b":1,  "a":"é"}`), Headers: headers},
 			{ID: []byte("bytes"), Key: []byte{}, Value: []byte{0, 0xff}},
 			{ID: []byte("null"), Key: []byte{0xfe}},
@@ -100,7 +101,7 @@ func TestPublishing(t *testing.T) {
 		}
 		for _, name := range names {
 			for _, sql := range []string{`SELECT push($1, '1')`, `SELECT push('q', '1', partition_name => $1)`} {
-				if _, err := tx.Exec(ctx, sql, name); (err == nil) != (queen.ValidateName("queue", name) == nil) {
+				if _, err := tx.Exec(ctx, sql, name); (err == nil) != (queentype.ValidateName("queue", name) == nil) {
 					a.T.Errorf("%s with %q: %v, but the broker disagrees", sql, name, err)
 				}
 				a.Must(enginetest.ErrorOf(tx.Exec(ctx, `ROLLBACK TO s`)))
@@ -117,7 +118,7 @@ func TestPublishing(t *testing.T) {
 		a.Want([]any{len(got), slices.IsSorted(got)}, "[4501 true]")
 	})
 	a.run("duplicates", func(a app) {
-		a.Must(a.Push(ctx, []queen.Message{enginetest.Msg("dedup", "", "http", "0")})[0].Err)
+		a.Must(a.Push(ctx, []queentype.Message{enginetest.Msg("dedup", "", "http", "0")})[0].Err)
 		const batch = `SELECT push('dedup', to_json(n), id) FROM unnest('{a,a,http,NULL,http,b,NULL}'::text[]) WITH ORDINALITY u(id, n)`
 		a.Exec(batch)
 		a.Want(a.numbers("dedup", "Default"), "[0 1 4 6 7]")
@@ -128,7 +129,7 @@ func TestPublishing(t *testing.T) {
 	})
 	a.run("topics", func(a app) {
 		enginetest.CreateTopic(a.T, a.Broker, "topic", 70) // more than one call takes
-		byKey := a.Push(ctx, []queen.Message{{Queue: "topic", Key: []byte("k"), Value: []byte("1")}})[0].Partition
+		byKey := a.Push(ctx, []queentype.Message{{Queue: "topic", Key: []byte("k"), Value: []byte("1")}})[0].Partition
 		a.Exec(`SELECT push('topic', '2', 'id', key => 'k'); SELECT push('topic', '3', partition_name => n::text) FROM generate_series(0, 69) n`)
 		a.Want(a.numbers("topic", byKey), "[1 2 3]")
 		a.Want(a.Count(`partition_info WHERE queue = 'topic' AND end_offset = 1`), 69)
@@ -139,7 +140,7 @@ func TestPublishing(t *testing.T) {
 		a.Want(a.numbers("deleted", "Default"), "[5]")
 	})
 	a.run("failed rows", func(a app) {
-		enginetest.CompactedTopic(a.T, a.Broker, "strict", func(o *queen.QueueOptions) { o.MaxMessageBytes = 1024 })
+		enginetest.CompactedTopic(a.T, a.Broker, "strict", func(o *queentype.QueueOptions) { o.MaxMessageBytes = 1024 })
 		a.Exec(`SELECT push('lax', rpad('1', 2000), key => 'k'), push('lax', '2'), push('lax', '3', NULL, 'eu', 'k'), push('lax', '4', key => 'k');
 			UPDATE outbox_pending SET queue = 'strict' WHERE queue = 'lax' -- as if the options had changed meanwhile`)
 		a.Want(a.numbers("strict", "0"), "[4]")
@@ -168,7 +169,7 @@ func TestPublishing(t *testing.T) {
 	a.run("lag", func(a app) {
 		a.Exec(`SELECT push('lag', '1') FROM generate_series(1, 3)`)
 		a.messages("lag", "Default")
-		enginetest.PopBatch(a.T, a.Broker, queen.PopRequest{Queue: "lag", AutoAck: true, Wait: time.Minute})
+		enginetest.PopBatch(a.T, a.Broker, queentype.PopRequest{Queue: "lag", AutoAck: true, Wait: time.Minute})
 		a.Want(a.Count(`consumer_lag WHERE (queue, consumer_group, next_offset, end_offset, lag) = ('lag', '', 1, 3, 2)`), 1)
 	})
 }
@@ -222,7 +223,7 @@ func TestDirectTopicsDoNotDependOnTheObjectStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := openOutbox(t, storetest.Isolated(t), func(c *queen.Config) {
-		c.ObjectStore, c.DefaultStorage, c.DirectBytesMin = files, queen.StorageDirect, 1
+		c.ObjectStore, c.DefaultStorage, c.DirectBytesMin = files, queentype.StorageDirect, 1
 	})
 	a.Exec(`SELECT push('q', rpad(n::text, 400000)) FROM generate_series(1, 3) n`)
 	a.Want(a.numbers("q", "Default"), "[1 2 3]")

@@ -7,10 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 )
 
 // FuzzBatch checks that CheckBatch never panics or exceeds its limit, and that every batch
@@ -22,7 +22,7 @@ func FuzzBatch(f *testing.F) {
 		f.Add(logtest.EncodeBatch(f, codec, small, nil))
 	}
 	f.Add(logtest.EncodeBatch(f, record.CodecNone, []kmsg.Record{{Headers: []kmsg.Header{{Key: "h"}}}}, nil))
-	data, _ := segment.AppendNative(nil, []*queen.Message{{ID: []byte("id"), TraceID: "t"}}, time.UnixMilli(1), 1<<20)
+	data, _ := segment.AppendNative(nil, []*queentype.Message{{ID: []byte("id"), TraceID: "t"}}, time.UnixMilli(1), 1<<20)
 	f.Add(data)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		lim := record.BatchLimits{BatchBytesMax: 1 << 20, DecompressedBytesMax: 1 << 20}

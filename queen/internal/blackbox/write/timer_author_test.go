@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -25,8 +25,8 @@ func TestATimerNeedsItsAuthorsRightsWhenItFires(t *testing.T) {
 	t.Parallel()
 	ctx, db := t.Context(), storetest.Isolated(t)
 	e, users := enginetest.OpenStoredLog(t, db), accesstest.Open(t, access.Config{DB: db})
-	headers := []queen.Header{{Key: "h", Value: []byte("v")}}
-	op := queen.TimerOp{Queue: "q", Key: "k", Payload: []byte("1"), Headers: headers, Author: authorOf(t, e, users, "ann")}
+	headers := []queentype.Header{{Key: "h", Value: []byte("v")}}
+	op := queentype.TimerOp{Queue: "q", Key: "k", Payload: []byte("1"), Headers: headers, Author: authorOf(t, e, users, "ann")}
 	retry := func() { e.Exec(`UPDATE timers SET keyed_due_at = now()`) }
 	waitsFor := func(reason string) {
 		t.Helper()
@@ -36,7 +36,7 @@ func TestATimerNeedsItsAuthorsRightsWhenItFires(t *testing.T) {
 		e.Must(users.CreateACLs(ctx, nil, []access.ACL{accesstest.Allow("ann", op, access.Topic("q"))}))
 		retry()
 	}
-	e.Must(enginetest.ErrorOf(e.Timers(ctx, []queen.TimerOp{op})))
+	e.Must(enginetest.ErrorOf(e.Timers(ctx, []queentype.TimerOp{op})))
 	waitsFor("needs the write permission")
 	allow(access.Write)
 	waitsFor("needs the create permission")
@@ -47,7 +47,7 @@ func TestATimerNeedsItsAuthorsRightsWhenItFires(t *testing.T) {
 
 	e.Must(users.UpdateUser(ctx, nil, "ann", new("another"), nil), users.SetDisabled(ctx, nil, "ann", false))
 	retry()
-	got := enginetest.UntilStored(t, e.Broker, "q", queen.DefaultPartition, 1)[0]
+	got := enginetest.UntilStored(t, e.Broker, "q", queentype.DefaultPartition, 1)[0]
 	e.Want(content(got.Key, got.Value, got.Headers), content(nil, []byte("1"), headers))
 }
 
@@ -56,10 +56,10 @@ func TestDeclaringATimerAgainOnlyChangesItsAuthor(t *testing.T) {
 	db := storetest.Isolated(t)
 	e, users := enginetest.OpenStoredLog(t, db), accesstest.Open(t, access.Config{DB: db})
 	ann, bob := authorOf(t, e, users, "ann"), authorOf(t, e, users, "bob")
-	header := []queen.Header{{Key: "h", Value: []byte("v")}}
+	header := []queentype.Header{{Key: "h", Value: []byte("v")}}
 	for _, c := range []struct {
 		author  []byte
-		headers []queen.Header
+		headers []queentype.Header
 		status  string
 		stored  string
 	}{
@@ -70,7 +70,7 @@ func TestDeclaringATimerAgainOnlyChangesItsAuthor(t *testing.T) {
 		{ann, header, "unchanged", "ann"},
 		{ann, nil, "rescheduled", "ann"},
 	} {
-		results, err := e.Timers(t.Context(), []queen.TimerOp{{Queue: "q", Key: "k", Payload: []byte("1"), Every: time.Hour, Headers: c.headers, Author: c.author}})
+		results, err := e.Timers(t.Context(), []queentype.TimerOp{{Queue: "q", Key: "k", Payload: []byte("1"), Every: time.Hour, Headers: c.headers, Author: c.author}})
 		e.Must(err)
 		timer, _, err := e.Timer(t.Context(), "q", "k")
 		e.Must(err)

@@ -6,10 +6,10 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/timer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -26,7 +26,7 @@ func TestTimersAndOutboxRowsAreDeletedWithTheirQueue(t *testing.T) {
 		t.Helper()
 		got, err := e.Inbound(ctx, queue)
 		e.Must(err)
-		e.Want(got, queen.Inbound{Timers: timers, Outbox: outbox})
+		e.Want(got, queentype.Inbound{Timers: timers, Outbox: outbox})
 	}
 
 	// A timer that an application holds would be back after a rollback.
@@ -45,7 +45,7 @@ func TestTimersAndOutboxRowsAreDeletedWithTheirQueue(t *testing.T) {
 		ALTER TABLE log_segments ADD CONSTRAINT closed CHECK (false) NOT VALID`)
 	e.Exec(`SELECT push('q', '2')`)
 	wantInbound("q", 3, 2)
-	e.Must(enginetest.ErrorOf(e.DeleteQueue(ctx, queen.QueueRef{Name: "q"})))
+	e.Must(enginetest.ErrorOf(e.DeleteQueue(ctx, queentype.QueueRef{Name: "q"})))
 	wantInbound("q", 0, 0)
 	wantInbound("other", 3, 1)
 	e.Want(e.Count("queues WHERE deleted_at IS NULL"), 0)

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -20,17 +20,17 @@ func TestFailingPartitionDelaysNoOtherTimer(t *testing.T) {
 			e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 			enginetest.CreateTopic(t, e.Broker, "t", 2)
 			end := fault(e, "t", "0")
-			var ops []queen.TimerOp
+			var ops []queentype.TimerOp
 			for i := range 80 {
 				key := strconv.Itoa(100 + i)
-				ops = append(ops, queen.TimerOp{Queue: "t", Partition: "0", Key: key, Payload: []byte(key)})
+				ops = append(ops, queentype.TimerOp{Queue: "t", Partition: "0", Key: key, Payload: []byte(key)})
 			}
 			ops[5].Partition, ops[78].Partition, ops[79].Queue = "1", "1", "u"
 			enginetest.Schedule(t, e.Broker, ops...)
 			poll.Until(t, "only the failing timers are left", func() bool { return e.Count("timers") == 77 && pending(t, e.Broker, "t")[0].LastError != "" })
 			end()
 			got := enginetest.UntilStored(t, e.Broker, "t", "0", 77)
-			e.Want(slices.IsSortedFunc(got, func(a, b queen.StoredMessage) int { return slices.Compare(a.Value, b.Value) }), true)
+			e.Want(slices.IsSortedFunc(got, func(a, b queentype.StoredMessage) int { return slices.Compare(a.Value, b.Value) }), true)
 		})
 	}
 }
@@ -95,9 +95,9 @@ func TestBurstOfTimersDelaysNoOtherPartition(t *testing.T) {
 			stored, earlier := 0, -others
 			for _, partition := range []string{"0", "1", "3"} {
 				got := enginetest.FetchAll(t, e.Broker, "t", partition)
-				e.Want(slices.IsSortedFunc(got, func(a, b queen.StoredMessage) int { return slices.Compare(a.Value, b.Value) }), true)
+				e.Want(slices.IsSortedFunc(got, func(a, b queentype.StoredMessage) int { return slices.Compare(a.Value, b.Value) }), true)
 				stored += len(got)
-				earlier += len(slices.DeleteFunc(got, func(m queen.StoredMessage) bool { return m.CreatedAt.After(last.CreatedAt) }))
+				earlier += len(slices.DeleteFunc(got, func(m queentype.StoredMessage) bool { return m.CreatedAt.After(last.CreatedAt) }))
 			}
 			e.Want(stored, burst+others)
 			t.Logf("the other timers waited for %d of the burst", earlier)
@@ -118,7 +118,7 @@ func TestBurstOfTimersKeepsItsOrderWhilePartitionsAreAdded(t *testing.T) {
 	enginetest.CreateTopic(t, e.Broker, "t", 4)
 	e.Exec(`INSERT INTO timers (queue, timer_key, record_key, txn, payload, id_hi, id_lo, deliver_at, due_at)
 		SELECT 't', n, 'a', n::text::bytea, '1', n, n, now(), now() - interval '10 s' FROM generate_series(1, $1) n`, burst)
-	enginetest.Schedule(t, e.Broker, queen.TimerOp{Queue: "t", Partition: "3", Key: "other", Payload: []byte("1")})
+	enginetest.Schedule(t, e.Broker, queentype.TimerOp{Queue: "t", Partition: "3", Key: "other", Payload: []byte("1")})
 	enginetest.UntilStored(t, e.Broker, "t", "3", 1)
 	// The key's last timer arrives in the commit that adds the partitions.
 	e.Exec(`CREATE FUNCTION schedule_last() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
@@ -142,6 +142,6 @@ func TestBurstOfTimersWithoutKeysKeepsItsOrder(t *testing.T) {
 	poll.Until(t, "all timers have fired", func() bool { return e.Count("timers, pg_sleep(0.1)") == 0 })
 	for _, partition := range []string{"0", "1"} {
 		got := enginetest.FetchAll(t, e.Broker, "t", partition)
-		e.Want([]bool{len(got) > 1000, slices.IsSortedFunc(got, func(a, b queen.StoredMessage) int { return slices.Compare(a.Value, b.Value) })}, "[true true]")
+		e.Want([]bool{len(got) > 1000, slices.IsSortedFunc(got, func(a, b queentype.StoredMessage) int { return slices.Compare(a.Value, b.Value) })}, "[true true]")
 	}
 }

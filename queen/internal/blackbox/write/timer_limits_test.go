@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -20,12 +20,12 @@ func TestStoredTimersThatAreNowRefusedStayAndStopNoOthers(t *testing.T) {
 		SELECT timer_put('__consumer_offsets', 'k', NULL, 'id', '1', NULL, NULL, 99, 99, now());
 		SELECT schedule('wide', 'narrow', '1', now()), schedule('other', 'k', '1', now())`)
 	e.Broker = enginetest.Open(t, db)
-	enginetest.UntilStored(t, e.Broker, "other", queen.DefaultPartition, 1)
+	enginetest.UntilStored(t, e.Broker, "other", queentype.DefaultPartition, 1)
 	poll.Until(t, "every timer was attempted", func() bool { return e.Count("timers WHERE attempts = 0") == 0 })
 	e.Want(e.Count("timer_info WHERE last_error LIKE '%more than 10000 headers%'"), 32)
 	e.Want(e.Count("timer_info WHERE last_error LIKE '%internal topic%'"), 1)
 	e.Want(e.Count("queue_info WHERE queue = '__consumer_offsets'"), 0)
-	enginetest.UntilStored(t, e.Broker, "wide", queen.DefaultPartition, 1)
+	enginetest.UntilStored(t, e.Broker, "wide", queentype.DefaultPartition, 1)
 	e.Want(e.Count("cancel_timer('__consumer_offsets', 'k') cancelled WHERE cancelled"), 1)
 }
 

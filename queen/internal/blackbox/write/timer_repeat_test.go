@@ -10,10 +10,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/timer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -21,7 +20,7 @@ import (
 // repeater tests the repeating timer k of queue q.
 type repeater struct{ enginetest.StoredLog }
 
-func openRepeater(t *testing.T, db *store.DB, options queen.OptionsPatch) repeater {
+func openRepeater(t *testing.T, db *store.DB, options queentype.OptionsPatch) repeater {
 	t.Helper()
 	r := repeater{enginetest.OpenStoredLog(t, db)}
 	r.Must(enginetest.ErrorOf(r.Configure(t.Context(), "q", options)))
@@ -29,22 +28,22 @@ func openRepeater(t *testing.T, db *store.DB, options queen.OptionsPatch) repeat
 }
 
 // noDedup lets a test see an occurrence that is stored twice.
-var noDedup = queen.OptionsPatch{DedupWindowSeconds: new(0)}
+var noDedup = queentype.OptionsPatch{DedupWindowSeconds: new(0)}
 
-func repeatEvery(every time.Duration, payload string) queen.TimerOp {
-	return queen.TimerOp{Queue: "q", Key: "k", Payload: []byte(payload), Every: every}
+func repeatEvery(every time.Duration, payload string) queentype.TimerOp {
+	return queentype.TimerOp{Queue: "q", Key: "k", Payload: []byte(payload), Every: every}
 }
 
-func repeatAt(cron string) queen.TimerOp {
-	return queen.TimerOp{Queue: "q", Key: "k", Payload: []byte("1"), Cron: cron}
+func repeatAt(cron string) queentype.TimerOp {
+	return queentype.TimerOp{Queue: "q", Key: "k", Payload: []byte("1"), Cron: cron}
 }
 
-func (r repeater) declare(o queen.TimerOp) queen.TimerResult {
+func (r repeater) declare(o queentype.TimerOp) queentype.TimerResult {
 	r.T.Helper()
 	return enginetest.Schedule(r.T, r.Broker, o)[0]
 }
 
-func (r repeater) timer() queen.PendingTimer {
+func (r repeater) timer() queentype.PendingTimer {
 	r.T.Helper()
 	got, found, err := r.Timer(r.T.Context(), "q", "k")
 	r.Must(err)
@@ -59,7 +58,7 @@ func (r repeater) age(by time.Duration) {
 }
 
 // fire ages the timer, waits until it has moved, and returns it.
-func (r repeater) fire(age time.Duration) queen.PendingTimer {
+func (r repeater) fire(age time.Duration) queentype.PendingTimer {
 	r.T.Helper()
 	before := r.timer()
 	r.age(age)
@@ -70,9 +69,9 @@ func (r repeater) fire(age time.Duration) queen.PendingTimer {
 	return r.timer()
 }
 
-func (r repeater) stored(n int) []queen.StoredMessage {
+func (r repeater) stored(n int) []queentype.StoredMessage {
 	r.T.Helper()
-	return enginetest.UntilStored(r.T, r.Broker, "q", queen.DefaultPartition, n)
+	return enginetest.UntilStored(r.T, r.Broker, "q", queentype.DefaultPartition, n)
 }
 
 // commitAgainst commits tx once the statement sql waits for it, and lets that finish.
@@ -86,7 +85,7 @@ func (r repeater) commitAgainst(tx pgx.Tx, sql string) {
 	r.Must(tx.Commit(r.T.Context()), <-done)
 }
 
-func dueOf(t *testing.T, m *queen.StoredMessage) time.Time {
+func dueOf(t *testing.T, m *queentype.StoredMessage) time.Time {
 	t.Helper()
 	last := m.Headers[len(m.Headers)-1]
 	due, err := time.Parse(time.RFC3339, string(last.Value))
@@ -104,9 +103,9 @@ func TestEachOccurrenceIsStoredOnceOnManyBrokers(t *testing.T) {
 	r := openRepeater(t, storetest.Isolated(t), noDedup)
 	brokers := []*enginetest.Broker{r.Broker, enginetest.Open(t, storetest.Open(t, r.DB)), enginetest.Open(t, storetest.Open(t, r.DB))}
 	const timers = 80 // more than two batches, so the queue is isolated
-	ops := make([]queen.TimerOp, timers)
+	ops := make([]queentype.TimerOp, timers)
 	for i := range ops {
-		ops[i] = queen.TimerOp{Queue: "q", Key: fmt.Sprint(i), RecordKey: fmt.Append(nil, i), Payload: []byte("0"), Every: time.Second}
+		ops[i] = queentype.TimerOp{Queue: "q", Key: fmt.Sprint(i), RecordKey: fmt.Append(nil, i), Payload: []byte("0"), Every: time.Second}
 	}
 	first := enginetest.Schedule(t, r.Broker, ops...)
 	round := 0
@@ -118,10 +117,10 @@ func TestEachOccurrenceIsStoredOnceOnManyBrokers(t *testing.T) {
 		return enginetest.Query[bool](t, r.DB, `SELECT min(deliver_at) > $1 FROM timers`, first[0].DeliverAt.Add(3*time.Second))
 	})
 	for i := range ops {
-		ops[i] = queen.TimerOp{Queue: "q", Key: ops[i].Key, Cancel: true}
+		ops[i] = queentype.TimerOp{Queue: "q", Key: ops[i].Key, Cancel: true}
 	}
 	cancelled := enginetest.Schedule(t, r.Broker, ops...)
-	byTimer, ids := map[string][]queen.StoredMessage{}, map[string]bool{}
+	byTimer, ids := map[string][]queentype.StoredMessage{}, map[string]bool{}
 	for _, m := range r.stored(enginetest.Query[int](t, r.DB, `SELECT sum(end_offset)::int FROM partition_info`)) {
 		byTimer[string(m.Key)], ids[string(m.TransactionID)] = append(byTimer[string(m.Key)], m), true
 		r.Want(len(ids), m.Offset+1)
@@ -148,7 +147,7 @@ func TestOneMessageStandsForMissedOccurrences(t *testing.T) {
 	t.Parallel()
 	r := openRepeater(t, storetest.Isolated(t), noDedup)
 	// Neither has a time within the next 11 hours.
-	for i, o := range []queen.TimerOp{repeatEvery(24*time.Hour, "1"), repeatAt(fmt.Sprintf("0 %d * * *", (time.Now().UTC().Hour()+12)%24))} {
+	for i, o := range []queentype.TimerOp{repeatEvery(24*time.Hour, "1"), repeatAt(fmt.Sprintf("0 %d * * *", (time.Now().UTC().Hour()+12)%24))} {
 		declared := r.declare(o)
 		moved := r.fire(10 * 24 * time.Hour)
 		m := r.stored(i + 1)[i]
@@ -231,7 +230,7 @@ func TestOccurrenceIsStoredOnceWhenTheResponseIsLost(t *testing.T) {
 //tier:gate
 func TestLateFiringChangesNothing(t *testing.T) {
 	t.Parallel()
-	for name, change := range map[string]queen.TimerOp{
+	for name, change := range map[string]queentype.TimerOp{
 		"fired":     repeatEvery(time.Hour, "held-up"),
 		"replaced":  repeatEvery(time.Hour, "new"),
 		"cancelled": {Queue: "q", Key: "k", Cancel: true},
@@ -258,9 +257,9 @@ func TestLateFiringChangesNothing(t *testing.T) {
 
 func TestOccurrencesHaveTheirOwnIDsDespiteADedupSource(t *testing.T) {
 	t.Parallel()
-	r := openRepeater(t, storetest.Isolated(t), queen.OptionsPatch{DedupSource: new("key"), DedupWindowSeconds: new(86400)})
+	r := openRepeater(t, storetest.Isolated(t), queentype.OptionsPatch{DedupSource: new("key"), DedupWindowSeconds: new(86400)})
 	o := repeatEvery(time.Hour, "1")
-	o.RecordKey, o.Headers = []byte("key"), []queen.Header{{Key: "h", Value: []byte("v")}}
+	o.RecordKey, o.Headers = []byte("key"), []queentype.Header{{Key: "h", Value: []byte("v")}}
 	r.Want(r.declare(o).Duplicate, false)
 	r.Want(r.declare(o).Status, "unchanged")
 	r.fire(time.Hour)
@@ -276,10 +275,10 @@ func TestOccurrencesHaveTheirOwnIDsDespiteADedupSource(t *testing.T) {
 func TestRepeatingTimerWhoseIDWouldDropOccurrencesIsRefused(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
-	for _, o := range []queen.TimerOp{repeatEvery(time.Second, "1"), repeatEvery(time.Hour, "1"), repeatAt("0 1,3,5,7,9,11,13,14 * * *")} {
+	for _, o := range []queentype.TimerOp{repeatEvery(time.Second, "1"), repeatEvery(time.Hour, "1"), repeatAt("0 1,3,5,7,9,11,13,14 * * *")} {
 		o.ID = []byte("fixed")
-		_, err := e.Timers(t.Context(), []queen.TimerOp{o})
-		if !errors.Is(err, queen.ErrInvalidRequest) || !strings.Contains(err.Error(), "queen queue set q dedupUntil=completed") {
+		_, err := e.Timers(t.Context(), []queentype.TimerOp{o})
+		if !errors.Is(err, queentype.ErrInvalidRequest) || !strings.Contains(err.Error(), "queen queue set q dedupUntil=completed") {
 			t.Errorf("every %v, cron %q: %v", o.Every, o.Cron, err)
 		}
 	}
@@ -287,17 +286,17 @@ func TestRepeatingTimerWhoseIDWouldDropOccurrencesIsRefused(t *testing.T) {
 
 func TestRunsWithAFixedIDDoNotOverlap(t *testing.T) {
 	t.Parallel()
-	r := openRepeater(t, storetest.Isolated(t), queen.OptionsPatch{DedupUntilCompleted: new(true), DedupWindowSeconds: new(86400)})
+	r := openRepeater(t, storetest.Isolated(t), queentype.OptionsPatch{DedupUntilCompleted: new(true), DedupWindowSeconds: new(86400)})
 	o := repeatEvery(time.Hour, "1")
 	o.ID = []byte("report")
 	declared := r.declare(o)
 	r.Want(declared.Duplicate, false)
 	r.fire(time.Hour)
 	r.stored(1)
-	running := enginetest.PopBatch(t, r.Broker, queen.PopRequest{Queue: "q", Batch: 1})
+	running := enginetest.PopBatch(t, r.Broker, queentype.PopRequest{Queue: "q", Batch: 1})
 	r.Want(r.fire(time.Hour).DeliverAt, declared.DeliverAt)
 	r.stored(1)
-	enginetest.AckAll(t, r.Broker, running, queen.AckCompleted)
+	enginetest.AckAll(t, r.Broker, running, queentype.AckCompleted)
 	r.fire(time.Hour)
 	r.Want(string(r.stored(2)[1].TransactionID), "report")
 }
@@ -313,7 +312,7 @@ func TestRepeatingTimerThatCannotFireStaysAndDelaysNoOther(t *testing.T) {
 	} {
 		t.Run(reason, func(t *testing.T) {
 			t.Parallel()
-			r := openRepeater(t, storetest.Isolated(t), queen.OptionsPatch{MaxMessageBytes: new(4096)})
+			r := openRepeater(t, storetest.Isolated(t), queentype.OptionsPatch{MaxMessageBytes: new(4096)})
 			declared := r.declare(repeatEvery(time.Hour, "1"))
 			r.Exec(`UPDATE timers SET ` + change)
 			r.age(3 * time.Hour)
@@ -335,17 +334,17 @@ func TestRepeatingTimerEndsWithItsQueue(t *testing.T) {
 	r := openRepeater(t, storetest.Isolated(t), noDedup)
 	r.declare(repeatEvery(time.Hour, "1"))
 	r.fire(time.Hour)
-	r.Must(enginetest.ErrorOf(r.DeleteQueue(t.Context(), queen.QueueRef{Name: "q"})))
+	r.Must(enginetest.ErrorOf(r.DeleteQueue(t.Context(), queentype.QueueRef{Name: "q"})))
 	r.Want(r.Count("timers"), 0)
 }
 
 func TestOnlyACommittedTransactionStoresARepeatingTimer(t *testing.T) {
 	t.Parallel()
-	r := openRepeater(t, storetest.Isolated(t), queen.OptionsPatch{})
+	r := openRepeater(t, storetest.Isolated(t), queentype.OptionsPatch{})
 	enginetest.PushOne(t, r.Broker, "q", "a")
-	r.declare(queen.TimerOp{Queue: "q", Key: "once", Payload: []byte("1"), Delay: time.Hour})
-	tx := queen.Transaction{Timers: []queen.TimerOp{repeatAt("@yearly")}, Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}}
-	r.Want([]any{enginetest.Transact(t, r.Broker, tx).Reason, r.Count("timers")}, []any{queen.RollbackDuplicate, 1})
+	r.declare(queentype.TimerOp{Queue: "q", Key: "once", Payload: []byte("1"), Delay: time.Hour})
+	tx := queentype.Transaction{Timers: []queentype.TimerOp{repeatAt("@yearly")}, Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}}
+	r.Want([]any{enginetest.Transact(t, r.Broker, tx).Reason, r.Count("timers")}, []any{queentype.RollbackDuplicate, 1})
 	tx.Operations = nil
 	got := enginetest.Transact(t, r.Broker, tx).Timers[0]
 	r.Want([]any{got.DeliverAt.UTC().YearDay(), got.Repeat.TimeZone, r.Count("timers")}, []any{1, "UTC", 2})
@@ -354,16 +353,16 @@ func TestOnlyACommittedTransactionStoresARepeatingTimer(t *testing.T) {
 func TestBadRepeatingTimersAreRefused(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
-	for want, change := range map[string]func(*queen.TimerOp){
-		"combined with a delay": func(o *queen.TimerOp) { o.Delay = time.Second },
-		"or a due time":         func(o *queen.TimerOp) { o.DeliverAt = time.Now() },
-		"sets the header":       func(o *queen.TimerOp) { o.Headers = []queen.Header{{Key: "queen-due-at"}} },
-		"the broker adds":       func(o *queen.TimerOp) { o.Headers = make([]queen.Header, model.HeadersMax) },
-		"only to cron":          func(o *queen.TimerOp) { o.Every, o.TimeZone = 0, "UTC" },
+	for want, change := range map[string]func(*queentype.TimerOp){
+		"combined with a delay": func(o *queentype.TimerOp) { o.Delay = time.Second },
+		"or a due time":         func(o *queentype.TimerOp) { o.DeliverAt = time.Now() },
+		"sets the header":       func(o *queentype.TimerOp) { o.Headers = []queentype.Header{{Key: "queen-due-at"}} },
+		"the broker adds":       func(o *queentype.TimerOp) { o.Headers = make([]queentype.Header, queentype.HeadersMax) },
+		"only to cron":          func(o *queentype.TimerOp) { o.Every, o.TimeZone = 0, "UTC" },
 	} {
 		o := repeatEvery(time.Hour, "1")
 		change(&o)
-		if _, err := e.Timers(t.Context(), []queen.TimerOp{o}); !errors.Is(err, queen.ErrInvalidRequest) || !strings.Contains(err.Error(), want) {
+		if _, err := e.Timers(t.Context(), []queentype.TimerOp{o}); !errors.Is(err, queentype.ErrInvalidRequest) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

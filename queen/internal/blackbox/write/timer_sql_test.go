@@ -10,9 +10,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/timer"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -32,9 +32,9 @@ func TestTimerFromSQLFiresOnlyAfterACommit(t *testing.T) {
 	e.Must(begin(t, e, `SELECT schedule('q', 'undone', '0', now())`).Rollback(t.Context()))
 	e.Exec(`SELECT schedule('q', 1, '"replaced"', now() + interval '10 years', key => 'old'), schedule('q', 1, '{"n": 1}', '-infinity'),
 		schedule('q', 2, '[2]'::jsonb, now(), 77, key => 'k', headers => '{"b": null, "aa": 1}'), schedule_bytes('q', 3, NULL, now(), key => '\xff')`)
-	got := enginetest.UntilStored(t, e.Broker, "q", queen.DefaultPartition, 3)
+	got := enginetest.UntilStored(t, e.Broker, "q", queentype.DefaultPartition, 3)
 	e.Want(content(got[0].Key, got[0].Value, got[0].Headers), content(nil, []byte(`{"n": 1}`), nil))
-	e.Want(content(got[1].Key, got[1].Value, got[1].Headers), content([]byte("k"), []byte("[2]"), []queen.Header{{Key: "aa", Value: []byte("1")}, {Key: "b"}}))
+	e.Want(content(got[1].Key, got[1].Value, got[1].Headers), content([]byte("k"), []byte("[2]"), []queentype.Header{{Key: "aa", Value: []byte("1")}, {Key: "b"}}))
 	e.Want(content(got[2].Key, got[2].Value, got[2].Headers), content([]byte{0xff}, nil, nil))
 	e.Want([]string{string(got[0].TransactionID), string(got[1].TransactionID), string(got[2].TransactionID)}, []any{got[0].ID, 77, got[2].ID})
 	e.Want(e.Count("timers"), 0)
@@ -73,7 +73,7 @@ func TestTimersHeldByAnOpenTransactionDelayNoOthers(t *testing.T) {
 			enginetest.UntilStored(t, e.Broker, "q", "free", 1)
 			e.Want(e.Count("timers"), 100)
 			e.Must(tx.Rollback(t.Context()))
-			enginetest.UntilStored(t, e.Broker, "q", queen.DefaultPartition, 100)
+			enginetest.UntilStored(t, e.Broker, "q", queentype.DefaultPartition, 100)
 		})
 	}
 }
@@ -85,10 +85,10 @@ func TestRequestForAHeldTimerFailsWithTheCauseAndBlocksNoPush(t *testing.T) {
 	enginetest.PushOne(t, e.Broker, "q", "first")
 	tx := begin(t, e, `SELECT schedule('q', 'held', '1', now() + interval '1 day')`)
 	// Each request has a free timer of its own. A shared one could be locked by the other request.
-	ops := func(free string) []queen.TimerOp {
-		return []queen.TimerOp{{Queue: "q", Key: free, Payload: []byte("1"), Delay: time.Hour}, {Queue: "q", Key: "held", Payload: []byte("2"), Delay: time.Hour}}
+	ops := func(free string) []queentype.TimerOp {
+		return []queentype.TimerOp{{Queue: "q", Key: free, Payload: []byte("1"), Delay: time.Hour}, {Queue: "q", Key: "held", Payload: []byte("2"), Delay: time.Hour}}
 	}
-	both := queen.Transaction{Timers: ops("a"), Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "in", "1"))}}
+	both := queentype.Transaction{Timers: ops("a"), Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "in", "1"))}}
 	ctx, cancel := enginetest.ContextWithTimeout()
 	defer cancel()
 	errs := make(chan error, 2)
@@ -96,13 +96,13 @@ func TestRequestForAHeldTimerFailsWithTheCauseAndBlocksNoPush(t *testing.T) {
 	go func() { errs <- enginetest.ErrorOf(e.Transact(ctx, both)) }()
 	enginetest.PushOne(t, e.Broker, "q", "beside")
 	for range 2 {
-		if err := <-errs; !errors.Is(err, queen.ErrUnavailable) || !strings.Contains(err.Error(), `timer "held" of queue "q" is locked`) {
+		if err := <-errs; !errors.Is(err, queentype.ErrUnavailable) || !strings.Contains(err.Error(), `timer "held" of queue "q" is locked`) {
 			t.Errorf("%v, want the name of the locked timer", err)
 		}
 	}
 	e.Want(e.Count("timers"), 0)
 	e.Must(tx.Commit(t.Context()))
-	e.Want(enginetest.Transact(t, e.Broker, both).Timers[1].Status, queen.TimerRescheduled)
+	e.Want(enginetest.Transact(t, e.Broker, both).Timers[1].Status, queentype.TimerRescheduled)
 }
 
 //tier:gate
@@ -123,7 +123,7 @@ func TestCancelFromSQLReportsWhetherItWon(t *testing.T) {
 		}
 	}
 	stored := map[string]bool{}
-	for _, m := range enginetest.UntilStored(t, other, "q", queen.DefaultPartition, e.Count("log_txns")) {
+	for _, m := range enginetest.UntilStored(t, other, "q", queentype.DefaultPartition, e.Count("log_txns")) {
 		stored[string(m.TransactionID)] = true
 	}
 	for id, cancelled := range won {

@@ -9,14 +9,14 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/timer"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
 // pending lists a queue's timers.
-func pending(t *testing.T, e *enginetest.Broker, queue string) []queen.PendingTimer {
+func pending(t *testing.T, e *enginetest.Broker, queue string) []queentype.PendingTimer {
 	t.Helper()
 	page, more, err := e.ListTimers(t.Context(), queue, "", 0, false)
 	if err != nil || more {
@@ -34,7 +34,7 @@ func TestTimersFireOnceOnManyBrokers(t *testing.T) {
 	db := storetest.Isolated(t)
 	brokers := []*enginetest.Broker{enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db)), enginetest.Open(t, storetest.Open(t, db))}
 	zero := 0
-	if _, err := brokers[0].Configure(t.Context(), "off", queen.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
+	if _, err := brokers[0].Configure(t.Context(), "off", queentype.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
 		t.Fatal(err)
 	}
 	type promise struct {
@@ -44,19 +44,19 @@ func TestTimersFireOnceOnManyBrokers(t *testing.T) {
 	promised := map[string]promise{}
 	const each = 30
 	for i := range 3 * each {
-		o := queen.TimerOp{
+		o := queentype.TimerOp{
 			Queue: []string{"wide", "off", "wide"}[i%3], Partition: []string{"", "", "p"}[i%3], Key: fmt.Sprint("t", i),
 			ID: fmt.Append(nil, "id-", i), Payload: fmt.Append(nil, i), Delay: time.Duration(i%4-1) * 100 * time.Millisecond,
 		}
 		got := enginetest.Schedule(t, brokers[i%len(brokers)], o)[0]
-		if got.Status != queen.TimerScheduled || string(got.ID) != string(o.ID) {
+		if got.Status != queentype.TimerScheduled || string(got.ID) != string(o.ID) {
 			t.Fatalf("scheduled: %+v", got)
 		}
 		promised[string(o.ID)] = promise{got.MessageID, got.DeliverAt}
 	}
 	enginetest.UntilFired(t, brokers[0], "wide")
 	enginetest.UntilFired(t, brokers[0], "off")
-	for _, at := range [][2]string{{"wide", queen.DefaultPartition}, {"off", queen.DefaultPartition}, {"wide", "p"}} {
+	for _, at := range [][2]string{{"wide", queentype.DefaultPartition}, {"off", queentype.DefaultPartition}, {"wide", "p"}} {
 		for i, m := range enginetest.UntilStored(t, brokers[1], at[0], at[1], each) {
 			p, known := promised[string(m.TransactionID)]
 			if !known || m.ID != p.id || m.Offset != int64(i) || string(m.Value) != string(m.TransactionID[3:]) {
@@ -111,15 +111,15 @@ func TestTimersKeepTheirOrderOnManyBrokers(t *testing.T) {
 func TestTimersAreReplacedCancelledAndListed(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
-	later := func(key, id string) queen.TimerOp {
-		return queen.TimerOp{Queue: "q", Key: key, ID: []byte(id), Payload: []byte(id), Delay: time.Hour}
+	later := func(key, id string) queentype.TimerOp {
+		return queentype.TimerOp{Queue: "q", Key: key, ID: []byte(id), Payload: []byte(id), Delay: time.Hour}
 	}
-	got := enginetest.Schedule(t, e, later("b", "1"), later("a/x", "2"), later("b", "3"), later("c", "4"), queen.TimerOp{Queue: "q", Key: "d", Cancel: true})
-	var status []queen.TimerStatus
+	got := enginetest.Schedule(t, e, later("b", "1"), later("a/x", "2"), later("b", "3"), later("c", "4"), queentype.TimerOp{Queue: "q", Key: "d", Cancel: true})
+	var status []queentype.TimerStatus
 	for _, r := range got {
 		status = append(status, r.Status)
 	}
-	if want := []queen.TimerStatus{queen.TimerScheduled, queen.TimerScheduled, queen.TimerRescheduled, queen.TimerScheduled, queen.TimerAbsent}; !slices.Equal(status, want) {
+	if want := []queentype.TimerStatus{queentype.TimerScheduled, queentype.TimerScheduled, queentype.TimerRescheduled, queentype.TimerScheduled, queentype.TimerAbsent}; !slices.Equal(status, want) {
 		t.Fatalf("%v, want %v", status, want)
 	}
 	one, found, err := e.Timer(t.Context(), "q", "b")
@@ -130,18 +130,18 @@ func TestTimersAreReplacedCancelledAndListed(t *testing.T) {
 	if err != nil || !more || len(page) != 1 || page[0].Key != "b" {
 		t.Errorf("after a/x: %+v %v %v, want b and more", page, more, err)
 	}
-	if r := enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "b", Cancel: true})[0]; r.Status != queen.TimerCancelled || !r.DeliverAt.Equal(got[2].DeliverAt) {
+	if r := enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "b", Cancel: true})[0]; r.Status != queentype.TimerCancelled || !r.DeliverAt.Equal(got[2].DeliverAt) {
 		t.Errorf("cancelled: %+v", r)
 	}
-	if r := enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "b", Cancel: true})[0]; r.Status != queen.TimerAbsent {
+	if r := enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "b", Cancel: true})[0]; r.Status != queentype.TimerAbsent {
 		t.Errorf("cancelled twice: %+v", r)
 	}
 	if _, found, err := e.Timer(t.Context(), "q", "b"); found || err != nil {
 		t.Errorf("timer b: %v, %v; want none", found, err)
 	}
 	// Made due by its next schedule.
-	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "c", Payload: []byte("now"), Delay: -time.Hour})
-	if m := enginetest.UntilStored(t, e, "q", queen.DefaultPartition, 1)[0]; string(m.Value) != "now" || string(m.TransactionID) != m.ID.String() {
+	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "c", Payload: []byte("now"), Delay: -time.Hour})
+	if m := enginetest.UntilStored(t, e, "q", queentype.DefaultPartition, 1)[0]; string(m.Value) != "now" || string(m.TransactionID) != m.ID.String() {
 		t.Errorf("%+v, want the last scheduled message, with its message id as transaction id", m)
 	}
 	if left := pending(t, e, "q"); len(left) != 1 || left[0].Key != "a/x" {
@@ -154,10 +154,10 @@ func TestTimerWithADuplicateIDStoresNothing(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "q", "a")
-	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "1", ID: []byte("a"), Payload: []byte("2")}, queen.TimerOp{Queue: "q", Key: "2", ID: []byte("b"), Payload: []byte("3")},
-		queen.TimerOp{Queue: "q", Key: "3", ID: []byte("b"), Payload: []byte("4")})
+	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "1", ID: []byte("a"), Payload: []byte("2")}, queentype.TimerOp{Queue: "q", Key: "2", ID: []byte("b"), Payload: []byte("3")},
+		queentype.TimerOp{Queue: "q", Key: "3", ID: []byte("b"), Payload: []byte("4")})
 	enginetest.UntilFired(t, e, "q")
-	if got := enginetest.UntilStored(t, e, "q", queen.DefaultPartition, 2); string(got[0].TransactionID) != "a" || string(got[1].TransactionID) != "b" {
+	if got := enginetest.UntilStored(t, e, "q", queentype.DefaultPartition, 2); string(got[0].TransactionID) != "a" || string(got[1].TransactionID) != "b" {
 		t.Errorf("%+v, want a and one b", got)
 	}
 }
@@ -168,15 +168,15 @@ func TestRejectedTimerIsPostponedWithAReason(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t))
 	limit := func(n int) {
 		t.Helper()
-		if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{MaxMessageBytes: &n}); err != nil {
+		if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{MaxMessageBytes: &n}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "large", Payload: []byte(strings.Repeat("x", queen.MessageBytesMin+1)), Delay: time.Hour})
-	limit(queen.MessageBytesMin)
+	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "large", Payload: []byte(strings.Repeat("x", queentype.MessageBytesMin+1)), Delay: time.Hour})
+	limit(queentype.MessageBytesMin)
 	enginetest.Query[int](t, e.DB, `UPDATE timers SET due_at = now() RETURNING 1`)
-	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "small", Payload: []byte("x"), Delay: -1})
-	enginetest.UntilStored(t, e, "q", queen.DefaultPartition, 1)
+	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "small", Payload: []byte("x"), Delay: -1})
+	enginetest.UntilStored(t, e, "q", queentype.DefaultPartition, 1)
 	ctx, cancel := enginetest.ContextWithTimeout()
 	defer cancel()
 	for {
@@ -191,8 +191,8 @@ func TestRejectedTimerIsPostponedWithAReason(t *testing.T) {
 			break
 		}
 	}
-	limit(queen.DefaultMaxMessageBytes)
-	enginetest.UntilStored(t, e, "q", queen.DefaultPartition, 2)
+	limit(queentype.DefaultMaxMessageBytes)
+	enginetest.UntilStored(t, e, "q", queentype.DefaultPartition, 2)
 	enginetest.UntilFired(t, e, "q")
 }
 
@@ -203,15 +203,15 @@ func TestTimerPollsWhenTheNextIsDue(t *testing.T) {
 	if wait, err := timer.FireDue(t.Context(), e.Scheduler); err != nil || wait != timer.PollInterval {
 		t.Errorf("nothing there: %v, %v; want %v", wait, err, timer.PollInterval)
 	}
-	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "1", Payload: []byte("x"), Delay: time.Hour})
+	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "1", Payload: []byte("x"), Delay: time.Hour})
 	if wait, err := timer.FireDue(t.Context(), e.Scheduler); err != nil || wait != timer.PollInterval {
 		t.Errorf("in an hour: %v, %v; want %v", wait, err, timer.PollInterval)
 	}
-	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "2", Payload: []byte("x"), Delay: timer.PollInterval / 2})
+	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "2", Payload: []byte("x"), Delay: timer.PollInterval / 2})
 	if wait, err := timer.FireDue(t.Context(), e.Scheduler); err != nil || wait > timer.PollInterval/2 && len(pending(t, e, "q")) == 2 {
 		t.Errorf("soon: %v, %v; want at most %v", wait, err, timer.PollInterval/2)
 	}
-	enginetest.UntilStored(t, e, "q", queen.DefaultPartition, 1)
+	enginetest.UntilStored(t, e, "q", queentype.DefaultPartition, 1)
 }
 
 // The queue has no dedup window, so only the SQL call can prevent a second firing.
@@ -222,22 +222,22 @@ func TestTimerFiresOnceWhenTheResponseIsLost(t *testing.T) {
 	l, db := enginetest.OpenThroughProxy(t)
 	e := enginetest.Open(t, db)
 	zero := 0
-	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
+	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
 		t.Fatal(err)
 	}
-	got := enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "lost", Payload: []byte("fired-and-lost"), Delay: time.Hour})
+	got := enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "lost", Payload: []byte("fired-and-lost"), Delay: time.Hour})
 	l.Lose("fired-and-lost") // the firing carries the payload as it is
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `UPDATE timers SET due_at = now()`); err != nil {
 		t.Fatal(err)
 	}
 	enginetest.UntilFired(t, e, "q")
-	m := enginetest.UntilStored(t, e, "q", queen.DefaultPartition, 1)
+	m := enginetest.UntilStored(t, e, "q", queentype.DefaultPartition, 1)
 	if l.Count() != 1 || m[0].ID != got[0].MessageID {
 		t.Errorf("%+v, %d responses lost; want one message, %v", m, l.Count(), got[0].MessageID)
 	}
 	// The next one follows it.
-	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "next", Payload: []byte("x"), Delay: -1})
-	enginetest.UntilStored(t, e, "q", queen.DefaultPartition, 2)
+	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "next", Payload: []byte("x"), Delay: -1})
+	enginetest.UntilStored(t, e, "q", queentype.DefaultPartition, 2)
 }
 
 // A timer refers to its queue by name and recreates it.
@@ -245,12 +245,12 @@ func TestTimerOutlivesItsQueue(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "q", "a")
-	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "k", Payload: []byte("later"), Delay: time.Hour})
-	if _, err := e.DeleteQueue(t.Context(), queen.QueueRef{Name: "q"}); err != nil {
+	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "k", Payload: []byte("later"), Delay: time.Hour})
+	if _, err := e.DeleteQueue(t.Context(), queentype.QueueRef{Name: "q"}); err != nil {
 		t.Fatal(err)
 	}
-	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "k", Payload: []byte("now"), Delay: -1})
-	if m := enginetest.UntilStored(t, e, "q", queen.DefaultPartition, 1)[0]; string(m.Value) != "now" {
+	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "k", Payload: []byte("now"), Delay: -1})
+	if m := enginetest.UntilStored(t, e, "q", queentype.DefaultPartition, 1)[0]; string(m.Value) != "now" {
 		t.Errorf("%+v", m)
 	}
 }

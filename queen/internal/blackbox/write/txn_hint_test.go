@@ -7,6 +7,7 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -22,10 +23,10 @@ func TestAMarkerIsHintedByACoordinatorThatHasNotCachedItsPartition(t *testing.T)
 	for i := range int64(3) {
 		p.e = leader
 		p.send(0, "a")
-		done := make(chan []queen.ReadAnswer, 1)
+		done := make(chan []queentype.ReadAnswer, 1)
 		go func() {
-			got, _ := leader.Read(t.Context(), queen.ReadRequest{ // a failed read has no result
-				Items:    []queen.ReadItem{{Partition: q.at(0), Offset: 2 * i, MaxBytes: 1000, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+			got, _ := leader.Read(t.Context(), queentype.ReadRequest{ // a failed read has no result
+				Items:    []queentype.ReadItem{{Partition: q.at(0), Offset: 2 * i, MaxBytes: 1000, CurrentEpoch: -1, LastFetchedEpoch: -1}},
 				MinBytes: 1, MaxBytes: 1000, MaxWait: time.Minute, ReadCommitted: true,
 			})
 			done <- got

@@ -13,6 +13,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -31,7 +32,7 @@ func TestRecordsAreNotCopiedMoreThanNeeded(t *testing.T) {
 	enginetest.CreateTopic(t, e, "t", 1)
 	value := make([]byte, 900<<10)
 	_, _ = rand.Read(value)
-	batch, _ := segment.AppendNative(nil, []*queen.Message{{Value: value}}, time.Now(), 1<<20)
+	batch, _ := segment.AppendNative(nil, []*queentype.Message{{Value: value}}, time.Now(), 1<<20)
 
 	const n = 32
 	allocated := func(f func()) float64 {
@@ -51,8 +52,8 @@ func TestRecordsAreNotCopiedMoreThanNeeded(t *testing.T) {
 	}
 
 	read := func(from int64) {
-		answers, err := e.Read(t.Context(), queen.ReadRequest{
-			Items:    []queen.ReadItem{{Partition: enginetest.At("t", 0), Offset: from, MaxBytes: 4 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
+		answers, err := e.Read(t.Context(), queentype.ReadRequest{
+			Items:    []queentype.ReadItem{{Partition: enginetest.At("t", 0), Offset: from, MaxBytes: 4 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}},
 			MaxBytes: 4 << 20,
 		})
 		if err != nil || answers[0].Err != nil || len(answers[0].Batches) != 4 {

@@ -9,6 +9,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -26,12 +27,12 @@ func TestWaitingBatchesAreCompressedAhead(t *testing.T) {
 	for name, budget := range map[string]int{"with spare memory": 4 * sent, "without": sent} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			db, o := storetest.Isolated(t), queen.TopicOptions()
+			db, o := storetest.Isolated(t), queentype.TopicOptions()
 			o.DedupSource, o.DedupWindowSeconds = "key", 3600
 			p := newPipeline(t, enginetest.Open(t, db, func(c *queen.Config) { c.PendingBytesMax = budget }), o)
 			release := p.barrier()
 			at := enginetest.At("t", 0)
-			p.inFlight = p.Append(p.ctx, []queen.AppendItem{{Partition: at, Batch: first}, {Partition: at, Batch: second}})
+			p.inFlight = p.Append(p.ctx, []queentype.AppendItem{{Partition: at, Batch: first}, {Partition: at, Batch: second}})
 			poll.Until(t, "the compression ends", func() bool { return !p.Writer.Compressing() })
 			if used := p.Writer.BudgetUsed(); (used > sent) != (budget > sent) {
 				t.Errorf("batches of %d bytes use %d of a budget of %d", sent, used, budget)

@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -42,7 +42,7 @@ func TestCompressedLogRoundTrips(t *testing.T) {
 		var want [][]byte
 		sequence := int32(0)
 		for range rapid.IntRange(1, 3).Draw(rt, "segments") {
-			var items []queen.AppendItem
+			var items []queentype.AppendItem
 			refused := map[int]bool{}
 			for i := range rapid.IntRange(1, 8).Draw(rt, "batches") {
 				codec := rapid.SampledFrom([]int8{logtest.CodecNone, logtest.CodecNone, logtest.CodecNone, logtest.CodecLZ4, logtest.CodecZstd}).Draw(rt, "codec")
@@ -69,7 +69,7 @@ func TestCompressedLogRoundTrips(t *testing.T) {
 						}
 					}
 				}, values...)
-				items = append(items, queen.AppendItem{Partition: ref, Batch: batch})
+				items = append(items, queentype.AppendItem{Partition: ref, Batch: batch})
 			}
 			// All of them go into one segment.
 			release, err := e.Writer.AcquireBarriers(t.Context(), []*catalog.Partition{p})
@@ -81,7 +81,7 @@ func TestCompressedLogRoundTrips(t *testing.T) {
 			for i, one := range pending {
 				res, err := one.Result(t.Context())
 				if refused[i] {
-					if !errors.Is(err, queen.ErrOutOfOrderSequence) {
+					if !errors.Is(err, queentype.ErrOutOfOrderSequence) {
 						rt.Fatalf("batch %d: %v", i, err)
 					}
 					cut++
@@ -111,7 +111,7 @@ func TestCompressedLogRoundTrips(t *testing.T) {
 			}
 			e.LogCache.Invalidate(p.ID)
 		}
-		sizes, err := e.Sizes(t.Context(), []queen.PartitionRef{ref})
+		sizes, err := e.Sizes(t.Context(), []queentype.PartitionRef{ref})
 		if err != nil || sizes[0].Size != size {
 			rt.Fatalf("size %d, %v; %d bytes are served", sizes[0].Size, err, size)
 		}

@@ -19,6 +19,7 @@ import (
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -26,11 +27,11 @@ import (
 func logged(t interface {
 	Helper()
 	Fatal(...any)
-}, ctx context.Context, e *enginetest.Broker, ref queen.PartitionRef,
+}, ctx context.Context, e *enginetest.Broker, ref queentype.PartitionRef,
 ) (batches [][]byte) {
 	t.Helper()
 	for offset := int64(0); ; {
-		a, err := e.Read(ctx, queen.ReadRequest{Items: []queen.ReadItem{{Partition: ref, Offset: offset, MaxBytes: 4 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}}, MaxBytes: 4 << 20})
+		a, err := e.Read(ctx, queentype.ReadRequest{Items: []queentype.ReadItem{{Partition: ref, Offset: offset, MaxBytes: 4 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1}}, MaxBytes: 4 << 20})
 		if err != nil || a[0].Err != nil {
 			t.Fatal(err, a[0].Err)
 		}
@@ -53,29 +54,29 @@ func TestCompressedMessagesAreReadEverywhere(t *testing.T) {
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	r := rand.New(rand.NewPCG(5, 6))
-	var msgs []queen.Message
+	var msgs []queentype.Message
 	for i := range 20 {
-		msgs = append(msgs, queen.Message{Queue: "q", ID: fmt.Appendf(nil, "id-%d", i), Value: logtest.OrderJSON(r, 1000)})
+		msgs = append(msgs, queentype.Message{Queue: "q", ID: fmt.Appendf(nil, "id-%d", i), Value: logtest.OrderJSON(r, 1000)})
 	}
 	for _, p := range e.Push(t.Context(), msgs) {
-		if p.Status != queen.Queued {
+		if p.Status != queentype.Queued {
 			t.Fatal(p.Err)
 		}
 	}
 	// A transaction, a timer.
-	msgs = append(msgs, queen.Message{Queue: "q", ID: []byte("in a transaction"), Value: logtest.OrderJSON(r, 5000)})
-	if got := enginetest.Transact(t, e, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(msgs[20])}}); got.Reason != "" {
+	msgs = append(msgs, queentype.Message{Queue: "q", ID: []byte("in a transaction"), Value: logtest.OrderJSON(r, 5000)})
+	if got := enginetest.Transact(t, e, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(msgs[20])}}); got.Reason != "" {
 		t.Fatal(got)
 	}
-	msgs = append(msgs, queen.Message{Queue: "q", ID: []byte("by a timer"), Value: logtest.OrderJSON(r, 5000)})
-	enginetest.Schedule(t, e, queen.TimerOp{Queue: "q", Key: "k", ID: msgs[21].ID, Payload: msgs[21].Value})
-	enginetest.UntilStored(t, e, "q", queen.DefaultPartition, len(msgs))
+	msgs = append(msgs, queentype.Message{Queue: "q", ID: []byte("by a timer"), Value: logtest.OrderJSON(r, 5000)})
+	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "k", ID: msgs[21].ID, Payload: msgs[21].Value})
+	enginetest.UntilStored(t, e, "q", queentype.DefaultPartition, len(msgs))
 	want := 0
 	if err := storetest.Pool(t, db).QueryRow(t.Context(), `SELECT count(*) FROM log_segments WHERE octet_length(data) < size * 3 / 4`).Scan(&want); err != nil || want != 3 {
 		t.Fatalf("%d of three segments are compressed, %v", want, err)
 	}
 	e = enginetest.Open(t, storetest.Open(t, db))
-	same := func(how string, got []queen.StoredMessage) {
+	same := func(how string, got []queentype.StoredMessage) {
 		t.Helper()
 		if len(got) != len(msgs) {
 			t.Fatalf("%s: %d messages, want %d", how, len(got), len(msgs))
@@ -86,15 +87,15 @@ func TestCompressedMessagesAreReadEverywhere(t *testing.T) {
 			}
 		}
 	}
-	popped := enginetest.PopBatch(t, e, queen.PopRequest{Queue: "q", Batch: 100, Lease: time.Hour})
+	popped := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 100, Lease: time.Hour})
 	same("pop", popped.Messages)
-	enginetest.AckAll(t, enginetest.Open(t, storetest.Open(t, db)), popped, queen.AckDead)
+	enginetest.AckAll(t, enginetest.Open(t, storetest.Open(t, db)), popped, queentype.AckDead)
 	same("fetch", enginetest.FetchAll(t, e, "q", ""))
-	letters, _, err := e.DeadLetters(t.Context(), queen.DeadQuery{Queue: "q"})
+	letters, _, err := e.DeadLetters(t.Context(), queentype.DeadQuery{Queue: "q"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var dead []queen.StoredMessage
+	var dead []queentype.StoredMessage
 	for _, l := range letters {
 		dead = append(dead, l.Message)
 	}
@@ -107,7 +108,7 @@ func TestCompressedBatchLosesItsDuplicates(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
-	createDedupTopic(t, e, "t", queen.DedupSourceKey)
+	createDedupTopic(t, e, "t", queentype.DedupSourceKey)
 	r := rand.New(rand.NewPCG(9, 10))
 	batch := func(first int) (b []byte, lines []string) {
 		records := make([]kmsg.Record, 10)
@@ -153,7 +154,7 @@ func TestCompressedSegmentIsRetriedUnchanged(t *testing.T) {
 	enginetest.CreateTopic(t, e, "t", 2)
 	send := func(r *rand.Rand, partition int32, key string) []byte {
 		batch := logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte(key), Value: logtest.OrderJSON(r, 100_000)}}, nil)
-		res, err := e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", partition), Batch: batch}})[0].Result(t.Context())
+		res, err := e.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("t", partition), Batch: batch}})[0].Result(t.Context())
 		if err != nil {
 			t.Error(err)
 		}

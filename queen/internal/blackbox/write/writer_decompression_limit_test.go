@@ -15,6 +15,7 @@ import (
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -35,24 +36,24 @@ func TestCompressedBatchesWaitForASlot(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.UnpackMax = 1 })
 	enginetest.CreateTopic(t, e, "t", 1)
-	o := queen.TopicOptions()
+	o := queentype.TopicOptions()
 	o.Compression = "zstd"
-	if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "packed", Partitions: 1, Options: o}); err != nil {
+	if _, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "packed", Partitions: 1, Options: o}); err != nil {
 		t.Fatal(err)
 	}
 	plain := enginetest.KafkaBatch(t, 10)
 	compressed := zipped(t, plain)
 	appended := func(ctx context.Context, batch []byte) error {
-		item := queen.AppendItem{Partition: enginetest.At("t", 0), Batch: bytes.Clone(batch)}
-		_, err := e.Append(ctx, []queen.AppendItem{item})[0].Result(t.Context())
+		item := queentype.AppendItem{Partition: enginetest.At("t", 0), Batch: bytes.Clone(batch)}
+		_, err := e.Append(ctx, []queentype.AppendItem{item})[0].Result(t.Context())
 		return err
 	}
 	enginetest.AppendBatch(t, e, enginetest.At("packed", 0), bytes.Clone(plain))
 	broken := bytes.Clone(compressed)
 	broken[len(broken)-1]++
 	for range 3 {
-		if err := appended(t.Context(), broken); !errors.Is(err, queen.ErrCorruptBatch) {
-			t.Fatalf("a broken batch: %v, want %v", err, queen.ErrCorruptBatch)
+		if err := appended(t.Context(), broken); !errors.Is(err, queentype.ErrCorruptBatch) {
+			t.Fatalf("a broken batch: %v, want %v", err, queentype.ErrCorruptBatch)
 		}
 	}
 	if err := appended(t.Context(), compressed); err != nil {
@@ -67,12 +68,12 @@ func TestCompressedBatchesWaitForASlot(t *testing.T) {
 	}
 	gone, hangUp := context.WithCancel(t.Context())
 	hangUp()
-	if err := appended(gone, compressed); !errors.Is(err, queen.ErrOverloaded) {
-		t.Fatalf("a compressed batch without a slot: %v, want %v", err, queen.ErrOverloaded)
+	if err := appended(gone, compressed); !errors.Is(err, queentype.ErrOverloaded) {
+		t.Fatalf("a compressed batch without a slot: %v, want %v", err, queentype.ErrOverloaded)
 	}
-	item := queen.AppendItem{Partition: enginetest.At("packed", 0), Batch: plain}
-	if _, err := e.Append(gone, []queen.AppendItem{item})[0].Result(t.Context()); !errors.Is(err, queen.ErrOverloaded) {
-		t.Fatalf("a batch that is to be compressed without a slot: %v, want %v", err, queen.ErrOverloaded)
+	item := queentype.AppendItem{Partition: enginetest.At("packed", 0), Batch: plain}
+	if _, err := e.Append(gone, []queentype.AppendItem{item})[0].Result(t.Context()); !errors.Is(err, queentype.ErrOverloaded) {
+		t.Fatalf("a batch that is to be compressed without a slot: %v, want %v", err, queentype.ErrOverloaded)
 	}
 	e.Writer.ReleaseSlot()
 	if err := appended(t.Context(), compressed); err != nil {
@@ -86,7 +87,7 @@ func TestFetchLimitsDecompressedBytes(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.ReadBytesMax = 1 << 20 })
 	enginetest.CreateTopic(t, e, "t", 2)
-	large, _ := segment.AppendNative(nil, []*queen.Message{{Value: make([]byte, 700<<10)}}, time.Now(), 1<<20)
+	large, _ := segment.AppendNative(nil, []*queentype.Message{{Value: make([]byte, 700<<10)}}, time.Now(), 1<<20)
 	for partition := range int32(2) {
 		for range 3 {
 			enginetest.AppendBatch(t, e, enginetest.At("t", partition), zipped(t, large))
@@ -94,9 +95,9 @@ func TestFetchLimitsDecompressedBytes(t *testing.T) {
 	}
 	offsets := [2]int64{}
 	for i, want := range [][2]int{{2, 0}, {1, 1}, {0, 2}} {
-		var r queen.FetchRequest
+		var r queentype.FetchRequest
 		for p, offset := range offsets {
-			r.Items = append(r.Items, queen.FetchItem{Queue: "t", Partition: fmt.Sprint(p), Offset: offset, MaxBytes: 1 << 20})
+			r.Items = append(r.Items, queentype.FetchItem{Queue: "t", Partition: fmt.Sprint(p), Offset: offset, MaxBytes: 1 << 20})
 		}
 		r.MaxBytes = 1 << 20
 		got, err := e.Fetch(t.Context(), r)

@@ -14,6 +14,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/httptxn"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -27,14 +28,14 @@ type fixture struct {
 	mode func(*queen.Config)
 }
 
-func (r *fixture) push(queue, id string) queen.Pushed {
+func (r *fixture) push(queue, id string) queentype.Pushed {
 	r.t.Helper()
 	return enginetest.PushOne(r.t, r.Broker, queue, id)
 }
 
 func (r *fixture) window(queue string, seconds int) {
 	r.t.Helper()
-	if _, err := r.Configure(r.t.Context(), queue, queen.OptionsPatch{Merge: true, DedupWindowSeconds: &seconds}); err != nil {
+	if _, err := r.Configure(r.t.Context(), queue, queentype.OptionsPatch{Merge: true, DedupWindowSeconds: &seconds}); err != nil {
 		r.t.Fatal(err)
 	}
 }
@@ -57,12 +58,12 @@ func (r *fixture) reopen() {
 	r.Broker = enginetest.Open(r.t, storetest.Open(r.t, r.db), r.mode)
 }
 
-func (r *fixture) want(got queen.Pushed, status queen.PushStatus, original queen.Pushed) {
+func (r *fixture) want(got queentype.Pushed, status queentype.PushStatus, original queentype.Pushed) {
 	r.t.Helper()
 	if got.Err != nil || got.Status != status {
 		r.t.Fatalf("%+v, want %s", got, status)
 	}
-	if status == queen.Duplicate && (got.MessageID != original.MessageID || got.Offset != original.Offset) {
+	if status == queentype.Duplicate && (got.MessageID != original.MessageID || got.Offset != original.Offset) {
 		r.t.Fatalf("%+v, want it to name %+v", got, original)
 	}
 }
@@ -88,27 +89,27 @@ func runEdges(t *testing.T, mode func(*queen.Config)) {
 
 var edges = map[string]func(*fixture){
 	"same id twice in a body": func(r *fixture) {
-		got := r.Push(r.t.Context(), []queen.Message{{Queue: "q", ID: []byte("a"), Value: []byte("1")}, {Queue: "q", ID: []byte("a"), Value: []byte("2")}})
-		r.want(got[0], queen.Queued, queen.Pushed{})
-		r.want(got[1], queen.Duplicate, got[0])
+		got := r.Push(r.t.Context(), []queentype.Message{{Queue: "q", ID: []byte("a"), Value: []byte("1")}, {Queue: "q", ID: []byte("a"), Value: []byte("2")}})
+		r.want(got[0], queentype.Queued, queentype.Pushed{})
+		r.want(got[1], queentype.Duplicate, got[0])
 	},
 	"a rejected message does not claim its id": func(r *fixture) {
-		got := r.Push(r.t.Context(), []queen.Message{
+		got := r.Push(r.t.Context(), []queentype.Message{
 			{Queue: "q", ID: []byte("a"), Value: make([]byte, 2<<20)}, // the limit is just over 1 MiB
 			{Queue: "q", ID: []byte("a"), Value: []byte("1")},
 			{Queue: "q", ID: []byte("a"), Value: []byte("2")},
 		})
-		if got[0].Status != queen.Failed || !errors.Is(got[0].Err, queen.ErrTooLarge) {
+		if got[0].Status != queentype.Failed || !errors.Is(got[0].Err, queentype.ErrTooLarge) {
 			r.t.Fatalf("%+v, want it refused as too large", got[0])
 		}
-		r.want(got[1], queen.Queued, queen.Pushed{})
-		r.want(got[2], queen.Duplicate, got[1])
+		r.want(got[1], queentype.Queued, queentype.Pushed{})
+		r.want(got[2], queentype.Duplicate, got[1])
 	},
 	"later request": func(r *fixture) {
 		first := r.push("q", "a")
-		r.want(r.push("q", "a"), queen.Duplicate, first)
-		r.want(r.push("q", "b"), queen.Queued, queen.Pushed{})
-		r.want(r.push("q", "a"), queen.Duplicate, first)
+		r.want(r.push("q", "a"), queentype.Duplicate, first)
+		r.want(r.push("q", "b"), queentype.Queued, queentype.Pushed{})
+		r.want(r.push("q", "a"), queentype.Duplicate, first)
 		if n := len(enginetest.FetchAll(r.t, r.Broker, "q", "")); n != 2 {
 			r.t.Fatalf("%d messages stored, want 2", n)
 		}
@@ -123,41 +124,41 @@ var edges = map[string]func(*fixture){
 		if _, err := r.db.RaiseLogStart(r.t.Context(), p[0].ID, 1); err != nil {
 			r.t.Fatal(err)
 		}
-		r.want(r.push("q", "a"), queen.Duplicate, queen.Pushed{MessageID: uuid.Nil, Offset: first.Offset})
+		r.want(r.push("q", "a"), queentype.Duplicate, queentype.Pushed{MessageID: uuid.Nil, Offset: first.Offset})
 	},
 	"after the window": func(r *fixture) {
 		r.push("q", "a")
 		r.age(3599 - 60) // a minute to spare, for slow machines
-		r.want(r.push("q", "a"), queen.Duplicate, queen.Pushed{MessageID: enginetest.FetchAll(r.t, r.Broker, "q", "")[0].ID})
+		r.want(r.push("q", "a"), queentype.Duplicate, queentype.Pushed{MessageID: enginetest.FetchAll(r.t, r.Broker, "q", "")[0].ID})
 		r.age(62)
-		r.want(r.push("q", "a"), queen.Queued, queen.Pushed{})
+		r.want(r.push("q", "a"), queentype.Queued, queentype.Pushed{})
 	},
 	"other partition, other queue": func(r *fixture) {
 		r.push("q", "a")
-		other := r.Push(r.t.Context(), []queen.Message{{Queue: "q", Partition: "p2", ID: []byte("a"), Value: []byte("1")}, {Queue: "q2", ID: []byte("a"), Value: []byte("1")}})
-		r.want(other[0], queen.Queued, queen.Pushed{})
-		r.want(other[1], queen.Queued, queen.Pushed{})
+		other := r.Push(r.t.Context(), []queentype.Message{{Queue: "q", Partition: "p2", ID: []byte("a"), Value: []byte("1")}, {Queue: "q2", ID: []byte("a"), Value: []byte("1")}})
+		r.want(other[0], queentype.Queued, queentype.Pushed{})
+		r.want(other[1], queentype.Queued, queentype.Pushed{})
 	},
 	"window 0 probes nothing and acks resolve": func(r *fixture) {
 		r.window("q", 0)
 		r.push("q", "a")
-		r.want(r.push("q", "a"), queen.Queued, queen.Pushed{})
+		r.want(r.push("q", "a"), queentype.Queued, queentype.Pushed{})
 		for offset := range int64(2) { // a batch ends before a repeated id
-			p := enginetest.PopBatch(r.t, r.Broker, queen.PopRequest{Queue: "q", Batch: 5})
+			p := enginetest.PopBatch(r.t, r.Broker, queentype.PopRequest{Queue: "q", Batch: 5})
 			r.reopen() // the cached lease is gone, so the stored hashes are used
 			if len(p.Messages) != 1 || p.Messages[0].Offset != offset {
 				r.t.Fatalf("%+v, want only offset %d", p.Messages, offset)
 			}
-			enginetest.AckAll(r.t, r.Broker, p, queen.AckCompleted)
+			enginetest.AckAll(r.t, r.Broker, p, queentype.AckCompleted)
 		}
 	},
 	"configure is a full replace, merge keeps": func(r *fixture) {
 		r.window("q", 60)
-		c, err := r.Configure(r.t.Context(), "q", queen.OptionsPatch{Merge: true})
+		c, err := r.Configure(r.t.Context(), "q", queentype.OptionsPatch{Merge: true})
 		if err != nil || c.Queue.Options.DedupWindowSeconds != 60 {
 			r.t.Fatalf("%+v, %v after a merge without the window, want 60", c.Queue.Options, err)
 		}
-		c, err = r.Configure(r.t.Context(), "q", queen.OptionsPatch{})
+		c, err = r.Configure(r.t.Context(), "q", queentype.OptionsPatch{})
 		if err != nil || c.Queue.Options.DedupWindowSeconds != 3600 || c.Before.DedupWindowSeconds != 60 {
 			r.t.Fatalf("%+v, before %+v, %v after a replace without the window, want 3600", c.Queue.Options, c.Before, err)
 		}
@@ -175,20 +176,20 @@ var edges = map[string]func(*fixture){
 			}
 		}
 		refuse(true)
-		got := r.Push(r.t.Context(), []queen.Message{{Queue: "q", ID: []byte("a"), Value: []byte("1")}, {Queue: "q", ID: []byte("a"), Value: []byte("2")}})
+		got := r.Push(r.t.Context(), []queentype.Message{{Queue: "q", ID: []byte("a"), Value: []byte("1")}, {Queue: "q", ID: []byte("a"), Value: []byte("2")}})
 		for _, p := range got {
-			if p.Status != queen.Failed || !errors.Is(p.Err, queen.ErrUnavailable) {
+			if p.Status != queentype.Failed || !errors.Is(p.Err, queentype.ErrUnavailable) {
 				r.t.Fatalf("%+v, want the leader's error for both", p)
 			}
 		}
 		refuse(false)
-		r.want(r.push("q", "a"), queen.Queued, queen.Pushed{})
+		r.want(r.push("q", "a"), queentype.Queued, queentype.Pushed{})
 	},
 	"one of ten that the database refuses": func(r *fixture) {
-		var msgs []queen.Message
+		var msgs []queentype.Message
 		for i := range 10 {
-			msgs = append(msgs, queen.Message{Queue: "q", Partition: fmt.Sprint("p", i), ID: []byte("a"), Value: fmt.Append(nil, i)})
-			r.Push(r.t.Context(), []queen.Message{{Queue: "q", Partition: fmt.Sprint("p", i), ID: []byte("warm"), Value: []byte("0")}})
+			msgs = append(msgs, queentype.Message{Queue: "q", Partition: fmt.Sprint("p", i), ID: []byte("a"), Value: fmt.Append(nil, i)})
+			r.Push(r.t.Context(), []queentype.Message{{Queue: "q", Partition: fmt.Sprint("p", i), ID: []byte("warm"), Value: []byte("0")}})
 		}
 		p5, err := r.Catalog.EnsurePartition(r.t.Context(), "q", "p5")
 		if err != nil {
@@ -202,15 +203,15 @@ var edges = map[string]func(*fixture){
 		}
 		exec(fmt.Sprintf(`ALTER TABLE log_segments ADD CONSTRAINT poisoned CHECK (partition_id <> %d) NOT VALID`, p5.ID))
 		first := r.Push(r.t.Context(), msgs)
-		if first[5].Status != queen.Failed {
+		if first[5].Status != queentype.Failed {
 			r.t.Fatalf("%+v, want the refused one to fail", first[5])
 		}
 		exec(`ALTER TABLE log_segments DROP CONSTRAINT poisoned`)
 		for i, p := range r.Push(r.t.Context(), msgs) {
-			if first[i].Status == queen.Failed {
-				r.want(p, queen.Queued, queen.Pushed{})
+			if first[i].Status == queentype.Failed {
+				r.want(p, queentype.Queued, queentype.Pushed{})
 			} else {
-				r.want(p, queen.Duplicate, first[i])
+				r.want(p, queentype.Duplicate, first[i])
 			}
 			if got := enginetest.FetchAll(r.t, r.Broker, "q", fmt.Sprint("p", i)); len(got) != 2 || string(got[1].Value) != fmt.Sprint(i) {
 				r.t.Errorf("p%d has %d messages, want the one pushed, once", i, len(got))
@@ -221,12 +222,12 @@ var edges = map[string]func(*fixture){
 		other := enginetest.Open(r.t, storetest.Open(r.t, r.db), r.mode)
 		for i := range 30 {
 			id := fmt.Sprint("id-", i)
-			second := make(chan queen.Pushed)
+			second := make(chan queentype.Pushed)
 			go func() {
-				second <- other.Push(context.WithoutCancel(r.t.Context()), []queen.Message{{Queue: "q", ID: []byte(id), Value: []byte("2")}})[0]
+				second <- other.Push(context.WithoutCancel(r.t.Context()), []queentype.Message{{Queue: "q", ID: []byte(id), Value: []byte("2")}})[0]
 			}()
 			a, b := r.push("q", id), <-second
-			if b.Err != nil || (a.Status == queen.Queued) == (b.Status == queen.Queued) || a.MessageID != b.MessageID || a.Offset != b.Offset {
+			if b.Err != nil || (a.Status == queentype.Queued) == (b.Status == queentype.Queued) || a.MessageID != b.MessageID || a.Offset != b.Offset {
 				r.t.Fatalf("%s: %+v and %+v, want one queued and both naming it", id, a, b)
 			}
 		}
@@ -234,9 +235,9 @@ var edges = map[string]func(*fixture){
 	"a duplicate does not renew the window": func(r *fixture) {
 		first := r.push("q", "a")
 		r.age(3000)
-		r.want(r.push("q", "a"), queen.Duplicate, first)
+		r.want(r.push("q", "a"), queentype.Duplicate, first)
 		r.age(700)
-		r.want(r.push("q", "a"), queen.Queued, queen.Pushed{})
+		r.want(r.push("q", "a"), queentype.Queued, queentype.Pushed{})
 	},
 	"stored twice while the window was 0": func(r *fixture) {
 		r.window("q", 0)
@@ -244,9 +245,9 @@ var edges = map[string]func(*fixture){
 		r.age(100)
 		second := r.push("q", "a")
 		r.window("q", 3600)
-		r.want(r.push("q", "a"), queen.Duplicate, first)
+		r.want(r.push("q", "a"), queentype.Duplicate, first)
 		r.window("q", 50)
-		r.want(r.push("q", "a"), queen.Duplicate, second)
+		r.want(r.push("q", "a"), queentype.Duplicate, second)
 	},
 	"window shorter than the id index's retention": func(r *fixture) {
 		r.window("q", 60)
@@ -256,20 +257,20 @@ var edges = map[string]func(*fixture){
 		if err := r.pool.QueryRow(r.t.Context(), `SELECT count(*) FROM log_txns`).Scan(&rows); err != nil || rows != 1 {
 			r.t.Fatalf("%d id index rows, %v; want the id still there", rows, err)
 		}
-		r.want(r.push("q", "a"), queen.Queued, queen.Pushed{})
+		r.want(r.push("q", "a"), queentype.Queued, queentype.Pushed{})
 	},
 	"no partition means Default": func(r *fixture) {
 		first := r.push("q", "a")
-		got := r.Push(r.t.Context(), []queen.Message{{Queue: "q", Partition: "Default", ID: []byte("a"), Value: []byte("1")}})
-		r.want(got[0], queen.Duplicate, first)
+		got := r.Push(r.t.Context(), []queentype.Message{{Queue: "q", Partition: "Default", ID: []byte("a"), Value: []byte("1")}})
+		r.want(got[0], queentype.Duplicate, first)
 	},
 	"an id too long or empty": func(r *fixture) {
-		got := r.Push(r.t.Context(), []queen.Message{
+		got := r.Push(r.t.Context(), []queentype.Message{
 			{Queue: "q", ID: []byte(strings.Repeat("x", 65_536)), Value: []byte("1")},
 			{Queue: "q", ID: []byte{}, Value: []byte("1")},
 			{Queue: "q", ID: []byte(strings.Repeat("x", 65_535)), Value: []byte("1")},
 		})
-		if !errors.Is(got[0].Err, queen.ErrInvalidRequest) || !errors.Is(got[1].Err, queen.ErrInvalidRequest) || got[2].Status != queen.Queued {
+		if !errors.Is(got[0].Err, queentype.ErrInvalidRequest) || !errors.Is(got[1].Err, queentype.ErrInvalidRequest) || got[2].Status != queentype.Queued {
 			r.t.Fatalf("%v, %v, %s; want two refused and one queued", got[0].Err, got[1].Err, got[2].Status)
 		}
 		if n := len(enginetest.FetchAll(r.t, r.Broker, "q", "")); n != 1 {
@@ -278,33 +279,33 @@ var edges = map[string]func(*fixture){
 	},
 	"same id, other payload": func(r *fixture) {
 		first := r.push("q", "a")
-		got := r.Push(r.t.Context(), []queen.Message{{Queue: "q", ID: []byte("a"), Value: []byte("another")}})
-		r.want(got[0], queen.Duplicate, first)
+		got := r.Push(r.t.Context(), []queentype.Message{{Queue: "q", ID: []byte("a"), Value: []byte("another")}})
+		r.want(got[0], queentype.Duplicate, first)
 		if m := enginetest.FetchAll(r.t, r.Broker, "q", ""); len(m) != 1 || string(m[0].Value) != `{"n":1}` {
 			r.t.Fatalf("%d messages, %q; want the first payload", len(m), m[0].Value)
 		}
 	},
 	"in a transaction everything rolls back": func(r *fixture) {
 		first := r.push("q", "a")
-		tx := func() queen.Transaction {
-			return queen.Transaction{
-				Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "b", "1"), enginetest.Msg("q", "", "a", "1"), enginetest.Msg("other", "", "", "1"))},
-				KV:         []queen.KVOp{{Op: queen.KVIncr, NS: "n", Key: "sum", Delta: "1", Forever: true}},
+		tx := func() queentype.Transaction {
+			return queentype.Transaction{
+				Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "b", "1"), enginetest.Msg("q", "", "a", "1"), enginetest.Msg("other", "", "", "1"))},
+				KV:         []queentype.KVOp{{Op: queentype.KVIncr, NS: "n", Key: "sum", Delta: "1", Forever: true}},
 			}
 		}
 		for range 2 {
 			got := enginetest.Transact(r.t, r.Broker, tx())
-			if got.Reason != queen.RollbackDuplicate || got.Failed != 1 || got.Pushed[1].MessageID != first.MessageID || got.Pushed[1].Offset != first.Offset {
+			if got.Reason != queentype.RollbackDuplicate || got.Failed != 1 || got.Pushed[1].MessageID != first.MessageID || got.Pushed[1].Offset != first.Offset {
 				r.t.Fatalf("%+v, want a duplicate of %+v", got, first)
 			}
 			r.reopen() // also with an empty cache
 		}
-		if sum := r.MustKV(r.t, queen.KVOp{Op: queen.KVGet, NS: "n", Key: "sum"}); sum.Applied {
+		if sum := r.MustKV(r.t, queentype.KVOp{Op: queentype.KVGet, NS: "n", Key: "sum"}); sum.Applied {
 			r.t.Fatalf("the counter is %s, want none", sum.Value)
 		}
-		r.want(r.push("q", "b"), queen.Queued, queen.Pushed{}) // not remembered
+		r.want(r.push("q", "b"), queentype.Queued, queentype.Pushed{}) // not remembered
 		r.age(3599 + 62)
-		if got := enginetest.Transact(r.t, r.Broker, tx()); got.Reason != httptxn.RollbackNone || got.Pushed[1].Status != queen.Queued {
+		if got := enginetest.Transact(r.t, r.Broker, tx()); got.Reason != httptxn.RollbackNone || got.Pushed[1].Status != queentype.Queued {
 			r.t.Fatalf("after the window: %+v", got)
 		}
 	},
@@ -312,15 +313,15 @@ var edges = map[string]func(*fixture){
 		for _, seconds := range []int{3600, 0} {
 			q := fmt.Sprint("q", seconds)
 			r.window(q, seconds)
-			got := enginetest.Transact(r.t, r.Broker, queen.Transaction{Operations: []queen.Operation{
+			got := enginetest.Transact(r.t, r.Broker, queentype.Transaction{Operations: []queentype.Operation{
 				enginetest.PushOp(enginetest.Msg(q, "", "a", "1"), enginetest.Msg(q, "Default", "a", "2")), enginetest.PushOp(enginetest.Msg(q, "p", "a", "3"), enginetest.Msg(q, "", "a", "4")),
 			}})
 			p := got.Pushed
-			if got.Reason != httptxn.RollbackNone || p[0].Status != queen.Queued || p[2].Status != queen.Queued {
+			if got.Reason != httptxn.RollbackNone || p[0].Status != queentype.Queued || p[2].Status != queentype.Queued {
 				r.t.Fatalf("window %d: %+v", seconds, got)
 			}
-			r.want(p[1], queen.Duplicate, p[0])
-			r.want(p[3], queen.Duplicate, p[0])
+			r.want(p[1], queentype.Duplicate, p[0])
+			r.want(p[3], queentype.Duplicate, p[0])
 			if n := len(enginetest.FetchAll(r.t, r.Broker, q, "")); n != 1 {
 				r.t.Fatalf("window %d: %d messages stored, want 1", seconds, n)
 			}
@@ -329,8 +330,8 @@ var edges = map[string]func(*fixture){
 	"in a transaction a window of 0 probes nothing": func(r *fixture) {
 		r.window("q", 0)
 		r.push("q", "a")
-		got := enginetest.Transact(r.t, r.Broker, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
-		if got.Reason != httptxn.RollbackNone || got.Pushed[0].Status != queen.Queued || got.Pushed[0].Offset != 1 {
+		got := enginetest.Transact(r.t, r.Broker, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
+		if got.Reason != httptxn.RollbackNone || got.Pushed[0].Status != queentype.Queued || got.Pushed[0].Offset != 1 {
 			r.t.Fatalf("%+v, want it stored again", got)
 		}
 	},
@@ -344,42 +345,42 @@ var edges = map[string]func(*fixture){
 		if _, err := r.db.RaiseLogStart(r.t.Context(), p[0].ID, 1); err != nil {
 			r.t.Fatal(err)
 		}
-		got := enginetest.Transact(r.t, r.Broker, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
-		if got.Reason != queen.RollbackDuplicate || got.Pushed[0].MessageID != uuid.Nil || got.Pushed[0].Offset != 0 {
+		got := enginetest.Transact(r.t, r.Broker, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
+		if got.Reason != queentype.RollbackDuplicate || got.Pushed[0].MessageID != uuid.Nil || got.Pushed[0].Offset != 0 {
 			r.t.Fatalf("%+v, want a duplicate of offset 0 without an id", got)
 		}
 	},
 	"ids stored by a transaction are deduplicated": func(r *fixture) {
-		got := enginetest.Transact(r.t, r.Broker, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"), enginetest.Msg("q", "", "", "2"))}})
-		r.want(r.push("q", "a"), queen.Duplicate, got.Pushed[0])
-		r.want(r.push("q", got.Pushed[1].MessageID.String()), queen.Duplicate, got.Pushed[1])
-		again := enginetest.Transact(r.t, r.Broker, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
-		r.want(again.Pushed[0], queen.Duplicate, got.Pushed[0])
+		got := enginetest.Transact(r.t, r.Broker, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"), enginetest.Msg("q", "", "", "2"))}})
+		r.want(r.push("q", "a"), queentype.Duplicate, got.Pushed[0])
+		r.want(r.push("q", got.Pushed[1].MessageID.String()), queentype.Duplicate, got.Pushed[1])
+		again := enginetest.Transact(r.t, r.Broker, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
+		r.want(again.Pushed[0], queentype.Duplicate, got.Pushed[0])
 	},
 	"a window that another broker changed": func(r *fixture) {
 		other := enginetest.Open(r.t, storetest.Open(r.t, r.db), func(c *queen.Config) { r.mode(c); c.CatalogEvery = time.Hour })
 		first := r.push("q", "a")
-		enginetest.Transact(r.t, other, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "b", "1"))}}) // it knows the queue now
+		enginetest.Transact(r.t, other, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "b", "1"))}}) // it knows the queue now
 		r.window("q", 0)
-		if got := enginetest.Transact(r.t, other, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}}); got.Reason != httptxn.RollbackNone {
+		if got := enginetest.Transact(r.t, other, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}}); got.Reason != httptxn.RollbackNone {
 			r.t.Fatalf("%+v, want it stored under the new window", got)
 		}
 		r.window("q", 3600)
-		got := enginetest.Transact(r.t, other, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
-		if got.Reason != queen.RollbackDuplicate {
+		got := enginetest.Transact(r.t, other, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
+		if got.Reason != queentype.RollbackDuplicate {
 			r.t.Fatalf("%+v, want a duplicate under the new window", got)
 		}
-		r.want(got.Pushed[0], queen.Duplicate, first)
+		r.want(got.Pushed[0], queentype.Duplicate, first)
 	},
 	"a queue that another broker deleted": func(r *fixture) {
 		other := enginetest.Open(r.t, storetest.Open(r.t, r.db), func(c *queen.Config) { r.mode(c); c.CatalogEvery = time.Hour })
 		r.push("q", "a")
-		enginetest.Transact(r.t, other, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "b", "1"))}})
-		if _, err := r.DeleteQueue(r.t.Context(), queen.QueueRef{Name: "q"}); err != nil {
+		enginetest.Transact(r.t, other, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "b", "1"))}})
+		if _, err := r.DeleteQueue(r.t.Context(), queentype.QueueRef{Name: "q"}); err != nil {
 			r.t.Fatal(err)
 		}
-		got := enginetest.Transact(r.t, other, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
-		if got.Reason != httptxn.RollbackNone || got.Pushed[0].Status != queen.Queued || got.Pushed[0].Offset != 0 {
+		got := enginetest.Transact(r.t, other, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
+		if got.Reason != httptxn.RollbackNone || got.Pushed[0].Status != queentype.Queued || got.Pushed[0].Offset != 0 {
 			r.t.Fatalf("%+v, want it in a recreated queue", got)
 		}
 	},
@@ -387,12 +388,12 @@ var edges = map[string]func(*fixture){
 		for _, auto := range []bool{true, false} {
 			id := fmt.Sprint("auto-", auto)
 			first := r.push("q", id)
-			p := enginetest.PopBatch(r.t, r.Broker, queen.PopRequest{Queue: "q", AutoAck: auto, Batch: 9})
-			r.want(r.push("q", id), queen.Duplicate, first)
+			p := enginetest.PopBatch(r.t, r.Broker, queentype.PopRequest{Queue: "q", AutoAck: auto, Batch: 9})
+			r.want(r.push("q", id), queentype.Duplicate, first)
 			if !auto {
-				enginetest.AckAll(r.t, r.Broker, p, queen.AckCompleted)
+				enginetest.AckAll(r.t, r.Broker, p, queentype.AckCompleted)
 			}
-			r.want(r.push("q", id), queen.Duplicate, first)
+			r.want(r.push("q", id), queentype.Duplicate, first)
 		}
 	},
 	"the window ends to the microsecond": func(r *fixture) {
@@ -403,21 +404,21 @@ var edges = map[string]func(*fixture){
 			r.t.Fatal(err)
 		}
 		clock.Stop(stored.Add(time.Hour))
-		r.want(r.push("q", "a"), queen.Duplicate, first)
+		r.want(r.push("q", "a"), queentype.Duplicate, first)
 		clock.Stop(stored.Add(time.Hour + time.Microsecond))
-		r.want(r.push("q", "a"), queen.Queued, queen.Pushed{})
+		r.want(r.push("q", "a"), queentype.Queued, queentype.Pushed{})
 	},
 	"the database's clock jumps forward": func(r *fixture) {
 		clock := storetest.NewClock(r.t, r.db)
 		first := r.push("q", "a")
 		clock.Put(50 * time.Minute)
 		second := r.push("q", "b")
-		r.want(r.push("q", "a"), queen.Duplicate, first)
+		r.want(r.push("q", "a"), queentype.Duplicate, first)
 		clock.Put(100 * time.Minute)
 		again := r.push("q", "a")
-		r.want(again, queen.Queued, queen.Pushed{})
-		r.want(r.push("q", "a"), queen.Duplicate, again)
-		r.want(r.push("q", "b"), queen.Duplicate, second)
+		r.want(again, queentype.Queued, queentype.Pushed{})
+		r.want(r.push("q", "a"), queentype.Duplicate, again)
+		r.want(r.push("q", "b"), queentype.Duplicate, second)
 	},
 	"the database's clock jumps back": func(r *fixture) { // expired ids are inside the window again
 		clock := storetest.NewClock(r.t, r.db)
@@ -425,40 +426,40 @@ var edges = map[string]func(*fixture){
 		clock.Put(2 * time.Hour)
 		second := r.push("q", "b") // and now the broker has seen that time
 		clock.Put(0)
-		r.want(r.push("q", "a"), queen.Duplicate, first)
-		tx := enginetest.Transact(r.t, r.Broker, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
-		if tx.Reason != queen.RollbackDuplicate {
+		r.want(r.push("q", "a"), queentype.Duplicate, first)
+		tx := enginetest.Transact(r.t, r.Broker, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
+		if tx.Reason != queentype.RollbackDuplicate {
 			r.t.Fatalf("%+v, want a duplicate of %+v", tx, first)
 		}
-		r.want(tx.Pushed[0], queen.Duplicate, first)
-		enginetest.Schedule(r.t, r.Broker, queen.TimerOp{Queue: "q", Key: "timer", ID: []byte("a"), Payload: []byte("1")})
+		r.want(tx.Pushed[0], queentype.Duplicate, first)
+		enginetest.Schedule(r.t, r.Broker, queentype.TimerOp{Queue: "q", Key: "timer", ID: []byte("a"), Payload: []byte("1")})
 		enginetest.UntilFired(r.t, r.Broker, "q")
 		if n := len(enginetest.FetchAll(r.t, r.Broker, "q", "")); n != 2 {
 			r.t.Fatalf("%d messages after a timer for a, want 2", n)
 		}
-		r.want(r.push("q", "b"), queen.Duplicate, second)
-		r.want(r.push("q", "c"), queen.Queued, queen.Pushed{})
+		r.want(r.push("q", "b"), queentype.Duplicate, second)
+		r.want(r.push("q", "c"), queentype.Queued, queentype.Pushed{})
 		clock.Put(-time.Hour)
-		r.want(r.push("q", "a"), queen.Duplicate, first)
-		r.want(r.push("q", "d"), queen.Queued, queen.Pushed{})
-		r.want(r.push("q", "b"), queen.Duplicate, second)
+		r.want(r.push("q", "a"), queentype.Duplicate, first)
+		r.want(r.push("q", "d"), queentype.Queued, queentype.Pushed{})
+		r.want(r.push("q", "b"), queentype.Duplicate, second)
 	},
 	"many ids, some old, in another broker's cache": func(r *fixture) {
 		other := enginetest.Open(r.t, storetest.Open(r.t, r.db), r.mode)
-		originals := map[string]queen.Pushed{}
+		originals := map[string]queentype.Pushed{}
 		for round := range 12 {
 			eng := []*enginetest.Broker{r.Broker, other}[round%2]
-			var msgs []queen.Message
+			var msgs []queentype.Message
 			for i := range 100 {
 				n := round*60 + i // 40 of them were in the round before
-				msgs = append(msgs, queen.Message{Queue: "q", ID: fmt.Append(nil, n), Value: []byte("x")})
+				msgs = append(msgs, queentype.Message{Queue: "q", ID: fmt.Append(nil, n), Value: []byte("x")})
 			}
 			for i, p := range eng.Push(r.t.Context(), msgs) {
 				id := string(msgs[i].ID)
 				if o, known := originals[id]; known {
-					r.want(p, queen.Duplicate, o)
+					r.want(p, queentype.Duplicate, o)
 				} else {
-					r.want(p, queen.Queued, queen.Pushed{})
+					r.want(p, queentype.Queued, queentype.Pushed{})
 					originals[id] = p
 				}
 			}
@@ -488,7 +489,7 @@ func TestAPartitionWithoutAWindowTakesNoMemory(t *testing.T) {
 	r.push("q", "a")
 	entries(r.Broker, 0)
 	r.window("q", 3600)
-	r.want(r.push("q", "a"), queen.Duplicate, first)
+	r.want(r.push("q", "a"), queentype.Duplicate, first)
 	enginetest.PushOne(t, other, "p", "a") // this broker does not poll for changes
 	entries(other, 1)
 	r.window("p", 0)
@@ -496,5 +497,5 @@ func TestAPartitionWithoutAWindowTakesNoMemory(t *testing.T) {
 	enginetest.PushOne(t, other, "p", "b") // it learns of the change from its own write
 	entries(other, 0)
 	r.window("p", 3600)
-	r.want(enginetest.PushOne(t, other, "p", "a"), queen.Duplicate, queen.Pushed{MessageID: enginetest.FetchAll(t, other, "p", "")[0].ID})
+	r.want(enginetest.PushOne(t, other, "p", "a"), queentype.Duplicate, queentype.Pushed{MessageID: enginetest.FetchAll(t, other, "p", "")[0].ID})
 }

@@ -9,6 +9,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -33,16 +34,16 @@ func TestABatchDoesNotOvertakeAFirstOneThatFailed(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			send := func(sequence int32) (queen.Appended, error) {
+			send := func(sequence int32) (queentype.Appended, error) {
 				b := enginetest.IdempotentBatch(t, 7, 0, sequence, 2)
-				return e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: b}})[0].Result(t.Context())
+				return e.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("t", 0), Batch: b}})[0].Result(t.Context())
 			}
 			rename(broken, "gone")
 			if _, err := send(math.MaxInt32); !writer.IsRetriable(err) {
 				t.Fatalf("without a table: %v, want a retriable error", err)
 			}
 			rename("gone", broken)
-			if res, err := send(1); !errors.Is(err, queen.ErrOutOfOrderSequence) {
+			if res, err := send(1); !errors.Is(err, queentype.ErrOutOfOrderSequence) {
 				t.Errorf("the batch after the failed batch: %+v, %v, want out of order", res, err)
 			}
 			for i, sequence := range []int32{math.MaxInt32, 1, 3} {

@@ -10,6 +10,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -39,7 +40,7 @@ func TestAppendsTakeTheFastPathUnlessAnotherBrokerWrites(t *testing.T) {
 	want("a new id", "append_one")
 
 	enginetest.PushOne(t, enginetest.Open(t, storetest.Open(t, e.DB)), "q", "c")
-	if got := enginetest.PushOne(t, e, "q", "c"); got.Status != queen.Duplicate {
+	if got := enginetest.PushOne(t, e, "q", "c"); got.Status != queentype.Duplicate {
 		t.Errorf("the other broker's id is %v, want a duplicate", got.Status)
 	}
 	enginetest.PushOne(t, e, "q", "d")
@@ -59,7 +60,7 @@ func TestLockedPartitionsDoNotOccupyTheFlushers(t *testing.T) {
 	cfg.StatementTimeout, cfg.LockTimeout = 2*time.Hour, time.Hour // a timeout must not be what frees the flusher
 	e := enginetest.OpenStoredLog(t, storetest.OpenConfig(t, cfg), func(c *queen.Config) { c.Flushers = 1 })
 	push := func(ctx context.Context, partitions ...string) (err error) {
-		var msgs []queen.Message
+		var msgs []queentype.Message
 		for _, p := range partitions {
 			msgs = append(msgs, enginetest.Msg("q", p, "", "1"))
 		}
@@ -101,7 +102,7 @@ func TestWaitingForABarrierHoldsUpNoLaterPartition(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := e.Writer.TryBarriers(t.Context(), parts, time.Millisecond); !errors.Is(err, queen.ErrTimedOut) {
+	if _, err := e.Writer.TryBarriers(t.Context(), parts, time.Millisecond); !errors.Is(err, queentype.ErrTimedOut) {
 		t.Errorf("trying a barrier that is held: %v", err)
 	}
 	acquired := make(chan error)
@@ -115,7 +116,7 @@ func TestWaitingForABarrierHoldsUpNoLaterPartition(t *testing.T) {
 	ctx, cancel := enginetest.ContextWithTimeout()
 	defer cancel()
 	for range 20 {
-		if err := e.Push(ctx, []queen.Message{enginetest.Msg("q", "b", "", "1")})[0].Err; err != nil {
+		if err := e.Push(ctx, []queentype.Message{enginetest.Msg("q", "b", "", "1")})[0].Err; err != nil {
 			t.Error(err)
 			break
 		}

@@ -10,6 +10,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -25,9 +26,9 @@ func behind(t *testing.T, e *enginetest.Broker, queue, partition string, pending
 	if _, err := tx.Exec(t.Context(), `SELECT FROM log_partitions FOR UPDATE`); err != nil {
 		t.Fatal(err)
 	}
-	ahead := make(chan queen.Pushed, 1)
+	ahead := make(chan queentype.Pushed, 1)
 	go func() {
-		ahead <- e.Push(t.Context(), []queen.Message{{Queue: queue, Partition: partition, Value: []byte("ahead")}})[0]
+		ahead <- e.Push(t.Context(), []queentype.Message{{Queue: queue, Partition: partition, Value: []byte("ahead")}})[0]
 	}()
 	e.UntilBlocked(t)
 	f()
@@ -47,13 +48,13 @@ func behind(t *testing.T, e *enginetest.Broker, queue, partition string, pending
 }
 
 // inOneFlush pushes the id "a" to the queue "q" in several requests that share a flush.
-func inOneFlush(t *testing.T, e *enginetest.Broker, requests int) (out []queen.Pushed) {
+func inOneFlush(t *testing.T, e *enginetest.Broker, requests int) (out []queentype.Pushed) {
 	t.Helper()
-	answers := make(chan queen.Pushed, requests)
-	behind(t, e, "q", queen.DefaultPartition, requests, func() {
+	answers := make(chan queentype.Pushed, requests)
+	behind(t, e, "q", queentype.DefaultPartition, requests, func() {
 		for range requests {
 			go func() {
-				answers <- e.Push(t.Context(), []queen.Message{{Queue: "q", ID: []byte("a"), Value: []byte("1")}})[0]
+				answers <- e.Push(t.Context(), []queentype.Message{{Queue: "q", ID: []byte("a"), Value: []byte("1")}})[0]
 			}()
 		}
 	})
@@ -79,13 +80,13 @@ func TestRequestsOfOneFlushAreAllStoredWithoutAWindow(t *testing.T) {
 			if stale {
 				by = enginetest.Open(t, storetest.Open(t, e.DB))
 			}
-			if _, err := by.Configure(t.Context(), "q", queen.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
+			if _, err := by.Configure(t.Context(), "q", queentype.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
 				t.Fatal(err)
 			}
 			const requests = 5
 			offsets := map[int64]bool{}
 			for _, p := range inOneFlush(t, e, requests) {
-				if p.Err != nil || p.Status != queen.Queued {
+				if p.Err != nil || p.Status != queentype.Queued {
 					t.Errorf("%+v, want it queued", p)
 				}
 				offsets[p.Offset] = true
@@ -108,14 +109,14 @@ func TestFollowersInAFlushFailWithTheirLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, p := range inOneFlush(t, e, 5) {
-		if p.Status != queen.Failed || !errors.Is(p.Err, queen.ErrUnavailable) {
+		if p.Status != queentype.Failed || !errors.Is(p.Err, queentype.ErrUnavailable) {
 			t.Errorf("%+v, want the leader's error", p)
 		}
 	}
 	if _, err := pool.Exec(t.Context(), `ALTER TABLE log_segments DROP CONSTRAINT broken`); err != nil {
 		t.Fatal(err)
 	}
-	if p := enginetest.PushOne(t, e, "q", "a"); p.Status != queen.Queued || p.Offset != 2 {
+	if p := enginetest.PushOne(t, e, "q", "a"); p.Status != queentype.Queued || p.Offset != 2 {
 		t.Errorf("%+v, want it queued at 2", p)
 	}
 }
@@ -125,11 +126,11 @@ func TestFollowersInAFlushFailWithTheirLeader(t *testing.T) {
 func TestIDsOfAResentBatchAreNotCached(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, enginetest.OpenNamed(t))
-	createDedupTopic(t, e, "t", queen.DedupSourceKey)
+	createDedupTopic(t, e, "t", queentype.DedupSourceKey)
 	wantBase(t, e, "t", sequenced(t, 0, "a", "b"), 0)
-	var pending []*queen.Pending
+	var pending []*queentype.Pending
 	behind(t, e, "t", "0", 2, func() {
-		pending = e.Append(t.Context(), []queen.AppendItem{
+		pending = e.Append(t.Context(), []queentype.AppendItem{
 			{Partition: enginetest.At("t", 0), Batch: sequenced(t, 0, "x", "y")}, // the sequence is what makes it a resend
 			{Partition: enginetest.At("t", 0), Batch: sequenced(t, 2, "c", "d", "e")},
 		})
@@ -154,18 +155,18 @@ func TestFoldedMessagesAreStoredWhenTheWindowIsRemoved(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.CatalogEvery = time.Hour })
 	enginetest.PushOne(t, e, "q", "before")
-	p, err := e.Catalog.EnsurePartition(t.Context(), "q", queen.DefaultPartition)
+	p, err := e.Catalog.EnsurePartition(t.Context(), "q", queentype.DefaultPartition)
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := make([]queen.Pushed, 2)
-	push := []*queen.Message{{Queue: "q", ID: []byte("a"), Value: []byte("x")}}
+	out := make([]queentype.Pushed, 2)
+	push := []*queentype.Message{{Queue: "q", ID: []byte("a"), Value: []byte("x")}}
 	f := writer.NewFlush(p, out, push, push)
 	if !e.Writer.Prepare(t.Context(), f) || f.Call().Parts[0].Records != 1 {
 		t.Fatalf("%+v, want one folded into the other", f.Call().Parts)
 	}
 	zero := 0
-	if _, err := enginetest.Open(t, storetest.Open(t, e.DB)).Configure(t.Context(), "q", queen.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
+	if _, err := enginetest.Open(t, storetest.Open(t, e.DB)).Configure(t.Context(), "q", queentype.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
 		t.Fatal(err)
 	}
 	e.Writer.AddOpen(1) // as enqueue does
@@ -176,7 +177,7 @@ func TestFoldedMessagesAreStoredWhenTheWindowIsRemoved(t *testing.T) {
 		}
 	}
 	for i, p := range out {
-		if p.Err != nil || p.Status != queen.Queued || p.Offset != int64(1+i) {
+		if p.Err != nil || p.Status != queentype.Queued || p.Offset != int64(1+i) {
 			t.Errorf("message %d: %+v, want it queued at %d", i, p, 1+i)
 		}
 	}

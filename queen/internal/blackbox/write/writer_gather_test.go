@@ -10,6 +10,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -19,14 +20,14 @@ type pipeline struct {
 	t         *testing.T
 	ctx       context.Context
 	partition *catalog.Partition
-	inFlight  []*queen.Pending
+	inFlight  []*queentype.Pending
 }
 
-func newPipeline(t *testing.T, e *enginetest.Broker, o queen.QueueOptions) *pipeline {
+func newPipeline(t *testing.T, e *enginetest.Broker, o queentype.QueueOptions) *pipeline {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
-	if _, err := e.CreateQueue(ctx, queen.NewQueue{Name: "t", Partitions: 2, Options: o}); err != nil {
+	if _, err := e.CreateQueue(ctx, queentype.NewQueue{Name: "t", Partitions: 2, Options: o}); err != nil {
 		t.Fatal(err)
 	}
 	p, err := e.Catalog.Partition(ctx, enginetest.At("t", 0))
@@ -37,11 +38,11 @@ func newPipeline(t *testing.T, e *enginetest.Broker, o queen.QueueOptions) *pipe
 }
 
 func (p *pipeline) send(batch []byte) {
-	p.inFlight = append(p.inFlight, p.Append(p.ctx, []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: batch}})...)
+	p.inFlight = append(p.inFlight, p.Append(p.ctx, []queentype.AppendItem{{Partition: enginetest.At("t", 0), Batch: batch}})...)
 }
 
 // receive waits for the oldest batch in flight.
-func (p *pipeline) receive() queen.Appended {
+func (p *pipeline) receive() queentype.Appended {
 	p.t.Helper()
 	res, err := p.inFlight[0].Result(p.ctx)
 	if err != nil {
@@ -64,7 +65,7 @@ func (p *pipeline) barrier() (release func()) {
 func TestASlowCommitExpectsAsManyBatchesAsItAcknowledged(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	p := newPipeline(t, enginetest.Open(t, db), queen.TopicOptions())
+	p := newPipeline(t, enginetest.Open(t, db), queentype.TopicOptions())
 	_, err := storetest.Pool(t, db).Exec(p.ctx, `
 		CREATE FUNCTION slow_insert() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.03); RETURN NEW; END';
 		CREATE TRIGGER slow_insert BEFORE INSERT ON log_segments FOR EACH ROW EXECUTE FUNCTION slow_insert()`)
@@ -93,13 +94,13 @@ func TestGatheringEndsOnEvents(t *testing.T) {
 		"a full segment": func(p *pipeline) {
 			p.send(logtest.ValuesBatch(p.t, logtest.CodecNone, nil, make([]byte, segmentBytes)))
 		},
-		"a push":    func(p *pipeline) { p.Push(p.ctx, []queen.Message{enginetest.Msg("t", "0", "id", "x")}) },
+		"a push":    func(p *pipeline) { p.Push(p.ctx, []queentype.Message{enginetest.Msg("t", "0", "id", "x")}) },
 		"a barrier": func(p *pipeline) { p.barrier()() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.SegmentBytesMax, c.Flushers = segmentBytes, 1 })
-			p := newPipeline(t, e, queen.TopicOptions())
+			p := newPipeline(t, e, queentype.TopicOptions())
 			writer.ExpectBatches(p.partition, 3, time.Hour)
 			p.send(enginetest.KafkaBatch(t, 1))
 			enginetest.AppendBatch(t, e, enginetest.At("t", 1), enginetest.KafkaBatch(t, 1)) // the only flusher is free
@@ -119,7 +120,7 @@ func TestGatheringEndsOnEvents(t *testing.T) {
 
 func TestCloseStoresABatchThatGathersInVain(t *testing.T) {
 	t.Parallel()
-	p := newPipeline(t, enginetest.Open(t, storetest.Isolated(t)), queen.TopicOptions())
+	p := newPipeline(t, enginetest.Open(t, storetest.Isolated(t)), queentype.TopicOptions())
 	writer.ExpectBatches(p.partition, 3, 50*time.Millisecond)
 	p.send(enginetest.KafkaBatch(t, 1))
 	if err := p.Writer.Close(p.ctx); err != nil {

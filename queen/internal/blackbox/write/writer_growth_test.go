@@ -11,6 +11,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -28,7 +29,7 @@ func openUnpolled(t *testing.T) (a, b unpolled) {
 // topic creates a topic with two partitions and a dedup window.
 func (e unpolled) topic(name string) {
 	e.T.Helper()
-	e.Must(enginetest.ErrorOf(e.CreateQueue(e.T.Context(), queen.NewQueue{Name: name, Partitions: 2, Options: queen.DefaultOptions()})))
+	e.Must(enginetest.ErrorOf(e.CreateQueue(e.T.Context(), queentype.NewQueue{Name: name, Partitions: 2, Options: queentype.DefaultOptions()})))
 }
 
 func (e unpolled) grow(name string, count int) {
@@ -46,8 +47,8 @@ func (e unpolled) wantStored(queue string, want int) {
 }
 
 // numbered returns n messages with ids. Every second one has a key.
-func numbered(queue string, n int) []queen.Message {
-	msgs := make([]queen.Message, n)
+func numbered(queue string, n int) []queentype.Message {
+	msgs := make([]queentype.Message, n)
 	for i := range msgs {
 		msgs[i] = enginetest.Msg(queue, "", "id-"+strconv.Itoa(i), "1")
 		if i%2 == 0 {
@@ -58,30 +59,30 @@ func numbered(queue string, n int) []queen.Message {
 }
 
 // writePaths store messages and wait until they are in the log.
-var writePaths = map[string]func(unpolled, []queen.Message){
-	"push": func(e unpolled, msgs []queen.Message) {
+var writePaths = map[string]func(unpolled, []queentype.Message){
+	"push": func(e unpolled, msgs []queentype.Message) {
 		for _, p := range e.Push(e.T.Context(), msgs) {
 			if p.Err != nil {
 				e.T.Error(p.Err)
 			}
 		}
 	},
-	"transaction": func(e unpolled, msgs []queen.Message) {
+	"transaction": func(e unpolled, msgs []queentype.Message) {
 		for _, m := range msgs {
-			if got := enginetest.Transact(e.T, e.Broker, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(m)}}); got.Reason != queen.RollbackDuplicate {
+			if got := enginetest.Transact(e.T, e.Broker, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(m)}}); got.Reason != queentype.RollbackDuplicate {
 				e.Must(got.Err)
 			}
 		}
 	},
-	"timer": func(e unpolled, msgs []queen.Message) {
-		var ops []queen.TimerOp
+	"timer": func(e unpolled, msgs []queentype.Message) {
+		var ops []queentype.TimerOp
 		for i, m := range msgs {
-			ops = append(ops, queen.TimerOp{Queue: m.Queue, Partition: m.Partition, Key: strconv.Itoa(i), ID: m.ID, Payload: m.Value})
+			ops = append(ops, queentype.TimerOp{Queue: m.Queue, Partition: m.Partition, Key: strconv.Itoa(i), ID: m.ID, Payload: m.Value})
 		}
 		enginetest.Schedule(e.T, e.Broker, ops...)
 		enginetest.UntilFired(e.T, e.Broker, msgs[0].Queue)
 	},
-	"outbox": func(e unpolled, msgs []queen.Message) {
+	"outbox": func(e unpolled, msgs []queentype.Message) {
 		for _, m := range msgs {
 			e.Exec(`SELECT push($1, '1'::jsonb, transaction_id => NULLIF($2, ''), key => NULLIF($3, ''), partition_name => NULLIF($4, ''))`,
 				m.Queue, string(m.ID), string(m.Key), m.Partition)
@@ -110,14 +111,14 @@ func TestRetriesAreDuplicatesAfterATopicGrows(t *testing.T) {
 	first := a.Push(t.Context(), numbered("results", 30))
 	a.grow("results", 3)
 	for i, again := range a.Push(t.Context(), numbered("results", 30)) {
-		first[i].Status = queen.Duplicate
+		first[i].Status = queentype.Duplicate
 		a.Want(again, first[i])
 	}
 	// The ids leave the window between the lookup and the append. Later the window is raised.
 	moved := &a.Writer.Route(t.Context(), numbered("results", 2), writer.RouteCreate)[1]
 	a.Exec(`UPDATE log_txns SET created_at = created_at - interval '2 hours'`)
 	staged := a.Writer.Stage(moved.Partition)
-	staged.Add(moved, &queen.Pushed{})
+	staged.Add(moved, &queentype.Pushed{})
 	seg, err := staged.Encode(t.Context())
 	a.Must(err, enginetest.ErrorOf(a.DB.Append(t.Context(), []store.Segment{seg}, true)))
 	a.wantStored("results", 30)
@@ -125,7 +126,7 @@ func TestRetriesAreDuplicatesAfterATopicGrows(t *testing.T) {
 	writePaths["push"](b, numbered("results", 10))
 	a.wantStored("results", 40)
 	day := 86400
-	a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "results", queen.OptionsPatch{Merge: true, DedupWindowSeconds: &day})))
+	a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "results", queentype.OptionsPatch{Merge: true, DedupWindowSeconds: &day})))
 	writePaths["push"](b, numbered("results", 30))
 	a.wantStored("results", 40)
 }
@@ -160,7 +161,7 @@ func TestRetriesThatRaceGrowthAreStoredOnce(t *testing.T) {
 		t.Error("the topic grew while a partition was locked")
 	}
 	// Meanwhile the other partitions accept writes.
-	a.Must(b.Push(t.Context(), []queen.Message{enginetest.Msg("t", "0", "", "1")})[0].Err)
+	a.Must(b.Push(t.Context(), []queentype.Message{enginetest.Msg("t", "0", "", "1")})[0].Err)
 	a.Must(tx.Rollback(t.Context()), <-grown)
 }
 

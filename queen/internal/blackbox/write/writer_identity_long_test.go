@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -21,14 +21,14 @@ func TestMessagesStayInTheirQueueAfterABackendCrash(t *testing.T) {
 	a, b := enginetest.Open(t, storetest.OpenConfig(t, cfg)), enginetest.Open(t, storetest.OpenConfig(t, cfg))
 	sql := func(text string) string { return enginetest.Psql(t, server, "SET search_path = "+cfg.Schema+";"+text) }
 	sql(`SELECT count(*) FROM unnest('{orders,invoices}'::text[]) q, partitions_ensure(q, ARRAY(SELECT 'idle-' || generate_series(1, 1000)))`)
-	messages := func(queue string, round int) (msgs []queen.Message) {
+	messages := func(queue string, round int) (msgs []queentype.Message) {
 		for i := range 100 {
 			name := fmt.Sprint(queue, "-", round, "-", i)
 			msgs = append(msgs, enginetest.Msg(queue, name, name, "1"))
 		}
 		return msgs
 	}
-	push := func(e *enginetest.Broker, msgs []queen.Message) {
+	push := func(e *enginetest.Broker, msgs []queentype.Message) {
 		poll.NoError(t, "push", func() error {
 			for _, got := range e.Push(t.Context(), msgs) {
 				if got.Err != nil {

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -16,7 +16,7 @@ import (
 func TestAppendIsRefusedIfItsPartitionIDHasPassedToAnother(t *testing.T) {
 	t.Parallel()
 	push := func(t *testing.T, e *enginetest.Broker) {
-		if got := e.Push(t.Context(), []queen.Message{enginetest.Msg("q", "0", "", "1")})[0]; got.Err != nil {
+		if got := e.Push(t.Context(), []queentype.Message{enginetest.Msg("q", "0", "", "1")})[0]; got.Err != nil {
 			t.Fatal(got.Err)
 		}
 	}
@@ -30,7 +30,7 @@ func TestAppendIsRefusedIfItsPartitionIDHasPassedToAnother(t *testing.T) {
 			enginetest.AppendBatch(t, e, enginetest.At("q", 0), enginetest.IdempotentBatch(t, 7, 0, 0, 1))
 		},
 		"transaction": func(t *testing.T, e *enginetest.Broker) {
-			enginetest.Transact(t, e, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "0", "", "1"))}})
+			enginetest.Transact(t, e, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "0", "", "1"))}})
 		},
 		"outbox": func(t *testing.T, e *enginetest.Broker) {
 			enginetest.Query[string](t, e.DB, `SELECT push('q', '1', partition_name => '0')::text`)

@@ -9,6 +9,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -48,7 +49,7 @@ func openProbing(t *testing.T, db *store.DB, long int) (*enginetest.Broker, func
 		c.Flushers, c.DedupCacheOff, c.ProbeAloneOffsets = 2, true, 1
 	})
 	push := func(partition, id string) error {
-		return e.Push(t.Context(), []queen.Message{{Queue: "q", Partition: partition, ID: []byte(id), Value: []byte("x")}})[0].Err
+		return e.Push(t.Context(), []queentype.Message{{Queue: "q", Partition: partition, ID: []byte(id), Value: []byte("x")}})[0].Err
 	}
 	for p := range long {
 		for id := range 3 {

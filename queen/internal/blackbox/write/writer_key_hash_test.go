@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -18,7 +18,7 @@ func TestAnUpgradeEnforcesNoHashOnExistingTopics(t *testing.T) {
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	for name, byKey := range map[string]bool{"keyed": true, "plain": false} {
 		enginetest.CreateTopic(t, l.Broker, name, 2)
-		l.Must(enginetest.ErrorOf(l.Configure(t.Context(), name, queen.OptionsPatch{Merge: true, KeyOrder: &byKey})))
+		l.Must(enginetest.ErrorOf(l.Configure(t.Context(), name, queentype.OptionsPatch{Merge: true, KeyOrder: &byKey})))
 	}
 	files, err := filepath.Glob("../../../../store/schema/*_key_hash.sql")
 	l.Must(err)
@@ -28,7 +28,7 @@ func TestAnUpgradeEnforcesNoHashOnExistingTopics(t *testing.T) {
 	l.Want(enginetest.Query[[]string](t, l.DB, `SELECT array_agg(name) FROM queues WHERE configs ->> 'queen.key.hash' = 'any'`), []string{"keyed"})
 	for _, partition := range []string{"0", "1"} {
 		l.Must(l.Catalog.ReloadNamed(t.Context(), "keyed"))
-		l.Must(l.Push(t.Context(), []queen.Message{{Queue: "keyed", Partition: partition, Key: []byte("k"), Value: []byte("1")}})[0].Err)
+		l.Must(l.Push(t.Context(), []queentype.Message{{Queue: "keyed", Partition: partition, Key: []byte("k"), Value: []byte("1")}})[0].Err)
 		l.Exec(`SELECT push('keyed', '1', partition_name => $1, key => 'k')`, partition)
 	}
 
@@ -42,13 +42,13 @@ func TestAnUpgradeKeepsTheOccurrencesOfATimerWithAFixedID(t *testing.T) {
 	t.Parallel()
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	for name, id := range map[string][]byte{"fixed": []byte("x"), "minted": nil} {
-		l.Must(enginetest.ErrorOf(l.CreateQueue(t.Context(), queen.NewQueue{Name: name, Partitions: 1, Options: queen.TopicOptions()})))
-		enginetest.Schedule(t, l.Broker, queen.TimerOp{Queue: name, Key: "k", ID: id, Payload: []byte("1"), Every: 2 * time.Hour})
+		l.Must(enginetest.ErrorOf(l.CreateQueue(t.Context(), queentype.NewQueue{Name: name, Partitions: 1, Options: queentype.TopicOptions()})))
+		enginetest.Schedule(t, l.Broker, queentype.TimerOp{Queue: name, Key: "k", ID: id, Payload: []byte("1"), Every: 2 * time.Hour})
 	}
 	migration, err := os.ReadFile("../../../../store/schema/0099_keep_timer_occurrences.sql")
 	l.Must(err)
 	l.Exec(string(migration))
-	for name, want := range map[string]queen.PushStatus{"fixed": queen.Queued, "minted": queen.Duplicate} {
+	for name, want := range map[string]queentype.PushStatus{"fixed": queentype.Queued, "minted": queentype.Duplicate} {
 		l.Must(l.Catalog.ReloadNamed(t.Context(), name))
 		enginetest.PushOne(t, l.Broker, name, "x")
 		l.Want(enginetest.PushOne(t, l.Broker, name, "x").Status, want)

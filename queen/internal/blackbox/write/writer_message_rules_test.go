@@ -17,20 +17,20 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/message"
-	"queenmq/queen/internal/model"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
 // messagePaths returns each way to submit a native message, as a function of its queue and number of headers.
 func messagePaths(e enginetest.StoredLog) map[string]func(queue string, headers int) error {
 	ctx := e.T.Context()
-	message := func(queue string, n int) queen.Message {
-		return queen.Message{Queue: queue, Value: []byte("1"), Headers: make([]queen.Header, n)}
+	message := func(queue string, n int) queentype.Message {
+		return queentype.Message{Queue: queue, Value: []byte("1"), Headers: make([]queentype.Header, n)}
 	}
-	timers := func(queue string, n int) []queen.TimerOp {
-		return []queen.TimerOp{{Queue: queue, Key: "k", Payload: []byte("1"), Headers: make([]queen.Header, n), Delay: time.Hour}}
+	timers := func(queue string, n int) []queentype.TimerOp {
+		return []queentype.TimerOp{{Queue: queue, Key: "k", Payload: []byte("1"), Headers: make([]queentype.Header, n), Delay: time.Hour}}
 	}
-	transact := func(tx queen.Transaction) error {
+	transact := func(tx queentype.Transaction) error {
 		out, err := e.Transact(ctx, tx)
 		return cmp.Or(err, out.Err)
 	}
@@ -40,12 +40,12 @@ func messagePaths(e enginetest.StoredLog) map[string]func(queue string, headers 
 		}
 	}
 	return map[string]func(string, int) error{
-		"push":  func(q string, n int) error { return e.Push(ctx, []queen.Message{message(q, n)})[0].Err },
+		"push":  func(q string, n int) error { return e.Push(ctx, []queentype.Message{message(q, n)})[0].Err },
 		"timer": func(q string, n int) error { return enginetest.ErrorOf(e.Timers(ctx, timers(q, n))) },
 		"push in a transaction": func(q string, n int) error {
-			return transact(queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(message(q, n))}})
+			return transact(queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(message(q, n))}})
 		},
-		"timer in a transaction": func(q string, n int) error { return transact(queen.Transaction{Timers: timers(q, n)}) },
+		"timer in a transaction": func(q string, n int) error { return transact(queentype.Transaction{Timers: timers(q, n)}) },
 		"SQL push":               sql("push($1, '1'"),
 		"SQL push_bytes":         sql("push_bytes($1, '1'"),
 		"SQL schedule":           sql("schedule($1, 'k', '1', '2099-01-01'"),
@@ -58,7 +58,7 @@ func allPaths(e enginetest.StoredLog) map[string]func(queue string, headers int)
 	t, paths := e.T, messagePaths(e)
 	paths["Kafka"] = func(queue string, n int) error {
 		batch := logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Headers: make([]kmsg.Header, n)}}, nil)
-		return enginetest.ErrorOf(e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At(queue, 0), Batch: batch}})[0].Result(t.Context()))
+		return enginetest.ErrorOf(e.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At(queue, 0), Batch: batch}})[0].Result(t.Context()))
 	}
 	return paths
 }
@@ -69,9 +69,11 @@ func TestEveryPathAppliesTheQueuesRules(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t), func(c *queen.Config) { c.Registry = registry })
 	enginetest.CompactedTopic(t, e.Broker, "compacted")
-	enginetest.CompactedTopic(t, e.Broker, "small", func(o *queen.QueueOptions) { o.CleanupDelete, o.CleanupCompact, o.MaxMessageBytes = true, false, 1024 })
+	enginetest.CompactedTopic(t, e.Broker, "small", func(o *queentype.QueueOptions) {
+		o.CleanupDelete, o.CleanupCompact, o.MaxMessageBytes = true, false, 1024
+	})
 	reasons := map[string]string{"compacted": "without a key", "small": "allows 1024 (maxMessageBytes)"}
-	for queue, want := range map[string]error{"compacted": queen.ErrInvalidRecord, "small": queen.ErrTooLarge} {
+	for queue, want := range map[string]error{"compacted": queentype.ErrInvalidRecord, "small": queentype.ErrTooLarge} {
 		for name, send := range allPaths(e) {
 			err := send(queue, 1000) // has no key, and over 1024 bytes
 			refused := errors.Is(err, want)
@@ -105,12 +107,12 @@ func TestEveryPathLimitsHeaders(t *testing.T) {
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e.Broker, "q", 1)
 	paths := allPaths(e)
-	_, want, _ := strings.Cut(model.ErrTooManyHeaders.Error(), ": ")
+	_, want, _ := strings.Cut(queentype.ErrTooManyHeaders.Error(), ": ")
 	for name, send := range paths {
-		if err := send("q", model.HeadersMax); err != nil {
+		if err := send("q", queentype.HeadersMax); err != nil {
 			t.Errorf("%s at the limit: %v", name, err)
 		}
-		if err := send("q", model.HeadersMax+1); !strings.Contains(fmt.Sprint(err), want) {
+		if err := send("q", queentype.HeadersMax+1); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s above the limit: %v, want %q", name, err, want)
 		}
 	}
@@ -120,16 +122,16 @@ func TestEveryPathLimitsHeaders(t *testing.T) {
 func TestEmptyHeadersAreCharged(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
-	const size = queen.TimerPayloadBytesMax + 1
-	payload := make([]byte, size-model.HeaderOverhead)
-	_, fromGo := e.Timers(t.Context(), []queen.TimerOp{{Queue: "q", Key: "k", Payload: payload, Headers: []queen.Header{{}}}})
+	const size = queentype.TimerPayloadBytesMax + 1
+	payload := make([]byte, size-queentype.HeaderOverhead)
+	_, fromGo := e.Timers(t.Context(), []queentype.TimerOp{{Queue: "q", Key: "k", Payload: payload, Headers: []queentype.Header{{}}}})
 	_, fromSQL := e.Pool.Exec(t.Context(), `SELECT schedule_bytes('q', 'k', $1, now(), headers => '{"": ""}')`, payload)
 	for _, err := range []error{fromGo, fromSQL} {
 		if !strings.Contains(fmt.Sprint(err), strconv.Itoa(size)+" bytes") {
 			t.Errorf("%v, want a timer of %d bytes", err, size)
 		}
 	}
-	e.Want(message.Size(&queen.StoredMessage{Headers: make([]queen.Header, 2)}), 2*model.HeaderOverhead)
+	e.Want(message.Size(&queentype.StoredMessage{Headers: make([]queentype.Header, 2)}), 2*queentype.HeaderOverhead)
 }
 
 func TestEveryPathRefusesKafkasInternalTopics(t *testing.T) {

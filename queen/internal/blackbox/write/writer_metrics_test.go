@@ -11,6 +11,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -69,9 +70,9 @@ func TestDeduplicationIsCounted(t *testing.T) {
 	}
 	push := func(e *enginetest.Broker, ids ...string) {
 		t.Helper()
-		var msgs []queen.Message
+		var msgs []queentype.Message
 		for _, id := range ids {
-			msgs = append(msgs, queen.Message{Queue: "q", ID: []byte(id), Value: []byte("x")})
+			msgs = append(msgs, queentype.Message{Queue: "q", ID: []byte(id), Value: []byte("x")})
 		}
 		for _, p := range e.Push(t.Context(), msgs) {
 			if p.Err != nil {
@@ -96,7 +97,7 @@ func TestDeduplicationIsCounted(t *testing.T) {
 	if s := was[seconds+"_sum suspect"]; s <= 0 {
 		t.Errorf("a call took %v s", s)
 	}
-	createDedupTopic(t, e, "t", queen.DedupSourceKey)
+	createDedupTopic(t, e, "t", queentype.DedupSourceKey)
 	wantBase(t, e, "t", keyed(t, logtest.CodecNone, "k", "l", "k"), 0)
 	moved("records", map[string]float64{
 		verdicts + " ledger new": 2, verdicts + " flush duplicate": 1,
@@ -104,7 +105,7 @@ func TestDeduplicationIsCounted(t *testing.T) {
 		"queen_dedup_cache_partitions": 1, "queen_dedup_cache_hashes": 2,
 	})
 	zero := 0
-	if _, err := e.Configure(t.Context(), "off", queen.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
+	if _, err := e.Configure(t.Context(), "off", queentype.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
 		t.Fatal(err)
 	}
 	enginetest.PushOne(t, e, "off", "a")
@@ -119,7 +120,7 @@ func TestDeduplicationIsCounted(t *testing.T) {
 	push(e, "e") // leaves a gap in the dedup cache
 	poll.Until(t, "the catch-up", func() bool { return e.DedupCache.Stats().CatchUps > 0 && e.DedupCache.Stats().Hashes == 3+2+300+1+1 })
 	is := gathered(t, r)
-	p, err := e.Catalog.EnsurePartition(t.Context(), "q", queen.DefaultPartition)
+	p, err := e.Catalog.EnsurePartition(t.Context(), "q", queentype.DefaultPartition)
 	if err != nil {
 		t.Fatal(err)
 	}

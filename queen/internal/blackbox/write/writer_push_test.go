@@ -11,6 +11,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -21,12 +22,12 @@ func TestPushRetryIsADuplicateThatNamesTheOriginal(t *testing.T) {
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	first := enginetest.PushOne(t, e, "payments", "order-1")
-	if first.Status != queen.Queued || first.Offset != 0 || first.MessageID == uuid.Nil {
+	if first.Status != queentype.Queued || first.Offset != 0 || first.MessageID == uuid.Nil {
 		t.Fatalf("first push: %+v, want queued at offset 0", first)
 	}
 	for name, other := range map[string]*enginetest.Broker{"same broker": e, "another broker": enginetest.Open(t, storetest.Open(t, db))} {
 		again := enginetest.PushOne(t, other, "payments", "order-1")
-		if again.Status != queen.Duplicate || again.Offset != 0 || again.MessageID != first.MessageID {
+		if again.Status != queentype.Duplicate || again.Offset != 0 || again.MessageID != first.MessageID {
 			t.Fatalf("%s: %+v, want a duplicate of %+v", name, again, first)
 		}
 	}
@@ -39,12 +40,12 @@ func TestPushWithoutIDIsNamedByItsMessageID(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	a, b := enginetest.PushOne(t, e, "q", ""), enginetest.PushOne(t, e, "q", "")
-	if a.Status != queen.Queued || b.Status != queen.Queued || a.MessageID == b.MessageID || string(a.TransactionID) != a.MessageID.String() {
+	if a.Status != queentype.Queued || b.Status != queentype.Queued || a.MessageID == b.MessageID || string(a.TransactionID) != a.MessageID.String() {
 		t.Fatalf("%+v and %+v, want two messages named by their ids", a, b)
 	}
 	// A generated id sent back as a client id is a duplicate.
 	again := enginetest.PushOne(t, e, "q", a.MessageID.String())
-	if again.Status != queen.Duplicate || again.MessageID != a.MessageID || again.Offset != 0 {
+	if again.Status != queentype.Duplicate || again.MessageID != a.MessageID || again.Offset != 0 {
 		t.Fatalf("%+v, want a duplicate of the first", again)
 	}
 }
@@ -53,23 +54,23 @@ func TestPushRepeatedInOneRequestFollowsItsLeader(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	zero := 0
-	if _, err := e.Configure(t.Context(), "off", queen.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
+	if _, err := e.Configure(t.Context(), "off", queentype.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
 		t.Fatal(err)
 	}
 	for _, queue := range []string{"on", "off"} { // folding within a request ignores the window
-		msgs := []queen.Message{
+		msgs := []queentype.Message{
 			{Queue: queue, ID: []byte("a"), Value: []byte("1")},
-			{Queue: queue, Partition: queen.DefaultPartition, ID: []byte("a"), Value: []byte("2")},
+			{Queue: queue, Partition: queentype.DefaultPartition, ID: []byte("a"), Value: []byte("2")},
 			{Queue: queue, Partition: "other", ID: []byte("a"), Value: []byte("3")},
 			{Queue: queue, ID: []byte(""), Value: []byte("4")},
 			{Queue: queue, ID: []byte("b"), Value: []byte("5")},
 		}
 		got := e.Push(t.Context(), msgs)
-		var statuses []queen.PushStatus
+		var statuses []queentype.PushStatus
 		for _, p := range got {
 			statuses = append(statuses, p.Status)
 		}
-		if want := []queen.PushStatus{queen.Queued, queen.Duplicate, queen.Queued, queen.Failed, queen.Queued}; !slices.Equal(statuses, want) {
+		if want := []queentype.PushStatus{queentype.Queued, queentype.Duplicate, queentype.Queued, queentype.Failed, queentype.Queued}; !slices.Equal(statuses, want) {
 			t.Fatalf("%s: %v, want %v", queue, statuses, want)
 		}
 		if got[1].MessageID != got[0].MessageID || got[1].Offset != got[0].Offset {
@@ -80,7 +81,7 @@ func TestPushRepeatedInOneRequestFollowsItsLeader(t *testing.T) {
 		}
 	}
 	// With window 0 the next request stores the id again.
-	if p := enginetest.PushOne(t, e, "off", "a"); p.Status != queen.Queued {
+	if p := enginetest.PushOne(t, e, "off", "a"); p.Status != queentype.Queued {
 		t.Fatalf("%+v, want queued: the queue has no window", p)
 	}
 }
@@ -101,7 +102,7 @@ func TestPushTheSameIDInOneFlushFollowsItsLeader(t *testing.T) {
 		if a.Err != nil {
 			t.Fatal(a.Err)
 		}
-		if a.Status == queen.Queued {
+		if a.Status == queentype.Queued {
 			queued++
 		}
 		of[place{a.MessageID, a.Offset}]++
@@ -109,7 +110,7 @@ func TestPushTheSameIDInOneFlushFollowsItsLeader(t *testing.T) {
 	if queued != 1 || len(of) != 1 {
 		t.Errorf("%d of %d pushes of one id are queued, at %v; want one, and the same offset for all", queued, requests, of)
 	}
-	if n := len(enginetest.FetchAll(t, e, "q", queen.DefaultPartition)); n != 3 {
+	if n := len(enginetest.FetchAll(t, e, "q", queentype.DefaultPartition)); n != 3 {
 		t.Errorf("%d messages stored, want 3", n)
 	}
 }
@@ -118,20 +119,20 @@ func TestPushOfOldAndNewIDsKeepsOrderWithoutGaps(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	old := enginetest.PushOne(t, e, "q", "id-3")
-	var msgs []queen.Message
+	var msgs []queentype.Message
 	for i := range 6 {
-		msgs = append(msgs, queen.Message{Queue: "q", ID: fmt.Appendf(nil, "id-%d", i), Value: []byte("x")})
+		msgs = append(msgs, queentype.Message{Queue: "q", ID: fmt.Appendf(nil, "id-%d", i), Value: []byte("x")})
 	}
 	got := e.Push(t.Context(), msgs)
 	next := int64(1)
 	for i, p := range got {
 		if i == 3 {
-			if p.Status != queen.Duplicate || p.MessageID != old.MessageID || p.Offset != 0 {
+			if p.Status != queentype.Duplicate || p.MessageID != old.MessageID || p.Offset != 0 {
 				t.Fatalf("id-3: %+v, want a duplicate of %+v", p, old)
 			}
 			continue
 		}
-		if p.Status != queen.Queued || p.Offset != next {
+		if p.Status != queentype.Queued || p.Offset != next {
 			t.Fatalf("id-%d: %+v, want queued at %d", i, p, next)
 		}
 		next++
@@ -149,14 +150,14 @@ func TestPushTheSameIDsThroughTwoBrokersStoresEachOnce(t *testing.T) {
 	db := storetest.Isolated(t)
 	engines := []*enginetest.Broker{enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))}
 	const ids, copies = 200, 4
-	results := make([][]queen.Pushed, copies)
+	results := make([][]queentype.Pushed, copies)
 	var wg sync.WaitGroup
 	for c := range copies {
 		wg.Go(func() {
 			for from := 0; from < ids; from += 20 {
-				var msgs []queen.Message
+				var msgs []queentype.Message
 				for i := from; i < from+20; i++ {
-					msgs = append(msgs, queen.Message{Queue: "q", ID: fmt.Appendf(nil, "id-%d", i), Value: []byte("x")})
+					msgs = append(msgs, queentype.Message{Queue: "q", ID: fmt.Appendf(nil, "id-%d", i), Value: []byte("x")})
 				}
 				results[c] = append(results[c], engines[c%2].Push(t.Context(), msgs)...)
 			}
@@ -170,7 +171,7 @@ func TestPushTheSameIDsThroughTwoBrokersStoresEachOnce(t *testing.T) {
 			if p.Err != nil || p.Offset != results[0][i].Offset || p.MessageID != results[0][i].MessageID {
 				t.Fatalf("id-%d: %+v and %+v disagree", i, p, results[0][i])
 			}
-			if p.Status == queen.Queued {
+			if p.Status == queentype.Queued {
 				queued++
 			}
 		}
@@ -203,7 +204,7 @@ func TestWindowRaisedIsHonouredAtOnce(t *testing.T) {
 	}
 	enginetest.PushOne(t, e, "q", "unrelated") // the broker caches a window of 60 s
 	window(3600)
-	if p := enginetest.PushOne(t, e, "q", "a"); p.Status != queen.Duplicate || p.MessageID != first.MessageID {
+	if p := enginetest.PushOne(t, e, "q", "a"); p.Status != queentype.Duplicate || p.MessageID != first.MessageID {
 		t.Fatalf("%+v, want a duplicate of %+v: the window reaches back an hour", p, first)
 	}
 }

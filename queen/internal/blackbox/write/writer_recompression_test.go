@@ -13,6 +13,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/record"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -24,10 +25,10 @@ func TestTopicsStoreBatchesInTheirOwnCodec(t *testing.T) {
 		if codec == 0 {
 			name = "uncompressed"
 		}
-		o := queen.TopicOptions()
+		o := queentype.TopicOptions()
 		o.Compression = name
 		o.Configs = map[string]string{"compression.gzip.level": "1", "compression.zstd.level": "-5", "compression.lz4.level": "17"}
-		if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: name, Partitions: 1, Options: o}); err != nil {
+		if _, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: name, Partitions: 1, Options: o}); err != nil {
 			t.Fatal(err)
 		}
 		var want []string
@@ -36,7 +37,7 @@ func TestTopicsStoreBatchesInTheirOwnCodec(t *testing.T) {
 			want = append(want, fmt.Sprintf("%d a=%s", 2*i, strings.Repeat("xyz", 30_000)), fmt.Sprintf("%d b=", 2*i+1))
 		}
 		enginetest.WantContents(t, e, name, want...)
-		a, err := e.Read(t.Context(), queen.ReadRequest{Items: []queen.ReadItem{{Partition: enginetest.At(name, 0), CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
+		a, err := e.Read(t.Context(), queentype.ReadRequest{Items: []queentype.ReadItem{{Partition: enginetest.At(name, 0), CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
 		if err != nil || len(a[0].Batches) != len(logtest.AllCodecs) {
 			t.Fatalf("%d batches, %v", len(a[0].Batches), err)
 		}
@@ -47,25 +48,25 @@ func TestTopicsStoreBatchesInTheirOwnCodec(t *testing.T) {
 		}
 	}
 	// The decompressed size has its own limit.
-	o := queen.TopicOptions()
+	o := queentype.TopicOptions()
 	o.Configs = map[string]string{"max.decompressed.message.bytes": "10000"}
-	if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "flat", Partitions: 1, Options: o}); err != nil {
+	if _, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "flat", Partitions: 1, Options: o}); err != nil {
 		t.Fatal(err)
 	}
-	for size, want := range map[int]error{9_000: nil, 11_000: queen.ErrTooLarge} {
+	for size, want := range map[int]error{9_000: nil, 11_000: queentype.ErrTooLarge} {
 		batch := enginetest.PairsBatch(t, logtest.CodecGzip, enginetest.KeyValue("a", strings.Repeat("x", size)))
-		if _, err := e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("flat", 0), Batch: batch}})[0].Result(t.Context()); !errors.Is(err, want) {
+		if _, err := e.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("flat", 0), Batch: batch}})[0].Result(t.Context()); !errors.Is(err, want) {
 			t.Errorf("%d bytes where 10,000 are allowed after decompression: %v, want %v", size, err, want)
 		}
 	}
 	// The limit also applies to the recompressed batch.
-	o = queen.TopicOptions()
+	o = queentype.TopicOptions()
 	o.Compression, o.MaxMessageBytes = "uncompressed", 10_000
-	if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "small", Partitions: 1, Options: o}); err != nil {
+	if _, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "small", Partitions: 1, Options: o}); err != nil {
 		t.Fatal(err)
 	}
 	batch := enginetest.PairsBatch(t, logtest.CodecZstd, enginetest.KeyValue("a", strings.Repeat("x", 20_000)))
-	if _, err := e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("small", 0), Batch: batch}})[0].Result(t.Context()); !errors.Is(err, queen.ErrTooLarge) {
+	if _, err := e.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("small", 0), Batch: batch}})[0].Result(t.Context()); !errors.Is(err, queentype.ErrTooLarge) {
 		t.Errorf("20,000 bytes where 10,000 are allowed: %v, want ErrTooLarge", err)
 	}
 	if n := e.Writer.BudgetUsed(); n != 0 {
@@ -81,9 +82,9 @@ func TestRecompressedBatchesCountAsTheyAreStored(t *testing.T) {
 	t.Parallel()
 	const size = 300 << 10
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.PendingBytesMax = 2 << 20 })
-	o := queen.TopicOptions()
+	o := queentype.TopicOptions()
 	o.Compression = "uncompressed"
-	if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "t", Partitions: 1, Options: o}); err != nil {
+	if _, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "t", Partitions: 1, Options: o}); err != nil {
 		t.Fatal(err)
 	}
 	p, err := e.Catalog.Partition(t.Context(), enginetest.At("t", 0))
@@ -96,13 +97,13 @@ func TestRecompressedBatchesCountAsTheyAreStored(t *testing.T) {
 	}
 	gone, hangUp := context.WithCancel(t.Context())
 	hangUp()
-	var pending []*queen.Pending
+	var pending []*queentype.Pending
 	for range 100 {
-		item := queen.AppendItem{Partition: enginetest.At("t", 0), Batch: enginetest.PairsBatch(t, logtest.CodecGzip, enginetest.KeyValue("a", strings.Repeat("x", size)))}
-		one := e.Append(gone, []queen.AppendItem{item})[0]
+		item := queentype.AppendItem{Partition: enginetest.At("t", 0), Batch: enginetest.PairsBatch(t, logtest.CodecGzip, enginetest.KeyValue("a", strings.Repeat("x", size)))}
+		one := e.Append(gone, []queentype.AppendItem{item})[0]
 		select {
 		case <-one.Done():
-			if _, err := one.Result(t.Context()); !errors.Is(err, queen.ErrOverloaded) {
+			if _, err := one.Result(t.Context()); !errors.Is(err, queentype.ErrOverloaded) {
 				t.Fatalf("batch %d: %v", len(pending), err)
 			}
 		default:

@@ -13,8 +13,8 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
-	"queenmq/queen/internal/model"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -46,14 +46,14 @@ func sequenced(t *testing.T, sequence int32, keys ...string) []byte {
 }
 
 // createDedupTopic creates a topic with one partition and a dedup source.
-func createDedupTopic(t *testing.T, e *enginetest.Broker, name, source string, change ...func(*queen.QueueOptions)) {
+func createDedupTopic(t *testing.T, e *enginetest.Broker, name, source string, change ...func(*queentype.QueueOptions)) {
 	t.Helper()
-	o := queen.TopicOptions()
+	o := queentype.TopicOptions()
 	o.DedupSource, o.DedupWindowSeconds = source, 3600
 	for _, f := range change {
 		f(&o)
 	}
-	if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: name, Partitions: 1, Options: o}); err != nil {
+	if _, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: name, Partitions: 1, Options: o}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -100,7 +100,7 @@ func inEachMode(t *testing.T, f func(t *testing.T, r *fixture)) {
 func TestRecordWhoseKeyIsStoredIsDropped(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
-		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		createDedupTopic(t, r.Broker, "t", queentype.DedupSourceKey)
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "a", "b"), 0)
 		// Dropped records leave gaps, so stored record i is still at base + i.
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "b", "c", "a", "d"), 2)
@@ -117,7 +117,7 @@ func TestRecordWhoseKeyIsStoredIsDropped(t *testing.T) {
 func TestRecordsWithoutKeyAreAllStored(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
-		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		createDedupTopic(t, r.Broker, "t", queentype.DedupSourceKey)
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "", "", "a"), 0)
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "", "a", ""), 3)
 		wantPlaces(t, r.Broker, "t", "0 @0", "1 @1", "2 a@2", "3 @0", "5 @2")
@@ -130,11 +130,11 @@ func TestRecordsWithoutKeyAreAllStored(t *testing.T) {
 func TestRepeatedKeyInABatchIsStoredOnce(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
-		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		createDedupTopic(t, r.Broker, "t", queentype.DedupSourceKey)
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "a", "a", "b", "a"), 0)
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "b", "c", "c"), 3)
 		wantPlaces(t, r.Broker, "t", "0 a@0", "2 b@2", "4 c@1")
-		if got, err := r.Read(t.Context(), queen.ReadRequest{Items: []queen.ReadItem{{Partition: enginetest.At("t", 0), CurrentEpoch: -1, LastFetchedEpoch: -1}}, MaxBytes: 1}); err != nil || got[0].HighWatermark != 5 {
+		if got, err := r.Read(t.Context(), queentype.ReadRequest{Items: []queentype.ReadItem{{Partition: enginetest.At("t", 0), CurrentEpoch: -1, LastFetchedEpoch: -1}}, MaxBytes: 1}); err != nil || got[0].HighWatermark != 5 {
 			t.Fatalf("high watermark %d, %v; want 5", got[0].HighWatermark, err)
 		}
 	})
@@ -150,10 +150,10 @@ func TestFetchContinuesAfterGaps(t *testing.T) {
 		m.Must(m.begin("t"))
 		m.store(item(0, 3, logtest.EncodeBatch(t, logtest.CodecNone, keyedRecords([]string{"a", "b"}), func(b *kmsg.RecordBatch) { b.LastOffsetDelta = 2 })))
 		m.promote()
-		fetch := func(wait time.Duration) queen.Fetched {
+		fetch := func(wait time.Duration) queentype.Fetched {
 			t.Helper()
-			f, err := r.Fetch(t.Context(), queen.FetchRequest{
-				Items:    []queen.FetchItem{{Queue: "t", Partition: "0", Offset: 2, MaxBytes: 1}},
+			f, err := r.Fetch(t.Context(), queentype.FetchRequest{
+				Items:    []queentype.FetchItem{{Queue: "t", Partition: "0", Offset: 2, MaxBytes: 1}},
 				MinBytes: 1, MaxBytes: 1, MaxWait: wait,
 			})
 			if err != nil || f[0].Err != nil {
@@ -164,7 +164,7 @@ func TestFetchContinuesAfterGaps(t *testing.T) {
 		if f := fetch(time.Millisecond); len(f.Messages) != 0 || f.HighWatermark != 3 {
 			t.Fatalf("%+v, want nothing, and the end at 3", f)
 		}
-		got := make(chan queen.Fetched)
+		got := make(chan queentype.Fetched)
 		go func() { got <- fetch(time.Minute) }()
 		r.UntilWaiting(t)
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "c"), 3)
@@ -195,8 +195,8 @@ func TestFirstMatchingHeaderIsTheID(t *testing.T) {
 		if n := len(enginetest.FetchAll(t, r.Broker, "t", "0")); n != 6 {
 			t.Fatalf("%d records, want 6", n)
 		}
-		pushed := r.Push(t.Context(), []queen.Message{{
-			Queue: "t", Partition: "0", Value: []byte("1"), Headers: []queen.Header{{Key: "order", Value: []byte("2")}, {Key: "order", Value: []byte("3")}},
+		pushed := r.Push(t.Context(), []queentype.Message{{
+			Queue: "t", Partition: "0", Value: []byte("1"), Headers: []queentype.Header{{Key: "order", Value: []byte("2")}, {Key: "order", Value: []byte("3")}},
 		}})
 		equal(t, "a push with the header twice", pushedText(pushed), "duplicate 0@1")
 	})
@@ -206,7 +206,7 @@ func TestFirstMatchingHeaderIsTheID(t *testing.T) {
 func TestBatchOfDuplicatesReturnsTheFirstOriginal(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
-		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		createDedupTopic(t, r.Broker, "t", queentype.DedupSourceKey)
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "x", "a", "b"), 0)
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "b", "a", "b"), 2)
 		// An idempotent producer's sequence advances, and its retries are recognized.
@@ -218,8 +218,8 @@ func TestBatchOfDuplicatesReturnsTheFirstOriginal(t *testing.T) {
 		wantBase(t, r.Broker, "t", sequenced(t, 1, "a", "b"), 1)
 		wantBase(t, r.Broker, "t", sequenced(t, 3, "d", "a"), 4)
 		wantPlaces(t, r.Broker, "t", "0 x@0", "1 a@1", "2 b@2", "3 c@0", "4 d@0", "5 e@0")
-		_, err := r.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: sequenced(t, 9, "a")}})[0].Result(t.Context())
-		if !errors.Is(err, queen.ErrOutOfOrderSequence) {
+		_, err := r.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("t", 0), Batch: sequenced(t, 9, "a")}})[0].Result(t.Context())
+		if !errors.Is(err, queentype.ErrOutOfOrderSequence) {
 			t.Fatalf("a gap in the sequence, with a known key: %v", err)
 		}
 	})
@@ -232,11 +232,11 @@ func TestDuplicatesAreDroppedFromEveryCodec(t *testing.T) {
 		t.Run(fmt.Sprintf("codec=%d", codec), func(t *testing.T) {
 			t.Parallel()
 			e := enginetest.Open(t, storetest.Isolated(t))
-			createDedupTopic(t, e, "t", queen.DedupSourceKey)
+			createDedupTopic(t, e, "t", queentype.DedupSourceKey)
 			wantBase(t, e, "t", keyed(t, codec, "a", "b", "c"), 0)
 			wantBase(t, e, "t", keyed(t, codec, "d", "a", "e", "d", "f"), 3)
 			wantPlaces(t, e, "t", "0 a@0", "1 b@1", "2 c@2", "3 d@0", "5 e@2", "7 f@4")
-			got, err := e.Read(t.Context(), queen.ReadRequest{Items: []queen.ReadItem{{Partition: enginetest.At("t", 0), Offset: 3, CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
+			got, err := e.Read(t.Context(), queentype.ReadRequest{Items: []queentype.ReadItem{{Partition: enginetest.At("t", 0), Offset: 3, CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
 			if err != nil || len(got[0].Batches) != 1 {
 				t.Fatalf("%d batches, %v", len(got[0].Batches), err)
 			}
@@ -259,12 +259,12 @@ func TestDuplicatesAreDroppedFromEveryCodec(t *testing.T) {
 func TestBatchesInOneFlushDropEachOthersKeys(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
-		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		createDedupTopic(t, r.Broker, "t", queentype.DedupSourceKey)
 		enginetest.AppendBatch(t, r.Broker, enginetest.At("t", 0), keyed(t, logtest.CodecNone, "k0"))
 		// While one flush is in flight, the other batches join the next.
-		var items []queen.AppendItem
+		var items []queentype.AppendItem
 		for i := range 200 {
-			items = append(items, queen.AppendItem{Partition: enginetest.At("t", 0), Batch: keyed(t, logtest.CodecNone, fmt.Sprintf("k%d", i/2), fmt.Sprintf("k%d", i))})
+			items = append(items, queentype.AppendItem{Partition: enginetest.At("t", 0), Batch: keyed(t, logtest.CodecNone, fmt.Sprintf("k%d", i/2), fmt.Sprintf("k%d", i))})
 		}
 		pending := r.Append(t.Context(), items)
 		base := make([]int64, len(pending))
@@ -300,26 +300,26 @@ func TestBatchesInOneFlushDropEachOthersKeys(t *testing.T) {
 func TestKafkaAndHTTPShareIDs(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
-		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		createDedupTopic(t, r.Broker, "t", queentype.DedupSourceKey)
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "x", "a"), 0)
-		push := func(id string) queen.Pushed {
+		push := func(id string) queentype.Pushed {
 			t.Helper()
-			p := r.Push(t.Context(), []queen.Message{{Queue: "t", Partition: "0", ID: []byte(id), Value: []byte("1")}})[0]
+			p := r.Push(t.Context(), []queentype.Message{{Queue: "t", Partition: "0", ID: []byte(id), Value: []byte("1")}})[0]
 			if p.Err != nil {
 				t.Fatal(p.Err)
 			}
 			return p
 		}
 		first := enginetest.FetchAll(t, r.Broker, "t", "0")[1]
-		r.want(push("a"), queen.Duplicate, queen.Pushed{MessageID: first.ID, Offset: 1})
-		r.want(push("b"), queen.Queued, queen.Pushed{})
+		r.want(push("a"), queentype.Duplicate, queentype.Pushed{MessageID: first.ID, Offset: 1})
+		r.want(push("b"), queentype.Queued, queentype.Pushed{})
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "b"), 2)
 		// A generated id sent back as a key.
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, ""), 3)
 		minted := enginetest.FetchAll(t, r.Broker, "t", "0")[3]
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "c", minted.ID.String()), 4)
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, minted.ID.String()), 3)
-		r.want(push(minted.ID.String()), queen.Duplicate, queen.Pushed{MessageID: minted.ID, Offset: 3})
+		r.want(push(minted.ID.String()), queentype.Duplicate, queentype.Pushed{MessageID: minted.ID, Offset: 3})
 		if n := len(enginetest.FetchAll(t, r.Broker, "t", "0")); n != 5 {
 			t.Fatalf("%d messages, want 5", n)
 		}
@@ -330,8 +330,8 @@ func TestKafkaAndHTTPShareIDs(t *testing.T) {
 func TestTimeToLiveOfARecordOnlyShortens(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
-		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
-		createDedupTopic(t, r.Broker, "u", queen.DedupSourceKey)
+		createDedupTopic(t, r.Broker, "t", queentype.DedupSourceKey)
+		createDedupTopic(t, r.Broker, "u", queentype.DedupSourceKey)
 		live := func(key, ms string) []byte {
 			return logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte(key), Value: []byte("v"), Headers: []kmsg.Header{{Key: segment.HeaderTTL, Value: []byte(ms)}}}}, nil)
 		}
@@ -347,8 +347,8 @@ func TestTimeToLiveOfARecordOnlyShortens(t *testing.T) {
 		r.age(3600)
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "long", "none"), 4)
 		for _, bad := range []string{"", "0", "-1", "+5", "1.5", "1e3", " 1", "99999999999999999999", "x"} {
-			_, err := r.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: live("bad", bad)}})[0].Result(t.Context())
-			if !errors.Is(err, queen.ErrInvalidRecord) {
+			_, err := r.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("t", 0), Batch: live("bad", bad)}})[0].Result(t.Context())
+			if !errors.Is(err, queentype.ErrInvalidRecord) {
 				t.Errorf("time to live %q: %v, want ErrInvalidRecord", bad, err)
 			}
 		}
@@ -361,7 +361,7 @@ func TestTimeToLiveOfARecordOnlyShortens(t *testing.T) {
 func TestIDExpiresBeyondTheOffsetLimit(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
-		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey, func(o *queen.QueueOptions) { o.DedupMaxIDs = 3 })
+		createDedupTopic(t, r.Broker, "t", queentype.DedupSourceKey, func(o *queentype.QueueOptions) { o.DedupMaxIDs = 3 })
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "a", "b", "c"), 0)
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "a"), 0) // three back
 		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "d"), 3)
@@ -374,11 +374,11 @@ func TestIDExpiresBeyondTheOffsetLimit(t *testing.T) {
 func TestTwoBrokersStoreOneKeyOnce(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
-		createDedupTopic(t, r.Broker, "t", queen.DedupSourceKey)
+		createDedupTopic(t, r.Broker, "t", queentype.DedupSourceKey)
 		brokers := []*enginetest.Broker{r.Broker, enginetest.Open(t, storetest.Open(t, r.db), r.mode)}
-		var pending []*queen.Pending
+		var pending []*queentype.Pending
 		for i := range 200 {
-			pending = append(pending, brokers[i%2].Append(t.Context(), []queen.AppendItem{{
+			pending = append(pending, brokers[i%2].Append(t.Context(), []queentype.AppendItem{{
 				Partition: enginetest.At("t", 0), Batch: keyed(t, logtest.CodecNone, fmt.Sprintf("k%d", i/4), fmt.Sprintf("k%d", i/2)),
 			}})...)
 		}
@@ -407,21 +407,21 @@ func TestSourceSetOnAnotherBrokerHoldsAtOnce(t *testing.T) {
 		stale := enginetest.Open(t, storetest.Open(t, r.db), r.mode, func(c *queen.Config) { c.CatalogEvery = 1 << 50 })
 		enginetest.CreateTopic(t, r.Broker, "t", 1)
 		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "a"), 0)
-		configure := func(p queen.OptionsPatch) {
+		configure := func(p queentype.OptionsPatch) {
 			t.Helper()
 			p.Merge = true
 			if _, err := r.Configure(t.Context(), "t", p); err != nil {
 				t.Fatal(err)
 			}
 		}
-		window, zero, key, header, none := 3600, 0, queen.DedupSourceKey, "header:h", queen.DedupSourceNone
-		configure(queen.OptionsPatch{DedupWindowSeconds: &window, DedupSource: &key})
+		window, zero, key, header, none := 3600, 0, queentype.DedupSourceKey, "header:h", queentype.DedupSourceNone
+		configure(queentype.OptionsPatch{DedupWindowSeconds: &window, DedupSource: &key})
 		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "b", "b"), 1) // the first as a key: it had none before
 		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "b"), 1)
-		configure(queen.OptionsPatch{DedupSource: &header}) // the window stays
+		configure(queentype.OptionsPatch{DedupSource: &header}) // the window stays
 		wantBase(t, stale, "t", logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte("b"), Headers: []kmsg.Header{{Key: "h", Value: []byte("c")}}}}, nil), 2)
 		wantBase(t, stale, "t", logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte("d"), Headers: []kmsg.Header{{Key: "h", Value: []byte("c")}}}}, nil), 2)
-		configure(queen.OptionsPatch{DedupWindowSeconds: &zero, DedupSource: &none})
+		configure(queentype.OptionsPatch{DedupWindowSeconds: &zero, DedupSource: &none})
 		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "b", "b"), 3)
 		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "e", "e"), 5)
 		wantPlaces(t, stale, "t", "0 a@0", "1 b@0", "2 ", "3 b@0", "4 b@1", "5 e@0", "6 e@1")
@@ -431,27 +431,27 @@ func TestSourceSetOnAnotherBrokerHoldsAtOnce(t *testing.T) {
 func TestDedupSourceRequirements(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
-	o := queen.TopicOptions()
-	o.DedupSource = queen.DedupSourceKey
-	if _, err := e.CreateQueue(t.Context(), queen.NewQueue{Name: "t", Partitions: 1, Options: o}); !errors.Is(err, queen.ErrInvalidConfig) {
+	o := queentype.TopicOptions()
+	o.DedupSource = queentype.DedupSourceKey
+	if _, err := e.CreateQueue(t.Context(), queentype.NewQueue{Name: "t", Partitions: 1, Options: o}); !errors.Is(err, queentype.ErrInvalidConfig) {
 		t.Errorf("a source and window 0 at creation: %v", err)
 	}
 	for _, bad := range []string{"", "Key", "header:", "header", "headers:a", "header:" + strings.Repeat("x", 250), "header:a\x00", "header:\xff"} {
-		if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{DedupSource: &bad}); !errors.Is(err, queen.ErrInvalidConfig) {
+		if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{DedupSource: &bad}); !errors.Is(err, queentype.ErrInvalidConfig) {
 			t.Errorf("source %q: %v", bad, err)
 		}
 	}
-	key, zero, minute, negative := queen.DedupSourceKey, 0, 60, int64(-1)
+	key, zero, minute, negative := queentype.DedupSourceKey, 0, 60, int64(-1)
 	low := int64(-2)
-	for name, p := range map[string]queen.OptionsPatch{
+	for name, p := range map[string]queentype.OptionsPatch{
 		"replace, both":      {DedupSource: &key, DedupWindowSeconds: &zero},
 		"merge, both":        {Merge: true, DedupSource: &key, DedupWindowSeconds: &zero},
 		"ids below 0":        {DedupMaxIDs: &negative},
 		"bytes below -1":     {RetentionBytes: &low},
-		"completed too long": {CompletedRetentionSeconds: ptrTo(model.CompletedRetentionSecondsMax + 1)},
+		"completed too long": {CompletedRetentionSeconds: ptrTo(queentype.CompletedRetentionSecondsMax + 1)},
 		"completed below 0":  {CompletedRetentionSeconds: ptrTo(-1)},
 	} {
-		if _, err := e.Configure(t.Context(), "q", p); !errors.Is(err, queen.ErrInvalidConfig) {
+		if _, err := e.Configure(t.Context(), "q", p); !errors.Is(err, queentype.ErrInvalidConfig) {
 			t.Errorf("%s: %v, want ErrInvalidConfig", name, err)
 		}
 	}
@@ -459,19 +459,19 @@ func TestDedupSourceRequirements(t *testing.T) {
 		t.Fatalf("%d queues, %v: a rejected request must create nothing", len(qs), err)
 	}
 	// Changing one option is validated against the stored value of the other.
-	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{DedupSource: &key, DedupWindowSeconds: &minute}); err != nil {
+	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{DedupSource: &key, DedupWindowSeconds: &minute}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := e.Configure(t.Context(), "q", queen.OptionsPatch{Merge: true, DedupWindowSeconds: &zero}); !errors.Is(err, queen.ErrInvalidConfig) {
+	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{Merge: true, DedupWindowSeconds: &zero}); !errors.Is(err, queentype.ErrInvalidConfig) {
 		t.Errorf("window 0 under a source: %v", err)
 	}
-	if _, err := e.Configure(t.Context(), "off", queen.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
+	if _, err := e.Configure(t.Context(), "off", queentype.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := e.Configure(t.Context(), "off", queen.OptionsPatch{Merge: true, DedupSource: &key}); !errors.Is(err, queen.ErrInvalidConfig) {
+	if _, err := e.Configure(t.Context(), "off", queentype.OptionsPatch{Merge: true, DedupSource: &key}); !errors.Is(err, queentype.ErrInvalidConfig) {
 		t.Errorf("a source over window 0: %v", err)
 	}
-	if _, err := e.Configure(t.Context(), "off", queen.OptionsPatch{Merge: true, DedupSource: &key, DedupWindowSeconds: &minute}); err != nil {
+	if _, err := e.Configure(t.Context(), "off", queentype.OptionsPatch{Merge: true, DedupSource: &key, DedupWindowSeconds: &minute}); err != nil {
 		t.Errorf("both at once: %v", err)
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
+	"queenmq/queen/queentype"
 )
 
 // A redirect must not block the shutdown of the engine.
@@ -17,7 +17,7 @@ func TestRedirectEndsWithTheEngine(t *testing.T) {
 	}
 	enginetest.StopBackends(t, e)
 	pending := e.Writer.Redirect("t", enginetest.KafkaBatch(t, 1))
-	if _, err := pending.Result(t.Context()); !errors.Is(err, queen.ErrUnavailable) {
+	if _, err := pending.Result(t.Context()); !errors.Is(err, queentype.ErrUnavailable) {
 		t.Errorf("%v, want ErrUnavailable", err)
 	}
 }

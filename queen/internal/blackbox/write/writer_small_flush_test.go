@@ -9,6 +9,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -42,9 +43,9 @@ func TestSmallBundlesDoNotWaitForStuckOnes(t *testing.T) {
 		poll.Until(t, fmt.Sprint(n, " calls in flight"), func() bool { return e.Writer.InFlight() == n })
 	}
 	awaitCalls(0) // a call ends after its response, and must not be taken for the next
-	var stuck []*queen.Pending
+	var stuck []*queentype.Pending
 	for p := range int32(writer.LingerInFlight) {
-		stuck = append(stuck, e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", p), Batch: enginetest.KafkaBatch(t, 1)}})...)
+		stuck = append(stuck, e.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("t", p), Batch: enginetest.KafkaBatch(t, 1)}})...)
 		awaitCalls(int(p) + 1) // each in a call of its own
 	}
 	if got := enginetest.AppendBatch(t, e, enginetest.At("t", writer.LingerInFlight), enginetest.KafkaBatch(t, 1)); got.BaseOffset != 1 {
@@ -75,8 +76,8 @@ func TestSmallBundlesDoNotWaitForProbes(t *testing.T) {
 	e := enginetest.Open(t, db, func(c *queen.Config) {
 		c.DedupCacheOff, c.ProbeAloneOffsets = true, 1
 	})
-	push := func(id string) []queen.Pushed {
-		return e.Push(t.Context(), []queen.Message{{Queue: "q", ID: []byte(id), Value: []byte("x")}})
+	push := func(id string) []queentype.Pushed {
+		return e.Push(t.Context(), []queentype.Message{{Queue: "q", ID: []byte(id), Value: []byte("x")}})
 	}
 	for _, id := range []string{"a", "b", "c"} {
 		if got := push(id)[0]; got.Err != nil {
@@ -91,7 +92,7 @@ func TestSmallBundlesDoNotWaitForProbes(t *testing.T) {
 	if _, err := tx.Exec(t.Context(), `SELECT FROM log_partitions FOR UPDATE`); err != nil {
 		t.Fatal(err)
 	}
-	done := make(chan []queen.Pushed, 1)
+	done := make(chan []queentype.Pushed, 1)
 	go func() { done <- push("d") }()
 	e.UntilBlocked(t)
 	inFlight := e.Writer.InFlight()

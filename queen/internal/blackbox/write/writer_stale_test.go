@@ -21,6 +21,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/health"
 	"queenmq/queen/internal/healthwatch"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -31,18 +32,18 @@ func TestAnOvertakenFirstBatchIsNeverReportedAsStored(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "t", 1)
 	send := func(producer int64, sequence int32, fromZero bool) error {
-		item := queen.AppendItem{Partition: enginetest.At("t", 0), Batch: enginetest.IdempotentBatch(t, producer, 0, sequence, 1), StartsAtZero: fromZero}
-		return enginetest.ErrorOf(e.Append(t.Context(), []queen.AppendItem{item})[0].Result(t.Context()))
+		item := queentype.AppendItem{Partition: enginetest.At("t", 0), Batch: enginetest.IdempotentBatch(t, producer, 0, sequence, 1), StartsAtZero: fromZero}
+		return enginetest.ErrorOf(e.Append(t.Context(), []queentype.AppendItem{item})[0].Result(t.Context()))
 	}
 	for sequence := int32(1); sequence < 8; sequence++ {
 		wantErr(t, send(1, sequence, false), nil)
-		wantErr(t, send(2, sequence, true), queen.ErrOutOfOrderSequence)
+		wantErr(t, send(2, sequence, true), queentype.ErrOutOfOrderSequence)
 	}
-	wantErr(t, send(1, 0, false), queen.ErrOutOfOrderSequence)
+	wantErr(t, send(1, 0, false), queentype.ErrOutOfOrderSequence)
 	for sequence := range int32(8) {
 		wantErr(t, send(2, sequence, true), nil)
 	}
-	wantErr(t, send(2, 0, true), queen.ErrDuplicateSequence)
+	wantErr(t, send(2, 0, true), queentype.ErrDuplicateSequence)
 	if got := len(enginetest.FetchAll(t, e, "t", "0")); got != 7+8 {
 		t.Errorf("%d records are stored", got)
 	}
@@ -74,7 +75,7 @@ func TestRetriesWithoutAHeartbeatAddNoCopies(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "t", 1)
-	items := []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 10)}}
+	items := []queentype.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 10)}}
 	enginetest.AppendBatch(t, e, items[0].Partition, enginetest.KafkaBatch(t, 1))
 	resume := withoutHeartbeat(e)
 	for range 3 {
@@ -83,12 +84,12 @@ func TestRetriesWithoutAHeartbeatAddNoCopies(t *testing.T) {
 		if _, err := e.Append(ctx, items)[0].Result(ctx); err == nil {
 			t.Error("a batch was stored without a heartbeat")
 		}
-		if got := e.Push(ctx, []queen.Message{{Queue: "t", Value: []byte("1")}}); got[0].Err == nil {
+		if got := e.Push(ctx, []queentype.Message{{Queue: "t", Value: []byte("1")}}); got[0].Err == nil {
 			t.Error("a message was stored without a heartbeat")
 		}
 		cancel()
 	}
-	last := e.Append(t.Context(), []queen.AppendItem{{Partition: items[0].Partition, Batch: enginetest.IdempotentBatch(t, 1, 0, 0, 1)}})[0]
+	last := e.Append(t.Context(), []queentype.AppendItem{{Partition: items[0].Partition, Batch: enginetest.IdempotentBatch(t, 1, 0, 0, 1)}})[0]
 	awaitFailedFlush(t, e)
 	resume()
 	if got, err := last.Result(t.Context()); err != nil || got.BaseOffset != 1 {
@@ -101,17 +102,17 @@ func TestBatchesWaitForAHeartbeatInOrderUnlessAnEarlierOneHasFailed(t *testing.T
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "t", 1)
 	enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1))
-	start := func(ctx context.Context, halt *atomic.Bool) *queen.Pending {
-		return e.Append(ctx, []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1), Halt: halt}})[0]
+	start := func(ctx context.Context, halt *atomic.Bool) *queentype.Pending {
+		return e.Append(ctx, []queentype.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.KafkaBatch(t, 1), Halt: halt}})[0]
 	}
 	resume := withoutHeartbeat(e)
 	var patient, hasty atomic.Bool
 	disconnected, disconnect := context.WithCancel(t.Context())
-	stored := []*queen.Pending{start(t.Context(), &patient), start(disconnected, nil)} // the second has acks=0
+	stored := []*queentype.Pending{start(t.Context(), &patient), start(disconnected, nil)} // the second has acks=0
 	disconnect()
 	short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	refused := []*queen.Pending{start(short, &hasty), start(t.Context(), &hasty)}
+	refused := []*queentype.Pending{start(short, &hasty), start(t.Context(), &hasty)}
 	<-short.Done()
 	awaitFailedFlush(t, e)
 	stored = append(stored, start(t.Context(), &patient))
@@ -122,7 +123,7 @@ func TestBatchesWaitForAHeartbeatInOrderUnlessAnEarlierOneHasFailed(t *testing.T
 		}
 	}
 	for _, p := range append(refused, start(t.Context(), &hasty)) {
-		wantErr(t, enginetest.ErrorOf(p.Result(t.Context())), queen.ErrUnavailable)
+		wantErr(t, enginetest.ErrorOf(p.Result(t.Context())), queentype.ErrUnavailable)
 	}
 }
 
@@ -135,8 +136,8 @@ func TestSQLRefusesAForwardedWriteAfterItsLease(t *testing.T) {
 	enginetest.PushOne(t, e, "q", "first")
 	ctx := healthwatch.WithLease(t.Context(), func() time.Time { return time.Now().Add(-time.Millisecond) })
 	late := enginetest.Msg("q", "", "late", "1")
-	wantErr(t, e.Push(ctx, []queen.Message{late})[0].Err, queen.ErrUnavailable)
-	wantErr(t, enginetest.ErrorOf(e.Transact(ctx, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(late)}})), queen.ErrUnavailable)
+	wantErr(t, e.Push(ctx, []queentype.Message{late})[0].Err, queentype.ErrUnavailable)
+	wantErr(t, enginetest.ErrorOf(e.Transact(ctx, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(late)}})), queentype.ErrUnavailable)
 }
 
 // A trigger makes each heartbeat take longer than a heartbeat lasts.
@@ -150,7 +151,7 @@ func TestWritesAreSentHoweverSlowTheHeartbeatsCommit(t *testing.T) {
 	poll.Until(t, "a slow heartbeat commits", func() bool { return e.Health.Now().CommitTime > store.BrokerDeadAfter })
 	ctx, cancel := enginetest.ContextWithTimeout()
 	defer cancel()
-	wantErr(t, e.Push(ctx, []queen.Message{enginetest.Msg("q", "", "slow", "1")})[0].Err, nil)
+	wantErr(t, e.Push(ctx, []queentype.Message{enginetest.Msg("q", "", "slow", "1")})[0].Err, nil)
 }
 
 //tier:gate
@@ -160,7 +161,7 @@ func TestAWriteFromBeforeACutOffIsNotSentAfterwards(t *testing.T) {
 	other, e := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	enginetest.CreateTopic(t, other, "t", 1)
 	resume := withoutHeartbeat(e)
-	stale := e.Append(t.Context(), []queen.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.IdempotentBatch(t, 1, 0, 0, 1)}})[0]
+	stale := e.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("t", 0), Batch: enginetest.IdempotentBatch(t, 1, 0, 0, 1)}})[0]
 	term := e.Term()
 	e.Health.Committed(time.Now().Add(-store.BrokerDeadAfter), time.Now().Add(time.Hour)) // the host was suspended
 	if now := e.Health.Now(); now.Cause != health.Paused || term.Err() == nil {
@@ -168,7 +169,7 @@ func TestAWriteFromBeforeACutOffIsNotSentAfterwards(t *testing.T) {
 	}
 	resume()
 	poll.NoError(t, "the broker rejoins", func() error { return e.Ready(t.Context()) })
-	wantErr(t, enginetest.ErrorOf(stale.Result(t.Context())), queen.ErrUnavailable)
+	wantErr(t, enginetest.ErrorOf(stale.Result(t.Context())), queentype.ErrUnavailable)
 	if got := enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1)); got.BaseOffset != 0 {
 		t.Errorf("the first write of the new term got offset %d", got.BaseOffset)
 	}
@@ -185,24 +186,24 @@ func TestSQLRefusesTheWritesOfADroppedBroker(t *testing.T) {
 	defer e.Brokers.ExpireLease()()
 	ctx := t.Context()
 	push := func(partition, id string) func() error {
-		return func() error { return e.Push(ctx, []queen.Message{enginetest.Msg("q", partition, id, "1")})[0].Err }
+		return func() error { return e.Push(ctx, []queentype.Message{enginetest.Msg("q", partition, id, "1")})[0].Err }
 	}
 	for name, write := range map[string]func() error{
 		"a push":                    push("", "second"),
 		"a push of a duplicate":     push("", "first"),
 		"a push to a new partition": push("new", uuid.NewString()),
 		"a transaction": func() error {
-			return enginetest.ErrorOf(e.Transact(ctx, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "third", "1"))}}))
+			return enginetest.ErrorOf(e.Transact(ctx, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "third", "1"))}}))
 		},
 		"a put": func() error {
-			return enginetest.ErrorOf(e.KV(ctx, []queen.KVOp{{Op: queen.KVPut, NS: "n", Key: "k", Value: json.RawMessage("1"), Forever: true}}))
+			return enginetest.ErrorOf(e.KV(ctx, []queentype.KVOp{{Op: queentype.KVPut, NS: "n", Key: "k", Value: json.RawMessage("1"), Forever: true}}))
 		},
 		"a timer": func() error {
-			return enginetest.ErrorOf(e.Timers(ctx, []queen.TimerOp{{Queue: "q", Key: "k", Payload: json.RawMessage("1")}}))
+			return enginetest.ErrorOf(e.Timers(ctx, []queentype.TimerOp{{Queue: "q", Key: "k", Payload: json.RawMessage("1")}}))
 		},
 	} {
 		e.Health.Committed(time.Now(), time.Now().Add(-time.Minute))
-		if err := write(); !errors.Is(err, queen.ErrUnavailable) || !strings.Contains(dbcall.Cause(err).Error(), "55006") {
+		if err := write(); !errors.Is(err, queentype.ErrUnavailable) || !strings.Contains(dbcall.Cause(err).Error(), "55006") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -230,7 +231,7 @@ func TestAFullDiskIsReportedBeforeTheRequestEnds(t *testing.T) {
 	e.Exec(`CREATE TRIGGER full_disk BEFORE INSERT ON log_segments FOR EACH ROW EXECUTE FUNCTION full_disk()`)
 	ctx, cancel := enginetest.ContextWithTimeout()
 	defer cancel()
-	wantErr(t, e.Push(ctx, []queen.Message{enginetest.Msg("q", "", "second", "1")})[0].Err, queen.ErrStorageFull)
+	wantErr(t, e.Push(ctx, []queentype.Message{enginetest.Msg("q", "", "second", "1")})[0].Err, queentype.ErrStorageFull)
 }
 
 // Each locked partition keeps a flush waiting, and there are fewer flushers and isolated slots.
@@ -243,7 +244,7 @@ func TestLockedPartitionsTakeTurnsWithTheirFlushes(t *testing.T) {
 	e := enginetest.Open(t, storetest.OpenConfig(t, cfg), func(c *queen.Config) { c.WriteTimeout, c.Flushers = time.Hour, 2 })
 	const partitions = 3
 	enginetest.CreateTopic(t, e, "t", partitions)
-	noFastPath := queen.OptionsPatch{Merge: true, DedupWindowSeconds: new(60), DedupQueueWide: new(true)}
+	noFastPath := queentype.OptionsPatch{Merge: true, DedupWindowSeconds: new(60), DedupQueueWide: new(true)}
 	wantErr(t, enginetest.ErrorOf(e.Configure(t.Context(), "t", noFastPath)), nil)
 	awaited := func(tx pgx.Tx) (found bool) {
 		wantErr(t, tx.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND transactionid = pg_current_xact_id()::xid)`).Scan(&found), nil)
@@ -256,7 +257,7 @@ func TestLockedPartitionsTakeTurnsWithTheirFlushes(t *testing.T) {
 		t.Cleanup(func() { _ = tx.Rollback(context.Background()) })
 		wantErr(t, enginetest.ErrorOf(tx.Exec(t.Context(), `SELECT FROM log_partitions WHERE number = $1 FOR UPDATE`, number)), nil)
 		name := strconv.Itoa(int(number))
-		go e.Push(t.Context(), []queen.Message{enginetest.Msg("t", name, name, "1")})
+		go e.Push(t.Context(), []queentype.Message{enginetest.Msg("t", name, name, "1")})
 		poll.Until(t, "the flush waits for the lock", func() bool { return awaited(tx) })
 		locks = append(locks, tx)
 	}

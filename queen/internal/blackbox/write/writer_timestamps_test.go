@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
+	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
 
@@ -17,14 +17,14 @@ func TestBrokerStampsBatchesOfALogAppendTimeTopic(t *testing.T) {
 	t.Parallel()
 	for _, codec := range logtest.AllCodecs {
 		e := enginetest.Open(t, storetest.Isolated(t))
-		createDedupTopic(t, e, "t", queen.DedupSourceKey, func(o *queen.QueueOptions) { o.LogAppendTime, o.TimestampAfterMaxMs = true, 0 })
+		createDedupTopic(t, e, "t", queentype.DedupSourceKey, func(o *queentype.QueueOptions) { o.LogAppendTime, o.TimestampAfterMaxMs = true, 0 })
 		start := time.Now().Add(-time.Millisecond)
 		got := enginetest.AppendBatch(t, e, enginetest.At("t", 0), keyed(t, codec, "a", "b"))
 		enginetest.AppendBatch(t, e, enginetest.At("t", 0), keyed(t, codec, "a", "c"))
 		if got.LogAppendTime.Before(start) || got.LogAppendTime.After(time.Now()) {
 			t.Fatalf("stamped %v, after %v", got.LogAppendTime, start)
 		}
-		read, err := e.Read(t.Context(), queen.ReadRequest{Items: []queen.ReadItem{{Partition: enginetest.At("t", 0), CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
+		read, err := e.Read(t.Context(), queentype.ReadRequest{Items: []queentype.ReadItem{{Partition: enginetest.At("t", 0), CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
 		if err != nil || len(read[0].Batches) != 2 {
 			t.Fatalf("%d batches, %v", len(read[0].Batches), err)
 		}

@@ -6,27 +6,27 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
 // manualFlush prepares a flush of new-1, old and new-2 for the test to send. The id old is
 // already stored at offset 0.
-func manualFlush(t *testing.T, e *enginetest.Broker) (f *writer.Flush, out []queen.Pushed) {
+func manualFlush(t *testing.T, e *enginetest.Broker) (f *writer.Flush, out []queentype.Pushed) {
 	t.Helper()
 	enginetest.PushOne(t, e, "q", "old")
-	p, err := e.Catalog.EnsurePartition(t.Context(), "q", queen.DefaultPartition)
+	p, err := e.Catalog.EnsurePartition(t.Context(), "q", queentype.DefaultPartition)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ids := []string{"new-1", "old", "new-2"}
-	out = make([]queen.Pushed, len(ids))
-	var msgs []*queen.Message
+	out = make([]queentype.Pushed, len(ids))
+	var msgs []*queentype.Message
 	for _, id := range ids {
-		msgs = append(msgs, &queen.Message{Queue: "q", ID: []byte(id), Value: []byte("x")})
+		msgs = append(msgs, &queentype.Message{Queue: "q", ID: []byte(id), Value: []byte("x")})
 	}
 	f = writer.NewFlush(p, out, msgs)
 	if !e.Writer.Prepare(t.Context(), f) {
@@ -38,13 +38,13 @@ func manualFlush(t *testing.T, e *enginetest.Broker) (f *writer.Flush, out []que
 	return f, out
 }
 
-func wantPushed(t *testing.T, out []queen.Pushed, original uuid.UUID, status []queen.PushStatus, offsets []int64) {
+func wantPushed(t *testing.T, out []queentype.Pushed, original uuid.UUID, status []queentype.PushStatus, offsets []int64) {
 	t.Helper()
 	for i, p := range out {
 		if p.Status != status[i] || p.Offset != offsets[i] || p.Err != nil {
 			t.Errorf("message %d: %+v, want status %v at %d", i, p, status[i], offsets[i])
 		}
-		if p.Status == queen.Duplicate && p.MessageID != original {
+		if p.Status == queentype.Duplicate && p.MessageID != original {
 			t.Errorf("message %d: original %s, want %s", i, p.MessageID, original)
 		}
 	}
@@ -55,12 +55,12 @@ func TestMixOfOldAndNewIDsTakesOneCall(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t))
 	old := enginetest.PushOne(t, e, "q", "old")
 	before := e.Calls(t)
-	var msgs []queen.Message
+	var msgs []queentype.Message
 	for i := range 3 {
-		msgs = append(msgs, queen.Message{Queue: "q", ID: fmt.Appendf(nil, "new-%d", i), Value: []byte("x")})
+		msgs = append(msgs, queentype.Message{Queue: "q", ID: fmt.Appendf(nil, "new-%d", i), Value: []byte("x")})
 	}
 	msgs[1].ID = []byte("old")
-	wantPushed(t, e.Push(t.Context(), msgs), old.MessageID, []queen.PushStatus{queen.Queued, queen.Duplicate, queen.Queued}, []int64{1, 0, 2})
+	wantPushed(t, e.Push(t.Context(), msgs), old.MessageID, []queentype.PushStatus{queentype.Queued, queentype.Duplicate, queentype.Queued}, []int64{1, 0, 2})
 	if n := e.Calls(t) - before; n != 1 {
 		t.Errorf("%d calls, want 1", n)
 	}
@@ -76,7 +76,7 @@ func TestWithheldMessageIsRecheckedAfterALostResponse(t *testing.T) {
 	if err != nil || res[0].Status != store.SegmentStored || len(res[0].Withheld) != 1 {
 		t.Fatalf("%+v, %v; want it stored, and the withheld id found", res, err)
 	}
-	original := queen.IDBase{Hi: res[0].Withheld[0].IDHi, Lo: res[0].Withheld[0].IDLo}.ID(0)
+	original := queentype.IDBase{Hi: res[0].Withheld[0].IDHi, Lo: res[0].Withheld[0].IDLo}.ID(0)
 	f.MarkUnknown()
 	again := []*writer.Flush{f}
 	for range 2 {
@@ -88,7 +88,7 @@ func TestWithheldMessageIsRecheckedAfterALostResponse(t *testing.T) {
 	if len(again) != 0 {
 		t.Fatal("not done after two calls")
 	}
-	wantPushed(t, out, original, []queen.PushStatus{queen.Queued, queen.Duplicate, queen.Queued}, []int64{1, 0, 2})
+	wantPushed(t, out, original, []queentype.PushStatus{queentype.Queued, queentype.Duplicate, queentype.Queued}, []int64{1, 0, 2})
 	e.Writer.AddOpen(1) // balances the decrement in finish
 }
 
@@ -111,6 +111,6 @@ func TestWithheldNewMessageKeepsItsOrder(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	wantPushed(t, out, uuid.UUID{}, []queen.PushStatus{queen.Queued, queen.Queued, queen.Queued}, []int64{1, 2, 3})
+	wantPushed(t, out, uuid.UUID{}, []queentype.PushStatus{queentype.Queued, queentype.Queued, queentype.Queued}, []int64{1, 2, 3})
 	e.Writer.AddOpen(1)
 }

@@ -1,4 +1,4 @@
-package model
+package queentype
 
 // CompressionProducer as QueueOptions.Compression stores batches as they were sent.
 const CompressionProducer = "producer"
@@ -38,3 +38,36 @@ const (
 	DedupSourceKey    = "key"
 	DedupSourceHeader = "header:" // followed by the header's name
 )
+
+// DefaultOptions returns the defaults of a queue created through the native API.
+func DefaultOptions() QueueOptions { return defaultOptions }
+
+var defaultOptions = func() QueueOptions {
+	p := OptionsPatch{WindowFrom: WindowDefault, DefaultBackoff: new(true), DefaultDeliveries: new(true)}
+	for _, o := range Options {
+		if o.Default != nil {
+			o.Set(&p, o.Default)
+		}
+	}
+	return p.Apply(QueueOptions{}, QueueOptions{})
+}()
+
+// MarkChosen records which defaults a caller has replaced in a copy of DefaultOptions or TopicOptions.
+func MarkChosen(o *QueueOptions) {
+	d := &defaultOptions
+	o.DefaultBackoff = o.DefaultBackoff && o.RetryDelayMs == d.RetryDelayMs && o.RetryBackoff == d.RetryBackoff && o.RetryDelayMaxMs == d.RetryDelayMaxMs
+	o.DefaultDeliveries = o.DefaultDeliveries && (o.MaxDeliveries == d.MaxDeliveries || o.MaxDeliveries == DefaultDeliveriesFor(o.RetryLimit))
+	if o.DefaultDeliveries {
+		o.MaxDeliveries = DefaultDeliveriesFor(o.RetryLimit)
+	}
+}
+
+// TopicOptions returns the defaults of a topic created by a Kafka client. Deduplication is
+// off until a push has an id, because records carry none by default and generated ids never repeat.
+func TopicOptions() QueueOptions {
+	o := DefaultOptions()
+	o.DedupWindowSeconds, o.WindowFrom = 0, WindowKafka
+	o.DedupQueueWide = true // writers hash a key to different partitions
+	o.RetentionMs = TopicRetentionMs
+	return o
+}

@@ -1,4 +1,4 @@
-package model
+package queentype
 
 import (
 	"errors"
@@ -127,3 +127,29 @@ var ErrStillTimer = errors.New("a timer will push it")
 
 // NoLease is the reason for refusing an ack without a lease. Such an ack could settle another consumer's delivery.
 const NoLease = "leaseId is missing; send the leaseId that the pop returned with the message, or skip a job with queen job cancel"
+
+// The errors of share groups and unordered groups. Each refines one of Errors.
+var (
+	// ErrGroupType: the name belongs to another kind of group.
+	ErrGroupType = fmt.Errorf("%w: another kind of group has this name", ErrInvalidGroup)
+	// ErrRecordState: the member holds no live lock on an acknowledged offset.
+	ErrRecordState = fmt.Errorf("%w: the member does not hold the record's lock", ErrLeaseLost)
+)
+
+// ErrMirrored is the ErrPolicy of a write to a topic that is being copied from Kafka.
+var ErrMirrored error = policyError("the topic is mirrored")
+
+// ErrMirrorConflict is the ErrPolicy of a topic that cannot be a mirror of the given source.
+var ErrMirrorConflict error = policyError("mirror conflict")
+
+// MirroredError wraps ErrMirrored.
+func MirroredError(topic string) error {
+	return fmt.Errorf("%w: %q is read-only until `queen mirror promote` ends its copy from Kafka", ErrMirrored, topic)
+}
+
+// policyError matches ErrPolicy without its text.
+type policyError string
+
+func (e policyError) Error() string { return string(e) }
+
+func (policyError) Unwrap() error { return ErrPolicy }

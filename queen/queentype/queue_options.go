@@ -6,8 +6,6 @@ import (
 	"maps"
 	"strconv"
 	"time"
-
-	"queenmq/queen/internal/model"
 )
 
 // QueueOptions is a queue's configuration, set through /configure or Kafka topic configs.
@@ -128,27 +126,27 @@ func (o QueueOptions) TopicConfig(name string) (value string, ok bool) {
 	if ok || len(o.Configs) == 0 {
 		return value, ok
 	}
-	value, ok = o.Configs[model.ClusterDefaultPrefix+name]
+	value, ok = o.Configs[ClusterDefaultPrefix+name]
 	return value, ok
 }
 
 // Validate returns an error that names the first invalid option and its allowed values.
 func (o QueueOptions) Validate() error {
-	if err := model.ValidateEachOption(&o); err != nil {
+	if err := ValidateEachOption(&o); err != nil {
 		return err
 	}
 	switch {
-	case o.DedupSource != model.DedupSourceNone && o.DedupWindowSeconds == 0:
-		return fmt.Errorf("%w: dedupSource (queen.dedup.source) is %q, which needs a deduplication window above 0; set a window, or set the source to none", model.ErrInvalidConfig, o.DedupSource)
-	case o.CleanupCompact && o.DedupSource == model.DedupSourceKey:
-		return model.ErrKeySourceWithCompaction
+	case o.DedupSource != DedupSourceNone && o.DedupWindowSeconds == 0:
+		return fmt.Errorf("%w: dedupSource (queen.dedup.source) is %q, which needs a deduplication window above 0; set a window, or set the source to none", ErrInvalidConfig, o.DedupSource)
+	case o.CleanupCompact && o.DedupSource == DedupSourceKey:
+		return ErrKeySourceWithCompaction
 	case o.RetryBackoff > 0 && o.RetryBackoff < 1:
-		return fmt.Errorf("%w: retryBackoff is %v, which would shorten the delay; use a factor of at least 1, such as 2", model.ErrInvalidConfig, o.RetryBackoff)
-	case o.DeleteIdlePartitionsSeconds > 0 && o.DeleteIdlePartitionsSeconds < model.IdlePartitionSecondsMin:
+		return fmt.Errorf("%w: retryBackoff is %v, which would shorten the delay; use a factor of at least 1, such as 2", ErrInvalidConfig, o.RetryBackoff)
+	case o.DeleteIdlePartitionsSeconds > 0 && o.DeleteIdlePartitionsSeconds < IdlePartitionSecondsMin:
 		return fmt.Errorf("%w: deleteIdlePartitionsSeconds is %d, but a push may be retried for longer; use at least %d, or 0 to keep all partitions",
-			model.ErrInvalidConfig, o.DeleteIdlePartitionsSeconds, model.IdlePartitionSecondsMin)
+			ErrInvalidConfig, o.DeleteIdlePartitionsSeconds, IdlePartitionSecondsMin)
 	case o.CompactionLagMaxMs < o.CompactionLagMinMs:
-		return fmt.Errorf("%w: max.compaction.lag.ms is %d, must not be below min.compaction.lag.ms, which is %d", model.ErrInvalidConfig, o.CompactionLagMaxMs, o.CompactionLagMinMs)
+		return fmt.Errorf("%w: max.compaction.lag.ms is %d, must not be below min.compaction.lag.ms, which is %d", ErrInvalidConfig, o.CompactionLagMaxMs, o.CompactionLagMinMs)
 	}
 	return nil
 }
@@ -160,12 +158,12 @@ func (o QueueOptions) WindowUnset() bool {
 
 // Storage returns the storage mode that was set for the queue.
 func (o QueueOptions) Storage() string {
-	return cmp.Or(o.Configs[model.StorageConfig], model.StorageDefault)
+	return cmp.Or(o.Configs[StorageConfig], StorageDefault)
 }
 
 // KeyHash returns the hash of keys that was set for the topic.
 func (o QueueOptions) KeyHash() string {
-	return cmp.Or(o.Configs[model.KeyHashConfig], model.KeyHashDefault)
+	return cmp.Or(o.Configs[KeyHashConfig], KeyHashDefault)
 }
 
 // LocalRetention returns how long segments stay in PostgreSQL before they move to the object
@@ -280,7 +278,7 @@ func (p OptionsPatch) Complete(base *QueueOptions) OptionsPatch {
 	}
 	p.DefaultDeliveries = new(base.DefaultDeliveries && p.MaxDeliveries == nil)
 	if *p.DefaultDeliveries && p.RetryLimit != nil {
-		p.MaxDeliveries = new(model.DefaultDeliveriesFor(*p.RetryLimit))
+		p.MaxDeliveries = new(DefaultDeliveriesFor(*p.RetryLimit))
 	}
 	return p
 }
@@ -312,7 +310,7 @@ func (p OptionsPatch) Apply(stored, defaults QueueOptions) QueueOptions {
 	return o
 }
 
-var applyFields = model.FieldCopier[QueueOptions, OptionsPatch]("WindowFrom", "Configs")
+var applyFields = FieldCopier[QueueOptions, OptionsPatch]("WindowFrom", "Configs")
 
 // Configured is the result of a configure request.
 type Configured struct {
