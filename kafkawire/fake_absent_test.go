@@ -8,7 +8,7 @@ import (
 	"queenmq/store"
 )
 
-// The fake is always healthy. It has no standby, no configs, no share groups and no open transactions, and it keeps
+// The fake is always healthy. It has no standby, no configs and no open transactions, and it keeps
 // no group records.
 
 func (*fake) Term() context.Context              { return context.Background() }
@@ -32,12 +32,7 @@ func (*fake) ClassicSessionBounds(context.Context) (low, high time.Duration, err
 	return 0, 0, nil
 }
 
-func (*fake) IsShareGroup(context.Context, string) (bool, error) { return false, nil }
-func (*fake) ShareGroups(context.Context) ([]string, error)      { return nil, nil }
 
-func (*fake) ShareOffsets(context.Context, string, []queentype.PartitionRef) ([]queentype.ShareOffset, error) {
-	return nil, queentype.ErrUnknownGroup
-}
 
 // It refuses to store them too.
 
@@ -47,12 +42,6 @@ func (*fake) SetTopicDefaults(context.Context, map[string]*queentype.TopicDefaul
 func (*fake) AlterGroupConfigs(context.Context, string, queentype.GroupConfigChange) error {
 	return queentype.ErrPolicy
 }
-func (*fake) InitShareGroup(context.Context, string, []queentype.QueueRef) error {
-	return queentype.ErrPolicy
-}
-func (*fake) CloseShareSession(context.Context, queentype.ShareConsumer, []queentype.PartitionRef) error {
-	return nil
-}
 
 func (*fake) AlterGroupConfigBounds(_ context.Context, c queentype.GroupConfigChange) error {
 	if len(c.Set) > 0 {
@@ -61,17 +50,8 @@ func (*fake) AlterGroupConfigBounds(_ context.Context, c queentype.GroupConfigCh
 	return nil
 }
 
-func (*fake) ShareFetch(context.Context, queentype.ShareFetchRequest) (queentype.ShareFetchResult, error) {
-	return queentype.ShareFetchResult{}, queentype.ErrPolicy
-}
 
-func (*fake) AlterShareOffsets(context.Context, string, store.Fence, []queentype.ShareOffset) ([]error, error) {
-	return nil, queentype.ErrPolicy
-}
 
-func (*fake) DeleteShareOffsets(context.Context, string, store.Fence, []queentype.QueueRef) ([]error, error) {
-	return nil, queentype.ErrPolicy
-}
 
 func (*fake) SubscribeKafkaGroup(context.Context, string, []queentype.QueueRef) error     { return nil }
 func (*fake) FillOffsetsTopic(func(*queentype.Queue) bool, func(map[int64][]byte) []byte) {}

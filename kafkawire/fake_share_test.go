@@ -9,33 +9,33 @@ import (
 	"queenmq/store"
 )
 
-// These methods make fakeTxns a ShareEngine that stores nothing, for the tests that cover every
+// These methods give the fake share groups that store nothing, for the tests that cover every
 // request and those that need a fake clock. share_fetch_test.go uses the real engine.
 
-func (*fakeTxns) InitShareGroup(context.Context, string, []queentype.QueueRef) error { return nil }
+func (*fake) InitShareGroup(context.Context, string, []queentype.QueueRef) error { return nil }
 
-func (*fakeTxns) IsShareGroup(context.Context, string) (bool, error) { return false, nil }
+func (*fake) IsShareGroup(context.Context, string) (bool, error) { return false, nil }
 
-func (*fakeTxns) ShareGroups(context.Context) ([]string, error) { return nil, nil }
+func (*fake) ShareGroups(context.Context) ([]string, error) { return nil, nil }
 
-func (f *fakeTxns) ShareFetch(ctx context.Context, r queentype.ShareFetchRequest) (queentype.ShareFetchResult, error) {
+func (f *fake) ShareFetch(ctx context.Context, r queentype.ShareFetchRequest) (queentype.ShareFetchResult, error) {
 	_, err := f.AllQueues(ctx) // follows setFail
 	return queentype.ShareFetchResult{AckErrs: make([]error, len(r.Acks)), Partitions: make([]queentype.ShareFetched, len(r.Partitions))}, err
 }
 
-func (*fakeTxns) CloseShareSession(context.Context, queentype.ShareConsumer, []queentype.PartitionRef) error {
+func (*fake) CloseShareSession(context.Context, queentype.ShareConsumer, []queentype.PartitionRef) error {
 	return nil
 }
 
-func (*fakeTxns) ShareOffsets(_ context.Context, _ string, refs []queentype.PartitionRef) ([]queentype.ShareOffset, error) {
+func (*fake) ShareOffsets(_ context.Context, _ string, refs []queentype.PartitionRef) ([]queentype.ShareOffset, error) {
 	return make([]queentype.ShareOffset, len(refs)), nil
 }
 
-func (*fakeTxns) AlterShareOffsets(_ context.Context, _ string, _ store.Fence, offsets []queentype.ShareOffset) ([]error, error) {
+func (*fake) AlterShareOffsets(_ context.Context, _ string, _ store.Fence, offsets []queentype.ShareOffset) ([]error, error) {
 	return make([]error, len(offsets)), nil
 }
 
-func (*fakeTxns) DeleteShareOffsets(_ context.Context, _ string, _ store.Fence, topics []queentype.QueueRef) ([]error, error) {
+func (*fake) DeleteShareOffsets(_ context.Context, _ string, _ store.Fence, topics []queentype.QueueRef) ([]error, error) {
 	return make([]error, len(topics)), nil
 }
 
