@@ -7,11 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	accessReadSQL   = statement("access_read")
-	accessChangeSQL = statement("access_change")
-)
-
 // AccessRows is one version of all users, ACLs and client quotas.
 type AccessRows struct {
 	Version  uuid.UUID
@@ -82,7 +77,7 @@ func (c AccessChange) Empty() bool {
 
 // ReadAccess returns all users, ACLs and quotas, unless they are still at the known version.
 func (db *DB) ReadAccess(ctx context.Context, known uuid.UUID) (rows AccessRows, changed bool, err error) {
-	found, err := readRows(ctx, db, db.admin, "read users and ACLs", pgx.RowToStructByPos[AccessRows], accessReadSQL, known)
+	found, err := queryRows(ctx, db, accessReadSQL, Args{{"known", known}}, pgx.RowToStructByPos[AccessRows])
 	if len(found) == 0 {
 		return AccessRows{}, false, err
 	}
@@ -92,5 +87,5 @@ func (db *DB) ReadAccess(ctx context.Context, known uuid.UUID) (rows AccessRows,
 // ChangeAccess applies a change if the stored version is still the given one. Retries
 // with the same call id take effect once.
 func (db *DB) ChangeAccess(ctx context.Context, call, version uuid.UUID, change AccessChange) (applied bool, err error) {
-	return only(writeRows(ctx, db, db.admin, "change users and ACLs", pgx.RowTo[bool], accessChangeSQL, call, version, change))
+	return only(Query[bool](ctx, db, accessChangeSQL, Args{{"call", call}, {"version", version}, {"change", change}}))
 }

@@ -14,11 +14,6 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-var (
-	ackSQL        = statement("ack")
-	idsResolveSQL = statement("ids_resolve")
-)
-
 // AckedMax limits, per group and partition, the offsets that are completed ahead of the committed
 // offset. The same limit applies to the offsets that have a failure count.
 const AckedMax = 10000
@@ -86,7 +81,7 @@ func (db *DB) Ack(ctx context.Context, call uuid.UUID, acks []CursorAck) ([]Acke
 	if err != nil {
 		return nil, fmt.Errorf("ack: %w", err)
 	}
-	results, err := only(writeRows(ctx, db, db.write, "ack", pgx.RowTo[[]ackedJSON], ackSQL, call, request, AckedMax))
+	results, err := only(Query[[]ackedJSON](ctx, db, ackSQL, Args{{"call", call}, {"acks", request}, {"acked_max", AckedMax}}))
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +167,9 @@ func (db *DB) ResolveIDs(ctx context.Context, partition, from int64, hashes [][1
 		err = row.Scan(&p.i, &p.offset)
 		return p, err
 	}
-	matches, err := readRows(ctx, db, db.read, "resolve ids", scan, idsResolveSQL, partition, from, pgbinary.UUIDArray(hashes), hi, lo)
+	matches, err := queryRows(ctx, db, idsResolveSQL, Args{
+		{"partition", partition}, {"from", from}, {"hashes", pgbinary.UUIDArray(hashes)}, {"uid_hi", hi}, {"uid_lo", lo},
+	}, scan)
 	if err != nil {
 		return nil, nil, err
 	}

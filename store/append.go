@@ -5,8 +5,6 @@ import (
 	"fmt"
 )
 
-var appendSQL = statementWithNames("append")
-
 // Append stores segments of several partitions in one autocommit call. The segments must be sorted
 // by Partition, with at most one per partition. If wait is false, a partition whose row is locked
 // gets SegmentBusy.
@@ -14,23 +12,23 @@ var appendSQL = statementWithNames("append")
 // An error applies to the whole call. After ErrOutcomeUnknown, the same call can be retried any
 // number of times, because SQL finds an earlier attempt's segments by their id base.
 func (db *DB) Append(ctx context.Context, segs []Segment, wait bool) ([]SegmentResult, error) {
-	conn, err := db.appends.Acquire(ctx)
+	conn, err := db.acquire(ctx, appendSQL)
 	if err != nil {
-		return nil, db.acquireError("append", err)
+		return nil, err
 	}
 	defer conn.Release()
 	epoch := incarnationOf(conn.Conn()).Epoch
 	data := dataOf(segs)
-	sql, args := beforeDeadline(ctx, appendSQL.text, appendArgs(segs, epoch, wait, dataPlaceholder{}), data...)
-	rows, err := queryWithData(ctx, conn.Conn(), "append", sql, args, data)
+	args := appendArgs(segs, epoch, wait, dataPlaceholder{}, deadlineOf(ctx, data...))
+	rows, err := queryWithData(ctx, conn.Conn(), appendSQL, args, data)
 	if err != nil {
-		return nil, db.writeError("append", conn.Conn(), err)
+		return nil, db.callError(appendSQL, conn.Conn(), err)
 	}
 	res, err := readSegmentResults(rows, segs)
 	if err != nil {
-		deallocateIfInvalid(ctx, conn.Conn(), "append", err)
+		deallocateIfInvalid(ctx, conn.Conn(), appendSQL, err)
 	}
-	if err := db.writeError("append", conn.Conn(), err); err != nil {
+	if err := db.callError(appendSQL, conn.Conn(), err); err != nil {
 		return nil, err
 	}
 	if len(res) != len(segs) {

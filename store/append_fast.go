@@ -12,11 +12,6 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-var (
-	appendFastSQL = statementWithNames("append_fast")
-	appendOneSQL  = statementWithNames("append_one")
-)
-
 // FitsFastPath reports whether AppendFast can store the segment, if its partition still ends at
 // Known. It must need no search for duplicates, and each producer's batches must be consecutive.
 func (s *Segment) FitsFastPath() bool {
@@ -59,9 +54,9 @@ func (s *Segment) continuesSequence(part int) bool {
 // Only a call with a transactional part waits for a locked partition, and only briefly. It may also store a
 // segment beyond Known, because any broker can write a transaction's markers.
 func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, error) {
-	conn, err := db.appends.Acquire(ctx)
+	conn, err := db.acquire(ctx, appendFastSQL)
 	if err != nil {
-		return nil, db.acquireError("append", err)
+		return nil, err
 	}
 	defer conn.Release()
 	epoch := incarnationOf(conn.Conn()).Epoch
@@ -73,22 +68,21 @@ func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, 
 		return res, nil
 	}
 	c := newFastColumns(segs)
-	name, sql, args, read := "append_fast", appendFastSQL.text, c.args, readFastRow
+	sql, args, read := appendFastSQL, c.args, readFastRow
 	if c.fitsOne() {
-		name, sql, args, read = "append_one", appendOneSQL.text, c.argsOfOne, readOneRow
+		sql, args, read = appendOneSQL, c.argsOfOne, readOneRow
 	}
 	data := dataOf(segs)
-	sql, values := beforeDeadline(ctx, sql, args(epoch, dataPlaceholder{}), data...)
-	rows, err := queryWithData(ctx, conn.Conn(), name, sql, values, data)
+	rows, err := queryWithData(ctx, conn.Conn(), sql, args(epoch, dataPlaceholder{}, deadlineOf(ctx, data...)), data)
 	if err == nil {
 		_, err = pgx.CollectRows(rows, func(r pgx.CollectableRow) (struct{}, error) {
 			row := recordFields(r.RawValues()[0])
 			read(&row, segs, res)
 			return struct{}{}, row.Err
 		})
-		deallocateIfInvalid(ctx, conn.Conn(), name, err)
+		deallocateIfInvalid(ctx, conn.Conn(), sql, err)
 	}
-	if err := db.writeError("append", conn.Conn(), err); err != nil {
+	if err := db.callError(sql, conn.Conn(), err); err != nil {
 		return nil, err
 	}
 	return res, nil

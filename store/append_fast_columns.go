@@ -75,13 +75,13 @@ func (c *fastColumns) addTransactionalParts(segs []Segment) {
 }
 
 // args returns the arguments of append_fast. data stands for the segments' bytes.
-func (c *fastColumns) args(epoch int32, data any) []any {
+func (c *fastColumns) args(epoch int32, data any, deadline writeDeadline) []any {
 	p := &c.producers
 	var txns, opens any
 	if p.transactional {
 		txns, opens = p.txn, p.opens
 	}
-	return appendFastSQL.bind(namedArgs{
+	return appendFastSQL.bind(Args{
 		{"partition", c.partition},
 		{"topic", c.topic},
 		{"name", c.name},
@@ -117,6 +117,7 @@ func (c *fastColumns) args(epoch int32, data any) []any {
 		{"txn_at", nilAsNull(c.txnAt)},
 		{"txn_offsets", nilAsNull(c.txnOffsets)},
 		{"txn_producers", nilAsNull(c.txnProducers)},
+		{"deadline", deadline},
 	})
 }
 
@@ -127,13 +128,13 @@ func (c *fastColumns) fitsOne() bool {
 }
 
 // argsOfOne returns the arguments of append_one.
-func (c *fastColumns) argsOfOne(epoch int32, data any) []any {
+func (c *fastColumns) argsOfOne(epoch int32, data any, deadline writeDeadline) []any {
 	var pid, pidEpoch any
 	p := &c.producers
 	if p.id != nil {
 		pid, pidEpoch = p.id[0], p.epoch[0]
 	}
-	return appendOneSQL.bind(namedArgs{
+	return appendOneSQL.bind(Args{
 		{"partition", c.partition[0]},
 		{"topic", pgtype.UUID{Bytes: c.topic[0], Valid: true}},
 		{"name", c.name[0]},
@@ -158,6 +159,7 @@ func (c *fastColumns) argsOfOne(epoch int32, data any) []any {
 		{"first_seqs", nilAsNull(p.firstSeqs)},
 		{"last_seqs", nilAsNull(p.lastSeqs)},
 		{"base_offsets", nilAsNull(p.baseOffsets)},
+		{"deadline", deadline},
 	})
 }
 

@@ -23,7 +23,7 @@ func TestAuroraNeedsNoFullPageWrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	pool := storetest.Pool(t, db)
-	if !query[bool](t, pool, `WITH h(beats, safe) AS (`+store.Statement("broker_heartbeat")+`) SELECT safe FROM h`, id, b.Instance) {
+	if !query[bool](t, pool, `WITH h(beats, safe) AS (`+store.StatementText("broker_heartbeat")+`) SELECT safe FROM h`, id, b.Instance) {
 		t.Error("a heartbeat takes the server for unsafe")
 	}
 	if d, err := store.Diagnose(t.Context(), db.Config()); err != nil || d.Settings["full_page_writes"] != "on" {

@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -27,9 +28,11 @@ func BenchmarkWriteDeadline(b *testing.B) {
 	for b.Loop() {
 		for checked := range took {
 			began := time.Now()
-			sql, args := store.Statement("append_one"), store.FastAppendArgs(h.segments(1, 1), true)
-			if checked == 1 {
-				sql, args = store.BeforeDeadline(ctx, sql, args)
+			args := store.FastAppendArgs(h.segments(1, 1), true)
+			args[len(args)-1] = store.DeadlineOf(ctx)
+			sql := store.StatementText("append_one")
+			if checked == 0 {
+				sql, args = sql[:strings.LastIndex(sql, " WHERE ")], args[:len(args)-1]
 			}
 			var createdAt time.Time // null if nothing was stored
 			if err := conn.QueryRow(ctx, sql, args...).Scan(pgtype.CompositeFields{nil, &createdAt, nil, nil}); err != nil {

@@ -6,14 +6,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	blockCountsSaveSQL   = statement("block_counts_save")
-	blockCountsSumSQL    = statement("block_counts_sum")
-	blocksLaggingSQL     = statement("blocks_lagging")
-	subscribedGroupsSQL  = statement("subscribed_groups")
-	unfinishedNumbersSQL = statement("unfinished_numbers")
-)
-
 // BlockCount is a row of LagSummaries for blocks, with the totals of SpanUsage.
 type BlockCount struct {
 	LagSummary
@@ -23,7 +15,7 @@ type BlockCount struct {
 
 // SaveBlockCounts stores the result of a visit of TaskCount. It must have a row with a nil Group.
 func (db *DB) SaveBlockCounts(ctx context.Context, b Block, counts []BlockCount) error {
-	_, err := pollRows(ctx, db, db.admin, "store counts", noColumns, blockCountsSaveSQL, b.Queue, b.From/BlockSize, b.version, counts)
+	_, err := Query[struct{}](ctx, db, blockCountsSaveSQL, Args{{"queue", b.Queue}, {"block", b.From / BlockSize}, {"version", b.version}, {"counts", counts}})
 	return err
 }
 
@@ -31,21 +23,23 @@ func (db *DB) SaveBlockCounts(ctx context.Context, b Block, counts []BlockCount)
 // most the given number. Blocks with the same groups are added up, and share a value of Span.
 func (db *DB) BlockCounts(ctx context.Context, queue int64, below int) (counts []BlockCount, end int, err error) {
 	block := BlocksFrom / BlockSize
-	counts, err = readRows(ctx, db, db.admin, "read stored counts", func(row pgx.CollectableRow) (c BlockCount, err error) {
+	counts, err = queryRows(ctx, db, blockCountsSumSQL, Args{
+		{"queue", queue}, {"below", below / BlockSize},
+	}, func(row pgx.CollectableRow) (c BlockCount, err error) {
 		columns := append([]any{&block}, c.columns()...)
 		err = row.Scan(append(columns, &c.OffsetSum, &c.Appended, &c.AppendedBytes, &c.SizeBytes, &c.Deleted)...)
 		return c, err
-	}, blockCountsSumSQL, queue, below/BlockSize)
+	})
 	return counts, block * BlockSize, err
 }
 
 // LaggingBlocks returns up to limit blocks in which the groups had their oldest due messages at the last count.
 func (db *DB) LaggingBlocks(ctx context.Context, queue int64, groups []string, limit int) ([]Span, error) {
-	return readRows(ctx, db, db.admin, "find lagging blocks", func(row pgx.CollectableRow) (_ Span, err error) {
+	return queryRows(ctx, db, blocksLaggingSQL, Args{{"queue", queue}, {"groups", groups}, {"limit", limit}}, func(row pgx.CollectableRow) (_ Span, err error) {
 		var n int
 		err = row.Scan(&n)
 		return Span{Queue: queue, From: n * BlockSize, To: (n + 1) * BlockSize}, err
-	}, blocksLaggingSQL, queue, groups, limit)
+	})
 }
 
 // GroupBacklog is what a group's checkpoint says about its lag in a queue.
@@ -59,18 +53,18 @@ type GroupBacklog struct {
 
 // GroupBacklogs returns a row for each subscription to a queue, with up to limit partitions.
 func (db *DB) GroupBacklogs(ctx context.Context, queue int64, limit int) ([]GroupBacklog, error) {
-	return readRows(ctx, db, db.admin, "list unfinished partitions", pgx.RowToStructByPos[GroupBacklog], unfinishedNumbersSQL, queue, limit)
+	return queryRows(ctx, db, unfinishedNumbersSQL, Args{{"queue", queue}, {"limit", limit}}, pgx.RowToStructByPos[GroupBacklog])
 }
 
 // SubscribedGroups is GroupBacklogs for many queues, without Numbers. The result is by queue.
 func (db *DB) SubscribedGroups(ctx context.Context, queues []int64) (map[int64][]GroupBacklog, error) {
 	groups := map[int64][]GroupBacklog{}
-	_, err := readRows(ctx, db, db.admin, "list subscribed groups", func(row pgx.CollectableRow) (struct{}, error) {
+	_, err := queryRows(ctx, db, subscribedGroupsSQL, Args{{"queues", queues}}, func(row pgx.CollectableRow) (struct{}, error) {
 		var queue int64
 		var g GroupBacklog
 		err := row.Scan(&queue, &g.Group, &g.Kind)
 		groups[queue] = append(groups[queue], g)
 		return struct{}{}, err
-	}, subscribedGroupsSQL, queues)
+	})
 	return groups, err
 }

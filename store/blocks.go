@@ -7,17 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	firstPartitionsSQL       = statement("first_partitions")
-	firstSharedPartitionsSQL = statement("first_shared_partitions")
-	blockQueuesSQL           = statement("block_queues")
-	blocksAdvanceSQL         = statement("blocks_advance")
-	blocksMarkSQL            = statement("blocks_mark")
-	blocksDueSQL             = statement("blocks_due")
-	blockTakeSQL             = statement("block_take")
-	blockFinishSQL           = statement("block_finish")
-)
-
 // Background work visits the first partitions of all queues in turn. It visits the others in blocks of
 // consecutive numbers, and only when a task is due there. The SQL has the same numbers.
 const (
@@ -38,11 +27,13 @@ func (db *DB) FirstPartitions(ctx context.Context, from PassCursor, limit int, s
 	if shared {
 		sql = firstSharedPartitionsSQL
 	}
-	ids, err = readRows(ctx, db, db.admin, "list partitions", func(row pgx.CollectableRow) (id int64, err error) {
+	ids, err = queryRows(ctx, db, sql, Args{
+		{"queue", from.queue}, {"number", from.number}, {"limit", limit},
+	}, func(row pgx.CollectableRow) (id int64, err error) {
 		err = row.Scan(&next.queue, &next.number, &id)
 		next.number++
 		return id, err
-	}, sql, from.queue, from.number, limit)
+	})
 	switch {
 	case err != nil:
 		return nil, from, err
@@ -76,13 +67,13 @@ type Block struct {
 
 // BlockQueues lists the queues that have blocks.
 func (db *DB) BlockQueues(ctx context.Context) ([]int64, error) {
-	return readRows(ctx, db, db.admin, "list large queues", pgx.RowTo[int64], blockQueuesSQL)
+	return Query[int64](ctx, db, blockQueuesSQL, nil)
 }
 
 // AdvanceBlocks reads about limit entries of a queue's feed, and makes the tasks due where something has
 // changed. It reports whether there are more entries.
 func (db *DB) AdvanceBlocks(ctx context.Context, queue int64, tasks []BlockTask, limit int) (more bool, err error) {
-	return only(pollRows(ctx, db, db.admin, "schedule background work", pgx.RowTo[bool], blocksAdvanceSQL, queue, tasks, limit))
+	return only(Query[bool](ctx, db, blocksAdvanceSQL, Args{{"queue", queue}, {"tasks", tasks}, {"limit", limit}}))
 }
 
 // MarkBlocks makes the tasks due in blocks of a queue. changes has the number of changed partitions, by block.
@@ -91,16 +82,16 @@ func (db *DB) MarkBlocks(ctx context.Context, queue int64, tasks []BlockTask, ch
 	for block, n := range changes {
 		blocks, counts = append(blocks, int32(block)), append(counts, int32(min(n, BlockSize)))
 	}
-	_, err := pollRows(ctx, db, db.admin, "schedule background work", noColumns, blocksMarkSQL, queue, tasks, blocks, counts)
+	_, err := Query[struct{}](ctx, db, blocksMarkSQL, Args{{"queue", queue}, {"tasks", tasks}, {"blocks", blocks}, {"changes", counts}})
 	return err
 }
 
 // BlocksDue returns the database's time, and those of the queues in which the task is due at that time.
 func (db *DB) BlocksDue(ctx context.Context, queues []int64, task BlockTask) (now time.Time, due []int64, err error) {
-	due, err = only(readRows(ctx, db, db.admin, "find background work", func(row pgx.CollectableRow) (ids []int64, err error) {
+	due, err = only(queryRows(ctx, db, blocksDueSQL, Args{{"queues", queues}, {"task", task}}, func(row pgx.CollectableRow) (ids []int64, err error) {
 		err = row.Scan(&now, &ids)
 		return ids, err
-	}, blocksDueSQL, queues, task))
+	}))
 	return now, due, err
 }
 
@@ -108,17 +99,21 @@ func (db *DB) BlocksDue(ctx context.Context, queues []int64, task BlockTask) (no
 // with changes if changedFirst is set and there are any. It returns ErrNotFound unless one was due at the given
 // time. Without FinishBlock, it is due again after retry.
 func (db *DB) TakeBlock(ctx context.Context, queue int64, task BlockTask, dueAt time.Time, retry time.Duration, changedFirst bool) (Block, error) {
-	return only(pollRows(ctx, db, db.admin, "start background work", func(row pgx.CollectableRow) (b Block, err error) {
+	return only(queryRows(ctx, db, blockTakeSQL, Args{
+		{"queue", queue}, {"task", task}, {"due_at", dueAt}, {"retry", retry}, {"changed_first", changedFirst},
+	}, func(row pgx.CollectableRow) (b Block, err error) {
 		var n int
 		err = row.Scan(&n, &b.version, &b.Changes, &b.Quiet, &b.Partitions)
 		b.Span, b.task = Span{Queue: queue, From: n * BlockSize, To: (n + 1) * BlockSize}, task
 		return b, err
-	}, blockTakeSQL, queue, task, dueAt, retry, changedFirst))
+	}))
 }
 
 // FinishBlock ends a visit. The task is next due after in, or with nil only after a change. A change
 // during the visit keeps it due.
 func (db *DB) FinishBlock(ctx context.Context, b Block, in *time.Duration) error {
-	_, err := pollRows(ctx, db, db.admin, "end background work", noColumns, blockFinishSQL, b.Queue, b.task, b.From/BlockSize, b.version, in)
+	_, err := Query[struct{}](ctx, db, blockFinishSQL, Args{
+		{"queue", b.Queue}, {"task", b.task}, {"block", b.From / BlockSize}, {"version", b.version}, {"retry", in},
+	})
 	return err
 }

@@ -11,15 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	brokerRegisterSQL  = statementWithNames("broker_register")
-	brokerHeartbeatSQL = statement("broker_heartbeat")
-	brokerListSQL      = statement("broker_list")
-	brokerDeleteSQL    = statement("broker_delete")
-	brokerExpireSQL    = statement("broker_expire")
-	brokerOthersSQL    = statement("broker_others")
-)
-
 // BrokerDeadAfter is how long a broker counts as alive after its last
 // heartbeat, by the database's clock.
 const BrokerDeadAfter = 5 * time.Second
@@ -62,7 +53,7 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 		return a, err
 	}
 	e := cmp.Or(b.Endpoints, &Endpoints{})
-	a, err := only(pollRows(ctx, db, db.heartbeat, "register broker", scan, brokerRegisterSQL.text, brokerRegisterSQL.bind(namedArgs{
+	a, err := only(queryRows(ctx, db, brokerRegisterSQL, Args{
 		{"wanted", wanted},
 		{"instance", b.Instance},
 		{"previous", previous},
@@ -76,7 +67,7 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 		{"http_needs_login", e.HTTPNeedsLogin},
 		{"forwarding", e.Forwarding},
 		{"dead_ms", BrokerDeadAfter.Milliseconds()},
-	})...))
+	}, scan))
 	if err != nil {
 		return 0, err
 	}
@@ -107,23 +98,7 @@ func (db *DB) capabilities() []string {
 func (db *DB) Heartbeat(ctx context.Context, id int32, instance uuid.UUID) (ok bool, err error) {
 	before := db.lastPulse() // read before sending, because two heartbeats may be in flight
 	db.unconfirmedSince.CompareAndSwap(nil, new(time.Now()))
-	safe, marked := true, true
-	var backend uint32
-	scan := func(row pgx.CollectableRow) (beats int64, err error) {
-		err = row.Scan(&beats, &safe, &backend, &marked)
-		return beats, err
-	}
-	translate := func(verb string, conn *pgx.Conn, err error) error {
-		if backend != 0 && backend != sessionOf(conn).backend {
-			db.reset() // the next connection checks the pooler's mode
-		}
-		err = db.writeError(verb, conn, err)
-		if err == nil {
-			db.refreshHeadroom(ctx, conn)
-		}
-		return err
-	}
-	rows, epoch, err := collect(ctx, db, db.heartbeat, "heartbeat", translate, scan, brokerHeartbeatSQL, []any{id, instance})
+	rows, safe, marked, epoch, err := db.sendHeartbeat(ctx, id, instance)
 	if err != nil {
 		return false, err
 	}
@@ -144,14 +119,40 @@ func (db *DB) Heartbeat(ctx context.Context, id int32, instance uuid.UUID) (ok b
 	return len(rows) == 1, nil
 }
 
+// sendHeartbeat runs the statement broker_heartbeat, and checks the connection that it has used.
+func (db *DB) sendHeartbeat(ctx context.Context, id int32, instance uuid.UUID) (beats []int64, safe, marked bool, epoch int32, err error) {
+	conn, err := db.acquire(ctx, brokerHeartbeatSQL)
+	if err != nil {
+		return nil, false, false, 0, err
+	}
+	defer conn.Release()
+	call, cancel := db.withResponseTimeout(ctx)
+	defer cancel()
+	safe, marked = true, true
+	var backend uint32
+	rows, _ := conn.Query(call, brokerHeartbeatSQL.text, brokerHeartbeatSQL.bind(Args{{"id", id}, {"instance", instance}})...) // CollectRows returns the error
+	beats, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (n int64, err error) {
+		err = row.Scan(&n, &safe, &backend, &marked)
+		return n, err
+	})
+	if backend != 0 && backend != sessionOf(conn.Conn()).backend {
+		db.reset() // the next connection checks the pooler's mode
+	}
+	err = db.callError(brokerHeartbeatSQL, conn.Conn(), err)
+	if err == nil {
+		db.refreshHeadroom(ctx, conn.Conn())
+	}
+	return beats, safe, marked, incarnationOf(conn.Conn()).Epoch, err
+}
+
 // LiveBrokers returns the brokers that are alive, ordered by id.
 func (db *DB) LiveBrokers(ctx context.Context) ([]BrokerRow, error) {
-	return readRows(ctx, db, db.heartbeat, "list brokers", scanBroker, brokerListSQL, BrokerDeadAfter.Milliseconds())
+	return queryRows(ctx, db, brokerListSQL, Args{{"dead_ms", BrokerDeadAfter.Milliseconds()}}, scanBroker)
 }
 
 // RegisteredBrokers is LiveBrokers, but includes the brokers that have fallen silent without unregistering.
 func (db *DB) RegisteredBrokers(ctx context.Context) ([]BrokerRow, error) {
-	return readRows(ctx, db, db.heartbeat, "list brokers", scanBroker, brokerListSQL, nil)
+	return queryRows(ctx, db, brokerListSQL, Args{{"dead_ms", nil}}, scanBroker)
 }
 
 func scanBroker(row pgx.CollectableRow) (b BrokerRow, err error) {
@@ -181,8 +182,7 @@ func (db *DB) Registrations(ctx context.Context, instance uuid.UUID) (r Registra
 		err = row.Scan(&n, &others)
 		return n, err
 	}
-	rows, epoch, err := collect(ctx, db, db.read, "check for other brokers", db.readError, scan, brokerOthersSQL,
-		[]any{instance, brokerGoneAfter.Milliseconds()})
+	rows, epoch, err := queryWithEpoch(ctx, db, brokerOthersSQL, Args{{"instance", instance}, {"gone_ms", brokerGoneAfter.Milliseconds()}}, scan)
 	n, err := only(rows, err)
 	return Registrations{epoch, n}, others, err
 }
@@ -193,7 +193,7 @@ func (db *DB) ExpireHeartbeat(ctx context.Context, id int32, instance uuid.UUID)
 	db.mu.Lock()
 	db.pulse = nil // another broker may now take the row, which is no sign of lost commits
 	db.mu.Unlock()
-	_, err := pollRows(ctx, db, db.heartbeat, "expire heartbeat", pgx.RowTo[int32], brokerExpireSQL, id, instance, BrokerDeadAfter.Milliseconds())
+	_, err := Query[int32](ctx, db, brokerExpireSQL, Args{{"id", id}, {"instance", instance}, {"dead_ms", BrokerDeadAfter.Milliseconds()}})
 	return err
 }
 
@@ -202,6 +202,6 @@ func (db *DB) Unregister(ctx context.Context, id int32, instance uuid.UUID) erro
 	db.mu.Lock()
 	db.pulse = nil // the row is deleted on purpose, which is no sign of lost commits
 	db.mu.Unlock()
-	_, err := pollRows(ctx, db, db.heartbeat, "unregister broker", pgx.RowTo[int32], brokerDeleteSQL, id, instance)
+	_, err := Query[int32](ctx, db, brokerDeleteSQL, Args{{"id", id}, {"instance", instance}})
 	return err
 }

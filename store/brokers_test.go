@@ -184,8 +184,8 @@ func TestEndpointsLastAsLongAsTheirRegistration(t *testing.T) {
 			t.Fatal(err)
 		}
 		want("after registering", b.Endpoints)
-		exec(t, pool, store.Statement("broker_forwarding"),
-			store.Bind("broker_forwarding", store.NamedArgs{{Name: "id", Value: 1}, {Name: "instance", Value: b.Instance}, {Name: "busy", Value: true}, {Name: "unreachable", Value: []int32{2, 3}}})...)
+		exec(t, pool, store.StatementText("broker_forwarding"),
+			store.Bind("broker_forwarding", store.Args{{Name: "id", Value: 1}, {Name: "instance", Value: b.Instance}, {Name: "busy", Value: true}, {Name: "unreachable", Value: []int32{2, 3}}})...)
 	}
 	busy := *b.Endpoints
 	busy.Busy, busy.Unreachable = true, []int32{2, 3}

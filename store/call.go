@@ -9,46 +9,98 @@ import (
 	"queenmq/store/internal/connpool"
 )
 
-// writeRows runs one write call in autocommit mode and collects its rows. verb
-// names the call in errors and in the log. Success means that the synchronous standby
-// has everything the call wrote or read.
-func writeRows[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb string, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
-	return pollRows(ctx, db, lane, verb, scan, replicated(sql), args...)
+// Query runs a statement in autocommit mode and returns its rows. A result of one column is scanned into Row, and
+// a result of several into Row's fields of the same names. A Row of struct{} ignores the columns.
+//
+// It panics unless args has exactly the statement's parameters. It is for Queen's engine only: the statements
+// may change in any release.
+func Query[Row any](ctx context.Context, db *DB, s *Statement, args Args) ([]Row, error) {
+	return queryRows(ctx, db, s, args, scanColumns[Row])
 }
 
-// pollRows is writeRows for polls and background work: a call that finds nothing
-// to do writes no WAL and does not wait for the standby.
-func pollRows[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb string, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
-	rows, _, err := collect(ctx, db, lane, verb, db.writeError, scan, sql, args)
+// scanColumns scans a row as [Query] describes.
+func scanColumns[Row any](row pgx.CollectableRow) (none Row, err error) {
+	switch _, ignored := any((*Row)(nil)).(*struct{}); {
+	case ignored:
+		return none, nil
+	case len(row.FieldDescriptions()) == 1:
+		return pgx.RowTo[Row](row)
+	default:
+		return pgx.RowToStructByName[Row](row)
+	}
+}
+
+// queryRows is Query with a function that scans a row.
+func queryRows[Row any](ctx context.Context, db *DB, s *Statement, args Args, scan pgx.RowToFunc[Row]) ([]Row, error) {
+	rows, _, err := queryWithEpoch(ctx, db, s, args, scan)
 	return rows, err
 }
 
-// readRows runs one read and collects its rows. verb names the read in errors and in the log.
-func readRows[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb string, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
-	rows, _, err := collect(ctx, db, lane, verb, db.readError, scan, sql, args)
-	return rows, err
-}
-
-// collect implements pollRows and readRows. translate is db.writeError or db.readError. epoch is
-// the database epoch of the connection that ran the statement.
-func collect[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb string, translate func(string, *pgx.Conn, error) error,
-	scan pgx.RowToFunc[T], sql string, args []any,
-) (res []T, epoch int32, err error) {
-	conn, err := lane.Acquire(ctx)
+// queryWithEpoch implements Query. epoch is the database epoch of the connection that ran the statement.
+func queryWithEpoch[Row any](ctx context.Context, db *DB, s *Statement, args Args, scan pgx.RowToFunc[Row]) (res []Row, epoch int32, err error) {
+	conn, err := db.acquire(ctx, s)
 	if err != nil {
-		return nil, 0, db.acquireError(verb, err)
+		return nil, 0, err
 	}
 	defer conn.Release()
 	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
-	rows, err := conn.Query(ctx, sql, args...)
+	rows, err := conn.Query(ctx, s.text, s.bind(args)...)
 	if err == nil {
 		res, err = pgx.CollectRows(rows, scan)
 	}
-	if err := translate(verb, conn.Conn(), err); err != nil {
+	if err := db.callError(s, conn.Conn(), err); err != nil {
 		return nil, 0, err
 	}
 	return res, incarnationOf(conn.Conn()).Epoch, nil
+}
+
+// acquire takes a connection from the statement's pool. A call that needs the connection itself, for example to
+// put its epoch in the arguments, uses acquire and callError as queryWithEpoch does.
+func (db *DB) acquire(ctx context.Context, s *Statement) (*connpool.Conn, error) {
+	if s.kind == kindOptional && db.denials.recent(s) {
+		return nil, ErrDenied
+	}
+	conn, err := db.lane(s).Acquire(ctx)
+	if err != nil {
+		return nil, db.acquireError(s.action, err)
+	}
+	return conn, nil
+}
+
+func (db *DB) lane(s *Statement) *connpool.Lane {
+	switch s.pool {
+	case poolRead:
+		return db.read
+	case poolBulkRead:
+		return db.bulkRead
+	case poolWrite:
+		return db.write
+	case poolAppends:
+		return db.appends
+	case poolAdmin:
+		return db.admin
+	case poolHeartbeat:
+		return db.heartbeat
+	}
+	panic("BUG: statement " + s.name + " has no pool")
+}
+
+// callError translates the error of a call by the kind of its statement. It must also be called on success; see
+// writeError.
+func (db *DB) callError(s *Statement, conn *pgx.Conn, err error) error {
+	switch {
+	case s.kind == kindOptional && isDenied(err):
+		first := db.denials.record(s)
+		if first {
+			db.cfg.Log.Info("PostgreSQL denies a system function or view; continuing without it", "call", s.action, "error", err)
+		}
+		return ErrDenied
+	case s.kind == kindOptional, s.kind == kindRead:
+		return db.readError(s.action, conn, err)
+	default:
+		return db.writeError(s.action, conn, err)
+	}
 }
 
 // responseGrace is how long the client waits for a response beyond the server's statement timeout.
@@ -63,9 +115,6 @@ const responseGrace = 5 * time.Second
 func (db *DB) withResponseTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, db.cfg.StatementTimeout+responseGrace)
 }
-
-// noColumns scans the row of a function that returns no value.
-func noColumns(pgx.CollectableRow) (struct{}, error) { return struct{}{}, nil }
 
 // only returns the single row of a result, or ErrNotFound if there is none.
 func only[T any](rows []T, err error) (T, error) {

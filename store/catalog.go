@@ -12,22 +12,6 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-var (
-	queueFindSQL        = statement("queue_find")
-	queueChangedSQL     = statement("queue_changed")
-	queueCreateSQL      = statement("queue_create")
-	queueFirstIDSQL     = statement("queue_first_id")
-	queueDeleteSQL      = statement("queue_delete")
-	partitionEnsureSQL  = statement("partition_ensure")
-	partitionsEnsureSQL = statement("partitions_ensure")
-	partitionsAddSQL    = statement("partitions_add")
-	partitionListSQL    = statement("partition_list")
-	partitionsFindSQL   = statement("partitions_find")
-	partitionsCreateSQL = statement("partitions_create")
-	catalogVersionSQL   = statement("catalog_version")
-	deletedSweepSQL     = statement("deleted_sweep")
-)
-
 // QueueRow is a queue as stored.
 type QueueRow struct {
 	ID         int64     `json:"id"`
@@ -92,13 +76,13 @@ func scanNamedPartition(row pgx.CollectableRow) (p PartitionRow, err error) {
 // Queues returns the existing queues that have one of the names or topic ids, in no particular
 // order.
 func (db *DB) Queues(ctx context.Context, names []string, ids []uuid.UUID) ([]QueueRow, error) {
-	return readRows(ctx, db, db.read, "find queues", scanQueue, queueFindSQL, names, uuidArrayOf(ids))
+	return queryRows(ctx, db, queueFindSQL, Args{{"names", names}, {"ids", uuidArrayOf(ids)}}, scanQueue)
 }
 
 // CatalogVersion returns the number raised by every change of queues and partitions, except the
 // partitions that an HTTP queue gets beyond 1,000. A reader that sees a version sees all changes up to it.
 func (db *DB) CatalogVersion(ctx context.Context) (int64, error) {
-	return only(readRows(ctx, db, db.read, "read catalog version", pgx.RowTo[int64], catalogVersionSQL))
+	return only(Query[int64](ctx, db, catalogVersionSQL, nil))
 }
 
 // CatalogChanges is the result of ChangedQueues.
@@ -114,7 +98,7 @@ type CatalogChanges struct {
 // of their changes, deleted ones included until they are swept.
 func (db *DB) ChangedQueues(ctx context.Context, version int64) (CatalogChanges, error) {
 	var c CatalogChanges
-	_, err := readRows(ctx, db, db.read, "list changed queues", func(row pgx.CollectableRow) (struct{}, error) {
+	_, err := queryRows(ctx, db, queueChangedSQL, Args{{"version", version}}, func(row pgx.CollectableRow) (struct{}, error) {
 		var swept int64
 		var q *QueueRow
 		err := row.Scan(&c.Version, &swept, &q)
@@ -123,14 +107,14 @@ func (db *DB) ChangedQueues(ctx context.Context, version int64) (CatalogChanges,
 			c.Queues = append(c.Queues, *q)
 		}
 		return struct{}{}, err
-	}, queueChangedSQL, version)
+	})
 	return c, err
 }
 
 // Partitions returns a queue's partitions with numbers in [from, below), in order. Only deleted
 // idle partitions leave gaps in the numbers.
 func (db *DB) Partitions(ctx context.Context, queueID int64, from, below int) ([]PartitionRow, error) {
-	return inEpoch(collect(ctx, db, db.read, "list partitions", db.readError, scanPartition, partitionListSQL, []any{queueID, from, below}))
+	return inEpoch(queryWithEpoch(ctx, db, partitionListSQL, Args{{"queue", queueID}, {"from", from}, {"below", below}}, scanPartition))
 }
 
 // inEpoch sets the database epoch in which rows were read.
@@ -148,13 +132,13 @@ func (db *DB) PartitionByName(ctx context.Context, queueID int64, name string) (
 
 // PartitionsByName returns those of the named partitions that exist. A deleted queue has none.
 func (db *DB) PartitionsByName(ctx context.Context, queueID int64, names []string) ([]PartitionRow, error) {
-	return inEpoch(collect(ctx, db, db.read, "find partitions", db.readError, scanNamedPartition, partitionsFindSQL, []any{queueID, names}))
+	return inEpoch(queryWithEpoch(ctx, db, partitionsFindSQL, Args{{"queue", queueID}, {"names", names}}, scanNamedPartition))
 }
 
 // CreatePartitions is PartitionsByName, but first creates the missing partitions of an HTTP queue. They
 // are durable only once a later write has committed.
 func (db *DB) CreatePartitions(ctx context.Context, queueID int64, names []string) ([]PartitionRow, error) {
-	return inEpoch(collect(ctx, db, db.write, "create partitions", db.writeError, scanNamedPartition, partitionsCreateSQL, []any{queueID, names}))
+	return inEpoch(queryWithEpoch(ctx, db, partitionsCreateSQL, Args{{"queue", queueID}, {"names", names}}, scanNamedPartition))
 }
 
 // NewQueue describes the queue that CreateQueue creates. Zero fields are not replaced by defaults.
@@ -174,8 +158,9 @@ func (db *DB) CreateQueue(ctx context.Context, call uuid.UUID, q NewQueue) (Queu
 		QueueOptions
 		Intent Intent `json:"intent,omitempty"`
 	}{q.withoutNulls(), q.Intent}
-	row, err := found(writeRows(ctx, db, db.admin, "create queue", pgx.RowTo[*QueueRow], queueCreateSQL,
-		call, q.Name, q.Fixed, q.Partitions, columns, q.AutoCreated))
+	row, err := found(Query[*QueueRow](ctx, db, queueCreateSQL, Args{
+		{"call", call}, {"name", q.Name}, {"fixed", q.Fixed}, {"partitions", q.Partitions}, {"options", columns}, {"auto", q.AutoCreated},
+	}))
 	if errors.Is(err, ErrNotFound) {
 		return row, fmt.Errorf("create queue %q: %w", q.Name, ErrExists)
 	}
@@ -198,7 +183,7 @@ func (o QueueOptions) withoutNulls() QueueOptions {
 
 // PrepareFirstID gives a topic a dedup window, unless somebody has set one. Only the first call has an effect.
 func (db *DB) PrepareFirstID(ctx context.Context, queueID int64, windowSeconds int) error {
-	_, err := writeRows(ctx, db, db.admin, "set the default dedup window", pgx.RowTo[bool], queueFirstIDSQL, queueID, windowSeconds)
+	_, err := Query[bool](ctx, db, queueFirstIDSQL, Args{{"queue", queueID}, {"window", windowSeconds}})
 	return err
 }
 
@@ -215,7 +200,7 @@ func (db *DB) EnsurePartition(ctx context.Context, queue, partition string) (Que
 		r.p.QueueID = r.q.ID
 		return r, err
 	}
-	rows, epoch, err := collect(ctx, db, db.admin, "ensure partition", db.writeError, scan, partitionEnsureSQL, []any{queue, partition})
+	rows, epoch, err := queryWithEpoch(ctx, db, partitionEnsureSQL, Args{{"queue", queue}, {"partition", partition}}, scan)
 	r, err := only(rows, err)
 	r.p.Incarnation = epoch
 	if err == nil && r.p.ID == 0 {
@@ -227,7 +212,7 @@ func (db *DB) EnsurePartition(ctx context.Context, queue, partition string) (Que
 // EnsurePartitions is EnsurePartition for several partitions in one call. It returns the queue's
 // row. A fixed queue is left unchanged.
 func (db *DB) EnsurePartitions(ctx context.Context, queue string, partitions []string) (QueueRow, error) {
-	return only(writeRows(ctx, db, db.admin, "ensure partitions", scanQueue, partitionsEnsureSQL, queue, partitions))
+	return only(queryRows(ctx, db, partitionsEnsureSQL, Args{{"queue", queue}, {"names", partitions}}, scanQueue))
 }
 
 // AddPartitions grows a fixed queue to count partitions. added is false if the queue is large
@@ -238,7 +223,7 @@ func (db *DB) AddPartitions(ctx context.Context, call uuid.UUID, queueID int64, 
 		Queue QueueRow
 		Added bool
 	}
-	w, err := found(writeRows(ctx, db, db.admin, "add partitions", pgx.RowTo[*widened], partitionsAddSQL, call, queueID, count))
+	w, err := found(Query[*widened](ctx, db, partitionsAddSQL, Args{{"call", call}, {"queue", queueID}, {"count", count}}))
 	return w.Queue, w.Added, err
 }
 
@@ -258,7 +243,7 @@ func (db *DB) DeleteQueue(ctx context.Context, call uuid.UUID, id int64) (QueueR
 		Queue   *QueueRow
 		Inbound string
 	}
-	r, err := only(writeRows(ctx, db, db.admin, "delete queue", pgx.RowToStructByPos[result], queueDeleteSQL, call, id))
+	r, err := only(queryRows(ctx, db, queueDeleteSQL, Args{{"call", call}, {"id", id}}, pgx.RowToStructByPos[result]))
 	switch {
 	case err != nil:
 		return QueueRow{}, err
@@ -279,8 +264,9 @@ func (db *DB) SweepDeleted(ctx context.Context, rowsMax int, bytesMax int64) (do
 	if p := db.lastSweep.Load(); p != nil {
 		last = *p
 	}
-	next, err := only(pollRows(ctx, db, db.admin, "sweep deleted queues", pgx.RowToStructByPos[sweepResult], deletedSweepSQL,
-		rowsMax, bytesMax, last.Queue, last.Number))
+	next, err := only(queryRows(ctx, db, deletedSweepSQL, Args{
+		{"rows", rowsMax}, {"bytes", bytesMax}, {"queue", last.Queue}, {"number", last.Number},
+	}, pgx.RowToStructByPos[sweepResult]))
 	db.lastSweep.Store(&next)
 	return next.Done, err
 }

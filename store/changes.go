@@ -7,8 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var partitionChangesSQL = statement("partition_changes")
-
 // ChangedPartition is a partition with the offset and time of its latest write.
 type ChangedPartition struct {
 	ID          int64
@@ -22,8 +20,10 @@ type ChangedPartition struct {
 // ChangedPartitions returns up to limit partitions of a queue that were written to at or after
 // since, in order of number and starting at from. A nil since matches all partitions.
 func (db *DB) ChangedPartitions(ctx context.Context, queue int64, since *time.Time, from, limit int) ([]ChangedPartition, error) {
-	return readRows(ctx, db, db.read, "list changed partitions", func(row pgx.CollectableRow) (p ChangedPartition, err error) {
+	return queryRows(ctx, db, partitionChangesSQL, Args{
+		{"queue", queue}, {"since", since}, {"from", from}, {"limit", limit},
+	}, func(row pgx.CollectableRow) (p ChangedPartition, err error) {
 		err = row.Scan(&p.ID, &p.Number, &p.Name, &p.LogStart, &p.LastOffset, &p.LastWriteAt)
 		return p, err
-	}, partitionChangesSQL, queue, since, from, limit)
+	})
 }

@@ -7,11 +7,6 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-var (
-	checkpointsDueSQL    = statementWithNames("checkpoints_due")
-	checkpointAdvanceSQL = statement("checkpoint_advance")
-)
-
 // Checkpoint names an HTTP group's record of its unfinished partitions in a queue. With it, a scan
 // skips the finished partitions; see ScanCursor.
 type Checkpoint struct {
@@ -32,10 +27,10 @@ func (db *DB) CheckpointsDueFor(ctx context.Context, partitionsMin int, groups [
 }
 
 func (db *DB) checkpointsDue(ctx context.Context, partitionsMin int, queues []int64, groups []string) ([]Checkpoint, error) {
-	return readRows(ctx, db, db.admin, "list checkpoints", func(row pgx.CollectableRow) (c Checkpoint, err error) {
+	return queryRows(ctx, db, checkpointsDueSQL, Args{{"partitions", partitionsMin}, {"queues", queues}, {"groups", groups}}, func(row pgx.CollectableRow) (c Checkpoint, err error) {
 		err = row.Scan(&c.Queue, &c.Group, &c.Needed, &c.Current)
 		return c, err
-	}, checkpointsDueSQL.text, checkpointsDueSQL.bind(namedArgs{{"partitions", partitionsMin}, {"queues", queues}, {"groups", groups}})...)
+	})
 }
 
 // CheckpointStep is the result of AdvanceCheckpoint. The zero value precedes the first step.
@@ -56,8 +51,15 @@ func (db *DB) AdvanceCheckpoint(ctx context.Context, c Checkpoint, previous Chec
 	if !previous.More() {
 		after.at = pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}
 	}
-	return only(pollRows(ctx, db, db.admin, "advance a checkpoint", func(row pgx.CollectableRow) (s CheckpointStep, err error) {
+	return only(queryRows(ctx, db, checkpointAdvanceSQL, Args{
+		{"queue", c.Queue},
+		{"group", c.Group},
+		{"create", c.Needed},
+		{"limit", limit},
+		{"after_due", after.at},
+		{"after_partition", after.partition.Int64},
+	}, func(row pgx.CollectableRow) (s CheckpointStep, err error) {
 		err = row.Scan(&s.Behind, &s.Resolved, &s.last.at, &s.last.partition)
 		return s, err
-	}, checkpointAdvanceSQL, c.Queue, c.Group, c.Needed, limit, after.at, after.partition.Int64))
+	}))
 }

@@ -8,8 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var claimSQL = statementWithNames("claim")
-
 // claimManyMin is the number of partitions from which a set-based claim or ack costs less.
 const claimManyMin = 4
 
@@ -173,7 +171,7 @@ func (db *DB) claim(ctx context.Context, r ClaimRequest, many bool) (given []Cla
 		})
 		return struct{}{}, nil
 	}
-	_, err = pollRows(ctx, db, db.write, "claim", scan, claimSQL.text, claimSQL.bind(namedArgs{
+	_, err = queryRows(ctx, db, claimSQL, Args{
 		{"group", r.Group},
 		{"partitions", r.Partitions},
 		{"most", r.Most},
@@ -183,7 +181,7 @@ func (db *DB) claim(ctx context.Context, r ClaimRequest, many bool) (given []Cla
 		{"lease_ms", lease},
 		{"confirm", r.Confirm},
 		{"many", many},
-	})...)
+	}, scan)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -8,14 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	compactionDueSQL   = statement("compaction_due")
-	segmentScanSQL     = statement("segment_scan")
-	segmentsCompactSQL = statementWithNames("segments_compact")
-	segmentsTrimSQL    = statementWithNames("segments_trim")
-	compactionDoneSQL  = statement("compaction_done")
-)
-
 // CompactionRow describes the compaction work in one non-empty partition of a compacted queue.
 type CompactionRow struct {
 	Queue     int64
@@ -39,11 +31,13 @@ type CompactionRow struct {
 // CompactionDue checks up to max partitions of compacted queues. It goes in order of (queue,
 // number), starting after the given pair.
 func (db *DB) CompactionDue(ctx context.Context, afterQueue int64, afterNumber, max int) ([]CompactionRow, error) {
-	return readRows(ctx, db, db.admin, "find partitions to compact", func(row pgx.CollectableRow) (c CompactionRow, err error) {
+	return queryRows(ctx, db, compactionDueSQL, Args{
+		{"queue", afterQueue}, {"number", afterNumber}, {"limit", max},
+	}, func(row pgx.CollectableRow) (c CompactionRow, err error) {
 		err = row.Scan(&c.Queue, &c.Number, &c.Partition, &c.Now, &c.DirtyRatioMin, &c.TombstoneRetentionMs,
 			&c.LogStart, &c.CleanTo, &c.Upto, &c.CleanBytes, &c.CleanTotal, &c.DirtyBytes, &c.Overdue, &c.Tombstones)
 		return c, err
-	}, compactionDueSQL, afterQueue, afterNumber, max)
+	})
 }
 
 // ScanWithAborted returns a partition's segments in order, starting with the first that ends at or
@@ -62,13 +56,15 @@ func (db *DB) ScanRows(ctx context.Context, partition, from int64, bytesMax, row
 }
 
 func (db *DB) scan(ctx context.Context, partition, from int64, bytesMax, rowsMax int) (rows []SegmentRow, aborted []AbortedTxn, err error) {
-	rows, err = readRows(ctx, db, db.admin, "scan segments", func(row pgx.CollectableRow) (s SegmentRow, err error) {
+	rows, err = queryRows(ctx, db, segmentScanSQL, Args{
+		{"partition", partition}, {"from", from}, {"bytes_max", bytesMax}, {"rows_max", rowsMax},
+	}, func(row pgx.CollectableRow) (s SegmentRow, err error) {
 		var flat []int64
 		err = row.Scan(&s.Partition, &s.End, &s.Base, &s.CreatedAt, &s.MaxTimestamp, &s.Epoch,
 			&s.Records, &s.Size, &s.Header, &s.Data, &s.TotalSize, &flat)
 		aborted = append(aborted, abortedTxns(flat)...)
 		return s, err
-	}, segmentScanSQL, partition, from, bytesMax, rowsMax)
+	})
 	return rows, aborted, err
 }
 
@@ -91,8 +87,7 @@ var ErrNotCompacted = errors.New("the queue is not compacted")
 // the partition's last segment. It changes nothing else, so a call with an unknown outcome may be
 // retried or abandoned. It returns ErrNotCompacted if the queue is no longer compacted.
 func (db *DB) CompactSegments(ctx context.Context, partition int64, segs []CompactedSegment) (done int, err error) {
-	n, err := only(pollRows(ctx, db, db.admin, "compact segments", pgx.RowTo[*int], segmentsCompactSQL.text,
-		segmentsCompactSQL.bind(editArgs(partition, segs))...))
+	n, err := only(Query[*int](ctx, db, segmentsCompactSQL, editArgs(partition, segs)))
 	switch {
 	case err != nil:
 		return 0, err
@@ -108,12 +103,12 @@ func (db *DB) CompactSegments(ctx context.Context, partition int64, segs []Compa
 // TrimSegments replaces segments with versions that have only the kept offsets. It changes nothing and returns false
 // if one of them has changed, or a group needs another offset of them.
 func (db *DB) TrimSegments(ctx context.Context, partition int64, kept []int64, segs []CompactedSegment) (bool, error) {
-	args := append(editArgs(partition, segs), namedArgs{{"kept", kept}}...)
-	return only(pollRows(ctx, db, db.admin, "delete finished jobs", pgx.RowTo[bool], segmentsTrimSQL.text, segmentsTrimSQL.bind(args)...))
+	args := append(editArgs(partition, segs), Args{{"kept", kept}}...)
+	return only(Query[bool](ctx, db, segmentsTrimSQL, args))
 }
 
 // editArgs returns the fields of segs as arrays.
-func editArgs(partition int64, segs []CompactedSegment) namedArgs {
+func editArgs(partition int64, segs []CompactedSegment) Args {
 	var (
 		end     = make([]int64, len(segs))
 		was     = make([][]byte, len(segs))
@@ -126,7 +121,7 @@ func editArgs(partition int64, segs []CompactedSegment) namedArgs {
 	for i, s := range segs {
 		end[i], was[i], newEnd[i], records[i], size[i], header[i], data[i] = s.End, s.Was, s.NewEnd, int32(s.Records), int32(s.Size), s.Header, s.Data
 	}
-	return namedArgs{
+	return Args{
 		{"partition", partition}, {"end", end}, {"was", was}, {"new_end", newEnd}, {"records", records}, {"size", size}, {"header", header}, {"data", data},
 	}
 }
@@ -147,7 +142,8 @@ func (db *DB) CompactionDone(ctx context.Context, partition int64, c Compacted) 
 	if !c.TombstonesDue.IsZero() {
 		due = &c.TombstonesDue
 	}
-	_, err := pollRows(ctx, db, db.admin, "record compaction progress", noColumns,
-		compactionDoneSQL, partition, c.CleanTo, c.CleanBytes, c.CleanTotal, due)
+	_, err := Query[struct{}](ctx, db, compactionDoneSQL, Args{
+		{"partition", partition}, {"clean_to", c.CleanTo}, {"clean_bytes", c.CleanBytes}, {"clean_total", c.CleanTotal}, {"tombstones_due", due},
+	})
 	return err
 }

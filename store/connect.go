@@ -15,8 +15,6 @@ import (
 	"queenmq/store/pgurl"
 )
 
-var settingsApplySQL = statement("settings_apply")
-
 // cancelGrace is how long a statement in a small pool may go on after its caller has left.
 // Interrupting it costs the connection, so clients with short timeouts could keep the pool empty.
 const cancelGrace = 250 * time.Millisecond
@@ -116,7 +114,7 @@ func applySettings(ctx context.Context, conn *pgx.Conn, settings map[string]stri
 	for name, value := range settings {
 		names, values = append(names, name), append(values, value)
 	}
-	if _, err := conn.Exec(ctx, settingsApplySQL, pgx.QueryExecModeExec, names, values); err != nil {
+	if _, err := conn.Exec(ctx, settingsApplySQL.text, append([]any{pgx.QueryExecModeExec}, settingsApplySQL.bind(Args{{"names", names}, {"values", values}})...)...); err != nil {
 		return fmt.Errorf("apply session settings: %w", err)
 	}
 	return nil

@@ -13,18 +13,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	cursorCommitSQL    = statementWithNames("cursor_commit")
-	cursorListSQL      = statement("cursor_list")
-	cursorFindSQL      = statement("cursor_find")
-	groupDeleteSQL     = statementWithNames("group_delete")
-	groupSeekSQL       = statement("group_seek")
-	groupListSQL       = statement("group_list")
-	groupFindSQL       = statement("group_find")
-	subscriptionSetSQL = statement("subscription_set")
-	producerIDNewSQL   = statement("producer_id_new")
-)
-
 // CursorRow is a group's committed offset in a partition.
 type CursorRow struct {
 	Partition int64
@@ -62,7 +50,7 @@ func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, curs
 	// After a recent seek or deletion, the first call only returns that reset's token.
 	var reset *uuid.UUID
 	for {
-		reset, err = only(writeRows(ctx, db, db.write, "commit offsets", scan, cursorCommitSQL.text, cursorCommitSQL.bind(namedArgs{
+		reset, err = only(queryRows(ctx, db, cursorCommitSQL, Args{
 			{"group", group},
 			{"slot", under.Slot},
 			{"slot_epoch", under.Epoch},
@@ -75,7 +63,7 @@ func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, curs
 			{"reset", reset},
 			{"commit_set", commitSet(group, under, cursors)},
 			{"settled_from", under.SettledFrom},
-		})...))
+		}, scan))
 		if err != nil {
 			return nil, err
 		}
@@ -122,12 +110,21 @@ type SeekResult struct {
 func (db *DB) Seek(ctx context.Context, queue int64, group string, members *KafkaGroup, cursors []CursorRow) (SeekResult, error) {
 	parts, offsets, epochs, metadata := cursorColumns(cursors)
 	slot, id := members.params()
-	return only(writeRows(ctx, db, db.write, "seek", func(row pgx.CollectableRow) (r SeekResult, err error) {
+	return only(queryRows(ctx, db, groupSeekSQL, Args{
+		{"group", group},
+		{"slot", slot},
+		{"id", id},
+		{"partition", parts},
+		{"offset", offsets},
+		{"epoch", epochs},
+		{"metadata", metadata},
+		{"queue", orNull(queue)},
+	}, func(row pgx.CollectableRow) (r SeekResult, err error) {
 		var stored []int64
 		err = row.Scan(&stored, &r.Offsets, &r.Removed)
 		r.Gone = missing(parts, stored)
 		return r, err
-	}, groupSeekSQL, group, slot, id, parts, offsets, epochs, metadata, orNull(queue)))
+	}))
 }
 
 // missing reports for each partition whether the sorted list lacks it.
@@ -159,9 +156,9 @@ func cursorColumns(cursors []CursorRow) (parts, offsets []int64, epochs []int32,
 // the log start, and no CommittedAt.
 func (db *DB) Cursors(ctx context.Context, group string, partitions []int64) ([]CursorRow, error) {
 	if partitions == nil {
-		return readRows(ctx, db, db.read, "list committed offsets", scanCursor, cursorListSQL, group, nil)
+		return queryRows(ctx, db, cursorListSQL, Args{{"group", group}, {"limit", nil}}, scanCursor)
 	}
-	return readRows(ctx, db, db.read, "find committed offsets", scanCursor, cursorFindSQL, group, partitions)
+	return queryRows(ctx, db, cursorFindSQL, Args{{"group", group}, {"partitions", partitions}}, scanCursor)
 }
 
 func scanCursor(row pgx.CollectableRow) (c CursorRow, err error) {
@@ -178,12 +175,12 @@ var ErrLeased = errors.New("leased")
 
 // Groups returns the sorted names of the groups that have a committed offset.
 func (db *DB) Groups(ctx context.Context) ([]string, error) {
-	return readRows(ctx, db, db.admin, "list groups", pgx.RowTo[string], groupListSQL)
+	return Query[string](ctx, db, groupListSQL, nil)
 }
 
 // HasCursors reports whether a group has a committed offset in an existing queue.
 func (db *DB) HasCursors(ctx context.Context, group string) (bool, error) {
-	return only(readRows(ctx, db, db.read, "find group", pgx.RowTo[bool], groupFindSQL, group))
+	return only(Query[bool](ctx, db, groupFindSQL, Args{{"group", group}}))
 }
 
 // CursorScope selects the committed offsets that DeleteCursors deletes.
@@ -216,7 +213,7 @@ func (db *DB) DeleteCursors(ctx context.Context, call uuid.UUID, group string, u
 		After   int64
 	}
 	slot, id := scope.Members.params()
-	s, err := only(writeRows(ctx, db, db.admin, "delete committed offsets", pgx.RowTo[step], groupDeleteSQL.text, groupDeleteSQL.bind(namedArgs{
+	s, err := only(Query[step](ctx, db, groupDeleteSQL, Args{
 		{"call", call},
 		{"group", group},
 		{"slot", under.Slot},
@@ -230,7 +227,7 @@ func (db *DB) DeleteCursors(ctx context.Context, call uuid.UUID, group string, u
 		{"id_slot", slot},
 		{"id", id},
 		{"force", scope.Force},
-	})...))
+	}))
 	switch {
 	case err != nil:
 		return 0, 0, err
@@ -248,10 +245,10 @@ func (db *DB) DeleteCursors(ctx context.Context, call uuid.UUID, group string, u
 // has no committed offset. It returns the names of the group's queues, or none if the group does
 // not exist.
 func (db *DB) SetSubscription(ctx context.Context, group string, at time.Time) ([]string, error) {
-	return writeRows(ctx, db, db.admin, "set subscription", pgx.RowTo[string], subscriptionSetSQL, group, at)
+	return Query[string](ctx, db, subscriptionSetSQL, Args{{"group", group}, {"at", at}})
 }
 
 // NewProducerID returns an id that no producer was given before.
 func (db *DB) NewProducerID(ctx context.Context) (int64, error) {
-	return only(writeRows(ctx, db, db.write, "new producer id", pgx.RowTo[int64], producerIDNewSQL))
+	return only(Query[int64](ctx, db, producerIDNewSQL, nil))
 }

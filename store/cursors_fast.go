@@ -2,11 +2,7 @@ package store
 
 import (
 	"context"
-
-	"github.com/jackc/pgx/v5"
 )
-
-var cursorsCommitFastSQL = statementWithNames("cursors_commit_fast")
 
 // OffsetCommit is the commit of one Kafka request.
 type OffsetCommit struct {
@@ -19,7 +15,21 @@ type OffsetCommit struct {
 // the common case, and waits for no lock. A commit that is not reported as stored has changed
 // nothing, and must be sent to CommitCursors.
 func (db *DB) CommitFast(ctx context.Context, commits []OffsetCommit) (stored []bool, err error) {
-	numbers, err := only(pollRows(ctx, db, db.write, "commit offsets", pgx.RowTo[[]int32], cursorsCommitFastSQL.text, commitFastArgs(commits)...))
+	rows, commitOf := fastCommitRows(commits)
+	partitions, offsets, epochs, metadata := cursorColumns(rows)
+	numbers, err := only(Query[[]int32](ctx, db, cursorsCommitFastSQL, Args{
+		{"group", column(commits, func(c *OffsetCommit) string { return c.Group })},
+		{"slot", column(commits, func(c *OffsetCommit) int32 { return int32(c.Fence.Slot) })},
+		{"slot_epoch", column(commits, func(c *OffsetCommit) int64 { return c.Fence.Epoch })},
+		{"slot_serial", column(commits, func(c *OffsetCommit) int64 { return c.Fence.Serial })},
+		{"commit_set", column(commits, func(c *OffsetCommit) *int64 { return commitSet(c.Group, c.Fence, c.Cursors) })},
+		{"settled_from", column(commits, func(c *OffsetCommit) int64 { return c.Fence.SettledFrom })},
+		{"commit", commitOf},
+		{"partition", partitions},
+		{"offset", offsets},
+		{"epoch", epochs},
+		{"metadata", metadata},
+	}))
 	stored = make([]bool, len(commits))
 	for _, n := range numbers {
 		stored[n-1] = true
@@ -27,9 +37,9 @@ func (db *DB) CommitFast(ctx context.Context, commits []OffsetCommit) (stored []
 	return stored, err
 }
 
-// commitFastArgs returns the arguments of offsets_commit_fast. It leaves out the offsets of each
-// commit that names a cursor a second time.
-func commitFastArgs(commits []OffsetCommit) []any {
+// fastCommitRows returns the offsets of all commits, each with the number of its commit. It leaves out the offsets
+// of each commit that names a cursor a second time.
+func fastCommitRows(commits []OffsetCommit) ([]CursorRow, []int32) {
 	type cursor struct {
 		group     string
 		partition int64
@@ -47,18 +57,5 @@ func commitFastArgs(commits []OffsetCommit) []any {
 			}
 		}
 	}
-	partitions, offsets, epochs, metadata := cursorColumns(rows)
-	return cursorsCommitFastSQL.bind(namedArgs{
-		{"group", column(commits, func(c *OffsetCommit) string { return c.Group })},
-		{"slot", column(commits, func(c *OffsetCommit) int32 { return int32(c.Fence.Slot) })},
-		{"slot_epoch", column(commits, func(c *OffsetCommit) int64 { return c.Fence.Epoch })},
-		{"slot_serial", column(commits, func(c *OffsetCommit) int64 { return c.Fence.Serial })},
-		{"commit_set", column(commits, func(c *OffsetCommit) *int64 { return commitSet(c.Group, c.Fence, c.Cursors) })},
-		{"settled_from", column(commits, func(c *OffsetCommit) int64 { return c.Fence.SettledFrom })},
-		{"commit", numbers},
-		{"partition", partitions},
-		{"offset", offsets},
-		{"epoch", epochs},
-		{"metadata", metadata},
-	})
+	return rows, numbers
 }

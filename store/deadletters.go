@@ -11,15 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	deadLetterListSQL    = statementWithNames("dead_letter_list")
-	deadLetterNewestSQL  = statement("dead_letter_newest")
-	deadLetterGroupsSQL  = statement("dead_letter_groups")
-	deadSegmentsFindSQL  = statement("dead_segments_find")
-	deadLettersDeleteSQL = statement("dead_letters_delete")
-	partitionLocateSQL   = statement("partition_locate")
-)
-
 // DeadFilter selects dead letters of a queue. A nil or zero field other than Queue matches
 // everything.
 type DeadFilter struct {
@@ -84,7 +75,7 @@ func (db *DB) NextDeadLetters(ctx context.Context, f DeadFilter, limit int) ([]D
 
 // NewestDeadLetter returns an id that no existing dead letter of a queue exceeds, or 0 if there is none.
 func (db *DB) NewestDeadLetter(ctx context.Context, queue int64) (int64, error) {
-	return only(readRows(ctx, db, db.read, "list dead letters", pgx.RowTo[int64], deadLetterNewestSQL, queue))
+	return only(Query[int64](ctx, db, deadLetterNewestSQL, Args{{"queue", queue}}))
 }
 
 func (db *DB) listDeadLetters(ctx context.Context, f DeadFilter, limit, skip int, count bool) (letters []DeadLetter, total int, err error) {
@@ -99,7 +90,7 @@ func (db *DB) listDeadLetters(ctx context.Context, f DeadFilter, limit, skip int
 		return &t
 	}
 	first, last := f.idRange()
-	letters, err = readRows(ctx, db, db.read, "list dead letters", scan, deadLetterListSQL.text, deadLetterListSQL.bind(namedArgs{
+	letters, err = queryRows(ctx, db, deadLetterListSQL, Args{
 		{"queue", f.Queue},
 		{"first_id", first},
 		{"last_id", last},
@@ -113,13 +104,13 @@ func (db *DB) listDeadLetters(ctx context.Context, f DeadFilter, limit, skip int
 		{"limit", limit},
 		{"skip", skip},
 		{"count", count},
-	})...)
+	}, scan)
 	return letters, total, err
 }
 
 // DeadLetterGroups returns the sorted names of the groups that have dead letters in a queue.
 func (db *DB) DeadLetterGroups(ctx context.Context, queue int64) ([]string, error) {
-	return readRows(ctx, db, db.read, "list dead letters", pgx.RowTo[string], deadLetterGroupsSQL, queue)
+	return Query[string](ctx, db, deadLetterGroupsSQL, Args{{"queue", queue}})
 }
 
 // DeadSegment returns a segment that was kept for dead letters, or ErrNotFound if they have been
@@ -142,8 +133,11 @@ func (db *DB) DeadSegments(ctx context.Context, keys []DeadSegmentKey, bytesMax 
 		err = row.Scan(&s.Partition, &s.End, &s.Base, &s.CreatedAt, &s.MaxTimestamp, &s.Epoch, &s.Records, &s.Size, &s.Header, &s.Data)
 		return s, err
 	}
-	rows, err := readRows(ctx, db, db.read, "read a dead letter", scan, deadSegmentsFindSQL,
-		column(keys, func(k *DeadSegmentKey) int64 { return k.Partition }), column(keys, func(k *DeadSegmentKey) int64 { return k.End }), max(bytesMax, 1))
+	rows, err := queryRows(ctx, db, deadSegmentsFindSQL, Args{
+		{"partitions", column(keys, func(k *DeadSegmentKey) int64 { return k.Partition })},
+		{"keys", column(keys, func(k *DeadSegmentKey) int64 { return k.End })},
+		{"bytes", max(bytesMax, 1)},
+	}, scan)
 	db.loadObjects(ctx, rows)
 	return rows, err
 }
@@ -151,15 +145,15 @@ func (db *DB) DeadSegments(ctx context.Context, keys []DeadSegmentKey, bytesMax 
 // DeleteDeadLetters deletes dead letters and returns how many existed. A retry with the same call
 // id returns the first attempt's result.
 func (db *DB) DeleteDeadLetters(ctx context.Context, call uuid.UUID, ids []int64) (int, error) {
-	return only(writeRows(ctx, db, db.write, "delete dead letters", pgx.RowTo[int], deadLettersDeleteSQL, call, ids))
+	return only(Query[int](ctx, db, deadLettersDeleteSQL, Args{{"call", call}, {"ids", ids}}))
 }
 
 // PartitionPlace returns a partition's queue name, its own name and its log start offset, or
 // ErrNotFound.
 func (db *DB) PartitionPlace(ctx context.Context, partition int64) (queue, name string, logStart int64, err error) {
-	_, err = only(readRows(ctx, db, db.read, "find partition", func(row pgx.CollectableRow) (_ struct{}, err error) {
+	_, err = only(queryRows(ctx, db, partitionLocateSQL, Args{{"partition", partition}}, func(row pgx.CollectableRow) (_ struct{}, err error) {
 		err = row.Scan(&queue, &name, &logStart)
 		return struct{}{}, err
-	}, partitionLocateSQL, partition))
+	}))
 	return queue, name, logStart, err
 }

@@ -9,16 +9,11 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-var (
-	idsIndexedSQL  = statement("ids_indexed")
-	dedupExpireSQL = statement("dedup_expire")
-)
-
 // FindIndexedIDs returns the hashes that count in all partitions of a queue with DedupQueueWide. It maps
 // the index of each to the number of its original's partition. It locks nothing, so an append still decides.
 func (db *DB) FindIndexedIDs(ctx context.Context, queue int64, hashes [][16]byte) (map[int]int, error) {
 	type hit struct{ Position, Number int }
-	hits, err := readRows(ctx, db, db.read, "find indexed ids", pgx.RowToStructByPos[hit], idsIndexedSQL, queue, pgbinary.UUIDArray(hashes))
+	hits, err := queryRows(ctx, db, idsIndexedSQL, Args{{"queue", queue}, {"hashes", pgbinary.UUIDArray(hashes)}}, pgx.RowToStructByPos[hit])
 	numbers := make(map[int]int, len(hits))
 	for _, h := range hits {
 		numbers[h.Position-1] = h.Number
@@ -46,7 +41,9 @@ func (db *DB) ExpireIndexedIDs(ctx context.Context, c *IndexCursor, keepSeconds,
 	for queue, at := range c.from {
 		queues, from = append(queues, queue), append(from, at)
 	}
-	visits, err := pollRows(ctx, db, db.admin, "expire indexed ids", pgx.RowToStructByPos[visit], dedupExpireSQL, c.after, queues, from, keepSeconds, rowsMax)
+	visits, err := queryRows(ctx, db, dedupExpireSQL, Args{
+		{"after", c.after}, {"queues", queues}, {"from", from}, {"keep", keepSeconds}, {"rows", rowsMax},
+	}, pgx.RowToStructByPos[visit])
 	if err != nil {
 		return false, err
 	}

@@ -7,8 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var queueDeletedSQL = statement("queue_deleted")
-
 // Deletions is the result of DeletedQueues.
 type Deletions struct {
 	Epoch    int32 // the database epoch; versions from different epochs cannot be compared
@@ -23,7 +21,7 @@ func (db *DB) DeletedQueues(ctx context.Context, version int64) (Deletions, erro
 		err = row.Scan(&d.Version, &d.Swept, &d.TopicIDs)
 		return d, err
 	}
-	rows, epoch, err := collect(ctx, db, db.read, "list deleted queues", db.readError, scan, queueDeletedSQL, []any{version})
+	rows, epoch, err := queryWithEpoch(ctx, db, queueDeletedSQL, Args{{"version", version}}, scan)
 	d, err := only(rows, err)
 	d.Epoch = epoch
 	return d, err

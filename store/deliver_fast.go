@@ -13,12 +13,6 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-var (
-	deliverFastSQL = statementWithNames("deliver_fast")
-	acksFastSQL    = statementWithNames("acks_fast")
-	claimsFastSQL  = statementWithNames("claims_fast")
-)
-
 // RangeAck completes consecutive offsets under a lease. It is the form of ack that the fast paths take.
 type RangeAck struct {
 	Group       string
@@ -81,10 +75,9 @@ type Delivered struct {
 // serves only the common cases, and waits for no cursor. A retry with the same call id returns the
 // results of the acks again, but not those of the claims, which a retry with Claim returns.
 func (db *DB) DeliverFast(ctx context.Context, call uuid.UUID, acks []RangeAck, claims []FastClaim) (Delivered, error) {
-	const verb = "claim or ack"
-	conn, err := db.write.Acquire(ctx)
+	conn, err := db.acquire(ctx, deliverFastSQL)
 	if err != nil {
-		return Delivered{}, db.acquireError(verb, err)
+		return Delivered{}, err
 	}
 	defer conn.Release()
 	ctx, cancel := db.withResponseTimeout(ctx)
@@ -101,7 +94,7 @@ func (db *DB) DeliverFast(ctx context.Context, call uuid.UUID, acks []RangeAck, 
 			return struct{}{}, out.readClaim(&pgbinary.Row{Values: values[1:]}, claims)
 		})
 	}
-	if err := db.writeError(verb, conn.Conn(), err); err != nil {
+	if err := db.callError(sql, conn.Conn(), err); err != nil {
 		return Delivered{}, err
 	}
 	for _, c := range out.Claims {
@@ -116,8 +109,8 @@ func (db *DB) DeliverFast(ctx context.Context, call uuid.UUID, acks []RangeAck, 
 func (db *DB) LoadClaim(ctx context.Context, c *Claim) { db.loadObjects(ctx, c.Segments) }
 
 // deliverFastCall returns the smallest statement that serves the requests, and its arguments.
-func deliverFastCall(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch int32) (*namedStatement, namedArgs) {
-	ackArgs := namedArgs{
+func deliverFastCall(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch int32) (*Statement, Args) {
+	ackArgs := Args{
 		{"call", call},
 		{"ack_group", column(acks, func(a *RangeAck) string { return a.Group })},
 		{"ack_partition", column(acks, func(a *RangeAck) int64 { return a.Partition })},
@@ -140,7 +133,7 @@ func deliverFastCall(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch 
 			unsure = append(unsure, int32(i+1))
 		}
 	}
-	claimArgs := namedArgs{
+	claimArgs := Args{
 		{"group", column(claims, func(c *FastClaim) string { return c.Group })},
 		{"partition", column(claims, func(c *FastClaim) int64 { return c.Partitions[0] })},
 		{"lease", pgbinary.UUIDArray(column(claims, func(c *FastClaim) [16]byte { return c.Lease }))},
@@ -154,7 +147,7 @@ func deliverFastCall(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch 
 	if len(acks) == 0 && unsure == nil {
 		return claimsFastSQL, claimArgs
 	}
-	return deliverFastSQL, slices.Concat(ackArgs, claimArgs, namedArgs{{"new", unsure}})
+	return deliverFastSQL, slices.Concat(ackArgs, claimArgs, Args{{"new", unsure}})
 }
 
 // readAcks reads the result of acks_fast.

@@ -12,20 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-var (
-	diagnosisSQL         = statement("diagnosis")
-	diagnosisSettingsSQL = statement("diagnosis_settings")
-	failingTasksSQL      = statement("broker_tasks_failing")
-	brokersClearSQL      = statement("brokers_clear")
-	noFeedbackSQL        = statement("standbys_without_feedback")
-	anonymousBypassSQL   = statement("anonymous_bypass")
-)
-
-var (
-	keyWarningsSQL          = statement("key_warnings_all")
-	partitionScopeTopicsSQL = statement("partition_scope_topics")
-)
-
 // KeyWarning describes writers of a queue that disagree on the partition of a key.
 type KeyWarning struct{ Queue, Problem, Fix string }
 
@@ -97,8 +83,6 @@ type GroupJobs struct {
 	Expired      int64 // deleted by retention in the last hour, before they were finished
 }
 
-var jobsDiagnosisSQL = statement("jobs_diagnosis")
-
 // TableStats holds PostgreSQL's estimates for one table.
 type TableStats struct {
 	Name               string // qualified and quoted
@@ -141,7 +125,7 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		d.SchemaErr = checkFunctions(ctx, conn, cfg.Schema)
 	}
 	if d.SchemaErr == nil {
-		rows, _ := conn.Query(ctx, brokerListSQL, BrokerDeadAfter.Milliseconds()) // CollectRows returns the error
+		rows, _ := conn.Query(ctx, brokerListSQL.text, brokerListSQL.bind(Args{{"dead_ms", BrokerDeadAfter.Milliseconds()}})...) // CollectRows returns the error
 		d.Brokers, d.SchemaErr = pgx.CollectRows(rows, scanBroker)
 	} else if err := checkNames(ctx, conn, cfg.Schema, migrationFiles, shippedFunctions()); errors.Is(err, ErrNameConflict) {
 		d.SchemaErr = err
@@ -150,29 +134,29 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		d.SchemaErr, d.Brokers = err, nil
 	}
 	if d.SchemaErr == nil {
-		d.SchemaErr = conn.QueryRow(ctx, objectStoreReadSQL, BrokerDeadAfter.Milliseconds()).Scan(&d.ObjectStore)
+		d.SchemaErr = conn.QueryRow(ctx, objectStoreReadSQL.text, objectStoreReadSQL.bind(Args{{"dead_ms", BrokerDeadAfter.Milliseconds()}})...).Scan(&d.ObjectStore)
 	}
 	if d.ObjectStore.Recorded {
-		d.SchemaErr = conn.QueryRow(ctx, objectsHeldSQL).Scan(&d.ObjectDeletion)
+		d.SchemaErr = conn.QueryRow(ctx, objectsHeldSQL.text).Scan(&d.ObjectDeletion)
 	}
 	if d.SchemaErr == nil {
-		d.SchemaErr = conn.QueryRow(ctx, anonymousBypassSQL).Scan(&d.AnonymousBypassesLogin)
+		d.SchemaErr = conn.QueryRow(ctx, anonymousBypassSQL.text).Scan(&d.AnonymousBypassesLogin)
 	}
 	if d.SchemaErr == nil {
-		d.SchemaErr = conn.QueryRow(ctx, storageUseSQL).Scan(&d.Storage)
+		d.SchemaErr = conn.QueryRow(ctx, storageUseSQL.text).Scan(&d.Storage)
 	}
 	if d.SchemaErr == nil {
-		rows, _ := conn.Query(ctx, keyWarningsSQL) // CollectRows returns the error
+		rows, _ := conn.Query(ctx, keyWarningsAllSQL.text) // CollectRows returns the error
 		d.KeyWarnings, d.KeyWarningsErr = pgx.CollectRows(rows, pgx.RowToStructByPos[KeyWarning])
-		topics, _ := conn.Query(ctx, partitionScopeTopicsSQL) // CollectRows returns the error
+		topics, _ := conn.Query(ctx, partitionScopeTopicsSQL.text) // CollectRows returns the error
 		d.PartitionScopeTopics, d.PartitionScopeErr = pgx.CollectRows(topics, pgx.RowTo[string])
-		d.OutboxErr = conn.QueryRow(ctx, outboxBacklogSQL).Scan(&d.Outbox)
-		d.TimersErr = conn.QueryRow(ctx, timerTotalsSQL, timerTotalsCounted).Scan(&d.Timers)
-		jobs, _ := conn.Query(ctx, jobsDiagnosisSQL) // CollectRows returns the error
+		d.OutboxErr = conn.QueryRow(ctx, outboxBacklogSQL.text).Scan(&d.Outbox)
+		d.TimersErr = conn.QueryRow(ctx, timerTotalsSQL.text, timerTotalsSQL.bind(Args{{"count_max", timerTotalsCounted}})...).Scan(&d.Timers)
+		jobs, _ := conn.Query(ctx, jobsDiagnosisSQL.text) // CollectRows returns the error
 		d.Jobs, d.JobsErr = pgx.CollectRows(jobs, pgx.RowToStructByPos[GroupJobs])
-		workers, _ := conn.Query(ctx, workerWarningsSQL) // CollectRows returns the error
+		workers, _ := conn.Query(ctx, workerWarningsAllSQL.text) // CollectRows returns the error
 		d.WorkerWarnings, d.WorkerWarningsErr = pgx.CollectRows(workers, pgx.RowToStructByPos[WorkerWarning])
-		tasks, _ := conn.Query(ctx, failingTasksSQL, BrokerDeadAfter.Milliseconds()) // CollectRows returns the error
+		tasks, _ := conn.Query(ctx, failingTasksSQL.text, failingTasksSQL.bind(Args{{"dead_ms", BrokerDeadAfter.Milliseconds()}})...) // CollectRows returns the error
 		d.FailingTasks, d.FailingTasksErr = pgx.CollectRows(tasks, pgx.RowTo[FailingTask])
 		d.IdleGroups, d.IdleGroupsErr = readIdleGroups(ctx, conn, idlePartitionsMax)
 	}
@@ -181,18 +165,18 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 
 // readServer reads the facts that need no migrated schema.
 func (d *Diagnosis) readServer(ctx context.Context, conn *pgx.Conn, schema string) (err error) {
-	d.Health, err = readHealth(func(sql string, args ...any) (fields []byte, err error) {
-		err = conn.QueryRow(ctx, sql, args...).Scan(&fields)
+	d.Health, err = readHealth(func(sql *Statement, args Args) (fields []byte, err error) {
+		err = conn.QueryRow(ctx, sql.text, sql.bind(args)...).Scan(&fields)
 		return fields, err
 	})
 	if err != nil {
 		return fmt.Errorf("read server health: %w", err)
 	}
-	if err := conn.QueryRow(ctx, diagnosisSettingsSQL).Scan(&d.Settings); err != nil {
+	if err := conn.QueryRow(ctx, diagnosisSettingsSQL.text).Scan(&d.Settings); err != nil {
 		return fmt.Errorf("read settings: %w", err)
 	}
 	var stats struct{ Tables []TableStats }
-	if err := conn.QueryRow(ctx, diagnosisSQL, schema).Scan(&stats); isDenied(err) {
+	if err := conn.QueryRow(ctx, diagnosisSQL.text, diagnosisSQL.bind(Args{{"schema", schema}})...).Scan(&stats); isDenied(err) {
 		d.Denied = append(d.Denied, SourceTables)
 	} else if err != nil {
 		return fmt.Errorf("read table statistics: %w", err)
@@ -202,14 +186,14 @@ func (d *Diagnosis) readServer(ctx context.Context, conn *pgx.Conn, schema strin
 	if err != nil {
 		return err
 	}
-	if err := conn.QueryRow(ctx, publicationsSQL, schema, tableNames()).Scan(&d.Publications); isDenied(err) {
+	if err := conn.QueryRow(ctx, publicationsSQL.text, publicationsSQL.bind(Args{{"schema", schema}, {"tables", TableNames()}})...).Scan(&d.Publications); isDenied(err) {
 		d.Denied = append(d.Denied, SourcePublications)
 	} else if err != nil {
 		return fmt.Errorf("list publications: %w", err)
 	}
 	d.Installations, err = installations(ctx, conn)
 	if err == nil {
-		if err := conn.QueryRow(ctx, noFeedbackSQL, d.Installations, tableNames()).Scan(&d.StandbysWithoutFeedback); err != nil && !isDenied(err) {
+		if err := conn.QueryRow(ctx, noFeedbackSQL.text, noFeedbackSQL.bind(Args{{"installations", d.Installations}, {"tables", TableNames()}})...).Scan(&d.StandbysWithoutFeedback); err != nil && !isDenied(err) {
 			return fmt.Errorf("find standbys without feedback: %w", err)
 		}
 		d.DumpErr = checkDumpReaders(ctx, conn, schema, d.Installations)
@@ -226,7 +210,7 @@ func ClearBrokers(ctx context.Context, cfg Config) error {
 		return err
 	}
 	defer disconnect(ctx, conn)
-	if _, err := conn.Exec(ctx, brokersClearSQL); err != nil {
+	if _, err := conn.Exec(ctx, brokersClearSQL.text); err != nil {
 		return fmt.Errorf("remove broker registrations: %w", err)
 	}
 	return nil

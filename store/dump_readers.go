@@ -9,8 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var dumpReadersSQL = statement("dump_readers")
-
 // dumpReaders is the result of the statement dump_readers.
 type dumpReaders struct {
 	schema  string
@@ -21,14 +19,14 @@ type dumpReaders struct {
 }
 
 func findDumpReaders(ctx context.Context, conn *pgx.Conn, schema string, installations []string) (r dumpReaders, _ error) {
-	relations := slices.Clone(tableNames())
+	relations := slices.Clone(TableNames())
 	for _, o := range currentObjects() {
 		if strings.HasPrefix(o.label, "sequence ") {
 			relations = append(relations, o.name)
 		}
 	}
 	r.schema = schema
-	if err := conn.QueryRow(ctx, dumpReadersSQL, schema, relations, installations).Scan(&r.failing, &r.working, &r.owner, &r.shared); err != nil {
+	if err := conn.QueryRow(ctx, dumpReadersSQL.text, dumpReadersSQL.bind(Args{{"schema", schema}, {"relations", relations}, {"installations", installations}})...).Scan(&r.failing, &r.working, &r.owner, &r.shared); err != nil {
 		return r, fmt.Errorf("find the roles that may run pg_dump: %w", err)
 	}
 	return r, nil

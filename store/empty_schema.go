@@ -12,14 +12,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	versionCommentSQL     = statement("version_comment")
-	versionStatedSQL      = statement("version_stated")
-	versionInsertSQL      = statement("version_insert")
-	tablesSubscribedSQL   = statement("tables_subscribed")
-	emptySchemaPrepareSQL = statement("empty_schema_prepare")
-)
-
 // errEmptySchema means that Queen's tables exist without the rows that the migrations have inserted.
 var errEmptySchema error = &adviceError{
 	ErrNotMigrated,
@@ -55,19 +47,21 @@ func initializeEmptySchema(ctx context.Context, conn *pgx.Conn, cfg Config, migr
 	functions = slices.DeleteFunc(slices.Clone(functions), func(f sqlFile) bool { return slices.Contains(missing, f.name) })
 
 	var batch pgx.Batch // one transaction
-	batch.Queue(emptySchemaPrepareSQL)
+	batch.Queue(emptySchemaPrepareSQL.text)
 	for _, f := range applied {
 		for _, insert := range initialRows.FindAllString(f.text, -1) {
 			batch.Queue(insert)
 		}
 	}
-	batch.Queue(versionInsertSQL, len(applied))
+	batch.Queue(versionInsertSQL.text, versionInsertSQL.bind(Args{{"version", len(applied)}})...)
 	if len(applied) >= previousSchemaVersion {
-		batch.Queue(olderReleasesExcludeSQL, previousSchemaVersion, previousFeatureLevel)
+		batch.Queue(olderReleasesExcludeSQL.text, olderReleasesExcludeSQL.bind(Args{{"version", previousSchemaVersion}, {"level", previousFeatureLevel}})...)
 	}
 	files := slices.Concat(applied, functions)
-	batch.Queue(filesPutSQL, fileNames(files), column(files, (*sqlFile).checksum))
-	batch.Queue(functionsKeepSQL, fileNames(functions), countMigrations(migrations), cfg.supportedLevel())
+	batch.Queue(filesPutSQL.text, filesPutSQL.bind(Args{{"names", fileNames(files)}, {"checksums", column(files, (*sqlFile).checksum)}})...)
+	batch.Queue(functionsKeepSQL.text, functionsKeepSQL.bind(Args{
+		{"names", fileNames(functions)}, {"version", countMigrations(migrations)}, {"level", cfg.supportedLevel()},
+	})...)
 	if err := conn.SendBatch(ctx, &batch).Close(); err != nil {
 		return fmt.Errorf("initialize the empty tables: %w", err)
 	}
@@ -80,7 +74,7 @@ func initializeEmptySchema(ctx context.Context, conn *pgx.Conn, cfg Config, migr
 // It fails if the schema holds or awaits data, which a new installation would hide or open to every client.
 func checkEmptySchema(ctx context.Context, conn *pgx.Conn, schema string, migrations fs.FS) ([]sqlFile, error) {
 	var subscribed bool
-	if err := conn.QueryRow(ctx, tablesSubscribedSQL, tableNames()).Scan(&subscribed); err != nil && !isDenied(err) {
+	if err := conn.QueryRow(ctx, tablesSubscribedSQL.text, tablesSubscribedSQL.bind(Args{{"tables", TableNames()}})...).Scan(&subscribed); err != nil && !isDenied(err) {
 		return nil, fmt.Errorf("find subscriptions: %w", err)
 	}
 	if subscribed {
@@ -121,7 +115,7 @@ func migrationsOfObjects(ctx context.Context, conn *pgx.Conn, schema string, mig
 		return nil, err
 	}
 	var stated int
-	if err := conn.QueryRow(ctx, versionStatedSQL).Scan(&stated); err != nil {
+	if err := conn.QueryRow(ctx, versionStatedSQL.text).Scan(&stated); err != nil {
 		return nil, fmt.Errorf("read schema version: %w", err)
 	}
 	const again = "drop Queen's empty tables, as with DROP SCHEMA %s CASCADE, and run queen migrate; that also drops the grants and views on them"

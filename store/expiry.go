@@ -8,12 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	groupExpirableSQL = statement("group_expirable")
-	groupsSeenSQL     = statement("groups_seen")
-	offsetsExpireSQL  = statement("offsets_expire")
-)
-
 // ExpirableRow is a group that has committed offsets, or has begun to read a queue with named partitions.
 type ExpirableRow struct {
 	Group string
@@ -25,8 +19,7 @@ type ExpirableRow struct {
 // ExpirableGroups returns up to groupsMax such groups, in order of name and
 // starting above after. age is the threshold for ExpirableRow.Old.
 func (db *DB) ExpirableGroups(ctx context.Context, after string, groupsMax int, age time.Duration) ([]ExpirableRow, error) {
-	return readRows(ctx, db, db.admin, "find expired offsets", pgx.RowToStructByPos[ExpirableRow], groupExpirableSQL,
-		after, groupsMax, age.Milliseconds())
+	return queryRows(ctx, db, groupExpirableSQL, Args{{"from", after}, {"limit", groupsMax}, {"age_ms", age.Milliseconds()}}, pgx.RowToStructByPos[ExpirableRow])
 }
 
 // GroupsSeen records that groups have, or just had, members. It also deletes the activity rows of
@@ -35,8 +28,7 @@ func (db *DB) GroupsSeen(ctx context.Context, groups []string, keepFor time.Dura
 	if groups == nil {
 		groups = []string{}
 	}
-	_, err := pollRows(ctx, db, db.admin, "record group activity", noColumns,
-		groupsSeenSQL, groups, keepFor.Milliseconds(), rowsMax)
+	_, err := Query[struct{}](ctx, db, groupsSeenSQL, Args{{"group", groups}, {"forget_ms", keepFor.Milliseconds()}, {"rows", rowsMax}})
 	return err
 }
 
@@ -46,8 +38,15 @@ func (db *DB) GroupsSeen(ctx context.Context, groups []string, keepFor time.Dura
 // duration seen. ErrFenced means that nothing was deleted, because another broker now coordinates
 // the group.
 func (db *DB) ExpireCursors(ctx context.Context, group string, under Fence, age, seen time.Duration, keep []string, rowsMax int) (int, error) {
-	n, err := only(pollRows(ctx, db, db.admin, "expire offsets", pgx.RowTo[int], offsetsExpireSQL,
-		group, under.Slot, under.Epoch, age.Milliseconds(), seen.Milliseconds(), keep, rowsMax))
+	n, err := only(Query[int](ctx, db, offsetsExpireSQL, Args{
+		{"group", group},
+		{"slot", under.Slot},
+		{"slot_epoch", under.Epoch},
+		{"age_ms", age.Milliseconds()},
+		{"seen_ms", seen.Milliseconds()},
+		{"keep", keep},
+		{"rows", rowsMax},
+	}))
 	if err == nil && n < 0 {
 		return 0, fmt.Errorf("expire offsets of %q: %w", group, ErrFenced)
 	}

@@ -27,7 +27,7 @@ func (l *lockPlans) subscribe(group string, byKey bool) {
 // apply makes a call whose proposal is one batch. Each element of c.Done completes offset 0.
 func (l *lockPlans) apply(c store.ShareCall, first, last int64) error {
 	done := len(c.Done)
-	return l.bind("share_apply", store.NamedArgs{
+	return l.query("share_apply", store.Args{
 		{"call", uuid.New()},
 		{"partition", c.Partition},
 		{"group", c.Group},
@@ -58,13 +58,24 @@ func leaseCall(partition int64, group string, records int) store.ShareCall {
 }
 
 func (l *lockPlans) ack(c store.ShareCall, offsets []int, outcomes []string) error {
-	return l.query("ack", uuid.New(), []map[string]any{{
-		"group": c.Group, "partition": c.Partition, "lease": c.Wants[0].Member, "unordered": true, "offsets": offsets, "outcomes": outcomes, "delays": []int{3_600_000},
-	}}, 10)
+	return l.query("ack", store.Args{
+		{"call", uuid.New()},
+		{"acks", []map[string]any{{
+			"group": c.Group, "partition": c.Partition, "lease": c.Wants[0].Member, "unordered": true, "offsets": offsets, "outcomes": outcomes, "delays": []int{3_600_000},
+		}}},
+		{"acked_max", 10},
+	})
 }
 
 func (l *lockPlans) replay(group string) error {
-	return l.query("dead_letters_replay", uuid.New(), query[[]int64](l.t, l.pool, `SELECT array_agg(id) FROM dead_letters WHERE group_name = $1`, group), []int64{7}, uuid.New(), nil, 0)
+	return l.query("dead_letters_replay", store.Args{
+		{"call", uuid.New()},
+		{"letters", query[[]int64](l.t, l.pool, `SELECT array_agg(id) FROM dead_letters WHERE group_name = $1`, group)},
+		{"keys", []int64{7}},
+		{"hash", uuid.New()},
+		{"copies", nil},
+		{"searched", 0},
+	})
 }
 
 // orderedReplay has the replay of a dead letter to an ordered group, its lease and its ack.
@@ -75,8 +86,18 @@ func (l *lockPlans) orderedReplay() error {
 		'queue', $1::bigint, 'partition', $2::bigint, 'group', 'o', 'offset', 2, 'failures', 0, 'reason', '')))`, l.queue, partition)
 	exec(l.t, l.pool, `UPDATE dead_letters SET segment_end = COALESCE(segment_end, 2) WHERE group_name = 'o'; UPDATE cluster SET feature_level = 8`)
 	ack := []map[string]any{{"group": "o", "partition": partition, "lease": lease, "offsets": []int{2}, "outcomes": []string{"failed"}}}
-	return errors.Join(l.replay("o"), l.query("claim", "o", []int64{partition}, 1, 5, 1<<20, lease, 3_600_000, true, false),
-		l.query("leased_spans", lease, partition, "o"), l.query("ack", uuid.New(), ack, 10))
+	return errors.Join(l.replay("o"), l.query("claim", store.Args{
+		{"group", "o"},
+		{"partitions", []int64{partition}},
+		{"most", 1},
+		{"batch", 5},
+		{"bytes", 1 << 20},
+		{"lease", lease},
+		{"lease_ms", 3_600_000},
+		{"confirm", true},
+		{"many", false},
+	}),
+		l.query("leased_spans", store.Args{{"lease", lease}, {"partition", partition}, {"group", "o"}}), l.query("ack", store.Args{{"call", uuid.New()}, {"acks", ack}, {"acked_max", 10}}))
 }
 
 func (l *lockPlans) firstLease() error {
@@ -101,8 +122,8 @@ func (l *lockPlans) shareGroup() error {
 func (l *lockPlans) retries() error {
 	c := leaseCall(l.p[6], "u", 9)
 	return errors.Join(l.apply(c, 1, 3), l.ack(c, []int{1, 2}, []string{"failed", "dlq"}), l.replay("u"),
-		l.apply(c, 1, 3), l.query("share_replays_pending", "u", c.Partition, []int64{2}), l.ack(c, []int{2}, []string{"completed"}),
-		l.query("unordered_completed", "u", c.Partition, c.Wants[0].Member), l.query("share_replays_purge", 10))
+		l.apply(c, 1, 3), l.query("share_replays_pending", store.Args{{"group", "u"}, {"partition", c.Partition}, {"offsets", []int64{2}}}), l.ack(c, []int{2}, []string{"completed"}),
+		l.query("unordered_completed", store.Args{{"group", "u"}, {"partition", c.Partition}, {"lease", c.Wants[0].Member}}), l.query("share_replays_purge", store.Args{{"limit", 10}}))
 }
 
 // readsBacklog matches a plan that would read all waiting records to find those of one key, or the started ones.
@@ -114,8 +135,10 @@ func (l *lockPlans) keyOrder() error {
 	c := leaseCall(l.p[40], "keys", 9)
 	c.Done, c.Proposal = []store.RangeAck{{}}, store.ShareProposal{Offsets: []int64{0, 1, 2}, Keys: []int64{7, 7, 7}}
 	err := errors.Join(l.apply(c, 0, 2), l.fast("keys", c.Partition, []int32{1}, []int64{7}), l.ack(c, []int{0}, []string{"dlq"}), l.replay("keys"), l.apply(c, 0, 2),
-		l.query("job_cancel", uuid.New(), c.Partition, "keys", 1, []byte{}, 10),
-		l.query("jobs_failing"), l.exec(`SELECT FROM job_blocker($1, 'keys', 2, 7), started_jobs($1, 'keys', 'held', 0, 1)`, c.Partition))
+		l.query("job_cancel", store.Args{
+			{"call", uuid.New()}, {"partition", c.Partition}, {"group", "keys"}, {"offset", 1}, {"id", []byte{}}, {"acked_max", 10},
+		}),
+		l.query("jobs_failing", nil), l.exec(`SELECT FROM job_blocker($1, 'keys', 2, 7), started_jobs($1, 'keys', 'held', 0, 1)`, c.Partition))
 	if plan := readsBacklog.FindString(l.plans.String()); plan != "" {
 		return fmt.Errorf("a plan reads the backlog of a stuck key: %s", plan)
 	}
@@ -123,7 +146,7 @@ func (l *lockPlans) keyOrder() error {
 }
 
 func (l *lockPlans) fast(group string, partition int64, keysAt []int32, keys []int64) error {
-	return l.bind("share_apply_fast", store.NamedArgs{
+	return l.query("share_apply_fast", store.Args{
 		{"queue", l.queue},
 		{"group", group},
 		{"kind", "unordered"},

@@ -26,15 +26,15 @@ func (l *lockPlans) receipts(full bool) error {
 	exec(l.t, l.pool, `INSERT INTO share_ranges SELECT $1, 'locks', 0, 0, 'acquired', 'infinity', $2::uuid::text, $2, 1, 0, false, true ON CONFLICT DO NOTHING`, p, unordered)
 	exec(l.t, l.pool, `INSERT INTO leases VALUES ($2, 'locks', ARRAY[$1::bigint], 1, now()) ON CONFLICT DO NOTHING`, p, unordered)
 	l.plans.Reset()
-	settle := store.NamedArgs{{"partitions", []int64{p, p}}, {"groups", []string{"cursor", "locks"}}, {"offsets", []int64{0, 0}}, {"generations", []int32{0, 0}}}
+	settle := store.Args{{"partitions", []int64{p, p}}, {"groups", []string{"cursor", "locks"}}, {"offsets", []int64{0, 0}}, {"generations", []int32{0, 0}}}
 	finish := func(group string) error {
-		return l.bind("receipts_complete", store.NamedArgs{{"partition", p}, {"group", group}, {"offsets", []int64{0}}, {"ids", [][]byte{{1}}}, {"acked_max", 9}})
+		return l.query("receipts_complete", store.Args{{"partition", p}, {"group", group}, {"offsets", []int64{0}}, {"ids", [][]byte{{1}}}, {"acked_max", 9}})
 	}
 	return errors.Join(err,
 		l.exec(`SELECT complete($1, $3, 0), complete($2, $3, 0)`, ordered.String(), unordered.String(), p),
-		l.bind("receipts_new", store.NamedArgs{{"from", 1}, {"running", []int64{1}}, {"limit", 9}}),
-		finish("cursor"), finish("locks"), l.bind("receipts_settle", settle),
-		l.bind("receipts_among", store.NamedArgs{{"partition", p}, {"group", "locks"}, {"offsets", []int64{0}}}),
-		l.bind("receipts_of_lease", store.NamedArgs{{"lease", ordered.String()}}),
-		l.bind("receipts_purge", store.NamedArgs{{"from", time.Time{}}, {"rows", 9}}))
+		l.query("receipts_new", store.Args{{"from", 1}, {"running", []int64{1}}, {"limit", 9}}),
+		finish("cursor"), finish("locks"), l.query("receipts_settle", settle),
+		l.query("receipts_among", store.Args{{"partition", p}, {"group", "locks"}, {"offsets", []int64{0}}}),
+		l.query("receipts_of_lease", store.Args{{"lease", ordered.String()}}),
+		l.query("receipts_purge", store.Args{{"from", time.Time{}}, {"rows", 9}}))
 }

@@ -76,24 +76,42 @@ func testPlans(t *testing.T, full bool) {
 		run  func() error
 	}{
 		{"segment_read", func() error {
-			return w.query("segment_read", []int64{first, p[1]}, []int64{5, 5}, []int64{30, 1 << 20}, 1<<20, true)
+			return w.query("segment_read", store.Args{
+				{"partitions", []int64{first, p[1]}}, {"offsets", []int64{5, 5}}, {"sizes", []int64{30, 1 << 20}}, {"bytes_max", 1 << 20}, {"committed", true},
+			})
 		}},
-		{"mark_list", func() error { return w.query("mark_list", p) }},
-		{"segment_at_time", func() error { return w.query("segment_at_time", first, 7) }},
-		{"segment_headers", func() error { return w.query("segment_headers", first, 5, 100, 10) }},
+		{"mark_list", func() error { return w.query("mark_list", store.Args{{"partitions", p}}) }},
+		{"segment_at_time", func() error { return w.query("segment_at_time", store.Args{{"partition", first}, {"timestamp", 7}}) }},
+		{"segment_headers", func() error {
+			return w.query("segment_headers", store.Args{
+				{"partition", first}, {"from", 5}, {"bytes_max", 100}, {"rows_max", 10},
+			})
+		}},
 		{"segment_gapless", func() error {
-			return w.query("segment_gapless", []int64{first, p[1]}, []int64{5, 5}, []int64{30, 1 << 20}, 10)
+			return w.query("segment_gapless", store.Args{
+				{"partitions", []int64{first, p[1]}}, {"from", []int64{5, 5}}, {"to", []int64{30, 1 << 20}}, {"limit", 10},
+			})
 		}},
-		{"epoch_end", func() error { return w.query("epoch_end", first, 1) }},
-		{"partition_list", func() error { return w.query("partition_list", queue, 100, 200) }},
-		{"cursor_find", func() error { return w.query("cursor_find", "g1", p[:10]) }},
-		{"cursor_list", func() error { return w.query("cursor_list", "g1", nil) }},
-		{"cursor_list_limited", func() error { return w.query("cursor_list", "g1", 10_000) }},
-		{"partition_page", func() error { return w.query("partition_page", queue, 5, 10) }},
-		{"segments_at_time", func() error { return w.query("segments_at_time", p[:3], []int64{0, 1, 2}, 1000) }},
-		{"logs_purge", func() error { return w.query("logs_purge", p[:3], []int64{0, 0, 0}) }},
+		{"epoch_end", func() error { return w.query("epoch_end", store.Args{{"partition", first}, {"epoch", 1}}) }},
+		{"partition_list", func() error {
+			return w.query("partition_list", store.Args{{"queue", queue}, {"from", 100}, {"below", 200}})
+		}},
+		{"cursor_find", func() error { return w.query("cursor_find", store.Args{{"group", "g1"}, {"partitions", p[:10]}}) }},
+		{"cursor_list", func() error { return w.query("cursor_list", store.Args{{"group", "g1"}, {"limit", nil}}) }},
+		{"cursor_list_limited", func() error { return w.query("cursor_list", store.Args{{"group", "g1"}, {"limit", 10_000}}) }},
+		{"partition_page", func() error {
+			return w.query("partition_page", store.Args{{"queue", queue}, {"from", 5}, {"limit", 10}})
+		}},
+		{"segments_at_time", func() error {
+			return w.query("segments_at_time", store.Args{
+				{"partitions", p[:3]}, {"times", []int64{0, 1, 2}}, {"bytes_max", 1000},
+			})
+		}},
+		{"logs_purge", func() error {
+			return w.query("logs_purge", store.Args{{"partitions", p[:3]}, {"before", []int64{0, 0, 0}}})
+		}},
 		{"cursor_commit", func() error {
-			return w.bind("cursor_commit", store.NamedArgs{
+			return w.query("cursor_commit", store.Args{
 				{"group", "g1"},
 				{"slot", 5},
 				{"slot_epoch", 1},
@@ -123,17 +141,17 @@ func testPlans(t *testing.T, full bool) {
 			exec(t, pool, `INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('fast', 1001, 1000)`)
 			s := explainedAppend(p[4], 0)[0]
 			s.Parts[0].Producer, s.Parts[0].TransactionalID = 1001, "fast"
-			return w.query("append_fast", store.FastAppendArgs([]store.Segment{s}, false)...)
+			return w.exec(store.StatementText("append_fast"), store.FastAppendArgs([]store.Segment{s}, false)...)
 		}},
 		{"append_one", func() error {
 			exec(t, pool, `INSERT INTO log_txns VALUES ($1, 199, 199, now(), 0, 0, 0, '{}')`, p[5])
 			exec(t, pool, `INSERT INTO producers VALUES ($1, 1, 199, 0, '{0}', '{0}', '{0}', now())`, p[5])
 			s := explainedAppend(p[5], 210)[0]
 			s.UIDs[0].Hi = -1
-			return w.query("append_one", store.FastAppendArgs([]store.Segment{s}, true)...)
+			return w.exec(store.StatementText("append_one"), store.FastAppendArgs([]store.Segment{s}, true)...)
 		}},
 		{"deliver_fast", func() error {
-			return w.bind("deliver_fast", store.NamedArgs{
+			return w.query("deliver_fast", store.Args{
 				{"call", uuid.New()},
 				{"ack_group", []string{"g1"}},
 				{"ack_partition", p[6:7]},
@@ -153,7 +171,7 @@ func testPlans(t *testing.T, full bool) {
 			})
 		}},
 		{"cursors_commit_fast", func() error {
-			return w.bind("cursors_commit_fast", store.NamedArgs{
+			return w.query("cursors_commit_fast", store.Args{
 				{"group", []string{"g2"}},
 				{"slot", []int32{5}},
 				{"slot_epoch", []int64{1}},
@@ -171,13 +189,38 @@ func testPlans(t *testing.T, full bool) {
 		{"txn_ends", func() error {
 			exec(t, pool, `UPDATE transactional_ids SET groups = '{g1}' WHERE id = 'fast';
 				INSERT INTO transactional_ids (id, producer_id, timeout_ms, groups) VALUES ('other', 1002, 1000, '{g1}')`)
-			return errors.Join(w.query("txns_add", [][]byte{[]byte("fast")}, []int64{1001}, []int32{0}, p[4:5], []int32{0, 1}, 100),
-				w.bind("txn_ends", store.TxnEndArgs([]store.TxnEnd{firstAbort("fast", 1001), firstAbort("other", 1002)}, 1)))
+			return errors.Join(w.query("txns_add", store.Args{
+				{"ids", [][]byte{[]byte("fast")}},
+				{"producers", []int64{1001}},
+				{"epochs", []int32{0}},
+				{"partitions", p[4:5]},
+				{"partitions_at", []int32{0, 1}},
+				{"limit", 100},
+			}),
+				w.query("txn_ends", store.TxnEndArgs([]store.TxnEnd{firstAbort("fast", 1001), firstAbort("other", 1002)}, 1)))
 		}},
 		{"txn_add", func() error {
 			exec(t, pool, `INSERT INTO transactional_ids (id, producer_id, timeout_ms) VALUES ('t', 1000, 1000)`)
-			return errors.Join(w.query("txn_add", []byte("t"), 1000, 0, nil, p[2:3], nil, 100, true),
-				w.query("txn_add", []byte("t"), 1000, 0, nil, p[3:4], nil, 100, true))
+			return errors.Join(w.query("txn_add", store.Args{
+				{"id", []byte("t")},
+				{"producer", 1000},
+				{"epoch", 0},
+				{"serial", nil},
+				{"partitions", p[2:3]},
+				{"group", nil},
+				{"limit", 100},
+				{"durable", true},
+			}),
+				w.query("txn_add", store.Args{
+					{"id", []byte("t")},
+					{"producer", 1000},
+					{"epoch", 0},
+					{"serial", nil},
+					{"partitions", p[3:4]},
+					{"group", nil},
+					{"limit", 100},
+					{"durable", true},
+				}))
 		}},
 		{"txn_append", func() error {
 			s := explainedAppend(p[2], 0)[0]
@@ -187,7 +230,7 @@ func testPlans(t *testing.T, full bool) {
 			return w.exec(sql, args...)
 		}},
 		{"txn_offsets", func() error {
-			return w.bind("txn_offsets", store.NamedArgs{
+			return w.query("txn_offsets", store.Args{
 				{"id", []byte("t")},
 				{"producer", 1000},
 				{"epoch", 0},
@@ -203,13 +246,13 @@ func testPlans(t *testing.T, full bool) {
 				{"metadata", [][]byte{{}}},
 			})
 		}},
-		{"txn_find", func() error { return w.query("txn_find", []byte("t")) }},
-		{"txn_pending", func() error { return w.query("txn_pending", "g1") }},
+		{"txn_find", func() error { return w.query("txn_find", store.Args{{"id", []byte("t")}}) }},
+		{"txn_pending", func() error { return w.query("txn_pending", store.Args{{"group", "g1"}}) }},
 		{"txn_end", func() error {
-			return w.bind("txn_end", store.TxnEndArgs([]store.TxnEnd{firstAbort("t", 1000)}, 1))
+			return w.query("txn_end", store.TxnEndArgs([]store.TxnEnd{firstAbort("t", 1000)}, 1))
 		}},
 		{"claim", func() error {
-			return w.bind("claim", store.NamedArgs{
+			return w.query("claim", store.Args{
 				{"group", "new"},
 				{"partitions", p[:2]},
 				{"most", 1},
@@ -222,23 +265,25 @@ func testPlans(t *testing.T, full bool) {
 			})
 		}},
 		{"share_apply", locks.shareGroup},
-		{"share_due", func() error { return w.query("share_due", 0, "", 10) }},
-		{"share_sweep", func() error { return w.query("share_sweep", first, "s") }},
+		{"share_due", func() error { return w.query("share_due", store.Args{{"partition", 0}, {"group", ""}, {"limit", 10}}) }},
+		{"share_sweep", func() error { return w.query("share_sweep", store.Args{{"partition", first}, {"group", "s"}}) }},
 		{"share_retries", locks.retries},
 		{"log_purge", func() error { // with a replay to cancel
 			exec(t, pool, `SELECT dead_letters_add(jsonb_build_array(jsonb_build_object(
 				'queue', $1::bigint, 'partition', $2::bigint, 'group', 'u', 'offset', 2, 'failures', 0, 'reason', '')))`, queue, p[6])
 			exec(t, pool, `SELECT dead_letters_replay(gen_random_uuid(), ARRAY[id], '{0}', NULL, NULL, NULL) FROM dead_letters WHERE group_name = 'u'`)
-			return w.query("log_purge", p[6], 3, 1, 10)
+			return w.query("log_purge", store.Args{{"partition", p[6]}, {"before", 3}, {"timestamp", 1}, {"replays", 10}})
 		}},
 		{"dead_segments", func() error {
-			return w.query("dead_segments_find", p[6:7], []int64{2}, 1<<20)
+			return w.query("dead_segments_find", store.Args{{"partitions", p[6:7]}, {"keys", []int64{2}}, {"bytes", 1 << 20}})
 		}},
 		{"checkpoint_advance", func() error {
-			return w.query("checkpoint_advance", queue, "new", true, 10, time.Time{}, 0)
+			return w.query("checkpoint_advance", store.Args{
+				{"queue", queue}, {"group", "new"}, {"create", true}, {"limit", 10}, {"after_due", time.Time{}}, {"after_partition", 0},
+			})
 		}},
 		{"unfinished_scan", func() error {
-			return w.bind("unfinished_scan", store.NamedArgs{
+			return w.query("unfinished_scan", store.Args{
 				{"queues", []int64{queue}},
 				{"groups", []string{"new"}},
 				{"names", []string{""}},
@@ -250,38 +295,59 @@ func testPlans(t *testing.T, full bool) {
 				{"horizon", time.Second},
 			})
 		}},
-		{"feed_read", func() error { return w.query("feed_read", []int64{queue}, []string{"1:5:3"}, 10) }},
+		{"feed_read", func() error {
+			return w.query("feed_read", store.Args{{"queues", []int64{queue}}, {"snapshots", []string{"1:5:3"}}, {"limit", 10}})
+		}},
 		{"partitions_create", func() error {
 			id := query[int64](t, pool, `SELECT id FROM partitions_ensure('large', '{a}')`)
-			return w.query("partitions_create", id, []string{"b", "a"})
+			return w.query("partitions_create", store.Args{{"queue", id}, {"names", []string{"b", "a"}}})
 		}},
-		{"queue_deleted", func() error { return w.query("queue_deleted", 1) }},
+		{"queue_deleted", func() error { return w.query("queue_deleted", store.Args{{"version", 1}}) }},
 		{"group_summary", func() error {
-			return w.query("group_summary", []int64{queue, queue}, []int32{0, 100}, []int32{100, 1000})
+			return w.query("group_summary", store.Args{{"queues", []int64{queue, queue}}, {"from", []int32{0, 100}}, {"to", []int32{100, 1000}}})
 		}},
 		{"group_lag", func() error {
-			return w.query("group_lag", []int64{queue}, []int32{0}, []int32{100}, []int32{1, 1}, []string{"g1", "new"}, true)
+			return w.query("group_lag", store.Args{
+				{"queues", []int64{queue}},
+				{"from", []int32{0}},
+				{"to", []int32{100}},
+				{"spans", []int32{1, 1}},
+				{"groups", []string{"g1", "new"}},
+				{"waiting", true},
+			})
 		}},
-		{"group_depth", func() error { return w.query("group_depth", queue, 0, 100, []string{}) }},
-		{"group_queues", func() error { return w.query("group_queues", "g1") }},
+		{"group_depth", func() error {
+			return w.query("group_depth", store.Args{{"queue", queue}, {"from", 0}, {"to", 100}, {"groups", []string{}}})
+		}},
+		{"group_queues", func() error { return w.query("group_queues", store.Args{{"group", "g1"}}) }},
 		{"retention_due", func() error {
 			exec(t, pool, `UPDATE queues SET retention_ms = 1, retention_bytes = 1, retention_groups = '{g1,g2}', delete_completed = true`)
-			return w.query("retention_due", 0, 10, 500, 900)
+			return w.query("retention_due", store.Args{{"after", 0}, {"partitions_max", 10}, {"segments_max", 500}, {"keep_seconds", 900}})
 		}},
-		{"retention_raise", func() error { return w.query("retention_raise", p[:2], 500) }},
-		{"segments_purge_many", func() error { return w.query("segments_purge_many", p[:2], 2) }},
+		{"retention_raise", func() error { return w.query("retention_raise", store.Args{{"partitions", p[:2]}, {"segments", 500}}) }},
+		{"segments_purge_many", func() error {
+			return w.query("segments_purge_many", store.Args{{"partitions", p[:2]}, {"segments_max", 2}})
+		}},
 		{"partitions_delete_idle", func() error {
 			exec(t, pool, `UPDATE queues SET fixed = false, delete_idle_partitions_seconds = 900`)
 			exec(t, pool, `INSERT INTO log_partitions (queue_id, number, name, start_offset, created_at) VALUES ($1, 500, 'idle', 3, '2000-01-01')`, queue)
-			return w.query("partitions_delete_idle", queue, query[[]int64](t, pool, `SELECT ARRAY[id] FROM log_partitions WHERE name = 'idle'`), 900)
+			return w.query("partitions_delete_idle", store.Args{
+				{"queue", queue}, {"partitions", query[[]int64](t, pool, `SELECT ARRAY[id] FROM log_partitions WHERE name = 'idle'`)}, {"keep_seconds", 900},
+			})
 		}},
-		{"partitions_reuse", func() error { return w.query("partitions_create", queue, []string{"idle"}) }},
-		{"group_list", func() error { return w.query("group_list") }},
-		{"first_partitions", func() error { return w.query("first_partitions", 0, 0, 10) }},
-		{"share_check", func() error { return w.query("share_check", p[:2], 0, "", 10) }},
+		{"partitions_reuse", func() error {
+			return w.query("partitions_create", store.Args{{"queue", queue}, {"names", []string{"idle"}}})
+		}},
+		{"group_list", func() error { return w.query("group_list", nil) }},
+		{"first_partitions", func() error {
+			return w.query("first_partitions", store.Args{{"queue", 0}, {"number", 0}, {"limit", 10}})
+		}},
+		{"share_check", func() error {
+			return w.query("share_check", store.Args{{"partitions", p[:2]}, {"partition", 0}, {"group", ""}, {"limit", 10}})
+		}},
 		{"claim_many", func() error {
 			exec(t, pool, `INSERT INTO subscriptions VALUES ($1, 'many', '-infinity')`, queue)
-			return w.bind("claim", store.NamedArgs{
+			return w.query("claim", store.Args{
 				{"group", "many"},
 				{"partitions", p[20:24]},
 				{"most", 4},
@@ -294,10 +360,10 @@ func testPlans(t *testing.T, full bool) {
 			})
 		}},
 		{"unfinished_among", func() error {
-			return w.bind("unfinished_among", store.NamedArgs{{"group", "many"}, {"partitions", p[20:24]}})
+			return w.query("unfinished_among", store.Args{{"group", "many"}, {"partitions", p[20:24]}})
 		}},
 		{"partitions_by_last_service", func() error {
-			return w.bind("partitions_by_last_service", store.NamedArgs{{"group", "many"}, {"partitions", p[20:24]}})
+			return w.query("partitions_by_last_service", store.Args{{"group", "many"}, {"partitions", p[20:24]}})
 		}},
 		{"share_apply_fast", func() error {
 			locks.subscribe("fast", false)
@@ -310,49 +376,95 @@ func testPlans(t *testing.T, full bool) {
 				     (SELECT member FROM share_ranges WHERE partition_id = $2 AND group_name = 'fast' LIMIT 1) r`, queue, p[20])
 		}},
 		{"subscribe", func() error {
-			return w.query("subscribe", []int64{queue}, "g1", nil, 0, nil, nil, nil, []string{"", "n", ""})
+			return w.query("subscribe", store.Args{
+				{"queues", []int64{queue}},
+				{"group", "g1"},
+				{"from", nil},
+				{"ago_ms", 0},
+				{"kind", nil},
+				{"slot", nil},
+				{"id", nil},
+				{"selection", []string{"", "n", ""}},
+			})
 		}},
 		{"group_seek", func() error {
-			return w.query("group_seek", "sought", nil, nil, []int64{first}, []int64{0}, []int32{-1}, [][]byte{{}}, queue)
+			return w.query("group_seek", store.Args{
+				{"group", "sought"},
+				{"slot", nil},
+				{"id", nil},
+				{"partition", []int64{first}},
+				{"offset", []int64{0}},
+				{"epoch", []int32{-1}},
+				{"metadata", [][]byte{{}}},
+				{"queue", queue},
+			})
 		}},
 		{"subscription_check", func() error {
 			names := []string{"g1"}
-			return w.query("subscription_check", []int64{queue}, names, names, names, names, names)
+			return w.query("subscription_check", store.Args{
+				{"queues", []int64{queue}}, {"groups", names}, {"waiting", names}, {"names", names}, {"namespaces", names}, {"tasks", names},
+			})
 		}},
 		{"ack", func() error {
 			acks := []map[string]any{{"group": "new", "partition": first, "offsets": []int{1, 2, 3}, "outcomes": []string{"completed", "failed", "dlq"}}}
-			return w.query("ack", uuid.New(), acks, 10)
+			return w.query("ack", store.Args{{"call", uuid.New()}, {"acks", acks}, {"acked_max", 10}})
 		}},
 		{"ordered_replay", locks.orderedReplay},
 		{"ids_resolve", func() error {
-			return w.query("ids_resolve", first, 0, []uuid.UUID{{1}}, []int64{1}, []int64{1})
+			return w.query("ids_resolve", store.Args{
+				{"partition", first}, {"from", 0}, {"hashes", []uuid.UUID{{1}}}, {"uid_hi", []int64{1}}, {"uid_lo", []int64{1}},
+			})
 		}},
-		{"merge_due", func() error { return w.query("merge_due", 3, p[:10]) }},
-		{"merge_candidates", func() error { return w.query("merge_candidates", first, 5, 1000, 10) }},
-		{"object_list", func() error { return w.query("object_list", uuid.Nil, 10) }},
-		{"objects_close", func() error { return w.query("objects_close", []uuid.UUID{{1}}, time.Hour) }},
+		{"merge_due", func() error { return w.query("merge_due", store.Args{{"passes", 3}, {"partitions", p[:10]}}) }},
+		{"merge_candidates", func() error {
+			return w.query("merge_candidates", store.Args{{"partition", first}, {"from", 5}, {"below", 1000}, {"limit", 10}})
+		}},
+		{"object_list", func() error { return w.query("object_list", store.Args{{"after", uuid.Nil}, {"limit", 10}}) }},
+		{"objects_close", func() error {
+			return w.query("objects_close", store.Args{{"ids", []uuid.UUID{{1}}}, {"delay", time.Hour}})
+		}},
 		{"group_records_write", func() error {
 			exec(t, pool, `UPDATE group_slots SET owner = $1`, uuid.UUID{1})
-			return w.query("group_records_write", uuid.UUID{1}, 5, 1, 1, 0, [][]byte{{1}, {1}}, []int64{1, 2}, [][]byte{{1}, nil})
+			return w.query("group_records_write", store.Args{
+				{"owner", uuid.UUID{1}},
+				{"slot", 5},
+				{"slot_epoch", 1},
+				{"serial", 1},
+				{"base", 0},
+				{"group", [][]byte{{1}, {1}}},
+				{"key", []int64{1, 2}},
+				{"value", [][]byte{{1}, nil}},
+			})
 		}},
 		{"group_records_read", func() error {
-			return w.query("group_records_read", uuid.UUID{1}, []int32{5}, []int64{1})
+			return w.query("group_records_read", store.Args{{"owner", uuid.UUID{1}}, {"slots", []int32{5}}, {"epochs", []int64{1}}})
 		}},
-		{"size_list", func() error { return w.query("size_list", p[:2]) }},
-		{"queue_changed", func() error { return w.query("queue_changed", 1) }},
-		{"producer_list", func() error { return w.query("producer_list", first, 86400, 10) }},
-		{"partitions_ensure", func() error { return w.query("partitions_ensure", "made", []string{"b", "a", "b"}) }},
-		{"segment_scan", func() error { return w.query("segment_scan", first, 5, 100, 10) }},
+		{"size_list", func() error { return w.query("size_list", store.Args{{"partitions", p[:2]}}) }},
+		{"queue_changed", func() error { return w.query("queue_changed", store.Args{{"version", 1}}) }},
+		{"producer_list", func() error {
+			return w.query("producer_list", store.Args{{"partition", first}, {"seconds", 86400}, {"limit", 10}})
+		}},
+		{"partitions_ensure", func() error {
+			return w.query("partitions_ensure", store.Args{{"queue", "made"}, {"names", []string{"b", "a", "b"}}})
+		}},
+		{"segment_scan", func() error {
+			return w.query("segment_scan", store.Args{{"partition", first}, {"from", 5}, {"bytes_max", 100}, {"rows_max", 10}})
+		}},
 		{"compaction_due", func() error {
 			exec(t, pool, `UPDATE queues SET cleanup_compact = true, compaction_lag_min_ms = 1`)
-			return w.query("compaction_due", 0, 0, 3)
+			return w.query("compaction_due", store.Args{{"queue", 0}, {"number", 0}, {"limit", 3}})
 		}},
 		{"kv_call", func() error {
-			return w.query("kv_call", uuid.New(), false, []byte(`[{"op":"put","ns":"n1","key":"new","value":"1"},{"op":"incr","ns":"n1","key":"k1","delta":"1"},
-				{"op":"delete","ns":"n2","key":"k2"},{"op":"get","ns":"n3","key":"k3"}]`))
+			return w.query("kv_call", store.Args{
+				{"call", uuid.New()},
+				{"repeat", false},
+				{"ops", []byte(`[{"op":"put","ns":"n1","key":"new","value":"1"},{"op":"incr","ns":"n1","key":"k1","delta":"1"},
+				{"op":"delete","ns":"n2","key":"k2"},{"op":"get","ns":"n3","key":"k3"}]`)},
+				{"deadline", store.DeadlineOf(t.Context())},
+			})
 		}},
 		{"kv_read", func() error {
-			return w.bind("kv_read", store.NamedArgs{
+			return w.query("kv_read", store.Args{
 				{"ns", []string{"n1"}},
 				{"key", []string{"k1"}},
 				{"page_ns", []string{"n1"}},
@@ -364,12 +476,16 @@ func testPlans(t *testing.T, full bool) {
 				{"bytes", 1 << 20},
 			})
 		}},
-		{"kv_purge", func() error { return w.query("kv_purge", time.Time{}, 5) }},
+		{"kv_purge", func() error { return w.query("kv_purge", store.Args{{"after", time.Time{}}, {"rows", 5}}) }},
 		{"timers_call", func() error {
-			return w.query("timers_call", uuid.New(), []byte(`[{"op":"schedule","queue":"q1","key":"k1","txn":"","payload":"","hi":1,"lo":1,"delay":1},{"op":"cancel","queue":"q2","key":"k2"}]`))
+			return w.query("timers_call", store.Args{
+				{"call", uuid.New()},
+				{"ops", []byte(`[{"op":"schedule","queue":"q1","key":"k1","txn":"","payload":"","hi":1,"lo":1,"delay":1},{"op":"cancel","queue":"q2","key":"k2"}]`)},
+				{"deadline", store.DeadlineOf(t.Context())},
+			})
 		}},
 		{"outbox_read", func() error {
-			return w.bind("outbox_read", store.NamedArgs{
+			return w.query("outbox_read", store.Args{
 				{"from", 5},
 				{"xmax", 3},
 				{"running", []int64{1}},
@@ -382,13 +498,13 @@ func testPlans(t *testing.T, full bool) {
 			})
 		}},
 		{"outbox_publish", func() error {
-			return w.bind("outbox_publish", store.SegmentArgs(nil, 1, []byte{}, store.NamedArgs{
+			return w.query("outbox_publish", store.SegmentArgs(nil, 1, []byte{}, store.Args{
 				{"wait", true}, {"partition", []int64{}}, {"rows", []int64{1}}, {"row_segment", []int32{1}}, {"row_position", []int32{1}},
 			}))
 		}},
 		{"ids_stored", func() error {
 			one := []int32{1}
-			return w.bind("ids_stored", store.NamedArgs{
+			return w.query("ids_stored", store.Args{
 				{"queue", queue},
 				{"window", 3600},
 				{"partition", p[:1]},
@@ -404,18 +520,18 @@ func testPlans(t *testing.T, full bool) {
 			})
 		}},
 		{"timers_skip", func() error {
-			return w.bind("timers_skip", store.NamedArgs{
+			return w.query("timers_skip", store.Args{
 				{"queue", "q"}, {"after", "epoch"}, {"after_key", ""}, {"partition", "0"}, {"record_key", nil}, {"limit", 1000},
 			})
 		}},
 		{"jobs_waiting", func() error {
-			return w.bind("jobs_waiting", store.NamedArgs{{"partition", first}, {"group", "g"}, {"from", 0}, {"before", 9}, {"span", 9}})
+			return w.query("jobs_waiting", store.Args{{"partition", first}, {"group", "g"}, {"from", 0}, {"before", 9}, {"span", 9}})
 		}},
 		{"jobs_waiting_page", func() error {
-			return w.bind("jobs_waiting_page", store.NamedArgs{{"queue", queue}, {"group", "g"}, {"number", 0}, {"from", 0}, {"rows", 9}, {"limit", 9}})
+			return w.query("jobs_waiting_page", store.Args{{"queue", queue}, {"group", "g"}, {"number", 0}, {"from", 0}, {"rows", 9}, {"limit", 9}})
 		}},
 		{"timers_due", func() error {
-			return w.bind("timers_due", store.NamedArgs{
+			return w.query("timers_due", store.Args{
 				{"since_ms", 30_000},
 				{"limit", 32},
 				{"queues", []string{}},
@@ -429,23 +545,32 @@ func testPlans(t *testing.T, full bool) {
 				{"header_overhead", 64},
 			})
 		}},
-		{"timer_list_failing", func() error { return w.query("timer_list_failing", "q1", "k1", 5) }},
+		{"timer_list_failing", func() error {
+			return w.query("timer_list_failing", store.Args{{"queue", "q1"}, {"after", "k1"}, {"limit", 5}})
+		}},
 		{"timer_delay", func() error {
-			return w.query("timer_delay", []string{"q0"}, []string{"k0"}, []int64{0}, []int64{0}, []int64{1}, []string{"why"})
+			return w.query("timer_delay", store.Args{
+				{"queues", []string{"q0"}},
+				{"keys", []string{"k0"}},
+				{"id_hi", []int64{0}},
+				{"id_lo", []int64{0}},
+				{"by", []int64{1}},
+				{"errors", []string{"why"}},
+			})
 		}},
 		{"timer_by_id", func() error {
-			return w.bind("timer_by_id", store.NamedArgs{{"queue", "q1"}, {"key", "k"}, {"limit", 5}, {"id", []byte("id")}})
+			return w.query("timer_by_id", store.Args{{"queue", "q1"}, {"key", "k"}, {"limit", 5}, {"id", []byte("id")}})
 		}},
-		{"timer_queues", func() error { return w.query("timer_queues", 5, "") }},
-		{"timer_counts", func() error { return w.query("timer_counts", []string{"q1"}, 5) }},
-		{"timer_totals", func() error { return w.query("timer_totals", 5) }},
-		{"timer_list", func() error { return w.query("timer_list", "q1", "k1", 5) }},
+		{"timer_queues", func() error { return w.query("timer_queues", store.Args{{"limit", 5}, {"after", ""}}) }},
+		{"timer_counts", func() error { return w.query("timer_counts", store.Args{{"queues", []string{"q1"}}, {"count_max", 5}}) }},
+		{"timer_totals", func() error { return w.query("timer_totals", store.Args{{"count_max", 5}}) }},
+		{"timer_list", func() error { return w.query("timer_list", store.Args{{"queue", "q1"}, {"after", "k1"}, {"limit", 5}}) }},
 		{"mirror_import", func() error {
 			exec(t, pool, `INSERT INTO mirrors VALUES ($1, 'c', 't', '{}')`, queue)
 			exec(t, pool, `UPDATE queues SET mirrored = true WHERE id = $1`, queue)
 			defer exec(t, pool, `UPDATE queues SET mirrored = false`)
 			from, one := []int64{200}, []int32{1}
-			return w.bind("mirror_import", store.NamedArgs{
+			return w.query("mirror_import", store.Args{
 				{"epoch", 1},
 				{"partition", p[5:6]},
 				{"cluster", []string{"c"}},
@@ -475,10 +600,23 @@ func testPlans(t *testing.T, full bool) {
 			})
 		}},
 		{"append_queue_wide", func() error { return explainQueueWide(t, w, pool, queue, p[20:22], full) }},
-		{"dedup_expire", func() error { return w.query("dedup_expire", 0, []int64{}, []time.Time{}, 900, 100) }},
+		{"dedup_expire", func() error {
+			return w.query("dedup_expire", store.Args{
+				{"after", 0}, {"queues", []int64{}}, {"from", []time.Time{}}, {"keep", 900}, {"rows", 100},
+			})
+		}},
 		{"mirror_offsets", func() error {
 			copyAs := func(group string, share bool) error {
-				return w.query("mirror_offsets", group, 5, []byte(group), share, p[5:6], []int64{1}, [][]byte{{}}, false)
+				return w.query("mirror_offsets", store.Args{
+					{"group", group},
+					{"slot", 5},
+					{"id", []byte(group)},
+					{"share", share},
+					{"partition", p[5:6]},
+					{"offset", []int64{1}},
+					{"metadata", [][]byte{{}}},
+					{"validate", false},
+				})
 			}
 			exec(t, pool, `INSERT INTO share_groups VALUES ('copied share')`)
 			exec(t, pool, `INSERT INTO subscriptions VALUES ($1, 'copied share', '-infinity', 'share')`, queue)
@@ -488,11 +626,11 @@ func testPlans(t *testing.T, full bool) {
 		{"receipts", func() error { return locks.receipts(full) }},
 		{"segments_purge", func() error {
 			exec(t, pool, `UPDATE log_partitions SET start_offset = 5`)
-			return w.query("segments_purge", first, 500, 1<<20)
+			return w.query("segments_purge", store.Args{{"partition", first}, {"rows", 500}, {"bytes", 1 << 20}})
 		}},
 		{"txns_purge", func() error {
 			exec(t, pool, `UPDATE log_txns SET created_at = created_at - interval '1 day' WHERE partition_id = $1 AND end_offset < 5`, first)
-			return w.query("txns_purge", first, 500, 1<<20, 900, 86400)
+			return w.query("txns_purge", store.Args{{"partition", first}, {"rows", 500}, {"bytes", 1 << 20}, {"keep", 900}, {"producers", 86400}})
 		}},
 		{"duplicates", func() error { // in a span, in a run and in a row above it
 			ids := []uuid.UUID{{15: 1}}
@@ -504,7 +642,9 @@ func testPlans(t *testing.T, full bool) {
 		{"deleted_sweep", func() error {
 			exec(t, pool, `UPDATE queues SET deleted_at = now()`)
 			// The first call deletes only the share state.
-			return errors.Join(w.query("deleted_sweep", 10, 1, 0, 0), w.query("deleted_sweep", 1_000_000, 1<<40, 0, 0))
+			return errors.Join(w.query("deleted_sweep", store.Args{{"rows", 10}, {"bytes", 1}, {"queue", 0}, {"number", 0}}), w.query("deleted_sweep", store.Args{
+				{"rows", 1_000_000}, {"bytes", 1 << 40}, {"queue", 0}, {"number", 0},
+			}))
 		}},
 	} {
 		w.plans.Reset()

@@ -43,9 +43,6 @@ func SchemaObjects() (labels []string) {
 	return labels
 }
 
-// ObjectsListSQL lists the objects of a schema by name.
-var ObjectsListSQL = objectsListSQL
-
 type rowFunc func(...any) error
 
 func (f rowFunc) Scan(dst ...any) error { return f(dst...) }
@@ -100,40 +97,49 @@ func (c Config) WithoutSearch() Config {
 
 // AppendCall returns the statement of Append and its arguments.
 func AppendCall(segs []Segment, wait bool) (sql string, args []any) {
-	return appendSQL.text, appendArgs(segs, 1, wait, join(dataOf(segs)).b)
+	return appendSQL.text, appendArgs(segs, 1, wait, join(dataOf(segs)).b, writeDeadline{})
 }
 
 // FastAppendArgs returns the arguments of the statement append_fast, or with one those of the statement append_one.
 func FastAppendArgs(segs []Segment, one bool) []any {
 	c, data := newFastColumns(segs), join(dataOf(segs)).b
 	if one {
-		return c.argsOfOne(1, data)
+		return c.argsOfOne(1, data, writeDeadline{})
 	}
-	return c.args(1, data)
+	return c.args(1, data, writeDeadline{})
 }
 
 // SegmentArgs returns the arguments that describe segments, followed by more.
 var SegmentArgs = segmentArgs
 
-// BeforeDeadline adds the check of a write deadline to a statement.
-var BeforeDeadline = beforeDeadline
-
-// NamedArgs are the arguments of Bind.
-type NamedArgs = namedArgs
-
 // StatementNames lists the statements of query/.
-func StatementNames() []string { return slices.Sorted(maps.Keys(statements)) }
+func StatementNames() []string { return slices.Sorted(maps.Keys(sqlTexts)) }
 
-// Statement returns the text that is sent for a statement.
-func Statement(name string) string { return findStatement(name).text }
+// StatementText returns the text of a statement, without the wrapper of its kind.
+func StatementText(name string) string { return findText(name).text }
 
-// QueryOf is Query for a statement of a test.
-func QueryOf[Args, Row any](text string) func(context.Context, *DB, Args) ([]Row, error) {
-	return queryOf[Args, Row](numberParams("test", text))
+// Bind orders the arguments of a statement.
+func Bind(name string, args Args) []any { return connStatement(name).bind(args) }
+
+// The kinds of statements.
+const (
+	KindRead     = kindRead
+	KindOptional = kindOptional
+	KindWrite    = kindWrite
+	KindPoll     = kindPoll
+	KindLocal    = kindLocal
+)
+
+// Kind is the type of those constants.
+type Kind = kind
+
+// StatementOf declares a statement of a test.
+func StatementOf(k kind, text string) *Statement {
+	return newStatement(numberParams("test", text), k, poolAdmin, "test a query")
 }
 
-// Bind orders the arguments of a statement with named parameters.
-func Bind(name string, args NamedArgs) []any { return statementWithNames(name).bind(args) }
+// DeadlineOf returns the argument @deadline.
+var DeadlineOf = deadlineOf
 
 // RegisterTypes gives a test's own connection the types of a pooled one.
 func RegisterTypes(m *pgtype.Map) {

@@ -7,8 +7,6 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-var feedReadSQL = statement("feed_read")
-
 // FeedPosition is a reader's position in a queue's feed of written partitions. The zero value stands
 // for the current end, and so does a position from another database epoch.
 type FeedPosition struct {
@@ -63,7 +61,7 @@ func (db *DB) ReadFeed(ctx context.Context, queues []int64, from []FeedPosition,
 		}
 		return none, nil
 	}
-	_, epoch, err := collect(ctx, db, db.read, "read the feed", db.readError, scan, feedReadSQL, []any{queues, snapshots, limit})
+	_, epoch, err := queryWithEpoch(ctx, db, feedReadSQL, Args{{"queues", queues}, {"snapshots", snapshots}, {"limit", limit}}, scan)
 	if err != nil {
 		return nil, err
 	}

@@ -7,8 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var idFindSQL = statement("id_find")
-
 // IDRow is the result of FindID for one partition.
 type IDRow struct {
 	Partition int64
@@ -28,5 +26,7 @@ func (db *DB) FindID(ctx context.Context, span Span, hash [16]byte, uid *UID) ([
 	if uid != nil {
 		hi, lo = append(hi, uid.Hi), append(lo, uid.Lo)
 	}
-	return readRows(ctx, db, db.read, "find an id", pgx.RowToStructByPos[IDRow], idFindSQL, span.Queue, span.From, span.To, hash, hi, lo)
+	return queryRows(ctx, db, idFindSQL, Args{
+		{"queue", span.Queue}, {"from", span.From}, {"to", span.To}, {"hash", hash}, {"uid_hi", hi}, {"uid_lo", lo},
+	}, pgx.RowToStructByPos[IDRow])
 }

@@ -9,14 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	unfrozenSQL        = statement("unfrozen")
-	holdersSessionsSQL = statement("holders_sessions")
-	holdersPreparedSQL = statement("holders_prepared")
-	holdersSlotsSQL    = statement("holders_slots")
-	holdersStandbysSQL = statement("holders_standbys")
-)
-
 // Freezing explains the ages in [Health]. It leaves out what the server denies.
 type Freezing struct {
 	TransactionIDs, MultiXacts Unfrozen
@@ -50,11 +42,11 @@ const (
 )
 
 func readFreezing(ctx context.Context, conn *pgx.Conn) (f Freezing, err error) {
-	if err := conn.QueryRow(ctx, unfrozenSQL).Scan(&f); err != nil && !isDenied(err) {
+	if err := conn.QueryRow(ctx, unfrozenSQL.text).Scan(&f); err != nil && !isDenied(err) {
 		return f, fmt.Errorf("find the oldest unfrozen table: %w", err)
 	}
-	for _, sql := range []string{holdersPreparedSQL, holdersSessionsSQL, holdersSlotsSQL, holdersStandbysSQL} {
-		rows, _ := conn.Query(ctx, sql) // CollectRows returns the error
+	for _, sql := range []*Statement{holdersPreparedSQL, holdersSessionsSQL, holdersSlotsSQL, holdersStandbysSQL} {
+		rows, _ := conn.Query(ctx, sql.text) // CollectRows returns the error
 		holders, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Holder])
 		if err != nil && !isDenied(err) {
 			return f, fmt.Errorf("find what delays freezing: %w", err)

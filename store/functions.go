@@ -11,13 +11,6 @@ import (
 	"queenmq/store/internal/eventtrigger"
 )
 
-var (
-	functionsMissingSQL  = statement("functions_missing")
-	functionsKeepSQL     = statement("functions_keep")
-	functionsObsoleteSQL = statement("functions_obsolete")
-	fileDeleteSQL        = statement("file_delete")
-)
-
 // installFunctions creates the missing functions of a build that knows the given schema version, in one
 // transaction. It never replaces a function, because a running broker may be calling it.
 func installFunctions(ctx context.Context, conn *pgx.Conn, cfg Config, functions []sqlFile, known int) error {
@@ -44,7 +37,9 @@ func installFunctions(ctx context.Context, conn *pgx.Conn, cfg Config, functions
 		if err := recordFiles(ctx, conn, functions); err != nil {
 			return err
 		}
-		if _, err := tx.Exec(ctx, functionsKeepSQL, fileNames(functions), known, cfg.supportedLevel()); err != nil {
+		if _, err := tx.Exec(ctx, functionsKeepSQL.text, functionsKeepSQL.bind(Args{
+			{"names", fileNames(functions)}, {"version", known}, {"level", cfg.supportedLevel()},
+		})...); err != nil {
 			return fmt.Errorf("record the versions of the functions: %w", err)
 		}
 		return nil
@@ -55,7 +50,7 @@ func installFunctions(ctx context.Context, conn *pgx.Conn, cfg Config, functions
 // transaction, so that their number is not limited by PostgreSQL's lock table. A function that cannot be dropped,
 // perhaps because a user's view depends on it, does no harm and stays.
 func dropObsoleteFunctions(ctx context.Context, conn *pgx.Conn, cfg Config) error {
-	rows, _ := conn.Query(ctx, functionsObsoleteSQL) // CollectRows returns the error
+	rows, _ := conn.Query(ctx, functionsObsoleteSQL.text) // CollectRows returns the error
 	obsolete, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return fmt.Errorf("find obsolete functions: %w", err)
@@ -64,7 +59,7 @@ func dropObsoleteFunctions(ctx context.Context, conn *pgx.Conn, cfg Config) erro
 	for _, name := range obsolete {
 		var drop pgx.Batch
 		drop.Queue("DROP FUNCTION IF EXISTS " + quote(name))
-		drop.Queue(fileDeleteSQL, name)
+		drop.Queue(fileDeleteSQL.text, fileDeleteSQL.bind(Args{{"name", name}})...)
 		if err := conn.SendBatch(ctx, &drop).Close(); err != nil {
 			failures = append(failures, err)
 		}
@@ -88,7 +83,7 @@ func checkFunctions(ctx context.Context, q querier, schema string) error {
 
 // missingFunctions returns the names that the schema lacks, sorted.
 func missingFunctions(ctx context.Context, q querier, names []string) ([]string, error) {
-	rows, err := q.Query(ctx, functionsMissingSQL, names)
+	rows, err := q.Query(ctx, functionsMissingSQL.text, functionsMissingSQL.bind(Args{{"names", names}})...)
 	if err == nil {
 		names, err = pgx.CollectRows(rows, pgx.RowTo[string])
 	}

@@ -2,11 +2,7 @@ package store
 
 import (
 	"context"
-
-	"github.com/jackc/pgx/v5"
 )
-
-var segmentGaplessSQL = statement("segment_gapless")
 
 // gaplessRowsMax limits the segments that GaplessEnds examines in one partition.
 const gaplessRowsMax = 1000
@@ -21,5 +17,5 @@ func (db *DB) GaplessEnds(ctx context.Context, ranges []OffsetRange) ([]int64, e
 	for i, r := range ranges {
 		ids[i], from[i], to[i] = r.Partition, r.From, r.To
 	}
-	return readRows(ctx, db, db.read, "count messages", pgx.RowTo[int64], segmentGaplessSQL, ids, from, to, gaplessRowsMax)
+	return Query[int64](ctx, db, segmentGaplessSQL, Args{{"partitions", ids}, {"from", from}, {"to", to}, {"limit", gaplessRowsMax}})
 }

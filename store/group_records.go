@@ -9,12 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	groupRecordsReadSQL  = statement("group_records_read")
-	groupRecordsWriteSQL = statement("group_records_write")
-	groupMembersSQL      = statement("group_members")
-)
-
 // GroupRecord is one part of the state of a Kafka consumer group, such as a member. The Kafka
 // listener defines the keys and values. The keys above 0 are members.
 type GroupRecord struct {
@@ -45,7 +39,9 @@ func (db *DB) ReadGroupRecords(ctx context.Context, owner uuid.UUID, fences []Fe
 	for i, f := range fences {
 		slots[i], epochs[i] = int32(f.Slot), f.Epoch
 	}
-	return readRows(ctx, db, db.read, "load consumer groups", func(row pgx.CollectableRow) (s SlotRecords, err error) {
+	return queryRows(ctx, db, groupRecordsReadSQL, Args{
+		{"owner", owner}, {"slots", slots}, {"epochs", epochs},
+	}, func(row pgx.CollectableRow) (s SlotRecords, err error) {
 		var groups, values [][]byte
 		var keys []int64
 		if err := row.Scan(&s.Fence.Slot, &s.Fence.Epoch, &s.Version, &groups, &keys, &values); err != nil {
@@ -55,7 +51,7 @@ func (db *DB) ReadGroupRecords(ctx context.Context, owner uuid.UUID, fences []Fe
 			s.Records = append(s.Records, GroupRecord{Group: string(groups[i]), Key: key, Value: values[i]})
 		}
 		return s, nil
-	}, groupRecordsReadSQL, owner, slots, epochs)
+	})
 }
 
 // WriteGroupRecords applies changes atomically and returns the new version. It returns
@@ -67,8 +63,16 @@ func (db *DB) WriteGroupRecords(ctx context.Context, owner uuid.UUID, changes Sl
 	for i, r := range changes.Records {
 		groups[i], keys[i], values[i] = []byte(r.Group), r.Key, r.Value
 	}
-	version, err := only(writeRows(ctx, db, db.write, "store consumer groups", pgx.RowTo[int64], groupRecordsWriteSQL,
-		owner, f.Slot, f.Epoch, f.Serial, changes.Version, groups, keys, values))
+	version, err := only(Query[int64](ctx, db, groupRecordsWriteSQL, Args{
+		{"owner", owner},
+		{"slot", f.Slot},
+		{"slot_epoch", f.Epoch},
+		{"serial", f.Serial},
+		{"base", changes.Version},
+		{"group", groups},
+		{"key", keys},
+		{"value", values},
+	}))
 	switch version {
 	case -1:
 		return 0, fmt.Errorf("store the groups of slot %d: %w", f.Slot, ErrFenced)
@@ -98,5 +102,5 @@ var ErrHasMembers = errors.New("the group has members")
 // GroupMembers returns the number of a Kafka consumer group's stored members.
 func (db *DB) GroupMembers(ctx context.Context, g *KafkaGroup) (int, error) {
 	slot, id := g.params()
-	return only(readRows(ctx, db, db.read, "count group members", pgx.RowTo[int], groupMembersSQL, slot, id))
+	return only(Query[int](ctx, db, groupMembersSQL, Args{{"slot", slot}, {"id", id}}))
 }

@@ -6,19 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-
-	"github.com/jackc/pgx/v5"
-)
-
-var (
-	healthSQL         = statement("health")
-	healthSizeSQL     = statement("health_size")
-	healthSessionsSQL = statement("health_sessions")
-	healthPreparedSQL = statement("health_prepared")
-	healthIDAgeSQL    = statement("health_id_age")
-	healthWALSQL      = statement("health_wal")
-	healthStandbysSQL = statement("health_standbys")
-	healthSlotsSQL    = statement("health_slots")
 )
 
 // Health describes the PostgreSQL server.
@@ -66,42 +53,42 @@ type ReplicationSlot struct {
 
 // Health reads the state of the server.
 func (db *DB) Health(ctx context.Context) (Health, error) {
-	h, err := readHealth(func(sql string, args ...any) ([]byte, error) {
-		return readDeniable(ctx, db, db.admin, "read server health", pgx.RowTo[[]byte], sql, args...)
+	h, err := readHealth(func(sql *Statement, args Args) ([]byte, error) {
+		return only(Query[[]byte](ctx, db, sql, args))
 	})
 	if err == nil {
-		h.Storage, err = only(readRows(ctx, db, db.admin, "read the use of storage", pgx.RowTo[*StorageUse], storageUseSQL))
+		h.Storage, err = only(Query[*StorageUse](ctx, db, storageUseSQL, nil))
 	}
 	return h, err
 }
 
 // readHealth merges the JSON results of the health queries.
-func readHealth(read func(sql string, args ...any) ([]byte, error)) (Health, error) {
+func readHealth(read func(sql *Statement, args Args) ([]byte, error)) (Health, error) {
 	var h struct {
 		Health
 		LSN *string
 	}
 	var err error
-	add := func(source, sql string, args ...any) {
+	add := func(source string, sql *Statement, args Args) {
 		if err != nil {
 			return
 		}
 		var fields []byte
-		fields, err = read(sql, args...)
+		fields, err = read(sql, args)
 		if err == nil {
 			err = json.Unmarshal(fields, &h)
 		} else if source != "" && isDenied(err) {
 			h.Denied, err = append(h.Denied, source), nil
 		}
 	}
-	add("", healthSQL)
-	add(SourceSize, healthSizeSQL)
-	add(SourceSessions, healthSessionsSQL)
-	add(SourcePrepared, healthPreparedSQL, h.OldestTransactionSeconds)
-	add(SourceDatabases, healthIDAgeSQL)
-	add(SourceWAL, healthWALSQL)
-	add(SourceStandbys, healthStandbysSQL, h.LSN)
-	add(SourceSlots, healthSlotsSQL, h.LSN)
+	add("", healthSQL, nil)
+	add(SourceSize, healthSizeSQL, nil)
+	add(SourceSessions, healthSessionsSQL, nil)
+	add(SourcePrepared, healthPreparedSQL, Args{{"seconds", h.OldestTransactionSeconds}})
+	add(SourceDatabases, healthIDAgeSQL, nil)
+	add(SourceWAL, healthWALSQL, nil)
+	add(SourceStandbys, healthStandbysSQL, Args{{"lsn", h.LSN}})
+	add(SourceSlots, healthSlotsSQL, Args{{"lsn", h.LSN}})
 	return h.Health, err
 }
 

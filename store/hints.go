@@ -11,8 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-var hintSendSQL = statement("hint_send")
-
 const (
 	// hintQueuesMax keeps a notification below PostgreSQL's limit of 8,000 bytes.
 	hintQueuesMax = 300
@@ -36,7 +34,7 @@ func (db *DB) SendHint(ctx context.Context, sender string, queues []int64) error
 			payload = strconv.AppendInt(append(payload, ' '), id, 10)
 		}
 	}
-	_, err := readRows(ctx, db, db.read, "notify other brokers", noColumns, hintSendSQL, db.hintChannel(), string(payload))
+	_, err := Query[struct{}](ctx, db, hintSendSQL, Args{{"channel", db.hintChannel()}, {"payload", string(payload)}})
 	return err
 }
 

@@ -10,13 +10,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	idleQueuesSQL   = statement("idle_queues")
-	idleAwaitedSQL  = statement("idle_awaited_groups")
-	idleSegmentsSQL = statement("idle_segments")
-	idleGroupsSQL   = statement("idle_groups")
-)
-
 const (
 	// idleAfter is how long a group may leave due messages alone before it counts as idle.
 	idleAfter = 15 * time.Minute
@@ -51,23 +44,23 @@ type IdleGroups struct {
 
 // IdleGroups searches the queues that delete completed messages for idle groups.
 func (db *DB) IdleGroups(ctx context.Context) (IdleGroups, error) {
-	return findIdleGroups(func(scan func(pgx.CollectableRow) error, sql string, args ...any) error {
-		_, err := readRows(ctx, db, db.read, "find idle groups", discardRows(scan), sql, args...)
+	return findIdleGroups(func(scan func(pgx.CollectableRow) error, sql *Statement, args Args) error {
+		_, err := queryRows(ctx, db, sql, args, discardRows(scan))
 		return err
 	}, idlePartitionsMax)
 }
 
 // readIdleGroups is DB.IdleGroups on a single connection.
 func readIdleGroups(ctx context.Context, conn *pgx.Conn, partitionsMax int) (IdleGroups, error) {
-	return findIdleGroups(func(scan func(pgx.CollectableRow) error, sql string, args ...any) error {
-		rows, _ := conn.Query(ctx, sql, args...) // CollectRows returns the error
+	return findIdleGroups(func(scan func(pgx.CollectableRow) error, sql *Statement, args Args) error {
+		rows, _ := conn.Query(ctx, sql.text, sql.bind(args)...) // CollectRows returns the error
 		_, err := pgx.CollectRows(rows, discardRows(scan))
 		return err
 	}, partitionsMax)
 }
 
 // rowScanner runs a query and calls scan for each row.
-type rowScanner func(scan func(pgx.CollectableRow) error, sql string, args ...any) error
+type rowScanner func(scan func(pgx.CollectableRow) error, sql *Statement, args Args) error
 
 func discardRows(scan func(pgx.CollectableRow) error) pgx.RowToFunc[struct{}] {
 	return func(row pgx.CollectableRow) (struct{}, error) { return struct{}{}, scan(row) }
@@ -93,7 +86,7 @@ func findIdleGroups(query rowScanner, partitionsMax int) (found IdleGroups, _ er
 		err := row.Scan(&q.id, &q.name, &q.partitions, &q.deleteCompleted, &q.retentionGroups, &q.workerGroups, &q.allReaders, &found.Unchecked)
 		queues = append(queues, q)
 		return err
-	}, idleQueuesSQL, idleQueuesMax)
+	}, idleQueuesSQL, Args{{"limit", idleQueuesMax}})
 	if err != nil {
 		return IdleGroups{}, err
 	}
@@ -119,7 +112,7 @@ func findIdleGroups(query rowScanner, partitionsMax int) (found IdleGroups, _ er
 func (q *consumedQueue) hasOldMessages(query rowScanner) (old bool, err error) {
 	scan := func(row pgx.CollectableRow) error { return row.Scan(&old) }
 	for from := 0; from < q.partitions && !old && err == nil; from += idleStep {
-		err = query(scan, idleSegmentsSQL, q.id, from, from+idleStep, idleAfter.Milliseconds())
+		err = query(scan, idleSegmentsSQL, Args{{"queue", q.id}, {"from", from}, {"below", from + idleStep}, {"age_ms", idleAfter.Milliseconds()}})
 	}
 	return old, err
 }
@@ -130,7 +123,7 @@ func (q *consumedQueue) awaitedGroups(query rowScanner) (names []string, above [
 	err := query(func(row pgx.CollectableRow) error {
 		names, above = append(names, ""), append(above, 0)
 		return row.Scan(&names[len(names)-1], &above[len(above)-1])
-	}, idleAwaitedSQL, q.id, q.allReaders)
+	}, idleAwaitedSQL, Args{{"queue", q.id}, {"all_readers", q.allReaders}})
 	return names, above, err
 }
 
@@ -169,7 +162,9 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 		return nil
 	}
 	for from := 0; from < q.partitions; from += idleStep {
-		if err := query(add, idleGroupsSQL, q.id, from, from+idleStep, names, q.allReaders, above); err != nil {
+		if err := query(add, idleGroupsSQL, Args{
+			{"queue", q.id}, {"from", from}, {"below", from + idleStep}, {"groups", names}, {"all_readers", q.allReaders}, {"above", above},
+		}); err != nil {
 			return nil, err
 		}
 	}

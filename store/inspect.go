@@ -7,21 +7,16 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	sizeListSQL     = statement("size_list")
-	producerListSQL = statement("producer_list")
-)
-
 // Sizes returns the retained bytes of each partition, in order. A missing partition has size 0.
 func (db *DB) Sizes(ctx context.Context, partitions []int64) ([]int64, error) {
 	type sized struct {
 		i    int
 		size int64
 	}
-	rows, err := readRows(ctx, db, db.admin, "read log sizes", func(row pgx.CollectableRow) (s sized, err error) {
+	rows, err := queryRows(ctx, db, sizeListSQL, Args{{"partitions", partitions}}, func(row pgx.CollectableRow) (s sized, err error) {
 		err = row.Scan(&s.i, &s.size)
 		return s, err
-	}, sizeListSQL, partitions)
+	})
 	sizes := make([]int64, len(partitions))
 	for _, r := range rows {
 		sizes[r.i-1] = r.size
@@ -42,8 +37,10 @@ type ProducerRow struct {
 // Producers lists up to max idempotent producers that wrote to a partition within the given number
 // of seconds, ordered by id.
 func (db *DB) Producers(ctx context.Context, partition int64, seconds, max int) ([]ProducerRow, error) {
-	return readRows(ctx, db, db.admin, "list producers", func(row pgx.CollectableRow) (r ProducerRow, err error) {
+	return queryRows(ctx, db, producerListSQL, Args{
+		{"partition", partition}, {"seconds", seconds}, {"limit", max},
+	}, func(row pgx.CollectableRow) (r ProducerRow, err error) {
 		err = row.Scan(&r.ID, &r.Epoch, &r.LastSequence, &r.UpdatedAt, &r.TxnOpen, &r.TxnStartOffset)
 		return r, err
-	}, producerListSQL, partition, seconds, max)
+	})
 }

@@ -12,19 +12,6 @@ import (
 // A job is a message as one group sees it. Nothing is stored for one that succeeds: its state follows from the
 // group's offsets, leases and retries, and from the dead letters.
 
-var (
-	jobGroupSQL     = statement("job_group")
-	jobStatesSQL    = statement("job_states")
-	jobsStartedSQL  = statement("jobs_started")
-	jobPositionsSQL = statement("job_positions")
-	jobRetrySQL     = statement("job_retry")
-	jobCancelSQL    = statement("job_cancel")
-	jobsCanceledSQL = statement("jobs_canceled")
-	jobsFailingSQL  = statement("jobs_failing")
-	groupPauseSQL   = statement("group_pause")
-	groupsPausedSQL = statement("groups_paused")
-)
-
 // JobGroup describes a group in one queue.
 type JobGroup struct {
 	Kind    GroupKind // empty without a subscription
@@ -37,7 +24,7 @@ type JobGroup struct {
 // JobGroup describes a group, or returns ErrNotFound if the queue is deleted.
 func (db *DB) JobGroup(ctx context.Context, g GroupQueue, kafka *KafkaGroup) (JobGroup, error) {
 	slot, id := kafka.params()
-	return only(readRows(ctx, db, db.admin, "find a group", pgx.RowToStructByPos[JobGroup], jobGroupSQL, g.Queue, g.Group, slot, id))
+	return only(queryRows(ctx, db, jobGroupSQL, Args{{"queue", g.Queue}, {"group", g.Group}, {"slot", slot}, {"id", id}}, pgx.RowToStructByPos[JobGroup]))
 }
 
 // JobRow is the state of a job.
@@ -53,7 +40,7 @@ type JobRow struct {
 
 // JobStates returns the state of each offset, in order.
 func (db *DB) JobStates(ctx context.Context, k ShareKey, offsets []int64) ([]JobRow, error) {
-	return readRows(ctx, db, db.admin, "read jobs", pgx.RowToStructByPos[JobRow], jobStatesSQL, k.Group, k.Partition, offsets)
+	return queryRows(ctx, db, jobStatesSQL, Args{{"group", k.Group}, {"partition", k.Partition}, {"offsets", offsets}}, pgx.RowToStructByPos[JobRow])
 }
 
 // StartedJob is a job that its group has begun and not settled.
@@ -68,10 +55,18 @@ type StartedJob struct {
 // partition id and offset, and start at that pair. total counts up to countMax of them, which must be at
 // least limit. The cost does not depend on the backlog.
 func (db *DB) StartedJobs(ctx context.Context, g GroupQueue, state string, from [2]int64, limit, countMax int) (jobs []StartedJob, total int, err error) {
-	jobs, err = readRows(ctx, db, db.admin, "list jobs", func(row pgx.CollectableRow) (j StartedJob, err error) {
+	jobs, err = queryRows(ctx, db, jobsStartedSQL, Args{
+		{"queue", g.Queue},
+		{"group", g.Group},
+		{"state", orNull(state)},
+		{"partition", from[0]},
+		{"offset", from[1]},
+		{"limit", limit},
+		{"count_max", countMax},
+	}, func(row pgx.CollectableRow) (j StartedJob, err error) {
 		err = row.Scan(&j.Partition, &j.Name, &j.IndexFrom, &j.Offset, &j.State, &j.Deliveries, &j.Failures, &j.LastError, &j.Until, &total)
 		return j, err
-	}, jobsStartedSQL, g.Queue, g.Group, orNull(state), from[0], from[1], limit, countMax)
+	})
 	return jobs, total, err
 }
 
@@ -83,21 +78,22 @@ type JobPosition struct {
 
 // JobPositions returns a group's position in each partition, in order.
 func (db *DB) JobPositions(ctx context.Context, g GroupQueue, partitions []int64) ([]JobPosition, error) {
-	return readRows(ctx, db, db.admin, "read jobs", pgx.RowToStructByPos[JobPosition], jobPositionsSQL, g.Queue, g.Group, partitions)
+	return queryRows(ctx, db, jobPositionsSQL, Args{{"queue", g.Queue}, {"group", g.Group}, {"partitions", partitions}}, pgx.RowToStructByPos[JobPosition])
 }
 
 // RetryJob ends the delay of a job that is retrying, or its hold, and returns the state that it had. A retry with the
 // same call id returns the first attempt's result.
 func (db *DB) RetryJob(ctx context.Context, call uuid.UUID, k ShareKey, offset int64) (was string, err error) {
-	return only(writeRows(ctx, db, db.write, "retry a job", pgx.RowTo[string], jobRetrySQL, call, k.Partition, k.Group, offset))
+	return only(Query[string](ctx, db, jobRetrySQL, Args{{"call", call}, {"partition", k.Partition}, {"group", k.Group}, {"offset", offset}}))
 }
 
 // CancelJob makes a group skip an unfinished job, and returns the state that it had. id is the message's.
 // It returns ErrNotFound if the group has no subscription, and ErrTooManyAcked at AckedMax. A retry with the
 // same call id returns the first attempt's result.
 func (db *DB) CancelJob(ctx context.Context, call uuid.UUID, k ShareKey, offset int64, id []byte) (was string, err error) {
-	was, err = only(writeRows(ctx, db, db.write, "cancel a job", pgx.RowTo[string], jobCancelSQL,
-		call, k.Partition, k.Group, offset, append([]byte{}, id...), AckedMax))
+	was, err = only(Query[string](ctx, db, jobCancelSQL, Args{
+		{"call", call}, {"partition", k.Partition}, {"group", k.Group}, {"offset", offset}, {"id", append([]byte{}, id...)}, {"acked_max", AckedMax},
+	}))
 	switch was {
 	case "unknown":
 		return "", ErrNotFound
@@ -115,7 +111,7 @@ type CanceledJob struct {
 
 // CanceledJobs returns the canceled jobs of a lease for which it has sent no ack yet.
 func (db *DB) CanceledJobs(ctx context.Context, lease uuid.UUID) ([]CanceledJob, error) {
-	return readRows(ctx, db, db.read, "find canceled jobs", pgx.RowToStructByPos[CanceledJob], jobsCanceledSQL, lease.String())
+	return queryRows(ctx, db, jobsCanceledSQL, Args{{"lease", lease.String()}}, pgx.RowToStructByPos[CanceledJob])
 }
 
 // FailingJobs sums up a group's unfinished jobs that have failed.
@@ -127,13 +123,13 @@ type FailingJobs struct {
 
 // FailingJobs returns a row for each group that has any. Its cost grows with their number.
 func (db *DB) FailingJobs(ctx context.Context) ([]FailingJobs, error) {
-	return readRows(ctx, db, db.admin, "count failing jobs", pgx.RowToStructByPos[FailingJobs], jobsFailingSQL)
+	return queryRows(ctx, db, jobsFailingSQL, nil, pgx.RowToStructByPos[FailingJobs])
 }
 
 // PauseGroup pauses or resumes a group, and reports whether that changed it. It returns ErrNotFound if the group
 // has no subscription. A retry with the same call id returns the first attempt's result.
 func (db *DB) PauseGroup(ctx context.Context, call uuid.UUID, g GroupQueue, paused bool) (changed bool, err error) {
-	result, err := only(writeRows(ctx, db, db.write, "pause or resume a group", pgx.RowTo[*bool], groupPauseSQL, call, g.Queue, g.Group, paused))
+	result, err := only(Query[*bool](ctx, db, groupPauseSQL, Args{{"call", call}, {"queue", g.Queue}, {"group", g.Group}, {"paused", paused}}))
 	if err != nil || result == nil {
 		return false, cmp.Or(err, ErrNotFound)
 	}
@@ -142,5 +138,5 @@ func (db *DB) PauseGroup(ctx context.Context, call uuid.UUID, g GroupQueue, paus
 
 // PausedGroups lists the paused groups of all queues.
 func (db *DB) PausedGroups(ctx context.Context) ([]GroupQueue, error) {
-	return readRows(ctx, db, db.admin, "list paused groups", pgx.RowToStructByPos[GroupQueue], groupsPausedSQL)
+	return queryRows(ctx, db, groupsPausedSQL, nil, pgx.RowToStructByPos[GroupQueue])
 }

@@ -20,12 +20,8 @@ func TestOnlyANewKafkaSubscriptionWaitsForTheStandby(t *testing.T) {
 	fill(t, pool, partitions(t, db, "written", 1)[0], stored{records: 1, size: 10})
 	exec(t, pool, `UPDATE queues SET auto_created = true; SELECT partitions_ensure('orders', '{order-1}')`)
 	subscribe := func(ctx context.Context, group, queue string) error {
-		type args struct {
-			Group  string
-			Queues []int64
-		}
 		ids := query[[]int64](t, pool, `SELECT array_agg(id) FROM queues WHERE name = $1`, queue)
-		_, err := store.Query[args, struct{}]("kafka_subscribe")(ctx, db, args{group, ids})
+		_, err := store.Query[struct{}](ctx, db, store.KafkaSubscribeSQL, store.Args{{"group", group}, {"queues", ids}})
 		return err
 	}
 	if err := subscribe(t.Context(), "known", "orders"); err != nil {

@@ -8,15 +8,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
-)
-
-var (
-	txnCreateSQL  = statement("txn_create")
-	txnAddSQL     = statement("txn_add")
-	txnOffsetsSQL = statementWithNames("txn_offsets")
-	txnEndSQL     = statementWithNames("txn_end")
-	txnExpireSQL  = statement("txn_expire")
 )
 
 // TxnSizeMax limits the partitions and the offsets of a Kafka transaction, so that ending
@@ -50,27 +41,43 @@ type TxnRef struct {
 // CreateTxnID creates a transactional id for a new producer id, at epoch 0. It returns
 // false if another producer has the id. It is idempotent.
 func (db *DB) CreateTxnID(ctx context.Context, id string, producer int64, timeout time.Duration) (bool, error) {
-	return only(writeRows(ctx, db, db.write, "create transactional id", pgx.RowTo[bool], txnCreateSQL, []byte(id), producer, timeout.Milliseconds()))
+	return only(Query[bool](ctx, db, txnCreateSQL, Args{{"id", []byte(id)}, {"producer", producer}, {"timeout_ms", timeout.Milliseconds()}}))
 }
 
 // AddToTxn adds partitions, and a group unless it is empty, to a transaction. It begins
 // the transaction if necessary, and is idempotent.
 func (db *DB) AddToTxn(ctx context.Context, t TxnRef, partitions []int64, group string) (TxnStatus, error) {
-	return only(writeRows(ctx, db, db.write, "add to transaction", pgx.RowTo[TxnStatus], txnAddSQL,
-		[]byte(t.ID), t.Producer.ID, t.Producer.Epoch, orNull(t.Serial), partitions, orNull(group), TxnSizeMax, true))
+	return only(Query[TxnStatus](ctx, db, txnAddSQL, Args{
+		{"id", []byte(t.ID)},
+		{"producer", t.Producer.ID},
+		{"epoch", t.Producer.Epoch},
+		{"serial", orNull(t.Serial)},
+		{"partitions", partitions},
+		{"group", orNull(group)},
+		{"limit", TxnSizeMax},
+		{"durable", true},
+	}))
 }
 
 // AddToTxnBeforeAppend is AddToTxn without the wait for a WAL flush. The Append that follows
 // makes it durable, or reports PartNotAdded if a crash lost it.
 func (db *DB) AddToTxnBeforeAppend(ctx context.Context, t TxnRef, partitions []int64) (TxnStatus, error) {
-	return only(pollRows(ctx, db, db.write, "add to transaction", pgx.RowTo[TxnStatus], txnAddSQL,
-		[]byte(t.ID), t.Producer.ID, t.Producer.Epoch, orNull(t.Serial), partitions, nil, TxnSizeMax, false))
+	return only(Query[TxnStatus](ctx, db, txnAddBeforeAppendSQL, Args{
+		{"id", []byte(t.ID)},
+		{"producer", t.Producer.ID},
+		{"epoch", t.Producer.Epoch},
+		{"serial", orNull(t.Serial)},
+		{"partitions", partitions},
+		{"group", nil},
+		{"limit", TxnSizeMax},
+		{"durable", false},
+	}))
 }
 
 // AddTxnOffsets stores offsets that take effect if the transaction commits. It is idempotent.
 func (db *DB) AddTxnOffsets(ctx context.Context, t TxnRef, group string, under Fence, cursors []CursorRow) (TxnStatus, error) {
 	parts, offsets, epochs, metadata := cursorColumns(cursors)
-	return only(writeRows(ctx, db, db.write, "add offsets to transaction", pgx.RowTo[TxnStatus], txnOffsetsSQL.text, txnOffsetsSQL.bind(namedArgs{
+	return only(Query[TxnStatus](ctx, db, txnOffsetsSQL, Args{
 		{"id", []byte(t.ID)},
 		{"producer", t.Producer.ID},
 		{"epoch", t.Producer.Epoch},
@@ -84,7 +91,7 @@ func (db *DB) AddTxnOffsets(ctx context.Context, t TxnRef, group string, under F
 		{"offset", offsets},
 		{"leader_epoch", epochs},
 		{"metadata", metadata},
-	})...))
+	}))
 }
 
 // MarkerSegment is an uncompressed segment that holds one transaction marker.
@@ -170,6 +177,6 @@ func (result *txnEndedJSON) decode(epoch int32) TxnEnded {
 // have no open transaction and were unused for idle. It returns the id to continue after,
 // or "" at the end.
 func (db *DB) ExpireTxnIDs(ctx context.Context, after string, rowsMax int, idle time.Duration) (string, error) {
-	last, err := only(pollRows(ctx, db, db.admin, "expire transactional ids", pgx.RowTo[[]byte], txnExpireSQL, []byte(after), rowsMax, idle.Milliseconds()))
+	last, err := only(Query[[]byte](ctx, db, txnExpireSQL, Args{{"after", []byte(after)}, {"limit", rowsMax}, {"idle_ms", idle.Milliseconds()}}))
 	return string(last), err
 }

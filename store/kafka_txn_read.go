@@ -8,15 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	txnFindSQL       = statement("txn_find")
-	txnSerialSQL     = statement("txn_serial")
-	txnListSQL       = statement("txn_list")
-	txnOfProducerSQL = statement("txn_of_producer")
-	txnOpenSQL       = statement("txn_open")
-	txnPendingSQL    = statement("txn_pending")
-)
-
 // TxnState is the state of a transactional id, under Kafka's name. There are no Prepare
 // states, because a transaction ends in one commit.
 type TxnState string
@@ -75,23 +66,23 @@ func scanTxn(row pgx.CollectableRow) (t TxnRow, err error) {
 
 // FindTxn returns a transactional id, or ErrNotFound.
 func (db *DB) FindTxn(ctx context.Context, id string) (TxnRow, error) {
-	return only(readRows(ctx, db, db.read, "find transaction", scanTxn, txnFindSQL, []byte(id)))
+	return only(queryRows(ctx, db, txnFindSQL, Args{{"id", []byte(id)}}, scanTxn))
 }
 
 // TxnSerial returns the serial of an id's open transaction, or else of its next one.
 func (db *DB) TxnSerial(ctx context.Context, id string) (int64, error) {
-	return only(readRows(ctx, db, db.read, "find transaction", pgx.RowTo[int64], txnSerialSQL, []byte(id)))
+	return only(Query[int64](ctx, db, txnSerialSQL, Args{{"id", []byte(id)}}))
 }
 
 // ListTxns returns up to rowsMax transactional ids above after, in order.
 func (db *DB) ListTxns(ctx context.Context, after string, rowsMax int) ([]TxnRow, error) {
-	return readRows(ctx, db, db.admin, "list transactions", scanTxn, txnListSQL, []byte(after), rowsMax)
+	return queryRows(ctx, db, txnListSQL, Args{{"after", []byte(after)}, {"limit", rowsMax}}, scanTxn)
 }
 
 // OpenTxnOf returns the transactional id under which a producer has an open transaction,
 // or ErrNotFound.
 func (db *DB) OpenTxnOf(ctx context.Context, producer int64) (TxnRow, error) {
-	id, err := only(readRows(ctx, db, db.admin, "find transaction", pgx.RowTo[[]byte], txnOfProducerSQL, producer))
+	id, err := only(Query[[]byte](ctx, db, txnOfProducerSQL, Args{{"producer", producer}}))
 	if err != nil {
 		return TxnRow{}, err
 	}
@@ -107,10 +98,10 @@ type OpenTxns struct {
 
 // OpenTxns returns the summary, with up to overdueMax ids.
 func (db *DB) OpenTxns(ctx context.Context, overdueMax int) (OpenTxns, error) {
-	return only(readRows(ctx, db, db.admin, "list open transactions", pgx.RowToStructByPos[OpenTxns], txnOpenSQL, overdueMax))
+	return only(queryRows(ctx, db, txnOpenSQL, Args{{"overdue_max", overdueMax}}, pgx.RowToStructByPos[OpenTxns]))
 }
 
 // PendingOffsets returns the partitions in which an open transaction holds an offset of a group.
 func (db *DB) PendingOffsets(ctx context.Context, group string) ([]TxnPartition, error) {
-	return readRows(ctx, db, db.read, "list pending offsets", pgx.RowToStructByPos[TxnPartition], txnPendingSQL, group)
+	return queryRows(ctx, db, txnPendingSQL, Args{{"group", group}}, pgx.RowToStructByPos[TxnPartition])
 }

@@ -9,11 +9,6 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-var (
-	txnsAddSQL = statement("txns_add")
-	txnEndsSQL = statementWithNames("txn_ends")
-)
-
 // TxnAddition adds partitions to a transaction of version 2.
 type TxnAddition struct {
 	TxnRef
@@ -32,7 +27,14 @@ func (db *DB) AddToTxnsBeforeAppend(ctx context.Context, additions []TxnAddition
 		partitionsAt[i+1] = int32(len(partitions))
 	}
 	statuses := make([]TxnStatus, n)
-	_, err := pollRows(ctx, db, db.write, "add to transaction", func(row pgx.CollectableRow) (_ struct{}, err error) {
+	_, err := queryRows(ctx, db, txnsAddSQL, Args{
+		{"ids", ids},
+		{"producers", producers},
+		{"epochs", epochs},
+		{"partitions", partitions},
+		{"partitions_at", partitionsAt},
+		{"limit", TxnSizeMax},
+	}, func(row pgx.CollectableRow) (_ struct{}, err error) {
 		var number int
 		var status TxnStatus
 		err = row.Scan(&number, &status)
@@ -40,7 +42,7 @@ func (db *DB) AddToTxnsBeforeAppend(ctx context.Context, additions []TxnAddition
 			statuses[number-1] = status
 		}
 		return struct{}{}, err
-	}, txnsAddSQL, ids, producers, epochs, partitions, partitionsAt, TxnSizeMax)
+	})
 	return statuses, err
 }
 
@@ -59,11 +61,10 @@ func (db *DB) EndTxns(ctx context.Context, ends []TxnEnd) ([]TxnEnded, error) {
 }
 
 // endTxns runs the statement txn_end or txn_ends.
-func (db *DB) endTxns(ctx context.Context, s *namedStatement, ends []TxnEnd) ([]TxnEnded, error) {
-	const verb = "end transaction"
-	conn, err := db.write.Acquire(ctx)
+func (db *DB) endTxns(ctx context.Context, s *Statement, ends []TxnEnd) ([]TxnEnded, error) {
+	conn, err := db.acquire(ctx, s)
 	if err != nil {
-		return nil, db.acquireError(verb, err)
+		return nil, err
 	}
 	defer conn.Release()
 	ctx, cancel := db.withResponseTimeout(ctx)
@@ -71,7 +72,7 @@ func (db *DB) endTxns(ctx context.Context, s *namedStatement, ends []TxnEnd) ([]
 	epoch := incarnationOf(conn.Conn()).Epoch
 	var results []*txnEndedJSON
 	err = conn.QueryRow(ctx, s.text, s.bind(txnEndArgs(ends, epoch))...).Scan(&results)
-	if err := db.writeError(verb, conn.Conn(), err); err != nil {
+	if err := db.callError(s, conn.Conn(), err); err != nil {
 		return nil, err
 	}
 	var out []TxnEnded
@@ -81,8 +82,8 @@ func (db *DB) endTxns(ctx context.Context, s *namedStatement, ends []TxnEnd) ([]
 	return out, nil
 }
 
-func txnEndArgs(ends []TxnEnd, epoch int32) namedArgs {
-	return namedArgs{
+func txnEndArgs(ends []TxnEnd, epoch int32) Args {
+	return Args{
 		{"call", pgbinary.UUIDArray(column(ends, func(e *TxnEnd) [16]byte { return e.Call }))},
 		{"id", column(ends, func(e *TxnEnd) []byte { return []byte(e.Was.ID) })},
 		{"producer", column(ends, func(e *TxnEnd) int64 { return e.Was.Producer.ID })},

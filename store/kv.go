@@ -8,14 +8,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
-)
-
-var (
-	kvCallSQL  = statement("kv_call")
-	kvReadSQL  = statementWithNames("kv_read")
-	kvPurgeSQL = statement("kv_purge")
 )
 
 // KVOp is one operation on a key; see schema/functions/kv/kv_apply.sql.
@@ -63,8 +56,7 @@ func (db *DB) KV(ctx context.Context, call uuid.UUID, repeat bool, ops []KVOp) (
 	if err != nil {
 		return a, fmt.Errorf("apply KV operations: %w", err)
 	}
-	sql, args := beforeDeadline(ctx, kvCallSQL, []any{call, repeat, text}, text)
-	response, err := only(writeRows(ctx, db, db.write, "apply KV operations", pgx.RowTo[[]byte], sql, args...))
+	response, err := only(Query[[]byte](ctx, db, kvCallSQL, Args{{"call", call}, {"repeat", repeat}, {"ops", text}, {"deadline", deadlineOf(ctx, text)}}))
 	if err != nil {
 		return a, err
 	}
@@ -114,14 +106,14 @@ func (db *DB) KVRead(ctx context.Context, keys []KVKey, pages []KVPage, bytesMax
 		upto = append(upto, p.Prefix+lastKey)
 		rows, vals = append(rows, int32(p.Rows)), append(vals, p.Values)
 	}
-	conn, err := db.read.Acquire(ctx)
+	conn, err := db.acquire(ctx, kvReadSQL)
 	if err != nil {
-		return db.acquireError("read keys", err)
+		return err
 	}
 	defer conn.Release()
 	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
-	res, err := conn.Query(ctx, kvReadSQL.text, kvReadSQL.bind(namedArgs{
+	res, err := conn.Query(ctx, kvReadSQL.text, kvReadSQL.bind(Args{
 		{"ns", ns},
 		{"key", key},
 		{"page_ns", pns},
@@ -153,11 +145,11 @@ func (db *DB) KVRead(ctx context.Context, keys []KVKey, pages []KVPage, bytesMax
 			err = res.Err()
 		}
 	}
-	return db.readError("read keys", conn.Conn(), err)
+	return db.callError(kvReadSQL, conn.Conn(), err)
 }
 
 // PurgeKV deletes up to rowsMax keys that expired later than after, oldest first. It returns the
 // number deleted, and the value of after for the next step.
 func (db *DB) PurgeKV(ctx context.Context, after time.Time, rowsMax int) (deleted int, upto time.Time, err error) {
-	return db.purgeAfter(ctx, "purge keys", kvPurgeSQL, after, rowsMax)
+	return db.purgeAfter(ctx, kvPurgeSQL, Args{{"after", after}, {"rows", rowsMax}})
 }

@@ -7,14 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	groupLagSQL     = statement("group_lag")
-	groupLaggingSQL = statement("group_lagging")
-	groupDepthSQL   = statement("group_depth")
-	groupSummarySQL = statement("group_summary")
-	groupQueuesSQL  = statement("group_queues")
-)
-
 // Span is the partitions of a queue with numbers in [From, To). A lag query costs PostgreSQL about
 // 15 µs per partition and group.
 type Span struct {
@@ -69,8 +61,11 @@ func (db *DB) LagCounts(ctx context.Context, spans []Span, groups []SpanGroup) (
 }
 
 func (db *DB) lag(ctx context.Context, spans []Span, groups []SpanGroup, waiting bool) ([]LagRow, error) {
-	args := append(spanArrays(spans), groupArrays(groups)...)
-	return readRows(ctx, db, db.admin, "list lag", scanLag, groupLagSQL, append(args, waiting)...)
+	queues, from, to := spanArrays(spans)
+	numbers, names := groupArrays(groups)
+	return queryRows(ctx, db, groupLagSQL, Args{
+		{"queues", queues}, {"from", from}, {"to", to}, {"spans", numbers}, {"groups", names}, {"waiting", waiting},
+	}, scanLag)
 }
 
 // Lagging returns the limit pairs of partition and group with the earliest ReadyAt, in that
@@ -86,24 +81,27 @@ func (db *DB) LaggingNamed(ctx context.Context, spans []Span, groups []SpanGroup
 }
 
 func (db *DB) lagging(ctx context.Context, spans []Span, groups []SpanGroup, before *time.Time, limit int, onlyNamed bool) ([]LagRow, error) {
-	args := append(spanArrays(spans), groupArrays(groups)...)
-	return readRows(ctx, db, db.admin, "list lagging groups", scanLag, groupLaggingSQL, append(args, before, limit, onlyNamed)...)
+	queues, from, to := spanArrays(spans)
+	numbers, names := groupArrays(groups)
+	return queryRows(ctx, db, groupLaggingSQL, Args{
+		{"queues", queues}, {"from", from}, {"to", to}, {"spans", numbers}, {"groups", names}, {"before", before}, {"limit", limit}, {"only_named", onlyNamed},
+	}, scanLag)
 }
 
-func spanArrays(spans []Span) []any {
-	queues, from, to := make([]int64, len(spans)), make([]int32, len(spans)), make([]int32, len(spans))
+func spanArrays(spans []Span) (queues []int64, from, to []int32) {
+	queues, from, to = make([]int64, len(spans)), make([]int32, len(spans)), make([]int32, len(spans))
 	for i, s := range spans {
 		queues[i], from[i], to[i] = s.Queue, int32(s.From), int32(s.To)
 	}
-	return []any{queues, from, to}
+	return queues, from, to
 }
 
-func groupArrays(groups []SpanGroup) []any {
-	spans, names := make([]int32, len(groups)), make([]string, len(groups))
+func groupArrays(groups []SpanGroup) (spans []int32, names []string) {
+	spans, names = make([]int32, len(groups)), make([]string, len(groups))
 	for i, g := range groups {
 		spans[i], names[i] = int32(g.Span+1), g.Group
 	}
-	return []any{spans, names}
+	return spans, names
 }
 
 func scanLag(row pgx.CollectableRow) (r LagRow, err error) {
@@ -128,7 +126,9 @@ func (db *DB) Depth(ctx context.Context, span Span, groups []string) ([]DepthRow
 	if groups == nil {
 		groups = []string{}
 	}
-	return readRows(ctx, db, db.admin, "measure depth", pgx.RowToStructByPos[DepthRow], groupDepthSQL, span.Queue, span.From, span.To, groups)
+	return queryRows(ctx, db, groupDepthSQL, Args{
+		{"queue", span.Queue}, {"from", span.From}, {"to", span.To}, {"groups", groups},
+	}, pgx.RowToStructByPos[DepthRow])
 }
 
 // LagSummary is a group's lag in one span.
@@ -165,11 +165,12 @@ func (db *DB) LagSummaries(ctx context.Context, spans []Span) ([]LagSummary, err
 		r.Span--
 		return r, err
 	}
-	return readRows(ctx, db, db.admin, "count messages", scan, groupSummarySQL, spanArrays(spans)...)
+	queues, from, to := spanArrays(spans)
+	return queryRows(ctx, db, groupSummarySQL, Args{{"queues", queues}, {"from", from}, {"to", to}}, scan)
 }
 
 // GroupQueues returns the sorted names of the queues in which a group has a cursor or a
 // subscription.
 func (db *DB) GroupQueues(ctx context.Context, group string) ([]string, error) {
-	return readRows(ctx, db, db.admin, "list queues of a group", pgx.RowTo[string], groupQueuesSQL, group)
+	return Query[string](ctx, db, groupQueuesSQL, Args{{"group", group}})
 }

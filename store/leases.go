@@ -8,13 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	leaseExtendSQL  = statement("lease_extend")
-	leaseFindSQL    = statement("lease_find")
-	leaseReleaseSQL = statement("lease_release")
-	leasesPurgeSQL  = statement("leases_purge")
-)
-
 // ExtendLease makes a live lease last for at least by from now. If by is 0, it uses the lease's
 // original duration. It returns the number of partitions in which the lease is live, which is 0 if
 // it has ended, and its expiry by the database's clock. It is idempotent.
@@ -28,10 +21,12 @@ func (db *DB) ExtendLease(ctx context.Context, lease uuid.UUID, by time.Duration
 		renewed int
 		until   *time.Time
 	}
-	a, err := only(writeRows(ctx, db, db.write, "extend lease", func(row pgx.CollectableRow) (a result, err error) {
+	a, err := only(queryRows(ctx, db, forLease(lease, leaseExtendSQL, unorderedExtendSQL), Args{
+		{"lease", lease}, {"ms", ms},
+	}, func(row pgx.CollectableRow) (a result, err error) {
 		err = row.Scan(&a.renewed, &a.until)
 		return a, err
-	}, forLease(lease, leaseExtendSQL, unorderedExtendSQL), lease, ms))
+	}))
 	if err == nil && a.until != nil {
 		until = *a.until
 	}
@@ -42,7 +37,7 @@ func (db *DB) ExtendLease(ctx context.Context, lease uuid.UUID, by time.Duration
 // than after. It returns the number deleted, and the value of after for the next step. The zero
 // time starts at the oldest.
 func (db *DB) PurgeLeases(ctx context.Context, after time.Time, keepSeconds, rowsMax int) (deleted int, upto time.Time, err error) {
-	return db.purgeAfter(ctx, "purge leases", leasesPurgeSQL, after, keepSeconds, rowsMax)
+	return db.purgeAfter(ctx, leasesPurgeSQL, Args{{"after", after}, {"keep", keepSeconds}, {"rows", rowsMax}})
 }
 
 // LeaseRow holds the group and partitions of a lease.
@@ -53,5 +48,5 @@ type LeaseRow struct {
 
 // Lease returns a lease, which may have ended, or ErrNotFound.
 func (db *DB) Lease(ctx context.Context, lease uuid.UUID) (LeaseRow, error) {
-	return only(readRows(ctx, db, db.read, "find lease", pgx.RowToStructByPos[LeaseRow], leaseFindSQL, lease))
+	return only(queryRows(ctx, db, leaseFindSQL, Args{{"lease", lease}}, pgx.RowToStructByPos[LeaseRow]))
 }

@@ -81,7 +81,7 @@ func TestScanCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	advance()
 	c.exec(writeEntrySQL, []int64{p[4*perRound], p[0]}) // these stay unfinished
 	scan := func() int {
-		return c.pagesOf(store.Statement("unfinished_scan"), store.Bind("unfinished_scan", store.NamedArgs{
+		return c.pagesOf(store.StatementText("unfinished_scan"), store.Bind("unfinished_scan", store.Args{
 			{"queues", []int64{queue}},
 			{"groups", []string{"g"}},
 			{"names", []string{""}},
@@ -104,7 +104,9 @@ func TestScanCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 		"a step": func() int {
 			return c.pagesOf(`SELECT checkpoint_advance($1, 'g', true, 1000, '-infinity', 0)`, queue)
 		},
-		"the lag": func() int { return c.pagesOf(store.Statement("unfinished_numbers"), queue, 100) },
+		"the lag": func() int {
+			return c.pagesOf(store.StatementText("unfinished_numbers"), store.Bind("unfinished_numbers", store.Args{{"queue", queue}, {"limit", 100}})...)
+		},
 	})
 	if n := query[int](t, c.pool, `SELECT count(*) FROM unfinished_partitions`); n != 2 {
 		t.Errorf("%d partitions are recorded, want the 2 unfinished ones", n)
@@ -131,9 +133,13 @@ func TestLimitedJobsCostTheSameUnderAnOpenSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 	}, map[string]func() int{
-		"the limit":      func() int { return c.pagesOf(`SELECT leases_left($1, 'g', 5, $2)`, queue, p) },
-		"a job's state":  func() int { return c.pagesOf(`SELECT job_state($1, 'g', 0)`, p[0]) },
-		"a list of jobs": func() int { return c.pagesOf(store.Statement("jobs_started"), queue, "g", "running", 0, 0, 10, 10) },
+		"the limit":     func() int { return c.pagesOf(`SELECT leases_left($1, 'g', 5, $2)`, queue, p) },
+		"a job's state": func() int { return c.pagesOf(`SELECT job_state($1, 'g', 0)`, p[0]) },
+		"a list of jobs": func() int {
+			return c.pagesOf(store.StatementText("jobs_started"), store.Bind("jobs_started", store.Args{
+				{"queue", queue}, {"group", "g"}, {"state", "running"}, {"partition", 0}, {"offset", 0}, {"limit", 10}, {"count_max", 10},
+			})...)
+		},
 	})
 	if next := query[int](t, c.pool, `SELECT min(start_offset) FROM share_progress`); next != 4*perRound {
 		t.Errorf("the group has finished %d jobs of a partition, want %d", next, 4*perRound)

@@ -7,8 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var logPurgeSQL = statement("log_purge")
-
 // purgeReplaysMax limits the replays that one call cancels. It holds the partition's lock, and must
 // end within the statement timeout.
 const purgeReplaysMax = 10_000
@@ -26,8 +24,9 @@ func (db *DB) PurgeLog(ctx context.Context, partition, before int64, at time.Tim
 		timestamp = new(at.UnixMilli())
 	}
 	for {
-		s, err := only(writeRows(ctx, db, db.admin, "purge a partition", pgx.RowToStructByPos[step], logPurgeSQL,
-			partition, before, timestamp, purgeReplaysMax))
+		s, err := only(queryRows(ctx, db, logPurgeSQL, Args{
+			{"partition", partition}, {"before", before}, {"timestamp", timestamp}, {"replays", purgeReplaysMax},
+		}, pgx.RowToStructByPos[step]))
 		if err == nil && s.LogStart == nil {
 			err = ErrNotFound
 		}

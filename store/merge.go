@@ -7,13 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	mergeDueSQL        = statement("merge_due")
-	mergeCandidatesSQL = statement("merge_candidates")
-	mergeProgressSQL   = statement("merge_progress")
-	segmentsMergeSQL   = statement("segments_merge")
-)
-
 // MergeProgress is the offset at which a pass of the merger continues in a partition.
 type MergeProgress struct {
 	Partition  int64
@@ -36,7 +29,7 @@ type MergeState struct {
 
 // MergeStatesOf returns the state of each pass in those of the given partitions that exist.
 func (db *DB) MergeStatesOf(ctx context.Context, partitions []int64, passes int) ([]MergeState, error) {
-	return readRows(ctx, db, db.admin, "find segments to merge", pgx.RowToStructByPos[MergeState], mergeDueSQL, passes, partitions)
+	return queryRows(ctx, db, mergeDueSQL, Args{{"passes", passes}, {"partitions", partitions}}, pgx.RowToStructByPos[MergeState])
 }
 
 // MergeCandidate describes a segment without its contents.
@@ -50,12 +43,14 @@ type MergeCandidate struct {
 
 // MergeCandidates lists up to limit segments that end in [from, below).
 func (db *DB) MergeCandidates(ctx context.Context, partition, from, below int64, limit int) ([]MergeCandidate, error) {
-	return readRows(ctx, db, db.admin, "list segments to merge", pgx.RowToStructByPos[MergeCandidate], mergeCandidatesSQL, partition, from, below, limit)
+	return queryRows(ctx, db, mergeCandidatesSQL, Args{
+		{"partition", partition}, {"from", from}, {"below", below}, {"limit", limit},
+	}, pgx.RowToStructByPos[MergeCandidate])
 }
 
 // SaveMergeProgress stores progress. A pass of a partition may appear only once.
 func (db *DB) SaveMergeProgress(ctx context.Context, progress []MergeProgress) error {
-	_, err := pollRows(ctx, db, db.admin, "record merge progress", noColumns, mergeProgressSQL, progress)
+	_, err := Query[struct{}](ctx, db, mergeProgressSQL, Args{{"progress", progress}})
 	return err
 }
 
@@ -72,8 +67,16 @@ type MergedSegment struct {
 // MergeSegments stores m. It returns false if the segments have changed or may not be
 // merged. A call with an unknown outcome may be repeated or abandoned.
 func (db *DB) MergeSegments(ctx context.Context, m *MergedSegment) (bool, error) {
-	done, err := only(pollRows(ctx, db, db.admin, "merge segments", pgx.RowTo[bool], segmentsMergeSQL,
-		m.Partition, m.FirstEnd, m.LastEnd, m.Was, m.Offsets, m.Times, m.Header, m.Data))
+	done, err := only(Query[bool](ctx, db, segmentsMergeSQL, Args{
+		{"partition", m.Partition},
+		{"first", m.FirstEnd},
+		{"last", m.LastEnd},
+		{"was", m.Was},
+		{"offsets", m.Offsets},
+		{"times", m.Times},
+		{"header", m.Header},
+		{"data", m.Data},
+	}))
 	if done {
 		db.vacuumAfterRewrite(ctx, int64(len(m.Data)))
 	}

@@ -15,14 +15,6 @@ import (
 	"queenmq/store/internal/eventtrigger"
 )
 
-var (
-	versionTableIdentitySQL = statement("version_table_identity")
-	schemaFindSQL           = statement("schema_find")
-	filesCreateSQL          = statement("files_create")
-	filesListSQL            = statement("files_list")
-	filesPutSQL             = statement("files_put")
-)
-
 // versionTable is tern's. It must be qualified, because tern resets search_path before it
 // updates the table.
 const versionTable = "schema_version"
@@ -75,9 +67,9 @@ func Migrate(ctx context.Context, cfg Config) error {
 	}
 	// Start the first database epoch now. A backup without one would begin at epoch 1
 	// again when restored, and reuse the ids that running brokers hold.
-	_, err = conn.Exec(ctx, featureLevelDeclareSQL, cfg.supportedLevel()) // after a crash, the epoch updates the table brokers
+	_, err = conn.Exec(ctx, featureLevelDeclareSQL.text, featureLevelDeclareSQL.bind(Args{{"level", cfg.supportedLevel()}})...) // after a crash, the epoch updates the table brokers
 	if err == nil {
-		_, err = conn.Exec(ctx, epochObserveSQL, 0)
+		_, err = conn.Exec(ctx, epochObserveSQL.text, epochObserveSQL.bind(Args{{"floor", 0}})...)
 	}
 	if err != nil {
 		return fmt.Errorf("migrate: start the database epoch: %w", lostError(err, conn.IsClosed()))
@@ -184,7 +176,7 @@ func checkMigrated(ctx context.Context, conn *pgx.Conn, cfg Config, rights schem
 
 // recordFiles records files as applied and in use now.
 func recordFiles(ctx context.Context, conn *pgx.Conn, files []sqlFile) error {
-	if _, err := conn.Exec(ctx, filesPutSQL, fileNames(files), column(files, (*sqlFile).checksum)); err != nil {
+	if _, err := conn.Exec(ctx, filesPutSQL.text, filesPutSQL.bind(Args{{"names", fileNames(files)}, {"checksums", column(files, (*sqlFile).checksum)}})...); err != nil {
 		return fmt.Errorf("record the applied files: %w", err)
 	}
 	return nil
@@ -215,14 +207,14 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 		return err
 	}
 	// This table comes first, because it marks the version table as Queen's. See checkNames.
-	if _, err := conn.Exec(ctx, filesCreateSQL); err != nil {
+	if _, err := conn.Exec(ctx, filesCreateSQL.text); err != nil {
 		return fmt.Errorf("create schema_files table: %w", err)
 	}
 	m, err := migrate.NewMigrator(ctx, conn, quote(cfg.Schema)+"."+versionTable)
 	if err != nil {
 		return fmt.Errorf("version table: %w", err)
 	}
-	if _, err := conn.Exec(ctx, versionTableIdentitySQL); err != nil {
+	if _, err := conn.Exec(ctx, versionTableIdentitySQL.text); err != nil {
 		return fmt.Errorf("set the replica identity of the version table: %w", err)
 	}
 	if err := m.LoadMigrations(sub); err != nil {
@@ -266,7 +258,7 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 	if err := excludeOlderReleases(ctx, conn, len(shipped), len(shipped)); err != nil { // in case no migration was missing
 		return err
 	}
-	if _, err := conn.Exec(ctx, versionCommentSQL); err != nil {
+	if _, err := conn.Exec(ctx, versionCommentSQL.text); err != nil {
 		return fmt.Errorf("comment on the version table: %w", err)
 	}
 	return recordFiles(ctx, conn, slices.DeleteFunc(shipped, func(f sqlFile) bool { _, recorded := applied[f.name]; return recorded }))
@@ -279,7 +271,7 @@ type querier interface {
 
 // appliedFiles returns the checksums of the applied files, by name.
 func appliedFiles(ctx context.Context, q querier) (map[string]string, error) {
-	rows, err := q.Query(ctx, filesListSQL)
+	rows, err := q.Query(ctx, filesListSQL.text)
 	if err != nil {
 		return nil, fmt.Errorf("list applied files: %w", err)
 	}

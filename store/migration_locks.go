@@ -15,12 +15,6 @@ import (
 	"queenmq/store/internal/wait"
 )
 
-var (
-	migrationLockSQL   = statement("migration_lock")
-	migrationUnlockSQL = statement("migration_unlock")
-	lockTimeoutSetSQL  = statement("lock_timeout_set")
-)
-
 const (
 	// migrationLockPoll is the pause between attempts to take the migration lock.
 	migrationLockPoll = 50 * time.Millisecond
@@ -51,7 +45,7 @@ func withMigrationLock(ctx context.Context, conn *pgx.Conn, cfg Config, attempt 
 		if !isLockConflict(err) {
 			return err // endMigrationSession releases the lock
 		}
-		if _, err := conn.Exec(ctx, migrationUnlockSQL); err != nil {
+		if _, err := conn.Exec(ctx, migrationUnlockSQL.text); err != nil {
 			return fmt.Errorf("release the migration lock: %w", err)
 		}
 		cfg.Log.Warn("migration is blocked by another session, such as pg_dump or an open transaction; see pg_stat_activity",
@@ -68,7 +62,7 @@ func takeMigrationLock(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	defer warnOfLongWait(cfg, "waiting for another migration to finish").Stop()
 	for {
 		var locked bool
-		if err := conn.QueryRow(ctx, migrationLockSQL).Scan(&locked); err != nil || locked {
+		if err := conn.QueryRow(ctx, migrationLockSQL.text).Scan(&locked); err != nil || locked {
 			return err
 		}
 		if err := wait.Sleep(ctx, migrationLockPoll); err != nil {
@@ -117,7 +111,7 @@ func endMigrationSession(ctx context.Context, conn *pgx.Conn) {
 }
 
 func setLockTimeout(ctx context.Context, conn *pgx.Conn, timeout time.Duration) error {
-	if _, err := conn.Exec(ctx, lockTimeoutSetSQL, timeout.Milliseconds()); err != nil {
+	if _, err := conn.Exec(ctx, lockTimeoutSetSQL.text, lockTimeoutSetSQL.bind(Args{{"ms", timeout.Milliseconds()}})...); err != nil {
 		return fmt.Errorf("set lock timeout: %w", err)
 	}
 	return nil

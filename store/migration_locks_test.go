@@ -31,7 +31,7 @@ func TestUnreleasedMigrationsBlockOneBusyTableEach(t *testing.T) {
 	conn, err := pgx.Connect(t.Context(), cfg.URL)
 	must(err)
 	defer func() { must(conn.Close(t.Context())) }()
-	_, err = conn.Exec(t.Context(), "CREATE SCHEMA "+cfg.Schema+"; SET search_path = "+cfg.Schema+"; CREATE TABLE schema_version AS SELECT 0 AS version;\n"+store.Statement("files_create"))
+	_, err = conn.Exec(t.Context(), "CREATE SCHEMA "+cfg.Schema+"; SET search_path = "+cfg.Schema+"; CREATE TABLE schema_version AS SELECT 0 AS version;\n"+store.StatementText("files_create"))
 	must(err)
 	released, err := os.ReadFile("testdata/released.sha256")
 	must(err)

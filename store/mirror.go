@@ -8,16 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	mirrorBeginSQL         = statement("mirror_begin")
-	mirrorPromoteSQL       = statement("mirror_promote")
-	mirrorListSQL          = statement("mirror_list")
-	mirrorPartitionListSQL = statement("mirror_partition_list")
-	mirrorReportSQL        = statement("mirror_report")
-	mirrorOffsetsSQL       = statement("mirror_offsets")
-	mirrorGroupListSQL     = statement("mirror_group_list")
-)
-
 // MirrorSource identifies the Kafka topic that a mirror copies.
 type MirrorSource struct {
 	ClusterID string
@@ -77,8 +67,9 @@ func (db *DB) BeginMirror(ctx context.Context, queueID int64, source MirrorSourc
 	if configs != nil {
 		recorded = configs
 	}
-	return only(writeRows(ctx, db, db.admin, "begin mirror", pgx.RowTo[MirrorVerdict], mirrorBeginSQL,
-		queueID, source.ClusterID, source.TopicID, partitions, recorded))
+	return only(Query[MirrorVerdict](ctx, db, mirrorBeginSQL, Args{
+		{"queue", queueID}, {"cluster", source.ClusterID}, {"topic", source.TopicID}, {"partitions", partitions}, {"configs", recorded},
+	}))
 }
 
 // Promotion holds the conditions for making a mirrored topic writable.
@@ -99,22 +90,22 @@ type Promoted struct {
 
 // PromoteMirror makes a mirrored topic writable. It is idempotent.
 func (db *DB) PromoteMirror(ctx context.Context, queueID int64, p Promotion) (Promoted, error) {
-	return only(writeRows(ctx, db, db.admin, "promote mirror", pgx.RowToStructByPos[Promoted], mirrorPromoteSQL, queueID, p.Ends, p.Force))
+	return only(queryRows(ctx, db, mirrorPromoteSQL, Args{{"queue", queueID}, {"ends", p.Ends}, {"force", p.Force}}, pgx.RowToStructByPos[Promoted]))
 }
 
 // Mirrors lists the topics that are or were mirrored, by name.
 func (db *DB) Mirrors(ctx context.Context) ([]Mirror, error) {
-	return readRows(ctx, db, db.read, "list mirrors", pgx.RowToStructByPos[Mirror], mirrorListSQL, 0, int64(math.MaxInt64))
+	return queryRows(ctx, db, mirrorListSQL, Args{{"first", 0}, {"last", int64(math.MaxInt64)}}, pgx.RowToStructByPos[Mirror])
 }
 
 // Mirror returns the mirror of a queue, or ErrNotFound.
 func (db *DB) Mirror(ctx context.Context, queueID int64) (Mirror, error) {
-	return only(readRows(ctx, db, db.read, "find mirror", pgx.RowToStructByPos[Mirror], mirrorListSQL, queueID, queueID))
+	return only(queryRows(ctx, db, mirrorFindSQL, Args{{"first", queueID}, {"last", queueID}}, pgx.RowToStructByPos[Mirror]))
 }
 
 // MirrorPartitions returns the copied partitions of a mirror, by number.
 func (db *DB) MirrorPartitions(ctx context.Context, queueID int64) ([]MirrorPartition, error) {
-	return readRows(ctx, db, db.read, "list mirrored partitions", pgx.RowToStructByPos[MirrorPartition], mirrorPartitionListSQL, queueID)
+	return queryRows(ctx, db, mirrorPartitionListSQL, Args{{"queue", queueID}}, pgx.RowToStructByPos[MirrorPartition])
 }
 
 // MirrorReport is the progress of a mirrored topic, as its mirror sees it.
@@ -129,13 +120,14 @@ type MirrorReport struct {
 
 // ReportMirrors stores reports, and ignores those of topics that are not mirrored.
 func (db *DB) ReportMirrors(ctx context.Context, reports []MirrorReport) error {
-	_, err := writeRows(ctx, db, db.admin, "store mirror progress", noColumns, mirrorReportSQL,
-		column(reports, func(r *MirrorReport) string { return r.Topic }),
-		column(reports, func(r *MirrorReport) int64 { return r.Lag }),
-		column(reports, func(r *MirrorReport) *int64 { return r.SecondsLeft }),
-		column(reports, func(r *MirrorReport) *int64 { return r.CaughtUpMsAgo }),
-		column(reports, func(r *MirrorReport) string { return r.Error }),
-		column(reports, func(r *MirrorReport) string { return r.Stalled }))
+	_, err := Query[struct{}](ctx, db, mirrorReportSQL, Args{
+		{"topics", column(reports, func(r *MirrorReport) string { return r.Topic })},
+		{"lags", column(reports, func(r *MirrorReport) int64 { return r.Lag })},
+		{"seconds_left", column(reports, func(r *MirrorReport) *int64 { return r.SecondsLeft })},
+		{"caught_up_ms_ago", column(reports, func(r *MirrorReport) *int64 { return r.CaughtUpMsAgo })},
+		{"errors", column(reports, func(r *MirrorReport) string { return r.Error })},
+		{"stalled", column(reports, func(r *MirrorReport) string { return r.Stalled })},
+	})
 	return err
 }
 
@@ -161,13 +153,19 @@ type MirrorGroupCopy struct {
 // With validate, it only reports what it would leave out.
 func (db *DB) CopyMirrorGroup(ctx context.Context, group string, kafka *KafkaGroup, share bool, rows []CursorRow, validate bool) (MirrorGroupCopy, error) {
 	slot, id := kafka.params()
-	return only(writeRows(ctx, db, db.admin, "copy offsets", pgx.RowToStructByPos[MirrorGroupCopy], mirrorOffsetsSQL, group, slot, id, share,
-		column(rows, func(r *CursorRow) int64 { return r.Partition }),
-		column(rows, func(r *CursorRow) int64 { return r.Offset }),
-		column(rows, func(r *CursorRow) []byte { return append([]byte{}, r.Metadata...) }), validate))
+	return only(queryRows(ctx, db, mirrorOffsetsSQL, Args{
+		{"group", group},
+		{"slot", slot},
+		{"id", id},
+		{"share", share},
+		{"partition", column(rows, func(r *CursorRow) int64 { return r.Partition })},
+		{"offset", column(rows, func(r *CursorRow) int64 { return r.Offset })},
+		{"metadata", column(rows, func(r *CursorRow) []byte { return append([]byte{}, r.Metadata...) })},
+		{"validate", validate},
+	}, pgx.RowToStructByPos[MirrorGroupCopy]))
 }
 
 // MirrorGroups lists the groups that a mirror has reported, by name.
 func (db *DB) MirrorGroups(ctx context.Context) ([]MirrorGroup, error) {
-	return readRows(ctx, db, db.read, "list mirrored groups", pgx.RowToStructByPos[MirrorGroup], mirrorGroupListSQL)
+	return queryRows(ctx, db, mirrorGroupListSQL, nil, pgx.RowToStructByPos[MirrorGroup])
 }

@@ -9,8 +9,6 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-var mirrorImportSQL = statementWithNames("mirror_import")
-
 // Import extends one partition of a mirrored topic.
 type Import struct {
 	Partition   int64
@@ -67,21 +65,21 @@ type ImportResult struct {
 // Import stores imports, which must be in ascending and distinct partitions, in one call. epoch is
 // the database epoch of the results. A retry of a call that has committed gets ImportMoved.
 func (db *DB) Import(ctx context.Context, imports []Import) (results []ImportResult, epoch int32, err error) {
-	conn, err := db.appends.Acquire(ctx)
+	conn, err := db.acquire(ctx, mirrorImportSQL)
 	if err != nil {
-		return nil, 0, db.acquireError("import", err)
+		return nil, 0, err
 	}
 	defer conn.Release()
 	epoch = incarnationOf(conn.Conn()).Epoch
 	args, data := importArgs(imports, epoch)
-	rows, err := queryWithData(ctx, conn.Conn(), "import", mirrorImportSQL.text, args, data)
+	rows, err := queryWithData(ctx, conn.Conn(), mirrorImportSQL, args, data)
 	if err == nil {
 		results, err = pgx.CollectRows(rows, pgx.RowToStructByPos[ImportResult])
 		if err != nil {
-			deallocateIfInvalid(ctx, conn.Conn(), "import", err)
+			deallocateIfInvalid(ctx, conn.Conn(), mirrorImportSQL, err)
 		}
 	}
-	if err := db.writeError("import", conn.Conn(), err); err != nil {
+	if err := db.callError(mirrorImportSQL, conn.Conn(), err); err != nil {
 		return nil, 0, err
 	}
 	if len(results) != len(imports) {
@@ -106,7 +104,7 @@ func importArgs(imports []Import, epoch int32) (args []any, data [][]byte) {
 	if len(ttls) > 0 {
 		ttls = append(ttls, make([]int64, len(hashes)-len(ttls))...)
 	}
-	return mirrorImportSQL.bind(namedArgs{
+	return mirrorImportSQL.bind(Args{
 		{"epoch", epoch},
 		{"partition", column(imports, func(m *Import) int64 { return m.Partition })},
 		{"cluster", column(imports, func(m *Import) string { return m.Source.ClusterID })},

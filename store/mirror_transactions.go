@@ -7,12 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	mirrorTransactionsPutSQL    = statement("mirror_transactions_put")
-	mirrorTransactionFindSQL    = statement("mirror_transaction_find")
-	mirrorTransactionsExpireSQL = statement("mirror_transactions_expire")
-)
-
 // MirrorTransaction is a transactional id of a mirror's source.
 type MirrorTransaction struct {
 	ID         string // UTF-8
@@ -23,21 +17,22 @@ type MirrorTransaction struct {
 
 // PutMirrorTransactions stores transactional ids of the source. It is idempotent.
 func (db *DB) PutMirrorTransactions(ctx context.Context, list []MirrorTransaction) error {
-	_, err := writeRows(ctx, db, db.admin, "copy transactional ids", noColumns, mirrorTransactionsPutSQL,
-		column(list, func(t *MirrorTransaction) []byte { return []byte(t.ID) }),
-		column(list, func(t *MirrorTransaction) int64 { return t.ProducerID }),
-		column(list, func(t *MirrorTransaction) int32 { return t.CommittedEpoch }))
+	_, err := Query[struct{}](ctx, db, mirrorTransactionsPutSQL, Args{
+		{"ids", column(list, func(t *MirrorTransaction) []byte { return []byte(t.ID) })},
+		{"producers", column(list, func(t *MirrorTransaction) int64 { return t.ProducerID })},
+		{"epochs", column(list, func(t *MirrorTransaction) int32 { return t.CommittedEpoch })},
+	})
 	return err
 }
 
 // MirrorTransaction returns a transactional id of the source with a producer id, or ErrNotFound.
 func (db *DB) MirrorTransaction(ctx context.Context, id string, producer int64) (MirrorTransaction, error) {
-	return only(readRows(ctx, db, db.read, "find copied transactional id", pgx.RowToStructByPos[MirrorTransaction], mirrorTransactionFindSQL, []byte(id), producer))
+	return only(queryRows(ctx, db, mirrorTransactionFindSQL, Args{{"id", []byte(id)}, {"producer", producer}}, pgx.RowToStructByPos[MirrorTransaction]))
 }
 
 // ExpireMirrorTransactions deletes up to rowsMax of those that were last copied at least age ago, and
 // returns their number.
 func (db *DB) ExpireMirrorTransactions(ctx context.Context, rowsMax int, age time.Duration) (int, error) {
-	rows, err := pollRows(ctx, db, db.admin, "expire copied transactional ids", noColumns, mirrorTransactionsExpireSQL, rowsMax, age.Milliseconds())
+	rows, err := Query[struct{}](ctx, db, mirrorTransactionsExpireSQL, Args{{"limit", rowsMax}, {"age_ms", age.Milliseconds()}})
 	return len(rows), err
 }

@@ -7,12 +7,9 @@ import (
 	"slices"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
 
 	"queenmq/store/objects"
 )
-
-var objectsUnknownSQL = statement("objects_unknown")
 
 const auditPage = 500
 
@@ -22,7 +19,7 @@ func (db *DB) UnknownObjects(ctx context.Context, in objects.Store, found func(o
 	var ids []uuid.UUID
 	sizes := map[uuid.UUID]int64{}
 	check := func() error {
-		unknown, err := readRows(ctx, db, db.admin, "find unknown objects", pgx.RowTo[uuid.UUID], objectsUnknownSQL, ids)
+		unknown, err := Query[uuid.UUID](ctx, db, objectsUnknownSQL, Args{{"ids", ids}})
 		for i := 0; err == nil && i < len(unknown); i++ {
 			// The garbage collector may have deleted it since the listing.
 			_, err = in.Size(ctx, unknown[i].String())

@@ -18,14 +18,6 @@ import (
 // This file does the I/O for package lineage.
 
 var (
-	objectLineageReadSQL     = statement("object_lineage_read")
-	objectLineageWriteSQL    = statement("object_lineage_write")
-	objectNewestInheritedSQL = statement("object_newest_inherited")
-	objectsLowerPositionsSQL = statement("objects_lower_positions")
-	objectsHeldSQL           = statement("objects_held")
-)
-
-var (
 	// ErrNoAuthority means that an unknown object may belong to another copy of the database.
 	ErrNoAuthority = errors.New("another copy of this database may need the object; if no other cluster uses the store, run queen storage adopt")
 	// ErrAuthorityNotRecorded means that the authority was checked, but the store refused its renewal.
@@ -64,7 +56,7 @@ type lineageRow struct {
 }
 
 func (db *DB) readLineage(ctx context.Context) (lineageRow, error) {
-	return only(readRows(ctx, db, db.admin, "read the lineage", func(row pgx.CollectableRow) (l lineageRow, err error) {
+	return only(queryRows(ctx, db, objectLineageReadSQL, nil, func(row pgx.CollectableRow) (l lineageRow, err error) {
 		err = row.Scan(&l.text, &l.round.Owner, &l.round.Epoch, &l.round.Now)
 		if err == nil && l.text != nil {
 			err = json.Unmarshal([]byte(*l.text), &l.state)
@@ -73,7 +65,7 @@ func (db *DB) readLineage(ctx context.Context) (lineageRow, error) {
 		}
 		l.round.Now, l.round.NewID = l.round.Now.UTC(), uuid.New()
 		return l, err
-	}, objectLineageReadSQL))
+	}))
 }
 
 // readRound reads both sides, if this database owns the store.
@@ -97,7 +89,9 @@ func (db *DB) replaceLineage(ctx context.Context, old lineageRow, next lineage.S
 	if err != nil {
 		return false, err
 	}
-	rows, err := writeRows(ctx, db, db.admin, "write the lineage", noColumns, objectLineageWriteSQL, old.text, string(text), old.round.Owner, old.round.Epoch)
+	rows, err := Query[struct{}](ctx, db, objectLineageWriteSQL, Args{
+		{"old", old.text}, {"new", string(text)}, {"owner", old.round.Owner}, {"epoch", old.round.Epoch},
+	})
 	return len(rows) > 0, err
 }
 
@@ -116,7 +110,7 @@ func (db *DB) RenewObjectAuthority(ctx context.Context, in objects.Store, delete
 			return err
 		}
 		if l.state.Epoch != l.round.Epoch {
-			if _, err := pollRows(ctx, db, db.admin, "lower the WAL positions of objects", noColumns, objectsLowerPositionsSQL); err != nil {
+			if _, err := Query[struct{}](ctx, db, objectsLowerPositionsSQL, nil); err != nil {
 				return err
 			}
 		}
@@ -153,7 +147,7 @@ func (db *DB) VerifyUpgradedStore(ctx context.Context, in objects.Store) error {
 		return err
 	}
 	// Older unknown objects are left from an earlier restore or failover.
-	newest, err := only(readRows(ctx, db, db.admin, "find the newest inherited object", pgx.RowTo[uuid.UUID], objectNewestInheritedSQL))
+	newest, err := only(Query[uuid.UUID](ctx, db, objectNewestInheritedSQL, nil))
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
@@ -215,7 +209,7 @@ type ObjectDeletion struct {
 
 // ObjectDeletion returns the state after the last RenewObjectAuthority of any broker.
 func (db *DB) ObjectDeletion(ctx context.Context) (ObjectDeletion, error) {
-	return only(readRows(ctx, db, db.admin, "count held objects", pgx.RowTo[ObjectDeletion], objectsHeldSQL))
+	return only(Query[ObjectDeletion](ctx, db, objectsHeldSQL, nil))
 }
 
 // Obstacle describes a cause that may need an operator, and its fix. Both are empty if there is none.

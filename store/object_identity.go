@@ -12,13 +12,6 @@ import (
 	"queenmq/store/objects"
 )
 
-var (
-	objectStoreReadSQL    = statement("object_store_read")
-	objectStoreProposeSQL = statement("object_store_propose")
-	objectStoreConfirmSQL = statement("object_store_confirm")
-	objectStoreAdoptSQL   = statement("object_store_adopt")
-)
-
 // Errors about the identity of the object store.
 var (
 	// ErrWrongStore means that the configured store is not the cluster's, or none is configured.
@@ -65,7 +58,7 @@ type ObjectStoreState struct {
 
 // ObjectStore returns the database's record of its object store.
 func (db *DB) ObjectStore(ctx context.Context) (ObjectStoreState, error) {
-	return only(readRows(ctx, db, db.admin, "read the object store's identity", pgx.RowTo[ObjectStoreState], objectStoreReadSQL, BrokerDeadAfter.Milliseconds()))
+	return only(Query[ObjectStoreState](ctx, db, objectStoreReadSQL, Args{{"dead_ms", BrokerDeadAfter.Milliseconds()}}))
 }
 
 // Check compares a store, which may be nil, with the record. It returns ErrWrongStore,
@@ -107,11 +100,11 @@ func (db *DB) AttachObjectStore(ctx context.Context, to objects.Store) error {
 	}
 	marker, err := readMarker(ctx, to)
 	if errors.Is(err, objects.ErrNotFound) {
-		marker, err = only(writeRows(ctx, db, db.admin, "propose the object store", func(row pgx.CollectableRow) (StoreIdentity, error) {
+		marker, err = only(queryRows(ctx, db, objectStoreProposeSQL, Args{{"location", to.String()}}, func(row pgx.CollectableRow) (StoreIdentity, error) {
 			id := StoreIdentity{Cluster: state.Cluster}
 			err := row.Scan(&id.Store, &id.Owner)
 			return id, err
-		}, objectStoreProposeSQL, to.String()))
+		}))
 		if errors.Is(err, ErrNotFound) {
 			return nil // another broker was first
 		}
@@ -125,7 +118,7 @@ func (db *DB) AttachObjectStore(ctx context.Context, to objects.Store) error {
 	if marker.Cluster != state.Cluster {
 		return fmt.Errorf("%w: %s belongs to cluster %s; give each cluster its own directory or prefix", ErrWrongStore, to, marker.Cluster)
 	}
-	_, err = writeRows(ctx, db, db.admin, "record the object store", noColumns, objectStoreConfirmSQL, to.String(), marker.Store, marker.Owner)
+	_, err = Query[struct{}](ctx, db, objectStoreConfirmSQL, Args{{"location", to.String()}, {"store", marker.Store}, {"owner", marker.Owner}})
 	if err == nil {
 		_ = db.beginLineage(ctx, to) // CheckObjectStore reports the cause, and brokers retry
 	}
@@ -142,7 +135,7 @@ func (db *DB) AdoptObjectStore(ctx context.Context, configured objects.Store) er
 	if err != nil {
 		return err
 	}
-	state.Owner, err = only(pollRows(ctx, db, db.admin, "adopt the object store", pgx.RowTo[uuid.UUID], objectStoreAdoptSQL, configured.String()))
+	state.Owner, err = only(Query[uuid.UUID](ctx, db, objectStoreAdoptSQL, Args{{"location", configured.String()}}))
 	if err != nil {
 		return err
 	}

@@ -8,12 +8,9 @@ import (
 	"hash/crc32"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
 
 	"queenmq/store/objects"
 )
-
-var referencesAfterSQL = statement("references_after")
 
 // Reference locates bytes in an object. Its stored form is the fields in order, big-endian.
 type Reference struct {
@@ -131,7 +128,7 @@ func ReadReferenced(ctx context.Context, from objects.Store, data []byte) ([]byt
 // ReferencesAfter returns the data of the limit segments after an offset. It is nil for a
 // segment that is not in an object.
 func (db *DB) ReferencesAfter(ctx context.Context, partition, offset int64, limit int) ([][]byte, error) {
-	return readRows(ctx, db, db.read, "read ahead", pgx.RowTo[[]byte], referencesAfterSQL, partition, offset, limit)
+	return Query[[]byte](ctx, db, referencesAfterSQL, Args{{"partition", partition}, {"offset", offset}, {"limit", limit}})
 }
 
 // InObject reports whether the segment's batches are stored in an object.

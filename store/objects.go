@@ -13,20 +13,6 @@ import (
 // An object is registered, written, referred to, closed and deleted, in this order. Adding
 // a reference and closing exclude each other through the lock on the object's row.
 
-var (
-	objectsRegisterSQL  = statement("objects_register")
-	objectLateSQL       = statement("object_late")
-	objectListSQL       = statement("object_list")
-	objectMeasureSQL    = statement("object_measure")
-	objectWrittenSQL    = statement("object_written")
-	objectsDirtySQL     = statement("objects_dirty")
-	objectsCloseSQL     = statement("objects_close")
-	objectsDueSQL       = statement("objects_due")
-	objectsForgetSQL    = statement("objects_forget")
-	objectSegmentsSQL   = statement("object_segments")
-	segmentsRelocateSQL = statement("segments_relocate")
-)
-
 // IsObjectClosed reports that a call was rolled back because it referred to a closed or
 // unknown object. The bytes must be written again.
 func IsObjectClosed(err error) bool {
@@ -40,7 +26,7 @@ func (db *DB) RegisterObjects(ctx context.Context, n int, lease time.Duration) (
 	for i := range ids {
 		ids[i] = uuid.Must(uuid.NewV7())
 	}
-	rows, err := writeRows(ctx, db, db.write, "register objects", noColumns, objectsRegisterSQL, ids, lease)
+	rows, err := Query[struct{}](ctx, db, objectsRegisterSQL, Args{{"ids", ids}, {"lease", lease}})
 	if err == nil && len(rows) != n {
 		err = ErrStoreNotOwned
 	}
@@ -50,7 +36,7 @@ func (db *DB) RegisterObjects(ctx context.Context, n int, lease time.Duration) (
 // ReportLateObject prevents a leak after a write that ended after the object's lease, and
 // may therefore have followed its deletion.
 func (db *DB) ReportLateObject(ctx context.Context, id uuid.UUID, delay time.Duration) error {
-	_, err := writeRows(ctx, db, db.admin, "report a late object", noColumns, objectLateSQL, id, delay)
+	_, err := Query[struct{}](ctx, db, objectLateSQL, Args{{"id", id}, {"delay", delay}})
 	return err
 }
 
@@ -68,41 +54,41 @@ type ObjectRow struct {
 
 // Objects lists up to limit objects with ids above after.
 func (db *DB) Objects(ctx context.Context, after uuid.UUID, limit int) ([]ObjectRow, error) {
-	return readRows(ctx, db, db.admin, "list objects", pgx.RowToStructByPos[ObjectRow], objectListSQL, after, limit)
+	return queryRows(ctx, db, objectListSQL, Args{{"after", after}, {"limit", limit}}, pgx.RowToStructByPos[ObjectRow])
 }
 
 // SetObjectSize records the size of an idle object.
 func (db *DB) SetObjectSize(ctx context.Context, id uuid.UUID, size int64) error {
-	_, err := pollRows(ctx, db, db.admin, "record an object's size", noColumns, objectMeasureSQL, id, size)
+	_, err := Query[struct{}](ctx, db, objectMeasureSQL, Args{{"id", id}, {"size", size}})
 	return err
 }
 
 // SetObjectWritten records how many bytes were appended to a file that its writer has closed.
 func (db *DB) SetObjectWritten(ctx context.Context, id uuid.UUID, bytes int64) error {
-	_, err := pollRows(ctx, db, db.admin, "record a file's length", noColumns, objectWrittenSQL, id, bytes)
+	_, err := Query[struct{}](ctx, db, objectWrittenSQL, Args{{"id", id}, {"bytes", bytes}})
 	return err
 }
 
 // MarkObjectsDirty records that objects hold bytes that nothing refers to.
 func (db *DB) MarkObjectsDirty(ctx context.Context, ids []uuid.UUID) error {
-	_, err := pollRows(ctx, db, db.admin, "mark objects for erasure", noColumns, objectsDirtySQL, ids)
+	_, err := Query[struct{}](ctx, db, objectsDirtySQL, Args{{"ids", ids}})
 	return err
 }
 
 // CloseObjects schedules the deletion of those idle objects that nothing refers to, and
 // returns their number.
 func (db *DB) CloseObjects(ctx context.Context, ids []uuid.UUID, delay time.Duration) (int, error) {
-	return only(pollRows(ctx, db, db.admin, "close objects", pgx.RowTo[int], objectsCloseSQL, ids, delay))
+	return only(Query[int](ctx, db, objectsCloseSQL, Args{{"ids", ids}, {"delay", delay}}))
 }
 
 // DueObjects lists up to limit objects that may be deleted, and the latest due time. It leaves out
 // those that a known standby or, as of RenewObjectAuthority, another copy may need. It also waits for
 // the synchronous standby, which may be disconnected and have no slot.
 func (db *DB) DueObjects(ctx context.Context, limit int) (ids []uuid.UUID, due time.Time, err error) {
-	ids, err = readRows(ctx, db, db.admin, "list closed objects", func(row pgx.CollectableRow) (id uuid.UUID, err error) {
+	ids, err = queryRows(ctx, db, objectsDueSQL, Args{{"limit", limit}}, func(row pgx.CollectableRow) (id uuid.UUID, err error) {
 		err = row.Scan(&id, &due)
 		return id, err
-	}, objectsDueSQL, limit)
+	})
 	if err == nil && len(ids) > 0 {
 		err = db.AwaitStandby(ctx)
 	}
@@ -111,7 +97,7 @@ func (db *DB) DueObjects(ctx context.Context, limit int) (ids []uuid.UUID, due t
 
 // ForgetObjects removes the rows of deleted objects. due comes from DueObjects.
 func (db *DB) ForgetObjects(ctx context.Context, ids []uuid.UUID, due time.Time) error {
-	_, err := pollRows(ctx, db, db.admin, "remove deleted objects", noColumns, objectsForgetSQL, ids, due)
+	_, err := Query[struct{}](ctx, db, objectsForgetSQL, Args{{"ids", ids}, {"due", due}})
 	return err
 }
 
@@ -125,8 +111,9 @@ type ObjectSegment struct {
 // ObjectSegments lists up to limit rows that refer to an object. Pass the zero value or the
 // last result as after.
 func (db *DB) ObjectSegments(ctx context.Context, id uuid.UUID, after ObjectSegment, limit int) ([]ObjectSegment, error) {
-	return readRows(ctx, db, db.admin, "list an object's segments", pgx.RowToStructByPos[ObjectSegment],
-		objectSegmentsSQL, id, after.Partition, after.End, after.Dead, limit)
+	return queryRows(ctx, db, objectSegmentsSQL, Args{
+		{"id", id}, {"partition", after.Partition}, {"end", after.End}, {"dead", after.Dead}, {"limit", limit},
+	}, pgx.RowToStructByPos[ObjectSegment])
 }
 
 // RelocateSegments gives each unchanged row a new reference to the same bytes, and returns
@@ -137,5 +124,5 @@ func (db *DB) RelocateSegments(ctx context.Context, rows []ObjectSegment, to []R
 	for i, r := range rows {
 		partition[i], end[i], dead[i], was[i], data[i] = r.Partition, r.End, r.Dead, r.Data, to[i].AppendTo(nil)
 	}
-	return only(pollRows(ctx, db, db.admin, "relocate segments", pgx.RowTo[int], segmentsRelocateSQL, partition, end, dead, was, data))
+	return only(Query[int](ctx, db, segmentsRelocateSQL, Args{{"partition", partition}, {"end", end}, {"dead", dead}, {"was", was}, {"data", data}}))
 }

@@ -14,12 +14,6 @@ import (
 	"queenmq/store/internal/wait"
 )
 
-var (
-	olderBrokersSQL         = statement("older_brokers")
-	olderReleasesExcludeSQL = statement("older_releases_exclude")
-	olderFunctionsRefuseSQL = statement("older_functions_refuse")
-)
-
 // The previous release is the only one whose brokers may run beside this build. Every migration run excludes the
 // older ones. So later migrations and all code may rely on its schema and its feature level.
 const (
@@ -40,7 +34,7 @@ const olderBrokerPoll = 100 * time.Millisecond
 // a broker that is about to reconnect.
 func checkNoOlderBroker(ctx context.Context, conn *pgx.Conn) error {
 	read := func() ([]BrokerRow, error) {
-		rows, _ := conn.Query(ctx, olderBrokersSQL, previousSchemaVersion) // CollectRows returns the error
+		rows, _ := conn.Query(ctx, olderBrokersSQL.text, olderBrokersSQL.bind(Args{{"version", previousSchemaVersion}})...) // CollectRows returns the error
 		return pgx.CollectRows(rows, func(row pgx.CollectableRow) (b BrokerRow, err error) {
 			err = row.Scan(b.fields()...)
 			return b, err
@@ -80,9 +74,11 @@ func excludeOlderReleases(ctx context.Context, conn *pgx.Conn, version, known in
 		return nil
 	}
 	err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		changed, err := tx.Exec(ctx, olderReleasesExcludeSQL, previousSchemaVersion, previousFeatureLevel)
+		changed, err := tx.Exec(ctx, olderReleasesExcludeSQL.text, olderReleasesExcludeSQL.bind(Args{
+			{"version", previousSchemaVersion}, {"level", previousFeatureLevel},
+		})...)
 		if err == nil && changed.RowsAffected() > 0 {
-			_, err = tx.Exec(ctx, olderFunctionsRefuseSQL)
+			_, err = tx.Exec(ctx, olderFunctionsRefuseSQL.text)
 		}
 		return err
 	})

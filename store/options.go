@@ -9,11 +9,8 @@ import (
 	"math"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
-
-var queueConfigureSQL = statement("queue_configure")
 
 // QueueOptions are the configurable columns of a queue. The JSON names are the column names. A new
 // option must also be added to queue_options_set and QueuePatch.
@@ -227,8 +224,14 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 		After, Before QueueRow
 		Created       bool
 	}
-	c, err := found(writeRows(ctx, db, db.admin, "configure queue", pgx.RowTo[*change], queueConfigureSQL,
-		call, name, configureModes[mode], json.RawMessage(options), p.Configs, seen))
+	c, err := found(Query[*change](ctx, db, queueConfigureSQL, Args{
+		{"call", call},
+		{"name", name},
+		{"mode", configureModes[mode]},
+		{"options", json.RawMessage(options)},
+		{"configs", p.Configs},
+		{"seen", seen},
+	}))
 	return c.After, c.Before, c.Created, optionsError(err)
 }
 

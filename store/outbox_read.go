@@ -11,11 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-var (
-	outboxReadSQL    = statementWithNames("outbox_read")
-	outboxBacklogSQL = statement("outbox_backlog")
-)
-
 // OutboxCursor marks the outbox rows that were already read: those that are below an id and
 // were visible in a snapshot. The zero value marks none.
 //
@@ -95,18 +90,17 @@ func (db *DB) ReadOutbox(ctx context.Context, q OutboxQuery) (OutboxBatch, error
 		return r, err
 	}
 	c := q.After
-	rows, epoch, err := collect(ctx, db, db.read, "read outbox", db.readError, scan, outboxReadSQL.text,
-		outboxReadSQL.bind(namedArgs{
-			{"from", c.from},
-			{"xmax", c.xmax},
-			{"running", c.running},
-			{"span", orNull(c.span)},
-			{"queues", append([]string{}, q.Queues...)},
-			{"only", q.Only},
-			{"limit", q.RowsMax},
-			{"bytes", q.BytesMax},
-			{"headers_max", orNull(q.HeadersMax)},
-		}))
+	rows, epoch, err := queryWithEpoch(ctx, db, outboxReadSQL, Args{
+		{"from", c.from},
+		{"xmax", c.xmax},
+		{"running", c.running},
+		{"span", orNull(c.span)},
+		{"queues", append([]string{}, q.Queues...)},
+		{"only", q.Only},
+		{"limit", q.RowsMax},
+		{"bytes", q.BytesMax},
+		{"headers_max", orNull(q.HeadersMax)},
+	}, scan)
 	var pe *pgconn.PgError
 	switch {
 	case errors.As(err, &pe) && pe.Code == "57014":
@@ -133,5 +127,5 @@ type OutboxBacklog struct {
 
 // OutboxBacklog counts the rows of the outbox.
 func (db *DB) OutboxBacklog(ctx context.Context) (OutboxBacklog, error) {
-	return only(readRows(ctx, db, db.read, "count outbox", pgx.RowTo[OutboxBacklog], outboxBacklogSQL))
+	return only(Query[OutboxBacklog](ctx, db, outboxBacklogSQL, nil))
 }

@@ -159,7 +159,7 @@ func TestOutboxPollDoesNotReadDeletedRows(t *testing.T) {
 	// The old transaction has a snapshot and uncommitted rows of its own.
 	const fill = `INSERT INTO outbox_pending (size, queue, payload) SELECT 1, 'q', repeat('x', 1000)::bytea FROM generate_series(1, 2000);`
 	old := outboxSession(t, db.Config().URL+" search_path="+db.Config().Schema)
-	if err := errors.Join(old(`BEGIN ISOLATION LEVEL REPEATABLE READ;`+fill), w.exec("PREPARE poll AS "+store.Statement("outbox_read"), pgx.QueryExecModeExec)); err != nil {
+	if err := errors.Join(old(`BEGIN ISOLATION LEVEL REPEATABLE READ;`+fill), w.exec("PREPARE poll AS "+store.StatementText("outbox_read"), pgx.QueryExecModeExec)); err != nil {
 		t.Fatal(err)
 	}
 	exec(t, pool, fill)
@@ -167,7 +167,7 @@ func TestOutboxPollDoesNotReadDeletedRows(t *testing.T) {
 	var from, xmax int64
 	var running []int64
 	poll := func(prefix string) pgx.Row {
-		args := store.Bind("outbox_read", store.NamedArgs{
+		args := store.Bind("outbox_read", store.Args{
 			{"from", from},
 			{"xmax", xmax},
 			{"running", running},

@@ -7,11 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	outboxPublishSQL = statementWithNames("outbox_publish")
-	outboxRejectSQL  = statement("outbox_reject")
-)
-
 // ErrOutboxChanged means that rows from ReadOutbox must be read again: another call has
 // locked or deleted some of them, or their OutboxEpoch has ended.
 var ErrOutboxChanged = errors.New("outbox rows changed")
@@ -27,7 +22,6 @@ type OutboxSegment struct {
 // deletes the rows of stored segments, and the rows that are duplicates. With wait, it waits
 // briefly for locked partitions. After ErrOutcomeUnknown, the rows that remain were not stored.
 func (db *DB) PublishOutbox(ctx context.Context, epoch OutboxEpoch, segs []OutboxSegment, wait bool) (res []SegmentResult, err error) {
-	const verb = "publish outbox"
 	var plain []Segment
 	var ids []int64
 	var numbers, positions []int32
@@ -37,14 +31,14 @@ func (db *DB) PublishOutbox(ctx context.Context, epoch OutboxEpoch, segs []Outbo
 			numbers, positions = append(numbers, int32(i+1)), append(positions, at+1)
 		}
 	}
-	args := outboxPublishSQL.bind(segmentArgs(plain, epoch.database, dataPlaceholder{}, namedArgs{
+	args := outboxPublishSQL.bind(segmentArgs(plain, epoch.database, dataPlaceholder{}, Args{
 		{"wait", wait}, {"partition", partitionIDs(plain)}, {"rows", ids}, {"row_segment", numbers}, {"row_position", positions},
 	}))
-	err = db.writeOutbox(ctx, verb, epoch, func(conn *pgx.Conn) error {
-		rows, err := queryWithData(ctx, conn, verb, outboxPublishSQL.text, args, dataOf(plain))
+	err = db.writeOutbox(ctx, outboxPublishSQL, epoch, func(conn *pgx.Conn) error {
+		rows, err := queryWithData(ctx, conn, outboxPublishSQL, args, dataOf(plain))
 		if err == nil {
 			res, err = readSegmentResults(rows, plain)
-			deallocateIfInvalid(ctx, conn, verb, err)
+			deallocateIfInvalid(ctx, conn, outboxPublishSQL, err)
 		}
 		return err
 	})
@@ -63,8 +57,8 @@ func (db *DB) PublishOutbox(ctx context.Context, epoch OutboxEpoch, segs []Outbo
 // RejectOutbox marks rows that were read in the given epoch as failed, each with its reason.
 func (db *DB) RejectOutbox(ctx context.Context, epoch OutboxEpoch, ids []int64, reasons []string) error {
 	var moved int64
-	err := db.writeOutbox(ctx, "reject outbox rows", epoch, func(conn *pgx.Conn) error {
-		tag, err := conn.Exec(ctx, outboxRejectSQL, ids, reasons)
+	err := db.writeOutbox(ctx, outboxRejectSQL, epoch, func(conn *pgx.Conn) error {
+		tag, err := conn.Exec(ctx, outboxRejectSQL.text, outboxRejectSQL.bind(Args{{"ids", ids}, {"reasons", reasons}})...)
 		moved = tag.RowsAffected()
 		return err
 	})
@@ -75,14 +69,14 @@ func (db *DB) RejectOutbox(ctx context.Context, epoch OutboxEpoch, ids []int64, 
 }
 
 // writeOutbox runs a write in the given epoch only. In another, the same ids may name other rows.
-func (db *DB) writeOutbox(ctx context.Context, verb string, epoch OutboxEpoch, write func(*pgx.Conn) error) error {
-	conn, err := db.write.Acquire(ctx)
+func (db *DB) writeOutbox(ctx context.Context, s *Statement, epoch OutboxEpoch, write func(*pgx.Conn) error) error {
+	conn, err := db.acquire(ctx, s)
 	if err != nil {
-		return db.acquireError(verb, err)
+		return err
 	}
 	defer conn.Release()
 	if incarnationOf(conn.Conn()).Epoch != epoch.database {
 		return ErrOutboxChanged
 	}
-	return db.writeError(verb, conn.Conn(), write(conn.Conn()))
+	return db.callError(s, conn.Conn(), write(conn.Conn()))
 }

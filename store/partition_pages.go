@@ -6,15 +6,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	partitionPageSQL  = statement("partition_page")
-	segmentsAtTimeSQL = statement("segments_at_time")
-	logsPurgeSQL      = statement("logs_purge")
-)
-
 // PartitionPage returns a queue's first limit partitions from number from on, in order.
 func (db *DB) PartitionPage(ctx context.Context, queueID int64, from, limit int) ([]PartitionRow, error) {
-	return inEpoch(collect(ctx, db, db.read, "list partitions", db.readError, scanPartition, partitionPageSQL, []any{queueID, from, limit}))
+	return inEpoch(queryWithEpoch(ctx, db, partitionPageSQL, Args{{"queue", queueID}, {"from", from}, {"limit", limit}}, scanPartition))
 }
 
 // SegmentsAtTime is SegmentAtTime for each partition and its time. A row is zero if there is no such
@@ -24,10 +18,12 @@ func (db *DB) SegmentsAtTime(ctx context.Context, partitions, times []int64, byt
 		i int
 		SegmentRow
 	}
-	rows, err := readRows(ctx, db, db.read, "find segments by time", func(row pgx.CollectableRow) (s numbered, err error) {
+	rows, err := queryRows(ctx, db, segmentsAtTimeSQL, Args{
+		{"partitions", partitions}, {"times", times}, {"bytes_max", bytesMax},
+	}, func(row pgx.CollectableRow) (s numbered, err error) {
 		err = row.Scan(&s.i, &s.Partition, &s.End, &s.Base, &s.CreatedAt, &s.MaxTimestamp, &s.Epoch, &s.Records, &s.Size, &s.Header, &s.Data)
 		return s, err
-	}, segmentsAtTimeSQL, partitions, times, bytesMax)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +40,7 @@ func (db *DB) SegmentsAtTime(ctx context.Context, partitions, times []int64, byt
 // PurgeLogs is PurgeLog for distinct partitions in one commit. It returns the log start of each, or -1
 // if the partition needs PurgeLog because it is gone, is locked or has a replay to cancel.
 func (db *DB) PurgeLogs(ctx context.Context, partitions, before []int64) ([]int64, error) {
-	results, err := only(writeRows(ctx, db, db.admin, "purge partitions", pgx.RowTo[[]*int64], logsPurgeSQL, partitions, before))
+	results, err := only(Query[[]*int64](ctx, db, logsPurgeSQL, Args{{"partitions", partitions}, {"before", before}}))
 	starts := make([]int64, len(results))
 	for i, start := range results {
 		starts[i] = orMinus1(start)
@@ -55,5 +51,5 @@ func (db *DB) PurgeLogs(ctx context.Context, partitions, before []int64) ([]int6
 // CursorsInSmallQueues returns all of a group's committed offsets, as Cursors does, except those in
 // queues with more than partitionsMax partitions.
 func (db *DB) CursorsInSmallQueues(ctx context.Context, group string, partitionsMax int) ([]CursorRow, error) {
-	return readRows(ctx, db, db.read, "list committed offsets", scanCursor, cursorListSQL, group, partitionsMax)
+	return queryRows(ctx, db, cursorListSQL, Args{{"group", group}, {"limit", partitionsMax}}, scanCursor)
 }

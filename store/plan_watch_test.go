@@ -87,9 +87,6 @@ func (w *watch) exec(sql string, args ...any) error {
 }
 
 // query runs a statement of query/.
-func (w *watch) query(name string, args ...any) error { return w.exec(store.Statement(name), args...) }
-
-// bind runs a statement of query/ that has named parameters.
-func (w *watch) bind(name string, args store.NamedArgs) error {
-	return w.query(name, store.Bind(name, args)...)
+func (w *watch) query(name string, args store.Args) error {
+	return w.exec(store.StatementText(name), store.Bind(name, args)...)
 }

@@ -11,8 +11,6 @@ import (
 	"queenmq/store/internal/connpool"
 )
 
-var connectionLimitSQL = statement("connection_limit")
-
 const (
 	// MinConns is the lowest value of Config.MaxConns.
 	MinConns = connpool.Min
@@ -114,7 +112,7 @@ type ConnectionLimit struct {
 
 // tightestLimit returns the limit with the fewest connections left.
 func tightestLimit(ctx context.Context, conn *pgx.Conn) (l ConnectionLimit, err error) {
-	err = conn.QueryRow(ctx, connectionLimitSQL).Scan(&l.Scope, &l.Max, &l.Used)
+	err = conn.QueryRow(ctx, connectionLimitSQL.text).Scan(&l.Scope, &l.Max, &l.Used)
 	return l, err
 }
 

@@ -17,7 +17,7 @@ func TestQueriesPrepare(t *testing.T) {
 	}
 	defer conn.Release()
 	for _, name := range store.StatementNames() {
-		if _, err := conn.Conn().PgConn().Prepare(t.Context(), "", store.Statement(name), nil); err != nil {
+		if _, err := conn.Conn().PgConn().Prepare(t.Context(), "", store.StatementText(name), nil); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -9,8 +9,6 @@ import (
 	"queenmq/store/internal/failover"
 )
 
-var promotedSQL = statement("promoted")
-
 const (
 	// stallLimit is how long the primary may make no progress before the other hosts are
 	// polled. It exceeds the interval of a broker's heartbeats.
@@ -32,7 +30,7 @@ func (db *DB) followPromotions(ctx context.Context, hosts *hostOrder) {
 			stop()
 		})
 		address, timeline := failover.Search(search, hosts.others(), func(ctx context.Context, conn *pgx.Conn) (later int64, err error) {
-			err = conn.QueryRow(ctx, promotedSQL, pgx.QueryExecModeExec, known.SystemID, known.Timeline).Scan(&later)
+			err = conn.QueryRow(ctx, promotedSQL.text, append([]any{pgx.QueryExecModeExec}, promotedSQL.bind(Args{{"system_id", known.SystemID}, {"timeline", known.Timeline}})...)...).Scan(&later)
 			return later, err
 		})
 		stop()

@@ -11,11 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	publicationsSQL = statement("publications")
-	logicalSlotsSQL = statement("logical_slots")
-)
-
 // Publication is a publication for logical replication that covers tables of Queen, or will once they exist.
 type Publication struct {
 	Name      string
@@ -59,7 +54,9 @@ func checkPublications(ctx context.Context, conn *pgx.Conn, cfg Config, migratio
 		return err
 	}
 	var publications []Publication
-	err = conn.QueryRow(ctx, publicationsSQL, cfg.Schema, column(added, func(o *schemaObject) string { return o.name })).Scan(&publications)
+	err = conn.QueryRow(ctx, publicationsSQL.text, publicationsSQL.bind(Args{
+		{"schema", cfg.Schema}, {"tables", column(added, func(o *schemaObject) string { return o.name })},
+	})...).Scan(&publications)
 	if err != nil && !isDenied(err) {
 		return fmt.Errorf("list publications: %w", err)
 	}
@@ -68,7 +65,7 @@ func checkPublications(ctx context.Context, conn *pgx.Conn, cfg Config, migratio
 	}
 	names, labels := column(publications, func(p *Publication) string { return p.Name }), column(added, func(o *schemaObject) string { return o.label })
 	var slots []string
-	if err := conn.QueryRow(ctx, logicalSlotsSQL).Scan(&slots); err != nil && !isDenied(err) {
+	if err := conn.QueryRow(ctx, logicalSlotsSQL.text).Scan(&slots); err != nil && !isDenied(err) {
 		return fmt.Errorf("list replication slots: %w", err)
 	}
 	if len(slots) > 0 && !cfg.AllowPublications {
@@ -97,8 +94,8 @@ func addedTablesAndColumns(migrations fs.FS, applied int) (added []schemaObject,
 	return added, nil
 }
 
-// tableNames returns the names of Queen's tables. The schema may also hold an application's.
-var tableNames = sync.OnceValue(func() []string {
+// TableNames returns the names of Queen's tables. The schema may also hold an application's.
+var TableNames = sync.OnceValue(func() []string {
 	names := []string{"schema_files", versionTable}
 	for _, o := range currentObjects() {
 		if strings.HasPrefix(o.label, "table ") {
@@ -111,7 +108,7 @@ var tableNames = sync.OnceValue(func() []string {
 // Publications lists the publications that cover tables of Queen, by name. The list is empty if
 // the server denies [SourcePublications].
 func (db *DB) Publications(ctx context.Context) ([]Publication, error) {
-	found, err := readDeniable(ctx, db, db.admin, "list publications", pgx.RowTo[[]Publication], publicationsSQL, db.cfg.Schema, tableNames())
+	found, err := only(Query[[]Publication](ctx, db, publicationsSQL, Args{{"schema", db.cfg.Schema}, {"tables", TableNames()}}))
 	if isDenied(err) {
 		return nil, nil
 	}

@@ -1,118 +1,167 @@
 package store
 
 import (
-	"context"
+	"embed"
 	"fmt"
-	"reflect"
+	"io/fs"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
-	"sync"
-
-	"github.com/jackc/pgx/v5"
-
-	"queenmq/store/internal/connpool"
 )
 
-// engineLine is the line of a statement that lets [Query] run it, such as
-// "-- Engine: poll on the write pool, to subscribe a group."
-var engineLine = regexp.MustCompile(`(?m)^-- Engine: (read|write|poll|optional) on the (read|write|admin|heartbeat) pool, to (.+)\.$`)
+const queryPattern = "query/*.sql"
 
-// Query returns a function that runs a statement of the directory query. It is for Queen's engine only:
-// the names, parameters and results of the statements may change in any release.
-//
-// The statement's header has a line "-- Engine: KIND on the POOL pool, to ACTION." ACTION names the call in
-// errors. POOL is read, write, admin or heartbeat, and KIND is one of these:
-//
-//	read      changes nothing
-//	write     returns once the synchronous standby has all that the call wrote or read
-//	poll      like write, but a call that changes nothing does not wait for the standby
-//	optional  returns one row, or none if the server denies a system function or view that it uses
-//
-// The name all_queen_tables stands for the names of Queen's tables, separated by commas.
-//
-// Args is a struct with one exported field per parameter: QueueID for @queue_id. A result of one column is
-// scanned into Row, and a result of several into Row's fields of the same names. A Row of struct{} ignores
-// the columns.
-//
-// Query panics if the statement does not fit. Use it to initialize a package variable, so that this happens
-// at startup.
-func Query[Args, Row any](name string) func(context.Context, *DB, Args) ([]Row, error) {
-	return queryOf[Args, Row](findStatement(name))
+//go:embed query/*.sql
+var queryFiles embed.FS
+
+// Statement is a statement of the directory query, with the way in which it is run. statements.go declares them all.
+type Statement struct {
+	sqlText
+	kind   kind
+	pool   pool
+	action string // names a call in errors and in the log
 }
 
-func queryOf[Args, Row any](s *namedStatement) func(context.Context, *DB, Args) ([]Row, error) {
-	header := engineLine.FindStringSubmatch(s.text)
-	if header == nil {
-		panic("BUG: statement " + s.name + ` has no line "-- Engine: KIND on the POOL pool, to ACTION."`)
+// kind decides what the success and the failure of a call mean.
+type kind int
+
+const (
+	// kindRead changes nothing. A lost response is ErrUnavailable.
+	kindRead kind = iota + 1
+	// kindOptional is a read of a system function or view that a managed service may deny. It then fails with
+	// ErrDenied, which is not logged as a failure.
+	kindOptional
+	// kindWrite returns once the synchronous standby has everything that the call wrote or read, even if it found its
+	// work already done. A lost response is ErrOutcomeUnknown. The statement must be a SELECT or have a RETURNING clause.
+	kindWrite
+	// kindPoll is like kindWrite, but a call that writes no WAL does not wait for the standby. It is for polls and
+	// background work, and for calls that lock or write every row that they report, as an append does.
+	kindPoll
+	// kindLocal is like kindWrite, but never waits for the standby. Its result must not be acknowledged to a client.
+	kindLocal
+)
+
+// pool selects the connections that run a statement. Each value stands for a lane of DB.
+type pool int
+
+const (
+	poolRead pool = iota + 1
+	poolBulkRead
+	poolWrite
+	poolAppends
+	poolAdmin
+	poolHeartbeat
+)
+
+// statement declares a statement. It panics if the directory query has none of that name.
+func statement(name string, k kind, p pool, action string) *Statement {
+	return newStatement(findText(name), k, p, action)
+}
+
+// connStatement declares a statement that runs on a connection that its caller holds, as in a login, a migration
+// or a diagnosis. The caller also handles its errors.
+func connStatement(name string) *Statement { return &Statement{sqlText: findText(name)} }
+
+func newStatement(sql sqlText, k kind, p pool, action string) *Statement {
+	const placeholder = "SELECT 'placeholder for the write'"
+	switch k {
+	case kindWrite:
+		sql.text = strings.Replace(findText("replicated").text, placeholder, sql.text, 1)
+	case kindLocal:
+		sql.text = strings.Replace(findText("unreplicated").text, placeholder, sql.text, 1)
+	case kindRead, kindOptional, kindPoll:
 	}
-	kind, pool, action := header[1], header[2], header[3]
-	run, fields := pollRows[Row], s.fieldsIn(reflect.TypeFor[Args]())
-	switch kind {
-	case "read":
-		run = readRows[Row]
-	case "write":
-		run = writeRows[Row]
-	case "optional":
-		run = optionalRow[Row]
+	return &Statement{sql, k, p, action}
+}
+
+// sqlText is a statement whose parameters have been numbered. Unlike with pgx.NamedArgs, that happens once and not
+// in each call.
+type sqlText struct {
+	name   string
+	text   string   // as it is sent to PostgreSQL, comments included
+	params []string // params[0] is the name of $1
+}
+
+// sqlTexts holds every statement of the directory query, by name.
+var sqlTexts = func() map[string]sqlText {
+	all, err := readStatements(queryFiles)
+	if err != nil {
+		panic("BUG: " + err.Error())
 	}
-	text := sync.OnceValue(func() string { return withTableNames(s.text) })
-	return func(ctx context.Context, db *DB, args Args) ([]Row, error) {
-		values, from := make([]any, len(fields)), reflect.ValueOf(args)
-		for i, field := range fields {
-			values[i] = from.Field(field).Interface()
+	return all
+}()
+
+func findText(name string) sqlText {
+	s, ok := sqlTexts[name]
+	if !ok {
+		panic("BUG: query/ has no statement named " + name)
+	}
+	return s
+}
+
+var namedParam = regexp.MustCompile(`@[a-z][a-z_]*`)
+
+// numberParams replaces each @name with a number, in order of first appearance.
+func numberParams(name, text string) sqlText {
+	s := sqlText{name: name}
+	s.text = namedParam.ReplaceAllStringFunc(text, func(match string) string {
+		if !slices.Contains(s.params, match[1:]) {
+			s.params = append(s.params, match[1:])
 		}
-		return run(ctx, db, db.laneNamed(pool), action, scanColumns[Row], text(), values...)
-	}
+		return "$" + strconv.Itoa(slices.Index(s.params, match[1:])+1)
+	})
+	return s
 }
 
-// withTableNames expands all_queen_tables. That parses the migrations, so it must not run at startup.
-func withTableNames(sql string) string {
-	const placeholder = "all_queen_tables"
-	if !strings.Contains(sql, placeholder) {
-		return sql
-	}
-	return strings.ReplaceAll(sql, placeholder, strings.Join(tableNames(), ","))
+// Args has one value for each parameter of a statement, in any order. The name of @queue is "queue".
+type Args []struct {
+	Name  string
+	Value any
 }
 
-// fieldsIn returns, for each parameter of the statement, the index of its field in a struct.
-func (s *namedStatement) fieldsIn(args reflect.Type) []int {
-	if args.Kind() != reflect.Struct || args.NumField() != len(s.params) {
-		panic(fmt.Sprintf("BUG: statement %s needs a struct with the fields %v, but got %v", s.name, s.params, args))
+// bind returns the values in the order of the parameters. It panics if a name is missing, unknown
+// or repeated. Each search starts at the previous match, so arguments that are in order cost two
+// comparisons each.
+func (s *sqlText) bind(args Args) []any {
+	if len(args) != len(s.params) {
+		panic(fmt.Sprintf("BUG: statement %s has %d parameters, but got %d arguments", s.name, len(s.params), len(args)))
 	}
-	all, fields := slices.Collect(args.Fields()), make([]int, len(s.params))
+	values, at := make([]any, len(args)), 0
 	for i, param := range s.params {
-		fields[i] = slices.IndexFunc(all, func(f reflect.StructField) bool {
-			return f.IsExported() && strings.EqualFold(f.Name, strings.ReplaceAll(param, "_", ""))
-		})
-		if fields[i] < 0 {
-			panic(fmt.Sprintf("BUG: %v has no exported field for @%s of statement %s", args, param, s.name))
+		for start := at; args[at].Name != param; {
+			at = (at + 1) % len(args)
+			if at == start {
+				panic("BUG: statement " + s.name + " got no argument named " + param)
+			}
+		}
+		values[i] = args[at].Value
+	}
+	return values
+}
+
+var statementName = regexp.MustCompile(`^[a-z_]+$`)
+
+// readStatements splits the query files. A statement follows a line "-- name: NAME" and ends before
+// the next such line. The text before the first one describes the file.
+func readStatements(tree fs.FS) (map[string]sqlText, error) {
+	files, err := readFiles(tree, queryPattern)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]sqlText{}
+	for _, f := range files {
+		for _, section := range strings.Split("\n"+f.text, "\n-- name:")[1:] {
+			name, text, _ := strings.Cut(section, "\n")
+			name, text = strings.TrimSpace(name), strings.TrimSpace(text)
+			if !statementName.MatchString(name) || text == "" {
+				return nil, fmt.Errorf("query/%s.sql: statement %q needs a lowercase name and a text", f.name, name)
+			}
+			if _, ok := all[name]; ok {
+				return nil, fmt.Errorf("query/%s.sql: statement %q is defined twice", f.name, name)
+			}
+			all[name] = numberParams(name, functionSet.Resolve(text)+"\n")
 		}
 	}
-	return fields
-}
-
-func (db *DB) laneNamed(name string) *connpool.Lane {
-	switch name {
-	case "read":
-		return db.read
-	case "write":
-		return db.write
-	case "heartbeat":
-		return db.heartbeat
-	default:
-		return db.admin
-	}
-}
-
-// scanColumns scans a row as [Query] describes.
-func scanColumns[Row any](row pgx.CollectableRow) (none Row, err error) {
-	switch {
-	case reflect.TypeFor[Row]() == reflect.TypeFor[struct{}]():
-		return none, nil
-	case len(row.FieldDescriptions()) == 1:
-		return pgx.RowTo[Row](row)
-	default:
-		return pgx.RowToStructByName[Row](row)
-	}
+	return all, nil
 }

@@ -11,14 +11,9 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-var (
-	queueListSQL   = statement("queue_list")
-	queueCountsSQL = statement("queue_counts")
-)
-
 // AllQueues returns every queue, ordered by name.
 func (db *DB) AllQueues(ctx context.Context) ([]QueueRow, error) {
-	return readRows(ctx, db, db.admin, "list queues", decodedSettings{}.scan, queueListSQL)
+	return queryRows(ctx, db, queueListSQL, nil, decodedSettings{}.scan)
 }
 
 // decodedSettings holds the settings of the listed queues by their JSON. Decoding is most of the
@@ -54,10 +49,10 @@ type QueueCounts struct {
 
 // QueueCounts returns the current counts of those of the queues that exist, in any order.
 func (db *DB) QueueCounts(ctx context.Context, topicIDs []uuid.UUID) ([]QueueCounts, error) {
-	return readRows(ctx, db, db.read, "count partitions", func(row pgx.CollectableRow) (c QueueCounts, err error) {
+	return queryRows(ctx, db, queueCountsSQL, Args{{"topic_ids", uuidArrayOf(topicIDs)}}, func(row pgx.CollectableRow) (c QueueCounts, err error) {
 		var topicID pgtype.UUID
 		err = row.Scan(&topicID, &c.Partitions, &c.FreeNumbers, &c.Version)
 		c.TopicID = topicID.Bytes
 		return c, err
-	}, queueCountsSQL, uuidArrayOf(topicIDs))
+	})
 }

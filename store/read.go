@@ -8,14 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	segmentReadSQL    = statement("segment_read")
-	markListSQL       = statement("mark_list")
-	segmentAtTimeSQL  = statement("segment_at_time")
-	segmentHeadersSQL = statement("segment_headers")
-	epochEndSQL       = statement("epoch_end")
-)
-
 // SegmentRow is one stored segment.
 type SegmentRow struct {
 	Partition     int64
@@ -90,18 +82,20 @@ func (db *DB) querySpans(ctx context.Context, spans []ReadSpan, bytesMax int, co
 		parts[i], offsets[i], sizes[i] = s.Partition, s.Offset, int64(s.MaxBytes)
 	}
 	reads := make([]SpanRead, len(spans))
-	conn, err := db.bulkRead.Acquire(ctx)
+	conn, err := db.acquire(ctx, segmentReadSQL)
 	if err != nil {
-		return nil, db.acquireError("read", err)
+		return nil, err
 	}
 	defer conn.Release()
 	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
-	rows, err := conn.Query(ctx, segmentReadSQL, parts, offsets, sizes, int64(bytesMax), committed)
+	rows, err := conn.Query(ctx, segmentReadSQL.text, segmentReadSQL.bind(Args{
+		{"partitions", parts}, {"offsets", offsets}, {"sizes", sizes}, {"bytes_max", int64(bytesMax)}, {"committed", committed},
+	})...)
 	if err == nil {
 		err = collectSpans(rows, reads)
 	}
-	if err := db.readError("read", conn.Conn(), err); err != nil {
+	if err := db.callError(segmentReadSQL, conn.Conn(), err); err != nil {
 		return nil, err
 	}
 	epoch := incarnationOf(conn.Conn()).Epoch
@@ -168,7 +162,7 @@ func (db *DB) Marks(ctx context.Context, partitions []int64) ([]Mark, error) {
 		n.m.Found, n.m.Txn = true, txnMarks(orMinus1(open), orMinus1(abort))
 		return n, err
 	}
-	rows, epoch, err := collect(ctx, db, db.read, "read watermarks", db.readError, scan, markListSQL, []any{partitions})
+	rows, epoch, err := queryWithEpoch(ctx, db, markListSQL, Args{{"partitions", partitions}}, scan)
 	if err != nil {
 		return nil, err
 	}
@@ -205,10 +199,12 @@ type SegmentHeader struct {
 // at or above from. It stops at bytesMax bytes or rowsMax rows, but returns at least one header if
 // there is any.
 func (db *DB) SegmentHeaders(ctx context.Context, partition, from int64, bytesMax, rowsMax int) ([]SegmentHeader, error) {
-	return readRows(ctx, db, db.read, "read segment headers", func(row pgx.CollectableRow) (h SegmentHeader, err error) {
+	return queryRows(ctx, db, segmentHeadersSQL, Args{
+		{"partition", partition}, {"from", from}, {"bytes_max", bytesMax}, {"rows_max", rowsMax},
+	}, func(row pgx.CollectableRow) (h SegmentHeader, err error) {
 		err = row.Scan(&h.End, &h.Header)
 		return h, err
-	}, segmentHeadersSQL, partition, from, bytesMax, rowsMax)
+	})
 }
 
 func (db *DB) segmentAt(ctx context.Context, partition int64, ts *int64) (SegmentRow, error) {
@@ -217,7 +213,7 @@ func (db *DB) segmentAt(ctx context.Context, partition int64, ts *int64) (Segmen
 			&s.Records, &s.Size, &s.Header, &s.Data)
 		return s, err
 	}
-	rows, err := readRows(ctx, db, db.read, "find segment by time", scan, segmentAtTimeSQL, partition, ts)
+	rows, err := queryRows(ctx, db, segmentAtTimeSQL, Args{{"partition", partition}, {"timestamp", ts}}, scan)
 	db.loadObjects(ctx, rows)
 	return only(rows, err)
 }
@@ -234,7 +230,7 @@ func (db *DB) EpochEnd(ctx context.Context, partition int64, epoch int32) (found
 		err = row.Scan(&e.epoch, &e.end)
 		return e, err
 	}
-	e, err := only(readRows(ctx, db, db.read, "find epoch end", scan, epochEndSQL, partition, epoch))
+	e, err := only(queryRows(ctx, db, epochEndSQL, Args{{"partition", partition}, {"epoch", epoch}}, scan))
 	if errors.Is(err, ErrNotFound) {
 		return -1, -1, false, nil
 	}

@@ -147,7 +147,7 @@ func TestReadOfManyPartitionsWalksWhatItGives(t *testing.T) {
 	}
 	for _, c := range []struct{ bytes, walked, given int }{{100, parts, 1}, {1000, parts, 10}, {2500, 2 * parts, 25}} {
 		args := fmt.Sprintf("'{%s}', '{%s}', '{%s}', %d, false", join(p), join(make([]int64, parts)), join(slices.Repeat([]int64{1 << 20}, parts)), c.bytes)
-		if n := rowsRead(t, pool, store.Statement("segment_read"), "bigint[], bigint[], bigint[], bigint, boolean", args, "log_segments"); n != c.walked {
+		if n := rowsRead(t, pool, store.StatementText("segment_read"), "bigint[], bigint[], bigint[], bigint, boolean", args, "log_segments"); n != c.walked {
 			t.Errorf("%d bytes of %d partitions: %d segments were walked, want %d", c.bytes, parts, n, c.walked)
 		}
 		reads, err := db.Read(t.Context(), spans, c.bytes)

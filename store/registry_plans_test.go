@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -19,19 +20,48 @@ func TestRegistryEntersIndexesByTheirFirstColumn(t *testing.T) {
 		exec(t, pool, prepare)
 		w, hash := newWatch(t, db), uuid.New()
 		var revision *uuid.UUID
-		change := func(name string, args ...any) error {
+		change := func(name string, args store.Args) error {
 			revisions := []*uuid.UUID{revision, nil}
 			revision = new(uuid.New())
-			return w.query(name, append([]any{revision, "s", revisions, "{}"}, args...)...)
+			return w.query(name, append(args, store.Args{{"call", revision}, {"subject", "s"}, {"revisions", revisions}, {"settings", "{}"}}...))
 		}
 		err := errors.Join(
-			change("registry_add", 1, hash, hash, "{}", "[]", 0, nil, false, false),
-			change("registry_add", 2, hash, uuid.New(), "{}", `[{"subject":"s","version":1,"fingerprint":"`+hash.String()+`"}]`, 7, uuid.New(), false, true),
-			w.query("registry_subject", "s"), w.query("registry_subjects_from", 10, "s"), w.query("registry_versions_of_subject", "s"),
-			w.query("registry_versions_of_schema", 1), w.query("registry_version", 1, 9, "s", false), w.query("registry_version_by_key", 9, hash, false),
-			w.query("registry_summaries", []string{"s"}, []int32{1}),
-			w.query("registry_schema", 1), w.query("registry_ids_of_guid", hash), w.query("registry_referrers", "s", 1),
-			change("registry_delete", 1, 2, false), change("registry_delete", 1, 2, true))
+			change("registry_add", store.Args{
+				{"version", 1},
+				{"lookup_key", hash},
+				{"fingerprint", hash},
+				{"document", "{}"},
+				{"references", "[]"},
+				{"id", 0},
+				{"guid", nil},
+				{"deleted", false},
+				{"reuse", false},
+			}),
+			change("registry_add", store.Args{
+				{"version", 2},
+				{"lookup_key", hash},
+				{"fingerprint", uuid.New()},
+				{"document", "{}"},
+				{"references", `[{"subject":"s","version":1,"fingerprint":"` + hash.String() + `"}]`},
+				{"id", 7},
+				{"guid", uuid.New()},
+				{"deleted", false},
+				{"reuse", true},
+			}),
+			w.query("registry_subject", store.Args{{"subject", "s"}}),
+			w.query("registry_subjects_from", store.Args{{"limit", 10}, {"from", "s"}}),
+			w.query("registry_versions_of_subject", store.Args{{"subject", "s"}}),
+			w.query("registry_versions_of_schema", store.Args{{"id", 1}}),
+			w.query("registry_version", store.Args{{"first", 1}, {"last", 9}, {"subject", "s"}, {"deleted", false}}),
+			w.query("registry_version_by_key", store.Args{
+				{"last", 9}, {"key", hash}, {"deleted", false},
+			}),
+			w.query("registry_summaries", store.Args{{"subjects", []string{"s"}}, {"ids", []int32{1}}}),
+			w.query("registry_schema", store.Args{{"id", 1}}),
+			w.query("registry_ids_of_guid", store.Args{{"guid", hash}}),
+			w.query("registry_referrers", store.Args{{"subject", "s"}, {"version", 1}}),
+			change("registry_delete", store.Args{{"first", 1}, {"last", 2}, {"permanent", false}}),
+			change("registry_delete", store.Args{{"first", 1}, {"last", 2}, {"permanent", true}}))
 		if left := query[int](t, pool, `SELECT count(*) FROM registry_schemas WHERE document IS NULL`); err != nil || left != 2 {
 			t.Fatalf("%d schemas were added and deleted: %v", left, err)
 		}

@@ -7,17 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	retentionRaiseSQL = statement("retention_raise")
-	segmentsPurgeSQL  = statement("segments_purge")
-	txnsPurgeSQL      = statement("txns_purge")
-
-	retentionCheckSQL       = statement("retention_check")
-	segmentsPurgeManySQL    = statement("segments_purge_many")
-	txnsPurgeManySQL        = statement("txns_purge_many")
-	partitionsDeleteIdleSQL = statement("partitions_delete_idle")
-)
-
 // DueRow describes the retention work in one partition.
 type DueRow struct {
 	Partition int64
@@ -52,13 +41,15 @@ type Consumption struct {
 // checks the age of up to segmentsMax segments per partition. Rows of log_txns are kept for the
 // dedup window, and for at least keepSeconds.
 func (db *DB) CheckRetention(ctx context.Context, partitions []int64, segmentsMax, keepSeconds int) ([]RetentionCheck, error) {
-	return readRows(ctx, db, db.admin, "find expired data", func(row pgx.CollectableRow) (c RetentionCheck, err error) {
+	return queryRows(ctx, db, retentionCheckSQL, Args{
+		{"partitions", partitions}, {"segments", segmentsMax}, {"keep_seconds", keepSeconds},
+	}, func(row pgx.CollectableRow) (c RetentionCheck, err error) {
 		var start, bytes *int64
 		err = row.Scan(&c.Partition, &c.Queue, &start, &bytes, &c.Sidecar, &c.Quiet, &c.Idle, &c.In, &c.Consumable,
 			&c.Consumption.Lowest, &c.Consumption.Passed, &c.Consumption.Version)
 		c.LogStart, c.LastBytes = orMinus1(start), orMinus1(bytes)
 		return c, err
-	}, retentionCheckSQL, partitions, segmentsMax, keepSeconds)
+	})
 }
 
 // raised is a row of retention_raise.
@@ -68,7 +59,7 @@ type raised struct {
 }
 
 func (db *DB) raise(ctx context.Context, partitions []int64, segmentsMax int) ([]raised, error) {
-	return writeRows(ctx, db, db.admin, "raise log start", pgx.RowToStructByPos[raised], retentionRaiseSQL, partitions, segmentsMax)
+	return queryRows(ctx, db, retentionRaiseSQL, Args{{"partitions", partitions}, {"segments", segmentsMax}}, pgx.RowToStructByPos[raised])
 }
 
 // ApplyRetention raises the log start offset as far as CheckRetention would allow now, and returns it,
@@ -93,20 +84,20 @@ func (db *DB) PurgeExpired(ctx context.Context, partitions []int64, segmentsMax 
 	for _, r := range rows {
 		starts[r.Partition] = r.LogStart
 	}
-	_, err = pollRows(ctx, db, db.admin, "purge segments", noColumns, segmentsPurgeManySQL, partitions, segmentsMax)
+	_, err = Query[struct{}](ctx, db, segmentsPurgeManySQL, Args{{"partitions", partitions}, {"segments_max", segmentsMax}})
 	return starts, err
 }
 
 // DeleteIdlePartitions deletes those of a queue's partitions that CheckRetention would report as idle now,
 // and returns them. It skips those that are in use.
 func (db *DB) DeleteIdlePartitions(ctx context.Context, queue int64, partitions []int64, keepSeconds int) ([]int64, error) {
-	return only(pollRows(ctx, db, db.admin, "delete idle partitions", pgx.RowTo[[]int64], partitionsDeleteIdleSQL, queue, partitions, keepSeconds))
+	return only(Query[[]int64](ctx, db, partitionsDeleteIdleSQL, Args{{"queue", queue}, {"partitions", partitions}, {"keep_seconds", keepSeconds}}))
 }
 
 // PurgeSegments deletes up to rowsMax segments below the log start, and stops once it has deleted
 // bytesMax bytes. It returns the number deleted, and whether more remain.
 func (db *DB) PurgeSegments(ctx context.Context, partition int64, rowsMax int, bytesMax int64) (n int, more bool, err error) {
-	return purged(pollRows(ctx, db, db.admin, "purge segments", scanPurge, segmentsPurgeSQL, partition, rowsMax, bytesMax))
+	return purged(queryRows(ctx, db, segmentsPurgeSQL, Args{{"partition", partition}, {"rows", rowsMax}, {"bytes", bytesMax}}, scanPurge))
 }
 
 // PurgeSidecar deletes up to rowsMax rows of log_txns that are older than both the dedup window and
@@ -114,13 +105,16 @@ func (db *DB) PurgeSegments(ctx context.Context, partition int64, rowsMax int, b
 // producer states that were unused for producerSeconds. It returns the total deleted, and whether
 // more may remain.
 func (db *DB) PurgeSidecar(ctx context.Context, partition int64, rowsMax int, bytesMax int64, keepSeconds, producerSeconds int) (n int, more bool, err error) {
-	return purged(pollRows(ctx, db, db.admin, "purge dedup IDs", scanPurge, txnsPurgeSQL,
-		partition, rowsMax, bytesMax, keepSeconds, producerSeconds))
+	return purged(queryRows(ctx, db, txnsPurgeSQL, Args{
+		{"partition", partition}, {"rows", rowsMax}, {"bytes", bytesMax}, {"keep", keepSeconds}, {"producers", producerSeconds},
+	}, scanPurge))
 }
 
 // PurgeSidecars is one step of PurgeSidecar in each of the ascending partitions.
 func (db *DB) PurgeSidecars(ctx context.Context, partitions []int64, rowsMax int, bytesMax int64, keepSeconds, producerSeconds int) error {
-	_, err := pollRows(ctx, db, db.admin, "purge dedup IDs", noColumns, txnsPurgeManySQL, partitions, rowsMax, bytesMax, keepSeconds, producerSeconds)
+	_, err := Query[struct{}](ctx, db, txnsPurgeManySQL, Args{
+		{"partitions", partitions}, {"rows", rowsMax}, {"bytes", bytesMax}, {"keep", keepSeconds}, {"producers", producerSeconds},
+	})
 	return err
 }
 

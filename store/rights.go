@@ -9,12 +9,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-var requiredFunctionsSQL = statement("required_functions")
-
 // checkRequiredFunctions must pass before a migration. The schema makes every write call these
 // functions, also the writes of a broker of the previous release.
 func checkRequiredFunctions(ctx context.Context, conn *pgx.Conn) error {
-	_, err := conn.Exec(ctx, requiredFunctionsSQL)
+	_, err := conn.Exec(ctx, requiredFunctionsSQL.text)
 	if isDenied(err) {
 		return fmt.Errorf("%w: have a superuser run GRANT EXECUTE ON FUNCTION pg_current_xact_id, pg_current_snapshot TO PUBLIC in this database: %w", ErrForbidden, err)
 	}
@@ -29,7 +27,7 @@ type schemaRights struct {
 }
 
 func findSchema(ctx context.Context, q querier, schema string) (r schemaRights, err error) {
-	rows, err := q.Query(ctx, schemaFindSQL, schema)
+	rows, err := q.Query(ctx, schemaFindSQL.text, schemaFindSQL.bind(Args{{"schema", schema}})...)
 	if err != nil {
 		return r, fmt.Errorf("find schema: %w", err)
 	}

@@ -8,23 +8,17 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	safeTimeSQL        = statement("safe_time")
-	safeTimeHorizonSQL = statement("safe_time_horizon")
-)
-
 // earliestSafeTime precedes every write, so it is always safe.
 var earliestSafeTime = time.Unix(0, 0)
 
 // SafeTime returns a time on the database clock. Reads that begin afterwards see every
 // write before it.
 func (db *DB) SafeTime(ctx context.Context) (time.Time, error) {
-	const verb = "read database time"
-	safe, err := readDeniable(ctx, db, db.read, verb, pgx.RowTo[time.Time], safeTimeSQL)
+	safe, err := only(Query[time.Time](ctx, db, safeTimeSQL, nil))
 	if !isDenied(err) {
 		return safe, err
 	}
-	sample, err := readDeniable(ctx, db, db.read, verb, pgx.RowToStructByPos[horizonSample], safeTimeHorizonSQL)
+	sample, err := only(queryRows(ctx, db, safeTimeHorizonSQL, nil, pgx.RowToStructByPos[horizonSample]))
 	switch {
 	case isDenied(err):
 		return earliestSafeTime, nil

@@ -21,7 +21,7 @@ func TestExpectedObjectsEqualTheCatalog(t *testing.T) {
 		SELECT relname FROM pg_class c WHERE relnamespace = current_schema()::regnamespace AND relname NOT IN ('schema_files', 'schema_version')
 		   AND NOT EXISTS (SELECT FROM pg_depend WHERE objid = c.oid AND deptype = 'i' AND relkind IN ('i', 'S'))
 		UNION SELECT proname FROM pg_proc WHERE pronamespace = current_schema()::regnamespace AND proname NOT IN (SELECT name FROM schema_files)) o (n)`)
-	rows, _ := pool.Query(t.Context(), store.ObjectsListSQL, names)
+	rows, _ := pool.Query(t.Context(), store.StatementText("objects_list"), names)
 	catalog, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		t.Fatal(err)

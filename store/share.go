@@ -10,14 +10,6 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-var (
-	shareStateSQL = statement("share_state")
-	shareApplySQL = statementWithNames("share_apply")
-	shareDueSQL   = statement("share_due")
-	shareCheckSQL = statement("share_check")
-	shareSweepSQL = statement("share_sweep")
-)
-
 // ShareKey identifies the state of a share group or an unordered group in one partition.
 type ShareKey struct {
 	Partition int64
@@ -65,7 +57,7 @@ func (db *DB) ShareStates(ctx context.Context, group string, partitions []int64)
 		s.Paused, s.KeyOrder = paused, keyOrder
 		return s, err
 	}
-	states, epoch, err := collect(ctx, db, db.read, "read share state", db.readError, scan, shareStateSQL, []any{group, partitions})
+	states, epoch, err := queryWithEpoch(ctx, db, shareStateSQL, Args{{"group", group}, {"partitions", partitions}}, scan)
 	for i := range states {
 		states[i].Epoch = epoch
 	}
@@ -180,7 +172,7 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 	for i, a := range c.Done {
 		leases[i], firsts[i], lasts[i] = a.Lease, a.First, a.Last
 	}
-	rows, epoch, err := collect(ctx, db, db.write, "acquire or acknowledge records", db.writeError, scan, replicated(shareApplySQL.text), shareApplySQL.bind(namedArgs{
+	rows, epoch, err := queryWithEpoch(ctx, db, shareApplySQL, Args{
 		{"call", call},
 		{"partition", c.Partition},
 		{"group", c.Group},
@@ -200,7 +192,7 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 		{"done_lasts", lasts},
 		{"offsets", p.Offsets},
 		{"keys", p.Keys},
-	}))
+	}, scan)
 	result, err := only(rows, err)
 	result.State.Epoch = epoch
 	return result, err
@@ -218,16 +210,16 @@ type ShareScan struct {
 
 // ScanShares checks up to rowsMax states after a key.
 func (db *DB) ScanShares(ctx context.Context, after ShareKey, rowsMax int) (ShareScan, error) {
-	return db.scanShares(ctx, rowsMax, shareDueSQL, after.Partition, after.Group, rowsMax)
+	return db.scanShares(ctx, rowsMax, shareDueSQL, Args{{"partition", after.Partition}, {"group", after.Group}, {"limit", rowsMax}})
 }
 
 // CheckShares is ScanShares within the given ascending partitions.
 func (db *DB) CheckShares(ctx context.Context, partitions []int64, after ShareKey, rowsMax int) (ShareScan, error) {
-	return db.scanShares(ctx, rowsMax, shareCheckSQL, partitions, after.Partition, after.Group, rowsMax)
+	return db.scanShares(ctx, rowsMax, shareCheckSQL, Args{{"partitions", partitions}, {"partition", after.Partition}, {"group", after.Group}, {"limit", rowsMax}})
 }
 
-func (db *DB) scanShares(ctx context.Context, rowsMax int, sql string, args ...any) (scan ShareScan, err error) {
-	keys, err := readRows(ctx, db, db.admin, "find expired locks", func(row pgx.CollectableRow) (k ShareKey, err error) {
+func (db *DB) scanShares(ctx context.Context, rowsMax int, sql *Statement, args Args) (scan ShareScan, err error) {
+	keys, err := queryRows(ctx, db, sql, args, func(row pgx.CollectableRow) (k ShareKey, err error) {
 		var due bool
 		var in *time.Duration
 		err = row.Scan(&k.Partition, &k.Group, &due, &in)
@@ -238,7 +230,7 @@ func (db *DB) scanShares(ctx context.Context, rowsMax int, sql string, args ...a
 			scan.In = in
 		}
 		return k, err
-	}, sql, args...)
+	})
 	if len(keys) == rowsMax {
 		scan.Next = keys[rowsMax-1]
 	}
@@ -248,5 +240,5 @@ func (db *DB) scanShares(ctx context.Context, rowsMax int, sql string, args ...a
 // SweepShare ends expired locks and turns some rejected records into dead letters. It returns
 // the number of expired records, and whether to call it again.
 func (db *DB) SweepShare(ctx context.Context, k ShareKey) (expired int, more bool, err error) {
-	return purged(pollRows(ctx, db, db.write, "store rejected records", scanPurge, shareSweepSQL, k.Partition, k.Group))
+	return purged(queryRows(ctx, db, shareSweepSQL, Args{{"partition", k.Partition}, {"group", k.Group}}, scanPurge))
 }

@@ -6,15 +6,7 @@ import (
 	"fmt"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-)
-
-var (
-	shareInitSQL      = statement("share_init")
-	shareAlterSQL     = statement("share_alter")
-	shareGroupFindSQL = statement("share_group_find")
-	shareGroupListSQL = statement("share_group_list")
 )
 
 // GroupKind says how a group consumes a queue.
@@ -39,7 +31,7 @@ func isGroupTypeError(err error) bool {
 // InitShareGroup creates a share group, or returns ErrGroupType. If the group is new to the
 // queue, which may be 0 for none, it starts there at the given offsets. It is idempotent.
 func (db *DB) InitShareGroup(ctx context.Context, group string, queue int64, partitions, offsets []int64) error {
-	ok, err := only(writeRows(ctx, db, db.write, "create share group", pgx.RowTo[bool], shareInitSQL, group, orNull(queue), partitions, offsets))
+	ok, err := only(Query[bool](ctx, db, shareInitSQL, Args{{"group", group}, {"queue", orNull(queue)}, {"partitions", partitions}, {"offsets", offsets}}))
 	if err == nil && !ok {
 		return ErrGroupType
 	}
@@ -48,12 +40,12 @@ func (db *DB) InitShareGroup(ctx context.Context, group string, queue int64, par
 
 // ShareGroupTopics returns the topic ids of a share group in name order, or ErrNotFound.
 func (db *DB) ShareGroupTopics(ctx context.Context, group string) ([]uuid.UUID, error) {
-	return only(readRows(ctx, db, db.read, "find share group", pgx.RowTo[[]uuid.UUID], shareGroupFindSQL, group))
+	return only(Query[[]uuid.UUID](ctx, db, shareGroupFindSQL, Args{{"group", group}}))
 }
 
 // ShareGroups returns the sorted names of the share groups.
 func (db *DB) ShareGroups(ctx context.Context) ([]string, error) {
-	return readRows(ctx, db, db.admin, "list share groups", pgx.RowTo[string], shareGroupListSQL)
+	return Query[string](ctx, db, shareGroupListSQL, nil)
 }
 
 // AlterShareOffsets restarts a share group at the given offsets, once per call id. It returns
@@ -63,8 +55,9 @@ func (db *DB) AlterShareOffsets(ctx context.Context, call uuid.UUID, group strin
 		Refused string
 		Reset   []int64
 	}
-	r, err := only(writeRows(ctx, db, db.write, "alter share offsets", pgx.RowTo[result], shareAlterSQL,
-		call, group, under.Slot, under.Epoch, partitions, offsets))
+	r, err := only(Query[result](ctx, db, shareAlterSQL, Args{
+		{"call", call}, {"group", group}, {"slot", under.Slot}, {"slot_epoch", under.Epoch}, {"partitions", partitions}, {"offsets", offsets},
+	}))
 	if refusal := map[string]error{"leased": ErrLeased, "fenced": ErrFenced}[r.Refused]; refusal != nil {
 		return nil, fmt.Errorf("alter share offsets of %q: %w", group, refusal)
 	}

@@ -13,11 +13,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-var (
-	installationsSQL = statement("installations")
-	namesTakenSQL    = statement("names_taken")
-)
-
 // ErrNameConflict means that an object of another program has a name that a migration needs.
 var ErrNameConflict = errors.New("name conflict")
 
@@ -32,7 +27,7 @@ func Installations(ctx context.Context, cfg Config) ([]string, error) {
 }
 
 func installations(ctx context.Context, conn *pgx.Conn) ([]string, error) {
-	rows, _ := conn.Query(ctx, installationsSQL) // CollectRows returns the error
+	rows, _ := conn.Query(ctx, installationsSQL.text) // CollectRows returns the error
 	schemas, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("list installations: %w", err)
@@ -106,7 +101,9 @@ func checkNames(ctx context.Context, conn *pgx.Conn, schema string, migrations f
 
 	var taken []string
 	var name, body string
-	rows, _ := conn.Query(ctx, namesTakenSQL, schema, append(relations, bookkeeping...), routines) // ForEachRow returns the error
+	rows, _ := conn.Query(ctx, namesTakenSQL.text, namesTakenSQL.bind(Args{
+		{"schema", schema}, {"relations", append(relations, bookkeeping...)}, {"routines", routines},
+	})...) // ForEachRow returns the error
 	if _, err := pgx.ForEachRow(rows, []any{&name, &body}, func() error {
 		if !strings.Contains(texts[name], "$$"+body+"$$") { // else Queen created it, and only its record is missing
 			taken = append(taken, name)

@@ -9,11 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	slotListSQL    = statement("slot_list")
-	slotsAssignSQL = statement("slots_assign")
-)
-
 // GroupSlots is the number of coordinator slots. Each consumer group hashes to one of them.
 const GroupSlots = 64
 
@@ -42,14 +37,14 @@ type SlotRow struct {
 
 // Slots returns all slots, by number.
 func (db *DB) Slots(ctx context.Context) (slots [GroupSlots]SlotRow, err error) {
-	rows, err := readRows(ctx, db, db.heartbeat, "list coordinator slots", func(row pgx.CollectableRow) (s SlotRow, err error) {
+	rows, err := queryRows(ctx, db, slotListSQL, nil, func(row pgx.CollectableRow) (s SlotRow, err error) {
 		var owner *uuid.UUID
 		err = row.Scan(&owner, &s.Epoch)
 		if owner != nil {
 			s.Owner = *owner
 		}
 		return s, err
-	}, slotListSQL)
+	})
 	if err == nil && len(rows) != GroupSlots {
 		err = fmt.Errorf("list coordinator slots: there are %d, want %d", len(rows), GroupSlots)
 	}
@@ -70,6 +65,5 @@ func (db *DB) AssignSlots(ctx context.Context, self uuid.UUID, owners map[int]uu
 			to = append(to, &owner)
 		}
 	}
-	return only(pollRows(ctx, db, db.heartbeat, "assign coordinator slots", pgx.RowTo[int], slotsAssignSQL,
-		self, numbers, to, BrokerDeadAfter.Milliseconds()))
+	return only(Query[int](ctx, db, slotsAssignSQL, Args{{"instance", self}, {"slot", numbers}, {"owner", to}, {"dead_ms", BrokerDeadAfter.Milliseconds()}}))
 }

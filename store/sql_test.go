@@ -3,7 +3,6 @@ package store
 import (
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -59,50 +58,16 @@ func TestFilesSayWhatTheyPromise(t *testing.T) {
 	}
 }
 
-// The linter finds a variable that nothing uses, so a statement with a variable is in use.
-func TestEachStatementHasAHeaderAndOneVariable(t *testing.T) {
-	t.Parallel()
-	sources, err := readFiles(os.DirFS("."), "*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	declaration := regexp.MustCompile(`(?m)^(?:var |\t)\w+ += statement(?:WithNames)?\("(\w+)"\)$`)
-	variables := map[string]int{}
-	for _, f := range sources {
-		if strings.HasSuffix(f.name, "_test.go") {
-			continue
-		}
-		for _, m := range declaration.FindAllStringSubmatch(f.text, -1) {
-			variables[m[1]]++
-		}
-	}
-	inEngine, err := exec.CommandContext(t.Context(), "grep", "-rhE", "--include=*.go", "--exclude=*_test.go", `^(var |\s)\w+ += store\.Query\[`, "../queen").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range regexp.MustCompile(`\("(\w+)"\)`).FindAllStringSubmatch(string(inEngine), -1) {
-		variables[m[1]]++
-	}
-	for name, s := range statements {
-		if !strings.HasPrefix(s.text, "-- ") {
-			t.Errorf("%s has no header", name)
-		}
-		if variables[name] != 1 {
-			t.Errorf("%s has %d variables, want 1", name, variables[name])
-		}
-	}
-}
-
 func TestQueryFilesAreSplitByName(t *testing.T) {
 	t.Parallel()
-	read := func(second string) (map[string]*namedStatement, error) {
+	read := func(second string) (map[string]sqlText, error) {
 		return readStatements(fstest.MapFS{
 			"query/a.sql": {Data: []byte("-- Subject.\n\n-- name: one\n-- Header.\nSELECT 1\n\n-- name: two\nSELECT 2\n")},
 			"query/b.sql": {Data: []byte(second)},
 		})
 	}
 	want := map[string]string{"one": "-- Header.\nSELECT 1\n", "two": "SELECT 2\n", "three": "SELECT 3\n"}
-	if got, err := read("-- name: three\nSELECT 3"); err != nil || !maps.EqualFunc(got, want, func(s *namedStatement, text string) bool { return s.text == text }) {
+	if got, err := read("-- name: three\nSELECT 3"); err != nil || !maps.EqualFunc(got, want, func(s sqlText, text string) bool { return s.text == text }) {
 		t.Errorf("got %v, %v; want %q", got, err, want)
 	}
 	for _, text := range []string{"-- name: one\nSELECT 3", "-- name:\nSELECT 3", "-- name: three :one\nSELECT 3", "-- name: three\n\n"} {
@@ -113,15 +78,21 @@ func TestQueryFilesAreSplitByName(t *testing.T) {
 }
 
 // With the same name on both sides of =>, a value cannot reach another parameter of the function.
-func TestWideStatementsNameTheirParameters(t *testing.T) {
+func TestStatementsHaveAHeaderAndNameTheirParameters(t *testing.T) {
 	t.Parallel()
+	files, err := readFiles(queryFiles, queryPattern)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range files {
+		if found := regexp.MustCompile(`\$\d+`).FindAllString(f.text, -1); found != nil {
+			t.Errorf("query/%s.sql has %q: write a parameter as @name", f.name, found)
+		}
+	}
 	argument := regexp.MustCompile(`p_(\w+) => \$(\d+)`)
-	for name, s := range statements {
-		if len(s.params) == 0 {
-			if strings.Contains(s.text, "$9") {
-				t.Errorf("%s has more than 8 parameters: write them as @name", name)
-			}
-			continue
+	for name, s := range sqlTexts {
+		if !strings.HasPrefix(s.text, "-- ") {
+			t.Errorf("%s has no header", name)
 		}
 		for _, m := range argument.FindAllStringSubmatch(s.text, -1) {
 			if n, _ := strconv.Atoi(m[2]); s.params[n-1] != m[1] {
@@ -137,10 +108,10 @@ func TestArgumentsAreBoundByName(t *testing.T) {
 	if want := "SELECT f(p_a => $1, p_b_c => $2::text) WHERE $3 @> $1"; s.text != want {
 		t.Errorf("got %q, want %q", s.text, want)
 	}
-	if got := s.bind(namedArgs{{"d", nil}, {"b_c", 2}, {"a", 1}}); !slices.Equal(got, []any{1, 2, nil}) {
+	if got := s.bind(Args{{"d", nil}, {"b_c", 2}, {"a", 1}}); !slices.Equal(got, []any{1, 2, nil}) {
 		t.Errorf("got %v", got)
 	}
-	for what, args := range map[string]namedArgs{
+	for what, args := range map[string]Args{
 		"missing":  {{"a", 1}, {"b_c", 2}},
 		"extra":    {{"a", 1}, {"b_c", 2}, {"d", 3}, {"e", 4}},
 		"unknown":  {{"a", 1}, {"b_c", 2}, {"e", 3}},
@@ -191,7 +162,7 @@ func TestEveryCallGetsItsSuffix(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, s := range statements {
+	for _, s := range sqlTexts {
 		files = append(files, sqlFile{s.name, s.text})
 	}
 	released, call := releasedChecksums(t), regexp.MustCompile(`\b(\w+?)(?:_\d)?\s*\(|'(\w+_\w+)'`)
@@ -230,7 +201,7 @@ func TestFunctionsReadJSONByName(t *testing.T) {
 	t.Parallel()
 	position, sources := regexp.MustCompile(`->>? *[1-9]|#>>? *'\{\d`), functionSources()
 	sources["acks_apply"] = strings.Replace(sources["acks_apply"], "e -> 1 = '1' AS live", "", 1) // the result of acks_fast
-	for name, s := range statements {
+	for name, s := range sqlTexts {
 		sources["the statement "+name] = s.text
 	}
 	for name, text := range sources {

@@ -1,126 +1,486 @@
 package store
 
-import (
-	"embed"
-	"fmt"
-	"io/fs"
-	"regexp"
-	"slices"
-	"strconv"
-	"strings"
+// This file declares every statement of the directory query: its kind, its pool, and the action that names its
+// calls in errors and in the log. The engine's packages run the exported ones with [Query].
+
+// The statements of query/access.sql.
+var (
+	accessReadSQL   = statement("access_read", kindRead, poolAdmin, "read users and ACLs")
+	accessChangeSQL = statement("access_change", kindWrite, poolAdmin, "change users and ACLs")
 )
 
-const queryPattern = "query/*.sql"
+// The statements of query/append.sql.
+var (
+	appendSQL          = statement("append", kindPoll, poolAppends, "append")
+	appendFastSQL      = statement("append_fast", kindPoll, poolAppends, "append")
+	appendOneSQL       = statement("append_one", kindPoll, poolAppends, "append")
+	transactionSQL     = statement("transaction", kindWrite, poolWrite, "transaction")
+	outboxReadSQL      = statement("outbox_read", kindRead, poolRead, "read outbox")
+	OutboxFindSQL      = statement("outbox_find", kindRead, poolAdmin, "read the outbox")
+	OutboxRemainingSQL = statement("outbox_remaining", kindRead, poolRead, "read the outbox")
+	OutboxKeysSQL      = statement("outbox_keys", kindRead, poolRead, "read the outbox")
+	IDRejectedSQL      = statement("id_rejected", kindRead, poolAdmin, "find a rejected message")
+	outboxBacklogSQL   = statement("outbox_backlog", kindRead, poolRead, "count outbox")
+	outboxPublishSQL   = statement("outbox_publish", kindPoll, poolWrite, "publish outbox")
+	outboxRejectSQL    = statement("outbox_reject", kindPoll, poolWrite, "reject outbox rows")
+	callsPurgeSQL      = statement("calls_purge", kindPoll, poolAdmin, "purge stored call results")
+	producerIDNewSQL   = statement("producer_id_new", kindWrite, poolWrite, "new producer id")
+)
 
-//go:embed query/*.sql
-var queryFiles embed.FS
+// The statements of query/blocks.sql.
+var (
+	firstPartitionsSQL       = statement("first_partitions", kindRead, poolAdmin, "list partitions")
+	firstSharedPartitionsSQL = statement("first_shared_partitions", kindRead, poolAdmin, "list partitions")
+	blockQueuesSQL           = statement("block_queues", kindRead, poolAdmin, "list large queues")
+	blocksAdvanceSQL         = statement("blocks_advance", kindPoll, poolAdmin, "schedule background work")
+	blocksMarkSQL            = statement("blocks_mark", kindPoll, poolAdmin, "schedule background work")
+	blocksDueSQL             = statement("blocks_due", kindRead, poolAdmin, "find background work")
+	blockTakeSQL             = statement("block_take", kindPoll, poolAdmin, "start background work")
+	blockFinishSQL           = statement("block_finish", kindPoll, poolAdmin, "end background work")
+	blockCountsSaveSQL       = statement("block_counts_save", kindPoll, poolAdmin, "store counts")
+	blockCountsSumSQL        = statement("block_counts_sum", kindRead, poolAdmin, "read stored counts")
+	blocksLaggingSQL         = statement("blocks_lagging", kindRead, poolAdmin, "find lagging blocks")
+	subscribedGroupsSQL      = statement("subscribed_groups", kindRead, poolAdmin, "list subscribed groups")
+	unfinishedNumbersSQL     = statement("unfinished_numbers", kindRead, poolAdmin, "list unfinished partitions")
+)
 
-// statements holds every statement in query/, by name.
-var statements = func() map[string]*namedStatement {
-	all, err := readStatements(queryFiles)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	return all
-}()
+// The statements of query/catalog.sql.
+var (
+	queueFindSQL            = statement("queue_find", kindRead, poolRead, "find queues")
+	queueListSQL            = statement("queue_list", kindRead, poolAdmin, "list queues")
+	queueCountsSQL          = statement("queue_counts", kindRead, poolRead, "count partitions")
+	queueChangedSQL         = statement("queue_changed", kindRead, poolRead, "list changed queues")
+	queueCreateSQL          = statement("queue_create", kindWrite, poolAdmin, "create queue")
+	queueFirstIDSQL         = statement("queue_first_id", kindWrite, poolAdmin, "set the default dedup window")
+	TopicToQueueSQL         = statement("topic_to_queue", kindWrite, poolAdmin, "turn an unused topic into a queue")
+	queueDeleteSQL          = statement("queue_delete", kindWrite, poolAdmin, "delete queue")
+	QueueInboundSQL         = statement("queue_inbound", kindRead, poolAdmin, "count timers and outbox rows")
+	partitionEnsureSQL      = statement("partition_ensure", kindPoll, poolAdmin, "ensure partition")
+	partitionsEnsureSQL     = statement("partitions_ensure", kindWrite, poolAdmin, "ensure partitions")
+	partitionsAddSQL        = statement("partitions_add", kindWrite, poolAdmin, "add partitions")
+	partitionListSQL        = statement("partition_list", kindRead, poolRead, "list partitions")
+	partitionsFindSQL       = statement("partitions_find", kindRead, poolRead, "find partitions")
+	partitionsCreateSQL     = statement("partitions_create", kindPoll, poolWrite, "create partitions")
+	catalogVersionSQL       = statement("catalog_version", kindRead, poolRead, "read catalog version")
+	deletedSweepSQL         = statement("deleted_sweep", kindPoll, poolAdmin, "sweep deleted queues")
+	partitionFirstSQL       = statement("partition_first", kindWrite, poolAdmin, "create first partition")
+	queueDeletedSQL         = statement("queue_deleted", kindRead, poolRead, "list deleted queues")
+	queueConfigureSQL       = statement("queue_configure", kindWrite, poolAdmin, "configure queue")
+	QueueToConfigureSQL     = statement("queue_to_configure", kindRead, poolRead, "find the queue to configure")
+	QueueReadersSQL         = statement("queue_readers", kindRead, poolRead, "list the readers of a queue")
+	topicDefaultsSQL        = statement("topic_defaults", kindRead, poolRead, "read topic defaults")
+	topicDefaultsSetSQL     = statement("topic_defaults_set", kindWrite, poolAdmin, "set topic defaults")
+	partitionScopeTopicsSQL = connStatement("partition_scope_topics")
+	KeyDependentsSQL        = statement("key_dependents", kindRead, poolRead, "find what depends on keys")
+	KeySampleReadSQL        = statement("key_sample_read", kindRead, poolRead, "read a sample of keys")
+	KeySampleSaveSQL        = statement("key_sample_save", kindPoll, poolAdmin, "store a sample of keys")
+	KeyWarningsSQL          = statement("key_warnings", kindRead, poolRead, "list writers that disagree")
+	keyWarningsAllSQL       = connStatement("key_warnings_all")
+)
 
-// statement returns the text of a statement with the parameters $1, $2 and so on. Use it to
-// initialize a package variable, so that a wrong name fails at startup.
-func statement(name string) string {
-	s := findStatement(name)
-	if len(s.params) > 0 {
-		panic("BUG: statement " + name + " has named parameters")
-	}
-	return s.text
-}
+// The statements of query/cluster.sql.
+var (
+	brokerRegisterSQL         = statement("broker_register", kindPoll, poolHeartbeat, "register broker")
+	brokerHeartbeatSQL        = statement("broker_heartbeat", kindPoll, poolHeartbeat, "heartbeat")
+	BrokerExtendSQL           = statement("broker_extend", kindPoll, poolHeartbeat, "extend the heartbeat")
+	brokerListSQL             = statement("broker_list", kindRead, poolHeartbeat, "list brokers")
+	brokerDeleteSQL           = statement("broker_delete", kindPoll, poolHeartbeat, "unregister broker")
+	brokerExpireSQL           = statement("broker_expire", kindPoll, poolHeartbeat, "expire heartbeat")
+	BrokerForwardingSQL       = statement("broker_forwarding", kindPoll, poolAdmin, "record the state of forwarding")
+	brokerOthersSQL           = statement("broker_others", kindRead, poolRead, "check for other brokers")
+	BrokerTasksReportSQL      = statement("broker_tasks_report", kindPoll, poolAdmin, "report failing tasks")
+	failingTasksSQL           = connStatement("broker_tasks_failing")
+	slotListSQL               = statement("slot_list", kindRead, poolHeartbeat, "list coordinator slots")
+	slotsAssignSQL            = statement("slots_assign", kindPoll, poolHeartbeat, "assign coordinator slots")
+	groupRecordsReadSQL       = statement("group_records_read", kindRead, poolRead, "load consumer groups")
+	groupRecordsWriteSQL      = statement("group_records_write", kindWrite, poolWrite, "store consumer groups")
+	groupMembersSQL           = statement("group_members", kindRead, poolRead, "count group members")
+	groupConfigsSQL           = statement("group_configs", kindRead, poolRead, "read group configs")
+	groupConfigsAlterSQL      = statement("group_configs_alter", kindWrite, poolAdmin, "alter group configs")
+	groupConfigsListSQL       = statement("group_configs_list", kindRead, poolRead, "list group configs")
+	groupConfigBoundsSQL      = statement("group_config_bounds", kindRead, poolRead, "read group config bounds")
+	groupConfigBoundsAlterSQL = statement("group_config_bounds_alter", kindWrite, poolAdmin, "alter group config bounds")
+)
 
-// statementWithNames is like statement for a statement with parameters of the form @name.
-func statementWithNames(name string) *namedStatement {
-	s := findStatement(name)
-	if len(s.params) == 0 {
-		panic("BUG: statement " + name + " has no named parameters")
-	}
-	return s
-}
+// The statements of query/connection.sql.
+var (
+	settingsApplySQL     = connStatement("settings_apply")
+	connectionLimitSQL   = connStatement("connection_limit")
+	epochObserveSQL      = connStatement("epoch_observe")
+	serverCheckSQL       = connStatement("server_check")
+	requiredFunctionsSQL = connStatement("required_functions")
+	promotedSQL          = connStatement("promoted")
+	standbyWaitSQL       = statement("standby_wait", kindPoll, poolWrite, "wait for the standby")
+	DatabaseClockSQL     = statement("database_clock", kindRead, poolHeartbeat, "read the database's clock")
+	StuckSessionsEndSQL  = statement("stuck_sessions_end", kindOptional, poolAdmin, "end stuck sessions")
+)
 
-func findStatement(name string) *namedStatement {
-	s, ok := statements[name]
-	if !ok {
-		panic("BUG: query/ has no statement named " + name)
-	}
-	return s
-}
+// The statements of query/dedup.sql.
+var (
+	windowReadSQL  = connStatement("window_read")
+	runListSQL     = connStatement("run_list")
+	runDueSQL      = connStatement("run_due")
+	runRowsSQL     = connStatement("run_rows")
+	runBlocksSQL   = connStatement("run_blocks")
+	runWriteSQL    = connStatement("run_write")
+	idsStoredSQL   = statement("ids_stored", kindRead, poolWrite, "find stored ids")
+	idFindSQL      = statement("id_find", kindRead, poolRead, "find an id")
+	idsIndexedSQL  = statement("ids_indexed", kindRead, poolRead, "find indexed ids")
+	dedupExpireSQL = statement("dedup_expire", kindPoll, poolAdmin, "expire indexed ids")
+)
 
-// namedStatement is a statement whose named parameters have been numbered. Unlike with
-// pgx.NamedArgs, that happens once and not in each call.
-type namedStatement struct {
-	name   string
-	text   string   // as it is sent to PostgreSQL, comments included
-	params []string // params[0] is the name of $1
-}
+// The statements of query/delivery.sql.
+var (
+	claimSQL             = statement("claim", kindPoll, poolWrite, "claim")
+	ackSQL               = statement("ack", kindWrite, poolWrite, "ack")
+	idsResolveSQL        = statement("ids_resolve", kindRead, poolRead, "resolve ids")
+	deliverFastSQL       = statement("deliver_fast", kindPoll, poolWrite, "claim or ack")
+	acksFastSQL          = statement("acks_fast", kindPoll, poolWrite, "claim or ack")
+	claimsFastSQL        = statement("claims_fast", kindPoll, poolWrite, "claim or ack")
+	leaseExtendSQL       = statement("lease_extend", kindWrite, poolWrite, "extend lease")
+	leaseFindSQL         = statement("lease_find", kindRead, poolRead, "find lease")
+	leaseReleaseSQL      = statement("lease_release", kindLocal, poolWrite, "release lease")
+	LeasedSpansSQL       = statement("leased_spans", kindRead, poolRead, "find lease")
+	leasesPurgeSQL       = statement("leases_purge", kindPoll, poolAdmin, "purge leases")
+	leaseConfirmSQL      = statement("lease_confirm", kindLocal, poolWrite, "confirm lease")
+	deadLetterListSQL    = statement("dead_letter_list", kindRead, poolRead, "list dead letters")
+	deadLetterNewestSQL  = statement("dead_letter_newest", kindRead, poolRead, "list dead letters")
+	deadLetterGroupsSQL  = statement("dead_letter_groups", kindRead, poolRead, "list dead letters")
+	deadSegmentsFindSQL  = statement("dead_segments_find", kindRead, poolRead, "read a dead letter")
+	deadLettersDeleteSQL = statement("dead_letters_delete", kindWrite, poolWrite, "delete dead letters")
+	partitionLocateSQL   = statement("partition_locate", kindRead, poolRead, "find partition")
+	LeasesOfPopSQL       = statement("leases_of_pop", kindRead, poolRead, "find unsent leases")
+)
 
-var namedParam = regexp.MustCompile(`@[a-z][a-z_]*`)
+// The statements of query/feed.sql.
+var (
+	feedReadSQL                = statement("feed_read", kindRead, poolRead, "read the feed")
+	unfinishedScanSQL          = statement("unfinished_scan", kindRead, poolRead, "list claimable partitions")
+	UnfinishedAmongSQL         = statement("unfinished_among", kindRead, poolRead, "list claimable partitions")
+	PartitionsByLastServiceSQL = statement("partitions_by_last_service", kindRead, poolRead, "list claimable partitions")
+	checkpointsDueSQL          = statement("checkpoints_due", kindRead, poolAdmin, "list checkpoints")
+	checkpointAdvanceSQL       = statement("checkpoint_advance", kindPoll, poolAdmin, "advance a checkpoint")
+	hintSendSQL                = statement("hint_send", kindRead, poolRead, "notify other brokers")
+)
 
-// numberParams replaces each @name with a number, in order of first appearance.
-func numberParams(name, text string) *namedStatement {
-	s := &namedStatement{name: name}
-	s.text = namedParam.ReplaceAllStringFunc(text, func(match string) string {
-		if !slices.Contains(s.params, match[1:]) {
-			s.params = append(s.params, match[1:])
-		}
-		return "$" + strconv.Itoa(slices.Index(s.params, match[1:])+1)
-	})
-	return s
-}
+// The statements of query/groups.sql.
+var (
+	subscribeSQL             = statement("subscribe", kindWrite, poolWrite, "subscribe")
+	subscriptionCheckSQL     = statement("subscription_check", kindRead, poolRead, "check subscriptions")
+	cursorCommitSQL          = statement("cursor_commit", kindWrite, poolWrite, "commit offsets")
+	cursorListSQL            = statement("cursor_list", kindRead, poolRead, "list committed offsets")
+	cursorFindSQL            = statement("cursor_find", kindRead, poolRead, "find committed offsets")
+	KafkaSubscribeSQL        = statement("kafka_subscribe", kindPoll, poolWrite, "subscribe group")
+	groupDeleteSQL           = statement("group_delete", kindWrite, poolAdmin, "delete committed offsets")
+	groupSeekSQL             = statement("group_seek", kindWrite, poolWrite, "seek")
+	groupListSQL             = statement("group_list", kindRead, poolAdmin, "list groups")
+	groupFindSQL             = statement("group_find", kindRead, poolRead, "find group")
+	StartsRecordSQL          = statement("starts_record", kindPoll, poolAdmin, "set a subscription")
+	subscriptionSetSQL       = statement("subscription_set", kindWrite, poolAdmin, "set subscription")
+	cursorsCommitFastSQL     = statement("cursors_commit_fast", kindPoll, poolWrite, "commit offsets")
+	groupExpirableSQL        = statement("group_expirable", kindRead, poolAdmin, "find expired offsets")
+	groupsSeenSQL            = statement("groups_seen", kindPoll, poolAdmin, "record group activity")
+	offsetsExpireSQL         = statement("offsets_expire", kindPoll, poolAdmin, "expire offsets")
+	groupLagSQL              = statement("group_lag", kindRead, poolAdmin, "list lag")
+	groupLaggingSQL          = statement("group_lagging", kindRead, poolAdmin, "list lagging groups")
+	groupDepthSQL            = statement("group_depth", kindRead, poolAdmin, "measure depth")
+	groupSummarySQL          = statement("group_summary", kindRead, poolAdmin, "count messages")
+	groupQueuesSQL           = statement("group_queues", kindRead, poolAdmin, "list queues of a group")
+	idleQueuesSQL            = statement("idle_queues", kindRead, poolRead, "find idle groups")
+	idleAwaitedSQL           = statement("idle_awaited_groups", kindRead, poolRead, "find idle groups")
+	idleSegmentsSQL          = statement("idle_segments", kindRead, poolRead, "find idle groups")
+	idleGroupsSQL            = statement("idle_groups", kindRead, poolRead, "find idle groups")
+	SeekEffectsSQL           = statement("seek_effects", kindRead, poolRead, "seek")
+	GroupsByKeySQL           = statement("groups_by_key", kindRead, poolAdmin, "list groups")
+	GroupsWithoutConsumerSQL = statement("groups_without_consumer", kindRead, poolAdmin, "list groups")
+	GroupConvertSQL          = statement("group_convert", kindWrite, poolAdmin, "convert a group")
+	OffsetsTopicOffsetsSQL   = statement("offsets_topic_offsets", kindRead, poolAdmin, "list offsets")
+	OffsetsTopicGroupsSQL    = statement("offsets_topic_groups", kindRead, poolAdmin, "list groups")
+)
 
-// namedArgs has one value for each parameter of a statement, in any order.
-type namedArgs []struct {
-	Name  string
-	Value any
-}
+// The statements of query/health.sql.
+var (
+	healthSQL            = statement("health", kindOptional, poolAdmin, "read server health")
+	healthSizeSQL        = statement("health_size", kindOptional, poolAdmin, "read server health")
+	healthSessionsSQL    = statement("health_sessions", kindOptional, poolAdmin, "read server health")
+	healthPreparedSQL    = statement("health_prepared", kindOptional, poolAdmin, "read server health")
+	healthIDAgeSQL       = statement("health_id_age", kindOptional, poolAdmin, "read server health")
+	healthWALSQL         = statement("health_wal", kindOptional, poolAdmin, "read server health")
+	healthStandbysSQL    = statement("health_standbys", kindOptional, poolAdmin, "read server health")
+	healthSlotsSQL       = statement("health_slots", kindOptional, poolAdmin, "read server health")
+	unfrozenSQL          = connStatement("unfrozen")
+	holdersSessionsSQL   = connStatement("holders_sessions")
+	holdersPreparedSQL   = connStatement("holders_prepared")
+	holdersSlotsSQL      = connStatement("holders_slots")
+	holdersStandbysSQL   = connStatement("holders_standbys")
+	noFeedbackSQL        = connStatement("standbys_without_feedback")
+	diagnosisSQL         = connStatement("diagnosis")
+	diagnosisSettingsSQL = connStatement("diagnosis_settings")
+	brokersClearSQL      = connStatement("brokers_clear")
+	anonymousBypassSQL   = connStatement("anonymous_bypass")
+	publicationsSQL      = statement("publications", kindOptional, poolAdmin, "list publications")
+	logicalSlotsSQL      = connStatement("logical_slots")
+	dumpReadersSQL       = connStatement("dump_readers")
+)
 
-// bind returns the values in the order of the parameters. It panics if a name is missing, unknown
-// or repeated. Each search starts at the previous match, so arguments that are in order cost two
-// comparisons each.
-func (s *namedStatement) bind(args namedArgs) []any {
-	if len(args) != len(s.params) {
-		panic(fmt.Sprintf("BUG: statement %s has %d parameters, but got %d arguments", s.name, len(s.params), len(args)))
-	}
-	values, at := make([]any, len(args), len(args)+1), 0 // beforeDeadline may add a value
-	for i, param := range s.params {
-		for start := at; args[at].Name != param; {
-			at = (at + 1) % len(args)
-			if at == start {
-				panic("BUG: statement " + s.name + " got no argument named " + param)
-			}
-		}
-		values[i] = args[at].Value
-	}
-	return values
-}
+// The statements of query/jobs.sql.
+var (
+	jobGroupSQL          = statement("job_group", kindRead, poolAdmin, "find a group")
+	jobStatesSQL         = statement("job_states", kindRead, poolAdmin, "read jobs")
+	JobOutcomeSQL        = statement("job_outcome", kindRead, poolAdmin, "read jobs")
+	jobsStartedSQL       = statement("jobs_started", kindRead, poolAdmin, "list jobs")
+	JobsWaitingSQL       = statement("jobs_waiting", kindRead, poolAdmin, "find a job")
+	JobsWaitingPageSQL   = statement("jobs_waiting_page", kindRead, poolAdmin, "list jobs")
+	jobPositionsSQL      = statement("job_positions", kindRead, poolAdmin, "read jobs")
+	jobRetrySQL          = statement("job_retry", kindWrite, poolWrite, "retry a job")
+	jobCancelSQL         = statement("job_cancel", kindWrite, poolWrite, "cancel a job")
+	jobsCanceledSQL      = statement("jobs_canceled", kindRead, poolRead, "find canceled jobs")
+	jobsFailingSQL       = statement("jobs_failing", kindRead, poolAdmin, "count failing jobs")
+	JobsHeldSQL          = statement("jobs_held", kindRead, poolAdmin, "count held jobs")
+	jobsDiagnosisSQL     = connStatement("jobs_diagnosis")
+	HoldsEndSQL          = statement("holds_end", kindWrite, poolAdmin, "retry or cancel held jobs")
+	JobsUnsureSQL        = statement("jobs_unsure", kindRead, poolAdmin, "find removed jobs")
+	JobBlockerSQL        = statement("job_blocker", kindRead, poolAdmin, "read jobs")
+	ReplayCopiesSQL      = statement("replay_copies", kindRead, poolRead, "replay")
+	DeadLettersReplaySQL = statement("dead_letters_replay", kindWrite, poolWrite, "replay")
+	ReplayConflictSQL    = statement("replay_conflict", kindRead, poolRead, "replay")
+	groupPauseSQL        = statement("group_pause", kindWrite, poolWrite, "pause or resume a group")
+	groupsPausedSQL      = statement("groups_paused", kindRead, poolAdmin, "list paused groups")
+	GroupsOverHTTPSQL    = statement("groups_over_http", kindRead, poolAdmin, "list groups")
+	WorkerWarningsSQL    = statement("worker_warnings", kindRead, poolRead, "check the workers of job queues")
+	workerWarningsAllSQL = connStatement("worker_warnings_all")
+)
 
-var statementName = regexp.MustCompile(`^[a-z_]+$`)
+// The statements of query/kafka_txn.sql.
+var (
+	txnCreateSQL          = statement("txn_create", kindWrite, poolWrite, "create transactional id")
+	txnAddSQL             = statement("txn_add", kindWrite, poolWrite, "add to transaction")
+	txnAddBeforeAppendSQL = statement("txn_add", kindPoll, poolWrite, "add to transaction")
+	txnOffsetsSQL         = statement("txn_offsets", kindWrite, poolWrite, "add offsets to transaction")
+	txnEndSQL             = statement("txn_end", kindPoll, poolWrite, "end transaction")
+	txnExpireSQL          = statement("txn_expire", kindPoll, poolAdmin, "expire transactional ids")
+	txnsAddSQL            = statement("txns_add", kindPoll, poolWrite, "add to transaction")
+	txnEndsSQL            = statement("txn_ends", kindPoll, poolWrite, "end transaction")
+	txnFindSQL            = statement("txn_find", kindRead, poolRead, "find transaction")
+	txnSerialSQL          = statement("txn_serial", kindRead, poolRead, "find transaction")
+	txnListSQL            = statement("txn_list", kindRead, poolAdmin, "list transactions")
+	txnOfProducerSQL      = statement("txn_of_producer", kindRead, poolAdmin, "find transaction")
+	txnOpenSQL            = statement("txn_open", kindRead, poolAdmin, "list open transactions")
+	txnPendingSQL         = statement("txn_pending", kindRead, poolRead, "list pending offsets")
+	TxnDropHeldSQL        = statement("txn_drop_held", kindPoll, poolWrite, "end a deadlock")
+	TxnLostDeadlockSQL    = statement("txn_lost_deadlock", kindPoll, poolWrite, "check for a lost deadlock")
+)
 
-// readStatements splits the query files. A statement follows a line "-- name: NAME" and ends before
-// the next such line. The text before the first one describes the file.
-func readStatements(tree fs.FS) (map[string]*namedStatement, error) {
-	files, err := readFiles(tree, queryPattern)
-	if err != nil {
-		return nil, err
-	}
-	all := map[string]*namedStatement{}
-	for _, f := range files {
-		for _, section := range strings.Split("\n"+f.text, "\n-- name:")[1:] {
-			name, text, _ := strings.Cut(section, "\n")
-			name, text = strings.TrimSpace(name), strings.TrimSpace(text)
-			if !statementName.MatchString(name) || text == "" {
-				return nil, fmt.Errorf("query/%s.sql: statement %q needs a lowercase name and a text", f.name, name)
-			}
-			if _, ok := all[name]; ok {
-				return nil, fmt.Errorf("query/%s.sql: statement %q is defined twice", f.name, name)
-			}
-			all[name] = numberParams(name, functionSet.Resolve(text)+"\n")
-		}
-	}
-	return all, nil
-}
+// The statements of query/kv.sql.
+var (
+	kvCallSQL  = statement("kv_call", kindWrite, poolWrite, "apply KV operations")
+	kvReadSQL  = statement("kv_read", kindRead, poolRead, "read keys")
+	kvPurgeSQL = statement("kv_purge", kindPoll, poolAdmin, "purge keys")
+)
+
+// The statements of query/migrate.sql.
+var (
+	versionTableIdentitySQL = connStatement("version_table_identity")
+	schemaFindSQL           = connStatement("schema_find")
+	filesCreateSQL          = connStatement("files_create")
+	filesListSQL            = connStatement("files_list")
+	filesPutSQL             = connStatement("files_put")
+	fileDeleteSQL           = connStatement("file_delete")
+	functionsKeepSQL        = connStatement("functions_keep")
+	functionsObsoleteSQL    = connStatement("functions_obsolete")
+	functionsMissingSQL     = connStatement("functions_missing")
+	migrationLockSQL        = connStatement("migration_lock")
+	migrationUnlockSQL      = connStatement("migration_unlock")
+	lockTimeoutSetSQL       = connStatement("lock_timeout_set")
+	objectsListSQL          = connStatement("objects_list")
+	installationsSQL        = connStatement("installations")
+	namesTakenSQL           = connStatement("names_taken")
+	versionsReadSQL         = statement("versions_read", kindRead, poolHeartbeat, "read schema version")
+	olderBrokersSQL         = connStatement("older_brokers")
+	olderReleasesExcludeSQL = connStatement("older_releases_exclude")
+	olderFunctionsRefuseSQL = connStatement("older_functions_refuse")
+	featureLevelDeclareSQL  = connStatement("feature_level_declare")
+	featureLevelRaiseSQL    = statement("feature_level_raise", kindWrite, poolAdmin, "raise feature level")
+	versionCommentSQL       = connStatement("version_comment")
+	versionStatedSQL        = connStatement("version_stated")
+	tablesSubscribedSQL     = connStatement("tables_subscribed")
+	emptySchemaPrepareSQL   = connStatement("empty_schema_prepare")
+	versionInsertSQL        = connStatement("version_insert")
+)
+
+// The statements of query/mirror.sql.
+var (
+	mirrorBeginSQL              = statement("mirror_begin", kindWrite, poolAdmin, "begin mirror")
+	mirrorPromoteSQL            = statement("mirror_promote", kindWrite, poolAdmin, "promote mirror")
+	mirrorListSQL               = statement("mirror_list", kindRead, poolRead, "list mirrors")
+	mirrorFindSQL               = statement("mirror_list", kindRead, poolRead, "find mirror")
+	mirrorPartitionListSQL      = statement("mirror_partition_list", kindRead, poolRead, "list mirrored partitions")
+	mirrorReportSQL             = statement("mirror_report", kindWrite, poolAdmin, "store mirror progress")
+	mirrorOffsetsSQL            = statement("mirror_offsets", kindWrite, poolAdmin, "copy offsets")
+	mirrorGroupListSQL          = statement("mirror_group_list", kindRead, poolRead, "list mirrored groups")
+	mirrorImportSQL             = statement("mirror_import", kindPoll, poolAppends, "import")
+	mirrorTransactionsPutSQL    = statement("mirror_transactions_put", kindWrite, poolAdmin, "copy transactional ids")
+	mirrorTransactionFindSQL    = statement("mirror_transaction_find", kindRead, poolRead, "find copied transactional id")
+	mirrorTransactionsExpireSQL = statement("mirror_transactions_expire", kindPoll, poolAdmin, "expire copied transactional ids")
+)
+
+// The statements of query/objects.sql.
+var (
+	objectsRegisterSQL       = statement("objects_register", kindWrite, poolWrite, "register objects")
+	objectLateSQL            = statement("object_late", kindWrite, poolAdmin, "report a late object")
+	objectListSQL            = statement("object_list", kindRead, poolAdmin, "list objects")
+	objectMeasureSQL         = statement("object_measure", kindPoll, poolAdmin, "record an object's size")
+	objectWrittenSQL         = statement("object_written", kindPoll, poolAdmin, "record a file's length")
+	objectsDirtySQL          = statement("objects_dirty", kindPoll, poolAdmin, "mark objects for erasure")
+	objectsCloseSQL          = statement("objects_close", kindPoll, poolAdmin, "close objects")
+	objectsDueSQL            = statement("objects_due", kindRead, poolAdmin, "list closed objects")
+	objectsForgetSQL         = statement("objects_forget", kindPoll, poolAdmin, "remove deleted objects")
+	objectSegmentsSQL        = statement("object_segments", kindRead, poolAdmin, "list an object's segments")
+	segmentsRelocateSQL      = statement("segments_relocate", kindPoll, poolAdmin, "relocate segments")
+	referencesAfterSQL       = statement("references_after", kindRead, poolRead, "read ahead")
+	objectStoreReadSQL       = statement("object_store_read", kindRead, poolAdmin, "read the object store's identity")
+	objectStoreProposeSQL    = statement("object_store_propose", kindWrite, poolAdmin, "propose the object store")
+	objectStoreConfirmSQL    = statement("object_store_confirm", kindWrite, poolAdmin, "record the object store")
+	objectStoreAdoptSQL      = statement("object_store_adopt", kindPoll, poolAdmin, "adopt the object store")
+	objectLineageReadSQL     = statement("object_lineage_read", kindRead, poolAdmin, "read the lineage")
+	objectLineageWriteSQL    = statement("object_lineage_write", kindWrite, poolAdmin, "write the lineage")
+	objectsLowerPositionsSQL = statement("objects_lower_positions", kindPoll, poolAdmin, "lower the WAL positions of objects")
+	objectNewestInheritedSQL = statement("object_newest_inherited", kindRead, poolAdmin, "find the newest inherited object")
+	objectsHeldSQL           = statement("objects_held", kindRead, poolAdmin, "count held objects")
+	objectsUnknownSQL        = statement("objects_unknown", kindRead, poolAdmin, "find unknown objects")
+)
+
+// The statements of query/partition_pages.sql.
+var (
+	partitionPageSQL    = statement("partition_page", kindRead, poolRead, "list partitions")
+	segmentsAtTimeSQL   = statement("segments_at_time", kindRead, poolRead, "find segments by time")
+	NewestTimestampsSQL = statement("newest_timestamps", kindRead, poolRead, "find the newest timestamps")
+	logsPurgeSQL        = statement("logs_purge", kindWrite, poolAdmin, "purge partitions")
+)
+
+// The statements of query/read.sql.
+var (
+	segmentReadSQL      = statement("segment_read", kindRead, poolBulkRead, "read")
+	markListSQL         = statement("mark_list", kindRead, poolRead, "read watermarks")
+	segmentAtTimeSQL    = statement("segment_at_time", kindRead, poolRead, "find segment by time")
+	segmentHeadersSQL   = statement("segment_headers", kindRead, poolRead, "read segment headers")
+	epochEndSQL         = statement("epoch_end", kindRead, poolRead, "find epoch end")
+	segmentGaplessSQL   = statement("segment_gapless", kindRead, poolRead, "count messages")
+	partitionChangesSQL = statement("partition_changes", kindRead, poolRead, "list changed partitions")
+	safeTimeSQL         = statement("safe_time", kindOptional, poolRead, "read database time")
+	safeTimeHorizonSQL  = statement("safe_time_horizon", kindOptional, poolRead, "read database time")
+	sizeListSQL         = statement("size_list", kindRead, poolAdmin, "read log sizes")
+	producerListSQL     = statement("producer_list", kindRead, poolAdmin, "list producers")
+	spanUsageSQL        = statement("span_usage", kindRead, poolAdmin, "read queue usage")
+)
+
+// The statements of query/receipts.sql.
+var (
+	ReceiptsNewSQL      = statement("receipts_new", kindRead, poolAdmin, "read receipts")
+	ReceiptsSettleSQL   = statement("receipts_settle", kindPoll, poolAdmin, "settle receipts")
+	ReceiptsCompleteSQL = statement("receipts_complete", kindPoll, poolAdmin, "complete jobs by their receipts")
+	ReceiptsPurgeSQL    = statement("receipts_purge", kindPoll, poolAdmin, "delete old receipts")
+	ReceiptsAmongSQL    = statement("receipts_among", kindRead, poolRead, "read receipts")
+	ReceiptsOfLeaseSQL  = statement("receipts_of_lease", kindRead, poolRead, "find canceled jobs")
+)
+
+// The statements of query/registry.sql.
+var (
+	RegistrySubjectSQL           = statement("registry_subject", kindRead, poolRead, "read a subject")
+	RegistrySubjectsFromSQL      = statement("registry_subjects_from", kindRead, poolRead, "list subjects")
+	RegistrySummariesSQL         = statement("registry_summaries", kindRead, poolRead, "list subjects")
+	RegistryVersionsOfSubjectSQL = statement("registry_versions_of_subject", kindRead, poolRead, "list the versions of a subject")
+	RegistryVersionsOfSchemaSQL  = statement("registry_versions_of_schema", kindRead, poolRead, "list the subjects of a schema")
+	RegistryVersionSQL           = statement("registry_version", kindRead, poolRead, "read a schema")
+	RegistryVersionByKeySQL      = statement("registry_version_by_key", kindRead, poolRead, "look up a schema")
+	RegistrySchemaSQL            = statement("registry_schema", kindRead, poolRead, "read a schema")
+	RegistryIDsOfGUIDSQL         = statement("registry_ids_of_guid", kindRead, poolRead, "read a schema")
+	RegistryReferrersSQL         = statement("registry_referrers", kindRead, poolRead, "list references")
+	RegistryConflictSQL          = statement("registry_conflict", kindRead, poolRead, "check an import")
+	RegistryAddSQL               = statement("registry_add", kindWrite, poolAdmin, "register a schema")
+	RegistryDeleteSQL            = statement("registry_delete", kindWrite, poolAdmin, "delete schemas")
+	RegistryConfigureSQL         = statement("registry_configure", kindWrite, poolAdmin, "configure a subject")
+	RegistrySkipIDsSQL           = statement("registry_skip_ids", kindWrite, poolAdmin, "begin an import")
+)
+
+// The statements of query/retention.sql.
+var (
+	retentionDueSQL          = statement("retention_due", kindRead, poolAdmin, "find expired data")
+	retentionCheckSQL        = statement("retention_check", kindRead, poolAdmin, "find expired data")
+	retentionRaiseSQL        = statement("retention_raise", kindWrite, poolAdmin, "raise log start")
+	partitionsDeleteIdleSQL  = statement("partitions_delete_idle", kindPoll, poolAdmin, "delete idle partitions")
+	logStartRaiseSQL         = statement("log_start_raise", kindWrite, poolAdmin, "raise log start")
+	segmentsPurgeSQL         = statement("segments_purge", kindPoll, poolAdmin, "purge segments")
+	segmentsPurgeManySQL     = statement("segments_purge_many", kindPoll, poolAdmin, "purge segments")
+	txnsPurgeManySQL         = statement("txns_purge_many", kindPoll, poolAdmin, "purge dedup IDs")
+	txnsPurgeSQL             = statement("txns_purge", kindPoll, poolAdmin, "purge dedup IDs")
+	logPurgeSQL              = statement("log_purge", kindWrite, poolAdmin, "purge a partition")
+	TrimDueSQL               = statement("trim_due", kindRead, poolAdmin, "find finished jobs")
+	segmentsTrimSQL          = statement("segments_trim", kindPoll, poolAdmin, "delete finished jobs")
+	DeadSegmentsTrimmableSQL = statement("dead_segments_trimmable", kindRead, poolAdmin, "check the copies of dead letters")
+	DeadSegmentTrimSQL       = statement("dead_segment_trim", kindPoll, poolAdmin, "trim the copy of a dead letter")
+	compactionDueSQL         = statement("compaction_due", kindRead, poolAdmin, "find partitions to compact")
+	segmentScanSQL           = statement("segment_scan", kindRead, poolAdmin, "scan segments")
+	segmentsCompactSQL       = statement("segments_compact", kindPoll, poolAdmin, "compact segments")
+	CompactionBeginSQL       = statement("compaction_begin", kindPoll, poolAdmin, "begin a compaction")
+	compactionDoneSQL        = statement("compaction_done", kindPoll, poolAdmin, "record compaction progress")
+	mergeDueSQL              = statement("merge_due", kindRead, poolAdmin, "find segments to merge")
+	mergeCandidatesSQL       = statement("merge_candidates", kindRead, poolAdmin, "list segments to merge")
+	mergeProgressSQL         = statement("merge_progress", kindPoll, poolAdmin, "record merge progress")
+	segmentsMergeSQL         = statement("segments_merge", kindPoll, poolAdmin, "merge segments")
+	logSizeSQL               = statement("log_size", kindRead, poolAdmin, "measure the log")
+)
+
+// The statements of query/share.sql.
+var (
+	shareStateSQL          = statement("share_state", kindRead, poolRead, "read share state")
+	shareApplySQL          = statement("share_apply", kindWrite, poolWrite, "acquire or acknowledge records")
+	ShareApplyFastSQL      = statement("share_apply_fast", kindWrite, poolWrite, "acquire or acknowledge records")
+	ShareApplyOneSQL       = statement("share_apply_one", kindPoll, poolWrite, "acquire or acknowledge records")
+	shareDueSQL            = statement("share_due", kindRead, poolAdmin, "find expired locks")
+	shareCheckSQL          = statement("share_check", kindRead, poolAdmin, "find expired locks")
+	shareSweepSQL          = statement("share_sweep", kindPoll, poolWrite, "store rejected records")
+	ShareWaitingSQL        = statement("share_waiting", kindRead, poolAdmin, "list lag")
+	KeysBacklogDropSQL     = statement("keys_backlog_drop", kindPoll, poolWrite, "seek")
+	shareInitSQL           = statement("share_init", kindWrite, poolWrite, "create share group")
+	shareAlterSQL          = statement("share_alter", kindWrite, poolWrite, "alter share offsets")
+	shareGroupFindSQL      = statement("share_group_find", kindRead, poolRead, "find share group")
+	shareGroupListSQL      = statement("share_group_list", kindRead, poolAdmin, "list share groups")
+	shareReplaysPendingSQL = statement("share_replays_pending", kindRead, poolRead, "find replays")
+	shareReplaysPurgeSQL   = statement("share_replays_purge", kindPoll, poolAdmin, "purge replayed dead letters")
+	unorderedExtendSQL     = statement("unordered_extend", kindWrite, poolWrite, "extend lease")
+	unorderedReleaseSQL    = statement("unordered_release", kindLocal, poolWrite, "release lease")
+	unorderedLeasedSQL     = statement("unordered_leased", kindRead, poolRead, "find lease")
+	unorderedCompletedSQL  = statement("unordered_completed", kindRead, poolRead, "find lease")
+	shareConfirmSQL        = statement("share_confirm", kindLocal, poolWrite, "confirm record locks")
+	shareUndoSQL           = statement("share_undo", kindLocal, poolWrite, "release unsent records")
+)
+
+// The statements of query/storage_limit.sql.
+var (
+	StorageLimitDeclareSQL = statement("storage_limit_declare", kindPoll, poolAdmin, "read the storage limit")
+	StorageDefaultLimitSQL = statement("storage_default_limit", kindPoll, poolAdmin, "read the default storage limit")
+	StorageFilesSQL        = statement("storage_files", kindRead, poolAdmin, "measure the tables")
+	StorageSampleSQL       = statement("storage_sample", kindRead, poolAdmin, "sample a table")
+	StorageReportSQL       = statement("storage_report", kindPoll, poolAdmin, "report the use of storage")
+	storageUseSQL          = statement("storage_use", kindRead, poolAdmin, "read the use of storage")
+)
+
+// The statements of query/timers.sql.
+var (
+	timersCallSQL       = statement("timers_call", kindWrite, poolWrite, "timers")
+	TimerClocksSQL      = statement("timer_clocks", kindRead, poolRead, "read the database's clock")
+	timersDueSQL        = statement("timers_due", kindRead, poolRead, "find due timers")
+	TimersSkipSQL       = statement("timers_skip", kindRead, poolRead, "find due timers")
+	TimersRemainingSQL  = statement("timers_remaining", kindRead, poolRead, "find due timers")
+	timersFireSQL       = statement("timers_fire", kindPoll, poolWrite, "fire timers")
+	timerDelaySQL       = statement("timer_delay", kindPoll, poolWrite, "delay timers")
+	timersFailedSQL     = statement("timers_failed", kindPoll, poolWrite, "record timer failure")
+	timerFindSQL        = statement("timer_find", kindRead, poolRead, "read timer")
+	TimerByIDSQL        = statement("timer_by_id", kindRead, poolRead, "find a timer")
+	timerListSQL        = statement("timer_list", kindRead, poolRead, "list timers")
+	timerListFailingSQL = statement("timer_list_failing", kindRead, poolRead, "list timers")
+	timerQueuesSQL      = statement("timer_queues", kindRead, poolRead, "list queues with timers")
+	timerCountsSQL      = statement("timer_counts", kindRead, poolRead, "count timers")
+	timerTotalsSQL      = statement("timer_totals", kindRead, poolRead, "count timers")
+)

@@ -2,8 +2,6 @@ package store
 
 import "time"
 
-var storageUseSQL = statement("storage_use")
-
 // StorageUse is a measurement of Queen's tables against the cluster's storage limit.
 type StorageUse struct {
 	MaxBytes   int64          `json:"maxBytes"`

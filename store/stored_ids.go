@@ -6,8 +6,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var idsStoredSQL = statementWithNames("ids_stored")
-
 // StoredIDs is the result of FindStoredIDs.
 type StoredIDs struct {
 	Positions []int32 // of the stored ids among the hashes of all searches, from 1
@@ -26,21 +24,20 @@ func (db *DB) FindStoredIDs(ctx context.Context, queue int64, window int, search
 			c.addSegment(&searches[i], int32(i+1), searches[i].Epoch == epoch)
 			last = append(last, int32(len(c.hashes)))
 		}
-		rows, actual, err := collect(ctx, db, db.write, "find stored ids", db.readError, pgx.RowToStructByPos[StoredIDs], idsStoredSQL.text,
-			idsStoredSQL.bind(namedArgs{
-				{"queue", queue},
-				{"window", window},
-				{"partition", partitionIDs(searches)},
-				{"verified", c.verified},
-				{"first", first},
-				{"last", last},
-				{"hashes", c.hashes},
-				{"uid_segment", c.uidSegment},
-				{"uid_index", c.uidIndex},
-				{"uid_hi", c.uidHi},
-				{"uid_lo", c.uidLo},
-				{"as_of", c.asOf},
-			}))
+		rows, actual, err := queryWithEpoch(ctx, db, idsStoredSQL, Args{
+			{"queue", queue},
+			{"window", window},
+			{"partition", partitionIDs(searches)},
+			{"verified", c.verified},
+			{"first", first},
+			{"last", last},
+			{"hashes", c.hashes},
+			{"uid_segment", c.uidSegment},
+			{"uid_index", c.uidIndex},
+			{"uid_hi", c.uidHi},
+			{"uid_lo", c.uidLo},
+			{"as_of", c.asOf},
+		}, pgx.RowToStructByPos[StoredIDs])
 		if err != nil || len(rows) == 0 {
 			return StoredIDs{}, err
 		}

@@ -64,7 +64,7 @@ func TestSubjectPagesListTheirEntryFunctions(t *testing.T) {
 	t.Parallel()
 	var statements strings.Builder
 	for _, name := range store.StatementNames() {
-		statements.WriteString(store.Statement(name))
+		statements.WriteString(store.StatementText(name))
 	}
 	words := regexp.MustCompile(`--.*|\w+`).FindAllString(statements.String(), -1)
 	for _, s := range subjects(t) {

@@ -7,11 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	subscribeSQL         = statementWithNames("subscribe")
-	subscriptionCheckSQL = statement("subscription_check")
-)
-
 // Subscription says where a group starts in a queue that it reads for the first time. The zero
 // value starts at the oldest stored message.
 type Subscription struct {
@@ -52,7 +47,7 @@ func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s S
 		queues = []int64{} // a nil slice would be NULL
 	}
 	slot, id := s.Kafka.params()
-	args := subscribeSQL.bind(namedArgs{
+	return only(Query[[]GroupKind](ctx, db, subscribeSQL, Args{
 		{"queues", queues},
 		{"group", group},
 		{"from", from},
@@ -61,8 +56,7 @@ func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s S
 		{"slot", slot},
 		{"id", id},
 		{"selection", pattern},
-	})
-	return only(writeRows(ctx, db, db.write, "subscribe", pgx.RowTo[[]GroupKind], subscribeSQL.text, args...))
+	}))
 }
 
 // SubscriptionCheck asks whether SubscribeAs has anything to store for a group.
@@ -92,10 +86,12 @@ func (db *DB) CheckSubscriptions(ctx context.Context, checks []SubscriptionCheck
 	}
 	var kinds []GroupKind
 	var remembered []bool
-	at, err = only(readRows(ctx, db, db.read, "check subscriptions", func(row pgx.CollectableRow) (at time.Time, err error) {
+	at, err = only(queryRows(ctx, db, subscriptionCheckSQL, Args{
+		{"queues", queues}, {"groups", groups}, {"waiting", waiting}, {"names", names}, {"namespaces", namespaces}, {"tasks", tasks},
+	}, func(row pgx.CollectableRow) (at time.Time, err error) {
 		err = row.Scan(&at, &kinds, &remembered)
 		return at, err
-	}, subscriptionCheckSQL, queues, groups, waiting, names, namespaces, tasks))
+	}))
 	if err != nil {
 		return at, err
 	}

@@ -7,12 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	timerQueuesSQL = statement("timer_queues")
-	timerCountsSQL = statement("timer_counts")
-	timerTotalsSQL = statement("timer_totals")
-)
-
 // timerTotalsCounted limits the timers that TimerTotals reads.
 const timerTotalsCounted = 100_000
 
@@ -25,13 +19,13 @@ type TimerTotals struct {
 
 // TimerTotals returns the totals of all timers. Its cost does not grow with their number.
 func (db *DB) TimerTotals(ctx context.Context) (TimerTotals, error) {
-	return only(readRows(ctx, db, db.read, "count timers", pgx.RowTo[TimerTotals], timerTotalsSQL, timerTotalsCounted))
+	return only(Query[TimerTotals](ctx, db, timerTotalsSQL, Args{{"count_max", timerTotalsCounted}}))
 }
 
 // TimerQueuesAfter returns the names of up to rowsMax queues that have timers, in order, starting
 // with the first name above after.
 func (db *DB) TimerQueuesAfter(ctx context.Context, after string, rowsMax int) ([]string, error) {
-	return readRows(ctx, db, db.read, "list queues with timers", pgx.RowTo[string], timerQueuesSQL, rowsMax, after)
+	return Query[string](ctx, db, timerQueuesSQL, Args{{"limit", rowsMax}, {"after", after}})
 }
 
 // TimerCount is the number of timers of a queue.
@@ -43,5 +37,5 @@ type TimerCount struct {
 
 // CountTimers counts up to countMax timers of each queue.
 func (db *DB) CountTimers(ctx context.Context, queues []string, countMax int) ([]TimerCount, error) {
-	return readRows(ctx, db, db.read, "count timers", pgx.RowToStructByPos[TimerCount], timerCountsSQL, queues, countMax)
+	return queryRows(ctx, db, timerCountsSQL, Args{{"queues", queues}, {"count_max", countMax}}, pgx.RowToStructByPos[TimerCount])
 }

@@ -14,17 +14,6 @@ import (
 	"queenmq/store/internal/pgbinary"
 )
 
-var (
-	timersCallSQL       = statement("timers_call")
-	timersDueSQL        = statementWithNames("timers_due")
-	timersFireSQL       = statementWithNames("timers_fire")
-	timerDelaySQL       = statement("timer_delay")
-	timersFailedSQL     = statement("timers_failed")
-	timerFindSQL        = statement("timer_find")
-	timerListSQL        = statement("timer_list")
-	timerListFailingSQL = statement("timer_list_failing")
-)
-
 // TimerOp schedules or cancels a timer; see schema/functions/timers/timers_apply.sql.
 type TimerOp struct {
 	Op        string  `json:"op"` // schedule, cancel
@@ -77,8 +66,7 @@ func (db *DB) Timers(ctx context.Context, call uuid.UUID, ops []TimerOp) ([]Time
 	if err != nil {
 		return nil, fmt.Errorf("timers: %w", err)
 	}
-	sql, args := beforeDeadline(ctx, timersCallSQL, []any{call, text}, text)
-	response, err := only(writeRows(ctx, db, db.write, "timers", pgx.RowTo[[]byte], sql, args...))
+	response, err := only(Query[[]byte](ctx, db, timersCallSQL, Args{{"call", call}, {"ops", text}, {"deadline", deadlineOf(ctx, text)}}))
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +120,7 @@ type TimerQuery struct {
 // FindDueTimers lists the matching timers that are next to fire. It omits the timers that an open
 // transaction has cancelled or replaced.
 func (db *DB) FindDueTimers(ctx context.Context, q TimerQuery) ([]DueTimer, error) {
-	return readRows(ctx, db, db.read, "find due timers", scanDueTimer, timersDueSQL.text, timersDueSQL.bind(namedArgs{
+	return queryRows(ctx, db, timersDueSQL, Args{
 		{"since_ms", orNull(q.Since.Milliseconds())},
 		{"limit", q.RowsMax},
 		{"queues", append([]string{}, q.Queues...)},
@@ -144,7 +132,7 @@ func (db *DB) FindDueTimers(ctx context.Context, q TimerQuery) ([]DueTimer, erro
 		{"bytes", orNull(q.BytesMax)},
 		{"headers_max", orNull(q.HeadersMax)},
 		{"header_overhead", q.HeaderOverhead},
-	})...)
+	}, scanDueTimer)
 }
 
 func scanDueTimer(row pgx.CollectableRow) (t DueTimer, err error) {
@@ -192,9 +180,9 @@ type FiringTimer struct {
 //
 // It reports SegmentBusy for a partition that stays locked for wait. Zero sets no limit.
 func (db *DB) FireTimersWithin(ctx context.Context, timers []FiringTimer, wait time.Duration) (res []SegmentResult, fired []bool, err error) {
-	conn, err := db.write.Acquire(ctx)
+	conn, err := db.acquire(ctx, timersFireSQL)
 	if err != nil {
-		return nil, nil, db.acquireError("fire timers", err)
+		return nil, nil, err
 	}
 	defer conn.Release()
 	epoch := incarnationOf(conn.Conn()).Epoch
@@ -225,7 +213,7 @@ func (db *DB) FireTimersWithin(ctx context.Context, timers []FiringTimer, wait t
 			return r, nil
 		})
 	}
-	if err := db.writeError("fire timers", conn.Conn(), err); err != nil {
+	if err := db.callError(timersFireSQL, conn.Conn(), err); err != nil {
 		return nil, nil, err
 	}
 	return res, fired, nil
@@ -263,7 +251,7 @@ func fireArgs(timers []FiringTimer, epoch int32, wait time.Duration) []any {
 			spanSeg, spanFrom, spanTo = append(spanSeg, int32(i+1)), append(spanFrom, sp.From), append(spanTo, sp.To)
 		}
 	}
-	return timersFireSQL.bind(namedArgs{
+	return timersFireSQL.bind(Args{
 		{"queue", queue},
 		{"key", key},
 		{"hi", hi},
@@ -309,10 +297,14 @@ type TimerDelay struct {
 // DelayTimers postpones timers whose messages cannot be stored, and records the reasons. It skips
 // a timer that is locked or has been rescheduled.
 func (db *DB) DelayTimers(ctx context.Context, delays []TimerDelay) error {
-	_, err := pollRows(ctx, db, db.write, "delay timers", noColumns, timerDelaySQL,
-		column(delays, func(d *TimerDelay) string { return d.Timer.Queue }), column(delays, func(d *TimerDelay) string { return d.Timer.Key }),
-		column(delays, func(d *TimerDelay) int64 { return d.Timer.IDHi }), column(delays, func(d *TimerDelay) int64 { return d.Timer.IDLo }),
-		column(delays, func(d *TimerDelay) int64 { return d.By.Milliseconds() }), column(delays, func(d *TimerDelay) string { return d.Why }))
+	_, err := Query[struct{}](ctx, db, timerDelaySQL, Args{
+		{"queues", column(delays, func(d *TimerDelay) string { return d.Timer.Queue })},
+		{"keys", column(delays, func(d *TimerDelay) string { return d.Timer.Key })},
+		{"id_hi", column(delays, func(d *TimerDelay) int64 { return d.Timer.IDHi })},
+		{"id_lo", column(delays, func(d *TimerDelay) int64 { return d.Timer.IDLo })},
+		{"by", column(delays, func(d *TimerDelay) int64 { return d.By.Milliseconds() })},
+		{"errors", column(delays, func(d *TimerDelay) string { return d.Why })},
+	})
 	return err
 }
 
@@ -325,7 +317,7 @@ func (db *DB) RecordTimerFailure(ctx context.Context, timers []DueTimer, why str
 	for _, t := range timers {
 		queue, keys, ids = t.Queue, append(keys, t.Key), append(ids, t.IDLo)
 	}
-	_, err := pollRows(ctx, db, db.write, "record timer failure", noColumns, timersFailedSQL, queue, keys, ids, why)
+	_, err := Query[struct{}](ctx, db, timersFailedSQL, Args{{"queue", queue}, {"keys", keys}, {"ids", ids}, {"error", why}})
 	return err
 }
 
@@ -353,15 +345,15 @@ func scanTimerRow(row pgx.CollectableRow) (t TimerRow, err error) {
 
 // Timer returns one timer, or ErrNotFound.
 func (db *DB) Timer(ctx context.Context, queue, key string) (TimerRow, error) {
-	return only(readRows(ctx, db, db.read, "read timer", scanTimerRow, timerFindSQL, queue, key))
+	return only(queryRows(ctx, db, timerFindSQL, Args{{"queue", queue}, {"key", key}}, scanTimerRow))
 }
 
 // ListTimers lists up to rowsMax timers of a queue with keys above after, in key order.
 func (db *DB) ListTimers(ctx context.Context, queue, after string, rowsMax int) ([]TimerRow, error) {
-	return readRows(ctx, db, db.read, "list timers", scanTimerRow, timerListSQL, queue, after, rowsMax)
+	return queryRows(ctx, db, timerListSQL, Args{{"queue", queue}, {"after", after}, {"limit", rowsMax}}, scanTimerRow)
 }
 
 // ListFailingTimers is ListTimers for the timers with a failed attempt.
 func (db *DB) ListFailingTimers(ctx context.Context, queue, after string, rowsMax int) ([]TimerRow, error) {
-	return readRows(ctx, db, db.read, "list timers", scanTimerRow, timerListFailingSQL, queue, after, rowsMax)
+	return queryRows(ctx, db, timerListFailingSQL, Args{{"queue", queue}, {"after", after}, {"limit", rowsMax}}, scanTimerRow)
 }

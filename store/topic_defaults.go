@@ -4,12 +4,6 @@ import (
 	"context"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
-)
-
-var (
-	topicDefaultsSQL    = statement("topic_defaults")
-	topicDefaultsSetSQL = statement("topic_defaults_set")
 )
 
 // TopicDefault is the cluster-wide default of one topic config.
@@ -21,12 +15,12 @@ type TopicDefault struct {
 
 // TopicDefaults returns the values of the cluster-wide defaults by topic config name.
 func (db *DB) TopicDefaults(ctx context.Context) (map[string]string, error) {
-	return only(readRows(ctx, db, db.read, "read topic defaults", pgx.RowTo[map[string]string], topicDefaultsSQL))
+	return only(Query[map[string]string](ctx, db, topicDefaultsSQL, nil))
 }
 
 // SetTopicDefaults changes cluster-wide defaults and the topics that inherit them. A
 // nil entry removes a default. Retries with the same call id take effect once.
 func (db *DB) SetTopicDefaults(ctx context.Context, call uuid.UUID, changes map[string]*TopicDefault) error {
-	_, err := writeRows(ctx, db, db.admin, "set topic defaults", pgx.RowTo[int64], topicDefaultsSetSQL, call, changes)
+	_, err := Query[int64](ctx, db, topicDefaultsSetSQL, Args{{"call", call}, {"changes", changes}})
 	return optionsError(err)
 }

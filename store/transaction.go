@@ -10,8 +10,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var transactionSQL = statementWithNames("transaction")
-
 // Transaction is a set of writes that commit atomically.
 type Transaction struct {
 	// Segments lists the segments to append. Those of existing partitions come first, sorted by
@@ -79,23 +77,22 @@ type StoredSegment struct {
 // Transact runs a transaction in one autocommit call. After ErrOutcomeUnknown, retry with the same
 // call id and repeat set. The retry returns the first attempt's result.
 func (db *DB) Transact(ctx context.Context, call uuid.UUID, repeat bool, tx *Transaction) (Transacted, error) {
-	conn, err := db.write.Acquire(ctx)
+	conn, err := db.acquire(ctx, transactionSQL)
 	if err != nil {
-		return Transacted{}, db.acquireError("transaction", err)
+		return Transacted{}, err
 	}
 	defer conn.Release()
 	epoch := incarnationOf(conn.Conn()).Epoch
-	args, err := transactionArgs(call, repeat, tx, epoch)
+	args, err := transactionArgs(call, repeat, tx, epoch, deadlineOf(ctx, dataOf(tx.Segments)...))
 	if err != nil {
 		return Transacted{}, fmt.Errorf("transaction: %w", err)
 	}
-	sql, args := beforeDeadline(ctx, transactionSQL.text, args, dataOf(tx.Segments)...)
-	rows, err := conn.Query(ctx, replicated(sql), args...)
+	rows, err := conn.Query(ctx, transactionSQL.text, args...)
 	var responses [][]byte
 	if err == nil {
 		responses, err = pgx.CollectRows(rows, pgx.RowTo[[]byte])
 	}
-	response, err := only(responses, db.writeError("transaction", conn.Conn(), err))
+	response, err := only(responses, db.callError(transactionSQL, conn.Conn(), err))
 	if err != nil {
 		return Transacted{}, err
 	}
@@ -106,7 +103,7 @@ func (db *DB) Transact(ctx context.Context, call uuid.UUID, repeat bool, tx *Tra
 	return got, nil
 }
 
-func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32) ([]any, error) {
+func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32, deadline writeDeadline) ([]any, error) {
 	news := make([]NewPartition, len(tx.New))
 	partitions := make([]*int64, len(tx.Segments))
 	for i := range tx.Segments {
@@ -135,7 +132,7 @@ func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32) 
 			return nil, err
 		}
 	}
-	return transactionSQL.bind(segmentArgs(tx.Segments, epoch, join(dataOf(tx.Segments)).b, namedArgs{
+	return transactionSQL.bind(segmentArgs(tx.Segments, epoch, join(dataOf(tx.Segments)).b, Args{
 		{"call", call},
 		{"repeat", repeat},
 		{"kv", texts[0]},
@@ -144,6 +141,7 @@ func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32) 
 		{"acked_max", AckedMax},
 		{"new", texts[3]},
 		{"partition", partitions},
+		{"deadline", deadline},
 	})), nil
 }
 

@@ -10,8 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-var unfinishedScanSQL = statementWithNames("unfinished_scan")
-
 // ScanCursor is the progress of a scan for a group's unfinished partitions. The zero value starts one.
 //
 // A scan reads what the group's checkpoint has not ruled out: the rows of unfinished_partitions, then
@@ -81,7 +79,7 @@ func (db *DB) ScanUnfinished(ctx context.Context, selections []Selection, from [
 		}
 		return none, nil
 	}
-	_, epoch, err := collect(ctx, db, db.read, "list claimable partitions", db.readError, scan, unfinishedScanSQL.text, unfinishedScanSQL.bind(namedArgs{
+	_, epoch, err := queryWithEpoch(ctx, db, unfinishedScanSQL, Args{
 		{"queues", column(selections, func(s *Selection) int64 { return s.Queue })},
 		{"groups", column(selections, func(s *Selection) string { return s.Group })},
 		{"names", column(selections, func(s *Selection) string { return s.Partition })},
@@ -91,7 +89,7 @@ func (db *DB) ScanUnfinished(ctx context.Context, selections []Selection, from [
 		{"scan_froms", column(from, func(c *ScanCursor) pgtype.Int4 { return c.scanFrom })},
 		{"limit", limit},
 		{"horizon", horizon},
-	}))
+	}, scan)
 	if err != nil {
 		return nil, err
 	}

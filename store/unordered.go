@@ -4,14 +4,6 @@ import (
 	"context"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
-)
-
-var (
-	unorderedExtendSQL    = statement("unordered_extend")
-	unorderedReleaseSQL   = statement("unordered_release")
-	unorderedLeasedSQL    = statement("unordered_leased")
-	unorderedCompletedSQL = statement("unordered_completed")
 )
 
 // unorderedLeaseVersion is the UUID version for custom layouts.
@@ -29,7 +21,7 @@ func NewUnorderedLease() uuid.UUID {
 func IsUnorderedLease(id uuid.UUID) bool { return id.Version() == unorderedLeaseVersion }
 
 // forLease chooses the statement for the kind of a lease.
-func forLease(id uuid.UUID, ordered, unordered string) string {
+func forLease(id uuid.UUID, ordered, unordered *Statement) *Statement {
 	if IsUnorderedLease(id) {
 		return unordered
 	}
@@ -38,16 +30,16 @@ func forLease(id uuid.UUID, ordered, unordered string) string {
 
 // LeasedRanges returns the ascending offset ranges that an unordered lease holds in a partition.
 func (db *DB) LeasedRanges(ctx context.Context, group string, partition int64, lease uuid.UUID) ([][2]int64, error) {
-	return readRows(ctx, db, db.read, "find lease", pgx.RowTo[[2]int64], unorderedLeasedSQL, group, partition, lease.String(), false)
+	return Query[[2]int64](ctx, db, unorderedLeasedSQL, Args{{"group", group}, {"partition", partition}, {"lease", lease.String()}, {"canceled", false}})
 }
 
 // AwaitedRanges is LeasedRanges with the messages that were canceled under the lease and await its ack.
 func (db *DB) AwaitedRanges(ctx context.Context, group string, partition int64, lease uuid.UUID) ([][2]int64, error) {
-	return readRows(ctx, db, db.read, "find lease", pgx.RowTo[[2]int64], unorderedLeasedSQL, group, partition, lease.String(), true)
+	return Query[[2]int64](ctx, db, unorderedLeasedSQL, Args{{"group", group}, {"partition", partition}, {"lease", lease.String()}, {"canceled", true}})
 }
 
 // CompletedOffsets returns the ascending offsets that an unordered lease received in a partition and
 // that the group has completed since. It returns none after the lease's time is up, or after a seek.
 func (db *DB) CompletedOffsets(ctx context.Context, group string, partition int64, lease uuid.UUID) ([]int64, error) {
-	return readRows(ctx, db, db.read, "find lease", pgx.RowTo[int64], unorderedCompletedSQL, group, partition, lease)
+	return Query[int64](ctx, db, unorderedCompletedSQL, Args{{"group", group}, {"partition", partition}, {"lease", lease}})
 }

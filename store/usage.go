@@ -6,8 +6,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var spanUsageSQL = statement("span_usage")
-
 // SpanUsage holds the totals of a span's partitions.
 type SpanUsage struct {
 	Appended      int64              // messages ever written
@@ -22,10 +20,11 @@ type SpanUsage struct {
 
 // Usage returns the totals of each span, in order.
 func (db *DB) Usage(ctx context.Context, spans []Span) ([]SpanUsage, error) {
-	rows, err := readRows(ctx, db, db.admin, "read queue usage", func(row pgx.CollectableRow) (u SpanUsage, err error) {
+	queues, from, to := spanArrays(spans)
+	rows, err := queryRows(ctx, db, spanUsageSQL, Args{{"queues", queues}, {"from", from}, {"to", to}}, func(row pgx.CollectableRow) (u SpanUsage, err error) {
 		err = row.Scan(&u.partitions, &u.Appended, &u.AppendedBytes, &u.Deleted, &u.DeadLetters, &u.OffsetSums)
 		return u, err
-	}, spanUsageSQL, spanArrays(spans)...)
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -8,8 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var logSizeSQL = statement("log_size")
-
 const (
 	rewriteCheckBytes = 8 << 20
 	rewriteShare      = 10          // a tenth of the table may be dead
@@ -41,7 +39,7 @@ func (db *DB) vacuumAfterRewrite(ctx context.Context, n int64) {
 	if total/rewriteCheckBytes == (total-n)/rewriteCheckBytes {
 		return
 	}
-	size, err := only(readRows(ctx, db, db.admin, "measure the log", pgx.RowTo[int64], logSizeSQL))
+	size, err := only(Query[int64](ctx, db, logSizeSQL, nil))
 	if err != nil || total < size/rewriteShare {
 		return
 	}

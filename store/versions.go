@@ -9,13 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-
-	"queenmq/store/internal/connpool"
-)
-
-var (
-	versionsReadSQL        = statement("versions_read")
-	featureLevelDeclareSQL = statement("feature_level_declare")
 )
 
 // FeatureLevel numbers the stored formats. A broker writes a format only when the cluster has reached its
@@ -52,7 +45,7 @@ func scanVersions(row pgx.CollectableRow) (v versions, err error) {
 // readVersions returns zero versions for a schema that has no tables, or older than the
 // columns it reads. It returns errEmptySchema if the tables lack their rows.
 func readVersions(ctx context.Context, conn *pgx.Conn) (v versions, err error) {
-	rows, err := conn.Query(ctx, versionsReadSQL)
+	rows, err := conn.Query(ctx, versionsReadSQL.text)
 	if err == nil {
 		v, err = pgx.CollectOneRow(rows, scanVersions)
 	}
@@ -109,7 +102,7 @@ func (db *DB) checkVersions(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	db.cacheLevel(before, v.level)
-	if _, err := conn.Exec(ctx, featureLevelDeclareSQL, db.cfg.supportedLevel()); err != nil {
+	if _, err := conn.Exec(ctx, featureLevelDeclareSQL.text, featureLevelDeclareSQL.bind(Args{{"level", db.cfg.supportedLevel()}})...); err != nil {
 		return fmt.Errorf("declare feature level: %w", err)
 	}
 	return nil
@@ -117,9 +110,9 @@ func (db *DB) checkVersions(ctx context.Context, conn *pgx.Conn) error {
 
 // refreshVersions rereads the feature level. If this binary has become too old it drops
 // all connections, and checkVersions refuses new ones.
-func (db *DB) refreshVersions(ctx context.Context, lane *connpool.Lane) (FeatureLevel, error) {
+func (db *DB) refreshVersions(ctx context.Context) (FeatureLevel, error) {
 	before := db.FeatureLevel()
-	v, err := only(readRows(ctx, db, lane, "read schema version", scanVersions, versionsReadSQL))
+	v, err := only(queryRows(ctx, db, versionsReadSQL, nil, scanVersions))
 	if errors.Is(err, ErrNotFound) {
 		db.endEpoch(db.Incarnation().Epoch) // the next installation must not meet this one's caches
 		return 0, fmt.Errorf("%w: %w", ErrUnavailable, errEmptySchema)
@@ -149,7 +142,7 @@ func (db *DB) cacheLevel(before, level FeatureLevel) {
 // SyncVersions rereads the feature level. If the schema has become too new for this binary it returns
 // ErrNewerSchema, and every later call on db fails with ErrUnavailable. A registered broker calls it with each heartbeat.
 func (db *DB) SyncVersions(ctx context.Context) error {
-	_, err := db.refreshVersions(ctx, db.heartbeat)
+	_, err := db.refreshVersions(ctx)
 	return err
 }
 

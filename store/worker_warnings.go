@@ -1,7 +1,5 @@
 package store
 
-var workerWarningsSQL = statement("worker_warnings_all")
-
 // WorkerWarning is a queue whose deletion of completed jobs needs attention.
 type WorkerWarning struct {
 	Queue string

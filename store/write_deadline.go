@@ -2,14 +2,10 @@ package store
 
 import (
 	"context"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
 )
-
-var writeDeadlineSQL = statement("write_deadline")
 
 type writeDeadlineKey struct{}
 
@@ -42,14 +38,13 @@ func (d writeDeadline) TimestamptzValue() (pgtype.Timestamptz, error) {
 // uploadRateMin, in bytes a second, extends the deadline of a large call, which could otherwise never arrive in time.
 const uploadRateMin = 4 << 20
 
-// beforeDeadline adds the check of the context's write deadline to a SELECT that has no WHERE clause. data is
-// the call's payload.
-func beforeDeadline(ctx context.Context, sql string, args []any, data ...[]byte) (string, []any) {
+// deadlineOf returns the context's write deadline, as the argument @deadline of a statement. data is the call's
+// payload. The statement first compares the time itself, which saves the call of refuse_late_write.
+func deadlineOf(ctx context.Context, data ...[]byte) writeDeadline {
 	var deadline writeDeadline
 	deadline.at, _ = ctx.Value(writeDeadlineKey{}).(func() time.Time)
 	for _, d := range data {
 		deadline.upload += time.Duration(len(d)) * time.Second / uploadRateMin
 	}
-	_, check, _ := strings.Cut(writeDeadlineSQL, "SELECT 'placeholder for the write'")
-	return sql + strings.ReplaceAll(check, "$1", "$"+strconv.Itoa(len(args)+1)), append(args, deadline)
+	return deadline
 }

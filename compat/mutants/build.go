@@ -24,8 +24,8 @@ var sqlFromDisk = []change{
 		"store/sql_files.go", "//go:embed schema/functions/*/*.sql\nvar functionFiles embed.FS",
 		`var functionFiles = migrationFiles`,
 	},
-	{"store/statements.go", "\t\"embed\"\n", ""},
-	{"store/statements.go", "//go:embed query/*.sql\nvar queryFiles embed.FS", `var queryFiles = migrationFiles`},
+	{"store/query.go", "\t\"embed\"\n", ""},
+	{"store/query.go", "//go:embed query/*.sql\nvar queryFiles embed.FS", `var queryFiles = migrationFiles`},
 }
 
 func (m mutant) needsBinary() bool { return strings.HasPrefix(m.pkg, "./compat/") }

@@ -15,7 +15,7 @@ func init() {
 	add("a write makes no block due", consume, visits, advance, "FROM unnest(v_written) u(id)", "FROM unnest(v_written) u(id) WHERE false")
 	add("a new option skips old blocks", consume, visits, advance, "n WHERE k.basis <> v_basis", "n WHERE false")
 	add("no block is checked again", consume, "TestRecheckFindsAChange", advance, "v_recheck := k.recheck_block;", "")
-	add("a visit clears a later mark", consume, "TestChangeDuringAVisit", "store/query/blocks.sql", "t.version <> $4", "t.version < $4")
+	add("a visit clears a later mark", consume, "TestChangeDuringAVisit", "store/query/blocks.sql", "t.version <> @version", "t.version < @version")
 	add("a changed block waits for rechecks", consume, "TestChangedBlockOvertakes", "store/query/blocks.sql", " AND x.changes > 0", "")
 	add("a pop leaves the counts as they were", consume, "TestStoredCountsEqual", "queen/internal/blocks/blocks.go", "touched[queue] != nil", "false")
 

@@ -1,7 +1,7 @@
 -- Users, ACLs and client quotas.
 
 -- name: access_read
--- All users, ACLs and client quotas from one snapshot, or no row if they are at version $1.
+-- All users, ACLs and client quotas from one snapshot, or no row if they are at version @known.
 SELECT s.version, s.secret,
        (SELECT json_agg(json_build_object('name', u.name, 'superuser', u.superuser, 'credentials',
                    (SELECT json_agg(json_build_object(
@@ -16,8 +16,8 @@ SELECT s.version, s.secret,
        (SELECT array_agg(d.name) FROM access_disabled d),
        (SELECT json_object_agg(d.name, d.times) FROM access_disablings d)
   FROM access_state s
- WHERE s.one AND s.version <> $1
+ WHERE s.one AND s.version <> @known
 
 -- name: access_change
 -- Changes users, ACLs and client quotas.
-SELECT access_change($1, $2, $3)
+SELECT access_change(@call, @version, @change)

@@ -17,6 +17,7 @@ SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, 
        p_uid_segment => @uid_segment, p_uid_index => @uid_index, p_uid_hi => @uid_hi, p_uid_lo => @uid_lo,
        p_span_segment => @span_segment, p_span_from => @span_from, p_span_to => @span_to, p_span_hits => @span_hits,
        p_span_ids => @span_ids, p_as_of => @as_of, p_follows => @follows, p_part_txn => @part_txn, p_count => @count)
+ WHERE statement_timestamp() < @deadline::timestamptz OR refuse_late_write(@deadline)
 
 -- name: append_fast
 -- The call of append_fast. Its results come as one record, because a call in FROM would need a tuple store.
@@ -30,6 +31,7 @@ SELECT append_fast(
        p_batches_at => @batches_at, p_first_seqs => @first_seqs, p_last_seqs => @last_seqs,
        p_base_offsets => @base_offsets, p_idempotent => @idempotent, p_pid_txn => @pid_txn, p_opens => @opens,
        p_txn_at => @txn_at, p_txn_offsets => @txn_offsets, p_txn_producers => @txn_producers)
+ WHERE statement_timestamp() < @deadline::timestamptz OR refuse_late_write(@deadline)
 
 -- name: append_one
 -- The call of append_one. Its results come as one record, like those of append_fast.
@@ -40,6 +42,7 @@ SELECT append_one(
        p_records => @records, p_size => @size, p_max_ts => @max_ts, p_header => @header, p_data => @data,
        p_hashes => @hashes, p_uid_hi => @uid_hi, p_pid => @pid, p_pid_epoch => @pid_epoch, p_first_seqs => @first_seqs,
        p_last_seqs => @last_seqs, p_base_offsets => @base_offsets)
+ WHERE statement_timestamp() < @deadline::timestamptz OR refuse_late_write(@deadline)
 
 -- name: transaction
 -- The call of transaction.
@@ -56,6 +59,7 @@ SELECT transaction(
        p_part_answer => @part_answer, p_uid_segment => @uid_segment, p_uid_index => @uid_index, p_uid_hi => @uid_hi,
        p_uid_lo => @uid_lo, p_span_segment => @span_segment, p_span_from => @span_from, p_span_to => @span_to,
        p_span_hits => @span_hits, p_span_ids => @span_ids, p_as_of => @as_of, p_count => @count)
+ WHERE statement_timestamp() < @deadline::timestamptz OR refuse_late_write(@deadline)
 
 -- name: outbox_read
 -- The outbox rows after a cursor, by id: at most @limit rows and @bytes bytes, but at least one row.
@@ -97,7 +101,6 @@ SELECT id, queue, COALESCE(partition_name, ''), transaction_id, key, CASE WHEN N
 -- name: outbox_find
 -- The last of the outbox rows @from to @to that may give queue @queue a message with the id @id: as its own, or through the
 -- queue's dedup source. Indexes: outbox_pending_pkey, and that of queues by name.
--- Engine: read on the admin pool, to read the outbox.
 SELECT o.id FROM outbox_pending o
  WHERE o.id BETWEEN @from AND @to AND o.queue = @queue
    AND COALESCE(convert_to(o.transaction_id, 'UTF8') = @id::bytea,
@@ -107,7 +110,6 @@ SELECT o.id FROM outbox_pending o
 
 -- name: outbox_remaining
 -- Those of the outbox rows @ids that still exist. Locks: none. Index: outbox_pending_pkey.
--- Engine: read on the read pool, to read the outbox.
 SELECT o.id FROM outbox_pending o WHERE o.id = ANY (@ids::bigint[])
 
 -- name: outbox_keys
@@ -115,7 +117,6 @@ SELECT o.id FROM outbox_pending o WHERE o.id = ANY (@ids::bigint[])
 -- @open, and of those from @since on. An earlier call in database epoch @epoch has returned these two, as all that can have rows for the queue.
 -- So each row of another queue is read once, and the outbox needs no index of keys.
 -- Locks: none. Index: outbox_pending_xact.
--- Engine: read on the read pool, to read the outbox.
 WITH pending AS MATERIALIZED (
     SELECT o.id, o.xact, o.key = ANY (@keys::bytea[]) AS awaited FROM outbox_pending o
      WHERE o.xact >= (SELECT CASE WHEN c.epoch = @epoch THEN @since::bigint ELSE 0 END FROM cluster c) AND o.queue = @queue
@@ -129,7 +130,6 @@ SELECT COALESCE((SELECT max(p.id) FROM pending p WHERE p.awaited AND p.id <= @la
 -- name: id_rejected
 -- Why queue @queue has rejected the latest outbox row that has the id @id, as in outbox_find, or else a due timer that has it.
 -- It reads the latest 100,000 rejected rows. Locks: none. Indexes: outbox_rejected_pkey, timers_failing, and that of queues by name.
--- Engine: read on the admin pool, to find a rejected message.
 (SELECT o.reason, o.id AS row, NULL::text AS timer_key FROM (SELECT x.* FROM outbox_rejected x ORDER BY x.id DESC LIMIT 100000) o
   WHERE o.queue = @queue
     AND COALESCE(convert_to(o.transaction_id, 'UTF8') = @id::bytea,
@@ -181,20 +181,20 @@ SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, 
  WHERE set_config('synchronous_commit', 'on', true) = 'on'  -- append turns it off if it stores nothing
 
 -- name: outbox_reject
--- Moves the outbox rows $1 to outbox_rejected with the reasons $2.
+-- Moves the outbox rows @ids to outbox_rejected with @reasons.
 --
 -- Locks: the rows, skipped if locked. Index: outbox_pending_pkey.
 WITH moved AS (
     DELETE FROM outbox_pending
-     WHERE id = ANY (ARRAY(SELECT id FROM outbox_pending WHERE id = ANY ($1::bigint[]) FOR UPDATE SKIP LOCKED))
+     WHERE id = ANY (ARRAY(SELECT id FROM outbox_pending WHERE id = ANY (@ids::bigint[]) FOR UPDATE SKIP LOCKED))
     RETURNING id, pushed_at, queue, partition_name, transaction_id, key, headers, payload
 )
 INSERT INTO outbox_rejected (id, pushed_at, queue, partition_name, transaction_id, key, headers, payload, reason)
-SELECT m.*, r.reason FROM moved m JOIN unnest($1, $2::text[]) r(id, reason) ON r.id = m.id
+SELECT m.*, r.reason FROM moved m JOIN unnest(@ids, @reasons::text[]) r(id, reason) ON r.id = m.id
 
 -- name: calls_purge
 -- The call of calls_purge.
-SELECT deleted, upto FROM calls_purge($1, $2, $3)
+SELECT deleted, upto FROM calls_purge(@after, @keep, @rows)
 
 -- name: producer_id_new
 -- A producer id that was never issued before, even if lost commits have set the sequence back. The database epoch is a time

@@ -1,10 +1,10 @@
 -- Queues, partitions and topic defaults.
 
 -- name: queue_find
--- The queues with the names $1 or the topic ids $2. Indexes: queues_name, queues_topic_id_key.
-SELECT queue_json(to_jsonb(q)) FROM queues q WHERE q.name = ANY ($1) AND q.deleted_at IS NULL
+-- The queues with @names or the topic ids @ids. Indexes: queues_name, queues_topic_id_key.
+SELECT queue_json(to_jsonb(q)) FROM queues q WHERE q.name = ANY (@names) AND q.deleted_at IS NULL
 UNION ALL
-SELECT queue_json(to_jsonb(q)) FROM queues q WHERE q.topic_id = ANY ($2) AND q.deleted_at IS NULL
+SELECT queue_json(to_jsonb(q)) FROM queues q WHERE q.topic_id = ANY (@ids) AND q.deleted_at IS NULL
 
 -- name: queue_list
 -- Every queue, by name, with the counts that queue_json would add. The last column is the JSON of all
@@ -19,42 +19,40 @@ SELECT q.id, q.name, q.topic_id, to_json(q.created_at), q.version,
   FROM queues q WHERE q.deleted_at IS NULL ORDER BY q.name
 
 -- name: queue_counts
--- The counts of the partition numbers and the free numbers of the queues with the topic ids $1, and their versions.
+-- The counts of the partition numbers and the free numbers of the queues with the ids @topic_ids, and their versions.
 -- Indexes: queues_topic_id_key and those of queue_json.
 SELECT j.topic_id, (j.counts -> 'partitions')::integer, COALESCE((j.counts -> 'free_numbers')::integer, 0), j.version
   FROM (SELECT q.topic_id, q.version, queue_json(jsonb_build_object('id', q.id, 'fixed', q.fixed, 'partitions', q.partitions)) AS counts
-          FROM queues q WHERE q.topic_id = ANY ($1) AND q.deleted_at IS NULL OFFSET 0) j
+          FROM queues q WHERE q.topic_id = ANY (@topic_ids) AND q.deleted_at IS NULL OFFSET 0) j
 
 -- name: queue_changed
--- The queues that were changed or deleted after catalog version $1. Each row also has the current version, and the highest
+-- The queues that were changed or deleted after catalog version @version. Each row also has the current version, and the highest
 -- version of a swept queue. If nothing has changed, there is one row without a queue. Index: queues_version.
 -- A deleted queue is listed until it is swept, and its name may be in use again.
 SELECT c.catalog_version, c.swept_version, queue_json(to_jsonb(q))
   FROM cluster c
-  LEFT JOIN LATERAL (SELECT x.* FROM queues x WHERE x.version > $1) q ON true
+  LEFT JOIN LATERAL (SELECT x.* FROM queues x WHERE x.version > @version) q ON true
  ORDER BY q.version, q.id
 
 -- name: queue_create
 -- The call of queue_create.
-SELECT queue_create($1, $2, $3, $4, $5, $6)
+SELECT queue_create(@call, @name, @fixed, @partitions, @options, @auto)
 
 -- name: queue_first_id
 -- The call of queue_first_id.
-SELECT queue_first_id($1, $2)
+SELECT queue_first_id(@queue, @window)
 
 -- name: topic_to_queue
 -- The call of topic_to_queue. It is idempotent.
--- Engine: write on the admin pool, to turn an unused topic into a queue.
 SELECT topic_to_queue(p_queue => @queue, p_name => @name, p_topic => @topic, p_options => @options)
 
 -- name: queue_delete
 -- The call of queue_delete: the queue, or else why its timers or outbox rows remain.
 SELECT CASE WHEN jsonb_typeof(r) = 'object' THEN queue_json(r) END, CASE WHEN jsonb_typeof(r) = 'string' THEN r #>> '{}' ELSE '' END
-  FROM queue_delete($1, $2) r
+  FROM queue_delete(@call, @id) r
 
 -- name: queue_inbound
 -- The timers and the outbox rows under the name @queue, each counted up to @limit.
--- Engine: read on the admin pool, to count timers and outbox rows.
 -- Locks: none. Index: timers_pkey. It reads the whole outbox.
 SELECT (SELECT count(*) FROM (SELECT FROM timers t WHERE t.queue = @queue LIMIT @limit) t) AS timers,
        (SELECT count(*) FROM (SELECT FROM outbox_pending o WHERE o.queue = @queue
@@ -65,33 +63,33 @@ SELECT (SELECT count(*) FROM (SELECT FROM timers t WHERE t.queue = @queue LIMIT 
 SELECT queue_json(to_jsonb(e.q)), COALESCE((e.p).id, 0), COALESCE((e.p).number, 0), COALESCE((e.p).name, ''), COALESCE((e.p).start_offset, 0),
        COALESCE((SELECT t.end_offset + 1 FROM log_txns t WHERE t.partition_id = (e.p).id
                   ORDER BY t.end_offset DESC LIMIT 1), 0)
-  FROM partition_ensure($1, $2) e
+  FROM partition_ensure(@queue, @partition) e
 
 -- name: partitions_ensure
 -- The call of partitions_ensure.
-SELECT queue_json(to_jsonb(q)) FROM partitions_ensure($1, $2) q
+SELECT queue_json(to_jsonb(q)) FROM partitions_ensure(@queue, @names) q
 
 -- name: partitions_add
 -- The call of partitions_add: the queue after, and whether any were added.
-SELECT partitions_add($1, $2, $3)
+SELECT partitions_add(@call, @queue, @count)
 
 -- name: partition_list
--- The partitions of queue $1 from number $2 on, below $3, with their watermarks, by number.
+-- The partitions of @queue from number @from on, below @below, with their watermarks, by number.
 -- Indexes: log_partitions_queue_id_number_key, log_txns_pkey (one lookup per partition).
 SELECT p.id, p.queue_id, p.number, p.name, p.start_offset, COALESCE(t.next_offset, 0)
   FROM log_partitions p
   LEFT JOIN LATERAL (SELECT x.end_offset + 1 AS next_offset FROM log_txns x WHERE x.partition_id = p.id
                       ORDER BY x.end_offset DESC LIMIT 1) t ON true
- WHERE p.queue_id = $1 AND p.number >= $2 AND p.number < $3
+ WHERE p.queue_id = @queue AND p.number >= @from AND p.number < @below
  ORDER BY p.number
 
 -- name: partitions_find
 -- The call of partitions_find.
-SELECT id, queue_id, number, name, log_start, log_end, first_offset FROM partitions_find($1, $2)
+SELECT id, queue_id, number, name, log_start, log_end, first_offset FROM partitions_find(@queue, @names)
 
 -- name: partitions_create
 -- The call of partitions_create.
-SELECT id, queue_id, number, name, log_start, log_end, first_offset FROM partitions_create($1, $2)
+SELECT id, queue_id, number, name, log_start, log_end, first_offset FROM partitions_create(@queue, @names)
 
 -- name: catalog_version
 -- The number raised by every change of queues, and by partitions_announce.
@@ -99,28 +97,27 @@ SELECT catalog_version FROM cluster
 
 -- name: deleted_sweep
 -- The call of deleted_sweep.
-SELECT at_queue, at_number, done FROM deleted_sweep($1, $2, $3, $4)
+SELECT at_queue, at_number, done FROM deleted_sweep(@rows, @bytes, @queue, @number)
 
 -- name: partition_first
 -- Creates the first partition of a queue that has none.
-SELECT partition_first($1, $2)
+SELECT partition_first(@queue, @name)
 
 -- name: queue_deleted
--- The catalog version, whether a queue deleted after version $1 has already been
+-- The catalog version, whether a queue deleted after @version has already been
 -- swept, and the topic ids of the others deleted after it. Index: queues_version.
-SELECT c.catalog_version, c.swept_version > $1,
-       ARRAY(SELECT q.topic_id FROM (SELECT x.topic_id, x.deleted_at FROM queues x WHERE x.version > $1 OFFSET 0) q
+SELECT c.catalog_version, c.swept_version > @version,
+       ARRAY(SELECT q.topic_id FROM (SELECT x.topic_id, x.deleted_at FROM queues x WHERE x.version > @version OFFSET 0) q
               WHERE q.deleted_at IS NOT NULL)
   FROM cluster c
 
 -- name: queue_configure
 -- The call of queue_configure: the queue after, before, and whether it is new.
-SELECT CASE WHEN r ? 'after' THEN r || jsonb_build_object('after', queue_json(r -> 'after')) ELSE r END FROM queue_configure($1, $2, $3, $4, $5, $6) r
+SELECT CASE WHEN r ? 'after' THEN r || jsonb_build_object('after', queue_json(r -> 'after')) ELSE r END FROM queue_configure(@call, @name, @mode, @options, @configs, @seen) r
 
 -- name: queue_to_configure
 -- A queue, whether it is an unused topic with the options in topic, and whether a Kafka group reads its named partitions.
 -- Locks: none. Indexes: queues_name, kafka_subscriptions_pkey and those of topic_unused.
--- Engine: read on the read pool, to find the queue to configure.
 SELECT queue_json(to_jsonb(q)) AS queue, topic_unused(p_queue => q.id, p_topic => @topic) AS unused,
        EXISTS (SELECT FROM kafka_groups(p_queue => q.id)) AS read_by_kafka
   FROM queues q WHERE q.name = @name AND q.deleted_at IS NULL
@@ -128,7 +125,6 @@ SELECT queue_json(to_jsonb(q)) AS queue, topic_unused(p_queue => q.id, p_topic =
 -- name: queue_readers
 -- The orders of a queue's groups, with 'kafka' for a group of Kafka clients.
 -- Locks: none. Indexes: log_partitions_queue_id_number_key and the primary keys.
--- Engine: read on the read pool, to list the readers of a queue.
 SELECT CASE WHEN b.kind = 'share' OR b.protocol = 'kafka' THEN 'kafka' WHEN b.key_order THEN 'key' WHEN b.kind = 'unordered' THEN 'none' ELSE 'partition' END
   FROM subscriptions b WHERE b.queue_id = @queue
  UNION
@@ -144,7 +140,7 @@ SELECT COALESCE(jsonb_object_agg(name, value), '{}') FROM topic_defaults
 
 -- name: topic_defaults_set
 -- Changes the cluster-wide topic defaults.
-SELECT topic_defaults_set($1, $2)
+SELECT topic_defaults_set(@call, @changes)
 
 -- name: partition_scope_topics
 -- The first topics that deduplicate within each of several partitions, although nobody has chosen that scope.
@@ -154,13 +150,11 @@ SELECT q.name FROM queues q
 
 -- name: key_dependents
 -- The call of key_dependents.
--- Engine: read on the read pool, to find what depends on keys.
 SELECT COALESCE(key_dependents(p_queue => @queue), '{}')
 
 -- name: key_sample_read
 -- A queue's sample, with version 0 if it has none. There is no row unless something depends on its keys.
 -- Locks: none. Indexes: the primary keys and those of key_dependents.
--- Engine: read on the read pool, to read a sample of keys.
 SELECT q.name, CASE WHEN q.fixed THEN q.partitions ELSE 0 END AS count, q.grown_at, now() AS now, d AS dependents,
        COALESCE(k.version, 0) AS version, k.sample, COALESCE(k.warnings, '[]') AS warnings
   FROM queues q CROSS JOIN key_dependents(p_queue => @queue) d LEFT JOIN key_samples k ON k.queue_id = q.id
@@ -169,7 +163,6 @@ SELECT q.name, CASE WHEN q.fixed THEN q.partitions ELSE 0 END AS count, q.grown_
 -- name: key_sample_save
 -- Replaces a queue's sample if it still has that version, and then returns a row.
 -- Locks: the queue's row (key share, unless it is being deleted), then its row of key_samples. Indexes: the primary keys.
--- Engine: poll on the admin pool, to store a sample of keys.
 INSERT INTO key_samples AS k (queue_id, version, sample, warnings)
 SELECT q.id, @version::bigint + 1, @sample::bytea, @warnings::jsonb FROM queues q WHERE q.id = @queue AND q.deleted_at IS NULL FOR KEY SHARE SKIP LOCKED
     ON CONFLICT (queue_id) DO UPDATE SET version = excluded.version, sample = excluded.sample, warnings = excluded.warnings
@@ -178,7 +171,6 @@ RETURNING true
 
 -- name: key_warnings
 -- The call of key_warnings.
--- Engine: read on the read pool, to list writers that disagree.
 SELECT queue, problem, fix FROM key_warnings(p_queue => @queue)
 
 -- name: key_warnings_all

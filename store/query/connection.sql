@@ -1,9 +1,9 @@
 -- Session settings, server checks, the database epoch and the synchronous standby.
 
 -- name: settings_apply
--- Gives the settings named in $1 the values in $2, for the rest of the session.
+-- Gives the settings named in @names the values in @values, for the rest of the session.
 SELECT pg_catalog.set_config(s.name, s.value, false)
-  FROM ROWS FROM (pg_catalog.unnest($1::text[]), pg_catalog.unnest($2::text[])) s(name, value)
+  FROM ROWS FROM (pg_catalog.unnest(@names::text[]), pg_catalog.unnest(@values::text[])) s(name, value)
 
 -- name: connection_limit
 -- Of the connection limits of the server, this role and this database, the one with the
@@ -27,17 +27,17 @@ SELECT l.scope, l.most, l.used::integer
 
 -- name: epoch_observe
 -- The call of epoch_observe.
-SELECT cluster_id, system_id, timeline, epoch FROM epoch_observe($1)
+SELECT cluster_id, system_id, timeline, epoch FROM epoch_observe(@floor)
 
 -- name: server_check
--- The server's version, durability settings and encoding, and this session's values of the settings named in $1. It also turns
+-- The server's version, durability settings and encoding, and this session's values of the settings named in @settings. It also turns
 -- off two timeouts that would close the connection, on the PostgreSQL versions that have them. Amazon Aurora does not let
 -- users set full_page_writes, because its storage replaces them.
 SELECT current_setting('server_version_num')::integer,
        current_setting('fsync'),
        CASE WHEN EXISTS (SELECT FROM pg_proc WHERE proname = 'aurora_version') THEN 'on' ELSE current_setting('full_page_writes') END,
        current_setting('server_encoding'),
-       ARRAY(SELECT current_setting(n) FROM unnest($1::text[]) WITH ORDINALITY s(n, i) ORDER BY i),
+       ARRAY(SELECT current_setting(n) FROM unnest(@settings::text[]) WITH ORDINALITY s(n, i) ORDER BY i),
        CASE WHEN current_setting('idle_session_timeout', true) <> '0' THEN set_config('idle_session_timeout', '0', false) END,
        CASE WHEN current_setting('transaction_timeout', true) <> '0' THEN set_config('transaction_timeout', '0', false) END
 
@@ -47,15 +47,15 @@ SELECT current_setting('server_version_num')::integer,
 SELECT pg_current_xact_id(), pg_current_snapshot() LIMIT 0
 
 -- name: promoted
--- The timeline of this server if it is a primary with the system ID $1 on a timeline after $2, and
+-- The timeline of this server if it is a primary with the system ID @system_id on a timeline after @timeline, and
 -- otherwise 0. Every promotion starts a new timeline, so a former primary that is still writable
 -- does not qualify. Takes no locks.
 SELECT COALESCE(max(timeline), 0) FROM (
     SELECT CASE WHEN NOT pg_catalog.pg_is_in_recovery() THEN
         ('x' || lpad(left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8), 16, '0'))::bit(64)::bigint
     END AS timeline
-    FROM pg_catalog.pg_control_system() WHERE system_identifier = $1::bigint
-) server WHERE timeline > $2::bigint
+    FROM pg_catalog.pg_control_system() WHERE system_identifier = @system_id::bigint
+) server WHERE timeline > @timeline::bigint
 
 -- name: replicated
 -- A write followed by standby_wait. Counting the result runs the write to its
@@ -76,14 +76,9 @@ SELECT 'placeholder for the write'
 )
 SELECT * FROM result WHERE (SELECT set_config('synchronous_commit', 'local', true) = 'local')
 
--- name: write_deadline
--- A write that fails if it arrives after the time $1. The comparison saves the call of the function.
-SELECT 'placeholder for the write' WHERE statement_timestamp() < $1::timestamptz OR refuse_late_write($1)
-
 -- name: database_clock
 -- The server's time, the count of broker registrations, and whether a process outside @known sent a heartbeat in the last
 -- @dead_ms milliseconds. Takes no locks.
--- Engine: read on the heartbeat pool, to read the database's clock.
 SELECT clock_timestamp() AS now, c.registrations,
        EXISTS (SELECT FROM current_brokers b
                 WHERE b.instance <> ALL (@known::uuid[]) AND abs(extract(epoch FROM clock_timestamp() - b.heartbeat_at)) * 1000 < @dead_ms::bigint) AS joined
@@ -98,7 +93,6 @@ SELECT clock_timestamp() AS now, c.registrations,
 -- A broker has given up on a statement that began @age_ms ago, unless it only reads id hashes; see DB.long. Such a read is ended
 -- if a broker has also fallen silent for @dead_ms meanwhile. A backup has another application_name, and a migration
 -- holds the lock of the statement migration_lock. Takes no locks.
--- Engine: optional on the admin pool, to end stuck sessions.
 WITH waiting AS MATERIALIZED (
     SELECT a.pid, a.backend_xid IS NOT NULL AS writes, a.query_start FROM pg_stat_activity a
      WHERE a.datname = current_database() AND a.usename = session_user AND a.application_name LIKE 'queen/%'

@@ -1,43 +1,43 @@
 -- Transaction ID hashes: the dedup window, sorted runs and lookups.
 
 -- name: window_read
--- The rows of log_txns of partition $1 above offset $3 from the last $2 seconds, oldest first. Each also has the log's last
+-- The rows of log_txns of @partition above offset @after from the last @seconds seconds, oldest first. Each also has the log's last
 -- offset and the database's time, from the same snapshot. If there are none, one row has only those two values.
 -- Index: log_txns_pkey.
 SELECT n.end_offset, n.at, t.base_offset, t.end_offset, t.created_at, t.hashes
-  FROM (SELECT COALESCE((SELECT x.end_offset FROM log_txns x WHERE x.partition_id = $1
+  FROM (SELECT COALESCE((SELECT x.end_offset FROM log_txns x WHERE x.partition_id = @partition
                           ORDER BY x.end_offset DESC LIMIT 1), -1) AS end_offset,
                statement_timestamp() AS at) n
-  LEFT JOIN log_txns t ON t.partition_id = $1 AND t.end_offset > $3 AND t.created_at >= n.at - make_interval(secs => $2)
+  LEFT JOIN log_txns t ON t.partition_id = @partition AND t.end_offset > @after AND t.created_at >= n.at - make_interval(secs => @seconds)
  ORDER BY t.end_offset
 
 -- name: run_list
--- The sorted runs of partition $1, oldest first.
+-- The sorted runs of @partition, oldest first.
 -- Index: log_runs_pkey.
-SELECT last_offset, first_offset, level, ids FROM log_runs WHERE partition_id = $1 ORDER BY last_offset
+SELECT last_offset, first_offset, level, ids FROM log_runs WHERE partition_id = @partition ORDER BY last_offset
 
 -- name: run_due
--- The offset range and hash count of the next sorted run of partition $1: the oldest rows of log_txns above offset $2 that
--- together have $3 hashes, or all rows with hashes if they have fewer. An array's stored size gives its length without
--- reading it. Each selected row has at least one hash, so $3 rows are enough however long the log is.
+-- The offset range and hash count of the next sorted run of @partition: the oldest rows of log_txns above offset @above that
+-- together have @ids hashes, or all rows with hashes if they have fewer. An array's stored size gives its length without
+-- reading it. Each selected row has at least one hash, so @ids rows are enough however long the log is.
 -- Index: log_txns_pkey.
 SELECT min(x.base_offset), max(x.end_offset), max(x.total)
   FROM (SELECT t.base_offset, t.end_offset, t.n, sum(t.n) OVER (ORDER BY t.end_offset) AS total
           FROM (SELECT l.base_offset, l.end_offset, (pg_column_size(l.hashes) - 13) / 16 AS n
                   FROM log_txns l
-                 WHERE l.partition_id = $1 AND l.end_offset > $2 AND pg_column_size(l.hashes) >= 29
-                 ORDER BY l.end_offset LIMIT $3) t) x
- WHERE x.total - x.n < $3
+                 WHERE l.partition_id = @partition AND l.end_offset > @above AND pg_column_size(l.hashes) >= 29
+                 ORDER BY l.end_offset LIMIT @ids) t) x
+ WHERE x.total - x.n < @ids
 
 -- name: run_rows
--- The hashes of partition $1's rows of log_txns that end above offset $2, up to $3.
+-- The hashes of @partition's rows of log_txns that end above offset @above, up to @last.
 -- Index: log_txns_pkey.
-SELECT base_offset, hashes FROM log_txns WHERE partition_id = $1 AND end_offset > $2 AND end_offset <= $3 ORDER BY end_offset
+SELECT base_offset, hashes FROM log_txns WHERE partition_id = @partition AND end_offset > @above AND end_offset <= @last ORDER BY end_offset
 
 -- name: run_blocks
--- The blocks of the runs of partition $1 that end at the offsets $2.
+-- The blocks of the runs of @partition that end at the offsets @replaced.
 -- Index: log_run_blocks_pkey.
-SELECT last_offset, entries FROM log_run_blocks WHERE partition_id = $1 AND last_offset = ANY ($2)
+SELECT last_offset, entries FROM log_run_blocks WHERE partition_id = @partition AND last_offset = ANY (@replaced)
 
 -- name: run_write
 -- The call of run_write.
@@ -76,8 +76,8 @@ SELECT ARRAY(
  WHERE q.id = @queue
 
 -- name: id_find
--- Looks for one id in the partitions of queue $1 with numbers from $2 to below $3.
--- $4 is the id's hash. $5 and $6 hold its halves if it looks like a generated id, and are
+-- Looks for one id in the partitions of @queue with numbers from @from to below @to.
+-- @hash is the id's hash. @uid_hi and @uid_lo hold its halves if it looks like a generated id, and are
 -- otherwise empty. Each partition reports the occurrence that is deduplicated longest, or with
 -- dedup_until_completed an unfinished replay or else its latest. Records of aborted transactions are left out.
 -- A partition without one is listed only if it has messages whose ids log_txns lacks. Only a topic can be a mirror.
@@ -98,34 +98,34 @@ SELECT p.id, p.name, p.start_offset, i.first, COALESCE(f.off, -1), f.created_at,
         SELECT h.off, t.created_at, o.holder,
                t.created_at + interval '1 millisecond'
                    * LEAST(q.dedup_window_seconds * 1000::bigint, NULLIF(t.ttls[(h.off - t.base_offset + 1)::integer], 0)) AS until
-          FROM probe(p.id, p.txns_start - 1, n.end_offset + 1, '-infinity', '-infinity', ARRAY[$4::uuid],
-                       1, '{1}', '{1}', $5::bigint[], $6::bigint[]) h
+          FROM probe(p.id, p.txns_start - 1, n.end_offset + 1, '-infinity', '-infinity', ARRAY[@hash::uuid],
+                       1, '{1}', '{1}', @uid_hi::bigint[], @uid_lo::bigint[]) h
          CROSS JOIN LATERAL (SELECT x.base_offset, x.created_at, x.ttls FROM log_txns x
                               WHERE x.partition_id = p.id AND x.end_offset >= h.off ORDER BY x.end_offset LIMIT 1) t
          CROSS JOIN LATERAL (SELECT CASE WHEN h.off >= n.open_from OR h.off < n.last_abort
                                          THEN record_holder(p.id, h.off, n.open_from) END AS holder OFFSET 0) o
          WHERE t.base_offset <= h.off AND o.holder IS DISTINCT FROM -1
            AND (n.end_offset - p.txns_start >= 256
-                OR (SELECT true FROM log_txns x WHERE x.partition_id = p.id AND ($4::uuid = ANY (x.hashes) OR x.id_hi = ANY ($5::bigint[]))
+                OR (SELECT true FROM log_txns x WHERE x.partition_id = p.id AND (@hash::uuid = ANY (x.hashes) OR x.id_hi = ANY (@uid_hi::bigint[]))
                      ORDER BY x.end_offset LIMIT 1)
                 OR (SELECT true FROM log_runs x WHERE x.partition_id = p.id ORDER BY x.last_offset LIMIT 1))
          ORDER BY (SELECT NOT (messages_finished(p.id, ARRAY[h.off], p.start_offset))[1] FROM replayed_ids r
                     WHERE q.dedup_until_completed AND r.partition_id = p.id AND r.record_offset = h.off LIMIT 1) IS NOT TRUE,
                   CASE WHEN q.dedup_until_completed THEN h.off END DESC, until DESC, h.off DESC LIMIT 1
        ) f ON true
- WHERE p.queue_id = $1 AND p.number >= $2 AND p.number < $3
+ WHERE p.queue_id = @queue AND p.number >= @from AND p.number < @to
    AND (f.off IS NOT NULL OR p.start_offset < i.first)
  ORDER BY p.number
 
 -- name: ids_indexed
--- Returns the position (from 1) in $2 of each hash that counts in all partitions of queue $1, with the
+-- Returns the position (from 1) in @hashes of each hash that counts in all partitions of @queue, with the
 -- number of its original's partition.
 --
 -- Locks: none. Indexes: log_partitions_pkey and those of dedup_lookup.
 SELECT f.i, p.number
-  FROM dedup_lookup(array_fill($1::bigint, ARRAY[cardinality($2::uuid[])]), $2, statement_timestamp()) f
+  FROM dedup_lookup(array_fill(@queue::bigint, ARRAY[cardinality(@hashes::uuid[])]), @hashes, statement_timestamp()) f
  CROSS JOIN LATERAL (SELECT x.number FROM log_partitions x WHERE x.id = f.partition_id LIMIT 1) p
 
 -- name: dedup_expire
 -- The call of dedup_expire.
-SELECT queue, more, upto FROM dedup_expire($1, $2, $3, $4, $5)
+SELECT queue, more, upto FROM dedup_expire(@after, @queues, @from, @keep, @rows)

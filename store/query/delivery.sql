@@ -11,11 +11,11 @@ SELECT partition_id, refusal, until_ms, next_offset, lease_end, acked, end_offse
 
 -- name: ack
 -- The call of ack.
-SELECT ack($1, $2, $3)
+SELECT ack(@call, @acks, @acked_max)
 
 -- name: ids_resolve
 -- The call of ids_resolve.
-SELECT i, off FROM ids_resolve($1, $2, $3, $4, $5)
+SELECT i, off FROM ids_resolve(@partition, @from, @hashes, @uid_hi, @uid_lo)
 
 -- name: deliver_fast
 -- The call of deliver_fast.
@@ -39,21 +39,20 @@ SELECT NULL::jsonb, c.* FROM claims_fast(
 
 -- name: lease_extend
 -- The call of lease_extend.
-SELECT renewed, until FROM lease_extend($1, $2)
+SELECT renewed, until FROM lease_extend(@lease, @ms)
 
 -- name: lease_find
--- The group and partitions of lease $1. Index: leases_pkey.
-SELECT group_name, partitions FROM leases WHERE id = $1
+-- The group and partitions of @lease. Index: leases_pkey.
+SELECT group_name, partitions FROM leases WHERE id = @lease
 
 -- name: lease_release
 -- The call of lease_release.
-SELECT group_name, partition_id FROM lease_release($1, $2)
+SELECT group_name, partition_id FROM lease_release(@lease, @keep)
 
 -- name: leased_spans
 -- The ranges of offsets for which the lease @lease of an ordered group may send acks in a partition, because it is live or accepts late
 -- acks. A range of the log starts at the group's next offset, or at a lower one that was canceled under the lease.
 -- Indexes: cursor_replays_leased and the primary keys.
--- Engine: read on the read pool, to find lease.
 SELECT s.first, s.last FROM cursors c
  CROSS JOIN LATERAL (SELECT c.lease_id = @lease AND c.lease_until > clock_timestamp() AS live OFFSET 0) l
  CROSS JOIN LATERAL (
@@ -69,11 +68,11 @@ SELECT s.first, s.last FROM cursors c
 
 -- name: leases_purge
 -- The call of leases_purge.
-SELECT deleted, upto FROM leases_purge($1, $2, $3)
+SELECT deleted, upto FROM leases_purge(@after, @keep, @rows)
 
 -- name: lease_confirm
 -- The call of lease_confirm.
-SELECT partition_id, delivered_to, delivered_times FROM lease_confirm($1, $2)
+SELECT partition_id, delivered_to, delivered_times FROM lease_confirm(@lease, @last)
 
 -- name: dead_letter_list
 -- The dead letters of @queue with ids from @first_id to @last_id, oldest first: at most @limit,
@@ -99,40 +98,39 @@ SELECT l.id, l.partition_id, p.name, l.group_name, l.record_offset, COALESCE(l.s
  ORDER BY l.id
 
 -- name: dead_letter_newest
--- The highest id among the dead letters of queue $1, hidden ones included, or 0. Index: dead_letters_queue.
-SELECT COALESCE((SELECT l.id FROM dead_letters l WHERE l.queue_id BETWEEN $1 AND $1 ORDER BY l.queue_id DESC, l.id DESC LIMIT 1), 0)
+-- The highest id among the dead letters of @queue, hidden ones included, or 0. Index: dead_letters_queue.
+SELECT COALESCE((SELECT l.id FROM dead_letters l WHERE l.queue_id BETWEEN @queue AND @queue ORDER BY l.queue_id DESC, l.id DESC LIMIT 1), 0)
 
 -- name: dead_letter_groups
--- The groups that have dead letters in queue $1. Index: dead_letters_queue.
-SELECT DISTINCT l.group_name FROM dead_letters l WHERE l.queue_id = $1 AND l.replay IS NULL ORDER BY 1
+-- The groups that have dead letters in @queue. Index: dead_letters_queue.
+SELECT DISTINCT l.group_name FROM dead_letters l WHERE l.queue_id = @queue AND l.replay IS NULL ORDER BY 1
 
 -- name: dead_segments_find
--- The segments that hold dead letters, with the keys $2 in the partitions $1, in that order. The list
--- ends with the segment that brings it to $3 bytes. A segment that was deleted has an end of -1.
+-- The segments that hold dead letters, with @keys in @partitions, in that order. The list
+-- ends with the segment that brings it to @bytes bytes. A segment that was deleted has an end of -1.
 -- Index: dead_segments_pkey.
 SELECT s.partition, COALESCE(s.last_offset, s.end_offset, -1), COALESCE(s.base_offset, 0), COALESCE(s.created_at, now()),
        COALESCE(s.max_timestamp, 0), COALESCE(s.leader_epoch, 0), COALESCE(s.records, 0), COALESCE(s.size, 0), s.header, s.data
   FROM (SELECT k.n, k.partition, d.*, sum(d.size) OVER (ORDER BY k.n ROWS UNBOUNDED PRECEDING EXCLUDE CURRENT ROW) AS before
-          FROM unnest($1::bigint[], $2::bigint[]) WITH ORDINALITY k(partition, key, n)
+          FROM unnest(@partitions::bigint[], @keys::bigint[]) WITH ORDINALITY k(partition, key, n)
           LEFT JOIN LATERAL (SELECT x.* FROM dead_segments x WHERE x.partition_id = k.partition AND x.end_offset = k.key LIMIT 1) d ON true) s
- WHERE (s.before >= $3::bigint) IS NOT TRUE
+ WHERE (s.before >= @bytes::bigint) IS NOT TRUE
  ORDER BY s.n
 
 -- name: dead_letters_delete
 -- The call of dead_letters_delete.
-SELECT dead_letters_delete($1, $2)
+SELECT dead_letters_delete(@call, @ids)
 
 -- name: partition_locate
--- The queue name, partition name and log start of partition $1. There is no row if the partition or its queue
+-- The queue name, partition name and log start of @partition. There is no row if the partition or its queue
 -- was deleted. Indexes: log_partitions_pkey, queues_pkey.
 SELECT q.name, p.name, p.start_offset
   FROM log_partitions p
  CROSS JOIN LATERAL (SELECT x.name, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
- WHERE p.id = $1 AND q.deleted_at IS NULL
+ WHERE p.id = @partition AND q.deleted_at IS NULL
 
 -- name: leases_of_pop
 -- The leases whose ids differ from one of @first only in the last four bytes. Index: leases_pkey.
--- Engine: read on the read pool, to find unsent leases.
 SELECT l.id FROM unnest(@first::uuid[]) f
  CROSS JOIN LATERAL (SELECT x.id FROM leases x
                       WHERE x.id BETWEEN (left(f::text, 28) || '00000000')::uuid AND (left(f::text, 28) || 'ffffffff')::uuid OFFSET 0) l

@@ -1,12 +1,12 @@
 -- The feed of written partitions, and the unfinished partitions of HTTP groups.
 
 -- name: feed_read
--- The partitions of the queues $1 that were written after the positions $2, from up to $3 entries
+-- The partitions of @queues that were written after the positions @snapshots, from up to @limit entries
 -- each. i counts the queues from 1. A queue with entries, or with an empty position, gets a row without
 -- a partition that holds its new position. Indexes: log_txns_feed and the primary keys.
 SELECT s.i, CASE WHEN w.id IS NULL THEN f.feed_position::text END, f.more, p.id, p.number, p.name, p.start_offset, t.end_offset + 1, t.open_from, t.last_abort
-  FROM unnest($1::bigint[], $2::text[]) WITH ORDINALITY s(queue_id, feed_position, i)
- CROSS JOIN LATERAL feed_read(s.queue_id, NULLIF(s.feed_position, '')::pg_snapshot, $3) f
+  FROM unnest(@queues::bigint[], @snapshots::text[]) WITH ORDINALITY s(queue_id, feed_position, i)
+ CROSS JOIN LATERAL feed_read(s.queue_id, NULLIF(s.feed_position, '')::pg_snapshot, @limit) f
  CROSS JOIN LATERAL unnest(f.partitions || NULL::bigint) w(id)
   LEFT JOIN LATERAL (SELECT x.id, x.number, x.name, x.start_offset FROM log_partitions x WHERE x.id = w.id LIMIT 1) p ON true
   LEFT JOIN LATERAL (SELECT x.end_offset, x.open_from, x.last_abort FROM log_txns x WHERE x.partition_id = w.id
@@ -65,7 +65,6 @@ SELECT g.i, w.id, u.number, u.name, u.log_start, u.log_end,
 -- name: unfinished_among
 -- Those of the partitions that a group could claim, at once or after wait_ms. The claim decides.
 -- Locks: none. Indexes: those of unfinished.
--- Engine: read on the read pool, to list claimable partitions.
 SELECT w.id AS partition, u.log_end,
        CASE WHEN u.ready_at > statement_timestamp() THEN ceil(EXTRACT(EPOCH FROM u.ready_at - statement_timestamp()) * 1000)::bigint ELSE 0 END AS wait_ms
   FROM unnest(@partitions::bigint[]) w(id)
@@ -76,7 +75,6 @@ SELECT w.id AS partition, u.log_end,
 -- The positions of the partitions, from 0, ordered by the group's last ack or expired lease there. Those without one come first,
 -- also if a claim has created their cursor in advance.
 -- Locks: none. Indexes: the primary keys.
--- Engine: read on the read pool, to list claimable partitions.
 SELECT w.i::integer - 1
   FROM unnest(@partitions::bigint[]) WITH ORDINALITY w(id, i)
  ORDER BY GREATEST((SELECT GREATEST(c.committed_at, c.lease_until) FROM cursors c
@@ -117,8 +115,8 @@ SELECT g.queue_id, g.group_name, g.large, w.current
 
 -- name: checkpoint_advance
 -- The call of checkpoint_advance.
-SELECT behind, resolved, last_due, last_partition FROM checkpoint_advance($1, $2, $3, $4, $5, $6)
+SELECT behind, resolved, last_due, last_partition FROM checkpoint_advance(@queue, @group, @create, @limit, @after_due, @after_partition)
 
 -- name: hint_send
--- Sends the notification $2 on channel $1. It acknowledges nothing, so the commit is asynchronous.
-SELECT pg_notify($1, $2) WHERE set_config('synchronous_commit', 'off', true) <> ''
+-- Sends the notification @payload on @channel. It acknowledges nothing, so the commit is asynchronous.
+SELECT pg_notify(@channel, @payload) WHERE set_config('synchronous_commit', 'off', true) <> ''

@@ -31,12 +31,12 @@ SELECT json_build_object(
               ORDER BY 1 LIMIT 1) oldest ON true
 
 -- name: health_prepared
--- The oldest prepared transaction, if it is older than $1 seconds. See the statement health.
+-- The oldest prepared transaction, if it is older than @seconds seconds. See the statement health.
 SELECT COALESCE((
     SELECT json_build_object('OldestTransactionSeconds', extract(epoch FROM clock_timestamp() - p.prepared),
                              'OldestTransactionPID', 0, 'OldestTransactionName', p.gid)
       FROM pg_prepared_xacts p
-     WHERE p.prepared < clock_timestamp() - make_interval(secs => $1)
+     WHERE p.prepared < clock_timestamp() - make_interval(secs => @seconds)
      ORDER BY p.prepared LIMIT 1), '{}')
 
 -- name: health_id_age
@@ -48,17 +48,17 @@ SELECT json_build_object('TransactionIDAge', max(age(d.datfrozenxid)), 'MultiXac
 SELECT json_build_object('LSN', CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END)
 
 -- name: health_standbys
--- The standbys. $1 is the end of the WAL, or null if it is unknown. See the statement health.
+-- The standbys. @lsn is the end of the WAL, or null if it is unknown. See the statement health.
 SELECT json_build_object('Standbys', json_agg(json_build_object(
            'Name', r.application_name, 'SyncState', r.sync_state,
            'LagBytes', CASE WHEN r.flush_lsn > wal.lsn THEN 0 ELSE wal.lsn - r.flush_lsn END) ORDER BY r.application_name))
-  FROM pg_stat_replication r, (SELECT $1::text::pg_lsn AS lsn) wal
+  FROM pg_stat_replication r, (SELECT @lsn::text::pg_lsn AS lsn) wal
  WHERE r.application_name <> 'pg_basebackup'
 
 -- name: health_slots
--- The replication slots. $1 is the end of the WAL, or null if it is unknown. See the statement health.
+-- The replication slots. @lsn is the end of the WAL, or null if it is unknown. See the statement health.
 SELECT json_build_object('Slots', json_agg(json_build_object(
-           'Name', s.slot_name, 'Active', s.active, 'RetainedBytes', GREATEST($1::text::pg_lsn - s.restart_lsn, 0)) ORDER BY s.slot_name))
+           'Name', s.slot_name, 'Active', s.active, 'RetainedBytes', GREATEST(@lsn::text::pg_lsn - s.restart_lsn, 0)) ORDER BY s.slot_name))
   FROM pg_replication_slots s
 
 -- name: unfrozen
@@ -106,25 +106,25 @@ SELECT 'slot', s.slot_name, COALESCE(s.active_pid, 0), GREATEST(age(s.xmin), age
 SELECT 'standby', r.application_name, r.pid, age(r.backend_xmin) FROM pg_stat_replication r WHERE r.backend_xmin IS NOT NULL
 
 -- name: standbys_without_feedback
--- The physical standbys that cancel queries after a cleanup, if the database has tables other than the tables $2 of Queen's installations $1.
+-- The physical standbys that cancel queries after a cleanup, if the database has tables other than @tables of Queen's installations @installations.
 -- The feedback of a standby with a slot is in that slot. Without pg_read_all_stats, state and replay_lsn are null.
 SELECT ARRAY(SELECT r.application_name FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid)
               WHERE a.datid IS NULL AND r.application_name NOT IN ('pg_basebackup', 'pg_receivewal') AND (r.state IS NULL OR r.replay_lsn IS NOT NULL)
                 AND r.backend_xmin IS NULL AND NOT EXISTS (SELECT FROM pg_replication_slots s WHERE s.active_pid = r.pid AND s.xmin IS NOT NULL)
                 AND EXISTS (SELECT FROM pg_class c JOIN pg_namespace s ON s.oid = c.relnamespace
                              WHERE c.relkind IN ('r', 'p') AND s.nspname !~ '^(pg_|information_schema$)'
-                               AND (s.nspname = ANY ($1::name[]) AND c.relname = ANY ($2::name[])) IS NOT TRUE)
+                               AND (s.nspname = ANY (@installations::name[]) AND c.relname = ANY (@tables::name[])) IS NOT TRUE)
               ORDER BY 1)
 
 -- name: diagnosis
--- The vacuum statistics of schema $1, as JSON with the field names of store.Diagnosis.
+-- The vacuum statistics of @schema, as JSON with the field names of store.Diagnosis.
 SELECT json_build_object(
     'Tables', (SELECT json_agg(json_build_object(
                           'Name', format('%I.%I', t.schemaname, t.relname), 'LiveRows', t.n_live_tup, 'DeadRows', t.n_dead_tup,
                           'AutovacuumOff', (SELECT NOT o.option_value::boolean FROM pg_options_to_table(c.reloptions) o
                                              WHERE o.option_name = 'autovacuum_enabled')) ORDER BY t.n_dead_tup DESC)
                  FROM pg_stat_user_tables t JOIN pg_class c ON c.oid = t.relid
-                WHERE t.schemaname = $1))
+                WHERE t.schemaname = @schema))
 
 -- name: diagnosis_settings
 -- The settings that queen doctor checks, as a JSON object.
@@ -157,17 +157,17 @@ SELECT EXISTS (SELECT FROM access_users WHERE name = 'ANONYMOUS' AND superuser)
    AND NOT EXISTS (SELECT FROM access_users WHERE name <> 'ANONYMOUS' AND superuser AND name NOT IN (SELECT d.name FROM access_disabled d))
 
 -- name: publications
--- The publications that cover any of the tables $2 of schema $1, or would cover a new table there, as a JSON array. The view
+-- The publications that cover any of @tables of @schema, or would cover a new table there, as a JSON array. The view
 -- resolves FOR ALL TABLES and FOR TABLES IN SCHEMA. PostgreSQL 14 lacks the catalog of the latter, so it is read through pg_depend.
 SELECT coalesce(json_agg(p ORDER BY name), '[]')
   FROM (SELECT p.pubname AS name, p.puballtables AS "allTables", count(t.tablename) AS tables
           FROM pg_publication p
-          LEFT JOIN pg_publication_tables t ON t.pubname = p.pubname AND t.schemaname = $1 AND t.tablename = ANY ($2::name[])
+          LEFT JOIN pg_publication_tables t ON t.pubname = p.pubname AND t.schemaname = @schema AND t.tablename = ANY (@tables::name[])
          WHERE t.tablename IS NOT NULL OR p.puballtables
             OR p.oid IN (SELECT d.refobjid FROM pg_namespace s
                            JOIN pg_depend n ON n.refclassid = 'pg_namespace'::regclass AND n.refobjid = s.oid
                            JOIN pg_depend d ON d.classid = n.classid AND d.objid = n.objid AND d.refclassid = 'pg_publication'::regclass
-                          WHERE s.nspname = $1 AND n.classid = to_regclass('pg_catalog.pg_publication_namespace'))
+                          WHERE s.nspname = @schema AND n.classid = to_regclass('pg_catalog.pg_publication_namespace'))
          GROUP BY 1, 2) p
 
 -- name: logical_slots
@@ -175,28 +175,28 @@ SELECT coalesce(json_agg(p ORDER BY name), '[]')
 SELECT ARRAY(SELECT slot_name::text FROM pg_replication_slots WHERE slot_type = 'logical' AND database = current_database() ORDER BY 1)
 
 -- name: dump_readers
--- The roles whose pg_dump fails on the relations $2 of schema $1, or will once Queen is installed there: of the owner of the database and
--- the owners of tables other than those of Queen's installations $3. Then those of them that own such a table and may read all
+-- The roles whose pg_dump fails on @relations of @schema, or will once Queen is installed there: of the owner of the database and
+-- the owners of tables other than those of Queen's installations @installations. Then those of them that own such a table and may read all
 -- tables and sequences, the owner of Queen's tables, and whether the schema has other tables.
 WITH ours AS (
     SELECT c.oid, c.relkind, c.relowner, c.relnamespace FROM pg_class c JOIN pg_namespace s ON s.oid = c.relnamespace
-     WHERE s.nspname = $1 AND s.nspname = ANY ($3::name[])
-       AND (c.relname = ANY ($2::name[])
+     WHERE s.nspname = @schema AND s.nspname = ANY (@installations::name[])
+       AND (c.relname = ANY (@relations::name[])
             OR c.relkind = 'S' AND c.oid IN (SELECT d.objid FROM pg_depend d JOIN pg_class t ON t.oid = d.refobjid
-                                              WHERE d.classid = 'pg_class'::regclass AND d.refclassid = d.classid AND t.relname = ANY ($2::name[])))
+                                              WHERE d.classid = 'pg_class'::regclass AND d.refclassid = d.classid AND t.relname = ANY (@relations::name[])))
 ), others AS (
     SELECT c.relowner, s.nspname FROM pg_class c JOIN pg_namespace s ON s.oid = c.relnamespace
-     WHERE c.relkind IN ('r', 'p') AND s.nspname !~ '^(pg_|information_schema$)' AND NOT (s.nspname = ANY ($3::name[]) AND c.relname = ANY ($2::name[]))
+     WHERE c.relkind IN ('r', 'p') AND s.nspname !~ '^(pg_|information_schema$)' AND NOT (s.nspname = ANY (@installations::name[]) AND c.relname = ANY (@relations::name[]))
 ), owners(id) AS (
     SELECT relowner FROM others UNION SELECT datdba FROM pg_database WHERE datname = current_database()
 ), failing AS (
     SELECT r.id, pg_get_userbyid(r.id)::text AS name FROM owners r
-     WHERE CASE WHEN $1 = ANY ($3::name[])
+     WHERE CASE WHEN @schema = ANY (@installations::name[])
                 THEN EXISTS (SELECT FROM ours o
                               WHERE NOT (has_schema_privilege(r.id, o.relnamespace, 'USAGE') AND has_table_privilege(r.id, o.oid, 'SELECT')))
                 ELSE NOT (pg_has_role(r.id, current_user, 'USAGE') OR pg_has_role(r.id, 'pg_read_all_data', 'USAGE')
                           OR EXISTS (SELECT FROM pg_default_acl d LEFT JOIN pg_namespace s ON s.oid = d.defaclnamespace, aclexplode(d.defaclacl) a
-                                      WHERE pg_get_userbyid(d.defaclrole) = current_user AND COALESCE(s.nspname, $1) = $1 AND d.defaclobjtype = 'r'
+                                      WHERE pg_get_userbyid(d.defaclrole) = current_user AND COALESCE(s.nspname, @schema) = @schema AND d.defaclobjtype = 'r'
                                         AND a.privilege_type = 'SELECT' AND (a.grantee = 0 OR pg_has_role(r.id, a.grantee, 'USAGE'))))
            END
 )
@@ -209,4 +209,4 @@ SELECT ARRAY(SELECT r.name FROM failing r ORDER BY 1),
                                    AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype = 'e'))
               ORDER BY 1),
        COALESCE((SELECT pg_get_userbyid(relowner) FROM ours LIMIT 1), current_user)::text,
-       EXISTS (SELECT FROM others WHERE nspname = $1)
+       EXISTS (SELECT FROM others WHERE nspname = @schema)

@@ -1,29 +1,28 @@
 -- Single jobs, and the pausing of groups.
 
 -- name: job_group
--- Group $2 in queue $1: its kind, or '' without a subscription; whether it is paused; whether it has cursors there, checked only
+-- Group @group in @queue: its kind, or '' without a subscription; whether it is paused; whether it has cursors there, checked only
 -- without a subscription or in a topic; whether Kafka consumers read for it; and, without a subscription, whether the queue has
--- another group. $3 and $4 are the slot and id of the Kafka consumer group of that name. Indexes: those of group_has_cursor.
+-- another group. @slot and @id are the slot and id of the Kafka consumer group of that name. Indexes: those of group_has_cursor.
 SELECT COALESCE(b.kind, ''), b.paused_at IS NOT NULL, c.offsets,
-       COALESCE(b.kind, 'ordered') = 'ordered' AND (group_members($3, $4) > 0 OR group_protocol($1, $2) = 'kafka'),
+       COALESCE(b.kind, 'ordered') = 'ordered' AND (group_members(@slot, @id) > 0 OR group_protocol(@queue, @group) = 'kafka'),
        b.kind IS NULL AND (
-           EXISTS (SELECT FROM subscriptions x WHERE x.queue_id = $1)
-           OR EXISTS (SELECT FROM (SELECT x.id FROM log_partitions x WHERE x.queue_id = $1 ORDER BY x.number LIMIT 1000) p
-                       CROSS JOIN LATERAL (SELECT FROM cursors x WHERE x.partition_id = p.id AND x.group_name <> $2 LIMIT 1) other))
+           EXISTS (SELECT FROM subscriptions x WHERE x.queue_id = @queue)
+           OR EXISTS (SELECT FROM (SELECT x.id FROM log_partitions x WHERE x.queue_id = @queue ORDER BY x.number LIMIT 1000) p
+                       CROSS JOIN LATERAL (SELECT FROM cursors x WHERE x.partition_id = p.id AND x.group_name <> @group LIMIT 1) other))
   FROM queues q
-  LEFT JOIN LATERAL (SELECT x.kind, x.paused_at FROM subscriptions x WHERE x.queue_id = q.id AND x.group_name = $2 LIMIT 1) b ON true
- CROSS JOIN LATERAL (SELECT CASE WHEN b.kind IS NULL OR b.kind = 'ordered' AND q.fixed THEN group_has_cursor($1, $2, true) ELSE false END AS offsets OFFSET 0) c
- WHERE q.id = $1 AND q.deleted_at IS NULL
+  LEFT JOIN LATERAL (SELECT x.kind, x.paused_at FROM subscriptions x WHERE x.queue_id = q.id AND x.group_name = @group LIMIT 1) b ON true
+ CROSS JOIN LATERAL (SELECT CASE WHEN b.kind IS NULL OR b.kind = 'ordered' AND q.fixed THEN group_has_cursor(@queue, @group, true) ELSE false END AS offsets OFFSET 0) c
+ WHERE q.id = @queue AND q.deleted_at IS NULL
 
 -- name: job_states
--- The call of job_state for group $1 and the offsets $3 of partition $2.
+-- The call of job_state for @group and @offsets of @partition.
 SELECT u.o, j.state, COALESCE(j.deliveries, 0), COALESCE(j.failures, 0), COALESCE(j.last_error, ''), j.until, COALESCE(j.letter, 0)
-  FROM unnest($3::bigint[]) WITH ORDINALITY u(o, i), job_state($2, $1, u.o) j
+  FROM unnest(@offsets::bigint[]) WITH ORDINALITY u(o, i), job_state(@partition, @group, u.o) j
  ORDER BY u.i
 
 -- name: job_outcome
 -- How a finished job has ended. @deleted says that its message is gone. Indexes: the primary keys.
--- Engine: read on the admin pool, to read jobs.
 SELECT COALESCE((SELECT o.outcome FROM job_outcomes o WHERE o.partition_id = @partition AND o.record_offset = @offset AND o.group_name = @group),
                 (SELECT CASE WHEN t.skipped[array_position(t.groups, @group)] @> @offset::bigint THEN 'skipped'
                              WHEN (t.unfinished[array_position(t.groups, @group)] @> @offset::bigint) IS NOT FALSE THEN 'expired'
@@ -48,21 +47,20 @@ SELECT COALESCE((SELECT o.outcome FROM job_outcomes o WHERE o.partition_id = @pa
                    THEN 'committed' ELSE 'completed' END AS passed) k
 
 -- name: jobs_started
--- Up to $6 rows of started_jobs for group $2 in queue $1 and the state $3, from offset $5 of partition $4
--- on. The last column counts up to $7 such rows. Indexes: those of the two functions.
+-- Up to @limit rows of started_jobs for @group in @queue and @state, from @offset of @partition
+-- on. The last column counts up to @count_max such rows. Indexes: those of the two functions.
 SELECT s.id, p.name, p.indexed_from, s.record_offset, s.state, s.deliveries, s.failures, COALESCE(s.last_error, ''), s.until, s.total
   FROM (SELECT c.*, count(*) OVER () AS total
-          FROM (SELECT u.id, j.* FROM started_partitions($1, $2, $4) WITH ORDINALITY u(id, i)
-                 CROSS JOIN LATERAL started_jobs(u.id, $2, $3, CASE WHEN u.id = $4 THEN $5::bigint ELSE 0 END, $7) j
-                 ORDER BY u.i LIMIT $7::integer) c
-         ORDER BY c.id, c.record_offset LIMIT $6) s
+          FROM (SELECT u.id, j.* FROM started_partitions(@queue, @group, @partition) WITH ORDINALITY u(id, i)
+                 CROSS JOIN LATERAL started_jobs(u.id, @group, @state, CASE WHEN u.id = @partition THEN @offset::bigint ELSE 0 END, @count_max) j
+                 ORDER BY u.i LIMIT @count_max::integer) c
+         ORDER BY c.id, c.record_offset LIMIT @limit) s
  CROSS JOIN LATERAL (SELECT x.name, (SELECT f.first FROM ids_indexed_from(x.id, x.txns_start) f) AS indexed_from FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
  ORDER BY s.id, s.record_offset
 
 -- name: jobs_waiting
 -- The offsets of records that a group has passed and not begun. They start at the first such record from @from on, and
 -- end after @span offsets or before @before. Index: share_retries_pkey.
--- Engine: read on the admin pool, to find a job.
 SELECT r.record_offset
   FROM (SELECT x.record_offset FROM share_retries x
          WHERE x.partition_id = @partition AND x.group_name = @group AND x.record_offset >= @from AND NOT x.started
@@ -76,7 +74,6 @@ SELECT r.record_offset
 -- name: jobs_waiting_page
 -- Up to @rows rows of waiting_jobs, with what job_state adds. total counts up to @limit jobs. incomplete says that the scan
 -- has stopped early; its last row then has the partition 0. Indexes: those of the two functions.
--- Engine: read on the admin pool, to list jobs.
 SELECT w.number, COALESCE(w.partition_id, 0) AS partition, w.record_offset AS offset, w.total, w.incomplete,
        COALESCE((SELECT p.name FROM log_partitions p WHERE p.id = w.partition_id), '') AS name,
        COALESCE(j.deliveries, 0) AS deliveries, COALESCE(j.failures, 0) AS failures, COALESCE(j.last_error, '') AS last_error, j.until
@@ -87,23 +84,23 @@ SELECT w.number, COALESCE(w.partition_id, 0) AS partition, w.record_offset AS of
  ORDER BY w.number, w.record_offset
 
 -- name: job_positions
--- group_position of group $2 in each of the partitions $3 of queue $1: the first offset that it has
+-- group_position of @group in each of @partitions of @queue: the first offset that it has
 -- not reached, and its lowest unfinished one. Indexes: the primary keys.
-SELECT g.next_offset, g.lowest FROM unnest($3::bigint[]) WITH ORDINALITY u(id, i)
- CROSS JOIN LATERAL group_position(u.id, $2, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = $1 AND b.group_name = $2)) g
+SELECT g.next_offset, g.lowest FROM unnest(@partitions::bigint[]) WITH ORDINALITY u(id, i)
+ CROSS JOIN LATERAL group_position(u.id, @group, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = @queue AND b.group_name = @group)) g
  ORDER BY u.i
 
 -- name: job_retry
 -- The call of job_retry.
-SELECT job_retry($1, $2, $3, $4)
+SELECT job_retry(@call, @partition, @group, @offset)
 
 -- name: job_cancel
 -- The call of job_cancel.
-SELECT job_cancel($1, $2, $3, $4, $5, $6)
+SELECT job_cancel(@call, @partition, @group, @offset, @id, @acked_max)
 
 -- name: jobs_canceled
--- The messages that were canceled under the lease $1, and await its ack. Index: canceled_deliveries_pkey.
-SELECT d.partition_id, d.record_offset, d.message_id FROM canceled_deliveries d WHERE d.holder = $1
+-- The messages that were canceled under @lease, and await its ack. Index: canceled_deliveries_pkey.
+SELECT d.partition_id, d.record_offset, d.message_id FROM canceled_deliveries d WHERE d.holder = @lease
  ORDER BY d.partition_id, d.group_name, d.record_offset
 
 -- name: jobs_failing
@@ -137,7 +134,6 @@ SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
 
 -- name: jobs_held
 -- The call of held_or_expired.
--- Engine: read on the admin pool, to count held jobs.
 SELECT queue_id AS queue, group_name AS group, held, expired FROM held_or_expired()
 
 -- name: jobs_diagnosis
@@ -147,14 +143,12 @@ SELECT q.name, replace(n.group_name, chr(1), ''), n.held, n.expired FROM held_or
 
 -- name: holds_end
 -- The call of holds_end.
--- Engine: write on the admin pool, to retry or cancel held jobs.
 SELECT holds_end(p_call => @call, p_queue => @queue, p_group => @group, p_cancel => @cancel, p_partition => @partition, p_before => @before, p_limit => @limit)
 
 -- name: jobs_unsure
 -- Up to @limit jobs after the given one that are held, or that delay their key for long, and whose messages may be gone:
 -- deleted, compacted away, or in a share group aborted. None is behind an open transaction.
 -- Indexes: subscriptions_key_order, share_partitions_queue, share_retries_due and those of held_jobs.
--- Engine: read on the admin pool, to find removed jobs.
 SELECT j.partition_id AS partition, j.group_name AS group, j.record_offset AS offset
   FROM (SELECT * FROM held_jobs()
          UNION ALL
@@ -172,13 +166,11 @@ SELECT j.partition_id AS partition, j.group_name AS group, j.record_offset AS of
 
 -- name: job_blocker
 -- The call of job_blocker. There is no row for null.
--- Engine: read on the admin pool, to read jobs.
 SELECT b FROM job_blocker(p_partition => @partition, p_group => @group, p_offset => @offset, p_key => @key) b WHERE b IS NOT NULL
 
 -- name: replay_copies
 -- The offsets of the given id hashes in a partition, from the group's lowest unfinished offset on. index counts the hashes
 -- from 0. A last row with the index -1 has the offset below which the search is complete. Indexes: those of probe.
--- Engine: read on the read pool, to replay.
 SELECT c.index, c.offset
   FROM log_partitions p
  CROSS JOIN LATERAL group_position(p.id, @group::text, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = p.queue_id AND b.group_name = @group)) g
@@ -192,18 +184,16 @@ SELECT c.index, c.offset
 
 -- name: dead_letters_replay
 -- The call of dead_letters_replay. A hash of zeros stands for none.
--- Engine: write on the write pool, to replay.
 SELECT unnest(dead_letters_replay(p_call => @call, p_letters => @letters, p_keys => @keys, p_hash => NULLIF(@hash::uuid, '00000000-0000-0000-0000-000000000000'),
                                   p_copies => @copies, p_searched => @searched))
 
 -- name: replay_conflict
 -- The call of replay_conflict.
--- Engine: read on the read pool, to replay.
 SELECT * FROM replay_conflict(p_letter => @letter, p_hash => @hash, p_copies => @copies, p_searched => @searched)
 
 -- name: group_pause
 -- The call of group_pause.
-SELECT group_pause($1, $2, $3, $4)
+SELECT group_pause(@call, @queue, @group, @paused)
 
 -- name: groups_paused
 -- The queues and groups that are paused. Index: subscriptions_paused.
@@ -211,12 +201,10 @@ SELECT b.queue_id, b.group_name FROM subscriptions b WHERE b.paused_at IS NOT NU
 
 -- name: groups_over_http
 -- The queues and groups that HTTP workers have popped for. Locks: none. Index: subscriptions_pkey, which is read whole.
--- Engine: read on the admin pool, to list groups.
 SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.protocol = 'http' AND b.kind <> 'share' AND b.queue_id > 0
 
 -- name: worker_warnings
 -- The call of worker_warnings.
--- Engine: read on the read pool, to check the workers of job queues.
 SELECT queue, reason, groups FROM worker_warnings(p_queue => @queue)
 
 -- name: worker_warnings_all

@@ -1,15 +1,15 @@
 -- Kafka transactions.
 
 -- name: txn_create
--- Creates the transactional id $1 for producer $2 unless it exists, and returns whether that
+-- Creates the transactional id @id for @producer unless it exists, and returns whether that
 -- producer has it at epoch 0. Locks: the transactional id. Index: transactional_ids_pkey.
-INSERT INTO transactional_ids AS t (id, producer_id, timeout_ms) VALUES ($1, $2, $3)
+INSERT INTO transactional_ids AS t (id, producer_id, timeout_ms) VALUES (@id, @producer, @timeout_ms)
 ON CONFLICT (id) DO UPDATE SET used_at = EXCLUDED.used_at
-RETURNING t.producer_id = $2 AND t.epoch = 0
+RETURNING t.producer_id = @producer AND t.epoch = 0
 
 -- name: txn_add
 -- The call of txn_add.
-SELECT txn_add($1, $2, $3, $4, $5, $6, $7, $8)
+SELECT txn_add(@id, @producer, @epoch, @serial, @partitions, @group, @limit, @durable)
 
 -- name: txn_offsets
 -- The call of txn_offsets.
@@ -28,26 +28,26 @@ SELECT txn_end(
        p_leader_epoch => @leader_epoch)
 
 -- name: txn_expire
--- Among the $2 transactional ids above $1, deletes those without an open transaction that
--- were unused for $3 milliseconds. Returns the last id examined, or null if there is none.
+-- Among the @limit transactional ids above @after, deletes those without an open transaction that
+-- were unused for @idle_ms milliseconds. Returns the last id examined, or null if there is none.
 -- Locks: the deleted ids, skipped if locked. Index: transactional_ids_pkey.
 WITH page AS MATERIALIZED (
-    SELECT t.id FROM transactional_ids t WHERE t.id > $1 ORDER BY t.id LIMIT $2
+    SELECT t.id FROM transactional_ids t WHERE t.id > @after ORDER BY t.id LIMIT @limit
 ), deleted AS (
     DELETE FROM transactional_ids d WHERE d.id = ANY (ARRAY(
         SELECT t.id FROM transactional_ids t
          WHERE t.id = ANY (ARRAY(SELECT id FROM page)) AND t.state <> 'Ongoing'
-           AND t.used_at <= statement_timestamp() - $3::bigint * interval '1 millisecond'
+           AND t.used_at <= statement_timestamp() - @idle_ms::bigint * interval '1 millisecond'
            FOR UPDATE SKIP LOCKED))
 )
 SELECT (SELECT id FROM page ORDER BY id DESC LIMIT 1)
 
 -- name: txns_add
 -- Runs txn_add without a WAL flush for several transactions, and skips those that are locked or
--- unknown. Transaction i adds the elements of $4 after $5[i], up to $5[i + 1].
+-- unknown. Transaction i adds the elements of @partitions after @partitions_at[i], up to @partitions_at[i + 1].
 -- Index: transactional_ids_pkey.
-SELECT u.i, txn_add(u.id, u.producer, u.epoch::smallint, NULL, ($4::bigint[])[($5::integer[])[u.i] + 1 : $5[u.i + 1]], NULL, $6, false)
-  FROM unnest($1::bytea[], $2::bigint[], $3::integer[]) WITH ORDINALITY u(id, producer, epoch, i)
+SELECT u.i, txn_add(u.id, u.producer, u.epoch::smallint, NULL, (@partitions::bigint[])[(@partitions_at::integer[])[u.i] + 1 : @partitions_at[u.i + 1]], NULL, @limit, false)
+  FROM unnest(@ids::bytea[], @producers::bigint[], @epochs::integer[]) WITH ORDINALITY u(id, producer, epoch, i)
  CROSS JOIN LATERAL (SELECT FROM transactional_ids x WHERE x.id = u.id FOR NO KEY UPDATE SKIP LOCKED) locked
 
 -- name: txn_ends
@@ -60,7 +60,7 @@ SELECT txn_ends(
        p_leader_epoch => @leader_epoch)
 
 -- name: txn_find
--- The transactional id $1, with the live partitions of its open transaction.
+-- The transactional id @id, with the live partitions of its open transaction.
 -- Indexes: transactional_ids_pkey, transaction_partitions_pkey, log_partitions_pkey, queues_pkey.
 SELECT t.id, t.producer_id, t.epoch, t.previous_id, t.previous_epoch, t.state, t.serial, t.v2, t.timeout_ms, t.started_at, clock_timestamp(),
        (SELECT json_agg(json_build_object('topic', q.topic_id, 'partition', a.partition_id, 'queue', q.name, 'number', p.number))
@@ -68,33 +68,33 @@ SELECT t.id, t.producer_id, t.epoch, t.previous_id, t.previous_epoch, t.state, t
          CROSS JOIN LATERAL (SELECT x.queue_id, x.number FROM log_partitions x WHERE x.id = a.partition_id LIMIT 1) p
          CROSS JOIN LATERAL (SELECT x.topic_id, x.name, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
          WHERE a.producer_id = t.producer_id AND a.serial = t.serial AND q.deleted_at IS NULL)
-  FROM transactional_ids t WHERE t.id = $1
+  FROM transactional_ids t WHERE t.id = @id
 
 -- name: txn_serial
--- The serial of the open transaction of id $1, or else of its next one. Index: transactional_ids_pkey.
-SELECT COALESCE((SELECT t.serial + (t.state <> 'Ongoing')::integer FROM transactional_ids t WHERE t.id = $1), 1)
+-- The serial of the open transaction of @id, or else of its next one. Index: transactional_ids_pkey.
+SELECT COALESCE((SELECT t.serial + (t.state <> 'Ongoing')::integer FROM transactional_ids t WHERE t.id = @id), 1)
 
 -- name: txn_list
--- Up to $2 transactional ids above $1, without partitions. Index: transactional_ids_pkey.
+-- Up to @limit transactional ids above @after, without partitions. Index: transactional_ids_pkey.
 SELECT t.id, t.producer_id, t.epoch, t.previous_id, t.previous_epoch, t.state, t.serial, t.v2, t.timeout_ms, t.started_at, clock_timestamp(), NULL::json
-  FROM transactional_ids t WHERE t.id > $1 ORDER BY t.id LIMIT $2
+  FROM transactional_ids t WHERE t.id > @after ORDER BY t.id LIMIT @limit
 
 -- name: txn_of_producer
--- The transactional id whose open transaction belongs to producer $1. Index: transactional_ids_open.
-SELECT t.id FROM transactional_ids t WHERE t.state = 'Ongoing' AND t.producer_id = $1
+-- The transactional id whose open transaction belongs to @producer. Index: transactional_ids_open.
+SELECT t.id FROM transactional_ids t WHERE t.state = 'Ongoing' AND t.producer_id = @producer
 
 -- name: txn_open
--- The number of open transactions, the age of the oldest, and the ids of up to $1 that
+-- The number of open transactions, the age of the oldest, and the ids of up to @overdue_max that
 -- have timed out. Index: transactional_ids_open.
 SELECT count(*), GREATEST(extract(epoch FROM statement_timestamp() - min(t.started_at)), 0)::float8,
-       (array_agg(t.id) FILTER (WHERE t.started_at + t.timeout_ms * interval '1 millisecond' <= statement_timestamp()))[:$1::integer]
+       (array_agg(t.id) FILTER (WHERE t.started_at + t.timeout_ms * interval '1 millisecond' <= statement_timestamp()))[:@overdue_max::integer]
   FROM transactional_ids t WHERE t.state = 'Ongoing'
 
 -- name: txn_pending
--- The live partitions in which group $1 has an offset pending in a transaction.
+-- The live partitions in which @group has an offset pending in a transaction.
 -- Indexes: transaction_offsets_group, log_partitions_pkey, queues_pkey.
 SELECT q.topic_id, o.partition_id, q.name, p.number
-  FROM (SELECT DISTINCT x.partition_id FROM transaction_offsets x WHERE x.group_name = $1) o
+  FROM (SELECT DISTINCT x.partition_id FROM transaction_offsets x WHERE x.group_name = @group) o
  CROSS JOIN LATERAL (SELECT x.queue_id, x.number FROM log_partitions x WHERE x.id = o.partition_id LIMIT 1) p
  CROSS JOIN LATERAL (SELECT x.topic_id, x.name, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
  WHERE q.deleted_at IS NULL
@@ -102,7 +102,6 @@ SELECT q.topic_id, o.partition_id, q.name, p.number
 -- name: txn_drop_held
 -- Lets a producer's open transaction go on without the ids that it waits for in a partition, and so keeps it from committing.
 -- That needs lost, or an earlier such call of the transaction. Otherwise there is no row.
--- Engine: poll on the write pool, to end a deadlock.
 -- Locks: one row of transaction_waits. Indexes: transaction_waits_producer, transaction_waits_pkey.
 UPDATE transaction_waits w SET dropped = true, holders = '{}', holder_serials = '{}'
  WHERE w.queue_id = @queue AND w.partition_id = @partition AND w.producer_id = @producer
@@ -111,7 +110,6 @@ RETURNING true
 
 -- name: txn_lost_deadlock
 -- Whether the open transaction of an id has lost a deadlock. With lost, it records that until the transaction ends.
--- Engine: poll on the write pool, to check for a lost deadlock.
 -- Locks: with lost, one row of transaction_waits and nothing else, so it cannot be part of a cycle.
 -- Indexes: transactional_ids_pkey, transaction_waits_producer, transaction_waits_pkey.
 WITH waits AS MATERIALIZED (

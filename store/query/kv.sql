@@ -2,7 +2,8 @@
 
 -- name: kv_call
 -- The call of kv_call: see schema/functions/kv/kv_call.sql.
-SELECT kv_call($1, $2, $3)
+SELECT kv_call(@call, @repeat, @ops)
+ WHERE statement_timestamp() < @deadline::timestamptz OR refuse_late_write(@deadline)
 
 -- name: kv_read
 -- Keys, by name and by prefix, in one snapshot: one row per key that exists, with the position
@@ -35,4 +36,4 @@ SELECT cardinality(@ns::text[]) + z.i, z.key, CASE WHEN z.vals AND (z.n = 1 OR z
 
 -- name: kv_purge
 -- The call of kv_purge.
-SELECT deleted, upto FROM kv_purge($1, $2)
+SELECT deleted, upto FROM kv_purge(@after, @rows)

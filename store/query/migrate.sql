@@ -13,7 +13,7 @@ END
 $$
 
 -- name: schema_find
--- Whether schema $1 exists, an owner, the current role and database, and that role's privileges on the schema.
+-- Whether @schema exists, an owner, the current role and database, and that role's privileges on the schema.
 -- The owner is that of Queen's tables if the role lacks its rights, and otherwise that of the schema.
 -- CREATE SCHEMA IF NOT EXISTS would need the privilege to create a schema even if it exists.
 SELECT s.oid IS NOT NULL,
@@ -23,7 +23,7 @@ SELECT s.oid IS NOT NULL,
        current_database(),
        coalesce(has_schema_privilege(s.oid, 'USAGE'), false),
        coalesce(has_schema_privilege(s.oid, 'CREATE'), false)
-  FROM (SELECT 1) one LEFT JOIN pg_namespace s ON s.nspname = $1
+  FROM (SELECT 1) one LEFT JOIN pg_namespace s ON s.nspname = @schema
 
 -- name: files_create
 -- Creates the table of the applied migrations and functions, with the checksums of their texts.
@@ -39,18 +39,18 @@ CREATE TABLE IF NOT EXISTS schema_files (
 SELECT name, checksum FROM schema_files
 
 -- name: files_put
--- Records that the files $1 with the checksums $2 are applied and in use now.
-INSERT INTO schema_files AS f (name, checksum) SELECT u.* FROM unnest($1::text[], $2::text[]) u
+-- Records that the files @names with @checksums are applied and in use now.
+INSERT INTO schema_files AS f (name, checksum) SELECT u.* FROM unnest(@names::text[], @checksums::text[]) u
 ON CONFLICT (name) DO UPDATE SET checksum = EXCLUDED.checksum, used_at = clock_timestamp()
 
 -- name: file_delete
--- Deletes the record of function $1, which the same transaction has dropped.
-DELETE FROM schema_files WHERE name = $1
+-- Deletes the record of function @name, which the same transaction has dropped.
+DELETE FROM schema_files WHERE name = @name
 
 -- name: functions_keep
--- Records that the functions $1 belong to a build that knows schema version $2 and supports feature level $3.
-UPDATE schema_files SET schema_version = GREATEST(schema_version, $2), feature_level = GREATEST(feature_level, $3)
- WHERE name = ANY ($1) AND (schema_version < $2 OR feature_level < $3)
+-- Records that the functions @names belong to a build that knows schema version @version and supports feature level @level.
+UPDATE schema_files SET schema_version = GREATEST(schema_version, @version), feature_level = GREATEST(feature_level, @level)
+ WHERE name = ANY (@names) AND (schema_version < @version OR feature_level < @level)
 
 -- name: functions_obsolete
 -- The functions of the builds that are too old to start on this schema. They stay for an hour after such a build has
@@ -64,8 +64,8 @@ SELECT f.name
  ORDER BY f.name
 
 -- name: functions_missing
--- Those of the functions $1 that the current schema lacks. Index: pg_proc_proname_args_nsp_index.
-SELECT n FROM unnest($1::text[]) n
+-- Those of the functions @names that the current schema lacks. Index: pg_proc_proname_args_nsp_index.
+SELECT n FROM unnest(@names::text[]) n
  WHERE NOT EXISTS (SELECT 1 FROM pg_proc p JOIN pg_namespace s ON s.oid = p.pronamespace
                     WHERE p.proname = n AND s.nspname = current_schema())
  ORDER BY n
@@ -80,14 +80,14 @@ SELECT pg_try_advisory_lock(7165797901)
 SELECT pg_advisory_unlock(7165797901)
 
 -- name: lock_timeout_set
--- Sets this session's lock timeout to $1 milliseconds. 0 means no timeout.
-SELECT set_config('lock_timeout', $1::bigint::text, false)
+-- Sets this session's lock timeout to @ms milliseconds. 0 means no timeout.
+SELECT set_config('lock_timeout', @ms::bigint::text, false)
 
 -- name: objects_list
--- The objects of the current schema that are named $1 or belong to a relation named $1, as
+-- The objects of the current schema that are named @names or belong to a relation named @names, as
 -- schemaObjects spells them.
 WITH s AS (SELECT oid FROM pg_namespace WHERE nspname = current_schema()),
-r AS (SELECT c.oid, c.relname, c.relkind FROM pg_class c, s WHERE c.relnamespace = s.oid AND c.relname = ANY ($1::name[]))
+r AS (SELECT c.oid, c.relname, c.relkind FROM pg_class c, s WHERE c.relnamespace = s.oid AND c.relname = ANY (@names::name[]))
 SELECT CASE relkind WHEN 'r' THEN 'table ' WHEN 'i' THEN 'index ' WHEN 'S' THEN 'sequence ' WHEN 'c' THEN 'type '
                     WHEN 'v' THEN 'view ' WHEN 'm' THEN 'view ' ELSE 'relation ' END || relname FROM r
 UNION ALL
@@ -97,7 +97,7 @@ SELECT 'primary key of ' || relname FROM r JOIN pg_index ON indrelid = r.oid WHE
 UNION ALL
 SELECT 'trigger ' || tgname || ' on ' || relname FROM r JOIN pg_trigger ON tgrelid = r.oid WHERE NOT tgisinternal
 UNION ALL
-SELECT 'function ' || proname FROM pg_proc, s WHERE pronamespace = s.oid AND proname = ANY ($1::name[])
+SELECT 'function ' || proname FROM pg_proc, s WHERE pronamespace = s.oid AND proname = ANY (@names::name[])
 
 -- name: installations
 -- The schemas in which Queen is installed, recognized by the first table that Migrate creates.
@@ -107,14 +107,14 @@ SELECT s.nspname::text FROM pg_class c JOIN pg_namespace s ON s.oid = c.relnames
  ORDER BY 1
 
 -- name: names_taken
--- The relations and types named $2 and the functions named $3 that exist in schema $1,
+-- The relations and types named @relations and the functions named @routines that exist in @schema,
 -- with the body of each function.
-WITH s AS (SELECT oid FROM pg_namespace WHERE nspname = $1)
-SELECT c.relname::text, '' FROM pg_class c, s WHERE c.relnamespace = s.oid AND c.relname = ANY ($2::name[])
+WITH s AS (SELECT oid FROM pg_namespace WHERE nspname = @schema)
+SELECT c.relname::text, '' FROM pg_class c, s WHERE c.relnamespace = s.oid AND c.relname = ANY (@relations::name[])
 UNION
-SELECT t.typname::text, '' FROM pg_type t, s WHERE t.typnamespace = s.oid AND t.typname = ANY ($2::name[])
+SELECT t.typname::text, '' FROM pg_type t, s WHERE t.typnamespace = s.oid AND t.typname = ANY (@relations::name[])
 UNION
-SELECT p.proname || '()', p.prosrc FROM pg_proc p, s WHERE p.pronamespace = s.oid AND p.proname = ANY ($3::name[])
+SELECT p.proname || '()', p.prosrc FROM pg_proc p, s WHERE p.pronamespace = s.oid AND p.proname = ANY (@routines::name[])
 ORDER BY 1
 
 -- name: versions_read
@@ -123,15 +123,15 @@ ORDER BY 1
 SELECT v.version, c.min_schema_version, c.feature_level FROM schema_version v, cluster c
 
 -- name: older_brokers
--- The registered brokers of the builds that know fewer than $1 migrations. It works on the schema of
+-- The registered brokers of the builds that know fewer than @version migrations. It works on the schema of
 -- every release. Before version 63, schema_files has no column schema_version. Locks: none.
 SELECT id, instance, host, port, peer_addr, version, functions, started_at, heartbeat_at FROM brokers b
- WHERE NOT EXISTS (SELECT FROM schema_files f WHERE f.name = ANY (b.functions) AND (to_jsonb(f) ->> 'schema_version')::integer >= $1)
+ WHERE NOT EXISTS (SELECT FROM schema_files f WHERE f.name = ANY (b.functions) AND (to_jsonb(f) ->> 'schema_version')::integer >= @version)
  ORDER BY id
 
 -- name: older_releases_exclude
--- Requires a binary to know $1 migrations, and raises the feature level to $2. Locks: the row of cluster.
-UPDATE cluster SET min_schema_version = $1, feature_level = GREATEST(feature_level, $2) WHERE min_schema_version < $1
+-- Requires a binary to know @version migrations, and raises the feature level to @level. Locks: the row of cluster.
+UPDATE cluster SET min_schema_version = @version, feature_level = GREATEST(feature_level, @level) WHERE min_schema_version < @version
 
 -- name: older_functions_refuse
 -- Makes the functions of the excluded builds fail with the retriable error of an outdated broker. A frozen broker still
@@ -158,12 +158,12 @@ END
 $$
 
 -- name: feature_level_declare
--- Tells the refuse_outdated_broker triggers that this session supports feature level $1.
-SELECT set_config('queen.feature_level', $1::integer::text, false)
+-- Tells the refuse_outdated_broker triggers that this session supports feature level @level.
+SELECT set_config('queen.feature_level', @level::integer::text, false)
 
 -- name: feature_level_raise
 -- The call of feature_level_use.
-SELECT WHERE feature_level_use($1, $2)
+SELECT WHERE feature_level_use(@level, @silent_ms)
 
 -- name: version_comment
 -- Copies the schema version into a comment, which a dump without rows keeps. Locks: schema_version, against vacuum only.
@@ -184,9 +184,9 @@ SELECT COALESCE((SELECT max(version) FROM schema_version),
                 substring(obj_description('schema_version'::regclass, 'pg_class') FROM '^Queen schema version ([0-9]{1,9})$')::integer, 0)
 
 -- name: tables_subscribed
--- Whether a logical replication subscription fills any of the tables $1 of the current schema.
+-- Whether a logical replication subscription fills any of @tables of the current schema.
 SELECT EXISTS (SELECT FROM pg_subscription_rel s JOIN pg_class c ON c.oid = s.srrelid
-                WHERE c.relnamespace = quote_ident(current_schema())::regnamespace AND c.relname = ANY ($1::name[]))
+                WHERE c.relnamespace = quote_ident(current_schema())::regnamespace AND c.relname = ANY (@tables::name[]))
 
 -- name: empty_schema_prepare
 -- Deletes the rows that the migrations' own will replace. It also withdraws the functions that the migrations withhold from
@@ -213,5 +213,5 @@ END
 $$
 
 -- name: version_insert
--- Records schema version $1 in an empty schema_version.
-INSERT INTO schema_version VALUES ($1)
+-- Records schema version @version in an empty schema_version.
+INSERT INTO schema_version VALUES (@version)

@@ -1,21 +1,21 @@
 -- Operations that visit all partitions of a queue, a page at a time.
 
 -- name: partition_page
--- The first $3 partitions of queue $1 from number $2 on, with their watermarks. Numbers may have gaps.
+-- The first @limit partitions of @queue from number @from on, with their watermarks. Numbers may have gaps.
 -- Indexes: log_partitions_queue_id_number_key, log_txns_pkey.
 SELECT p.id, p.queue_id, p.number, p.name, p.start_offset, COALESCE(t.next_offset, p.start_offset)
-  FROM (SELECT x.* FROM log_partitions x WHERE x.queue_id = $1 AND x.number >= $2 ORDER BY x.number LIMIT $3) p
+  FROM (SELECT x.* FROM log_partitions x WHERE x.queue_id = @queue AND x.number >= @from ORDER BY x.number LIMIT @limit) p
   LEFT JOIN LATERAL (SELECT x.end_offset + 1 AS next_offset FROM log_txns x WHERE x.partition_id = p.id
                       ORDER BY x.end_offset DESC LIMIT 1) t ON true
  ORDER BY p.number
 
 -- name: segments_at_time
--- segment_at_time for each partition $1 and its time $2. i is the index in $1, from 1. The header
--- and the data are null if together they exceed $3 bytes.
+-- segment_at_time for each of @partitions and its time in @times. i is the index in @partitions, from 1. The header
+-- and the data are null if together they exceed @bytes_max bytes.
 -- Indexes: log_partitions_pkey, log_segments_pkey.
 SELECT u.i, g.partition_id, g.end_offset, g.base_offset, g.created_at, g.max_timestamp, g.leader_epoch, g.records, g.size,
        CASE WHEN g.small THEN g.header END, CASE WHEN g.small THEN g.data END
-  FROM unnest($1::bigint[], $2::bigint[]) WITH ORDINALITY u(id, wanted, i)
+  FROM unnest(@partitions::bigint[], @times::bigint[]) WITH ORDINALITY u(id, wanted, i)
  CROSS JOIN LATERAL (SELECT x.end_offset, x.max_timestamp FROM log_segments x WHERE x.partition_id = u.id
                       ORDER BY x.end_offset DESC LIMIT 1) l
  CROSS JOIN LATERAL (SELECT x.start_offset FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
@@ -34,16 +34,15 @@ SELECT u.i, g.partition_id, g.end_offset, g.base_offset, g.created_at, g.max_tim
              WHERE s.lo <= s.hi
         )
         SELECT s.best FROM search s WHERE s.lo > s.hi LIMIT 1) b
- CROSS JOIN LATERAL (SELECT x.*, octet_length(x.header) + octet_length(x.data) <= $3 AS small FROM log_segments x
+ CROSS JOIN LATERAL (SELECT x.*, octet_length(x.header) + octet_length(x.data) <= @bytes_max AS small FROM log_segments x
                       WHERE x.partition_id = u.id AND x.end_offset >= b.best ORDER BY x.end_offset LIMIT 1) g
 
 -- name: newest_timestamps
 -- The running maximum timestamp at the end of each partition, in order. It is 0 for a partition without segments.
 -- Locks: none. Indexes: log_segments_pkey.
--- Engine: read on the read pool, to find the newest timestamps.
 SELECT COALESCE((SELECT x.max_timestamp FROM log_segments x WHERE x.partition_id = u.id ORDER BY x.end_offset DESC LIMIT 1), 0)
   FROM unnest(@partitions::bigint[]) WITH ORDINALITY u(id, i) ORDER BY u.i
 
 -- name: logs_purge
 -- The call of logs_purge.
-SELECT logs_purge($1, $2)
+SELECT logs_purge(@partitions, @before)

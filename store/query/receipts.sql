@@ -4,7 +4,6 @@
 -- One row with the unsettled receipts of the transactions from @from on, and of those in @running that have ended. It ends after
 -- the transaction that reaches @limit receipts, and more is then true. from and running continue after it.
 -- Locks: none. Index: job_receipts_new.
--- Engine: read on the admin pool, to read receipts.
 WITH snapshot AS MATERIALIZED (
     SELECT pg_snapshot_xmax(s)::text::bigint AS next_xact, ARRAY(SELECT pg_snapshot_xip(s)::text::bigint) AS running FROM pg_current_snapshot() s
 ), page AS MATERIALIZED (
@@ -22,26 +21,21 @@ SELECT r.partitions, r.groups, r.offsets, r.generations, paged.more, s.running, 
 
 -- name: receipts_settle
 -- The call of receipts_settle.
--- Engine: poll on the admin pool, to settle receipts.
 SELECT receipts_settle(p_partitions => @partitions, p_groups => @groups, p_offsets => @offsets, p_generations => @generations)
 
 -- name: receipts_complete
 -- The call of receipts_complete.
--- Engine: poll on the admin pool, to complete jobs by their receipts.
 SELECT receipts_complete(p_partition => @partition, p_group => @group, p_offsets => @offsets, p_ids => @ids, p_acked_max => @acked_max)
 
 -- name: receipts_purge
 -- The call of receipts_purge.
--- Engine: poll on the admin pool, to delete old receipts.
 SELECT deleted, upto FROM receipts_purge(p_from => @from, p_rows => @rows)
 
 -- name: receipts_among
 -- Those of @offsets whose jobs have a receipt. Locks: none. Indexes: the primary keys.
--- Engine: read on the read pool, to read receipts.
 SELECT o FROM unnest(@offsets::bigint[]) o, job_receipt(@partition, @group, o)
 
 -- name: receipts_of_lease
 -- The jobs of the statement jobs_canceled, and whether each has a receipt. Locks: none. Indexes: the primary keys.
--- Engine: read on the read pool, to find canceled jobs.
 SELECT d.message_id AS id, d.partition_id, d.record_offset AS offset, EXISTS (SELECT FROM job_receipt(d.partition_id, d.group_name, d.record_offset)) AS completed
   FROM canceled_deliveries d WHERE d.holder = @lease ORDER BY d.partition_id, d.group_name, d.record_offset

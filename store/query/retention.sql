@@ -1,55 +1,54 @@
 -- Retention, compaction and merging.
 
 -- name: retention_due
--- The call of retention_due for up to $2 partitions with ids above $1.
+-- The call of retention_due for up to @partitions_max partitions with ids above @after.
 SELECT partition_id, log_start, old_ids
-  FROM retention_due(ARRAY(SELECT p.id FROM log_partitions p WHERE p.id > $1 ORDER BY p.id LIMIT $2), $3, $4)
+  FROM retention_due(ARRAY(SELECT p.id FROM log_partitions p WHERE p.id > @after ORDER BY p.id LIMIT @partitions_max), @segments_max, @keep_seconds)
 
 -- name: retention_check
 -- The call of retention_due.
 SELECT partition_id, queue_id, log_start, last_bytes, old_ids, quiet, idle, NULLIF(next_at, 'infinity') - now(), consumable, lowest, passed, version
-  FROM retention_due($1, $2, $3)
+  FROM retention_due(@partitions, @segments, @keep_seconds)
 
 -- name: retention_raise
 -- The call of retention_raise.
-SELECT partition_id, log_start, postponed FROM retention_raise($1, $2)
+SELECT partition_id, log_start, postponed FROM retention_raise(@partitions, @segments)
 
 -- name: partitions_delete_idle
 -- The call of partitions_delete_idle.
-SELECT partitions_delete_idle($1, $2, $3)
+SELECT partitions_delete_idle(@queue, @partitions, @keep_seconds)
 
 -- name: log_start_raise
 -- The call of log_start_raise.
-SELECT log_start_raise($1, $2)
+SELECT log_start_raise(@partition, @start)
 
 -- name: segments_purge
 -- The call of segments_purge.
-SELECT deleted, more FROM segments_purge($1, $2, $3)
+SELECT deleted, more FROM segments_purge(@partition, @rows, @bytes)
 
 -- name: segments_purge_many
--- Deletes up to $2 segments below the log start in each of the partitions $1.
+-- Deletes up to @segments_max segments below the log start in each of @partitions.
 -- Locks: those segments, skipped if locked. Indexes: the primary keys.
 DELETE FROM log_segments s WHERE s.ctid = ANY (ARRAY(
-    SELECT g.ctid FROM unnest($1::bigint[]) u(id)
+    SELECT g.ctid FROM unnest(@partitions::bigint[]) u(id)
      CROSS JOIN LATERAL (SELECT x.start_offset FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
      CROSS JOIN LATERAL (SELECT x.ctid FROM log_segments x WHERE x.partition_id = u.id AND x.end_offset < p.start_offset
-                          ORDER BY x.end_offset LIMIT $2 FOR UPDATE SKIP LOCKED) g))
+                          ORDER BY x.end_offset LIMIT @segments_max FOR UPDATE SKIP LOCKED) g))
 
 -- name: txns_purge_many
--- The call of txns_purge for each of the ascending partitions $1.
-SELECT sum(d.deleted) FROM unnest($1::bigint[]) u(id) CROSS JOIN LATERAL txns_purge(u.id, $2, $3, $4, $5) d
+-- The call of txns_purge for each of the ascending @partitions.
+SELECT sum(d.deleted) FROM unnest(@partitions::bigint[]) u(id) CROSS JOIN LATERAL txns_purge(u.id, @rows, @bytes, @keep, @producers) d
 
 -- name: txns_purge
 -- The call of txns_purge.
-SELECT deleted, more FROM txns_purge($1, $2, $3, $4, $5)
+SELECT deleted, more FROM txns_purge(@partition, @rows, @bytes, @keep, @producers)
 
 -- name: log_purge
 -- The call of log_purge.
-SELECT log_start, resume FROM log_purge($1, $2, $3, $4)
+SELECT log_start, resume FROM log_purge(@partition, @before, @timestamp, @replays)
 
 -- name: trim_due
 -- The call of trim_due.
--- Engine: read on the admin pool, to find finished jobs.
 SELECT end_offset, size, due, header, kept FROM trim_due(p_partition => @partition, p_from => @from, p_before => @before)
 
 -- name: segments_trim
@@ -60,7 +59,6 @@ SELECT segments_trim(p_partition => @partition, p_kept => @kept, p_end => @end, 
 -- name: dead_segments_trimmable
 -- A page of dead_segments. letters has the offsets of a row's dead letters if it is large, and at most half of its records are dead
 -- letters or still in the log. Indexes: dead_letters_segment and the primary keys.
--- Engine: read on the admin pool, to check the copies of dead letters.
 SELECT d.partition_id AS partition, d.end_offset AS key,
        CASE WHEN d.size >= 8192 AND d.records > 1 THEN (
            SELECT array_agg(l.record_offset)
@@ -79,12 +77,11 @@ SELECT d.partition_id AS partition, d.end_offset AS key,
 
 -- name: dead_segment_trim
 -- The call of dead_segment_trim.
--- Engine: poll on the admin pool, to trim the copy of a dead letter.
 SELECT dead_segment_trim(p_partition => @partition, p_key => @key, p_kept => @kept, p_was => @was, p_new_end => @new_end,
                          p_records => @records, p_size => @size, p_header => @header, p_data => @data)
 
 -- name: compaction_due
--- The compaction state of up to $3 partitions of compacted queues, after queue id $1 and partition number $2.
+-- The compaction state of up to @limit partitions of compacted queues, after queue id @queue and partition number @number.
 -- The last seven columns are:
 --   clean_to     below this offset, no message is superseded by another below it
 --   upto         the end of the range that may be compacted. It excludes the last segment unless that is older than the
@@ -107,12 +104,12 @@ SELECT p.queue_id, p.number, p.id, now.at, p.dirty_ratio_min, p.tombstone_retent
   FROM (SELECT clock_timestamp() AS at OFFSET 0) now,
        (SELECT q.id AS queue_id, q.dirty_ratio_min, q.tombstone_retention_ms, q.compaction_lag_min_ms,
                q.compaction_lag_max_ms, q.configs, l.id, l.number, l.start_offset
-          FROM (SELECT x.* FROM queues x WHERE x.cleanup_compact AND x.id >= $1) q
+          FROM (SELECT x.* FROM queues x WHERE x.cleanup_compact AND x.id >= @queue) q
          CROSS JOIN LATERAL (SELECT x.id, x.number, x.start_offset FROM log_partitions x
-                              WHERE x.queue_id = q.id AND (q.id > $1 OR x.number > $2)
-                              ORDER BY x.number LIMIT $3) l
+                              WHERE x.queue_id = q.id AND (q.id > @queue OR x.number > @number)
+                              ORDER BY x.number LIMIT @limit) l
          WHERE q.deleted_at IS NULL
-         ORDER BY q.id, l.number LIMIT $3) p
+         ORDER BY q.id, l.number LIMIT @limit) p
   LEFT JOIN LATERAL (SELECT x.end_offset, x.base_offset,
                             extract(epoch FROM now.at - x.created_at) * 1000 AS age_ms
                        FROM log_segments x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1) n ON true
@@ -139,7 +136,7 @@ SELECT p.queue_id, p.number, p.id, now.at, p.dirty_ratio_min, p.tombstone_retent
  ORDER BY p.queue_id, p.number
 
 -- name: segment_scan
--- The segments of partition $1 from offset $2 on, in order. It stops once it has $3 bytes or $4 segments, but always
+-- The segments of @partition from offset @from on, in order. It stops once it has @bytes_max bytes or @rows_max segments, but always
 -- returns the first. Segments below the log start are left out.
 -- The first row has the aborted transactions that overlap any of the segments.
 -- Indexes: log_partitions_pkey, log_segments_pkey (one lookup per segment).
@@ -147,20 +144,20 @@ WITH RECURSIVE walk AS (
     SELECT g.size::bigint AS bytes, 1 AS n, g.*
       FROM log_partitions p
      CROSS JOIN LATERAL (SELECT x.* FROM log_segments x
-                          WHERE x.partition_id = p.id AND x.end_offset >= GREATEST($2::bigint, p.start_offset)
+                          WHERE x.partition_id = p.id AND x.end_offset >= GREATEST(@from::bigint, p.start_offset)
                           ORDER BY x.end_offset LIMIT 1) g
-     WHERE p.id = $1
+     WHERE p.id = @partition
     UNION ALL
     SELECT w.bytes + g.size, w.n + 1, g.*
       FROM walk w
      CROSS JOIN LATERAL (SELECT x.* FROM log_segments x
-                          WHERE x.partition_id = $1 AND x.end_offset > w.end_offset
+                          WHERE x.partition_id = @partition AND x.end_offset > w.end_offset
                           ORDER BY x.end_offset LIMIT 1) g
-     WHERE w.bytes < $3 AND w.n < $4
+     WHERE w.bytes < @bytes_max AND w.n < @rows_max
 )
 SELECT w.partition_id, w.end_offset, w.base_offset, w.created_at, w.max_timestamp, w.leader_epoch,
        w.records, w.size, w.header, w.data, w.total_size,
-       CASE WHEN w.n = 1 THEN aborted_transactions($1, w.base_offset, (SELECT max(z.end_offset) FROM walk z)) END
+       CASE WHEN w.n = 1 THEN aborted_transactions(@partition, w.base_offset, (SELECT max(z.end_offset) FROM walk z)) END
   FROM walk w ORDER BY w.end_offset
 
 -- name: segments_compact
@@ -170,20 +167,19 @@ SELECT segments_compact(p_partition => @partition, p_end => @end, p_was => @was,
 
 -- name: compaction_begin
 -- The call of compaction_begin.
--- Engine: poll on the admin pool, to begin a compaction.
 SELECT true FROM compaction_begin(p_partition => @partition, p_from => @from, p_before => @before)
 
 -- name: compaction_done
 -- The call of compaction_done.
-SELECT compaction_done($1, $2, $3, $4, $5)
+SELECT compaction_done(@partition, @clean_to, @clean_bytes, @clean_total, @tombstones_due)
 
 -- name: merge_due
--- The fields of store.MergeState for $1 passes over the partitions $2.
+-- The fields of store.MergeState for @passes passes over @partitions.
 -- A pass starts again after each compaction, which leaves small rows in PostgreSQL.
 -- Indexes: the primary keys.
 SELECT p.id, s.pass, m.next_offset, k.compaction, now(), g.segments, COALESCE(g.oldest, now()),
        CASE WHEN g.segments > 0 THEN q.configs END, q.retention_ms, k.clean_to, k.below
-  FROM unnest($2::bigint[]) u(id)
+  FROM unnest(@partitions::bigint[]) u(id)
  CROSS JOIN LATERAL (SELECT x.id, x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
  CROSS JOIN LATERAL (SELECT x.configs, x.retention_ms, x.cleanup_compact, x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
   LEFT JOIN LATERAL (SELECT x.* FROM log_compactions x WHERE x.partition_id = p.id LIMIT 1) c ON true
@@ -193,7 +189,7 @@ SELECT p.id, s.pass, m.next_offset, k.compaction, now(), g.segments, COALESCE(g.
                     COALESCE((SELECT COALESCE(x.open_from, x.end_offset + 1) FROM log_txns x
                                WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1), 0)) AS below
        OFFSET 0) k
- CROSS JOIN generate_series(0, $1::integer - 1) s(pass)
+ CROSS JOIN generate_series(0, @passes::integer - 1) s(pass)
  CROSS JOIN LATERAL (
        SELECT GREATEST(p.start_offset, (SELECT x.next_offset FROM log_merges x
                                          WHERE x.partition_id = p.id AND x.pass = s.pass AND x.compaction = k.compaction)) AS next_offset
@@ -206,26 +202,26 @@ SELECT p.id, s.pass, m.next_offset, k.compaction, now(), g.segments, COALESCE(g.
  ORDER BY p.id, s.pass
 
 -- name: merge_candidates
--- The fields of store.MergeCandidate for up to $4 segments of partition $1 that end from $2
--- to below $3. Indexes: log_segments_pkey, log_aborts_pkey.
+-- The fields of store.MergeCandidate for up to @limit segments of @partition that end from @from
+-- to below @below. Indexes: log_segments_pkey, log_aborts_pkey.
 SELECT x.base_offset, x.end_offset, COALESCE(x.merged_times[1], x.created_at), x.created_at, x.leader_epoch, x.size, octet_length(x.header),
        substr(x.header, 1, 2) = '\x0301' OR substr(x.header, 1, 1) = '\x02'
-           AND (SELECT true FROM log_aborts a WHERE a.partition_id = $1 AND a.marker_offset = x.end_offset) IS NOT NULL
-  FROM log_segments x WHERE x.partition_id = $1 AND x.end_offset >= $2 AND x.end_offset < $3
- ORDER BY x.end_offset LIMIT $4
+           AND (SELECT true FROM log_aborts a WHERE a.partition_id = @partition AND a.marker_offset = x.end_offset) IS NOT NULL
+  FROM log_segments x WHERE x.partition_id = @partition AND x.end_offset >= @from AND x.end_offset < @below
+ ORDER BY x.end_offset LIMIT @limit
 
 -- name: merge_progress
--- Saves the progress of passes. $1 is a JSON array of store.MergeProgress with distinct keys.
+-- Saves the progress of passes. @progress is a JSON array of store.MergeProgress with distinct keys.
 -- Partitions that are being deleted are skipped. Indexes: log_partitions_pkey, log_merges_pkey.
 INSERT INTO log_merges
-SELECT u.* FROM json_to_recordset($1) u("Partition" bigint, "Pass" integer, "Next" bigint, "Compaction" text)
+SELECT u.* FROM json_to_recordset(@progress) u("Partition" bigint, "Pass" integer, "Next" bigint, "Compaction" text)
  WHERE (SELECT true FROM log_partitions p WHERE p.id = u."Partition" FOR KEY SHARE SKIP LOCKED)
  ORDER BY 1, 2
     ON CONFLICT (partition_id, pass) DO UPDATE SET next_offset = EXCLUDED.next_offset, compaction = EXCLUDED.compaction
 
 -- name: segments_merge
 -- See schema/functions/retention/segments_merge.sql.
-SELECT segments_merge($1, $2, $3, $4, $5, $6, $7, $8)
+SELECT segments_merge(@partition, @first, @last, @was, @offsets, @times, @header, @data)
 
 -- name: log_size
 -- The size of the log table, with TOAST. Locks: the table, in access share mode.

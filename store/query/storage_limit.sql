@@ -2,28 +2,23 @@
 
 -- name: storage_limit_declare
 -- The call of storage_limit_declare.
--- Engine: poll on the admin pool, to read the storage limit.
 SELECT max_bytes, mine, base_bytes FROM storage_limit_declare(p_instance => @instance, p_max_bytes => @max_bytes, p_dead_ms => @dead_ms)
 
 -- name: storage_default_limit
 -- The call of storage_default_limit.
--- Engine: poll on the admin pool, to read the default storage limit.
 SELECT storage_default_limit(p_instance => @instance, p_stated => @stated, p_dead_ms => @dead_ms, p_min_bytes => @min_bytes,
-                             p_tables => string_to_array('all_queen_tables', ','))
+                             p_tables => @tables)
 
 -- name: storage_files
 -- The call of storage_files.
--- Engine: read on the admin pool, to measure the tables.
-SELECT "table", kind, bytes, inserted, deleted, dead, vacuumed, owned FROM storage_files(string_to_array('all_queen_tables', ','))
+SELECT "table", kind, bytes, inserted, deleted, dead, vacuumed, owned FROM storage_files(@tables)
 
 -- name: storage_sample
 -- The call of storage_sample.
--- Engine: read on the admin pool, to sample a table.
 SELECT queue, rows, heap_bytes, toast_bytes FROM storage_sample(p_table => @table::text::regclass, p_pages => @pages)
 
 -- name: storage_report
 -- Stores a measurement, if the limit is still that of the broker. Locks: the row of storage_limit. Index: storage_limit_pkey.
--- Engine: poll on the admin pool, to report the use of storage.
 UPDATE storage_limit
    SET measured_at = clock_timestamp(), report = @report, refuses_all = @refuses_all, refused_queues = COALESCE(@refused_queues::text[], '{}'),
        pending_bytes_max = @pending_bytes_max, base_bytes = @base_bytes

@@ -2,12 +2,12 @@
 
 -- name: timers_call
 -- The call of timers_call: see schema/functions/timers/timers_call.sql.
-SELECT timers_call($1, $2)
+SELECT timers_call(@call, @ops)
+ WHERE statement_timestamp() < @deadline::timestamptz OR refuse_late_write(@deadline)
 
 -- name: timer_clocks
 -- For each timer with a queue in @queues and a key in @keys, the time after which a new cron expression starts. That is
 -- now, or the timer's last firing if the clock has gone back since.
--- Engine: read on the read pool, to read the database's clock.
 -- Locks: none. Index: timers_pkey.
 SELECT GREATEST(clock_timestamp(), (SELECT to_timestamp(encode(t.headers[3], 'escape')::float8) FROM timers t
                                      WHERE t.queue = x.queue AND t.timer_key = x.key AND t.txn = ''))
@@ -70,7 +70,6 @@ SELECT t.queue, t.timer_key, t.partition, t.txn, CASE WHEN t.size IS NOT NULL TH
 -- Passes up to @limit due timers of @queue that directly follow the due time @after and the key @after_key, for as long as
 -- they have the partition name @partition and, unless it is null, the record key @record_key. It returns the due time and
 -- key of the last, or no row if it passes none.
--- Engine: read on the read pool, to find due timers.
 -- Locks: none. Index: timers_queue_due.
 SELECT e.due, e.key
   FROM (SELECT w.* FROM (SELECT t.*, lead(t.alike) OVER (ORDER BY t.due, t.key) AS next_alike
@@ -87,7 +86,6 @@ SELECT e.due, e.key
 
 -- name: timers_remaining
 -- Those of the keys @keys that still have a timer in @queue.
--- Engine: read on the read pool, to find due timers.
 -- Locks: none. Index: timers_pkey.
 SELECT t.timer_key FROM timers t WHERE t.queue = @queue AND t.timer_key = ANY (@keys::text[])
 
@@ -104,15 +102,15 @@ SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, 
        p_next => @next, p_next_hi => @next_hi, p_next_lo => @next_lo, p_wait_ms => @wait_ms)
 
 -- name: timer_delay
--- Postpones the due timers with the queues $1, keys $2 and message ids $3, $4 to $5 ms from now,
--- and records the errors $6.
+-- Postpones the due timers with @queues, @keys and message ids @id_hi, @id_lo to @by ms from now,
+-- and records @errors.
 -- Locks: the timers, skipped if locked. Index: timers_pkey.
 UPDATE timers t
    SET due_at = CASE WHEN t.keyed_due_at IS NULL THEN d.due ELSE t.due_at END,
        keyed_due_at = CASE WHEN t.keyed_due_at IS NOT NULL THEN d.due END,
        attempts = t.attempts + 1, last_error = d.error
   FROM (SELECT x.queue, x.key, x.error, clock_timestamp() + x.ms * interval '1 millisecond' AS due
-          FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[], $6::text[]) x(queue, key, hi, lo, ms, error),
+          FROM unnest(@queues::text[], @keys::text[], @id_hi::bigint[], @id_lo::bigint[], @by::bigint[], @errors::text[]) x(queue, key, hi, lo, ms, error),
                LATERAL (SELECT FROM timers y
                          WHERE y.queue = x.queue AND y.timer_key = x.key AND y.id_hi = x.hi AND y.id_lo = x.lo
                            AND COALESCE(y.keyed_due_at, y.due_at) <= clock_timestamp()
@@ -120,22 +118,21 @@ UPDATE timers t
  WHERE t.queue = d.queue AND t.timer_key = d.key
 
 -- name: timers_failed
--- Records the error $4 on the timers of queue $1 with the keys $2 and the low id halves $3.
+-- Records @error on the timers of @queue with @keys and the low id halves @ids.
 -- Locks: the timers, skipped if locked. Index: timers_pkey.
-UPDATE timers SET attempts = attempts + 1, last_error = $4
- WHERE queue = $1 AND timer_key = ANY (ARRAY(
-        SELECT t.timer_key FROM timers t WHERE t.queue = $1 AND t.timer_key = ANY ($2) AND t.id_lo = ANY ($3)
+UPDATE timers SET attempts = attempts + 1, last_error = @error
+ WHERE queue = @queue AND timer_key = ANY (ARRAY(
+        SELECT t.timer_key FROM timers t WHERE t.queue = @queue AND t.timer_key = ANY (@keys) AND t.id_lo = ANY (@ids)
            FOR NO KEY UPDATE SKIP LOCKED))
 
 -- name: timer_find
 -- One timer.
 SELECT t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.headers, t.id_hi, t.id_lo, t.deliver_at, t.attempts, t.last_error
-  FROM timers t WHERE t.queue = $1 AND t.timer_key = $2
+  FROM timers t WHERE t.queue = @queue AND t.timer_key = @key
 
 -- name: timer_by_id
 -- The timer of @queue that has the key @key, or else one of its first @limit timers whose message will have the id @id.
 -- If it finds none although the queue has more timers, it returns a row with a null key.
--- Engine: read on the read pool, to find a timer.
 -- Locks: none. Index: timers_pkey.
 SELECT t.timer_key AS key, t.deliver_at FROM timers t WHERE t.queue = @queue AND t.timer_key = @key
 UNION ALL
@@ -147,44 +144,44 @@ SELECT CASE WHEN t.n <= @limit::integer THEN t.timer_key END, t.deliver_at
  LIMIT 1
 
 -- name: timer_list
--- Up to $3 timers of queue $1 after the key $2, by key. Payloads and headers are left out, and a record key is empty.
+-- Up to @limit timers of @queue after the key @after, by key. Payloads and headers are left out, and a record key is empty.
 -- A repeating timer has only the elements that precede its headers.
 SELECT t.timer_key, t.partition, t.txn, NULL::bytea, CASE WHEN t.record_key IS NOT NULL THEN ''::bytea END,
        CASE WHEN t.txn = '' THEN t.headers[:3] END, t.id_hi, t.id_lo, t.deliver_at, t.attempts, t.last_error
-  FROM timers t WHERE t.queue = $1 AND t.timer_key > $2
- ORDER BY t.timer_key LIMIT $3
+  FROM timers t WHERE t.queue = @queue AND t.timer_key > @after
+ ORDER BY t.timer_key LIMIT @limit
 
 -- name: timer_list_failing
 -- As the statement timer_list, for the timers with failed attempts. Index: timers_failing.
 SELECT t.timer_key, t.partition, t.txn, NULL::bytea, CASE WHEN t.record_key IS NOT NULL THEN ''::bytea END,
        CASE WHEN t.txn = '' THEN t.headers[:3] END, t.id_hi, t.id_lo, t.deliver_at, t.attempts, t.last_error
-  FROM timers t WHERE t.queue = $1 AND t.timer_key > $2 AND t.attempts > 0
- ORDER BY t.timer_key LIMIT $3
+  FROM timers t WHERE t.queue = @queue AND t.timer_key > @after AND t.attempts > 0
+ ORDER BY t.timer_key LIMIT @limit
 
 -- name: timer_queues
--- The first $1 queues that have timers, by name after $2. It reads one index entry per queue. Index: timers_pkey.
+-- The first @limit queues that have timers, by name after @after. It reads one index entry per queue. Index: timers_pkey.
 WITH RECURSIVE q(name) AS (
-    (SELECT t.queue FROM timers t WHERE t.queue > $2 ORDER BY t.queue LIMIT 1)
+    (SELECT t.queue FROM timers t WHERE t.queue > @after ORDER BY t.queue LIMIT 1)
     UNION ALL
     SELECT n.queue FROM q, LATERAL (SELECT t.queue FROM timers t WHERE t.queue > q.name ORDER BY t.queue LIMIT 1) n
 )
-SELECT name FROM q LIMIT $1
+SELECT name FROM q LIMIT @limit
 
 -- name: timer_counts
--- The pending and the failing timers of each queue in $1, counted up to $2. Indexes: timers_pkey, timers_failing.
-SELECT q.name, (SELECT count(*) FROM (SELECT FROM timers t WHERE t.queue = q.name LIMIT $2) p),
-       (SELECT count(*) FROM (SELECT FROM timers t WHERE t.queue = q.name AND t.attempts > 0 LIMIT $2) f)
-  FROM unnest($1::text[]) WITH ORDINALITY q(name, n) ORDER BY q.n
+-- The pending and the failing timers of each queue in @queues, counted up to @count_max. Indexes: timers_pkey, timers_failing.
+SELECT q.name, (SELECT count(*) FROM (SELECT FROM timers t WHERE t.queue = q.name LIMIT @count_max) p),
+       (SELECT count(*) FROM (SELECT FROM timers t WHERE t.queue = q.name AND t.attempts > 0 LIMIT @count_max) f)
+  FROM unnest(@queues::text[]) WITH ORDINALITY q(name, n) ORDER BY q.n
 
 -- name: timer_totals
--- The totals of all timers, as JSON with the field names of store.TimerTotals. It counts up to $1
+-- The totals of all timers, as JSON with the field names of store.TimerTotals. It counts up to @count_max
 -- index entries, and takes PostgreSQL's estimate for a larger table. A crash resets the statistics
 -- but not reltuples. Indexes: timers_pkey, timers_failing, timers_due, timers_keyed_due.
 SELECT json_build_object(
-    'Pending', CASE WHEN p.n < $1 THEN p.n ELSE (
+    'Pending', CASE WHEN p.n < @count_max THEN p.n ELSE (
         SELECT GREATEST(p.n, c.reltuples::bigint, pg_stat_get_live_tuples(c.oid)) FROM pg_class c WHERE c.oid = 'timers'::regclass) END,
-    'Failing', (SELECT count(*) FROM (SELECT FROM timers t WHERE t.queue > '' AND t.attempts > 0 ORDER BY t.queue, t.timer_key LIMIT $1) f),
+    'Failing', (SELECT count(*) FROM (SELECT FROM timers t WHERE t.queue > '' AND t.attempts > 0 ORDER BY t.queue, t.timer_key LIMIT @count_max) f),
     'Overdue', (GREATEST(extract(epoch FROM clock_timestamp() - LEAST(
         (SELECT min(t.due_at) FROM timers t WHERE t.due_at > '-infinity'),
         (SELECT min(t.keyed_due_at) FROM timers t WHERE t.keyed_due_at > '-infinity'))), 0) * 1e9)::bigint)
-  FROM (SELECT count(*) AS n FROM (SELECT FROM timers t WHERE t.queue > '' ORDER BY t.queue, t.timer_key LIMIT $1) x) p
+  FROM (SELECT count(*) AS n FROM (SELECT FROM timers t WHERE t.queue > '' ORDER BY t.queue, t.timer_key LIMIT @count_max) x) p

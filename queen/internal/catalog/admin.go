@@ -143,19 +143,12 @@ func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queent
 	return describeRow(row), nil
 }
 
-type queueAndLimit struct {
-	Queue string
-	Limit int
-}
-
-var queueInbound = store.Query[queueAndLimit, queentype.Inbound]("queue_inbound")
-
 // Inbound counts what a deletion of the queue would delete besides its messages.
 func (adm *Admin) Inbound(ctx context.Context, name string) (queentype.Inbound, error) {
 	if err := model.ValidateName("queue", name); err != nil {
 		return queentype.Inbound{}, err
 	}
-	rows, err := queueInbound(ctx, adm.db, queueAndLimit{name, queentype.InboundCountMax})
+	rows, err := store.Query[queentype.Inbound](ctx, adm.db, store.QueueInboundSQL, store.Args{{"queue", name}, {"limit", queentype.InboundCountMax}})
 	if err != nil {
 		return queentype.Inbound{}, dbcall.Wrap("count timers and outbox rows", err)
 	}

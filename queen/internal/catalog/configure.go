@@ -74,13 +74,6 @@ type target struct {
 // isConverted reports whether p, which findTarget has accepted, is a declaration of an existing queue.
 func (t *target) isConverted(p *queentype.OptionsPatch) bool { return p.Declare && !t.isNew() }
 
-type targetQuery struct {
-	Name  string
-	Topic store.QueueOptions
-}
-
-var queueToConfigure = store.Query[targetQuery, target]("queue_to_configure")
-
 func (t *target) isNew() bool { return t.Queue.ID == 0 || t.Unused }
 
 // describe returns the queue to which the patch applies.
@@ -105,7 +98,7 @@ func (t *target) intentAfter(p *queentype.OptionsPatch) store.Intent {
 
 // findTarget reads a queue from PostgreSQL, and checks that it exists or is new if p requires that.
 func (adm *Admin) findTarget(ctx context.Context, name string, p *queentype.OptionsPatch) (target, error) {
-	rows, err := queueToConfigure(ctx, adm.db, targetQuery{name, autoCreatedOptions()})
+	rows, err := store.Query[target](ctx, adm.db, store.QueueToConfigureSQL, store.Args{{"name", name}, {"topic", autoCreatedOptions()}})
 	switch {
 	case err != nil:
 		return target{}, dbcall.Wrap("look up queue", err)

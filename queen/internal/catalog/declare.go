@@ -15,8 +15,6 @@ import (
 // kafkaReaders stands beside the orders in the result of queueReaders.
 const kafkaReaders = "kafka"
 
-var queueReaders = store.Query[struct{ Queue int64 }, string]("queue_readers")
-
 // checkDeclaration returns nil if a declaration may convert the existing queue. Otherwise it returns an ErrQueueConflict,
 // or errExists if the queue can serve as it is.
 //
@@ -38,7 +36,7 @@ func (adm *Admin) checkDeclaration(ctx context.Context, t *target, p *queentype.
 	case t.Queue.Intent != store.IntentUnstated, !expires && !namesAnything(p):
 		return errExists
 	}
-	readers, err := queueReaders(ctx, adm.db, struct{ Queue int64 }{q.ID})
+	readers, err := store.Query[string](ctx, adm.db, store.QueueReadersSQL, store.Args{{"queue", q.ID}})
 	switch {
 	case err != nil:
 		return dbcall.Wrap("list the queue's readers", err)

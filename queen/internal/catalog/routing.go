@@ -54,21 +54,13 @@ func (q *Queue) KnownWritten() bool {
 	return slices.ContainsFunc(q.listed(), func(p *Partition) bool { return p.Watermarks().Next > 0 })
 }
 
-// conversion has the arguments of topic_to_queue.
-type conversion struct {
-	Queue          int64
-	Name           string
-	Topic, Options store.QueueOptions
-}
-
-var topicToQueue = store.Query[conversion, struct{}]("topic_to_queue")
-
 // ConvertUnusedTopic turns an auto-created topic into a queue that has the named partition, unless it has
 // been configured or written to. Otherwise a mere lookup would make every push with a partition name fail.
 func (c *Catalog) ConvertUnusedTopic(ctx context.Context, q *Queue, partition string) error {
-	args := conversion{Queue: q.ID, Name: partition, Topic: autoCreatedOptions(), Options: store.DefaultQueueOptions()}
 	if err := c.Retry(ctx, func(ctx context.Context) error {
-		_, err := topicToQueue(ctx, c.db, args)
+		_, err := store.Query[struct{}](ctx, c.db, store.TopicToQueueSQL, store.Args{
+			{"queue", q.ID}, {"name", partition}, {"topic", autoCreatedOptions()}, {"options", store.DefaultQueueOptions()},
+		})
 		return err
 	}); err != nil {
 		return dbcall.Wrap("turn an unused topic into a queue", err)

@@ -4,20 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/google/uuid"
-
 	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
-
-// taskReport has the arguments of the statement broker_tasks_report.
-type taskReport struct {
-	ID       int32
-	Instance uuid.UUID
-	Tasks    []store.FailingTask
-}
-
-var reportTasks = store.Query[taskReport, struct{}]("broker_tasks_report")
 
 // ReportTask stores the failing tasks for queen doctor, which reads only the database. A healthy broker makes no call.
 func (b *Registry) ReportTask(failing func() []store.FailingTask) task.Task {
@@ -27,7 +16,7 @@ func (b *Registry) ReportTask(failing func() []store.FailingTask) task.Task {
 		if len(tasks) == 0 && !stored {
 			return nil
 		}
-		_, err := reportTasks(ctx, b.db, taskReport{b.selfID(), b.cfg.Instance, tasks})
+		_, err := store.Query[struct{}](ctx, b.db, store.BrokerTasksReportSQL, store.Args{{"id", b.selfID()}, {"instance", b.cfg.Instance}, {"tasks", tasks}})
 		stored = len(tasks) > 0 || err != nil
 		return err
 	}}

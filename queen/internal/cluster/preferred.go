@@ -86,18 +86,10 @@ func HasMark(lease uuid.UUID, broker int32) bool {
 	return binary.BigEndian.Uint16(lease[14:]) == uint16(broker)
 }
 
-// forwardingState has the arguments of the statement broker_forwarding.
-type forwardingState struct {
-	ID          int32
-	Instance    uuid.UUID
-	Busy        bool
-	Unreachable []int32
-}
-
-var setForwarding = store.Query[forwardingState, struct{}]("broker_forwarding")
-
 // SetForwarding stores this broker's Endpoints.Busy and Endpoints.Unreachable.
 func (b *Registry) SetForwarding(ctx context.Context, busy bool, unreachable []int32) error {
-	_, err := setForwarding(ctx, b.db, forwardingState{b.selfID(), b.cfg.Instance, busy, unreachable})
+	_, err := store.Query[struct{}](ctx, b.db, store.BrokerForwardingSQL, store.Args{
+		{"id", b.selfID()}, {"instance", b.cfg.Instance}, {"busy", busy}, {"unreachable", unreachable},
+	})
 	return err
 }

@@ -36,17 +36,6 @@ type reading struct {
 	Joined        bool // a dropped broker can return without registering again
 }
 
-// identity has the arguments of the statement broker_extend.
-type identity struct {
-	ID       int32
-	Instance uuid.UUID
-}
-
-var (
-	databaseClock   = store.Query[clockQuery, reading]("database_clock")
-	extendHeartbeat = store.Query[identity, int32]("broker_extend")
-)
-
 // Task sends heartbeats and rebalances slots.
 func (b *Registry) Task() task.Task {
 	return task.Task{
@@ -190,7 +179,7 @@ func (b *Registry) readClock(ctx context.Context, timeout time.Duration) (began,
 	}
 	b.mu.RUnlock()
 	began = time.Now()
-	rows, err := databaseClock(ctx, b.db, query)
+	rows, err := store.Query[reading](ctx, b.db, store.DatabaseClockSQL, store.Args{{"known", query.Known}, {"dead_ms", query.DeadMs}})
 	if err != nil {
 		return began, clock, err
 	}
@@ -217,7 +206,7 @@ func (b *Registry) readClock(ctx context.Context, timeout time.Duration) (began,
 
 // extend makes the heartbeat that has just committed count from now.
 func (b *Registry) extend(ctx context.Context) error {
-	ids, err := extendHeartbeat(ctx, b.db, identity{b.selfID(), b.cfg.Instance})
+	ids, err := store.Query[int32](ctx, b.db, store.BrokerExtendSQL, store.Args{{"id", b.selfID()}, {"instance", b.cfg.Instance}})
 	if err == nil && len(ids) == 0 {
 		return healthwatch.ErrNoHeartbeat // the next round takes another id
 	}

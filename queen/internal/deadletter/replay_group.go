@@ -43,8 +43,6 @@ type replayCall struct {
 	Searched      int64
 }
 
-var replayLetters = store.Query[replayCall, string]("dead_letters_replay")
-
 // batch replays the first dead letters, with one commit for each group. It returns an error or nil for each that it has tried.
 func (r *replay) batch(ctx context.Context, letters []queentype.DeadLetter) []error {
 	n, size := 1, letterSize(&letters[0])
@@ -95,7 +93,14 @@ func (r *replay) toGroup(ctx context.Context, group string, letters []queentype.
 		}
 	}
 	err = r.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		statuses, err = replayLetters(ctx, r.db, call)
+		statuses, err = store.Query[string](ctx, r.db, store.DeadLettersReplaySQL, store.Args{
+			{"call", call.Call},
+			{"letters", call.Letters},
+			{"keys", call.Keys},
+			{"hash", call.Hash},
+			{"copies", call.Copies},
+			{"searched", call.Searched},
+		})
 		return err
 	})
 	if errors.Is(err, store.ErrOlderBroker) {

@@ -39,11 +39,6 @@ type (
 	}
 )
 
-var (
-	replayCopies   = store.Query[copiesQuery, copyRow]("replay_copies")
-	replayConflict = store.Query[idCheck, conflictRow]("replay_conflict")
-)
-
 // idIndex has the other messages with the ids of a page's dead letters. One search serves all of a group in a partition.
 type idIndex struct {
 	db      *store.DB
@@ -61,7 +56,10 @@ func (x *idIndex) check(ctx context.Context, l *queentype.DeadLetter) (idCheck, 
 			return idCheck{}, dbcall.Wrap("replay", err)
 		}
 	}
-	conflicts, err := replayConflict(ctx, x.db, x.found[l.ID])
+	c := x.found[l.ID]
+	conflicts, err := store.Query[conflictRow](ctx, x.db, store.ReplayConflictSQL, store.Args{
+		{"letter", c.Letter}, {"hash", c.Hash}, {"copies", c.Copies}, {"searched", c.Searched},
+	})
 	if len(conflicts) > 0 {
 		return idCheck{}, fmt.Errorf("%w, at offset %d of partition %.80q; replay the dead letter once that has finished, or purge it",
 			errHeld, conflicts[0].RecordOffset, conflicts[0].PartitionName)
@@ -79,7 +77,7 @@ func (x *idIndex) search(ctx context.Context, l *queentype.DeadLetter) error {
 			query.Hashes = append(query.Hashes, letters[len(letters)-1].Hash)
 		}
 	}
-	rows, err := replayCopies(ctx, x.db, query)
+	rows, err := store.Query[copyRow](ctx, x.db, store.ReplayCopiesSQL, store.Args{{"partition", query.Partition}, {"group", query.Group}, {"hashes", query.Hashes}})
 	if err != nil {
 		return err
 	}

@@ -31,21 +31,13 @@ func (svc *Service) resolveCanceled(ctx context.Context, k ackKey, acks []queent
 	}), dbcall.Wrap("resolve ids", err)
 }
 
-type receiptsQuery struct {
-	Partition int64
-	Group     string
-	Offsets   []int64
-}
-
-var receiptsAmong = store.Query[receiptsQuery, int64]("receipts_among")
-
 // endedResults returns the result of each ack that had no effect, because its job had left the lease. The ack succeeds if an
 // SQL transaction has completed the job. Otherwise the job was canceled.
 func (svc *Service) endedResults(ctx context.Context, c *CursorAcks, offsets []int64) map[int64]error {
 	if len(offsets) == 0 {
 		return nil
 	}
-	completed, err := receiptsAmong(ctx, svc.db, receiptsQuery{c.Partition, c.Group, offsets})
+	completed, err := store.Query[int64](ctx, svc.db, store.ReceiptsAmongSQL, store.Args{{"partition", c.Partition}, {"group", c.Group}, {"offsets", offsets}})
 	results := make(map[int64]error, len(offsets))
 	for _, o := range offsets {
 		results[o] = cmp.Or(dbcall.Wrap("ack", err), model.ErrJobCanceled)

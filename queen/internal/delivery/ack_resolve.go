@@ -216,15 +216,8 @@ func (svc *Service) readLease(ctx context.Context, k ackKey) (leasedBatch, error
 }
 
 type (
-	leasedSpanQuery struct {
-		Group     string
-		Partition int64
-		Lease     uuid.UUID
-	}
 	offsetSpan struct{ First, Last int64 }
 )
-
-var leasedSpans = store.Query[leasedSpanQuery, offsetSpan]("leased_spans")
 
 // awaitedRanges returns the ascending ranges of offsets for which a lease may still send acks. They include the jobs
 // that were canceled under it.
@@ -232,7 +225,7 @@ func (svc *Service) awaitedRanges(ctx context.Context, k ackKey) (ranges [][2]in
 	if store.IsUnorderedLease(k.lease) {
 		return svc.db.AwaitedRanges(ctx, k.group, k.partition, k.lease)
 	}
-	spans, err := leasedSpans(ctx, svc.db, leasedSpanQuery{k.group, k.partition, k.lease})
+	spans, err := store.Query[offsetSpan](ctx, svc.db, store.LeasedSpansSQL, store.Args{{"group", k.group}, {"partition", k.partition}, {"lease", k.lease}})
 	for _, s := range spans {
 		ranges = append(ranges, [2]int64{s.First, s.Last})
 	}

@@ -9,28 +9,19 @@ import (
 	"queenmq/store"
 )
 
-// groupPartitions names partitions of a group.
-type groupPartitions struct {
-	Group      string
-	Partitions []int64
-}
-
 // unfinishedPartition is a partition in which a group has messages to claim after WaitMs.
 type unfinishedPartition struct {
 	Partition, WaitMs, LogEnd int64
 }
-
-var (
-	unfinishedAmong = store.Query[groupPartitions, unfinishedPartition]("unfinished_among")
-	byLastService   = store.Query[groupPartitions, int]("partitions_by_last_service")
-)
 
 // checkPartitions finds out with one query which of an attempt's partitions have nothing to claim.
 func (svc *Service) checkPartitions(ctx context.Context, p *pop) error {
 	defer svc.readySet.update(p.attempt.End)
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
-	rows, err := unfinishedAmong(ctx, svc.db, groupPartitions{p.set.key.group, idsOf(p.attempt.Partitions)})
+	rows, err := store.Query[unfinishedPartition](ctx, svc.db, store.UnfinishedAmongSQL, store.Args{
+		{"group", p.set.key.group}, {"partitions", idsOf(p.attempt.Partitions)},
+	})
 	if err != nil {
 		return dbcall.Wrap("scan for messages", err)
 	}
@@ -56,7 +47,7 @@ func (svc *Service) checkPartitions(ctx context.Context, p *pop) error {
 func (svc *Service) sortByLastService(ctx context.Context, group string, parts []*catalog.Partition) ([]*catalog.Partition, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
-	order, err := byLastService(ctx, svc.db, groupPartitions{group, idsOf(parts)})
+	order, err := store.Query[int](ctx, svc.db, store.PartitionsByLastServiceSQL, store.Args{{"group", group}, {"partitions", idsOf(parts)}})
 	sorted := make([]*catalog.Partition, len(order))
 	for i, at := range order {
 		sorted[i] = parts[at]

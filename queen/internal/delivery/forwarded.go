@@ -62,13 +62,11 @@ func (svc *Service) leaseID(p *pop, unordered bool) (id uuid.UUID) {
 	return svc.brokers.MarkLease(id)
 }
 
-var leasesOfPop = store.Query[struct{ First []uuid.UUID }, uuid.UUID]("leases_of_pop")
-
 // Abandon undoes the leases of a forwarded pop whose reply was lost. It repeats that twice in the background, because a
 // claim that was still in flight may commit later.
 func (svc *Service) Abandon(ctx context.Context, ids LeaseIDs) {
 	undo := func(ctx context.Context) error {
-		leases, err := leasesOfPop(ctx, svc.db, struct{ First []uuid.UUID }{[]uuid.UUID{ids.Ordered, ids.Unordered}})
+		leases, err := store.Query[uuid.UUID](ctx, svc.db, store.LeasesOfPopSQL, store.Args{{"first", []uuid.UUID{ids.Ordered, ids.Unordered}}})
 		for _, lease := range leases {
 			err = errors.Join(err, svc.undoCall(lease, nil)(ctx))
 		}

@@ -8,21 +8,15 @@ import (
 	"queenmq/store"
 )
 
-type blockerQuery struct {
-	Partition   int64
-	Group       string
-	Offset, Key int64
-}
-
-var jobBlocker = store.Query[blockerQuery, int64]("job_blocker")
-
 // addBlocker sets Job.Behind of a job that is waiting or retrying.
 func (s *scope) addBlocker(ctx context.Context, j *queentype.Job) error {
 	key, err := s.keyOf(ctx, j)
 	if err != nil {
 		return err
 	}
-	offsets, err := jobBlocker(ctx, s.cfg.DB, blockerQuery{j.PartitionID, s.Group, j.Offset, key})
+	offsets, err := store.Query[int64](ctx, s.cfg.DB, store.JobBlockerSQL, store.Args{
+		{"partition", j.PartitionID}, {"group", s.Group}, {"offset", j.Offset}, {"key", key},
+	})
 	if len(offsets) == 0 {
 		return err
 	}

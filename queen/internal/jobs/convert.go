@@ -42,8 +42,6 @@ type conversionResult struct {
 	Jobs    [][2]int64 // partition and offset, ascending
 }
 
-var groupConvert = store.Query[conversion, conversionResult]("group_convert")
-
 // Convert gives a group the order of its queue, and reports whether that changed it. See queen.Engine.ConvertGroup.
 func (svc *Service) Convert(ctx context.Context, group, queue string) (changed bool, err error) {
 	s, err := svc.open(ctx, group, queue)
@@ -67,7 +65,20 @@ func (svc *Service) Convert(ctx context.Context, group, queue string) (changed b
 		var results []conversionResult
 		c.Call = uuid.Must(uuid.NewV7())
 		if err := svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-			results, err = groupConvert(ctx, svc.cfg.DB, c)
+			results, err = store.Query[conversionResult](ctx, svc.cfg.DB, store.GroupConvertSQL, store.Args{
+				{"call", c.Call},
+				{"queue", c.Queue},
+				{"group", c.Group},
+				{"slot", c.Slot},
+				{"id", c.ID},
+				{"rows", c.Rows},
+				{"begun", c.Begun},
+				{"pause", c.Pause},
+				{"epoch", c.Epoch},
+				{"partitions", c.Partitions},
+				{"offsets", c.Offsets},
+				{"keys", c.Keys},
+			})
 			return err
 		}); err != nil {
 			return false, dbcall.Wrap(converting, err)

@@ -55,15 +55,6 @@ func (s *scope) job(p place, row *store.JobRow, m *queentype.StoredMessage) quee
 	return j
 }
 
-type outcomeQuery struct {
-	Partition int64
-	Group     string
-	Offset    int64
-	Deleted   bool
-}
-
-var jobOutcome = store.Query[outcomeQuery, string]("job_outcome")
-
 // addDetails says how a job has ended, or which job it waits for.
 func (s *scope) addDetails(ctx context.Context, j *queentype.Job) error {
 	if j.State == queentype.JobWaiting || j.State == queentype.JobRetrying {
@@ -72,7 +63,9 @@ func (s *scope) addDetails(ctx context.Context, j *queentype.Job) error {
 	if j.State != queentype.JobFinished {
 		return nil
 	}
-	outcomes, err := jobOutcome(ctx, s.cfg.DB, outcomeQuery{j.PartitionID, s.Group, j.Offset, j.CreatedAt.IsZero()})
+	outcomes, err := store.Query[string](ctx, s.cfg.DB, store.JobOutcomeSQL, store.Args{
+		{"partition", j.PartitionID}, {"group", s.Group}, {"offset", j.Offset}, {"deleted", j.CreatedAt.IsZero()},
+	})
 	if err == nil {
 		j.Outcome = outcomes[0]
 	}

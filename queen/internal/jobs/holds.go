@@ -13,19 +13,6 @@ import (
 // holdsPerCommit limits the jobs of one call of EndHolds, and so the time for which workers wait for its locks.
 const holdsPerCommit = 100
 
-// holdsQuery holds the parameters of holds_end.
-type holdsQuery struct {
-	Call              uuid.UUID
-	Queue             int64
-	Group             string
-	Cancel            bool
-	Partition, Before int64
-	Limit             int
-}
-
-// endHolds returns the partition and offset of each job.
-var endHolds = store.Query[holdsQuery, [][2]int64]("holds_end")
-
 // EndHolds retries or cancels some of a group's held jobs. See queen.Engine.EndHolds.
 func (svc *Service) EndHolds(ctx context.Context, group, queue, cursor string, cancel bool) (changed int, next string, _ error) {
 	from, err := parseCursor(cursor)
@@ -42,10 +29,18 @@ func (svc *Service) EndHolds(ctx context.Context, group, queue, cursor string, c
 		}
 	}
 	defer svc.cfg.OnResume(s.Group) // also after an unknown outcome
-	q := holdsQuery{Call: uuid.Must(uuid.NewV7()), Queue: s.Queue, Group: s.Group, Cancel: cancel, Partition: from[0], Before: from[1], Limit: holdsPerCommit}
-	var results [][][2]int64
+	call := uuid.Must(uuid.NewV7())
+	var results [][][2]int64 // the partition and offset of each job
 	if err := svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		results, err = endHolds(ctx, svc.cfg.DB, q)
+		results, err = store.Query[[][2]int64](ctx, svc.cfg.DB, store.HoldsEndSQL, store.Args{
+			{"call", call},
+			{"queue", s.Queue},
+			{"group", s.Group},
+			{"cancel", cancel},
+			{"partition", from[0]},
+			{"before", from[1]},
+			{"limit", holdsPerCommit},
+		})
 		return err
 	}); err != nil {
 		return 0, "", dbcall.Wrap("retry or cancel held jobs", err)

@@ -36,11 +36,9 @@ func (svc *Service) Changed(ctx context.Context, k store.ShareKey) error {
 	return err
 }
 
-var canceledJobs = store.Query[struct{ Lease string }, queentype.CanceledJob]("receipts_of_lease")
-
 // Canceled returns the jobs of a lease that were canceled, or finished by their receipts, and for which it has sent no ack yet.
 func (svc *Service) Canceled(ctx context.Context, lease uuid.UUID) ([]queentype.CanceledJob, error) {
-	jobs, err := canceledJobs(ctx, svc.cfg.DB, struct{ Lease string }{lease.String()})
+	jobs, err := store.Query[queentype.CanceledJob](ctx, svc.cfg.DB, store.ReceiptsOfLeaseSQL, store.Args{{"lease", lease.String()}})
 	if len(jobs) == 0 {
 		jobs = nil
 	}

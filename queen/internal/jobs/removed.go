@@ -26,15 +26,6 @@ type unsureJob struct {
 	Offset    int64
 }
 
-type unsureQuery struct {
-	Partition int64
-	Group     string
-	Offset    int64
-	Limit     int
-}
-
-var unsureJobs = store.Query[unsureQuery, unsureJob]("jobs_unsure")
-
 // Task cancels such jobs whose messages are gone, in the partitions that mine accepts.
 func (svc *Service) Task(mine func(partition int64) bool) task.Task {
 	var after unsureJob
@@ -50,7 +41,9 @@ func (svc *Service) checkRemoved(ctx context.Context, after unsureJob, mine func
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.Retrier.CallTimeout)
 	defer cancel()
 	epoch := svc.cfg.DB.Incarnation().Epoch
-	jobs, err := unsureJobs(ctx, svc.cfg.DB, unsureQuery{after.Partition, after.Group, after.Offset, checkPage})
+	jobs, err := store.Query[unsureJob](ctx, svc.cfg.DB, store.JobsUnsureSQL, store.Args{
+		{"partition", after.Partition}, {"group", after.Group}, {"offset", after.Offset}, {"limit", checkPage},
+	})
 	for _, j := range jobs {
 		if mine(j.Partition) {
 			err = cmp.Or(err, svc.endIfGone(ctx, j, epoch))

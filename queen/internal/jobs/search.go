@@ -246,14 +246,6 @@ func (q *search) searchBacklogs(ctx context.Context, backlogs []backlog) error {
 	return q.searchStarted(ctx, only) // a job that waited for its key may have begun meanwhile
 }
 
-type waitingQuery struct {
-	Partition          int64
-	Group              string
-	From, Before, Span int64
-}
-
-var jobsWaiting = store.Query[waitingQuery, int64]("jobs_waiting")
-
 // searchBacklog reads a backlog up to the first step that has the id.
 func (q *search) searchBacklog(ctx context.Context, b backlog) (err error) {
 	for found := false; b.from < b.before && !found && err == nil; {
@@ -263,7 +255,9 @@ func (q *search) searchBacklog(ctx context.Context, b backlog) (err error) {
 		step := [2]int64{b.from, min(b.from+backlogStep, b.before) - 1}
 		var waiting []int64
 		if b.from < b.next {
-			waiting, err = jobsWaiting(ctx, q.cfg.DB, waitingQuery{b.id, q.Group, b.from, min(b.next, b.before), backlogStep})
+			waiting, err = store.Query[int64](ctx, q.cfg.DB, store.JobsWaitingSQL, store.Args{
+				{"partition", b.id}, {"group", q.Group}, {"from", b.from}, {"before", min(b.next, b.before)}, {"span", backlogStep},
+			})
 			if err != nil {
 				return dbcall.Wrap("find a job", err)
 			}

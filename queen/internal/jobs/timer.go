@@ -27,8 +27,6 @@ type foundTimer struct {
 	DeliverAt time.Time
 }
 
-var timerByID = store.Query[timerSearch, foundTimer]("timer_by_id")
-
 // errNoJob marks the error for an id of which a queue has no message.
 var errNoJob = errors.New("a finished job is forgotten once its id and its message are deleted, and a timer is no job until it fires")
 
@@ -71,7 +69,9 @@ func (svc *Service) timerNote(ctx context.Context, ref *queentype.JobRef) error 
 	if key := string(ref.ID); model.ValidateKey("timer key", key) == nil {
 		search.Key = &key
 	}
-	found, _ := timerByID(ctx, svc.cfg.DB, search)
+	found, _ := store.Query[foundTimer](ctx, svc.cfg.DB, store.TimerByIDSQL, store.Args{
+		{"queue", search.Queue}, {"id", search.ID}, {"key", search.Key}, {"limit", search.Limit},
+	})
 	switch {
 	case len(found) == 0:
 		return nil

@@ -12,13 +12,6 @@ import (
 // No index has a queue's partitions by id, and a waiting job has no row that would lead to its partition. So waiting jobs
 // are listed by partition number. Their cursor has that number plus 1, because a cursor starts with a positive number.
 
-type waitingPageQuery struct {
-	Queue        int64
-	Group        string
-	Number, From int64
-	Rows, Limit  int
-}
-
 type waitingRow struct {
 	Number, Partition, Offset int64
 	Name, LastError           string
@@ -28,11 +21,11 @@ type waitingRow struct {
 	Incomplete                bool
 }
 
-var waitingPage = store.Query[waitingPageQuery, waitingRow]("jobs_waiting_page")
-
 // listWaiting reads up to limit waiting jobs.
 func (s *scope) listWaiting(ctx context.Context, from [2]int64, limit int) (l listing, _ error) {
-	rows, err := waitingPage(ctx, s.cfg.DB, waitingPageQuery{s.Queue, s.Group, from[0] - 1, from[1], limit, totalMax + 1})
+	rows, err := store.Query[waitingRow](ctx, s.cfg.DB, store.JobsWaitingPageSQL, store.Args{
+		{"queue", s.Queue}, {"group", s.Group}, {"number", from[0] - 1}, {"from", from[1]}, {"rows", limit}, {"limit", totalMax + 1},
+	})
 	l.cursorAt = func(partition, offset int64) string {
 		i := slices.IndexFunc(rows, func(r waitingRow) bool { return r.Partition == partition })
 		return fmt.Sprintf(cursorFormat, rows[i].Number+1, offset)

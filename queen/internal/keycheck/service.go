@@ -61,7 +61,6 @@ func Of(engine any) *Service {
 }
 
 type (
-	queueArgs struct{ Queue int64 }
 	sampleRow struct {
 		Name       string
 		Count      int
@@ -72,23 +71,11 @@ type (
 		Sample     []byte
 		Warnings   []storedWarning
 	}
-	saveArgs struct {
-		Queue, Version int64
-		Sample         []byte
-		Warnings       []storedWarning
-	}
-)
-
-var (
-	readDependents = store.Query[queueArgs, Dependents]("key_dependents")
-	readSample     = store.Query[queueArgs, sampleRow]("key_sample_read")
-	saveSample     = store.Query[saveArgs, bool]("key_sample_save")
-	readWarnings   = store.Query[queueArgs, store.KeyWarning]("key_warnings")
 )
 
 // Dependents returns the features of a queue that depend on the key, or none if they cannot be read.
 func (svc *Service) Dependents(ctx context.Context, queue int64) Dependents {
-	if rows := lookUp(ctx, svc, readDependents, queue); len(rows) > 0 {
+	if rows := lookUp[Dependents](ctx, svc, store.KeyDependentsSQL, store.Args{{"queue", queue}}); len(rows) > 0 {
 		return rows[0]
 	}
 	return Dependents{}
@@ -96,16 +83,16 @@ func (svc *Service) Dependents(ctx context.Context, queue int64) Dependents {
 
 // Warnings returns the warnings of a queue, or for 0 the first of all queues. It returns none if they cannot be read.
 func (svc *Service) Warnings(ctx context.Context, queue int64) []store.KeyWarning {
-	return lookUp(ctx, svc, readWarnings, queue)
+	return lookUp[store.KeyWarning](ctx, svc, store.KeyWarningsSQL, store.Args{{"queue", queue}})
 }
 
-func lookUp[Row any](ctx context.Context, svc *Service, query func(context.Context, *store.DB, queueArgs) ([]Row, error), queue int64) []Row {
+func lookUp[Row any](ctx context.Context, svc *Service, query *store.Statement, args store.Args) []Row {
 	if svc == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	rows, _ := query(ctx, svc.cfg.DB, queueArgs{queue}) // the store logs a failure
+	rows, _ := store.Query[Row](ctx, svc.cfg.DB, query, args) // the store logs a failure
 	return rows
 }
 
@@ -156,7 +143,7 @@ func (svc *Service) exchange(ctx context.Context, queue int64, count int, fresh 
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
 	for range saveAttempts {
-		rows, err := readSample(ctx, svc.cfg.DB, queueArgs{queue})
+		rows, err := store.Query[sampleRow](ctx, svc.cfg.DB, store.KeySampleReadSQL, store.Args{{"queue", queue}})
 		if err != nil || len(rows) == 0 || rows[0].Count != count {
 			return err
 		}
@@ -168,7 +155,9 @@ func (svc *Service) exchange(ctx context.Context, queue int64, count int, fresh 
 			return err
 		}
 		warnings := s.warnings(row.Name, row.Dependents)
-		saved, err := saveSample(ctx, svc.cfg.DB, saveArgs{queue, row.Version, encoded, warnings})
+		saved, err := store.Query[bool](ctx, svc.cfg.DB, store.KeySampleSaveSQL, store.Args{
+			{"queue", queue}, {"version", row.Version}, {"sample", encoded}, {"warnings", warnings},
+		})
 		if err != nil {
 			return err
 		}

@@ -10,15 +10,6 @@ import (
 	"queenmq/store"
 )
 
-var (
-	groupsByKey    = store.Query[struct{}, store.GroupQueue]("groups_by_key")
-	groupsOverHTTP = store.Query[struct{}, store.GroupQueue]("groups_over_http")
-)
-
-type queueIDs struct{ Queues []int64 }
-
-var groupsWithoutConsumer = store.Query[queueIDs, store.GroupQueue]("groups_without_consumer")
-
 // flagsFunc takes a group with its stored kind. It returns the kind to show, whether the group is paused in the queue, and whether
 // it keeps order by key there.
 type flagsFunc func(queue, group string, stored store.GroupKind) (kind store.GroupKind, paused, byKey bool)
@@ -35,7 +26,7 @@ func (svc *Service) groupFlags(ctx context.Context, queues []queentype.Queue) (f
 	if err != nil {
 		return nil, err
 	}
-	byKey, err := groupSet(groupsByKey(ctx, svc.db, struct{}{}))
+	byKey, err := groupSet(store.Query[store.GroupQueue](ctx, svc.db, store.GroupsByKeySQL, nil))
 	return func(queue, group string, stored store.GroupKind) (store.GroupKind, bool, bool) {
 		if len(paused)+len(byKey)+len(pending) == 0 {
 			return stored, false, false
@@ -60,14 +51,14 @@ func (svc *Service) pendingConversions(ctx context.Context, queues []queentype.Q
 	if topics == nil {
 		return map[store.GroupQueue]bool{}, nil
 	}
-	return groupSet(groupsWithoutConsumer(ctx, svc.db, queueIDs{topics}))
+	return groupSet(store.Query[store.GroupQueue](ctx, svc.db, store.GroupsWithoutConsumerSQL, store.Args{{"queues", topics}}))
 }
 
 // markHTTPGroups records which groups of a count are read over HTTP. The queues must be sorted by name.
 func (svc *Service) markHTTPGroups(ctx context.Context, queues []queentype.Queue, c *queentype.Count) error {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
-	byID, err := groupSet(groupsOverHTTP(ctx, svc.db, struct{}{}))
+	byID, err := groupSet(store.Query[store.GroupQueue](ctx, svc.db, store.GroupsOverHTTPSQL, nil))
 	byName := make(map[private.GroupQueue]bool, len(byID))
 	for _, g := range c.Groups {
 		if q, _ := queueNamed(queues, g.Queue); byID[store.GroupQueue{Queue: q.ID, Group: g.Group}] {

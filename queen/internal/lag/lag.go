@@ -43,17 +43,11 @@ func (svc *Service) GroupPositions(ctx context.Context, q queentype.PositionsQue
 	return page, nil
 }
 
-type waitingQuery struct {
-	Partition   int64
-	Group       string
-	First, Last int64
-}
-
-var waitingOffsets = store.Query[waitingQuery, int64]("share_waiting")
-
 func (svc *Service) waitingLoader(partition int64, group string) func(context.Context, int64, int64) ([]int64, error) {
 	return func(ctx context.Context, first, last int64) ([]int64, error) {
-		offsets, err := waitingOffsets(ctx, svc.db, waitingQuery{partition, cmp.Or(group, model.DefaultGroup), first, last})
+		offsets, err := store.Query[int64](ctx, svc.db, store.ShareWaitingSQL, store.Args{
+			{"partition", partition}, {"group", cmp.Or(group, model.DefaultGroup)}, {"first", first}, {"last", last},
+		})
 		return offsets, dbcall.Wrap("list lag", err)
 	}
 }

@@ -166,11 +166,6 @@ func worthCompacting(r *store.CompactionRow) bool {
 // the pass.
 var errCompactedElsewhere = errors.New("segments changed during compaction")
 
-// firstPass names the offsets that a pass reaches for the first time.
-type firstPass struct{ Partition, From, Before int64 }
-
-var beginCompaction = store.Query[firstPass, bool]("compaction_begin")
-
 // compactPartition compacts a partition's eligible range. If the keys do not fit in one
 // map, it makes several passes, each from the log start.
 func (svc *Compactor) compactPartition(ctx context.Context, r *store.CompactionRow) error {
@@ -186,7 +181,7 @@ func (svc *Compactor) compactPartition(ctx context.Context, r *store.CompactionR
 		}
 		more := upto > clean.CleanTo
 		if more {
-			if _, err := beginCompaction(ctx, svc.db, firstPass{r.Partition, clean.CleanTo, upto}); err != nil {
+			if _, err := store.Query[bool](ctx, svc.db, store.CompactionBeginSQL, store.Args{{"partition", r.Partition}, {"from", clean.CleanTo}, {"before", upto}}); err != nil {
 				return err
 			}
 			clean.CleanTo, clean.CleanTotal = upto, total

@@ -14,30 +14,17 @@ import (
 const copiesPerRound = 1000
 
 type (
-	copiesPage struct {
-		Partition, Key int64
-		Limit          int
-	}
 	deadCopy struct {
 		Partition, Key int64
 		Letters        []int64 // their offsets; nil unless the copy is worth trimming
 	}
-	copyEdit struct {
-		Partition, Key, NewEnd int64
-		Kept                   []int64
-		Records, Size          int
-		Was, Header, Data      []byte
-	}
-)
-
-var (
-	deadCopies      = store.Query[copiesPage, deadCopy]("dead_segments_trimmable")
-	deadSegmentTrim = store.Query[copyEdit, struct{}]("dead_segment_trim")
 )
 
 // trimCopies checks the next page of the segments that were copied for dead letters.
 func (svc *Trimmer) trimCopies(ctx context.Context) (failed error) {
-	page, err := deadCopies(ctx, svc.cfg.DB, copiesPage{svc.lastCopy.Partition, svc.lastCopy.End, copiesPerRound})
+	page, err := store.Query[deadCopy](ctx, svc.cfg.DB, store.DeadSegmentsTrimmableSQL, store.Args{
+		{"partition", svc.lastCopy.Partition}, {"key", svc.lastCopy.End}, {"limit", copiesPerRound},
+	})
 	if err != nil {
 		return err
 	}
@@ -72,7 +59,17 @@ func (svc *Trimmer) trimCopy(ctx context.Context, key store.DeadSegmentKey, lett
 	edits := []store.CompactedSegment{edit}
 	return withObjects(ctx, svc.cfg.Objects, edits, func() error {
 		e := &edits[0]
-		_, err := deadSegmentTrim(ctx, svc.cfg.DB, copyEdit{key.Partition, key.End, e.NewEnd, kept, e.Records, e.Size, e.Was, e.Header, e.Data})
+		_, err := store.Query[struct{}](ctx, svc.cfg.DB, store.DeadSegmentTrimSQL, store.Args{
+			{"partition", key.Partition},
+			{"key", key.End},
+			{"new_end", e.NewEnd},
+			{"kept", kept},
+			{"records", e.Records},
+			{"size", e.Size},
+			{"was", e.Was},
+			{"header", e.Header},
+			{"data", e.Data},
+		})
 		return err
 	})
 }

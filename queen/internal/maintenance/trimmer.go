@@ -107,7 +107,6 @@ func (svc *Trimmer) TrimOnce(ctx context.Context) (failed error) {
 }
 
 type (
-	trimRange   struct{ Partition, From, Before int64 }
 	trimSegment struct {
 		EndOffset int64
 		Size      int
@@ -117,14 +116,12 @@ type (
 	}
 )
 
-var trimDue = store.Query[trimRange, trimSegment]("trim_due")
-
 // trim makes one pass over the segments that end from an offset to before another. The pass is not complete if a
 // segment or a group has changed meanwhile. checking is the time spent on pages with nothing to trim.
 func (svc *Trimmer) trim(ctx context.Context, partition, from, before int64) (complete bool, checking time.Duration, _ error) {
 	for complete = true; ; {
 		began := time.Now()
-		page, err := trimDue(ctx, svc.cfg.DB, trimRange{partition, from, before})
+		page, err := store.Query[trimSegment](ctx, svc.cfg.DB, store.TrimDueSQL, store.Args{{"partition", partition}, {"from", from}, {"before", before}})
 		if err != nil || len(page) == 0 {
 			return complete && err == nil, checking, err
 		}

@@ -20,8 +20,6 @@ type heldCount struct {
 	Held, Expired int64
 }
 
-var heldJobs = store.Query[struct{}, heldCount]("jobs_held")
-
 // readFailing counts the failing, held and expired jobs of the groups in a report.
 func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]private.FailingJobs, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
@@ -30,7 +28,7 @@ func (svc *Service) readFailing(ctx context.Context, usage *queentype.Usage) ([]
 	if err != nil {
 		return nil, dbcall.Wrap("count failing jobs", err)
 	}
-	held, err := heldJobs(ctx, svc.cfg.DB, struct{}{})
+	held, err := store.Query[heldCount](ctx, svc.cfg.DB, store.JobsHeldSQL, nil)
 	if err != nil {
 		return nil, dbcall.Wrap("count held jobs", err)
 	}

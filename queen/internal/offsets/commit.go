@@ -123,14 +123,6 @@ func (svc *Service) commit(group string, moves []move, write func([]store.Cursor
 	return done, nil
 }
 
-// subscription has the arguments of kafka_subscribe.
-type subscription struct {
-	Group  string
-	Queues []int64
-}
-
-var kafkaSubscribe = store.Query[subscription, struct{}]("kafka_subscribe")
-
 // Subscribe records that a member of a Kafka consumer group begins to read queues. It skips unknown queues.
 func (svc *Service) Subscribe(ctx context.Context, group string, refs []queentype.QueueRef) error {
 	group, err := model.StoredGroupName(group)
@@ -151,7 +143,7 @@ func (svc *Service) Subscribe(ctx context.Context, group string, refs []queentyp
 		return err
 	}
 	return dbcall.Wrap("subscribe group", svc.retrier.UntilKnown(ctx, func(ctx context.Context) error {
-		_, err := kafkaSubscribe(ctx, svc.db, subscription{Group: group, Queues: ids})
+		_, err := store.Query[struct{}](ctx, svc.db, store.KafkaSubscribeSQL, store.Args{{"group", group}, {"queues", ids}})
 		return err
 	}))
 }

@@ -187,13 +187,6 @@ func (svc *Service) DeleteOffsets(ctx context.Context, group string, fence store
 	return out, nil
 }
 
-type startsPage struct {
-	Group string
-	After int64
-}
-
-var startsRecord = store.Query[startsPage, int64]("starts_record")
-
 // SetSubscription makes a group start with messages stored after at, in partitions where
 // it has no offset. It returns ErrUnknownGroup if the group is in no queue.
 func (svc *Service) SetSubscription(ctx context.Context, group string, at time.Time) error {
@@ -205,7 +198,7 @@ func (svc *Service) SetSubscription(ctx context.Context, group string, at time.T
 		return err
 	}
 	for after := int64(-1); after != 0; progress.Report(ctx) {
-		last, err := startsRecord(ctx, svc.db, startsPage{name, after})
+		last, err := store.Query[int64](ctx, svc.db, store.StartsRecordSQL, store.Args{{"group", name}, {"after", after}})
 		if err != nil {
 			return dbcall.Wrap("set subscription", err)
 		}

@@ -175,8 +175,6 @@ type effect struct {
 	Gone    bool
 }
 
-var seekEffects = store.Query[effectsQuery, effect]("seek_effects")
-
 // apply returns the result of the seek for each target, and moves the group there unless the seek is a dry run.
 func (s seek) apply(ctx context.Context, targets []target) ([]queentype.Sought, error) {
 	query, moves := effectsQuery{Group: s.group}, make([]move, len(targets))
@@ -186,7 +184,9 @@ func (s seek) apply(ctx context.Context, targets []target) ([]queentype.Sought, 
 	for i, t := range targets {
 		query.Partitions, query.Offsets, moves[i] = append(query.Partitions, t.to.ID), append(query.Offsets, t.row.Offset), t.move
 	}
-	effects, err := seekEffects(ctx, s.db, query)
+	effects, err := store.Query[effect](ctx, s.db, store.SeekEffectsSQL, store.Args{
+		{"group", query.Group}, {"partitions", query.Partitions}, {"offsets", query.Offsets}, {"time", query.Time},
+	})
 	if err != nil {
 		return nil, dbcall.Wrap("seek", err)
 	}
@@ -209,8 +209,6 @@ type backlogs struct {
 	Before     []int64
 }
 
-var keysBacklogDrop = store.Query[backlogs, bool]("keys_backlog_drop")
-
 // skipBacklogs skips records below the targets that wait for their keys, if they are too many for the commit of the seek.
 func (s seek) skipBacklogs(ctx context.Context, moves []move) error {
 	var b backlogs
@@ -218,7 +216,7 @@ func (s seek) skipBacklogs(ctx context.Context, moves []move) error {
 		b.Partitions, b.Groups, b.Before = append(b.Partitions, m.row.Partition), append(b.Groups, s.group), append(b.Before, m.row.Offset)
 	}
 	for {
-		more, err := keysBacklogDrop(ctx, s.db, b)
+		more, err := store.Query[bool](ctx, s.db, store.KeysBacklogDropSQL, store.Args{{"partitions", b.Partitions}, {"groups", b.Groups}, {"before", b.Before}})
 		if err != nil || !more[0] {
 			return dbcall.Wrap("seek", err)
 		}

@@ -44,11 +44,6 @@ type groupRow struct {
 	Vals    [][]byte
 }
 
-var (
-	offsetsPage = store.Query[page, offsetRow]("offsets_topic_offsets")
-	allGroups   = store.Query[struct{}, groupRow]("offsets_topic_groups")
-)
-
 // eachRecord calls f with each record that describes the current state: the offsets, and then the groups.
 func (svc *Service) eachRecord(ctx context.Context, l *Listener, f func(key, value []byte, repeat bool) error) error {
 	queues, err := svc.cfg.Catalog.AllQueues(ctx)
@@ -58,7 +53,7 @@ func (svc *Service) eachRecord(ctx context.Context, l *Listener, f func(key, val
 	names, pages := paginate(queues, l.Lists)
 	groups := map[string]map[int64][]byte{} // with their stored records, if they have any
 	for _, p := range pages {
-		rows, err := offsetsPage(ctx, svc.cfg.DB, p)
+		rows, err := store.Query[offsetRow](ctx, svc.cfg.DB, store.OffsetsTopicOffsetsSQL, store.Args{{"queue", p.Queue}, {"first", p.First}, {"end", p.End}})
 		if err != nil {
 			return dbcall.Wrap("list offsets", err)
 		}
@@ -73,7 +68,7 @@ func (svc *Service) eachRecord(ctx context.Context, l *Listener, f func(key, val
 			}
 		}
 	}
-	rows, err := allGroups(ctx, svc.cfg.DB, struct{}{})
+	rows, err := store.Query[groupRow](ctx, svc.cfg.DB, store.OffsetsTopicGroupsSQL, nil)
 	if err != nil {
 		return dbcall.Wrap("list groups", err)
 	}

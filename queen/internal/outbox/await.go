@@ -20,8 +20,6 @@ type pendingID struct {
 	From, To int64
 }
 
-var outboxFind = store.Query[pendingID, int64]("outbox_find")
-
 // AwaitID returns once the committed rows that may have an id have left the outbox. A search of the log then finds
 // what an application has pushed before.
 func (svc *Service) AwaitID(ctx context.Context, queue string, id []byte) error {
@@ -30,7 +28,9 @@ func (svc *Service) AwaitID(ctx context.Context, queue string, id []byte) error 
 	}
 	query, deadline := pendingID{Queue: queue, ID: id, To: 1<<63 - 1}, time.Now().Add(awaitMax)
 	for pause := pollMin; ; pause = min(2*pause, pollIdleMax) {
-		rows, err := outboxFind(ctx, svc.cfg.DB, query)
+		rows, err := store.Query[int64](ctx, svc.cfg.DB, store.OutboxFindSQL, store.Args{
+			{"queue", query.Queue}, {"id", query.ID}, {"from", query.From}, {"to", query.To},
+		})
 		if len(rows) == 0 {
 			return dbcall.Wrap("read the outbox", err)
 		}

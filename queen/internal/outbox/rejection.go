@@ -9,23 +9,16 @@ import (
 	"queenmq/store"
 )
 
-type queueAndID struct {
-	Queue string
-	ID    []byte
-}
-
 type rejection struct {
 	Reason   string
 	Row      int64   // of the view outbox_failed
 	TimerKey *string // nil unless it is a timer
 }
 
-var idRejected = store.Query[queueAndID, rejection]("id_rejected")
-
 // Rejection explains why a queue has not stored the message of an id that was accepted earlier, from SQL or as a timer.
 // That happens if the queue's options change meanwhile. It returns "" if the queue has rejected no such message.
 func (svc *Service) Rejection(ctx context.Context, queue string, id []byte) (string, error) {
-	found, err := idRejected(ctx, svc.cfg.DB, queueAndID{queue, id})
+	found, err := store.Query[rejection](ctx, svc.cfg.DB, store.IDRejectedSQL, store.Args{{"queue", queue}, {"id", id}})
 	if len(found) == 0 {
 		return "", dbcall.Wrap("find a rejected message", err)
 	}

@@ -53,10 +53,6 @@ func (svc *Service) route(ctx context.Context, epoch store.OutboxEpoch, rows []s
 	return slices.Collect(maps.Values(r.shares)), nil
 }
 
-type rowIDs struct{ IDs []int64 }
-
-var outboxRemaining = store.Query[rowIDs, int64]("outbox_remaining")
-
 // dropDeleted leaves out the rows of a missing queue that no longer exist. If they were read just before
 // their queue was deleted, routing them would create it again.
 func (svc *Service) dropDeleted(ctx context.Context, rows []store.OutboxRow) ([]store.OutboxRow, error) {
@@ -67,11 +63,11 @@ func (svc *Service) dropDeleted(ctx context.Context, rows []store.OutboxRow) ([]
 	if len(missing) == 0 {
 		return rows, err
 	}
-	var read rowIDs
+	var read []int64
 	for i := range rows {
-		read.IDs = append(read.IDs, rows[i].ID)
+		read = append(read, rows[i].ID)
 	}
-	ids, err := outboxRemaining(ctx, svc.cfg.DB, read)
+	ids, err := store.Query[int64](ctx, svc.cfg.DB, store.OutboxRemainingSQL, store.Args{{"ids", read}})
 	return slices.DeleteFunc(slices.Clone(rows), func(r store.OutboxRow) bool { return !slices.Contains(ids, r.ID) }), err
 }
 

@@ -83,8 +83,6 @@ func (rd *Reader) lookUpTimes(ctx context.Context, lookups []*timeLookup) error 
 	return nil
 }
 
-var newestTimestamps = store.Query[struct{ Partitions []int64 }, int64]("newest_timestamps")
-
 // locateTimes finds the segment at which each lookup starts, and returns the lookups that have one.
 func (rd *Reader) locateTimes(ctx context.Context, lookups []*timeLookup) (pending []*timeLookup, err error) {
 	partitions, times := make([]int64, len(lookups)), make([]int64, len(lookups))
@@ -92,7 +90,7 @@ func (rd *Reader) locateTimes(ctx context.Context, lookups []*timeLookup) (pendi
 		partitions[i], times[i], l.answer = l.partition, l.at, noOffset
 	}
 	if slices.ContainsFunc(lookups, func(l *timeLookup) bool { return l.newest }) {
-		newest, err := newestTimestamps(ctx, rd.db, struct{ Partitions []int64 }{partitions})
+		newest, err := store.Query[int64](ctx, rd.db, store.NewestTimestampsSQL, store.Args{{"partitions", partitions}})
 		if err != nil {
 			return nil, err
 		}

@@ -53,10 +53,10 @@ func (svc *Service) Tasks() []task.Task {
 }
 
 // call runs a statement within the timeout of one call.
-func call[Args, Row any](ctx context.Context, svc *Service, query func(context.Context, *store.DB, Args) ([]Row, error), args Args) ([]Row, error) {
+func call[Row any](ctx context.Context, svc *Service, query *store.Statement, args store.Args) ([]Row, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
-	return query(ctx, svc.cfg.DB, args)
+	return store.Query[Row](ctx, svc.cfg.DB, query, args)
 }
 
 // rescan schedules the scans that start at the beginning of an index. They find the rows that a restore has copied in, or that
@@ -68,17 +68,10 @@ func (r *rescan) due() bool { return !time.Now().Before(r.next) }
 
 func (r *rescan) ran(began time.Time) { r.next = began.Add(max(time.Minute, 1000*time.Since(began))) }
 
-type purgeQuery struct {
-	From time.Time
-	Rows int
-}
-
 type purged struct {
 	Deleted int
 	Upto    time.Time
 }
-
-var purgeReceipts = store.Query[purgeQuery, purged]("receipts_purge")
 
 // purge deletes old receipts.
 type purge struct {
@@ -93,7 +86,7 @@ func (p *purge) round(ctx context.Context) error {
 		if full {
 			from = time.Time{}
 		}
-		rows, err := call(ctx, p.Service, purgeReceipts, purgeQuery{from, purgeRows})
+		rows, err := call[purged](ctx, p.Service, store.ReceiptsPurgeSQL, store.Args{{"from", from}, {"rows", purgeRows}})
 		if full {
 			p.full.ran(began)
 		}

@@ -41,31 +41,11 @@ type cursor struct {
 	Running []int64
 }
 
-type pageQuery struct {
-	From    int64
-	Running []int64
-	Limit   int
-}
-
 type page struct {
 	columns
 	cursor
 	More bool
 }
-
-type completeQuery struct {
-	Partition int64
-	Group     string
-	Offsets   []int64
-	IDs       [][]byte
-	AckedMax  int
-}
-
-var (
-	readPage       = store.Query[pageQuery, page]("receipts_new")
-	settleReceipts = store.Query[columns, int]("receipts_settle")
-	completeJobs   = store.Query[completeQuery, int]("receipts_complete")
-)
 
 // sweep finishes the jobs that have a receipt.
 type sweep struct {
@@ -95,7 +75,7 @@ func (s *sweep) read(ctx context.Context) error {
 		if full {
 			from = cursor{}
 		}
-		rows, err := call(ctx, s.Service, readPage, pageQuery{from.From, from.Running, pageRows})
+		rows, err := call[page](ctx, s.Service, store.ReceiptsNewSQL, store.Args{{"from", from.From}, {"running", from.Running}, {"limit", pageRows}})
 		if full {
 			s.full.ran(began)
 		}
@@ -126,7 +106,9 @@ func (s *sweep) settle(ctx context.Context) (failed error) {
 			c.Partitions, c.Groups = append(c.Partitions, k.Partition), append(c.Groups, k.Group)
 			c.Offsets, c.Generations = append(c.Offsets, k.offset), append(c.Generations, k.generation)
 		}
-		positions, err := call(ctx, s.Service, settleReceipts, c)
+		positions, err := call[int](ctx, s.Service, store.ReceiptsSettleSQL, store.Args{
+			{"partitions", c.Partitions}, {"groups", c.Groups}, {"offsets", c.Offsets}, {"generations", c.Generations},
+		})
 		if err != nil {
 			return err
 		}
@@ -164,7 +146,9 @@ func (s *sweep) complete(ctx context.Context, k store.ShareKey, offsets []int64)
 	if err != nil {
 		return err
 	}
-	finished, err := completeJobs(ctx, s.cfg.DB, completeQuery{k.Partition, k.Group, offsets, ids, store.AckedMax})
+	finished, err := store.Query[int](ctx, s.cfg.DB, store.ReceiptsCompleteSQL, store.Args{
+		{"partition", k.Partition}, {"group", k.Group}, {"offsets", offsets}, {"ids", ids}, {"acked_max", store.AckedMax},
+	})
 	if err != nil || finished[0] > 0 { // an error may hide a commit
 		err = cmp.Or(err, s.cfg.Jobs.Changed(ctx, k))
 	}

@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"queenmq/store"
+
 	"github.com/google/uuid"
 )
 
@@ -23,7 +25,7 @@ type subjectState struct {
 }
 
 func (s *Service) state(ctx context.Context, subject string) (*subjectState, error) {
-	rows, err := read(ctx, s, selectSubject, bySubject{subject})
+	rows, err := read[subjectState](ctx, s, store.RegistrySubjectSQL, store.Args{{"subject", subject}})
 	if err != nil {
 		return nil, err
 	}
@@ -63,10 +65,10 @@ func (s *Service) change(ctx context.Context, subject string, attempt func(*subj
 }
 
 // write runs a statement that begins with registry_begin.
-func write[Args any](ctx context.Context, s *Service, query statement[Args, outcome], args Args) (outcome, error) {
+func write(ctx context.Context, s *Service, query *store.Statement, args store.Args) (outcome, error) {
 	var rows []outcome
 	err := s.call(ctx, s.writes, func() (err error) {
-		rows, err = query(ctx, s.db, args)
+		rows, err = store.Query[outcome](ctx, s.db, query, args)
 		return err
 	})
 	if err != nil {

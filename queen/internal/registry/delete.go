@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/access"
+	"queenmq/store"
 )
 
 // Delete deletes a version, or with the number 0 the whole subject and its settings. It returns the deleted versions.
@@ -32,7 +33,15 @@ func (c Caller) Delete(ctx context.Context, subject string, number int32, perman
 			state.Own = Settings{}
 		}
 		first, last := deleted[0].Number, deleted[len(deleted)-1].Number
-		result, err := write(ctx, c.Service, deleteVersions, deleteArgs{uuid.New(), subject, state.Revisions, state.Own, first, last, permanent})
+		result, err := write(ctx, c.Service, store.RegistryDeleteSQL, store.Args{
+			{"call", uuid.New()},
+			{"subject", subject},
+			{"revisions", state.Revisions},
+			{"settings", state.Own},
+			{"first", first},
+			{"last", last},
+			{"permanent", permanent},
+		})
 		if result.Status == "referenced" {
 			return c.referenced(ctx, subject, result.ID, permanent)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/access"
+	"queenmq/store"
 )
 
 // Import is a version from another registry. Without a Number, it becomes the next version, unless the subject has its id already.
@@ -37,7 +38,7 @@ func (c Caller) BeginImport(ctx context.Context) error {
 		return err
 	}
 	return c.call(ctx, c.writes, func() error {
-		_, err := skipIDs(ctx, c.db, struct{}{})
+		_, err := store.Query[bool](ctx, c.db, store.RegistrySkipIDsSQL, nil)
 		return err
 	})
 }
@@ -79,7 +80,9 @@ func (l loader) importVersion(ctx context.Context, state *subjectState, req Impo
 	case schema.invalid != nil:
 		result.Unparsed = schema.invalid.Error()
 	}
-	conflict, err := read(ctx, l.Service, selectConflict, conflictArgs{req.ID, guid, schema.fingerprint(), req.ReuseDeletedIDs})
+	conflict, err := read[string](ctx, l.Service, store.RegistryConflictSQL, store.Args{
+		{"id", req.ID}, {"guid", guid}, {"fingerprint", schema.fingerprint()}, {"reuse", req.ReuseDeletedIDs},
+	})
 	if err != nil {
 		return nil, result, err
 	}
@@ -102,7 +105,7 @@ func (l loader) importVersion(ctx context.Context, state *subjectState, req Impo
 	}
 	args := schema.addArgs(state, req.Number, false)
 	args.ID, args.GUID, args.Deleted, args.Reuse = req.ID, guid, req.Deleted, req.ReuseDeletedIDs
-	added, err := write(ctx, l.Service, addVersion, args)
+	added, err := l.addVersion(ctx, args)
 	if err := cmp.Or(err, l.conflict(ctx, req, added.Status)); err != nil {
 		return nil, result, err
 	}
@@ -125,7 +128,7 @@ func (req *Import) identity() (uuid.NullUUID, error) {
 // place gives an imported entry a version number if it has none. It returns the stored version with that number, or nil.
 func (s *Service) place(ctx context.Context, state *subjectState, e *Entry) (*Version, error) {
 	if e.Number <= 0 {
-		entries, err := read(ctx, s, selectSchemaVersions, byID{e.ID})
+		entries, err := read[Entry](ctx, s, store.RegistryVersionsOfSchemaSQL, store.Args{{"id", e.ID}})
 		if err != nil {
 			return nil, err
 		}
@@ -148,7 +151,7 @@ func (s *Service) place(ctx context.Context, state *subjectState, e *Entry) (*Ve
 
 // numberingConflict adds to registry_conflict, whose fingerprint is the same for a map and its spelled-out entry.
 func (l loader) numberingConflict(ctx context.Context, id int32, schema *candidate) (status string, _ error) {
-	v, err := readVersion(ctx, l.Service, selectSchema, byID{id})
+	v, err := readVersion(ctx, l.Service, store.RegistrySchemaSQL, store.Args{{"id", id}})
 	if v == nil || err != nil {
 		return "", err
 	}

@@ -14,13 +14,14 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/access"
+	"queenmq/store"
 )
 
 const subjectsPerCall = 1000
 
 // readVersion returns the one row of a statement, or nil.
-func readVersion[Args any](ctx context.Context, s *Service, query statement[Args, versionRow], args Args) (*Version, error) {
-	rows, err := read(ctx, s, query, args)
+func readVersion(ctx context.Context, s *Service, query *store.Statement, args store.Args) (*Version, error) {
+	rows, err := read[versionRow](ctx, s, query, args)
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
@@ -35,13 +36,13 @@ func (s *Service) findVersion(ctx context.Context, subject string, number int32,
 	if number == Latest {
 		last = math.MaxInt32
 	}
-	return readVersion(ctx, s, selectVersion, versionRange{subject, number, last, deleted})
+	return readVersion(ctx, s, store.RegistryVersionSQL, store.Args{{"subject", subject}, {"first", number}, {"last", last}, {"deleted", deleted}})
 }
 
 // findNewest passes a subject's versions to match, from the newest down. It returns the first that matches, or nil.
 func (s *Service) findNewest(ctx context.Context, subject string, deleted bool, match func(*Version) (bool, error)) (*Version, error) {
 	for last := int32(math.MaxInt32); ; {
-		v, err := readVersion(ctx, s, selectVersion, versionRange{subject, 1, last, deleted})
+		v, err := readVersion(ctx, s, store.RegistryVersionSQL, store.Args{{"subject", subject}, {"first", 1}, {"last", last}, {"deleted", deleted}})
 		if err != nil || v == nil {
 			return nil, err
 		}
@@ -102,7 +103,7 @@ func (c Caller) Versions(ctx context.Context, subject string, deleted bool) ([]E
 	if err := c.requireRead(subject); err != nil {
 		return nil, err
 	}
-	entries, err := read(ctx, c.Service, selectSubjectVersions, bySubject{subject})
+	entries, err := read[Entry](ctx, c.Service, store.RegistryVersionsOfSubjectSQL, store.Args{{"subject", subject}})
 	entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Deleted && !deleted })
 	if err == nil && len(entries) == 0 {
 		err = noSubject(subject)
@@ -115,7 +116,7 @@ func (c Caller) Versions(ctx context.Context, subject string, deleted bool) ([]E
 func (c Caller) Subjects(ctx context.Context, prefix string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		for from := prefix; ; {
-			page, err := read(ctx, c.Service, selectSubjects, subjectPage{from, subjectsPerCall})
+			page, err := read[Entry](ctx, c.Service, store.RegistrySubjectsFromSQL, store.Args{{"from", from}, {"limit", subjectsPerCall}})
 			if err != nil {
 				yield(Entry{}, err)
 				return
@@ -147,7 +148,7 @@ func (c Caller) Summarize(ctx context.Context, entries []Entry) (summaries []Sum
 	for _, e := range entries {
 		args.Subjects, args.IDs = append(args.Subjects, e.Subject), append(args.IDs, e.ID)
 	}
-	rows, err := read(ctx, c.Service, selectSummaries, args)
+	rows, err := read[summaryRow](ctx, c.Service, store.RegistrySummariesSQL, store.Args{{"subjects", args.Subjects}, {"ids", args.IDs}})
 	for i, row := range rows {
 		state := subjectState{Own: row.Own, Global: row.Global}
 		summaries = append(summaries, Summary{entries[i], row.Type, state.effective().Level, row.Own.Level != ""})
@@ -157,7 +158,7 @@ func (c Caller) Summarize(ctx context.Context, entries []Entry) (summaries []Sum
 
 // SchemaByID returns a schema, without a subject or a version number. The caller must be allowed to read one of its subjects.
 func (c Caller) SchemaByID(ctx context.Context, id int32) (*Version, error) {
-	v, err := readVersion(ctx, c.Service, selectSchema, byID{id})
+	v, err := readVersion(ctx, c.Service, store.RegistrySchemaSQL, store.Args{{"id", id}})
 	if err != nil || v == nil {
 		return nil, cmp.Or(err, noSchema(id))
 	}
@@ -172,7 +173,7 @@ func (c Caller) SchemaByID(ctx context.Context, id int32) (*Version, error) {
 
 // takeStoredSchema gives a new version the spelling that its id was first stored with, which is the one that consumers get.
 func (s *Service) takeStoredSchema(ctx context.Context, v *Version) error {
-	stored, err := readVersion(ctx, s, selectSchema, byID{v.ID})
+	stored, err := readVersion(ctx, s, store.RegistrySchemaSQL, store.Args{{"id", v.ID}})
 	if stored != nil {
 		v.Schema = stored.Schema
 	}
@@ -191,7 +192,7 @@ func (c Caller) requireUsableRules(ctx context.Context, v *Version, sent Schema)
 
 // VersionsOfSchema lists the versions with a schema that the caller may read, including soft-deleted ones. It fails if there is none.
 func (c Caller) VersionsOfSchema(ctx context.Context, id int32) ([]Entry, error) {
-	entries, err := read(ctx, c.Service, selectSchemaVersions, byID{id})
+	entries, err := read[Entry](ctx, c.Service, store.RegistryVersionsOfSchemaSQL, store.Args{{"id", id}})
 	if err != nil || len(entries) == 0 {
 		return nil, cmp.Or(err, noSchema(id))
 	}
@@ -208,7 +209,7 @@ func (c Caller) VersionsOfSchema(ctx context.Context, id int32) ([]Entry, error)
 
 // IDs lists the ids of the schemas with a GUID that the caller may read. It fails if there is none.
 func (c Caller) IDs(ctx context.Context, guid uuid.UUID) (readable []int32, _ error) {
-	ids, err := read(ctx, c.Service, selectIDs, byGUID{guid})
+	ids, err := read[int32](ctx, c.Service, store.RegistryIDsOfGUIDSQL, store.Args{{"guid", guid}})
 	for _, id := range ids {
 		_, err = c.SchemaByID(ctx, id)
 		if err == nil {
@@ -230,5 +231,5 @@ func (c Caller) Referrers(ctx context.Context, subject string, number int32) ([]
 	if err != nil {
 		return nil, err
 	}
-	return read(ctx, c.Service, selectReferrers, versionKey{subject, v.Number})
+	return read[int32](ctx, c.Service, store.RegistryReferrersSQL, store.Args{{"subject", subject}, {"version", v.Number}})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/access"
+	"queenmq/store"
 )
 
 // Register makes a schema a version of req.Subject, and returns that version. A schema that is already a live version
@@ -85,7 +86,7 @@ func (c Caller) register(ctx context.Context, state *subjectState, req Version) 
 	if len(problems) > 0 {
 		return nil, Refuse(CodeIncompatible, "Schema being registered is incompatible with an earlier schema for subject %q. %s", req.Subject, strings.Join(problems, " "))
 	}
-	added, err := write(ctx, c.Service, addVersion, schema.addArgs(state, number, schema.numbering.Matters()))
+	added, err := c.addVersion(ctx, schema.addArgs(state, number, schema.numbering.Matters()))
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +148,7 @@ func (l loader) match(ctx context.Context, subject string, schema Schema, delete
 func (l loader) matchContent(ctx context.Context, subject string, wanted *candidate, deleted bool) (*Version, error) {
 	var newest *Version
 	for last := int32(math.MaxInt32); ; {
-		v, err := readVersion(ctx, l.Service, selectVersionByKey, byKey{wanted.lookupKey(subject), last, deleted})
+		v, err := readVersion(ctx, l.Service, store.RegistryVersionByKeySQL, store.Args{{"key", wanted.lookupKey(subject)}, {"last", last}, {"deleted", deleted}})
 		if err != nil || v == nil {
 			return newest, err
 		}
@@ -182,6 +183,24 @@ func (c *candidate) addArgs(state *subjectState, number int32, numbered bool) ad
 		Call: uuid.New(), Subject: state.name, Revisions: state.Revisions, Settings: state.Own,
 		Version: number, LookupKey: c.lookupKey(state.name), Fingerprint: c.fingerprint(), Document: string(Encode(stored)), References: c.resolved,
 	}
+}
+
+func (s *Service) addVersion(ctx context.Context, args addArgs) (outcome, error) {
+	return write(ctx, s, store.RegistryAddSQL, store.Args{
+		{"call", args.Call},
+		{"subject", args.Subject},
+		{"revisions", args.Revisions},
+		{"settings", args.Settings},
+		{"version", args.Version},
+		{"lookup_key", args.LookupKey},
+		{"fingerprint", args.Fingerprint},
+		{"document", args.Document},
+		{"references", args.References},
+		{"id", args.ID},
+		{"guid", args.GUID},
+		{"deleted", args.Deleted},
+		{"reuse", args.Reuse},
+	})
 }
 
 // Lookup returns the version of a subject that has a schema.

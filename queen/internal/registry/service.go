@@ -72,12 +72,10 @@ func (s slots) run(ctx context.Context, f func() error) error {
 	}
 }
 
-type statement[Args, Row any] = func(context.Context, *store.DB, Args) ([]Row, error)
-
 // read runs a statement that changes nothing.
-func read[Args, Row any](ctx context.Context, s *Service, query statement[Args, Row], args Args) (rows []Row, err error) {
+func read[Row any](ctx context.Context, s *Service, query *store.Statement, args store.Args) (rows []Row, err error) {
 	err = s.call(ctx, s.reads, func() (err error) {
-		rows, err = query(ctx, s.db, args)
+		rows, err = store.Query[Row](ctx, s.db, query, args)
 		return err
 	})
 	return rows, err

@@ -11,6 +11,7 @@ import (
 
 	"queenmq/queen/access"
 	"queenmq/queen/internal/registry/format"
+	"queenmq/store"
 )
 
 // Global stands for the settings of all subjects, in place of a subject's name.
@@ -157,7 +158,9 @@ func (c Caller) configure(ctx context.Context, subject string, edit func(*subjec
 		if err := edit(state); err != nil {
 			return err
 		}
-		_, err := write(ctx, c.Service, storeSettings, settingsArgs{uuid.New(), subject, state.Revisions, state.Own})
+		_, err := write(ctx, c.Service, store.RegistryConfigureSQL, store.Args{
+			{"call", uuid.New()}, {"subject", subject}, {"revisions", state.Revisions}, {"settings", state.Own},
+		})
 		if err == nil {
 			c.logChange("changed the settings of the schema registry", subject, "settings", string(Encode(state.Own)))
 		}

@@ -50,41 +50,71 @@ type fastRow struct {
 	OpenFrom, LastAbort                       *int64
 }
 
-// oneArgs holds the parameters of share_apply_one.
-type oneArgs struct {
-	Queue          int64
-	Group, Kind    string
-	Wait, KeyOrder bool
-
-	Call, Reset                    [16]byte
-	Partition, First, Last, Latest int64
-	Epoch, Total, LocksMax         int32
-
-	AckMember, Member               []string
-	AckFirst, AckLast, LockMs, Keys []int64
-	Skip, Records                   []int32
-	Session                         [][16]byte
-	DeadLetter                      []bool
-}
-
-var (
-	shareApplyFast = store.Query[fastArgs, fastRow]("share_apply_fast")
-	shareApplyOne  = store.Query[oneArgs, *fastRow]("share_apply_one")
-)
-
 // suitsOne reports whether share_apply_one can take a write. It creates no state, and adds to no earlier grant of a lease.
 func suitsOne(w *write) bool {
 	addsToLease := func(want store.ShareWant) bool { return !want.First && w.call.Kind == store.GroupUnordered }
 	return w.call.Reset != uuid.Nil && !slices.ContainsFunc(w.call.Wants, addsToLease)
 }
 
-// applyOne is shareApplyFast for the arguments of one write.
+// applyMany calls share_apply_fast.
+func applyMany(ctx context.Context, db *store.DB, a fastArgs) ([]fastRow, error) {
+	return store.Query[fastRow](ctx, db, store.ShareApplyFastSQL, store.Args{
+		{"queue", a.Queue},
+		{"group", a.Group},
+		{"kind", a.Kind},
+		{"wait", a.Wait},
+		{"call", a.Call},
+		{"reset", a.Reset},
+		{"partition", a.Partition},
+		{"first", a.First},
+		{"last", a.Last},
+		{"latest", a.Latest},
+		{"epoch", a.Epoch},
+		{"total", a.Total},
+		{"locks_max", a.LocksMax},
+		{"acks", a.Acks},
+		{"ack_member", a.AckMember},
+		{"ack_first", a.AckFirst},
+		{"ack_last", a.AckLast},
+		{"wants", a.Wants},
+		{"skip", a.Skip},
+		{"records", a.Records},
+		{"member", a.Member},
+		{"session", a.Session},
+		{"lock_ms", a.LockMs},
+		{"dead_letter", a.DeadLetter},
+		{"keys_at", a.KeysAt},
+		{"keys", a.Keys},
+	})
+}
+
+// applyOne is applyMany for the arguments of one write.
 func applyOne(ctx context.Context, db *store.DB, a fastArgs) ([]fastRow, error) {
-	rows, err := shareApplyOne(ctx, db, oneArgs{
-		Queue: a.Queue, Group: a.Group, Kind: a.Kind, Wait: a.Wait, KeyOrder: a.KeysAt != nil, Call: a.Call[0], Reset: a.Reset[0],
-		Partition: a.Partition[0], First: a.First[0], Last: a.Last[0], Latest: a.Latest[0], Epoch: a.Epoch[0], Total: a.Total[0], LocksMax: a.LocksMax[0],
-		AckMember: a.AckMember, Member: a.Member, AckFirst: a.AckFirst, AckLast: a.AckLast, LockMs: a.LockMs, Keys: a.Keys,
-		Skip: a.Skip, Records: a.Records, Session: a.Session, DeadLetter: a.DeadLetter,
+	rows, err := store.Query[*fastRow](ctx, db, store.ShareApplyOneSQL, store.Args{
+		{"queue", a.Queue},
+		{"group", a.Group},
+		{"kind", a.Kind},
+		{"wait", a.Wait},
+		{"key_order", a.KeysAt != nil},
+		{"call", a.Call[0]},
+		{"reset", a.Reset[0]},
+		{"partition", a.Partition[0]},
+		{"first", a.First[0]},
+		{"last", a.Last[0]},
+		{"latest", a.Latest[0]},
+		{"epoch", a.Epoch[0]},
+		{"total", a.Total[0]},
+		{"locks_max", a.LocksMax[0]},
+		{"ack_member", a.AckMember},
+		{"member", a.Member},
+		{"ack_first", a.AckFirst},
+		{"ack_last", a.AckLast},
+		{"lock_ms", a.LockMs},
+		{"keys", a.Keys},
+		{"skip", a.Skip},
+		{"records", a.Records},
+		{"session", a.Session},
+		{"dead_letter", a.DeadLetter},
 	})
 	if err != nil || rows[0] == nil {
 		return nil, err
@@ -104,7 +134,7 @@ func callFast(ctx context.Context, db *store.DB, key groupKey, wait bool, writes
 		args.add(w)
 	}
 	epoch := db.Incarnation().Epoch
-	apply := shareApplyFast
+	apply := applyMany
 	if len(writes) == 1 && suitsOne(writes[0]) {
 		apply = applyOne
 	}

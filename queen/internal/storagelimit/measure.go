@@ -31,15 +31,6 @@ const (
 )
 
 type (
-	declaration struct {
-		Instance         uuid.UUID
-		MaxBytes, DeadMs int64
-	}
-	defaultQuery struct {
-		Instance         uuid.UUID
-		Stated           bool
-		DeadMs, MinBytes int64
-	}
 	declared struct {
 		MaxBytes  int64
 		Mine      bool
@@ -57,14 +48,6 @@ type (
 		PendingBytesMax int64
 		BaseBytes       map[string]int64
 	}
-)
-
-var (
-	declare     = store.Query[declaration, declared]("storage_limit_declare")
-	readDefault = store.Query[defaultQuery, int64]("storage_default_limit")
-	readFiles   = store.Query[struct{}, part]("storage_files")
-	readSample  = store.Query[sampleQuery, sampled]("storage_sample")
-	storeReport = store.Query[storedReport, struct{}]("storage_report")
 )
 
 // rounds is the state that one measurement leaves to the next.
@@ -89,9 +72,9 @@ type rounds struct {
 
 // CheckServer fails if the server denies a function that the measurement needs. Every write would wait for it in vain.
 func CheckServer(ctx context.Context, db *store.DB) error {
-	_, err := readFiles(ctx, db, struct{}{})
+	_, err := store.Query[part](ctx, db, store.StorageFilesSQL, store.Args{{"tables", store.TableNames()}})
 	if err == nil {
-		_, err = readSample(ctx, db, sampleQuery{"cluster", 1})
+		_, err = store.Query[sampled](ctx, db, store.StorageSampleSQL, store.Args{{"table", "cluster"}, {"pages", 1}})
 	}
 	if dbcall.IsDenied(err) {
 		return fmt.Errorf("--max-storage cannot measure the tables; grant the missing privilege, or pass --max-storage unlimited: %w", err)
@@ -132,7 +115,7 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 		spent = before.spent.Load()
 	}
 	unstored := g.cfg.Unstored() // first, so that each write is in this count or in the files
-	parts, err := readFiles(ctx, g.cfg.DB, struct{}{})
+	parts, err := store.Query[part](ctx, g.cfg.DB, store.StorageFilesSQL, store.Args{{"tables", store.TableNames()}})
 	if err != nil {
 		return err
 	}
@@ -166,11 +149,19 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 // readLimit declares this broker's limit or the default, and adopts the one that applies.
 func (g *Guard) readLimit(ctx context.Context) (declared, error) {
 	deadMs := store.BrokerDeadAfter.Milliseconds()
-	defaults, err := readDefault(ctx, g.cfg.DB, defaultQuery{g.cfg.Instance, g.cfg.MaxBytes != 0, deadMs, DefaultBytesMin})
+	defaults, err := store.Query[int64](ctx, g.cfg.DB, store.StorageDefaultLimitSQL, store.Args{
+		{"instance", g.cfg.Instance},
+		{"stated", g.cfg.MaxBytes != 0},
+		{"dead_ms", deadMs},
+		{"min_bytes", DefaultBytesMin},
+		{"tables", store.TableNames()},
+	})
 	if err != nil {
 		return declared{}, err
 	}
-	limits, err := declare(ctx, g.cfg.DB, declaration{g.cfg.Instance, max(g.cfg.MaxBytes, defaults[0]), deadMs})
+	limits, err := store.Query[declared](ctx, g.cfg.DB, store.StorageLimitDeclareSQL, store.Args{
+		{"instance", g.cfg.Instance}, {"max_bytes", max(g.cfg.MaxBytes, defaults[0])}, {"dead_ms", deadMs},
+	})
 	if err != nil {
 		return declared{}, err
 	}
@@ -258,7 +249,7 @@ func (g *Guard) sample(ctx context.Context, parts []part) (failed error) {
 		if large[table] && files > g.limit/2 {
 			q.Pages = samplePagesLarge
 		}
-		rows, err := readSample(ctx, g.cfg.DB, q)
+		rows, err := store.Query[sampled](ctx, g.cfg.DB, store.StorageSampleSQL, store.Args{{"table", q.Table}, {"pages", q.Pages}})
 		if err != nil {
 			failed = err
 			continue
@@ -290,7 +281,14 @@ func (g *Guard) report(ctx context.Context, parts []part) error {
 		return nil
 	}
 	*was = storedReport{}
-	_, err := storeReport(ctx, g.cfg.DB, now)
+	_, err := store.Query[struct{}](ctx, g.cfg.DB, store.StorageReportSQL, store.Args{
+		{"instance", now.Instance},
+		{"report", now.Report},
+		{"refuses_all", now.RefusesAll},
+		{"refused_queues", now.RefusedQueues},
+		{"pending_bytes_max", now.PendingBytesMax},
+		{"base_bytes", now.BaseBytes},
+	})
 	if err == nil {
 		g.reported, g.reportedAt, g.reportedActivity = now, time.Now(), activity
 	}

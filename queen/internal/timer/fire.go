@@ -95,8 +95,6 @@ type queueAndKeys struct {
 	Keys  []string
 }
 
-var timersRemaining = store.Query[queueAndKeys, string]("timers_remaining")
-
 // dropDeleted leaves out the timers of a missing queue that no longer exist. If they were read just before
 // their queue was deleted, routing them would create it again.
 func (svc *Service) dropDeleted(ctx context.Context, due []store.DueTimer, queue string) ([]store.DueTimer, error) {
@@ -106,7 +104,7 @@ func (svc *Service) dropDeleted(ctx context.Context, due []store.DueTimer, queue
 			q.Keys = append(q.Keys, due[i].Key)
 		}
 	}
-	keys, err := timersRemaining(ctx, svc.db, q)
+	keys, err := store.Query[string](ctx, svc.db, store.TimersRemainingSQL, store.Args{{"queue", q.Queue}, {"keys", q.Keys}})
 	gone := func(t store.DueTimer) bool { return t.Queue == queue && !slices.Contains(keys, t.Key) }
 	return slices.DeleteFunc(slices.Clone(due), gone), dbcall.Wrap("poll due timers", err)
 }

@@ -234,8 +234,6 @@ type skipQuery struct {
 	Limit     int
 }
 
-var timersSkip = store.Query[skipQuery, position]("timers_skip")
-
 // skipAlike moves a position past the timers that directly follow it and have the same partition name or
 // record key as the first timer of s. SQL does that without reading their messages.
 func (p *pass) skipAlike(ctx context.Context, s *share, from position) (position, error) {
@@ -247,7 +245,14 @@ func (p *pass) skipAlike(ctx context.Context, s *share, from position) (position
 			return from, nil
 		}
 	}
-	rows, err := timersSkip(ctx, p.db, q)
+	rows, err := store.Query[position](ctx, p.db, store.TimersSkipSQL, store.Args{
+		{"queue", q.Queue},
+		{"after", q.After},
+		{"after_key", q.AfterKey},
+		{"partition", q.Partition},
+		{"record_key", q.RecordKey},
+		{"limit", q.Limit},
+	})
 	if len(rows) == 0 {
 		return from, dbcall.Wrap("poll due timers", err)
 	}

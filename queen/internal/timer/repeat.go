@@ -61,8 +61,6 @@ func (svc *Service) isDeclared(ctx context.Context, c *store.TimerOp) bool {
 // timerNames has the arguments of the statement timer_clocks.
 type timerNames struct{ Queues, Keys []string }
 
-var timerClocks = store.Query[timerNames, time.Time]("timer_clocks")
-
 // proposeTimes sets the first times of the timers with a cron expression, by the database's clock.
 func (svc *Service) proposeTimes(ctx context.Context, ops []queentype.TimerOp, call []store.TimerOp) error {
 	var names timerNames
@@ -77,7 +75,7 @@ func (svc *Service) proposeTimes(ctx context.Context, ops []queentype.TimerOp, c
 	}
 	var clocks []time.Time
 	err := svc.retrier.UntilAvailable(ctx, "read the database's clock", func(ctx context.Context, _ bool) (err error) {
-		clocks, err = timerClocks(ctx, svc.db, names)
+		clocks, err = store.Query[time.Time](ctx, svc.db, store.TimerClocksSQL, store.Args{{"queues", names.Queues}, {"keys", names.Keys}})
 		return err
 	})
 	for i, now := range clocks {

@@ -128,13 +128,9 @@ func (svc *Service) find(ctx context.Context, queue int64) []store.WorkerWarning
 	return shared.([]store.WorkerWarning)
 }
 
-type queueArgs struct{ Queue int64 }
-
-var workerWarnings = store.Query[queueArgs, store.WorkerWarning]("worker_warnings")
-
 func (svc *Service) query(ctx context.Context, queue int64) []store.WorkerWarning {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	rows, _ := workerWarnings(ctx, svc.db, queueArgs{queue}) // the store logs a failure
+	rows, _ := store.Query[store.WorkerWarning](ctx, svc.db, store.WorkerWarningsSQL, store.Args{{"queue", queue}}) // the store logs a failure
 	return rows
 }

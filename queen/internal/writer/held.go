@@ -81,31 +81,17 @@ func (w *Writer) failHeld(ctx context.Context, f *flush, r *store.SegmentResult)
 	}
 }
 
-// heldDrop has the arguments of the statement txn_drop_held.
-type heldDrop struct {
-	Queue, Partition, Producer int64
-	Lost                       bool
-}
-
-var txnDropHeld = store.Query[heldDrop, bool]("txn_drop_held")
-
 // forbidCommit keeps the transaction of a held batch from committing, if it has lost a deadlock and is to learn
 // of that at its commit. It reports whether that is durable, so that the held records can be dropped.
 func (w *Writer) forbidCommit(ctx context.Context, f *flush, e *entry, v store.PartVerdict) bool {
 	if e.txn == nil || !e.txn.deadlockAtCommit {
 		return false
 	}
-	rows, err := txnDropHeld(ctx, w.db, heldDrop{f.p.Queue.ID, f.p.ID, e.info.ProducerID, v == store.PartDeadlock})
+	rows, err := store.Query[bool](ctx, w.db, store.TxnDropHeldSQL, store.Args{
+		{"queue", f.p.Queue.ID}, {"partition", f.p.ID}, {"producer", e.info.ProducerID}, {"lost", v == store.PartDeadlock},
+	})
 	return err == nil && len(rows) > 0 // after an error the batch stays held, and its retry asks again
 }
-
-// deadlockCheck has the arguments of the statement txn_lost_deadlock.
-type deadlockCheck struct {
-	ID   []byte
-	Lost bool
-}
-
-var txnLostDeadlock = store.Query[deadlockCheck, bool]("txn_lost_deadlock")
 
 // shareDeadlock returns the error to report for a batch of a transaction. Once the transaction has lost a
 // deadlock at any broker, its held batches get that error too, because a retry would only delay the abort.
@@ -117,7 +103,7 @@ func (w *Writer) shareDeadlock(ctx context.Context, transactionalID string, refu
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.Retrier.CallTimeout)
 	defer cancel()
-	recorded, err := txnLostDeadlock(ctx, w.db, deadlockCheck{ID: []byte(transactionalID), Lost: lost})
+	recorded, err := store.Query[bool](ctx, w.db, store.TxnLostDeadlockSQL, store.Args{{"id", []byte(transactionalID)}, {"lost", lost}})
 	if err != nil || !slices.Contains(recorded, true) { // the refusal is correct in either case
 		return refusal
 	}

@@ -37,8 +37,6 @@ type (
 	}
 )
 
-var outboxKeys = store.Query[outboxKeysQuery, outboxKeysRow]("outbox_keys")
-
 // awaitOutbox returns once the committed pushes from SQL that have one of the keys are in the log.
 func (w *Writer) awaitOutbox(ctx context.Context, q *catalog.Queue, keys [][]byte) error {
 	if len(keys) == 0 {
@@ -51,7 +49,9 @@ func (w *Writer) awaitOutbox(ctx context.Context, q *catalog.Queue, keys [][]byt
 		}
 		var rows []outboxKeysRow
 		if err := w.catalog.Retry(ctx, func(ctx context.Context) (err error) {
-			rows, err = outboxKeys(ctx, w.db, query)
+			rows, err = store.Query[outboxKeysRow](ctx, w.db, store.OutboxKeysSQL, store.Args{
+				{"queue", query.Queue}, {"keys", query.Keys}, {"last", query.Last}, {"since", query.Since}, {"epoch", query.Epoch}, {"open", query.Open},
+			})
 			return err
 		}); err != nil {
 			return dbcall.Wrap("read the outbox", err)
