@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 // ack completes offsets and checks the result. With retry, it also asks for a redelivery of the
@@ -178,7 +179,7 @@ func TestFailuresAreCountedUntilTheMessageIsADeadLetter(t *testing.T) {
 		t.Errorf("dead letters %s", got)
 	}
 	// Dead letters keep their segments after retention has deleted the log.
-	if _, err := c.db.RaiseLogStart(t.Context(), p[0], 6); err != nil {
+	if _, err := storetest.RaiseLogStart(t, c.db, p[0], 6); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := c.db.PurgeSegments(t.Context(), p[0], 10, 1<<20); err != nil {

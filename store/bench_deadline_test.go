@@ -15,7 +15,7 @@ import (
 // ratio of their times. Commits do not wait for the disk, which would hide the cost.
 func BenchmarkWriteDeadline(b *testing.B) {
 	h := newHotCalls(b)
-	ctx := store.WithWriteDeadline(b.Context(), time.Now().Add(time.Hour))
+	ctx := store.WithWriteDeadline(b.Context(), func() time.Time { return time.Now().Add(time.Hour) })
 	conn, err := storetest.Pool(b, h.db).Acquire(ctx)
 	if err != nil {
 		b.Fatal(err)

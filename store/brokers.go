@@ -15,9 +15,6 @@ import (
 // heartbeat, by the database's clock.
 const BrokerDeadAfter = 5 * time.Second
 
-// AnyBrokerID lets Register choose the id.
-const AnyBrokerID int32 = -1
-
 // BrokerRow is a registered broker.
 type BrokerRow struct {
 	ID          int32
@@ -37,7 +34,7 @@ func (b *BrokerRow) fields() []any {
 	return []any{&b.ID, &b.Instance, &b.Host, &b.Port, &b.PeerAddr, &b.Version, &b.Functions, &b.StartedAt, &b.HeartbeatAt}
 }
 
-// Register registers a broker under the wanted id, or with AnyBrokerID under the lowest free id
+// Register registers a broker under the wanted id, or with -1 under the lowest free id
 // from 1. It uses the fields Instance, Host, Port, PeerAddr, Endpoints and Version of b. It returns
 // ErrExists if another live broker has the wanted id.
 //

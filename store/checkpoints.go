@@ -16,18 +16,14 @@ type Checkpoint struct {
 	Current bool
 }
 
-// CheckpointsDueFor lists the checkpoints for which AdvanceCheckpoint may have work. Only the given
+// CheckpointsDue lists the checkpoints for which AdvanceCheckpoint may have work. Only the given
 // groups need a new checkpoint, and only in queues that have more than partitionsMin partitions.
-func (db *DB) CheckpointsDueFor(ctx context.Context, partitionsMin int, groups []GroupQueue) ([]Checkpoint, error) {
+func (db *DB) CheckpointsDue(ctx context.Context, partitionsMin int, groups []GroupQueue) ([]Checkpoint, error) {
 	queues, names := make([]int64, len(groups)), make([]string, len(groups))
 	for i, g := range groups {
 		queues[i], names[i] = g.Queue, g.Group
 	}
-	return db.checkpointsDue(ctx, partitionsMin, queues, names)
-}
-
-func (db *DB) checkpointsDue(ctx context.Context, partitionsMin int, queues []int64, groups []string) ([]Checkpoint, error) {
-	return queryRows(ctx, db, checkpointsDueSQL, Args{{"partitions", partitionsMin}, {"queues", queues}, {"groups", groups}}, func(row pgx.CollectableRow) (c Checkpoint, err error) {
+	return queryRows(ctx, db, checkpointsDueSQL, Args{{"partitions", partitionsMin}, {"queues", queues}, {"groups", names}}, func(row pgx.CollectableRow) (c Checkpoint, err error) {
 		err = row.Scan(&c.Queue, &c.Group, &c.Needed, &c.Current)
 		return c, err
 	})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 // checkpointed is the group g in a queue of 12 partitions, which has completed the one message of each.
@@ -31,7 +32,7 @@ func newCheckpointed(t *testing.T) checkpointed {
 // advance brings all checkpoints up to date, in small steps.
 func (c checkpointed) advance() {
 	c.t.Helper()
-	due, err := c.db.CheckpointsDue(c.t.Context(), 0)
+	due, err := storetest.CheckpointsDue(c.t.Context(), c.db)
 	for _, checkpoint := range due {
 		for step, first := (store.CheckpointStep{}), true; err == nil && (first || step.Behind || step.More()); first = false {
 			step, err = c.db.AdvanceCheckpoint(c.t.Context(), checkpoint, step, 5)

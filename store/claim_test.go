@@ -76,7 +76,7 @@ func (c consumer) subscribe(group string, s store.Subscription) {
 		ids = append(ids, q.ID)
 	}
 	slices.Sort(ids)
-	if _, err := c.db.SubscribeAs(c.t.Context(), ids, group, s, ""); err != nil {
+	if _, err := c.db.Subscribe(c.t.Context(), ids, group, s, ""); err != nil {
 		c.t.Fatal(err)
 	}
 }

@@ -121,7 +121,7 @@ func TestDisabledRetentionDeletesNothing(t *testing.T) {
 	c.ack(p[0], lease, false, 2, false, 0, 1)
 	for _, disabled := range []bool{true, false} {
 		c.exec(`UPDATE queues SET retention_ms = 0, retention_bytes = 0, retention_groups = '{g}', worker_groups = '{g}', retention_disabled = $1`, disabled)
-		due, err := c.db.RetentionDue(t.Context(), 0, 10, 100, 900)
+		due, err := c.db.CheckRetention(t.Context(), p, 100, 900)
 		if err != nil || len(due) != 1 || (due[0].LogStart < 0) != disabled {
 			t.Errorf("disabled %v: due %+v, %v", disabled, due, err)
 		}

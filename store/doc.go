@@ -158,9 +158,5 @@
 //	transaction.go             several kinds of writes in one atomic call
 //	kafka_txn*.go              Kafka transactions
 //
-// For tests:
-//
-//	testhooks.go  the methods that only tests call
-//
 // Package localpg runs embedded PostgreSQL, and package storetest gives each test a schema.
 package store

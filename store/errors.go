@@ -35,8 +35,8 @@ var (
 	ErrSchemaDamaged = errors.New("database schema damaged")
 	// ErrNewerSchema means that the schema or its feature level needs a newer binary.
 	ErrNewerSchema = errors.New("database schema is newer than this version")
-	// ErrChangedText means that an applied migration or function differs from this binary's copy.
-	ErrChangedText = errors.New("released SQL was changed")
+	// errChangedText means that an applied migration or function differs from this binary's copy.
+	errChangedText = errors.New("released SQL was changed")
 	// ErrForbidden means that the role lacks a privilege that this binary needs.
 	ErrForbidden = errors.New("insufficient database privileges")
 	// ErrUnsafeDatabase means that the server's settings can lose commits when its machine crashes.

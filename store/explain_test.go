@@ -81,7 +81,6 @@ func testPlans(t *testing.T, full bool) {
 			})
 		}},
 		{"mark_list", func() error { return w.query("mark_list", store.Args{{"partitions", p}}) }},
-		{"segment_at_time", func() error { return w.query("segment_at_time", store.Args{{"partition", first}, {"timestamp", 7}}) }},
 		{"segment_headers", func() error {
 			return w.query("segment_headers", store.Args{
 				{"partition", first}, {"from", 5}, {"bytes_max", 100}, {"rows_max", 10},
@@ -322,7 +321,7 @@ func testPlans(t *testing.T, full bool) {
 		{"group_queues", func() error { return w.query("group_queues", store.Args{{"group", "g1"}}) }},
 		{"retention_due", func() error {
 			exec(t, pool, `UPDATE queues SET retention_ms = 1, retention_bytes = 1, retention_groups = '{g1,g2}', delete_completed = true`)
-			return w.query("retention_due", store.Args{{"after", 0}, {"partitions_max", 10}, {"segments_max", 500}, {"keep_seconds", 900}})
+			return w.query("retention_check", store.Args{{"partitions", p[:10]}, {"segments", 500}, {"keep_seconds", 900}})
 		}},
 		{"retention_raise", func() error { return w.query("retention_raise", store.Args{{"partitions", p[:2]}, {"segments", 500}}) }},
 		{"segments_purge_many", func() error {

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -182,3 +183,23 @@ var EncodeShareAcks = encodeShareAcks
 
 // PreviousSchemaVersion is the number of migrations of the previous release.
 const PreviousSchemaVersion = previousSchemaVersion
+
+// AnyBrokerID lets Register choose the id.
+const AnyBrokerID int32 = -1
+
+// RaiseFeatureLevel raises the feature level as the first write in a new format does. It reports whether the cluster has the level now.
+func (db *DB) RaiseFeatureLevel(ctx context.Context, level FeatureLevel) (bool, error) {
+	if level > db.cfg.supportedLevel() {
+		return false, nil
+	}
+	raise := StatementOf(kindWrite, functionSet.Resolve("SELECT WHERE feature_level_use(@level, 60000)"))
+	_, err := Query[struct{}](ctx, db, raise, Args{{"level", level}})
+	if err != nil && !errors.Is(err, ErrOlderBroker) {
+		return false, err
+	}
+	current, err := db.refreshVersions(ctx)
+	return current >= level, err
+}
+
+// ErrChangedText is the error for a migration that was edited.
+var ErrChangedText = errChangedText

@@ -117,7 +117,7 @@ func TestACallThatIsNotAnsweredEnds(t *testing.T) {
 			return err
 		}, store.ErrUnavailable},
 		{"a read of segments", "log_segments", func(db *store.DB, p int64) error {
-			_, err := db.Read(context.Background(), []store.ReadSpan{{Partition: p, MaxBytes: 1}}, 1)
+			_, err := db.Read(context.Background(), []store.ReadSpan{{Partition: p, MaxBytes: 1}}, 1, false)
 			return err
 		}, store.ErrUnavailable},
 		{"a read of keys", "kv", func(db *store.DB, _ int64) error {

@@ -25,7 +25,7 @@ func installFunctions(ctx context.Context, conn *pgx.Conn, cfg Config, functions
 		}
 		for _, f := range functions {
 			if was, ok := applied[f.name]; ok && was != f.checksum() {
-				return fmt.Errorf("%w: function %s was installed with different contents; %s", ErrChangedText, f.name, changedTextFix)
+				return fmt.Errorf("%w: function %s was installed with different contents; %s", errChangedText, f.name, changedTextFix)
 			}
 			if !slices.Contains(missing, f.name) {
 				continue

@@ -51,16 +51,8 @@ type LagRow struct {
 }
 
 // Lag returns the lag of groups in each partition of their spans, ordered by span and number.
-func (db *DB) Lag(ctx context.Context, spans []Span, groups []SpanGroup) ([]LagRow, error) {
-	return db.lag(ctx, spans, groups, true)
-}
-
-// LagCounts is Lag without LagRow.Waiting, which may be long.
-func (db *DB) LagCounts(ctx context.Context, spans []Span, groups []SpanGroup) ([]LagRow, error) {
-	return db.lag(ctx, spans, groups, false)
-}
-
-func (db *DB) lag(ctx context.Context, spans []Span, groups []SpanGroup, waiting bool) ([]LagRow, error) {
+// Only with waiting does it set LagRow.Waiting, which may be long.
+func (db *DB) Lag(ctx context.Context, spans []Span, groups []SpanGroup, waiting bool) ([]LagRow, error) {
 	queues, from, to := spanArrays(spans)
 	numbers, names := groupArrays(groups)
 	return queryRows(ctx, db, groupLagSQL, Args{
@@ -71,16 +63,8 @@ func (db *DB) lag(ctx context.Context, spans []Span, groups []SpanGroup, waiting
 // Lagging returns the limit pairs of partition and group with the earliest ReadyAt, in that
 // order. If before is set, ReadyAt must be before that time. A group with
 // neither a cursor in the span nor a subscription is included only if groups names it.
-func (db *DB) Lagging(ctx context.Context, spans []Span, groups []SpanGroup, before *time.Time, limit int) ([]LagRow, error) {
-	return db.lagging(ctx, spans, groups, before, limit, false)
-}
-
-// LaggingNamed is Lagging for only the groups that groups names.
-func (db *DB) LaggingNamed(ctx context.Context, spans []Span, groups []SpanGroup, before *time.Time, limit int) ([]LagRow, error) {
-	return db.lagging(ctx, spans, groups, before, limit, true)
-}
-
-func (db *DB) lagging(ctx context.Context, spans []Span, groups []SpanGroup, before *time.Time, limit int, onlyNamed bool) ([]LagRow, error) {
+// With onlyNamed, that applies to every group.
+func (db *DB) Lagging(ctx context.Context, spans []Span, groups []SpanGroup, before *time.Time, limit int, onlyNamed bool) ([]LagRow, error) {
 	queues, from, to := spanArrays(spans)
 	numbers, names := groupArrays(groups)
 	return queryRows(ctx, db, groupLaggingSQL, Args{

@@ -27,8 +27,8 @@ type MergeState struct {
 	Below       int64 // segments that end at or above it must not change
 }
 
-// MergeStatesOf returns the state of each pass in those of the given partitions that exist.
-func (db *DB) MergeStatesOf(ctx context.Context, partitions []int64, passes int) ([]MergeState, error) {
+// MergeStates returns the state of each pass in those of the given partitions that exist.
+func (db *DB) MergeStates(ctx context.Context, partitions []int64, passes int) ([]MergeState, error) {
 	return queryRows(ctx, db, mergeDueSQL, Args{{"passes", passes}, {"partitions", partitions}}, pgx.RowToStructByPos[MergeState])
 }
 

@@ -168,7 +168,7 @@ func checkMigrated(ctx context.Context, conn *pgx.Conn, cfg Config, rights schem
 				ErrNotMigrated, cfg.Schema, f.name, rights.role, rights.owner)
 		}
 		if was != f.checksum() {
-			return fmt.Errorf("%w: %s was applied to schema %q with different contents; %s", ErrChangedText, f.name, cfg.Schema, changedTextFix)
+			return fmt.Errorf("%w: %s was applied to schema %q with different contents; %s", errChangedText, f.name, cfg.Schema, changedTextFix)
 		}
 	}
 	return recordFiles(ctx, conn, files)
@@ -196,7 +196,7 @@ func filesAndApplied(ctx context.Context, conn *pgx.Conn, migrations fs.FS, func
 	return shipped, applied, err
 }
 
-// changedTextFix is the advice for ErrChangedText.
+// changedTextFix is the advice for errChangedText.
 const changedTextFix = "keep the schema and its data, and run the build that last migrated it; " +
 	"if you edited a migration, undo the edit and put the change in a new one"
 
@@ -235,7 +235,7 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, cfg Config, files fs.FS)
 	}
 	for _, f := range shipped[:from] {
 		if was, ok := applied[f.name]; ok && was != f.checksum() {
-			return fmt.Errorf("%w: migration %s was applied to schema %q with different contents; %s", ErrChangedText, f.name, cfg.Schema, changedTextFix)
+			return fmt.Errorf("%w: migration %s was applied to schema %q with different contents; %s", errChangedText, f.name, cfg.Schema, changedTextFix)
 		}
 	}
 	if from == 0 {

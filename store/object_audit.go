@@ -73,7 +73,7 @@ func (db *DB) VerifyObject(ctx context.Context, in objects.Store, id uuid.UUID, 
 			continue
 		}
 		for _, after = range rows {
-			data, err := ReadReferenced(ctx, in, after.Data)
+			data, err := readReferenced(ctx, in, after.Data)
 			if errors.Is(err, ErrObjectDamaged) {
 				damaged(after, err)
 			} else if err != nil {

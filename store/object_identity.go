@@ -56,8 +56,8 @@ type ObjectStoreState struct {
 	BrokersWithout int    // live brokers that have no store configured
 }
 
-// ObjectStore returns the database's record of its object store.
-func (db *DB) ObjectStore(ctx context.Context) (ObjectStoreState, error) {
+// objectStoreState returns the database's record of its object store.
+func (db *DB) objectStoreState(ctx context.Context) (ObjectStoreState, error) {
 	return only(Query[ObjectStoreState](ctx, db, objectStoreReadSQL, Args{{"dead_ms", BrokerDeadAfter.Milliseconds()}}))
 }
 
@@ -84,7 +84,7 @@ func (s ObjectStoreState) Check(ctx context.Context, configured objects.Store) e
 
 // CheckObjectStore is ObjectStore followed by Check.
 func (db *DB) CheckObjectStore(ctx context.Context, configured objects.Store) (ObjectStoreState, error) {
-	state, err := db.ObjectStore(ctx)
+	state, err := db.objectStoreState(ctx)
 	if err == nil {
 		err = state.Check(ctx, configured)
 	}
@@ -94,7 +94,7 @@ func (db *DB) CheckObjectStore(ctx context.Context, configured objects.Store) (O
 // AttachObjectStore makes a store the cluster's, unless the cluster has one already. It can
 // be interrupted and run concurrently. Call CheckObjectStore afterwards.
 func (db *DB) AttachObjectStore(ctx context.Context, to objects.Store) error {
-	state, err := db.ObjectStore(ctx)
+	state, err := db.objectStoreState(ctx)
 	if err != nil || state.Recorded {
 		return err
 	}

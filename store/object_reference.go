@@ -112,8 +112,8 @@ func (refs References) Extract(extent []byte) ([]byte, error) {
 	return extent[:n], nil
 }
 
-// ReadReferenced returns the verified bytes that the data of a row refers to.
-func ReadReferenced(ctx context.Context, from objects.Store, data []byte) ([]byte, error) {
+// readReferenced returns the verified bytes that the data of a row refers to.
+func readReferenced(ctx context.Context, from objects.Store, data []byte) ([]byte, error) {
 	refs, err := DecodeReferences(data)
 	if err != nil {
 		return nil, err

@@ -19,7 +19,7 @@ import (
 const (
 	previousRelease       = "0.7.0"
 	previousSchemaVersion = 80
-	previousFeatureLevel  = FeatureWorkerGroups
+	previousFeatureLevel  = featureWorkerGroups
 )
 
 // excludableSchemaVersion is the schema version from which older releases are excluded. The migrations after it drop

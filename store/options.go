@@ -178,8 +178,8 @@ var ErrSourceOrCompact = errors.New("the record key cannot be the ID in a compac
 // ErrSourceNeedsWindow means that a queue would have a dedup source but no dedup window.
 var ErrSourceNeedsWindow = errors.New("a record ID source requires a deduplication window")
 
-// ErrTopicKeepsPartitions means that a topic would delete idle partitions.
-var ErrTopicKeepsPartitions = errors.New("a topic cannot delete idle partitions")
+// errTopicKeepsPartitions means that a topic would delete idle partitions.
+var errTopicKeepsPartitions = errors.New("a topic cannot delete idle partitions")
 
 // ConfigureMode says how Configure treats omitted options and a missing queue.
 type ConfigureMode int
@@ -267,7 +267,7 @@ func optionsError(err error) error {
 	case "queues_source_needs_window":
 		return fmt.Errorf("%w: %w", ErrSourceNeedsWindow, err)
 	case "queues_topic_keeps_partitions":
-		return fmt.Errorf("%w: %w", ErrTopicKeepsPartitions, err)
+		return fmt.Errorf("%w: %w", errTopicKeepsPartitions, err)
 	case "queues_source_or_compact":
 		return fmt.Errorf("%w: %w", ErrSourceOrCompact, err)
 	}

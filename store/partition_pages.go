@@ -11,8 +11,11 @@ func (db *DB) PartitionPage(ctx context.Context, queueID int64, from, limit int)
 	return inEpoch(queryWithEpoch(ctx, db, partitionPageSQL, Args{{"queue", queueID}, {"from", from}, {"limit", limit}}, scanPartition))
 }
 
-// SegmentsAtTime is SegmentAtTime for each partition and its time. A row is zero if there is no such
-// segment. Its Header is nil if the segment exceeds bytesMax or is in an object: use SegmentAtTime then.
+// SegmentsAtTime returns, for each partition, the first segment at or above the log start whose running maximum
+// timestamp is at least its time (milliseconds). Normally it holds the first record with such a timestamp. If the
+// maximum came from a record that has been deleted, the caller must scan the following segments.
+//
+// A row is zero if there is no such segment. Its Header is nil if the segment exceeds bytesMax or is in an object.
 func (db *DB) SegmentsAtTime(ctx context.Context, partitions, times []int64, bytesMax int) ([]SegmentRow, error) {
 	type numbered struct {
 		i int

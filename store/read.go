@@ -54,17 +54,10 @@ type SpanRead struct {
 // MaxBytes limits each span, and bytesMax the total. Earlier spans have priority, but if many spans
 // have data, a span may get less than its limit. A span's first segment may exceed MaxBytes if it
 // fits the rest of bytesMax. The first segment of the whole result is returned whatever its size.
-func (db *DB) Read(ctx context.Context, spans []ReadSpan, bytesMax int) ([]SpanRead, error) {
-	return db.readSpans(ctx, spans, bytesMax, false)
-}
-
-// ReadCommitted is Read up to the last stable offset, which may lie inside the last
-// segment. It also returns the aborted transactions, from the same snapshot.
-func (db *DB) ReadCommitted(ctx context.Context, spans []ReadSpan, bytesMax int) ([]SpanRead, error) {
-	return db.readSpans(ctx, spans, bytesMax, true)
-}
-
-func (db *DB) readSpans(ctx context.Context, spans []ReadSpan, bytesMax int, committed bool) ([]SpanRead, error) {
+//
+// With committed, it reads up to the last stable offset, which may lie inside the last segment. It then also returns
+// the aborted transactions, from the same snapshot.
+func (db *DB) Read(ctx context.Context, spans []ReadSpan, bytesMax int, committed bool) ([]SpanRead, error) {
 	reads, err := db.querySpans(ctx, spans, bytesMax, committed)
 	lists := make([][]SegmentRow, len(reads))
 	for i := range reads {
@@ -174,21 +167,6 @@ func (db *DB) Marks(ctx context.Context, partitions []int64) ([]Mark, error) {
 	return marks, nil
 }
 
-// SegmentAtTime returns the first segment at or above the log start whose running maximum timestamp
-// is at least ts (milliseconds), or ErrNotFound. Normally it holds the first record with a
-// timestamp of at least ts. If the maximum came from a record that has been deleted, the caller
-// must scan the following segments.
-func (db *DB) SegmentAtTime(ctx context.Context, partition, ts int64) (SegmentRow, error) {
-	return db.segmentAt(ctx, partition, &ts)
-}
-
-// MaxTimestampSegment returns the segment at which the running maximum timestamp reached its
-// current value, or ErrNotFound for an empty log. As with SegmentAtTime, the record with that
-// timestamp may have been deleted.
-func (db *DB) MaxTimestampSegment(ctx context.Context, partition int64) (SegmentRow, error) {
-	return db.segmentAt(ctx, partition, nil)
-}
-
 // SegmentHeader is the header of a segment that ends at End.
 type SegmentHeader struct {
 	End    int64
@@ -205,17 +183,6 @@ func (db *DB) SegmentHeaders(ctx context.Context, partition, from int64, bytesMa
 		err = row.Scan(&h.End, &h.Header)
 		return h, err
 	})
-}
-
-func (db *DB) segmentAt(ctx context.Context, partition int64, ts *int64) (SegmentRow, error) {
-	scan := func(row pgx.CollectableRow) (s SegmentRow, err error) {
-		err = row.Scan(&s.Partition, &s.End, &s.Base, &s.CreatedAt, &s.MaxTimestamp, &s.Epoch,
-			&s.Records, &s.Size, &s.Header, &s.Data)
-		return s, err
-	}
-	rows, err := queryRows(ctx, db, segmentAtTimeSQL, Args{{"partition", partition}, {"timestamp", ts}}, scan)
-	db.loadObjects(ctx, rows)
-	return only(rows, err)
 }
 
 // EpochEnd returns the partition's largest leader epoch that is at most epoch, and the offset at

@@ -2,7 +2,6 @@ package store_test
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -81,7 +80,7 @@ func TestReadBoundsBytesAndReturnsFirstWhole(t *testing.T) {
 	// ends returns the last offsets of the segments of each span.
 	ends := func(bytesMax int, spans ...store.ReadSpan) [][]int64 {
 		t.Helper()
-		reads, err := db.Read(t.Context(), spans, bytesMax)
+		reads, err := db.Read(t.Context(), spans, bytesMax, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -126,7 +125,7 @@ func TestReadBoundsBytesAndReturnsFirstWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	check(ends(much, store.ReadSpan{p[0], 11, much}, store.ReadSpan{p[0], 12, much}), nil, []int64{14, 15, 16})
-	reads, err := db.Read(t.Context(), []store.ReadSpan{{p[0], 3, 1}, {p[3], 0, 1}}, 1)
+	reads, err := db.Read(t.Context(), []store.ReadSpan{{p[0], 3, 1}, {p[3], 0, 1}}, 1, false)
 	if err != nil || reads[0].LogStart != 12 || reads[0].NextOffset != 17 || reads[0].LastStable != 17 || reads[1].LogStart != 0 || reads[1].NextOffset != 0 {
 		t.Errorf("marks are %+v, %v", reads, err)
 	}
@@ -150,7 +149,7 @@ func TestReadOfManyPartitionsWalksWhatItGives(t *testing.T) {
 		if n := rowsRead(t, pool, store.StatementText("segment_read"), "bigint[], bigint[], bigint[], bigint, boolean", args, "log_segments"); n != c.walked {
 			t.Errorf("%d bytes of %d partitions: %d segments were walked, want %d", c.bytes, parts, n, c.walked)
 		}
-		reads, err := db.Read(t.Context(), spans, c.bytes)
+		reads, err := db.Read(t.Context(), spans, c.bytes, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -177,7 +176,7 @@ func TestReadEndsAfterManyRows(t *testing.T) {
 	const much = 1 << 20
 	read := func(from int64) int {
 		t.Helper()
-		reads, err := db.Read(t.Context(), []store.ReadSpan{{Partition: p[0], MaxBytes: much}, {Partition: p[1], Offset: from, MaxBytes: much}}, much)
+		reads, err := db.Read(t.Context(), []store.ReadSpan{{Partition: p[0], MaxBytes: much}, {Partition: p[1], Offset: from, MaxBytes: much}}, much, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -265,24 +264,29 @@ func TestTimeAndEpochSearchAgreeWithScan(t *testing.T) {
 			}
 			return -1
 		}
-		end := func(s store.SegmentRow, err error) int64 {
-			if errors.Is(err, store.ErrNotFound) {
-				return -1
-			}
+		endAt := func(at int64) int64 {
+			found, err := db.SegmentsAtTime(t.Context(), []int64{id}, []int64{at}, 0)
 			if err != nil {
 				t.Fatal(err)
 			}
-			return s.End
+			if found[0].Partition == 0 {
+				return -1
+			}
+			return found[0].End
 		}
 		for at := int64(98); at <= ts+1; at++ {
 			want := first(func(s stored) bool { return s.maxTS >= at })
-			if got := end(db.SegmentAtTime(t.Context(), id, at)); got != want {
-				t.Errorf("round %d: SegmentAtTime(%d) ends at %d, want %d", round, at, got, want)
+			if got := endAt(at); got != want {
+				t.Errorf("round %d: the segment of time %d ends at %d, want %d", round, at, got, want)
 			}
 		}
 		want := first(func(s stored) bool { return s.maxTS == ts })
-		if got := end(db.MaxTimestampSegment(t.Context(), id)); got != want {
-			t.Errorf("round %d: MaxTimestampSegment ends at %d, want %d", round, got, want)
+		newest, err := store.Query[int64](t.Context(), db, store.NewestTimestampsSQL, store.Args{{"partitions", []int64{id}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := endAt(newest[0]); got != want {
+			t.Errorf("round %d: the segment of the newest time ends at %d, want %d", round, got, want)
 		}
 		for e := int32(0); e <= epoch+1; e++ {
 			wantEpoch, wantEnd := e, int64(0) // an epoch older than every segment ends at the log's start
@@ -313,7 +317,7 @@ func TestReadsOfSegmentsKeepNobodyOut(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 4 * db.Config().ReadConns {
 		wg.Go(func() {
-			if _, err := db.Read(t.Context(), []store.ReadSpan{{Partition: p[0], MaxBytes: 1}}, 1); err != nil {
+			if _, err := db.Read(t.Context(), []store.ReadSpan{{Partition: p[0], MaxBytes: 1}}, 1, false); err != nil {
 				t.Errorf("Read: %v", err)
 			}
 		})

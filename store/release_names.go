@@ -17,9 +17,9 @@ var unnumbered = []struct {
 // shortCommitMin is the length of the shortest commit that git describe prints.
 const shortCommitMin = 7
 
-// ReleaseName returns the number of the release that reports its commit as its version. It returns
+// releaseName returns the number of the release that reports its commit as its version. It returns
 // any other version unchanged.
-func ReleaseName(version string) string {
+func releaseName(version string) string {
 	for _, r := range unnumbered {
 		if len(version) >= shortCommitMin && strings.HasPrefix(r.commit, version) {
 			return r.number
@@ -28,11 +28,11 @@ func ReleaseName(version string) string {
 	return version
 }
 
-// Release returns the broker's version for display. It is like [ReleaseName], but also recognizes
+// Release returns the broker's version for display. It is like [releaseName], but also recognizes
 // a release that reports "devel" or nothing, by its feature level.
 func (b BrokerRow) Release() string {
 	if b.Version != "devel" && b.Version != "" {
-		return ReleaseName(b.Version)
+		return releaseName(b.Version)
 	}
 	var entry string
 	if i := slices.IndexFunc(b.Functions, func(f string) bool { return strings.HasPrefix(f, "feature_level=") }); i >= 0 {

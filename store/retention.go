@@ -7,18 +7,14 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// DueRow describes the retention work in one partition.
-type DueRow struct {
+// RetentionCheck describes the retention work in one partition, and when to check it again.
+type RetentionCheck struct {
 	Partition int64
 	// LogStart is the offset to which the log start may rise, or -1 if nothing has expired.
 	LogStart int64
 	// Sidecar means that the oldest row of log_txns (the "sidecar") has expired.
 	Sidecar bool
-}
 
-// RetentionCheck is a DueRow with what is needed to serve many partitions at once, and to plan the next check.
-type RetentionCheck struct {
-	DueRow
 	Queue int64
 	// LastBytes is the size of the segments below LogStart if they are few and the partition's last, and otherwise -1.
 	LastBytes  int64

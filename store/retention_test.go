@@ -19,9 +19,9 @@ func TestRetentionRaisesLogStartThenDeletesSegments(t *testing.T) {
 	for i := range 5 {
 		l.append(l.db, l.segment(0, 0, i))
 	}
-	due := func() store.DueRow {
+	due := func() store.RetentionCheck {
 		t.Helper()
-		rows, err := l.db.RetentionDue(t.Context(), 0, 10, 100, 900)
+		rows, err := l.db.CheckRetention(t.Context(), l.parts, 100, 900)
 		if err != nil || len(rows) != 1 {
 			t.Fatalf("%d rows, %v; want one", len(rows), err)
 		}
@@ -39,10 +39,10 @@ func TestRetentionRaisesLogStartThenDeletesSegments(t *testing.T) {
 	if d := due(); d.LogStart != 3 {
 		t.Fatalf("%+v, want the log to start at 3", d)
 	}
-	if at, err := l.db.RaiseLogStart(t.Context(), l.parts[0], 3); err != nil || at != 3 {
+	if at, err := storetest.RaiseLogStart(t, l.db, l.parts[0], 3); err != nil || at != 3 {
 		t.Fatalf("log start %d, %v; want 3", at, err)
 	}
-	if at, err := l.db.RaiseLogStart(t.Context(), l.parts[0], 1); err != nil || at != 3 {
+	if at, err := storetest.RaiseLogStart(t, l.db, l.parts[0], 1); err != nil || at != 3 {
 		t.Fatalf("log start %d, %v after asking for 1; want 3: it never goes back", at, err)
 	}
 	for _, want := range []int{2, 1, 0} {
@@ -56,13 +56,13 @@ func TestRetentionRaisesLogStartThenDeletesSegments(t *testing.T) {
 	if d := due(); d.LogStart != 4 {
 		t.Fatalf("%+v, want the leftovers below 4 seen", d)
 	}
-	if at, err := l.db.RaiseLogStart(t.Context(), l.parts[0], 99); err != nil || at != 5 {
+	if at, err := storetest.RaiseLogStart(t, l.db, l.parts[0], 99); err != nil || at != 5 {
 		t.Fatalf("log start %d, %v after asking for 99; want the log's end 5", at, err)
 	}
 	l.want(l.append(l.db, l.segment(0, 0, 9))[0], store.SegmentStored, 5, 5, 6)
 }
 
-// The cost of RetentionDue must not depend on the length of a log, because each round checks all
+// The cost of CheckRetention must not depend on the length of a log, because each round checks all
 // partitions and most have nothing to delete.
 func TestALookForWhatHasExpiredReadsOneRowOfALog(t *testing.T) {
 	t.Parallel()
@@ -71,7 +71,7 @@ func TestALookForWhatHasExpiredReadsOneRowOfALog(t *testing.T) {
 	l.exec(`UPDATE queues SET retention_ms = 60000, retention_bytes = -1`)
 	l.exec(`INSERT INTO log_segments SELECT p.id, n, n, clock_timestamp(), n, 1, 1, 1, 'header', 'data' FROM log_partitions p, generate_series(0, $1::integer - 1) n`, rows)
 	l.exec(`INSERT INTO log_txns SELECT p.id, n, n, clock_timestamp(), n, n, n, '{}' FROM log_partitions p, generate_series(0, $1::integer - 1) n`, rows)
-	if rows, err := l.db.RetentionDue(t.Context(), 0, 10, 500, 900); err != nil || len(rows) != parts || rows[0].LogStart != -1 {
+	if rows, err := l.db.CheckRetention(t.Context(), l.parts, 500, 900); err != nil || len(rows) != parts || rows[0].LogStart != -1 {
 		t.Fatalf("%+v, %v; want %d partitions in which nothing is due", rows, err, parts)
 	}
 	function, err := os.ReadFile("schema/functions/retention/retention_due.sql")
@@ -150,7 +150,7 @@ func TestRetentionBySizeKeepsThatManyBytes(t *testing.T) {
 	l.exec(`UPDATE log_segments SET size = 100, total_size = 100 * (end_offset + 1)`)
 	for _, c := range []struct{ keep, start int64 }{{501, -1}, {500, -1}, {401, -1}, {400, 1}, {399, 1}, {201, 2}, {200, 3}, {1, 4}, {0, 5}, {-1, -1}} {
 		l.exec(`UPDATE queues SET retention_bytes = $1`, c.keep)
-		rows, err := l.db.RetentionDue(t.Context(), 0, 10, 2, 900)
+		rows, err := l.db.CheckRetention(t.Context(), l.parts, 2, 900)
 		if err != nil || len(rows) != 2 {
 			t.Fatalf("%d rows, %v; want two", len(rows), err)
 		}
@@ -161,7 +161,7 @@ func TestRetentionBySizeKeepsThatManyBytes(t *testing.T) {
 	// With limits on both time and size, the one that deletes more applies.
 	l.exec(`UPDATE queues SET retention_bytes = 400, retention_ms = 60000`)
 	l.exec(`UPDATE log_segments SET created_at = created_at - interval '61 s' WHERE end_offset < 2`)
-	if rows, err := l.db.RetentionDue(t.Context(), 0, 10, 100, 900); err != nil || rows[0].LogStart != 2 {
+	if rows, err := l.db.CheckRetention(t.Context(), l.parts, 100, 900); err != nil || rows[0].LogStart != 2 {
 		t.Errorf("log start %d, %v; want 2", rows[0].LogStart, err)
 	}
 }
@@ -178,7 +178,7 @@ func TestSidecarIsKeptForTheCompletedRetention(t *testing.T) {
 		n   int
 	}{{"7199 s", false, 0}, {"7201 s", true, 1}} {
 		l.exec(`UPDATE log_txns SET created_at = clock_timestamp() - $1::text::interval`, c.age)
-		rows, err := l.db.RetentionDue(t.Context(), 0, 10, 100, 900)
+		rows, err := l.db.CheckRetention(t.Context(), l.parts, 100, 900)
 		if err != nil || rows[0].Sidecar != c.due {
 			t.Errorf("rows of %s: due %v, %v; want %v", c.age, rows[0].Sidecar, err, c.due)
 		}
@@ -236,7 +236,7 @@ func TestNothingIsDueWhereOnlyTheNewestRowIsLeft(t *testing.T) {
 	}
 	l.exec(`UPDATE log_txns SET created_at = created_at - interval '1 day'`)
 	for _, want := range []bool{true, false} {
-		rows, err := l.db.RetentionDue(t.Context(), 0, 10, 100, 900)
+		rows, err := l.db.CheckRetention(t.Context(), l.parts, 100, 900)
 		if err != nil || len(rows) != 2 || rows[0].Sidecar != want || rows[1].Sidecar {
 			t.Fatalf("%+v, %v; want the first due: %v", rows, err, want)
 		}
@@ -246,15 +246,13 @@ func TestNothingIsDueWhereOnlyTheNewestRowIsLeft(t *testing.T) {
 	}
 }
 
-// The partitions of deleted queues count toward the limit, because a caller treats a short result
-// as the last page.
-func TestDeletedQueuesTakePartInTheCount(t *testing.T) {
+func TestNothingIsDueInADeletedQueue(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 60, 3)
 	l.append(l.db, l.segment(0, 60, 1))
 	l.exec(`UPDATE log_partitions SET start_offset = 1`)
 	l.exec(`UPDATE queues SET deleted_at = now()`)
-	rows, err := l.db.RetentionDue(t.Context(), 0, 2, 100, 900)
+	rows, err := l.db.CheckRetention(t.Context(), l.parts[:2], 100, 900)
 	if err != nil || len(rows) != 2 || rows[1].Partition != l.parts[1] {
 		t.Fatalf("%+v, %v; want both partitions looked at", rows, err)
 	}
@@ -279,7 +277,7 @@ func TestLogStartIsRaisedUnderTheLock(t *testing.T) {
 	other := openNamed(t, l.db.Config(), nil)
 	done := make(chan error, 1)
 	go func() {
-		at, err := other.RaiseLogStart(t.Context(), l.parts[0], 1)
+		at, err := storetest.RaiseLogStart(t, other, l.parts[0], 1)
 		if err == nil && at != 3 {
 			err = fmt.Errorf("the log starts at %d, want 3", at)
 		}
@@ -307,7 +305,7 @@ func TestRetentionByConsumptionWaitsForAllItsGroups(t *testing.T) {
 	}
 	f := func(what string, want int64) {
 		t.Helper()
-		rows, err := l.db.RetentionDue(t.Context(), 0, 10, 100, 900)
+		rows, err := l.db.CheckRetention(t.Context(), l.parts, 100, 900)
 		if err != nil || len(rows) != 1 || rows[0].LogStart != want {
 			t.Errorf("%s: %+v, %v; want the log to start at %d", what, rows, err, want)
 		}
@@ -326,7 +324,7 @@ func TestRetentionByConsumptionWaitsForAllItsGroups(t *testing.T) {
 	f("one has none", -1)
 	commit("b", 7)
 	f("the slower one is inside a segment", 4)
-	if _, err := l.db.RaiseLogStart(t.Context(), l.parts[0], 4); err != nil {
+	if _, err := storetest.RaiseLogStart(t, l.db, l.parts[0], 4); err != nil {
 		t.Fatal(err)
 	}
 	if n, _, err := l.db.PurgeSegments(t.Context(), l.parts[0], 10, 1<<20); err != nil || n != 2 {

@@ -200,10 +200,8 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 
 // ShareScan is the result of ScanShares.
 type ShareScan struct {
-	Due []ShareKey // these need SweepShare
-	// Crowded is always empty. Due includes the states that it listed.
-	Crowded []ShareKey
-	Next    ShareKey // continues the scan; zero at its end
+	Due  []ShareKey // these need SweepShare
+	Next ShareKey   // continues the scan; zero at its end
 	// In is the time until the first record lock ends, or nil. Only CheckShares sets it.
 	In *time.Duration
 }

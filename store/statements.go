@@ -300,7 +300,6 @@ var (
 	olderReleasesExcludeSQL = connStatement("older_releases_exclude")
 	olderFunctionsRefuseSQL = connStatement("older_functions_refuse")
 	featureLevelDeclareSQL  = connStatement("feature_level_declare")
-	featureLevelRaiseSQL    = statement("feature_level_raise", kindWrite, poolAdmin, "raise feature level")
 	versionCommentSQL       = connStatement("version_comment")
 	versionStatedSQL        = connStatement("version_stated")
 	tablesSubscribedSQL     = connStatement("tables_subscribed")
@@ -362,7 +361,6 @@ var (
 var (
 	segmentReadSQL      = statement("segment_read", kindRead, poolBulkRead, "read")
 	markListSQL         = statement("mark_list", kindRead, poolRead, "read watermarks")
-	segmentAtTimeSQL    = statement("segment_at_time", kindRead, poolRead, "find segment by time")
 	segmentHeadersSQL   = statement("segment_headers", kindRead, poolRead, "read segment headers")
 	epochEndSQL         = statement("epoch_end", kindRead, poolRead, "find epoch end")
 	segmentGaplessSQL   = statement("segment_gapless", kindRead, poolRead, "count messages")
@@ -405,11 +403,9 @@ var (
 
 // The statements of query/retention.sql.
 var (
-	retentionDueSQL          = statement("retention_due", kindRead, poolAdmin, "find expired data")
 	retentionCheckSQL        = statement("retention_check", kindRead, poolAdmin, "find expired data")
 	retentionRaiseSQL        = statement("retention_raise", kindWrite, poolAdmin, "raise log start")
 	partitionsDeleteIdleSQL  = statement("partitions_delete_idle", kindPoll, poolAdmin, "delete idle partitions")
-	logStartRaiseSQL         = statement("log_start_raise", kindWrite, poolAdmin, "raise log start")
 	segmentsPurgeSQL         = statement("segments_purge", kindPoll, poolAdmin, "purge segments")
 	segmentsPurgeManySQL     = statement("segments_purge_many", kindPoll, poolAdmin, "purge segments")
 	txnsPurgeManySQL         = statement("txns_purge_many", kindPoll, poolAdmin, "purge dedup IDs")

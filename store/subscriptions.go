@@ -27,13 +27,13 @@ type Subscription struct {
 // QueuePattern selects queues by name and labels. An empty field matches all queues.
 type QueuePattern struct{ Queue, Namespace, Task string }
 
-// SubscribeAs records where a group starts in the queues. Existing subscriptions are not changed.
+// Subscribe records where a group starts in the queues. Existing subscriptions are not changed.
 //
 // It subscribes one kind of group, and returns the group's kind in each queue. If
 // any differs, nothing is stored. An empty kind accepts ordered and unordered subscriptions, and
 // creates the kind that each queue's options name. Here and in SubscriptionCheck, an unordered group
 // that keeps order by key has the kind "key".
-func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s Subscription, kind GroupKind) ([]GroupKind, error) {
+func (db *DB) Subscribe(ctx context.Context, queues []int64, group string, s Subscription, kind GroupKind) ([]GroupKind, error) {
 	from := orNull(s.From)
 	var ago *int64
 	var pattern []string
@@ -59,7 +59,7 @@ func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s S
 	}))
 }
 
-// SubscriptionCheck asks whether SubscribeAs has anything to store for a group.
+// SubscriptionCheck asks whether Subscribe has anything to store for a group.
 type SubscriptionCheck struct {
 	Group   string
 	Queues  []int64

@@ -22,9 +22,9 @@ func (db *DB) TimerTotals(ctx context.Context) (TimerTotals, error) {
 	return only(Query[TimerTotals](ctx, db, timerTotalsSQL, Args{{"count_max", timerTotalsCounted}}))
 }
 
-// TimerQueuesAfter returns the names of up to rowsMax queues that have timers, in order, starting
+// TimerQueues returns the names of up to rowsMax queues that have timers, in order, starting
 // with the first name above after.
-func (db *DB) TimerQueuesAfter(ctx context.Context, after string, rowsMax int) ([]string, error) {
+func (db *DB) TimerQueues(ctx context.Context, after string, rowsMax int) ([]string, error) {
 	return Query[string](ctx, db, timerQueuesSQL, Args{{"limit", rowsMax}, {"after", after}})
 }
 

@@ -173,13 +173,13 @@ type FiringTimer struct {
 	NextIDHi, NextIDLo int64
 }
 
-// FireTimersWithin appends the messages of due timers and deletes or moves the timers, in one autocommit call.
+// FireTimers appends the messages of due timers and deletes or moves the timers, in one autocommit call.
 // The timers must be sorted by partition. res holds the result that Append would return for each. fired
 // is false for a timer that was deleted, rescheduled, locked or not due. After ErrOutcomeUnknown, a
 // retry fires only the timers that the first attempt did not.
 //
 // It reports SegmentBusy for a partition that stays locked for wait. Zero sets no limit.
-func (db *DB) FireTimersWithin(ctx context.Context, timers []FiringTimer, wait time.Duration) (res []SegmentResult, fired []bool, err error) {
+func (db *DB) FireTimers(ctx context.Context, timers []FiringTimer, wait time.Duration) (res []SegmentResult, fired []bool, err error) {
 	conn, err := db.acquire(ctx, timersFireSQL)
 	if err != nil {
 		return nil, nil, err

@@ -29,13 +29,9 @@ func forLease(id uuid.UUID, ordered, unordered *Statement) *Statement {
 }
 
 // LeasedRanges returns the ascending offset ranges that an unordered lease holds in a partition.
-func (db *DB) LeasedRanges(ctx context.Context, group string, partition int64, lease uuid.UUID) ([][2]int64, error) {
-	return Query[[2]int64](ctx, db, unorderedLeasedSQL, Args{{"group", group}, {"partition", partition}, {"lease", lease.String()}, {"canceled", false}})
-}
-
-// AwaitedRanges is LeasedRanges with the messages that were canceled under the lease and await its ack.
-func (db *DB) AwaitedRanges(ctx context.Context, group string, partition int64, lease uuid.UUID) ([][2]int64, error) {
-	return Query[[2]int64](ctx, db, unorderedLeasedSQL, Args{{"group", group}, {"partition", partition}, {"lease", lease.String()}, {"canceled", true}})
+// With canceled, it adds the messages that were canceled under the lease and await its ack.
+func (db *DB) LeasedRanges(ctx context.Context, group string, partition int64, lease uuid.UUID, canceled bool) ([][2]int64, error) {
+	return Query[[2]int64](ctx, db, unorderedLeasedSQL, Args{{"group", group}, {"partition", partition}, {"lease", lease.String()}, {"canceled", canceled}})
 }
 
 // CompletedOffsets returns the ascending offsets that an unordered lease received in a partition and

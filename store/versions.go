@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -17,18 +16,15 @@ import (
 // broker that supports less. docs/contributing.md says how to add a level.
 type FeatureLevel int32
 
-// FeatureWorkerGroups is the level of release 0.7.0, which every cluster has. It added the queue option workerGroups
+// featureWorkerGroups is the level of release 0.7.0, which every cluster has. It added the queue option workerGroups
 // and repeating timers.
-const FeatureWorkerGroups FeatureLevel = 7
+const featureWorkerGroups FeatureLevel = 7
 
-// FeatureOrderedReplays allows replays to ordered groups, which an older broker would never deliver.
-const FeatureOrderedReplays FeatureLevel = 8
+// featureOrderedReplays allows replays to ordered groups, which an older broker would never deliver.
+const featureOrderedReplays FeatureLevel = 8
 
 // newestFeatureLevel is the highest level this binary supports.
-const newestFeatureLevel = FeatureOrderedReplays
-
-// outdatedBrokerGrace is how long a silent broker still holds the feature level back.
-const outdatedBrokerGrace = time.Minute
+const newestFeatureLevel = featureOrderedReplays
 
 // versions is the stored state that decides which binaries may use a schema.
 type versions struct {

@@ -12,13 +12,9 @@ type writeDeadlineKey struct{}
 // WithWriteDeadline returns a context with which PostgreSQL refuses a call that arrives after deadline, by its own
 // clock. The call then fails with ErrUnavailable. Unlike a deadline of the context, this stops a call that was
 // already sent. It applies to appends, transactions, key-value operations and changes of timers.
-func WithWriteDeadline(ctx context.Context, deadline time.Time) context.Context {
-	return WithWriteDeadlineFunc(ctx, func() time.Time { return deadline })
-}
-
-// WithWriteDeadlineFunc is WithWriteDeadline for a deadline that moves. It calls deadline once the call has its
-// connection, because the wait for one can be long while commits are slow.
-func WithWriteDeadlineFunc(ctx context.Context, deadline func() time.Time) context.Context {
+//
+// It calls deadline once the call has its connection, because the wait for one can be long while commits are slow.
+func WithWriteDeadline(ctx context.Context, deadline func() time.Time) context.Context {
 	return context.WithValue(ctx, writeDeadlineKey{}, deadline)
 }
 

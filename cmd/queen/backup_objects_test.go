@@ -46,7 +46,7 @@ func checkBackupHoldsObjects(t *testing.T, dataDir string) {
 	}
 	defer conn.Close(ctx) // rolls back
 	held := false
-	err = localpg.BackupWith(ctx, localpg.Config{DataDir: dataDir}, io.Discard, func(_, _ int64) {}, func(*tar.Writer) error {
+	err = localpg.Backup(ctx, localpg.Config{DataDir: dataDir}, io.Discard, func(_, _ int64) {}, func(*tar.Writer) error {
 		tx, err := conn.Begin(ctx)
 		if err != nil {
 			return err

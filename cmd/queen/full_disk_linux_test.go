@@ -172,7 +172,7 @@ func checkStalledBackupYields(t *testing.T, disk, dataDir string) {
 		t.Fatal(err)
 	}
 	defer conn.Close(ctx)
-	err = localpg.BackupWith(ctx, localpg.Config{DataDir: dataDir}, io.Discard, func(_, _ int64) {}, func(*tar.Writer) (err error) {
+	err = localpg.Backup(ctx, localpg.Config{DataDir: dataDir}, io.Discard, func(_, _ int64) {}, func(*tar.Writer) (err error) {
 		for held := true; held && err == nil; <-time.After(20 * time.Millisecond) {
 			err = errors.Join(setFree(20<<20), conn.QueryRow(ctx, `SELECT count(*) > 0 FROM pg_replication_slots`).Scan(&held))
 		}

@@ -17,7 +17,7 @@ func init() {
 	add("retention does not check again", change{
 		"queen/internal/maintenance/expire.go",
 		"start, postponed, err := svc.db.ApplyRetention(ctx, d.Partition, retentionRowsMax)",
-		"start, err := svc.db.RaiseLogStart(ctx, d.Partition, d.LogStart); postponed := false",
+		"starts, err := svc.db.PurgeLogs(ctx, []int64{d.Partition}, []int64{d.LogStart}); start, postponed := append(starts, -1)[0], false",
 	})
 	add("a later queue skips its first messages", change{"subscriptions_add.sql", "IF p_selection IS NOT NULL THEN", "IF false THEN"})
 	add("a postponed delivery counts", change{"share_ack.sql", "GREATEST(v_part.deliveries - 1, 0)", "v_part.deliveries"})

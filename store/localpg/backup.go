@@ -55,13 +55,10 @@ const prepareBackupSQL = `SELECT (SELECT sum(pg_database_size(oid))::bigint FROM
 // Backup writes a consistent copy of the running server in cfg.DataDir to w. It includes
 // everything committed before the call. It is a physical backup, because the snapshot of a
 // dump would delay vacuum and slow the broker down.
-func Backup(ctx context.Context, cfg Config, w io.Writer, progress Progress) error {
-	return BackupWith(ctx, cfg, w, progress, func(*tar.Writer) error { return nil })
-}
-
-// BackupWith is Backup with further files, which appendix writes after the database is copied.
+//
+// appendix writes further files after the database is copied.
 // A physical replication slot exists from before the copy until appendix returns.
-func BackupWith(ctx context.Context, cfg Config, w io.Writer, progress Progress, appendix func(*tar.Writer) error) error {
+func Backup(ctx context.Context, cfg Config, w io.Writer, progress Progress, appendix func(*tar.Writer) error) error {
 	url, err := URLOf(cfg.DataDir)
 	if err != nil {
 		return err

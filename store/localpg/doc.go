@@ -35,7 +35,6 @@
 //	locate.go     finding the PostgreSQL binaries
 //	account.go    choosing the user that runs the server
 //	directory.go  directory ownership and permissions
-//	datadir.go    the data directory lock and the memory size, from package datadir
 //	initdb.go     creating the cluster atomically
 //	settings.go   queen.conf and the settings that cannot be overridden
 //	disk.go       the disk guard, which is in internal/diskguard

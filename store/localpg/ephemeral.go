@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"queenmq/store/datadir"
 	"queenmq/store/localpg/internal/tempdir"
 )
 
@@ -73,8 +74,8 @@ func ephemeralSettings() map[string]string {
 
 // stopAbandoned ends the server that a killed broker has left in a temporary directory.
 func stopAbandoned(dataDir string) error {
-	unlock, err := Lock(dataDir) // fails if someone has started an ordinary broker there
-	if errors.Is(err, ErrInUse) {
+	unlock, err := datadir.Lock(dataDir) // fails if someone has started an ordinary broker there
+	if errors.Is(err, datadir.ErrInUse) {
 		return err
 	} else if err == nil { // a full disk must not prevent the removal
 		defer func() { _ = unlock() }()

@@ -184,3 +184,10 @@ func openTempDir(t *testing.T) string {
 	}
 	return dir
 }
+
+// PID returns the process id of the postmaster, or 0 if none is running.
+func (s *Server) PID() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.pid
+}

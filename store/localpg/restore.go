@@ -14,6 +14,8 @@ import (
 	"runtime"
 	"slices"
 
+	"queenmq/store/datadir"
+
 	"github.com/klauspost/compress/zstd"
 )
 
@@ -26,13 +28,10 @@ const (
 // Restore creates the cluster of cfg.DataDir from a backup. It never replaces a cluster.
 // The copy is extracted and recovered in a staging directory, where finish is called with
 // its URL, and moves into place only if all of that succeeds.
-func Restore(ctx context.Context, cfg Config, backup io.Reader, progress Progress, finish func(url string) error) error {
-	return RestoreWith(ctx, cfg, backup, progress, func(*tar.Reader) error { return nil }, finish)
-}
-
-// RestoreWith is Restore, and passes the files that BackupWith added to appendix. The backup's
-// checksum is verified after appendix and before finish.
-func RestoreWith(ctx context.Context, cfg Config, backup io.Reader, progress Progress, appendix func(*tar.Reader) error, finish func(url string) error) (err error) {
+//
+// appendix gets the further files of Backup. The backup's checksum is verified after appendix and
+// before finish.
+func Restore(ctx context.Context, cfg Config, backup io.Reader, progress Progress, appendix func(*tar.Reader) error, finish func(url string) error) (err error) {
 	in, err := zstd.NewReader(backup, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(zstdWindowMax))
 	if err != nil {
 		return err
@@ -47,7 +46,7 @@ func RestoreWith(ctx context.Context, cfg Config, backup io.Reader, progress Pro
 	if err != nil {
 		return err
 	}
-	release, err := Lock(dataDir)
+	release, err := datadir.Lock(dataDir)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func TestRestoreRejectsInvalidBackups(t *testing.T) {
 	dir := openTempDir(t)
 	f := func(want string, backup []byte) {
 		t.Helper()
-		err := Restore(t.Context(), Config{DataDir: dir}, bytes.NewReader(backup), func(_, _ int64) {}, func(string) error { return nil })
+		err := Restore(t.Context(), Config{DataDir: dir}, bytes.NewReader(backup), func(_, _ int64) {}, func(*tar.Reader) error { return nil }, func(string) error { return nil })
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"queenmq/store/datadir"
 	"queenmq/store/internal/wait"
 	"queenmq/store/localpg/internal/diskguard"
 	"queenmq/store/localpg/internal/tempdir"
@@ -89,7 +90,7 @@ func prepare(ctx context.Context, cfg Config) (_ *Server, err error) {
 		return nil, err
 	}
 	diskguard.PrepareStart(filepath.Join(dataDir, "pg"))
-	unlock, err := Lock(dataDir)
+	unlock, err := datadir.Lock(dataDir)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +137,7 @@ func prepare(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if cfg.ephemeral == nil {
 		compression = walCompression(ctx, s.bin, as, s.pgDir)
 	}
-	tuned := tunedSettings(MemoryBytes(), compression)
+	tuned := tunedSettings(datadir.MemoryBytes(), compression)
 	if cfg.GuardDisk {
 		maps.Copy(tuned, diskguard.WALSettings(s.pgDir))
 	}
@@ -284,13 +285,3 @@ func (s *Server) Err() error {
 
 // DataDir returns the data directory with symlinks resolved.
 func (s *Server) DataDir() string { return s.dataDir }
-
-// PID returns the process id of the postmaster, or 0 if none is running.
-func (s *Server) PID() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.pid
-}
-
-// Version is the major version of the server.
-func (s *Server) Version() int { return s.bin.major }

@@ -18,6 +18,7 @@ import (
 
 	"queenmq/compat/testkit/logs"
 	"queenmq/compat/testkit/poll"
+	"queenmq/store/datadir"
 )
 
 func TestFirstStartAndRestart(t *testing.T) {
@@ -109,7 +110,7 @@ func TestFolderInUseIsRefused(t *testing.T) {
 	s := start(t, Config{DataDir: filepath.Join(openTempDir(t), "q")})
 	pid := s.PID()
 	_, err := Start(t.Context(), Config{DataDir: s.DataDir()})
-	if !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), "process "+strconv.Itoa(os.Getpid())) {
+	if !errors.Is(err, datadir.ErrInUse) || !strings.Contains(err.Error(), "process "+strconv.Itoa(os.Getpid())) {
 		t.Errorf("second start: %v, want ErrInUse naming process %d", err, os.Getpid())
 	}
 	if ask(t, s, "SELECT 'alive'") != "alive" || s.PID() != pid {

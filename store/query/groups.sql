@@ -217,7 +217,7 @@ SELECT q.name
  ORDER BY q.name
 
 -- name: idle_queues
--- The queues that delete messages once groups have completed them, as in the statement retention_due: at most @limit,
+-- The queues that delete messages once groups have completed them, as in the function retention_due: at most @limit,
 -- the smallest first. total counts all of them.
 -- Locks: none. It reads the table queues once.
 SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, q.worker_groups,
@@ -251,7 +251,7 @@ SELECT EXISTS (
 -- The groups of @queue in the partitions numbered from @from to below @below, including the names in @groups. Retention
 -- waits for the group @groups[i] in the partitions with ids above @above[i]. With @all_readers, it waits for all readers.
 --
--- A group keeps messages in a partition if the statement retention_due waits for it there, and another group has
+-- A group keeps messages in a partition if the function retention_due waits for it there, and another group has
 -- passed a whole segment that it has yet to finish. waiting_ms is how long the oldest of them has been due
 -- for the group. inactive_ms is the time since its last commit or the end of its last lease, and is
 -- null if it has had neither. reads is false for a name that is only in @groups. A paused group is not idle, and

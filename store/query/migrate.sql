@@ -161,10 +161,6 @@ $$
 -- Tells the refuse_outdated_broker triggers that this session supports feature level @level.
 SELECT set_config('queen.feature_level', @level::integer::text, false)
 
--- name: feature_level_raise
--- The call of feature_level_use.
-SELECT WHERE feature_level_use(@level, @silent_ms)
-
 -- name: version_comment
 -- Copies the schema version into a comment, which a dump without rows keeps. Locks: schema_version, against vacuum only.
 DO $$

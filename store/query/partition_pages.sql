@@ -10,9 +10,13 @@ SELECT p.id, p.queue_id, p.number, p.name, p.start_offset, COALESCE(t.next_offse
  ORDER BY p.number
 
 -- name: segments_at_time
--- segment_at_time for each of @partitions and its time in @times. i is the index in @partitions, from 1. The header
--- and the data are null if together they exceed @bytes_max bytes.
--- Indexes: log_partitions_pkey, log_segments_pkey.
+-- For each of @partitions, the first segment at or above its log start whose running maximum timestamp is at least its
+-- time in @times, if there is one. i is the index in @partitions, from 1. The header and the data are null if together
+-- they exceed @bytes_max bytes.
+--
+-- max_timestamp never decreases along the log, so this is a binary search. Each step reads the first segment that ends at or
+-- above the middle. The end offsets from lo to hi are still unchecked, and best is the lowest that is known to qualify.
+-- Indexes: log_partitions_pkey, log_segments_pkey (about 20 lookups for a million offsets).
 SELECT u.i, g.partition_id, g.end_offset, g.base_offset, g.created_at, g.max_timestamp, g.leader_epoch, g.records, g.size,
        CASE WHEN g.small THEN g.header END, CASE WHEN g.small THEN g.data END
   FROM unnest(@partitions::bigint[], @times::bigint[]) WITH ORDINALITY u(id, wanted, i)

@@ -70,38 +70,6 @@ SELECT s.i, p.start_offset, COALESCE(t.next_offset, 0), COALESCE(g.leader_epoch,
   LEFT JOIN LATERAL (SELECT x.leader_epoch FROM log_segments x WHERE x.partition_id = s.partition_id
                       ORDER BY x.end_offset DESC LIMIT 1) g ON true
 
--- name: segment_at_time
--- The first segment of @partition, at or above its log start, whose running
--- maximum timestamp is at least @timestamp; with @timestamp NULL, at least that of the last
--- segment. It returns no row if there is none.
---
--- max_timestamp never decreases along the log, so this is a binary search. Each step reads the first segment that ends at or
--- above the middle. The end offsets from lo to hi are still unchecked, and best is the lowest that is known to qualify.
--- Indexes: log_partitions_pkey, log_segments_pkey (about 20 lookups for a million offsets).
-WITH RECURSIVE last AS MATERIALIZED (
-    SELECT p.start_offset, g.end_offset, COALESCE(@timestamp::bigint, g.max_timestamp) AS wanted
-      FROM log_partitions p
-      CROSS JOIN LATERAL (SELECT x.end_offset, x.max_timestamp FROM log_segments x WHERE x.partition_id = p.id
-                           ORDER BY x.end_offset DESC LIMIT 1) g
-     WHERE p.id = @partition AND g.end_offset >= p.start_offset AND g.max_timestamp >= COALESCE(@timestamp::bigint, g.max_timestamp)
-), search AS (
-    SELECT l.start_offset AS lo, l.end_offset - 1 AS hi, l.end_offset AS best, l.wanted FROM last l
-    UNION ALL
-    SELECT CASE WHEN g.max_timestamp < s.wanted THEN g.end_offset + 1 ELSE s.lo END,
-           CASE WHEN g.max_timestamp < s.wanted THEN s.hi ELSE (s.lo + s.hi) / 2 - 1 END,
-           CASE WHEN g.max_timestamp < s.wanted THEN s.best ELSE g.end_offset END, s.wanted
-      FROM search s
-      CROSS JOIN LATERAL (SELECT x.end_offset, x.max_timestamp FROM log_segments x
-                           WHERE x.partition_id = @partition AND x.end_offset >= (s.lo + s.hi) / 2
-                           ORDER BY x.end_offset LIMIT 1) g
-     WHERE s.lo <= s.hi
-)
-SELECT g.partition_id, g.end_offset, g.base_offset, g.created_at, g.max_timestamp, g.leader_epoch,
-       g.records, g.size, g.header, g.data
-  FROM search s
-  CROSS JOIN LATERAL (SELECT x.* FROM log_segments x WHERE x.partition_id = @partition AND x.end_offset = s.best LIMIT 1) g
- WHERE s.lo > s.hi
-
 -- name: segment_headers
 -- The end offsets and headers of @partition's segments from offset @from on, in order. It stops once it has @bytes_max bytes of headers
 -- or @rows_max segments, but always returns the first. It does not read their data.
@@ -126,7 +94,7 @@ SELECT w.end_offset, w.header FROM walk w ORDER BY w.end_offset
 -- or the next offset. If no segment of such an epoch is left, the epoch is @epoch itself, as in Kafka, so that clients do not
 -- mistake retention or compaction for truncation. A partition without segments gets no row.
 --
--- Epochs never decrease along the log, so this is a binary search, as in the statement segment_at_time.
+-- Epochs never decrease along the log, so this is a binary search, as in the statement segments_at_time.
 -- Indexes: log_txns_pkey, log_segments_pkey (about 20 lookups for a million offsets).
 WITH RECURSIVE ends AS MATERIALIZED (
     SELECT a.end_offset AS first, z.end_offset AS last

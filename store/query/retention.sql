@@ -1,10 +1,5 @@
 -- Retention, compaction and merging.
 
--- name: retention_due
--- The call of retention_due for up to @partitions_max partitions with ids above @after.
-SELECT partition_id, log_start, old_ids
-  FROM retention_due(ARRAY(SELECT p.id FROM log_partitions p WHERE p.id > @after ORDER BY p.id LIMIT @partitions_max), @segments_max, @keep_seconds)
-
 -- name: retention_check
 -- The call of retention_due.
 SELECT partition_id, queue_id, log_start, last_bytes, old_ids, quiet, idle, NULLIF(next_at, 'infinity') - now(), consumable, lowest, passed, version
@@ -17,10 +12,6 @@ SELECT partition_id, log_start, postponed FROM retention_raise(@partitions, @seg
 -- name: partitions_delete_idle
 -- The call of partitions_delete_idle.
 SELECT partitions_delete_idle(@queue, @partitions, @keep_seconds)
-
--- name: log_start_raise
--- The call of log_start_raise.
-SELECT log_start_raise(@partition, @start)
 
 -- name: segments_purge
 -- The call of segments_purge.

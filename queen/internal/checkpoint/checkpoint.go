@@ -76,7 +76,7 @@ func (svc *Service) Task() task.Task {
 
 // round visits each checkpoint that is due. It continues past a failure, and returns the first.
 func (svc *Service) round(ctx context.Context) (behind bool, failure error) {
-	due, err := svc.cfg.DB.CheckpointsDueFor(ctx, partitionsMin, svc.cfg.Scanning())
+	due, err := svc.cfg.DB.CheckpointsDue(ctx, partitionsMin, svc.cfg.Scanning())
 	if err != nil {
 		return false, task.BackOff(err)
 	}

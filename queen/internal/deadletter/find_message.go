@@ -44,7 +44,7 @@ func (svc *Service) FindMessage(ctx context.Context, partitionID int64, id []byt
 		}
 	}
 	if offset >= 0 {
-		got, err := svc.db.ReadCommitted(ctx, []store.ReadSpan{{Partition: partitionID, Offset: offset, MaxBytes: 1}}, 1)
+		got, err := svc.db.Read(ctx, []store.ReadSpan{{Partition: partitionID, Offset: offset, MaxBytes: 1}}, 1, true)
 		if err != nil {
 			return "", m, nil, dbcall.Wrap("find message", err)
 		}

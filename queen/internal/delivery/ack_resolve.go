@@ -223,7 +223,7 @@ type (
 // that were canceled under it.
 func (svc *Service) awaitedRanges(ctx context.Context, k ackKey) (ranges [][2]int64, _ error) {
 	if store.IsUnorderedLease(k.lease) {
-		return svc.db.AwaitedRanges(ctx, k.group, k.partition, k.lease)
+		return svc.db.LeasedRanges(ctx, k.group, k.partition, k.lease, true)
 	}
 	spans, err := store.Query[offsetSpan](ctx, svc.db, store.LeasedSpansSQL, store.Args{{"group", k.group}, {"partition", k.partition}, {"lease", k.lease}})
 	for _, s := range spans {

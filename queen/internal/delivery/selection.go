@@ -21,7 +21,7 @@ type popKey struct {
 	fromEnd bool // a new group gets only new messages
 }
 
-// kind returns the kind of group that the pop asks for, as store.DB.SubscribeAs names it. It is empty if the pop names
+// kind returns the kind of group that the pop asks for, as store.DB.Subscribe names it. It is empty if the pop names
 // no order.
 func (k *popKey) kind() store.GroupKind {
 	switch k.order {

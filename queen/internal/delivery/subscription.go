@@ -151,7 +151,7 @@ func (k *popKey) acceptsAll(kinds []store.GroupKind) bool {
 // storeSubscriptions subscribes a set's group and returns its kind in each queue.
 func (svc *Service) storeSubscriptions(ctx context.Context, s *popSet, queues []int64, start store.Subscription) ([]store.GroupKind, error) {
 	defer svc.readySet.needScan(s) // a new group may have messages in any partition
-	kinds, err := svc.db.SubscribeAs(ctx, queues, s.key.group, start, s.key.kind())
+	kinds, err := svc.db.Subscribe(ctx, queues, s.key.group, start, s.key.kind())
 	return kinds, dbcall.Wrap("subscribe", err)
 }
 

@@ -111,7 +111,7 @@ func (svc *Service) returned(group string, partition int64) {
 
 // stillLeased returns the acks of c whose messages the lease still holds.
 func (svc *Service) stillLeased(ctx context.Context, c *CursorAcks) (CursorAcks, error) {
-	ranges, err := svc.db.LeasedRanges(ctx, c.Group, c.Partition, c.Lease)
+	ranges, err := svc.db.LeasedRanges(ctx, c.Group, c.Partition, c.Lease, false)
 	held := *c
 	held.Index, held.Offsets, held.Outcomes, held.Reasons, held.DelaysMs = nil, nil, nil, nil, nil
 	for n, offset := range c.Offsets {

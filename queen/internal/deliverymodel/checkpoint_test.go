@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 // advanceCheckpoints gives the groups the checkpoints of a large queue, and moves each by a few small
@@ -13,7 +14,7 @@ func (s *sequence) advanceCheckpoints() {
 	if s.sequences%2 == 0 || r.IntN(3) == 0 {
 		return
 	}
-	due, err := s.broker.DB.CheckpointsDue(s.ctx, 0)
+	due, err := storetest.CheckpointsDue(s.ctx, s.broker.DB)
 	s.must(err)
 	for _, c := range due {
 		var step store.CheckpointStep

@@ -16,7 +16,7 @@ func (w *Watch) Fence(ctx context.Context, sendBy func() time.Time) (context.Con
 	if err := first.checkHeartbeat(); err != nil || first.resigned {
 		return ctx, err
 	}
-	return store.WithWriteDeadlineFunc(ctx, func() time.Time {
+	return store.WithWriteDeadline(ctx, func() time.Time {
 		s, valid := w.Now(), store.BrokerDeadAfter
 		if first.Term.Err() != nil {
 			s = first // a later term's heartbeat does not cover this write

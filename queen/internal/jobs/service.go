@@ -105,7 +105,7 @@ func (s *scope) subscribe(ctx context.Context) error {
 		return s.unknownGroup()
 	}
 	return dbcall.Wrap("subscribe", s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
-		kinds, err := s.cfg.DB.SubscribeAs(ctx, []int64{s.Queue}, s.Group, store.Subscription{Kafka: cluster.KafkaGroup(s.Group)}, "")
+		kinds, err := s.cfg.DB.Subscribe(ctx, []int64{s.Queue}, s.Group, store.Subscription{Kafka: cluster.KafkaGroup(s.Group)}, "")
 		if err == nil {
 			s.Kind = kinds[0]
 		}

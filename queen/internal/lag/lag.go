@@ -17,11 +17,8 @@ import (
 // GroupPositions lists a group's lag, sorted by queue and partition number. A named queue
 // is listed even if the group has no offset in it.
 func (svc *Service) GroupPositions(ctx context.Context, q queentype.PositionsQuery) (*queentype.PositionsPage, error) {
-	read, lazy := svc.db.Lag, model.SkipsWaitingOffsets(ctx)
-	if lazy {
-		read = svc.db.LagCounts
-	}
-	page, err := svc.positions(ctx, q, read)
+	lazy := model.SkipsWaitingOffsets(ctx)
+	page, err := svc.positions(ctx, q, !lazy)
 	if err != nil {
 		return nil, err
 	}
@@ -52,10 +49,7 @@ func (svc *Service) waitingLoader(partition int64, group string) func(context.Co
 	}
 }
 
-// lagReader is store.DB.Lag or a cheaper variant.
-type lagReader func(context.Context, []store.Span, []store.SpanGroup) ([]store.LagRow, error)
-
-func (svc *Service) positions(ctx context.Context, q queentype.PositionsQuery, read lagReader) (*queentype.PositionsPage, error) {
+func (svc *Service) positions(ctx context.Context, q queentype.PositionsQuery, waiting bool) (*queentype.PositionsPage, error) {
 	name, err := model.StoredHTTPGroup(q.Group)
 	if err != nil {
 		return nil, err
@@ -128,7 +122,7 @@ func (svc *Service) positions(ctx context.Context, q queentype.PositionsQuery, r
 	for i := range spans {
 		groups[i] = store.SpanGroup{Span: i, Group: name}
 	}
-	rows, err := read(ctx, spans, groups)
+	rows, err := svc.db.Lag(ctx, spans, groups, waiting)
 	if err != nil {
 		return nil, dbcall.Wrap("list lag", err)
 	}
@@ -172,7 +166,7 @@ func (svc *Service) Depth(ctx context.Context, queueName string, group *string, 
 		return nil, 0, fmt.Errorf("%w: the queue name is empty", model.ErrInvalidName)
 	}
 	if group != nil {
-		page, err := svc.positions(ctx, queentype.PositionsQuery{Group: *group, Queue: queueName, From: from, Limit: limit}, svc.db.LagCounts)
+		page, err := svc.positions(ctx, queentype.PositionsQuery{Group: *group, Queue: queueName, From: from, Limit: limit}, false)
 		if err != nil {
 			return nil, 0, err
 		}

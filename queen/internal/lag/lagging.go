@@ -68,7 +68,7 @@ func (svc *Service) LaggingWhere(ctx context.Context, age time.Duration, keep fu
 	}
 	groups := slices.DeleteFunc(slices.Clone(count.Groups), func(g queentype.GroupLag) bool { return !keep(g.Queue, g.Group) })
 	at = time.Now()
-	kept, err = svc.laggingReport(ctx, queues, groups, svc.db.LaggingNamed)
+	kept, err = svc.laggingReport(ctx, queues, groups, true)
 	return laggingPage(age, kept), at, err
 }
 
@@ -82,13 +82,13 @@ func (svc *Service) oldestPending(ctx context.Context) ([]queentype.PartitionLag
 	if err != nil {
 		return nil, err
 	}
-	return svc.laggingReport(ctx, queues, count.Groups, svc.db.Lagging)
+	return svc.laggingReport(ctx, queues, count.Groups, false)
 }
 
 // laggingReport is oldestOf, and adds the oldest partition of each subscription that others have displaced,
 // from the list or from the blocks that were searched.
-func (svc *Service) laggingReport(ctx context.Context, queues []queentype.Queue, groups []queentype.GroupLag, query laggingQuery) ([]queentype.PartitionLag, error) {
-	all, err := svc.oldestOf(ctx, queues, groups, query)
+func (svc *Service) laggingReport(ctx context.Context, queues []queentype.Queue, groups []queentype.GroupLag, onlyNamed bool) ([]queentype.PartitionLag, error) {
+	all, err := svc.oldestOf(ctx, queues, groups, onlyNamed)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (svc *Service) laggingReport(ctx context.Context, queues []queentype.Queue,
 		for rows := missing[0].Behind; n < len(missing) && rows+missing[n].Behind <= model.LagPageMax/2; n++ {
 			rows += missing[n].Behind
 		}
-		more, err := svc.oldestOf(ctx, queues, missing[:n], svc.db.LaggingNamed)
+		more, err := svc.oldestOf(ctx, queues, missing[:n], true)
 		if err != nil {
 			return nil, err
 		}
@@ -134,11 +134,9 @@ func groupsByQueue(lags []queentype.GroupLag) (map[string][]string, error) {
 	return groups, nil
 }
 
-// laggingQuery is store.DB.Lagging or store.DB.LaggingNamed.
-type laggingQuery func(ctx context.Context, spans []store.Span, groups []store.SpanGroup, before *time.Time, limit int) ([]store.LagRow, error)
-
 // oldestOf returns the LagPageMax partitions in which the groups have their oldest pending messages.
-func (svc *Service) oldestOf(ctx context.Context, queues []queentype.Queue, lags []queentype.GroupLag, query laggingQuery) ([]queentype.PartitionLag, error) {
+// Unless onlyNamed is set, the other groups of their queues count too.
+func (svc *Service) oldestOf(ctx context.Context, queues []queentype.Queue, lags []queentype.GroupLag, onlyNamed bool) ([]queentype.PartitionLag, error) {
 	groups, err := groupsByQueue(lags)
 	if err != nil {
 		return nil, err
@@ -164,7 +162,7 @@ func (svc *Service) oldestOf(ctx context.Context, queues []queentype.Queue, lags
 		if len(all) == model.LagPageMax {
 			before = &private.PartitionLagOf(&all[model.LagPageMax-1]).ReadyAt
 		}
-		rows, err := query(ctx, spans, named, before, model.LagPageMax)
+		rows, err := svc.db.Lagging(ctx, spans, named, before, model.LagPageMax, onlyNamed)
 		if err != nil {
 			return dbcall.Wrap("list lagging groups", err)
 		}

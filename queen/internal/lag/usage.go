@@ -101,7 +101,7 @@ func (svc *Service) VisitPartitions(ctx context.Context, counted []queentype.Que
 				groups = append(groups, store.SpanGroup{Span: i, Group: cmp.Or(g, model.DefaultGroup)})
 			}
 		}
-		rows, err := svc.db.LagCounts(ctx, spans, groups)
+		rows, err := svc.db.Lag(ctx, spans, groups, false)
 		if err != nil {
 			return dbcall.Wrap("list lag", err)
 		}

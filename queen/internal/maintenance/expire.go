@@ -51,7 +51,7 @@ func (svc *Retention) expire(ctx context.Context, partitions []int64) (o blocks.
 	for _, c := range checks {
 		switch {
 		case c.LogStart >= 0 || c.Sidecar:
-			failed = cmp.Or(failed, svc.purgePartition(ctx, c.DueRow))
+			failed = cmp.Or(failed, svc.purgePartition(ctx, c))
 			o.DueIn(0) // the next check finds what follows
 		case c.Idle:
 			idle[c.Queue] = append(idle[c.Queue], c.Partition)
@@ -129,7 +129,7 @@ func (svc *Retention) deleteIdle(ctx context.Context, queue int64, partitions []
 // purgePartition deletes all expired data of a partition. It loops because a busy partition writes
 // more segments per round than one query returns. It leaves the few that expire meanwhile to the next round,
 // because it would otherwise follow the workers of a busy queue for ever.
-func (svc *Retention) purgePartition(ctx context.Context, d store.DueRow) error {
+func (svc *Retention) purgePartition(ctx context.Context, d store.RetentionCheck) error {
 	for {
 		more := false
 		if d.LogStart >= 0 {
@@ -171,6 +171,6 @@ func (svc *Retention) purgePartition(ctx context.Context, d store.DueRow) error 
 		if err != nil || len(due) == 0 {
 			return err
 		}
-		d = due[0].DueRow
+		d = due[0]
 	}
 }

@@ -119,7 +119,7 @@ func (m *Merger) runRound(ctx context.Context, partitions []int64, mine func(int
 	if m.cfg.Objects != nil {
 		passes++
 	}
-	states, err := m.db.MergeStatesOf(ctx, partitions, passes)
+	states, err := m.db.MergeStates(ctx, partitions, passes)
 	if err != nil {
 		return r, err
 	}

@@ -9,7 +9,7 @@ const (
 	OrderNone      = "none"
 )
 
-// GroupByKey is the kind by which store.DB.SubscribeAs names an unordered group that keeps order by key.
+// GroupByKey is the kind by which store.DB.Subscribe names an unordered group that keeps order by key.
 const GroupByKey store.GroupKind = "key"
 
 // Orders returns the names of the orders.

@@ -58,7 +58,7 @@ func (rd *Reader) ScanManyIDs(ctx context.Context, scans []*IDScan) error {
 			spans[i] = s.nextSpan()
 			bytesMax = max(bytesMax, spans[i].MaxBytes)
 		}
-		reads, err := rd.db.ReadCommitted(ctx, spans, bytesMax)
+		reads, err := rd.db.Read(ctx, spans, bytesMax, true)
 		if err != nil {
 			return dbcall.Wrap("resolve ids", err)
 		}

@@ -174,11 +174,7 @@ func (rd *Reader) readMisses(ctx context.Context, misses []*readState, spans []s
 // readSpans reads all spans in one query. If PostgreSQL reports corruption, it reads them
 // separately and returns each span's error in errs. Otherwise errs is nil.
 func (rd *Reader) readSpans(ctx context.Context, spans []store.ReadSpan, bytesMax int, committed bool) (reads []store.SpanRead, errs []error, err error) {
-	read := rd.db.Read
-	if committed {
-		read = rd.db.ReadCommitted
-	}
-	reads, err = read(ctx, spans, bytesMax)
+	reads, err = rd.db.Read(ctx, spans, bytesMax, committed)
 	if err == nil {
 		return reads, nil, nil
 	}

@@ -20,7 +20,7 @@ const (
 func (svc *Service) Queues(ctx context.Context, keep func(queue string) bool) ([]string, error) {
 	names := []string{}
 	for after := ""; ; {
-		page, err := svc.db.TimerQueuesAfter(ctx, after, queuesPage)
+		page, err := svc.db.TimerQueues(ctx, after, queuesPage)
 		if err != nil {
 			return nil, dbcall.Wrap("list queues with timers", err)
 		}

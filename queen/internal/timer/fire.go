@@ -157,7 +157,7 @@ func (svc *Service) send(ctx context.Context, shares []*share, lockWait time.Dur
 			all, timers = append(all, x), append(timers, timer)
 		}
 	}
-	res, claimed, err := svc.db.FireTimersWithin(ctx, timers, lockWait)
+	res, claimed, err := svc.db.FireTimers(ctx, timers, lockWait)
 	if err != nil {
 		// If the call committed anyway, the next poll no longer finds these timers due.
 		return dbcall.Wrap("fire timers", err)

@@ -76,7 +76,7 @@ func (c *Command) Run(env *command.Env) error {
 			}
 			p := newProgress(env.Stderr, "backing up")
 			defer p.clear()
-			return localpg.BackupWith(env.Ctx, localpg.Config{DataDir: dir, BinDir: string(c.PostgresBin)}, w, p.update, objects.write)
+			return localpg.Backup(env.Ctx, localpg.Config{DataDir: dir, BinDir: string(c.PostgresBin)}, w, p.update, objects.write)
 		})
 	}
 	if c.File == "-" {

@@ -41,7 +41,7 @@ func (c *RestoreCommand) Run(env *command.Env) error {
 	}
 	p := newProgress(env.Stderr, "restoring")
 	objects := &objectRestore{RestoreCommand: c, env: env, dataDir: dir, targets: map[string]*objectTarget{}}
-	err = localpg.RestoreWith(env.Ctx, localpg.Config{DataDir: dir, BinDir: string(c.PostgresBin), Log: env.Log}, in, p.update, objects.read, func(url string) error {
+	err = localpg.Restore(env.Ctx, localpg.Config{DataDir: dir, BinDir: string(c.PostgresBin), Log: env.Log}, in, p.update, objects.read, func(url string) error {
 		cfg := store.Config{URL: url, Application: env.Version}
 		if err := c.eachInstallation(env.Ctx, cfg, func(cfg store.Config) error { return store.ClearBrokers(env.Ctx, cfg) }); err != nil {
 			return err

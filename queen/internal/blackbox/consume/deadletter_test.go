@@ -20,7 +20,7 @@ func TestDeadLettersOutliveRetentionAndAreReplayedOnce(t *testing.T) {
 	}
 	enginetest.DeadLetter(t, e, "q", "g", 3)
 	partition := enginetest.Query[int64](t, db, `SELECT id FROM log_partitions`)
-	if _, err := db.RaiseLogStart(t.Context(), partition, 3); err != nil {
+	if _, err := storetest.RaiseLogStart(t, db, partition, 3); err != nil {
 		t.Fatal(err)
 	}
 	if n, _, err := db.PurgeSegments(t.Context(), partition, 10, 1<<20); err != nil || n == 0 {
@@ -70,7 +70,7 @@ func TestFindMessage(t *testing.T) {
 	if got, dead, err := find("id-1"); err != nil || got != "q:id-1" || dead != nil {
 		t.Errorf("%s, %+v, %v", got, dead, err)
 	}
-	if _, err := db.RaiseLogStart(t.Context(), partition, 2); err != nil {
+	if _, err := storetest.RaiseLogStart(t, db, partition, 2); err != nil {
 		t.Fatal(err)
 	}
 	if got, dead, err := find("id-1"); err != nil || got != "q:id-1" || dead == nil || dead.Group != "" {

@@ -258,7 +258,7 @@ func TestClaimReleasesItsLeaseIfSubscribingFails(t *testing.T) {
 		}
 		parts = append(parts, p)
 	}
-	if _, err := e.DB.SubscribeAs(t.Context(), []int64{parts[0].Queue.ID}, "g", store.Subscription{}, ""); err != nil {
+	if _, err := e.DB.Subscribe(t.Context(), []int64{parts[0].Queue.ID}, "g", store.Subscription{}, ""); err != nil {
 		t.Fatal(err)
 	}
 	r := queen.PopRequest{Namespace: "n", Group: "g", Partitions: 2, Batch: 10, MaxBytes: delivery.PopBytesMax, Lease: time.Hour}

@@ -8,6 +8,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 //tier:gate
@@ -163,7 +164,7 @@ func replayAtAStaleBroker(q topic) {
 	q.Must(q.settle(p, "a", queen.AckDead))
 	letters, _, err := q.DeadLetters(ctx, queen.DeadQuery{Queue: q.name})
 	q.Must(err, q.replay())
-	q.Must(enginetest.ErrorOf(q.DB.RaiseLogStart(ctx, p.PartitionID, 1)), q.Retention.RetainOnce(ctx)) // as retention does
+	q.Must(enginetest.ErrorOf(storetest.RaiseLogStart(q.T, q.DB, p.PartitionID, 1)), q.Retention.RetainOnce(ctx)) // as retention does
 	lease := store.NewUnorderedLease()
 	states, err := q.DB.ShareStates(ctx, q.name, []int64{p.PartitionID})
 	q.Must(err)

@@ -48,7 +48,7 @@ func TestDeleteRecordsKeepsAbortedRecordsHidden(t *testing.T) {
 
 	// The retry of a claim reads its segments even below the log start.
 	claim := store.ClaimRequest{Group: "g", Partitions: []int64{q.partition(0).ID}, Most: 1, Batch: 1, MaxBytes: 1, Lease: uuid.New()}
-	wantErr(t, enginetest.ErrorOf(q.e.DB.SubscribeAs(t.Context(), []int64{q.partition(0).Queue.ID}, "g", store.Subscription{}, "")), nil)
+	wantErr(t, enginetest.ErrorOf(q.e.DB.Subscribe(t.Context(), []int64{q.partition(0).Queue.ID}, "g", store.Subscription{}, "")), nil)
 	for range 2 {
 		given, _, err := q.e.DB.Claim(t.Context(), claim)
 		wantErr(t, err, nil)

@@ -120,7 +120,7 @@ var edges = map[string]func(*fixture){
 		if err != nil {
 			r.t.Fatal(err)
 		}
-		if _, err := r.db.RaiseLogStart(r.t.Context(), p[0].ID, 1); err != nil {
+		if _, err := storetest.RaiseLogStart(r.t, r.db, p[0].ID, 1); err != nil {
 			r.t.Fatal(err)
 		}
 		r.want(r.push("q", "a"), queen.Duplicate, queen.Pushed{MessageID: uuid.Nil, Offset: first.Offset})
@@ -341,7 +341,7 @@ var edges = map[string]func(*fixture){
 		if err != nil {
 			r.t.Fatal(err)
 		}
-		if _, err := r.db.RaiseLogStart(r.t.Context(), p[0].ID, 1); err != nil {
+		if _, err := storetest.RaiseLogStart(r.t, r.db, p[0].ID, 1); err != nil {
 			r.t.Fatal(err)
 		}
 		got := enginetest.Transact(r.t, r.Broker, queen.Transaction{Operations: []queen.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})

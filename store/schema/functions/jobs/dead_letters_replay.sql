@@ -22,7 +22,7 @@ SET search_path FROM CURRENT
 AS $$
 DECLARE
     c_level     CONSTANT integer := 8;
-    c_silent_ms CONSTANT bigint := 60000;  -- outdatedBrokerGrace in store/versions.go
+    c_silent_ms CONSTANT bigint := 60000;  -- how long a silent broker still holds the feature level back
     v_answer    jsonb := call_begin(p_call);
     v_statuses  text[] := '{}';
     v_status    text;

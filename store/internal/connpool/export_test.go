@@ -2,5 +2,5 @@ package connpool
 
 import "time"
 
-// ExpireIdle runs the periodic cleanup as if the idle timeout had passed. Only tests may use it.
+// ExpireIdle runs the periodic cleanup as if the idle timeout had passed.
 func (p *Pool) ExpireIdle() { p.expire(time.Now().Add(idleTimeout)) }
