@@ -2,6 +2,8 @@ package store
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -165,4 +167,67 @@ func orNull[T comparable](v T) *T {
 		return nil
 	}
 	return &v
+}
+
+// resetTimeout limits the statement that restores a session's settings.
+const resetTimeout = 5 * time.Second
+
+// long runs a call, named verb, with a longer statement timeout. Such calls leave one
+// admin connection free, so that partitions can be created while dedup windows are read.
+// The statement stuck_sessions_end recognizes their reads by the tables that they lock.
+// The error of f is returned unchanged.
+func (db *DB) long(ctx context.Context, verb string, timeout time.Duration, f func(context.Context, *pgx.Conn) error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	pooled, err := db.longAdmin.Acquire(ctx)
+	if err != nil {
+		return db.acquireError(verb, err)
+	}
+	defer pooled.Release()
+	conn := pooled.Conn()
+	if _, err := conn.Exec(ctx, fmt.Sprintf("SET statement_timeout = %d", timeout.Milliseconds())); err != nil {
+		return db.readError(verb, conn, err)
+	}
+	err = f(ctx, conn)
+	if conn.IsClosed() {
+		return err
+	}
+	// ctx may have ended between two statements of f, which leaves the connection open. It must not
+	// return to the pool with the long timeout.
+	ctx, cancelReset := context.WithTimeout(context.WithoutCancel(ctx), resetTimeout)
+	defer cancelReset()
+	_, reset := conn.Exec(ctx, fmt.Sprintf("SET statement_timeout = %d", db.cfg.StatementTimeout.Milliseconds()))
+	if reset != nil {
+		_ = conn.Close(ctx)
+	}
+	return errors.Join(err, db.readError(verb, conn, reset))
+}
+
+// AwaitStandby returns once the synchronous standby, if there is one, has every
+// commit that was visible before the call. Use it before telling a client, from a
+// read alone, that a change has already been made.
+func (db *DB) AwaitStandby(ctx context.Context) error {
+	_, err := Query[bool](ctx, db, standbyWaitSQL, nil)
+	return err
+}
+
+// PurgeCalls deletes up to about rowsMax stored call results that are older than keepSeconds and
+// newer than after. It returns the number deleted, and the value of after for the next step. The
+// zero time starts at the oldest.
+func (db *DB) PurgeCalls(ctx context.Context, after time.Time, keepSeconds, rowsMax int) (deleted int, upto time.Time, err error) {
+	return db.purgeAfter(ctx, callsPurgeSQL, Args{{"after", after}, {"keep", keepSeconds}, {"rows", rowsMax}})
+}
+
+// purgeAfter runs one step of a purge that resumes at the time where the previous step ended.
+func (db *DB) purgeAfter(ctx context.Context, sql *Statement, args Args) (deleted int, upto time.Time, err error) {
+	type result struct {
+		deleted int
+		upto    time.Time
+	}
+	scan := func(row pgx.CollectableRow) (a result, err error) {
+		err = row.Scan(&a.deleted, &a.upto)
+		return a, err
+	}
+	a, err := only(queryRows(ctx, db, sql, args, scan))
+	return a.deleted, a.upto, err
 }

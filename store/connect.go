@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strconv"
 	"time"
 
@@ -118,4 +119,17 @@ func applySettings(ctx context.Context, conn *pgx.Conn, settings map[string]stri
 		return fmt.Errorf("apply session settings: %w", err)
 	}
 	return nil
+}
+
+// keepaliveDialer returns a dialer whose connections detect a dead peer within 15 s + 3 × 5 s.
+func keepaliveDialer(timeout time.Duration) *net.Dialer {
+	return &net.Dialer{
+		Timeout: timeout,
+		KeepAliveConfig: net.KeepAliveConfig{
+			Enable:   true,
+			Idle:     15 * time.Second,
+			Interval: 5 * time.Second,
+			Count:    3,
+		},
+	}
 }

@@ -62,3 +62,69 @@ func (db *DB) ExpireIndexedIDs(ctx context.Context, c *IndexCursor, keepSeconds,
 	}
 	return true, nil
 }
+
+// StoredIDs is the result of FindStoredIDs.
+type StoredIDs struct {
+	Positions []int32 // of the stored ids among the hashes of all searches, from 1
+	Grown     bool    // partitions were added within the window
+}
+
+// FindStoredIDs reports which ids an append to a queue's partitions would find, given a dedup
+// window in seconds. It locks nothing, so the append still decides. It uses the fields Partition,
+// Hashes, UIDs, Epoch, Verified and AsOf of each search. A deleted queue has no ids.
+func (db *DB) FindStoredIDs(ctx context.Context, queue int64, window int, searches []Segment) (StoredIDs, error) {
+	for epoch := db.Incarnation().Epoch; ; {
+		c := newAppendColumns(searches)
+		var first, last []int32
+		for i := range searches {
+			first = append(first, int32(len(c.hashes)+1))
+			c.addSegment(&searches[i], int32(i+1), searches[i].Epoch == epoch)
+			last = append(last, int32(len(c.hashes)))
+		}
+		rows, actual, err := queryWithEpoch(ctx, db, idsStoredSQL, Args{
+			{"queue", queue},
+			{"window", window},
+			{"partition", partitionIDs(searches)},
+			{"verified", c.verified},
+			{"first", first},
+			{"last", last},
+			{"hashes", c.hashes},
+			{"uid_segment", c.uidSegment},
+			{"uid_index", c.uidIndex},
+			{"uid_hi", c.uidHi},
+			{"uid_lo", c.uidLo},
+			{"as_of", c.asOf},
+		}, pgx.RowToStructByPos[StoredIDs])
+		if err != nil || len(rows) == 0 {
+			return StoredIDs{}, err
+		}
+		if actual == epoch {
+			return rows[0], nil
+		}
+		epoch = actual
+	}
+}
+
+// IDRow is the result of FindID for one partition.
+type IDRow struct {
+	Partition int64
+	Name      string
+	LogStart  int64
+	IndexFrom int64      // the ids of lower offsets were purged, or are those of a mirror
+	Offset    int64      // -1 if the id was not found
+	StoredAt  *time.Time // nil if the id was not found
+	Until     *time.Time // nil unless the id is deduplicated now
+	Open      bool       // its Kafka transaction has yet to commit or abort
+}
+
+// FindID searches for an id in a span of partitions. uid is set if the id has the form of a
+// generated one. Partitions that cannot contain the id are omitted.
+func (db *DB) FindID(ctx context.Context, span Span, hash [16]byte, uid *UID) ([]IDRow, error) {
+	hi, lo := []int64{}, []int64{}
+	if uid != nil {
+		hi, lo = append(hi, uid.Hi), append(lo, uid.Lo)
+	}
+	return queryRows(ctx, db, idFindSQL, Args{
+		{"queue", span.Queue}, {"from", span.From}, {"to", span.To}, {"hash", hash}, {"uid_hi", hi}, {"uid_lo", lo},
+	}, pgx.RowToStructByPos[IDRow])
+}

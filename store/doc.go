@@ -40,23 +40,19 @@
 // Connections and errors:
 //
 //	db.go               configuration, Open, and the checks of a new connection
-//	connect.go dial*.go opening a connection: session settings and TCP options
+//	connect.go dial_*.go opening a connection: session settings and TCP options
 //	host_order.go       which of the URL's hosts a new connection tries first
 //	promotion.go        moving from a stalled primary to a promoted standby
 //	pool.go             the connection limit and its division between kinds of work
 //	incarnation.go      server checks and the database epoch of each connection
 //	pooler.go           connection poolers: their mode and their errors
-//	call.go long.go     running a statement with the normal or a longer timeout
-//	calls.go            call IDs, which make retries idempotent
-//	standby.go          waiting for the synchronous standby
+//	call.go             running a statement, waiting for the standby, and purging call IDs
 //	write_deadline.go   refusing the late writes of a dropped broker
 //	vacuum.go           vacuuming the log during merging and compaction
-//	storage_use.go      the last measurement against the storage limit
-//	disk_reserve.go     writes that embedded PostgreSQL refuses for lack of space
 //	internal/wait       the cancellable sleep and the retry backoff
 //	errors.go           error classification
 //	outage.go           rate-limited logging of failed calls
-//	health.go           server health
+//	health.go           server health, and the use of the storage limit
 //	freezing.go         the oldest unfrozen IDs, and what keeps vacuum from freezing them
 //	denied.go           reads that a managed service may deny
 //	diagnose.go         inspecting or resetting a database without opening it
@@ -67,17 +63,14 @@
 //	functions.go        installing SQL functions, and dropping those of obsolete releases
 //	internal/sqlfunc    the suffix of their installed names
 //	migration_locks.go  the migration lock and retries after lock conflicts
-//	older_releases.go   excluding the brokers that are older than the previous release
-//	release_names.go    the numbers of the releases that reported none
+//	older_releases.go   naming and excluding the brokers that are older than the previous release
 //	versions.go         schema compatibility and feature levels
-//	shared_schema.go    finding installations, and name conflicts with an application
+//	shared_schema.go    schema names, finding installations, and name conflicts with an application
 //	schema_objects.go   finding tables and other objects that were dropped
 //	empty_schema.go     making a new installation of tables without rows
-//	advice.go           errors whose fix queen doctor prints apart
 //	publications.go     publications that cover Queen's tables
 //	dump_readers.go     roles whose pg_dump fails on them
 //	internal/eventtrigger  naming the application's event trigger that failed a migration
-//	schema_name.go      the schema names that a user may choose
 //	rights.go           privilege checks
 //	sql_files.go        the embedded migrations and functions, and their checksums
 //	schema/             migrations, and one file per SQL function in a directory per subject
@@ -87,41 +80,33 @@
 //
 // Catalog and cluster:
 //
-//	catalog.go          queues and partitions
+//	catalog.go          queues and partitions, and their deletion
 //	queue_list.go       the list of all queues, and their current counts
-//	first_partition.go  creating a queue's first partition
-//	deletions.go        listing deleted queues
-//	options.go          queue options
-//	topic_defaults.go   cluster-wide topic defaults
-//	brokers.go          broker registration and heartbeats
+//	options.go          queue options, and cluster-wide topic defaults
+//	brokers.go          broker registration, heartbeats and endpoints
 //	slots.go            coordinator slots
-//	group_records.go    the members and assignments of Kafka groups
-//	broker_endpoints.go the listeners and peer key of a broker
+//	group_records.go    the members, assignments and configs of Kafka groups
 //	access.go           users, ACLs and client quotas
 //
 // The log:
 //
-//	append.go segment.go append_columns.go  the write path
+//	append.go segment.go         the write path
 //	append_fast*.go              its fast path
 //	mirror*.go                   topics that are copied from Kafka
 //	repeats.go                   detecting repeated IDs within a segment
 //	internal/pgbinary            PostgreSQL's binary array and row formats
 //	data_param.go row_buffer.go  sending and receiving segment data
 //	window.go                    reading ID hashes for the dedup cache
-//	dedup_index.go               looking up and expiring IDs that are unique in a whole queue
+//	dedup_index.go               looking up IDs, and expiring those that are unique in a whole queue
 //	runs.go run_entries.go       building sorted runs of ID hashes
-//	read.go                      segments, watermarks, and offsets by time or epoch
-//	stable.go                    the last stable offset and aborted transactions
+//	read.go                      segments, watermarks, the last stable offset, and offsets by epoch
 //	feed.go                      the partitions that any broker has written
 //	hints.go                     telling other brokers about a write
-//	changes.go                   recently written partitions
 //	safe_time.go                 the time up to which all writes are visible
-//	inspect.go                   log sizes and producer state
-//	find_id.go                   lookup of one transaction id
+//	inspect.go                   log sizes, totals for metrics, and producer state
 //	blocks.go                    the schedule of background work in large queues
-//	retention.go                 deleting expired data in bounded steps
+//	retention.go                 deleting expired or purged data in bounded steps
 //	partition_pages.go           calls that serve many partitions of a large queue at once
-//	log_purge.go                 a user's purge, which also cancels replays
 //	compaction.go                removing superseded records
 //	merge.go                     merging small segments
 //	objects.go                   the life cycle of objects
@@ -132,28 +117,22 @@
 //
 // Consumers and other state:
 //
-//	claim.go ack.go outcome.go leases.go  leases and acknowledgments
+//	claim.go ack.go outcome.go leases.go  leases and acknowledgments, of ordered and unordered groups
 //	deliver_fast.go            their fast path, shared by many consumers
 //	unfinished.go              scanning for a group's unfinished partitions
 //	checkpoints.go             the record that lets that scan skip finished ones
 //	subscriptions.go           where a group starts in a queue
 //	cursors*.go expiry.go      committed offsets, their fast path and their expiry
-//	group_configs.go           group configs and their bounds
-//	gapless.go                 the offsets that hold one message each, for paging
 //	lag.go                     consumer lag and queue depth
 //	block_counts.go            their stored totals in large queues
-//	idle_groups.go             groups that have stopped reading and hold deletion back
-//	worker_warnings.go         queues whose workers are missing or late
-//	usage.go                   queue sizes and totals for metrics
+//	idle_groups.go             groups and workers that hold deletion back
 //	share.go share_groups.go   record locks, and Kafka share groups
 //	share_retries.go           records that wait for a retry, and replayed dead letters
-//	unordered.go               leases of unordered groups
-//	stored_ids.go              looking up ids without a lock
 //	unsent.go                  confirming and undoing deliveries
 //	jobs.go                    the state of single jobs, changing them, and pausing groups
 //	deadletters.go             dead letters
 //	kv.go                      the key-value store
-//	timer*.go                  scheduled messages
+//	timers.go                  scheduled messages
 //	outbox_*.go                reading and publishing messages pushed from SQL
 //	transaction.go             several kinds of writes in one atomic call
 //	kafka_txn*.go              Kafka transactions

@@ -238,3 +238,22 @@ func openError(err error) error {
 	}
 	return fmt.Errorf("%w: %w", ErrUnavailable, err)
 }
+
+// IsDiskReserve reports whether embedded PostgreSQL refused a write to protect its reserve of
+// disk space. Such an error is also ErrStorageFull. An immediate retry would fail too.
+func IsDiskReserve(err error) bool {
+	var pe *pgconn.PgError
+	return errors.As(err, &pe) && pe.ConstraintName == "disk_reserve"
+}
+
+// adviceError is an error with a fix. queen doctor prints the two apart.
+type adviceError struct {
+	kind         error // one of the errors of this package
+	problem, fix string
+}
+
+func (e *adviceError) Error() string { return fmt.Sprintf("%v: %s; %s", e.kind, e.problem, e.fix) }
+func (e *adviceError) Unwrap() error { return e.kind }
+
+// Advice returns the problem and the fix.
+func (e *adviceError) Advice() (problem, fix string) { return e.problem, e.fix }

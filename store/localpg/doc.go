@@ -45,6 +45,5 @@
 //	tcp.go        the optional TCP port for that role
 //	password.go   its password
 //	backup.go     Backup and its file format
-//	backup_space.go  stopping a backup before it fills the disk
 //	restore.go    Restore
 package localpg
