@@ -2,6 +2,8 @@ package store
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -9,46 +11,98 @@ import (
 	"queenmq/store/internal/connpool"
 )
 
-// writeRows runs one write call in autocommit mode and collects its rows. verb
-// names the call in errors and in the log. Success means that the synchronous standby
-// has everything the call wrote or read.
-func writeRows[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb string, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
-	return pollRows(ctx, db, lane, verb, scan, replicated(sql), args...)
+// Query runs a statement in autocommit mode and returns its rows. A result of one column is scanned into Row, and
+// a result of several into Row's fields of the same names. A Row of struct{} ignores the columns.
+//
+// It panics unless args has exactly the statement's parameters. It is for Queen's engine only: the statements
+// may change in any release.
+func Query[Row any](ctx context.Context, db *DB, s *Statement, args Args) ([]Row, error) {
+	return queryRows(ctx, db, s, args, scanColumns[Row])
 }
 
-// pollRows is writeRows for polls and background work: a call that finds nothing
-// to do writes no WAL and does not wait for the standby.
-func pollRows[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb string, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
-	rows, _, err := collect(ctx, db, lane, verb, db.writeError, scan, sql, args)
+// scanColumns scans a row as [Query] describes.
+func scanColumns[Row any](row pgx.CollectableRow) (none Row, err error) {
+	switch _, ignored := any((*Row)(nil)).(*struct{}); {
+	case ignored:
+		return none, nil
+	case len(row.FieldDescriptions()) == 1:
+		return pgx.RowTo[Row](row)
+	default:
+		return pgx.RowToStructByName[Row](row)
+	}
+}
+
+// queryRows is Query with a function that scans a row.
+func queryRows[Row any](ctx context.Context, db *DB, s *Statement, args Args, scan pgx.RowToFunc[Row]) ([]Row, error) {
+	rows, _, err := queryWithEpoch(ctx, db, s, args, scan)
 	return rows, err
 }
 
-// readRows runs one read and collects its rows. verb names the read in errors and in the log.
-func readRows[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb string, scan pgx.RowToFunc[T], sql string, args ...any) ([]T, error) {
-	rows, _, err := collect(ctx, db, lane, verb, db.readError, scan, sql, args)
-	return rows, err
-}
-
-// collect implements pollRows and readRows. translate is db.writeError or db.readError. epoch is
-// the database epoch of the connection that ran the statement.
-func collect[T any](ctx context.Context, db *DB, lane *connpool.Lane, verb string, translate func(string, *pgx.Conn, error) error,
-	scan pgx.RowToFunc[T], sql string, args []any,
-) (res []T, epoch int32, err error) {
-	conn, err := lane.Acquire(ctx)
+// queryWithEpoch implements Query. epoch is the database epoch of the connection that ran the statement.
+func queryWithEpoch[Row any](ctx context.Context, db *DB, s *Statement, args Args, scan pgx.RowToFunc[Row]) (res []Row, epoch int32, err error) {
+	conn, err := db.acquire(ctx, s)
 	if err != nil {
-		return nil, 0, db.acquireError(verb, err)
+		return nil, 0, err
 	}
 	defer conn.Release()
 	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
-	rows, err := conn.Query(ctx, sql, args...)
+	rows, err := conn.Query(ctx, s.text, s.bind(args)...)
 	if err == nil {
 		res, err = pgx.CollectRows(rows, scan)
 	}
-	if err := translate(verb, conn.Conn(), err); err != nil {
+	if err := db.callError(s, conn.Conn(), err); err != nil {
 		return nil, 0, err
 	}
 	return res, incarnationOf(conn.Conn()).Epoch, nil
+}
+
+// acquire takes a connection from the statement's pool. A call that needs the connection itself, for example to
+// put its epoch in the arguments, uses acquire and callError as queryWithEpoch does.
+func (db *DB) acquire(ctx context.Context, s *Statement) (*connpool.Conn, error) {
+	if s.kind == kindOptional && db.denials.recent(s) {
+		return nil, ErrDenied
+	}
+	conn, err := db.lane(s).Acquire(ctx)
+	if err != nil {
+		return nil, db.acquireError(s.action, err)
+	}
+	return conn, nil
+}
+
+func (db *DB) lane(s *Statement) *connpool.Lane {
+	switch s.pool {
+	case poolRead:
+		return db.read
+	case poolBulkRead:
+		return db.bulkRead
+	case poolWrite:
+		return db.write
+	case poolAppends:
+		return db.appends
+	case poolAdmin:
+		return db.admin
+	case poolHeartbeat:
+		return db.heartbeat
+	}
+	panic("BUG: statement " + s.name + " has no pool")
+}
+
+// callError translates the error of a call by the kind of its statement. It must also be called on success; see
+// writeError.
+func (db *DB) callError(s *Statement, conn *pgx.Conn, err error) error {
+	switch {
+	case s.kind == kindOptional && isDenied(err):
+		first := db.denials.record(s)
+		if first {
+			db.cfg.Log.Info("PostgreSQL denies a system function or view; continuing without it", "call", s.action, "error", err)
+		}
+		return ErrDenied
+	case s.kind == kindOptional, s.kind == kindRead:
+		return db.readError(s.action, conn, err)
+	default:
+		return db.writeError(s.action, conn, err)
+	}
 }
 
 // responseGrace is how long the client waits for a response beyond the server's statement timeout.
@@ -63,9 +117,6 @@ const responseGrace = 5 * time.Second
 func (db *DB) withResponseTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, db.cfg.StatementTimeout+responseGrace)
 }
-
-// noColumns scans the row of a function that returns no value.
-func noColumns(pgx.CollectableRow) (struct{}, error) { return struct{}{}, nil }
 
 // only returns the single row of a result, or ErrNotFound if there is none.
 func only[T any](rows []T, err error) (T, error) {
@@ -116,4 +167,67 @@ func orNull[T comparable](v T) *T {
 		return nil
 	}
 	return &v
+}
+
+// resetTimeout limits the statement that restores a session's settings.
+const resetTimeout = 5 * time.Second
+
+// long runs a call, named verb, with a longer statement timeout. Such calls leave one
+// admin connection free, so that partitions can be created while dedup windows are read.
+// The statement stuck_sessions_end recognizes their reads by the tables that they lock.
+// The error of f is returned unchanged.
+func (db *DB) long(ctx context.Context, verb string, timeout time.Duration, f func(context.Context, *pgx.Conn) error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	pooled, err := db.longAdmin.Acquire(ctx)
+	if err != nil {
+		return db.acquireError(verb, err)
+	}
+	defer pooled.Release()
+	conn := pooled.Conn()
+	if _, err := conn.Exec(ctx, fmt.Sprintf("SET statement_timeout = %d", timeout.Milliseconds())); err != nil {
+		return db.readError(verb, conn, err)
+	}
+	err = f(ctx, conn)
+	if conn.IsClosed() {
+		return err
+	}
+	// ctx may have ended between two statements of f, which leaves the connection open. It must not
+	// return to the pool with the long timeout.
+	ctx, cancelReset := context.WithTimeout(context.WithoutCancel(ctx), resetTimeout)
+	defer cancelReset()
+	_, reset := conn.Exec(ctx, fmt.Sprintf("SET statement_timeout = %d", db.cfg.StatementTimeout.Milliseconds()))
+	if reset != nil {
+		_ = conn.Close(ctx)
+	}
+	return errors.Join(err, db.readError(verb, conn, reset))
+}
+
+// AwaitStandby returns once the synchronous standby, if there is one, has every
+// commit that was visible before the call. Use it before telling a client, from a
+// read alone, that a change has already been made.
+func (db *DB) AwaitStandby(ctx context.Context) error {
+	_, err := Query[bool](ctx, db, standbyWaitSQL, nil)
+	return err
+}
+
+// PurgeCalls deletes up to about rowsMax stored call results that are older than keepSeconds and
+// newer than after. It returns the number deleted, and the value of after for the next step. The
+// zero time starts at the oldest.
+func (db *DB) PurgeCalls(ctx context.Context, after time.Time, keepSeconds, rowsMax int) (deleted int, upto time.Time, err error) {
+	return db.purgeAfter(ctx, callsPurgeSQL, Args{{"after", after}, {"keep", keepSeconds}, {"rows", rowsMax}})
+}
+
+// purgeAfter runs one step of a purge that resumes at the time where the previous step ended.
+func (db *DB) purgeAfter(ctx context.Context, sql *Statement, args Args) (deleted int, upto time.Time, err error) {
+	type result struct {
+		deleted int
+		upto    time.Time
+	}
+	scan := func(row pgx.CollectableRow) (a result, err error) {
+		err = row.Scan(&a.deleted, &a.upto)
+		return a, err
+	}
+	a, err := only(queryRows(ctx, db, sql, args, scan))
+	return a.deleted, a.upto, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strconv"
 	"time"
 
@@ -14,8 +15,6 @@ import (
 	"queenmq/store/internal/connpool"
 	"queenmq/store/pgurl"
 )
-
-var settingsApplySQL = statement("settings_apply")
 
 // cancelGrace is how long a statement in a small pool may go on after its caller has left.
 // Interrupting it costs the connection, so clients with short timeouts could keep the pool empty.
@@ -116,8 +115,21 @@ func applySettings(ctx context.Context, conn *pgx.Conn, settings map[string]stri
 	for name, value := range settings {
 		names, values = append(names, name), append(values, value)
 	}
-	if _, err := conn.Exec(ctx, settingsApplySQL, pgx.QueryExecModeExec, names, values); err != nil {
+	if _, err := conn.Exec(ctx, settingsApplySQL.text, append([]any{pgx.QueryExecModeExec}, settingsApplySQL.bind(Args{{"names", names}, {"values", values}})...)...); err != nil {
 		return fmt.Errorf("apply session settings: %w", err)
 	}
 	return nil
+}
+
+// keepaliveDialer returns a dialer whose connections detect a dead peer within 15 s + 3 × 5 s.
+func keepaliveDialer(timeout time.Duration) *net.Dialer {
+	return &net.Dialer{
+		Timeout: timeout,
+		KeepAliveConfig: net.KeepAliveConfig{
+			Enable:   true,
+			Idle:     15 * time.Second,
+			Interval: 5 * time.Second,
+			Count:    3,
+		},
+	}
 }

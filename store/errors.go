@@ -35,8 +35,8 @@ var (
 	ErrSchemaDamaged = errors.New("database schema damaged")
 	// ErrNewerSchema means that the schema or its feature level needs a newer binary.
 	ErrNewerSchema = errors.New("database schema is newer than this version")
-	// ErrChangedText means that an applied migration or function differs from this binary's copy.
-	ErrChangedText = errors.New("released SQL was changed")
+	// errChangedText means that an applied migration or function differs from this binary's copy.
+	errChangedText = errors.New("released SQL was changed")
 	// ErrForbidden means that the role lacks a privilege that this binary needs.
 	ErrForbidden = errors.New("insufficient database privileges")
 	// ErrUnsafeDatabase means that the server's settings can lose commits when its machine crashes.
@@ -238,3 +238,22 @@ func openError(err error) error {
 	}
 	return fmt.Errorf("%w: %w", ErrUnavailable, err)
 }
+
+// IsDiskReserve reports whether embedded PostgreSQL refused a write to protect its reserve of
+// disk space. Such an error is also ErrStorageFull. An immediate retry would fail too.
+func IsDiskReserve(err error) bool {
+	var pe *pgconn.PgError
+	return errors.As(err, &pe) && pe.ConstraintName == "disk_reserve"
+}
+
+// adviceError is an error with a fix. queen doctor prints the two apart.
+type adviceError struct {
+	kind         error // one of the errors of this package
+	problem, fix string
+}
+
+func (e *adviceError) Error() string { return fmt.Sprintf("%v: %s; %s", e.kind, e.problem, e.fix) }
+func (e *adviceError) Unwrap() error { return e.kind }
+
+// Advice returns the problem and the fix.
+func (e *adviceError) Advice() (problem, fix string) { return e.problem, e.fix }

@@ -6,19 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-
-	"github.com/jackc/pgx/v5"
-)
-
-var (
-	healthSQL         = statement("health")
-	healthSizeSQL     = statement("health_size")
-	healthSessionsSQL = statement("health_sessions")
-	healthPreparedSQL = statement("health_prepared")
-	healthIDAgeSQL    = statement("health_id_age")
-	healthWALSQL      = statement("health_wal")
-	healthStandbysSQL = statement("health_standbys")
-	healthSlotsSQL    = statement("health_slots")
+	"time"
 )
 
 // Health describes the PostgreSQL server.
@@ -66,42 +54,42 @@ type ReplicationSlot struct {
 
 // Health reads the state of the server.
 func (db *DB) Health(ctx context.Context) (Health, error) {
-	h, err := readHealth(func(sql string, args ...any) ([]byte, error) {
-		return readDeniable(ctx, db, db.admin, "read server health", pgx.RowTo[[]byte], sql, args...)
+	h, err := readHealth(func(sql *Statement, args Args) ([]byte, error) {
+		return only(Query[[]byte](ctx, db, sql, args))
 	})
 	if err == nil {
-		h.Storage, err = only(readRows(ctx, db, db.admin, "read the use of storage", pgx.RowTo[*StorageUse], storageUseSQL))
+		h.Storage, err = only(Query[*StorageUse](ctx, db, storageUseSQL, nil))
 	}
 	return h, err
 }
 
 // readHealth merges the JSON results of the health queries.
-func readHealth(read func(sql string, args ...any) ([]byte, error)) (Health, error) {
+func readHealth(read func(sql *Statement, args Args) ([]byte, error)) (Health, error) {
 	var h struct {
 		Health
 		LSN *string
 	}
 	var err error
-	add := func(source, sql string, args ...any) {
+	add := func(source string, sql *Statement, args Args) {
 		if err != nil {
 			return
 		}
 		var fields []byte
-		fields, err = read(sql, args...)
+		fields, err = read(sql, args)
 		if err == nil {
 			err = json.Unmarshal(fields, &h)
 		} else if source != "" && isDenied(err) {
 			h.Denied, err = append(h.Denied, source), nil
 		}
 	}
-	add("", healthSQL)
-	add(SourceSize, healthSizeSQL)
-	add(SourceSessions, healthSessionsSQL)
-	add(SourcePrepared, healthPreparedSQL, h.OldestTransactionSeconds)
-	add(SourceDatabases, healthIDAgeSQL)
-	add(SourceWAL, healthWALSQL)
-	add(SourceStandbys, healthStandbysSQL, h.LSN)
-	add(SourceSlots, healthSlotsSQL, h.LSN)
+	add("", healthSQL, nil)
+	add(SourceSize, healthSizeSQL, nil)
+	add(SourceSessions, healthSessionsSQL, nil)
+	add(SourcePrepared, healthPreparedSQL, Args{{"seconds", h.OldestTransactionSeconds}})
+	add(SourceDatabases, healthIDAgeSQL, nil)
+	add(SourceWAL, healthWALSQL, nil)
+	add(SourceStandbys, healthStandbysSQL, Args{{"lsn", h.LSN}})
+	add(SourceSlots, healthSlotsSQL, Args{{"lsn", h.LSN}})
 	return h.Health, err
 }
 
@@ -129,4 +117,23 @@ func (h Health) MissingStandbys() int {
 		}
 	}
 	return max(missing, 0)
+}
+
+// StorageUse is a measurement of Queen's tables against the cluster's storage limit.
+type StorageUse struct {
+	MaxBytes   int64          `json:"maxBytes"`
+	UsedBytes  int64          `json:"usedBytes"` // without the space that PostgreSQL can reuse; timers and outbox rows count twice
+	FileBytes  int64          `json:"fileBytes"` // on the disk
+	FreeBytes  int64          `json:"freeBytes"`
+	Refusing   bool           `json:"refusing"` // new data is refused, at least for the largest queues
+	Full       bool           `json:"full"`     // all new data is refused
+	Largest    []QueueStorage `json:"largest"`  // up to ten, largest first
+	MeasuredAt time.Time      `json:"measuredAt"`
+}
+
+// QueueStorage is the estimated space of a queue in PostgreSQL.
+type QueueStorage struct {
+	Queue   string `json:"queue"` // empty for the key-value store
+	Bytes   int64  `json:"bytes"`
+	Refused bool   `json:"refused"` // brokers refuse its new data
 }

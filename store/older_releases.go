@@ -14,18 +14,12 @@ import (
 	"queenmq/store/internal/wait"
 )
 
-var (
-	olderBrokersSQL         = statement("older_brokers")
-	olderReleasesExcludeSQL = statement("older_releases_exclude")
-	olderFunctionsRefuseSQL = statement("older_functions_refuse")
-)
-
 // The previous release is the only one whose brokers may run beside this build. Every migration run excludes the
 // older ones. So later migrations and all code may rely on its schema and its feature level.
 const (
 	previousRelease       = "0.7.0"
 	previousSchemaVersion = 80
-	previousFeatureLevel  = FeatureWorkerGroups
+	previousFeatureLevel  = featureWorkerGroups
 )
 
 // excludableSchemaVersion is the schema version from which older releases are excluded. The migrations after it drop
@@ -40,7 +34,7 @@ const olderBrokerPoll = 100 * time.Millisecond
 // a broker that is about to reconnect.
 func checkNoOlderBroker(ctx context.Context, conn *pgx.Conn) error {
 	read := func() ([]BrokerRow, error) {
-		rows, _ := conn.Query(ctx, olderBrokersSQL, previousSchemaVersion) // CollectRows returns the error
+		rows, _ := conn.Query(ctx, olderBrokersSQL.text, olderBrokersSQL.bind(Args{{"version", previousSchemaVersion}})...) // CollectRows returns the error
 		return pgx.CollectRows(rows, func(row pgx.CollectableRow) (b BrokerRow, err error) {
 			err = row.Scan(b.fields()...)
 			return b, err
@@ -80,9 +74,11 @@ func excludeOlderReleases(ctx context.Context, conn *pgx.Conn, version, known in
 		return nil
 	}
 	err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		changed, err := tx.Exec(ctx, olderReleasesExcludeSQL, previousSchemaVersion, previousFeatureLevel)
+		changed, err := tx.Exec(ctx, olderReleasesExcludeSQL.text, olderReleasesExcludeSQL.bind(Args{
+			{"version", previousSchemaVersion}, {"level", previousFeatureLevel},
+		})...)
 		if err == nil && changed.RowsAffected() > 0 {
-			_, err = tx.Exec(ctx, olderFunctionsRefuseSQL)
+			_, err = tx.Exec(ctx, olderFunctionsRefuseSQL.text)
 		}
 		return err
 	})
@@ -90,4 +86,45 @@ func excludeOlderReleases(ctx context.Context, conn *pgx.Conn, version, known in
 		return fmt.Errorf("exclude the releases before %s: %w", previousRelease, err)
 	}
 	return nil
+}
+
+// unnumbered lists the releases whose binaries report a commit or "devel" instead of a number.
+var unnumbered = []struct {
+	number, commit string
+	levelEntry     string // in brokers.functions; 0.1.0 has none
+}{
+	{"0.1.0", "1bac6cae0a837a063621619f6c26297965656209", ""},
+	{"0.2.0", "c8842a8f867d36c8632b36db80956e84198dd1f9", "feature_level=3"},
+}
+
+// shortCommitMin is the length of the shortest commit that git describe prints.
+const shortCommitMin = 7
+
+// releaseName returns the number of the release that reports its commit as its version. It returns
+// any other version unchanged.
+func releaseName(version string) string {
+	for _, r := range unnumbered {
+		if len(version) >= shortCommitMin && strings.HasPrefix(r.commit, version) {
+			return r.number
+		}
+	}
+	return version
+}
+
+// Release returns the broker's version for display. It is like [releaseName], but also recognizes
+// a release that reports "devel" or nothing, by its feature level.
+func (b BrokerRow) Release() string {
+	if b.Version != "devel" && b.Version != "" {
+		return releaseName(b.Version)
+	}
+	var entry string
+	if i := slices.IndexFunc(b.Functions, func(f string) bool { return strings.HasPrefix(f, "feature_level=") }); i >= 0 {
+		entry = b.Functions[i]
+	}
+	for _, r := range unnumbered {
+		if r.levelEntry == entry {
+			return r.number
+		}
+	}
+	return "devel"
 }

@@ -9,11 +9,8 @@ import (
 	"math"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
-
-var queueConfigureSQL = statement("queue_configure")
 
 // QueueOptions are the configurable columns of a queue. The JSON names are the column names. A new
 // option must also be added to queue_options_set and QueuePatch.
@@ -181,8 +178,8 @@ var ErrSourceOrCompact = errors.New("the record key cannot be the ID in a compac
 // ErrSourceNeedsWindow means that a queue would have a dedup source but no dedup window.
 var ErrSourceNeedsWindow = errors.New("a record ID source requires a deduplication window")
 
-// ErrTopicKeepsPartitions means that a topic would delete idle partitions.
-var ErrTopicKeepsPartitions = errors.New("a topic cannot delete idle partitions")
+// errTopicKeepsPartitions means that a topic would delete idle partitions.
+var errTopicKeepsPartitions = errors.New("a topic cannot delete idle partitions")
 
 // ConfigureMode says how Configure treats omitted options and a missing queue.
 type ConfigureMode int
@@ -227,8 +224,14 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 		After, Before QueueRow
 		Created       bool
 	}
-	c, err := found(writeRows(ctx, db, db.admin, "configure queue", pgx.RowTo[*change], queueConfigureSQL,
-		call, name, configureModes[mode], json.RawMessage(options), p.Configs, seen))
+	c, err := found(Query[*change](ctx, db, queueConfigureSQL, Args{
+		{"call", call},
+		{"name", name},
+		{"mode", configureModes[mode]},
+		{"options", json.RawMessage(options)},
+		{"configs", p.Configs},
+		{"seen", seen},
+	}))
 	return c.After, c.Before, c.Created, optionsError(err)
 }
 
@@ -264,9 +267,28 @@ func optionsError(err error) error {
 	case "queues_source_needs_window":
 		return fmt.Errorf("%w: %w", ErrSourceNeedsWindow, err)
 	case "queues_topic_keeps_partitions":
-		return fmt.Errorf("%w: %w", ErrTopicKeepsPartitions, err)
+		return fmt.Errorf("%w: %w", errTopicKeepsPartitions, err)
 	case "queues_source_or_compact":
 		return fmt.Errorf("%w: %w", ErrSourceOrCompact, err)
 	}
 	return err
+}
+
+// TopicDefault is the cluster-wide default of one topic config.
+type TopicDefault struct {
+	Value   string     `json:"value"`   // as it was set
+	Options QueuePatch `json:"options"` // the columns that enforce Value
+	Builtin QueuePatch `json:"builtin"` // the same columns at their built-in default
+}
+
+// TopicDefaults returns the values of the cluster-wide defaults by topic config name.
+func (db *DB) TopicDefaults(ctx context.Context) (map[string]string, error) {
+	return only(Query[map[string]string](ctx, db, topicDefaultsSQL, nil))
+}
+
+// SetTopicDefaults changes cluster-wide defaults and the topics that inherit them. A
+// nil entry removes a default. Retries with the same call id take effect once.
+func (db *DB) SetTopicDefaults(ctx context.Context, call uuid.UUID, changes map[string]*TopicDefault) error {
+	_, err := Query[int64](ctx, db, topicDefaultsSetSQL, Args{{"call", call}, {"changes", changes}})
+	return optionsError(err)
 }

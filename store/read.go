@@ -8,14 +8,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	segmentReadSQL    = statement("segment_read")
-	markListSQL       = statement("mark_list")
-	segmentAtTimeSQL  = statement("segment_at_time")
-	segmentHeadersSQL = statement("segment_headers")
-	epochEndSQL       = statement("epoch_end")
-)
-
 // SegmentRow is one stored segment.
 type SegmentRow struct {
 	Partition     int64
@@ -62,17 +54,10 @@ type SpanRead struct {
 // MaxBytes limits each span, and bytesMax the total. Earlier spans have priority, but if many spans
 // have data, a span may get less than its limit. A span's first segment may exceed MaxBytes if it
 // fits the rest of bytesMax. The first segment of the whole result is returned whatever its size.
-func (db *DB) Read(ctx context.Context, spans []ReadSpan, bytesMax int) ([]SpanRead, error) {
-	return db.readSpans(ctx, spans, bytesMax, false)
-}
-
-// ReadCommitted is Read up to the last stable offset, which may lie inside the last
-// segment. It also returns the aborted transactions, from the same snapshot.
-func (db *DB) ReadCommitted(ctx context.Context, spans []ReadSpan, bytesMax int) ([]SpanRead, error) {
-	return db.readSpans(ctx, spans, bytesMax, true)
-}
-
-func (db *DB) readSpans(ctx context.Context, spans []ReadSpan, bytesMax int, committed bool) ([]SpanRead, error) {
+//
+// With committed, it reads up to the last stable offset, which may lie inside the last segment. It then also returns
+// the aborted transactions, from the same snapshot.
+func (db *DB) Read(ctx context.Context, spans []ReadSpan, bytesMax int, committed bool) ([]SpanRead, error) {
 	reads, err := db.querySpans(ctx, spans, bytesMax, committed)
 	lists := make([][]SegmentRow, len(reads))
 	for i := range reads {
@@ -90,18 +75,20 @@ func (db *DB) querySpans(ctx context.Context, spans []ReadSpan, bytesMax int, co
 		parts[i], offsets[i], sizes[i] = s.Partition, s.Offset, int64(s.MaxBytes)
 	}
 	reads := make([]SpanRead, len(spans))
-	conn, err := db.bulkRead.Acquire(ctx)
+	conn, err := db.acquire(ctx, segmentReadSQL)
 	if err != nil {
-		return nil, db.acquireError("read", err)
+		return nil, err
 	}
 	defer conn.Release()
 	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
-	rows, err := conn.Query(ctx, segmentReadSQL, parts, offsets, sizes, int64(bytesMax), committed)
+	rows, err := conn.Query(ctx, segmentReadSQL.text, segmentReadSQL.bind(Args{
+		{"partitions", parts}, {"offsets", offsets}, {"sizes", sizes}, {"bytes_max", int64(bytesMax)}, {"committed", committed},
+	})...)
 	if err == nil {
 		err = collectSpans(rows, reads)
 	}
-	if err := db.readError("read", conn.Conn(), err); err != nil {
+	if err := db.callError(segmentReadSQL, conn.Conn(), err); err != nil {
 		return nil, err
 	}
 	epoch := incarnationOf(conn.Conn()).Epoch
@@ -168,7 +155,7 @@ func (db *DB) Marks(ctx context.Context, partitions []int64) ([]Mark, error) {
 		n.m.Found, n.m.Txn = true, txnMarks(orMinus1(open), orMinus1(abort))
 		return n, err
 	}
-	rows, epoch, err := collect(ctx, db, db.read, "read watermarks", db.readError, scan, markListSQL, []any{partitions})
+	rows, epoch, err := queryWithEpoch(ctx, db, markListSQL, Args{{"partitions", partitions}}, scan)
 	if err != nil {
 		return nil, err
 	}
@@ -178,21 +165,6 @@ func (db *DB) Marks(ctx context.Context, partitions []int64) ([]Mark, error) {
 		marks[r.i-1].Incarnation = epoch
 	}
 	return marks, nil
-}
-
-// SegmentAtTime returns the first segment at or above the log start whose running maximum timestamp
-// is at least ts (milliseconds), or ErrNotFound. Normally it holds the first record with a
-// timestamp of at least ts. If the maximum came from a record that has been deleted, the caller
-// must scan the following segments.
-func (db *DB) SegmentAtTime(ctx context.Context, partition, ts int64) (SegmentRow, error) {
-	return db.segmentAt(ctx, partition, &ts)
-}
-
-// MaxTimestampSegment returns the segment at which the running maximum timestamp reached its
-// current value, or ErrNotFound for an empty log. As with SegmentAtTime, the record with that
-// timestamp may have been deleted.
-func (db *DB) MaxTimestampSegment(ctx context.Context, partition int64) (SegmentRow, error) {
-	return db.segmentAt(ctx, partition, nil)
 }
 
 // SegmentHeader is the header of a segment that ends at End.
@@ -205,21 +177,12 @@ type SegmentHeader struct {
 // at or above from. It stops at bytesMax bytes or rowsMax rows, but returns at least one header if
 // there is any.
 func (db *DB) SegmentHeaders(ctx context.Context, partition, from int64, bytesMax, rowsMax int) ([]SegmentHeader, error) {
-	return readRows(ctx, db, db.read, "read segment headers", func(row pgx.CollectableRow) (h SegmentHeader, err error) {
+	return queryRows(ctx, db, segmentHeadersSQL, Args{
+		{"partition", partition}, {"from", from}, {"bytes_max", bytesMax}, {"rows_max", rowsMax},
+	}, func(row pgx.CollectableRow) (h SegmentHeader, err error) {
 		err = row.Scan(&h.End, &h.Header)
 		return h, err
-	}, segmentHeadersSQL, partition, from, bytesMax, rowsMax)
-}
-
-func (db *DB) segmentAt(ctx context.Context, partition int64, ts *int64) (SegmentRow, error) {
-	scan := func(row pgx.CollectableRow) (s SegmentRow, err error) {
-		err = row.Scan(&s.Partition, &s.End, &s.Base, &s.CreatedAt, &s.MaxTimestamp, &s.Epoch,
-			&s.Records, &s.Size, &s.Header, &s.Data)
-		return s, err
-	}
-	rows, err := readRows(ctx, db, db.read, "find segment by time", scan, segmentAtTimeSQL, partition, ts)
-	db.loadObjects(ctx, rows)
-	return only(rows, err)
+	})
 }
 
 // EpochEnd returns the partition's largest leader epoch that is at most epoch, and the offset at
@@ -234,9 +197,64 @@ func (db *DB) EpochEnd(ctx context.Context, partition int64, epoch int32) (found
 		err = row.Scan(&e.epoch, &e.end)
 		return e, err
 	}
-	e, err := only(readRows(ctx, db, db.read, "find epoch end", scan, epochEndSQL, partition, epoch))
+	e, err := only(queryRows(ctx, db, epochEndSQL, Args{{"partition", partition}, {"epoch", epoch}}, scan))
 	if errors.Is(err, ErrNotFound) {
 		return -1, -1, false, nil
 	}
 	return e.epoch, e.end, err == nil, err
+}
+
+// TxnMarks is a partition's Kafka transaction state at one high watermark. The zero value
+// means that no transaction is open and none was aborted.
+type TxnMarks struct {
+	Open     bool  // a transaction with records in the partition is open
+	OpenFrom int64 // with Open: the first offset of the oldest one
+	AbortEnd int64 // every aborted record and its marker is below this offset
+}
+
+// txnMarks converts the columns open_from and last_abort, with -1 for null.
+func txnMarks(openFrom, lastAbort int64) TxnMarks {
+	return TxnMarks{Open: openFrom >= 0, OpenFrom: max(openFrom, 0), AbortEnd: lastAbort + 1}
+}
+
+// LastStable returns the last stable offset: every transaction with a readable record
+// below it has ended.
+func (t TxnMarks) LastStable(logStart, next int64) int64 {
+	if t.Open {
+		return max(t.OpenFrom, logStart)
+	}
+	return next
+}
+
+// LastStable returns the partition's last stable offset.
+func (m Mark) LastStable() int64 { return m.Txn.LastStable(m.LogStart, m.NextOffset) }
+
+// AbortedTxn is the offset range of an aborted transaction in one partition.
+type AbortedTxn struct {
+	ProducerID, FirstOffset, MarkerOffset int64
+}
+
+// abortedTxns converts a result of the SQL function aborted_transactions, which pgx
+// flattens when it scans into a one-dimensional slice.
+func abortedTxns(flat []int64) (txns []AbortedTxn) {
+	for ; len(flat) >= 3; flat = flat[3:] {
+		txns = append(txns, AbortedTxn{flat[0], flat[1], flat[2]})
+	}
+	return txns
+}
+
+// gaplessRowsMax limits the segments that GaplessEnds examines in one partition.
+const gaplessRowsMax = 1000
+
+// OffsetRange is the offsets of a partition from From up to, but not including, To.
+type OffsetRange struct{ Partition, From, To int64 }
+
+// GaplessEnds returns for each range an offset below which every offset of the range holds one
+// message. It reads no message data, so the offset may be lower than necessary.
+func (db *DB) GaplessEnds(ctx context.Context, ranges []OffsetRange) ([]int64, error) {
+	ids, from, to := make([]int64, len(ranges)), make([]int64, len(ranges)), make([]int64, len(ranges))
+	for i, r := range ranges {
+		ids[i], from[i], to[i] = r.Partition, r.From, r.To
+	}
+	return Query[int64](ctx, db, segmentGaplessSQL, Args{{"partitions", ids}, {"from", from}, {"to", to}, {"limit", gaplessRowsMax}})
 }

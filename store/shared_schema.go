@@ -13,11 +13,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-var (
-	installationsSQL = statement("installations")
-	namesTakenSQL    = statement("names_taken")
-)
-
 // ErrNameConflict means that an object of another program has a name that a migration needs.
 var ErrNameConflict = errors.New("name conflict")
 
@@ -32,7 +27,7 @@ func Installations(ctx context.Context, cfg Config) ([]string, error) {
 }
 
 func installations(ctx context.Context, conn *pgx.Conn) ([]string, error) {
-	rows, _ := conn.Query(ctx, installationsSQL) // CollectRows returns the error
+	rows, _ := conn.Query(ctx, installationsSQL.text) // CollectRows returns the error
 	schemas, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("list installations: %w", err)
@@ -106,7 +101,9 @@ func checkNames(ctx context.Context, conn *pgx.Conn, schema string, migrations f
 
 	var taken []string
 	var name, body string
-	rows, _ := conn.Query(ctx, namesTakenSQL, schema, append(relations, bookkeeping...), routines) // ForEachRow returns the error
+	rows, _ := conn.Query(ctx, namesTakenSQL.text, namesTakenSQL.bind(Args{
+		{"schema", schema}, {"relations", append(relations, bookkeeping...)}, {"routines", routines},
+	})...) // ForEachRow returns the error
 	if _, err := pgx.ForEachRow(rows, []any{&name, &body}, func() error {
 		if !strings.Contains(texts[name], "$$"+body+"$$") { // else Queen created it, and only its record is missing
 			taken = append(taken, name)
@@ -134,4 +131,26 @@ func migrationProgress(ctx context.Context, conn *pgx.Conn) (version int, record
 	}
 	recorded, err = appliedFiles(ctx, conn)
 	return version, recorded, err
+}
+
+var schemaName = regexp.MustCompile(`^[\pL\pN_][\pL\pN_$-]*$`)
+
+// identifierBytesMax is the length at which PostgreSQL truncates names.
+const identifierBytesMax = 63
+
+// CheckSchemaName checks a schema name that a user has chosen. It is stricter than Migrate: it
+// rejects lists and quoted names, which would create a new, empty installation under an
+// unintended name. Callers put the name of the setting in front of the error.
+func CheckSchemaName(name string) error {
+	switch {
+	case name == "":
+		return errors.New("is empty: give it a value, or omit it")
+	case !schemaName.MatchString(name) || len(name) > identifierBytesMax:
+		return fmt.Errorf("%q must be one name of at most %d bytes: letters, digits, _ and -, without quotes", name, identifierBytesMax)
+	case strings.HasPrefix(name, "pg_") || name == "information_schema":
+		return fmt.Errorf("%q is reserved for PostgreSQL: choose another name", name)
+	case strings.HasPrefix(name, "queen_bench_"):
+		return fmt.Errorf("%q is reserved for queen bench, which drops such schemas: choose another name", name)
+	}
+	return nil
 }

@@ -7,11 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var (
-	subscribeSQL         = statementWithNames("subscribe")
-	subscriptionCheckSQL = statement("subscription_check")
-)
-
 // Subscription says where a group starts in a queue that it reads for the first time. The zero
 // value starts at the oldest stored message.
 type Subscription struct {
@@ -32,13 +27,13 @@ type Subscription struct {
 // QueuePattern selects queues by name and labels. An empty field matches all queues.
 type QueuePattern struct{ Queue, Namespace, Task string }
 
-// SubscribeAs records where a group starts in the queues. Existing subscriptions are not changed.
+// Subscribe records where a group starts in the queues. Existing subscriptions are not changed.
 //
 // It subscribes one kind of group, and returns the group's kind in each queue. If
 // any differs, nothing is stored. An empty kind accepts ordered and unordered subscriptions, and
 // creates the kind that each queue's options name. Here and in SubscriptionCheck, an unordered group
 // that keeps order by key has the kind "key".
-func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s Subscription, kind GroupKind) ([]GroupKind, error) {
+func (db *DB) Subscribe(ctx context.Context, queues []int64, group string, s Subscription, kind GroupKind) ([]GroupKind, error) {
 	from := orNull(s.From)
 	var ago *int64
 	var pattern []string
@@ -52,7 +47,7 @@ func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s S
 		queues = []int64{} // a nil slice would be NULL
 	}
 	slot, id := s.Kafka.params()
-	args := subscribeSQL.bind(namedArgs{
+	return only(Query[[]GroupKind](ctx, db, subscribeSQL, Args{
 		{"queues", queues},
 		{"group", group},
 		{"from", from},
@@ -61,11 +56,10 @@ func (db *DB) SubscribeAs(ctx context.Context, queues []int64, group string, s S
 		{"slot", slot},
 		{"id", id},
 		{"selection", pattern},
-	})
-	return only(writeRows(ctx, db, db.write, "subscribe", pgx.RowTo[[]GroupKind], subscribeSQL.text, args...))
+	}))
 }
 
-// SubscriptionCheck asks whether SubscribeAs has anything to store for a group.
+// SubscriptionCheck asks whether Subscribe has anything to store for a group.
 type SubscriptionCheck struct {
 	Group   string
 	Queues  []int64
@@ -92,10 +86,12 @@ func (db *DB) CheckSubscriptions(ctx context.Context, checks []SubscriptionCheck
 	}
 	var kinds []GroupKind
 	var remembered []bool
-	at, err = only(readRows(ctx, db, db.read, "check subscriptions", func(row pgx.CollectableRow) (at time.Time, err error) {
+	at, err = only(queryRows(ctx, db, subscriptionCheckSQL, Args{
+		{"queues", queues}, {"groups", groups}, {"waiting", waiting}, {"names", names}, {"namespaces", namespaces}, {"tasks", tasks},
+	}, func(row pgx.CollectableRow) (at time.Time, err error) {
 		err = row.Scan(&at, &kinds, &remembered)
 		return at, err
-	}, subscriptionCheckSQL, queues, groups, waiting, names, namespaces, tasks))
+	}))
 	if err != nil {
 		return at, err
 	}

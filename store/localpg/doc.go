@@ -35,7 +35,6 @@
 //	locate.go     finding the PostgreSQL binaries
 //	account.go    choosing the user that runs the server
 //	directory.go  directory ownership and permissions
-//	datadir.go    the data directory lock and the memory size, from package datadir
 //	initdb.go     creating the cluster atomically
 //	settings.go   queen.conf and the settings that cannot be overridden
 //	disk.go       the disk guard, which is in internal/diskguard
@@ -46,6 +45,5 @@
 //	tcp.go        the optional TCP port for that role
 //	password.go   its password
 //	backup.go     Backup and its file format
-//	backup_space.go  stopping a backup before it fills the disk
 //	restore.go    Restore
 package localpg

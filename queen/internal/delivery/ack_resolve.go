@@ -215,23 +215,16 @@ func (svc *Leases) readLease(ctx context.Context, k ackKey) (leasedBatch, error)
 }
 
 type (
-	leasedSpanQuery struct {
-		Group     string
-		Partition int64
-		Lease     uuid.UUID
-	}
 	offsetSpan struct{ First, Last int64 }
 )
-
-var leasedSpans = store.Query[leasedSpanQuery, offsetSpan]("leased_spans")
 
 // awaitedRanges returns the ascending ranges of offsets for which a lease may still send acks. They include the jobs
 // that were canceled under it.
 func (svc *Leases) awaitedRanges(ctx context.Context, k ackKey) (ranges [][2]int64, _ error) {
 	if store.IsUnorderedLease(k.lease) {
-		return svc.db.AwaitedRanges(ctx, k.group, k.partition, k.lease)
+		return svc.db.LeasedRanges(ctx, k.group, k.partition, k.lease, true)
 	}
-	spans, err := leasedSpans(ctx, svc.db, leasedSpanQuery{k.group, k.partition, k.lease})
+	spans, err := store.Query[offsetSpan](ctx, svc.db, store.LeasedSpansSQL, store.Args{{"group", k.group}, {"partition", k.partition}, {"lease", k.lease}})
 	for _, s := range spans {
 		ranges = append(ranges, [2]int64{s.First, s.Last})
 	}

@@ -42,8 +42,6 @@ type conversionResult struct {
 	Jobs    [][2]int64 // partition and offset, ascending
 }
 
-var groupConvert = store.Query[conversion, conversionResult]("group_convert")
-
 // ConvertGroup gives an HTTP group the order that its queue's options name, in one commit, and reports whether that
 // changed it. Finished jobs stay finished, and the others keep their counts, delays and holds. It returns ErrGroupNotEmpty
 // while a job is leased, and with pause it then pauses the group. It returns ErrGroupType for a group of Kafka clients.
@@ -69,7 +67,20 @@ func (svc *Control) ConvertGroup(ctx context.Context, group, queue string, pause
 		var results []conversionResult
 		c.Call = uuid.Must(uuid.NewV7())
 		if err := svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-			results, err = groupConvert(ctx, svc.cfg.DB, c)
+			results, err = store.Query[conversionResult](ctx, svc.cfg.DB, store.GroupConvertSQL, store.Args{
+				{"call", c.Call},
+				{"queue", c.Queue},
+				{"group", c.Group},
+				{"slot", c.Slot},
+				{"id", c.ID},
+				{"rows", c.Rows},
+				{"begun", c.Begun},
+				{"pause", c.Pause},
+				{"epoch", c.Epoch},
+				{"partitions", c.Partitions},
+				{"offsets", c.Offsets},
+				{"keys", c.Keys},
+			})
 			return err
 		}); err != nil {
 			return false, dbcall.Wrap(converting, err)

@@ -15,11 +15,7 @@ import (
 // GroupPositions lists a group's lag, sorted by queue and partition number. A named queue
 // is listed even if the group has no offset in it.
 func (svc *LagCounter) GroupPositions(ctx context.Context, q queentype.PositionsQuery) (*queentype.PositionsPage, error) {
-	read := svc.db.Lag
-	if q.SkipWaiting {
-		read = svc.db.LagCounts
-	}
-	page, err := svc.positions(ctx, q, read)
+	page, err := svc.positions(ctx, q, !q.SkipWaiting)
 	if err != nil {
 		return nil, err
 	}
@@ -41,25 +37,16 @@ func (svc *LagCounter) GroupPositions(ctx context.Context, q queentype.Positions
 	return page, nil
 }
 
-type waitingQuery struct {
-	Partition   int64
-	Group       string
-	First, Last int64
-}
-
-var waitingOffsets = store.Query[waitingQuery, int64]("share_waiting")
-
 func (svc *LagCounter) waitingLoader(partition int64, group string) func(context.Context, int64, int64) ([]int64, error) {
 	return func(ctx context.Context, first, last int64) ([]int64, error) {
-		offsets, err := waitingOffsets(ctx, svc.db, waitingQuery{partition, cmp.Or(group, queentype.DefaultGroup), first, last})
+		offsets, err := store.Query[int64](ctx, svc.db, store.ShareWaitingSQL, store.Args{
+			{"partition", partition}, {"group", cmp.Or(group, queentype.DefaultGroup)}, {"first", first}, {"last", last},
+		})
 		return offsets, dbcall.Wrap("list lag", err)
 	}
 }
 
-// lagReader is store.DB.Lag or a cheaper variant.
-type lagReader func(context.Context, []store.Span, []store.SpanGroup) ([]store.LagRow, error)
-
-func (svc *LagCounter) positions(ctx context.Context, q queentype.PositionsQuery, read lagReader) (*queentype.PositionsPage, error) {
+func (svc *LagCounter) positions(ctx context.Context, q queentype.PositionsQuery, waiting bool) (*queentype.PositionsPage, error) {
 	name, err := queentype.StoredHTTPGroup(q.Group)
 	if err != nil {
 		return nil, err
@@ -132,7 +119,7 @@ func (svc *LagCounter) positions(ctx context.Context, q queentype.PositionsQuery
 	for i := range spans {
 		groups[i] = store.SpanGroup{Span: i, Group: name}
 	}
-	rows, err := read(ctx, spans, groups)
+	rows, err := svc.db.Lag(ctx, spans, groups, waiting)
 	if err != nil {
 		return nil, dbcall.Wrap("list lag", err)
 	}
@@ -175,7 +162,7 @@ func (svc *LagCounter) Depth(ctx context.Context, queueName string, group *strin
 		return nil, 0, fmt.Errorf("%w: the queue name is empty", queentype.ErrInvalidName)
 	}
 	if group != nil {
-		page, err := svc.positions(ctx, queentype.PositionsQuery{Group: *group, Queue: queueName, From: from, Limit: limit}, svc.db.LagCounts)
+		page, err := svc.positions(ctx, queentype.PositionsQuery{Group: *group, Queue: queueName, From: from, Limit: limit}, false)
 		if err != nil {
 			return nil, 0, err
 		}

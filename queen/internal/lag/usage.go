@@ -100,7 +100,7 @@ func (svc *LagCounter) VisitPartitions(ctx context.Context, counted []queentype.
 				groups = append(groups, store.SpanGroup{Span: i, Group: cmp.Or(g, queentype.DefaultGroup)})
 			}
 		}
-		rows, err := svc.db.LagCounts(ctx, spans, groups)
+		rows, err := svc.db.Lag(ctx, spans, groups, false)
 		if err != nil {
 			return dbcall.Wrap("list lag", err)
 		}

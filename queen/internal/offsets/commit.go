@@ -118,14 +118,6 @@ func (svc *OffsetStore) commit(group string, moves []move, write func([]store.Cu
 	return done, nil
 }
 
-// subscription has the arguments of kafka_subscribe.
-type subscription struct {
-	Group  string
-	Queues []int64
-}
-
-var kafkaSubscribe = store.Query[subscription, struct{}]("kafka_subscribe")
-
 // SubscribeKafkaGroup records that a member of a Kafka consumer group begins to read queues, as the
 // group's first commit in a queue also does. It has an effect only on queues with named partitions:
 // the group starts at the beginning of those that are created later, and DeleteCompleted waits for it
@@ -149,7 +141,7 @@ func (svc *OffsetStore) SubscribeKafkaGroup(ctx context.Context, group string, r
 		return err
 	}
 	return dbcall.Wrap("subscribe group", svc.retrier.UntilKnown(ctx, func(ctx context.Context) error {
-		_, err := kafkaSubscribe(ctx, svc.db, subscription{Group: group, Queues: ids})
+		_, err := store.Query[struct{}](ctx, svc.db, store.KafkaSubscribeSQL, store.Args{{"group", group}, {"queues", ids}})
 		return err
 	}))
 }

@@ -94,8 +94,6 @@ type queueAndKeys struct {
 	Keys  []string
 }
 
-var timersRemaining = store.Query[queueAndKeys, string]("timers_remaining")
-
 // dropDeleted leaves out the timers of a missing queue that no longer exist. If they were read just before
 // their queue was deleted, routing them would create it again.
 func (svc *Scheduler) dropDeleted(ctx context.Context, due []store.DueTimer, queue string) ([]store.DueTimer, error) {
@@ -105,7 +103,7 @@ func (svc *Scheduler) dropDeleted(ctx context.Context, due []store.DueTimer, que
 			q.Keys = append(q.Keys, due[i].Key)
 		}
 	}
-	keys, err := timersRemaining(ctx, svc.db, q)
+	keys, err := store.Query[string](ctx, svc.db, store.TimersRemainingSQL, store.Args{{"queue", q.Queue}, {"keys", q.Keys}})
 	gone := func(t store.DueTimer) bool { return t.Queue == queue && !slices.Contains(keys, t.Key) }
 	return slices.DeleteFunc(slices.Clone(due), gone), dbcall.Wrap("poll due timers", err)
 }
@@ -158,7 +156,7 @@ func (svc *Scheduler) send(ctx context.Context, shares []*share, lockWait time.D
 			all, timers = append(all, x), append(timers, timer)
 		}
 	}
-	res, claimed, err := svc.db.FireTimersWithin(ctx, timers, lockWait)
+	res, claimed, err := svc.db.FireTimers(ctx, timers, lockWait)
 	if err != nil {
 		// If the call committed anyway, the next poll no longer finds these timers due.
 		return dbcall.Wrap("fire timers", err)

@@ -60,8 +60,6 @@ func (svc *Scheduler) isDeclared(ctx context.Context, c *store.TimerOp) bool {
 // timerNames has the arguments of the statement timer_clocks.
 type timerNames struct{ Queues, Keys []string }
 
-var timerClocks = store.Query[timerNames, time.Time]("timer_clocks")
-
 // proposeTimes sets the first times of the timers with a cron expression, by the database's clock.
 func (svc *Scheduler) proposeTimes(ctx context.Context, ops []queentype.TimerOp, call []store.TimerOp) error {
 	var names timerNames
@@ -76,7 +74,7 @@ func (svc *Scheduler) proposeTimes(ctx context.Context, ops []queentype.TimerOp,
 	}
 	var clocks []time.Time
 	err := svc.retrier.UntilAvailable(ctx, "read the database's clock", func(ctx context.Context, _ bool) (err error) {
-		clocks, err = timerClocks(ctx, svc.db, names)
+		clocks, err = store.Query[time.Time](ctx, svc.db, store.TimerClocksSQL, store.Args{{"queues", names.Queues}, {"keys", names.Keys}})
 		return err
 	})
 	for i, now := range clocks {
