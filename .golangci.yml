@@ -23,7 +23,7 @@ linters:
     - usetesting
   settings:
     errcheck:
-      # Closing what was only read has nothing to report.
+      # Closing what was only read has nothing to report. The error of Sleep is that of the caller's context.
       exclude-functions:
         - (*os.File).Close
         - (io.Closer).Close
@@ -31,6 +31,7 @@ linters:
         - (net.Conn).Close
         - (net.Listener).Close
         - (*github.com/jackc/pgx/v5.Conn).Close
+        - queenmq/store/delay.Sleep
         - fmt.Fprint
         - fmt.Fprintf
         - fmt.Fprintln

@@ -27,44 +27,45 @@ type goPackage struct {
 // allows everything, and "dir/*" a directory with all below it.
 var imports = map[string][]string{
 	"cmd":             {"*"},
-	"kafkawire":       {"queen", "queen/admin", "queen/parse", "queen/access"},
+	"kafkawire":       {"queen", "queen/queentype", "store", "queen/admin", "queen/parse", "queen/access"},
 	"queen/queentest": {"queen/broker", "store", "store/localpg"},
-	"queen/broker":    {"queen", "queen/admin", "queen/internal/queueopt", "queen/parse", "queen/parse/tlsfile", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "queen/schemaregistry", "queen/internal/cluster", "queen/internal/delay", "queen/internal/forward", "queen/internal/model", "queen/internal/proxy", "queen/internal/registry", "queen/internal/registry/rest", "queen/internal/storagelimit", "kafkawire", "store", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
-	"queen/httpapi":   {"queen", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/budget", "queen/internal/cluster", "queen/internal/keycheck", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt", "queen/internal/recurrence", "queen/internal/registry", "queen/internal/registry/rest", "queen/internal/workercheck"},
-	"queen/console":   {"queen", "queen/admin", "queen/schemaregistry", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/cluster", "queen/internal/keycheck", "queen/internal/model", "queen/internal/private", "queen/internal/progress", "queen/internal/proxy", "queen/internal/queueopt", "queen/internal/registry", "queen/internal/registry/format", "queen/internal/registry/rest", "queen/internal/registry/wire", "queen/internal/workercheck"},
-	"queen/admin":     {"queen", "queen/parse", "queen/access", "queen/internal/message", "queen/internal/model", "queen/internal/private", "queen/internal/queueopt", "queen/internal/registry/wire", "queen/internal/workercheck"},
-	"queen/access":    {"queen/access", "queen/access/token", "queen/parse", "queen/internal/dbcall", "queen/internal/delay", "queen/internal/model", "queen/internal/redirect", "queen/internal/throttle", "store"},
+	"queen/broker":    {"queen", "queen/queentype", "store", "queen/admin", "queen/parse", "queen/parse/tlsfile", "queen/access", "queen/access/token", "queen/httpapi", "queen/console", "queen/schemaregistry", "queen/internal/catalog", "queen/internal/cluster", "queen/internal/forward", "queen/internal/proxy", "queen/internal/registry", "queen/internal/registry/rest", "queen/internal/storagelimit", "kafkawire", "store/datadir", "store/fileowner", "store/objects", "store/pgurl"},
+	"queen/httpapi":   {"queen", "queen/queentype", "store", "queen/admin", "queen/api", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/catalog", "queen/internal/cluster", "queen/internal/forward", "queen/internal/jobs", "queen/internal/proxy", "queen/internal/registry", "queen/internal/registry/rest", "queen/internal/timer"},
+	"queen/console":   {"queen", "queen/queentype", "store", "queen/admin", "queen/schemaregistry", "queen/parse", "queen/access", "queen/access/httpauth", "queen/internal/catalog", "queen/internal/cluster", "queen/internal/jobs", "queen/internal/proxy", "queen/internal/registry", "queen/internal/registry/format", "queen/internal/registry/rest"},
+	"queen/admin":     {"queen", "queen/queentype", "store", "queen/parse", "queen/access", "queen/internal/catalog", "queen/internal/groups", "queen/internal/jobs", "queen/internal/record", "queen/internal/registry/format"},
+	"queen/access":    {"queen/access", "queen/access/token", "queen/parse", "queen/queentype", "queen/internal/dbcall", "store"},
 	"queen":           {"queen/queentype", "queen/access", "store", "store/objects", "dedup"},
-	"queen/queentype": {"queen/internal/budget", "queen/internal/model", "queen/internal/private", "store"},
+	"queen/queentype": {"queen/internal/shell", "store"},
 	"queen/parse":     {},
 	"queen/api":       {},
-	"queen/client":    {"queen/api", "queen/internal/redirect", "queen/internal/shell"},
-	"store":           {"store/objects", "store/pgurl", "store/internal/wait"},
+	"queen/client":    {"queen/api", "queen/internal/shell"},
+	"store":           {"store/objects", "store/pgurl"},
 	"store/objects":   {"store/fileowner"},
 	"store/fileowner": {},
 	"store/datadir":   {"store/fileowner"},
-	"store/localpg":   {"store", "store/datadir", "store/fileowner", "store/internal/eventtrigger", "store/internal/wait"},
+	"store/localpg":   {"store", "store/datadir", "store/fileowner", "store/internal/eventtrigger"},
 	"store/storetest": {"store", "store/internal/sqlfunc", "store/localpg", "compat/testkit/proxy"},
 	"dedup":           {},
 	"compat":          {"compat/*", "queen/api", "queen/client"}, // it reaches the broker only over the network
 
 	// Only cmd imports it, so that the engine does not link the S3 client.
-	"store/objects/s3": {"store/objects", "store/internal/wait"},
+	"store/objects/s3": {"store/objects"},
 
-	// A row of its own, so that its users need not import store.
-	"store/internal/wait": {},
+	// See leaves.
+	"store/delay":    {},
+	"queen/budget":   {},
+	"queen/redirect": {},
 
 	// A row of its own, so that the other users of queen/parse do not link PKCS#12.
 	"queen/parse/tlsfile": {"queen/parse"},
 
 	// Decodes messages for the console and for queen consume.
-	"queen/schemaregistry": {"queen/parse", "queen/parse/tlsfile", "queen/internal/redirect", "queen/internal/registry/format", "queen/internal/registry/avro", "queen/internal/registry/protobuf", "queen/internal/registry/wire", "queen/client"},
+	"queen/schemaregistry": {"queen/parse", "queen/parse/tlsfile", "queen/internal/registry/format", "queen/internal/registry/avro", "queen/internal/registry/protobuf", "queen/client"},
 
 	// The schema registry is apart from the engine, which links none of its formats.
-	"queen/internal/registry":            {"queen/internal/registry/*", "queen/access", "queen/internal/dbcall", "queen/internal/delay", "store"},
-	"queen/internal/registry/rest":       {"queen/internal/registry", "queen/internal/registry/format", "queen/access", "queen/internal/budget"},
+	"queen/internal/registry":            {"queen/internal/registry/*", "queen/access", "queen/internal/dbcall", "store"},
+	"queen/internal/registry/rest":       {"queen/internal/registry", "queen/internal/registry/format", "queen/access"},
 	"queen/internal/registry/format":     {},
-	"queen/internal/registry/wire":       {"queen/internal/registry/format"},
 	"queen/internal/registry/avro":       {"queen/internal/registry/format"},
 	"queen/internal/registry/protobuf":   {"queen/internal/registry/format"},
 	"queen/internal/registry/jsonschema": {"queen/internal/registry/format"},
@@ -89,31 +90,31 @@ var imports = map[string][]string{
 	"queen/internal/logtest":              {},
 }
 
+// leaves import nothing of ours, and every package may import them.
+var leaves = []string{"store/delay", "queen/budget", "queen/redirect"}
+
 // layers orders the internal packages of a component from top to bottom. A package
 // may import only packages in later rows.
 var layers = map[string][][]string{
 	"queen": {
 		{"deliverymodel", "blackbox/write", "blackbox/storage", "blackbox/consume"},
-		{"receipt"},
 		{"jobs", "forward"},
-		{"checkpoint", "maintenance", "merge", "monitor", "deadletter"},
 		{"httptxn", "kafkatxn"},
-		{"timer", "kv", "outbox", "mirror", "offsetstopic"},
-		{"delivery", "publish"},
+		{"timer", "kv", "outbox", "mirror", "monitor"},
+		{"delivery"},
 		{"share"},
-		{"offsets", "lag"},
+		{"groups"},
+		{"maintenance"},
 		{"writer"},
 		{"reader"},
-		{"blocks", "hints", "keycheck", "logcache", "objectstore", "groupconfig", "workercheck"},
+		{"objectstore"},
 		{"catalog"},
 		{"cluster", "storagelimit"},
 		{"segment"},
 		{"record", "task"},
-		{"dbcall", "message", "queueopt"},
-		{"healthwatch"},
-		{"private"}, // this row and the next are below queen/queentype
-		{"budget", "delay", "groupcommit", "health", "model", "peerlink", "progress", "proxy", "recurrence", "redirect", "schedule", "throttle"},
-		{"shell"},
+		{"dbcall"},
+		{"health"},
+		{"groupcommit", "peerlink", "proxy", "schedule", "shell"},
 	},
 	"queen/broker": {
 		{"declared", "listenaddr", "tlsreload"},
@@ -136,13 +137,13 @@ var layers = map[string][][]string{
 		{"groupmigration"},
 		{"classicgroup", "consumergroup", "sharegroup"},
 		{"fetchsession", "sharesession", "topicconfig", "placement", "sasl", "peer", "peerwatch"},
-		{"budget", "fairshare", "frame", "errcode", "grouprecord", "transcript", "wait"},
+		{"fairshare", "frame", "errcode", "grouprecord", "transcript"},
 	},
 }
 
 // testImports lists what tests may import in addition to that, and to compat/testkit.
 var testImports = map[string][]string{
-	"queen/broker":     {"queen/broker", "queen/access/accesstest", "queen/api", "queen/client", "queen/internal/enginetest", "queen/internal/keycheck", "queen/internal/peerlink", "store/storetest"},
+	"queen/broker":     {"queen/broker", "queen/access/accesstest", "queen/api", "queen/client", "queen/internal/enginetest", "queen/internal/peerlink", "store/storetest"},
 	"queen/queentest":  {"queen", "queen/api", "queen/client"},
 	"queen/console":    {"queen/*", "kafkawire", "store", "store/storetest"},
 	"queen/admin":      {"queen/*", "store", "store/storetest"},
@@ -194,7 +195,7 @@ func TestImportsFollowTheLayers(t *testing.T) {
 		if !ok {
 			t.Errorf("%s has no layer: add it to layers", name)
 		}
-		permitted := slices.Concat(imports[row], below)
+		permitted := slices.Concat(imports[row], below, leaves)
 		for _, imported := range p.Imports {
 			if !allowed(name, imported, permitted) {
 				t.Errorf("%s imports %s", name, imported)

@@ -1,12 +1,9 @@
 package cmd_test
 
 import (
-	"bytes"
-	"errors"
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"os"
 	"testing"
 )
 
@@ -32,14 +29,5 @@ func TestHeadersOnlyDeclare(t *testing.T) {
 				t.Errorf("%s: move this statement to a line of its own", positions.Position(header.Pos()))
 			}
 		}
-	}
-}
-
-func TestLibraryAndCommandLineFollowTheSameRedirects(t *testing.T) {
-	t.Parallel()
-	library, libraryErr := os.ReadFile("../queen/internal/redirect/redirect.go")
-	command, commandErr := os.ReadFile("queen/internal/redirect/redirect.go")
-	if err := errors.Join(libraryErr, commandErr); err != nil || !bytes.Equal(library, command) {
-		t.Errorf("copy queen/internal/redirect/redirect.go to cmd/queen/internal/redirect (error: %v)", err)
 	}
 }

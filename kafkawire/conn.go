@@ -96,7 +96,7 @@ type conn struct {
 	nc       net.Conn // socket, or TLS on top of it
 	host     string
 	log      *slog.Logger
-	term     context.Context // in which it was accepted; see queen.Engine.Term
+	term     context.Context // in which it was accepted; see queen.Services.Term
 
 	identity       atomic.Pointer[access.Identity] // nil before login
 	login          loginState

@@ -11,10 +11,10 @@ import (
 
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen/access"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // memberTextMax limits the member, instance and rack id of a heartbeat. A longer id gets
@@ -110,7 +110,7 @@ func (c *conn) submitHeartbeat(ctx context.Context, r *request, group string, fe
 		}
 		heartbeat.Repeated = true
 		c.releaseFrame(r)
-		wait.Sleep(ctx, result.Wait)
+		delay.Sleep(ctx, result.Wait)
 		if ctx.Err() != nil {
 			return consumergroup.Failure(errcode.NotCoordinator, "the broker is shutting down")
 		}

@@ -36,9 +36,7 @@
 //	internal/peer            TLS between brokers
 //	internal/fairshare       each user's part of a broker-wide limit
 //	internal/peerwatch       notices that another broker's process has ended
-//	internal/budget          the byte semaphore behind the memory limits
 //	internal/frame           framing, headers, buffer pool
-//	internal/wait            the sleep that a context ends
 //	internal/errcode         Kafka error codes
 //
 // # Adding a request
@@ -52,8 +50,7 @@
 //     request calls admin.Caller instead.
 //  3. For a group request, set groups in the row, call conn.checkCoordinator, and extend
 //     coordinator.GroupIDs and coordinator.NotCoordinatorResponse for forwarding.
-//  4. If the handler needs a new engine method, declare it in an unexported interface, and
-//     resolve that in adapt. Adding a method to [Engine] would break its other implementations.
+//  4. If the handler needs a new engine method, add it to [Engine].
 //  5. Add a test, run "go test ./kafkawire -update", and review the changed golden files.
 //
 // # Unsupported requests

@@ -67,7 +67,7 @@ var errorTable = []errorRow{
 	{err: queentype.ErrUnresolvable, code: errcode.UnknownServerError},
 }
 
-// txnErrors maps queen.TxnErrors to Kafka error codes.
+// txnErrors maps queentype.TxnErrors to Kafka error codes.
 var txnErrors = []errorRow{
 	{err: queentype.ErrUnknownTransactionalID, code: errcode.InvalidProducerIDMapping},
 	{err: queentype.ErrProducerIDMapping, code: errcode.InvalidProducerIDMapping},

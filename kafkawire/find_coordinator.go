@@ -11,9 +11,9 @@ import (
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/peerwatch"
 	"queenmq/kafkawire/internal/placement"
-	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen/access"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // Coordinator key types.
@@ -89,7 +89,7 @@ func (s *Server) awaitHandover(ctx context.Context, group string, began time.Tim
 		if at.Known && !down || at.InDoubt || time.Since(began) >= limit {
 			return at
 		}
-		wait.Sleep(ctx, handoverPollInterval)
+		delay.Sleep(ctx, handoverPollInterval)
 		if ctx.Err() != nil {
 			return at
 		}

@@ -13,7 +13,7 @@ func errWrongGroupType(group, kind string) error {
 	return fmt.Errorf("%w: %q is a %s group; choose another group id", queentype.ErrGroupType, group, kind)
 }
 
-// checkNotShareGroup returns queen.ErrGroupType if a consumer tries to join a share group. It
+// checkNotShareGroup returns queentype.ErrGroupType if a consumer tries to join a share group. It
 // needs a query only for the first member of a group.
 func (s *Server) checkNotShareGroup(ctx context.Context, group string, fence store.Fence) error {
 	if s.groups.ViewShare(group, fence, nil) == coordinator.WrongProtocol {

@@ -8,14 +8,14 @@ import (
 
 	"queenmq/kafkawire/internal/placement"
 	"queenmq/kafkawire/internal/sasl"
-	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // Listener describes how clients connect to one port. The zero value is an open plaintext
 // listener, whose clients are User:ANONYMOUS.
 type Listener struct {
-	// Name selects the advertised addresses in queen.Endpoints. Default: PLAINTEXT.
+	// Name selects the advertised addresses in store.Endpoints. Default: PLAINTEXT.
 	Name string
 	// TLS enables encryption. Without SASL or Restricted, clients must present a certificate
 	// signed by one of its ClientCAs.
@@ -96,7 +96,7 @@ func (s *Server) clusterAt(l *Listener) (cl queentype.Cluster, wasShared bool) {
 // watchAddress notices that a listener's address is shared, or that slots have moved, even if no client asks. It
 // runs until the server stops.
 func (s *Server) watchAddress(l *Listener) {
-	for ; s.ctx.Err() == nil; wait.Sleep(s.ctx, time.Second) {
+	for ; s.ctx.Err() == nil; delay.Sleep(s.ctx, time.Second) {
 		s.clusterAt(l)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
-	"queenmq/kafkawire/internal/wait"
+	"queenmq/store/delay"
 )
 
 // A consumer's offset commits share a connection with its heartbeats. They wait for a slow database, but must not
@@ -53,7 +53,7 @@ func (c *conn) serveOffsetCommit(ctx context.Context, r *request, req *kmsg.Offs
 // awaitOutage lets an offset commit wait for a stalled database. It gives way to any request behind it, which may be
 // a heartbeat.
 func (c *conn) awaitOutage(group string) {
-	for began := time.Now(); c.srv.engine.Coordinator(group).Outage; wait.Sleep(c.ctx, outagePollInterval) {
+	for began := time.Now(); c.srv.engine.Coordinator(group).Outage; delay.Sleep(c.ctx, outagePollInterval) {
 		if c.open.Load() > 1 || c.ctx.Err() != nil || time.Since(began) >= outageWaitMax {
 			return
 		}

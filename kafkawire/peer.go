@@ -13,13 +13,13 @@ import (
 
 	"queenmq/kafkawire/internal/coordinator"
 	"queenmq/kafkawire/internal/peer"
-	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen/access"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // PeerIdentity is the key with which a broker authenticates to other brokers. Register its
-// Fingerprint as queen.Endpoints.PeerKey, and set it as Config.Peer.
+// Fingerprint as store.Endpoints.PeerKey, and set it as Config.Peer.
 //
 //	type PeerIdentity struct{}
 //
@@ -66,7 +66,7 @@ func (c *conn) awaitLivePeer(fingerprint string) bool {
 		if i == polls || c.ctx.Err() != nil {
 			return false
 		}
-		wait.Sleep(c.ctx, newPeerWait/polls)
+		delay.Sleep(c.ctx, newPeerWait/polls)
 	}
 	return true
 }

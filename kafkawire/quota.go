@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"queenmq/kafkawire/internal/frame"
-	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen/access"
+	"queenmq/store/delay"
 )
 
 // A client above its quota is told a throttle time, and no request of that connection is read
@@ -49,7 +49,7 @@ func (c *conn) throttleLeft() time.Duration {
 
 // awaitThrottle waits until the throttle time is over or the connection stops.
 func (c *conn) awaitThrottle() {
-	wait.Sleep(c.ctx, c.throttleLeft())
+	delay.Sleep(c.ctx, c.throttleLeft())
 }
 
 // fetchThrottle returns a throttle time if a fetch must return no records, as on Kafka. That is the

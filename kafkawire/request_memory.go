@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"queenmq/kafkawire/internal/budget"
+	"queenmq/queen/budget"
 )
 
 // requestMemory limits the memory of requests in flight across all connections. It has
@@ -74,7 +74,7 @@ func (m *connMemory) isScarce(r *requestMemory) bool {
 func newRequestMemory(size int64) *requestMemory {
 	r := &requestMemory{}
 	for i, tenths := range poolTenths {
-		r.pools[i] = budget.New(size * tenths / 10)
+		r.pools[i] = budget.New(size*tenths/10, budget.FIFO)
 	}
 	return r
 }
@@ -100,11 +100,12 @@ func (r *requestMemory) acquire(ctx context.Context, s *reservation, pool int, n
 func (r *requestMemory) tryAcquire(s *reservation, pool int, n int64) bool {
 	b := r.pools[pool]
 	n = min(n, b.Size()-s[pool])
-	if n > 0 && !b.TryAcquire(n) { // zero bytes must not queue behind waiters
-		return false
+	if n == 0 { // zero bytes must not queue behind waiters
+		return true
 	}
-	s[pool] += n
-	return true
+	took, ok := b.TryAcquire(n)
+	s[pool] += took
+	return ok
 }
 
 // plentiful reports whether small frames use less than a quarter of their pool.

@@ -169,7 +169,7 @@ func TestStalledClientsDoNotBlockSmallRequests(t *testing.T) {
 			go func() { _, _ = d.dial().conn.Write(sent) }()
 		}
 		synctest.Wait()
-		if !d.requestMemory.pools[poolFirstChunk].HasWaiters() {
+		if !d.requestMemory.pools[poolFirstChunk].Wanted() {
 			t.Fatal("setup failed: no request waits for memory")
 		}
 		ask[*kmsg.MetadataResponse](d.dial(), at(kmsg.NewPtrMetadataRequest(), 9))
@@ -255,7 +255,7 @@ func TestZeroByteReservationDoesNotWait(t *testing.T) {
 		}
 		go func() { _ = r.acquire(t.Context(), &waiting, poolRest, 1) }()
 		synctest.Wait()
-		if !r.pools[poolRest].HasWaiters() {
+		if !r.pools[poolRest].Wanted() {
 			t.Fatal("setup failed: no request waits")
 		}
 		if !r.tryAcquire(new(reservation), poolRest, 0) {

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/kafkawire/internal/budget"
+	"queenmq/queen/budget"
 )
 
 // responseMemory limits the memory of responses being built or written, across all
@@ -34,7 +34,7 @@ const responseBuildFactor = 4
 var errResponseMemory = errors.New("timed out waiting for response memory: ReplyBytesMax is used up by responses that clients are not reading")
 
 func newResponseMemory(cfg *Config) *responseMemory {
-	return &responseMemory{budget: budget.New(cfg.ReplyBytesMax), waitMax: cfg.InFlightWait, slowTimeout: slowReaderTimeout}
+	return &responseMemory{budget: budget.New(cfg.ReplyBytesMax, budget.FIFO), waitMax: cfg.InFlightWait, slowTimeout: slowReaderTimeout}
 }
 
 // acquire waits for n bytes and stores the reserved amount in *held, which must be zero.
@@ -71,7 +71,7 @@ func (r *responseMemory) abortOnPressure(abort func()) (stop func()) {
 		defer mu.Unlock()
 		switch {
 		case stopped:
-		case r.budget.HasWaiters():
+		case r.budget.Wanted():
 			abort()
 		default:
 			timer.Reset(r.slowTimeout / 5)

@@ -16,9 +16,9 @@ import (
 	"queenmq/kafkawire/internal/groupmetadata"
 	"queenmq/kafkawire/internal/peerwatch"
 	"queenmq/kafkawire/internal/sharesession"
-	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen/admin"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // Server serves the Kafka protocol. Create it with New. Shutdown waits for all of its
@@ -162,7 +162,7 @@ func (s *Server) ServeListener(l net.Listener, listener Listener) error {
 		}
 		// The error may be temporary, such as running out of file descriptors.
 		s.log.Warn("accepting a connection failed, trying again", "err", err, "pause", pause)
-		wait.Sleep(s.ctx, pause)
+		delay.Sleep(s.ctx, pause)
 		if s.ctx.Err() != nil {
 			return nil
 		}

@@ -11,10 +11,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 	"queenmq/store/objects"
 )
 

@@ -1,6 +1,6 @@
 // Package queen is the broker's engine: queues, partitions, consumer groups and
 // deduplication on one PostgreSQL log. The Kafka listener (package kafkawire) and
-// the HTTP API (package httpapi) translate requests into calls of an [Engine].
+// the HTTP API (package httpapi) translate requests into calls of an [Engine]'s [Services].
 //
 // Migrate and open the database with package store, then open an engine on it:
 //
@@ -34,9 +34,8 @@
 //
 // # Layout
 //
-// This package only builds the services and delegates to them. They are in the
-// directory internal. The value types here are aliases of those in package
-// [queenmq/queen/queentype], which documents their fields and methods. Start with
+// This package builds the services in the directory internal, and has the calls that a program needs to push, pop and
+// acknowledge. Package [queenmq/queen/queentype] documents their arguments, results and errors. Start with
 // internal/writer for the write path and internal/reader for the read path.
 // docs/architecture.md describes how they work together.
 package queen

@@ -8,7 +8,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/health"
-	"queenmq/queen/internal/healthwatch"
 	"queenmq/store"
 )
 
@@ -18,9 +17,9 @@ func (e *Services) Ready(ctx context.Context) error {
 	e.Registry.Refresh(ctx)
 	switch now := e.health.Now(); {
 	case now.State == health.CutOff && !errors.Is(now.Failure, store.ErrNewerSchema):
-		return healthwatch.ErrCutOff
+		return health.ErrCutOff
 	case now.State == health.Unavailable || now.Failure != nil:
-		return dbcall.Wrap("this broker cannot commit its heartbeat", cmp.Or(now.Failure, healthwatch.ErrNoHeartbeat))
+		return dbcall.Wrap("this broker cannot commit its heartbeat", cmp.Or(now.Failure, health.ErrNoHeartbeat))
 	}
 	e.checkObjectStore(ctx)
 	if e.health.Now().Cause == health.WrongStore {

@@ -6,40 +6,27 @@ import (
 	"slices"
 
 	"queenmq/dedup"
-	"queenmq/queen/internal/blocks"
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/checkpoint"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/deadletter"
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/forward"
-	"queenmq/queen/internal/groupconfig"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/internal/health"
-	"queenmq/queen/internal/healthwatch"
-	"queenmq/queen/internal/hints"
 	"queenmq/queen/internal/httptxn"
 	"queenmq/queen/internal/jobs"
 	"queenmq/queen/internal/kafkatxn"
-	"queenmq/queen/internal/keycheck"
 	"queenmq/queen/internal/kv"
-	"queenmq/queen/internal/lag"
-	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/maintenance"
-	"queenmq/queen/internal/merge"
 	"queenmq/queen/internal/mirror"
 	"queenmq/queen/internal/monitor"
 	"queenmq/queen/internal/objectstore"
-	"queenmq/queen/internal/offsets"
-	"queenmq/queen/internal/offsetstopic"
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
-	"queenmq/queen/internal/receipt"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/task"
 	"queenmq/queen/internal/timer"
-	"queenmq/queen/internal/workercheck"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
 )
@@ -62,7 +49,7 @@ func Open(ctx context.Context, cfg Config) (*Engine, error) {
 	if err := e.openObjectStore(ctx, cfg); err != nil {
 		return nil, err
 	}
-	e.health = healthwatch.New(cfg.Log, cfg.Registry) // after the wait for the store, because the heartbeat is due from here on
+	e.health = health.NewWatch(cfg.Log, cfg.Registry) // after the wait for the store, because the heartbeat is due from here on
 	e.retrier = &dbcall.Retrier{
 		DB: cfg.DB, Log: cfg.Log, Health: e.health,
 		WriteTimeout: cfg.WriteTimeout, CallTimeout: cfg.CallTimeout, FollowsRequests: followsRequests, Backoff: cfg.backoff(),
@@ -99,9 +86,9 @@ func (e *Services) buildCaches(cfg Config) (err error) {
 	e.Catalog.OnDeleted = e.releaseQueue
 	e.Catalog.OnDedupDisabled = e.dedupCache.Unwindowed
 
-	e.logCache = logcache.New(cfg.TailBytesMax)
-	e.logCache.Disk = logcache.NewDisk(cfg.SpillDir, cfg.SpillBytesMax, cfg.Log)
-	e.waiters = logcache.NewWaiters(cfg.WaitersMax)
+	e.logCache = reader.NewCache(cfg.TailBytesMax)
+	e.logCache.Disk = reader.NewDiskCache(cfg.SpillDir, cfg.SpillBytesMax, cfg.Log)
+	e.waiters = reader.NewWaiters(cfg.WaitersMax)
 	e.readySet = delivery.NewReadySet()
 	e.responseBudget = reader.NewResponseBudget(cfg.AnswerBytesMax)
 	return nil
@@ -123,9 +110,9 @@ func (e *Services) buildLog(cfg Config) {
 		CallTimeout: cfg.CallTimeout, PollMax: cfg.PollMax, PollMin: cfg.PollMin,
 		ReadBytesMax: cfg.ReadBytesMax, Registry: cfg.Registry, WatchFor: cfg.WatchFor,
 	})
-	e.hints = hints.New(hints.Config{DB: cfg.DB, Log: cfg.Log, Alone: e.Registry.Alone, Reader: e.Reader})
-	e.WorkerCheck = workercheck.New(cfg.DB, e.Catalog)
-	e.KeyCheck = keycheck.New(keycheck.Config{DB: cfg.DB, Log: cfg.Log, CallTimeout: cfg.CallTimeout})
+	e.hints = reader.NewNotifier(reader.NotifierConfig{DB: cfg.DB, Log: cfg.Log, Alone: e.Registry.Alone, Reader: e.Reader})
+	e.WorkerCheck = jobs.NewWorkerCheck(cfg.DB, e.Catalog)
+	e.KeyCheck = catalog.NewKeyCheck(catalog.KeyCheckConfig{DB: cfg.DB, Log: cfg.Log, CallTimeout: cfg.CallTimeout})
 	e.Writer = writer.New(writer.Config{
 		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Catalog: e.Catalog, LogCache: e.logCache,
 		Waiters: e.waiters, DedupCache: e.dedupCache, OnWrite: e.written,
@@ -141,18 +128,18 @@ func (e *Services) liveBrokers() int { return len(e.Registry.Cluster().Brokers) 
 
 // buildServices creates the services on top of the log.
 func (e *Services) buildServices(cfg Config) {
-	e.blocks = blocks.New(blocks.Config{DB: cfg.DB, Brokers: e.liveBrokers, Every: cfg.RetentionEvery / 5})
-	e.ConfigStore = groupconfig.New(groupconfig.Config{
+	e.blocks = maintenance.NewBlocks(maintenance.BlocksConfig{DB: cfg.DB, Brokers: e.liveBrokers, Every: cfg.RetentionEvery / 5})
+	e.ConfigStore = groups.NewConfigStore(groups.ConfigStoreConfig{
 		DB: cfg.DB, Retrier: e.retrier, CatalogVersion: e.Catalog.CheckedVersion, AwaitBrokers: e.Admin.AwaitChecks,
 	})
-	e.OffsetStore = offsets.New(offsets.Config{
+	e.OffsetStore = groups.NewOffsetStore(groups.OffsetStoreConfig{
 		DB: cfg.DB, Retrier: e.retrier, Brokers: e.Registry, Catalog: e.Catalog, Reader: e.Reader,
 		OnMove: e.offsetMoved, OnDelete: e.readySet.Rescan, ListMax: cfg.KafkaPartitionsMax,
 	})
-	e.OffsetsTopic = offsetstopic.New(offsetstopic.Config{
+	e.OffsetsTopic = groups.NewOffsetsTopic(groups.OffsetsTopicConfig{
 		DB: cfg.DB, Brokers: e.Registry, Catalog: e.Catalog, Admin: e.Admin, Reader: e.Reader, Writer: e.Writer,
 	})
-	e.LagCounter = lag.New(lag.Config{
+	e.LagCounter = groups.NewLagCounter(groups.LagCounterConfig{
 		Context: e.ctx, DB: cfg.DB, Catalog: e.Catalog,
 		CallTimeout: cfg.CallTimeout,
 	})
@@ -193,14 +180,14 @@ func (e *Services) buildServices(cfg Config) {
 		BatchBytesMax: cfg.SegmentBytesMax, PartitionsMax: cfg.BundlePartitionsMax, CallTimeout: cfg.CallTimeout, Registry: cfg.Registry,
 	})
 	e.Target = mirror.New(mirror.Config{DB: cfg.DB, Retrier: e.retrier, Catalog: e.Catalog, Admin: e.Admin, Reader: e.Reader})
-	e.DeadLetterQueue = deadletter.New(deadletter.Config{
+	e.DeadLetterQueue = jobs.NewDeadLetterQueue(jobs.DeadLetterConfig{
 		DB: cfg.DB, Retrier: e.retrier, Catalog: e.Catalog, Shares: e.RecordLocks, Responses: e.responseBudget, OnReplay: e.offsetMoved,
 	})
-	e.Control = jobs.New(jobs.Config{
+	e.Control = jobs.NewControl(jobs.ControlConfig{
 		DB: cfg.DB, Retrier: e.retrier, Catalog: e.Catalog, Reader: e.Reader, Responses: e.responseBudget, Shares: e.RecordLocks, DeadLetters: e.DeadLetterQueue,
 		Outbox: e.outbox, OnChange: e.jobChanged, OnResume: e.groupResumed,
 	})
-	e.receipts = receipt.New(receipt.Config{DB: cfg.DB, Jobs: e.Control, Active: e.Registry.DrainsOutbox, CallTimeout: cfg.CallTimeout, Registry: cfg.Registry})
+	e.receipts = jobs.NewReceipts(jobs.ReceiptsConfig{DB: cfg.DB, Jobs: e.Control, Active: e.Registry.DrainsOutbox, CallTimeout: cfg.CallTimeout, Registry: cfg.Registry})
 	e.Router = forward.New(forward.Config{
 		Local: e, Delivery: e.Leases, Log: cfg.Log, Registry: cfg.Registry, Brokers: e.Registry, Catalog: e.Catalog, Responses: e.responseBudget,
 		Stopping: e.stopping, Health: e.health,
@@ -214,8 +201,8 @@ func (e *Services) buildMaintenance(cfg Config) {
 		DB: cfg.DB, Catalog: e.Catalog, LogCache: e.logCache,
 		OnPurge: e.purged, OnCheck: e.trimmer.Observe, Registry: cfg.Registry, RetentionEvery: cfg.RetentionEvery,
 	})
-	e.checkpoints = checkpoint.New(checkpoint.Config{DB: cfg.DB, Maintains: e.Registry.Maintains, Scanning: e.readySet.Scanning})
-	e.merger = merge.New(merge.Config{
+	e.checkpoints = maintenance.NewCheckpoints(maintenance.CheckpointsConfig{DB: cfg.DB, Maintains: e.Registry.Maintains, Scanning: e.readySet.Scanning})
+	e.merger = maintenance.NewMerger(maintenance.MergerConfig{
 		DB: cfg.DB, Log: cfg.Log, Objects: e.objects, Registry: cfg.Registry,
 		After: cfg.MergeAfter, LocalRetention: cfg.LocalRetention, Every: cfg.StorageEvery,
 	})
@@ -226,8 +213,8 @@ func (e *Services) buildMaintenance(cfg Config) {
 }
 
 // blockTasks returns the background work of large queues.
-func (e *Services) blockTasks(cfg Config) []blocks.Task {
-	return []blocks.Task{
+func (e *Services) blockTasks(cfg Config) []maintenance.BlockTask {
+	return []maintenance.BlockTask{
 		{Name: store.TaskRetention, Every: cfg.RetentionEvery, Visit: e.Retention.VisitBlock},
 		{Name: store.TaskMerge, Every: cfg.StorageEvery, Visit: e.merger.VisitBlock},
 		{Name: store.TaskShare, Every: share.SweepEvery, Visit: e.RecordLocks.VisitBlock},

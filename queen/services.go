@@ -8,39 +8,26 @@ import (
 	"sync"
 
 	"queenmq/dedup"
-	"queenmq/queen/internal/blocks"
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/checkpoint"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/deadletter"
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/forward"
-	"queenmq/queen/internal/groupconfig"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/internal/health"
-	"queenmq/queen/internal/healthwatch"
-	"queenmq/queen/internal/hints"
 	"queenmq/queen/internal/httptxn"
 	"queenmq/queen/internal/jobs"
 	"queenmq/queen/internal/kafkatxn"
-	"queenmq/queen/internal/keycheck"
 	"queenmq/queen/internal/kv"
-	"queenmq/queen/internal/lag"
-	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/maintenance"
-	"queenmq/queen/internal/merge"
 	"queenmq/queen/internal/mirror"
 	"queenmq/queen/internal/monitor"
 	"queenmq/queen/internal/objectstore"
-	"queenmq/queen/internal/offsets"
-	"queenmq/queen/internal/offsetstopic"
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
-	"queenmq/queen/internal/receipt"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/timer"
-	"queenmq/queen/internal/workercheck"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -54,13 +41,13 @@ type Services struct {
 	*cluster.Registry
 	*catalog.Catalog
 	*catalog.Admin
-	*keycheck.KeyCheck
+	*catalog.KeyCheck
 	*reader.Reader
 	*writer.Writer
-	*groupconfig.ConfigStore
-	*offsets.OffsetStore
-	*offsetstopic.OffsetsTopic
-	*lag.LagCounter
+	*groups.ConfigStore
+	*groups.OffsetStore
+	*groups.OffsetsTopic
+	*groups.LagCounter
 	*monitor.Monitor
 	*delivery.Leases
 	*share.RecordLocks
@@ -69,9 +56,9 @@ type Services struct {
 	*mirror.Target
 	*httptxn.Transactor
 	*kafkatxn.TxnCoordinator
-	*deadletter.DeadLetterQueue
+	*jobs.DeadLetterQueue
 	*jobs.Control
-	*workercheck.WorkerCheck
+	*jobs.WorkerCheck
 	*maintenance.Retention
 
 	// Router runs the pushes, pops and acks of HTTP clients at their queue's preferred broker.
@@ -80,22 +67,22 @@ type Services struct {
 	db  *store.DB
 	log *slog.Logger
 
-	health         *healthwatch.Watch
+	health         *health.Watch
 	retrier        *dbcall.Retrier
-	logCache       *logcache.Cache
-	waiters        *logcache.Waiters
+	logCache       *reader.Cache
+	waiters        *reader.Waiters
 	dedupCache     *dedup.Cache
 	responseBudget *reader.ResponseBudget
 	readySet       *delivery.ReadySet
-	hints          *hints.Service
+	hints          *reader.Notifier
 	outbox         *outbox.Service
-	receipts       *receipt.Receipts
-	checkpoints    *checkpoint.Service
-	blocks         *blocks.Service
+	receipts       *jobs.Receipts
+	checkpoints    *maintenance.Checkpoints
+	blocks         *maintenance.Blocks
 	storageLimit   *storagelimit.Guard
 	trimmer        *maintenance.Trimmer
 	compactor      *maintenance.Compactor
-	merger         *merge.Merger
+	merger         *maintenance.Merger
 	objects        *objectstore.Service // nil without an object store
 
 	epochMu sync.Mutex

@@ -49,7 +49,6 @@
 //	call.go             running a statement, waiting for the standby, and purging call IDs
 //	write_deadline.go   refusing the late writes of a dropped broker
 //	vacuum.go           vacuuming the log during merging and compaction
-//	internal/wait       the cancellable sleep and the retry backoff
 //	errors.go           error classification
 //	outage.go           rate-limited logging of failed calls
 //	health.go           server health, and the use of the storage limit

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/tern/v2/migrate"
 
-	"queenmq/store/internal/wait"
+	"queenmq/store/delay"
 )
 
 const (
@@ -37,7 +37,7 @@ const noTransactionMarker = "---- tern: disable-tx ----"
 // conflict until ctx ends. The lock is free between attempts, so that brokers which
 // need no migration can start meanwhile.
 func withMigrationLock(ctx context.Context, conn *pgx.Conn, cfg Config, attempt func() error) error {
-	for backoff := migrationBackoffMin; ; backoff = wait.Backoff(backoff, migrationBackoffMin, migrationBackoffMax) {
+	for backoff := migrationBackoffMin; ; backoff = (delay.Backoff{Min: migrationBackoffMin, Max: migrationBackoffMax}).After(backoff) {
 		if err := takeMigrationLock(ctx, conn, cfg); err != nil {
 			return fmt.Errorf("wait for the migration lock: %w", err)
 		}
@@ -50,7 +50,7 @@ func withMigrationLock(ctx context.Context, conn *pgx.Conn, cfg Config, attempt 
 		}
 		cfg.Log.Warn("migration is blocked by another session, such as pg_dump or an open transaction; see pg_stat_activity",
 			"schema", cfg.Schema, "retry_in", backoff, "error", err)
-		if stopped := wait.Sleep(ctx, backoff); stopped != nil {
+		if stopped := delay.Sleep(ctx, backoff); stopped != nil {
 			return fmt.Errorf("another session holds a lock on a table of schema %q: %w: %w", cfg.Schema, err, stopped)
 		}
 	}
@@ -65,7 +65,7 @@ func takeMigrationLock(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 		if err := conn.QueryRow(ctx, migrationLockSQL.text).Scan(&locked); err != nil || locked {
 			return err
 		}
-		if err := wait.Sleep(ctx, migrationLockPoll); err != nil {
+		if err := delay.Sleep(ctx, migrationLockPoll); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"queenmq/store/internal/wait"
+	"queenmq/store/delay"
 )
 
 // The previous release is the only one whose brokers may run beside this build. Every migration run excludes the
@@ -46,7 +46,7 @@ func checkNoOlderBroker(ctx context.Context, conn *pgx.Conn) error {
 	}
 	var running []string
 	for end, rows := time.Now().Add(BrokerDeadAfter), first; err == nil && len(running) < len(rows) && time.Now().Before(end); {
-		if err := wait.Sleep(ctx, olderBrokerPoll); err != nil {
+		if err := delay.Sleep(ctx, olderBrokerPoll); err != nil {
 			return err
 		}
 		rows, err = read()

@@ -30,7 +30,5 @@
 //	internal/completion  shell completion
 //	internal/msgfile   splits files and stdin into messages
 //	internal/secret    hides the passwords of URLs in errors and the log
-//	internal/redirect  which HTTP redirects are followed
-//	internal/wait      the sleep that a context ends
 //	internal/terminal  escaping of untrusted text
 package main

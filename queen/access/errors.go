@@ -11,7 +11,7 @@ import (
 )
 
 // Errors of this package, for errors.Is. Their text may be shown to clients. Bad input is
-// queen.ErrInvalidRequest, and database failures are the errors of package queen too.
+// queentype.ErrInvalidRequest, and database failures are the errors of that package too.
 var (
 	// ErrLoginFailed is the same for every reason, so that it does not reveal which users exist.
 	ErrLoginFailed = errors.New("authentication failed: invalid credentials")

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"queenmq/queen/access/token"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // LoginConfigured reports whether there is a user with a password, or a way to verify tokens.

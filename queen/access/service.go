@@ -17,10 +17,9 @@ import (
 
 	"queenmq/queen/access/token"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/throttle"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 const (
@@ -65,7 +64,7 @@ type Service struct {
 	hasher   *hasher
 	failures failureCounts
 	pending  pendingLogins
-	usage    *throttle.Meter[usageKey]
+	usage    *rateMeter[usageKey]
 
 	// Only run reads from PostgreSQL, so an older image never replaces a newer one.
 	image       atomic.Pointer[Image]
@@ -106,7 +105,7 @@ func Open(ctx context.Context, cfg Config) (*Service, error) {
 		return nil, err
 	}
 	s := &Service{
-		cfg: cfg, audit: newAuditLog(cfg.Log, cfg.Registry), hasher: newHasher(), usage: throttle.New[usageKey](),
+		cfg: cfg, audit: newAuditLog(cfg.Log, cfg.Registry), hasher: newHasher(), usage: newRateMeter[usageKey](),
 		retrier: dbcall.Retrier{
 			DB: cfg.DB, Log: cfg.Log, WriteTimeout: writeTimeout, CallTimeout: callTimeout,
 			Backoff: delay.Backoff{Min: 20 * time.Millisecond, Max: time.Second},

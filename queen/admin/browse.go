@@ -265,7 +265,7 @@ func (s *scan) fill(ctx context.Context, parts []*partitionScan) error {
 	}
 }
 
-// Message returns the message at an offset, or queen.ErrUnresolvable.
+// Message returns the message at an offset, or queentype.ErrUnresolvable.
 func (c Caller) Message(ctx context.Context, queue, partition string, offset int64) (none queentype.StoredMessage, _ error) {
 	if err := c.Require(ReadQueue, queue, ""); err != nil {
 		return none, err

@@ -3,7 +3,7 @@
 // translate to these methods, and the CLI uses the HTTP API.
 //
 //	service := admin.New(admin.Config{Engine: engine, Access: users, Groups: kafka})
-//	offsets, err := service.As(ctx, identity).Seek(ctx, "billing", "orders", "", queen.SeekTo{Start: true})
+//	offsets, err := service.As(ctx, identity).Seek(ctx, "billing", "orders", "", queentype.SeekTo{Start: true})
 //
 // One table gives the permissions of each [Action]. An entry point also uses it to refuse a request
 // early, to hide a control, or to authorize an operation that only it offers.
@@ -12,7 +12,7 @@
 // them, and [OptionConfigs] gives the Kafka listener the topic configs that set them.
 //
 // Groups have the names that the engine uses: an empty name is the default group, and
-// [queen.KafkaGroupID] gives the id that Kafka clients and ACLs use.
+// [queentype.KafkaGroupID] gives the id that Kafka clients and ACLs use.
 //
 // Kafka's own requests about a group's offsets and members run at its coordinator and keep Kafka's
 // rules. For example, they cannot force a deletion or move the offsets of a group with members.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"queenmq/queen/access"
-	"queenmq/queen/internal/groupconfig"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/parse"
 	"queenmq/queen/queentype"
 )
@@ -22,7 +22,7 @@ type GroupConfig struct {
 	Overridden bool   // the config is set on the group
 }
 
-// GroupName returns the name of the group with a Kafka id. It is the inverse of [queen.KafkaGroupID].
+// GroupName returns the name of the group with a Kafka id. It is the inverse of [queentype.KafkaGroupID].
 func GroupName(id string) (string, error) { return queentype.StoredGroupName(id) }
 
 // GroupConfigs returns every config of a group, sorted by name. The group need not exist. If the
@@ -161,8 +161,8 @@ func unknownGroupConfig(name string, keys []queentype.GroupConfigKey) error {
 }
 
 // GroupConfigKeys returns all group configs, sorted by name.
-func GroupConfigKeys() []queentype.GroupConfigKey { return groupconfig.Keys() }
+func GroupConfigKeys() []queentype.GroupConfigKey { return groups.ConfigKeys() }
 
 // GroupConfigBoundKeys returns the cluster settings that bound the numeric group configs, such as
 // group.share.min.record.lock.duration.ms, sorted by name.
-func GroupConfigBoundKeys() []queentype.GroupConfigKey { return groupconfig.BoundKeys() }
+func GroupConfigBoundKeys() []queentype.GroupConfigKey { return groups.ConfigBoundKeys() }

@@ -53,7 +53,7 @@ func (c Caller) SetSubscription(ctx context.Context, group string, at time.Time)
 	return c.engine.SetSubscription(ctx, group, at)
 }
 
-// DeleteGroup deletes a group's offsets. Unless forced, it returns queen.ErrGroupNotEmpty while the
+// DeleteGroup deletes a group's offsets. Unless forced, it returns queentype.ErrGroupNotEmpty while the
 // group has a member, a lease or a locked record in the selected queues. It ignores d.IgnoreMembers.
 //
 // As in Kafka, the permission on a named group covers its offsets in all queues. The default group

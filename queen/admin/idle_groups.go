@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -81,7 +81,7 @@ func releaseCommands(g *store.IdleGroup, others []store.IdleGroup) string {
 			remaining = slices.DeleteFunc(remaining, func(name string) bool { return name == idle.Group })
 			allRead = allRead && idle.Reads
 		}
-		options := []string{queueopt.RetentionGroupsAssignment(remaining)}
+		options := []string{catalog.RetentionGroupsAssignment(remaining)}
 		// An empty list would delete nothing. A mistyped name stands for a reader that must keep its messages.
 		if !waitsForReaders && (len(remaining) == 0 || !allRead) {
 			options, waitsForReaders = append(options, "deleteCompleted=true"), true

@@ -43,7 +43,7 @@ func (c Caller) GroupMembership(ctx context.Context, group string) (queentype.Gr
 }
 
 // DescribeGroup is GroupMembership for a group that must exist. A group with offsets but no Kafka
-// members is Empty. For a group with neither, it returns queen.ErrUnknownGroup.
+// members is Empty. For a group with neither, it returns queentype.ErrUnknownGroup.
 func (c Caller) DescribeGroup(ctx context.Context, group string) (queentype.GroupMembership, error) {
 	m, err := c.GroupMembership(ctx, group)
 	if err != nil || len(m.Members) > 0 {

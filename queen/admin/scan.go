@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen/internal/message"
+	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 )
 
@@ -203,7 +203,7 @@ func (s *scan) read(ctx context.Context, p *partitionScan) error {
 		s.page.Examined++
 		m := BrowsedMessage{chunk[i], statusOf(p.PartitionLag, chunk[i].Offset)}
 		if (s.q.Status == "" || s.q.Status == m.Status) && s.text.inMessage(ctx, &m.StoredMessage, s.q.Decode) {
-			m.StoredMessage = message.Clone(m.StoredMessage) // frees the rest of its batch
+			m.StoredMessage = record.CloneMessage(m.StoredMessage) // frees the rest of its batch
 			p.ready = append(p.ready, m)
 		}
 	}
@@ -268,7 +268,7 @@ func (s *scan) readRange(ctx context.Context, p *partitionScan, from, to, size i
 	messages, next = below(messages, to)
 	s.reads--
 	for i := range messages {
-		s.bytes -= message.EncodedSize(&messages[i]) + 256
+		s.bytes -= record.EncodedSize(&messages[i]) + 256
 	}
 	return messages, next, err
 }

@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"queenmq/queen/internal/registry/wire"
+	"queenmq/queen/internal/registry/format"
 	"queenmq/queen/queentype"
 )
 
@@ -25,11 +25,11 @@ func newSearchText(text string) searchText { return searchText(strings.ToLower(t
 // inMessage searches the key, id, value and headers. decode may be nil.
 func (t searchText) inMessage(ctx context.Context, m *queentype.StoredMessage, decode Decoder) bool {
 	inDecoded := func(header string, data []byte) bool {
-		return t.in(decode(ctx, wire.LastHeader(m.Headers, header), data))
+		return t.in(decode(ctx, format.LastHeader(m.Headers, header), data))
 	}
 	return len(t) == 0 || t.in(m.Key) || t.in(m.TransactionID) || t.in(m.Value) ||
 		slices.ContainsFunc(m.Headers, func(h queentype.Header) bool { return t.in([]byte(h.Key)) || t.in(h.Value) }) ||
-		decode != nil && (inDecoded(wire.KeyHeader, m.Key) || inDecoded(wire.ValueHeader, m.Value))
+		decode != nil && (inDecoded(format.KeyHeader, m.Key) || inDecoded(format.ValueHeader, m.Value))
 }
 
 // in searches data as it is, and with its JSON escapes resolved.

@@ -30,7 +30,7 @@ func (c Caller) ListTimers(ctx context.Context, queue, after string, limit int, 
 	return c.engine.ListTimers(ctx, queue, after, limit, failing)
 }
 
-// CancelTimer cancels one timer. The status is queen.TimerAbsent if it was not pending.
+// CancelTimer cancels one timer. The status is queentype.TimerAbsent if it was not pending.
 func (c Caller) CancelTimer(ctx context.Context, queue, key string) (queentype.TimerResult, error) {
 	if err := c.Require(WriteQueue, queue, ""); err != nil {
 		return queentype.TimerResult{}, err
@@ -62,7 +62,7 @@ func (c Caller) TimerOnlyQueues(ctx context.Context, existing []queentype.Queue)
 	}), err
 }
 
-// ErrOnlyTimers refines queen.ErrUnknownQueue for a name that has pending timers.
+// ErrOnlyTimers refines queentype.ErrUnknownQueue for a name that has pending timers.
 var ErrOnlyTimers = errors.New("the first timer that fires creates the queue")
 
 // ExplainUnknown returns err, unless that says that the queue is unknown although it has pending

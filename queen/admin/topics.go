@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/queentype"
 )
 
@@ -63,7 +63,7 @@ func (c Caller) CreateQueue(ctx context.Context, t NewTopic) (queentype.Queue, e
 		q, err = c.engine.CreateQueue(ctx, t.NewQueue)
 	}
 	if errors.Is(err, queentype.ErrQueueExists) {
-		err = &queueopt.TopicExistsError{Err: err, Wanted: t.Options}
+		err = &catalog.TopicExistsError{Err: err, Wanted: t.Options}
 	}
 	return q, err
 }

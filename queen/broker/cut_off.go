@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"queenmq/queen/internal/delay"
+	"queenmq/store/delay"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 // keep returning to a broker for as long as it accepts their connections. Only one goroutine may call Accept.
 type termListener struct {
 	addr net.Addr
-	term func() context.Context // see queen.Engine.Term
+	term func() context.Context // see queen.Services.Term
 	ctx  context.Context        // ends with Close
 	stop context.CancelFunc
 

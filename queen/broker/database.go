@@ -7,9 +7,9 @@ import (
 	"os"
 	"time"
 
-	"queenmq/queen/internal/delay"
 	"queenmq/store"
 	"queenmq/store/datadir"
+	"queenmq/store/delay"
 	"queenmq/store/fileowner"
 	"queenmq/store/pgurl"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"queenmq/queen/client"
-	"queenmq/queen/internal/keycheck"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/queentype"
 )
 
@@ -196,7 +196,7 @@ func TestTopicWithOrderByKeyRefusesAnotherHash(t *testing.T) {
 	log := captureLog(&cfg)
 	u := userOf(t, start(t, cfg), crc32Partitioner)
 	const key = "order-1"
-	byMurmur2, byCRC32 := fmt.Sprint(keycheck.Partition([]byte(key), 4)), fmt.Sprint(crc32.ChecksumIEEE([]byte(key))%4)
+	byMurmur2, byCRC32 := fmt.Sprint(catalog.PartitionOfKey([]byte(key), 4)), fmt.Sprint(crc32.ChecksumIEEE([]byte(key))%4)
 	if byMurmur2 == byCRC32 {
 		t.Fatal("the hashes agree on the key")
 	}

@@ -19,10 +19,10 @@ import (
 	"queenmq/queen/admin"
 	"queenmq/queen/broker/internal/declared"
 	"queenmq/queen/httpapi"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/datadir"
+	"queenmq/store/delay"
 	"queenmq/store/fileowner"
 )
 

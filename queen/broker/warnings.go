@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"queenmq/queen/access"
-	"queenmq/queen/internal/delay"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // warningsEvery is the interval between checks for risks that can arise while the broker runs.

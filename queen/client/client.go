@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen/internal/redirect"
+	"queenmq/queen/redirect"
 )
 
 // responseBytesMax limits a response body.

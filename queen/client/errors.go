@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"queenmq/queen/api"
-	"queenmq/queen/internal/redirect"
+	"queenmq/queen/redirect"
 )
 
 // ErrBadResponse means that a successful response does not have the route's format.

@@ -166,15 +166,3 @@ func itemResults[T any](results []T, err error, n int) ([]T, error) {
 	}
 	return nil, err
 }
-
-// sleep waits for d, and reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"queenmq/queen/api"
+	"queenmq/store/delay"
 )
 
 // Limits of one push request. A batch is smaller than a segment of the log, so the broker stores
@@ -46,7 +47,7 @@ func (p *Producer) sendBatches(ctx context.Context) {
 		}
 		failures++
 		p.giveUp(func(r *Receipt) bool { return time.Now().After(r.deadline) }, fmt.Errorf("gave up after %s", p.cfg.RetryFor), retry)
-		sleep(ctx, p.brokers.pause(failures, retry))
+		delay.Sleep(ctx, p.brokers.pause(failures, retry))
 	}
 	p.giveUp(func(*Receipt) bool { return true }, ErrClosed, nil)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"queenmq/queen/api"
+	"queenmq/store/delay"
 )
 
 const (
@@ -127,7 +128,7 @@ func (s *session) handleAckResults(tasks []*task, results []api.AckResult, reque
 	if hasStatus(cause, http.StatusTooManyRequests) {
 		pause = backoffMin // the quota refused the pop that carried them, and does not apply to acks
 	}
-	s.spawn(func() { sleep(s.requests, min(pause, s.cfg.Lease/4)) }, func() { a.inFlight = false })
+	s.spawn(func() { delay.Sleep(s.requests, min(pause, s.cfg.Lease/4)) }, func() { a.inFlight = false })
 }
 
 // noteUncommitted reports a job that the broker has failed, because no transaction had completed it.

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"queenmq/queen/api"
+	"queenmq/store/delay"
 )
 
 // commitResult is what became of the transaction that completes a job and stores its results.
@@ -97,7 +98,7 @@ func (s *session) transact(l *lease, ack api.Ack, items [][]byte) (commitResult,
 		if bits.OnesCount(uint(failures)) == 1 { // ever more rarely
 			s.log.warn("cannot push the job's results; retrying", "error", err)
 		}
-		retry := sleep(l.ctx, min(s.brokers.pause(failures, err), s.cfg.Lease/4))
+		retry := delay.Sleep(l.ctx, min(s.brokers.pause(failures, err), s.cfg.Lease/4)) == nil
 		if !retry {
 			if unknown {
 				return commitUnknown, nil

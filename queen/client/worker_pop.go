@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen/api"
+	"queenmq/store/delay"
 )
 
 const (
@@ -183,7 +184,7 @@ func (s *session) pausePops(d time.Duration) {
 	p := &s.pops
 	ctx, cancel := context.WithCancel(s.requests)
 	p.inFlight, p.cancel = true, cancel
-	s.spawn(func() { sleep(ctx, d) }, func() {
+	s.spawn(func() { delay.Sleep(ctx, d) }, func() {
 		cancel()
 		p.inFlight, p.cancel = false, nil
 	})

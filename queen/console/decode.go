@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen/internal/registry/wire"
+	"queenmq/queen/internal/registry/format"
 	"queenmq/queen/queentype"
 	"queenmq/queen/schemaregistry"
 )
@@ -24,8 +24,8 @@ type decoded struct {
 
 // decode uses the built-in registry, unless the console has another or none.
 func (r *request) decode(ctx context.Context, header, data []byte) decoded {
-	frame, _ := wire.Split(header, data) // DecodeWithHeader reports the error
-	if r.UsesOtherRegistry() || !r.HasRegistry() || frame.ID == (wire.ID{}) {
+	frame, _ := format.SplitFrame(header, data) // DecodeWithHeader reports the error
+	if r.UsesOtherRegistry() || !r.HasRegistry() || frame.ID == (format.SchemaID{}) {
 		return decoded{Decoded: r.console.cfg.SchemaRegistry.DecodeWithHeader(ctx, header, data)}
 	}
 	found := r.lookUpSchema(ctx, frame.ID)
@@ -57,8 +57,8 @@ func (r *request) viewMessage(topic string, m queentype.StoredMessage) messageVi
 	r.decodeUntil = cmp.Or(r.decodeUntil, time.Now().Add(registryWait))
 	ctx, cancel := context.WithDeadline(r.ctx, r.decodeUntil)
 	defer cancel()
-	key := r.decode(ctx, wire.LastHeader(m.Headers, wire.KeyHeader), m.Key)
-	value := r.decode(ctx, wire.LastHeader(m.Headers, wire.ValueHeader), m.Value)
+	key := r.decode(ctx, format.LastHeader(m.Headers, format.KeyHeader), m.Key)
+	value := r.decode(ctx, format.LastHeader(m.Headers, format.ValueHeader), m.Value)
 	stored := len(m.Value)
 	if key.JSON != nil {
 		m.Key = key.JSON

@@ -5,8 +5,8 @@ import (
 	"net/http"
 
 	"queenmq/queen/admin"
-	"queenmq/queen/internal/progress"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // Values of the parameter back, which names the page that an action returns to.
@@ -118,7 +118,7 @@ func (r *request) endHolds(cancelJobs bool, done string) error {
 	}
 	ctx, cancel := r.stepContext()
 	defer cancel()
-	for total, cursor := 0, ""; ; progress.Report(ctx) {
+	for total, cursor := 0, ""; ; delay.ReportProgress(ctx) {
 		changed, next, err := r.caller.EndHolds(ctx, group, r.Get("topic"), cursor, cancelJobs)
 		total, cursor = total+changed, next
 		switch {

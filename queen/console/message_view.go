@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"queenmq/queen/internal/registry/wire"
+	"queenmq/queen/internal/registry/format"
 	"queenmq/queen/queentype"
 )
 
@@ -54,7 +54,7 @@ func viewMessage(topic string, m queentype.StoredMessage) messageView {
 		Job:      link("/topic/job", "topic", topic, "partition", m.Partition, "offset", m.Offset),
 	}
 	for _, h := range m.Headers[:len(m.Headers)-v.HeadersOmitted] {
-		v.Headers = append(v.Headers, [2]string{excerpt([]byte(h.Key), fieldBytes), cmp.Or(wire.Describe(h.Key, h.Value), excerpt(h.Value, fieldBytes))})
+		v.Headers = append(v.Headers, [2]string{excerpt([]byte(h.Key), fieldBytes), cmp.Or(format.DescribeFrame(h.Key, h.Value), excerpt(h.Value, fieldBytes))})
 	}
 	var indented bytes.Buffer
 	switch {

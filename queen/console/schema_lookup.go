@@ -7,7 +7,6 @@ import (
 
 	"queenmq/queen/internal/registry"
 	"queenmq/queen/internal/registry/format"
-	"queenmq/queen/internal/registry/wire"
 	"queenmq/queen/schemaregistry"
 )
 
@@ -29,20 +28,20 @@ var (
 // schemaLookups holds the schemas that one request has read as its user. Requests share only compiled
 // schemas, by content, so each sees the current schemas and permissions.
 type schemaLookups struct {
-	results             map[wire.ID]schemaLookup
+	results             map[format.SchemaID]schemaLookup
 	failed, read, bytes int
 	topicIDs            map[int]bool // nil until it is needed
 	outage              error        // stands for every id, so that PostgreSQL is waited for only once
 }
 
 type schemaLookup struct {
-	schema *wire.Schema
+	schema *format.Resolved
 	link   string
 	err    error // for the user
 }
 
 // lookUpSchema reads a schema at most once for a request.
-func (r *request) lookUpSchema(ctx context.Context, id wire.ID) schemaLookup {
+func (r *request) lookUpSchema(ctx context.Context, id format.SchemaID) schemaLookup {
 	l := &r.lookups
 	if found, ok := l.results[id]; ok {
 		return found
@@ -72,14 +71,14 @@ func (r *request) lookUpSchema(ctx context.Context, id wire.ID) schemaLookup {
 		}
 	}
 	if l.results == nil {
-		l.results = map[wire.ID]schemaLookup{}
+		l.results = map[format.SchemaID]schemaLookup{}
 	}
 	l.results[id] = found
 	return found
 }
 
 // readSchema reads a schema with its references, and counts them toward the limits.
-func (r *request) readSchema(ctx context.Context, id wire.ID) (found schemaLookup, _ error) {
+func (r *request) readSchema(ctx context.Context, id format.SchemaID) (found schemaLookup, _ error) {
 	schemas, number := r.schemas(), int32(id.Number)
 	r.lookups.read++
 	if number == 0 {
@@ -101,7 +100,7 @@ func (r *request) readSchema(ctx context.Context, id wire.ID) (found schemaLooku
 		r.lookups.read += format.ReferencesMax // it may have read that many
 		return found, err
 	}
-	found.schema, found.link = wire.NewSchema(v.Type, in), link("/schemas/id", "schema", number, "topic", r.Get("topic"))
+	found.schema, found.link = format.NewResolved(v.Type, in), link("/schemas/id", "schema", number, "topic", r.Get("topic"))
 	r.lookups.read += len(in.References)
 	r.lookups.bytes += max(found.schema.Bytes, len(v.Text))
 	return found, nil

@@ -10,7 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"queenmq/queen/internal/registry"
-	"queenmq/queen/internal/registry/wire"
+	"queenmq/queen/internal/registry/format"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
@@ -75,6 +75,6 @@ func (s *site) fillSchemas() {
 	must(s.schemas().Delete(s.t.Context(), "orders-value", 1, false))
 	s.push(queentype.Message{
 		Queue: "orders", Key: withID(999, "key"), Value: []byte{2, 4, 6, 8, 2, 42},
-		Headers: []queentype.Header{{Key: wire.ValueHeader, Value: withGUID(latest.GUID, "")}},
+		Headers: []queentype.Header{{Key: format.ValueHeader, Value: withGUID(latest.GUID, "")}},
 	})
 }

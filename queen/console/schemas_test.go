@@ -14,7 +14,7 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
 	"queenmq/queen/internal/registry"
-	"queenmq/queen/internal/registry/wire"
+	"queenmq/queen/internal/registry/format"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
@@ -152,7 +152,7 @@ func TestSchemasNeedTheVisitorsPermission(t *testing.T) {
 	s.push(
 		queentype.Message{Queue: "t", Key: withID(key.ID, "\x02"), Value: withID(hidden.ID, "\x02")},
 		queentype.Message{Queue: "t", Value: withID(own.ID, "\x00\x04")},
-		queentype.Message{Queue: "t", Value: []byte{6}, Headers: []queentype.Header{{Key: wire.ValueHeader, Value: withGUID(hidden.GUID, "")}}},
+		queentype.Message{Queue: "t", Value: []byte{6}, Headers: []queentype.Header{{Key: format.ValueHeader, Value: withGUID(hidden.GUID, "")}}},
 	)
 	visit(t, s.url).get("/topic", "topic", "t").want(200, `{"secret":1}`, `{"secret":2}`, `{"secret":3}`) // fills the cache
 	s.addUser("ann", accesstest.Allow("ann", access.Read, access.Topic("t")))
@@ -175,14 +175,14 @@ func TestHeadersNameSchemas(t *testing.T) {
 	value := s.register("t-value", registry.Schema{Type: registry.Protobuf, Text: `syntax = "proto3"; message A {} message B { int32 total = 1; }`})
 	plain := s.register("json", registry.Schema{Type: registry.JSONSchema, Text: "{}"})
 	headers := []queentype.Header{
-		{Key: wire.ValueHeader, Value: withID(key.ID, "")},
-		{Key: wire.KeyHeader, Value: withID(key.ID, "")},
-		{Key: wire.ValueHeader, Value: withGUID(value.GUID, "\x02\x02")},
+		{Key: format.ValueHeader, Value: withID(key.ID, "")},
+		{Key: format.KeyHeader, Value: withID(key.ID, "")},
+		{Key: format.ValueHeader, Value: withGUID(value.GUID, "\x02\x02")},
 	}
 	s.push(
 		queentype.Message{Queue: "t", Key: []byte{2}, Value: []byte{8, 5}, Headers: headers},
 		queentype.Message{Queue: "t", Value: []byte{}, Headers: headers},
-		queentype.Message{Queue: "t", Value: []byte("[1]"), Headers: []queentype.Header{{Key: wire.ValueHeader, Value: withID(plain.ID, "")}}},
+		queentype.Message{Queue: "t", Value: []byte("[1]"), Headers: []queentype.Header{{Key: format.ValueHeader, Value: withID(plain.ID, "")}}},
 	)
 	s.reject("t", "g", "declined", 3)
 	v := visit(t, s.url)
@@ -194,7 +194,7 @@ func TestHeadersNameSchemas(t *testing.T) {
 	}
 
 	s.addRegistry()
-	s.push(queentype.Message{Queue: "t", Value: []byte("\x02n\x02"), Headers: []queentype.Header{{Key: wire.ValueHeader, Value: withID(2, "")}}})
+	s.push(queentype.Message{Queue: "t", Value: []byte("\x02n\x02"), Headers: []queentype.Header{{Key: format.ValueHeader, Value: withID(2, "")}}})
 	v.get("/topic", "topic", "t", "q", "since").want(200, "1970-01-02").lacks("View schema")
 	v.get("/schemas").want(200, "--schema-registry names")
 }

@@ -12,8 +12,8 @@ import (
 
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
-	"queenmq/queen/internal/progress"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // Limits on requests.
@@ -90,7 +90,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 
 // stepContext replaces r.ctx for an action that works in steps. The timeout applies to each step.
 func (r *request) stepContext() (context.Context, context.CancelFunc) {
-	return progress.WithTimeout(r.http.Context(), requestTimeout, queentype.ErrTimedOut)
+	return delay.WithProgressTimeout(r.http.Context(), requestTimeout, queentype.ErrTimedOut)
 }
 
 // dispatch checks a request and runs its handler.

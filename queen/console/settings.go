@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"queenmq/queen/internal/queueopt"
-	"queenmq/queen/internal/workercheck"
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/jobs"
 	"queenmq/queen/queentype"
 )
 
@@ -25,7 +25,7 @@ func (c *Console) settingsPage(r *request) error {
 		}
 	}
 	configs, _ := c.cfg.Topics.Configs(&topic)
-	return r.render("settings", fields{"Configs": configs, "Topic": topic, "Sections": settingSections, "Advice": adviceList(queueopt.OptionWarnings(&topic)...)})
+	return r.render("settings", fields{"Configs": configs, "Topic": topic, "Sections": settingSections, "Advice": adviceList(catalog.OptionWarnings(&topic)...)})
 }
 
 // changedSettings returns a patch of only the fields that the user edited, so that it
@@ -69,8 +69,8 @@ func (c *Console) saveSettings(r *request) error {
 		question.Details = append(question.Details, fmt.Sprintf("%s: %s → %s",
 			s.Label, cmp.Or(s.get(&preview.Before), "none"), cmp.Or(s.get(&preview.Queue.Options), "none")))
 	}
-	question.Advice = adviceList(append(queueopt.PatchRequest(&patch).Warnings(&preview.Queue), r.caller.KindWarning(r.ctx, name, &patch))...)
-	question.Advice = append(question.Advice, adviceList(workercheck.ChangeWarnings(r.ctx, &preview.Before, &preview.Queue, r.caller.CountQueue)...)...)
+	question.Advice = adviceList(append(catalog.PatchRequest(&patch).Warnings(&preview.Queue), r.caller.KindWarning(r.ctx, name, &patch))...)
+	question.Advice = append(question.Advice, adviceList(jobs.ChangeWarnings(r.ctx, &preview.Before, &preview.Queue, r.caller.CountQueue)...)...)
 	if ok, err := r.confirmed(question); !ok {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"queenmq/queen/admin"
-	"queenmq/queen/internal/progress"
+	"queenmq/store/delay"
 )
 
 func (c *Console) purgePage(r *request) error {
@@ -73,7 +73,7 @@ func (c *Console) purgeTopic(r *request) error {
 		for i, partition := range page.Partitions {
 			purged += int(page.Offsets[i] - partition.LogStart)
 		}
-		progress.Report(ctx)
+		delay.ReportProgress(ctx)
 		p.FromPartition = page.Next
 		if page.Next == 0 {
 			return r.done(back, "Purged %s.", plural(purged, "message"))

@@ -10,7 +10,7 @@ import (
 
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
-	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/queentype"
 )
 
@@ -123,7 +123,7 @@ func (c *Console) createTopic(r *request) error {
 		return r.done(link("/topics"), "Created %s. You have no permission to view it.", name)
 	}
 	page := "/topic"
-	if queueopt.OptionWarnings(&topic) != nil && r.SeesSettings(name) {
+	if catalog.OptionWarnings(&topic) != nil && r.SeesSettings(name) {
 		page = "/topic/settings" // it shows them
 	}
 	return r.done(link(page, "topic", name), "Created %s with %s.", name, plural(partitions, "partition"))
@@ -131,7 +131,7 @@ func (c *Console) createTopic(r *request) error {
 
 func (c *Console) createJobQueue(r *request) error {
 	name, patch := strings.TrimSpace(r.Get("queue")), queentype.OptionsPatch{New: true, Merge: true, WorkerGroups: new(queentype.ParseGroups(r.Get("workers")))}
-	if err := queueopt.ApplyPreset(&patch, queueopt.PresetJobs); err != nil {
+	if err := catalog.ApplyPreset(&patch, catalog.PresetJobs); err != nil {
 		return err
 	}
 	if _, err := r.caller.Configure(r.ctx, name, patch); err != nil {

@@ -10,8 +10,8 @@ import (
 
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
-	"queenmq/queen/internal/queueopt"
-	"queenmq/queen/internal/workercheck"
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/jobs"
 	"queenmq/queen/queentype"
 )
 
@@ -35,7 +35,7 @@ type configureBody struct {
 
 // configure serves POST /api/v1/configure {"queue", "options"?, "preset"?, "mode"?}. An omitted or null option
 // keeps its value. With "mode":"replace" it returns to its default, and is listed under "reset" in the response if
-// that changed it. With "mode":"create", the queue must be new. For "mode":"declare", see queen.OptionsPatch.Declare.
+// that changed it. With "mode":"create", the queue must be new. For "mode":"declare", see queentype.OptionsPatch.Declare.
 func (s *Server) configure(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -56,7 +56,7 @@ func (s *Server) configure(x *exchange) (response, error) {
 	}
 	given := c.patch
 	if c.preset != "" {
-		if err := queueopt.ApplyPreset(&c.patch, c.preset); err != nil {
+		if err := catalog.ApplyPreset(&c.patch, c.preset); err != nil {
 			return response{}, err
 		}
 	}
@@ -68,14 +68,14 @@ func (s *Server) configure(x *exchange) (response, error) {
 	}
 	if err != nil {
 		return response{}, x.withDifferences(ctx, err, c.queue, func(q *queentype.Queue) []string {
-			return queueopt.OptionDifferences(q, given, c.preset, errors.Is(err, queueopt.ErrExistsForKafka))
+			return catalog.OptionDifferences(q, given, c.preset, errors.Is(err, catalog.ErrExistsForKafka))
 		})
 	}
-	request := queueopt.PatchRequest(&given)
-	request.Set = queueopt.PatchRequest(&c.patch).Set
+	request := catalog.PatchRequest(&given)
+	request.Set = catalog.PatchRequest(&c.patch).Set
 	lookedUp := lookupWarning(&got)
 	c.patch.New = got.Created && lookedUp == "" // the topic may have groups
-	warnings := append(request.Warnings(&got.Queue), lookedUp, queueopt.HistoryWarning(&c.patch, &got.Queue), x.caller.KindWarning(ctx, c.queue, &c.patch))
+	warnings := append(request.Warnings(&got.Queue), lookedUp, catalog.HistoryWarning(&c.patch, &got.Queue), x.caller.KindWarning(ctx, c.queue, &c.patch))
 	warnings = append(warnings, s.workerWarnings(ctx, x, &got.Before, &got.Queue)...)
 	o := &got.Queue.Options
 	return okJSON(api.QueueConfigured{
@@ -87,7 +87,7 @@ func (s *Server) configure(x *exchange) (response, error) {
 
 // workerWarnings returns the warnings about a queue's workers after a change of its options.
 func (s *Server) workerWarnings(ctx context.Context, x *exchange, before *queentype.QueueOptions, q *queentype.Queue) []string {
-	return append(workercheck.ChangeWarnings(ctx, before, q, x.caller.CountQueue), s.engine.WorkerWarnings(ctx, q.ID,
+	return append(jobs.ChangeWarnings(ctx, before, q, x.caller.CountQueue), s.engine.WorkerWarnings(ctx, q.ID,
 		func(queue string) bool { return x.caller.Can(admin.DescribeQueueConfigs, queue, "") },
 		func(queue, group string) bool { return x.caller.Can(admin.DescribeLag, queue, group) })...)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/admin"
-	"queenmq/queen/internal/keycheck"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -34,7 +34,7 @@ type Engine interface {
 	QueueOfPartition(ctx context.Context, id int64) (string, error)
 	LeaseScope(ctx context.Context, lease uuid.UUID) (group string, partitions []int64, err error)
 
-	KeyDependents(ctx context.Context, queue int64) keycheck.Dependents
+	KeyDependents(ctx context.Context, queue int64) catalog.KeyDependents
 	WorkerWarnings(ctx context.Context, queue int64, seesSettings func(queue string) bool, seesGroup func(queue, group string) bool) []string
 	PopWarning(ctx context.Context, got *queentype.Popped, seesGroup func(queue, group string) bool) string
 }

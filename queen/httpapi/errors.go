@@ -22,7 +22,7 @@ type errorRow struct {
 	fetch string
 }
 
-// errorTable has a row for each error in queen.Errors. The first matching row wins, so specific
+// errorTable has a row for each error in queentype.Errors. The first matching row wins, so specific
 // errors precede general ones. A 503 carries Retry-After and means that the client should retry the
 // same request.
 var errorTable = []errorRow{

@@ -15,10 +15,10 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
-	"queenmq/queen/internal/budget"
-	"queenmq/queen/internal/progress"
+	"queenmq/queen/budget"
 	"queenmq/queen/internal/registry/rest"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // exchange holds the state of one request and its response.
@@ -197,7 +197,7 @@ func (x *exchange) pageBuffer(start string) []byte {
 
 // stepContext is context for a call that works in steps. The timeout applies to each step.
 func (x *exchange) stepContext() (context.Context, context.CancelFunc) {
-	return progress.WithTimeout(x.req.Context(), x.s.cfg.RequestTimeout, queentype.ErrTimedOut)
+	return delay.WithProgressTimeout(x.req.Context(), x.s.cfg.RequestTimeout, queentype.ErrTimedOut)
 }
 
 // jsonBody returns a JSON reader for the request body.

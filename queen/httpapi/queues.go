@@ -7,7 +7,7 @@ import (
 
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
-	"queenmq/queen/internal/keycheck"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/queentype"
 )
 
@@ -41,7 +41,7 @@ func (s *Server) getQueue(x *exchange) (response, error) {
 		return response{}, err
 	}
 	described := apiQueue(&q)
-	described.KeyDependent = s.engine.KeyDependents(ctx, q.ID).Any() || keycheck.Required(&q) != nil
+	described.KeyDependent = s.engine.KeyDependents(ctx, q.ID).Any() || catalog.RequiredHash(&q) != nil
 	return okJSON(described), nil
 }
 

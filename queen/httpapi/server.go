@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"queenmq/queen/admin"
-	"queenmq/queen/internal/budget"
+	"queenmq/queen/budget"
 	"queenmq/queen/internal/forward"
 	"queenmq/queen/internal/registry/rest"
 	"queenmq/queen/queentype"

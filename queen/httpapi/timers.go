@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen/internal/recurrence"
+	"queenmq/queen/internal/timer"
 	"queenmq/queen/parse"
 	"queenmq/queen/queentype"
 )
@@ -227,7 +227,7 @@ func (r *reader) interval() (time.Duration, error) {
 	}
 	every, err := parse.Duration(string(v))
 	if err == nil && every == 0 {
-		return 0, refuse("", "is 0, but must be at least %v", recurrence.EveryMin)
+		return 0, refuse("", "is 0, but must be at least %v", timer.EveryMin)
 	}
 	return every, invalidValue(err)
 }

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"queenmq/queen/api"
-	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/queentype"
 )
 
@@ -68,7 +68,7 @@ func (s *Server) createTopic(x *exchange) (response, error) {
 		return response{}, x.withDifferences(ctx, err, x.names.queue, func(q *queentype.Queue) []string { return s.topicDifferences(x, &t, err, q) })
 	}
 	created := apiQueue(&q)
-	created.Warning = warningOf(queueopt.ConfigsRequest(t.configs).Warnings(&q)...)
+	created.Warning = warningOf(catalog.ConfigsRequest(t.configs).Warnings(&q)...)
 	return response{status: http.StatusCreated, body: encode(created)}, nil
 }
 
@@ -89,7 +89,7 @@ func (s *Server) growTopic(x *exchange) (response, error) {
 		return response{}, err
 	}
 	grown := apiQueue(&q)
-	grown.Warning = warningOf(append(queueopt.ScopeWarning(&q, true), s.engine.KeyDependents(ctx, q.ID).GrowthWarning(q.Name))...)
+	grown.Warning = warningOf(append(catalog.ScopeWarning(&q, true), s.engine.KeyDependents(ctx, q.ID).GrowthWarning(q.Name))...)
 	return okJSON(grown), nil
 }
 
@@ -113,7 +113,7 @@ func (s *Server) topicConfigs(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	warnings := queueopt.ConfigsRequest(t.configs).Warnings(&q)
+	warnings := catalog.ConfigsRequest(t.configs).Warnings(&q)
 	if len(t.configs) > 0 {
 		warnings = append(warnings, s.workerWarnings(ctx, x, &before, &q)...)
 	}

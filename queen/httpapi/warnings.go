@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"queenmq/queen/admin"
-	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/queentype"
 )
 
@@ -47,8 +47,8 @@ func (x *exchange) withDifferences(ctx context.Context, err error, name string, 
 
 // topicDifferences compares an existing queue with a request to create a topic, which failed with err.
 func (s *Server) topicDifferences(x *exchange, t *topicBody, err error, existing *queentype.Queue) []string {
-	warnings := queueopt.PartitionDifference(existing, t.partitions)
-	refused, known := errors.AsType[*queueopt.TopicExistsError](err)
+	warnings := catalog.PartitionDifference(existing, t.partitions)
+	refused, known := errors.AsType[*catalog.TopicExistsError](err)
 	if !known || !x.caller.Can(admin.DescribeQueueConfigs, existing.Name, "") {
 		return warnings
 	}
@@ -60,5 +60,5 @@ func (s *Server) topicDifferences(x *exchange, t *topicBody, err error, existing
 			wanted[name] = all[name]
 		}
 	}
-	return append(warnings, queueopt.ConfigDifferences(existing, configs, wanted)...)
+	return append(warnings, catalog.ConfigDifferences(existing, configs, wanted)...)
 }

@@ -110,7 +110,7 @@ func FieldCopier[To, From any](except ...string) func(*To, *From) {
 // Option reads and sets one queue option.
 type Option struct{ *OptionSpec }
 
-// Options has an Option for each row of model.OptionSpecs.
+// Options has an Option for each row of OptionSpecs.
 var Options = func() (all []*Option) {
 	for _, spec := range OptionSpecs {
 		all = append(all, &Option{spec})

@@ -64,7 +64,7 @@ type NewQueue struct {
 	Name       string
 	Partitions int  // at least 1
 	Validate   bool // check only, create nothing
-	// Options must be complete, or zero for the defaults of queen.TopicOptions.
+	// Options must be complete, or zero for the defaults of TopicOptions.
 	Options QueueOptions
 	// AutoCreated marks a topic that a lookup created.
 	// A push with a partition name turns it into a queue, unless it has been written or configured.

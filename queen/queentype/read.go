@@ -3,7 +3,7 @@ package queentype
 import (
 	"time"
 
-	"queenmq/queen/internal/budget"
+	"queenmq/queen/budget"
 	"queenmq/store"
 )
 

@@ -11,7 +11,7 @@ import (
 )
 
 // ObjectStoreUsage counts the objects that segments refer to, as of the garbage collector's last
-// sweep. queen.ObjectStoreStatus embeds it under the field name Usage.
+// sweep.
 type ObjectStoreUsage struct{ Objects, LiveBytes int64 }
 
 // StorageSeen returns a copy of use without the queues that a user may not see. use may be nil.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"queenmq/queen/internal/registry/wire"
+	"queenmq/queen/internal/registry/format"
 )
 
 const (
@@ -24,11 +24,11 @@ const (
 // looks like the wire format cannot evict schemas. A full cache evicts at random.
 type cache struct {
 	mu        sync.Mutex // guards all fields
-	schemas   map[wire.ID]expiring[*schema]
+	schemas   map[format.SchemaID]expiring[*schema]
 	textBytes int // of schemas
-	failures  map[wire.ID]expiring[error]
-	outage    expiring[error]           // stands for every id, so that a hung registry is waited for only once
-	loading   map[wire.ID]chan struct{} // each is closed when its id is unlocked
+	failures  map[format.SchemaID]expiring[error]
+	outage    expiring[error]                   // stands for every id, so that a hung registry is waited for only once
+	loading   map[format.SchemaID]chan struct{} // each is closed when its id is unlocked
 }
 
 type expiring[T any] struct {
@@ -38,7 +38,7 @@ type expiring[T any] struct {
 
 // get returns the last schema loaded for an id, and any recent failure. If current is false, the
 // registry should be asked.
-func (c *cache) get(id wire.ID, now time.Time) (_ *schema, current bool, _ error) {
+func (c *cache) get(id format.SchemaID, now time.Time) (_ *schema, current bool, _ error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.schemas[id]
@@ -54,7 +54,7 @@ func (c *cache) get(id wire.ID, now time.Time) (_ *schema, current bool, _ error
 }
 
 // lock waits until no other call is loading an id. It reports false if ctx ends first.
-func (c *cache) lock(ctx context.Context, id wire.ID) (unlock func(), ok bool) {
+func (c *cache) lock(ctx context.Context, id format.SchemaID) (unlock func(), ok bool) {
 	own := make(chan struct{})
 	for held := c.claim(id, own); held != own; held = c.claim(id, own) {
 		select {
@@ -72,11 +72,11 @@ func (c *cache) lock(ctx context.Context, id wire.ID) (unlock func(), ok bool) {
 }
 
 // claim returns the channel of the call that is loading an id. That is own if there was none.
-func (c *cache) claim(id wire.ID, own chan struct{}) chan struct{} {
+func (c *cache) claim(id format.SchemaID, own chan struct{}) chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.loading == nil {
-		c.loading = map[wire.ID]chan struct{}{}
+		c.loading = map[format.SchemaID]chan struct{}{}
 	}
 	if c.loading[id] == nil {
 		c.loading[id] = own
@@ -85,11 +85,11 @@ func (c *cache) claim(id wire.ID, own chan struct{}) chan struct{} {
 }
 
 // put records the result of loading a schema.
-func (c *cache) put(id wire.ID, s *schema, err error, now time.Time) {
+func (c *cache) put(id format.SchemaID, s *schema, err error, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.schemas == nil {
-		c.schemas, c.failures = map[wire.ID]expiring[*schema]{}, map[wire.ID]expiring[error]{}
+		c.schemas, c.failures = map[format.SchemaID]expiring[*schema]{}, map[format.SchemaID]expiring[error]{}
 	}
 	switch _, unreachable := errors.AsType[unreachableError](err); {
 	case unreachable:
@@ -112,7 +112,7 @@ func (c *cache) put(id wire.ID, s *schema, err error, now time.Time) {
 	}
 }
 
-func (c *cache) remove(id wire.ID) {
+func (c *cache) remove(id format.SchemaID) {
 	if s, ok := c.schemas[id]; ok {
 		c.textBytes -= s.value.textBytes
 		delete(c.schemas, id)

@@ -9,9 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"queenmq/queen/internal/redirect"
 	"queenmq/queen/internal/registry/format"
-	"queenmq/queen/internal/registry/wire"
+	"queenmq/queen/redirect"
 )
 
 // unreachableError is a failure that other schemas would have too.
@@ -29,7 +28,7 @@ type reference struct {
 	text string
 }
 
-func (r *Registry) fetch(ctx context.Context, id wire.ID, given *wire.Schema) (*sources, error) {
+func (r *Registry) fetch(ctx context.Context, id format.SchemaID, given *format.Resolved) (*sources, error) {
 	if given != nil {
 		return sourcesOf(given)
 	}
@@ -50,7 +49,7 @@ func (r *Registry) fetch(ctx context.Context, id wire.ID, given *wire.Schema) (*
 	return s, r.fetchReferences(sr.WithParams(ctx, sr.ShowDeleted), s, root, map[sr.SchemaReference]bool{})
 }
 
-func (r *Registry) fetchRoot(ctx context.Context, id wire.ID) (sr.Schema, error) {
+func (r *Registry) fetchRoot(ctx context.Context, id format.SchemaID) (sr.Schema, error) {
 	if id.Number != 0 {
 		return r.client.SchemaByID(ctx, id.Number)
 	}
@@ -58,7 +57,7 @@ func (r *Registry) fetchRoot(ctx context.Context, id wire.ID) (sr.Schema, error)
 	return found.Schema, err
 }
 
-func sourcesOf(given *wire.Schema) (*sources, error) {
+func sourcesOf(given *format.Resolved) (*sources, error) {
 	s := &sources{root: sr.Schema{Schema: given.Text}, textBytes: given.Bytes}
 	for _, ref := range given.References {
 		s.references = append(s.references, reference{ref.Name, ref.Text})

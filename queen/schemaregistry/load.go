@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"queenmq/queen/internal/registry/format"
-	"queenmq/queen/internal/registry/wire"
 )
 
 // Schemas of largeSchemaBytes or more, with their references, are compiled one at a time. They do
@@ -29,7 +28,7 @@ var (
 // loadOnce loads and caches a schema. Calls for one id are serialized, so later ones find the result of
 // the first. If its context ends before the compilation begins, the next call takes over. A
 // compilation cannot be cancelled, so it continues in the background.
-func (r *Registry) loadOnce(ctx context.Context, id wire.ID, given *wire.Schema) (*schema, error) {
+func (r *Registry) loadOnce(ctx context.Context, id format.SchemaID, given *format.Resolved) (*schema, error) {
 	unlock, ok := r.cache.lock(ctx, id)
 	if !ok {
 		return nil, errNoTime
@@ -62,7 +61,7 @@ func (r *Registry) loadOnce(ctx context.Context, id wire.ID, given *wire.Schema)
 }
 
 // prepare fetches a schema and waits for a compilation slot, which it holds until release.
-func (r *Registry) prepare(ctx context.Context, id wire.ID, given *wire.Schema) (_ *sources, release func(), _ error) {
+func (r *Registry) prepare(ctx context.Context, id format.SchemaID, given *format.Resolved) (_ *sources, release func(), _ error) {
 	sources, err := r.fetch(ctx, id, given)
 	switch {
 	case ctx.Err() != nil:

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"queenmq/queen/internal/registry/wire"
+	"queenmq/queen/internal/registry/format"
 )
 
 // LookupTimeout limits the requests for one schema and its references.
@@ -75,9 +75,9 @@ func (r *Registry) DecodeWithHeader(ctx context.Context, header, data []byte) De
 }
 
 // DecodeWithSchema is DecodeWithHeader with a schema that the caller has looked up. If it is nil, the registry is asked.
-func (r *Registry) DecodeWithSchema(ctx context.Context, given *wire.Schema, header, data []byte) Decoded {
-	frame, err := wire.Split(header, data)
-	if frame.ID == (wire.ID{}) {
+func (r *Registry) DecodeWithSchema(ctx context.Context, given *format.Resolved, header, data []byte) Decoded {
+	frame, err := format.SplitFrame(header, data)
+	if frame.ID == (format.SchemaID{}) {
 		return Decoded{Err: err}
 	}
 	d := Decoded{SchemaID: frame.ID.Number}
@@ -88,7 +88,7 @@ func (r *Registry) DecodeWithSchema(ctx context.Context, given *wire.Schema, hea
 	return d
 }
 
-func (r *Registry) decode(ctx context.Context, frame wire.Frame, given *wire.Schema) (format string, text []byte, _ error) {
+func (r *Registry) decode(ctx context.Context, frame format.Frame, given *format.Resolved) (format string, text []byte, _ error) {
 	if r == nil {
 		return "", nil, errNoRegistry
 	}
@@ -121,9 +121,9 @@ func (s *schema) toJSON(payload []byte) ([]byte, error) {
 }
 
 // schema returns a schema from the cache or the registry.
-func (r *Registry) schema(ctx context.Context, id wire.ID, given *wire.Schema) (*schema, error) {
+func (r *Registry) schema(ctx context.Context, id format.SchemaID, given *format.Resolved) (*schema, error) {
 	if given != nil {
-		id = wire.ID{GUID: given.Hash}
+		id = format.SchemaID{GUID: given.Hash}
 	}
 	cached, current, err := r.cache.get(id, time.Now())
 	if !current {

@@ -21,7 +21,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
 	"queenmq/queen/internal/registry/format"
-	"queenmq/queen/internal/registry/wire"
 )
 
 func must[T any](v T, err error) T {
@@ -172,7 +171,7 @@ func TestAHungRegistryIsWaitedForOnce(t *testing.T) {
 		respond(w, sr.Schema{Schema: `"int"`})
 	})
 	wantJSON(t, r.Decode(t.Context(), framed(1, "\x02")), "1")
-	r.cache.schemas[wire.ID{Number: 1}] = expiring[*schema]{value: r.cache.schemas[wire.ID{Number: 1}].value}
+	r.cache.schemas[format.SchemaID{Number: 1}] = expiring[*schema]{value: r.cache.schemas[format.SchemaID{Number: 1}].value}
 
 	hung.Store(true)
 	r.timeout = time.Millisecond
@@ -202,20 +201,20 @@ func TestTheCacheIsBounded(t *testing.T) {
 	t.Parallel()
 	var c cache
 	now := time.Now()
-	c.put(wire.ID{Number: 1}, &schema{}, nil, now)
+	c.put(format.SchemaID{Number: 1}, &schema{}, nil, now)
 	for id := 2; id < 3*cachedMax; id++ {
-		c.put(wire.ID{Number: id}, nil, errShort, now)
+		c.put(format.SchemaID{Number: id}, nil, errShort, now)
 	}
-	if s, current, _ := c.get(wire.ID{Number: 1}, now); s == nil || !current || len(c.failures) > cachedMax {
+	if s, current, _ := c.get(format.SchemaID{Number: 1}, now); s == nil || !current || len(c.failures) > cachedMax {
 		t.Errorf("%d failures, and the schema is %v", len(c.failures), s)
 	}
-	if _, current, _ := c.get(wire.ID{Number: 3*cachedMax - 1}, now.Add(failureTTL)); current {
+	if _, current, _ := c.get(format.SchemaID{Number: 3*cachedMax - 1}, now.Add(failureTTL)); current {
 		t.Error("a failure does not expire")
 	}
 	for size, want := range map[int]int{1: cachedMax, cachedBytesMax / 4: 4} {
 		var c cache
 		for id := range 4 * cachedMax {
-			c.put(wire.ID{Number: id / 2}, &schema{textBytes: size}, nil, now)
+			c.put(format.SchemaID{Number: id / 2}, &schema{textBytes: size}, nil, now)
 		}
 		if len(c.schemas) != want || c.textBytes != want*size {
 			t.Errorf("%d schemas of %d bytes, counted as %d bytes", len(c.schemas), size, c.textBytes)

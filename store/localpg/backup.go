@@ -17,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/klauspost/compress/zstd"
 
-	"queenmq/store/internal/wait"
+	"queenmq/store/delay"
 	"queenmq/store/localpg/internal/diskguard"
 )
 
@@ -185,7 +185,7 @@ func (dir backupSpace) Write(b []byte) (int, error) { return len(b), dir.require
 
 // watch returns an error when space runs out, or nil when ctx ends.
 func (dir backupSpace) watch(ctx context.Context) error {
-	for wait.Sleep(ctx, backupSpaceEvery) == nil {
+	for delay.Sleep(ctx, backupSpaceEvery) == nil {
 		if err := dir.require(backupStopBytes); err != nil {
 			return err
 		}

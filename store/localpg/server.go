@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"queenmq/store/datadir"
-	"queenmq/store/internal/wait"
+	"queenmq/store/delay"
 	"queenmq/store/localpg/internal/diskguard"
 	"queenmq/store/localpg/internal/tempdir"
 )
@@ -221,11 +221,11 @@ func (s *Server) supervise(ctx context.Context, first chan<- error) {
 			return
 		}
 		s.cfg.Log.ErrorContext(ctx, "database server is not running; restarting it", "error", err, "wait", pause)
-		if err := wait.Sleep(ctx, pause); err != nil {
+		if err := delay.Sleep(ctx, pause); err != nil {
 			s.end(nil, nil)
 			return
 		}
-		pause = wait.Backoff(pause, restartWaitMin, restartWaitMax)
+		pause = (delay.Backoff{Min: restartWaitMin, Max: restartWaitMax}).After(pause)
 	}
 }
 

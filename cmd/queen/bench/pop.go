@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/api"
+	"queenmq/store/delay"
 )
 
 // Pop is the side that takes leased batches over HTTP and acknowledges each. The
@@ -130,7 +130,7 @@ func (c *popper) take(ctx context.Context, group string, inspect func(response [
 	if n == 0 {
 		return 0, fmt.Errorf("pop: response has no messages: %.300s", got)
 	}
-	wait.Sleep(ctx, time.Duration(n)*c.work)
+	delay.Sleep(ctx, time.Duration(n)*c.work)
 	c.unacked = n
 	if c.carry {
 		return n, nil

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/cmd/queen/internal/wait"
+	"queenmq/store/delay"
 )
 
 const (
@@ -97,7 +97,7 @@ func (s *Share) awaitAssignments(ctx context.Context) error {
 	for {
 		resp, err := (&kmsg.ShareGroupDescribeRequest{GroupIDs: []string{s.Topic}}).RequestWith(ctx, s.producers[0].client)
 		if kerr.IsRetriable(err) && ctx.Err() == nil { // a new cluster has no coordinator yet
-			wait.Sleep(ctx, ShareFetchMaxWait)
+			delay.Sleep(ctx, ShareFetchMaxWait)
 			continue
 		}
 		if err != nil {
@@ -110,7 +110,7 @@ func (s *Share) awaitAssignments(ctx context.Context) error {
 				return nil
 			}
 		}
-		wait.Sleep(ctx, ShareFetchMaxWait)
+		delay.Sleep(ctx, ShareFetchMaxWait)
 	}
 }
 
@@ -141,7 +141,7 @@ func (s *Share) consume(ctx context.Context, limit, pause time.Duration, m *Mete
 					n++
 				}
 			}
-			wait.Sleep(polling, time.Duration(n)*pause)
+			delay.Sleep(polling, time.Duration(n)*pause)
 			s.members[i].MarkAcks(kgo.AckAccept)
 			s.consumed.Add(int64(n))
 			m.Shard(i).Answered(asked, time.Now(), n, n*s.Payload.Size())

@@ -8,9 +8,9 @@ var racedPackages = []string{"dedup/...", "kafkawire/...", "queen/...", "store/.
 
 // sharingPackages have goroutines that share state, and quick tests of it. Every gate runs those with the race detector.
 var sharingPackages = []string{
-	"dedup", "kafkawire", "kafkawire/internal/budget", "kafkawire/internal/coordinator", "kafkawire/internal/fairshare",
+	"dedup", "kafkawire", "kafkawire/internal/coordinator", "kafkawire/internal/fairshare",
 	"kafkawire/internal/fetchsession", "kafkawire/internal/peerwatch", "kafkawire/internal/sharesession", "queen", "queen/client",
-	"queen/internal/budget", "queen/internal/catalog", "queen/internal/delivery", "queen/internal/groupcommit", "queen/internal/logcache",
+	"queen/budget", "queen/internal/catalog", "queen/internal/delivery", "queen/internal/groupcommit",
 	"queen/internal/objectstore", "queen/internal/peerlink", "queen/internal/reader", "queen/internal/writer", "store/internal/connpool",
 }
 

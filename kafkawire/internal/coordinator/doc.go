@@ -2,7 +2,7 @@
 // requests for other groups to their owner.
 //
 // Create one [Coordinator] per broker with [Open]. Its methods take a group id and the
-// [queen.Fence] under which the broker owns that group. A [TopicCache] supplies topic
+// [store.Fence] under which the broker owns that group. A [TopicCache] supplies topic
 // metadata for KIP-848 heartbeats. Each client connection has a [Forwarder].
 //
 // # Storage

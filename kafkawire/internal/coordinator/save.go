@@ -9,9 +9,9 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/kafkawire/internal/grouprecord"
-	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // writesMax limits the slots that are written at once, to leave connections for producers.
@@ -123,7 +123,7 @@ func (c *Coordinator) runWriter(s *slot) {
 			s.close()
 		default:
 			c.cfg.Log.Debug("storing consumer groups failed; will retry", "slot", s.fence.Slot, "error", err)
-			wait.Sleep(s.ctx, pause)
+			delay.Sleep(s.ctx, pause)
 			pause = min(2*pause, retryMax)
 		}
 		c.mu.Lock()

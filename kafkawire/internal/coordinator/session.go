@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"queenmq/kafkawire/internal/wait"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // extendSessionEvery is well below the sessions of 1 s that applications use in their tests.
@@ -24,7 +24,7 @@ func (c *Coordinator) keepSession(ctx context.Context, name string, fence store.
 	done := make(chan struct{})
 	timer := time.AfterFunc(extendSessionEvery, func() {
 		defer close(done)
-		for ; ctx.Err() == nil; wait.Sleep(ctx, extendSessionEvery) {
+		for ; ctx.Err() == nil; delay.Sleep(ctx, extendSessionEvery) {
 			c.extendSession(name, fence, memberID, rebalancing)
 		}
 	})

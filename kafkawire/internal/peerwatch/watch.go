@@ -19,9 +19,9 @@ import (
 	"sync"
 	"time"
 
-	"queenmq/kafkawire/internal/wait"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 const (
@@ -80,7 +80,7 @@ func (w *Watch) Run(ctx context.Context) {
 				running.Go(func() { w.follow(ctx, addr) })
 			}
 		}
-		wait.Sleep(ctx, pollEvery)
+		delay.Sleep(ctx, pollEvery)
 	}
 }
 
@@ -115,9 +115,9 @@ func (w *Watch) follow(ctx context.Context, addr string) {
 		if err != nil {
 			closes = 0
 			if w.down(addr) {
-				wait.Sleep(ctx, pollEvery)
+				delay.Sleep(ctx, pollEvery)
 			} else {
-				wait.Sleep(ctx, renewEvery)
+				delay.Sleep(ctx, renewEvery)
 			}
 			continue
 		}
@@ -130,7 +130,7 @@ func (w *Watch) follow(ctx context.Context, addr string) {
 		if closes <= closesMax {
 			w.closedAt.Store(addr, time.Now())
 		} else {
-			wait.Sleep(ctx, renewEvery)
+			delay.Sleep(ctx, renewEvery)
 		}
 	}
 }

@@ -16,8 +16,7 @@ import (
 	"time"
 
 	"queenmq/queen/parse"
-
-	"queenmq/queen/internal/redirect"
+	"queenmq/queen/redirect"
 )
 
 const (

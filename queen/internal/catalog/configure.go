@@ -8,7 +8,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -42,9 +41,9 @@ func (adm *Admin) Reconfigure(
 			base = queentype.DefaultOptions()
 		}
 		patch := p.Complete(&base)
-		queueopt.RecordScope(&patch)
-		if queueopt.HasHistory(&current, t.ReadByKafka) {
-			queueopt.KeepHistory(&patch, &current)
+		RecordScope(&patch)
+		if HasHistory(&current, t.ReadByKafka) {
+			KeepHistory(&patch, &current)
 		}
 		if patch.Unordered != nil && !*patch.Unordered {
 			if patch.KeyOrder != nil && *patch.KeyOrder {
@@ -122,7 +121,7 @@ func (adm *Admin) findTarget(ctx context.Context, name string, p *queentype.Opti
 	}
 	err = fmt.Errorf("%w: %q", queentype.ErrQueueExists, name)
 	if t.ReadByKafka {
-		err = fmt.Errorf("%w: %q", queueopt.ErrExistsForKafka, name)
+		err = fmt.Errorf("%w: %q", ErrExistsForKafka, name)
 	}
 	if p.Declare {
 		err = adm.checkDeclaration(ctx, &t, p, err)

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/queueopt"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -22,10 +21,10 @@ func (adm *Admin) checkDeclaration(ctx context.Context, t *target, p *queentype.
 	q := describeRow(t.Queue)
 	declared := p.Apply(q.Options, q.Options)
 	order, wanted := queentype.OrderOf(q.Options.Unordered, q.Options.KeyOrder), queentype.OrderOf(declared.Unordered, declared.KeyOrder)
-	expires := queueopt.ExpiresByDefault(&q) && p.RetentionMs == nil
+	expires := ExpiresByDefault(&q) && p.RetentionMs == nil
 	conflict := func(reason string) error {
 		return fmt.Errorf("%w: %q %s. Declare another name, or convert it and keep its messages: %s",
-			queentype.ErrQueueConflict, q.Name, reason, queueopt.ConvertCommand(&q, p))
+			queentype.ErrQueueConflict, q.Name, reason, ConvertCommand(&q, p))
 	}
 	switch stated := t.Queue.Intent == store.IntentStated; {
 	case stated && expires:

@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/groupcommit"
-	"queenmq/queen/internal/message"
+	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -98,7 +98,7 @@ func (q *Queue) missingPartitions(queueName, name string, msgs []queentype.Messa
 	for i := range msgs[:min(len(msgs), lookaheadMax)] {
 		m := &msgs[i]
 		p := cmp.Or(m.Partition, queentype.DefaultPartition)
-		if m.Queue != queueName || seen[p] || q != nil && q.PartitionByName(p) != nil || message.Validate(m) != nil {
+		if m.Queue != queueName || seen[p] || q != nil && q.PartitionByName(p) != nil || record.ValidateMessage(m) != nil {
 			continue
 		}
 		seen[p] = true

@@ -15,7 +15,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/health"
-	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -27,7 +26,7 @@ type Registry struct {
 	db          *store.DB
 	cfg         queentype.BrokerConfig
 	log         *slog.Logger
-	health      *healthwatch.Watch
+	health      *health.Watch
 	earlier     []store.BrokerRow
 
 	stale       chan struct{}                      // capacity 1; asks the task for an early round
@@ -56,7 +55,7 @@ type Registry struct {
 type Config struct {
 	DB          *store.DB              // stores registrations and slots
 	Log         *slog.Logger           // receives heartbeat failures
-	Health      *healthwatch.Watch     // receives the results of heartbeats
+	Health      *health.Watch          // receives the results of heartbeats
 	Broker      queentype.BrokerConfig // the identity to register
 	CallTimeout time.Duration          // timeout of SoleBroker and of calls for group records
 }

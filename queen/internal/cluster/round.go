@@ -10,7 +10,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/health"
-	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
@@ -199,7 +198,7 @@ func (b *Registry) readClock(ctx context.Context, timeout time.Duration) (began,
 	})
 	b.registrations = rows[0].Registrations
 	if b.health.Now().StayOut {
-		err = healthwatch.ErrNoHeartbeat
+		err = health.ErrNoHeartbeat
 	}
 	return began, rows[0].Now, err
 }
@@ -208,7 +207,7 @@ func (b *Registry) readClock(ctx context.Context, timeout time.Duration) (began,
 func (b *Registry) extend(ctx context.Context) error {
 	ids, err := store.Query[int32](ctx, b.db, store.BrokerExtendSQL, store.Args{{"id", b.selfID()}, {"instance", b.cfg.Instance}})
 	if err == nil && len(ids) == 0 {
-		return healthwatch.ErrNoHeartbeat // the next round takes another id
+		return health.ErrNoHeartbeat // the next round takes another id
 	}
 	return err
 }

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"queenmq/queen/internal/delay"
+	"queenmq/store/delay"
 )
 
 // ErrorLogger returns a logger for a background task, limited to one warning a second.

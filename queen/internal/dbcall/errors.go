@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"queenmq/queen/internal/healthwatch"
+	"queenmq/queen/internal/health"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -61,13 +61,13 @@ func isDefinitive(err error) bool {
 	return false
 }
 
-// Wrap translates a store error into one of model.Errors. Clients may see the text, so it
+// Wrap translates a store error into one of queentype.Errors. Clients may see the text, so it
 // omits PostgreSQL's message, which can name users, hosts and paths.
 func Wrap(verb string, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, healthwatch.ErrCutOff):
+	case errors.Is(err, health.ErrCutOff):
 		return err
 	case errors.Is(err, store.ErrOutcomeUnknown):
 		return &Error{verb, queentype.ErrOutcomeUnknown, err}
@@ -80,7 +80,7 @@ func Wrap(verb string, err error) error {
 	case errors.Is(err, store.ErrSchemaDamaged):
 		op := verb + ": " + store.MissingObject(err) + "; run queen doctor to list what is missing"
 		return &Error{op, queentype.ErrSchemaDamaged, fmt.Errorf("%w: %w", queentype.ErrUnavailable, err)}
-	case errors.Is(err, healthwatch.ErrNoHeartbeat):
+	case errors.Is(err, health.ErrNoHeartbeat):
 		return &Error{verb + ": PostgreSQL does not confirm commits; it may be down, or lack its synchronous standby", queentype.ErrUnavailable, err}
 	case errors.Is(err, store.ErrGroupType):
 		return &Error{"cannot " + verb + "; use another name, or see the kind and the queues of that group with queen group get", queentype.ErrGroupType, err}
@@ -94,7 +94,7 @@ func Wrap(verb string, err error) error {
 	}
 }
 
-// Error is a failed operation. Kind is an error of package model. Cause is kept out of the text.
+// Error is a failed operation. Kind is an error of package queentype. Cause is kept out of the text.
 type Error struct {
 	Op          string
 	Kind, Cause error

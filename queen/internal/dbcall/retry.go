@@ -9,17 +9,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/healthwatch"
+	"queenmq/queen/internal/health"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // Retrier retries idempotent store calls with exponential backoff. UntilAvailable needs Health.
 type Retrier struct {
 	DB     *store.DB
 	Log    *slog.Logger
-	Health *healthwatch.Watch
+	Health *health.Watch
 	// WriteTimeout limits how long a call is retried, and CallTimeout each attempt.
 	WriteTimeout, CallTimeout time.Duration
 	// FollowsRequests lets a request with a later deadline be retried for longer than WriteTimeout.
@@ -93,13 +93,13 @@ func (r *Retrier) WhileUnavailable(ctx context.Context, deadline time.Time, look
 
 // UntilAvailable retries an idempotent call while its outcome is unknown or the database
 // is unavailable or full, until its Deadline passes or ctx is done. again is true once an
-// earlier attempt may have committed or still be in flight. The attempts are fenced; see package healthwatch.
+// earlier attempt may have committed or still be in flight. The attempts are fenced; see package health.
 func (r *Retrier) UntilAvailable(ctx context.Context, verb string, call func(ctx context.Context, again bool) error) error {
 	began, deadline := time.Now(), r.Deadline(ctx)
 	term, unknown := r.Health.TermOf(ctx), false
 	for retries := 0; ; retries++ {
 		attempt, cancel := r.Attempt(ctx)
-		attempt, err := r.Health.Fence(attempt, func() time.Time { return healthwatch.SendBy(ctx) })
+		attempt, err := r.Health.Fence(attempt, func() time.Time { return health.SendBy(ctx) })
 		err = cmp.Or(context.Cause(term), err)
 		if err == nil {
 			err = call(attempt, unknown)

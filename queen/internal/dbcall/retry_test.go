@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"queenmq/queen/internal/delay"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 func TestRetriesEndInTimeToReportTheirCause(t *testing.T) {

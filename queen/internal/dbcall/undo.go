@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/queen/internal/delay"
+	"queenmq/store/delay"
 )
 
 const (

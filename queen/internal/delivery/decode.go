@@ -10,8 +10,8 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -124,7 +124,7 @@ func decodeClaim(p *catalog.Partition, c store.Claim, load rowLoader, budget *re
 // batch ends there.
 func uniqueIDs(msgs []queentype.StoredMessage) int {
 	if len(msgs) > 1 {
-		var ids message.IDSet
+		var ids record.IDSet
 		for i := range msgs {
 			if !ids.Add(msgs[i].TransactionID, 0) {
 				return i

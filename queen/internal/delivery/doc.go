@@ -1,8 +1,8 @@
 // Package delivery implements pop, ack and leases for HTTP consumers.
 //
-// Build a [Service] with [New] and start [Service.Run] in a goroutine. Report committed
-// writes and offset changes to its [ReadySet]. Consumers call [Service.Pop] to lease
-// messages and [Service.Ack] to report their outcome.
+// Build a [Leases] with [New] and start [Leases.Run] in a goroutine. Report committed
+// writes and offset changes to its [ReadySet]. Consumers call [Leases.Pop] to lease
+// messages and [Leases.Ack] to report their outcome.
 //
 // An ordered group has a cursor in each partition: a row with its committed offset and at most one lease. A claim is
 // the SQL call that takes such a lease. An unordered group leases single messages through package share.

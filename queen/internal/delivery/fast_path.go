@@ -34,7 +34,7 @@ type fastRequest struct {
 	claimErr error
 }
 
-// commitFast makes one SQL call for the requests that Service.fast has batched. After a lost response it retries only
+// commitFast makes one SQL call for the requests that Leases.fast has batched. After a lost response it retries only
 // the acks, because storeClaim retries each claim separately under its lease id.
 func (svc *Leases) commitFast(ctx context.Context, requests []*fastRequest) {
 	var acks []store.RangeAck

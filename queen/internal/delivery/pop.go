@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/schedule"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // Defaults and limits of Pop.

@@ -8,7 +8,7 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// job is the part of queen.Job that the model predicts.
+// job is the part of queentype.Job that the model predicts.
 type job struct {
 	Offset             int64
 	State              queentype.JobState

@@ -9,22 +9,16 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen"
-	"queenmq/queen/internal/blocks"
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/checkpoint"
 	"queenmq/queen/internal/cluster"
-	"queenmq/queen/internal/deadletter"
 	"queenmq/queen/internal/delivery"
-	"queenmq/queen/internal/healthwatch"
-	"queenmq/queen/internal/lag"
-	"queenmq/queen/internal/logcache"
+	"queenmq/queen/internal/groups"
+	"queenmq/queen/internal/health"
+	"queenmq/queen/internal/jobs"
 	"queenmq/queen/internal/maintenance"
-	"queenmq/queen/internal/merge"
 	"queenmq/queen/internal/objectstore"
-	"queenmq/queen/internal/offsetstopic"
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
-	"queenmq/queen/internal/receipt"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/timer"
@@ -73,30 +67,30 @@ type Broker struct {
 
 	DB             *store.DB
 	Brokers        *cluster.Registry
-	Health         *healthwatch.Watch
+	Health         *health.Watch
 	Catalog        *catalog.Catalog
-	LogCache       *logcache.Cache
-	waiters        *logcache.Waiters
+	LogCache       *reader.Cache
+	waiters        *reader.Waiters
 	DedupCache     *dedup.Cache
 	ResponseBudget *reader.ResponseBudget
 	ReadySet       *delivery.ReadySet
 	Reader         *reader.Reader
 	Writer         *writer.Writer
-	OffsetsTopic   *offsetstopic.OffsetsTopic
-	Lag            *lag.LagCounter
+	OffsetsTopic   *groups.OffsetsTopic
+	Lag            *groups.LagCounter
 	Delivery       *delivery.Leases
 	Scheduler      *timer.Scheduler
 	Outbox         *outbox.Service
-	DLQ            *deadletter.DeadLetterQueue
-	Receipts       *receipt.Receipts
+	DLQ            *jobs.DeadLetterQueue
+	Receipts       *jobs.Receipts
 	Retention      *maintenance.Retention
-	Checkpoints    *checkpoint.Service
-	Blocks         *blocks.Service
+	Checkpoints    *maintenance.Checkpoints
+	Blocks         *maintenance.Blocks
 	StorageLimit   *storagelimit.Guard
 	Shares         *share.RecordLocks
 	Trimmer        *maintenance.Trimmer
 	Compactor      *maintenance.Compactor
-	Merger         *merge.Merger
+	Merger         *maintenance.Merger
 	Objects        *objectstore.Service
 }
 
@@ -110,30 +104,30 @@ func Start(ctx context.Context, cfg queen.Config) (*Broker, error) {
 		Engine:         e,
 		DB:             service[store.DB](e),
 		Brokers:        service[cluster.Registry](e),
-		Health:         service[healthwatch.Watch](e),
+		Health:         service[health.Watch](e),
 		Catalog:        service[catalog.Catalog](e),
-		LogCache:       service[logcache.Cache](e),
-		waiters:        service[logcache.Waiters](e),
+		LogCache:       service[reader.Cache](e),
+		waiters:        service[reader.Waiters](e),
 		DedupCache:     service[dedup.Cache](e),
 		ResponseBudget: service[reader.ResponseBudget](e),
 		ReadySet:       service[delivery.ReadySet](e),
 		Reader:         service[reader.Reader](e),
 		Writer:         service[writer.Writer](e),
-		OffsetsTopic:   service[offsetstopic.OffsetsTopic](e),
-		Lag:            service[lag.LagCounter](e),
+		OffsetsTopic:   service[groups.OffsetsTopic](e),
+		Lag:            service[groups.LagCounter](e),
 		Delivery:       service[delivery.Leases](e),
 		Scheduler:      service[timer.Scheduler](e),
 		Outbox:         service[outbox.Service](e),
-		DLQ:            service[deadletter.DeadLetterQueue](e),
-		Receipts:       service[receipt.Receipts](e),
+		DLQ:            service[jobs.DeadLetterQueue](e),
+		Receipts:       service[jobs.Receipts](e),
 		Retention:      service[maintenance.Retention](e),
-		Checkpoints:    service[checkpoint.Service](e),
-		Blocks:         service[blocks.Service](e),
+		Checkpoints:    service[maintenance.Checkpoints](e),
+		Blocks:         service[maintenance.Blocks](e),
 		StorageLimit:   service[storagelimit.Guard](e),
 		Shares:         service[share.RecordLocks](e),
 		Trimmer:        service[maintenance.Trimmer](e),
 		Compactor:      service[maintenance.Compactor](e),
-		Merger:         service[merge.Merger](e),
+		Merger:         service[maintenance.Merger](e),
 		Objects:        service[objectstore.Service](e),
 	}, nil
 }
@@ -141,10 +135,10 @@ func Start(ctx context.Context, cfg queen.Config) (*Broker, error) {
 // VisitBlocks runs the background tasks that are due in the blocks of large queues.
 func (b *Broker) VisitBlocks(ctx context.Context) error {
 	return b.Blocks.RunOnce(ctx,
-		blocks.Task{Name: store.TaskRetention, Every: time.Hour, Visit: b.Retention.VisitBlock},
-		blocks.Task{Name: store.TaskMerge, Every: time.Hour, Visit: b.Merger.VisitBlock},
-		blocks.Task{Name: store.TaskShare, Every: time.Hour, Visit: b.Shares.VisitBlock},
-		blocks.Task{Name: store.TaskCount, Every: time.Hour, Visit: b.Lag.VisitBlock})
+		maintenance.BlockTask{Name: store.TaskRetention, Every: time.Hour, Visit: b.Retention.VisitBlock},
+		maintenance.BlockTask{Name: store.TaskMerge, Every: time.Hour, Visit: b.Merger.VisitBlock},
+		maintenance.BlockTask{Name: store.TaskShare, Every: time.Hour, Visit: b.Shares.VisitBlock},
+		maintenance.BlockTask{Name: store.TaskCount, Every: time.Hour, Visit: b.Lag.VisitBlock})
 }
 
 // service returns the engine's field of type *T. It uses reflection so that

@@ -8,9 +8,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/peerlink"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // call sends a request to a peer and waits for the reply. It returns nil, nil if to is nil, ctx has already ended or

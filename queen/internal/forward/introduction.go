@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"queenmq/queen/internal/cluster"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/health"
 	"queenmq/queen/internal/peerlink"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // A broker that has lost PostgreSQL cannot read the registration of one that starts later. If it was alone, it would

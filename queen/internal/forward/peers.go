@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"queenmq/queen/internal/cluster"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/health"
 	"queenmq/queen/internal/peerlink"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 const (

@@ -25,12 +25,11 @@ import (
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"queenmq/queen/internal/budget"
+	"queenmq/queen/budget"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/health"
-	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/queentype"
 )
@@ -51,7 +50,7 @@ type Config struct {
 	Log       *slog.Logger
 	Registry  prometheus.Registerer
 	Brokers   *cluster.Registry
-	Health    *healthwatch.Watch
+	Health    *health.Watch
 	Catalog   *catalog.Catalog
 	Responses *reader.ResponseBudget
 	Stopping  <-chan struct{} // closed when waiting pops must respond

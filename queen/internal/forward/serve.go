@@ -10,7 +10,6 @@ import (
 
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/health"
-	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/internal/peerlink"
 	"queenmq/queen/queentype"
 )
@@ -86,7 +85,7 @@ func (s *session) handle(ctx context.Context, call *peerlink.Call) {
 	case req.Pop != nil:
 		s.pop(ctx, call, *req.Pop, *req.Origin)
 	default:
-		ctx, cancel := context.WithTimeout(healthwatch.WithLease(ctx, call.Lease), servedTimeMax)
+		ctx, cancel := context.WithTimeout(health.WithLease(ctx, call.Lease), servedTimeMax)
 		defer cancel()
 		call.Reply(encode(s.write(ctx, &req)))
 	}

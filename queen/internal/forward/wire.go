@@ -30,7 +30,7 @@ func must[T any](v T, err error) T {
 
 func encode[T request | reply](v T) []byte { return must(encoder.Marshal(&v)) }
 
-// request has the arguments of one method of Calls, or of delivery.Service.Complete.
+// request has the arguments of one method of Calls, or of delivery.Leases.Complete.
 type request struct {
 	Push        []queentype.Message    `cbor:",omitempty"`
 	Pop         *queentype.PopRequest  `cbor:",omitempty"`

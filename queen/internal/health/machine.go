@@ -1,9 +1,3 @@
-// Package health decides a broker's one health state. It is pure: [Machine.Step] takes the time and the
-// facts, and package healthwatch supplies both.
-//
-// A broker judges itself only in comparison with the others. Trouble that all of them share, such as an
-// outage of PostgreSQL or a busy machine, makes none of them degraded or cut off, because clients have nowhere
-// better to go. Only a pause of its own process needs no comparison.
 package health
 
 import (

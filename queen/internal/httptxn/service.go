@@ -41,7 +41,7 @@ type Transactor struct {
 	metrics *metrics
 }
 
-// New returns a Service.
+// New returns a Transactor.
 func New(cfg Config) *Transactor {
 	return &Transactor{
 		cfg:       cfg,

@@ -8,9 +8,9 @@ import (
 
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/progress"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 const (
@@ -103,7 +103,7 @@ func (s *scope) readKeys(ctx context.Context, c *conversion, jobs [][2]int64) er
 		for ; len(jobs) > 0 && jobs[0][0] == partition && len(offsets) < page; jobs = jobs[1:] {
 			offsets = append(offsets, jobs[0][1])
 		}
-		progress.Report(ctx)
+		delay.ReportProgress(ctx)
 		keys, err := s.keysAt(ctx, partition, offsets)
 		if err != nil {
 			return err

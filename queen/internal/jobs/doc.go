@@ -1,6 +1,25 @@
-// Package jobs finds, lists, retries and cancels single messages for a group, and pauses and converts groups.
+// Package jobs has the operations on a group's jobs, apart from leasing and acknowledging them.
 //
-// Build a [Service] with [New], and start [Service.Task]. It caches nothing. The broker only turns an id
-// into an offset (find.go). SQL then decides the job's state, and checks it again under the group's lock
+// # Job control
+//
+// [Control] finds, lists, retries and cancels single jobs, and pauses and converts groups. It caches nothing. The broker
+// only turns an id into an offset (find.go). SQL then decides the job's state, and checks it again under the group's lock
 // before any change.
+//
+// # Dead letters
+//
+// [DeadLetterQueue] lists, replays and purges dead letters. A replay returns a message to the group that failed it, and
+// appends nothing to the log. The dead letter stays, hidden, until the group has finished the message. Consecutive dead
+// letters share a commit.
+//
+// # Receipts
+//
+// [Receipts] finishes the jobs that applications have completed in their own transactions, if their workers do not
+// acknowledge them, and deletes old receipts. That at most one attempt commits does not depend on it. The page of the
+// schema's subject receipts has the design.
+//
+// # Missing workers
+//
+// [WorkerCheck] warns about queues that keep jobs for workers that are missing or late. SQL decides which queues those
+// are; see worker_warnings.sql.
 package jobs

@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 
-	"queenmq/queen/internal/budget"
+	"queenmq/queen/budget"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
 	"queenmq/store"

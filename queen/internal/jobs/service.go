@@ -10,7 +10,6 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/deadletter"
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
@@ -18,15 +17,15 @@ import (
 	"queenmq/store"
 )
 
-// Config configures a Service.
-type Config struct {
+// ControlConfig configures a Control.
+type ControlConfig struct {
 	DB          *store.DB
 	Retrier     *dbcall.Retrier
 	Catalog     *catalog.Catalog
 	Reader      *reader.Reader
 	Responses   *reader.ResponseBudget
 	Shares      *share.RecordLocks
-	DeadLetters *deadletter.DeadLetterQueue
+	DeadLetters *DeadLetterQueue
 	Outbox      *outbox.Service
 	// OnChange reports that a group may have messages available in a partition, or has finished some.
 	OnChange func(group string, p *catalog.Partition)
@@ -34,10 +33,10 @@ type Config struct {
 }
 
 // Control serves the operations on jobs.
-type Control struct{ cfg Config }
+type Control struct{ cfg ControlConfig }
 
-// New returns a Service.
-func New(cfg Config) *Control { return &Control{cfg} }
+// NewControl returns a Control.
+func NewControl(cfg ControlConfig) *Control { return &Control{cfg} }
 
 // scope is a group in a queue.
 type scope struct {

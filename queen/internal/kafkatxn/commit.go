@@ -53,7 +53,7 @@ func (svc *TxnCoordinator) store(ctx context.Context, e *ending) error {
 	})
 }
 
-// commitShared is the call of Service.endings.
+// commitShared is the call of TxnCoordinator.endings.
 func (svc *TxnCoordinator) commitShared(ctx context.Context, endings []*ending) {
 	ends := make([]store.TxnEnd, len(endings))
 	var partitions []store.TxnPartition

@@ -1,6 +1,6 @@
-// Package kafkatxn coordinates Kafka transactions. Create a [Service] with [New] and start
-// [Service.Tasks], which abort overdue transactions. A producer calls [Service.Init], adds
-// partitions and offsets, appends through the writer, and calls [Service.End].
+// Package kafkatxn coordinates Kafka transactions. Create a [TxnCoordinator] with [New] and start
+// [TxnCoordinator.Tasks], which abort overdue transactions. A producer calls [TxnCoordinator.InitTxnProducer], adds
+// partitions and offsets, appends through the writer, and calls [TxnCoordinator.EndTxn].
 //
 // The service keeps no state, so any broker can serve any transaction. To end a transaction
 // or fence a producer, it reads the id's row, chooses a transition with a pure function, and

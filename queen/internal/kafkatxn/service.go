@@ -11,20 +11,20 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/groupcommit"
-	"queenmq/queen/internal/offsets"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
-// Config configures a Service. Only Registry is optional.
+// Config configures a TxnCoordinator. Only Registry is optional.
 type Config struct {
 	DB      *store.DB
 	Log     *slog.Logger
 	Retrier *dbcall.Retrier
 	Catalog *catalog.Catalog
 	Writer  *writer.Writer
-	Offsets *offsets.OffsetStore
+	Offsets *groups.OffsetStore
 	OnMove  func(group string, p *catalog.Partition) // called after a commit changed a group's offset
 	// OnUncachedWrite reports a marker in a partition that this broker does not have in memory.
 	OnUncachedWrite func(queue, partition int64)
@@ -42,7 +42,7 @@ type TxnCoordinator struct {
 	endings *groupcommit.Queue[*ending]
 }
 
-// New returns a Service. It starts no goroutines.
+// New returns a TxnCoordinator. It starts no goroutines.
 func New(cfg Config) *TxnCoordinator {
 	svc := &TxnCoordinator{cfg: cfg, db: cfg.DB, metrics: newMetrics(cfg.Registry)}
 	svc.endings = groupcommit.New(svc.commitShared)

@@ -1,5 +1,5 @@
-// Package kv is a versioned key-value store with expiry. Create a [Service] with [New]
-// and call [Service.Apply]. [Validate], [ToStore] and [FromStore] let a transaction
+// Package kv is a versioned key-value store with expiry. Create a [Store] with [New]
+// and call [Store.KV]. [Validate], [ToStore] and [FromStore] let a transaction
 // include key-value operations.
 //
 // A call is atomic, and a read-only call sees one snapshot. A key that has expired by the

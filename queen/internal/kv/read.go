@@ -3,7 +3,7 @@ package kv
 import (
 	"context"
 
-	"queenmq/queen/internal/budget"
+	"queenmq/queen/budget"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
 	"queenmq/store"

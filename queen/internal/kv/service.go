@@ -27,7 +27,7 @@ type Store struct {
 	retrier *dbcall.Retrier
 }
 
-// New returns a Service.
+// New returns a Store.
 func New(cfg Config) *Store {
 	return &Store{
 		cfg:     cfg,

@@ -13,20 +13,20 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"queenmq/queen/internal/cluster"
-	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/objectstore"
+	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/task"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // CompactorConfig configures a Compactor.
 type CompactorConfig struct {
 	DB       *store.DB            // runs the SQL calls
 	Brokers  *cluster.Registry    // tracks the live brokers
-	LogCache *logcache.Cache      // is invalidated when records are removed
+	LogCache *reader.Cache        // is invalidated when records are removed
 	Objects  *objectstore.Service // nil without an object store
 
 	CompactEvery   time.Duration         // is the pause between rounds
@@ -39,7 +39,7 @@ type Compactor struct {
 	cfg      CompactorConfig
 	db       *store.DB
 	brokers  *cluster.Registry
-	logCache *logcache.Cache
+	logCache *reader.Cache
 
 	metrics     *compactorMetrics
 	compactions atomic.Pointer[map[int64]compactedTo] // progress at the last round, by partition

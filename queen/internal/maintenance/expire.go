@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 
-	"queenmq/queen/internal/blocks"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -20,12 +19,12 @@ const (
 )
 
 // VisitBlock is the task of retention in large queues.
-func (svc *Retention) VisitBlock(ctx context.Context, b store.Block) (blocks.Outcome, error) {
+func (svc *Retention) VisitBlock(ctx context.Context, b store.Block) (BlockOutcome, error) {
 	return svc.expire(ctx, b.Partitions)
 }
 
 // expire deletes what is due in the partitions. It continues past a failure, and returns the first.
-func (svc *Retention) expire(ctx context.Context, partitions []int64) (o blocks.Outcome, failed error) {
+func (svc *Retention) expire(ctx context.Context, partitions []int64) (o BlockOutcome, failed error) {
 	checks, err := svc.check(ctx, partitions)
 	if err != nil {
 		return o, err

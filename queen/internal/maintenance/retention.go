@@ -11,7 +11,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/logcache"
+	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
@@ -20,7 +20,7 @@ import (
 type RetentionConfig struct {
 	DB       *store.DB        // runs the SQL calls
 	Catalog  *catalog.Catalog // resolves queues and partitions
-	LogCache *logcache.Cache  // is invalidated when records are removed
+	LogCache *reader.Cache    // is invalidated when records are removed
 	Registry prometheus.Registerer
 	OnPurge  func(*catalog.Partition)     // reports a partition whose log start a user has raised
 	OnCheck  func([]store.RetentionCheck) // reports what a check has found
@@ -33,7 +33,7 @@ type Retention struct {
 	cfg      RetentionConfig
 	db       *store.DB
 	catalog  *catalog.Catalog
-	logCache *logcache.Cache
+	logCache *reader.Cache
 
 	deletedPartitions prometheus.Counter
 

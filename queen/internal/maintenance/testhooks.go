@@ -3,6 +3,9 @@
 package maintenance
 
 import (
+	"context"
+	"time"
+
 	"queenmq/queen/internal/segment"
 	"queenmq/store"
 )
@@ -31,4 +34,17 @@ func (l *latestKeys) Add(key []byte, offset int64) { l.add(key, offset) }
 
 func (c *compaction) Segment(row store.SegmentRow, last bool) (compacted, error) {
 	return c.segment(row, segment.Filter{}, last)
+}
+
+// RunOnce updates the schedule, and then runs each task in the blocks where it is due, without pauses.
+func (svc *Blocks) RunOnce(ctx context.Context, tasks ...BlockTask) (err error) {
+	for more := true; more && err == nil; {
+		more, err = svc.schedule(ctx)
+	}
+	for _, t := range tasks {
+		for more := true; more && err == nil; {
+			more, err = svc.round(ctx, t, func(context.Context, time.Duration) error { return nil })
+		}
+	}
+	return err
 }

@@ -7,17 +7,17 @@ import (
 	"sync"
 	"time"
 
-	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/logcache"
 	"queenmq/queen/internal/objectstore"
+	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/task"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // TrimmerConfig configures a Trimmer.
 type TrimmerConfig struct {
 	DB       *store.DB            // runs the SQL calls
-	LogCache *logcache.Cache      // is invalidated when records are removed
+	LogCache *reader.Cache        // is invalidated when records are removed
 	Objects  *objectstore.Service // nil without an object store
 	Every    time.Duration        // is the pause between rounds
 }

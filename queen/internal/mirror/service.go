@@ -8,13 +8,13 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
-// Config holds the dependencies of a Service.
+// Config holds the dependencies of a Target.
 type Config struct {
 	DB      *store.DB
 	Retrier *dbcall.Retrier
@@ -26,10 +26,10 @@ type Config struct {
 // Target manages mirrored topics. It has no state of its own.
 type Target struct{ cfg Config }
 
-// New returns a Service.
+// New returns a Target.
 func New(cfg Config) *Target { return &Target{cfg} }
 
-// CheckMirror returns the error that Begin would, and changes nothing.
+// CheckMirror returns the error that BeginMirror would, and changes nothing.
 func (svc *Target) CheckMirror(ctx context.Context, s queentype.MirrorSpec) error {
 	_, err := svc.begin(ctx, s, nil)
 	return err

@@ -1,7 +1,7 @@
 // Package monitor exports the state of topics, groups and PostgreSQL as Prometheus metrics.
 //
-// Build a [Service] with [New], which registers it as a collector, and start [Service.Run]
-// in a goroutine. [Service.Usage] and [Service.Health] give other callers the same data.
+// Build a [Monitor] with [New], which registers it as a collector, and start [Monitor.Run]
+// in a goroutine. [Monitor.Usage] and [Monitor.Health] give other callers the same data.
 //
 // Values are read from PostgreSQL on demand and cached. So they cover all brokers, and
 // writes and reads pay nothing for them.
@@ -17,7 +17,7 @@ import (
 
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/lag"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -26,13 +26,13 @@ import (
 // default scrape timeout.
 const scrapeWait = 5 * time.Second
 
-// Config configures a Service.
+// Config configures a Monitor.
 type Config struct {
 	Context  context.Context // ends when the engine closes
 	DB       *store.DB
 	Log      *slog.Logger
 	Brokers  *cluster.Registry
-	Lag      *lag.LagCounter
+	Lag      *groups.LagCounter
 	Registry prometheus.Registerer // may be nil
 
 	CallTimeout time.Duration // limits one SQL call
@@ -48,7 +48,7 @@ type Monitor struct {
 	timers *sampler[store.TimerTotals]
 }
 
-// New returns a Service. It starts no goroutines.
+// New returns a Monitor. It starts no goroutines.
 func New(cfg Config) *Monitor {
 	svc := &Monitor{cfg: cfg}
 	svc.health = sampleCall(cfg, "read database health", cfg.DB.Health)

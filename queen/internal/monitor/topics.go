@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"queenmq/queen/internal/lag"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/queentype"
 )
 
@@ -91,7 +91,7 @@ func (s *topicSample) addTotals(selected selection) {
 	}
 }
 
-func (s *topicSample) addPartitions(ctx context.Context, source *lag.LagCounter, selected selection) error {
+func (s *topicSample) addPartitions(ctx context.Context, source *groups.LagCounter, selected selection) error {
 	groups := map[string][]string{}
 	for _, g := range selected.groups {
 		groups[g.Queue] = append(groups[g.Queue], g.Group)

@@ -139,7 +139,7 @@ func (c *extentCache) accountLocked(p *partitionReads, slowBytes int64, silent i
 	c.arrivingBytes += p.arrivingBytes()
 }
 
-// await returns the bytes in a buffer that the caller owns, or ErrLoading after model.LoadDeadline.
+// await returns the bytes in a buffer that the caller owns, or ErrLoading after queentype.LoadDeadline.
 func (c *extentCache) await(ctx context.Context, e *cachedExtent) ([]byte, error) {
 	if e == nil {
 		return nil, queentype.ErrLoading

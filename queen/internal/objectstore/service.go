@@ -246,12 +246,9 @@ func (s *Service) DirectBytesMin() int { return cmp.Or(s.cfg.DirectBytesMin, s.p
 // Concurrency returns how many direct uploads should run at once.
 func (s *Service) Concurrency() int { return s.profile.concurrency }
 
-// Usage gives the embedded field of queen.ObjectStoreStatus its released name.
-type Usage = queentype.ObjectStoreUsage
-
 // Status is a broker's view of the store.
 type Status struct {
-	Usage
+	queentype.ObjectStoreUsage
 	Location    string
 	DefaultMode string
 	Problem     error // nil if the store is writable

@@ -7,10 +7,10 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/publish"
+	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 const (
@@ -66,7 +66,7 @@ func (svc *Service) drainIsolated(ctx context.Context, q store.OutboxQuery) stor
 // other partitions.
 type pass struct {
 	*Service
-	publish.Pass
+	writer.PublishPass
 	query store.OutboxQuery
 	queue *catalog.Queue // with count, determines the partition of each row
 	count int
@@ -108,12 +108,12 @@ func (p *pass) batch(ctx context.Context) (read store.OutboxBatch, goOn bool) {
 		return read, false // the held rows may now belong to other partitions
 	}
 	appendShares := func(shares []*share, wait bool) { p.appendShares(ctx, read.Epoch, shares, wait) }
-	return read, publish.StoreBatch(&p.Pass, shares, appendShares, func(s *share) bool {
+	return read, writer.PublishBatch(&p.PublishPass, shares, appendShares, func(s *share) bool {
 		return !failsQueue(s.Err) && ctx.Err() == nil
 	})
 }
 
 // failsQueue reports whether the error of a partition applies to the queue's other partitions too.
 func failsQueue(err error) bool {
-	return errors.Is(err, publish.ErrQueueChanged) || errors.Is(err, store.ErrOutboxChanged) || errors.Is(err, store.ErrStorageFull)
+	return errors.Is(err, writer.ErrQueueChanged) || errors.Is(err, store.ErrOutboxChanged) || errors.Is(err, store.ErrStorageFull)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -13,7 +12,7 @@ import (
 
 // share is the unpublished part of a batch for one partition.
 type share struct {
-	publish.Share
+	writer.PartitionShare
 	queue string
 	count int // of the partitions that the rows were routed over
 	rows  []int64
@@ -49,7 +48,7 @@ func (svc *Service) appendShares(ctx context.Context, epoch store.OutboxEpoch, s
 	shares = slices.DeleteFunc(slices.Clone(shares), func(s *share) bool { return len(s.rows) == 0 }) // these keep their error
 	slices.SortFunc(shares, func(a, b *share) int { return cmp.Compare(a.Partition.ID, b.Partition.ID) })
 	for bundle := range slices.Chunk(shares, svc.cfg.PartitionsMax) {
-		publish.Store(ctx, svc.publisher, bundle, wait, func(left []*share) ([]*share, error) {
+		writer.Publish(ctx, svc.publisher, bundle, wait, func(left []*share) ([]*share, error) {
 			if err := svc.send(ctx, epoch, left, wait); err != nil {
 				return nil, err
 			}
@@ -94,11 +93,11 @@ func (svc *Service) send(ctx context.Context, epoch store.OutboxEpoch, bundle []
 			svc.cfg.Writer.CountDuplicates(writer.LayerStore, len(segs[i].Rows)-len(s.rows))
 		case store.SegmentHeld:
 			// The rows before the first held id can go on.
-			svc.publisher.Refuse(ctx, &s.Share, staged[i], r.Status)
+			svc.publisher.Refuse(ctx, &s.PartitionShare, staged[i], r.Status)
 			n := slices.Index(segs[i].Positions, r.Dups[0].Index)
 			s.rows, s.Routes, s.held, s.Err = s.rows[:n], s.Routes[:n], s.Err, nil
 		default:
-			svc.publisher.Refuse(ctx, &s.Share, staged[i], r.Status)
+			svc.publisher.Refuse(ctx, &s.PartitionShare, staged[i], r.Status)
 		}
 	}
 	return nil

@@ -9,7 +9,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -92,9 +91,9 @@ func (svc *Service) assign(ctx context.Context, rows []store.OutboxRow) (routing
 		case err != nil:
 			return r, err
 		case previous != nil && previous.Queue.ID != p.Queue.ID:
-			return r, publish.ErrQueueChanged // later rows would reach the new queue first
+			return r, writer.ErrQueueChanged // later rows would reach the new queue first
 		case r.shares[p.ID] == nil:
-			r.shares[p.ID] = &share{Share: publish.Share{Partition: p}, queue: row.Queue, count: routes[i].Count}
+			r.shares[p.ID] = &share{PartitionShare: writer.PartitionShare{Partition: p}, queue: row.Queue, count: routes[i].Count}
 		}
 		s := r.shares[p.ID]
 		s.rows, s.Routes, previous = append(s.rows, row.ID), append(s.Routes, &routes[i]), p

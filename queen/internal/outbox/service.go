@@ -8,7 +8,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
 )
@@ -30,7 +29,7 @@ type Config struct {
 // Service drains the outbox.
 type Service struct {
 	cfg       Config
-	publisher *publish.Publisher
+	publisher *writer.Publisher
 	published prometheus.Counter
 }
 
@@ -38,7 +37,7 @@ type Service struct {
 func New(cfg Config) *Service {
 	return &Service{
 		cfg:       cfg,
-		publisher: publish.New(cfg.Writer, cfg.Catalog, cfg.CallTimeout),
+		publisher: writer.NewPublisher(cfg.Writer, cfg.Catalog, cfg.CallTimeout),
 		published: promauto.With(cfg.Registry).NewCounter(prometheus.CounterOpts{
 			Name: "queen_outbox_published_total", Help: "Messages pushed from SQL that this broker appended, without duplicates.",
 		}),

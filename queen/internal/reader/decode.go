@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/message"
+	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 )
@@ -22,7 +22,7 @@ func NewDecodeBudget(held int) *DecodeBudget { return &DecodeBudget{left: max(he
 
 // take charges m to the budget and reports whether it fits.
 func (u *DecodeBudget) take(m *queentype.StoredMessage) bool {
-	n := message.EncodedSize(m)
+	n := record.EncodedSize(m)
 	if n > u.left && u.Used > 0 {
 		u.left = 0 // reject later messages too, to avoid a gap
 		return false

@@ -8,7 +8,7 @@
 // # Where a fetch waits
 //
 // A fetch with fewer than MinBytes available waits in [Reader.Await] (wait.go), called
-// from the loop in readOrWait (read.go). The loop registers a [logcache.Waiter], reads
+// from the loop in readOrWait (read.go). The loop registers a [Waiter], reads
 // once more so that no write is missed, and blocks until a wake-up, MaxWait, cancellation
 // or shutdown. It holds no database connection while it waits. The function filled decides
 // whether a response that is cut at a byte limit has enough.
@@ -30,4 +30,26 @@
 // end is trusted only while its partition is polled. Records deleted by another broker may
 // be served until their partition's next poll, or for Config.WatchFor if polls fail. A corrupt segment
 // fails only its own partition.
+//
+// # The cache
+//
+// A [Cache] holds recently committed segments. After a commit, the writer calls [Cache.Add] and then [Waiters.Wake].
+// To enable the disk tier, assign [NewDiskCache] to Cache.Disk and start its Run method in a goroutine.
+//
+// Only committed segments are cached, and they are immutable. A miss never means that an
+// offset does not exist. A segment is served only in the database epoch in which it was
+// added, because a failover or restore may have lost it. Invalidation covers both tiers.
+// Add never waits for the disk.
+//
+// Only the tail of a log is cached. Caching older reads would let one scan of a large log
+// evict the segments that all other consumers need.
+//
+// # Hints
+//
+// A [Notifier] tells other brokers about writes with PostgreSQL's NOTIFY, so that they poll only the
+// partitions that were written. A hint follows the commit, and may be lost. It makes the receiver poll at once, and the
+// poll decides what was written. A single broker neither sends nor listens.
+//
+// Kafka clients produce and fetch at a partition's leader, so most writes concern no other broker. Those are
+// collected for longer. See notify_backlog.go for the rule, and notify_message.go for the format.
 package reader

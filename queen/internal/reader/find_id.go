@@ -14,7 +14,7 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/message"
+	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -260,7 +260,7 @@ partitions:
 					})
 					continue partitions
 				}
-				budget -= message.Size(&m)
+				budget -= record.MessageSize(&m)
 				offset = m.Offset + 1
 			}
 		}

@@ -7,8 +7,8 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // Run polls the watermarks of watched partitions and the feeds of followed queues until ctx is done,

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen/internal/budget"
+	"queenmq/queen/budget"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"

@@ -9,7 +9,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
-	"queenmq/queen/internal/logcache"
 	"queenmq/store"
 )
 
@@ -19,8 +18,8 @@ type Config struct {
 	Log            *slog.Logger             // receives poll failures and corruption reports
 	Brokers        *cluster.Registry        // tells whether other brokers may write
 	Catalog        *catalog.Catalog         // resolves partitions
-	LogCache       *logcache.Cache          // holds recent segments
-	Waiters        *logcache.Waiters        // shared with the writer, which wakes them
+	LogCache       *Cache                   // holds recent segments
+	Waiters        *Waiters                 // shared with the writer, which wakes them
 	ResponseBudget *ResponseBudget          // limits the memory of responses
 	Stopping       <-chan struct{}          // closed at shutdown to end all waits
 	SyncEpoch      func()                   // invalidates caches if the database epoch changed
@@ -41,8 +40,8 @@ type Reader struct {
 	log            *slog.Logger
 	brokers        *cluster.Registry
 	catalog        *catalog.Catalog
-	logCache       *logcache.Cache
-	waiters        *logcache.Waiters
+	logCache       *Cache
+	waiters        *Waiters
 	responseBudget *ResponseBudget
 	stopping       <-chan struct{}
 	syncEpoch      func()

@@ -1,9 +1,6 @@
 package reader
 
-import (
-	"queenmq/queen/internal/logcache"
-	"queenmq/queen/queentype"
-)
+import "queenmq/queen/queentype"
 
 // request is a ReadRequest with the settings that depend on the caller.
 type request struct {
@@ -14,8 +11,8 @@ type request struct {
 	// connection. Other callers may take an empty result for the end of the log.
 	punctual bool
 
-	waiter  *logcache.Waiter // of the request's session, or nil
-	partial bool             // the session has more partitions than the request
+	waiter  *Waiter // of the request's session, or nil
+	partial bool    // the session has more partitions than the request
 }
 
 // reservation is the memory that a request holds.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen/internal/budget"
+	"queenmq/queen/budget"
 	"queenmq/queen/queentype"
 )
 

@@ -16,7 +16,7 @@ type SegmentRead struct {
 	Offset    int64
 	MaxBytes  int
 
-	// The result. The caller may keep the segments. Err is model.ErrLoading for a slow object.
+	// The result. The caller may keep the segments. Err is queentype.ErrLoading for a slow object.
 	Segments []*segment.Segment
 	Err      error
 }

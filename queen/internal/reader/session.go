@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"queenmq/queen/internal/logcache"
 	"queenmq/queen/queentype"
 )
 
@@ -14,7 +13,7 @@ const sessionsPerWatch = 10
 
 // session is the state of a queentype.ReadSession: a waiter that stays registered between reads.
 type session struct {
-	waiter *logcache.Waiter
+	waiter *Waiter
 	expiry *time.Timer
 	epoch  int32
 	refs   map[int64]queentype.PartitionRef // by partition id

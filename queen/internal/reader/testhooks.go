@@ -22,3 +22,14 @@ func (r *ResponseBudget) Left() int { return int(r.bytes.Size() - r.bytes.Held()
 func (rd *Reader) Polled() int { return int(rd.polled.Load()) }
 
 func (rd *Reader) Listening() bool { return rd.requests.listening.Load() }
+
+const SpillBytesMin = spillBytesMin
+
+// SegmentCount returns the number of a partition's segments on disk.
+func (s *disk) SegmentCount(partition int64) int {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return len(s.runs[partition])
+}
+
+func (s *disk) SetBytesMin(n int64) { s.bytesMin = n }

@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/progress"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // Limits of one query for segment headers.
@@ -76,7 +76,7 @@ func (rd *Reader) lookUpTimes(ctx context.Context, lookups []*timeLookup) error 
 				ctx = queentype.WithLoadWait(ctx) // do not wait for one timeout per read
 			}
 			pending = slices.DeleteFunc(pending, func(l *timeLookup) bool { return l.offset < 0 })
-			progress.Report(ctx)
+			delay.ReportProgress(ctx)
 		}
 	}
 	return nil

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen/internal/logcache"
 	"queenmq/queen/queentype"
 )
 
@@ -22,7 +21,7 @@ func (rd *Reader) awaitWithoutSlot(ctx context.Context, loading bool) (bool, err
 }
 
 // awaitLoading waits for a write, or until it is time to check a slow object again.
-func (rd *Reader) awaitLoading(ctx context.Context, w *logcache.Waiter) error {
+func (rd *Reader) awaitLoading(ctx context.Context, w *Waiter) error {
 	if rd.Stopping() {
 		return queentype.ErrClosing
 	}
@@ -31,7 +30,7 @@ func (rd *Reader) awaitLoading(ctx context.Context, w *logcache.Waiter) error {
 }
 
 // registerWaiter registers a waiter on the items' partitions.
-func (rd *Reader) registerWaiter(items []readState) (*logcache.Waiter, error) {
+func (rd *Reader) registerWaiter(items []readState) (*Waiter, error) {
 	ids := make([]int64, len(items))
 	for i := range items {
 		ids[i] = items[i].p.ID
@@ -41,7 +40,7 @@ func (rd *Reader) registerWaiter(items []readState) (*logcache.Waiter, error) {
 
 // awaitWatching is Await for a fetch. It renews the watch, which a long wait would
 // outlast.
-func (rd *Reader) awaitWatching(ctx context.Context, items []readState, w *logcache.Waiter, deadline time.Time) (bool, error) {
+func (rd *Reader) awaitWatching(ctx context.Context, items []readState, w *Waiter, deadline time.Time) (bool, error) {
 	for {
 		woken, err := rd.Await(ctx, w.C, min(time.Until(deadline), rd.cfg.WatchFor/2))
 		if woken || err != nil || time.Until(deadline) <= 0 {

@@ -7,7 +7,6 @@ import (
 	"math"
 	"time"
 
-	"queenmq/queen/internal/message"
 	"queenmq/queen/queentype"
 )
 
@@ -85,7 +84,7 @@ type BatchInfo struct {
 // A bad CRC or length is ErrCorruptBatch, which clients retry. A fault under a valid CRC
 // would recur, so it is ErrInvalidRecord, which they do not retry.
 func CheckBatch(b []byte, lim BatchLimits) (BatchInfo, error) {
-	if err := message.Admit(message.Rules{BytesMax: lim.BatchBytesMax}, message.Facts{Bytes: len(b)}); err != nil {
+	if err := Admit(Admission{BytesMax: lim.BatchBytesMax}, MessageFacts{Bytes: len(b)}); err != nil {
 		return BatchInfo{}, err
 	}
 	info, err := ParseHeader(b)
@@ -117,7 +116,7 @@ func CheckBatch(b []byte, lim BatchLimits) (BatchInfo, error) {
 		}
 		if r.HeaderCount > headers { // only a new maximum costs a call
 			headers = r.HeaderCount
-			if err := message.Admit(message.Rules{}, message.Facts{Headers: headers}); err != nil {
+			if err := Admit(Admission{}, MessageFacts{Headers: headers}); err != nil {
 				return BatchInfo{}, fmt.Errorf("record %d: %w", r.OffsetDelta, err)
 			}
 		}

@@ -4,4 +4,6 @@
 //
 // Input is untrusted: lengths are checked and decompression is limited. Functions that
 // take a stored batch assume that it was validated when it was written.
+//
+// The package also validates, measures and copies pushed messages. [Admit] has the rules that they share with Kafka records.
 package record

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/queen/internal/message"
 	"queenmq/queen/queentype"
 )
 
@@ -18,7 +17,7 @@ var invalidRecordPrefix = queentype.ErrInvalidRecord.Error() + ": "
 
 // rules are a queue's requirements for each record of a Kafka batch.
 type rules struct {
-	shared            message.Rules // with the other writers
+	shared            Admission // with the other writers
 	oldest, newest    int64
 	beforeMs, afterMs int64
 }
@@ -26,7 +25,7 @@ type rules struct {
 // RulesOf reads the rules from a queue's options; now is the broker's clock.
 func RulesOf(o *queentype.QueueOptions, now time.Time) rules {
 	ms := now.UnixMilli()
-	r := rules{shared: message.RulesOf(o), oldest: math.MinInt64, newest: math.MaxInt64, beforeMs: o.TimestampBeforeMaxMs, afterMs: o.TimestampAfterMaxMs}
+	r := rules{shared: AdmissionOf(o), oldest: math.MinInt64, newest: math.MaxInt64, beforeMs: o.TimestampBeforeMaxMs, afterMs: o.TimestampAfterMaxMs}
 	if o.LogAppendTime {
 		return r // the producer's timestamps are overwritten
 	}
@@ -43,14 +42,14 @@ func RulesOf(o *queentype.QueueOptions, now time.Time) rules {
 // info shows a violation.
 func (l rules) Check(b []byte, info BatchInfo, decompressedMax int) error {
 	ahead := info.MaxTimestamp != noTimestamp && info.MaxTimestamp > l.newest
-	if !ahead && info.MinTimestamp >= l.oldest && message.Admit(l.shared, message.Facts{Keyless: info.Keyless}) == nil {
+	if !ahead && info.MinTimestamp >= l.oldest && Admit(l.shared, MessageFacts{Keyless: info.Keyless}) == nil {
 		return nil
 	}
 	e := &queentype.RecordErrors{}
 	keyless, outOfRange := 0, 0
 	err := Each(b, decompressedMax, func(r Record) error {
 		text := ""
-		switch refusal := message.Admit(l.shared, message.Facts{Keyless: r.Key == nil}); {
+		switch refusal := Admit(l.shared, MessageFacts{Keyless: r.Key == nil}); {
 		case refusal != nil:
 			text = strings.TrimPrefix(refusal.Error(), invalidRecordPrefix)
 			keyless++

@@ -9,8 +9,8 @@ import (
 
 	"queenmq/queen/access"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // The limits on concurrent calls leave connections to the queues.

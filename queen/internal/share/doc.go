@@ -1,7 +1,7 @@
 // Package share lets many consumers lock and acknowledge single records of one partition.
 //
-// Build a [Service] with [New] and start [Service.Task]. Kafka share groups
-// (KIP-932) use [Service.Fetch], and unordered HTTP groups use [Service.Lease].
+// Build a [RecordLocks] with [New] and start [RecordLocks.Task]. Kafka share groups
+// (KIP-932) use [RecordLocks.ShareFetch], and unordered HTTP groups use [RecordLocks.Lease].
 //
 // Locks and delivery counts are in PostgreSQL, so any broker can serve any partition. A broker reads records first and
 // then proposes their offsets. SQL grants the offsets that are still free, so the state in memory is only a hint.

@@ -33,7 +33,7 @@ type groupKey struct {
 // groups and queues cannot delay it, and a call reads the queue and the subscription only once.
 type group struct {
 	groupKey
-	partitions int // how many of its partitions are in memory; guarded by Service.mu
+	partitions int // how many of its partitions are in memory; guarded by RecordLocks.mu
 	commits    *groupcommit.Queue[[]*write]
 }
 

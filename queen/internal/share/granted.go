@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
@@ -41,7 +40,7 @@ func (p *proposal) collect(grants []store.ShareGrant, expiries []int) (out grant
 			if p.decode {
 				m := p.messages[next]
 				m.DeliveryCount, m.ExpiredLeases = g.Deliveries, expiries[i]
-				out.messages, out.bytes = append(out.messages, m), out.bytes+message.Size(&m)
+				out.messages, out.bytes = append(out.messages, m), out.bytes+record.MessageSize(&m)
 			} else if batch := p.batchFor(next, grants); batch != nil {
 				out.batches, out.bytes = append(out.batches, batch), out.bytes+len(batch)
 			}

@@ -11,7 +11,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/offsets"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -104,7 +104,7 @@ func (svc *RecordLocks) AlterShareOffsets(ctx context.Context, id string, fence 
 			reset, err = svc.db.AlterShareOffsets(ctx, call, group, fence, ids, starts)
 			return err
 		}); err != nil {
-			return nil, offsets.GroupError("alter share offsets", id, err)
+			return nil, groups.GroupError("alter share offsets", id, err)
 		}
 		for _, i := range chunk {
 			svc.Invalidate(store.ShareKey{Partition: logs[i].ID, Group: group})

@@ -34,8 +34,8 @@ type partition struct {
 	partitionKey
 	group *group
 
-	users  int       // guarded by Service.mu
-	usedAt time.Time // guarded by Service.mu
+	users  int       // guarded by RecordLocks.mu
+	usedAt time.Time // guarded by RecordLocks.mu
 
 	commits   *groupcommit.Queue[*operation] // runs one commit at a time
 	readAhead readAhead                      // used only by the commit in flight

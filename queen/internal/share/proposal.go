@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -59,7 +59,7 @@ type proposal struct {
 
 	delay    time.Duration // the queue's minimum message age
 	delayEnd time.Time     // when the first withheld message reaches that age
-	ids      message.IDSet
+	ids      record.IDSet
 
 	keys    map[int64]bool // the key hashes proposed so far; nil unless the group keeps order by key
 	repeats int            // see addKey
@@ -265,11 +265,11 @@ func (p *proposal) addMessages(seg *segment.Segment, last int64) (whole bool, er
 		p.addRun(m.Offset-1, store.ShareHole)
 		p.addRun(m.Offset, store.ShareCommitted)
 		if m.Offset < p.state.Next {
-			m = message.Clone(m) // scattered messages must not each keep a decompressed batch
+			m = record.CloneMessage(m) // scattered messages must not each keep a decompressed batch
 		}
 		m.Partition, m.PartitionID = p.log.Name, p.log.ID
 		p.messages = append(p.messages, m)
-		size := message.Size(&m)
+		size := record.MessageSize(&m)
 		p.addBatchEnd(m.Offset, size)
 		p.supply(p.addKey(&m), size)
 		return true

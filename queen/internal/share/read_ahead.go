@@ -25,7 +25,7 @@ type readAhead struct {
 	committed bool
 	spans     []span // ascending, without overlap
 	byKey     keyCache
-	charged   int64 // the bytes that this cache has added to Service.readAheadBytes
+	charged   int64 // the bytes that this cache has added to RecordLocks.readAheadBytes
 }
 
 // span is a cached segment. It holds every deliverable record between the offset from and seg.End.

@@ -10,14 +10,12 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/groupconfig"
-	"queenmq/queen/internal/logcache"
-	"queenmq/queen/internal/offsets"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/internal/reader"
 	"queenmq/store"
 )
 
-// Config holds the dependencies of a Service.
+// Config holds the dependencies of a RecordLocks.
 type Config struct {
 	DB             *store.DB
 	Log            *slog.Logger
@@ -25,10 +23,10 @@ type Config struct {
 	Brokers        *cluster.Registry
 	Catalog        *catalog.Catalog
 	Reader         *reader.Reader
-	Waiters        *logcache.Waiters
+	Waiters        *reader.Waiters
 	ResponseBudget *reader.ResponseBudget
-	GroupConfigs   *groupconfig.ConfigStore
-	Offsets        *offsets.OffsetStore
+	GroupConfigs   *groups.ConfigStore
+	Offsets        *groups.OffsetStore
 	OnReleased     func(group string, p *catalog.Partition) // reports messages that an unordered group can pop again
 	OnConsume      func(*catalog.Partition)                 // reports that records were acquired or acknowledged
 	Stopping       <-chan struct{}                          // closed at shutdown to end all waits
@@ -52,7 +50,7 @@ type RecordLocks struct {
 	groups     map[groupKey]*group         // guarded by mu
 }
 
-// New returns a Service. It starts no goroutines.
+// New returns a RecordLocks. It starts no goroutines.
 func New(cfg Config) *RecordLocks {
 	svc := &RecordLocks{cfg: cfg, db: cfg.DB, partitions: map[partitionKey]*partition{}, groups: map[groupKey]*group{}}
 	svc.Undos = dbcall.NewUndoQueue(cfg.Log, cfg.Retrier.CallTimeout)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen/internal/blocks"
+	"queenmq/queen/internal/maintenance"
 	"queenmq/queen/internal/task"
 	"queenmq/store"
 )
@@ -62,7 +62,7 @@ func (svc *RecordLocks) sweepPage(ctx context.Context, p *sweepPass) (err error)
 }
 
 // VisitBlock expires locks and stores dead letters in one block of a large queue's partitions.
-func (svc *RecordLocks) VisitBlock(ctx context.Context, b store.Block) (o blocks.Outcome, err error) {
+func (svc *RecordLocks) VisitBlock(ctx context.Context, b store.Block) (o maintenance.BlockOutcome, err error) {
 	for scan, more := (store.ShareScan{}), true; more && err == nil; more = scan.Next != (store.ShareKey{}) {
 		scan, err = svc.db.CheckShares(ctx, b.Partitions, scan.Next, partitionsPerCall)
 		err = cmp.Or(err, svc.sweepFound(ctx, scan, func(int64) bool { return true }))

@@ -8,7 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/healthwatch"
+	"queenmq/queen/internal/health"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -24,7 +24,7 @@ func NeedsRenewal(requested time.Time, lease time.Duration) bool {
 // ended the request by a shutdown, by a timeout or because it was cut off: the consumer still waits, and an undo may come too late.
 func MaySend(ctx context.Context, counted bool) bool {
 	cause := context.Cause(ctx)
-	return cause == nil || counted && (errors.Is(cause, queentype.ErrClosing) || errors.Is(cause, queentype.ErrTimedOut) || errors.Is(cause, healthwatch.ErrCutOff))
+	return cause == nil || counted && (errors.Is(cause, queentype.ErrClosing) || errors.Is(cause, queentype.ErrTimedOut) || errors.Is(cause, health.ErrCutOff))
 }
 
 func attemptOf(id uuid.UUID, call *store.ShareCall, want int) *store.ShareAttempt {

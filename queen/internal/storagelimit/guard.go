@@ -102,7 +102,7 @@ func (g *Guard) measureSoon() {
 // Limited reports whether the cluster has a limit, so that a caller need not count bytes otherwise.
 func (g *Guard) Limited() bool { return g != nil && g.current.Load() != nil }
 
-// Admit counts bytes of new data for a queue, or refuses them with model.ErrStorageFull. If this broker has used up
+// Admit counts bytes of new data for a queue, or refuses them with queentype.ErrStorageFull. If this broker has used up
 // its allowance, Admit calls beforeWait, unless that is nil, and waits for the next measurement.
 func (g *Guard) Admit(ctx context.Context, queue string, bytes int, beforeWait func()) error {
 	if !g.Limited() || ctx.Value(exemptKey{}) != nil {

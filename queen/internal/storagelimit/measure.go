@@ -11,9 +11,9 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/task"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 const (

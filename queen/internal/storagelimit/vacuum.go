@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"queenmq/queen/internal/delay"
+	"queenmq/store/delay"
 )
 
 // vacuumPause follows each vacuum. It grows while dead rows stay, as they do beside a long transaction.

@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // Task is work that repeats in rounds. It needs Name, Every and Round. Its functions run on one goroutine.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen/internal/message"
+	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -28,7 +28,7 @@ func (svc *Scheduler) Check(ctx context.Context, ops []queentype.TimerOp, call [
 	var at []int
 	for i, c := range call {
 		if !ops[i].Cancel {
-			size := len(c.Key) + len(c.ID) + len(c.Payload) + len(c.RecordKey) + len(c.Author) + message.HeadersSize(ops[i].Headers)
+			size := len(c.Key) + len(c.ID) + len(c.Payload) + len(c.RecordKey) + len(c.Author) + record.HeadersSize(ops[i].Headers)
 			if err := svc.cfg.Storage.Admit(ctx, c.Queue, size, nil); err != nil && !svc.isDeclared(ctx, &c) {
 				return nil, i, err
 			}

@@ -1,6 +1,6 @@
-// Package timer delivers messages after a delay. Create a [Service] with [New], start
-// [Service.Task], and schedule or cancel timers with [Service.Apply]. [ToStore],
-// [Service.Check] and [FromStore] let a transaction include timer operations.
+// Package timer delivers messages after a delay. Create a [Scheduler] with [New], start
+// [Scheduler.Task], and schedule or cancel timers with [Scheduler.Timers]. [ToStore],
+// [Scheduler.Check] and [FromStore] let a transaction include timer operations.
 //
 // Every broker fires timers. One SQL call deletes a timer and stores its message, so it
 // fires once, and never early by the database's clock. The queue's dedup window applies.
@@ -13,4 +13,6 @@
 //
 // Applications also write timers with SQL functions, in transactions that may stay open for long.
 // The poll skips the rows that they hold, and a request that needs such a row waits in [LockWait].
+//
+// [Rule.Parse] validates a cron expression or an interval, and [Schedule.Next] finds the following time. They read no clock.
 package timer

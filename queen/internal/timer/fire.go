@@ -10,12 +10,11 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // isolatedWait is how long a call of an isolated queue waits for a locked partition.
@@ -23,7 +22,7 @@ const isolatedWait = 250 * time.Millisecond
 
 // share holds the due timers of a batch for one partition.
 type share struct {
-	publish.Share
+	writer.PartitionShare
 	timers []store.DueTimer
 	next   []time.Time // for each timer, the result of nextTime
 	taken  bool        // another broker is firing some of them, or they were rescheduled
@@ -81,7 +80,7 @@ func (svc *Scheduler) route(ctx context.Context, due []store.DueTimer) (shares [
 		p := routes[i].Partition
 		at, found := slices.BinarySearchFunc(shares, p.ID, func(s *share, id int64) int { return cmp.Compare(s.Partition.ID, id) })
 		if !found {
-			shares = slices.Insert(shares, at, &share{Share: publish.Share{Partition: p}})
+			shares = slices.Insert(shares, at, &share{PartitionShare: writer.PartitionShare{Partition: p}})
 		}
 		s := shares[at]
 		s.timers, s.next, s.Routes = append(s.timers, t), append(s.next, nexts[i]), append(s.Routes, &routes[i])
@@ -119,11 +118,11 @@ func pinPartition(r *writer.Route, timerKey string) {
 // fire stores the messages of shares in one call, and records the outcome in each. With wait, it
 // waits longer for their partitions.
 func (svc *Scheduler) fire(ctx context.Context, shares []*share, wait bool) {
-	lockWait := publish.SharedWait
+	lockWait := writer.SharedWait
 	if wait {
 		lockWait = isolatedWait
 	}
-	publish.Store(ctx, svc.publisher, shares, wait, func(shares []*share) ([]*share, error) {
+	writer.Publish(ctx, svc.publisher, shares, wait, func(shares []*share) ([]*share, error) {
 		return nil, svc.send(ctx, shares, lockWait)
 	})
 }
@@ -185,7 +184,7 @@ func (svc *Scheduler) applyResult(ctx context.Context, x firing, r *store.Segmen
 		svc.writer.CountDuplicates(writer.LayerStore, 1)
 		svc.metrics.timersDropped.Inc()
 	default:
-		svc.publisher.Refuse(ctx, &s.Share, x.staged, r.Status)
+		svc.publisher.Refuse(ctx, &s.PartitionShare, x.staged, r.Status)
 	}
 }
 

@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/publish"
+	"queenmq/queen/internal/writer"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // A queue with at least 1/backlogShare of a full batch is isolated.
@@ -72,8 +72,8 @@ func (svc *Scheduler) drain(ctx context.Context, queue string) {
 		p.run(ctx)
 		fault := svc.publisher.EndPass(queue, p.Err)
 		switch {
-		case errors.Is(p.Err, publish.ErrQueueChanged):
-			delay.Sleep(ctx, publish.SharedWait)
+		case errors.Is(p.Err, writer.ErrQueueChanged):
+			delay.Sleep(ctx, writer.SharedWait)
 		case fault:
 			delay.Sleep(ctx, pollInterval)
 		case p.Err != nil && ctx.Err() == nil:

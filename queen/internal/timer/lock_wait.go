@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // The pauses after calls that found a timer locked add up to about five seconds.

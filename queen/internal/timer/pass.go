@@ -8,11 +8,10 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
-	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 const (
@@ -31,7 +30,7 @@ const (
 // keeps the partition's order.
 type pass struct {
 	*Scheduler
-	publish.Pass
+	writer.PublishPass
 	queue  string
 	main   cursor
 	bursts map[int64]*cursor // by partition id
@@ -134,8 +133,8 @@ func (p *pass) turn(ctx context.Context, c *cursor) progress {
 		return aborted
 	}
 	fire := func(shares []*share, wait bool) { p.fire(ctx, shares, wait) }
-	goOn := publish.StoreBatch(&p.Pass, shares, fire, func(s *share) bool {
-		if errors.Is(s.Err, publish.ErrQueueChanged) || errors.Is(s.Err, queentype.ErrStorageFull) {
+	goOn := writer.PublishBatch(&p.PublishPass, shares, fire, func(s *share) bool {
+		if errors.Is(s.Err, writer.ErrQueueChanged) || errors.Is(s.Err, queentype.ErrStorageFull) {
 			return false
 		}
 		p.Err = errors.Join(s.Err, p.db.RecordTimerFailure(ctx, s.timers, errorText(s.Err)))
@@ -180,7 +179,7 @@ func (p *pass) read(ctx context.Context, c *cursor) (own []*share, next position
 	for _, s := range all {
 		now := layout{s.Partition.Queue.ID, s.Routes[0].Count}
 		if p.layout != now && p.layout != (layout{}) {
-			return nil, next, false, publish.ErrQueueChanged
+			return nil, next, false, writer.ErrQueueChanged
 		}
 		p.layout = now
 		if p.owns(c, s) {

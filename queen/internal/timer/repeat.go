@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/recurrence"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -28,8 +27,8 @@ const (
 
 // storedRule validates how a timer repeats. It returns nil for a timer that fires once.
 func storedRule(o *queentype.TimerOp) ([]byte, error) {
-	rule := recurrence.Rule{Cron: o.Cron, TimeZone: o.TimeZone, Every: o.Every}
-	if rule == (recurrence.Rule{}) {
+	rule := Rule{Cron: o.Cron, TimeZone: o.TimeZone, Every: o.Every}
+	if rule == (Rule{}) {
 		return nil, nil
 	}
 	schedule, err := rule.Parse()
@@ -78,7 +77,7 @@ func (svc *Scheduler) proposeTimes(ctx context.Context, ops []queentype.TimerOp,
 		return err
 	})
 	for i, now := range clocks {
-		schedule, err := recurrence.Decode(crons[i].Repeat)
+		schedule, err := DecodeSchedule(crons[i].Repeat)
 		if err != nil {
 			return dbcall.Wrap("timers", err)
 		}
@@ -92,7 +91,7 @@ func nextTime(t *store.DueTimer) (time.Time, error) {
 	if t.Repeat == nil {
 		return time.Time{}, nil
 	}
-	schedule, err := recurrence.Decode(t.Repeat)
+	schedule, err := DecodeSchedule(t.Repeat)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -106,7 +105,7 @@ func describeRule(stored []byte, due time.Time) (*queentype.TimerRepeat, error) 
 	if stored == nil {
 		return nil, nil
 	}
-	schedule, err := recurrence.Decode(stored)
+	schedule, err := DecodeSchedule(stored)
 	repeat := &queentype.TimerRepeat{Cron: schedule.Cron, TimeZone: schedule.TimeZone, Every: schedule.Every, Next: []time.Time{due}}
 	if err == nil {
 		repeat.Next = schedule.Upcoming(due, time.Now(), timesShown)
@@ -123,7 +122,7 @@ func checkFixedID(o *queentype.TimerOp, rule []byte, queue *queentype.QueueOptio
 	if rule == nil || o.ID == nil || window == 0 || queue.DedupUntilCompleted {
 		return nil
 	}
-	schedule, err := recurrence.Decode(rule)
+	schedule, err := DecodeSchedule(rule)
 	if err != nil {
 		return err
 	}

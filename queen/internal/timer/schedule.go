@@ -9,9 +9,9 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/internal/budget"
+	"queenmq/queen/budget"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/message"
+	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -182,10 +182,10 @@ func validateOp(o *queentype.TimerOp) error {
 	if o.Cancel {
 		return queentype.ValidateName("queue", o.Queue)
 	}
-	if err := message.Validate(&queentype.Message{Queue: o.Queue, Partition: o.Partition, ID: o.ID, Headers: o.Headers}); err != nil {
+	if err := record.ValidateMessage(&queentype.Message{Queue: o.Queue, Partition: o.Partition, ID: o.ID, Headers: o.Headers}); err != nil {
 		return err
 	}
-	size := len(o.Payload) + len(o.RecordKey) + message.HeadersSize(o.Headers)
+	size := len(o.Payload) + len(o.RecordKey) + record.HeadersSize(o.Headers)
 	switch {
 	case size > queentype.TimerPayloadBytesMax:
 		return fmt.Errorf("%w: the payload, key and headers of timer %q have %d bytes, %d are allowed; each header counts %d bytes besides its name and value",

@@ -9,7 +9,6 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/publish"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/writer"
@@ -41,13 +40,13 @@ type Scheduler struct {
 	writer  *writer.Writer
 
 	metrics   *metrics
-	publisher *publish.Publisher
+	publisher *writer.Publisher
 	isolated  isolatedQueues
 	authors   access.Authors
 	timerSet  chan struct{} // buffered: a timer is due soon
 }
 
-// New returns a Service. It fires no timers until its task runs.
+// New returns a Scheduler. It fires no timers until its task runs.
 func New(cfg Config) *Scheduler {
 	return &Scheduler{
 		cfg:       cfg,
@@ -57,7 +56,7 @@ func New(cfg Config) *Scheduler {
 		catalog:   cfg.Catalog,
 		writer:    cfg.Writer,
 		metrics:   newMetrics(cfg.Registry),
-		publisher: publish.New(cfg.Writer, cfg.Catalog, cfg.CallTimeout),
+		publisher: writer.NewPublisher(cfg.Writer, cfg.Catalog, cfg.CallTimeout),
 		timerSet:  make(chan struct{}, 1),
 	}
 }

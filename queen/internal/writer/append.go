@@ -10,7 +10,6 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
@@ -193,7 +192,7 @@ func (w *Writer) recompress(ctx context.Context, sent []byte, info *record.Batch
 	if err != nil {
 		return nil, err
 	}
-	if err := message.Admit(message.RulesOf(o), message.Facts{Bytes: len(batch)}); err != nil {
+	if err := record.Admit(record.AdmissionOf(o), record.MessageFacts{Bytes: len(batch)}); err != nil {
 		return nil, fmt.Errorf("in codec %s, the %w", o.Compression, err)
 	}
 	info.Codec = now.Codec

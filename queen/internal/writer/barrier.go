@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // AcquireBarriers takes the write barrier of each partition: earlier flushes finish first,

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"queenmq/queen/internal/budget"
+	"queenmq/queen/budget"
 	"queenmq/queen/queentype"
 )
 

@@ -41,4 +41,13 @@
 //   - A write waits in its place while heartbeats fail. It is not sent after the broker was cut
 //     off, or once its client may have sent it again. See stale.go.
 //   - A locked or failing partition is isolated from the rest of its bundle.
+//
+// # Messages that wait in a table
+//
+// A [Publisher] appends due timers and outbox rows (publish.go). The caller groups a batch into one [PartitionShare] per
+// partition, and supplies the SQL call that stores the messages and deletes their rows.
+//
+// One queue must never stop the work of another. All queues therefore share a loop that calls
+// [Publish] without waiting for a partition. A queue that fails there, or has a backlog, is isolated:
+// its own goroutine goes through its rows in a [PublishPass].
 package writer

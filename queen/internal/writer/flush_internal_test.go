@@ -6,9 +6,9 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // The first write uses the end offset loaded with the partition list, which saves a query

@@ -10,9 +10,9 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/dedup"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // An id whose original is in an open Kafka transaction is held: it can be neither dropped nor stored.

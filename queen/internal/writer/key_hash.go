@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/keycheck"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 )
@@ -29,7 +28,7 @@ func (w *Writer) admitKeys(ctx context.Context, p *catalog.Partition, it *queent
 }
 
 func (w *Writer) checkKeys(ctx context.Context, p *catalog.Partition, batch []byte) error {
-	hash := keycheck.Required(p.Queue.Desc.Load())
+	hash := catalog.RequiredHash(p.Queue.Desc.Load())
 	if hash == nil {
 		return nil
 	}

@@ -4,14 +4,13 @@ import (
 	"context"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/keycheck"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 )
 
 // sampleBatch offers the keys of a valid batch to the partitioner check.
 func (w *Writer) sampleBatch(ctx context.Context, p *catalog.Partition, it *queentype.AppendItem) {
-	client := keycheck.Writer{ClientID: it.ClientID, Software: it.ClientSoftware}
+	client := catalog.KeyWriter{ClientID: it.ClientID, Software: it.ClientSoftware}
 	if !w.cfg.Keys.Wants(p.Queue, client) {
 		return
 	}
@@ -29,9 +28,9 @@ func (w *Writer) sampleRoute(v *queueView, r *Route, mode RouteMode) {
 	if v.sampled || r.Err != nil || r.item.msg.Key == nil || r.Partition.ID == 0 || mode == RoutePreview {
 		return
 	}
-	kind := keycheck.RoutedPushes
+	kind := catalog.RoutedPushes
 	if r.item.msg.Partition != "" {
-		kind = keycheck.NamedPushes
+		kind = catalog.NamedPushes
 	}
 	v.sampled = !w.cfg.Keys.Note(r.Partition, kind, r.item.msg.Key)
 }

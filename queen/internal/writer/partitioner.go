@@ -6,7 +6,6 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/keycheck"
 )
 
 // idPartition hashes an id to a partition, so that a retry reaches the same partition.
@@ -15,7 +14,7 @@ func idPartition(h dedup.Hash, n int) int {
 }
 
 // hashedPartition chooses among n partitions by key as Kafka clients do, or else by id.
-func (it *pushItem) hashedPartition(keys *keycheck.Hash, n int) int32 {
+func (it *pushItem) hashedPartition(keys *catalog.KeyHash, n int) int32 {
 	if it.msg.Key != nil {
 		return int32(keys.Partition(it.msg.Key, n))
 	}
@@ -29,7 +28,7 @@ func KeyPartitions(q *catalog.Queue, key []byte) (parts []*catalog.Partition) {
 		return nil
 	}
 	for _, n := range append([]int{r.Count}, r.FormerCounts...) {
-		if p := q.Partition(int32(keycheck.ForPushes(q.Desc.Load()).Partition(key, n))); !slices.Contains(parts, p) {
+		if p := q.Partition(int32(catalog.HashForPushes(q.Desc.Load()).Partition(key, n))); !slices.Contains(parts, p) {
 			parts = append(parts, p)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // pushCall tracks one call of Push. It is done when every item is settled.
@@ -47,7 +47,7 @@ type pushFollower struct{ at, leader int }
 
 // Push stores messages and returns one result per message, in order. Within a request the
 // first message with a given queue, partition and id wins, even without a dedup window.
-// A message whose id is in an open Kafka transaction waits briefly, and then fails with model.ErrIDHeld.
+// A message whose id is in an open Kafka transaction waits briefly, and then fails with queentype.ErrIDHeld.
 //
 // If ctx ends first, the results are ErrOutcomeUnknown. The write may then continue, so the
 // caller must not modify msgs.

@@ -8,8 +8,6 @@ import (
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/keycheck"
-	"queenmq/queen/internal/message"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
@@ -47,7 +45,7 @@ type queueView struct {
 	queue      *catalog.Queue // a placeholder with ID 0 if the queue does not exist
 	routing    *catalog.Routing
 	basis      routeBasis
-	keys       *keycheck.Hash // chooses the partition of a key
+	keys       *catalog.KeyHash // chooses the partition of a key
 	err        error
 	hashed     []*Route // routes whose id may be stored under a former partition count
 	wide       bool     // an id is unique in the whole queue
@@ -142,13 +140,13 @@ func (w *Writer) viewQueue(ctx context.Context, msgs []queentype.Message, mode R
 	routing, o := q.Routing.Load(), &q.Desc.Load().Options
 	// A timer that is only being scheduled is no original yet.
 	wide := o.DedupQueueWide && o.DedupWindowSeconds > 0 && mode != RoutePreview
-	return &queueView{queue: q, routing: routing, basis: basisOf(routing, o), keys: keycheck.ForPushes(q.Desc.Load()), wide: wide}
+	return &queueView{queue: q, routing: routing, basis: basisOf(routing, o), keys: catalog.HashForPushes(q.Desc.Load()), wide: wide}
 }
 
 // hasID reports whether a valid message for the queue of msgs[0] has an id.
 func hasID(msgs []queentype.Message) bool {
 	return slices.ContainsFunc(msgs, func(m queentype.Message) bool {
-		return m.ID != nil && m.Queue == msgs[0].Queue && message.Validate(&m) == nil
+		return m.ID != nil && m.Queue == msgs[0].Queue && record.ValidateMessage(&m) == nil
 	})
 }
 
@@ -171,7 +169,7 @@ func (w *Writer) queueFor(ctx context.Context, msgs []queentype.Message) (*catal
 	}
 	for i := range msgs {
 		m := &msgs[i]
-		if m.Queue != ref.Name || m.Partition == "" || q.PartitionByName(m.Partition) != nil || message.Validate(m) != nil {
+		if m.Queue != ref.Name || m.Partition == "" || q.PartitionByName(m.Partition) != nil || record.ValidateMessage(m) != nil {
 			continue
 		}
 		if err := w.catalog.ConvertUnusedTopic(ctx, q, m.Partition); err != nil {
@@ -195,8 +193,8 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queen
 	if err := cmp.Or(queentype.ValidateID(m.ID), v.err); err != nil {
 		return err
 	}
-	facts := message.Facts{Queue: m.Queue, Headers: len(m.Headers)}
-	if err := message.Admit(message.Rules{}, facts); err != nil { // before a queue is created for it
+	facts := record.MessageFacts{Queue: m.Queue, Headers: len(m.Headers)}
+	if err := record.Admit(record.Admission{}, facts); err != nil { // before a queue is created for it
 		return err
 	}
 	if m.ID == nil && v.basis.source != queentype.DedupSourceNone {
@@ -216,7 +214,7 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queen
 		if err != nil {
 			return err
 		}
-		if h := keycheck.Required(v.queue.Desc.Load()); h != nil && !h.Admits(v.routing, m.Key, r.Partition.Number) {
+		if h := catalog.RequiredHash(v.queue.Desc.Load()); h != nil && !h.Admits(v.routing, m.Key, r.Partition.Number) {
 			return h.RefusePush(r.Partition)
 		}
 	case m.Key != nil || m.ID != nil:
@@ -225,7 +223,7 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queen
 		r.Partition = v.queue.Partition(int32(v.queue.RoundRobin.Add(1) % uint32(n)))
 	}
 	facts.Bytes, facts.Keyless = r.item.size, m.Key == nil
-	if err := message.Admit(message.RulesOf(&r.Partition.Queue.Desc.Load().Options), facts); err != nil || m.ID == nil {
+	if err := record.Admit(record.AdmissionOf(&r.Partition.Queue.Desc.Load().Options), facts); err != nil || m.ID == nil {
 		return err
 	}
 	if m.Partition == "" && int64(v.basis.window) > v.routing.GrowthAge.Load() {

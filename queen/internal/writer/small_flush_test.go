@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/healthwatch"
+	"queenmq/queen/internal/health"
 )
 
 // A small bundle lingers only when enough bundles are in flight and waiting can help.
@@ -66,7 +66,7 @@ func TestSmallBundlesWaitOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := &Writer{
-			cfg: Config{BundlePartitionsMax: 16, BundleBytesMax: 1 << 20, Health: healthwatch.New(slog.New(slog.DiscardHandler), nil)}, wake: make(chan struct{}, 1),
+			cfg: Config{BundlePartitionsMax: 16, BundleBytesMax: 1 << 20, Health: health.NewWatch(slog.New(slog.DiscardHandler), nil)}, wake: make(chan struct{}, 1),
 			inFlight: lingerInFlight, ready: []*catalog.Partition{busyPartition(&openSegment{bytes: 1})},
 		}
 		w.open.Store(1)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/dbcall"
-	"queenmq/queen/internal/healthwatch"
+	"queenmq/queen/internal/health"
 	"queenmq/queen/queentype"
 )
 
@@ -69,7 +69,7 @@ func (w *Writer) dropStale(ctx context.Context, flushes []*flush, now time.Time)
 	for _, f := range flushes {
 		switch {
 		case slices.ContainsFunc(f.seg.entries, (*entry).termEnded):
-			w.fail(f, w.clientError(f, healthwatch.ErrCutOff))
+			w.fail(f, w.clientError(f, health.ErrCutOff))
 		case !f.isStale(now):
 		case f.unknown:
 			w.fail(f, w.clientError(f, errNotSent))
@@ -148,7 +148,7 @@ func sendBy(flushes []*flush, now time.Time) (by time.Time) {
 		}
 		for _, e := range f.seg.entries {
 			if e.request != nil && (e.batch == nil || e.halt != nil) && e.wanted(now) {
-				by = healthwatch.Earlier(by, healthwatch.SendBy(e.request))
+				by = health.Earlier(by, health.SendBy(e.request))
 			}
 		}
 	}

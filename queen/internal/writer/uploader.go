@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/delay"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 const (

@@ -15,10 +15,9 @@ import (
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/groupcommit"
-	"queenmq/queen/internal/healthwatch"
-	"queenmq/queen/internal/keycheck"
-	"queenmq/queen/internal/logcache"
+	"queenmq/queen/internal/health"
 	"queenmq/queen/internal/objectstore"
+	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/queentype"
@@ -30,17 +29,17 @@ type Config struct {
 	Context    context.Context          // ends when the engine stops
 	DB         *store.DB                // holds the log
 	Log        *slog.Logger             // receives write failures
-	Health     *healthwatch.Watch       // fences the writes
+	Health     *health.Watch            // fences the writes
 	Retrier    *dbcall.Retrier          // has the timeouts and the backoff
 	Catalog    *catalog.Catalog         // resolves queues and partitions
-	LogCache   *logcache.Cache          // receives each committed segment
-	Waiters    *logcache.Waiters        // woken after each commit
+	LogCache   *reader.Cache            // receives each committed segment
+	Waiters    *reader.Waiters          // woken after each commit
 	DedupCache *dedup.Cache             // narrows the duplicate search in SQL
 	OnWrite    func(*catalog.Partition) // called after a partition grew or was found deleted
 
 	Objects *objectstore.Service          // receives the batches of direct topics
 	Tailed  func(*catalog.Partition) bool // reports whether a partition has a caught-up reader
-	Keys    *keycheck.KeyCheck            // samples the partitions of keys
+	Keys    *catalog.KeyCheck             // samples the partitions of keys
 	Storage *storagelimit.Guard           // admits new data
 
 	BundleBytesMax       int                   // bytes in one SQL call
@@ -64,8 +63,8 @@ type Writer struct {
 	db         *store.DB
 	log        *slog.Logger
 	catalog    *catalog.Catalog
-	logCache   *logcache.Cache
-	waiters    *logcache.Waiters
+	logCache   *reader.Cache
+	waiters    *reader.Waiters
 	dedupCache *dedup.Cache
 	onWrite    func(*catalog.Partition)
 

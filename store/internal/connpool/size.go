@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"queenmq/store/internal/wait"
+	"queenmq/store/delay"
 )
 
 const (
@@ -154,7 +154,7 @@ func (p *Pool) grow() {
 func (p *Pool) dialFailed(err error, refused bool, serial uint64) {
 	if refused {
 		p.refusals++
-		p.backoff = wait.Backoff(p.backoff, backoffMin, backoffMax)
+		p.backoff = (delay.Backoff{Min: backoffMin, Max: backoffMax}).After(p.backoff)
 		p.retryAt = time.Now().Add(p.backoff)
 		p.limitUntil = time.Now().Add(limitFor)
 		if p.live >= Min {

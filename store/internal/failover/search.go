@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"queenmq/store/internal/wait"
+	"queenmq/store/delay"
 )
 
 const (
@@ -32,7 +32,7 @@ func Search(ctx context.Context, hosts []*pgx.ConnConfig, check Check) (address 
 					first.Do(func() { address, timeline = at, found })
 					stop()
 				}
-				_ = wait.Sleep(ctx, reconnectAfter)
+				delay.Sleep(ctx, reconnectAfter)
 			}
 		})
 	}
@@ -54,7 +54,7 @@ func poll(ctx context.Context, host *pgx.ConnConfig, check Check) (address strin
 		if err == nil && timeline > 0 {
 			return conn.PgConn().Conn().RemoteAddr().String(), timeline
 		}
-		_ = wait.Sleep(ctx, pollEvery) // if ctx has ended, the next check fails
+		delay.Sleep(ctx, pollEvery) // if ctx has ended, the next check fails
 	}
 	return "", 0
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"queenmq/store/internal/wait"
+	"queenmq/store/delay"
 	"queenmq/store/objects"
 )
 
@@ -36,7 +36,7 @@ func (s *Store) retry(ctx context.Context, name string, uploadBytes int, request
 	if err := objects.CheckName(name); err != nil {
 		return err
 	}
-	for attempt, backoff := 1, backoffMin; ; attempt, backoff = attempt+1, wait.Backoff(backoff, backoffMin, backoffMax) {
+	for attempt, backoff := 1, backoffMin; ; attempt, backoff = attempt+1, (delay.Backoff{Min: backoffMin, Max: backoffMax}).After(backoff) {
 		limited, cancel := objects.WithStallTimeout(ctx, s.timeout+time.Duration(min(uploadBytes, bufferedBytesMax))*timeoutPerByte)
 		err := request(limited, s.prefix+name)
 		if errors.Is(err, context.Canceled) && limited.Err() != nil {
@@ -49,7 +49,7 @@ func (s *Store) retry(ctx context.Context, name string, uploadBytes int, request
 		if attempt == attemptsMax || !temporary(err) {
 			return s.explain(name, err)
 		}
-		if stopped := wait.Sleep(ctx, backoff+rand.N(backoff)); stopped != nil {
+		if stopped := delay.Sleep(ctx, backoff+rand.N(backoff)); stopped != nil {
 			if !errors.Is(err, context.Cause(ctx)) {
 				err = fmt.Errorf("%w after: %w", context.Cause(ctx), err)
 			}

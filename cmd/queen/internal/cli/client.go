@@ -16,8 +16,8 @@ import (
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/loginflags"
 	"queenmq/cmd/queen/internal/secret"
-	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/client"
+	"queenmq/store/delay"
 )
 
 // clientFlags holds the flags shared by all HTTP commands. Their other flags deliberately
@@ -115,7 +115,7 @@ func withinQuota[T any](ctx context.Context, request func() (T, error)) (T, erro
 		if !ok || refusal.Code != "quota_exceeded" {
 			return response, err
 		}
-		wait.Sleep(ctx, max(time.Second, refusal.RetryAfter))
+		delay.Sleep(ctx, max(time.Second, refusal.RetryAfter))
 		if ctx.Err() != nil {
 			return response, err
 		}

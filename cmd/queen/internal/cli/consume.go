@@ -13,10 +13,10 @@ import (
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/loginflags"
-	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
 	"queenmq/queen/parse"
+	"queenmq/store/delay"
 )
 
 type consumeCommand struct {
@@ -209,7 +209,7 @@ func (r *consumer) follow() error {
 		}
 		failing = err != nil
 		if failing || len(r.cursors) == 0 {
-			wait.Sleep(r.env.Ctx, followInterval)
+			delay.Sleep(r.env.Ctx, followInterval)
 		}
 	}
 	return nil

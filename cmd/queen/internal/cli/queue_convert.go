@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
-	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
+	"queenmq/store/delay"
 )
 
 type queueConvertCommand struct {
@@ -160,14 +160,13 @@ func (c *queueConvertCommand) awaitRunningJobs(env *command.Env, broker *client.
 	steady.Ctx = context.WithoutCancel(env.Ctx) // an interrupted request could pause the group after the last one
 	deadline := time.Now().Add(c.Wait)
 	var failure error
-	for delay := 50 * time.Millisecond; failure == nil && time.Now().Before(deadline); delay = min(2*delay, time.Second) {
+	for pause := 50 * time.Millisecond; failure == nil && time.Now().Before(deadline); pause = min(2*pause, time.Second) {
 		err := c.attempt(&steady, broker, row, []byte(`{"pause":true}`))
 		switch {
 		case err == nil:
 			return nil
 		case client.HasCode(err, "group_not_empty"):
-			wait.Sleep(env.Ctx, delay)
-			failure = env.Ctx.Err()
+			failure = delay.Sleep(env.Ctx, pause)
 		default:
 			failure = err
 		}
@@ -215,7 +214,7 @@ func (c *queueConvertCommand) attempt(env *command.Env, broker *client.Client, r
 
 // repeatWhileUnavailable repeats an idempotent request through a restart or failover.
 func repeatWhileUnavailable(ctx context.Context, request func() error) error {
-	for deadline := time.Now().Add(requestTimeout); ; wait.Sleep(ctx, time.Second) {
+	for deadline := time.Now().Add(requestTimeout); ; delay.Sleep(ctx, time.Second) {
 		err := request()
 		refusal, refused := errors.AsType[*client.Error](err)
 		if err == nil || refused && refusal.Status < 500 && refusal.RetryAfter == 0 || ctx.Err() != nil || time.Now().After(deadline) {

@@ -19,8 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"queenmq/cmd/queen/internal/kafkaread"
-	"queenmq/cmd/queen/internal/redirect"
 	"queenmq/queen/parse"
+	"queenmq/queen/redirect"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"queenmq/cmd/queen/internal/kafkaread"
-	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/api"
+	"queenmq/store/delay"
 )
 
 // checkAttempts is how often Check asks the source, whose leaders may be changing.
@@ -78,7 +78,7 @@ func (m *Mirror) Check(ctx context.Context) (Result, error) {
 func insist(ctx context.Context, step func() error) error {
 	err := step()
 	for attempt := 1; err != nil && !fatal(err) && ctx.Err() == nil && attempt < checkAttempts; attempt++ {
-		wait.Sleep(ctx, backoffMin<<attempt)
+		delay.Sleep(ctx, backoffMin<<attempt)
 		err = step()
 	}
 	return err

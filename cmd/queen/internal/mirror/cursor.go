@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"queenmq/cmd/queen/internal/kafkaread"
-	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/client"
+	"queenmq/store/delay"
 )
 
 const (
@@ -134,7 +134,7 @@ func (l *kafkaLog) retry(ctx context.Context, request func() error) error {
 		if kafkaread.Denied(err) || ctx.Err() != nil || time.Since(start) > cursorTimeout {
 			return fmt.Errorf("read partition %d on %s: %w", l.at.Number, l.side, err)
 		}
-		wait.Sleep(ctx, min(max(backoffMin, time.Since(start)), backoffMax))
+		delay.Sleep(ctx, min(max(backoffMin, time.Since(start)), backoffMax))
 		if topics, err := l.cluster.Topics(ctx, l.at.Topic); err == nil && len(topics) == 1 && topics[0].ID == l.at.TopicID && int(l.at.Number) < len(topics[0].Partitions) {
 			l.at = topics[0].Partitions[l.at.Number]
 		}

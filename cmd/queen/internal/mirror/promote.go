@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"queenmq/cmd/queen/internal/kafkaread"
-	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
+	"queenmq/store/delay"
 )
 
 // Promote copies what is left, and makes each topic writable whose source has not grown for the
@@ -37,7 +37,7 @@ func (m *Mirror) Promote(ctx context.Context, quiet time.Duration, force bool) (
 			if quiet > 0 {
 				m.cfg.Notice(fmt.Sprintf("waiting %s to see whether the source still grows", quiet))
 			}
-			wait.Sleep(ctx, quiet)
+			delay.Sleep(ctx, quiet)
 			m.update(func() {
 				for _, t := range m.ordered { // equal offsets do not rule out a topic that was created again
 					t.doubt()

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/client"
+	"queenmq/store/delay"
 )
 
 const (
@@ -156,7 +156,7 @@ func (m *Mirror) retry(ctx context.Context, request func() error) error {
 		if e, ok := errors.AsType[*client.Error](err); ok {
 			pause = max(pause, e.RetryAfter)
 		}
-		wait.Sleep(ctx, pause)
+		delay.Sleep(ctx, pause)
 	}
 }
 
@@ -165,7 +165,7 @@ func (m *Mirror) tolerate(ctx context.Context, activity string, err error) error
 	if fatal(err) || ctx.Err() != nil {
 		return err
 	}
-	wait.Sleep(ctx, m.notices.outcome(time.Now(), activity, err))
+	delay.Sleep(ctx, m.notices.outcome(time.Now(), activity, err))
 	return nil
 }
 
@@ -177,7 +177,7 @@ func every(ctx context.Context, interval time.Duration, step func() error) error
 		if err := step(); err != nil {
 			return err
 		}
-		wait.Sleep(ctx, min(max(interval, 4*time.Since(start)), interval+2*time.Second))
+		delay.Sleep(ctx, min(max(interval, 4*time.Since(start)), interval+2*time.Second))
 	}
 	return context.Cause(ctx)
 }

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"queenmq/cmd/queen/internal/kafkaread"
-	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/api"
+	"queenmq/store/delay"
 )
 
 // Verification is the outcome of Verify, and the JSON output of its command.
@@ -203,7 +203,7 @@ func (p *pair) verify(ctx context.Context) (*Difference, error) {
 		switch {
 		case errors.Is(err, errLogMoved): // so all that was compared so far has expired
 			from = reached
-			wait.Sleep(ctx, backoffMin)
+			delay.Sleep(ctx, backoffMin)
 		case err != nil || d != nil || c.resume < 0:
 			return d, err
 		default:

@@ -17,9 +17,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"queenmq/cmd/queen/internal/redirect"
-	"queenmq/cmd/queen/internal/wait"
 	"queenmq/queen/client"
+	"queenmq/queen/redirect"
+	"queenmq/store/delay"
 )
 
 const (
@@ -96,7 +96,7 @@ func (c *Client) Do(ctx context.Context, method, path string, request, response 
 		if !temporary || attempt == c.Retries || ctx.Err() != nil {
 			return err
 		}
-		wait.Sleep(ctx, min(pause, pauseMax))
+		delay.Sleep(ctx, min(pause, pauseMax))
 	}
 }
 

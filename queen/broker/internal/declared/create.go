@@ -9,7 +9,7 @@ import (
 
 	"queenmq/kafkawire"
 	"queenmq/queen/admin"
-	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/queentype"
 )
 
@@ -51,7 +51,7 @@ func (c Creator) Create(ctx context.Context, all []*Queue) error {
 		default:
 			c.Log.InfoContext(ctx, "created a declared queue", "queue", d.name)
 		}
-		c.warn(ctx, "a declared queue has settings that conflict", d, queueopt.OptionWarnings(&got.Queue))
+		c.warn(ctx, "a declared queue has settings that conflict", d, catalog.OptionWarnings(&got.Queue))
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (c Creator) compare(ctx context.Context, d *Queue) error {
 		partitions = max(partitions, 1)
 	}
 	c.warn(ctx, "a queue differs from its declaration, and is not changed", d, slices.Concat(
-		queueopt.PartitionDifference(&q, partitions), queueopt.ConfigDifferences(&q, configs, wanted), queueopt.OptionDifferences(&q, d.given, d.preset, c.readByKafka(ctx, d))))
+		catalog.PartitionDifference(&q, partitions), catalog.ConfigDifferences(&q, configs, wanted), catalog.OptionDifferences(&q, d.given, d.preset, c.readByKafka(ctx, d))))
 	return nil
 }
 
@@ -107,7 +107,7 @@ func (c Creator) readByKafka(ctx context.Context, d *Queue) bool {
 		return false
 	}
 	_, err := c.Admin.Configure(ctx, d.name, queentype.OptionsPatch{New: true, Validate: true})
-	return errors.Is(err, queueopt.ErrExistsForKafka)
+	return errors.Is(err, catalog.ErrExistsForKafka)
 }
 
 func (c Creator) warn(ctx context.Context, message string, d *Queue, details []string) {

@@ -14,7 +14,7 @@ import (
 
 	"queenmq/kafkawire"
 	"queenmq/queen/httpapi"
-	"queenmq/queen/internal/queueopt"
+	"queenmq/queen/internal/catalog"
 	"queenmq/queen/queentype"
 )
 
@@ -105,7 +105,7 @@ func textOf(value any) string {
 func (d *Queue) resolve() (err error) {
 	d.patch = d.given
 	if d.preset != "" {
-		if err := queueopt.ApplyPreset(&d.patch, d.preset); err != nil {
+		if err := catalog.ApplyPreset(&d.patch, d.preset); err != nil {
 			return err
 		}
 	}

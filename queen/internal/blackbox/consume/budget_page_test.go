@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"queenmq/queen"
-	"queenmq/queen/internal/budget"
+	"queenmq/queen/budget"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"

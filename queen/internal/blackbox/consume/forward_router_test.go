@@ -13,7 +13,7 @@ import (
 
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
-	"queenmq/queen/internal/budget"
+	"queenmq/queen/budget"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/delivery"
 	"queenmq/queen/internal/enginetest"

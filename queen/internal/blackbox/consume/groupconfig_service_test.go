@@ -13,7 +13,7 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/groupconfig"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
@@ -62,7 +62,7 @@ func TestCacheFollowsOtherBrokers(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	var version int64
-	s := groupconfig.New(groupconfig.Config{DB: db, CatalogVersion: func(context.Context) (int64, error) { return version, nil }})
+	s := groups.NewConfigStore(groups.ConfigStoreConfig{DB: db, CatalogVersion: func(context.Context) (int64, error) { return version, nil }})
 	pollCatalog := func() {
 		var err error
 		version, err = db.CatalogVersion(t.Context())

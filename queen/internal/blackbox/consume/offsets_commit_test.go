@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/offsets"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
@@ -19,7 +19,7 @@ func TestLargeCommitIsStoredInChunks(t *testing.T) {
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	pool := storetest.Pool(t, db)
-	const n = 2*offsets.CommitRowsMax + 10
+	const n = 2*groups.CommitRowsMax + 10
 	enginetest.CreateTopic(t, e, "t", n)
 	for _, sql := range []string{
 		`CREATE TABLE steps (n bigint)`,
@@ -51,7 +51,7 @@ func TestLargeCommitIsStoredInChunks(t *testing.T) {
 		switch number := n - 1 - i; {
 		case i == 1:
 			want = queentype.ErrUnknownPartition
-		case number >= 2*offsets.CommitRowsMax:
+		case number >= 2*groups.CommitRowsMax:
 			want = queentype.ErrNotCoordinator
 		}
 		if !errors.Is(c.Err, want) {
@@ -64,7 +64,7 @@ func TestLargeCommitIsStoredInChunks(t *testing.T) {
 	}
 	for i, c := range stored {
 		want := int64(-2)
-		if i >= 2*offsets.CommitRowsMax {
+		if i >= 2*groups.CommitRowsMax {
 			want = -1 // refused
 		}
 		if c.Offset != want {
@@ -76,8 +76,8 @@ func TestLargeCommitIsStoredInChunks(t *testing.T) {
 		t.Fatal(err)
 	}
 	var most, sum int
-	if err := pool.QueryRow(t.Context(), `SELECT max(n), sum(n) FROM steps`).Scan(&most, &sum); err != nil || most != offsets.CommitRowsMax || sum != 2*offsets.CommitRowsMax+n {
-		t.Errorf("at most %d offsets in a statement, %d in all, %v; want %d and %d", most, sum, err, offsets.CommitRowsMax, 2*offsets.CommitRowsMax+n)
+	if err := pool.QueryRow(t.Context(), `SELECT max(n), sum(n) FROM steps`).Scan(&most, &sum); err != nil || most != groups.CommitRowsMax || sum != 2*groups.CommitRowsMax+n {
+		t.Errorf("at most %d offsets in a statement, %d in all, %v; want %d and %d", most, sum, err, groups.CommitRowsMax, 2*groups.CommitRowsMax+n)
 	}
 }
 
@@ -89,7 +89,7 @@ func TestLargeGroupIsDeletedInChunks(t *testing.T) {
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
 	pool := storetest.Pool(t, db)
-	const n = 2*offsets.CommitRowsMax + 10
+	const n = 2*groups.CommitRowsMax + 10
 	enginetest.CreateTopic(t, e, "t", n)
 	for _, group := range []string{"g", "h"} {
 		if _, err := e.Seek(t.Context(), group, "t", "", queentype.SeekTo{Start: true}); err != nil {
@@ -140,8 +140,8 @@ func TestLargeGroupIsDeletedInChunks(t *testing.T) {
 		t.Error(err)
 	}
 	var most, sum int
-	if err := pool.QueryRow(t.Context(), `SELECT max(n), sum(n) FROM steps`).Scan(&most, &sum); err != nil || most != offsets.CommitRowsMax || sum != 2*n {
-		t.Errorf("at most %d offsets in a statement, %d in all, %v; want %d and %d", most, sum, err, offsets.CommitRowsMax, 2*n)
+	if err := pool.QueryRow(t.Context(), `SELECT max(n), sum(n) FROM steps`).Scan(&most, &sum); err != nil || most != groups.CommitRowsMax || sum != 2*n {
+		t.Errorf("at most %d offsets in a statement, %d in all, %v; want %d and %d", most, sum, err, groups.CommitRowsMax, 2*n)
 	}
 }
 
@@ -154,7 +154,7 @@ func TestLateCommitDoesNotOverwriteANewerOne(t *testing.T) { onBothPaths(t, test
 // and then the general one.
 func onBothPaths(t *testing.T, test func(t *testing.T, repeats int)) {
 	t.Parallel()
-	for name, repeats := range map[string]int{"fast": 1, "general": offsets.FastRowsMax + 1} {
+	for name, repeats := range map[string]int{"fast": 1, "general": groups.FastRowsMax + 1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t, repeats)

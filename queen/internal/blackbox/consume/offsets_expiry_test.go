@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/offsets"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
@@ -70,7 +70,7 @@ func TestOldOffsetsVisitsEveryGroupOnce(t *testing.T) {
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `
 		INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at)
 		SELECT p.id, 'g' || n, 0, true, now() - interval '1 hour' FROM log_partitions p, generate_series(1, $1::integer) n`,
-		2*offsets.ExpiryGroupsMax); err != nil {
+		2*groups.ExpiryGroupsMax); err != nil {
 		t.Fatal(err)
 	}
 	seen := map[string]int{}
@@ -82,8 +82,8 @@ func TestOldOffsetsVisitsEveryGroupOnce(t *testing.T) {
 			t.Errorf("%q was visited %d times", group, n)
 		}
 	}
-	if len(seen) != 2*offsets.ExpiryGroupsMax {
-		t.Errorf("%d groups, want %d", len(seen), 2*offsets.ExpiryGroupsMax)
+	if len(seen) != 2*groups.ExpiryGroupsMax {
+		t.Errorf("%d groups, want %d", len(seen), 2*groups.ExpiryGroupsMax)
 	}
 	stop := errors.New("stop")
 	if err := e.OldOffsets(context.WithoutCancel(t.Context()), time.Hour, func(string) error { return stop }); !errors.Is(err, stop) {

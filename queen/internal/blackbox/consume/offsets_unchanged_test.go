@@ -8,7 +8,7 @@ import (
 
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/offsets"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
@@ -38,7 +38,7 @@ func newRepeater(t *testing.T, partitions int) *repeater {
 // withRepeaters runs a test with commits that take the fast path, and with larger ones.
 func withRepeaters(t *testing.T, test func(*testing.T, *repeater)) {
 	t.Parallel()
-	for _, partitions := range []int{4, offsets.FastRowsMax + 3} {
+	for _, partitions := range []int{4, groups.FastRowsMax + 3} {
 		t.Run(fmt.Sprint(partitions), func(t *testing.T) { test(t, newRepeater(t, partitions)) })
 	}
 }
@@ -87,8 +87,8 @@ func (r *repeater) pass(d time.Duration) {
 //tier:gate
 func TestUnchangedOffsetsOfALargeCommitAreNotWritten(t *testing.T) {
 	t.Parallel()
-	r := newRepeater(t, offsets.CommitRowsMax+400)
-	r.cursors[0].Offset, r.cursors[offsets.CommitRowsMax].Metadata = 1, "m"
+	r := newRepeater(t, groups.CommitRowsMax+400)
+	r.cursors[0].Offset, r.cursors[groups.CommitRowsMax].Metadata = 1, "m"
 	r.wantWrites("two changes", 2)
 }
 

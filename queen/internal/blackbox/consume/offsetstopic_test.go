@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/offsetstopic"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
@@ -21,7 +21,7 @@ import (
 // offsetsCopy runs the rounds for __consumer_offsets by hand, as a broker with a reader would.
 type offsetsCopy struct {
 	*testing.T
-	*offsetstopic.OffsetsTopic
+	*groups.OffsetsTopic
 	e        *enginetest.Broker
 	describe func() []byte // runs after the offsets were read, and before they are appended
 }

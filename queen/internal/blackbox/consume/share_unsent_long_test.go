@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"queenmq/queen/internal/healthwatch"
+	"queenmq/queen/internal/health"
 	"queenmq/queen/queentype"
 )
 
@@ -20,7 +20,7 @@ func TestCountedLastAttemptIsSent(t *testing.T) {
 		cause error
 		count int
 	}{
-		"running": {nil, 2}, "shutdown": {queentype.ErrClosing, 2}, "timeout": {queentype.ErrTimedOut, 2}, "cut off": {healthwatch.ErrCutOff, 2},
+		"running": {nil, 2}, "shutdown": {queentype.ErrClosing, 2}, "timeout": {queentype.ErrTimedOut, 2}, "cut off": {health.ErrCutOff, 2},
 		"consumer left": {context.Canceled, 0},
 	}
 	for _, kind := range groupKinds {

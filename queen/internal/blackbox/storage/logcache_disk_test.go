@@ -8,7 +8,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/logcache"
+	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/segment"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
@@ -26,7 +26,7 @@ func TestLaggingReadsAreServedFromDisk(t *testing.T) {
 	enginetest.CreateTopic(t, e, "t", 1)
 	const n = 20
 	for i := range n {
-		value := bytes.Repeat([]byte{byte(i)}, logcache.SpillBytesMin)
+		value := bytes.Repeat([]byte{byte(i)}, reader.SpillBytesMin)
 		batch, _ := segment.AppendNative(nil, []*queentype.Message{{Value: value}}, time.Now(), 1<<20)
 		enginetest.AppendBatch(t, e, enginetest.At("t", 0), batch)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
-	"queenmq/queen/internal/offsets"
+	"queenmq/queen/internal/groups"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
@@ -42,7 +42,7 @@ func sparseQueue(t *testing.T, e *enginetest.Broker, db *store.DB, n int) {
 //tier:gate
 func TestSeekPagesCoverEachPartitionOnce(t *testing.T) {
 	t.Parallel()
-	const page = offsets.CommitRowsMax
+	const page = groups.CommitRowsMax
 	for total, wantPages := range map[int]int{page: 1, page + 1: 2} {
 		t.Run(strconv.Itoa(total), func(t *testing.T) {
 			t.Parallel()

@@ -16,7 +16,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
-	"queenmq/queen/internal/message"
+	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
@@ -131,7 +131,7 @@ func TestEmptyHeadersAreCharged(t *testing.T) {
 			t.Errorf("%v, want a timer of %d bytes", err, size)
 		}
 	}
-	e.Want(message.Size(&queentype.StoredMessage{Headers: make([]queentype.Header, 2)}), 2*queentype.HeaderOverhead)
+	e.Want(record.MessageSize(&queentype.StoredMessage{Headers: make([]queentype.Header, 2)}), 2*queentype.HeaderOverhead)
 }
 
 func TestEveryPathRefusesKafkasInternalTopics(t *testing.T) {

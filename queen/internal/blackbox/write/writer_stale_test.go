@@ -20,7 +20,6 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/health"
-	"queenmq/queen/internal/healthwatch"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
@@ -134,7 +133,7 @@ func TestSQLRefusesAForwardedWriteAfterItsLease(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.WriteTimeout = time.Second })
 	enginetest.PushOne(t, e, "q", "first")
-	ctx := healthwatch.WithLease(t.Context(), func() time.Time { return time.Now().Add(-time.Millisecond) })
+	ctx := health.WithLease(t.Context(), func() time.Time { return time.Now().Add(-time.Millisecond) })
 	late := enginetest.Msg("q", "", "late", "1")
 	wantErr(t, e.Push(ctx, []queentype.Message{late})[0].Err, queentype.ErrUnavailable)
 	wantErr(t, enginetest.ErrorOf(e.Transact(ctx, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(late)}})), queentype.ErrUnavailable)

@@ -1,5 +1,7 @@
 // Package format is the contract between the schema registry and its formats. The packages avro, protobuf and
 // jsonschema each have a function Parse(Input) (Schema, error). They are pure: they use no file, network or clock.
+//
+// [SplitFrame] reads the schema id that Confluent's serializers put before a key or a value, or in a header.
 package format
 
 // Input is a schema with all that it refers to. Its size is within BytesMax and ReferencesMax.

@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"queenmq/queen/access"
-	"queenmq/queen/internal/budget"
+	"queenmq/queen/budget"
 	"queenmq/queen/internal/registry"
 	"queenmq/queen/internal/registry/format"
 )

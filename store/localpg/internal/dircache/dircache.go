@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"queenmq/store/datadir"
-	"queenmq/store/internal/wait"
+	"queenmq/store/delay"
 )
 
 const (
@@ -94,7 +94,7 @@ func lock(ctx context.Context, cache string) (unlock func() error, err error) {
 		if !errors.Is(err, datadir.ErrInUse) {
 			return unlock, err
 		}
-		if err := wait.Sleep(ctx, 20*time.Millisecond); err != nil {
+		if err := delay.Sleep(ctx, 20*time.Millisecond); err != nil {
 			return nil, fmt.Errorf("another process keeps %s locked: %w", cache, err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/store/internal/wait"
+	"queenmq/store/delay"
 )
 
 var (
@@ -95,7 +95,7 @@ func (g *Guard) Run(ctx context.Context, started func()) {
 		pause, err := g.poll(ctx)
 		g.report(ctx, err)
 		started()
-		if err := wait.Sleep(ctx, pause); err != nil {
+		if err := delay.Sleep(ctx, pause); err != nil {
 			return
 		}
 	}

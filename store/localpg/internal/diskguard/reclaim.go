@@ -13,7 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"queenmq/store/internal/wait"
+	"queenmq/store/delay"
 )
 
 //go:embed tables.sql
@@ -35,7 +35,7 @@ type table struct {
 func (g *Guard) reclaimAndRest(ctx context.Context, db *session) error {
 	began := time.Now()
 	err := g.reclaim(ctx, db)
-	_ = wait.Sleep(ctx, min(max(time.Since(began)/4, reclaimPauseMin), measureEvery))
+	delay.Sleep(ctx, min(max(time.Since(began)/4, reclaimPauseMin), measureEvery))
 	return err
 }
 

@@ -11,7 +11,7 @@ import (
 	"runtime"
 	"time"
 
-	"queenmq/store/internal/wait"
+	"queenmq/store/delay"
 )
 
 const (
@@ -32,9 +32,9 @@ func Run(ctx context.Context, dir string) {
 			for _, file := range files {
 				start(file)
 			}
-			_ = wait.Sleep(ctx, writeEvery)
+			delay.Sleep(ctx, writeEvery)
 		}
-		_ = wait.Sleep(ctx, time.Until(next))
+		delay.Sleep(ctx, time.Until(next))
 	}
 }
 

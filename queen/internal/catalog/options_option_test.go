@@ -1,0 +1,93 @@
+package catalog
+
+import (
+	"errors"
+	"math"
+	"reflect"
+	"slices"
+	"testing"
+
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
+	t.Parallel()
+	rowless := []string{
+		"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level", "Seen", "Preset", "PresetDeletes",
+		"DefaultBackoff", "DefaultDeliveries", "Intent", "Declare",
+	}
+	structs := []reflect.Type{
+		reflect.TypeFor[queentype.QueueOptions](), reflect.TypeFor[store.QueueOptions](),
+		reflect.TypeFor[queentype.OptionsPatch](), reflect.TypeFor[store.QueuePatch](),
+	}
+	for _, s := range structs {
+		for f := range s.Fields() {
+			if !slices.Contains(rowless, f.Name) && !slices.ContainsFunc(queentype.Options, func(o *queentype.Option) bool { return o.Field == f.Name }) {
+				t.Errorf("%v.%s has no row in Options", s, f.Name)
+			}
+		}
+	}
+	for _, o := range queentype.Options {
+		var fields []reflect.StructField
+		for _, s := range structs {
+			if f, ok := s.FieldByName(o.Field); ok {
+				fields = append(fields, f)
+			} else if o.Field != "" {
+				t.Fatalf("%v has no field %s", s, o.Field)
+			}
+		}
+		if fields == nil {
+			continue
+		}
+		if plain := fields[0].Type; fields[1].Type != plain || fields[2].Type != reflect.PointerTo(plain) || fields[3].Type != fields[2].Type {
+			t.Errorf("the fields %s differ in type", o.Field)
+		}
+		if fields[3].Tag.Get("json") != fields[1].Tag.Get("json")+",omitempty" {
+			t.Errorf("the stored fields %s differ in their column", o.Field)
+		}
+	}
+}
+
+func TestTheStoreHasTheSameDefaults(t *testing.T) {
+	t.Parallel()
+	got := queentype.QueueOptions{WindowFrom: queentype.WindowFrom(store.DefaultQueueOptions().WindowFrom)}
+	queentype.FieldCopier[queentype.QueueOptions, store.QueueOptions]("WindowFrom", "DedupMaxIDs", "Configs", "RetentionGroups", "WorkerGroups")(&got, new(store.DefaultQueueOptions()))
+	if want := queentype.DefaultOptions(); !reflect.DeepEqual(got, want) {
+		t.Errorf("the store has %+v, want %+v", got, want)
+	}
+}
+
+func TestEveryOptionReadsBackAndKeepsItsRange(t *testing.T) {
+	t.Parallel()
+	for _, o := range queentype.Options {
+		check := func(value any, want error) {
+			var p queentype.OptionsPatch
+			o.Set(&p, value)
+			after := p.Apply(queentype.DefaultOptions(), queentype.DefaultOptions())
+			if err := after.Validate(); !errors.Is(err, want) || !o.In(&p) || !reflect.DeepEqual(o.Get(&after), value) {
+				t.Errorf("%s%s = %v: read %v, error %v, want %v", o.Name, o.Config, value, o.Get(&after), err, want)
+			}
+		}
+		for _, choice := range o.Choices {
+			check(choice, nil)
+		}
+		switch v := o.DefaultValue().(type) {
+		case bool:
+			check(!v, nil)
+		case float64:
+			check(float64(o.Max), nil)
+			check(float64(o.Max)+0.1, queentype.ErrInvalidConfig)
+		case []string:
+			check(make([]string, o.Max), nil)
+			check(make([]string, o.Max+1), queentype.ErrInvalidConfig)
+		case int64:
+			check(o.Min, nil)
+			check(o.Max, nil)
+			check(o.Min-1, queentype.ErrInvalidConfig)
+			if o.Max < math.MaxInt64 {
+				check(o.Max+1, queentype.ErrInvalidConfig)
+			}
+		}
+	}
+}

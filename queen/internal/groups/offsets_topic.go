@@ -1,0 +1,144 @@
+package groups
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/cluster"
+	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/task"
+	"queenmq/queen/internal/writer"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+const (
+	roundEvery = 3 * time.Second
+	idleAfter  = time.Minute // from the end of the last read
+	// firstRoundWait limits how long reads wait for the first round after an idle time. The client's other partitions wait too.
+	firstRoundWait = 5 * time.Second
+	// repeatEvery applies to the offsets of HTTP groups that lag. Burrow drops a commit for a partition that it has yet
+	// to discover, and a group that is stuck in a new partition makes no other.
+	repeatEvery = 30 * time.Second
+)
+
+// OffsetsTopicConfig holds the dependencies of a OffsetsTopic.
+type OffsetsTopicConfig struct {
+	DB      *store.DB
+	Brokers *cluster.Registry
+	Catalog *catalog.Catalog
+	Admin   *catalog.Admin
+	Reader  *reader.Reader
+	Writer  *writer.Writer
+}
+
+// offsetsListener is the part that only the Kafka listener knows. FillOffsetsTopic documents the fields.
+type offsetsListener struct {
+	Lists    func(*queentype.Queue) bool
+	Describe func(records map[int64][]byte) []byte
+}
+
+// OffsetsTopic fills the topic. It does nothing until it has a Listener.
+type OffsetsTopic struct {
+	cfg            OffsetsTopicConfig
+	wake           chan struct{}
+	firstRoundWait time.Duration
+	repeatEvery    time.Duration
+
+	mu        sync.Mutex
+	listener  *offsetsListener // guarded by mu, as are the next three
+	readUntil time.Time        // the topic counts as being read until then
+	filled    chan struct{}    // closed by the first round after an idle time, and then nil
+	waitUntil time.Time        // for filled
+
+	contents *contents // owned by the task; nil while nobody reads
+}
+
+// NewOffsetsTopic returns a OffsetsTopic.
+func NewOffsetsTopic(cfg OffsetsTopicConfig) *OffsetsTopic {
+	return &OffsetsTopic{cfg: cfg, wake: make(chan struct{}, 1), firstRoundWait: firstRoundWait, repeatEvery: repeatEvery}
+}
+
+// FillOffsetsTopic makes the engine fill __consumer_offsets while clients read it. The Kafka listener calls it.
+// The topic gets the offsets in the queues for which lists is true. describe turns the records of a group, by key, into
+// the value of its record in the topic. It gets none for a group that only has offsets, and returns nil to keep the previous value.
+func (svc *OffsetsTopic) FillOffsetsTopic(lists func(*queentype.Queue) bool, describe func(records map[int64][]byte) []byte) {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.listener = &offsetsListener{Lists: lists, Describe: describe}
+}
+
+// BeforeRead keeps the rounds running if r reads the topic. After an idle time it waits for one,
+// so that a client that stops at the end of the log sees the current state.
+func (svc *OffsetsTopic) BeforeRead(ctx context.Context, r *queentype.ReadRequest) {
+	if !svc.readsTopic(r.Items) {
+		return
+	}
+	svc.mu.Lock()
+	now := time.Now()
+	if now.After(svc.readUntil) && svc.listener != nil {
+		svc.filled, svc.waitUntil = make(chan struct{}), now.Add(svc.firstRoundWait)
+		select {
+		case svc.wake <- struct{}{}:
+		default:
+		}
+	}
+	if until := now.Add(r.MaxWait + idleAfter); until.After(svc.readUntil) {
+		svc.readUntil = until
+	}
+	filled, wait := svc.filled, svc.waitUntil.Sub(now)
+	svc.mu.Unlock()
+	if filled != nil {
+		select {
+		case <-filled:
+		case <-time.After(wait):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// readsTopic works from memory. If the topic's id is not cached, this read caches it for the next one.
+func (svc *OffsetsTopic) readsTopic(items []queentype.ReadItem) bool {
+	var id uuid.UUID
+	if q := svc.cfg.Catalog.Cached(queentype.QueueRef{Name: queentype.OffsetsTopic}); q != nil {
+		id = q.Describe().TopicID
+	}
+	return slices.ContainsFunc(items, func(item queentype.ReadItem) bool {
+		ref := item.Partition.Queue
+		return ref.Name == queentype.OffsetsTopic || ref.TopicID == id && id != uuid.Nil
+	})
+}
+
+// Task returns the task that fills the topic.
+func (svc *OffsetsTopic) Task() task.Task {
+	return task.Task{Name: "consumer_offsets", Every: roundEvery, Wake: svc.wake, Round: svc.round}
+}
+
+func (svc *OffsetsTopic) round(ctx context.Context) error {
+	svc.mu.Lock()
+	listener, filled, idle := svc.listener, svc.filled, time.Now().After(svc.readUntil)
+	svc.mu.Unlock()
+	if idle || listener == nil {
+		svc.contents = nil
+		return nil
+	}
+	err := svc.fill(ctx, listener)
+	if filled != nil {
+		close(filled)
+	}
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	if svc.filled == filled {
+		svc.filled = nil
+	}
+	if errors.Is(err, queentype.ErrOutOfOrderSequence) || errors.Is(err, queentype.ErrUnknownQueue) || errors.Is(err, queentype.ErrUnknownQueueID) {
+		return nil // another broker is filling the topic, or it was deleted
+	}
+	return err
+}
