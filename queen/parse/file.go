@@ -20,8 +20,11 @@ func File(flag, path string) (string, error) {
 		return "", err
 	}
 	text := strings.TrimRight(string(b), "\r\n")
-	if text == "" || strings.Contains(text, "\x00") {
-		return "", fmt.Errorf("%s: %s must hold 1 byte to 1 MiB of text in UTF-8 or UTF-16", flag, path)
+	switch {
+	case text == "":
+		return "", fmt.Errorf("%s: %s is empty", flag, path)
+	case strings.Contains(text, "\x00"):
+		return "", fmt.Errorf("%s: %s has NUL bytes, as UTF-16 without a byte order mark does; save it as UTF-8", flag, path)
 	}
 	return text, nil
 }
@@ -42,19 +45,11 @@ func FileBytes(flag, path string) ([]byte, error) {
 	case len(b) > fileBytesMax:
 		return nil, fmt.Errorf("%s: %s is larger than 1 MiB", flag, path)
 	}
-	b, err = io.ReadAll(Text(strings.NewReader(missingBOM(b) + string(b))))
+	b, err = io.ReadAll(Text(bytes.NewReader(b)))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s: %w", flag, path, err)
 	}
 	return b, nil
-}
-
-// missingBOM recognizes UTF-16 without a byte order mark by the zero in its first character.
-func missingBOM(b []byte) string {
-	if len(b) < 2 || len(b)%2 != 0 {
-		return ""
-	}
-	return map[int]string{0: "\xfe\xff", 1: "\xff\xfe"}[bytes.IndexByte(b[:2], 0)]
 }
 
 var (

@@ -17,18 +17,27 @@ func TestFileReadsUTF8AndUTF16(t *testing.T) {
 		"\ufeffpä":                          "pä",
 		"\xff\xfep\x00\xe4\x00\r\x00\n\x00": "pä",
 		"\xfe\xff\x00p\x00\xe4":             "pä",
-		"p\x00\xe4\x00":                     "pä",
-		"\x00p\x00\xe4":                     "pä",
-		"\xff\xfep":                         "",
-		"\xff\xfe\x00\x00p\x00\x00\x00":     "",
-		"p\x00x":                            "",
-		"\n":                                "",
 	} {
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := parse.File("--flag", path); got != want || (err == nil) != (want != "") {
+		if got, err := parse.File("--flag", path); got != want || err != nil {
 			t.Errorf("%q: got %q, %v; want %q", content, got, err, want)
+		}
+	}
+	for content, want := range map[string]string{
+		"p\x00\xe4\x00":                 "UTF-16 without a byte order mark",
+		"\x00p\x00\xe4":                 "UTF-16 without a byte order mark",
+		"\xff\xfep":                     "not valid UTF-16",
+		"\xff\xfe\x00\x00p\x00\x00\x00": "save it as UTF-8",
+		"p\x00x":                        "NUL bytes",
+		"\n":                            "is empty",
+	} {
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := parse.File("--flag", path); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %q, %v; want an error with %q", content, got, err, want)
 		}
 	}
 }

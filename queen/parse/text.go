@@ -3,11 +3,12 @@ package parse
 import (
 	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"io"
-	"unicode/utf16"
-	"unicode/utf8"
+	"slices"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // ErrUTF16 reports text that has a UTF-16 byte order mark but is not valid UTF-16.
@@ -20,81 +21,37 @@ func MayStartBOM(c byte) bool { return c == 0xef || c >= 0xfe }
 // Windows tools write both forms. Other input is passed through unchecked. Text blocks until
 // the first byte is available.
 func Text(r io.Reader) io.Reader {
-	in := bufio.NewReader(r)
-	start, err := in.Peek(1)
-	if err == nil && MayStartBOM(start[0]) {
-		start, err = in.Peek(3)
+	in := bufio.NewReader(transform.NewReader(r, transform.Nop)) // repeats an error that Peek consumes
+	if first, err := in.Peek(1); err != nil || !MayStartBOM(first[0]) {
+		return in // BOMOverride waits for three bytes, which would hold back a short first line
 	}
-	var rest io.Reader = in
-	if err != nil { // Peek consumed the error, and a terminal reports EOF only once
-		rest = io.MultiReader(io.LimitReader(in, int64(len(start))), failedReader{err})
-	}
-	skip := func(bom string) bool {
-		found := bytes.HasPrefix(start, []byte(bom))
-		if found {
-			_, _ = io.CopyN(io.Discard, rest, int64(len(bom))) // already buffered
-		}
-		return found
-	}
-	switch {
-	case skip("\ufeff"):
-	case skip("\xff\xfe"):
-		return &utf16Reader{in: bufio.NewReader(rest), order: binary.LittleEndian}
-	case skip("\xfe\xff"):
-		return &utf16Reader{in: bufio.NewReader(rest), order: binary.BigEndian}
-	}
-	return rest
+	mark, _ := in.Peek(2)
+	return transform.NewReader(in, lossless{unicode.BOMOverride(transform.Nop), replacementUnits[string(mark)]})
 }
 
-type failedReader struct{ err error }
+// replacementUnits maps a UTF-16 byte order mark to U+FFFD in that byte order.
+var replacementUnits = map[string]string{"\xff\xfe": "\xfd\xff", "\xfe\xff": "\xff\xfd"}
 
-func (r failedReader) Read([]byte) (int, error) { return 0, r.err }
-
-// utf16Reader converts UTF-16 to UTF-8. Unlike golang.org/x/text it rejects unpaired
-// surrogates, because replacing them could make two different IDs equal.
-type utf16Reader struct {
-	in      *bufio.Reader
-	order   binary.ByteOrder
-	unit    [2]byte
-	decoded bytes.Buffer
-	err     error
+// lossless fails where a UTF-16 decoder writes a U+FFFD that the input does not have. Replacing
+// invalid text could make two different IDs equal.
+type lossless struct {
+	transform.Transformer
+	replacementUnit string // empty unless the input is UTF-16
 }
 
-func (u *utf16Reader) Read(p []byte) (int, error) {
-	for u.err == nil && u.decoded.Len() < len(p) && (u.decoded.Len() == 0 || u.in.Buffered() > 0) {
-		var r rune
-		r, u.err = u.readRune()
-		if u.err == nil {
-			u.decoded.WriteRune(r)
+func (l lossless) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	nDst, nSrc, err = l.Transformer.Transform(dst, src, atEOF)
+	replaced := bytes.Count(dst[:nDst], []byte("\ufffd"))
+	if replaced == 0 || l.replacementUnit == "" {
+		return nDst, nSrc, err
+	}
+	for unit := range slices.Chunk(src[:nSrc], 2) {
+		if string(unit) == l.replacementUnit {
+			replaced--
 		}
 	}
-	if u.decoded.Len() == 0 {
-		return 0, u.err
+	if replaced > 0 {
+		return bytes.Index(dst, []byte("\ufffd")), nSrc, ErrUTF16
 	}
-	return u.decoded.Read(p)
-}
-
-func (u *utf16Reader) readRune() (rune, error) {
-	first, err := u.readUnit()
-	if err != nil || !utf16.IsSurrogate(first) {
-		return first, err
-	}
-	second, err := u.readUnit()
-	if err != nil && !errors.Is(err, io.EOF) {
-		return 0, err
-	}
-	if r := utf16.DecodeRune(first, second); r != utf8.RuneError {
-		return r, nil
-	}
-	return 0, ErrUTF16
-}
-
-func (u *utf16Reader) readUnit() (rune, error) {
-	switch _, err := io.ReadFull(u.in, u.unit[:]); {
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		return 0, ErrUTF16
-	case err != nil:
-		return 0, err
-	}
-	return rune(u.order.Uint16(u.unit[:])), nil
+	return nDst, nSrc, err
 }

@@ -8,6 +8,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // The sample ends at either limit.
@@ -99,7 +101,7 @@ func (r *Reader) chooseHeader() (row, error) {
 		return row{}, err
 	}
 	if at > 0 {
-		r.notify("the header is on line %d; skipped %s above it, starting with %s", rows[at].line, count(at, "row"), rows[0].excerpt())
+		r.notify("the header is on line %d; skipped %s above it, starting with %s", rows[at].line, english.Plural(at, "row", ""), rows[0].excerpt())
 	}
 	return rows[at].row, nil
 }

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"golang.org/x/text/encoding"
 
 	"queenmq/cmd/queen/internal/msgfile"
@@ -128,7 +129,7 @@ func (r *Reader) checkRow(data row) error {
 		orHeader = "; if the header is on another line, use --csv-header"
 	}
 	ragged := func(fix string) error {
-		return errorAt(data.line, "the row has %s separated by %s, but %s has %d; %s%s", count(cells, "cell"), describe(r.separator), source, columns, fix, orHeader)
+		return errorAt(data.line, "the row has %s separated by %s, but %s has %d; %s%s", english.Plural(cells, "cell", ""), describe(r.separator), source, columns, fix, orHeader)
 	}
 	switch {
 	case cells > columns && slices.ContainsFunc(data.cells[columns:], hasText):
@@ -188,10 +189,3 @@ func (r *Reader) notify(format string, args ...any) {
 }
 
 func hasText(cell string) bool { return strings.TrimSpace(cell) != "" }
-
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
-}

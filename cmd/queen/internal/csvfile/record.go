@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"queenmq/cmd/queen/internal/msgfile"
 	"queenmq/queen/parse"
@@ -50,27 +52,17 @@ type recordReader struct {
 	decoded bool // from Options.Encoding, whose decoder replaces invalid bytes with U+FFFD
 	line    int  // of the next byte
 	afterCR bool
-	err     error         // the first read error; a terminal reports EOF only once
+	err     error         // the first read error
 	cells   *bufio.Reader // reused by split
 }
 
 func newRecordReader(in io.Reader, enc encoding.Encoding) *recordReader {
-	r := &recordReader{line: 1, cells: bufio.NewReader(nil)}
-	if enc != nil {
-		buffered := bufio.NewReader(in)
-		start, _ := buffered.Peek(3) // the next read reports the error
-		in = buffered
-		r.decoded = !hasByteOrderMark(start)
-		if r.decoded {
-			in = enc.NewDecoder().Reader(in)
-		}
+	if enc == nil {
+		in = parse.Text(in)
+	} else {
+		in = transform.NewReader(in, unicode.BOMOverride(enc.NewDecoder()))
 	}
-	r.in = bufio.NewReaderSize(parse.Text(in), 64<<10)
-	return r
-}
-
-func hasByteOrderMark(start []byte) bool {
-	return bytes.HasPrefix(start, []byte("\ufeff")) || bytes.HasPrefix(start, []byte("\xff\xfe")) || bytes.HasPrefix(start, []byte("\xfe\xff"))
+	return &recordReader{in: bufio.NewReaderSize(in, 64<<10), decoded: enc != nil, line: 1, cells: bufio.NewReader(nil)}
 }
 
 // readByte counts LF, CR and CRLF as one line each. It leaves its error in r.err.
@@ -135,7 +127,7 @@ func (r *recordReader) checkText(rec record) error {
 		case c == 0:
 			return errorAt(rec.lineOf(at), "the row has a NUL byte; if the file is UTF-16 without a byte order mark, use --csv-encoding utf-16le or utf-16be")
 		case c == utf8.RuneError && r.decoded:
-			return errorAt(rec.lineOf(at), "the row has bytes that are not valid in the encoding that --csv-encoding names")
+			return errorAt(rec.lineOf(at), "the row has bytes that are not valid in the encoding that --csv-encoding names, or the character U+FFFD; name another encoding, or leave the flag out")
 		case c == utf8.RuneError && size == 1:
 			return errorAt(rec.lineOf(at), "%q is not UTF-8; save the file as CSV UTF-8, or name its encoding, as in --csv-encoding windows-1252",
 				rec.text[max(0, at-20):min(len(rec.text), at+20)])
