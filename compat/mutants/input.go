@@ -9,7 +9,7 @@ func init() {
 	const msgfile = "cmd/queen/internal/msgfile/"
 	add("epoch seconds read as milliseconds", "TestTime", "queen/parse/time.go", "n != 0 && n < epochMillisMin", "false")
 	add("duration rounded silently", "TestDuration", "queen/parse/duration.go", "d%unit != 0", "false")
-	add("unpaired surrogate replaced", "TestText", "queen/parse/text.go", "r != utf8.RuneError", "utf8.ValidRune(r)")
-	add("raw bytes lose carriage returns", "TestFilesAsPeopleSaveThem", msgfile+"reader.go", "r.format == Lines", "true")
+	add("unpaired surrogate replaced", "TestText", "queen/parse/text.go", "replaced > 0", "false")
+	add("raw bytes lose carriage returns", "TestFilesAsPeopleSaveThem", msgfile+"reader.go", "format != Bytes", "true")
 	add("null accepted as an id", "TestField", msgfile+"field.go", "!identifier.Match(value)", "false")
 }

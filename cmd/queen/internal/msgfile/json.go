@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 )
@@ -17,7 +18,7 @@ func (r *Reader) nextValue() ([]byte, error) {
 	if _, err := r.skipSpace(); err != nil {
 		return nil, err
 	}
-	return r.readValue("\r\n")
+	return r.readValue("\n")
 }
 
 func (r *Reader) nextElement() ([]byte, error) {
@@ -29,11 +30,21 @@ func (r *Reader) nextElement() ([]byte, error) {
 		case err != nil:
 			return nil, err
 		case r.separator == 0 && c != '[', r.separator == ']':
-			return nil, errors.New("the input is not a single JSON array; remove --split-array")
+			text, _ := r.in.Peek(r.in.Buffered())
+			text, _, _ = bytes.Cut(text, []byte("\n"))
+			return nil, fmt.Errorf("the input is not a single JSON array; delete %.40q and all else outside the array, or for JSON lines remove --split-array", text)
 		}
 		// c is the opening bracket, or the separator at which readValue stopped.
 		r.separator, _ = r.in.ReadByte()
-		if next, err := r.skipSpace(); err == nil && c != ']' && (c != '[' || next != ']') {
+		line := r.line
+		switch next, err := r.skipSpace(); {
+		case err != nil, c == ']', c == '[' && next == ']':
+		case next == ']':
+			r.start = line
+			return nil, errors.New("the array has a comma after its last element; remove the comma")
+		case next == ',':
+			return nil, errors.New("the array has a comma with no element before it; remove the comma")
+		default:
 			return r.readValue(",]")
 		}
 	}
@@ -42,20 +53,19 @@ func (r *Reader) nextElement() ([]byte, error) {
 // skipSpace skips to the next value and returns its first byte without consuming it. It also
 // skips the byte order marks and DOS end-of-file marks that concatenated files contain.
 func (r *Reader) skipSpace() (byte, error) {
-	for previous := rune(0); ; {
+	for {
 		r.start = r.line
 		c, _, err := r.in.ReadRune()
 		switch {
 		case err != nil:
 			return 0, err
-		case c == '\r', c == '\n' && previous != '\r':
+		case c == '\n':
 			r.line++
-		case !strings.ContainsRune(" \t\n\ufeff\x1a", c):
+		case !strings.ContainsRune(" \t\ufeff\x1a", c):
 			_ = r.in.UnreadRune() // cannot fail after ReadRune
 			first, _ := r.in.Peek(1)
 			return first[0], nil
 		}
-		previous = c
 	}
 }
 
@@ -95,7 +105,7 @@ func (r *Reader) readValue(stop string) ([]byte, error) {
 // checkValue validates a value. It compacts one that spans lines, so that pretty-printing a
 // file does not change its messages. A value on one line is kept byte for byte.
 func (r *Reader) checkValue(value []byte) ([]byte, error) {
-	value = bytes.TrimRight(value, " \t\r\n\x1a")
+	value = bytes.TrimRight(value, " \t\n\x1a")
 	first, _, spansLines := bytes.Cut(value, []byte("\n"))
 	if err := CheckSignature(value); err != nil {
 		return nil, err
@@ -115,6 +125,9 @@ func (r *Reader) checkValue(value []byte) ([]byte, error) {
 	return compact.Bytes(), err
 }
 
+// trailingComma matches text that stops being JSON at a comma that nothing follows.
+var trailingComma = regexp.MustCompile(`(,\s*[}\]]|[}\]]\s*,)$`)
+
 func (r *Reader) syntaxError(value, firstLine []byte) error {
 	if r.format == JSON && !bytes.ContainsAny(value[:1], `{["`) {
 		return fmt.Errorf("%.60q is not JSON; for CSV, use --csv; to push lines of text, use queen produce, --text or --bytes", firstLine)
@@ -123,6 +136,9 @@ func (r *Reader) syntaxError(value, firstLine []byte) error {
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		if lines := bytes.Count(value[:syntax.Offset], []byte("\n")); lines > 0 {
 			err = fmt.Errorf("%w on line %d", err, r.start+lines)
+		}
+		if trailingComma.Match(value[:syntax.Offset]) && strings.HasPrefix(syntax.Error(), "invalid character") {
+			err = fmt.Errorf("%w; remove the trailing comma", err)
 		}
 	}
 	if r.format == JSON && value[0] == '"' {

@@ -10,11 +10,13 @@ import (
 	"fmt"
 	"io"
 
+	"golang.org/x/text/transform"
+
 	"queenmq/queen/parse"
 )
 
 // Format says how messages are separated. All formats except Bytes accept a byte order mark,
-// UTF-16 and CRLF.
+// UTF-16, and lines that end in CRLF or CR.
 type Format int
 
 // The formats.
@@ -43,10 +45,12 @@ type Reader struct {
 
 // NewReader returns a Reader. It may block until the first byte is available.
 func NewReader(r io.Reader, format Format) *Reader {
+	var lineEnds transform.Transformer = transform.Nop
 	if format != Bytes {
-		r = parse.Text(r)
+		r, lineEnds = parse.Text(r), &lineFeeds{}
 	}
-	return &Reader{in: bufio.NewReaderSize(&stickyReader{r: r}, 64<<10), format: format, line: 1}
+	// A transform.Reader repeats the first error. A terminal reports EOF once and then blocks again.
+	return &Reader{in: bufio.NewReaderSize(transform.NewReader(r, lineEnds), 64<<10), format: format, line: 1}
 }
 
 // Line returns the line on which the last message, or the one that failed, starts.
@@ -77,22 +81,26 @@ func (r *Reader) nextLine() (line []byte, err error) {
 		return nil, err
 	}
 	r.line++
-	line = bytes.TrimSuffix(line, []byte("\n"))
-	if r.format == Lines {
-		line = bytes.TrimSuffix(line, []byte("\r"))
-	}
-	return line, nil
+	return bytes.TrimSuffix(line, []byte("\n")), nil
 }
 
-// stickyReader repeats the first error. A terminal reports EOF once and then blocks again.
-type stickyReader struct {
-	r   io.Reader
-	err error
+// lineFeeds converts CRLF and CR to LF. It does not wait for the byte after a CR.
+type lineFeeds struct {
+	transform.NopResetter
+	afterCR bool
 }
 
-func (s *stickyReader) Read(p []byte) (n int, _ error) {
-	if s.err == nil {
-		n, s.err = s.r.Read(p)
+func (l *lineFeeds) Transform(dst, src []byte, _ bool) (nDst, nSrc int, err error) {
+	for i, c := range src {
+		switch {
+		case nDst == len(dst):
+			return nDst, i, transform.ErrShortDst
+		case c == '\r':
+			dst[nDst], nDst = '\n', nDst+1
+		case c != '\n' || !l.afterCR:
+			dst[nDst], nDst = c, nDst+1
+		}
+		l.afterCR = c == '\r'
 	}
-	return n, s.err
+	return nDst, len(src), nil
 }

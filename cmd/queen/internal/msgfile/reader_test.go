@@ -38,7 +38,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	}
 	for _, input := range []string{
 		a + "\n" + b, "\n" + a + " \n\t\n" + b + "\n\n", "\ufeff" + a + "\r\n\ufeff" + b + "\r\n\x1a", a + "\r" + b + "\r",
-		pretty + "\n[\n1,\n2\n]\n", string(wide),
+		pretty + "\n[\n1,\n2\n]\n", string(wide), strings.ReplaceAll(pretty, "\n", "") + "\r" + b,
 	} {
 		f(JSON, input, a, b)
 	}
@@ -47,6 +47,9 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	f(JSONArray, "\ufeff[\n"+pretty+",\n"+b+", 3\n]\n", a, b, "3")
 	f(JSONArray, "[ ]")
 	f(Lines, "\ufeffa\r\n\r\nb", "a", "", "b")
+	f(Lines, "a\rb\rc\r", "a", "b", "c")
+	f(Lines, "a\r\rb\n\rc", "a", "", "b", "", "c")
+	f(Lines, strings.Repeat("ab\r\n", 5000)[1:], append([]string{"b"}, slices.Repeat([]string{"ab"}, 4999)...)...)
 	f(Lines, string(wide), a, b)
 	f(Bytes, "\ufeffa\r\n\r\n\n\xff\r", "\ufeffa\r", "\r", "", "\xff\r")
 }
@@ -69,8 +72,14 @@ func TestErrorsNameTheLineAndTheCause(t *testing.T) {
 	f(JSON, "\x1f\x8b\x08", 1, "gunzip")
 	f(JSONArray, "{}", 1, "remove --split-array")
 	f(JSONArray, "[1]\n[2]", 2, "remove --split-array")
+	f(JSONArray, "// today\n[1]", 1, `delete "// today"`)
 	f(JSONArray, "[1,\n2", 2, "truncated")
-	f(JSONArray, "[1,]", 1, "not JSON")
+	f(JSONArray, "[1,]", 1, "comma after its last element")
+	f(JSONArray, "[\r1,\r2,\r\r]", 3, "comma after its last element")
+	f(JSONArray, "[1,\n,2]", 2, "comma with no element")
+	f(JSONArray, "[,]", 1, "comma with no element")
+	f(JSONArray, "[{\"a\":1,\n}]", 1, "on line 2; remove the trailing comma")
+	f(JSON, "{},\n{}", 1, "remove the trailing comma")
 }
 
 func TestField(t *testing.T) {
