@@ -17,7 +17,7 @@ import (
 // Load reads a file. Errors start with flag, which names it. The result has no Seeds if the file
 // has no bootstrap.servers.
 func Load(flag, path string) (kafkaread.Config, error) {
-	text, err := parse.FileBytes(flag, path)
+	text, err := parse.File(flag, path)
 	if err != nil {
 		return kafkaread.Config{}, err
 	}
@@ -28,7 +28,7 @@ func Load(flag, path string) (kafkaread.Config, error) {
 	return cfg, nil
 }
 
-func configure(text []byte) (cfg kafkaread.Config, err error) {
+func configure(text string) (cfg kafkaread.Config, err error) {
 	p, err := readProperties(text)
 	if err != nil {
 		return cfg, err
@@ -36,7 +36,7 @@ func configure(text []byte) (cfg kafkaread.Config, err error) {
 	protocol, explicit := p.lookup("security.protocol")
 	protocol = strings.ToUpper(protocol)
 	if explicit && !slices.Contains([]string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, protocol) {
-		return cfg, p.errorf("security.protocol", "must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, without quotes or a comment")
+		return cfg, settingError("security.protocol", "must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, without quotes or a comment")
 	}
 	if err := p.checkUsable(explicit); err != nil {
 		return cfg, err
@@ -54,10 +54,10 @@ func configure(text []byte) (cfg kafkaread.Config, err error) {
 		return cfg, err
 	}
 	// Like Kafka's clients, ignore the settings of a layer that security.protocol leaves out.
-	for _, e := range p.entries {
-		unusedLayer := !useTLS && strings.Contains(e.key, "ssl.") || !useSASL && strings.Contains(e.key, "sasl.")
-		if securityKey.MatchString(e.key) && !p.used[e.key] && e.value != "" && !unusedLayer && !harmless.MatchString(e.key) {
-			return cfg, p.errorf(e.key, "is not supported, or does not fit the other settings; remove it if the cluster can be reached without it")
+	for _, key := range p.keys {
+		unusedLayer := !useTLS && strings.Contains(key, "ssl.") || !useSASL && strings.Contains(key, "sasl.")
+		if securityKey.MatchString(key) && !p.used[key] && p.values[key] != "" && !unusedLayer && !harmless.MatchString(key) {
+			return cfg, settingError(key, "is not supported, or does not fit the other settings; remove it if the cluster can be reached without it")
 		}
 	}
 	return cfg, nil
@@ -77,17 +77,17 @@ var (
 // checkUsable refuses a file whose settings would otherwise have no effect.
 func (p *properties) checkUsable(hasProtocol bool) error {
 	relevant := false
-	for _, e := range p.entries {
-		security, address := securityKey.MatchString(e.key), e.key == "bootstrap.servers" || e.key == "metadata.broker.list"
-		relevant = relevant || security || address || e.key == "client.id"
+	for _, key := range p.keys {
+		security, address := securityKey.MatchString(key), key == "bootstrap.servers" || key == "metadata.broker.list"
+		relevant = relevant || security || address || key == "client.id"
 		switch {
-		case (security || address) && placeholder.MatchString(e.value):
-			return p.errorf(e.key, "has a placeholder, and config providers are not supported; write the value into the file")
+		case (security || address) && placeholder.MatchString(p.values[key]):
+			return settingError(key, "has a placeholder, and config providers are not supported; write the value into the file")
 		case hasProtocol:
-		case security && e.value != "":
-			return p.errorf(e.key, "has no effect without security.protocol; set that to SSL, SASL_SSL or SASL_PLAINTEXT")
-		case prefixedKey.MatchString(e.key):
-			return p.errorf(e.key, "has a prefix; copy the settings of that client to a file of their own, without the prefix")
+		case security && p.values[key] != "":
+			return settingError(key, "has no effect without security.protocol; set that to SSL, SASL_SSL or SASL_PLAINTEXT")
+		case prefixedKey.MatchString(key):
+			return settingError(key, "has a prefix; copy the settings of that client to a file of their own, without the prefix")
 		}
 	}
 	if !relevant {
@@ -102,7 +102,7 @@ func (p *properties) seeds(protocol string) (seeds []string, err error) {
 		// Kafka ignores the scheme, but one that promises more than security.protocol is a mistake.
 		address, err := parse.HostPort(item, "kafka", "plaintext", strings.ToLower(protocol))
 		if err != nil || !hostPort.MatchString(address) {
-			return nil, p.errorf(key, "must be a list of HOST:PORT with commas, without quotes or a comment; a scheme must match security.protocol")
+			return nil, settingError(key, "must be a list of HOST:PORT with commas, without quotes or a comment; a scheme must match security.protocol")
 		}
 		seeds = append(seeds, address)
 	}

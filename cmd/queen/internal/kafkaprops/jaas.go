@@ -1,6 +1,7 @@
 package kafkaprops
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -13,6 +14,8 @@ var (
 	jaasStart  = regexp.MustCompile(`^([\w.$]+)\s+(?i:required|requisite|sufficient|optional)`)
 	jaasOption = regexp.MustCompile(`^\s*([\pL_$][\pL\w.$-]*|"[^"]+")\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([\w.$*-]+))`)
 	jaasEscape = regexp.MustCompile(`\\.`)
+
+	jaasControls = map[string]string{`\t`: "\t", `\n`: "\n", `\r`: "\r", `\f`: "\f", `\u`: `\u`}
 )
 
 // jaas is the login module in sasl.jaas.config.
@@ -27,7 +30,7 @@ func (p *properties) jaas() (*jaas, error) {
 	if text == "" {
 		return j, nil
 	}
-	malformed := p.errorf(jaasKey, `must have the form: CLASS required NAME="VALUE" NAME="VALUE"; use straight quotes, and end each line but the last with a backslash`)
+	malformed := settingError(jaasKey, `must have the form: CLASS required NAME="VALUE" NAME="VALUE"; use straight quotes, and end each line but the last with a backslash`)
 	start := jaasStart.FindStringSubmatch(text)
 	if start == nil {
 		return nil, malformed
@@ -35,8 +38,7 @@ func (p *properties) jaas() (*jaas, error) {
 	j.module, text = start[1][strings.LastIndex(start[1], ".")+1:], text[len(start[0]):]
 	for m := jaasOption.FindStringSubmatch(text); m != nil; m = jaasOption.FindStringSubmatch(text) {
 		j.options[strings.Trim(m[1], `"`)] = jaasEscape.ReplaceAllStringFunc(m[2]+m[3]+m[4], func(escape string) string {
-			plain, _ := unescape(escape)
-			return plain
+			return cmp.Or(jaasControls[escape], escape[1:])
 		})
 		text = text[len(m[0]):]
 	}
@@ -58,10 +60,10 @@ func (j *jaas) take(names ...string) (value string) {
 }
 
 // checkAllTaken refuses the options that OAUTHBEARER did not use, because they may change the token.
-func (j *jaas) checkAllTaken(p *properties) error {
+func (j *jaas) checkAllTaken() error {
 	j.take("serviceName", "debug")
 	if names := slices.Sorted(maps.Keys(j.options)); len(names) > 0 {
-		return p.errorf(jaasKey, "has the option %q, which is not supported with OAUTHBEARER; remove it if a token can be had without it", names[0])
+		return settingError(jaasKey, "has the option %q, which is not supported with OAUTHBEARER; remove it if a token can be had without it", names[0])
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ var oauthChoices = map[string]*regexp.Regexp{
 func (p *properties) oauthMechanism(j *jaas) (sasl.Mechanism, error) {
 	for key, supported := range oauthChoices {
 		if value := p.get(key); value != "" && !supported.MatchString(value) {
-			return nil, p.errorf(key, "selects a way to get tokens that is not supported; use client credentials, or set %s=file:///PATH to a file that holds a token", endpointKey)
+			return nil, settingError(key, "selects a way to get tokens that is not supported; use client credentials, or set %s=file:///PATH to a file that holds a token", endpointKey)
 		}
 	}
 	extensions := make(map[string]string)
@@ -84,7 +84,7 @@ func (p *properties) tokenSource(j *jaas) (func(context.Context) (string, error)
 		}, err
 	}
 	if err != nil || endpoint.Scheme != "https" && endpoint.Scheme != "http" || endpoint.Host == "" {
-		return nil, p.errorf(endpointKey, "must be the https URL of a token endpoint, or file:///PATH for a file that holds a token; or give the token in sasl.oauthbearer.token")
+		return nil, settingError(endpointKey, "must be the https URL of a token endpoint, or file:///PATH for a file that holds a token; or give the token in sasl.oauthbearer.token")
 	}
 	c := &clientCredentials{
 		endpoint: endpoint,
@@ -93,7 +93,7 @@ func (p *properties) tokenSource(j *jaas) (func(context.Context) (string, error)
 		form:     url.Values{"grant_type": {"client_credentials"}},
 	}
 	if c.id == "" || c.secret == "" {
-		return nil, p.errorf(endpointKey, "needs clientId and clientSecret in sasl.jaas.config, or sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret")
+		return nil, settingError(endpointKey, "needs clientId and clientSecret in sasl.jaas.config, or sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret")
 	}
 	if strings.EqualFold(p.get("sasl.oauthbearer.header.urlencode"), "true") {
 		c.id, c.secret = url.QueryEscape(c.id), url.QueryEscape(c.secret)

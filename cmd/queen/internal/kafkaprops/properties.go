@@ -3,30 +3,24 @@ package kafkaprops
 import (
 	"fmt"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	javaprops "github.com/magiconair/properties"
 )
 
-type entry struct {
-	key, value string
-	line       int
-}
-
-// properties holds the entries of a file, and remembers which were read.
+// properties holds the settings of a file, and remembers which were read.
 type properties struct {
-	entries []entry // the last one of a key counts
-	used    map[string]bool
+	keys   []string // in the order of the file
+	values map[string]string
+	used   map[string]bool
 }
 
 // lookup returns the value of a key, and whether the file has it.
 func (p *properties) lookup(key string) (string, bool) {
 	p.used[key] = true
-	e, ok := p.find(key)
-	return e.value, ok
+	value, ok := p.values[key]
+	return value, ok
 }
 
 func (p *properties) get(key string) string {
@@ -37,35 +31,23 @@ func (p *properties) get(key string) string {
 // first returns the first of several names of a setting that has a value, or else the first name.
 func (p *properties) first(keys ...string) string {
 	for _, key := range keys {
-		if e, _ := p.find(key); e.value != "" {
+		if p.values[key] != "" {
 			return key
 		}
 	}
 	return keys[0]
 }
 
-func (p *properties) find(key string) (entry, bool) {
-	for _, e := range slices.Backward(p.entries) {
-		if e.key == key {
-			return e, true
-		}
-	}
-	return entry{}, false
-}
-
-// errorf returns an error about a setting. Its value must stay out of it.
-func (p *properties) errorf(key, format string, args ...any) error {
-	if e, ok := p.find(key); ok {
-		key = fmt.Sprintf("line %d: %s", e.line, key)
-	}
+// settingError returns an error about a setting. Its value must stay out of it.
+func settingError(key, format string, args ...any) error {
 	return fmt.Errorf("%s %s", key, fmt.Sprintf(format, args...))
 }
 
 var (
-	lineBreak = regexp.MustCompile(`\r\n|\r|\n`)
-	// A setting is a name, and a value after =, : or a space.
-	setting       = regexp.MustCompile(`(?s)^([^=:\s\p{Z}]*)[\s\p{Z}]*[=:]?(.*)$`)
-	keySeparators = strings.NewReplacer("_", ".", "-", ".", "\ufeff", "", "\u200b", "")
+	// lineEnd matches what the library misreads after the backslash of a continued line.
+	lineEnd = regexp.MustCompile(`[ \t]*(\r\n?|\n|$)`)
+	// keySpellings keeps a setting such as SECURITY_PROTOCOL from being ignored as unknown.
+	keySpellings = strings.NewReplacer("_", ".", "-", ".", "\ufeff", "", "\u200b", "")
 
 	librdkafkaOnly = regexp.MustCompile(`(?m)^\s*(sasl\.(username|password|mechanisms|oauthbearer\.method)|ssl\.(ca|certificate|key)\.(location|pem))\s*=`)
 	javaOnly       = regexp.MustCompile(`(?m)^\s*(sasl\.jaas\.config|ssl\.truststore\.)`)
@@ -73,66 +55,29 @@ var (
 
 // readProperties reads the format of java.util.Properties. librdkafka's files look the same, but a
 // backslash has no meaning in them, so their settings decide which rule applies.
-func readProperties(data []byte) (*properties, error) {
-	text := string(data)
-	if !utf8.Valid(data) { // ISO 8859-1, which Java assumes
-		runes := make([]rune, len(data))
-		for i, b := range data {
-			runes[i] = rune(b)
-		}
-		text = string(runes)
+func readProperties(text string) (*properties, error) {
+	text = lineEnd.ReplaceAllString(text, "\n")
+	if librdkafkaOnly.MatchString(text) && !javaOnly.MatchString(text) {
+		text = strings.ReplaceAll(text, `\`, `\\`)
 	}
-	lines := lineBreak.Split(text, -1)
-	text = strings.Join(lines, "\n")
-	escapes := javaOnly.MatchString(text) || !librdkafkaOnly.MatchString(text)
-	p := &properties{used: make(map[string]bool)}
-	for i := 0; i < len(lines); i++ {
-		line, number := strings.TrimSpace(strings.TrimLeft(lines[i], "\ufeff")), i+1
-		if line == "" || line[0] == '#' || line[0] == '!' {
-			continue
+	loader := javaprops.Loader{Encoding: javaprops.UTF8, DisableExpansion: true}
+	if !utf8.ValidString(text) {
+		loader.Encoding = javaprops.ISO_8859_1 // as Java assumes
+	}
+	file, err := loader.LoadBytes([]byte(text))
+	if err != nil { // it may quote a secret, so keep only its line number
+		line := 0
+		_, _ = fmt.Sscanf(err.Error(), "properties: Line %d:", &line)
+		return nil, fmt.Errorf(`line %d has no name before its value, or \u without four hexadecimal digits; write a backslash as \\`, line)
+	}
+	p := &properties{values: make(map[string]string), used: make(map[string]bool)}
+	for _, name := range file.Keys() {
+		key, value := keySpellings.Replace(strings.ToLower(strings.TrimSpace(name))), file.GetString(name, "")
+		if securityKey.MatchString(key) && strings.ContainsRune(value, utf8.RuneError) {
+			return nil, settingError(key, `has a damaged character, or one written as a pair of \u escapes; write the character itself, in UTF-8`)
 		}
-		for escapes && (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1 {
-			line = line[:len(line)-1]
-			if i+1 < len(lines) {
-				i++
-				line += strings.TrimSpace(lines[i])
-			}
-		}
-		parts := setting.FindStringSubmatch(line)
-		e := entry{key: keySeparators.Replace(strings.ToLower(parts[1])), value: parts[2], line: number}
-		if escapes {
-			var ok bool
-			e.value, ok = unescape(e.value)
-			if !ok && securityKey.MatchString(e.key) {
-				return nil, fmt.Errorf(`line %d has \u without four hexadecimal digits; write a backslash as \\`, number)
-			}
-		}
-		e.value = strings.TrimFunc(e.value, unicode.IsSpace) // as Kafka does, even for passwords
-		p.entries = append(p.entries, e)
+		p.keys = append(p.keys, key)
+		p.values[key] = strings.TrimSpace(value) // as Kafka does, even for passwords
 	}
 	return p, nil
-}
-
-// unescape replaces Java's escapes. It reports false for a malformed \u.
-func unescape(s string) (string, bool) {
-	var units []uint16 // \u gives UTF-16
-	for runes := []rune(s); len(runes) > 0; runes = runes[1:] {
-		r := runes[0]
-		if r == '\\' && len(runes) > 1 {
-			runes = runes[1:]
-			r = runes[0]
-			if i := strings.IndexRune("tnrf", r); i >= 0 {
-				r = rune("\t\n\r\f"[i])
-			} else if r == 'u' {
-				unit, err := strconv.ParseUint(string(runes[1:min(5, len(runes))]), 16, 16)
-				if err != nil || len(runes) < 5 {
-					return s, false
-				}
-				units, runes = append(units, uint16(unit)), runes[4:]
-				continue
-			}
-		}
-		units = utf16.AppendRune(units, r)
-	}
-	return string(utf16.Decode(units)), true
 }

@@ -14,17 +14,17 @@ func (p *properties) mechanism() (m sasl.Mechanism, err error) {
 	key := p.first("sasl.mechanism", "sasl.mechanisms")
 	name := strings.ToUpper(p.get(key))
 	if !slices.Contains([]string{"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"}, name) {
-		return nil, p.errorf(key, "must be SCRAM-SHA-256, SCRAM-SHA-512, PLAIN or OAUTHBEARER; Kerberos, which is Kafka's default, and AWS IAM are not supported")
+		return nil, settingError(key, "must be SCRAM-SHA-256, SCRAM-SHA-512, PLAIN or OAUTHBEARER; Kerberos, which is Kafka's default, and AWS IAM are not supported")
 	}
 	j, err := p.jaas()
 	switch {
 	case err != nil:
 		return nil, err
 	case !slices.Contains([]string{"", "PlainLoginModule", "ScramLoginModule", "OAuthBearerLoginModule"}, j.module):
-		return nil, p.errorf(jaasKey, "must name Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule")
+		return nil, settingError(jaasKey, "must name Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule")
 	case name == "OAUTHBEARER":
 		m, err = p.oauthMechanism(j)
-		return m, cmp.Or(err, j.checkAllTaken(p))
+		return m, cmp.Or(err, j.checkAllTaken())
 	}
 	// Kafka's client ignores other options here, such as the user_NAME of a broker's login.
 	return p.passwordMechanism(name, j)
@@ -39,7 +39,7 @@ func (p *properties) passwordMechanism(name string, j *jaas) (sasl.Mechanism, er
 	}
 	switch {
 	case user == "" || password == "":
-		return nil, p.errorf(p.first("sasl.mechanism", "sasl.mechanisms"), "needs username and password in sasl.jaas.config, or sasl.username and sasl.password")
+		return nil, settingError(p.first("sasl.mechanism", "sasl.mechanisms"), "needs username and password in sasl.jaas.config, or sasl.username and sasl.password")
 	case name == "PLAIN":
 		return plain.Auth{User: user, Pass: password}.AsMechanism(), nil
 	}

@@ -28,7 +28,7 @@ func (p *properties) authorities() (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(inlinePEM(value)) {
-		return nil, p.errorf(key, "holds no PEM certificate")
+		return nil, settingError(key, "holds no PEM certificate")
 	}
 	return pool, nil
 }
@@ -51,11 +51,11 @@ func readAuthorities(key, path, password string) (*x509.CertPool, error) {
 		return nil, err
 	}
 	if isJKS(data) {
-		store, err := readJKS(data, password)
+		certs, err := jksAuthorities(data, password)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %s %w", key, path, err)
 		}
-		return poolOf(store.trusted), nil
+		return poolOf(certs), nil
 	}
 	certs, err := tlsfile.Authorities(tlsfile.File{Flag: key, Path: path, Password: password, PasswordSetting: "ssl.truststore.password"})
 	return poolOf(certs), err
@@ -80,7 +80,7 @@ func (p *properties) keyPair() (*tls.Certificate, error) {
 		key := p.first("ssl.keystore.key", "ssl.key.pem")
 		pair, err := tls.X509KeyPair(inlinePEM(cert), inlinePEM(p.get(key)))
 		if err != nil {
-			return nil, p.errorf(certKey, "and %s must be a certificate and its key in PEM; remove a passphrase from the key with openssl pkey", key)
+			return nil, settingError(certKey, "and %s must be a certificate and its key in PEM; remove a passphrase from the key with openssl pkey", key)
 		}
 		return &pair, nil
 	}

@@ -15,7 +15,7 @@ func (p *properties) tlsConfig() (cfg *tls.Config, err error) {
 	cfg = &tls.Config{MinVersion: tls.VersionTLS12}
 	for _, key := range []string{"ssl.truststore.type", "ssl.keystore.type"} { // the content decides among these
 		if !slices.Contains([]string{"", "JKS", "PKCS12", "PEM"}, strings.ToUpper(p.get(key))) {
-			return nil, p.errorf(key, "must be JKS, PKCS12 or PEM; convert the file with keytool -importkeystore -deststoretype PKCS12")
+			return nil, settingError(key, "must be JKS, PKCS12 or PEM; convert the file with keytool -importkeystore -deststoretype PKCS12")
 		}
 	}
 	cfg.RootCAs, err = p.authorities()
@@ -37,7 +37,7 @@ func (p *properties) limitVersions(cfg *tls.Config) error {
 	case "TLSV1.2":
 		cfg.MaxVersion = tls.VersionTLS12
 	default:
-		return p.errorf("ssl.protocol", "must be TLSv1.2 or TLSv1.3")
+		return settingError("ssl.protocol", "must be TLSv1.2 or TLSv1.3")
 	}
 	if !slices.Contains(enabled, "TLSV1.3") {
 		cfg.MaxVersion = tls.VersionTLS12
@@ -45,7 +45,7 @@ func (p *properties) limitVersions(cfg *tls.Config) error {
 	if !slices.Contains(enabled, "TLSV1.2") {
 		cfg.MinVersion = tls.VersionTLS13
 		if cfg.MaxVersion != 0 {
-			return p.errorf("ssl.enabled.protocols", "must include TLSv1.2 or TLSv1.3, and fit ssl.protocol")
+			return settingError("ssl.enabled.protocols", "must include TLSv1.2 or TLSv1.3, and fit ssl.protocol")
 		}
 	}
 	return nil
@@ -64,7 +64,7 @@ func (p *properties) limitCiphers(cfg *tls.Config) error {
 		}
 	}
 	if cfg.CipherSuites == nil {
-		return p.errorf("ssl.cipher.suites", "names no supported suite; use standard names with commas, such as TLS_AES_256_GCM_SHA384")
+		return settingError("ssl.cipher.suites", "names no supported suite; use standard names with commas, such as TLS_AES_256_GCM_SHA384")
 	}
 	if !hasTLS13 {
 		cfg.MaxVersion = tls.VersionTLS12
@@ -84,7 +84,7 @@ func (p *properties) setVerification(cfg *tls.Config) error {
 	verify, err := parse.Bool(cmp.Or(p.get(verifyKey), "true"))
 	switch {
 	case err != nil:
-		return p.errorf(verifyKey, "must be true or false")
+		return settingError(verifyKey, "must be true or false")
 	case !verify:
 		cfg.InsecureSkipVerify = true
 	case !stated || strings.EqualFold(algorithm, "https"):
@@ -102,7 +102,7 @@ func (p *properties) setVerification(cfg *tls.Config) error {
 			return nil
 		}
 	default:
-		return p.errorf(hostKey, "must be https, or else none or empty to accept any host name")
+		return settingError(hostKey, "must be https, or else none or empty to accept any host name")
 	}
 	return nil
 }

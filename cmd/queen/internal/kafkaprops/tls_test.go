@@ -1,12 +1,15 @@
 package kafkaprops
 
 import (
+	"bytes"
 	"crypto/tls"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/pavlo-v-chernykh/keystore-go/v4"
 )
 
 // stores holds files that openssl and keytool wrote. Their certificate, "leaf", has no host name.
@@ -79,9 +82,33 @@ func TestHandshakes(t *testing.T) {
 func TestACutOffKeystoreIsAnError(t *testing.T) {
 	t.Parallel()
 	data := []byte(readStore(t, "keystore.jks"))
-	for size := len(jksMagic); size < len(data); size++ {
+	for size := 0; size < len(data); size++ {
 		if _, err := jksKeyPair(data[:size], "", "key-secret"); err == nil {
 			t.Fatalf("%d of %d bytes were accepted", size, len(data))
+		}
+	}
+}
+
+func TestTheFirstKeyOfAKeystoreIsUsed(t *testing.T) {
+	t.Parallel()
+	password := []byte("p\xe4ssword")
+	store := keystore.New(keystore.WithOrderedAliases())
+	for _, alias := range []string{"a", "b", "c", "d"} {
+		entry := keystore.PrivateKeyEntry{
+			PrivateKey:       []byte(readStore(t, "key-pkcs8.der")),
+			CertificateChain: []keystore.Certificate{{Type: "X.509", Content: []byte(alias)}},
+		}
+		if err := store.SetPrivateKeyEntry(alias, entry, password); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var file bytes.Buffer
+	if err := store.Store(&file, password); err != nil {
+		t.Fatal(err)
+	}
+	for range 10 { // the library lists the keys in random order
+		if pair, err := jksKeyPair(file.Bytes(), "pässword", "pässword"); err != nil || string(pair.Certificate[0]) != "a" {
+			t.Fatalf("got %v, %v; want the key a", pair, err)
 		}
 	}
 }
