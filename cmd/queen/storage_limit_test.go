@@ -80,7 +80,7 @@ func TestARunawayProducerIsStoppedAndShown(t *testing.T) {
 	}
 	s.contains(get("/console/"), "the largest topics are refused", "of 32", ">runaway</a>")
 	status, _ := s.run(0, "status", "-o", "table")
-	s.contains(status, "of 32.0 MiB used", `"runaway" `, "(refused)")
+	s.contains(status, "of 32 MiB used", `"runaway" `, "(refused)")
 	s.contains(doctor(), "FAIL storage limit", `largest: "runaway" `)
 	s.run(0, "push", "jobs", "1")
 

@@ -3,8 +3,12 @@ package console
 import (
 	"fmt"
 	"html/template"
+	"math"
+	"reflect"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize"
 
 	"queenmq/queen/internal/model"
 )
@@ -36,11 +40,7 @@ var templateFuncs = template.FuncMap{
 
 // formatNumber adds thousands separators to an integer of any type.
 func formatNumber(n any) string {
-	s := fmt.Sprint(n)
-	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
+	return humanize.Comma(reflect.ValueOf(n).Convert(reflect.TypeFor[int64]()).Int())
 }
 
 func plural(n any, noun string) string {
@@ -50,20 +50,15 @@ func plural(n any, noun string) string {
 	return "1 " + noun
 }
 
-func formatBytes(n int64) string {
-	return formatScaled(float64(n), 1024, " B", " KiB", " MiB", " GiB", " TiB")
-}
+func formatBytes(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }
 
-func formatCompact(v float64) string { return formatScaled(v, 1000, "", "k", "M", "G", "T") }
-
-func formatScaled(v, step float64, suffixes ...string) string {
-	for v >= step && len(suffixes) > 1 {
-		v, suffixes = v/step, suffixes[1:]
+// formatCompact abbreviates a number for a chart, as in "1.5k".
+func formatCompact(v float64) string {
+	prefix := ""
+	if v >= 1000 { // a fraction would get the prefix m
+		v, prefix = humanize.ComputeSI(v)
 	}
-	if v >= 100 {
-		return fmt.Sprintf("%.0f%s", v, suffixes[0])
-	}
-	return strings.TrimSuffix(fmt.Sprintf("%.1f", v), ".0") + suffixes[0]
+	return humanize.Ftoa(math.Round(v*10)/10) + prefix
 }
 
 func formatTime(t time.Time) string {

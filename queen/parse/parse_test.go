@@ -41,9 +41,10 @@ func TestSize(t *testing.T) {
 	t.Parallel()
 	check(t, Size, map[string]int64{
 		"-1": -1, "4096": 4096, "1GB": 1e9, "1gb": 1e9, "1 GiB": 1 << 30, "1.5MiB": 3 << 19, "2Gi": 2 << 30, "1.001kB": 1001, "0MB": 0,
+		"010MB": 1e7, ".5kB": 500, "1.GB": 1e9, "5\u00a0B": 5,
 	}, map[string]string{
 		"": "neither", "1G": "1GB or 1GiB", "1,000": "comma", "1.5": "neither", "1.500B": "whole number", "-1GB": "positive",
-		"1XB": "unknown unit", "99999999TB": "too large", "1GB2": "neither",
+		"1XB": "unknown unit", "9 bytes": "unknown unit", "99999999TB": "too large", "1GB2": "neither",
 	})
 	check(t, func(s string) (int64, error) { return SizeIn(s, 1<<20) },
 		map[string]int64{"512": 512, "1GiB": 1024, "1GB": 953}, map[string]string{"10kB": "rounded to 0"})

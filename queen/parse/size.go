@@ -4,16 +4,11 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/dustin/go-humanize"
 )
 
 const wantSize = "a size such as 4096, 64KiB or 1GB"
-
-var sizeUnits = map[string]int64{
-	"b": 1, "byte": 1, "bytes": 1,
-	"kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12,
-	"kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40,
-	"ki": 1 << 10, "mi": 1 << 20, "gi": 1 << 30, "ti": 1 << 40,
-}
 
 // Size parses a number of bytes. kB, MB, GB and TB are powers of 1000, and KiB, MiB, GiB and
 // TiB are powers of 1024, in any case. Only a plain integer may be negative, for settings in
@@ -38,18 +33,16 @@ func SizeIn(s string, unit int64) (int64, error) {
 	if m == nil || m[0] != s || m[2] == "" {
 		return 0, invalid(wantSize, s, "is neither a 64-bit integer nor a positive number with a unit")
 	}
-	number, name := m[1], strings.ToLower(m[2])
-	factor, known := sizeUnits[name]
+	number, name := m[1], strings.ToUpper(m[2])
+	bytes, err := humanize.ParseBigBytes(s)
 	switch {
-	case !known && sizeUnits[name+"ib"] != 0:
-		return 0, invalid(wantSize, s, fmt.Sprintf("could be decimal or binary; write %[1]s%[2]sB or %[1]s%[2]siB", number, strings.ToUpper(name)))
-	case !known:
+	case err != nil:
 		return 0, invalid(wantSize, s, "has an unknown unit")
-	case factor == 1 && strings.Contains(number, "."):
+	case name == "B" && strings.Contains(number, "."):
 		return 0, invalid(wantSize, s, "is not a whole number of bytes")
-	}
-	bytes := scale(number, factor)
-	if !bytes.IsInt64() {
+	case name != "B" && len(name) == 1:
+		return 0, invalid(wantSize, s, fmt.Sprintf("could be decimal or binary; write %[1]s%[2]sB or %[1]s%[2]siB", number, name))
+	case !bytes.IsInt64():
 		return 0, invalid(wantSize, s, "is too large")
 	}
 	if bytes.Int64() < unit && strings.Trim(number, "0.") != "" {

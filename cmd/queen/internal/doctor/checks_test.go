@@ -114,7 +114,7 @@ func TestThresholds(t *testing.T) {
 	for free, status := range map[int64]string{1 << 20: statusFail, 9 << 30: statusWarn, 11 << 30: statusOK} {
 		want(t, func(_ context.Context, _ *facts, r *report) {
 			judgeDisk(database.Disk{FreeBytes: free, SizeBytes: 100 << 30}, r)
-		}, f, status, "of 100.0 GiB")
+		}, f, status, "of 100 GiB")
 	}
 }
 

@@ -1,15 +1,6 @@
 package terminal
 
-import "fmt"
+import "github.com/dustin/go-humanize"
 
-// ByteSize formats a number of bytes for people, such as "1.5 GiB".
-func ByteSize(n int64) string {
-	if n < 1024 {
-		return fmt.Sprintf("%d B", n)
-	}
-	value, prefixes := float64(n)/1024, "KMGTPE"
-	for value >= 1024 {
-		value, prefixes = value/1024, prefixes[1:]
-	}
-	return fmt.Sprintf("%.1f %ciB", value, prefixes[0])
-}
+// ByteSize formats a number of bytes for people, such as "1.5 GiB". A negative number counts as 0.
+func ByteSize(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }
