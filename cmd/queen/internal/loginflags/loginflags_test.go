@@ -21,7 +21,7 @@ func TestLoad(t *testing.T) {
 		"set QUEEN_PASSWORD":            {Flags: Flags{User: "u"}},
 		"remove one":                    {Flags: Flags{User: "u", TokenFile: secret}},
 		"--password-file needs --user":  {Flags: Flags{PasswordFile: secret}},
-		"is empty":              {Flags: Flags{TokenFile: os.DevNull}},
+		"is empty":                      {Flags: Flags{TokenFile: os.DevNull}},
 		"no PEM certificate":            {Flags: Flags{CA: secret}},
 		"must be set together":          {Flags: Flags{ClientKey: secret}},
 		"--sasl-mechanism needs --user": {SASLMechanism: "PLAIN"},
