@@ -98,15 +98,21 @@ func (q *query) translateTLS(jdbc bool) {
 		q.remove(name)
 		*q = append(*q, "sslmode="+mode)
 	}
-	switch ssl, hasMode := q.get("ssl"), q.get("sslmode") != ""; {
-	case hasMode && jdbc:
-		q.remove("ssl")
-	case hasMode:
-	case ssl == "true" && jdbc && q.get("sslfactory") == nonValidatingFactory:
+	switch ssl := q.get("ssl"); {
+	case ssl == "", ssl == "true" && !jdbc: // pgx reads the latter as libpq does
+	case q.get("sslmode") != "":
+		if jdbc {
+			q.remove("ssl")
+		}
+	case ssl == "true" && q.get("sslfactory") == nonValidatingFactory, ssl == "1":
 		replace("ssl", "require")
-	case ssl == "true" && jdbc: // in other URLs, pgx reads it as libpq does
+	case ssl == "true":
 		replace("ssl", "verify-full")
-	case hasWord("disable allow prefer require verify-ca verify-full no-verify", ssl): // asyncpg's name for sslmode
+	case ssl == "false" && jdbc:
+		q.remove("ssl")
+	case ssl == "false", ssl == "0":
+		replace("ssl", "disable")
+	default: // asyncpg's name for sslmode
 		replace("ssl", ssl)
 	}
 	if q.get("sslmode") == "no-verify" { // node-postgres

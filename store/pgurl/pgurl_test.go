@@ -103,7 +103,6 @@ func TestErrorsNameTheCauseAndHideThePassword(t *testing.T) {
 		{url + "sslmode=yes", "sslmode"},
 		{url + "sslMode=require", "sslMode"},
 		{url + "sslmode=disable&ssl=require", "parameter ssl "},
-		{url + "ssl=1", "parameter ssl is not supported: use sslmode"},
 		{url + "pgbouncer", "pgbouncer"},
 		{url + "sslmode=require?schema=a", "sslmode"},
 		{url + "default_query_exec_mode=fast", "default_query_exec_mode"},
