@@ -32,13 +32,12 @@ func (*fake) ClassicSessionBounds(context.Context) (low, high time.Duration, err
 	return 0, 0, nil
 }
 
-
-
 // It refuses to store them too.
 
 func (*fake) SetTopicDefaults(context.Context, map[string]*queentype.TopicDefault) error {
 	return queentype.ErrPolicy
 }
+
 func (*fake) AlterGroupConfigs(context.Context, string, queentype.GroupConfigChange) error {
 	return queentype.ErrPolicy
 }
@@ -49,9 +48,6 @@ func (*fake) AlterGroupConfigBounds(_ context.Context, c queentype.GroupConfigCh
 	}
 	return nil
 }
-
-
-
 
 func (*fake) SubscribeKafkaGroup(context.Context, string, []queentype.QueueRef) error     { return nil }
 func (*fake) FillOffsetsTopic(func(*queentype.Queue) bool, func(map[int64][]byte) []byte) {}

@@ -25,6 +25,6 @@ func init() {
 	add("HS with an RSA key", "TestKeyDecidesTheAlgorithm", "queen/access/token/keyset.go", keyMatch,
 		"if public, ok := k.value.(*rsa.PublicKey); ok { found = append(found, key{value: public.N.Bytes()}) }\n"+keyMatch)
 	add("exp ignored", "TestClaimsAreChecked", "queen/access/token/verifier.go", "ok && time.Now().Before(claims.Expires)", "ok")
-	add("pop unchecked after a wait", "TestRevocationEndsWaitingRequests", "queen/httpapi/guard_consume.go", "revoked != nil", "revoked != nil && err != nil")
-	add("pop by label unfiltered", "TestPartialPermissions", "queen/httpapi/guard_consume.go", "r.Among = &queues", "")
+	add("pop unchecked after a wait", "TestRevocationEndsWaitingRequests", "queen/internal/httpapi/guard_consume.go", "revoked != nil", "revoked != nil && err != nil")
+	add("pop by label unfiltered", "TestPartialPermissions", "queen/internal/httpapi/guard_consume.go", "r.Among = &queues", "")
 }

@@ -1,7 +1,7 @@
 package main
 
 func init() {
-	const pkg, dir = "./queen/console", "queen/console/"
+	const pkg, dir = "./queen/internal/console", "queen/internal/console/"
 	register([]mutant{
 		{name: "console: any CSRF token is accepted", pkg: pkg, test: "TestEveryRouteChecksLoginCSRFAndACLs", changes: []change{
 			{dir + "serve.go", "[]byte(r.CSRF)) != 1", "[]byte(r.CSRF)) > 1"},

@@ -93,12 +93,12 @@ func init() {
 		"if IsAway(err) {\n\t\treturn err", "if true {\n\t\treturn err")
 	add("a pop waits with its acks", "./queen/internal/blackbox/consume", "TestAPopCommitsItsAcks", "queen/internal/schedule/pop.go", "case f.AckPending:", "case false:")
 	add("acks are not retried", "./queen/internal/blackbox/consume", "TestAPopWithAcksSurvives", "queen/internal/delivery/fast_path.go", "claims, claimErr = nil, err", "claims, acks, claimErr = nil, nil, err")
-	add("a pop's acks are not authorized", "./queen/httpapi", "TestAPopsAcksNeed", "queen/httpapi/guard_consume.go",
+	add("a pop's acks are not authorized", "./queen/internal/httpapi", "TestAPopsAcksNeed", "queen/internal/httpapi/guard_consume.go",
 		"true\n\tresults = callAllowed(acks, cursorOf,\n\t\tfunc(c groupPartition) error { return g.requireCursor(ctx, c) },",
 		"true\n\tresults = callAllowed(acks, cursorOf,\n\t\tfunc(c groupPartition) error { return nil },")
 	add("a skipped flush waits on its flusher", "./queen/internal/blackbox/write", "TestLockedPartitionsDoNot", "queen/internal/writer/fast_path.go", "bundle[0].lane != laneSkipped", "true")
 	add("barriers are all queued at once", "./queen/internal/blackbox/write", "TestWaitingForABarrier", "queen/internal/writer/barrier.go",
 		"i++ {\n\t\theld, err = w.takeBarriers(ctx, held, parts[i:i+1])", "i += len(parts) {\n\t\theld, err = w.takeBarriers(ctx, held, parts)")
-	add("waiting pops may hold the whole budget", "./queen/httpapi", "TestWaitingPopsLeave", "queen/httpapi/pop.go", "waitingShare = 4", "waitingShare = 1")
+	add("waiting pops may hold the whole budget", "./queen/internal/httpapi", "TestWaitingPopsLeave", "queen/internal/httpapi/pop.go", "waitingShare = 4", "waitingShare = 1")
 	add("requests wait for a hung call", "./queen/internal/groupcommit", "TestAHungCall", "queen/internal/groupcommit/queue.go", "wait := q.waitMax", "wait := time.Hour")
 }

@@ -26,7 +26,7 @@ func init() {
 	add("a first claim ignores the subscription's start", "./store", "TestFastPathGrantsAFirstClaim",
 		"cursors_create.sql", " AND b.created_at < f.created_at", "")
 	add("only the oldest rows are checked again", "./queen/internal/blackbox/consume", "TestCheckpointDropsFinished",
-		"queen/internal/checkpoint/checkpoint.go", "!behind && oldest.More()", "false")
+		"queen/internal/maintenance/checkpoint.go", "!behind && oldest.More()", "false")
 	add("a partition with pending writes is evicted", "./queen/internal/catalog", "TestCacheKeepsPartitions",
 		"queen/internal/catalog/partition_cache.go", "dropped.Writing.Load()", "false")
 	const schedule = "queen/internal/schedule"
@@ -41,7 +41,7 @@ func init() {
 	add("a completed partition is claimed again", "./queen/internal/delivery", "TestCompletedPartitionIsNot",
 		"queen/internal/delivery/ready_set.go", "!m.Known && end == 0", "!m.Known")
 	add("a deleted large queue is not created again", "./queen/internal/blackbox/consume", "TestPushCreatesADeletedLargeQueue",
-		"queen/internal/catalog/auto_create.go", "if r.first != nil || r.err != nil {", "if r.first == nil {\nreturn nil, model.ErrUnknownQueue\n} else {")
+		"queen/internal/catalog/auto_create.go", "if r.first != nil || r.err != nil {", "if r.first == nil {\nreturn nil, queentype.ErrUnknownQueue\n} else {")
 	add("each new partition updates the queue's row", "./queen/internal/blackbox/consume", "TestEachOrderGetsItsOwnPartition",
 		"partitions_announce.sql", "q.partitions >= 1000", "false")
 }

@@ -9,7 +9,7 @@ func init() {
 	add("old options are used", consume, "TestAForwardedPushGetsTheOptions", "queen/internal/forward/serve.go", "changes <= s.catalogChanges.Load()", "true")
 	const storage = "./queen/internal/blackbox/storage"
 	add("old options are shown", storage, "TestQueuesHasTheOptions", "queen/internal/catalog/refresh.go", " || row.Version > q.version.Load()", "")
-	add("old options are changed", storage, "TestQueuesHasTheOptions", "queen/internal/catalog/admin.go", "if uncached {", "if false {")
+	add("old options are changed", storage, "TestQueuesHasTheOptions", "queen/internal/catalog/admin.go", "err := adm.catalog.ReloadNamed(ctx, name)", "err := error(nil)")
 	add("a lost lease stays", consume, "TestALostReplyCostsNoDelivery", "queen/internal/forward/pop.go", "r.cfg.Delivery.Abandon(ctx, ids)", "")
 	add("a last attempt is counted early", consume, "TestAPopOfAFrozenBroker", "queen/internal/delivery/leases.go", "last && p.handover != nil", "false")
 	add("a stale call runs", link, "TestAFrozenServer", "queen/internal/peerlink/server.go", "now.Before(s.staleUntil) || ", "")

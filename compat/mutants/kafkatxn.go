@@ -19,7 +19,7 @@ func init() {
 	add("the previous producer survives a takeover", "TestTakeoverFences",
 		change{"queen/internal/kafkatxn/transition.go", "if t.keepPrevious {", "if true {"})
 	add("pending offsets count as stable", "TestOffsetsFollow",
-		change{"queen/internal/offsets/transactional.go", "len(pending) == 0", "len(pending) >= 0"})
+		change{"queen/internal/groups/offsets_transactional.go", "len(pending) == 0", "len(pending) >= 0"})
 	add("the first open offset is not carried forward", "TestEveryWriteKeeps",
 		change{"append.sql", "0), t.open_from,", "0), NULL,"})
 	add("a committed read is cut by segment", "TestEveryWriteKeeps",

@@ -17,7 +17,7 @@ func init() {
 	add("no block is checked again", consume, "TestRecheckFindsAChange", advance, "v_recheck := k.recheck_block;", "")
 	add("a visit clears a later mark", consume, "TestChangeDuringAVisit", "store/query/blocks.sql", "t.version <> @version", "t.version < @version")
 	add("a changed block waits for rechecks", consume, "TestChangedBlockOvertakes", "store/query/blocks.sql", " AND x.changes > 0", "")
-	add("a pop leaves the counts as they were", consume, "TestStoredCountsEqual", "queen/internal/blocks/blocks.go", "touched[queue] != nil", "false")
+	add("a pop leaves the counts as they were", consume, "TestStoredCountsEqual", "queen/internal/maintenance/blocks.go", "touched[queue] != nil", "false")
 
 	add("a partition is deleted within the dedup window", consume, holds, idle, "q.idle, q.dedup_window_seconds,", "q.idle,")
 	add("a leased partition is deleted", consume, holds, idle, "x.committed_at, x.lease_until,", "x.committed_at,")
@@ -25,7 +25,7 @@ func init() {
 		"CROSS JOIN LATERAL partition_idle(u.id, p_keep_seconds) i", "CROSS JOIN (SELECT now() AS idle_at) i")
 	add("the deletion ignores a seek", consume, "TestDeletionSkipsAPartition", remove, "IF NOT pg_try_advisory_xact_lock(", "IF false AND pg_try_advisory_xact_lock(")
 	add("a returning name repeats its offsets", consume, "TestReturningNameStarts", remove, "max(g.start_offset) INTO", "0 INTO")
-	add("the console pages by number", "./queen/console", "TestPagesSkipDeleted", "queen/admin/purge.go", "if q.FreeNumbers == 0 {", "if true {")
+	add("the console pages by number", "./queen/internal/console", "TestPagesSkipDeleted", "queen/admin/purge.go", "if q.FreeNumbers == 0 {", "if true {")
 	add("consume misses a number that is used again", "./cmd/queen", "TestQueueThatDeletesIdle", "cmd/queen/internal/cli/consume.go",
 		"r.listed, r.cursors = 0, ", "r.cursors = ")
 
@@ -33,10 +33,10 @@ func init() {
 		"LEAST(r.due, p_batch - r.offsets_before)", "r.due")
 	add("a lease of many partitions ignores the batch size", consume, "TestOneCallLeasesMany", "queen/internal/share/many.go",
 		"left.Records-own.Records", "left.Records")
-	add("no hint is sent", consume, "TestWaitingFetchLearns", "queen/internal/hints/hints.go", "range payloads {", "range payloads[:0] {")
+	add("no hint is sent", consume, "TestWaitingFetchLearns", "queen/internal/reader/notify.go", "range payloads {", "range payloads[:0] {")
 	add("a slow commit expects no batches", "./queen/internal/blackbox/write", "TestASlowCommitExpects", "queen/internal/writer/send.go", "w.expectRefill(f, took, callBytes)", "")
 	add("an idle share fetch reads all states", consume, "TestIdleShareFetch", "queen/internal/share/fetch.go", "maxAge > pollEvery &&", "false &&")
-	add("a stopping broker drops its hints", consume, "TestWritesAreHintedAroundAShutdown", "queen/internal/hints/hints.go", "stopping = true", "return")
+	add("a stopping broker drops its hints", consume, "TestWritesAreHintedAroundAShutdown", "queen/internal/reader/notify.go", "stopping = true", "return")
 	add("a draining broker relies on hints", consume, "TestWritesAreHintedAroundAShutdown", "queen/internal/reader/poller.go", " && !rd.brokers.Draining()", "")
 	add("an uncached marker sends no hint", "./queen/internal/blackbox/write", "TestAMarkerIsHinted", "queen/invalidate.go", "e.hints.Written(queue, partition)", "")
 	add("a hint polls every partition", consume, "TestHintsMakeABrokerPollOnly", "queen/internal/reader/watch.go", "len(partitions) == 0", "true")

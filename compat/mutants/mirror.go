@@ -21,7 +21,7 @@ func init() {
 	add("a stale broker appends", "TestSQLRefusesTheWritesOfAStaleBroker", appendSQL, "ELSIF v_mirrored THEN", "ELSIF false THEN")
 	add("a marker shifts the copy", "TestSQLRefusesTheWritesOfAStaleBroker", imports, "WHEN k.id_hi <> 0 THEN c_written", "")
 	add("a stale broker refuses for good", "TestOtherWritesAreRefused", "queen/internal/catalog/mirrored.go", "time.Since(*at) >= mirroredTrust", "false")
-	add("outbox rows are rejected", "TestOutboxRowsAndTimersWait", "queen/internal/writer/route.go", "model.ErrTooLarge, model.ErrInvalidRecord,", "model.ErrTooLarge, model.ErrInvalidRecord, model.ErrPolicy,")
+	add("outbox rows are rejected", "TestOutboxRowsAndTimersWait", "queen/internal/writer/route.go", "queentype.ErrTooLarge, queentype.ErrInvalidRecord,", "queentype.ErrTooLarge, queentype.ErrInvalidRecord, queentype.ErrPolicy,")
 	add("a written topic is taken over", "TestConflictsChangeNothing", "mirror_begin.sql", "RETURN 'data';", "")
 	add("state outlives its topic", "TestAMirrorGrowsAndCanBeDeleted", "store/schema/0024_mirrors.sql", "DELETE FROM mirror_offsets m WHERE m.partition_id = OLD.id;", "")
 	add("a promotion deletes unread records", "TestAPromotionDoesNotDeleteUnreadRecords", "mirror_unread.sql", " OR s.end_offset < t.kept_from", "")

@@ -20,7 +20,7 @@ func init() {
 		mutant{
 			name: "every share acknowledgement accepts", pkg: "./compat/chaos", test: underFaults, workload: "share",
 			says:    []string{"neither accepted nor dead-lettered"},
-			changes: []change{{"kafkawire/share_acknowledge.go", "queen.ShareAckType(t)", "min(queen.ShareAckType(t), queen.ShareAccept)"}},
+			changes: []change{{"kafkawire/share_acknowledge.go", "queentype.ShareAckType(t)", "min(queentype.ShareAckType(t), queentype.ShareAccept)"}},
 		},
 	)
 }

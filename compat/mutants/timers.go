@@ -29,5 +29,5 @@ func init() {
 		"m.ID = transactionID(t.ID, base)", "m.ID = nil")
 	add("occurrences pass the storage limit", "./queen/internal/blackbox/storage", "TestRepeatingTimerWaitsAtTheStorageLimit", "queen/internal/timer/fire.go",
 		"why = svc.cfg.Storage.Refusal(t.Queue)", "_ = why")
-	add("a repeated hour fires twice", "./queen/internal/recurrence", "TestCronTimes", "queen/internal/recurrence/calendar.go", "from = passed", "_ = passed")
+	add("a repeated hour fires twice", "./queen/internal/timer", "TestCronTimes", "queen/internal/timer/calendar.go", "from = passed", "_ = passed")
 }

@@ -6,7 +6,7 @@ func init() {
 			{"kafkawire/txn_offset_commit.go", "_, code = c.checkTxnMember(r, commit)", ""},
 		}},
 		mutant{name: "require_stable is ignored", pkg: "./kafkawire", test: "TestRequireStableReportsPendingOffsets", changes: []change{
-			{"kafkawire/offset_fetch.go", "fetch = c.srv.txns.FetchStableOffsets", ""},
+			{"kafkawire/offset_fetch.go", "fetch = c.srv.engine.FetchStableOffsets", ""},
 		}},
 		mutant{name: "the connection forgets its transaction", pkg: "./kafkawire", test: "TestDelayedEndTxnDoesNotEndTheNextTransaction", changes: []change{
 			{"kafkawire/end_txn.go", "c.lastTxn.serialOf(req.ProducerID)", "0"},

@@ -7,7 +7,7 @@ func init() {
 			changes: []change{{file, old, replacement}},
 		})
 	}
-	const unchanged, order = "cursor_unchanged.sql", "queen/internal/offsets/write_order.go"
+	const unchanged, order = "cursor_unchanged.sql", "queen/internal/groups/offsets_write_order.go"
 	add("metadata is ignored", "AreTold", unchanged, " AND c.metadata = p_metadata", "")
 	add("a former coordinator repeats them", "AreRefused", "offsets_commit.sql", " AND stored <> c_fenced", "")
 	add("a lost commit wins", "Defeat", order, "unsettled := o.unknown[w.fence.Slot]", "unsettled := int64(0)")

@@ -1,5 +1,5 @@
 // Package api defines the JSON bodies of Queen's HTTP API as Go structs. The server in
-// queenmq/queen/httpapi encodes them, and queenmq/queen/client decodes them. The routes are
+// queenmq/queen/internal/httpapi encodes them, and queenmq/queen/client decodes them. The routes are
 // described in docs/http-api.md; the comments here omit their /api/v1 prefix.
 //
 // A nil pointer is null in JSON, or an absent field if its tag says omitempty. Partition ids and

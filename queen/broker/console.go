@@ -6,7 +6,7 @@ import (
 
 	"queenmq/kafkawire"
 	"queenmq/queen"
-	"queenmq/queen/console"
+	"queenmq/queen/internal/console"
 	"queenmq/queen/schemaregistry"
 )
 

@@ -18,7 +18,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/admin"
 	"queenmq/queen/broker/internal/declared"
-	"queenmq/queen/httpapi"
+	"queenmq/queen/internal/httpapi"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/datadir"

@@ -12,7 +12,7 @@ import (
 	"queenmq/compat/testkit/inprocess"
 	"queenmq/kafkawire"
 	"queenmq/queen"
-	"queenmq/queen/httpapi"
+	"queenmq/queen/internal/httpapi"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"

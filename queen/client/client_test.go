@@ -19,7 +19,7 @@ import (
 	"queenmq/queen/access/accesstest"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
-	"queenmq/queen/httpapi"
+	"queenmq/queen/internal/httpapi"
 	"queenmq/store/storetest"
 )
 

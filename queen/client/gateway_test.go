@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"queenmq/queen/client"
-	"queenmq/queen/httpapi"
+	"queenmq/queen/internal/httpapi"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )

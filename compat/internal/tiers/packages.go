@@ -19,7 +19,7 @@ const upgradePackage, newestReleaseOnly = "compat/upgrade", "UPGRADE_FROM=newest
 
 // slowPackages start first, and the last of them before the others.
 var slowPackages = []string{
-	"queen/httpapi", "queen/internal/blackbox/storage", "queen/internal/blackbox/write", "queen/internal/blackbox/consume",
+	"queen/internal/httpapi", "queen/internal/blackbox/storage", "queen/internal/blackbox/write", "queen/internal/blackbox/consume",
 	"compat", "compat/limits", "store", "queen/internal/deliverymodel", upgradePackage, "cmd/queen",
 }
 
@@ -37,7 +37,7 @@ var shares = [...]share{
 	{packages: []string{"compat/..."}, make: []string{"build-macos"}},
 	{packages: []string{"queen/internal/blackbox/consume", "queen/internal/deliverymodel"}},
 	{packages: []string{"queen/internal/blackbox/write", "queen/internal/blackbox/storage"}},
-	{packages: []string{"queen/httpapi", "queen/console", "queen/broker/..."}},
+	{packages: []string{"queen/internal/httpapi", "queen/internal/console", "queen/broker/..."}},
 	{packages: []string{"dedup/...", "kafkawire/...", "queen/...", "store/..."}},
 	{make: []string{"faults-race"}},
 	{make: []string{"fuzz", "client-faults-short", "FUZZTIME=500x"}},

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"queenmq/kafkawire"
-	"queenmq/queen/httpapi"
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/httpapi"
 	"queenmq/queen/queentype"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"queenmq/queen/access"
-	"queenmq/queen/access/httpauth"
+	"queenmq/queen/internal/httpauth"
 )
 
 // identify sets the request's user: that of a valid session, or else the one that the HTTP

@@ -32,7 +32,7 @@
 // a successful exchange to testdata/*.http and a case to testdata/permissions.txt.
 // Then refresh the table in the manual:
 //
-//	go test ./queen/httpapi -run TestManual -update
+//	go test ./queen/internal/httpapi -run TestManual -update
 //
 // Tests check that they all agree. Give object schemas "additionalProperties":
 // false, so that an undocumented response field fails a test.

@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"queenmq/queen/access"
-	"queenmq/queen/access/httpauth"
+	"queenmq/queen/internal/httpauth"
 	"queenmq/queen/internal/registry/rest"
 )
 

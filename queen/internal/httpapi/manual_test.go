@@ -24,7 +24,7 @@ func readManual(t *testing.T, path string) string {
 
 func TestManualListsEveryRoute(t *testing.T) {
 	t.Parallel()
-	const path = "../../docs/http-api.md"
+	const path = "../../../docs/http-api.md"
 	d := readDocument(t)
 	var table strings.Builder
 	table.WriteString("\n| Method | Path | Purpose | Permission |\n|---|---|---|---|\n")
@@ -53,7 +53,7 @@ func TestManualListsEveryQueueOption(t *testing.T) {
 		}
 		fmt.Fprintf(&table, "| `%s` | `%v` | %s | %s |\n", o.Name, o.value(new(queentype.DefaultOptions())), values, o.Help)
 	}
-	wantSection(t, "../../docs/http-queues.md", "options", table.String())
+	wantSection(t, "../../../docs/http-queues.md", "options", table.String())
 }
 
 // wantSection checks or updates the text between two markers of a page.
@@ -70,6 +70,6 @@ func wantSection(t *testing.T, path, name, text string) {
 			t.Fatal(err)
 		}
 	} else if page != want {
-		t.Errorf("%s is out of date; run go test ./queen/httpapi -run TestManual -update", path)
+		t.Errorf("%s is out of date; run go test ./queen/internal/httpapi -run TestManual -update", path)
 	}
 }

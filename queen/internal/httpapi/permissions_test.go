@@ -15,7 +15,7 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
-	"queenmq/queen/access/httpauth"
+	"queenmq/queen/internal/httpauth"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )

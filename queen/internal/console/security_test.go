@@ -9,7 +9,7 @@ import (
 
 	"queenmq/queen/access"
 	"queenmq/queen/access/accesstest"
-	"queenmq/queen/httpapi"
+	"queenmq/queen/internal/httpapi"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )

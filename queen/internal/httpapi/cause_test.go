@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"queenmq/queen/access/httpauth"
+	"queenmq/queen/internal/httpauth"
 )
 
 func TestOnlyADenialThatNoACLCanLiftAsksForALogin(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"net/http"
 
 	"queenmq/queen/access"
-	"queenmq/queen/access/httpauth"
 	"queenmq/queen/admin"
+	"queenmq/queen/internal/httpauth"
 )
 
 // requirement declares what a route needs. A route without one is refused.
