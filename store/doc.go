@@ -32,10 +32,25 @@
 // Each directory of schema/functions has a page on its tables, entry functions and locks.
 // docs/architecture.md has the lock order.
 //
-// Only the engine needs most of the exported names, and they can change in any release. New
-// statements get no method: the engine runs them through [Query].
+// Only the engine needs the other exported names, and they can change in any release.
+//
+// # Statements
+//
+// The text of a statement is in the directory query, with parameters of the form @name. statements.go declares it
+// as a [Statement], with its kind, its pool and the action that names it in errors. The kind decides whether a call
+// waits for the synchronous standby, and what a lost response means. [Query] runs a statement with [Args].
+//
+// The engine passes the exported statements to Query itself. The others are run by methods of [DB], which convert
+// their arguments and rows.
 //
 // # Files
+//
+// Running SQL:
+//
+//	query/              the text of the statements, in one file per subject
+//	statements.go       the kind, pool and action of each
+//	query.go            what those mean, and named parameters
+//	call.go             running a statement, waiting for the standby, and purging call IDs
 //
 // Connections and errors:
 //
@@ -46,7 +61,6 @@
 //	pool.go             the connection limit and its division between kinds of work
 //	incarnation.go      server checks and the database epoch of each connection
 //	pooler.go           connection poolers: their mode and their errors
-//	call.go             running a statement, waiting for the standby, and purging call IDs
 //	write_deadline.go   refusing the late writes of a dropped broker
 //	vacuum.go           vacuuming the log during merging and compaction
 //	errors.go           error classification
@@ -73,9 +87,6 @@
 //	rights.go           privilege checks
 //	sql_files.go        the embedded migrations and functions, and their checksums
 //	schema/             migrations, and one file per SQL function in a directory per subject
-//	statements.go       the embedded statements, and their named parameters
-//	query.go            running a statement for the engine
-//	query/              the statements, in one file per subject
 //
 // Catalog and cluster:
 //
