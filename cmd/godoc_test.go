@@ -6,17 +6,26 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
 // go doc does not follow an alias or a field into an internal package. So every struct with exported
-// fields that a public declaration exposes must be defined in a public package, such as queentype.
-func TestGoDocShowsTheFieldsOfPublicTypes(t *testing.T) {
+// fields that a promised declaration exposes must be defined in a public package, such as queentype.
+func TestGoDocShowsTheFieldsOfPromisedTypes(t *testing.T) {
 	t.Parallel()
-	seen := map[types.Type]bool{}
-	for _, pkg := range publicPackages(t) {
+	all, listed := &declarations{t: t, listed: map[string]goPackage{}, checked: map[string]*types.Package{}}, packages(t)
+	for _, p := range listed {
+		all.listed[p.ImportPath] = p
+	}
+	engine, _ := all.Import(module + "queen")
+	seen := map[types.Type]bool{engine.Scope().Lookup("Services").Type(): true}
+	for _, path := range promisedPackages(t) {
+		pkg, _ := all.Import(path)
 		for _, name := range pkg.Scope().Names() {
 			if token.IsExported(name) {
 				visitExposed(pkg.Scope().Lookup(name).Type(), seen, func(named *types.Named) {
@@ -32,21 +41,35 @@ func TestGoDocShowsTheFieldsOfPublicTypes(t *testing.T) {
 	}
 }
 
-// publicPackages returns the declarations of the packages that other modules can import.
-func publicPackages(t *testing.T) (public []*types.Package) {
-	t.Helper()
-	all := &declarations{t: t, listed: map[string]goPackage{}, checked: map[string]*types.Package{}}
-	listed := packages(t)
-	for _, p := range listed {
-		all.listed[p.ImportPath] = p
-	}
-	for _, p := range listed {
-		if p.Name != "main" && !isInternal(p.ImportPath) {
-			pkg, _ := all.Import(p.ImportPath)
-			public = append(public, pkg)
+func TestEveryImportablePackageIsPromisedOrSaysThatItIsNot(t *testing.T) {
+	t.Parallel()
+	promised := promisedPackages(t)
+	for _, p := range packages(t) {
+		name := strings.TrimPrefix(p.ImportPath, module)
+		onlyTests := covers("compat", name) || name == "cmd" || name == "cmd/queen/packaging"
+		if p.Name == "main" || onlyTests || isInternal(name) || slices.Contains(promised, p.ImportPath) {
+			continue
+		}
+		if !slices.ContainsFunc(p.GoFiles, func(file string) bool {
+			text, _ := os.ReadFile(filepath.Join("..", name, file))
+			return strings.Contains(strings.ReplaceAll(string(text), "\n// ", " "), "It is for Queen's own packages, and may change in any release.")
+		}) {
+			t.Errorf("%s is not in docs/embedding.md: move it under internal, or say in its comment that it may change", name)
 		}
 	}
-	return public
+}
+
+// promisedPackages returns the packages in the tables of docs/embedding.md.
+func promisedPackages(t *testing.T) (paths []string) {
+	t.Helper()
+	page, err := os.ReadFile("../docs/embedding.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range regexp.MustCompile("(?m)(?:^\\||`,) `(queenmq/[a-z0-9/]+)").FindAllStringSubmatch(string(page), -1) {
+		paths = append(paths, m[1])
+	}
+	return paths
 }
 
 func isInternal(path string) bool { return strings.Contains(path+"/", "/internal/") }

@@ -3,6 +3,8 @@
 // offsets must be searched, and call [Cache.Committed] after the write commits. The cache
 // never decides that a message is a duplicate.
 //
+// It is for Queen's own packages, and may change in any release.
+//
 // A push is deduplicated in three steps:
 //
 //  1. [Firsts] finds IDs repeated within one request.

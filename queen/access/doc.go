@@ -1,6 +1,8 @@
 // Package access authenticates clients and authorizes their requests, for both the Kafka
 // and the HTTP listener.
 //
+// It is for Queen's own packages, and may change in any release.
+//
 //	service, err := access.Open(ctx, access.Config{DB: db})
 //	id, err := service.LoginPassword(ctx, access.HostOf(remoteAddr), name, password)
 //	err = service.Checker(ctx, id).Require(access.Write, access.Topic("orders"))

@@ -2,6 +2,8 @@
 // authorizes and then calls the engine. The Kafka listener, the HTTP API and the console only
 // translate to these methods, and the CLI uses the HTTP API.
 //
+// It is for Queen's own packages, and may change in any release.
+//
 //	service := admin.New(admin.Config{Engine: engine, Access: users, Groups: kafka})
 //	offsets, err := service.As(ctx, identity).Seek(ctx, "billing", "orders", "", queentype.SeekTo{Start: true})
 //

@@ -2,6 +2,8 @@
 // keywords, addresses and text files. Flags, the configuration file and the HTTP API share it,
 // so that a value means the same everywhere.
 //
+// It is for Queen's own packages, and may change in any release.
+//
 //	ttl, err := parse.Duration("7d")
 //	from, err := parse.Time("-1h", time.Now())
 //

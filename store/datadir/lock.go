@@ -1,5 +1,7 @@
 // Package datadir holds what a broker needs for its data directory, with or without embedded
 // PostgreSQL. Call [Lock] before using the directory, and size its caches by [MemoryBytes].
+//
+// It is for Queen's own packages, and may change in any release.
 package datadir
 
 import (

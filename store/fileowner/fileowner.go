@@ -1,5 +1,7 @@
 // Package fileowner keeps a command that runs as root from locking the service user out of its
 // directories. Call [Inherit] for each file or directory that it creates there.
+//
+// It is for Queen's own packages, and may change in any release.
 package fileowner
 
 import (

@@ -1,6 +1,8 @@
 // Package pgurl reads PostgreSQL connection strings. Call [Parse] in place of pgx.ParseConfig,
 // show [Config.Warnings] once, and pass connection errors through [Explain].
 //
+// It is for Queen's own packages, and may change in any release.
+//
 // Users copy the string from their application, so the forms of libpq, pgx, JDBC, Prisma and
 // SQLAlchemy are accepted. Errors never quote the string: a malformed one can have its
 // password anywhere.

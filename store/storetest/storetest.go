@@ -1,5 +1,7 @@
 // Package storetest gives each test a schema of its own on a real PostgreSQL.
 //
+// It is for Queen's own packages, and may change in any release.
+//
 // The tests of one binary share a server. It starts on first use, and stops when the process exits
 // for any reason. Under make test, all binaries share one server.
 package storetest

@@ -1,5 +1,7 @@
 // Package accesstest gives tests an access service ([Open]), a certificate authority
 // ([NewCA]) and a token issuer ([NewIssuer]).
+//
+// It is for Queen's own packages, and may change in any release.
 package accesstest
 
 import (

@@ -1,5 +1,7 @@
 // Package token verifies JSON Web Tokens against a JSON Web Key Set (JWKS).
 //
+// It is for Queen's own packages, and may change in any release.
+//
 //	verifier, err := token.Open(ctx, token.Config{Keys: url, Issuer: issuer, Audience: "queen"})
 //	defer verifier.Close()
 //	claims, err := verifier.Verify(ctx, raw)

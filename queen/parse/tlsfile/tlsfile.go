@@ -2,6 +2,8 @@
 // content decides the format, not the name. For other formats, the error has the command that
 // converts them. No error contains a key or a password.
 //
+// It is for Queen's own packages, and may change in any release.
+//
 //	pair, err := tlsfile.KeyPair(tlsfile.File{Flag: "--tls-cert", Path: cert}, tlsfile.File{Flag: "--tls-key", Path: key})
 package tlsfile
 

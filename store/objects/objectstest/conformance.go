@@ -1,5 +1,7 @@
 // Package objectstest tests object stores. Call [Conformance] from the tests of each
 // implementation.
+//
+// It is for Queen's own packages, and may change in any release.
 package objectstest
 
 import (

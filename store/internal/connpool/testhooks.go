@@ -1,3 +1,5 @@
+// This file exposes internals to the tests that need package store. Only tests may use it.
+
 package connpool
 
 import "time"
