@@ -22,8 +22,11 @@ func TestGoDocShowsTheFieldsOfPromisedTypes(t *testing.T) {
 	for _, p := range listed {
 		all.listed[p.ImportPath] = p
 	}
-	engine, _ := all.Import(module + "queen")
-	seen := map[types.Type]bool{engine.Scope().Lookup("Services").Type(): true}
+	seen := map[types.Type]bool{}
+	for path, unpromised := range map[string]string{"queen": "Services", "queen/schemaregistry": "Registry"} {
+		pkg, _ := all.Import(module + path)
+		seen[pkg.Scope().Lookup(unpromised).Type()] = true
+	}
 	for _, path := range promisedPackages(t) {
 		pkg, _ := all.Import(path)
 		for _, name := range pkg.Scope().Names() {
