@@ -262,6 +262,6 @@ func (s cliSession) placeable(topic string, configs ...string) {
 // copyGroup gives a group offset 0 in partition 0, as a mirror does.
 func (s cliSession) copyGroup(group, topic string, share bool) {
 	s.Helper()
-	_, err := s.api().MirrorOffsets(s.Context(), api.MirrorOffsets{Group: group, Share: share, Offsets: []api.MirrorOffset{{Topic: topic}}})
+	_, err := s.api().CopyMirrorGroup(s.Context(), api.MirrorOffsets{Group: group, Share: share, Offsets: []api.MirrorOffset{{Topic: topic}}})
 	s.must(err)
 }

@@ -90,4 +90,13 @@ type LeaseExtended struct {
 	Success   bool  `json:"success"` // false if the lease has ended
 	Renewed   int   `json:"renewed"` // the number of partitions in which the lease is still held
 	ExpiresAt *Time `json:"expiresAt"`
+	// Canceled and Completed list the jobs that have left the lease, and for which it has sent no ack.
+	Canceled  []JobPosition `json:"canceled"`
+	Completed []JobPosition `json:"completed"`
+}
+
+// JobPosition is where a job is stored.
+type JobPosition struct {
+	PartitionID int64 `json:"partitionId,string"`
+	Offset      int64 `json:"offset"`
 }

@@ -105,7 +105,7 @@ func (b *Budget) Release(n int64) {
 	if free > b.size && b.policy != Partial {
 		panic("BUG: released more bytes than were acquired")
 	}
-	// Partial grants reach programs, which can copy a reservation and release both copies.
+	// A Partial grant belongs to a result, and two copies of that result may both release it.
 	free = min(free, b.size)
 	b.free.Store(free)
 	b.starved = b.starved && free <= 0

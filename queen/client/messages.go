@@ -52,8 +52,7 @@ func ackBody(acks []api.Ack) any {
 // ExtendLease makes a lease last for at least d from now, rounded up to whole seconds. A lease that
 // has ended is not an error: the response has Success false.
 func (c *Client) ExtendLease(ctx context.Context, lease string, d time.Duration) (api.LeaseExtended, error) {
-	got, err := c.extend(ctx, lease, d)
-	return got.LeaseExtended, err
+	return call[api.LeaseExtended](ctx, c, "POST", Path(nil, "lease", lease, "extend"), map[string]int64{"seconds": wholeSeconds(d)})
 }
 
 func wholeSeconds(d time.Duration) int64 { return int64(math.Ceil(d.Seconds())) }

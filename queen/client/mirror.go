@@ -71,12 +71,6 @@ func (c *Client) CopyMirrorGroup(ctx context.Context, offsets api.MirrorOffsets)
 	return call[api.MirrorGroupCopy](ctx, c, "POST", Path(nil, "mirror", "groups"), offsets)
 }
 
-// MirrorOffsets is CopyMirrorGroup without the names of the topics that were left out.
-func (c *Client) MirrorOffsets(ctx context.Context, offsets api.MirrorOffsets) (api.MirrorGroup, error) {
-	copied, err := c.CopyMirrorGroup(ctx, offsets)
-	return copied.MirrorGroup, err
-}
-
 // MirrorTransactions copies up to 10,000 transactional ids, so that their producers can repeat the
 // last commit that they made on the source.
 func (c *Client) MirrorTransactions(ctx context.Context, list []api.MirrorTransaction) error {

@@ -1,9 +1,7 @@
 package client
 
 import (
-	"context"
 	"slices"
-	"time"
 
 	"queenmq/queen/api"
 )
@@ -12,20 +10,8 @@ import (
 // extension of the lease, or from the job's ack. The lease keeps its other jobs. A job also leaves
 // the lease if its handler goes on for a second after it has committed with Complete.
 
-// extension is the response to an extension. The list is not in api.LeaseExtended, which must stay comparable.
-type extension struct {
-	api.LeaseExtended
-	Canceled  []jobPlace `json:"canceled"`
-	Completed []jobPlace `json:"completed"`
-}
-
-type jobPlace struct {
-	PartitionID int64 `json:"partitionId,string"`
-	Offset      int64 `json:"offset"`
-}
-
 // unfinishedAt returns the job at a place, or nil if the lease lacks it or it has an outcome.
-func (l *lease) unfinishedAt(p jobPlace) *task {
+func (l *lease) unfinishedAt(p api.JobPosition) *task {
 	at := slices.IndexFunc(l.tasks, func(t *task) bool { return t.ack.PartitionID == p.PartitionID && t.offset == p.Offset })
 	if at < 0 || l.tasks[at].finished {
 		return nil
@@ -33,13 +19,9 @@ func (l *lease) unfinishedAt(p jobPlace) *task {
 	return l.tasks[at]
 }
 
-func (c *Client) extend(ctx context.Context, lease string, d time.Duration) (extension, error) {
-	return call[extension](ctx, c, "POST", Path(nil, "lease", lease, "extend"), map[string]int64{"seconds": wholeSeconds(d)})
-}
-
 // cancelJobs ends the handlers of the jobs that an extension reports as canceled, and keeps the others from
 // starting. The handler of a completed job goes on.
-func (s *session) cancelJobs(l *lease, got *extension) {
+func (s *session) cancelJobs(l *lease, got *api.LeaseExtended) {
 	for _, c := range got.Completed {
 		if t := l.unfinishedAt(c); t != nil {
 			l.finish(t)

@@ -79,13 +79,13 @@ func (s *session) maintainLeases() {
 }
 
 func (s *session) extend(l *lease) {
-	var got extension
+	var got api.LeaseExtended
 	var err error
 	sent := time.Now()
 	l.extending = true
 	s.spawn(func() {
 		err = s.brokers.try(s.requests, min(max(s.cfg.Lease/5, extendTimeoutMin), s.requestTimeout()), func(ctx context.Context, c *Client) (err error) {
-			got, err = c.extend(ctx, l.id, s.cfg.Lease)
+			got, err = c.ExtendLease(ctx, l.id, s.cfg.Lease)
 			return err
 		})
 	}, func() {

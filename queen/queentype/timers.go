@@ -96,8 +96,7 @@ type Inbound struct {
 
 // Limits of timers.
 const (
-	TimerOpsMax          = 256 // operations of a call
-	TimerKeyBytesMax     = 1024
+	TimerOpsMax          = 256                    // operations of a call
 	TimerPayloadBytesMax = 1 << 20                // of the payload, record key and headers together
 	TimerHorizon         = 36525 * 24 * time.Hour // longest delay: 100 years
 	TimerPageDefault     = 100

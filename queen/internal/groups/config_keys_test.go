@@ -43,8 +43,8 @@ func TestValuesBecomeSettings(t *testing.T) {
 	t.Parallel()
 	want := queentype.GroupSettings{ShareLockDuration: 30 * time.Second, ShareDeliveryLimit: 5, ShareLocksMax: 2000, ShareRenew: true, DeadLetters: true}
 	unknown := settingsOf(map[string]string{"later": "1", "share.auto.offset.reset": "by_duration:x", "queen.dead.letters.enable": "some"})
-	if DefaultSettings() != want || unknown != want {
-		t.Errorf("defaults %+v, and with unknown values %+v; want %+v", DefaultSettings(), unknown, want)
+	if settingsOf(nil) != want || unknown != want {
+		t.Errorf("defaults %+v, and with unknown values %+v; want %+v", settingsOf(nil), unknown, want)
 	}
 	got := settingsOf(map[string]string{
 		"consumer.session.timeout.ms": "46000", "consumer.heartbeat.interval.ms": "6000",

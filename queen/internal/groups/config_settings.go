@@ -2,9 +2,6 @@ package groups
 
 import "queenmq/queen/queentype"
 
-// DefaultSettings returns the settings of a group without configs.
-func DefaultSettings() queentype.GroupSettings { return settingsOf(nil) }
-
 // settingsOf applies stored values to the defaults. It skips names and values that it does
 // not understand, which a newer broker may have stored.
 func settingsOf(values map[string]string) queentype.GroupSettings {

@@ -238,7 +238,7 @@ func TestBadRequestsAreNamed(t *testing.T) {
 
 func TestPagesOfOtherOriginsCannotChangeAnything(t *testing.T) {
 	t.Parallel()
-	s, e := newTestServer(t, Config{AllowedHosts: "example.com"})
+	s, e := newTestServer(t, Config{AllowedHosts: []string{"example.com"}})
 	body := item(`"payload":1`)
 	f := func(method, target, body, site string, want int) {
 		t.Helper()

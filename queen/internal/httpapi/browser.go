@@ -68,7 +68,7 @@ func (s *Server) hostAllowed(host string) bool {
 	if _, err := netip.ParseAddr(host); err == nil || host == "localhost" || strings.HasSuffix(host, ".localhost") {
 		return true
 	}
-	return slices.ContainsFunc(strings.Fields(strings.ReplaceAll(s.cfg.AllowedHosts, ",", " ")), func(allowed string) bool {
+	return slices.ContainsFunc(s.cfg.AllowedHosts, func(allowed string) bool {
 		return allowed == "*" || hostName(allowed) == host
 	})
 }

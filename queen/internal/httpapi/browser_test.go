@@ -20,7 +20,7 @@ func TestBrowserRules(t *testing.T) {
 	fetch := func(site, dest string, more ...string) []string {
 		return append(more, "Sec-Fetch-Site", site, "Sec-Fetch-Dest", dest)
 	}
-	s, e := newTestServer(t, Config{AllowedHosts: "second.example, Queen.example"})
+	s, e := newTestServer(t, Config{AllowedHosts: []string{"second.example", "Queen.example"}})
 	for _, c := range []struct {
 		name, method, target string
 		header               []string
@@ -65,7 +65,7 @@ func TestBrowserRules(t *testing.T) {
 			t.Errorf("%s: %d %.100s, want %d %s", c.name, w.Code, w.Body, status, c.code)
 		}
 	}
-	s = serverOn(e, Config{AllowedHosts: "*"})
+	s = serverOn(e, Config{AllowedHosts: []string{"*"}})
 	if w := do(s, "GET", foreign+"/status", "", chrome...); w.Code != 200 {
 		t.Errorf("with every host allowed: %d %s", w.Code, w.Body)
 	}

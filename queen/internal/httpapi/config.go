@@ -30,8 +30,7 @@ type Config struct {
 	// AllowedHosts lists the host names under which browsers may reach the server,
 	// in addition to localhost and IP addresses. "*" allows every name. Case and
 	// ports are ignored. Clients other than browsers may use any name.
-	// Names are separated by commas, which keeps Config comparable.
-	AllowedHosts string
+	AllowedHosts []string
 
 	// TrustedProxies lists IP addresses and CIDR networks, separated by commas. For a request
 	// from one of them, X-Forwarded-For gives the client's address.

@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"queenmq/queen/access"
 )
@@ -22,7 +21,6 @@ var ErrNoCredentials = errors.New("login required: send an Authorization header 
 
 type (
 	loginKey    struct{}
-	identityKey struct{}
 	restrictKey struct{}
 )
 
@@ -42,13 +40,7 @@ func RestrictAnonymous(ctx context.Context) context.Context {
 // Restricted reports whether ctx derives from RestrictAnonymous.
 func Restricted(ctx context.Context) bool { return ctx.Value(restrictKey{}) != nil }
 
-// WithIdentity returns a context whose requests act as id while it is valid. It is for
-// handlers that have identified the client themselves, for example by a session cookie.
-func WithIdentity(ctx context.Context, id *access.Identity) context.Context {
-	return context.WithValue(ctx, identityKey{}, id)
-}
-
-// Authenticate uses the first of these that the request has: an identity in its context, an
+// Authenticate uses the first of these that the request has: an
 // Authorization header, a verified client certificate. Without any, the client is anonymous.
 // ErrNoCredentials, access.ErrLoginFailed and access.ErrRevoked call for status 401, and
 // other errors for a retry. With a nil service every client is anonymous.
@@ -56,12 +48,6 @@ func Authenticate(service *access.Service, r *http.Request) (*access.Identity, e
 	ctx, host := r.Context(), access.HostOf(r.RemoteAddr)
 	if service == nil {
 		return access.Anonymous(host), nil
-	}
-	if id, ok := ctx.Value(identityKey{}).(*access.Identity); ok {
-		if !service.Checker(ctx, id).Valid() || id.Expired(time.Now()) {
-			return nil, access.ErrRevoked
-		}
-		return id, nil
 	}
 	// Until login is set up, a header can only have been meant for a proxy.
 	if header := r.Header.Get("Authorization"); header != "" && (LoginRequired(ctx) || service.LoginConfigured()) {

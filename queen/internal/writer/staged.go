@@ -60,9 +60,6 @@ func (w *Writer) Reserve(ctx context.Context, bytes int) (release func(), err er
 // SetIDBase makes Encode use message ids that were assigned earlier.
 func (s *Staged) SetIDBase(base queentype.IDBase) { s.flush.base, s.flush.fixedBase = base, true }
 
-// Partition returns the segment's partition.
-func (s *Staged) Partition() *catalog.Partition { return s.flush.p }
-
 // SetPartition replaces a placeholder with the partition that the SQL call created.
 func (s *Staged) SetPartition(p *catalog.Partition) { s.flush.p = p }
 
