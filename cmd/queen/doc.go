@@ -3,13 +3,10 @@
 //
 // This package only declares flags. Package queen/broker starts and stops the broker.
 //
-//	main.go      the command tree and the global flags
-//	serve.go     queen serve: its flags and the ready line
-//	ephemeral.go --ephemeral, and the end of the parent process
-//	declared.go  --topic, and the queues of the configuration file
+//	main.go      the command tree and the global flags, and the logger
+//	serve.go     queen serve: its flags and the ready line; also --ephemeral, --topic and the queues of the configuration file
 //	security.go  TLS, token and admin flags
 //	debug.go     the pprof handlers
-//	log.go       the logger
 //	signals.go   the signals that stop a command
 //	orphans*.go  reaping the processes that process 1 adopts
 //	migrate.go   queen migrate

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"sync"
@@ -88,4 +89,18 @@ func runProcess() int {
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	env := &command.Env{Ctx: ctx, Stdin: stdin, Stdout: stdout, Stderr: stderr, Terminal: terminal.Is(stdout), Version: version}
 	return command.Run(env, &commandLine{}, args)
+}
+
+
+// newLog returns the logger. Logs go to stderr because stdout carries command output. The
+// parser has already validated level and format.
+func newLog(w io.Writer, level, format string) *slog.Logger {
+	var o slog.HandlerOptions
+	var l slog.Level
+	_ = l.UnmarshalText([]byte(level))
+	o.Level = l
+	if format == "json" {
+		return slog.New(slog.NewJSONHandler(w, &o))
+	}
+	return slog.New(slog.NewTextHandler(w, &o))
 }

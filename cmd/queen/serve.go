@@ -8,7 +8,9 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
+	"os/signal"
 	"runtime/debug"
+	"strings"
 	"syscall"
 	"time"
 
@@ -250,4 +252,75 @@ func (c *serveCommand) Run(env *command.Env) error {
 		}
 	}
 	return errors.Join(err, b.Close(context.WithoutCancel(env.Ctx)))
+}
+
+
+// declaredFlags name the topics and queues that exist before the ready line.
+type declaredFlags struct {
+	Topic []string `env:"QUEEN_TOPIC" placeholder:"NAME[:PARTITIONS]" help:"Create this Kafka topic at the start, unless it exists. Can be repeated. The configuration file can also declare queues and options."`
+
+	topics, queues command.Declarations
+}
+
+// Declare implements command.Declarer.
+func (f *declaredFlags) Declare(topics, queues command.Declarations) {
+	f.topics, f.queues = topics, queues
+}
+
+// addTopics adds --topic to the topics of the file. Its partition count overrides the file's.
+func (f *declaredFlags) addTopics() error {
+	if f.topics == nil {
+		f.topics = command.Declarations{}
+	}
+	seen := map[string]string{}
+	for _, entry := range f.Topic {
+		name, partitions, counted := strings.Cut(entry, ":")
+		name, partitions = strings.TrimSpace(name), strings.TrimSpace(partitions)
+		if name != "" && !counted && strings.Trim(name, "0123456789") == "" {
+			return fmt.Errorf("--topic has the number %.20s alone; write NAME:PARTITIONS, such as orders:6", name)
+		}
+		if earlier, repeated := seen[name]; repeated && earlier != partitions {
+			return fmt.Errorf("--topic names %.80q twice; remove one", name)
+		}
+		seen[name] = partitions
+		if f.topics[name] == nil {
+			f.topics[name] = map[string]any{}
+		}
+		if counted {
+			f.topics[name]["partitions"] = partitions
+		}
+	}
+	return nil
+}
+
+
+// startedBy is read as early as possible, because an orphan gets another parent.
+var startedBy = os.Getppid()
+
+// checkEphemeral refuses the flags that would keep data.
+func (c *serveCommand) checkEphemeral(set command.SetFlags) error {
+	const reason = "with --ephemeral, which has a temporary database and keeps nothing; remove one of the two"
+	return set.Reject(
+		command.Unused{Flag: "database-url", When: c.Ephemeral, Reason: reason},
+		command.Unused{Flag: "object-store", When: c.Ephemeral, Reason: reason},
+		command.Unused{Flag: "read-cache-mb", When: c.Ephemeral && c.ReadCacheMB > 0, Reason: reason},
+	)
+}
+
+// untilOrphaned returns a context that also ends when the parent process exits or the terminal closes.
+// It polls, because Linux's parent-death signal follows the thread that started the process.
+func untilOrphaned(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, release := signal.NotifyContext(ctx, syscall.SIGHUP)
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() {
+		for tick := time.Tick(200 * time.Millisecond); os.Getppid() == startedBy; {
+			select {
+			case <-tick:
+			case <-ctx.Done():
+				return
+			}
+		}
+		cancel(errors.New("the parent process has exited"))
+	}()
+	return ctx, release
 }

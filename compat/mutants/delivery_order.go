@@ -11,7 +11,7 @@ func init() {
 		change{delivery + "ack_removed.go", "offsets[n]); !found {", "offsets[n]); !found && false {"},
 		change{"ack_apply.sql", "p_ack.consumer AND c.lease_end < ANY (p_ack.offsets)", "false"})
 	add("an ack needs no lease", change{delivery + "ack_resolve.go", "case a.LeaseID == uuid.Nil:", "case false:"})
-	add("a batch has an id twice", change{"queen/internal/record/id_set.go", "return key != 0 && key == earlier", "return earlier == key"})
+	add("a batch has an id twice", change{"queen/internal/record/message.go", "return key != 0 && key == earlier", "return earlier == key"})
 	add("a broker remembers a deleted group", change{delivery + "subscription.go", `slices.Contains(c.Kinds, "")`, `s.subscriptions.checked.at.IsZero() && slices.Contains(c.Kinds, "")`})
 	add("a seek creates no group", change{"group_seek.sql", "AND removed = 0", "AND p_partition <> '{}'"})
 	add("retention does not check again", change{

@@ -27,7 +27,7 @@ func init() {
 	add("a replaced broker runs its old requests", "./queen/internal/health", "TestAPausedSoleBrokerIsCutOffOnlyIfAnotherHasStartedMeanwhile", machine, "m.sole && expired", "false && expired")
 	add("a write outlives its term", writes, "TestAWriteFromBeforeACutOffIsNotSentAfterwards", "queen/internal/writer/stale.go", "e.term != nil && e.term.Err() != nil", "false")
 	add("SQL accepts a late write", writes, "TestSQLRefusesTheWritesOfADroppedBroker", "refuse_late_write.sql", "IF statement_timestamp() >= p_deadline", "IF false")
-	add("a connection outlives its term", "./compat/chaos", resumed, "queen/internal/httpapi/term.go", "term = opened", "_ = opened")
+	add("a connection outlives its term", "./compat/chaos", resumed, "queen/internal/httpapi/connection.go", "term = opened", "_ = opened")
 	add("an outage cuts off all brokers", "./queen/internal/health", "TestAnOutageCutsOffOnlyABrokerThatDoesNotReturn", machine, " && !m.inOutage(now, f)", "")
 	add("a slow broker flaps", "./queen/internal/health", "TestOnlyABrokerThatIsSlowerThanTheOthersIsDegraded", machine, ">= degradedMin", ">= 0")
 	add("an application's session is ended", "./queen/internal/blackbox/storage", stuck, "store/query/connection.sql", " AND a.application_name LIKE 'queen/%'", "")

@@ -20,7 +20,7 @@ func init() {
 	add("a gap inside a row is lost", "TestCompactionAndMergingWorkAcrossGaps", "queen/internal/segment/import.go", "uint32(base - r.row.End - 1)", "0")
 	add("a stale broker appends", "TestSQLRefusesTheWritesOfAStaleBroker", appendSQL, "ELSIF v_mirrored THEN", "ELSIF false THEN")
 	add("a marker shifts the copy", "TestSQLRefusesTheWritesOfAStaleBroker", imports, "WHEN k.id_hi <> 0 THEN c_written", "")
-	add("a stale broker refuses for good", "TestOtherWritesAreRefused", "queen/internal/catalog/mirrored.go", "time.Since(*at) >= mirroredTrust", "false")
+	add("a stale broker refuses for good", "TestOtherWritesAreRefused", "queen/internal/catalog/queue.go", "time.Since(*at) >= mirroredTrust", "false")
 	add("outbox rows are rejected", "TestOutboxRowsAndTimersWait", "queen/internal/writer/route.go", "queentype.ErrTooLarge, queentype.ErrInvalidRecord,", "queentype.ErrTooLarge, queentype.ErrInvalidRecord, queentype.ErrPolicy,")
 	add("a written topic is taken over", "TestConflictsChangeNothing", "mirror_begin.sql", "RETURN 'data';", "")
 	add("state outlives its topic", "TestAMirrorGrowsAndCanBeDeleted", "store/schema/0024_mirrors.sql", "DELETE FROM mirror_offsets m WHERE m.partition_id = OLD.id;", "")

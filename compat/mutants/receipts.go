@@ -42,5 +42,5 @@ func init() {
 	add("an acknowledged job is completed", "./queen/internal/deliverymodel", model, propose, " AND r.record_offset <> ALL (c.acked)", "")
 	add("the commit stays asynchronous", "./queen", "TestCompleteMakesItsCommitDurable", probes, "IN ('off', 'local')", "= ''")
 	add("the prefix is ignored", "./store", "TestGrantComplete", propose, "'complete the jobs of', v_queue);", "'complete the jobs of', v_queue) WHERE false;")
-	add("the worker loses the lease of a completed job", "./queen/client", "TestHandlerGoesOnAfterItsCommit", "queen/client/worker_cancel.go", "range got.Completed", "range got.Completed[:0]")
+	add("the worker loses the lease of a completed job", "./queen/client", "TestHandlerGoesOnAfterItsCommit", "queen/client/worker_lease.go", "range got.Completed", "range got.Completed[:0]")
 }

@@ -13,7 +13,7 @@ func init() {
 	add("a replay checks without locks", consume, meaning, "dead_letters_replay.sql", "NOT replay_admit(", "false AND NOT replay_admit(")
 	add("a purged job's delay stays", consume, meaning, "store/schema/0062_held_jobs.sql", "x.not_before > now()", "false")
 	add("a cancel has no outcome", model, "TestJobCommandsFollow", "job_cancel.sql", "IF r.was IN (", "IF false AND r.was IN (")
-	add("a job is searched before the outbox", consume, meaning, "queen/internal/outbox/await.go", "len(rows) == 0", "len(rows) >= 0")
+	add("a job is searched before the outbox", consume, meaning, "queen/internal/outbox/lookup.go", "len(rows) == 0", "len(rows) >= 0")
 	add("a mirror's ids count as indexed", "./queen/internal/blackbox/write", "TestMirroredRecordIsFound", "ids_indexed_from.sql", "GREATEST(p_txns_start,", "LEAST(p_txns_start,")
 	add("a seek makes an HTTP group", consume, protocol, "group_seek.sql", "SET protocol = 'none'", "SET protocol = 'http'")
 	add("a Kafka group holds ids", consume, protocol, "group_positions.sql", " AND x.protocol <> 'kafka'", "")

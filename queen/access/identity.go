@@ -1,6 +1,7 @@
 package access
 
 import (
+	"encoding/json"
 	"net/netip"
 	"time"
 )
@@ -87,4 +88,58 @@ func networkOf(host string) string {
 		return netip.PrefixFrom(ip, 64).Masked().String()
 	}
 	return host
+}
+
+
+// AnonymousBypassesLogin reports whether users or tokens are set up while ANONYMOUS is still a
+// superuser. A proxy in front of an open listener then makes each of its visitors a superuser.
+func (s *Service) AnonymousBypassesLogin() bool {
+	return s.LoginConfigured() && s.Image().Superuser(Anonymous(""))
+}
+
+// HasAnyAccess reports whether the client is valid, and may do anything at all. If an anonymous client may not,
+// a request for a login tells it more than denials and empty lists would.
+func (c *Checker) HasAnyAccess() bool {
+	return c.holds(func(m *Image) bool {
+		valid, superuser := m.standing(c.id)
+		return superuser || valid && (m.protected != nil || m.index.mentions(c.id))
+	})
+}
+
+
+// identityJSON is an Identity between brokers, as the previous release sends and reads it too.
+type identityJSON struct {
+	identityFields
+	CurrentUser string `json:"currentUser,omitempty"` // set if User holds the former spelling
+}
+
+// identityFields is Identity without its methods.
+type identityFields Identity
+
+// MarshalJSON implements json.Marshaler.
+func (id Identity) MarshalJSON() ([]byte, error) {
+	encoded := identityJSON{identityFields: identityFields(id)}
+	if id.formerUser != "" {
+		encoded.User, encoded.CurrentUser = id.formerUser, id.User
+	}
+	if id.Proof == ProofNoneTLS {
+		encoded.Proof = ProofCertificate // never a superuser, and no certificate can name ANONYMOUS
+	}
+	return json.Marshal(encoded)
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (id *Identity) UnmarshalJSON(data []byte) error {
+	var encoded identityJSON
+	if err := json.Unmarshal(data, &encoded); err != nil {
+		return err
+	}
+	*id = Identity(encoded.identityFields)
+	if encoded.CurrentUser != "" {
+		id.User, id.formerUser = encoded.CurrentUser, encoded.User
+	}
+	if id.Proof == ProofCertificate && id.User == AnonymousUser {
+		id.Proof = ProofNoneTLS
+	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"queenmq/queen/internal/catalog"
+	"queenmq/queen/internal/jobs"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -92,4 +93,10 @@ func releaseCommands(g *store.IdleGroup, others []store.IdleGroup) string {
 		commands = append(commands, queentype.DeleteGroupCommand(g.Group, g.Queue))
 	}
 	return strings.Join(commands, " && ")
+}
+
+
+// ExplainWorkerWarning says why a queue needs attention, and how to fix that. The fix ends with a shell command.
+func ExplainWorkerWarning(w *store.WorkerWarning) (problem, fix string) {
+	return jobs.ExplainWorkerWarning(w)
 }

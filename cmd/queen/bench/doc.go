@@ -29,20 +29,15 @@
 //
 // Load generation:
 //
-//	payload.go     unique values with an embedded checksum
-//	ids.go         message IDs
-//	seen.go        the set of IDs that verification has read
-//	batches.go     message batches for the engine and rows workloads
+//	payload.go     message IDs, batches, and unique values with an embedded checksum
 //	clients.go     concurrent clients
-//	pace.go        the fixed-rate schedule
 //	sleep_*.go     sleeping more precisely than the runtime's timers
-//	database.go    the scratch schema, checkpoints and server settings
-//	shared_schema.go  scratch tables in an existing schema
+//	database.go    the scratch schema or tables, checkpoints and server settings
 //
 // Measurement:
 //
 //	compare.go     rounds and their order
-//	meter.go       throughput and latency within a round
+//	meter.go       the pace, throughput and latency of a round, and the IDs that it has read
 //	ratio.go       ratios between the two sides
 //	conditions.go  CPU, settings and disk sync latency
 //	report.go      text and JSON reports

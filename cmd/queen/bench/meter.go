@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -189,3 +190,89 @@ func latencyOf(h *hdrhistogram.Histogram) *Latency {
 	ms := func(q float64) float64 { return float64(h.ValueAtQuantile(q)) / 1000 }
 	return &Latency{P50: ms(50), P99: ms(99), P999: ms(99.9), Max: float64(h.Max()) / 1000}
 }
+
+
+// An id holds the client in the bits above this, and its running number below.
+const clientShift = 40
+
+func idOf(client int, n uint64) uint64 { return uint64(client)<<clientShift | n }
+
+// seen remembers which of the acknowledged ids were read back: a bit each.
+type seen struct {
+	next []uint64   // per client: the number after its last
+	bits [][]uint64 // per client
+}
+
+func newSeen(next []uint64) *seen {
+	s := &seen{next: next, bits: make([][]uint64, len(next))}
+	for i, n := range next {
+		s.bits[i] = make([]uint64, (n+63)/64)
+	}
+	return s
+}
+
+// count adds one value that was read back, or the reason it is none.
+func (s *seen) count(v *Verified, id uint64, err error) {
+	v.Read++
+	client, n := id>>clientShift, id&(1<<clientShift-1)
+	if err != nil || client >= uint64(len(s.next)) || n >= s.next[client] {
+		v.Damaged++
+		return
+	}
+	word, bit := n/64, uint64(1)<<(n%64)
+	if s.bits[client][word]&bit != 0 {
+		v.Repeated++
+		return
+	}
+	s.bits[client][word] |= bit
+}
+
+// finish counts what was acknowledged and never read back.
+func (s *seen) finish(v *Verified) {
+	for client, next := range s.next {
+		v.Acknowledged += int64(next)
+		for n := range next {
+			if s.bits[client][n/64]&(1<<(n%64)) == 0 {
+				v.Missing++
+			}
+		}
+	}
+}
+
+
+// schedule says when each record of a round is due, whatever became of those
+// before it: what makes the load open. The clients take turns.
+type schedule struct {
+	start    time.Time
+	interval time.Duration // between two records of all clients together
+	clients  int
+}
+
+// at is when a client's nth record of the round is due.
+func (s schedule) at(client int, n uint64) time.Time {
+	return s.start.Add(s.interval * time.Duration(n*uint64(s.clients)+uint64(client)))
+}
+
+// pace calls send for each record of a client that is due before the end, in
+// order and leaving none out. A send that takes long makes those after it late;
+// they go out as fast as send takes them, and keep the time they were due.
+func (s schedule) pace(ctx context.Context, client int, end time.Time, sleep func(time.Duration), send func(due time.Time) bool) {
+	for n := uint64(0); ; n++ {
+		due := s.at(client, n)
+		if !due.Before(end) {
+			return
+		}
+		for wait := time.Until(due); wait > 0; wait = time.Until(due) {
+			if ctx.Err() != nil {
+				return
+			}
+			sleep(min(wait, sleepMax))
+		}
+		if !send(due) {
+			return
+		}
+	}
+}
+
+// sleepMax limits how long a pace takes to notice that it was told to stop.
+const sleepMax = 100 * time.Millisecond

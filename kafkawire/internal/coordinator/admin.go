@@ -5,9 +5,12 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"queenmq/kafkawire/internal/classicgroup"
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/sharegroup"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -124,4 +127,11 @@ func (c *Coordinator) listLoaded() map[string]Listing {
 		e.mu.Unlock()
 	}
 	return out
+}
+
+
+// Query sends a request to any other broker, whatever its advertised address. group is the
+// group that the request is about, or empty for ListGroups.
+func (f *Forwarder) Query(ctx context.Context, to queentype.Broker, group string, req kmsg.Request) (kmsg.Response, error) {
+	return f.send(ctx, Request{ClientID: PeerSoftwareName}, req, to, group)
 }

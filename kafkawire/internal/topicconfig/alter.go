@@ -3,10 +3,12 @@ package topicconfig
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/queen/admin"
 	"queenmq/queen/queentype"
 )
 
@@ -191,4 +193,41 @@ func unknownConfig(name string) error {
 		name += "; the broker does not check records against schemas, so remove this config"
 	}
 	return fmt.Errorf("%w: unknown topic config name: %s", queentype.ErrInvalidConfig, name)
+}
+
+
+// Review reports whether a config of another cluster's topic can be copied. There is a note if the
+// config was chosen on the source and does nothing here. A value that would matter and is invalid
+// is an error, because the default could delete records that the source keeps.
+func Review(source admin.SourceConfig) (copied bool, note string, err error) {
+	c := byName(source.Name)
+	if c == nil {
+		if source.Explicit {
+			note = "Not copied: there is no such config."
+		}
+		return false, note, nil
+	}
+	v, err := c.validate(source.Value)
+	valid, noEffect := err == nil, strings.HasPrefix(c.Doc, "No effect")
+	switch {
+	case (noEffect || c.unlisted) && !valid:
+		return false, "Not copied: the value is not valid here, and would have no effect.", nil
+	case noEffect && (source.Explicit || v != c.Default):
+		return true, c.Doc, nil
+	}
+	return valid, "", err
+}
+
+
+// ReplicationFactorMax limits the replication factor, which multiplies the size of Metadata responses.
+const ReplicationFactorMax = 32
+
+// ReplicationFactorName is the config that stores the replication factor. Older releases keep it, as they
+// keep any config that they do not know.
+const ReplicationFactorName = "queen.replication.factor"
+
+// ReplicationFactor returns the number of replicas that Kafka clients see.
+func ReplicationFactor(q *queentype.Queue) int {
+	n, _ := strconv.Atoi(q.Options.Configs[ReplicationFactorName]) // a program that embeds the engine can store any text
+	return min(max(n, 1), ReplicationFactorMax)
 }

@@ -85,3 +85,29 @@ func (c *Console) idleGroups(r *request, selects func(*store.IdleGroup) bool) (l
 	}
 	return list
 }
+
+
+const keyWarningsShown = 3
+
+// KeyWarnings returns the first warnings about writers that disagree on a key's partition. A queue id of 0 selects all queues.
+func (r *request) KeyWarnings(queue int64) (list []advice) {
+	for _, w := range r.console.engine.KeyWarnings(r.ctx, queue) {
+		if len(list) < keyWarningsShown && r.seesTopic(w.Queue) && r.SeesSettings(w.Queue) {
+			list = append(list, advice{Text: "The " + w.Problem + ". To fix that, " + w.Fix + "."})
+		}
+	}
+	return list
+}
+
+
+const workerWarningsShown = 3
+
+// WorkerWarnings returns the first warnings about the workers of job queues. A queue id of 0 selects all queues.
+func (r *request) WorkerWarnings(queue int64) (list []advice) {
+	warnings := r.console.engine.WorkerWarnings(r.ctx, queue, r.SeesSettings,
+		func(queue, group string) bool { return r.caller.Can(admin.DescribeLag, queue, group) })
+	for _, w := range warnings[:min(len(warnings), workerWarningsShown)] {
+		list = append(list, adviceOf(strings.ToUpper(w[:1])+w[1:]))
+	}
+	return list
+}

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
+
+	"github.com/google/uuid"
 
 	"queenmq/queen/admin"
 	"queenmq/queen/queentype"
@@ -171,4 +174,76 @@ func (r *request) download(name string, content []byte) error {
 	r.w.Header().Set("Content-Disposition", `attachment; filename="`+name+`"`)
 	r.body = content
 	return nil
+}
+
+
+// searchTime limits one request of a search, so that the page can show progress.
+const searchTime = 2 * time.Second
+
+// search is the state of a search through messages, after one request.
+type search struct {
+	Percent    int    // of the topic, or of the named partition
+	Partitions string // the partitions that are being searched, or all of them at the end
+}
+
+// startSearch makes a query search decoded text, in all partitions.
+func (r *request) startSearch(q *admin.BrowseQuery) {
+	q.TimeMax, q.Decode = r.console.searchTime, r.decodeForSearch
+	q.AllPartitions = !r.Has("after") // that position covers only one page of partitions
+}
+
+// searchProgress returns how far the search has come in a topic with that many partitions.
+func searchProgress(q *admin.BrowseQuery, found *admin.BrowsePage, topic *queentype.Queue) *search {
+	partitions := partitionCountOf(*topic)
+	if q.Partition != "" {
+		partitions = 1
+	}
+	s := &search{100, plural(partitions, "partition")}
+	if found.Next == nil {
+		return s
+	}
+	s.Percent = min(int(100*found.Covered/float64(max(partitions, 1))), 99)
+	if partitions > pageSize && topic.FreeNumbers == 0 {
+		s.Partitions += fmt.Sprintf(", now in %d–%d", found.NextPartition+1, min(found.NextPartition+pageSize, partitions))
+	}
+	return s
+}
+
+
+// suggestionsMax limits the topic names offered for completion.
+const suggestionsMax = 200
+
+func (c *Console) findID(r *request) error {
+	all, err := r.caller.AllQueues(r.ctx)
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, q := range all[:min(len(all), suggestionsMax)] {
+		names = append(names, q.Name)
+	}
+	page := fields{"Topics": names, "Result": nil, "Message": nil}
+	if r.Get("id") != "" {
+		r.fail(c.searchID(r, page))
+	}
+	return r.render("find", page)
+}
+
+// searchID adds the matches to the page, and the message if there is exactly one.
+func (c *Console) searchID(r *request, page fields) error {
+	found, err := r.caller.FindID(r.ctx, queentype.IDQuery{Queue: r.Get("topic"), Partition: r.Get("partition"), ID: []byte(r.Get("id"))})
+	if err != nil {
+		return err
+	}
+	page["Result"] = found
+	if len(found.Matches) != 1 || found.Matches[0].MessageID == uuid.Nil {
+		return nil
+	}
+	m, err := r.caller.Message(r.ctx, r.Get("topic"), found.Matches[0].Partition, found.Matches[0].Offset)
+	if err == nil {
+		view := r.viewMessage(r.Get("topic"), m)
+		view.Job = "" // its row has the link
+		page["Message"] = view
+	}
+	return err
 }

@@ -2,9 +2,12 @@ package kv
 
 import (
 	"context"
+	"time"
 
 	"github.com/google/uuid"
 
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -55,4 +58,32 @@ func Admit(ctx context.Context, storage *storagelimit.Guard, call []store.KVOp) 
 		return nil
 	}
 	return storage.Admit(ctx, storagelimit.KeyValues, bytes, nil)
+}
+
+
+// Config holds the dependencies and limits of the service.
+type Config struct {
+	DB      *store.DB           // holds the keys
+	Retrier *dbcall.Retrier     // retries writes while PostgreSQL is unavailable
+	Storage *storagelimit.Guard // admits new values
+
+	Responses *reader.ResponseBudget // limits the pages of a call
+
+	CallTimeout time.Duration // timeout of a read
+}
+
+// Store reads and writes keys. It is safe for concurrent use.
+type Store struct {
+	cfg     Config
+	db      *store.DB
+	retrier *dbcall.Retrier
+}
+
+// New returns a Store.
+func New(cfg Config) *Store {
+	return &Store{
+		cfg:     cfg,
+		db:      cfg.DB,
+		retrier: cfg.Retrier,
+	}
 }

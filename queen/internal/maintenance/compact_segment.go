@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"hash/maphash"
 	"math"
 	"time"
 
@@ -78,4 +79,68 @@ func (c *compaction) records(b *segment.Batch, last bool) ([]byte, segment.Batch
 		entry.TombstonesDue = c.tombstonesDue
 	}
 	return dropRecords(b, entry, removed, func(delta int) bool { return out[delta] })
+}
+
+
+// batch compacts a batch of any kind. It must see a partition's batches in offset order,
+// from the log start on.
+func (c *compaction) batch(b *segment.Batch, filter segment.Filter, last bool) ([]byte, segment.BatchEntry, error) {
+	if b.Entry.Flags&segment.FlagControl != 0 {
+		return b.Data, c.marker(b, last), nil
+	}
+	if filter.Hides(b) {
+		return nil, segment.BatchEntry{}, nil
+	}
+	data, entry, err := c.records(b, last)
+	if entry.Records > 0 && entry.Flags&segment.FlagTransactional != 0 {
+		c.liveTxns[b.ProducerID()] = true
+	}
+	return data, entry, err
+}
+
+// marker returns the new entry of a transaction marker. Once its transaction has no records
+// left, a marker expires like a tombstone, so that consumers that read them still reach it.
+func (c *compaction) marker(b *segment.Batch, last bool) segment.BatchEntry {
+	entry := b.Entry
+	switch {
+	case c.liveTxns[b.ProducerID()]:
+		delete(c.liveTxns, b.ProducerID())
+	case entry.TombstonesDue == 0:
+		entry.TombstonesDue = c.tombstonesDue
+	case c.now.Unix() >= int64(entry.TombstonesDue) && !last:
+		entry.Records = 0
+	}
+	return entry
+}
+
+
+// latestKeys maps each key to its latest offset. Keys are stored as randomly seeded
+// 128-bit hashes, so clients cannot craft collisions. It is not safe for concurrent use.
+type latestKeys struct {
+	max   int // limit on keys, which take about 60 bytes each
+	seeds [2]maphash.Seed
+	last  map[[2]uint64]int64
+}
+
+// newLatestKeys returns a map that reports full at max keys.
+func newLatestKeys(max int) *latestKeys {
+	return &latestKeys{
+		max: max, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, last: map[[2]uint64]int64{},
+	}
+}
+
+func (l *latestKeys) hash(key []byte) [2]uint64 {
+	return [2]uint64{maphash.Bytes(l.seeds[0], key), maphash.Bytes(l.seeds[1], key)}
+}
+
+// add records a key's offset. Offsets must be added in ascending order.
+func (l *latestKeys) add(key []byte, offset int64) { l.last[l.hash(key)] = offset }
+
+// full reports whether further segments must wait for another pass.
+func (l *latestKeys) full() bool { return len(l.last) >= l.max }
+
+// superseded reports whether the key occurs after the offset.
+func (l *latestKeys) superseded(key []byte, offset int64) bool {
+	last, ok := l.last[l.hash(key)]
+	return ok && last > offset
 }

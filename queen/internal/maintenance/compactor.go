@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/objectstore"
@@ -333,4 +334,21 @@ func (svc *Compactor) scan(ctx context.Context, partition, from, below int64, f 
 		delay.Sleep(ctx, compactPause)
 	}
 	return nil
+}
+
+
+type compactorMetrics struct {
+	compactions prometheus.Counter
+	compacted   prometheus.Counter
+}
+
+func newCompactorMetrics(r prometheus.Registerer) *compactorMetrics {
+	return &compactorMetrics{
+		compactions: promauto.With(r).NewCounter(prometheus.CounterOpts{
+			Name: "queen_compactions_total", Help: "Completed compaction passes over a partition.",
+		}),
+		compacted: promauto.With(r).NewCounter(prometheus.CounterOpts{
+			Name: "queen_compacted_messages_total", Help: "Messages removed by compaction.",
+		}),
+	}
 }

@@ -124,3 +124,31 @@ func (svc *Monitor) Collect(ch chan<- prometheus.Metric) {
 		ch <- m
 	}
 }
+
+
+// OutboxBacklog returns the totals of the outbox, cached for 5 seconds or more.
+func (svc *Monitor) OutboxBacklog(ctx context.Context) (store.OutboxBacklog, error) {
+	return svc.outbox.get(ctx)
+}
+
+func (svc *Monitor) collectOutbox(ctx context.Context, ch chan<- prometheus.Metric) {
+	if backlog, err := svc.OutboxBacklog(ctx); err == nil {
+		ch <- outboxPending.with(float64(backlog.Pending))
+		ch <- outboxAge.with(backlog.OldestAge.Seconds())
+		ch <- outboxFailed.with(float64(backlog.Failed))
+	}
+}
+
+
+// TimerTotals returns the totals of all timers. The result may be cached.
+func (svc *Monitor) TimerTotals(ctx context.Context) (store.TimerTotals, error) {
+	return svc.timers.get(ctx)
+}
+
+func (svc *Monitor) collectTimers(ctx context.Context, ch chan<- prometheus.Metric) {
+	if totals, err := svc.TimerTotals(ctx); err == nil {
+		ch <- timersPending.with(float64(totals.Pending))
+		ch <- timersFailing.with(float64(totals.Failing))
+		ch <- timersOverdue.with(totals.Overdue.Seconds())
+	}
+}

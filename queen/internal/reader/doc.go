@@ -16,7 +16,7 @@
 // A write on this broker wakes the fetch right after the commit. A write on another broker
 // is found by [Reader.Run] (poller.go), which polls the watermarks of all watched
 // partitions in one query. The same loop reads the feed of each queue that has waiting pops
-// (feed.go). [Reader.Hint] makes it poll the written partitions at once (hints.go).
+// (feed.go). [Reader.Hint] makes it poll the written partitions at once (poller.go).
 //
 // A read with a session (session.go) leaves its waiter registered, so that the next one needs only
 // the partitions that have changed.

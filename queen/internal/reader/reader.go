@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
@@ -76,3 +77,43 @@ func New(cfg Config) *Reader {
 		Metrics:        newMetrics(cfg.Registry),
 	}
 }
+
+
+type metrics struct {
+	tailReads  prometheus.Counter
+	spillReads prometheus.Counter
+	StoreReads prometheus.Counter
+}
+
+func newMetrics(r prometheus.Registerer) *metrics {
+	return &metrics{
+		tailReads: promauto.With(r).NewCounter(prometheus.CounterOpts{
+			Name: "queen_tail_reads_total", Help: "Partition reads served from memory.",
+		}),
+		spillReads: promauto.With(r).NewCounter(prometheus.CounterOpts{
+			Name: "queen_spill_reads_total", Help: "Partition reads served from the disk cache.",
+		}),
+		StoreReads: promauto.With(r).NewCounter(prometheus.CounterOpts{
+			Name: "queen_store_reads_total", Help: "Partition reads served from the database.",
+		}),
+	}
+}
+
+
+// pollState is the reader's state for one partition.
+type pollState struct {
+	// waitedAt is when a fetch last waited on the partition. Times are Unix nanoseconds.
+	waitedAt atomic.Int64
+	// cacheReadAt is when a cache read last renewed the watch. queriedAt is when the
+	// watermarks were last read from PostgreSQL.
+	cacheReadAt, queriedAt atomic.Int64
+	// listed says that the partition is in watchSet.byQueue, and due that it is in watchSet.due.
+	listed atomic.Bool
+	due    bool // guarded by watchSet.mu
+	// announced is the log end at the last call of Reader.Announce.
+	announced atomic.Int64
+	// epochChecked is the result of the last check for a diverging reader.
+	epochChecked atomic.Pointer[epochCheck]
+}
+
+func pollStateOf(p *catalog.Partition) *pollState { return catalog.Attached[pollState](&p.ReaderState) }

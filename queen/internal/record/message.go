@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/zeebo/xxh3"
+
 	"queenmq/queen/budget"
 	"queenmq/queen/queentype"
 )
@@ -60,4 +62,22 @@ func EncodedSize(m *queentype.StoredMessage) int {
 		n += queentype.HeaderOverhead + budget.TextSize(m.Headers[i].Key) + budget.TextSize(m.Headers[i].Value)
 	}
 	return n
+}
+
+
+// IDSet finds the first repeated id of a batch. It stores hashes, because a collision only ends the batch early.
+// The zero value is empty.
+type IDSet struct{ keys map[uint64]int64 }
+
+// Add adds an id, and reports false if the set already has it. An id may repeat with the same key, unless that is 0.
+func (s *IDSet) Add(id []byte, key int64) bool {
+	hash := xxh3.Hash(id)
+	if earlier, found := s.keys[hash]; found {
+		return key != 0 && key == earlier
+	}
+	if s.keys == nil {
+		s.keys = map[uint64]int64{}
+	}
+	s.keys[hash] = key
+	return true
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"sort"
 	"time"
 
@@ -295,4 +296,42 @@ func (s *Segment) MaxTimestamp() (offset, timestamp int64, err error) {
 		return 0, 0, fmt.Errorf("batch at offset %d: %w", newest.Base, err)
 	}
 	return newest.Base + int64(delta), timestamp, nil
+}
+
+
+// NewMarker returns the segment that commits or aborts a producer's transaction.
+func NewMarker(producer queentype.ProducerID, commit bool, now time.Time) store.MarkerSegment {
+	base, ms := NewIDBase(now), now.UnixMilli()
+	data := record.Marker(producer, commit, ms)
+	h := Header{Transactional: true, Runs: []IDRun{{Base: base}}, Entries: []BatchEntry{markerEntry(data, ms)}}
+	return store.MarkerSegment{IDHi: base.Hi, IDLo: base.Lo, Timestamp: ms, Header: h.AppendTo(nil), Data: data}
+}
+
+func markerEntry(data []byte, ms int64) BatchEntry {
+	return BatchEntry{
+		Length: uint32(len(data)), Span: 1, Records: 1, Origin: originKafka, IDs: IDsGenerated,
+		Flags: FlagControl | FlagTransactional, MaxTimestamp: ms,
+	}
+}
+
+
+// AppendNative appends msgs, in order, as uncompressed batches of at most batchBytesMax
+// with timestamp now, and returns their entries. An oversized message gets its own batch,
+// which exceeds the limit.
+func AppendNative(dst []byte, msgs []*queentype.Message, now time.Time, batchBytesMax int) (data []byte, entries []BatchEntry) {
+	ms := now.UnixMilli()
+	for len(msgs) > 0 {
+		start, n := len(dst), 0
+		dst, n = record.AppendNativeBatch(dst, msgs, ms, batchBytesMax)
+		entry := BatchEntry{
+			Length: uint32(len(dst) - start), Span: uint32(n), Records: uint32(n),
+			Origin: originNative, IDs: IDsGenerated, MaxTimestamp: ms,
+		}
+		if slices.ContainsFunc(msgs[:n], func(m *queentype.Message) bool { return m.ID != nil }) {
+			entry.IDs = IDsNativeHeader
+		}
+		entries = append(entries, entry)
+		msgs = msgs[n:]
+	}
+	return dst, entries
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"queenmq/queen/access"
 	"queenmq/queen/internal/catalog"
@@ -58,5 +59,22 @@ func New(cfg Config) *Scheduler {
 		metrics:   newMetrics(cfg.Registry),
 		publisher: writer.NewPublisher(cfg.Writer, cfg.Catalog, cfg.CallTimeout),
 		timerSet:  make(chan struct{}, 1),
+	}
+}
+
+
+type metrics struct {
+	timersFired   prometheus.Counter
+	timersDropped prometheus.Counter
+}
+
+func newMetrics(r prometheus.Registerer) *metrics {
+	return &metrics{
+		timersFired: promauto.With(r).NewCounter(prometheus.CounterOpts{
+			Name: "queen_timers_fired_total", Help: "Timers, and occurrences of repeating timers, that became messages at this broker.",
+		}),
+		timersDropped: promauto.With(r).NewCounter(prometheus.CounterOpts{
+			Name: "queen_timers_dropped_total", Help: "Timers that came due at this broker and stored nothing, because their id was a duplicate.",
+		}),
 	}
 }

@@ -4,6 +4,7 @@
 package database
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,11 +12,14 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/store"
 	"queenmq/store/datadir"
 	"queenmq/store/localpg"
+	"queenmq/store/pgurl"
 )
 
 // Flags selects the database.
@@ -158,4 +162,58 @@ func DataDir(configured Location) (string, error) {
 		return "", fmt.Errorf("no default data directory: %w", errors.Join(err, errors.New("set --data-dir")))
 	}
 	return filepath.Join(home, ".local", "state", "queen"), nil
+}
+
+
+// Connections is the value of --database-max-connections. Zero means that it is not set.
+type Connections int
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (c *Connections) UnmarshalText(b []byte) error {
+	n, err := strconv.Atoi(string(b))
+	if err != nil || n < store.MinConns || n > store.ConnsMax {
+		return fmt.Errorf("is %q, must be a number from %d to %d", b, store.MinConns, store.ConnsMax)
+	}
+	*c = Connections(n)
+	return nil
+}
+
+
+// Schema is a flag value that holds the name of one schema. Like [Location], it rejects an
+// empty value.
+type Schema string
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (s *Schema) UnmarshalText(b []byte) error {
+	if err := store.CheckSchemaName(string(b)); err != nil {
+		return err
+	}
+	*s = Schema(b)
+	return nil
+}
+
+// Name returns the schema, or the default if the flag is not set.
+func (s Schema) Name() string { return cmp.Or(string(s), store.DefaultSchema) }
+
+
+// checkURL rejects an unusable --database-url. It warns about parameters and variables that
+// other programs obey and Queen does not. Their values can hold passwords and are not logged.
+func (f *Flags) checkURL(log *slog.Logger) error {
+	if f.DatabaseURL == "" {
+		for _, name := range []string{"DATABASE_URL", "PGHOST", "PGSERVICE"} {
+			// The output of queen database-url names the embedded server itself.
+			if value := os.Getenv(name); value != "" && !strings.HasPrefix(value, "postgresql://"+applicationRole) {
+				log.Warn(name + " is set, but Queen uses embedded PostgreSQL; to use that server, set --database-url (QUEEN_DATABASE_URL)")
+			}
+		}
+		return nil
+	}
+	url, err := pgurl.Parse(string(f.DatabaseURL))
+	if err != nil {
+		return fmt.Errorf("--database-url: %w", err)
+	}
+	for _, warning := range url.Warnings(f.DatabaseSchema.Name()) {
+		log.Warn("--database-url: " + warning)
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -129,4 +130,58 @@ func judgeDisk(disk database.Disk, r *report) {
 		r.warn(detail, fix)
 	}
 	r.otherwiseOK("%s", detail)
+}
+
+
+// raiseLimit says how to raise a connection limit, by its scope.
+var raiseLimit = map[string]string{
+	"server":   "raise max_connections and restart PostgreSQL",
+	"role":     "raise the limit with ALTER ROLE ... CONNECTION LIMIT",
+	"database": "raise the limit with ALTER DATABASE ... CONNECTION LIMIT",
+}
+
+func checkConnections(_ context.Context, f *facts, r *report) {
+	skipped := r.skipIfDenied(f, store.SourceSessions)
+	if skipped {
+		return
+	}
+	limit := cmp.Or(f.db.TightestLimit, store.ConnectionLimit{Scope: "server", Max: f.db.ConnectionsMax, Used: f.db.Connections})
+	each, brokers := f.db.BrokerConnections, max(1, len(f.db.Brokers))
+	left := max(limit.Max-(limit.Used-1), 0) // one is this command's
+	detail := fmt.Sprintf("%d of %d left for the %s; a broker uses up to %d", left, limit.Max, limit.Scope, each)
+	if brokers > 1 {
+		detail += fmt.Sprintf(", and %d are running", brokers)
+	}
+	if f.db.Pooled {
+		detail += fmt.Sprintf("; the pooler's pool_size is not visible and should be at least %d", brokers*each+store.SpareConns)
+	}
+	fix := raiseLimit[limit.Scope]
+	switch {
+	case limit.Max < brokers*store.MinConns:
+		r.fail(detail, fmt.Sprintf("%s: each broker needs %d", fix, store.MinConns))
+	case left == 0:
+		r.fail(detail, fix+", or close other clients")
+	case limit.Max < brokers*each:
+		fits := max(store.MinConns, (limit.Max-store.SpareConns)/brokers)
+		r.warn(detail, fmt.Sprintf("set --database-max-connections=%d, or %s", fits, fix))
+	case left < store.SpareConns, len(f.db.Brokers) == 0 && left < each:
+		r.warn(detail, fix+", or close other clients")
+	}
+	r.otherwiseOK("%s", detail)
+}
+
+
+// checkDumps cannot see the options of the application's pg_dump, so its warning stays until the user skips the check.
+func checkDumps(_ context.Context, f *facts, r *report) {
+	advice, fails := errors.AsType[adviser](f.db.DumpErr)
+	switch {
+	case fails && f.flags.DatabaseURL == "": // queen_app is kept from Queen's tables on purpose
+		r.otherwiseOK("queen backup includes the application's tables; a pg_dump with the application's URL needs --exclude-schema=%s", f.flags.DatabaseSchema.Name())
+	case fails:
+		problem, fix := advice.Advice()
+		r.warn(problem+"; if their dumps exclude it, pass --skip=dumps", fix)
+	case f.db.DumpErr != nil:
+		r.skip(f.db.DumpErr.Error())
+	}
+	r.otherwiseOK("the owners of the database and of its other tables may read Queen's, as pg_dump needs")
 }

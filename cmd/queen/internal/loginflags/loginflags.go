@@ -8,11 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 
 	"queenmq/compat/login"
 	"queenmq/queen/parse"
 	"queenmq/queen/parse/tlsfile"
+	"queenmq/queen/schemaregistry"
 )
 
 // Flags holds the flags for both protocols. Secrets come from files or the environment,
@@ -99,3 +101,71 @@ func (f *Flags) tlsConfig() (*tls.Config, error) {
 
 // ReadText returns the text of the file that a flag names. See [parse.File].
 func ReadText(flag, path string) (string, error) { return parse.File(flag, path) }
+
+
+// RegistryFlags holds the login at a schema registry. Each command declares --schema-registry
+// itself, because only the broker's flag has a variable.
+type RegistryFlags struct {
+	SchemaRegistryCA           string `env:"QUEEN_SCHEMA_REGISTRY_CA" name:"schema-registry-ca" placeholder:"FILE" help:"Certificates that verify the schema registry, in PEM or DER (default: the system's)."`
+	SchemaRegistryUser         string `env:"QUEEN_SCHEMA_REGISTRY_USER" placeholder:"NAME" help:"User or API key at the schema registry, with the password in QUEEN_SCHEMA_REGISTRY_PASSWORD or --schema-registry-password-file."`
+	SchemaRegistryPasswordFile string `env:"QUEEN_SCHEMA_REGISTRY_PASSWORD_FILE" placeholder:"FILE" help:"File that holds the password of --schema-registry-user."`
+	SchemaRegistryTokenFile    string `env:"QUEEN_SCHEMA_REGISTRY_TOKEN_FILE" placeholder:"FILE" help:"File that holds a bearer token for the schema registry."`
+}
+
+// Registry returns the configuration of the registry at a URL.
+func (f *RegistryFlags) Registry(url string) schemaregistry.Config {
+	return schemaregistry.Config{
+		URL: url, CA: f.SchemaRegistryCA, User: f.SchemaRegistryUser, Password: os.Getenv("QUEEN_SCHEMA_REGISTRY_PASSWORD"),
+		PasswordFile: f.SchemaRegistryPasswordFile, TokenFile: f.SchemaRegistryTokenFile,
+	}
+}
+
+
+// SourceFlags holds the login at a server that a command copies from. That server never gets the broker's login.
+type SourceFlags struct {
+	FromCA           string `name:"from-ca" placeholder:"FILE" help:"Certificates that verify the source, in PEM, DER or PKCS#12 (default: the system's)."`
+	FromClientCert   string `placeholder:"FILE" help:"Client certificate for the source, in PEM, DER or PKCS#12."`
+	FromClientKey    string `placeholder:"FILE" help:"Private key of --from-client-cert, unless that file holds it."`
+	FromUser         string `placeholder:"NAME" help:"User or API key at the source, with the password in QUEEN_FROM_PASSWORD or --from-password-file."`
+	FromPasswordFile string `placeholder:"FILE" help:"File that holds the password of --from-user."`
+	FromTokenFile    string `placeholder:"FILE" help:"File that holds a bearer token for the source, instead of --from-user."`
+}
+
+var flagWithSourceForm = regexp.MustCompile(`--(ca|client-cert|client-key|user|password-file|token-file)\b`)
+
+// LoadSource is Flags.Load for the source. stores has the passwords of its PKCS#12 files.
+func (f *SourceFlags) LoadSource(stores StoreFlags) (*login.Config, error) {
+	flags := Flags{
+		CA: f.FromCA, ClientCert: f.FromClientCert, ClientKey: f.FromClientKey,
+		User: f.FromUser, PasswordFile: f.FromPasswordFile, TokenFile: f.FromTokenFile, StoreFlags: stores,
+	}
+	cfg, err := flags.load(os.Getenv("QUEEN_FROM_PASSWORD"))
+	if err != nil {
+		text := flagWithSourceForm.ReplaceAllString(err.Error(), "--from-$1")
+		return nil, errors.New(strings.ReplaceAll(text, "QUEEN_PASSWORD", "QUEEN_FROM_PASSWORD"))
+	}
+	return cfg, nil
+}
+
+
+// The variables that hold the passwords themselves.
+const (
+	KeystorePasswordVar   = "QUEEN_KEYSTORE_PASSWORD"
+	TruststorePasswordVar = "QUEEN_TRUSTSTORE_PASSWORD"
+)
+
+// StoreFlags holds the passwords of PKCS#12 files, for the broker and for its clients.
+type StoreFlags struct {
+	KeystorePasswordFile   string `env:"QUEEN_KEYSTORE_PASSWORD_FILE" placeholder:"FILE" help:"File that holds the password of a PKCS#12 certificate and key (default: the value of QUEEN_KEYSTORE_PASSWORD)."`
+	TruststorePasswordFile string `env:"QUEEN_TRUSTSTORE_PASSWORD_FILE" placeholder:"FILE" help:"File that holds the password of a PKCS#12 file of CAs (default: the value of QUEEN_TRUSTSTORE_PASSWORD)."`
+}
+
+// Keystore describes the file of a certificate or key.
+func (s StoreFlags) Keystore(flag, path string) tlsfile.File {
+	return tlsfile.File{Flag: flag, Path: path, Password: os.Getenv(KeystorePasswordVar), PasswordFile: s.KeystorePasswordFile}
+}
+
+// Truststore describes a file of CAs.
+func (s StoreFlags) Truststore(flag, path string) tlsfile.File {
+	return tlsfile.File{Flag: flag, Path: path, Password: os.Getenv(TruststorePasswordVar), PasswordFile: s.TruststorePasswordFile}
+}

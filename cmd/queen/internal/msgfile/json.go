@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -161,4 +162,73 @@ func CheckSignature(start []byte) error {
 		return errors.New("the input is a workbook (.xlsx, .xls, .ods) or a ZIP archive; save the sheet as CSV UTF-8, or unpack the archive")
 	}
 	return nil
+}
+
+
+// identifier matches a JSON string that is not empty, or an integer.
+var identifier = regexp.MustCompile(`^("[^"]|-?\d+$)`)
+
+// Field returns the JSON text of a string or integer field of a message. Dots in path select
+// nested fields, unless a field has that exact name. The text is not decoded, so integers of
+// any size stay exact.
+func Field(message []byte, path string) (json.RawMessage, error) {
+	if bytes.HasPrefix(message, []byte("[")) {
+		return nil, errors.New("the message is an array, which has no fields; to push its elements, use --split-array")
+	}
+	switch value := lookup(message, path); {
+	case value == nil:
+		return nil, fmt.Errorf("the message has no field %q", path)
+	case !identifier.Match(value):
+		return nil, fmt.Errorf("field %q is %.60s, must be a non-empty string or an integer", path, value)
+	default:
+		return value, nil
+	}
+}
+
+func lookup(object []byte, path string) json.RawMessage {
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(object, &fields) // other values have no fields
+	if parent, rest, nested := strings.Cut(path, "."); nested && fields[path] == nil {
+		return lookup(fields[parent], rest)
+	}
+	return fields[path]
+}
+
+
+// JSONBytesMax limits text that is converted to JSON. No queue accepts a larger message.
+const JSONBytesMax = 64 << 20
+
+var errJSONTooLong = fmt.Errorf("the message exceeds %d bytes as JSON, where a control character takes up to 6; shorten it, or put binary data in base64", JSONBytesMax)
+
+// quotePieceBytes is how much text is converted before the size is checked again.
+const quotePieceBytes = 64 << 10
+
+// Quoter converts text to JSON strings. The zero value is ready for use.
+type Quoter struct {
+	buffer  bytes.Buffer
+	encoder *json.Encoder // writes to buffer
+}
+
+// Append appends valid UTF-8 to a message as a JSON string. It fails as soon as the message exceeds
+// JSONBytesMax.
+func (q *Quoter) Append(message []byte, text string) ([]byte, error) {
+	if q.encoder == nil {
+		q.encoder = json.NewEncoder(&q.buffer)
+		q.encoder.SetEscapeHTML(false)
+	}
+	message = append(slices.Grow(message, len(text)+len(`""}`)), '"')
+	for text != "" && len(message) < JSONBytesMax {
+		n := min(len(text), quotePieceBytes)
+		for n < len(text) && !utf8.RuneStart(text[n]) {
+			n++
+		}
+		q.buffer.Reset()
+		_ = q.encoder.Encode(text[:n]) // a string always encodes
+		quoted := q.buffer.Bytes()
+		message, text = append(message, quoted[1:len(quoted)-len("\"\n")]...), text[n:]
+	}
+	if len(message) >= JSONBytesMax {
+		return nil, errJSONTooLong
+	}
+	return append(message, '"'), nil
 }

@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/dustin/go-humanize"
 	"golang.org/x/sys/unix"
 )
 
@@ -93,3 +94,7 @@ func Is(w io.Writer) bool {
 	info, err := f.Stat()
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
+
+
+// ByteSize formats a number of bytes for people, such as "1.5 GiB". A negative number counts as 0.
+func ByteSize(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }

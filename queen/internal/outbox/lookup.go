@@ -3,11 +3,45 @@ package outbox
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
+
+// awaitMax limits AwaitID, which normally takes one poll of the outbox.
+const awaitMax = 10 * time.Second
+
+type pendingID struct {
+	Queue    string
+	ID       []byte
+	From, To int64
+}
+
+// AwaitID returns once the committed rows that may have an id have left the outbox. A search of the log then finds
+// what an application has pushed before.
+func (svc *Service) AwaitID(ctx context.Context, queue string, id []byte) error {
+	if err := queentype.ValidateName("queue", queue); err != nil {
+		return err
+	}
+	query, deadline := pendingID{Queue: queue, ID: id, To: 1<<63 - 1}, time.Now().Add(awaitMax)
+	for pause := pollMin; ; pause = min(2*pause, pollIdleMax) {
+		rows, err := store.Query[int64](ctx, svc.cfg.DB, store.OutboxFindSQL, store.Args{
+			{"queue", query.Queue}, {"id", query.ID}, {"from", query.From}, {"to", query.To},
+		})
+		if len(rows) == 0 {
+			return dbcall.Wrap("read the outbox", err)
+		}
+		query.From, query.To = rows[0], rows[0]
+		delay.Sleep(ctx, pause)
+		if ctx.Err() != nil || time.Now().After(deadline) {
+			return fmt.Errorf("%w: the message %.80q was pushed from SQL, and still waits in the outbox; retry", queentype.ErrUnavailable, id)
+		}
+	}
+}
+
 
 type rejection struct {
 	Reason   string
