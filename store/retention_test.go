@@ -277,7 +277,8 @@ func TestLogStartIsRaisedUnderTheLock(t *testing.T) {
 	other := openNamed(t, l.db.Config(), nil)
 	done := make(chan error, 1)
 	go func() {
-		at, err := storetest.RaiseLogStart(t, other, l.parts[0], 1)
+		var at int64
+		err := other.QueryWriter(t.Context(), `SELECT log_start_raise($1, 1)`, []any{l.parts[0]}, &at)
 		if err == nil && at != 3 {
 			err = fmt.Errorf("the log starts at %d, want 3", at)
 		}

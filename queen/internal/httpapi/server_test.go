@@ -152,14 +152,14 @@ func TestPopWaitsForAMessage(t *testing.T) {
 
 // slow is an engine whose Fetch is delayed, and whose Pop finds nothing in the time allowed.
 type slow struct {
-	*testEngine
+	localEngine
 	takes time.Duration
 }
 
 func (e slow) Fetch(ctx context.Context, r queentype.FetchRequest) ([]queentype.Fetched, error) {
 	select {
 	case <-time.After(e.takes):
-		return e.testEngine.Fetch(ctx, r)
+		return e.localEngine.Fetch(ctx, r)
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
@@ -177,7 +177,7 @@ func (e slow) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popp
 func TestAWaitMayBeLongerThanARequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := serverOn(slow{testEngine: &testEngine{}, takes: time.Hour}, Config{RequestTimeout: time.Second})
+		s := serverOn(slow{noEngine{}, time.Hour}, Config{RequestTimeout: time.Second})
 		began := time.Now()
 		if w := do(s, "GET", "/api/v1/pop/queue/q?wait=true&timeout=5000", ""); w.Code != 204 || time.Since(began) != 5*time.Second {
 			t.Errorf("%d after %v", w.Code, time.Since(began))
