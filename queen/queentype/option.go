@@ -9,13 +9,12 @@ import (
 	"strings"
 )
 
-// OptionSpec is a row of OptionSpecs. Its value is an int64, float64, bool, string or []string.
-// QueueOptions.Validate needs the rows, so they reach its fields by name and not by type.
-type OptionSpec struct {
+// Option is a row of Options. Its value is an int64, float64, bool, string or []string.
+type Option struct {
 	// Field is the name of the field in QueueOptions, OptionsPatch and their stored forms. An option
 	// without one is kept in QueueOptions.Configs. get replaces the plain field access.
 	Field string
-	get   func(options any) any
+	get   func(*QueueOptions) any
 
 	Default   any // nil: the field's zero value
 	Unit      Unit
@@ -61,17 +60,17 @@ const (
 	SectionConsumers = "HTTP consumers"
 )
 
-// FieldOf returns the option's field in a *QueueOptions or *OptionsPatch.
-func (o *OptionSpec) FieldOf(of any) reflect.Value {
+// field returns the option's field in a *QueueOptions or *OptionsPatch.
+func (o *Option) field(of any) reflect.Value {
 	return reflect.ValueOf(of).Elem().FieldByName(o.Field)
 }
 
-// Value returns the option's value in a *QueueOptions.
-func (o *OptionSpec) Value(from any) any {
+// Get returns the option's value.
+func (o *Option) Get(from *QueueOptions) any {
 	if o.get != nil {
 		return o.get(from)
 	}
-	switch f := o.FieldOf(from); {
+	switch f := o.field(from); {
 	case f.CanInt():
 		return f.Int()
 	case f.Kind() != reflect.Bool:
@@ -107,20 +106,6 @@ func FieldCopier[To, From any](except ...string) func(*To, *From) {
 	}
 }
 
-// Option reads and sets one queue option.
-type Option struct{ *OptionSpec }
-
-// Options has an Option for each row of OptionSpecs.
-var Options = func() (all []*Option) {
-	for _, spec := range OptionSpecs {
-		all = append(all, &Option{spec})
-	}
-	return all
-}()
-
-// Get returns the option's value.
-func (o *Option) Get(from *QueueOptions) any { return o.Value(from) }
-
 // ConfigValue returns the option's value as the text of its topic config.
 func (o *Option) ConfigValue(from *QueueOptions) string {
 	switch v := o.Get(from).(type) {
@@ -136,17 +121,11 @@ func (o *Option) ConfigValue(from *QueueOptions) string {
 	return fmt.Sprint(o.Get(from))
 }
 
-// IsZero reports whether the option's field is zero, or an empty list.
-func (o *Option) IsZero(in *QueueOptions) bool {
-	f := o.FieldOf(in)
-	return f.IsZero() || f.Kind() == reflect.Slice && f.Len() == 0
-}
-
 // DefaultValue returns the option's value in DefaultOptions.
 func (o *Option) DefaultValue() any { return o.Get(&defaultOptions) }
 
 // Is32Bit reports whether the option is a number that PostgreSQL and Kafka hold in 32 bits.
-func (o *Option) Is32Bit() bool { return o.FieldOf(&defaultOptions).Kind() == reflect.Int }
+func (o *Option) Is32Bit() bool { return o.field(&defaultOptions).Kind() == reflect.Int }
 
 // Set adds a value of the type that Get returns to a patch. It does not validate the value.
 func (o *Option) Set(p *OptionsPatch, value any) {
@@ -165,7 +144,7 @@ func (o *Option) Set(p *OptionsPatch, value any) {
 		p.Configs[o.Config] = &text
 		return
 	}
-	f := o.FieldOf(p)
+	f := o.field(p)
 	f.Set(reflect.New(f.Type().Elem()))
 	f = f.Elem()
 	if f.Kind() == reflect.Bool && o.Choices != nil {
@@ -179,7 +158,7 @@ func (o *Option) Set(p *OptionsPatch, value any) {
 // In reports whether a patch sets the option.
 func (o *Option) In(p *OptionsPatch) bool {
 	if o.Field != "" {
-		return !o.FieldOf(p).IsNil()
+		return !o.field(p).IsNil()
 	}
 	_, named := p.Configs[o.Config]
 	return named

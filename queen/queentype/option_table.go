@@ -3,16 +3,15 @@ package queentype
 import (
 	"fmt"
 	"math"
-	"reflect"
 	"strings"
 
 	"queenmq/store"
 )
 
-// OptionSpecs has a row for each queue option. Defaults, validation, the HTTP API, its OpenAPI
+// Options has a row for each queue option. Defaults, validation, the HTTP API, its OpenAPI
 // schemas, Kafka's topic configs, the console's form and the manual follow from it.
 // docs/contributing.md lists the steps to add an option.
-var OptionSpecs = []*OptionSpec{
+var Options = []*Option{
 	{
 		Field: "DedupWindowSeconds", Name: "dedupWindowSeconds", Default: DefaultDedupWindowSeconds, Unit: Seconds, Max: DedupWindowSecondsMax,
 		Section: SectionDedup, Label: "Deduplication window", Help: "How long an id is remembered. 0 disables deduplication. A Kafka topic has 0 until you set this or a push has an id.",
@@ -241,20 +240,16 @@ func RefuseZeroRetention(configs map[string]*string) error {
 
 const storageDoc = "database keeps records in PostgreSQL, tiered moves old records to the object store, and direct also sends large writes straight there. No effect without an object store."
 
-func storageMode(options any) any { return options.(interface{ Storage() string }).Storage() }
+func storageMode(o *QueueOptions) any { return o.Storage() }
 
-func groupOrder(options any) any {
-	fields := reflect.ValueOf(options).Elem()
-	return OrderOf(fields.FieldByName("Unordered").Bool(), fields.FieldByName("KeyOrder").Bool())
-}
+func groupOrder(o *QueueOptions) any { return OrderOf(o.Unordered, o.KeyOrder) }
 
-func cleanupPolicy(options any) any {
-	fields := reflect.ValueOf(options).Elem()
+func cleanupPolicy(o *QueueOptions) any {
 	var policies []string
-	if fields.FieldByName("CleanupCompact").Bool() {
+	if o.CleanupCompact {
 		policies = append(policies, "compact")
 	}
-	if fields.FieldByName("CleanupDelete").Bool() {
+	if o.CleanupDelete {
 		policies = append(policies, "delete")
 	}
 	return strings.Join(policies, ",")
@@ -284,4 +279,4 @@ const (
 
 const keyHashDoc = "The hash by which a topic's writers must choose the partition of a key. Other writes are refused. default is murmur2 with order=key, and otherwise any."
 
-func keyHash(options any) any { return options.(interface{ KeyHash() string }).KeyHash() }
+func keyHash(o *QueueOptions) any { return o.KeyHash() }

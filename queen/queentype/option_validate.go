@@ -31,12 +31,12 @@ const (
 	MessageBytesMax = 64 << 20
 )
 
-// ValidateEachOption checks each option of a *QueueOptions on its own.
-func ValidateEachOption(options any) error {
+// validateEachOption checks each option on its own.
+func validateEachOption(options *QueueOptions) error {
 	// An invalid name has its own error, which comes first.
-	for _, validate := range []func(*OptionSpec, any) error{(*OptionSpec).validateNames, (*OptionSpec).validateRange} {
-		for _, o := range OptionSpecs {
-			if err := validate(o, o.Value(options)); err != nil {
+	for _, validate := range []func(*Option, any) error{(*Option).validateNames, (*Option).validateRange} {
+		for _, o := range Options {
+			if err := validate(o, o.Get(options)); err != nil {
 				return err
 			}
 		}
@@ -44,7 +44,7 @@ func ValidateEachOption(options any) error {
 	return nil
 }
 
-func (o *OptionSpec) validateNames(value any) (err error) {
+func (o *Option) validateNames(value any) (err error) {
 	names, _ := value.([]string)
 	if name, ok := value.(string); ok {
 		names = []string{name}
@@ -55,7 +55,7 @@ func (o *OptionSpec) validateNames(value any) (err error) {
 	return err
 }
 
-func (o *OptionSpec) validateRange(value any) error {
+func (o *Option) validateRange(value any) error {
 	valid, want := true, o.DescribeRange(Range{o.Min, o.Max})
 	switch v := value.(type) {
 	case int64:
@@ -79,7 +79,7 @@ func (o *OptionSpec) validateRange(value any) error {
 }
 
 // DescribeRange returns a range of the option as text, such as "0 (unlimited) to 100".
-func (o *OptionSpec) DescribeRange(r Range) string {
+func (o *Option) DescribeRange(r Range) string {
 	text := fmt.Sprint(r.Min)
 	if o.Unlimited {
 		text += " (unlimited)"

@@ -132,7 +132,7 @@ func (o QueueOptions) TopicConfig(name string) (value string, ok bool) {
 
 // Validate returns an error that names the first invalid option and its allowed values.
 func (o QueueOptions) Validate() error {
-	if err := ValidateEachOption(&o); err != nil {
+	if err := validateEachOption(&o); err != nil {
 		return err
 	}
 	switch {
