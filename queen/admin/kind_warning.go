@@ -16,7 +16,7 @@ const kindWarningGroupsMax = 10
 // KindWarning returns a text for the user if a patch sets the kind of new groups while some existing
 // ones keep another. It is empty otherwise, and if the caller cannot list the groups.
 func (c Caller) KindWarning(ctx context.Context, queue string, p *queentype.OptionsPatch) string {
-	if p.Unordered == nil && p.KeyOrder == nil || p.New {
+	if p.Order == nil || p.New {
 		return ""
 	}
 	count, err := c.CountQueue(ctx, queue)
@@ -27,8 +27,7 @@ func (c Caller) KindWarning(ctx context.Context, queue string, p *queentype.Opti
 	if err != nil {
 		return ""
 	}
-	q.Options = p.Apply(q.Options, queentype.DefaultOptions()) // the patch may be a preview
-	wanted := queentype.OrderOf(q.Options.Unordered, q.Options.KeyOrder)
+	wanted := p.Apply(q.Options, queentype.DefaultOptions()).Order // the patch may be a preview
 	var groups, kept []string
 	for _, order := range queentype.Orders() {
 		var names []string

@@ -80,9 +80,6 @@ func asMerge(given queentype.OptionsPatch, seen *queentype.Queue) queentype.Opti
 			p.Configs[o.Config] = nil
 		}
 	}
-	if given.Unordered != nil || given.KeyOrder != nil && *given.KeyOrder { // the reset of one form of the order must not undo the other
-		p.Unordered = given.Unordered
-	}
 	maps.Copy(p.Configs, given.Configs)
 	return p
 }

@@ -118,11 +118,13 @@ func TestConcurrentOptionChangesRunOneAfterTheOther(t *testing.T) {
 	}{
 		"replace": {
 			configure("merge", "", `"order":"key"`), configure("replace", "", `"retryLimit":7`), nil,
-			func(o queentype.QueueOptions) bool { return !o.KeyOrder && !o.Unordered && o.RetryLimit == 7 },
+			func(o queentype.QueueOptions) bool { return o.Order == queentype.OrderPartition && o.RetryLimit == 7 },
 		},
 		"preset": {
 			configure("merge", "", `"order":"key","deleteCompleted":true`), configure("merge", "jobs", ""), nil,
-			func(o queentype.QueueOptions) bool { return o.KeyOrder && o.DeleteCompleted && o.RetryLimit == 24 },
+			func(o queentype.QueueOptions) bool {
+				return o.Order == queentype.OrderKey && o.DeleteCompleted && o.RetryLimit == 24
+			},
 		},
 		"append": {
 			alter(set, "cleanup.policy", "compact"), alter(add, "cleanup.policy", "delete"), nil,
@@ -190,7 +192,7 @@ func TestAPresetKeepsAHistory(t *testing.T) {
 		}
 		for _, mode := range []string{"merge", "replace"} {
 			got := u.configure(name, mode, "jobs", "")
-			if o := u.stored(name).Options; o.DeleteCompleted || !o.Unordered || !strings.Contains(got.Warning, "queue set "+name+" deleteCompleted=true") {
+			if o := u.stored(name).Options; o.DeleteCompleted || o.Order != queentype.OrderNone || !strings.Contains(got.Warning, "queue set "+name+" deleteCompleted=true") {
 				t.Errorf("%s of %s: deleteCompleted=%t, warning %q", mode, name, o.DeleteCompleted, got.Warning)
 			}
 		}

@@ -45,7 +45,7 @@ func TestDeclarationConvertsOnlyWhatNobodyHasConfigured(t *testing.T) {
 		got := u.configure(name, "declare", "jobs", `"order":"key"`)
 		q := u.stored(name)
 		if o := q.Options; got.Created || q.Fixed != (name == "produced") || o.DedupQueueWide != q.Fixed ||
-			!o.KeyOrder || !o.DeleteCompleted || o.RetentionMs != -1 || o.DedupWindowSeconds != 3600 || o.RetryLimit != 24 {
+			o.Order != queentype.OrderKey || !o.DeleteCompleted || o.RetentionMs != -1 || o.DedupWindowSeconds != 3600 || o.RetryLimit != 24 {
 			t.Errorf("%s: created %t, %+v", name, got.Created, q)
 		}
 		other.produce(name, "l") // this broker may not know of the conversion yet
@@ -83,7 +83,7 @@ func TestDeclarationConvertsOnlyWhatNobodyHasConfigured(t *testing.T) {
 	} {
 		c.create(name)
 		_, err := u.tryConfigure(name, "declare", "jobs", "")
-		if !client.HasCode(err, "queue_conflict") || !strings.Contains(err.Error(), c.command) || u.stored(name).Options.Unordered {
+		if !client.HasCode(err, "queue_conflict") || !strings.Contains(err.Error(), c.command) || u.stored(name).Options.Order != queentype.OrderPartition {
 			t.Errorf("%s: %v", name, err)
 		}
 		u.configure(name, "", "jobs", `"retentionSeconds":0`)
@@ -106,7 +106,7 @@ func TestConfigurationConvertsAQueueAndSparesOthers(t *testing.T) {
 	log := captureLog(&cfg)
 	start(t, cfg)
 	for name, want := range map[string]bool{"pushed": true, "topic": false, "older": false} {
-		if got := u.stored(name).Options.Unordered; got != want {
+		if got := u.stored(name).Options.Order != queentype.OrderPartition; got != want {
 			t.Errorf("%s: converted is %t", name, got)
 		}
 	}

@@ -43,7 +43,7 @@ func TestBrokersAreSeparateAndEndWithTheirTests(t *testing.T) {
 				}
 				found, err := b.Engine().Queues(t.Context(), []queen.QueueRef{{Name: "orders"}, {Name: "mail"}})
 				must(t, err)
-				if mail := found[1].Queue.Options; found[0].Queue.Partitions != 6 || !mail.Unordered || mail.RetryLimit != 5 {
+				if mail := found[1].Queue.Options; found[0].Queue.Partitions != 6 || mail.Order != "none" || mail.RetryLimit != 5 {
 					t.Errorf("declared queues: %+v", found)
 				}
 				conn, err := pgx.Connect(t.Context(), b.DatabaseURL)

@@ -94,7 +94,7 @@ const GroupByKey store.GroupKind = "key"
 // Orders returns the names of the orders.
 func Orders() []string { return []string{OrderPartition, OrderKey, OrderNone} }
 
-// OrderOf names the order of a group, or the one that a queue's options give to new groups.
+// OrderOf names the order that the stored flags of a group or a queue stand for.
 func OrderOf(unordered, byKey bool) string {
 	switch {
 	case byKey:

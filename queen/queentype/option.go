@@ -16,13 +16,14 @@ type Option struct {
 	Field string
 	get   func(*QueueOptions) any
 
-	Default   any // nil: the field's zero value
-	Unit      Unit
-	Min, Max  int64    // of a number, or of the length of a list
-	Unlimited bool     // Min stands for no limit
-	Choices   []string // of a string, or the names of false and true
-	Multiple  bool     // the value lists any number of Choices, separated by commas
-	Negated   bool     // the field holds the opposite of the value
+	Default       any // nil: the field's zero value
+	Unit          Unit
+	Min, Max      int64    // of a number, or of the length of a list
+	Unlimited     bool     // Min stands for no limit
+	ZeroUnlimited bool     // outside topic configs, 0 stands for Min; see Shown
+	Choices       []string // of a string, or the names of false and true
+	Multiple      bool     // the value lists any number of Choices, separated by commas
+	Negated       bool     // the field holds the opposite of the value
 	// Pattern marks a string of the form KEYWORD or KEYWORD:NAME, and describes it in OpenAPI.
 	Pattern string
 	check   func(string) error // of a string, or of each element of a list
@@ -121,6 +122,22 @@ func (o *Option) ConfigValue(from *QueueOptions) string {
 	return fmt.Sprint(o.Get(from))
 }
 
+// Shown returns a number as it is written outside Kafka's topic configs.
+func (o *Option) Shown(stored int64) int64 {
+	if o.ZeroUnlimited {
+		return ShownRetentionMs(stored)
+	}
+	return stored
+}
+
+// Stored is the inverse of Shown.
+func (o *Option) Stored(shown int64) int64 {
+	if o.ZeroUnlimited && shown == 0 {
+		return o.Min
+	}
+	return shown
+}
+
 // DefaultValue returns the option's value in DefaultOptions.
 func (o *Option) DefaultValue() any { return o.Get(&defaultOptions) }
 
@@ -133,9 +150,6 @@ func (o *Option) Set(p *OptionsPatch, value any) {
 	switch {
 	case o.Field == "CleanupCompact": // cleanup.policy has two fields
 		p.CleanupCompact, p.CleanupDelete = new(strings.Contains(text, "compact")), new(strings.Contains(text, "delete"))
-		return
-	case o.Field == "KeyOrder": // so has order
-		p.KeyOrder, p.Unordered = new(text == OrderKey), new(text != OrderPartition)
 		return
 	case o.Field == "":
 		if p.Configs == nil {

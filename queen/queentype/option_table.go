@@ -46,10 +46,10 @@ var Options = []*Option{
 		ConfigDoc: "The largest size of a batch after compression. Values above 64 MiB act as 64 MiB.",
 	},
 	{
-		// The HTTP API counts this option in seconds, and writes 0 for unlimited.
+		// The HTTP API counts this option in seconds.
 		Field: "RetentionMs", Name: RetentionSeconds, Default: DefaultRetentionMs, Unit: Milliseconds, Min: -1, Max: math.MaxInt64, Unlimited: true,
-		HTTPRange: &Range{0, math.MaxInt32},
-		Section:   SectionStorage, Label: "Retention time", Help: "Delete older messages, consumed or not.",
+		ZeroUnlimited: true, HTTPRange: &Range{0, math.MaxInt32},
+		Section: SectionStorage, Label: "Retention time", Help: "Delete older messages, consumed or not.",
 		Config: "retention.ms", BrokerConfig: "log.retention.ms",
 		ConfigDoc: "Records are deleted this long after their timestamp or storage time, whichever is later. -1 means no limit, and is the default of queues created over HTTP.",
 	},
@@ -91,11 +91,7 @@ var Options = []*Option{
 		Section: SectionConsumers, Label: "Retry jitter", Help: "Shortens each retry delay by a random part of up to this many percent.",
 	},
 	{
-		Field: "Unordered", Name: "ordered", Negated: true,
-		Help: "Another form of `order`: `true` is `partition`, and `false` is `none`. It is also `false` with `order=key`.",
-	},
-	{
-		Field: "KeyOrder", get: groupOrder, Name: "order", Choices: Orders(),
+		Field: "Order", Name: "order", Default: OrderPartition, Choices: Orders(),
 		Section: SectionConsumers, Label: "Order of new groups",
 		Help: "Which messages a new HTTP group runs in sequence: those of a `partition`, those of a `key`, or `none`. Existing groups keep their order.",
 	},
@@ -241,8 +237,6 @@ func RefuseZeroRetention(configs map[string]*string) error {
 const storageDoc = "database keeps records in PostgreSQL, tiered moves old records to the object store, and direct also sends large writes straight there. No effect without an object store."
 
 func storageMode(o *QueueOptions) any { return o.Storage() }
-
-func groupOrder(o *QueueOptions) any { return OrderOf(o.Unordered, o.KeyOrder) }
 
 func cleanupPolicy(o *QueueOptions) any {
 	var policies []string

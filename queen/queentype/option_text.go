@@ -18,12 +18,10 @@ func (o *Option) Assignment(from *QueueOptions) string {
 		list, _ := json.Marshal(groupNames(v)) // strings always encode
 		value = string(list)
 	case int64:
-		switch {
-		case o.Name == RetentionSeconds:
-			value = FormatMillis(ShownRetentionMs(v))
-		case o.Unit == Milliseconds:
-			value = FormatMillis(v)
-		case o.Unit == Seconds:
+		switch o.Unit {
+		case Milliseconds:
+			value = FormatMillis(o.Shown(v))
+		case Seconds:
 			value = FormatMillis(1000 * v)
 		default:
 			value = strconv.FormatInt(v, 10)

@@ -79,7 +79,8 @@ type QueueOptions struct {
 	CumulativeAck bool
 	// If both DLQDisabled and DLQAfterRetriesDisabled are set, a message that exceeds
 	// RetryLimit or MaxDeliveries is skipped without a dead letter. They are the
-	// negations of Queen MQ's deadLetterQueue and dlqAfterMaxRetries.
+	// negations of Queen MQ's deadLetterQueue and dlqAfterMaxRetries. One flag cannot replace them, because
+	// separate requests may set them, and each is reported as it was set.
 	DLQDisabled, DLQAfterRetriesDisabled bool
 	// RetentionDisabled suspends RetentionMs, RetentionBytes, RetentionGroups and DeleteCompleted.
 	RetentionDisabled bool
@@ -90,9 +91,8 @@ type QueueOptions struct {
 	RetryDelayMaxMs int64
 	// RetryJitter shortens each retry delay by a random part of up to this many percent.
 	RetryJitter int
-	// Unordered makes a new HTTP group unordered unless its first pop says otherwise (HTTP: the
-	// negation of ordered).
-	Unordered bool
+	// Order is the order of a new HTTP group, unless its first pop says otherwise: OrderPartition, OrderKey or OrderNone.
+	Order string
 	// DeleteCompleted adds every group that reads the queue to RetentionGroups, or only WorkerGroups if it has any.
 	DeleteCompleted bool
 	// DeleteIdlePartitionsSeconds deletes a partition that holds nothing and was not used for this long.
@@ -105,9 +105,6 @@ type QueueOptions struct {
 	DedupUntilCompleted bool
 	// MaxLeased limits the messages that an HTTP group or share group holds at once. 0 is unlimited.
 	MaxLeased int
-	// KeyOrder makes a new HTTP group keep order by key unless its first pop says otherwise (HTTP: order=key).
-	// Unordered is true as long as this is.
-	KeyOrder bool
 	// HoldFailed holds a job after its last failure, instead of giving it up (HTTP: onLastFailure).
 	HoldFailed bool
 	// WorkerGroups names the groups that run the queue's jobs. Retention by consumption then waits for these
@@ -246,14 +243,13 @@ type OptionsPatch struct {
 	RetryBackoff    *float64
 	RetryDelayMaxMs *int64
 	RetryJitter     *int
-	Unordered       *bool
+	Order           *string
 	DeleteCompleted *bool
 
 	DeleteIdlePartitionsSeconds *int
 	DedupQueueWide              *bool
 	DedupUntilCompleted         *bool
 	MaxLeased                   *int
-	KeyOrder                    *bool // it also ends if Unordered is set to false
 	HoldFailed                  *bool
 	WorkerGroups                *[]string
 
@@ -262,14 +258,18 @@ type OptionsPatch struct {
 
 	Preset        string // the name of the preset that the patch includes, if any
 	PresetDeletes bool   // DeleteCompleted comes from a preset, and not from the user
+	PresetOrders  bool   // Order comes from a preset, so it does not replace OrderKey
 }
 
 // Complete returns the patch with the changes that keep the defaults in base from overriding it. A chosen delay
 // neither grows nor is capped by default, and the default limit on deliveries leaves room for a chosen retry limit.
-// A patch that is complete stays as it is.
+// A preset does not end the order by key. A patch that is complete stays as it is.
 func (p OptionsPatch) Complete(base *QueueOptions) OptionsPatch {
 	if p.DefaultBackoff != nil {
 		return p
+	}
+	if p.PresetOrders && base.Order == OrderKey {
+		p.Order = new(OrderKey)
 	}
 	chosen := p.RetryDelayMs != nil || p.RetryBackoff != nil
 	p.DefaultBackoff = new(base.DefaultBackoff && !chosen && p.RetryDelayMaxMs == nil)
@@ -294,8 +294,6 @@ func (p OptionsPatch) Apply(stored, defaults QueueOptions) QueueOptions {
 		o.WindowFrom = cmp.Or(p.WindowFrom, WindowConfigured)
 	}
 	applyFields(&o, &p)
-	o.KeyOrder = o.KeyOrder && (p.Unordered == nil || *p.Unordered)
-	o.Unordered = o.Unordered || o.KeyOrder
 	o.Configs = maps.Clone(o.Configs)
 	for name, v := range p.Configs {
 		if v == nil {

@@ -45,12 +45,6 @@ func (adm *Admin) Reconfigure(
 		if HasHistory(&current, t.ReadByKafka) {
 			KeepHistory(&patch, &current)
 		}
-		if patch.Unordered != nil && !*patch.Unordered {
-			if patch.KeyOrder != nil && *patch.KeyOrder {
-				return queentype.Configured{}, fmt.Errorf("%w: order=key disagrees with ordered=true; set only one", queentype.ErrInvalidConfig)
-			}
-			patch.KeyOrder = new(false)
-		}
 		c := queentype.Configured{Queue: current, Before: current.Options, Created: t.isNew(), Converted: t.isConverted(&p)}
 		c.Queue.Options = patch.Apply(c.Before, queentype.DefaultOptions())
 		if err := validateQueue(&c.Queue); err != nil || p.Validate {

@@ -20,7 +20,7 @@ const kafkaReaders = "kafka"
 func (adm *Admin) checkDeclaration(ctx context.Context, t *target, p *queentype.OptionsPatch, errExists error) error {
 	q := describeRow(t.Queue)
 	declared := p.Apply(q.Options, q.Options)
-	order, wanted := queentype.OrderOf(q.Options.Unordered, q.Options.KeyOrder), queentype.OrderOf(declared.Unordered, declared.KeyOrder)
+	order, wanted := q.Options.Order, declared.Order
 	expires := ExpiresByDefault(&q) && p.RetentionMs == nil
 	conflict := func(reason string) error {
 		return fmt.Errorf("%w: %q %s. Declare another name, or convert it and keep its messages: %s",

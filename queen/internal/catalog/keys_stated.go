@@ -30,7 +30,7 @@ func RequiredHash(q *queentype.Queue) *KeyHash {
 		return nil
 	}
 	name := q.Options.KeyHash()
-	if name == queentype.KeyHashDefault && q.Options.KeyOrder {
+	if name == queentype.KeyHashDefault && q.Options.Order == queentype.OrderKey {
 		name = queentype.KeyHashMurmur2
 	}
 	return hashes[name]

@@ -21,6 +21,10 @@ func patchRow(p queentype.OptionsPatch) (r store.QueuePatch) {
 	if p.WorkerGroups != nil {
 		r.WorkerGroups = new(groupRows(*p.WorkerGroups))
 	}
+	if p.Order != nil {
+		unordered, byKey := orderRow(*p.Order)
+		r.Unordered, r.KeyOrder = &unordered, &byKey
+	}
 	if p.DedupMaxIDs != nil {
 		n := maxIDsRow(*p.DedupMaxIDs)
 		r.DedupMaxIDs = &n
@@ -36,19 +40,26 @@ func patchRow(p queentype.OptionsPatch) (r store.QueuePatch) {
 func optionsRow(o queentype.QueueOptions) (r store.QueueOptions) {
 	optionsToRow(&r, &o)
 	r.WindowFrom, r.DedupMaxIDs = string(o.WindowFrom), maxIDsRow(o.DedupMaxIDs)
+	r.Unordered, r.KeyOrder = orderRow(o.Order)
 	r.RetentionGroups, r.WorkerGroups = groupRows(o.RetentionGroups), groupRows(o.WorkerGroups)
 	return r
 }
 
 // describeOptions is the inverse of optionsRow.
 func describeOptions(r store.QueueOptions) queentype.QueueOptions {
-	o := queentype.QueueOptions{WindowFrom: queentype.WindowFrom(r.WindowFrom)}
+	o := queentype.QueueOptions{WindowFrom: queentype.WindowFrom(r.WindowFrom), Order: queentype.OrderOf(r.Unordered, r.KeyOrder)}
 	optionsFromRow(&o, &r)
 	o.RetentionGroups, o.WorkerGroups = describeGroups(r.RetentionGroups), describeGroups(r.WorkerGroups)
 	if o.DedupMaxIDs == store.DedupMaxIDsNone {
 		o.DedupMaxIDs = 0
 	}
 	return o
+}
+
+// orderRow returns the two columns that hold an order.
+func orderRow(order string) (unordered, byKey bool) {
+	byKey = order == queentype.OrderKey
+	return byKey || order == queentype.OrderNone, byKey
 }
 
 func maxIDsRow(n int64) int64 {

@@ -51,14 +51,7 @@ func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset 
 	if preset != "" {
 		flags = queentype.Flag("preset", preset)
 	}
-	otherForm := "order" // of one setting
-	if q.Options.KeyOrder || wanted.KeyOrder {
-		otherForm = "ordered"
-	}
 	for _, o := range queentype.Options {
-		if o.Name == otherForm {
-			continue
-		}
 		differs := !o.Equal(&q.Options, &wanted)
 		switch {
 		case differs && o.TopLevel:
@@ -70,13 +63,12 @@ func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset 
 		}
 		// An option that is right already must be repeated if the preset would replace it.
 		_, inPreset := presets[preset][o.Name]
-		inPreset = inPreset || preset != "" && o.Name == "order"
 		if differs && preset == "" || o.In(&given) && (differs || inPreset) {
 			args = append(args, o.Assignment(&wanted))
 		}
 	}
 	verb := "queue set"
-	if !labeled && (q.Options.KeyOrder != wanted.KeyOrder || q.Options.Unordered != wanted.Unordered) {
+	if !labeled && q.Options.Order != wanted.Order {
 		verb = "queue convert" // existing groups would keep their order
 	}
 	return keptWarning(q, current, queentype.Command(verb, args, flags))
@@ -103,7 +95,7 @@ func ConvertCommand(q *queentype.Queue, declared *queentype.OptionsPatch) string
 	args := []string{q.Name}
 	for _, o := range queentype.Options {
 		differs := !o.Equal(&wanted, &byPreset) || o.Name == queentype.RetentionSeconds && ExpiresByDefault(q)
-		if differs && o.Name != "" && o.Name != "ordered" && !o.TopLevel {
+		if differs && o.Name != "" && !o.TopLevel {
 			args = append(args, o.Assignment(&wanted))
 		}
 	}

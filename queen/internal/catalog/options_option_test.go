@@ -15,7 +15,7 @@ func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 	t.Parallel()
 	rowless := []string{
 		"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level", "Seen", "Preset", "PresetDeletes",
-		"DefaultBackoff", "DefaultDeliveries", "Intent", "Declare",
+		"DefaultBackoff", "DefaultDeliveries", "Intent", "Declare", "PresetOrders", "Unordered", "KeyOrder",
 	}
 	structs := []reflect.Type{
 		reflect.TypeFor[queentype.QueueOptions](), reflect.TypeFor[store.QueueOptions](),
@@ -29,6 +29,9 @@ func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 		}
 	}
 	for _, o := range queentype.Options {
+		if o.Field == "Order" { // see TestAnOrderIsStoredInTwoColumns
+			continue
+		}
 		var fields []reflect.StructField
 		for _, s := range structs {
 			if f, ok := s.FieldByName(o.Field); ok {
@@ -49,10 +52,20 @@ func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 	}
 }
 
+func TestAnOrderIsStoredInTwoColumns(t *testing.T) {
+	t.Parallel()
+	for order, want := range map[string][2]bool{queentype.OrderPartition: {false, false}, queentype.OrderNone: {true, false}, queentype.OrderKey: {true, true}} {
+		row, patch := optionsRow(queentype.QueueOptions{Order: order}), patchRow(queentype.OptionsPatch{Order: &order})
+		if [2]bool{row.Unordered, row.KeyOrder} != want || [2]bool{*patch.Unordered, *patch.KeyOrder} != want || describeOptions(row).Order != order {
+			t.Errorf("%s is stored as %+v", order, row)
+		}
+	}
+}
+
 func TestTheStoreHasTheSameDefaults(t *testing.T) {
 	t.Parallel()
-	got := queentype.QueueOptions{WindowFrom: queentype.WindowFrom(store.DefaultQueueOptions().WindowFrom)}
-	queentype.FieldCopier[queentype.QueueOptions, store.QueueOptions]("WindowFrom", "DedupMaxIDs", "Configs", "RetentionGroups", "WorkerGroups")(&got, new(store.DefaultQueueOptions()))
+	got := describeOptions(store.DefaultQueueOptions())
+	got.Configs = nil
 	if want := queentype.DefaultOptions(); !reflect.DeepEqual(got, want) {
 		t.Errorf("the store has %+v, want %+v", got, want)
 	}

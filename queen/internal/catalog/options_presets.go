@@ -16,7 +16,7 @@ const PresetJobs = "jobs"
 var presets = map[string]map[string]any{
 	// A job that keeps failing is tried 25 times in about 12 hours.
 	PresetJobs: {
-		"ordered": false, "deleteCompleted": true, "retryLimit": 24, "maxDeliveries": 25,
+		"order": queentype.OrderNone, "deleteCompleted": true, "retryLimit": 24, "maxDeliveries": 25,
 		"retryDelay": 1000, "retryBackoff": 2.0, "retryDelayMax": 3_600_000, "retryJitter": 20,
 	},
 }
@@ -36,6 +36,7 @@ func ApplyPreset(p *queentype.OptionsPatch, name string) error {
 	}
 	p.Preset = name
 	p.PresetDeletes = p.DeleteCompleted == nil && values["deleteCompleted"] == true
+	p.PresetOrders = p.Order == nil && values["order"] != nil
 	for _, o := range queentype.Options {
 		if value, ok := values[o.Name]; ok && !o.In(p) {
 			o.Set(p, value)

@@ -20,7 +20,7 @@ import (
 
 // addJobs pushes to an unordered queue, in which a failed job waits for an hour.
 func (s *site) addJobs(queue, partition string, ids ...string) {
-	must(s.engine.Configure(s.t.Context(), queue, queentype.OptionsPatch{Merge: true, Unordered: new(true), RetryDelayMs: new(time.Hour.Milliseconds())}))
+	must(s.engine.Configure(s.t.Context(), queue, queentype.OptionsPatch{Merge: true, Order: new(queentype.OrderNone), RetryDelayMs: new(time.Hour.Milliseconds())}))
 	var messages []queentype.Message
 	for _, id := range ids {
 		messages = append(messages, queentype.Message{Queue: queue, Partition: partition, ID: []byte(id), Value: []byte(`{"customer":7}`)})
@@ -291,7 +291,7 @@ func TestCappedJobCountsSaySo(t *testing.T) {
 }
 
 func heldJobs(s *site, v *visitor) {
-	must(s.engine.Configure(s.t.Context(), "keys", queentype.OptionsPatch{KeyOrder: new(true), HoldFailed: new(true), RetryLimit: new(0)}))
+	must(s.engine.Configure(s.t.Context(), "keys", queentype.OptionsPatch{Order: new(queentype.OrderKey), HoldFailed: new(true), RetryLimit: new(0)}))
 	for _, id := range []string{"created", "paid", "shipped"} {
 		s.push(queentype.Message{Queue: "keys", ID: []byte(id), Key: []byte("<i>7"), Value: []byte("1")})
 	}

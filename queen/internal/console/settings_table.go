@@ -37,10 +37,8 @@ func sectionOf(title string) settingSection {
 		if title == queentype.SectionStorage {
 			s.Name = cmp.Or(o.Config, o.Name)
 		}
-		if o.Name == queentype.RetentionSeconds {
-			s.Help += " 0 is unlimited."
-		} else if o.Unlimited {
-			s.Help += fmt.Sprintf(" %d is unlimited.", o.Min)
+		if o.Unlimited {
+			s.Help += fmt.Sprintf(" %d is unlimited.", o.Shown(o.Min))
 		}
 		if _, list := o.DefaultValue().([]string); list {
 			s.Help += " Separate names with commas. The default group is " + queentype.DefaultGroupName + "."
@@ -69,9 +67,7 @@ func (s setting) get(from *queentype.QueueOptions) string {
 		return "" // so that a user can choose 0
 	}
 	n, _ := v.(int64)
-	if s.Option.Name == queentype.RetentionSeconds {
-		n = queentype.ShownRetentionMs(n)
-	}
+	n = s.Shown(n)
 	switch s.Unit {
 	case queentype.Bytes:
 		return queentype.FormatExact(n, byteUnits)
@@ -88,10 +84,9 @@ func (s setting) set(p *queentype.OptionsPatch, text string) (err error) {
 	var v any = text
 	switch s.DefaultValue().(type) {
 	case int64:
-		v, err = s.parseNumber(text)
-		if s.Option.Name == queentype.RetentionSeconds && v == int64(0) {
-			v = queentype.DefaultRetentionMs
-		}
+		var n int64
+		n, err = s.parseNumber(text)
+		v = s.Stored(n)
 	case float64:
 		v, err = strconv.ParseFloat(text, 64)
 		if err != nil {

@@ -35,7 +35,7 @@ func (s *sequence) convert() {
 		return
 	}
 	g, order := q.groups[s.groupName], pick(s, queentype.OrderKey, queentype.OrderKey, queentype.OrderNone, queentype.OrderPartition)
-	s.setOptions(queentype.OptionsPatch{Merge: true, KeyOrder: new(order == queentype.OrderKey), Unordered: new(order != queentype.OrderPartition)})
+	s.setOptions(queentype.OptionsPatch{Merge: true, Order: &order})
 	lateAcks := slices.ContainsFunc(s.leases, func(l *lease) bool { return l.g == g && !l.live && len(l.open) > 0 }) // see TestConvertingAGroup
 	if !lateAcks && s.chance(50) {
 		s.convertTo(q, g, order)
@@ -85,7 +85,7 @@ func (s *sequence) convertTo(q *queue, g *group, order string) {
 			}
 		}
 		s.leases = slices.DeleteFunc(s.leases, func(l *lease) bool { return l.g == g })
-		g.kind, g.byKey = q.defaultKind(), q.options.KeyOrder
+		g.kind, g.byKey = q.defaultKind(), q.options.Order == queentype.OrderKey
 	}
 }
 

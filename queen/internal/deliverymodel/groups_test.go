@@ -22,7 +22,7 @@ func (s *sequence) discard(states ...*progress) {
 
 // defaultKind returns the kind of a new group that names none.
 func (q *queue) defaultKind() kind {
-	if q.options.Unordered {
+	if q.options.Order != queentype.OrderPartition {
 		return unordered
 	}
 	return ordered

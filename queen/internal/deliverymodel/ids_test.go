@@ -86,7 +86,7 @@ func (s *sequence) replayRecurring() {
 func (s *sequence) configureJobs() {
 	patch, created, n := queentype.OptionsPatch{Merge: true}, s.queues[s.queueName] == nil, s.rand.IntN(5)
 	if created {
-		patch.Unordered = new(pick(s, s.kinds...) == unordered)
+		patch.Order = s.orderFor(pick(s, s.kinds...) == unordered)
 	}
 	if s.chance(30) {
 		patch.WorkerGroups = new(pick(s, []string{}, []string{s.groupName}, s.groupNames[:2]))

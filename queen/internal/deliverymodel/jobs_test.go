@@ -55,7 +55,7 @@ var controlOperations = []operation[*sequence]{
 func (s *sequence) jobGroup(q *queue) *group {
 	committed := q.kafka != nil && slices.ContainsFunc(sorted(q.partitions), q.kafka.hasCommitted)
 	if q.groups[""] == nil && s.groupName == "" && (len(q.groups) == 0 && !committed || slices.Contains(q.options.WorkerGroups, "")) {
-		return &group{kind: q.defaultKind(), byKey: q.options.KeyOrder, progress: map[*partition]*progress{}}
+		return &group{kind: q.defaultKind(), byKey: q.options.Order == queentype.OrderKey, progress: map[*partition]*progress{}}
 	}
 	return q.groups[s.groupName]
 }

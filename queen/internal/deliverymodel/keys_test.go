@@ -47,14 +47,20 @@ var keyOperations = []operation[*sequence]{
 	{1, func(s *sequence) { s.run((*sequence).exhaustNext); s.endAllHolds() }},
 }
 
+// orderFor returns an order for a patch. A queue that stays unordered keeps its order by key.
+func (s *sequence) orderFor(unordered bool) *string {
+	q := s.queues[s.queueName]
+	return new(queentype.OrderOf(unordered, unordered && q != nil && q.options.Order == queentype.OrderKey))
+}
+
 func (s *sequence) configureKeys() {
-	byKey := new(pick(s, s.kinds...) != ordered)
+	byKey := pick(s, s.kinds...) != ordered
 	patch := queentype.OptionsPatch{
-		Merge: true, KeyOrder: byKey, Unordered: byKey, HoldFailed: new(s.chance(70)),
+		Merge: true, Order: new(queentype.OrderOf(false, byKey)), HoldFailed: new(s.chance(70)),
 		RetryLimit: new(s.rand.IntN(2)), MaxDeliveries: new(pick(s, 0, 0, 2, 3)),
 	}
 	s.setOptions(patch)
-	s.logf("  by key %t, hold %t", *patch.KeyOrder, *patch.HoldFailed)
+	s.logf("  by key %t, hold %t", byKey, *patch.HoldFailed)
 }
 
 // setShareOrder sets queen.order, which has no effect on other kinds of group.

@@ -134,7 +134,7 @@ func sorted[V any](m map[string]V) (values []V) {
 func (g *group) storedName() string { return cmp.Or(g.name, queentype.DefaultGroup) }
 
 func (q *queue) addGroup(name string, k kind, since int) {
-	q.groups[name] = &group{name: name, kind: k, byKey: k == unordered && q.options.KeyOrder, since: since, progress: map[*partition]*progress{}}
+	q.groups[name] = &group{name: name, kind: k, byKey: k == unordered && q.options.Order == queentype.OrderKey, since: since, progress: map[*partition]*progress{}}
 }
 
 // progressOf returns a group's state in every partition.

@@ -84,7 +84,7 @@ func (s *sequence) join(r *queentype.PopRequest, early bool, err error) (states 
 	}
 	conflicts := func(q *queue) bool {
 		g := q.groups[r.Group]
-		if g == nil && asked == unordered && !byKey && q.options.KeyOrder {
+		if g == nil && asked == unordered && !byKey && q.options.Order == queentype.OrderKey {
 			return true
 		}
 		return s.shareGroups[r.Group] || g != nil && asked != "" && (g.kind != asked || g.byKey != byKey)

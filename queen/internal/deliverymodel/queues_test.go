@@ -64,7 +64,7 @@ func (s *sequence) configure() {
 	patch := queentype.OptionsPatch{Merge: true}
 	if s.queues[s.queueName] == nil {
 		patch.DedupWindowSeconds = new(pick(s, 0, 0, 3600))
-		patch.Unordered = new(pick(s, s.kinds...) == unordered)
+		patch.Order = s.orderFor(pick(s, s.kinds...) == unordered)
 	}
 	if s.chance(60) {
 		patch.Namespace = &s.namespace
@@ -82,7 +82,7 @@ func (s *sequence) configure() {
 	case 3:
 		patch.CumulativeAck = new(s.chance(60))
 	case 4:
-		patch.Unordered = new(pick(s, s.kinds...) == unordered)
+		patch.Order = s.orderFor(pick(s, s.kinds...) == unordered)
 	}
 	s.setOptions(patch)
 }
@@ -93,7 +93,7 @@ func (s *sequence) setOptions(patch queentype.OptionsPatch) {
 	o := got.Queue.Options
 	s.ensureQueue(s.queueName).options = o
 	s.logf("configure %s: window %d, unordered %t, deleteCompleted %t, retentionGroups %q, workerGroups %q, maxDeliveries %d, retryLimit %d, cumulative %t, namespace %q",
-		s.queueName, o.DedupWindowSeconds, o.Unordered, o.DeleteCompleted, o.RetentionGroups, o.WorkerGroups, o.MaxDeliveries, o.RetryLimit, o.CumulativeAck, o.Namespace)
+		s.queueName, o.DedupWindowSeconds, o.Order != queentype.OrderPartition, o.DeleteCompleted, o.RetentionGroups, o.WorkerGroups, o.MaxDeliveries, o.RetryLimit, o.CumulativeAck, o.Namespace)
 	s.reloadCatalogs()
 }
 

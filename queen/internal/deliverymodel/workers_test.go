@@ -46,7 +46,7 @@ func (s *sequence) nameWorkers() {
 		q.kafka.becomeWorker(q)
 	}
 	s.setOptions(queentype.OptionsPatch{
-		Merge: true, Unordered: new(s.chance(70)), MaxDeliveries: new(pick(s, 0, 25, 25)), DeleteCompleted: new(s.chance(85)),
+		Merge: true, Order: s.orderFor(s.chance(70)), MaxDeliveries: new(pick(s, 0, 25, 25)), DeleteCompleted: new(s.chance(85)),
 		WorkerGroups: &workers, RetentionGroups: new(pick(s, []string{}, []string{}, s.groupNames[2:])),
 	})
 }
@@ -82,7 +82,7 @@ func (s *sequence) drainAndRetain() {
 // shareStart returns the step after which a new share group gets the messages of a queue.
 func (s *sequence) shareStart(q *queue) int {
 	o := &q.options
-	if reset := s.shareResets[s.groupName]; reset == "earliest" || reset == "" && (len(o.WorkerGroups) > 0 || o.Unordered || o.MaxDeliveries > 0 && !o.DefaultDeliveries) {
+	if reset := s.shareResets[s.groupName]; reset == "earliest" || reset == "" && (len(o.WorkerGroups) > 0 || o.Order != queentype.OrderPartition || o.MaxDeliveries > 0 && !o.DefaultDeliveries) {
 		return 0
 	}
 	return s.now

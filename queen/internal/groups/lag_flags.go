@@ -32,7 +32,7 @@ func (svc *LagCounter) groupFlags(ctx context.Context, queues []queentype.Queue)
 		q, _ := queueNamed(queues, queue)
 		key := store.GroupQueue{Queue: q.ID, Group: group}
 		if pending[key] {
-			return store.GroupUnordered, paused[key], q.Options.KeyOrder
+			return store.GroupUnordered, paused[key], q.Options.Order == queentype.OrderKey
 		}
 		return stored, paused[key], byKey[key]
 	}, err
@@ -42,7 +42,7 @@ func (svc *LagCounter) groupFlags(ctx context.Context, queues []queentype.Queue)
 func (svc *LagCounter) pendingConversions(ctx context.Context, queues []queentype.Queue) (map[store.GroupQueue]bool, error) {
 	var topics []int64
 	for i := range queues {
-		if q := &queues[i]; q.Fixed && q.Options.Unordered {
+		if q := &queues[i]; q.Fixed && q.Options.Order != queentype.OrderPartition {
 			topics = append(topics, q.ID)
 		}
 	}

@@ -51,9 +51,6 @@ func (s *Server) configure(x *exchange) (response, error) {
 	if !c.seen["queue"] {
 		return response{}, badRequest("invalid_request", "queue is missing")
 	}
-	if c.patch.Unordered != nil && c.patch.KeyOrder == nil { // ordered=false alone is order=none
-		c.patch.KeyOrder = new(false)
-	}
 	given := c.patch
 	if c.preset != "" {
 		if err := catalog.ApplyPreset(&c.patch, c.preset); err != nil {
@@ -127,9 +124,14 @@ func (c *configureBody) resetOptions(got *queentype.Configured) []string {
 	if c.patch.Merge || got.Created {
 		return reset
 	}
-	for _, o := range queentype.Options {
-		if o.Name != "" && !o.In(&c.patch) && !reflect.DeepEqual(o.Get(&got.Before), o.Get(&got.Queue.Options)) {
-			reset = append(reset, o.Name)
+	before, after := &got.Before, &got.Queue.Options
+	for _, row := range queentype.Options {
+		// The order by key that a preset has ended is a reset too.
+		omitted := !row.In(&c.patch) || row.Field == "Order" && c.patch.PresetOrders && before.Order == queentype.OrderKey
+		for _, o := range membersOf(row) {
+			if omitted && !reflect.DeepEqual(o.value(before), o.value(after)) {
+				reset = append(reset, o.Name)
+			}
 		}
 	}
 	return reset
@@ -187,12 +189,10 @@ func (c *configureBody) option(r *reader, name string) error {
 			return nil
 		} else if o.Name == name {
 			v, err := o.read(r)
-			before := c.patch.Unordered
-			o.Set(&c.patch, v)
-			if err == nil && before != nil && *before != *c.patch.Unordered {
-				return refuse("", "order and ordered are one setting, and disagree; send only order")
+			if err != nil {
+				return err
 			}
-			return err
+			return o.set(&c.patch, v)
 		}
 	}
 	off, known := stillOptions[name]

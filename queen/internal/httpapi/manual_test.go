@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"queenmq/queen/queentype"
 )
 
 var update = flag.Bool("update", false, "rewrite the tables of routes and options in the manual")
@@ -51,7 +49,7 @@ func TestManualListsEveryQueueOption(t *testing.T) {
 		if o.Choices != nil {
 			values = "`" + strings.Join(o.Choices, "`, `") + "`"
 		}
-		fmt.Fprintf(&table, "| `%s` | `%v` | %s | %s |\n", o.Name, o.value(new(queentype.DefaultOptions())), values, o.Help)
+		fmt.Fprintf(&table, "| `%s` | `%v` | %s | %s |\n", o.Name, o.defaultValue(), values, o.Help)
 	}
 	wantSection(t, "../../../docs/http-queues.md", "options", table.String())
 }

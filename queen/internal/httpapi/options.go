@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -10,32 +11,81 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// queueOption is a row of the option table as a member of the JSON object "options".
+// queueOption is an option as a member of a JSON object.
 type queueOption struct {
-	*queentype.Option
-	unit   queentype.Unit
-	limits queentype.Range
+	queentype.Option // its row of the option table, with the name, unit and choices of the member
+	limits           queentype.Range
+	// toOption and fromOption convert the member's value. They are nil if it is the option's value.
+	toOption, fromOption func(any) any
+}
+
+// spellings has the options that this API writes in another form than the option table. Each function
+// turns the plain member into the members that stand for the option.
+var spellings = map[string]func(queueOption) []queueOption{
+	"order": func(order queueOption) []queueOption {
+		ordered := order
+		ordered.Name, ordered.Choices = "ordered", nil
+		ordered.Help = "Another form of `order`: `true` is `partition`, and `false` is `none`. It is also `false` with `order=key`."
+		ordered.toOption = func(v any) any { return queentype.OrderOf(v == false, false) }
+		ordered.fromOption = func(v any) any { return v == queentype.OrderPartition }
+		return []queueOption{ordered, order}
+	},
+	queentype.RetentionSeconds: func(o queueOption) []queueOption {
+		o.Unit = queentype.Seconds
+		o.toOption = func(v any) any { seconds, _ := v.(int64); return o.Stored(1000 * seconds) }
+		o.fromOption = func(v any) any { // rounds up, because Kafka clients set milliseconds
+			ms, _ := v.(int64)
+			ms = o.Shown(ms)
+			return ms/1000 + min(ms%1000, 1)
+		}
+		return []queueOption{o}
+	},
+}
+
+// membersOf returns the members that stand for an option in a request.
+func membersOf(row *queentype.Option) []queueOption {
+	if row.Name == "" {
+		return nil
+	}
+	o := queueOption{Option: *row, limits: *cmp.Or(row.HTTPRange, &queentype.Range{Min: row.Min, Max: row.Max})}
+	if spell := spellings[row.Name]; spell != nil {
+		return spell(o)
+	}
+	return []queueOption{o}
 }
 
 var queueOptions = func() (options []queueOption) {
 	for _, row := range queentype.Options {
-		o := queueOption{row, row.Unit, queentype.Range{Min: row.Min, Max: row.Max}}
-		if o.HTTPRange != nil {
-			o.limits = *o.HTTPRange
-		}
-		if o.Name == queentype.RetentionSeconds {
-			o.unit = queentype.Seconds
-		}
-		if o.Name != "" && !o.TopLevel {
-			options = append(options, o)
+		if !row.TopLevel {
+			options = append(options, membersOf(row)...)
 		}
 	}
 	return options
 }()
 
-// read returns a value for Set, also after an error.
+// set adds the member's value to a patch. A request may have both spellings of the order, if they agree.
+func (o queueOption) set(p *queentype.OptionsPatch, v any) error {
+	if o.toOption != nil {
+		v = o.toOption(v)
+	}
+	if o.Field == "Order" && p.Order != nil {
+		if (*p.Order == queentype.OrderPartition) != (v == queentype.OrderPartition) {
+			return refuse("", "order and ordered are one setting, and disagree; send only order")
+		}
+		if *p.Order == queentype.OrderKey { // ordered=false says less
+			return nil
+		}
+	}
+	o.Set(p, v)
+	return nil
+}
+
+// defaultValue returns the member's value in a queue that nobody has configured.
+func (o queueOption) defaultValue() any { return o.value(new(queentype.DefaultOptions())) }
+
+// read returns a value for set.
 func (o queueOption) read(r *reader) (any, error) {
-	switch o.DefaultValue().(type) {
+	switch o.defaultValue().(type) {
 	case int64:
 		return o.readNumber(r)
 	case float64:
@@ -65,36 +115,28 @@ func (o queueOption) read(r *reader) (any, error) {
 }
 
 // readNumber leaves the engine to refuse a number above Max, with the code invalid_config.
-func (o queueOption) readNumber(r *reader) (n int64, err error) {
+func (o queueOption) readNumber(r *reader) (int64, error) {
 	most := int64(math.MaxInt64)
 	if o.HTTPRange != nil {
 		most = o.HTTPRange.Max
 	} else if o.Is32Bit() {
 		most = math.MaxInt32
 	}
-	if o.unit == "" {
+	if o.Unit == "" {
 		return r.integer(o.limits.Min, most)
 	}
-	in := map[queentype.Unit]unit{queentype.Seconds: inSeconds, queentype.Milliseconds: inMillis, queentype.Bytes: inBytes}[o.unit]
-	n, err = r.amount(in, o.limits.Min, most)
-	if o.Name != queentype.RetentionSeconds {
-		return n, err
-	} else if n == 0 {
-		return -1, err
-	}
-	return n * 1000, err
+	in := map[queentype.Unit]unit{queentype.Seconds: inSeconds, queentype.Milliseconds: inMillis, queentype.Bytes: inBytes}[o.Unit]
+	return r.amount(in, o.limits.Min, most)
 }
 
-// value returns the option for a response. retentionSeconds is rounded up, because Kafka clients
-// set retention in milliseconds.
+// value returns the member's value for a response.
 func (o queueOption) value(from *queentype.QueueOptions) any {
 	v := o.Get(from)
 	if groups, ok := v.([]string); ok {
 		return convert(groups, func(g *string) string { return groupName(*g) })
 	}
-	if ms, _ := v.(int64); o.Name == queentype.RetentionSeconds {
-		ms = queentype.ShownRetentionMs(ms)
-		return ms/1000 + min(ms%1000, 1)
+	if o.fromOption != nil {
+		return o.fromOption(v)
 	}
 	return v
 }
@@ -106,7 +148,7 @@ func encodeOptions(from *queentype.QueueOptions) json.RawMessage {
 		if o.Field == "" && o.Get(from) == o.DefaultValue() { // storage and keyHash
 			continue
 		}
-		if o.Name == "order" && !from.KeyOrder { // an older client may change ordered, and send the rest back
+		if o.Name == "order" && from.Order != queentype.OrderKey { // an older client may change ordered, and send the rest back
 			continue
 		}
 		b = append(appendString(b, o.Name), ':')
@@ -166,7 +208,7 @@ func optionSchemas() map[string]json.RawMessage {
 func (o queueOption) schemas() (request, response jsonSchema) {
 	kind, help := "string", o.Help
 	request, response = jsonSchema{}, jsonSchema{}
-	switch o.DefaultValue().(type) {
+	switch o.defaultValue().(type) {
 	case int64:
 		kind, help = "integer", fmt.Sprintf("%s Values: %s.", help, o.numbers())
 		// Kafka clients can set a value outside the limits of this API.
@@ -185,16 +227,16 @@ func (o queueOption) schemas() (request, response jsonSchema) {
 		request["enum"], response["enum"] = append(convert(o.Choices, func(c *string) any { return *c }), nil), o.Choices
 	case o.Pattern != "":
 		request["pattern"] = o.Pattern
-	case o.unit == queentype.Bytes:
+	case o.Unit == queentype.Bytes:
 		request = jsonSchema{"oneOf": []any{request, schemaRef("SizeText")}}
-	case o.unit != "":
+	case o.Unit != "":
 		request = jsonSchema{"oneOf": []any{request, schemaRef("DurationText")}}
 	}
-	request["description"], request["default"] = help, o.value(new(queentype.DefaultOptions()))
+	request["description"], request["default"] = help, o.defaultValue()
 	return request, response
 }
 
 // numbers describes the range and the unit of a number.
 func (o queueOption) numbers() string {
-	return strings.TrimSuffix(fmt.Sprint(o.DescribeRange(o.limits), ", in ", o.unit), ", in ")
+	return strings.TrimSuffix(fmt.Sprint(o.DescribeRange(o.limits), ", in ", o.Unit), ", in ")
 }

@@ -197,7 +197,7 @@ func (w *Writer) markUnchecked(f *flush, it *pushItem) {
 // keep. Some clients name the default partition by themselves.
 func markUnordered(f *flush, it *pushItem) {
 	options := &f.p.Queue.Desc.Load().Options
-	unordered := options.Unordered && (!options.KeyOrder || it.msg.Key == nil)
+	unordered := options.Order == queentype.OrderNone || options.Order == queentype.OrderKey && it.msg.Key == nil
 	if name := it.msg.Partition; name != "" && unordered && name != queentype.DefaultPartition {
 		it.out.Unordered = true
 	}

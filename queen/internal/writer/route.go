@@ -80,7 +80,7 @@ func (w *Writer) Route(ctx context.Context, msgs []queentype.Message, mode Route
 		}
 		routes[i].Err = w.route(ctx, v, &routes[i], msgs[i:], mode)
 		w.sampleRoute(v, &routes[i], mode)
-		if key := msgs[i].Key; key != nil && routes[i].Err == nil && (mode == RouteCreate || mode == RouteDeferred) && v.queue.Desc.Load().Options.KeyOrder {
+		if key := msgs[i].Key; key != nil && routes[i].Err == nil && (mode == RouteCreate || mode == RouteDeferred) && v.queue.Desc.Load().Options.Order == queentype.OrderKey {
 			v.ordered = append(v.ordered, key)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 func withLetters(t *testing.T, n, partitions int, groups ...string) broker {
 	t.Helper()
 	b := broker{enginetest.OpenStoredLog(t, storetest.Isolated(t))}
-	b.Must(enginetest.ErrorOf(b.Configure(t.Context(), "q", queentype.OptionsPatch{Unordered: new(true), DedupWindowSeconds: new(0)})))
+	b.Must(enginetest.ErrorOf(b.Configure(t.Context(), "q", queentype.OptionsPatch{Order: new(queentype.OrderNone), DedupWindowSeconds: new(0)})))
 	b.fill(n, partitions, n, []byte("1"))
 	for _, group := range groups {
 		for range partitions {

@@ -18,7 +18,7 @@ func (nearlyLate) Deadline() (time.Time, bool) { return time.Now(), true }
 func TestReplayPageEndsBeforeItsDeadline(t *testing.T) {
 	t.Parallel()
 	b := broker{enginetest.OpenStoredLog(t, storetest.Isolated(t))}
-	b.Must(enginetest.ErrorOf(b.Configure(t.Context(), "q", queentype.OptionsPatch{Unordered: new(true)})))
+	b.Must(enginetest.ErrorOf(b.Configure(t.Context(), "q", queentype.OptionsPatch{Order: new(queentype.OrderNone)})))
 	enginetest.PushTo(t, b.Broker, "q", "p", 3)
 	b.reject("q", "")
 	q := queentype.DeadQuery{Queue: "q"}

@@ -51,7 +51,7 @@ func forEachPair(t *testing.T, test func(p *pair, change enginetest.StoredLog)) 
 
 func (p *pair) configure(at enginetest.StoredLog, patch queentype.OptionsPatch) {
 	p.Helper()
-	patch.Merge, patch.Unordered = true, &p.unordered
+	patch.Merge, patch.Order = true, new(queentype.OrderOf(p.unordered, false))
 	at.Must(enginetest.ErrorOf(at.Configure(p.Context(), "q", patch)))
 }
 

@@ -23,7 +23,7 @@ func forEachKind(t *testing.T, maxDeliveries int, test func(*counted)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e := enginetest.Open(t, storetest.Isolated(t))
-			if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{Unordered: new(!ordered), MaxDeliveries: &maxDeliveries, RetryDelayMs: new(int64(0))}); err != nil {
+			if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{Order: new(queentype.OrderOf(!ordered, false)), MaxDeliveries: &maxDeliveries, RetryDelayMs: new(int64(0))}); err != nil {
 				t.Fatal(err)
 			}
 			for _, id := range []string{"a", "b", "c"} {

@@ -27,7 +27,7 @@ func (q topic) popAsItIs(want string) queentype.Popped {
 }
 
 func (q topic) convertToKeys() error {
-	q.merge(queentype.OptionsPatch{KeyOrder: new(true), Unordered: new(true)})
+	q.merge(queentype.OptionsPatch{Order: new(queentype.OrderKey)})
 	_, err := q.ConvertGroup(q.T.Context(), q.name, q.name, false)
 	return err
 }

@@ -14,10 +14,10 @@ import (
 func TestAnUpgradeRecordsThePresentWorkers(t *testing.T) {
 	t.Parallel()
 	log := enginetest.OpenStoredLog(t, storetest.Isolated(t), enginetest.ManualMaintenance)
-	jobs := queentype.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)}
+	jobs := queentype.OptionsPatch{Order: new(queentype.OrderNone), DeleteCompleted: new(true)}
 	plain := queentype.OptionsPatch{DeleteCompleted: new(true)}
 	listing := func(jobQueue bool, groups ...string) queentype.OptionsPatch {
-		return queentype.OptionsPatch{Unordered: &jobQueue, RetentionGroups: &groups}
+		return queentype.OptionsPatch{Order: new(queentype.OrderOf(jobQueue, false)), RetentionGroups: &groups}
 	}
 	// The groups have finished both jobs, or have started after them.
 	cases := map[string]struct {

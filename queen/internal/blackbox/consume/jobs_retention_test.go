@@ -31,13 +31,13 @@ func TestAQueueWaitsForTheDefaultGroup(t *testing.T) {
 	}
 	audit := &[]string{"audit"}
 	runCases(t, map[string]func(topic){
-		"a named Kafka group":     waits(queentype.OptionsPatch{Unordered: new(true), KeyOrder: new(true), DeleteCompleted: new(true), RetentionGroups: audit}),
-		"any Kafka group":         waits(queentype.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)}),
+		"a named Kafka group":     waits(queentype.OptionsPatch{Order: new(queentype.OrderKey), DeleteCompleted: new(true), RetentionGroups: audit}),
+		"any Kafka group":         waits(queentype.OptionsPatch{Order: new(queentype.OrderNone), DeleteCompleted: new(true)}),
 		"order by partition":      waits(queentype.OptionsPatch{MaxDeliveries: new(25), DeleteCompleted: new(true)}),
-		"without deleteCompleted": waits(queentype.OptionsPatch{Unordered: new(true), RetentionGroups: audit}),
+		"without deleteCompleted": waits(queentype.OptionsPatch{Order: new(queentype.OrderNone), RetentionGroups: audit}),
 		"named partitions": func(q topic) {
 			q.configure("fixed = false")
-			waits(queentype.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)})(q)
+			waits(queentype.OptionsPatch{Order: new(queentype.OrderNone), DeleteCompleted: new(true)})(q)
 		},
 		"a plain topic":                      waits(queentype.OptionsPatch{DeleteCompleted: new(true)}),
 		"a plain topic with retentionGroups": waits(queentype.OptionsPatch{RetentionGroups: audit}),
@@ -52,7 +52,7 @@ func TestAQueueWaitsForTheDefaultGroup(t *testing.T) {
 			q.Want(q.logStart(), 2)
 		},
 		"retentionGroups waits for no other reader": func(q topic) {
-			q.merge(queentype.OptionsPatch{Unordered: new(true), RetentionGroups: &[]string{q.name}, WorkerGroups: &[]string{q.name}})
+			q.merge(queentype.OptionsPatch{Order: new(queentype.OrderNone), RetentionGroups: &[]string{q.name}, WorkerGroups: &[]string{q.name}})
 			q.popWith(queentype.PopRequest{Queue: q.name, Group: "optional"}, "")
 			q.push("0", "ab")
 			q.Must(q.settle(q.popAsItIs("a1 b1"), "ab", queentype.AckCompleted))
@@ -153,7 +153,7 @@ func expiryOfAHeldKey(q topic) {
 }
 
 func removalWithoutAGroup(q topic) {
-	q.merge(queentype.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true)})
+	q.merge(queentype.OptionsPatch{Order: new(queentype.OrderNone), DeleteCompleted: new(true)})
 	q.push("0", "abc")
 	q.purge(0, 1, time.Time{})
 	q.outliveRetention()

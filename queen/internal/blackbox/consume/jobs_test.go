@@ -281,7 +281,7 @@ func jobsOfOtherGroups(q jobs) {
 
 	// The default group stands for the workers of a queue that has had none.
 	fresh := q.name + "-fresh"
-	q.Must(enginetest.ErrorOf(q.Configure(ctx, fresh, queentype.OptionsPatch{Unordered: new(!q.ordered)})))
+	q.Must(enginetest.ErrorOf(q.Configure(ctx, fresh, queentype.OptionsPatch{Order: new(queentype.OrderOf(!q.ordered, false))})))
 	q.Must(q.Push(ctx, []queentype.Message{enginetest.Msg(fresh, "p", "x", "x")})[0].Err, q.Push(ctx, []queentype.Message{enginetest.Msg(fresh, "p", "y", "y")})[0].Err)
 	change, err := q.CancelJob(ctx, queentype.JobRef{Queue: fresh, ID: []byte("y")})
 	q.Want([]any{q.changed(change, err), strings.Contains(change.Note, "the default group was created")}, "[waiting>finished true]")

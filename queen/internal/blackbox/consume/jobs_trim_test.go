@@ -118,7 +118,7 @@ func (q topic) finish(ids string) {
 
 func trimAroundAKey(q topic) {
 	q.deleteCompleted()
-	q.merge(queentype.OptionsPatch{KeyOrder: new(true)})
+	q.merge(queentype.OptionsPatch{Order: new(queentype.OrderKey)})
 	q.configure("fixed = false")
 	for i, id := range "abcdef" {
 		m := enginetest.Msg(q.name, "0", string(id), string(id))

@@ -12,7 +12,7 @@ import (
 // withBacklog makes the topic a job queue with the jobs a and b, and leaves its group without configs.
 func (q topic) withBacklog(workers ...string) {
 	q.Must(q.AlterGroupConfigs(q.T.Context(), q.name, queentype.GroupConfigChange{Replace: true}))
-	q.merge(queentype.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true), WorkerGroups: &workers})
+	q.merge(queentype.OptionsPatch{Order: new(queentype.OrderNone), DeleteCompleted: new(true), WorkerGroups: &workers})
 	q.push("0", "ab")
 }
 
@@ -98,7 +98,7 @@ func TestAStartIsNotACompletion(t *testing.T) {
 		}
 		cases[name+" keeps it with deleteCompleted alone"] = func(q topic) {
 			q.withBacklog()
-			q.merge(queentype.OptionsPatch{Unordered: new(false)})
+			q.merge(queentype.OptionsPatch{Order: new(queentype.OrderPartition)})
 			start(q)
 			q.Want(q.logStart(), 0)
 			q.commitAs("reader", 2)
@@ -218,7 +218,7 @@ func TestWorkersThatStartLate(t *testing.T) {
 			q.Want([]int64{q.logStart(), q.expired()}, "[2 2]")
 		},
 		"get an open transaction": func(q topic) {
-			q.merge(queentype.OptionsPatch{Unordered: new(true), DeleteCompleted: new(true), WorkerGroups: &[]string{q.name}})
+			q.merge(queentype.OptionsPatch{Order: new(queentype.OrderNone), DeleteCompleted: new(true), WorkerGroups: &[]string{q.name}})
 			end := q.begin("t")
 			q.popNew(false)
 			end(true)
@@ -324,7 +324,7 @@ func TestANewShareGroupStartsAtTheOldestJob(t *testing.T) {
 		},
 		"but not in a plain topic": func(q topic) {
 			q.withBacklog()
-			q.merge(queentype.OptionsPatch{Unordered: new(false)})
+			q.merge(queentype.OptionsPatch{Order: new(queentype.OrderPartition)})
 			q.Want(q.fetch("m", 9), "")
 		},
 	})

@@ -17,7 +17,7 @@ func TestAGroupThatASeekCreatesHasItsTopicsOrder(t *testing.T) {
 	}
 	afterSeek := func(want string, consume func(topic)) func(topic) {
 		return func(q topic) {
-			q.merge(queentype.OptionsPatch{Unordered: new(true), KeyOrder: new(true)})
+			q.merge(queentype.OptionsPatch{Order: new(queentype.OrderKey)})
 			q.pushKeyed("abcd", "kkkl")
 			q.Must(enginetest.ErrorOf(q.other.Seek(q.T.Context(), q.name, q.name, "0", queentype.SeekTo{Offset: new(int64(1))})))
 			q.Want(order(q), "[unordered true]")

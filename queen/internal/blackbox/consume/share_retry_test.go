@@ -27,7 +27,7 @@ func (q topic) options(p queentype.OptionsPatch) {
 	if p.DeleteCompleted != nil {
 		p.WorkerGroups = &[]string{q.name}
 	}
-	p.Merge, p.Unordered = true, new(true)
+	p.Merge, p.Order = true, new(queentype.OrderNone)
 	q.Must(enginetest.ErrorOf(q.Configure(q.T.Context(), q.name, p)))
 }
 

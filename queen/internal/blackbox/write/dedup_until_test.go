@@ -27,7 +27,7 @@ func only(p queentype.Popped, i int) queentype.Popped {
 func eachKind(t *testing.T, test func(q topic, other string)) {
 	eachCache(t, func(t *testing.T, e *enginetest.Broker) {
 		for _, unordered := range []bool{false, true} {
-			kind := func(o *queentype.QueueOptions) { o.Unordered = unordered }
+			kind := func(o *queentype.QueueOptions) { o.Order = queentype.OrderOf(unordered, false) }
 			test(newTopic(t, e, headerIDs, untilCompleted, kind), "0")
 			test(newTopic(t, e, headerIDs, untilCompleted, kind, queueWide), "1")
 		}
@@ -141,7 +141,7 @@ func TestUntilCompletedAfterPartitionsWereAdded(t *testing.T) {
 
 func TestLatestCopyDecidesBehindASlowJob(t *testing.T) {
 	eachCache(t, func(t *testing.T, e *enginetest.Broker) {
-		q := newTopic(t, e, headerIDs, untilCompleted, func(o *queentype.QueueOptions) { o.Unordered = true })
+		q := newTopic(t, e, headerIDs, untilCompleted, func(o *queentype.QueueOptions) { o.Order = queentype.OrderNone })
 		q.wantPush("new 0@0, new 0@1, new 0@2", "0/slow", "0/done", "0/again")
 		batch := q.take("", 3)
 		enginetest.AckAll(t, e, only(batch, 1), queentype.AckCompleted)

@@ -18,7 +18,7 @@ func TestAnUpgradeEnforcesNoHashOnExistingTopics(t *testing.T) {
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	for name, byKey := range map[string]bool{"keyed": true, "plain": false} {
 		enginetest.CreateTopic(t, l.Broker, name, 2)
-		l.Must(enginetest.ErrorOf(l.Configure(t.Context(), name, queentype.OptionsPatch{Merge: true, KeyOrder: &byKey})))
+		l.Must(enginetest.ErrorOf(l.Configure(t.Context(), name, queentype.OptionsPatch{Merge: true, Order: new(queentype.OrderOf(false, byKey))})))
 	}
 	files, err := filepath.Glob("../../../../store/schema/*_key_hash.sql")
 	l.Must(err)

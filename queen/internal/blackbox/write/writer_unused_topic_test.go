@@ -52,7 +52,7 @@ func TestPushWithAPartitionNameTurnsAnUnusedTopicIntoAQueue(t *testing.T) {
 	enginetest.UntilStored(t, a.Broker, "scheduled", "order-17", 1)
 
 	a.lookUp("keyed", b) // its hash no longer applies once it is a queue
-	a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "keyed", queentype.OptionsPatch{Merge: true, KeyOrder: new(true)})))
+	a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "keyed", queentype.OptionsPatch{Merge: true, Order: new(queentype.OrderKey)})))
 	a.Exec(`SELECT push('keyed', '1', partition_name => 'order-17', key => 'k')`)
 	enginetest.UntilStored(t, a.Broker, "keyed", "order-17", 1)
 }
