@@ -3,16 +3,15 @@ package queentype
 import (
 	"fmt"
 	"math"
-	"reflect"
 	"strings"
 
 	"queenmq/store"
 )
 
-// OptionSpecs has a row for each queue option. Defaults, validation, the HTTP API, its OpenAPI
+// Options has a row for each queue option. Defaults, validation, the HTTP API, its OpenAPI
 // schemas, Kafka's topic configs, the console's form and the manual follow from it.
 // docs/contributing.md lists the steps to add an option.
-var OptionSpecs = []*OptionSpec{
+var Options = []*Option{
 	{
 		Field: "DedupWindowSeconds", Name: "dedupWindowSeconds", Default: DefaultDedupWindowSeconds, Unit: Seconds, Max: DedupWindowSecondsMax,
 		Section: SectionDedup, Label: "Deduplication window", Help: "How long an id is remembered. 0 disables deduplication. A Kafka topic has 0 until you set this or a push has an id.",
@@ -47,10 +46,10 @@ var OptionSpecs = []*OptionSpec{
 		ConfigDoc: "The largest size of a batch after compression. Values above 64 MiB act as 64 MiB.",
 	},
 	{
-		// The HTTP API counts this option in seconds, and writes 0 for unlimited.
+		// The HTTP API counts this option in seconds.
 		Field: "RetentionMs", Name: RetentionSeconds, Default: DefaultRetentionMs, Unit: Milliseconds, Min: -1, Max: math.MaxInt64, Unlimited: true,
-		HTTPRange: &Range{0, math.MaxInt32},
-		Section:   SectionStorage, Label: "Retention time", Help: "Delete older messages, consumed or not.",
+		ZeroUnlimited: true, HTTPRange: &Range{0, math.MaxInt32},
+		Section: SectionStorage, Label: "Retention time", Help: "Delete older messages, consumed or not.",
 		Config: "retention.ms", BrokerConfig: "log.retention.ms",
 		ConfigDoc: "Records are deleted this long after their timestamp or storage time, whichever is later. -1 means no limit, and is the default of queues created over HTTP.",
 	},
@@ -92,11 +91,7 @@ var OptionSpecs = []*OptionSpec{
 		Section: SectionConsumers, Label: "Retry jitter", Help: "Shortens each retry delay by a random part of up to this many percent.",
 	},
 	{
-		Field: "Unordered", Name: "ordered", Negated: true,
-		Help: "Another form of `order`: `true` is `partition`, and `false` is `none`. It is also `false` with `order=key`.",
-	},
-	{
-		Field: "KeyOrder", get: groupOrder, Name: "order", Choices: Orders(),
+		Field: "Order", Name: "order", Default: OrderPartition, Choices: Orders(),
 		Section: SectionConsumers, Label: "Order of new groups",
 		Help: "Which messages a new HTTP group runs in sequence: those of a `partition`, those of a `key`, or `none`. Existing groups keep their order.",
 	},
@@ -241,20 +236,14 @@ func RefuseZeroRetention(configs map[string]*string) error {
 
 const storageDoc = "database keeps records in PostgreSQL, tiered moves old records to the object store, and direct also sends large writes straight there. No effect without an object store."
 
-func storageMode(options any) any { return options.(interface{ Storage() string }).Storage() }
+func storageMode(o *QueueOptions) any { return o.Storage() }
 
-func groupOrder(options any) any {
-	fields := reflect.ValueOf(options).Elem()
-	return OrderOf(fields.FieldByName("Unordered").Bool(), fields.FieldByName("KeyOrder").Bool())
-}
-
-func cleanupPolicy(options any) any {
-	fields := reflect.ValueOf(options).Elem()
+func cleanupPolicy(o *QueueOptions) any {
 	var policies []string
-	if fields.FieldByName("CleanupCompact").Bool() {
+	if o.CleanupCompact {
 		policies = append(policies, "compact")
 	}
-	if fields.FieldByName("CleanupDelete").Bool() {
+	if o.CleanupDelete {
 		policies = append(policies, "delete")
 	}
 	return strings.Join(policies, ",")
@@ -284,4 +273,4 @@ const (
 
 const keyHashDoc = "The hash by which a topic's writers must choose the partition of a key. Other writes are refused. default is murmur2 with order=key, and otherwise any."
 
-func keyHash(options any) any { return options.(interface{ KeyHash() string }).KeyHash() }
+func keyHash(o *QueueOptions) any { return o.KeyHash() }
