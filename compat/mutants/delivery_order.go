@@ -7,8 +7,8 @@ func init() {
 		register(mutant{name: "order of operations: " + name, pkg: "./queen/internal/deliverymodel", test: "TestBrokersFollowTheModel", changes: changes})
 	}
 	add("an ack leaves its lease",
-		change{delivery + "ack_removed.go", "len(removed) == 0 {", "removed = append(removed, 0); false {"},
-		change{delivery + "ack_removed.go", "offsets[n]); !found {", "offsets[n]); !found && false {"},
+		change{delivery + "ack_repeated.go", "len(removed) == 0 {", "removed = append(removed, 0); false {"},
+		change{delivery + "ack_repeated.go", "offsets[n]); !found {", "offsets[n]); !found && false {"},
 		change{"ack_apply.sql", "p_ack.consumer AND c.lease_end < ANY (p_ack.offsets)", "false"})
 	add("an ack needs no lease", change{delivery + "ack_resolve.go", "case a.LeaseID == uuid.Nil:", "case false:"})
 	add("a batch has an id twice", change{"queen/internal/record/message.go", "return key != 0 && key == earlier", "return earlier == key"})

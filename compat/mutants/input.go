@@ -11,5 +11,5 @@ func init() {
 	add("duration rounded silently", "TestDuration", "queen/parse/duration.go", "d%unit != 0", "false")
 	add("unpaired surrogate replaced", "TestText", "queen/parse/text.go", "replaced > 0", "false")
 	add("raw bytes lose carriage returns", "TestFilesAsPeopleSaveThem", msgfile+"reader.go", "format != Bytes", "true")
-	add("null accepted as an id", "TestField", msgfile+"field.go", "!identifier.Match(value)", "false")
+	add("null accepted as an id", "TestField", msgfile+"json.go", "!identifier.Match(value)", "false")
 }
