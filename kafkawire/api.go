@@ -214,7 +214,6 @@ func (a *api) decode(p frame.Prefix, buf []byte, cfg *Config) (*request, error) 
 	return r, a.checkElements(r.body, r.size)
 }
 
-
 // matrixColumns is the number of requests per row of Matrix.
 const matrixColumns = 3
 

@@ -176,7 +176,6 @@ func (t *topicIDCache) add(id uuid.UUID, name string) {
 	t.names[id] = name
 }
 
-
 // The operations of each resource type, as bit sets indexed by Kafka's ACL operation codes.
 const (
 	operationsOmitted int32 = math.MinInt32

@@ -55,7 +55,6 @@ func interruptedCode(err error) (int16, error) {
 	return errcode.None, err
 }
 
-
 func errWrongGroupType(group, kind string) error {
 	return fmt.Errorf("%w: %q is a %s group; choose another group id", queentype.ErrGroupType, group, kind)
 }

@@ -119,7 +119,6 @@ func groupConfigChange(u configUpdate) (queentype.GroupConfigChange, error) {
 	return change, nil
 }
 
-
 // These broker configs bound the session timeout of classic members.
 const (
 	sessionMinConfig = "group.min.session.timeout.ms"

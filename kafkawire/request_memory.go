@@ -141,7 +141,6 @@ func (r *requestMemory) release(s *reservation) {
 	}
 }
 
-
 // requestElementsMax limits the array elements of a request other than Produce and Fetch, which
 // have their own limits. A frame limit is not enough: four bytes name a partition, and handling it
 // takes hundreds.

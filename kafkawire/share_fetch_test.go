@@ -246,7 +246,7 @@ func TestShareFetchResponseMatchesKmsg(t *testing.T) {
 
 // observedShares reports the end of its only fetch.
 type observedShares struct {
-	*queen.Engine
+	Engine
 	acquired chan struct{}
 }
 

@@ -16,9 +16,13 @@ type (
 	AckStatus     = queentype.AckStatus
 	Acked         = queentype.Acked
 	Extended      = queentype.Extended
-	AppendItem    = queentype.AppendItem
-	PartitionRef  = queentype.PartitionRef
-	QueueRef      = queentype.QueueRef
+)
+
+// These are the arguments of Append, which stores Kafka record batches.
+type (
+	AppendItem   = queentype.AppendItem
+	PartitionRef = queentype.PartitionRef
+	QueueRef     = queentype.QueueRef
 )
 
 // The outcomes of a push.

@@ -91,7 +91,6 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	return command.Run(env, &commandLine{}, args)
 }
 
-
 // newLog returns the logger. Logs go to stderr because stdout carries command output. The
 // parser has already validated level and format.
 func newLog(w io.Writer, level, format string) *slog.Logger {

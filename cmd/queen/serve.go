@@ -254,7 +254,6 @@ func (c *serveCommand) Run(env *command.Env) error {
 	return errors.Join(err, b.Close(context.WithoutCancel(env.Ctx)))
 }
 
-
 // declaredFlags name the topics and queues that exist before the ready line.
 type declaredFlags struct {
 	Topic []string `env:"QUEEN_TOPIC" placeholder:"NAME[:PARTITIONS]" help:"Create this Kafka topic at the start, unless it exists. Can be repeated. The configuration file can also declare queues and options."`
@@ -292,7 +291,6 @@ func (f *declaredFlags) addTopics() error {
 	}
 	return nil
 }
-
 
 // startedBy is read as early as possible, because an orphan gets another parent.
 var startedBy = os.Getppid()

@@ -90,7 +90,6 @@ func networkOf(host string) string {
 	return host
 }
 
-
 // AnonymousBypassesLogin reports whether users or tokens are set up while ANONYMOUS is still a
 // superuser. A proxy in front of an open listener then makes each of its visitors a superuser.
 func (s *Service) AnonymousBypassesLogin() bool {
@@ -105,7 +104,6 @@ func (c *Checker) HasAnyAccess() bool {
 		return superuser || valid && (m.protected != nil || m.index.mentions(c.id))
 	})
 }
-
 
 // identityJSON is an Identity between brokers, as the previous release sends and reads it too.
 type identityJSON struct {

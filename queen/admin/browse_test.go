@@ -29,7 +29,7 @@ func must(t *testing.T, err error) {
 
 // counted is an engine that counts its reads of message data and of segment metadata.
 type counted struct {
-	*queen.Engine
+	Engine
 	fetches, probes int
 }
 

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
@@ -13,7 +12,7 @@ import (
 
 // fullReads counts the lists that count or skip dead letters, and so read more than their page.
 type fullReads struct {
-	*queen.Engine
+	Engine
 	n int
 }
 

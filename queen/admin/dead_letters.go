@@ -10,7 +10,7 @@ import (
 // A dead letter belongs to the group that rejected the message. A caller lists, replays and
 // purges only those of the groups that it may read.
 
-// DeadLetters is [Engine.DeadLetters].
+// DeadLetters is jobs.DeadLetterQueue.DeadLetters.
 func (c Caller) DeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.DeadLetter, int, error) {
 	if err := c.restrict(ctx, ReadQueue, &q); err != nil {
 		return nil, 0, err
@@ -18,7 +18,7 @@ func (c Caller) DeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queen
 	return c.engine.DeadLetters(ctx, q)
 }
 
-// ReplayDeadLetters is [Engine.ReplayDeadLetters].
+// ReplayDeadLetters is jobs.DeadLetterQueue.ReplayDeadLetters.
 func (c Caller) ReplayDeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.Replayed, error) {
 	if err := c.restrict(ctx, ReplayDeadLetters, &q); err != nil {
 		return nil, err
@@ -26,7 +26,7 @@ func (c Caller) ReplayDeadLetters(ctx context.Context, q queentype.DeadQuery) ([
 	return c.engine.ReplayDeadLetters(ctx, q)
 }
 
-// ReplayDeadLetterPage is [Engine.ReplayDeadLetterPage].
+// ReplayDeadLetterPage is jobs.DeadLetterQueue.ReplayDeadLetterPage.
 func (c Caller) ReplayDeadLetterPage(ctx context.Context, q queentype.DeadQuery, cursor string) (page queentype.ReplayPage, _ error) {
 	if err := c.restrict(ctx, ReplayDeadLetters, &q); err != nil {
 		return page, err
@@ -34,7 +34,7 @@ func (c Caller) ReplayDeadLetterPage(ctx context.Context, q queentype.DeadQuery,
 	return c.engine.ReplayDeadLetterPage(ctx, q, cursor)
 }
 
-// PurgeDeadLetters is [Engine.PurgeDeadLetters].
+// PurgeDeadLetters is jobs.DeadLetterQueue.PurgeDeadLetters.
 func (c Caller) PurgeDeadLetters(ctx context.Context, q queentype.DeadQuery) (int, error) {
 	if err := c.restrict(ctx, DeleteQueue, &q); err != nil {
 		return 0, err

@@ -35,7 +35,7 @@ func (c Caller) GroupConfigs(ctx context.Context, group string) ([]GroupConfig, 
 	return c.groupConfigs(ctx, id)
 }
 
-// AlterGroupConfigs is [Engine.AlterGroupConfigs]. Values must be in Kafka's form.
+// AlterGroupConfigs is groups.ConfigStore.AlterGroupConfigs. Values must be in Kafka's form.
 func (c Caller) AlterGroupConfigs(ctx context.Context, group string, change queentype.GroupConfigChange) error {
 	id, err := c.configurableID(AlterGroupConfigs, group)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// Seek is [Engine.Seek].
+// Seek is groups.OffsetStore.Seek.
 func (c Caller) Seek(ctx context.Context, group, queue, partition string, to queentype.SeekTo) ([]queentype.Sought, error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return nil, err
@@ -19,7 +19,7 @@ func (c Caller) Seek(ctx context.Context, group, queue, partition string, to que
 	return c.engine.Seek(ctx, group, queue, partition, to)
 }
 
-// SeekPage is [Engine.SeekPage].
+// SeekPage is groups.OffsetStore.SeekPage.
 func (c Caller) SeekPage(ctx context.Context, group, queue string, from int, to queentype.SeekTo) (page []queentype.Sought, next int, err error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return nil, 0, err
@@ -33,7 +33,7 @@ func (c Caller) SeekPage(ctx context.Context, group, queue string, from int, to 
 	return c.engine.SeekPage(ctx, group, queue, from, to)
 }
 
-// SetSubscription is [Engine.SetSubscription]. It can make consumers skip messages, so it
+// SetSubscription is groups.OffsetStore.SetSubscription. It can make consumers skip messages, so it
 // needs the permissions for a seek in every queue of the group.
 func (c Caller) SetSubscription(ctx context.Context, group string, at time.Time) error {
 	if err := c.Require(SetSubscription, "", group); err != nil {

@@ -95,7 +95,6 @@ func releaseCommands(g *store.IdleGroup, others []store.IdleGroup) string {
 	return strings.Join(commands, " && ")
 }
 
-
 // ExplainWorkerWarning says why a queue needs attention, and how to fix that. The fix ends with a shell command.
 func ExplainWorkerWarning(w *store.WorkerWarning) (problem, fix string) {
 	return jobs.ExplainWorkerWarning(w)

@@ -10,7 +10,7 @@ import (
 // Seeing a group's jobs needs the permissions to consume them. Changing a job or pausing the group
 // needs those of a seek.
 
-// Job is [Engine.Job].
+// Job is jobs.Control.Job.
 func (c Caller) Job(ctx context.Context, ref queentype.JobRef) (queentype.Job, error) {
 	if err := c.Require(Consume, ref.Queue, ref.Group); err != nil {
 		return queentype.Job{}, err
@@ -18,7 +18,7 @@ func (c Caller) Job(ctx context.Context, ref queentype.JobRef) (queentype.Job, e
 	return c.engine.Job(ctx, ref)
 }
 
-// Jobs is [Engine.Jobs].
+// Jobs is jobs.Control.Jobs.
 func (c Caller) Jobs(ctx context.Context, q queentype.JobQuery) (queentype.JobPage, error) {
 	if err := c.Require(Consume, q.Queue, q.Group); err != nil {
 		return queentype.JobPage{}, err
@@ -26,7 +26,7 @@ func (c Caller) Jobs(ctx context.Context, q queentype.JobQuery) (queentype.JobPa
 	return c.engine.Jobs(ctx, q)
 }
 
-// CancelJob is [Engine.CancelJob].
+// CancelJob is jobs.Control.CancelJob.
 func (c Caller) CancelJob(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error) {
 	if err := c.Require(SeekGroup, ref.Queue, ref.Group); err != nil {
 		return queentype.JobChange{}, err
@@ -34,7 +34,7 @@ func (c Caller) CancelJob(ctx context.Context, ref queentype.JobRef) (queentype.
 	return c.engine.CancelJob(ctx, ref)
 }
 
-// RetryJob is [Engine.RetryJob], but also replays a dead letter, with the permissions of a replay.
+// RetryJob is jobs.Control.RetryJob, but also replays a dead letter, with the permissions of a replay.
 func (c Caller) RetryJob(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error) {
 	if err := c.Require(SeekGroup, ref.Queue, ref.Group); err != nil {
 		return queentype.JobChange{}, err
@@ -71,7 +71,7 @@ func (c Caller) replayJob(ctx context.Context, dead *queentype.Job) (queentype.J
 	return change, nil
 }
 
-// EndHolds is [Engine.EndHolds].
+// EndHolds is jobs.Control.EndHolds.
 func (c Caller) EndHolds(ctx context.Context, group, queue, cursor string, cancel bool) (changed int, next string, err error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return 0, "", err
@@ -79,7 +79,7 @@ func (c Caller) EndHolds(ctx context.Context, group, queue, cursor string, cance
 	return c.engine.EndHolds(ctx, group, queue, cursor, cancel)
 }
 
-// PauseGroup is [Engine.PauseGroup].
+// PauseGroup is jobs.Control.PauseGroup.
 func (c Caller) PauseGroup(ctx context.Context, group, queue string, paused bool) (changed bool, err error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return false, err
@@ -87,7 +87,7 @@ func (c Caller) PauseGroup(ctx context.Context, group, queue string, paused bool
 	return c.engine.PauseGroup(ctx, group, queue, paused)
 }
 
-// ConvertGroup is [Engine.ConvertGroup].
+// ConvertGroup is jobs.Control.ConvertGroup.
 func (c Caller) ConvertGroup(ctx context.Context, group, queue string, pause bool) (changed bool, err error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return false, err

@@ -32,7 +32,7 @@ func checkMirrorSource(s store.MirrorSource) error {
 	return checkMirrorText("source", s.ClusterID, s.TopicID)
 }
 
-// Import is [Engine.Import].
+// Import is writer.Writer.Import.
 func (c Caller) Import(ctx context.Context, items []queentype.ImportItem) ([]queentype.Imported, error) {
 	err := c.Require(Mirror, "", "")
 	for i := 0; i < len(items) && err == nil; i++ {
@@ -44,7 +44,7 @@ func (c Caller) Import(ctx context.Context, items []queentype.ImportItem) ([]que
 	return c.engine.Import(ctx, items)
 }
 
-// CopyMirrorGroup is [Engine.CopyMirrorGroup].
+// CopyMirrorGroup is mirror.Target.CopyMirrorGroup.
 func (c Caller) CopyMirrorGroup(ctx context.Context, p queentype.MirrorPosition) (store.MirrorGroupCopy, error) {
 	if err := c.Require(Mirror, "", ""); err != nil {
 		return store.MirrorGroupCopy{}, err
@@ -52,7 +52,7 @@ func (c Caller) CopyMirrorGroup(ctx context.Context, p queentype.MirrorPosition)
 	return c.engine.CopyMirrorGroup(ctx, p)
 }
 
-// MirrorBatches is [Engine.MirrorBatches].
+// MirrorBatches is mirror.Target.MirrorBatches.
 func (c Caller) MirrorBatches(ctx context.Context, at queentype.PartitionRef, offset int64) (queentype.MirrorBatches, error) {
 	if err := c.Require(Mirror, "", ""); err != nil {
 		return queentype.MirrorBatches{}, err
@@ -60,7 +60,7 @@ func (c Caller) MirrorBatches(ctx context.Context, at queentype.PartitionRef, of
 	return c.engine.MirrorBatches(ctx, at, offset)
 }
 
-// MirrorTransactions is [Engine.MirrorTransactions].
+// MirrorTransactions is mirror.Target.MirrorTransactions.
 func (c Caller) MirrorTransactions(ctx context.Context, list []store.MirrorTransaction) error {
 	if err := c.Require(Mirror, "", ""); err != nil {
 		return err
@@ -68,7 +68,7 @@ func (c Caller) MirrorTransactions(ctx context.Context, list []store.MirrorTrans
 	return c.engine.MirrorTransactions(ctx, list)
 }
 
-// ReportMirrors is [Engine.ReportMirrors]. It shortens long errors.
+// ReportMirrors is mirror.Target.ReportMirrors. It shortens long errors.
 func (c Caller) ReportMirrors(ctx context.Context, reports []store.MirrorReport) error {
 	err := c.Require(Mirror, "", "")
 	for i := 0; i < len(reports) && err == nil; i++ {
@@ -82,7 +82,7 @@ func (c Caller) ReportMirrors(ctx context.Context, reports []store.MirrorReport)
 	return c.engine.ReportMirrors(ctx, reports)
 }
 
-// PromoteMirror is [Engine.PromoteMirror]. It returns the promoted topic.
+// PromoteMirror is mirror.Target.PromoteMirror. It returns the promoted topic.
 func (c Caller) PromoteMirror(ctx context.Context, topic string, p store.Promotion) (queentype.MirrorState, error) {
 	err := c.Require(Mirror, "", "")
 	if err == nil {
@@ -94,7 +94,7 @@ func (c Caller) PromoteMirror(ctx context.Context, topic string, p store.Promoti
 	return c.engine.Mirror(ctx, topic)
 }
 
-// Mirror is [Engine.Mirror].
+// Mirror is mirror.Target.Mirror.
 func (c Caller) Mirror(ctx context.Context, topic string) (queentype.MirrorState, error) {
 	action := DescribeQueue
 	if c.Can(Mirror, "", "") {
@@ -106,7 +106,7 @@ func (c Caller) Mirror(ctx context.Context, topic string) (queentype.MirrorState
 	return c.engine.Mirror(ctx, topic)
 }
 
-// Mirrors is [Engine.Mirrors]. A caller that may not mirror gets the topics and groups that it
+// Mirrors is mirror.Target.Mirrors. A caller that may not mirror gets the topics and groups that it
 // may describe.
 func (c Caller) Mirrors(ctx context.Context) ([]store.Mirror, []store.MirrorGroup, error) {
 	topics, groups, err := c.engine.Mirrors(ctx)

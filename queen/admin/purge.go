@@ -87,7 +87,7 @@ type Purge struct {
 	BeforeOffset  *int64 // requires Partition
 }
 
-// Purge deletes messages with [Engine.Truncate]. It returns the partitions as they were, and
+// Purge deletes messages with maintenance.Retention.Truncate. It returns the partitions as they were, and
 // their new log starts.
 func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 	err := c.Require(DeleteQueue, p.Queue, "")

@@ -14,7 +14,7 @@ import (
 // Timers do not create their queue until one fires, so a name can have timers and no queue. Their
 // number needs the permission to describe the queue, and their keys and messages that to read it.
 
-// Timer is [Engine.Timer].
+// Timer is timer.Scheduler.Timer.
 func (c Caller) Timer(ctx context.Context, queue, key string) (t queentype.PendingTimer, found bool, err error) {
 	if err := c.Require(ReadQueue, queue, ""); err != nil {
 		return t, false, err
@@ -22,7 +22,7 @@ func (c Caller) Timer(ctx context.Context, queue, key string) (t queentype.Pendi
 	return c.engine.Timer(ctx, queue, key)
 }
 
-// ListTimers is [Engine.ListTimers].
+// ListTimers is timer.Scheduler.ListTimers.
 func (c Caller) ListTimers(ctx context.Context, queue, after string, limit int, failing bool) (page []queentype.PendingTimer, more bool, err error) {
 	if err := c.Require(ReadQueue, queue, ""); err != nil {
 		return nil, false, err
@@ -47,7 +47,7 @@ func (c Caller) TimerQueues(ctx context.Context) ([]string, error) {
 	return c.engine.TimerQueues(ctx, c.sees)
 }
 
-// CountTimers is [Engine.CountTimers], for the queues that the caller may describe.
+// CountTimers is timer.Scheduler.CountTimers, for the queues that the caller may describe.
 func (c Caller) CountTimers(ctx context.Context, queues ...string) ([]store.TimerCount, error) {
 	return c.engine.CountTimers(ctx, visible(c, queues, c.sees))
 }

@@ -7,7 +7,7 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// Inbound is [Engine.Inbound].
+// Inbound is catalog.Admin.Inbound.
 func (c Caller) Inbound(ctx context.Context, name string) (queentype.Inbound, error) {
 	if err := c.Require(DescribeQueue, name, ""); err != nil {
 		return queentype.Inbound{}, err
@@ -21,13 +21,13 @@ func (c Caller) DeleteQueue(ctx context.Context, name string) (queentype.Queue, 
 	return a.Queue, a.Err
 }
 
-// DeleteQueues is [Engine.DeleteQueues]. Each queue is authorized separately.
+// DeleteQueues is catalog.Admin.DeleteQueues. Each queue is authorized separately.
 func (c Caller) DeleteQueues(ctx context.Context, refs []queentype.QueueRef) []queentype.QueueAnswer {
 	failure := func(err error) queentype.QueueAnswer { return queentype.QueueAnswer{Err: err} }
 	return callPermitted(refs, c.mayDelete(ctx, refs), failure, func(refs []queentype.QueueRef) []queentype.QueueAnswer { return c.engine.DeleteQueues(ctx, refs) })
 }
 
-// Truncate is [Engine.Truncate]. Each queue is authorized separately.
+// Truncate is maintenance.Retention.Truncate. Each queue is authorized separately.
 func (c Caller) Truncate(ctx context.Context, ts []queentype.Truncation) []queentype.Truncated {
 	refs := make([]queentype.QueueRef, len(ts))
 	for i, t := range ts {

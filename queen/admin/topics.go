@@ -78,7 +78,7 @@ func (c Caller) checkPartitions(n int) error {
 	return nil
 }
 
-// AddPartitions is [Engine.AddPartitions], within the limit of Config.PartitionsMax or
+// AddPartitions is catalog.Admin.AddPartitions, within the limit of Config.PartitionsMax or
 // Config.Topics.
 func (c Caller) AddPartitions(ctx context.Context, name string, total int, validate bool) (queentype.Queue, error) {
 	if err := cmp.Or(c.Require(AddPartitions, name, ""), queentype.ValidateName("queue", name)); err != nil {
@@ -136,7 +136,7 @@ func (c Caller) currentQueueFor(ctx context.Context, a Action, name string) (que
 	return c.engine.CurrentQueue(ctx, name)
 }
 
-// FindID is [Engine.FindID].
+// FindID is reader.Reader.FindID.
 func (c Caller) FindID(ctx context.Context, q queentype.IDQuery) (queentype.IDSearch, error) {
 	if err := c.Require(ReadQueue, q.Queue, ""); err != nil {
 		return queentype.IDSearch{}, err

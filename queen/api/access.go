@@ -46,7 +46,6 @@ type Decision struct {
 	ACL       *ACL `json:"acl,omitempty"`      // the ACL that decided, if any
 }
 
-
 // QuotaEntity selects the clients that a quota is for: a user, a client id or both. Each part
 // is either a name or the default, which applies to every name without a quota of its own.
 type QuotaEntity struct {

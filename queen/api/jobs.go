@@ -50,7 +50,6 @@ type GroupPause struct {
 	Changed bool   `json:"changed"` // false if it already was as requested
 }
 
-
 // DeadLetter is a message that a group failed to process.
 type DeadLetter struct {
 	Message

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net/http"
 	"regexp"
-	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -116,7 +115,7 @@ func (c Config) Validate() error {
 			return fmt.Errorf("--http-allowed-hosts has %q, must be * or host names such as queen.example.com, without scheme, port or spaces", host)
 		}
 	}
-	if _, err := proxy.ParseTrusted(strings.Join(c.HTTPTrustedProxies, ",")); err != nil {
+	if _, err := proxy.ParseTrusted(c.HTTPTrustedProxies...); err != nil {
 		return fmt.Errorf("--http-trusted-proxies %w", err)
 	}
 	if _, err := proxy.ParsePrefix(c.HTTPPathPrefix); err != nil {

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -152,7 +151,7 @@ func (b *Broker) startServers(ctx context.Context, e *queen.Engine) error {
 	}
 	apiConfig := httpapi.Config{
 		Logger: b.log, Registry: b.metrics, Version: b.cfg.Version, Access: b.access, Quotas: b.settings.HTTPQuotas, Topics: kafka.Topics(), Groups: kafka, Console: ui, Schemas: b.registry,
-		AllowedHosts: b.cfg.HTTPAllowedHosts, TrustedProxies: strings.Join(b.cfg.HTTPTrustedProxies, ","), PathPrefix: b.cfg.HTTPPathPrefix,
+		AllowedHosts: b.cfg.HTTPAllowedHosts, TrustedProxies: b.cfg.HTTPTrustedProxies, PathPrefix: b.cfg.HTTPPathPrefix,
 	}
 	api := httpapi.New(apiConfig, e.Services, b.startForwarding(ctx, e))
 	b.onClose("http server", api.Shutdown)

@@ -38,7 +38,6 @@ func (a *Reservation) CutWhenWanted(cut func()) (stop func()) {
 	return a.budget.CutWhenWanted(cut)
 }
 
-
 const (
 	// slowReaderTimeout is how long a client may take to read a response while other requests
 	// wait for memory.

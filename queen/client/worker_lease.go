@@ -144,7 +144,6 @@ func (s *session) settle(t *task) {
 	}
 }
 
-
 // A job can be canceled at the broker while the worker holds it. The worker learns that from the next
 // extension of the lease, or from the job's ack. The lease keeps its other jobs. A job also leaves
 // the lease if its handler goes on for a second after it has committed with Complete.

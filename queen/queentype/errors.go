@@ -54,8 +54,7 @@ var (
 	ErrTooLarge = errors.New("message too large")
 	// ErrUnsupportedCompression: the batch uses an unknown codec.
 	ErrUnsupportedCompression = errors.New("unsupported compression type")
-	// ErrTransactional: Kafka transactions are off until all brokers are upgraded, or a
-	// transactional batch came without a transactional id.
+	// ErrTransactional: a transactional batch came without a transactional id.
 	ErrTransactional = errors.New("transactions are not supported")
 
 	// ErrOutOfOrderSequence: a gap in a producer's sequence numbers.

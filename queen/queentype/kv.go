@@ -14,7 +14,7 @@ type KVOp struct {
 
 	Keys          []string // getMany
 	Prefix, After string   // getPrefix: keys that start with Prefix and sort after After
-	Limit         int      // getPrefix: maximum rows; 0 means PageDefault
+	Limit         int      // getPrefix: maximum rows; 0 means KVPageDefault
 	KeysOnly      bool     // getPrefix
 
 	Value []byte // put, putIfAbsent: JSON text

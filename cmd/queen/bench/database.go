@@ -216,7 +216,6 @@ func closeConns(ctx context.Context, conns []*pgx.Conn) error {
 	return errors.Join(errs...)
 }
 
-
 //go:embed query/leftover_tables.sql
 var leftoverTablesSQL string
 

@@ -191,7 +191,6 @@ func latencyOf(h *hdrhistogram.Histogram) *Latency {
 	return &Latency{P50: ms(50), P99: ms(99), P999: ms(99.9), Max: float64(h.Max()) / 1000}
 }
 
-
 // An id holds the client in the bits above this, and its running number below.
 const clientShift = 40
 
@@ -238,7 +237,6 @@ func (s *seen) finish(v *Verified) {
 		}
 	}
 }
-
 
 // schedule says when each record of a round is due, whatever became of those
 // before it: what makes the load open. The clients take turns.

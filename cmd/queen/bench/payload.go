@@ -216,7 +216,6 @@ func writeOrder(dst []byte, r *rand.Rand) {
 	copy(dst[len(dst)-2:], `"}`)
 }
 
-
 // batches are the messages of a load that goes in batches: each client's next
 // batch goes to the next partition, and ids are never used twice.
 type batches struct {
@@ -255,7 +254,6 @@ func (b *batches) fill(r *batchBuffers, client int) {
 		b.payload.Fill(r.values[k], id)
 	}
 }
-
 
 // IDKind names what the explicit ids of messages look like.
 type IDKind string

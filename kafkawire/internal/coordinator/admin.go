@@ -129,7 +129,6 @@ func (c *Coordinator) listLoaded() map[string]Listing {
 	return out
 }
 
-
 // Query sends a request to any other broker, whatever its advertised address. group is the
 // group that the request is about, or empty for ListGroups.
 func (f *Forwarder) Query(ctx context.Context, to queentype.Broker, group string, req kmsg.Request) (kmsg.Response, error) {

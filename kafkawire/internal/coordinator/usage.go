@@ -35,7 +35,6 @@ func (c *Coordinator) count(e *entry, sign int) {
 	c.bytes.Add(e.user, sign*e.bytes)
 }
 
-
 // MemberCounts returns the number of members of each group in memory.
 func (c *Coordinator) MemberCounts() map[string]int {
 	counts := map[string]int{}

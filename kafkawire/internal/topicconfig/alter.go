@@ -195,7 +195,6 @@ func unknownConfig(name string) error {
 	return fmt.Errorf("%w: unknown topic config name: %s", queentype.ErrInvalidConfig, name)
 }
 
-
 // Review reports whether a config of another cluster's topic can be copied. There is a note if the
 // config was chosen on the source and does nothing here. A value that would matter and is invalid
 // is an error, because the default could delete records that the source keeps.
@@ -217,7 +216,6 @@ func Review(source admin.SourceConfig) (copied bool, note string, err error) {
 	}
 	return valid, "", err
 }
-
 
 // ReplicationFactorMax limits the replication factor, which multiplies the size of Metadata responses.
 const ReplicationFactorMax = 32

@@ -10,7 +10,7 @@ import (
 	"queenmq/store"
 )
 
-// kafkaReaders stands beside the orders in the result of queueReaders.
+// kafkaReaders stands beside the orders in the result of store.QueueReadersSQL.
 const kafkaReaders = "kafka"
 
 // checkDeclaration returns nil if a declaration may convert the existing queue. Otherwise it returns an ErrQueueConflict,

@@ -33,7 +33,7 @@ type KeyCheckConfig struct {
 	CallTimeout time.Duration
 }
 
-// KeyCheck samples keys and reports disagreements. It is safe for concurrent use. A nil KeyCheck notes and finds nothing.
+// KeyCheck samples keys and reports disagreements. It is safe for concurrent use.
 type KeyCheck struct {
 	cfg KeyCheckConfig
 

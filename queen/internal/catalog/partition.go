@@ -98,7 +98,6 @@ func (p *Partition) GoneError(ref queentype.QueueRef) error {
 	return UnknownQueueError(ref)
 }
 
-
 // attachment holds one service's private state for a partition. The catalog does
 // not know its type. Unlike a map in the service, it needs no shared lock and is
 // freed when the partition leaves the cache.

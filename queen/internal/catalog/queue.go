@@ -244,7 +244,6 @@ func describeRow(r store.QueueRow) queentype.Queue {
 	}
 }
 
-
 // mirroredTrust is how long RequireWritable refuses without asking PostgreSQL again.
 const mirroredTrust = 50 * time.Millisecond
 

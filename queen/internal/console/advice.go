@@ -86,7 +86,6 @@ func (c *Console) idleGroups(r *request, selects func(*store.IdleGroup) bool) (l
 	return list
 }
 
-
 const keyWarningsShown = 3
 
 // KeyWarnings returns the first warnings about writers that disagree on a key's partition. A queue id of 0 selects all queues.
@@ -98,7 +97,6 @@ func (r *request) KeyWarnings(queue int64) (list []advice) {
 	}
 	return list
 }
-
 
 const workerWarningsShown = 3
 

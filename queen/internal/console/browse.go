@@ -176,7 +176,6 @@ func (r *request) download(name string, content []byte) error {
 	return nil
 }
 
-
 // searchTime limits one request of a search, so that the page can show progress.
 const searchTime = 2 * time.Second
 
@@ -208,7 +207,6 @@ func searchProgress(q *admin.BrowseQuery, found *admin.BrowsePage, topic *queent
 	}
 	return s
 }
-
 
 // suggestionsMax limits the topic names offered for completion.
 const suggestionsMax = 200

@@ -210,7 +210,6 @@ func (c *Console) jobSummaryPage(r *request) error {
 	return r.render("job_summary", fields{"Topic": topic, "Jobs": r.summarizeJobs(topic.Name, c.countWait)})
 }
 
-
 // countWait limits how long a page waits for counts. Counting continues, and a refresh of the page shows the result.
 const countWait = 5 * time.Second
 

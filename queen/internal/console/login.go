@@ -73,7 +73,6 @@ func (r *request) OpenToAll() bool {
 	return !httpauth.LoginRequired(r.ctx) && !httpauth.Restricted(r.ctx) && r.console.cfg.Access.AnonymousBypassesLogin()
 }
 
-
 const (
 	csrfCookie    = "queen_csrf"
 	noticeCookie  = "queen_notice"

@@ -115,7 +115,6 @@ func Cause(err error) error {
 	return err
 }
 
-
 // TxnError translates the store's refusal of a transactional request. TxnOK becomes nil.
 func TxnError(status store.TxnStatus, t store.TxnRef) error {
 	switch status {

@@ -179,7 +179,6 @@ func sqlState(err error) string {
 	return ""
 }
 
-
 // AwaitStandby returns once PostgreSQL's synchronous standby, if there is one, has every
 // commit that was visible before the call. Reads can see commits that are not replicated
 // yet, so call it before responding to a write with "already done" or "not found" from a

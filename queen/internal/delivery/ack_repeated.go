@@ -74,7 +74,6 @@ func (svc *Leases) completedAmong(ctx context.Context, k ackKey, acks []queentyp
 	return completed, svc.retrier.AwaitStandby(ctx) // the first ack may not be replicated yet
 }
 
-
 // resolveCanceled resolves the acks of jobs that were canceled while they were leased. The lease no longer holds those
 // jobs, but SQL must still see their acks. missing lists the unresolved indexes of offsets, and the result lists the
 // indexes that remain unresolved.
@@ -110,7 +109,6 @@ func (svc *Leases) endedResults(ctx context.Context, c *CursorAcks, offsets []in
 	}
 	return results
 }
-
 
 // resolveRemoved resolves the missing ids of a lease whose messages were deleted before this broker read the batch.
 // A message's entry in the id index usually outlives the message. Only an offset that the lease holds, and for

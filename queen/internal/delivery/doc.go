@@ -1,6 +1,6 @@
 // Package delivery implements pop, ack and leases for HTTP consumers.
 //
-// Build a [Leases] with [New] and start [Leases.Run] in a goroutine. Report committed
+// Build the service [Leases] with [New] and start [Leases.Run] in a goroutine. Report committed
 // writes and offset changes to its [ReadySet]. Consumers call [Leases.Pop] to lease
 // messages and [Leases.Ack] to report their outcome.
 //

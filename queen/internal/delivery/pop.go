@@ -217,7 +217,6 @@ func (svc *Leases) skipUnreadable(p *pop, partition *catalog.Partition, err erro
 	p.attempt.Unreadable(partition, loading, time.Now())
 }
 
-
 // newPopped returns the batch of a pop in one partition, without its lease.
 func newPopped(p *catalog.Partition, group string, msgs []queentype.StoredMessage) queentype.Popped {
 	limit := p.Queue.Desc.Load().Options.MaxDeliveries

@@ -18,7 +18,7 @@ import (
 	"queenmq/store"
 )
 
-// Config configures a Leases.
+// Config configures the service Leases.
 type Config struct {
 	DB             *store.DB                // runs the SQL calls
 	Log            *slog.Logger             // receives background errors
@@ -52,7 +52,7 @@ type Leases struct {
 	fast         *groupcommit.Queue[*fastRequest]
 }
 
-// New returns a Leases. It starts no goroutines.
+// New returns the service Leases. It starts no goroutines.
 func New(cfg Config) *Leases {
 	svc := &Leases{
 		cfg:            cfg,

@@ -238,7 +238,7 @@ func (p *partition) readable() (offsets []int64) {
 	return offsets
 }
 
-// match is the part of queen.IDMatch that the model predicts.
+// match is the part of queentype.IDMatch that the model predicts.
 type match struct {
 	At                                             string
 	Stored, InTransaction, Deduplicated, QueueWide bool

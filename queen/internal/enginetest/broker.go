@@ -150,5 +150,5 @@ func service[T any](e *queen.Engine) *T {
 			return (*T)(f.UnsafePointer())
 		}
 	}
-	panic(fmt.Sprintf("queen.Engine has no field of type %v", reflect.TypeFor[*T]()))
+	panic(fmt.Sprintf("queen.Services has no field of type %v", reflect.TypeFor[*T]()))
 }

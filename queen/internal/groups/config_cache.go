@@ -19,7 +19,7 @@ const (
 type cached struct {
 	settings queentype.GroupSettings // immutable
 	version  int64                   // immutable; the catalog version before they were read
-	reloadAt time.Time               // guarded by ConfigStore.mu; after a failure, Settings does not reload earlier
+	reloadAt time.Time               // guarded by ConfigStore.mu; after a failure, GroupSettings does not reload earlier
 }
 
 // GroupSettings is like Current, but returns the last settings that it read while PostgreSQL is

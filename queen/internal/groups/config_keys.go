@@ -162,7 +162,6 @@ func (k configKey) normalize(value string) (string, error) {
 	return v, nil
 }
 
-
 // isoDuration matches the unsigned ISO 8601 durations that java.time.Duration accepts.
 var isoDuration = regexp.MustCompile(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:[.,]\d{0,9})?)S)?)?$`)
 
@@ -194,7 +193,6 @@ func parseAge(v string) (time.Duration, bool) {
 	}
 	return time.Duration(min(total, float64(resetAgeMax))), true
 }
-
 
 // settingsOf applies stored values to the defaults. It skips names and values that it does
 // not understand, which a newer broker may have stored.

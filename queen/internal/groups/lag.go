@@ -47,7 +47,6 @@ func NewLagCounter(cfg LagCounterConfig) *LagCounter {
 	}
 }
 
-
 // IdleGroups reports the groups that have stopped reading and keep completed messages from being
 // deleted. If the search is slow it returns the previous report, which must not be modified.
 func (svc *LagCounter) IdleGroups(ctx context.Context) (store.IdleGroups, error) {

@@ -9,7 +9,7 @@ import (
 	"queenmq/store"
 )
 
-// OffsetStoreConfig configures a OffsetStore.
+// OffsetStoreConfig configures an OffsetStore.
 type OffsetStoreConfig struct {
 	DB       *store.DB                                // runs the SQL calls
 	Retrier  *dbcall.Retrier                          // retries calls whose outcome is unknown
@@ -35,7 +35,7 @@ type OffsetStore struct {
 	fast     *groupcommit.Queue[*fastCommit]
 }
 
-// NewOffsetStore returns a OffsetStore. It starts no goroutines.
+// NewOffsetStore returns an OffsetStore. It starts no goroutines.
 func NewOffsetStore(cfg OffsetStoreConfig) *OffsetStore {
 	svc := &OffsetStore{
 		db:       cfg.DB,

@@ -213,7 +213,6 @@ func cursorOf(ref queentype.PartitionRef, r store.CursorRow) queentype.Cursor {
 	}
 }
 
-
 // fastRowsMax keeps large commits, which gain nothing there, out of the shared calls.
 const fastRowsMax = 100
 

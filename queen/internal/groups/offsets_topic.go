@@ -28,7 +28,7 @@ const (
 	repeatEvery = 30 * time.Second
 )
 
-// OffsetsTopicConfig holds the dependencies of a OffsetsTopic.
+// OffsetsTopicConfig holds the dependencies of an OffsetsTopic.
 type OffsetsTopicConfig struct {
 	DB      *store.DB
 	Brokers *cluster.Registry
@@ -60,7 +60,7 @@ type OffsetsTopic struct {
 	contents *contents // owned by the task; nil while nobody reads
 }
 
-// NewOffsetsTopic returns a OffsetsTopic.
+// NewOffsetsTopic returns an OffsetsTopic.
 func NewOffsetsTopic(cfg OffsetsTopicConfig) *OffsetsTopic {
 	return &OffsetsTopic{cfg: cfg, wake: make(chan struct{}, 1), firstRoundWait: firstRoundWait, repeatEvery: repeatEvery}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // staleCounts reports its counts as 100 seconds old, as the engine does when counting is slow.
-type staleCounts struct{ *testEngine }
+type staleCounts struct{ localEngine }
 
 func stale(c *queentype.Count, err error) (*queentype.Count, error) {
 	if err != nil {
@@ -19,15 +19,15 @@ func stale(c *queentype.Count, err error) (*queentype.Count, error) {
 }
 
 func (e staleCounts) Count(ctx context.Context) (*queentype.Count, error) {
-	return stale(e.testEngine.Count(ctx))
+	return stale(e.localEngine.Count(ctx))
 }
 
 func (e staleCounts) CountQueue(ctx context.Context, queue string) (*queentype.Count, error) {
-	return stale(e.testEngine.CountQueue(ctx, queue))
+	return stale(e.localEngine.CountQueue(ctx, queue))
 }
 
 func (e staleCounts) Lagging(ctx context.Context, age time.Duration) ([]queentype.PartitionLag, time.Time, error) {
-	lagging, at, err := e.testEngine.Lagging(ctx, age)
+	lagging, at, err := e.localEngine.Lagging(ctx, age)
 	return lagging, at.Add(-100 * time.Second), err
 }
 

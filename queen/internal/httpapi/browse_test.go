@@ -47,21 +47,21 @@ func walk(t *testing.T, s *Server, params string) (seen []string, pages int) {
 }
 
 // narrowEngine returns one partition per GroupPositions call.
-type narrowEngine struct{ *testEngine }
+type narrowEngine struct{ localEngine }
 
 func (e narrowEngine) GroupPositions(ctx context.Context, q queentype.PositionsQuery) (*queentype.PositionsPage, error) {
 	q.Limit = 1
-	return e.testEngine.GroupPositions(ctx, q)
+	return e.localEngine.GroupPositions(ctx, q)
 }
 
 // cutEngine deletes the oldest messages after it has reported the log start offset.
 type cutEngine struct {
-	*testEngine
+	localEngine
 	below int64
 }
 
 func (e cutEngine) GroupPositions(ctx context.Context, q queentype.PositionsQuery) (*queentype.PositionsPage, error) {
-	page, err := e.testEngine.GroupPositions(ctx, q)
+	page, err := e.localEngine.GroupPositions(ctx, q)
 	cut := e.Truncate(ctx, []queentype.Truncation{{Partition: queentype.PartitionRef{Queue: queentype.QueueRef{Name: q.Queue}}, Before: e.below}})
 	return page, cmp.Or(err, cut[0].Err)
 }

@@ -32,9 +32,9 @@ type Config struct {
 	// ports are ignored. Clients other than browsers may use any name.
 	AllowedHosts []string
 
-	// TrustedProxies lists IP addresses and CIDR networks, separated by commas. For a request
+	// TrustedProxies lists IP addresses and CIDR networks. For a request
 	// from one of them, X-Forwarded-For gives the client's address.
-	TrustedProxies string
+	TrustedProxies []string
 
 	// PathPrefix is the path below which a proxy publishes the server, such as /queen. Requests
 	// are served with and without it. Give the console the same value.

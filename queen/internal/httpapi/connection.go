@@ -107,7 +107,6 @@ func (c *boundedConn) Close() error {
 	return c.Conn.Close()
 }
 
-
 type termKey struct{}
 
 // connContext records a new connection and its term in the context of its requests.

@@ -19,8 +19,7 @@ import (
 	"queenmq/store/storetest"
 )
 
-// testEngine is a real engine that records the arguments of some calls. Tests that need a fault
-// embed it and override a method.
+// testEngine is a real engine that records the arguments of some calls.
 type testEngine struct {
 	*queen.Engine
 	db   *store.DB
@@ -61,7 +60,8 @@ func newTestServer(t testing.TB, cfg Config) (*Server, *testEngine) {
 	return serverOn(e, withKafka(t, e.Engine, cfg)), e
 }
 
-// localEngine also runs the calls that a broker could forward.
+// localEngine also runs the calls that a broker could forward. Tests that need a fault embed it and override
+// a method. Embedding the engine instead would compile a wrapper for every method of every service.
 type localEngine interface {
 	Engine
 	forward.Calls

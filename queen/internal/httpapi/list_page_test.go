@@ -12,13 +12,13 @@ import (
 
 // countingEngine counts the queues whose partitions are listed.
 type countingEngine struct {
-	*testEngine
+	localEngine
 	lists int
 }
 
 func (e *countingEngine) Partitions(ctx context.Context, queue string, from, limit int) ([]queentype.Partition, int, error) {
 	e.lists++
-	return e.testEngine.Partitions(ctx, queue, from, limit)
+	return e.localEngine.Partitions(ctx, queue, from, limit)
 }
 
 // List responses are capped at listMax, whether or not the request sets a limit.
@@ -72,7 +72,7 @@ func TestListsAreBounded(t *testing.T) {
 //tier:gate
 func TestAPageOfPartitionsAsksForItsQueuesAlone(t *testing.T) {
 	t.Parallel()
-	e := &countingEngine{testEngine: openEngine(t)}
+	e := &countingEngine{localEngine: openEngine(t)}
 	s := serverOn(e, Config{})
 	var all []string
 	for q := range 20 {

@@ -84,7 +84,6 @@ func listenerContext(l net.Listener) context.Context {
 // onMonitoringListener reports whether r came through a listener with Monitoring set.
 func onMonitoringListener(r *http.Request) bool { return r.Context().Value(monitoringKey{}) != nil }
 
-
 // trackCertificate audits a handshake that refused the client's certificate, and closes a
 // connection whose certificate is no longer trusted. Status 401 alone would not do: a client
 // presents its new certificate only on a new connection.

@@ -91,16 +91,16 @@ func TestListenersIdentifyClients(t *testing.T) {
 
 // hookedEngine calls a function when an authorized read reaches the engine.
 type hookedEngine struct {
-	*queen.Engine
+	localEngine
 	before func(context.Context) context.Context
 }
 
 func (e *hookedEngine) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
-	return e.Engine.Pop(e.before(ctx), r)
+	return e.localEngine.Pop(e.before(ctx), r)
 }
 
 func (e *hookedEngine) Fetch(ctx context.Context, r queentype.FetchRequest) ([]queentype.Fetched, error) {
-	return e.Engine.Fetch(e.before(ctx), r)
+	return e.localEngine.Fetch(e.before(ctx), r)
 }
 
 //tier:gate
@@ -110,7 +110,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 	s.seed()
 	// The pops below must find nothing. They cannot subscribe themselves, since they may be interrupted first.
 	s.send("", "POST pop/queue/last?subscriptionMode=new", 204)
-	engine := &hookedEngine{Engine: s.engine.(*queen.Engine)}
+	engine := &hookedEngine{localEngine: s.engine.(*queen.Engine)}
 	s.engine, s.router = engine, engine
 	otherBroker := accesstest.Open(t, access.Config{DB: s.db})
 	deleteACLs := func() error {
@@ -156,7 +156,7 @@ func TestRevocationEndsWaitingRequests(t *testing.T) {
 		return t.Context()
 	}
 	s.send("Basic "+encodeLogin("admin:old"), "POST pop?task=common", 401)
-	s.engine, s.router = engine.Engine, engine.Engine
+	s.engine, s.router = engine.localEngine, engine.localEngine
 	if got := s.send("Basic "+encodeLogin("admin:new"), "POST pop/queue/common", 200); got == "" {
 		t.Error("the refused messages are still leased")
 	}

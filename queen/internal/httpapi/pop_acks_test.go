@@ -54,11 +54,11 @@ func TestAPopsAcksNeedTheirOwnPermissions(t *testing.T) {
 }
 
 // ackless is a program's engine that was written before pops carried acks.
-type ackless struct{ *queen.Engine }
+type ackless struct{ localEngine }
 
 func (e ackless) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
 	r.Acks = nil
-	return e.Engine.Pop(ctx, r)
+	return e.localEngine.Pop(ctx, r)
 }
 
 //tier:gate

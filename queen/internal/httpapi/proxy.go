@@ -15,7 +15,7 @@ type proxies struct {
 
 // newProxies logs an invalid setting and goes on without it, because New cannot fail.
 func newProxies(cfg Config) proxies {
-	trusted, trustedErr := proxy.ParseTrusted(cfg.TrustedProxies)
+	trusted, trustedErr := proxy.ParseTrusted(cfg.TrustedProxies...)
 	prefix, err := proxy.ParsePrefix(cfg.PathPrefix)
 	if err := errors.Join(trustedErr, err); err != nil {
 		cfg.Logger.Error("ignoring an invalid Config.TrustedProxies or Config.PathPrefix", "error", err)

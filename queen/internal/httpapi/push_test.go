@@ -198,7 +198,7 @@ func TestPushKeepsEveryIDOfTheContract(t *testing.T) {
 
 // failingPush fails the messages whose value contains marker, and stores the others.
 type failingPush struct {
-	*testEngine
+	localEngine
 	marker string
 	err    error
 }
@@ -208,7 +208,7 @@ func (e *failingPush) Push(ctx context.Context, msgs []queentype.Message) (out [
 		if strings.Contains(string(m.Value), e.marker) {
 			out = append(out, queentype.Pushed{Status: queentype.Failed, Offset: -1, Err: e.err})
 		} else {
-			out = append(out, e.testEngine.Push(ctx, []queentype.Message{m})...)
+			out = append(out, e.localEngine.Push(ctx, []queentype.Message{m})...)
 		}
 	}
 	return out
@@ -216,7 +216,7 @@ func (e *failingPush) Push(ctx context.Context, msgs []queentype.Message) (out [
 
 func TestPushAnswers503OnlyWhereNothingIsKnown(t *testing.T) {
 	t.Parallel()
-	e := &failingPush{testEngine: openEngine(t), err: queentype.ErrUnavailable}
+	e := &failingPush{localEngine: openEngine(t), err: queentype.ErrUnavailable}
 	s := serverOn(e, Config{})
 	body := `{"items":[{"queue":"q","payload":1,"transactionId":"a"},{"queue":"q","payload":2,"transactionId":"b"}]}`
 	w := do(s, "POST", "/api/v1/push", body)

@@ -100,7 +100,6 @@ func apiQuota(q *access.Quota) api.Quota {
 	}
 }
 
-
 // checkQuota finds the meter of a route, and refuses the request while its client is above the
 // quota. HTTP clients have the empty client id.
 func (x *exchange) checkQuota(quota string) error {

@@ -81,7 +81,7 @@ func TestAWriteThatRacesWithAMirrorIsAConflict(t *testing.T) {
 
 // writesFirst writes to a topic after all checks of its mirror have passed.
 type writesFirst struct {
-	*queen.Engine
+	localEngine
 	t *testing.T
 }
 
@@ -89,5 +89,5 @@ func (e writesFirst) BeginMirror(ctx context.Context, s queentype.MirrorSpec) er
 	if err := e.Push(ctx, []queentype.Message{{Queue: s.Topic, Value: []byte("1")}})[0].Err; err != nil {
 		e.t.Error(err)
 	}
-	return e.Engine.BeginMirror(ctx, s)
+	return e.localEngine.BeginMirror(ctx, s)
 }

@@ -14,13 +14,13 @@ import (
 // lingering is an engine that keeps a push's messages after the request ends, as the real engine
 // does until they are stored.
 type lingering struct {
-	*testEngine
+	localEngine
 	kept []queentype.Message
 }
 
 func (e *lingering) Push(ctx context.Context, msgs []queentype.Message) []queentype.Pushed {
 	if ctx.Err() == nil {
-		return e.testEngine.Push(ctx, msgs)
+		return e.localEngine.Push(ctx, msgs)
 	}
 	e.kept = msgs
 	return slices.Repeat([]queentype.Pushed{{Status: queentype.Failed, Err: queentype.ErrOutcomeUnknown}}, len(msgs))
@@ -28,7 +28,7 @@ func (e *lingering) Push(ctx context.Context, msgs []queentype.Message) []queent
 
 // If a push outlives its request, later requests must not overwrite its messages.
 func TestMemoryOfPushIsNotUsedWhileItIsRead(t *testing.T) {
-	e := &lingering{testEngine: openEngine(t)}
+	e := &lingering{localEngine: openEngine(t)}
 	s := serverOn(e, Config{})
 	body := func(id string) string {
 		return fmt.Sprintf(`{"items":[{"queue":"orders","transactionId":%q,"payload":%q}]}`, id, strings.Repeat(id, 10))

@@ -291,7 +291,7 @@ func TestShutdownClosesWhatIsLeftAtItsDeadline(t *testing.T) {
 
 // unready is an engine whose readiness check fails.
 type unready struct {
-	*testEngine
+	localEngine
 	err error
 }
 
@@ -299,7 +299,7 @@ func (e *unready) Ready(context.Context) error { return e.err }
 
 func TestHealthFollowsTheDatabase(t *testing.T) {
 	t.Parallel()
-	e := &unready{testEngine: openEngine(t)}
+	e := &unready{localEngine: openEngine(t)}
 	s := serverOn(e, Config{})
 	e.err = fmt.Errorf("%w: connection refused", queentype.ErrUnavailable)
 	for target, want := range map[string]int{"/health": 503, "/readyz": 503, "/livez": 200, "/status": 200, "/metrics/prometheus": 200} {

@@ -9,7 +9,7 @@ import (
 )
 
 // standbyDown is an engine whose synchronous standby does not respond.
-type standbyDown struct{ *testEngine }
+type standbyDown struct{ localEngine }
 
 func (standbyDown) AwaitStandby(context.Context) error { return queentype.ErrOutcomeUnknown }
 

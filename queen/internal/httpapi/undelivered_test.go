@@ -17,13 +17,13 @@ func (w failingWriter) Write([]byte) (int, error) { return 0, errors.New("broken
 
 // leavingClient ends the request after the engine has leased the messages.
 type leavingClient struct {
-	*testEngine
+	localEngine
 	leave func()
 }
 
 func (e leavingClient) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
 	defer e.leave()
-	return e.testEngine.Pop(ctx, r)
+	return e.localEngine.Pop(ctx, r)
 }
 
 // A pop releases its lease only if the response could not be delivered. A client that disconnects

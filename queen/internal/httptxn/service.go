@@ -56,7 +56,6 @@ func New(cfg Config) *Transactor {
 	}
 }
 
-
 type metrics struct {
 	transactions prometheus.Counter
 	rollbacks    *prometheus.CounterVec

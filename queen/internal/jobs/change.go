@@ -130,7 +130,6 @@ func (s *scope) change(ctx context.Context, job queentype.Job, write func(contex
 	return c, err
 }
 
-
 const pausing = "pausing a group"
 
 // PauseGroup pauses or resumes an HTTP group or a share group in a queue, and reports whether that changed

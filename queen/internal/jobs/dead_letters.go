@@ -48,7 +48,6 @@ func NewDeadLetterQueue(cfg DeadLetterConfig) *DeadLetterQueue {
 	}
 }
 
-
 // PurgeDeadLetters deletes all matching dead letters, ignoring Limit, and returns their
 // number.
 func (svc *DeadLetterQueue) PurgeDeadLetters(ctx context.Context, q queentype.DeadQuery) (int, error) {

@@ -112,7 +112,6 @@ func parseCursor(text string) (from [2]int64, _ error) {
 	return from, nil
 }
 
-
 // No index has a queue's partitions by id, and a waiting job has no row that would lead to its partition. So waiting jobs
 // are listed by partition number. Their cursor has that number plus 1, because a cursor starts with a positive number.
 

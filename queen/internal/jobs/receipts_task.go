@@ -33,7 +33,7 @@ type Receipts struct {
 	manual    atomic.Bool // a test runs the rounds
 }
 
-// NewReceipts returns a Receipts. It starts no goroutines.
+// NewReceipts returns the service Receipts. It starts no goroutines.
 func NewReceipts(cfg ReceiptsConfig) *Receipts {
 	return &Receipts{cfg: cfg, completed: promauto.With(cfg.Registry).NewCounter(prometheus.CounterOpts{
 		Name: "queen_jobs_completed_without_ack_total", Help: "Jobs that this broker finished because a transaction had completed them, and no ack followed within a second.",

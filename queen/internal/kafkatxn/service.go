@@ -63,7 +63,6 @@ func (svc *TxnCoordinator) find(ctx context.Context, id string) (store.TxnRow, e
 	return row, dbcall.Wrap("find transaction", err)
 }
 
-
 // outcome is how a transaction ended, as a metric label.
 type outcome string
 

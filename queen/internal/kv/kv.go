@@ -60,7 +60,6 @@ func Admit(ctx context.Context, storage *storagelimit.Guard, call []store.KVOp) 
 	return storage.Admit(ctx, storagelimit.KeyValues, bytes, nil)
 }
 
-
 // Config holds the dependencies and limits of the service.
 type Config struct {
 	DB      *store.DB           // holds the keys

@@ -23,7 +23,7 @@ var (
 	afterUse   = []store.BlockTask{store.TaskRetention, store.TaskShare, store.TaskCount}
 )
 
-// BlocksConfig configures a Blocks.
+// BlocksConfig configures the service Blocks.
 type BlocksConfig struct {
 	DB      *store.DB
 	Brokers func() int    // returns the number of live brokers
@@ -39,7 +39,7 @@ type Blocks struct {
 	touched map[int64]map[int]int // changes by queue and block; guarded by mu
 }
 
-// NewBlocks returns a Blocks. It starts no goroutines.
+// NewBlocks returns the service Blocks. It starts no goroutines.
 func NewBlocks(cfg BlocksConfig) *Blocks {
 	svc := &Blocks{cfg: cfg, touched: map[int64]map[int]int{}}
 	svc.queues.Store(new([]int64))

@@ -23,7 +23,7 @@ const (
 	restPause = 10 * time.Second
 )
 
-// CheckpointsConfig configures a Checkpoints.
+// CheckpointsConfig configures the service Checkpoints.
 type CheckpointsConfig struct {
 	DB        *store.DB              // runs the SQL calls
 	Maintains func(queue int64) bool // reports whether this broker does a queue's background work
@@ -44,7 +44,7 @@ type checkpointProgress struct {
 	restingAt time.Time            // when its restPause began; zero if it has none
 }
 
-// NewCheckpoints returns a Checkpoints. It starts no goroutines.
+// NewCheckpoints returns the service Checkpoints. It starts no goroutines.
 func NewCheckpoints(cfg CheckpointsConfig) *Checkpoints { return &Checkpoints{cfg: cfg} }
 
 // Task advances checkpoints.

@@ -81,7 +81,6 @@ func (c *compaction) records(b *segment.Batch, last bool) ([]byte, segment.Batch
 	return dropRecords(b, entry, removed, func(delta int) bool { return out[delta] })
 }
 
-
 // batch compacts a batch of any kind. It must see a partition's batches in offset order,
 // from the log start on.
 func (c *compaction) batch(b *segment.Batch, filter segment.Filter, last bool) ([]byte, segment.BatchEntry, error) {
@@ -112,7 +111,6 @@ func (c *compaction) marker(b *segment.Batch, last bool) segment.BatchEntry {
 	}
 	return entry
 }
-
 
 // latestKeys maps each key to its latest offset. Keys are stored as randomly seeded
 // 128-bit hashes, so clients cannot craft collisions. It is not safe for concurrent use.

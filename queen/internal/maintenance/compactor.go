@@ -336,7 +336,6 @@ func (svc *Compactor) scan(ctx context.Context, partition, from, below int64, f 
 	return nil
 }
 
-
 type compactorMetrics struct {
 	compactions prometheus.Counter
 	compacted   prometheus.Counter

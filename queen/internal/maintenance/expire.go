@@ -174,7 +174,6 @@ func (svc *Retention) purgePartition(ctx context.Context, d store.RetentionCheck
 	}
 }
 
-
 // Limits of the expiry of ids that are unique in a whole queue.
 const (
 	indexRowsMax  = 5000 // ids deleted per call

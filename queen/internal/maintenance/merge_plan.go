@@ -9,7 +9,7 @@ import (
 
 // The passes over a partition. Their numbers are stored. Each rewrites a byte at most once.
 const (
-	passRecent  = iota // merges after Config.After
+	passRecent  = iota // merges after MergerConfig.After
 	passOld            // merges the segments of slow partitions over a longer time span
 	passOffload        // merges and moves to the object store
 )

@@ -182,7 +182,6 @@ func (svc *Target) MirrorTransactions(ctx context.Context, list []store.MirrorTr
 	return dbcall.Wrap("copy transactional ids", svc.cfg.DB.PutMirrorTransactions(ctx, list))
 }
 
-
 // batchBytesMax limits the result of Batches, except that its first batch may have any size.
 const batchBytesMax = 512 << 10
 

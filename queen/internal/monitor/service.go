@@ -1,7 +1,7 @@
 // Package monitor exports the state of topics, groups and PostgreSQL as Prometheus metrics.
 //
 // Build a [Monitor] with [New], which registers it as a collector, and start [Monitor.Run]
-// in a goroutine. [Monitor.Usage] and [Monitor.Health] give other callers the same data.
+// in a goroutine. [Monitor.Usage] and [Monitor.DatabaseHealth] give other callers the same data.
 //
 // Values are read from PostgreSQL on demand and cached. So they cover all brokers, and
 // writes and reads pay nothing for them.
@@ -125,7 +125,6 @@ func (svc *Monitor) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-
 // OutboxBacklog returns the totals of the outbox, cached for 5 seconds or more.
 func (svc *Monitor) OutboxBacklog(ctx context.Context) (store.OutboxBacklog, error) {
 	return svc.outbox.get(ctx)
@@ -138,7 +137,6 @@ func (svc *Monitor) collectOutbox(ctx context.Context, ch chan<- prometheus.Metr
 		ch <- outboxFailed.with(float64(backlog.Failed))
 	}
 }
-
 
 // TimerTotals returns the totals of all timers. The result may be cached.
 func (svc *Monitor) TimerTotals(ctx context.Context) (store.TimerTotals, error) {

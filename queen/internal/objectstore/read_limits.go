@@ -118,7 +118,6 @@ func (s *Service) readWatched(whole store.Extent, entries []*cachedExtent, onSil
 	return s.read(objects.OnProgress(s.cfg.Context, unmark), whole)
 }
 
-
 // readHealth tells a slow store from a hung one.
 type readHealth struct {
 	progress atomic.Int64 // grows whenever a read receives bytes

@@ -42,7 +42,6 @@ func (svc *Service) AwaitID(ctx context.Context, queue string, id []byte) error 
 	}
 }
 
-
 type rejection struct {
 	Reason   string
 	Row      int64   // of the view outbox_failed

@@ -16,8 +16,8 @@ import (
 type Trusted []netip.Prefix
 
 // ParseTrusted reads IP addresses and CIDR networks, separated by commas or spaces.
-func ParseTrusted(list string) (t Trusted, err error) {
-	for item := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
+func ParseTrusted(lists ...string) (t Trusted, err error) {
+	for item := range strings.FieldsSeq(strings.ReplaceAll(strings.Join(lists, " "), ",", " ")) {
 		network, err := netip.ParsePrefix(item)
 		if ip, notIP := netip.ParseAddr(strings.Trim(item, "[]")); notIP == nil {
 			network, err = ip.Prefix(ip.BitLen())

@@ -340,7 +340,6 @@ func (e *diskEntry) read() (*segment.Segment, []byte, error) {
 	return seg, row, err
 }
 
-
 // spillFreeMin is the free space below which the disk tier gives its files up. PostgreSQL may be
 // on the same disk, and the embedded server refuses writes at up to half of this.
 const spillFreeMin = 512 << 20

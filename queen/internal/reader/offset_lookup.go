@@ -179,7 +179,6 @@ func (rd *Reader) epochEnd(ctx context.Context, p *catalog.Partition, epoch int3
 	return queentype.EpochEnd{Epoch: epoch, EndOffset: ms[0].NextOffset}, ms[0].Found, nil
 }
 
-
 // checkEpoch compares a client's leader epoch with the database epoch. -1 skips the check.
 func (rd *Reader) checkEpoch(epoch int32) error {
 	now := rd.db.Incarnation().Epoch

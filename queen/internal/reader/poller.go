@@ -188,7 +188,6 @@ func (rd *Reader) Announce(p *catalog.Partition) {
 	rd.onWrite(p)
 }
 
-
 // pollRequests brings the next poll forward. What is due is in watchSet and followed.
 type pollRequests struct {
 	wake      chan struct{} // capacity 1

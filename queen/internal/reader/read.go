@@ -196,7 +196,6 @@ func (rd *Reader) readOrWait(ctx context.Context, items []readState, r request, 
 	}
 }
 
-
 // request is a ReadRequest with the settings that depend on the caller.
 type request struct {
 	queentype.ReadRequest

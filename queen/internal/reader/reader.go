@@ -78,7 +78,6 @@ func New(cfg Config) *Reader {
 	}
 }
 
-
 type metrics struct {
 	tailReads  prometheus.Counter
 	spillReads prometheus.Counter
@@ -98,7 +97,6 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		}),
 	}
 }
-
 
 // pollState is the reader's state for one partition.
 type pollState struct {

@@ -64,7 +64,6 @@ func EncodedSize(m *queentype.StoredMessage) int {
 	return n
 }
 
-
 // IDSet finds the first repeated id of a batch. It stores hashes, because a collision only ends the batch early.
 // The zero value is empty.
 type IDSet struct{ keys map[uint64]int64 }

@@ -298,7 +298,6 @@ func (s *Segment) MaxTimestamp() (offset, timestamp int64, err error) {
 	return newest.Base + int64(delta), timestamp, nil
 }
 
-
 // NewMarker returns the segment that commits or aborts a producer's transaction.
 func NewMarker(producer queentype.ProducerID, commit bool, now time.Time) store.MarkerSegment {
 	base, ms := NewIDBase(now), now.UnixMilli()
@@ -313,7 +312,6 @@ func markerEntry(data []byte, ms int64) BatchEntry {
 		Flags: FlagControl | FlagTransactional, MaxTimestamp: ms,
 	}
 }
-
 
 // AppendNative appends msgs, in order, as uncompressed batches of at most batchBytesMax
 // with timestamp now, and returns their entries. An oversized message gets its own batch,

@@ -1,6 +1,6 @@
 // Package share lets many consumers lock and acknowledge single records of one partition.
 //
-// Build a [RecordLocks] with [New] and start [RecordLocks.Task]. Kafka share groups
+// Build the service [RecordLocks] with [New] and start [RecordLocks.Task]. Kafka share groups
 // (KIP-932) use [RecordLocks.ShareFetch], and unordered HTTP groups use [RecordLocks.Lease].
 //
 // Locks and delivery counts are in PostgreSQL, so any broker can serve any partition. A broker reads records first and

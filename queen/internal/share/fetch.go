@@ -197,7 +197,6 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 	return r.served > 0, nil
 }
 
-
 // responseLimit waits for response memory and returns how much of maxBytes a response may use.
 // The caller charges the records once it has them, because reading them needs the budget too.
 func (svc *RecordLocks) responseLimit(ctx context.Context, reservation *queentype.AnswerRoom, maxBytes int) (int, error) {

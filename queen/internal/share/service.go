@@ -15,7 +15,7 @@ import (
 	"queenmq/store"
 )
 
-// Config holds the dependencies of a RecordLocks.
+// Config holds the dependencies of the service RecordLocks.
 type Config struct {
 	DB             *store.DB
 	Log            *slog.Logger
@@ -50,7 +50,7 @@ type RecordLocks struct {
 	groups     map[groupKey]*group         // guarded by mu
 }
 
-// New returns a RecordLocks. It starts no goroutines.
+// New returns the service RecordLocks. It starts no goroutines.
 func New(cfg Config) *RecordLocks {
 	svc := &RecordLocks{cfg: cfg, db: cfg.DB, partitions: map[partitionKey]*partition{}, groups: map[groupKey]*group{}}
 	svc.Undos = dbcall.NewUndoQueue(cfg.Log, cfg.Retrier.CallTimeout)

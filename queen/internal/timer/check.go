@@ -115,7 +115,6 @@ func (svc *Scheduler) describe(ctx context.Context, queue string, rows ...store.
 	return timers
 }
 
-
 // authorize returns, for each timer, why its author may not write to its queue now. missing has the queues that do not exist.
 func (svc *Scheduler) authorize(ctx context.Context, due []store.DueTimer, missing map[string]bool) (denials []error, err error) {
 	denials = make([]error, len(due))

@@ -62,7 +62,6 @@ func New(cfg Config) *Scheduler {
 	}
 }
 
-
 type metrics struct {
 	timersFired   prometheus.Counter
 	timersDropped prometheus.Counter

@@ -218,7 +218,6 @@ func (w *Writer) NewProducer(ctx context.Context) (queentype.ProducerID, error) 
 	return queentype.ProducerID{ID: id}, nil
 }
 
-
 // decompressionSlots limits how many batches are decompressed concurrently. Even a tiny
 // batch may need DecompressedBytesMax of memory.
 type decompressionSlots chan struct{}

@@ -97,7 +97,6 @@ func (w *Writer) updateDedupCache(f *flush, r *store.SegmentResult) {
 
 func isLeftOut(v store.PartVerdict) bool { return v != store.PartStored }
 
-
 // WindowSource loads a partition's dedup window from PostgreSQL for the dedup cache.
 type WindowSource struct{ DB *store.DB }
 

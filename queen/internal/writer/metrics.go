@@ -129,7 +129,6 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	return m
 }
 
-
 // WriteTotals returns this broker's counters. It does not query the database.
 func (w *Writer) WriteTotals() queentype.WriteTotals {
 	t := queentype.WriteTotals{Stored: counterValue(w.metrics.stored)}

@@ -40,7 +40,6 @@ func KeyPartitions(q *catalog.Queue, key []byte) (parts []*catalog.Partition) {
 	return parts
 }
 
-
 // admitKeys refuses a valid batch if its topic requires a hash that sends one of its keys to another partition.
 func (w *Writer) admitKeys(ctx context.Context, p *catalog.Partition, it *queentype.AppendItem) error {
 	if err := w.checkKeys(ctx, p, it.Batch); !errors.Is(err, queentype.ErrInvalidRecord) {
@@ -77,7 +76,6 @@ func (w *Writer) checkKeys(ctx context.Context, p *catalog.Partition, batch []by
 		return nil
 	})
 }
-
 
 // sampleBatch offers the keys of a valid batch to the partitioner check.
 func (w *Writer) sampleBatch(ctx context.Context, p *catalog.Partition, it *queentype.AppendItem) {

@@ -135,7 +135,6 @@ func createFile(path string, write func(io.Writer) error) (size int64, err error
 	return size, dir.Sync()
 }
 
-
 // eraseLine clears the rest of a terminal line and returns to its start, so that a log line
 // overwrites the progress.
 const eraseLine = "\x1b[K\r"

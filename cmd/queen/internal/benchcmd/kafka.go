@@ -67,7 +67,6 @@ func (c *kafkaFlags) describe(to *bench.Conditions, clients int, linger time.Dur
 	to.TopicConfig, to.VsTopicConfig = c.TopicConfig, c.VsTopicConfig
 }
 
-
 type produceCommand struct {
 	runner
 	kafkaFlags
@@ -94,7 +93,6 @@ func (c *produceCommand) Run(env *command.Env) error {
 		})
 	})
 }
-
 
 type consumeCommand struct {
 	runner

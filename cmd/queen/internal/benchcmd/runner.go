@@ -190,7 +190,6 @@ func randomName() string {
 // seed returns a different payload seed for each run.
 func seed() uint64 { return uint64(time.Now().UnixNano()) }
 
-
 type baselineCommand struct {
 	runner
 	Size    int    `env:"QUEEN_SIZE" default:"1024" placeholder:"BYTES" help:"Size of the values that make up each row (default: ${default})."`

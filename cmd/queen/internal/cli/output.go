@@ -143,7 +143,6 @@ func orDash(s *string) string {
 	return *s
 }
 
-
 // progressBar redraws one line of a terminal. A nil progressBar draws nothing.
 type progressBar struct {
 	w     io.Writer

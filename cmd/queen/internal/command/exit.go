@@ -28,7 +28,6 @@ func (e *ExitError) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e *ExitError) Unwrap() error { return e.Err }
 
-
 // ExitHooks holds the cleanups that must happen even if a second signal ends the process without
 // waiting for its command. The zero value has none.
 type ExitHooks struct {
@@ -60,7 +59,6 @@ func OnForcedExit(ctx context.Context, hook func()) {
 		h.hooks = append(h.hooks, hook)
 	}
 }
-
 
 type serviceKey struct{}
 

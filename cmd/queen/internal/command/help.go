@@ -24,7 +24,6 @@ func (h *Help) Run(parsed *kong.Context) error {
 	return target.PrintUsage(false)
 }
 
-
 var errMisplacedURL = errors.New("does not take a URL or connection string with a password; " +
 	"a database's belongs in --database-url, and a broker's in --url")
 

@@ -164,7 +164,6 @@ func DataDir(configured Location) (string, error) {
 	return filepath.Join(home, ".local", "state", "queen"), nil
 }
 
-
 // Connections is the value of --database-max-connections. Zero means that it is not set.
 type Connections int
 
@@ -177,7 +176,6 @@ func (c *Connections) UnmarshalText(b []byte) error {
 	*c = Connections(n)
 	return nil
 }
-
 
 // Schema is a flag value that holds the name of one schema. Like [Location], it rejects an
 // empty value.
@@ -194,7 +192,6 @@ func (s *Schema) UnmarshalText(b []byte) error {
 
 // Name returns the schema, or the default if the flag is not set.
 func (s Schema) Name() string { return cmp.Or(string(s), store.DefaultSchema) }
-
 
 // checkURL rejects an unusable --database-url. It warns about parameters and variables that
 // other programs obey and Queen does not. Their values can hold passwords and are not logged.

@@ -65,7 +65,6 @@ func checkAddresses(ctx context.Context, f *facts, r *report) {
 
 func loopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
-
 // checkForwarding shows what the brokers have registered, because this command may run on another network.
 func checkForwarding(_ context.Context, f *facts, r *report) {
 	brokers := slices.DeleteFunc(slices.Clone(f.db.Brokers), func(b store.BrokerRow) bool { return !b.HasAddress() })

@@ -38,7 +38,6 @@ func checkJobs(_ context.Context, f *facts, r *report) {
 	r.otherwiseOK("no job is held, and none has expired in the last hour")
 }
 
-
 // workerWarningsShown limits the warnings that the check shows.
 const workerWarningsShown = 20
 
@@ -60,7 +59,6 @@ func checkWorkers(_ context.Context, f *facts, r *report) {
 	}
 	r.otherwiseOK("no queue keeps jobs for workers that are missing or have skipped them")
 }
-
 
 // idleGroupsShown limits the groups that the check names.
 const idleGroupsShown = 20
@@ -88,7 +86,6 @@ func checkIdleGroups(_ context.Context, f *facts, r *report) {
 	r.otherwiseOK("no idle group holds deletion back")
 }
 
-
 const timerOverdueWarn = time.Minute
 
 func checkTimers(_ context.Context, f *facts, r *report) {
@@ -110,7 +107,6 @@ func checkTimers(_ context.Context, f *facts, r *report) {
 	}
 	r.otherwiseOK("pending timers: %d", t.Pending)
 }
-
 
 const outboxAgeWarn = time.Minute
 
@@ -135,28 +131,4 @@ func checkOutbox(_ context.Context, f *facts, r *report) {
 		r.warn(fmt.Sprintf("failed messages: %d", o.Failed), "read the reasons in the view outbox_failed, then call outbox_retry(id) or outbox_discard(id)")
 	}
 	r.otherwiseOK("pending messages: %d", o.Pending)
-}
-
-
-// checkPartitioners shows what the brokers have concluded from their samples of keys, and the topics whose
-// deduplication depends on the partitioners.
-func checkPartitioners(_ context.Context, f *facts, r *report) {
-	if f.db.SchemaErr != nil {
-		r.skip("needs the schema")
-		return
-	}
-	if err := f.db.KeyWarningsErr; err != nil {
-		r.warn("cannot read the samples of keys: "+err.Error(), `search the brokers' logs for "writers disagree"`)
-	}
-	for _, w := range f.db.KeyWarnings {
-		r.warn(w.Problem, w.Fix)
-	}
-	if err := f.db.PartitionScopeErr; err != nil {
-		r.warn("cannot read the topics' deduplication scopes: "+err.Error(), "check dedupScope with queen queue get")
-	}
-	for _, topic := range f.db.PartitionScopeTopics {
-		r.warn(fmt.Sprintf("topic %q deduplicates within each partition, so writers that hash differently can store an id twice", topic),
-			"run queen queue set "+topic+" dedupScope=queue, or set dedupScope=partition to keep the scope")
-	}
-	r.otherwiseOK("no sampled writers disagree on the partition of a key")
 }

@@ -60,7 +60,6 @@ func checkObjectStore(ctx context.Context, f *facts, r *report) {
 	}
 }
 
-
 const (
 	sampledObjectsMax  = 100
 	objectStoreTimeout = 10 * time.Second // without progress

@@ -79,7 +79,6 @@ func checkSlots(_ context.Context, f *facts, r *report) {
 	r.otherwiseOK("none is inactive or far behind")
 }
 
-
 // checkPublications only warns, because a publication may serve a move to another server.
 func checkPublications(_ context.Context, f *facts, r *report) {
 	skipped := r.skipIfDenied(f, store.SourcePublications)

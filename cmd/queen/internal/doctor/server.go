@@ -132,7 +132,6 @@ func judgeDisk(disk database.Disk, r *report) {
 	r.otherwiseOK("%s", detail)
 }
 
-
 // raiseLimit says how to raise a connection limit, by its scope.
 var raiseLimit = map[string]string{
 	"server":   "raise max_connections and restart PostgreSQL",
@@ -169,7 +168,6 @@ func checkConnections(_ context.Context, f *facts, r *report) {
 	}
 	r.otherwiseOK("%s", detail)
 }
-
 
 // checkDumps cannot see the options of the application's pg_dump, so its warning stays until the user skips the check.
 func checkDumps(_ context.Context, f *facts, r *report) {

@@ -115,7 +115,6 @@ func seal(raw []byte) []byte {
 	return raw
 }
 
-
 // format0Decompressor decompresses the messages of format 0. Kafka computed the checksum of their
 // LZ4 frame header over the wrong bytes (KIP-57), and ignores it since. The message's CRC covers it.
 type format0Decompressor struct{}

@@ -102,7 +102,6 @@ func (f *Flags) tlsConfig() (*tls.Config, error) {
 // ReadText returns the text of the file that a flag names. See [parse.File].
 func ReadText(flag, path string) (string, error) { return parse.File(flag, path) }
 
-
 // RegistryFlags holds the login at a schema registry. Each command declares --schema-registry
 // itself, because only the broker's flag has a variable.
 type RegistryFlags struct {
@@ -119,7 +118,6 @@ func (f *RegistryFlags) Registry(url string) schemaregistry.Config {
 		PasswordFile: f.SchemaRegistryPasswordFile, TokenFile: f.SchemaRegistryTokenFile,
 	}
 }
-
 
 // SourceFlags holds the login at a server that a command copies from. That server never gets the broker's login.
 type SourceFlags struct {
@@ -146,7 +144,6 @@ func (f *SourceFlags) LoadSource(stores StoreFlags) (*login.Config, error) {
 	}
 	return cfg, nil
 }
-
 
 // The variables that hold the passwords themselves.
 const (

@@ -164,7 +164,6 @@ func CheckSignature(start []byte) error {
 	return nil
 }
 
-
 // identifier matches a JSON string that is not empty, or an integer.
 var identifier = regexp.MustCompile(`^("[^"]|-?\d+$)`)
 
@@ -193,7 +192,6 @@ func lookup(object []byte, path string) json.RawMessage {
 	}
 	return fields[path]
 }
-
 
 // JSONBytesMax limits text that is converted to JSON. No queue accepts a larger message.
 const JSONBytesMax = 64 << 20

@@ -212,7 +212,6 @@ func (c *pruneCommand) Run(env *command.Env) error {
 	})
 }
 
-
 // DescribeUse summarizes the use of the storage limit.
 func DescribeUse(use *store.StorageUse) string {
 	text := fmt.Sprintf("%s of %s used, %s free", terminal.ByteSize(use.UsedBytes), terminal.ByteSize(use.MaxBytes), terminal.ByteSize(use.FreeBytes))

@@ -51,7 +51,6 @@ func (c *Check) Report(path, cause, fix string) {
 	}
 }
 
-
 // choicesMax limits how often a schema is parsed again with other versions of its references.
 const choicesMax = 3
 

@@ -39,7 +39,6 @@ type Schema interface {
 	Reads(writer Schema, check *Check)
 }
 
-
 // LastHeader returns the value of the last header with a name, or nil.
 func LastHeader[H ~header](headers []H, name string) (value []byte) {
 	for _, h := range headers {
