@@ -117,6 +117,23 @@ func TestConfigurationConvertsAQueueAndSparesOthers(t *testing.T) {
 	}
 }
 
+//tier:gate
+func TestDeclaringOrderedFalseContradictsOrderByKey(t *testing.T) {
+	t.Parallel()
+	cfg := testConfig(t)
+	cfg.Queues = map[string]map[string]any{"keyed": {"order": "key"}}
+	u := userOf(t, start(t, cfg))
+	cfg.Queues = map[string]map[string]any{"keyed": {"ordered": false}}
+	log := captureLog(&cfg)
+	start(t, cfg)
+	if got := u.stored("keyed").Options.Order; got != queentype.OrderKey {
+		t.Errorf("the order is now %s", got)
+	}
+	if want := "set up with order=key, but is declared with order=none"; !strings.Contains(log.String(), want) {
+		t.Errorf("the log lacks %q: %s", want, log)
+	}
+}
+
 func TestRetryDefaultsGiveWayToChosenOptions(t *testing.T) {
 	t.Parallel()
 	u := userOf(t, start(t, testConfig(t)))
