@@ -36,6 +36,8 @@ func reportSkip(t *testing.T, r Result) {
 }
 
 // A stale entry would let its case be skipped later without a failure.
+//
+//tier:gate
 func TestExpectedSkipsAreSkipped(t *testing.T) {
 	t.Parallel()
 	cases, o := Cases(), Options{Brokers: []string{harness.Shared(t).Kafka}, Timeout: harness.CaseMax}

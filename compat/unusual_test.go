@@ -24,6 +24,7 @@ var basicCases = strings.Join([]string{
 	"^txn/describe-and-list", "^versions/everything-advertised-works",
 }, "|")
 
+//tier:gate
 func TestUnusualQueuesDisturbNoKafkaClient(t *testing.T) {
 	t.Parallel()
 	const partitionsMax = 100

@@ -207,6 +207,8 @@ func TestDeniedTopicsAreHidden(t *testing.T) {
 }
 
 // Every change here is made through another broker.
+//
+//tier:gate
 func TestRevocationEndsWaitingRequests(t *testing.T) {
 	t.Parallel()
 	realm := newRealm(t)

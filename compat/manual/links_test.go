@@ -63,6 +63,7 @@ func checkLinks(t *testing.T, root string) {
 	}
 }
 
+//tier:gate
 func TestManualLinksWorkInTheInstalledCopy(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -32,6 +32,7 @@ func (u user) popAll(queue, group string) (msgs int) {
 	return msgs
 }
 
+//tier:gate
 func TestDeclarationConvertsOnlyWhatNobodyHasConfigured(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -134,6 +135,7 @@ func TestDeclaringOrderedFalseContradictsOrderByKey(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestRetryDefaultsGiveWayToChosenOptions(t *testing.T) {
 	t.Parallel()
 	u := userOf(t, start(t, testConfig(t)))

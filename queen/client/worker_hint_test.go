@@ -11,6 +11,7 @@ import (
 	"queenmq/queen/client"
 )
 
+//tier:gate
 func TestWorkerSaysOnceWhyHandlersAreIdle(t *testing.T) {
 	t.Parallel()
 	const command = "; if the jobs need no order, run: queen queue convert " + jobs + " order=none --group " + group

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -40,31 +41,66 @@ type Server struct {
 // one.
 func NewServer(t testing.TB, settings ...string) *Server {
 	t.Helper()
-	s, err := startServer(t, settings...)
+	from, err := clusterToCopy(t)
+	if err != nil {
+		t.Fatalf("create a cluster to copy: %v", err)
+	}
+	s, err := startServerIn(t, scratchDir(), from, settings...)
 	if err != nil {
 		t.Fatalf("start PostgreSQL: %v", err)
 	}
 	return s
+}
+
+// emptyCluster returns a stopped server. Copying its data directory is much faster than initdb.
+var emptyCluster = sync.OnceValues(func() (*Server, error) {
+	s, err := startServer(nil)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.command("pg_ctl", "stop", "-D", s.data(), "-m", "fast", "-w").Run()
+})
+
+// copying has the names of the top-level tests that use a copy of emptyCluster as its keys.
+var copying sync.Map
+
+// clusterToCopy returns the data directory of emptyCluster for a test's first server, and "" for its others. Copies share
+// their system identifier, by which a broker would take two servers for one cluster.
+func clusterToCopy(t testing.TB) (string, error) {
+	test, _, _ := strings.Cut(t.Name(), "/")
+	if _, has := copying.LoadOrStore(test, true); has {
+		return "", nil
+	}
+	t.Cleanup(func() { copying.Delete(test) })
+	s, err := emptyCluster()
+	if err != nil {
+		return "", err
+	}
+	return s.data(), nil
 }
 
 // NewServerOnDisk is NewServer without the memory file system, so that commits wait for a disk.
 func NewServerOnDisk(t testing.TB, settings ...string) *Server {
 	t.Helper()
-	s, err := startServerIn(t, diskDir, settings...)
+	s, err := startServerIn(t, diskDir, "", settings...)
 	if err != nil {
 		t.Fatalf("start PostgreSQL: %v", err)
 	}
 	return s
 }
 
-// guard is a shell script that creates the cluster, runs the server and waits on a pipe from the
+// guard is a shell script that creates or copies the cluster, runs the server and waits on a pipe from the
 // test process. The pipe closes however that process ends. The script then stops everything it
 // started, and a server that was restarted meanwhile, and removes the directory.
-const guard = `dir=$1 bin=$2 conf=$3
+const guard = `dir=$1 bin=$2 conf=$3 from=$4
 umask 077
 mkdir "$dir" || exit 1
 (
-	"$bin/initdb" -D "$dir/data" -U postgres -A trust -E UTF8 --locale=C --no-sync &&
+	if [ -n "$from" ]; then
+		cp -R "$from" "$dir/data"
+	else
+		"$bin/initdb" -D "$dir/data" -U postgres -A trust -E UTF8 --locale=C --no-sync
+	fi &&
 	echo "$conf" >>"$dir/data/postgresql.conf" &&
 	"$bin/postgres" -D "$dir/data"
 	: >"$dir/failed"
@@ -81,10 +117,11 @@ until rm -rf "$dir"; do sleep 0.1; done`
 // startServer creates a data directory and starts a server in it. If t is nil, the server lives as
 // long as the process.
 func startServer(t testing.TB, settings ...string) (*Server, error) {
-	return startServerIn(t, scratchDir(), settings...)
+	return startServerIn(t, scratchDir(), "", settings...)
 }
 
-func startServerIn(t testing.TB, parent string, settings ...string) (*Server, error) {
+// startServerIn copies the data directory from, or runs initdb if that is empty.
+func startServerIn(t testing.TB, parent, from string, settings ...string) (*Server, error) {
 	bin, err := findBin()
 	if err != nil {
 		return nil, err
@@ -99,7 +136,7 @@ func startServerIn(t testing.TB, parent string, settings ...string) (*Server, er
 		"listen_addresses=''", "max_connections=200", "shared_buffers=64MB", "max_wal_size=2GB",
 		"log_min_messages=warning", "unix_socket_directories='" + dir + "'",
 	}, settings...)
-	cmd := exec.Command("/bin/sh", "-c", guard, "sh", dir, bin, strings.Join(conf, "\n"))
+	cmd := exec.Command("/bin/sh", "-c", guard, "sh", dir, bin, strings.Join(conf, "\n"), from)
 	cmd.Dir = "/"
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: cred, Setpgid: true} // keeps Ctrl-C from reaching the guard
 	pipe, err := cmd.StdinPipe()
@@ -274,7 +311,11 @@ func (s *Server) Config(t testing.TB, change func(*store.Config)) store.Config {
 // test.
 func (s *Server) Standby(t testing.TB, name string) *Server {
 	t.Helper()
-	r, err := startServer(t) // for its directory and guard
+	empty, err := emptyCluster()
+	if err != nil {
+		t.Fatalf("create a cluster to copy: %v", err)
+	}
+	r, err := startServerIn(t, scratchDir(), empty.data()) // for its directory and guard
 	if err != nil {
 		t.Fatalf("start PostgreSQL: %v", err)
 	}

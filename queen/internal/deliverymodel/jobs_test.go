@@ -15,6 +15,8 @@ import (
 )
 
 // Each sequence is one of those that the other tests run, with the job commands mixed in.
+//
+//tier:gate
 func TestJobCommandsFollowTheModel(t *testing.T) {
 	t.Parallel()
 	c := openCluster(t, func(*queen.Config) {}, func(*queen.Config) {})

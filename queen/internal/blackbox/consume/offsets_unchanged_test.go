@@ -92,6 +92,7 @@ func TestUnchangedOffsetsOfALargeCommitAreNotWritten(t *testing.T) {
 	r.wantWrites("two changes", 2)
 }
 
+//tier:gate
 func TestUnchangedOffsetsAreToldFromEachChange(t *testing.T) {
 	withRepeaters(t, func(t *testing.T, r *repeater) {
 		ctx, c := t.Context(), &r.cursors[0]
@@ -143,6 +144,7 @@ func TestUnchangedOffsetsAreRefusedLikeOthers(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestUnchangedOffsetsDefeatEarlierWrites(t *testing.T) {
 	withRepeaters(t, func(t *testing.T, r *repeater) {
 		ctx := t.Context()
@@ -184,6 +186,7 @@ func TestUnchangedOffsetsDefeatEarlierWrites(t *testing.T) {
 	})
 }
 
+//tier:gate
 func TestUnchangedOffsetsCountAsCommitted(t *testing.T) {
 	withRepeaters(t, func(t *testing.T, r *repeater) {
 		const retention = 10 * time.Minute

@@ -397,6 +397,7 @@ func completeBesideARefusal(q receipts) {
 	refused.commit()
 }
 
+//tier:gate
 func TestTheSweepRunsByItself(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){"by key": func(q topic) {

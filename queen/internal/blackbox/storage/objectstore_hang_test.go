@@ -148,6 +148,8 @@ func TestSlowObjectsAreDownloadedOnce(t *testing.T) {
 
 // With more, a few dozen lookups in a slow store leave no memory for any fetch. With less, a query returns
 // only one segment, and the partitions are read one after another.
+//
+//tier:gate
 func TestTimeLookupReservesTheMemoryOfItsSegment(t *testing.T) {
 	t.Parallel()
 	type batch struct{ records, size, age int64 }

@@ -189,6 +189,7 @@ func TestLogStartHasNoNewerEpochThanItsRecords(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestEpochEndsOfManyPartitionsShareAQuery(t *testing.T) {
 	t.Parallel()
 	proxy, db := enginetest.OpenThroughProxy(t)

@@ -19,6 +19,8 @@ import (
 
 // Unreleased responses make later responses shrink and then wait. A first batch is always
 // whole.
+//
+//tier:gate
 func TestResponsesShrinkAsBudgetFills(t *testing.T) {
 	t.Parallel()
 	const budget, size = 4 << 20, 100 << 10

@@ -186,6 +186,7 @@ func (l limited) purge(topic string, share float64) {
 		  FROM log_partitions p JOIN queues q ON q.id = p.queue_id WHERE q.name = $1`), topic, share)))
 }
 
+//tier:gate
 func TestTheLargestQueueIsRefusedFirstAndResumes(t *testing.T) {
 	t.Parallel()
 	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit, testLimit, testLimit)
@@ -229,6 +230,7 @@ func TestTheLargestQueueIsRefusedFirstAndResumes(t *testing.T) {
 	l.wantFilesBetween(0.8, 1.05)
 }
 
+//tier:gate
 func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 	t.Parallel()
 	db := compacted(t, storetest.Isolated(t))

@@ -369,6 +369,8 @@ func TestTransactionOfManyBrokersTakesEffectOnce(t *testing.T) {
 
 // Concurrent transactions and pushes to the same partitions leave no gap in the dedup
 // cache.
+//
+//tier:gate
 func TestTransactionsAndPushesLeaveNoGap(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
@@ -443,6 +445,8 @@ func TestTransactionRollbackReasons(t *testing.T) {
 
 // The SQL call commits but its response is lost. The engine's retry returns the original
 // result.
+//
+//tier:gate
 func TestLostResponsesTakeEffectOnce(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)

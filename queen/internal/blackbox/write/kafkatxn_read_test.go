@@ -73,6 +73,7 @@ func TestEveryWriteKeepsTheLastStableOffset(t *testing.T) {
 	equal(t, "pop after a seek to the end", q.pop("late"), "[open after 1 2 3]")
 }
 
+//tier:gate
 func TestCommittedReadsUseTheCacheUntilAnAbort(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t))

@@ -99,6 +99,7 @@ func (s *site) as(p protoProducer, path string) registry.Version {
 	return s.version("POST", path+"?"+p.query, protoBody(p.text))
 }
 
+//tier:gate
 func TestEveryReaderFindsTheMessageThatAProducerWrote(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
