@@ -15,9 +15,9 @@ func TestSleepEndsWithItsDurationOrItsContext(t *testing.T) {
 		defer cancel()
 		for _, want := range []time.Duration{2 * time.Second, time.Second, 0} {
 			began := time.Now()
-			Sleep(ctx, 2*time.Second)
-			if got := time.Since(began); got != want {
-				t.Errorf("slept for %v, want %v", got, want)
+			err := Sleep(ctx, 2*time.Second)
+			if got := time.Since(began); got != want || (err == nil) != (want == 2*time.Second) {
+				t.Errorf("slept for %v with the error %v, want %v", got, err, want)
 			}
 		}
 	})
