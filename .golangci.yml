@@ -81,10 +81,10 @@ linters:
       - linters: [noctx, usetesting]
         path: _test\.go$|^store/storetest/|/internal/(\w+test|harness)/|^compat/(kafkanode|broker)/
 formatters:
-  enable: [gofumpt, goimports]
+  enable: [gofumpt, gci]
   settings:
-    goimports:
-      local-prefixes: [queenmq]
+    gci:
+      sections: [standard, default, prefix(queenmq)]
     gofumpt:
       module-path: queenmq
 issues:

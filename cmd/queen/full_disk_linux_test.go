@@ -16,10 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/jackc/pgx/v5"
 
 	"queenmq/cmd/queen/internal/database"
 	"queenmq/compat/testkit/poll"

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"queenmq/cmd/queen/internal/command"
-
 	"queenmq/compat/testkit/poll"
 )
 

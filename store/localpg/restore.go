@@ -14,9 +14,9 @@ import (
 	"runtime"
 	"slices"
 
-	"queenmq/store/datadir"
-
 	"github.com/klauspost/compress/zstd"
+
+	"queenmq/store/datadir"
 )
 
 // Limits on the memory that a backup file can make Restore allocate.

@@ -7,11 +7,11 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"steps"
 	"strings"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"steps"
 )
 
 // Every event is inserted for two aggregate types. Only the first has a topic that deduplicates.

@@ -7,12 +7,12 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"steps"
 	"strings"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"steps"
 )
 
 const dedupPartitions = 6

@@ -16,10 +16,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"steps"
 	"strings"
 	"syscall"
 	"time"
+
+	"steps"
 )
 
 const lines = 300

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"steps"
 
 	"github.com/IBM/sarama"
 	"github.com/segmentio/kafka-go"
@@ -21,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	franzscram "github.com/twmb/franz-go/pkg/sasl/scram"
 	"github.com/xdg-go/scram"
+	"steps"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"steps"
 	"time"
 
 	"github.com/segmentio/kafka-go"
+	"steps"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"steps"
 	"sync"
 
 	"github.com/IBM/sarama"
+	"steps"
 )
 
 const (

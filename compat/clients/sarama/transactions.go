@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"steps"
 
 	"github.com/IBM/sarama"
+	"steps"
 )
 
 // transactions alternates commits and aborts, each with a record and an offset.

@@ -3,8 +3,9 @@ package main
 import (
 	"context"
 	"errors"
-	"steps"
 	"strings"
+
+	"steps"
 )
 
 // groupConfigs sets, lists and deletes a config of a group that does not exist.

@@ -12,8 +12,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"steps"
 	"strings"
+
+	"steps"
 )
 
 // classes maps each Kafka shell script to the classes it may start, newest first. Some tools moved

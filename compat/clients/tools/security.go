@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"steps"
 	"strings"
+
+	"steps"
 )
 
 // securitySteps manages ACLs, users and quotas over SASL_SSL. See ../secure.go.

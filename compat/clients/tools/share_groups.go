@@ -3,8 +3,9 @@ package main
 import (
 	"context"
 	"errors"
-	"steps"
 	"strings"
+
+	"steps"
 )
 
 // shareSteps returns the steps for kafka-share-groups, which Kafka 3.9 does not have.

@@ -7,9 +7,9 @@ import (
 	"math"
 	"slices"
 
-	"queenmq/store"
-
 	"github.com/google/uuid"
+
+	"queenmq/store"
 )
 
 // errStale means that a write changed nothing, because another one came first.
