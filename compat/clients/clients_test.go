@@ -8,8 +8,6 @@ import (
 )
 
 // A client fails if a step fails, if its exit code is not 0, or if no step passes.
-//
-//tier:gate
 func TestAClientThatDoesNotPassFails(t *testing.T) {
 	t.Parallel()
 	for name, f := range map[string]struct {

@@ -17,8 +17,6 @@ var (
 )
 
 // A copy of the template must not differ from a migrated schema, except for its random values.
-//
-//tier:gate
 func TestIsolatedSchemaEqualsAMigratedOne(t *testing.T) {
 	t.Parallel()
 	bin, err := findBin()

@@ -52,7 +52,6 @@ func runLongEnough(t *testing.T, plan Plan, side func(time.Duration) Side) Outco
 	}
 }
 
-//tier:gate
 func TestBaselineWritesVerifiesAndLeavesNothing(t *testing.T) {
 	t.Parallel()
 	url := storetest.NewServer(t).URL

@@ -18,7 +18,6 @@ func payload(t *testing.T, kind PayloadKind, size int) *Payload {
 	return p
 }
 
-//tier:gate
 func TestValuesCarryTheirIDAndChecksum(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []PayloadKind{Random, Text, JSON} {
@@ -35,7 +34,6 @@ func TestValuesCarryTheirIDAndChecksum(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestDamageIsNoticedAnywhere(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []PayloadKind{Random, Text, JSON} {
@@ -58,7 +56,6 @@ func TestDamageIsNoticedAnywhere(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestJSONValuesAreJSON(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []PayloadKind{Text, JSON} {

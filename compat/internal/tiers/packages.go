@@ -14,6 +14,15 @@ var sharingPackages = []string{
 	"queen/internal/objectstore", "queen/internal/peerlink", "queen/internal/reader", "queen/internal/writer", "store/internal/connpool",
 }
 
+// gatePackages have no quick tests, so make test neither compiles nor links them.
+var gatePackages = []string{
+	// Most of their tests are slow, and the model test covers the same services.
+	"queen/internal/blackbox/consume", "queen/internal/blackbox/storage",
+	// They test the tools for tests and measurements.
+	"cmd/queen/bench", "cmd/queen/internal/benchcmd", "cmd/queen/packaging", "compat/chaos/...", "compat/clientfaults", "compat/clients",
+	"compat/internal/...", "compat/mutants", "compat/perf", "compat/soak", "compat/testkit/...", "store/storetest",
+}
+
 // The gate runs the tests of upgradePackage with newestReleaseOnly, so its share runs them again.
 const upgradePackage, newestReleaseOnly = "compat/upgrade", "UPGRADE_FROM=newest"
 

@@ -1,7 +1,7 @@
 // Package tiers decides when each test runs. docs/contributing.md describes the tiers, and the command in
 // the directory run runs them.
 //
-// A test's tier follows from the build tag of its file, unless its comment has a directive:
+// A test's tier follows from the build tag of its file and from its package, unless its comment has a directive:
 //
 //	//tier:gate      every gate runs it, but make test does not
 //	//tier:rotating  make check and one share of the gate run it
@@ -126,6 +126,8 @@ func defaultsOf(file string, syntax *ast.File) (t Test, err error) {
 		}
 	}
 	switch {
+	case t.CompiledWith("") && Matches(gatePackages, t.Package):
+		t.Tier = Gate
 	case t.CompiledWith(""):
 		t.Tier = Quick
 	case t.CompiledWith(checkTags):

@@ -154,6 +154,10 @@ func TestTagsAndDirectivesGiveTheTier(t *testing.T) {
 			t.Errorf("%q: got %v, %v; want tier %d", source, got, err, want)
 		}
 	}
+	inGatePackage, err := Load(fstest.MapFS{gatePackages[0] + "/a_test.go": {Data: []byte("package p\n" + test)}})
+	if err != nil || inGatePackage[0].Tier != Gate {
+		t.Errorf("a test in %s: got %v, %v; want the gate", gatePackages[0], inGatePackage, err)
+	}
 	for source, want := range map[string]string{
 		"package p\n//tier:slow\n" + test:                    "is unknown",
 		"package p\n//tier:gate\n\n" + test:                  "must be in the comment of a test",

@@ -16,8 +16,6 @@ import (
 )
 
 // A page shrinks to the memory that is free, and keeps its share until its caller releases it.
-//
-//tier:gate
 func TestPagesReserveResponseMemory(t *testing.T) {
 	t.Parallel()
 	const rows, memory = 40, 64 << 10

@@ -35,7 +35,6 @@ func (b broker) fill(n, partitions, perRequest int, value []byte) {
 	}
 }
 
-//tier:gate
 func TestManyDeadLettersTakeFewQueries(t *testing.T) {
 	t.Parallel()
 	const n = 4000
@@ -62,8 +61,6 @@ func TestManyDeadLettersTakeFewQueries(t *testing.T) {
 }
 
 // Messages that are decoded ahead of their turn use up the memory for a page.
-//
-//tier:gate
 func TestLargeDeadLettersAreListedInOrder(t *testing.T) {
 	t.Parallel()
 	b := broker{enginetest.OpenStoredLog(t, storetest.Isolated(t))}

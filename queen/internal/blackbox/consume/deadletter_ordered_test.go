@@ -9,7 +9,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestReplayToAnOrderedGroup(t *testing.T) {
 	t.Parallel()
 	cases := map[string]func(topic){}

@@ -25,7 +25,6 @@ func withLetters(t *testing.T, n, partitions int, groups ...string) broker {
 	return b
 }
 
-//tier:gate
 func TestReplayReturnsToGroupsInBatches(t *testing.T) {
 	t.Parallel()
 	const n = 150
@@ -35,7 +34,6 @@ func TestReplayReturnsToGroupsInBatches(t *testing.T) {
 	b.Want(len(enginetest.PopBatch(t, b.Broker, queentype.PopRequest{Queue: "q", Group: "g", Batch: n}).Messages) >= n/3, true)
 }
 
-//tier:gate
 func TestConcurrentReplaysReturnNothingTwice(t *testing.T) {
 	t.Parallel()
 	const n = 60

@@ -34,7 +34,6 @@ func (b broker) replay(q queentype.DeadQuery) (outcomes string) {
 	return outcomes
 }
 
-//tier:gate
 func TestReplay(t *testing.T) {
 	t.Parallel()
 	ctx, b, kv := t.Context(), broker{enginetest.OpenStoredLog(t, storetest.Isolated(t))}, enginetest.KeyValue

@@ -10,7 +10,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestAnAckSettlesOnlyItsOwnDelivery(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){

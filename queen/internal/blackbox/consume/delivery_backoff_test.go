@@ -9,7 +9,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestRetryDelaysOfAnOrderedGroup(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

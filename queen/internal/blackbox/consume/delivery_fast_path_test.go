@@ -66,8 +66,6 @@ func forBothKinds(t *testing.T, test func(t *testing.T, ordered bool)) {
 
 // An ack that needs a second call is not stored if the first call's connection is cut and no new one opens
 // within the lease. The batch then returns, and would need two calls again.
-//
-//tier:gate
 func TestAckAfterAnExpiredLeaseTakesOneCall(t *testing.T) {
 	t.Parallel()
 	const batches = 10
@@ -96,7 +94,6 @@ func TestAckAfterAnExpiredLeaseTakesOneCall(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAPopAndItsAcksShareOneCommit(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, ordered bool) {
 		e := enginetest.Open(t, storetest.Isolated(t))
@@ -123,7 +120,6 @@ func TestAPopAndItsAcksShareOneCommit(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestAPopCommitsItsAcksBeforeItWaits(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, ordered bool) {
 		e := enginetest.Open(t, storetest.Isolated(t))
@@ -146,7 +142,6 @@ func TestAPopCommitsItsAcksBeforeItWaits(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestAPopOutlivesItsRefusedAcksAndAcksOutliveTheirPop(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, ordered bool) {
 		e := enginetest.Open(t, storetest.Isolated(t))
@@ -167,7 +162,6 @@ func TestAPopOutlivesItsRefusedAcksAndAcksOutliveTheirPop(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestAPopWithAcksSurvivesALostOrLateCall(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, ordered bool) {
 		const group = "group whose calls are lost"
@@ -197,8 +191,6 @@ func TestAPopWithAcksSurvivesALostOrLateCall(t *testing.T) {
 }
 
 // The faulty worker retries for as long as the others run, so it often shares their calls.
-//
-//tier:gate
 func TestOneWorkersFaultDoesNotAffectThoseItSharesCommitsWith(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]string{

@@ -165,8 +165,6 @@ func TestLeasedMessagesCanBeAckedAfterTheirIDsExpire(t *testing.T) {
 }
 
 // Every broker reports the lost lease, even if another consumer has completed the message.
-//
-//tier:gate
 func TestAcksUnderAnEndedLeaseFail(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -194,8 +192,6 @@ func TestAcksUnderAnEndedLeaseFail(t *testing.T) {
 
 // However the cancellation and the push interleave, the next pop gets the message without
 // waiting for a lease to expire.
-//
-//tier:gate
 func TestCanceledPopGetsNoLease(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
@@ -277,8 +273,6 @@ func TestClaimReleasesItsLeaseIfSubscribingFails(t *testing.T) {
 }
 
 // A parked pop sees another broker's pushes and acks, and expired leases.
-//
-//tier:gate
 func TestParkedPopsSeeOtherBrokers(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -362,8 +356,6 @@ func TestFirstPopSetsTheStartingPoint(t *testing.T) {
 }
 
 // Each message wakes one waiter, and no wake-up is lost.
-//
-//tier:gate
 func TestEveryParkedPopIsServed(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
@@ -395,8 +387,6 @@ func TestEveryParkedPopIsServed(t *testing.T) {
 }
 
 // A retry returns the first attempt's result, and a failure counts once.
-//
-//tier:gate
 func TestClaimsAndAcksSurviveLostResponses(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)
@@ -429,8 +419,6 @@ func TestClaimsAndAcksSurviveLostResponses(t *testing.T) {
 }
 
 // The broker retries the creation itself, so the push does not report an unknown outcome.
-//
-//tier:gate
 func TestPartitionCreationSurvivesLostResponses(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)

@@ -122,7 +122,6 @@ func (p *pair) waitForNew() (result func() string) {
 
 var newOnly = queentype.PopRequest{FromEnd: true}
 
-//tier:gate
 func TestAResentAckDoesNotSettleALaterCopyOfItsID(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{DedupWindowSeconds: new(0)})
@@ -138,7 +137,6 @@ func TestAResentAckDoesNotSettleALaterCopyOfItsID(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestAnAckOutsideItsLeaseIsRefused(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{})
@@ -168,7 +166,6 @@ func TestAnAckOutsideItsLeaseIsRefused(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestADeletedGroupStartsWhereItsNextPopAsks(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{})
@@ -187,7 +184,6 @@ func TestADeletedGroupStartsWhereItsNextPopAsks(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestAWaitingPopGetsTheFirstMessageAfterADeletion(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{})
@@ -204,7 +200,6 @@ func TestAWaitingPopGetsTheFirstMessageAfterADeletion(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestAGroupThatASeekCreatedGetsNewPartitions(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{})
@@ -219,7 +214,6 @@ func TestAGroupThatASeekCreatedGetsNewPartitions(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestAGroupIsNewInARecreatedQueue(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{})
@@ -233,7 +227,6 @@ func TestAGroupIsNewInARecreatedQueue(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestAPopForNewMessagesGetsTheFirstOnesOfALaterQueue(t *testing.T) {
 	t.Parallel()
 	for name, r := range map[string]queentype.PopRequest{
@@ -263,7 +256,6 @@ func TestAPopForNewMessagesGetsTheFirstOnesOfALaterQueue(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestASeekResetsFailureCounts(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{RetryLimit: new(1)})
@@ -276,7 +268,6 @@ func TestASeekResetsFailureCounts(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestRetentionRespectsASeekAfterItHasChosen(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"g"}})
@@ -296,7 +287,6 @@ func TestRetentionRespectsASeekAfterItHasChosen(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestAWaitingPopDoesNotRepeatWhatItsDeletedGroupHasCompleted(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{})
@@ -314,7 +304,6 @@ func TestAWaitingPopDoesNotRepeatWhatItsDeletedGroupHasCompleted(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestDeletingAGroupFromOneQueueKeepsItsStartInOthers(t *testing.T) {
 	p := openPair(t)
 	r := queentype.PopRequest{Namespace: "n", Group: "g", FromEnd: true}
@@ -329,7 +318,6 @@ func TestDeletingAGroupFromOneQueueKeepsItsStartInOthers(t *testing.T) {
 	p.take(r, "")
 }
 
-//tier:gate
 func TestBusyPopsByLabelCheckTheirOtherQueuesOnlyAtIntervals(t *testing.T) {
 	p := openPair(t)
 	r := queentype.PopRequest{Namespace: "n", Group: "g", Batch: 1, AutoAck: true}

@@ -13,8 +13,6 @@ import (
 )
 
 // Identical Kafka records are all stored, and each gets an id that can be acked.
-//
-//tier:gate
 func TestKafkaRecordsArePoppedWithGeneratedIDs(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -146,8 +144,6 @@ func TestKafkaAndHTTPShareCommittedOffsets(t *testing.T) {
 
 // A Kafka client may commit any offset, and resets it when a fetch fails. HTTP consumers
 // have no reset policy, so the broker must choose a valid offset for them.
-//
-//tier:gate
 func TestOutOfRangeCommitHidesNoMessages(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

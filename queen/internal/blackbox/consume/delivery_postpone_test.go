@@ -65,7 +65,6 @@ func (c *counted) ack(delay *time.Duration, statuses ...queentype.AckStatus) {
 
 func (c *counted) expire() { enginetest.ExpireLease(c.T, c.e, c.last) }
 
-//tier:gate
 func TestPostponedDeliveriesDoNotCount(t *testing.T) {
 	t.Parallel()
 	const failed, retry, postpone, completed = queentype.AckFailed, queentype.AckRetry, queentype.AckPostpone, queentype.AckCompleted
@@ -99,7 +98,6 @@ func TestPostponedDeliveriesDoNotCount(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestPopsCountTheLeasesThatExpiredInARow(t *testing.T) {
 	t.Parallel()
 	const retry, postpone = queentype.AckRetry, queentype.AckPostpone

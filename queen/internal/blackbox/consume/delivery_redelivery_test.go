@@ -114,7 +114,6 @@ func (w worker) wantDeadLetters(want string) {
 	}
 }
 
-//tier:gate
 func TestAcksHaveTheSameEffectHoweverTheyAreSent(t *testing.T) {
 	t.Parallel()
 	inTransaction := func(w worker, acks ...queentype.Ack) {
@@ -201,7 +200,6 @@ func TestAckAfterAFailureIsRefusedOnceTheMessageIsLeasedAgain(t *testing.T) {
 	w.pop(9, "D2")
 }
 
-//tier:gate
 func TestMaxDeliveriesDeadLettersOnlyTheMessageThatCrashesWorkers(t *testing.T) {
 	t.Parallel()
 	w := newWorker(t, queentype.OptionsPatch{MaxDeliveries: option(3)}, "ABC")
@@ -233,7 +231,6 @@ func TestMaxDeliveriesSetOnABlockedQueueSparesNeighbours(t *testing.T) {
 	w.wantDeadLetters("B: reported")
 }
 
-//tier:gate
 func TestUnreadableLastDeliveryIsKeptAndBlocksNoOtherPartition(t *testing.T) {
 	t.Parallel()
 	w := newWorker(t, queentype.OptionsPatch{MaxDeliveries: option(2)}, "A")
@@ -249,7 +246,6 @@ func TestUnreadableLastDeliveryIsKeptAndBlocksNoOtherPartition(t *testing.T) {
 	w.pop(9, "A2")
 }
 
-//tier:gate
 func TestExhaustedMessageIsSkippedOnlyIfBothDeadLetterOptionsAreOff(t *testing.T) {
 	t.Parallel()
 	options := queentype.OptionsPatch{RetryLimit: option(0), MaxDeliveries: option(1), DLQDisabled: option(true), DLQAfterRetriesDisabled: option(true)}

@@ -16,8 +16,6 @@ import (
 )
 
 // Half of the partitions are leased through another broker, and half do not exist yet.
-//
-//tier:gate
 func TestPopsParkedOnNamedPartitionsShareOneQuery(t *testing.T) {
 	t.Parallel()
 	const pops, group = 100, "parked-group"
@@ -105,8 +103,6 @@ func TestConcurrentPopsShareAScan(t *testing.T) {
 
 // A single broker sees all writes, so an empty pop only checks that no other broker has
 // run since the last scan.
-//
-//tier:gate
 func TestSingleBrokerSkipsNeedlessScans(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

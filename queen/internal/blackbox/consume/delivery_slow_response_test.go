@@ -88,7 +88,6 @@ func (e *slowBroker) wantPop(t *testing.T, r queentype.PopRequest, id string) qu
 	return got
 }
 
-//tier:gate
 func TestASlowResponseDoesNotHideTheDeletionOfAGroup(t *testing.T) {
 	t.Parallel()
 	ordered, unordered := true, false
@@ -125,8 +124,6 @@ func TestASlowResponseDoesNotHideTheDeletionOfAGroup(t *testing.T) {
 }
 
 // A query finds a partition leased, and the lease ends while the response is in transit.
-//
-//tier:gate
 func TestASlowResponseDoesNotBringAnEndedLeaseBack(t *testing.T) {
 	t.Parallel()
 	r := queentype.PopRequest{Queue: "q", Group: slowGroup, Lease: time.Hour}

@@ -57,8 +57,6 @@ func forEachHTTPKind(t *testing.T, test func(t *testing.T, r queentype.PopReques
 }
 
 // Each of the limits of a pop could be used up by the partition with the lowest id.
-//
-//tier:gate
 func TestBusyOrderDelaysNoOther(t *testing.T) {
 	forEachHTTPKind(t, func(t *testing.T, r queentype.PopRequest) {
 		e := enginetest.Open(t, storetest.Isolated(t))
@@ -91,8 +89,6 @@ func TestBusyOrderDelaysNoOther(t *testing.T) {
 }
 
 // A broker drops a set that nobody has used for a minute, and has none after a restart.
-//
-//tier:gate
 func TestTurnsSurviveTheLossOfTheReadySet(t *testing.T) {
 	forEachHTTPKind(t, func(t *testing.T, r queentype.PopRequest) {
 		e := enginetest.Open(t, storetest.Isolated(t))
@@ -114,7 +110,6 @@ func TestTurnsSurviveTheLossOfTheReadySet(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestOrdersFinishedElsewhereCostFewCalls(t *testing.T) {
 	forEachHTTPKind(t, func(t *testing.T, r queentype.PopRequest) {
 		const orders = 600
@@ -142,8 +137,6 @@ func TestOrdersFinishedElsewhereCostFewCalls(t *testing.T) {
 }
 
 // The worker never waits and never leaves a partition ready, so only its leases show that the set is in use.
-//
-//tier:gate
 func TestWorkerThatCarriesAcksGetsAnotherBrokersOrder(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

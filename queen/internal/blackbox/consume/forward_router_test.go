@@ -62,7 +62,6 @@ func (p forwardingPair) waitingPop(ctx context.Context, t *testing.T, acks *quee
 	return func() ([]queentype.Popped, error) { err := <-done; return got, err }
 }
 
-//tier:gate
 func TestAForwardedPushGetsTheOptionsThatItsBrokerHasJustSet(t *testing.T) {
 	p := openForwardingPair(t)
 	msgs := []queentype.Message{{Queue: "q", Value: make([]byte, 5000)}}
@@ -77,7 +76,6 @@ func TestAForwardedPushGetsTheOptionsThatItsBrokerHasJustSet(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAWaitingPopLeavesAPreferredBrokerThatStops(t *testing.T) {
 	p, acks := openForwardingPair(t), &queentype.PopAcks{}
 	result := p.waitingPop(t.Context(), t, acks)
@@ -91,7 +89,6 @@ func TestAWaitingPopLeavesAPreferredBrokerThatStops(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAForwardedPopRespondsWhenItsOwnBrokerStops(t *testing.T) {
 	p := openForwardingPair(t)
 	result := p.waitingPop(t.Context(), t, nil)
@@ -101,7 +98,6 @@ func TestAForwardedPopRespondsWhenItsOwnBrokerStops(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAForwardedPopEndsWithItsClient(t *testing.T) {
 	p, revoked := openForwardingPair(t), errors.New("revoked")
 	ctx, cancel := context.WithCancelCause(t.Context())
@@ -112,7 +108,6 @@ func TestAForwardedPopEndsWithItsClient(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestALostPopWithAcksHasAnUnknownOutcome(t *testing.T) {
 	p, acks := openForwardingPair(t), &queentype.PopAcks{}
 	result := p.waitingPop(t.Context(), t, acks)
@@ -122,7 +117,6 @@ func TestALostPopWithAcksHasAnUnknownOutcome(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestALostPopWithoutAcksWaitsOn(t *testing.T) {
 	p := openForwardingPair(t)
 	result := p.waitingPop(t.Context(), t, nil)
@@ -133,7 +127,6 @@ func TestALostPopWithoutAcksWaitsOn(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestALostPushIsNotRepeated(t *testing.T) {
 	p := openForwardingPair(t)
 	enginetest.PushOne(t, p.preferred, "q", "first")
@@ -160,7 +153,6 @@ func TestALostPushIsNotRepeated(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestALargeForwardedPopHoldsResponseMemoryAndCanBeUndone(t *testing.T) {
 	p, value := openForwardingPair(t), bytes.Repeat([]byte("abc"), 200_000)
 	p.Push(t.Context(), []queentype.Message{{Queue: "q", Value: value}})
@@ -178,7 +170,6 @@ func TestALargeForwardedPopHoldsResponseMemoryAndCanBeUndone(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestQueuesAreSpreadWhileThePreferredBrokerIsBusy(t *testing.T) {
 	p := openForwardingPair(t)
 	preferred := func(want int) func() bool {
@@ -200,7 +191,6 @@ func TestQueuesAreSpreadWhileThePreferredBrokerIsBusy(t *testing.T) {
 	poll.Until(t, "both brokers agree on spread queues", preferred(2))
 }
 
-//tier:gate
 func TestALostReplyCostsNoDelivery(t *testing.T) {
 	p := openForwardingPair(t)
 	for i := range 8 {
@@ -233,8 +223,6 @@ func TestALostReplyCostsNoDelivery(t *testing.T) {
 }
 
 // An undo could come after another broker has dead-lettered the message, so it is sent, and the ack is retried.
-//
-//tier:gate
 func TestAutoAckSendsACountedLastAttemptWhoseAckFails(t *testing.T) {
 	p := openForwardingPair(t)
 	pool := storetest.Pool(t, p.front.DB)
@@ -281,7 +269,6 @@ func TestAutoAckSendsACountedLastAttemptWhoseAckFails(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAPopOfAFrozenBrokerCommitsNothingFinal(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
@@ -306,7 +293,6 @@ func TestAPopOfAFrozenBrokerCommitsNothingFinal(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAPopForNewMessagesKeepsItsStartWhenItMoves(t *testing.T) {
 	t.Parallel()
 	e, arrived := enginetest.Open(t, storetest.Isolated(t)), time.Now().Add(-time.Minute)
@@ -317,7 +303,6 @@ func TestAPopForNewMessagesKeepsItsStartWhenItMoves(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestABrokerWithoutResponseMemoryDisturbsNoOther(t *testing.T) {
 	p := openForwardingPair(t)
 	var slowReaders queentype.AnswerRoom

@@ -105,7 +105,6 @@ func TestCacheFollowsOtherBrokers(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestIsolationLevelAppliesAtEveryBrokerOnceItsChangeReturns(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -18,7 +18,6 @@ func neverPolls(c *queen.Config) {
 	c.PollMin, c.PollMax, c.WatchFor = time.Hour, time.Hour, 4*time.Hour
 }
 
-//tier:gate
 func TestWaitingFetchLearnsOfAnotherBrokersWriteWithoutAPoll(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -94,7 +93,6 @@ func TestHintsMakeABrokerPollOnlyTheWrittenPartitionsThatItReads(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestWritesAreHintedAroundAShutdown(t *testing.T) {
 	t.Parallel()
 	const partitions = 10_000 // with hints, their polls are further apart than a read waits

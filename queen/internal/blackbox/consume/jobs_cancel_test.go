@@ -9,7 +9,6 @@ import (
 	"queenmq/store"
 )
 
-//tier:gate
 func TestCancelingAJob(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){
@@ -188,7 +187,6 @@ func cancelLimit(q jobs) {
 	q.Want([]any{q.cancel("a"), q.cancel("b"), q.lag()[1]}, "[waiting>finished waiting>finished 0]")
 }
 
-//tier:gate
 func TestJobsOfRecordLocks(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){"share group": jobsOfAShareGroup, "replay": replayedJob})

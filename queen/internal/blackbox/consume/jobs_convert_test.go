@@ -11,8 +11,6 @@ import (
 )
 
 // The model test has the other rules.
-//
-//tier:gate
 func TestConvertingAGroup(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){

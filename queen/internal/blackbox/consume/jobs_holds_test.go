@@ -7,7 +7,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestEndingAllHolds(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"in steps": holdsEndInSteps, "the ack": ackReportsTheHold})

@@ -10,7 +10,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestJobsOfAQueueWithManyPartitions(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"list and pause": func(q jobs) {

@@ -7,7 +7,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestAKafkaCommitIsNotACompletion(t *testing.T) {
 	t.Parallel()
 	work := func(q topic, want string) {
@@ -45,7 +44,6 @@ func TestAKafkaCommitIsNotACompletion(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestAJobThatCompactionReplacedIsNotCompleted(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"replaced": func(q jobs) {
@@ -77,7 +75,6 @@ func TestAJobThatCompactionReplacedIsNotCompleted(t *testing.T) {
 	}})
 }
 
-//tier:gate
 func TestAnUnorderedGroupHasItsOwnBatchSize(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"one": func(q jobs) {

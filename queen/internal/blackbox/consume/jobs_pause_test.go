@@ -31,7 +31,6 @@ func (q jobs) waitingPop(r queentype.PopRequest) func() string {
 	return func() string { return <-result }
 }
 
-//tier:gate
 func TestPausingAndLimitingAGroup(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){
@@ -223,7 +222,6 @@ func concurrentPopsKeepTheLimit(q jobs) {
 	q.Want(done.Load(), total)
 }
 
-//tier:gate
 func TestPausingAndLimitingAShareGroup(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){"pause and limit": func(q topic) {

@@ -10,7 +10,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestAnUpgradeRecordsThePresentWorkers(t *testing.T) {
 	t.Parallel()
 	log := enginetest.OpenStoredLog(t, storetest.Isolated(t), enginetest.ManualMaintenance)

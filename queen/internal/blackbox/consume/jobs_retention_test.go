@@ -10,7 +10,6 @@ import (
 	"queenmq/store"
 )
 
-//tier:gate
 func TestAQueueWaitsForTheDefaultGroup(t *testing.T) {
 	t.Parallel()
 	waits := func(options queentype.OptionsPatch) func(topic) {
@@ -82,7 +81,6 @@ func (q topic) expired() int64 {
 	return enginetest.Query[int64](q.T, q.DB, `SELECT COALESCE(sum(e.jobs), 0)::bigint FROM expired_jobs e, queues q WHERE q.id = e.queue_id AND q.name = $1`, q.name)
 }
 
-//tier:gate
 func TestDeletedJobsAreNotCompleted(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"retention": expiryOfEachState, "a purge": purgeOfEachState, "many holds": expiryOfManyHolds})

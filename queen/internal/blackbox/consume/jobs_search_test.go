@@ -10,7 +10,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestOldIDIsFoundWithoutReadingTheBacklogOfItsKey(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){"backlog": func(q topic) {

@@ -138,7 +138,6 @@ func (q topic) forgetIDs() {
 		WHERE queue_id = (SELECT id FROM queues WHERE name = $1)`, q.name)
 }
 
-//tier:gate
 func TestJobsByID(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){

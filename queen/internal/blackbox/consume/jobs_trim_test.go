@@ -13,7 +13,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestFinishedJobsAreDeletedBehindUnfinishedOnes(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){

@@ -14,8 +14,6 @@ import (
 )
 
 // Deduplication, job states, replays and metrics agree on what is unfinished.
-//
-//tier:gate
 func TestOneMeaningOfUnfinished(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){
@@ -225,7 +223,6 @@ func cancelAfterSQLPush(q jobs) {
 	q.pop(9, "")
 }
 
-//tier:gate
 func TestOnlyConsumingSetsAProtocol(t *testing.T) {
 	t.Parallel()
 	commit := func(q topic) {

@@ -9,8 +9,6 @@ import (
 )
 
 // The model test compares the list with the state of each job. These cases need size or Kafka's features.
-//
-//tier:gate
 func TestWaitingJobsAreListed(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"states": onlyWaitingJobsAreListed})

@@ -81,7 +81,6 @@ var lateStarts = map[string]func(topic){
 	"a reset of a new share group": func(q topic) { q.resetShareGroup(2) },
 }
 
-//tier:gate
 func TestAStartIsNotACompletion(t *testing.T) {
 	t.Parallel()
 	cases := map[string]func(topic){}
@@ -129,8 +128,6 @@ func TestAStartIsNotACompletion(t *testing.T) {
 }
 
 // Release 0.7.0 has stored such subscriptions.
-//
-//tier:gate
 func TestAGroupThatStartsInTheFuture(t *testing.T) {
 	t.Parallel()
 	subscribe := func(q topic, kind string) {
@@ -175,7 +172,6 @@ func TestAGroupThatStartsInTheFuture(t *testing.T) {
 	runCases(t, cases)
 }
 
-//tier:gate
 func TestWorkersThatStartLate(t *testing.T) {
 	t.Parallel()
 	rewinds := func(rewind func(topic)) func(topic) {
@@ -258,7 +254,6 @@ func TestWorkersThatStartLate(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestASeekOfRunningWorkersDropsTheJobsThatItPasses(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"to the end": func(q jobs) {
@@ -291,7 +286,6 @@ func TestASeekOfRunningWorkersDropsTheJobsThatItPasses(t *testing.T) {
 	}})
 }
 
-//tier:gate
 func TestANewShareGroupStartsAtTheOldestJob(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){
@@ -330,7 +324,6 @@ func TestANewShareGroupStartsAtTheOldestJob(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){
@@ -396,7 +389,6 @@ func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestAKafkaGroupThatBecomesAWorkerHasNotRunEarlierJobs(t *testing.T) {
 	t.Parallel()
 	name := func(q topic) { q.merge(queentype.OptionsPatch{WorkerGroups: &[]string{q.name}}) }

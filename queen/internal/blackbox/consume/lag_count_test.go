@@ -13,8 +13,6 @@ import (
 )
 
 // A group may have offsets in one step's partitions only, and still lag in all the others.
-//
-//tier:gate
 func TestReportsDoNotDependOnStepOrPageSize(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

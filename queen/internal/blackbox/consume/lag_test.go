@@ -14,8 +14,6 @@ import (
 
 // Messages completed out of order are not lag. A partition without an offset counts in
 // full, or from the subscription if the group asked for new messages only.
-//
-//tier:gate
 func TestLagCountsPendingMessages(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -89,7 +87,6 @@ func TestLagCountsPendingMessages(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestSeekMovesAGroup(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -164,7 +161,6 @@ func TestSeekBackWakesAParkedPop(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestGroupIsDeletedFromOneQueue(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

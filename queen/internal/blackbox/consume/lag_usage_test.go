@@ -8,7 +8,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestUsageAddsUpTheStepsOfAQueue(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

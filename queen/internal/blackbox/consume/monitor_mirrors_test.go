@@ -10,7 +10,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestMetricsShowTheMirrorsThatNeedAttention(t *testing.T) {
 	t.Parallel()
 	const limit = 24 // a quarter holds the series of two mirrors

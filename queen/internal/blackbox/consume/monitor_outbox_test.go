@@ -7,7 +7,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestMetricsShowTheOutboxBacklog(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -60,7 +60,6 @@ func (s samples) want(t *testing.T, want samples) {
 	}
 }
 
-//tier:gate
 func TestMetricsDescribeTheCluster(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -143,7 +142,6 @@ func TestMetricsDescribeTheCluster(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestMetricsShowFailingJobsAndPausedGroups(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -169,7 +167,6 @@ func TestMetricsShowFailingJobsAndPausedGroups(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestMetricsShowHeldAndExpiredJobs(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

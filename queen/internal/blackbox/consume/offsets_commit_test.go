@@ -12,8 +12,6 @@ import (
 )
 
 // If a later chunk is rejected, each partition reports its own outcome.
-//
-//tier:gate
 func TestLargeCommitIsStoredInChunks(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -82,8 +80,6 @@ func TestLargeCommitIsStoredInChunks(t *testing.T) {
 }
 
 // A lease granted during the deletion stops it, and a retry finishes it.
-//
-//tier:gate
 func TestLargeGroupIsDeletedInChunks(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -146,8 +142,6 @@ func TestLargeGroupIsDeletedInChunks(t *testing.T) {
 }
 
 // A commit with an unknown outcome reaches the database after the client's next commit.
-//
-//tier:gate
 func TestLateCommitDoesNotOverwriteANewerOne(t *testing.T) { onBothPaths(t, testLateCommit) }
 
 // onBothPaths runs a test whose commits repeat their offset so often that they take the fast path,

@@ -16,8 +16,6 @@ import (
 
 // An offset last written by an HTTP consumer never expires, even if a Kafka client
 // committed it earlier.
-//
-//tier:gate
 func TestOnlyKafkaOffsetsExpire(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -60,8 +58,6 @@ func TestOnlyKafkaOffsetsExpire(t *testing.T) {
 }
 
 // The groups span several pages.
-//
-//tier:gate
 func TestOldOffsetsVisitsEveryGroupOnce(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

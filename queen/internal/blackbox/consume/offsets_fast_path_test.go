@@ -12,7 +12,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestGroupsShareCommitsButNotFailures(t *testing.T) {
 	t.Parallel()
 	e := openCoordinated(t)

@@ -12,7 +12,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestGroupsAreListedAndDeleted(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

@@ -11,7 +11,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestLateCommitDoesNotUndoASeekOrADeletion(t *testing.T) {
 	onBothPaths(t, testLateCommitAfterReset)
 }

@@ -75,7 +75,6 @@ func (e coordinated) neighbor(id string) string {
 	}
 }
 
-//tier:gate
 func TestSeekAndForcedDeletionFenceOnlyTheGroupsMembers(t *testing.T) {
 	t.Parallel()
 	e, ctx := openCoordinated(t), t.Context()
@@ -110,7 +109,6 @@ func TestSeekAndForcedDeletionFenceOnlyTheGroupsMembers(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestDeletionIsRefusedWhileMembersAreStored(t *testing.T) {
 	t.Parallel()
 	e, ctx := openCoordinated(t), t.Context()
@@ -137,7 +135,6 @@ func TestDeletionIsRefusedWhileMembersAreStored(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestForcedDeletionEndsLeasesOfBusyConsumers(t *testing.T) {
 	t.Parallel()
 	e, ctx := openCoordinated(t), t.Context()
@@ -181,7 +178,6 @@ func TestForcedDeletionEndsLeasesOfBusyConsumers(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestOtherKindsOfGroupCannotTakeTheNameOfAGroupWithMembers(t *testing.T) {
 	t.Parallel()
 	e, ctx := openCoordinated(t), t.Context()

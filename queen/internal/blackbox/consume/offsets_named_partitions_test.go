@@ -119,7 +119,6 @@ func (o kafkaOrders) pass(d time.Duration) {
 	}
 }
 
-//tier:gate
 func TestRetentionWaitsForAKafkaGroupUntilItsOffsetsExpire(t *testing.T) {
 	t.Parallel()
 	o := openKafkaOrders(t)
@@ -142,7 +141,6 @@ func TestRetentionWaitsForAKafkaGroupUntilItsOffsetsExpire(t *testing.T) {
 	o.wantOffsets(-1, -1, -1, -1)
 }
 
-//tier:gate
 func TestKafkaGroupWithoutOffsetsCountsWhileItHasMembers(t *testing.T) {
 	t.Parallel()
 	o := openKafkaOrders(t)
@@ -166,7 +164,6 @@ func TestKafkaGroupWithoutOffsetsCountsWhileItHasMembers(t *testing.T) {
 	o.wantKept(0)
 }
 
-//tier:gate
 func TestDeletedKafkaGroupHoldsNothing(t *testing.T) {
 	t.Parallel()
 	o := openKafkaOrders(t)
@@ -201,7 +198,6 @@ func TestDeletedKafkaGroupHoldsNothing(t *testing.T) {
 	o.Want(errors.Is(o.DeleteGroup(ctx, "kafka", store.Fence{}), queentype.ErrUnknownGroup), true)
 }
 
-//tier:gate
 func TestKafkaGroupStartsAtPartitionsThatAreNewerThanItsSeek(t *testing.T) {
 	t.Parallel()
 	o := openKafkaOrders(t)
@@ -212,7 +208,6 @@ func TestKafkaGroupStartsAtPartitionsThatAreNewerThanItsSeek(t *testing.T) {
 	o.wantOffsets(1, 0)
 }
 
-//tier:gate
 func TestStoppedKafkaGroupIsIdleInLaterPartitions(t *testing.T) {
 	t.Parallel()
 	o := openKafkaOrders(t)
@@ -228,7 +223,6 @@ func TestStoppedKafkaGroupIsIdleInLaterPartitions(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAddedPartitionsOfATopicHaveNoOffsetAndNoKafkaGroup(t *testing.T) {
 	t.Parallel()
 	for _, auto := range []bool{false, true} {

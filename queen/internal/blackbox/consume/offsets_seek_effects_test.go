@@ -18,7 +18,6 @@ func (q topic) wantSeek(to queentype.SeekTo, want string) {
 	}
 }
 
-//tier:gate
 func TestASeekReportsTheJobsThatItsGroupDoesNotGet(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"unfinished jobs": func(q jobs) {

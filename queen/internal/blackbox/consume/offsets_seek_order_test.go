@@ -7,7 +7,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestAGroupThatASeekCreatesHasItsTopicsOrder(t *testing.T) {
 	t.Parallel()
 	order := func(q topic) []any {

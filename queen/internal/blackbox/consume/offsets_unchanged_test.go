@@ -84,7 +84,6 @@ func (r *repeater) pass(d time.Duration) {
 	r.Exec(`UPDATE repeated_commits SET repeated_at = repeated_at - $1::interval`, d)
 }
 
-//tier:gate
 func TestUnchangedOffsetsOfALargeCommitAreNotWritten(t *testing.T) {
 	t.Parallel()
 	r := newRepeater(t, groups.CommitRowsMax+400)
@@ -92,7 +91,6 @@ func TestUnchangedOffsetsOfALargeCommitAreNotWritten(t *testing.T) {
 	r.wantWrites("two changes", 2)
 }
 
-//tier:gate
 func TestUnchangedOffsetsAreToldFromEachChange(t *testing.T) {
 	withRepeaters(t, func(t *testing.T, r *repeater) {
 		ctx, c := t.Context(), &r.cursors[0]
@@ -144,7 +142,6 @@ func TestUnchangedOffsetsAreRefusedLikeOthers(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestUnchangedOffsetsDefeatEarlierWrites(t *testing.T) {
 	withRepeaters(t, func(t *testing.T, r *repeater) {
 		ctx := t.Context()
@@ -186,7 +183,6 @@ func TestUnchangedOffsetsDefeatEarlierWrites(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestUnchangedOffsetsCountAsCommitted(t *testing.T) {
 	withRepeaters(t, func(t *testing.T, r *repeater) {
 		const retention = 10 * time.Minute

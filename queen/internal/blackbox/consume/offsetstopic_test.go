@@ -261,7 +261,6 @@ func TestOffsetsTopicLeavesOutOnlyARecordThatIsTooLarge(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestOffsetsTopicCoversManyPagesAndBatches(t *testing.T) {
 	t.Parallel()
 	c := openOffsetsCopy(t)

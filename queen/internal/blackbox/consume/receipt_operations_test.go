@@ -11,7 +11,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestOperationsOnJobsThatCompleteInSQL(t *testing.T) {
 	t.Parallel()
 	runReceiptCases(t, map[string]func(receipts){

@@ -131,7 +131,6 @@ func (q receipts) hold(p queentype.Popped, id string) attempt {
 
 func (q receipts) lose(p queentype.Popped) { enginetest.ExpireLease(q.T, q.Broker, p) }
 
-//tier:gate
 func TestCompletingAJobInSQL(t *testing.T) {
 	t.Parallel()
 	runReceiptCases(t, map[string]func(receipts){
@@ -397,7 +396,6 @@ func completeBesideARefusal(q receipts) {
 	refused.commit()
 }
 
-//tier:gate
 func TestTheSweepRunsByItself(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){"by key": func(q topic) {

@@ -13,7 +13,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestAckElsewhereAfterTheMessageWasTrimmed(t *testing.T) {
 	t.Parallel()
 	runForBothKinds(t, map[string]func(jobs){"ids kept": func(q jobs) {
@@ -37,7 +36,6 @@ func TestAckElsewhereAfterTheMessageWasTrimmed(t *testing.T) {
 	}})
 }
 
-//tier:gate
 func TestNewGroupStartsAtTheLastStableOffset(t *testing.T) {
 	t.Parallel()
 	start := func(ordered bool) func(topic) {
@@ -56,7 +54,6 @@ func TestNewGroupStartsAtTheLastStableOffset(t *testing.T) {
 	runCases(t, map[string]func(topic){"ordered": start(true), "unordered": start(false)})
 }
 
-//tier:gate
 func TestConsumersTakeTurnsAtTheLockLimit(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){"four consumers": func(q topic) {

@@ -65,7 +65,6 @@ func completions(batches []queentype.Popped) (acks []queentype.Ack) {
 	return acks
 }
 
-//tier:gate
 func TestOneCallLeasesManySmallPartitions(t *testing.T) {
 	t.Parallel()
 	l := openManyPartitions(t, "a", "b", "c", "d", "e")
@@ -93,7 +92,6 @@ func TestOneCallLeasesManySmallPartitions(t *testing.T) {
 	l.Want([]any{enginetest.DepthOf(t, l.Broker, "q", new("g")), l.Count(`share_ranges`), l.Count(`dead_letters`)}, []any{" a=0 b=0 c=0 d=0 e=0", 0, 1})
 }
 
-//tier:gate
 func TestPopCarriesTheAckOfAnotherPartition(t *testing.T) {
 	t.Parallel()
 	l := openManyPartitions(t, "a", "b", "c")
@@ -106,7 +104,6 @@ func TestPopCarriesTheAckOfAnotherPartition(t *testing.T) {
 	l.Want(l.Count(`share_ranges`), 0)
 }
 
-//tier:gate
 func TestLostResponseOfASharedCallCountsOneDelivery(t *testing.T) {
 	t.Parallel()
 	for _, late := range []bool{false, true} {
@@ -128,7 +125,6 @@ func TestLostResponseOfASharedCallCountsOneDelivery(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestLockedPartitionDelaysNoOtherOfItsGroup(t *testing.T) {
 	t.Parallel()
 	l := openManyPartitions(t, "a", "b")
@@ -154,7 +150,6 @@ func TestLockedPartitionDelaysNoOtherOfItsGroup(t *testing.T) {
 	l.Want(len(<-popped), 1)
 }
 
-//tier:gate
 func TestShareAckDoesNotWaitForAnotherPartition(t *testing.T) {
 	t.Parallel()
 	_, db := enginetest.OpenThroughProxy(t)
@@ -182,7 +177,6 @@ func TestShareAckDoesNotWaitForAnotherPartition(t *testing.T) {
 	q.Want(unacknowledged, 0)
 }
 
-//tier:gate
 func TestShareFetchCommitsAllItsPartitionsAtOnce(t *testing.T) {
 	t.Parallel()
 	_, db := enginetest.OpenThroughProxy(t)

@@ -39,7 +39,6 @@ type heldRange struct {
 	first, last int64
 }
 
-//tier:gate
 func TestFastRecordLocksEqualTheGeneralOnes(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{

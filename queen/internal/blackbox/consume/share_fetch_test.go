@@ -20,7 +20,6 @@ import (
 
 const accept, release, reject, renew = queentype.ShareAccept, queentype.ShareRelease, queentype.ShareReject, queentype.ShareRenew
 
-//tier:gate
 func TestShareGroup(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){
@@ -32,8 +31,6 @@ func TestShareGroup(t *testing.T) {
 }
 
 // A share fetch needs two waiter slots per partition.
-//
-//tier:gate
 func TestAShareFetchWithoutWaiterSlotsPolls(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -11,7 +11,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestIdleShareFetchOfManyPartitionsRarelyReadsTheirState(t *testing.T) {
 	t.Parallel()
 	const group, partitions = "idle-share-group", 1000

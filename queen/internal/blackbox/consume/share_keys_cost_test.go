@@ -14,7 +14,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestCostOfOrderByKey(t *testing.T) {
 	t.Parallel()
 	zipf := rand.NewZipf(rand.New(rand.NewPCG(1, 2)), 1.01, 4, 999)

@@ -7,7 +7,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestLagAgesWhileJobsWait(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){

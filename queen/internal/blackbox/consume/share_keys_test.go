@@ -10,8 +10,6 @@ import (
 )
 
 // The model test has the rules. These cases need time, size, concurrency or Kafka's features.
-//
-//tier:gate
 func TestOrderByKey(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){

@@ -14,7 +14,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestUnorderedGroup(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){

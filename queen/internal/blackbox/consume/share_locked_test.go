@@ -20,7 +20,6 @@ func lockLast(l enginetest.StoredLog, table string) (unlock func()) {
 	return unlock
 }
 
-//tier:gate
 func TestPopWithMessagesSkipsALockedPartition(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -69,7 +68,6 @@ func TestPopWithMessagesSkipsALockedPartition(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestShareFetchWithRecordsSkipsALockedPartition(t *testing.T) {
 	t.Parallel()
 	q := newTopic(openManyPartitions(t).StoredLog, nil, "t")

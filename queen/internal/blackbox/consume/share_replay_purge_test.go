@@ -8,7 +8,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestPurgeCancelsReplays(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){

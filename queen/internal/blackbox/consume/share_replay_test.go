@@ -11,7 +11,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestReplayToOneGroup(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){

@@ -11,7 +11,6 @@ import (
 	"queenmq/store"
 )
 
-//tier:gate
 func TestRetriesOfAJobQueue(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){

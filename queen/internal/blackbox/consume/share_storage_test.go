@@ -14,7 +14,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestRejectedRecordsOutliveMergedAndOffloadedSegments(t *testing.T) {
 	t.Parallel()
 	dir := objects.Directory(t.TempDir())
@@ -40,7 +39,6 @@ func TestRejectedRecordsOutliveMergedAndOffloadedSegments(t *testing.T) {
 	q.Want(q.rows("dead_letters"), 1003)
 }
 
-//tier:gate
 func TestFetchSurvivesALostResponseAndReadsAheadLittle(t *testing.T) {
 	t.Parallel()
 	proxy, db := enginetest.OpenThroughProxy(t)

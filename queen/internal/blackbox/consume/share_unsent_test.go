@@ -74,7 +74,6 @@ func (q topic) wantLastDelivery(kind store.GroupKind) {
 	q.wantDelivery(kind, 0)
 }
 
-//tier:gate
 func TestUnsentDeliveriesDoNotCount(t *testing.T) {
 	t.Parallel()
 	cases := map[string]func(topic){}
@@ -149,7 +148,6 @@ func (q topic) locked() bool {
 	return q.Count("cursors WHERE lease_until > now()")+q.Count("share_ranges WHERE state = 'acquired' AND due_at > now()") > 0
 }
 
-//tier:gate
 func TestAcquisitionsWithoutAResponseDoNotCount(t *testing.T) {
 	t.Parallel()
 	for _, kind := range groupKinds {
@@ -200,8 +198,6 @@ func TestAcquisitionsWithoutAResponseDoNotCount(t *testing.T) {
 
 // When an outage ends, a waiting request gets its lock before the broker has taken back the earlier
 // attempts. If they still counted, its first failure would dead-letter the message.
-//
-//tier:gate
 func TestQueuedUndosPrecedeALastAttempt(t *testing.T) {
 	t.Parallel()
 	for _, kind := range groupKinds {

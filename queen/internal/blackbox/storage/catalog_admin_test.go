@@ -14,7 +14,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestAddedPartitionsAreVisibleOnEveryBroker(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -66,7 +65,6 @@ func TestAddedPartitionsAreVisibleOnEveryBroker(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestQueueLabelsAreOptions(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -95,8 +93,6 @@ func TestQueueLabelsAreOptions(t *testing.T) {
 }
 
 // The cached list reflects every acknowledged change.
-//
-//tier:gate
 func TestAllQueuesIsNeverStale(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -28,7 +28,6 @@ func mustDelete(t *testing.T, e *enginetest.Broker, name string) {
 	}
 }
 
-//tier:gate
 func TestNoBrokerServesADeletedTopic(t *testing.T) {
 	t.Parallel()
 	db, ctx := storetest.Isolated(t), t.Context()
@@ -95,8 +94,6 @@ func TestNoBrokerServesADeletedTopic(t *testing.T) {
 }
 
 // The response to a catalog query arrives after the queue it describes was deleted.
-//
-//tier:gate
 func TestASlowLookupDoesNotBringADeletedQueueBack(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{"reload", "new-partition"} {
@@ -167,7 +164,6 @@ func TestAPausedBrokerNeitherBlocksNorMissesADeletion(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestCachedMetadataIsServedDuringAnOutage(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -51,8 +51,6 @@ func wantNamespace(t *testing.T, e *enginetest.Broker, want string) {
 
 // The catalog follows another broker's change while an older row is in transit. No later refresh
 // returns to that change.
-//
-//tier:gate
 func TestASlowWriteDoesNotBringOldOptionsBack(t *testing.T) {
 	t.Parallel()
 	const marker = "slow-call"
@@ -130,8 +128,6 @@ func TestTheBrokersOwnChangeAppliesRightAfterAFailover(t *testing.T) {
 }
 
 // The version of a lost row is higher than the versions of the changes that follow the failover.
-//
-//tier:gate
 func TestASlowResponseFromBeforeAFailoverDoesNotHideLaterChanges(t *testing.T) {
 	t.Parallel()
 	const marker = "slow-call"
@@ -171,7 +167,6 @@ func TestASlowResponseFromBeforeAFailoverDoesNotHideLaterChanges(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAPartitionThatAFailoverLostIsCreatedAgain(t *testing.T) {
 	t.Parallel()
 	const name = "slow-call"

@@ -112,8 +112,6 @@ func TestInvalidQueueNameIsUnknown(t *testing.T) {
 
 // A failed lookup must not count as a missing queue. A message without a partition would
 // then go to Default, which a fixed queue lacks.
-//
-//tier:gate
 func TestFailedLookupIsNotAMissingQueue(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)
@@ -130,8 +128,6 @@ func TestFailedLookupIsNotAMissingQueue(t *testing.T) {
 }
 
 // The deleting broker has cached an older, deleted queue of the same name.
-//
-//tier:gate
 func TestDeleteByNameIgnoresStaleCache(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

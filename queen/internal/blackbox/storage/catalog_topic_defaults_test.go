@@ -66,7 +66,6 @@ func TestTopicDefaultsLeaveOverridesAndHTTPQueuesAlone(t *testing.T) {
 	wantRetention(map[string]int64{"inherits": week, "kafka-override": week, "http-override": 5000, "unnamed-override": -1})
 }
 
-//tier:gate
 func TestTopicCreatedDuringAChangeOfDefaultsInheritsIt(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

@@ -44,8 +44,6 @@ func awaitCoordinator(t *testing.T, e *enginetest.Broker, group, what string, ok
 
 // A new broker gets its share of the slots, both brokers agree on the coordinators, and
 // resigning returns the slots.
-//
-//tier:gate
 func TestSlotsAreSharedAndReturned(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -109,8 +107,6 @@ func TestSlotsAreSharedAndReturned(t *testing.T) {
 
 // A broker with an expired heartbeat coordinates no group. After the next heartbeat it
 // resumes in the same epoch.
-//
-//tier:gate
 func TestCoordinatorStopsWhenHeartbeatExpires(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
@@ -126,7 +122,6 @@ func TestCoordinatorStopsWhenHeartbeatExpires(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestDrainingBrokerRedirectsAndRemainsAWriter(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -147,7 +142,6 @@ func TestDrainingBrokerRedirectsAndRemainsAWriter(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestSlotsDoNotReturnToABrokerThatLeftDuringARound(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -15,8 +15,6 @@ import (
 )
 
 // A lagging consumer gets the same data from the disk tier as from PostgreSQL.
-//
-//tier:gate
 func TestLaggingReadsAreServedFromDisk(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

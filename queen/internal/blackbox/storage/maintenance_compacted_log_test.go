@@ -58,8 +58,6 @@ func TestDuplicateOfACompactedMessageHasNoID(t *testing.T) {
 
 // A large gap takes few round trips, between segments or inside one, with or without
 // AutoAck.
-//
-//tier:gate
 func TestPopSkipsCompactedGaps(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
@@ -116,8 +114,6 @@ func TestPopSkipsCompactedGaps(t *testing.T) {
 
 // Compaction must not look like log truncation to clients. An epoch with no records left
 // ends where the next epoch begins.
-//
-//tier:gate
 func TestEpochsOutliveTheirRecords(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -210,8 +206,6 @@ func TestTimestampLookupsIgnoreCompactedRecords(t *testing.T) {
 
 // Every broker invalidates its cache after a compaction. A small log would otherwise be
 // served from memory forever.
-//
-//tier:gate
 func TestCompactionIsSeenThroughEveryBroker(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -260,8 +254,6 @@ func TestCompactionIsSeenThroughEveryBroker(t *testing.T) {
 }
 
 // Retention by size uses the size after compaction.
-//
-//tier:gate
 func TestRetentionBySizeOfACompactedLog(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)

@@ -17,7 +17,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestCompactionKeepsLatestRecordsAndTheirOffsets(t *testing.T) {
 	t.Parallel()
 	for codec, name := range record.CodecNames {
@@ -54,7 +53,6 @@ func TestCompactionKeepsLatestRecordsAndTheirOffsets(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestCompactionRespectsLagAndDirtyRatio(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
@@ -89,8 +87,6 @@ func TestCompactionRespectsLagAndDirtyRatio(t *testing.T) {
 }
 
 // Several passes give the same result as one.
-//
-//tier:gate
 func TestCompactionOfMoreKeysThanFit(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance, func(c *queen.Config) { c.CompactKeysMax = 7 })

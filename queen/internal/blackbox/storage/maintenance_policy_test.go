@@ -13,7 +13,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestRetentionNeedsTheDeletePolicy(t *testing.T) {
 	t.Parallel()
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
@@ -35,7 +34,6 @@ func TestRetentionNeedsTheDeletePolicy(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestCompactionSparesTheNewestRecords(t *testing.T) {
 	t.Parallel()
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
@@ -75,7 +73,6 @@ func TestCompactionSparesTheNewestRecords(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestRetentionCountsFromTheLaterOfRecordAndStorageTime(t *testing.T) {
 	t.Parallel()
 	for _, merged := range []bool{false, true} {

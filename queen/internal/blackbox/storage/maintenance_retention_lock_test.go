@@ -19,7 +19,6 @@ func completedLog(t *testing.T) enginetest.StoredLog {
 	return l
 }
 
-//tier:gate
 func TestRetentionLeavesAQueueAloneWhileAChangeThatNeedsItsMessagesCommits(t *testing.T) {
 	t.Parallel()
 	const partition = `ARRAY(SELECT id FROM log_partitions)`
@@ -48,7 +47,6 @@ func TestRetentionLeavesAQueueAloneWhileAChangeThatNeedsItsMessagesCommits(t *te
 	}
 }
 
-//tier:gate
 func TestASeekThatRetentionOvertakesReturnsTheNewStart(t *testing.T) {
 	t.Parallel()
 	l, ctx := completedLog(t), t.Context()

@@ -71,8 +71,6 @@ func TestRetentionDoesNotFollowTheWorkersOfABusyQueue(t *testing.T) {
 }
 
 // A round checks a limited number of partitions.
-//
-//tier:gate
 func TestRetentionResumesWhereTheLastRoundEnded(t *testing.T) {
 	t.Parallel()
 	const n = maintenance.RetentionRoundMax/3 + 5
@@ -95,7 +93,6 @@ func TestRetentionResumesWhereTheLastRoundEnded(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestRetentionContinuesPastALockedPartition(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)
@@ -121,7 +118,6 @@ func TestRetentionContinuesPastALockedPartition(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestRetentionContinuesWhileALargeQueueIsRemoved(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.RetentionEvery = time.Hour })

@@ -14,8 +14,6 @@ import (
 )
 
 // A segment is compacted while a response that would cache it is in transit.
-//
-//tier:gate
 func TestASlowResponseDoesNotBringCompactedRecordsBack(t *testing.T) {
 	t.Parallel()
 	const removed = "superseded-value"

@@ -12,7 +12,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestTombstonesAreKeptUntilTheyExpire(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
@@ -73,8 +72,6 @@ func expireTombstones(t *testing.T, db *store.DB) {
 }
 
 // Without the last record, a consumer could never reach the log end.
-//
-//tier:gate
 func TestATombstoneAtTheEndOfTheLogStays(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)

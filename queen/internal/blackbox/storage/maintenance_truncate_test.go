@@ -13,7 +13,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestTruncateHidesLowerOffsets(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -57,8 +56,6 @@ func TestTruncateHidesLowerOffsets(t *testing.T) {
 }
 
 // A push is a duplicate even after its original was deleted.
-//
-//tier:gate
 func TestTruncateKeepsIDsDeduplicated(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

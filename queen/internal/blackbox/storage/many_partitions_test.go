@@ -39,7 +39,6 @@ func sparseQueue(t *testing.T, e *enginetest.Broker, db *store.DB, n int) {
 		SELECT 1`, n)
 }
 
-//tier:gate
 func TestSeekPagesCoverEachPartitionOnce(t *testing.T) {
 	t.Parallel()
 	const page = groups.CommitRowsMax
@@ -88,7 +87,6 @@ func TestSeekPagesCoverEachPartitionOnce(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAListOfAllOffsetsOmitsLargeQueues(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.KafkaPartitionsMax = 3 })
@@ -105,8 +103,6 @@ func TestAListOfAllOffsetsOmitsLargeQueues(t *testing.T) {
 }
 
 // A request for one partition takes the path without batches.
-//
-//tier:gate
 func TestBatchesAgreeWithSinglePartitions(t *testing.T) {
 	t.Parallel()
 	const partitions = 503
@@ -166,7 +162,6 @@ func TestBatchesAgreeWithSinglePartitions(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAPurgeTellsADeletedPartitionFromADeletedQueue(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -191,7 +186,6 @@ func (c *lateContext) Deadline() (time.Time, bool) {
 	return time.Now().Add(-time.Second), first
 }
 
-//tier:gate
 func TestFindIDReturnsWhatItFoundBeforeTheDeadline(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

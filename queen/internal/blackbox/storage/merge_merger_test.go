@@ -29,7 +29,6 @@ func pop(l enginetest.StoredLog, r queentype.PopRequest) (p queentype.Popped, of
 	return p, offsets
 }
 
-//tier:gate
 func TestDelayEndsInsideAMergedSegment(t *testing.T) {
 	t.Parallel()
 	l := openMerging(t, 4)
@@ -44,7 +43,6 @@ func TestDelayEndsInsideAMergedSegment(t *testing.T) {
 	l.Want(offsets, "[]")
 }
 
-//tier:gate
 func TestMergeBoundaries(t *testing.T) {
 	t.Parallel()
 	l := openMerging(t, 10)
@@ -62,7 +60,6 @@ func TestMergeBoundaries(t *testing.T) {
 	l.Want(l.Count("log_merges"), 0)
 }
 
-//tier:gate
 func TestStaleMergeChangesNothing(t *testing.T) {
 	t.Parallel()
 	l := openMerging(t, 3)
@@ -100,7 +97,6 @@ func TestUnreadableSegmentIsKept(t *testing.T) {
 	l.Want(l.Rows(), "1 2 4")
 }
 
-//tier:gate
 func TestDeadLettersFromBeforeAndAfterAMerge(t *testing.T) {
 	t.Parallel()
 	l := openMerging(t, 3)

@@ -13,7 +13,6 @@ import (
 	"queenmq/store/objects"
 )
 
-//tier:gate
 func TestRowsThatDoNotShrinkAreNotMerged(t *testing.T) {
 	t.Parallel()
 	l, random := openMerging(t, 0), rand.New(rand.NewPCG(1, 2))
@@ -34,7 +33,6 @@ func appendMostlyLive(l enginetest.StoredLog, segments int, value []byte) {
 	}
 }
 
-//tier:gate
 func TestCompactionVacuumsAsItGoes(t *testing.T) {
 	t.Parallel()
 	l := openMerging(t, 0)
@@ -45,7 +43,6 @@ func TestCompactionVacuumsAsItGoes(t *testing.T) {
 	l.Want(l.Count(`pg_class WHERE relpages > 0 AND oid = (SELECT reltoastrelid FROM pg_class WHERE oid = 'log_segments'::regclass)`), 1)
 }
 
-//tier:gate
 func TestCompactionLeavesRecordsInObjects(t *testing.T) {
 	t.Parallel()
 	l := openMerging(t, 0, func(c *queen.Config) { c.ObjectStore, c.DirectBytesMin = objects.Directory(t.TempDir()), 1 })

@@ -27,7 +27,6 @@ func spreadOffsets(t *testing.T, e *enginetest.Broker, timestamp int64) (offsets
 	return offsets, err
 }
 
-//tier:gate
 func TestRequestsReadTheObjectsOfAllPartitionsAtOnce(t *testing.T) {
 	t.Parallel()
 	s := enginetest.WriteSpread(t)

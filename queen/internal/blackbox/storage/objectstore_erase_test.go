@@ -10,8 +10,6 @@ import (
 )
 
 // After an upgrade, all files become dirty at once. Rewriting them together would double the store.
-//
-//tier:gate
 func TestErasureIsSpreadOverTime(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, true)
@@ -28,7 +26,6 @@ func TestErasureIsSpreadOverTime(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestDeletedRecordsAreErasedFromASharedObject(t *testing.T) {
 	t.Parallel()
 	inBothStores(t, func(f fixture) {

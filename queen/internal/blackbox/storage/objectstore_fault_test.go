@@ -22,7 +22,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestFullOrDownStoreFallsBack(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false)
@@ -45,8 +44,6 @@ func TestFullOrDownStoreFallsBack(t *testing.T) {
 }
 
 // The upload hangs until its object has been deleted, and then creates it.
-//
-//tier:gate
 func TestSlowStoreFallsBackAndLeaksNothing(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false, func(c *queen.Config) { c.WriteTimeout, c.ObjectDeleteDelay = 15*time.Second, time.Second })
@@ -71,7 +68,6 @@ func TestSlowStoreFallsBackAndLeaksNothing(t *testing.T) {
 	f.Want(f.files(), "[]")
 }
 
-//tier:gate
 func TestWriterPausedPastGarbageCollection(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false)
@@ -89,7 +85,6 @@ func TestWriterPausedPastGarbageCollection(t *testing.T) {
 	f.Want(len(f.files()), 1)
 }
 
-//tier:gate
 func TestCollectorSparesAnUncommittedReference(t *testing.T) {
 	t.Parallel()
 	f := openOn(t, enginetest.OpenNamed(t), t.TempDir(), false)
@@ -108,7 +103,6 @@ func TestCollectorSparesAnUncommittedReference(t *testing.T) {
 	f.Want(f.ids(), "[a]")
 }
 
-//tier:gate
 func TestLostCommitResponseStoresOnce(t *testing.T) {
 	t.Parallel()
 	proxy, db := enginetest.OpenThroughProxy(t)
@@ -121,7 +115,6 @@ func TestLostCommitResponseStoresOnce(t *testing.T) {
 	f.Want(f.Rows(), "0* 1*")
 }
 
-//tier:gate
 func TestUnreadableObjectIsAnError(t *testing.T) {
 	t.Parallel()
 	inBothStores(t, func(f fixture) {
@@ -159,7 +152,6 @@ func TestUnreadableObjectIsAnError(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestWrongStoreIsRefused(t *testing.T) {
 	t.Parallel()
 	db, other := storetest.Isolated(t), openTiered(t, true)

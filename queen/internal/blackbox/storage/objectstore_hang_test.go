@@ -43,7 +43,6 @@ func hungPartition(t *testing.T, local bool, change func(*queen.Config)) (f fixt
 	}
 }
 
-//tier:gate
 func TestHungObjectDelaysNoOtherPartition(t *testing.T) {
 	t.Parallel()
 	for _, local := range []bool{true, false} {
@@ -83,7 +82,6 @@ func TestHungObjectDelaysNoOtherPartition(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestPopDoesNotReportASkippedPartitionAsEmpty(t *testing.T) {
 	t.Parallel()
 	f, repair := hungPartition(t, true, func(*queen.Config) {})
@@ -98,7 +96,6 @@ func TestPopDoesNotReportASkippedPartitionAsEmpty(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestHungObjectFailsItsPartitionAndIsLogged(t *testing.T) {
 	t.Parallel()
 	var log logs.Buffer
@@ -112,7 +109,6 @@ func TestHungObjectFailsItsPartitionAndIsLogged(t *testing.T) {
 	f.Want(strings.Contains(log.String(), "the object store does not respond"), true)
 }
 
-//tier:gate
 func TestSlowObjectsAreDownloadedOnce(t *testing.T) {
 	t.Parallel()
 	const partitions, timeout = 32, 3 * time.Second
@@ -148,8 +144,6 @@ func TestSlowObjectsAreDownloadedOnce(t *testing.T) {
 
 // With more, a few dozen lookups in a slow store leave no memory for any fetch. With less, a query returns
 // only one segment, and the partitions are read one after another.
-//
-//tier:gate
 func TestTimeLookupReservesTheMemoryOfItsSegment(t *testing.T) {
 	t.Parallel()
 	type batch struct{ records, size, age int64 }
@@ -212,7 +206,6 @@ func TestOffsetLookupsWaitForOneTimeout(t *testing.T) {
 	f.Want([]bool{errors.Is(got[0].Err, queentype.ErrObjectStore), errors.Is(got[1].Err, queentype.ErrLoading)}, "[true true]")
 }
 
-//tier:gate
 func TestKafkaFetchEndsAtItsMaxWaitWhileAnObjectLoads(t *testing.T) {
 	t.Parallel()
 	f, repair := hungPartition(t, true, func(*queen.Config) {})

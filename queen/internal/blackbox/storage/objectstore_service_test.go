@@ -13,7 +13,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestQueueInObjects(t *testing.T) {
 	t.Parallel()
 	inBothStores(t, func(f fixture) {
@@ -41,7 +40,6 @@ func TestQueueInObjects(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestDeadLettersKeepTheirObject(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false)
@@ -56,7 +54,6 @@ func TestDeadLettersKeepTheirObject(t *testing.T) {
 	f.Want(f.files(), "[]")
 }
 
-//tier:gate
 func TestMostlyDeadObjectIsRewritten(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, true)
@@ -74,7 +71,6 @@ func TestMostlyDeadObjectIsRewritten(t *testing.T) {
 	f.Want(f.ObjectStore().Objects, 1)
 }
 
-//tier:gate
 func TestCompactionOfObjects(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false)
@@ -99,7 +95,6 @@ func TestCompactionOfObjects(t *testing.T) {
 	enginetest.WantContents(t, f.Broker, "q", "2 c=v", "3 a=v", "4 b=v", "5 d=v")
 }
 
-//tier:gate
 func TestTopicsChooseTheirMode(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, true, func(c *queen.Config) { c.DefaultStorage, c.DirectBytesMin = "", 0 })
@@ -150,7 +145,6 @@ func TestUploadsRunAheadAndCommitInOrder(t *testing.T) {
 	f.Want(len(enginetest.Contents(t, f.Broker, "q")), 300)
 }
 
-//tier:gate
 func TestConcurrentWritersStoreEachIDOnce(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, true)

@@ -26,7 +26,6 @@ func (s *slowAtFirst) Put(ctx context.Context, name string, data ...[]byte) erro
 	return s.Store.Put(ctx, name, data...)
 }
 
-//tier:gate
 func TestWaitForTheStoreAtTheStartIsNoLateHeartbeat(t *testing.T) {
 	t.Parallel()
 	var log logs.Buffer

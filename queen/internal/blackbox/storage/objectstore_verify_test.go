@@ -49,7 +49,6 @@ func TestVerifyReadsAnIntactObjectOnceAndNamesTheDamagedSegment(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestVerifyReadsALargeObjectInFewRanges(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, true)

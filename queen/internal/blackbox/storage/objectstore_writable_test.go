@@ -40,7 +40,6 @@ func (d *crampedDirectory) Create(ctx context.Context, name string, reserve int6
 // dueForRenewal makes the next round write the lineage record.
 const dueForRenewal = `UPDATE object_store SET lineage = lineage - 'Renewed'`
 
-//tier:gate
 func TestOnlyAWriteEndsAWriteFailure(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"direct files", "direct bucket", "tiered files", "tiered bucket"} {
@@ -75,7 +74,6 @@ func TestOnlyAWriteEndsAWriteFailure(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAlmostFullBucketFreesSpaceByRewriting(t *testing.T) {
 	t.Parallel()
 	d := &crampedDirectory{Directory: objects.Directory(t.TempDir())}
@@ -97,7 +95,6 @@ func TestAlmostFullBucketFreesSpaceByRewriting(t *testing.T) {
 	f.Want(f.Objects.Problem(), syscall.ENOSPC)
 }
 
-//tier:gate
 func TestRewriteThatDoesNotFitBlocksNoSmallerOne(t *testing.T) {
 	t.Parallel()
 	d := &crampedDirectory{Directory: objects.Directory(t.TempDir())}
@@ -114,7 +111,6 @@ func TestRewriteThatDoesNotFitBlocksNoSmallerOne(t *testing.T) {
 	f.Want(f.ids(), "[a b c]")
 }
 
-//tier:gate
 func TestWriteThatTimesOutSuspendsSmallerOnes(t *testing.T) {
 	t.Parallel()
 	for name, put := range map[string]hook{
@@ -141,7 +137,6 @@ func TestWriteThatTimesOutSuspendsSmallerOnes(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestFailedWritesKeepTheUnusedObjects(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false)
@@ -168,7 +163,6 @@ func (s writeOnceStore) Put(ctx context.Context, name string, data ...[]byte) er
 	return s.Store.Put(ctx, name, data...)
 }
 
-//tier:gate
 func TestRefusedLineageRecordDoesNotKeepRecordsOut(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false, func(c *queen.Config) { c.ObjectStore = writeOnceStore{c.ObjectStore} })
@@ -180,7 +174,6 @@ func TestRefusedLineageRecordDoesNotKeepRecordsOut(t *testing.T) {
 	f.Want(f.Rows(), "0*")
 }
 
-//tier:gate
 func TestFormerOwnerWritesNoProbe(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false)
@@ -193,7 +186,6 @@ func TestFormerOwnerWritesNoProbe(t *testing.T) {
 	f.Want(f.files(), "[]")
 }
 
-//tier:gate
 func TestCompactionWaitsForAStoreThatRefusesWrites(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false)

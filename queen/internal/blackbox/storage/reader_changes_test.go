@@ -12,7 +12,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestChangedPartitionsMissNoWrite(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

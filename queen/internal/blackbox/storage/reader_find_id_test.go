@@ -13,8 +13,6 @@ import (
 )
 
 // Each case stores an id, changes something, and checks FindID against the next push.
-//
-//tier:gate
 func TestFindIDAgreesWithTheNextPush(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -14,8 +14,6 @@ import (
 )
 
 // Sizes exclude records removed by retention, deletion or compaction.
-//
-//tier:gate
 func TestSizesExcludeDeletedRecords(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -53,8 +53,6 @@ func TestPollIsDueWhenBrokerJoins(t *testing.T) {
 
 // Records deleted by another broker are served from the cache until the next poll, or for
 // WatchFor if polls fail.
-//
-//tier:gate
 func TestCacheSeesRemoteRecordDeletion(t *testing.T) {
 	t.Parallel()
 	f := func(name string, wantReads float64, change func(*queen.Config)) {

@@ -12,7 +12,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestReadWaitsForLocalAndRemoteWrites(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -40,8 +39,6 @@ func TestReadWaitsForLocalAndRemoteWrites(t *testing.T) {
 }
 
 // Whole batches rarely add up to a limit exactly.
-//
-//tier:gate
 func TestBacklogSatisfiesMinBytes(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -189,7 +186,6 @@ func TestLogStartHasNoNewerEpochThanItsRecords(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestEpochEndsOfManyPartitionsShareAQuery(t *testing.T) {
 	t.Parallel()
 	proxy, db := enginetest.OpenThroughProxy(t)

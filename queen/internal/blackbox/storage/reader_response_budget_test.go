@@ -19,8 +19,6 @@ import (
 
 // Unreleased responses make later responses shrink and then wait. A first batch is always
 // whole.
-//
-//tier:gate
 func TestResponsesShrinkAsBudgetFills(t *testing.T) {
 	t.Parallel()
 	const budget, size = 4 << 20, 100 << 10
@@ -87,8 +85,6 @@ func TestResponsesShrinkAsBudgetFills(t *testing.T) {
 }
 
 // Highly compressed batches are decoded within the budget, and no message is skipped.
-//
-//tier:gate
 func TestDecodedSizeIsLimited(t *testing.T) {
 	t.Parallel()
 	const budget, size, batches = 1 << 20, 60 << 10, 6
@@ -155,8 +151,6 @@ func TestDecodedSizeIsLimited(t *testing.T) {
 }
 
 // Failed reads, and fetches without a Reservation, release their memory.
-//
-//tier:gate
 func TestFinishedReadsReleaseMemory(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)

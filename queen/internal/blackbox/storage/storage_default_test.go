@@ -14,7 +14,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestAStatedStorageLimitOverridesTheDefault(t *testing.T) {
 	t.Parallel()
 	for what, stated := range map[string]int64{"a higher limit": 5 * storagelimit.DefaultBytesMin, "no limit": unlimited} {
@@ -70,8 +69,6 @@ func TestTheDefaultStorageLimitIsChosenOnce(t *testing.T) {
 }
 
 // PostgreSQL moves only the payload to the TOAST table.
-//
-//tier:gate
 func TestRowsThatArePartlyInTOASTCountInFullAfterARestart(t *testing.T) {
 	t.Parallel()
 	db := compacted(t, storetest.Isolated(t))

@@ -186,7 +186,6 @@ func (l limited) purge(topic string, share float64) {
 		  FROM log_partitions p JOIN queues q ON q.id = p.queue_id WHERE q.name = $1`), topic, share)))
 }
 
-//tier:gate
 func TestTheLargestQueueIsRefusedFirstAndResumes(t *testing.T) {
 	t.Parallel()
 	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit, testLimit, testLimit)
@@ -230,7 +229,6 @@ func TestTheLargestQueueIsRefusedFirstAndResumes(t *testing.T) {
 	l.wantFilesBetween(0.8, 1.05)
 }
 
-//tier:gate
 func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 	t.Parallel()
 	db := compacted(t, storetest.Isolated(t))
@@ -274,7 +272,6 @@ func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 	poll.Until(t, "writes resume", func() bool { return l.push("new", 1) == nil && l.sqlPush("new", 1) == nil })
 }
 
-//tier:gate
 func TestTheLowestStorageLimitOfTheRunningBrokersApplies(t *testing.T) {
 	t.Parallel()
 	l := openLimited(t, compacted(t, storetest.Isolated(t)), unlimited, 2*testLimit, testLimit)
@@ -294,8 +291,6 @@ func TestTheLowestStorageLimitOfTheRunningBrokersApplies(t *testing.T) {
 }
 
 // Each writer fills other tables than the log's TOAST table.
-//
-//tier:gate
 func TestEveryKindOfRunawayIsRefusedBeforeOthers(t *testing.T) {
 	t.Parallel()
 	var serial atomic.Int64
@@ -325,8 +320,6 @@ func TestEveryKindOfRunawayIsRefusedBeforeOthers(t *testing.T) {
 }
 
 // Retention deletes the records, but a report's snapshot keeps vacuum from removing them.
-//
-//tier:gate
 func TestDeletedRowsCountUntilVacuumCanRemoveThem(t *testing.T) {
 	t.Parallel()
 	server := storetest.NewServer(t)
@@ -354,8 +347,6 @@ func TestDeletedRowsCountUntilVacuumCanRemoveThem(t *testing.T) {
 }
 
 // The key-value store cannot reuse the space of deleted records.
-//
-//tier:gate
 func TestFilesOutgrowTheLimitOnlyALittleWhenFreeSpaceIsInAnotherTable(t *testing.T) {
 	t.Parallel()
 	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit)
@@ -381,7 +372,6 @@ func TestFilesOutgrowTheLimitOnlyALittleWhenFreeSpaceIsInAnotherTable(t *testing
 	l.must(l.push("jobs", 100), l.sqlPush("jobs", 100))
 }
 
-//tier:gate
 func TestSQLClientsAreLimitedByQueueAndWithoutABroker(t *testing.T) {
 	t.Parallel()
 	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit)
@@ -409,7 +399,6 @@ func TestSQLClientsAreLimitedByQueueAndWithoutABroker(t *testing.T) {
 	l.wantFilesBetween(0.9, 1.05)
 }
 
-//tier:gate
 func TestAStorageLimitFailsNoSerializableTransaction(t *testing.T) {
 	t.Parallel()
 	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit)
@@ -427,7 +416,6 @@ func TestAStorageLimitFailsNoSerializableTransaction(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestRepeatingTimerWaitsAtTheStorageLimit(t *testing.T) {
 	t.Parallel()
 	db := compacted(t, storetest.Isolated(t))
@@ -452,7 +440,6 @@ func TestRepeatingTimerWaitsAtTheStorageLimit(t *testing.T) {
 	enginetest.UntilStored(t, l.Broker, "q", "Default", 1)
 }
 
-//tier:gate
 func TestTimersLeaveSpaceForTheirMessages(t *testing.T) {
 	t.Parallel()
 	l := openLimited(t, compacted(t, storetest.Isolated(t)), testLimit)
@@ -470,8 +457,6 @@ func TestTimersLeaveSpaceForTheirMessages(t *testing.T) {
 }
 
 // The writes need several measurements, and the import alone is larger than the allowance.
-//
-//tier:gate
 func TestWritesPassALockedTableAndTheirOwnSize(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)
@@ -496,7 +481,6 @@ func TestWritesPassALockedTableAndTheirOwnSize(t *testing.T) {
 	l.must(enginetest.ErrorOf(l.Import(ctx, items)))
 }
 
-//tier:gate
 func TestOnlyALimitNeedsTheSizeFunctions(t *testing.T) {
 	t.Parallel()
 	server := storetest.NewServer(t)
@@ -514,7 +498,6 @@ func TestOnlyALimitNeedsTheSizeFunctions(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestSeveralRunawaysLeaveSpaceForSmallQueues(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)
@@ -531,7 +514,6 @@ func TestSeveralRunawaysLeaveSpaceForSmallQueues(t *testing.T) {
 	l.must(l.push("jobs", 100), l.sqlPush("jobs", 100))
 }
 
-//tier:gate
 func TestSamplesResumeAfterALock(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)
