@@ -54,14 +54,17 @@ func NewServer(t testing.TB, settings ...string) *Server {
 
 // emptyCluster returns a stopped server. Copying its data directory is much faster than initdb.
 var emptyCluster = sync.OnceValues(func() (*Server, error) {
-	s, err := startServer(nil)
+	s, err := startServer()
 	if err != nil {
 		return nil, err
 	}
-	return s, s.command("pg_ctl", "stop", "-D", s.data(), "-m", "fast", "-w").Run()
+	if out, err := s.command("pg_ctl", "stop", "-D", s.data(), "-m", "fast", "-w").CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("stop: %w: %s", err, out)
+	}
+	return s, nil
 })
 
-// copying has the names of the top-level tests that use a copy of emptyCluster as its keys.
+// copying is the set of top-level tests that have a copy of emptyCluster.
 var copying sync.Map
 
 // clusterToCopy returns the data directory of emptyCluster for a test's first server, and "" for its others. Copies share
@@ -114,13 +117,13 @@ wait
 while [ -n "$pid" ] && kill -0 "$pid" 2>/dev/null; do sleep 0.05; done
 until rm -rf "$dir"; do sleep 0.1; done`
 
-// startServer creates a data directory and starts a server in it. If t is nil, the server lives as
-// long as the process.
-func startServer(t testing.TB, settings ...string) (*Server, error) {
-	return startServerIn(t, scratchDir(), "", settings...)
+// startServer creates a cluster and starts a server that lives as long as the process.
+func startServer(settings ...string) (*Server, error) {
+	return startServerIn(nil, scratchDir(), "", settings...)
 }
 
-// startServerIn copies the data directory from, or runs initdb if that is empty.
+// startServerIn starts a server below parent, on a copy of the directory from or, if from is empty, on a new cluster.
+// If t is nil, the server lives as long as the process.
 func startServerIn(t testing.TB, parent, from string, settings ...string) (*Server, error) {
 	bin, err := findBin()
 	if err != nil {

@@ -24,13 +24,13 @@ import (
 // shared is the server of this run, or else of this test binary.
 var shared = sync.OnceValues(func() (*Server, error) {
 	if benchmarking() { // benchmarks need a disk, and the same settings in every commit
-		return startServer(nil)
+		return startServer()
 	}
 	// go test would count a variable that os.Getenv reads as an input, and never reuse a cached result.
 	dir, ok := syscall.Getenv("QUEEN_TEST_SERVER")
 	if !ok {
 		// Each new backend pays for the shared memory that it touches, and tests start thousands.
-		return startServer(nil, "max_connections=500", "shared_buffers=32MB", "max_wal_size=256MB", "shared_preload_libraries=plpgsql")
+		return startServer("max_connections=500", "shared_buffers=32MB", "max_wal_size=256MB", "shared_preload_libraries=plpgsql")
 	}
 	s := &Server{Dir: dir}
 	s.URL = s.databaseURL("postgres")

@@ -20,7 +20,7 @@ func (svc *LagCounter) SetStepSize(n int) { svc.steps = stepSizes{n, n, n} }
 // SetLargeFrom sets the number of partitions from which a queue's stored counts are used.
 func (svc *LagCounter) SetLargeFrom(n int) { svc.largeFrom = n }
 
-// Copy returns an OffsetStore with the same dependencies and no running task, so that a test can run its rounds.
+// Copy returns an OffsetsTopic with the same dependencies and no running task, so that a test can run its rounds.
 func (svc *OffsetsTopic) Copy() *OffsetsTopic { return NewOffsetsTopic(svc.cfg) }
 
 // Round runs a round of the task.

@@ -53,7 +53,7 @@ func TestAPopsAcksNeedTheirOwnPermissions(t *testing.T) {
 	}
 }
 
-// ackless is a program's engine that was written before pops carried acks.
+// ackless is an engine whose pops ignore the acks that they carry.
 type ackless struct{ localEngine }
 
 func (e ackless) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
