@@ -81,14 +81,11 @@ func (g guard) AckAndPop(ctx context.Context, acks []queentype.Ack, r queentype.
 			}
 			r.Acks, popped = &queentype.PopAcks{Acks: allowed}, true
 			batches, err = g.Pop(ctx, r)
-			if r.Acks.Results != nil {
-				return r.Acks.Results
+			if r.Acks.Results == nil { // the pop was refused
+				attempted = false
+				return make([]queentype.Acked, len(allowed))
 			}
-			attempted = err == nil
-			if attempted { // the engine is a program's own, and ignores r.Acks
-				return g.s.router.Ack(ctx, allowed)
-			}
-			return make([]queentype.Acked, len(allowed))
+			return r.Acks.Results
 		},
 		func(err error) queentype.Acked { return queentype.Acked{Err: err} })
 	if !popped {

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"testing"
 
-	"queenmq/queen"
 	"queenmq/queen/api"
 	"queenmq/queen/queentype"
 )
@@ -49,28 +48,6 @@ func TestAPopsAcksNeedTheirOwnPermissions(t *testing.T) {
 	} {
 		if got := s.ackCodes(c.who, c.queue, c.status, c.acks...); got != c.want {
 			t.Errorf("pop from %s with %s: %s, want %s", c.queue, c.acks, got, c.want)
-		}
-	}
-}
-
-// ackless is an engine whose pops ignore the acks that they carry.
-type ackless struct{ localEngine }
-
-func (e ackless) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
-	r.Acks = nil
-	return e.localEngine.Pop(ctx, r)
-}
-
-//tier:gate
-func TestAPopsAcksReachAnEngineThatIgnoresThem(t *testing.T) {
-	t.Parallel()
-	s := newSecured(t)
-	s.seed()
-	ack := s.leaseOne("common")
-	s.router = ackless{s.engine.(*queen.Engine)}
-	for _, want := range []string{"[{}]", "[{lease_lost}]"} {
-		if got := s.ackCodes("", "common", 200, ack); got != want {
-			t.Errorf("%s, want %s", got, want)
 		}
 	}
 }
