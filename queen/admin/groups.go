@@ -24,12 +24,6 @@ func (c Caller) SeekPage(ctx context.Context, group, queue string, from int, to 
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return nil, 0, err
 	}
-	if from == 0 { // an engine may embed another and override only Seek
-		if found, err := c.engine.Queues(ctx, []queentype.QueueRef{{Name: queue}}); err == nil && found[0].Queue.Partitions < partitionsMax {
-			page, err = c.engine.Seek(ctx, group, queue, "", to)
-			return page, 0, err
-		}
-	}
 	return c.engine.SeekPage(ctx, group, queue, from, to)
 }
 

@@ -127,9 +127,9 @@ func (e *testEngine) KV(ctx context.Context, ops []queentype.KVOp) (queentype.KV
 	return e.Engine.KV(ctx, ops)
 }
 
-func (e *testEngine) Seek(ctx context.Context, group, queue, partition string, to queentype.SeekTo) ([]queentype.Sought, error) {
+func (e *testEngine) SeekPage(ctx context.Context, group, queue string, from int, to queentype.SeekTo) ([]queentype.Sought, int, error) {
 	e.record(func() { e.lastSeek = to })
-	return e.Engine.Seek(ctx, group, queue, partition, to)
+	return e.Engine.SeekPage(ctx, group, queue, from, to)
 }
 
 func (e *testEngine) Timers(ctx context.Context, ops []queentype.TimerOp) ([]queentype.TimerResult, error) {
