@@ -29,6 +29,7 @@ func TestCommandLineAgainstABroker(t *testing.T) {
 	f(2, "argument 3 is not UTF-8", "", "push", "raw", "\xff\x1b", "--bytes")
 	f(0, "queued", "\xff\x1b", "push", "raw", "--bytes")
 	f(1, "--bytes", "a\xff", "push", "raw", "--text")
+	f(1, "NUL byte", "a\x00\n\x00", "push", "raw", "--text")
 	f(0, "base64:/xs=", "", "pop", "raw", "--auto-ack", "-o", "table")
 	f(1, "too large", "", "push", "orders", `"`+strings.Repeat("x", 1<<20)+`"`)
 	f(3, "nothing to pop", "", "pop", "absent")

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -100,6 +101,8 @@ func (c *pushCommand) item(data []byte) ([]byte, error) {
 		o.raw("dataBase64", quoteBase64(data))
 	case !utf8.Valid(data): // JSON encoding would replace the invalid bytes
 		return nil, msgfile.NotUTF8(data)
+	case c.Text && bytes.IndexByte(data, 0) >= 0:
+		return nil, errors.New("the line has a NUL byte; if the file is UTF-16 or UTF-32, save it as UTF-8, or else push it unchanged with --bytes")
 	case c.Text:
 		payload, err := new(msgfile.Quoter).Append(nil, string(data))
 		if err != nil {

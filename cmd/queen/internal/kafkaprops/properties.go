@@ -68,7 +68,10 @@ func readProperties(text string) (*properties, error) {
 	if err != nil { // it may quote a secret, so keep only its line number
 		line := 0
 		_, _ = fmt.Sscanf(err.Error(), "properties: Line %d:", &line)
-		return nil, fmt.Errorf(`line %d has no name before its value, or \u without four hexadecimal digits; write a backslash as \\`, line)
+		if strings.HasSuffix(err.Error(), "invalid unicode literal") {
+			return nil, fmt.Errorf(`line %d has \u without four hexadecimal digits; write a backslash as \\`, line)
+		}
+		return nil, fmt.Errorf(`line %d has no name before its value, or ends the file with a backslash; start a comment with #`, line)
 	}
 	p := &properties{values: make(map[string]string), used: make(map[string]bool)}
 	for _, name := range file.Keys() {

@@ -19,7 +19,7 @@ func (r *Reader) nextValue() ([]byte, error) {
 	if _, err := r.skipSpace(); err != nil {
 		return nil, err
 	}
-	return r.readValue("\n")
+	return r.readValue("\r\n")
 }
 
 func (r *Reader) nextElement() ([]byte, error) {
@@ -33,7 +33,8 @@ func (r *Reader) nextElement() ([]byte, error) {
 		case r.separator == 0 && c != '[', r.separator == ']':
 			text, _ := r.in.Peek(r.in.Buffered())
 			text, _, _ = bytes.Cut(text, []byte("\n"))
-			return nil, fmt.Errorf("the input is not a single JSON array; delete %.40q and all else outside the array, or for JSON lines remove --split-array", text)
+			text = bytes.TrimSpace(text)
+			return nil, fmt.Errorf("the input is not a single JSON array: %.40q is outside the array; for JSON lines, remove --split-array", text)
 		}
 		// c is the opening bracket, or the separator at which readValue stopped.
 		r.separator, _ = r.in.ReadByte()
@@ -54,19 +55,20 @@ func (r *Reader) nextElement() ([]byte, error) {
 // skipSpace skips to the next value and returns its first byte without consuming it. It also
 // skips the byte order marks and DOS end-of-file marks that concatenated files contain.
 func (r *Reader) skipSpace() (byte, error) {
-	for {
+	for previous := rune(0); ; {
 		r.start = r.line
 		c, _, err := r.in.ReadRune()
 		switch {
 		case err != nil:
 			return 0, err
-		case c == '\n':
+		case c == '\r', c == '\n' && previous != '\r':
 			r.line++
-		case !strings.ContainsRune(" \t\ufeff\x1a", c):
+		case !strings.ContainsRune(" \t\n\ufeff\x1a", c):
 			_ = r.in.UnreadRune() // cannot fail after ReadRune
 			first, _ := r.in.Peek(1)
 			return first[0], nil
 		}
+		previous = c
 	}
 }
 
@@ -106,8 +108,11 @@ func (r *Reader) readValue(stop string) ([]byte, error) {
 // checkValue validates a value. It compacts one that spans lines, so that pretty-printing a
 // file does not change its messages. A value on one line is kept byte for byte.
 func (r *Reader) checkValue(value []byte) ([]byte, error) {
-	value = bytes.TrimRight(value, " \t\n\x1a")
-	first, _, spansLines := bytes.Cut(value, []byte("\n"))
+	value = bytes.TrimRight(value, " \t\r\n\x1a")
+	first, spansLines := value, false
+	if end := bytes.IndexAny(value, "\r\n"); end >= 0 {
+		first, spansLines = value[:end], true
+	}
 	if err := CheckSignature(value); err != nil {
 		return nil, err
 	}

@@ -35,22 +35,24 @@ var ErrTooLong = fmt.Errorf("the message exceeds %d bytes", MessageBytesMax)
 
 // Reader reads messages.
 type Reader struct {
-	in     *bufio.Reader
-	format Format
-	line   int // of the next byte
-	start  int // the line on which the last message starts
+	in      *bufio.Reader
+	format  Format
+	lineEnd byte // of Lines and Bytes
+	line    int  // of the next byte
+	start   int  // the line on which the last message starts
 	// separator is the last "[", "," or "]" of a JSONArray, or 0 before the first.
 	separator byte
 }
 
 // NewReader returns a Reader. It may block until the first byte is available.
 func NewReader(r io.Reader, format Format) *Reader {
-	var lineEnds transform.Transformer = transform.Nop
-	if format != Bytes {
-		r, lineEnds = parse.Text(r), &lineFeeds{}
+	if format == Bytes {
+		// A transform.Reader repeats the first error, as parse.Text does. A terminal reports EOF once and then blocks again.
+		r = transform.NewReader(r, transform.Nop)
+	} else {
+		r = parse.Text(r)
 	}
-	// A transform.Reader repeats the first error. A terminal reports EOF once and then blocks again.
-	return &Reader{in: bufio.NewReaderSize(transform.NewReader(r, lineEnds), 64<<10), format: format, line: 1}
+	return &Reader{in: bufio.NewReaderSize(r, 64<<10), format: format, lineEnd: '\n', line: 1}
 }
 
 // Line returns the line on which the last message, or the one that failed, starts.
@@ -69,38 +71,36 @@ func (r *Reader) Next() ([]byte, error) {
 }
 
 func (r *Reader) nextLine() (line []byte, err error) {
-	for more := true; more; more = errors.Is(err, bufio.ErrBufferFull) {
+	for more := true; more; more = errors.Is(err, bufio.ErrBufferFull) && len(line) <= MessageBytesMax {
 		var part []byte
-		part, err = r.in.ReadSlice('\n')
+		part, err = r.in.ReadSlice(r.lineEnd)
 		line = append(line, part...)
-		if len(line) > MessageBytesMax {
-			return nil, ErrTooLong
-		}
 	}
-	if err != nil && (len(line) == 0 || !errors.Is(err, io.EOF)) {
+	switch {
+	case r.endsLinesWithCR(line):
+		r.in, r.lineEnd = bufio.NewReaderSize(io.MultiReader(bytes.NewReader(line), r.in), r.in.Size()), '\r'
+		return r.nextLine()
+	case len(line) > MessageBytesMax:
+		return nil, ErrTooLong
+	case err != nil && (len(line) == 0 || !errors.Is(err, io.EOF)):
 		return nil, err
+	case r.lineEnd == '\r' && bytes.IndexByte(line, '\n') >= 0:
+		return nil, errors.New("the input has both CR and LF as line endings; convert it to one of them")
 	}
 	r.line++
-	return bytes.TrimSuffix(line, []byte("\n")), nil
-}
-
-// lineFeeds converts CRLF and CR to LF. It does not wait for the byte after a CR.
-type lineFeeds struct {
-	transform.NopResetter
-	afterCR bool
-}
-
-func (l *lineFeeds) Transform(dst, src []byte, _ bool) (nDst, nSrc int, err error) {
-	for i, c := range src {
-		switch {
-		case nDst == len(dst):
-			return nDst, i, transform.ErrShortDst
-		case c == '\r':
-			dst[nDst], nDst = '\n', nDst+1
-		case c != '\n' || !l.afterCR:
-			dst[nDst], nDst = c, nDst+1
-		}
-		l.afterCR = c == '\r'
+	line = bytes.TrimSuffix(line, []byte("\n"))
+	if r.format == Lines {
+		line = bytes.TrimSuffix(line, []byte("\r"))
 	}
-	return nDst, len(src), nil
+	return line, nil
+}
+
+// endsLinesWithCR reports whether text is a first line that has a CR, but no LF within the size of a message. In a file
+// with line feeds, a CR inside a line is data.
+func (r *Reader) endsLinesWithCR(text []byte) bool {
+	if r.format != Lines || r.line > 1 || r.lineEnd == '\r' {
+		return false
+	}
+	text = text[:min(len(text), MessageBytesMax)]
+	return bytes.IndexByte(text, '\n') < 0 && bytes.IndexByte(text, '\r') >= 0
 }
