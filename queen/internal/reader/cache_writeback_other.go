@@ -1,5 +1,5 @@
 //go:build !linux
 
-package logcache
+package reader
 
 func (dirtyRange) write() {}
