@@ -1,8 +1,10 @@
 package deliverymodel_test
 
 import (
+	"fmt"
 	"slices"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 )
@@ -38,16 +40,18 @@ func (s *sequence) deleteIdlePartition() {
 	_, err := s.broker.DB.PurgeReplayed(s.ctx, 1000)
 	s.must(err)
 	s.exec(`WITH p AS (UPDATE log_partitions SET created_at = created_at - $2::interval WHERE id = $1),
-	             t AS (UPDATE log_txns SET created_at = created_at - $2 WHERE partition_id = $1),
-	             s AS (UPDATE share_progress SET acked_at = acked_at - $2 WHERE partition_id = $1)
+	             t AS (UPDATE log_txns SET created_at = created_at - $2 WHERE partition_id = $1)
 	        UPDATE cursors SET committed_at = committed_at - $2, lease_until = lease_until - $2, not_before = not_before - $2 WHERE partition_id = $1`, p.id, "3 hours")
-	s.must(s.broker.Retention.RetainOnce(s.ctx))
-	s.must(s.broker.Retention.RetainOnce(s.ctx))
+	s.exec(enginetest.LockSharesSQL + fmt.Sprintf(`UPDATE share_progress SET acked_at = acked_at - interval '3 hours' WHERE partition_id = %d`, p.id))
+	// A broker's own sweep may still hold a lock of the partition. Retention then leaves it to its next round.
+	poll.Until(s.t, "the deletion of the idle partition", func() bool {
+		s.must(s.broker.Retention.RetainOnce(s.ctx))
+		marks, err := s.broker.DB.Marks(s.ctx, []int64{p.id})
+		s.must(err)
+		return !marks[0].Found
+	})
 	delete(q.partitions, p.name)
 	q.floor = max(q.floor, len(p.log))
 	s.discard(states...)
 	s.checkLogStarts()
-	if marks, err := s.broker.DB.Marks(s.ctx, []int64{p.id}); err != nil || marks[0].Found {
-		s.t.Fatalf("the idle partition was not deleted: %v", err)
-	}
 }

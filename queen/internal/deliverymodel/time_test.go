@@ -48,8 +48,7 @@ func (s *sequence) sweep(pr *progress) {
 
 func (s *sequence) endDelays() {
 	s.logf("end all retry delays")
-	s.exec(`UPDATE cursors SET not_before = now() WHERE not_before > now() AND not_before < 'infinity';
-		SELECT FROM share_partitions ORDER BY partition_id, group_name FOR UPDATE;
+	s.exec(`UPDATE cursors SET not_before = now() WHERE not_before > now() AND not_before < 'infinity';` + enginetest.LockSharesSQL + `
 		UPDATE share_retries SET due_at = now() WHERE due_at > now();
 		UPDATE share_progress SET retry_at = now() WHERE retry_at > now()`)
 	for _, q := range s.queues {

@@ -52,6 +52,10 @@ func (e *Broker) Calls(t *testing.T) uint64 {
 	return families[0].GetMetric()[0].GetHistogram().GetSampleCount()
 }
 
+// LockSharesSQL must precede a test's change of share_progress, in the same transaction. A broker's sweep
+// could otherwise write back the row that it read before the change.
+const LockSharesSQL = `SELECT FROM share_partitions ORDER BY partition_id, group_name FOR UPDATE;`
+
 // PassAnHour moves the times of all messages, commits and leases an hour into the past.
 func PassAnHour(t *testing.T, db *store.DB) {
 	t.Helper()
@@ -60,8 +64,14 @@ func PassAnHour(t *testing.T, db *store.DB) {
 		     b AS (UPDATE log_txns SET created_at = created_at - interval '1h'),
 		     c AS (UPDATE subscriptions SET created_at = created_at - interval '1h'),
 		     d AS (UPDATE cursors SET committed_at = committed_at - interval '1h', delivery_as_of = delivery_as_of - interval '1h',
-		                              lease_until = lease_until - interval '1h', not_before = not_before - interval '1h'),
-		     e AS (UPDATE share_progress SET acked_at = acked_at - interval '1h'),
-		     f AS (UPDATE share_ranges SET due_at = due_at - interval '1h')
+		                              lease_until = lease_until - interval '1h', not_before = not_before - interval '1h')
 		SELECT 0`)
+	pool := storetest.Pool(t, db)
+	defer pool.Close()
+	_, err := pool.Exec(t.Context(), LockSharesSQL+`
+		UPDATE share_progress SET acked_at = acked_at - interval '1h';
+		UPDATE share_ranges SET due_at = due_at - interval '1h'`)
+	if err != nil {
+		t.Fatal(err)
+	}
 }
