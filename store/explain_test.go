@@ -663,10 +663,6 @@ func testPlans(t *testing.T, full bool) {
 			}
 		}
 		if full && w.version == goldenVersion {
-			if c.name == "partitions_delete_idle" { // both indexes begin with the partition, and ANALYZE's sample decides
-				const deletion = "Delete on log_txns x\n  ->  Index Scan using log_txns_"
-				got = strings.ReplaceAll(got, deletion+"pkey", deletion+"ids")
-			}
 			compareGolden(t, filepath.Join("testdata", "plans", c.name+".txt"), got)
 		}
 	}

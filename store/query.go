@@ -79,7 +79,7 @@ func newStatement(sql sqlText, k kind, p pool, action string) *Statement {
 // in each call.
 type sqlText struct {
 	name   string
-	text   string   // as it is sent to PostgreSQL, comments included
+	text   string   // as it is sent to PostgreSQL, with the name and the other comments
 	params []string // params[0] is the name of $1
 }
 
@@ -160,7 +160,7 @@ func readStatements(tree fs.FS) (map[string]sqlText, error) {
 			if _, ok := all[name]; ok {
 				return nil, fmt.Errorf("query/%s.sql: statement %q is defined twice", f.name, name)
 			}
-			all[name] = numberParams(name, functionSet.Resolve(text)+"\n")
+			all[name] = numberParams(name, "-- name: "+name+"\n"+functionSet.Resolve(text)+"\n")
 		}
 	}
 	return all, nil

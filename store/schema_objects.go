@@ -24,7 +24,7 @@ var (
 	columnName     = regexp.MustCompile(`(?m)(?:^    |ADD COLUMN )([a-z]\w*) `)
 	// The disk guard creates its triggers from a list of names and events.
 	triggerName = regexp.MustCompile(`(?ms)(?:^CREATE (?:OR REPLACE |CONSTRAINT )?TRIGGER |\(')(\w+)(?: |', ')(?:BEFORE|AFTER) .*?\bON (\w+)`)
-	droppedName = regexp.MustCompile(`(?m)^DROP ((?:FUNCTION|TYPE|TRIGGER \w+ ON) \w+);`)
+	droppedName = regexp.MustCompile(`(?m)^DROP (FUNCTION|TYPE|TRIGGER \w+ ON|INDEX)(?: CONCURRENTLY IF EXISTS)?( \w+);`)
 )
 
 // schemaObjects returns the objects that the migrations create and do not drop. A table precedes its parts.
@@ -55,7 +55,7 @@ func schemaObjects(migrations []sqlFile) (objects []schemaObject) {
 			add("trigger "+m[1]+" on "+m[2], m[2])
 		}
 		for _, m := range droppedName.FindAllStringSubmatch(text, -1) {
-			label := strings.ToLower(m[1])
+			label := strings.ToLower(m[1] + m[2])
 			seen[label], objects = false, slices.DeleteFunc(objects, func(o schemaObject) bool { return o.label == label })
 		}
 	}

@@ -66,7 +66,7 @@ func TestQueryFilesAreSplitByName(t *testing.T) {
 			"query/b.sql": {Data: []byte(second)},
 		})
 	}
-	want := map[string]string{"one": "-- Header.\nSELECT 1\n", "two": "SELECT 2\n", "three": "SELECT 3\n"}
+	want := map[string]string{"one": "-- name: one\n-- Header.\nSELECT 1\n", "two": "-- name: two\nSELECT 2\n", "three": "-- name: three\nSELECT 3\n"}
 	if got, err := read("-- name: three\nSELECT 3"); err != nil || !maps.EqualFunc(got, want, func(s sqlText, text string) bool { return s.text == text }) {
 		t.Errorf("got %v, %v; want %q", got, err, want)
 	}

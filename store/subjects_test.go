@@ -195,7 +195,7 @@ func printDefinitions(out *strings.Builder, parts []definition, comments map[str
 }
 
 var (
-	createdObject = regexp.MustCompile(`^CREATE (?:OR REPLACE |UNIQUE |UNLOGGED |MATERIALIZED |CONSTRAINT )?(\w+) (?:CONCURRENTLY )?(\w+)(?:.* ON (\w+))?`)
+	createdObject = regexp.MustCompile(`^CREATE (?:OR REPLACE |UNIQUE |UNLOGGED |MATERIALIZED |CONSTRAINT )?(\w+) (?:CONCURRENTLY )?(?:IF NOT EXISTS )?(\w+)(?:.* ON (\w+))?`)
 	openedTable   = regexp.MustCompile(`^(?:CREATE|CREATE UNLOGGED|ALTER) (?:TABLE|TYPE) (\w+)`)
 	definedColumn = regexp.MustCompile(`(?:^    |ADD COLUMN )([a-z]\w*) `)
 )

@@ -2,9 +2,10 @@
 
 -- name: queue_find
 -- The queues with @names or the topic ids @ids. Indexes: queues_name, queues_topic_id_key.
-SELECT queue_json(to_jsonb(q)) FROM queues q WHERE q.name = ANY (@names) AND q.deleted_at IS NULL
+SELECT q.json FROM (SELECT DISTINCT unnest(@names::text[])) n(name)
+ CROSS JOIN LATERAL (SELECT queue_json(to_jsonb(x)) AS json FROM queues x WHERE x.name >= n.name AND x.name <= n.name AND x.deleted_at IS NULL ORDER BY x.name LIMIT 1) q
 UNION ALL
-SELECT queue_json(to_jsonb(q)) FROM queues q WHERE q.topic_id = ANY (@ids) AND q.deleted_at IS NULL
+SELECT queue_json(to_jsonb(q)) FROM queues q WHERE q.topic_id = ANY (@ids) AND (q.deleted_at IS NULL) IS TRUE
 
 -- name: queue_list
 -- Every queue, by name, with the counts that queue_json would add. The last column is the JSON of all
@@ -23,7 +24,7 @@ SELECT q.id, q.name, q.topic_id, to_json(q.created_at), q.version,
 -- Indexes: queues_topic_id_key and those of queue_json.
 SELECT j.topic_id, (j.counts -> 'partitions')::integer, COALESCE((j.counts -> 'free_numbers')::integer, 0), j.version
   FROM (SELECT q.topic_id, q.version, queue_json(jsonb_build_object('id', q.id, 'fixed', q.fixed, 'partitions', q.partitions)) AS counts
-          FROM queues q WHERE q.topic_id = ANY (@topic_ids) AND q.deleted_at IS NULL OFFSET 0) j
+          FROM queues q WHERE q.topic_id = ANY (@topic_ids) AND (q.deleted_at IS NULL) IS TRUE OFFSET 0) j
 
 -- name: queue_changed
 -- The queues that were changed or deleted after catalog version @version. Each row also has the current version, and the highest

@@ -37,7 +37,8 @@ SELECT base_offset, hashes FROM log_txns WHERE partition_id = @partition AND end
 -- name: run_blocks
 -- The blocks of the runs of @partition that end at the offsets @replaced.
 -- Index: log_run_blocks_pkey.
-SELECT last_offset, entries FROM log_run_blocks WHERE partition_id = @partition AND last_offset = ANY (@replaced)
+SELECT b.* FROM unnest(@replaced::bigint[]) r
+ CROSS JOIN LATERAL (SELECT x.last_offset, x.entries FROM log_run_blocks x WHERE x.partition_id = @partition AND x.last_offset = r OFFSET 0) b
 
 -- name: run_write
 -- The call of run_write.

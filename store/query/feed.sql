@@ -21,7 +21,7 @@ SELECT s.i, CASE WHEN w.id IS NULL THEN f.feed_position::text END, f.more, p.id,
 -- Indexes: log_txns_feed, both of log_partitions by queue, and the primary keys.
 WITH pages AS MATERIALIZED (
     SELECT s.i, s.queue_id, s.group_name, d.ids || p.ids || f.partitions || ARRAY(
-               SELECT x.id FROM log_partitions x WHERE s.name <> '' AND NOT c.paused AND x.queue_id = s.queue_id AND x.name = s.name) AS candidates,
+               SELECT x.id FROM partition_named(s.queue_id, s.name) x WHERE s.name <> '' AND NOT c.paused) AS candidates,
            d.due_ats[@limit] AS due_at, d.ids[@limit] AS due_partition,
            CASE WHEN d.ids[@limit] IS NOT NULL THEN c.scan_from WHEN p.ids[@limit] IS NOT NULL THEN p.next END AS scan_from,
            COALESCE(CASE WHEN COALESCE(d.ids[@limit], p.ids[@limit]) IS NOT NULL THEN c.feed_position END, f.feed_position) AS feed_position, f.more

@@ -13,7 +13,7 @@ SELECT COALESCE(b.kind, ''), b.paused_at IS NOT NULL, c.offsets,
   FROM queues q
   LEFT JOIN LATERAL (SELECT x.kind, x.paused_at FROM subscriptions x WHERE x.queue_id = q.id AND x.group_name = @group LIMIT 1) b ON true
  CROSS JOIN LATERAL (SELECT CASE WHEN b.kind IS NULL OR b.kind = 'ordered' AND q.fixed THEN group_has_cursor(@queue, @group, true) ELSE false END AS offsets OFFSET 0) c
- WHERE q.id = @queue AND q.deleted_at IS NULL
+ WHERE q.id = @queue AND (q.deleted_at IS NULL) IS TRUE
 
 -- name: job_states
 -- The call of job_state for @group and @offsets of @partition.

@@ -87,7 +87,8 @@ SELECT e.due, e.key
 -- name: timers_remaining
 -- Those of the keys @keys that still have a timer in @queue.
 -- Locks: none. Index: timers_pkey.
-SELECT t.timer_key FROM timers t WHERE t.queue = @queue AND t.timer_key = ANY (@keys::text[])
+SELECT t.timer_key FROM unnest(@keys::text[]) k
+ CROSS JOIN LATERAL (SELECT x.timer_key FROM timers x WHERE x.queue = @queue AND x.timer_key = k LIMIT 1) t
 
 -- name: timers_fire
 -- The call of timers_fire, segments in order: see schema/functions/timers/timers_fire.sql.
@@ -121,9 +122,10 @@ UPDATE timers t
 -- Records @error on the timers of @queue with @keys and the low id halves @ids.
 -- Locks: the timers, skipped if locked. Index: timers_pkey.
 UPDATE timers SET attempts = attempts + 1, last_error = @error
- WHERE queue = @queue AND timer_key = ANY (ARRAY(
-        SELECT t.timer_key FROM timers t WHERE t.queue = @queue AND t.timer_key = ANY (@keys) AND t.id_lo = ANY (@ids)
-           FOR NO KEY UPDATE SKIP LOCKED))
+ WHERE ctid = ANY (ARRAY(
+        SELECT t.ctid FROM unnest(@keys::text[]) k
+         CROSS JOIN LATERAL (SELECT x.ctid FROM timers x WHERE x.queue = @queue AND x.timer_key = k AND x.id_lo = ANY (@ids)
+                                FOR NO KEY UPDATE SKIP LOCKED) t))
 
 -- name: timer_find
 -- One timer.

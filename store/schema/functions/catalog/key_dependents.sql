@@ -10,7 +10,7 @@ BEGIN
     RETURN (SELECT to_jsonb(d)
               FROM (SELECT q.key_order OR EXISTS (SELECT FROM subscriptions b WHERE b.queue_id = p_queue AND b.key_order) AS "order",
                            q.dedup_source = 'key' AND NOT q.dedup_queue_wide AS deduplication, q.cleanup_compact AS compaction
-                      FROM queues q WHERE q.id = p_queue AND q.deleted_at IS NULL) d
+                      FROM queues q WHERE q.id = p_queue AND (q.deleted_at IS NULL) IS TRUE) d
              WHERE d."order" OR d.deduplication OR d.compaction);
 END
 $$;

@@ -10,12 +10,12 @@ AS $$
 BEGIN
     SELECT x.* INTO q FROM queues x WHERE x.name = p_queue AND x.deleted_at IS NULL;
     IF FOUND THEN
-        SELECT x.* INTO p FROM log_partitions x WHERE x.queue_id = q.id AND x.name = p_partition;
+        SELECT x.* INTO p FROM partition_named(q.id, p_partition) x;
         IF FOUND OR q.fixed THEN
             RETURN;
         END IF;
     END IF;
     q := partitions_ensure(p_queue, ARRAY[p_partition]);
-    SELECT x.* INTO p FROM log_partitions x WHERE x.queue_id = q.id AND x.name = p_partition;
+    SELECT x.* INTO p FROM partition_named(q.id, p_partition) x;
 END
 $$;

@@ -23,7 +23,7 @@ BEGIN
     IF v_answer IS NOT NULL THEN
         RETURN v_answer;
     END IF;
-    SELECT q.* INTO v_queue FROM queues q WHERE q.id = p_queue AND q.deleted_at IS NULL FOR NO KEY UPDATE;
+    SELECT q.* INTO v_queue FROM queues q WHERE q.id = p_queue AND (q.deleted_at IS NULL) IS TRUE FOR NO KEY UPDATE;
     IF NOT FOUND THEN
         v_answer := 'null';
     ELSE

@@ -15,8 +15,7 @@ AS $$
 BEGIN
     PERFORM set_config('synchronous_commit', 'off', true) FROM queues q
       WHERE q.id = p_queue AND (q.deleted_at IS NOT NULL OR q.fixed) IS NOT TRUE
-        AND EXISTS (SELECT FROM unnest(p_names) n
-                     WHERE (SELECT true FROM log_partitions x WHERE x.queue_id = p_queue AND x.name = n) IS NULL)
+        AND EXISTS (SELECT FROM unnest(p_names) n WHERE (SELECT true FROM partition_named(p_queue, n)) IS NULL)
         FOR NO KEY UPDATE;
     IF FOUND THEN
         IF partitions_insert(p_queue, p_names) <> '{}' THEN

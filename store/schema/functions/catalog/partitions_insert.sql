@@ -28,7 +28,7 @@ BEGIN
                COALESCE(f.next_offset, 0), COALESCE(f.next_offset, 0)
           FROM (SELECT n.name, row_number() OVER (ORDER BY n.i)::integer AS k
                   FROM (SELECT u.name, min(u.i) AS i FROM unnest(p_names) WITH ORDINALITY u(name, i) GROUP BY u.name) n
-                 WHERE (SELECT true FROM log_partitions x WHERE x.queue_id = p_queue AND x.name = n.name) IS NULL) m
+                 WHERE (SELECT true FROM partition_named(p_queue, n.name)) IS NULL) m
          ORDER BY m.k
         RETURNING id, number
     )

@@ -10,7 +10,7 @@ DECLARE
     v_queue queues;
 BEGIN
     UPDATE queues q SET auto_created = false
-     WHERE q.id = p_queue AND q.window_from = 'kafka' AND q.dedup_window_seconds = 0 AND q.deleted_at IS NULL
+     WHERE q.id = p_queue AND q.window_from = 'kafka' AND q.dedup_window_seconds = 0 AND (q.deleted_at IS NULL) IS TRUE
     RETURNING q.* INTO v_queue;
     IF NOT FOUND THEN
         RETURN false;

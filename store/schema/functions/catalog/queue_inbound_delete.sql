@@ -14,7 +14,7 @@ SET lock_timeout TO '250ms'
 AS $$
 DECLARE
     c_time_max CONSTANT interval := '400 milliseconds';
-    v_name     CONSTANT text := (SELECT q.name FROM queues q WHERE q.id = p_queue AND q.deleted_at IS NULL);
+    v_name     CONSTANT text := (SELECT q.name FROM queues q WHERE q.id = p_queue AND (q.deleted_at IS NULL) IS TRUE);
     v_until    timestamptz;  -- counted from the first deletion, so that each call makes progress
     r          record;
 BEGIN
@@ -27,12 +27,12 @@ BEGIN
         END IF;
         v_until := COALESCE(v_until, clock_timestamp() + c_time_max);
         IF r.key IS NOT NULL THEN
-            DELETE FROM timers t USING queues q WHERE t.queue = v_name AND t.timer_key = r.key AND q.id = p_queue AND q.deleted_at IS NULL;
+            DELETE FROM timers t USING queues q WHERE t.queue = v_name AND t.timer_key = r.key AND q.id = p_queue AND (q.deleted_at IS NULL) IS TRUE;
             CONTINUE;
         END IF;
-        DELETE FROM outbox_pending o USING queues q WHERE o.id = r.id AND q.id = p_queue AND q.deleted_at IS NULL;
+        DELETE FROM outbox_pending o USING queues q WHERE o.id = r.id AND q.id = p_queue AND (q.deleted_at IS NULL) IS TRUE;
         IF NOT FOUND THEN  -- a broker may also have rejected it meanwhile
-            DELETE FROM outbox_rejected o USING queues q WHERE o.id = r.id AND q.id = p_queue AND q.deleted_at IS NULL;
+            DELETE FROM outbox_rejected o USING queues q WHERE o.id = r.id AND q.id = p_queue AND (q.deleted_at IS NULL) IS TRUE;
         END IF;
     END LOOP;
     RETURN 'done';

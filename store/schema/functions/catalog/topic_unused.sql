@@ -10,7 +10,7 @@ DECLARE
     v_queue queues;
     v_ids   bigint[];
 BEGIN
-    SELECT q.* INTO v_queue FROM queues q WHERE q.id = p_queue AND q.auto_created AND q.deleted_at IS NULL AND q.former_counts = '{}';
+    SELECT q.* INTO v_queue FROM queues q WHERE q.id = p_queue AND q.auto_created AND (q.deleted_at IS NULL) IS TRUE AND q.former_counts = '{}';
     IF v_queue.intent = 'unknown' THEN  -- an older release had other defaults for these
         p_topic := p_topic || '{"retry_limit": 3, "retry_delay_ms": 0, "retry_backoff": 0, "retry_delay_max_ms": 0, "default_backoff": false,
                                 "max_deliveries": 0, "default_deliveries": false, "dedup_queue_wide": false}';

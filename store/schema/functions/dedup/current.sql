@@ -34,8 +34,9 @@ CREATE TABLE dedup_index (
     stored_at timestamptz NOT NULL,  -- as created_at in log_txns
     CONSTRAINT dedup_index_pkey PRIMARY KEY (queue_id, hash)
 ) WITH (autovacuum_vacuum_scale_factor=0.1, autovacuum_vacuum_cost_delay=0);
--- The ids of one append share an entry, so this index is small.
-CREATE INDEX dedup_index_expiry ON dedup_index (queue_id, stored_at);
+-- The ids of one append share an entry, so this index is small. Its condition holds for every row, but only a
+-- statement that compares stored_at can use it.
+CREATE INDEX dedup_index_age ON dedup_index (queue_id, stored_at) WHERE stored_at IS NOT NULL;
 
 -- replayed_ids, one row: a job that was replayed for an id, in a queue with dedupUntil=completed.
 -- In a queue with dedup_until_completed, the jobs that were replayed for an id. Such a job need not be the

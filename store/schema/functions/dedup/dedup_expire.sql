@@ -5,7 +5,7 @@
 --   upto  where to continue in it, or null. Passing that back in p_queues and p_from skips the dead
 --         rows, and any that were locked
 --
--- Locks: the rows, skipped if locked. Indexes: queues_pkey, dedup_index_pkey, dedup_index_expiry.
+-- Locks: the rows, skipped if locked. Indexes: queues_pkey, dedup_index_pkey, dedup_index_age.
 CREATE FUNCTION dedup_expire(p_after bigint, p_queues bigint[], p_from timestamptz[], p_keep integer, p_rows integer)
 RETURNS TABLE (queue bigint, more boolean, upto timestamptz)
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER

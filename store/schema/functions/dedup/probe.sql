@@ -7,7 +7,7 @@
 --   - An id that occurs again in the segment is reported at its later positions, with the offset that its first position
 --     would get (p_next + position - 1) and a zero message id.
 --
--- Locks: none; an append holds the partition. Indexes: log_runs_pkey, log_txns_ids and those of runs_probe and rows_probe.
+-- Locks: none; an append holds the partition. Indexes: log_runs_pkey, log_txns_id_bases and those of runs_probe and rows_probe.
 CREATE FUNCTION probe(
     p_partition    bigint,
     p_from         bigint,
@@ -52,7 +52,7 @@ BEGIN
     -- A client may send a generated id as its own. It matches if it is in a row's id range, and that offset has no hash.
     SELECT u.i, t.base_offset + (u.lo - t.id_lo), u.hi, u.lo
       FROM unnest(p_uid_segment, p_uid_index, p_uid_hi, p_uid_lo) u(seg, i, hi, lo)
-      JOIN log_txns t ON t.partition_id = p_partition AND t.id_hi = u.hi
+     CROSS JOIN LATERAL (SELECT x.* FROM log_txns x WHERE x.id_hi = u.hi AND x.partition_id + 0 = p_partition OFFSET 0) t
      WHERE u.seg = p_segment AND p_hashes[u.i] <> c_nil
        AND u.lo BETWEEN t.id_lo AND t.id_lo + (t.end_offset - t.base_offset)
        AND t.created_at >= p_since

@@ -40,6 +40,7 @@ BEGIN
           FROM (SELECT unnest(t.hashes) AS h, unnest(t.ttls) AS ttl, generate_series(t.base_offset, t.base_offset + cardinality(t.hashes) - 1) AS off,
                        t.base_offset, t.id_hi, t.id_lo, t.created_at
                   FROM log_txns t WHERE t.partition_id = p_partition AND t.end_offset = ANY (v_rows)
+                   AND t.end_offset > p_above  -- PostgreSQL may apply ANY only as a filter
                 OFFSET 0) x
           JOIN unnest(p_hashes) WITH ORDINALITY m(h, i) ON m.h = x.h AND m.h <> c_nil
          WHERE x.ttl IS NULL OR x.ttl = 0 OR x.created_at > p_now - x.ttl * interval '1 millisecond';

@@ -34,7 +34,7 @@ AS $$
                                        WHERE r.partition_id = p_partition AND r.last_offset = ANY (p_replaced)
                                          AND r.level = p_level - 1);
     DELETE FROM log_run_blocks d
-     WHERE d.partition_id = p_partition AND d.last_offset = ANY (p_replaced)
+     WHERE d.partition_id = p_partition AND d.last_offset = ANY (p_replaced) AND d.last_offset >= (SELECT min(r) FROM unnest(p_replaced) r)
        AND NOT EXISTS (SELECT FROM log_runs r
                         WHERE r.partition_id = p_partition AND r.last_offset = ANY (p_replaced));
     INSERT INTO log_run_blocks (partition_id, last_offset, block, entries)

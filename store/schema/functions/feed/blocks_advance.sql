@@ -31,7 +31,7 @@ BEGIN
                          (SELECT string_agg(b.group_name || ' ' || (SELECT v.version FROM basis_version(q.id, b.group_name) v), ' ' ORDER BY b.group_name)
                             FROM subscriptions b WHERE b.queue_id = q.id))),
            (SELECT (c.partitions + c_size - 1) / c_size FROM partition_count(p_queue) c)
-      INTO v_basis, v_end FROM queues q WHERE q.id = p_queue AND q.deleted_at IS NULL;
+      INTO v_basis, v_end FROM queues q WHERE q.id = p_queue AND (q.deleted_at IS NULL) IS TRUE;
     IF COALESCE(v_end, 0) <= c_first THEN
         RETURN false;
     END IF;

@@ -44,7 +44,7 @@ BEGIN
         RETURN v_result;
     END IF;
     SELECT x.* INTO b FROM subscriptions x WHERE x.queue_id = p_queue AND x.group_name = p_group FOR UPDATE;
-    SELECT x.fixed, x.unordered, x.key_order, x.max_deliveries INTO q FROM queues x WHERE x.id = p_queue AND x.deleted_at IS NULL;
+    SELECT x.fixed, x.unordered, x.key_order, x.max_deliveries INTO q FROM queues x WHERE x.id = p_queue AND (x.deleted_at IS NULL) IS TRUE;
     v_verdict := CASE
         WHEN b.kind IS NULL OR q.fixed IS NULL THEN 'unknown'
         WHEN b.kind = 'share' THEN 'kafka'

@@ -24,7 +24,7 @@ BEGIN
         INSERT INTO share_groups VALUES (p_group);
     END IF;
     INSERT INTO subscriptions (queue_id, group_name, created_at, kind)
-    SELECT q.id, p_group, '-infinity', 'share' FROM queues q WHERE q.id = p_queue AND q.deleted_at IS NULL
+    SELECT q.id, p_group, '-infinity', 'share' FROM queues q WHERE q.id = p_queue AND (q.deleted_at IS NULL) IS TRUE
     ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         RETURN true;

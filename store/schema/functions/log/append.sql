@@ -27,7 +27,7 @@
 --
 -- Locks: partitions in ascending id, in a statement of their own. A read in the same
 -- statement would miss what the previous lock holder committed. Then those of append_claim.
--- Indexes: log_partitions_pkey, queues_pkey, log_txns_pkey, producers_pkey, transaction_waits_pkey.
+-- Indexes: log_partitions_pkey, queues_pkey, log_txns_pkey, log_txns_id_bases, producers_pkey, transaction_waits_pkey.
 CREATE FUNCTION append(
     p_epoch        integer,    -- the leader epoch
     p_wait         boolean,    -- false: skip locked partitions, and wait only briefly for ids
@@ -229,7 +229,7 @@ BEGIN
                 SELECT t.base_offset, t.end_offset, t.created_at, t.part_verdicts, t.part_offsets
                   INTO base_offset, end_offset, created_at, part_verdicts, part_offsets
                   FROM log_txns t
-                 WHERE t.partition_id = v_pid AND t.end_offset >= p_known[s]
+                 WHERE t.partition_id + 0 = v_pid AND t.end_offset >= p_known[s]
                    AND t.id_hi = p_id_hi[s] AND t.id_lo = p_id_lo[s]
                  ORDER BY t.end_offset LIMIT 1;
                 IF FOUND THEN

@@ -17,7 +17,7 @@
 -- The function sets no search_path, for the reason given in append_one.
 --
 -- Locks: those of append_shifts. Then partitions in ascending id, skipped if locked, in a statement of their own.
--- Indexes: log_partitions_pkey, queues_pkey, log_txns_pkey, log_txns_ids, producers_pkey,
+-- Indexes: log_partitions_pkey, queues_pkey, log_txns_pkey, log_txns_id_bases, producers_pkey,
 -- transactional_ids_pkey, transaction_partitions_pkey, transaction_waits_pkey.
 CREATE FUNCTION append_fast(
     p_epoch        integer,
@@ -130,7 +130,7 @@ BEGIN
     IF p_uid_hi IS NOT NULL THEN
         v_refused := v_refused || ARRAY(
             SELECT u.segment FROM unnest(p_uid_segment, p_uid_hi) u(segment, hi)
-             CROSS JOIN LATERAL (SELECT FROM log_txns x WHERE x.partition_id = p_partition[u.segment] AND x.id_hi = u.hi LIMIT 1) t);
+             CROSS JOIN LATERAL (SELECT FROM log_txns x WHERE x.id_hi = u.hi AND x.partition_id + 0 = p_partition[u.segment] LIMIT 1) t);
     END IF;
 
     WITH s AS MATERIALIZED (

@@ -43,7 +43,7 @@ BEGIN
              AND p_source IN ('', q.dedup_source) AND p_count IN (0, q.partitions)
              AND NOT (q.dedup_queue_wide AND p_window > 0 AND p_hashes <> '{}')) IS TRUE;
     IF p_uid_hi IS NOT NULL AND FOUND THEN
-        PERFORM WHERE NOT EXISTS (SELECT FROM log_txns x WHERE x.partition_id = p_partition AND x.id_hi = ANY (p_uid_hi));
+        PERFORM WHERE NOT EXISTS (SELECT FROM log_txns x WHERE x.id_hi = ANY (p_uid_hi) AND x.partition_id + 0 = p_partition);
     END IF;
     IF p_pid IS NOT NULL AND FOUND THEN
         v_shift := cardinality(p_first_seqs) - 4;  -- so that the last five batches stay

@@ -77,8 +77,9 @@ CREATE TABLE log_txns (
 ) WITH (toast.autovacuum_vacuum_insert_threshold=-1);
 ALTER TABLE log_txns ALTER hashes SET STORAGE EXTERNAL;
 CREATE INDEX log_txns_feed ON log_txns (queue_id, xact) WHERE queue_id IS NOT NULL;
--- A minted id names its row: the clock in its first half makes this index grow at its end.
-CREATE INDEX log_txns_ids ON log_txns (partition_id, id_hi);
+-- A generated id names its row. The clock in its first half makes this index grow at its end. A lookup
+-- writes the partition as partition_id + 0, which the primary key cannot serve.
+CREATE INDEX log_txns_id_bases ON log_txns (id_hi, (partition_id + 0));
 CREATE TRIGGER delete_aborted_ids AFTER DELETE ON log_txns
     FOR EACH ROW WHEN (old.last_abort = old.end_offset)
     EXECUTE FUNCTION delete_aborted_ids();

@@ -19,7 +19,7 @@ DECLARE
     v_ids     bigint[];
     v_version bigint;
 BEGIN
-    SELECT q.* INTO v_queue FROM queues q WHERE q.id = p_queue AND q.deleted_at IS NULL FOR NO KEY UPDATE;
+    SELECT q.* INTO v_queue FROM queues q WHERE q.id = p_queue AND (q.deleted_at IS NULL) IS TRUE FOR NO KEY UPDATE;
     IF NOT FOUND THEN
         RETURN 'unknown';
     END IF;

@@ -15,7 +15,7 @@ DECLARE
     v_ends     bigint[];
     v_version  bigint;
 BEGIN
-    SELECT q.* INTO v_queue FROM queues q WHERE q.id = p_queue AND q.deleted_at IS NULL FOR NO KEY UPDATE;
+    SELECT q.* INTO v_queue FROM queues q WHERE q.id = p_queue AND (q.deleted_at IS NULL) IS TRUE FOR NO KEY UPDATE;
     verdict := CASE WHEN FOUND AND EXISTS (SELECT FROM mirrors m WHERE m.queue_id = p_queue) THEN 'ok' ELSE 'unknown' END;
     IF verdict <> 'ok' OR NOT v_queue.mirrored THEN
         RETURN;

@@ -72,6 +72,7 @@ BEGIN
         ON CONFLICT DO NOTHING;
     UPDATE job_receipts x SET holder = v_holders[array_position(v_ended, x.record_offset)]
      WHERE x.partition_id = p_partition AND x.group_name = p_group AND x.record_offset = ANY (v_ended)
+       AND x.record_offset BETWEEN (SELECT min(o) FROM unnest(v_ended) o) AND (SELECT max(o) FROM unnest(v_ended) o)  -- ANY may only filter
        AND x.generation = (SELECT g.generation FROM job_generation(p_partition, p_group, x.record_offset) g);
     v_letters := ARRAY(SELECT l.id FROM unnest(v_offsets) o
                         CROSS JOIN LATERAL (SELECT x.* FROM dead_letters x WHERE x.partition_id = p_partition AND x.record_offset BETWEEN o AND o
@@ -81,7 +82,9 @@ BEGIN
         PERFORM dead_letters_delete(gen_random_uuid(), v_letters);
     END IF;
     DELETE FROM job_outcomes o WHERE o.ctid = ANY (ARRAY(
-        SELECT x.ctid FROM job_outcomes x WHERE x.partition_id = p_partition AND x.record_offset = ANY (v_offsets) AND x.group_name = p_group FOR UPDATE SKIP LOCKED));
+        SELECT j.ctid FROM unnest(v_offsets) u(off)
+         CROSS JOIN LATERAL (SELECT x.ctid FROM job_outcomes x WHERE x.partition_id = p_partition AND x.record_offset = u.off AND x.group_name = p_group
+                                FOR UPDATE SKIP LOCKED) j));
     RETURN cardinality(v_ended) + cardinality(v_letters);
 END
 $$;
