@@ -140,7 +140,7 @@ func (l *lab) compareJava(ctx context.Context, clients *jvm, load javaLoad, side
 	}
 	for range l.rounds {
 		for _, s := range order {
-			sample, err := s.round(ctx, clients, load, javaRound)
+			sample, err := s.round(ctx, clients, load, l.round(javaRound))
 			if err != nil {
 				return err
 			}

@@ -24,8 +24,19 @@ type options struct {
 	rounds            int
 	snapshotJobs      int64
 	duration, warmUp  time.Duration
-	write             bool
+	write, short      bool
 	settings          map[string]string // of PostgreSQL, besides those of the embedded server
+}
+
+// shortRound still has jobs at the lowest rate. It misses periodic work, so it is only for a first look.
+const shortRound = 3 * time.Second
+
+// round returns the length of a round that -duration does not set.
+func (o options) round(usual time.Duration) time.Duration {
+	if o.short {
+		return shortRound
+	}
+	return usual
 }
 
 func main() {
@@ -52,6 +63,7 @@ func parseOptions(args []string) (o options, err error) {
 	flags.DurationVar(&o.duration, "duration", time.Second, "measured time of a round, except in the tables jobs, snapshot, java, workers, complete and application")
 	flags.Int64Var(&o.snapshotJobs, "snapshot-jobs", 100_000, "jobs that run beside the snapshot before it is measured")
 	flags.DurationVar(&o.warmUp, "warm-up", 15*time.Second, "load on Kafka before its first comparison of each kind")
+	flags.BoolVar(&o.short, "short", false, "shorten the rounds of the tables jobs and java to "+shortRound.String())
 	flags.BoolVar(&o.write, "write", false, "also write the tables and the chart to docs")
 	if err := flags.Parse(args); err != nil {
 		return o, err
@@ -72,8 +84,8 @@ func parseOptions(args []string) (o options, err error) {
 		return o, fmt.Errorf("-rounds is %d, must be 1 to %d", o.rounds, bench.RoundsMax)
 	case o.duration < lightTurn || o.duration > bench.DurationMax || o.warmUp < 0 || o.warmUp > bench.DurationMax:
 		return o, fmt.Errorf("-duration must be %s to %s, and -warm-up at most as long", lightTurn, bench.DurationMax)
-	case o.write && (o.base != "" || *rows != ""):
-		return o, errors.New("-write needs whole tables with their own peers; remove -base and -rows")
+	case o.write && (o.base != "" || *rows != "" || o.short):
+		return o, errors.New("-write needs whole tables with their own peers and rounds; remove -base, -rows and -short")
 	}
 	return o, errors.Join(errs[:]...)
 }

@@ -71,7 +71,7 @@ func (l *lab) compareJobs(ctx context.Context, sides []*jobSide, rate int) (err 
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
-	return l.takeTurns(ctx, sides, atRate(rate), jobRound)
+	return l.takeTurns(ctx, sides, atRate(rate), l.round(jobRound))
 }
 
 func atRate(rate int) jobLoad {
