@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/riverqueue/river"
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
@@ -64,6 +65,7 @@ type queenJobs struct {
 	order                  string // of the group; "none" by default
 	separateAcks, goWorker bool
 	fromSQL                bool // push with queen.push
+	inTransaction          bool // with fromSQL, push between the application's BEGIN and COMMIT
 }
 
 func (o queenJobs) start(ctx context.Context, l *lab, t target, handle jobHandler) (pushJob, error) {
@@ -87,7 +89,7 @@ func (o queenJobs) start(ctx context.Context, l *lab, t target, handle jobHandle
 		l.keepRunning(ctx, waitingWorkers, func(ctx context.Context) error { return o.work(ctx, broker, queue, handle) })
 	}
 	if o.fromSQL {
-		return sqlPush(ctx, l, t, queue)
+		return o.sqlPush(ctx, l, t, queue)
 	}
 	return func(ctx context.Context, payload []byte) error {
 		key := ""
@@ -123,7 +125,7 @@ func (o queenJobs) work(ctx context.Context, broker *client.Client, queue string
 	}
 }
 
-func sqlPush(ctx context.Context, l *lab, t target, queue string) (pushJob, error) {
+func (o queenJobs) sqlPush(ctx context.Context, l *lab, t target, queue string) (pushJob, error) {
 	pool, err := pgxpool.New(ctx, t.database)
 	if err != nil {
 		return nil, err
@@ -132,40 +134,59 @@ func sqlPush(ctx context.Context, l *lab, t target, queue string) (pushJob, erro
 		pool.Close()
 		return nil
 	})
+	const push = "SELECT queen.push($1, $2::jsonb, transaction_id => $3)"
 	return func(ctx context.Context, payload []byte) error {
-		_, err := pool.Exec(ctx, "SELECT queen.push($1, $2::jsonb, transaction_id => $3)", queue, string(payload), uuid.NewString())
-		return err
+		args := []any{queue, string(payload), uuid.NewString()}
+		if !o.inTransaction {
+			_, err := pool.Exec(ctx, push, args...)
+			return err
+		}
+		return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
+			_, err := tx.Exec(ctx, push, args...)
+			return err
+		})
 	}, nil
 }
 
-// riverJobs is River with a fetch cooldown, or with its default one for 0.
-func riverJobs(cooldown time.Duration, maxWorkers int) jobSystem {
-	return func(ctx context.Context, l *lab, t target, handle jobHandler) (pushJob, error) {
-		q := &riverQueue{url: t.database}
-		l.onClose(func() error { return q.Close(context.WithoutCancel(ctx)) })
-		if err := q.Prepare(ctx); err != nil {
-			return nil, err
-		}
-		workers := river.NewWorkers()
-		river.AddWorker(workers, river.WorkFunc(func(_ context.Context, j *river.Job[job]) error {
-			if err := handle(j.Args.Payload); err != nil {
-				return river.JobSnooze(retryWait)
-			}
-			return nil
-		}))
-		c, err := river.NewClient(riverpgxv5.New(q.pool), &river.Config{
-			Workers: workers, Queues: map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: maxWorkers}},
-			FetchCooldown: cooldown, Logger: slog.New(slog.DiscardHandler),
-		})
-		if err != nil {
-			return nil, err
-		}
-		l.onClose(func() error { return c.Stop(context.WithoutCancel(ctx)) })
-		return func(ctx context.Context, payload []byte) error {
-			_, err := c.Insert(ctx, job{ID: uuid.New(), Payload: payload}, nil)
-			return err
-		}, c.Start(ctx)
+// riverJobs is a River client that inserts jobs and works them.
+type riverJobs struct {
+	cooldown      time.Duration // between fetches; 0 for River's default
+	workers       int
+	inTransaction bool // insert between the application's BEGIN and COMMIT
+}
+
+func (o riverJobs) start(ctx context.Context, l *lab, t target, handle jobHandler) (pushJob, error) {
+	q := &riverQueue{url: t.database}
+	l.onClose(func() error { return q.Close(context.WithoutCancel(ctx)) })
+	if err := q.Prepare(ctx); err != nil {
+		return nil, err
 	}
+	workers := river.NewWorkers()
+	river.AddWorker(workers, river.WorkFunc(func(_ context.Context, j *river.Job[job]) error {
+		if err := handle(j.Args.Payload); err != nil {
+			return river.JobSnooze(retryWait)
+		}
+		return nil
+	}))
+	c, err := river.NewClient(riverpgxv5.New(q.pool), &river.Config{
+		Workers: workers, Queues: map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: o.workers}},
+		FetchCooldown: o.cooldown, Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		return nil, err
+	}
+	l.onClose(func() error { return c.Stop(context.WithoutCancel(ctx)) })
+	return func(ctx context.Context, payload []byte) error {
+		args := job{ID: uuid.New(), Payload: payload}
+		if !o.inTransaction {
+			_, err := c.Insert(ctx, args, nil)
+			return err
+		}
+		return pgx.BeginFunc(ctx, q.pool, func(tx pgx.Tx) error {
+			_, err := c.InsertTx(ctx, tx, args, nil)
+			return err
+		})
+	}, c.Start(ctx)
 }
 
 // offsetCommits is a Kafka group whose "job" is the commit of its next offset in one partition.

@@ -29,7 +29,7 @@ func longTransaction(ctx context.Context, l *lab) (figures []figure, _ error) {
 		{name: "Ordered group, one partition", system: queenJobs{order: "partition"}.start, binary: l.queen},
 		{name: "Job queue, pushed from SQL", system: queenJobs{fromSQL: true}.start, binary: l.queen},
 		{name: "Kafka offset commits, one partition", system: offsetCommits, binary: l.queen},
-		{name: "River, 1 % waiting for a retry", system: riverJobs(time.Millisecond, waitingWorkers), failEvery: 100},
+		{name: "River, 1 % waiting for a retry", system: riverJobs{cooldown: time.Millisecond, workers: waitingWorkers}.start, failEvery: 100},
 	} {
 		if !l.rows.MatchString(load.name) {
 			continue

@@ -26,8 +26,8 @@ func ordinaryJobs(ctx context.Context, l *lab) (figures []figure, _ error) {
 			return &jobSide{name: name(side), system: jobs.start, binary: l.queen, threeBrokers: threeBrokers}
 		}
 		sides := []*jobSide{
-			{name: name("River, cooldown of 1 ms"), system: riverJobs(time.Millisecond, waitingWorkers)},
-			{name: name("River, defaults"), system: riverJobs(0, riverWorkers)},
+			{name: name("River, cooldown of 1 ms"), system: riverJobs{cooldown: time.Millisecond, workers: waitingWorkers}.start},
+			{name: name("River, defaults"), system: riverJobs{workers: riverWorkers}.start},
 			queen("Queen, carried acks", queenJobs{}, false),
 			queen("Queen, separate acks", queenJobs{separateAcks: true}, false),
 			queen("Queen, Go worker", queenJobs{goWorker: true}, false),
@@ -36,15 +36,43 @@ func ordinaryJobs(ctx context.Context, l *lab) (figures []figure, _ error) {
 			sides = append(sides, queen("Queen, `order=key`", queenJobs{order: "key"}, false),
 				queen("Queen, ordered group", queenJobs{order: "partition"}, false), queen("Queen, three brokers", queenJobs{}, true))
 		}
-		sides = slices.DeleteFunc(sides, func(s *jobSide) bool { return !l.rows.MatchString(s.name) })
-		for _, group := range l.jobGroups(sides) {
-			if err := l.compareJobs(ctx, group, rate); err != nil {
-				return figures, err
-			}
-			figures = append(figures, figure{"**" + group[0].name + "**", group[0].cells(nil)})
-			for _, s := range group[1:] {
-				figures = append(figures, figure{s.name, s.cells(group[0])})
-			}
+		measured, err := l.jobFigures(ctx, sides, rate)
+		figures = append(figures, measured...)
+		if err != nil {
+			return figures, err
+		}
+	}
+	measured, err := jobsFromSQL(ctx, l)
+	return append(figures, measured...), err
+}
+
+// jobsFromSQL measures jobs that an application adds in its own transactions.
+func jobsFromSQL(ctx context.Context, l *lab) (figures []figure, _ error) {
+	river := riverJobs{cooldown: time.Millisecond, workers: waitingWorkers, inTransaction: true}
+	queen := queenJobs{goWorker: true, fromSQL: true, inTransaction: true}
+	for _, rate := range []int{1, 100} {
+		measured, err := l.jobFigures(ctx, []*jobSide{
+			{name: fmt.Sprintf("From SQL, %d/s: River, cooldown of 1 ms", rate), system: river.start},
+			{name: fmt.Sprintf("From SQL, %d/s: Queen, Go worker", rate), system: queen.start, binary: l.queen},
+		}, rate)
+		figures = append(figures, measured...)
+		if err != nil {
+			return figures, err
+		}
+	}
+	return figures, nil
+}
+
+// jobFigures measures the sides that -rows selects. Their ratios are to the first of a group.
+func (l *lab) jobFigures(ctx context.Context, sides []*jobSide, rate int) (figures []figure, _ error) {
+	sides = slices.DeleteFunc(sides, func(s *jobSide) bool { return !l.rows.MatchString(s.name) })
+	for _, group := range l.jobGroups(sides) {
+		if err := l.compareJobs(ctx, group, rate); err != nil {
+			return figures, err
+		}
+		figures = append(figures, figure{"**" + group[0].name + "**", group[0].cells(nil)})
+		for _, s := range group[1:] {
+			figures = append(figures, figure{s.name, s.cells(group[0])})
 		}
 	}
 	return figures, nil
