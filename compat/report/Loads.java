@@ -29,7 +29,8 @@ import org.apache.kafka.common.serialization.LongSerializer;
  * starts with "ok". It exits at the end of its input, or at the first failure.
  *
  * <pre>
- * open NAME BOOTSTRAP KIND TOPICS PARTITIONS [CONFIG=VALUE]   creates the topics NAME-0, NAME-1, ... and joins the groups
+ * open NAME BOOTSTRAP KIND TOPICS PARTITIONS [CONFIG=VALUE]...   creates the topics NAME-0, NAME-1, ... and joins the groups;
+ *                             a CONFIG is the topics', or the producers' if it starts with "producer."
  * start NAME
  * measure NAME MILLISECONDS   responds with acknowledged records a second, and the end-to-end p50 and p99 in ms
  * stop NAME                   checks that each group has received every record; consumers then only send heartbeats
@@ -39,6 +40,7 @@ import org.apache.kafka.common.serialization.LongSerializer;
 public final class Loads {
     enum Kind { IDLE, STEADY, SINGLE, BULK }
 
+    static final String PRODUCER_PREFIX = "producer.";
     static final int GROUPS = 3;
     static final int STEADY_PRODUCERS = 10;
     static final int STEADY_TOPICS = 20;
@@ -51,12 +53,12 @@ public final class Loads {
         Map<String, Load> loads = new HashMap<>();
         Scanner input = new Scanner(System.in);
         while (input.hasNextLine()) {
-            String[] words = input.nextLine().split("[ =]");
+            String[] words = input.nextLine().split("[ =]+");
             String name = words[1];
             String result = "";
             switch (words[0]) {
                 case "open" -> loads.put(name, new Load(name, words[2], Kind.valueOf(words[3]), Integer.parseInt(words[4]),
-                    Integer.parseInt(words[5]), words.length > 6 ? Map.of(words[6], words[7]) : Map.of()));
+                    Integer.parseInt(words[5]), List.of(words).subList(6, words.length)));
                 case "start" -> loads.get(name).start();
                 case "measure" -> result = loads.get(name).measure(Long.parseLong(words[2]));
                 case "stop" -> loads.get(name).stop();
@@ -102,6 +104,7 @@ public final class Loads {
     static final class Load {
         final Kind kind;
         final Map<String, Object> config;
+        final Map<String, Object> producerConfig;
         final List<String> topics;
         final List<byte[]> values;
         final List<KafkaProducer<Long, byte[]>> producers = new ArrayList<>();
@@ -112,9 +115,18 @@ public final class Loads {
         LongStream.Builder latencies = LongStream.builder(); // guarded by this
         volatile boolean running;
 
-        Load(String name, String bootstrap, Kind kind, int topicCount, int partitions, Map<String, String> topicConfig) throws Exception {
+        Load(String name, String bootstrap, Kind kind, int topicCount, int partitions, List<String> settings) throws Exception {
             this.kind = kind;
             config = Map.of("bootstrap.servers", bootstrap);
+            producerConfig = new HashMap<>(config);
+            Map<String, String> topicConfig = new HashMap<>();
+            for (int i = 0; i < settings.size(); i += 2) {
+                if (settings.get(i).startsWith(PRODUCER_PREFIX)) {
+                    producerConfig.put(settings.get(i).substring(PRODUCER_PREFIX.length()), settings.get(i + 1));
+                } else {
+                    topicConfig.put(settings.get(i), settings.get(i + 1));
+                }
+            }
             topics = IntStream.range(0, topicCount).mapToObj(i -> name + "-" + i).toList();
             values = jsonValues(kind == Kind.BULK ? 1024 : 300);
             try (Admin admin = Admin.create(config)) {
@@ -136,7 +148,7 @@ public final class Loads {
         }
 
         KafkaProducer<Long, byte[]> newProducer() {
-            return new KafkaProducer<>(config, new LongSerializer(), new ByteArraySerializer());
+            return new KafkaProducer<>(producerConfig, new LongSerializer(), new ByteArraySerializer());
         }
 
         void start() {

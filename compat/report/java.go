@@ -38,6 +38,7 @@ type javaLoad struct {
 	topics, partitions int
 	threeBrokers       bool
 	roundTrip          time.Duration // added to PostgreSQL's
+	producerConfig     string        // for all sides, as producer.NAME=VALUE
 }
 
 func (load javaLoad) paced() bool { return load.kind == javaIdle || load.kind == javaSteady }
@@ -48,6 +49,10 @@ func javaLoads() []javaLoad {
 		{name: "One record at a time", kind: javaSingle, topics: 1, partitions: 1},
 		{name: "Bulk, 1 partition, PostgreSQL nearby", kind: javaBulk, topics: 1, partitions: 1},
 		{name: "Bulk, 1 partition, PostgreSQL 2 ms away", kind: javaBulk, topics: 1, partitions: 1, roundTrip: 2 * time.Millisecond},
+		{
+			name: "Bulk, 1 partition, PostgreSQL 2 ms away, `batch.size=262144`", kind: javaBulk, topics: 1, partitions: 1,
+			roundTrip: 2 * time.Millisecond, producerConfig: "producer.batch.size=262144",
+		},
 		{name: "Bulk, 12 partitions", kind: javaBulk, topics: 1, partitions: 12},
 		{name: "Steady, one broker", kind: javaSteady, topics: steadyTopics, partitions: steadyPartitions},
 		{name: "Steady, three brokers", kind: javaSteady, topics: steadyTopics, partitions: steadyPartitions, threeBrokers: true},
@@ -118,7 +123,7 @@ func (l *lab) compareJava(ctx context.Context, clients *jvm, load javaLoad, side
 		if err := s.start(ctx, l, load); err != nil {
 			return err
 		}
-		if _, err := clients.call("open", s.id, s.kafka, load.kind, load.topics, load.partitions, s.topicConfig); err != nil {
+		if _, err := clients.call("open", s.id, s.kafka, load.kind, load.topics, load.partitions, s.topicConfig, load.producerConfig); err != nil {
 			return err
 		}
 		l.onClose(func() error {
