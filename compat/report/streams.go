@@ -44,8 +44,11 @@ func (s stream) side(l *lab, t target, clients int, linger time.Duration) *bench
 	}
 }
 
-// linger is franz-go's default.
-const linger = 10 * time.Millisecond
+// These are franz-go's defaults.
+const (
+	linger             = 10 * time.Millisecond
+	defaultCompression = "snappy"
+)
 
 func produce(s stream) load {
 	return func(l *lab, t target) bench.Side { return s.side(l, t, 4, linger) }

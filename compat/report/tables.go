@@ -58,6 +58,8 @@ func againstKafka() (all []comparison) {
 	for _, s := range []stream{
 		{kind: bench.JSON, size: 1024, partitions: 1},
 		{kind: bench.JSON, size: 1024, partitions: 100},
+		{kind: bench.JSON, size: 1024, partitions: 1, compression: defaultCompression},
+		{kind: bench.JSON, size: 1024, partitions: 100, compression: defaultCompression},
 		{kind: bench.JSON, size: 100, partitions: 100, compression: "lz4"},
 		{kind: bench.Random, size: 1024, partitions: 12},
 	} {

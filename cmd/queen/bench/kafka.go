@@ -33,7 +33,7 @@ type Kafka struct {
 	Brokers     []string
 	Topic       string
 	Partitions  int
-	Compression string // none, lz4 or zstd
+	Compression string // none, snappy, lz4 or zstd
 	Idempotent  bool
 	Linger      time.Duration // how long a client waits for a batch to grow
 	Connections int           // clients, each with its own
@@ -122,6 +122,8 @@ func (k *Kafka) producing() []kgo.Opt {
 		opts = append(opts, kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(inFlight))
 	}
 	switch k.Compression {
+	case "snappy":
+		return append(opts, kgo.ProducerBatchCompression(kgo.SnappyCompression()))
 	case "lz4":
 		return append(opts, kgo.ProducerBatchCompression(kgo.Lz4Compression()))
 	case "zstd":
