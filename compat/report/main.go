@@ -144,6 +144,9 @@ func (l *lab) measure(ctx context.Context, t table) (rows []row, figures []figur
 			continue
 		}
 		if l.base != "" {
+			if len(rows) > 0 && rows[len(rows)-1].name == c.name {
+				continue // the same load, listed again for another peer
+			}
 			c = l.againstBase(c)
 		}
 		slog.Info("measuring", "table", t.name, "load", c.name, "against", c.against.name)
