@@ -14,6 +14,7 @@ singles              The same, for records written one at a time                
 jobs                 The cost and delay of single jobs at fixed rates, against River   AGAINST=COMMIT compares with that instead; ARGS='-rows ^100/s'
 river                Single pushes, pops and commits, against River and Kafka          AGAINST=COMMIT compares with that instead; ARGS='-rows workers'
 java                 Default Java clients: rate, latency, WAL and CPU, against Kafka   AGAINST=COMMIT compares with that instead; ARGS='-rows Idle'
+jetstream            Pushes with ids, against NATS JetStream                           AGAINST=COMMIT compares with that instead; ARGS='-rows resent'
 brokers              Three brokers against one                                         ARGS='-rows Ordered'
 report               All figures of docs/performance.md, and writes its tables         ARGS='-tables small'; NISSHI=1 builds that peer first
 go                   A package's Go benchmarks                                         PKG=./dedup BENCH=Append; AGAINST=COMMIT COUNT=10 compares
@@ -90,9 +91,13 @@ singles) with_kafka cmd/queen/bench/singles.sh ;;
 jobs) report -tables '^jobs$' "$@" ;;
 river) report -tables '^small$' "$@" ;;
 java) report -tables '^java$' "$@" ;;
+jetstream)
+	.ci/need nats-server
+	report -tables '^jetstream$' "$@"
+	;;
 brokers) report -tables '^brokers$' -rounds 6 "$@" ;;
 report)
-	.ci/need kcat openssl venv npm nodejs
+	.ci/need kcat openssl venv npm nodejs nats-server
 	# nisshi needs cargo with Rust 1.96 or newer.
 	[ -z "${NISSHI:-}" ] || cargo install nisshi --version 0.8.1 --locked --no-default-features --features postgres --root bin/nisshi
 	report -write "$@"

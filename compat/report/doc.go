@@ -1,6 +1,6 @@
 // Command report measures the figures of docs/performance.md. Run it with `make bench NAME=report`, or
 // print only the small operations with `make bench NAME=river`. It is a module of its own, so that
-// Queen does not depend on River.
+// Queen does not depend on River or NATS.
 //
 // A table lists comparisons, each of a load on Queen and on a peer in alternating rounds. The loads
 // and the statistics are those of `queen bench`.
@@ -33,6 +33,7 @@
 //	lab.go         starting and stopping the servers
 //	own_server.go  a side with a PostgreSQL server of its own
 //	dedup.go       the loads of the table on deduplication
+//	jetstream.go   deduplication in NATS JetStream
 //	delay.go       a proxy that lengthens the database's round trip
 //	cpu.go         the CPU time of brokers and PostgreSQL
 //	memory.go      a process's peak memory

@@ -137,6 +137,7 @@ func (l *lab) newDatabase(ctx context.Context, delayed bool) (string, error) {
 // target is a running server. Fields that it has no use for are empty.
 type target struct {
 	kafka, http string            // host:port
+	nats        string            // URL
 	database    string            // URL
 	brokers     []*broker.Process // the first has the addresses above
 	config      broker.Config     // of each broker, apart from its directory

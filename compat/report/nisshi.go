@@ -49,22 +49,27 @@ func startNisshi(ctx context.Context, l *lab, delayed bool) (t target, err error
 		"--listener-url", "tcp://"+t.kafka, "--advertised-listener-url", "tcp://"+t.kafka)
 	// Variables and a .env file would change its settings.
 	cmd.Env, cmd.Dir, cmd.Stderr = []string{}, l.dataDir, os.Stderr
+	return t, l.startListening(ctx, cmd, t.kafka)
+}
+
+// startListening runs a peer until the lab's scope ends, and waits until it listens on addr.
+func (l *lab) startListening(ctx context.Context, cmd *exec.Cmd, addr string) error {
 	if err := cmd.Start(); err != nil {
-		return t, err
+		return err
 	}
 	running, exited := context.WithCancelCause(ctx)
 	waited := make(chan struct{})
 	go func() {
 		defer close(waited)
 		_ = cmd.Wait() // the process state tells more
-		exited(fmt.Errorf("nisshi ended with %s", cmd.ProcessState))
+		exited(fmt.Errorf("%s ended with %s", filepath.Base(cmd.Path), cmd.ProcessState))
 	}()
 	l.onClose(func() error {
 		_ = cmd.Process.Kill() // it may have ended
 		<-waited
 		return nil
 	})
-	return t, awaitListener(running, t.kafka)
+	return awaitListener(running, addr)
 }
 
 func freeAddress(ctx context.Context) (string, error) {

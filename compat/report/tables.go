@@ -36,6 +36,7 @@ func tables() []table {
 		{name: "share", comparisons: shareGroups()},
 		{name: "keys", comparisons: keyOrder()},
 		{name: "dedup", comparisons: deduplication(), program: tenMillionIDs},
+		{name: "jetstream", comparisons: againstJetStream(), needs: natsBinary},
 		{name: "postgresql", comparisons: againstPostgreSQL()},
 		{name: "security", comparisons: security()},
 		{name: "merging", program: mergedReads},
