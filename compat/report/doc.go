@@ -17,6 +17,7 @@
 //	jvm.go         running those clients, which are in Loads.java
 //	application.go  pgbench as an application in Queen's database
 //	neighbors.go   the loads on Queen beside that application
+//	commit_rate.go  the commits of an application that calls queen.push
 //	small.go       the loads of single messages, jobs and commits
 //	streams.go     Kafka loads
 //	river.go       River's loads

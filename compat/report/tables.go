@@ -40,7 +40,7 @@ func tables() []table {
 		{name: "postgresql", comparisons: againstPostgreSQL()},
 		{name: "security", comparisons: security()},
 		{name: "merging", program: mergedReads},
-		{name: "outbox", program: outbox},
+		{name: "outbox", comparisons: commitRate(), program: outbox},
 		{name: "complete", comparisons: completingInSQL(), method: "ROUNDS pairs of " + completeRound.String()},
 		{name: "mirror", program: mirroring, method: "ROUNDS pairs"},
 		{name: "failover", program: failovers, method: "ROUNDS of each event"},
