@@ -252,6 +252,7 @@ func (e *Services) start(cfg Config) {
 	e.wg.Go(func() { e.health.Run(e.ctx) })
 	e.wg.Go(func() { e.Reader.Run(e.ctx) })
 	e.wg.Go(func() { e.hints.Run(e.ctx) })
+	e.wg.Go(func() { e.outbox.Listen(e.ctx) })
 	e.wg.Go(func() { e.Leases.Run(e.ctx) })
 	e.wg.Go(func() { e.RecordLocks.Undos.Run(e.ctx) })
 	e.wg.Go(func() { e.LagCounter.Run(e.ctx) })

@@ -149,7 +149,7 @@ type DB struct {
 	longAdmin          *connpool.Lane // part of admin; see long
 	rewrites           rewrites
 	heartbeat          *connpool.Lane // only for the calls that keep this broker in the cluster
-	listen             *connpool.Lane
+	listeners          *connpool.Lane
 
 	headroomDenied atomic.Bool // the role may not count the server's connections
 

@@ -6,19 +6,12 @@ import (
 	"hash/crc32"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-const (
-	// hintQueuesMax keeps a notification below PostgreSQL's limit of 8,000 bytes.
-	hintQueuesMax = 300
-	// listenConnsMin is the smallest pool that can spare a connection for listening.
-	listenConnsMin = 8
-	listenCheck    = time.Second // interval at which the listener asks whether to go on
-	listenPing     = 10          // checks between pings, which find a dead connection
-)
+// hintQueuesMax keeps a notification below PostgreSQL's limit of 8,000 bytes.
+const hintQueuesMax = 300
 
 // hintChannel returns the channel of this installation. Others may share the database.
 func (db *DB) hintChannel() string {
@@ -42,44 +35,12 @@ func (db *DB) SendHint(ctx context.Context, sender string, queues []int64) error
 // were too many. It holds a connection until ctx ends, wanted reports false, the connection fails or the pool
 // cannot spare it. A hint may be lost.
 func (db *DB) ListenForHints(ctx context.Context, self string, wanted func() bool, hint func(queues []int64)) error {
-	const verb = "listen to other brokers"
-	proceed := func() bool { return ctx.Err() == nil && db.pool.Stats().Limit >= listenConnsMin && wanted() }
-	if !proceed() {
-		return nil
-	}
-	held, err := db.listen.Acquire(ctx)
-	if err != nil {
-		return db.acquireError(verb, err)
-	}
-	defer held.Discard()
-	conn := held.Conn()
-	exec := func(sql string) error {
-		ctx, cancel := db.withResponseTimeout(ctx)
-		defer cancel()
-		return conn.PgConn().Exec(ctx, sql).Close()
-	}
-	err = exec("LISTEN " + db.hintChannel())
-	for check := 1; err == nil && proceed() && db.usable(conn); check++ {
-		wait, cancel := context.WithTimeout(ctx, listenCheck)
-		for err == nil {
-			var n *pgconn.Notification
-			n, err = conn.WaitForNotification(wait)
-			if n != nil {
-				readHint(n.Payload, self, hint)
-			}
-		}
-		if wait.Err() != nil && !conn.IsClosed() {
-			err = nil
-		}
-		cancel()
-		if err == nil && check%listenPing == 0 {
-			err = exec(";")
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", verb, err)
-	}
-	return nil
+	return db.listen(ctx, "listen to other brokers", "LISTEN "+db.hintChannel(), wanted, func(l *listener) error {
+		return l.receive(ctx, listenCheck, func(n *pgconn.Notification) bool {
+			readHint(n.Payload, self, hint)
+			return true
+		})
+	})
 }
 
 // readHint passes a payload on unless it is from self. Any role may notify, so it ignores what it cannot read.

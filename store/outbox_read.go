@@ -75,15 +75,17 @@ type OutboxBatch struct {
 	Epoch OutboxEpoch // in which the row ids are valid
 	Rows  []OutboxRow // in publishing order
 	Next  OutboxCursor
+	Used  bool // the outbox has had a row, now or earlier
 }
 
 // ReadOutbox returns the first rows after a cursor. Next is valid even with an error.
 func (db *DB) ReadOutbox(ctx context.Context, q OutboxQuery) (OutboxBatch, error) {
 	var next OutboxCursor
+	var used bool
 	scan := func(row pgx.CollectableRow) (r OutboxRow, err error) {
 		var from, xmax *int64
 		var running []int64
-		err = row.Scan(&r.ID, &r.Queue, &r.Partition, &r.TransactionID, &r.Key, &r.Headers, &r.Payload, &r.TooManyHeaders, &from, &xmax, &running)
+		err = row.Scan(&r.ID, &r.Queue, &r.Partition, &r.TransactionID, &r.Key, &r.Headers, &r.Payload, &r.TooManyHeaders, &from, &xmax, &running, &used)
 		if err == nil && from != nil {
 			next = OutboxCursor{from: *from, xmax: *xmax, running: running}
 		}
@@ -115,7 +117,7 @@ func (db *DB) ReadOutbox(ctx context.Context, q OutboxQuery) (OutboxBatch, error
 	if !next.CaughtUp() {
 		next.span = c.span
 	}
-	return OutboxBatch{Epoch: OutboxEpoch{database: epoch}, Rows: rows[1:], Next: next}, nil
+	return OutboxBatch{Epoch: OutboxEpoch{database: epoch}, Rows: rows[1:], Next: next, Used: used}, nil
 }
 
 // OutboxBacklog counts the messages that were pushed from SQL and are not in the log.

@@ -180,7 +180,7 @@ func TestOutboxPollDoesNotReadDeletedRows(t *testing.T) {
 		})
 		return w.conn.QueryRow(t.Context(), prefix+`EXECUTE poll($1, $2, $3, $4, $5, $6, $7, $8, $9)`, append([]any{pgx.QueryExecModeSimpleProtocol}, args...)...)
 	}
-	err := poll("").Scan(nil, nil, nil, nil, nil, nil, nil, nil, &from, &xmax, &running)
+	err := poll("").Scan(nil, nil, nil, nil, nil, nil, nil, nil, &from, &xmax, &running, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

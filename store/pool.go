@@ -55,7 +55,7 @@ func (db *DB) openPool(ctx context.Context) error {
 	db.appends = db.write.Part()
 	db.bulkRead = db.read.Slow(max(1, cfg.ReadConns-1))
 	db.longAdmin = db.admin.Slow(max(1, cfg.AdminConns-1))
-	db.listen = db.pool.SpareLane(1)
+	db.listeners = db.pool.SpareLane(listenersMax)
 	db.heartbeat = db.pool.UrgentLane(heartbeatConns)
 	ctx, db.stop = context.WithCancel(context.WithoutCancel(ctx))
 	if hosts.dialer != nil && !cfg.noSearch {

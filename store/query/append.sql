@@ -68,7 +68,7 @@ SELECT transaction(
 -- if @only is true, and otherwise those of all other queues.
 -- A row with more than @headers_max headers is marked and has no message, unless @headers_max is null.
 --
--- The first result row has no message and holds the next cursor.
+-- The first result row has no message and holds the next cursor. Its last column says whether the outbox has ever had a row.
 -- Indexes: outbox_pending_xact, outbox_pending_pkey.
 WITH snapshot AS MATERIALIZED (
     SELECT pg_snapshot_xmax(s)::text::bigint AS next_xact, ARRAY(SELECT pg_snapshot_xip(s)::text::bigint) AS running,
@@ -89,14 +89,26 @@ WITH snapshot AS MATERIALIZED (
     WINDOW w AS (ORDER BY id)
 )
 SELECT 0 AS id, '', '', NULL, NULL, NULL, NULL, false,
-       COALESCE((SELECT min(id) FROM candidates WHERE NOT fits), scan_end), next_xact, running
+       COALESCE((SELECT min(id) FROM candidates WHERE NOT fits), scan_end), next_xact, running, pg_sequence_last_value('outbox_pending_id_seq') IS NOT NULL
   FROM snapshot
  UNION ALL
 SELECT id, queue, COALESCE(partition_name, ''), transaction_id, key, CASE WHEN NOT excess THEN headers END, CASE WHEN NOT excess THEN payload END,
-       excess, NULL, NULL, NULL
+       excess, NULL, NULL, NULL, true
   FROM (SELECT o.*, CASE WHEN o.size > @headers_max::integer THEN EXISTS (SELECT jsonb_object_keys(o.headers) OFFSET @headers_max) ELSE false END AS excess
           FROM outbox_pending o WHERE o.id = ANY (ARRAY(SELECT id FROM candidates WHERE fits)) OFFSET 0) m
  ORDER BY id
+
+-- name: outbox_listen
+-- Subscribes the session to the notifications of outbox_notify.
+DO $$ BEGIN EXECUTE format('LISTEN queen_outbox_%s', 'outbox_pending'::regclass::oid); END $$
+
+-- name: outbox_mute
+-- Takes the advisory lock that keeps commits from notifying, for the session. It returns a row if it has. See outbox_notify_due.
+SELECT WHERE pg_try_advisory_lock('outbox_pending'::regclass::oid::integer, 2)
+
+-- name: outbox_unmute
+-- Releases the lock of outbox_mute.
+SELECT pg_advisory_unlock('outbox_pending'::regclass::oid::integer, 2)
 
 -- name: outbox_find
 -- The last of the outbox rows @from to @to that may give queue @queue a message with the id @id: as its own, or through the

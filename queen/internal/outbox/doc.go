@@ -1,5 +1,5 @@
 // Package outbox appends the messages that applications push from SQL. Create a [Service]
-// with [New] and start [Service.Task].
+// with [New] and start [Service.Task] and [Service.Listen].
 //
 // # Guarantees
 //
@@ -11,6 +11,7 @@
 // batch, and each partition's share of a batch is stored atomically.
 //
 // Neither guarantee depends on there being one publisher. Only one broker polls, to save work.
+// Nor do they depend on notifications, which only start a poll early.
 //
 // # Isolation
 //

@@ -13,14 +13,7 @@ import (
 
 const (
 	batchRowsMax = 2000
-
-	pollMin     = 4 * time.Millisecond
-	pollBusyMax = 25 * time.Millisecond
-	pollPerRow  = 150 * time.Microsecond
-	pollIdleMax = 100 * time.Millisecond
-	pollUnused  = 500 * time.Millisecond
-	unusedAfter = time.Hour
-	retryMax    = time.Second
+	retryMax     = time.Second
 
 	// Rows that a restore copies in beside a running broker carry foreign transaction ids, so
 	// only a full scan finds them. Full scans take at most 1/fullScanShare of the time.
@@ -28,37 +21,21 @@ const (
 	fullScanShare = 1000
 )
 
-// pollPause returns the pause after a poll that emptied the outbox. idle is the time since the
-// last row. Heavy load lengthens the pause, because larger batches cost PostgreSQL less.
-//
-// NOTIFY is not used because it would serialize the application's commits, and rules out
-// PREPARE TRANSACTION.
-func pollPause(rows int, idle time.Duration) time.Duration {
-	switch {
-	case rows > 0:
-		return min(pollMin+time.Duration(rows)*pollPerRow, pollBusyMax)
-	case idle > unusedAfter:
-		return pollUnused
-	default:
-		return min(pollMin+idle/20, pollIdleMax)
-	}
-}
-
 // poller is the state of the shared poll.
 type poller struct {
 	*Service
-	shared                store.OutboxQuery // skips the isolated queues
-	pause                 time.Duration
-	lastRow, nextFullScan time.Time
+	shared       store.OutboxQuery // skips the isolated queues
+	pace         pace
+	pause        time.Duration
+	nextFullScan time.Time
 
 	isolated sync.WaitGroup
 	rejoined chan store.OutboxQuery // capacity 1: the position of an isolated queue that has caught up
-	wake     chan struct{}          // capacity 1: follows each send on rejoined
 }
 
 // Task publishes committed rows.
 func (svc *Service) Task() task.Task {
-	p := &poller{Service: svc, pause: pollIdleMax, rejoined: make(chan store.OutboxQuery, 1), wake: make(chan struct{}, 1)}
+	p := &poller{Service: svc, pause: pollIdleMax, rejoined: make(chan store.OutboxQuery, 1)}
 	return task.Task{Name: "outbox", Every: pollIdleMax, Round: p.poll, Pause: func() time.Duration { return p.pause }, Wake: p.wake, Stopped: p.isolated.Wait}
 }
 
@@ -73,7 +50,7 @@ func (p *poller) poll(ctx context.Context) error {
 		p.shared.After = store.OutboxCursor{}
 		return nil
 	}
-	began := time.Now()
+	began, notifications := time.Now(), int(p.notifications.Swap(0))
 	fullScan := p.shared.After.CaughtUp() && began.After(p.nextFullScan)
 	if fullScan {
 		p.shared.After = store.OutboxCursor{}
@@ -98,18 +75,16 @@ func (p *poller) poll(ctx context.Context) error {
 			case p.rejoined <- p.drainIsolated(ctx, q):
 			case <-ctx.Done():
 			}
-			select {
-			case p.wake <- struct{}{}:
-			default:
-			}
+			p.wakePoll()
 		})
 	}
-	if len(read.Rows) > 0 {
-		p.lastRow = time.Now()
-	}
+	now := time.Now()
+	p.pace.observe(now, len(read.Rows), notifications)
+	p.busy.Store(p.pace.busy)
+	p.used.Store(read.Used || p.used.Load())
 	p.pause = 0
 	if read.Next.CaughtUp() {
-		p.pause = pollPause(len(read.Rows), time.Since(p.lastRow))
+		p.pause = p.pace.pause(now, len(read.Rows))
 	}
 	return p.publisher.Fault()
 }

@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -31,12 +32,18 @@ type Service struct {
 	cfg       Config
 	publisher *writer.Publisher
 	published prometheus.Counter
+
+	// The poll and the listener share these.
+	wake          chan struct{} // capacity 1: ends the poll's pause
+	notifications atomic.Int64  // since the last poll
+	used, busy    atomic.Bool   // as in store.OutboxBatch and pace
 }
 
 // New returns a Service. It starts no goroutines.
 func New(cfg Config) *Service {
 	return &Service{
 		cfg:       cfg,
+		wake:      make(chan struct{}, 1),
 		publisher: writer.NewPublisher(cfg.Writer, cfg.Catalog, cfg.CallTimeout),
 		published: promauto.With(cfg.Registry).NewCounter(prometheus.CounterOpts{
 			Name: "queen_outbox_published_total", Help: "Messages pushed from SQL that this broker appended, without duplicates.",

@@ -24,6 +24,10 @@ CREATE INDEX outbox_pending_xact ON outbox_pending (xact);
 CREATE TRIGGER admit_write BEFORE INSERT ON outbox_pending
     FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass))
     EXECUTE FUNCTION await_disk_space();
+-- It is deferred, so that a long transaction, or one that rolls back, keeps no other from notifying.
+CREATE CONSTRAINT TRIGGER notify_broker AFTER INSERT ON outbox_pending DEFERRABLE INITIALLY DEFERRED
+    FOR EACH ROW WHEN (outbox_notify_due(new.tableoid))
+    EXECUTE FUNCTION outbox_notify();
 
 -- outbox_rejected, one row: such a message that its queue does not accept, with the reason.
 -- Messages that their queue does not accept. A separate table keeps them out of every poll.
@@ -808,6 +812,52 @@ BEGIN
     FOR r IN SELECT a.grantee FROM pg_proc p, aclexplode(p.proacl) a WHERE p.oid = p_marker AND a.grantee <> p.proowner LOOP
         EXECUTE format('REVOKE ALL ON FUNCTION %s FROM %s', p_marker, r);
     END LOOP;
+END
+$function$;
+
+-- A listener that does not read keeps PostgreSQL from emptying its queue of notifications, and a full queue would
+-- fail the commit. So this stops at a thousandth of it. It runs as the application's role, which may lack a function.
+CREATE FUNCTION outbox_notify()
+ RETURNS trigger
+ LANGUAGE plpgsql
+ SET search_path TO 'pg_catalog', 'pg_temp'
+AS $function$
+DECLARE
+    c_notifying CONSTANT integer := 1;
+BEGIN
+    IF pg_try_advisory_xact_lock(TG_RELID::integer, c_notifying) AND pg_notification_queue_usage() < 0.001 THEN
+        PERFORM pg_notify('queen_outbox_' || TG_RELID::text, '');
+    END IF;
+    RETURN NULL;
+EXCEPTION WHEN insufficient_privilege OR feature_not_supported THEN
+    RETURN NULL;
+END
+$function$;
+
+-- Returns true for a transaction's first row in the outbox p_table, if its commit should try to notify.
+CREATE FUNCTION outbox_notify_due(p_table oid)
+ RETURNS boolean
+ LANGUAGE plpgsql
+AS $function$
+DECLARE
+    c_muted CONSTANT integer := 2;
+    v_seen  text := current_setting('queen.outbox_written', true);
+BEGIN
+    -- A transaction that has notified cannot be prepared.
+    IF v_seen = p_table::text OR current_setting('max_prepared_transactions') <> '0' THEN
+        RETURN false;
+    END IF;
+    v_seen := set_config('queen.outbox_written', p_table::text, true);
+    -- Release the lock in the same expression, so that overlapping transactions cannot keep the broker from taking it.
+    IF NOT (pg_try_advisory_lock_shared(p_table::integer, c_muted) AND pg_advisory_unlock_shared(p_table::integer, c_muted)) THEN
+        RETURN false;
+    END IF;
+    -- A maintenance command such as REFRESH cannot defer a trigger. It shows by refusing CLOSE, as in push_maintenance_check.
+    BEGIN
+        EXECUTE 'CLOSE "no cursor of Queen has this name"';
+    EXCEPTION WHEN invalid_cursor_name OR insufficient_privilege THEN
+        RETURN SQLSTATE <> '42501';
+    END;
 END
 $function$;
 
