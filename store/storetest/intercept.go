@@ -21,13 +21,33 @@ import (
 // closed if it returns false. Calls for different connections are concurrent.
 func Intercept(t testing.TB, db *store.DB, hook func(request []byte) bool) *store.DB {
 	t.Helper()
+	return openThrough(t, db, func(client, server net.Conn) { intercept(client, server, hook) })
+}
+
+// CountReceived opens another database on the schema of db, and counts the bytes that PostgreSQL sends to it.
+func CountReceived(t testing.TB, db *store.DB) (*store.DB, *atomic.Int64) {
+	t.Helper()
+	received := new(atomic.Int64)
+	return openThrough(t, db, func(client, server net.Conn) {
+		var wg sync.WaitGroup
+		wg.Go(func() { proxy.Copy(server, client, func([]byte) bool { return true }) })
+		proxy.Copy(client, server, func(data []byte) bool {
+			received.Add(int64(len(data)))
+			return true
+		})
+		wg.Wait()
+	}), received
+}
+
+func openThrough(t testing.TB, db *store.DB, relay func(client, server net.Conn)) *store.DB {
+	t.Helper()
 	cfg := db.Config()
 	server, err := pgconn.ParseConfig(cfg.URL)
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, socket := pgconn.NetworkAddress(server.Host, server.Port)
-	dir := proxy.Unix(t, filepath.Base(socket), proxy.To("unix", socket, func(client, server net.Conn) { intercept(client, server, hook) }))
+	dir := proxy.Unix(t, filepath.Base(socket), proxy.To("unix", socket, relay))
 	cfg.URL = strings.Replace(cfg.URL, "host="+server.Host, "host="+dir, 1)
 	return OpenConfig(t, cfg)
 }
