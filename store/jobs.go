@@ -136,7 +136,7 @@ func (db *DB) PauseGroup(ctx context.Context, call uuid.UUID, g GroupQueue, paus
 	return *result, nil
 }
 
-// PausedGroups lists the paused groups of all queues.
-func (db *DB) PausedGroups(ctx context.Context) ([]GroupQueue, error) {
-	return queryRows(ctx, db, groupsPausedSQL, nil, pgx.RowToStructByPos[GroupQueue])
+// PausedGroups lists the paused groups of the queues.
+func (db *DB) PausedGroups(ctx context.Context, queues []int64) ([]GroupQueue, error) {
+	return queryRows(ctx, db, groupsPausedSQL, Args{{"queues", queues}}, pgx.RowToStructByPos[GroupQueue])
 }

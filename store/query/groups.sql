@@ -293,8 +293,8 @@ SELECT m.group_name, bool_or(m.reads), COALESCE(sum(m.behind) FILTER (WHERE m.ke
 SELECT skipped, gone FROM seek_effects(p_group => @group, p_partitions => @partitions, p_offsets => @offsets, p_time => @time)
 
 -- name: groups_by_key
--- The queues and groups that keep order by key. Locks: none. Index: subscriptions_key_order.
-SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.key_order AND b.queue_id > 0 ORDER BY b.queue_id, b.group_name
+-- The groups that keep order by key in @queues. Locks: none. Index: subscriptions_key_order.
+SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.key_order AND b.queue_id = ANY (@queues::bigint[]) ORDER BY b.queue_id, b.group_name
 
 -- name: groups_without_consumer
 -- The groups of the given queues that only a seek has created, and that have cursors. Locks: none. Index: subscriptions_pkey.

@@ -196,8 +196,8 @@ SELECT * FROM replay_conflict(p_letter => @letter, p_hash => @hash, p_copies => 
 SELECT group_pause(@call, @queue, @group, @paused)
 
 -- name: groups_paused
--- The queues and groups that are paused. Index: subscriptions_paused.
-SELECT b.queue_id, b.group_name FROM subscriptions b WHERE b.paused_at IS NOT NULL AND b.queue_id > 0 ORDER BY b.queue_id, b.group_name
+-- The groups that are paused in @queues. Index: subscriptions_paused.
+SELECT b.queue_id, b.group_name FROM subscriptions b WHERE b.paused_at IS NOT NULL AND b.queue_id = ANY (@queues::bigint[]) ORDER BY b.queue_id, b.group_name
 
 -- name: groups_over_http
 -- The queues and groups that HTTP workers have popped for. Locks: none. Index: subscriptions_pkey, which is read whole.

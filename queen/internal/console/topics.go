@@ -81,17 +81,13 @@ func (c *Console) topic(r *request) (queentype.Queue, error) {
 	return c.topicNamed(r.ctx, r.Get("topic"))
 }
 
-// topicNamed uses the full list, which unlike a lookup by name includes the latest changes made through other brokers.
+// topicNamed reads a topic from PostgreSQL, so it has the latest changes made through other brokers.
 func (c *Console) topicNamed(ctx context.Context, name string) (queentype.Queue, error) {
-	all, err := c.engine.AllQueues(ctx)
-	if err != nil {
-		return queentype.Queue{}, err
+	found, err := c.engine.QueuesIncluding(ctx, name)
+	if len(found) == 0 {
+		return queentype.Queue{}, cmp.Or(err, fmt.Errorf("%w: %.255q", queentype.ErrUnknownQueue, name))
 	}
-	i, found := slices.BinarySearchFunc(all, name, func(q queentype.Queue, name string) int { return cmp.Compare(q.Name, name) })
-	if !found {
-		return queentype.Queue{}, fmt.Errorf("%w: %.255q", queentype.ErrUnknownQueue, name)
-	}
-	return all[i], nil
+	return found[0], err
 }
 
 func (c *Console) newTopicPage(r *request) error { return r.render("topic_new", nil) }

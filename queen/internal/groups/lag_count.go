@@ -27,13 +27,9 @@ func (svc *LagCounter) Count(ctx context.Context) (*queentype.Count, error) {
 
 // CountQueue is like Count for a single queue.
 func (svc *LagCounter) CountQueue(ctx context.Context, name string) (*queentype.Count, error) {
-	list, err := svc.catalog.AllQueues(ctx)
+	queue, err := svc.catalog.StoredQueue(ctx, name)
 	if err != nil {
 		return nil, err
-	}
-	queue, ok := queueNamed(list, name)
-	if !ok {
-		return nil, catalog.UnknownQueueError(queentype.QueueRef{Name: name})
 	}
 	if queue.Partitions > directCountMax {
 		all, err := svc.Count(ctx)
@@ -64,14 +60,11 @@ func (svc *LagCounter) CountQueue(ctx context.Context, name string) (*queentype.
 
 // TotalPending returns the sum of Depth over all of a queue's partitions. It does not use the shared report, which may be old.
 func (svc *LagCounter) TotalPending(ctx context.Context, name string, group *string) (int64, error) {
-	all, err := svc.catalog.AllQueues(ctx)
+	queue, err := svc.catalog.StoredQueue(ctx, name)
 	if err != nil {
 		return 0, err
 	}
-	c := &queentype.Count{}
-	if queue, ok := queueNamed(all, name); ok {
-		c, err = svc.countOf(ctx, []queentype.Queue{queue})
-	}
+	c, err := svc.countOf(ctx, []queentype.Queue{queue})
 	switch {
 	case err != nil:
 		return 0, err

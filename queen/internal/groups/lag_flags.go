@@ -16,7 +16,11 @@ type flagsFunc func(queue, group string, stored store.GroupKind) (kind store.Gro
 func (svc *LagCounter) groupFlags(ctx context.Context, queues []queentype.Queue) (flagsFunc, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
-	paused, err := groupSet(svc.db.PausedGroups(ctx))
+	ids := make([]int64, len(queues))
+	for i := range queues {
+		ids[i] = queues[i].ID
+	}
+	paused, err := groupSet(svc.db.PausedGroups(ctx, ids))
 	if err != nil {
 		return nil, err
 	}
@@ -24,7 +28,7 @@ func (svc *LagCounter) groupFlags(ctx context.Context, queues []queentype.Queue)
 	if err != nil {
 		return nil, err
 	}
-	byKey, err := groupSet(store.Query[store.GroupQueue](ctx, svc.db, store.GroupsByKeySQL, nil))
+	byKey, err := groupSet(store.Query[store.GroupQueue](ctx, svc.db, store.GroupsByKeySQL, store.Args{{"queues", ids}}))
 	return func(queue, group string, stored store.GroupKind) (store.GroupKind, bool, bool) {
 		if len(paused)+len(byKey)+len(pending) == 0 {
 			return stored, false, false

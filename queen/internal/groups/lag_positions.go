@@ -19,11 +19,15 @@ func (svc *LagCounter) GroupPositions(ctx context.Context, q queentype.Positions
 	if err != nil {
 		return nil, err
 	}
-	all, err := svc.catalog.AllQueues(ctx)
+	var names []string
+	for i := range page.Partitions {
+		names = append(names, page.Partitions[i].Queue)
+	}
+	queues, err := svc.catalog.QueuesIncluding(ctx, slices.Compact(names)...)
 	if err != nil {
 		return nil, err
 	}
-	flags, err := svc.groupFlags(ctx, all)
+	flags, err := svc.groupFlags(ctx, queues)
 	if err != nil {
 		return nil, err
 	}
@@ -51,16 +55,16 @@ func (svc *LagCounter) positions(ctx context.Context, q queentype.PositionsQuery
 	if err != nil {
 		return nil, err
 	}
-	all, err := svc.catalog.AllQueues(ctx)
-	if err != nil {
-		return nil, err
-	}
 	queues := []string{q.Queue}
 	if q.Queue == "" {
 		queues, err = svc.db.GroupQueues(ctx, name)
 		if err != nil {
 			return nil, dbcall.Wrap("list lag", err)
 		}
+	}
+	stored, err := svc.catalog.QueuesIncluding(ctx, queues...)
+	if err != nil {
+		return nil, err
 	}
 	page := &queentype.PositionsPage{}
 	left := q.Limit
@@ -73,7 +77,7 @@ func (svc *LagCounter) positions(ctx context.Context, q queentype.PositionsQuery
 		if queue < q.FromQueue {
 			continue
 		}
-		known, ok := queueNamed(all, queue)
+		known, ok := queueNamed(stored, queue)
 		if !ok && q.Queue == "" {
 			continue // deleted meanwhile
 		}
@@ -171,13 +175,9 @@ func (svc *LagCounter) Depth(ctx context.Context, queueName string, group *strin
 		}
 		return depth, page.Next, nil
 	}
-	all, err := svc.catalog.AllQueues(ctx)
+	q, err := svc.catalog.StoredQueue(ctx, queueName)
 	if err != nil {
 		return nil, 0, err
-	}
-	q, ok := queueNamed(all, queueName)
-	if !ok {
-		return nil, 0, catalog.UnknownQueueError(queentype.QueueRef{Name: queueName})
 	}
 	if limit <= 0 || limit > queentype.LagPageMax {
 		limit = queentype.LagPageMax
