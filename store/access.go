@@ -85,7 +85,7 @@ func (db *DB) ReadAccess(ctx context.Context, known uuid.UUID) (rows AccessRows,
 }
 
 // ChangeAccess applies a change if the stored version is still the given one. Retries
-// with the same call id take effect once.
+// with the same call id take effect once. That id becomes the version.
 func (db *DB) ChangeAccess(ctx context.Context, call, version uuid.UUID, change AccessChange) (applied bool, err error) {
 	return only(Query[bool](ctx, db, accessChangeSQL, Args{{"call", call}, {"version", version}, {"change", change}}))
 }

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -27,38 +28,91 @@ type Image struct {
 	disablings map[string]int // how often each name has been disabled
 
 	// loginRequired is set once an enabled superuser has a password. ANONYMOUS is then no superuser, whatever is stored.
-	loginRequired bool
-	protected     protectedResources
+	loginRequired   bool
+	storedAnonymous User
+	protected       protectedResources
 
 	// passwords maps the HMAC of a correct name and password to a credential id.
 	passwords sync.Map
 }
 
 func newImage(rows store.AccessRows, allowIfNoACL bool) *Image {
-	m := &Image{
-		version: rows.Version, secret: rows.Secret, users: map[string]User{}, disabled: map[string]bool{},
-		quotas: quotasFromRows(rows.Quotas), replaced: make(chan struct{}), disablings: rows.Disablings,
+	all := store.AccessChange{InsertUsers: rows.Users, InsertACLs: rows.ACLs, InsertQuotas: rows.Quotas, DisableUsers: rows.Disabled}
+	m := (&Image{secret: rows.Secret}).with(all, rows.Version, allowIfNoACL)
+	m.disablings = rows.Disablings
+	return m
+}
+
+// with returns the image after a change, which it applies as the SQL function access_change does.
+func (m *Image) with(c store.AccessChange, version uuid.UUID, allowIfNoACL bool) *Image {
+	next := &Image{
+		version: version, secret: m.secret, users: cloneMap(m.users), disabled: cloneMap(m.disabled), disablings: cloneMap(m.disablings),
+		acls: m.acls, index: m.index, protected: m.protected, quotas: changeQuotas(m.quotas, c), replaced: make(chan struct{}),
 	}
-	for _, row := range rows.Users {
-		m.users[row.Name] = userFromRow(row, rows.Secret)
+	next.changeUsers(c, m.storedAnonymous)
+	if m.index == nil || len(c.DeleteACLs)+len(c.InsertACLs) > 0 {
+		next.acls = changeACLs(m.acls, c)
+		next.index = newACLIndex(next.acls)
+		if allowIfNoACL {
+			next.protected = newProtectedResources(next.acls)
+		}
 	}
-	for _, name := range rows.Disabled {
+	return next
+}
+
+// cloneMap is maps.Clone, but never returns nil.
+func cloneMap[K comparable, V any](m map[K]V) map[K]V {
+	if m == nil {
+		return map[K]V{}
+	}
+	return maps.Clone(m)
+}
+
+// changeUsers completes a new image. anonymous is ANONYMOUS as stored before the change.
+func (m *Image) changeUsers(c store.AccessChange, anonymous User) {
+	if _, exists := m.users[AnonymousUser]; exists {
+		m.users[AnonymousUser] = anonymous
+	}
+	for _, name := range c.DeleteUsers {
+		delete(m.users, name)
+	}
+	for _, row := range c.InsertUsers {
+		m.users[row.Name] = userFromRow(row, m.secret)
+	}
+	for _, name := range c.EnableUsers {
+		delete(m.disabled, name)
+	}
+	for _, name := range c.DisableUsers {
 		m.disabled[name] = true
+		m.disablings[name]++
 	}
 	for _, u := range m.users {
 		m.loginRequired = m.loginRequired || u.Superuser && len(u.Credentials) > 0 && !m.disabled[u.Name]
 	}
+	m.storedAnonymous = m.users[AnonymousUser]
 	if _, exists := m.users[AnonymousUser]; exists && m.loginRequired {
 		m.users[AnonymousUser] = User{Name: AnonymousUser}
 	}
-	for _, row := range rows.ACLs {
-		m.acls = append(m.acls, aclFromRow(row))
+}
+
+// changeACLs returns a copy of acls with the change, sorted by principal and resource.
+func changeACLs(acls []ACL, c store.AccessChange) []ACL {
+	deleted := make(map[ACL]bool, len(c.DeleteACLs))
+	for _, row := range c.DeleteACLs {
+		deleted[aclFromRow(row)] = true
 	}
-	m.index = newACLIndex(m.acls)
-	if allowIfNoACL {
-		m.protected = newProtectedResources(m.acls)
+	acls = slices.DeleteFunc(slices.Clone(acls), func(a ACL) bool { return deleted[a] })
+	for _, row := range c.InsertACLs {
+		acls = append(acls, aclFromRow(row))
 	}
-	return m
+	slices.SortFunc(acls, func(a, b ACL) int {
+		if a.Principal != b.Principal {
+			return strings.Compare(a.Principal, b.Principal)
+		}
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), strings.Compare(a.Name, b.Name), cmp.Compare(a.Pattern, b.Pattern),
+			cmp.Compare(a.Operation, b.Operation), strings.Compare(a.Host, b.Host), cmp.Compare(a.Permission, b.Permission))
+	})
+	return acls
 }
 
 // imageOf builds an image under the service's configuration.

@@ -183,13 +183,20 @@ func entityFromRow(r store.QuotaRow) QuotaEntity {
 	return QuotaEntity{QuotaName{QuotaScope(r.UserScope), r.User}, QuotaName{QuotaScope(r.ClientScope), r.ClientID}}
 }
 
-func quotasFromRows(rows []store.QuotaRow) map[QuotaEntity]map[string]float64 {
-	quotas := map[QuotaEntity]map[string]float64{}
-	for _, row := range rows {
+// changeQuotas returns a copy of quotas with the change. It shares the values of the other entities.
+func changeQuotas(quotas map[QuotaEntity]map[string]float64, c store.AccessChange) map[QuotaEntity]map[string]float64 {
+	quotas = cloneMap(quotas)
+	for _, row := range c.DeleteQuotas {
 		entity := entityFromRow(row)
-		if quotas[entity] == nil {
-			quotas[entity] = map[string]float64{}
+		quotas[entity] = cloneMap(quotas[entity])
+		delete(quotas[entity], row.Key)
+		if len(quotas[entity]) == 0 {
+			delete(quotas, entity)
 		}
+	}
+	for _, row := range c.InsertQuotas {
+		entity := entityFromRow(row)
+		quotas[entity] = cloneMap(quotas[entity])
 		quotas[entity][row.Key] = row.Value
 	}
 	return quotas

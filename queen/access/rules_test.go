@@ -81,7 +81,7 @@ func TestFiltersAndPrefixes(t *testing.T) {
 	wildcard, samePrefix := topicACL(Deny, Delete, Literal, "*"), topicACL(Allow, Read, Prefixed, "orders")
 	image := imageOf(exact, prefix, wildcard, samePrefix, topicACL(Allow, Read, Literal, "or"))
 	for pattern, want := range map[Pattern][]ACL{
-		Literal: {exact}, Prefixed: {samePrefix}, PatternAny: {exact, samePrefix}, PatternMatch: {exact, prefix, wildcard, samePrefix},
+		Literal: {exact}, Prefixed: {samePrefix}, PatternAny: {exact, samePrefix}, PatternMatch: {wildcard, prefix, exact, samePrefix},
 	} {
 		f := AnyACL()
 		f.Pattern, f.Name = pattern, new("orders")

@@ -68,6 +68,7 @@ type Service struct {
 
 	// Only run reads from PostgreSQL, so an older image never replaces a newer one.
 	image       atomic.Pointer[Image]
+	proposed    atomic.Pointer[Image] // the result of this broker's last change; run takes it if PostgreSQL still has its version
 	nextLoad    atomic.Pointer[load]
 	unreachable atomic.Bool   // the last load failed
 	loadSoon    chan struct{} // requests a load within the rate limit
@@ -183,9 +184,13 @@ func (s *Service) run(ctx context.Context) {
 func (s *Service) loadImage(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	rows, changed, err := s.cfg.DB.ReadAccess(ctx, s.Image().version)
+	image := cmp.Or(s.proposed.Swap(nil), s.Image())
+	rows, changed, err := s.cfg.DB.ReadAccess(ctx, image.version)
 	if changed {
-		close(s.image.Swap(s.imageOf(rows)).replaced)
+		image = s.imageOf(rows)
+	}
+	if err == nil && image != s.Image() {
+		close(s.image.Swap(image).replaced)
 	}
 	return err
 }
@@ -213,10 +218,14 @@ func (s *Service) change(ctx context.Context, by *Identity, plan func(*Image) (s
 			return dbcall.Wrap(verb, s.cfg.DB.AwaitStandby(ctx))
 		}
 		call := uuid.New()
+		next := image.with(change, call, s.cfg.AllowIfNoACL)
 		err = s.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 			applied, err = s.cfg.DB.ChangeAccess(ctx, call, image.version, change)
 			return err
 		})
+		if applied {
+			s.proposed.Store(next)
+		}
 		if applied || errors.Is(err, store.ErrOutcomeUnknown) {
 			s.audit.changed(by, image, change, applied)
 		}

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -214,5 +215,6 @@ func userFromRow(row store.UserRow, secret []byte) User {
 			id:         hex.EncodeToString(mac(sha256.New, secret, "credential"+string(c.StoredKey))[:16]),
 		})
 	}
+	slices.SortFunc(u.Credentials, func(a, b Credential) int { return cmp.Compare(a.Mechanism, b.Mechanism) })
 	return u
 }

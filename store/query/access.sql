@@ -11,7 +11,7 @@ SELECT s.version, s.secret,
                                ORDER BY c.mechanism)
                       FROM scram_credentials c WHERE c.user_name = u.name)))
           FROM access_users u),
-       (SELECT json_agg(a ORDER BY a.principal, a.kind, a.name, a.pattern, a.operation, a.host, a.allow) FROM acls a),
+       (SELECT json_agg(a) FROM acls a),
        (SELECT json_agg(q) FROM client_quotas q),
        (SELECT array_agg(d.name) FROM access_disabled d),
        (SELECT json_object_agg(d.name, d.times) FROM access_disablings d)

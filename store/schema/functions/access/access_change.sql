@@ -4,6 +4,9 @@
 -- change came first, nothing is written and the result is false. Deletions are applied
 -- before insertions. A retry of a call that took effect returns true.
 --
+-- The new version is p_call, which must be random. The caller applies p_change to its own copy (Image.with in
+-- queen/access), and need not read the tables again while they have that version.
+--
 -- Locks: those of call_begin, then the row of access_state, which guards the other tables.
 CREATE FUNCTION access_change(p_call uuid, p_version uuid, p_change jsonb) RETURNS boolean
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
@@ -13,7 +16,7 @@ BEGIN
     IF call_begin(p_call) IS NOT NULL THEN
         RETURN true;
     END IF;
-    UPDATE access_state SET version = gen_random_uuid() WHERE version = p_version;
+    UPDATE access_state SET version = p_call WHERE version = p_version;
     IF NOT FOUND THEN
         RETURN false;
     END IF;
