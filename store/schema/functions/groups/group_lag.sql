@@ -6,6 +6,8 @@
 --
 -- The view consumer_lag calls this function with positional arguments, through consumer_lag_rows (migration 0063). So its name,
 -- its parameters and these columns must stay: group_name, partition_name, number, next_offset, log_end, pending and oldest_at.
+-- It does so for each queue, in the application's session. The function therefore has the planner settings of a broker's
+-- session: a new plan for each call takes five times as long as the call.
 --
 -- Locks: none. Indexes: those of offset_lag and kafka_groups.
 CREATE FUNCTION group_lag(
@@ -40,6 +42,9 @@ CREATE FUNCTION group_lag(
 )
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
+SET plan_cache_mode = force_generic_plan
+SET enable_seqscan = off
+SET enable_bitmapscan = off
 AS $$
 #variable_conflict use_column
 DECLARE
