@@ -50,7 +50,8 @@ func TestRegistryEntersIndexesByTheirFirstColumn(t *testing.T) {
 			}),
 			w.query("registry_subject", store.Args{{"subject", "s"}}),
 			w.query("registry_subjects_from", store.Args{{"limit", 10}, {"from", "s"}}),
-			w.query("registry_versions_of_subject", store.Args{{"subject", "s"}}),
+			w.query("registry_versions_of_subjects", store.Args{{"subjects", []string{"s"}}}),
+			w.query("registry_small_versions", store.Args{{"subjects", []string{"s"}}, {"versions", []int32{1}}, {"bytes", 100}}),
 			w.query("registry_versions_of_schema", store.Args{{"id", 1}}),
 			w.query("registry_version", store.Args{{"first", 1}, {"last", 9}, {"subject", "s"}, {"deleted", false}}),
 			w.query("registry_version_by_key", store.Args{

@@ -3,12 +3,15 @@
 package main
 
 import (
+	"cmp"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -166,5 +169,28 @@ func TestSchemaCommandsFailWithoutARegistry(t *testing.T) {
 	defer server.Close()
 	for _, line := range []string{"list", "show s", "check s -", "config reset s", "import " + server.URL} {
 		cliSession{T: t, http: server.URL}.expect("schema "+line, `"int"`, 1, "has no schema registry")
+	}
+}
+
+func TestSchemaListTakesOneRequestUnlessItIsTooLarge(t *testing.T) {
+	t.Parallel()
+	const version = `{"subject":"s","version":2,"id":7,"schemaType":"AVRO","schema":"\"int\""}`
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+		body := map[string]string{"/registry/schemas": "[" + version + "]", "/registry/subjects": `["s"]`}[r.URL.Path]
+		if r.URL.Path == "/registry/schemas" && r.FormValue("subjectPrefix") == "large" {
+			w.WriteHeader(http.StatusUnprocessableEntity)
+			body = `{"error_code":42209}`
+		}
+		_, _ = io.WriteString(w, cmp.Or(body, version))
+	}))
+	defer server.Close()
+	for prefix, want := range map[string]int32{"small": 1, "large": 3} {
+		cliSession{T: t, http: server.URL}.ok("schema list --prefix "+prefix, `^{"schemas":\[{"subject":"s","version":2,"id":7,"schemaType":"AVRO"(,"schema":"")?}\]}`)
+		got := requests.Swap(0)
+		if got != want {
+			t.Errorf("a %s list took %d requests, want %d", prefix, got, want)
+		}
 	}
 }

@@ -24,9 +24,17 @@ SELECT COALESCE((SELECT split_part(left(d.document, 40), '"', 4) FROM registry_s
        COALESCE((SELECT g.settings FROM registry_subjects g WHERE g.subject = ''), '{}') AS global
   FROM unnest(@subjects::text[], @ids::integer[]) WITH ORDINALITY e (subject, id, n) ORDER BY e.n
 
--- name: registry_versions_of_subject
+-- name: registry_versions_of_subjects
 -- Locks: none. Index: registry_versions_pkey.
-SELECT v.subject, v.version, v.schema_id AS id, v.deleted FROM registry_versions v WHERE v.subject = @subject ORDER BY v.version
+SELECT v.subject, v.version, v.schema_id AS id, v.deleted FROM unnest(@subjects::text[]) e (subject)
+ CROSS JOIN LATERAL (SELECT * FROM registry_versions v WHERE v.subject = e.subject OFFSET 0) v ORDER BY v.subject, v.version
+
+-- name: registry_small_versions
+-- Those of the versions @versions of @subjects whose documents have at most @bytes, with their schemas. Locks: none. Indexes: the primary keys.
+SELECT v.subject, v.version, v.deleted, s.id, COALESCE(s.imported_guid, s.fingerprint) AS guid, s.fingerprint, s.document
+  FROM unnest(@subjects::text[], @versions::integer[]) e (subject, version)
+ CROSS JOIN LATERAL (SELECT * FROM registry_versions v WHERE v.subject = e.subject AND v.version = e.version LIMIT 1) v
+ CROSS JOIN LATERAL (SELECT * FROM registry_schemas s WHERE s.id = v.schema_id AND octet_length(s.document) <= @bytes LIMIT 1) s
 
 -- name: registry_versions_of_schema
 -- They are not sorted, because that could make a plan scan the primary key. Locks: none. Index: registry_versions_schema.

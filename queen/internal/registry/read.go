@@ -10,14 +10,22 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/google/uuid"
 
 	"queenmq/queen/access"
+	"queenmq/queen/internal/registry/format"
 	"queenmq/store"
 )
 
-const subjectsPerCall = 1000
+const (
+	subjectsPerCall = 1000
+	// EntriesPerCall limits the entries that callers pass to VersionsOf and Reader. That many small schemas
+	// take no more memory than the largest one.
+	EntriesPerCall = 100
+	smallBytesMax  = format.BytesMax / EntriesPerCall
+)
 
 // readVersion returns the one row of a statement, or nil.
 func readVersion(ctx context.Context, s *Service, query *store.Statement, args store.Args) (*Version, error) {
@@ -25,9 +33,13 @@ func readVersion(ctx context.Context, s *Service, query *store.Statement, args s
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
+	return rows[0].decode()
+}
+
+func (row *versionRow) decode() (*Version, error) {
 	var stored document
-	err = json.Unmarshal(rows[0].Document, &stored)
-	return &Version{Entry: rows[0].Entry, GUID: rows[0].GUID.String(), Schema: stored.Schema, fingerprint: rows[0].Fingerprint, numbered: stored.Numbered}, err
+	err := json.Unmarshal(row.Document, &stored)
+	return &Version{Entry: row.Entry, GUID: row.GUID.String(), Schema: stored.Schema, fingerprint: row.Fingerprint, numbered: stored.Numbered}, err
 }
 
 // findVersion returns a version, or nil. number may be Latest, and deleted includes soft-deleted versions.
@@ -103,7 +115,7 @@ func (c Caller) Versions(ctx context.Context, subject string, deleted bool) ([]E
 	if err := c.requireRead(subject); err != nil {
 		return nil, err
 	}
-	entries, err := read[Entry](ctx, c.Service, store.RegistryVersionsOfSubjectSQL, store.Args{{"subject", subject}})
+	entries, err := read[Entry](ctx, c.Service, store.RegistryVersionsOfSubjectsSQL, store.Args{{"subjects", []string{subject}}})
 	entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Deleted && !deleted })
 	if err == nil && len(entries) == 0 {
 		err = noSubject(subject)
@@ -131,6 +143,38 @@ func (c Caller) Subjects(ctx context.Context, prefix string) iter.Seq2[Entry, er
 				return
 			}
 		}
+	}
+}
+
+// VersionsOf lists all versions of entries that the caller got from Subjects, by subject and number, with one query.
+func (c Caller) VersionsOf(ctx context.Context, entries []Entry) ([]Entry, error) {
+	var subjects []string
+	for _, e := range entries {
+		subjects = append(subjects, e.Subject)
+	}
+	return read[Entry](ctx, c.Service, store.RegistryVersionsOfSubjectsSQL, store.Args{{"subjects", subjects}})
+}
+
+// Reader returns a function that reads any of the entries, which the caller got from Subjects or VersionsOf. Its first call
+// reads all small schemas with one query. The large ones are read singly, which limits the memory.
+func (c Caller) Reader(ctx context.Context, entries []Entry) func(Entry) (*Version, error) {
+	small := sync.OnceValues(func() ([]versionRow, error) {
+		var subjects []string
+		var numbers []int32
+		for _, e := range entries {
+			subjects, numbers = append(subjects, e.Subject), append(numbers, e.Number)
+		}
+		return read[versionRow](ctx, c.Service, store.RegistrySmallVersionsSQL, store.Args{{"subjects", subjects}, {"versions", numbers}, {"bytes", smallBytesMax}})
+	})
+	return func(e Entry) (*Version, error) {
+		rows, err := small()
+		if err != nil {
+			return nil, err
+		}
+		if i := slices.IndexFunc(rows, func(row versionRow) bool { return row.Subject == e.Subject && row.Number == e.Number }); i >= 0 {
+			return rows[i].decode()
+		}
+		return c.Version(ctx, e.Subject, e.Number, true)
 	}
 }
 

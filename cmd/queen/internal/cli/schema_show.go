@@ -34,29 +34,43 @@ func (c *schemaListCommand) RejectUnused(set command.SetFlags) error {
 // Run lists versions without their texts.
 func (c *schemaListCommand) Run(env *command.Env) error {
 	return c.withRegistry(env, func(registry *schemaclient.Client) error {
-		query := "?deleted=" + strconv.FormatBool(c.Deleted)
-		keys, err := c.keys(env.Ctx, registry, query)
+		versions, err := c.versions(env.Ctx, registry)
 		if err != nil {
 			return err
 		}
-		versions, err := schemaclient.Map(env.Ctx, keys, func(ctx context.Context, key schemaclient.Key) (v schemaclient.Version, err error) {
-			err = registry.Get(ctx, key.Path()+query, &v)
-			if schemaclient.IsMissing(err) { // deleted meanwhile
-				err = nil
-			}
-			v.Schema = schemaclient.Schema{Type: v.Type}
-			return v, err
-		})
-		if err != nil {
-			return err
-		}
-		versions = slices.DeleteFunc(versions, func(v schemaclient.Version) bool { return v.ID == 0 })
 		t := &table{header: []string{"VERSION", "ID", "TYPE", "DELETED", "SUBJECT"}, names: []string{"SUBJECT"}}
 		for _, v := range versions {
 			t.add(itoa(v.Number), itoa(v.ID), v.Type, map[bool]string{true: "yes", false: "-"}[v.Deleted], v.Subject)
 		}
 		return c.showValue(env, map[string]any{"schemas": versions}, t.textFor(env))
 	})
+}
+
+// versions reads all subjects with one request. It reads one version at a time for a single subject, or if that response would be too large.
+func (c *schemaListCommand) versions(ctx context.Context, registry *schemaclient.Client) (versions []schemaclient.Version, _ error) {
+	query := "?deleted=" + strconv.FormatBool(c.Deleted)
+	if c.Subject == "" {
+		err := registry.Get(ctx, "/schemas"+query+"&latestOnly=true&subjectPrefix="+url.QueryEscape(c.Prefix), &versions)
+		if refusal, _ := errors.AsType[*schemaclient.Error](err); refusal == nil || refusal.Code != schemaclient.CodeTooLarge {
+			for i := range versions {
+				versions[i].Schema = schemaclient.Schema{Type: versions[i].Type}
+			}
+			return versions, err
+		}
+	}
+	keys, err := c.keys(ctx, registry, query)
+	if err != nil {
+		return nil, err
+	}
+	versions, err = schemaclient.Map(ctx, keys, func(ctx context.Context, key schemaclient.Key) (v schemaclient.Version, err error) {
+		err = registry.Get(ctx, key.Path()+query, &v)
+		if schemaclient.IsMissing(err) { // deleted meanwhile
+			err = nil
+		}
+		v.Schema = schemaclient.Schema{Type: v.Type}
+		return v, err
+	})
+	return slices.DeleteFunc(versions, func(v schemaclient.Version) bool { return v.ID == 0 }), err
 }
 
 func (c *schemaListCommand) keys(ctx context.Context, registry *schemaclient.Client, query string) (keys []schemaclient.Key, err error) {

@@ -16,6 +16,7 @@ const (
 	CodeVersionDeleted = 40406
 	CodeNotPermitted   = 42205
 	CodeIDMismatch     = 42207
+	CodeTooLarge       = 42209
 )
 
 // ErrBadResponse means that a successful response does not have the route's format.

@@ -84,16 +84,35 @@ func (r *request) entries(latestOnly bool) iter.Seq2[registry.Entry, error] {
 		return each[registry.Entry](nil, err)
 	}
 	return func(yield func(registry.Entry, error) bool) {
-		for latest, err := range r.caller.Subjects(r.ctx, prefix) {
-			versions := []registry.Entry{latest}
+		for versions, err := range batches(r.caller.Subjects(r.ctx, prefix)) {
 			if err == nil && !latestOnly {
-				versions, err = r.caller.Versions(r.ctx, latest.Subject, true)
+				versions, err = r.caller.VersionsOf(r.ctx, versions)
 			}
 			for e, err := range each(slices.DeleteFunc(versions, r.hides), err) {
-				if !isMissing(err) && !yield(e, err) {
+				if !yield(e, err) {
 					return
 				}
 			}
+		}
+	}
+}
+
+// batches collects entries into slices for one query each. An error ends the sequence.
+func batches(entries iter.Seq2[registry.Entry, error]) iter.Seq2[[]registry.Entry, error] {
+	return func(yield func([]registry.Entry, error) bool) {
+		var batch []registry.Entry
+		for e, err := range entries {
+			batch = append(batch, e)
+			if err == nil && len(batch) < registry.EntriesPerCall {
+				continue
+			}
+			if !yield(batch, err) || err != nil {
+				return
+			}
+			batch = nil
+		}
+		if batch != nil {
+			yield(batch, nil)
 		}
 	}
 }
@@ -103,7 +122,18 @@ func subjectOf(e registry.Entry) (any, error) { return e.Subject, nil }
 func listSubjects(r *request) (any, error) { return list(r, r.entries(true), subjectOf) }
 
 func listSchemas(r *request) (any, error) {
-	return list(r, r.entries(r.flag("latestOnly")), func(e registry.Entry) (any, error) { return r.caller.Version(r.ctx, e.Subject, e.Number, true) })
+	var read func(registry.Entry) (*registry.Version, error) // of the current batch
+	entries := func(yield func(registry.Entry, error) bool) {
+		for batch, err := range batches(r.entries(r.flag("latestOnly"))) {
+			read = r.caller.Reader(r.ctx, batch)
+			for e, err := range each(batch, err) {
+				if !yield(e, err) {
+					return
+				}
+			}
+		}
+	}
+	return list(r, entries, func(e registry.Entry) (any, error) { return read(e) })
 }
 
 func listVersions(r *request) (any, error) {
