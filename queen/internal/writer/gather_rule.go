@@ -9,7 +9,7 @@ import "time"
 const (
 	// gatherCommitMin is the fastest commit after which a flush may wait. Half of it is the shortest
 	// wait that the timers of an idle process keep.
-	gatherCommitMin = 2 * time.Millisecond
+	gatherCommitMin = time.Millisecond
 	// A flush waits for at most gatherWaitPercent of the commit time, and never longer than gatherWaitMax.
 	gatherWaitPercent = 50
 	gatherWaitMax     = 10 * time.Millisecond
