@@ -28,6 +28,8 @@ const (
 	samplePages, samplePagesLarge = 512, 16384
 	// Unless much was written, samples take a two-hundredth of the time, or more while writes are refused or samples fail.
 	sampleRest, sampleRestRefusing, sampleRestFailed = 200, 20, 4
+	// While the files take less than 1/roomyShare of the limit, samples only serve the report, and rest at least roomyRest.
+	roomyShare, roomyRest = 10, 30 * time.Second
 )
 
 type (
@@ -206,15 +208,18 @@ func (g *Guard) setRefusals(r refusals) {
 
 // samplesAreDue reports whether the tables have changed enough to pay for new samples.
 func (g *Guard) samplesAreDue(parts []part) bool {
-	grown, changed := int64(0), false
+	grown, files, changed := int64(0), int64(0), false
 	for _, p := range parts {
 		before := g.sampledParts[p.partID]
 		grown += max(p.Bytes-before.Bytes, 0)
+		files += p.Bytes
 		changed = changed || p != before && (g.samples[p.Table] != nil || p.Bytes >= sampledBytesMin)
 	}
 	rest := g.sampleTook * sampleRest
 	if g.last.any() {
 		rest = g.sampleTook * sampleRestRefusing
+	} else if files < g.limit/roomyShare {
+		rest = max(rest, roomyRest)
 	}
 	urgent := max(grown, g.written) > max(g.usage.room(g.limit)/8, allowanceMin) && !g.last.all
 	if g.sampleFailed { // repeat them at once, unless they were slow: writes may have to wait for them
