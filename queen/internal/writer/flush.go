@@ -30,6 +30,22 @@ func (f *flush) readIDs(source string, decompressedMax int, refuse func(*entry, 
 	}
 }
 
+// listNatives sets natives and hashes as encode would without withholding, but encodes nothing. The segment must have
+// no Kafka batch.
+func (f *flush) listNatives() {
+	f.natives, f.hashes = f.natives[:0], f.hashes[:0]
+	for _, e := range f.seg.entries {
+		for _, it := range e.items {
+			if it.leader == nil && !it.settled {
+				f.natives, f.hashes = append(f.natives, it), append(f.hashes, it.hash)
+			}
+		}
+	}
+	if !slices.ContainsFunc(f.hashes, func(h dedup.Hash) bool { return !h.IsMinted() }) {
+		f.hashes = f.hashes[:0]
+	}
+}
+
 // encode lays out the entries as one segment. Kafka batches lose their known
 // duplicates, and consecutive native messages become batches. Native messages with a
 // suspected id are withheld: only their hash is sent.
@@ -38,9 +54,6 @@ func (f *flush) readIDs(source string, decompressedMax int, refuse func(*entry, 
 // and the remaining messages get consecutive offsets. Kafka batches stay in the request
 // buffer until join.
 func (f *flush) encode(window, batchBytesMax, decompressedMax int, suspected func(dedup.Hash) bool) error {
-	if window > 0 {
-		foldRepeats(f.seg.entries)
-	}
 	f.kafka, f.natives, f.hashes, f.withheld = f.kafka[:0], f.natives[:0], f.hashes[:0], f.withheld[:0]
 	l := layout{f: f, batchBytesMax: batchBytesMax, now: time.Now()}
 	if u := f.seg.upload; u != nil {

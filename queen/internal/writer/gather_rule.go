@@ -7,8 +7,8 @@ import "time"
 // split into two groups that take turns, and each request takes two commits. If the flush waits for
 // them, each takes one commit and the producer's refill time.
 const (
-	// gatherCommitMin is the fastest commit after which a flush may wait. Half of it is the shortest
-	// wait that the timers of an idle process keep.
+	// gatherCommitMin is the fastest commit after which a flush may wait. A wait normally ends with
+	// the last batch. If that is late, the timers of an idle process add up to a millisecond.
 	gatherCommitMin = time.Millisecond
 	// A flush waits for at most gatherWaitPercent of the commit time, and never longer than gatherWaitMax.
 	gatherWaitPercent = 50

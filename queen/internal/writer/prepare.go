@@ -57,28 +57,15 @@ func (w *Writer) prepare(ctx context.Context, f *flush) {
 	if len(rest) > 0 {
 		w.requeue(f.p, rest, f.seg.deadline)
 	}
-	encode := func(suspected func(dedup.Hash) bool) error {
-		return f.encode(window, options.MaxMessageBytes, w.cfg.DecompressedBytesMax, suspected)
-	}
-	if err := encode(suspectNone); err != nil {
+	kafka := slices.ContainsFunc(f.seg.entries, func(e *entry) bool { return e.batch != nil && !e.done() })
+	hint, err := w.encodeAndAsk(f, m, &options, kafka)
+	if err != nil {
 		w.fail(f, err)
 		return
 	}
 	if len(f.call.Parts) == 0 {
 		f.state = settled
 		return
-	}
-	kafka := slices.ContainsFunc(f.kafka, func(e *entry) bool { return e != nil })
-	f.search, f.claims = search{}, options.DedupQueueWide && len(f.hashes) > 0
-	hint := dedup.Answer{Verified: -1}
-	if window > 0 && len(f.call.Hashes) > 0 {
-		hint = w.askDedupCache(f, m, window)
-		if n := f.suspected(hint); n > 0 && n < len(f.natives) && !kafka && !f.sendAll {
-			if err := encode(hint.Suspected); err != nil {
-				w.fail(f, err)
-				return
-			}
-		}
 	}
 	f.call.Partition, f.call.TopicID, f.call.PartitionName = f.p.ID, f.p.Queue.Topic, f.p.Name
 	f.call.Known, f.call.Epoch = m.Next, m.Epoch
@@ -95,6 +82,33 @@ func (w *Writer) prepare(ctx context.Context, f *flush) {
 		f.call.Parts[i].Follows = e != nil && (e.fromZero && e.info.BaseSequence > 0 || w.failedBatches.follows(e.producerKey(), &e.info, now))
 	}
 	w.chooseStorage(f)
+}
+
+// encodeAndAsk encodes a flush, and asks the dedup cache about its ids. Without Kafka batches it asks first, so that
+// probable duplicates are not encoded.
+func (w *Writer) encodeAndAsk(f *flush, m catalog.Watermarks, options *queentype.QueueOptions, kafka bool) (dedup.Answer, error) {
+	window, hint, suspected := options.DedupWindowSeconds, dedup.Answer{Verified: -1}, suspectNone
+	f.search, f.claims = search{}, false
+	ask := func() {
+		if len(f.hashes) > 0 {
+			hint, f.claims = w.askDedupCache(f, m, window), options.DedupQueueWide
+		}
+	}
+	if window > 0 {
+		foldRepeats(f.seg.entries)
+	}
+	if window > 0 && !kafka {
+		f.listNatives()
+		ask()
+		if n := f.suspected(hint); n > 0 && n < len(f.natives) && !f.sendAll {
+			suspected = hint.Suspected
+		}
+	}
+	err := f.encode(window, options.MaxMessageBytes, w.cfg.DecompressedBytesMax, suspected)
+	if err == nil && kafka {
+		ask()
+	}
+	return hint, err
 }
 
 // suspectNone makes encode withhold no message.
