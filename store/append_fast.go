@@ -73,19 +73,26 @@ func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, 
 		sql, args, read = appendOneSQL, c.argsOfOne, readOneRow
 	}
 	data := dataOf(segs)
-	rows, err := queryWithData(ctx, conn.Conn(), sql, args(epoch, dataPlaceholder{}, deadlineOf(ctx, data...)), data)
-	if err == nil {
-		_, err = pgx.CollectRows(rows, func(r pgx.CollectableRow) (struct{}, error) {
-			row := recordFields(r.RawValues()[0])
-			read(&row, segs, res)
-			return struct{}{}, row.Err
-		})
-		deallocateIfInvalid(ctx, conn.Conn(), sql, err)
-	}
+	err = callFastPath(ctx, conn.Conn(), sql, args(epoch, dataPlaceholder{}, deadlineOf(ctx, data...)), data, func(row *pgbinary.Row) { read(row, segs, res) })
 	if err := db.callError(sql, conn.Conn(), err); err != nil {
 		return nil, err
 	}
 	return res, nil
+}
+
+// callFastPath runs a statement that returns the record of a fast path, or no row.
+func callFastPath(ctx context.Context, conn *pgx.Conn, sql *Statement, args []any, data [][]byte, read func(*pgbinary.Row)) error {
+	rows, err := queryWithData(ctx, conn, sql, args, data)
+	if err != nil {
+		return err
+	}
+	_, err = pgx.CollectRows(rows, func(r pgx.CollectableRow) (struct{}, error) {
+		row := recordFields(r.RawValues()[0])
+		read(&row)
+		return struct{}{}, row.Err
+	})
+	deallocateIfInvalid(ctx, conn, sql, err)
+	return err
 }
 
 // recordFields splits a record in binary format.

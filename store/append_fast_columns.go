@@ -127,14 +127,26 @@ func (c *fastColumns) fitsOne() bool {
 	return len(c.base) == 1 && c.base[0] > 0 && (p.id == nil || len(p.id) == 1 && !p.transactional && p.firstSeqs[0] != 0)
 }
 
-// argsOfOne returns the arguments of append_one.
+// argsOfOne returns the arguments of the statement append_one.
 func (c *fastColumns) argsOfOne(epoch int32, data any, deadline writeDeadline) []any {
 	var pid, pidEpoch any
 	p := &c.producers
 	if p.id != nil {
 		pid, pidEpoch = p.id[0], p.epoch[0]
 	}
-	return appendOneSQL.bind(Args{
+	return appendOneSQL.bind(c.segmentOfOne(epoch, data, Args{
+		{"pid", pid},
+		{"pid_epoch", pidEpoch},
+		{"first_seqs", nilAsNull(p.firstSeqs)},
+		{"last_seqs", nilAsNull(p.lastSeqs)},
+		{"base_offsets", nilAsNull(p.baseOffsets)},
+		{"deadline", deadline},
+	}))
+}
+
+// segmentOfOne returns the arguments of every statement that calls the SQL function append_one, followed by more.
+func (c *fastColumns) segmentOfOne(epoch int32, data any, more Args) Args {
+	return slices.Concat(Args{
 		{"partition", c.partition[0]},
 		{"topic", pgtype.UUID{Bytes: c.topic[0], Valid: true}},
 		{"name", c.name[0]},
@@ -154,13 +166,7 @@ func (c *fastColumns) argsOfOne(epoch int32, data any, deadline writeDeadline) [
 		{"data", data},
 		{"hashes", c.hashes},
 		{"uid_hi", nilAsNull(c.uidHi)},
-		{"pid", pid},
-		{"pid_epoch", pidEpoch},
-		{"first_seqs", nilAsNull(p.firstSeqs)},
-		{"last_seqs", nilAsNull(p.lastSeqs)},
-		{"base_offsets", nilAsNull(p.baseOffsets)},
-		{"deadline", deadline},
-	})
+	}, more)
 }
 
 // nilAsNull makes a nil slice a NULL parameter of queryWithData.

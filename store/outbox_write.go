@@ -5,6 +5,8 @@ import (
 	"errors"
 
 	"github.com/jackc/pgx/v5"
+
+	"queenmq/store/internal/pgbinary"
 )
 
 // ErrOutboxChanged means that rows from ReadOutbox must be read again: another call has
@@ -16,12 +18,19 @@ type OutboxSegment struct {
 	Segment
 	Rows      []int64
 	Positions []int32 // of each row's message in the segment, from 0
+	Claims    bool    // its ids need rows in dedup_index, which the fast path does not write
 }
 
 // PublishOutbox is Append for rows that were read in the given epoch. In the same commit it
 // deletes the rows of stored segments, and the rows that are duplicates. With wait, it waits
 // briefly for locked partitions. After ErrOutcomeUnknown, the rows that remain were not stored.
 func (db *DB) PublishOutbox(ctx context.Context, epoch OutboxEpoch, segs []OutboxSegment, wait bool) (res []SegmentResult, err error) {
+	if len(segs) == 1 && !wait {
+		res, err = db.publishOne(ctx, epoch, &segs[0])
+		if err != nil || res != nil {
+			return res, err
+		}
+	}
 	var plain []Segment
 	var ids []int64
 	var numbers, positions []int32
@@ -50,6 +59,29 @@ func (db *DB) PublishOutbox(ctx context.Context, epoch OutboxEpoch, segs []Outbo
 	}
 	for i := range res {
 		res[i].Epoch = epoch.database
+	}
+	return res, nil
+}
+
+// publishOne is the fast path of PublishOutbox. It returns no result if it has stored nothing.
+func (db *DB) publishOne(ctx context.Context, epoch OutboxEpoch, s *OutboxSegment) (res []SegmentResult, err error) {
+	if s.Claims || s.Epoch != epoch.database || !s.FitsFastPath() {
+		return nil, nil
+	}
+	segs := []Segment{s.Segment}
+	c := newFastColumns(segs)
+	if !c.fitsOne() {
+		return nil, nil
+	}
+	args := outboxPublishOneSQL.bind(c.segmentOfOne(epoch.database, dataPlaceholder{}, Args{{"rows", s.Rows}}))
+	err = db.writeOutbox(ctx, outboxPublishOneSQL, epoch, func(conn *pgx.Conn) error {
+		return callFastPath(ctx, conn, outboxPublishOneSQL, args, dataOf(segs), func(row *pgbinary.Row) {
+			res = []SegmentResult{{Epoch: epoch.database}}
+			readOneRow(row, segs, res)
+		})
+	})
+	if err != nil {
+		return nil, err
 	}
 	return res, nil
 }

@@ -192,6 +192,23 @@ SELECT status, base_offset, end_offset, next_offset, log_start, window_seconds, 
   FROM appended
  WHERE set_config('synchronous_commit', 'on', true) = 'on'  -- append turns it off if it stores nothing
 
+-- name: outbox_publish_one
+-- The fast path of outbox_publish, for one segment that holds the rows @rows. It returns the record of append_one, or no row.
+--
+-- Locks: those of outbox_claim, then of append_one. Index: outbox_pending_pkey.
+WITH appended AS MATERIALIZED (
+    SELECT a.* FROM unnest(outbox_claim(@rows, ARRAY[@partition::bigint], false)) p(id), append_one(
+        p_partition => p.id, p_topic => @topic, p_name => @name, p_epoch => @epoch, p_as_of => @as_of, p_base => @base, p_end => @end,
+        p_id_hi => @id_hi, p_id_lo => @id_lo, p_window => @window, p_source => @source, p_count => @count,
+        p_records => @records, p_size => @size, p_max_ts => @max_ts, p_header => @header, p_data => @data,
+        p_hashes => @hashes, p_uid_hi => @uid_hi, p_pid => NULL, p_pid_epoch => NULL, p_first_seqs => NULL,
+        p_last_seqs => NULL, p_base_offsets => NULL) a
+     WHERE a.created_at IS NOT NULL
+), deleted AS (
+    DELETE FROM outbox_pending WHERE id = ANY (@rows) AND EXISTS (SELECT FROM appended)
+)
+SELECT a FROM appended a
+
 -- name: outbox_reject
 -- Moves the outbox rows @ids to outbox_rejected with @reasons.
 --

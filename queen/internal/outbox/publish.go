@@ -75,7 +75,7 @@ func (svc *Service) send(ctx context.Context, epoch store.OutboxEpoch, bundle []
 		if err != nil {
 			return err
 		}
-		segs[i] = store.OutboxSegment{Segment: seg, Rows: s.rows, Positions: staged[i].Positions()}
+		segs[i] = store.OutboxSegment{Segment: seg, Rows: s.rows, Positions: staged[i].Positions(), Claims: staged[i].Claims()}
 	}
 	results, err := svc.cfg.DB.PublishOutbox(ctx, epoch, segs, wait)
 	if err != nil {

@@ -74,6 +74,9 @@ func (s *Staged) Encode(ctx context.Context) (store.Segment, error) {
 	return s.flush.call, nil
 }
 
+// Claims reports whether the ids of the encoded segment need rows in dedup_index.
+func (s *Staged) Claims() bool { return s.flush.claims }
+
 // Positions returns the index in the encoded segment of each message that was added. With
 // a dedup window, messages that repeat an id share the index of the first.
 func (s *Staged) Positions() []int32 {
