@@ -43,12 +43,14 @@ BEGIN
                                  ELSE (SELECT CASE WHEN p_latest THEN max(a.k) ELSE min(a.k) END FROM (SELECT unnest(array_positions(s.hashes, p_hashes[s.i]))) a(k)
                                         WHERE s.ttls IS NULL OR s.ttls[s.skip + a.k] = 0 OR s.created_at > p_now - s.ttls[s.skip + a.k] * interval '1 millisecond')
                             END AS k
-              FROM (SELECT t.base_offset, t.id_hi, t.id_lo, t.created_at, t.ttls, b.skip,
-                           t.hashes[b.skip + 1 : LEAST(v_to[t.n], t.end_offset) - t.base_offset + 1] AS hashes,
-                           p_span_ids[generate_series(COALESCE(p_span_hits[v_before + t.n - 1], 0) + 1, p_span_hits[v_before + t.n])] AS i
-                      FROM (SELECT r.*, generate_series(r.first_range, r.last_range) AS n FROM ranges_rows(p_partition, v_from, v_to) r
-                             WHERE r.end_offset BETWEEN p_lowest AND p_highest AND r.created_at >= p_since) t
-                     CROSS JOIN LATERAL (SELECT (GREATEST(v_from[t.n], p_lowest, t.base_offset) - t.base_offset)::integer AS skip) b) s
+              FROM (SELECT c.*, unnest(p_span_ids[COALESCE(p_span_hits[v_before + c.n - 1], 0) + 1 : p_span_hits[v_before + c.n]]) AS i
+                      FROM (SELECT t.n, t.base_offset, t.id_hi, t.id_lo, t.created_at, t.ttls, b.skip,
+                                   t.hashes[b.skip + 1 : LEAST(v_to[t.n], t.end_offset) - t.base_offset + 1] AS hashes
+                              FROM (SELECT r.*, generate_series(r.first_range, r.last_range) AS n FROM ranges_rows(p_partition, v_from, v_to) r
+                                     WHERE r.end_offset BETWEEN p_lowest AND p_highest AND r.created_at >= p_since) t
+                             CROSS JOIN LATERAL (SELECT (GREATEST(v_from[t.n], p_lowest, t.base_offset) - t.base_offset)::integer AS skip) b
+                            OFFSET 0  -- slice once for each span, and not for each id
+                           ) c) s
              WHERE p_hashes[s.i] <> c_nil
             OFFSET 0  -- evaluate once
            ) x WHERE x.k IS NOT NULL ORDER BY x.i) h;
