@@ -89,9 +89,9 @@ kafka)
 	with_kafka sh -c 'exec bin/queen bench kafka --serve --vs "$COMPAT_SEEDS" --rounds 4 --duration 4s "$@"' sh "$@"
 	;;
 singles) with_kafka cmd/queen/bench/singles.sh ;;
-jobs) report -tables '^jobs$' "$@" ;;
+jobs) report -tables '^(jobs|sqljobs)$' "$@" ;;
 river) report -tables '^small$' "$@" ;;
-java) report -tables '^java$' "$@" ;;
+java) report -tables '^(java|distant)$' "$@" ;;
 jetstream)
 	.ci/need nats-server
 	report -tables '^jetstream$' "$@"

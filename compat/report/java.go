@@ -48,16 +48,22 @@ func javaLoads() []javaLoad {
 	return []javaLoad{
 		{name: "One record at a time", kind: javaSingle, topics: 1, partitions: 1},
 		{name: "Bulk, 1 partition, PostgreSQL nearby", kind: javaBulk, topics: 1, partitions: 1},
-		{name: "Bulk, 1 partition, PostgreSQL 2 ms away", kind: javaBulk, topics: 1, partitions: 1, roundTrip: 2 * time.Millisecond},
-		{
-			name: "Bulk, 1 partition, PostgreSQL 2 ms away, `batch.size=262144`", kind: javaBulk, topics: 1, partitions: 1,
-			roundTrip: 2 * time.Millisecond, producerConfig: "producer.batch.size=262144",
-		},
 		{name: "Bulk, 12 partitions", kind: javaBulk, topics: 1, partitions: 12},
 		{name: "Steady, one broker", kind: javaSteady, topics: steadyTopics, partitions: steadyPartitions},
 		{name: "Steady, three brokers", kind: javaSteady, topics: steadyTopics, partitions: steadyPartitions, threeBrokers: true},
 		{name: "Wide, three brokers", kind: javaSteady, topics: 400, partitions: 6, threeBrokers: true},
 		{name: "Idle, three brokers", kind: javaIdle, topics: 400, partitions: 6, threeBrokers: true},
+	}
+}
+
+func distantJavaLoads() []javaLoad {
+	bulk := func(name string, roundTrip time.Duration, config string) javaLoad {
+		return javaLoad{name: name, kind: javaBulk, topics: 1, partitions: 1, roundTrip: roundTrip, producerConfig: config}
+	}
+	return []javaLoad{
+		bulk("PostgreSQL 1 ms away", time.Millisecond, ""),
+		bulk("PostgreSQL 2 ms away", 2*time.Millisecond, ""),
+		bulk("PostgreSQL 2 ms away, `batch.size=262144`", 2*time.Millisecond, "producer.batch.size=262144"),
 	}
 }
 
@@ -89,8 +95,12 @@ type javaSide struct {
 }
 
 // javaClients measures the selected loads, with one JVM for all sides.
-func javaClients(ctx context.Context, l *lab) (figures []figure, err error) {
-	loads := slices.DeleteFunc(javaLoads(), func(load javaLoad) bool { return !l.rows.MatchString(load.name) })
+func javaClients(loads []javaLoad) func(context.Context, *lab) ([]figure, error) {
+	return func(ctx context.Context, l *lab) ([]figure, error) { return l.javaFigures(ctx, loads) }
+}
+
+func (l *lab) javaFigures(ctx context.Context, loads []javaLoad) (figures []figure, err error) {
+	loads = slices.DeleteFunc(loads, func(load javaLoad) bool { return !l.rows.MatchString(load.name) })
 	if len(loads) == 0 {
 		return nil, nil
 	}

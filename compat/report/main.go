@@ -60,10 +60,10 @@ func parseOptions(args []string) (o options, err error) {
 	tables := flags.String("tables", "", "measure only the tables whose name matches this `regexp`")
 	rows := flags.String("rows", "", "measure only the rows whose load matches this `regexp`")
 	flags.IntVar(&o.rounds, "rounds", 5, "pairs of rounds per figure")
-	flags.DurationVar(&o.duration, "duration", time.Second, "measured time of a round, except in the tables jobs, snapshot, java, workers, complete and application")
+	flags.DurationVar(&o.duration, "duration", time.Second, "measured time of a round, except in the tables jobs, sqljobs, snapshot, java, distant, workers, complete and application")
 	flags.Int64Var(&o.snapshotJobs, "snapshot-jobs", 100_000, "jobs that run beside the snapshot before it is measured")
 	flags.DurationVar(&o.warmUp, "warm-up", 15*time.Second, "load on Kafka before its first comparison of each kind")
-	flags.BoolVar(&o.short, "short", false, "shorten the rounds of the tables jobs and java to "+shortRound.String())
+	flags.BoolVar(&o.short, "short", false, "shorten the rounds of the tables jobs, sqljobs, java and distant to "+shortRound.String())
 	flags.BoolVar(&o.write, "write", false, "also write the tables and the chart to docs")
 	if err := flags.Parse(args); err != nil {
 		return o, err

@@ -42,8 +42,7 @@ func ordinaryJobs(ctx context.Context, l *lab) (figures []figure, _ error) {
 			return figures, err
 		}
 	}
-	measured, err := jobsFromSQL(ctx, l)
-	return append(figures, measured...), err
+	return figures, nil
 }
 
 // jobsFromSQL measures jobs that an application adds in its own transactions.
@@ -52,8 +51,8 @@ func jobsFromSQL(ctx context.Context, l *lab) (figures []figure, _ error) {
 	queen := queenJobs{goWorker: true, fromSQL: true, inTransaction: true}
 	for _, rate := range []int{1, 100} {
 		measured, err := l.jobFigures(ctx, []*jobSide{
-			{name: fmt.Sprintf("From SQL, %d/s: River, cooldown of 1 ms", rate), system: river.start},
-			{name: fmt.Sprintf("From SQL, %d/s: Queen, Go worker", rate), system: queen.start, binary: l.queen},
+			{name: fmt.Sprintf("%d/s: River, cooldown of 1 ms", rate), system: river.start},
+			{name: fmt.Sprintf("%d/s: Queen, Go worker", rate), system: queen.start, binary: l.queen},
 		}, rate)
 		figures = append(figures, measured...)
 		if err != nil {

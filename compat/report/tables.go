@@ -22,14 +22,17 @@ type table struct {
 func tables() []table {
 	return []table{
 		{name: "jobs", program: ordinaryJobs, selects: true, method: "ROUNDS rounds of " + jobRound.String(), columns: jobColumns},
+		{name: "sqljobs", program: jobsFromSQL, selects: true, method: "ROUNDS rounds of " + jobRound.String(), columns: jobColumns},
 		{name: "snapshot", program: longTransaction, selects: true, method: "ROUNDS pairs of " + snapshotRound.String(), columns: snapshotColumns},
-		{name: "java", program: javaClients, selects: true, method: "ROUNDS pairs of " + javaRound.String(), columns: javaColumns},
+		{name: "java", program: javaClients(javaLoads()), selects: true, method: "ROUNDS pairs of " + javaRound.String(), columns: javaColumns},
+		{name: "distant", program: javaClients(distantJavaLoads()), selects: true, method: "ROUNDS pairs of " + javaRound.String(), columns: javaColumns},
 		{name: "application", program: sharedDatabase, method: "ROUNDS rounds of " + applicationRound.String(), columns: applicationColumns},
 		{name: "small", comparisons: smallOperations(), delayed: true},
 		{name: "clients", comparisons: moreClients()},
 		{name: "workers", comparisons: pythonAndNode(), method: "ROUNDS pairs of " + workerRound.String()},
 		{name: "brokers", comparisons: threeBrokers()},
 		{name: "kafka", comparisons: againstKafka()},
+		{name: "compressed", comparisons: defaultFranzGo()},
 		{name: "nisshi", comparisons: againstNisshi(), needs: nisshiBinary},
 		{name: "objects", comparisons: objectStorage()},
 		{name: "transactions", comparisons: kafkaTransactions()},
@@ -55,20 +58,31 @@ func tables() []table {
 	}
 }
 
-func againstKafka() (all []comparison) {
-	for _, s := range []stream{
-		{kind: bench.JSON, size: 1024, partitions: 1},
-		{kind: bench.JSON, size: 1024, partitions: 100},
-		{kind: bench.JSON, size: 1024, partitions: 1, compression: defaultCompression},
-		{kind: bench.JSON, size: 1024, partitions: 100, compression: defaultCompression},
-		{kind: bench.JSON, size: 100, partitions: 100, compression: "lz4"},
-		{kind: bench.Random, size: 1024, partitions: 12},
-	} {
+// produceAgainstKafka compares each stream with a Kafka that syncs, and with one that does not.
+func produceAgainstKafka(streams []stream) (all []comparison) {
+	for _, s := range streams {
 		name := "Produce " + s.String()
 		all = append(all,
 			comparison{name: name, load: produce(s), against: syncingPeer, other: produce(s.syncing())},
 			comparison{name: name, load: produce(s), against: kafkaPeer})
 	}
+	return all
+}
+
+func defaultFranzGo() []comparison {
+	return produceAgainstKafka([]stream{
+		{kind: bench.JSON, size: 1024, partitions: 1, compression: defaultCompression},
+		{kind: bench.JSON, size: 1024, partitions: 100, compression: defaultCompression},
+	})
+}
+
+func againstKafka() []comparison {
+	all := produceAgainstKafka([]stream{
+		{kind: bench.JSON, size: 1024, partitions: 1},
+		{kind: bench.JSON, size: 1024, partitions: 100},
+		{kind: bench.JSON, size: 100, partitions: 100, compression: "lz4"},
+		{kind: bench.Random, size: 1024, partitions: 12},
+	})
 	json, random := stream{kind: bench.JSON, size: 1024, partitions: 100}, stream{kind: bench.Random, size: 1024, partitions: 12}
 	return append(all,
 		comparison{name: "Consume 128 MB of " + json.String(), load: consume(json, 128), against: kafkaPeer},
