@@ -69,6 +69,9 @@ func TestOneCommitAtATimeNotifiesOfItsPushes(t *testing.T) {
 	commit()
 	want("the one that notifies", `SELECT`, 1)
 
+	want("a commit with a lock timeout", push+`SET LOCAL lock_timeout = '1min'`, 0)
+	want("a commit that waits for no standby", push+`SET LOCAL synchronous_commit = local`, 0)
+	want("a commit that waits for no disk", push+`SET LOCAL synchronous_commit = off`, 0)
 	want("a maintenance command", `CREATE MATERIALIZED VIEW report AS SELECT push('q', '1') IS NULL AS pushed WITH NO DATA; REFRESH MATERIALIZED VIEW report`, 0)
 
 	exec(t, pool, `CREATE ROLE shop; SELECT grant_push('shop')`)
@@ -85,8 +88,8 @@ func TestOneCommitAtATimeNotifiesOfItsPushes(t *testing.T) {
 	exec(t, pool, `SELECT pg_notify('other', n || repeat('x', 7000)) FROM generate_series(1, 1500) n`)
 	want("a commit beside a frozen listener", push, 0)
 
-	if n := query[int](t, pool, `SELECT count(*) FROM outbox_pending`); n != 11 {
-		t.Errorf("%d messages were pushed, want 11", n)
+	if n := query[int](t, pool, `SELECT count(*) FROM outbox_pending`); n != 14 {
+		t.Errorf("%d messages were pushed, want 14", n)
 	}
 }
 

@@ -267,3 +267,56 @@ func TestPushAsAnApplicationRole(t *testing.T) {
 		t.Errorf("%d views are updatable", n)
 	}
 }
+
+func TestOutboxFastPathPublishesEachRowOnce(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	pool := storetest.Pool(t, db)
+	partition := partitions(t, db, "q", 1)[0]
+	exec(t, pool, `UPDATE queues SET dedup_window_seconds = 3600`)
+	read := func() store.OutboxBatch {
+		b, err := db.ReadOutbox(t.Context(), store.OutboxQuery{RowsMax: 1, BytesMax: 1000})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return b
+	}
+	if read().Used {
+		t.Error("a new outbox counts as used")
+	}
+	exec(t, pool, `SELECT push('q', '1') FROM generate_series(1, 6)`)
+	// publish proposes that the log ends at known, and has not the id.
+	publish := func(b store.OutboxBatch, known int64, id byte, want string) {
+		t.Helper()
+		results, err := db.PublishOutbox(t.Context(), b.Epoch, []store.OutboxSegment{{
+			Segment: store.Segment{
+				Partition: partition, Epoch: db.Incarnation().Epoch, Known: known, Verified: known - 1, Window: 3600, IDHi: 1, IDLo: b.Rows[0].ID,
+				Header: make([]byte, 32), Data: []byte("1234"), Hashes: [][16]byte{{id}}, Parts: []store.Part{{Bytes: 4, Batches: 1, Span: 1, Records: 1, Producer: -1}},
+			},
+			Rows: []int64{b.Rows[0].ID}, Positions: []int32{0},
+		}}, false)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = map[store.SegmentStatus]string{store.SegmentStored: "stored", store.SegmentDuplicates: "duplicate", store.SegmentBusy: "busy"}[results[0].Status]
+		}
+		got += query[string](t, pool, `SELECT format(', %s in the log, %s pending', (SELECT count(*) FROM log_txns), (SELECT count(*) FROM outbox_pending))`)
+		if got != want {
+			t.Fatalf("got %q, want %q", got, want)
+		}
+	}
+	publish(read(), 0, 1, "stored, 1 in the log, 5 pending")
+	published := read()
+	publish(published, 1, 2, "stored, 2 in the log, 4 pending")
+	publish(published, 2, 3, "outbox rows changed, 2 in the log, 4 pending")
+	publish(read(), 1, 2, "duplicate, 2 in the log, 3 pending")
+	publish(read(), 1, 3, "stored, 3 in the log, 2 pending")
+	for lock, want := range map[string]string{`outbox_pending`: "outbox rows changed", `log_partitions`: "busy"} {
+		_, finish := openTransaction(t, pool, `SELECT FROM `+lock+` FOR UPDATE`)
+		publish(read(), 3, 4, want+", 3 in the log, 2 pending")
+		finish()
+	}
+	exec(t, pool, `DELETE FROM outbox_pending`)
+	if !read().Used {
+		t.Error("an emptied outbox counts as new")
+	}
+}

@@ -37,7 +37,7 @@ BEGIN
     IF to_regclass('log_txns_id_bases') IS NULL AND (NOT v_live OR pg_relation_size('log_txns') < c_small) THEN
         LOCK TABLE log_txns IN SHARE UPDATE EXCLUSIVE MODE;  -- autovacuum yields, and no broker waits meanwhile
         SET LOCAL lock_timeout = '100ms';
-        CREATE INDEX log_txns_id_bases ON log_txns (id_hi, (partition_id + 0));
+        CREATE INDEX log_txns_id_bases ON log_txns (id_hi, partition_id) WHERE id_hi IS NOT NULL;
     END IF;
     COMMIT;
     IF to_regclass('dedup_index_age') IS NULL AND (NOT v_live OR pg_relation_size('dedup_index') < c_small) THEN
@@ -48,9 +48,10 @@ BEGIN
 END
 $$;
 
--- A generated id names its row. The clock in its first half makes this index grow at its end. A lookup
--- writes the partition as partition_id + 0, which the primary key cannot serve.
-CREATE INDEX CONCURRENTLY IF NOT EXISTS log_txns_id_bases ON log_txns (id_hi, (partition_id + 0));
+-- A generated id names its row. The clock in its first half makes this index grow at its end. Its condition holds for
+-- every row, but only a statement that compares id_hi can use it. Few rows share an id_hi, so a write's lookup has the partition
+-- only as the filter partition_id + 0, which the primary key cannot serve.
+CREATE INDEX CONCURRENTLY IF NOT EXISTS log_txns_id_bases ON log_txns (id_hi, partition_id) WHERE id_hi IS NOT NULL;
 DROP INDEX CONCURRENTLY IF EXISTS log_txns_ids;
 
 -- The ids of one append share an entry, so this index is small. Its condition holds for every row, but only a

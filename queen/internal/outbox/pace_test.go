@@ -44,6 +44,18 @@ func TestPollsAreRareOnlyWhileNotificationsArrive(t *testing.T) {
 	if polls := s.idle(time.Minute); polls != 600 {
 		t.Errorf("%d polls a minute after a silent push, want 600", polls)
 	}
+	s.push(0, 1)
+	s.idle(10 * time.Second)
+	if polls := s.idle(time.Minute); polls != 600 {
+		t.Errorf("%d polls a minute while only some sessions notify, want 600", polls)
+	}
+	s.push(time.Hour, 1)
+	s.push(pollMin, 0) // it has overlapped that commit
+	s.push(time.Second, 1)
+	s.idle(10 * time.Second)
+	if polls := s.idle(time.Minute); polls != 60 {
+		t.Errorf("%d polls a minute once all sessions notify again, want 60", polls)
+	}
 }
 
 func TestOutboxIsBusyOnlyAtAHighRate(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen/internal/enginetest"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -20,10 +19,7 @@ func TestBrokerListensOnceTheOutboxIsUsedAndMutesItUnderLoad(t *testing.T) {
 		muted    = `pg_locks WHERE locktype = 'advisory' AND classid = 'outbox_pending'::regclass AND objid = 2 AND mode = 'ExclusiveLock'
 			AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`
 	)
-	enginetest.PushOne(t, a.Broker, "q", "")
-	a.Want(a.Count(listener), 0)
-
-	pushed := 1
+	pushed := 0
 	push := func(n int) {
 		a.Exec(`SELECT push('q', '1') FROM generate_series(1, $1::integer)`, n)
 		pushed += n
@@ -36,7 +32,7 @@ func TestBrokerListensOnceTheOutboxIsUsedAndMutesItUnderLoad(t *testing.T) {
 	})
 	poll.Until(t, "it turns them on again", func() bool { return a.Count(muted) == 0 })
 
-	a.Exec(`SELECT pg_terminate_backend(pid) FROM ` + listener)
+	a.Want(a.Count(`(SELECT pg_terminate_backend(pid) AS ended FROM `+listener+`) t WHERE ended`), 1)
 	push(1)
 	a.Want(len(a.messages("q", "Default")), pushed)
 }

@@ -27,7 +27,7 @@ const (
 // pathStatements write, pop or acknowledge. A round of the test runs each of them.
 var pathStatements = []string{
 	"queue_find", "partition_ensure", "partitions_ensure", "append", "append_fast", "append_one", "window_read", "transaction",
-	"outbox_keys", "outbox_read", "outbox_publish", "timers_call", "timers_due", "timers_fire",
+	"outbox_keys", "outbox_read", "outbox_publish", "outbox_publish_one", "timers_call", "timers_due", "timers_fire",
 	"txns_add", "txn_offsets", "txn_ends", "cursor_commit", "cursors_commit_fast",
 	"subscribe", "unfinished_scan", "feed_read", "segment_read", "claim", "claims_fast", "lease_extend", "leased_spans", "ack", "acks_fast",
 	"share_state", "share_apply", "share_apply_one", "unordered_extend", "unordered_leased",

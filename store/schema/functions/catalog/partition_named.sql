@@ -1,7 +1,7 @@
 -- partition_named returns the partition of a queue that has a name, if there is one.
 --
--- It takes the first entry of the index from that name on. For two equalities, PostgreSQL could take the index of
--- the numbers instead, and read all partitions of the queue.
+-- The range and its order steer PostgreSQL to the index of the names. For an equality, it could take that of
+-- the numbers as well, and read all partitions of the queue.
 --
 -- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
 --
@@ -9,6 +9,5 @@
 CREATE FUNCTION partition_named(p_queue bigint, p_name text) RETURNS SETOF log_partitions
 LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
-    SELECT p.* FROM (SELECT x.* FROM log_partitions x WHERE (x.queue_id, x.name) >= (p_queue, p_name) ORDER BY x.queue_id, x.name LIMIT 1) p
-     WHERE p.queue_id = p_queue AND p.name = p_name
+    SELECT x.* FROM log_partitions x WHERE x.queue_id = p_queue AND x.name BETWEEN p_name AND p_name ORDER BY x.name LIMIT 1
 $$;

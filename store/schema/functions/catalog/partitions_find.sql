@@ -10,9 +10,8 @@ LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
     SELECT p.id, p.queue_id, p.number, p.name, p.start_offset,
            COALESCE((SELECT t.end_offset + 1 FROM log_txns t WHERE t.partition_id = p.id ORDER BY t.end_offset DESC LIMIT 1), 0),
-           -- A row comparison, as in partition_named.
-           COALESCE((SELECT CASE WHEN (x.queue_id, x.number) = (p_queue, p.number) THEN x.first_offset END FROM partition_numbers x
-                      WHERE p.start_offset > 0 AND (x.queue_id, x.number) >= (p_queue, p.number) ORDER BY x.queue_id, x.number LIMIT 1), 0)
+           COALESCE((SELECT x.first_offset FROM partition_numbers x  -- a range, as in partition_named
+                      WHERE p.start_offset > 0 AND x.queue_id = p_queue AND x.number BETWEEN p.number AND p.number ORDER BY x.number LIMIT 1), 0)
       FROM unnest(p_names) n
      CROSS JOIN LATERAL partition_named(p_queue, n) p
      WHERE (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = p_queue)

@@ -9,5 +9,5 @@ LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
     SELECT GREATEST(p_txns_start, 1 + COALESCE(
         (SELECT CASE WHEN t.id_hi = 0 THEN t.end_offset END FROM log_txns t WHERE t.partition_id = p_partition ORDER BY t.end_offset DESC LIMIT 1),
-        (SELECT max(t.end_offset) FROM (SELECT x.end_offset FROM log_txns x WHERE x.id_hi = 0 AND x.partition_id + 0 = p_partition OFFSET 0) t)))
+        (SELECT max(t.end_offset) FROM (SELECT x.end_offset FROM log_txns x WHERE x.id_hi = 0 AND x.partition_id = p_partition OFFSET 0) t)))
 $$;

@@ -21,10 +21,9 @@ BEGIN
              WHERE x.partition_id = p_partition AND x.first_offset BETWEEN p_open_from AND p_offset OFFSET 0) THEN
         RETURN v_producer;
     END IF;
-    -- With equalities, PostgreSQL could take aborted_ids_marker, and read the aborts of all other producers.
-    RETURN (SELECT CASE WHEN a.first_offset <= p_offset THEN -1 END
-              FROM (SELECT x.* FROM aborted_ids x WHERE (x.partition_id, x.producer_id, x.marker_offset) > (p_partition, v_producer, p_offset)
-                     ORDER BY x.partition_id, x.producer_id, x.marker_offset LIMIT 1) a
-             WHERE a.partition_id = p_partition AND a.producer_id = v_producer);
+    -- For an equal producer, PostgreSQL could take aborted_ids_marker, and read the aborts of all others.
+    RETURN (SELECT CASE WHEN a.first_offset <= p_offset THEN -1 END FROM aborted_ids a
+             WHERE a.partition_id = p_partition AND (a.producer_id, a.marker_offset) > (v_producer, p_offset) AND a.producer_id <= v_producer
+             ORDER BY a.producer_id, a.marker_offset LIMIT 1);
 END
 $$;

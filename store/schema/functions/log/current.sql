@@ -77,9 +77,10 @@ CREATE TABLE log_txns (
 ) WITH (toast.autovacuum_vacuum_insert_threshold=-1);
 ALTER TABLE log_txns ALTER hashes SET STORAGE EXTERNAL;
 CREATE INDEX log_txns_feed ON log_txns (queue_id, xact) WHERE queue_id IS NOT NULL;
--- A generated id names its row. The clock in its first half makes this index grow at its end. A lookup
--- writes the partition as partition_id + 0, which the primary key cannot serve.
-CREATE INDEX log_txns_id_bases ON log_txns (id_hi, (partition_id + 0));
+-- A generated id names its row. The clock in its first half makes this index grow at its end. Its condition holds for
+-- every row, but only a statement that compares id_hi can use it. Few rows share an id_hi, so a write's lookup has the partition
+-- only as the filter partition_id + 0, which the primary key cannot serve.
+CREATE INDEX log_txns_id_bases ON log_txns (id_hi, partition_id) WHERE id_hi IS NOT NULL;
 CREATE TRIGGER delete_aborted_ids AFTER DELETE ON log_txns
     FOR EACH ROW WHEN (old.last_abort = old.end_offset)
     EXECUTE FUNCTION delete_aborted_ids();

@@ -815,6 +815,9 @@ BEGIN
 END
 $function$;
 
+-- A commit that notifies waits for those of other programs that do. That must neither run into its lock timeout, nor
+-- make it wait for a disk or standby that it has chosen not to wait for.
+--
 -- A listener that does not read keeps PostgreSQL from emptying its queue of notifications, and a full queue would
 -- fail the commit. So this stops at a thousandth of it. It runs as the application's role, which may lack a function.
 CREATE FUNCTION outbox_notify()
@@ -825,6 +828,9 @@ AS $function$
 DECLARE
     c_notifying CONSTANT integer := 1;
 BEGIN
+    IF current_setting('lock_timeout') <> '0' OR current_setting('synchronous_commit') IN ('off', 'local') THEN
+        RETURN NULL;
+    END IF;
     IF pg_try_advisory_xact_lock(TG_RELID::integer, c_notifying) AND pg_notification_queue_usage() < 0.001 THEN
         PERFORM pg_notify('queen_outbox_' || TG_RELID::text, '');
     END IF;
