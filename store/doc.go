@@ -112,6 +112,7 @@
 //	read.go                      segments, watermarks, the last stable offset, and offsets by epoch
 //	feed.go                      the partitions that any broker has written
 //	hints.go                     telling other brokers about a write
+//	listen.go                    the connections that receive notifications
 //	safe_time.go                 the time up to which all writes are visible
 //	inspect.go                   log sizes, totals for metrics, and producer state
 //	blocks.go                    the schedule of background work in large queues
@@ -143,7 +144,7 @@
 //	deadletters.go             dead letters
 //	kv.go                      the key-value store
 //	timers.go                  scheduled messages
-//	outbox_*.go                reading and publishing messages pushed from SQL
+//	outbox_*.go                awaiting, reading and publishing messages pushed from SQL
 //	transaction.go             several kinds of writes in one atomic call
 //	kafka_txn*.go              Kafka transactions
 //
