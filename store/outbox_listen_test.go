@@ -60,24 +60,19 @@ func TestOneCommitAtATimeNotifiesOfItsPushes(t *testing.T) {
 	want("a rollback to a savepoint", `BEGIN; SAVEPOINT s;`+push+`ROLLBACK TO s;`+push+`COMMIT`, 1)
 
 	_, commit := openTransaction(t, pool, push)
-	want("a commit beside a long transaction", push, 1)
-	commit()
-	want("the long transaction", `SELECT`, 1)
-
-	_, commit = openTransaction(t, pool, push+`SET CONSTRAINTS ALL IMMEDIATE`) // as in the middle of its commit
-	want("a commit beside one that notifies", push, 0)
+	want("a commit beside a transaction that will notify", push, 0)
 	commit()
 	want("the one that notifies", `SELECT`, 1)
 
-	want("a commit with a lock timeout", push+`SET LOCAL lock_timeout = '1min'`, 0)
-	want("a commit that waits for no standby", push+`SET LOCAL synchronous_commit = local`, 0)
-	want("a commit that waits for no disk", push+`SET LOCAL synchronous_commit = off`, 0)
-	want("a maintenance command", `CREATE MATERIALIZED VIEW report AS SELECT push('q', '1') IS NULL AS pushed WITH NO DATA; REFRESH MATERIALIZED VIEW report`, 0)
+	want("a commit with a lock timeout", `SET LOCAL lock_timeout = '1min';`+push, 0)
+	want("a commit that waits for no standby", `SET LOCAL synchronous_commit = local;`+push, 0)
+	want("a commit that waits for no disk", `SET LOCAL synchronous_commit = off;`+push, 0)
+	want("a maintenance command", `CREATE MATERIALIZED VIEW report AS SELECT push('q', '1') IS NULL AS pushed WITH NO DATA; REFRESH MATERIALIZED VIEW report`, 1)
 
 	exec(t, pool, `CREATE ROLE shop; SELECT grant_push('shop')`)
 	want("a commit of an application's role", `SET LOCAL ROLE shop;`+push, 1)
 	exec(t, pool, `REVOKE EXECUTE ON FUNCTION pg_notify FROM PUBLIC`)
-	want("a commit that may not notify", `SET LOCAL ROLE shop;`+push, 0)
+	want("a call that the server denies", `SET LOCAL ROLE shop; SELECT outbox_notify()`, 0)
 
 	frozen := outboxSession(t, db.Config().URL)
 	for _, sql := range []string{`LISTEN other`, `BEGIN`} { // a session in a transaction reads no notifications
@@ -88,8 +83,8 @@ func TestOneCommitAtATimeNotifiesOfItsPushes(t *testing.T) {
 	exec(t, pool, `SELECT pg_notify('other', n || repeat('x', 7000)) FROM generate_series(1, 1500) n`)
 	want("a commit beside a frozen listener", push, 0)
 
-	if n := query[int](t, pool, `SELECT count(*) FROM outbox_pending`); n != 14 {
-		t.Errorf("%d messages were pushed, want 14", n)
+	if n := query[int](t, pool, `SELECT count(*) FROM outbox_pending`); n != 11 {
+		t.Errorf("%d messages were pushed, want 11", n)
 	}
 }
 

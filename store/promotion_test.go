@@ -40,7 +40,7 @@ func awaitPolls(t *testing.T, s *storetest.Server) {
 	polls := map[time.Time]bool{}
 	poll.Until(t, "the other host is polled", func() bool {
 		var began time.Time
-		if conn.QueryRow(t.Context(), `SELECT query_start FROM pg_stat_activity WHERE query LIKE '-- The timeline of this server%'`).Scan(&began) == nil {
+		if conn.QueryRow(t.Context(), `SELECT query_start FROM pg_stat_activity WHERE query LIKE '-- name: %-- The timeline of this server%'`).Scan(&began) == nil {
 			polls[began] = true
 		}
 		return len(polls) > 2

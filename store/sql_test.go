@@ -91,7 +91,7 @@ func TestStatementsHaveAHeaderAndNameTheirParameters(t *testing.T) {
 	}
 	argument := regexp.MustCompile(`p_(\w+) => \$(\d+)`)
 	for name, s := range sqlTexts {
-		if !strings.HasPrefix(s.text, "-- ") {
+		if !strings.HasPrefix(s.text, "-- name: "+s.name+"\n-- ") {
 			t.Errorf("%s has no header", name)
 		}
 		for _, m := range argument.FindAllStringSubmatch(s.text, -1) {

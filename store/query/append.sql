@@ -103,7 +103,7 @@ SELECT id, queue, COALESCE(partition_name, ''), transaction_id, key, CASE WHEN N
 DO $$ BEGIN EXECUTE format('LISTEN queen_outbox_%s', 'outbox_pending'::regclass::oid); END $$
 
 -- name: outbox_mute
--- Takes the advisory lock that keeps commits from notifying, for the session. It returns a row if it has. See outbox_notify_due.
+-- Takes the advisory lock that keeps commits from notifying, for the session. It returns a row if it has. See outbox_notify.
 SELECT WHERE pg_try_advisory_lock('outbox_pending'::regclass::oid::integer, 2)
 
 -- name: outbox_unmute

@@ -11,9 +11,9 @@ const (
 	unusedAfter = time.Hour
 	// pollNotifiedMax is the longest pause while notifications arrive.
 	pollNotifiedMax = time.Second
-	// A silent push this long after the last notification comes from a session that never notifies, or shows
-	// that the listener has failed. Polls then stay frequent, also after the next notification.
-	missedAfter = 500 * time.Millisecond
+	// A silent push this long after the last notification shows that transactions overlap, that some never notify,
+	// or that the listener has failed. Polls then stay frequent, also after the next notification.
+	missedAfter = 20 * time.Millisecond
 
 	// The outbox is busy from busyRate rows or notifications a second, until they fall below half of that.
 	busyRate   = 300

@@ -207,7 +207,7 @@ func TestBlockedScanDoesNotDelayTheNext(t *testing.T) {
 	}()
 	for waited := false; !waited; {
 		if err := pool.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM pg_stat_activity
-			WHERE application_name = 'queen/' || $1 AND query LIKE '-- The next page of the partitions%' AND wait_event_type = 'Lock'
+			WHERE application_name = 'queen/' || $1 AND query LIKE '-- name: unfinished_scan%' AND wait_event_type = 'Lock'
 			  AND clock_timestamp() - query_start > interval '200 ms')`, db.Config().Application).Scan(&waited); err != nil {
 			t.Fatal(err)
 		}

@@ -24,10 +24,6 @@ CREATE INDEX outbox_pending_xact ON outbox_pending (xact);
 CREATE TRIGGER admit_write BEFORE INSERT ON outbox_pending
     FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass))
     EXECUTE FUNCTION await_disk_space();
--- It is deferred, so that a long transaction, or one that rolls back, keeps no other from notifying.
-CREATE CONSTRAINT TRIGGER notify_broker AFTER INSERT ON outbox_pending DEFERRABLE INITIALLY DEFERRED
-    FOR EACH ROW WHEN (outbox_notify_due(new.tableoid))
-    EXECUTE FUNCTION outbox_notify();
 
 -- outbox_rejected, one row: such a message that its queue does not accept, with the reason.
 -- Messages that their queue does not accept. A separate table keeps them out of every poll.
@@ -300,7 +296,7 @@ DECLARE
     v_size     bigint := 32::bigint + COALESCE(octet_length(p_payload), 0) + COALESCE(octet_length(p_key), 0)
                          + COALESCE(octet_length(p_id), 0) + COALESCE(octet_length(v_headers::text), 0);
 BEGIN
-    PERFORM push_target_check(p_queue), message_admit(p_queue, p_partition, convert_to(p_id, 'UTF8'::name), p_key, v_headers, octet_length(p_payload));
+    PERFORM push_target_check(p_queue), message_admit(p_queue, p_partition, convert_to(p_id, 'UTF8'::name), p_key, v_headers, octet_length(p_payload)), outbox_notify();
     INSERT INTO outbox_pending (size, queue, partition_name, transaction_id, key, headers, payload)
     VALUES (v_size + v_overhead, p_queue, p_partition, p_id, p_key, v_headers, p_payload);
 END
@@ -815,54 +811,36 @@ BEGIN
 END
 $function$;
 
--- A commit that notifies waits for those of other programs that do. That must neither run into its lock timeout, nor
--- make it wait for a disk or standby that it has chosen not to wait for.
+-- Makes this transaction notify the broker, if that harms nobody. It tries once for each transaction.
+-- It runs with its caller's search_path, as outbox_insert does.
 --
--- A listener that does not read keeps PostgreSQL from emptying its queue of notifications, and a full queue would
--- fail the commit. So this stops at a thousandth of it. It runs as the application's role, which may lack a function.
+-- Locks: two advisory locks whose first key is the oid of outbox_pending. Nobody waits for them.
 CREATE FUNCTION outbox_notify()
- RETURNS trigger
- LANGUAGE plpgsql
- SET search_path TO 'pg_catalog', 'pg_temp'
-AS $function$
-DECLARE
-    c_notifying CONSTANT integer := 1;
-BEGIN
-    IF current_setting('lock_timeout') <> '0' OR current_setting('synchronous_commit') IN ('off', 'local') THEN
-        RETURN NULL;
-    END IF;
-    IF pg_try_advisory_xact_lock(TG_RELID::integer, c_notifying) AND pg_notification_queue_usage() < 0.001 THEN
-        PERFORM pg_notify('queen_outbox_' || TG_RELID::text, '');
-    END IF;
-    RETURN NULL;
-EXCEPTION WHEN insufficient_privilege OR feature_not_supported THEN
-    RETURN NULL;
-END
-$function$;
-
--- Returns true for a transaction's first row in the outbox p_table, if its commit should try to notify.
-CREATE FUNCTION outbox_notify_due(p_table oid)
- RETURNS boolean
+ RETURNS void
  LANGUAGE plpgsql
 AS $function$
 DECLARE
-    c_muted CONSTANT integer := 2;
-    v_seen  text := current_setting('queen.outbox_written', true);
+    c_notifying CONSTANT integer := 1;  -- the transaction that notifies holds this lock
+    c_muted     CONSTANT integer := 2;  -- a broker holds this one while it wants no notifications
+    c_table     CONSTANT oid := 'outbox_pending'::regclass;
+    v_tried     text := current_setting('queen.outbox_notify_tried', true);
 BEGIN
-    -- A transaction that has notified cannot be prepared.
-    IF v_seen = p_table::text OR current_setting('max_prepared_transactions') <> '0' THEN
-        RETURN false;
+    -- A transaction that has notified cannot be prepared. Its commit also waits for those of other programs that notify. That must
+    -- neither run into its lock timeout, nor make it wait for a disk or standby that it has chosen not to wait for.
+    IF v_tried = c_table::text OR current_setting('max_prepared_transactions') <> '0'
+       OR current_setting('lock_timeout') <> '0' OR current_setting('synchronous_commit') IN ('off', 'local') THEN
+        RETURN;
     END IF;
-    v_seen := set_config('queen.outbox_written', p_table::text, true);
-    -- Release the lock in the same expression, so that overlapping transactions cannot keep the broker from taking it.
-    IF NOT (pg_try_advisory_lock_shared(p_table::integer, c_muted) AND pg_advisory_unlock_shared(p_table::integer, c_muted)) THEN
-        RETURN false;
-    END IF;
-    -- A maintenance command such as REFRESH cannot defer a trigger. It shows by refusing CLOSE, as in push_maintenance_check.
+    v_tried := set_config('queen.outbox_notify_tried', c_table::text, true);
     BEGIN
-        EXECUTE 'CLOSE "no cursor of Queen has this name"';
-    EXCEPTION WHEN invalid_cursor_name OR insufficient_privilege THEN
-        RETURN SQLSTATE <> '42501';
+        -- The first lock is released at once, so that overlapping transactions cannot keep the broker from taking it.
+        -- A listener that does not read keeps PostgreSQL from emptying its queue of notifications, and a full queue would fail the commit.
+        IF pg_try_advisory_lock_shared(c_table::integer, c_muted) AND pg_advisory_unlock_shared(c_table::integer, c_muted)
+           AND pg_try_advisory_xact_lock(c_table::integer, c_notifying) AND pg_notification_queue_usage() < 0.001 THEN
+            PERFORM pg_notify('queen_outbox_' || c_table::text, '');
+        END IF;
+    EXCEPTION WHEN insufficient_privilege OR feature_not_supported THEN
+        NULL;  -- the server denies one of these functions
     END;
 END
 $function$;
