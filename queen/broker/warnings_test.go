@@ -64,7 +64,8 @@ func TestPasswordsThatAnOlderReleaseLeftWorkingAreLogged(t *testing.T) {
 		check(t, b.access.CreateUser(t.Context(), nil, name, "secret", false))
 	}
 	exec(`UPDATE scram_credentials SET salt = 'salt of a Java client' WHERE user_name = 'bob' AND mechanism = 1`)
-	check(t, b.access.SetDisabled(t.Context(), nil, "leaver", true)) // a change reloads the users
+	exec(`UPDATE access_state SET version = gen_random_uuid()`)      // as every broker's change does
+	check(t, b.access.SetDisabled(t.Context(), nil, "leaver", true)) // a change first loads the newer version
 	if got := userWarnings(b.access.Image()); len(got) != 1 || !strings.HasSuffix(got[0].problem, `["bob"]`) {
 		t.Errorf("got %+v", got)
 	}
