@@ -223,6 +223,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 		RetryBackoff: 1.5, RetryDelayMaxMs: 73, RetryJitter: 79, Unordered: true, DeleteCompleted: true, DeleteIdlePartitionsSeconds: 983,
 		DedupQueueWide: true, DedupUntilCompleted: true, MaxLeased: 89, KeyOrder: true, HoldFailed: true, WorkerGroups: []string{"w"}, Namespace: "n", Task: "t",
 		DefaultBackoff: true, DefaultDeliveries: true,
+		MaxLeasedPerPartition: 97, RateStarts: 101, RateSeconds: 103, PartitionRateStarts: 107, PartitionRateSeconds: 109, ResultRetentionSeconds: 113,
 	}
 	if v := reflect.ValueOf(want); !allSet(v) {
 		t.Fatalf("%+v leaves an option out", want)
@@ -259,6 +260,8 @@ func TestEveryOptionIsStored(t *testing.T) {
 		Unordered: &want.Unordered, DeleteCompleted: &want.DeleteCompleted, DeleteIdlePartitionsSeconds: &want.DeleteIdlePartitionsSeconds,
 		DedupQueueWide: &want.DedupQueueWide, DedupUntilCompleted: &want.DedupUntilCompleted, MaxLeased: &want.MaxLeased,
 		KeyOrder: &want.KeyOrder, HoldFailed: &want.HoldFailed, WorkerGroups: &want.WorkerGroups,
+		MaxLeasedPerPartition: &want.MaxLeasedPerPartition, RateStarts: &want.RateStarts, RateSeconds: &want.RateSeconds,
+		PartitionRateStarts: &want.PartitionRateStarts, PartitionRateSeconds: &want.PartitionRateSeconds, ResultRetentionSeconds: &want.ResultRetentionSeconds,
 		DefaultBackoff: &want.DefaultBackoff, DefaultDeliveries: &want.DefaultDeliveries, Intent: store.IntentStated,
 		Configs: map[string]*string{"segment.ms": &value},
 		Seen:    &store.QueueRow{QueueOptions: store.DefaultQueueOptions()},

@@ -68,6 +68,13 @@ type QueueOptions struct {
 	KeyOrder   bool `json:"key_order"`
 	HoldFailed bool `json:"hold_failed"`
 
+	MaxLeasedPerPartition  int `json:"max_leased_per_partition"`
+	RateStarts             int `json:"max_rate"`
+	RateSeconds            int `json:"max_rate_seconds"`
+	PartitionRateStarts    int `json:"partition_rate"`
+	PartitionRateSeconds   int `json:"partition_rate_seconds"`
+	ResultRetentionSeconds int `json:"result_retention_seconds"`
+
 	// WorkerGroups is never nil when read.
 	WorkerGroups []string `json:"worker_groups"`
 
@@ -105,6 +112,7 @@ func DefaultQueueOptions() QueueOptions {
 
 		RetryLimit: 8, RetryDelayMs: 1000, RetryBackoff: 2, RetryDelayMaxMs: 60_000, DefaultBackoff: true,
 		MaxDeliveries: 20, DefaultDeliveries: true,
+		ResultRetentionSeconds: 86_400,
 
 		Configs: map[string]string{},
 	}
@@ -162,6 +170,13 @@ type QueuePatch struct {
 	KeyOrder                    *bool     `json:"key_order,omitempty"`
 	HoldFailed                  *bool     `json:"hold_failed,omitempty"`
 	WorkerGroups                *[]string `json:"worker_groups,omitempty"`
+
+	MaxLeasedPerPartition  *int `json:"max_leased_per_partition,omitempty"`
+	RateStarts             *int `json:"max_rate,omitempty"`
+	RateSeconds            *int `json:"max_rate_seconds,omitempty"`
+	PartitionRateStarts    *int `json:"partition_rate,omitempty"`
+	PartitionRateSeconds   *int `json:"partition_rate_seconds,omitempty"`
+	ResultRetentionSeconds *int `json:"result_retention_seconds,omitempty"`
 
 	DefaultBackoff    *bool  `json:"default_backoff,omitempty"`
 	DefaultDeliveries *bool  `json:"default_deliveries,omitempty"`

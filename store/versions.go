@@ -20,7 +20,8 @@ type FeatureLevel int32
 // and repeating timers.
 const featureWorkerGroups FeatureLevel = 7
 
-// featureOrderedReplays allows replays to ordered groups, which an older broker would never deliver.
+// featureOrderedReplays allows replays to ordered groups, which an older broker would never deliver, and the limits on
+// rates and partitions, which it would ignore.
 const featureOrderedReplays FeatureLevel = 8
 
 // newestFeatureLevel is the highest level this binary supports.

@@ -26,7 +26,8 @@ type Option struct {
 	Negated       bool     // the field holds the opposite of the value
 	// Pattern marks a string of the form KEYWORD or KEYWORD:NAME, and describes it in OpenAPI.
 	Pattern string
-	check   func(string) error // of a string, or of each element of a list
+	check   func(string) error  // of a string, or of each element of a list
+	normal  func(string) string // returns the stored form of a string
 
 	Name      string // in the HTTP API; empty if it has none
 	TopLevel  bool   // it goes beside "queue" instead of in "options"
@@ -148,6 +149,8 @@ func (o *Option) Is32Bit() bool { return o.field(&defaultOptions).Kind() == refl
 func (o *Option) Set(p *OptionsPatch, value any) {
 	text, _ := value.(string)
 	switch {
+	case o.normal != nil:
+		value = o.normal(text)
 	case o.Field == "CleanupCompact": // cleanup.policy has two fields
 		p.CleanupCompact, p.CleanupDelete = new(strings.Contains(text, "compact")), new(strings.Contains(text, "delete"))
 		return

@@ -15,6 +15,8 @@ const (
 	DefaultRetryBackoff    = 2.0
 	DefaultRetryDelayMaxMs = 60_000
 	DefaultMaxDeliveries   = 20
+
+	DefaultResultRetentionSeconds = 24 * 3600
 	// DefaultTimestampAfterMaxMs is an hour, as in Apache Kafka since 4.0.
 	DefaultTimestampAfterMaxMs int64 = 3_600_000
 	TopicRetentionMs           int64 = 7 * 24 * 3600 * 1000

@@ -144,6 +144,24 @@ var Options = []*Option{
 		Help: "How many messages an HTTP group or share group may hold at once, across all its workers.",
 	},
 	{
+		Field: "MaxLeasedPerPartition", Name: "maxLeasedPerPartition", Max: store.AckedMax, Unlimited: true,
+		Section: SectionConsumers, Label: "Lease limit per partition",
+		Help: "How many messages of one partition an HTTP group or share group may hold at once.",
+	},
+	{
+		Field: "MaxRate", Name: "maxRate", check: validRate("maxRate"), normal: normalRate,
+		Section: SectionConsumers, Label: "Rate limit",
+		Help: "How many jobs an HTTP group or share group may start in any such period, such as `10/s`, `600/m` or `1000/h`. Retries count. Empty is unlimited.",
+	},
+	{
+		Field: "MaxRatePerPartition", Name: "maxRatePerPartition", check: validRate("maxRatePerPartition"), normal: normalRate,
+		Section: SectionConsumers, Label: "Rate limit per partition", Help: "The same as `maxRate`, for each partition.",
+	},
+	{
+		Field: "ResultRetentionSeconds", Name: "resultRetention", Default: DefaultResultRetentionSeconds, Unit: Seconds, Min: 1, Max: DedupWindowSecondsMax,
+		Section: SectionConsumers, Label: "Retention of results", Help: "How long the result of a job is kept.",
+	},
+	{
 		Field: "CumulativeAck", Name: "ackMode", Choices: []string{"individual", "cumulative"},
 		Help: "With `cumulative`, completing a message also completes the earlier messages of its batch, except those that are returned with `failed`, `retry` or `postpone`.",
 	},

@@ -105,6 +105,13 @@ type QueueOptions struct {
 	DedupUntilCompleted bool
 	// MaxLeased limits the messages that an HTTP group or share group holds at once. 0 is unlimited.
 	MaxLeased int
+	// MaxLeasedPerPartition is the same for each partition.
+	MaxLeasedPerPartition int
+	// MaxRate limits the jobs that an HTTP group or share group starts in any period, as in "10/s". Empty is unlimited.
+	// MaxRatePerPartition is the same for each partition.
+	MaxRate, MaxRatePerPartition string
+	// ResultRetentionSeconds is how long the result of a job is kept.
+	ResultRetentionSeconds int
 	// HoldFailed holds a job after its last failure, instead of giving it up (HTTP: onLastFailure).
 	HoldFailed bool
 	// WorkerGroups names the groups that run the queue's jobs. Retention by consumption then waits for these
@@ -252,6 +259,10 @@ type OptionsPatch struct {
 	MaxLeased                   *int
 	HoldFailed                  *bool
 	WorkerGroups                *[]string
+
+	MaxLeasedPerPartition        *int
+	MaxRate, MaxRatePerPartition *string
+	ResultRetentionSeconds       *int
 
 	// Complete sets these.
 	DefaultBackoff, DefaultDeliveries *bool

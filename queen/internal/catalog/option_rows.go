@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"time"
+
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -29,6 +31,14 @@ func patchRow(p queentype.OptionsPatch) (r store.QueuePatch) {
 		n := maxIDsRow(*p.DedupMaxIDs)
 		r.DedupMaxIDs = &n
 	}
+	if p.MaxRate != nil {
+		starts, seconds := rateRow(*p.MaxRate)
+		r.RateStarts, r.RateSeconds = &starts, &seconds
+	}
+	if p.MaxRatePerPartition != nil {
+		starts, seconds := rateRow(*p.MaxRatePerPartition)
+		r.PartitionRateStarts, r.PartitionRateSeconds = &starts, &seconds
+	}
 	if p.WindowFrom != "" {
 		from := string(p.WindowFrom)
 		r.WindowFrom = &from
@@ -41,6 +51,8 @@ func optionsRow(o queentype.QueueOptions) (r store.QueueOptions) {
 	optionsToRow(&r, &o)
 	r.WindowFrom, r.DedupMaxIDs = string(o.WindowFrom), maxIDsRow(o.DedupMaxIDs)
 	r.Unordered, r.KeyOrder = orderRow(o.Order)
+	r.RateStarts, r.RateSeconds = rateRow(o.MaxRate)
+	r.PartitionRateStarts, r.PartitionRateSeconds = rateRow(o.MaxRatePerPartition)
 	r.RetentionGroups, r.WorkerGroups = groupRows(o.RetentionGroups), groupRows(o.WorkerGroups)
 	return r
 }
@@ -50,6 +62,7 @@ func describeOptions(r store.QueueOptions) queentype.QueueOptions {
 	o := queentype.QueueOptions{WindowFrom: queentype.WindowFrom(r.WindowFrom), Order: queentype.OrderOf(r.Unordered, r.KeyOrder)}
 	optionsFromRow(&o, &r)
 	o.RetentionGroups, o.WorkerGroups = describeGroups(r.RetentionGroups), describeGroups(r.WorkerGroups)
+	o.MaxRate, o.MaxRatePerPartition = describeRate(r.RateStarts, r.RateSeconds), describeRate(r.PartitionRateStarts, r.PartitionRateSeconds)
 	if o.DedupMaxIDs == store.DedupMaxIDsNone {
 		o.DedupMaxIDs = 0
 	}
@@ -60,6 +73,17 @@ func describeOptions(r store.QueueOptions) queentype.QueueOptions {
 func orderRow(order string) (unordered, byKey bool) {
 	byKey = order == queentype.OrderKey
 	return byKey || order == queentype.OrderNone, byKey
+}
+
+// rateRow returns the two columns that hold a valid rate.
+func rateRow(text string) (starts, seconds int) {
+	r, _ := queentype.ParseRate(text)
+	return r.Starts, int(r.Period / time.Second)
+}
+
+// describeRate is the inverse of rateRow.
+func describeRate(starts, seconds int) string {
+	return queentype.Rate{Starts: starts, Period: time.Duration(seconds) * time.Second}.String()
 }
 
 func maxIDsRow(n int64) int64 {

@@ -22,9 +22,10 @@ func TestDeliveryOptionsAndFields(t *testing.T) {
 		t.Helper()
 		expect("POST", "configure", `{"queue":"q","mode":"replace","options":{`+options+`}}`, want)
 	}
-	const all = `"maxDeliveries":5,"maxLeased":7,"ackMode":"cumulative","deadLetterQueue":false,"dlqAfterMaxRetries":false,"retentionEnabled":false`
+	const all = `"maxDeliveries":5,"maxLeased":7,"maxLeasedPerPartition":2,"maxRate":"10/s","maxRatePerPartition":"100/15m","resultRetention":60,` +
+		`"ackMode":"cumulative","deadLetterQueue":false,"dlqAfterMaxRetries":false,"retentionEnabled":false`
 	configure(all, all)
-	configure(`"ackMode":null`, `"reset":["maxDeliveries","maxLeased","ackMode","deadLetterQueue","dlqAfterMaxRetries","retentionEnabled"]`)
+	configure(`"ackMode":null`, `"reset":["maxDeliveries","maxLeased","maxLeasedPerPartition","maxRate","maxRatePerPartition","resultRetention","ackMode","deadLetterQueue","dlqAfterMaxRetries","retentionEnabled"]`)
 	configure(`"maxLeased":0`, `"maxLeased":0`)
 	configure(`"deadLetterQueue":false,"dlqAfterMaxRetries":true`, `"deadLetterQueue":false,"dlqAfterMaxRetries":true,"retentionEnabled":true`)
 	configure(`"storage":"Tiered"`, `"storage":"tiered"`)

@@ -93,6 +93,14 @@ CREATE TABLE queues (
     default_backoff boolean NOT NULL DEFAULT false,
     -- Nobody has set max_deliveries. It follows retry_limit, and does not make the queue a job queue.
     default_deliveries boolean NOT NULL DEFAULT false,
+    -- A group may start this many jobs in any period of max_rate_seconds; 0 is unlimited.
+    max_rate integer NOT NULL DEFAULT 0,
+    max_rate_seconds integer NOT NULL DEFAULT 0,
+    -- The same for each partition.
+    partition_rate integer NOT NULL DEFAULT 0,
+    partition_rate_seconds integer NOT NULL DEFAULT 0,
+    max_leased_per_partition integer NOT NULL DEFAULT 0,
+    result_retention_seconds integer NOT NULL DEFAULT 86400,
     CONSTRAINT queues_pkey PRIMARY KEY (id),
     CONSTRAINT queues_topic_id_key UNIQUE (topic_id),
     CHECK (compaction_lag_max_ms > 0),
