@@ -35,7 +35,7 @@ var imports = map[string][]string{
 	"queen/admin":            {"queen", "queen/queentype", "store", "queen/parse", "queen/access", "queen/internal/catalog", "queen/internal/groups", "queen/internal/jobs", "queen/internal/record", "queen/internal/registry/format"},
 	"queen/access":           {"queen/access", "queen/access/token", "queen/parse", "queen/queentype", "queen/internal/dbcall", "store"},
 	"queen":                  {"queen/queentype", "queen/access", "store", "store/objects", "dedup"},
-	"queen/queentype":        {"queen/internal/shell", "queen/parse", "store"},
+	"queen/queentype":        {"queen/api", "queen/internal/shell", "queen/parse", "store"},
 	"queen/parse":            {},
 	"queen/api":              {},
 	"queen/client":           {"queen/api", "queen/internal/shell"},

@@ -155,7 +155,7 @@ func (e *Services) buildServices(cfg Config) {
 	e.Leases = delivery.New(delivery.Config{
 		DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Brokers: e.Registry, Catalog: e.Catalog,
 		ResponseBudget: e.responseBudget, ReadySet: e.readySet, Reader: e.Reader, Shares: e.RecordLocks, OnConsume: e.blocks.Touch,
-		CallTimeout: cfg.CallTimeout,
+		Storage: e.storageLimit, CallTimeout: cfg.CallTimeout,
 	})
 	e.Store = kv.New(kv.Config{
 		DB: cfg.DB, Retrier: e.retrier, Responses: e.responseBudget, Storage: e.storageLimit,
@@ -254,6 +254,7 @@ func (e *Services) start(cfg Config) {
 	e.wg.Go(func() { e.hints.Run(e.ctx) })
 	e.wg.Go(func() { e.outbox.Listen(e.ctx) })
 	e.wg.Go(func() { e.Leases.Run(e.ctx) })
+	e.wg.Go(func() { e.Control.RunWaits(e.ctx) })
 	e.wg.Go(func() { e.RecordLocks.Undos.Run(e.ctx) })
 	e.wg.Go(func() { e.LagCounter.Run(e.ctx) })
 	e.wg.Go(func() { e.Monitor.Run(e.ctx) })

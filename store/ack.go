@@ -48,9 +48,26 @@ type CursorAck struct {
 	// Receipts lists the completed offsets whose attempts have called the SQL function complete. Each fails
 	// instead, unless its receipt exists.
 	Receipts []int64
+	// Results are stored for the jobs that this ack completes.
+	Results []JobResult
 	// FromConsumer applies the queue's ack mode, and refuses offsets beyond Lease. The broker's own
 	// acks are never cumulative, and may name any offset that holds no record.
 	FromConsumer bool
+}
+
+// JobResult is the result of the job at an offset.
+type JobResult struct {
+	Offset int64     `json:"offset"`
+	ID     uuid.UUID `json:"id"`              // the hash of the job's id
+	Value  []byte    `json:"value,omitempty"` // nil for a job in Receipts, whose result needs only the id
+}
+
+// ResultBytes returns the size of the ack's results.
+func (a *CursorAck) ResultBytes() (n int) {
+	for _, r := range a.Results {
+		n += len(r.Value)
+	}
+	return n
 }
 
 // Acked is the result of a CursorAck.
@@ -98,6 +115,7 @@ type ackJSON struct {
 	Reasons   []string      `json:"reasons,omitempty"`
 	Delays    []*int64      `json:"delays,omitempty"`
 	Receipts  []int64       `json:"receipts,omitempty"`
+	Results   []JobResult   `json:"results,omitempty"`
 	Consumer  bool          `json:"consumer"`
 	Unordered bool          `json:"unordered,omitempty"`
 	Range     []int64       `json:"range,omitempty"` // the first and last offset of an ack that completes consecutive offsets
@@ -108,7 +126,8 @@ func encodeAcks(acks []CursorAck) []ackJSON {
 	for i, a := range acks {
 		out[i] = ackJSON{
 			Group: a.Group, Partition: a.Partition, Lease: uuid.NullUUID{UUID: a.Lease, Valid: a.Lease != uuid.Nil},
-			Offsets: a.Offsets, Outcomes: encodeOutcomes(&a), Receipts: a.Receipts, Consumer: a.FromConsumer, Unordered: IsUnorderedLease(a.Lease),
+			Offsets: a.Offsets, Outcomes: encodeOutcomes(&a), Receipts: a.Receipts, Results: a.Results,
+			Consumer: a.FromConsumer, Unordered: IsUnorderedLease(a.Lease),
 		}
 		if slices.ContainsFunc(a.Reasons, func(r string) bool { return r != "" }) {
 			out[i].Reasons = a.Reasons
@@ -116,7 +135,7 @@ func encodeAcks(acks []CursorAck) []ackJSON {
 		if slices.ContainsFunc(a.DelaysMs, func(d *int64) bool { return d != nil }) {
 			out[i].Delays = a.DelaysMs
 		}
-		if len(acks) < claimManyMin && a.Receipts == nil { // the caller has tried the fast path
+		if len(acks) < claimManyMin && a.Receipts == nil && a.Results == nil { // the caller has tried the fast path
 			continue
 		}
 		if r := acks[i].completedRange(); r != nil {

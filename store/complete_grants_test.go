@@ -30,7 +30,7 @@ func TestGrantComplete(t *testing.T) {
 		GRANT USAGE ON SCHEMA queen TO defaulted`, "")
 	want := func(g grants, role, queue, failure string) {
 		t.Helper()
-		for _, call := range []string{"complete('%s', %d, 0)", "complete_batch('%s', '{%d}', '{0}')"} {
+		for _, call := range []string{"complete('%s', %d, 0)", "complete('%s', %d, 0, '[1]')", "complete_batch('%s', '{%d}', '{0}')"} {
 			session := g.as(role)
 			session("BEGIN; SELECT queen."+fmt.Sprintf(call, lease, partition[queue]), failure)
 			session("ROLLBACK", "")
@@ -47,7 +47,7 @@ func TestGrantComplete(t *testing.T) {
 	// The grants are independent, and give no other access.
 	g.wantQueues("shop", "", "bills", "shop_a")
 	g.wantQueues("anyone", "", "", "bills")
-	for _, sql := range []string{"queen.grant_complete('shop')", "queen.revoke_complete('anyone')", "FROM queen.job_receipts", "queen.receipts_void(1, 'g', 0)"} {
+	for _, sql := range []string{"queen.grant_complete('shop')", "queen.revoke_complete('anyone')", "FROM queen.job_receipts", "FROM queen.job_results", "queen.receipts_void(1, 'g', 0)"} {
 		g.as("shop")("SELECT "+sql, "permission denied")
 	}
 	g.as("shop")("SET search_path = queen; SELECT receipts_insert('{}', '1s')", "permission denied")

@@ -23,7 +23,7 @@ type RangeAck struct {
 
 // Range returns the ack as a RangeAck, or nil if it has another form.
 func (a *CursorAck) Range() *RangeAck {
-	if a.Receipts != nil { // the fast path reads no receipts
+	if a.Receipts != nil || a.Results != nil { // the fast path reads no receipts, and stores no results
 		return nil
 	}
 	return a.completedRange()

@@ -14,7 +14,8 @@ func (l *lockPlans) receipts(full bool) error {
 	p, ordered := l.p[30], uuid.Must(uuid.NewV7())
 	if full {
 		exec(l.t, l.pool, `INSERT INTO job_receipts (partition_id, group_name, record_offset, generation, settled_at) SELECT $1, 'old', n, 0, now() FROM generate_series(1, 20000) n`, p)
-		exec(l.t, l.pool, `ANALYZE job_receipts`)
+		exec(l.t, l.pool, `INSERT INTO job_results SELECT $1, n, 1, now(), gen_random_uuid(), 0, false, 'old', '1' FROM generate_series(1, 20000) n`, p)
+		exec(l.t, l.pool, `ANALYZE job_receipts, job_results`)
 	}
 	l.subscribe("locks", false)
 	c := leaseCall(p, "locks", 1)
@@ -31,10 +32,16 @@ func (l *lockPlans) receipts(full bool) error {
 		return l.query("receipts_complete", store.Args{{"partition", p}, {"group", group}, {"offsets", []int64{0}}, {"ids", [][]byte{{1}}}, {"acked_max", 9}})
 	}
 	return errors.Join(err,
-		l.exec(`SELECT complete($1, $3, 0), complete($2, $3, 0)`, ordered.String(), unordered.String(), p),
+		l.exec(`SELECT complete($1, $3, 0), complete($2, $3, 0, '1')`, ordered.String(), unordered.String(), p),
 		l.query("receipts_new", store.Args{{"from", 1}, {"running", []int64{1}}, {"limit", 9}}),
 		finish("cursor"), finish("locks"), l.query("receipts_settle", settle),
 		l.query("receipts_among", store.Args{{"partition", p}, {"group", "locks"}, {"offsets", []int64{0}}}),
 		l.query("receipts_of_lease", store.Args{{"lease", ordered.String()}}),
-		l.query("receipts_purge", store.Args{{"from", time.Time{}}, {"rows", 9}}))
+		l.query("receipts_purge", store.Args{{"from", time.Time{}}, {"rows", 9}}),
+		l.query("results_unnamed", store.Args{{"from", time.Time{}}, {"limit", 9}}),
+		l.query("results_name", store.Args{{"partition", p}, {"group", "locks"}, {"offsets", []int64{0}}, {"hashes", []uuid.UUID{ordered}}}),
+		l.query("result_at", store.Args{{"partition", p}, {"group", "locks"}, {"offset", 0}}),
+		l.query("results_of_id", store.Args{{"queue", 1}, {"group", "locks"}, {"hash", ordered}, {"partition", ""}, {"offset", nil}, {"limit", 9}}),
+		l.query("jobs_ended", store.Args{{"partitions", []int64{p}}, {"groups", []string{"locks"}}, {"offsets", []int64{9}}}),
+		l.query("results_purge", store.Args{{"from", 0}, {"rows", 9}}))
 }

@@ -168,6 +168,26 @@ func TestUpgradePassesTheOpenTransactionOfAnApplication(t *testing.T) {
 }
 
 //tier:gate
+func TestAnEarlierGrantOfCompleteCoversResults(t *testing.T) {
+	t.Parallel()
+	cfg := storetest.NewSchema(t)
+	pool := poolIn(t, cfg.URL, cfg.Schema)
+	migrateAsThePreviousRelease(t, cfg, pool)
+	worker, other := newRole(t, pool, cfg.Schema+"_worker"), newRole(t, pool, cfg.Schema+"_other")
+	exec(t, pool, `SELECT grant_complete('`+worker+`')`)
+	if err := store.Migrate(t.Context(), cfg); err != nil {
+		t.Fatal(err)
+	}
+	for role, want := range map[string]bool{worker: true, other: false} {
+		var got bool
+		err := pool.QueryRow(t.Context(), `SELECT has_function_privilege($1, 'complete(text, bigint, bigint, anycompatible)', 'EXECUTE')`, role).Scan(&got)
+		if err != nil || got != want {
+			t.Errorf("%s may store a result: %t, %v", role, got, err)
+		}
+	}
+}
+
+//tier:gate
 func TestRestrictedRoleIsSentToTheOwnerOfTheTables(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)

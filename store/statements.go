@@ -144,6 +144,7 @@ var (
 	leaseExtendSQL       = statement("lease_extend", kindWrite, poolWrite, "extend lease")
 	leaseFindSQL         = statement("lease_find", kindRead, poolRead, "find lease")
 	leaseReleaseSQL      = statement("lease_release", kindLocal, poolWrite, "release lease")
+	LastAttemptsSQL      = statement("last_attempts", kindRead, poolRead, "read failure counts")
 	LeasedSpansSQL       = statement("leased_spans", kindRead, poolRead, "find lease")
 	leasesPurgeSQL       = statement("leases_purge", kindPoll, poolAdmin, "purge leases")
 	leaseConfirmSQL      = statement("lease_confirm", kindLocal, poolWrite, "confirm lease")
@@ -374,6 +375,16 @@ var (
 	sizeListSQL         = statement("size_list", kindRead, poolAdmin, "read log sizes")
 	producerListSQL     = statement("producer_list", kindRead, poolAdmin, "list producers")
 	spanUsageSQL        = statement("span_usage", kindRead, poolAdmin, "read queue usage")
+)
+
+// The statements of query/results.sql.
+var (
+	ResultAtSQL       = statement("result_at", kindRead, poolAdmin, "read a result")
+	ResultsOfIDSQL    = statement("results_of_id", kindRead, poolAdmin, "find a job")
+	ResultsUnnamedSQL = statement("results_unnamed", kindRead, poolAdmin, "read results")
+	ResultsNameSQL    = statement("results_name", kindPoll, poolAdmin, "add ids to results")
+	ResultsPurgeSQL   = statement("results_purge", kindPoll, poolAdmin, "delete old results")
+	JobsEndedSQL      = statement("jobs_ended", kindRead, poolAdmin, "wait for jobs")
 )
 
 // The statements of query/receipts.sql.

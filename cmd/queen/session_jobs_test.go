@@ -2,6 +2,11 @@
 
 package main
 
+import (
+	"slices"
+	"strings"
+)
+
 func (s cliSession) jobs() {
 	s.ok("queue create chores --preset jobs", "chores")
 	s.ok("queue set chores retryDelay=1h retryDelayMax=1h maxLeased=5", `"maxLeased":5`)
@@ -38,6 +43,37 @@ func (s cliSession) jobs() {
 	s.ok("push errands 1 --id first", "queued")
 	s.reject("errands -g g")
 	s.expect("job retry errands first -g g", "", 0, `"transactionId":"first".*"state":"retrying"`)
+}
+
+func (s cliSession) jobResults() {
+	work := func(flags, program string) {
+		args := slices.Concat(s.args("work answers --store-result --idle-timeout 1s "+flags), []string{"--"}, strings.Fields(program))
+		if code, out, log := runQueenWithStdin("", args...); code != 0 || out != "" {
+			s.Errorf("queen %s: code %d, stdout %q, stderr %q", args, code, out, log)
+		}
+	}
+	s.ok("queue create answers --preset jobs", "answers")
+	s.ok("queue set answers retryLimit=0", `"retryLimit":0`)
+	for _, c := range []struct{ id, program, want string }{
+		{"json", `printf {"a":1e400}\n`, `"outcome":"completed".*"result":{"a":1e400}}`},
+		{"text", `printf a\033[31m<b>\n`, `"result":"a\\u001b\[31m<b>"}`},
+		{"empty", "true", `"outcome":"completed".*"leaseExpiresAt":null}`},
+		{"binary", `printf \377`, `"state":"dead".*is not UTF-8`},
+		{"large", "seq 20000", `"state":"dead".*may have at most 65536`},
+		{"last", "printenv QUEEN_JOB_LAST_ATTEMPT", `"result":true}`},
+	} {
+		s.ok("push answers 1 --id "+c.id, "queued")
+		work("", c.program)
+		s.ok("job get answers --wait 1m "+c.id, c.want)
+	}
+	s.ok("job get answers json -o table", `Result +{"a":1e400}`)
+	s.ok("push answers 1 --id both", "queued")
+	s.expect("job get answers both --wait 10ms", "", 1, `"state":"waiting".*still waiting after 10ms`)
+	work("--result-queue answered", "echo 5")
+	s.ok("job get answers both", `"result":5}`)
+	s.ok("pop answered", `"data":5`)
+	s.expect("work answers --store-result --require-complete -- true", "", 2, "pass the result to the SQL function complete")
+	s.expect("ack 1 a --lease l --result text", "", 2, "not one JSON value")
 }
 
 func (s cliSession) pushWithoutOrder() {

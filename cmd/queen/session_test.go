@@ -52,7 +52,8 @@ func TestTopicAndFileCommands(t *testing.T) {
 		"csv": cliSession.csv, "last messages": cliSession.lastMessages, "hints": cliSession.hints,
 		"lookup then push": cliSession.lookupThenPush, "replay in a compacted topic": cliSession.replayInACompactedTopic, "tables": cliSession.tables,
 		"jobs": cliSession.jobs, "replay all": cliSession.replayAll, "replay to a group, then purge": cliSession.replayThenPurge,
-		"dedup options": cliSession.dedupOptions, "push without order": cliSession.pushWithoutOrder, "find in a transaction": cliSession.findInTransaction,
+		"dedup options": cliSession.dedupOptions, "push without order": cliSession.pushWithoutOrder, "job results": cliSession.jobResults,
+		"find in a transaction": cliSession.findInTransaction,
 	} {
 		t.Run(name, func(t *testing.T) { test(cliSession{t, ready[1], ready[2]}) })
 	}

@@ -73,6 +73,7 @@ var workloads = []struct {
 	{"share", startWorkQueue},
 	{"workers", startWorkers},
 	{"jobs", startJobs},
+	{"results", startResults},
 	{"backoff", startBackoff},
 	{"python", func(s *scenario) workload { return startPackage(s, "python3", "package.py") }},
 	{"node", func(s *scenario) workload { return startPackage(s, "node", "package.mjs") }},

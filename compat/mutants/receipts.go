@@ -32,7 +32,7 @@ func init() {
 	add("an old snapshot is accepted", engine, operations, probes, "IF clock_timestamp() - v_as_of > c_age_max THEN", "IF false THEN")
 	add("a receipt is deleted early", engine, operations, "receipts_purge.sql", "interval '15 minutes'", "interval '10 minutes'")
 	add("a seek to the same offset keeps receipts", engine, operations, "group_seek.sql", "WHERE c.partition_id = ANY (stored) AND", "WHERE false AND")
-	add("a seek voids the receipts below it", engine, operations, schema, "VALUES (p_partition, p_group, p_from, v_generation);", "VALUES (p_partition, p_group, 0, v_generation) ON CONFLICT DO NOTHING;")
+	add("a seek voids the receipts below it", engine, operations, "store/schema/0103_job_results.sql", "VALUES (p_partition, p_group, p_from, v_generation);", "VALUES (p_partition, p_group, 0, v_generation) ON CONFLICT DO NOTHING;")
 	add("a conversion voids receipts", engine, operations, schema,
 		"AND NOT EXISTS (SELECT FROM share_progress s WHERE s.partition_id = OLD.partition_id AND s.group_name = OLD.group_name)", "")
 	add("a new group inherits a late receipt", engine, operations, "store/schema/0090_group_history.sql", "LIKE 'queen/%'", "= ''")

@@ -49,6 +49,7 @@ type Engine interface {
 
 	Job(ctx context.Context, ref queentype.JobRef) (queentype.Job, error)
 	Jobs(ctx context.Context, q queentype.JobQuery) (queentype.JobPage, error)
+	AwaitJob(ctx context.Context, ref queentype.JobRef, wait time.Duration) (queentype.Job, error)
 	RetryJob(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error)
 	CancelJob(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error)
 	EndHolds(ctx context.Context, group, queue, cursor string, cancel bool) (changed int, next string, err error)

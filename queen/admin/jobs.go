@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"queenmq/queen/queentype"
 )
@@ -16,6 +17,18 @@ func (c Caller) Job(ctx context.Context, ref queentype.JobRef) (queentype.Job, e
 		return queentype.Job{}, err
 	}
 	return c.engine.Job(ctx, ref)
+}
+
+// AwaitJob is jobs.Control.AwaitJob. The caller must still have its permission when the wait ends.
+func (c Caller) AwaitJob(ctx context.Context, ref queentype.JobRef, wait time.Duration) (queentype.Job, error) {
+	if err := c.Require(Consume, ref.Queue, ref.Group); err != nil {
+		return queentype.Job{}, err
+	}
+	job, err := c.engine.AwaitJob(ctx, ref, wait)
+	if err := c.Require(Consume, ref.Queue, ref.Group); err != nil {
+		return queentype.Job{}, err
+	}
+	return job, err
 }
 
 // Jobs is jobs.Control.Jobs.

@@ -1,5 +1,7 @@
 package api
 
+import "encoding/json"
+
 // PushResult is an element of the response of POST /push.
 type PushResult struct {
 	Index               int     `json:"index"`
@@ -43,6 +45,8 @@ type LeasedMessage struct {
 	Message
 	LeaseID *string `json:"leaseId"` // nil with autoAck
 	Group   string  `json:"consumerGroup"`
+	// LastAttempt means that a failure of this delivery is final, by the queue's retryLimit or maxDeliveries.
+	LastAttempt bool `json:"lastAttempt,omitempty"`
 }
 
 // Ack returns the acknowledgment of the message with the given status.
@@ -67,6 +71,8 @@ type Ack struct {
 	// Receipt says that this attempt has called the SQL function complete. The status completed then counts as failed
 	// unless a transaction has committed that call.
 	Receipt bool `json:"receipt,omitempty"`
+	// Result is stored if this ack completes the job. See [CheckResult].
+	Result json.RawMessage `json:"result,omitempty"`
 }
 
 // AckResult is an element of the response of POST /ack and POST /ack/batch.

@@ -1,5 +1,7 @@
 package api
 
+import "encoding/json"
+
 // Job is a message as one group sees it, and the response of GET /jobs/{queue}/{id}.
 type Job struct {
 	Queue               string  `json:"queue"`
@@ -23,7 +25,12 @@ type Job struct {
 	DeadLetterID   int64  `json:"deadLetterId,omitempty,string"`
 	GroupPaused    bool   `json:"groupPaused,omitempty"`
 	Behind         *Job   `json:"behind,omitempty"` // the job that it waits for; absent in lists
+	// Result is what a completed job has returned. Only GET /jobs/{queue}/{id} has it.
+	Result json.RawMessage `json:"result,omitempty"`
 }
+
+// Ended reports whether the job is finished or dead.
+func (j *Job) Ended() bool { return j.State == "finished" || j.State == "dead" }
 
 // JobList is the response of GET /jobs/{queue}.
 type JobList struct {

@@ -158,12 +158,21 @@ func (c *Client) newRequest(ctx context.Context, method, path, contentType strin
 func call[T any](ctx context.Context, c *Client, method, path string, request any) (response T, err error) {
 	var body []byte
 	if request != nil {
-		body, err = json.Marshal(request)
+		body, err = marshal(request)
 		if err != nil {
 			return response, fmt.Errorf("client: encode the request: %w", err)
 		}
 	}
 	return decode[T](c.Do(ctx, method, path, body))
+}
+
+// marshal is json.Marshal without the escapes for HTML, which would change a raw value and its size.
+func marshal(v any) ([]byte, error) {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	err := e.Encode(v)
+	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
 }
 
 func decode[T any](body []byte, err error) (T, error) {

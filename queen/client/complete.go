@@ -20,7 +20,10 @@ var (
 // abortTimeout limits the statement that aborts a transaction.
 const abortTimeout = 10 * time.Second
 
-var errPushWithComplete = errors.New("client: Job.Push cannot be combined with Complete; call the SQL function push in the same transaction instead")
+var (
+	errPushWithComplete    = errors.New("client: Job.Push cannot be combined with Complete; call the SQL function push in the same transaction instead")
+	errResultAfterComplete = errors.New("client: the result of a job that is completed in SQL must be in that transaction; call Job.SetResult before Complete")
+)
 
 // Complete completes a job in a transaction on Queen's database. Of all attempts of the job, at most one commits such a
 // transaction. Once it has, the job is completed, whatever the handler returns and even if the worker dies.
@@ -35,20 +38,29 @@ var errPushWithComplete = errors.New("client: Job.Push cannot be combined with C
 //   - [ErrInProgress] postpones it by a second.
 //   - [ErrLeaseLost] leaves it to its next worker.
 //
+// The transaction also stores the result of an earlier [Job.SetResult].
+//
 // A job cannot use both Complete and [Job.Push]. Complete after Push returns an error, and Push after Complete keeps the transaction from committing.
 func Complete[Result any](ctx context.Context, job *Job, exec func(context.Context, string, ...any) (Result, error)) error {
 	if len(job.results) > 0 {
 		return errPushWithComplete
 	}
+	if job.invalid != nil {
+		return job.invalid
+	}
 	job.RequireComplete()
 	schema := `"` + strings.ReplaceAll(cmp.Or(job.schema, "queen"), `"`, `""`) + `"`
 	// This fails outside a transaction, where the job would be completed apart from its effect.
 	_, err := exec(ctx, "SAVEPOINT queen_complete")
-	if err == nil {
-		_, err = exec(ctx, "SELECT "+schema+".complete($1::text, $2::bigint, $3::bigint)", job.LeaseID, job.PartitionID, job.Offset)
+	params, args := "$1::text, $2::bigint, $3::bigint", []any{job.LeaseID, job.PartitionID, job.Offset}
+	if job.result != nil {
+		params, args = params+", $4::text", append(args, string(job.result))
 	}
 	if err == nil {
-		job.abort = func() { abort(ctx, exec) }
+		_, err = exec(ctx, "SELECT "+schema+".complete("+params+")", args...)
+	}
+	if err == nil {
+		job.abort, job.passed = func(why error) { abort(ctx, exec, why) }, true
 		return nil
 	}
 	if refused := sqlError(nil); errors.As(err, &refused) {
@@ -68,12 +80,12 @@ func Complete[Result any](ctx context.Context, job *Job, exec func(context.Conte
 
 // abort keeps a transaction from committing, by a statement that fails. If that does not reach PostgreSQL, as while the
 // connection is reading rows, it panics so that the handler does not go on to the commit.
-func abort[Result any](ctx context.Context, exec func(context.Context, string, ...any) (Result, error)) {
+func abort[Result any](ctx context.Context, exec func(context.Context, string, ...any) (Result, error), why error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 	defer cancel()
-	_, err := exec(ctx, "DO $$BEGIN RAISE '"+errPushWithComplete.Error()+"'; END$$")
+	_, err := exec(ctx, "DO $$BEGIN RAISE '"+why.Error()+"'; END$$")
 	if refused := sqlError(nil); !errors.As(err, &refused) {
-		panic(errPushWithComplete)
+		panic(why)
 	}
 }
 

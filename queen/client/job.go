@@ -1,11 +1,14 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"queenmq/queen/api"
 )
 
 // Causes of the cancellation of a handler's context; see [context.Cause].
@@ -45,22 +48,51 @@ type Job struct {
 	// Attempt counts the deliveries to the group, from 1. It includes snoozes, but not deliveries
 	// that were postponed, that a shutdown interrupted, or that a worker returned without starting them.
 	Attempt int
+	// LastAttempt means that the job will not run again if this attempt fails, unless it is retried by hand. A snooze may
+	// still run it again.
+	LastAttempt bool
 	// PushHeaders are added to each message of a later [Job.Push], except for the keys that the
 	// message has. [WorkerConfig.Hook] can set them to carry a trace through a pipeline.
 	PushHeaders []Header
 
 	results [][]byte // push items
-	invalid error    // of the first message that could not be encoded
+	invalid error    // of the first message or result that could not be encoded
+	result  []byte   // see SetResult; nil without one
+	passed  bool     // Complete has passed the result to its transaction
 
-	schema     string // WorkerConfig.Schema
-	completing bool   // see RequireComplete
-	abort      func() // of the transaction in which Complete has succeeded
+	schema     string          // WorkerConfig.Schema
+	completing bool            // see RequireComplete
+	abort      func(why error) // of the transaction in which Complete has succeeded
 }
 
 // RequireComplete says that a transaction completes the job with the SQL function complete. If the handler returns nil
 // and no such transaction has committed, the job fails; see [WorkerConfig.OnUncommitted]. [Complete] calls it, so only a
 // handler that calls the SQL function in another way needs it.
 func (j *Job) RequireComplete() { j.completing = true }
+
+// SetResult sets what the job returns, as the JSON of v. Pass JSON text as a [encoding/json.RawMessage]. If the handler returns nil,
+// the commit that completes the job stores the result, and [Client.Job] returns it. The value null is no result.
+//
+// The job fails if v cannot be encoded, or its JSON has more than 64 KiB. A job that uses [Complete] must set its
+// result before that call: afterwards, SetResult aborts the transaction and fails the job.
+func (j *Job) SetResult(v any) {
+	result, err := marshal(v)
+	if err == nil {
+		err = api.CheckResult(result)
+	}
+	j.result, j.passed = nil, false
+	switch {
+	case err != nil:
+		j.invalid = cmp.Or(j.invalid, fmt.Errorf("client: set the job's result: %w", err))
+	case api.IsResult(result):
+		j.result = result
+	default:
+		return
+	}
+	if j.abort != nil {
+		j.abort(errResultAfterComplete)
+	}
+}
 
 // Push adds a copy of each message to the job's completion. If the handler returns nil, one
 // transaction stores them and completes the job. Otherwise they are discarded. So they are stored
@@ -71,7 +103,7 @@ func (j *Job) RequireComplete() { j.completing = true }
 // after Complete, Push aborts that transaction and fails the job.
 func (j *Job) Push(messages ...Message) {
 	if j.abort != nil && len(messages) > 0 {
-		j.abort()
+		j.abort(errPushWithComplete)
 	}
 	for _, m := range messages {
 		own := m.Headers

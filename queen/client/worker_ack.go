@@ -13,6 +13,8 @@ import (
 const (
 	// acksPerRequestMax keeps a request below the broker's 64 MiB, even with the longest ids and reasons.
 	acksPerRequestMax = 500
+	// resultBytesPerRequest is the size of the results at which a request takes no further ack.
+	resultBytesPerRequest = 4 << 20
 	// acksPendingMax is the number of unsent acks at which the worker stops popping.
 	acksPendingMax = 2 * acksPerRequestMax
 )
@@ -39,13 +41,17 @@ func (s *session) queueAck(t *task, o outcome) {
 // takeAcks returns the acks for a request, whose response must be passed to handleAckResults. It
 // returns none while another request has acks.
 func (s *session) takeAcks() (taken []*task) {
-	a := &s.acks
-	for !a.inFlight && len(a.pending) > 0 {
+	a, resultBytes := &s.acks, 0
+	for !a.inFlight && len(a.pending) > 0 && resultBytes < resultBytesPerRequest {
 		// A failure ends an ordered lease, and another worker may lease the jobs behind it at once.
 		// So their acks go in the same request.
-		n := 1
+		n := 0
 		for n < min(len(a.pending), acksPerRequestMax) && a.pending[n].lane == a.pending[0].lane {
-			n++
+			size := len(a.pending[n].ack.Result)
+			if size > 0 && resultBytes >= resultBytesPerRequest { // only a completed job has one, so no failure precedes it in an ordered lane
+				break
+			}
+			n, resultBytes = n+1, resultBytes+size
 		}
 		if len(taken)+n > acksPerRequestMax {
 			break

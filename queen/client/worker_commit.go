@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math/bits"
@@ -37,7 +36,7 @@ func (s *session) commit(ln *lane) {
 	var result commitResult
 	var err error
 	ack, items := t.ack, t.job.results
-	ack.Status = statusCompleted
+	ack.Status, ack.Result = statusCompleted, t.job.result
 	l.finish(t)
 	s.spawn(func() { result, err = s.transact(l, ack, items) }, func() {
 		if isDenied(err) {
@@ -130,7 +129,7 @@ func (t *transacted) withoutDuplicates(items [][]byte) [][]byte {
 
 // ackAndPush sends one transaction. The items come first, so that the indexes in the response are theirs.
 func (c *Client) ackAndPush(ctx context.Context, ack api.Ack, items [][]byte) (transacted, error) {
-	operations, err := json.Marshal(struct {
+	operations, err := marshal(struct {
 		Type string `json:"type"`
 		api.Ack
 	}{"ack", ack})

@@ -25,7 +25,7 @@ func hooked(hook func(context.Context, *Job, func(context.Context) error) error,
 		return hook(ctx, job, func(ctx context.Context) (err error) {
 			discard()
 			from = len(job.results)
-			invalid := job.invalid
+			invalid, result := job.invalid, job.result
 			defer func() {
 				if p := recover(); p != nil {
 					err = panicError(p)
@@ -33,6 +33,7 @@ func hooked(hook func(context.Context, *Job, func(context.Context) error) error,
 				to, job.invalid = len(job.results), invalid
 				if err != nil {
 					discard()
+					job.result = result
 				}
 			}()
 			return handler.run(ctx, job)

@@ -51,7 +51,7 @@ func (s *session) addLanes(l *lease, batch *api.Batch) {
 		m := &batch.Messages[i]
 		job := &Job{
 			Message: messageOf(&m.Message), Offset: m.Offset, CreatedAt: m.CreatedAt.Time, Attempt: m.DeliveryCount,
-			LeaseID: l.id, PartitionID: m.PartitionID, schema: s.cfg.Schema,
+			LeaseID: l.id, PartitionID: m.PartitionID, LastAttempt: m.LastAttempt, schema: s.cfg.Schema,
 		}
 		ln := byPartition[m.PartitionID]
 		if ln == nil {
@@ -123,6 +123,9 @@ func (s *session) runNext(ln *lane) {
 func (s *session) jobEnded(t *task, o outcome) {
 	s.logFailure(t, o)
 	t.ack.Receipt = o.status == statusCompleted && t.job.completing
+	if o.status == statusCompleted && !t.ack.Receipt {
+		t.ack.Result = t.job.result
+	}
 	s.queueAck(t, o)
 	switch ln := t.lane; {
 	case t.ack.Receipt && !ln.lease.unordered && len(ln.tasks) > 0:

@@ -1,9 +1,13 @@
 package queentype
 
 import (
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/google/uuid"
+
+	"queenmq/queen/api"
 )
 
 // PopRequest asks for leased batches of messages.
@@ -91,6 +95,24 @@ type Ack struct {
 	// Receipt says that this attempt has called the SQL function complete. AckCompleted then completes the job only if a
 	// transaction has committed that call. Otherwise the attempt has failed.
 	Receipt bool `cbor:",omitempty"`
+	// Result is a JSON value of up to 64 KiB. It is stored in the same commit if this ack completes the job.
+	Result []byte `cbor:",omitzero"`
+}
+
+// HasResult reports whether the ack has a Result other than null.
+func (a *Ack) HasResult() bool { return api.IsResult(a.Result) }
+
+// CheckResult returns an error unless the ack may carry its Result.
+func (a *Ack) CheckResult() error {
+	switch {
+	case !a.HasResult():
+		return nil
+	case a.Status != AckCompleted:
+		return fmt.Errorf("a result has no meaning with status %s; omit it, or use completed", a.Status)
+	case a.Receipt:
+		return errors.New("an ack with receipt cannot have a result; pass the result to the SQL function complete")
+	}
+	return api.CheckResult(a.Result)
 }
 
 // Acked is the outcome of one Ack: nil Err means it took effect.

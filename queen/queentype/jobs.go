@@ -49,6 +49,8 @@ type Job struct {
 	// "skipped" if it lies before the group's start or a seek has passed it, "committed" if a Kafka offset commit has passed it,
 	// "compacted" if compaction may have removed it before it ran, and otherwise "completed".
 	Outcome string
+	// Result is the JSON value that a completed job has returned, or nil. Lists omit it.
+	Result []byte
 	// Attempts counts the deliveries. For a dead letter it is a lower bound, and for a finished job it is 0.
 	Attempts  int
 	Failures  int

@@ -74,6 +74,8 @@ type StoredMessage struct {
 	// ExpiredLeases is how many of the group's leases on the message have expired in a row, as when
 	// it crashes its workers. Only Pop sets it.
 	ExpiredLeases int
+	// LastAttempt means that a failure of this delivery is final. Only Pop sets it, at the client's broker.
+	LastAttempt bool `cbor:"-"`
 }
 
 // IDBase is the message id of the first offset in a run of messages. Later ids count up

@@ -134,3 +134,10 @@ SELECT q.name, p.name, p.start_offset
 SELECT l.id FROM unnest(@first::uuid[]) f
  CROSS JOIN LATERAL (SELECT x.id FROM leases x
                       WHERE x.id BETWEEN (left(f::text, 28) || '00000000')::uuid AND (left(f::text, 28) || 'ffffffff')::uuid OFFSET 0) l
+
+-- name: last_attempts
+-- The positions, from 0, of the given leased jobs that a failure would not deliver to @group again. Locks: none. Indexes: those of job_state.
+SELECT u.i - 1 FROM unnest(@partitions::bigint[], @offsets::bigint[]) WITH ORDINALITY u(partition_id, o, i)
+ CROSS JOIN LATERAL job_state(u.partition_id, @group, u.o) j
+ WHERE (SELECT ack_verdict(q, 'failed', j.failures + 1, false, NULL) FROM queues q
+         WHERE q.id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.partition_id)) <> 'redeliver'

@@ -21,6 +21,7 @@ var templateFuncs = template.FuncMap{
 	"pendingAge":     pendingAge,
 	"errorLines":     errorLines,
 	"wholeError":     func(s string) string { return errorText(s, valueBytes) },
+	"resultText":     func(result []byte) string { return excerpt([]byte(indentJSON(string(result))), 2*valueBytes) },
 	"internal":       queentype.IsInternalTopic,
 	"since":          time.Since,
 	"until":          time.Until,

@@ -70,6 +70,7 @@ func TestJobPages(t *testing.T) {
 	for name, test := range map[string]func(*site, *visitor){
 		"states and actions": jobStatesAndActions, "ordered group": jobsOfAnOrderedGroup, "permissions": jobPermissions,
 		"held": heldJobs, "awkward text": awkwardJobs, "paging": jobPaging, "waiting": waitingJobPaging, "choice of group": jobGroupChoice,
+		"result": jobResult,
 	} {
 		t.Run(name, func(t *testing.T) {
 			sub := *s
@@ -119,6 +120,16 @@ func jobStatesAndActions(s *site, v *visitor) {
 	v.get("/topic/settings", "topic", "q").want(200, "Lease limit maxLeased", "across all its workers. 0 is unlimited.")
 	v.post("/topic/settings", "topic", "q", "maxLeased", "-1").want(400, "maxLeased")
 	v.post("/topic/settings", "topic", "q", "maxLeased", "5").want(200, "Lease limit: 0 → 5")
+}
+
+func jobResult(s *site, v *visitor) {
+	s.addJobs("returning", "", "a")
+	batch := must(s.engine.Pop(s.t.Context(), queentype.PopRequest{Queue: "returning", Wait: time.Minute}))[0]
+	v.get("/topic/job", "topic", "returning", "id", "a").want(200, "State running").lacks("<h4>Result")
+	check(s.engine.Ack(s.t.Context(), []queentype.Ack{{
+		TransactionID: []byte("a"), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Status: queentype.AckCompleted, Result: []byte(`{"html":"<b>bold</b>"}`),
+	}})[0].Err)
+	v.get("/topic/job", "topic", "returning", "id", "a").want(200, "State finished", `Result { "html": "<b>bold</b>" }`)
 }
 
 func jobsOfAnOrderedGroup(s *site, v *visitor) {

@@ -59,6 +59,9 @@ func (svc *Leases) ResolveAcks(ctx context.Context, acks []queentype.Ack, out []
 	for _, k := range order {
 		index := byKey[k]
 		offsets, err := svc.resolve(ctx, k, acks, index)
+		if err == nil {
+			err = svc.admitResults(ctx, acks, index)
+		}
 		c := CursorAcks{CursorAck: store.CursorAck{Group: k.group, Partition: k.partition, Lease: k.lease, FromConsumer: true}}
 		for n, i := range index {
 			switch {
@@ -76,6 +79,7 @@ func (svc *Leases) ResolveAcks(ctx context.Context, acks []queentype.Ack, out []
 				if acks[i].Receipt {
 					c.Receipts = append(c.Receipts, offsets[n])
 				}
+				c.addResult(&acks[i], offsets[n])
 			}
 		}
 		if len(c.Index) > 0 {
@@ -86,6 +90,9 @@ func (svc *Leases) ResolveAcks(ctx context.Context, acks []queentype.Ack, out []
 }
 
 func validateAck(a *queentype.Ack) error {
+	if err := a.CheckResult(); err != nil {
+		return fmt.Errorf("%w: %w", queentype.ErrInvalidRequest, err)
+	}
 	switch _, known := outcomes[a.Status]; {
 	case !known:
 		return fmt.Errorf("%w: status %q; use completed, failed, retry, postpone or dlq", queentype.ErrInvalidRequest, a.Status)

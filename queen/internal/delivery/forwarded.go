@@ -78,9 +78,14 @@ func (svc *Leases) Abandon(ctx context.Context, ids LeaseIDs) {
 	}
 }
 
-// Confirm counts a last permitted delivery, if there is one, and returns the batches to send. If there are none,
-// the caller must release the lease.
+// Confirm marks last attempts, counts a last permitted delivery if there is one, and returns the batches to send. If there
+// are none, the caller must release the lease.
 func (svc *Leases) Confirm(ctx context.Context, h *Handover, got []queentype.Popped) (send []queentype.Popped, err error) {
+	if h.AutoAck == nil {
+		if err := svc.markLastAttempts(ctx, h.Group, got); err != nil {
+			return nil, err
+		}
+	}
 	counted := false
 	switch {
 	case h.LastOrdered:

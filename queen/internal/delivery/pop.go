@@ -66,6 +66,13 @@ func (svc *Leases) PopFrom(ctx, waits context.Context, r queentype.PopRequest, o
 		p.handover = &Handover{}
 	}
 	got, err := svc.runPop(ctx, p)
+	if len(got) > 0 && p.handover == nil && !r.AutoAck {
+		group, _ := queentype.StoredHTTPGroup(r.Group) // runPop has checked the name
+		if err := svc.markLastAttempts(ctx, group, got); err != nil {
+			svc.Release(ctx, got[0].LeaseID)
+			return nil, nil, err
+		}
+	}
 	return got, p.handover, err
 }
 

@@ -14,6 +14,7 @@ import (
 	"queenmq/queen/internal/groupcommit"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
+	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -29,6 +30,7 @@ type Config struct {
 	ReadySet       *ReadySet                // suggests partitions to claim
 	Reader         *reader.Reader           // reads and watches the log
 	Shares         *share.RecordLocks       // leases messages to unordered groups
+	Storage        *storagelimit.Guard      // admits results
 	OnConsume      func(*catalog.Partition) // reports that an ordered group has leased messages
 
 	CallTimeout time.Duration // limits one SQL call

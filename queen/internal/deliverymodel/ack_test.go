@@ -26,6 +26,7 @@ type ack struct {
 	status  queentype.AckStatus
 	delayed bool
 	reason  string
+	result  string
 	receipt bool // its attempt claims to have called complete
 }
 
@@ -79,6 +80,9 @@ func (s *sequence) ackAny() {
 			r.acks[i].reason = fmt.Sprint(a.id, " in step ", s.now)
 		}
 		r.acks[i].receipt = receipts && a.status == queentype.AckCompleted
+		if s.withControl && l.g.kind != share && a.status == queentype.AckCompleted && !receipts && s.now%3 > 0 {
+			r.acks[i].result = fmt.Sprintf(`"%s in step %d"`, a.id, s.now)
+		}
 		r.acks[i].delayed = delayed && a.status != queentype.AckCompleted && a.status != queentype.AckDead
 	}
 	s.requests = append(s.requests, r)
@@ -105,6 +109,9 @@ func (s *sequence) send(r *ackRequest) {
 	acks := make([]queentype.Ack, len(r.acks))
 	for i, a := range r.acks {
 		acks[i] = queentype.Ack{TransactionID: []byte(a.id), PartitionID: l.p.id, Group: l.g.name, LeaseID: l.id, Status: a.status, Reason: a.reason, Receipt: a.receipt}
+		if a.result != "" {
+			acks[i].Result = []byte(a.result)
+		}
 		if a.delayed {
 			acks[i].Delay = new(time.Hour)
 		}
@@ -333,6 +340,7 @@ func (l *lease) settle(acks []ack) {
 		switch {
 		case a.status == queentype.AckCompleted:
 			l.finish(a.offset)
+			l.g.setResult(place{l.p, a.offset}, a.result)
 		case a.status == queentype.AckDead:
 			l.deadLetter(a.offset)
 		case a.status == queentype.AckFailed && (r.failures > l.q.options.RetryLimit || l.exhausted(r)):

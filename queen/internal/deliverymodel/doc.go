@@ -12,7 +12,7 @@
 // are on, off and too small.
 //
 // TestJobCommandsFollowTheModel mixes cancellations, retries, pauses, extensions and maxLeased into each of
-// those kinds of sequence. After each step it compares the jobs that the broker describes with the model.
+// those kinds of sequence, and gives some acks a result. After each step it compares the jobs that the broker describes with the model.
 //
 // TestKeysAndHoldsFollowTheModel adds order by key and onLastFailure=hold to those. keys_model_test.go has their rules.
 //

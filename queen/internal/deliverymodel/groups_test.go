@@ -81,7 +81,9 @@ func (s *sequence) seekTo(target string) {
 		}
 		s.discard(q.progressIn(g, p))
 		s.restartRuns(q.progressIn(g, p), *want)
-		maps.DeleteFunc(g.outcomes, func(at place, _ string) bool { return at.p == p && at.offset >= *want })
+		runsAgain := func(at place, _ string) bool { return at.p == p && at.offset >= *want }
+		maps.DeleteFunc(g.outcomes, runsAgain)
+		maps.DeleteFunc(g.results, runsAgain)
 		g.progress[p] = q.progressIn(g, p).movedTo(*want, consumed)
 	}
 }

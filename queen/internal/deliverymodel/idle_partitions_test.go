@@ -39,6 +39,8 @@ func (s *sequence) deleteIdlePartition() {
 	s.logf("%s/%s is idle", q.name, p.name)
 	_, err := s.broker.DB.PurgeReplayed(s.ctx, 1000)
 	s.must(err)
+	s.exec(`UPDATE job_results SET stored_at = stored_at - interval '25 hours' WHERE partition_id = $1`, p.id)
+	s.must(s.broker.Receipts.PurgeResults(s.ctx))
 	s.exec(`WITH p AS (UPDATE log_partitions SET created_at = created_at - $2::interval WHERE id = $1),
 	             t AS (UPDATE log_txns SET created_at = created_at - $2 WHERE partition_id = $1)
 	        UPDATE cursors SET committed_at = committed_at - $2, lease_until = lease_until - $2, not_before = not_before - $2 WHERE partition_id = $1`, p.id, "3 hours")

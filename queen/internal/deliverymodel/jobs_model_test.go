@@ -37,6 +37,9 @@ func (pr *progress) job(offset int64) job {
 		}
 		if j.State == queentype.JobFinished {
 			j.Outcome = cmp.Or(pr.g.outcomes[place{pr.p, offset}], pr.g.removed[place{pr.p, offset}], map[bool]string{true: "skipped", false: "completed"}[pr.skipped(offset)])
+			if pr.result(offset) != "" {
+				j.Outcome = "completed"
+			}
 		}
 	case r.held:
 		j.State, j.LastError = queentype.JobHeld, cmp.Or(r.lastError, fmt.Sprintf("not completed after %d deliveries", r.deliveries))
@@ -83,6 +86,22 @@ func (pr *progress) cancel(offset int64, leases []*lease) {
 // endLoneDelay ends the retry delay of an ordered partition, unless an unfinished job has failed.
 func (pr *progress) endLoneDelay() {
 	pr.paused = pr.paused && slices.ContainsFunc(pr.inLog(), func(o int64) bool { return pr.record(o).failures > 0 || pr.record(o).everHeld })
+}
+
+func (g *group) setResult(at place, result string) {
+	if g.results == nil {
+		g.results = map[place]string{}
+	}
+	g.results[at] = cmp.Or(result, g.results[at]) // a replay that returns nothing keeps the result of an earlier run
+}
+
+// result returns what a finished job shows as its result.
+func (pr *progress) result(offset int64) string {
+	at := place{pr.p, offset}
+	if pr.g.outcomes[at] != "" {
+		return ""
+	}
+	return pr.g.results[at]
 }
 
 func (g *group) setOutcome(at place, outcome string) {

@@ -411,5 +411,8 @@ func (s *sequence) checkGet(pr *progress, offset int64) {
 	if s.wantError(err, refusal) {
 		s.wantJob(pr, offset, &got)
 		s.wantBlocker(pr, &got)
+		if want := map[bool]string{true: pr.result(offset)}[got.State == queentype.JobFinished]; string(got.Result) != want {
+			s.t.Fatalf("wrong result %s of job %s, want %s", got.Result, got.ID, want)
+		}
 	}
 }

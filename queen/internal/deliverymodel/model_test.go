@@ -66,6 +66,7 @@ type group struct {
 	byKey    bool
 	progress map[*partition]*progress
 	outcomes map[place]string // of the finished jobs that were not completed
+	results  map[place]string // of the completed jobs that have returned one
 	removed  map[place]string // expired, purged or skipped, for the jobs that it had not finished when their messages were deleted
 	replays  map[place]string // the ids for which jobs were replayed under dedupUntil=completed
 }

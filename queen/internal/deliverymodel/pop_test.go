@@ -244,6 +244,9 @@ func (s *sequence) delivered(pr *progress, id uuid.UUID, msgs []queentype.Stored
 		if r.last && len(msgs) > 1 && pr.g.kind != ordered || r.last && i == 0 && len(msgs) > 1 {
 			s.t.Fatalf("a last delivery is not alone in its batch")
 		}
+		if final := r.last && len(msgs) == 1 || r.failures >= pr.q.options.RetryLimit; pr.g.kind != share && id != uuid.Nil && m.LastAttempt != final {
+			s.t.Fatalf("wrong last attempt %t: it has had %d failures and %d deliveries", m.LastAttempt, r.failures, r.deliveries)
+		}
 		l.open = append(l.open, m.Offset)
 		if r.replay == nil {
 			pr.reach(m.Offset + 1)

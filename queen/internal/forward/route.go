@@ -129,7 +129,7 @@ func sizeOfHeaders(headers []queentype.Header) (n int) {
 
 func sizeOfAcks(acks ...queentype.Ack) (n int) {
 	for i := range acks {
-		n += itemBytes + len(acks[i].TransactionID) + len(acks[i].Group) + len(acks[i].Reason)
+		n += itemBytes + len(acks[i].TransactionID) + len(acks[i].Group) + len(acks[i].Reason) + len(acks[i].Result)
 	}
 	return n
 }

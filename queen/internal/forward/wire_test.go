@@ -82,6 +82,7 @@ func TestResultsArriveUnchanged(t *testing.T) {
 	for n := range 2 {
 		tx, batch, ack := filled[queentype.Transacted](n), filled[queentype.Popped](n), filled[queentype.Acked](n)
 		ack.Held = !ack.Dead
+		batch.Messages[0].LastAttempt = false // the client's broker sets it
 		batch.Messages[0].Timestamp, batch.Messages[0].CreatedAt = time.UnixMilli(math.MaxInt64), time.UnixMicro(7)
 		got := travel(t, reply{Transacted: transactedOf(&tx), Popped: []popped{poppedOf(&batch)}, Acked: []acked{ackedOf(&ack)}})
 		wantSame(t, got.Transacted.value(), tx)

@@ -167,6 +167,8 @@ func readAck(r *reader, known ...string) (ackItem, error) {
 			it.ack.Reason, err = r.optional()
 		case "receipt":
 			it.ack.Receipt, err = r.boolean()
+		case "result":
+			it.ack.Result, err = r.raw()
 		case "delayMs":
 			null := r.skipNull()
 			if !null {
@@ -191,6 +193,11 @@ func readAck(r *reader, known ...string) (ackItem, error) {
 		err = refuse("", "partitionId is missing")
 	case it.ack.Status == "":
 		err = refuse("", "status is missing")
+	default:
+		// This fails the whole request. Otherwise a later cumulative ack would complete the job without its result.
+		if bad := it.ack.CheckResult(); bad != nil {
+			err = refuse("", "%s", bad)
+		}
 	}
 	return it, err
 }

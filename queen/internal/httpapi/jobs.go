@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"time"
 	"unicode/utf8"
 
 	"queenmq/queen/api"
@@ -37,8 +38,8 @@ func (s *Server) listJobs(x *exchange) (response, error) {
 	return okJSON(api.JobList{Jobs: convert(page.Jobs, apiJob), Total: page.Total, TotalCapped: page.TotalCapped, Next: page.Next, GroupPaused: page.Paused}), err
 }
 
-// jobRef reads the job that a request names by {queue}/{id}?consumerGroup=&partition=&offset=.
-func (x *exchange) jobRef() (queentype.JobRef, error) {
+// jobRef reads the job that a request names by {queue}/{id}?consumerGroup=&partition=&offset=. It passes any other parameter to other.
+func (x *exchange) jobRef(other func(name, v string) error) (queentype.JobRef, error) {
 	ref := queentype.JobRef{Queue: x.names.queue, ID: []byte(x.names.key)}
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) error {
 		switch name {
@@ -51,23 +52,39 @@ func (x *exchange) jobRef() (queentype.JobRef, error) {
 			ref.Offset = new(int64(n))
 			return err
 		default:
-			return noSuchParam()
+			return other(name, v)
 		}
 		return nil
 	})
 	return ref, err
 }
 
-// getJob serves GET /api/v1/jobs/{queue}/{id}.
+// getJob serves GET /api/v1/jobs/{queue}/{id}?wait=.
 func (s *Server) getJob(x *exchange) (response, error) {
-	ref, err := x.jobRef()
+	var waitMs int64
+	ref, err := x.jobRef(func(name, v string) (err error) {
+		if name != "wait" {
+			return noSuchParam()
+		}
+		waitMs, err = amount(v, inMillis, 0, s.cfg.WaitMax.Milliseconds())
+		return err
+	})
 	if err != nil {
 		return response{}, err
 	}
+	wait := time.Duration(waitMs) * time.Millisecond
 	ctx, cancel := x.context()
 	defer cancel()
-	job, err := x.caller.Job(ctx, ref)
-	return okJSON(apiJob(&job)), err
+	if wait > 0 { // a shutdown ends only a request that waits
+		ctx, cancel = s.waiting(x.req.Context(), wait)
+		defer cancel()
+	}
+	job, err := x.caller.AwaitJob(ctx, ref, wait)
+	b := encode(apiJob(&job))
+	if job.Result != nil { // encode would compact it
+		b = slices.Concat(b[:len(b)-len("}")], []byte(`,"result":`), job.Result, []byte("}"))
+	}
+	return ok(b), err
 }
 
 // retryJob serves POST /api/v1/jobs/{queue}/{id}/retry.
@@ -77,7 +94,7 @@ func (s *Server) retryJob(x *exchange) (response, error) { return x.changeJob(x.
 func (s *Server) cancelJob(x *exchange) (response, error) { return x.changeJob(x.caller.CancelJob) }
 
 func (x *exchange) changeJob(change func(context.Context, queentype.JobRef) (queentype.JobChange, error)) (response, error) {
-	ref, err := x.jobRef()
+	ref, err := x.jobRef(func(string, string) error { return noSuchParam() })
 	if err != nil {
 		return response{}, err
 	}

@@ -367,6 +367,9 @@ func (s *Server) appendMessage(b []byte, queue string, shared []byte, m *queenty
 		b = append(b, `,"deliveryCount":`...)
 		b = appendInt(b, int64(m.DeliveryCount))
 	}
+	if m.LastAttempt {
+		b = append(b, `,"lastAttempt":true`...)
+	}
 	if m.ExpiredLeases > 0 {
 		b = append(b, `,"expiredLeases":`...)
 		b = appendInt(b, int64(m.ExpiredLeases))

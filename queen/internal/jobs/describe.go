@@ -55,7 +55,7 @@ func (s *scope) job(p place, row *store.JobRow, m *queentype.StoredMessage) quee
 	return j
 }
 
-// addDetails says how a job has ended, or which job it waits for.
+// addDetails says how a job has ended and what it has returned, or which job it waits for.
 func (s *scope) addDetails(ctx context.Context, j *queentype.Job) error {
 	if j.State == queentype.JobWaiting || j.State == queentype.JobRetrying {
 		return s.addBlocker(ctx, j)
@@ -66,10 +66,11 @@ func (s *scope) addDetails(ctx context.Context, j *queentype.Job) error {
 	outcomes, err := store.Query[string](ctx, s.cfg.DB, store.JobOutcomeSQL, store.Args{
 		{"partition", j.PartitionID}, {"group", s.Group}, {"offset", j.Offset}, {"deleted", j.CreatedAt.IsZero()},
 	})
-	if err == nil {
-		j.Outcome = outcomes[0]
+	if err != nil {
+		return err
 	}
-	return err
+	j.Outcome = outcomes[0]
+	return s.addResult(ctx, j)
 }
 
 // rangesOf joins ascending offsets.

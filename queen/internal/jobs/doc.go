@@ -18,6 +18,11 @@
 // acknowledge them, and deletes old receipts. That at most one attempt commits does not depend on it. The page of the
 // schema's subject receipts has the design.
 //
+// # Results
+//
+// A finished job has the result that its ack or its transaction has stored. That result also finds a job whose message and
+// id are gone (results.go). [Receipts] deletes old results (results_task.go), and [Control.AwaitJob] waits for a job's end (wait.go).
+//
 // # Missing workers
 //
 // [WorkerCheck] warns about queues that keep jobs for workers that are missing or late. SQL decides which queues those

@@ -41,16 +41,23 @@ func (svc *Control) find(ctx context.Context, ref queentype.JobRef) (s *scope, j
 	if err != nil {
 		return nil, job, err
 	}
-	if ref.Offset != nil {
-		job, err = s.at(ctx, &ref)
-		return s, job, err
-	}
-	copies, err := s.search(ctx, &ref)
+	job, err = s.findMessage(ctx, &ref)
 	if err != nil {
-		return nil, job, err
+		job, err = s.findByResult(ctx, &ref, err)
 	}
-	job, err = s.choose(ctx, &ref, copies)
 	return s, job, err
+}
+
+// findMessage finds a job whose message or id is still stored.
+func (s *scope) findMessage(ctx context.Context, ref *queentype.JobRef) (queentype.Job, error) {
+	if ref.Offset != nil {
+		return s.at(ctx, ref)
+	}
+	copies, err := s.search(ctx, ref)
+	if err != nil {
+		return queentype.Job{}, err
+	}
+	return s.choose(ctx, ref, copies)
 }
 
 func validateRef(ref *queentype.JobRef) error {

@@ -65,7 +65,11 @@ func (s *sweep) round(ctx context.Context) error {
 		return nil
 	}
 	err := s.settle(ctx)
-	return cmp.Or(err, s.read(ctx))
+	err = cmp.Or(err, s.read(ctx))
+	if len(s.waiting) > 0 { // before the next round finishes their jobs
+		err = cmp.Or(err, s.nameResults(ctx))
+	}
+	return err
 }
 
 // read adds the receipts that have committed since the last round to waiting.

@@ -42,12 +42,13 @@ func NewReceipts(cfg ReceiptsConfig) *Receipts {
 
 func (svc *Receipts) active() bool { return svc.cfg.Active() && !svc.manual.Load() }
 
-// Tasks returns the sweep and the purge.
+// Tasks returns the sweep, and the purges of receipts and of results.
 func (svc *Receipts) Tasks() []task.Task {
 	s, p := &sweep{Receipts: svc}, &purge{Receipts: svc}
 	return []task.Task{
 		{Name: "receipts", Every: sweepEvery, Round: s.round},
 		{Name: "old_receipts", Every: purgeEvery, Round: p.round},
+		{Name: "old_results", Every: purgeEvery, Round: svc.purgeResults},
 	}
 }
 

@@ -33,10 +33,15 @@ type ControlConfig struct {
 }
 
 // Control serves the operations on jobs.
-type Control struct{ cfg ControlConfig }
+type Control struct {
+	cfg   ControlConfig
+	waits *waits
+}
 
-// NewControl returns a Control.
-func NewControl(cfg ControlConfig) *Control { return &Control{cfg} }
+// NewControl returns a Control. Start [Control.RunWaits] in a goroutine.
+func NewControl(cfg ControlConfig) *Control {
+	return &Control{cfg, &waits{added: make(chan struct{}, 1), jobs: map[jobAt]*watchedJob{}}}
+}
 
 // scope is a group in a queue.
 type scope struct {

@@ -9,3 +9,17 @@ func (svc *Receipts) Manual() (sweepOnce, purgeOnce func(context.Context) error)
 	own.cfg.Active = func() bool { return true }
 	return (&sweep{Receipts: own}).round, func(ctx context.Context) error { return (&purge{Receipts: own}).round(ctx) }
 }
+
+// PurgeResults runs one round of the task that deletes old results.
+func (svc *Receipts) PurgeResults(ctx context.Context) error {
+	own := &Receipts{cfg: svc.cfg}
+	own.cfg.Active = func() bool { return true }
+	return own.purgeResults(ctx)
+}
+
+// Waiting returns the number of requests that wait for a job's end.
+func (svc *Control) Waiting() int {
+	svc.waits.mu.Lock()
+	defer svc.waits.mu.Unlock()
+	return svc.waits.requests
+}

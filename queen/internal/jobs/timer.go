@@ -79,6 +79,15 @@ func (svc *Control) timerNote(ctx context.Context, ref *queentype.JobRef) error 
 			timersSearchedMax, queentype.Command("timer list", []string{ref.Queue}, nil))
 	}
 	name := []string{ref.Queue, *found[0].Key}
-	return fmt.Errorf("%w at %s (to see it, run: %s; to stop it for all groups, run: %s)", queentype.ErrStillTimer, found[0].DeliverAt.UTC().Format(time.RFC3339),
+	note := fmt.Errorf("%w at %s (to see it, run: %s; to stop it for all groups, run: %s)", queentype.ErrStillTimer, found[0].DeliverAt.UTC().Format(time.RFC3339),
 		queentype.Command("timer show", name, nil), queentype.Command("timer cancel", name, nil))
+	return &timerError{note, found[0].DeliverAt}
 }
+
+// timerError says that a job is still a timer, and when that is due.
+type timerError struct {
+	error
+	due time.Time
+}
+
+func (e *timerError) Unwrap() error { return e.error }

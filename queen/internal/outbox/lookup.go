@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -20,6 +21,9 @@ type pendingID struct {
 	From, To int64
 }
 
+// ErrPending marks the error of AwaitID for a message that was not published in time.
+var ErrPending = errors.New("still waits in the outbox")
+
 // AwaitID returns once the committed rows that may have an id have left the outbox. A search of the log then finds
 // what an application has pushed before.
 func (svc *Service) AwaitID(ctx context.Context, queue string, id []byte) error {
@@ -37,7 +41,7 @@ func (svc *Service) AwaitID(ctx context.Context, queue string, id []byte) error 
 		query.From, query.To = rows[0], rows[0]
 		delay.Sleep(ctx, pause)
 		if ctx.Err() != nil || time.Now().After(deadline) {
-			return fmt.Errorf("%w: the message %.80q was pushed from SQL, and still waits in the outbox; retry", queentype.ErrUnavailable, id)
+			return fmt.Errorf("%w: the message %.80q was pushed from SQL, and %w; retry", queentype.ErrUnavailable, id, ErrPending)
 		}
 	}
 }

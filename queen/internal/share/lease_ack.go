@@ -10,8 +10,11 @@ import (
 	"queenmq/store"
 )
 
-// combinedAcksMax limits the messages of an ack that shares its commit.
-const combinedAcksMax = 1000
+// Limits of an ack that shares its commit.
+const (
+	combinedAcksMax        = 1000
+	combinedResultBytesMax = 256 << 10
+)
 
 // FastAck is an ack that takes the fast path, in a commit that it shares with other acks and pops.
 type FastAck struct {
@@ -27,7 +30,7 @@ type FastAck struct {
 // and if the partition is not in memory.
 func (svc *RecordLocks) ScatteredAck(ack *store.CursorAck) *FastAck {
 	completes := !slices.ContainsFunc(ack.Outcomes, func(o store.Outcome) bool { return o != store.Completed })
-	if !completes || ack.Receipts != nil || !store.IsUnorderedLease(ack.Lease) || len(ack.Offsets) == 0 || len(ack.Offsets) > combinedAcksMax {
+	if !completes || ack.Receipts != nil || ack.Results != nil || !store.IsUnorderedLease(ack.Lease) || len(ack.Offsets) == 0 || len(ack.Offsets) > combinedAcksMax {
 		return nil
 	}
 	p := svc.enterCached(store.ShareKey{Partition: ack.Partition, Group: ack.Group})
@@ -60,7 +63,7 @@ func (svc *RecordLocks) AckFast(ctx context.Context, ack *FastAck) {
 // false, if the ack is large or the group has not recently popped the partition on this broker.
 func (svc *RecordLocks) AckLease(ctx context.Context, ack *store.CursorAck) (result store.Acked, done bool, err error) {
 	op := &operation{leaseAck: ack}
-	done = len(ack.Offsets) <= combinedAcksMax && svc.runIfCached(ctx, ack.Partition, ack.Group, op)
+	done = len(ack.Offsets) <= combinedAcksMax && ack.ResultBytes() <= combinedResultBytesMax && svc.runIfCached(ctx, ack.Partition, ack.Group, op)
 	return op.leaseAcked, done, op.ackErr
 }
 

@@ -20,6 +20,10 @@ import (
 // KeyValues stands for the key-value store, which is limited like a queue.
 const KeyValues = ""
 
+// Results stands for the results of jobs. No queue has that name, so they are refused only when all new data is. A queue
+// that is refused for its backlog must be able to work it off.
+const Results = "\x00"
+
 const (
 	// Unlimited, as Config.MaxBytes, asks for no limit.
 	Unlimited = -1

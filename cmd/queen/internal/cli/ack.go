@@ -26,6 +26,7 @@ type ackCommand struct {
 	Group  string `short:"g" placeholder:"NAME" help:"Consumer group. Omit it for the default group."`
 	Status string `short:"s" default:"completed" enum:"completed,failed,retry,postpone,dlq" help:"Processing result: ${enum}. failed counts toward the queue's retry limit, retry does not, postpone does not count toward maxDeliveries either, and dlq dead-letters the messages immediately."`
 	Reason string `placeholder:"TEXT" help:"Error text to record with status failed or dlq."`
+	Result string `placeholder:"JSON" help:"Result to store with status completed, for queen job get."`
 
 	Delay *time.Duration `placeholder:"DURATION" help:"With status failed, retry or postpone, deliver the messages again after this time (default: the queue's retry delay for failed, otherwise none)."`
 }
@@ -37,6 +38,11 @@ func (c *ackCommand) Validate() error {
 	}
 	if c.PartitionID != "" && c.Lease == "" {
 		return errors.New("add --lease with the lease ID that queen pop printed; to skip a job that you have not popped, use queen job cancel")
+	}
+	if c.Result != "" {
+		if err := api.CheckResult([]byte(c.Result)); err != nil {
+			return fmt.Errorf("--result: %w", err)
+		}
 	}
 	return c.clientFlags.Validate()
 }
@@ -108,7 +114,7 @@ func (c *ackCommand) acks(env *command.Env) (acks []api.Ack, err error) {
 	}
 	for i := range acks {
 		a := &acks[i]
-		a.Group, a.Error = cmp.Or(c.Group, a.Group), c.Reason
+		a.Group, a.Error, a.Result = cmp.Or(c.Group, a.Group), c.Reason, json.RawMessage(c.Result)
 		if c.Delay != nil {
 			a.DelayMs = new(c.Delay.Milliseconds())
 		}

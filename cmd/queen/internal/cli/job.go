@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"time"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
@@ -13,7 +14,7 @@ import (
 )
 
 type jobCommands struct {
-	Get    jobGetCommand    `cmd:"" help:"Show a job's state, attempts, last error and next run. Exits 3 if it is not found."`
+	Get    jobGetCommand    `cmd:"" help:"Show a job's state, attempts, last error, next run and result. Exits 3 if it is not found."`
 	List   jobListCommand   `cmd:"" help:"List the jobs that are retrying, running, held or waiting."`
 	Retry  jobRetryCommand  `cmd:"" help:"Run a job now that is held or waits for a retry, or replay its dead letter. Exits 1 in any other state."`
 	Cancel jobCancelCommand `cmd:"" help:"Make a group skip a job, and cancel its handler if it is running. Exits 1 if it has finished or is dead."`
@@ -65,19 +66,28 @@ type jobGetCommand struct {
 	Queue string `arg:"" help:"Queue of the job."`
 	ID    string `arg:"" name:"id" help:"Transaction ID of the job."`
 	jobPlace
+	Wait time.Duration `placeholder:"TIME" help:"Wait up to this long until the job is finished or dead. Exits 1 if it is neither by then."`
 }
 
 // Validate checks the ID and the flags.
 func (c *jobGetCommand) Validate() error {
+	if c.Wait < 0 {
+		return fmt.Errorf("--wait is %s, must not be negative", c.Wait)
+	}
 	return cmp.Or(c.validateWith(c.ID), c.clientFlags.Validate())
 }
 
 // Run shows a job.
 func (c *jobGetCommand) Run(env *command.Env) error {
-	return exitIfNoJob(c.report(env, func(broker *client.Client) (*table, error) {
-		got, err := broker.Job(env.Ctx, c.Queue, c.ID, c.query())
-		return jobDetails(&got), err
-	}))
+	var job api.Job
+	err := c.report(env, func(broker *client.Client) (_ *table, err error) {
+		job, err = broker.AwaitJob(env.Ctx, c.Queue, c.ID, c.query(), c.Wait)
+		return jobDetails(&job), err
+	})
+	if err == nil && c.Wait > 0 && !job.Ended() {
+		return fmt.Errorf("the job is still %s after %s; repeat the command to wait longer", job.State, c.Wait)
+	}
+	return exitIfNoJob(err)
 }
 
 func exitIfNoJob(err error) error {
@@ -118,6 +128,9 @@ func jobDetails(j *api.Job) *table {
 	}
 	if j.LastError != "" {
 		t.add("Last error", j.LastError)
+	}
+	if j.Result != nil {
+		t.add("Result", string(j.Result))
 	}
 	if j.GroupPaused {
 		t.footer = pausedFooter(j.Group, j.Queue)

@@ -31,6 +31,7 @@ type workCommand struct {
 	ShutdownTimeout time.Duration `default:"30s" placeholder:"TIME" help:"How long programs may continue after SIGINT or SIGTERM (default: ${default})."`
 	OutputTimeout   time.Duration `default:"30s" placeholder:"TIME" help:"How long a write to stdout or stderr may block. The jobs that wait for it then fail, and the command exits (default: ${default})."`
 	IdleTimeout     time.Duration `placeholder:"TIME" help:"Exit when there has been no job for this long (default: never)."`
+	StoreResult     bool          `help:"Store each program's stdout as the result of its job, for queen job get. Text that is not JSON becomes a string."`
 	ResultQueue     string        `placeholder:"QUEUE" help:"Push each program's stdout to this queue, in the transaction that completes its job."`
 	RequireComplete bool          `help:"The program completes each job in SQL. Fail the job if the program exits with 0, but that transaction has not committed."`
 	FallbackURL     []string      `name:"fallback-url" address:"url" sep:"none" placeholder:"URL" help:"Another broker of the cluster, to use when a request fails. Repeatable."`
@@ -60,6 +61,8 @@ func (c *workCommand) Validate() error {
 		return errors.New("--timeout, --snooze, --shutdown-timeout and --idle-timeout must not be negative")
 	case c.RequireComplete && c.ResultQueue != "":
 		return errors.New("--require-complete cannot be combined with --result-queue; call the SQL function push in the program's transaction instead")
+	case c.RequireComplete && c.StoreResult:
+		return errors.New("--require-complete cannot be combined with --store-result; pass the result to the SQL function complete instead")
 	case c.OutputTimeout <= 0:
 		return fmt.Errorf("--output-timeout is %s, must be positive", c.OutputTimeout)
 	}
@@ -90,7 +93,7 @@ func (c *workCommand) Run(env *command.Env) error {
 	}
 	program, err := jobexec.New(jobexec.Config{
 		Command: c.Command[1:], Env: c.programEnv(), Group: c.Group, Snooze: c.Snooze, UncountedSnooze: c.UncountedSnooze,
-		ResultQueue: c.ResultQueue, ResultPartition: results.partition, RequireComplete: c.RequireComplete,
+		StoreResult: c.StoreResult, ResultQueue: c.ResultQueue, ResultPartition: results.partition, RequireComplete: c.RequireComplete,
 		Stdout: env.Stdout, Stderr: env.Stderr, OutputTimeout: c.OutputTimeout, Log: env.Log, Stop: stop,
 	})
 	if err != nil {

@@ -55,6 +55,8 @@ type Config struct {
 	UncountedSnooze bool
 	// RequireComplete says that the program completes each job in SQL.
 	RequireComplete bool
+	// StoreResult makes the program's stdout the result of its job.
+	StoreResult bool
 	// ResultQueue, if set, receives the program's stdout as a message.
 	ResultQueue string
 	// ResultPartition, if set, returns the partition of a job's result. With "", the broker chooses it.
@@ -68,6 +70,9 @@ type Config struct {
 	// case the job is returned without a failure, so the worker would get it again.
 	Stop func(error)
 }
+
+// takesStdout reports whether a program's stdout is kept with its job, instead of being passed on.
+func (c *Config) takesStdout() bool { return c.StoreResult || c.ResultQueue != "" }
 
 // Program runs one command for any number of jobs at once.
 type Program struct {
@@ -110,7 +115,7 @@ func (p *Program) Handle(ctx context.Context, job *client.Job) error {
 	cmd := exec.CommandContext(relay.job, p.path)
 	cmd.Args, cmd.Env = p.cfg.Command, append(jobVariables(job, &p.cfg), p.cfg.Env...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(job.Payload), stdout, io.MultiWriter(&reason, stderr)
-	if p.cfg.ResultQueue != "" {
+	if p.cfg.takesStdout() {
 		cmd.Stdout = &result
 	}
 	err := p.run(cmd)
@@ -126,8 +131,8 @@ func (p *Program) Handle(ctx context.Context, job *client.Job) error {
 		return reason.explain(fmt.Errorf("timed out: %w", relay.err()))
 	case relay.err() != nil: // whatever its exit code, part of its output is lost
 		return reason.explain(relay.err())
-	case err == nil, errors.Is(err, exec.ErrWaitDelay) && p.cfg.ResultQueue == "":
-		return p.pushResult(ctx, job, &result)
+	case err == nil, errors.Is(err, exec.ErrWaitDelay) && !p.cfg.takesStdout():
+		return p.keepOutput(ctx, job, &result)
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return reason.explain(errors.New("timed out"))
 	case ctx.Err() != nil: // whatever its exit code, the program was interrupted
@@ -219,13 +224,18 @@ func killGroup(group int) {
 	_ = syscall.Kill(-group, syscall.SIGKILL) // fails if the group has no process left
 }
 
-// pushResult adds a program's output, if it has any, to the completion of its job. The result
+// keepOutput adds a program's output, if it has any, to the completion of its job. A pushed result
 // keeps the job's partition and key, so that an ordered pipeline stays ordered.
-func (p *Program) pushResult(ctx context.Context, job *client.Job, result *limitedBuffer) error {
+func (p *Program) keepOutput(ctx context.Context, job *client.Job, result *limitedBuffer) error {
 	if result.exceeded {
 		return fmt.Errorf("the program wrote more than %d bytes to stdout; store a large result elsewhere and print its name", resultBytesMax)
 	}
-	if len(result.bytes) > 0 {
+	if p.cfg.StoreResult {
+		if err := storeResult(job, result.bytes); err != nil {
+			return err
+		}
+	}
+	if p.cfg.ResultQueue != "" && len(result.bytes) > 0 {
 		m := client.Message{Queue: p.cfg.ResultQueue, Key: job.Key, TraceID: job.TraceID, Payload: result.bytes}
 		if job.Partition != "Default" { // a Kafka topic has no such partition, and chooses one
 			m.Partition = job.Partition

@@ -37,10 +37,11 @@ func jobVariables(job *client.Job, cfg *Config) (env []string) {
 	set("GROUP", cmp.Or(cfg.Group, api.DefaultGroup))
 	set("OFFSET", strconv.FormatInt(job.Offset, 10))
 	set("PARTITION_ID", strconv.FormatInt(job.PartitionID, 10))
-	if cfg.ResultQueue == "" { // a job that is completed from SQL could finish before its result is stored
+	if !cfg.takesStdout() { // a job that is completed from SQL could finish before its result is stored
 		set("LEASE_ID", job.LeaseID)
 	}
 	set("ATTEMPT", strconv.Itoa(job.Attempt))
+	set("LAST_ATTEMPT", strconv.FormatBool(job.LastAttempt))
 	set("CREATED_AT", api.Time{Time: job.CreatedAt}.String())
 	set("HEADERS", headersJSON(job.Headers))
 	if job.Key != nil {

@@ -331,3 +331,17 @@ func TestABrokerWithoutResponseMemoryDisturbsNoOther(t *testing.T) {
 		t.Errorf("got %v and %v", got, err)
 	}
 }
+
+func TestAForwardedPopMarksALastAttemptAndCarriesAResult(t *testing.T) {
+	p, ctx := openForwardingPair(t), t.Context()
+	l := enginetest.StoredLog{T: t, Broker: p.front}
+	l.Must(enginetest.ErrorOf(p.front.Configure(ctx, "q", queentype.OptionsPatch{RetryLimit: new(1), RetryDelayMs: new(int64(0))})))
+	enginetest.PushOne(t, p.preferred, "q", "a")
+	poll.Until(t, "the first broker is preferred", func() bool { return p.Target("q") == 1 })
+	first, err := p.Pop(ctx, queentype.PopRequest{Queue: "q", Wait: time.Minute})
+	l.Must(err)
+	second, err := p.Pop(ctx, queentype.PopRequest{Queue: "q", Wait: time.Minute, Acks: &queentype.PopAcks{Acks: []queentype.Ack{*ackOf(first[0], 'a', queentype.AckFailed)}}})
+	l.Must(err, p.Ack(ctx, []queentype.Ack{resultAck(second[0], 'a', "7")})[0].Err)
+	job, err := p.front.Job(ctx, queentype.JobRef{Queue: "q", ID: []byte("a")})
+	l.Want([]any{first[0].Messages[0].LastAttempt, second[0].Messages[0].LastAttempt, string(job.Result), err}, "[false true 7 <nil>]")
+}

@@ -30,6 +30,23 @@ func (l orderLog) push(partition, id string) queentype.Pushed {
 	return got
 }
 
+func TestAnIdlePartitionStaysForItsResults(t *testing.T) {
+	t.Parallel()
+	l := openOrders(t, storetest.Isolated(t))
+	l.configure(deletesIdle)
+	l.push("done", "a")
+	l.Must(l.Ack(t.Context(), []queentype.Ack{resultAck(l.pop(queentype.PopRequest{Group: "g"}, 1)[0], 'a', "1")})[0].Err)
+	l.pass(2 * time.Hour)
+	l.visit()
+	job, err := l.Job(t.Context(), queentype.JobRef{Queue: "orders", Group: "g", ID: []byte("a")})
+	l.Want([]any{l.names(), string(job.Result), err}, "[done 1 <nil>]")
+	l.Exec(`UPDATE job_results SET stored_at = stored_at - interval '25 hours'`)
+	l.Must(l.Receipts.PurgeResults(t.Context()))
+	l.pass(2 * time.Hour)
+	l.visit()
+	l.Want(l.names(), "")
+}
+
 //tier:gate
 func TestOnlyAPartitionThatHoldsNothingIsDeleted(t *testing.T) {
 	t.Parallel()

@@ -267,7 +267,10 @@ func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 		enginetest.ErrorOf(l.KV(ctx, []queentype.KVOp{{Op: queentype.KVDelete, NS: "n", Key: "k"}})))
 	enginetest.UntilStored(t, l.Broker, "accepted", "Default", 1)
 	enginetest.UntilStored(t, l.Broker, "due", "Default", 1)
-	enginetest.AckAll(t, l.Broker, enginetest.PopBatch(t, l.Broker, queentype.PopRequest{Queue: "jobs", Batch: 1}), queentype.AckCompleted)
+	job := enginetest.PopBatch(t, l.Broker, queentype.PopRequest{Queue: "jobs", Batch: 1})
+	withResult := queentype.Ack{TransactionID: job.Messages[0].TransactionID, PartitionID: job.PartitionID, LeaseID: job.LeaseID, Status: queentype.AckCompleted, Result: []byte("1")}
+	l.wantRefused(text, l.Ack(ctx, []queentype.Ack{withResult})[0].Err, l.exec("SELECT complete($1, $2, $3, '1')", job.LeaseID.String(), job.PartitionID, job.Messages[0].Offset))
+	enginetest.AckAll(t, l.Broker, job, queentype.AckCompleted)
 	l.must(enginetest.ErrorOf(l.DeleteQueue(ctx, queentype.QueueRef{Name: "old"})))
 	poll.Until(t, "writes resume", func() bool { return l.push("new", 1) == nil && l.sqlPush("new", 1) == nil })
 }

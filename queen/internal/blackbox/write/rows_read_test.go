@@ -30,7 +30,7 @@ var pathStatements = []string{
 	"outbox_keys", "outbox_read", "outbox_publish", "outbox_publish_one", "timers_call", "timers_due", "timers_fire",
 	"txns_add", "txn_offsets", "txn_ends", "cursor_commit", "cursors_commit_fast",
 	"subscribe", "unfinished_scan", "feed_read", "segment_read", "claim", "claims_fast", "lease_extend", "leased_spans", "ack", "acks_fast",
-	"share_state", "share_apply", "share_apply_one", "unordered_extend", "unordered_leased",
+	"share_state", "share_apply", "share_apply_one", "unordered_extend", "unordered_leased", "last_attempts",
 }
 
 // PostgreSQL takes any index that fits a part of a condition, if it expects one row for that part. A connection
@@ -145,7 +145,7 @@ func (c *traffic) addTinyQueues() {
 }
 
 func (c *traffic) createQueues() {
-	c.configure("ordered", queentype.OptionsPatch{Merge: true, RetryDelayMs: new(int64(0))})
+	c.configure("ordered", queentype.OptionsPatch{Merge: true, RetryDelayMs: new(int64(0)), RetryLimit: new(1)})
 	c.configure("customers", jobQueue(queentype.OrderPartition))
 	c.configure("jobs", jobQueue(queentype.OrderNone))
 	keyed := jobQueue(queentype.OrderKey)
@@ -216,6 +216,14 @@ func (c *traffic) round() {
 		c.work(c.other, queentype.PopRequest{Queue: queue}, completed)
 	}
 	c.work(c.e, queentype.PopRequest{Queue: "ordered"}, completed) // the job that has failed
+
+	for _, queue := range queues {
+		c.push(c.e, queentype.Message{Queue: queue, Key: []byte(name)})
+		popped := enginetest.PopBatch(c.t, c.e, queentype.PopRequest{Queue: queue, Wait: time.Minute})
+		wantErr(c.t, c.e.Ack(c.t.Context(), []queentype.Ack{{
+			TransactionID: popped.Messages[0].TransactionID, PartitionID: popped.PartitionID, LeaseID: popped.LeaseID, Status: completed, Result: []byte("1"),
+		}})[0].Err, nil)
+	}
 
 	c.push(c.e, queentype.Message{Queue: "customers", Partition: name, ID: []byte(name)})
 	c.work(c.e, queentype.PopRequest{Queue: "customers", Partition: name}, failed)

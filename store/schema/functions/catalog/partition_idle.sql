@@ -1,5 +1,5 @@
 -- partition_idle returns a row if a partition of a queue that deletes idle partitions holds no
--- message, record lock, retry or dead letter. idle_at is when it may be deleted:
+-- message, record lock, retry, dead letter or result. idle_at is when it may be deleted:
 --   - its last append is older than the dedup window, the completed retention and p_keep_seconds (the time for retries);
 --   - for the queue's delete_idle_partitions_seconds, nothing was written, leased or committed.
 --
@@ -22,5 +22,6 @@ AS $$
      WHERE q.idle > 0 AND q.deleted_at IS NULL AND p.start_offset > COALESCE(t.end_offset, -1) AND t.open_from IS NULL AND s.holds IS NOT TRUE
        AND COALESCE((SELECT true FROM log_segments x WHERE x.partition_id = p_partition ORDER BY x.end_offset LIMIT 1),
                     (SELECT true FROM dead_letters x WHERE x.partition_id = p_partition ORDER BY x.record_offset LIMIT 1),
-                    (SELECT true FROM dead_segments x WHERE x.partition_id = p_partition ORDER BY x.end_offset LIMIT 1)) IS NULL
+                    (SELECT true FROM dead_segments x WHERE x.partition_id = p_partition ORDER BY x.end_offset LIMIT 1),
+                    (SELECT true FROM job_results x WHERE x.partition_id = p_partition ORDER BY x.group_name LIMIT 1)) IS NULL
 $$;

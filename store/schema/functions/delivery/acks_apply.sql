@@ -1,15 +1,15 @@
--- acks_apply applies the acknowledgments of ordered and unordered groups in several partitions, and stores their dead letters.
+-- acks_apply applies the acknowledgments of ordered and unordered groups in several partitions, and stores their results and dead letters.
 --
 -- p_acks is an array of objects in ascending (partition, group), with the fields of ackJSON in store/ack.go. Each goes to ack_apply
 -- or unordered_ack. The result has an object for each, with the fields of ackedJSON, and "repeated" if an ack with a lease
--- names a finished message. Unless its status is c_applied, nothing was written for that object. The others still apply.
+-- names a finished message. "repeats" then lists those offsets. Unless its status is c_applied, nothing was written for that object. The others still apply.
 --
 -- A consumer's ack always has a lease. One without it comes from a cancellation or an exhausted delivery in an ordered group.
 --
 -- An ack with a range completes exactly those offsets, and first tries a fast path. That is share_finish for an
 -- unordered group, or acks_fast for all acks at once if every group is ordered.
 --
--- Locks: the state of unordered groups, all cursors, then dead_segments. Groups share the rows of dead_segments,
+-- Locks: the state of unordered groups, all cursors, job_results, then dead_segments. Groups share the rows of dead_segments,
 -- so locking them cursor by cursor could deadlock.
 CREATE FUNCTION acks_apply(p_acks jsonb, p_acked_max integer) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
@@ -61,6 +61,9 @@ BEGIN
             v_letters := v_letters || (v_result -> 'letters');
         END IF;
     END LOOP;
+    IF p_acks @? '$[*].results' THEN
+        PERFORM results_store(p_acks, v_results);
+    END IF;
     IF v_letters <> '[]' THEN
         PERFORM dead_letters_add(v_letters);
     END IF;

@@ -65,6 +65,9 @@ BEGIN
             v_result := v_result || '{"repeated": true}';
         END IF;
     END IF;
+    IF v_result -> 'repeated' = 'true' THEN
+        v_result := v_result || jsonb_build_object('repeats', ARRAY(SELECT o FROM unnest(p_ack.offsets) o WHERE o < c.next_offset OR o IN (SELECT unnest(c.acked))));
+    END IF;
 
     -- Check the lease. A negative offset means that the broker has already found it lost.
     IF 0 > ANY (p_ack.offsets) OR (CASE

@@ -30,7 +30,8 @@ BEGIN
         v_canceled := NULLIF(ARRAY(SELECT unnest(p_ack.offsets) INTERSECT SELECT canceled_offsets(p_ack.lease::text, c.partition_id, c.group_name)), '{}');
     END IF;
     v_settled := ARRAY(SELECT unnest(p_ack.offsets) EXCEPT SELECT unnest(v_open || v_canceled));
-    v_result := jsonb_build_object('next_offset', c.replay_from, 'lease_live', v_live, 'canceled', v_canceled, 'repeated', v_settled <> '{}');
+    v_result := jsonb_build_object('next_offset', c.replay_from, 'lease_live', v_live, 'canceled', v_canceled, 'repeated', v_settled <> '{}',
+                                   'repeats', v_settled);
 
     -- A live lease may repeat an ack. But it cannot complete a job that a purge has made a dead letter again.
     IF v_open = '{}' OR v_settled <> '{}' AND (NOT v_live OR 0 > ANY (v_settled) OR EXISTS (

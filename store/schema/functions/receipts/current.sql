@@ -18,7 +18,7 @@ CREATE INDEX job_receipts_new ON job_receipts (xact) WHERE settled_at IS NULL;
 -- The condition keeps a lookup by key off this index while the table is small.
 CREATE INDEX job_receipts_settled ON job_receipts (settled_at) WHERE settled_at > '-infinity'::timestamptz;
 
--- job_generations, one row: the offset from which a seek or a deletion has made a group's receipts void.
+-- job_generations, one row: the offset from which a seek or a deletion has made a group's receipts and results void.
 -- A row applies from its offset up to that of the next row. Below the first row, the generation is 0.
 CREATE TABLE job_generations (
     partition_id bigint NOT NULL,
@@ -28,7 +28,8 @@ CREATE TABLE job_generations (
     CONSTRAINT job_generations_pkey PRIMARY KEY (partition_id, group_name, first_offset)
 );
 
--- Completes one job when the caller's transaction commits, or raises an error.
+-- Completes one job and stores its result when the caller's transaction commits, or raises an error. The result is jsonb, json
+-- or JSON text. An overload for each would make a call with an untyped parameter ambiguous.
 CREATE FUNCTION complete(lease_id text, partition_id bigint, record_offset bigint)
  RETURNS void
  LANGUAGE plpgsql
@@ -37,6 +38,50 @@ CREATE FUNCTION complete(lease_id text, partition_id bigint, record_offset bigin
 AS $function$
 BEGIN
     PERFORM complete_batch(lease_id, ARRAY[partition_id], ARRAY[record_offset]);
+END
+$function$;
+
+CREATE FUNCTION complete(lease_id text, partition_id bigint, record_offset bigint, result anycompatible)
+ RETURNS void
+ LANGUAGE plpgsql
+ SECURITY DEFINER
+ SET search_path TO 'queen', 'pg_temp'
+ SET enable_seqscan TO 'off'
+ SET enable_bitmapscan TO 'off'
+ SET jit TO 'off'
+ SET plan_cache_mode TO 'force_generic_plan'
+AS $function$
+DECLARE
+    v_result bytea;
+    v_queue  bigint;
+    v_full   boolean;
+    r        job_receipts;
+BEGIN
+    -- The cast of another type could be the caller's own function, which would run with the rights of this one.
+    IF pg_typeof(result) <> ALL ('{pg_catalog.jsonb, pg_catalog.json, pg_catalog.text, pg_catalog.varchar}'::regtype[]) THEN
+        RAISE datatype_mismatch USING MESSAGE = format('the result has the type %s, and must be jsonb, json or JSON text', pg_typeof(result)),
+            HINT = 'Convert it with to_jsonb.';
+    END IF;
+    v_result := result_admit(result::text);
+
+    -- This precedes the completion. A new generation in between ends the lease, so the result has that of its receipt.
+    BEGIN
+        r := (receipts_propose(lease_id::uuid, ARRAY[partition_id], ARRAY[record_offset], now())).receipts[1];
+        SELECT p.queue_id, (SELECT s.refuses_all FROM storage_limit s WHERE s.one) INTO v_queue, v_full FROM log_partitions p WHERE p.id = r.partition_id;
+        RAISE SQLSTATE 'QJ000';
+    EXCEPTION WHEN SQLSTATE 'QJ000' OR invalid_text_representation THEN
+        NULL;  -- the rollback has released the table locks, and complete_batch explains a malformed lease id
+    END;
+    PERFORM complete_batch(lease_id, ARRAY[partition_id], ARRAY[record_offset]);
+    IF v_result IS NULL THEN
+        RETURN;
+    ELSIF v_full THEN
+        RAISE disk_full USING CONSTRAINT = 'disk_reserve', MESSAGE = 'Queen''s tables have reached --max-storage',
+            HINT = 'Delete messages, lower resultRetention or raise the limit, then retry.';
+    END IF;
+    INSERT INTO job_results (partition_id, group_name, record_offset, generation, from_sql, queue_id, result)
+    VALUES (r.partition_id, r.group_name, r.record_offset, r.generation, true, v_queue, v_result)
+        ON CONFLICT ON CONSTRAINT job_results_pkey DO UPDATE SET result = excluded.result, stored_at = excluded.stored_at;
 END
 $function$;
 
@@ -245,8 +290,8 @@ AS $function$
                       ORDER BY g.first_offset DESC LIMIT 1), 0)
 $function$;
 
--- Lets a group's jobs from an offset on commit again, by giving them a new generation. A group without receipts there needs none.
--- The caller holds the group's cursor or record locks.
+-- Lets a group's jobs from an offset on commit again, and hides their results, by giving them a new generation. A group without
+-- receipts or results there needs none. The caller holds the group's cursor or record locks.
 CREATE FUNCTION receipts_void(p_partition bigint, p_group text, p_from bigint)
  RETURNS void
  LANGUAGE plpgsql
@@ -257,6 +302,10 @@ DECLARE
 BEGIN
     PERFORM FROM job_receipts r WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset >= p_from
       ORDER BY r.record_offset DESC LIMIT 1;
+    IF NOT FOUND THEN
+        PERFORM FROM job_results r WHERE r.partition_id = p_partition AND r.group_name = p_group AND r.record_offset >= p_from
+          ORDER BY r.record_offset DESC LIMIT 1;
+    END IF;
     IF FOUND AND EXISTS (SELECT FROM log_partitions p WHERE p.id = p_partition) THEN
         SELECT g.generation + 1 INTO v_generation FROM job_generation(p_partition, p_group, 9223372036854775807) g;
         DELETE FROM job_generations g WHERE g.partition_id = p_partition AND g.group_name = p_group AND g.first_offset >= p_from;
@@ -290,7 +339,7 @@ CREATE FUNCTION grant_complete(grantee regrole, queue_prefix text DEFAULT ''::te
  SET search_path TO 'queen', 'pg_temp'
 AS $function$
 BEGIN
-    PERFORM prefix_grant('complete', 'complete, complete_batch', 'complete the jobs of', grantee, queue_prefix);
+    PERFORM prefix_grant('complete', complete_functions(), 'complete the jobs of', grantee, queue_prefix);
 END
 $function$;
 
@@ -301,7 +350,7 @@ CREATE FUNCTION revoke_complete(grantee regrole)
  SET search_path TO 'queen', 'pg_temp'
 AS $function$
 BEGIN
-    EXECUTE format('REVOKE ALL ON FUNCTION complete, complete_batch FROM %s', grantee);
+    EXECUTE format('REVOKE ALL ON FUNCTION %s FROM %s', complete_functions(), grantee);
     PERFORM prefix_clear('complete', grantee);
 END
 $function$;
@@ -314,6 +363,15 @@ CREATE FUNCTION complete_grants()
  SET search_path TO 'queen', 'pg_temp'
 AS $function$
     SELECT m.grantee, m.queue_prefix FROM prefix_markers('complete') m WHERE m.grantee IS NOT NULL ORDER BY m.grantee::text
+$function$;
+
+-- Returns the functions of grant_complete, as a list for GRANT.
+CREATE FUNCTION complete_functions()
+ RETURNS text
+ LANGUAGE sql
+ IMMUTABLE
+AS $function$
+    SELECT 'complete(text, bigint, bigint), complete(text, bigint, bigint, anycompatible), complete_batch'
 $function$;
 
 -- The markers of grant_complete. See 0079_prefix_grants.sql.

@@ -1,0 +1,102 @@
+package client_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"queenmq/queen/api"
+	"queenmq/queen/client"
+)
+
+// returned waits for a job, and describes its result or its error.
+func (c *cluster) returned(id string) string {
+	job := ok(c.AwaitJob(c.t.Context(), jobs, id, url.Values{"consumerGroup": {group}}, time.Minute))
+	return fmt.Sprintf("%s:%.40s%.60s", job.State, job.Result, job.LastError)
+}
+
+func TestAHandlerReturnsAResult(t *testing.T) {
+	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
+		c.configure(jobs, `{"retryLimit":1,"retryDelay":0}`)
+		c.push("value", "largest", "large", "invalid", "retried", "pushing")
+		c.start(client.WorkerConfig{Unordered: kind.unordered}, func(ctx context.Context, job *client.Job) error {
+			switch job.ID {
+			case "value":
+				job.SetResult(map[string]any{"n": json.RawMessage("1e400")})
+			case "largest": // encoding/json would escape it to six times its size
+				job.SetResult(strings.Repeat("<", api.ResultBytesMax-2))
+			case "large":
+				job.SetResult(strings.Repeat("x", api.ResultBytesMax-1))
+			case "invalid":
+				job.SetResult(t.Name)
+			case "retried":
+				if !job.LastAttempt {
+					job.SetResult("discarded")
+					return errors.New("no")
+				}
+			case "pushing":
+				job.SetResult(7)
+				return pushResult(ctx, job)
+			}
+			return nil
+		}).drain()
+		want(t, `finished:{"n":1e400} finished:"`+strings.Repeat("<", 39)+" finished: finished:7", c.returned("value"), c.returned("largest"), c.returned("retried"), c.returned("pushing"))
+		want(t, "dead:client: set the job's result: the result has 65537 bytes, an", c.returned("large"))
+		want(t, "dead:client: set the job's result: json: unsupported type: func()", c.returned("invalid"))
+	})
+}
+
+func TestCompleteStoresAnEarlierResult(t *testing.T) {
+	t.Parallel()
+	a := newCluster(t).application()
+	a.configure(jobs, `{"retryLimit":0}`)
+	a.push("pgx", "sql", "after", "large")
+	a.start(a.config(groupKind{}), func(ctx context.Context, job *client.Job) error {
+		switch job.ID {
+		case "pgx":
+			job.SetResult("\x00")
+			return a.withPgx(ctx, job)
+		case "sql":
+			job.SetResult(2)
+			return a.withSQL(ctx, job)
+		case "large":
+			job.SetResult(make([]byte, api.ResultBytesMax))
+			return a.withPgx(ctx, job)
+		}
+		return pgx.BeginFunc(ctx, a.pool, func(tx pgx.Tx) error {
+			ok(tx.Exec(ctx, `INSERT INTO effects VALUES ($1)`, job.ID))
+			must(t, client.Complete(ctx, job, tx.Exec))
+			job.SetResult(3)
+			return nil
+		})
+	}).drain()
+	want(t, `finished:"\u0000" finished:2 [pgx sql]`, a.returned("pgx"), a.returned("sql"), a.effects())
+	want(t, "dead:client: the result of a job that is completed in SQL must be", a.returned("after"))
+}
+
+// The worker divides the results among several requests.
+//
+//tier:gate
+func TestManyLargeResultsAreAcknowledged(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	ids := make([]string, 200)
+	for i := range ids {
+		ids[i] = fmt.Sprint(i)
+	}
+	c.push(ids...)
+	c.start(client.WorkerConfig{}, func(_ context.Context, job *client.Job) error {
+		job.SetResult(job.ID + strings.Repeat(" ", api.ResultBytesMax-10))
+		return nil
+	}).drain()
+	for _, id := range ids {
+		want(t, `finished:"`+id, strings.TrimSpace(c.returned(id)))
+	}
+}

@@ -1,0 +1,55 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+
+	"github.com/google/uuid"
+
+	"queenmq/dedup"
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/queentype"
+	"queenmq/store"
+)
+
+// addResult adds the result of a finished job. A result proves that a worker has completed the job, even if its message
+// was deleted while it ran. It is left out if a later replay of the job was canceled or discarded.
+func (s *scope) addResult(ctx context.Context, j *queentype.Job) error {
+	if j.Outcome == "canceled" || j.Outcome == "discarded" {
+		return nil
+	}
+	results, err := store.Query[[]byte](ctx, s.cfg.DB, store.ResultAtSQL, store.Args{{"partition", j.PartitionID}, {"group", s.Group}, {"offset", j.Offset}})
+	if len(results) > 0 {
+		j.Result, j.Outcome = results[0], "completed"
+	}
+	return err
+}
+
+type resultPlace struct {
+	Partition int64
+	Name      string
+	Offset    int64
+}
+
+// findByResult finds a job whose message and id are gone, if its result is still kept. Otherwise it returns notFound, which
+// is the error of the search for the message.
+func (s *scope) findByResult(ctx context.Context, ref *queentype.JobRef, notFound error) (queentype.Job, error) {
+	gone := errors.Is(notFound, errNoJob) || errors.Is(notFound, errUnsearched) || ref.Offset != nil && errors.Is(notFound, queentype.ErrUnresolvable)
+	if !gone || len(ref.ID) == 0 {
+		return queentype.Job{}, notFound
+	}
+	found, err := store.Query[resultPlace](ctx, s.cfg.DB, store.ResultsOfIDSQL, store.Args{
+		{"queue", s.Queue}, {"group", s.Group}, {"hash", uuid.UUID(dedup.Of(ref.ID))}, {"partition", ref.Partition}, {"offset", ref.Offset}, {"limit", copiesMax},
+	})
+	switch {
+	case err != nil:
+		return queentype.Job{}, dbcall.Wrap("find a job", err)
+	case len(found) == 0:
+		return queentype.Job{}, notFound
+	}
+	copies := map[place][]int64{}
+	for _, r := range found {
+		copies[place{r.Partition, r.Name}] = []int64{r.Offset}
+	}
+	return s.choose(ctx, ref, copies)
+}
