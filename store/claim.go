@@ -89,25 +89,28 @@ type Refusal int16
 
 // The values of Refusal.
 const (
-	ClaimNothing Refusal = iota + 1 // there are no messages to deliver
-	ClaimLater                      // a lease is live, or a delay has not passed
-	ClaimBusy                       // another call holds the cursor's lock
-	ClaimGone                       // the partition does not exist
-	ClaimUnknown                    // the group has neither a cursor here nor an ordered subscription
-	ClaimPaused                     // the group is paused in the partition's queue
-	ClaimLimited                    // the group holds as many messages of that queue as QueueOptions.MaxLeased allows
+	ClaimNothing       Refusal = iota + 1 // there are no messages to deliver
+	ClaimLater                            // a lease is live, or a delay has not passed
+	ClaimBusy                             // another call holds the cursor's lock
+	ClaimGone                             // the partition does not exist
+	ClaimUnknown                          // the group has neither a cursor here nor an ordered subscription
+	ClaimPaused                           // the group is paused in the partition's queue
+	ClaimLimited                          // the group holds as many messages of that queue as QueueOptions.MaxLeased allows
+	ClaimRate                             // that queue's maxRate allows no job yet
+	ClaimPartitionRate                    // the same for maxRatePerPartition
 )
 
 // refusals has the names that the SQL function claim uses.
 var refusals = map[string]Refusal{
 	"nothing": ClaimNothing, "later": ClaimLater, "busy": ClaimBusy, "gone": ClaimGone, "unknown": ClaimUnknown, "paused": ClaimPaused, "limited": ClaimLimited,
+	"rate": ClaimRate, "partition_rate": ClaimPartitionRate,
 }
 
 // Refused is a candidate partition that was checked and not leased.
 type Refused struct {
 	Partition int64
 	Why       Refusal
-	In        time.Duration // with ClaimLater: the time until the next attempt
+	In        time.Duration // with ClaimLater and the rates: the time until the next attempt
 }
 
 // Claim leases the next messages of the first candidates that have messages for the group and no

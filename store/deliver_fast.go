@@ -54,6 +54,8 @@ type FastClaim struct {
 	Held *SegmentVersion
 	// HasCursor saves a lookup. If the group has no cursor in the partition after all, the claim is skipped.
 	HasCursor bool
+	// Rated says that the queue probably has a rate. If it has one and this is false, the claim is skipped.
+	Rated bool
 }
 
 // SegmentVersion identifies the records of a segment of a partition. Merging changes its offsets, and
@@ -127,10 +129,13 @@ func deliverFastCall(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch 
 		}
 		return *c.Held
 	})
-	var unsure []int32
+	var unsure, rated []int32
 	for i := range claims {
 		if !claims[i].HasCursor {
 			unsure = append(unsure, int32(i+1))
+		}
+		if claims[i].Rated {
+			rated = append(rated, int32(i+1))
 		}
 	}
 	claimArgs := Args{
@@ -143,6 +148,7 @@ func deliverFastCall(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch 
 		{"held_base", column(held, func(v *SegmentVersion) int64 { return v.Base })},
 		{"held_end", column(held, func(v *SegmentVersion) int64 { return v.End })},
 		{"held_size", column(held, func(v *SegmentVersion) int32 { return int32(v.Size) })},
+		{"rated", rated},
 	}
 	if len(acks) == 0 && unsure == nil {
 		return claimsFastSQL, claimArgs

@@ -31,6 +31,7 @@ func TestFastAcksClaimsAndCommitsEqualTheGeneralOnes(t *testing.T) {
 	m.exec(`UPDATE group_slots SET epoch = 2`)
 	m.until(60, []string{"ack", "ack skipped", "claim", "claim of several segments", "claim skipped", "commit", "commit skipped"}, m.step)
 	m.until(20, []string{"commit of unchanged offsets"}, m.repeatCommits)
+	m.until(15, []string{"rated"}, m.step)
 	m.until(2, []string{"cancel waiting", "cancel running"}, m.step)
 	m.exec(`UPDATE queues SET delay_seconds = 0, max_deliveries = 0`)
 	m.exec(`UPDATE cursors SET not_before = NULL`)
@@ -55,11 +56,15 @@ func TestClaimOfManyPartitionsEqualsTheGeneralOne(t *testing.T) {
 	m.exec(`UPDATE queues SET lease_seconds = 7200, retry_limit = 1`)
 	m.exec(`INSERT INTO subscriptions SELECT id, g, '-infinity' FROM queues, unnest('{g,h}'::text[]) g`)
 	m.exec(`UPDATE group_slots SET epoch = 2`)
-	m.until(15, []string{"set-based", "one by one", "many acks", "held"}, func() {
+	m.until(15, []string{"set-based", "one by one", "many acks", "held", "rated"}, func() {
 		m.step()
 		m.fill(pick(m.twins, m.partitions...))
 		if m.oneIn(10) {
 			m.whileHeld(m.claimMany)
+			return
+		}
+		if m.oneIn(4) {
+			m.whileLimited(m.claimMany)
 			return
 		}
 		m.claimMany()
@@ -170,6 +175,8 @@ func (m *deliveryModel) step() {
 		m.whileHeld(m.deliver)
 	case n < 43:
 		m.cancelNear(p)
+	case n < 49:
+		m.whileLimited(m.deliver)
 	default:
 		m.deliver()
 	}
@@ -249,7 +256,7 @@ func (m *deliveryModel) drawClaims() (claims []store.FastClaim) {
 				return group, err
 			})
 		}
-		claims = append(claims, store.FastClaim{ClaimRequest: r})
+		claims = append(claims, store.FastClaim{ClaimRequest: r, Rated: !m.oneIn(5)})
 	}
 	return claims
 }

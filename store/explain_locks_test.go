@@ -172,6 +172,7 @@ func (l *lockPlans) fast(group string, partition int64, keysAt []int32, keys []i
 		{"lock_ms", []int64{3_600_000}},
 		{"dead_letter", []bool{true}},
 		{"keys_at", keysAt},
+		{"rated", false},
 		{"keys", keys},
 	})
 }

@@ -166,6 +166,7 @@ func testPlans(t *testing.T, full bool) {
 				{"held_base", []int64{-1}},
 				{"held_end", []int64{-1}},
 				{"held_size", []int32{0}},
+				{"rated", []int32(nil)},
 				{"new", []int32{1}},
 			})
 		}},

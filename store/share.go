@@ -34,11 +34,19 @@ type ShareState struct {
 	Retries, Replays [][2]int64
 	Now              time.Time // by the database's clock
 	Due              time.Time // when the next lock or retry delay ends; it may ignore locks while something is available
+	Limits           LimitsReached
 
 	Epoch               int32 // the database epoch of the connection
 	StoredEpoch         int32 // the newest one, which another broker may have begun
 	LogStart, LogEnd    int64
 	OpenFrom, LastAbort *int64
+}
+
+// LimitsReached says which limits keep a group from leasing in a partition, apart from maxLeased.
+type LimitsReached struct {
+	Partition      string    `json:"partition_limit"` // the name of the option, or empty
+	PartitionUntil time.Time `json:"partition_until"` // an ack may end maxLeasedPerPartition earlier
+	QueueUntil     time.Time `json:"queue_until"`     // when maxRate allows the next job; zero if it does now
 }
 
 // Mark returns the watermarks that were read with the state.

@@ -73,7 +73,7 @@ func TestCursorsCostTheSameUnderAnOpenSnapshot(t *testing.T) {
 		for range calls {
 			lease := []uuid.UUID{uuid.New()}
 			for i, n := range []int{
-				l.pagesOf(storetest.SQL(`SELECT claims_fast('{http}', $1, $2, '{0}', '{1}', '{9999}', '{-1}', '{-1}', '{-1}')`), l.parts, lease),
+				l.pagesOf(storetest.SQL(`SELECT claims_fast('{http}', $1, $2, '{0}', '{1}', '{9999}', '{-1}', '{-1}', '{-1}', NULL)`), l.parts, lease),
 				l.pagesOf(storetest.SQL(`SELECT acks_fast(gen_random_uuid(), '{http}', $1, $2, $3, $3)`), l.parts, lease, []int64{offset}),
 				l.pagesOf(storetest.SQL(`SELECT offsets_commit_fast('{kafka}', '{0}', '{0}', '{0}', '{1}', '{0}', '{1}', $1, $2, '{-1}', '{""}')`), l.parts, []int64{offset + 1}),
 			} {

@@ -139,6 +139,20 @@ func (w *twins) whileHeld(step func()) {
 	w.exec(`UPDATE subscriptions SET paused_at = NULL; UPDATE queues SET max_leased = 0`)
 }
 
+// whileLimited runs a step under limits that the fast paths serve. The rates allow up to 11 jobs at once, and hardly more during the step.
+func (w *twins) whileLimited(step func()) {
+	w.exec(`UPDATE queues SET max_rate = $1, partition_rate = $2, max_leased_per_partition = $3, max_rate_seconds = 1e8, partition_rate_seconds = 1e8`,
+		pick(w, 0, 90, 378), pick(w, 0, 54, 198), pick(w, 0, 0, 2, 4))
+	step()
+	step()
+	levels := both(w, func(c consumer) (string, error) {
+		return query[string](w.t, c.pool, `SELECT COALESCE(string_agg(concat_ws(' ', group_name, partition_id, round(level)), ', ' ORDER BY group_name, partition_id), '')
+			FROM start_rates`), nil
+	})
+	w.counts[pickCase(levels != "", "rated", "not rated")]++
+	w.exec(`UPDATE queues SET max_rate = 0, partition_rate = 0, max_leased_per_partition = 0; DELETE FROM start_rates`)
+}
+
 // cancel cancels a job in both databases.
 func (w *twins) cancel(k store.ShareKey, offset int64) {
 	was := both(w, func(c consumer) (string, error) {

@@ -98,6 +98,7 @@ var workloads = []struct {
 	{"keys", startKeyOrder},
 	{"conversions", startConversions},
 	{"job-control", startJobControl},
+	{"tenants", startTenants},
 	{"one-delivery", func(s *scenario) workload { return startDeliveryLimit(s, 1) }},
 	{"two-deliveries", func(s *scenario) workload { return startDeliveryLimit(s, 2) }},
 }

@@ -29,6 +29,7 @@ sizing               CPU per GB and per request, by storage mode and number of b
 dedup-size           10 million ids, 100,000 partitions and an overfull dedup cache
 worker-memory        The Go worker's memory as the backlog grows                       WORKER_BACKLOG=1000000
 parked               The cost of idle long polls                                       PARKED=1000
+tenants              Rates, the delay of other tenants, and limits that are not reached BENCH='rate|delay|unreached' ROUNDS=3
 operations           Every command, route, page and SQL function at three sizes        SIZES='100 1000' OPERATIONS=console
 snapshot             The cost of a job beside a long PostgreSQL transaction            ARGS='-rows Ordered -snapshot-jobs 10000'
 churn                A consumer group while members and its coordinator fail           CHURN_TIME=3m CHURN_MEMBERS=50
@@ -121,6 +122,7 @@ sizing) SIZING_MB=${SIZING_MB:-500} ORDERS=${ORDERS:-10000} measure '^TestSizing
 dedup-size) measure 'TenMillion|TwiceTheBudget|HundredThousand' "$@" ;;
 worker-memory) measure '^TestWorkerMemory' "$@" ;;
 parked) PARKED=${PARKED:-1000} measure '^TestParkedPolls' "$@" ;;
+tenants) measure "^TestTenants\$/(${BENCH:-.})" "$@" ;;
 operations) measure '^TestOperations$' "$@" ;;
 snapshot) report -tables '^snapshot$' "$@" ;;
 churn) CHURN_TIME=${CHURN_TIME:-3m} "$GO" test -count=1 -v -timeout 1h -tags long -run '^TestCoordinatorsAreReplaced$/^churn$' ./compat/e2e "$@" ;;

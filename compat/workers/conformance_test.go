@@ -15,6 +15,7 @@ var scenarios = []func(*rig){
 	logsThatItsGroupIsNotNamed,
 	reportsEachOutcome, runsUpToItsConcurrency, carriesAcksInPops, keepsOrderAfterAFailure, keepsOrderWithCumulativeAcks,
 	explainsASerialQueue, runsAwkwardJobs, failsAJobAtItsTimeout, givesUpOnStuckHandlers, interruptsACanceledJob, stopsWhenIdle,
+	returnsJobsThatWouldStartTooLateForTheRate,
 
 	failsAJobWhoseTransactionDoesNotCommit, keepsOrderAfterAnUncommittedJob, requiresTheReceiptAfterARefusal,
 

@@ -83,6 +83,25 @@ func carriesAcksInPops(r *rig) {
 	}
 }
 
+// The held job ends long before a worker would return its other jobs without a rate.
+func returnsJobsThatWouldStartTooLateForTheRate(r *rig) {
+	var returned atomic.Int64
+	r.create(fields{"maxRate": "1000/s"})
+	r.push("hold", "late")
+	p := r.start(settings{URLs: r.behind(func(q request, forward relay) (int, string) {
+		returned.Add(int64(strings.Count(q.body, "postpone")))
+		q.path = strings.Replace(q.path, "batch=1&", "batch=10&", 1)
+		return forward(q)
+	})})
+	r.awaitOutput(p, "started hold")
+	time.Sleep(100 * time.Millisecond) // the pop allowed 40 ms
+	r.release()
+	r.awaitPending(0)
+	if returned.Load() == 0 || r.printed("started late 1") != 1 {
+		r.Errorf("%d jobs were returned, want the late one; the worker printed:\n%s", returned.Load(), r.output.String())
+	}
+}
+
 // starts returns the ids of the jobs that were started, in order.
 func (r *rig) starts() (ids []string) {
 	for _, m := range regexp.MustCompile(`(?m)^started (\S+)`).FindAllStringSubmatch(r.output.String(), -1) {

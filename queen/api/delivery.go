@@ -34,6 +34,9 @@ type Batch struct {
 	CumulativeAck bool `json:"cumulativeAck,omitempty"`
 	// LastDelivery means that maxDeliveries permits no other delivery of the message.
 	LastDelivery bool `json:"lastDelivery,omitempty"`
+	// StartWithinMs is set if the queue has a rate. Return a job that has not started so soon after the response, because a
+	// later start could exceed the rate.
+	StartWithinMs int64 `json:"startWithinMs,omitempty"`
 	// Warning says that the queue keeps finished jobs because only named groups read it, and ends with the command that fixes that.
 	Warning string `json:"warning,omitempty"`
 	// Acknowledgments has the results of the acks that the pop carried.

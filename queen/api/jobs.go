@@ -24,7 +24,8 @@ type Job struct {
 	LeaseExpiresAt *Time  `json:"leaseExpiresAt"` // nil unless it is running
 	DeadLetterID   int64  `json:"deadLetterId,omitempty,string"`
 	GroupPaused    bool   `json:"groupPaused,omitempty"`
-	Behind         *Job   `json:"behind,omitempty"` // the job that it waits for; absent in lists
+	Behind         *Job   `json:"behind,omitempty"`   // the job that it waits for; absent in lists
+	WaitsFor       string `json:"waitsFor,omitempty"` // the queue option whose limit it waits for; absent in lists
 	// Result is what a completed job has returned. Only GET /jobs/{queue}/{id} has it.
 	Result json.RawMessage `json:"result,omitempty"`
 }

@@ -183,7 +183,7 @@ func (s *session) returnWaiting(match func(*lane) bool) {
 }
 
 // stale reports whether a lane's jobs have waited too long to start, behind unexpectedly slow ones.
-func (ln *lane) stale() bool { return time.Since(ln.lease.poppedAt) > prefetchWaitMax }
+func (ln *lane) stale() bool { return time.Now().After(ln.lease.startBy) }
 
 // returnStale returns the stale lanes that wait for a handler.
 func (s *session) returnStale() {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -15,7 +16,7 @@ const extendTimeoutMin = 500 * time.Millisecond
 type lease struct {
 	id        string
 	unordered bool
-	poppedAt  time.Time
+	startBy   time.Time // a job that has not started by then is returned
 
 	// ctx is the parent of its handlers' contexts. It ends with ErrLeaseLost or ErrShutdown.
 	ctx    context.Context
@@ -35,9 +36,10 @@ type lease struct {
 func (s *session) newLease(batch *api.Batch, sent time.Time) *lease {
 	now := time.Now()
 	l := &lease{
-		id: *batch.LeaseID, unordered: batch.Unordered, poppedAt: now,
+		id: *batch.LeaseID, unordered: batch.Unordered,
 		unfinished: map[int64]int{}, unsettled: len(batch.Messages),
 	}
+	l.startBy = now.Add(min(cmp.Or(time.Duration(batch.StartWithinMs)*time.Millisecond, prefetchWaitMax), prefetchWaitMax))
 	// A long poll hides when the lease began, but the broker sends none that is a quarter used.
 	s.renewed(l, now.Add(-min(now.Sub(sent), s.cfg.Lease/4)))
 	l.ctx, l.cancel = context.WithCancelCause(s.handlers)

@@ -21,7 +21,7 @@ const (
 	prefetchJobsMax       = 256
 	prefetchBytesMax      = 8 << 20
 	// prefetchWaitMax is when a job that has not started is returned. Another worker may then take it, and the
-	// next pop finds out whether it was canceled or its group paused meanwhile.
+	// next pop finds out whether it was canceled or its group paused meanwhile. A queue with a rate may allow less.
 	prefetchWaitMax = time.Second
 
 	popJobsMax             = 1000

@@ -1,4 +1,4 @@
-// Package parse reads the values that people type: durations, sizes, times, booleans,
+// Package parse reads the values that people type: durations, rates, sizes, times, booleans,
 // keywords, addresses and text files. Flags, the configuration file and the HTTP API share it,
 // so that a value means the same everywhere.
 //

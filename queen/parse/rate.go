@@ -1,6 +1,7 @@
 package parse
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -25,7 +26,7 @@ func Rate(s string) (count int64, period time.Duration, err error) {
 	}
 	period, err = Duration(per)
 	if err != nil {
-		return 0, 0, invalid(wantRate, s, "has a period that "+err.Error())
+		return 0, 0, fmt.Errorf("must be %s, whose period %w", wantRate, err)
 	}
 	if period <= 0 || period%time.Second != 0 {
 		return 0, 0, invalid(wantRate, s, "has a period that is no whole number of seconds")

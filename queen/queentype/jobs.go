@@ -61,6 +61,8 @@ type Job struct {
 	DeadLetterID int64
 	// Behind is the job that this one waits for: another of its key, or a held job of its ordered partition. Lists omit it.
 	Behind *Job
+	// WaitsFor is the limit that keeps the job from starting, if there is one. Lists omit it.
+	WaitsFor Limit
 }
 
 // Ref returns a reference that names only this job.

@@ -49,8 +49,6 @@ type Pushed struct {
 	// Unchecked is set if the message has an id but was stored without a search for it, because
 	// the queue has no dedup window.
 	Unchecked bool
-	// Unordered is set if the message was stored in a partition that it named, but its queue's HTTP groups keep no order.
-	Unordered bool
 }
 
 // StoredMessage is a message read from the log. Its slices alias its segment and keep that

@@ -25,7 +25,7 @@ SELECT acked, claim, lease_ms, next_offset, lease_end, last_stable,
        p_call => @call, p_ack_group => @ack_group, p_ack_partition => @ack_partition, p_ack_lease => @ack_lease,
        p_first => @first, p_last => @last, p_group => @group, p_partition => @partition, p_lease => @lease,
        p_lease_ms => @lease_ms, p_batch => @batch, p_bytes => @bytes, p_held_base => @held_base, p_held_end => @held_end,
-       p_held_size => @held_size, p_new => @new)
+       p_held_size => @held_size, p_rated => @rated, p_new => @new)
 
 -- name: acks_fast
 -- deliver_fast for a call without claims.
@@ -35,7 +35,7 @@ SELECT acks_fast(@call, @ack_group, @ack_partition, @ack_lease, @first, @last)
 -- deliver_fast for a call without acks and new cursors.
 SELECT NULL::jsonb, c.* FROM claims_fast(
        p_group => @group, p_partition => @partition, p_lease => @lease, p_lease_ms => @lease_ms, p_batch => @batch, p_bytes => @bytes,
-       p_held_base => @held_base, p_held_end => @held_end, p_held_size => @held_size) c
+       p_held_base => @held_base, p_held_end => @held_end, p_held_size => @held_size, p_rated => @rated) c
 
 -- name: lease_extend
 -- The call of lease_extend.

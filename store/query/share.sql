@@ -25,7 +25,7 @@ SELECT * FROM share_apply_fast(
        p_epoch => @epoch, p_first => @first, p_last => @last, p_latest => @latest, p_total => @total, p_locks_max => @locks_max,
        p_acks => @acks, p_ack_member => @ack_member, p_ack_first => @ack_first, p_ack_last => @ack_last, p_wants => @wants, p_member => @member,
        p_session => @session, p_skip => @skip, p_records => @records, p_lock_ms => @lock_ms, p_dead_letter => @dead_letter,
-       p_keys_at => @keys_at, p_keys => @keys)
+       p_keys_at => @keys_at, p_keys => @keys, p_rated => @rated)
 
 -- name: share_apply_one
 -- The call of share_apply_one. A call that is served has written rows, so its commit waits for the standby.

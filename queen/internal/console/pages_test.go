@@ -48,9 +48,7 @@ func TestTopicLifecycle(t *testing.T) {
 	v.post("/topic/send", "topic", "t", "partition", 1, "id", "order-3", "format", "text").want(200, "Stored at offset 1 of partition 1")
 	v.post("/topic/send", "topic", "t", "partition", 0, "id", "order-3", "format", "text").want(200, "The original is at offset 1 of partition 1")
 	v.get("/find", "topic", "t", "id", "order-3").want(200, "Stored 1 1", "left in all partitions")
-	must(s.engine.Configure(t.Context(), "t", queentype.OptionsPatch{Merge: true, Order: new(queentype.OrderNone)}))
-	v.post("/topic/send", "topic", "t", "partition", 0, "format", "text").want(200, "of partition 0. This queue keeps no order")
-	must(s.engine.Configure(t.Context(), "t", queentype.OptionsPatch{Merge: true, Order: new(queentype.OrderPartition)}))
+	v.post("/topic/send", "topic", "t", "partition", 0, "format", "text").want(200, "of partition 0.")
 
 	// The form also carries an unedited field that is out of date.
 	change := []any{"topic", "t", "retention.bytes", "1GB", "was.retention.bytes", -1, "retention.ms", "9d", "was.retention.ms", "9d"}

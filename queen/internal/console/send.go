@@ -33,11 +33,7 @@ func (c *Console) send(r *request) error {
 	back := link("/topic", "topic", topic.Name)
 	switch pushed := c.engine.Push(r.ctx, []queentype.Message{m})[0]; pushed.Status {
 	case queentype.Queued:
-		warning := ""
-		if pushed.Unordered {
-			warning = " This queue keeps no order, so workers can run the messages of a partition at the same time."
-		}
-		return r.done(back, "Stored at offset %d of partition %s.%s", pushed.Offset, pushed.Partition, warning)
+		return r.done(back, "Stored at offset %d of partition %s.", pushed.Offset, pushed.Partition)
 	case queentype.Duplicate:
 		return r.done(back, "Duplicate, so nothing was stored. The original is at offset %d of partition %s.", pushed.Offset, pushed.Partition)
 	default:

@@ -181,6 +181,13 @@ func (svc *Leases) recordClaims(a *attempt, parts []*catalog.Partition, result *
 				a.Paused(p)
 			case store.ClaimLimited:
 				a.Limited(p, now)
+				svc.cfg.Shares.CountWait(queentype.LimitLeased)
+			case store.ClaimRate:
+				a.RateLimited(p, f.In, now)
+				svc.cfg.Shares.CountWait(queentype.LimitRate)
+			case store.ClaimPartitionRate:
+				a.PartitionLimited(p, f.In, now)
+				svc.cfg.Shares.CountWait(queentype.LimitPartitionRate)
 			}
 		}
 	})

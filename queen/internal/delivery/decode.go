@@ -41,6 +41,7 @@ func (svc *Leases) decodeClaims(ctx context.Context, r *pop, group string, lease
 			return nil, nil, err
 		}
 		decoded = append(decoded, p)
+		svc.refundHoles(ctx, p, group, lease, &c, holes)
 		if r.AutoAck && len(msgs) > 0 {
 			batchHoles[p.ID] = holes
 		} else if len(holes) > 0 {

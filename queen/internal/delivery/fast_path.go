@@ -145,6 +145,7 @@ func (svc *Leases) claimFast(ctx context.Context, carried *carriedAcks, p *catal
 	held := svc.heldSegments.get(cursor)
 	r := &fastRequest{ack: carried.pending(), claim: &store.FastClaim{ClaimRequest: req, Held: held.version()}}
 	r.claim.HasCursor = r.claim.Held != nil || p.Number < firstPartitions
+	r.claim.Rated = p.Queue.Desc.Load().Options.HasRates()
 	svc.fast.Do(ctx, r)
 	if r.claimed != nil {
 		carried.leasedAgain(cursor)

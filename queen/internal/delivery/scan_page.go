@@ -74,7 +74,7 @@ func (svc *Leases) scan(ctx context.Context, sets []*popSet) (cost time.Duration
 
 // startPages returns where each set's scan continues, or starts a new one.
 func (svc *Leases) startPages(ctx context.Context, sets []*popSet) (pages []*setPage, err error) {
-	start := scanStart{at: time.Now(), catalogVersion: svc.catalog.SeenVersion.Load()}
+	start := scanStart{at: time.Now(), catalogVersion: svc.catalog.SeenVersion.Load(), ownChanges: svc.catalog.OwnChanges()}
 	var starting []*popSet
 	svc.readySet.mu.Lock()
 	for _, s := range sets {
@@ -167,6 +167,7 @@ func (rs *ReadySet) endPage(page *setPage, began time.Time, cost time.Duration) 
 		for _, p := range page.claimable {
 			s.turns.Found(p, began, now)
 		}
+		s.turns.Paged()
 		complete := s.scans.record(page, began, cost)
 		if complete {
 			s.turns.ScanEnded(page.start.at, now)

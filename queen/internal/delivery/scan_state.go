@@ -28,6 +28,7 @@ type scanState struct {
 type scanStart struct {
 	at             time.Time
 	catalogVersion int64
+	ownChanges     int64               // this broker's count of queue changes
 	sole           store.Registrations // nonzero if this was the only broker
 	drops          uint64              // how often the set had left partitions to a later scan
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"queenmq/queen/internal/catalog"
@@ -41,25 +42,18 @@ func (svc *Leases) scanInterval() time.Duration {
 // ctx ends. It sleeps while there are no sets.
 func (svc *Leases) Run(ctx context.Context) {
 	failed := dbcall.ErrorLogger(svc.log, "scan for messages to pop")
-	var lastCheck time.Time // last check for due sets
-	var next time.Time      // earliest start of the next scan
+	var next time.Time // earliest start of the next scan
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-svc.readySet.started:
 		}
-		for svc.readySet.count.Load() > 0 {
-			delay.Sleep(ctx, popTick)
-			if ctx.Err() != nil {
-				return
-			}
-			svc.readySet.update(svc.readySet.scheduler.Tick)
+		ticking, stop := context.WithCancel(ctx)
+		var ticker sync.WaitGroup
+		ticker.Go(func() { svc.readySet.tick(ticking) })
+		for svc.readySet.count.Load() > 0 && delay.Sleep(ctx, scanTick) == nil {
 			now := time.Now()
-			if now.Sub(lastCheck) < scanTick {
-				continue
-			}
-			lastCheck = now
 			for _, s := range svc.readySet.parked() {
 				svc.watch(s)
 			}
@@ -74,6 +68,15 @@ func (svc *Leases) Run(ctx context.Context) {
 				}
 			}
 		}
+		stop()
+		ticker.Wait()
+	}
+}
+
+// tick reports the time to the scheduler until ctx ends. A slow scan must not delay that, or groups would fall below their rates.
+func (rs *ReadySet) tick(ctx context.Context) {
+	for delay.Sleep(ctx, popTick) == nil {
+		rs.update(rs.scheduler.Tick)
 	}
 }
 
@@ -154,6 +157,8 @@ func (svc *Leases) canSkipScan(ctx context.Context, s *popSet) (bool, error) {
 	svc.readySet.mu.Lock()
 	scans := s.scans.summary()
 	was, recent := s.scans.complete.sole, s.turns.Complete(scans) && time.Since(scans.Began) < scans.Interval(scanIntervalAlone)
+	// A queue's new options may end the wait of a partition.
+	recent = recent && (s.turns.Waiting() == 0 || s.scans.complete.ownChanges == svc.catalog.OwnChanges())
 	svc.readySet.mu.Unlock()
 	if !recent || was == (store.Registrations{}) {
 		return false, nil

@@ -83,8 +83,12 @@ func recordLeases(a *attempt, results []share.Leased, now time.Time) {
 		switch {
 		case l.State == share.Paused:
 			a.Paused(p)
-		case l.State == share.Limited:
+		case l.Limit == queentype.LimitLeased:
 			a.Limited(p, now)
+		case l.Limit == queentype.LimitRate:
+			a.RateLimited(p, l.Due, now)
+		case l.State == share.Limited:
+			a.PartitionLimited(p, l.Due, now)
 		case isDrained(l) && l.Due > 0:
 			a.Later(p, l.Due, 0, now)
 		case isDrained(l):

@@ -11,7 +11,7 @@
 // compaction and the passing of time. Each sequence uses two of three brokers, whose dedup caches
 // are on, off and too small.
 //
-// TestJobCommandsFollowTheModel mixes cancellations, retries, pauses, extensions and maxLeased into each of
+// TestJobCommandsFollowTheModel mixes cancellations, retries, pauses, extensions, lease limits and rates into each of
 // those kinds of sequence, and gives some acks a result. After each step it compares the jobs that the broker describes with the model.
 //
 // TestKeysAndHoldsFollowTheModel adds order by key and onLastFailure=hold to those. keys_model_test.go has their rules.

@@ -175,20 +175,3 @@ func (pr *progress) lag() (least, most int) {
 	}
 	return least, most
 }
-
-// leasedBy returns how many messages count against maxLeased.
-func (q *queue) leasedBy(g *group) (n int) {
-	for _, pr := range q.progressOf(g) {
-		for _, r := range pr.records {
-			if r.lease != nil {
-				n++
-			}
-		}
-	}
-	return n
-}
-
-// stopped reports whether a pause or maxLeased keeps all messages from the group.
-func (pr *progress) stopped() bool {
-	return pr.g.paused || pr.q.options.MaxLeased > 0 && pr.q.leasedBy(pr.g) >= pr.q.options.MaxLeased
-}

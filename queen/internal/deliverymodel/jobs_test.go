@@ -43,6 +43,7 @@ var controlOperations = []operation[*sequence]{
 	{4, (*sequence).retryAny},
 	{3, (*sequence).pauseOrResume},
 	{4, (*sequence).limitAndPop},
+	{3, (*sequence).popUnderRates},
 	{6, (*sequence).failNext},
 	{2, (*sequence).extendAny},
 	{2, (*sequence).popUnsent},
@@ -211,20 +212,6 @@ func (s *sequence) setPaused(q *queue, g *group, paused bool) {
 		s.createJobGroup(q, g)
 	}
 	g.paused = paused
-}
-
-func (s *sequence) limitLeases() {
-	if s.queues[s.queueName] != nil {
-		s.setOptions(queentype.OptionsPatch{Merge: true, MaxLeased: new(pick(s, 0, 1, 2, 2, 3, 5))})
-		s.logf("  maxLeased %d", s.queues[s.queueName].options.MaxLeased)
-	}
-}
-
-func (s *sequence) limitAndPop() {
-	s.limitLeases()
-	s.run((*sequence).push)
-	s.run((*sequence).popAny)
-	s.run((*sequence).popAny)
 }
 
 // failNext lets the next jobs fail with an error, and mostly retries one.

@@ -24,6 +24,7 @@ const (
 const shareDeliveriesMax = 5
 
 type queue struct {
+	rates      *rates // nil without rates
 	name       string
 	options    queentype.QueueOptions
 	partitions map[string]*partition

@@ -182,7 +182,7 @@ func (s *sequence) popped(r *queentype.PopRequest, got []queentype.Popped, err e
 
 func (s *sequence) wantNothingAvailable(states []*progress) {
 	for _, pr := range states {
-		if offsets := pr.available(); len(offsets) > 0 && !pr.stopped() {
+		if offsets := pr.available(); len(offsets) > 0 && !pr.stopped() && !s.spentOnUnsent(pr) {
 			s.t.Fatalf("missed messages: the offsets %v of %s/%s are available", offsets, pr.q.name, pr.p.name)
 		}
 	}
@@ -228,7 +228,7 @@ func (s *sequence) delivered(pr *progress, id uuid.UUID, msgs []queentype.Stored
 		r, want := pr.record(m.Offset), pr.p.log[m.Offset]
 		switch {
 		case pr.stopped():
-			s.t.Fatalf("held message: the group is paused %t, and has leased %d of at most %d", pr.g.paused, pr.q.leasedBy(pr.g), pr.q.options.MaxLeased)
+			s.t.Fatalf("held message: the group is paused %t, and has reached the limit %q", pr.g.paused, pr.limit())
 		case pr.g.kind == ordered && available[i] != m.Offset:
 			s.t.Fatalf("out of order: offset %d is next", available[i])
 		case pr.g.kind != share && id != uuid.Nil && slices.ContainsFunc(l.open, func(o int64) bool { return pr.p.log[o].id == want.id }):
@@ -240,6 +240,7 @@ func (s *sequence) delivered(pr *progress, id uuid.UUID, msgs []queentype.Stored
 		}
 		r.sent, r.lease, r.deliveries = true, l, r.deliveries+1
 		l.consumed = true
+		pr.countStart()
 		r.last = pr.deliveriesMax() > 0 && r.deliveries >= pr.deliveriesMax()
 		if r.last && len(msgs) > 1 && pr.g.kind != ordered || r.last && i == 0 && len(msgs) > 1 {
 			s.t.Fatalf("a last delivery is not alone in its batch")

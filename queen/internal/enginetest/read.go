@@ -69,8 +69,14 @@ func ReadPartition(t *testing.T, e *Broker, item queentype.ReadItem, wait time.D
 // StoreReads returns the number of partition reads that reached PostgreSQL.
 func (e *Broker) StoreReads(t *testing.T) float64 {
 	t.Helper()
+	return CounterValue(t, e.Reader.Metrics.StoreReads)
+}
+
+// CounterValue returns the value of a counter without labels of its own.
+func CounterValue(t *testing.T, c prometheus.Collector) float64 {
+	t.Helper()
 	r := prometheus.NewRegistry()
-	r.MustRegister(e.Reader.Metrics.StoreReads)
+	r.MustRegister(c)
 	families, err := r.Gather()
 	if err != nil {
 		t.Fatal(err)

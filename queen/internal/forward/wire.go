@@ -75,16 +75,16 @@ func convert[From, To any](from []From, f func(*From) To) []To {
 type pushed struct {
 	_ struct{} `cbor:",toarray"`
 	queentype.Pushed
-	Err       *remoteError
-	Unordered bool // follows Err on the wire
+	Err    *remoteError
+	Unused bool // the array has this element in release 0.7.0
 }
 
 func pushedOf(p *queentype.Pushed) pushed {
-	return pushed{Pushed: *p, Err: errorOf(p.Err), Unordered: p.Unordered}
+	return pushed{Pushed: *p, Err: errorOf(p.Err)}
 }
 
 func (p *pushed) value() queentype.Pushed {
-	p.Pushed.Err, p.Pushed.Unordered = p.Err.value(), p.Unordered
+	p.Pushed.Err = p.Err.value()
 	return p.Pushed
 }
 

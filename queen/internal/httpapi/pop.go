@@ -88,6 +88,9 @@ func (s *Server) pop(x *exchange) (response, error) {
 	}
 	b := s.appendPopped(nil, &p, got)
 	b = appendLeaseKind(b, got)
+	if within := s.engine.StartWithin(x.req.Context(), got); within > 0 {
+		b = appendInt(append(b, `,"startWithinMs":`...), within.Milliseconds())
+	}
 	b = s.appendWorkerWarning(b, x, got)
 	if acking {
 		b = appendAckResults(append(b, `,"acknowledgments":`...), items, acked)

@@ -174,8 +174,6 @@ func (t *sameText) appendPushed(b []byte, index int, m *queentype.Message, o *qu
 	}
 	if o.Unchecked {
 		b = append(b, `,"warning":"dedup_off"`...)
-	} else if o.Unordered {
-		b = append(b, `,"warning":"unordered"`...)
 	}
 	return append(b, '}')
 }

@@ -55,10 +55,13 @@ func (s *scope) job(p place, row *store.JobRow, m *queentype.StoredMessage) quee
 	return j
 }
 
-// addDetails says how a job has ended and what it has returned, or which job it waits for.
+// addDetails says how a job has ended and what it has returned, or which job or limit it waits for.
 func (s *scope) addDetails(ctx context.Context, j *queentype.Job) error {
 	if j.State == queentype.JobWaiting || j.State == queentype.JobRetrying {
-		return s.addBlocker(ctx, j)
+		if err := s.addBlocker(ctx, j); err != nil {
+			return err
+		}
+		return s.addLimit(ctx, j)
 	}
 	if j.State != queentype.JobFinished {
 		return nil

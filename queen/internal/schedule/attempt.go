@@ -108,8 +108,35 @@ func (a *Attempt[T]) Busy(p T, now time.Time) {
 
 // Limited reports that the group has reached the lease limit of a partition's queue.
 func (a *Attempt[T]) Limited(p T, now time.Time) {
+	a.hold(p, hold{began: a.began, until: now.Add(LimitRecheck)})
+}
+
+// RateLimited reports that the rate of a partition's queue allows the group's next job only after wait.
+func (a *Attempt[T]) RateLimited(p T, wait time.Duration, now time.Time) {
+	a.hold(p, hold{began: a.began, until: now.Add(min(wait, rateRecheck)), rate: true})
+}
+
+// PartitionLimited reports that a partition's own limit is reached for wait, or until a lease ends there. Unlike
+// after Later, a write does not make it ready.
+func (a *Attempt[T]) PartitionLimited(p T, wait time.Duration, now time.Time) {
+	s := a.pop.set
+	e, sc := s.entryOf(p), s.scheduler
+	a.misses++
+	switch {
+	case e.state == leased: // by another pop meanwhile
+	case sc.leaseEndedSince(e.cursor(), a.began), e.signaledSince(a.began) && sc.leaseEndHidden(e.cursor(), a.began):
+		s.signal(e, sc.limits.served, now)
+		a.requeueStale(p)
+	case e.state.hasDeadline() || s.counts[leased]+s.Waiting() < sc.limits.deferred:
+		e.waitUntil(limited, now.Add(wait), now)
+	default:
+		e.move(absent)
+	}
+}
+
+func (a *Attempt[T]) hold(p T, h hold) {
 	_, queue := a.pop.set.scheduler.identify(p)
-	a.pop.set.addHold(queue, a.began, now)
+	a.pop.set.addHold(queue, h)
 	if !slices.Contains(a.pop.refused, queue) {
 		a.pop.refused = append(a.pop.refused, queue)
 	}
@@ -164,6 +191,7 @@ func (a *Attempt[T]) End(now time.Time) {
 	}
 	if a.served {
 		s.servedAt, s.check.misses = now, 0
+		s.servedSincePage++
 	} else {
 		s.check.misses += a.misses
 	}

@@ -61,6 +61,8 @@ func (s *Set[T]) NeedsPage(scans Scans, every time.Duration, newQueues bool, now
 	switch {
 	case s.Parked() == 0 && !busy, ready > limits.served:
 		return false
+	case s.hasEnoughForRate() && now.Sub(scans.PagedAt) < ScanIntervalMax:
+		return false
 	case scans.Paging:
 		return ready < limits.nextPage || now.Sub(scans.PagedAt) >= every
 	case !s.Complete(scans) && ready < limits.rescan:
@@ -69,6 +71,20 @@ func (s *Set[T]) NeedsPage(scans Scans, every time.Duration, newQueues bool, now
 		return pause >= scans.Interval(0)
 	}
 	return pause >= scans.Interval(every)
+}
+
+// Paged reports that a page of a scan was read.
+func (s *Set[T]) Paged() { s.servedSincePage = 0 }
+
+// hasEnoughForRate reports whether a rate serves the ready partitions so slowly that a page would hardly change who is next.
+func (s *Set[T]) hasEnoughForRate() bool {
+	if s.selection.ByLabel || s.Ready() < s.scheduler.limits.held || s.servedSincePage >= s.Ready()/10 {
+		return false
+	}
+	for _, h := range s.holds {
+		return h.rate
+	}
+	return false
 }
 
 // ScanEnded reports a complete scan. A partition with a deadline that it has not confirmed was

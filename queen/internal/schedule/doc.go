@@ -8,6 +8,7 @@
 //	claiming   a pop is trying it, and it keeps its turn; a partition of an unordered group stays ready instead
 //	leased     a pop of this set has leased it
 //	deferred   it waits for another lease, a delay or a lock
+//	limited    its own rate or lease limit is reached
 //	backedOff  it could not be read
 //
 // A [Pop] asks for its next [Step], and reports what its SQL calls found to the step's [Attempt].
@@ -15,7 +16,7 @@
 // # The rule
 //
 // A ready partition is served before any other is served twice. A lease, a refusal or a failed read uses up
-// a turn. A partition that a claim did not reach, or that met a lease limit, keeps its place. The rule does
+// a turn. A partition that a claim did not reach, or that met a limit of its whole queue, keeps its place. The rule does
 // not cover the time in which another pop is trying the partition, or in which its queue is at its limit.
 //
 // A set holds only the front of a large backlog: from 4,000 ready partitions on it drops written ones, and

@@ -16,12 +16,15 @@ const (
 	claiming
 	leased
 	deferred
+	limited
 	backedOff
 	stateCount
 )
 
 // hasDeadline reports whether a partition in this state becomes ready at a set time.
-func (st state) hasDeadline() bool { return st == leased || st == deferred || st == backedOff }
+func (st state) hasDeadline() bool {
+	return st == leased || st == deferred || st == limited || st == backedOff
+}
 
 // entry is a partition in a set.
 type entry[T any] struct {

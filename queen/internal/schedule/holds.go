@@ -5,31 +5,33 @@ import (
 	"time"
 )
 
-// SQL refuses the claims of a group that has leased as much as its queue allows. That holds for all of the
-// queue's partitions, so one refusal keeps a set from trying the others.
+// SQL refuses the claims of a group that has leased as much as its queue allows, or has reached its rate. That holds
+// for all of the queue's partitions, so one refusal keeps a set from trying the others.
 
-// Intervals under a lease limit.
+// Intervals under a limit.
 const (
 	LimitRecheck = 50 * time.Millisecond // until a waiting pop tries again, unless this broker takes an ack
-	holdKept     = time.Second           // after the last refusal
+	rateRecheck  = time.Second           // the same at most under a rate, which may be raised meanwhile
+	holdKept     = 2 * rateRecheck       // after the last refusal
 	yieldEvery   = time.Second
 )
 
-// hold keeps a set's pops away from a queue whose lease limit is reached. It binds only the pops that
+// hold keeps a set's pops away from a queue whose lease limit or rate is reached. It binds only the pops that
 // arrived before the refused claim began, because another broker may have taken an ack since. Those try
 // again one at a time, so that waiting costs the same for any number of them.
 type hold struct {
 	began time.Time // of the refused claim
 	open  bool      // one pop may try
 	until time.Time // when it opens by itself
+	rate  bool      // no ack opens it
 }
 
-func (s *Set[T]) addHold(queue int64, began, now time.Time) {
+func (s *Set[T]) addHold(queue int64, h hold) {
 	if s.holds == nil {
 		s.holds = map[int64]*hold{}
 	}
-	if h := s.holds[queue]; h == nil || began.After(h.began) {
-		s.holds[queue] = &hold{began: began, until: now.Add(LimitRecheck)}
+	if was := s.holds[queue]; was == nil || h.began.After(was.began) {
+		s.holds[queue] = &h
 	}
 	s.scheduler.holding[s] = struct{}{}
 }
@@ -75,7 +77,7 @@ func (sc *Scheduler[T]) Holding() bool { return len(sc.holding) > 0 }
 func (sc *Scheduler[T]) Settled(group string) {
 	for s := range sc.holding {
 		if s.selection.Group == group {
-			s.openHolds(func(*hold) bool { return true })
+			s.openHolds(func(h *hold) bool { return !h.rate })
 		}
 	}
 }

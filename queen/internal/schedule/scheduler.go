@@ -91,3 +91,9 @@ func (sc *Scheduler[T]) leaseEndedSince(key cursor, t time.Time) bool {
 	end := &sc.leaseEnds[uint64(key.partition)%leaseEndsMax]
 	return end.cursor == key && !end.at.Before(t)
 }
+
+// leaseEndHidden reports whether another lease has ended at t or later, and has taken the place in leaseEnds.
+func (sc *Scheduler[T]) leaseEndHidden(key cursor, t time.Time) bool {
+	end := &sc.leaseEnds[uint64(key.partition)%leaseEndsMax]
+	return end.cursor != key && !end.at.Before(t)
+}

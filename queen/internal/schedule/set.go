@@ -26,6 +26,7 @@ type Set[T any] struct {
 
 	parked           list.List // of *Pop, first come first served
 	usedAt, servedAt time.Time
+	servedSincePage  int // attempts
 
 	holds     map[int64]*hold // by queue
 	nextYield time.Time
@@ -62,6 +63,9 @@ func (s *Set[T]) Idle(now time.Time) bool {
 // Ready returns the number of ready partitions.
 func (s *Set[T]) Ready() int { return s.counts[ready] }
 
+// Waiting returns the number of partitions that wait for a limit, a delay or another set's lease.
+func (s *Set[T]) Waiting() int { return s.counts[deferred] + s.counts[limited] }
+
 // HasReadyFor reports whether a pop that arrived at the given time may try a ready partition.
 func (s *Set[T]) HasReadyFor(arrived time.Time) bool { return s.next(arrived, nil) != nil }
 
@@ -85,12 +89,12 @@ func (s *Set[T]) ClearUnordered() { clear(s.unordered) }
 
 func (s *Set[T]) isUnordered(queue int64) bool { return s.selection.Unordered || s.unordered[queue] }
 
-// Written reports a committed write. For an ordered group, it does not end a claim, a lease or a delay.
+// Written reports a committed write. For an ordered group, it does not end a claim, a lease or a delay. It never ends a limit.
 func (s *Set[T]) Written(p T, now time.Time) {
 	switch e := s.entryOf(p); {
 	case e.state == claiming:
 		e.signaledAt = now
-	case e.state.hasDeadline() && !s.isUnordered(e.queue):
+	case e.state == limited, e.state.hasDeadline() && !s.isUnordered(e.queue):
 		e.written = true
 	default:
 		s.signal(e, s.scheduler.limits.written, now)
@@ -114,7 +118,7 @@ func (s *Set[T]) FoundLater(p T, wait time.Duration, end int64, began, now time.
 	case e.state.hasDeadline():
 		e.end = max(e.end, end)
 		e.waitUntil(e.state, now.Add(wait), now)
-	case s.counts[leased]+s.counts[deferred] < sc.limits.deferred:
+	case s.counts[leased]+s.Waiting() < sc.limits.deferred:
 		e.end = max(e.end, end)
 		e.waitUntil(deferred, now.Add(wait), now)
 	default:

@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,6 +78,11 @@ func (svc *RecordLocks) settle(ctx context.Context, w *write, requested time.Tim
 	log, _ := p.view()
 	svc.cfg.OnConsume(log)
 	svc.observe(p, result.State, requested)
+	if !w.fast {
+		p.group.rate.observe(&snapshot{result.State, requested, time.Now()})
+	} else if len(w.call.Wants) > 0 && w.mayHaveReachedLimit() {
+		p.markStale()
+	}
 	if result.Rejected {
 		err := svc.sweep(ctx, p.ShareKey)
 		// Storing the dead letters has freed their keys, so the next records with those keys are available now.
@@ -111,7 +117,7 @@ func (w *write) unblocksFetches() bool {
 	case after.Unfinished < w.before.Unfinished:
 		// The write has freed locks.
 		return true
-	case w.result.Limited, after.Paused:
+	case w.result.Limited, after.Paused, after.Limits != store.LimitsReached{}:
 		// A woken fetch would only be refused again.
 		return false
 	default:
@@ -136,13 +142,15 @@ func (w *write) fail(err error) {
 
 func (w *write) succeed(requested time.Time) {
 	acked, done := w.result.Acked, w.result.Done
+	log, _ := w.p.view()
+	locksMax := cmp.Or(log.Queue.Desc.Load().Options.MaxLeasedPerPartition, store.AckedMax)
 	for _, op := range w.ops {
 		op.sent = true
 		if op.fastAck != nil {
 			op.fastAck.Sent = true
 			runs := 1 + len(op.fastAck.more)
 			if !slices.Contains(done[:runs], false) {
-				op.fastAck.Result = &store.Acked{Unordered: true, Next: -1, Live: w.unfinishedBefore < store.AckedMax}
+				op.fastAck.Result = &store.Acked{Unordered: true, Next: -1, Live: w.unfinishedBefore < int64(locksMax)}
 			}
 			done = done[runs:]
 		}

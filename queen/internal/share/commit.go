@@ -36,6 +36,7 @@ type operation struct {
 	leaseAcked    store.Acked
 	err           error     // the error of the acquisition
 	busy          bool      // the operation was skipped, because the partition had a commit in flight
+	tried         bool      // the operation was part of a write
 	proposed      bool      // records were read for want
 	blockedByKeys bool      // all records so far wait for their keys, and time ran out before the rest were tried
 	limited       bool      // the group has reached the queue's lease limit
@@ -61,9 +62,11 @@ type write struct {
 	wanting  []*operation // the operation of each element of call.Wants, unless that is empty
 	offer    *proposal
 	plan     *plan // nil if the write cannot take the fast path
+	grantMax int   // the result of that function
 	optional bool  // if the fast path skips the write, it is not sent to share_apply
 
 	applied          bool
+	fast             bool  // the fast path has applied it
 	unknown          bool  // the response of an attempt was lost
 	fastErr          error // the error of the fast-path call
 	result           store.ShareResult
@@ -148,9 +151,11 @@ func (svc *RecordLocks) commit(ctx context.Context, p *partition, ops []*operati
 // have locked p.commits, because a proposal uses p.readAhead and p.newFirst.
 func (svc *RecordLocks) prepare(ctx context.Context, p *partition, ops ...*operation) *write {
 	w := &write{p: p, id: uuid.Must(uuid.NewV7()), ops: ops}
-	_, w.before = p.view()
+	log, before := p.view()
+	w.before = before
 	w.call = store.ShareCall{ShareKey: p.ShareKey, Kind: p.kind, Reset: w.before.Reset, Epoch: w.before.StoredEpoch}
 	for _, op := range ops {
+		op.tried = true
 		if op.fastAck != nil {
 			w.call.Done = append(append(w.call.Done, op.fastAck.RangeAck), op.fastAck.more...)
 		}
@@ -161,7 +166,8 @@ func (svc *RecordLocks) prepare(ctx context.Context, p *partition, ops ...*opera
 			w.wanting = append(w.wanting, op)
 		}
 	}
-	w.offer = svc.propose(ctx, p, &w.before, w.wanting, &w.call)
+	w.grantMax = grantMax(&log.Queue.Desc.Load().Options, &w.before, &w.call)
+	w.offer = svc.propose(ctx, w)
 	if p.triesFastPath(len(w.call.Wants) > 0) {
 		w.plan = planOf(&w.call, w.before.Unfinished)
 	}
@@ -182,8 +188,9 @@ func (svc *RecordLocks) prepareCarried(ctx context.Context, g *group, acks []*ca
 	return writes
 }
 
-// propose reads records for the operations. If it finds any offset to propose, it adds their wants to call.
-func (svc *RecordLocks) propose(ctx context.Context, p *partition, state *snapshot, wanting []*operation, call *store.ShareCall) *proposal {
+// propose reads records for the operations of w. If it finds any offset to propose, it adds their wants to the call.
+func (svc *RecordLocks) propose(ctx context.Context, w *write) *proposal {
+	p, state, wanting, call := w.p, &w.before, w.wanting, &w.call
 	if len(wanting) == 0 || state.Kind != p.kind {
 		return nil
 	}
@@ -192,7 +199,7 @@ func (svc *RecordLocks) propose(ctx context.Context, p *partition, state *snapsh
 	log, _ := p.view()
 	committed := slices.ContainsFunc(wanting, func(op *operation) bool { return op.committed })
 	p.readAhead.use(state.StoredEpoch, committed)
-	offer := &proposal{reader: svc.cfg.Reader, db: svc.db, log: log, cache: &p.readAhead, state: state, demands: svc.demands(wanting, state)}
+	offer := &proposal{reader: svc.cfg.Reader, db: svc.db, log: log, cache: &p.readAhead, state: state, demands: svc.demands(w)}
 	if state.KeyOrder {
 		offer.keys, offer.Offsets, offer.Keys = map[int64]bool{}, []int64{}, []int64{}
 		_, offer.cacheLimit = p.readAhead.limits(&svc.readAheadBytes)
@@ -205,7 +212,7 @@ func (svc *RecordLocks) propose(ctx context.Context, p *partition, state *snapsh
 	var retries [][2]int64
 	mayFreeLocks := call.Acks != nil || call.Done != nil
 	if mayFreeLocks || state.Unfinished < int64(wanting[0].want.LocksMax) {
-		end, retries = readableEnd(log, committed), state.Retries[:min(len(state.Retries), retriesWanted(wanting))]
+		end, retries = readableEnd(log, committed), state.Retries[:min(len(state.Retries), retriesWanted(w))]
 	}
 	// Due retries and new records take turns, so that neither can starve the other.
 	p.newFirst = !p.newFirst && len(retries) > 0 && state.Next < end
@@ -214,14 +221,14 @@ func (svc *RecordLocks) propose(ctx context.Context, p *partition, state *snapsh
 		err = offer.addAll(ctx, nil, end)
 	}
 	if !p.newFirst || len(offer.Firsts) == 0 && len(retries) > 0 {
-		offer.demands, offer.delayEnd = svc.demands(wanting, state), time.Time{}
+		offer.demands, offer.delayEnd = svc.demands(w), time.Time{}
 		err = offer.addAll(ctx, retries, end)
 	}
 	call.Proposal = offer.ShareProposal
 	for _, op := range wanting {
 		op.delayEnd, op.proposed = offer.delayEnd, len(offer.Firsts) > 0
 		if op.proposed {
-			call.Wants = append(call.Wants, *op.want)
+			call.Wants = append(call.Wants, w.cut(op.want))
 		} else {
 			op.err = err // a read error is reported only once the records before it have been delivered
 		}
@@ -231,17 +238,26 @@ func (svc *RecordLocks) propose(ctx context.Context, p *partition, state *snapsh
 
 // retriesWanted returns how many due retries to propose. The first attempt proposes no spare retries, because a
 // proposed retry becomes available even if it is not granted, and then goes ahead of all new records.
-func retriesWanted(wanting []*operation) (n int) {
-	for _, op := range wanting {
-		n += min(op.want.Records, op.want.LocksMax) << min(op.attempt, spareDoublings)
+func retriesWanted(w *write) (n int) {
+	for _, op := range w.wanting {
+		n += min(op.want.Records, op.want.LocksMax, w.grantMax) << min(op.attempt, spareDoublings)
 	}
 	return n
 }
 
-func (svc *RecordLocks) demands(wanting []*operation, state *snapshot) (demands []demand) {
-	records, attempt := 0, 0
-	for _, op := range wanting {
-		d := demand{records: min(op.want.Records, op.want.LocksMax), bytes: op.want.Bytes}
+// cut returns a want that asks for no more than the partition's limits probably allow.
+func (w *write) cut(want *store.ShareWant) store.ShareWant {
+	own := *want
+	if own.Records >= w.grantMax {
+		own.Records, own.Exact = w.grantMax, true
+	}
+	return own
+}
+
+func (svc *RecordLocks) demands(w *write) (demands []demand) {
+	state, records, attempt := &w.before, 0, 0
+	for _, op := range w.wanting {
+		d := demand{records: min(op.want.Records, op.want.LocksMax, w.grantMax), bytes: op.want.Bytes}
 		demands, records, attempt = append(demands, d), records+d.records, max(attempt, op.attempt)
 	}
 	// Spare records cost more with order by key, because SQL looks up the key of each one.

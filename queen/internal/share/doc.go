@@ -11,6 +11,7 @@
 // records takes the fast path instead: one call of share_apply_fast serves many partitions of a group in a queue
 // (fast_path.go). A single request may use several partitions in that call (many.go). A call with only one partition
 // uses share_apply_one (fast_call.go). Either kind of group may keep order by key (keys.go).
+// The limits on rates and partitions are in limits.go.
 //
 // A want is a request's limits and lock settings for acquiring records ([store.ShareWant]). A grant is a range of
 // offsets that SQL has locked for a want. A hole is a range of offsets without a deliverable record, for example after

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -15,7 +16,7 @@ import (
 type fastArgs struct {
 	Queue       int64
 	Group, Kind string
-	Wait        bool
+	Wait, Rated bool
 
 	Call, Reset                    [][16]byte
 	Partition, First, Last, Latest []int64
@@ -84,6 +85,7 @@ func applyMany(ctx context.Context, db *store.DB, a fastArgs) ([]fastRow, error)
 		{"lock_ms", a.LockMs},
 		{"dead_letter", a.DeadLetter},
 		{"keys_at", a.KeysAt},
+		{"rated", a.Rated},
 		{"keys", a.Keys},
 	})
 }
@@ -124,8 +126,8 @@ func applyOne(ctx context.Context, db *store.DB, a fastArgs) ([]fastRow, error) 
 
 // callFast calls share_apply_fast or share_apply_one, and sets the results of the writes that it has applied.
 // Each write must have a plan.
-func callFast(ctx context.Context, db *store.DB, key groupKey, wait bool, writes []*write) error {
-	args := fastArgs{Queue: key.queue, Group: key.name, Kind: string(key.kind), Wait: wait, Acks: []int32{1}, Wants: []int32{1}}
+func callFast(ctx context.Context, db *store.DB, key groupKey, wait, rated bool, writes []*write) error {
+	args := fastArgs{Queue: key.queue, Group: key.name, Kind: string(key.kind), Wait: wait, Rated: rated, Acks: []int32{1}, Wants: []int32{1}}
 	// One call cannot mix writes with and without keys, so the first write decides and those that differ are skipped.
 	// Writes differ only just after the group's order has changed.
 	byKey := len(writes) > 0 && writes[0].before.KeyOrder
@@ -145,10 +147,13 @@ func callFast(ctx context.Context, db *store.DB, key groupKey, wait bool, writes
 	for i := range rows {
 		row := &rows[i]
 		w := writes[row.Call-1]
-		w.applied, w.unfinishedBefore = true, row.UnfinishedBefore
+		w.applied, w.fast, w.unfinishedBefore = true, true, row.UnfinishedBefore
 		w.result = row.result(w, args.Acks[row.Call-1])
 		w.result.State = row.state(key.kind, epoch)
 		w.result.State.KeyOrder = byKey
+		if w.before.Limits.Partition == string(queentype.LimitPartitionRate) { // an ack does not end it
+			w.result.State.Limits = w.before.Limits
+		}
 	}
 	return nil
 }

@@ -35,6 +35,7 @@ type group struct {
 	groupKey
 	partitions int // how many of its partitions are in memory; guarded by RecordLocks.mu
 	commits    *groupcommit.Queue[[]*write]
+	rate       rateGate
 }
 
 // joinGroup finds or creates the group of a new partition, and counts the partition. The caller holds mu.
@@ -93,7 +94,8 @@ func (svc *RecordLocks) applyFast(ctx context.Context, key groupKey, writes []*w
 	log, _ := writes[0].p.view()
 	// The call waits for another broker's lock only if the queue has a single partition. Waiting then delays no request
 	// that could have been served.
-	err := callFast(ctx, svc.db, key, log.Queue.Desc.Load().Partitions == 1 && mayWait(writes), writes)
+	queue := log.Queue.Desc.Load()
+	err := callFast(ctx, svc.db, key, queue.Partitions == 1 && mayWait(writes), queue.Options.HasRates(), writes)
 	if slices.ContainsFunc(writes, func(w *write) bool { return w.applied }) {
 		svc.metrics.commits.Inc()
 	}
@@ -131,8 +133,9 @@ func (p *partition) triesFastPath(acquires bool) bool {
 		// Only share_apply expires locks and delivers records again.
 		return false
 	case acquires:
-		// A pause or a lease limit restricts acquisitions, but not acks.
-		return !s.Paused && p.log.Queue.Desc.Load().Options.MaxLeased == 0
+		// A pause or a limit restricts acquisitions, but not acks. Only share_apply grants a part of a want.
+		_, atRate := p.group.rate.wait()
+		return !s.Paused && !atRate && p.log.Queue.Desc.Load().Options.MaxLeased == 0
 	default:
 		return true
 	}

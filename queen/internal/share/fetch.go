@@ -22,7 +22,9 @@ type fetch struct {
 	group    string // the group's name as stored in PostgreSQL
 	settings queentype.GroupSettings
 	result   queentype.ShareFetchResult
-	loading  bool // the last round skipped a partition whose records are still loading from object storage
+	loading  bool              // the last round skipped a partition whose records are still loading from object storage
+	pause    time.Duration     // after the last round; a limit that ends sooner shortens it
+	waited   []queentype.Limit // the limits for which the fetch has waited
 
 	parts   []*partition              // in the order to try
 	results []*queentype.ShareFetched // per entry of parts
@@ -126,7 +128,7 @@ func (f *fetch) acquireOrWait(ctx context.Context) error {
 		}
 		select {
 		case <-wake:
-		case <-time.After(min(left, pollEvery)):
+		case <-time.After(min(left, f.pause)):
 		case <-f.svc.cfg.Stopping:
 			return nil
 		case <-ctx.Done():
@@ -190,11 +192,20 @@ func (f *fetch) acquire(ctx context.Context, since time.Time) (done bool, err er
 	if err != nil {
 		return false, err
 	}
-	f.loading = false
-	r := &round{fetch: f, want: want, limited: map[int64]bool{}}
+	f.loading, f.pause = false, pollEvery
+	r := &round{fetch: f, want: want, limited: map[int64]bool{}, admitted: map[int64]bool{}}
 	r.run(ctx)
 	f.sendAcks(ctx)
 	return r.served > 0, nil
+}
+
+// waitFor makes the fetch try again when a limit ends, and counts its first wait for that limit.
+func (f *fetch) waitFor(limit queentype.Limit, wait time.Duration) {
+	f.pause = min(f.pause, wait)
+	if !slices.Contains(f.waited, limit) {
+		f.waited = append(f.waited, limit)
+		f.svc.CountWait(limit)
+	}
 }
 
 // responseLimit waits for response memory and returns how much of maxBytes a response may use.

@@ -39,7 +39,7 @@ const (
 	MayHaveMore PartitionState = iota
 	// Drained means that PostgreSQL has confirmed that no further message is available, or that the queue is deleted.
 	Drained
-	// Limited means that the group has reached the queue's lease limit.
+	// Limited means that the group has messages left, but has reached Leased.Limit.
 	Limited
 	// Paused means that the group is paused in the queue.
 	Paused
@@ -53,7 +53,9 @@ type Leased struct {
 	Err      error // why this partition could not be read
 
 	State PartitionState
-	Due   time.Duration // if State is Drained: the time until a lease or delay ends, or 0 if there is none
+	Limit queentype.Limit // set if State is Limited
+	// Due is the time until that limit ends, or in a drained partition until a lease or delay does. It is 0 if there is no such time.
+	Due time.Duration
 
 	// If Messages is a last attempt, one of these two is set.
 	Counted   bool                // the attempt has been counted; see MaySend
@@ -161,7 +163,7 @@ func (l *leasing) run(ctx context.Context) error {
 // fromMany tries to lease from several partitions with one fast-path call. It returns an operation for each of the
 // leading partitions that it has dealt with, including empty ones; see acquireMany.
 func (l *leasing) fromMany(ctx context.Context, parts []*partition) ([]*operation, error) {
-	if len(parts) == 1 {
+	if _, atRate := parts[0].group.rate.wait(); len(parts) == 1 || atRate {
 		return nil, nil
 	}
 	if err := l.svc.refresh(ctx, time.Time{}, parts...); err != nil {
@@ -226,7 +228,13 @@ func (l *leasing) record(p *partition, op *operation) {
 	log, s := p.view()
 	out := Leased{Messages: op.messages, Err: op.err, BlockedByKeys: op.blockedByKeys}
 	out.PopTogether = op.records > 0 && l.shouldPopTogether(log, &s)
-	out.State, out.Due = l.stateAfter(p, op, &s)
+	out.Limit, out.Due = l.limitAfter(p, op, &s)
+	if out.Limit != "" {
+		out.State = Limited
+		l.svc.CountWait(out.Limit)
+	} else {
+		out.State, out.Due = l.stateAfter(p, op, &s)
+	}
 	l.svc.cfg.ResponseBudget.Adjust(l.Room, 0, responseSizeFactor*op.bytes)
 	l.results, l.grants = append(l.results, out), append(l.grants, op.granted)
 	more := op.deductFrom(&l.want)
@@ -240,19 +248,40 @@ func (l *leasing) shouldPopTogether(log *catalog.Partition, s *snapshot) bool {
 	return offFastPath && readableEnd(log, true)-s.Next >= int64(togetherBatches*l.Batch)
 }
 
-// stateAfter returns Leased.State and Leased.Due for a partition whose cached state after op is s.
+// limitAfter returns Leased.Limit and Leased.Due for a partition whose cached state after op is s, or nothing if no limit
+// is reached. Like a drained partition, a limit needs a state that was read after the request began.
+func (l *leasing) limitAfter(p *partition, op *operation, s *snapshot) (queentype.Limit, time.Duration) {
+	if op.limited {
+		return queentype.LimitLeased, 0
+	}
+	if op.err != nil || op.busy || !s.requested.After(l.began) || !s.hasOrder(l.Order) || !p.hasBacklog(l.want.LocksMax, true) {
+		return "", 0
+	}
+	// The limits that s shows count even if they have just ended. Otherwise the partition would pass for drained.
+	limit, wait := p.limitWait()
+	switch {
+	case wait > 0:
+		return limit, wait
+	case s.Limits.Partition != "":
+		return queentype.Limit(s.Limits.Partition), 0
+	case !s.Limits.QueueUntil.IsZero():
+		return queentype.LimitRate, 0
+	}
+	return "", 0
+}
+
+// stateAfter returns Leased.State and Leased.Due for a partition without a limit that is reached.
 func (l *leasing) stateAfter(p *partition, op *operation, s *snapshot) (state PartitionState, due time.Duration) {
 	switch {
-	case op.limited:
-		return Limited, 0
 	case op.err != nil, op.busy:
 		// A failed or skipped attempt shows nothing about the partition.
 		return MayHaveMore, 0
 	case !s.requested.After(l.began):
 		// A state from before the request may lack messages that the client knows to be committed.
 		return MayHaveMore, 0
-	case op.proposed && p.hasRecords(l.want.LocksMax, true):
+	case (op.proposed || !op.tried) && p.hasBacklog(l.want.LocksMax, true):
 		// Records are left. They do not count if none could be proposed, for example because they are delayed.
+		// They do if a limit, which has ended since, kept the partition from being tried.
 		return MayHaveMore, 0
 	case s.Gone:
 		// The queue is deleted, so nothing will become due.
@@ -272,7 +301,7 @@ func (l *Leased) endsRequest() bool {
 	case l.BlockedByKeys:
 		// The partition has taken long, so the pop must check its deadline.
 		return true
-	case l.State == Paused, l.State == Limited:
+	case l.State == Paused, l.Limit == queentype.LimitLeased, l.Limit == queentype.LimitRate:
 		// The remaining partitions are probably in the same queue, and would be refused too.
 		return true
 	default:

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"queenmq/queen/internal/reader"
+	"queenmq/store"
 )
 
 // acquireMany serves request from a prefix of parts with one fast-path call. It acquires new records from at most
@@ -63,7 +64,8 @@ func chooseMany(parts []*partition, request *operation, partitionsMax int) (pass
 			return i, chosen
 		}
 		log, s := p.view()
-		chosen, records = append(chosen, i), records-(readableEnd(log, request.committed)-s.Next)
+		most := grantMax(&log.Queue.Desc.Load().Options, &s, &store.ShareCall{})
+		chosen, records = append(chosen, i), records-min(readableEnd(log, request.committed)-s.Next, int64(most))
 	}
 	return len(parts), chosen
 }

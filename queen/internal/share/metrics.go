@@ -13,6 +13,7 @@ import (
 type metrics struct {
 	commits, acquired, redelivered, expired, refused prometheus.Counter
 	acknowledged                                     [queentype.ShareRenew + 1]prometheus.Counter
+	limitWaits                                       map[queentype.Limit]prometheus.Counter
 }
 
 func newMetrics(r prometheus.Registerer, readAhead *atomic.Int64) *metrics {
@@ -31,6 +32,13 @@ func newMetrics(r prometheus.Registerer, readAhead *atomic.Int64) *metrics {
 	}, []string{"type"})
 	for t, name := range [...]string{queentype.ShareGap: "gap", queentype.ShareAccept: "accept", queentype.ShareRelease: "release", queentype.ShareReject: "reject", queentype.ShareRenew: "renew"} {
 		m.acknowledged[t] = byType.WithLabelValues(name)
+	}
+	byLimit := promauto.With(r).NewCounterVec(prometheus.CounterOpts{
+		Name: "queen_limit_waits_total", Help: "Times that a pop or share fetch found jobs that had to wait for a limit, by the name of the queue option.",
+	}, []string{"limit"})
+	m.limitWaits = map[queentype.Limit]prometheus.Counter{}
+	for _, limit := range [...]queentype.Limit{queentype.LimitRate, queentype.LimitPartitionRate, queentype.LimitLeased, queentype.LimitPartitionLeased} {
+		m.limitWaits[limit] = byLimit.WithLabelValues(string(limit))
 	}
 	promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "queen_share_read_ahead_bytes", Help: "Segments kept in memory for share groups and unordered groups.",

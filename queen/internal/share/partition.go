@@ -218,6 +218,9 @@ func (svc *RecordLocks) refresh(ctx context.Context, since time.Time, parts ...*
 		}
 		for i, p := range chunk {
 			svc.observe(p, states[i], requested)
+			if !states[i].Gone {
+				p.group.rate.observe(&snapshot{states[i], requested, time.Now()})
+			}
 		}
 	}
 	return nil
@@ -248,6 +251,12 @@ func (p *partition) isFresh(since time.Time, maxAge time.Duration, epoch int32) 
 
 // hasRecords reports whether an acquisition could succeed, judging from memory.
 func (p *partition) hasRecords(locksMax int, committed bool) bool {
+	_, wait := p.limitWait()
+	return wait == 0 && p.hasBacklog(locksMax, committed)
+}
+
+// hasBacklog is hasRecords without regard to the queue's limits.
+func (p *partition) hasBacklog(locksMax int, committed bool) bool {
 	log, s := p.view()
 	if s.Kind != p.kind || s.Paused {
 		return false

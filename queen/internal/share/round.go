@@ -16,7 +16,8 @@ type round struct {
 	*fetch
 	want        store.ShareWant // Records and Bytes shrink as records are granted
 	served      int             // partitions with records or an error
-	limited     map[int64]bool  // the queues whose lease limit is reached
+	limited     map[int64]bool  // the queues whose lease limit or rate is reached
+	admitted    map[int64]bool  // the queues whose rate the fetch may try
 	keySearches int             // partitions that the round has left after keySearchMax
 	done        bool
 }
@@ -38,6 +39,7 @@ func (r *round) run(ctx context.Context) {
 		parts[n] = r.parts[i]
 	}
 	for n := 0; n < len(parts) && !r.done; {
+		r.checkLimits(parts[n])
 		var ops []*operation
 		if ctx.Err() == nil && !r.limited[parts[n].group.queue] && parts[n].hasRecords(r.want.LocksMax, r.settings.ShareReadCommitted) {
 			ops = r.svc.acquireMany(ctx, parts[n:], r.request(), fetchPartitionsMax-r.served)
@@ -49,6 +51,23 @@ func (r *round) run(ctx context.Context) {
 			r.record(order[n], op)
 			n++
 		}
+	}
+}
+
+// checkLimits notes when the fetch may try a partition again, if a limit keeps it from that partition's records.
+func (r *round) checkLimits(p *partition) {
+	queue := p.group.queue
+	if r.limited[queue] || !p.hasBacklog(r.want.LocksMax, r.settings.ShareReadCommitted) {
+		return
+	}
+	limit, wait := p.limitWait()
+	if wait == 0 && !r.admitted[queue] {
+		wait = p.group.rate.admit()
+		r.admitted[queue] = wait == 0
+	}
+	if wait > 0 {
+		r.limited[queue] = limit == queentype.LimitRate
+		r.waitFor(limit, wait)
 	}
 }
 
@@ -99,6 +118,9 @@ func (r *round) record(i int, op *operation) {
 	if op.err == nil && op.records == 0 {
 		if op.limited {
 			r.limited[log.Queue.ID] = true
+			r.waitFor(queentype.LimitLeased, pollEvery)
+		} else if op.tried {
+			r.checkLimits(r.parts[i])
 		}
 		return
 	}

@@ -119,7 +119,6 @@ func (w *Writer) settleParts(f *flush, r *store.SegmentResult) {
 			for j, it := range items {
 				off := r.Offsets[i] + int64(j)
 				w.markUnchecked(f, it)
-				markUnordered(f, it)
 				it.settle(queentype.Queued, f.base.ID(off-r.Base), off, nil)
 			}
 			continue
@@ -191,16 +190,6 @@ func (w *Writer) markUnchecked(f *flush, it *pushItem) {
 	}
 	it.out.Unchecked = true
 	w.metrics.unchecked.Inc()
-}
-
-// markUnordered reports a stored message whose producer probably expects an order that its queue does not
-// keep. Some clients name the default partition by themselves.
-func markUnordered(f *flush, it *pushItem) {
-	options := &f.p.Queue.Desc.Load().Options
-	unordered := options.Order == queentype.OrderNone || options.Order == queentype.OrderKey && it.msg.Key == nil
-	if name := it.msg.Partition; name != "" && unordered && name != queentype.DefaultPartition {
-		it.out.Unordered = true
-	}
 }
 
 // dropDuplicates settles duplicate native messages and marks duplicate Kafka records.

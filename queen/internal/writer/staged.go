@@ -111,7 +111,6 @@ func (s *Staged) Stored(r *store.SegmentResult, base queentype.IDBase) {
 	w.waiters.Wake(f.p.ID)
 	for i, it := range f.natives {
 		w.markUnchecked(f, it)
-		markUnordered(f, it)
 		it.settle(queentype.Queued, base.ID(int64(i)), r.Base+int64(i), nil)
 	}
 }

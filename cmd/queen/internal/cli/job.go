@@ -123,6 +123,9 @@ func jobDetails(j *api.Job) *table {
 	if b := j.Behind; b != nil {
 		t.add("Behind", fmt.Sprintf("%s (%s, offset %d)", jobID(b), b.State, b.Offset))
 	}
+	if j.WaitsFor != "" {
+		t.add("Waits for", "the limit "+j.WaitsFor)
+	}
 	if j.DeadLetterID != 0 {
 		t.add("Dead letter", itoa(j.DeadLetterID))
 	}
@@ -149,7 +152,7 @@ func nextRun(j *api.Job) string {
 	switch {
 	case j.NextRunAt != nil:
 		return j.NextRunAt.String()
-	case j.State == "held" || j.Behind != nil:
+	case j.State == "held" || j.Behind != nil || j.WaitsFor != "":
 		return "-"
 	}
 	return "due"

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"time"
 
 	"queenmq/cmd/queen/internal/command"
@@ -41,7 +40,6 @@ type upload struct {
 
 	progress *progressBar // nil unless a person is watching
 	summary  uploadSummary
-	warned   bool // about the order
 }
 
 type uploadSummary struct {
@@ -250,24 +248,11 @@ func (u *upload) send(batch []inputItem) error {
 			return err
 		}
 	}
-	u.warnOfOrder(results)
 	failure := u.count(batch, results)
 	if exit, ok := errors.AsType[*command.ExitError](err); ok && failure != nil {
 		return command.Exit(exit.Code, failure)
 	}
 	return failure
-}
-
-// warnOfOrder explains the first warning "unordered".
-func (u *upload) warnOfOrder(results []api.PushResult) {
-	i := slices.IndexFunc(results, func(r api.PushResult) bool { return r.Warning == "unordered" })
-	if i < 0 || u.warned {
-		return
-	}
-	u.warned = true
-	u.progress.clear()
-	notice(u.env, "queue %q keeps no order by partition (ordered=false), so workers can run the messages of partition %q at the same time; "+
-		"to keep the order in new groups, use keys and order=key, or run queen queue set QUEUE ordered=true", results[i].Queue, results[i].Partition)
 }
 
 // count adds results to the summary, and returns an error if any is a failure.

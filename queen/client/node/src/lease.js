@@ -3,6 +3,10 @@
 /** @import { Call } from "./job.js" */
 /** @import { Batch, Message, Place, Status } from "./wire.js" */
 
+// A job that has not started by then is returned. Another worker may take it, and a cancellation or a pause applies.
+// A queue with a rate may allow less.
+export const PREFETCH_WAIT_MAX_MS = 1000;
+
 /**
  * @typedef {object} Task One job of a lease.
  * @property {Lane} lane
@@ -35,6 +39,7 @@ export class Lease {
   constructor(batch, size) {
     this.id = batch.leaseId;
     this.size = size;
+    this.startBy = this.poppedAt + Math.min(batch.startWithinMs ?? Infinity, PREFETCH_WAIT_MAX_MS);
     this.unordered = batch.unordered === true;
     this.unsettled = batch.messages.length; // the jobs whose ack may still be sent
     // A partition is one lane if its order matters, to the group or to cumulative acks. Otherwise each job is one.

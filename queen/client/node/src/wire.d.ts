@@ -30,6 +30,7 @@ export interface Batch {
   unordered?: boolean;
   cumulativeAck?: boolean;
   lastDelivery?: boolean;
+  startWithinMs?: number;
   warning?: string;
   acknowledgments?: Result[];
 }

@@ -4,7 +4,7 @@ import { Acks, encodeAcks } from "./acks.js";
 import { BACKOFF_MIN_MS } from "./brokers.js";
 import { QueenError } from "./errors.js";
 import { Call, Job, LeaseLost, Outcome, reason, Shutdown } from "./job.js";
-import { Lease } from "./lease.js";
+import { Lease, PREFETCH_WAIT_MAX_MS } from "./lease.js";
 import { decodeBatch, Pops, PREFETCH_MS } from "./pops.js";
 
 /** @import { Handler, WorkerOptions } from "../index.js" */
@@ -20,8 +20,6 @@ import { decodeBatch, Pops, PREFETCH_MS } from "./pops.js";
  */
 
 const POLL_WAIT_MS = 10_000;
-// A job that has not started by then is returned. Another worker may take it, and a cancellation or a pause applies.
-const PREFETCH_WAIT_MAX_MS = 1000;
 const ORDER_CHECK_INTERVAL_MS = 5000;
 const HURRIED_CANCEL_TIMEOUT_MS = 2000;
 
@@ -267,7 +265,7 @@ export class Worker {
       while (unstarted.length > 0) {
         const now = performance.now(); // the process may have been suspended
         if (now > lease.expires) this.lose(lease, "it was not extended in time");
-        if (lease.lost || this.#stopping || now - lease.poppedAt > PREFETCH_WAIT_MAX_MS) break;
+        if (lease.lost || this.#stopping || now > lease.startBy) break;
         const task = /** @type {Task} */ (unstarted.shift());
         if (task.canceled) this.#acks.add(task, { status: "postpone" });
         else await this.#runJob(task);
@@ -381,7 +379,7 @@ export class Worker {
       if (now > lease.expires) this.lose(lease, "it was not extended in time");
       else if (now > lease.extendAt && !lease.extending && !lease.lost) this.#spawn(this.#extend(lease));
     }
-    const stale = (/** @type {Lane} */ lane) => now - lane.lease.poppedAt > PREFETCH_WAIT_MAX_MS;
+    const stale = (/** @type {Lane} */ lane) => now > lane.lease.startBy;
     if (this.#waiting.length > 0 && stale(this.#waiting[0])) {
       this.#pops.jobMs = Math.max(this.#pops.jobMs, PREFETCH_MS);
       this.#returnWaiting(stale);

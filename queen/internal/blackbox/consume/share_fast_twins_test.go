@@ -136,13 +136,19 @@ func (w *lockTwins) step() {
 		w.exec(`SELECT job_cancel($2, $1, 'g', next_offset + 1, 'id', 100) FROM share_progress WHERE partition_id = $1`, p, uuid.New())
 	case 5:
 		w.exec(`UPDATE log_partitions p SET start_offset = s.next_offset + 1 FROM share_progress s WHERE s.partition_id = p.id AND p.id = $1`, p)
+	case 6, 7:
+		w.exec(`UPDATE queues SET max_leased_per_partition = $1`, 1+w.IntN(12))
+	case 8, 9, 10, 11: // the bucket holds up to 11 jobs, and hardly drains during a step
+		w.exec(`UPDATE queues SET max_rate = $1, partition_rate = $2, max_rate_seconds = 1e8, partition_rate_seconds = 1e8`, 180*w.IntN(3), 90*w.IntN(3))
 	}
 	calls := w.draw()
 	for together := range slices.Chunk(calls, w.callsPerCommit(len(calls))) {
 		w.send(together)
 	}
 	w.exec(`DELETE FROM leases; UPDATE share_progress SET acked_at = 'epoch'; UPDATE subscriptions SET paused_at = NULL WHERE paused_at IS NOT NULL;
-	        UPDATE queues SET max_leased = 0, cumulative_ack = false WHERE max_leased > 0 OR cumulative_ack`)
+	        UPDATE queues SET max_leased = 0, cumulative_ack = false, max_leased_per_partition = 0, max_rate = 0, partition_rate = 0
+	         WHERE max_leased > 0 OR cumulative_ack OR has_start_limits(queues);
+	        DELETE FROM start_rates`)
 }
 
 func (w *lockTwins) callsPerCommit(calls int) int {
@@ -275,6 +281,7 @@ func (w *lockTwins) send(calls []store.ShareCall) {
 		                   ORDER BY partition_id, last_offset) FROM share_ranges r),
 		(SELECT string_agg((to_jsonb(s) - 'acked_at' - 'due_at' - 'awaited_keys' || jsonb_build_object('awaited', ARRAY(SELECT unnest(awaited_keys) ORDER BY 1),
 		                    'acked', acked_at > 'epoch', 'due', round(extract(epoch FROM GREATEST(due_at, now()) - now()) / 3600)))::text, E'\n' ORDER BY partition_id) FROM share_progress s),
+		(SELECT string_agg(concat_ws(' ', partition_id, round(level)), E'\n' ORDER BY partition_id) FROM start_rates),
 		(SELECT string_agg(concat_ws(' ', id, partitions, lease_ms, ARRAY(SELECT jsonb_array_elements(grants) ORDER BY 1)), E'\n' ORDER BY id) FROM leases))`
 	var fast, general string
 	w.fast.Must(w.fast.Pool.QueryRow(ctx, rows).Scan(&fast), w.general.Pool.QueryRow(ctx, rows).Scan(&general))

@@ -146,8 +146,12 @@ func (c *traffic) addTinyQueues() {
 
 func (c *traffic) createQueues() {
 	c.configure("ordered", queentype.OptionsPatch{Merge: true, RetryDelayMs: new(int64(0)), RetryLimit: new(1)})
-	c.configure("customers", jobQueue(queentype.OrderPartition))
-	c.configure("jobs", jobQueue(queentype.OrderNone))
+	limited := func(p queentype.OptionsPatch) queentype.OptionsPatch {
+		p.MaxRate, p.MaxRatePerPartition, p.MaxLeasedPerPartition = new("1000000/s"), new("1000000/s"), new(1000)
+		return p
+	}
+	c.configure("jobs", limited(jobQueue(queentype.OrderNone)))
+	c.configure("customers", limited(jobQueue(queentype.OrderPartition)))
 	keyed := jobQueue(queentype.OrderKey)
 	keyed.DedupQueueWide, keyed.DedupUntilCompleted, keyed.MaxLeased = new(false), new(true), new(1000)
 	c.configure("keyed", keyed)

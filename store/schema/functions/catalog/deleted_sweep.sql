@@ -148,6 +148,9 @@ BEGIN
     IF v_hinted THEN RETURN; END IF;
     -- A purge locks dead letters before their segments, so no call may delete segments and then dead letters.
     IF v_left < p_rows AND EXISTS (SELECT FROM dead_letters x WHERE x.queue_id = v_queue) THEN RETURN; END IF;
+    DELETE FROM start_rates WHERE ctid = ANY (ARRAY(SELECT x.ctid FROM start_rates x WHERE x.queue_id = v_queue LIMIT v_left));
+    GET DIAGNOSTICS v_n = ROW_COUNT;
+    IF v_n >= v_left THEN RETURN; END IF;
     DELETE FROM subscriptions WHERE queue_id = v_queue;
     SELECT x.id INTO v_to FROM dead_letters x WHERE x.queue_id = v_queue ORDER BY x.id OFFSET v_left - 1 LIMIT 1;
     DELETE FROM dead_letters WHERE queue_id = v_queue AND id <= COALESCE(v_to, c_all);

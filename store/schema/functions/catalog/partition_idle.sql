@@ -1,7 +1,8 @@
 -- partition_idle returns a row if a partition of a queue that deletes idle partitions holds no
 -- message, record lock, retry, dead letter or result. idle_at is when it may be deleted:
 --   - its last append is older than the dedup window, the completed retention and p_keep_seconds (the time for retries);
---   - for the queue's delete_idle_partitions_seconds, nothing was written, leased or committed.
+--   - for the queue's delete_idle_partitions_seconds, nothing was written, leased or committed. The period of
+--     maxRatePerPartition adds to that, because a new partition of the same name would not know its starts.
 --
 -- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
 --
@@ -10,9 +11,9 @@ CREATE FUNCTION partition_idle(p_partition bigint, p_keep_seconds integer) RETUR
 LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
     SELECT GREATEST(GREATEST(p.created_at, t.created_at) + make_interval(secs => GREATEST(q.idle, q.dedup_window_seconds, q.completed_retention_seconds, p_keep_seconds)),
-                    GREATEST(c.active_at, s.active_at) + make_interval(secs => q.idle))
+                    GREATEST(c.active_at, s.active_at) + make_interval(secs => q.idle::bigint + q.partition_rate_seconds))
       FROM (SELECT x.queue_id, x.start_offset, x.created_at FROM log_partitions x WHERE x.id = p_partition LIMIT 1) p
-     CROSS JOIN LATERAL (SELECT x.delete_idle_partitions_seconds AS idle, x.dedup_window_seconds, x.completed_retention_seconds, x.deleted_at
+     CROSS JOIN LATERAL (SELECT x.delete_idle_partitions_seconds AS idle, x.dedup_window_seconds, x.completed_retention_seconds, x.partition_rate_seconds, x.deleted_at
                            FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
       LEFT JOIN LATERAL (SELECT x.end_offset, x.created_at, x.open_from FROM log_txns x WHERE x.partition_id = p_partition
                           ORDER BY x.end_offset DESC LIMIT 1) t ON true

@@ -1,7 +1,7 @@
 -- unfinished returns a row if an HTTP group has unfinished messages in a partition, below the last
 -- stable offset. The result is only a hint, because a claim checks again under its locks.
 --   unknown   the group has neither a cursor here nor a subscription to the queue
---   ready_at  when a message can be delivered, if no consumer acts; infinity if never
+--   ready_at  when a message can be delivered, if no consumer acts and the limits of the whole queue allow it; infinity if never
 --   due_at    as in unfinished_partitions
 --
 -- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
@@ -12,10 +12,12 @@ RETURNS TABLE (number integer, name text, log_start bigint, log_end bigint, unkn
 LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
     SELECT p.number, p.name, p.start_offset, t.end_offset + 1, c.next_offset IS NULL AND b.created_at IS NULL,
-           GREATEST(c.lease_until, LEAST(s.due_at, w.until)),
+           GREATEST(c.lease_until, LEAST(s.due_at, w.until),
+                    CASE WHEN q.limited THEN (limits_reached(p.queue_id, p_group, p_partition, statement_timestamp())).partition_until END),
            CASE WHEN w.until > statement_timestamp() AND COALESCE(s.unfinished, 0) = 0 THEN w.until ELSE '-infinity' END
       FROM (SELECT x.queue_id, x.number, x.name, x.start_offset FROM log_partitions x WHERE x.id = p_partition LIMIT 1) p
-     CROSS JOIN LATERAL (SELECT x.deleted_at, x.delay_seconds FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+     CROSS JOIN LATERAL (SELECT x.deleted_at, x.delay_seconds, x.partition_rate > 0 OR x.max_leased_per_partition > 0 AS limited
+                           FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
       LEFT JOIN LATERAL (SELECT x.created_at, x.kind FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b ON true
      CROSS JOIN LATERAL (SELECT x.end_offset, COALESCE(x.open_from, x.end_offset + 1) AS stable, x.created_at FROM log_txns x
                           WHERE x.partition_id = p_partition ORDER BY x.end_offset DESC LIMIT 1) t

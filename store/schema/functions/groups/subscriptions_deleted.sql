@@ -7,7 +7,7 @@
 -- a pop waits, or than a remaining row of pending_subscriptions lasts without a pop.
 --
 -- Locks: the group's rows of pending_subscriptions and deleted_subscriptions, then expired rows and
--- those of lease_limits, skipped if locked. The caller holds the group's lock.
+-- those of lease_limits and start_rates, skipped if locked. The caller holds the group's lock.
 -- Indexes: deleted_subscriptions_expiry and the primary keys.
 CREATE FUNCTION subscriptions_deleted(p_group text, p_queue bigint, p_subscribed bigint[]) RETURNS integer
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
@@ -32,6 +32,9 @@ BEGIN
     DELETE FROM lease_limits l WHERE l.ctid = ANY (ARRAY(
         SELECT y.ctid FROM unnest(p_subscribed) u(id)
          CROSS JOIN LATERAL (SELECT x.ctid FROM lease_limits x WHERE x.queue_id = u.id AND x.group_name = p_group FOR UPDATE SKIP LOCKED) y));
+    DELETE FROM start_rates r WHERE r.ctid = ANY (ARRAY(
+        SELECT y.ctid FROM unnest(p_subscribed) u(id)
+         CROSS JOIN LATERAL (SELECT x.ctid FROM start_rates x WHERE x.queue_id = u.id AND x.group_name = p_group FOR UPDATE SKIP LOCKED) y));
     RETURN v_n;
 END
 $$;

@@ -120,50 +120,6 @@ CREATE TABLE expired_jobs (
     CONSTRAINT expired_jobs_pkey PRIMARY KEY (minute, queue_id, group_name)
 );
 
--- lease_limits, one row: the lock of a group's maxLeased in a queue.
--- A row for each group of a queue with max_leased. Its lock orders the group's new leases.
-CREATE TABLE lease_limits (
-    queue_id bigint NOT NULL,
-    group_name text COLLATE "C" NOT NULL,
-    partitions bigint[],  -- they hold all of the group's leases; null until these have been searched for
-    CONSTRAINT lease_limits_pkey PRIMARY KEY (queue_id, group_name)
-) WITH (fillfactor=50);
-
--- leased_partitions, one row: the partitions that hold such a group's leases.
--- This table replaces lease_limits.partitions, and counts while that is null. One row is live. The version is
--- part of the key, so a descending scan finds that row first.
-CREATE TABLE leased_partitions (
-    queue_id bigint NOT NULL,
-    group_name text COLLATE "C" NOT NULL,
-    version bigint NOT NULL,
-    partitions bigint[] NOT NULL,
-    CONSTRAINT leased_partitions_pkey PRIMARY KEY (queue_id, group_name, version)
-);
-
-CREATE FUNCTION delete_lease_limits()
- RETURNS trigger
- LANGUAGE plpgsql
- SET search_path TO 'queen', 'pg_temp'
-AS $function$
-BEGIN
-    DELETE FROM lease_limits x WHERE x.queue_id = OLD.id;
-    DELETE FROM leased_partitions x WHERE x.queue_id = OLD.id;
-    RETURN NULL;
-END
-$function$;
-
-CREATE FUNCTION delete_leased_partitions()
- RETURNS trigger
- LANGUAGE plpgsql
- SET search_path TO 'queen', 'pg_temp'
-AS $function$
-BEGIN
-    DELETE FROM leased_partitions l WHERE l.ctid = ANY (ARRAY(
-        SELECT x.ctid FROM leased_partitions x WHERE x.queue_id = OLD.queue_id AND x.group_name = OLD.group_name FOR UPDATE SKIP LOCKED));
-    RETURN NULL;
-END
-$function$;
-
 -- An ordered group's retry delay or hold ends when its jobs are deleted.
 CREATE FUNCTION end_deleted_delays()
  RETURNS trigger

@@ -4,5 +4,5 @@
 CREATE FUNCTION has_start_limits(p_queue queues) RETURNS boolean
 LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
-    SELECT p_queue.max_rate > 0 OR p_queue.partition_rate > 0 OR p_queue.max_leased_per_partition > 0
+    SELECT has_rates(p_queue) OR p_queue.max_leased_per_partition > 0
 $$;

@@ -9,7 +9,7 @@
 -- A call that only adds records to responses which have some already does not wait for a locked partition, and grants nothing there.
 --
 -- Locks: the call's advisory lock; the subscription (shared) if the state is new; that of
--- share_lock; then replayed dead letters, that of leases_left, and rows of leases. Indexes: the primary keys.
+-- share_lock; then replayed dead letters, that of limits_lock, and rows of leases. Indexes: the primary keys.
 CREATE FUNCTION share_apply(
     p_call uuid, p_partition bigint, p_group text, p_kind text, p_reset uuid, p_epoch integer,
     p_acks jsonb, p_closed uuid[], p_wants jsonb,
@@ -31,6 +31,9 @@ DECLARE
     v_session  uuid;
     v_want     jsonb;
     v_left     integer;  -- how many more records max_leased allows; null without a limit
+    v_allowed  integer;  -- how many records all limits allow; null without any
+    v_started  integer := 0;
+    v_queue    queues;   -- only with start limits
     v_early    boolean;  -- the subscription starts in the future
     v_blocked  bigint[];
     v_run      integer := 1;
@@ -57,9 +60,9 @@ BEGIN
                         ORDER BY r.last_offset))
               FROM jsonb_array_elements(v_result -> 'grants') WITH ORDINALITY w(grants, i) ORDER BY w.i));
     END IF;
-    SELECT p.queue_id, p.start_offset, q.cumulative_ack, q.max_leased, q.dead_letters, b.paused_at IS NOT NULL AS paused, b.key_order, (SELECT c.epoch FROM cluster c) AS epoch
+    SELECT p.queue_id, p.start_offset, q.cumulative_ack, q.max_leased, q.limited, q.dead_letters, b.paused_at IS NOT NULL AS paused, b.key_order, (SELECT c.epoch FROM cluster c) AS epoch
       INTO k FROM log_partitions p
-     CROSS JOIN LATERAL (SELECT x.deleted_at, x.cumulative_ack, x.max_leased, keeps_dead_letters(x) AS dead_letters FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+     CROSS JOIN LATERAL (SELECT x.deleted_at, x.cumulative_ack, x.max_leased, has_start_limits(x) AS limited, keeps_dead_letters(x) AS dead_letters FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
      CROSS JOIN LATERAL (SELECT x.kind, x.paused_at, x.key_order FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b
      WHERE p.id = p_partition AND q.deleted_at IS NULL AND b.kind = p_kind;
     IF s.version IS NULL AND p_wants IS NOT NULL THEN
@@ -109,7 +112,12 @@ BEGIN
     IF k.max_leased > 0 AND p_wants IS NOT NULL AND NOT k.paused THEN
         v_left := leases_left(k.queue_id, p_group, k.max_leased, ARRAY[p_partition]);
     END IF;
-    IF p_wants IS NOT NULL AND k.epoch = p_epoch AND (p_reset IS NULL OR p_reset = s.reset_id) AND NOT k.paused AND v_left IS DISTINCT FROM 0
+    v_allowed := v_left;
+    IF k.limited AND p_wants IS NOT NULL AND NOT k.paused THEN
+        SELECT x.* INTO v_queue FROM queues x WHERE x.id = k.queue_id;
+        v_allowed := LEAST(v_left, share_allowed(v_queue, p_group, p_partition));
+    END IF;
+    IF p_wants IS NOT NULL AND k.epoch = p_epoch AND (p_reset IS NULL OR p_reset = s.reset_id) AND NOT k.paused AND v_allowed IS DISTINCT FROM 0
        AND k.key_order = (p_keys IS NOT NULL) THEN
         IF s.skipped IS NOT NULL AND s.skipped_for = s.reset_id THEN
             SELECT u.* INTO p_firsts, p_lasts, p_producers FROM share_skip(s.skipped, p_firsts, p_lasts, p_producers) u;
@@ -129,16 +137,12 @@ BEGIN
             IF p_kind = 'unordered' AND NOT k.dead_letters THEN
                 v_want := v_want || '{"deadLetter": false}';
             END IF;
-            IF v_left IS NOT NULL THEN
-                v_want := v_want || jsonb_build_object('records', LEAST((v_want -> 'records')::integer, v_left), 'exact', true);
-            END IF;
-            g := share_grant(s, p_kind, v_want, p_firsts, p_lasts, p_producers, p_batch_ends, p_batch_totals, p_offsets, p_keys, v_blocked, v_run);
+            g := share_grant(s, p_kind, v_want, p_firsts, p_lasts, p_producers, p_batch_ends, p_batch_totals, p_offsets, p_keys, v_blocked, v_run,
+                             v_allowed - v_started);
             v_run := g.run;
             s.next_offset := g.next_offset;
             s.unfinished := g.unfinished;
-            IF v_left IS NOT NULL THEN
-                v_left := v_left - (SELECT COALESCE(sum(e.last_offset - e.first_offset + 1), 0) FROM stored_grants(to_jsonb(g.grants)) e);
-            END IF;
+            v_started := v_started + g.granted;
             v_grants := v_grants || jsonb_build_array(g.grants);
             IF p_kind = 'unordered' AND g.grants <> '{}' THEN
                 v_n := (v_want -> 'lockMs')::bigint;
@@ -150,6 +154,9 @@ BEGIN
                        lease_ms = GREATEST(l.lease_ms, EXCLUDED.lease_ms), until = GREATEST(l.until, EXCLUDED.until);
             END IF;
         END LOOP;
+        IF v_started > 0 AND has_rates(v_queue) THEN
+            PERFORM rates_count(v_queue, p_group, ARRAY[p_partition], ARRAY[v_started]);
+        END IF;
         IF v_blocked[1] < s.next_offset THEN
             s := keys_wait(s, p_kind, v_blocked, p_offsets, p_keys);
         END IF;
@@ -161,7 +168,7 @@ BEGIN
     v_n := s.rejected;
     s := share_save(s);
     v_result := jsonb_build_object('reset', s.reset_id, 'acked', v_acked, 'finished', v_finished, 'grants', v_grants,
-                                   'expired', v_expired, 'rejected', s.rejected > v_n, 'paused', k.paused, 'keyOrder', k.key_order, 'limited', v_left = 0);
+                                   'expired', v_expired, 'rejected', s.rejected > v_n, 'paused', k.paused, 'keyOrder', k.key_order, 'limited', v_left = v_started);
     PERFORM call_end(p_call, v_result);
     RETURN v_result;
 END

@@ -12,12 +12,13 @@
 --
 -- Locks: if a state is new, the subscription (shared, skipped if locked) and new rows of share_partitions in ascending
 -- partition. With p_wait, the partition's row of share_partitions. Then the calls' advisory locks and share_partitions, both
--- skipped if locked; then rows of leases. Indexes: the primary keys.
+-- skipped if locked; then those of rates_allow, and rows of leases. Indexes: the primary keys.
 CREATE FUNCTION share_apply_fast(
     p_queue       bigint,
     p_group       text,
     p_kind        text,
     p_wait        boolean,    -- all calls have one partition; wait for its lock
+    p_rated       boolean,    -- the queue probably has a rate; without this, no want is served under one
     -- One element per call:
     p_call        uuid[],
     p_partition   bigint[],
@@ -60,6 +61,8 @@ DECLARE
     c_nil    CONSTANT uuid := '00000000-0000-0000-0000-000000000000';
     v_locked integer[];
     v_now    timestamptz;
+    v_queue  queues;     -- only with p_rated
+    v_jobs   integer[];  -- for each of v_locked, the most records that it takes
     k        record;  -- arrays with an element per call served
 BEGIN
     IF c_nil = ANY (p_reset) THEN
@@ -75,13 +78,20 @@ BEGIN
     IF p_keys_at IS NOT NULL THEN
         v_locked := keys_plain_calls(v_locked, p_group, p_partition, p_first, p_last, p_total, p_acks, p_ack_last, p_keys_at, p_keys);
     END IF;
+    IF p_rated AND 0 < ANY (p_total) THEN
+        SELECT x.* INTO v_queue FROM queues x WHERE x.id = p_queue;
+        v_jobs := ARRAY(SELECT LEAST(p_total[i], p_last[i] - p_first[i] + 1) FROM unnest(v_locked) i);
+        v_locked := ARRAY(SELECT u.i FROM unnest(v_locked, v_jobs, rates_allow(v_queue, p_group, true, ARRAY(SELECT p_partition[i] FROM unnest(v_locked) i), v_jobs))
+                                          u(i, jobs, allowed) WHERE u.allowed = u.jobs);
+    END IF;
     v_now := clock_timestamp();
 
     WITH served AS MATERIALIZED (
         SELECT i, s.ctid AS progress, s.reset_id, s.next_offset, s.unfinished, n.next, p.start_offset AS log_start, a.held, a.applied, a.refused, q.paused, q.epoch, q.dead_letters
-          FROM (SELECT x.max_leased, x.cumulative_ack AND p_kind = 'unordered' AS cumulative, b.paused_at IS NOT NULL AS paused,
+          FROM (SELECT x.max_leased, x.leased_max, x.rated, x.cumulative_ack AND p_kind = 'unordered' AS cumulative, b.paused_at IS NOT NULL AS paused,
                        x.dead_letters OR p_kind = 'share' AS dead_letters, (SELECT c.epoch FROM cluster c) AS epoch
-                  FROM (SELECT y.deleted_at, y.max_leased, y.cumulative_ack, keeps_dead_letters(y) AS dead_letters FROM queues y WHERE y.id = p_queue LIMIT 1) x
+                  FROM (SELECT y.deleted_at, y.max_leased, NULLIF(y.max_leased_per_partition, 0) AS leased_max, has_rates(y) AS rated,
+                               y.cumulative_ack, keeps_dead_letters(y) AS dead_letters FROM queues y WHERE y.id = p_queue LIMIT 1) x
                  CROSS JOIN LATERAL (SELECT y.kind, y.paused_at, y.key_order FROM subscriptions y WHERE y.queue_id = p_queue AND y.group_name = p_group LIMIT 1) b
                  WHERE x.deleted_at IS NULL AND b.kind = p_kind AND b.key_order = (p_keys_at IS NOT NULL) LIMIT 1) q
          CROSS JOIN LATERAL (SELECT unnest(v_locked) WHERE q.epoch IS NOT NULL) l(i)  -- the reference to q makes it the outer side
@@ -101,7 +111,8 @@ BEGIN
            AND (a.refused IS NULL OR p_kind = 'unordered' AND p_keys_at IS NULL)
            AND (p_total[i] = 0
                 OR NOT q.paused AND q.max_leased = 0 AND q.epoch = p_epoch[i] AND p_reset[i] IN (c_nil, s.reset_id)
-                   AND s.next_offset BETWEEN p_first[i] AND p_latest[i] AND s.unfinished - a.records + n.next - s.next_offset <= p_locks_max[i])
+                   AND s.next_offset BETWEEN p_first[i] AND p_latest[i] AND s.unfinished - a.records + n.next - s.next_offset <= p_locks_max[i]
+                   AND (s.unfinished - a.records + n.next - s.next_offset > q.leased_max) IS NOT TRUE AND (NOT q.rated OR has_rates(v_queue)))
            AND (SELECT true FROM calls c WHERE c.id = p_call[i]) IS NULL  -- not retried or undone already
     ), wants AS MATERIALIZED (
         SELECT s.i, j, s.reset_id, s.dead_letters, w.first, w.last, v_now + p_lock_ms[j] * interval '1 millisecond' AS until,
@@ -140,6 +151,10 @@ BEGIN
            array_agg(s.next) AS next, array_agg(s.held IS NOT NULL) AS acked, array_agg(s.log_start) AS log_start,
            bool_or(s.paused) AS paused, max(s.epoch) AS epoch, (SELECT array_agg(j) FROM served x, unnest(x.refused) j) AS refused
       INTO k FROM served s;
+    IF has_rates(v_queue) AND k.calls IS NOT NULL THEN
+        PERFORM rates_count(v_queue, p_group, array_agg(p_partition[u.i]), array_agg((u.next - u.next_before)::integer))
+           FROM unnest(k.calls, k.next_before, k.next) u(i, next_before, next);
+    END IF;
 
     RETURN QUERY
     WITH saved AS (

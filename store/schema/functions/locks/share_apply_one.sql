@@ -4,8 +4,8 @@
 --
 -- It returns a record with the columns of share_apply_fast, or null if the call is not served. Like append_one, it sets no search_path.
 --
--- Locks: the partition's row of share_partitions, skipped if locked unless p_wait; then the call's advisory lock, skipped if locked.
--- Indexes: the primary keys.
+-- Locks: the partition's row of share_partitions, skipped if locked unless p_wait; then the call's advisory lock, skipped if locked;
+-- then those of rates_allow. Indexes: the primary keys.
 CREATE FUNCTION share_apply_one(
     p_queue bigint, p_group text, p_kind text, p_wait boolean, p_call uuid, p_partition bigint, p_reset uuid, p_epoch integer,
     p_first bigint, p_last bigint, p_latest bigint, p_total integer, p_locks_max integer,
@@ -23,6 +23,9 @@ DECLARE
     v_exists       boolean;
     v_subscribed   boolean;
     v_unlimited    boolean;
+    v_leased_max   integer;
+    v_rated        boolean;
+    v_queue        queues;    -- only if v_rated
     v_cumulative   boolean;
     v_dead_letters boolean;
     v_paused       boolean;
@@ -49,8 +52,9 @@ BEGIN
         RETURN NULL;
     END IF;
     v_now := clock_timestamp();
-    SELECT x.deleted_at IS NULL, x.max_leased = 0, x.cumulative_ack AND p_kind = 'unordered', keeps_dead_letters(x) OR p_kind = 'share'
-      INTO v_exists, v_unlimited, v_cumulative, v_dead_letters FROM queues x WHERE x.id = p_queue;
+    SELECT x.deleted_at IS NULL, x.max_leased = 0, x.cumulative_ack AND p_kind = 'unordered', keeps_dead_letters(x) OR p_kind = 'share',
+           NULLIF(x.max_leased_per_partition, 0), has_rates(x)
+      INTO v_exists, v_unlimited, v_cumulative, v_dead_letters, v_leased_max, v_rated FROM queues x WHERE x.id = p_queue;
     SELECT x.kind = p_kind AND x.key_order = p_key_order, x.paused_at IS NOT NULL INTO v_subscribed, v_paused
       FROM subscriptions x WHERE x.queue_id = p_queue AND x.group_name = p_group;
     SELECT x.epoch INTO v_epoch FROM cluster x;
@@ -83,6 +87,9 @@ BEGIN
                 AND s.next_offset BETWEEN p_first AND p_latest AND v_kept + v_next - s.next_offset <= p_locks_max) THEN
             RETURN NULL;
         END IF;
+        IF v_kept + v_next - s.next_offset > v_leased_max THEN
+            RETURN NULL;
+        END IF;
         FOR j IN 1 .. cardinality(p_member) LOOP
             IF s.next_offset + p_skip[j] < v_next THEN
                 v_last[j] := LEAST(s.next_offset + p_skip[j] + p_records[j], v_next) - 1;
@@ -96,6 +103,12 @@ BEGIN
     IF p_key_order AND (s.awaited_keys IS NOT NULL OR v_next > s.next_offset AND s.unfinished + s.retries + v_next - s.next_offset > 1) THEN
         IF keys_plain_calls('{1}', p_group, ARRAY[p_partition], ARRAY[p_first], ARRAY[p_last], ARRAY[p_total],
                             ARRAY[1, COALESCE(cardinality(p_ack_last), 0) + 1], p_ack_last, '{1}', p_keys) = '{}' THEN
+            RETURN NULL;
+        END IF;
+    END IF;
+    IF v_rated AND v_next > s.next_offset THEN
+        SELECT x.* INTO v_queue FROM queues x WHERE x.id = p_queue;
+        IF (rates_allow(v_queue, p_group, true, ARRAY[p_partition], ARRAY[(v_next - s.next_offset)::integer]))[1] < v_next - s.next_offset THEN
             RETURN NULL;
         END IF;
     END IF;
@@ -122,6 +135,9 @@ BEGIN
         END IF;
     END IF;
     IF v_last IS NOT NULL THEN
+        IF v_rated THEN
+            PERFORM rates_count(v_queue, p_group, ARRAY[p_partition], ARRAY[(v_next - s.next_offset)::integer]);
+        END IF;
         INSERT INTO share_ranges (partition_id, group_name, first_offset, last_offset, state, due_at, member, session,
                                   deliveries, failures, last_attempt, dead_letter, acked_deliveries, keys, keys_from)
         SELECT p_partition, p_group, s.next_offset + p_skip[j], v_last[j], 'acquired', v_now + p_lock_ms[j] * interval '1 millisecond', p_member[j], p_session[j],

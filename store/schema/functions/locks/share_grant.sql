@@ -8,13 +8,14 @@
 --
 -- With order by key, next_offset also passes the ascending offsets p_blocked, which the caller must store with keys_wait.
 -- The proposal's runs before index p_run are used up. The caller passes the result run as p_run for the next want.
+-- p_most, unless it is null, limits the records even within a batch. granted counts them.
 --
 -- Locks: the caller holds that of share_lock. Index: share_ranges_pkey.
 CREATE FUNCTION share_grant(
     s share_progress, p_kind text, p_want jsonb,
     p_firsts bigint[], p_lasts bigint[], p_producers bigint[], p_batch_ends bigint[], p_batch_totals bigint[],
-    p_offsets bigint[], p_keys bigint[], p_blocked bigint[], p_run integer,
-    OUT next_offset bigint, OUT unfinished bigint, OUT grants bigint[], OUT run integer
+    p_offsets bigint[], p_keys bigint[], p_blocked bigint[], p_run integer, p_most bigint,
+    OUT next_offset bigint, OUT unfinished bigint, OUT grants bigint[], OUT run integer, OUT granted bigint
 )
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -23,7 +24,7 @@ DECLARE
     c_hole    CONSTANT bigint := -2;
     c_keys_max CONSTANT integer := 200;  -- of a range, so that its row stays short; each split copies them
     v_now     CONSTANT timestamptz := clock_timestamp();
-    v_records bigint := (p_want -> 'records')::bigint;
+    v_records bigint := LEAST((p_want -> 'records')::bigint, p_most);
     v_bytes   bigint := (p_want -> 'bytes')::bigint;    -- the highest running total that fits
     v_first   boolean := (p_want -> 'first')::boolean;  -- the response is still empty
     v_more    boolean := s.due_at <= v_now;             -- there may be available ranges
@@ -47,6 +48,7 @@ BEGIN
     unfinished := s.unfinished;
     grants := '{}';
     run := p_run;
+    granted := 0;
     g.partition_id := s.partition_id;
     g.group_name := s.group_name;
     g.state := 'acquired';
@@ -106,15 +108,16 @@ BEGIN
                 END IF;
                 v_fits := GREATEST(width_bucket(v_bytes, p_batch_totals), CASE WHEN v_first THEN v_batch ELSE v_charged END);
                 v_final := is_last_delivery(COALESCE(r.deliveries, 0) + 1, (p_want -> 'deliveriesMax')::integer);
-                IF v_n <= 0 OR v_fits < v_batch OR v_final AND NOT v_first THEN
+                IF v_n <= 0 OR granted = p_most OR v_fits < v_batch OR v_final AND NOT v_first THEN
                     EXIT runs;
                 END IF;
-                v_to := LEAST(v_to, p_batch_ends[v_fits], CASE
+                v_to := LEAST(v_to, v_at + p_most - granted - 1, p_batch_ends[v_fits], CASE
                     WHEN v_final THEN v_at
                     WHEN (p_want -> 'exact')::boolean THEN v_at + v_n - 1
                     ELSE p_batch_ends[width_bucket(v_at + v_n - 2, p_batch_ends) + 1] END);
                 v_charged := width_bucket(v_to - 1, p_batch_ends) + 1;
                 v_records := CASE WHEN v_final THEN 0 ELSE v_records - (v_to - v_at + 1) END;
+                granted := granted + v_to - v_at + 1;
                 v_first := false;
             END IF;
 

@@ -15,6 +15,7 @@ AS $$
                    'next', GREATEST(p.start_offset, COALESCE(s.next_offset,
                                CASE WHEN b.created_at > '-infinity' THEN first_after(p.id, b.created_at) END)),
                    'logStart', p.start_offset, 'logEnd', t.end_offset + 1, 'openFrom', t.open_from, 'lastAbort', t.last_abort,
+                   'limits', CASE WHEN q.limited THEN to_json(limits_reached(p.queue_id, p_group, p.id, p_now)) END,
                    'storedEpoch', (SELECT c.epoch FROM cluster c), 'now', p_now,
                    'due', LEAST(CASE WHEN s.due_at > p_now THEN s.due_at END, CASE WHEN s.retry_at > p_now THEN s.retry_at END),
                    'available', CASE WHEN s.due_at <= p_now THEN ARRAY(
@@ -32,7 +33,7 @@ AS $$
                           AND r.last_offset >= s.start_offset AND r.last_offset < s.next_offset AND r.due_at <= p_now AND r.dead_segment IS NOT NULL
                         ORDER BY r.last_offset LIMIT 1000) END)
           FROM log_partitions p
-         CROSS JOIN LATERAL (SELECT x.deleted_at FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+         CROSS JOIN LATERAL (SELECT x.deleted_at, has_start_limits(x) AS limited FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
           LEFT JOIN LATERAL (SELECT x.kind, x.created_at FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b ON true
           LEFT JOIN LATERAL (SELECT x.* FROM share_progress x WHERE x.partition_id = p.id AND x.group_name = p_group
                               ORDER BY x.version DESC LIMIT 1) s ON true

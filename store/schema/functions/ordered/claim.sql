@@ -10,6 +10,7 @@
 --   unknown   the group has neither a cursor here nor an ordered subscription to the queue
 --   paused    the group is paused in the queue
 --   limited   the group has leased as many messages of the queue as max_leased allows
+--   rate, partition_rate   maxRate or maxRatePerPartition allows the next job only after until_ms
 -- The caller should offer a candidate without any row again.
 --
 -- A retry with the same p_lease waits for the first attempt and returns what is still leased.
@@ -31,7 +32,7 @@ CREATE FUNCTION claim(
 ) RETURNS TABLE (
     partition_id  bigint,
     refusal       text,
-    until_ms      bigint,    -- from now; only for a leased partition and with 'later'
+    until_ms      bigint,    -- from now; only for a leased partition and with 'later' or a rate
     next_offset   bigint,
     lease_end     bigint,
     acked         bigint[],

@@ -7,7 +7,7 @@
 --
 -- The replays that precede a cursor's next message come first, in a batch of their own.
 --
--- Locks: that of leases_left for at most one queue; those of cursors_start; cursors; then dead_segments. An existing cursor is
+-- Locks: that of limits_lock for at most one queue; those of cursors_start; cursors; then dead_segments. An existing cursor is
 -- skipped if it is locked, so it may be taken in the candidates' order. The insert of a new cursor may wait, so its partition id
 -- must be higher than that of every cursor held. Indexes: the primary keys.
 CREATE FUNCTION claim_each(
@@ -22,8 +22,10 @@ DECLARE
     v_now     CONSTANT timestamptz := clock_timestamp();
     v_offsets integer := p_batch;
     v_bytes   bigint := p_bytes;
-    v_limited bigint;            -- the queue whose limit is locked
-    v_left    integer;           -- how many more messages that limit allows
+    v_limited bigint;            -- the queue whose limits are locked
+    v_left    integer;           -- how many more messages its max_leased allows
+    v_queue   queues;            -- the latest candidate's queue that has a rate
+    v_allowed integer;           -- how many messages the candidate's rates allow
     v_highest bigint;            -- no cursor with a higher id is locked; null before any cursor is locked
     v_started bigint[] := '{}';  -- the candidates whose missing cursors were created in advance
     v_refusal text;
@@ -42,15 +44,23 @@ DECLARE
 BEGIN
     given := '{}';
     FOR k IN SELECT c.i, c.id, c.queue_id, c.refusal, c.stable, c.held_until, c.cursor_row, c.start_offset,
-                    c.lease_seconds, c.delay_seconds, c.max_deliveries, c.max_leased
+                    c.lease_seconds, c.delay_seconds, c.max_deliveries, c.max_leased, c.leased_max, c.rated
                FROM ordered_candidates(p_group, p_partitions, v_now) c ORDER BY c.i
     LOOP
         v_refusal := k.refusal;
         v_wait := CASE WHEN v_refusal = 'later' THEN k.held_until END;
-        IF v_refusal IS NULL AND k.max_leased > 0 THEN
+        v_allowed := NULL;
+        IF v_refusal IS NULL AND k.rated AND k.queue_id IS DISTINCT FROM v_queue.id THEN
+            SELECT q.* INTO v_queue FROM queues q WHERE q.id = k.queue_id;
+        END IF;
+        IF v_refusal IS NULL AND (k.max_leased > 0 OR k.rated AND v_queue.max_rate > 0) THEN
             IF k.queue_id IS DISTINCT FROM v_limited THEN
                 EXIT WHEN COALESCE(v_limited, v_highest) IS NOT NULL;  -- waiting could deadlock
-                v_left := leases_left(k.queue_id, p_group, k.max_leased, p_partitions);
+                IF k.max_leased > 0 THEN
+                    v_left := leases_left(k.queue_id, p_group, k.max_leased, p_partitions);
+                ELSE
+                    PERFORM limits_lock(k.queue_id, p_group, true);
+                END IF;
                 v_limited := k.queue_id;
             END IF;
             v_refusal := CASE WHEN v_left <= 0 THEN 'limited' END;
@@ -85,6 +95,14 @@ BEGIN
             v_refusal := CASE WHEN v_wait > clock_timestamp() THEN 'later' END;
         END IF;
 
+        IF v_refusal IS NULL AND k.rated THEN
+            v_allowed := (rates_allow(v_queue, p_group, true, ARRAY[k.id], ARRAY[LEAST(v_offsets, rated_batch(p_batch, p_most))]))[1];
+            IF v_allowed = 0 THEN
+                SELECT CASE WHEN r.partition_until IS NULL THEN 'rate' ELSE 'partition_rate' END, COALESCE(r.partition_until, r.queue_until, v_now)
+                  INTO v_refusal, v_wait FROM limits_reached(k.queue_id, p_group, k.id, clock_timestamp()) r;
+            END IF;
+        END IF;
+
         IF v_refusal IS NULL THEN
             v_count := CASE WHEN k.max_deliveries > 0 THEN COALESCE(v_replay.deliveries, delivery_count(v_cursor, v_next)) END;
             v_isolate := is_last_delivery(v_count + 1, k.max_deliveries);
@@ -95,7 +113,7 @@ BEGIN
                 )), 2147483647);
                 EXIT;  -- no cursor may be locked after dead_segments
             END IF;
-            v_most := CASE WHEN v_isolate THEN 1 ELSE LEAST(v_offsets, CASE WHEN k.queue_id = v_limited THEN v_left END) END;
+            v_most := CASE WHEN v_isolate THEN 1 ELSE LEAST(v_offsets, v_allowed, k.leased_max, CASE WHEN k.queue_id = v_limited THEN v_left END) END;
             IF v_replay.letter IS NULL THEN
                 batch := claim_batch(k.id, v_next, k.stable, k.delay_seconds, v_most, v_bytes, given = '{}');
             ELSE
@@ -109,6 +127,7 @@ BEGIN
             refused := refused || k.id;
             refusals := refusals || v_refusal;
             refused_until := array_append(refused_until, v_wait);
+            EXIT WHEN v_refusal = 'rate';  -- the next candidates are probably in the same queue
             CONTINUE;
         END IF;
 
@@ -122,6 +141,9 @@ BEGIN
             PERFORM replays_lease(v_cursor, batch.last, p_lease, v_until, v_isolate, v_counts);
             v_most := batch.messages;
             batch.last := -1;
+        END IF;
+        IF k.rated THEN
+            PERFORM rates_count(v_queue, p_group, ARRAY[k.id], ARRAY[v_most - (SELECT count(*)::integer FROM unnest(v_cursor.acked) a WHERE a BETWEEN v_next AND batch.last)]);
         END IF;
         given := given || k.id;
         counted_to := array_append(counted_to, CASE WHEN v_counts THEN batch.last END);

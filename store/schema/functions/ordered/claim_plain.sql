@@ -6,7 +6,7 @@
 -- A candidate whose cursor is locked or has just changed is refused as busy. Unlike in claim_each, its share
 -- of p_batch does not pass to later candidates.
 --
--- Locks: the subscriptions (shared, skipped if locked) and new cursors in ascending partition; then other cursors,
+-- Locks: those of rates_allow; the subscriptions (shared, skipped if locked) and new cursors in ascending partition; then other cursors,
 -- skipped if locked. Indexes: the primary keys.
 CREATE FUNCTION claim_plain(
     p_group text, p_partitions bigint[], p_most integer, p_batch integer, p_bytes bigint, p_lease uuid, p_lease_ms bigint,
@@ -19,10 +19,14 @@ AS $$
 DECLARE
     v_now    CONSTANT timestamptz := clock_timestamp();
     v_leased bigint[];
+    v_queue  queues;     -- only if it has a rate
+    v_jobs   integer[];  -- for that rate, by candidate
     k        record;  -- arrays with an element per candidate that the claim reaches
 BEGIN
     WITH candidates AS MATERIALIZED (
-        SELECT c.*, CASE WHEN c.refusal IS NULL THEN c.stable - c.first ELSE 0 END AS due FROM ordered_candidates(p_group, p_partitions, v_now) c
+        SELECT c.*, CASE WHEN c.refusal IS NULL THEN LEAST(c.stable - c.first, c.leased_max, CASE WHEN c.rated THEN rated_batch(p_batch, p_most) END)
+                         ELSE 0 END AS due
+          FROM ordered_candidates(p_group, p_partitions, v_now) c
     ), reached AS (
         SELECT r.*, CASE WHEN r.due > 0 THEN r.first + LEAST(r.due, p_batch - r.offsets_before) - 1 END AS last
           FROM (SELECT c.*, (sum(c.due) OVER so_far)::bigint - c.due AS offsets_before, count(*) FILTER (WHERE c.due > 0) OVER so_far - (c.due > 0)::integer AS before
@@ -32,7 +36,8 @@ BEGIN
     SELECT bool_and(r.refusal IS NOT NULL OR (
                r.plain_queue AND r.first > COALESCE(r.last_abort, -1)
                AND r.undelivered AND r.plain_cursor AND s.base_offset <= r.first AND z.base_offset <= r.last) IS TRUE)
-           AND COALESCE(sum(s.size), 0) < p_bytes AS plain,
+           AND COALESCE(sum(s.size), 0) < p_bytes AS plain, bool_or(r.rated) AS rated,
+           (SELECT min(c.queue_id) = max(c.queue_id) FROM candidates c) AS one_queue,
            array_agg(r.id ORDER BY r.i) AS ids, array_agg(r.queue_id ORDER BY r.i) AS queues, array_agg(r.cursor_row ORDER BY r.i) AS cursor_rows,
            array_agg(r.since ORDER BY r.i) AS since, array_agg(r.first ORDER BY r.i) AS firsts, array_agg(r.last ORDER BY r.i) AS lasts,
            array_agg(COALESCE(p_lease_ms, r.lease_seconds * 1000::bigint) ORDER BY r.i) AS ms,
@@ -43,8 +48,16 @@ BEGIN
                           ORDER BY x.end_offset LIMIT 1) z ON true
       LEFT JOIN LATERAL (SELECT min(x.base_offset) AS base_offset, sum(x.size) AS size FROM log_segments x
                           WHERE x.partition_id = r.id AND x.end_offset BETWEEN r.first AND z.end_offset) s ON true;
-    IF k.plain IS NOT TRUE THEN
+    IF k.plain IS NOT TRUE OR k.rated AND NOT k.one_queue THEN
         RETURN;
+    END IF;
+    -- If another call starts jobs in a partition from here on, its cursor is no longer as it was read.
+    IF k.rated THEN
+        SELECT q.* INTO v_queue FROM queues q WHERE q.id = (SELECT max(u.id) FROM unnest(k.queues) u(id));
+        v_jobs := ARRAY(SELECT COALESCE(u.last - u.first + 1, 0) FROM unnest(k.firsts, k.lasts) u(first, last));
+        IF rates_allow(v_queue, p_group, true, k.ids, v_jobs) <> v_jobs THEN
+            RETURN;
+        END IF;
     END IF;
 
     WITH created AS (
@@ -78,6 +91,9 @@ BEGIN
         RETURNING c.partition_id
     )
     SELECT v_leased || array_agg(l.partition_id) INTO v_leased FROM leased l;
+    IF k.rated THEN
+        PERFORM rates_count(v_queue, p_group, array_agg(u.id), array_agg(u.jobs)) FROM unnest(k.ids, v_jobs) u(id, jobs) WHERE u.id = ANY (v_leased);
+    END IF;
 
     SELECT COALESCE(array_agg(u.id), '{}'), array_agg(u.last), max(u.ms), v_now + max(u.ms) * interval '1 millisecond'
       INTO given, counted_to, lease_ms, until

@@ -8,14 +8,15 @@
 --
 -- Like append_one, it sets no search_path.
 --
--- Locks: the advisory locks of the leases, then cursors; both are skipped if locked. A cursor that
--- changed after the snapshot has a new ctid, which the UPDATE cannot see. Indexes: those of claim.
+-- Locks: the advisory locks of the leases, then cursors, and those of claims_allowed; all are skipped if locked.
+-- A cursor that changed after the snapshot has a new ctid, which the UPDATE cannot see. Indexes: those of claim.
 CREATE FUNCTION claims_fast(
     p_group text[], p_partition bigint[], p_lease uuid[],
     p_lease_ms  bigint[],   -- 0: the queue's lease_seconds
     p_batch     integer[],
     p_bytes     bigint[],
-    p_held_base bigint[], p_held_end bigint[], p_held_size integer[]  -- of the segment that the broker holds, or -1
+    p_held_base bigint[], p_held_end bigint[], p_held_size integer[],  -- of the segment that the broker holds, or -1
+    p_rated     integer[]   -- null, or the claims, from 1, whose queues probably have a rate; no other is granted under one
 ) RETURNS TABLE (
     claim integer,  -- from 1
     lease_ms bigint, next_offset bigint, lease_end bigint, last_stable bigint,
@@ -29,7 +30,11 @@ DECLARE
     v_claims CONSTANT integer[] := ARRAY(SELECT i FROM generate_subscripts(p_lease, 1) i
                                           WHERE pg_try_advisory_xact_lock(hashtextextended(p_lease[i]::text, 0)));
     v_now    CONSTANT timestamptz := clock_timestamp();
+    v_allowed integer[];
 BEGIN
+    IF p_rated IS NOT NULL THEN
+        v_allowed := claims_allowed(p_rated, p_group, p_partition, p_batch);
+    END IF;
     RETURN QUERY
     WITH granted AS (
         UPDATE cursors c
@@ -39,13 +44,14 @@ BEGIN
           FROM unnest(v_claims) i
          CROSS JOIN LATERAL (SELECT x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = p_partition[i] LIMIT 1) p
          CROSS JOIN LATERAL (SELECT COALESCE(NULLIF(p_lease_ms[i], 0), x.lease_seconds * 1000::bigint) AS ms,
-                                    allows_fast_claims(x)
+                                    LEAST(p_batch[i], v_allowed[i], NULLIF(x.max_leased_per_partition, 0)) AS batch,
+                                    allows_fast_claims(x) AND COALESCE(v_allowed[i] > 0, NOT has_rates(x))
                                     AND (SELECT b.paused_at FROM subscriptions b WHERE b.queue_id = x.id AND b.group_name = p_group[i]) IS NULL AS plain
                                FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
          CROSS JOIN LATERAL (SELECT COALESCE(x.open_from, x.end_offset + 1) AS stable, x.last_abort FROM log_txns x
                               WHERE x.partition_id = p_partition[i] ORDER BY x.end_offset DESC LIMIT 1) t
          CROSS JOIN LATERAL (
-               SELECT x.ctid, x.next_offset AS first, LEAST(x.next_offset + p_batch[i], t.stable) - 1 AS last FROM cursors x
+               SELECT x.ctid, x.next_offset AS first, LEAST(x.next_offset + q.batch, t.stable) - 1 AS last FROM cursors x
                 WHERE x.partition_id BETWEEN p_partition[i] AND p_partition[i] AND x.group_name = p_group[i] AND q.plain
                   AND x.next_offset >= p.start_offset AND x.next_offset < t.stable AND x.next_offset > COALESCE(t.last_abort, -1)
                   AND COALESCE(x.lease_until <= v_now, true) AND x.next_offset > ALL (x.delivered_to)
@@ -71,5 +77,8 @@ BEGIN
      CROSS JOIN LATERAL (SELECT y.*, (y.base_offset, y.end_offset, y.size) = (p_held_base[i], p_held_end[i], p_held_size[i]) AS held
                            FROM log_segments y
                           WHERE y.partition_id = p_partition[i] AND y.end_offset BETWEEN g.next_offset AND g.end_offset OFFSET 0) x;
+    IF v_allowed IS NOT NULL THEN
+        PERFORM claims_count(v_allowed, p_group, p_partition, p_lease);
+    END IF;
 END
 $$;

@@ -31,7 +31,7 @@ BEGIN
                    SELECT z.base_offset <= t.last AND p_bytes[i] >= (
                               SELECT sum(x.size) FROM log_segments x WHERE x.partition_id = p_partition[i] AND x.end_offset BETWEEN p.start_offset AND z.end_offset)
                      FROM log_segments z WHERE z.partition_id = p_partition[i] AND z.end_offset >= t.last ORDER BY z.end_offset LIMIT 1))
-              AND (SELECT allows_fast_claims(q) FROM queues q WHERE q.id = p.queue_id)
+              AND (SELECT allows_fast_claims(q) AND NOT has_start_limits(q) FROM queues q WHERE q.id = p.queue_id)
               AND pg_try_advisory_xact_lock(hashtextextended(p_lease[i]::text, 0))
               AND pg_try_advisory_xact_lock_shared(hashtextextended(p_group[i], hashtext(current_schema())))
               FOR KEY SHARE SKIP LOCKED) subscribed

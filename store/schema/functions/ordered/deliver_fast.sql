@@ -6,7 +6,7 @@
 CREATE FUNCTION deliver_fast(
     p_call uuid, p_ack_group text[], p_ack_partition bigint[], p_ack_lease uuid[], p_first bigint[], p_last bigint[],
     p_group text[], p_partition bigint[], p_lease uuid[], p_lease_ms bigint[], p_batch integer[], p_bytes bigint[],
-    p_held_base bigint[], p_held_end bigint[], p_held_size integer[],
+    p_held_base bigint[], p_held_end bigint[], p_held_size integer[], p_rated integer[],
     p_new integer[]  -- the claims, from 1, that may lack their cursor
 ) RETURNS TABLE (
     acked jsonb, claim integer, lease_ms bigint, next_offset bigint, lease_end bigint, last_stable bigint,
@@ -29,7 +29,7 @@ BEGIN
     END IF;
     IF p_partition <> '{}' THEN
         RETURN QUERY SELECT NULL::jsonb, c.*
-          FROM claims_fast(p_group, p_partition, p_lease, p_lease_ms, p_batch, p_bytes, p_held_base, p_held_end, p_held_size) c;
+          FROM claims_fast(p_group, p_partition, p_lease, p_lease_ms, p_batch, p_bytes, p_held_base, p_held_end, p_held_size, p_rated) c;
     END IF;
 END
 $$;

@@ -9,6 +9,7 @@
 --   cursor_row   null without a cursor
 --   undelivered  no lease has covered first
 --   plain_cursor the cursor is at first, with no trace of an earlier lease or ack, and no replay
+--   leased_max   maxLeasedPerPartition, or null
 --
 -- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
 --
@@ -16,7 +17,7 @@
 CREATE FUNCTION ordered_candidates(p_group text, p_partitions bigint[], p_now timestamptz) RETURNS TABLE (
     i bigint, id bigint, queue_id bigint, refusal text, first bigint, stable bigint, held_until timestamptz, since timestamptz,
     cursor_row tid, undelivered boolean, plain_cursor boolean, start_offset bigint, last_abort bigint,
-    lease_seconds integer, delay_seconds integer, max_deliveries integer, max_leased integer, plain_queue boolean
+    lease_seconds integer, delay_seconds integer, max_deliveries integer, max_leased integer, leased_max integer, rated boolean, plain_queue boolean
 )
 LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
@@ -30,10 +31,11 @@ AS $$
            c.ctid IS NULL OR c.next_offset > ALL (c.delivered_to),
            c.ctid IS NULL OR c.next_offset = f.first AND c.acked = '{}' AND c.late_offsets = '{}' AND c.lease_end IS NULL
                              AND c.delivery_as_of = c.committed_at AND c.replay_from IS NULL,
-           p.start_offset, t.last_abort, q.lease_seconds, q.delay_seconds, q.max_deliveries, q.max_leased, q.plain
+           p.start_offset, t.last_abort, q.lease_seconds, q.delay_seconds, q.max_deliveries, q.max_leased, q.leased_max, q.rated, q.plain
       FROM unnest(p_partitions) WITH ORDINALITY u(id, i)
       LEFT JOIN LATERAL (SELECT x.queue_id, x.start_offset FROM log_partitions x WHERE x.id = u.id LIMIT 1) p ON true
-      LEFT JOIN LATERAL (SELECT x.id, x.deleted_at, x.lease_seconds, x.delay_seconds, x.max_deliveries, x.max_leased, allows_fast_claims(x) AS plain FROM queues x
+      LEFT JOIN LATERAL (SELECT x.id, x.deleted_at, x.lease_seconds, x.delay_seconds, x.max_deliveries, x.max_leased, allows_fast_claims(x) AS plain,
+                                NULLIF(x.max_leased_per_partition, 0) AS leased_max, has_rates(x) AS rated FROM queues x
                           WHERE x.id = p.queue_id LIMIT 1) q ON true
       LEFT JOIN LATERAL (SELECT x.ctid, x.* FROM cursors x WHERE x.partition_id = u.id AND x.group_name = p_group LIMIT 1) c ON true
       LEFT JOIN LATERAL (SELECT x.created_at, x.paused_at FROM subscriptions x

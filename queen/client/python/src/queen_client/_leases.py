@@ -1,5 +1,6 @@
 """The jobs that a worker holds, from their pop until their acks are settled."""
 
+import math
 import time
 from collections import Counter, deque
 from dataclasses import dataclass, field
@@ -8,6 +9,9 @@ from typing import Any
 from ._calls import Call
 
 _ACK_FIELDS = ("transactionId", "transactionIdBase64", "partitionId", "leaseId", "consumerGroup")
+# A job that has not started by then is returned. Another worker may take it, and a cancellation or a pause applies.
+# A queue with a rate may allow less.
+PREFETCH_WAIT_MAX = 1.0
 
 
 @dataclass(eq=False, slots=True)
@@ -42,7 +46,8 @@ class Lease:
     def __init__(self, batch: dict[str, Any], size: int):
         self.id: str = batch["leaseId"]
         self.unordered = bool(batch.get("unordered"))
-        self.size, self.popped_at = size, time.monotonic()
+        self.size = size
+        self.start_by = time.monotonic() + min(batch.get("startWithinMs", math.inf) / 1000, PREFETCH_WAIT_MAX)
         self.expires = self.extend_at = 0.0  # it expires here no later than at the broker
         self.extending = False
         self.lost = False  # another worker may have some of its jobs

@@ -17,12 +17,10 @@ from ._calls import Call, Handler, Threads, reason
 from ._errors import BrokerError, QueenError, Unreachable
 from ._http import BACKOFF_MIN, Brokers, Request
 from ._job import Job, LeaseLost, Outcome
-from ._leases import Lane, Lease, Task
+from ._leases import PREFETCH_WAIT_MAX, Lane, Lease, Task
 from ._pops import PREFETCH_TIME, Pops, decode_batch
 
 POLL_WAIT = 10.0
-# A job that has not started by then is returned. Another worker may take it, and a cancellation or a pause applies.
-PREFETCH_WAIT_MAX = 1.0
 ORDER_CHECK_INTERVAL = 5.0
 HURRIED_CANCEL_TIMEOUT = 2.0
 
@@ -298,7 +296,7 @@ class Worker:
             self.lose(lease, "it was not extended in time")
         while lane.unstarted and lane.unstarted[0].canceled:
             self._acks.add(lane.unstarted.popleft(), "postpone")
-        if not lane.unstarted or lease.lost or self._stopping or began - lease.popped_at > PREFETCH_WAIT_MAX:
+        if not lane.unstarted or lease.lost or self._stopping or began > lease.start_by:
             self._end_lane(lane)
             return
         task, options = lane.unstarted.popleft(), self.options
@@ -394,9 +392,9 @@ class Worker:
             elif now > lease.extend_at and not lease.extending:
                 lease.extending = True
                 self._spawn(self._extend(lease))
-        if self._waiting and now - self._waiting[0].lease.popped_at > PREFETCH_WAIT_MAX:
+        if self._waiting and now > self._waiting[0].lease.start_by:
             self._pops.job_time = max(self._pops.job_time, PREFETCH_TIME)
-            self._return_waiting(lambda lane: now - lane.lease.popped_at > PREFETCH_WAIT_MAX)
+            self._return_waiting(lambda lane: now > lane.lease.start_by)
         self._changed.set()
         self._ticker = asyncio.get_running_loop().call_later(self._tick, self._every_tick)
 

@@ -4,7 +4,7 @@
 -- It counts the leases themselves, so no counter needs an update when a lease ends. An expired lease
 -- counts while its extension may be about to commit.
 --
--- Locks: the group's row of lease_limits, which guards leased_partitions; then those of leases_changing. The caller may hold
+-- Locks: that of limits_lock, which guards leased_partitions; then those of leases_changing. The caller may hold
 -- that of share_lock, but no cursor and no other row of lease_limits.
 -- Indexes: the primary keys, and in a group's first call those of started_partitions.
 CREATE FUNCTION leases_left(p_queue bigint, p_group text, p_limit integer, p_partitions bigint[]) RETURNS integer
@@ -19,11 +19,8 @@ DECLARE
     v_leased bigint;
     v_now    timestamptz;
 BEGIN
-    LOOP
-        SELECT l.partitions INTO v_known FROM lease_limits l WHERE l.queue_id = p_queue AND l.group_name = p_group FOR NO KEY UPDATE;
-        EXIT WHEN FOUND;
-        INSERT INTO lease_limits (queue_id, group_name) VALUES (p_queue, p_group) ON CONFLICT DO NOTHING;
-    END LOOP;
+    PERFORM limits_lock(p_queue, p_group, true);
+    SELECT l.partitions INTO v_known FROM lease_limits l WHERE l.queue_id = p_queue AND l.group_name = p_group;
     v_now := clock_timestamp();
     IF v_known IS NOT NULL THEN  -- release 0.4.0 stored the list here
         UPDATE lease_limits l SET partitions = NULL WHERE l.queue_id = p_queue AND l.group_name = p_group;
@@ -37,16 +34,7 @@ BEGIN
     IF v_unsure <> '{}' THEN
         v_unsure := leases_changing(p_group, v_unsure);
     END IF;
-    SELECT COALESCE(sum(n.leased), 0), array_agg(u.id) INTO v_leased, v_busy
-      FROM unnest(v_known) u(id)
-     CROSS JOIN LATERAL (
-           SELECT COALESCE((SELECT CASE WHEN c.lease_end < 0 THEN (SELECT count(*) FROM leased_replays(c.lease_id, u.id))
-                                        ELSE c.lease_end - c.next_offset + 1 - (SELECT count(*) FROM unnest(c.acked) a WHERE a <= c.lease_end) END
-                              FROM cursors c
-                             WHERE c.partition_id = u.id AND c.group_name = p_group AND (c.lease_until > v_now OR u.id = ANY (v_unsure))),
-                           (SELECT sum(r.last_offset - r.first_offset + 1) FROM acquired_ranges(u.id, p_group) r
-                             WHERE r.due_at > v_now OR u.id = ANY (v_unsure))) AS leased OFFSET 0) n
-     WHERE n.leased > 0;
+    SELECT h.leased, h.partitions INTO v_leased, v_busy FROM leases_held(p_group, v_known, v_unsure, v_now) h;
     v_busy := ARRAY(SELECT unnest(v_busy)
                      UNION
                     SELECT u.id FROM unnest(p_partitions) u(id)

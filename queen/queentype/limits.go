@@ -66,3 +66,32 @@ func validRate(option string) func(string) error {
 		return nil
 	}
 }
+
+// Burst returns how many jobs may start at once after an idle time. It is the capacity in the SQL function rate_left.
+func (r Rate) Burst() int { return 1 + r.Starts/36 }
+
+// HasRates reports whether the options have maxRate or maxRatePerPartition.
+func (o *QueueOptions) HasRates() bool { return o.MaxRate != "" || o.MaxRatePerPartition != "" }
+
+// StartWithin returns how soon after a pop its jobs must start, so that the starts keep the queue's rates. It is 0 without a rate.
+// The SQL function rate_left leaves 5 % of a period for the whole way from the lease to the handler.
+func (o *QueueOptions) StartWithin() (within time.Duration) {
+	for _, text := range [...]string{o.MaxRate, o.MaxRatePerPartition} {
+		r, _ := ParseRate(text) // it was validated
+		if d := r.Period / 25; d > 0 && (within == 0 || d < within) {
+			within = d
+		}
+	}
+	return within
+}
+
+// Limit is the name of a queue option for which jobs may wait.
+type Limit string
+
+// The limits.
+const (
+	LimitRate            Limit = "maxRate"
+	LimitPartitionRate   Limit = "maxRatePerPartition"
+	LimitLeased          Limit = "maxLeased"
+	LimitPartitionLeased Limit = "maxLeasedPerPartition"
+)
