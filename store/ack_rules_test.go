@@ -112,7 +112,7 @@ func TestARuleForFailedJobsIsChangedInOnePlace(t *testing.T) {
 	}
 
 	c.exec(`UPDATE queues SET max_deliveries = 1, hold_failed = true`)
-	c.inBothKinds("held 0", exhaust) // with the real rules
+	c.inBothKinds("held 0 its lease expired", exhaust) // with the real rules
 
 	c.exec(`UPDATE queues SET retry_limit = 0, max_deliveries = 0, hold_failed = false`)
 	replace("keeps_dead_letters", "false")
@@ -122,7 +122,7 @@ func TestARuleForFailedJobsIsChangedInOnePlace(t *testing.T) {
 	replace("letter_reason", "replaced")
 	c.inBothKinds("retrying 1 e1 2h", fail)
 	for _, v := range []struct{ verdict, failed, exhausted string }{
-		{"hold", "held 1 e1", "held 0"},
+		{"hold", "held 1 e1", "held 0 its lease expired"},
 		{"dead_letter", "dead 1 replaced", "dead 0 replaced"},
 		{"skip", "finished", "finished"},
 	} {

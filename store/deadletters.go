@@ -14,13 +14,12 @@ import (
 // DeadFilter selects dead letters of a queue. A nil or zero field other than Queue matches
 // everything.
 type DeadFilter struct {
-	Queue     int64
-	Group     *string
-	Partition int64
-	IDs       []int64
-	Offset    *int64
-	From, To  time.Time // To is not included
-	Among     []string  // groups; unlike nil, an empty list matches nothing
+	Queue int64
+	Filter
+	Group  *string
+	IDs    []int64
+	Offset *int64
+	Among  []string // groups; unlike nil, an empty list matches nothing
 	// The range of ids: above AfterID, and up to LastID.
 	AfterID, LastID int64
 }
@@ -83,12 +82,6 @@ func (db *DB) listDeadLetters(ctx context.Context, f DeadFilter, limit, skip int
 		err = row.Scan(&l.ID, &l.Partition, &l.PartitionName, &l.Group, &l.Offset, &l.SegmentEnd, &l.Failures, &l.Reason, &l.DiedAt, &total, &l.aborted)
 		return l, err
 	}
-	at := func(t time.Time) *time.Time {
-		if t.IsZero() {
-			return nil
-		}
-		return &t
-	}
 	first, last := f.idRange()
 	letters, err = queryRows(ctx, db, deadLetterListSQL, Args{
 		{"queue", f.Queue},
@@ -98,8 +91,9 @@ func (db *DB) listDeadLetters(ctx context.Context, f DeadFilter, limit, skip int
 		{"partition", orNull(f.Partition)},
 		{"ids", f.IDs},
 		{"offset", f.Offset},
-		{"died_from", at(f.From)},
-		{"died_before", at(f.To)},
+		{"error", orNull(f.Error)},
+		{"failed_from", orNull(f.From)},
+		{"failed_before", orNull(f.To)},
 		{"groups", f.Among},
 		{"limit", limit},
 		{"skip", skip},

@@ -72,9 +72,9 @@ func (l *lockPlans) replay(group string) error {
 		{"call", uuid.New()},
 		{"letters", query[[]int64](l.t, l.pool, `SELECT array_agg(id) FROM dead_letters WHERE group_name = $1`, group)},
 		{"keys", []int64{7}},
-		{"hash", uuid.New()},
+		{"hashes", []uuid.UUID{uuid.New()}},
 		{"copies", nil},
-		{"searched", 0},
+		{"searched", []int64{0}},
 	})
 }
 

@@ -27,6 +27,13 @@ func (db *DB) JobGroup(ctx context.Context, g GroupQueue, kafka *KafkaGroup) (Jo
 	return only(queryRows(ctx, db, jobGroupSQL, Args{{"queue", g.Queue}, {"group", g.Group}, {"slot", slot}, {"id", id}}, pgx.RowToStructByPos[JobGroup]))
 }
 
+// Filter selects jobs or dead letters. A zero field matches everything.
+type Filter struct {
+	Partition int64
+	Error     string    // a text that the error contains
+	From, To  time.Time // of the latest failure; To is not included
+}
+
 // JobRow is the state of a job.
 type JobRow struct {
 	Offset     int64
@@ -36,6 +43,7 @@ type JobRow struct {
 	LastError  string
 	Until      *time.Time // the end of its lease or delay
 	Letter     int64      // the id of its dead letter, or 0
+	FailedAt   *time.Time // its latest failure or expired lease
 }
 
 // JobStates returns the state of each offset, in order.
@@ -51,23 +59,53 @@ type StartedJob struct {
 	JobRow
 }
 
-// StartedJobs returns up to limit such jobs in a state, or in any if that is empty. They are ordered by
+// StartedJobs returns up to limit such jobs that match f, in a state or in any if that is empty. They are ordered by
 // partition id and offset, and start at that pair. total counts up to countMax of them, which must be at
 // least limit. The cost does not depend on the backlog.
-func (db *DB) StartedJobs(ctx context.Context, g GroupQueue, state string, from [2]int64, limit, countMax int) (jobs []StartedJob, total int, err error) {
+func (db *DB) StartedJobs(ctx context.Context, g GroupQueue, state string, f Filter, from [2]int64, limit, countMax int) (jobs []StartedJob, total int, err error) {
 	jobs, err = queryRows(ctx, db, jobsStartedSQL, Args{
 		{"queue", g.Queue},
 		{"group", g.Group},
 		{"state", orNull(state)},
+		{"only", orNull(f.Partition)},
+		{"error", orNull(f.Error)},
+		{"failed_from", orNull(f.From)},
+		{"failed_before", orNull(f.To)},
 		{"partition", from[0]},
 		{"offset", from[1]},
 		{"limit", limit},
 		{"count_max", countMax},
 	}, func(row pgx.CollectableRow) (j StartedJob, err error) {
-		err = row.Scan(&j.Partition, &j.Name, &j.IndexFrom, &j.Offset, &j.State, &j.Deliveries, &j.Failures, &j.LastError, &j.Until, &total)
+		err = row.Scan(&j.Partition, &j.Name, &j.IndexFrom, &j.Offset, &j.State, &j.Deliveries, &j.Failures, &j.LastError, &j.Until, &j.FailedAt, &total)
 		return j, err
 	})
 	return jobs, total, err
+}
+
+// JobSelection names the jobs of a bulk retry or cancellation.
+type JobSelection struct {
+	ID uuid.UUID
+	GroupQueue
+	Cancel bool
+	State  string // retrying or held
+}
+
+// SelectJobs stores up to limit jobs that match f in pages for JobsChangeSQL, and returns their number. A retry with the
+// same id returns the first attempt's result.
+func (db *DB) SelectJobs(ctx context.Context, s JobSelection, f Filter, pageSize, limit int) (int, error) {
+	return only(Query[int](ctx, db, jobsSelectSQL, Args{
+		{"selection", s.ID},
+		{"queue", s.Queue},
+		{"group", s.Group},
+		{"cancel", s.Cancel},
+		{"state", s.State},
+		{"only", orNull(f.Partition)},
+		{"error", orNull(f.Error)},
+		{"failed_from", orNull(f.From)},
+		{"failed_before", orNull(f.To)},
+		{"page_size", pageSize},
+		{"limit", limit},
+	}))
 }
 
 // JobPosition is how far a group has come in a partition.

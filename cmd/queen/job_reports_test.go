@@ -69,7 +69,7 @@ func (s adviceSession) failingJobs() {
 	for _, line := range []string{"job list mail", "dlq list mail"} {
 		s.contains(table(line), `Traceback (most recent call last): … ValueError: \x1b the customer has no mail address`)
 	}
-	s.contains(table("status"), "Topics 1 Partitions 1", "Failing jobs 1;")
+	s.contains(table("status"), "Topics 1 Partitions 1", "Failing jobs 1;", "Dead letters 1;")
 	response, err := http.Get("http://" + s.url + "/metrics")
 	if err != nil {
 		s.Fatal(err)

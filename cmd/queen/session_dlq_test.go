@@ -22,7 +22,7 @@ func (s cliSession) replayAll() {
 	s.reject("letters -g g")
 	s.ok("dlq replay letters --to-group -o table", `100 replayed, 1050 remaining.*add --all`)
 	s.expect("dlq replay letters --all -n 5", "", 2, "--all")
-	s.ok("dlq replay letters --to-group --all", `^{"success":true,"replayed":1050,"results":\[\],"remaining":0}\nqueen: 1000 replayed, 50 remaining\n$`)
+	s.ok("dlq replay letters --to-group --all", `^{"success":true,"replayed":1050,"results":\[\],"remaining":0}\nqueen: 1000 of 1050 replayed\n$`)
 
 	s.ok("push stuck 1", "queued")
 	s.ok("push stuck 2", "queued")

@@ -88,6 +88,7 @@ var workloads = []struct {
 	{"revocation", startRevocation},
 	{"registry", startSchemaContest},
 	{"replay", startReplay},
+	{"bulk", startBulk},
 	{"live-seek", startLiveSeek},
 	{"new-groups", startNewGroups},
 	{"monitors", startMonitors},

@@ -23,11 +23,11 @@ func init() {
 	inConsume("a seek keeps the cancellations", canceling, "share_cancel", "CASE WHEN s.skipped_for = s.reset_id THEN s.skipped END", "s.skipped")
 	inConsume("a canceled job's transaction commits", canceling, "transaction_acks", "results -> i ->> 'canceled' IS NOT NULL", "false")
 	inConsume("a resent transaction commits", canceling, "transaction_acks", "results -> i -> 'repeated' = 'true'", "false")
-	inConsume("a cancellation ends another job's delay", canceling, "cursor_cancel", "SELECT true FROM retries", "SELECT NULL FROM retries")
+	inConsume("a cancellation ends another job's delay", canceling, "cursor_skip", "SELECT true FROM retries", "SELECT NULL FROM retries")
 	inConsume("a grant ignores a pause", "TestPausingAndLimiting", "share_apply", "AND NOT k.paused AND v_allowed IS DISTINCT FROM 0", "AND v_allowed IS DISTINCT FROM 0")
 	inConsume("the limit forgets a partition", limiting, "leases_left", "SELECT unnest(v_busy)", "SELECT unnest(v_busy) WHERE false")
 	inConsume("a late extension does not count", limiting, "leases_left", "leases_changing(p_group, v_unsure)", "'{}'")
-	inConsume("a retry leaves the partition delayed", "TestJobsByID", "job_retry", "SET not_before = v_now", "SET not_before = c.not_before")
+	inConsume("a retry leaves the partition delayed", "TestJobsByID", "cursor_retry", "ELSIF c.not_before > v_now", "ELSIF false")
 
 	const twins = "TestFastAcksClaimsAndCommitsEqual"
 	add("a fast claim ignores a pause", "./store", twins, "claims_fast", "SELECT b.paused_at FROM", "SELECT NULL FROM")

@@ -9,8 +9,8 @@ func init() {
 	const meaning, protocol = "TestOneMeaningOfUnfinished", "TestOnlyConsumingSets"
 	add("a deleted job frees its id", consume, meaning, "messages_finished.sql", "WHEN u.off < g.lowest THEN", "WHEN u.off < GREATEST(g.lowest, p_log_start) THEN")
 	add("an earlier replay frees its id", consume, meaning, "append_duplicates.sql", "IF EXISTS (SELECT FROM unnest(v_latest)", "IF false AND EXISTS (SELECT FROM unnest(v_latest)")
-	add("a replay doubles an id", model, "TestIDsFollowTheModel/jobs", "replay_conflict.sql", "     LIMIT 1;", "     LIMIT 0;")
-	add("a replay checks without locks", consume, meaning, "dead_letters_replay.sql", "NOT replay_admit(", "false AND NOT replay_admit(")
+	add("a replay doubles an id", model, "TestIDsFollowTheModel/jobs", "replay_conflicts.sql", "ORDER BY c.id;", "ORDER BY c.id LIMIT 0;")
+	add("a replay checks without locks", consume, meaning, "dead_letters_replay.sql", "IF p_hashes IS NOT NULL", "IF false")
 	add("a purged job's delay stays", consume, meaning, "store/schema/0062_held_jobs.sql", "x.not_before > now()", "false")
 	add("a cancel has no outcome", model, "TestJobCommandsFollow", "job_cancel.sql", "IF r.was IN (", "IF false AND r.was IN (")
 	add("a job is searched before the outbox", consume, meaning, "queen/internal/outbox/lookup.go", "len(rows) == 0", "len(rows) >= 0")

@@ -28,6 +28,7 @@ first-orders         The first 1,000 partitions of a queue against 64
 sizing               CPU per GB and per request, by storage mode and number of brokers SIZING_MB=500 ORDERS=10000
 dedup-size           10 million ids, 100,000 partitions and an overfull dedup cache
 worker-memory        The Go worker's memory as the backlog grows                       WORKER_BACKLOG=1000000
+bulk                 Retry, cancel, replay and purge of 10,000 jobs                    PARTITIONS='1 1000' BENCH='ordered|unique'
 parked               The cost of idle long polls                                       PARKED=1000
 tenants              Rates, the delay of other tenants, and limits that are not reached BENCH='rate|delay|unreached' ROUNDS=3
 operations           Every command, route, page and SQL function at three sizes        SIZES='100 1000' OPERATIONS=console
@@ -121,6 +122,7 @@ first-orders) measure '^TestFirstOrders$' "$@" ;;
 sizing) SIZING_MB=${SIZING_MB:-500} ORDERS=${ORDERS:-10000} measure '^TestSizing$' "$@" ;;
 dedup-size) measure 'TenMillion|TwiceTheBudget|HundredThousand' "$@" ;;
 worker-memory) measure '^TestWorkerMemory' "$@" ;;
+bulk) measure "^TestBulkRecovery\$/^(${BENCH:-.})" "$@" ;;
 parked) PARKED=${PARKED:-1000} measure '^TestParkedPolls' "$@" ;;
 tenants) measure "^TestTenants\$/(${BENCH:-.})" "$@" ;;
 operations) measure '^TestOperations$' "$@" ;;

@@ -291,6 +291,19 @@ func changeJob(verb, group, topic, id string) operation {
 	}
 }
 
+// changeAllJobs takes the verb retry or cancel, and a text of the jobs' error.
+func changeAllJobs(verb, group, topic, text string) operation {
+	op := operation{
+		http:    fmt.Sprintf(`POST consumer-groups/%s/queues/%s/%s-jobs {"error":%q}`, group, topic, verb, text),
+		console: []string{"POST /topic/" + verb + "-jobs", "topic", topic, "group", group, "state", "retrying", "error", text, "confirm", "yes"},
+		cli:     []string{"job", verb, topic, "--all", "--group", group, "--error", text},
+	}
+	if verb == "cancel" {
+		op.cli = append(op.cli, "--yes")
+	}
+	return op
+}
+
 // changeGroup takes the verb pause or resume.
 func changeGroup(verb, group, topic string) operation {
 	return operation{

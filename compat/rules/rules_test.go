@@ -285,6 +285,20 @@ var cases = []struct {
 		f.want(done, changeJob("retry", f.group, f.a, "id-0"))
 		f.wantJob(f.group, "id-0", "retrying", false)
 	}},
+	{"all jobs that match", notKafka, func(f *fixture) {
+		f.ackNext(f.group, "completed")
+		f.ackNext(f.group, "failed")
+		f.acl("allow read topic", f.a)
+		f.acl("allow describe group", f.group)
+		f.want(denied, changeAllJobs("retry", f.group, f.a, "by"))
+		f.want(denied, changeAllJobs("cancel", f.group, f.a, "by"))
+		f.acl("allow read group", f.group)
+		f.want(done, changeAllJobs("retry", f.group, f.a, "by"))
+		f.want(done, changeAllJobs("cancel", f.group, f.a, "another"))
+		f.wantJob(f.group, "id-1", "retrying", false)
+		f.want(done, changeAllJobs("cancel", f.group, f.a, "by"))
+		f.wantJob(f.group, "id-1", "finished", false)
+	}},
 	{"jobs of the default group", notKafka, func(f *fixture) {
 		f.ackNext(defaultGroup, "completed")
 		f.ackNext(defaultGroup, "failed")

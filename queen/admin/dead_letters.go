@@ -42,6 +42,23 @@ func (c Caller) PurgeDeadLetters(ctx context.Context, q queentype.DeadQuery) (in
 	return c.engine.PurgeDeadLetters(ctx, q)
 }
 
+// PurgeDeadLetterPage is jobs.DeadLetterQueue.PurgeDeadLetterPage.
+func (c Caller) PurgeDeadLetterPage(ctx context.Context, q queentype.DeadQuery, cursor string) (step queentype.BulkStep, _ error) {
+	if err := c.restrict(ctx, DeleteQueue, &q); err != nil {
+		return step, err
+	}
+	return c.engine.PurgeDeadLetterPage(ctx, q, cursor)
+}
+
+// SelectDeadLetters is jobs.DeadLetterQueue.SelectDeadLetters. It needs the permissions of the action that
+// it begins, which is ReplayDeadLetters or, for a purge, DeleteQueue.
+func (c Caller) SelectDeadLetters(ctx context.Context, a Action, q queentype.DeadQuery) (step queentype.BulkStep, _ error) {
+	if err := c.restrict(ctx, a, &q); err != nil {
+		return step, err
+	}
+	return c.engine.SelectDeadLetters(ctx, q)
+}
+
 // restrict authorizes an action on a queue's dead letters, and limits q to the caller's groups.
 func (c Caller) restrict(ctx context.Context, a Action, q *queentype.DeadQuery) error {
 	err := c.Require(a, q.Queue, "")

@@ -44,6 +44,8 @@ type Engine interface {
 	DeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.DeadLetter, int, error)
 	DeadLetterGroups(ctx context.Context, queue string) ([]string, error)
 	PurgeDeadLetters(ctx context.Context, q queentype.DeadQuery) (int, error)
+	PurgeDeadLetterPage(ctx context.Context, q queentype.DeadQuery, cursor string) (queentype.BulkStep, error)
+	SelectDeadLetters(ctx context.Context, q queentype.DeadQuery) (queentype.BulkStep, error)
 	ReplayDeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.Replayed, error)
 	ReplayDeadLetterPage(ctx context.Context, q queentype.DeadQuery, cursor string) (queentype.ReplayPage, error)
 
@@ -52,7 +54,7 @@ type Engine interface {
 	AwaitJob(ctx context.Context, ref queentype.JobRef, wait time.Duration) (queentype.Job, error)
 	RetryJob(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error)
 	CancelJob(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error)
-	EndHolds(ctx context.Context, group, queue, cursor string, cancel bool) (changed int, next string, err error)
+	ChangeJobs(ctx context.Context, a queentype.JobAction) (queentype.BulkStep, error)
 	PauseGroup(ctx context.Context, group, queue string, paused bool) (changed bool, err error)
 	ConvertGroup(ctx context.Context, group, queue string, pause bool) (changed bool, err error)
 

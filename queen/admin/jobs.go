@@ -84,12 +84,12 @@ func (c Caller) replayJob(ctx context.Context, dead *queentype.Job) (queentype.J
 	return change, nil
 }
 
-// EndHolds is jobs.Control.EndHolds.
-func (c Caller) EndHolds(ctx context.Context, group, queue, cursor string, cancel bool) (changed int, next string, err error) {
-	if err := c.Require(SeekGroup, queue, group); err != nil {
-		return 0, "", err
+// ChangeJobs is jobs.Control.ChangeJobs. A dry run needs the same permissions.
+func (c Caller) ChangeJobs(ctx context.Context, a queentype.JobAction) (queentype.BulkStep, error) {
+	if err := c.Require(SeekGroup, a.Queue, a.Group); err != nil {
+		return queentype.BulkStep{}, err
 	}
-	return c.engine.EndHolds(ctx, group, queue, cursor, cancel)
+	return c.engine.ChangeJobs(ctx, a)
 }
 
 // PauseGroup is jobs.Control.PauseGroup.

@@ -20,8 +20,9 @@ type Job struct {
 	Attempts       int    `json:"attempts"`          // deliveries; for a dead letter a lower bound, and 0 once finished
 	Failures       int    `json:"failures"`
 	LastError      string `json:"lastError,omitempty"`
-	NextRunAt      *Time  `json:"nextRunAt"`      // nil unless it waits for a delay
-	LeaseExpiresAt *Time  `json:"leaseExpiresAt"` // nil unless it is running
+	FailedAt       *Time  `json:"failedAt,omitempty"` // its latest failure or expired lease, if that is known
+	NextRunAt      *Time  `json:"nextRunAt"`          // nil unless it waits for a delay
+	LeaseExpiresAt *Time  `json:"leaseExpiresAt"`     // nil unless it is running
 	DeadLetterID   int64  `json:"deadLetterId,omitempty,string"`
 	GroupPaused    bool   `json:"groupPaused,omitempty"`
 	Behind         *Job   `json:"behind,omitempty"`   // the job that it waits for; absent in lists
@@ -80,6 +81,7 @@ type DeadLetterList struct {
 type DeadLettersDeleted struct {
 	Success bool `json:"success"`
 	Deleted int  `json:"deleted"`
+	BulkPosition
 }
 
 // Replay is the response of POST /dlq/replay and POST /messages/{partition}/{message}/retry.
@@ -89,8 +91,7 @@ type Replay struct {
 	Results  []ReplayResult `json:"results"`
 	// Remaining counts the dead letters that the request still selects. It is nil if the broker could not count them.
 	Remaining *int `json:"remaining,omitempty"`
-	// Next is the ReplayRequest.Cursor that continues the replay. It is empty at the end.
-	Next string `json:"next,omitempty"`
+	BulkPosition
 }
 
 // ReplayResult describes the message that was returned to its group, or the error that prevented it.

@@ -48,11 +48,11 @@ type SeekRequest struct {
 
 // ReplayRequest is the body of POST /dlq/replay. Only Queue is required.
 type ReplayRequest struct {
-	Queue     string  `json:"queue"`
-	Partition string  `json:"partition,omitempty"`
-	Group     string  `json:"consumerGroup,omitempty"`
-	IDs       []int64 `json:"ids,omitzero"` // nil selects all, an empty slice none
-	Limit     *int    `json:"limit,omitempty"`
+	Queue string `json:"queue"`
+	Filter
+	IDs    []int64 `json:"ids,omitzero"` // nil selects all, an empty slice none
+	Limit  *int    `json:"limit,omitempty"`
+	DryRun bool    `json:"dryRun,omitempty"`
 	// Cursor is Replay.Next of the previous response.
 	Cursor string `json:"cursor,omitempty"`
 }

@@ -43,7 +43,7 @@ func (c *Client) AwaitJob(ctx context.Context, queue, id string, query url.Value
 	}
 }
 
-// Jobs returns a page of retrying, running, held or waiting jobs. Parameters: state, consumerGroup, limit, cursor.
+// Jobs returns a page of retrying, running, held or waiting jobs. Parameters: state, limit, cursor, and those of [FilterQuery].
 func (c *Client) Jobs(ctx context.Context, queue string, query url.Values) (api.JobList, error) {
 	return call[api.JobList](ctx, c, "GET", Path(query, "jobs", queue), nil)
 }

@@ -75,7 +75,7 @@ func (c *Client) FindID(ctx context.Context, queue string, query url.Values) (ap
 }
 
 // DeadLetters lists dead letters, oldest first. Parameters: queue (required), partition,
-// consumerGroup, from, to, limit, offset.
+// consumerGroup, error, from, to, limit, offset.
 func (c *Client) DeadLetters(ctx context.Context, query url.Values) (api.DeadLetterList, error) {
 	return call[api.DeadLetterList](ctx, c, "GET", Path(query, "dlq"), nil)
 }
@@ -86,7 +86,7 @@ func (c *Client) ReplayDeadLetters(ctx context.Context, r api.ReplayRequest) (ap
 }
 
 // DeleteDeadLetters deletes dead letters. Parameters: queue (required), partition, consumerGroup,
-// from, to, id.
+// error, from, to, id, dryRun, cursor.
 func (c *Client) DeleteDeadLetters(ctx context.Context, query url.Values) (api.DeadLettersDeleted, error) {
 	return call[api.DeadLettersDeleted](ctx, c, "DELETE", Path(query, "dlq"), nil)
 }

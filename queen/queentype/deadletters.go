@@ -4,14 +4,13 @@ import "time"
 
 // DeadQuery selects dead letters of a queue. Nil and zero fields match everything.
 type DeadQuery struct {
-	Queue     string
-	Partition string
-	Group     *string // empty: the default group
-	IDs       []int64
+	Queue string
+	Filter
+	Group *string // empty: the default group
+	IDs   []int64
 	// TransactionID is the message's id.
 	TransactionID []byte
-	From, To      time.Time // time of dead-lettering; To is exclusive
-	Limit, Skip   int       // Limit 0: DeadLettersMax
+	Limit, Skip   int // Limit 0: DeadLettersMax
 	// Among restricts the query to these groups. Unlike nil, an empty list matches nothing.
 	Among []string
 	// AfterID selects the dead letters with a higher id. Unlike Skip, it does not read the others.

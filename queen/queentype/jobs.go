@@ -54,7 +54,8 @@ type Job struct {
 	// Attempts counts the deliveries. For a dead letter it is a lower bound, and for a finished job it is 0.
 	Attempts  int
 	Failures  int
-	LastError string    // the latest that a consumer reported
+	LastError string    // the latest that a consumer reported, or that its lease expired
+	FailedAt  time.Time // its latest failure or expired lease; zero if there is none, or it is not known
 	NextRun   time.Time // the end of its delay; zero without one
 	LeaseEnd  time.Time // zero unless it is running
 	// DeadLetterID is 0 unless it is dead, and for about a second after a share group has rejected it.
@@ -75,6 +76,7 @@ type JobQuery struct {
 	Queue  string
 	Group  string   // empty: the default group
 	State  JobState // JobWaiting, JobRunning, JobRetrying or JobHeld
+	Filter          // must be zero for waiting jobs
 	Cursor string   // empty, or Next of the previous page
 	Limit  int      // 0: 100; at most 1,000
 }

@@ -87,8 +87,7 @@ WITH matches AS NOT MATERIALIZED (
        AND (@partition::bigint IS NULL OR l.partition_id = @partition)
        AND (@ids::bigint[] IS NULL OR l.id IN (SELECT unnest(@ids)))  -- hashed, unlike = ANY
        AND (@offset::bigint IS NULL OR l.record_offset = @offset)
-       AND (@died_from::timestamptz IS NULL OR l.died_at >= @died_from)
-       AND (@died_before::timestamptz IS NULL OR l.died_at < @died_before)
+       AND filter_matches(l.reason, l.died_at, @error, @failed_from, @failed_before)
        AND (@groups::text[] IS NULL OR l.group_name = ANY (@groups))
 )
 SELECT l.id, l.partition_id, p.name, l.group_name, l.record_offset, COALESCE(l.segment_end, -1), l.failures, l.reason, l.died_at,

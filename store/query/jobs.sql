@@ -17,7 +17,7 @@ SELECT COALESCE(b.kind, ''), b.paused_at IS NOT NULL, c.offsets,
 
 -- name: job_states
 -- The call of job_state for @group and @offsets of @partition.
-SELECT u.o, j.state, COALESCE(j.deliveries, 0), COALESCE(j.failures, 0), COALESCE(j.last_error, ''), j.until, COALESCE(j.letter, 0)
+SELECT u.o, j.state, COALESCE(j.deliveries, 0), COALESCE(j.failures, 0), COALESCE(j.last_error, ''), j.until, COALESCE(j.letter, 0), j.failed_at
   FROM unnest(@offsets::bigint[]) WITH ORDINALITY u(o, i), job_state(@partition, @group, u.o) j
  ORDER BY u.i
 
@@ -47,13 +47,14 @@ SELECT COALESCE((SELECT o.outcome FROM job_outcomes o WHERE o.partition_id = @pa
                    THEN 'committed' ELSE 'completed' END AS passed) k
 
 -- name: jobs_started
--- Up to @limit rows of started_jobs for @group in @queue and @state, from @offset of @partition
--- on. The last column counts up to @count_max such rows. Indexes: those of the two functions.
-SELECT s.id, p.name, p.indexed_from, s.record_offset, s.state, s.deliveries, s.failures, COALESCE(s.last_error, ''), s.until, s.total
+-- Up to @limit rows of matching_jobs for @group in @queue and @state, from @offset of @partition
+-- on. The last column counts up to @count_max such rows. Indexes: those of that function.
+SELECT s.id, p.name, p.indexed_from, s.record_offset, s.state, s.deliveries, s.failures, COALESCE(s.last_error, ''), s.until, s.failed_at, s.total
   FROM (SELECT c.*, count(*) OVER () AS total
-          FROM (SELECT u.id, j.* FROM started_partitions(@queue, @group, @partition) WITH ORDINALITY u(id, i)
-                 CROSS JOIN LATERAL started_jobs(u.id, @group, @state, CASE WHEN u.id = @partition THEN @offset::bigint ELSE 0 END, @count_max) j
-                 ORDER BY u.i LIMIT @count_max::integer) c
+          FROM (SELECT j.partition_id AS id, j.*
+                  FROM matching_jobs(p_queue => @queue, p_group => @group, p_state => @state, p_only => @only, p_error => @error, p_failed_from => @failed_from,
+                                     p_failed_before => @failed_before, p_partition => @partition, p_offset => @offset, p_count_max => @count_max) j
+                 LIMIT @count_max::integer) c
          ORDER BY c.id, c.record_offset LIMIT @limit) s
  CROSS JOIN LATERAL (SELECT x.name, (SELECT f.first FROM ids_indexed_from(x.id, x.txns_start) f) AS indexed_from FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
  ORDER BY s.id, s.record_offset
@@ -105,8 +106,12 @@ SELECT d.partition_id, d.record_offset, d.message_id FROM canceled_deliveries d 
 
 -- name: jobs_failing
 -- By queue and group, the number of unfinished messages that have failed, and their highest failure count. In a share group,
--- each delivery that has ended is a failure. Only a message below the log start can have a row here and be finished; in
--- share_retries it counts only as a replay. Indexes: share_retries_started and the primary keys, which are read whole.
+-- each delivery that has ended is a failure. So is each lease in a row that has expired. Only a message below the log start can have a
+-- row here and be finished; in share_retries it counts only as a replay.
+--
+-- An ordered group's expired leases show only in its cursors, and count for the partition's next message. Beyond a queue's first 1,000
+-- partitions, only the cursors of the latest leases are read, so that idle partitions cost nothing.
+-- Indexes: leases_until, log_partitions_queue_id_number_key; share_retries_started and the primary keys, most of which are read whole.
 SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
   FROM ((SELECT r.partition_id, r.group_name, count(*) AS jobs, max(r.failures) AS failures FROM retries r
           WHERE r.partition_id > 0 AND r.failures > 0
@@ -115,7 +120,23 @@ SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
                  OR job_unfinished(r.partition_id, r.group_name, r.record_offset))
           GROUP BY r.partition_id, r.group_name)
          UNION ALL
-        (SELECT r.partition_id, r.group_name, count(*), max(r.failures) FROM cursor_replays r WHERE r.partition_id > 0 AND r.failures > 0
+        (SELECT c.partition_id, c.group_name, (r.failures IS NULL)::integer,
+                COALESCE(r.failures, 0) + cardinality(c.expired_to) + ((c.lease_until <= now() AND c.lease_end >= 0) IS TRUE)::integer
+           FROM (SELECT p.id, b.group_name FROM subscriptions b
+                  CROSS JOIN LATERAL (SELECT x.id FROM log_partitions x WHERE x.queue_id = b.queue_id ORDER BY x.number LIMIT 1000) p
+                  WHERE b.queue_id > 0 AND b.kind = 'ordered' AND b.protocol = 'http'
+                  UNION
+                 SELECT unnest(l.partitions), l.group_name FROM (SELECT x.* FROM leases x WHERE x.until > '-infinity' ORDER BY x.until DESC LIMIT 10000) l) k
+          CROSS JOIN LATERAL (SELECT x.* FROM cursors x
+                               WHERE x.partition_id = k.id AND x.group_name = k.group_name AND cursor_expired(x, x.next_offset, now()) LIMIT 1) c
+           LEFT JOIN LATERAL (SELECT x.failures FROM retries x
+                               WHERE x.partition_id = c.partition_id AND x.group_name = c.group_name AND x.record_offset = c.next_offset AND x.failures > 0 LIMIT 1) r ON true
+          WHERE job_unfinished(c.partition_id, c.group_name, c.next_offset))
+         UNION ALL
+        (SELECT r.partition_id, r.group_name, count(*), max(n.failures) FROM cursor_replays r
+          CROSS JOIN LATERAL (SELECT r.failures + r.expired_leases + (r.lease_id IS NOT NULL AND NOT r.late AND (
+                                  SELECT c.lease_until <= now() FROM cursors c WHERE c.partition_id = r.partition_id AND c.group_name = r.group_name) IS TRUE)::integer AS failures) n
+          WHERE r.partition_id > 0 AND n.failures > 0
           GROUP BY r.partition_id, r.group_name)
          UNION ALL
         (SELECT r.partition_id, r.group_name, count(*), max(COALESCE(r.failures, r.deliveries)) FROM share_retries r
@@ -124,7 +145,7 @@ SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
           GROUP BY r.partition_id, r.group_name, r.held ORDER BY r.partition_id, r.group_name, r.held)  -- the order of the smaller index
          UNION ALL
         (SELECT r.partition_id, r.group_name, sum(r.last_offset - r.first_offset + 1), max(n.failures) FROM share_ranges r
-          CROSS JOIN LATERAL (SELECT COALESCE(r.failures, r.deliveries - (r.state = 'acquired')::integer) AS failures) n
+          CROSS JOIN LATERAL (SELECT COALESCE(r.failures + range_expiries(r, now()), r.deliveries - (r.state = 'acquired' AND r.due_at > now())::integer) AS failures) n
           WHERE r.partition_id > 0 AND r.state <> 'rejected' AND n.failures > 0
             AND (r.last_offset >= (SELECT p.start_offset FROM log_partitions p WHERE p.id = r.partition_id)
                  OR job_unfinished(r.partition_id, r.group_name, r.last_offset))
@@ -141,9 +162,14 @@ SELECT queue_id AS queue, group_name AS group, held, expired FROM held_or_expire
 SELECT q.name, replace(n.group_name, chr(1), ''), n.held, n.expired FROM held_or_expired() n JOIN queues q ON q.id = n.queue_id AND q.deleted_at IS NULL
  ORDER BY n.held + n.expired DESC, q.name, n.group_name
 
--- name: holds_end
--- The call of holds_end.
-SELECT holds_end(p_call => @call, p_queue => @queue, p_group => @group, p_cancel => @cancel, p_partition => @partition, p_before => @before, p_limit => @limit)
+-- name: jobs_select
+-- The call of jobs_select.
+SELECT jobs_select(p_selection => @selection, p_queue => @queue, p_group => @group, p_cancel => @cancel, p_state => @state, p_only => @only,
+                   p_error => @error, p_failed_from => @failed_from, p_failed_before => @failed_before, p_page_size => @page_size, p_limit => @limit)
+
+-- name: jobs_change
+-- The call of jobs_change.
+SELECT jobs_change(p_selection => @selection, p_queue => @queue, p_group => @group, p_cancel => @cancel, p_state => @state, p_page => @page, p_acked_max => @acked_max)
 
 -- name: jobs_unsure
 -- Up to @limit jobs after the given one that are held, or that delay their key for long, and whose messages may be gone:
@@ -169,27 +195,22 @@ SELECT j.partition_id AS partition, j.group_name AS group, j.record_offset AS of
 SELECT b FROM job_blocker(p_partition => @partition, p_group => @group, p_offset => @offset, p_key => @key) b WHERE b IS NOT NULL
 
 -- name: replay_copies
--- The offsets of the given id hashes in a partition, from the group's lowest unfinished offset on. index counts the hashes
--- from 0. A last row with the index -1 has the offset below which the search is complete. Indexes: those of probe.
-SELECT c.index, c.offset
-  FROM log_partitions p
+-- The offsets of the id hashes @hashes, each in its element of @partitions, from the lowest unfinished offset of @group on. No pair may
+-- occur twice. For each partition, a row with a hash of zeros has the offset below which the search is complete. Indexes: those of probe.
+SELECT p.id AS partition, c.hash, c.offset
+  FROM (SELECT u.id, array_agg(u.hash) AS hashes FROM unnest(@partitions::bigint[], @hashes::uuid[]) u(id, hash) GROUP BY u.id) w
+ CROSS JOIN LATERAL (SELECT x.* FROM log_partitions x WHERE x.id = w.id LIMIT 1) p
  CROSS JOIN LATERAL group_position(p.id, @group::text, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = p.queue_id AND b.group_name = @group)) g
  CROSS JOIN LATERAL (SELECT x.end_offset + 1 AS next FROM log_txns x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1) t
  CROSS JOIN LATERAL (
-       SELECT h.i - 1 AS index, h.off AS offset
-         FROM probe(p.id, GREATEST(p.txns_start, g.lowest) - 1, t.next, '-infinity', '-infinity', @hashes::uuid[], 1, NULL, NULL, NULL, NULL) h
-        WHERE h.off >= g.lowest AND h.off < t.next
-        UNION ALL SELECT -1, t.next) c
- WHERE p.id = @partition::bigint
+       SELECT w.hashes[h.i] AS hash, h.off AS offset
+         FROM probe(p.id, GREATEST(p.txns_start, g.lowest) - 1, t.next, '-infinity', '-infinity', w.hashes, 1, NULL, NULL, NULL, NULL) h
+        WHERE g.lowest < t.next AND h.off >= g.lowest AND h.off < t.next
+        UNION ALL SELECT '00000000-0000-0000-0000-000000000000', t.next) c
 
 -- name: dead_letters_replay
--- The call of dead_letters_replay. A hash of zeros stands for none.
-SELECT unnest(dead_letters_replay(p_call => @call, p_letters => @letters, p_keys => @keys, p_hash => NULLIF(@hash::uuid, '00000000-0000-0000-0000-000000000000'),
-                                  p_copies => @copies, p_searched => @searched))
-
--- name: replay_conflict
--- The call of replay_conflict.
-SELECT * FROM replay_conflict(p_letter => @letter, p_hash => @hash, p_copies => @copies, p_searched => @searched)
+-- The call of dead_letters_replay.
+SELECT dead_letters_replay(p_call => @call, p_letters => @letters, p_keys => @keys, p_hashes => @hashes, p_searched => @searched, p_copies => @copies)
 
 -- name: group_pause
 -- The call of group_pause.

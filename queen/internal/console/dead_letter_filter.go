@@ -12,14 +12,19 @@ import (
 // letterSearchTime limits one search for text, so that it ends within the request timeout.
 const letterSearchTime = 10 * time.Second
 
+// matchesMax limits the matches of one search for text. A form lists their ids.
+const matchesMax = 500
+
 // letterFilter narrows a topic's dead letters. Empty fields match everything.
 type letterFilter struct {
-	Topic, Group, Partition, Text string
-	From                          int // the number of dead letters that a search for Text skips
+	pageFilter
+	Text  string
+	Start int // the number of dead letters that a search for Text skips
 }
 
-func (r *request) letterFilter() letterFilter {
-	return letterFilter{r.Get("topic"), r.Get("group"), r.Get("partition"), strings.TrimSpace(r.Get("q")), r.rowParam("from")}
+func (r *request) letterFilter(use queentype.FilterUse) (letterFilter, error) {
+	filter, err := r.pageFilter(use)
+	return letterFilter{filter, strings.TrimSpace(r.Get("q")), r.rowParam("start")}, err
 }
 
 // rowParam reads a number of rows to skip.
@@ -29,20 +34,19 @@ func (r *request) rowParam(name string) int {
 }
 
 // Active reports whether the filter can hide dead letters.
-func (f letterFilter) Active() bool { return f.Group != "" || f.Partition != "" || f.Text != "" }
+func (f letterFilter) Active() bool { return f.Group != "" || f.Narrows() || f.Text != "" }
 
 // Link returns the URL of a page or an action with this filter, without the proxy's prefix.
 func (f letterFilter) Link(page string) string {
-	pairs := []any{"topic", f.Topic, "group", f.Group, "partition", f.Partition, "q", f.Text}
-	if f.From > 0 {
-		pairs = append(pairs, "from", f.From)
+	if f.Start > 0 {
+		return f.pageFilter.Link(page, "q", f.Text, "start", f.Start)
 	}
-	return link(page, pairs...)
+	return f.pageFilter.Link(page, "q", f.Text)
 }
 
 // query leaves out Text, which the engine cannot filter by.
 func (f letterFilter) query() queentype.DeadQuery {
-	q := queentype.DeadQuery{Queue: f.Topic, Partition: f.Partition}
+	q := queentype.DeadQuery{Queue: f.Topic, Filter: f.Filter}
 	if f.Group != "" {
 		q.Group = new(engineGroup(f.Group))
 	}
@@ -50,13 +54,11 @@ func (f letterFilter) query() queentype.DeadQuery {
 }
 
 // details describes the filter in a confirmation.
-func (f letterFilter) details() (lines []string) {
-	for _, field := range [][2]string{{"Group", f.Group}, {"Partition", f.Partition}, {"Text", f.Text}} {
-		if field[1] != "" {
-			lines = append(lines, fmt.Sprintf("%s: %s", field[0], excerpt([]byte(field[1]), fieldBytes)))
-		}
+func (f letterFilter) details() []string {
+	if f.Text == "" {
+		return f.pageFilter.details()
 	}
-	return lines
+	return append(f.pageFilter.details(), "Text: "+excerpt([]byte(f.Text), fieldBytes))
 }
 
 // letterPage is one page of the dead letters that match a filter.
@@ -73,17 +75,17 @@ type letterPage struct {
 func (r *request) letterPage(f letterFilter, skip int) (page letterPage, _ error) {
 	q := f.query()
 	if f.Text != "" {
-		q.Skip, q.Limit = f.From, replayMax // so that one replay takes all matches
+		q.Skip, q.Limit = f.Start, matchesMax
 		found, err := r.caller.SearchDeadLetters(r.ctx, q, f.Text, r.decodeForSearch, letterSearchTime)
 		if err != nil {
 			return page, err
 		}
-		page.Searched = pager{From: f.From, To: found.Next, Total: found.Total}
-		if f.From > 0 {
-			page.Searched.Previous = r.Here("from", "", "skip", "")
+		page.Searched = pager{From: f.Start, To: found.Next, Total: found.Total}
+		if f.Start > 0 {
+			page.Searched.Previous = r.Here("start", "", "skip", "")
 		}
 		if found.Next < found.Total {
-			page.Searched.Next = r.Here("from", found.Next, "skip", "")
+			page.Searched.Next = r.Here("start", found.Next, "skip", "")
 		}
 		if len(found.IDs) == 0 {
 			return page, nil // to the engine, no ids means all

@@ -40,7 +40,7 @@ func TestDeadLettersAreFiltered(t *testing.T) {
 	for filter, rows := range map[string][]int{
 		"group=billing": {0, 2}, "group=" + access.DefaultGroupName: {1}, "group=bill": nil, "partition=us": {2},
 		"q=TIMEOUT": {1, 2}, "q=order-b": {2}, "q=ann": {0, 1}, "q=MÜLLER": {0, 1}, "q=checkout": {0, 1}, "q=%25+<b>": {0, 1},
-		"q=_": nil, "q=%00": nil, "q=+": {0, 1, 2}, "q=timeout&from=99": {1, 2}, "group=billing&partition=eu&q=timeout": nil,
+		"q=_": nil, "q=%00": nil, "q=+": {0, 1, 2}, "q=timeout&start=99": {1, 2}, "group=billing&partition=eu&q=timeout": nil,
 	} {
 		var want []string
 		for _, row := range rows {
@@ -64,7 +64,7 @@ func TestDeadLettersAreFiltered(t *testing.T) {
 	v.post("/topic/purge", "topic", "q", "q", "timeout", "all", "yes", "confirm", "yes").want(400)
 	v.post("/topic/purge", "topic", "q", "q", "timeout", "matching", " ", "confirm", "yes").want(400, "select at least one")
 	page := v.get("/topic/dead-letters", "topic", "q", "group", "billing", "partition", "eu").want(200, "Purge all matching")
-	v.press(page, "purge-all").want(200, "Purge all matching dead letters of q?", "Group: billing", "Partition: eu")
+	v.press(page, "purge-all").want(200, "Purge 1 dead letter of q?", "Group: billing", "Partition: eu")
 	v.press(page, "purge-all", "confirm", "yes").want(200, "Purged 1 dead letter", "Nothing matches the filter")
 	page = v.get("/topic/dead-letters", "topic", "q", "q", "smith").want(200, "Replay 1 matching")
 	s.push(queentype.Message{Queue: "q", Partition: "us", Value: []byte("Smith, too late for the button")})
@@ -78,7 +78,7 @@ func TestDeadLetterSearchPagesAndContinues(t *testing.T) {
 	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
 	var messages []queentype.Message
-	for i := range replayMax + 4 {
+	for i := range matchesMax + 4 {
 		messages = append(messages, queentype.Message{Queue: "q", Value: fmt.Append(nil, "wanted ", i)})
 	}
 	messages[1].Value, messages[pageSize+5].Value = []byte("other"), []byte("other")

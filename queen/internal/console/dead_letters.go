@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,9 +11,6 @@ import (
 	"queenmq/queen/admin"
 	"queenmq/queen/queentype"
 )
-
-// replayMax limits one replay, so that it ends within the request timeout.
-const replayMax = 500
 
 func (c *Console) deadLetterTopics(r *request) error {
 	usage, err := awaitCount(r, c.engine.Usage)
@@ -44,34 +42,39 @@ func (c *Console) listDeadLetters(r *request) error {
 	if err != nil {
 		return err
 	}
-	filter, skip := r.letterFilter(), r.rowParam("skip")
-	page, err := r.letterPage(filter, skip)
+	filter, err := r.letterFilter(queentype.ToList)
+	var page letterPage
+	skip := r.rowParam("skip")
+	if err == nil {
+		page, err = r.letterPage(filter, skip)
+	}
 	switch {
-	case err != nil && (!filter.Active() || r.Error != ""): // keep the error of a failed action
+	case err != nil && (!filter.Active() && !r.hasFilter() || r.Error != ""): // keep the error of a failed action
 		return err
 	case err != nil:
 		r.fail(err) // the form stays, so that the filter can be corrected
 	case len(page.Rows) == 0 && skip > 0:
 		return r.redirect(r.here("skip", ""))
-	case filter.Text != "" && filter.From > 0 && filter.From >= page.Searched.Total && r.Error == "":
-		return r.redirect(r.here("from", ""))
+	case filter.Text != "" && filter.Start > 0 && filter.Start >= page.Searched.Total && r.Error == "":
+		return r.redirect(r.here("start", ""))
 	}
 	return r.render("dead_letters", fields{"Topic": topic, "Filter": filter, "Letters": page})
 }
 
-// selectedLetters returns the query for the button that was pressed, and a phrase that describes it.
-// The buttons are for all dead letters of the filter's group and partition, for the listed matches
+// selectedLetters returns the query for the button that was pressed, and the filter of its page.
+// The buttons are for all dead letters that match the filter, for the listed matches
 // of a search, and for the checked rows. An empty selection is an error, because to the engine it
 // means all.
-func selectedLetters(r *request) (q queentype.DeadQuery, phrase string, err error) {
-	filter, ids := r.letterFilter(), r.Values["letter"]
+func selectedLetters(r *request) (q queentype.DeadQuery, filter letterFilter, err error) {
+	filter, err = r.letterFilter(queentype.ToChange)
+	ids := r.Values["letter"]
 	switch {
+	case err != nil:
+		return q, filter, err
 	case r.Has("all") && filter.Text != "":
-		return q, "", badInput("a search for text selects dead letters by id; reload the page and try again")
-	case r.Has("all") && filter.Active():
-		return filter.query(), "all matching dead letters of " + filter.Topic, nil
+		return q, filter, badInput("a search for text selects dead letters by id; reload the page and try again")
 	case r.Has("all"):
-		return filter.query(), "all dead letters of " + filter.Topic, nil
+		return filter.query(), filter, nil
 	case r.Has("matching"):
 		ids = strings.Fields(r.Get("matching"))
 	}
@@ -79,14 +82,14 @@ func selectedLetters(r *request) (q queentype.DeadQuery, phrase string, err erro
 	for _, text := range ids {
 		id, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
-			return q, "", badInput("%.40q is not the id of a dead letter", text)
+			return q, filter, badInput("%.40q is not the id of a dead letter", text)
 		}
 		q.IDs = append(q.IDs, id)
 	}
 	if len(q.IDs) == 0 {
-		return q, "", badInput("select at least one dead letter")
+		return q, filter, badInput("select at least one dead letter")
 	}
-	return q, plural(len(q.IDs), "dead letter") + " of " + q.Queue, nil
+	return q, filter, nil
 }
 
 func (c *Console) deadMessage(r *request) (queentype.StoredMessage, error) {
@@ -103,51 +106,72 @@ func (c *Console) deadMessage(r *request) (queentype.StoredMessage, error) {
 }
 
 func (c *Console) replayDeadLetters(r *request) error {
-	q, phrase, err := selectedLetters(r)
+	q, filter, err := selectedLetters(r)
 	if err != nil {
 		return err
 	}
-	filter := r.letterFilter()
-	back := filter.Link("/topic/dead-letters")
-	question := confirmation{
-		Title: "Replay " + phrase + "?", Button: "Replay", Back: back, Details: filter.details(),
-		Text: fmt.Sprintf("Each message is delivered again only to the group that failed it, with its original id. One replay takes up to %d messages.", replayMax),
+	var replay letterReplay
+	return r.runBulk(&bulkAction{
+		verb: "Replay", done: "Replayed", noun: "dead letter",
+		question: confirmation{
+			Text:   "Each message is delivered again only to the group that failed it, with its original id.",
+			Button: "Replay", Back: filter.Link("/topic/dead-letters"), Details: filter.details(),
+		},
+		dryRun: func() (queentype.BulkStep, error) {
+			return r.caller.SelectDeadLetters(r.ctx, admin.ReplayDeadLetters, q)
+		},
+		step: func(ctx context.Context, cursor string) (queentype.BulkStep, error) {
+			page, err := r.caller.ReplayDeadLetterPage(ctx, q, cursor)
+			return replay.add(page), err
+		},
+		finish: replay.finish,
+	})
+}
+
+// letterReplay sums up the pages of a replay.
+type letterReplay struct {
+	replayed, failed, remaining int
+	firstFailure                error
+}
+
+func (sum *letterReplay) add(page queentype.ReplayPage) queentype.BulkStep {
+	step := queentype.BulkStep{Next: page.Next}
+	for i := range page.Results {
+		if err := page.Results[i].Err; err != nil {
+			sum.failed, sum.firstFailure = sum.failed+1, cmp.Or(sum.firstFailure, err)
+		} else {
+			step.Changed++
+		}
 	}
-	if ok, err := r.confirmed(question); !ok {
-		return err
-	}
-	q.Limit = replayMax
-	page, err := r.caller.ReplayDeadLetterPage(r.ctx, q, "")
-	if err != nil {
-		return err
-	}
-	total := len(page.Results)
+	sum.replayed, sum.remaining = sum.replayed+step.Changed, page.Remaining
+	return step
+}
+
+func (sum *letterReplay) finish(notice string) (string, error) {
 	left := ""
-	if page.Remaining > 0 {
-		left = ", with " + formatNumber(page.Remaining) + " remaining"
+	if sum.remaining > 0 {
+		left = ", with " + formatNumber(sum.remaining) + " remaining"
 	}
-	if failed := slices.DeleteFunc(page.Results, func(l queentype.Replayed) bool { return l.Err == nil }); len(failed) > 0 {
-		return fmt.Errorf("replayed %d of %d%s; the first failure: %w", total-len(failed), total, left, failed[0].Err)
+	if sum.failed > 0 {
+		return "", fmt.Errorf("replayed %d of %d%s; the first failure: %w", sum.replayed, sum.replayed+sum.failed, left, sum.firstFailure)
 	}
-	return r.done(back, "Replayed %s%s.", plural(total, "dead letter"), left)
+	return notice + left, nil
 }
 
 func (c *Console) purgeDeadLetters(r *request) error {
-	q, phrase, err := selectedLetters(r)
+	q, filter, err := selectedLetters(r)
 	if err != nil {
 		return err
 	}
-	filter := r.letterFilter()
-	back := filter.Link("/topic/dead-letters")
-	if ok, err := r.confirmed(confirmation{
-		Title: "Purge " + phrase + "?", Text: "Purged dead letters cannot be replayed. This cannot be undone.", Button: "Purge", Back: back,
-		Details: filter.details(),
-	}); !ok {
-		return err
-	}
-	n, err := r.caller.PurgeDeadLetters(r.ctx, q)
-	if err != nil {
-		return err
-	}
-	return r.done(back, "Purged %s.", plural(n, "dead letter"))
+	return r.runBulk(&bulkAction{
+		verb: "Purge", done: "Purged", noun: "dead letter",
+		question: confirmation{
+			Text:   "Purged dead letters cannot be replayed. This cannot be undone.",
+			Button: "Purge", Back: filter.Link("/topic/dead-letters"), Details: filter.details(),
+		},
+		dryRun: func() (queentype.BulkStep, error) { return r.caller.SelectDeadLetters(r.ctx, admin.DeleteQueue, q) },
+		step: func(ctx context.Context, cursor string) (queentype.BulkStep, error) {
+			return r.caller.PurgeDeadLetterPage(ctx, q, cursor)
+		},
+	})
 }

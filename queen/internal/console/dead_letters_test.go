@@ -27,14 +27,14 @@ func TestJobQueueIsCreatedAndReplaysToItsGroup(t *testing.T) {
 }
 
 //tier:gate
-func TestReplaySaysHowManyRemainAndAPurgeUndoesIt(t *testing.T) {
+func TestReplayTakesAllPagesAndAPurgeUndoesIt(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
 	v := visit(t, s.url)
 	v.post("/topics/new-jobs", "queue", "q").want(200)
-	s.push(slices.Repeat([]queentype.Message{{Queue: "q", Value: []byte("job")}}, replayMax+3)...)
-	s.reject("q", "g", "card declined", replayMax+3)
-	v.post("/topic/replay", "topic", "q", "all", "yes", "confirm", "yes").want(200, "Replayed 500 dead letters, with 3 remaining.")
+	s.push(slices.Repeat([]queentype.Message{{Queue: "q", Value: []byte("job")}}, queentype.DeadLettersMax+3)...)
+	s.reject("q", "g", "card declined", queentype.DeadLettersMax+3)
+	v.post("/topic/replay", "topic", "q", "all", "yes", "confirm", "yes").want(200, "Replayed 1,003 dead letters.")
 	v.post("/topic/purge-messages", "topic", "q", "confirm", "q").want(200, "Purged")
-	v.get("/topic/dead-letters", "topic", "q").want(200, "503 dead letters")
+	v.get("/topic/dead-letters", "topic", "q").want(200, "1,003 dead letters")
 }

@@ -22,7 +22,11 @@ func TestPagesExplainTheNameOfTheDefaultGroup(t *testing.T) {
 	explained := func(page string, request func(string, ...any) response) {
 		var text string
 		poll.Until(t, page+" names the group", func() bool {
-			text = request(page, "topic", "q", "group", name, "id", "failing", "to", "oldest").text()
+			pairs := []any{"topic", "q", "group", name, "id", "failing", "state", "retrying"}
+			if page == "/group/reset" {
+				pairs = append(pairs, "to", "oldest")
+			}
+			text = request(page, pairs...).text()
 			return strings.Contains(text, name)
 		})
 		if strings.Count(text, name) != strings.Count(text, label) {
@@ -32,7 +36,7 @@ func TestPagesExplainTheNameOfTheDefaultGroup(t *testing.T) {
 	for _, page := range []string{"/", "/groups", "/group", "/topic", "/topic/groups", "/topic/jobs", "/topic/job", "/topic/dead-letters"} {
 		explained(page, v.get)
 	}
-	for _, action := range []string{"/group/reset", "/group/delete-in-topic", "/topic/cancel-held", "/group/pause"} {
+	for _, action := range []string{"/group/reset", "/group/delete-in-topic", "/topic/cancel-jobs", "/group/pause"} {
 		explained(action, v.post)
 	}
 	v.get("/groups", "q", "default").want(200, label)

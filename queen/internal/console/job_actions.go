@@ -1,12 +1,13 @@
 package console
 
 import (
+	"context"
 	"fmt"
 	"net/http"
+	"net/url"
 
 	"queenmq/queen/admin"
 	"queenmq/queen/queentype"
-	"queenmq/store/delay"
 )
 
 // Values of the parameter back, which names the page that an action returns to.
@@ -24,7 +25,8 @@ func (r *request) back(fallback string) string {
 	case backToTopic:
 		return link("/topic", "topic", r.Get("topic"))
 	case backToJobs:
-		return link("/topic/jobs", append([]any{"topic", r.Get("topic"), "group", r.Get("group")}, r.jobCursors()...)...)
+		filter, _ := url.ParseQuery(r.Get("filter")) // apart, because the parameter partition is the job's
+		return linkWith("/topic/jobs", filter, append([]any{"topic", r.Get("topic"), "group", r.Get("group")}, r.jobCursors()...))
 	}
 	return fallback
 }
@@ -94,42 +96,40 @@ func (c *Console) cancelJob(r *request) error {
 	return r.jobChanged(&change, "Canceled the job "+excerpt(job.ID, noticeIDBytes)+".")
 }
 
-func (c *Console) retryHeldJobs(r *request) error { return r.endHolds(false, "Retried") }
-
-func (c *Console) cancelHeldJobs(r *request) error {
-	if ok, err := r.confirmed(confirmation{
-		Title: "Cancel all held jobs?", Text: "The group will skip them, and run the jobs that wait behind them. This cannot be undone.",
-		Details: []string{"Jobs of " + groupLabel(r.Get("group")) + " in " + r.Get("topic")}, Button: "Cancel jobs", Decline: "Keep jobs", Back: r.jobsLink(),
-	}); !ok {
-		return err
-	}
-	return r.endHolds(true, "Canceled")
+func (c *Console) retryJobs(r *request) error {
+	return r.changeJobs(false, &bulkAction{verb: "Retry", done: "Retried", question: confirmation{
+		Text: "The jobs become due now, and keep their counts. A held job gets one more attempt.", Button: "Retry jobs",
+	}})
 }
 
-func (r *request) jobsLink() string {
-	return link("/topic/jobs", "topic", r.Get("topic"), "group", r.Get("group"))
+func (c *Console) cancelJobs(r *request) error {
+	return r.changeJobs(true, &bulkAction{verb: "Cancel", done: "Canceled", question: confirmation{
+		Text: "The group will skip them, and run the jobs that wait behind them. This cannot be undone.", Button: "Cancel jobs", Decline: "Keep jobs",
+	}})
 }
 
-// endHolds retries or cancels all held jobs of the group, step by step.
-func (r *request) endHolds(cancelJobs bool, done string) error {
+// changeJobs retries or cancels the group's jobs that have the parameter state and match the filter.
+func (r *request) changeJobs(cancel bool, a *bulkAction) error {
 	group, err := r.group()
 	if err != nil {
 		return err
 	}
-	ctx, cancel := r.stepContext()
-	defer cancel()
-	for total, cursor := 0, ""; ; delay.ReportProgress(ctx) {
-		changed, next, err := r.caller.EndHolds(ctx, group, r.Get("topic"), cursor, cancelJobs)
-		total, cursor = total+changed, next
-		switch {
-		case err != nil && total > 0:
-			return fmt.Errorf("%s were changed, but the next step failed: %w", plural(total, "job"), err)
-		case err != nil:
-			return err
-		case cursor == "":
-			return r.done(r.jobsLink(), "%s %s.", done, plural(total, "held job"))
-		}
+	filter, err := r.pageFilter(queentype.ToChange)
+	if err != nil {
+		return err
 	}
+	action := queentype.JobAction{Queue: filter.Topic, Group: group, State: queentype.JobState(r.Get("state")), Filter: filter.Filter, Cancel: cancel}
+	a.noun, a.question.Back, a.question.Details = r.Get("state")+" job", filter.Link("/topic/jobs"), filter.details()
+	a.dryRun = func() (queentype.BulkStep, error) {
+		dryRun := action
+		dryRun.DryRun = true
+		return r.caller.ChangeJobs(r.ctx, dryRun)
+	}
+	a.step = func(ctx context.Context, cursor string) (queentype.BulkStep, error) {
+		action.Cursor = cursor
+		return r.caller.ChangeJobs(ctx, action)
+	}
+	return r.runBulk(a)
 }
 
 // jobChanged ends an action with its note. If nothing changed, the job's page shows why.

@@ -74,8 +74,8 @@ func lagOf(count *queentype.Count, group string) (lag int64, known bool) {
 }
 
 // countDead reads all of the group's dead letters, so it comes last and may run out of time.
-func (r *request) countDead(ctx context.Context, n *jobCounts) error {
-	_, total, err := r.caller.DeadLetters(ctx, queentype.DeadQuery{Queue: n.Topic, Group: new(engineGroup(n.Group)), Limit: 1})
+func (r *request) countDead(ctx context.Context, n *jobCounts, filter queentype.Filter) error {
+	_, total, err := r.caller.DeadLetters(ctx, queentype.DeadQuery{Queue: n.Topic, Filter: filter, Group: new(engineGroup(n.Group)), Limit: 1})
 	if err == nil {
 		n.Dead = formatNumber(total)
 	}
@@ -165,7 +165,7 @@ func (r *request) fillSummary(ctx context.Context, s *jobSummary) error {
 		n.setRunning(running, count)
 	}
 	for _, n := range s.Groups {
-		if err := r.countDead(ctx, n); err != nil {
+		if err := r.countDead(ctx, n, queentype.Filter{}); err != nil {
 			return err
 		}
 	}

@@ -146,7 +146,16 @@ func (r *request) groupDelivery(topic, group string) (queentype.JobPage, error) 
 // jobList is a page of the jobs in one state. Its cursor is the parameter named after the state.
 type jobList struct {
 	Rows        []jobRow
-	First, Next string // URLs; empty at the ends
+	First, Next string      // URLs; empty at the ends
+	All         *jobButtons // nil unless they apply and the user may use them
+}
+
+// jobButtons retry or cancel all jobs of a list.
+type jobButtons struct {
+	State         string
+	Matching      bool   // the list has a filter
+	Retry, Cancel string // URLs
+	CSRF          string
 }
 
 // jobCursors returns the parameters that keep each list on its page.
@@ -155,14 +164,21 @@ func (r *request) jobCursors() []any {
 }
 
 // jobList also returns the start of the list, which has the total.
-func (r *request) jobList(state queentype.JobState) (shown jobList, start queentype.JobPage, _ error) {
+func (r *request) jobList(state queentype.JobState, filter pageFilter) (shown jobList, start queentype.JobPage, _ error) {
 	group, param := r.Get("group"), string(state)
-	q := queentype.JobQuery{Queue: r.Get("topic"), Group: engineGroup(group), State: state, Cursor: r.Get(param), Limit: pageSize}
+	q := queentype.JobQuery{Queue: r.Get("topic"), Group: engineGroup(group), State: state, Filter: filter.Filter, Cursor: r.Get(param), Limit: pageSize}
 	page, err := r.caller.Jobs(r.ctx, q)
 	if err != nil {
 		return shown, start, err
 	}
-	shown.Rows = r.jobRows(page.Jobs, append(r.jobCursors(), "back", backToJobs)...)
+	_, filterQuery, _ := strings.Cut(link("", filter.pairs()...), "?")
+	shown.Rows = r.jobRows(page.Jobs, append(r.jobCursors(), "back", backToJobs, "filter", filterQuery)...)
+	if len(page.Jobs) > 0 && !page.Kafka && r.caller.Can(admin.SeekGroup, q.Queue, q.Group) && (state == queentype.JobRetrying || state == queentype.JobHeld) {
+		shown.All = &jobButtons{
+			State: param, Matching: filter.Narrows(), CSRF: r.CSRF,
+			Retry: filter.Link("/topic/retry-jobs", "state", param), Cancel: filter.Link("/topic/cancel-jobs", "state", param),
+		}
+	}
 	if page.Next != "" {
 		shown.Next = r.Here("group", group, param, page.Next)
 	}
@@ -184,39 +200,59 @@ func (c *Console) listJobs(r *request) error {
 	if err != nil {
 		return err
 	}
-	page := fields{"Topic": topic, "Choice": choice, "Counts": nil, "Counting": choice.count == nil, "Problem": ""}
+	page := fields{"Topic": topic, "Choice": choice, "Counts": nil, "Counting": choice.count == nil, "Problem": "", "BadFilter": false}
 	if choice.Selected == "" {
 		return r.render("jobs", page)
 	}
-	retrying, retryingStart, err := r.jobList(queentype.JobRetrying)
+	filter, err := r.pageFilter(queentype.ToList)
+	if err == nil {
+		err = r.addJobLists(page, filter, choice.count)
+	}
+	if err != nil && r.hasFilter() { // the form stays, so that the filter can be corrected
+		if r.Error == "" { // keep the error of a failed action
+			r.fail(err)
+		}
+		page["BadFilter"] = true
+		err = r.addJobLists(page, pageFilter{Topic: filter.Topic, Group: filter.Group}, choice.count)
+	}
 	if err != nil {
 		return err
 	}
-	running, runningStart, err := r.jobList(queentype.JobRunning)
+	return r.render("jobs", page)
+}
+
+// addJobLists adds the lists and counts of the jobs that match a filter.
+func (r *request) addJobLists(page fields, filter pageFilter, count *queentype.Count) error {
+	retrying, retryingStart, err := r.jobList(queentype.JobRetrying, filter)
 	if err != nil {
 		return err
 	}
-	held, heldStart, err := r.jobList(queentype.JobHeld)
+	running, runningStart, err := r.jobList(queentype.JobRunning, filter)
 	if err != nil {
 		return err
 	}
-	if !retryingStart.Kafka {
-		page["Waiting"], _, err = r.jobList(queentype.JobWaiting)
+	held, heldStart, err := r.jobList(queentype.JobHeld, filter)
+	if err != nil {
+		return err
+	}
+	if filter.Narrows() {
+		count = nil // the lag includes the jobs that do not match
+	} else if !retryingStart.Kafka {
+		page["Waiting"], _, err = r.jobList(queentype.JobWaiting, filter)
 		if err != nil {
 			return err
 		}
 	}
-	counts := newJobCounts(topic.Name, engineGroup(choice.Selected), retryingStart, heldStart)
-	counts.setRunning(runningStart, choice.count)
-	_, err = awaitCount(r, func(ctx context.Context) (*jobCounts, error) { return counts, r.countDead(ctx, counts) })
+	counts := newJobCounts(filter.Topic, engineGroup(filter.Group), retryingStart, heldStart)
+	counts.setRunning(runningStart, count)
+	_, err = awaitCount(r, func(ctx context.Context) (*jobCounts, error) { return counts, r.countDead(ctx, counts, filter.Filter) })
 	if err != nil {
 		_, page["Problem"] = r.explain(err)
 	} else if counts.Dead == unknownCount {
 		page["Counting"] = true
 	}
-	page["EndsHolds"] = r.caller.Can(admin.SeekGroup, topic.Name, engineGroup(choice.Selected))
-	page["Counts"], page["Retrying"], page["Running"], page["Held"] = counts, retrying, running, held
-	return r.render("jobs", page)
+	page["Filter"], page["Counts"], page["Retrying"], page["Running"], page["Held"] = filter, counts, retrying, running, held
+	return nil
 }
 
 // jobPage keeps its form after a failed look-up, so that the user can say more.

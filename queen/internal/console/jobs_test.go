@@ -69,6 +69,7 @@ func TestJobPages(t *testing.T) {
 	s := newSite(t, storetest.Isolated(t))
 	for name, test := range map[string]func(*site, *visitor){
 		"states and actions": jobStatesAndActions, "ordered group": jobsOfAnOrderedGroup, "permissions": jobPermissions,
+		"all that match": bulkOfJobs, "all dead letters that match": bulkOfDeadLetters,
 		"held": heldJobs, "awkward text": awkwardJobs, "paging": jobPaging, "waiting": waitingJobPaging, "choice of group": jobGroupChoice,
 		"result": jobResult,
 	} {
@@ -101,7 +102,7 @@ func jobStatesAndActions(s *site, v *visitor) {
 	job("").want(400, "enter an id")
 	v.get("/topic/job", "topic", "q", "idHex", "zz").want(400, "damaged")
 	v.follow(main, "View job").want(200, "Job last").lacks(`name="offset" value="5"`)
-	v.follow(v.get("/find", "topic", "q", "id", "failing"), "View job").want(200, "State retrying Attempts 1 Failures 1 Next run", "Last error tax service is down")
+	v.follow(v.get("/find", "topic", "q", "id", "failing"), "View job").want(200, "State retrying Attempts 1 Failures 1 Last failed", "Next run", "Last error tax service is down")
 
 	v.act(main, "/topic/retry-job").want(200, "The job failing is due now.", "Start from", "Due now").lacks("Run now")
 	v.act(main, "/topic/cancel-job").want(200, "Cancel the job failing?", "Keep job")
@@ -317,8 +318,7 @@ func heldJobs(s *site, v *visitor) {
 		s.work("keys", "", queentype.AckFailed, "down", 3)
 		return v.get("/topic/jobs", "topic", "keys").want(200, "Held 1", "Key <i>7")
 	}
-	v.act(holdAgain(), "/topic/retry-held").want(200, "Retried 1 held job.", "Retrying 1")
-	list := holdAgain()
-	v.act(list, "/topic/cancel-held").want(200, "Cancel all held jobs?")
-	v.act(list, "/topic/cancel-held", "confirm", "yes").want(200, "Canceled 1 held job.", "Waiting 2")
+	v.act(holdAgain(), "/topic/retry-jobs", "confirm", "yes").want(200, "Retried 1 held job.", "Retrying 1")
+	question := v.act(holdAgain(), "/topic/cancel-jobs").want(200, "Cancel 1 held job of keys?")
+	v.confirm(question, "/topic/cancel-jobs").want(200, "Canceled 1 held job.", "Waiting 2")
 }

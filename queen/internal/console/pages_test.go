@@ -87,7 +87,7 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 		t.Errorf("downloaded %q", got)
 	}
 	v.post("/topic/purge", "topic", "q", "confirm", "yes").want(400, "select at least one")
-	v.post("/topic/purge", "topic", "q", "all", "yes").want(200, "Purge all dead letters of q?")
+	v.post("/topic/purge", "topic", "q", "all", "yes").want(200, "Purge 4 dead letters of q?")
 	v.post("/topic/replay", "topic", "q", "letter", ids[1], "confirm", "yes").want(200, "Replayed 1", "3 dead letters")
 	replayed := must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "q", Group: "g", AutoAck: true}))
 	if id := string(replayed[0].Messages[0].TransactionID); id != "m1" {

@@ -50,8 +50,8 @@ func (c *Console) routeTable() map[string]route {
 		"GET /topic/job":          {c.jobPage, admin.ReadQueue, ""},
 		"GET /topic/job-summary":  {c.jobSummaryPage, admin.ReadQueue, ""},
 		"POST /topic/retry-job":   {c.retryJob, admin.SeekGroup, "/topic/job"},
-		"POST /topic/retry-held":  {c.retryHeldJobs, admin.SeekGroup, "/topic/jobs"},
-		"POST /topic/cancel-held": {c.cancelHeldJobs, admin.SeekGroup, "/topic/jobs"},
+		"POST /topic/retry-jobs":  {c.retryJobs, admin.SeekGroup, "/topic/jobs"},
+		"POST /topic/cancel-jobs": {c.cancelJobs, admin.SeekGroup, "/topic/jobs"},
 		"POST /topic/cancel-job":  {c.cancelJob, admin.SeekGroup, "/topic/job"},
 
 		"GET /dead-letters":       {c.deadLetterTopics, inHandler, ""},

@@ -41,6 +41,7 @@ func TestJobCommandsFollowTheModel(t *testing.T) {
 var controlOperations = []operation[*sequence]{
 	{12, (*sequence).cancelAny},
 	{4, (*sequence).retryAny},
+	{3, func(s *sequence) { s.run((*sequence).failNext); s.changeAll(queentype.JobRetrying) }},
 	{3, (*sequence).pauseOrResume},
 	{4, (*sequence).limitAndPop},
 	{3, (*sequence).popUnderRates},
@@ -312,6 +313,15 @@ func (s *sequence) wantJob(pr *progress, offset int64, j *queentype.Job) {
 		}
 		if want.Failures == uncounted {
 			got.Attempts, got.Failures = want.Attempts, want.Failures
+		}
+	}
+	if reported, expired := withoutExpiry(got.LastError); expired {
+		if got.State != queentype.JobDead && !pr.record(offset).everExpired {
+			s.t.Fatalf("job %s shows %q, but no lease of it has expired", j.ID, j.LastError)
+		}
+		got.LastError = reported
+		if got.State == queentype.JobHeld && reported == "" {
+			got.LastError = fmt.Sprintf("not completed after %d deliveries", got.Attempts)
 		}
 	}
 	if got != want || string(j.ID) != pr.p.log[offset].id || j.Partition != pr.p.name || j.Paused != pr.g.paused {

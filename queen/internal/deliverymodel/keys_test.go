@@ -44,7 +44,7 @@ var keyOperations = []operation[*sequence]{
 	{4, (*sequence).exhaustNext},
 	{4, (*sequence).replay},
 	{1, func(s *sequence) { s.run((*sequence).exhaustNext); s.exceedRetention() }},
-	{1, func(s *sequence) { s.run((*sequence).exhaustNext); s.endAllHolds() }},
+	{1, func(s *sequence) { s.run((*sequence).exhaustNext); s.changeAll(queentype.JobHeld) }},
 }
 
 // orderFor returns an order for a patch. A queue that stays unordered keeps its order by key.
@@ -151,32 +151,4 @@ func (s *sequence) endHolds(q *queue, g *group) (found bool) {
 		}
 	}
 	return found
-}
-
-// endAllHolds retries or cancels the group's held jobs with one request.
-func (s *sequence) endAllHolds() {
-	q := s.queues[s.queueName]
-	if q == nil || q.groups[s.groupName] == nil {
-		return
-	}
-	cancel, want := s.chance(50), 0
-	got, _, err := s.broker.EndHolds(s.ctx, s.groupName, q.name, "", cancel)
-	s.logf("end the holds of group %q in %s, cancel %t: %d, %v", s.groupName, q.name, cancel, got, err)
-	s.must(err)
-	for _, pr := range q.progressOf(q.groups[s.groupName]) {
-		for _, o := range pr.unfinished() {
-			switch {
-			case !pr.record(o).held:
-				continue
-			case cancel:
-				pr.cancel(o, s.leases)
-			default:
-				pr.retry(o)
-			}
-			want++
-		}
-	}
-	if got != want {
-		s.t.Fatalf("wrong count, want %d", want)
-	}
 }

@@ -94,6 +94,7 @@ type record struct {
 	canceled             bool
 	delayed, everDelayed bool
 	held, everHeld       bool
+	everExpired          bool
 	lastError            string
 	last                 bool // its latest delivery was the last permitted one
 	deliveries, failures int

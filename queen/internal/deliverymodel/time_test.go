@@ -30,6 +30,7 @@ func (s *sequence) expire(expired *lease) {
 		}
 		for _, o := range l.open {
 			if l.live {
+				l.record(o).everExpired = true
 				l.release(o)
 			}
 		}

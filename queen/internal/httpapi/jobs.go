@@ -11,9 +11,9 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// listJobs serves GET /api/v1/jobs/{queue}?state=&consumerGroup=&limit=&cursor=.
+// listJobs serves GET /api/v1/jobs/{queue}?state=&consumerGroup=&error=&from=&to=&partition=&limit=&cursor=.
 func (s *Server) listJobs(x *exchange) (response, error) {
-	q := queentype.JobQuery{Queue: x.names.queue, State: queentype.JobRetrying}
+	q, filter := queentype.JobQuery{Queue: x.names.queue, State: queentype.JobRetrying}, filterText{}
 	err := eachParam(x.req.URL.RawQuery, func(name, v string) (err error) {
 		switch name {
 		case "consumerGroup":
@@ -25,10 +25,13 @@ func (s *Server) listJobs(x *exchange) (response, error) {
 		case "cursor":
 			q.Cursor = v
 		default:
-			err = noSuchParam()
+			err = filter.set(name, v)
 		}
 		return err
 	})
+	if err == nil {
+		q.Filter, err = filter.parse(queentype.ToList)
+	}
 	if err != nil {
 		return response{}, err
 	}
@@ -109,30 +112,10 @@ func (x *exchange) changeJob(change func(context.Context, queentype.JobRef) (que
 	return okJSON(api.JobChange{Changed: c.Changed, PreviousState: string(c.Was), Note: c.Note, Job: apiJob(&c.Job)}), err
 }
 
-// retryHeldJobs serves POST /api/v1/consumer-groups/{group}/queues/{queue}/retry-held {"cursor"?}.
-func (s *Server) retryHeldJobs(x *exchange) (response, error) { return x.endHolds(false) }
-
-// cancelHeldJobs serves POST /api/v1/consumer-groups/{group}/queues/{queue}/cancel-held {"cursor"?}.
-func (s *Server) cancelHeldJobs(x *exchange) (response, error) { return x.endHolds(true) }
-
-func (x *exchange) endHolds(cancelJobs bool) (response, error) {
-	var cursor string
-	if err := x.readFields(fieldReaders{"cursor": func(r *reader) (err error) { cursor, err = r.optional(); return err }}); err != nil {
-		return response{}, err
-	}
-	ctx, cancel := x.context()
-	defer cancel()
-	changed, next, err := x.caller.EndHolds(ctx, x.names.group, x.names.queue, cursor, cancelJobs)
-	return okJSON(struct {
-		Changed int    `json:"changed"`
-		Next    string `json:"next,omitempty"`
-	}{changed, next}), err
-}
-
 func apiJob(j *queentype.Job) api.Job {
 	job := api.Job{
 		Queue: j.Queue, Group: groupName(j.Group), Partition: j.Partition, PartitionID: j.PartitionID, Offset: j.Offset, CreatedAt: timeOrNull(j.CreatedAt),
-		State: string(j.State), Outcome: j.Outcome, Attempts: j.Attempts, Failures: j.Failures, LastError: j.LastError,
+		State: string(j.State), Outcome: j.Outcome, Attempts: j.Attempts, Failures: j.Failures, LastError: j.LastError, FailedAt: timeOrNull(j.FailedAt),
 		NextRunAt: timeOrNull(j.NextRun), LeaseExpiresAt: timeOrNull(j.LeaseEnd), DeadLetterID: j.DeadLetterID, GroupPaused: j.Paused,
 		WaitsFor: string(j.WaitsFor),
 	}

@@ -35,7 +35,7 @@ func (x *exchange) findMessage(ctx context.Context, a admin.Action) (foundMessag
 	if errors.Is(err, queentype.ErrUnresolvable) && a != admin.ReadQueue {
 		err = cmp.Or(x.s.engine.AwaitStandby(ctx), err) // an earlier attempt may have removed the dead letter
 	}
-	return foundMessage{m, queentype.DeadQuery{Queue: queue, Partition: m.Partition, TransactionID: id}, dead == nil}, err
+	return foundMessage{m, queentype.DeadQuery{Queue: queue, Filter: queentype.Filter{Partition: m.Partition}, TransactionID: id}, dead == nil}, err
 }
 
 // notFound is the error for a message that is not in the log, nor in a dead letter of the client's groups.

@@ -59,11 +59,12 @@ type overviewResponse struct {
 	api.Overview
 	FailingJobs int64 `json:"failingJobs,omitempty"`
 	HeldJobs    int64 `json:"heldJobs,omitempty"`
+	DeadLetters int64 `json:"deadLetters,omitempty"`
 
 	Storage *store.StorageUse `json:"storage,omitempty"`
 }
 
-// withReports adds the latest use of storage and count of failing jobs, if there are any.
+// withReports adds the latest use of storage and counts of failing jobs and dead letters, if there are any.
 func (s *Server) withReports(ctx context.Context, x *exchange, o api.Overview) overviewResponse {
 	ctx, cancel := context.WithTimeout(ctx, jobCountWait)
 	defer cancel()
@@ -75,6 +76,9 @@ func (s *Server) withReports(ctx context.Context, x *exchange, o api.Overview) o
 		for _, f := range usage.Failing {
 			out.FailingJobs += f.Jobs
 			out.HeldJobs += f.Held
+		}
+		for i := range usage.Queues {
+			out.DeadLetters += usage.Queues[i].DeadLetters
 		}
 	}
 	return out

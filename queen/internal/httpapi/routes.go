@@ -9,6 +9,7 @@ import (
 
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // route is one row of the route table.
@@ -120,8 +121,10 @@ var routes = []route{
 	{method: "DELETE", path: "/api/v1/consumer-groups/{group}/queues/{queue}", query: ownQuery, needs: allowedTo(admin.DeleteOffsets), handle: (*Server).deleteGroup},
 	{method: "POST", path: "/api/v1/consumer-groups/{group}/subscription", body: smallBody, needs: requirement{action: admin.SetSubscription, inHandler: "read each of its queues"}, handle: (*Server).setSubscription},
 	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/seek", body: smallBody, needs: allowedTo(admin.SeekGroup), handle: (*Server).seekGroup},
-	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/retry-held", body: optionalBody, needs: allowedTo(admin.SeekGroup), handle: (*Server).retryHeldJobs},
-	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/cancel-held", body: optionalBody, needs: allowedTo(admin.SeekGroup), handle: (*Server).cancelHeldJobs},
+	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/retry-jobs", body: optionalBody, needs: allowedTo(admin.SeekGroup), handle: changeJobs(queentype.JobAction{})},
+	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/cancel-jobs", body: optionalBody, needs: allowedTo(admin.SeekGroup), handle: changeJobs(queentype.JobAction{Cancel: true})},
+	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/retry-held", body: optionalBody, needs: allowedTo(admin.SeekGroup), handle: changeJobs(queentype.JobAction{State: queentype.JobHeld})},
+	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/cancel-held", body: optionalBody, needs: allowedTo(admin.SeekGroup), handle: changeJobs(queentype.JobAction{State: queentype.JobHeld, Cancel: true})},
 	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/pause", body: optionalBody, needs: allowedTo(admin.SeekGroup), handle: (*Server).pauseGroup},
 	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/resume", body: optionalBody, needs: allowedTo(admin.SeekGroup), handle: (*Server).resumeGroup},
 	{method: "POST", path: "/api/v1/consumer-groups/{group}/queues/{queue}/convert", body: optionalBody, needs: allowedTo(admin.SeekGroup), handle: (*Server).convertGroup},

@@ -61,7 +61,7 @@ func (svc *DeadLetterQueue) FindMessage(ctx context.Context, partitionID int64, 
 			}
 		}
 	}
-	letters, _, err := svc.DeadLetters(ctx, queentype.DeadQuery{Queue: queue, Partition: name, TransactionID: id, Limit: 1, SkipCount: true})
+	letters, _, err := svc.DeadLetters(ctx, queentype.DeadQuery{Queue: queue, Filter: queentype.Filter{Partition: name}, TransactionID: id, Limit: 1, SkipCount: true})
 	if err != nil {
 		return "", m, nil, err
 	}

@@ -114,18 +114,15 @@ func (svc *DeadLetterQueue) DeadLetterGroups(ctx context.Context, queue string) 
 
 // deadFilter resolves a query's names to ids.
 func (svc *DeadLetterQueue) deadFilter(ctx context.Context, q queentype.DeadQuery) (store.DeadFilter, error) {
-	f := store.DeadFilter{IDs: q.IDs, AfterID: q.AfterID, From: q.From, To: q.To}
+	f := store.DeadFilter{IDs: q.IDs, AfterID: q.AfterID}
 	queue, err := svc.catalog.Queue(ctx, queentype.QueueRef{Name: q.Queue})
 	if err != nil {
 		return f, err
 	}
 	f.Queue = queue.ID
-	if q.Partition != "" {
-		p, err := svc.catalog.PartitionByName(ctx, q.Queue, q.Partition)
-		if err != nil {
-			return f, err
-		}
-		f.Partition = p.ID
+	f.Filter, err = storeFilter(ctx, svc.catalog, q.Queue, q.Filter)
+	if err != nil {
+		return f, err
 	}
 	if q.Group != nil {
 		group, err := queentype.StoredHTTPGroup(*q.Group)

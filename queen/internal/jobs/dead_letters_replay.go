@@ -12,12 +12,13 @@ import (
 // replay is the state of one request.
 type replay struct {
 	*DeadLetterQueue
-	ids *idIndex // of the current page; nil unless the queue has dedupUntil=completed
+	filter queentype.Filter // with the times of the first request
+	ids    *idIndex         // of the current page; nil unless the queue has dedupUntil=completed
 
 	results       []queentype.Replayed
-	passed, tried quota        // for dead letters that cannot be replayed, and for the others
-	failed        int          // dead letters that were visited and still exist
-	rest          replayCursor // the dead letters that were not visited; zero at the end
+	passed, tried quota  // for dead letters that cannot be replayed, and for the others
+	failed        int    // dead letters that were visited and still exist
+	rest          string // the cursor of the dead letters that were not visited; empty at the end
 }
 
 // quota limits the results of one kind.
@@ -28,7 +29,7 @@ func (b quota) spent() bool { return b.letters <= 0 || b.bytes <= 0 }
 // ReplayDeadLetters returns up to Limit matching dead letters to the groups that failed them. A retry delivers nothing twice.
 // Dead letters that cannot be replayed stay and do not count, and up to Limit of them are reported too.
 func (svc *DeadLetterQueue) ReplayDeadLetters(ctx context.Context, q queentype.DeadQuery) ([]queentype.Replayed, error) {
-	r, err := svc.runReplay(ctx, q, replayCursor{}, time.Time{})
+	r, err := svc.runReplay(ctx, q, "", time.Time{})
 	if err != nil {
 		return nil, err
 	}
@@ -37,12 +38,12 @@ func (svc *DeadLetterQueue) ReplayDeadLetters(ctx context.Context, q queentype.D
 
 // runReplay visits the dead letters of a cursor until the limit is reached. Unless stopAt is zero,
 // it also stops at the first batch that it finishes after that time.
-func (svc *DeadLetterQueue) runReplay(ctx context.Context, q queentype.DeadQuery, at replayCursor, stopAt time.Time) (*replay, error) {
+func (svc *DeadLetterQueue) runReplay(ctx context.Context, q queentype.DeadQuery, cursor string, stopAt time.Time) (*replay, error) {
 	queue, err := svc.freshQueue(ctx, q.Queue)
 	if err != nil {
 		return nil, err
 	}
-	s, err := svc.scanFrom(ctx, q, at)
+	s, err := svc.scanFrom(ctx, q, cursor)
 	if err != nil {
 		return nil, err
 	}
@@ -53,10 +54,10 @@ func (svc *DeadLetterQueue) runReplay(ctx context.Context, q queentype.DeadQuery
 	defer memory.Close()
 	s.bytesMax = memory.Limit
 	limit := quota{pageSize(&q), memory.Limit}
-	r := &replay{DeadLetterQueue: svc, results: []queentype.Replayed{}, passed: limit, tried: limit}
+	r := &replay{DeadLetterQueue: svc, filter: s.query.Filter, results: []queentype.Replayed{}, passed: limit, tried: limit}
 	late := func() bool { return ctx.Err() != nil || !stopAt.IsZero() && time.Now().After(stopAt) }
 	skip := q.Skip
-	for size := limit.letters; !s.done && r.rest == (replayCursor{}); size = queentype.DeadLettersMax {
+	for size := limit.letters; !s.done && r.rest == ""; size = queentype.DeadLettersMax {
 		letters, err := s.next(ctx, size)
 		if err != nil {
 			return nil, err
@@ -64,7 +65,7 @@ func (svc *DeadLetterQueue) runReplay(ctx context.Context, q queentype.DeadQuery
 		skipped := min(max(skip, 0), len(letters))
 		letters, skip = letters[skipped:], skip-skipped
 		if o := queue.Describe().Options; o.DedupUntilCompleted && o.DedupWindowSeconds > 0 {
-			r.ids = &idIndex{svc.db, letters, map[int64]idCheck{}}
+			r.ids = &idIndex{svc.db, letters, map[string]*idSearch{}}
 		}
 		for len(letters) > 0 {
 			most := len(letters)
@@ -81,7 +82,7 @@ func (svc *DeadLetterQueue) runReplay(ctx context.Context, q queentype.DeadQuery
 			if id == s.filter.LastID || s.done && len(letters) == 0 {
 				s.done = true
 			} else if r.tried.spent() || late() {
-				r.rest = replayCursor{id, s.filter.LastID}
+				r.rest = s.cursorAfter(id)
 				break
 			}
 		}

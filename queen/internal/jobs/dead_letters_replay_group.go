@@ -18,13 +18,12 @@ import (
 // batchLettersMax limits the dead letters that share a commit. The group's acks wait for that commit.
 const batchLettersMax = 256
 
-// refusals has the error for each status of the SQL function dead_letters_replay. That of "replayed" is nil.
+// refusals has the error for each status of the SQL function dead_letters_replay but "held". That of "replayed" is nil.
 var refusals = map[string]error{
 	"gone":       fmt.Errorf("%w: the dead letter was purged or replayed meanwhile", queentype.ErrUnresolvable),
 	"unknown":    fmt.Errorf("%w: the dead letter's group was deleted; start its workers and replay again, or purge the dead letter", queentype.ErrPolicy),
 	"kafka":      fmt.Errorf("%w: Kafka consumers now read for the dead letter's group, and cannot get one message back; push it again, and purge the dead letter", queentype.ErrGroupType),
 	"unfinished": fmt.Errorf("%w: the group has yet to finish this message, as after a seek; purge the dead letter, or replay it afterwards", queentype.ErrPolicy),
-	"held":       fmt.Errorf("%w; replay the dead letter once that has finished, or purge it", errHeld),
 }
 
 var (
@@ -32,19 +31,33 @@ var (
 	errOlderBroker = fmt.Errorf("%w: a broker of an older release cannot deliver a replay to an ordered group; upgrade all brokers first", queentype.ErrPolicy)
 )
 
-// replayCall has the arguments of dead_letters_replay. Hash, Copies and Searched are those of an idCheck.
+// replayCall has the arguments of dead_letters_replay.
 type replayCall struct {
 	Call          uuid.UUID
 	Letters, Keys []int64
-	Hash          [16]byte
-	Copies        []int64
-	Searched      int64
+	Hashes        [][16]byte
+	Searched      []int64
+	Copies        []letterCopy
+}
+
+// replayResult is an element of the result of dead_letters_replay.
+type replayResult struct {
+	Status    string `json:"status"`
+	Partition string `json:"partition"`
+	Offset    int64  `json:"offset"`
+}
+
+func (r *replayResult) err() error {
+	if r.Status == "held" {
+		return heldError(r.Partition, r.Offset)
+	}
+	return refusals[r.Status]
 }
 
 // batch replays the first dead letters, with one commit for each group. It returns an error or nil for each that it has tried.
 func (r *replay) batch(ctx context.Context, letters []queentype.DeadLetter) []error {
 	n, size := 1, letterSize(&letters[0])
-	for ; r.ids == nil && n < min(len(letters), batchLettersMax, r.tried.letters); n++ { // with ids, each replay is checked against the one before
+	for ; n < min(len(letters), batchLettersMax, r.tried.letters); n++ {
 		size += letterSize(&letters[n])
 		if size > r.tried.bytes {
 			break
@@ -63,39 +76,39 @@ func (r *replay) batch(ctx context.Context, letters []queentype.DeadLetter) []er
 		}
 	}
 	for group, index := range byGroup {
-		statuses, err := r.toGroup(ctx, cmp.Or(group, queentype.DefaultGroup), letters, index)
+		results, err := r.toGroup(ctx, cmp.Or(group, queentype.DefaultGroup), letters, index)
 		for at, i := range index {
 			errs[i] = err
 			if err == nil {
-				errs[i] = refusals[statuses[at]]
+				errs[i] = results[at].err()
 			}
 		}
 	}
 	return errs
 }
 
-// toGroup returns the dead letters at index to their group, and returns their statuses.
-func (r *replay) toGroup(ctx context.Context, group string, letters []queentype.DeadLetter, index []int) (statuses []string, err error) {
-	check, err := r.ids.check(ctx, &letters[index[0]])
-	if err != nil {
-		return nil, err
-	}
-	call := replayCall{Call: uuid.Must(uuid.NewV7()), Hash: check.Hash, Copies: check.Copies, Searched: check.Searched}
+// toGroup returns the dead letters at index to their group, and returns a result for each.
+func (r *replay) toGroup(ctx context.Context, group string, letters []queentype.DeadLetter, index []int) (_ []replayResult, err error) {
+	call := replayCall{Call: uuid.Must(uuid.NewV7())}
 	partitions := map[int64]*catalog.Partition{}
 	for _, i := range index {
 		l := &letters[i]
 		call.Letters, call.Keys = append(call.Letters, l.ID), append(call.Keys, share.KeyHash(l.Message.Key))
+		if err := r.ids.addTo(ctx, &call, l); err != nil {
+			return nil, err
+		}
 		partitions[l.Message.PartitionID], err = r.catalog.PartitionByName(ctx, l.Queue, l.Message.Partition)
 		if err != nil {
 			return nil, err
 		}
 	}
+	var results [][]replayResult
 	err = r.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		statuses, err = store.Query[string](ctx, r.db, store.DeadLettersReplaySQL, store.Args{
+		results, err = store.Query[[]replayResult](ctx, r.db, store.DeadLettersReplaySQL, store.Args{
 			{"call", call.Call},
 			{"letters", call.Letters},
 			{"keys", call.Keys},
-			{"hash", call.Hash},
+			{"hashes", call.Hashes},
 			{"copies", call.Copies},
 			{"searched", call.Searched},
 		})
@@ -108,5 +121,8 @@ func (r *replay) toGroup(ctx context.Context, group string, letters []queentype.
 		r.shares.Invalidate(store.ShareKey{Partition: id, Group: group})
 		r.onReplay(group, p)
 	}
-	return statuses, dbcall.Wrap("replay", err)
+	if err != nil {
+		return nil, dbcall.Wrap("replay", err)
+	}
+	return results[0], nil
 }

@@ -13,84 +13,86 @@ import (
 
 // With dedupUntil=completed, a group has at most one unfinished job per id. A replay must keep to that.
 
-var errHeld = fmt.Errorf("%w: the queue has dedupUntil=completed, and the group has another unfinished job with this id", queentype.ErrPolicy)
+// heldError names the other job with a dead letter's id.
+func heldError(partition string, offset int64) error {
+	return fmt.Errorf("%w: the queue has dedupUntil=completed, and the group has another unfinished job with this id, "+
+		"at offset %d of partition %.80q; replay the dead letter once that has finished, or purge it", queentype.ErrPolicy, offset, partition)
+}
 
-type (
-	copiesQuery struct {
-		Partition int64
-		Group     string
-		Hashes    [][16]byte
-	}
-	copyRow struct {
-		Index  int32
-		Offset int64
-	}
-	// idCheck has the arguments of the SQL function replay_conflict. Hash is that of the message id, or zero for no check.
-	idCheck struct {
-		Letter   int64
-		Hash     [16]byte
-		Copies   []int64
-		Searched int64
-	}
-	conflictRow struct {
-		PartitionName string
-		RecordOffset  int64
-	}
-)
+// idInPartition is the hash of a message id in a partition.
+type idInPartition struct {
+	Partition int64
+	Hash      [16]byte
+}
 
-// idIndex has the other messages with the ids of a page's dead letters. One search serves all of a group in a partition.
+func idOf(l *queentype.DeadLetter) idInPartition {
+	return idInPartition{l.Message.PartitionID, dedup.Of(l.Message.TransactionID)}
+}
+
+// idSearch has the messages with the ids of a group's dead letters. It takes no lock, so SQL searches the later messages under one.
+type idSearch struct {
+	copies   map[idInPartition][]int64 // offsets
+	searched map[int64]int64           // by partition, the offset at which the search has ended
+}
+
+// idIndex searches for the ids of a page's dead letters, once for each group.
 type idIndex struct {
 	db      *store.DB
 	letters []queentype.DeadLetter
-	found   map[int64]idCheck // by the letter's id
+	byGroup map[string]*idSearch
 }
 
-// check returns the arguments for a dead letter's replay, or errHeld. A nil index accepts every letter.
-func (x *idIndex) check(ctx context.Context, l *queentype.DeadLetter) (idCheck, error) {
+// letterCopy is an element of the parameter p_copies of the SQL function replay_conflicts.
+type letterCopy struct {
+	Letter int64 `json:"letter"`
+	Offset int64 `json:"offset"`
+}
+
+// addTo adds the arguments that check a dead letter's id. A nil index checks none.
+func (x *idIndex) addTo(ctx context.Context, call *replayCall, l *queentype.DeadLetter) error {
 	if x == nil {
-		return idCheck{Letter: l.ID}, nil
+		return nil
 	}
-	if _, ok := x.found[l.ID]; !ok {
-		if err := x.search(ctx, l); err != nil {
-			return idCheck{}, dbcall.Wrap("replay", err)
+	if x.byGroup[l.Group] == nil {
+		if err := x.search(ctx, l.Group); err != nil {
+			return dbcall.Wrap("replay", err)
 		}
 	}
-	c := x.found[l.ID]
-	conflicts, err := store.Query[conflictRow](ctx, x.db, store.ReplayConflictSQL, store.Args{
-		{"letter", c.Letter}, {"hash", c.Hash}, {"copies", c.Copies}, {"searched", c.Searched},
-	})
-	if len(conflicts) > 0 {
-		return idCheck{}, fmt.Errorf("%w, at offset %d of partition %.80q; replay the dead letter once that has finished, or purge it",
-			errHeld, conflicts[0].RecordOffset, conflicts[0].PartitionName)
+	found, id := x.byGroup[l.Group], idOf(l)
+	call.Hashes, call.Searched = append(call.Hashes, id.Hash), append(call.Searched, found.searched[id.Partition])
+	for _, offset := range found.copies[id] {
+		if offset != l.Message.Offset {
+			call.Copies = append(call.Copies, letterCopy{l.ID, offset})
+		}
 	}
-	return x.found[l.ID], dbcall.Wrap("replay", err)
+	return nil
 }
 
-// search finds the copies for the dead letters that have the partition and group of l.
-func (x *idIndex) search(ctx context.Context, l *queentype.DeadLetter) error {
-	query := copiesQuery{Partition: l.Message.PartitionID, Group: cmp.Or(l.Group, queentype.DefaultGroup)}
-	var letters []idCheck
+func (x *idIndex) search(ctx context.Context, group string) error {
+	found := &idSearch{map[idInPartition][]int64{}, map[int64]int64{}}
+	var partitions []int64
+	var hashes [][16]byte
 	for i := range x.letters {
-		if other := &x.letters[i]; other.Message.PartitionID == query.Partition && other.Group == l.Group {
-			letters = append(letters, idCheck{Letter: other.ID, Hash: dedup.Of(other.Message.TransactionID)})
-			query.Hashes = append(query.Hashes, letters[len(letters)-1].Hash)
+		id := idOf(&x.letters[i])
+		if _, seen := found.copies[id]; !seen && x.letters[i].Group == group {
+			found.copies[id] = nil
+			partitions, hashes = append(partitions, id.Partition), append(hashes, id.Hash)
 		}
 	}
-	rows, err := store.Query[copyRow](ctx, x.db, store.ReplayCopiesSQL, store.Args{{"partition", query.Partition}, {"group", query.Group}, {"hashes", query.Hashes}})
+	rows, err := store.Query[struct {
+		Partition, Offset int64
+		Hash              [16]byte
+	}](ctx, x.db, store.ReplayCopiesSQL, store.Args{{"partitions", partitions}, {"hashes", hashes}, {"group", cmp.Or(group, queentype.DefaultGroup)}})
 	if err != nil {
 		return err
 	}
-	var searched int64
 	for _, row := range rows {
-		if row.Index < 0 {
-			searched = row.Offset
+		if id := (idInPartition{row.Partition, row.Hash}); row.Hash != [16]byte{} {
+			found.copies[id] = append(found.copies[id], row.Offset)
 		} else {
-			letters[row.Index].Copies = append(letters[row.Index].Copies, row.Offset)
+			found.searched[row.Partition] = row.Offset
 		}
 	}
-	for _, letter := range letters {
-		letter.Searched = searched
-		x.found[letter.Letter] = letter
-	}
+	x.byGroup[group] = found
 	return nil
 }

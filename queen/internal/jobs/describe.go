@@ -39,6 +39,7 @@ func (s *scope) job(p place, row *store.JobRow, m *queentype.StoredMessage) quee
 		Queue: s.queue.Name(), Group: s.groupName(), Kind: s.Kind, Paused: s.Paused, Kafka: s.Kafka,
 		ID: m.TransactionID, Key: shownKey(m.Key), Partition: p.name, PartitionID: p.id, Offset: row.Offset, CreatedAt: m.CreatedAt,
 		State: queentype.JobState(row.State), Attempts: row.Deliveries, Failures: row.Failures, LastError: row.LastError, DeadLetterID: row.Letter,
+		FailedAt: dbcall.TimeOrZero(row.FailedAt),
 	}
 	if j.State == queentype.JobHeld && j.LastError == "" {
 		j.LastError = fmt.Sprintf("not completed after %d deliveries", j.Attempts)

@@ -6,6 +6,12 @@
 // only turns an id into an offset (find.go). SQL then decides the job's state, and checks it again under the group's lock
 // before any change.
 //
+// # Bulk actions
+//
+// A retry, cancellation, replay or purge of all that matches a filter (filter.go) runs in steps of one commit. Its cursor
+// fixes what it covers. For jobs, that names a selection that SQL has stored (bulk.go). Dead letters have ascending ids, so
+// their cursor is a range of those (dead_letters_bulk.go).
+//
 // # Dead letters
 //
 // [DeadLetterQueue] lists, replays and purges dead letters. A replay returns a message to the group that failed it, and

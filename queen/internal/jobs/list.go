@@ -32,13 +32,17 @@ type listing struct {
 }
 
 // listState reads up to limit jobs.
-func (s *scope) listState(ctx context.Context, state queentype.JobState, from [2]int64, limit int) (l listing, err error) {
-	if state == queentype.JobWaiting {
+func (s *scope) listState(ctx context.Context, q *queentype.JobQuery, from [2]int64, limit int) (l listing, _ error) {
+	if q.State == queentype.JobWaiting {
 		return s.listWaiting(ctx, from, limit)
 	}
+	filter, err := storeFilter(ctx, s.cfg.Catalog, q.Queue, q.Filter)
+	if err != nil {
+		return l, err
+	}
 	l.cursorAt = func(partition, offset int64) string { return fmt.Sprintf(cursorFormat, partition, offset) }
-	l.rows, l.total, err = s.cfg.DB.StartedJobs(ctx, s.GroupQueue, string(state), from, limit, totalMax+1)
-	return l, err
+	l.rows, l.total, err = s.cfg.DB.StartedJobs(ctx, s.GroupQueue, string(q.State), filter, from, limit, totalMax+1)
+	return l, dbcall.Wrap("list jobs", err)
 }
 
 // Jobs lists a group's waiting, running, retrying or held jobs. The cost does not depend on the backlog.
@@ -58,9 +62,9 @@ func (svc *Control) Jobs(ctx context.Context, q queentype.JobQuery) (page queent
 	}
 	defer memory.Close()
 	limit := min(cmp.Or(max(q.Limit, 0), pageDefault), queentype.JobPageMax)
-	l, err := s.listState(ctx, q.State, from, limit+1)
+	l, err := s.listState(ctx, &q, from, limit+1)
 	if err != nil {
-		return page, dbcall.Wrap("list jobs", err)
+		return page, err
 	}
 	page = queentype.JobPage{Paused: s.Paused, Kafka: s.Kafka, Total: min(l.total, totalMax), TotalCapped: l.total > totalMax || l.incomplete, Next: l.next}
 	page.Jobs = []queentype.Job{}
@@ -91,7 +95,12 @@ func (svc *Control) Jobs(ctx context.Context, q queentype.JobQuery) (page queent
 func checkListable(q *queentype.JobQuery) error {
 	var instead string
 	switch q.State {
-	case queentype.JobWaiting, queentype.JobRunning, queentype.JobRetrying, queentype.JobHeld:
+	case queentype.JobWaiting:
+		if q.Filter != (queentype.Filter{}) {
+			return fmt.Errorf("%w: waiting jobs cannot be filtered; leave out the error, the times and the partition", queentype.ErrInvalidRequest)
+		}
+		return nil
+	case queentype.JobRunning, queentype.JobRetrying, queentype.JobHeld:
 		return nil
 	case queentype.JobDead:
 		instead = "; for dead letters, run: " + queentype.Command("dlq list", []string{q.Queue}, nil)
@@ -107,7 +116,7 @@ func parseCursor(text string) (from [2]int64, _ error) {
 	}
 	_, err := fmt.Sscanf(text, cursorFormat, &from[0], &from[1])
 	if err != nil || fmt.Sprintf(cursorFormat, from[0], from[1]) != text || from[0] <= 0 || from[1] < 0 {
-		return from, fmt.Errorf("%w: the cursor %.40q is not valid; use next of the previous response", queentype.ErrInvalidRequest, text)
+		return from, invalidCursor(text)
 	}
 	return from, nil
 }
@@ -144,5 +153,5 @@ func (s *scope) listWaiting(ctx context.Context, from [2]int64, limit int) (l li
 			Offset: r.Offset, State: "waiting", Deliveries: r.Deliveries, Failures: r.Failures, LastError: r.LastError, Until: r.Until,
 		}})
 	}
-	return l, err
+	return l, dbcall.Wrap("list jobs", err)
 }

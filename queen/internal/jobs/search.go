@@ -174,7 +174,8 @@ func (q *search) searchUnindexed(ctx context.Context) error {
 		return err
 	}
 	letters, _, err := q.cfg.DeadLetters.DeadLetters(ctx, queentype.DeadQuery{
-		Queue: q.ref.Queue, Partition: q.ref.Partition, Group: new(q.groupName()), TransactionID: q.ref.ID, Limit: copiesMax, SkipCount: true,
+		Queue: q.ref.Queue, Filter: queentype.Filter{Partition: q.ref.Partition}, Group: new(q.groupName()),
+		TransactionID: q.ref.ID, Limit: copiesMax, SkipCount: true,
 	})
 	if err != nil {
 		return err
@@ -198,7 +199,7 @@ func (q *search) searchStarted(ctx context.Context, only int64) error {
 		if q.late() {
 			return q.incomplete()
 		}
-		rows, _, err := q.cfg.DB.StartedJobs(ctx, q.GroupQueue, "begun", from, queentype.JobPageMax, queentype.JobPageMax)
+		rows, _, err := q.cfg.DB.StartedJobs(ctx, q.GroupQueue, "begun", store.Filter{}, from, queentype.JobPageMax, queentype.JobPageMax)
 		if len(rows) == 0 {
 			return dbcall.Wrap("find a job", err)
 		}

@@ -83,12 +83,15 @@ func (svc *Control) open(ctx context.Context, group, queue string) (*scope, erro
 // groupName returns the group's name in the engine's API.
 func (s *scope) groupName() string { return queentype.DisplayGroup(s.Group) }
 
-func (s *scope) unknownGroup() error {
-	if s.Group == queentype.DefaultGroup {
-		return fmt.Errorf("%w: the default group does not read queue %q; name one of its groups", queentype.ErrUnknownGroup, s.queue.Name())
+func (s *scope) unknownGroup() error { return unknownGroupError(s.Group, s.queue.Name()) }
+
+// unknownGroupError takes the group's stored name.
+func unknownGroupError(group, queue string) error {
+	if group == queentype.DefaultGroup {
+		return fmt.Errorf("%w: the default group does not read queue %q; name one of its groups", queentype.ErrUnknownGroup, queue)
 	}
 	return fmt.Errorf("%w: %q does not read queue %q; a group exists from its first pop or seek",
-		queentype.ErrUnknownGroup, s.groupName(), s.queue.Name())
+		queentype.ErrUnknownGroup, queentype.DisplayGroup(group), queue)
 }
 
 // requireBrokerDelivery refuses a Kafka consumer group, whose members would not notice a change.

@@ -3,11 +3,12 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"net/url"
 	"strconv"
 
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/queen/api"
 	"queenmq/queen/client"
+	"queenmq/queen/queentype"
 )
 
 type dlqCommands struct {
@@ -18,41 +19,27 @@ type dlqCommands struct {
 
 // deadLetterFilter holds the arguments that select dead letters.
 type deadLetterFilter struct {
-	Queue     string `arg:"" help:"Queue that the dead letters belong to."`
-	Partition string `short:"p" placeholder:"NAME" help:"Select only this partition."`
-	Group     string `short:"g" placeholder:"NAME" help:"Select only this consumer group. Use __QUEUE_MODE__ for the default group."`
-}
-
-func (c *deadLetterFilter) query() url.Values {
-	q := url.Values{"queue": {c.Queue}}
-	if c.Partition != "" {
-		q.Set("partition", c.Partition)
-	}
-	if c.Group != "" {
-		q.Set("consumerGroup", c.Group)
-	}
-	return q
+	Queue string `arg:"" help:"Queue that the dead letters belong to."`
+	filterFlags
 }
 
 type dlqListCommand struct {
 	clientFlags
 	deadLetterFilter
-	From  string `placeholder:"TIME" help:"List only messages dead-lettered at or after this time, such as 2026-01-02T03:04:05Z, 2026-01-02 or -1h."`
-	To    string `placeholder:"TIME" help:"List only messages dead-lettered before this time."`
-	Limit int    `short:"n" default:"100" placeholder:"N" help:"Maximum number of dead letters (default: ${default})."`
-	Skip  int    `default:"0" placeholder:"N" help:"Number of dead letters to skip (default: ${default})."`
+	Limit int `short:"n" default:"100" placeholder:"N" help:"Maximum number of dead letters (default: ${default})."`
+	Skip  int `default:"0" placeholder:"N" help:"Number of dead letters to skip (default: ${default})."`
 }
 
 // Run lists dead letters.
 func (c *dlqListCommand) Run(env *command.Env) error {
-	q := c.query()
+	filter, err := c.filter(queentype.ToList)
+	if err != nil {
+		return err
+	}
+	q := client.FilterQuery(filter)
+	q.Set("queue", c.Queue)
 	q.Set("limit", strconv.Itoa(c.Limit))
 	q.Set("offset", strconv.Itoa(c.Skip))
-	for name, v := range map[string]string{"from": c.From, "to": c.To} {
-		if v != "" {
-			q.Set(name, v)
-		}
-	}
 	return c.report(env, func(broker *client.Client) (*table, error) {
 		got, err := broker.DeadLetters(env.Ctx, q)
 		t := &table{header: []string{"ID", "PARTITION", "GROUP", "FAILURES", "GIVEN UP", "REASON", "TRANSACTION ID", "KEY", "DATA"}}
@@ -67,21 +54,30 @@ func (c *dlqListCommand) Run(env *command.Env) error {
 type dlqPurgeCommand struct {
 	clientFlags
 	deadLetterFilter
-	Letter string `name:"letter" placeholder:"ID" help:"Delete only the dead letter with this ID."`
-	Yes    bool   `help:"Confirm the deletion. Required."`
+	Letter *int64 `name:"letter" placeholder:"ID" help:"Delete only the dead letter with this ID."`
+	dryRunFlag
+	Yes bool `help:"Confirm the deletion. Required, except for a dry run."`
 }
 
 // Run deletes dead letters.
 func (c *dlqPurgeCommand) Run(env *command.Env) error {
-	if !c.Yes {
-		return command.Exit(command.ExitUsage, errors.New("this permanently deletes dead letters; confirm with --yes"))
+	filter, err := c.filter(queentype.ToChange)
+	if err != nil {
+		return err
 	}
-	q := c.query()
-	if c.Letter != "" {
-		q.Set("id", c.Letter)
+	if !c.Yes && !c.DryRun {
+		return command.Exit(command.ExitUsage, errors.New("this permanently deletes dead letters; count them with --dry-run, and confirm with --yes"))
 	}
-	return c.report(env, func(broker *client.Client) (*table, error) {
-		got, err := broker.DeleteDeadLetters(env.Ctx, q)
-		return oneCell("FORGOTTEN", itoa(got.Deleted)), err
+	var got api.DeadLettersDeleted
+	err = c.runBulk(env, "purged", func(broker *client.Client, progress client.Progress) (_ int, _ api.BulkPosition, err error) {
+		got, err = broker.PurgeDeadLetters(env.Ctx, api.DeadLetterPurge{Queue: c.Queue, Filter: filter, ID: c.Letter, DryRun: c.DryRun}, progress)
+		return got.Deleted, got.BulkPosition, err
 	})
+	switch {
+	case err != nil:
+		return err
+	case c.DryRun:
+		return c.showDryRun(env, got.BulkPosition)
+	}
+	return c.showTotal(env, got, oneCell("PURGED", itoa(got.Deleted)))
 }

@@ -1,19 +1,19 @@
 package cli
 
 import (
-	"encoding/json"
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
 
 	"queenmq/cmd/queen/internal/command"
-	"queenmq/cmd/queen/internal/terminal"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
+	"queenmq/queen/queentype"
 )
 
-// replayPageMax is the highest limit of a replay request. --all lists as many failures.
-const replayPageMax = 1000
+// replayDefault is the broker's limit for a replay request without one.
+const replayDefault = 100
 
 type dlqReplayCommand struct {
 	clientFlags
@@ -21,13 +21,18 @@ type dlqReplayCommand struct {
 	ID    []string `arg:"" optional:"" sep:"none" name:"id" help:"Dead letter IDs, as printed by queen dlq list (default: the oldest dead letters)."`
 	Limit *int     `short:"n" xor:"limit" placeholder:"N" help:"Maximum number of dead letters (default: 100)."`
 	All   bool     `xor:"limit" help:"Replay every selected dead letter that exists now, once. List only those that fail."`
+	dryRunFlag
 
 	ToGroup bool `hidden:"" help:"Has no effect: every replay goes only to the group that failed the message."`
 }
 
 // Run replays dead letters, and says how many remain.
 func (c *dlqReplayCommand) Run(env *command.Env) error {
-	request := api.ReplayRequest{Queue: c.Queue, Partition: c.Partition, Group: c.Group, Limit: c.Limit}
+	filter, err := c.filter(queentype.ToChange)
+	if err != nil {
+		return err
+	}
+	request := api.ReplayRequest{Queue: c.Queue, Filter: filter, Limit: c.Limit, DryRun: c.DryRun}
 	for _, text := range c.ID {
 		id, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
@@ -35,10 +40,14 @@ func (c *dlqReplayCommand) Run(env *command.Env) error {
 		}
 		request.IDs = append(request.IDs, id)
 	}
-	if c.All {
+	if c.All || c.DryRun {
 		return c.replayAll(env, request)
 	}
-	got, response, err := c.send(env, request)
+	var got api.Replay
+	response, err := c.call(env, func(broker *client.Client) (err error) {
+		got, err = broker.ReplayDeadLetters(env.Ctx, request)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -56,59 +65,28 @@ func (c *dlqReplayCommand) Run(env *command.Env) error {
 	return c.outcome(got.Replayed, failed)
 }
 
-func (c *dlqReplayCommand) send(env *command.Env, request api.ReplayRequest) (got api.Replay, response []byte, err error) {
-	response, err = c.call(env, func(broker *client.Client) (err error) {
-		replay := func() (api.Replay, error) { return broker.ReplayDeadLetters(env.Ctx, request) }
-		if c.All {
-			got, err = withinQuota(env.Ctx, replay)
-		} else {
-			got, err = replay()
-		}
-		return err
-	})
-	return got, response, err
-}
-
-// replayAll follows the broker's cursor, which ends at the newest dead letter of the first request.
+// replayAll replays or counts the dead letters that match now.
 func (c *dlqReplayCommand) replayAll(env *command.Env, request api.ReplayRequest) error {
-	request.Limit = new(replayPageMax)
-	sum, failed := api.Replay{Results: []api.ReplayResult{}}, 0
-	var bar *progressBar
-	if terminal.Is(env.Stderr) {
-		bar = &progressBar{w: env.Stderr, unit: "replayed"}
-	}
-	for more := true; more; more = request.Cursor != "" {
-		page, _, err := c.send(env, request)
-		bar.clear()
-		if err != nil && request.Cursor != "" {
-			return fmt.Errorf("stopped after %d replayed: %w", sum.Replayed, err)
-		} else if err != nil {
-			return err
-		}
-		failed += len(page.Results) - page.Replayed
-		for _, r := range page.Results {
-			if !r.Success && len(sum.Results) < replayPageMax {
-				sum.Results = append(sum.Results, r)
-			}
-		}
-		sum.Replayed, sum.Remaining, request.Cursor = sum.Replayed+page.Replayed, page.Remaining, page.Next
-		if page.Next != "" && bar != nil {
-			bar.total = sum.Replayed + orZero(page.Remaining)
-			bar.update(sum.Replayed)
-		} else if page.Next != "" {
-			notice(env, "%s", replayTable(sum).footer)
-		}
-	}
-	sum.Success = failed == 0
-	text, err := json.Marshal(sum)
+	var sum api.Replay
+	var failed int
+	err := c.runBulk(env, "replayed", func(broker *client.Client, progress client.Progress) (_ int, _ api.BulkPosition, err error) {
+		sum, failed, err = broker.ReplayAllDeadLetters(env.Ctx, request, progress)
+		return sum.Replayed, sum.BulkPosition, err
+	})
 	if err != nil {
 		return err
 	}
-	if err := c.show(env, text, replayTable(sum)); err != nil {
+	if c.DryRun {
+		if limit := cmp.Or(orZero(c.Limit), replayDefault); !c.All && orZero(sum.Matched) > limit {
+			notice(env, "without --all, a replay takes only the oldest %d", limit)
+		}
+		return c.showDryRun(env, sum.BulkPosition)
+	}
+	if err := c.showTotal(env, sum, replayTable(sum)); err != nil {
 		return err
 	}
 	if sum.Remaining == nil {
-		return errors.New("the broker did not say how many dead letters remain; check with queen dlq list, and upgrade the broker if it is older than this client")
+		return errors.New("the broker did not say how many dead letters remain; check with queen dlq list")
 	}
 	return c.outcome(sum.Replayed, failed)
 }

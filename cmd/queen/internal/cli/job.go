@@ -11,13 +11,14 @@ import (
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
+	"queenmq/queen/queentype"
 )
 
 type jobCommands struct {
 	Get    jobGetCommand    `cmd:"" help:"Show a job's state, attempts, last error, next run and result. Exits 3 if it is not found."`
 	List   jobListCommand   `cmd:"" help:"List the jobs that are retrying, running, held or waiting."`
-	Retry  jobRetryCommand  `cmd:"" help:"Run a job now that is held or waits for a retry, or replay its dead letter. Exits 1 in any other state."`
-	Cancel jobCancelCommand `cmd:"" help:"Make a group skip a job, and cancel its handler if it is running. Exits 1 if it has finished or is dead."`
+	Retry  jobRetryCommand  `cmd:"" help:"Run a job now that is held or waits for a retry, or replay its dead letter. Exits 1 in any other state. With --all, retry every matching job."`
+	Cancel jobCancelCommand `cmd:"" help:"Make a group skip a job, and cancel its handler if it is running. Exits 1 if it has finished or is dead. With --all, cancel every matching job."`
 }
 
 // jobGroup is the group whose jobs a command concerns.
@@ -132,6 +133,9 @@ func jobDetails(j *api.Job) *table {
 	if j.LastError != "" {
 		t.add("Last error", j.LastError)
 	}
+	if j.FailedAt != nil {
+		t.add("Last failed", j.FailedAt.String())
+	}
 	if j.Result != nil {
 		t.add("Result", string(j.Result))
 	}
@@ -161,7 +165,7 @@ func nextRun(j *api.Job) string {
 type jobListCommand struct {
 	clientFlags
 	Queue string `arg:"" help:"Queue of the jobs."`
-	jobGroup
+	filterFlags
 	State  string `default:"retrying" placeholder:"STATE" help:"retrying, running, held or waiting (default: ${default})."`
 	Limit  int    `short:"n" default:"100" placeholder:"N" help:"Maximum number of jobs, up to 1000 (default: ${default})."`
 	Cursor string `placeholder:"TEXT" help:"Continue after an earlier page, with the value that it printed."`
@@ -169,7 +173,11 @@ type jobListCommand struct {
 
 // Run lists a page of jobs.
 func (c *jobListCommand) Run(env *command.Env) error {
-	q := c.query()
+	filter, err := c.filter(queentype.ToList)
+	if err != nil {
+		return err
+	}
+	q := client.FilterQuery(filter)
 	q.Set("state", c.State)
 	q.Set("limit", itoa(c.Limit))
 	if c.Cursor != "" {
@@ -191,7 +199,9 @@ func (c *jobListCommand) Run(env *command.Env) error {
 		case got.Next != "":
 			t.footer = fmt.Sprintf("%d of %d; next page: --cursor %s", len(got.Jobs), got.Total, got.Next)
 		case got.GroupPaused:
-			t.footer = pausedFooter(c.Group, c.Queue)
+			t.footer = pausedFooter(orZero(c.Group), c.Queue)
+		case len(got.Jobs) == 0 && cmp.Or(c.Partition, c.Error, c.From, c.To) != nil:
+			t.footer = "no " + c.State + " job matches the filter"
 		case len(got.Jobs) == 0 && c.State == "retrying":
 			t.footer = "no job is retrying; for others, use --state waiting, running or held"
 		}

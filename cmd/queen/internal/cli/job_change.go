@@ -3,34 +3,51 @@ package cli
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"net/url"
+	"strings"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
+	"queenmq/queen/queentype"
 )
 
-// jobSelection names one job, or all held jobs of a group.
+// jobSelection names one job, or all jobs of a group that match a filter.
 type jobSelection struct {
 	clientFlags
-	Queue string  `arg:"" help:"Queue of the job."`
-	ID    *string `arg:"" optional:"" name:"id" help:"Transaction ID of the job."`
-	jobPlace
-	AllHeld bool `help:"Instead of one job, take each held job of the group once."`
+	Queue  string  `arg:"" help:"Queue of the job."`
+	ID     *string `arg:"" optional:"" name:"id" help:"Transaction ID of the job. If several partitions have it, add --partition."`
+	Offset *int64  `placeholder:"N" help:"Offset of the job. Needed if the ID is unfinished more than once in its partition. Requires --partition."`
+	All    bool    `help:"Instead of one job, take each job that matches the flags now."`
+	State  *string `placeholder:"STATE" help:"With --all: retrying or held (default: retrying)."`
+	filterFlags
+	dryRunFlag
+	AllHeld bool `help:"The same as --all --state held."`
 }
 
-// Validate checks that the arguments name either one job or all held jobs.
+func (c *jobSelection) bulk() bool { return c.All || c.AllHeld }
+
+// place returns the flags that tell the jobs with one ID apart.
+func (c *jobSelection) place() *jobPlace {
+	return &jobPlace{jobGroup{orZero(c.Group)}, orZero(c.Partition), c.Offset}
+}
+
+// Validate checks that the arguments name either one job or all that match.
 func (c *jobSelection) Validate() error {
 	switch {
-	case !c.AllHeld && c.ID == nil:
-		return errors.New("name the job's ID, or use --all-held")
-	case !c.AllHeld:
-		return cmp.Or(c.validateWith(*c.ID), c.clientFlags.Validate())
-	case c.ID != nil || c.Partition != "" || c.Offset != nil:
-		return errors.New("--all-held applies to the whole group; remove the ID, --partition and --offset")
+	case !c.bulk() && c.ID == nil:
+		return errors.New("name the job's ID, or use --all")
+	case !c.bulk() && (c.DryRun || cmp.Or(c.State, c.Error, c.From, c.To) != nil):
+		return errors.New("--state, --error, --from, --to and --dry-run need --all instead of an ID")
+	case !c.bulk():
+		return cmp.Or(c.place().validateWith(*c.ID), c.clientFlags.Validate())
+	case c.ID != nil || c.Offset != nil:
+		return errors.New("--all takes every job that matches; remove the ID and --offset, or --all")
+	case c.AllHeld && c.State != nil:
+		return errors.New("--all-held already names a state; use --all with --state")
+	case c.State != nil && *c.State == "":
+		return errors.New("--state is empty; use retrying or held")
 	}
 	return c.clientFlags.Validate()
 }
@@ -39,60 +56,69 @@ type jobRetryCommand struct{ jobSelection }
 
 // Run retries the jobs.
 func (c *jobRetryCommand) Run(env *command.Env) error {
-	if c.AllHeld {
-		return c.changeHeld(env, "retry-held", "Retried")
+	if c.bulk() {
+		return c.changeAll(env, "retried", (*client.Client).RetryJobs)
 	}
 	return c.change(env, (*client.Client).RetryJob)
 }
 
 type jobCancelCommand struct {
 	jobSelection
-	Yes bool `help:"Confirm the cancellation. Required with --all-held."`
+	Yes bool `help:"Confirm the cancellation. Required with --all, except for a dry run."`
 }
 
 // Run cancels the jobs.
 func (c *jobCancelCommand) Run(env *command.Env) error {
 	switch {
-	case !c.AllHeld:
+	case !c.bulk():
 		return c.change(env, (*client.Client).CancelJob)
-	case !c.Yes:
-		return command.Exit(command.ExitUsage, errors.New("the group will skip all its held jobs, and keep no dead letters of them; confirm with --yes"))
+	case !c.Yes && !c.DryRun:
+		return command.Exit(command.ExitUsage, errors.New("the group will skip all matching jobs, and keep no dead letters of them; count them with --dry-run, and confirm with --yes"))
 	}
-	return c.changeHeld(env, "cancel-held", "Canceled")
+	return c.changeAll(env, "canceled", (*client.Client).CancelJobs)
 }
 
-// heldPage is a response of the routes retry-held and cancel-held.
-type heldPage struct {
-	Changed int    `json:"changed"`
-	Next    string `json:"next,omitempty"`
-}
+type jobsAction func(*client.Client, context.Context, api.JobsRequest, client.Progress) (api.JobsChanged, error)
 
-// changeHeld follows the broker's cursor. It never repeats a request that may have succeeded, since that could take newer holds.
-func (c *jobSelection) changeHeld(env *command.Env, route, done string) error {
-	path := client.Path(nil, "consumer-groups", cmp.Or(c.Group, "__QUEUE_MODE__"), "queues", c.Queue, route)
-	var sum heldPage
-	for more := true; more; more = sum.Next != "" {
-		var page heldPage
-		_, err := c.call(env, func(broker *client.Client) error {
-			body := fmt.Appendf(nil, `{"cursor":%q}`, sum.Next)
-			response, err := withinQuota(env.Ctx, func() ([]byte, error) { return broker.Do(env.Ctx, "POST", path, body) })
-			return cmp.Or(err, decodeResponse(response, &page))
-		})
-		if err != nil && sum.Changed > 0 {
-			return fmt.Errorf("%d jobs were changed, but the next step failed: %w", sum.Changed, err)
-		} else if err != nil {
-			return err
+func (c *jobSelection) changeAll(env *command.Env, done string, action jobsAction) error {
+	filter, err := c.filter(queentype.ToChange)
+	if err != nil {
+		return err
+	}
+	request := api.JobsRequest{Queue: c.Queue, State: orZero(c.State), Filter: filter, DryRun: c.DryRun}
+	if c.AllHeld {
+		request.State = "held"
+	}
+	var got api.JobsChanged
+	err = c.runBulk(env, done, func(broker *client.Client, progress client.Progress) (_ int, _ api.BulkPosition, err error) {
+		got, err = action(broker, env.Ctx, request, progress)
+		return got.Changed, got.BulkPosition, err
+	})
+	if err != nil {
+		return err
+	}
+	if request.State == "" && got.Changed+got.Skipped+orZero(got.Matched) == 0 {
+		notice(env, "no retrying job was selected; for held jobs add --state held, and for dead letters use queen dlq")
+	}
+	if c.DryRun {
+		err = c.showDryRun(env, got.BulkPosition)
+	} else {
+		t := oneCell(strings.ToUpper(done), itoa(got.Changed))
+		if got.Skipped > 0 {
+			t.footer = itoa(got.Skipped) + " more matched, but ran or changed before their turn"
 		}
-		sum = heldPage{sum.Changed + page.Changed, page.Next}
+		err = c.showTotal(env, got, t)
 	}
-	output, err := json.Marshal(sum)
-	return cmp.Or(err, c.show(env, output, &table{header: []string{done, itoa(sum.Changed)}}))
+	if err == nil && got.Capped {
+		return errors.New("more jobs match than one command takes; repeat it for the rest")
+	}
+	return err
 }
 
 func (c *jobSelection) change(env *command.Env, send func(*client.Client, context.Context, string, string, url.Values) (api.JobChange, error)) error {
 	var got api.JobChange
 	err := c.report(env, func(broker *client.Client) (_ *table, err error) {
-		got, err = send(broker, env.Ctx, c.Queue, *c.ID, c.query())
+		got, err = send(broker, env.Ctx, c.Queue, *c.ID, c.place().query())
 		t := jobDetails(&got.Job)
 		if got.PreviousState != got.Job.State {
 			t.header[1] += " (was " + got.PreviousState + ")"

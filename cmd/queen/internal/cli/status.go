@@ -74,13 +74,16 @@ func (c *statusCommand) Run(env *command.Env) error {
 
 // addFailingJobs adds the counts of an overview that api.Overview lacks.
 func addFailingJobs(t *table, overview []byte) {
-	var got struct{ FailingJobs, HeldJobs int64 }
+	var got struct{ FailingJobs, HeldJobs, DeadLetters int64 }
 	_ = json.Unmarshal(overview, &got) // the client has decoded it once
 	if got.FailingJobs > 0 {
 		t.add("Failing jobs", itoa(got.FailingJobs)+"; the console's overview names their queues")
 	}
 	if got.HeldJobs > 0 {
 		t.add("Held jobs", itoa(got.HeldJobs)+"; queen job list QUEUE --state held shows them")
+	}
+	if got.DeadLetters > 0 {
+		t.add("Dead letters", itoa(got.DeadLetters)+"; queen dlq list QUEUE shows them")
 	}
 }
 

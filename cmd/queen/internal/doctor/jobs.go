@@ -25,7 +25,7 @@ func checkJobs(_ context.Context, f *facts, r *report) {
 		where := fmt.Sprintf("group %q in queue %q", cmp.Or(g.Group, "__QUEUE_MODE__"), g.Queue)
 		if g.Held > 0 {
 			r.warn(fmt.Sprintf("held jobs of %s: %d", where, g.Held),
-				"see their errors with queen job list QUEUE --group GROUP --state held. After fixing the cause, run: queen job retry QUEUE --group GROUP --all-held")
+				"see their errors with queen job list QUEUE --group GROUP --state held. After fixing the cause, run: queen job retry QUEUE --group GROUP --all --state held")
 		}
 		if g.Expired > 0 {
 			r.warn(fmt.Sprintf("unfinished jobs of %s that retention has deleted in the last hour: %d", where, g.Expired),

@@ -138,7 +138,7 @@ groups:
           severity: warning
         annotations:
           summary: "Group {{ $labels.consumergroup }} holds {{ $value }} jobs in {{ $labels.topic }} after their last failure"
-          description: "Their keys or partitions wait, and the waiting jobs take space. Retention by age or size makes a held job a dead letter, and deletes the jobs behind it. See the errors with queen job list TOPIC --group GROUP --state held. Then run queen job retry or queen job cancel, with an id or with --all-held."
+          description: "Their keys or partitions wait, and the waiting jobs take space. Retention by age or size makes a held job a dead letter, and deletes the jobs behind it. See the errors with queen job list TOPIC --group GROUP --state held. Then run queen job retry or queen job cancel, with an id or with --all --state held."
 
       - alert: QueenJobsExpired
         expr: max by (job, consumergroup, topic) (queen_consumergroup_expired_jobs) > 0

@@ -83,7 +83,7 @@ func replayHasALastDelivery(q jobs) {
 	q.Want(last.Messages[0].ExpiredLeases, 1)
 	enginetest.ExpireLease(q.T, q.Broker, last)
 	q.pop(9, "b2")
-	q.Want(q.letters(), "[0:a:0:not completed after 2 deliveries (maxDeliveries is 2)]")
+	q.Want(q.letters(), "[0:a:0:not completed after 2 deliveries (maxDeliveries is 2); last error: its lease expired]")
 }
 
 func replaysTakeLateAcks(q jobs) {

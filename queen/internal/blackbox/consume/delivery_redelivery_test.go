@@ -215,7 +215,7 @@ func TestMaxDeliveriesDeadLettersOnlyTheMessageThatCrashesWorkers(t *testing.T) 
 	w.crash()
 	w.ack(w.pop(9, "C3"), "C", queentype.AckCompleted)
 	w.pop(9, "D1 E1")
-	w.wantDeadLetters("B: not completed after 3 deliveries (maxDeliveries is 3)")
+	w.wantDeadLetters("B: not completed after 3 deliveries (maxDeliveries is 3); last error: its lease expired")
 }
 
 func TestMaxDeliveriesSetOnABlockedQueueSparesNeighbours(t *testing.T) {

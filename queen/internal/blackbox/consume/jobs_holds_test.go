@@ -1,6 +1,7 @@
 package consume_test
 
 import (
+	"fmt"
 	"testing"
 
 	"queenmq/queen/internal/enginetest"
@@ -13,34 +14,25 @@ func TestEndingAllHolds(t *testing.T) {
 	runCases(t, map[string]func(topic){"the next job of a key": cancelSparesTheNextJob})
 }
 
-// endHolds follows the cursor at both brokers in turn, and returns the size of each step. It calls between after the first.
-func (q topic) endHolds(cancel bool, between func()) (steps []int) {
-	for cursor := ""; steps == nil || cursor != ""; q = q.elsewhere() {
-		if len(steps) == 1 {
-			between()
-		}
-		n, next, err := q.EndHolds(q.T.Context(), q.name, q.name, cursor, cancel)
-		q.Must(err)
-		steps, cursor = append(steps, n), next
-	}
-	return steps
+func (q topic) endHolds(cancel bool, between func()) []int {
+	return q.changeAll(queentype.JobAction{State: queentype.JobHeld, Cancel: cancel}, between)
 }
 
 func holdsEndInSteps(q jobs) {
-	q.holdMany(120)
+	q.holdMany(270)
 	q.push("1", "a")
 	q.Must(q.settle(q.pop(9, "a1"), "a", queentype.AckFailed))
-	q.Want(q.endHolds(false, func() {}), "[100 21]")
+	q.Want(q.endHolds(false, func() {}), "[250 21]")
 	q.Want(q.listed(queentype.JobHeld), "")
-	for left := 121; left > 0; {
-		batch := enginetest.PopBatch(q.T, q.Broker, queentype.PopRequest{Queue: q.name, Group: q.name, Batch: 200})
+	for left := 271; left > 0; {
+		batch := enginetest.PopBatch(q.T, q.Broker, queentype.PopRequest{Queue: q.name, Group: q.name, Batch: 300})
 		if len(batch.Messages) == 0 {
 			q.T.Fatalf("%d retried jobs were not delivered", left)
 		}
 		enginetest.AckAll(q.T, q.Broker, batch, queentype.AckFailed)
 		left -= len(batch.Messages)
 	}
-	q.Want(q.endHolds(true, func() {}), "[100 21]")
+	q.Want(q.endHolds(true, func() {}), "[250 21]")
 	q.wantPending(0)
 	q.Want(q.outcomes("a"), "[finished:canceled]")
 	q.Want(q.endHolds(true, nil), "[0]")
@@ -64,16 +56,16 @@ func ackReportsTheHold(q jobs) {
 func cancelSparesTheNextJob(q topic) {
 	q.holdAtOnce()
 	var msgs []queentype.Message
-	for i := range 240 {
-		msgs = append(msgs, queentype.Message{Queue: q.name, Partition: "0", Key: []byte{byte(i % 120)}})
+	for i := range 540 {
+		msgs = append(msgs, queentype.Message{Queue: q.name, Partition: "0", Key: fmt.Append(nil, i%270)})
 	}
 	q.Must(q.Push(q.T.Context(), msgs)[0].Err)
 	fail := func(want int) {
-		batch := enginetest.PopBatch(q.T, q.Broker, queentype.PopRequest{Queue: q.name, Group: q.name, Batch: 500, Order: "key"})
+		batch := enginetest.PopBatch(q.T, q.Broker, queentype.PopRequest{Queue: q.name, Group: q.name, Batch: 600, Order: "key"})
 		q.Want(len(batch.Messages), want)
 		enginetest.AckAll(q.T, q.Broker, batch, queentype.AckFailed)
 	}
-	fail(120)
-	q.Want(q.endHolds(true, func() { fail(100) }), "[100 20]")
-	q.wantPending(120)
+	fail(270)
+	q.Want(q.endHolds(true, func() { fail(250) }), "[250 20]")
+	q.wantPending(270)
 }

@@ -206,9 +206,10 @@ func letterKeepsLastError(q jobs) {
 		end(q.pop(9, id+"2"), rune(id[0]))
 		q.await("the dead letter", func() bool { q.pop(9, ""); return len(q.letters()) == i+1 })
 	}
-	limit := "not completed after 2 deliveries" + q.byKind(" (maxDeliveries is 2)", "") + "; last error: why"
-	q.Want(q.letters(), []string{"0:a:1:" + limit, "1:b:1:" + limit, "2:c:2:why"})
-	q.Want(q.states("b"), "b:dead:2/1:"+limit)
+	limit := "not completed after 2 deliveries" + q.byKind(" (maxDeliveries is 2)", "") + "; last error: "
+	const expired = "its lease expired; earlier error: why"
+	q.Want(q.letters(), []string{"0:a:1:" + limit + "why", "1:b:1:" + limit + expired, "2:c:2:why"})
+	q.Want(q.states("b"), "b:dead:2/1:"+limit+expired)
 }
 
 func idsOutsideTheIndex(q jobs) {

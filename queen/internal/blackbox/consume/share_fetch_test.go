@@ -99,7 +99,7 @@ func lastAttempt(q topic) {
 	q.Want(q.fetch("b", 9), "3-3x2 b3")
 	q.expire()
 	q.await("the sweep", func() bool { return q.rows("share_ranges") == 0 })
-	q.Want(q.letters(), "[0:v0:1:rejected by the consumer 1:v1:2:not completed after 2 deliveries 2:v2:2:not completed after 2 deliveries]")
+	q.Want(q.letters(), "[0:v0:1:rejected by the consumer 1:v1:2:not completed after 2 deliveries 2:v2:2:not completed after 2 deliveries; last error: its lease expired]")
 }
 
 func sessions(q topic) {

@@ -196,7 +196,7 @@ func maxDeliveries(q topic) {
 	q.pop(9, "a2")
 	q.expire()
 	q.pop(9, "b2")
-	q.Want(q.letters(), "[0:a:0:not completed after 2 deliveries]")
+	q.Want(q.letters(), "[0:a:0:not completed after 2 deliveries; last error: its lease expired]")
 }
 
 func repeatedIDs(q topic) {

@@ -142,7 +142,7 @@ func replayRejectedAtASeek(q topic) {
 		UPDATE share_ranges SET due_at = 'epoch' WHERE group_name = '%[1]s';
 		SELECT share_progress_write(s) FROM share_progress s WHERE group_name = '%[1]s';
 		SELECT share_reset('%[1]s', '{%d}', '{1}')`, q.name, p.PartitionID))
-	q.Want([]any{q.letters(), q.stored()}, "[[0:a:0:not completed after 1 deliveries] [1 1]]")
+	q.Want([]any{q.letters(), q.stored()}, "[[0:a:0:not completed after 1 deliveries; last error: its lease expired] [1 1]]")
 }
 
 func replayRefused(q topic) {

@@ -31,8 +31,8 @@ BEGIN
                        (SELECT t.end_offset FROM log_txns t WHERE t.partition_id = c.partition_id ORDER BY t.end_offset DESC LIMIT 1))) AS record_offset
             EXCEPT SELECT unnest(c.acked)
         ), added AS (
-            INSERT INTO share_retries AS r (partition_id, group_name, record_offset, due_at, deliveries, failures, last_error, held, started)
-            SELECT c.partition_id, p_group, u.record_offset, n.until, n.deliveries, COALESCE(j.failures, 0), j.last_error,
+            INSERT INTO share_retries AS r (partition_id, group_name, record_offset, due_at, deliveries, failures, last_error, failed_at, held, started)
+            SELECT c.partition_id, p_group, u.record_offset, n.until, n.deliveries, COALESCE(j.failures, 0), j.last_error, j.failed_at,
                    (j.state = 'held') IS TRUE, n.deliveries > 0 OR j.state IS NOT NULL OR n.until IS NOT NULL
               FROM unfinished u LEFT JOIN started j USING (record_offset)
              CROSS JOIN LATERAL (SELECT delivery_count(c, u.record_offset) AS deliveries,
@@ -44,8 +44,9 @@ BEGIN
         WITH replays AS (
             DELETE FROM cursor_replays r WHERE r.partition_id = c.partition_id AND r.group_name = p_group RETURNING r.*
         ), added AS (
-            INSERT INTO share_retries (partition_id, group_name, record_offset, due_at, deliveries, failures, dead_segment, last_error, held)
-            SELECT r.partition_id, p_group, r.record_offset, NULLIF(r.due_at, 'infinity'), r.deliveries, r.failures, r.dead_segment, r.last_error, r.due_at = 'infinity'
+            INSERT INTO share_retries (partition_id, group_name, record_offset, due_at, deliveries, failures, dead_segment, last_error, failed_at, held)
+            SELECT r.partition_id, p_group, r.record_offset, NULLIF(r.due_at, 'infinity'), r.deliveries, r.failures, r.dead_segment, r.last_error, r.failed_at,
+                   r.due_at = 'infinity'
               FROM replays r
         )
         SELECT s.retries + count(*), count(*) > 0 INTO s.retries, s.replayed FROM replays;

@@ -27,9 +27,9 @@ BEGIN
         ), placed AS (
             SELECT o.*, o.new_key IS NOT NULL AND row_number() OVER (PARTITION BY o.new_key ORDER BY o.record_offset) > 1 AS behind FROM old o
         ), added AS (
-            INSERT INTO share_retries (partition_id, group_name, record_offset, due_at, deliveries, failures, dead_segment, last_error, key, held, started)
+            INSERT INTO share_retries (partition_id, group_name, record_offset, due_at, deliveries, failures, dead_segment, last_error, failed_at, key, held, started)
             SELECT k.id, p_group, p.record_offset, CASE WHEN NOT p.held AND (p.due_at > v_now OR NOT p.behind) THEN GREATEST(p.due_at, v_now) END,
-                   p.deliveries, p.failures, p.dead_segment, p.last_error, p.new_key, p.held, p.started
+                   p.deliveries, p.failures, p.dead_segment, p.last_error, p.failed_at, p.new_key, p.held, p.started
               FROM placed p
         )
         SELECT count(*), min(p.record_offset), v_now, s.replayed OR bool_or(p.behind AND (p.held OR p.due_at > v_now)) IS TRUE

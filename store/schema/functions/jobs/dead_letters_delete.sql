@@ -13,24 +13,21 @@ DECLARE
     v_answer jsonb := call_begin(p_call);
     v_ids    bigint[];
     v_n      integer := 0;
-    s        record;
+    v_copies tid[];
 BEGIN
     IF v_answer IS NOT NULL THEN
         RETURN v_answer;
     END IF;
     PERFORM dead_letters_end(p_ids);
     v_ids := ARRAY(SELECT l.id FROM dead_letters l WHERE l.id = ANY (p_ids) AND l.replay IS DISTINCT FROM 'pending' ORDER BY l.id FOR UPDATE);
-    FOR s IN SELECT DISTINCT l.partition_id, l.segment_end FROM (SELECT x.* FROM dead_letters x WHERE x.id = ANY (v_ids) OFFSET 0) l
-              WHERE l.segment_end IS NOT NULL ORDER BY l.partition_id, l.segment_end
-    LOOP
-        PERFORM FROM dead_segments d WHERE d.partition_id = s.partition_id AND d.end_offset = s.segment_end FOR UPDATE;
-        DELETE FROM dead_segments d
-         WHERE d.partition_id = s.partition_id AND d.end_offset = s.segment_end
-           AND NOT EXISTS (SELECT FROM dead_letters l WHERE l.partition_id = s.partition_id AND l.segment_end = s.segment_end
-                              AND l.id <> ALL (v_ids));
-    END LOOP;
+    v_copies := ARRAY(
+        SELECT d.ctid FROM (SELECT DISTINCT l.partition_id, l.segment_end FROM (SELECT x.* FROM dead_letters x WHERE x.id = ANY (v_ids) OFFSET 0) l
+                             ORDER BY l.partition_id, l.segment_end) s
+         CROSS JOIN LATERAL (SELECT x.ctid FROM dead_segments x WHERE x.partition_id = s.partition_id AND x.end_offset = s.segment_end LIMIT 1 FOR UPDATE) d);
     DELETE FROM dead_letters l WHERE l.id = ANY (v_ids);
     GET DIAGNOSTICS v_n = ROW_COUNT;
+    DELETE FROM dead_segments d
+     WHERE d.ctid = ANY (v_copies) AND (SELECT true FROM dead_letters l WHERE l.partition_id = d.partition_id AND l.segment_end = d.end_offset LIMIT 1) IS NULL;
     PERFORM call_end(p_call, to_jsonb(v_n));
     RETURN v_n;
 END

@@ -12,7 +12,8 @@ BEGIN
     SELECT l.partition_id, l.group_name, l.record_offset, 'discarded' FROM unnest(p_ids) u(id)
      CROSS JOIN LATERAL (SELECT x.* FROM dead_letters x WHERE x.id = u.id LIMIT 1) l
      WHERE l.replay IS NULL AND l.record_offset >= (SELECT LEAST(p.start_offset, p.txns_start) FROM log_partitions p WHERE p.id = l.partition_id)
-       AND NOT job_unfinished(l.partition_id, l.group_name, l.record_offset)
+       AND CASE WHEN l.record_offset < (SELECT g.lowest FROM group_position(l.partition_id, l.group_name, NULL) g) THEN true  -- saves most calls
+                ELSE NOT job_unfinished(l.partition_id, l.group_name, l.record_offset) END
      ORDER BY l.partition_id, l.record_offset, l.group_name
         ON CONFLICT DO NOTHING;
 END

@@ -1,85 +1,77 @@
 -- dead_letters_replay returns dead letters of one group and queue to that group, with their delivery and failure counts at zero.
--- The caller has checked that each letter's segment holds its record. The result has a status for each of p_letters:
+-- The caller has checked that each letter's segment holds its record. The result is an array with an object for each of p_letters. Its status is:
 --   replayed    also if it was replayed before
 --   gone        the letter was deleted
 --   unknown     the group was deleted
 --   kafka       Kafka consumers read for the group, and they read only the log
 --   unfinished  the group has yet to finish that offset, as after a seek
---   held        another unfinished job has the id p_hash
--- With p_hash, there is only one letter; see replay_conflict for p_copies and p_searched. A retry with the same p_call returns the
+--   held        another unfinished job has the letter's id; the object then has that job's partition name and offset
+-- See replay_conflicts for the last three parameters, which are null unless ids must be checked. A retry with the same p_call returns the
 -- result of the first attempt. A replay to an ordered group needs feature level 8.
 --
--- Locks: the call's advisory lock; with p_hash, an advisory lock of the id, and the partition; the subscription (shared); by partition,
--- those of share_lock or the cursors; the letters in ascending id; with p_hash, those of replay_admit; those of feature_level_use.
--- Indexes: the primary keys.
+-- Locks: the call's advisory lock; those of replay_lock; the letters in ascending id; with p_hashes, those of replay_admit; those of
+-- feature_level_use. Indexes: the primary keys.
 CREATE FUNCTION dead_letters_replay(
     p_call uuid, p_letters bigint[],
     p_keys bigint[],  -- as in share_ranges.keys
-    p_hash uuid, p_copies bigint[], p_searched bigint
-) RETURNS text[]
+    p_hashes uuid[], p_searched bigint[], p_copies jsonb
+) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
     c_level     CONSTANT integer := 8;
     c_silent_ms CONSTANT bigint := 60000;  -- how long a silent broker still holds the feature level back
-    v_answer    jsonb := call_begin(p_call);
-    v_statuses  text[] := '{}';
-    v_status    text;
+    v_results   jsonb := call_begin(p_call);
+    v_statuses  text[];  -- null for a letter that nothing has refused
+    v_conflicts jsonb := '{}';
     v_refusal   text;
+    v_letters   bigint[];
+    v_keys      bigint[];
     b           subscriptions;
-    l           dead_letters;
-    p           record;
 BEGIN
-    IF v_answer IS NOT NULL THEN
-        RETURN ARRAY(SELECT jsonb_array_elements_text(v_answer));
+    IF v_results IS NOT NULL THEN
+        RETURN v_results;
     END IF;
-
-    -- Take all locks before the first replay, which would otherwise hold a letter while the next waits for a partition.
-    FOR p IN SELECT DISTINCT d.partition_id AS id, d.queue_id, d.group_name FROM unnest(p_letters) u(id)
-              CROSS JOIN LATERAL (SELECT x.* FROM dead_letters x WHERE x.id = u.id LIMIT 1) d ORDER BY d.partition_id
-    LOOP
-        IF p_hash IS NOT NULL THEN
-            PERFORM pg_advisory_xact_lock(hashtextextended(p_hash::text, hashtext(current_schema())::bigint + 4));
-            PERFORM FROM log_partitions x WHERE x.id = p.id FOR NO KEY UPDATE;
-        END IF;
-        SELECT x.* INTO b FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p.group_name FOR KEY SHARE;
-        v_refusal := CASE WHEN b.kind IS NULL THEN 'unknown' WHEN b.kind = 'ordered' AND b.protocol = 'kafka' THEN 'kafka' END;
-        EXIT WHEN v_refusal IS NOT NULL;
-        IF b.kind = 'ordered' THEN
-            PERFORM cursor_lock(p.id, p.group_name, GREATEST(g.next_offset, x.start_offset))
-               FROM log_partitions x, group_position(p.id, p.group_name, b.created_at) g WHERE x.id = p.id;
-        ELSE
-            PERFORM share_create(p.queue_id, p.id, p.group_name, COALESCE((share_state(p.id, p.group_name) ->> 'next')::bigint, 0));
-            PERFORM share_lock(p.id, p.group_name);
-        END IF;
-    END LOOP;
+    b := (SELECT replay_lock(d.queue_id, d.group_name, array_agg(DISTINCT d.partition_id ORDER BY d.partition_id), p_hashes)
+            FROM unnest(p_letters) u(id) CROSS JOIN LATERAL (SELECT x.* FROM dead_letters x WHERE x.id = u.id LIMIT 1) d GROUP BY d.queue_id, d.group_name);
+    v_refusal := CASE WHEN b.kind IS NULL THEN 'unknown' WHEN b.kind = 'ordered' AND b.protocol = 'kafka' THEN 'kafka' END;
     PERFORM FROM (SELECT unnest(p_letters) ORDER BY 1) u(id)
       CROSS JOIN LATERAL (SELECT FROM dead_letters x WHERE x.id = u.id LIMIT 1 FOR NO KEY UPDATE) d WHERE v_refusal IS NULL;
 
-    FOR i IN 1 .. cardinality(p_letters) LOOP
-        SELECT x.* INTO l FROM dead_letters x WHERE x.id = p_letters[i];
-        v_status := CASE
-            WHEN l.id IS NULL THEN 'gone'
-            WHEN l.replay IS NOT NULL THEN 'replayed'
-            WHEN v_refusal IS NOT NULL THEN v_refusal
-            WHEN job_unfinished(l.partition_id, l.group_name, l.record_offset) THEN 'unfinished'
-            WHEN b.kind <> 'ordered' AND NOT share_has_passed(l.partition_id, l.group_name, l.record_offset) THEN 'unfinished'
-            WHEN p_hash IS NOT NULL AND NOT replay_admit(l, p_hash, p_copies, p_searched) THEN 'held' END;
-        IF v_status IS NULL THEN
-            UPDATE dead_letters x SET replay = 'pending' WHERE x.id = l.id;
-            IF b.kind = 'ordered' THEN
-                PERFORM cursor_replay(l);
-            ELSE
-                PERFORM share_replay(l, b.kind, CASE WHEN b.key_order THEN NULLIF(p_keys[i], 0) END);
-            END IF;
-        END IF;
-        v_statuses := v_statuses || COALESCE(v_status, 'replayed');
-    END LOOP;
-    PERFORM call_end(p_call, to_jsonb(v_statuses));
-    IF b.kind = 'ordered' AND 'replayed' = ANY (v_statuses) THEN
-        PERFORM feature_level_use(c_level, c_silent_ms);
+    v_statuses := ARRAY(
+        SELECT CASE WHEN l.id IS NULL THEN 'gone'
+                    WHEN l.replay IS NOT NULL THEN 'replayed'
+                    WHEN v_refusal IS NOT NULL THEN v_refusal
+                    WHEN row_number() OVER (PARTITION BY l.partition_id, l.record_offset, l.replay ORDER BY u.i) > 1  -- a seek can give a job two letters
+                         OR CASE WHEN b.kind <> 'ordered' THEN NOT (SELECT h.passed FROM share_has_passed(l.partition_id, l.group_name, l.record_offset) h)
+                                 WHEN l.record_offset < (SELECT c.next_offset FROM cursors c WHERE c.partition_id = l.partition_id AND c.group_name = l.group_name)
+                                     THEN is_replayed(l.partition_id, l.group_name, l.record_offset)
+                                 ELSE job_unfinished(l.partition_id, l.group_name, l.record_offset) END
+                    THEN 'unfinished' END
+          FROM unnest(p_letters) WITH ORDINALITY u(id, i) LEFT JOIN LATERAL (SELECT x.* FROM dead_letters x WHERE x.id = u.id LIMIT 1) l ON true
+         ORDER BY u.i);
+    IF p_hashes IS NOT NULL THEN
+        v_conflicts := replay_admit(b, ARRAY(SELECT CASE WHEN u.status IS NULL THEN u.id END FROM unnest(p_letters, v_statuses) u(id, status)),
+                                    p_hashes, p_searched, p_copies);
     END IF;
-    RETURN v_statuses;
+
+    SELECT jsonb_agg(jsonb_build_object('status', COALESCE(j.status, 'replayed')) || COALESCE(v_conflicts -> j.id::text, '{}') ORDER BY j.i),
+           array_agg(j.id ORDER BY j.i) FILTER (WHERE j.status IS NULL), array_agg(j.key ORDER BY j.i) FILTER (WHERE j.status IS NULL AND b.key_order)
+      INTO v_results, v_letters, v_keys
+      FROM (SELECT u.id, u.key, u.i, CASE WHEN v_conflicts ? u.id::text THEN 'held' ELSE u.status END AS status
+              FROM unnest(p_letters, p_keys, v_statuses) WITH ORDINALITY u(id, key, status, i)) j;
+    PERFORM call_end(p_call, v_results);
+    IF v_letters IS NULL THEN
+        RETURN v_results;
+    END IF;
+    UPDATE dead_letters x SET replay = 'pending' WHERE x.id = ANY (v_letters);
+    IF b.kind = 'ordered' THEN
+        PERFORM cursor_replay(v_letters, b.group_name);
+        PERFORM feature_level_use(c_level, c_silent_ms);
+    ELSE
+        PERFORM share_replay(v_letters, v_keys, b.group_name, b.kind);
+    END IF;
+    RETURN v_results;
 END
 $$;

@@ -6,8 +6,7 @@
 -- result of the first attempt.
 --
 -- Locks: the call's advisory lock; the subscription (shared); those of cursor_cancel or share_cancel;
--- its row of job_outcomes; then expired rows of canceled_deliveries, skipped if locked.
--- Indexes: canceled_deliveries_expiry and the primary keys.
+-- its row of job_outcomes; then those of canceled_add. Indexes: the primary keys.
 CREATE FUNCTION job_cancel(p_call uuid, p_partition bigint, p_group text, p_offset bigint, p_id bytea, p_acked_max integer) RETURNS text
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -39,11 +38,7 @@ BEGIN
             ON CONFLICT (partition_id, record_offset, group_name) DO UPDATE SET outcome = EXCLUDED.outcome;
     END IF;
     IF r.holder IS NOT NULL THEN
-        DELETE FROM canceled_deliveries d WHERE d.ctid = ANY (ARRAY(
-            SELECT x.ctid FROM canceled_deliveries x WHERE x.canceled_at < now() - interval '1 day'
-             ORDER BY x.canceled_at LIMIT 1000 FOR UPDATE SKIP LOCKED));
-        INSERT INTO canceled_deliveries (holder, partition_id, group_name, record_offset, message_id)
-        VALUES (r.holder, p_partition, p_group, p_offset, p_id) ON CONFLICT DO NOTHING;
+        PERFORM canceled_add(p_partition, p_group, ARRAY[p_offset], ARRAY[r.holder], p_id);
     END IF;
     PERFORM call_end(p_call, to_jsonb(r.was));
     RETURN r.was;

@@ -6,14 +6,15 @@
 -- Indexes: dead_letters_place and the primary keys.
 CREATE FUNCTION job_state(
     p_partition bigint, p_group text, p_offset bigint,
-    OUT state text, OUT deliveries bigint, OUT failures integer, OUT last_error text, OUT until timestamptz, OUT letter bigint
+    OUT state text, OUT deliveries bigint, OUT failures integer, OUT last_error text, OUT until timestamptz, OUT letter bigint,
+    OUT failed_at timestamptz
 )
 LANGUAGE plpgsql STABLE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 #variable_conflict use_column
 BEGIN
-    SELECT j.state, j.deliveries, j.failures, j.last_error, j.until INTO state, deliveries, failures, last_error, until
+    SELECT j.state, j.deliveries, j.failures, j.last_error, j.until, j.failed_at INTO state, deliveries, failures, last_error, until, failed_at
       FROM started_jobs(p_partition, p_group, NULL, p_offset, 1) j WHERE j.record_offset = p_offset;
     IF FOUND THEN
         RETURN;
@@ -25,8 +26,8 @@ BEGIN
         RETURN;
     END IF;
     -- A dead letter has its number of deliveries only in the text of letter_reason.
-    SELECT 'dead', GREATEST(1, l.failures, substring(l.reason FROM '^not completed after ([0-9]{1,9}) deliveries')::bigint), l.failures, l.reason, l.id
-      INTO state, deliveries, failures, last_error, letter
+    SELECT 'dead', GREATEST(1, l.failures, substring(l.reason FROM '^not completed after ([0-9]{1,9}) deliveries')::bigint), l.failures, l.reason, l.id, l.died_at
+      INTO state, deliveries, failures, last_error, letter, failed_at
       FROM (SELECT x.* FROM dead_letters x WHERE x.partition_id = p_partition AND x.record_offset BETWEEN p_offset AND p_offset ORDER BY x.record_offset) l
      WHERE l.group_name = p_group AND l.replay IS NULL
      ORDER BY l.id DESC LIMIT 1;

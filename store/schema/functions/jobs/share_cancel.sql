@@ -1,14 +1,11 @@
 -- share_cancel cancels one record of a share group or an unordered group. was is the record's earlier state or 'full', as
--- job_cancel returns it. holder is the member or lease that has the record's lock. A canceled replay counts as finished.
+-- job_cancel returns it. holder is the member or lease that has the record's lock.
 --
--- Locks: a replayed dead letter. The caller holds that of share_lock. Indexes: the primary keys.
+-- Locks: those of share_remove. The caller holds that of share_lock. Indexes: the primary keys.
 CREATE FUNCTION share_cancel(s share_progress, p_offset bigint, p_acked_max integer, OUT was text, OUT holder text)
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
-DECLARE
-    v_row tid;
-    r     share_ranges;
 BEGIN
     was := (job_state(s.partition_id, s.group_name, p_offset)).state;
     IF was IN ('finished', 'dead') THEN
@@ -26,27 +23,8 @@ BEGIN
         RETURN;
     END IF;
 
-    SELECT x.ctid INTO v_row FROM share_retries x WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.record_offset = p_offset;
-    IF FOUND THEN
-        s := share_retries_delete(s, ARRAY[v_row]);
-    ELSE
-        SELECT x.* INTO STRICT r FROM share_ranges x
-         WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset >= p_offset ORDER BY x.last_offset LIMIT 1;
-        holder := CASE WHEN was = 'running' THEN r.member END;
-        IF p_offset < r.last_offset THEN
-            UPDATE share_ranges x SET first_offset = p_offset + 1
-             WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset = r.last_offset;
-        ELSE
-            DELETE FROM share_ranges x WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset = r.last_offset;
-        END IF;
-        IF r.first_offset < p_offset THEN
-            r.last_offset := p_offset - 1;
-            INSERT INTO share_ranges SELECT r.*;
-        END IF;
-    END IF;
-    IF s.replayed THEN
-        PERFORM share_replays_done(s, jsonb_build_array(jsonb_build_object('first', p_offset, 'last', p_offset, 'outcome', 'completed')));
-    END IF;
-    PERFORM share_save(s);
+    SELECT x.member INTO holder FROM share_ranges x
+     WHERE was = 'running' AND x.partition_id = s.partition_id AND x.group_name = s.group_name AND x.last_offset >= p_offset ORDER BY x.last_offset LIMIT 1;
+    PERFORM share_remove(s, ARRAY[p_offset]);
 END
 $$;

@@ -113,6 +113,7 @@ CREATE TABLE share_ranges (
     -- parts of a split range keep the whole array, so read it through range_keys_1.
     keys bigint[],
     keys_from bigint,
+    failed_at timestamptz,  -- of the latest failure or expired lock
     CONSTRAINT share_ranges_pkey PRIMARY KEY (partition_id, group_name, last_offset)
 );
 
@@ -132,6 +133,7 @@ CREATE TABLE share_retries (
     -- The job has had its last failure, and due_at is null. Any other record without a due_at waits for its key.
     held boolean NOT NULL DEFAULT false,
     started boolean NOT NULL DEFAULT true,  -- false while it awaits its first delivery
+    failed_at timestamptz,  -- as in share_ranges
     CONSTRAINT share_retries_pkey PRIMARY KEY (partition_id, group_name, record_offset)
 );
 -- The condition is always true. It keeps a lookup by offset off this index while the table is small.

@@ -69,6 +69,9 @@ BEGIN
                     v_part.deliveries := GREATEST(v_part.deliveries - 1, 0);
                     v_part.last_attempt := false;
                 END IF;
+                IF v_outcome = 'failed' OR v_part.failures IS NULL THEN  -- a share consumer's release is its failure
+                    v_part.failed_at := v_now;
+                END IF;
                 v_verdict := ack_verdict(q, v_outcome, v_part.failures, v_part.last_attempt, v_part.dead_letter);
                 v_delay := NULL;
                 IF v_verdict = 'redeliver' AND NOT v_part.last_attempt THEN

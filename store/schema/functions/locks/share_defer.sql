@@ -21,12 +21,12 @@ BEGIN
                                      OR r.reason IS NULL AND exhausted_verdict(s.partition_id, r.dead_letter) = 'hold')
                                     AND (r.producer_id IS NOT NULL
                                          AND r.producer_id = ANY ((aborted_transactions(s.partition_id, r.last_offset, r.last_offset))[:][1:1])) IS NOT TRUE END
-        RETURNING r.*
+        RETURNING r.*, job_error(r.last_error, range_expiries(r, v_now) > 0) AS error
     ), moved AS (
-        INSERT INTO share_retries AS x (partition_id, group_name, record_offset, due_at, deliveries, failures, dead_segment, last_error, key, held, started)
+        INSERT INTO share_retries AS x (partition_id, group_name, record_offset, due_at, deliveries, failures, dead_segment, last_error, failed_at, key, held, started)
         SELECT w.partition_id, w.group_name, o,
                CASE WHEN w.state = 'available' AND p_blocked[width_bucket(o, p_blocked)] IS DISTINCT FROM o THEN GREATEST(w.due_at, v_now) END,
-               w.deliveries, w.failures, w.dead_segment, w.last_error, NULLIF(w.keys[o - w.keys_from + 1], 0), w.state = 'rejected',
+               w.deliveries, w.failures, w.dead_segment, w.error, w.failed_at, NULLIF(w.keys[o - w.keys_from + 1], 0), w.state = 'rejected',
                w.deliveries > 0 OR w.ready_at IS NOT NULL OR (w.due_at <= v_now) IS NOT TRUE
           FROM waiting w, generate_series(w.first_offset, w.last_offset) o
         RETURNING x.record_offset, x.due_at

@@ -151,6 +151,7 @@ BEGIN
                 g.ready_at := r.ready_at;
                 g.dead_segment := r.dead_segment;
                 g.last_error := r.last_error;
+                g.failed_at := r.failed_at;
                 IF p_keys IS NOT NULL THEN
                     g.keys := p_keys[width_bucket(v_at, p_offsets) : width_bucket(v_to, p_offsets)];
                     g.keys_from := v_at;

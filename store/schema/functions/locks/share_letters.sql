@@ -16,7 +16,8 @@ DECLARE
     r         record;
 BEGIN
     FOR r IN
-        SELECT x.*, p.queue_id, p.start_offset AS log_start, x.producer_id IS NOT NULL AND COALESCE(
+        SELECT x.*, job_error(x.last_error, range_expiries(x, now()) > 0) AS error, p.queue_id, p.start_offset AS log_start,
+               x.producer_id IS NOT NULL AND COALESCE(
                    x.producer_id = ANY ((aborted_transactions(s.partition_id, x.last_offset, x.last_offset))[:][1:1]), false) AS aborted
           FROM share_ranges x, log_partitions p
          WHERE x.partition_id = s.partition_id AND x.group_name = s.group_name AND p.id = s.partition_id
@@ -44,7 +45,7 @@ BEGIN
             v_letters := array_append(v_letters, jsonb_build_object(
                 'queue', r.queue_id, 'partition', s.partition_id, 'group', s.group_name, 'offset', r.first_offset + i,
                 'failures', COALESCE(r.failures, r.deliveries),
-                'reason', letter_reason(r.reason, r.deliveries, NULL, r.last_error)));
+                'reason', letter_reason(r.reason, r.deliveries, NULL, r.error)));
         END LOOP;
     END LOOP;
     RETURN to_jsonb(v_letters);

@@ -15,9 +15,9 @@ BEGIN
         DELETE FROM share_retries r WHERE r.ctid = ANY (p_rows) RETURNING r.*
     ), moved AS (
         INSERT INTO share_ranges (partition_id, group_name, first_offset, last_offset, state, due_at, member, session,
-                                  deliveries, failures, last_attempt, dead_letter, ready_at, dead_segment, last_error, keys, keys_from)
+                                  deliveries, failures, last_attempt, dead_letter, ready_at, dead_segment, last_error, failed_at, keys, keys_from)
         SELECT d.partition_id, d.group_name, d.record_offset, d.record_offset, 'available', '-infinity', '', c_no_session,
-               d.deliveries, d.failures, false, true, CASE WHEN d.started THEN COALESCE(d.due_at, now()) END, d.dead_segment, d.last_error,
+               d.deliveries, d.failures, false, true, CASE WHEN d.started THEN COALESCE(d.due_at, now()) END, d.dead_segment, d.last_error, d.failed_at,
                CASE WHEN d.key IS NOT NULL THEN ARRAY[d.key] END, d.record_offset
           FROM due d
     )

@@ -108,6 +108,7 @@ CREATE TABLE retries (
     last_error text,
     -- It counts only while not_before of the cursor is infinity, so a Kafka commit ends a hold without knowing about it.
     held boolean NOT NULL DEFAULT false,
+    failed_at timestamptz,  -- of the latest failure
     CONSTRAINT retries_pkey PRIMARY KEY (partition_id, group_name, record_offset)
 );
 
@@ -127,6 +128,7 @@ CREATE TABLE cursor_replays (
     last_delivery boolean NOT NULL DEFAULT false,  -- its latest delivery was the last permitted one
     lease_id uuid,  -- the lease that has delivered it and sent no ack; the cursor decides whether that is live
     late boolean NOT NULL DEFAULT false,  -- a returned job has ended that lease, which may still send this ack
+    failed_at timestamptz,  -- of the latest failure
     CONSTRAINT cursor_replays_pkey PRIMARY KEY (partition_id, group_name, record_offset)
 );
 CREATE INDEX cursor_replays_held ON cursor_replays (due_at) WHERE due_at = 'infinity'::timestamptz;

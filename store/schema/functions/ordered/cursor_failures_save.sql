@@ -12,10 +12,11 @@ BEGIN
          WHERE r.partition_id = c.partition_id AND r.group_name = c.group_name AND r.held;
     END IF;
     IF p_failures IS NOT NULL THEN
-        INSERT INTO retries AS r (partition_id, group_name, record_offset, failures, last_error, held)
-        SELECT c.partition_id, c.group_name, f.* FROM jsonb_to_recordset(p_failures) f("offset" bigint, failures integer, error text, held boolean)
+        INSERT INTO retries AS r (partition_id, group_name, record_offset, failures, last_error, held, failed_at)
+        SELECT c.partition_id, c.group_name, f.*, clock_timestamp()
+          FROM jsonb_to_recordset(p_failures) f("offset" bigint, failures integer, error text, held boolean)
             ON CONFLICT (partition_id, group_name, record_offset) DO UPDATE
-           SET failures = EXCLUDED.failures, last_error = EXCLUDED.last_error, held = r.held OR EXCLUDED.held;
+           SET failures = EXCLUDED.failures, last_error = EXCLUDED.last_error, held = r.held OR EXCLUDED.held, failed_at = EXCLUDED.failed_at;
     END IF;
     DELETE FROM retries r
      WHERE r.partition_id = c.partition_id AND r.group_name = c.group_name

@@ -37,7 +37,8 @@ BEGIN
                'reason', letter_reason(CASE WHEN a.outcome <> 'exhausted' THEN a.reason END, delivery_count(c, a.o), q.max_deliveries, a.last_error)))
                FILTER (WHERE a.verdict = 'dead_letter')
       INTO finished, dead, held, postponed, returned, wait_ms, failures, letters
-      FROM (SELECT w.*, n.failures, r.last_error, ack_verdict(q, w.outcome, n.failures, w.o IS NOT DISTINCT FROM v_last, NULL) AS verdict
+      FROM (SELECT w.*, n.failures, job_error(r.last_error, w.outcome = 'exhausted' AND cursor_expired(c, w.o, clock_timestamp())) AS last_error,
+                   ack_verdict(q, w.outcome, n.failures, w.o IS NOT DISTINCT FROM v_last, NULL) AS verdict
               FROM winning_acks(p_ack.offsets, p_ack.outcomes, p_ack.reasons, p_ack.delays, p_canceled) w(o)
               LEFT JOIN LATERAL (SELECT x.failures, x.last_error FROM retries x
                                   WHERE w.outcome <> 'completed' AND x.partition_id = c.partition_id AND x.group_name = c.group_name

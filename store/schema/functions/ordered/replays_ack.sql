@@ -48,7 +48,8 @@ BEGIN
         PERFORM canceled_forget(p_ack.lease::text, c.partition_id, c.group_name, v_canceled);
     END IF;
     FOR a IN
-        SELECT w.*, r.ctid, r.letter, r.deliveries, r.last_error, n.failures,
+        SELECT w.*, r.ctid, r.letter, r.deliveries, n.failures,
+               job_error(r.last_error, w.outcome = 'exhausted' AND r.lease_id IS NOT NULL AND NOT r.late) AS last_error,
                ack_verdict(q, w.outcome, n.failures, r.last_delivery AND is_last_delivery(r.deliveries, q.max_deliveries), true) AS verdict
           FROM winning_acks(p_ack.offsets, p_ack.outcomes, p_ack.reasons, p_ack.delays, v_canceled || v_settled) w(o)
          CROSS JOIN LATERAL (SELECT x.ctid, x.* FROM cursor_replays x
@@ -61,7 +62,8 @@ BEGIN
             UPDATE cursor_replays r
                SET lease_id = NULL, late = false, failures = a.failures,
                    due_at = CASE a.verdict WHEN 'hold' THEN 'infinity' ELSE v_now + COALESCE(v_delay, 0) * interval '1 millisecond' END,
-                   last_error = CASE WHEN a.outcome = 'failed' AND a.reason <> '' THEN a.reason ELSE r.last_error END,
+                   last_error = CASE WHEN a.outcome = 'failed' AND a.reason <> '' THEN a.reason ELSE a.last_error END,
+                   failed_at = CASE WHEN a.outcome = 'failed' OR a.verdict = 'hold' THEN v_now ELSE r.failed_at END,
                    deliveries = r.deliveries - (a.outcome = 'postpone')::integer, last_delivery = r.last_delivery AND a.outcome <> 'postpone',
                    expired_leases = CASE WHEN a.outcome = 'postpone' AND v_delay IS NULL THEN r.expired_leases ELSE 0 END
              WHERE r.ctid = a.ctid;
