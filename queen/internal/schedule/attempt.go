@@ -121,7 +121,6 @@ func (a *Attempt[T]) RateLimited(p T, wait time.Duration, now time.Time) {
 func (a *Attempt[T]) PartitionLimited(p T, wait time.Duration, now time.Time) {
 	s := a.pop.set
 	e, sc := s.entryOf(p), s.scheduler
-	a.misses++
 	switch {
 	case e.state == leased: // by another pop meanwhile
 	case sc.leaseEndedSince(e.cursor(), a.began), e.signaledSince(a.began) && sc.leaseEndHidden(e.cursor(), a.began):
@@ -196,9 +195,15 @@ func (a *Attempt[T]) End(now time.Time) {
 		s.check.misses += a.misses
 	}
 	// Where the attempt was not refused, the next waiting pop may try. It has shown nothing about other queues.
-	s.openHolds(func(h *hold) bool {
+	passed := func(h *hold) bool {
 		return h.began.Before(a.began) && slices.ContainsFunc(a.candidates, func(c candidate[T]) bool { return s.holds[c.queue] == h })
-	})
+	}
+	for _, h := range s.holds {
+		if h.rate && passed(h) {
+			s.widenRateHold(h)
+		}
+	}
+	s.openHolds(passed)
 }
 
 func (e *entry[T]) backOff(now time.Time) { e.waitUntil(backedOff, now.Add(Backoff), now) }

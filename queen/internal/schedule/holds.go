@@ -19,9 +19,12 @@ const (
 // hold keeps a set's pops away from a queue whose lease limit or rate is reached. It binds only the pops that
 // arrived before the refused claim began, because another broker may have taken an ack since. Those try
 // again one at a time, so that waiting costs the same for any number of them.
+//
+// No ack ends the wait for a rate, so that also binds the later pops that can wait. Each attempt that it does not refuse
+// lets two others try, until as many do so at once as the rate needs.
 type hold struct {
 	began time.Time // of the refused claim
-	open  bool      // one pop may try
+	open  int       // how many pops may try
 	until time.Time // when it opens by itself
 	rate  bool      // no ack opens it
 }
@@ -36,34 +39,41 @@ func (s *Set[T]) addHold(queue int64, h hold) {
 	s.scheduler.holding[s] = struct{}{}
 }
 
-// held reports whether a pop that arrived at the given time must leave a queue alone.
-func (s *Set[T]) held(queue int64, arrived time.Time) bool {
+// held reports whether a pop must leave a queue alone.
+func (s *Set[T]) held(queue int64, r *Request) bool {
 	h := s.holds[queue]
-	return h != nil && !h.open && h.began.After(arrived)
+	return h != nil && h.open == 0 && (h.began.After(r.Arrived) || h.rate && r.Wait > rateRecheck)
 }
 
 // closeHold keeps the other waiting pops from a queue that one is about to try.
 func (s *Set[T]) closeHold(queue int64, now time.Time) {
-	if h := s.holds[queue]; h != nil && h.open {
-		h.open, h.until = false, now.Add(LimitRecheck)
+	if h := s.holds[queue]; h != nil && h.open > 0 {
+		h.open, h.until = h.open-1, now.Add(LimitRecheck)
 	}
 }
 
 // openHolds opens the holds that match, and wakes a pop for each.
 func (s *Set[T]) openHolds(match func(*hold) bool) {
 	for _, h := range s.holds {
-		if !h.open && match(h) {
-			h.open = true
+		if h.open == 0 && match(h) {
+			h.open = 1
 			s.wakeOne()
 		}
 	}
+}
+
+// widenRateHold lets further pops try a queue whose rate has not refused an attempt.
+func (s *Set[T]) widenRateHold(h *hold) {
+	h.open += 2
+	s.wakeOne()
+	s.wakeOne()
 }
 
 // ageHolds opens the holds that are due, and ends the old ones.
 func (sc *Scheduler[T]) ageHolds(now time.Time) {
 	for s := range sc.holding {
 		s.openHolds(func(h *hold) bool { return !h.until.After(now) })
-		maps.DeleteFunc(s.holds, func(_ int64, h *hold) bool { return h.open && now.Sub(h.began) > holdKept })
+		maps.DeleteFunc(s.holds, func(_ int64, h *hold) bool { return h.open > 0 && now.Sub(h.began) > holdKept })
 		if len(s.holds) == 0 {
 			delete(sc.holding, s)
 		}

@@ -106,7 +106,7 @@ func (p *Pop[T]) Next(f Facts, now time.Time) Step[T] {
 	} else if a != nil {
 		return Step[T]{Action: Lease, Attempt: a}
 	}
-	reopened := p.refused != nil && s.HasReadyFor(p.request.Arrived)
+	reopened := p.refused != nil && s.next(&p.request, nil) != nil
 	p.refused = nil
 	left, failing := p.request.Wait-now.Sub(p.request.Arrived), len(p.failed) > 0
 	// A scan of a single queue could only add to the partitions that its hold keeps from the pop.
@@ -152,7 +152,7 @@ func (p *Pop[T]) take(f Facts, now time.Time) *Attempt[T] {
 		p.loading = nil
 		return p.Try([]T{d.partition}, now)
 	}
-	if s.next(p.request.Arrived, p.refused) == nil {
+	if s.next(&p.request, p.refused) == nil {
 		return p.takeFreed(f, now)
 	}
 	size := s.check.start(s.Ready())
@@ -162,7 +162,7 @@ func (p *Pop[T]) take(f Facts, now time.Time) *Attempt[T] {
 	// A lease has one kind, and a partition of the other is not passed over.
 	var taken []*entry[T]
 	for len(taken) < p.request.Partitions {
-		e := s.next(p.request.Arrived, p.refused)
+		e := s.next(&p.request, p.refused)
 		if e == nil || len(taken) > 0 && s.isUnordered(e.queue) != s.isUnordered(taken[0].queue) {
 			break
 		}
@@ -216,7 +216,9 @@ func (p *Pop[T]) start(taken []*entry[T], now time.Time) *Attempt[T] {
 	a := &Attempt[T]{pop: p, began: now, Unordered: p.set.isUnordered(taken[0].queue)}
 	for _, e := range taken {
 		a.add(e)
-		p.set.closeHold(e.queue, now)
+		if len(a.candidates) == 1 || e.queue != a.candidates[len(a.candidates)-2].queue {
+			p.set.closeHold(e.queue, now)
+		}
 		if a.Unordered {
 			e.attempts++
 			e.move(ready)
@@ -228,7 +230,7 @@ func (p *Pop[T]) start(taken []*entry[T], now time.Time) *Attempt[T] {
 // startCheck returns an attempt on the next partitions that leaves them ready.
 func (p *Pop[T]) startCheck(size int, now time.Time) *Attempt[T] {
 	a := &Attempt[T]{pop: p, began: now, checking: true}
-	for e := p.set.next(p.request.Arrived, p.refused); e != nil && len(a.candidates) < size; e = p.set.next(p.request.Arrived, p.refused) {
+	for e := p.set.next(&p.request, p.refused); e != nil && len(a.candidates) < size; e = p.set.next(&p.request, p.refused) {
 		e.move(claiming)
 		a.add(e)
 	}

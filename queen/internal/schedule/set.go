@@ -67,7 +67,9 @@ func (s *Set[T]) Ready() int { return s.counts[ready] }
 func (s *Set[T]) Waiting() int { return s.counts[deferred] + s.counts[limited] }
 
 // HasReadyFor reports whether a pop that arrived at the given time may try a ready partition.
-func (s *Set[T]) HasReadyFor(arrived time.Time) bool { return s.next(arrived, nil) != nil }
+func (s *Set[T]) HasReadyFor(arrived time.Time) bool {
+	return s.next(&Request{Arrived: arrived}, nil) != nil
+}
 
 // Parked returns the number of parked pops.
 func (s *Set[T]) Parked() int { return s.parked.Len() }
@@ -172,10 +174,10 @@ func (s *Set[T]) requeue(e *entry[T]) {
 	s.enqueue(e, s.scheduler.limits.served)
 }
 
-// next returns the ready entry whose turn it is for a pop that arrived at the given time, or nil. It leaves out the skipped queues.
-func (s *Set[T]) next(arrived time.Time, skipped []int64) (first *entry[T]) {
+// next returns the ready entry whose turn it is for a pop, or nil. It leaves out the skipped queues.
+func (s *Set[T]) next(r *Request, skipped []int64) (first *entry[T]) {
 	for queue, entries := range s.ready {
-		if e := (*entries)[0]; (first == nil || e.before(first)) && !s.held(queue, arrived) && !slices.Contains(skipped, queue) {
+		if e := (*entries)[0]; (first == nil || e.before(first)) && !s.held(queue, r) && !slices.Contains(skipped, queue) {
 			first = e
 		}
 	}

@@ -190,6 +190,56 @@ func TestWaitingPopsTryALimitedQueueOneAtATime(t *testing.T) {
 	f.want("yields", []bool{f.TakeYield(f.now()), f.TakeYield(f.pass(yieldEvery / 2)), f.TakeYield(f.pass(yieldEvery / 2))}, "[true false true]")
 }
 
+func TestWaitingPopsAwaitARate(t *testing.T) {
+	f := newFixture(t, Selection{})
+	f.find(1, 20)
+	refused := f.take(1)
+	refused.RateLimited(1, rateRecheck/2, f.now())
+	refused.End(f.now())
+	later := f.NewPop(Request{Arrived: f.now(), Wait: time.Hour, Partitions: 1})
+	var attempts []*Attempt[partition]
+	wantTries := func(when string, want int) {
+		t.Helper()
+		for _, a := range attempts {
+			a.End(f.now())
+		}
+		attempts = nil
+		for range 9 {
+			if a := later.Next(Facts{}, f.now()).Attempt; a != nil {
+				attempts = append(attempts, a)
+			}
+		}
+		f.want("the tries "+when, len(attempts), want)
+	}
+	f.scheduler.Settled("g")
+	f.scheduler.Tick(f.pass(2 * LimitRecheck))
+	wantTries("before the rate allows a job", 0)
+	f.scheduler.Tick(f.pass(rateRecheck / 2))
+	wantTries("afterwards", 1)
+	wantTries("after a grant", 2)
+	wantTries("after two more", 4)
+	attempts[3].RateLimited(attempts[3].Partitions[0], time.Hour, f.now())
+	wantTries("after another refusal", 0)
+}
+
+func TestOnlyTimeOrAnAckEndsAPartitionsLimit(t *testing.T) {
+	f := newFixture(t, Selection{Unordered: true})
+	f.write(1, 2, 3)
+	a := f.take(3)
+	f.write(1)
+	f.ack(3, true)
+	for _, p := range a.Partitions {
+		a.PartitionLimited(p, time.Minute, f.now())
+	}
+	a.End(f.now())
+	f.write(1, 2)
+	f.wantOrder("after writes", 3)
+	f.ack(2, true)
+	f.wantOrder("after an ack", 3, 2)
+	f.pass(time.Minute)
+	f.wantOrder("after the wait", 3, 2, 1)
+}
+
 func TestAPopTriesEachLimitedQueueOnceInARound(t *testing.T) {
 	for _, c := range []struct {
 		call, wait time.Duration

@@ -12,8 +12,7 @@ RETURNS TABLE (number integer, name text, log_start bigint, log_end bigint, unkn
 LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
     SELECT p.number, p.name, p.start_offset, t.end_offset + 1, c.next_offset IS NULL AND b.created_at IS NULL,
-           GREATEST(c.lease_until, LEAST(s.due_at, w.until),
-                    CASE WHEN q.limited THEN (limits_reached(p.queue_id, p_group, p_partition, statement_timestamp())).partition_until END),
+           GREATEST(c.lease_until, LEAST(s.due_at, w.until), l.until),
            CASE WHEN w.until > statement_timestamp() AND COALESCE(s.unfinished, 0) = 0 THEN w.until ELSE '-infinity' END
       FROM (SELECT x.queue_id, x.number, x.name, x.start_offset FROM log_partitions x WHERE x.id = p_partition LIMIT 1) p
      CROSS JOIN LATERAL (SELECT x.deleted_at, x.delay_seconds, x.partition_rate > 0 OR x.max_leased_per_partition > 0 AS limited
@@ -37,5 +36,7 @@ AS $$
      CROSS JOIN LATERAL (SELECT LEAST(CASE WHEN c.replay_from IS NOT NULL AND replay_is_next(c.replay_from, n.next, c.acked) THEN c.replay_at
                                            WHEN n.next < t.stable THEN GREATEST(delayed.at, c.not_before, '-infinity') END,
                                       s.retry_at, 'infinity') AS until) w
+     CROSS JOIN LATERAL (SELECT CASE WHEN q.limited AND (n.next < t.stable OR s.unfinished > 0 OR s.retries > 0 OR c.replay_from IS NOT NULL)
+                                     THEN (limits_reached(p.queue_id, p_group, p_partition, statement_timestamp(), false)).partition_until END AS until OFFSET 0) l
      WHERE q.deleted_at IS NULL AND (n.next < t.stable OR s.unfinished > 0 OR s.retries > 0 OR c.replay_from IS NOT NULL)
 $$;
