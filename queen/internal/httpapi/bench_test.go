@@ -37,6 +37,8 @@ func (e *instant) Push(_ context.Context, msgs []queentype.Message) []queentype.
 	return out
 }
 
+func (*instant) StartWithin(context.Context, []queentype.Popped) time.Duration { return 0 }
+
 func (e *instant) Pop(context.Context, queentype.PopRequest) ([]queentype.Popped, error) {
 	return []queentype.Popped{e.popped}, nil
 }
