@@ -23,15 +23,16 @@ const bulkJobs = 10_000
 
 // bulkQueue is a queue of jobs that were pushed one by one.
 type bulkQueue struct {
-	t    *testing.T
-	p    *broker.Process
-	name string
+	t         *testing.T
+	p         *broker.Process
+	dir, name string
 }
 
 // TestBulkRecovery times the four bulk commands on 10,000 jobs, for each number of partitions in PARTITIONS.
 func TestBulkRecovery(t *testing.T) {
 	ctx := harness.Within(t, 50*time.Minute)
-	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t)})
+	dir := broker.TempDataDir(t)
+	p := harness.Start(t, broker.Config{DataDir: dir})
 	for text := range strings.FieldsSeq(cmp.Or(os.Getenv("PARTITIONS"), "1 1000 10000")) {
 		partitions, err := strconv.Atoi(text)
 		if err != nil || partitions < 1 || partitions > bulkJobs {
@@ -41,7 +42,7 @@ func TestBulkRecovery(t *testing.T) {
 			{"unordered", "order=none"}, {"ordered", "order=partition"}, {"key", "order=key"}, {"unique", "order=none dedupUntil=completed dedupScope=queue"},
 		} {
 			t.Run(kind[0]+"-"+text, func(t *testing.T) {
-				q := bulkQueue{t, p, kind[0] + "-" + text}
+				q := bulkQueue{t, p, dir, kind[0] + "-" + text}
 				q.run(ctx, "queue set %s --preset jobs retryDelay=1h retryDelayMax=1h "+kind[1])
 				q.push(ctx, partitions, "first")
 				q.settleAll(ctx, "dlq")
@@ -51,7 +52,9 @@ func TestBulkRecovery(t *testing.T) {
 				q.push(ctx, partitions, "second")
 				q.settleAll(ctx, "failed")
 				q.timed(ctx, `"changed"`, "job retry %s --all --error down")
-				q.settleAll(ctx, "failed")
+				if q.name != "ordered-1" { // its limit on failing jobs would refuse the ack
+					q.settleAll(ctx, "failed")
+				}
 				q.timed(ctx, `"changed"`, "job cancel %s --all --yes --error down")
 			})
 		}
@@ -69,9 +72,12 @@ func (q bulkQueue) run(ctx context.Context, command string) string {
 
 // timed runs a command, whose output must count all jobs in a field.
 func (q bulkQueue) timed(ctx context.Context, field, command string) {
+	before := harness.UsedBy(q.t, q.p.PID(), q.dir).All()
 	began := time.Now()
 	output := q.run(ctx, command)
-	harness.Figure(q.t, "queen "+fmt.Sprintf(command, q.name), "%.2f s", time.Since(began).Seconds())
+	took := time.Since(began)
+	cpu := harness.UsedBy(q.t, q.p.PID(), q.dir).All() - before
+	harness.Figure(q.t, "queen "+fmt.Sprintf(command, q.name), "%.2f s, with %.2f s of CPU time", took.Seconds(), cpu.Seconds())
 	if !strings.Contains(output, fmt.Sprintf("%s:%d", field, bulkJobs)) {
 		q.t.Fatalf("not all jobs were changed: %s", output[max(len(output)-500, 0):])
 	}

@@ -86,7 +86,9 @@ func (s *tenantSite) work(queue string, workers, concurrency int, handle func(*c
 	}
 }
 
-func (s *tenantSite) databaseTime() time.Duration { return harness.UsedBy(s.T, s.brokers[0].PID(), s.dir).Database }
+func (s *tenantSite) databaseTime() time.Duration {
+	return harness.UsedBy(s.T, s.brokers[0].PID(), s.dir).Database
+}
 
 // mostInASecond returns the highest number of times in any second.
 func mostInASecond(times []time.Time) (most int) {

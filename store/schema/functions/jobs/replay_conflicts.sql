@@ -25,8 +25,15 @@ BEGIN
          CROSS JOIN LATERAL (SELECT x.* FROM replayed_ids x WHERE x.hash = l.hash OFFSET 0) r
          WHERE r.group_name = b.group_name AND (p_wide OR r.partition_id = l.partition_id)
          UNION ALL
-        SELECT p_letters[f.i], f.partition_id, f.record_offset
-          FROM dedup_lookup(array_fill(b.queue_id, ARRAY[cardinality(p_hashes)]), p_hashes, statement_timestamp()) f WHERE p_wide
+        -- Mostly the indexes know an id only as the letter's own job, which needs no costly lookup.
+        SELECT w.ids[f.i], f.partition_id, f.record_offset
+          FROM (SELECT array_agg(l.id) AS ids, array_agg(l.hash) AS hashes, array_agg(b.queue_id) AS queues FROM letters l
+                 WHERE p_wide AND (SELECT true FROM (SELECT x.partition_id, x.record_offset FROM dedup_index x WHERE x.queue_id = b.queue_id AND x.hash = l.hash
+                                                      UNION ALL
+                                                     SELECT x.partition_id, x.record_offset FROM replayed_ids x WHERE x.hash = l.hash OFFSET 0) e
+                                    WHERE (e.partition_id, e.record_offset) <> (l.partition_id, l.record_offset) LIMIT 1)
+                HAVING count(*) > 0) w
+         CROSS JOIN LATERAL dedup_lookup(w.queues, w.hashes, statement_timestamp()) f
          UNION ALL
         SELECT c.letter, NULL, c."offset" FROM jsonb_to_recordset(p_copies) c(letter bigint, "offset" bigint)
          UNION ALL
