@@ -277,7 +277,7 @@ func (w *lockTwins) send(calls []store.ShareCall) {
 	w.fast.Must(err)
 	w.fast.Want(late, make([]*store.ShareResult, len(calls)))
 	const rows = `SELECT concat_ws(E'\n',
-		(SELECT string_agg((to_jsonb(r) || jsonb_build_object('due_at', round(extract(epoch FROM GREATEST(due_at, now()) - now()) / 3600)))::text, E'\n'
+		(SELECT string_agg((to_jsonb(r) || jsonb_build_object('failed_at', failed_at IS NOT NULL, 'due_at', round(extract(epoch FROM GREATEST(due_at, now()) - now()) / 3600)))::text, E'\n'
 		                   ORDER BY partition_id, last_offset) FROM share_ranges r),
 		(SELECT string_agg((to_jsonb(s) - 'acked_at' - 'due_at' - 'awaited_keys' || jsonb_build_object('awaited', ARRAY(SELECT unnest(awaited_keys) ORDER BY 1),
 		                    'acked', acked_at > 'epoch', 'due', round(extract(epoch FROM GREATEST(due_at, now()) - now()) / 3600)))::text, E'\n' ORDER BY partition_id) FROM share_progress s),
