@@ -24,7 +24,7 @@ func TestFastAcksClaimsAndCommitsEqualTheGeneralOnes(t *testing.T) {
 	t.Parallel()
 	m := &deliveryModel{twins: newTwins(t, 4,
 		`SELECT *, delivery_as_of = committed_at AS current FROM cursors ORDER BY 1, 2`,
-		`SELECT * FROM leases ORDER BY id DESC LIMIT 20`, `SELECT partition_id, group_name, record_offset, failures, last_error, held FROM retries ORDER BY 1, 2, 3`, canceledRows,
+		`SELECT * FROM leases ORDER BY id DESC LIMIT 20`, `SELECT * FROM retries ORDER BY 1, 2, 3`, canceledRows,
 		`SELECT * FROM repeated_commits ORDER BY 1`)}
 	m.exec(`UPDATE queues SET lease_seconds = 7200, retry_limit = 1`)
 	m.exec(`INSERT INTO subscriptions SELECT id, g, '-infinity' FROM queues, unnest('{g,h}'::text[]) g`)
