@@ -16,6 +16,7 @@ func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 	rowless := []string{
 		"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level", "Seen", "Preset", "PresetDeletes",
 		"DefaultBackoff", "DefaultDeliveries", "Intent", "Declare", "PresetOrders", "Unordered", "KeyOrder",
+		"RateStarts", "RateSeconds", "PartitionRateStarts", "PartitionRateSeconds",
 	}
 	structs := []reflect.Type{
 		reflect.TypeFor[queentype.QueueOptions](), reflect.TypeFor[store.QueueOptions](),
@@ -30,6 +31,9 @@ func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 	}
 	for _, o := range queentype.Options {
 		if o.Field == "Order" { // see TestAnOrderIsStoredInTwoColumns
+			continue
+		}
+		if o.Field == "MaxRate" || o.Field == "MaxRatePerPartition" { // see TestARateIsStoredInTwoColumns
 			continue
 		}
 		var fields []reflect.StructField
@@ -58,6 +62,32 @@ func TestAnOrderIsStoredInTwoColumns(t *testing.T) {
 		row, patch := optionsRow(queentype.QueueOptions{Order: order}), patchRow(queentype.OptionsPatch{Order: &order})
 		if [2]bool{row.Unordered, row.KeyOrder} != want || [2]bool{*patch.Unordered, *patch.KeyOrder} != want || describeOptions(row).Order != order {
 			t.Errorf("%s is stored as %+v", order, row)
+		}
+	}
+}
+
+func TestARateIsStoredInTwoColumns(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]struct {
+		shown           string
+		starts, seconds int
+	}{
+		"10/s": {"10/s", 10, 1}, "600 per Minute": {"600/m", 600, 60}, "5/60m": {"5/h", 5, 3600}, "100/15m": {"100/15m", 100, 900}, "7/90s": {"7/90s", 7, 90},
+		"1/week": {"1/7d", 1, 604_800}, "": {}, "0": {}, "Unlimited": {},
+	} {
+		patch, row := patchRow(queentype.OptionsPatch{MaxRate: &text}), optionsRow(queentype.QueueOptions{MaxRatePerPartition: text})
+		if *patch.RateStarts != want.starts || *patch.RateSeconds != want.seconds || row.PartitionRateStarts != want.starts || row.PartitionRateSeconds != want.seconds {
+			t.Errorf("%q is stored as %d per %d s, and as %+v", text, *patch.RateStarts, *patch.RateSeconds, row)
+		}
+		if shown := describeOptions(row).MaxRatePerPartition; shown != want.shown {
+			t.Errorf("%q is shown as %q, want %q", text, shown, want.shown)
+		}
+	}
+	for _, text := range []string{"0/s", "10", "1/32d", "2000000000/s"} {
+		options := queentype.DefaultOptions()
+		options.MaxRate = text
+		if err := options.Validate(); !errors.Is(err, queentype.ErrInvalidConfig) {
+			t.Errorf("maxRate=%s: %v", text, err)
 		}
 	}
 }

@@ -25,18 +25,18 @@ func TestOnlyAUserWhoMaySeeAQueueLearnsHowItDiffers(t *testing.T) {
 	}
 }
 
-func TestPushToANamedPartitionWarnsIfTheQueueKeepsNoOrder(t *testing.T) {
+func TestPushWarnsOnlyOfAnUncheckedID(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
 	s.send("", `POST configure {"queue":"jobs","preset":"jobs"}`, 200)
 	s.send("", `POST configure {"queue":"unchecked","preset":"jobs","options":{"dedupWindowSeconds":0}}`, 200)
 	for item, want := range map[string]string{
-		`"queue":"jobs","partition":"order-17"`:  "unordered",
+		`"queue":"jobs","partition":"order-17"`:  "",
 		`"queue":"jobs"`:                         "",
 		`"queue":"jobs","partition":"Default"`:   "",
 		`"queue":"plain","partition":"order-17"`: "",
 
-		`"queue":"unchecked","partition":"order-17"`:                     "unordered",
+		`"queue":"unchecked","partition":"order-17"`:                     "",
 		`"queue":"unchecked","partition":"order-17","transactionId":"a"`: "dedup_off",
 	} {
 		// The transaction comes first, and so also creates partitions.
