@@ -63,24 +63,24 @@ func TestNoPeriodHasMoreStartsThanTheRate(t *testing.T) {
 
 func TestRateAssumesThatAFailoverHasLostStarts(t *testing.T) {
 	t.Parallel()
-	const epoch = `UPDATE cluster SET timeline = $1, epoch = extract(epoch FROM clock_timestamp() - $2::interval - timestamptz '2026-01-01 00:00:00Z')`
 	for name, c := range map[string]struct {
-		timeline    int
+		timelines   int // how many later the server is
 		ago, period time.Duration
 		newQueue    bool
 		want        int
 	}{
-		"failover":            {2, 0, time.Hour, false, 0},
-		"an interval later":   {2, 12 * time.Second, 10 * time.Second, false, 1},
-		"a minute later":      {2, 62 * time.Second, time.Hour, false, 1},
-		"restart":             {1, 0, time.Hour, false, 1},
-		"queue created since": {2, 0, time.Hour, true, 1},
+		"failover":            {1, 0, time.Hour, false, 0},
+		"an interval later":   {1, 12 * time.Second, 10 * time.Second, false, 1},
+		"a minute later":      {1, 62 * time.Second, time.Hour, false, 1},
+		"restart":             {0, 0, time.Hour, false, 1},
+		"queue created since": {1, 0, time.Hour, true, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			q := newRatedQueue(t, 1, c.period)
+			q.exec(`SELECT epoch_advance(system_identifier, timeline + $1, now(), 0) FROM cluster`, c.timelines)
+			q.exec(`UPDATE last_failover SET found_at = found_at - $1::interval`, c.ago)
 			q.exec(`UPDATE queues SET created_at = now() WHERE $1`, c.newQueue)
-			q.exec(epoch, c.timeline, c.ago)
 			if got := q.take(0, 5); got != c.want {
 				t.Errorf("%d jobs started, want %d", got, c.want)
 			}

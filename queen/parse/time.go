@@ -56,12 +56,6 @@ func Time(s string, now time.Time) (time.Time, error) {
 	return time.Time{}, invalid(wantTime, s, "has none of these forms")
 }
 
-// LacksZone reports whether s is a date or a time of day without a zone, which [Time] reads as UTC.
-func LacksZone(s string) bool {
-	m := timestamp.FindStringSubmatch(strings.TrimSpace(s))
-	return m != nil && m[4] == ""
-}
-
 // calendarTime parses the parts of s that timestamp matched.
 func calendarTime(s, local, zone string) (time.Time, error) {
 	const layout = "2006-01-02T15:04:05"

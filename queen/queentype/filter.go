@@ -27,9 +27,9 @@ const filterTextMax = 4096
 type FilterUse int
 
 const (
-	// ToList accepts an empty partition, and reads a time without a zone as UTC.
+	// ToList accepts an empty partition.
 	ToList FilterUse = iota
-	// ToChange refuses both, because the change could cover more than the user has meant.
+	// ToChange refuses it, because the change could cover more than the user has meant.
 	ToChange
 )
 
@@ -46,9 +46,9 @@ func ParseFilter(given map[string]string, use FilterUse, now time.Time) (f Filte
 		case name == "partition":
 			f.Partition = text
 		case name == "from":
-			f.From, err = filterTime(text, use, now)
+			f.From, err = filterTime(text, now)
 		default:
-			f.To, err = filterTime(text, use, now)
+			f.To, err = filterTime(text, now)
 		}
 		if err != nil {
 			return Filter{}, fmt.Errorf("%s %w", name, err)
@@ -74,13 +74,11 @@ func checkErrorText(text string) error {
 }
 
 // filterTime never returns the zero time, which would match everything.
-func filterTime(text string, use FilterUse, now time.Time) (time.Time, error) {
+func filterTime(text string, now time.Time) (time.Time, error) {
 	t, err := parse.Time(text, now)
 	switch {
 	case err != nil:
 		return t, err
-	case use == ToChange && parse.LacksZone(text):
-		return t, fmt.Errorf("is %.40q, which has no time zone; write %s for UTC, or add an offset such as +01:00", text, t.Format(time.RFC3339Nano))
 	case t.Unix() < 0:
 		return time.Unix(0, 0), nil
 	}

@@ -19,8 +19,8 @@ func TestFiltersThatCouldCoverTooMuchAreRefused(t *testing.T) {
 		{map[string]string{"error": strings.Repeat("a", filterTextMax+1)}, "error has 4097 bytes", "error has 4097 bytes"},
 		{map[string]string{"partition": ""}, "", "partition is empty"},
 		{map[string]string{"to": ""}, "to must be", "to must be"},
-		{map[string]string{"to": "2026-01-02"}, "", `to is "2026-01-02", which has no time zone; write 2026-01-02T00:00:00Z`},
-		{map[string]string{"from": "2026-01-02 10:30"}, "", `from is "2026-01-02 10:30", which has no time zone`},
+		{map[string]string{"to": "2026-01-02"}, "", ""},
+		{map[string]string{"from": "01/02/2026"}, "from must be", "from must be"},
 		{map[string]string{"from": "-1h", "to": "-2h"}, "from is 2026-01-02T11:00:00Z, which is after", "from is 2026-01-02T11:00:00Z, which is after"},
 	} {
 		for use, want := range map[FilterUse]string{ToList: c.list, ToChange: c.change} {

@@ -110,7 +110,8 @@ SELECT d.partition_id, d.record_offset, d.message_id FROM canceled_deliveries d 
 -- row here and be finished; in share_retries it counts only as a replay.
 --
 -- An ordered group's expired leases show only in its cursors, and count for the partition's next message. Beyond a queue's first 1,000
--- partitions, only the cursors of the latest leases are read, so that idle partitions cost nothing.
+-- partitions, only the cursors of the latest leases are read, so that idle partitions cost nothing. Each of the two ways reads about 20,000 cursors
+-- at most, so with many groups it is fewer than 1,000.
 -- Indexes: leases_until, log_partitions_queue_id_number_key; share_retries_started and the primary keys, most of which are read whole.
 SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
   FROM ((SELECT r.partition_id, r.group_name, count(*) AS jobs, max(r.failures) AS failures FROM retries r
@@ -123,10 +124,13 @@ SELECT p.queue_id, f.group_name, sum(f.jobs)::bigint, max(f.failures)
         (SELECT c.partition_id, c.group_name, (r.failures IS NULL)::integer,
                 COALESCE(r.failures, 0) + cardinality(c.expired_to) + ((c.lease_until <= now() AND c.lease_end >= 0) IS TRUE)::integer
            FROM (SELECT p.id, b.group_name FROM subscriptions b
-                  CROSS JOIN LATERAL (SELECT x.id FROM log_partitions x WHERE x.queue_id = b.queue_id ORDER BY x.number LIMIT 1000) p
+                  CROSS JOIN LATERAL (SELECT x.id FROM log_partitions x WHERE x.queue_id = b.queue_id ORDER BY x.number
+                                       LIMIT (SELECT LEAST(1 + 20000 / GREATEST(count(*), 1), 1000) FROM subscriptions y
+                                               WHERE y.queue_id > 0 AND y.kind = 'ordered' AND y.protocol = 'http')) p
                   WHERE b.queue_id > 0 AND b.kind = 'ordered' AND b.protocol = 'http'
                   UNION
-                 SELECT unnest(l.partitions), l.group_name FROM (SELECT x.* FROM leases x WHERE x.until > '-infinity' ORDER BY x.until DESC LIMIT 10000) l) k
+                (SELECT unnest(l.partitions), l.group_name FROM (SELECT x.* FROM leases x WHERE x.until > '-infinity' ORDER BY x.until DESC LIMIT 10000) l
+                  LIMIT 20000)) k
           CROSS JOIN LATERAL (SELECT x.* FROM cursors x
                                WHERE x.partition_id = k.id AND x.group_name = k.group_name AND cursor_expired(x, x.next_offset, now()) LIMIT 1) c
            LEFT JOIN LATERAL (SELECT x.failures FROM retries x

@@ -22,6 +22,12 @@ CREATE TABLE start_rates (
     PRIMARY KEY (queue_id, group_name, partition_id, started_at)
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0.05);
 
+-- When a broker last found the database on another timeline.
+CREATE TABLE last_failover (
+    one      boolean PRIMARY KEY DEFAULT true CHECK (one),
+    found_at timestamptz NOT NULL
+);
+
 -- A group may start this many jobs in any period of max_rate_seconds; 0 is unlimited.
 ALTER TABLE queues ADD COLUMN max_rate integer NOT NULL DEFAULT 0;
 ALTER TABLE queues ADD COLUMN max_rate_seconds integer NOT NULL DEFAULT 0;

@@ -34,7 +34,7 @@ func bulkOfJobs(s *site, v *visitor) {
 
 	v.get("/topic/jobs", "topic", "bulk", "from", "yesterday").want(400, "from must be a time", "Clear").lacks("cancel-jobs")
 	v.get("/topic/jobs", "topic", "bulk", "partition", "typo").want(400, "typo", "Clear").lacks("cancel-jobs")
-	v.post("/topic/cancel-jobs", "topic", "bulk", "group", groupName(""), "state", "retrying", "to", "2100-01-01", "confirm", "yes").want(400, "no time zone")
+	v.post("/topic/cancel-jobs", "topic", "bulk", "group", groupName(""), "state", "retrying", "to", "01/02/2100", "confirm", "yes").want(400, "YYYY-MM-DD")
 	v.get("/topic/jobs", "topic", "bulk").want(200, "Retrying 2")
 }
 

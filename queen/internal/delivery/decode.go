@@ -26,11 +26,12 @@ func (svc *Leases) decodeClaims(ctx context.Context, r *pop, group string, lease
 	var empty []store.CursorAck
 	batchHoles = map[int64][]int64{}
 	var decoded []*catalog.Partition
+	unsent := countedOffsets(parts, result.claims)
 	for _, c := range result.claims {
 		p := parts[slices.IndexFunc(parts, func(p *catalog.Partition) bool { return p.ID == c.Partition })]
 		msgs, holes, err := decodeClaim(p, c, result.load, budget, !r.AutoAck)
 		if shrink := (*shrinkError)(nil); errors.As(err, &shrink) && len(decoded) > 0 {
-			return nil, nil, &shrinkError{parts: decoded} // the earlier partitions fit
+			err = &shrinkError{parts: decoded} // the earlier partitions fit
 		}
 		if queentype.IsUnreadable(err) {
 			svc.reader.LogUnreadable(p, err)
@@ -38,10 +39,13 @@ func (svc *Leases) decodeClaims(ctx context.Context, r *pop, group string, lease
 			continue
 		}
 		if err != nil {
+			svc.refundUnsent(ctx, group, lease, countedOffsets(parts, result.claims))
 			return nil, nil, err
 		}
 		decoded = append(decoded, p)
-		svc.refundHoles(ctx, p, group, lease, &c, holes)
+		if unsent[p.ID] > 0 {
+			unsent[p.ID] -= len(msgs)
+		}
 		if r.AutoAck && len(msgs) > 0 {
 			batchHoles[p.ID] = holes
 		} else if len(holes) > 0 {
@@ -51,6 +55,7 @@ func (svc *Leases) decodeClaims(ctx context.Context, r *pop, group string, lease
 			got = append(got, newPopped(p, r.Group, msgs))
 		}
 	}
+	svc.refundUnsent(ctx, group, lease, unsent)
 	if len(empty) > 0 {
 		if _, err := svc.ackUntilKnown(ctx, empty); err != nil {
 			return nil, nil, dbcall.Wrap("claim", err)

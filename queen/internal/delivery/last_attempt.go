@@ -18,7 +18,7 @@ func (svc *Leases) markLastAttempts(ctx context.Context, group string, batches [
 	var unsure []*queentype.StoredMessage
 	var partitions, offsets []int64
 	for _, b := range batches {
-		q, err := svc.catalog.Queue(ctx, queentype.QueueRef{Name: b.Queue})
+		q, err := svc.catalog.QueueUnchecked(ctx, queentype.QueueRef{Name: b.Queue})
 		if errors.Is(err, queentype.ErrUnknownQueue) {
 			continue
 		}

@@ -3,6 +3,7 @@ package delivery
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -29,20 +30,41 @@ func (svc *Leases) StartWithin(ctx context.Context, got []queentype.Popped) (wit
 	return within
 }
 
-// refundHoles takes an ordered lease's offsets without a message back from the queue's rates, which have counted them
-// as jobs. It is not retried, because a second refund would allow too many starts, whereas a lost one only delays some.
-func (svc *Leases) refundHoles(ctx context.Context, p *catalog.Partition, group string, lease uuid.UUID, c *store.Claim, holes []int64) {
-	n := 0
-	for n < len(holes) && holes[n] <= c.End {
-		n++
+// countedOffsets returns, by partition, how many offsets of ordered claims a rate has counted as jobs. It is nil without a rate.
+func countedOffsets(parts []*catalog.Partition, claims []store.Claim) (counted map[int64]int) {
+	for i := range claims {
+		c := &claims[i]
+		p := parts[slices.IndexFunc(parts, func(p *catalog.Partition) bool { return p.ID == c.Partition })]
+		if !p.Queue.Desc.Load().Options.HasRates() {
+			continue
+		}
+		n := len(slices.Concat(c.Replays...))
+		if c.Replays == nil {
+			first, _ := slices.BinarySearch(c.Acked, c.Next)
+			end, _ := slices.BinarySearch(c.Acked, c.End+1)
+			n = int(c.End-c.Next+1) - (end - first)
+		}
+		if counted == nil {
+			counted = map[int64]int{}
+		}
+		counted[c.Partition] = n
 	}
-	if n == 0 || !p.Queue.Desc.Load().Options.HasRates() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
-	defer cancel()
-	_, err := store.Query[struct{}](ctx, svc.db, store.RatesRefundSQL, store.Args{{"lease", lease}, {"group", group}, {"partition", p.ID}, {"offsets", n}})
-	if err != nil {
-		svc.log.Debug("offsets without a message still count against the rate", "queue", p.Queue.Name(), "error", err)
+	return counted
+}
+
+// refundUnsent takes the offsets that a new lease will not deliver back from the rates. unsent counts them by partition.
+// It does not retry, because a second refund would allow too many starts, whereas a lost one only delays some.
+func (svc *Leases) refundUnsent(ctx context.Context, group string, lease uuid.UUID, unsent map[int64]int) {
+	for partition, n := range unsent {
+		if n <= 0 {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
+		_, err := store.Query[struct{}](ctx, svc.db, store.RatesRefundSQL, store.Args{{"lease", lease}, {"group", group}, {"partition", partition}, {"offsets", n}})
+		cancel()
+		if err != nil {
+			svc.log.Debug("offsets that were not delivered still count against a rate", "group", group, "error", err)
+			return
+		}
 	}
 }

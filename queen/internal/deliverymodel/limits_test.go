@@ -60,14 +60,6 @@ func (pr *progress) limit() queentype.Limit {
 // stopped reports whether a pause or a limit keeps all messages from the group.
 func (pr *progress) stopped() bool { return pr.g.paused || pr.limit() != "" }
 
-// spentOnUnsent reports whether an ordered group has reached a rate earlier than the model expects. A claim that ends
-// before a repeated id releases its other messages, and they still count.
-func (s *sequence) spentOnUnsent(pr *progress) bool {
-	return pr.g.kind == ordered && s.withIDs && pr.q.rates != nil &&
-		s.exists(`log_partitions p, limits_reached(p.queue_id, $2, p.id, now()) r WHERE p.id = $1 AND COALESCE(r.partition_until, r.queue_until) IS NOT NULL`,
-			pr.p.id, pr.g.storedName())
-}
-
 func (s *sequence) limitLeases() {
 	if q := s.queues[s.queueName]; q != nil {
 		s.setOptions(queentype.OptionsPatch{Merge: true, MaxLeased: new(pick(s, 0, 0, 1, 2, 2, 3, 5)), MaxLeasedPerPartition: new(pick(s, 0, 0, 1, 2, 3))})

@@ -182,7 +182,7 @@ func (s *sequence) popped(r *queentype.PopRequest, got []queentype.Popped, err e
 
 func (s *sequence) wantNothingAvailable(states []*progress) {
 	for _, pr := range states {
-		if offsets := pr.available(); len(offsets) > 0 && !pr.stopped() && !s.spentOnUnsent(pr) {
+		if offsets := pr.available(); len(offsets) > 0 && !pr.stopped() {
 			s.t.Fatalf("missed messages: the offsets %v of %s/%s are available", offsets, pr.q.name, pr.p.name)
 		}
 	}

@@ -49,7 +49,11 @@ func TestManualListsEveryQueueOption(t *testing.T) {
 		if o.Choices != nil {
 			values = "`" + strings.Join(o.Choices, "`, `") + "`"
 		}
-		fmt.Fprintf(&table, "| `%s` | `%v` | %s | %s |\n", o.Name, o.defaultValue(), values, o.Help)
+		byDefault := fmt.Sprintf("`%v`", o.defaultValue())
+		if o.defaultValue() == "" {
+			byDefault = "Empty"
+		}
+		fmt.Fprintf(&table, "| `%s` | %s | %s | %s |\n", o.Name, byDefault, values, o.Help)
 	}
 	wantSection(t, "../../../docs/http-queues.md", "options", table.String())
 }

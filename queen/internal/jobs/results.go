@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -46,6 +47,12 @@ func (s *scope) findByResult(ctx context.Context, ref *queentype.JobRef, notFoun
 		return queentype.Job{}, dbcall.Wrap("find a job", err)
 	case len(found) == 0:
 		return queentype.Job{}, notFound
+	}
+	if ref.Offset == nil { // the id may stand for a newer job, which is no message
+		_, certain, err := s.pendingNote(ctx, ref)
+		if certain || err != nil {
+			return queentype.Job{}, cmp.Or(err, notFound)
+		}
 	}
 	copies := map[place][]int64{}
 	for _, r := range found {

@@ -39,17 +39,10 @@ func (svc *Control) explainMissing(ctx context.Context, ref *queentype.JobRef, e
 	if !missing || ref.Offset != nil {
 		return err
 	}
-	var note error
-	rejection, failure := svc.cfg.Outbox.Rejection(ctx, ref.Queue, ref.ID)
+	note, _, failure := svc.pendingNote(ctx, ref)
 	switch {
 	case failure != nil:
 		return failure
-	case rejection != "":
-		note = errors.New(rejection)
-	default:
-		note = svc.timerNote(ctx, ref)
-	}
-	switch {
 	case note == nil:
 		return err
 	case noJob:
@@ -57,6 +50,19 @@ func (svc *Control) explainMissing(ctx context.Context, ref *queentype.JobRef, e
 	default:
 		return fmt.Errorf("%w; %w", err, note)
 	}
+}
+
+// pendingNote says that the queue has rejected a push with the id, or that a timer has or may have it. certain is false for the last.
+func (svc *Control) pendingNote(ctx context.Context, ref *queentype.JobRef) (note error, certain bool, err error) {
+	rejection, err := svc.cfg.Outbox.Rejection(ctx, ref.Queue, ref.ID)
+	switch {
+	case err != nil:
+		return nil, false, err
+	case rejection != "":
+		return errors.New(rejection), true, nil
+	}
+	note = svc.timerNote(ctx, ref)
+	return note, errors.Is(note, queentype.ErrStillTimer), nil
 }
 
 // timerNote says which timer has the id as its message's id or as its key. It is nil if none does, or if

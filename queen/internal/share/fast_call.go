@@ -151,8 +151,8 @@ func callFast(ctx context.Context, db *store.DB, key groupKey, wait, rated bool,
 		w.result = row.result(w, args.Acks[row.Call-1])
 		w.result.State = row.state(key.kind, epoch)
 		w.result.State.KeyOrder = byKey
-		if w.before.Limits.Partition == string(queentype.LimitPartitionRate) { // an ack does not end it
-			w.result.State.Limits = w.before.Limits
+		if w.before.Limits.Partition == string(queentype.LimitPartitionRate) && w.before.partitionWait() > 0 { // an ack does not end it
+			w.result.State.Limits = store.LimitsReached{Partition: w.before.Limits.Partition, PartitionUntil: w.before.Limits.PartitionUntil}
 		}
 	}
 	return nil

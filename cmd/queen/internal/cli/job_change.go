@@ -105,7 +105,7 @@ func (c *jobSelection) changeAll(env *command.Env, done string, action jobsActio
 	} else {
 		t := oneCell(strings.ToUpper(done), itoa(got.Changed))
 		if got.Skipped > 0 {
-			t.footer = itoa(got.Skipped) + " more matched, but ran or changed before their turn"
+			t.footer = itoa(got.Skipped) + " more matched, but were left as they are; repeat the command for those that still match"
 		}
 		err = c.showTotal(env, got, t)
 	}

@@ -54,7 +54,7 @@ func TestRatesAndPartitionLimits(t *testing.T) {
 		"rate": queueRate, "retries": retriesCountForTheRate, "changed rate": changedRateAppliesAtOnce, "partition rate": partitionRate,
 		"partition leases": partitionLeases, "concurrent": concurrentPopsKeepTheRate, "rate wakes": rateWakesPops, "ack wakes": ackWakesALimitedPartition,
 		"raised limit": raisedLimitWakesPops, "markers": markersDoNotCount, "deleted group": deletedGroupForgetsItsRates, "clock": clockSetBackStopsNoGroup,
-		"lease limit": jobNamesTheLeaseLimit,
+		"lease limit": jobNamesTheLeaseLimit, "repeated id": unsentJobsDoNotCount, "ended limit": endedLimitCountsNoWait,
 	})
 }
 
@@ -151,7 +151,7 @@ func concurrentPopsKeepTheRate(q jobs) {
 		at, r := []jobs{q, q.elsewhere()}[i%2], q.popRequest(1+i/2)
 		r.AutoAck, r.Partitions = true, 1+i/4
 		wg.Go(func() {
-			for idle := 0; idle < 5 || started[0].Load()+started[1].Load() < 21; idle++ {
+			for idle := 0; idle < 5 || idle < 500 && started[0].Load()+started[1].Load() < 21; idle++ {
 				got, err := at.Pop(q.T.Context(), r)
 				if err != nil {
 					q.T.Error(err)
@@ -230,6 +230,35 @@ func markersDoNotCount(q jobs) {
 	q.Want(started, 3)
 }
 
+// A batch ends before an id that it already has, so an ordered claim releases its first attempt.
+func unsentJobsDoNotCount(q jobs) {
+	q.merge(queentype.OptionsPatch{MaxRate: new("90/60h"), DedupWindowSeconds: new(0)}) // 3.5 at once
+	for range 5 {
+		q.push("0", "a")
+	}
+	for range 3 {
+		q.completeAll(q.from("0", "a1"))
+	}
+	q.from("0", "")
+}
+
+func endedLimitCountsNoWait(q jobs) {
+	q.merge(queentype.OptionsPatch{MaxRatePerPartition: new("36/s")})
+	enginetest.PushTo(q.T, q.Broker, q.name, "0", 200)
+	pops := func(n, batch int) int {
+		r := q.popRequest(batch)
+		r.AutoAck, r.Wait = true, time.Minute
+		for range n {
+			enginetest.PopBatch(q.T, q.Broker, r)
+		}
+		return int(enginetest.CounterValue(q.T, q.Shares.LimitWaits(queentype.LimitPartitionRate)))
+	}
+	pops(3, 9)
+	q.merge(queentype.OptionsPatch{MaxRatePerPartition: new("")})
+	waits := pops(20, 1)
+	q.Want(pops(20, 1), waits)
+}
+
 func deletedGroupForgetsItsRates(q jobs) {
 	q.merge(queentype.OptionsPatch{MaxRate: new("1/d"), MaxRatePerPartition: new("1/d")})
 	q.push("0", "a")
@@ -261,7 +290,7 @@ func TestLimitsAreRefusedBesideABrokerThatWouldIgnoreThem(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){"0.7.0": func(q topic) {
 		q.Exec(`UPDATE cluster SET feature_level = 7;
-			INSERT INTO brokers (id, instance, host, port, version, rack, functions, heartbeat_at) VALUES (99, gen_random_uuid(), '', 0, '', '', '{feature_level=7}', now())`)
+			INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions) VALUES (99, gen_random_uuid(), '', 0, '', '', '{feature_level=7}')`)
 		for _, p := range []queentype.OptionsPatch{{MaxRate: new("1/s")}, {MaxRatePerPartition: new("1/s")}, {MaxLeasedPerPartition: new(1)}} {
 			p.Merge = true
 			q.wantErr(enginetest.ErrorOf(q.Configure(q.T.Context(), q.name, p)), queentype.ErrPolicy)

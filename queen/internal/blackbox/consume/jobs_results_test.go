@@ -123,6 +123,8 @@ func resultOutlivesItsMessage(q receipts) {
 	q.wantErr(enginetest.ErrorOf(q.Job(q.T.Context(), ref)), queentype.ErrUnresolvable)
 	ref.Partition, ref.Offset = "0", new(int64(2))
 	q.wantErr(enginetest.ErrorOf(q.Job(q.T.Context(), ref)), queentype.ErrUnresolvable)
+	enginetest.Schedule(q.T, q.Broker, queentype.TimerOp{Queue: q.name, Key: "again", ID: []byte("a"), Payload: []byte("1"), Delay: time.Hour})
+	q.wantErr(enginetest.ErrorOf(q.Job(q.T.Context(), q.ref("a"))), queentype.ErrStillTimer)
 }
 
 func seekHidesResults(q receipts) {

@@ -8,7 +8,7 @@
 -- A new epoch is above the stored one and p_floor. The first epoch is 1, and later ones are also above the seconds since 2026.
 -- So after a restore, the epoch exceeds those that began after the backup, even if no broker remembers them.
 --
--- Locks: none unless an epoch begins. Then the cluster row, and the checkpoints that restart_foreign_checkpoints resets.
+-- Locks: none unless an epoch begins. Then the cluster row, which guards last_failover, and the checkpoints that restart_foreign_checkpoints resets.
 CREATE FUNCTION epoch_advance(
     p_system_identifier bigint,
     p_timeline          bigint,
@@ -22,7 +22,8 @@ SET search_path FROM CURRENT
 AS $$
 #variable_conflict use_column
 DECLARE
-    v_seconds integer;
+    v_seconds  integer;
+    v_failover boolean;
 BEGIN
     SELECT c.cluster_id, c.epoch INTO cluster_id, epoch FROM cluster c
      WHERE c.system_identifier = p_system_identifier AND c.timeline = p_timeline AND c.home = c.tableoid
@@ -31,12 +32,16 @@ BEGIN
         RETURN;
     END IF;
     v_seconds := extract(epoch FROM clock_timestamp() - timestamptz '2026-01-01 00:00:00Z')::integer;
+    v_failover := (SELECT c.epoch > 0 AND (c.timeline <> p_timeline OR p_timeline = 0) FROM cluster c);  -- 0: the server denies it
     -- The condition is checked again under the row lock, because many connections may arrive at once.
     UPDATE cluster AS c
        SET system_identifier = p_system_identifier, timeline = p_timeline, home = c.tableoid, started_at = p_started_at,
            epoch = CASE WHEN c.epoch = 0 AND p_floor = 0 THEN 1 ELSE GREATEST(c.epoch, p_floor, v_seconds) + 1 END
      WHERE c.system_identifier <> p_system_identifier OR c.timeline <> p_timeline OR c.home <> c.tableoid
         OR c.started_at <> p_started_at OR c.epoch < p_floor;
+    IF FOUND AND v_failover THEN
+        INSERT INTO last_failover (found_at) VALUES (clock_timestamp()) ON CONFLICT (one) DO UPDATE SET found_at = EXCLUDED.found_at;
+    END IF;
     SELECT c.cluster_id, c.epoch INTO cluster_id, epoch FROM cluster c;
 END
 $$;

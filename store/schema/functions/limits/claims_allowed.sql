@@ -13,7 +13,8 @@ DECLARE
     g         record;
 BEGIN
     -- Of two claims for one cursor, only the first is allowed any message.
-    FOR g IN SELECT c.queue_id, c.group_name, array_agg(c.i) AS claims, array_agg(p_partition[c.i]) AS partitions, array_agg(p_batch[c.i]) AS jobs
+    FOR g IN SELECT c.queue_id, c.group_name, array_agg(c.i ORDER BY c.i) AS claims, array_agg(p_partition[c.i] ORDER BY c.i) AS partitions,
+                    array_agg(p_batch[c.i] ORDER BY c.i) AS jobs
                FROM (SELECT min(i) AS i, p_group[i] AS group_name, (SELECT p.queue_id FROM log_partitions p WHERE p.id = u.id) AS queue_id
                        FROM unnest(p_claims) i CROSS JOIN LATERAL (SELECT p_partition[i] AS id OFFSET 0) u
                       WHERE (SELECT true FROM cursors x WHERE x.partition_id BETWEEN u.id AND u.id AND x.group_name = p_group[i]
@@ -25,7 +26,8 @@ BEGIN
         CONTINUE WHEN has_rates(v_queue) IS NOT TRUE;
         v_jobs := rates_allow(v_queue, g.group_name, false, g.partitions, g.jobs);
         FOR n IN 1 .. cardinality(v_jobs) LOOP
-            v_allowed[g.claims[n]] := v_jobs[n];
+            -- Earlier claims may use less than they were allowed, so only claim can tell how much is left for a later one.
+            v_allowed[g.claims[n]] := CASE WHEN n = 1 OR v_queue.max_rate = 0 OR v_jobs[n] = g.jobs[n] THEN v_jobs[n] ELSE 0 END;
         END LOOP;
     END LOOP;
     RETURN v_allowed;

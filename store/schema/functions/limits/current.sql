@@ -33,6 +33,15 @@ CREATE TABLE start_rates (
     CONSTRAINT start_rates_pkey PRIMARY KEY (queue_id, group_name, partition_id, started_at)
 ) WITH (autovacuum_vacuum_threshold=1000, autovacuum_vacuum_scale_factor=0.05);
 
+-- last_failover, one row: when a broker last found the database on another timeline.
+-- When a broker last found the database on another timeline.
+CREATE TABLE last_failover (
+    one boolean NOT NULL DEFAULT true,
+    found_at timestamptz NOT NULL,
+    CONSTRAINT last_failover_pkey PRIMARY KEY (one),
+    CHECK (one)
+);
+
 CREATE FUNCTION delete_lease_limits()
  RETURNS trigger
  LANGUAGE plpgsql

@@ -8,7 +8,7 @@
 --
 -- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
 --
--- Locks: none. Index: start_rates_pkey.
+-- Locks: none. Indexes: the primary keys.
 CREATE FUNCTION rate_left(p_queue queues, p_group text, p_partition bigint, p_now timestamptz)
 RETURNS TABLE (jobs integer, allowed_at timestamptz, level double precision, spacing double precision, stored tid)
 LANGUAGE sql STABLE SECURITY INVOKER
@@ -24,11 +24,11 @@ AS $$
      CROSS JOIN LATERAL (
            -- A lower rate has a lower capacity. abs keeps a clock that was set back from stopping the group for as long.
            SELECT GREATEST(CASE WHEN s.ctid IS NOT NULL THEN LEAST(s.level, r.capacity) - abs(date_part('epoch', p_now - s.started_at)) / r.spacing END, 0) AS counted,
-                  -- A failover may have lost the latest starts, so the bucket counts as full when the database epoch began.
-                  CASE WHEN p_now BETWEEN f.at - interval '2 seconds' AND f.at + interval '1 minute' AND f.at > p_queue.created_at + interval '2 seconds'
+                  -- A failover may have lost the latest starts, so the bucket counts as full at that time.
+                  CASE WHEN p_now BETWEEN f.at AND f.at + interval '1 minute' AND f.at > p_queue.created_at
                        THEN r.capacity - date_part('epoch', p_now - f.at) / r.spacing END AS unknown,
                   f.at + interval '1 minute' AS unknown_until, s.ctid AS stored
-             FROM (SELECT (SELECT to_timestamp(1767225600 + c.epoch::bigint) FROM cluster c WHERE c.timeline <> 1) AS at OFFSET 0) f  -- see epoch_advance
+             FROM (SELECT (SELECT x.found_at FROM last_failover x WHERE x.one) AS at OFFSET 0) f
              LEFT JOIN LATERAL (SELECT x.ctid, x.level, x.started_at FROM start_rates x
                                  WHERE x.queue_id = p_queue.id AND x.group_name = p_group AND x.partition_id = p_partition
                                  ORDER BY x.started_at DESC LIMIT 1) s ON true

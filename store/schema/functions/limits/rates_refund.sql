@@ -1,5 +1,5 @@
 -- rates_refund takes p_offsets back from the rates of an ordered group. Its new lease has counted them as jobs,
--- but they hold no message. The call must not be repeated.
+-- but they hold no message or will not be sent. The call must not be repeated.
 --
 -- Locks: that of limits_lock, then the cursor. Indexes: the primary keys.
 CREATE FUNCTION rates_refund(p_lease uuid, p_group text, p_partition bigint, p_offsets integer) RETURNS void

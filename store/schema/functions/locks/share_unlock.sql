@@ -15,7 +15,8 @@ BEGIN
         WITH unlocked AS (
             UPDATE share_ranges r
                SET state = CASE WHEN r.last_attempt THEN 'rejected' ELSE 'available' END,
-                   due_at = CASE WHEN NOT r.last_attempt THEN timestamptz '-infinity' END, failed_at = LEAST(r.due_at, v_now)
+                   due_at = CASE WHEN NOT r.last_attempt THEN timestamptz '-infinity' END, failed_at = LEAST(r.due_at, v_now),
+                   acked_deliveries = CASE WHEN r.due_at > v_now THEN r.deliveries ELSE r.acked_deliveries END  -- a closed session returns them
              WHERE r.partition_id = s.partition_id AND r.group_name = s.group_name
                AND r.last_offset >= s.start_offset AND r.last_offset < s.next_offset
                AND r.state = 'acquired' AND (r.due_at <= v_now OR r.session = p_session)

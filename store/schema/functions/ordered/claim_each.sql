@@ -44,7 +44,8 @@ DECLARE
 BEGIN
     given := '{}';
     FOR k IN SELECT c.i, c.id, c.queue_id, c.refusal, c.stable, c.held_until, c.cursor_row, c.start_offset,
-                    c.lease_seconds, c.delay_seconds, c.max_deliveries, c.max_leased, c.leased_max, c.rated
+                    c.lease_seconds, c.delay_seconds, c.max_deliveries, c.max_leased, c.rated,
+                    partition_batch(c.leased_max, c.rated, p_batch, p_most) AS most
                FROM ordered_candidates(p_group, p_partitions, v_now) c ORDER BY c.i
     LOOP
         v_refusal := k.refusal;
@@ -96,9 +97,11 @@ BEGIN
         END IF;
 
         IF v_refusal IS NULL AND k.rated THEN
-            v_allowed := (rates_allow(v_queue, p_group, true, ARRAY[k.id], ARRAY[LEAST(v_offsets, rated_batch(p_batch, p_most))]))[1];
+            v_allowed := (rates_allow(v_queue, p_group, true, ARRAY[k.id], ARRAY[v_offsets]))[1];
             IF v_allowed = 0 THEN
-                SELECT CASE WHEN r.partition_until IS NULL THEN 'rate' ELSE 'partition_rate' END, COALESCE(r.partition_until, r.queue_until, v_now)
+                -- The rate may allow a job by now, and then has no time.
+                SELECT CASE WHEN r.partition_until IS NULL AND (r.queue_until IS NOT NULL OR v_queue.partition_rate = 0) THEN 'rate' ELSE 'partition_rate' END,
+                       COALESCE(r.partition_until, r.queue_until, v_now)
                   INTO v_refusal, v_wait FROM limits_reached(k.queue_id, p_group, k.id, clock_timestamp()) r;
             END IF;
         END IF;
@@ -113,7 +116,7 @@ BEGIN
                 )), 2147483647);
                 EXIT;  -- no cursor may be locked after dead_segments
             END IF;
-            v_most := CASE WHEN v_isolate THEN 1 ELSE LEAST(v_offsets, v_allowed, k.leased_max, CASE WHEN k.queue_id = v_limited THEN v_left END) END;
+            v_most := CASE WHEN v_isolate THEN 1 ELSE LEAST(v_offsets, v_allowed, k.most, CASE WHEN k.queue_id = v_limited THEN v_left END) END;
             IF v_replay.letter IS NULL THEN
                 batch := claim_batch(k.id, v_next, k.stable, k.delay_seconds, v_most, v_bytes, given = '{}');
             ELSE

@@ -24,8 +24,7 @@ DECLARE
     k        record;  -- arrays with an element per candidate that the claim reaches
 BEGIN
     WITH candidates AS MATERIALIZED (
-        SELECT c.*, CASE WHEN c.refusal IS NULL THEN LEAST(c.stable - c.first, c.leased_max, CASE WHEN c.rated THEN rated_batch(p_batch, p_most) END)
-                         ELSE 0 END AS due
+        SELECT c.*, CASE WHEN c.refusal IS NULL THEN LEAST(c.stable - c.first, partition_batch(c.leased_max, c.rated, p_batch, p_most)) ELSE 0 END AS due
           FROM ordered_candidates(p_group, p_partitions, v_now) c
     ), reached AS (
         SELECT r.*, CASE WHEN r.due > 0 THEN r.first + LEAST(r.due, p_batch - r.offsets_before) - 1 END AS last

@@ -16,8 +16,10 @@ BEGIN
     WITH missing AS MATERIALIZED (
         SELECT r.id, r.queue_id, r.first, r.since
           FROM (SELECT c.id, c.queue_id, c.first, c.since, c.cursor_row, count(*) OVER so_far AS n,
-                       sum(c.stable - c.first) OVER so_far - (c.stable - c.first) AS offsets_before
-                  FROM ordered_candidates(p_group, p_partitions, v_now) c WHERE c.refusal IS NULL WINDOW so_far AS (ORDER BY c.i)) r
+                       sum(d.due) OVER so_far - d.due AS offsets_before
+                  FROM ordered_candidates(p_group, p_partitions, v_now) c
+                 CROSS JOIN LATERAL (SELECT LEAST(c.stable - c.first, partition_batch(c.leased_max, c.rated, p_batch, p_most)) AS due) d
+                 WHERE c.refusal IS NULL WINDOW so_far AS (ORDER BY c.i)) r
          WHERE r.cursor_row IS NULL AND r.n <= p_most AND r.offsets_before < p_batch
     ), created AS (
         INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at, delivery_as_of)
