@@ -528,7 +528,7 @@ func testPlans(t *testing.T, full bool) {
 			return w.query("jobs_waiting", store.Args{{"partition", first}, {"group", "g"}, {"from", 0}, {"before", 9}, {"span", 9}})
 		}},
 		{"jobs_waiting_page", func() error {
-			return w.query("jobs_waiting_page", store.Args{{"queue", queue}, {"group", "g"}, {"number", 0}, {"from", 0}, {"rows", 9}, {"limit", 9}})
+			return w.query("jobs_waiting_page", store.Args{{"queue", queue}, {"group", "g"}, {"number", 0}, {"from", 0}, {"rows", 9}, {"limit", 9}, {"only", 0}})
 		}},
 		{"timers_due", func() error {
 			return w.query("timers_due", store.Args{

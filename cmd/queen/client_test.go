@@ -80,6 +80,7 @@ func TestCommandLineAgainstABroker(t *testing.T) {
 	f(2, "--error is empty", "", "job", "cancel", "jobs", "--all", "--yes", "--error", "")
 	f(2, "--group is empty", "", "dlq", "purge", "jobs", "--yes", "--group", "")
 	f(2, "--partition is empty", "", "dlq", "replay", "jobs", "--all", "--partition", "")
+	f(2, "--error is given twice", "", "dlq", "purge", "jobs", "--yes", "--error", "a", "--error", "b")
 	f(2, "YYYY-MM-DD", "", "dlq", "purge", "jobs", "--yes", "--to", "01/02/2026")
 	f(2, "swap the two times", "", "job", "retry", "jobs", "--all", "--from", "-1h", "--to", "-2h")
 	f(1, "must be retrying or held", "", "job", "cancel", "jobs", "--all", "--yes", "--state", "hold")

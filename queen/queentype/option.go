@@ -26,8 +26,8 @@ type Option struct {
 	Negated       bool     // the field holds the opposite of the value
 	// Pattern marks a string of the form KEYWORD or KEYWORD:NAME, and describes it in OpenAPI.
 	Pattern string
-	check   func(string) error  // of a string, or of each element of a list
-	normal  func(string) string // returns the stored form of a string
+	check   func(string) error // of a string, or of each element of a list
+	Rate    bool               // the string is a [Rate]
 
 	Name      string // in the HTTP API; empty if it has none
 	TopLevel  bool   // it goes beside "queue" instead of in "options"
@@ -149,8 +149,8 @@ func (o *Option) Is32Bit() bool { return o.field(&defaultOptions).Kind() == refl
 func (o *Option) Set(p *OptionsPatch, value any) {
 	text, _ := value.(string)
 	switch {
-	case o.normal != nil:
-		value = o.normal(text)
+	case o.Rate:
+		value = normalRate(text)
 	case o.Field == "CleanupCompact": // cleanup.policy has two fields
 		p.CleanupCompact, p.CleanupDelete = new(strings.Contains(text, "compact")), new(strings.Contains(text, "delete"))
 		return

@@ -149,12 +149,12 @@ var Options = []*Option{
 		Help: "How many messages of one partition an HTTP group or share group may hold at once.",
 	},
 	{
-		Field: "MaxRate", Name: "maxRate", check: validRate("maxRate"), normal: normalRate,
+		Field: "MaxRate", Name: "maxRate", check: validRate("maxRate"), Rate: true,
 		Section: SectionConsumers, Label: "Rate limit",
-		Help: "How many jobs an HTTP group or share group may start in any such period, such as `10/s`, `600/m` or `1000/h`. Retries count. Empty is unlimited.",
+		Help: "How many jobs an HTTP group or share group may start in any such period, such as `10/s`, `600/m` or `1000/h`. Retries count. Empty or 0 is unlimited.",
 	},
 	{
-		Field: "MaxRatePerPartition", Name: "maxRatePerPartition", check: validRate("maxRatePerPartition"), normal: normalRate,
+		Field: "MaxRatePerPartition", Name: "maxRatePerPartition", check: validRate("maxRatePerPartition"), Rate: true,
 		Section: SectionConsumers, Label: "Rate limit per partition", Help: "The same as `maxRate`, for each partition.",
 	},
 	{

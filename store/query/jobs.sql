@@ -79,7 +79,7 @@ SELECT w.number, COALESCE(w.partition_id, 0) AS partition, w.record_offset AS of
        COALESCE((SELECT p.name FROM log_partitions p WHERE p.id = w.partition_id), '') AS name,
        COALESCE(j.deliveries, 0) AS deliveries, COALESCE(j.failures, 0) AS failures, COALESCE(j.last_error, '') AS last_error, j.until
   FROM (SELECT x.*, count(x.partition_id) OVER () AS total, bool_or(x.partition_id IS NULL) OVER () AS incomplete
-          FROM waiting_jobs(p_queue => @queue, p_group => @group, p_number => @number, p_from => @from, p_limit => @limit) x
+          FROM waiting_jobs(p_queue => @queue, p_group => @group, p_number => @number, p_from => @from, p_limit => @limit, p_only => @only) x
          ORDER BY x.number, x.record_offset LIMIT @rows::integer) w
   LEFT JOIN LATERAL (SELECT * FROM job_state(w.partition_id, @group, w.record_offset) WHERE w.partition_id IS NOT NULL OFFSET 0) j ON true
  ORDER BY w.number, w.record_offset

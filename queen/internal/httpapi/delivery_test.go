@@ -27,6 +27,8 @@ func TestDeliveryOptionsAndFields(t *testing.T) {
 	configure(all, all)
 	configure(`"ackMode":null`, `"reset":["maxDeliveries","maxLeased","maxLeasedPerPartition","maxRate","maxRatePerPartition","resultRetention","ackMode","deadLetterQueue","dlqAfterMaxRetries","retentionEnabled"]`)
 	configure(`"maxLeased":0`, `"maxLeased":0`)
+	configure(`"maxRate":0,"maxRatePerPartition":"600 per minute"`, `"maxRate":"","maxRatePerPartition":"600/m"`)
+	configure(`"maxRate":10`, "has no period")
 	configure(`"deadLetterQueue":false,"dlqAfterMaxRetries":true`, `"deadLetterQueue":false,"dlqAfterMaxRetries":true,"retentionEnabled":true`)
 	configure(`"storage":"Tiered"`, `"storage":"tiered"`)
 	configure(`"storage":null`, `"reset":["storage"]`)

@@ -107,6 +107,10 @@ func (o queueOption) read(r *reader) (any, error) {
 	if o.Choices != nil {
 		return r.keyword(o.Choices...)
 	}
+	if c := r.next(); o.Rate && c >= '0' && c <= '9' { // 0 is no limit, and the engine says what any other number lacks
+		number, err := r.raw()
+		return string(number), err
+	}
 	v, err := r.str()
 	if o.Pattern != "" {
 		return parse.LowerPrefix(string(v)), err
@@ -225,6 +229,8 @@ func (o queueOption) schemas() (request, response jsonSchema) {
 	switch {
 	case o.Choices != nil:
 		request["enum"], response["enum"] = append(convert(o.Choices, func(c *string) any { return *c }), nil), o.Choices
+	case o.Rate:
+		request = jsonSchema{"oneOf": []any{request, jsonSchema{"const": 0}}}
 	case o.Pattern != "":
 		request["pattern"] = o.Pattern
 	case o.Unit == queentype.Bytes:

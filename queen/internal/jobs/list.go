@@ -33,12 +33,12 @@ type listing struct {
 
 // listState reads up to limit jobs.
 func (s *scope) listState(ctx context.Context, q *queentype.JobQuery, from [2]int64, limit int) (l listing, _ error) {
-	if q.State == queentype.JobWaiting {
-		return s.listWaiting(ctx, from, limit)
-	}
 	filter, err := storeFilter(ctx, s.cfg.Catalog, q.Queue, q.Filter)
 	if err != nil {
 		return l, err
+	}
+	if q.State == queentype.JobWaiting {
+		return s.listWaiting(ctx, filter.Partition, from, limit)
 	}
 	l.cursorAt = func(partition, offset int64) string { return fmt.Sprintf(cursorFormat, partition, offset) }
 	l.rows, l.total, err = s.cfg.DB.StartedJobs(ctx, s.GroupQueue, string(q.State), filter, from, limit, totalMax+1)
@@ -96,8 +96,8 @@ func checkListable(q *queentype.JobQuery) error {
 	var instead string
 	switch q.State {
 	case queentype.JobWaiting:
-		if q.Filter != (queentype.Filter{}) {
-			return fmt.Errorf("%w: waiting jobs cannot be filtered; leave out the error, the times and the partition", queentype.ErrInvalidRequest)
+		if q.Filter != (queentype.Filter{Partition: q.Filter.Partition}) {
+			return fmt.Errorf("%w: waiting jobs can be filtered only by partition; leave out the error and the times", queentype.ErrInvalidRequest)
 		}
 		return nil
 	case queentype.JobRunning, queentype.JobRetrying, queentype.JobHeld:
@@ -133,10 +133,10 @@ type waitingRow struct {
 	Incomplete                bool
 }
 
-// listWaiting reads up to limit waiting jobs.
-func (s *scope) listWaiting(ctx context.Context, from [2]int64, limit int) (l listing, _ error) {
+// listWaiting reads up to limit waiting jobs, of the partition only unless that is 0.
+func (s *scope) listWaiting(ctx context.Context, only int64, from [2]int64, limit int) (l listing, _ error) {
 	rows, err := store.Query[waitingRow](ctx, s.cfg.DB, store.JobsWaitingPageSQL, store.Args{
-		{"queue", s.Queue}, {"group", s.Group}, {"number", from[0] - 1}, {"from", from[1]}, {"rows", limit}, {"limit", totalMax + 1},
+		{"queue", s.Queue}, {"group", s.Group}, {"number", from[0] - 1}, {"from", from[1]}, {"rows", limit}, {"limit", totalMax + 1}, {"only", only},
 	})
 	l.cursorAt = func(partition, offset int64) string {
 		i := slices.IndexFunc(rows, func(r waitingRow) bool { return r.Partition == partition })

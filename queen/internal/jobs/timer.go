@@ -35,7 +35,8 @@ var errUnsearched = errors.New("its finished messages are too many to search")
 // explainMissing adds to the error for a job that was not found that the queue has rejected it, or that it still waits as a timer.
 func (svc *Control) explainMissing(ctx context.Context, ref *queentype.JobRef, err error) error {
 	noJob := errors.Is(err, errNoJob)
-	missing := noJob || errors.Is(err, errUnsearched) || errors.Is(err, queentype.ErrUnknownQueue) || errors.Is(err, queentype.ErrUnknownGroup)
+	missing := noJob || errors.Is(err, errUnsearched) || errors.Is(err, queentype.ErrUnknownQueue) || errors.Is(err, queentype.ErrUnknownGroup) ||
+		errors.Is(err, queentype.ErrUnknownPartition)
 	if !missing || ref.Offset != nil {
 		return err
 	}

@@ -77,7 +77,8 @@ func (svc *Control) findPublished(ctx context.Context, ref queentype.JobRef, dea
 			pause = max(time.Until(timer.due), unpublishedPause)
 		case errors.Is(err, outbox.ErrPending):
 			pause = unpublishedPause
-		case errors.Is(err, errNoJob) && !missed: // a timer may have fired between the searches of the log and of the timers
+		case (errors.Is(err, errNoJob) || errors.Is(err, queentype.ErrUnknownPartition)) && !missed:
+			// a timer may have fired between the searches of the log and of the timers
 			missed = true
 		default:
 			return s, job, err

@@ -16,11 +16,11 @@ import (
 
 // filterFlags select jobs or dead letters. They are pointers, so that an empty value differs from none.
 type filterFlags struct {
-	Group     *string `short:"g" placeholder:"NAME" help:"Consumer group. __QUEUE_MODE__ is the default group. Without this flag, a job command takes that group, and a dlq command all groups."`
-	Partition *string `short:"p" placeholder:"NAME" help:"Select only this partition."`
-	Error     *string `placeholder:"TEXT" help:"Select only jobs whose error contains this text, in the same case."`
-	From      *string `placeholder:"TIME" help:"Select only jobs that last failed at or after this time, such as 2026-01-02T03:04:05Z or -1h."`
-	To        *string `placeholder:"TIME" help:"Select only jobs that last failed before this time."`
+	Group     *string `once:"" short:"g" placeholder:"NAME" help:"Consumer group. __QUEUE_MODE__ is the default group. Without this flag, a job command takes that group, and a dlq command all groups."`
+	Partition *string `once:"" short:"p" placeholder:"NAME" help:"Select only this partition."`
+	Error     *string `once:"" placeholder:"TEXT" help:"Select only jobs whose error contains this text, in the same case."`
+	From      *string `once:"" placeholder:"TIME" help:"Select only jobs that last failed at or after this time, such as 2026-01-02T03:04:05Z or -1h."`
+	To        *string `once:"" placeholder:"TIME" help:"Select only jobs that last failed before this time."`
 }
 
 // filter checks the flags as the broker will.

@@ -20,7 +20,7 @@ type jobSelection struct {
 	ID     *string `arg:"" optional:"" name:"id" help:"Transaction ID of the job. If several partitions have it, add --partition."`
 	Offset *int64  `placeholder:"N" help:"Offset of the job. Needed if the ID is unfinished more than once in its partition. Requires --partition."`
 	All    bool    `help:"Instead of one job, take each job that matches the flags now."`
-	State  *string `placeholder:"STATE" help:"With --all: retrying or held (default: retrying)."`
+	State  *string `once:"" placeholder:"STATE" help:"With --all: retrying or held (default: retrying)."`
 	filterFlags
 	dryRunFlag
 	AllHeld bool `help:"The same as --all --state held."`
@@ -99,6 +99,9 @@ func (c *jobSelection) changeAll(env *command.Env, done string, action jobsActio
 	}
 	if request.State == "" && got.Changed+got.Skipped+orZero(got.Matched) == 0 {
 		notice(env, "no retrying job was selected; for held jobs add --state held, and for dead letters use queen dlq")
+	}
+	if got.Changed+got.Skipped+orZero(got.Matched) == 0 && (c.From != nil || c.To != nil) {
+		notice(env, "--from and --to leave out the jobs without a failedAt, such as those that failed under release 0.7.0")
 	}
 	if c.DryRun {
 		err = c.showDryRun(env, got.BulkPosition)

@@ -64,7 +64,7 @@ func Run(env *Env, grammar any, args []string) int {
 		env.report(withoutContent(err, args) + usageHint(err))
 		return ExitUsage
 	}
-	if err := errors.Join(checkEmpty(parsed), checkUnused(parsed)); err != nil {
+	if err := errors.Join(checkEmpty(parsed), checkRepeated(parsed), checkUnused(parsed)); err != nil {
 		env.report(err.Error())
 		return ExitUsage
 	}
@@ -126,6 +126,22 @@ func usageHint(err error) string {
 		return "; flags go after the command: queen COMMAND --FLAG; see queen --help"
 	}
 	return "; see queen --help"
+}
+
+// checkRepeated rejects a second value for a flag that is tagged once:"". The last value would win, although
+// the user may expect both to narrow what a command changes.
+func checkRepeated(parsed *kong.Context) error {
+	given := map[*kong.Flag]bool{}
+	for _, at := range parsed.Path {
+		if at.Flag == nil || !at.Flag.Tag.Has("once") {
+			continue
+		}
+		if given[at.Flag] {
+			return fmt.Errorf("--%s is given twice, but takes one value: run the command once for each", at.Flag.Name)
+		}
+		given[at.Flag] = true
+	}
+	return nil
 }
 
 // checkEmpty rejects empty string arguments, which usually come from an unset shell

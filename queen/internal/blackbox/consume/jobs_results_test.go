@@ -332,6 +332,9 @@ func waitForUnpublishedJobs(q jobs) {
 		queentype.TimerOp{Queue: q.name, Key: "late", ID: []byte("c"), Payload: []byte("1"), Delay: time.Hour})
 	b := q.awaitJob("b")
 	q.wantErr(enginetest.ErrorOf(q.other.AwaitJob(q.T.Context(), q.ref("c"), 50*time.Millisecond)), queentype.ErrStillTimer)
+	inNewPartition := q.ref("c")
+	inNewPartition.Partition = "new"
+	q.wantErr(enginetest.ErrorOf(q.AwaitJob(q.T.Context(), inNewPartition, 50*time.Millisecond)), queentype.ErrStillTimer)
 	q.awaitWaiting(2)
 	for range 2 {
 		p := enginetest.PopBatch(q.T, q.Broker, queentype.PopRequest{Queue: q.name, Group: q.name, Wait: time.Minute})

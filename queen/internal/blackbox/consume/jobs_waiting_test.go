@@ -36,6 +36,11 @@ func onlyWaitingJobsAreListed(q jobs) {
 	q.push("1", "hi")
 	q.cancel("e")
 	q.Want(q.listed(queentype.JobWaiting), "d:waiting f:waiting g:waiting h:waiting i:waiting")
+	for partition, want := range map[string]int{"0": 3, "1": 2} {
+		page, err := q.Jobs(q.T.Context(), queentype.JobQuery{Queue: q.name, Group: q.name, State: queentype.JobWaiting, Filter: queentype.Filter{Partition: partition}})
+		q.Must(err)
+		q.Want([]any{len(page.Jobs), page.Total, page.Jobs[0].Partition}, []any{want, want, partition})
+	}
 	q.Must(q.settle(p, "a", queentype.AckCompleted), q.settle(p, "b", queentype.AckDead), q.settle(p, "c", queentype.AckFailed))
 	q.Want(q.elsewhere().listed(queentype.JobWaiting), q.states("dfghi"))
 	q.trim(6)

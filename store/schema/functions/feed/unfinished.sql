@@ -15,7 +15,7 @@ AS $$
            GREATEST(c.lease_until, LEAST(s.due_at, w.until), l.until),
            CASE WHEN w.until > statement_timestamp() AND COALESCE(s.unfinished, 0) = 0 THEN w.until ELSE '-infinity' END
       FROM (SELECT x.queue_id, x.number, x.name, x.start_offset FROM log_partitions x WHERE x.id = p_partition LIMIT 1) p
-     CROSS JOIN LATERAL (SELECT x.deleted_at, x.delay_seconds, x.partition_rate > 0 OR x.max_leased_per_partition > 0 AS limited
+     CROSS JOIN LATERAL (SELECT x.deleted_at, x.delay_seconds, x.partition_rate > 0 AS rated, NULLIF(x.max_leased_per_partition, 0) AS leased_max
                            FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
       LEFT JOIN LATERAL (SELECT x.created_at, x.kind FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b ON true
      CROSS JOIN LATERAL (SELECT x.end_offset, COALESCE(x.open_from, x.end_offset + 1) AS stable, x.created_at FROM log_txns x
@@ -36,7 +36,9 @@ AS $$
      CROSS JOIN LATERAL (SELECT LEAST(CASE WHEN c.replay_from IS NOT NULL AND replay_is_next(c.replay_from, n.next, c.acked) THEN c.replay_at
                                            WHEN n.next < t.stable THEN GREATEST(delayed.at, c.not_before, '-infinity') END,
                                       s.retry_at, 'infinity') AS until) w
-     CROSS JOIN LATERAL (SELECT CASE WHEN q.limited AND (n.next < t.stable OR s.unfinished > 0 OR s.retries > 0 OR c.replay_from IS NOT NULL)
+     CROSS JOIN LATERAL (SELECT CASE WHEN s.unfinished >= q.leased_max
+                                          OR q.rated AND COALESCE(s.next_offset, c.next_offset) IS NOT NULL
+                                             AND (n.next < t.stable OR s.unfinished > 0 OR s.retries > 0 OR c.replay_from IS NOT NULL)
                                      THEN (limits_reached(p.queue_id, p_group, p_partition, statement_timestamp(), false)).partition_until END AS until OFFSET 0) l
      WHERE q.deleted_at IS NULL AND (n.next < t.stable OR s.unfinished > 0 OR s.retries > 0 OR c.replay_from IS NOT NULL)
 $$;

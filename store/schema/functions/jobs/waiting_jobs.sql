@@ -1,12 +1,13 @@
 -- waiting_jobs returns up to p_limit offsets that job_state calls waiting for a group, by partition number and offset. It starts at
--- offset p_from of the partition with the number p_number, and leaves out the offsets behind an open Kafka transaction.
+-- offset p_from of the partition with the number p_number, and leaves out the offsets behind an open Kafka transaction. It reads only the partition
+-- p_only, unless that is 0.
 --
 -- One call reads a limited number of partitions and of rows of share_retries. If it reaches such a limit, a last row without
 -- a partition_id has the number and the offset at which to continue.
 --
 -- Locks: none. It is stable, so that it reads from its caller's snapshot.
 -- Indexes: log_partitions_queue_id_number_key, those of started_jobs and the primary keys.
-CREATE FUNCTION waiting_jobs(p_queue bigint, p_group text, p_number bigint, p_from bigint, p_limit integer)
+CREATE FUNCTION waiting_jobs(p_queue bigint, p_group text, p_number bigint, p_from bigint, p_limit integer, p_only bigint)
 RETURNS TABLE (number integer, partition_id bigint, record_offset bigint)
 LANGUAGE plpgsql STABLE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -16,6 +17,7 @@ DECLARE
     c_partitions CONSTANT integer := 10000;
     c_all        CONSTANT integer := 2147483647;
     v_since      CONSTANT timestamptz := (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = p_queue AND b.group_name = p_group);
+    v_only       CONSTANT integer := (SELECT x.number FROM log_partitions x WHERE x.id = p_only);
     v_retries    integer := 100000;  -- the rows that this call may still read
     v_busy       integer := 1000;  -- the same for partitions with waiting jobs, which cost much more than others
     v_read       integer;
@@ -28,7 +30,8 @@ BEGIN
                GREATEST(g.lowest, x.first) AS passed_from, GREATEST(g.next_offset, x.start_offset, x.first) AS backlog_from
           FROM (SELECT y.id, y.number, y.start_offset, CASE WHEN y.number = p_number THEN p_from ELSE 0 END AS first,
                        row_number() OVER (ORDER BY y.number) > c_partitions AS unread
-                  FROM log_partitions y WHERE y.queue_id = p_queue AND y.number >= p_number ORDER BY y.number LIMIT c_partitions + 1) x
+                  FROM log_partitions y WHERE y.queue_id = p_queue AND y.number BETWEEN GREATEST(p_number, v_only) AND COALESCE(v_only, CASE p_only WHEN 0 THEN c_all END)
+                 ORDER BY y.number LIMIT c_partitions + 1) x
          CROSS JOIN LATERAL group_position(x.id, p_group, v_since) g
           LEFT JOIN LATERAL (SELECT COALESCE(y.open_from, y.end_offset + 1) AS stable FROM log_txns y
                               WHERE y.partition_id = x.id ORDER BY y.end_offset DESC LIMIT 1) t ON true
