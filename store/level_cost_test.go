@@ -137,8 +137,17 @@ func TestLimitedJobsCostTheSameUnderAnOpenSnapshot(t *testing.T) {
 		"a job's state": func() int { return c.pagesOf(`SELECT job_state($1, 'g', 0)`, p[0]) },
 		"a list of jobs": func() int {
 			return c.pagesOf(store.StatementText("jobs_started"), store.Bind("jobs_started", store.Args{
-				{"queue", queue}, {"group", "g"}, {"state", "running"}, {"partition", 0}, {"offset", 0}, {"limit", 10}, {"count_max", 10},
-				{"only", nil}, {"error", nil}, {"failed_from", nil}, {"failed_before", nil},
+				{"queue", queue},
+				{"group", "g"},
+				{"state", "running"},
+				{"partition", 0},
+				{"offset", 0},
+				{"limit", 10},
+				{"count_max", 10},
+				{"only", nil},
+				{"error", nil},
+				{"failed_from", nil},
+				{"failed_before", nil},
 			})...)
 		},
 	})

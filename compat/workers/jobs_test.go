@@ -94,7 +94,7 @@ func returnsJobsThatWouldStartTooLateForTheRate(r *rig) {
 		return forward(q)
 	})})
 	r.awaitOutput(p, "started hold")
-	time.Sleep(100 * time.Millisecond) // the pop allowed 40 ms
+	time.Sleep(100 * time.Millisecond) //nolint:forbidigo // the 40 ms that the pop has allowed must pass
 	r.release()
 	r.awaitPending(0)
 	if returned.Load() == 0 || r.printed("started late 1") != 1 {
