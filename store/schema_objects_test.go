@@ -39,7 +39,7 @@ func TestDroppedObjectsAreNamed(t *testing.T) {
 	t.Parallel()
 	for damage, want := range map[string]string{
 		`DROP TABLE kv CASCADE`: "lacks table kv, index kv_expires",
-		`DROP TABLE subscriptions; CREATE TABLE subscriptions (id serial PRIMARY KEY)`: "column subscriptions.queue_id",
+		`DROP TABLE subscriptions CASCADE; CREATE TABLE subscriptions (id serial PRIMARY KEY)`: "column subscriptions.queue_id",
 		`DROP TABLE cluster CASCADE`: "lacks table cluster",
 		`DROP TABLE schema_files`:    "lacks table schema_files",
 		`DROP TABLE schema_version`:  "schema_version",

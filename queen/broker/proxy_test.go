@@ -139,7 +139,7 @@ func TestAPIAndConsoleWorkBehindAProxy(t *testing.T) {
 		v.open("/queen/console/login", url.Values{"user": {"admin"}, "password": {adminPassword}, "next": {"/console/users"}}, 200, "<h1>Users")
 		for _, page := range strings.Fields(`/ /topics /topics/new /groups /dead-letters /transactions /find /acls /static/console.js /topic?topic=orders
 			/topic/partitions?topic=orders /topic/settings?topic=orders /topic/send?topic=orders /topic/dead-letters?topic=orders&skip=50
-			/topic/dead-letters?topic=orders&q=a&from=9 /topic/purge-messages?topic=orders`) {
+			/topic/dead-letters?topic=orders&q=a&start=9 /topic/purge-messages?topic=orders`) {
 			v.open("/queen/console"+page, nil, 200, "")
 		}
 		v.open("/queen/console/topic/delete", url.Values{"topic": {"orders"}}, 200, "Cancel")

@@ -32,7 +32,7 @@ func TestChecksFindWhatOtherProgramsDid(t *testing.T) {
 	want(t, checkPublications, after(`CREATE PUBLICATION empty`), statusOK, "none")
 	want(t, checkPublications, after(`CREATE PUBLICATION dbz FOR ALL TABLES`), statusWarn, `DROP PUBLICATION "dbz"`)
 	want(t, checkSchema, after(`DROP FUNCTION `+store.FunctionNames()[0]), statusFail, "run queen migrate")
-	f := after(`DROP TABLE subscriptions`)
+	f := after(`DROP TABLE subscriptions CASCADE`)
 	want(t, checkSchema, f, statusFail, "lacks table subscriptions")
 	want(t, checkSchema, f, statusFail, "restore a backup")
 }
