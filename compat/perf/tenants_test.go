@@ -25,6 +25,7 @@ type tenantSite struct {
 	dir     string
 	brokers []*broker.Process
 	queues  int
+	order   string // of the queues that are measured
 }
 
 type options = map[string]any
@@ -33,21 +34,21 @@ type options = map[string]any
 func TestTenants(t *testing.T) {
 	s := &tenantSite{ctx: harness.Within(t, time.Hour), dir: broker.TempDataDir(t)}
 	s.brokers = []*broker.Process{harness.Start(t, broker.Config{DataDir: s.dir}), harness.Second(t, s.dir), harness.Second(t, s.dir)}
-	for name, measure := range map[string]func(order string){"rate": s.rates, "delay": s.delays, "unreached": s.unreached} {
+	for name, measure := range map[string]func(){"rate": s.rates, "delay": s.delays, "unreached": s.unreached} {
 		for _, order := range []string{"none", "partition"} {
 			t.Run(name+"/"+order, func(t *testing.T) {
-				s.T = t
-				measure(order)
+				s.T, s.order = t, order
+				measure()
 			})
 		}
 	}
 }
 
 // create returns a new job queue that has jobs for each tenant.
-func (s *tenantSite) create(order string, limits options, tenants, jobs int) string {
+func (s *tenantSite) create(limits options, tenants, jobs int) string {
 	s.queues++
 	queue := fmt.Sprint("tenants-", s.queues)
-	harness.Call(s.ctx, s.T, s.brokers[0], "POST", "/api/v1/configure", options{"queue": queue, "preset": "jobs", "options": options{"order": order}}, nil, http.StatusOK)
+	harness.Call(s.ctx, s.T, s.brokers[0], "POST", "/api/v1/configure", options{"queue": queue, "preset": "jobs", "options": options{"order": s.order}}, nil, http.StatusOK)
 	harness.Call(s.ctx, s.T, s.brokers[0], "POST", "/api/v1/configure", options{"queue": queue, "options": limits}, nil, http.StatusOK)
 	items := make([]harness.Item, tenants*jobs)
 	for i := range items {
@@ -64,7 +65,7 @@ func (s *tenantSite) work(queue string, workers, concurrency int, handle func(*c
 	ctx, cancel := context.WithCancel(s.ctx)
 	var running sync.WaitGroup
 	for i := range workers {
-		cfg := client.WorkerConfig{URLs: []string{"http://" + s.brokers[i%len(s.brokers)].HTTP}, Queue: queue, Concurrency: concurrency}
+		cfg := client.WorkerConfig{URLs: []string{"http://" + s.brokers[i%len(s.brokers)].HTTP}, Queue: queue, Concurrency: concurrency, Order: s.order}
 		w, err := client.NewWorker(cfg, func(_ context.Context, job *client.Job) error {
 			handle(job)
 			return nil
@@ -104,7 +105,7 @@ func mostInASecond(times []time.Time) (most int) {
 }
 
 // rates gives quick jobs a backlog. Every 50th job takes 600 ms, and so holds up those that a worker has leased ahead.
-func (s *tenantSite) rates(order string) {
+func (s *tenantSite) rates() {
 	const span = 10 * time.Second
 	for _, c := range []struct {
 		option                 string
@@ -122,7 +123,7 @@ func (s *tenantSite) rates(order string) {
 		if c.option == "maxRatePerPartition" {
 			allowed *= c.tenants
 		}
-		queue := s.create(order, options{c.option: fmt.Sprint(c.rate, "/s")}, c.tenants, 20*allowed/c.tenants+2)
+		queue := s.create(options{c.option: fmt.Sprint(c.rate, "/s")}, c.tenants, 20*allowed/c.tenants+2)
 		var mu sync.Mutex
 		var started atomic.Int64
 		starts := map[string][]time.Time{}
@@ -150,11 +151,11 @@ func (s *tenantSite) rates(order string) {
 }
 
 // delays gives one tenant 20,000 jobs of 20 ms, and pushes single jobs for the others.
-func (s *tenantSite) delays(order string) {
+func (s *tenantSite) delays() {
 	const probes = 300
 	for _, limits := range []options{{"maxLeasedPerPartition": 2}, {"maxRatePerPartition": "50/s"}} {
 		for _, tenants := range []int{10, 10_000} {
-			queue := s.create(order, limits, tenants, 1)
+			queue := s.create(limits, tenants, 1)
 			for range 20 {
 				harness.Push(s.ctx, s.T, s.brokers[0], slices.Repeat([]harness.Item{{Queue: queue, Partition: "flood", Payload: 0}}, 1000)...)
 			}
@@ -184,12 +185,12 @@ func (s *tenantSite) delays(order string) {
 }
 
 // unreached compares the time for a backlog of empty jobs with and without limits.
-func (s *tenantSite) unreached(order string) {
+func (s *tenantSite) unreached() {
 	for _, c := range []struct{ tenants, jobs int }{{1, 60_000}, {10, 6000}, {10_000, 1}} {
 		rate := func(limits options) float64 {
 			var left atomic.Int64
 			left.Store(int64(c.tenants * c.jobs))
-			queue, done := s.create(order, limits, c.tenants, c.jobs), make(chan struct{})
+			queue, done := s.create(limits, c.tenants, c.jobs), make(chan struct{})
 			began := time.Now()
 			defer s.work(queue, 3, 8, func(*client.Job) {
 				if left.Add(-1) == 0 {

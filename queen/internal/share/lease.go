@@ -156,6 +156,9 @@ func (l *leasing) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if options.HasRates() && !l.want.First { // the jobs count as started, so they must not wait for many more commits
+			l.done = l.done || time.Since(l.began) > options.StartWithin()/8
+		}
 	}
 	return nil
 }
