@@ -78,7 +78,7 @@ func (s cliSession) jobResults() {
 
 func (s cliSession) pushWithoutOrder() {
 	s.ok("queue create shipments --preset jobs", "shipments")
-	s.ok("push shipments 1 2 -p order-17", `"partition":"order-17","offset":1}]\n$`)
+	s.ok("push shipments 1 2 -p order-17", `"partition":"order-17","status":"queued","offset":1}]\n$`)
 	s.expect("push shipments -f - --partition-field order", `{"order":"order-18"}`, 0, `"stored":1[^\n]*\n$`)
 	s.ok("push shipments 3", `"offset":0}]\n$`)
 }
