@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -303,6 +305,27 @@ func TestLimitsAreRefusedBesideABrokerThatWouldIgnoreThem(t *testing.T) {
 		q.merge(queentype.OptionsPatch{MaxRate: new("1/s")})
 		q.Want(q.Count("cluster WHERE feature_level = 8"), 1)
 	}})
+}
+
+// A broker cuts its wants to the limit, so only a direct call shows that PostgreSQL keeps it.
+func TestPostgreSQLKeepsThePartitionsLeaseLimit(t *testing.T) {
+	t.Parallel()
+	w := &lockTwins{kind: store.GroupShare}
+	l := w.open(t)
+	l.Exec(`UPDATE queues SET max_leased_per_partition = 2`)
+	for _, want := range []string{"[[{0 1 1 false}]]", "[[]]"} {
+		states, err := l.DB.ShareStates(t.Context(), "g", w.partitions)
+		l.Must(err)
+		result, err := l.DB.ApplyShare(t.Context(), uuid.New(), &store.ShareCall{
+			ShareKey: store.ShareKey{Partition: w.partitions[0], Group: "g"}, Kind: w.kind, Reset: states[0].Reset, Epoch: states[0].StoredEpoch,
+			Wants: []store.ShareWant{{Member: "m", Records: 5, Bytes: 1000, First: true, LockMs: hourMs, LocksMax: 100}},
+			Proposal: store.ShareProposal{
+				Firsts: []int64{0}, Lasts: []int64{9}, Producers: []int64{store.ShareCommitted}, BatchEnds: []int64{9}, BatchTotals: []int64{10},
+			},
+		})
+		l.Must(err)
+		l.Want(result.Grants, want)
+	}
 }
 
 func TestShareGroupsKeepTheLimits(t *testing.T) {
