@@ -3,14 +3,18 @@
 import json
 import math
 from base64 import b64encode
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager, suppress
 from dataclasses import KW_ONLY, dataclass
-from datetime import datetime, timedelta
+from datetime import date, datetime, time, timedelta
+from decimal import Decimal
 from typing import Any, TypedDict
 from uuid import UUID
 
 Duration = float | timedelta  # a number is in seconds
 Id = str | int | UUID
+Encode = Callable[[Any], Any]
+PushHook = Callable[["Message"], AbstractContextManager[object]]
 
 
 class Fields(TypedDict, total=False):
@@ -77,6 +81,12 @@ def seconds(duration: Duration, name: str = "a duration") -> float:
     return value
 
 
+def seconds_within(name: str, duration: Duration, least: float = 0, most: float = 10 * 365 * 86400) -> float:
+    if not least <= seconds(duration, name) <= most:
+        raise ValueError(f"{name} is {duration}, must be from {least} to {most} seconds")
+    return seconds(duration)
+
+
 def milliseconds(duration: Duration) -> int:
     return math.ceil(max(seconds(duration), 0) * 1000)
 
@@ -94,10 +104,26 @@ def id_text(id: Id) -> str:
     return id if isinstance(id, str) else str(id)
 
 
+def to_json(value: Any, encode: Encode | None) -> bytes:
+    """Encode a payload or a result. Raises `TypeError`, `ValueError`, `RecursionError`, or the error of `encode`."""
+
+    def replace(unknown: Any) -> Any:
+        if encode:
+            with suppress(TypeError):
+                return encode(unknown)
+        if isinstance(unknown, UUID | Decimal):
+            return str(unknown)
+        if isinstance(unknown, date | time):
+            return unknown.isoformat()
+        raise TypeError(f"JSON has no {type(unknown).__name__}; convert the value, or pass Queen(encode=...)")
+
+    return json.dumps(value, default=replace, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+
+
 def payload_bytes(message: Message) -> bytes:
     if isinstance(message.payload, bytes):
         return message.payload
-    return json.dumps(message.payload, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+    return to_json(message.payload, None)
 
 
 def key_bytes(message: Message) -> bytes | None:

@@ -1,22 +1,17 @@
-"""The client: its settings, and its workers."""
+"""The handlers of a client, and running them."""
 
 import asyncio
 import math
-import os
-import re
-import ssl
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import nullcontext
-from pathlib import Path
-from typing import Any, Literal, Self, TypeVar
+from functools import cached_property
+from typing import Literal, TypeVar
 
 from . import _signals
 from ._calls import Handler
-from ._http import Brokers, Transport
-from ._message import Duration, seconds
-from ._producer import Producer
+from ._client import Client
+from ._message import Duration, seconds_within
 from ._run import Run
-from ._sql import Outbox
 from ._worker import Options
 
 H = TypeVar("H", bound=Handler)
@@ -24,66 +19,15 @@ H = TypeVar("H", bound=Handler)
 CONCURRENCY_MAX, LEASE_MAX = 10_000, 12 * 3600
 
 
-class Queen(Producer):
-    """A client of one cluster. It connects at its first request, and is safe for threads and across a fork.
+class Queen(Client):
+    """A client of one cluster, and the handlers of its jobs. The constructor describes the settings."""
 
-    Args:
-        urls: The brokers. A failed request is repeated at the next. A string may list several with commas,
-            and a URL may have a login. Without this argument the client reads the variables QUEEN_URL, QUEEN_USER,
-            QUEEN_PASSWORD, QUEEN_PASSWORD_FILE and QUEEN_CA, and the default is http://127.0.0.1:6632.
-        login: A user and a password.
-        token: A bearer token, or a function that returns the current one for each request.
-        tls: The CAs and the client certificate. With it, every URL uses HTTPS.
-        schema: The brokers' --database-schema, for `using` and `Job.complete`.
-        timeout: The limit of one request.
-        retry_for: How long a push, a timer or a declaration is retried. Keep it below the deduplication window.
-    """
+    _run: Run | None = None
+    _stop_requested = False
 
-    def __init__(
-        self,
-        urls: str | Sequence[str] | None = None,
-        *,
-        login: tuple[str, str] | None = None,
-        token: str | Callable[[], str] | None = None,
-        tls: ssl.SSLContext | None = None,
-        schema: str = "queen",
-        timeout: Duration = 60,
-        retry_for: Duration = 120,
-    ):
-        if urls is None:
-            urls = os.environ.get("QUEEN_URL") or "http://127.0.0.1:6632"
-            if not login and (user := os.environ.get("QUEEN_USER")):
-                file = os.environ.get("QUEEN_PASSWORD_FILE")
-                login = (user, Path(file).read_text().rstrip("\r\n") if file else os.environ.get("QUEEN_PASSWORD", ""))
-            if not tls and (ca := os.environ.get("QUEEN_CA")):
-                tls = ssl.create_default_context(cafile=ca)
-        if not re.fullmatch(r"\w[\w$-]*", schema):
-            raise ValueError(f"schema is {schema!r}, but the brokers allow only letters, digits, _, $ and -")
-        listed = urls.split(",") if isinstance(urls, str) else urls
-        self._transport, self._schema = Transport(listed, login, token, tls), schema
-        super().__init__(
-            Brokers(self._transport), _seconds("timeout", timeout, 0.001), _seconds("retry_for", retry_for)
-        )
-        self._workers: list[Options] = []
-        self._run: Run | None = None
-        self._stop_requested = False
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
-
-    def close(self) -> None:
-        """Close the idle connections."""
-        self._transport.close()
-
-    def using(self, connection: Any) -> Outbox:
-        """Push and schedule in the application's transaction, on Queen's database.
-
-        The connection may be one of psycopg, psycopg2, asyncpg, Django or SQLAlchemy, or a cursor or a session.
-        """
-        return Outbox(connection, self._schema)
+    @cached_property
+    def _workers(self) -> list[Options]:
+        return []
 
     def worker(
         self,
@@ -128,11 +72,11 @@ class Queen(Producer):
                 concurrency=concurrency,
                 group=group,
                 order=order,
-                lease=math.ceil(_seconds("lease", lease, 1, LEASE_MAX)),
-                timeout=None if timeout is None else _seconds("timeout", timeout, 0.001),
-                shutdown_timeout=_seconds("shutdown_timeout", shutdown_timeout),
-                cancel_timeout=_seconds("cancel_timeout", cancel_timeout),
-                idle_timeout=None if idle_timeout is None else _seconds("idle_timeout", idle_timeout),
+                lease=math.ceil(seconds_within("lease", lease, 1, LEASE_MAX)),
+                timeout=None if timeout is None else seconds_within("timeout", timeout, 0.001),
+                shutdown_timeout=seconds_within("shutdown_timeout", shutdown_timeout),
+                cancel_timeout=seconds_within("cancel_timeout", cancel_timeout),
+                idle_timeout=None if idle_timeout is None else seconds_within("idle_timeout", idle_timeout),
                 schema=self._schema,
                 request_timeout=self._timeout,
             )
@@ -176,9 +120,3 @@ class Queen(Producer):
         self._stop_requested = True
         if run := self._run:
             run.stop()
-
-
-def _seconds(name: str, duration: Duration, least: float = 0, most: float = 10 * 365 * 86400) -> float:
-    if not least <= seconds(duration, name) <= most:
-        raise ValueError(f"{name} is {duration}, must be from {least} to {most} seconds")
-    return seconds(duration)
