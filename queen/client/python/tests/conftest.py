@@ -1,7 +1,9 @@
 """One broker for all tests. Its schema has a name that needs quotes."""
 
+import asyncio
 import contextlib
 import json
+import socket
 import subprocess
 import threading
 import time
@@ -10,7 +12,11 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.error import HTTPError
 from urllib.request import urlopen
 
+import django
 import pytest
+from django.conf import settings
+from drivers import DRIVERS
+from psycopg.conninfo import conninfo_to_dict
 
 from queen_client import Queen
 
@@ -104,3 +110,43 @@ def proxy(broker):
             return f"http://127.0.0.1:{server.server_port}"
 
         yield start
+
+
+@pytest.fixture
+def refusing():
+    """The URL of a port that refuses connections, and that nothing else can take."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield f"http://127.0.0.1:{reserved.getsockname()[1]}"
+
+
+@pytest.fixture(scope="session")
+def django_settings(broker):
+    options = conninfo_to_dict(broker.database)
+    database = {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}
+    settings.configure(DATABASES={"default": database | {"CONN_MAX_AGE": None}})
+    django.setup()
+
+
+@pytest.fixture(params=DRIVERS)
+def transact(request, broker, django_settings):
+    """Call a method in a transaction. target(connection) returns its object and its first arguments."""
+    transaction = DRIVERS[request.param]
+
+    def run(target, method, *args, then=lambda: None, **fields):
+        async def run_async():
+            async with transaction(broker.database) as connection:
+                receiver, extra = target(connection)
+                result = await getattr(receiver, method + "_async")(*extra, *args, **fields)
+                await asyncio.to_thread(then)
+                return result
+
+        if "async" in request.param:
+            return asyncio.run(run_async())
+        with transaction(broker.database) as connection:
+            receiver, extra = target(connection)
+            result = getattr(receiver, method)(*extra, *args, **fields)
+            then()
+            return result
+
+    return run

@@ -1,22 +1,16 @@
 import asyncio
 import base64
+import contextlib
+import contextvars
 import json
 import os
-import socket
 import uuid
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, date, datetime, timedelta
+from decimal import Decimal
 
 import pytest
 
 from queen_client import BatchError, BrokerError, Message, OutcomeUnknown, Pushed, Queen, Unreachable
-
-
-@pytest.fixture
-def refusing():
-    """The URL of a port that refuses connections, and that nothing else can take."""
-    with socket.socket() as reserved:
-        reserved.bind(("127.0.0.1", 0))
-        yield f"http://127.0.0.1:{reserved.getsockname()[1]}"
 
 
 def lose_response(request, forward):
@@ -136,6 +130,64 @@ def test_a_timer_that_fires_between_two_attempts_stores_one_job(broker, proxy, q
     assert [m["data"] for m in broker.take(queue, 1)] == [2]
 
 
+def test_values_that_json_lacks(broker, queen, queue):
+    def encode(value):
+        if isinstance(value, set | Decimal):
+            return sorted(value) if isinstance(value, set) else float(value)
+        raise TypeError
+
+    name = uuid.uuid4()
+    payload = [name, Decimal("1.10"), datetime(2030, 1, 2, tzinfo=UTC), date(2030, 1, 2)]
+    queen.push(queue, payload)
+    Queen(broker.url, encode=encode).push(queue, [name, Decimal("1.5"), {2, 1}])
+    assert [m["data"] for m in sorted(broker.take(queue, 2), key=lambda m: m["offset"])] == [
+        [str(name), "1.10", "2030-01-02T00:00:00+00:00", "2030-01-02"],
+        [str(name), 1.5, [1, 2]],
+    ]
+
+
+def test_the_push_hook_surrounds_each_kind_of_push(broker, queue):
+    inside, ids, headers = contextvars.ContextVar("inside", default="caller"), [], {"own": "1"}
+
+    @contextlib.contextmanager
+    def hook(message):
+        message.headers["parent"] = inside.get()
+        token = inside.set("hook")
+        yield
+        inside.reset(token)  # this fails in another context
+        ids.append(message.id)
+
+    async def push_async():
+        await queen.push_async(queue, 1, headers=headers)
+        await queen.push_many_async([Message(queue, 1, headers=headers)])
+        await queen.schedule_async(queue, "b", 1, delay=0, headers=headers)
+
+    with Queen(broker.url, push_hook=hook) as queen:
+        queen.push(queue, 1, headers=headers)
+        queen.push_many([Message(queue, 1, headers=headers), Message(queue, 1, headers=headers, delay=0.001)])
+        queen.schedule(queue, "a", 1, delay=0, headers=headers)
+        asyncio.run(push_async())
+    got = broker.take(queue, 7)
+    assert sorted(m["transactionId"] for m in got) == sorted(ids)
+    assert [{h["key"]: h["value"] for h in m["headers"]} for m in got] == [{"own": "1", "parent": "caller"}] * 7
+    assert headers == {"own": "1"}
+
+
+def test_the_push_hook_sees_an_error_but_cannot_hide_it(refusing):
+    seen = []
+
+    @contextlib.contextmanager
+    def hook(message):
+        try:
+            yield
+        except Unreachable:
+            seen.append(message.id)
+
+    with pytest.raises(Unreachable):
+        Queen(refusing, retry_for=0, push_hook=hook).push("q", 1, id=7)
+    assert seen == ["7"]
+
+
 def test_credentials(broker, proxy, queue, monkeypatch, tmp_path):
     seen = []
     url = proxy(lambda request, forward: seen.append(request.headers["Authorization"]) or forward())
@@ -167,6 +219,11 @@ def test_a_redirect_to_get_is_an_error_that_names_the_location(broker, proxy, qu
     [
         (lambda queen: queen.push("q", float("nan")), "not JSON compliant"),
         (lambda queen: queen.push("q", 1, id=object()), "must be a str"),
+        (lambda queen: queen.push("q", {1}), "JSON has no set.*encode"),
+        (lambda queen: queen.push("q", 1, partition=1.5), "a partition must be a str"),
+        (lambda queen: queen.push("q", 1, delay="5s"), "must be a number of seconds"),
+        (lambda queen: queen.job("q", ""), "id is empty"),
+        (lambda queen: queen.job("q", 1, wait=-1), "wait is -1"),
         (lambda queen: queen.push("q", 1, transaction_id="a"), "transaction_id"),
         (lambda queen: queen.schedule("q", "t", 1), "exactly one"),
         (lambda queen: queen.schedule("q", "t", 1, at=datetime.fromisoformat("2099-01-01")), "no time zone"),

@@ -3,119 +3,25 @@
 import asyncio
 import contextlib
 import itertools
+import sqlite3
 import uuid
 from datetime import UTC, datetime
+from decimal import Decimal
 
 import asyncpg
 import django.db
 import psycopg
 import psycopg2
+import psycopg2.pool
+import psycopg_pool
 import pytest
 import sqlalchemy
 import sqlalchemy.orm
-from django.conf import settings
-from psycopg.conninfo import conninfo_to_dict
-from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from drivers import Model, Rollback, async_engine, roll_back, with_async_psycopg, with_psycopg
 
-from queen_client import AlreadyCompleted, InProgress, LeaseLost, Snooze
+from queen_client import AlreadyCompleted, InProgress, LeaseLost, Message, Snooze
 
-# Each of these yields what an application would pass, inside a transaction that an exception rolls back.
-
-
-@contextlib.contextmanager
-def with_psycopg(url):
-    with psycopg.connect(url, row_factory=psycopg.rows.dict_row) as connection:
-        yield connection
-
-
-@contextlib.contextmanager
-def with_psycopg2_cursor(url):
-    with contextlib.closing(psycopg2.connect(url)) as connection, connection, connection.cursor() as cursor:
-        yield cursor
-
-
-@contextlib.contextmanager
-def with_django(url):
-    with django.db.transaction.atomic():
-        yield django.db.connection
-
-
-@contextlib.contextmanager
-def with_sqlalchemy_connection(url):
-    with sqlalchemy.create_engine(url.replace(":", "+psycopg2:", 1), poolclass=sqlalchemy.NullPool).begin() as c:
-        yield c
-
-
-@contextlib.contextmanager
-def with_sqlalchemy_scoped_session(url):
-    engine = sqlalchemy.create_engine(url.replace(":", "+psycopg:", 1), poolclass=sqlalchemy.NullPool)
-    session = sqlalchemy.orm.scoped_session(sqlalchemy.orm.sessionmaker(engine))
-    with session.begin():
-        yield session
-
-
-@contextlib.asynccontextmanager
-async def with_async_psycopg(url):
-    async with await psycopg.AsyncConnection.connect(url) as connection:
-        yield connection
-
-
-@contextlib.asynccontextmanager
-async def with_async_asyncpg(url):
-    async with asyncpg.create_pool(url, min_size=1) as pool, pool.acquire() as connection, connection.transaction():
-        yield connection
-
-
-@contextlib.asynccontextmanager
-async def with_async_sqlalchemy_session(url):
-    engine = create_async_engine(
-        "postgresql+asyncpg://", async_creator=lambda: asyncpg.connect(url), poolclass=sqlalchemy.NullPool
-    )
-    async with AsyncSession(engine) as session, session.begin():
-        yield session
-
-
-DRIVERS = [name for name in globals() if name.startswith("with_")]
-
-
-@pytest.fixture(scope="session", autouse=True)
-def django_settings(broker):
-    options = conninfo_to_dict(broker.database)
-    database = {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}
-    settings.configure(DATABASES={"default": database | {"CONN_MAX_AGE": None}})
-    django.setup()
-
-
-@pytest.fixture(params=DRIVERS)
-def transact(request, broker):
-    """Call a method in a transaction. target(connection) returns its object and its first arguments."""
-    transaction = globals()[request.param]
-
-    def run(target, method, *args, then=lambda: None, **fields):
-        async def run_async():
-            async with transaction(broker.database) as connection:
-                receiver, extra = target(connection)
-                result = await getattr(receiver, method + "_async")(*extra, *args, **fields)
-                await asyncio.to_thread(then)
-                return result
-
-        if "async" in request.param:
-            return asyncio.run(run_async())
-        with transaction(broker.database) as connection:
-            receiver, extra = target(connection)
-            result = getattr(receiver, method)(*extra, *args, **fields)
-            then()
-            return result
-
-    return run
-
-
-class Rollback(Exception):
-    pass
-
-
-def roll_back():
-    raise Rollback
+pytestmark = pytest.mark.usefixtures("django_settings")
 
 
 def test_a_job_exists_only_if_its_transaction_commits(broker, queen, queue, transact):
@@ -139,6 +45,35 @@ def test_a_job_exists_only_if_its_transaction_commits(broker, queen, queue, tran
     assert [transact(outbox, "cancel_timer", queue, 1) for _ in range(2)] == [True, False]
     transact(outbox, "schedule", queue, uuid.uuid4(), "soon", delay=0.001)
     assert broker.take(queue, 1)[0]["data"] == "soon"
+
+
+def test_many_jobs_with_the_types_of_any_push(broker, queen, queue, transact):
+    def outbox(connection):
+        return queen.using(connection), ()
+
+    name = uuid.uuid4()
+    fields = {"key": name, "partition": name, "headers": {"n": 1, "name": name, "text": "100% :a ? é"}}
+    queen.push(queue, {"price": Decimal("1.10")}, **fields)
+    ids = [transact(outbox, "push", queue, {"price": Decimal("1.10")}, **fields)]
+    messages = [Message(queue, {"price": Decimal("1.10")}, id=name, **fields), Message(queue, 1, id=7, delay=3600)]
+    messages += [Message(queue, n, partition=name) for n in range(20)]
+    with pytest.raises(Rollback):
+        transact(outbox, "push_many", messages, then=roll_back)
+    assert queen.job(queue, 7) is None
+    assert transact(outbox, "push_many", []) == []
+    ids += transact(outbox, "push_many", messages)
+    assert ids[1:3] == [str(name), "7"]
+    assert queen.job(queue, ids[-1]).offset == 22
+    got = sorted(broker.take(queue, 23), key=lambda m: m["offset"])
+    assert [m["transactionId"] for m in got[1:]] == ids[:2] + ids[3:]
+    for message in got[:3]:
+        assert (message["data"], message["key"], message["partition"]) == ({"price": "1.10"}, str(name), str(name))
+        assert {h["key"]: h["value"] for h in message["headers"]} == {k: str(v) for k, v in fields["headers"].items()}
+
+    assert queen.job(queue, 7).state == "delayed"
+    assert transact(outbox, "push", queue, "sooner", id=7, delay=0.001) == "7"
+    assert [m["data"] for m in broker.take(queue, 1)] == ["sooner"]
+    assert not broker.api(f"timers/{queue}/job:7")["found"]
 
 
 def test_one_attempt_of_a_job_commits(broker, queen, queue, transact):
@@ -267,8 +202,48 @@ def test_a_connection_of_the_wrong_kind_is_refused(broker, queen, queue):
             await queen.using(connection).push_async(queue, 1)
 
     asyncio.run(main())
-    with pytest.raises(TypeError, match="not Engine"):
-        queen.using(sqlalchemy.create_engine("postgresql+psycopg://")).push(queue, 1)
+
+
+def test_a_pool_is_refused_because_it_would_outlast_a_rollback(broker, queen):
+    async def main():
+        engine = sqlalchemy.create_engine("postgresql+psycopg://")
+        for pool in (
+            engine,
+            sqlalchemy.orm.sessionmaker(engine),
+            async_engine(broker.database),
+            asyncpg.create_pool(broker.database),
+            psycopg_pool.ConnectionPool(broker.database, open=False),
+            psycopg2.pool.SimpleConnectionPool(0, 1, broker.database),
+        ):
+            with pytest.raises(TypeError, match=f"not {type(pool).__name__}: .* rollback.* psycopg2, pg8000"):
+                queen.using(pool)
+
+    asyncio.run(main())
+
+
+def test_an_unknown_object_is_refused_with_the_supported_ones(queen):
+    with contextlib.closing(sqlite3.connect(":memory:")) as other:
+        for unknown in (None, "postgresql://", other):
+            with pytest.raises(TypeError, match=f"psycopg2, pg8000 .* not {type(unknown).__name__}"):
+                queen.using(unknown)
+
+
+def test_a_session_with_two_databases_must_name_one(broker, queen, queue):
+    class Other(sqlalchemy.orm.DeclarativeBase):
+        pass
+
+    class Order(Model):
+        __table__ = sqlalchemy.Table(
+            queue, Model.metadata, sqlalchemy.Column("id", sqlalchemy.Integer, primary_key=True)
+        )
+
+    engine = sqlalchemy.create_engine(broker.database.replace(":", "+psycopg:", 1), poolclass=sqlalchemy.NullPool)
+    binds = {Model: engine, Other: sqlalchemy.create_engine("sqlite://")}
+    with sqlalchemy.orm.Session(binds=binds) as session, session.begin():
+        with pytest.raises(TypeError, match="has 2 databases"):
+            queen.using(session).push(queue, 1)
+        queen.using(session.connection(bind_arguments={"mapper": Order})).push(queue, 2)
+    assert [message["data"] for message in broker.take(queue, 1)] == [2]
 
 
 def test_a_broken_django_connection_fails_only_one_job(broker, queen, queue):

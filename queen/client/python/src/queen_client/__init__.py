@@ -2,7 +2,7 @@
 
 from ._errors import BatchError, BrokerError, OutcomeUnknown, QueenError, Unreachable
 from ._job import AlreadyCompleted, DeadLetter, InProgress, Job, LeaseLost, Outcome, Postpone, RetryAfter, Snooze
-from ._message import Message, Pushed, Timer
+from ._message import JobStatus, Message, Outgoing, Pushed, Timer
 from ._queen import Queen
 from ._sql import Outbox
 
@@ -13,11 +13,13 @@ __all__ = [
     "DeadLetter",
     "InProgress",
     "Job",
+    "JobStatus",
     "LeaseLost",
     "Message",
     "Outbox",
     "Outcome",
     "OutcomeUnknown",
+    "Outgoing",
     "Postpone",
     "Pushed",
     "Queen",

@@ -9,9 +9,11 @@ from pathlib import Path
 from typing import Any, Self
 
 from ._http import Brokers, Transport
+from ._items import Packer
 from ._job import Job
 from ._message import Duration, Encode, PushHook, seconds_within
 from ._producer import Producer
+from ._remote import Remote
 from ._sql import Outbox
 
 JobHook = Callable[[Job], AbstractContextManager[object]]
@@ -62,10 +64,10 @@ class Client(Producer):
             raise ValueError(f"schema is {schema!r}, but the brokers allow only letters, digits, _, $ and -")
         listed = urls.split(",") if isinstance(urls, str) else urls
         self._transport, self._schema = Transport(listed, login, token, tls), schema
-        super().__init__(
-            Brokers(self._transport), seconds_within("timeout", timeout, 0.001), seconds_within("retry_for", retry_for)
-        )
-        self._encode, self._job_hook, self._push_hook = encode, job_hook, push_hook
+        self._timeout = seconds_within("timeout", timeout, 0.001)
+        self._encode, self._job_hook = encode, job_hook
+        remote = Remote(Brokers(self._transport), self._timeout, seconds_within("retry_for", retry_for))
+        super().__init__(remote, Packer(encode, push_hook))
 
     def __enter__(self) -> Self:
         return self
@@ -80,6 +82,6 @@ class Client(Producer):
     def using(self, connection: Any) -> Outbox:
         """Push and schedule in the application's transaction, on Queen's database.
 
-        The connection may be one of psycopg, psycopg2, asyncpg, Django or SQLAlchemy, or a cursor or a session.
+        Pass a connection, cursor or session of psycopg, psycopg2, pg8000, asyncpg, Django or SQLAlchemy.
         """
-        return Outbox(connection, self._schema)
+        return Outbox(connection, self._schema, self._packer)

@@ -1,11 +1,10 @@
-"""Messages and timers, and their encoding for HTTP."""
+"""The values that a producer takes and returns."""
 
 import json
 import math
-from base64 import b64encode
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, suppress
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, field
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any, TypedDict
@@ -14,7 +13,7 @@ from uuid import UUID
 Duration = float | timedelta  # a number is in seconds
 Id = str | int | UUID
 Encode = Callable[[Any], Any]
-PushHook = Callable[["Message"], AbstractContextManager[object]]
+PushHook = Callable[["Outgoing"], AbstractContextManager[object]]
 
 
 class Fields(TypedDict, total=False):
@@ -22,14 +21,14 @@ class Fields(TypedDict, total=False):
 
     id: Id | None
     key: Id | bytes | None
-    partition: str | None
+    partition: Id | None
     headers: Mapping[str, str | None] | None
+    delay: Duration | None
 
 
 class Due(Fields, total=False):
     """The fields of a timer that fires once."""
 
-    delay: Duration | None
     at: datetime | None
 
 
@@ -52,8 +51,17 @@ class Message:
     """The queue stores an id once within its deduplication window. By default it is random."""
     key: Id | bytes | None = None
     """In a queue with order=key, the jobs of a key run in sequence."""
-    partition: str | None = None
+    partition: Id | None = None
     headers: Mapping[str, str | None] | None = None
+    delay: Duration | None = None
+    """The job waits this long as a timer. Until then, another delayed push with its id replaces it."""
+
+
+@dataclass(frozen=True)
+class Outgoing(Message):
+    """What a push hook gets: a copy of the message, whose headers it may change."""
+
+    headers: dict[str, str | None] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -61,9 +69,34 @@ class Pushed:
     """A stored message. `duplicate` means that its id was already stored, perhaps by a retry of the same call."""
 
     id: str
-    partition: str
-    offset: int
+    partition: str | None
+    """None, like the offset, for a delayed job."""
+    offset: int | None
     duplicate: bool
+
+
+@dataclass(frozen=True)
+class JobStatus:
+    """A job as one consumer group sees it."""
+
+    queue: str
+    id: str
+    state: str
+    """One of delayed, waiting, running, retrying, held, finished and dead."""
+    outcome: str | None = None
+    """Why it is finished, such as completed or canceled."""
+    result: Any = None
+    """What the handler of a completed job has returned."""
+    error: str | None = None
+    """The last error."""
+    attempts: int = 0
+    """Its deliveries, until it is finished."""
+    failures: int = 0
+    next_run_at: datetime | None = None
+    """When a delayed or retrying job is due."""
+    created_at: datetime | None = None
+    partition: str | None = None
+    offset: int | None = None
 
 
 @dataclass(frozen=True)
@@ -97,10 +130,10 @@ def timestamp(at: datetime) -> str:
     return at.isoformat()
 
 
-def id_text(id: Id) -> str:
+def id_text(id: Id, name: str = "an id") -> str:
     # The str of another type, such as a model or bytes, would deduplicate by something that the caller does not expect.
     if not isinstance(id, Id) or isinstance(id, bool):
-        raise TypeError(f"an id, a key or a timer's name must be a str, an int or a UUID, not {type(id).__name__}")
+        raise TypeError(f"{name} must be a str, an int or a UUID, not {type(id).__name__}")
     return id if isinstance(id, str) else str(id)
 
 
@@ -118,27 +151,3 @@ def to_json(value: Any, encode: Encode | None) -> bytes:
         raise TypeError(f"JSON has no {type(unknown).__name__}; convert the value, or pass Queen(encode=...)")
 
     return json.dumps(value, default=replace, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
-
-
-def payload_bytes(message: Message) -> bytes:
-    if isinstance(message.payload, bytes):
-        return message.payload
-    return to_json(message.payload, None)
-
-
-def key_bytes(message: Message) -> bytes | None:
-    return message.key if message.key is None or isinstance(message.key, bytes) else id_text(message.key).encode()
-
-
-def encode(message: Message, payload_field: str, **more: Any) -> bytes:
-    """Return an item of a push or a timer request. Bytes go in base64, so that none can spoil a batch."""
-    key = key_bytes(message)
-    item = {
-        "queue": message.queue,
-        "partition": message.partition,
-        payload_field: b64encode(payload_bytes(message)).decode(),
-        "keyBase64": None if key is None else b64encode(key).decode(),
-        "headers": dict(message.headers) if message.headers else None,
-        **more,
-    }
-    return json.dumps({name: value for name, value in item.items() if value is not None}, ensure_ascii=False).encode()

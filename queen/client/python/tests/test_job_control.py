@@ -1,0 +1,132 @@
+"""Delayed pushes, and seeing, awaiting, canceling and retrying a job."""
+
+import asyncio
+import json
+import os
+import threading
+import uuid
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from queen_client import BatchError, BrokerError, Message, Pushed, Queen, Unreachable
+
+ODD_IDS = ["a/b c?d%2F#é", "..", "line\n", "x" * 2000]
+
+
+def finish(broker, queue, **ack):
+    [message] = (popped := broker.api(f"pop/queue/{queue}?wait=true&timeout=120000", {}))["messages"]
+    place = {name: message[name] for name in ("transactionId", "partitionId")}
+    return broker.api("ack", place | {"leaseId": popped["leaseId"], "status": "completed"} | ack)
+
+
+def test_a_job_from_its_push_to_its_result(broker, queen, queue):
+    assert queen.job(queue, 7) is queen.job("no such queue", 7) is None
+    assert not queen.cancel(queue, 7) and not queen.retry(queue, 7)
+    queen.push(queue, 1, id=7)
+    assert queen.job(queue, 7, wait=0.01).state == "waiting"
+    assert not queen.retry(queue, 7)
+    finish(broker, queue, status="dlq", error="no stock")
+    dead = queen.job(queue, 7, wait=120)
+    assert (dead.state, dead.error, dead.attempts) == ("dead", "no stock", 1)
+    assert asyncio.run(queen.retry_async(queue, 7))
+    finish(broker, queue, result={"gross": 119})
+    done = asyncio.run(queen.job_async(queue, 7))
+    assert (done.id, done.state, done.outcome, done.result) == ("7", "finished", "completed", {"gross": 119})
+    with pytest.raises(BrokerError, match="typo"):
+        queen.job(queue, 7, group="typo")
+
+
+@pytest.mark.parametrize("id", ODD_IDS, ids=range(len(ODD_IDS)))
+def test_any_id_can_be_delayed_and_canceled(queen, queue, id):
+    queen.push(queue, 1, id=id, delay=3600)
+    assert queen.job(queue, id).state == "delayed"
+    assert queen.cancel(queue, id)
+    assert queen.job(queue, id) is None
+    queen.push(queue, 1, id=id)
+    assert [asyncio.run(queen.cancel_async(queue, id)) for _ in range(2)] == [True, False]
+    assert queen.job(queue, id).outcome == "canceled"
+
+
+def test_a_delayed_id_gives_one_job(broker, queen, queue):
+    assert queen.push(queue, 1, id=7, delay=timedelta(hours=1)) == Pushed("7", None, None, False)
+    assert queen.job(queue, 7, wait=0.01).next_run_at - datetime.now(UTC) > timedelta(minutes=30)
+    with pytest.raises(ValueError, match="only for all groups"):
+        queen.cancel(queue, 7, group="audit")
+    assert queen.push(queue, 2, id=7, delay=0.001).duplicate
+    assert [m["data"] for m in broker.take(queue, 1)] == [2]
+    assert queen.push(queue, 3, id=7, delay=0.001).duplicate
+    queen.push(queue, 4, delay=0.1)
+    assert [m["data"] for m in broker.take(queue, 1)] == [4]
+
+
+def test_a_delayed_job_leaves_a_timer_with_its_name_alone(queen, queue):
+    queen.schedule(queue, 7, "own", delay=3600)
+    assert not queen.push(queue, 1, id=7, delay=3600).duplicate
+    assert queen.cancel(queue, 7)
+    assert queen.cancel_timer(queue, 7)
+
+
+def test_a_wait_includes_the_delay_on_a_new_queue(broker, queen):
+    queue = f"new-{uuid.uuid4()}"
+    pushed = queen.push(queue, 1, delay=0.2)
+    worker = threading.Thread(target=finish, args=(broker, queue), kwargs={"result": 5})
+    worker.start()
+    assert queen.job(queue, pushed.id, wait=120).result == 5
+    worker.join()
+
+
+def test_push_many_mixes_delays_and_reports_each_failure(queen, queue):
+    messages = [Message(queue, n, id=n, delay=3600 if n % 10 else None) for n in range(300)]
+    messages[55] = Message(queue, os.urandom(2 << 20), delay=3600)
+    messages[57] = messages[56]
+    with pytest.raises(BatchError, match="1 of 300") as raised:
+        queen.push_many(messages)
+    results = raised.value.results
+    assert results[55].status == 413
+    assert results[56:58] == [Pushed("56", None, None, False), Pushed("56", None, None, True)]
+    assert [r.offset for r in results[::10]] == list(range(30))
+    assert queen.job(queue, 299).state == "delayed"
+
+
+def test_a_job_is_found_if_its_timer_fires_between_two_requests(broker, queen, proxy, queue):
+    def fire(request, forward):
+        if "/timers/" in request.path:
+            queen.push(queue, 1, id=7, delay=0.001)
+            broker.await_job(queue, 7, "waiting")
+        return forward()
+
+    queen.push(queue, 1, id=7, delay=3600)
+    assert Queen(proxy(fire)).job(queue, 7).state == "waiting"
+
+
+def test_a_wait_outlasts_a_shutdown_and_the_request_timeout(broker, queen, proxy, queue):
+    def shutting_down(request, forward):
+        if next(first, False):
+            return broker.send(request.path.partition("?")[0])  # at once, in its current state
+        threading.Timer(0.5, finish, (broker, queue), {"result": 5}).start()
+        return 503, json.dumps({"error": "shutting down", "code": "closing"}).encode()
+
+    first, waits = iter([True]), []
+    queen.push(queue, 1, id=7)
+    urls = [proxy(shutting_down), proxy(lambda request, forward: waits.append(request.path) or forward())]
+    assert Queen(urls, timeout=0.1, retry_for=0).job(queue, 7, wait=120).result == 5
+    assert len(waits) == 1
+
+
+def test_waits_hold_up_no_push_and_end_when_they_are_cancelled(queen, queue):
+    async def main():
+        waits = [asyncio.create_task(queen.job_async(queue, 7, wait=3600)) for _ in range(40)]
+        await asyncio.sleep(0)
+        pushed = await asyncio.wait_for(queen.push_async(queue, 2), 120)
+        for wait in waits:  # otherwise their threads would keep the process from exiting
+            wait.cancel()
+        return pushed
+
+    queen.push(queue, 1, id=7)
+    assert asyncio.run(main()).offset == 1
+
+
+def test_a_lookup_has_no_unknown_outcome(proxy, queue):
+    with pytest.raises(Unreachable):
+        Queen(proxy(lambda *_: None), retry_for=0).job(queue, 7)
