@@ -199,7 +199,7 @@ def test_an_exception_out_of_run_stops_the_workers(broker, queen, queue):
 
 
 def test_an_error_in_the_worker_ends_the_run(queen, queue, monkeypatch):
-    monkeypatch.setattr("queen_client._worker.reason", lambda error: 1 / 0)
+    monkeypatch.setattr("queen_client._handlers.reason", lambda error: 1 / 0)
     queen.push(queue, 1)
     queen.worker(queue)(reject)
     with pytest.raises(ZeroDivisionError):

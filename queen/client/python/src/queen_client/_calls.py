@@ -1,87 +1,76 @@
-"""Calls of handlers. Plain ones run in threads, and async ones on the application's event loop."""
+"""One call of a handler, and the rules that turn its end into the job's outcome."""
 
 import asyncio
 import inspect
-import sys
-import threading
 import traceback
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
-from queue import SimpleQueue
+from contextlib import AbstractContextManager, suppress
+from contextvars import copy_context
 from typing import Any
 
 from ._job import Job, Outcome
+from ._results import encode_result
 
 Handler = Callable[[Job], Any]
 
 REASON_BYTES_MAX = 4096
 
 
-class Threads:
-    """A pool that grows on demand. Unlike ThreadPoolExecutor, it lets the process exit while a thread hangs."""
-
-    def __init__(self, name: str):
-        self._name, self._count = name, 0
-        self._busy: set[asyncio.Future[Any]] = set()
-        self._work: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
-
-    def run(self, function: Callable[[], Any]) -> asyncio.Future[Any]:
-        """Return the future of a function's result, or of the exception that it raises as a value."""
-        loop = asyncio.get_running_loop()
-        future = loop.create_future()
-
-        def finish(result: Any) -> None:
-            self._busy.remove(future)
-            if not future.done():
-                future.set_result(result)
-
-        def work() -> None:
-            try:
-                result = function()
-            except BaseException as error:  # noqa: BLE001
-                result = error
-            call_soon(loop, finish, result)
-
-        if len(self._busy) == self._count:
-            threading.Thread(target=self._serve, name=f"{self._name}-{self._count}", daemon=True).start()
-            self._count += 1
-        self._busy.add(future)
-        self._work.put(work)
-        return future
-
-    def close(self) -> None:
-        for _ in range(self._count):
-            self._work.put(None)
-
-    def _serve(self) -> None:
-        while work := self._work.get():
-            work()
-            del work  # it holds the job
-
-
 class Call:
-    """One run of a handler, seen from the worker's event loop. `ended` gets the handler's exception, or None."""
+    """A call has a plain part, and an asynchronous part if the handler returns an awaitable. Neither raises."""
 
-    def __init__(self, handler: Handler, job: Job, threads: Threads, application: asyncio.AbstractEventLoop):
-        self.job, self._application = job, application
+    def __init__(self, handler: Handler, job: Job, hook: Callable[[Job], AbstractContextManager[object]] | None):
+        self.job, self._handler, self._hook = job, handler, hook
         self.cause: Outcome | None = None  # of its interruption
-        self._loop = asyncio.get_running_loop()
-        self.ended: asyncio.Future[BaseException | None] = self._loop.create_future()
-        self._task: asyncio.Task[Any] | None = None
         self.cancelled = False  # its task, perhaps by the application
-        if inspect.iscoroutinefunction(handler):
-            call_soon(application, self._start, lambda: handler(job))
-        else:
-            threads.run(lambda: _call_plain(handler, job)).add_done_callback(lambda done: self._returned(done.result()))
+        self.result: bytes | None = None  # as JSON
+        self.result_error: BaseException | None = None  # why the return value cannot be stored
+        self.awaitable: Awaitable[Any] | None = None  # `finish` must follow `begin`
+        self._error: BaseException | None = None
+        self._entered: AbstractContextManager[object] | None = None
 
-    def interrupt(self, cause: Outcome) -> None:
-        self.cause = cause
-        self.job._interrupted.set()
-        call_soon(self._application, self._cancel)
+    def run(self) -> None:
+        """Run the whole call in this thread, which must have no running event loop if the handler is async."""
+        context = copy_context()
+        context.run(self.begin)
+        if self.awaitable is not None:
+            with asyncio.Runner() as runner:
+                runner.run(self.finish(), context=context)
+
+    async def run_async(self) -> None:
+        self.begin()
+        if self.awaitable is not None:
+            await self.finish()
+
+    def begin(self) -> None:
+        try:
+            if self._hook:
+                manager = self._hook(self.job)
+                manager.__enter__()
+                self._entered = manager
+            value = self._handler(self.job)
+            if value is not None and inspect.isawaitable(value):
+                self.awaitable = value
+                return
+            if inspect.isgenerator(value) or inspect.isasyncgen(value):
+                raise TypeError("the handler is a generator, so its body has not run; remove its yield")
+        except BaseException as error:  # noqa: BLE001
+            self._end(None, error)
+        else:
+            self._end(value, None)
+
+    async def finish(self) -> None:
+        assert self.awaitable is not None
+        try:
+            value = await self.awaitable
+        except BaseException as error:  # noqa: BLE001
+            self._end(None, error)
+        else:
+            self._end(value, None)
 
     def outcome(self) -> BaseException | None:
         """Return the exception that decides the ack of a call that has ended, or None to complete the job."""
-        error, cause = self.ended.result(), self.cause
+        error, cause = self._error, self.cause
         if isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:  # from a TaskGroup
             error = error.exceptions[0]
         if isinstance(error, Outcome) or cause is None:
@@ -92,35 +81,32 @@ class Call:
             return cause
         return None
 
-    def _returned(self, result: Any) -> None:
-        if inspect.isawaitable(result):  # from a plain decorator around an async function
-            call_soon(self._application, self._start, lambda: result)
-        else:
-            self.ended.set_result(result)
+    def never_started(self) -> None:
+        """Record that the call's task was cancelled before its first step."""
+        if inspect.iscoroutine(self.awaitable):
+            self.awaitable.close()
+        self._end(None, asyncio.CancelledError())
 
-    # The remaining methods run on the application's loop.
-
-    def _start(self, begin: Callable[[], Awaitable[Any]]) -> None:
-        async def run() -> BaseException | None:
+    def _end(self, value: Any, error: BaseException | None) -> None:
+        if value is not None and not self.job._completing:
             try:
-                await begin()
-            except BaseException as error:  # noqa: BLE001
-                return error
-            return None
+                self.result = encode_result(value, self.job._encode)
+            except BaseException as refusal:  # noqa: BLE001
+                self.result_error = refusal
+        # A hook may replace the handler's exception. It cannot suppress it, because the work has not been done.
+        try:
+            if self._entered is not None and error is None:
+                self._entered.__exit__(None, None, None)
+            elif self._entered is not None and error is not None:
+                self._entered.__exit__(type(error), error, error.__traceback__)
+        except BaseException as replacement:  # noqa: BLE001
+            error = replacement
+        self._error = error
 
-        def done(task: asyncio.Task[BaseException | None]) -> None:
-            self.cancelled = self.cancelled or task.cancelling() > 0
-            error = asyncio.CancelledError() if task.cancelled() else task.result()
-            call_soon(self._loop, self.ended.set_result, error)
 
-        self._task = self._application.create_task(run())
-        self._task.add_done_callback(done)
-        if self.cause:
-            self._cancel()
-
-    def _cancel(self) -> None:
-        if self._task and self._task.cancel():
-            self.cancelled = True
+def status_of(error: BaseException | None) -> str:
+    """Return the status of the ack for a call's outcome."""
+    return "completed" if error is None else error.status if isinstance(error, Outcome) else "failed"
 
 
 def reason(error: BaseException) -> str:
@@ -132,27 +118,3 @@ def reason(error: BaseException) -> str:
             text += "\n\n" + "".join(traceback.format_exception(cause))
     data, half = text.encode(errors="replace"), REASON_BYTES_MAX // 2 - 2
     return (data if len(data) <= REASON_BYTES_MAX else data[:half] + b"..." + data[-half:]).decode(errors="ignore")
-
-
-def call_soon(loop: asyncio.AbstractEventLoop, function: Callable[..., object], *args: Any) -> None:
-    """Call a function on another thread's loop, unless that has ended."""
-    with suppress(RuntimeError):
-        loop.call_soon_threadsafe(function, *args)
-
-
-def _call_plain(handler: Handler, job: Job) -> Any:
-    _close_django_connections()
-    try:
-        result = handler(job)
-    finally:
-        _close_django_connections()
-    if inspect.isgenerator(result) or inspect.isasyncgen(result):
-        raise TypeError("the handler is a generator, so its body has not run; remove its yield")
-    return result if inspect.isawaitable(result) else None
-
-
-def _close_django_connections() -> None:
-    """Do what Django does around a request. Otherwise a thread would keep a broken connection for good."""
-    if (db := sys.modules.get("django.db")) and hasattr(db, "close_old_connections"):
-        with suppress(Exception):  # the handler's own queries will report the cause
-            db.close_old_connections()

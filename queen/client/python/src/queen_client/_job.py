@@ -8,7 +8,8 @@ from datetime import datetime
 from typing import Any
 
 from ._drivers import execute, execute_async, sqlstate
-from ._message import Duration, milliseconds
+from ._message import Duration, Encode, milliseconds
+from ._results import encode_result
 
 DELAY_MS_MAX = 90 * 24 * 3600 * 1000  # the broker would refuse a whole batch for one longer delay
 
@@ -72,6 +73,12 @@ class InProgress(Outcome):
     status, delay_ms = "postpone", 1000
 
 
+class Shutdown(Outcome):
+    """The delivery does not count. Otherwise a deployment could make a job a dead letter."""
+
+    status = "postpone"
+
+
 _REFUSALS = {"QJ001": LeaseLost, "QJ002": AlreadyCompleted, "QJ003": InProgress}
 # This fails outside a transaction, where the job would be completed apart from its effect.
 _REQUIRE_TRANSACTION = "SAVEPOINT queen_complete"
@@ -80,7 +87,7 @@ _REQUIRE_TRANSACTION = "SAVEPOINT queen_complete"
 class Job:
     """A job that a handler is running. Its id, key and headers are those of the `Message`."""
 
-    def __init__(self, message: Mapping[str, Any], schema: str):
+    def __init__(self, message: Mapping[str, Any], schema: str, encode: Encode | None = None):
         self.id: str = message.get("transactionId") or _binary(message, "transactionId").decode(
             errors="surrogateescape"
         )
@@ -88,6 +95,8 @@ class Job:
         """The decoded JSON, or `bytes` if the payload is not JSON."""
         self.attempt: int = message["deliveryCount"]
         """The number of this delivery, from 1."""
+        self.last_attempt: bool = message.get("lastAttempt", False)
+        """Whether a failure of this attempt is final."""
         self.queue: str = message["queue"]
         self.partition: str = message["partition"]
         self.offset: int = message["offset"]
@@ -98,7 +107,7 @@ class Job:
         }
         self._created_at: str = message["createdAt"]
         self._place = [message["leaseId"], int(message["partitionId"]), self.offset]
-        self._schema = schema
+        self._schema, self._encode = schema, encode
         self._interrupted = threading.Event()
         self._watching = False  # the handler can notice an interruption, so it may return early
         self._completing = False  # complete was called, so only the commit of its transaction completes the job
@@ -119,25 +128,29 @@ class Job:
         self._watching = True
         return self._interrupted
 
-    def complete(self, connection: Any) -> None:
+    def complete(self, connection: Any, *, result: Any = None) -> None:
         """Complete the job in the connection's open transaction. Of all its attempts, at most one commits that.
 
         Raises `LeaseLost`, `AlreadyCompleted` or `InProgress`, which must roll the transaction back.
         If the handler returns and that transaction has not committed, the job fails.
+        `result` replaces the handler's return value. One that cannot be stored raises `TypeError` or `ValueError`.
         """
         self._completing = True
         with _refusals():
             execute(connection, _REQUIRE_TRANSACTION)
-            execute(connection, self._complete_sql(), self._place)
+            execute(connection, *self._completion(result))
 
-    async def complete_async(self, connection: Any) -> None:
+    async def complete_async(self, connection: Any, *, result: Any = None) -> None:
         self._completing = True
         with _refusals():
             await execute_async(connection, _REQUIRE_TRANSACTION)
-            await execute_async(connection, self._complete_sql(), self._place)
+            await execute_async(connection, *self._completion(result))
 
-    def _complete_sql(self) -> str:
-        return f'SELECT "{self._schema}".complete(CAST(? AS text), CAST(? AS bigint), CAST(? AS bigint))'
+    def _completion(self, result: Any) -> tuple[str, list[Any]]:
+        call = f'SELECT "{self._schema}".complete(CAST(? AS text), CAST(? AS bigint), CAST(? AS bigint)'
+        if result is None:
+            return call + ")", self._place
+        return call + ", CAST(? AS text))", [*self._place, encode_result(result, self._encode).decode()]
 
 
 @contextmanager

@@ -4,9 +4,12 @@ import math
 import time
 from collections import Counter, deque
 from dataclasses import dataclass, field
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ._calls import Call
+
+if TYPE_CHECKING:
+    from ._sources import Source
 
 _ACK_FIELDS = ("transactionId", "transactionIdBase64", "partitionId", "leaseId", "consumerGroup")
 # A job that has not started by then is returned. Another worker may take it, and a cancellation or a pause applies.
@@ -22,6 +25,7 @@ class Task:
     message: dict[str, Any]
     ack: dict[str, Any]
     call: Call | None = None  # while its handler runs
+    result: bytes | None = None  # as JSON
     finished: bool = False  # it has an outcome, so its ack may end the lease in its partition
     canceled: bool = False  # at the broker
     resent: bool = False  # an earlier request may have acknowledged it
@@ -43,11 +47,12 @@ class Lane:
 class Lease:
     """The result of one pop. Its times are those of time.monotonic."""
 
-    def __init__(self, batch: dict[str, Any], size: int):
+    def __init__(self, source: "Source", batch: dict[str, Any], size: int):
+        self.source, self.popped_at = source, time.monotonic()
         self.id: str = batch["leaseId"]
         self.unordered = bool(batch.get("unordered"))
         self.size = size
-        self.start_by = time.monotonic() + min(batch.get("startWithinMs", math.inf) / 1000, PREFETCH_WAIT_MAX)
+        self.start_by = self.popped_at + min(batch.get("startWithinMs", math.inf) / 1000, PREFETCH_WAIT_MAX)
         self.expires = self.extend_at = 0.0  # it expires here no later than at the broker
         self.extending = False
         self.lost = False  # another worker may have some of its jobs

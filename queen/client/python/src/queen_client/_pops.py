@@ -1,105 +1,163 @@
-"""What a worker's next pop asks for, and how its response is decoded."""
+"""Sends a worker's pops, and takes in their responses."""
 
 import json
-import re
+import math
+import shlex
 import time
-from base64 import b64encode
-from typing import Any, Literal
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING, Any
+from urllib.parse import quote, urlencode
 
-# A worker leases as many jobs for each handler as it finishes in PREFETCH_TIME, so that short jobs do not wait for a
-# round trip each. The other limits bound the jobs that wait.
-PREFETCH_TIME = 0.02
-PREFETCH_PER_HANDLER_MAX, PREFETCH_JOBS_MAX, PREFETCH_BYTES_MAX = 32, 256, 8 << 20
-POP_JOBS_MAX, POP_PARTITIONS_MAX, UNORDERED_PARTITIONS_MAX = 1000, 256, 16
+from ._acks import encode_acks
+from ._batches import decode_batch
+from ._errors import BrokerError, QueenError
+from ._http import BACKOFF_MIN
+from ._leases import Lease, Task
+from ._plan import Entry, Plan, Pop
+from ._sources import DEFAULT_GROUP, Source
 
-# Fewer expired leases prove little, because any killed worker causes one.
-SUSPECT_AFTER = 3
-SUSPECT_RECHECK = 2.0
+if TYPE_CHECKING:
+    from ._worker import Worker
+
+ORDER_CHECK_INTERVAL = 5.0
 
 
 class Pops:
-    """The size of pops, and the isolation of suspects.
+    def __init__(self, worker: "Worker"):
+        self._worker = worker
+        self.plan = Plan(worker.slots)
+        self._polls: dict[Pop, Callable[[], None]] = {}  # each aborts a pop that waits
+        self._retry_at, self._failures = 0.0, 0
 
-    A job that kills its worker makes the leases of all the worker's jobs expire, and nothing tells which job it was.
-    So a job whose leases keep expiring is a suspect, and runs only while the worker holds no other job. A worker that
-    pops one with others postpones the batch, finishes its other jobs, and pops one job from the suspect's partition.
-    """
+    def start(self) -> None:
+        worker, now = self._worker, time.monotonic()
+        if worker.acks.full or now < self._retry_at:
+            return
+        while pop := self.plan.next(now, worker.renewals.held_bytes):
+            # Only a pop that does not wait carries acks, so that they are never aborted.
+            acks = [] if pop.wait or pop.partition is not None else worker.acks.take(for_pop=True)
+            done = partial(self._ended, pop, acks)
+            abort = worker.requests.send(*_encode(pop, acks), worker.request_timeout + pop.wait, done, decode_batch)
+            if pop.wait:
+                self._polls[pop] = abort
 
-    def __init__(self, concurrency: int):
-        self._concurrency = concurrency
-        self.backlog = False  # the last pop was full, so the next need not wait
-        self.job_time = PREFETCH_TIME  # a moving average
-        self._unordered = self._cumulative = False
-        self._spread = 1  # how many partitions an ordered pop can expect to find
-        # "cautious" means that another worker took the suspect, and may postpone it too. Pops then take one job, or
-        # idle workers could pass a batch back and forth for ever.
-        self.isolation: Literal["draining", "alone", "cautious"] | None = None
-        self.suspect_partition: str | None = None  # where the next pop looks, without waiting
-        self._recheck_at = 0.0
+    def abort_polls(self) -> None:
+        for abort in self._polls.values():
+            abort()
 
-    def observe(self, took: float) -> None:
-        self.job_time += (min(took, 8 * PREFETCH_TIME) - self.job_time) / 8
+    def _ended(self, pop: Pop, acks: list[Task], response: QueenError | tuple[dict[str, Any], int]) -> None:
+        worker = self._worker
+        self._polls.pop(pop, None)
+        if isinstance(response, QueenError):
+            self._failed(pop, acks, response)
+            return
+        batch, size = response
+        if acks:
+            worker.acks.answered(acks, batch.get("acknowledgments"))
+        self._failures, served = 0, _served(pop, batch)
+        self._note_missing(pop, set(batch.get("missing") or ()))
+        for source in self.plan.ended(pop, served, len(batch["messages"])):
+            source.sizes.popped({"messages": []}, len(source.leases))
+            # Only a pop that began after the timeout shows that there is no job.
+            idle, everywhere = source.options.idle_timeout, pop.partition is None
+            if idle is not None and everywhere and not source.leases and pop.sent - source.active_at > idle + 0.001:
+                self.plan.remove(source)
+        if served:
+            self._received(served.source, batch, size, pop.sent)
+        elif time.monotonic() - pop.sent < pop.wait / 2:  # a broker that is stopping does not wait
+            self._retry_at = worker.events.wake_after(BACKOFF_MIN)
 
-    def size(self, free: int, leases: int, held_bytes: int) -> tuple[int, int]:
-        """Return how many jobs and partitions to ask for, given the handlers that no job waits for."""
-        per_handler = int(min(max(PREFETCH_TIME / max(self.job_time, 1e-6), 1), PREFETCH_PER_HANDLER_MAX))
-        if self.isolation:
-            recheck = self.isolation == "draining" and time.monotonic() > self._recheck_at
-            return min(free, 1) if self.isolation == "cautious" or not leases or recheck else 0, 1
-        if self._unordered and not self._cumulative:
-            if free <= 0 and not self.backlog:  # a job that arrives later should go to an idle worker
-                return 0, 0
-            ahead = (per_handler - 1) * self._concurrency if held_bytes < PREFETCH_BYTES_MAX else 0
-            return min(free + min(ahead, PREFETCH_JOBS_MAX), POP_JOBS_MAX), UNORDERED_PARTITIONS_MAX
-        if free <= 0:
-            return 0, 0
-        # The broker fills a batch from one partition before it takes the next, and that occupies only one handler.
-        partitions = 1 if self._unordered else min(free, self._spread, POP_PARTITIONS_MAX)
-        return min(partitions * per_handler, max(partitions, PREFETCH_JOBS_MAX)), partitions
+    def _failed(self, pop: Pop, acks: list[Task], error: QueenError) -> None:
+        worker = self._worker
+        self.plan.ended(pop, None, 0)
+        self._failures += 1
+        self._retry_at = worker.events.wake_after(worker.brokers.pause(self._failures, error))
+        if acks and (not worker.brokers.retriable(error) or any(task.result for task in acks)):
+            worker.acks.send_apart(acks)  # that shows whether the acks or the pop were refused
+            return
+        if acks:
+            worker.acks.answered(acks, error)
+        if len(pop.entries) > 1 and isinstance(error, BrokerError) and _refuses_lists(error):
+            advice = "the broker cannot pop several queues at once; upgrade the brokers before the workers"
+            error = BrokerError(f"{advice}: {error}", error.status, error.body)
+        if not worker.stopping:
+            worker.request_failed("pop", error)
 
-    def popped(self, batch: dict[str, Any], other_leases: int) -> None:
-        """Take in a response. If the isolation is "draining" afterwards, the batch must be postponed."""
-        messages, limit = batch["messages"], 1 if batch.get("lastDelivery") else SUSPECT_AFTER
-        suspect = next((m for m in messages if m.get("expiredLeases", 0) >= limit), None)
-        self.suspect_partition = suspect["partition"] if suspect else None
-        if suspect:
-            self.isolation = "alone" if len(messages) == 1 and not other_leases else "draining"
-            self._recheck_at = time.monotonic() + SUSPECT_RECHECK
-        elif self.isolation:
-            self.isolation = None if messages else "cautious"
-        if messages:
-            self._unordered, self._cumulative = bool(batch.get("unordered")), bool(batch.get("cumulativeAck"))
-            self._spread = 2 * len({m["partitionId"] for m in messages})
+    def _note_missing(self, pop: Pop, missing: set[str]) -> None:
+        for source, _, _ in pop.entries:
+            if source.queue in missing and not source.missing:
+                command = shlex.join(["queen", "queue", "create", source.queue, "--preset", "jobs"])
+                message = "queue %r does not exist; the worker waits for it. Call declare(%r), or run: %s"
+                self._worker.log.write(message, source.queue, source.queue, command)
+            source.missing, source.fresh = source.queue in missing, False
+
+    def _received(self, source: Source, batch: dict[str, Any], size: int, sent: float) -> None:
+        worker = self._worker
+        source.sizes.popped(batch, len(source.leases))
+        if batch.get("warning", source.broker_warning) != source.broker_warning:
+            source.broker_warning = batch["warning"]
+            worker.warn(source, "%s", source.broker_warning)
+        lease = Lease(source, batch, size)
+        worker.renewals.add(lease, sent)
+        worker.slots.add(source, lease.lanes)
+        if worker.stopping or source.sizes.isolation == "draining":
+            worker.handlers.return_waiting(source, lambda lane: lane.lease is lease)
+        elif source.sizes.isolation == "alone":
+            worker.warn(source, "job %r runs alone, because its leases keep expiring", lease.lanes[0].unstarted[0].id)
+        if not lease.unordered and lease.popped_at >= source.check_order_at:
+            source.check_order_at = math.inf
+            query = urlencode({"group": source.group, "limit": source.cap})
+            path = f"resources/queues/{quote(source.queue, safe='')}/depth?{query}"
+            worker.requests.send(path, None, worker.request_timeout, partial(self._check_order, source))
+
+    def _check_order(self, source: Source, depth: Any) -> None:
+        """Warn once if jobs wait while the group's order leaves handlers idle."""
+        if isinstance(depth, QueenError) or not 0 < (partitions := len(depth["partitions"])) < source.cap:
+            return
+        if depth["pending"] <= partitions:  # pushes may yet add partitions
+            source.check_order_at = time.monotonic() + ORDER_CHECK_INTERVAL
+            return
+        command = shlex.join(["queen", "queue", "convert", source.queue, "order=none", "--group", source.group])
+        cause = "the group runs the jobs of each partition in sequence"
+        message = "only %d of %d handlers can work, because %s; if the jobs need no order, run: %s"
+        self._worker.warn(source, message, partitions, source.cap, cause, command)
 
 
-def decode_batch(body: bytes) -> tuple[dict[str, Any], int]:
-    """Return a pop's response and its size."""
-    try:
-        batch = json.loads(body) if body else {"messages": []}
-    except (ValueError, RecursionError):
-        batch = json.loads(_without_undecodable_payloads(body))
-    if batch["messages"] and not batch["leaseId"]:
-        raise ValueError("no lease")
-    return batch, len(body)
+def _encode(pop: Pop, acks: list[Task]) -> tuple[str, bytes]:
+    """Return a pop's path and body. A single queue has a route of its own, which every broker knows."""
+    query = _parameters(pop.entries[0])
+    if len(pop.entries) == 1:
+        path, listed = "pop/queue/" + quote(pop.entries[0].source.queue, safe=""), b""
+        if pop.partition is not None:
+            path += "/partition/" + quote(pop.partition, safe="")
+    else:
+        queues = [{"queue": entry.source.queue} | _parameters(entry) for entry in pop.entries]
+        path, query, listed = "pop", {}, b'"queues":%s,' % json.dumps(queues).encode()
+    if pop.wait:
+        query |= {"wait": "true", "timeout": math.ceil(pop.wait * 1000)}
+    return f"{path}?{urlencode(query)}", b'{%s"acknowledgments":%s}' % (listed, encode_acks(acks))
 
 
-def _without_undecodable_payloads(body: bytes) -> bytes:
-    """Turn the payloads that Python refuses, such as very deep ones or very long integers, into binary ones.
+def _parameters(entry: Entry) -> dict[str, Any]:
+    options = entry.source.options
+    parameters: dict[str, Any] = {"batch": entry.jobs, "partitions": entry.partitions, "leaseSeconds": options.lease}
+    if options.group:
+        parameters["consumerGroup"] = options.group
+    if options.order:
+        parameters["order"] = options.order
+    return parameters
 
-    Otherwise one such job would keep its whole batch from running.
-    """
-    parts, copied, depth, start = [], 0, 0, None
-    for token in re.finditer(rb'"data":|"(?:[^"\\]++|\\.)*+"|[\[\]{},]', body):
-        text = token[0]
-        if depth == 3 and text == b'"data":':  # in the response, in its list, in a message
-            start = token
-        elif depth == 3 and start and text in (b",", b"}"):
-            payload = body[start.end() : token.start()]
-            try:
-                json.loads(b"[[[[[[%s]]]]]]" % payload)
-            except (ValueError, RecursionError):
-                parts += [body[copied : start.start()], b'"dataBase64":"%s"' % b64encode(payload)]
-                copied = token.start()
-            start = None
-        depth += (text in (b"[", b"{")) - (text in (b"]", b"}"))
-    return b"".join([*parts, body[copied:]])
+
+def _served(pop: Pop, batch: dict[str, Any]) -> Entry | None:
+    if not batch["messages"]:
+        return None
+    if len(pop.entries) == 1:
+        return pop.entries[0]
+    name = batch["queue"], batch.get("consumerGroup") or DEFAULT_GROUP
+    return {(entry.source.queue, entry.source.group): entry for entry in pop.entries}[name]
+
+
+def _refuses_lists(error: BrokerError) -> bool:
+    """Report whether the error is that of release 0.7.0. Later releases name an entry, as in `queues[3]`."""
+    return error.status == 400 and "queues" in str(error) and "queues[" not in str(error)

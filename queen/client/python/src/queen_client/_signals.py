@@ -1,5 +1,6 @@
 """Turns the signals that would kill the process into an orderly stop."""
 
+import ctypes
 import os
 import signal
 import threading
@@ -8,9 +9,12 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-STOP_SIGNALS = ("SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2")
+STOP_SIGNALS = ("SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2", "SIGINT")
 
-_replaced: dict[int, Any] = {}  # the earlier handlers
+_replaced: dict[int, tuple[Any, Any, int | None]] = {}  # the earlier handler, ours, and its C function
+_getsig: Callable[[int], int | None] | None = None
+if hasattr(ctypes, "pythonapi") and hasattr(ctypes.pythonapi, "PyOS_getsig"):  # CPython
+    _getsig = ctypes.PYFUNCTYPE(ctypes.c_void_p, ctypes.c_int)(("PyOS_getsig", ctypes.pythonapi))
 _forking = threading.local()
 
 
@@ -18,7 +22,7 @@ _forking = threading.local()
 def stopping(stop: Callable[[bool], None]) -> Iterator[None]:
     """Call `stop` at each signal, with True if it repeats an earlier one.
 
-    Signals that the process ignores or handles stay as they are.
+    Signals that the process ignores or handles stay as they are, also if C code such as faulthandler handles them.
     """
     times: list[float] = []
 
@@ -27,21 +31,34 @@ def stopping(stop: Callable[[bool], None]) -> Iterator[None]:
         # A terminal and a parent process often deliver the same signal.
         stop(times[-1] - times[0] > 1 and signal.Signals(number).name != "SIGHUP")
 
-    numbers = [getattr(signal, name) for name in STOP_SIGNALS if hasattr(signal, name)]
-    numbers = [n for n in numbers if signal.getsignal(n) in (signal.SIG_DFL, signal.default_int_handler)]
-    if threading.current_thread() is not threading.main_thread():
-        numbers = []
-    _replaced.update((number, signal.signal(number, handle)) for number in numbers)
+    numbers, pythons = [], None  # the second is the C function through which Python handles every signal
+    for number in [getattr(signal, name) for name in STOP_SIGNALS if hasattr(signal, name)]:
+        handler, installed = signal.getsignal(number), _installed(number)
+        unhandled = handler == signal.SIG_DFL and not installed
+        if unhandled or (handler is signal.default_int_handler and pythons in (None, installed)):
+            try:
+                signal.signal(number, handle)
+            except ValueError:  # only the main thread may
+                break
+            pythons = _installed(number)
+            _replaced[number] = handler, handle, pythons
+            numbers.append(number)
     try:
         yield
     finally:
         _restore(numbers)
 
 
+def _installed(number: int) -> int | None:
+    """Return the address of a signal's C handler. The module `signal` does not see one that C code has installed."""
+    return _getsig(number) if _getsig else None
+
+
 def _restore(numbers: list[int]) -> None:
     for number in numbers:
-        if number in _replaced:
-            signal.signal(number, _replaced.pop(number))
+        earlier, ours, pythons = _replaced.pop(number, (None, None, None))
+        if ours and signal.getsignal(number) is ours and _installed(number) == pythons:  # nobody has taken it since
+            signal.signal(number, earlier)
 
 
 # A child of a handler must die of SIGTERM, or multiprocessing would wait for it for ever. Python drops a signal that
