@@ -212,19 +212,19 @@ kafka: ## Start a local Apache Kafka node
 
 .PHONY: faults
 faults: ## Run all features with each fault once
-	@.ci/need postgresql python3 node
+	@.ci/need postgresql python3 venv node
 	@$(BUILD_TEST_BINARY)
 	$(TEST_BINARY) $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos $(ARGS)
 
 .PHONY: faults-race
 faults-race: ## The same with the race detector in the brokers, and without an object store
-	@.ci/need postgresql gcc python3 node
+	@.ci/need postgresql gcc python3 venv node
 	@$(GO) build -buildvcs=false -race -o bin/race/queen ./cmd/queen
 	QUEEN_BINARY='$(CURDIR)/bin/race/queen' CHAOS_STORAGE=database $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos $(ARGS)
 
 .PHONY: chaos
 chaos: ## Run all features at once under faults, for CHAOS_TIME per seed (CHAOS_TIME=10m CHAOS_SEED=1,2,3)
-	@.ci/need postgresql python3 node
+	@.ci/need postgresql python3 venv node
 	CHAOS_TIME=$(or $(CHAOS_TIME),10m) CHAOS_SEED=$(CHAOS_SEED) $(GO) test -count=1 -v -timeout 24h -run '$(FAULT_TEST)' ./compat/chaos
 
 .PHONY: client-faults
@@ -248,7 +248,7 @@ cluster: build ## Start the reference cluster of docs/patroni.md on loopback
 
 .PHONY: cluster-test
 cluster-test: ## Run all features on that cluster through an upgrade and failovers, and recover it to a point in time (CLUSTER_ROUNDS=1)
-	@.ci/need $(CLUSTER_TOOLS) seaweedfs curl strace python3 node
+	@.ci/need $(CLUSTER_TOOLS) seaweedfs curl strace python3 venv node
 	@$(BUILD_TEST_BINARY)
 	$(TEST_BINARY) CLUSTER_ROUNDS=$(or $(CLUSTER_ROUNDS),1) $(GO) test -count=1 -v -timeout 24h -tags cluster -run '^TestCluster' ./compat/chaos $(ARGS)
 

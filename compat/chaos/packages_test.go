@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"queenmq/compat/internal/clientinstall"
 	"queenmq/compat/testkit/logs"
 	"queenmq/compat/testkit/process"
 )
@@ -21,6 +22,11 @@ import (
 func startPackage(s *scenario, interpreter, program string) workload {
 	queue := "package-" + interpreter
 	s.must(s.call(http.MethodPost, "configure", fields{"queue": queue, "preset": "jobs", "options": fields{"maxDeliveries": 0, "dedupWindowSeconds": "1d"}}, nil))
+	if interpreter == "python3" { // the package has dependencies
+		python, err := clientinstall.Python(s.ctx, "../../queen/client/python/requirements.txt")
+		s.must(err)
+		interpreter = python
+	}
 	var out, log logs.Buffer
 	cmd := exec.CommandContext(s.ctx, interpreter, "testdata/"+program, queue)
 	cmd.Env = append(append(os.Environ(), s.clientEnv...), "QUEEN_URL=http://"+strings.Join(s.site.Cluster().HTTP, ",http://"), "PYTHONDONTWRITEBYTECODE=1")

@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 	harness.RunTests(m)
 }
 
-// install builds the packages, and returns a directory in which venv and node_modules have nothing else.
+// install builds the packages, and returns a directory in which venv and node_modules have only them and their dependencies.
 var install = sync.OnceValues(func() (string, error) {
 	dir, err := os.MkdirTemp("", "queen-workers-")
 	if err != nil {
@@ -40,9 +40,10 @@ var install = sync.OnceValues(func() (string, error) {
 	cmd := exec.CommandContext(context.Background(), "sh", "-ec", `
 		cmd/queen/packaging/clients.sh "$1"
 		cp -R compat/workers/testdata/* queen/client/node/test "$1"
+		pinned=$PWD/queen/client/python/requirements.txt
 		cd "$1"
 		python3 -m venv venv
-		venv/bin/pip install -q --disable-pip-version-check --no-index queen_client-*.whl
+		venv/bin/pip install -q --disable-pip-version-check -r "$pinned" queen_client-*.whl
 		echo '{"type": "module"}' > package.json
 		npm install --offline --no-audit --no-fund ./queen-client-*.tgz`, "sh", dir)
 	cmd.Dir = repoRoot

@@ -1,22 +1,22 @@
-"""Requests to a cluster's brokers: connections, redirects and failover."""
+"""Requests to a cluster's brokers: logins, redirects and failover."""
 
+import _socket
 import json
-import os
 import random
-import selectors
 import socket
 import ssl
 from base64 import b64encode
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from typing import Any
 from urllib.parse import SplitResult, unquote, urljoin, urlsplit
 
+from urllib3 import BaseHTTPResponse
+
+from ._connections import Connections, is_tls_refusal, origin
 from ._errors import BrokerError, QueenError, Unreachable
 
 REQUESTS_MAX = 10  # of one attempt, with its redirects
-IDLE_CONNECTIONS_MAX = 32  # for each broker
 # The pause between retries doubles from the first to the second, in seconds.
 BACKOFF_MIN, BACKOFF_MAX = 0.025, 2.0
 
@@ -31,14 +31,16 @@ class Request:
         self.socket: socket.socket | None = None
 
     def abort(self, unwanted: bool) -> None:
+        """End the request. A response that has already arrived is still delivered."""
         self.unwanted, self.aborted = unwanted, True
         if sock := self.socket:
-            with suppress(OSError):  # SSLSocket's own method would pull the TLS state from under the reader
-                socket.socket.shutdown(sock, socket.SHUT_RDWR)
+            # SSLSocket's method would pull the TLS state from under the reader, and gevent's would cancel its read.
+            with suppress(OSError, TypeError):  # gevent replaces a closed socket
+                _socket.socket.shutdown(getattr(sock, "_sock", sock), socket.SHUT_RDWR)
 
 
 class Transport:
-    """The addresses, the login and the idle connections. Safe for threads and across a fork."""
+    """The addresses, the login and the connections. Safe for threads and across a fork."""
 
     def __init__(
         self,
@@ -52,37 +54,33 @@ class Transport:
             raise ValueError("urls is empty; list at least one broker, such as http://127.0.0.1:6632")
         if tls:  # a login must not travel in the clear because of a mistyped scheme
             self.urls = [url._replace(scheme="https") for url in self.urls]
-        self._login, self._token, self._tls = login, token, tls
-        self._idle: dict[tuple[int, str, str | None, int | None], list[HTTPConnection]] = {}
+        self._login, self._token, self._connections = login, token, Connections(tls)
 
     def close(self) -> None:
-        for idle in list(self._idle.values()):
-            with suppress(IndexError):
-                while True:
-                    idle.pop().close()
+        self._connections.close()
 
     def send(self, base: SplitResult, request: Request) -> bytes:
         """Return the body of a successful response. A request without a body is a GET."""
-        url = urlsplit(f"{_origin(base)}{base.path.rstrip('/')}/api/v1/{request.path}")
+        url = urlsplit(f"{origin(base)}{base.path.rstrip('/')}/api/v1/{request.path}")
         login = self._authorization(base)
         headers = {"Content-Type": "application/json", "User-Agent": "queen-python", **login}
         for _ in range(REQUESTS_MAX):
-            response, body = self._exchange(url, request, headers)
+            response = self._connections.exchange(url, request, headers)
             if response.status < 300:
-                return body
-            location = response.getheader("Location")
+                return response.data
+            location = response.headers.get("Location")
             if response.status >= 400 or not location:
-                raise _refusal(url, response, body)
+                raise _refusal(url, response)
             try:
                 target = _parse(urljoin(url.geturl(), location))
             except ValueError:
-                raise _refusal(url, response, body) from None
+                raise _refusal(url, response) from None
             # The other statuses would turn a write into a GET.
             if response.status not in (307, 308) or not _same_server(url, target):
                 break
             url = target
-        where = _origin(target) + target.path.partition("/api/v1/")[0]
-        raise BrokerError(f"{_origin(url)} redirects to {where!r}; use that as the broker's URL", response.status)
+        where = origin(target) + target.path.partition("/api/v1/")[0]
+        raise BrokerError(f"{origin(url)} redirects to {where!r}; use that as the broker's URL", response.status)
 
     def _authorization(self, url: SplitResult) -> dict[str, str]:
         if self._token:
@@ -95,40 +93,6 @@ class Transport:
             return {"Authorization": "Bearer " + token}
         user, password = self._login or (unquote(url.username or ""), unquote(url.password or ""))
         return {"Authorization": "Basic " + b64encode(f"{user}:{password}".encode()).decode()} if user else {}
-
-    def _exchange(self, url: SplitResult, request: Request, headers: dict[str, str]) -> tuple[HTTPResponse, bytes]:
-        idle = self._idle.setdefault((os.getpid(), url.scheme, url.hostname, url.port), [])
-        connection, sent = _reuse(idle) or self._new_connection(url, request.timeout), False
-        try:
-            if not connection.sock:
-                connection.connect()
-            request.socket = connection.sock
-            if request.aborted:
-                raise TimeoutError("timed out")
-            connection.sock.settimeout(request.timeout)
-            method, sent = "GET" if request.body is None else "POST", True
-            connection.request(method, url.path + (url.query and "?" + url.query), request.body, headers)
-            response = connection.getresponse()
-            body = response.read()
-        except (OSError, HTTPException) as error:
-            connection.close()
-            # With TLS 1.3, the refusal of a client certificate arrives after the request was written.
-            sent = sent and not _is_tls_refusal(error)
-            raise Unreachable(f"{_origin(url)}: {'timed out' if request.aborted else error}", sent) from error
-        finally:
-            request.socket = None
-        if connection.sock and not request.aborted and len(idle) < IDLE_CONNECTIONS_MAX:
-            idle.append(connection)
-        else:
-            connection.close()
-        return response, body
-
-    def _new_connection(self, url: SplitResult, timeout: float) -> HTTPConnection:
-        host = url.netloc.rpartition("@")[2]
-        if url.scheme == "http":
-            return HTTPConnection(host, timeout=timeout)
-        self._tls = self._tls or ssl.create_default_context()
-        return HTTPSConnection(host, timeout=timeout, context=self._tls)
 
 
 class Brokers:
@@ -148,7 +112,7 @@ class Brokers:
             try:
                 response = decode(body)
             except (ValueError, LookupError, TypeError) as error:
-                raise QueenError(f"{_origin(url)} does not respond like a Queen broker") from error
+                raise QueenError(f"{origin(url)} does not respond like a Queen broker") from error
         except QueenError as error:
             if not request.unwanted:
                 self.failed(error, at)
@@ -171,7 +135,7 @@ class Brokers:
             if error.status >= 500 or error.status in (408, 429) or error.code == "body_unreadable":
                 return True
             return self._reached and not error.code and error.status not in (401, 403, 413)
-        return self._reached or (isinstance(error, Unreachable) and not _is_tls_refusal(error.__cause__))
+        return self._reached or (isinstance(error, Unreachable) and not is_tls_refusal(error.__cause__))
 
     def pause(self, failures: int, error: QueenError) -> float:
         """Return how long to wait after that many failures in a row."""
@@ -197,15 +161,11 @@ def item_results(response: Any, count: int) -> list[Any] | QueenError:
 def _parse(url: str) -> SplitResult:
     with suppress(ValueError):
         parts = urlsplit(url.strip())
-        plain = (_origin(parts) + parts.path).isascii() and " " not in parts.geturl()
+        plain = (origin(parts) + parts.path).isascii() and " " not in parts.geturl()
         if parts.scheme in ("http", "https") and (parts.hostname or "").encode("idna") and parts.port != 0 and plain:
             return parts
     # The URL is not quoted, because it may hold a password.
     raise ValueError("a broker's URL must look like http://127.0.0.1:6632, with special characters percent-encoded")
-
-
-def _origin(url: SplitResult) -> str:
-    return f"{url.scheme}://{url.netloc.rpartition('@')[2]}"
 
 
 def _same_server(url: SplitResult, target: SplitResult) -> bool:
@@ -216,28 +176,12 @@ def _same_server(url: SplitResult, target: SplitResult) -> bool:
     return (url.hostname, url.port or default) == (target.hostname, target.port or default)
 
 
-def _is_tls_refusal(error: BaseException | None) -> bool:
-    return isinstance(error, ssl.SSLError) and not isinstance(error, ssl.SSLEOFError | ssl.SSLZeroReturnError)
-
-
-def _reuse(idle: list[HTTPConnection]) -> HTTPConnection | None:
-    """Take an idle connection that the other side has not closed."""
-    with suppress(IndexError):
-        while connection := idle.pop():
-            with selectors.DefaultSelector() as selector:
-                selector.register(connection.sock, selectors.EVENT_READ)
-                if not selector.select(0):
-                    return connection
-            connection.close()
-    return None
-
-
-def _refusal(url: SplitResult, response: HTTPResponse, body: bytes) -> BrokerError:
-    wait = response.getheader("Retry-After", "")
+def _refusal(url: SplitResult, response: BaseHTTPResponse) -> BrokerError:
+    body, wait = response.data, response.headers.get("Retry-After", "")
     retry_after = min(int(wait), 3600) if wait.isdecimal() else 0
     with suppress(ValueError, LookupError, TypeError):
         fields = json.loads(body)
         if isinstance(fields["code"], str):
             return BrokerError(fields["error"], response.status, fields, retry_after)
-    message = f"{_origin(url)} responded with status {response.status}: {body[:100].decode(errors='replace').strip()!r}"
+    message = f"{origin(url)} responded with status {response.status}: {body[:100].decode(errors='replace').strip()!r}"
     return BrokerError(message, response.status, None, retry_after)
