@@ -84,4 +84,4 @@ class Client(Producer):
 
         Pass a connection, cursor or session of psycopg, psycopg2, pg8000, asyncpg, Django or SQLAlchemy.
         """
-        return Outbox(connection, self._schema, self._packer)
+        return Outbox(self, connection, self._schema)

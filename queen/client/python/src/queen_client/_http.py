@@ -13,6 +13,7 @@ from urllib.parse import SplitResult, unquote, urljoin, urlsplit
 
 from urllib3 import BaseHTTPResponse
 
+from . import _intercept
 from ._connections import Connections, is_tls_refusal, origin
 from ._errors import BrokerError, QueenError, Unreachable
 
@@ -49,7 +50,7 @@ class Transport:
         token: str | Callable[[], str] | None,
         tls: ssl.SSLContext | None,
     ):
-        self.urls = [_parse(url) for url in urls]
+        self.urls = [parse_url(url) for url in urls]
         if not self.urls:
             raise ValueError("urls is empty; list at least one broker, such as http://127.0.0.1:6632")
         if tls:  # a login must not travel in the clear because of a mistyped scheme
@@ -61,8 +62,10 @@ class Transport:
 
     def send(self, base: SplitResult, request: Request) -> bytes:
         """Return the body of a successful response. A request without a body is a GET."""
+        if _intercept.recorder:
+            raise RuntimeError("this test records its jobs, so no worker may reach a broker; call queen_jobs.run()")
+        base, login = (_intercept.broker, {}) if _intercept.broker else (base, self._authorization(base))
         url = urlsplit(f"{origin(base)}{base.path.rstrip('/')}/api/v1/{request.path}")
-        login = self._authorization(base)
         headers = {"Content-Type": "application/json", "User-Agent": "queen-python", **login}
         for _ in range(REQUESTS_MAX):
             response = self._connections.exchange(url, request, headers)
@@ -72,7 +75,7 @@ class Transport:
             if response.status >= 400 or not location:
                 raise _refusal(url, response)
             try:
-                target = _parse(urljoin(url.geturl(), location))
+                target = parse_url(urljoin(url.geturl(), location))
             except ValueError:
                 raise _refusal(url, response) from None
             # The other statuses would turn a write into a GET.
@@ -158,7 +161,7 @@ def item_results(response: Any, count: int) -> list[Any] | QueenError:
     return response if isinstance(response, QueenError) else QueenError("the response does not have every result")
 
 
-def _parse(url: str) -> SplitResult:
+def parse_url(url: str) -> SplitResult:
     with suppress(ValueError):
         parts = urlsplit(url.strip())
         plain = (origin(parts) + parts.path).isascii() and " " not in parts.geturl()

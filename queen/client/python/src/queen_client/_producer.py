@@ -1,8 +1,10 @@
 """The methods of `Queen` that push, schedule and control jobs."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from functools import partial
 from typing import Any, Protocol, Unpack
 
+from . import _intercept
 from ._blocking import in_thread
 from ._errors import BatchError, QueenError
 from ._items import Item, Packer
@@ -25,7 +27,12 @@ class Producer:
     """Each method has a form that ends in `_async`, which waits in a thread."""
 
     def __init__(self, backend: Backend, packer: Packer):
-        self._backend, self._packer = backend, packer
+        self._remote, self._packer = backend, packer
+        _intercept.clients.add(self)
+
+    @property
+    def _backend(self) -> Backend:
+        return recorder.backend(self) if (recorder := _intercept.recorder) else self._remote
 
     def declare(self, queue: str, options: Mapping[str, Any] | None = None) -> bool:
         """Create a job queue, and return whether it is new.
@@ -84,19 +91,19 @@ class Producer:
         return self._backend.retry(queue, _job_id(id), group, _partition(partition))
 
     async def declare_async(self, queue: str, options: Mapping[str, Any] | None = None) -> bool:
-        return await in_thread(lambda: self.declare(queue, options))
+        return await in_thread(partial(self._backend.declare, queue, options))
 
     async def push_async(self, queue: str, payload: Any, **fields: Unpack[Fields]) -> Pushed:
         with self._packer.jobs([Message(queue, payload, **fields)]) as items:
-            return _only(await in_thread(lambda: self._backend.push(items)))
+            return _only(await in_thread(partial(self._backend.push, items)))
 
     async def push_many_async(self, messages: Iterable[Message]) -> list[Pushed]:
         with self._packer.jobs(messages) as items:
-            return _all(await in_thread(lambda: self._backend.push(items)))
+            return _all(await in_thread(partial(self._backend.push, items)))
 
     async def schedule_async(self, queue: str, name: Id, payload: Any, **fields: Unpack[Schedule]) -> Timer:
         with self._packer.timer(queue, name, payload, fields) as item:
-            return await in_thread(lambda: self._backend.schedule(item))
+            return await in_thread(partial(self._backend.schedule, item))
 
     async def cancel_timer_async(self, queue: str, name: Id) -> bool:
         return await in_thread(lambda: self.cancel_timer(queue, name))

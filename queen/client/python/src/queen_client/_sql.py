@@ -4,9 +4,11 @@ import json
 from collections.abc import Iterable
 from typing import Any, Unpack
 
+from . import _intercept
 from ._drivers import adapter_of, execute, execute_async
-from ._items import Item, Packer
+from ._items import Item
 from ._message import Due, Fields, Id, Message, id_text
+from ._producer import Producer
 
 Statement = tuple[str, list[Any]]
 
@@ -17,6 +19,7 @@ _DUE = f"coalesce(CAST({_TEXT} AS timestamptz), clock_timestamp() + CAST({_TEXT}
 
 _ONE_JOB = f'SELECT "{{schema}}".push_bytes({_TEXT}, {_BYTES}, {_FIELDS})'
 _ONE_TIMER = f'SELECT "{{schema}}".schedule_bytes({_TEXT}, {_TEXT}, {_BYTES}, {_DUE}, {_FIELDS})'
+_CANCEL_TIMER = f'SELECT 1 WHERE "{{schema}}".cancel_timer({_TEXT}, {_TEXT})'
 _MANY_JOBS = f"""SELECT CASE WHEN timer IS NULL
     THEN "{{schema}}".push_bytes(queue, decode(payload, 'hex'), id, part, decode(key, 'hex'), headers)
     ELSE "{{schema}}".schedule_bytes(
@@ -34,9 +37,9 @@ class Outbox:
     stores and deduplicates the job after the commit.
     """
 
-    def __init__(self, connection: Any, schema: str, packer: Packer):
+    def __init__(self, client: Producer, connection: Any, schema: str):
         adapter_of(connection)  # refuses an unknown object
-        self._connection, self._schema, self._packer = connection, schema, packer
+        self._client, self._packer, self._connection, self._schema = client, client._packer, connection, schema
 
     def push(self, queue: str, payload: Any, **fields: Unpack[Fields]) -> str:
         return self.push_many([Message(queue, payload, **fields)])[0]
@@ -53,7 +56,10 @@ class Outbox:
             self._store([item])
 
     def cancel_timer(self, queue: str, name: Id) -> bool:
-        return execute(self._connection, *self._cancel_statement(queue, name))
+        timer = id_text(name, "a timer's name")
+        if recorder := _intercept.recorder:
+            return recorder.transaction(self._client, self._connection).cancel_timer(queue, timer)
+        return execute(self._connection, _CANCEL_TIMER.format(schema=self._schema), [queue, timer])
 
     async def push_async(self, queue: str, payload: Any, **fields: Unpack[Fields]) -> str:
         return (await self.push_many_async([Message(queue, payload, **fields)]))[0]
@@ -68,13 +74,22 @@ class Outbox:
             await self._store_async([item])
 
     async def cancel_timer_async(self, queue: str, name: Id) -> bool:
-        return await execute_async(self._connection, *self._cancel_statement(queue, name))
+        timer = id_text(name, "a timer's name")
+        if recorder := _intercept.recorder:
+            return (await recorder.transaction_async(self._client, self._connection)).cancel_timer(queue, timer)
+        return await execute_async(self._connection, _CANCEL_TIMER.format(schema=self._schema), [queue, timer])
 
     def _store(self, items: list[Item]) -> None:
-        execute(self._connection, *self._statement(items))
+        if recorder := _intercept.recorder:
+            recorder.transaction(self._client, self._connection).store(items)
+        else:
+            execute(self._connection, *self._statement(items))
 
     async def _store_async(self, items: list[Item]) -> None:
-        await execute_async(self._connection, *self._statement(items))
+        if recorder := _intercept.recorder:
+            (await recorder.transaction_async(self._client, self._connection)).store(items)
+        else:
+            await execute_async(self._connection, *self._statement(items))
 
     def _statement(self, items: list[Item]) -> Statement:
         if len(items) != 1:
@@ -85,10 +100,6 @@ class Outbox:
             return _ONE_JOB.format(schema=self._schema), [item.queue, item.payload, *fields]
         due = [item.when.get("deliverAt"), _delay(item)]
         return _ONE_TIMER.format(schema=self._schema), [item.queue, item.timer, item.payload, *due, *fields]
-
-    def _cancel_statement(self, queue: str, name: Id) -> Statement:
-        sql = f'SELECT 1 WHERE "{self._schema}".cancel_timer({_TEXT}, {_TEXT})'
-        return sql, [queue, id_text(name, "a timer's name")]
 
 
 def _once(fields: Due) -> Due:
