@@ -74,13 +74,24 @@ func runSuite(t *testing.T, passed, env string, command ...string) {
 //tier:gate
 func TestPythonPackage(t *testing.T) {
 	t.Parallel()
+	runPytest(t, "not slow")
+}
+
+func TestPythonPackageSlowTests(t *testing.T) {
+	t.Parallel()
+	runPytest(t, "slow")
+}
+
+// runPytest runs the Python package's tests whose markers match an expression.
+func runPytest(t *testing.T, markers string) {
+	t.Helper()
 	tests, _ := filepath.Abs(repoRoot + "/queen/client/python/tests") // the working directory exists
 	python, err := clientinstall.Python(t.Context(), tests+"/requirements.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
 	packages, _ := filepath.Glob(installed(t) + "/venv/lib/*/site-packages")
-	runSuite(t, `(?m)^\d+ passed`, "PYTHONPATH="+strings.Join(packages, ":"), python, "-m", "pytest", "-q", "-p", "no:cacheprovider", tests)
+	runSuite(t, `(?m)^\d+ passed`, "PYTHONPATH="+strings.Join(packages, ":"), python, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-m", markers, tests)
 }
 
 //tier:gate

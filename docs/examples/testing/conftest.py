@@ -5,6 +5,13 @@ from collections.abc import Iterator
 
 import pytest
 
+try:
+    from queen_client.testing import use_broker
+except ModuleNotFoundError:  # the project has only Kafka or plain HTTP clients
+    from contextlib import nullcontext as use_broker
+
+LOGIN = ["USER", "PASSWORD", "PASSWORD_FILE", "TOKEN_FILE", "TLS", "CA", "CLIENT_CERT", "CLIENT_KEY"]
+
 
 @pytest.fixture
 def queen() -> Iterator[dict[str, str]]:
@@ -16,6 +23,13 @@ def queen() -> Iterator[dict[str, str]]:
             assert broker.stdout
             ready = broker.stdout.readline().split()
             assert ready, "the broker did not start; see its log on stderr"
-            yield dict(field.split("=", 1) for field in ready[1:])
+            fields = dict(field.split("=", 1) for field in ready[1:])
+            # No job may go to the developer's own broker, also from a client that already exists, or a child process.
+            with use_broker(url := f"http://{fields['http']}"), pytest.MonkeyPatch.context() as environment:
+                environment.setenv("QUEEN_URL", url)
+                environment.setenv("DATABASE_URL", fields["application"])
+                for name in LOGIN:
+                    environment.delenv("QUEEN_" + name, raising=False)
+                yield fields
         finally:
             broker.terminate()

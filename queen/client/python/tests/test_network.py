@@ -95,6 +95,7 @@ def secured(tmp_path_factory):
             process.terminate()
 
 
+@pytest.mark.slow
 def test_a_large_push_reports_a_wrong_password(secured):
     url, tls = secured
     with Queen(url, tls=tls, login=("admin", "wrong"), retry_for=0) as queen, pytest.raises(BrokerError) as refused:
@@ -102,6 +103,7 @@ def test_a_large_push_reports_a_wrong_password(secured):
     assert refused.value.status == 401
 
 
+@pytest.mark.slow
 def test_a_push_far_above_the_limit_reports_it(broker, queue):
     with Queen(broker.url, retry_for=0) as queen:
         with pytest.raises(BrokerError) as refused:
@@ -110,6 +112,7 @@ def test_a_push_far_above_the_limit_reports_it(broker, queue):
         assert queen.push(queue, 1).offset == 0
 
 
+@pytest.mark.slow
 def test_an_untrusted_certificate_fails_at_once(secured):
     url, tls = secured
     with pytest.raises(Unreachable, match="CERTIFICATE_VERIFY_FAILED") as raised:

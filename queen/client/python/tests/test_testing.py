@@ -247,6 +247,7 @@ class Tests(TestCase):
 """
 
 
+@pytest.mark.slow
 def test_pytest_django_finds_the_fixture(tmp_path, refusing):
     (tmp_path / "test_app.py").write_text(DJANGO_TESTS)
     (tmp_path / "settings.py").write_text('DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3"}}')
