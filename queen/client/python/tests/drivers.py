@@ -49,6 +49,12 @@ def with_psycopg_pipeline(url):
 
 
 @contextlib.contextmanager
+def with_psycopg_pipeline_block(url):
+    with psycopg.connect(url, autocommit=True) as connection, connection.pipeline(), connection.transaction():
+        yield connection
+
+
+@contextlib.contextmanager
 def with_pg8000(url):
     with contextlib.closing(pg8000.dbapi.connect(**pg8000_arguments(url))) as connection:
         yield connection
