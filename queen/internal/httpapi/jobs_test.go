@@ -11,17 +11,9 @@ import (
 func TestJobQueueOverHTTP(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
-	expect := func(token, request string, status int, want ...string) string {
-		t.Helper()
-		got := s.send(token, request, status)
-		for _, w := range want {
-			if !strings.Contains(got, w) {
-				t.Fatalf("%s: %s, want %s", request, got, w)
-			}
-		}
-		return got
-	}
-	const create = `POST configure {"queue":"q","mode":"create","options":{"retryLimit":1,"retryBackoff":1.5},"preset":"jobs"}`
+	expect := s.expect
+	// Retention would delete the message from the log as soon as it is a dead letter.
+	const create = `POST configure {"queue":"q","mode":"create","options":{"retentionEnabled":false,"retryLimit":1,"retryBackoff":1.5},"preset":"jobs"}`
 	expect(s.bearer("read:topic:q"), create, 403)
 	expect(s.bearer("create:topic:q"), create, 200, `"created":true`, `"deleteCompleted":true`, `"maxDeliveries":25`,
 		`"retryLimit":1,"retryDelay":1000,"retryBackoff":1.5,"retryDelayMax":3600000,"retryJitter":20,"ordered":false`)
@@ -56,7 +48,7 @@ func TestJobQueueOverHTTP(t *testing.T) {
 	expect("", "POST pop/queue/used", 200)
 	expect("", `POST configure {"queue":"used","preset":"jobs","options":{"retryLimit":100,"retryDelay":"2h"}}`, 200,
 		`stay ordered`, "__QUEUE_MODE__", `"maxDeliveries":101`, `"retryDelayMax":7200000`)
-	if got := expect("", `POST configure {"queue":"q","preset":"jobs"}`, 200); strings.Contains(got, "warning") {
+	if got := expect("", `POST configure {"queue":"q","preset":"jobs","options":{"retentionEnabled":true}}`, 200); strings.Contains(got, "warning") {
 		t.Errorf("a queue without ordered groups has a warning: %s", got)
 	}
 }

@@ -91,6 +91,18 @@ func (s *secured) send(authorization, request string, status int) string {
 	return w.Body.String()
 }
 
+// expect is send for a response that must contain some texts.
+func (s *secured) expect(authorization, request string, status int, want ...string) string {
+	s.t.Helper()
+	got := s.send(authorization, request, status)
+	for _, w := range want {
+		if !strings.Contains(got, w) {
+			s.t.Fatalf("%.300s: %s, want %s", request, got, w)
+		}
+	}
+	return got
+}
+
 // seed creates the queues common, hidden and last, which the groups g and hidden lag behind in.
 func (s *secured) seed() {
 	for _, queue := range []string{"common", "hidden", "last"} {
