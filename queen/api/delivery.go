@@ -39,8 +39,20 @@ type Batch struct {
 	StartWithinMs int64 `json:"startWithinMs,omitempty"`
 	// Warning says that the queue keeps finished jobs because only named groups read it, and ends with the command that fixes that.
 	Warning string `json:"warning,omitempty"`
+	// Missing lists the queues that the pop names and that do not exist.
+	Missing []string `json:"missing,omitempty"`
 	// Acknowledgments has the results of the acks that the pop carried.
 	Acknowledgments []AckResult `json:"acknowledgments,omitempty"`
+}
+
+// PopQueue is one of several queues of a pop. A zero field stands for the pop's query parameter of its name.
+type PopQueue struct {
+	Queue        string `json:"queue"`
+	Group        string `json:"consumerGroup,omitempty"`
+	Order        string `json:"order,omitempty"`
+	Batch        int    `json:"batch,omitempty"`
+	Partitions   int    `json:"partitions,omitempty"`
+	LeaseSeconds int    `json:"leaseSeconds,omitempty"`
 }
 
 // LeasedMessage is a popped message.

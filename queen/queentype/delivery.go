@@ -14,7 +14,9 @@ import (
 type PopRequest struct {
 	Queue     string
 	Partition string // empty: any partition with messages
-	// Namespace and Task select queues by label if Queue is empty. An empty label matches
+	// Queues, if set, replaces Queue. The pop leases from the first of them that has messages.
+	Queues []PopQueue `cbor:",omitempty"`
+	// Namespace and Task select queues by label if neither is set. An empty label matches
 	// all queues.
 	Namespace, Task string
 	Group           string        // empty: the default group
@@ -44,6 +46,16 @@ type PopRequest struct {
 	UnorderedBatch int `cbor:",omitempty"`
 	// Acks, if set, are applied before the pop waits, where possible in one commit with its lease.
 	Acks *PopAcks
+}
+
+// PopQueuesMax limits PopRequest.Queues.
+const PopQueuesMax = 1000
+
+// PopQueue is one of several queues of a pop. Its fields replace those of the PopRequest.
+type PopQueue struct {
+	Queue, Group, Order string
+	Batch, Partitions   int
+	Lease               time.Duration
 }
 
 // PopAcks holds the acks that a pop carries.

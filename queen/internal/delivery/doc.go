@@ -9,6 +9,7 @@
 //
 // A selection is the group and the queues or partition that a pop names. A selection by label names a namespace or a
 // task instead of a queue. Pops with the same selection share a set of candidate partitions in the ready set.
+// A pop that lists several queues joins the set of each, so any list shares them with all other pops.
 // PostgreSQL decides every claim and ack. The ready set only suggests which partitions to try, in the order that
 // package schedule chooses.
 //

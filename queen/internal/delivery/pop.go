@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"cmp"
-	"container/list"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/schedule"
+	"queenmq/queen/internal/share"
 	"queenmq/queen/queentype"
 	"queenmq/store/delay"
 )
@@ -31,7 +31,10 @@ const (
 
 // pop is one call of Pop. One goroutine owns it.
 type pop struct {
-	queentype.PopRequest
+	*source // the one that the current step tries
+	sources []*source
+	list    *schedule.List[*catalog.Partition]
+	wake    chan struct{} // capacity 1
 	arrived time.Time
 	carried *carriedAcks
 
@@ -41,15 +44,13 @@ type pop struct {
 	claims       uint16          // how many lease ids have been derived from leases
 	handover     *Handover       // nil unless the pop was forwarded
 
-	set     *popSet
-	pin     *list.Element // the pop's entry in set.pops, which keeps the set in memory
-	steps   *schedule.Pop[*catalog.Partition]
 	attempt *attempt // the partitions that the current step tries
 	readErr error    // the error of the first partition that could not be read
 	overdue bool     // the pop has used up keySearchTimeout and its own wait, and must respond
 }
 
-// Pop leases one batch from each of up to r.Partitions partitions, under a single lease.
+// Pop leases one batch from each of up to r.Partitions partitions, under a single lease. With r.Queues, they are
+// partitions of the first of those queues that has messages.
 // It waits up to r.Wait without holding a database connection, and returns no batches on
 // timeout. A missing queue counts as empty. A canceled caller gets no lease.
 func (svc *Leases) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype.Popped, error) {
@@ -61,14 +62,13 @@ func (svc *Leases) Pop(ctx context.Context, r queentype.PopRequest) ([]queentype
 // context waits governs only the wait for messages, and must end no later than ctx. Ending it earlier interrupts no SQL
 // call.
 func (svc *Leases) PopFrom(ctx, waits context.Context, r queentype.PopRequest, o Origin) ([]queentype.Popped, *Handover, error) {
-	p := &pop{PopRequest: r, arrived: time.Now(), waits: waits, ageOnArrival: o.Age, leases: o.Leases}
+	p := &pop{wake: make(chan struct{}, 1), arrived: time.Now(), waits: waits, ageOnArrival: o.Age, leases: o.Leases}
 	if o.Leases != nil {
 		p.handover = &Handover{}
 	}
-	got, err := svc.runPop(ctx, p)
+	got, err := svc.runPop(ctx, p, &r)
 	if len(got) > 0 && p.handover == nil && !r.AutoAck {
-		group, _ := queentype.StoredHTTPGroup(r.Group) // runPop has checked the name
-		if err := svc.markLastAttempts(ctx, group, got); err != nil {
+		if err := svc.markLastAttempts(ctx, p.key.group, got); err != nil {
 			svc.Release(ctx, got[0].LeaseID)
 			return nil, nil, err
 		}
@@ -76,26 +76,19 @@ func (svc *Leases) PopFrom(ctx, waits context.Context, r queentype.PopRequest, o
 	return got, p.handover, err
 }
 
-func (svc *Leases) runPop(ctx context.Context, p *pop) (got []queentype.Popped, err error) {
-	r := &p.PopRequest
-	key, err := popKeyOf(r)
+func (svc *Leases) runPop(ctx context.Context, p *pop, r *queentype.PopRequest) (got []queentype.Popped, err error) {
+	p.sources, err = sourcesOf(r)
 	if err != nil {
 		return nil, err
 	}
-	r.Lease = min(max(r.Lease, 0), queentype.LeaseMax)
-	r.Batch = min(max(r.Batch, 1), popBatchMax)
-	r.UnorderedBatch = min(max(r.UnorderedBatch, 0), popBatchMax)
-	r.Partitions = min(max(r.Partitions, 1), popPartitionsMax)
-	if r.MaxBytes <= 0 || r.MaxBytes > popBytesMax {
-		r.MaxBytes = popBytesMax
-	}
+	p.source = p.sources[0]
 	p.carried = svc.carry(ctx, r.Acks)
 	defer svc.applyCarried(ctx, p.carried)
-	if err := svc.readySet.join(key, p); err != nil {
+	if err := svc.readySet.join(p); err != nil {
 		return nil, err
 	}
 	defer func() { svc.readySet.leave(p, err != nil) }()
-	if key.queue == "" {
+	if p.key.queue == "" {
 		due := svc.readySet.takeDueCheck(p.set)
 		if due {
 			if err := svc.prepareSets(ctx, []*popSet{p.set}); err != nil {
@@ -103,14 +96,16 @@ func (svc *Leases) runPop(ctx context.Context, p *pop) (got []queentype.Popped, 
 			}
 		}
 	}
-	if r.Wait > yieldFor {
+	if r.Wait > yieldFor && len(p.sources) == 1 { // the pause would delay other queues too
 		yield := svc.readySet.takeYield(p.set)
 		if yield {
 			svc.applyCarried(ctx, p.carried)
 			delay.Sleep(ctx, yieldFor)
 		}
 	}
-	svc.undos.Await(ctx, key.group)
+	for _, src := range p.sources {
+		svc.undos.Await(ctx, src.key.group)
+	}
 	return svc.runSteps(ctx, p)
 }
 
@@ -121,10 +116,12 @@ func (svc *Leases) runSteps(ctx context.Context, p *pop) (got []queentype.Popped
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("pop: %w", context.Cause(ctx))
 		}
-		if err := svc.checkKind(ctx, p.set, p.arrived); err != nil {
-			return nil, err
+		for _, src := range p.sources {
+			if err := svc.checkKind(ctx, src.set, p.arrived); err != nil {
+				return nil, err
+			}
 		}
-		step := svc.readySet.next(p, svc.scanInterval())
+		step, sources := svc.readySet.next(p, svc.scanInterval())
 		switch step.Action {
 		case schedule.Lease:
 			got, err = svc.lease(leasing, p)
@@ -133,9 +130,9 @@ func (svc *Leases) runSteps(ctx context.Context, p *pop) (got []queentype.Popped
 		case schedule.SendAck:
 			svc.applyCarried(ctx, p.carried)
 		case schedule.Scan:
-			err = svc.scanFor(ctx, p)
+			err = svc.scanFor(ctx, sources, p.arrived)
 		case schedule.Subscribe:
-			err = svc.subscribeShared(ctx, p.set, p.arrived)
+			err = svc.subscribeShared(ctx, setsOf(sources), p.arrived)
 		case schedule.Wait:
 			stopping, err = svc.wait(p, step.Wait)
 		case schedule.Respond:
@@ -156,54 +153,81 @@ func (svc *Leases) lease(ctx context.Context, p *pop) ([]queentype.Popped, error
 
 // wait waits until a parked pop is woken, for at most d. stopping means that the broker is shutting down.
 func (svc *Leases) wait(p *pop, d time.Duration) (stopping bool, err error) {
-	svc.watch(p.set)
-	woken, err := svc.reader.Await(p.waits, p.steps.Wake(), d)
+	for _, src := range p.sources {
+		svc.watch(src.set)
+	}
+	woken, err := svc.reader.Await(p.waits, p.wake, d)
 	if err != nil || !woken && svc.reader.Stopping() {
 		return true, err
 	}
 	svc.readySet.update(func(time.Time) {
-		p.steps.WaitEnded(woken)
+		p.list.WaitEnded(woken)
 		select {
-		case <-p.steps.Wake(): // discard a wake-up that arrived after the timeout
+		case <-p.wake: // discard a wake-up that arrived after the timeout
 		default:
 		}
 	})
 	return false, nil
 }
 
-// join adds a pop to the set of its selection, until leave.
-func (rs *ReadySet) join(key popKey, p *pop) (err error) {
-	p.set, p.pin, err = rs.enter(key, popStart{p.arrived.Add(-p.ageOnArrival), p.From})
-	if err != nil {
-		return err
+// join adds a pop to the sets of its selections, until leave.
+func (rs *ReadySet) join(p *pop) (err error) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	steps := make([]*schedule.Pop[*catalog.Partition], len(p.sources))
+	for i, src := range p.sources {
+		src.set, src.pin, err = rs.enter(src.key, popStart{p.arrived.Add(-p.ageOnArrival), src.From})
+		if err != nil {
+			unpin(p.sources[:i])
+			return err
+		}
+		src.steps = src.set.turns.NewPop(schedule.Request{
+			Arrived: p.arrived, Wait: src.Wait, Partitions: src.Partitions, SubscribeFirst: src.key.fromEnd, LoadWait: queentype.LoadWait, Wake: p.wake,
+		})
+		steps[i] = src.steps
 	}
-	p.steps = p.set.turns.NewPop(schedule.Request{
-		Arrived: p.arrived, Wait: p.Wait, Partitions: p.Partitions, SubscribeFirst: key.fromEnd, LoadWait: queentype.LoadWait, Wake: make(chan struct{}, 1),
-	})
+	p.list = schedule.NewList(steps)
 	return nil
 }
 
 func (rs *ReadySet) leave(p *pop, failed bool) {
 	rs.update(func(now time.Time) {
-		p.steps.Leave(failed, now)
-		p.set.pops.Remove(p.pin)
+		p.list.Leave(failed, now)
+		unpin(p.sources)
 	})
 }
 
-// next returns a pop's next step. every is the base interval of scans.
-func (rs *ReadySet) next(p *pop, every time.Duration) (step schedule.Step[*catalog.Partition]) {
-	s, ack := p.set, p.carried.pending()
+// unpin lets the sets of sources be dropped. The caller holds the lock.
+func unpin(sources []*source) {
+	for _, src := range sources {
+		src.set.pops.Remove(src.pin)
+	}
+}
+
+// next returns a pop's next step, and the sources that it is for. every is the base interval of scans.
+func (rs *ReadySet) next(p *pop, every time.Duration) (step schedule.Step[*catalog.Partition], sources []*source) {
+	ack := p.carried.pending()
+	var indexes []int
 	rs.update(func(now time.Time) {
-		facts := schedule.Facts{Fresh: s.turns.Fresh(s.scans.summary(), every, now), Paging: s.scans.partial != nil, AckPending: ack != nil}
-		if ack != nil && ack.Group == s.key.group {
-			if leased, end, ok := rs.scheduler.Leased(ack.Group, ack.Partition); ok && ack.Last+1 < max(end, leased.Watermarks().LastStable()) {
-				facts.AckFrees = ack.Partition
-			}
-		}
-		step = p.steps.Next(facts, now)
+		step, indexes = p.list.Next(func(i int) schedule.Facts { return rs.facts(p.sources[i].set, ack, every, now) }, now)
 	})
-	p.attempt = step.Attempt
-	return step
+	for _, i := range indexes {
+		sources = append(sources, p.sources[i])
+	}
+	p.source, p.attempt = sources[0], step.Attempt
+	return step, sources
+}
+
+// facts returns what the scheduler must know of a set, for a pop that carries ack. The caller holds the lock.
+func (rs *ReadySet) facts(s *popSet, ack *share.FastAck, every time.Duration, now time.Time) schedule.Facts {
+	scans := s.scans.summary()
+	facts := schedule.Facts{Fresh: s.turns.Fresh(scans, every, now), Recent: scans.Recent(every, now), Paging: scans.Paging, AckPending: ack != nil}
+	if ack != nil && ack.Group == s.key.group {
+		if leased, end, ok := rs.scheduler.Leased(ack.Group, ack.Partition); ok && ack.Last+1 < max(end, leased.Watermarks().LastStable()) {
+			facts.AckFrees = ack.Partition
+		}
+	}
+	return facts
 }
 
 // takeYield reports whether a pop should first wait for yieldFor.

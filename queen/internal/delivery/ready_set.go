@@ -66,16 +66,17 @@ func (rs *ReadySet) update(f func(now time.Time)) {
 	defer rs.mu.Unlock()
 	f(time.Now())
 	for _, p := range rs.scheduler.TakeWoken() {
-		p.Wake() <- struct{}{} // never blocks: there is one send per wait
+		select {
+		case p.Wake() <- struct{}{}:
+		default: // another of its sets has woken the request already
+		}
 	}
 	rs.holding.Store(rs.scheduler.Holding())
 }
 
 // enter finds or creates a selection's set, and adds start to its list of pops. The set stays in memory until the
-// caller removes the returned element. enter returns ErrOverloaded if too many sets are in use.
+// caller removes the returned element. enter returns ErrOverloaded if too many sets are in use. The caller holds the lock.
 func (rs *ReadySet) enter(key popKey, start popStart) (*popSet, *list.Element, error) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
 	s := rs.sets[key]
 	if s == nil {
 		if len(rs.sets) >= popSetsMax {

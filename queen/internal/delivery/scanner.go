@@ -38,7 +38,7 @@ func (svc *Leases) scanInterval() time.Duration {
 	return scanIntervalCluster
 }
 
-// Run makes partitions ready when their leases or delays end, scans on behalf of parked pops and drops idle sets, until
+// Run makes partitions ready when their leases or delays end, scans on behalf of waiting pops and drops idle sets, until
 // ctx ends. It sleeps while there are no sets.
 func (svc *Leases) Run(ctx context.Context) {
 	failed := dbcall.ErrorLogger(svc.log, "scan for messages to pop")
@@ -54,7 +54,7 @@ func (svc *Leases) Run(ctx context.Context) {
 		ticker.Go(func() { svc.readySet.tick(ticking) })
 		for svc.readySet.count.Load() > 0 && delay.Sleep(ctx, scanTick) == nil {
 			now := time.Now()
-			for _, s := range svc.readySet.parked() {
+			for _, s := range svc.readySet.awaited(now) {
 				svc.watch(s)
 			}
 			if now.Before(next) {
@@ -110,50 +110,58 @@ func (rs *ReadySet) Scanning() (groups []store.GroupQueue) {
 	return groups
 }
 
-// scanFor reads the next page of a scan for a pop, and tells the scheduler if the scan is complete.
-func (svc *Leases) scanFor(ctx context.Context, p *pop) error {
-	complete, err := svc.scanShared(ctx, p.set, p.arrived)
-	if complete {
-		p.steps.Scanned()
+// scanFor reads the next page of a scan in some of a pop's selections. All pops that arrived before a scan began share that
+// scan. scanFor tells the scheduler which sets are up to date for the pop: either such a scan is complete, or none is needed.
+func (svc *Leases) scanFor(ctx context.Context, sources []*source, arrived time.Time) error {
+	soleBroker := sync.OnceValues(func() (store.Registrations, error) { return svc.brokers.SoleBroker(ctx) })
+	var stale []*source
+	for _, src := range sources {
+		known, err := svc.canSkipScan(src.set, soleBroker)
+		switch {
+		case err != nil:
+			return err
+		case known:
+			src.steps.Scanned()
+		default:
+			stale = append(stale, src)
+		}
+	}
+	done := func(s *popSet) bool { return svc.readySet.scannedSince(s, arrived) || svc.readySet.hasPage(s, arrived) }
+	err := runShared(ctx, setsOf(stale), done, func(sets []*popSet) error {
+		_, err := svc.scan(ctx, sets)
+		return err
+	})
+	for _, src := range stale {
+		if svc.readySet.scannedSince(src.set, arrived) {
+			src.steps.Scanned()
+		}
 	}
 	return err
 }
 
-// scanShared reads the next page of a scan for one set. All pops that arrived before a scan began share that scan. It
-// reports whether the set is up to date for a pop that arrived at the given time: either such a scan is complete, or
-// none is needed.
-func (svc *Leases) scanShared(ctx context.Context, s *popSet, arrived time.Time) (bool, error) {
-	if known, err := svc.canSkipScan(ctx, s); known || err != nil {
-		return known, err
+// runShared runs work for the sets that are not done. Pops that need the same set alone take turns, and check done again after
+// waiting, so one run can serve them all. Work for several sets waits for no turn, because pops list them in any order.
+func runShared(ctx context.Context, sets []*popSet, done func(*popSet) bool, work func([]*popSet) error) error {
+	sets = slices.DeleteFunc(sets, done)
+	if len(sets) == 1 {
+		s := sets[0]
+		select {
+		case s.scanning <- struct{}{}:
+			defer func() { <-s.scanning }()
+		case <-ctx.Done():
+			return fmt.Errorf("pop: %w", context.Cause(ctx))
+		}
+		sets = slices.DeleteFunc(sets, done)
 	}
-	err := s.share(ctx, func() bool { return svc.readySet.scannedSince(s, arrived) || svc.readySet.hasPage(s, arrived) }, func() error {
-		_, err := svc.scan(ctx, []*popSet{s})
-		return err
-	})
-	return svc.readySet.scannedSince(s, arrived), err
-}
-
-// share runs work unless done returns true. Only one of the set's pops runs work at a time, and the others check done
-// again after waiting, so one run can serve them all.
-func (s *popSet) share(ctx context.Context, done func() bool, work func() error) error {
-	if done() {
+	if len(sets) == 0 {
 		return nil
 	}
-	select {
-	case s.scanning <- struct{}{}:
-		defer func() { <-s.scanning }()
-	case <-ctx.Done():
-		return fmt.Errorf("pop: %w", context.Cause(ctx))
-	}
-	if done() {
-		return nil
-	}
-	return work()
+	return work(sets)
 }
 
 // canSkipScan reports whether a scan can be skipped: the last one is recent and no other
 // broker has run since. This check reads only one row.
-func (svc *Leases) canSkipScan(ctx context.Context, s *popSet) (bool, error) {
+func (svc *Leases) canSkipScan(s *popSet, soleBroker func() (store.Registrations, error)) (bool, error) {
 	svc.readySet.mu.Lock()
 	scans := s.scans.summary()
 	was, recent := s.scans.complete.sole, s.turns.Complete(scans) && time.Since(scans.Began) < scans.Interval(scanIntervalAlone)
@@ -163,7 +171,7 @@ func (svc *Leases) canSkipScan(ctx context.Context, s *popSet) (bool, error) {
 	if !recent || was == (store.Registrations{}) {
 		return false, nil
 	}
-	now, err := svc.brokers.SoleBroker(ctx)
+	now, err := soleBroker()
 	return now == was, err
 }
 

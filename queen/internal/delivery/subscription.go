@@ -81,9 +81,10 @@ func (rs *ReadySet) startOf(s *popSet) (start store.Subscription, popping bool) 
 	return start, true
 }
 
-// subscribeShared subscribes a set's group, unless a check has begun since the pop arrived.
-func (svc *Leases) subscribeShared(ctx context.Context, s *popSet, arrived time.Time) error {
-	return s.share(ctx, func() bool { return svc.readySet.checkedSince(s, arrived) }, func() error { return svc.prepareSets(ctx, []*popSet{s}) })
+// subscribeShared subscribes the groups of those sets in which no check has begun since the pop arrived.
+func (svc *Leases) subscribeShared(ctx context.Context, sets []*popSet, arrived time.Time) error {
+	done := func(s *popSet) bool { return svc.readySet.checkedSince(s, arrived) }
+	return runShared(ctx, sets, done, func(sets []*popSet) error { return svc.prepareSets(ctx, sets) })
 }
 
 // takeDueCheck reports whether the caller should check a busy set's subscriptions. It returns true for one pop per

@@ -4,7 +4,6 @@ package delivery
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"queenmq/queen/internal/catalog"
@@ -21,10 +20,14 @@ const (
 
 type PopSet = popSet
 
-var (
-	CheckKind  = (*Leases).checkKind
-	ScanShared = (*Leases).scanShared
-)
+var CheckKind = (*Leases).checkKind
+
+// ScanShared reads the next page of a set's scan, as a pop does that arrived at the given time. It reports whether a scan is complete
+// that began after that.
+func ScanShared(ctx context.Context, svc *Leases, s *PopSet, arrived time.Time) (bool, error) {
+	err := svc.scanFor(ctx, []*source{{set: s, steps: s.turns.NewPop(schedule.Request{})}}, arrived)
+	return svc.readySet.scannedSince(s, arrived), err
+}
 
 // Scan reads the next page of each set's scan.
 func Scan(ctx context.Context, svc *Leases, sets []*PopSet) error {
@@ -33,7 +36,7 @@ func Scan(ctx context.Context, svc *Leases, sets []*PopSet) error {
 }
 
 func Claim(ctx context.Context, svc *Leases, r *queentype.PopRequest, s *PopSet, parts []*catalog.Partition) ([]queentype.Popped, error) {
-	p := &pop{PopRequest: *r, set: s, steps: s.turns.NewPop(schedule.Request{})}
+	p := &pop{source: &source{PopRequest: *r, key: s.key, set: s, steps: s.turns.NewPop(schedule.Request{})}}
 	svc.readySet.update(func(now time.Time) { p.attempt = p.steps.Try(parts, now) })
 	return svc.lease(ctx, p)
 }
@@ -44,12 +47,15 @@ func (rs *ReadySet) Enter(r queentype.PopRequest) (*PopSet, error) {
 	if err != nil {
 		return nil, err
 	}
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
 	s, _, err := rs.enter(key, popStart{time.Now(), r.From})
 	return s, err
 }
 
 func (rs *ReadySet) Leave(s *PopSet) {
-	rs.leave(&pop{set: s, pin: s.pops.Front(), steps: s.turns.NewPop(schedule.Request{})}, false)
+	steps := []*schedule.Pop[*catalog.Partition]{s.turns.NewPop(schedule.Request{})}
+	rs.leave(&pop{sources: []*source{{set: s, pin: s.pops.Front()}}, list: schedule.NewList(steps)}, false)
 }
 
 // Take removes up to n ready partitions, as if a claim had found them empty.
@@ -115,5 +121,12 @@ func (svc *Leases) ExtendUndoWait(d time.Duration) { svc.undos.ExtendWait(d) }
 
 // Waiting reports whether a pop of a queue or a namespace is parked.
 func (rs *ReadySet) Waiting(queue, namespace string) bool {
-	return slices.ContainsFunc(rs.parked(), func(s *popSet) bool { return s.key.queue == queue && s.key.namespace == namespace })
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for key, s := range rs.sets {
+		if key.queue == queue && key.namespace == namespace && s.turns.Parked() > 0 {
+			return true
+		}
+	}
+	return false
 }

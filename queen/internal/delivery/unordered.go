@@ -76,6 +76,9 @@ func (svc *Leases) leaseUnordered(ctx context.Context, r *pop) (got []queentype.
 func recordLeases(a *attempt, results []share.Leased, now time.Time) {
 	for i := range results {
 		p, l := a.Partitions[i], &results[i]
+		if l.BlockedByKeys {
+			a.Searching()
+		}
 		if len(l.Messages) > 0 || l.BlockedByKeys {
 			a.Served(p)
 			a.Together(p, l.PopTogether)

@@ -7,7 +7,7 @@ import (
 	"queenmq/store"
 )
 
-// watch asks the reader to poll for other brokers' writes to a set whose pops are parked.
+// watch asks the reader to poll for other brokers' writes to a set that pops wait for.
 func (svc *Leases) watch(s *popSet) {
 	if svc.brokers.Alone() {
 		return
@@ -33,12 +33,12 @@ func (svc *Leases) watch(s *popSet) {
 	}
 }
 
-// parked returns the sets that have parked pops.
-func (rs *ReadySet) parked() (sets []*popSet) {
+// awaited returns the sets whose next message pops wait for.
+func (rs *ReadySet) awaited(now time.Time) (sets []*popSet) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for _, s := range rs.sets {
-		if s.turns.Parked() > 0 {
+		if s.turns.Awaited(now) {
 			sets = append(sets, s)
 		}
 	}

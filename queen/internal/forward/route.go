@@ -1,6 +1,9 @@
 package forward
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/cluster"
@@ -81,6 +84,8 @@ func (r *Router) forPop(pop *queentype.PopRequest) *peer {
 	switch {
 	case !r.mayForward() || r.cfg.Responses.Available(1) == 0 || pop.Acks != nil && sizeOfAcks(pop.Acks.Acks...) > peerlink.RequestBytesMax:
 		return nil
+	case len(pop.Queues) > 0: // the same broker for any order, because workers rotate their lists
+		return r.forQueue(slices.MinFunc(pop.Queues, func(a, b queentype.PopQueue) int { return cmp.Compare(a.Queue, b.Queue) }).Queue)
 	case pop.Queue == "":
 		return r.forQueue(pop.Namespace + "\x00" + pop.Task + "\x00" + pop.Group)
 	}

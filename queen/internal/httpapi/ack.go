@@ -41,7 +41,7 @@ func (s *Server) ack(x *exchange) (response, error) {
 // ackBatch serves POST /api/v1/ack/batch {"acknowledgments":[…], "consumerGroup"?}. A malformed
 // body acknowledges nothing. Otherwise each item succeeds or fails independently.
 func (s *Server) ackBatch(x *exchange) (response, error) {
-	batch, err := s.readAckBatch(x)
+	batch, err := s.readAckBatch(x, func(r *reader, _ string) error { return unknownName(r) })
 	if err != nil {
 		return response{}, err
 	}
@@ -68,7 +68,8 @@ func (l *ackList) itemsOf(group string) []ackItem {
 	return l.items
 }
 
-func (s *Server) readAckBatch(x *exchange) (l ackList, err error) {
+// readAckBatch parses an ackList. other parses any further field.
+func (s *Server) readAckBatch(x *exchange, other func(r *reader, name string) error) (l ackList, err error) {
 	r, err := x.jsonBody()
 	if err != nil {
 		return l, err
@@ -101,7 +102,7 @@ func (s *Server) readAckBatch(x *exchange) (l ackList, err error) {
 			l.group, err = r.optional()
 			return err
 		}
-		return unknownName(r)
+		return other(r, string(name))
 	})
 	if err == nil {
 		err = r.end()

@@ -37,6 +37,7 @@ func (e *instant) Push(_ context.Context, msgs []queentype.Message) []queentype.
 	return out
 }
 
+func (*instant) MissingQueues(context.Context, []string) []string              { return nil }
 func (*instant) StartWithin(context.Context, []queentype.Popped) time.Duration { return 0 }
 
 func (e *instant) Pop(context.Context, queentype.PopRequest) ([]queentype.Popped, error) {

@@ -32,6 +32,7 @@ type Engine interface {
 	Extend(ctx context.Context, lease uuid.UUID, by time.Duration) (x queentype.Extended, err error)
 	CanceledJobs(ctx context.Context, lease uuid.UUID) ([]queentype.CanceledJob, error)
 	QueueOfPartition(ctx context.Context, id int64) (string, error)
+	MissingQueues(ctx context.Context, names []string) []string
 	StartWithin(ctx context.Context, got []queentype.Popped) time.Duration
 	LeaseScope(ctx context.Context, lease uuid.UUID) (group string, partitions []int64, err error)
 

@@ -12,22 +12,14 @@ import (
 	"queenmq/queen/queentype"
 )
 
-// whileAllowed runs a read that may wait, and interrupts it if the client may no longer perform the
-// action in one of the queues. It checks once more afterwards, because data can arrive first.
-func (g guard) whileAllowed(ctx context.Context, a admin.Action, queues []string, group string, read func(context.Context) error) error {
+// whileAllowed runs a read that may wait, and interrupts it once require fails. It checks once more afterwards, because data
+// can arrive first.
+func (g guard) whileAllowed(ctx context.Context, require func() error, read func(context.Context) error) error {
 	check := func(*access.Image) error {
 		if !g.Checker().Valid() {
 			return access.ErrRevoked
 		}
-		for _, queue := range queues {
-			if err := g.Require(a, queue, group); err != nil {
-				return err
-			}
-		}
-		if a == admin.Consume && len(queues) == 0 {
-			return g.Require(admin.UseGroup, "", group)
-		}
-		return nil
+		return require()
 	}
 	if err := check(nil); err != nil {
 		return err
@@ -50,24 +42,50 @@ func (g guard) untilExpiry(wait time.Duration) time.Duration {
 }
 
 func (g guard) Pop(ctx context.Context, r queentype.PopRequest) (batches []queentype.Popped, err error) {
-	queues := []string{r.Queue}
-	if r.Queue == "" {
+	if r.Queue == "" && r.Queues == nil {
 		if g.Exempt() {
 			batches, err = g.popAsSuperuser(ctx, r)
 			return g.withholdOnError(ctx, r, batches, err)
 		}
-		queues, err = g.consumableByLabel(ctx, &r)
+		queues, err := g.consumableByLabel(ctx, &r)
 		if err != nil {
 			return nil, err
 		}
 		r.Among = &queues
 	}
 	r.Wait = g.untilExpiry(r.Wait)
-	err = g.whileAllowed(ctx, admin.Consume, queues, r.Group, func(ctx context.Context) (err error) {
+	err = g.whileAllowed(ctx, func() error { return g.requirePop(&r) }, func(ctx context.Context) (err error) {
 		batches, err = g.s.router.Pop(ctx, r)
 		return err
 	})
 	return g.withholdOnError(ctx, r, batches, err)
+}
+
+// requirePop checks the permissions for each queue that a pop may read.
+func (g guard) requirePop(r *queentype.PopRequest) error {
+	switch {
+	case r.Queue != "":
+		return g.Require(admin.Consume, r.Queue, r.Group)
+	case r.Among != nil && len(*r.Among) == 0:
+		return g.Require(admin.UseGroup, "", r.Group)
+	case r.Among != nil:
+		return g.requireEach(admin.Consume, *r.Among, r.Group)
+	}
+	for _, q := range r.Queues {
+		if err := g.Require(admin.Consume, q.Queue, q.Group); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (g guard) requireEach(a admin.Action, queues []string, group string) error {
+	for _, queue := range queues {
+		if err := g.Require(a, queue, group); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // AckAndPop is Pop with acks. If it fails with nil results, nothing was acknowledged.
@@ -145,7 +163,7 @@ func (g guard) Fetch(ctx context.Context, r queentype.FetchRequest) (results []q
 		queues[i] = r.Items[i].Queue
 	}
 	r.MaxWait = g.untilExpiry(r.MaxWait)
-	err = g.whileAllowed(ctx, admin.ReadQueue, queues, "", func(ctx context.Context) (err error) {
+	err = g.whileAllowed(ctx, func() error { return g.requireEach(admin.ReadQueue, queues, "") }, func(ctx context.Context) (err error) {
 		results, err = g.s.engine.Fetch(ctx, r)
 		return err
 	})

@@ -41,28 +41,29 @@ func groupOf(name string) string {
 const partitionsAuto = 16
 
 // pop serves GET and POST /api/v1/pop/queue/{queue}[/partition/{partition}]. It also serves
-// /api/v1/pop?namespace=&task=, which selects queues by label.
+// /api/v1/pop?namespace=&task=, which selects queues by label, and POST /api/v1/pop {"queues":[…]}, which
+// takes the first listed queue that has messages.
 //
 // It responds 200 with batches from up to "partitions" partitions under one lease, or 204 if no
 // message arrived in time. If the response cannot be delivered, the lease is released.
 //
 // A POST may have the body of ackBatch. The response then has the results in "acknowledgments",
-// and is 200 even without messages. An error has them in "items", if the acks were attempted.
+// and is 200 even without messages, as it is for a list of queues. An error has them in "items", if the acks were attempted.
 func (s *Server) pop(x *exchange) (response, error) {
 	p := popParams{s: s}
 	if err := p.read(x.req.URL.RawQuery); err != nil {
 		return response{}, err
 	}
-	items, acking, err := s.readPopBody(x, p.group)
+	p.chooseLimits()
+	items, acking, err := s.readPopBody(x, &p)
 	if err != nil {
 		return response{}, err
 	}
-	if x.names.queue == "" && p.namespace == "" && p.task == "" {
-		return response{}, badRequest("invalid_request", "namespace or task is missing; to pop from one queue, use /api/v1/pop/queue/{queue}")
+	if x.names.queue == "" && p.namespace == "" && p.task == "" && p.queues == nil {
+		return response{}, badRequest("invalid_request", `namespace or task is missing; to pop from one queue, use /api/v1/pop/queue/{queue}, and for several, POST {"queues":[…]}`)
 	}
-	p.chooseLimits()
 	r := queentype.PopRequest{
-		Queue: x.names.queue, Partition: x.names.partition, Namespace: p.namespace, Task: p.task, Group: groupOf(p.group),
+		Queue: x.names.queue, Queues: p.queues, Partition: x.names.partition, Namespace: p.namespace, Task: p.task, Group: groupOf(p.group),
 		Batch: p.batch, UnorderedBatch: p.unorderedBatch, Partitions: p.partitions, MaxBytes: x.meter.Allowance(s.cfg.PopBytesMax),
 		Lease: p.lease, AutoAck: p.autoAck, FromEnd: p.fromEnd, From: p.from, Room: &x.responseMemory, Ordered: p.ordered, Order: p.order,
 	}
@@ -83,7 +84,7 @@ func (s *Server) pop(x *exchange) (response, error) {
 		return response{}, &failed
 	case err != nil:
 		return response{}, err
-	case len(got) == 0 && !acking:
+	case len(got) == 0 && !acking && p.queues == nil:
 		return response{status: http.StatusNoContent}, nil
 	}
 	b := s.appendPopped(nil, &p, got)
@@ -92,6 +93,7 @@ func (s *Server) pop(x *exchange) (response, error) {
 		b = appendInt(append(b, `,"startWithinMs":`...), within.Milliseconds())
 	}
 	b = s.appendWorkerWarning(b, x, got)
+	b = s.appendMissing(b, x, &r, got)
 	if acking {
 		b = appendAckResults(append(b, `,"acknowledgments":`...), items, acked)
 	}
@@ -123,16 +125,25 @@ func (x *exchange) holdWhileWaiting(acks bool) (mayWait bool, done func()) {
 	return false, func() {}
 }
 
-// readPopBody parses the acks that a pop of a group carries. acking is false if it has no such list.
-func (s *Server) readPopBody(x *exchange, group string) (items []ackItem, acking bool, err error) {
+// readPopBody parses the acks that a pop carries, and its queues into p. acking is false if it has no list of acks.
+func (s *Server) readPopBody(x *exchange, p *popParams) (items []ackItem, acking bool, err error) {
 	if len(x.body) == 0 {
 		return nil, false, nil
 	}
-	batch, err := s.readAckBatch(x)
-	if err == nil && batch.group != "" && groupOf(batch.group) != groupOf(group) {
+	batch, err := s.readAckBatch(x, func(r *reader, name string) (err error) {
+		switch {
+		case name != "queues":
+			return unknownName(r)
+		case p.queues != nil:
+			return repeated()
+		}
+		p.queues, err = x.readPopQueues(r, p)
+		return err
+	})
+	if err == nil && batch.group != "" && groupOf(batch.group) != groupOf(p.group) {
 		err = badRequest("invalid_request", "body.consumerGroup: differs from the pop's group, which the query parameter consumerGroup sets")
 	}
-	return batch.itemsOf(group), batch.listed, err
+	return batch.itemsOf(p.group), batch.listed, err
 }
 
 // popParams holds the query parameters of a pop. Unknown parameters are rejected by name.
@@ -153,7 +164,8 @@ type popParams struct {
 	from       time.Time
 	autopilot  bool // the server chooses the limits and reports them in the response
 
-	unorderedBatch int // see chooseLimits
+	unorderedBatch int                  // see chooseLimits
+	queues         []queentype.PopQueue // from the body
 }
 
 // chooseLimits sets the limits that the request has omitted.
@@ -188,6 +200,11 @@ func (p *popParams) read(query string) error {
 			return err
 		}
 	}
+	return p.check()
+}
+
+// check refuses parameters that contradict each other.
+func (p *popParams) check() error {
 	if p.autoAck && p.lease != 0 {
 		return badRequest("invalid_request", "leaseSeconds: cannot be combined with autoAck=true, which takes no lease")
 	}

@@ -23,7 +23,7 @@ func TestPopHandsOnWhatWasAsked(t *testing.T) {
 		push(t, s, `{"items":[{"queue":"q","partition":"p/1","payload":1}]}`)
 		want.Queue, want.MaxBytes, want.Partitions = "q", 1000, max(want.Partitions, 1)
 		do(s, "GET", "/api/v1/pop/queue/q"+target, "")
-		if e.lastPop != want {
+		if !reflect.DeepEqual(e.lastPop, want) {
 			t.Errorf("%s\n got %+v\nwant %+v", target, e.lastPop, want)
 		}
 	}

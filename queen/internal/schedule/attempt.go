@@ -51,6 +51,10 @@ func (a *Attempt[T]) Served(p T) {
 	a.pop.set.requeue(a.pop.set.entryOf(p))
 }
 
+// Searching reports that the attempt has only read past messages that must wait. That may take many more attempts, so a
+// List then tries its other sets first.
+func (a *Attempt[T]) Searching() { a.pop.slow = true }
+
 // Together reports whether concurrent pops should share a partition's next turn. That pays if it has messages for
 // all, and cannot share a commit with other partitions.
 func (a *Attempt[T]) Together(p T, together bool) {

@@ -41,6 +41,11 @@ func (sc Scans) Interval(every time.Duration) time.Duration {
 	return max(every, min(ScanPauseFactor*sc.Cost, ScanIntervalMax))
 }
 
+// Recent reports whether a page was read so recently that a List may pass over the set without another.
+func (sc Scans) Recent(every time.Duration, now time.Time) bool {
+	return now.Sub(sc.PagedAt) < 2*sc.Interval(every)
+}
+
 // Drops returns how often the set has left partitions to a later scan.
 func (s *Set[T]) Drops() uint64 { return s.drops }
 
@@ -52,14 +57,14 @@ func (s *Set[T]) Fresh(scans Scans, every time.Duration, now time.Time) bool {
 	return s.Complete(scans) && now.Sub(scans.Began) < 2*scans.Interval(every)
 }
 
-// NeedsPage reports whether the background should read the next page of a scan. It does so for parked pops.
+// NeedsPage reports whether the background should read the next page of a scan. It does so for an awaited set.
 // It also does for pops that always find a partition, which would otherwise starve those that are not in memory.
 // newQueues means that the catalog has changed since the last scan.
 func (s *Set[T]) NeedsPage(scans Scans, every time.Duration, newQueues bool, now time.Time) bool {
 	limits, pause, ready := &s.scheduler.limits, now.Sub(scans.Began), s.unheld()
 	busy := !s.selection.OnePartition && (s.servedAt.After(scans.PagedAt) || s.Ready() > 0 && s.usedAt.After(scans.PagedAt))
 	switch {
-	case s.Parked() == 0 && !busy, ready > limits.served:
+	case !s.Awaited(now) && !busy, ready > limits.served:
 		return false
 	case s.hasEnoughForRate() && now.Sub(scans.PagedAt) < ScanIntervalMax:
 		return false
@@ -67,7 +72,7 @@ func (s *Set[T]) NeedsPage(scans Scans, every time.Duration, newQueues bool, now
 		return ready < limits.nextPage || now.Sub(scans.PagedAt) >= every
 	case !s.Complete(scans) && ready < limits.rescan:
 		return true
-	case newQueues && s.Parked() > 0:
+	case newQueues && s.Awaited(now):
 		return pause >= scans.Interval(0)
 	}
 	return pause >= scans.Interval(every)

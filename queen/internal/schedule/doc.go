@@ -11,7 +11,8 @@
 //	limited    its own rate or lease limit is reached
 //	backedOff  it could not be read
 //
-// A [Pop] asks for its next [Step], and reports what its SQL calls found to the step's [Attempt].
+// A [Pop] asks for its next [Step], and reports what its SQL calls found to the step's [Attempt]. A [List] joins
+// the pops of one request in several sets, and takes the attempts of the first set that has a ready partition.
 //
 // # The rule
 //

@@ -22,6 +22,8 @@ const (
 //
 // No ack ends the wait for a rate, so that also binds the later pops that can wait. Each attempt that it does not refuse
 // lets two others try, until as many do so at once as the rate needs.
+//
+// A hold binds every List of several sets. Otherwise each of its limited queues would add a refused claim to each pop of a later one.
 type hold struct {
 	began time.Time // of the refused claim
 	open  int       // how many pops may try
@@ -42,7 +44,7 @@ func (s *Set[T]) addHold(queue int64, h hold) {
 // held reports whether a pop must leave a queue alone.
 func (s *Set[T]) held(queue int64, r *Request) bool {
 	h := s.holds[queue]
-	return h != nil && h.open == 0 && (h.began.After(r.Arrived) || h.rate && r.Wait > rateRecheck)
+	return h != nil && h.open == 0 && (r.listed || h.began.After(r.Arrived) || h.rate && r.Wait > rateRecheck)
 }
 
 // closeHold keeps the other waiting pops from a queue that one is about to try.

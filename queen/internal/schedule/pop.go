@@ -17,7 +17,7 @@ const ScanWait = 2 * time.Second
 // Action is what a pop does next.
 type Action uint8
 
-// The values of Action.
+// The values of Action. Of the steps that the pops of a List have, the first in this order is taken.
 const (
 	Lease     Action = iota // try to lease from the attempt's partitions
 	Check                   // read which of the attempt's partitions have messages to claim
@@ -44,11 +44,14 @@ type Request struct {
 	SubscribeFirst bool
 	LoadWait       time.Duration // between tries of a partition that is being downloaded
 	Wake           chan struct{} // for the caller of Scheduler.TakeWoken; this package does not use it
+
+	listed bool // it is one of several in a List
 }
 
 // Facts is what the caller knows when it asks for a step.
 type Facts struct {
 	Fresh      bool  // the result of Set.Fresh
+	Recent     bool  // the result of Scans.Recent
 	Paging     bool  // a scan has more pages
 	AckPending bool  // the pop carries an ack that has not been sent
 	AckFrees   int64 // the id of a partition with more messages, whose lease that ack will probably end; or 0
@@ -72,6 +75,8 @@ type Pop[T any] struct {
 	place   *list.Element // while parked
 
 	paged, scanned, subscribed bool
+	owesAttempt                bool         // it was woken, and has not looked at its set since
+	slow                       bool         // see Attempt.Searching
 	failed                     []T          // the partitions that it could not read
 	refused                    []int64      // the queues at their lease limits, which it skips until it has tried all others
 	loading                    *download[T] // the first that waits for a download
@@ -92,19 +97,23 @@ func (p *Pop[T]) Wake() chan struct{} { return p.request.Wake }
 // Next returns the pop's next step. A pop that has read no partition successfully responds only after it has
 // tried all others. A download extends the wait, since the queue is not empty.
 func (p *Pop[T]) Next(f Facts, now time.Time) Step[T] {
+	step := p.decide(f, now)
+	p.begin(step.Action)
+	return step
+}
+
+// decide returns the pop's next step. Only a step with an attempt has begun then; for the others, call begin.
+func (p *Pop[T]) decide(f Facts, now time.Time) Step[T] {
 	s := p.set
 	if p.state == timedOut {
-		p.state = done
 		return Step[T]{Action: Subscribe}
 	}
 	if p.state == done || len(p.failed) >= failedMax {
 		return Step[T]{Action: Respond}
 	}
-	s.scheduler.promoteDue(now)
-	if a := p.take(f, now); a != nil && a.checking {
-		return Step[T]{Action: Check, Attempt: a}
-	} else if a != nil {
-		return Step[T]{Action: Lease, Attempt: a}
+	step := p.tryReady(f, now)
+	if step.Attempt != nil {
+		return step
 	}
 	reopened := p.refused != nil && s.next(&p.request, nil) != nil
 	p.refused = nil
@@ -116,10 +125,8 @@ func (p *Pop[T]) Next(f Facts, now time.Time) Step[T] {
 	case f.AckPending:
 		return Step[T]{Action: SendAck}
 	case !p.scanned && (left <= 0 || failing || !f.Fresh) && !saturated && !overdue:
-		p.paged = true
 		return Step[T]{Action: Scan}
 	case !p.subscribed && (left <= 0 || p.request.SubscribeFirst):
-		p.subscribed = true
 		return Step[T]{Action: Subscribe}
 	case failing:
 		return Step[T]{Action: Respond}
@@ -128,17 +135,41 @@ func (p *Pop[T]) Next(f Facts, now time.Time) Step[T] {
 	case left < Backoff: // it must not report an empty queue because of an earlier pop's failure
 		ended := s.endBackoff(now)
 		if ended {
-			return p.Next(f, now)
+			return p.decide(f, now)
 		}
 	}
 	if left <= 0 {
 		return Step[T]{Action: Respond}
 	}
 	if reopened { // that hold will wake no pop
-		return p.Next(f, now)
+		return p.decide(f, now)
 	}
-	p.state, p.place = parked, s.parked.PushBack(p)
 	return Step[T]{Action: Wait, Wait: left}
+}
+
+// begin records that the pop takes a step.
+func (p *Pop[T]) begin(action Action) {
+	switch {
+	case action == Scan:
+		p.paged = true
+	case action == Subscribe && p.state == timedOut:
+		p.state = done
+	case action == Subscribe:
+		p.subscribed = true
+	case action == Wait:
+		p.state, p.place = parked, p.set.parked.PushBack(p)
+	}
+}
+
+// tryReady starts the pop's next attempt. The step has none if there is nothing to try.
+func (p *Pop[T]) tryReady(f Facts, now time.Time) Step[T] {
+	p.set.scheduler.promoteDue(now)
+	p.owesAttempt = false
+	a := p.take(f, now)
+	if a != nil && a.checking {
+		return Step[T]{Action: Check, Attempt: a}
+	}
+	return Step[T]{Action: Lease, Attempt: a}
 }
 
 // overlapMax limits an attempt's partitions if other pops are trying them too, as they may in an unordered group.
@@ -257,10 +288,20 @@ func (p *Pop[T]) unpark(to popState) {
 	switch {
 	case p.state == parked:
 		p.set.parked.Remove(p.place)
-	case p.state == woken && to != trying && p.set.Ready() > 0:
-		p.set.wakeOne()
+	case p.state == woken:
+		p.owesAttempt = true
 	}
 	p.state = to
+	if to != trying {
+		p.passWakeUpOn()
+	}
+}
+
+func (p *Pop[T]) passWakeUpOn() {
+	if p.owesAttempt && p.set.Ready() > 0 {
+		p.set.wakeOne()
+	}
+	p.owesAttempt = false
 }
 
 // Leave ends the pop. If it has failed, its unreadable partitions become ready again, so that the next pop does not

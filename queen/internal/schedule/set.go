@@ -26,7 +26,8 @@ type Set[T any] struct {
 
 	parked           list.List // of *Pop, first come first served
 	usedAt, servedAt time.Time
-	servedSincePage  int // attempts
+	listedAt         time.Time // see listedFor
+	servedSincePage  int       // attempts
 
 	holds     map[int64]*hold // by queue
 	nextYield time.Time
@@ -73,6 +74,11 @@ func (s *Set[T]) HasReadyFor(arrived time.Time) bool {
 
 // Parked returns the number of parked pops.
 func (s *Set[T]) Parked() int { return s.parked.Len() }
+
+// Awaited reports whether pops wait for the set's next message, so that it must learn of other brokers' writes.
+func (s *Set[T]) Awaited(now time.Time) bool {
+	return s.Parked() > 0 || now.Sub(s.listedAt) < listedFor
+}
 
 // SetUnordered records whether several pops may lease from a partition of a queue at once.
 func (s *Set[T]) SetUnordered(queue int64, unordered bool) {

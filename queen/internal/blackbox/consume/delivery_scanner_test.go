@@ -83,7 +83,7 @@ func TestConcurrentPopsShareAScan(t *testing.T) {
 		return s.ScannedAt()
 	}
 	arrived := time.Now()
-	if _, err := delivery.ScanShared(e.Delivery, t.Context(), s, arrived); err != nil {
+	if _, err := delivery.ScanShared(t.Context(), e.Delivery, s, arrived); err != nil {
 		t.Fatal(err)
 	}
 	e.ReadySet.Lock()
@@ -93,10 +93,10 @@ func TestConcurrentPopsShareAScan(t *testing.T) {
 	if !first.After(arrived) {
 		t.Fatalf("scanned at %v, want after %v", first, arrived)
 	}
-	if _, err := delivery.ScanShared(e.Delivery, t.Context(), s, arrived); err != nil || lastScan() != first {
+	if _, err := delivery.ScanShared(t.Context(), e.Delivery, s, arrived); err != nil || lastScan() != first {
 		t.Errorf("scanned again (%v), although a scan started after the pop arrived", err)
 	}
-	if _, err := delivery.ScanShared(e.Delivery, t.Context(), s, time.Now()); err != nil || !lastScan().After(first) {
+	if _, err := delivery.ScanShared(t.Context(), e.Delivery, s, time.Now()); err != nil || !lastScan().After(first) {
 		t.Errorf("no new scan (%v) for a pop that arrived after the last scan started", err)
 	}
 }
@@ -178,7 +178,7 @@ func TestScanLimitsPartitionsPerQuery(t *testing.T) {
 	defer e.ReadySet.Leave(s)
 	arrived := time.Now()
 	for page, want := range []int{3, 3, 0} {
-		complete, err := delivery.ScanShared(e.Delivery, t.Context(), s, arrived)
+		complete, err := delivery.ScanShared(t.Context(), e.Delivery, s, arrived)
 		if got := len(e.ReadySet.Take(s, 10)); err != nil || got != want || complete != (want == 0) {
 			t.Errorf("page %d has %d partitions, want %d; complete: %v, %v", page, got, want, complete, err)
 		}
