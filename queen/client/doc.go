@@ -1,6 +1,6 @@
 // Package client is a Go client for Queen's HTTP API.
 //
-// A [Worker] runs a function for each message of a queue, and a [Producer] pushes messages. Both
+// A [Worker] runs a function for each message of one or more queues, and a [Producer] pushes messages. Both
 // batch their requests and retry them across brokers. See docs/jobs.md.
 //
 // # Single requests

@@ -38,6 +38,13 @@ func (c *Client) AckAndPop(ctx context.Context, queue, partition string, query u
 	return call[api.Batch](ctx, c, "POST", popPath(queue, partition, query), ackBody(acks))
 }
 
+// PopFirst is AckAndPop from the first of several queues that has messages. The batch names that queue.
+func (c *Client) PopFirst(ctx context.Context, queues []api.PopQueue, query url.Values, acks ...api.Ack) (api.Batch, error) {
+	body := ackBody(acks)
+	body["queues"] = queues
+	return call[api.Batch](ctx, c, "POST", Path(query, "pop"), body)
+}
+
 func popPath(queue, partition string, query url.Values) string {
 	if partition == "" {
 		return Path(query, "pop", "queue", queue)
@@ -45,7 +52,7 @@ func popPath(queue, partition string, query url.Values) string {
 	return Path(query, "pop", "queue", queue, "partition", partition)
 }
 
-func ackBody(acks []api.Ack) any {
+func ackBody(acks []api.Ack) map[string]any {
 	return map[string]any{"acknowledgments": append([]api.Ack{}, acks...)}
 }
 

@@ -13,10 +13,14 @@ import (
 // Limits of a WorkerConfig.
 const (
 	concurrencyMax = 10_000
+	queuesMax      = 1000 // of the broker's pops
 	leaseMax       = 12 * time.Hour
 )
 
-// WorkerConfig configures a [Worker]. Only URLs and Queue are required.
+// shutdownGrace is how long a handler may continue after the shutdown timeout, unless CancelTimeout is set.
+const shutdownGrace = 2 * time.Second
+
+// WorkerConfig configures a [Worker]. Only URLs and either Queue or Queues are required.
 type WorkerConfig struct {
 	// URLs lists brokers of one cluster. The worker uses the first, and the next after a failure.
 	URLs []string
@@ -25,6 +29,9 @@ type WorkerConfig struct {
 
 	// Queue is the queue to work on. It counts as empty until it exists.
 	Queue string
+	// Queues lists several queues for one pool of handlers, in order of priority: a free handler takes a job of the
+	// first that has one. [Job.Queue] says which. The other settings apply to all of them.
+	Queues []string
 	// Group is the consumer group, whose workers share the jobs. Empty means the default group.
 	Group string
 	// Order says which jobs of a new group run in sequence: those of a "partition", those of a "key",
@@ -51,6 +58,8 @@ type WorkerConfig struct {
 	// CancelTimeout is how long a handler may continue after its context has ended; default 30
 	// seconds. The worker then abandons the handler: the job fails, and a later result is discarded.
 	// An abandoned handler counts towards Concurrency until it returns.
+	//
+	// If it is not set, a handler has only 2 seconds after ShutdownTimeout, and its job is then returned without a failure.
 	CancelTimeout time.Duration
 	// IdleTimeout stops the worker when it has had no job for this long; default never. Jobs that
 	// wait for a retry do not keep it running.
@@ -71,15 +80,28 @@ type WorkerConfig struct {
 	// although the handler and the hook reported success. Only the response to the job's ack shows that, so the hook
 	// cannot. It runs in a goroutine of its own, for which Run waits.
 	OnUncommitted func(job *Job)
+
+	defaultCancelTimeout bool // so shutdownGrace applies
 }
 
 // withDefaults validates the configuration and fills in its defaults.
 func (c WorkerConfig) withDefaults() (WorkerConfig, error) {
 	c.Concurrency, c.Lease = cmp.Or(c.Concurrency, 1), cmp.Or(c.Lease, 30*time.Second)
 	c.ShutdownTimeout, c.Logger = cmp.Or(c.ShutdownTimeout, 30*time.Second), cmp.Or(c.Logger, slog.Default())
-	c.CancelTimeout = cmp.Or(c.CancelTimeout, 30*time.Second)
+	c.defaultCancelTimeout, c.CancelTimeout = c.CancelTimeout == 0, cmp.Or(c.CancelTimeout, 30*time.Second)
+	if len(c.Queues) > 0 && c.Queue != "" {
+		return c, errors.New("client: WorkerConfig has both Queue and Queues; set only one")
+	}
+	c.Queues = slices.Clone(c.Queues)
+	if len(c.Queues) == 0 {
+		c.Queues = []string{c.Queue}
+	}
 	switch {
-	case c.Queue == "":
+	case len(c.Queues) > queuesMax:
+		return c, fmt.Errorf("client: WorkerConfig.Queues has %d names, but a worker takes at most %d; start several workers", len(c.Queues), queuesMax)
+	case len(slices.Compact(slices.Sorted(slices.Values(c.Queues)))) < len(c.Queues):
+		return c, fmt.Errorf("client: WorkerConfig.Queues has a name twice: %q", c.Queues)
+	case slices.Contains(c.Queues, ""):
 		return c, errors.New("client: WorkerConfig.Queue is empty; name the queue to work on")
 	case !slices.Contains([]string{"", "partition", "key", "none"}, c.Order):
 		return c, fmt.Errorf("client: WorkerConfig.Order is %q, must be partition, key, none or empty", c.Order)
@@ -96,7 +118,15 @@ func (c WorkerConfig) withDefaults() (WorkerConfig, error) {
 	return c, nil
 }
 
-// Worker runs a [Handler] for each message of a queue. It pops and acknowledges in batches, extends
+// describeQueues names the queues in a log record or an error.
+func (c *WorkerConfig) describeQueues() string {
+	if len(c.Queues) > 1 {
+		return fmt.Sprintf("%s and %d more", c.Queues[0], len(c.Queues)-1)
+	}
+	return c.Queues[0]
+}
+
+// Worker runs a [Handler] for each message of its queues. It pops and acknowledges in batches, extends
 // its leases, and moves to another broker when a request fails.
 //
 // In an unordered group any jobs run concurrently. In an ordered group the jobs of a partition run
@@ -144,7 +174,7 @@ func NewWorker(cfg WorkerConfig, handler Handler) (*Worker, error) {
 func (w *Worker) Run(ctx context.Context) error {
 	defer w.brokers.close()
 	if err := newSession(ctx, w).run(ctx.Done()); err != nil {
-		return fmt.Errorf("work on queue %q: %w", w.cfg.Queue, err)
+		return fmt.Errorf("work on queue %q: %w", w.cfg.describeQueues(), err)
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func (s *session) callHandler(t *task, done func(outcome)) {
 		cancel()
 		if c.abandoned {
 			s.calls.abandoned--
-			s.log.warn("abandoned handler has returned; its result is discarded", "id", t.id, "partition", t.partition)
+			t.log().warn("abandoned handler has returned; its result is discarded", "id", t.id, "partition", t.partition)
 			return
 		}
 		delete(s.calls.awaited, c)
@@ -96,32 +96,37 @@ func panicError(p any) error {
 }
 
 // watchCalls logs the handlers that outlast their contexts by half of CancelTimeout, and abandons
-// them after all of it.
+// them after all of it, or at the end of a shutdown.
 func (s *session) watchCalls() {
 	for c := range s.calls.awaited {
 		switch overdue := time.Since(c.canceledAt); {
 		case c.ctx.Err() == nil:
+		case s.cfg.defaultCancelTimeout && !s.overdueAt.IsZero() && time.Since(s.overdueAt) >= shutdownGrace:
+			s.abandonCall(c, shutdownGrace)
 		case c.canceledAt.IsZero():
 			c.canceledAt = time.Now()
 		case !c.warned && overdue >= s.cfg.CancelTimeout/2:
 			c.warned = true
-			s.log.warn("handler is still running after its context ended", "id", c.task.id, "partition", c.task.partition, "cause", context.Cause(c.ctx))
+			c.task.log().warn("handler is still running after its context ended", "id", c.task.id, "partition", c.task.partition, "cause", context.Cause(c.ctx))
 		case overdue >= s.cfg.CancelTimeout:
-			s.abandonCall(c)
+			s.abandonCall(c, s.cfg.CancelTimeout)
 		}
 	}
 }
 
 // abandonCall ends a job without its handler. The handler keeps the Job, so nothing may read it.
-func (s *session) abandonCall(c *handlerCall) {
+func (s *session) abandonCall(c *handlerCall, after time.Duration) {
 	t, cause := c.task, context.Cause(c.ctx)
 	c.abandoned = true
 	delete(s.calls.awaited, c)
 	s.calls.abandoned++
-	s.log.warn("handler abandoned", "id", t.id, "partition", t.partition, "cause", cause, "abandoned", s.calls.abandoned)
-	o := outcome{status: statusFailed, reason: fmt.Sprintf("the handler did not return within %s after its context ended: %v", s.cfg.CancelTimeout, cause)}
-	if errors.Is(cause, ErrLeaseLost) { // the job's outcome is up to its next worker
+	t.log().warn("handler abandoned", "id", t.id, "partition", t.partition, "cause", cause, "abandoned", s.calls.abandoned)
+	o := outcome{status: statusFailed, reason: fmt.Sprintf("the handler did not return within %s after its context ended: %v", after, cause)}
+	switch {
+	case errors.Is(cause, ErrLeaseLost): // the job's outcome is up to its next worker
 		o = interrupted
+	case errors.Is(cause, ErrShutdown) && s.cfg.defaultCancelTimeout: // a deployment must not make the job a dead letter
+		o = unstarted
 	}
 	s.logFailure(t, o)
 	s.queueAck(t, o)

@@ -37,9 +37,9 @@ const (
 
 // isolation is the state of a session's handling of suspects.
 type isolation struct {
-	state     isolationState
-	partition string    // of the last suspect
-	recheckAt time.Time // while draining
+	state            isolationState
+	queue, partition string    // of the last suspect
+	recheckAt        time.Time // while draining
 }
 
 func isSuspect(batch *api.Batch, m *api.LeasedMessage) bool {
@@ -59,7 +59,7 @@ func (i *isolation) seeking() bool { return i.state == isolationDraining || i.st
 func (i *isolation) popped(now time.Time, batch *api.Batch, leases int) isolationState {
 	for n := range batch.Messages {
 		if m := &batch.Messages[n]; isSuspect(batch, m) {
-			*i = isolation{state: isolationDraining, partition: m.Partition, recheckAt: now.Add(suspectRecheck)}
+			*i = isolation{state: isolationDraining, queue: batch.Queue, partition: m.Partition, recheckAt: now.Add(suspectRecheck)}
 			if len(batch.Messages) == 1 && leases == 0 {
 				i.state = isolationAlone
 			}

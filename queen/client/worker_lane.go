@@ -25,6 +25,8 @@ type task struct {
 	resent   bool                    // an earlier request may have acknowledged it
 }
 
+func (t *task) log() workerLog { return t.lane.lease.queue.log }
+
 // lane is a sequence of jobs that run and are acknowledged one after another. It occupies one
 // handler from its first job to its last.
 type lane struct {
@@ -36,9 +38,9 @@ type lane struct {
 	confirming *task   // a job whose ack must show that its transaction has committed, before the next starts
 }
 
-// lanes holds a session's lanes.
+// lanes counts a session's lanes.
 type lanes struct {
-	waiting      []*lane // for a handler, oldest first
+	waiting      int // for a handler
 	waitingBytes int
 	running      int
 }
@@ -56,7 +58,8 @@ func (s *session) addLanes(l *lease, batch *api.Batch) {
 		ln := byPartition[m.PartitionID]
 		if ln == nil {
 			ln = &lane{lease: l}
-			s.lanes.waiting = append(s.lanes.waiting, ln)
+			l.queue.waiting = append(l.queue.waiting, ln)
+			s.lanes.waiting++
 		}
 		if !batch.Unordered || batch.CumulativeAck {
 			byPartition[m.PartitionID] = ln
@@ -69,11 +72,17 @@ func (s *session) addLanes(l *lease, batch *api.Batch) {
 	}
 }
 
-// startJobs gives the free handlers to the oldest waiting lanes.
+// startJobs gives the free handlers to the oldest waiting lanes of the first queues.
 func (s *session) startJobs() {
-	for len(s.lanes.waiting) > 0 && s.freeHandlers() > 0 {
-		ln := s.lanes.waiting[0]
-		s.lanes.waiting[0], s.lanes.waiting = nil, s.lanes.waiting[1:]
+	for i := 0; s.lanes.waiting > 0 && s.freeHandlers() > 0; {
+		q := s.queues[i]
+		if len(q.waiting) == 0 {
+			i++
+			continue
+		}
+		ln := q.waiting[0]
+		q.waiting[0], q.waiting = nil, q.waiting[1:]
+		s.lanes.waiting--
 		s.lanes.waitingBytes -= ln.bytes
 		s.lanes.running++
 		s.runNext(ln)
@@ -98,7 +107,7 @@ func (s *session) runNext(ln *lane) {
 	ln.tasks = ln.tasks[1:]
 	began := time.Now()
 	s.callHandler(t, func(o outcome) {
-		s.pops.observe(time.Since(began))
+		l.queue.observe(time.Since(began))
 		// A stopping worker pops nothing more, and its handler may not have started the job. A delay
 		// would reset the job's count of expired leases.
 		if !s.stopping {
@@ -153,7 +162,7 @@ func (s *session) resumeLane(t *task, completed bool) {
 
 func (s *session) logFailure(t *task, o outcome) {
 	if o.status == statusFailed || o.status == statusDead {
-		s.log.warn("job failed", "id", t.id, "partition", t.partition, "attempt", t.attempt, "error", o.reason)
+		t.log().warn("job failed", "id", t.id, "partition", t.partition, "attempt", t.attempt, "error", o.reason)
 	}
 }
 
@@ -172,14 +181,17 @@ func (s *session) returnTasks(ln *lane) {
 
 // returnWaiting returns the jobs of the matching lanes that wait for a handler.
 func (s *session) returnWaiting(match func(*lane) bool) {
-	s.lanes.waiting = slices.DeleteFunc(s.lanes.waiting, func(ln *lane) bool {
-		if !match(ln) {
-			return false
-		}
-		s.lanes.waitingBytes -= ln.bytes
-		s.returnTasks(ln)
-		return true
-	})
+	for _, q := range s.queues {
+		q.waiting = slices.DeleteFunc(q.waiting, func(ln *lane) bool {
+			if !match(ln) {
+				return false
+			}
+			s.lanes.waiting--
+			s.lanes.waitingBytes -= ln.bytes
+			s.returnTasks(ln)
+			return true
+		})
+	}
 }
 
 // stale reports whether a lane's jobs have waited too long to start, behind unexpectedly slow ones.
@@ -187,8 +199,10 @@ func (ln *lane) stale() bool { return time.Now().After(ln.lease.startBy) }
 
 // returnStale returns the stale lanes that wait for a handler.
 func (s *session) returnStale() {
-	if len(s.lanes.waiting) > 0 && s.lanes.waiting[0].stale() {
-		s.pops.jobTime = max(s.pops.jobTime, prefetchTime)
-		s.returnWaiting((*lane).stale)
+	for _, q := range s.queues {
+		if len(q.waiting) > 0 && q.waiting[0].stale() {
+			q.jobTime = max(q.jobTime, prefetchTime)
+		}
 	}
+	s.returnWaiting((*lane).stale)
 }

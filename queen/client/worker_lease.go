@@ -15,6 +15,7 @@ const extendTimeoutMin = 500 * time.Millisecond
 // lease is the result of one pop.
 type lease struct {
 	id        string
+	queue     *workQueue
 	unordered bool
 	startBy   time.Time // a job that has not started by then is returned
 
@@ -33,10 +34,10 @@ type lease struct {
 	abandoned bool // none of its acks may be sent
 }
 
-func (s *session) newLease(batch *api.Batch, sent time.Time) *lease {
+func (s *session) newLease(q *workQueue, batch *api.Batch, sent time.Time) *lease {
 	now := time.Now()
 	l := &lease{
-		id: *batch.LeaseID, unordered: batch.Unordered,
+		id: *batch.LeaseID, queue: q, unordered: batch.Unordered,
 		unfinished: map[int64]int{}, unsettled: len(batch.Messages),
 	}
 	l.startBy = now.Add(min(cmp.Or(time.Duration(batch.StartWithinMs)*time.Millisecond, prefetchWaitMax), prefetchWaitMax))
@@ -115,7 +116,7 @@ func (s *session) loseLease(l *lease, reason string) {
 	if l.lost || l.unsettled == 0 {
 		return
 	}
-	s.log.warn("lease lost; its jobs may run again", "reason", reason, "jobs", l.unsettled)
+	l.queue.log.warn("lease lost; its jobs may run again", "reason", reason, "jobs", l.unsettled)
 	l.lost = true
 	l.cancel(ErrLeaseLost)
 	s.returnWaiting(func(ln *lane) bool { return ln.lease == l })
@@ -183,6 +184,6 @@ func (s *session) cancelJobs(l *lease, got *api.LeaseExtended) {
 func (s *session) noteCanceled(t *task) {
 	if !t.canceled {
 		t.canceled = true
-		s.log.warn("job canceled", "id", t.id, "partition", t.partition)
+		t.log().warn("job canceled", "id", t.id, "partition", t.partition)
 	}
 }

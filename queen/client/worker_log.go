@@ -40,14 +40,21 @@ func newLogQueue(ctx context.Context, logger *slog.Logger, size int) *logQueue {
 	return q
 }
 
+// workerLog writes the records about one queue, or about all of a worker's queues.
+type workerLog struct {
+	*logQueue
+	queue string
+}
+
 // warn is [slog.Logger.Warn], but never waits.
-func (q *logQueue) warn(message string, args ...any) {
+func (q workerLog) warn(message string, args ...any) {
 	if !q.handler.Enabled(q.ctx, slog.LevelWarn) {
 		return
 	}
 	var caller [1]uintptr
 	runtime.Callers(2, caller[:])
 	r := slog.NewRecord(time.Now(), slog.LevelWarn, message, caller[0])
+	r.AddAttrs(slog.String("queue", q.queue))
 	r.Add(args...)
 	select {
 	case q.records <- r:

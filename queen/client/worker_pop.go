@@ -2,7 +2,10 @@ package client
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -34,13 +37,8 @@ type pops struct {
 	inFlight bool
 	cancel   context.CancelFunc // of a pop in flight that may wait
 	failures int                // consecutive
-	backlog  bool               // the last pop was full, so the next need not wait
 	activeAt time.Time          // when the worker last held a job
-
-	unordered, cumulative bool // as the last batch reported
-
-	jobTime time.Duration // moving average of the handler's duration
-	spread  int           // how many partitions an ordered pop can expect to find
+	begun    bool               // a pop has been sent. The first does not wait, so that a missing queue is logged at once.
 }
 
 // interrupt ends a long poll. Another pop is left to finish, because it may carry acks.
@@ -50,53 +48,17 @@ func (p *pops) interrupt() {
 	}
 }
 
-// observe adapts the size of pops to a job that has ended.
-func (p *pops) observe(took time.Duration) {
-	p.jobTime += (min(took, 8*prefetchTime) - p.jobTime) / 8
-}
-
-// popSize returns how many jobs and partitions the worker can take. jobs is 0 or less if none.
-func (s *session) popSize() (jobs, partitions int) {
-	p := &s.pops
-	perHandler := int(min(max(prefetchTime/max(p.jobTime, 1), 1), prefetchPerHandlerMax))
-	free := s.freeHandlers() - len(s.lanes.waiting)
-	switch {
-	case s.isolation.state != isolationOff:
-		if !s.isolation.allowsPop(time.Now(), len(s.leases)) {
-			return 0, 0
-		}
-		return min(free, 1), 1
-	case p.unordered && !p.cumulative:
-		jobs = free
-		if s.lanes.waitingBytes < prefetchBytesMax {
-			jobs += min((perHandler-1)*s.cfg.Concurrency, prefetchJobsMax)
-		}
-		if free <= 0 && !p.backlog { // a job that arrives later should go to an idle worker
-			return 0, 0
-		}
-		return min(jobs, popJobsMax), unorderedPartitionsMax
-	case free <= 0:
-		return 0, 0
-	case p.unordered:
-		return perHandler, 1
-	}
-	// The broker fills a batch from the first partition before it takes the next, and that
-	// partition occupies only one handler.
-	partitions = min(free, p.spread, popPartitionsMax)
-	return min(partitions*perHandler, max(partitions, prefetchJobsMax)), partitions
-}
-
 // pop starts a pop if the worker can take more jobs. The pop carries the pending acks only if it does not wait.
 func (s *session) pop() {
 	p := &s.pops
 	if p.inFlight || s.stopping || len(s.acks.pending) >= acksPendingMax {
 		return
 	}
-	jobs, partitions := s.popSize()
-	if jobs <= 0 {
+	plan := s.planPop()
+	if len(plan) == 0 {
 		return
 	}
-	query, timeout := s.popQuery(jobs, partitions), s.requestTimeout()
+	query, timeout := s.popQuery(), s.requestTimeout()
 	ctx, cancel := context.WithCancel(s.requests)
 	var carried []*task
 	var wait time.Duration
@@ -104,7 +66,7 @@ func (s *session) pop() {
 	switch {
 	case s.isolation.seeking():
 		partition = s.isolation.partition
-	case p.backlog:
+	case !p.begun || slices.ContainsFunc(plan, func(r popRequest) bool { return r.queue.backlog }):
 		carried = s.takeAcks()
 	default:
 		wait = s.popWait()
@@ -115,11 +77,11 @@ func (s *session) pop() {
 	var batch api.Batch
 	var err error
 	acks, sent := acksOf(carried), time.Now()
-	p.inFlight = true
+	p.inFlight, p.begun = true, true
 	s.spawn(func() {
 		err = s.brokers.try(ctx, timeout, func(ctx context.Context, c *Client) (err error) {
-			batch, err = c.AckAndPop(ctx, s.cfg.Queue, partition, query, acks...)
-			if err == nil && !wellFormed(&batch) {
+			batch, err = sendPop(ctx, c, plan, partition, query, acks)
+			if err == nil && !wellFormed(&batch, plan) {
 				return ErrBadResponse
 			}
 			return err
@@ -131,11 +93,14 @@ func (s *session) pop() {
 		if len(carried) > 0 {
 			s.handleAckResults(carried, batch.Acknowledgments, err)
 		}
-		p.backlog = err == nil && len(batch.Messages) >= jobs
+		if err != nil {
+			batch = api.Batch{}
+		}
+		from := noteResponse(plan, &batch)
 		switch {
 		case err == nil:
 			p.failures = 0
-			s.popped(&batch, sent)
+			s.popped(from, &batch, sent)
 			if len(batch.Messages) == 0 && time.Since(sent) < wait/2 {
 				s.pausePops(backoffMin) // a broker that is stopping does not wait
 			}
@@ -147,13 +112,31 @@ func (s *session) pop() {
 	})
 }
 
-func wellFormed(b *api.Batch) bool { return b.Success && (len(b.Messages) == 0 || b.LeaseID != nil) }
-
-func (s *session) popQuery(jobs, partitions int) url.Values {
-	query := url.Values{
-		"batch": {strconv.Itoa(jobs)}, "partitions": {strconv.Itoa(partitions)},
-		"leaseSeconds": {strconv.FormatInt(wholeSeconds(s.cfg.Lease), 10)},
+// sendPop uses the route for one queue where it can, because release 0.7.0 has no other. It only reads the names of the queues.
+func sendPop(ctx context.Context, c *Client, plan []popRequest, partition string, query url.Values, acks []api.Ack) (api.Batch, error) {
+	if r := plan[0]; len(plan) == 1 {
+		query.Set("batch", strconv.Itoa(r.jobs))
+		query.Set("partitions", strconv.Itoa(r.partitions))
+		return c.AckAndPop(ctx, r.queue.name, partition, query, acks...)
 	}
+	queues := make([]api.PopQueue, len(plan))
+	for i, r := range plan {
+		queues[i] = api.PopQueue{Queue: r.queue.name, Batch: r.jobs, Partitions: r.partitions}
+	}
+	batch, err := c.PopFirst(ctx, queues, query, acks...)
+	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == "unknown_field" {
+		err = fmt.Errorf("the broker is too old for a worker of several queues; upgrade the brokers first: %w", err)
+	}
+	return batch, err
+}
+
+func wellFormed(b *api.Batch, plan []popRequest) bool {
+	return b.Success && (len(b.Messages) == 0 || b.LeaseID != nil && slices.ContainsFunc(plan, func(r popRequest) bool { return r.queue.name == b.Queue }))
+}
+
+// popQuery returns the parameters that all queues share.
+func (s *session) popQuery() url.Values {
+	query := url.Values{"leaseSeconds": {strconv.FormatInt(wholeSeconds(s.cfg.Lease), 10)}}
 	if s.cfg.Group != "" {
 		query.Set("consumerGroup", s.cfg.Group)
 	}
@@ -190,8 +173,8 @@ func (s *session) pausePops(d time.Duration) {
 	})
 }
 
-// popped takes in the response to a pop that was sent at the given time.
-func (s *session) popped(batch *api.Batch, sent time.Time) {
+// popped takes in the response to a pop that was sent at the given time. q is the queue of the batch, or nil if that is empty.
+func (s *session) popped(q *workQueue, batch *api.Batch, sent time.Time) {
 	p := &s.pops
 	onePartition := s.isolation.seeking()
 	state := s.isolation.popped(time.Now(), batch, len(s.leases))
@@ -204,20 +187,20 @@ func (s *session) popped(batch *api.Batch, sent time.Time) {
 		}
 		return
 	}
-	p.unordered, p.cumulative = batch.Unordered, batch.CumulativeAck
-	s.hintConcurrency(batch)
-	if batch.Warning != "" && batch.Warning != s.brokerWarning {
-		s.brokerWarning = batch.Warning
-		s.log.warn(batch.Warning)
+	q.unordered, q.cumulative = batch.Unordered, batch.CumulativeAck
+	s.hintConcurrency(q)
+	if batch.Warning != "" && batch.Warning != q.brokerWarning {
+		q.brokerWarning = batch.Warning
+		q.log.warn(batch.Warning)
 	}
-	l := s.newLease(batch, sent)
-	p.spread = 2 * len(l.unfinished)
+	l := s.newLease(q, batch, sent)
+	q.spread = 2 * len(l.unfinished)
 	s.addLanes(l, batch)
 	switch {
 	case s.stopping || state == isolationDraining:
 		s.returnWaiting(func(ln *lane) bool { return ln.lease == l })
 	case state == isolationAlone:
 		m := &batch.Messages[0]
-		s.log.warn("job runs alone, because its leases keep expiring", "id", messageOf(&m.Message).ID, "partition", m.Partition, "expiredLeases", m.ExpiredLeases)
+		q.log.warn("job runs alone, because its leases keep expiring", "id", messageOf(&m.Message).ID, "partition", m.Partition, "expiredLeases", m.ExpiredLeases)
 	}
 }

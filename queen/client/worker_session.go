@@ -13,7 +13,7 @@ const requestTimeoutMin = 5 * time.Second
 // Handlers and requests run in other goroutines, and hand their results back through events.
 type session struct {
 	*Worker
-	log *logQueue
+	log workerLog
 	// requests is the parent of all requests, and outlives the context of Run.
 	requests context.Context
 	// handlers is the parent of the handlers' contexts, and ends after the shutdown timeout.
@@ -25,6 +25,7 @@ type session struct {
 	busy   int           // spawned goroutines whose event has not run yet
 	exited sync.WaitGroup
 
+	queues []*workQueue        // in order of priority
 	leases map[*lease]struct{} // those with a job that is not settled
 	lanes  lanes
 	calls  calls
@@ -32,22 +33,23 @@ type session struct {
 	acks   acks
 
 	isolation isolation
-	hint      hint
-	// brokerWarning is the warning of a pop that was logged last.
-	brokerWarning string
 
-	stopping bool
-	err      error // the first fatal error
-	warned   time.Time
+	stopping  bool
+	overdueAt time.Time // when the shutdown timeout has passed
+	err       error     // the first fatal error
+	warned    time.Time
 }
 
 func newSession(ctx context.Context, w *Worker) *session {
 	s := &session{
 		Worker: w, requests: context.WithoutCancel(ctx),
-		log:    newLogQueue(ctx, w.cfg.Logger.With("queue", w.cfg.Queue), logBacklogMax+w.cfg.Concurrency),
+		log:    workerLog{newLogQueue(ctx, w.cfg.Logger, logBacklogMax+w.cfg.Concurrency), w.cfg.describeQueues()},
 		events: make(chan func(), w.cfg.Concurrency), ended: make(chan struct{}),
 		leases: map[*lease]struct{}{}, calls: calls{awaited: map[*handlerCall]struct{}{}},
-		pops: pops{jobTime: prefetchTime, spread: 1, activeAt: time.Now()},
+		pops: pops{activeAt: time.Now()},
+	}
+	for _, name := range w.cfg.Queues {
+		s.queues = append(s.queues, &workQueue{name: name, log: workerLog{s.log.logQueue, name}, jobTime: prefetchTime, spread: 1})
 	}
 	s.handlers, s.cancelHandlers = context.WithCancelCause(s.requests)
 	return s
@@ -93,7 +95,7 @@ func (s *session) run(stop <-chan struct{}) error {
 			s.maintainLeases()
 			s.watchCalls()
 			s.returnStale()
-		case <-shutdownTimeout:
+		case s.overdueAt = <-shutdownTimeout:
 			s.cancelHandlers(ErrShutdown)
 		case <-stop:
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,7 +22,8 @@ type workCommand struct {
 	Queue   string   `arg:"" help:"Queue to work on."`
 	Command []string `arg:"" passthrough:"partial" help:"-- followed by a program and its arguments. Exit code 0 completes the job, 65 dead-letters it, 75 snoozes it, and any other fails it."`
 
-	Group string `short:"g" placeholder:"NAME" help:"Consumer group. Omit it for the default group."`
+	Then  []string `sep:"none" placeholder:"QUEUE" help:"Another queue, whose jobs start only while the earlier ones have none. Repeatable."`
+	Group string   `short:"g" placeholder:"NAME" help:"Consumer group. Omit it for the default group."`
 	orderFlags
 	Concurrency     int           `short:"c" default:"1" placeholder:"N" help:"Number of programs to run at once (default: ${default})."`
 	Timeout         time.Duration `placeholder:"TIME" help:"End a program that runs longer, and fail its job (default: no limit)."`
@@ -44,6 +46,9 @@ const (
 	workLeaseMax       = 12 * time.Hour
 )
 
+// workCancelTimeout leaves a program the time until jobexec kills it, also after the shutdown timeout.
+const workCancelTimeout = 30 * time.Second
+
 // Validate checks the command, the numbers and the URLs.
 func (c *workCommand) Validate() error {
 	if err := c.checkOrder(); err != nil {
@@ -52,7 +57,9 @@ func (c *workCommand) Validate() error {
 	switch {
 	// Otherwise "python3 -c CODE" could lose its flag to this command, and execute the payload.
 	case len(c.Command) == 1 && c.Command[0] == "--", len(c.Command) > 0 && c.Command[0] != "--":
-		return errors.New("write the flags first, then -- and the program, as in: queen work QUEUE --concurrency 4 -- python3 job.py")
+		return errors.New("write the flags first, then -- and the program, as in: queen work QUEUE --concurrency 4 -- python3 job.py. For several queues, add --then QUEUE")
+	case len(slices.Compact(slices.Sorted(slices.Values(c.queues())))) <= len(c.Then), slices.Contains(c.Then, ""):
+		return errors.New("each --then must name another queue")
 	case c.Concurrency < 1 || c.Concurrency > workConcurrencyMax:
 		return fmt.Errorf("--concurrency is %d, must be from 1 to %d", c.Concurrency, workConcurrencyMax)
 	case c.Lease < time.Second || c.Lease > workLeaseMax || c.Lease%time.Second != 0:
@@ -68,6 +75,9 @@ func (c *workCommand) Validate() error {
 	}
 	return cmp.Or(validateFallbacks(c.FallbackURL), c.clientFlags.Validate())
 }
+
+// queues returns the queues in order of priority.
+func (c *workCommand) queues() []string { return append([]string{c.Queue}, c.Then...) }
 
 func validateFallbacks(urls []string) error {
 	for _, fallback := range urls {
@@ -87,7 +97,7 @@ func (c *workCommand) Run(env *command.Env) error {
 	if err != nil {
 		return err
 	}
-	results, err := newResultRouter(login, c.FallbackURL, c.Queue, c.ResultQueue)
+	results, err := newResultRouter(login, c.FallbackURL, c.queues(), c.ResultQueue)
 	if err != nil {
 		return err
 	}
@@ -102,9 +112,10 @@ func (c *workCommand) Run(env *command.Env) error {
 	env.Stderr = program.Stderr() // for the error that this method returns
 	command.OnForcedExit(env.Ctx, program.Kill)
 	worker, err := client.NewWorker(client.WorkerConfig{
-		Client: login, URLs: c.FallbackURL, Queue: c.Queue, Group: c.Group, Order: c.Order, Unordered: c.Unordered, Concurrency: c.Concurrency,
+		Client: login, URLs: c.FallbackURL, Queues: c.queues(), Group: c.Group, Order: c.Order, Unordered: c.Unordered, Concurrency: c.Concurrency,
 		Lease: c.Lease, JobTimeout: c.Timeout, IdleTimeout: c.IdleTimeout, Logger: env.Log,
 		ShutdownTimeout: max(c.ShutdownTimeout, time.Nanosecond), // 0 would select the default
+		CancelTimeout:   workCancelTimeout,
 	}, program.Handle)
 	if err != nil {
 		return err

@@ -18,7 +18,10 @@ const (
 )
 
 // resultRouter chooses the partitions of queen work's results. It is safe for concurrent use.
-type resultRouter struct{ source, results queueWatch }
+type resultRouter struct {
+	sources map[string]*queueWatch // immutable
+	results queueWatch
+}
 
 // queueWatch keeps a recent description of a queue.
 type queueWatch struct {
@@ -28,7 +31,7 @@ type queueWatch struct {
 	knownAt atomic.Pointer[time.Time] // the start of the last lookup
 }
 
-func newResultRouter(login client.Config, fallbackURLs []string, source, results string) (*resultRouter, error) {
+func newResultRouter(login client.Config, fallbackURLs, sources []string, results string) (*resultRouter, error) {
 	var brokers []*client.Client
 	for _, login.URL = range append([]string{login.URL}, fallbackURLs...) {
 		broker, err := client.New(login)
@@ -37,7 +40,11 @@ func newResultRouter(login client.Config, fallbackURLs []string, source, results
 		}
 		brokers = append(brokers, broker)
 	}
-	return &resultRouter{queueWatch{brokers: brokers, queue: source}, queueWatch{brokers: brokers, queue: results}}, nil
+	r := &resultRouter{map[string]*queueWatch{}, queueWatch{brokers: brokers, queue: results}}
+	for _, source := range sources {
+		r.sources[source] = &queueWatch{brokers: brokers, queue: source}
+	}
+	return r, nil
 }
 
 // partition keeps a partition's name, unless the result queue is a Kafka topic that lacks it. A name
@@ -46,7 +53,7 @@ func newResultRouter(login client.Config, fallbackURLs []string, source, results
 // Between two queues with named partitions, the name is the user's choice, and stays.
 func (r *resultRouter) partition(ctx context.Context, job *client.Job) string {
 	q, name := r.results.describe(ctx), job.Partition
-	if q != nil && q.KeyDependent && job.Key != nil && (q.FixedPartitions || r.readsTopic(ctx)) {
+	if q != nil && q.KeyDependent && job.Key != nil && (q.FixedPartitions || r.sources[job.Queue].isTopic(ctx)) {
 		return ""
 	}
 	if q == nil || !q.FixedPartitions {
@@ -58,8 +65,8 @@ func (r *resultRouter) partition(ctx context.Context, job *client.Job) string {
 	return strconv.Itoa(int(crc32.ChecksumIEEE([]byte(name)) % uint32(q.Partitions)))
 }
 
-func (r *resultRouter) readsTopic(ctx context.Context) bool {
-	q := r.source.describe(ctx)
+func (r *queueWatch) isTopic(ctx context.Context) bool {
+	q := r.describe(ctx)
 	return q == nil || q.FixedPartitions
 }
 

@@ -15,6 +15,8 @@ func TestWorkRejectsAnInvalidCommandLine(t *testing.T) {
 		"q no-such-program -c 1":  "then -- and the program",
 		"q --concurency 2 -- cat": "unknown flag --concurency",
 		"q --require-complete --result-queue r -- cat": "cannot be combined",
+		"a b -- cat":                       "add --then QUEUE",
+		"a --then b --then a -- cat":       "must name another queue",
 		"q -c 0 -- cat":                    "--concurrency is 0",
 		"q --lease 1500ms -- cat":          "--lease is 1.5s",
 		"q --timeout=-1s -- cat":           "negative",
