@@ -15,14 +15,17 @@ var scenarios = []func(*rig){
 	logsThatItsGroupIsNotNamed,
 	reportsEachOutcome, runsUpToItsConcurrency, carriesAcksInPops, keepsOrderAfterAFailure, keepsOrderWithCumulativeAcks,
 	explainsASerialQueue, runsAwkwardJobs, failsAJobAtItsTimeout, givesUpOnStuckHandlers, interruptsACanceledJob, stopsWhenIdle,
-	returnsJobsThatWouldStartTooLateForTheRate,
+	returnsJobsThatWouldStartTooLateForTheRate, storesAResultOnItsLastAttempt,
+
+	takesTheFirstListedQueue, runsAnUrgentJobBesideABacklog, sharesItsHandlersAndOneRequest, isolatesAJobOfALaterQueue,
+	stopsWhenAllQueuesAreIdle, saysOnceThatAQueueIsMissing, namesTheMissingOneOfItsQueues,
 
 	failsAJobWhoseTransactionDoesNotCommit, keepsOrderAfterAnUncommittedJob, requiresTheReceiptAfterARefusal,
 
 	keepsASlowJob, interruptsAJobWhoseLeaseIsLost, survivesAKilledBroker, leavesAFrozenBroker, repeatsAnAckUntilItIsStored,
 	repeatsTheAckOfARepeatedID, isolatesAJobThatCrashesIt, survivesItsLogReader,
 
-	finishesItsJobAtEachSignal, returnsUnstartedJobs, returnsAJobAtTheShutdownTimeout, exitsDespiteAnOpenHandle,
+	finishesItsJobAtEachSignal, returnsUnstartedJobs, returnsAJobAtTheShutdownTimeout, returnsAStuckJobSoonAfterIt, exitsDespiteAnOpenHandle,
 	exitsAtARepeatedSignal, stopsWhileNoBrokerResponds,
 
 	logsInOverTLS, exitsAfterARefusal, refusesARedirectToAnotherServer, followsARedirectThatKeepsTheBody,

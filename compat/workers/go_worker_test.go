@@ -25,6 +25,7 @@ import (
 type settings struct {
 	URLs            []string `json:"urls"`
 	Queue           string   `json:"queue"`
+	Queues          []string `json:"queues,omitempty"` // replaces Queue; Concurrency is then that of the pool
 	Group           string   `json:"group,omitempty"`
 	Concurrency     int      `json:"concurrency,omitempty"`
 	Lease           int      `json:"lease,omitempty"`
@@ -45,7 +46,7 @@ func runGoWorker(config string) error {
 	}
 	ms := func(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 	cfg := client.WorkerConfig{
-		URLs: s.URLs, Queue: s.Queue, Group: s.Group, Concurrency: s.Concurrency, Client: client.Config{User: s.User, Password: s.Password},
+		URLs: s.URLs, Queue: s.Queue, Queues: s.Queues, Group: s.Group, Concurrency: s.Concurrency, Client: client.Config{User: s.User, Password: s.Password},
 		Lease: ms(s.Lease), JobTimeout: ms(s.Timeout), ShutdownTimeout: ms(s.ShutdownTimeout), CancelTimeout: ms(s.CancelTimeout), IdleTimeout: ms(s.IdleTimeout),
 	}
 	if s.CA != "" {
@@ -91,6 +92,11 @@ func handle(ctx context.Context, job *client.Job) error {
 		if job.Attempt == 1 {
 			return client.RetryAfter(200*time.Millisecond, nil)
 		}
+	case "result":
+		if !job.LastAttempt {
+			return client.RetryAfter(time.Millisecond, nil)
+		}
+		job.SetResult([]int{job.Attempt})
 	case "sql-commit":
 		return completeInSQL(ctx, job, true)
 	case "sql-rollback":

@@ -39,6 +39,15 @@ func reportsEachOutcome(r *rig) {
 	}
 }
 
+func storesAResultOnItsLastAttempt(r *rig) {
+	r.create(fields{"retryLimit": 1})
+	r.push("result")
+	r.start(settings{})
+	if job := r.awaitJob("result", "completed"); string(job.Result) != "[2]" {
+		r.Errorf("the result is %s, want the number of the last attempt in a list", job.Result)
+	}
+}
+
 func logsThatItsGroupIsNotNamed(r *rig) {
 	r.create(fields{})
 	r.group = r.queue + "-workers"

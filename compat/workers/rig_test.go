@@ -41,7 +41,8 @@ type rig struct {
 	command []string
 	broker  *broker.Process
 	queue   string
-	group   string // empty for the default group
+	earlier []string // the queues that its workers list before that
+	group   string   // empty for the default group
 	dir     string
 	env     []string    // further variables of its workers
 	output  logs.Buffer // of all its workers
@@ -101,6 +102,9 @@ func (r *rig) release() {
 func (r *rig) start(s settings) *process.Process {
 	r.Helper()
 	s.Queue, s.Group, s.Lease = r.queue, r.group, cmp.Or(s.Lease, longLease)
+	if r.earlier != nil {
+		s.Queue, s.Queues = "", append(r.earlier, r.queue)
+	}
 	if s.URLs == nil {
 		s.URLs = []string{"http://" + r.broker.HTTP}
 	}

@@ -66,6 +66,17 @@ func returnsAJobAtTheShutdownTimeout(r *rig) {
 	r.wantUncounted("hold")
 }
 
+// After the cancel timeout, the job would have failed.
+func returnsAStuckJobSoonAfterIt(r *rig) {
+	r.create(fields{"retryDelay": "10m"})
+	r.push("stuck")
+	p := r.start(settings{ShutdownTimeout: 1})
+	r.awaitOutput(p, "started stuck")
+	r.signal(p, syscall.SIGTERM)
+	r.awaitExit(p, 0)
+	r.wantUncounted("stuck")
+}
+
 func exitsDespiteAnOpenHandle(r *rig) {
 	r.create(fields{})
 	r.push("leak", "stuck")

@@ -8,7 +8,6 @@ const config = JSON.parse(process.env.WORKER);
 const queen = new Queen();
 
 const options = {
-  concurrency: config.concurrency,
   group: config.group,
   leaseMs: config.lease,
   timeoutMs: config.timeout,
@@ -30,7 +29,7 @@ async function completeInSql(job, commit) {
   }
 }
 
-queen.worker(config.queue, options, async (job) => {
+async function handle(job) {
   console.log(`started ${job.id} ${job.attempt}`);
   if (job.payload === "fail") throw new Error(`no such address \0 \ud800${"\u{1f600}".repeat(5000)}`);
   if (job.payload === "dead") throw new DeadLetter("not an address");
@@ -38,6 +37,8 @@ queen.worker(config.queue, options, async (job) => {
   if (job.payload === "snooze") throw new Snooze(3600_000);
   if (job.payload === "postpone") throw new Postpone(3600_000);
   if (job.payload === "fail-once" && job.attempt === 1) throw new RetryAfter(200);
+  if (job.payload === "result" && !job.lastAttempt) throw new RetryAfter(1);
+  if (job.payload === "result") return [job.attempt];
   if (job.payload === "sql-commit") await completeInSql(job, true);
   if (job.payload === "sql-rollback") await completeInSql(job, false);
   if (job.payload === "sql-rollback-once") await completeInSql(job, job.attempt > 1);
@@ -49,6 +50,13 @@ queen.worker(config.queue, options, async (job) => {
     if (job.signal.aborted) return console.log(`interrupted ${job.id}`);
     await sleep(20);
   }
-});
+}
 
-await queen.run();
+const { queue, queues, concurrency } = config;
+if (queues) {
+  for (const name of [...queues].sort()) queen.worker(name, options, handle);
+  await queen.run({ queues, concurrency });
+} else {
+  queen.worker(queue, { ...options, concurrency }, handle);
+  await queen.run();
+}

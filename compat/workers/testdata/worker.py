@@ -41,6 +41,8 @@ def begin(job):
             raise Postpone(3600)
         case "fail-once" if job.attempt == 1:
             raise RetryAfter(0.2)
+        case "result" if not job.last_attempt:
+            raise RetryAfter(0.001)
         case "sql-commit":
             complete_in_sql(job, True)
         case "sql-rollback":
@@ -58,6 +60,10 @@ def held(job):
     return job.payload == "hold" and not os.path.exists("release")
 
 
+def result(job):
+    return [job.attempt] if job.payload == "result" else None
+
+
 def plain(job):
     begin(job)
     if job.payload == "stuck":
@@ -65,7 +71,8 @@ def plain(job):
     while held(job):
         if job.interrupted.wait(0.02):
             say(f"interrupted {job.id}")
-            return
+            return None
+    return result(job)
 
 
 async def coroutine(job):
@@ -76,11 +83,18 @@ async def coroutine(job):
         except asyncio.CancelledError:
             if job.payload == "hold":
                 say(f"interrupted {job.id}")
-                return
+                return None
+    return result(job)
 
 
 durations = ("lease", "timeout", "shutdown_timeout", "cancel_timeout", "idle_timeout")
 options = {name: config[name] / 1000 for name in durations if name in config}
-register = queen.worker(config["queue"], concurrency=config.get("concurrency", 1), group=config.get("group"), **options)
-register(coroutine if sys.argv[1] == "async" else plain)
-queen.run()
+handler = coroutine if sys.argv[1] == "async" else plain
+concurrency = config.get("concurrency", 1)
+if "queues" in config:
+    for queue in sorted(config["queues"]):
+        queen.worker(queue, group=config.get("group"), **options)(handler)
+    queen.run(queues=config["queues"], concurrency=concurrency)
+else:
+    queen.worker(config["queue"], concurrency=concurrency, group=config.get("group"), **options)(handler)
+    queen.run()
