@@ -5,11 +5,13 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 )
 
 // Python returns the interpreter of a virtual environment with the packages of a requirements.txt.
@@ -36,7 +38,7 @@ func Node(ctx context.Context, manifest string) (string, error) {
 }
 
 // Cached returns a directory in the user's cache, keyed by the content of a manifest. It runs
-// commands to fill the directory on first use, and again if that was interrupted.
+// commands to fill the directory on first use, and again if that was interrupted. Concurrent callers wait for the first.
 func Cached(manifest string, commands func(dir string) []*exec.Cmd) (string, error) {
 	content, err := os.ReadFile(manifest)
 	if err != nil {
@@ -48,6 +50,11 @@ func Cached(manifest string, commands func(dir string) []*exec.Cmd) (string, err
 	}
 	sum := sha256.Sum256(content)
 	dir := filepath.Join(cache, "queen-clients", filepath.Base(filepath.Dir(manifest))+"-"+hex.EncodeToString(sum[:6]))
+	lock, err := lockFile(dir + ".lock")
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
 	complete := filepath.Join(dir, "complete")
 	if _, err := os.Stat(complete); err == nil {
 		return dir, nil
@@ -64,6 +71,21 @@ func Cached(manifest string, commands func(dir string) []*exec.Cmd) (string, err
 		}
 	}
 	return dir, os.WriteFile(complete, nil, 0o644)
+}
+
+// lockFile waits until no other test or process holds the file. Closing it releases the lock.
+func lockFile(path string) (*os.File, error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return nil, err
+	}
+	f, err := os.Create(path)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
 }
 
 // Run runs a build command. Its error includes the command's output.
