@@ -31,12 +31,11 @@ class Run:
         self._worker = Worker(client, concurrency, self._events, self._application)
         self._thread = threading.Thread(target=self._work, name="queen-scheduler", daemon=True)
         self._result: Future[None] = Future()
-        for options, level in queues:
-            self._worker.add(options, level)
+        self._worker.add(queues)
 
-    def add(self, options: Options, level: int) -> None:
-        """Read one more queue. Safe in any thread."""
-        self._events.post(self._worker.add, options, level)
+    def add(self, queues: list[tuple[Options, int]]) -> None:
+        """Read more queues. Safe in any thread."""
+        self._events.post(self._worker.add, queues)
 
     def fail(self, error: BaseException) -> None:
         """Stop, and then raise the error. Safe in any thread."""

@@ -33,14 +33,15 @@ class Worker:
         self._error: BaseException | None = None  # the reason for an orderly stop
         self._warned_at = -math.inf
 
-    def add(self, options: Options, level: int) -> None:
-        if len(self._pops.plan.sources) >= SOURCES_MAX:
+    def add(self, queues: list[tuple[Options, int]]) -> None:
+        if len(self._pops.plan.sources) + len(queues) > SOURCES_MAX:
             self.fail(QueenError(f"a worker reads at most {SOURCES_MAX} queues; divide them among several processes"))
             return
-        self._pops.plan.add(Source(options, level, self._concurrency))
-        self.tick = min(self.tick, options.lease / 20)
-        # Short enough to reach another broker before a lease expires, unless the lease is very short.
-        self.request_timeout = min(self.request_timeout, max(options.lease / 3, 5))
+        for options, level in queues:
+            self._pops.plan.add(Source(options, level, self._concurrency))
+            self.tick = min(self.tick, options.lease / 20)
+            # Short enough to reach another broker before a lease expires, unless the lease is very short.
+            self.request_timeout = min(self.request_timeout, max(options.lease / 3, 5))
 
     def run(self) -> None:
         """An error in the worker's own code ends this at once. Its leases then expire."""
