@@ -5,19 +5,21 @@ export default ts.config(
   js.configs.recommended,
   ts.configs.recommended,
   {
-    files: ["test/*.js"],
+    files: ["test/**/*.js"],
     languageOptions: {
       globals: {
         AbortController: "readonly",
         Buffer: "readonly",
         fetch: "readonly",
+        performance: "readonly",
         process: "readonly",
+        Response: "readonly",
         URL: "readonly",
       },
     },
   },
   {
-    files: ["src/*.js"],
+    files: ["src/**/*.js"],
     languageOptions: { parserOptions: { projectService: true } },
     rules: {
       "no-undef": "off", // tsc checks that, and knows Node's globals

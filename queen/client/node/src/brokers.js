@@ -1,15 +1,14 @@
-// Requests to a cluster's brokers: connections, redirects and failover.
+// Requests to a cluster's brokers: logins, redirects and failover.
 
-import http from "node:http";
-import https from "node:https";
 import { unescape } from "node:querystring";
 import { setTimeout as sleep } from "node:timers/promises";
+import { Connections } from "./connections.js";
 import { BrokerError, overQuota, QueenError, Unreachable } from "./errors.js";
 import { parse } from "./json.js";
 
 /** @import { QueenOptions } from "../index.js" */
+/** @import { Response } from "./connections.js" */
 /** @typedef {{ urls: URL[] } & Pick<QueenOptions, "login" | "token" | "tls">} Cluster */
-/** @typedef {{ status: number, headers: http.IncomingHttpHeaders, body: Buffer }} Response */
 
 const REQUESTS_MAX = 10; // of one attempt, with its redirects
 const CONNECTIONS_MAX = 64; // to each broker
@@ -38,20 +37,19 @@ function sameServer(from, to) {
 /** Sends requests to one broker, and moves to the next when that one fails. */
 export class Brokers {
   #cluster;
-  #agents;
+  #connections;
   #current = 0;
   #reached = false; // a request has succeeded, so the addresses and the TLS settings are right
 
   /** @param {Cluster} cluster */
-  constructor(cluster) {
-    const options = { keepAlive: true, maxSockets: CONNECTIONS_MAX };
+  constructor(cluster, connectionsMax = CONNECTIONS_MAX) {
     this.#cluster = cluster;
-    this.#agents = { http: new http.Agent(options), https: new https.Agent({ ...cluster.tls, ...options }) };
+    this.#connections = new Connections(cluster.tls, connectionsMax);
     this.count = cluster.urls.length;
   }
 
   close() {
-    for (const agent of Object.values(this.#agents)) agent.destroy();
+    this.#connections.close();
   }
 
   /**
@@ -124,7 +122,7 @@ export class Brokers {
     path = `${base.pathname.replace(/\/+$/, "")}/api/v1/${path}`; // not parsed, because ".." is an ordinary name
     for (let requests = 1; ; requests++) {
       const headers = { "content-type": "application/json", "user-agent": "queen-node", ...authorization };
-      const response = await this.#exchange(
+      const response = await this.#connections.exchange(
         url,
         { path, headers, signal, method: body ? "POST" : "GET" },
         body,
@@ -160,51 +158,6 @@ export class Brokers {
     }
     if (/[^ -~]/.test(text)) throw new BrokerError("the token has characters that a header cannot carry", 401);
     return { authorization: `Bearer ${text}` };
-  }
-
-  /**
-   * @param {URL} url
-   * @param {http.RequestOptions} options
-   * @param {string | undefined} body
-   * @param {number} timeoutMs
-   * @returns {Promise<Response>}
-   */
-  #exchange(url, options, body, timeoutMs) {
-    const secure = url.protocol === "https:";
-    return new Promise((resolve, reject) => {
-      let connected = false;
-      /** @param {NodeJS.ErrnoException} cause */
-      const fail = (cause) => {
-        clearTimeout(timer);
-        request.destroy();
-        // With TLS 1.3, the refusal of a client certificate arrives after the request was written.
-        const tlsRefused = /CERT|^ERR_(SSL|TLS)_|^UNABLE_TO_|^EPROTO$/.test(cause.code ?? "");
-        reject(
-          new Unreachable(`${url.origin}: ${cause.message || cause.code}`, {
-            cause,
-            sent: connected && !tlsRefused,
-            tlsRefused,
-          }),
-        );
-      };
-      const agent = secure ? this.#agents.https : this.#agents.http;
-      const request = (secure ? https : http).request(url.origin, { ...options, agent }, (response) => {
-        /** @type {Buffer[]} */
-        const chunks = [];
-        response.on("data", (chunk) => chunks.push(chunk)).on("error", fail);
-        response.on("end", () => {
-          clearTimeout(timer);
-          resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) });
-        });
-      });
-      // If a handler has blocked the event loop, the response may have arrived long ago. It is read before the immediate.
-      const timer = setTimeout(() => setImmediate(() => request.destroyed || fail(new Error("timed out"))), timeoutMs);
-      request.on("error", fail).on("socket", (socket) => {
-        connected = request.reusedSocket || !socket.connecting;
-        if (!connected) socket.once(secure ? "secureConnect" : "connect", () => (connected = true));
-      });
-      request.end(body);
-    });
   }
 }
 

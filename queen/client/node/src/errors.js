@@ -1,6 +1,5 @@
 // The errors of requests to a broker.
 
-/** @import { Pushed } from "../index.js" */
 /** @import { Result } from "./wire.js" */
 
 /** An item of a push or an ack has a code, but no HTTP status. Other codes stand for 400. */
@@ -59,7 +58,7 @@ export class OutcomeUnknown extends QueenError {
 }
 
 export class BatchError extends QueenError {
-  /** @param {(Pushed | QueenError)[]} results */
+  /** @param {unknown[]} results */
   constructor(results) {
     const errors = results.filter((result) => result instanceof QueenError);
     super(`${errors.length} of ${results.length} messages failed; the first: ${errors[0].message}`);

@@ -33,10 +33,12 @@ function markIntegers(text) {
 /**
  * Like JSON.stringify, but it writes a bigint as an integer, and refuses the numbers that would become null.
  * @param {unknown} value
+ * @param {import("../index.js").Encode} [encode]
  * @returns {string | undefined}
  */
-export function stringify(value) {
-  const text = JSON.stringify(value, (name, member) => {
+export function stringify(value, encode) {
+  const text = JSON.stringify(value, function (name, member) {
+    if (encode) member = encode.call(this, name, member);
     if (typeof member === "number" && !Number.isFinite(member))
       throw new TypeError(`${name ? JSON.stringify(name) : "the value"} is ${member}, which JSON cannot hold`);
     return typeof member === "bigint" ? `${MARK}${member}` : member;

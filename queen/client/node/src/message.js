@@ -1,10 +1,15 @@
 // Checks and encodes the arguments of pushes and timers.
 
+import { createHash } from "node:crypto";
 import { inspect } from "node:util";
 import { stringify } from "./json.js";
 
-/** @import { Id, PushOptions } from "../index.js" */
+/** @import { Encode, Id, OutgoingMessage, PushOptions } from "../index.js" */
 /** @typedef {PushOptions & { delayMs?: number, at?: Date, everyMs?: number, cron?: string, timeZone?: string }} TimerOptions */
+/** @typedef {ReturnType<typeof encodeMessage>} Encoded */
+/** @typedef {ReturnType<typeof schedule>["when"]} When */
+
+export const DEFAULT_GROUP = "__QUEUE_MODE__";
 
 /**
  * Refuses the options that remain after the known ones are taken. A typo in `id` would disable deduplication.
@@ -39,33 +44,71 @@ export function idText(id) {
   // Any other value, such as an object or NaN, would give different jobs the same id.
   if (typeof id === "string" || typeof id === "bigint" || Number.isSafeInteger(id)) return String(id);
   throw new TypeError(
-    `an id, a key or a timer's name must be a string, a safe integer or a bigint, not ${inspect(id)}`,
+    `an id, a key, a partition or a timer's name must be a string, a safe integer or a bigint, not ${inspect(id)}`,
   );
 }
 
 /**
- * Returns a message's fields as text and bytes.
+ * Checks a message, and returns it as the push hook gets it.
  * @param {string} queue
  * @param {unknown} payload
  * @param {PushOptions} options
+ * @returns {OutgoingMessage}
  */
-export function fields(queue, payload, options) {
-  if (typeof options !== "object") throw new TypeError(`the options are ${inspect(options)}; pass them as in { id }`);
-  const { id, key, partition, headers, ...rest } = options;
+export function outgoing(queue, payload, { id, key, partition, headers, ...rest }) {
   refuseUnknown(rest);
-  if (losesItsContent(payload)) throw new TypeError(`the payload is ${payload}; pass a JSON value or a Uint8Array`);
-  if (losesItsContent(headers)) throw new TypeError(`the headers are ${headers}; pass a plain object`);
-  const value = payload instanceof Uint8Array ? payload : stringify(payload);
-  if (value === undefined) throw new TypeError(`the payload is ${typeof payload}; pass a JSON value, such as {}`);
   if (typeof queue !== "string") throw new TypeError(`the queue is ${inspect(queue)}, must be a name`);
+  if (headers != null && (typeof headers !== "object" || Symbol.iterator in headers || losesItsContent(headers)))
+    throw new TypeError(`the headers are ${Object.prototype.toString.call(headers)}; pass a plain object`);
+  return {
+    queue,
+    payload,
+    id: id == null ? undefined : idText(id),
+    key: key == null ? undefined : key instanceof Uint8Array ? key : idText(key),
+    partition: partition == null ? undefined : idText(partition),
+    headers: { ...headers },
+  };
+}
+
+/**
+ * Returns a message's fields as text and bytes, which are the same for HTTP and SQL.
+ * @param {OutgoingMessage} message
+ * @param {Encode | undefined} encode
+ */
+export function encodeMessage({ queue, payload, id, key, partition, headers, delayMs }, encode) {
+  const value = payload instanceof Uint8Array ? payload : stringify(payload, encode);
+  if (value === undefined) throw new TypeError(`the payload is ${typeof payload}; pass a JSON value, such as {}`);
+  if (value === "{}" && losesItsContent(payload))
+    throw new TypeError(`the payload is ${payload}; pass a JSON value or a Uint8Array`);
+  const entries = Object.entries(headers).filter(([, value]) => value !== undefined);
   return {
     queue,
     payload: Buffer.from(value),
-    id: id == null ? undefined : idText(id),
-    key: key == null ? undefined : Buffer.from(key instanceof Uint8Array ? key : idText(key)),
-    partition: partition ?? undefined,
-    headers: headers ?? undefined,
+    id,
+    key: key === undefined ? undefined : Buffer.from(key),
+    partition,
+    headers: entries.length > 0 ? Object.fromEntries(entries.map(header)) : undefined,
+    delayMs,
   };
+}
+
+/**
+ * @param {[string, unknown]} entry
+ * @returns {[string, string | null]}
+ */
+function header([name, value]) {
+  if (value === null) return [name, null];
+  if (["string", "number", "bigint", "boolean"].includes(typeof value)) return [name, String(value)];
+  throw new TypeError(`the header ${inspect(name)} is ${inspect(value)}; pass a string, a number, a boolean or null`);
+}
+
+/**
+ * Returns the name of a delayed job's timer, as the Python package does. The prefix keeps it apart from the
+ * application's own timers. A name has up to 1,024 bytes, and no control characters.
+ * @param {string} id
+ */
+export function delayTimer(id) {
+  return /^[ -~]{1,1000}$/.test(id) ? `job:${id}` : `job#${createHash("sha256").update(id).digest("hex")}`;
 }
 
 /**

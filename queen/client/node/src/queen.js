@@ -1,185 +1,174 @@
-// The client: its settings, its workers and the process's signals.
+// The client.
 
-import { readFileSync } from "node:fs";
-import { Brokers, parseUrl } from "./brokers.js";
-import { number, refuseUnknown } from "./message.js";
-import { outbox } from "./outbox.js";
+import { Brokers } from "./brokers.js";
+import { JobControl } from "./job-control.js";
+import { idText, number, refuseUnknown } from "./message.js";
 import { Producer } from "./producer.js";
-import { Worker } from "./worker.js";
+import { Requests } from "./requests.js";
+import { sender } from "./sender.js";
+import { clientSettings, concurrencySetting, selectWorkers, workerSettings } from "./settings.js";
+import { stopOnAbort, stopOnSignals } from "./signals.js";
+import { completeIn, sqlStore } from "./sql.js";
+import { Pool } from "./worker/pool.js";
+import { QUEUES_MAX } from "./worker/pops.js";
 
 /** @import * as api from "../index.js" */
-/** @import { Options } from "./worker.js" */
+/** @import { Store } from "./sender.js" */
+/** @import { Options } from "./worker/subscription.js" */
 
-// Each of these would kill the process. SIGUSR1 would not.
-const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT", "SIGUSR2"];
-const EXIT_DELAY_MS = 5000;
+/**
+ * @typedef {object} Backend All that a client does outside its process. A test's capture replaces it.
+ * @property {Store<api.Pushed | api.Delayed, api.Timer> & Pick<Producer, "declare">} producer
+ * @property {Pick<JobControl, "job" | "cancel" | "retry">} control
+ * @property {(connection: api.Connection) => Store<string, void>} storeIn
+ * @property {() => Brokers} brokersOfRun
+ */
 
-/** @implements {api.Queen} */
-export class Queen extends Producer {
-  /** @type {Options[]} */
-  #workers = [];
-  #running = false;
-  #cluster;
-  #shared;
+/** @typedef {{ workers: Options[], running: boolean, captured?: Backend }} State */
+
+/** @type {WeakMap<object, State>} For queen-client/testing. */
+export const states = new WeakMap();
+
+export class Queen {
+  #settings;
+  #remote;
+  /** @type {State} */
+  #state = { workers: [], running: false };
 
   /** @param {api.QueenOptions} options */
   constructor(options = {}) {
-    if (typeof options !== "object" || Array.isArray(options))
-      throw new TypeError("pass options, as in new Queen({ urls })");
-    /** @type {api.QueenOptions} */
-    const defaults = options.urls === undefined ? environment(options) : {};
-    const { urls = defaults.urls ?? [], login = defaults.login, tls = defaults.tls, token, ...others } = options;
-    const { schema = "queen", timeoutMs = 60_000, retryForMs = 120_000, logger = console, ...rest } = others;
-    refuseUnknown(rest);
-    if (!/^[\p{L}\p{N}_][\p{L}\p{N}_$-]*$/u.test(schema))
-      throw new RangeError("the brokers allow only letters, digits, _, $ and - in a schema");
-    if (!logger?.warn || !logger.error) throw new TypeError("the logger must have the methods warn and error");
-    const cluster = { urls: brokerUrls(urls, Boolean(tls)), login, token, tls };
-    /** @type {Options["log"]} */
-    const log = (level, message) => logger[level](`queen: ${message}`);
-    super(new Brokers(cluster), {
-      timeoutMs: number("timeoutMs", timeoutMs, 1),
-      retryForMs: number("retryForMs", retryForMs),
-      warn: log.bind(null, "warn"),
+    const settings = clientSettings(options);
+    const requests = new Requests(new Brokers(settings.cluster), settings);
+    const producer = new Producer(requests);
+    this.#remote = /** @type {Backend} */ ({
+      producer,
+      control: new JobControl(producer, requests, new Requests(new Brokers(settings.cluster, Infinity), settings)),
+      storeIn: (connection) => sqlStore(connection, settings.schema),
+      brokersOfRun: () => new Brokers(settings.cluster),
     });
-    this.#cluster = cluster;
-    this.#shared = { schema, log, requestTimeoutMs: timeoutMs };
+    this.#settings = settings;
+    states.set(this, this.#state);
   }
 
-  /** @param {api.Connection} connection */
-  using(connection) {
-    return outbox(connection, this.#shared.schema);
+  get #backend() {
+    return this.#state.captured ?? this.#remote;
+  }
+
+  get #sender() {
+    return sender(this.#backend.producer, this.#settings);
+  }
+
+  /** @type {api.Queen["declare"]} */
+  declare(queue, options = {}) {
+    return this.#backend.producer.declare(queue, options);
   }
 
   /**
-   * @template Payload
    * @param {string} queue
-   * @param {api.WorkerOptions | api.Handler<Payload>} options
-   * @param {api.Handler<Payload>} [handler]
+   * @param {unknown} payload
+   * @param {api.PushOptions & api.Delay} [options]
+   */
+  push(queue, payload, options) {
+    return this.#sender.push(queue, payload, options);
+  }
+
+  /** @param {Iterable<api.Message & api.Delay>} messages */
+  pushMany(messages) {
+    return this.#sender.pushMany(messages);
+  }
+
+  /** @type {api.Queen["schedule"]} */
+  schedule(queue, name, payload, options) {
+    return this.#sender.schedule(queue, name, payload, options);
+  }
+
+  /** @type {api.Queen["cancelTimer"]} */
+  cancelTimer(queue, name) {
+    return this.#sender.cancelTimer(queue, name);
+  }
+
+  /** @type {api.Queen["using"]} */
+  using(connection) {
+    return sender(this.#backend.storeIn(connection), this.#settings);
+  }
+
+  /**
+   * @param {string} queue
+   * @param {api.Id} id
+   * @param {api.JobOptions & { waitMs?: number }} options
+   */
+  async job(queue, id, { waitMs = 0, ...options } = {}) {
+    return this.#backend.control.job(jobRef(queue, id, options), number("waitMs", waitMs, 0, Infinity));
+  }
+
+  /** @type {api.Queen["cancel"]} */
+  async cancel(queue, id, options = {}) {
+    return this.#backend.control.cancel(jobRef(queue, id, options));
+  }
+
+  /** @type {api.Queen["retry"]} */
+  async retry(queue, id, options = {}) {
+    return this.#backend.control.retry(jobRef(queue, id, options));
+  }
+
+  /**
+   * @param {string} queue
+   * @param {api.WorkerOptions | api.Handler} options
+   * @param {api.Handler} [handler]
    */
   worker(queue, options, handler) {
     if (typeof options === "function" && handler === undefined) [options, handler] = [{}, options];
     if (typeof queue !== "string" || !queue || typeof options !== "object" || typeof handler !== "function") {
       throw new TypeError('pass a queue, options and a handler, as in queen.worker("mail", { concurrency: 8 }, send)');
     }
-    const { concurrency = 1, group, order, leaseMs = 30_000, timeoutMs, idleTimeoutMs, ...others } = options;
-    const { shutdownTimeoutMs = 30_000, cancelTimeoutMs = 30_000, ...rest } = others;
-    refuseUnknown(rest);
-    if (this.#running) throw new Error("the workers are running; register every handler before run");
-    if (this.#workers.some((other) => other.queue === queue && other.group === group)) {
+    const own = workerSettings(options);
+    const { workers, running } = this.#state;
+    if (running) throw new Error("the workers are running; register every handler before run");
+    if (workers.some((other) => other.queue === queue && other.group === own.group))
       throw new Error(
         `queue ${JSON.stringify(queue)} already has a handler; give this one a queue or a group of its own`,
       );
-    }
-    this.#workers.push({
-      ...this.#shared,
-      queue,
-      group,
-      order,
-      handler: /** @type {api.Handler} */ (handler),
-      concurrency: Math.floor(number("concurrency", concurrency, 1, 10_000)),
-      leaseMs: Math.ceil(number("leaseMs", leaseMs, 1000, 12 * 3600_000) / 1000) * 1000,
-      timeoutMs: timeoutMs === undefined ? undefined : number("timeoutMs", timeoutMs, 1),
-      idleTimeoutMs: idleTimeoutMs === undefined ? undefined : number("idleTimeoutMs", idleTimeoutMs),
-      shutdownTimeoutMs: number("shutdownTimeoutMs", shutdownTimeoutMs),
-      cancelTimeoutMs: number("cancelTimeoutMs", cancelTimeoutMs),
-    });
+    const { schema, log, encode, jobHook } = this.#settings;
+    workers.push({ ...own, queue, handler, log, encode, jobHook, completeIn: completeIn.bind(null, schema) });
     return this;
   }
 
-  /** @param {{ signal?: AbortSignal }} options */
-  async run({ signal, ...rest } = {}) {
+  /** @param {api.RunOptions} options */
+  async run({ queues, concurrency, signal, ...rest } = {}) {
     refuseUnknown(rest);
-    if (this.#running) throw new Error("the workers are running");
-    if (this.#workers.length === 0) throw new Error("register a handler with queen.worker first");
-    const stop = (hurry = false) => workers.forEach((worker) => worker.stop(hurry));
-    const workers = this.#workers.map((options) => new Worker(options, new Brokers(this.#cluster), stop));
-    const release = signal ? stopOnAbort(signal, stop) : stopOnSignals(stop, this.#shared.log);
-    this.#running = true;
-    const results = await Promise.allSettled(workers.map((worker) => worker.run()));
-    this.#running = false;
-    release();
-    for (const result of results) if (result.status === "rejected") throw result.reason;
+    const state = this.#state;
+    const { log, timeoutMs } = this.#settings;
+    if (state.running) throw new Error("the workers are running");
+    const workers = selectWorkers(state.workers, queues);
+    if (workers.length > QUEUES_MAX)
+      throw new RangeError(
+        `a run has at most ${QUEUES_MAX} handlers; divide these ${workers.length} among processes with the option queues`,
+      );
+    const pool = new Pool(workers, this.#backend.brokersOfRun(), {
+      concurrency: concurrencySetting(concurrency),
+      prioritized: queues !== undefined,
+      requestTimeoutMs: timeoutMs,
+      log,
+    });
+    const release = signal ? stopOnAbort(signal, () => pool.stop()) : stopOnSignals((hurry) => pool.stop(hurry), log);
+    state.running = true;
+    try {
+      await pool.run();
+    } finally {
+      state.running = false;
+      release();
+    }
   }
 }
 
 /**
- * Reads the variables of the queen command.
- * @param {api.QueenOptions} options which take precedence
- * @returns {api.QueenOptions}
+ * @param {string} queue
+ * @param {api.Id} id
+ * @param {api.JobOptions} options
  */
-function environment({ login, tls }) {
-  const { QUEEN_URL, QUEEN_USER: user, QUEEN_PASSWORD = "", QUEEN_PASSWORD_FILE: file, QUEEN_CA } = process.env;
-  const password = user && file && !login ? readFileSync(file, "utf8").replace(/[\r\n]+$/, "") : QUEEN_PASSWORD;
-  return {
-    urls: QUEEN_URL || "http://127.0.0.1:6632",
-    login: user ? { user, password } : undefined,
-    tls: QUEEN_CA && !tls ? { ca: readFileSync(QUEEN_CA) } : undefined,
-  };
-}
-
-/**
- * @param {string | readonly string[]} urls
- * @param {boolean} secure
- */
-function brokerUrls(urls, secure) {
-  const listed = typeof urls === "string" ? urls.split(",") : urls;
-  if (listed.length === 0)
-    throw new TypeError("urls is empty; list at least one broker, such as http://127.0.0.1:6632");
-  return listed.map((text) => {
-    const url = parseUrl(text);
-    // The URL is not quoted, because it may hold a password.
-    if (!url)
-      throw new TypeError(
-        "a broker's URL must look like http://127.0.0.1:6632, with special characters percent-encoded",
-      );
-    if (secure) url.protocol = "https:"; // a login must not travel in the clear because of a mistyped scheme
-    return url;
-  });
-}
-
-/**
- * Returns the function to call after the run.
- * @param {AbortSignal} signal
- * @param {() => void} stop
- */
-function stopOnAbort(signal, stop) {
-  const listener = () => stop();
-  if (signal.aborted) stop();
-  signal.addEventListener("abort", listener);
-  return () => signal.removeEventListener("abort", listener);
-}
-
-/**
- * Returns the function to call after the run.
- * @param {(hurry: boolean) => void} stop
- * @param {Options["log"]} log
- */
-function stopOnSignals(stop, log) {
-  /** @type {number | undefined} */
-  let firstAt;
-  // An application may use SIGHUP or SIGUSR2 for something else, such as reopening its log.
-  const names = STOP_SIGNALS.filter(
-    (name) => name === "SIGTERM" || name === "SIGINT" || process.listenerCount(name) === 0,
-  );
-  const listener = (/** @type {string} */ name) => {
-    firstAt ??= performance.now();
-    // A terminal and a parent process often deliver the same signal.
-    stop(performance.now() - firstAt > 1000 && name !== "SIGHUP");
-  };
-  for (const name of names) process.on(name, listener);
-  // If the log's reader ends, the next write is an uncaught EPIPE.
-  const outputs = [process.stdout, process.stderr];
-  const ignore = () => {};
-  for (const output of outputs) output.on("error", ignore);
-  return () => {
-    if (firstAt === undefined) for (const output of outputs) output.off("error", ignore);
-    for (const name of names) process.off(name, listener);
-    if (firstAt === undefined) return;
-    // The signal was meant to end the process, which an open connection or an abandoned handler would prevent.
-    setTimeout(() => {
-      log("warn", "exiting although a connection or a timer is still open; close it after queen.run()");
-      process.exit();
-    }, EXIT_DELAY_MS).unref();
-  };
+function jobRef(queue, id, { group, partition, ...rest }) {
+  refuseUnknown(rest);
+  if (typeof queue !== "string" || !queue || id === "")
+    throw new TypeError('pass a queue and an id, as in queen.job("mail", "welcome-7")');
+  return { queue, id: idText(id), group, partition: partition == null ? undefined : idText(partition) };
 }

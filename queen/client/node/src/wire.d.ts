@@ -1,5 +1,7 @@
 // The JSON of the HTTP API, as far as this package reads it.
 
+import type { JobStatus, Timer } from "../index.js";
+
 export type Status = "completed" | "failed" | "retry" | "postpone" | "dlq";
 
 export interface Place {
@@ -22,9 +24,22 @@ export interface Message extends Place {
   createdAt: string;
   deliveryCount: number;
   expiredLeases?: number;
+  lastAttempt?: boolean;
+}
+
+export interface Ack {
+  status: Status;
+  error?: string;
+  delayMs?: number;
+  receipt?: true;
+  /** As JSON text. */
+  result?: string;
 }
 
 export interface Batch {
+  queue?: string;
+  consumerGroup?: string;
+  missing?: string[];
   leaseId: string;
   messages: Message[];
   unordered?: boolean;
@@ -53,4 +68,29 @@ export interface Result {
   status?: string;
   partition?: string;
   offset?: number | null;
+}
+
+export interface TimerResult {
+  status: Timer["status"];
+  deliverAt: string;
+  warning?: string;
+}
+
+export interface PendingTimer {
+  found: boolean;
+  deliverAt?: string;
+  lastError?: string | null;
+}
+
+export interface JobState {
+  state: JobStatus["state"];
+  outcome?: JobStatus["outcome"];
+  result?: unknown;
+  lastError?: string | null;
+  attempts?: number;
+  failures?: number;
+  nextRunAt?: string | null;
+  createdAt?: string | null;
+  partition?: string;
+  offset?: number;
 }

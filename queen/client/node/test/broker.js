@@ -1,4 +1,4 @@
-// A broker for the tests of one file. Its schema has a name that needs quotes.
+// A broker for the tests of one process. Its schema has a name that needs quotes.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -85,4 +85,15 @@ export async function proxy(t, fault) {
     server.closeAllConnections();
   });
   return `http://127.0.0.1:${server.address().port}`;
+}
+
+/** Returns a promise with its resolve function, as `open`. */
+export function gate() {
+  let open;
+  return Object.assign(new Promise((resolve) => (open = resolve)), { open });
+}
+
+export async function until(condition) {
+  for (const deadline = Date.now() + 120_000; !(await condition()); await sleep(5))
+    assert.ok(Date.now() < deadline, `timed out waiting for ${condition}`);
 }

@@ -1,11 +1,9 @@
-// What a worker's next pop asks for.
+// What the next pop asks of one queue.
 
-import { parse } from "./json.js";
-
-/** @import { Batch } from "./wire.js" */
+/** @import { Batch } from "../wire.js" */
 
 // A worker leases as many jobs for each handler as it finishes in PREFETCH_MS, so that short jobs do not wait for a
-// round trip each. The other limits bound the jobs that wait.
+// round trip each. The other limits bound the jobs that wait in the whole pool.
 export const PREFETCH_MS = 20;
 const PREFETCH_PER_HANDLER_MAX = 32;
 const PREFETCH_JOBS_MAX = 256;
@@ -25,8 +23,8 @@ const SUSPECT_RECHECK_MS = 2000;
  * So a job whose leases keep expiring is a suspect, and runs only while the worker holds no other job. A worker that
  * pops one with others postpones the batch, finishes its other jobs, and pops one job from the suspect's partition.
  */
-export class Pops {
-  backlog = false; // the last pop was full, so the next need not wait
+export class PopSize {
+  backlog = true; // the last pop was full or there was none, so the next need not wait
   jobMs = PREFETCH_MS; // a moving average
   /**
    * "cautious" means that another worker took the suspect, and may postpone it too. Pops then take one job, or idle
@@ -55,25 +53,26 @@ export class Pops {
   /**
    * Returns how many jobs and partitions to ask for.
    * @param {number} free handlers that no job waits for
-   * @param {Set<{ size: number }>} leases
+   * @param {number} leases of this queue
+   * @param {number} otherJobs that wait in the pool's other queues
+   * @param {number} heldBytes of the whole pool
    */
-  size(free, leases) {
+  next(free, leases, otherJobs, heldBytes) {
     const perHandler = Math.floor(Math.min(Math.max(PREFETCH_MS / this.jobMs, 1), PREFETCH_PER_HANDLER_MAX));
     if (this.isolation) {
       const recheck = this.isolation === "draining" && performance.now() > this.#recheckAt;
-      return [this.isolation === "cautious" || leases.size === 0 || recheck ? Math.min(free, 1) : 0, 1];
+      return [this.isolation === "cautious" || leases === 0 || recheck ? Math.min(free, 1) : 0, 1];
     }
+    const aheadMax = heldBytes < PREFETCH_BYTES_MAX ? Math.max(PREFETCH_JOBS_MAX - otherJobs, 0) : 0;
     if (this.#unordered && !this.#cumulative) {
       if (free <= 0 && !this.backlog) return [0, 0]; // a job that arrives later should go to an idle worker
-      const heldBytes = [...leases].reduce((sum, lease) => sum + lease.size, 0);
-      const ahead =
-        heldBytes < PREFETCH_BYTES_MAX ? Math.min((perHandler - 1) * this.#concurrency, PREFETCH_JOBS_MAX) : 0;
+      const ahead = Math.min((perHandler - 1) * this.#concurrency, aheadMax);
       return [Math.min(free + ahead, POP_JOBS_MAX), UNORDERED_PARTITIONS_MAX];
     }
     if (free <= 0) return [0, 0];
     // The broker fills a batch from one partition before it takes the next, and that occupies only one handler.
     const partitions = this.#unordered ? 1 : Math.min(free, this.#spread, POP_PARTITIONS_MAX);
-    return [Math.min(partitions * perHandler, Math.max(partitions, PREFETCH_JOBS_MAX)), partitions];
+    return [Math.min(partitions * perHandler, Math.max(partitions, aheadMax)), partitions];
   }
 
   /**
@@ -95,15 +94,4 @@ export class Pops {
     this.#cumulative = cumulativeAck;
     this.#spread = 2 * new Set(messages.map((message) => message.partitionId)).size;
   }
-}
-
-/**
- * Returns a pop's response and its size.
- * @param {Buffer} body
- * @returns {{ batch: Batch, size: number }}
- */
-export function decodeBatch(body) {
-  const batch = body.length > 0 ? parse(body.toString()) : { messages: [] };
-  if (batch.messages.length > 0 && !batch.leaseId) throw new Error("the batch has no lease");
-  return { batch, size: body.length };
 }

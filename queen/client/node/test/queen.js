@@ -1,4 +1,3 @@
-// The conformance test in compat/workers covers the rest of the worker.
 import assert from "node:assert/strict";
 import { randomBytes, randomUUID } from "node:crypto";
 import { rmSync, writeFileSync } from "node:fs";

@@ -1,22 +1,8 @@
 import assert from "node:assert/strict";
-import { createRequire } from "node:module";
 import { test } from "node:test";
 import { Snooze } from "queen-client";
-import { api, awaitJob, client, database, newQueue, take } from "./broker.js";
-
-const pg = createRequire(import.meta.url)("pg"); // unlike import, this looks in NODE_PATH
-const pool = new pg.Pool({ connectionString: database, allowExitOnIdle: true }).on("error", () => {});
-
-async function transaction(work, end = "COMMIT") {
-  const connection = await pool.connect();
-  try {
-    await connection.query("BEGIN");
-    return await work(connection);
-  } finally {
-    await connection.query(end); // after an error, COMMIT rolls back
-    connection.release();
-  }
-}
+import { api, awaitJob, client, newQueue, take } from "./broker.js";
+import { pool, transaction } from "./postgres.js";
 
 test("a job exists only if its transaction commits", async () => {
   const [queen, queue, text] = [client(), await newQueue(), "100% $1 ' \\ é"];
@@ -43,7 +29,10 @@ test("timers in a transaction", async () => {
   assert.deepEqual([await cancel(), await cancel()], [true, false]);
   await transaction((tx) => queen.using(tx).schedule(queue, 2, "soon", { delayMs: 1 }));
   assert.equal((await take(queue, 1))[0].data, "soon");
-  await assert.rejects(queen.using(pool).schedule(queue, 3, {}, { everyMs: 1000 }), /only queen.schedule/);
+  await assert.rejects(
+    transaction((tx) => queen.using(tx).schedule(queue, 3, {}, { everyMs: 1000 })),
+    /only queen.schedule/,
+  );
 });
 
 test("one attempt of a job commits", async () => {
@@ -68,9 +57,12 @@ test("one attempt of a job commits", async () => {
 
 test("complete outside a transaction is refused", async () => {
   const [queen, queue] = [client(), await newQueue()];
-  await queen.push(queue, 1, { id: "a" });
-  await queen.worker(queue, { idleTimeoutMs: 0 }, (job) => job.complete(pool)).run();
-  assert.match((await awaitJob(queue, "a", "dead")).lastError, /needs an open transaction/);
+  const connections = { pool, idle: await pool.connect() };
+  await queen.pushMany(Object.keys(connections).map((id) => ({ queue, id, payload: 1 })));
+  await queen.worker(queue, { idleTimeoutMs: 0 }, (job) => job.complete(connections[job.id])).run();
+  connections.idle.release();
+  for (const id in connections)
+    assert.match((await awaitJob(queue, id, "dead")).lastError, /needs an open transaction/);
 });
 
 test("complete without await stays in its transaction", async () => {
@@ -80,4 +72,39 @@ test("complete without await stays in its transaction", async () => {
   await queen.worker(queue, { idleTimeoutMs: 0 }, handler).run();
   await awaitJob(queue, "COMMIT", "completed");
   assert.match((await awaitJob(queue, "ROLLBACK", "dead")).lastError, /did not commit/);
+});
+
+test("both kinds of push take the same types", async () => {
+  const encode = (_, value) => (value instanceof Set ? [...value] : value);
+  const [queen, queue] = [client({ encode }), await newQueue()];
+  const headers = { a: 1.5, b: true, c: null, d: 2n ** 64n, e: undefined };
+  const push = (sender, id) => sender.push(queue, new Set([new Date(0), 2n]), { id, key: 3n, partition: 4n, headers });
+  await push(queen, 1n);
+  assert.equal(await transaction((tx) => push(queen.using(tx), 2n)), "2");
+  for (const message of await take(queue, 2)) {
+    assert.deepEqual([message.data, message.key, message.partition], [["1970-01-01T00:00:00.000Z", 2], "3", "4"]);
+    assert.deepEqual(
+      message.headers.map(({ value }) => value),
+      ["1.5", "true", null, "18446744073709551616"],
+    );
+  }
+  for (const bad of [{ headers: { a: {} } }, { headers: [["a", "b"]] }, { partition: {} }, { delayMs: "1s" }]) {
+    await assert.rejects(queen.push(queue, 1, bad), TypeError);
+    await assert.rejects(
+      transaction((tx) => queen.using(tx).push(queue, 1, bad)),
+      TypeError,
+    );
+  }
+});
+
+test("a push without await stays in its transaction, also with a hook", async () => {
+  const [queen, queue] = [client({ pushHook: (_, next) => next() }), await newQueue()];
+  for (const end of ["ROLLBACK", "COMMIT"]) await transaction((tx) => void queen.using(tx).push(queue, end), end);
+  assert.equal((await take(queue, 1))[0].data, "COMMIT");
+});
+
+test("an object that is no transaction of a known library is refused", () => {
+  for (const other of [undefined, null, "postgres://", { query() {} }, pool.connect])
+    assert.throws(() => client().using(other), /pass a transaction of node-postgres, postgres.js, Knex, .*pg-promise/);
+  assert.throws(() => client().using(pool), /would commit apart from yours; pass the client from pool.connect/);
 });

@@ -1,7 +1,8 @@
 // The jobs that a worker holds, from their pop until their acks are settled.
 
-/** @import { Call } from "./job.js" */
-/** @import { Batch, Message, Place, Status } from "./wire.js" */
+/** @import { Ack, Batch, Message, Place } from "../wire.js" */
+/** @import { Call } from "./call.js" */
+/** @import { Subscription } from "./subscription.js" */
 
 // A job that has not started by then is returned. Another worker may take it, and a cancellation or a pause applies.
 // A queue with a rate may allow less.
@@ -11,8 +12,8 @@ export const PREFETCH_WAIT_MAX_MS = 1000;
  * @typedef {object} Task One job of a lease.
  * @property {Lane} lane
  * @property {Message} message
- * @property {{ status: Status, error?: string, delayMs?: number, receipt?: true }} [ack]
- * @property {{ call: Call, abandon: (afterMs: number) => void, timer?: NodeJS.Timeout }} [running]
+ * @property {Ack} [ack]
+ * @property {Call} [call] Set while its handler runs.
  * @property {(completed: boolean) => void} [confirm] Resumes the lane that waits for the result of its ack.
  * @property {boolean} [finished] It has an outcome, so its ack may end the lease in its partition.
  * @property {boolean} [canceled] At the broker.
@@ -33,10 +34,12 @@ export class Lease {
   unfinished = new Map();
 
   /**
+   * @param {Subscription} subscription
    * @param {Batch} batch
    * @param {number} size of the response
    */
-  constructor(batch, size) {
+  constructor(subscription, batch, size) {
+    this.subscription = subscription;
     this.id = batch.leaseId;
     this.size = size;
     this.startBy = this.poppedAt + Math.min(batch.startWithinMs ?? Infinity, PREFETCH_WAIT_MAX_MS);
@@ -58,6 +61,13 @@ export class Lease {
     this.lanes = [...lanes.values()];
   }
 
+  /** @param {number} at */
+  renewed(at) {
+    const { options, tickMs } = this.subscription;
+    this.expires = at + options.leaseMs - tickMs;
+    this.extendAt = at + options.leaseMs / 3;
+  }
+
   /** @param {Task} task */
   finish(task) {
     if (task.finished) return;
@@ -74,4 +84,26 @@ export class Lease {
         !finished && places.some((p) => p.partitionId === message.partitionId && p.offset === message.offset),
     );
   }
+}
+
+/** @param {Task} task */
+export function describe({ message }) {
+  return `job ${JSON.stringify(message.transactionId ?? message.transactionIdBase64)}`;
+}
+
+/** @param {Task} task */
+export function noteCanceled(task) {
+  if (!task.canceled) task.lane.lease.subscription.warn(`${describe(task)} was canceled`);
+  task.canceled = true;
+}
+
+/**
+ * @param {Task} task
+ * @param {string} error
+ */
+export function logFailure(task, error) {
+  task.lane.lease.subscription.warn(
+    `${describe(task)} failed in attempt ${task.message.deliveryCount}: ${error}`,
+    "error",
+  );
 }

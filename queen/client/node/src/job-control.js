@@ -1,0 +1,177 @@
+// Looks up, awaits, cancels and retries a job by its id.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { BACKOFF_MIN_MS } from "./brokers.js";
+import { BrokerError, QueenError } from "./errors.js";
+import { delayTimer } from "./message.js";
+
+/** @import { JobStatus } from "../index.js" */
+/** @import { Producer } from "./producer.js" */
+/** @import { Requests } from "./requests.js" */
+/** @import { JobState, PendingTimer } from "./wire.js" */
+/** @typedef {{ queue: string, id: string, group?: string, partition?: string, offset?: number }} JobRef */
+
+const WAIT_MAX_MS = 30_000; // of one request, so that a proxy's limit or a silent connection costs little
+const DELAYED_PAUSE_MS = 500;
+
+export class JobControl {
+  #producer;
+  #requests;
+  #waits;
+
+  /**
+   * @param {Producer} producer
+   * @param {Requests} requests
+   * @param {Requests} waits Has connections of its own, so that no push queues behind a wait.
+   */
+  constructor(producer, requests, waits) {
+    this.#producer = producer;
+    this.#requests = requests;
+    this.#waits = waits;
+  }
+
+  /**
+   * @param {JobRef} ref
+   * @param {number} waitMs
+   * @returns {Promise<JobStatus | null>}
+   */
+  async job(ref, waitMs) {
+    const deadline = performance.now() + waitMs;
+    const left = () => Math.max(Math.ceil(deadline - performance.now()), 0);
+    const { brokers, timeoutMs, retryForMs } = this.#waits;
+    let [retry, missed] = [this.#waits.retries(Math.max(retryForMs, waitMs)), false];
+    for (;;) {
+      const ms = Math.min(left(), WAIT_MAX_MS);
+      /** @type {JobState | QueenError} */
+      const response = await brokers.send(path(ref, "", ms), undefined, timeoutMs + ms);
+      if (response instanceof QueenError && !isAbsent(response)) {
+        if (await retry(response)) continue;
+        throw response;
+      }
+      retry = this.#waits.retries(Math.max(retryForMs, left()));
+      const status = response instanceof QueenError ? await this.#delayed(ref) : jobStatus(ref, response);
+      if (!status) {
+        if (missed) return unknownJob(/** @type {BrokerError} */ (response));
+        missed = true; // its timer may have fired between the two requests
+      } else if (left() === 0 || status.state === "finished" || status.state === "dead") return status;
+      else {
+        // The wait stays with this job, even if its id is pushed again.
+        ref = { ...ref, partition: status.partition ?? ref.partition, offset: status.offset ?? undefined };
+        missed = false;
+        // A broker does not wait while it is stopping, or for a job among too many timers to search.
+        await sleep(Math.min(status.state === "delayed" ? DELAYED_PAUSE_MS : BACKOFF_MIN_MS, left()));
+      }
+    }
+  }
+
+  /** @param {JobRef} ref */
+  async cancel(ref) {
+    // The timer goes first: if it fires meanwhile, the second step finds its job. Reading it first spares a caller
+    // without delayed jobs the right to write.
+    const delayed = await this.#delayed(ref);
+    if (delayed && ref.group !== undefined)
+      throw new TypeError(
+        `job ${JSON.stringify(ref.id)} is still delayed, so it can be canceled only for all groups; omit group`,
+      );
+    const removed = delayed !== undefined && (await this.#producer.cancelTimer(ref.queue, delayTimer(ref.id)));
+    return (await this.#change(ref, "/cancel")) || removed;
+  }
+
+  /** @param {JobRef} ref */
+  retry(ref) {
+    return this.#change(ref, "/retry");
+  }
+
+  /**
+   * @param {JobRef} ref
+   * @param {string} action
+   */
+  async #change(ref, action) {
+    try {
+      /** @type {{ changed: boolean }} */
+      const { changed } = await this.#requests.call(path(ref, action), {}, { id: ref.id, harmless: true });
+      return changed;
+    } catch (error) {
+      if (error instanceof BrokerError && isAbsent(error)) return unknownJob(error) ?? false;
+      throw error;
+    }
+  }
+
+  /**
+   * Returns the status of a job that is still a timer.
+   * @param {JobRef} ref
+   * @returns {Promise<JobStatus | undefined>}
+   */
+  async #delayed({ queue, id }) {
+    /** @type {PendingTimer} */
+    const timer = await this.#requests.call(
+      `timers/${encodeURIComponent(queue)}/${encodeURIComponent(delayTimer(id))}`,
+    );
+    if (!timer.found) return undefined;
+    return jobStatus({ queue, id }, { state: "delayed", lastError: timer.lastError, nextRunAt: timer.deliverAt });
+  }
+}
+
+/** @param {QueenError} error */
+function isAbsent(error) {
+  return (
+    error instanceof BrokerError &&
+    ["unresolvable", "unknown_queue", "unknown_group", "unknown_partition"].includes(error.code)
+  );
+}
+
+/**
+ * An unknown group says nothing about the job, and may be a typo.
+ * @param {BrokerError} error
+ */
+function unknownJob(error) {
+  if (error.code === "unknown_group") throw error;
+  return null;
+}
+
+/**
+ * @param {JobRef} ref
+ * @param {string} action
+ */
+function path({ queue, id, group, partition, offset }, action, waitMs = 0) {
+  const query = new URLSearchParams();
+  if (group) query.set("consumerGroup", group);
+  if (partition) query.set("partition", partition);
+  if (offset !== undefined) query.set("offset", `${offset}`);
+  if (waitMs > 0) query.set("wait", `${waitMs}`);
+  return `jobs/${encodeURIComponent(queue)}/${encodeURIComponent(id)}${action}?${query}`;
+}
+
+/**
+ * @param {JobRef} ref
+ * @param {JobState} job
+ * @returns {JobStatus}
+ */
+export function jobStatus({ queue, id }, job) {
+  const {
+    state,
+    outcome,
+    result,
+    lastError,
+    attempts = 0,
+    failures = 0,
+    nextRunAt,
+    createdAt,
+    partition,
+    offset,
+  } = job;
+  return {
+    id,
+    queue,
+    state,
+    outcome: outcome ?? null,
+    result: result ?? null,
+    error: lastError ?? null,
+    attempts,
+    failures,
+    nextRunAt: nextRunAt ? new Date(nextRunAt) : null,
+    createdAt: createdAt ? new Date(createdAt) : null,
+    partition: partition ?? null,
+    offset: offset ?? null,
+  };
+}

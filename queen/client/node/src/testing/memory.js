@@ -1,0 +1,198 @@
+// The backend of a captured client, which keeps its jobs in memory.
+
+import { transactionDriver } from "../drivers.js";
+import { jobStatus } from "../job-control.js";
+import { DEFAULT_GROUP, delayTimer } from "../message.js";
+import { mark, rolledBack } from "./rollbacks.js";
+
+/** @import { Connection } from "../../index.js" */
+/** @import { JobRef } from "../job-control.js" */
+/** @import { Encoded, When } from "../message.js" */
+/** @import { Backend } from "../queen.js" */
+/** @import { Identified } from "../sender.js" */
+/** @import { JobState } from "../wire.js" */
+
+/**
+ * @typedef {object} Entry One captured call. Without a message, it cancels a timer.
+ * @property {string} queue
+ * @property {Encoded} [message]
+ * @property {string} [timer]
+ * @property {When} [when] The options of `schedule`.
+ * @property {string} [xid] Its transaction.
+ */
+/** @typedef {Entry & { message: Encoded }} StoredJob */
+
+export class Memory {
+  /** @type {Entry[]} */
+  #entries = [];
+  /** @type {Map<Entry, Map<string, JobState>>} By group. A timer is listed once it has fired. */
+  #states = new Map();
+  #database;
+
+  /** @param {object | undefined} database */
+  constructor(database) {
+    this.#database = database;
+  }
+
+  /** Returns the jobs and timers that a broker would have. */
+  async jobs(database = this.#database) {
+    const entries = [...this.#entries];
+    const undone = await rolledBack(
+      database,
+      entries.map(({ xid }) => xid),
+    );
+    /** @type {StoredJob[]} */
+    let jobs = [];
+    for (const entry of entries.filter(({ xid }) => !undone.has(xid))) {
+      const { queue, message, timer } = entry;
+      const sameId = (/** @type {StoredJob} */ job) =>
+        job.queue === queue && message?.id !== undefined && job.message.id === message.id;
+      // A timer replaces the pending one of its name. A push makes a pending timer with its id a duplicate.
+      jobs = jobs.filter(
+        (job) =>
+          !(this.isPending(job) && (timer === undefined ? sameId(job) : job.queue === queue && job.timer === timer)),
+      );
+      if (message && !jobs.some(sameId)) jobs.push(/** @type {StoredJob} */ (entry));
+    }
+    return jobs;
+  }
+
+  /** @param {Entry} entry */
+  isPending(entry) {
+    return entry.timer !== undefined && !this.#states.has(entry);
+  }
+
+  /**
+   * Returns the states of a job by group. A timer fires.
+   * @param {Entry} entry
+   */
+  statesOf(entry) {
+    const states = this.#states.get(entry) ?? new Map();
+    this.#states.set(entry, states);
+    return /** @type {Map<string, JobState>} */ (states);
+  }
+
+  /**
+   * @param {Entry} entry
+   * @returns {JobState}
+   */
+  stateOf(entry, group = DEFAULT_GROUP) {
+    return this.#states.get(entry)?.get(group) ?? { state: this.isPending(entry) ? "delayed" : "waiting" };
+  }
+
+  needDatabase() {
+    if (!this.#database)
+      throw new TypeError(
+        "to see a rollback, the capture needs your database; pass it as in capture(queen, { database: pool })",
+      );
+  }
+
+  /** @returns {Backend} */
+  backend() {
+    return {
+      producer: {
+        transactional: false,
+        declare: async () => true,
+        push: async (messages) => {
+          const jobs = await this.jobs();
+          return messages.map((message) => {
+            const { queue, id, partition = "Default", delayMs } = message;
+            const duplicate = jobs.some((job) => job.queue === queue && job.message.id === id);
+            jobs.push(this.#push(message));
+            return delayMs
+              ? { id, partition: null, offset: null, duplicate }
+              : { id, partition, offset: this.#entries.length - 1, duplicate };
+          });
+        },
+        schedule: async (message, timer, when) => {
+          const status = (await this.#hasTimer(message.queue, timer)) ? "rescheduled" : "scheduled";
+          this.#entries.push({ queue: message.queue, message, timer, when });
+          return {
+            status,
+            dueAt: new Date(when.deliverAt ?? Date.now() + (when.delayMs ?? parseInt(when.every ?? "0"))),
+          };
+        },
+        cancelTimer: (queue, timer) => this.#cancelTimer(queue, timer),
+      },
+      storeIn: (connection) => {
+        transactionDriver(connection);
+        this.needDatabase();
+        return {
+          transactional: true,
+          push: async (messages) => {
+            const xid = await mark(connection);
+            return messages.map((message) => this.#push(message, xid).message.id);
+          },
+          schedule: async (message, timer, when) => {
+            const xid = await mark(connection);
+            this.#entries.push({ queue: message.queue, message, timer, when, xid });
+          },
+          cancelTimer: (queue, timer) => this.#cancelTimer(queue, timer, connection),
+        };
+      },
+      control: {
+        job: async (ref) => {
+          const job = await this.#find(ref);
+          return job ? jobStatus(ref, this.stateOf(job, ref.group)) : null;
+        },
+        cancel: async (ref) =>
+          (await this.#cancelTimer(ref.queue, delayTimer(ref.id))) ||
+          this.#change(ref, ["waiting", "retrying"], { state: "finished", outcome: "canceled" }),
+        retry: (ref) => this.#change(ref, ["retrying", "dead"], { state: "retrying" }),
+      },
+      brokersOfRun() {
+        throw new Error("this client is captured, so it has no broker; call the capture's run, or its restore first");
+      },
+    };
+  }
+
+  /**
+   * @param {Identified} message
+   * @param {string} [xid]
+   */
+  #push(message, xid) {
+    const entry = { queue: message.queue, message, timer: message.delayMs ? delayTimer(message.id) : undefined, xid };
+    this.#entries.push(entry);
+    return entry;
+  }
+
+  /**
+   * @param {string} queue
+   * @param {string} timer
+   * @param {Connection} [connection]
+   */
+  async #hasTimer(queue, timer, connection) {
+    return (await this.jobs(connection)).some(
+      (job) => job.queue === queue && job.timer === timer && this.isPending(job),
+    );
+  }
+
+  /**
+   * @param {string} queue
+   * @param {string} timer
+   * @param {Connection} [connection]
+   */
+  async #cancelTimer(queue, timer, connection) {
+    if (!(await this.#hasTimer(queue, timer, connection))) return false;
+    const xid = connection && (await mark(connection));
+    this.#entries.push({ queue, timer, xid });
+    return true;
+  }
+
+  /** @param {JobRef} ref */
+  async #find({ queue, id }) {
+    return (await this.jobs()).find((job) => job.queue === queue && job.message.id === id);
+  }
+
+  /**
+   * @param {JobRef} ref
+   * @param {JobState["state"][]} from
+   * @param {JobState} to
+   */
+  async #change(ref, from, to) {
+    const job = await this.#find(ref);
+    if (!job || !from.includes(this.stateOf(job, ref.group).state)) return false;
+    this.statesOf(job).set(ref.group ?? DEFAULT_GROUP, { ...this.stateOf(job, ref.group), ...to });
+    return true;
+  }
+}

@@ -1,0 +1,111 @@
+import assert from "node:assert/strict";
+import { randomBytes, randomUUID } from "node:crypto";
+import { test } from "node:test";
+import { api, client, gate, newQueue, proxy, take, until, url } from "./broker.js";
+import { transaction } from "./postgres.js";
+
+const HOUR = 3600_000;
+
+test("job, retry and cancel", async () => {
+  const [queen, queue, id, last] = [client(), `jobs-${randomUUID()}`, "a/b?%", []];
+  assert.equal(await queen.job(queue, id), null);
+  await queen.declare(queue, { retryLimit: 1, retryDelay: "1h", retryDelayMax: "6h" });
+  assert.deepEqual([await queen.job(queue, id, { waitMs: HOUR }), await queen.cancel(queue, id)], [null, false]);
+  await queen.push(queue, 1, { id });
+  assert.equal((await queen.job(queue, id, { waitMs: 30 })).state, "waiting");
+  queen.worker(queue, { idleTimeoutMs: 0 }, (job) => last.push(job.lastAttempt) && assert.fail("no luck"));
+  await queen.run();
+  const { state, error, attempts, nextRunAt } = await queen.job(queue, id);
+  assert.deepEqual([state, /no luck/.test(error), attempts, nextRunAt > new Date()], ["retrying", true, 1, true]);
+  assert.equal(await queen.retry(queue, id), true);
+  await queen.run();
+  assert.deepEqual([last, (await queen.job(queue, id, { waitMs: HOUR })).state], [[false, true], "dead"]);
+  assert.deepEqual(
+    [await queen.cancel(queue, id), await queen.retry(queue, id), await queen.cancel(queue, id)],
+    [false, true, true],
+  );
+  assert.equal((await queen.job(queue, id)).outcome, "canceled");
+  await assert.rejects(queen.job(queue, id, { group: "typo" }), { code: "unknown_group" });
+  await assert.rejects(queen.job(queue, id, { wait: 5 }), /unknown option 'wait'/);
+});
+
+test("a wait outlasts a broker's shutdown and the request timeout", async (t) => {
+  const queue = await newQueue();
+  let requests = 0;
+  const stopping = await proxy(t, async () =>
+    ++requests === 1
+      ? [200, JSON.stringify(await api(`jobs/${queue}/a`))]
+      : [503, '{"code":"closing","error":"closing"}'],
+  );
+  await client().push(queue, 1, { id: "a" });
+  const job = client({ urls: [stopping, url], timeoutMs: 1, retryForMs: 0 }).job(queue, "a", { waitMs: HOUR });
+  await until(() => requests === 2);
+  await client()
+    .worker(queue, { idleTimeoutMs: 0 }, () => "done")
+    .run();
+  assert.equal((await job).result, "done");
+});
+
+test("waits do not hold up a push", async (t) => {
+  const [queue, pushed] = [await newQueue(), gate()];
+  let waits = 0;
+  const urls = await proxy(t, (request, forward) =>
+    request.method === "GET" ? ++waits && pushed.then(() => [200, '{"state":"finished"}']) : forward(),
+  );
+  const queen = client({ urls });
+  const jobs = Array.from({ length: 70 }, () => queen.job(queue, "a", { waitMs: HOUR }));
+  await until(() => waits === 70);
+  pushed.open(await queen.push(queue, 1));
+  await Promise.all(jobs);
+});
+
+for (const kind of ["HTTP", "SQL"]) {
+  test(`a delayed push over ${kind} stores an id once`, async () => {
+    const [queen, queue] = [client(), await newQueue()];
+    const send = (work) => (kind === "SQL" ? transaction((tx) => work(queen.using(tx))) : work(queen));
+    await queen.schedule(queue, "a", "the application's timer", { delayMs: HOUR });
+    for (const id of ["a", "é\n".repeat(1000)]) {
+      await send((sender) => sender.pushMany([1, 2].map((payload) => ({ queue, id, payload, delayMs: HOUR }))));
+      const { state, nextRunAt } = await queen.job(queue, id, { waitMs: 30 });
+      assert.deepEqual([state, Math.round((nextRunAt - Date.now()) / HOUR)], ["delayed", 1]);
+      await assert.rejects(queen.cancel(queue, id, { group: "g" }), /only for all groups/);
+      assert.deepEqual(
+        [await queen.retry(queue, id), await queen.cancel(queue, id), await queen.job(queue, id)],
+        [false, true, null],
+      );
+    }
+    assert.ok(await queen.cancelTimer(queue, "a"));
+
+    await send((sender) => sender.push(queue, "first", { id: "b", key: "k", delayMs: 20 }));
+    const job = queen.job(queue, "b", { waitMs: HOUR });
+    assert.equal((await take(queue, 1))[0].data, "first");
+    assert.equal((await job).outcome, "completed");
+    await send((sender) => sender.push(queue, "again", { id: "b", key: "k", delayMs: 1 }));
+    await send((sender) => sender.push(queue, "last", { key: "k", delayMs: 20 }));
+    assert.deepEqual(
+      (await take(queue, 1)).map(({ data }) => data),
+      ["last"],
+    );
+  });
+}
+
+test("pushMany reports each delayed message", async () => {
+  const queue = await newQueue();
+  const messages = Array.from({ length: 300 }, (_, id) => ({ queue, id, payload: 1, delayMs: HOUR }));
+  Object.assign(messages[1], { delayMs: 0 });
+  Object.assign(messages[2], { id: 0 });
+  Object.assign(messages[100], { partition: "\0" });
+  Object.assign(messages[200], { payload: randomBytes(2 << 20) });
+  const { results } = await client()
+    .pushMany(messages)
+    .catch((error) => error);
+  assert.deepEqual(results.slice(0, 3), [
+    { id: "0", partition: null, offset: null, duplicate: false },
+    { id: "1", partition: "Default", offset: 0, duplicate: false },
+    { id: "0", partition: null, offset: null, duplicate: true },
+  ]);
+  assert.deepEqual(
+    results.flatMap((result, n) => (result instanceof Error ? n : [])),
+    [100, 200],
+  );
+});
