@@ -15,6 +15,8 @@ jobs                 The cost and delay of single jobs at fixed rates, against R
 river                Single pushes, pops and commits, against River and Kafka          AGAINST=COMMIT compares with that instead; ARGS='-rows workers'
 java                 Default Java clients: rate, latency, WAL and CPU, against Kafka   AGAINST=COMMIT compares with that instead; ARGS='-rows Idle'
 jetstream            Pushes with ids, against NATS JetStream                           AGAINST=COMMIT compares with that instead; ARGS='-rows resent'
+workers              The Python and Node workers, also with 150 queues and priorities  ARGS='-tables pools'
+django               The Django backend, against django-tasks-db and Celery
 brokers              Three brokers against one                                         ARGS='-rows Ordered'
 report               All figures of docs/performance.md, and writes its tables         ARGS='-tables small'; NISSHI=1 builds that peer first
 go                   A package's Go benchmarks                                         PKG=./dedup BENCH=Append; AGAINST=COMMIT COUNT=10 compares
@@ -98,9 +100,17 @@ jetstream)
 	.ci/need nats-server
 	report -tables '^jetstream$' "$@"
 	;;
+workers)
+	.ci/need venv npm nodejs
+	report -tables '^(workers|pools)$' "$@"
+	;;
+django)
+	.ci/need python redis-server
+	report -tables '^django$' "$@"
+	;;
 brokers) report -tables '^brokers$' -rounds 6 "$@" ;;
 report)
-	.ci/need kcat openssl venv npm nodejs nats-server
+	.ci/need kcat openssl venv npm nodejs nats-server python redis-server
 	# nisshi needs cargo with Rust 1.96 or newer.
 	[ -z "${NISSHI:-}" ] || cargo install nisshi --version 0.8.1 --locked --no-default-features --features postgres --root bin/nisshi
 	report -write "$@"

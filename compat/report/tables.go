@@ -30,6 +30,8 @@ func tables() []table {
 		{name: "small", comparisons: smallOperations(), delayed: true},
 		{name: "clients", comparisons: moreClients()},
 		{name: "workers", comparisons: pythonAndNode(), method: "ROUNDS pairs of " + workerRound.String()},
+		{name: "pools", comparisons: pools(), program: urgentDelay, method: "ROUNDS pairs of " + workerRound.String()},
+		{name: "django", program: djangoBackends, method: "ROUNDS rounds", columns: djangoColumns, needs: redisBinary},
 		{name: "brokers", comparisons: threeBrokers()},
 		{name: "kafka", comparisons: againstKafka()},
 		{name: "compressed", comparisons: defaultFranzGo()},

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -38,22 +39,68 @@ func (l *lab) script(ctx context.Context, name string, args ...string) (*exec.Cm
 	return cmd, err
 }
 
-// queenScript is a Python or Node worker on the job queue of queenEffects.
+// queenScript is a Python or Node worker on job queues like that of queenEffects.
 type queenScript struct {
-	queenEffects
-	script string
-	args   []string
+	backlog    int64
+	script     string
+	args       []string
+	idle, busy int // its queues without jobs, which it lists first, and with; busy is 1 by default
+
+	lab    *lab
+	target target
+	queues []*queenEffects
 }
 
 func queenWorker(backlog int64, script string, args ...string) load {
-	return func(l *lab, t target) bench.Side {
-		system := &queenScript{queenEffects{lab: l, target: t}, script, args}
-		return &workerProcess{workerSystem: system, name: script, database: t.database, backlog: backlog}
+	return queenScript{backlog: backlog, script: script, args: args}.load
+}
+
+func (q queenScript) load(l *lab, t target) bench.Side {
+	q.lab, q.target = l, t
+	return &workerProcess{workerSystem: &q, name: q.script, database: t.database, backlog: q.backlog}
+}
+
+func (q *queenScript) open(ctx context.Context, pool *pgxpool.Pool) error {
+	for range q.idle + max(q.busy, 1) {
+		queue := &queenEffects{lab: q.lab, target: q.target}
+		if err := queue.open(ctx, pool); err != nil {
+			return err
+		}
+		q.queues = append(q.queues, queue)
 	}
+	return nil
+}
+
+// add spreads the jobs evenly over the busy queues.
+func (q *queenScript) add(ctx context.Context, first, last int64) error {
+	busy := q.queues[q.idle:]
+	for i, queue := range busy {
+		share := (last - first + 1) / int64(len(busy)-i)
+		if err := queue.add(ctx, first, first+share-1); err != nil {
+			return err
+		}
+		first += share
+	}
+	return nil
+}
+
+func (q *queenScript) unfinished(ctx context.Context) (sum int64, _ error) {
+	for _, queue := range q.queues[q.idle:] {
+		n, err := queue.unfinished(ctx)
+		if err != nil {
+			return 0, err
+		}
+		sum += n
+	}
+	return sum, nil
 }
 
 func (q *queenScript) worker(ctx context.Context) (*exec.Cmd, error) {
-	args := slices.Concat(q.args, []string{q.queue.name, effectGroup})
+	var names []string
+	for _, queue := range q.queues {
+		names = append(names, queue.queue.name)
+	}
+	args := slices.Concat(q.args, []string{strings.Join(names, ","), effectGroup})
 	for _, p := range q.target.brokers {
 		args = append(args, "http://"+p.HTTP)
 	}

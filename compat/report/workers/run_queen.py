@@ -1,4 +1,4 @@
-"""Usage: run_queen.py async|plain QUEUE GROUP URL...
+"""Usage: run_queen.py async|plain QUEUE,... GROUP URL...
 
 Runs empty jobs until SIGTERM.
 """
@@ -7,7 +7,7 @@ import sys
 
 from queen_client import Queen
 
-mode, queue, group, *urls = sys.argv[1:]
+mode, queues, group, *urls = sys.argv[1:]
 
 
 async def handle_async(job):
@@ -19,6 +19,6 @@ def handle_plain(job):
 
 
 queen = Queen(urls)
-register = queen.worker(queue, concurrency=32, group=group, order="none")
-register(handle_async if mode == "async" else handle_plain)
-queen.run()
+for queue in queues.split(","):
+    queen.worker(queue, group=group, order="none")(handle_async if mode == "async" else handle_plain)
+queen.run(concurrency=32)
