@@ -128,7 +128,12 @@ def django_settings(broker):
     django.setup()
 
 
-@pytest.fixture(params=DRIVERS)
+QUICK_DRIVERS = ("with_psycopg", "with_django", "with_pg8000", "with_async_sqlalchemy_session")
+
+
+@pytest.fixture(
+    params=[pytest.param(name, marks=() if name in QUICK_DRIVERS else pytest.mark.slow) for name in DRIVERS]
+)
 def transact(request, broker, django_settings):
     """Call a method in a transaction. target(connection) returns its object and its first arguments."""
     transaction = DRIVERS[request.param]
