@@ -38,17 +38,51 @@ test("a free handler takes from the first listed queue that has a job", async ()
   assert.deepEqual(ran, ["urgent", "urgent", "bulk", "urgent", "bulk", "bulk"]);
 });
 
-test("the prefetch of short jobs does not starve an urgent queue", async (t) => {
-  const [queen, [urgent, bulk], started] = [client(), await newQueues(2), gate()];
-  let [count, pushedAt] = [0, undefined];
-  await fill(bulk, 5000);
-  queen.worker(urgent, () => started.open(count));
-  queen.worker(bulk, async () => {
-    if (++count === 300) await queen.push(urgent, 1).then(() => (pushedAt = count));
-    await sleep(1);
+/**
+ * Returns a client whose broker has endless jobs in the given queues, and the lists that its pops have named.
+ * The clock stands still, so that every job counts as short, however busy the machine is.
+ */
+async function endless(t, kinds) {
+  const [now, pops] = [performance.now(), []];
+  t.mock.method(performance, "now", () => now);
+  const urls = await proxy(t, (request) => {
+    const { pathname, searchParams } = new URL(request.url, "http://broker");
+    const body = JSON.parse(request.body);
+    const acknowledgments = body.acknowledgments.map(() => ({ success: true }));
+    if (pathname.endsWith("/ack/batch")) return [200, JSON.stringify(acknowledgments)];
+    const entries = body.queues ?? [{ queue: pathname.split("/").at(-1), batch: Number(searchParams.get("batch")) }];
+    pops.push(entries.map(({ queue }) => queue).join());
+    const { queue, batch } = entries.find(({ queue }) => queue in kinds) ?? {};
+    if (!queue) return never();
+    const messages = Array.from({ length: batch }, (_, offset) => ({ queue, offset, partitionId: "1" }));
+    const lease = { queue, consumerGroup: "__QUEUE_MODE__", leaseId: "l", unordered: kinds[queue] === "unordered" };
+    return [200, JSON.stringify({ ...lease, messages, acknowledgments })];
   });
-  start(t, queen, { queues: [urgent, bulk], concurrency: 2 });
-  assert.ok((await started) - (pushedAt ?? count) < 1000);
+  return [client({ urls }), pops];
+}
+
+test("a pop that prefetches for a busy pool also names the more urgent queues", async (t) => {
+  const [[queen, pops], done] = [await endless(t, { bulk: "unordered" }), gate()];
+  let count = 0;
+  queen.worker("urgent", never).worker("bulk", async () => {
+    if (++count > 100) await sleep(5);
+    if (count === 110) done.open();
+  });
+  const stop = start(t, queen, { queues: ["urgent", "bulk"], concurrency: 1 });
+  await done;
+  await stop();
+  assert.deepEqual(new Set(pops), new Set(["urgent,bulk"]));
+});
+
+test("the prefetch of a queue at its cap keeps no handler from a later queue", async (t) => {
+  const [[queen], done] = [await endless(t, { capped: "unordered", later: "ordered" }), gate()];
+  let [capped, beside] = [0, 0];
+  queen.worker("capped", { concurrency: 1, shutdownTimeoutMs: 0 }, async () => void (++capped === 100 && (await done)));
+  queen.worker("later", { order: "partition" }, () => void (capped === 100 && beside++));
+  const stop = start(t, queen, { queues: ["capped", "later"], concurrency: 2 });
+  await until(() => beside > 100);
+  done.open();
+  await stop();
 });
 
 test("without a list, queues take turns", async () => {
@@ -88,19 +122,6 @@ for (const [concurrency, caps, expected] of [
     );
   });
 }
-
-test("the prefetch of a queue at its cap keeps no handler from a later queue", async (t) => {
-  const [queen, [capped, later], started] = [client(), await newQueues(2), gate()];
-  let count = 0;
-  await fill(capped, 5000);
-  queen.worker(capped, { concurrency: 1 }, async () => {
-    if (++count === 200) await queen.push(later, 1);
-    await sleep(1);
-  });
-  queen.worker(later, () => started.open(count));
-  start(t, queen, { queues: [capped, later], concurrency: 2 });
-  assert.ok((await started) < 1200);
-});
 
 test("150 idle queues cost one waiting request, and a missing one is logged once", async (t) => {
   const [existing, ran, inFlight] = [await newQueues(2), [], new Set()];

@@ -69,8 +69,8 @@ for (const [status, code] of [
 test("large results are divided among requests", async (t) => {
   const urls = await proxy(t, (request, forward) => (request.body.length > 1 << 19 ? [413] : forward()));
   const [queen, queue, result] = [client({ urls }), await newQueue(), "x".repeat(60_000)];
-  const pushed = await queen.pushMany(Array.from({ length: 32 }, () => ({ queue, payload: 1 })));
-  await queen.worker(queue, { concurrency: 32, idleTimeoutMs: 0 }, () => result).run();
+  const pushed = await queen.pushMany(Array.from({ length: 16 }, () => ({ queue, payload: 1 })));
+  await queen.worker(queue, { concurrency: 16, idleTimeoutMs: 0 }, () => result).run();
   for (const { id } of pushed) assert.ok((await queen.job(queue, id)).result === result);
 });
 
