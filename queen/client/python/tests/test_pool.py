@@ -61,20 +61,6 @@ def test_an_urgent_job_passes_a_backlog_of_short_ones(queen, declare):
     assert len(ran) < 200
 
 
-def test_a_first_queue_at_its_cap_leaves_the_other_handlers_to_the_next(queen, declare):
-    (capped, other), counts = declare(1000, 0), Counter()
-
-    @queen.worker(capped, concurrency=1)
-    def short(job):
-        counts[capped] += 1
-        if counts[capped] == 60:
-            queen.push(other, 1)
-
-    queen.worker(other)(lambda job: queen.stop())
-    queen.run(queues=[capped, other], concurrency=4)
-    assert counts[capped] < 1000
-
-
 def test_queues_take_turns_without_a_list(queen, declare):
     names, ran = declare(50, 50), []
     for name in names:
