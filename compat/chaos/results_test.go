@@ -9,6 +9,7 @@ import (
 	mathrand "math/rand/v2"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,6 +18,9 @@ import (
 )
 
 const resultsQueue = "returning-jobs"
+
+// resultsQueues are the queues of its workers, in order of priority. So this workload also checks pops of several queues.
+var resultsQueues = []string{"urgent-" + resultsQueue, resultsQueue}
 
 // resultGroups says for each group whether it is unordered.
 var resultGroups = map[string]bool{"results-in-order": false, "results-any-order": true}
@@ -38,22 +42,24 @@ func startResults(s *scenario) workload {
 	for group := range resultGroups {
 		groups = append(groups, group)
 	}
-	s.must(s.call(http.MethodPost, "configure", fields{"queue": resultsQueue, "options": fields{
-		"dedupWindowSeconds": 86400, "retryDelay": 20, "retryLimit": 1000, "workerGroups": groups,
-	}}, nil))
+	for _, queue := range resultsQueues {
+		s.must(s.call(http.MethodPost, "configure", fields{"queue": queue, "options": fields{
+			"dedupWindowSeconds": 86400, "retryDelay": 20, "retryLimit": 1000, "workerGroups": groups,
+		}}, nil))
+	}
 	for group, unordered := range resultGroups {
 		for _, n := range s.site.Nodes { // each worker prefers another broker
 			urls := []string{n.url(), s.site.Nodes[0].url(), s.site.Nodes[1].url()}
 			s.inEachPeriod("a worker of "+group, func(p *loadPeriod) error {
-				cfg := client.WorkerConfig{URLs: urls, Queue: resultsQueue, Group: group, Unordered: unordered, Concurrency: 2, Lease: p.lease(jobsLease)}
+				cfg := client.WorkerConfig{URLs: urls, Queues: resultsQueues, Group: group, Unordered: unordered, Concurrency: 2, Lease: p.lease(jobsLease)}
 				return s.runWorker(p.ctx, cfg, func(_ context.Context, job *client.Job) error { return w.handle(group, job) })
 			})
 		}
 	}
 	s.write(200*time.Millisecond, func(r *mathrand.Rand) error {
-		id := fmt.Sprint("job-", len(w.pushed))
+		id := fmt.Sprint([]string{"urgent-", "", ""}[len(w.pushed)%3], "job-", len(w.pushed))
 		w.pushed = append(w.pushed, id)
-		if _, err := s.push(resultsQueue, fmt.Sprint(r.IntN(2)), id); err != nil {
+		if _, err := s.push(resultsQueueOf(id), fmt.Sprint(r.IntN(2)), id); err != nil {
 			return err
 		}
 		if err := w.read(groups[r.IntN(len(groups))], id); errors.Is(err, errWrongResult) { // a fault may cause any other error
@@ -66,6 +72,13 @@ func startResults(s *scenario) workload {
 		defer w.mu.Unlock()
 		return len(w.seen)
 	}}
+}
+
+func resultsQueueOf(id string) string {
+	if strings.HasPrefix(id, "urgent-") {
+		return resultsQueues[0]
+	}
+	return resultsQueue
 }
 
 func (w *jobResults) handle(group string, job *client.Job) error {
@@ -86,7 +99,7 @@ var errWrongResult = errors.New("wrong result")
 func (w *jobResults) read(group, id string) error {
 	var job api.Job
 	query := url.Values{"consumerGroup": {group}, "wait": {"1s"}}
-	if err := w.call(http.MethodGet, "jobs/"+resultsQueue+"/"+id+"?"+query.Encode(), nil, &job); err != nil {
+	if err := w.call(http.MethodGet, "jobs/"+resultsQueueOf(id)+"/"+id+"?"+query.Encode(), nil, &job); err != nil {
 		return err
 	}
 	if !job.Ended() && job.Result == nil {

@@ -136,8 +136,21 @@ func (s *sequence) exists(from string, args ...any) (found bool) {
 
 // pop sends a pop and checks its result. It returns the number of messages.
 func (s *sequence) pop(r queentype.PopRequest) int {
-	got, err := s.broker.Router.Pop(s.ctx, r)
+	sent := r
+	if r.Queue != "" && r.Partition == "" && !r.FromEnd && s.now%3 == 0 {
+		sent = listed(r)
+	}
+	got, err := s.broker.Router.Pop(s.ctx, sent)
 	return s.popped(&r, got, err)
+}
+
+// listed returns a pop that must have the same effect, because the other queues of its list do not exist.
+func listed(r queentype.PopRequest) queentype.PopRequest {
+	for _, name := range []string{"never-before", r.Queue, "never-after"} {
+		r.Queues = append(r.Queues, queentype.PopQueue{Queue: name, Group: r.Group, Order: r.Order, Batch: r.Batch, Partitions: r.Partitions, Lease: r.Lease})
+	}
+	r.Queue = ""
+	return r
 }
 
 func (s *sequence) popped(r *queentype.PopRequest, got []queentype.Popped, err error) (n int) {
