@@ -85,6 +85,15 @@ test("the prefetch of a queue at its cap keeps no handler from a later queue", a
   await stop();
 });
 
+test("the backlog of a queue with a low cap does not take the pops of a later queue", async (t) => {
+  const [queen, pops] = await endless(t, { capped: "unordered", later: "unordered" });
+  queen.worker("capped", { concurrency: 1 }, () => {}).worker("later", () => {});
+  const stop = start(t, queen, { queues: ["capped", "later"], concurrency: 4 });
+  await until(() => pops.length > 20);
+  await stop();
+  assert.deepEqual(new Set(pops.slice(1)), new Set(["capped", "later"]));
+});
+
 test("without a list, queues take turns", async () => {
   const [queen, queues, ran] = [client(), await newQueues(3), []];
   for (const [n, queue] of queues.entries()) {

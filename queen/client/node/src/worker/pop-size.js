@@ -25,6 +25,7 @@ const SUSPECT_RECHECK_MS = 2000;
  */
 export class PopSize {
   backlog = true; // the last pop was full or there was none, so the next need not wait
+  served = false; // a pop has returned jobs
   jobMs = PREFETCH_MS; // a moving average
   /**
    * "cautious" means that another worker took the suspect, and may postpone it too. Pops then take one job, or idle
@@ -90,6 +91,7 @@ export class PopSize {
       this.isolation = messages.length > 0 ? undefined : "cautious";
     }
     if (messages.length === 0) return;
+    this.served = true;
     this.#unordered = unordered;
     this.#cumulative = cumulativeAck;
     this.#spread = 2 * new Set(messages.map((message) => message.partitionId)).size;

@@ -88,6 +88,8 @@ export class Pops {
       if (jobs > 0) count = entries.push({ subscription, jobs, partitions });
       // Otherwise the prefetch of a later queue's short jobs would starve this one.
       else if (free > 0 && !size.isolation) entries.push({ subscription, jobs: 1, partitions: 1 });
+      // This queue would get every pop, although it cannot use every handler. So the later ones get another.
+      if (this.#prioritized && jobs > 0 && size.served && size.backlog && subscription.cap < pool.concurrency) break;
     }
     return entries.slice(0, count);
   }

@@ -9,8 +9,8 @@ from ._sizes import PREFETCH_BYTES_MAX, PREFETCH_JOBS_MAX
 from ._slots import Slots
 from ._sources import Source
 
-POPS_MAX, ENTRIES_MAX = 4, 1000
-SOURCES_MAX = 2 * ENTRIES_MAX  # as many as two waiting pops can name
+POPS_MAX = 4
+SOURCES_MAX = 1000  # as many as a pop can name
 # A source at its cap is left out of a waiting pop, and later needs one of its own. Such pops end together, so that
 # their sources are merged again. A third waits only briefly.
 WAIT_ALL, WAIT_SOME, WAIT_THIRD = 10.0, 1.0, 0.05
@@ -62,7 +62,7 @@ class Plan:
         if not entries:
             return None
         alone = next((entry for entry in entries if entry.source.sizes.suspect_partition is not None), None)
-        entries = [alone] if alone else entries[:ENTRIES_MAX]
+        entries = [alone] if alone else entries
         wait = 0.0 if alone else self._wait(entries, now)
         if wait is None:
             return None
