@@ -71,6 +71,9 @@ func (l *lab) djangoRound(ctx context.Context, cmd *exec.Cmd, side string) (_ []
 	stop := l.scope()
 	defer func() { err = errors.Join(err, stop()) }()
 	dir, err := l.tempDir()
+	if err == nil {
+		err = os.MkdirAll(dir, 0o700)
+	}
 	if err != nil {
 		return nil, err
 	}

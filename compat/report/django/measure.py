@@ -12,7 +12,7 @@ from pathlib import Path
 import django
 from django.core.management import call_command
 
-ENQUEUE_SECONDS, DELAY_JOBS, TIMEOUT = 2, 50, 120
+ENQUEUE_SECONDS, DELAY_JOBS, TIMEOUT = 2, 50, 60
 MANAGE = [sys.executable, "-m", "django"]
 # Each side has four handlers.
 WORKERS = {

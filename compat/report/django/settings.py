@@ -17,7 +17,7 @@ DATABASES = {
     }
 }
 if SIDE == "queen":
-    INSTALLED_APPS = ["queen_client.django"]
+    INSTALLED_APPS = ["queen_client.django", "jobs"]
     TASKS = {"default": {"BACKEND": "queen_client.django.QueenBackend"}}
 elif SIDE == "db":
     INSTALLED_APPS = ["django_tasks_db"]
