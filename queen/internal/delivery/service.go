@@ -50,6 +50,7 @@ type Leases struct {
 
 	leases       *leaseCache
 	heldSegments heldSegments
+	missing      missingQueues
 	undos        *dbcall.UndoQueue
 	fast         *groupcommit.Queue[*fastRequest]
 }

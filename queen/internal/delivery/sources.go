@@ -2,9 +2,7 @@ package delivery
 
 import (
 	"container/list"
-	"context"
 	"fmt"
-	"slices"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/schedule"
@@ -70,23 +68,4 @@ func setsOf(sources []*source) []*popSet {
 		sets[i] = src.set
 	}
 	return sets
-}
-
-// MissingQueues returns those of the names that no queue has, sorted. It returns none after an error, because it only
-// adds a hint to the response of a pop.
-func (svc *Leases) MissingQueues(ctx context.Context, names []string) (missing []string) {
-	refs := make([]queentype.QueueRef, len(names))
-	for i, name := range names {
-		refs[i].Name = name
-	}
-	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
-	defer cancel()
-	queues, _ := svc.catalog.LookUp(ctx, refs)
-	for i, q := range queues {
-		if q == nil {
-			missing = append(missing, names[i])
-		}
-	}
-	slices.Sort(missing)
-	return slices.Compact(missing)
 }

@@ -156,3 +156,26 @@ func TestWaitingListsTakeEveryMessageOnce(t *testing.T) {
 	b.Push(t.Context(), msgs)
 	wg.Wait()
 }
+
+func TestMissingQueueIsNotLookedUpForEachPop(t *testing.T) {
+	t.Parallel()
+	const pops = 1000
+	var statements atomic.Int64
+	e := enginetest.Open(t, storetest.Intercept(t, storetest.Isolated(t), func(request []byte) bool {
+		if bytes.Contains(request, []byte("mistyped")) {
+			statements.Add(1)
+		}
+		return true
+	}))
+	names := []string{"mistyped", "mistyped"}
+	for range pops {
+		if got := e.MissingQueues(t.Context(), names); !slices.Equal(got, names[:1]) {
+			t.Fatalf("missing: %q", got)
+		}
+	}
+	if n := statements.Load(); n >= pops {
+		t.Errorf("%d lookups sent %d statements", pops, n)
+	}
+	enginetest.CreateTopic(t, e, "mistyped", 1)
+	poll.Until(t, "the queue is found", func() bool { return e.MissingQueues(t.Context(), names) == nil })
+}
