@@ -24,6 +24,8 @@
 //	go_worker.go   the load of package client's worker
 //	workers.go     Python and Node workers, which are processes
 //	worker_systems.go  their queues and their peers, whose scripts are in workers/
+//	pools.go           workers of many queues, and the delay of an urgent job
+//	django.go          the Django backend and its peers, whose project is in django/
 //	live_workers.go  HTTP workers beside their producers
 //	brokers.go     three brokers against one
 //	key_order.go   groups that keep order by key
