@@ -11,6 +11,7 @@ from functools import reduce
 import psycopg
 import pytest
 from conftest import SCHEMA
+from django.core.cache import caches
 
 from queen_client import Message, Queen, RetryAfter
 
@@ -145,3 +146,17 @@ def test_each_job_gets_a_copy_of_the_callers_context(queen, queue, kind, run):
     run(queen)
     variable.reset(token)
     assert seen == ["of the caller"] * 2
+
+
+def test_each_thread_keeps_its_own_django_cache(queen, queue, django_settings):
+    seen, together, callers = [], threading.Barrier(2), caches["default"]
+
+    @queen.worker(queue, concurrency=2, idle_timeout=0)
+    def handler(job):
+        seen.append((threading.current_thread(), caches["default"]))
+        together.wait(120)
+
+    queen.push_many(Message(queue, n) for n in range(6))
+    queen.run()
+    threads, used = map(set, zip(*seen, strict=True))
+    assert len(threads) == len(used) == len(set(seen)) < 6 and callers not in used

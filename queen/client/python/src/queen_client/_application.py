@@ -5,7 +5,7 @@ import sys
 import threading
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
-from contextvars import Context, copy_context
+from contextvars import Context, ContextVar, copy_context
 from typing import Any
 
 from ._calls import Call
@@ -13,12 +13,28 @@ from ._events import Events
 from ._job import Shutdown
 from ._threads import Threads
 
+# Django keeps its caches in variables of this name. They belong to a thread, because a cache's client may be unsafe
+# for threads, and has connections that should outlast a job.
+_THREAD_VARIABLE = "asgiref.local"
+
+
+class _PerThread(threading.local):
+    def __init__(self) -> None:
+        self.variables: dict[ContextVar[Any], Any] = {}
+
 
 class Application:
-    """Create it in the caller of `run`. Each call gets a copy of that caller's context variables."""
+    """Create it in the caller of `run`. Each call gets a copy of that caller's context variables.
+
+    A plain call gets Django's from its thread instead.
+    """
 
     def __init__(self, events: Events, loop: asyncio.AbstractEventLoop):
         self._events, self._loop, self._context = events, loop, copy_context()
+        self._plain_context, self._per_thread = Context(), _PerThread()
+        for variable, value in self._context.items():
+            if variable.name != _THREAD_VARIABLE:
+                self._plain_context.run(variable.set, value)
         self.threads = Threads("queen-handler", events, _close_connections)
         self.needs_loop = threading.Event()
         # Nothing else knows this task, so its cancellation means that the application cancels all, as asyncio.run does.
@@ -27,7 +43,7 @@ class Application:
 
     def start(self, call: Call, is_async: bool, done: Callable[[], None]) -> None:
         """Start a call, and then run `done` in the scheduler thread."""
-        context = self._context.copy()
+        context = (self._context if is_async else self._plain_context).copy()
 
         def begun(_: object) -> None:
             if call.awaitable is None:
@@ -38,7 +54,7 @@ class Application:
         if is_async:
             self._on_loop(self._start_task, call, call.run_async, context, done)
         else:
-            self.threads.run(lambda: context.run(_begin, call), begun)
+            self.threads.run(lambda: context.run(_begin, call, self._per_thread), begun)
 
     def cancel(self, call: Call) -> None:
         if self.needs_loop.is_set():
@@ -81,11 +97,15 @@ class Application:
             call.cancelled = True
 
 
-def _begin(call: Call) -> None:
+def _begin(call: Call, thread: _PerThread) -> None:
+    for variable, value in thread.variables.items():
+        variable.set(value)
     # Django does the same around a request. Otherwise a thread would keep a broken connection for good.
     _close_old_connections()
     call.begin()
     _close_old_connections()
+    kept = copy_context().items() if call.awaitable is None else ()  # otherwise they move to the loop with the call
+    thread.variables = {variable: value for variable, value in kept if variable.name == _THREAD_VARIABLE}
 
 
 def _close_old_connections() -> None:
