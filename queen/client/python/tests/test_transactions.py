@@ -256,3 +256,10 @@ def test_a_broken_django_connection_fails_only_one_job(broker, queen, queue):
     queen.push(queue, "SELECT 1", id="b")
     queen.run()
     assert [broker.api(f"jobs/{queue}/{id}")["state"] for id in "ab"] == ["dead", "finished"]
+
+
+def test_a_timer_leaves_its_id_to_the_queues_source(broker, queen, queue):
+    queen.declare(queue + "-keyed", {"dedupSource": "key"})
+    with psycopg.connect(broker.database) as connection:
+        queen.using(connection).schedule(queue + "-keyed", "a", 1, key="order-7", delay=0.001)
+    assert broker.take(queue + "-keyed", 1)[0]["transactionId"] == "order-7"

@@ -56,7 +56,7 @@ class Packer:
             yield items
 
     @contextmanager
-    def timer(self, queue: str, name: Id, payload: Any, fields: Due) -> Iterator[Item]:
+    def timer(self, queue: str, name: Id, payload: Any, fields: Due, retried: bool = True) -> Iterator[Item]:
         rest: dict[str, Any] = dict(fields)
         at, every, cron, time_zone = (rest.pop(field, None) for field in ("at", "every", "cron", "time_zone"))
         message = Message(queue, payload, **rest)
@@ -69,8 +69,8 @@ class Packer:
             "cron": cron,
             "timeZone": time_zone,
         }
-        # A timer that fires once needs an id, because it may fire between two attempts of its request.
-        with self._hooked([message], needs_id=every is None and cron is None) as [item]:
+        # A timer that fires once needs an id if it may fire between two attempts of its request.
+        with self._hooked([message], needs_id=retried and every is None and cron is None) as [item]:
             yield replace(item, timer=id_text(name, "a timer's name"), when=when)
 
     @contextmanager

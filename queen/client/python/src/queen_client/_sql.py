@@ -52,7 +52,7 @@ class Outbox:
 
     def schedule(self, queue: str, name: Id, payload: Any, **fields: Unpack[Due]) -> None:
         """Push a job after a `delay`, or `at` a time. Only `Queen.schedule` can declare a repeating timer."""
-        with self._packer.timer(queue, name, payload, _once(fields)) as item:
+        with self._packer.timer(queue, name, payload, _once(fields), retried=False) as item:
             self._store([item])
 
     def cancel_timer(self, queue: str, name: Id) -> bool:
@@ -70,7 +70,7 @@ class Outbox:
         return [str(item.id) for item in items]
 
     async def schedule_async(self, queue: str, name: Id, payload: Any, **fields: Unpack[Due]) -> None:
-        with self._packer.timer(queue, name, payload, _once(fields)) as item:
+        with self._packer.timer(queue, name, payload, _once(fields), retried=False) as item:
             await self._store_async([item])
 
     async def cancel_timer_async(self, queue: str, name: Id) -> bool:
