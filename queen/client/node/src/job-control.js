@@ -1,6 +1,7 @@
 // Looks up, awaits, cancels and retries a job by its id.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import { BACKOFF_MIN_MS } from "./brokers.js";
 import { BrokerError, QueenError } from "./errors.js";
 import { delayTimer } from "./message.js";
@@ -8,7 +9,7 @@ import { delayTimer } from "./message.js";
 /** @import { JobStatus } from "../index.js" */
 /** @import { Producer } from "./producer.js" */
 /** @import { Requests } from "./requests.js" */
-/** @import { JobState, PendingTimer } from "./wire.js" */
+/** @import { JobState, PendingTimer, QueueDescription } from "./wire.js" */
 /** @typedef {{ queue: string, id: string, group?: string, partition?: string, offset?: number }} JobRef */
 
 const WAIT_MAX_MS = 30_000; // of one request, so that a proxy's limit or a silent connection costs little
@@ -38,30 +39,80 @@ export class JobControl {
   async job(ref, waitMs) {
     const deadline = performance.now() + waitMs;
     const left = () => Math.max(Math.ceil(deadline - performance.now()), 0);
+    let status = await this.#find(ref, left, false);
+    if (status && hasEnded(status)) status = await this.#successor(ref, status, left);
+    while (status && !hasEnded(status) && left() > 0) {
+      // The wait stays with this job, even if its id is pushed again.
+      ref = { ...ref, partition: status.partition ?? ref.partition, offset: status.offset ?? undefined };
+      status = await this.#find(ref, left, true);
+      // A broker does not wait while it is stopping, or for a job among too many timers to search.
+      if (status && !hasEnded(status))
+        await sleep(Math.min(status.state === "delayed" ? DELAYED_PAUSE_MS : BACKOFF_MIN_MS, left()));
+    }
+    return status;
+  }
+
+  /**
+   * Returns a job, or its timer.
+   * @param {JobRef} ref
+   * @param {() => number} left The milliseconds until the caller's deadline.
+   * @param {boolean} waits
+   */
+  async #find(ref, left, waits) {
     const { brokers, timeoutMs, retryForMs } = this.#waits;
-    let [retry, missed] = [this.#waits.retries(Math.max(retryForMs, waitMs)), false];
-    for (;;) {
-      const ms = Math.min(left(), WAIT_MAX_MS);
+    const retry = this.#waits.retries(Math.max(retryForMs, left()));
+    for (let missed = false; ; ) {
+      const ms = waits ? Math.min(left(), WAIT_MAX_MS) : 0;
       /** @type {JobState | QueenError} */
-      const response = await brokers.send(path(ref, "", ms), undefined, timeoutMs + ms);
+      const response = await brokers.send(path(ref, "", ms), undefined, timeoutMs + Math.min(left(), WAIT_MAX_MS));
       if (response instanceof QueenError && !isAbsent(response)) {
         if (await retry(response)) continue;
         throw response;
       }
-      retry = this.#waits.retries(Math.max(retryForMs, left()));
       const status = response instanceof QueenError ? await this.#delayed(ref) : jobStatus(ref, response);
-      if (!status) {
-        if (missed) return unknownJob(/** @type {BrokerError} */ (response));
-        missed = true; // its timer may have fired between the two requests
-      } else if (left() === 0 || status.state === "finished" || status.state === "dead") return status;
-      else {
-        // The wait stays with this job, even if its id is pushed again.
-        ref = { ...ref, partition: status.partition ?? ref.partition, offset: status.offset ?? undefined };
-        missed = false;
-        // A broker does not wait while it is stopping, or for a job among too many timers to search.
-        await sleep(Math.min(status.state === "delayed" ? DELAYED_PAUSE_MS : BACKOFF_MIN_MS, left()));
-      }
+      if (status) return status;
+      if (missed) return unknownJob(/** @type {BrokerError} */ (response));
+      missed = true; // its timer may have fired between the two requests
     }
+  }
+
+  /**
+   * Returns the job that now has an ended job's id. A broker shows the ended one until a delayed one is due.
+   * @param {JobRef} ref
+   * @param {JobStatus} ended
+   * @param {() => number} left
+   */
+  async #successor(ref, ended, left) {
+    for (;;) {
+      const timer = await this.#timer(ref);
+      const status = await this.#find(ref, left, false); // the timer may have just fired
+      if (!timer.found || !isDeepStrictEqual(status, ended) || !(await this.#replaces(ref, timer, ended)))
+        return status;
+      if (left() === 0) return delayedStatus(ref, timer);
+      await sleep(Math.min(DELAYED_PAUSE_MS, left()));
+    }
+  }
+
+  /**
+   * Reports whether a timer may store a job in the partition that was asked for, and not be a duplicate.
+   * @param {JobRef} ref
+   * @param {PendingTimer} timer
+   * @param {JobStatus} ended
+   */
+  async #replaces(ref, { partition, deliverAt = "" }, ended) {
+    if (ref.partition && partition && partition !== ref.partition) return false;
+    /** @type {QueueDescription | undefined} */
+    let queue;
+    try {
+      queue = await this.#requests.call(`resources/queues/${encodeURIComponent(ref.queue)}`);
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+    }
+    if (!queue || !ended.createdAt) return true;
+    const { dedupUntil, dedupMaxIds, dedupScope, dedupWindowSeconds } = queue.options;
+    if (dedupUntil !== "window" || dedupMaxIds > 0 || dedupWindowSeconds === 0) return true;
+    if (dedupScope !== "queue" && (partition ?? "Default") !== ended.partition) return true;
+    return Date.parse(deliverAt) >= ended.createdAt.getTime() + dedupWindowSeconds * 1000;
   }
 
   /** @param {JobRef} ref */
@@ -102,14 +153,31 @@ export class JobControl {
    * @param {JobRef} ref
    * @returns {Promise<JobStatus | undefined>}
    */
-  async #delayed({ queue, id }) {
-    /** @type {PendingTimer} */
-    const timer = await this.#requests.call(
-      `timers/${encodeURIComponent(queue)}/${encodeURIComponent(delayTimer(id))}`,
-    );
-    if (!timer.found) return undefined;
-    return jobStatus({ queue, id }, { state: "delayed", lastError: timer.lastError, nextRunAt: timer.deliverAt });
+  async #delayed(ref) {
+    const timer = await this.#timer(ref);
+    return timer.found ? delayedStatus(ref, timer) : undefined;
   }
+
+  /**
+   * @param {JobRef} ref
+   * @returns {Promise<PendingTimer>}
+   */
+  #timer({ queue, id }) {
+    return this.#requests.call(`timers/${encodeURIComponent(queue)}/${encodeURIComponent(delayTimer(id))}`);
+  }
+}
+
+/**
+ * @param {JobRef} ref
+ * @param {PendingTimer} timer
+ */
+function delayedStatus(ref, timer) {
+  return jobStatus(ref, { state: "delayed", lastError: timer.lastError, nextRunAt: timer.deliverAt });
+}
+
+/** @param {JobStatus} status */
+function hasEnded({ state }) {
+  return state === "finished" || state === "dead";
 }
 
 /** @param {QueenError} error */

@@ -11,13 +11,21 @@ import { stringify } from "./json.js";
 
 export const DEFAULT_GROUP = "__QUEUE_MODE__";
 
+const BULLMQ_OPTIONS = new Map([
+  ["delay", "use delayMs"],
+  ["jobId", "use id"],
+  ["priority", "use a queue for each priority, and list them in order in run({ queues })"],
+]);
+
 /**
  * Refuses the options that remain after the known ones are taken. A typo in `id` would disable deduplication.
  * @param {object} rest
+ * @param {Map<string, string>} [fixes] By the option's name.
  */
-export function refuseUnknown(rest) {
+export function refuseUnknown(rest, fixes) {
   const [name] = Object.keys(rest);
-  if (name !== undefined) throw new TypeError(`unknown option ${inspect(name)}; see the types of queen-client`);
+  if (name !== undefined)
+    throw new TypeError(`unknown option ${inspect(name)}; ${fixes?.get(name) ?? "see the types of queen-client"}`);
 }
 
 /**
@@ -56,7 +64,7 @@ export function idText(id) {
  * @returns {OutgoingMessage}
  */
 export function outgoing(queue, payload, { id, key, partition, headers, ...rest }) {
-  refuseUnknown(rest);
+  refuseUnknown(rest, BULLMQ_OPTIONS);
   if (typeof queue !== "string") throw new TypeError(`the queue is ${inspect(queue)}, must be a name`);
   if (headers != null && (typeof headers !== "object" || Symbol.iterator in headers || losesItsContent(headers)))
     throw new TypeError(`the headers are ${Object.prototype.toString.call(headers)}; pass a plain object`);

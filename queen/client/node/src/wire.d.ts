@@ -78,8 +78,13 @@ export interface TimerResult {
 
 export interface PendingTimer {
   found: boolean;
+  partition?: string | null;
   deliverAt?: string;
   lastError?: string | null;
+}
+
+export interface QueueDescription {
+  options: { dedupWindowSeconds: number; dedupScope: string; dedupUntil: string; dedupMaxIds: number };
 }
 
 export interface JobState {

@@ -89,6 +89,25 @@ for (const kind of ["HTTP", "SQL"]) {
   });
 }
 
+test("a delayed job hides an ended one with its id, unless it will be dropped", async () => {
+  for (const [options, state] of [
+    [{}, "finished"],
+    [{ dedupWindowSeconds: 60 }, "delayed"],
+    [{ dedupUntil: "completed" }, "delayed"],
+  ]) {
+    const [queen, queue] = [client(), `jobs-${randomUUID()}`];
+    await queen.declare(queue, options);
+    await queen.push(queue, "old", { id: "a" });
+    await queen.worker(queue, { idleTimeoutMs: 0 }, (job) => job.payload).run();
+    await queen.push(queue, "new", { id: "a", delayMs: HOUR / 6 });
+    for (const waitMs of [0, 30]) assert.equal((await queen.job(queue, "a", { waitMs })).state, state);
+    if (!options.dedupUntil) continue;
+    await queen.push(queue, "new", { id: "a", delayMs: 200 });
+    const [job] = await Promise.all([queen.job(queue, "a", { waitMs: HOUR }), take(queue, 1)]);
+    assert.deepEqual([job.state, job.offset], ["finished", 1]);
+  }
+});
+
 test("pushMany reports each delayed message", async () => {
   const queue = await newQueue();
   const messages = Array.from({ length: 300 }, (_, id) => ({ queue, id, payload: 1, delayMs: HOUR }));

@@ -60,6 +60,28 @@ def test_a_delayed_id_gives_one_job(broker, queen, queue):
     assert [m["data"] for m in broker.take(queue, 1)] == [4]
 
 
+@pytest.mark.parametrize("options", [{"dedupWindowSeconds": 60}, {"dedupUntil": "completed"}])
+def test_a_delayed_job_hides_an_ended_one_with_its_id(broker, queen, options):
+    queen.declare(queue := f"reused-{uuid.uuid4()}", options)
+    queen.push(queue, 1, id=7)
+    finish(broker, queue, result="old")
+    queen.push(queue, 2, id=7, delay=600)
+    assert queen.job(queue, 7).state == queen.job(queue, 7, wait=0.01).state == "delayed"
+    if "dedupUntil" in options:
+        queen.push(queue, 2, id=7, delay=0.2)
+        worker = threading.Thread(target=finish, args=(broker, queue), kwargs={"result": "new"})
+        worker.start()
+        assert queen.job(queue, 7, wait=120).result == "new"
+        worker.join()
+
+
+def test_a_delayed_duplicate_hides_no_result(broker, queen, queue):
+    queen.push(queue, 1, id=7)
+    finish(broker, queue, result="old")
+    assert queen.push(queue, 2, id=7, delay=600).duplicate
+    assert queen.job(queue, 7, wait=120).result == "old"
+
+
 def test_a_delayed_job_leaves_a_timer_with_its_name_alone(queen, queue):
     queen.schedule(queue, 7, "own", delay=3600)
     assert not queen.push(queue, 1, id=7, delay=3600).duplicate

@@ -5,7 +5,7 @@ import logging
 import time
 from base64 import b64encode
 from collections.abc import Callable, Mapping, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any
 from urllib.parse import quote, urlencode
 
@@ -24,6 +24,8 @@ BATCH_TIMERS_MAX = 256
 
 WAIT_MAX = 20.0  # of one request, in seconds; a proxy may cut off a longer one
 WAIT_PAUSE = 0.25  # after a request that has not waited
+
+ENDED = ("finished", "dead")
 
 Results = list[Pushed | QueenError]
 Query = dict[str, str | int | None]
@@ -54,18 +56,23 @@ class Remote:
         self._brokers, self._timeout, self._retry_for = brokers, timeout, retry_for
 
     def declare(self, queue: str, options: Mapping[str, Any] | None) -> bool:
+        created, warning = self.configure(queue, options)
+        if warning:
+            log.warning("%s", warning)
+        return created
+
+    def configure(self, queue: str, options: Mapping[str, Any] | None) -> tuple[bool, str]:
+        """Declare a queue. Return whether it is new, and the broker's warning."""
         body = {"queue": queue, "mode": "declare", "preset": "jobs", "options": dict(options or {})}
         try:
             response = self._call(
                 "configure", json.dumps(body, default=lambda d: f"{milliseconds(d)}ms").encode(), harmless=True
             )
         except BrokerError as error:
-            if error.code != "queue_exists" and not (error.code == "forbidden" and self._exists(queue)):
+            if error.code != "queue_exists" and not (error.code == "forbidden" and self._describe(queue)):
                 raise
             response = error.body
-        if response.get("warning"):
-            log.warning("%s", response["warning"])
-        return bool(response.get("created"))
+        return bool(response.get("created")), response.get("warning") or ""
 
     def push(self, items: Sequence[Item]) -> Results:
         now, later = [item for item in items if not item.timer], [item for item in items if item.timer]
@@ -87,14 +94,20 @@ class Remote:
     def job(self, queue: str, id: str, wait: float, group: str | None, partition: str | None) -> JobStatus | None:
         deadline = time.monotonic() + wait
         query: Query = {"consumerGroup": group, "partition": partition}
-        while True:
-            status = self._find(queue, id, query, deadline)
-            left = deadline - time.monotonic()
-            if status is None or status.state in ("finished", "dead") or left <= 0:
-                return status
+        status = self._find(queue, id, query, deadline)
+        if status and status.state in ENDED:
+            status = self._successor(status, query, deadline)
+        while status and status.state not in ENDED and time.monotonic() < deadline:
             if status.offset is not None:  # stay with this job, even if its id is pushed again
                 query |= {"partition": status.partition, "offset": status.offset}
-            pause(min(WAIT_PAUSE, left))
+            status = self._find(queue, id, query, deadline, waits=True)
+            if status and status.state not in ENDED:
+                _pause_before(deadline)
+        return status
+
+    def unique_job(self, queue: str, id: str) -> JobStatus | None:
+        """Return a job whose id is never used again, which takes fewer requests."""
+        return self._find(queue, id, {}, time.monotonic())
 
     def cancel(self, queue: str, id: str, group: str | None, partition: str | None) -> bool:
         # The timer goes first: if it fires meanwhile, the second step finds its job. Reading it first spares a caller
@@ -108,25 +121,49 @@ class Remote:
     def retry(self, queue: str, id: str, group: str | None, partition: str | None) -> bool:
         return self._change("retry", queue, id, group, partition)
 
-    def _find(self, queue: str, id: str, query: Query, deadline: float) -> JobStatus | None:
+    def _successor(self, ended: JobStatus, query: Query, deadline: float) -> JobStatus | None:
+        """Return the job that now has an ended job's id. A broker shows the ended one until a delayed one is due."""
+        queue, id = ended.queue, ended.id
+        while True:
+            timer = self._timer(queue, id)
+            status = self._find(queue, id, query, deadline)  # the timer may have just fired
+            if not timer["found"] or status != ended or not self._replaces(timer, ended, query["partition"]):
+                return status
+            if time.monotonic() >= deadline:
+                return _delayed_status(queue, id, timer)
+            _pause_before(deadline)
+
+    def _replaces(self, timer: Mapping[str, Any], ended: JobStatus, partition: object) -> bool:
+        """Report whether a timer may store a job in the partition that was asked for, and not be a duplicate."""
+        if partition is not None and timer["partition"] not in (None, partition):
+            return False
+        options = self._describe(ended.queue).get("options")
+        if not options or not ended.created_at or options["dedupUntil"] != "window" or options["dedupMaxIds"]:
+            return True
+        if options["dedupScope"] != "queue" and (timer["partition"] or "Default") != ended.partition:
+            return True
+        window = timedelta(seconds=options["dedupWindowSeconds"])
+        return not window or datetime.fromisoformat(timer["deliverAt"]) >= ended.created_at + window
+
+    def _find(self, queue: str, id: str, query: Query, deadline: float, waits: bool = False) -> JobStatus | None:
         """Return a job, or its timer. This may return before the deadline, as when the broker shuts down."""
-        job = self._stored(queue, id, query, deadline)
+        job = self._stored(queue, id, query, deadline, waits)
         if isinstance(job, JobStatus):
             return job
         if delayed := self._delayed(queue, id):
             return delayed
-        job = self._stored(queue, id, query, deadline)  # its timer may have fired between the two requests
+        job = self._stored(queue, id, query, deadline, waits)  # its timer may have fired between the two requests
         if isinstance(job, JobStatus):
             return job
         if job.code == "unknown_group":
             raise job
         return None
 
-    def _stored(self, queue: str, id: str, query: Query, deadline: float) -> JobStatus | BrokerError:
+    def _stored(self, queue: str, id: str, query: Query, deadline: float, waits: bool) -> JobStatus | BrokerError:
         """Return a job, or the error that says that there is none."""
         retries = Retries(self._brokers, max(self._retry_for, deadline - time.monotonic()))
         while True:
-            wait = min(max(deadline - time.monotonic(), 0), WAIT_MAX)
+            wait = min(max(deadline - time.monotonic(), 0), WAIT_MAX) if waits else 0
             path = _path("jobs", queue, id, **query, wait=milliseconds(wait) or None)
             try:
                 job = self._brokers.send(abort_if_cancelled(Request(path, None, self._timeout + wait)))
@@ -152,10 +189,11 @@ class Remote:
             )
 
     def _delayed(self, queue: str, id: str) -> JobStatus | None:
-        timer = self._call(_path("timers", queue, timer_of_job(id)), None)
-        if not timer["found"]:
-            return None
-        return JobStatus(queue, id, "delayed", error=timer["lastError"], next_run_at=_time(timer["deliverAt"]))
+        timer = self._timer(queue, id)
+        return _delayed_status(queue, id, timer) if timer["found"] else None
+
+    def _timer(self, queue: str, id: str) -> Any:
+        return self._call(_path("timers", queue, timer_of_job(id)), None)
 
     def _change(self, action: str, queue: str, id: str, group: str | None, partition: str | None) -> bool:
         path = _path("jobs", queue, id, action, consumerGroup=group, partition=partition)
@@ -166,11 +204,12 @@ class Remote:
                 return False
             raise
 
-    def _exists(self, queue: str) -> bool:
+    def _describe(self, queue: str) -> Any:
+        """Return a queue's description, which is empty if the broker refuses it."""
         try:
-            return bool(self._call(_path("resources", "queues", queue), None))
+            return self._call(_path("resources", "queues", queue), None)
         except BrokerError:
-            return False
+            return {}
 
     def _call(self, path: str, body: bytes | None, id: str | None = None, harmless: bool = False) -> Any:
         retries, unknown = Retries(self._brokers, self._retry_for), False
@@ -259,6 +298,14 @@ class Remote:
             Pushed(id, None, None, r["status"] != "scheduled" or r.get("warning") == "duplicate")
             for id, r in zip(ids, results, strict=True)
         ]
+
+
+def _delayed_status(queue: str, id: str, timer: Mapping[str, Any]) -> JobStatus:
+    return JobStatus(queue, id, "delayed", error=timer["lastError"], next_run_at=_time(timer["deliverAt"]))
+
+
+def _pause_before(deadline: float) -> None:
+    pause(min(WAIT_PAUSE, max(deadline - time.monotonic(), 0)))
 
 
 def _is_missing(error: BrokerError) -> bool:
