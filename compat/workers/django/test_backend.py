@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import socket
 import subprocess
 import sys
 import time
@@ -11,9 +12,9 @@ from pathlib import Path
 import pytest
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import CommandError, call_command
-from django.db import transaction
+from django.db import connection, transaction
 from django.utils import timezone
-from queen_client import Queen, RetryAfter
+from queen_client import Queen, RetryAfter, Unreachable
 from queen_client.django import QueenBackend
 from queen_client.django._api import TaskResultDoesNotExist, task_backends
 from shop import tasks
@@ -135,6 +136,43 @@ def test_a_worker_finds_a_new_priority(start):
         assert finished(tasks.add.using(backend="http", priority=-42).enqueue(2)).return_value == 2
 
 
+def test_a_worker_converts_a_pushed_queue_silently(start, name, capfd):
+    result = tasks.add.using(queue_name=name, priority=3).enqueue(1)
+    result.refresh()
+    with start("--queue", name):
+        finished(result)
+    assert "nobody had configured" not in capfd.readouterr().err
+
+
+@pytest.fixture
+def refusing():
+    """The URL of a port that refuses connections."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield f"http://127.0.0.1:{reserved.getsockname()[1]}"
+
+
+def test_a_worker_names_its_queues_and_waits_for_a_broker_until_a_signal(start, refusing, capfd):
+    output = []
+
+    def written():
+        output.extend(capfd.readouterr())
+        return "".join(output)
+
+    with start("--queue=default", "--queue=typo", QUEEN_URL=refusing):
+        until(lambda: written().count("cannot look for new queues; retrying") > 1)
+    assert "queues default, typo" in written()
+    assert written().count("no known task") == written().count("no known task uses the queue 'typo'") == 1
+
+
+@pytest.mark.parametrize(("client", "limit"), [({}, "5 s"), ({"retry_for": 1}, "1 s")])
+def test_a_read_without_a_broker_gives_up_soon(refusing, caplog, client, limit):
+    backend = QueenBackend("unreachable", {"OPTIONS": {"CLIENT": {"urls": refusing, **client}}})
+    with pytest.raises(Unreachable):
+        backend.get_result("default.0." + "0" * 32)
+    assert f"retrying for {limit}" in caplog.messages[0]
+
+
 def test_a_running_task_is_returned_by_a_stop(start, name, tmp_path):
     result = tasks.hold.using(queue_name=name).enqueue(str(tmp_path / "release"))
     with start("--queue", name, "--shutdown-timeout=0"):
@@ -250,6 +288,12 @@ def test_a_payload_reaches_nothing_but_tasks(worker, evidence, path):
 def test_a_database_without_queen_names_both_fixes(alias):
     with pytest.raises(ImproperlyConfigured, match='--database-url.*"PUSH": "http"'):
         tasks.add.using(backend=alias).enqueue(1)
+
+
+def test_a_role_that_may_not_push_learns_the_fix():
+    with pytest.raises(ImproperlyConfigured, match="grant_push"), transaction.atomic(), connection.cursor() as cursor:
+        cursor.execute("CREATE SCHEMA absent; REVOKE ALL ON SCHEMA absent FROM CURRENT_USER")  # as before grant_push
+        tasks.add.using(backend="schemaless").enqueue(1)
 
 
 @pytest.mark.parametrize("options", [{"URL": ""}, {"PUSH": "kafka"}, {"PUSH": "http"}])

@@ -20,6 +20,14 @@ class InATransaction(TestCase):
         self.assertIs(failing.errors[0].exception_class, KeyError)
         self.assertEqual(tasks.add.get_result(chain.return_value).return_value, 2)
 
+    def test_captured_callbacks_commit_no_task(self):
+        with transaction.atomic():
+            with self.captureOnCommitCallbacks(execute=True):
+                result = tasks.add.enqueue(1)
+            self.assertEqual(task_backends["default"].results, [result])
+            transaction.set_rollback(True)
+        self.assertEqual(task_backends["default"].results, [])
+
     def test_tasks_end_with_their_transaction(self):
         kept = tasks.add.enqueue(1)
         with transaction.atomic():

@@ -41,7 +41,10 @@ class Plan:
         self._backlog: set[Source] = set()  # their last pop was full, so the next need not wait
         self._waits_end = 0.0
 
-    def add(self, source: Source) -> None:
+    def add(self, source: Source, backlog: bool = False) -> None:
+        """With `backlog`, the source keeps handlers from the later levels until a pop has emptied it."""
+        if backlog:
+            self._backlog.add(source)
         insort_right(self.sources, source, key=lambda other: other.level)
         self._unnamed.add(source)
 

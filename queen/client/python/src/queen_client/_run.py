@@ -25,12 +25,16 @@ class Run:
         concurrency: int | None,
         loop: asyncio.AbstractEventLoop,
     ):
-        """Prepare a run of these handlers. A lower number beside one is a higher priority."""
+        """Prepare a run of these handlers. A lower number beside one is a higher priority.
+
+        A run without any waits for `add`.
+        """
         self._loop, self._events = loop, Events()
         self._application = Application(self._events, loop)
         self._worker = Worker(client, concurrency, self._events, self._application)
         self._thread = threading.Thread(target=self._work, name="queen-scheduler", daemon=True)
         self._result: Future[None] = Future()
+        self._worker.expects_queues = not queues
         self._worker.add(queues)
 
     def add(self, queues: list[tuple[Options, int]]) -> None:

@@ -30,6 +30,7 @@ class Worker:
         self.acks, self.renewals, self.handlers, self._pops = Acks(self), Renewals(self), Handlers(self), Pops(self)
         self.tick, self.request_timeout = PREFETCH_WAIT_MAX / 4, client._timeout
         self.stopping = False
+        self.expects_queues = False  # it goes on while it has none
         self._error: BaseException | None = None  # the reason for an orderly stop
         self._warned_at = -math.inf
 
@@ -38,7 +39,8 @@ class Worker:
             self.fail(QueenError(f"a worker reads at most {SOURCES_MAX} queues; divide them among several processes"))
             return
         for options, level in queues:
-            self._pops.plan.add(Source(options, level, self._concurrency))
+            # Queues that arrive one by one are not named by the same pop, so a later one could overtake.
+            self._pops.plan.add(Source(options, level, self._concurrency), backlog=self.expects_queues)
             self.tick = min(self.tick, options.lease / 20)
             # Short enough to reach another broker before a lease expires, unless the lease is very short.
             self.request_timeout = min(self.request_timeout, max(options.lease / 3, 5))
@@ -49,7 +51,7 @@ class Worker:
         with self.log:
             try:
                 self.events.after(0, self._every_tick)
-                while self.renewals.leases or plan.in_flight or (plan.sources and not self.stopping):
+                while self.renewals.leases or plan.in_flight or (self._has_queues() and not self.stopping):
                     self.events.run_once()
                     self.handlers.start()
                     if not self.stopping:
@@ -89,6 +91,9 @@ class Worker:
 
     def warn(self, source: Source, message: str, *args: object, error: BaseException | None = None) -> None:
         self.log.write("queue %r: " + message, source.queue, *args, error=error)
+
+    def _has_queues(self) -> bool:
+        return self.expects_queues or bool(self._pops.plan.sources)
 
     def _every_tick(self) -> None:
         now = time.monotonic()

@@ -16,7 +16,7 @@ from django.utils import timezone
 from .._drivers import sqlstate
 from .._items import timer_of_job
 from .._job import Outcome
-from .._message import to_json
+from .._message import seconds_within, to_json
 from .._queen import Queen
 from .._sql import Outbox
 from ._api import BaseTaskBackend, Task, TaskResult, TaskResultDoesNotExist, TaskResultStatus, signals
@@ -32,6 +32,8 @@ R = TypeVar("R")
 
 _OPTIONS: dict[str, Any] = {"DATABASE": DEFAULT_DB_ALIAS, "PUSH": "sql", "PROJECT": None, "CLIENT": {}}
 _NO_SCHEMA = ("3F000", "42883")
+_NO_PRIVILEGE = "42501"
+_READ_RETRY_FOR = 5  # seconds; a read holds up a web worker, and giving it up loses nothing
 
 # Django creates a backend for each thread and each request, so what lasts is kept here by alias.
 _clients: dict[str, tuple[Mapping[str, Any], Queen, Reader]] = {}
@@ -71,7 +73,7 @@ class QueenBackend(BaseTaskBackend):
         payload = payload_of(result)
         if _testing():
             kept = from_payload(json.loads(to_json(payload, None)), result.id, self.alias)  # as a worker would get it
-            on_commit(connection, kept, lambda: _test_results.setdefault(self.alias, {}).setdefault(kept.id, kept))
+            on_commit(connection, kept, lambda: _keep(connection, kept))
         elif self._in_sql:
             self._push_in_sql(connection, queue, result, payload)
             if connection.in_atomic_block:
@@ -117,7 +119,8 @@ class QueenBackend(BaseTaskBackend):
         known = _clients.get(self.alias)
         if not known or known[0] != self._client_options:
             client = Queen(**self._client_options)
-            known = _clients[self.alias] = self._client_options, client, Reader(client)
+            retry_for = seconds_within("retry_for", self._client_options.get("retry_for", _READ_RETRY_FOR))
+            known = _clients[self.alias] = self._client_options, client, Reader(client, retry_for)
         return known[1:]
 
     def _push_in_sql(self, connection: BaseDatabaseWrapper, queue: str, result: Result, payload: object) -> None:
@@ -129,6 +132,8 @@ class QueenBackend(BaseTaskBackend):
         except DatabaseError as error:
             if sqlstate(error) in _NO_SCHEMA:
                 raise self._no_schema(client) from error
+            if sqlstate(error) == _NO_PRIVILEGE:
+                raise self._no_privilege(client, queue) from error
             raise
 
     def _push_on_commit(self, connection: BaseDatabaseWrapper, queue: str, result: Result) -> None:
@@ -145,12 +150,23 @@ class QueenBackend(BaseTaskBackend):
             f'set "PUSH": "http" and a "PROJECT" in TASKS["{self.alias}"]["OPTIONS"]'
         )
 
+    def _no_privilege(self, client: Queen, queue: str) -> ImproperlyConfigured:
+        return ImproperlyConfigured(
+            f"the role of the database {self._database!r} may not push to the queue {queue!r}. As the brokers' role, "
+            f"""run SELECT "{client._schema}".grant_push('ROLE') with the name of Django's role"""
+        )
+
 
 def _push(target: Queen | Outbox, queue: str, result: Result, payload: object) -> None:
     if run_after := result.task.run_after:
         target.schedule(queue, timer_of_job(result.id), payload, id=result.id, at=aware(run_after))
     else:
         target.push(queue, payload, id=result.id)
+
+
+def _keep(connection: BaseDatabaseWrapper, result: Result) -> None:
+    if not connection.in_atomic_block:  # captureOnCommitCallbacks calls this without a commit
+        _test_results.setdefault(result.backend, {}).setdefault(result.id, result)
 
 
 def _copy(result: Result) -> Result:

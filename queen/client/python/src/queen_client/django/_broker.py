@@ -10,7 +10,7 @@ from .._http import Brokers, Request
 from .._items import timer_of_job
 from .._message import JobStatus
 from .._queen import Queen
-from .._remote import Retries
+from .._remote import Remote, Retries
 from ._api import TaskResultStatus
 from ._records import UNKNOWN_WORKER, Result, from_id, from_payload, from_success, note_error, parse_time, update
 
@@ -18,8 +18,9 @@ QUEUES_PER_PAGE = 500
 
 
 class Reader:
-    def __init__(self, client: Queen):
-        self._client, self.brokers = client, Brokers(client._transport)
+    def __init__(self, client: Queen, retry_for: float):
+        self._timeout, self._retry_for, self.brokers = client._timeout, retry_for, Brokers(client._transport)
+        self.remote = Remote(self.brokers, self._timeout, retry_for)
 
     def queues(self, prefix: str) -> dict[str, str]:
         """Return the topic ids of the queues whose names contain a text."""
@@ -32,13 +33,13 @@ class Reader:
                 return found
 
     def result(self, queue: str, id: str, alias: str) -> "Result | None":
-        job = self._client.job(queue, id)
+        job = self.remote.unique_job(queue, id)
         while job and job.outcome != "completed":
             payload, failed_at = self._payload(job)
             if payload is not None:
                 return _with_state(from_payload(payload, id, alias), job, failed_at)
             # The job may have moved on between the requests. Otherwise it was canceled or replayed.
-            before, job = job, self._client.job(queue, id)
+            before, job = job, self.remote.unique_job(queue, id)
             if job and job.state == before.state:
                 bare = from_id(id, alias)
                 return bare and _with_state(bare, job, failed_at)
@@ -62,10 +63,10 @@ class Reader:
 
     def _get(self, path: str) -> Any:
         """Return a response, which is empty if the broker has no such thing."""
-        retries = Retries(self.brokers, self._client._timeout)
+        retries = Retries(self.brokers, self._retry_for)
         while True:
             try:
-                return self.brokers.send(Request(path, None, self._client._timeout))
+                return self.brokers.send(Request(path, None, self._timeout))
             except QueenError as error:
                 if isinstance(error, BrokerError) and error.status == 404 and error.code:
                     return {}

@@ -38,6 +38,15 @@ class Command(BaseCommand):
         connections.close_all()  # only the tasks' threads need them
         try:
             work = Work(backend, queues, options["lease"], options["shutdown_timeout"])
-            work.run(options["concurrency"])
+            work.run(options["concurrency"], lambda: self._announce(work, options))
         except (QueenError, ValueError) as error:
             raise CommandError(str(error)) from error
+
+    def _announce(self, work: Work, options: dict[str, Any]) -> None:
+        names = ", ".join(work.queue_names) + ("" if options["queue"] else " and any others of the backend")
+        if options["verbosity"]:
+            self.stdout.write(f"Running up to {options['concurrency']} tasks at once from the queues {names}")
+            self.stdout.flush()
+        for name in work.unused:
+            text = f"no known task uses the queue {name!r}; it gets tasks only through using(queue_name=...)"
+            self.stderr.write(text, self.style.WARNING)
