@@ -54,7 +54,7 @@ func keepsOrderAfterAnUncommittedJob(r *rig) {
 		return forward(q)
 	})})
 	r.awaitPending(0)
-	if got := r.starts(); !slices.Equal(got, []string{"a", "b", "b", "c", "d"}) {
+	if got := r.started(); !slices.Equal(got, []string{"a", "b", "b", "c", "d"}) {
 		r.Errorf("the jobs started in the order %v", got)
 	}
 }

@@ -168,13 +168,21 @@ func repeatsTheAckOfARepeatedID(r *rig) {
 func isolatesAJobThatCrashesIt(r *rig) {
 	r.create(fields{"maxDeliveries": 8, "retryLimit": 7})
 	r.push("a:hold", "crash", "b:hold")
-	p := r.start(settings{Concurrency: 4, Lease: 1000})
+	// The other jobs end only when the isolation begins. If they are running then, the worker postpones the suspect and waits for them.
+	var postponed atomic.Bool
+	config := settings{Concurrency: 4, Lease: 1000, URLs: r.behind(func(q request, forward relay) (int, string) {
+		if strings.Contains(q.body, `"postpone"`) {
+			postponed.Store(true)
+		}
+		return forward(q)
+	})}
+	p := r.start(config)
 	poll.Until(r, "the end of all jobs", func() bool {
-		if r.printed("runs alone") > 0 {
+		if postponed.Load() || r.printed("runs alone") > 0 {
 			r.release()
 		}
 		if !p.Running() {
-			p = r.start(settings{Concurrency: 4, Lease: 1000})
+			p = r.start(config)
 		}
 		return r.pending() == 0
 	})

@@ -5,7 +5,6 @@ package workers
 import (
 	"encoding/json"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -111,20 +110,12 @@ func returnsJobsThatWouldStartTooLateForTheRate(r *rig) {
 	}
 }
 
-// starts returns the ids of the jobs that were started, in order.
-func (r *rig) starts() (ids []string) {
-	for _, m := range regexp.MustCompile(`(?m)^started (\S+)`).FindAllStringSubmatch(r.output.String(), -1) {
-		ids = append(ids, m[1])
-	}
-	return ids
-}
-
 func keepsOrderAfterAFailure(r *rig) {
 	before, after := quick("before-", 2), quick("after-", 20)
 	r.push(slices.Concat(before, []string{"fail-once"}, after)...)
 	r.start(settings{Concurrency: 4, URLs: r.inBatches()})
 	r.awaitPending(0)
-	if got, want := r.starts(), slices.Concat(before, []string{"fail-once", "fail-once"}, after); !slices.Equal(got, want) {
+	if got, want := r.started(), slices.Concat(before, []string{"fail-once", "fail-once"}, after); !slices.Equal(got, want) {
 		r.Errorf("the jobs started in the order %v", got)
 	}
 }

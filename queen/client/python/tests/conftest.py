@@ -99,8 +99,9 @@ def proxy(broker):
                     self.send_header("Content-Length", str(len(body)))
                     for url in location:
                         self.send_header("Location", url)
-                    self.end_headers()
-                    self.wfile.write(body)
+                    with contextlib.suppress(ConnectionError):  # the client may have timed out
+                        self.end_headers()
+                        self.wfile.write(body)
 
                 do_GET = do_POST
 

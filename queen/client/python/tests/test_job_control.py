@@ -4,6 +4,7 @@ import asyncio
 import json
 import os
 import threading
+import time
 import uuid
 from datetime import UTC, datetime, timedelta
 
@@ -123,17 +124,20 @@ def test_a_job_is_found_if_its_timer_fires_between_two_requests(broker, queen, p
 
 
 def test_a_wait_outlasts_a_shutdown_and_the_request_timeout(broker, queen, proxy, queue):
-    def shutting_down(request, forward):
-        if next(first, False):
-            return broker.send(request.path.partition("?")[0])  # at once, in its current state
-        threading.Timer(0.5, finish, (broker, queue), {"result": 5}).start()
-        return 503, json.dumps({"error": "shutting down", "code": "closing"}).encode()
+    def respond(request, forward):
+        if "wait=" not in request.path:
+            return waiting  # the first lookup, which a busy machine may make the client repeat
+        waits.append(request.server)
+        if len(waits) == 1:
+            return 503, json.dumps({"error": "shutting down", "code": "closing"}).encode()
+        time.sleep(0.5)  # the request timeout must pass
+        finish(broker, queue, result=5)
+        return forward()
 
-    first, waits = iter([True]), []
     queen.push(queue, 1, id=7)
-    urls = [proxy(shutting_down), proxy(lambda request, forward: waits.append(request.path) or forward())]
-    assert Queen(urls, timeout=0.1, retry_for=0).job(queue, 7, wait=120).result == 5
-    assert len(waits) == 1
+    waits, waiting = [], broker.send(f"/api/v1/jobs/{queue}/7")
+    assert Queen([proxy(respond), proxy(respond)], timeout=0.1, retry_for=0).job(queue, 7, wait=120).result == 5
+    assert len(waits) == len(set(waits)) == 2
 
 
 def test_waits_hold_up_no_push_and_end_when_they_are_cancelled(queen, queue):
