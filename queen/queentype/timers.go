@@ -48,7 +48,7 @@ type TimerStatus string
 const (
 	TimerScheduled   TimerStatus = "scheduled"
 	TimerRescheduled TimerStatus = "rescheduled" // replaced a pending timer
-	TimerUnchanged   TimerStatus = "unchanged"   // the same repeating timer was pending
+	TimerUnchanged   TimerStatus = "unchanged"   // the same repeating timer or delayed job was pending
 	TimerCancelled   TimerStatus = "cancelled"
 	TimerAbsent      TimerStatus = "absent" // nothing to cancel: the timer never existed or has fired
 )

@@ -111,12 +111,12 @@ function header([name, value]) {
 }
 
 /**
- * Returns the name of a delayed job's timer, as the Python package does. The prefix keeps it apart from the
- * application's own timers. A name has up to 1,024 bytes, and no control characters.
+ * Returns the name of a delayed job's timer, as the Python package does. The prefix tells the broker to keep the
+ * first push of an id. A name has up to 1,024 bytes, and no control characters.
  * @param {string} id
  */
 export function delayTimer(id) {
-  return /^[ -~]{1,1000}$/.test(id) ? `job:${id}` : `job#${createHash("sha256").update(id).digest("hex")}`;
+  return /^[ -~]{1,1000}$/.test(id) ? `queen-job:${id}` : `queen-job#${createHash("sha256").update(id).digest("hex")}`;
 }
 
 /**

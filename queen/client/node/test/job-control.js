@@ -65,7 +65,7 @@ for (const kind of ["HTTP", "SQL"]) {
     const send = (work) => (kind === "SQL" ? transaction((tx) => work(queen.using(tx))) : work(queen));
     await queen.schedule(queue, "a", "the application's timer", { delayMs: HOUR });
     for (const id of ["a", "é\n".repeat(1000)]) {
-      await send((sender) => sender.pushMany([1, 2].map((payload) => ({ queue, id, payload, delayMs: HOUR }))));
+      await send((sender) => sender.pushMany([1, 2].map((n) => ({ queue, id, payload: n, delayMs: n * HOUR }))));
       const { state, nextRunAt } = await queen.job(queue, id, { waitMs: 30 });
       assert.deepEqual([state, Math.round((nextRunAt - Date.now()) / HOUR)], ["delayed", 1]);
       await assert.rejects(queen.cancel(queue, id, { group: "g" }), /only for all groups/);
@@ -102,6 +102,7 @@ test("a delayed job hides an ended one with its id, unless it will be dropped", 
     await queen.push(queue, "new", { id: "a", delayMs: HOUR / 6 });
     for (const waitMs of [0, 30]) assert.equal((await queen.job(queue, "a", { waitMs })).state, state);
     if (!options.dedupUntil) continue;
+    await queen.cancel(queue, "a");
     await queen.push(queue, "new", { id: "a", delayMs: 200 });
     const [job] = await Promise.all([queen.job(queue, "a", { waitMs: HOUR }), take(queue, 1)]);
     assert.deepEqual([job.state, job.offset], ["finished", 1]);

@@ -34,6 +34,7 @@ test("a capture lists what was pushed or scheduled", async (t) => {
   await queen.push("q", 1, { id: "a" });
   assert.equal((await queen.push("q", "repeated", { id: "a" })).duplicate, true);
   await queen.pushMany(["b", "canceled"].map((id) => ({ queue: "q", id, payload: 2, delayMs: 5 })));
+  assert.equal((await queen.push("q", "repeated", { id: "b", delayMs: 9 })).duplicate, true);
   for (const payload of ["replaced", 3]) await queen.schedule("other", "daily", payload, { cron: "@daily" });
   assert.deepEqual([await queen.cancel("q", "canceled"), await queen.cancelTimer("q", "none")], [true, false]);
   const common = { key: null, partition: "Default", headers: { h: "v" } };

@@ -55,6 +55,9 @@ def test_a_delayed_id_gives_one_job(broker, queen, queue):
     with pytest.raises(ValueError, match="only for all groups"):
         queen.cancel(queue, 7, group="audit")
     assert queen.push(queue, 2, id=7, delay=0.001).duplicate
+    assert queen.job(queue, 7).next_run_at - datetime.now(UTC) > timedelta(minutes=30)
+    assert queen.cancel(queue, 7)
+    assert not queen.push(queue, 2, id=7, delay=0.001).duplicate
     assert [m["data"] for m in broker.take(queue, 1)] == [2]
     assert queen.push(queue, 3, id=7, delay=0.001).duplicate
     queen.push(queue, 4, delay=0.1)
@@ -69,6 +72,7 @@ def test_a_delayed_job_hides_an_ended_one_with_its_id(broker, queen, options):
     queen.push(queue, 2, id=7, delay=600)
     assert queen.job(queue, 7).state == queen.job(queue, 7, wait=0.01).state == "delayed"
     if "dedupUntil" in options:
+        queen.cancel(queue, 7)
         queen.push(queue, 2, id=7, delay=0.2)
         worker = threading.Thread(target=finish, args=(broker, queue), kwargs={"result": "new"})
         worker.start()
@@ -84,10 +88,10 @@ def test_a_delayed_duplicate_hides_no_result(broker, queen, queue):
 
 
 def test_a_delayed_job_leaves_a_timer_with_its_name_alone(queen, queue):
-    queen.schedule(queue, 7, "own", delay=3600)
+    queen.schedule(queue, "job:7", "own", delay=3600)
     assert not queen.push(queue, 1, id=7, delay=3600).duplicate
     assert queen.cancel(queue, 7)
-    assert queen.cancel_timer(queue, 7)
+    assert queen.cancel_timer(queue, "job:7")
 
 
 def test_a_wait_includes_the_delay_on_a_new_queue(broker, queen):
@@ -115,6 +119,7 @@ def test_push_many_mixes_delays_and_reports_each_failure(queen, queue):
 def test_a_job_is_found_if_its_timer_fires_between_two_requests(broker, queen, proxy, queue):
     def fire(request, forward):
         if "/timers/" in request.path:
+            queen.cancel(queue, 7)
             queen.push(queue, 1, id=7, delay=0.001)
             broker.await_job(queue, 7, "waiting")
         return forward()

@@ -116,7 +116,7 @@ def test_pushes_and_timers_are_listed_as_a_broker_would_keep_them(queen_jobs, ap
     assert app.cancel("q", 9) and app.job("q", 9) is None
     assert [(job.queue, job.payload, job.key, job.delay, job.timer) for job in queen_jobs.pushed] == [
         ("q", 1, "k", None, None),
-        ("q", 4, None, timedelta(minutes=1), None),
+        ("q", 3, None, timedelta(minutes=1), None),
         ("other", 5, None, None, None),
         ("q", 6, None, None, "t"),
     ]

@@ -70,10 +70,12 @@ def test_many_jobs_with_the_types_of_any_push(broker, queen, queue, transact):
         assert (message["data"], message["key"], message["partition"]) == ({"price": "1.10"}, str(name), str(name))
         assert {h["key"]: h["value"] for h in message["headers"]} == {k: str(v) for k, v in fields["headers"].items()}
 
-    assert queen.job(queue, 7).state == "delayed"
-    assert transact(outbox, "push", queue, "sooner", id=7, delay=0.001) == "7"
+    delayed = queen.job(queue, 7)
+    assert transact(outbox, "push", queue, "duplicate", id=7, delay=0.001) == "7"
+    assert delayed.state == "delayed" and queen.job(queue, 7) == delayed and queen.cancel(queue, 7)
+    transact(outbox, "push", queue, "sooner", id=7, delay=0.001)
     assert [m["data"] for m in broker.take(queue, 1)] == ["sooner"]
-    assert not broker.api(f"timers/{queue}/job:7")["found"]
+    assert not broker.api(f"timers/{queue}/queen-job:7")["found"]
 
 
 def test_one_attempt_of_a_job_commits(broker, queen, queue, transact):

@@ -40,6 +40,31 @@ func TestTimerFromSQLFiresOnlyAfterACommit(t *testing.T) {
 	e.Want(e.Count("timers"), 0)
 }
 
+func TestDelayedJobKeepsItsFirstPayloadAndTime(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	schedule := func(key, id, payload string, delay time.Duration) queentype.TimerResult {
+		got, err := e.Timers(t.Context(), []queentype.TimerOp{{Queue: "q", Key: key, ID: []byte(id), Payload: []byte(payload), Delay: delay}})
+		e.Must(err)
+		return got[0]
+	}
+	for _, key := range []string{"queen-job:7", "queen-job#7"} {
+		first := schedule(key, "7", "first", time.Hour)
+		e.Exec(`SELECT schedule('q', '` + key + `', '2', now() + interval '1 day', '7')`)
+		again := schedule(key, "7", "third", 2*time.Hour)
+		e.Want([]any{again.Status, again.DeliverAt, again.MessageID}, []any{queentype.TimerUnchanged, first.DeliverAt, first.MessageID})
+	}
+	e.Want(e.Count("timers WHERE payload = 'first'"), 2)
+
+	e.Want(schedule("queen-job:7", "8", "another id", time.Hour).Status, queentype.TimerRescheduled)
+	schedule("job:7", "7", "another key", time.Hour)
+	e.Want(schedule("job:7", "7", "another key", time.Hour).Status, queentype.TimerRescheduled)
+	for range 2 {
+		e.Must(enginetest.ErrorOf(e.Timers(t.Context(), []queentype.TimerOp{{Queue: "q", Key: "queen-job:9", Payload: []byte("9"), Every: time.Hour}})))
+	}
+	e.Want(e.Count("timers WHERE payload = '9'"), 1)
+}
+
 //tier:gate
 func TestRefusedTimerFromSQLStaysWithItsReason(t *testing.T) {
 	t.Parallel()

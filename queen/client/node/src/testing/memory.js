@@ -47,7 +47,8 @@ export class Memory {
       const { queue, message, timer } = entry;
       const sameId = (/** @type {StoredJob} */ job) =>
         job.queue === queue && message?.id !== undefined && job.message.id === message.id;
-      // A timer replaces the pending one of its name. A push makes a pending timer with its id a duplicate.
+      if (message?.id !== undefined && timer === delayTimer(message.id) && jobs.some(sameId)) continue; // a duplicate
+      // Any other timer replaces the pending one of its name. A push makes a pending timer with its id a duplicate.
       jobs = jobs.filter(
         (job) =>
           !(this.isPending(job) && (timer === undefined ? sameId(job) : job.queue === queue && job.timer === timer)),

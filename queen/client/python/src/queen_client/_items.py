@@ -32,10 +32,10 @@ class Item:
 
 
 def timer_of_job(id: str) -> str:
-    """Return the name of a delayed job's timer. The prefix keeps it apart from the application's own timers."""
+    """Return the name of a delayed job's timer. The prefix tells the broker to keep the first push of an id."""
     if _TIMER_NAME_ID.fullmatch(id):
-        return "job:" + id
-    return "job#" + sha256(id.encode(errors="surrogateescape")).hexdigest()
+        return "queen-job:" + id
+    return "queen-job#" + sha256(id.encode(errors="surrogateescape")).hexdigest()
 
 
 class Packer:

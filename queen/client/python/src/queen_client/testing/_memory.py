@@ -51,6 +51,9 @@ class Entry:
         new = JobStatus(self.item.queue, str(self.item.id), "waiting", created_at=self.written_at, **place)
         return self.statuses.get(group, new)
 
+    def is_delayed_job(self) -> bool:
+        return self.item.timer == timer_of_job(str(self.item.id))
+
     def due_at(self) -> datetime:
         job = self.describe()
         return job.at or self.written_at + (job.delay or job.every or timedelta())
@@ -64,7 +67,7 @@ class Entry:
             key=key_of(item),
             partition=item.partition,
             headers=dict(item.headers),
-            timer=None if item.timer == timer_of_job(str(item.id)) else item.timer,
+            timer=None if self.is_delayed_job() else item.timer,
             delay=None if when.get("delayMs") is None else timedelta(milliseconds=when["delayMs"]),
             at=datetime.fromisoformat(when["deliverAt"]) if when.get("deliverAt") else None,
             every=timedelta(milliseconds=int(when["every"].removesuffix("ms"))) if when.get("every") else None,
@@ -108,14 +111,21 @@ class Memory:
         writes = list(self.writes)
         states = {made: made() for made in {write.mark for write in writes}}
         kept: dict[object, Entry] = {}
+        delayed: set[tuple[str, str | None]] = set()  # the timers of delayed jobs, which a second push does not replace
         for write in writes:
             if states[write.mark] == "aborted":
                 continue
             if isinstance(write, _Cancellation):
-                kept.pop((write.queue, write.timer), None)
+                if kept.pop((write.queue, write.timer), None):
+                    delayed.discard((write.queue, write.timer))
                 continue
-            kept.pop((write.item.queue, write.item.timer), None)
-            kept[(write.item.queue, write.item.timer) if write.is_timer else write] = write
+            name = write.item.queue, write.item.timer
+            if name in delayed:
+                continue
+            if write.is_delayed_job():
+                delayed.add(name)
+            kept.pop(name, None)
+            kept[name if write.is_timer else write] = write
         return list(kept.values())
 
 
@@ -184,7 +194,7 @@ class Writer:
 
     def _job(self, queue: str, id: str) -> Entry | None:
         found = (e for e in self._memory.entries() if (e.item.queue, e.item.id) == (queue, id))
-        return next((e for e in found if not e.is_timer or e.item.timer == timer_of_job(id)), None)
+        return next((e for e in found if not e.is_timer or e.is_delayed_job()), None)
 
     def _timer(self, queue: str, name: str | None) -> Entry | None:
         timers = (e for e in self._memory.stored() if e.is_timer)
