@@ -18,7 +18,7 @@ var scenarios = []func(*rig){
 	returnsJobsThatWouldStartTooLateForTheRate, storesAResultOnItsLastAttempt,
 
 	takesTheFirstListedQueue, runsAnUrgentJobBesideABacklog, sharesItsHandlersAndOneRequest, isolatesAJobOfALaterQueue,
-	stopsWhenAllQueuesAreIdle, saysOnceThatAQueueIsMissing, namesTheMissingOneOfItsQueues,
+	runsASuspectApartFromOtherQueues, stopsWhenAllQueuesAreIdle, saysOnceThatAQueueIsMissing, namesTheMissingOneOfItsQueues,
 
 	failsAJobWhoseTransactionDoesNotCommit, keepsOrderAfterAnUncommittedJob, requiresTheReceiptAfterARefusal,
 

@@ -169,13 +169,8 @@ func isolatesAJobThatCrashesIt(r *rig) {
 	r.create(fields{"maxDeliveries": 8, "retryLimit": 7})
 	r.push("a:hold", "crash", "b:hold")
 	// The other jobs end only when the isolation begins. If they are running then, the worker postpones the suspect and waits for them.
-	var postponed atomic.Bool
-	config := settings{Concurrency: 4, Lease: 1000, URLs: r.behind(func(q request, forward relay) (int, string) {
-		if strings.Contains(q.body, `"postpone"`) {
-			postponed.Store(true)
-		}
-		return forward(q)
-	})}
+	urls, postponed := r.notingPostponements()
+	config := settings{Concurrency: 4, Lease: 1000, URLs: urls}
 	p := r.start(config)
 	poll.Until(r, "the end of all jobs", func() bool {
 		if postponed.Load() || r.printed("runs alone") > 0 {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"queenmq/compat/internal/harness"
 	"queenmq/compat/testkit/poll"
 )
 
@@ -101,6 +102,25 @@ func sharesItsHandlersAndOneRequest(r *rig) {
 func isolatesAJobOfALaterQueue(r *rig) {
 	r.precededBy("empty")
 	isolatesAJobThatCrashesIt(r)
+}
+
+func runsASuspectApartFromOtherQueues(r *rig) {
+	other := r.precededBy("other")
+	r.create(fields{"maxDeliveries": 2}) // so one expired lease makes a suspect
+	r.push("suspect:stuck")
+	harness.Pop(r.Context(), r.T, r.broker, "/api/v1/pop/queue/"+r.queue+"?wait=true&leaseSeconds=1")
+	other.push("a:hold")
+	urls, postponed := r.notingPostponements()
+	p := r.start(settings{Concurrency: 4, URLs: urls})
+	poll.Until(r, "the pop of the suspect", func() bool { return postponed.Load() || r.printed("started suspect") > 0 })
+	if r.printed("started suspect") > 0 {
+		r.Fatal("the suspect started beside a job of another queue")
+	}
+	r.release()
+	r.awaitOutput(p, "started suspect 2")
+	other.awaitJob("a", "completed")
+	other.push("b")
+	other.wantUncounted("b")
 }
 
 func stopsWhenAllQueuesAreIdle(r *rig) {

@@ -160,6 +160,17 @@ func (r *rig) inBatches() []string {
 	})
 }
 
+// notingPostponements returns the URLs of a proxy that records whether a worker has postponed a job.
+func (r *rig) notingPostponements() (urls []string, postponed *atomic.Bool) {
+	postponed = new(atomic.Bool)
+	return r.behind(func(q request, forward relay) (int, string) {
+		if strings.Contains(q.body, `"postpone"`) {
+			postponed.Store(true)
+		}
+		return forward(q)
+	}), postponed
+}
+
 func (r *rig) serve(handler http.HandlerFunc) []string {
 	server := httptest.NewServer(handler)
 	r.Cleanup(server.Close)

@@ -20,7 +20,7 @@ class Pool:
             self.plan.add(source)
 
     def pop(self, now=0):
-        return self.plan.next(now, 0)
+        return self.plan.next(now, len(self.running), 0)
 
     def serve(self, pop, name):
         """Respond with a full batch, and start as many jobs as can run."""
@@ -28,7 +28,7 @@ class Pool:
         messages = [{"partitionId": "1", "offset": n} for n in range(entry.jobs)]
         batch = {"leaseId": "1", "unordered": True, "messages": messages}
         self.plan.ended(pop, entry, entry.jobs)
-        entry.source.sizes.popped(batch, 0)
+        entry.source.sizes.popped(batch)
         self.slots.add(entry.source, Lease(entry.source, batch, 0).lanes)
         self.running += iter(self.slots.take, None)
 
@@ -79,6 +79,22 @@ def test_without_a_limit_the_idle_queues_wait_beside_a_backlog():
     pool = Pool(None, ranked=False, a=2, b=2, c=2)
     pool.serve(pool.pop(), "b")
     assert [(names(pop), pop.wait) for pop in (pool.pop(), pool.pop())] == [(["b"], 0), (["a", "c"], 1)]
+
+
+def test_a_suspect_waits_for_the_pops_of_other_queues_and_then_has_the_only_pop():
+    pool = Pool(None, ranked=False, a=1, b=1)
+    a, b = pool.plan.sources
+    b.running = 1
+    first = pool.pop()
+    b.running = 0
+    second, isolation = pool.pop(), pool.plan.isolation
+    suspect = {"messages": [{"partition": "p", "expiredLeases": 3}]}
+    pool.plan.ended(first, first.entries[0], 1)
+    assert isolation.popped(a, suspect, 0, sought=False, busy=True) == "postpone"
+    assert pool.pop() is None
+    pool.plan.ended(second, None, 0)
+    isolation.popped(b, {"messages": []}, 0, sought=False, busy=False)
+    assert (names(pop := pool.pop()), pop.partition, pool.pop()) == (["a"], "p", None)
 
 
 def test_waiting_pops_end_together():

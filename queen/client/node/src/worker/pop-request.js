@@ -7,7 +7,7 @@ import { encodeAcks } from "./acks.js";
 /** @import { Task } from "./lease.js" */
 /** @import { Pool } from "./pool.js" */
 /** @import { Subscription } from "./subscription.js" */
-/** @typedef {{ subscription: Subscription, jobs: number, partitions: number }} Entry What a pop asks of one queue. */
+/** @typedef {{ subscription: Subscription, jobs: number, partitions: number, partition?: string }} Entry What a pop asks of one queue. */
 
 /**
  * Returns the batch, the size of the response, and the entry whose jobs it has.
@@ -24,9 +24,9 @@ export function sendPop(pool, entries, acks, waitMs, signal) {
   else {
     // Release 0.7.0 has only this route.
     const { queue, ...parameters } = fields(entries[0]);
-    const { suspectPartition } = entries[0].subscription.size;
+    const { partition } = entries[0];
     path = `pop/queue/${encodeURIComponent(queue)}`;
-    if (suspectPartition !== undefined) path += `/partition/${encodeURIComponent(suspectPartition)}`;
+    if (partition !== undefined) path += `/partition/${encodeURIComponent(partition)}`;
     for (const [name, value] of Object.entries(parameters)) if (value) query.set(name, `${value}`);
   }
   if (waitMs > 0) {

@@ -2,6 +2,7 @@
 
 import { BACKOFF_MIN_MS } from "../brokers.js";
 import { BrokerError, QueenError } from "../errors.js";
+import { Isolation } from "./isolation.js";
 import { describe, Lease } from "./lease.js";
 import { checkOrder } from "./order-check.js";
 import { sendPop } from "./pop-request.js";
@@ -35,6 +36,7 @@ export class Pops {
   #failures = 0;
   /** @type {Set<string>} The broker's warnings that were logged. */
   #warnings = new Set();
+  #isolation = new Isolation();
   #pool;
   #subscriptions;
   #prioritized;
@@ -76,18 +78,23 @@ export class Pops {
       poolFree -= cap < pool.concurrency ? Math.min(cap - free, cap) : cap - free;
       waiting += subscription.waiting.length;
     }
+    const { suspect, cautious } = this.#isolation;
+    if (suspect) {
+      const idle = this.inFlight === 0 && this.#isolation.allowsPop(pool.leases.held.size);
+      return idle && Math.min(suspect.subscription.free, poolFree) > 0 ? [{ ...suspect, jobs: 1, partitions: 1 }] : [];
+    }
     /** @type {Entry[]} */
     const entries = [];
     let count = 0;
     for (const subscription of this.#subscriptions) {
       if (subscription.popping) continue;
-      const { size, free, leases } = subscription;
+      const { size, free } = subscription;
       const otherJobs = waiting - subscription.waiting.length;
-      const [jobs, partitions] = size.next(Math.min(free, poolFree), leases, otherJobs, pool.leases.bytes);
-      if (jobs > 0 && size.suspectPartition !== undefined) return [{ subscription, jobs, partitions }];
-      if (jobs > 0) count = entries.push({ subscription, jobs, partitions });
+      const [jobs, partitions] = size.next(Math.min(free, poolFree), otherJobs, pool.leases.bytes);
+      const one = { subscription, jobs: 1, partitions: 1 };
+      if (jobs > 0) count = entries.push(cautious ? one : { subscription, jobs, partitions });
       // Otherwise the prefetch of a later queue's short jobs would starve this one.
-      else if (free > 0 && !size.isolation) entries.push({ subscription, jobs: 1, partitions: 1 });
+      else if (free > 0) entries.push(one);
       // This queue would get every pop, although it cannot use every handler. So the later ones get another.
       if (this.#prioritized && jobs > 0 && size.served && size.backlog && subscription.cap < pool.concurrency) break;
     }
@@ -101,10 +108,10 @@ export class Pops {
   #waitMs(entries) {
     const now = performance.now();
     let ms = Infinity;
-    for (const { subscription } of entries) {
+    for (const { subscription, partition } of entries) {
       const { size, leases, activeAt, options } = subscription;
       const { idleTimeoutMs = Infinity } = options;
-      if (size.backlog || size.suspectPartition !== undefined) return 0;
+      if (size.backlog || partition !== undefined) return 0;
       // A wait must not delay the idle timeout.
       ms = Math.min(ms, leases > 0 ? Math.max(idleTimeoutMs, BACKOFF_MIN_MS) : activeAt + idleTimeoutMs + 2 - now);
     }
@@ -126,7 +133,7 @@ export class Pops {
   async #pop(entries, waitMs) {
     const pool = this.#pool;
     const sent = performance.now();
-    const seeking = entries[0].subscription.size.suspectPartition !== undefined;
+    const seeking = entries[0].partition !== undefined;
     // Only a pop that does not wait carries acks, so that they are never aborted.
     const acks =
       !seeking && entries.some(({ subscription }) => subscription.size.backlog) ? pool.acks.takeForPop() : [];
@@ -153,7 +160,9 @@ export class Pops {
     // The broker serves the first queue that has a job, so those before it have none.
     for (const { subscription } of served ? entries.slice(0, entries.indexOf(served)) : entries)
       this.#wasEmpty(subscription, batch, seeking ? -Infinity : sent);
-    if (served) this.#hold(served, batch, size, sent);
+    const busy = pool.leases.held.size > 0 || this.inFlight > 0;
+    const verdict = this.#isolation.popped((served ?? entries[0]).subscription, batch, seeking, busy);
+    if (served) this.#hold(served, batch, size, sent, verdict);
     else if (performance.now() - sent < waitMs / 2) this.#retryAt = pool.wakeAfter(BACKOFF_MIN_MS); // a broker that is stopping does not wait
   }
 
@@ -178,7 +187,6 @@ export class Pops {
   #wasEmpty(subscription, { missing }, emptySince) {
     const { size, leases, activeAt, options } = subscription;
     size.backlog = false;
-    size.popped({ messages: [], leaseId: "" }, leases);
     subscription.noteMissing(missing?.includes(options.queue) === true);
     // Only a pop that began after the timeout shows that there is no job.
     if (leases > 0 || emptySince - activeAt <= (options.idleTimeoutMs ?? Infinity) + 1) return;
@@ -191,19 +199,20 @@ export class Pops {
    * @param {Batch} batch
    * @param {number} bytes
    * @param {number} sent
+   * @param {ReturnType<Isolation["popped"]>} verdict
    */
-  #hold({ subscription, jobs }, batch, bytes, sent) {
+  #hold({ subscription, jobs }, batch, bytes, sent, verdict) {
     const pool = this.#pool;
     const { size } = subscription;
     size.backlog = batch.messages.length >= jobs;
-    size.popped(batch, subscription.leases);
+    size.popped(batch);
     subscription.noteMissing(false);
     if (!this.#prioritized) this.#subscriptions.push(...this.#remove(subscription));
     const lease = new Lease(subscription, batch, bytes);
     pool.leases.add(lease, sent);
     pool.handlers.add(lease);
-    if (pool.stopping || size.isolation === "draining") pool.handlers.returnWaiting(lease);
-    else if (size.isolation === "alone")
+    if (pool.stopping || verdict === "postpone") pool.handlers.returnWaiting(lease);
+    else if (verdict === "alone")
       subscription.warn(`${describe(lease.tasks[0])} runs alone, because its leases keep expiring`);
     if (!lease.unordered && lease.poppedAt >= subscription.checkOrderAt) pool.spawn(checkOrder(pool, subscription));
   }

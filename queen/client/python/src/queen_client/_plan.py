@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from ._http import BACKOFF_MIN
+from ._isolation import Isolation, Suspect
 from ._sizes import PREFETCH_BYTES_MAX, PREFETCH_JOBS_MAX
 from ._slots import Slots
 from ._sources import Source
@@ -37,6 +38,7 @@ class Plan:
         self._slots = slots
         self.sources: list[Source] = []  # by level, and within a level by turn
         self.in_flight: set[Pop] = set()
+        self.isolation = Isolation()
         self._unnamed: set[Source] = set()
         self._backlog: set[Source] = set()  # their last pop was full, so the next need not wait
         self._waits_end = 0.0
@@ -52,8 +54,22 @@ class Plan:
         self.sources.remove(source)
         self._unnamed.remove(source)
 
-    def next(self, now: float, held_bytes: int) -> Pop | None:
+    def next(self, now: float, leases: int, held_bytes: int) -> Pop | None:
         """Return the pop to send now. Its end must be reported to `ended`."""
+        suspect = self.isolation.suspect
+        pop = self._for_suspect(suspect, now, leases) if suspect else self._for_jobs(now, held_bytes)
+        if pop:
+            self.in_flight.add(pop)
+            self._unnamed.difference_update(entry.source for entry in pop.entries)
+        return pop
+
+    def _for_suspect(self, suspect: Suspect, now: float, leases: int) -> Pop | None:
+        if self.in_flight or min(suspect.source.free, self._slots.free) <= 0:
+            return None
+        pop = Pop([Entry(suspect.source, 1, 1)], 0.0, now, suspect.partition)
+        return pop if self.isolation.allows_pop(now, leases) else None
+
+    def _for_jobs(self, now: float, held_bytes: int) -> Pop | None:
         candidates = self._unnamed if self._slots.free > 0 else self._unnamed & self._backlog
         if not candidates or len(self.in_flight) >= POPS_MAX:
             return None
@@ -64,15 +80,10 @@ class Plan:
             entries = self._share(prefetch, roomy) if self._slots.limited else self._apart(roomy)
         if not entries:
             return None
-        alone = next((entry for entry in entries if entry.source.sizes.suspect_partition is not None), None)
-        entries = [alone] if alone else entries
-        wait = 0.0 if alone else self._wait(entries, now)
-        if wait is None:
-            return None
-        pop = Pop(entries, wait, now, alone.source.sizes.suspect_partition if alone else None)
-        self.in_flight.add(pop)
-        self._unnamed.difference_update(entry.source for entry in entries)
-        return pop
+        if self.isolation.cautious:
+            entries = [Entry(entry.source, 1, 1) for entry in entries]
+        wait = self._wait(entries, now)
+        return None if wait is None else Pop(entries, wait, now, None)
 
     def ended(self, pop: Pop, served: Entry | None, jobs: int) -> list[Source]:
         """Take in a pop's end, and return the sources before the one that it has served."""
@@ -92,7 +103,7 @@ class Plan:
 
     def _entry(self, source: Source, free: int, prefetch: int) -> Entry:
         ahead = max(prefetch - (self._slots.waiting - len(source.waiting)), 0)
-        size = source.sizes.size(min(source.free, free), len(source.leases), source in self._backlog, ahead)
+        size = source.sizes.size(min(source.free, free), source in self._backlog, ahead)
         return Entry(source, *size)
 
     def _apart(self, roomy: list[Entry]) -> list[Entry]:
@@ -119,13 +130,13 @@ class Plan:
             entry = known.get(source)
             if entry and lacking:
                 entry = self._entry(source, self._slots.free - lacking, prefetch)
-            backlog = source in self._backlog and not source.sizes.isolation
+            backlog = source in self._backlog
             if entry and entry.jobs > 0:
                 entries.append(entry)
                 last = len(entries)
                 # It would get every pop, although it cannot use every handler. So the later levels get another.
                 capped = capped or (backlog and source.cap < limit)
-            elif source in self._unnamed and source.free > 0 and not source.sizes.isolation:
+            elif source in self._unnamed and source.free > 0:
                 entries.append(Entry(source, 1, 1))
             elif backlog:
                 level_reserved += source.cap

@@ -13,6 +13,7 @@ from ._acks import encode_acks
 from ._batches import decode_batch
 from ._errors import BrokerError, QueenError
 from ._http import BACKOFF_MIN
+from ._isolation import Verdict
 from ._leases import Lease, Task
 from ._plan import Entry, Plan, Pop
 from ._sources import DEFAULT_GROUP, Source
@@ -34,7 +35,7 @@ class Pops:
         worker, now = self._worker, time.monotonic()
         if worker.acks.full or now < self._retry_at:
             return
-        while pop := self.plan.next(now, worker.renewals.held_bytes):
+        while pop := self.plan.next(now, len(worker.renewals.leases), worker.renewals.held_bytes):
             # Only a pop that does not wait carries acks, so that they are never aborted.
             acks = [] if pop.wait or pop.partition is not None else worker.acks.take(for_pop=True)
             done = partial(self._ended, pop, acks)
@@ -55,16 +56,17 @@ class Pops:
         batch, size = response
         if acks:
             worker.acks.answered(acks, batch.get("acknowledgments"))
-        self._failures, served = 0, _served(pop, batch)
+        self._failures, served, everywhere = 0, _served(pop, batch), pop.partition is None
         self._note_missing(pop, set(batch.get("missing") or ()))
         for source in self.plan.ended(pop, served, len(batch["messages"])):
-            source.sizes.popped({"messages": []}, len(source.leases))
             # Only a pop that began after the timeout shows that there is no job.
-            idle, everywhere = source.options.idle_timeout, pop.partition is None
+            idle = source.options.idle_timeout
             if idle is not None and everywhere and not source.leases and pop.sent - source.active_at > idle + 0.001:
                 self.plan.remove(source)
+        source, busy = (served or pop.entries[0]).source, bool(worker.renewals.leases or self.plan.in_flight)
+        verdict = self.plan.isolation.popped(source, batch, time.monotonic(), sought=not everywhere, busy=busy)
         if served:
-            self._received(served.source, batch, size, pop.sent)
+            self._received(source, batch, size, pop.sent, verdict)
         elif time.monotonic() - pop.sent < pop.wait / 2:  # a broker that is stopping does not wait
             self._retry_at = worker.events.wake_after(BACKOFF_MIN)
 
@@ -92,18 +94,18 @@ class Pops:
                 self._worker.log.write(message, source.queue, source.queue, command)
             source.missing, source.fresh = source.queue in missing, False
 
-    def _received(self, source: Source, batch: dict[str, Any], size: int, sent: float) -> None:
+    def _received(self, source: Source, batch: dict[str, Any], size: int, sent: float, verdict: Verdict) -> None:
         worker = self._worker
-        source.sizes.popped(batch, len(source.leases))
+        source.sizes.popped(batch)
         if batch.get("warning", source.broker_warning) != source.broker_warning:
             source.broker_warning = batch["warning"]
             worker.warn(source, "%s", source.broker_warning)
         lease = Lease(source, batch, size)
         worker.renewals.add(lease, sent)
         worker.slots.add(source, lease.lanes)
-        if worker.stopping or source.sizes.isolation == "draining":
+        if worker.stopping or verdict == "postpone":
             worker.handlers.return_waiting(source, lambda lane: lane.lease is lease)
-        elif source.sizes.isolation == "alone":
+        elif verdict == "alone":
             worker.warn(source, "job %r runs alone, because its leases keep expiring", lease.lanes[0].unstarted[0].id)
         if not lease.unordered and lease.popped_at >= source.check_order_at:
             source.check_order_at = math.inf
