@@ -6,28 +6,19 @@ import (
 	"regexp"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"queenmq/store"
 )
 
-// lockPlans has the cases of testPlans for record locks.
-type lockPlans struct {
-	*watch
-	pool  *pgxpool.Pool
-	queue int64
-	p     []int64
-}
-
-func (l *lockPlans) subscribe(group string, byKey bool) {
-	exec(l.t, l.pool, `INSERT INTO subscriptions VALUES ($1, $2, '-infinity', 'unordered')`, l.queue, group)
-	exec(l.t, l.pool, `UPDATE subscriptions SET key_order = true WHERE group_name = $1 AND $2`, group, byKey)
+func (f *planFixture) subscribe(group string, byKey bool) {
+	exec(f.t, f.pool, `INSERT INTO subscriptions VALUES ($1, $2, '-infinity', 'unordered')`, f.queue, group)
+	exec(f.t, f.pool, `UPDATE subscriptions SET key_order = true WHERE group_name = $1 AND $2`, group, byKey)
 }
 
 // apply makes a call whose proposal is one batch. Each element of c.Done completes offset 0.
-func (l *lockPlans) apply(c store.ShareCall, first, last int64) error {
+func (f *planFixture) apply(c store.ShareCall, first, last int64) error {
 	done := len(c.Done)
-	return l.query("share_apply", store.Args{
+	return f.query("share_apply", store.Args{
 		{"call", uuid.New()},
 		{"partition", c.Partition},
 		{"group", c.Group},
@@ -57,8 +48,8 @@ func leaseCall(partition int64, group string, records int) store.ShareCall {
 	}
 }
 
-func (l *lockPlans) ack(c store.ShareCall, offsets []int, outcomes []string) error {
-	return l.query("ack", store.Args{
+func (f *planFixture) ack(c store.ShareCall, offsets []int, outcomes []string) error {
+	return f.query("ack", store.Args{
 		{"call", uuid.New()},
 		{"acks", []map[string]any{{
 			"group": c.Group, "partition": c.Partition, "lease": c.Wants[0].Member, "unordered": true, "offsets": offsets, "outcomes": outcomes, "delays": []int{3_600_000},
@@ -67,10 +58,10 @@ func (l *lockPlans) ack(c store.ShareCall, offsets []int, outcomes []string) err
 	})
 }
 
-func (l *lockPlans) replay(group string) error {
-	return l.query("dead_letters_replay", store.Args{
+func (f *planFixture) replay(group string) error {
+	return f.query("dead_letters_replay", store.Args{
 		{"call", uuid.New()},
-		{"letters", query[[]int64](l.t, l.pool, `SELECT array_agg(id) FROM dead_letters WHERE group_name = $1`, group)},
+		{"letters", query[[]int64](f.t, f.pool, `SELECT array_agg(id) FROM dead_letters WHERE group_name = $1`, group)},
 		{"keys", []int64{7}},
 		{"hashes", []uuid.UUID{uuid.New()}},
 		{"copies", nil},
@@ -79,14 +70,14 @@ func (l *lockPlans) replay(group string) error {
 }
 
 // orderedReplay has the replay of a dead letter to an ordered group, its lease and its ack.
-func (l *lockPlans) orderedReplay() error {
-	partition, lease := l.p[7], uuid.New()
-	exec(l.t, l.pool, `INSERT INTO subscriptions VALUES ($1, 'o', '-infinity')`, l.queue)
-	exec(l.t, l.pool, `SELECT cursor_lock($2, 'o', 3), dead_letters_add(jsonb_build_array(jsonb_build_object(
-		'queue', $1::bigint, 'partition', $2::bigint, 'group', 'o', 'offset', 2, 'failures', 0, 'reason', '')))`, l.queue, partition)
-	exec(l.t, l.pool, `UPDATE dead_letters SET segment_end = COALESCE(segment_end, 2) WHERE group_name = 'o'; UPDATE cluster SET feature_level = 8`)
+func (f *planFixture) orderedReplay() error {
+	partition, lease := f.p[7], uuid.New()
+	exec(f.t, f.pool, `INSERT INTO subscriptions VALUES ($1, 'o', '-infinity')`, f.queue)
+	exec(f.t, f.pool, `SELECT cursor_lock($2, 'o', 3), dead_letters_add(jsonb_build_array(jsonb_build_object(
+		'queue', $1::bigint, 'partition', $2::bigint, 'group', 'o', 'offset', 2, 'failures', 0, 'reason', '')))`, f.queue, partition)
+	exec(f.t, f.pool, `UPDATE dead_letters SET segment_end = COALESCE(segment_end, 2) WHERE group_name = 'o'; UPDATE cluster SET feature_level = 8`)
 	ack := []map[string]any{{"group": "o", "partition": partition, "lease": lease, "offsets": []int{2}, "outcomes": []string{"failed"}}}
-	return errors.Join(l.replay("o"), l.query("claim", store.Args{
+	return errors.Join(f.replay("o"), f.query("claim", store.Args{
 		{"group", "o"},
 		{"partitions", []int64{partition}},
 		{"most", 1},
@@ -97,57 +88,57 @@ func (l *lockPlans) orderedReplay() error {
 		{"confirm", true},
 		{"many", false},
 	}),
-		l.query("leased_spans", store.Args{{"lease", lease}, {"partition", partition}, {"group", "o"}}), l.query("ack", store.Args{{"call", uuid.New()}, {"acks", ack}, {"acked_max", 10}}))
+		f.query("leased_spans", store.Args{{"lease", lease}, {"partition", partition}, {"group", "o"}}), f.query("ack", store.Args{{"call", uuid.New()}, {"acks", ack}, {"acked_max", 10}}))
 }
 
-func (l *lockPlans) firstLease() error {
-	l.subscribe("u", false)
-	c := leaseCall(l.p[6], "u", 1)
+func (f *planFixture) firstLease() error {
+	f.subscribe("u", false)
+	c := leaseCall(f.p[6], "u", 1)
 	c.Done = []store.RangeAck{{}}
-	return l.apply(c, 0, 0)
+	return f.apply(c, 0, 0)
 }
 
-func (l *lockPlans) shareGroup() error {
-	exec(l.t, l.pool, `SELECT share_init('s', $1, '{}', '{}')`, l.queue)
+func (f *planFixture) shareGroup() error {
+	exec(f.t, f.pool, `SELECT share_init('s', $1, '{}', '{}')`, f.queue)
 	c := store.ShareCall{
-		ShareKey: store.ShareKey{Partition: l.p[0], Group: "s"}, Kind: store.GroupShare, Closed: []uuid.UUID{{1}},
+		ShareKey: store.ShareKey{Partition: f.p[0], Group: "s"}, Kind: store.GroupShare, Closed: []uuid.UUID{{1}},
 		Wants: []store.ShareWant{{Member: "m", Records: 4, Exact: true, First: true, LockMs: 3_600_000, LocksMax: 100, DeadLetter: true}},
 	}
 	acking := c
 	acking.Acks = []store.ShareAck{{Member: "m", Ranges: [][3]int64{{0, 0, 3}, {1, 1, 2}}}}
-	return errors.Join(l.apply(c, 0, 19), l.apply(acking, 0, 19), l.apply(c, 0, 19))
+	return errors.Join(f.apply(c, 0, 19), f.apply(acking, 0, 19), f.apply(c, 0, 19))
 }
 
 // retries has a retry, a replay, and the acks of both.
-func (l *lockPlans) retries() error {
-	c := leaseCall(l.p[6], "u", 9)
-	return errors.Join(l.apply(c, 1, 3), l.ack(c, []int{1, 2}, []string{"failed", "dlq"}), l.replay("u"),
-		l.apply(c, 1, 3), l.query("share_replays_pending", store.Args{{"group", "u"}, {"partition", c.Partition}, {"offsets", []int64{2}}}), l.ack(c, []int{2}, []string{"completed"}),
-		l.query("unordered_completed", store.Args{{"group", "u"}, {"partition", c.Partition}, {"lease", c.Wants[0].Member}}), l.query("share_replays_purge", store.Args{{"limit", 10}}))
+func (f *planFixture) retries() error {
+	c := leaseCall(f.p[6], "u", 9)
+	return errors.Join(f.apply(c, 1, 3), f.ack(c, []int{1, 2}, []string{"failed", "dlq"}), f.replay("u"),
+		f.apply(c, 1, 3), f.query("share_replays_pending", store.Args{{"group", "u"}, {"partition", c.Partition}, {"offsets", []int64{2}}}), f.ack(c, []int{2}, []string{"completed"}),
+		f.query("unordered_completed", store.Args{{"group", "u"}, {"partition", c.Partition}, {"lease", c.Wants[0].Member}}), f.query("share_replays_purge", store.Args{{"limit", 10}}))
 }
 
 // readsBacklog matches a plan that would read all waiting records to find those of one key, or the started ones.
 var readsBacklog = regexp.MustCompile(`share_retries_pkey.*\n.*\n.*Filter:.*\b(key|started)\b.*`)
 
 // keyOrder has records that wait, are woken, give way to a replay, and are canceled.
-func (l *lockPlans) keyOrder() error {
-	l.subscribe("keys", true)
-	c := leaseCall(l.p[40], "keys", 9)
+func (f *planFixture) keyOrder() error {
+	f.subscribe("keys", true)
+	c := leaseCall(f.p[40], "keys", 9)
 	c.Done, c.Proposal = []store.RangeAck{{}}, store.ShareProposal{Offsets: []int64{0, 1, 2}, Keys: []int64{7, 7, 7}}
-	err := errors.Join(l.apply(c, 0, 2), l.fast("keys", c.Partition, []int32{1}, []int64{7}), l.ack(c, []int{0}, []string{"dlq"}), l.replay("keys"), l.apply(c, 0, 2),
-		l.query("job_cancel", store.Args{
+	err := errors.Join(f.apply(c, 0, 2), f.fast("keys", c.Partition, []int32{1}, []int64{7}), f.ack(c, []int{0}, []string{"dlq"}), f.replay("keys"), f.apply(c, 0, 2),
+		f.query("job_cancel", store.Args{
 			{"call", uuid.New()}, {"partition", c.Partition}, {"group", "keys"}, {"offset", 1}, {"id", []byte{}}, {"acked_max", 10},
 		}),
-		l.query("jobs_failing", nil), l.exec(`SELECT FROM job_blocker($1, 'keys', 2, 7), started_jobs($1, 'keys', 'held', 0, 1)`, c.Partition))
-	if plan := readsBacklog.FindString(l.plans.String()); plan != "" {
+		f.query("jobs_failing", nil), f.exec(`SELECT FROM job_blocker($1, 'keys', 2, 7), started_jobs($1, 'keys', 'held', 0, 1)`, c.Partition))
+	if plan := readsBacklog.FindString(f.plans.String()); plan != "" {
 		return fmt.Errorf("a plan reads the backlog of a stuck key: %s", plan)
 	}
 	return err
 }
 
-func (l *lockPlans) fast(group string, partition int64, keysAt []int32, keys []int64) error {
-	return l.query("share_apply_fast", store.Args{
-		{"queue", l.queue},
+func (f *planFixture) fast(group string, partition int64, keysAt []int32, keys []int64) error {
+	return f.query("share_apply_fast", store.Args{
+		{"queue", f.queue},
 		{"group", group},
 		{"kind", "unordered"},
 		{"wait", true},
