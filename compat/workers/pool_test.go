@@ -48,24 +48,26 @@ func takesTheFirstListedQueue(r *rig) {
 
 // A worker with short jobs leases ahead, and so never has a free handler.
 func runsAnUrgentJobBesideABacklog(r *rig) {
-	const backlog, aheadMax = 2000, 600
+	const backlog, aheadMax = 2000, 500
 	urgent := r.precededBy("urgent")
 	r.create(fields{})
 	r.push(quick("bulk-", backlog)...)
 	var once sync.Once
-	var before atomic.Int64
+	var leased, before atomic.Int64
 	p := r.start(settings{Concurrency: 2, URLs: r.behind(func(q request, forward relay) (int, string) {
-		if r.printed("started") > 300 {
+		if leased.Load() > 300 {
 			once.Do(func() {
 				urgent.push("urgent")
-				before.Store(int64(r.printed("started")))
+				before.Store(leased.Load())
 			})
 		}
-		return forward(q)
+		status, response := forward(q)
+		leased.Add(int64(strings.Count(response, `"deliveryCount"`)))
+		return status, response
 	})})
 	r.awaitOutput(p, "started urgent")
 	if ahead := slices.Index(r.started(), "urgent") - int(before.Load()); ahead > aheadMax {
-		r.Errorf("%d jobs of the backlog started between the urgent job's push and its start", ahead)
+		r.Errorf("%d jobs that were leased after the urgent job's push started before it", ahead)
 	}
 }
 
@@ -77,11 +79,11 @@ func sharesItsHandlersAndOneRequest(r *rig) {
 	r.create(fields{})
 	var polls, requests atomic.Int64
 	p := r.start(settings{Concurrency: 2, URLs: r.behind(func(q request, forward relay) (int, string) {
+		requests.Add(1)
 		if strings.Contains(q.path, "wait=true") {
 			q.path = strings.Replace(q.path, "timeout=10000", "timeout=100000", 1)
 			polls.Add(1)
 		}
-		requests.Add(1)
 		return forward(q)
 	})})
 	poll.Until(r, "a long poll", func() bool { return polls.Load() > 0 })

@@ -71,6 +71,7 @@ type Timer struct {
 	Key       *string  `json:"key,omitempty"`
 	KeyBase64 []byte   `json:"keyBase64,omitempty"`
 	Headers   []Header `json:"headers,omitempty"`
+	Warning   string   `json:"warning,omitempty"` // as in TimerResult
 }
 
 // TimerPage is the response of GET /timers/{queue}.

@@ -83,6 +83,7 @@ type PendingTimer struct {
 	Payload   []byte // nil is a tombstone
 	RecordKey []byte
 	Headers   []Header
+	Duplicate bool // as in TimerResult; false for a repeating timer
 }
 
 // InboundCountMax limits each count of Inbound.

@@ -35,9 +35,9 @@ def pytest_configure(config):
 
 
 @contextlib.contextmanager
-def _worker(*arguments, **variables):
+def _worker(*arguments, output=None, **variables):
     command = [sys.executable, "-m", "django", "queen_work", *arguments]
-    with subprocess.Popen(command, cwd=HERE, env=os.environ | variables) as process:
+    with subprocess.Popen(command, cwd=HERE, env=os.environ | variables, stdout=output, stderr=output) as process:
         try:
             yield process
         finally:

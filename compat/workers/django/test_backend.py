@@ -8,13 +8,14 @@ import sys
 import time
 from datetime import timedelta
 from pathlib import Path
+from unittest import mock
 
 import pytest
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import CommandError, call_command
 from django.db import connection, transaction
 from django.utils import timezone
-from queen_client import Queen, RetryAfter, Unreachable
+from queen_client import Queen, RetryAfter, Unreachable, _remote
 from queen_client.django import QueenBackend
 from queen_client.django._api import TaskResultDoesNotExist, task_backends
 from shop import tasks
@@ -152,25 +153,21 @@ def refusing():
         yield f"http://127.0.0.1:{reserved.getsockname()[1]}"
 
 
-def test_a_worker_names_its_queues_and_waits_for_a_broker_until_a_signal(start, refusing, capfd):
-    output = []
-
-    def written():
-        output.extend(capfd.readouterr())
-        return "".join(output)
-
-    with start("--queue=default", "--queue=typo", QUEEN_URL=refusing):
+def test_a_worker_names_its_queues_and_waits_for_a_broker_until_a_signal(start, refusing, tmp_path):
+    log = tmp_path / "log"
+    written = log.read_text
+    with log.open("a") as output, start("--queue=default", "--queue=typo", output=output, QUEEN_URL=refusing):
         until(lambda: written().count("cannot look for new queues; retrying") > 1)
     assert "queues default, typo" in written()
     assert written().count("no known task") == written().count("no known task uses the queue 'typo'") == 1
 
 
-@pytest.mark.parametrize(("client", "limit"), [({}, "5 s"), ({"retry_for": 1}, "1 s")])
-def test_a_read_without_a_broker_gives_up_soon(refusing, caplog, client, limit):
+@pytest.mark.parametrize(("client", "limit"), [({}, 5), ({"retry_for": 1}, 1)])
+def test_a_read_without_a_broker_gives_up_soon(refusing, client, limit):
     backend = QueenBackend("unreachable", {"OPTIONS": {"CLIENT": {"urls": refusing, **client}}})
-    with pytest.raises(Unreachable):
+    with mock.patch.object(_remote, "Retries", wraps=_remote.Retries) as retries, pytest.raises(Unreachable):
         backend.get_result("default.0." + "0" * 32)
-    assert f"retrying for {limit}" in caplog.messages[0]
+    retries.assert_called_once_with(mock.ANY, limit)
 
 
 def test_a_running_task_is_returned_by_a_stop(start, name, tmp_path):

@@ -326,6 +326,9 @@ func (s *Server) getTimer(x *exchange) (response, error) {
 	if t.Headers != nil {
 		b = appendHeaders(append(b, ','), t.Headers)
 	}
+	if t.Duplicate {
+		b = append(b, `,"warning":"duplicate"`...)
+	}
 	return ok(append(b, `,"encrypted":false}`...)), nil
 }
 

@@ -97,8 +97,8 @@ func explain(err error, m *queentype.Message) error {
 	return err
 }
 
-// describe converts stored timers. A timer that its queue would reject shows why, even before it is due.
-func (svc *Scheduler) describe(ctx context.Context, queue string, rows ...store.TimerRow) (timers []queentype.PendingTimer) {
+// describe converts stored timers, and previews their routes. A timer that its queue would reject shows why, even before it is due.
+func (svc *Scheduler) describe(ctx context.Context, queue string, rows ...store.TimerRow) (timers []queentype.PendingTimer, routes []writer.Route) {
 	var msgs []queentype.Message
 	for _, r := range rows {
 		timers, msgs = append(timers, pendingTimer(&r)), append(msgs, messageOf(&store.DueTimer{
@@ -106,13 +106,13 @@ func (svc *Scheduler) describe(ctx context.Context, queue string, rows ...store.
 			Repeat: r.Repeat,
 		}))
 	}
-	routes := svc.writer.Route(ctx, msgs, writer.RoutePreview)
+	routes = svc.writer.Route(ctx, msgs, writer.RoutePreview)
 	for i := range routes {
 		if err := routes[i].Err; writer.IsRejection(err) {
 			timers[i].LastError = explain(err, &msgs[i]).Error()
 		}
 	}
-	return timers
+	return timers, routes
 }
 
 // authorize returns, for each timer, why its author may not write to its queue now. missing has the queues that do not exist.

@@ -13,6 +13,7 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
+	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -64,7 +65,14 @@ func (svc *Scheduler) Timer(ctx context.Context, queue, key string) (t queentype
 	if err != nil {
 		return t, false, dbcall.Wrap("read timer", err)
 	}
-	return svc.describe(ctx, queue, r)[0], true, nil
+	timers, routes := svc.describe(ctx, queue, r)
+	t, route := timers[0], &routes[0]
+	if t.Repeat != nil || route.Err != nil || route.Message().ID == nil {
+		return t, true, nil
+	}
+	until, err := svc.writer.DuplicateUntil(ctx, []*writer.Route{route})
+	t.Duplicate = until[route].After(t.DeliverAt)
+	return t, err == nil, err
 }
 
 // ListTimers returns a queue's pending timers with keys greater than after, in key order, and
@@ -109,7 +117,7 @@ func (svc *Scheduler) ListTimers(ctx context.Context, queue, after string, limit
 			rows, after = append(rows, row), row.Key
 		}
 	}
-	page = svc.describe(ctx, queue, rows...)
+	page, _ = svc.describe(ctx, queue, rows...)
 	for i := range page {
 		page[i].RecordKey = nil // it only said that there is a key
 	}

@@ -162,6 +162,9 @@ func (c *timerShowCommand) Run(env *command.Env) error {
 	}
 	t.add("attempts", itoa(got.Attempts))
 	t.add("lastError", orDash(got.LastError))
+	if got.Warning != "" {
+		t.add("warning", got.Warning)
+	}
 	t.add("partition", orDash(got.Partition))
 	t.add("transactionId", idCell(got.TransactionID, got.TransactionIDBase64))
 	t.add("key", keyCell(got.Key, got.KeyBase64))

@@ -1,7 +1,6 @@
 // Looks up, awaits, cancels and retries a job by its id.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { isDeepStrictEqual } from "node:util";
 import { BACKOFF_MIN_MS } from "./brokers.js";
 import { BrokerError, QueenError } from "./errors.js";
 import { delayTimer } from "./message.js";
@@ -9,7 +8,7 @@ import { delayTimer } from "./message.js";
 /** @import { JobStatus } from "../index.js" */
 /** @import { Producer } from "./producer.js" */
 /** @import { Requests } from "./requests.js" */
-/** @import { JobState, PendingTimer, QueueDescription } from "./wire.js" */
+/** @import { JobState, PendingTimer } from "./wire.js" */
 /** @typedef {{ queue: string, id: string, group?: string, partition?: string, offset?: number }} JobRef */
 
 const WAIT_MAX_MS = 30_000; // of one request, so that a proxy's limit or a silent connection costs little
@@ -86,33 +85,13 @@ export class JobControl {
     for (;;) {
       const timer = await this.#timer(ref);
       const status = await this.#find(ref, left, false); // the timer may have just fired
-      if (!timer.found || !isDeepStrictEqual(status, ended) || !(await this.#replaces(ref, timer, ended)))
-        return status;
+      // The job's other fields change when its message is deleted.
+      const same =
+        status?.partition === ended.partition && status.offset === ended.offset && status.state === ended.state;
+      if (!same || !willStore(ref, timer)) return status;
       if (left() === 0) return delayedStatus(ref, timer);
       await sleep(Math.min(DELAYED_PAUSE_MS, left()));
     }
-  }
-
-  /**
-   * Reports whether a timer may store a job in the partition that was asked for, and not be a duplicate.
-   * @param {JobRef} ref
-   * @param {PendingTimer} timer
-   * @param {JobStatus} ended
-   */
-  async #replaces(ref, { partition, deliverAt = "" }, ended) {
-    if (ref.partition && partition && partition !== ref.partition) return false;
-    /** @type {QueueDescription | undefined} */
-    let queue;
-    try {
-      queue = await this.#requests.call(`resources/queues/${encodeURIComponent(ref.queue)}`);
-    } catch (error) {
-      if (!(error instanceof BrokerError)) throw error;
-    }
-    if (!queue || !ended.createdAt) return true;
-    const { dedupUntil, dedupMaxIds, dedupScope, dedupWindowSeconds } = queue.options;
-    if (dedupUntil !== "window" || dedupMaxIds > 0 || dedupWindowSeconds === 0) return true;
-    if (dedupScope !== "queue" && (partition ?? "Default") !== ended.partition) return true;
-    return Date.parse(deliverAt) >= ended.createdAt.getTime() + dedupWindowSeconds * 1000;
   }
 
   /** @param {JobRef} ref */
@@ -173,6 +152,15 @@ export class JobControl {
  */
 function delayedStatus(ref, timer) {
   return jobStatus(ref, { state: "delayed", lastError: timer.lastError, nextRunAt: timer.deliverAt });
+}
+
+/**
+ * Reports whether a timer may store a job in the partition that was asked for.
+ * @param {JobRef} ref
+ * @param {PendingTimer} timer
+ */
+function willStore(ref, { found, warning, partition }) {
+  return found && warning !== "duplicate" && (!ref.partition || !partition || partition === ref.partition);
 }
 
 /** @param {JobStatus} status */

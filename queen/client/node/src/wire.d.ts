@@ -78,13 +78,10 @@ export interface TimerResult {
 
 export interface PendingTimer {
   found: boolean;
+  warning?: "duplicate";
   partition?: string | null;
   deliverAt?: string;
   lastError?: string | null;
-}
-
-export interface QueueDescription {
-  options: { dedupWindowSeconds: number; dedupScope: string; dedupUntil: string; dedupMaxIds: number };
 }
 
 export interface JobState {

@@ -91,7 +91,7 @@ test("the backlog of a queue with a low cap does not take the pops of a later qu
   const stop = start(t, queen, { queues: ["capped", "later"], concurrency: 4 });
   await until(() => pops.length > 20);
   await stop();
-  assert.deepEqual(new Set(pops.slice(1)), new Set(["capped", "later"]));
+  assert.ok(pops.includes("capped") && pops.includes("later"), pops.join(" "));
 });
 
 test("without a list, queues take turns", async () => {
@@ -108,9 +108,14 @@ for (const [concurrency, caps, expected] of [
   [5, [2, undefined], [2, 3]],
   [undefined, [3, undefined], [3, 1]],
 ]) {
-  test(`a pool of ${concurrency} with the caps ${caps[0]} and none runs ${expected.join(" and ")} jobs`, async () => {
-    const [queen, queues, release] = [client(), await newQueues(2), gate()];
-    const running = [0, 0];
+  test(`a pool of ${concurrency} with the caps ${caps[0]} and none runs ${expected.join(" and ")} jobs`, async (t) => {
+    const [queues, release, running] = [await newQueues(2), gate(), [0, 0]];
+    const urls = await proxy(t, async (request, forward) => {
+      // The first queue's handlers stay reserved while its pop is slow.
+      if (request.url.includes(`/pop/queue/${queues[0]}`)) await second;
+      return forward();
+    });
+    const [queen, second] = [client({ urls }), until(() => running[1] >= expected[1])];
     for (const [n, queue] of queues.entries()) {
       await fill(queue, 20);
       queen.worker(queue, { ...idle, concurrency: caps[n] }, async () => {

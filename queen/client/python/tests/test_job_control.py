@@ -87,6 +87,20 @@ def test_a_delayed_duplicate_hides_no_result(broker, queen, queue):
     assert queen.job(queue, 7, wait=120).result == "old"
 
 
+@pytest.mark.parametrize(("window", "state"), [(3600, "finished"), (60, "delayed")])
+def test_the_deletion_of_the_ended_job_changes_neither(broker, queen, proxy, window, state):
+    def after_the_deletion(request, forward):
+        while "/timers/" in request.path and broker.api(f"jobs/{queue}/7").get("createdAt"):
+            time.sleep(0.1)
+        return forward()
+
+    queen.declare(queue := f"deleting-{uuid.uuid4()}", {"dedupWindowSeconds": window})
+    queen.push(queue, 1, id=7)
+    queen.push(queue, 2, id=7, delay=600)
+    finish(broker, queue, result="old")
+    assert Queen(proxy(after_the_deletion)).job(queue, 7).state == queen.job(queue, 7).state == state
+
+
 def test_a_delayed_job_leaves_a_timer_with_its_name_alone(queen, queue):
     queen.schedule(queue, "job:7", "own", delay=3600)
     assert not queen.push(queue, 1, id=7, delay=3600).duplicate

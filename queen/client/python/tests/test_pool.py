@@ -39,7 +39,8 @@ def working(queen, **arguments):
             run.result()
 
 
-def test_a_free_handler_takes_from_the_first_queue_that_has_a_job(queen, declare):
+def test_a_free_handler_takes_from_the_first_queue_that_has_a_job(queen, declare, monkeypatch):
+    monkeypatch.setattr("queen_client._leases.PREFETCH_WAIT_MAX", WAIT)  # a stall would return prefetched jobs
     names, ran = declare(30, 30, 30), []
     for name in names:
         queen.worker(name, idle_timeout=0)(lambda job: ran.append(job.queue))

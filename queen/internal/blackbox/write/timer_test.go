@@ -162,6 +162,21 @@ func TestTimerWithADuplicateIDStoresNothing(t *testing.T) {
 	}
 }
 
+func TestPendingTimerSaysWhetherItWillBeADuplicate(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	duplicate := func(key string) bool {
+		pending, _, err := e.Timer(t.Context(), "q", key)
+		e.Must(err)
+		return pending.Duplicate
+	}
+	e.Exec(`SELECT schedule('q', 'soon', '1', now() + interval '30 minutes', 'a'), schedule('q', 'late', '1', now() + interval '2 hours', 'a'),
+		schedule('q', 'other', '1', now() + interval '30 minutes', 'b')`)
+	e.Want(duplicate("soon"), false)
+	enginetest.PushOne(t, e.Broker, "q", "a")
+	e.Want([]bool{duplicate("soon"), duplicate("late"), duplicate("other")}, "[true false false]")
+}
+
 //tier:gate
 func TestRejectedTimerIsPostponedWithAReason(t *testing.T) {
 	t.Parallel()

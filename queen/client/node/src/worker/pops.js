@@ -87,8 +87,10 @@ export class Pops {
     const entries = [];
     let count = 0;
     for (const subscription of this.#subscriptions) {
-      if (subscription.popping) continue;
-      const { size, free } = subscription;
+      const { size, free, popping } = subscription;
+      const backlog = this.#prioritized && size.served && size.backlog;
+      if (popping && backlog) poolFree -= Math.max(free, 0); // its pop in flight will occupy these handlers
+      if (popping) continue;
       const otherJobs = waiting - subscription.waiting.length;
       const [jobs, partitions] = size.next(Math.min(free, poolFree), otherJobs, pool.leases.bytes);
       const one = { subscription, jobs: 1, partitions: 1 };
@@ -96,7 +98,7 @@ export class Pops {
       // Otherwise the prefetch of a later queue's short jobs would starve this one.
       else if (free > 0) entries.push(one);
       // This queue would get every pop, although it cannot use every handler. So the later ones get another.
-      if (this.#prioritized && jobs > 0 && size.served && size.backlog && subscription.cap < pool.concurrency) break;
+      if (backlog && jobs > 0 && subscription.cap < pool.concurrency) break;
     }
     return entries.slice(0, count);
   }

@@ -5,7 +5,7 @@ import logging
 import time
 from base64 import b64encode
 from collections.abc import Callable, Mapping, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Any
 from urllib.parse import quote, urlencode
 
@@ -127,23 +127,11 @@ class Remote:
         while True:
             timer = self._timer(queue, id)
             status = self._find(queue, id, query, deadline)  # the timer may have just fired
-            if not timer["found"] or status != ended or not self._replaces(timer, ended, query["partition"]):
+            if not _will_store(timer, query["partition"]) or not status or _place(status) != _place(ended):
                 return status
             if time.monotonic() >= deadline:
                 return _delayed_status(queue, id, timer)
             _pause_before(deadline)
-
-    def _replaces(self, timer: Mapping[str, Any], ended: JobStatus, partition: object) -> bool:
-        """Report whether a timer may store a job in the partition that was asked for, and not be a duplicate."""
-        if partition is not None and timer["partition"] not in (None, partition):
-            return False
-        options = self._describe(ended.queue).get("options")
-        if not options or not ended.created_at or options["dedupUntil"] != "window" or options["dedupMaxIds"]:
-            return True
-        if options["dedupScope"] != "queue" and (timer["partition"] or "Default") != ended.partition:
-            return True
-        window = timedelta(seconds=options["dedupWindowSeconds"])
-        return not window or datetime.fromisoformat(timer["deliverAt"]) >= ended.created_at + window
 
     def _find(self, queue: str, id: str, query: Query, deadline: float, waits: bool = False) -> JobStatus | None:
         """Return a job, or its timer. This may return before the deadline, as when the broker shuts down."""
@@ -302,6 +290,17 @@ class Remote:
 
 def _delayed_status(queue: str, id: str, timer: Mapping[str, Any]) -> JobStatus:
     return JobStatus(queue, id, "delayed", error=timer["lastError"], next_run_at=_time(timer["deliverAt"]))
+
+
+def _will_store(timer: Mapping[str, Any], partition: object) -> bool:
+    """Report whether a timer may store a job in the partition that was asked for."""
+    elsewhere = partition is not None and timer.get("partition") not in (None, partition)
+    return bool(timer["found"]) and timer.get("warning") != "duplicate" and not elsewhere
+
+
+def _place(job: JobStatus) -> tuple[object, ...]:
+    """Return what identifies a job and its state. Its other fields change when its message is deleted."""
+    return job.partition, job.offset, job.state
 
 
 def _pause_before(deadline: float) -> None:
