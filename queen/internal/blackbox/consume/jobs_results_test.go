@@ -330,7 +330,7 @@ func waitForUnpublishedJobs(q jobs) {
 	enginetest.Schedule(q.T, q.Broker,
 		queentype.TimerOp{Queue: q.name, Key: "soon", ID: []byte("b"), Partition: "0", Payload: []byte("1"), Delay: 300 * time.Millisecond},
 		queentype.TimerOp{Queue: q.name, Key: "late", ID: []byte("c"), Payload: []byte("1"), Delay: time.Hour})
-	b := q.awaitJob("b")
+	b, c := q.awaitJob("b"), q.awaitJob("c")
 	q.wantErr(enginetest.ErrorOf(q.other.AwaitJob(q.T.Context(), q.ref("c"), 50*time.Millisecond)), queentype.ErrStillTimer)
 	inNewPartition := q.ref("c")
 	inNewPartition.Partition = "new"
@@ -341,6 +341,10 @@ func waitForUnpublishedJobs(q jobs) {
 		q.Must(q.ackWith(p, rune(p.Messages[0].TransactionID[0]), "1"))
 	}
 	q.Want([]any{a(), b()}, "[finished:completed=1 finished:completed=1]")
+	q.push("0", "c") // an hour before its timer
+	q.awaitWaiting(1)
+	q.cancel("c")
+	q.Want(c(), "finished:canceled=")
 }
 
 func waitInADeletedQueue(q jobs) {
