@@ -30,6 +30,8 @@ type TimerOp struct {
 	RecordKey []byte    `json:"record_key,omitzero"`
 	Headers   [][]byte  `json:"headers,omitempty"` // name, value, name, value and so on
 	Author    []byte    `json:"author,omitempty"`  // in a format that only the engine knows
+	// StoredUntil, unless zero, is when the queue will forget ID, which it has already.
+	StoredUntil time.Time `json:"stored_until,omitzero"`
 
 	// Repeat, unless nil, is the rule of a repeating timer, in a format that only the engine knows. Its first time
 	// is the first of Times that is still ahead, or without Times, DelayMs from now.

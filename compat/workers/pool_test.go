@@ -118,6 +118,7 @@ func runsASuspectApartFromOtherQueues(r *rig) {
 	if r.printed("started suspect") > 0 {
 		r.Fatal("the suspect started beside a job of another queue")
 	}
+	r.awaitOutput(p, "no job starts until it can run by itself")
 	r.release()
 	r.awaitOutput(p, "started suspect 2")
 	other.awaitJob("a", "completed")

@@ -193,6 +193,9 @@ func (s *session) popped(q *workQueue, batch *api.Batch, sent time.Time) {
 		q.brokerWarning = batch.Warning
 		q.log.warn(batch.Warning)
 	}
+	if state == isolationDraining && !onePartition && len(s.leases) > 0 {
+		q.log.warn("a job's leases keep expiring; no job starts until it can run by itself")
+	}
 	l := s.newLease(q, batch, sent)
 	q.spread = 2 * len(l.unfinished)
 	s.addLanes(l, batch)

@@ -22,7 +22,7 @@ type prediction struct {
 }
 
 // Check tests the messages of scheduled timers against the storage limit, and their queues as they are now.
-// call is the value ToStore returned for ops, to which Check adds the first times of cron expressions.
+// call is the value ToStore returned for ops, to which Check adds the first times of cron expressions, and StoredUntil.
 // If a queue rejects a message, failed is the operation's index.
 func (svc *Scheduler) Check(ctx context.Context, ops []queentype.TimerOp, call []store.TimerOp) (f Forecast, failed int, err error) {
 	var msgs []queentype.Message
@@ -63,6 +63,7 @@ func (svc *Scheduler) Check(ctx context.Context, ops []queentype.TimerOp, call [
 	f = Forecast{}
 	for k, i := range at {
 		f[i] = prediction{id: routes[k].Message().ID, duplicateUntil: until[&routes[k]]}
+		call[i].StoredUntil = f[i].duplicateUntil
 		if err := checkFixedID(&ops[i], call[i].Repeat, &routes[k].Partition.Queue.Desc.Load().Options); err != nil {
 			return nil, i, err
 		}

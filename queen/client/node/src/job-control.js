@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { BACKOFF_MIN_MS } from "./brokers.js";
 import { BrokerError, QueenError } from "./errors.js";
-import { delayTimer } from "./message.js";
+import { delayTimer, delayTimers } from "./message.js";
 
 /** @import { JobStatus } from "../index.js" */
 /** @import { Producer } from "./producer.js" */
@@ -88,7 +88,7 @@ export class JobControl {
       // The job's other fields change when its message is deleted.
       const same =
         status?.partition === ended.partition && status.offset === ended.offset && status.state === ended.state;
-      if (!same || !willStore(ref, timer)) return status;
+      if (!same || !timer || timer.warning === "duplicate") return status;
       if (left() === 0) return delayedStatus(ref, timer);
       await sleep(Math.min(DELAYED_PAUSE_MS, left()));
     }
@@ -98,12 +98,12 @@ export class JobControl {
   async cancel(ref) {
     // The timer goes first: if it fires meanwhile, the second step finds its job. Reading it first spares a caller
     // without delayed jobs the right to write.
-    const delayed = await this.#delayed(ref);
-    if (delayed && ref.group !== undefined)
+    const timer = await this.#timer(ref);
+    if (timer && ref.group !== undefined)
       throw new TypeError(
         `job ${JSON.stringify(ref.id)} is still delayed, so it can be canceled only for all groups; omit group`,
       );
-    const removed = delayed !== undefined && (await this.#producer.cancelTimer(ref.queue, delayTimer(ref.id)));
+    const removed = timer !== undefined && (await this.#producer.cancelTimer(ref.queue, timer.timerKey));
     return (await this.#change(ref, "/cancel")) || removed;
   }
 
@@ -134,15 +134,27 @@ export class JobControl {
    */
   async #delayed(ref) {
     const timer = await this.#timer(ref);
-    return timer.found ? delayedStatus(ref, timer) : undefined;
+    return timer && delayedStatus(ref, timer);
   }
 
   /**
+   * Returns the timer of a delayed job, in any partition if none is given.
    * @param {JobRef} ref
-   * @returns {Promise<PendingTimer>}
    */
-  #timer({ queue, id }) {
-    return this.#requests.call(`timers/${encodeURIComponent(queue)}/${encodeURIComponent(delayTimer(id))}`);
+  async #timer({ queue, id, partition }) {
+    const [timers, prefix] = [`timers/${encodeURIComponent(queue)}`, delayTimers(id)];
+    let names = [delayTimer(id, partition)];
+    if (!partition) {
+      /** @type {{ rows: PendingTimer[] }} */
+      const { rows } = await this.#requests.call(`${timers}?limit=2&after=${encodeURIComponent(prefix)}`);
+      names = rows.map(({ timerKey }) => timerKey).filter((name) => name.startsWith(prefix));
+    }
+    if (names.length > 1)
+      throw new TypeError(`job ${JSON.stringify(id)} is delayed in several partitions; pass partition`);
+    if (names.length === 0) return undefined;
+    /** @type {PendingTimer} */
+    const timer = await this.#requests.call(`${timers}/${encodeURIComponent(names[0])}`);
+    return timer.found ? timer : undefined;
   }
 }
 
@@ -152,15 +164,6 @@ export class JobControl {
  */
 function delayedStatus(ref, timer) {
   return jobStatus(ref, { state: "delayed", lastError: timer.lastError, nextRunAt: timer.deliverAt });
-}
-
-/**
- * Reports whether a timer may store a job in the partition that was asked for.
- * @param {JobRef} ref
- * @param {PendingTimer} timer
- */
-function willStore(ref, { found, warning, partition }) {
-  return found && warning !== "duplicate" && (!ref.partition || !partition || partition === ref.partition);
 }
 
 /** @param {JobStatus} status */

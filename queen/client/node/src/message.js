@@ -111,12 +111,28 @@ function header([name, value]) {
 }
 
 /**
- * Returns the name of a delayed job's timer, as the Python package does. The prefix tells the broker to keep the
- * first push of an id. A name has up to 1,024 bytes, and no control characters.
+ * Returns how the names of an id's delayed jobs begin. The prefix tells the broker to keep the first push.
  * @param {string} id
  */
-export function delayTimer(id) {
-  return /^[ -~]{1,1000}$/.test(id) ? `queen-job:${id}` : `queen-job#${createHash("sha256").update(id).digest("hex")}`;
+export function delayTimers(id) {
+  return `queen-job:${inName(id)}/`;
+}
+
+/**
+ * Returns the name of a delayed job's timer, as the Python package does. The same id in another partition is another job.
+ * @param {string} id
+ * @param {string | undefined} partition
+ */
+export function delayTimer(id, partition) {
+  return delayTimers(id) + inName(partition || "Default");
+}
+
+/**
+ * A timer's name has up to 1,024 bytes, and no control characters.
+ * @param {string} text
+ */
+function inName(text) {
+  return /^(?:(?![#/])[ -~]){1,500}$/.test(text) ? text : `#${createHash("sha256").update(text).digest("hex")}`;
 }
 
 /**

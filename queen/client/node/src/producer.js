@@ -181,7 +181,7 @@ export class Producer {
           id: item.id,
           partition: null,
           offset: null,
-          duplicate: status !== "scheduled" || warning === "duplicate",
+          duplicate: status === "unchanged" || warning === "duplicate",
         };
       }
     }
@@ -197,7 +197,7 @@ function item(message) {
   const { queue, id, payload, key, partition, headers, delayMs } = message;
   const delayed = delayMs !== undefined;
   const fields = delayed
-    ? timerOperation(message, delayTimer(id))
+    ? timerOperation(message, delayTimer(id, message.partition))
     : {
         queue,
         partition,

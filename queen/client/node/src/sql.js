@@ -38,7 +38,9 @@ export function sqlStore(connection, schema) {
     async push(messages) {
       await query(
         write,
-        messages.map((message) => row(message, message.delayMs === undefined ? undefined : delayTimer(message.id))),
+        messages.map((message) =>
+          row(message, message.delayMs === undefined ? undefined : delayTimer(message.id, message.partition)),
+        ),
       );
       return messages.map(({ id }) => id);
     },

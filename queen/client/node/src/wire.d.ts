@@ -78,8 +78,8 @@ export interface TimerResult {
 
 export interface PendingTimer {
   found: boolean;
+  timerKey: string;
   warning?: "duplicate";
-  partition?: string | null;
   deliverAt?: string;
   lastError?: string | null;
 }

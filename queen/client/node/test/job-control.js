@@ -50,7 +50,7 @@ test("waits do not hold up a push", async (t) => {
   const [queue, pushed] = [await newQueue(), gate()];
   let waits = 0;
   const urls = await proxy(t, (request, forward) =>
-    request.method === "GET" ? ++waits && pushed.then(() => [200, '{"state":"finished"}']) : forward(),
+    request.method === "GET" ? ++waits && pushed.then(() => [200, '{"state":"finished","rows":[]}']) : forward(),
   );
   const queen = client({ urls });
   const jobs = Array.from({ length: 70 }, () => queen.job(queue, "a", { waitMs: HOUR }));
@@ -88,6 +88,24 @@ for (const kind of ["HTTP", "SQL"]) {
     );
   });
 }
+
+test("a delayed id is another job in each partition", async () => {
+  const [queen, queue] = [client(), await newQueue()];
+  const pushed = await queen.pushMany(
+    [..."aéa"].map((partition) => ({ queue, id: 7, partition, payload: 1, delayMs: HOUR })),
+  );
+  assert.equal(`${pushed.map(({ duplicate }) => duplicate)}`, "false,false,true");
+  await transaction((tx) => queen.using(tx).push(queue, 1, { id: 70, partition: "a", delayMs: HOUR }));
+  assert.equal((await api(`timers/${queue}/queen-job:70/a`)).found, true);
+  assert.deepEqual(
+    [await queen.job(queue, 7, { partition: "b" }), await queen.cancel(queue, 7, { partition: "b" })],
+    [null, false],
+  );
+  await assert.rejects(queen.cancel(queue, 7), /pass partition/);
+  assert.ok(await queen.cancel(queue, 7, { partition: "a" }));
+  assert.equal((await queen.job(queue, 7)).state, "delayed");
+  assert.deepEqual([await queen.cancel(queue, 7), await queen.cancel(queue, 7)], [true, false]);
+});
 
 test("a delayed job hides an ended one with its id, unless it will be dropped", async () => {
   for (const [options, state] of [

@@ -47,6 +47,18 @@ test("a capture lists what was pushed or scheduled", async (t) => {
   await assert.rejects(queen.worker("q", () => {}).run(), /is captured/);
 });
 
+test("a capture has an id once in each partition, and a push passes a delayed one", async (t) => {
+  const [queen, jobs] = await captured(t);
+  const push = async (partition, delayMs) =>
+    (await queen.push("q", partition + delayMs, { id: 7, partition, delayMs })).duplicate;
+  assert.deepEqual(
+    [await push("a", 5), await push("b", 5), await push("a", 9), await push("a", 0)],
+    [false, false, true, false],
+  );
+  assert.deepEqual(await payloads(jobs), ["b5", "a0"]);
+  assert.deepEqual([await queen.cancel("q", 7, { partition: "b" }), await payloads(jobs)], [true, ["a0"]]);
+});
+
 test("a capture omits what was rolled back", async (t) => {
   const [queen, jobs] = await captured(t);
   await transaction((tx) => queen.using(tx).push("q", "rolled back", { id: "a" }), "ROLLBACK");

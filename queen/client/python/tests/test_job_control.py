@@ -64,6 +64,17 @@ def test_a_delayed_id_gives_one_job(broker, queen, queue):
     assert [m["data"] for m in broker.take(queue, 1)] == [4]
 
 
+def test_a_delayed_id_is_another_job_in_each_partition(queen, queue):
+    assert [queen.push(queue, 1, id=7, partition=p, delay=3600).duplicate for p in "aéa"] == [False, False, True]
+    queen.push(queue, 1, id=70, delay=3600)
+    assert queen.job(queue, 7, partition="b") is None and not queen.cancel(queue, 7, partition="b")
+    with pytest.raises(ValueError, match="pass partition"):
+        queen.cancel(queue, 7)
+    assert queen.cancel(queue, 7, partition="a")
+    assert queen.job(queue, 7) == queen.job(queue, 7, partition="é")
+    assert [queen.cancel(queue, 7) for _ in range(2)] == [True, False]
+
+
 @pytest.mark.parametrize("options", [{"dedupWindowSeconds": 60}, {"dedupUntil": "completed"}])
 def test_a_delayed_job_hides_an_ended_one_with_its_id(broker, queen, options):
     queen.declare(queue := f"reused-{uuid.uuid4()}", options)

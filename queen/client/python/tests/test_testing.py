@@ -105,6 +105,13 @@ def test_a_savepoint_takes_back_only_its_own_pushes(broker, django_settings, que
         assert payloads(queen_jobs) == ["before", "released"]
 
 
+def test_an_id_is_another_job_in_each_partition(queen_jobs, app):
+    for id, delay in (7, None), (8, 60):
+        assert [app.push("q", p, id=id, partition=p, delay=delay).duplicate for p in "aba"] == [False, False, True]
+    assert app.cancel("q", 8, partition="b") and app.job("q", 8, partition="b") is None
+    assert payloads(queen_jobs) == ["a", "b", "a"]
+
+
 def test_pushes_and_timers_are_listed_as_a_broker_would_keep_them(queen_jobs, app):
     assert app.declare("q")
     assert [app.push("q", n, id=7, key="k").duplicate for n in (1, 2)] == [False, True]

@@ -75,7 +75,7 @@ def test_many_jobs_with_the_types_of_any_push(broker, queen, queue, transact):
     assert delayed.state == "delayed" and queen.job(queue, 7) == delayed and queen.cancel(queue, 7)
     transact(outbox, "push", queue, "sooner", id=7, delay=0.001)
     assert [m["data"] for m in broker.take(queue, 1)] == ["sooner"]
-    assert not broker.api(f"timers/{queue}/queen-job:7")["found"]
+    assert not broker.api(f"timers/{queue}/queen-job:7/Default")["found"]
 
 
 def test_one_attempt_of_a_job_commits(broker, queen, queue, transact):

@@ -48,15 +48,18 @@ func TestDelayedJobKeepsItsFirstPayloadAndTime(t *testing.T) {
 		e.Must(err)
 		return got[0]
 	}
-	for _, key := range []string{"queen-job:7", "queen-job#7"} {
-		first := schedule(key, "7", "first", time.Hour)
-		e.Exec(`SELECT schedule('q', '` + key + `', '2', now() + interval '1 day', '7')`)
-		again := schedule(key, "7", "third", 2*time.Hour)
-		e.Want([]any{again.Status, again.DeliverAt, again.MessageID}, []any{queentype.TimerUnchanged, first.DeliverAt, first.MessageID})
-	}
-	e.Want(e.Count("timers WHERE payload = 'first'"), 2)
+	first := schedule("queen-job:7", "7", "first", time.Hour)
+	begin(t, e, `SELECT schedule('q', 'queen-job:7', '2', now() + interval '1 day', '7')`) // stays open, but locks nothing
+	again := schedule("queen-job:7", "7", "third", 2*time.Hour)
+	e.Want([]any{again.Status, again.DeliverAt, again.MessageID}, []any{queentype.TimerUnchanged, first.DeliverAt, first.MessageID})
+	e.Want(e.Count("timers WHERE payload = 'first'"), 1)
 
-	e.Want(schedule("queen-job:7", "8", "another id", time.Hour).Status, queentype.TimerRescheduled)
+	enginetest.PushOne(t, e.Broker, "q", "8") // is a duplicate for an hour
+	e.Want(schedule("queen-job:8", "8", "stores nothing", 30*time.Minute).Duplicate, true)
+	late := schedule("queen-job:8", "8", "after the window", 2*time.Hour)
+	e.Want([]any{late.Status, late.Duplicate}, []any{queentype.TimerRescheduled, false})
+	e.Want(schedule("queen-job:8", "8", "still later", 3*time.Hour).Status, queentype.TimerUnchanged)
+
 	schedule("job:7", "7", "another key", time.Hour)
 	e.Want(schedule("job:7", "7", "another key", time.Hour).Status, queentype.TimerRescheduled)
 	for range 2 {

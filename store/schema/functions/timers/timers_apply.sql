@@ -28,7 +28,7 @@ BEGIN
                FROM jsonb_array_elements(p_ops) WITH ORDINALITY e(o, n)
               CROSS JOIN LATERAL jsonb_to_record(e.o) AS x(op text, queue text, key text, partition text, txn text, payload text,
                                                            record_key text, headers text[], hi bigint, lo bigint, delay bigint, at timestamptz,
-                                                           repeat text, times timestamptz[], author text)
+                                                           repeat text, times timestamptz[], author text, stored_until timestamptz)
               ORDER BY x.queue COLLATE "C", x.key COLLATE "C", e.n
     LOOP
         v_n := o.n;
@@ -51,6 +51,9 @@ BEGIN
         ELSE
             PERFORM FROM timers t WHERE t.queue = o.queue AND t.timer_key = o.key FOR UPDATE;
             v_status := CASE WHEN FOUND THEN 'rescheduled' ELSE 'scheduled' END;
+            IF FOUND AND o.stored_until IS NOT NULL THEN  -- a delayed job that would store nothing must not stand in for this one
+                DELETE FROM timers t WHERE t.queue = o.queue AND t.timer_key = o.key AND t.deliver_at < o.stored_until;
+            END IF;
             v_at := GREATEST(o.at, clock_timestamp() + o.delay * interval '1 millisecond');
             IF o.author IS NOT NULL THEN
                 v_headers := v_headers || decode(o.author, 'base64');

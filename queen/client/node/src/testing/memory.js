@@ -45,9 +45,8 @@ export class Memory {
     let jobs = [];
     for (const entry of entries.filter(({ xid }) => !undone.has(xid))) {
       const { queue, message, timer } = entry;
-      const sameId = (/** @type {StoredJob} */ job) =>
-        job.queue === queue && message?.id !== undefined && job.message.id === message.id;
-      if (message?.id !== undefined && timer === delayTimer(message.id) && jobs.some(sameId)) continue; // a duplicate
+      const sameId = (/** @type {StoredJob} */ job) => message !== undefined && isSame(job.message, message);
+      if (isDelayedJob(entry) && jobs.some(sameId)) continue; // a duplicate
       // Any other timer replaces the pending one of its name. A push makes a pending timer with its id a duplicate.
       jobs = jobs.filter(
         (job) =>
@@ -97,8 +96,8 @@ export class Memory {
         push: async (messages) => {
           const jobs = await this.jobs();
           return messages.map((message) => {
-            const { queue, id, partition = "Default", delayMs } = message;
-            const duplicate = jobs.some((job) => job.queue === queue && job.message.id === id);
+            const { id, partition = "Default", delayMs } = message;
+            const duplicate = jobs.some((job) => isSame(job.message, message) && (delayMs || !this.isPending(job)));
             jobs.push(this.#push(message));
             return delayMs
               ? { id, partition: null, offset: null, duplicate }
@@ -137,8 +136,10 @@ export class Memory {
           return job ? jobStatus(ref, this.stateOf(job, ref.group)) : null;
         },
         cancel: async (ref) =>
-          (await this.#cancelTimer(ref.queue, delayTimer(ref.id))) ||
-          this.#change(ref, ["waiting", "retrying"], { state: "finished", outcome: "canceled" }),
+          (await this.#cancelTimer(
+            ref.queue,
+            delayTimer(ref.id, (await this.#find(ref))?.message.partition ?? ref.partition),
+          )) || this.#change(ref, ["waiting", "retrying"], { state: "finished", outcome: "canceled" }),
         retry: (ref) => this.#change(ref, ["retrying", "dead"], { state: "retrying" }),
       },
       brokersOfRun() {
@@ -152,7 +153,12 @@ export class Memory {
    * @param {string} [xid]
    */
   #push(message, xid) {
-    const entry = { queue: message.queue, message, timer: message.delayMs ? delayTimer(message.id) : undefined, xid };
+    const entry = {
+      queue: message.queue,
+      message,
+      timer: message.delayMs ? delayTimer(message.id, message.partition) : undefined,
+      xid,
+    };
     this.#entries.push(entry);
     return entry;
   }
@@ -181,8 +187,9 @@ export class Memory {
   }
 
   /** @param {JobRef} ref */
-  async #find({ queue, id }) {
-    return (await this.jobs()).find((job) => job.queue === queue && job.message.id === id);
+  async #find({ queue, id, partition }) {
+    const jobs = (await this.jobs()).filter((job) => !this.isPending(job) || isDelayedJob(job));
+    return jobs.find(({ message }) => isSame(message, { queue, id, partition: partition ?? message.partition }));
   }
 
   /**
@@ -196,4 +203,23 @@ export class Memory {
     this.statesOf(job).set(ref.group ?? DEFAULT_GROUP, { ...this.stateOf(job, ref.group), ...to });
     return true;
   }
+}
+
+/**
+ * Reports whether one message is a duplicate of another.
+ * @param {Pick<Encoded, "queue" | "id" | "partition">} a
+ * @param {Pick<Encoded, "queue" | "id" | "partition">} b
+ */
+function isSame(a, b) {
+  return (
+    a.queue === b.queue &&
+    a.id !== undefined &&
+    a.id === b.id &&
+    (a.partition ?? "Default") === (b.partition ?? "Default")
+  );
+}
+
+/** @param {Entry} entry */
+function isDelayedJob({ message, timer }) {
+  return message?.id !== undefined && timer === delayTimer(message.id, message.partition);
 }

@@ -164,6 +164,8 @@ export class Pops {
       this.#wasEmpty(subscription, batch, seeking ? -Infinity : sent);
     const busy = pool.leases.held.size > 0 || this.inFlight > 0;
     const verdict = this.#isolation.popped((served ?? entries[0]).subscription, batch, seeking, busy);
+    if (verdict === "postpone" && !seeking && pool.leases.held.size > 0)
+      served?.subscription.warn("a job's leases keep expiring; no job starts until it can run by itself");
     if (served) this.#hold(served, batch, size, sent, verdict);
     else if (performance.now() - sent < waitMs / 2) this.#retryAt = pool.wakeAfter(BACKOFF_MIN_MS); // a broker that is stopping does not wait
   }

@@ -12,7 +12,8 @@ from uuid import uuid4
 
 from ._message import Due, Encode, Id, Message, Outgoing, PushHook, id_text, milliseconds, timestamp, to_json
 
-_TIMER_NAME_ID = re.compile(r"[ -~]{1,1000}")  # a timer's name has up to 1,024 bytes, and no control characters
+# A timer's name has up to 1,024 bytes, and no control characters.
+_PLAIN = re.compile(r"(?:(?![#/])[ -~]){1,500}")
 
 
 @dataclass
@@ -31,11 +32,18 @@ class Item:
     """The timer's schedule, in the fields of the HTTP API."""
 
 
-def timer_of_job(id: str) -> str:
-    """Return the name of a delayed job's timer. The prefix tells the broker to keep the first push of an id."""
-    if _TIMER_NAME_ID.fullmatch(id):
-        return "queen-job:" + id
-    return "queen-job#" + sha256(id.encode(errors="surrogateescape")).hexdigest()
+def timers_of_job(id: str) -> str:
+    """Return how the names of an id's delayed jobs begin. The prefix tells the broker to keep the first push."""
+    return f"queen-job:{_in_name(id)}/"
+
+
+def timer_of_job(id: str, partition: str | None = None) -> str:
+    """Return the name of a delayed job's timer. The same id in another partition is another job."""
+    return timers_of_job(id) + _in_name(partition or "Default")
+
+
+def _in_name(text: str) -> str:
+    return text if _PLAIN.fullmatch(text) else "#" + sha256(text.encode(errors="surrogateescape")).hexdigest()
 
 
 class Packer:
@@ -52,7 +60,7 @@ class Packer:
         with self._hooked(listed, needs_id=True) as items:
             for item, message in zip(items, listed, strict=True):
                 if message.delay is not None and (delay := milliseconds(message.delay)):
-                    item.timer, item.when = timer_of_job(str(item.id)), {"delayMs": delay}
+                    item.timer, item.when = timer_of_job(str(item.id), item.partition), {"delayMs": delay}
             yield items
 
     @contextmanager

@@ -65,6 +65,8 @@ class Pops:
                 self.plan.remove(source)
         source, busy = (served or pop.entries[0]).source, bool(worker.renewals.leases or self.plan.in_flight)
         verdict = self.plan.isolation.popped(source, batch, time.monotonic(), sought=not everywhere, busy=busy)
+        if verdict == "postpone" and everywhere and worker.renewals.leases:
+            worker.warn(source, "a job's leases keep expiring; no job starts until it can run by itself")
         if served:
             self._received(source, batch, size, pop.sent, verdict)
         elif time.monotonic() - pop.sent < pop.wait / 2:  # a broker that is stopping does not wait

@@ -12,7 +12,7 @@ from urllib.parse import quote, urlencode
 from ._blocking import abort_if_cancelled, pause
 from ._errors import BrokerError, OutcomeUnknown, QueenError, item_error, may_have_applied
 from ._http import Brokers, Request, item_results
-from ._items import Item, timer_of_job
+from ._items import Item, timer_of_job, timers_of_job
 from ._message import JobStatus, Pushed, Timer, milliseconds
 
 log = logging.getLogger("queen")
@@ -112,10 +112,10 @@ class Remote:
     def cancel(self, queue: str, id: str, group: str | None, partition: str | None) -> bool:
         # The timer goes first: if it fires meanwhile, the second step finds its job. Reading it first spares a caller
         # without delayed jobs the right to write.
-        delayed = self._delayed(queue, id) is not None
-        if delayed and group is not None:
+        timer = self._timer(queue, id, partition)
+        if timer and group is not None:
             raise ValueError(f"job {id!r} is still delayed, so it can be canceled only for all groups; omit group")
-        removed = delayed and self.cancel_timer(queue, timer_of_job(id))
+        removed = timer is not None and self.cancel_timer(queue, timer["timerKey"])
         return self._change("cancel", queue, id, group, partition) or removed
 
     def retry(self, queue: str, id: str, group: str | None, partition: str | None) -> bool:
@@ -125,9 +125,9 @@ class Remote:
         """Return the job that now has an ended job's id. A broker shows the ended one until a delayed one is due."""
         queue, id = ended.queue, ended.id
         while True:
-            timer = self._timer(queue, id)
+            timer = self._timer(queue, id, query["partition"])
             status = self._find(queue, id, query, deadline)  # the timer may have just fired
-            if not _will_store(timer, query["partition"]) or not status or _place(status) != _place(ended):
+            if not timer or timer.get("warning") == "duplicate" or not status or _place(status) != _place(ended):
                 return status
             if time.monotonic() >= deadline:
                 return _delayed_status(queue, id, timer)
@@ -138,8 +138,8 @@ class Remote:
         job = self._stored(queue, id, query, deadline, waits)
         if isinstance(job, JobStatus):
             return job
-        if delayed := self._delayed(queue, id):
-            return delayed
+        if timer := self._timer(queue, id, query.get("partition")):
+            return _delayed_status(queue, id, timer)
         job = self._stored(queue, id, query, deadline, waits)  # its timer may have fired between the two requests
         if isinstance(job, JobStatus):
             return job
@@ -176,12 +176,18 @@ class Remote:
                 offset=job["offset"],
             )
 
-    def _delayed(self, queue: str, id: str) -> JobStatus | None:
-        timer = self._timer(queue, id)
-        return _delayed_status(queue, id, timer) if timer["found"] else None
-
-    def _timer(self, queue: str, id: str) -> Any:
-        return self._call(_path("timers", queue, timer_of_job(id)), None)
+    def _timer(self, queue: str, id: str, partition: str | int | None) -> Mapping[str, Any] | None:
+        """Return the timer of a delayed job, in any partition if none is given."""
+        if partition is None:
+            prefix = timers_of_job(id)
+            rows = self._call(_path("timers", queue, after=prefix, limit=2), None)["rows"]
+            names = [row["timerKey"] for row in rows if row["timerKey"].startswith(prefix)]
+        else:
+            names = [timer_of_job(id, str(partition))]
+        if len(names) > 1:
+            raise ValueError(f"job {id!r} is delayed in several partitions; pass partition")
+        timer: Mapping[str, Any] = self._call(_path("timers", queue, names[0]), None) if names else {}
+        return timer if timer.get("found") else None
 
     def _change(self, action: str, queue: str, id: str, group: str | None, partition: str | None) -> bool:
         path = _path("jobs", queue, id, action, consumerGroup=group, partition=partition)
@@ -283,19 +289,13 @@ class Remote:
             half = len(items) // 2  # one timer has failed the whole request
             return self._attempt_timers(ids[:half], items[:half]) + self._attempt_timers(ids[half:], items[half:])
         return [
-            Pushed(id, None, None, r["status"] != "scheduled" or r.get("warning") == "duplicate")
+            Pushed(id, None, None, r["status"] == "unchanged" or r.get("warning") == "duplicate")
             for id, r in zip(ids, results, strict=True)
         ]
 
 
 def _delayed_status(queue: str, id: str, timer: Mapping[str, Any]) -> JobStatus:
     return JobStatus(queue, id, "delayed", error=timer["lastError"], next_run_at=_time(timer["deliverAt"]))
-
-
-def _will_store(timer: Mapping[str, Any], partition: object) -> bool:
-    """Report whether a timer may store a job in the partition that was asked for."""
-    elsewhere = partition is not None and timer.get("partition") not in (None, partition)
-    return bool(timer["found"]) and timer.get("warning") != "duplicate" and not elsewhere
 
 
 def _place(job: JobStatus) -> tuple[object, ...]:

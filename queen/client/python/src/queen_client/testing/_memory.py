@@ -52,7 +52,7 @@ class Entry:
         return self.statuses.get(group, new)
 
     def is_delayed_job(self) -> bool:
-        return self.item.timer == timer_of_job(str(self.item.id))
+        return self.item.timer == timer_of_job(str(self.item.id), self.item.partition)
 
     def due_at(self) -> datetime:
         job = self.describe()
@@ -99,11 +99,11 @@ class Memory:
         return Writer(self, client, await mark_async(connection))
 
     def entries(self) -> list[Entry]:
-        """Return the jobs and timers in the order of their writes, with each id of a queue once."""
+        """Return the jobs and timers in the order of their writes, with each id of a partition once."""
         stored = self.stored()
         first: dict[object, Entry] = {}
         for entry in sorted(stored, key=lambda entry: entry.is_timer):  # a timer's job comes after the others
-            first.setdefault(entry if entry.item.id is None else (entry.item.queue, entry.item.id), entry)
+            first.setdefault(entry if entry.item.id is None else _identity(entry.item), entry)
         return sorted(first.values(), key=lambda entry: entry.offset)
 
     def stored(self) -> list[Entry]:
@@ -145,13 +145,13 @@ class Writer:
         return new
 
     def push(self, items: Sequence[Item]) -> list[Pushed | QueenError]:
-        known = {(entry.item.queue, entry.item.id): entry for entry in self._memory.entries()}
+        known = {_identity(entry.item): entry for entry in self._memory.entries()}
         results: list[Pushed | QueenError] = []
         for item in items:
             entry = self._add(item)
-            first = known.setdefault((item.queue, item.id), entry)
+            first = known.setdefault(_identity(item), entry)
             if first.is_timer and not entry.is_timer:  # the timer will store nothing
-                first = known[item.queue, item.id] = entry
+                first = known[_identity(item)] = entry
             status = (entry if entry.is_timer else first).status(None)
             results.append(Pushed(status.id, status.partition, status.offset, first is not entry))
         return results
@@ -167,35 +167,38 @@ class Writer:
 
     def job(self, queue: str, id: str, wait: float, group: str | None, partition: str | None) -> JobStatus | None:
         """Never waits, because jobs run only when the test says so."""
-        entry = self._job(queue, id)
+        entry = self._job(queue, id, partition)
         return entry.status(group) if entry else None
 
     def cancel(self, queue: str, id: str, group: str | None, partition: str | None) -> bool:
-        removed = self.cancel_timer(queue, timer_of_job(id))
-        changed = self._change(queue, id, group, ("waiting", "running", "retrying"), "finished", "canceled")
-        return changed or removed
+        entry = self._job(queue, id, partition)
+        removed = self.cancel_timer(queue, timer_of_job(id, entry.item.partition if entry else partition))
+        return _change(entry, group, ("waiting", "running", "retrying"), "finished", "canceled") or removed
 
     def retry(self, queue: str, id: str, group: str | None, partition: str | None) -> bool:
-        return self._change(queue, id, group, ("retrying", "dead"), "retrying", None)
-
-    def _change(
-        self, queue: str, id: str, group: str | None, states: tuple[str, ...], state: str, outcome: str | None
-    ) -> bool:
-        entry = self._job(queue, id)
-        if not entry or entry.status(group).state not in states:
-            return False
-        entry.statuses[group] = replace(entry.status(group), state=state, outcome=outcome, next_run_at=None)
-        return True
+        return _change(self._job(queue, id, partition), group, ("retrying", "dead"), "retrying", None)
 
     def _add(self, item: Item) -> Entry:
         entry = Entry(item, self._client, self._mark, len(self._memory.writes), item.timer is not None)
         self._memory.writes.append(entry)
         return entry
 
-    def _job(self, queue: str, id: str) -> Entry | None:
-        found = (e for e in self._memory.entries() if (e.item.queue, e.item.id) == (queue, id))
+    def _job(self, queue: str, id: str, partition: str | None) -> Entry | None:
+        entries = self._memory.entries()
+        found = (e for e in entries if _identity(e.item) == (queue, id, partition or _identity(e.item)[2]))
         return next((e for e in found if not e.is_timer or e.is_delayed_job()), None)
 
     def _timer(self, queue: str, name: str | None) -> Entry | None:
         timers = (e for e in self._memory.stored() if e.is_timer)
         return next((e for e in timers if (e.item.queue, e.item.timer) == (queue, name)), None)
+
+
+def _identity(item: Item) -> tuple[str, str | None, str]:
+    return item.queue, item.id, item.partition or "Default"
+
+
+def _change(entry: Entry | None, group: str | None, states: tuple[str, ...], state: str, outcome: str | None) -> bool:
+    if not entry or entry.status(group).state not in states:
+        return False
+    entry.statuses[group] = replace(entry.status(group), state=state, outcome=outcome, next_run_at=None)
+    return True
