@@ -10,13 +10,13 @@ import (
 )
 
 // DuplicateUntil returns, for each route whose id is already stored, when it leaves the dedup
-// window. It is a forecast: only an append decides. It leaves out the ids that a consumer or an
-// abort may release earlier.
+// window. It is a forecast: only an append decides. It leaves out the ids that a consumer, an
+// abort or later messages may release earlier.
 func (w *Writer) DuplicateUntil(ctx context.Context, routes []*Route) (map[*Route]time.Time, error) {
 	byQueue := map[*catalog.Queue][]*Route{}
 	for _, r := range routes {
 		q := r.Partition.Queue
-		if o := &q.Desc.Load().Options; q.ID != 0 && o.DedupWindowSeconds > 0 && !o.DedupUntilCompleted {
+		if o := &q.Desc.Load().Options; q.ID != 0 && o.DedupWindowSeconds > 0 && !o.DedupUntilCompleted && o.DedupMaxIDs == 0 {
 			byQueue[q] = append(byQueue[q], r)
 		}
 	}

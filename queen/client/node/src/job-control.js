@@ -103,6 +103,11 @@ export class JobControl {
       throw new TypeError(
         `job ${JSON.stringify(ref.id)} is still delayed, so it can be canceled only for all groups; omit group`,
       );
+    if (timer && !ref.partition) {
+      const job = await this.#find(ref, () => 0, false);
+      if (job?.partition && !hasEnded(job) && job.partition !== (timer.partition ?? "Default"))
+        throw inSeveralPartitions(ref.id);
+    }
     const removed = timer !== undefined && (await this.#producer.cancelTimer(ref.queue, timer.timerKey));
     return (await this.#change(ref, "/cancel")) || removed;
   }
@@ -149,8 +154,7 @@ export class JobControl {
       const { rows } = await this.#requests.call(`${timers}?limit=2&after=${encodeURIComponent(prefix)}`);
       names = rows.map(({ timerKey }) => timerKey).filter((name) => name.startsWith(prefix));
     }
-    if (names.length > 1)
-      throw new TypeError(`job ${JSON.stringify(id)} is delayed in several partitions; pass partition`);
+    if (names.length > 1) throw inSeveralPartitions(id);
     if (names.length === 0) return undefined;
     /** @type {PendingTimer} */
     const timer = await this.#requests.call(`${timers}/${encodeURIComponent(names[0])}`);
@@ -164,6 +168,11 @@ export class JobControl {
  */
 function delayedStatus(ref, timer) {
   return jobStatus(ref, { state: "delayed", lastError: timer.lastError, nextRunAt: timer.deliverAt });
+}
+
+/** @param {string} id */
+export function inSeveralPartitions(id) {
+  return new TypeError(`several partitions have a job ${JSON.stringify(id)}; pass partition`);
 }
 
 /** @param {JobStatus} status */

@@ -79,6 +79,7 @@ export interface TimerResult {
 export interface PendingTimer {
   found: boolean;
   timerKey: string;
+  partition?: string | null;
   warning?: "duplicate";
   deliverAt?: string;
   lastError?: string | null;

@@ -104,7 +104,10 @@ test("a delayed id is another job in each partition", async () => {
   await assert.rejects(queen.cancel(queue, 7), /pass partition/);
   assert.ok(await queen.cancel(queue, 7, { partition: "a" }));
   assert.equal((await queen.job(queue, 7)).state, "delayed");
-  assert.deepEqual([await queen.cancel(queue, 7), await queen.cancel(queue, 7)], [true, false]);
+  await queen.push(queue, 1, { id: 7, partition: "b" });
+  await assert.rejects(queen.cancel(queue, 7), /pass partition/);
+  assert.deepEqual([await queen.cancel(queue, 7, { partition: "b" }), await queen.cancel(queue, 7)], [true, true]);
+  assert.equal(await queen.job(queue, 7, { partition: "é" }), null);
 });
 
 test("a delayed job hides an ended one with its id, unless it will be dropped", async () => {

@@ -86,12 +86,16 @@ test("the prefetch of a queue at its cap keeps no handler from a later queue", a
 });
 
 test("the backlog of a queue with a low cap does not take the pops of a later queue", async (t) => {
+  // The pool's turns are slow, so pops end together, and the next one could name both queues.
+  t.mock.method(globalThis, "setImmediate", (callback) => setTimeout(callback, 10));
   const [queen, pops] = await endless(t, { capped: "unordered", later: "unordered" });
   queen.worker("capped", { concurrency: 1 }, () => {}).worker("later", () => {});
   const stop = start(t, queen, { queues: ["capped", "later"], concurrency: 4 });
-  await until(() => pops.length > 20);
+  const count = (names) => pops.filter((pop) => pop === names).length;
+  await until(() => pops.length > 100);
   await stop();
-  assert.ok(pops.includes("capped") && pops.includes("later"), pops.join(" "));
+  // A pop that names both goes to the first. That is right while the later queue's prefetch fills the pool.
+  assert.ok(count("capped") > 0 && count("later") > count("capped,later"), pops.join(" "));
 });
 
 test("without a list, queues take turns", async () => {

@@ -56,6 +56,7 @@ test("a capture has an id once in each partition, and a push passes a delayed on
     [false, false, true, false],
   );
   assert.deepEqual(await payloads(jobs), ["b5", "a0"]);
+  await assert.rejects(queen.cancel("q", 7), /pass partition/);
   assert.deepEqual([await queen.cancel("q", 7, { partition: "b" }), await payloads(jobs)], [true, ["a0"]]);
 });
 

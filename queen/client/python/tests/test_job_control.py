@@ -7,6 +7,7 @@ import threading
 import time
 import uuid
 from datetime import UTC, datetime, timedelta
+from enum import Enum
 
 import pytest
 
@@ -72,7 +73,18 @@ def test_a_delayed_id_is_another_job_in_each_partition(queen, queue):
         queen.cancel(queue, 7)
     assert queen.cancel(queue, 7, partition="a")
     assert queen.job(queue, 7) == queen.job(queue, 7, partition="é")
-    assert [queen.cancel(queue, 7) for _ in range(2)] == [True, False]
+    queen.push(queue, 1, id=7, partition="b")
+    with pytest.raises(ValueError, match="pass partition"):
+        queen.cancel(queue, 7)
+    assert queen.cancel(queue, 7, partition="b") and queen.cancel(queue, 7)
+    assert queen.job(queue, 7, partition="é") is None
+
+
+def test_the_member_of_an_enum_stands_for_its_value(queen, queue):
+    id, partition = Enum("Id", {"A": "a"}, type=str).A, Enum("Partition", {"P": 5}, type=int).P
+    queen.push(queue, 1, id=id, partition=partition, delay=3600)
+    assert queen.cancel(queue, "a", partition="5")
+    assert queen.push(queue, 1, id=id, partition=partition) == Pushed("a", "5", 0, False)
 
 
 @pytest.mark.parametrize("options", [{"dedupWindowSeconds": 60}, {"dedupUntil": "completed"}])

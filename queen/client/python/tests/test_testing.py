@@ -108,6 +108,8 @@ def test_a_savepoint_takes_back_only_its_own_pushes(broker, django_settings, que
 def test_an_id_is_another_job_in_each_partition(queen_jobs, app):
     for id, delay in (7, None), (8, 60):
         assert [app.push("q", p, id=id, partition=p, delay=delay).duplicate for p in "aba"] == [False, False, True]
+    with pytest.raises(ValueError, match="pass partition"):
+        app.cancel("q", 8)
     assert app.cancel("q", 8, partition="b") and app.job("q", 8, partition="b") is None
     assert payloads(queen_jobs) == ["a", "b", "a"]
 

@@ -175,6 +175,8 @@ func TestPendingTimerSaysWhetherItWillBeADuplicate(t *testing.T) {
 	e.Want(duplicate("soon"), false)
 	enginetest.PushOne(t, e.Broker, "q", "a")
 	e.Want([]bool{duplicate("soon"), duplicate("late"), duplicate("other")}, "[true false false]")
+	e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "q", queentype.OptionsPatch{DedupMaxIDs: new(int64(1000))})))
+	e.Want(duplicate("soon"), false) // later pushes may release the id
 }
 
 //tier:gate

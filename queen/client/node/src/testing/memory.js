@@ -1,7 +1,7 @@
 // The backend of a captured client, which keeps its jobs in memory.
 
 import { transactionDriver } from "../drivers.js";
-import { jobStatus } from "../job-control.js";
+import { inSeveralPartitions, jobStatus } from "../job-control.js";
 import { DEFAULT_GROUP, delayTimer } from "../message.js";
 import { mark, rolledBack } from "./rollbacks.js";
 
@@ -189,7 +189,11 @@ export class Memory {
   /** @param {JobRef} ref */
   async #find({ queue, id, partition }) {
     const jobs = (await this.jobs()).filter((job) => !this.isPending(job) || isDelayedJob(job));
-    return jobs.find(({ message }) => isSame(message, { queue, id, partition: partition ?? message.partition }));
+    const found = jobs.filter(({ message }) =>
+      isSame(message, { queue, id, partition: partition ?? message.partition }),
+    );
+    if (found.length > 1) throw inSeveralPartitions(id);
+    return found.at(0);
   }
 
   /**

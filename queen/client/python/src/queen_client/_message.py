@@ -134,7 +134,9 @@ def id_text(id: Id, name: str = "an id") -> str:
     # The str of another type, such as a model or bytes, would deduplicate by something that the caller does not expect.
     if not isinstance(id, Id) or isinstance(id, bool):
         raise TypeError(f"{name} must be a str, an int or a UUID, not {type(id).__name__}")
-    return id if isinstance(id, str) else str(id)
+    if isinstance(id, str):
+        return str.__str__(id)  # str() would give the name of an Enum's member
+    return str(int(id) if isinstance(id, int) else id)
 
 
 def to_json(value: Any, encode: Encode | None) -> bytes:

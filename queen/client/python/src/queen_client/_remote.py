@@ -115,6 +115,11 @@ class Remote:
         timer = self._timer(queue, id, partition)
         if timer and group is not None:
             raise ValueError(f"job {id!r} is still delayed, so it can be canceled only for all groups; omit group")
+        if timer and partition is None:
+            job = self._stored(queue, id, {}, time.monotonic(), waits=False)
+            delayed_in = timer["partition"] or "Default"
+            if isinstance(job, JobStatus) and job.state not in ENDED and job.partition != delayed_in:
+                raise in_several_partitions(id)
         removed = timer is not None and self.cancel_timer(queue, timer["timerKey"])
         return self._change("cancel", queue, id, group, partition) or removed
 
@@ -185,7 +190,7 @@ class Remote:
         else:
             names = [timer_of_job(id, str(partition))]
         if len(names) > 1:
-            raise ValueError(f"job {id!r} is delayed in several partitions; pass partition")
+            raise in_several_partitions(id)
         timer: Mapping[str, Any] = self._call(_path("timers", queue, names[0]), None) if names else {}
         return timer if timer.get("found") else None
 
@@ -292,6 +297,10 @@ class Remote:
             Pushed(id, None, None, r["status"] == "unchanged" or r.get("warning") == "duplicate")
             for id, r in zip(ids, results, strict=True)
         ]
+
+
+def in_several_partitions(id: str) -> ValueError:
+    return ValueError(f"several partitions have a job {id!r}; pass partition")
 
 
 def _delayed_status(queue: str, id: str, timer: Mapping[str, Any]) -> JobStatus:

@@ -9,6 +9,7 @@ from .._errors import QueenError
 from .._items import Item, timer_of_job
 from .._message import JobStatus, Pushed, Timer
 from .._producer import Producer
+from .._remote import in_several_partitions
 from ._job import key_of, payload_of
 from ._marks import Mark, committed, mark, mark_async
 
@@ -186,7 +187,10 @@ class Writer:
     def _job(self, queue: str, id: str, partition: str | None) -> Entry | None:
         entries = self._memory.entries()
         found = (e for e in entries if _identity(e.item) == (queue, id, partition or _identity(e.item)[2]))
-        return next((e for e in found if not e.is_timer or e.is_delayed_job()), None)
+        jobs = [e for e in found if not e.is_timer or e.is_delayed_job()]
+        if len(jobs) > 1:
+            raise in_several_partitions(id)
+        return jobs[0] if jobs else None
 
     def _timer(self, queue: str, name: str | None) -> Entry | None:
         timers = (e for e in self._memory.stored() if e.is_timer)
