@@ -67,11 +67,11 @@ func (svc *Scheduler) Timer(ctx context.Context, queue, key string) (t queentype
 	}
 	timers, routes := svc.describe(ctx, queue, r)
 	t, route := timers[0], &routes[0]
-	if t.Repeat != nil || route.Err != nil || route.Message().ID == nil {
-		return t, true, nil
+	if t.Repeat == nil && route.Err == nil && route.Message().ID != nil {
+		var until map[*writer.Route]time.Time
+		until, err = svc.writer.DuplicateUntil(ctx, []*writer.Route{route})
+		t.Duplicate = until[route].After(t.DeliverAt)
 	}
-	until, err := svc.writer.DuplicateUntil(ctx, []*writer.Route{route})
-	t.Duplicate = until[route].After(t.DeliverAt)
 	return t, err == nil, err
 }
 
