@@ -87,7 +87,7 @@ test("the prefetch of a queue at its cap keeps no handler from a later queue", a
 
 test("the backlog of a queue with a low cap does not take the pops of a later queue", async (t) => {
   // The pool's turns are slow, so pops end together, and the next one could name both queues.
-  t.mock.method(globalThis, "setImmediate", (callback) => setTimeout(callback, 10));
+  t.mock.method(globalThis, "setImmediate", (callback) => sleep(10).then(callback));
   const [queen, pops] = await endless(t, { capped: "unordered", later: "unordered" });
   queen.worker("capped", { concurrency: 1 }, () => {}).worker("later", () => {});
   const stop = start(t, queen, { queues: ["capped", "later"], concurrency: 4 });
