@@ -88,7 +88,8 @@ SELECT w.number, COALESCE(w.partition_id, 0) AS partition, w.record_offset AS of
 -- group_position of @group in each of @partitions of @queue: the first offset that it has
 -- not reached, and its lowest unfinished one. Indexes: the primary keys.
 SELECT g.next_offset, g.lowest FROM unnest(@partitions::bigint[]) WITH ORDINALITY u(id, i)
- CROSS JOIN LATERAL group_position(u.id, @group, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = @queue AND b.group_name = @group)) g
+  LEFT JOIN (SELECT x.created_at FROM subscriptions x WHERE x.queue_id = @queue AND x.group_name = @group LIMIT 1) b ON true
+ CROSS JOIN LATERAL group_position(u.id, @group, b.created_at) g
  ORDER BY u.i
 
 -- name: job_retry
@@ -204,7 +205,8 @@ SELECT b FROM job_blocker(p_partition => @partition, p_group => @group, p_offset
 SELECT p.id AS partition, c.hash, c.offset
   FROM (SELECT u.id, array_agg(u.hash) AS hashes FROM unnest(@partitions::bigint[], @hashes::uuid[]) u(id, hash) GROUP BY u.id) w
  CROSS JOIN LATERAL (SELECT x.* FROM log_partitions x WHERE x.id = w.id LIMIT 1) p
- CROSS JOIN LATERAL group_position(p.id, @group::text, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = p.queue_id AND b.group_name = @group)) g
+  LEFT JOIN LATERAL (SELECT x.created_at FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = @group::text LIMIT 1) b ON true
+ CROSS JOIN LATERAL group_position(p.id, @group, b.created_at) g
  CROSS JOIN LATERAL (SELECT x.end_offset + 1 AS next FROM log_txns x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1) t
  CROSS JOIN LATERAL (
        SELECT w.hashes[h.i] AS hash, h.off AS offset

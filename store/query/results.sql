@@ -40,7 +40,8 @@ SELECT j.i - 1
          GROUP BY u.partition_id, u.group_name) w
   LEFT JOIN LATERAL (
        SELECT GREATEST(g.next_offset, p.start_offset) AS next, g.acked FROM log_partitions p
-        CROSS JOIN LATERAL group_position(p.id, w.group_name, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = p.queue_id AND b.group_name = w.group_name)) g
+         LEFT JOIN LATERAL (SELECT x.created_at FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = w.group_name LIMIT 1) b ON true
+        CROSS JOIN LATERAL group_position(p.id, w.group_name, b.created_at) g
         WHERE p.id = w.partition_id AND (SELECT q.deleted_at IS NULL FROM queues q WHERE q.id = p.queue_id) LIMIT 1) k ON true
  CROSS JOIN LATERAL unnest(w.offsets, w.positions) j(o, i)
  WHERE CASE WHEN k.next IS NULL THEN true

@@ -4,7 +4,8 @@
 --   acked        the offsets beyond next_offset that it has completed, or that were canceled
 --   lowest       the group has finished all offsets below it
 --
--- The function sets no search_path, so that PostgreSQL inlines it into the calling statement.
+-- The function sets no search_path, so that PostgreSQL inlines it into the calling statement. A subquery as an argument
+-- would prevent that.
 --
 -- Locks: none. Indexes: the primary keys.
 CREATE FUNCTION group_position(p_partition bigint, p_group text, p_since timestamptz) RETURNS TABLE (next_offset bigint, acked bigint[], lowest bigint)

@@ -11,7 +11,8 @@ DECLARE
     k record;
 BEGIN
     SELECT g.lowest, GREATEST(g.next_offset, p.start_offset) AS next, g.acked INTO k FROM log_partitions p
-     CROSS JOIN LATERAL group_position(p.id, p_group, (SELECT b.created_at FROM subscriptions b WHERE b.queue_id = p.queue_id AND b.group_name = p_group)) g
+      LEFT JOIN LATERAL (SELECT x.created_at FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b ON true
+     CROSS JOIN LATERAL group_position(p.id, p_group, b.created_at) g
      WHERE p.id = p_partition;
     IF NOT FOUND OR p_offset < k.lowest THEN
         RETURN false;
