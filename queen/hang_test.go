@@ -91,8 +91,13 @@ func TestAppendsFailIfTheirPartitionIsReleasedAfterClose(t *testing.T) {
 
 func TestAppendGetsPastStoppedConnections(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, enginetest.OpenNamed(t), func(c *queen.Config) { c.CallTimeout = time.Second })
-	enginetest.CreateTopic(t, e, "t", 1)
+	db := enginetest.OpenNamed(t)
+	creator := enginetest.Open(t, db) // on a busy machine, a first call can take longer than the timeout below
+	enginetest.CreateTopic(t, creator, "t", 1)
+	if err := creator.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	e := enginetest.Open(t, db, func(c *queen.Config) { c.CallTimeout = time.Second })
 	enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1))
 	e.Catalog.ResetWatermarks() // so that the end must be read
 	enginetest.StopBackends(t, e)
@@ -107,7 +112,7 @@ func TestPollGetsPastStoppedConnections(t *testing.T) {
 	cfg := e.DB.Config()
 	cfg.Application = "other"
 	other := enginetest.Open(t, storetest.OpenConfig(t, cfg))
-	enginetest.CreateTopic(t, e, "t", 1)
+	enginetest.CreateTopic(t, other, "t", 1)
 	enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1))
 	results := make(chan []queentype.ReadAnswer, 1)
 	go func() {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"queenmq/store"
 )
@@ -85,10 +84,16 @@ func TestAppendCallThatLostItsAnswerIsUnknownAndRepeatable(t *testing.T) {
 	if _, err := tx.Exec(t.Context(), `SELECT FROM log_partitions FOR UPDATE`); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	_, err = l.db.Append(ctx, []store.Segment{s}, true)
-	if !errors.Is(err, store.ErrOutcomeUnknown) {
+	result := make(chan error, 1)
+	go func() {
+		_, err := l.db.Append(ctx, []store.Segment{s}, true)
+		result <- err
+	}()
+	awaitSession(t, l.pool, `$1 = ANY (pg_blocking_pids(pid))`, tx.Conn().PgConn().PID())
+	cancel()
+	if err := <-result; !errors.Is(err, store.ErrOutcomeUnknown) {
 		t.Fatalf("error %v, want outcome unknown", err)
 	}
 	if err := tx.Commit(t.Context()); err != nil {

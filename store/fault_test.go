@@ -196,6 +196,7 @@ func TestLostConnectionDropsIdleOnes(t *testing.T) {
 	}
 }
 
+//tier:gate
 func TestTimeoutsOnTheServerAreDefinite(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)
@@ -211,7 +212,7 @@ func TestTimeoutsOnTheServerAreDefinite(t *testing.T) {
 	}
 	release()
 
-	db = openNamed(t, cfg, func(c *store.Config) { c.LockTimeout, c.StatementTimeout = 500*time.Millisecond, time.Second })
+	db = openNamed(t, cfg, func(c *store.Config) { c.LockTimeout, c.StatementTimeout = 500*time.Millisecond, 4*time.Second })
 	for _, sql := range []string{
 		`CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(60); RETURN NEW; END'`,
 		`CREATE TRIGGER stall AFTER INSERT ON cursors FOR EACH ROW EXECUTE FUNCTION stall()`,

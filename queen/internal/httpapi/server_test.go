@@ -336,7 +336,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = second.Close() }()
-	_ = second.SetDeadline(time.Now().Add(100 * time.Millisecond))
+	_ = second.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
 	if err := get(second); !errors.Is(err, context.DeadlineExceeded) && !isTimeout(err) {
 		t.Fatalf("answered beside the first: %v", err)
 	}

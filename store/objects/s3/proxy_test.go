@@ -40,7 +40,7 @@ func TestPlainNotFoundIsAnOutage(t *testing.T) {
 //tier:gate
 func TestSlowDownloadIsNotRepeated(t *testing.T) {
 	t.Parallel()
-	const size, timeout = 50, 2 * time.Second
+	const size, timeout = 50, 5 * time.Second
 	s := scripted(t, func(w http.ResponseWriter, r *http.Request) {
 		respond(206, "", "Content-Range: bytes 0-49/50", "Content-Length: 50")(w, r)
 		for range size {

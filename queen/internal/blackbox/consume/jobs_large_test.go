@@ -35,7 +35,7 @@ func TestJobsOfAQueueWithManyPartitions(t *testing.T) {
 			q.Must(err)
 			defer conn.Release()
 			least := math.MaxInt
-			for range 3 {
+			for range 10 {
 				var plan []struct {
 					Plan struct {
 						Hit  int `json:"Shared Hit Blocks"`

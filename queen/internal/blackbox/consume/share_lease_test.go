@@ -165,7 +165,7 @@ func concurrentWorkers(q topic) {
 	q.Must(q.settle(held, "z", queentype.AckRetry))
 	q.Must(q.elsewhere().settle(collect("z2")[0], "z", queentype.AckRetry))
 	r := q.popRequest(1)
-	r.Lease = 50 * time.Millisecond
+	r.Lease, r.Wait = 50*time.Millisecond, time.Minute
 	q.popWith(r, "z3")
 	start(1, time.Minute)
 	collect("z4")

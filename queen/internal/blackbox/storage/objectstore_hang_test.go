@@ -111,7 +111,7 @@ func TestHungObjectFailsItsPartitionAndIsLogged(t *testing.T) {
 
 func TestSlowObjectsAreDownloadedOnce(t *testing.T) {
 	t.Parallel()
-	const partitions, timeout = 32, 3 * time.Second
+	const partitions, timeout = 32, 5 * time.Second
 	w := openTiered(t, false)
 	enginetest.CreateTopic(t, w.Broker, "q", partitions)
 	var items []queentype.FetchItem

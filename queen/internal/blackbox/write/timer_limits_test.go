@@ -8,6 +8,7 @@ import (
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
+	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -40,7 +41,8 @@ func TestLargeTimersFireInSeveralBatches(t *testing.T) {
 func TestTimersWithOneDueTimeAreReadAFewTimesEach(t *testing.T) {
 	t.Parallel()
 	const timers = 20_000
-	db := enginetest.OpenNamed(t)
+	// On the shared server, another test's open transaction would keep the entries of fired timers in the index.
+	db := storetest.OpenConfig(t, storetest.NewServer(t, "autovacuum = off").Config(t, func(c *store.Config) { c.Application = "timers" }))
 	e := enginetest.StoredLog{T: t, Pool: storetest.Pool(t, db)}
 	e.Exec(`INSERT INTO timers SELECT 'q' || n * 2 / $1, n, NULL, n::text::bytea, '1', n, n, now(), now() FROM generate_series(0, $1 - 1) n`, timers)
 	e.Broker = enginetest.Open(t, db, enginetest.ManualMaintenance)
