@@ -44,7 +44,8 @@ export interface Capture {
   pushed(queue?: string): Promise<CapturedJob[]>;
   /**
    * Runs each waiting or retrying job once with its handler, one at a time, and then the jobs that those have pushed.
-   * With `delayed`, the delayed jobs and timers that exist at the call fire first.
+   * With `delayed`, the delayed jobs and timers that exist at the call fire first. Their jobs run after the waiting ones,
+   * in the order of their due times, and those with `cron` last.
    * It rejects if a job fails without having thrown an `Outcome`. The next call runs that job again.
    */
   run(options?: { delayed?: boolean }): Promise<JobStatus[]>;

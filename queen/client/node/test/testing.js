@@ -47,6 +47,19 @@ test("a capture lists what was pushed or scheduled", async (t) => {
   await assert.rejects(queen.worker("q", () => {}).run(), /is captured/);
 });
 
+test("timers fire in the order of their due times", async (t) => {
+  const [queen, jobs] = await captured(t);
+  const hour = 3_600_000;
+  queen.worker("q", (job) => job.payload);
+  await queen.schedule("q", "c", "cron", { cron: "@daily" });
+  await queen.push("q", "3 hours", { delayMs: 3 * hour });
+  await queen.schedule("q", "e", "2 hours", { everyMs: 2 * hour });
+  await queen.schedule("q", "a", "1 hour", { at: new Date(Date.now() + hour) });
+  await queen.push("q", "now");
+  const results = (await jobs.run({ delayed: true })).map(({ result }) => result);
+  assert.deepEqual(results, ["now", "1 hour", "2 hours", "3 hours", "cron"]);
+});
+
 test("a capture has an id once in each partition, and a push passes a delayed one", async (t) => {
   const [queen, jobs] = await captured(t);
   const push = async (partition, delayMs) =>

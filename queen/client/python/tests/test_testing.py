@@ -6,7 +6,7 @@ import os
 import subprocess
 import sys
 import uuid
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from unittest.mock import Mock
 
 import django.db
@@ -112,6 +112,17 @@ def test_an_id_is_another_job_in_each_partition(queen_jobs, app):
         app.cancel("q", 8)
     assert app.cancel("q", 8, partition="b") and app.job("q", 8, partition="b") is None
     assert payloads(queen_jobs) == ["a", "b", "a"]
+
+
+def test_timers_fire_in_the_order_of_their_due_times(queen_jobs, app):
+    app.worker("q")(lambda job: job.payload)
+    app.schedule("q", "c", "cron", cron="@daily")
+    app.push("q", "3 hours", delay=3 * 3600)
+    app.schedule("q", "e", "2 hours", every=2 * 3600)
+    app.schedule("q", "a", "1 hour", at=datetime.now(UTC) + timedelta(hours=1))
+    app.push("q", "now")
+    results = [status.result for status in queen_jobs.run(delayed=True)]
+    assert results == ["now", "1 hour", "2 hours", "3 hours", "cron"]
 
 
 def test_pushes_and_timers_are_listed_as_a_broker_would_keep_them(queen_jobs, app):

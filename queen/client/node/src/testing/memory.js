@@ -62,6 +62,16 @@ export class Memory {
     return entry.timer !== undefined && !this.#states.has(entry);
   }
 
+  /** Fires the pending timers, and returns their positions in the order of their due times. */
+  async fireTimers() {
+    const now = Date.now();
+    const due = (/** @type {StoredJob} */ { message, when }) =>
+      when?.cron ? Number.MAX_VALUE : dueAt(when ?? message, now).getTime();
+    const timers = (await this.jobs()).filter((job) => this.isPending(job)).sort((a, b) => due(a) - due(b));
+    for (const timer of timers) this.statesOf(timer);
+    return new Map(timers.map((timer, position) => [timer, position]));
+  }
+
   /**
    * Returns the states of a job by group. A timer fires.
    * @param {Entry} entry
@@ -107,10 +117,7 @@ export class Memory {
         schedule: async (message, timer, when) => {
           const status = (await this.#hasTimer(message.queue, timer)) ? "rescheduled" : "scheduled";
           this.#entries.push({ queue: message.queue, message, timer, when });
-          return {
-            status,
-            dueAt: new Date(when.deliverAt ?? Date.now() + (when.delayMs ?? parseInt(when.every ?? "0"))),
-          };
+          return { status, dueAt: dueAt(when, Date.now()) };
         },
         cancelTimer: (queue, timer) => this.#cancelTimer(queue, timer),
       },
@@ -207,6 +214,14 @@ export class Memory {
     this.statesOf(job).set(ref.group ?? DEFAULT_GROUP, { ...this.stateOf(job, ref.group), ...to });
     return true;
   }
+}
+
+/**
+ * @param {Partial<When>} when
+ * @param {number} now
+ */
+function dueAt(when, now) {
+  return new Date(when.deliverAt ?? now + (when.delayMs ?? parseInt(when.every ?? "0")));
 }
 
 /**

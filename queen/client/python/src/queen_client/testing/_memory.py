@@ -138,7 +138,7 @@ class Writer:
 
     def store(self, items: Sequence[Item]) -> None:
         for item in items:
-            self._add(item)
+            self.add(item)
 
     def declare(self, queue: str, options: Mapping[str, Any] | None) -> bool:
         new = queue not in self._memory.declared
@@ -149,7 +149,7 @@ class Writer:
         known = {_identity(entry.item): entry for entry in self._memory.entries()}
         results: list[Pushed | QueenError] = []
         for item in items:
-            entry = self._add(item)
+            entry = self.add(item)
             first = known.setdefault(_identity(item), entry)
             if first.is_timer and not entry.is_timer:  # the timer will store nothing
                 first = known[_identity(item)] = entry
@@ -158,7 +158,7 @@ class Writer:
         return results
 
     def schedule(self, item: Item) -> Timer:
-        old, entry = self._timer(item.queue, item.timer), self._add(item)
+        old, entry = self._timer(item.queue, item.timer), self.add(item)
         return Timer("scheduled" if not old else "unchanged" if old.item == item else "rescheduled", entry.due_at())
 
     def cancel_timer(self, queue: str, name: str) -> bool:
@@ -179,7 +179,7 @@ class Writer:
     def retry(self, queue: str, id: str, group: str | None, partition: str | None) -> bool:
         return _change(self._job(queue, id, partition), group, ("retrying", "dead"), "retrying", None)
 
-    def _add(self, item: Item) -> Entry:
+    def add(self, item: Item) -> Entry:
         entry = Entry(item, self._client, self._mark, len(self._memory.writes), item.timer is not None)
         self._memory.writes.append(entry)
         return entry

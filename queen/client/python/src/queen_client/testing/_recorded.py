@@ -52,7 +52,8 @@ class RecordedJobs:
 
         Args:
             queen: Has the handlers. By default that is the `Queen` that pushed a job, or else the one with a handler.
-            delayed: First fire each pending timer once, including those of delayed jobs.
+            delayed: First fire each pending timer once, including those of delayed jobs. Their jobs run after the waiting
+                ones, in the order of their due times, and those with `cron` last.
         """
         if asyncio._get_running_loop():
             raise RuntimeError("an event loop is already running; use: await queen_jobs.run_async()")
@@ -72,15 +73,14 @@ class RecordedJobs:
         """Yield the calls to run, and record the outcome of each when the caller continues."""
         if _intercept.recorder is not self._memory:
             raise RuntimeError("call run inside the with block, or the handlers' pushes would reach a broker")
-        if delayed:
-            self._fire_timers()
+        fired = self._fire_timers() if delayed else {}
         seen: set[Entry] = set()
         for _ in range(ROUNDS_MAX):
             entries = [entry for entry in self._memory.entries() if not entry.is_timer and entry not in seen]
             if not entries:
                 return
             seen.update(entries)
-            for entry in entries:
+            for entry in sorted(entries, key=lambda entry: fired.get(entry, -1)):
                 owner = queen or _owner(entry)
                 for options in owner._workers if owner else ():
                     before = entry.status(options.group)
@@ -94,13 +94,17 @@ class RecordedJobs:
                             raise error
         raise RuntimeError(f"the handlers still push new jobs after {ROUNDS_MAX} rounds")
 
-    def _fire_timers(self) -> None:
-        for entry in self._memory.entries():
-            if entry.is_timer and (entry.item.when.get("every") or entry.item.when.get("cron")):
+    def _fire_timers(self) -> dict[Entry, int]:
+        """Return the jobs of the timers, with their positions in the order of firing."""
+        timers = [entry for entry in self._memory.entries() if entry.is_timer]
+        fired: dict[Entry, int] = {}
+        for entry in sorted(timers, key=lambda entry: (bool(entry.item.when.get("cron")), entry.due_at())):
+            if entry.item.when.get("every") or entry.item.when.get("cron"):
                 occurrence = replace(entry.item, id=entry.item.id or str(uuid4()), timer=None, when={})
-                self._memory.backend(entry.client).store([occurrence])
+                fired[self._memory.backend(entry.client).add(occurrence)] = len(fired)
             else:
-                entry.is_timer = False
+                entry.is_timer, fired[entry] = False, len(fired)
+        return fired
 
 
 def _owner(entry: Entry) -> Queen | None:
