@@ -52,8 +52,8 @@ class RecordedJobs:
 
         Args:
             queen: Has the handlers. By default that is the `Queen` that pushed a job, or else the one with a handler.
-            delayed: First fire each pending timer once, including those of delayed jobs. Their jobs run after the waiting
-                ones, in the order of their due times, and those with `cron` last.
+            delayed: First fire each pending timer once, including those of delayed jobs. Their jobs run after the
+                waiting ones, in the order of their due times, and those with `cron` last.
         """
         if asyncio._get_running_loop():
             raise RuntimeError("an event loop is already running; use: await queen_jobs.run_async()")
