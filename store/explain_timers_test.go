@@ -88,6 +88,12 @@ func (f *planFixture) timerCases() []planCase {
 		{"jobs_waiting_page", func() error {
 			return w.query("jobs_waiting_page", store.Args{{"queue", queue}, {"group", "g"}, {"number", 0}, {"from", 0}, {"rows", 9}, {"limit", 9}, {"only", 0}})
 		}},
+		{"job_positions", func() error {
+			return w.query("job_positions", store.Args{{"partitions", []int64{first}}, {"queue", queue}, {"group", "g"}})
+		}},
+		{"replay_copies", func() error {
+			return w.query("replay_copies", store.Args{{"partitions", []int64{first}}, {"hashes", []uuid.UUID{{1}}}, {"group", "g"}})
+		}},
 		{"timers_due", func() error {
 			return w.query("timers_due", store.Args{
 				{"since_ms", 30_000},

@@ -20,18 +20,18 @@ func TestNoSubqueryKeepsAFunctionFromBeingInlined(t *testing.T) {
 		texts["statement "+name] = s.text
 	}
 	call := regexp.MustCompile(`\b(` + strings.Join(inlined, "|") + `)\(`)
-	calls := 0
+	calls := map[bool]int{} // by whether a statement makes them
 	for name, text := range texts {
 		text = sqlComment.ReplaceAllString(text, "")
 		for _, at := range call.FindAllStringIndex(text, -1) {
-			calls++
+			calls[strings.HasPrefix(name, "statement ")]++
 			if found := text[at[0]:closingParenthesis(text, at[1])]; strings.Contains(found, "SELECT") {
 				t.Errorf("%s: join the subquery instead of passing it: %s", name, found)
 			}
 		}
 	}
-	if calls <= len(inlined)/2 { // each definition counts too
-		t.Errorf("found %d calls of %d functions", calls, len(inlined)/2)
+	if calls[true] == 0 || calls[false] <= len(inlined)/2 { // each definition counts too
+		t.Errorf("found %d calls in statements and %d in functions", calls[true], calls[false])
 	}
 }
 
