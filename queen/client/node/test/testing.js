@@ -56,8 +56,24 @@ test("timers fire in the order of their due times", async (t) => {
   await queen.schedule("q", "e", "2 hours", { everyMs: 2 * hour });
   await queen.schedule("q", "a", "1 hour", { at: new Date(Date.now() + hour) });
   await queen.push("q", "now");
-  const results = (await jobs.run({ delayed: true })).map(({ result }) => result);
-  assert.deepEqual(results, ["now", "1 hour", "2 hours", "3 hours", "cron"]);
+  const run = async () => (await jobs.run({ delayed: true })).map(({ result }) => result);
+  assert.deepEqual(await run(), ["now", "1 hour", "2 hours", "3 hours", "cron"]);
+  assert.deepEqual(await run(), ["2 hours", "cron"]);
+});
+
+test("a delay counts from its push, and fired timers keep their order after a failure", async (t) => {
+  const [queen, jobs] = await captured(t);
+  const minute = 60_000;
+  const now = t.mock.method(Date, "now", () => 0);
+  queen.worker("q", (job) => (job.id === "reminder" && job.attempt === 1 ? new Array(-1) : null));
+  await queen.push("q", 1, { id: "expiry", delayMs: 180 * minute });
+  await queen.push("q", 1, { id: "reminder", delayMs: 60 * minute });
+  now.mock.mockImplementation(() => 45 * minute);
+  await queen.push("q", 1, { id: "warning", delayMs: 30 * minute });
+  now.mock.restore();
+  await assert.rejects(jobs.run({ delayed: true }), RangeError);
+  const ids = (await jobs.run()).map(({ id }) => id);
+  assert.deepEqual(ids, ["reminder", "warning", "expiry"]);
 });
 
 test("a capture has an id once in each partition, and a push passes a delayed one", async (t) => {

@@ -123,6 +123,16 @@ def test_timers_fire_in_the_order_of_their_due_times(queen_jobs, app):
     app.push("q", "now")
     results = [status.result for status in queen_jobs.run(delayed=True)]
     assert results == ["now", "1 hour", "2 hours", "3 hours", "cron"]
+    assert [status.result for status in queen_jobs.run(delayed=True)] == ["2 hours", "cron"]
+
+
+def test_fired_timers_keep_their_order_after_a_failure(queen_jobs, app):
+    app.worker("q")(lambda job: 1 / (job.attempt - 1) if job.id == "reminder" else None)
+    app.push("q", 1, id="expiry", delay=3 * 3600)
+    app.push("q", 1, id="reminder", delay=3600)
+    with pytest.raises(ZeroDivisionError):
+        queen_jobs.run(delayed=True)
+    assert [status.id for status in queen_jobs.run()] == ["reminder", "expiry"]
 
 
 def test_pushes_and_timers_are_listed_as_a_broker_would_keep_them(queen_jobs, app):

@@ -81,13 +81,13 @@ export function capture(queen, { database, ...rest } = {}) {
 
     async run({ delayed = false, ...rest } = {}) {
       refuseUnknown(rest);
-      const fired = delayed ? await memory.fireTimers() : new Map();
+      if (delayed) await memory.fireTimers();
       const statuses = [];
       const seen = new Set();
       for (let round = 0; round < ROUNDS_MAX; round++) {
         const jobs = (await memory.jobs()).filter((job) => !seen.has(job) && !memory.isPending(job));
         if (jobs.length === 0) return statuses;
-        for (const job of jobs.sort((a, b) => (fired.get(a) ?? -1) - (fired.get(b) ?? -1))) {
+        for (const job of jobs.sort((a, b) => (a.fired ?? 0) - (b.fired ?? 0))) {
           seen.add(job);
           for (const worker of state.workers.filter(({ queue }) => queue === job.queue)) {
             if (!["waiting", "retrying"].includes(memory.stateOf(job, worker.group).state)) continue;

@@ -1,5 +1,6 @@
 // The backend of a captured client, which keeps its jobs in memory.
 
+import { randomUUID } from "node:crypto";
 import { transactionDriver } from "../drivers.js";
 import { inSeveralPartitions, jobStatus } from "../job-control.js";
 import { DEFAULT_GROUP, delayTimer } from "../message.js";
@@ -18,6 +19,8 @@ import { mark, rolledBack } from "./rollbacks.js";
  * @property {Encoded} [message]
  * @property {string} [timer]
  * @property {When} [when] The options of `schedule`.
+ * @property {number} [dueAt] When a timer is due, unless it has `cron`.
+ * @property {number} [fired] Its position among the jobs of timers, from 1.
  * @property {string} [xid] Its transaction.
  */
 /** @typedef {Entry & { message: Encoded }} StoredJob */
@@ -25,8 +28,9 @@ import { mark, rolledBack } from "./rollbacks.js";
 export class Memory {
   /** @type {Entry[]} */
   #entries = [];
-  /** @type {Map<Entry, Map<string, JobState>>} By group. A timer is listed once it has fired. */
+  /** @type {Map<Entry, Map<string, JobState>>} By group. */
   #states = new Map();
+  #firings = 0;
   #database;
 
   /** @param {object | undefined} database */
@@ -59,21 +63,21 @@ export class Memory {
 
   /** @param {Entry} entry */
   isPending(entry) {
-    return entry.timer !== undefined && !this.#states.has(entry);
+    return entry.timer !== undefined && !entry.fired;
   }
 
-  /** Fires the pending timers, and returns their positions in the order of their due times. */
+  /** Fires each pending timer once, in the order of their due times. A repeating timer stays pending. */
   async fireTimers() {
-    const now = Date.now();
-    const due = (/** @type {StoredJob} */ { message, when }) =>
-      when?.cron ? Number.MAX_VALUE : dueAt(when ?? message, now).getTime();
-    const timers = (await this.jobs()).filter((job) => this.isPending(job)).sort((a, b) => due(a) - due(b));
-    for (const timer of timers) this.statesOf(timer);
-    return new Map(timers.map((timer, position) => [timer, position]));
+    const timers = (await this.jobs()).filter((job) => this.isPending(job));
+    for (const timer of timers.sort((a, b) => (a.dueAt ?? Number.MAX_VALUE) - (b.dueAt ?? Number.MAX_VALUE))) {
+      const { message, when } = timer;
+      const job = when?.every || when?.cron ? this.#push({ ...message, id: message.id ?? randomUUID() }) : timer;
+      job.fired = ++this.#firings;
+    }
   }
 
   /**
-   * Returns the states of a job by group. A timer fires.
+   * Returns the states of a job by group.
    * @param {Entry} entry
    */
   statesOf(entry) {
@@ -116,8 +120,7 @@ export class Memory {
         },
         schedule: async (message, timer, when) => {
           const status = (await this.#hasTimer(message.queue, timer)) ? "rescheduled" : "scheduled";
-          this.#entries.push({ queue: message.queue, message, timer, when });
-          return { status, dueAt: dueAt(when, Date.now()) };
+          return { status, dueAt: new Date(this.#schedule(message, timer, when) ?? Date.now()) };
         },
         cancelTimer: (queue, timer) => this.#cancelTimer(queue, timer),
       },
@@ -131,8 +134,7 @@ export class Memory {
             return messages.map((message) => this.#push(message, xid).message.id);
           },
           schedule: async (message, timer, when) => {
-            const xid = await mark(connection);
-            this.#entries.push({ queue: message.queue, message, timer, when, xid });
+            this.#schedule(message, timer, when, await mark(connection));
           },
           cancelTimer: (queue, timer) => this.#cancelTimer(queue, timer, connection),
         };
@@ -160,14 +162,29 @@ export class Memory {
    * @param {string} [xid]
    */
   #push(message, xid) {
+    /** @type {Entry & { message: Identified }} */
     const entry = {
       queue: message.queue,
       message,
       timer: message.delayMs ? delayTimer(message.id, message.partition) : undefined,
+      dueAt: dueAt(message),
       xid,
     };
     this.#entries.push(entry);
     return entry;
+  }
+
+  /**
+   * Returns when the timer is due.
+   * @param {Encoded} message
+   * @param {string} timer
+   * @param {When} when
+   * @param {string} [xid]
+   */
+  #schedule(message, timer, when, xid) {
+    const entry = { queue: message.queue, message, timer, when, dueAt: dueAt(when), xid };
+    this.#entries.push(entry);
+    return entry.dueAt;
   }
 
   /**
@@ -216,12 +233,10 @@ export class Memory {
   }
 }
 
-/**
- * @param {Partial<When>} when
- * @param {number} now
- */
-function dueAt(when, now) {
-  return new Date(when.deliverAt ?? now + (when.delayMs ?? parseInt(when.every ?? "0")));
+/** @param {Partial<When>} when */
+function dueAt({ deliverAt, delayMs, every, cron }) {
+  if (cron) return undefined;
+  return deliverAt ? Date.parse(deliverAt) : Date.now() + (delayMs ?? parseInt(every ?? "0"));
 }
 
 /**

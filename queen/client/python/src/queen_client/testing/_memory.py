@@ -42,6 +42,7 @@ class Entry:
     mark: Mark
     offset: int
     is_timer: bool  # until it fires
+    fired: int = 0  # its position among the jobs of timers, from 1
     written_at: datetime = field(default_factory=lambda: datetime.now(UTC))
     statuses: dict[str | None, JobStatus] = field(default_factory=dict)  # by group, once the job has changed
 

@@ -6,6 +6,7 @@ import json
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from itertools import count
 from typing import Self
 from uuid import uuid4
 
@@ -28,6 +29,7 @@ class RecordedJobs:
 
     def __init__(self) -> None:
         self._memory = Memory()
+        self._firings = count(1)
         self._outer: _intercept.Recorder | None = None
 
     def __enter__(self) -> Self:
@@ -73,14 +75,15 @@ class RecordedJobs:
         """Yield the calls to run, and record the outcome of each when the caller continues."""
         if _intercept.recorder is not self._memory:
             raise RuntimeError("call run inside the with block, or the handlers' pushes would reach a broker")
-        fired = self._fire_timers() if delayed else {}
+        if delayed:
+            self._fire_timers()
         seen: set[Entry] = set()
         for _ in range(ROUNDS_MAX):
             entries = [entry for entry in self._memory.entries() if not entry.is_timer and entry not in seen]
             if not entries:
                 return
             seen.update(entries)
-            for entry in sorted(entries, key=lambda entry: fired.get(entry, -1)):
+            for entry in sorted(entries, key=lambda entry: entry.fired):
                 owner = queen or _owner(entry)
                 for options in owner._workers if owner else ():
                     before = entry.status(options.group)
@@ -94,17 +97,14 @@ class RecordedJobs:
                             raise error
         raise RuntimeError(f"the handlers still push new jobs after {ROUNDS_MAX} rounds")
 
-    def _fire_timers(self) -> dict[Entry, int]:
-        """Return the jobs of the timers, with their positions in the order of firing."""
+    def _fire_timers(self) -> None:
         timers = [entry for entry in self._memory.entries() if entry.is_timer]
-        fired: dict[Entry, int] = {}
         for entry in sorted(timers, key=lambda entry: (bool(entry.item.when.get("cron")), entry.due_at())):
             if entry.item.when.get("every") or entry.item.when.get("cron"):
                 occurrence = replace(entry.item, id=entry.item.id or str(uuid4()), timer=None, when={})
-                fired[self._memory.backend(entry.client).add(occurrence)] = len(fired)
+                self._memory.backend(entry.client).add(occurrence).fired = next(self._firings)
             else:
-                entry.is_timer, fired[entry] = False, len(fired)
-        return fired
+                entry.is_timer, entry.fired = False, next(self._firings)
 
 
 def _owner(entry: Entry) -> Queen | None:
