@@ -109,7 +109,13 @@ export class JobControl {
         throw inSeveralPartitions(ref.id);
     }
     const removed = timer !== undefined && (await this.#producer.cancelTimer(ref.queue, timer.timerKey));
-    return (await this.#change(ref, "/cancel")) || removed;
+    try {
+      return (await this.#change(ref, "/cancel")) || removed;
+    } catch (error) {
+      // Only named groups read the queue.
+      if (removed && error instanceof BrokerError && error.code === "unknown_group") return true;
+      throw error;
+    }
   }
 
   /** @param {JobRef} ref */

@@ -89,6 +89,14 @@ for (const kind of ["HTTP", "SQL"]) {
   });
 }
 
+test("a delayed job is canceled in a queue that only named groups read", async () => {
+  const [queen, queue] = [client(), await newQueue()];
+  await api(`pop/queue/${queue}?consumerGroup=mailer`, {});
+  await queen.push(queue, 1, { id: 7, delayMs: HOUR });
+  assert.equal(await queen.cancel(queue, 7), true);
+  assert.equal(await queen.job(queue, 7, { group: "mailer" }), null);
+});
+
 test("a delayed id is another job in each partition", async () => {
   const [queen, queue] = [client(), await newQueue()];
   const pushed = await queen.pushMany(

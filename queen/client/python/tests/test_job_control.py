@@ -65,6 +65,14 @@ def test_a_delayed_id_gives_one_job(broker, queen, queue):
     assert [m["data"] for m in broker.take(queue, 1)] == [4]
 
 
+def test_a_delayed_job_is_canceled_in_a_queue_that_only_named_groups_read(broker, queen, queue):
+    queen.declare(queue)
+    broker.api(f"pop/queue/{queue}?consumerGroup=mailer", {})
+    queen.push(queue, 1, id=7, delay=3600)
+    assert queen.cancel(queue, 7)
+    assert queen.job(queue, 7, group="mailer") is None
+
+
 def test_a_delayed_id_is_another_job_in_each_partition(queen, queue):
     assert [queen.push(queue, 1, id=7, partition=p, delay=3600).duplicate for p in "aéa"] == [False, False, True]
     queen.push(queue, 1, id=70, delay=3600)

@@ -121,7 +121,12 @@ class Remote:
             if isinstance(job, JobStatus) and job.state not in ENDED and job.partition != delayed_in:
                 raise in_several_partitions(id)
         removed = timer is not None and self.cancel_timer(queue, timer["timerKey"])
-        return self._change("cancel", queue, id, group, partition) or removed
+        try:
+            return self._change("cancel", queue, id, group, partition) or removed
+        except BrokerError as error:
+            if removed and error.code == "unknown_group":  # only named groups read the queue
+                return True
+            raise
 
     def retry(self, queue: str, id: str, group: str | None, partition: str | None) -> bool:
         return self._change("retry", queue, id, group, partition)
