@@ -58,6 +58,7 @@ type TimerResult struct {
 	Deliver *int64 `json:"deliver"` // the due time of the scheduled or cancelled timer, in Unix µs
 	IDHi    int64  `json:"hi"`      // the message id of an unchanged timer
 	IDLo    int64  `json:"lo"`
+	ID      []byte `json:"txn"` // the transactionId of an unchanged timer that fires once
 }
 
 // Timers schedules and cancels timers in one autocommit call. After ErrOutcomeUnknown, a retry with

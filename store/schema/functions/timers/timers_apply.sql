@@ -4,7 +4,8 @@
 -- timer_declare stores a repeating timer.
 --
 -- It returns one {"status", "deliver"} per operation, in order, with the time in microseconds.
--- The status is scheduled, rescheduled, unchanged, cancelled or absent. With unchanged, "hi" and "lo" are the pending timer's message id.
+-- The status is scheduled, rescheduled, unchanged, cancelled or absent. With unchanged, "hi" and "lo" are the pending timer's message id,
+-- and "txn" is its transactionId if it fires once.
 --
 -- An application's transaction can hold a timer for a long time. So the wait for a lock is short.
 -- After it, nothing is changed and the result is {"locked": n}, for operation n (from 0).
@@ -60,10 +61,10 @@ BEGIN
             END IF;
             PERFORM timer_put(o.queue, o.key, o.partition, decode(o.txn, 'base64'), decode(o.payload, 'base64'),
                               decode(o.record_key, 'base64'), v_headers, o.hi, o.lo, v_at);
-            SELECT t.deliver_at, t.id_hi, t.id_lo INTO v_kept FROM timers t WHERE t.queue = o.queue AND t.timer_key = o.key;
+            SELECT t.deliver_at, t.id_hi, t.id_lo, t.txn INTO v_kept FROM timers t WHERE t.queue = o.queue AND t.timer_key = o.key;
             IF (v_kept.id_hi, v_kept.id_lo) <> (o.hi, o.lo) THEN
                 v_results[o.n] := jsonb_build_object('status', 'unchanged', 'deliver', (extract(epoch FROM v_kept.deliver_at) * 1000000)::bigint,
-                                                     'hi', v_kept.id_hi, 'lo', v_kept.id_lo);
+                                                     'hi', v_kept.id_hi, 'lo', v_kept.id_lo, 'txn', encode(v_kept.txn, 'base64'));
                 CONTINUE;
             END IF;
         END IF;
