@@ -123,7 +123,7 @@ func (f *planFixture) timerCases() []planCase {
 			})
 		}},
 		{"timer_by_id", func() error {
-			return w.query("timer_by_id", store.Args{{"queue", "q1"}, {"key", "k"}, {"limit", 5}, {"id", []byte("id")}})
+			return w.query("timer_by_id", store.Args{{"queue", "q1"}, {"key", "k"}, {"limit", 5}, {"id", []byte("id")}, {"partition", "0"}})
 		}},
 		{"timer_queues", func() error { return w.query("timer_queues", store.Args{{"limit", 5}, {"after", ""}}) }},
 		{"timer_counts", func() error { return w.query("timer_counts", store.Args{{"queues", []string{"q1"}}, {"count_max", 5}}) }},

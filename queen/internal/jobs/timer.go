@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"queenmq/queen/queentype"
@@ -12,14 +13,6 @@ import (
 
 // timersSearchedMax limits the timers that are read to find an id, because no index has it.
 const timersSearchedMax = 10_000
-
-// timerSearch has the arguments of the statement timer_by_id.
-type timerSearch struct {
-	Queue string
-	ID    []byte
-	Key   *string
-	Limit int
-}
 
 type foundTimer struct {
 	Key       *string // nil if the search ended at its limit
@@ -71,19 +64,22 @@ func (svc *Control) pendingNote(ctx context.Context, ref *queentype.JobRef) (not
 //
 // A cancel does not delete that timer: it concerns one group, and needs no permission to write to the queue.
 func (svc *Control) timerNote(ctx context.Context, ref *queentype.JobRef) error {
-	search := timerSearch{Queue: ref.Queue, ID: ref.ID, Limit: timersSearchedMax}
-	if key := string(ref.ID); queentype.ValidateKey("timer key", key) == nil {
-		search.Key = &key
+	var key *string
+	if id := string(ref.ID); queentype.ValidateKey("timer key", id) == nil {
+		key = &id
 	}
 	found, _ := store.Query[foundTimer](ctx, svc.cfg.DB, store.TimerByIDSQL, store.Args{
-		{"queue", search.Queue}, {"id", search.ID}, {"key", search.Key}, {"limit", search.Limit},
+		{"queue", ref.Queue}, {"id", ref.ID}, {"key", key}, {"partition", ref.Partition}, {"limit", timersSearchedMax},
 	})
+	list := queentype.Command("timer list", []string{ref.Queue}, nil)
 	switch {
 	case len(found) == 0:
 		return nil
 	case found[0].Key == nil:
-		return fmt.Errorf("it may wait as a timer, because only the first %d were searched; to list them, run: %s",
-			timersSearchedMax, queentype.Command("timer list", []string{ref.Queue}, nil))
+		return fmt.Errorf("it may wait as a timer, because only the first %d were searched; to list them, run: %s", timersSearchedMax, list)
+	case len(found) > 1 && found[1].Key != nil:
+		note := fmt.Errorf("%w, and several have that id; to list them, run: %s", queentype.ErrStillTimer, list)
+		return &timerError{note, slices.MinFunc([]time.Time{found[0].DeliverAt, found[1].DeliverAt}, time.Time.Compare)}
 	}
 	name := []string{ref.Queue, *found[0].Key}
 	note := fmt.Errorf("%w at %s (to see it, run: %s; to stop it for all groups, run: %s)", queentype.ErrStillTimer, found[0].DeliverAt.UTC().Format(time.RFC3339),

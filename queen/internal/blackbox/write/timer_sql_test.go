@@ -3,6 +3,8 @@ package write_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -52,6 +54,7 @@ func TestDelayedJobKeepsItsFirstPayloadAndTime(t *testing.T) {
 	begin(t, e, `SELECT schedule('q', 'queen-job:7', '2', now() + interval '1 day', '7')`) // stays open, but locks nothing
 	again := schedule("queen-job:7", "7", "third", 2*time.Hour)
 	e.Want([]any{again.Status, again.DeliverAt, again.MessageID}, []any{queentype.TimerUnchanged, first.DeliverAt, first.MessageID})
+	e.Want(string(schedule("queen-job:7", "another id", "fourth", time.Minute).ID), "7")
 	e.Want(e.Count("timers WHERE payload = 'first'"), 1)
 
 	enginetest.PushOne(t, e.Broker, "q", "8") // is a duplicate for an hour
@@ -66,6 +69,19 @@ func TestDelayedJobKeepsItsFirstPayloadAndTime(t *testing.T) {
 		e.Must(enginetest.ErrorOf(e.Timers(t.Context(), []queentype.TimerOp{{Queue: "q", Key: "queen-job:9", Payload: []byte("9"), Every: time.Hour}})))
 	}
 	e.Want(e.Count("timers WHERE payload = '9'"), 1)
+}
+
+func TestMissingJobNamesOnlyATimerThatIsCertainlyMeant(t *testing.T) {
+	t.Parallel()
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	enginetest.PushOne(t, e.Broker, "q", "other")
+	e.Exec(`SELECT schedule('q', 'in-' || p, '1', now() + interval '1 day', '7', p) FROM unnest('{a,b}'::text[]) p`)
+	for partition, want := range map[string]string{"a": "timer cancel q in-a", "b": "timer cancel q in-b", "": "timer list q", "c": ""} {
+		_, err := e.CancelJob(t.Context(), queentype.JobRef{Queue: "q", ID: []byte("7"), Partition: partition})
+		if got := regexp.MustCompile(`timer (cancel q [\w-]+|list q)`).FindString(fmt.Sprint(err)); err == nil || got != want {
+			t.Errorf("partition %q: %v; want the advice %q", partition, err, want)
+		}
+	}
 }
 
 //tier:gate
