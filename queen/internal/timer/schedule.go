@@ -221,10 +221,10 @@ func FromStore(ops []queentype.TimerOp, call []store.TimerOp, got []store.TimerR
 			base = queentype.IDBase{Hi: r.IDHi, Lo: r.IDLo}
 		}
 		o.ID, o.MessageID = transactionID(call[i].ID, base), base.ID(0)
-		switch once := call[i].Repeat == nil; {
-		case once && o.Status == queentype.TimerUnchanged:
-			o.ID = transactionID(r.ID, base)
-		case once && expected.id != nil:
+		switch {
+		case r.ID != nil && string(r.ID) != o.MessageID.String(): // the timer that was kept has an id of its own
+			o.ID = r.ID
+		case expected.id != nil && call[i].Repeat == nil:
 			o.ID = expected.id
 		}
 		o.Repeat, _ = describeRule(call[i].Repeat, o.DeliverAt) // ToStore has validated it

@@ -112,8 +112,9 @@ export class JobControl {
     try {
       return (await this.#change(ref, "/cancel")) || removed;
     } catch (error) {
-      // Only named groups read the queue.
-      if (removed && error instanceof BrokerError && error.code === "unknown_group") return true;
+      // Only named groups read the queue. If the timer was a duplicate, their job is stored, and is not canceled.
+      const unread = error instanceof BrokerError && error.code === "unknown_group";
+      if (removed && unread && timer.warning !== "duplicate") return true;
       throw error;
     }
   }

@@ -95,6 +95,9 @@ test("a delayed job is canceled in a queue that only named groups read", async (
   await queen.push(queue, 1, { id: 7, delayMs: HOUR });
   assert.equal(await queen.cancel(queue, 7), true);
   assert.equal(await queen.job(queue, 7, { group: "mailer" }), null);
+  await queen.push(queue, 1, { id: 8 });
+  assert.ok((await queen.push(queue, 1, { id: 8, delayMs: HOUR / 2 })).duplicate);
+  await assert.rejects(queen.cancel(queue, 8), { code: "unknown_group" }); // the stored job still waits
 });
 
 test("a delayed id is another job in each partition", async () => {

@@ -59,6 +59,8 @@ test("timers fire in the order of their due times", async (t) => {
   const run = async () => (await jobs.run({ delayed: true })).map(({ result }) => result);
   assert.deepEqual(await run(), ["now", "1 hour", "2 hours", "3 hours", "cron"]);
   assert.deepEqual(await run(), ["2 hours", "cron"]);
+  await queen.schedule("q", "e", "fixed id", { everyMs: 2 * hour, id: 7 });
+  assert.deepEqual([await run(), await queen.cancelTimer("q", "e")], [["fixed id", "cron"], true]);
 });
 
 test("a delay counts from its push, and fired timers keep their order after a failure", async (t) => {

@@ -71,7 +71,7 @@ func TestDelayedJobKeepsItsFirstPayloadAndTime(t *testing.T) {
 	e.Want(e.Count("timers WHERE payload = '9'"), 1)
 }
 
-func TestMissingJobNamesOnlyATimerThatIsCertainlyMeant(t *testing.T) {
+func TestMissingJobNamesTheTimerOfItsPartition(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e.Broker, "q", "other")

@@ -49,7 +49,8 @@ export class Memory {
     let jobs = [];
     for (const entry of entries.filter(({ xid }) => !undone.has(xid))) {
       const { queue, message, timer } = entry;
-      const sameId = (/** @type {StoredJob} */ job) => message !== undefined && isSame(job.message, message);
+      const sameId = (/** @type {StoredJob} */ job) =>
+        message !== undefined && !repeats(entry) && !repeats(job) && isSame(job.message, message);
       if (isDelayedJob(entry) && jobs.some(sameId)) continue; // a duplicate
       // Any other timer replaces the pending one of its name. A push makes a pending timer with its id a duplicate.
       jobs = jobs.filter(
@@ -70,8 +71,7 @@ export class Memory {
   async fireTimers() {
     const timers = (await this.jobs()).filter((job) => this.isPending(job));
     for (const timer of timers.sort((a, b) => (a.dueAt ?? Number.MAX_VALUE) - (b.dueAt ?? Number.MAX_VALUE))) {
-      const { message, when } = timer;
-      const job = when?.every || when?.cron ? this.#push({ ...message, id: message.id ?? randomUUID() }) : timer;
+      const job = repeats(timer) ? this.#push({ ...timer.message, id: timer.message.id ?? randomUUID() }) : timer;
       job.fired = ++this.#firings;
     }
   }
@@ -231,6 +231,11 @@ export class Memory {
     this.statesOf(job).set(ref.group ?? DEFAULT_GROUP, { ...this.stateOf(job, ref.group), ...to });
     return true;
   }
+}
+
+/** @param {Entry} entry */
+function repeats({ when }) {
+  return Boolean(when?.every || when?.cron);
 }
 
 /** @param {Partial<When>} when */

@@ -124,7 +124,8 @@ class Remote:
         try:
             return self._change("cancel", queue, id, group, partition) or removed
         except BrokerError as error:
-            if removed and error.code == "unknown_group":  # only named groups read the queue
+            # Only named groups read the queue. If the timer was a duplicate, their job is stored, and is not canceled.
+            if timer and removed and error.code == "unknown_group" and timer.get("warning") != "duplicate":
                 return True
             raise
 
