@@ -8,7 +8,7 @@ import { delayTimer, delayTimers } from "./message.js";
 /** @import { JobStatus } from "../index.js" */
 /** @import { Producer } from "./producer.js" */
 /** @import { Requests } from "./requests.js" */
-/** @import { JobState, PendingTimer } from "./wire.js" */
+/** @import { IdSearch, JobState, PendingTimer } from "./wire.js" */
 /** @typedef {{ queue: string, id: string, group?: string, partition?: string, offset?: number }} JobRef */
 
 const WAIT_MAX_MS = 30_000; // of one request, so that a proxy's limit or a silent connection costs little
@@ -112,11 +112,20 @@ export class JobControl {
     try {
       return (await this.#change(ref, "/cancel")) || removed;
     } catch (error) {
-      // Only named groups read the queue. If the timer was a duplicate, their job is stored, and is not canceled.
+      // Only named groups read the queue. They may still run a stored job with the id, which needs its group.
       const unread = error instanceof BrokerError && error.code === "unknown_group";
-      if (removed && unread && timer.warning !== "duplicate") return true;
+      if (removed && unread && !(await this.#mayBeStored(ref))) return true;
       throw error;
     }
+  }
+
+  /** @param {JobRef} ref */
+  async #mayBeStored({ queue, id, partition }) {
+    /** @type {IdSearch} */
+    const { matches, timedOut } = await this.#requests.call(
+      `resources/queues/${encodeURIComponent(queue)}/ids?transactionId=${encodeURIComponent(id)}`,
+    );
+    return timedOut || matches.some((match) => match.stored && (!partition || match.partition === partition));
   }
 
   /** @param {JobRef} ref */

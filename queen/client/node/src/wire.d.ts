@@ -85,6 +85,11 @@ export interface PendingTimer {
   lastError?: string | null;
 }
 
+export interface IdSearch {
+  matches: { stored: boolean; partition: string }[];
+  timedOut?: boolean;
+}
+
 export interface JobState {
   state: JobStatus["state"];
   outcome?: JobStatus["outcome"];

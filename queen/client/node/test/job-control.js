@@ -96,8 +96,14 @@ test("a delayed job is canceled in a queue that only named groups read", async (
   assert.equal(await queen.cancel(queue, 7), true);
   assert.equal(await queen.job(queue, 7, { group: "mailer" }), null);
   await queen.push(queue, 1, { id: 8 });
-  assert.ok((await queen.push(queue, 1, { id: 8, delayMs: HOUR / 2 })).duplicate);
-  await assert.rejects(queen.cancel(queue, 8), { code: "unknown_group" }); // the stored job still waits
+  // Within and beyond the deduplication window.
+  for (const delayMs of [HOUR / 2, 2 * HOUR]) {
+    await queen.push(queue, 1, { id: 8, delayMs });
+    await assert.rejects(queen.cancel(queue, 8), { code: "unknown_group" }); // the stored job still waits
+  }
+  await queen.push(queue, 1, { id: 8, partition: "other", delayMs: HOUR });
+  assert.equal(await queen.cancel(queue, 8, { partition: "other" }), true);
+  assert.equal(await queen.cancel(queue, 8, { group: "mailer" }), true);
 });
 
 test("a delayed id is another job in each partition", async () => {

@@ -72,9 +72,13 @@ def test_a_delayed_job_is_canceled_in_a_queue_that_only_named_groups_read(broker
     assert queen.cancel(queue, 7)
     assert queen.job(queue, 7, group="mailer") is None
     queen.push(queue, 1, id=8)
-    assert queen.push(queue, 1, id=8, delay=1800).duplicate
-    with pytest.raises(BrokerError, match="name one of its groups"):  # the stored job still waits
-        queen.cancel(queue, 8)
+    for delay in 1800, 7200:  # within and beyond the deduplication window
+        queen.push(queue, 1, id=8, delay=delay)
+        with pytest.raises(BrokerError, match="name one of its groups"):  # the stored job still waits
+            queen.cancel(queue, 8)
+    queen.push(queue, 1, id=8, partition="other", delay=3600)
+    assert queen.cancel(queue, 8, partition="other")
+    assert queen.cancel(queue, 8, group="mailer")
 
 
 def test_a_delayed_id_is_another_job_in_each_partition(queen, queue):

@@ -124,8 +124,8 @@ class Remote:
         try:
             return self._change("cancel", queue, id, group, partition) or removed
         except BrokerError as error:
-            # Only named groups read the queue. If the timer was a duplicate, their job is stored, and is not canceled.
-            if timer and removed and error.code == "unknown_group" and timer.get("warning") != "duplicate":
+            # Only named groups read the queue. They may still run a stored job with the id, which needs its group.
+            if removed and error.code == "unknown_group" and not self._may_be_stored(queue, id, partition):
                 return True
             raise
 
@@ -199,6 +199,11 @@ class Remote:
             raise in_several_partitions(id)
         timer: Mapping[str, Any] = self._call(_path("timers", queue, names[0]), None) if names else {}
         return timer if timer.get("found") else None
+
+    def _may_be_stored(self, queue: str, id: str, partition: str | None) -> bool:
+        found = self._call(_path("resources", "queues", queue, "ids", transactionIdBase64=_id_base64(id)), None)
+        stored = any(match["stored"] and partition in (None, match["partition"]) for match in found["matches"])
+        return stored or bool(found.get("timedOut"))
 
     def _change(self, action: str, queue: str, id: str, group: str | None, partition: str | None) -> bool:
         path = _path("jobs", queue, id, action, consumerGroup=group, partition=partition)
@@ -336,9 +341,12 @@ def _path(*segments: str, **query: str | int | None) -> str:
     return f"{path}?{given}" if given else path
 
 
+def _id_base64(id: str) -> str:
+    return b64encode(id.encode(errors="surrogateescape")).decode()
+
+
 def _push_body(item: Item) -> bytes:
-    id = b64encode(str(item.id).encode(errors="surrogateescape")).decode()
-    return _body(item, "dataBase64", transactionIdBase64=id)
+    return _body(item, "dataBase64", transactionIdBase64=_id_base64(str(item.id)))
 
 
 def _timer_body(item: Item) -> bytes:
