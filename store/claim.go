@@ -36,7 +36,8 @@ type Claim struct {
 	LastStable int64
 	Aborted    []AbortedTxn // the aborted transactions that overlap Segments
 	Uncounted  bool         // the delivery waits for ConfirmLease
-	// Replays is nil, or lists the leased messages of each segment. They are replayed dead letters, and End is -1.
+	// Replays is nil, or lists the leased messages of each segment. They are replayed dead letters. End is then -1,
+	// and LastStable is the offset at which the group continues after them.
 	Replays [][]ClaimedReplay
 
 	// deliveredTimes[i] leases ended at offset deliveredTo[i].

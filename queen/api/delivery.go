@@ -62,6 +62,11 @@ type LeasedMessage struct {
 	Group   string  `json:"consumerGroup"`
 	// LastAttempt means that a failure of this delivery is final, by the queue's retryLimit or maxDeliveries.
 	LastAttempt bool `json:"lastAttempt,omitempty"`
+	// Timestamp is that of the Kafka record, in milliseconds since 1970.
+	Timestamp int64 `json:"timestamp"`
+	// GroupOffset is set for a replayed dead letter of an ordered group. The group has already finished the partition's later
+	// messages below this offset.
+	GroupOffset int64 `json:"groupOffset,omitempty"`
 }
 
 // Ack returns the acknowledgment of the message with the given status.

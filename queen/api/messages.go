@@ -36,6 +36,24 @@ type Header struct {
 	ValueBase64 []byte  `json:"valueBase64,omitempty"`
 }
 
+// TextOrBytes returns the value of a field that has a text form and a base64 form.
+func TextOrBytes(text *string, binary []byte) []byte {
+	if text != nil {
+		return []byte(*text)
+	}
+	return binary
+}
+
+// HeaderValue returns the value of the last header with a name, or nil.
+func HeaderValue(headers []Header, name string) (value []byte) {
+	for _, h := range headers {
+		if h.Key == name {
+			value = TextOrBytes(h.Value, h.ValueBase64)
+		}
+	}
+	return value
+}
+
 // MessagePage is the response of GET /messages.
 type MessagePage struct {
 	Messages []BrowsedMessage `json:"messages"`

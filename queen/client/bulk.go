@@ -138,14 +138,14 @@ func (c *Client) runBulk(ctx context.Context, dryRun bool, cursor string, progre
 
 // repeatStep waits for a quota, and repeats a change that has failed for a passing reason. A dry run fails at once, since the URL may be wrong.
 func (c *Client) repeatStep(ctx context.Context, step bulkStep, dryRun bool, cursor string) (int, api.BulkPosition, error) {
-	retries := brokers{clients: []*Client{c}}
+	retries := Brokers{clients: []*Client{c}}
 	for failures := 1; ; failures++ {
 		done, at, err := step(dryRun, cursor)
-		again := hasStatus(err, http.StatusTooManyRequests) || !dryRun && failures < stepAttempts && retries.retriable(err)
+		again := hasStatus(err, http.StatusTooManyRequests) || !dryRun && failures < stepAttempts && retries.Retriable(err)
 		if !again {
 			return done, at, err
 		}
-		if delay.Sleep(ctx, retries.pause(failures, err)) != nil {
+		if delay.Sleep(ctx, retries.Pause(failures, err)) != nil {
 			return done, at, err
 		}
 	}

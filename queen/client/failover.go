@@ -18,16 +18,16 @@ const (
 	backoffMax = 2 * time.Second
 )
 
-// brokers sends requests to one broker of a cluster, and moves to the next when that one fails. It
-// is safe for concurrent use.
-type brokers struct {
+// Brokers sends requests to one broker of a cluster, and moves to the next when that one fails. It
+// is safe for concurrent use. It is for Queen's own commands, and may change in any release.
+type Brokers struct {
 	clients []*Client
 	current atomic.Int64
 	reached atomic.Bool // a request has succeeded, so the addresses and TLS settings are right
 }
 
-// newBrokers returns the brokers at cfg.URL, if it is set, and at urls.
-func newBrokers(cfg Config, urls []string) (*brokers, error) {
+// NewBrokers returns the brokers at cfg.URL, if it is set, and at urls.
+func NewBrokers(cfg Config, urls []string) (*Brokers, error) {
 	if cfg.URL != "" {
 		urls = append([]string{cfg.URL}, urls...)
 	}
@@ -37,7 +37,7 @@ func newBrokers(cfg Config, urls []string) (*brokers, error) {
 	if cfg.Timeout < 0 {
 		return nil, errors.New("client: Client.Timeout is negative; use 0 for the default")
 	}
-	b := &brokers{}
+	b := &Brokers{}
 	for _, cfg.URL = range urls {
 		c, err := New(cfg)
 		if err != nil {
@@ -48,17 +48,21 @@ func newBrokers(cfg Config, urls []string) (*brokers, error) {
 	return b, nil
 }
 
-func (b *brokers) close() {
+// Close closes the idle connections.
+func (b *Brokers) Close() {
 	for _, c := range b.clients {
 		c.Close()
 	}
 }
 
-// timeout returns the configured limit of one request.
-func (b *brokers) timeout() time.Duration { return b.clients[0].cfg.Timeout }
+// Current returns the broker that gets the next request.
+func (b *Brokers) Current() *Client { return b.clients[b.current.Load()] }
 
-// try runs one request at the current broker. If it fails, the next request goes to the next broker.
-func (b *brokers) try(ctx context.Context, timeout time.Duration, request func(context.Context, *Client) error) error {
+// timeout returns the configured limit of one request.
+func (b *Brokers) timeout() time.Duration { return b.clients[0].cfg.Timeout }
+
+// Try runs one request at the current broker. If it fails, the next request goes to the next broker.
+func (b *Brokers) Try(ctx context.Context, timeout time.Duration, request func(context.Context, *Client) error) error {
 	at := b.current.Load()
 	attempt, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -66,16 +70,16 @@ func (b *brokers) try(ctx context.Context, timeout time.Duration, request func(c
 	switch {
 	case err == nil:
 		b.reached.Store(true)
-	case ctx.Err() == nil && b.retriable(err) && !hasStatus(err, http.StatusTooManyRequests):
+	case ctx.Err() == nil && b.Retriable(err) && !hasStatus(err, http.StatusTooManyRequests):
 		b.current.CompareAndSwap(at, (at+1)%int64(len(b.clients)))
 	}
 	return err
 }
 
-// retriable reports whether the same request may succeed later or at another broker. A response
+// Retriable reports whether the same request may succeed later or at another broker. A response
 // that no broker sent, or a failed TLS handshake, is a configuration error at first. After a
 // request has succeeded it is an outage, such as a proxy without a backend.
-func (b *brokers) retriable(err error) bool {
+func (b *Brokers) Retriable(err error) bool {
 	if e, ok := errors.AsType[*Error](err); ok {
 		switch {
 		case e.Status >= http.StatusInternalServerError, e.Status == http.StatusTooManyRequests, e.Status == http.StatusRequestTimeout:
@@ -91,9 +95,9 @@ func (b *brokers) retriable(err error) bool {
 	return b.reached.Load()
 }
 
-// pause returns the time to wait after the given number of consecutive failures, of which err is
+// Pause returns the time to wait after the given number of consecutive failures, of which err is
 // the last. Retry-After applies once every broker has had its turn, and to a quota at once.
-func (b *brokers) pause(failures int, err error) time.Duration {
+func (b *Brokers) Pause(failures int, err error) time.Duration {
 	limit := min(backoffMin<<min(failures-1, 16), backoffMax)
 	d := limit/2 + rand.N(limit/2)
 	if e, ok := errors.AsType[*Error](err); ok && (failures >= len(b.clients) || e.Status == http.StatusTooManyRequests) {
@@ -127,9 +131,9 @@ func mayHaveApplied(err error) bool {
 	return !unsent
 }
 
-// itemError returns the error of one item of a push or a batch ack. Items have no HTTP status, so
+// ItemError returns the error of one item of a push or a batch ack. Items have no HTTP status, so
 // it is derived from the code.
-func itemError(code, message string) *Error {
+func ItemError(code, message string) *Error {
 	status := http.StatusBadRequest
 	switch code {
 	case "outcome_unknown", "unavailable", "storage_full", "timed_out", "overloaded", "closing", "not_coordinator":

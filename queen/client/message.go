@@ -80,22 +80,14 @@ func (m Message) encode() (item []byte, id string, err error) {
 // messageOf converts a message in a response.
 func messageOf(m *api.Message) Message {
 	out := Message{
-		Queue: m.Queue, Partition: m.Partition, ID: string(textOrBytes(m.TransactionID, m.TransactionIDBase64)),
-		Payload: m.Data, Key: textOrBytes(m.Key, m.KeyBase64), TraceID: string(textOrBytes(m.TraceID, nil)),
+		Queue: m.Queue, Partition: m.Partition, ID: string(api.TextOrBytes(m.TransactionID, m.TransactionIDBase64)),
+		Payload: m.Data, Key: api.TextOrBytes(m.Key, m.KeyBase64), TraceID: string(api.TextOrBytes(m.TraceID, nil)),
 	}
 	if m.Data == nil {
 		out.Payload = m.DataBase64
 	}
 	for _, h := range m.Headers {
-		out.Headers = append(out.Headers, Header{Key: h.Key + string(h.KeyBase64), Value: textOrBytes(h.Value, h.ValueBase64)})
+		out.Headers = append(out.Headers, Header{Key: h.Key + string(h.KeyBase64), Value: api.TextOrBytes(h.Value, h.ValueBase64)})
 	}
 	return out
-}
-
-// textOrBytes returns the value of a field that has a text form and a base64 form.
-func textOrBytes(text *string, binary []byte) []byte {
-	if text != nil {
-		return []byte(*text)
-	}
-	return binary
 }

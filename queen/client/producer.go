@@ -57,7 +57,7 @@ type ProducerConfig struct {
 // copy, which may follow later messages.
 type Producer struct {
 	cfg     ProducerConfig
-	brokers *brokers
+	brokers *Brokers
 	stop    context.CancelCauseFunc
 	stopped chan struct{} // closed when the sending goroutine has ended
 	wake    chan struct{} // signals a new message to that goroutine
@@ -129,7 +129,7 @@ func NewProducer(cfg ProducerConfig) (*Producer, error) {
 		return nil, errors.New("client: ProducerConfig.RetryFor and BufferBytes must not be negative; use 0 for the default")
 	}
 	cfg.RetryFor, cfg.BufferBytes = cmp.Or(cfg.RetryFor, 2*time.Minute), cmp.Or(cfg.BufferBytes, 32<<20)
-	b, err := newBrokers(cfg.Client, cfg.URLs)
+	b, err := NewBrokers(cfg.Client, cfg.URLs)
 	if err != nil {
 		return nil, err
 	}
@@ -236,6 +236,6 @@ func (p *Producer) Close(ctx context.Context) error {
 	err := p.Flush(ctx)
 	p.stop(ErrClosed)
 	<-p.stopped
-	p.brokers.close()
+	p.brokers.Close()
 	return err
 }

@@ -47,7 +47,7 @@ func (p *Producer) sendBatches(ctx context.Context) {
 		}
 		failures++
 		p.giveUp(func(r *Receipt) bool { return time.Now().After(r.deadline) }, fmt.Errorf("gave up after %s", p.cfg.RetryFor), retry)
-		delay.Sleep(ctx, p.brokers.pause(failures, retry))
+		delay.Sleep(ctx, p.brokers.Pause(failures, retry))
 	}
 	p.giveUp(func(*Receipt) bool { return true }, ErrClosed, nil)
 }
@@ -72,14 +72,14 @@ func (p *Producer) attempt(ctx context.Context, batch []*Receipt) (results []api
 	for i, r := range batch {
 		items[i] = r.item
 	}
-	err = p.brokers.try(ctx, p.brokers.timeout(), func(ctx context.Context, c *Client) error {
+	err = p.brokers.Try(ctx, p.brokers.timeout(), func(ctx context.Context, c *Client) error {
 		got, refusal := c.Push(ctx, items...)
 		results, err = itemResults(got, refusal, len(batch))
 		if err != nil || refusal != nil && !HasCode(refusal, "items_failed") {
 			return cmp.Or(refusal, err)
 		}
 		for i := range results { // another broker may be able to store them
-			if e := pushError(&results[i]); e != nil && p.brokers.retriable(e) {
+			if e := pushError(&results[i]); e != nil && p.brokers.Retriable(e) {
 				return e
 			}
 		}
@@ -95,7 +95,7 @@ func pushError(result *api.PushResult) error {
 	}
 	// The position in a batch means nothing to the caller.
 	message := strings.TrimLeft(strings.TrimPrefix(result.Error, fmt.Sprintf("items[%d]", result.Index)), ".: ")
-	return itemError(result.Code, message)
+	return ItemError(result.Code, message)
 }
 
 // record finishes the messages whose outcome is known. If others must be retried, it returns the cause.
@@ -111,7 +111,7 @@ func (p *Producer) record(batch []*Receipt, results []api.PushResult, requestErr
 			r.pushed.Partition, r.pushed.Offset = got.Partition, *got.Offset
 			r.pushed.Duplicate, r.pushed.DedupOff = got.Status == "duplicate", got.Warning == "dedup_off"
 			r.finish()
-		case p.brokers.retriable(err):
+		case p.brokers.Retriable(err):
 			r.unknown, r.lastErr = r.unknown || mayHaveApplied(err), err
 			retry = cmp.Or(requestErr, err)
 		default:

@@ -141,7 +141,7 @@ func (c *WorkerConfig) describeQueues() string {
 type Worker struct {
 	cfg     WorkerConfig
 	handler Handler
-	brokers *brokers
+	brokers *Brokers
 }
 
 // NewWorker returns a worker. It does not connect until [Worker.Run].
@@ -156,7 +156,7 @@ func NewWorker(cfg WorkerConfig, handler Handler) (*Worker, error) {
 	if cfg.Hook != nil {
 		handler = hooked(cfg.Hook, handler)
 	}
-	b, err := newBrokers(cfg.Client, cfg.URLs)
+	b, err := NewBrokers(cfg.Client, cfg.URLs)
 	if err != nil {
 		return nil, err
 	}
@@ -172,7 +172,7 @@ func NewWorker(cfg WorkerConfig, handler Handler) (*Worker, error) {
 // refused login or an invalid name, causes the same shutdown and is returned. Run also returns an
 // error once as many handlers are abandoned as Concurrency allows. Only a new process gets rid of them.
 func (w *Worker) Run(ctx context.Context) error {
-	defer w.brokers.close()
+	defer w.brokers.Close()
 	if err := newSession(ctx, w).run(ctx.Done()); err != nil {
 		return fmt.Errorf("work on queue %q: %w", w.cfg.describeQueues(), err)
 	}

@@ -89,7 +89,7 @@ func (s *session) sendAcks() {
 	var err error
 	acks := acksOf(tasks)
 	s.spawn(func() {
-		err = s.brokers.try(s.requests, s.requestTimeout(), func(ctx context.Context, c *Client) (err error) {
+		err = s.brokers.Try(s.requests, s.requestTimeout(), func(ctx context.Context, c *Client) (err error) {
 			results, err = c.Ack(ctx, acks...)
 			return err
 		})
@@ -107,7 +107,7 @@ func (s *session) handleAckResults(tasks []*task, results []api.AckResult, reque
 		if results != nil && results[i].Canceled {
 			s.noteCanceled(t)
 		} else if results != nil && !results[i].Success {
-			err = itemError(results[i].Code, results[i].Error)
+			err = ItemError(results[i].Code, results[i].Error)
 		} else if results != nil && results[i].NoReceipt {
 			s.noteUncommitted(t)
 		}
@@ -130,7 +130,7 @@ func (s *session) handleAckResults(tasks []*task, results []api.AckResult, reque
 	}
 	a.pending = slices.Insert(a.pending, 0, again...)
 	a.failures++
-	pause := s.brokers.pause(a.failures, cause)
+	pause := s.brokers.Pause(a.failures, cause)
 	if hasStatus(cause, http.StatusTooManyRequests) {
 		pause = backoffMin // the quota refused the pop that carried them, and does not apply to acks
 	}
@@ -159,7 +159,7 @@ func (s *session) handleAckError(t *task, err error) (again bool) {
 	s.requestFailed("ack", err)
 	t.resent = t.resent || mayHaveApplied(err)
 	switch {
-	case !s.brokers.retriable(err), l.lost:
+	case !s.brokers.Retriable(err), l.lost:
 		s.abandonLease(l, "an ack failed")
 	case s.handlers.Err() != nil && s.acks.failures >= len(s.brokers.clients):
 		s.abandonLease(l, "no broker took its acks before the shutdown timeout")

@@ -68,7 +68,7 @@ func (s *session) transact(l *lease, ack api.Ack, items [][]byte) (commitResult,
 	unknown := false
 	for failures := 0; ; {
 		var got transacted
-		err := s.brokers.try(s.requests, s.requestTimeout(), func(ctx context.Context, c *Client) (err error) {
+		err := s.brokers.Try(s.requests, s.requestTimeout(), func(ctx context.Context, c *Client) (err error) {
 			got, err = c.ackAndPush(ctx, ack, items)
 			return err
 		})
@@ -90,14 +90,14 @@ func (s *session) transact(l *lease, ack api.Ack, items [][]byte) (commitResult,
 			return commitRejected, nil
 		}
 		unknown = unknown || mayHaveApplied(err)
-		if !s.brokers.retriable(err) {
+		if !s.brokers.Retriable(err) {
 			return commitRefused, fmt.Errorf("push the job's results: %w", err)
 		}
 		failures++
 		if bits.OnesCount(uint(failures)) == 1 { // ever more rarely
 			s.log.warn("cannot push the job's results; retrying", "error", err)
 		}
-		retry := delay.Sleep(l.ctx, min(s.brokers.pause(failures, err), s.cfg.Lease/4)) == nil
+		retry := delay.Sleep(l.ctx, min(s.brokers.Pause(failures, err), s.cfg.Lease/4)) == nil
 		if !retry {
 			if unknown {
 				return commitUnknown, nil

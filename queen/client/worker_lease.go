@@ -88,7 +88,7 @@ func (s *session) extend(l *lease) {
 	sent := time.Now()
 	l.extending = true
 	s.spawn(func() {
-		err = s.brokers.try(s.requests, min(max(s.cfg.Lease/5, extendTimeoutMin), s.requestTimeout()), func(ctx context.Context, c *Client) (err error) {
+		err = s.brokers.Try(s.requests, min(max(s.cfg.Lease/5, extendTimeoutMin), s.requestTimeout()), func(ctx context.Context, c *Client) (err error) {
 			got, err = c.ExtendLease(ctx, l.id, s.cfg.Lease)
 			return err
 		})

@@ -79,7 +79,7 @@ func (s *session) pop() {
 	acks, sent := acksOf(carried), time.Now()
 	p.inFlight, p.begun = true, true
 	s.spawn(func() {
-		err = s.brokers.try(ctx, timeout, func(ctx context.Context, c *Client) (err error) {
+		err = s.brokers.Try(ctx, timeout, func(ctx context.Context, c *Client) (err error) {
 			batch, err = sendPop(ctx, c, plan, partition, query, acks)
 			if err == nil && !wellFormed(&batch, plan) {
 				return ErrBadResponse
@@ -107,7 +107,7 @@ func (s *session) pop() {
 		case !canceled:
 			s.requestFailed("pop", err)
 			p.failures++
-			s.pausePops(s.brokers.pause(p.failures, err))
+			s.pausePops(s.brokers.Pause(p.failures, err))
 		}
 	})
 }

@@ -135,7 +135,7 @@ func (s *session) requestTimeout() time.Duration {
 
 // requestFailed stops the worker if err is fatal. Otherwise it logs err, at most once a second.
 func (s *session) requestFailed(request string, err error) {
-	if !s.brokers.retriable(err) {
+	if !s.brokers.Retriable(err) {
 		s.stop(err)
 	} else if time.Since(s.warned) >= time.Second {
 		s.warned = time.Now()

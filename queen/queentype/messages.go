@@ -72,6 +72,9 @@ type StoredMessage struct {
 	// ExpiredLeases is how many of the group's leases on the message have expired in a row, as when
 	// it crashes its workers. Only Pop sets it.
 	ExpiredLeases int
+	// GroupOffset is 0, unless the message is a replayed dead letter of an ordered group. The group has then
+	// finished the later messages of the partition below this offset. Only Pop sets it.
+	GroupOffset int64 `cbor:",omitempty"`
 	// LastAttempt means that a failure of this delivery is final. Only Pop sets it, at the client's broker.
 	LastAttempt bool `cbor:"-"`
 }

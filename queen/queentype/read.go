@@ -56,6 +56,7 @@ type Fetched struct {
 	Messages      []StoredMessage
 	LogStart      int64
 	HighWatermark int64
+	Next          int64 // the offset at which to continue; it passes offsets that hold no message
 }
 
 // SizeAnswer is a partition's size in bytes, before storage compression.

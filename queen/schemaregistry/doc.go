@@ -1,5 +1,5 @@
-// Package schemaregistry turns keys and values in Confluent's wire format into JSON, for the console
-// and queen consume. It reads Avro, Protobuf and JSON schemas from a registry, and never writes to it.
+// Package schemaregistry turns keys and values in Confluent's wire format into JSON, for the console,
+// queen consume and queen sink. It reads Avro, Protobuf and JSON schemas from a registry, and never writes to it.
 //
 //	registry, err := schemaregistry.Open(schemaregistry.Config{URL: "http://127.0.0.1:8081"})
 //	defer registry.Close()

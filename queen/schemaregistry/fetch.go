@@ -13,6 +13,9 @@ import (
 	"queenmq/queen/redirect"
 )
 
+// ErrNotInRegistry is wrapped by the error of a schema that the registry lacks. Its text begins a sentence.
+var ErrNotInRegistry = errors.New("the registry does not have")
+
 // unreachableError is a failure that other schemas would have too.
 type unreachableError struct{ error }
 
@@ -111,7 +114,7 @@ func (r *Registry) explain(err error, what string) error {
 			if response.ErrorCode/100 != status { // Confluent's API has codes such as 40403
 				return fmt.Errorf("the registry returned status 404 for %s; %s", what, r.advice.path)
 			}
-			return fmt.Errorf("the registry does not have %s%s", what, r.advice.missing)
+			return fmt.Errorf("%w %s%s", ErrNotInRegistry, what, r.advice.missing)
 		case http.StatusUnauthorized, http.StatusForbidden:
 			return fmt.Errorf("the registry refused access to %s (status %d); %s", what, status, r.advice.login)
 		default:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -40,6 +41,22 @@ type Decoded struct {
 	Format     string // Avro, Protobuf or JSON Schema; empty if the schema could not be loaded
 	JSON       []byte // on one line
 	Err        error  // has no credentials, but may quote a schema
+}
+
+// SchemaName names the schema in a message.
+func (d Decoded) SchemaName() string {
+	switch {
+	case d.SchemaGUID != "":
+		return "schema GUID " + d.SchemaGUID
+	case d.SchemaID != 0:
+		return "schema id " + strconv.Itoa(d.SchemaID)
+	}
+	return "an unknown schema"
+}
+
+// SchemaMissing reports whether Err is about the schema and not the bytes, which a later call may then decode.
+func (d Decoded) SchemaMissing() bool {
+	return d.Format == "" && (d.SchemaID != 0 || d.SchemaGUID != "")
 }
 
 // schema is a compiled schema.

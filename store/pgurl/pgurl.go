@@ -66,6 +66,16 @@ func (c *Config) Warnings(schema string) []string {
 	return append(warnings, c.ignored...)
 }
 
+// KeepSearchPath gives the schema parameters their effect again, for a program that uses the application's tables. It leaves
+// out public, which is the default and which a pooler would refuse as a parameter.
+func (c *Config) KeepSearchPath() {
+	for _, p := range c.schemas {
+		if strings.HasPrefix(p.name, "parameter ") && p.value != "public" {
+			c.RuntimeParams["search_path"] = p.value
+		}
+	}
+}
+
 // strayPassword matches a password that became part of another value through a wrong separator.
 var strayPassword = regexp.MustCompile(`(?is)(password|pwd)\s*=.*`)
 

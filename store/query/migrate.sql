@@ -199,7 +199,7 @@ BEGIN
     END IF;
     FOR f IN SELECT p.oid FROM pg_proc p
               WHERE p.pronamespace = quote_ident(current_schema())::regnamespace AND pg_has_role(p.proowner, 'USAGE')
-                AND (p.prosecdef AND p.proname ~ '^((push|schedule)(_bytes)?|cancel_timer|complete(_batch)?|consumer_lag_rows|advance_(id_sequences|outbox_sequence))$'
+                AND (p.prosecdef AND p.proname ~ '^((push|schedule)(_bytes)?|cancel_timer|complete(_batch)?|sink_ack|consumer_lag_rows|advance_(id_sequences|outbox_sequence))$'
                      OR p.proname ~ '^(outbox_(insert|retry|discard)|grant_(push|monitor|complete)|revoke_(push|complete))$'
                      OR p.proname ~ '^(push_marker_reset|(push_)?prefix_clear|prefix_grant|(push|complete)_(needs_prefix|prefix_(any|[0-9a-f]{47,48})))$')
     LOOP

@@ -111,7 +111,8 @@ func (svc *Leases) ackUntilKnown(ctx context.Context, acks []store.CursorAck) ([
 		v := results[i]
 		out[at] = v
 		svc.readySet.OnSettled(sorted[i].Group)
-		if v.Err == nil && !v.Live {
+		// A refused ack can also bring the news that the lease has ended, as after the transaction of queen sink.
+		if !v.Live && (v.Err == nil || !v.Unordered && errors.Is(v.Err, store.ErrLeaseLost)) {
 			svc.LeaseEnded(sorted[i].Group, sorted[i].Partition, v)
 		}
 	}

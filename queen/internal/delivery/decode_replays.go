@@ -28,6 +28,9 @@ func decodeReplays(p *catalog.Partition, c store.Claim, budget *reader.DecodeBud
 			return nil, &shrinkError{[]*catalog.Partition{p}, max(1, len(msgs))}
 		}
 	}
+	for i := range msgs {
+		msgs[i].GroupOffset = c.LastStable
+	}
 	slices.SortFunc(msgs, func(a, b queentype.StoredMessage) int { return cmp.Compare(a.Offset, b.Offset) })
 	if n := uniqueIDs(msgs); acked && n < len(msgs) {
 		return nil, &shrinkError{[]*catalog.Partition{p}, n}

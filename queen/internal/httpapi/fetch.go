@@ -182,7 +182,9 @@ func (s *Server) appendFetched(b []byte, it *queentype.FetchItem, f *queentype.F
 		b = appendHeaders(b, m.Headers)
 		b = append(b, '}')
 	}
-	b = append(b, `],"highWatermark":`...)
+	b = append(b, `],"nextOffset":`...)
+	b = appendInt(b, max(f.Next, it.Offset))
+	b = append(b, `,"highWatermark":`...)
 	b = appendMark(b, f.HighWatermark)
 	b = append(b, `,"logStartOffset":`...)
 	b = appendMark(b, f.LogStart)

@@ -383,6 +383,12 @@ func (s *Server) appendMessage(b []byte, queue string, shared []byte, m *queenty
 	b = appendBytes(b, "key", "Base64", m.Key)
 	b = append(b, ',')
 	b = appendHeaders(b, m.Headers)
+	if !m.Timestamp.IsZero() {
+		b = appendInt(append(b, `,"timestamp":`...), m.Timestamp.UnixMilli())
+	}
+	if m.GroupOffset > 0 {
+		b = appendInt(append(b, `,"groupOffset":`...), m.GroupOffset)
+	}
 	if m.DeliveryCount > 0 {
 		b = append(b, `,"deliveryCount":`...)
 		b = appendInt(b, int64(m.DeliveryCount))

@@ -41,7 +41,7 @@ func (rd *Reader) Fetch(ctx context.Context, r queentype.FetchRequest) ([]queent
 		budget := NewDecodeBudget(DecodedSizeFactor * held.bytesMax)
 		for i := range items {
 			s := &items[i]
-			out[i] = queentype.Fetched{Err: s.result.Err, LogStart: s.result.LogStart, HighWatermark: s.result.HighWatermark}
+			out[i] = queentype.Fetched{Err: s.result.Err, LogStart: s.result.LogStart, HighWatermark: s.result.HighWatermark, Next: s.item.Offset}
 			n := len(s.result.Batches)
 			if n == 0 || budget.spent() {
 				continue
@@ -58,13 +58,16 @@ func (rd *Reader) Fetch(ctx context.Context, r queentype.FetchRequest) ([]queent
 				out[i].Err, found = fmt.Errorf("fetch: %w", err), true
 				continue
 			}
+			if n := len(out[i].Messages); n > 0 {
+				out[i].Next = out[i].Messages[n-1].Offset + 1
+			}
 			if cut || len(out[i].Messages) > 0 {
 				found = true
 				continue
 			}
 			// Only dropped duplicates, markers or aborted records were read. Skip them, or the
 			// client would request this offset forever.
-			s.item.Offset, holes = last+1, true
+			s.item.Offset, out[i].Next, holes = last+1, last+1, true
 			behind = behind || s.item.Offset < s.result.LastStable
 		}
 		if behind || holes && !found {

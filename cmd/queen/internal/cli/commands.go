@@ -14,6 +14,7 @@ type Commands struct {
 	Topic   topicCommands  `cmd:"" help:"Create, inspect, configure and delete topics. Topics and queues are the same objects."`
 	Produce produceCommand `cmd:"" help:"Write lines of text to a topic."`
 	Consume consumeCommand `cmd:"" help:"Print or follow a topic's messages, without committing offsets."`
+	Sink    sinkCommand    `cmd:"" help:"Copy a topic into a PostgreSQL table, or pass it to a SQL function, exactly once."`
 
 	Push  pushCommand   `cmd:"" help:"Push messages to a queue."`
 	Pop   popCommand    `cmd:"" help:"Lease messages from a queue. Exits 3 if none are available."`

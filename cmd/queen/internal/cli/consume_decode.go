@@ -6,6 +6,7 @@ import (
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
+	"queenmq/queen/client"
 	"queenmq/queen/schemaregistry"
 )
 
@@ -20,18 +21,18 @@ func (c *consumeCommand) openRegistry(env *command.Env) (*schemaregistry.Registr
 	if err := c.connect(env); err != nil {
 		return nil, err
 	}
-	return schemaregistry.OpenBuiltIn(c.broker)
+	return schemaregistry.OpenBuiltIn(func() *client.Client { return c.broker })
 }
 
 // recordDecoder decodes the keys and values that consume prints.
 type recordDecoder struct {
 	env      *command.Env
 	registry *schemaregistry.Registry // nil without --decode and --schema-registry
-	reported map[string]bool          // by decodedSchema
+	reported map[string]bool          // by schema
 }
 
 func (d *recordDecoder) key(r *fetchedRecord) schemaregistry.Decoded {
-	return d.decode(d.header(r, "__key_schema_id"), textOrBytes(r.Key, r.KeyBase64))
+	return d.decode(d.header(r, "__key_schema_id"), api.TextOrBytes(r.Key, r.KeyBase64))
 }
 
 func (d *recordDecoder) value(r *fetchedRecord) schemaregistry.Decoded {
@@ -39,24 +40,12 @@ func (d *recordDecoder) value(r *fetchedRecord) schemaregistry.Decoded {
 }
 
 // header returns the value of the last header with a name. Without a registry, headers are not read.
-func (d *recordDecoder) header(r *fetchedRecord, name string) (value []byte) {
+func (d *recordDecoder) header(r *fetchedRecord, name string) []byte {
 	var headers []api.Header
 	if d.registry == nil || json.Unmarshal(r.Headers, &headers) != nil {
 		return nil
 	}
-	for _, h := range headers {
-		if h.Key == name {
-			value = textOrBytes(h.Value, h.ValueBase64)
-		}
-	}
-	return value
-}
-
-func textOrBytes(text *string, bytes []byte) []byte {
-	if text != nil {
-		return []byte(*text)
-	}
-	return bytes
+	return api.HeaderValue(headers, name)
 }
 
 // decode reports the first failure of each schema on stderr, where a pipeline does not hide it.
@@ -65,22 +54,11 @@ func (d *recordDecoder) decode(header, data []byte) schemaregistry.Decoded {
 	if got.Err == nil || d.registry == nil || d.env.Ctx.Err() != nil {
 		return got
 	}
-	if name := decodedSchema(got); !d.reported[name] && len(d.reported) < noticesMax {
+	if name := got.SchemaName(); !d.reported[name] && len(d.reported) < noticesMax {
 		d.reported[name] = true
 		notice(d.env, "printing bytes with %s as they are: %v", name, got.Err)
 	}
 	return got
-}
-
-// decodedSchema names the schema of a key or value.
-func decodedSchema(d schemaregistry.Decoded) string {
-	switch {
-	case d.SchemaGUID != "":
-		return "schema GUID " + d.SchemaGUID
-	case d.SchemaID != 0:
-		return "schema id " + itoa(d.SchemaID)
-	}
-	return "an unknown schema"
 }
 
 // decodedCell returns the table cell of a key or value, given the cell of its bytes.
@@ -89,7 +67,7 @@ func decodedCell(d schemaregistry.Decoded, bytes string) string {
 	case d.JSON != nil:
 		return string(d.JSON)
 	case d.Err != nil:
-		return fmt.Sprintf("%s (%s: %v)", bytes, decodedSchema(d), d.Err)
+		return fmt.Sprintf("%s (%s: %v)", bytes, d.SchemaName(), d.Err)
 	}
 	return bytes
 }

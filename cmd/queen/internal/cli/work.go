@@ -62,8 +62,6 @@ func (c *workCommand) Validate() error {
 		return errors.New("each --then must name another queue")
 	case c.Concurrency < 1 || c.Concurrency > workConcurrencyMax:
 		return fmt.Errorf("--concurrency is %d, must be from 1 to %d", c.Concurrency, workConcurrencyMax)
-	case c.Lease < time.Second || c.Lease > workLeaseMax || c.Lease%time.Second != 0:
-		return fmt.Errorf("--lease is %s, must be whole seconds from 1s to 12h", c.Lease)
 	case min(c.Timeout, c.Snooze, c.ShutdownTimeout, c.IdleTimeout) < 0:
 		return errors.New("--timeout, --snooze, --shutdown-timeout and --idle-timeout must not be negative")
 	case c.RequireComplete && c.ResultQueue != "":
@@ -73,11 +71,18 @@ func (c *workCommand) Validate() error {
 	case c.OutputTimeout <= 0:
 		return fmt.Errorf("--output-timeout is %s, must be positive", c.OutputTimeout)
 	}
-	return cmp.Or(validateFallbacks(c.FallbackURL), c.clientFlags.Validate())
+	return cmp.Or(validateLease(c.Lease), validateFallbacks(c.FallbackURL), c.clientFlags.Validate())
 }
 
 // queues returns the queues in order of priority.
 func (c *workCommand) queues() []string { return append([]string{c.Queue}, c.Then...) }
+
+func validateLease(lease time.Duration) error {
+	if lease < time.Second || lease > workLeaseMax || lease%time.Second != 0 {
+		return fmt.Errorf("--lease is %s, must be whole seconds from 1s to 12h", lease)
+	}
+	return nil
+}
 
 func validateFallbacks(urls []string) error {
 	for _, fallback := range urls {
@@ -121,7 +126,7 @@ func (c *workCommand) Run(env *command.Env) error {
 		return err
 	}
 	if err := worker.Run(ctx); err != nil {
-		return c.explain(err)
+		return c.explainStop(err)
 	}
 	if cause := context.Cause(ctx); errors.Is(cause, jobexec.ErrCannotStart) || errors.Is(cause, jobexec.ErrOutputClosed) {
 		return cause
@@ -147,8 +152,8 @@ func (c *workCommand) programEnv() []string {
 	return env
 }
 
-// explain adds advice to the error that stopped the worker.
-func (c *workCommand) explain(err error) error {
+// explainStop adds advice to the error that stopped a worker or a sink.
+func (c *clientFlags) explainStop(err error) error {
 	if refusal, ok := errors.AsType[*client.Error](err); ok {
 		return explainRefusal(refusal, nil)
 	}

@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"queenmq/cmd/queen/internal/command"
+	"queenmq/cmd/queen/internal/database"
+	"queenmq/cmd/queen/internal/loginflags"
+	"queenmq/cmd/queen/internal/sink"
+	"queenmq/queen/client"
+	"queenmq/queen/schemaregistry"
+	"queenmq/store/pgurl"
+)
+
+type sinkCommand struct {
+	clientFlags
+
+	Topic string `arg:"" help:"Topic or queue to copy."`
+
+	Table               string `placeholder:"NAME" help:"Table that gets a row for each record, such as public.orders. Each field goes to the column of its name."`
+	Function            string `placeholder:"NAME" help:"SQL function to call instead, with each batch as a jsonb array."`
+	Upsert              bool   `help:"Replace the row with the same primary key, and delete it for a tombstone."`
+	IgnoreUnknownFields bool   `help:"Drop a field that has no column, instead of waiting for that column."`
+
+	DatabaseURL    string          `name:"database-url" placeholder:"URL" help:"Connection URL of Queen's database, with the application's role. Give its password in PGPASSWORD or ~/.pgpass."`
+	DatabaseSchema database.Schema `env:"QUEEN_DATABASE_SCHEMA" name:"database-schema" placeholder:"NAME" help:"Schema that holds Queen's tables (default: queen)."`
+
+	Group       string        `short:"g" placeholder:"NAME" help:"Consumer group. Sinks in one group share the partitions (default: sink.SCHEMA.NAME of the table or function)."`
+	Lease       time.Duration `default:"30s" placeholder:"TIME" help:"How long the records of a dead or frozen sink wait for another (default: ${default})."`
+	IdleTimeout time.Duration `placeholder:"TIME" help:"Exit when there has been no record for this long (default: never)."`
+	FallbackURL []string      `name:"fallback-url" address:"url" sep:"none" placeholder:"URL" help:"Another broker of the cluster, to use when a request fails. Repeatable."`
+
+	SchemaRegistry string `placeholder:"URL" help:"Decode with this schema registry instead of the broker's."`
+	loginflags.RegistryFlags
+}
+
+// Validate checks that the flags name one destination.
+func (c *sinkCommand) Validate() error {
+	switch {
+	case (c.Table == "") == (c.Function == ""):
+		return errors.New("name either a table or a function, as in: queen sink orders --table public.orders --database-url URL")
+	case c.Function != "" && (c.Upsert || c.IgnoreUnknownFields):
+		return errors.New("--upsert and --ignore-unknown-fields apply only to --table; a function decides what to write")
+	case c.DatabaseURL == "":
+		return errors.New("--database-url is missing or empty; give the URL of Queen's database with the application's role. For embedded PostgreSQL, queen database-url prints it")
+	case c.IdleTimeout < 0:
+		return errors.New("--idle-timeout must not be negative")
+	}
+	return cmp.Or(validateLease(c.Lease), validateFallbacks(c.FallbackURL), c.Registry(c.SchemaRegistry).Validate(), c.clientFlags.Validate())
+}
+
+// Run copies until a signal arrives, the topic is idle, or an error occurs that waiting cannot fix.
+func (c *sinkCommand) Run(env *command.Env) error {
+	command.BecomeService(env.Ctx)
+	db, err := pgurl.Parse(c.DatabaseURL)
+	if err != nil {
+		return command.Exit(command.ExitUsage, fmt.Errorf("--database-url: %w", err))
+	}
+	db.KeepSearchPath()
+	login, err := c.clientConfig(env)
+	if err != nil {
+		return err
+	}
+	brokers, err := client.NewBrokers(login, c.FallbackURL)
+	if err != nil {
+		return err
+	}
+	defer brokers.Close()
+	var registry *schemaregistry.Registry
+	if c.SchemaRegistry == "" {
+		registry, err = schemaregistry.OpenBuiltIn(brokers.Current)
+	} else {
+		registry, err = schemaregistry.Open(c.Registry(c.SchemaRegistry))
+	}
+	if err != nil {
+		return err
+	}
+	defer registry.Close()
+	return c.explainStop(sink.Run(env.Ctx, sink.Config{
+		Brokers: brokers, Registry: registry, Database: db.ConnConfig, Schema: c.DatabaseSchema.Name(), Topic: c.Topic, Group: c.Group,
+		Table: c.Table, Function: strings.TrimSuffix(c.Function, "(jsonb)"), Upsert: c.Upsert, IgnoreUnknownFields: c.IgnoreUnknownFields,
+		Lease: c.Lease, IdleTimeout: c.IdleTimeout, Log: env.Log,
+	}))
+}

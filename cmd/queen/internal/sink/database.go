@@ -1,0 +1,327 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"queenmq/queen/client"
+	"queenmq/store/pgurl"
+)
+
+var (
+	//go:embed installation.sql
+	installationSQL string
+	//go:embed table.sql
+	tableSQL string
+	//go:embed function.sql
+	functionSQL string
+)
+
+// settingsSQL keeps a transaction from holding the table's locks for long: while it waits for another, or once the sink is frozen.
+const settingsSQL = `SELECT set_config('lock_timeout', '5s', true), set_config('idle_in_transaction_session_timeout', $1, true)`
+
+const (
+	// timeoutFirst limits a transaction, in case its connection is dead. It doubles each time that it is reached.
+	timeoutFirst = 30 * time.Second
+	// reasonBytesMax limits the error of a dead letter, which may quote a whole record.
+	reasonBytesMax = 1000
+
+	sameDatabase = "a sink needs its table in Queen's database, because one transaction writes the rows and moves the group's offsets. " +
+		"Give it the brokers' database in --database-url, and their --database-schema"
+)
+
+var (
+	errRedefined    = errors.New("the table has changed")
+	errUnknownLease = errors.New("the database has lost the lease of the batch")
+)
+
+// setupError is a mistake in the command or the database. It is fatal unless the sink has already worked.
+type setupError struct{ error }
+
+// definition is a destination with the text from which it was built.
+type definition struct {
+	destination
+	text string
+}
+
+// statement is a SQL statement with binary parameters.
+type statement struct {
+	sql    string
+	params [][]byte
+}
+
+// database is the sink's one connection, which the lanes use in turn. It keeps no state in its session, so it works through a pooler.
+type database struct {
+	cfg     *Config
+	turn    chan struct{} // capacity 1; guards conn and timeout
+	conn    *pgx.Conn     // nil after a failure
+	timeout time.Duration
+
+	current atomic.Pointer[definition] // nil after a failure
+	name    atomic.Pointer[string]     // the qualified name that the command's name first stood for
+}
+
+func newDatabase(cfg *Config) *database {
+	cfg.Database = cfg.Database.Copy()
+	cfg.Database.DefaultQueryExecMode = pgx.QueryExecModeExec
+	cfg.Database.RuntimeParams["client_encoding"] = "UTF8"
+	cfg.Database.RuntimeParams["application_name"] = cmp.Or(cfg.Database.RuntimeParams["application_name"], "queen sink")
+	return &database{cfg: cfg, turn: make(chan struct{}, 1), timeout: timeoutFirst}
+}
+
+func (db *database) started() bool { return db.name.Load() != nil }
+
+// group returns the consumer group of a sink that has started. Two spellings of one table must not copy the topic twice.
+func (db *database) group() string { return cmp.Or(db.cfg.Group, "sink."+*db.name.Load()) }
+
+func (db *database) close() {
+	if db.conn == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = db.conn.Close(ctx)
+	select {
+	case <-db.conn.PgConn().CleanupDone(): // an interrupted statement is canceled
+	case <-ctx.Done():
+	}
+	db.conn = nil
+}
+
+// use runs f on the connection. Unless f fails in a way that is expected, the next call connects again, since the
+// server may have become a standby.
+func (db *database) use(ctx context.Context, f func(context.Context) error) error {
+	select {
+	case db.turn <- struct{}{}:
+		defer func() { <-db.turn }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, db.timeout)
+	defer cancel()
+	err := db.connect(ctx)
+	if err == nil {
+		err = f(ctx)
+	}
+	switch _, bad := errors.AsType[badRecordError](err); {
+	case err == nil || bad || errors.Is(err, errRedefined):
+		db.timeout = max(timeoutFirst, min(db.timeout, 4*time.Since(began)))
+		return err
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		err = fmt.Errorf("PostgreSQL has not responded within %s", db.timeout)
+		if db.conn != nil {
+			db.timeout *= 2
+		}
+	}
+	db.close()
+	db.current.Store(nil)
+	if _, setup := errors.AsType[setupError](err); setup && !db.started() {
+		return fatalError{err}
+	}
+	return err
+}
+
+// connect opens the connection unless it is open, and checks that its role can acknowledge records.
+func (db *database) connect(ctx context.Context) (err error) {
+	if db.conn != nil {
+		return nil
+	}
+	db.conn, err = pgx.ConnectConfig(ctx, db.cfg.Database)
+	if err != nil {
+		err = pgurl.Explain(err)
+		if hasState(err, "28", "3D000") { // the login, the database
+			return setupError{err}
+		}
+		return err
+	}
+	var name, role string
+	var installed, current, granted bool
+	switch err := db.conn.QueryRow(ctx, installationSQL, db.cfg.Schema).Scan(&name, &role, &installed, &current, &granted); {
+	case err != nil:
+		return explain(err)
+	case !installed:
+		return setupError{fmt.Errorf("database %q has no Queen in schema %q; %s", name, db.cfg.Schema, sameDatabase)}
+	case !current:
+		return setupError{errors.New("the brokers are too old for queen sink; upgrade them first")}
+	case !granted:
+		return fmt.Errorf("the role may not complete records. As the owner of Queen's schema, run: SELECT %s.grant_complete(%s)", identifier(db.cfg.Schema), role)
+	}
+	return nil
+}
+
+// destination returns the table or function, as it was defined at the last transaction.
+func (db *database) destination(ctx context.Context) (*definition, error) {
+	if known := db.current.Load(); known != nil {
+		return known, nil
+	}
+	if !db.started() { // a broker that is still starting may not have created its schema
+		err := db.cfg.Brokers.Try(ctx, requestTimeoutMin, func(ctx context.Context, c *client.Client) error { return c.Ready(ctx) })
+		if err != nil && !db.cfg.Brokers.Retriable(err) {
+			return nil, fatalError{err}
+		} else if err != nil {
+			return nil, fmt.Errorf("no broker is ready: %w", err)
+		}
+	}
+	var found *definition
+	err := db.use(ctx, func(ctx context.Context) error {
+		sql, name := db.definitionQuery()
+		var text string
+		err := db.conn.QueryRow(ctx, sql, name).Scan(&text)
+		switch {
+		case hasState(err, "0A000"): // a name with three parts
+			return setupError{fmt.Errorf("%w; %s", explain(err), sameDatabase)}
+		case hasState(err, "42601", "42602", "22P02"):
+			return setupError{fmt.Errorf(`%q is not a name; write it as in SQL, such as public.orders or 'public."Order Items"'`, cmp.Or(db.cfg.Table, db.cfg.Function))}
+		case err != nil:
+			return explain(err)
+		}
+		found, err = db.define(text)
+		return err
+	})
+	return found, err
+}
+
+// definitionQuery returns the query whose result define takes, and its parameter.
+func (db *database) definitionQuery() (sql, name string) {
+	name = cmp.Or(db.cfg.Table, db.cfg.Function)
+	if qualified := db.name.Load(); qualified != nil {
+		name = *qualified
+	}
+	if db.cfg.Function != "" {
+		return functionSQL, name
+	}
+	return tableSQL, name
+}
+
+// define makes a definition the current one.
+func (db *database) define(text string) (*definition, error) {
+	var d description
+	if err := json.Unmarshal([]byte(text), &d); err != nil {
+		return nil, err
+	}
+	build, kind := newTable, "table"
+	if db.cfg.Function != "" {
+		build, kind = newFunction, "function"
+	}
+	to, err := build(db.cfg, &d)
+	if err != nil {
+		return nil, err
+	}
+	if db.name.CompareAndSwap(nil, &d.Name) {
+		db.cfg.Log.Info("sink started", "topic", db.cfg.Topic, "group", db.group(), kind, d.Name)
+	}
+	defined := &definition{to, text}
+	db.current.Store(defined)
+	return defined, nil
+}
+
+// commit writes and acknowledges records in one transaction. A badRecordError means that at least one of them cannot be written.
+// With errRedefined, the batch must be converted again. After any other error, the transaction may have committed.
+func (db *database) commit(ctx context.Context, to *definition, b *batch, records []*record) error {
+	var work pgconn.Batch
+	work.ExecParams("BEGIN ISOLATION LEVEL READ COMMITTED", nil, nil, nil, nil)
+	work.ExecParams(settingsSQL, [][]byte{strconv.AppendInt(nil, db.cfg.Lease.Milliseconds(), 10)}, nil, nil, nil)
+	if rows := slices.DeleteFunc(slices.Clone(records), func(r *record) bool { return r.failure != nil || r.superseded }); len(rows) > 0 {
+		s := to.statement(rows)
+		work.ExecParams(s.sql, s.params, nil, []int16{pgx.BinaryFormatCode}, nil)
+		work.ExecParams("SET CONSTRAINTS ALL IMMEDIATE", nil, nil, nil, nil) // so that no trigger runs while the offsets are locked
+	}
+	// The statement may have waited for an ALTER TABLE, so only now is the definition certain.
+	sql, name := db.definitionQuery()
+	work.ExecParams(sql, [][]byte{[]byte(name)}, nil, nil, nil)
+	acks, err := json.Marshal(runsOf(records))
+	if err != nil {
+		return err
+	}
+
+	return db.use(ctx, func(ctx context.Context) error {
+		began := time.Now()
+		results, err := db.conn.PgConn().ExecBatch(ctx, &work).ReadAll()
+		b.writeTime += time.Since(began)
+		switch {
+		case blamesRecord(err):
+			return cmp.Or(db.rollback(ctx), error(badRecordError{explain(err)}))
+		case err != nil:
+			return explain(err)
+		}
+		if text := string(results[len(results)-1].Rows[0][0]); text != to.text {
+			_, err := db.define(text)
+			return cmp.Or(err, db.rollback(ctx), errRedefined)
+		}
+		if len(records) == 0 {
+			return db.rollback(ctx)
+		}
+		// This is one message, so a sink that freezes cannot leave the offsets locked.
+		_, err = db.conn.Exec(ctx, "SELECT "+identifier(db.cfg.Schema)+".sink_ack($1, $2); COMMIT", pgx.QueryExecModeSimpleProtocol, b.lease, string(acks))
+		switch {
+		case hasState(err, "QJ001"):
+			return errors.New("a batch was rolled back, because its lease has expired or a command has changed the group")
+		case hasState(err, "QJ005"):
+			return errUnknownLease
+		}
+		return explain(err)
+	})
+}
+
+func (db *database) rollback(ctx context.Context) error {
+	_, err := db.conn.Exec(ctx, "ROLLBACK")
+	return explain(err)
+}
+
+// run is an element of the acks of sink_ack.
+type run struct {
+	Partition int64   `json:"partition"`
+	First     int64   `json:"first"`
+	Last      int64   `json:"last"`
+	Reason    *string `json:"reason,omitempty"` // of a dead letter
+}
+
+func runsOf(records []*record) (runs []run) {
+	for _, r := range records {
+		switch n := len(runs) - 1; {
+		case r.failure != nil:
+			runs = append(runs, run{r.PartitionID, r.Offset, r.Offset, new(r.reason())})
+		case n >= 0 && runs[n].Reason == nil && runs[n].Partition == r.PartitionID && runs[n].Last+1 == r.Offset:
+			runs[n].Last++
+		default:
+			runs = append(runs, run{r.PartitionID, r.Offset, r.Offset, nil})
+		}
+	}
+	return runs
+}
+
+// blamesRecord reports whether an error can be a record's fault: a value, a constraint, a limit on size or depth, or an
+// exception of PL/pgSQL. A sequence that has run out is not.
+func blamesRecord(err error) bool {
+	return hasState(err, "21", "22", "23", "44", "54000", "54001", "P0") && !hasState(err, "2200H")
+}
+
+// hasState reports whether err is from PostgreSQL, with a SQLSTATE that has one of the prefixes.
+func hasState(err error, prefixes ...string) bool {
+	refusal, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(refusal.Code, p) })
+}
+
+// explain adds the detail and the hint to an error from PostgreSQL.
+func explain(err error) error {
+	refusal, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return err
+	}
+	return errors.New(strings.TrimSpace(fmt.Sprintf("%s (SQLSTATE %s). %s", refusal.Message, refusal.Code, strings.TrimSpace(refusal.Detail+" "+refusal.Hint))))
+}
+
+func identifier(name string) string { return pgx.Identifier{name}.Sanitize() }

@@ -1,0 +1,63 @@
+package sink
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+)
+
+// function is the destination of --function.
+type function struct {
+	cfg  *Config
+	name string
+}
+
+func newFunction(cfg *Config, d *description) (destination, error) {
+	switch d.Kind {
+	case "":
+		return nil, fmt.Errorf("the function %s(jsonb) does not exist in Queen's database, or not in the role's search_path", cfg.Function)
+	case "f":
+		return &function{cfg, d.Name}, nil
+	}
+	return nil, setupError{fmt.Errorf("%s is not a function; create it with CREATE FUNCTION %[1]s(records jsonb) RETURNS void", d.Name)}
+}
+
+// convert makes one cell, with the record's element of the function's argument.
+func (f *function) convert(ctx context.Context, r *record, _ *scratch) error {
+	value, err := r.value(ctx, f.cfg.Registry)
+	switch {
+	case err != nil:
+		return err
+	case r.Tombstone:
+		value = []byte(`null,"tombstone":true`)
+	case value == nil:
+		return r.notJSON()
+	}
+	key, _, err := r.key(ctx, f.cfg.Registry)
+	switch {
+	case err != nil:
+		return err
+	case r.rawKey() == nil:
+		key = []byte("null")
+	case key == nil:
+		key = fmt.Appendf(nil, `null,"keyBase64":"%s"`, base64.StdEncoding.EncodeToString(r.rawKey()))
+	}
+	b := fmt.Appendf(nil, `{"partition":%s,"offset":%d,"timestamp":%s,"key":%s,"headers":%s,"value":%s`,
+		quote([]byte(r.Partition)), r.Offset, r.time(), key, r.headers(), value)
+	if r.GroupOffset > 0 {
+		b = append(b, `,"replayed":true`...)
+	}
+	r.cells = []cell{{text: append(b, '}')}}
+	return nil
+}
+
+func (f *function) statement(records []*record) statement {
+	b := []byte{1, '['} // the version of jsonb's binary form, which is text
+	for _, r := range records {
+		b = append(append(b, r.cells[0].text...), ',')
+	}
+	b[len(b)-1] = ']'
+	return statement{"SELECT " + f.name + "($1::jsonb)", [][]byte{b}}
+}
+
+func (*function) identity(*record) (string, bool) { return "", false }

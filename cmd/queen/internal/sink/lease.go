@@ -1,0 +1,174 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http/httptrace"
+	"net/url"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"queenmq/queen/api"
+	"queenmq/queen/client"
+	"queenmq/store/delay"
+)
+
+const (
+	pollWait      = 10 * time.Second
+	partitionsMax = 256 // of a pop
+	// requestTimeoutMin is the least time for a request, apart from its wait.
+	requestTimeoutMin = 5 * time.Second
+	// blockedFor is the time between two tries of a record that waits, as for a column.
+	blockedFor = 2 * time.Second
+)
+
+// anyPayload makes the JSON library pass over whatever a payload holds, so that one record cannot spoil a response.
+var anyPayload = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+
+// request sends a request that may wait for the given time. An error that no retry can fix is fatal.
+func (s *sink) request(ctx context.Context, wait time.Duration, send func(context.Context, *client.Client) error) error {
+	err := s.Brokers.Try(ctx, wait+max(s.Lease/3, requestTimeoutMin), send)
+	if err != nil && ctx.Err() == nil && !s.Brokers.Retriable(err) {
+		return fatalError{err}
+	}
+	return err
+}
+
+// pop leases the next batch, which may be empty. It returns errIdle once the idle timeout has passed.
+func (l *lane) pop(ctx context.Context) (*batch, error) {
+	sent, wait := time.Now(), pollWait
+	idleAt := l.activeAt.Load().Add(l.IdleTimeout)
+	switch {
+	case !l.popped: // so that a missing topic is logged at once
+		wait = 0
+	case l.IdleTimeout > 0 && l.busy.Load() > 0:
+		wait = min(wait, max(l.IdleTimeout, batchEvery))
+	case l.IdleTimeout > 0:
+		wait = min(wait, max(idleAt.Sub(sent), 0))
+	}
+	query := url.Values{
+		"consumerGroup": {l.db.group()}, "order": {"partition"}, "batch": {strconv.Itoa(l.size)}, "partitions": {strconv.Itoa(partitionsMax)},
+		"leaseSeconds": {strconv.Itoa(int(l.Lease.Seconds()))}, "wait": {strconv.FormatBool(wait > 0)}, "timeout": {strconv.FormatInt(wait.Milliseconds()+1, 10)},
+	}
+
+	// A response that has begun is read to its end. Its lease would otherwise have to expire.
+	requests, cancel := context.WithCancel(l.writes)
+	defer cancel()
+	keep := context.AfterFunc(ctx, cancel)
+	defer keep()
+	requests = httptrace.WithClientTrace(requests, &httptrace.ClientTrace{GotFirstResponseByte: func() { keep() }})
+
+	var got api.Batch
+	err := l.request(requests, wait, func(ctx context.Context, c *client.Client) error {
+		// With a list of acks, even an empty response has a body, which names a missing topic.
+		body, err := c.WithBuffer(&l.scratch.response).Do(ctx, "POST", client.Path(query, "pop", "queue", l.Topic), []byte(`{"acknowledgments":[]}`))
+		if err == nil && (json.Unmarshal(body, &got, anyPayload) != nil || !got.Success || len(got.Messages) > 0 && got.LeaseID == nil) {
+			return client.ErrBadResponse
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("pop from %q: %w", l.Topic, err)
+	}
+	l.popped = true
+	l.noteTopic(&got)
+	if len(got.Messages) > 0 {
+		return newBatch(&got, l.scratch.response.Len()), nil
+	}
+	// Only a pop that did not wait shows that there is no record, because the broker has then asked the database.
+	if l.IdleTimeout > 0 && wait == 0 && l.busy.Load() == 0 && sent.Sub(*l.activeAt.Load()) >= l.IdleTimeout {
+		return nil, errIdle
+	}
+	if time.Since(sent) < wait/2 { // a broker that is stopping does not wait
+		delay.Sleep(ctx, batchEvery)
+	}
+	return &batch{}, nil
+}
+
+// noteTopic logs what a response says about the topic.
+func (l *lane) noteTopic(got *api.Batch) {
+	if slices.Contains(got.Missing, l.Topic) {
+		l.report.waiting(topicMissing, fmt.Errorf("the topic %q does not exist. If that is unexpected, check its name and the broker's URL", l.Topic))
+	} else {
+		l.report.resumed(topicMissing)
+	}
+	if got.Warning != "" {
+		l.report.once.Do(func() { l.Log.Warn(got.Warning) })
+	}
+}
+
+// hold extends a batch's lease while write runs, and then returns the records that are still unfinished.
+func (l *lane) hold(b *batch, write func() error) error {
+	ctx, stop := context.WithCancel(l.writes)
+	var extending sync.WaitGroup
+	extending.Go(func() {
+		for pause := l.Lease / 3; delay.Sleep(ctx, pause) == nil; {
+			pause = l.Lease / 3
+			if _, err := l.extend(ctx, b); err != nil {
+				pause = l.Lease / 20
+			}
+		}
+	})
+	err := write()
+	stop()
+	extending.Wait()
+
+	if errors.Is(err, errUnknownLease) {
+		if live, _ := l.extend(l.writes, b); live {
+			err = fatalError{fmt.Errorf("the broker's data is not in schema %q of this database, which holds another installation of Queen or a copy; %s", l.Schema, sameDatabase)}
+		}
+	}
+	l.release(b)
+	return err
+}
+
+func (l *lane) extend(ctx context.Context, b *batch) (live bool, _ error) {
+	err := l.Brokers.Try(ctx, max(l.Lease/5, time.Second), func(ctx context.Context, c *client.Client) error {
+		got, err := c.ExtendLease(ctx, b.lease, l.Lease)
+		live = got.Success
+		return err
+	})
+	return live, err
+}
+
+// release postpones the last record of each partition, which returns all its unfinished ones without counting their delivery.
+// That is right even if a commit has an unknown outcome. If the partition is finished, the broker refuses the ack, but
+// learns from it that the lease has ended.
+//
+// It gives up once the lease has expired, or the sink has stopped.
+func (l *lane) release(b *batch) {
+	var acks []api.Ack
+	for i := range b.records {
+		r := &b.records[i]
+		if i+1 < len(b.records) && b.records[i+1].PartitionID == r.PartitionID {
+			continue
+		}
+		ack := r.Ack("postpone")
+		if b.blocked[r.PartitionID] != nil {
+			ack.DelayMs = new(blockedFor.Milliseconds())
+			l.activeUntil(time.Now().Add(2 * blockedFor))
+		}
+		acks = append(acks, ack)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(l.writes), l.Lease)
+	defer cancel()
+	defer context.AfterFunc(l.writes, func() { time.AfterFunc(time.Second, cancel) })()
+	for failures := 1; ; failures++ {
+		err := l.request(ctx, 0, func(ctx context.Context, c *client.Client) error {
+			results, err := c.Ack(ctx, acks...)
+			if i := slices.IndexFunc(results, func(r api.AckResult) bool { return client.ItemError(r.Code, r.Error).Status >= 500 }); i >= 0 {
+				return client.ItemError(results[i].Code, results[i].Error)
+			}
+			return err
+		})
+		if _, fatal := errors.AsType[fatalError](err); err == nil || fatal || delay.Sleep(ctx, l.Brokers.Pause(failures, err)) != nil {
+			return
+		}
+	}
+}

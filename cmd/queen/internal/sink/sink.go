@@ -1,0 +1,191 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"queenmq/queen/client"
+	"queenmq/queen/schemaregistry"
+	"queenmq/store/delay"
+)
+
+const (
+	// lanes is the number of batches in memory. One is popped and decoded while the other is written.
+	lanes = 2
+
+	// A batch has up to recordsMax records. It has fewer if they would exceed batchBytes, or hold the table's locks for
+	// longer than batchTime. Time alone does not take it below recordsFirst, because a statement may be slow for any size.
+	recordsFirst = 100
+	recordsMax   = 10_000
+	batchBytes   = 6 << 20
+	batchTime    = 2 * time.Second
+
+	// batchEvery lets records gather while the sink has no backlog. Otherwise steady traffic would keep a core of PostgreSQL busy.
+	batchEvery = 50 * time.Millisecond
+	// stalledPause follows a batch in which every partition waits.
+	stalledPause = 250 * time.Millisecond
+	// stopGrace is how long a transaction may continue once the sink is stopping.
+	stopGrace = 5 * time.Second
+)
+
+// Config configures a sink. It has either a Table or a Function.
+type Config struct {
+	Brokers  *client.Brokers
+	Registry *schemaregistry.Registry
+	Database *pgx.ConnConfig
+	Schema   string // Queen's
+
+	Topic string
+	Group string // empty: "sink." and the qualified name of the table or function
+
+	Table, Function     string // as in SQL
+	Upsert              bool
+	IgnoreUnknownFields bool
+
+	Lease       time.Duration // whole seconds
+	IdleTimeout time.Duration // 0: never
+	Log         *slog.Logger
+}
+
+// sink is one call of Run.
+type sink struct {
+	Config
+	db     *database
+	report report
+
+	busy     atomic.Int32 // the lanes that hold a batch
+	activeAt atomic.Pointer[time.Time]
+
+	written, dead atomic.Int64 // records whose commit was confirmed
+}
+
+// fatalError is a failure that waiting cannot fix.
+type fatalError struct{ error }
+
+func (e fatalError) Unwrap() error { return e.error }
+
+// errIdle ends a sink that has reached its idle timeout.
+var errIdle = fatalError{errors.New("idle")}
+
+// Run copies records until ctx ends or the sink is idle, and then returns nil. It logs and retries any failure that may pass.
+func Run(ctx context.Context, cfg Config) error {
+	s := &sink{Config: cfg, report: report{log: cfg.Log, waits: map[subject]wait{}}}
+	s.db = newDatabase(&s.Config)
+	defer s.db.close()
+	s.activeUntil(time.Now())
+
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	writes, stopWrites := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopWrites()
+	context.AfterFunc(ctx, func() { time.AfterFunc(stopGrace, stopWrites) })
+
+	var running sync.WaitGroup
+	var failures [lanes]error
+	for i := range lanes {
+		running.Go(func() {
+			defer stop()
+			failures[i] = (&lane{sink: s, writes: writes, size: recordsFirst}).run(ctx)
+		})
+	}
+	running.Wait()
+	if s.db.started() {
+		s.Log.Info("sink stopped", "written", s.written.Load(), "deadLetters", s.dead.Load())
+	}
+	return cmp.Or(failures[:]...)
+}
+
+// activeUntil postpones the idle timeout.
+func (s *sink) activeUntil(at time.Time) {
+	if known := s.activeAt.Load(); known == nil || at.After(*known) {
+		s.activeAt.Store(&at)
+	}
+}
+
+// lane pops and writes one batch after another. One goroutine owns it.
+type lane struct {
+	*sink
+	writes  context.Context // outlasts the context of Run by stopGrace
+	size    int             // of the next batch
+	popped  bool            // a pop has succeeded
+	scratch scratch
+}
+
+func (l *lane) run(ctx context.Context) error {
+	for failures := 0; ctx.Err() == nil; {
+		step, err := l.next(ctx)
+		switch _, fatal := errors.AsType[fatalError](err); {
+		case err == nil:
+			failures = 0
+		case errors.Is(err, errIdle):
+			return nil
+		case fatal:
+			return err
+		case ctx.Err() == nil:
+			failures++
+			l.size = max(l.size/4, 1) // the failure may be a timeout
+			l.report.waiting(step, err)
+			pause := l.Brokers.Pause(failures, err)
+			l.activeUntil(time.Now().Add(pause))
+			delay.Sleep(ctx, pause)
+		}
+	}
+	return nil
+}
+
+// next handles one batch, or one pop without records. After an error, it returns the step that has failed.
+func (l *lane) next(ctx context.Context) (subject, error) {
+	to, err := l.db.destination(ctx)
+	if err != nil {
+		return stepConnect, err
+	}
+	l.report.resumed(stepConnect)
+	b, err := l.pop(ctx)
+	if err != nil {
+		return stepPop, err
+	}
+	l.report.resumed(stepPop)
+	if len(b.records) == 0 {
+		return stepPop, nil
+	}
+
+	began := time.Now()
+	l.busy.Add(1)
+	err = l.hold(b, func() error { return l.write(ctx, to, b) })
+	l.activeUntil(time.Now())
+	l.busy.Add(-1)
+	if errors.Is(err, errRedefined) {
+		return stepWrite, nil
+	}
+	if err != nil {
+		return stepWrite, err
+	}
+	l.report.resumed(stepWrite)
+
+	switch {
+	case b.finished == 0:
+		delay.Sleep(ctx, stalledPause)
+	case len(b.records) < min(l.size, recordsFirst) && b.bytes < batchBytes/2:
+		delay.Sleep(ctx, batchEvery-time.Since(began))
+	}
+	l.resize(b)
+	return stepWrite, nil
+}
+
+// resize chooses the size of the next batch.
+func (l *lane) resize(b *batch) {
+	byBytes := batchBytes * len(b.records) / max(b.bytes, 1)
+	byTime := max(int(batchTime/max(b.writeTime/time.Duration(max(b.finished, 1)), 1)), recordsFirst)
+	l.size = min(4*l.size, byBytes, byTime, recordsMax)
+	if b.finished < len(b.records) {
+		l.size = min(l.size, b.finished)
+	}
+	l.size = max(l.size, 1)
+}

@@ -1,0 +1,259 @@
+package sink
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The columns that take a part of the record itself, and no field.
+const (
+	keyColumn       = "_key"
+	valueColumn     = "_value"
+	partitionColumn = "_partition"
+	offsetColumn    = "_offset"
+	timestampColumn = "_timestamp"
+	headersColumn   = "_headers"
+)
+
+var recordColumns = []string{keyColumn, valueColumn, partitionColumn, offsetColumn, timestampColumn, headersColumn}
+
+// description is the result of table.sql and of function.sql.
+type description struct {
+	Name     string // qualified and quoted; empty if it does not exist
+	Kind     string // pg_class.relkind or pg_proc.prokind
+	Unlogged bool
+	Columns  []column
+}
+
+// table is the destination of --table. Its lists hold indexes of Columns.
+type table struct {
+	*description
+	cfg       *Config
+	fields    map[string]int // the columns that take a field, by name
+	parts     []int          // the recordColumns that it has
+	keys      []int          // with --upsert, the primary key
+	keyFields []int          // those of keys that take a field
+	// keepsValue and keepsKey say that the table has valueColumn and keyColumn.
+	keepsValue, keepsKey bool
+}
+
+func newTable(cfg *Config, d *description) (destination, error) {
+	switch {
+	case d.Name == "":
+		return nil, fmt.Errorf("the table %s does not exist in Queen's database, or not in the role's search_path", cfg.Table)
+	case d.Kind == "f":
+		return nil, setupError{fmt.Errorf("%s is a foreign table; %s", d.Name, sameDatabase)}
+	case d.Kind != "r" && d.Kind != "p":
+		return nil, setupError{fmt.Errorf("%s is not a table; to write to a view, use --function", d.Name)}
+	case d.Unlogged:
+		return nil, setupError{fmt.Errorf("%s is unlogged, so a crash would lose its rows while the group's offsets stay. Run: ALTER TABLE %[1]s SET LOGGED", d.Name)}
+	}
+	t := &table{description: d, cfg: cfg, fields: map[string]int{}}
+	for i, c := range d.Columns {
+		isPart, isKey := slices.Contains(recordColumns, c.Name), c.Key && cfg.Upsert
+		switch {
+		case c.Generated && isKey:
+			return nil, setupError{fmt.Errorf("--upsert needs a primary key that the records give, but column %q of %s is GENERATED ALWAYS", c.Name, d.Name)}
+		case c.Generated:
+		case isPart:
+			t.parts = append(t.parts, i)
+			t.keepsValue, t.keepsKey = t.keepsValue || c.Name == valueColumn, t.keepsKey || c.Name == keyColumn
+		default:
+			t.fields[c.Name] = i
+		}
+		if isKey {
+			t.keys = append(t.keys, i)
+		}
+		if isKey && !isPart {
+			t.keyFields = append(t.keyFields, i)
+		}
+	}
+	if cfg.Upsert && len(t.keys) == 0 {
+		return nil, setupError{fmt.Errorf("--upsert needs a primary key, and %s has none", d.Name)}
+	}
+	return t, nil
+}
+
+// row collects the cells of one record. After an error it goes on, so that even a bad record shows its primary key.
+type row struct {
+	*table
+	*record
+	*scratch
+	bad, unknown error // the first of each kind
+}
+
+func (t *table) convert(ctx context.Context, r *record, s *scratch) error {
+	if cap(s.cells)-len(s.cells) < len(t.Columns) {
+		s.cells = make([]cell, 0, max(len(t.Columns), 4096))
+	}
+	start := len(s.cells)
+	s.given = append(s.given[:0], make([]bool, len(t.Columns))...)
+	w := row{table: t, record: r, scratch: s}
+	err := w.fill(ctx)
+	r.cells = s.cells[start:]
+	return cmp.Or(err, w.bad, w.unknown)
+}
+
+// fill returns only the errors of the registry.
+func (w *row) fill(ctx context.Context) error {
+	var value []byte
+	if len(w.fields) > 0 || !w.keepsValue || !w.takesBytes(valueColumn) {
+		var err error
+		value, err = w.value(ctx, w.cfg.Registry)
+		if _, unavailable := err.(registryError); unavailable { //nolint:errorlint // value does not wrap it
+			return err
+		}
+		w.fail(err)
+	}
+	switch {
+	case w.Tombstone && !w.cfg.Upsert && !w.keepsKey:
+		w.fail(badRecord("a tombstone has no row to append; use --upsert, or add the column %s", keyColumn))
+	case value != nil && value[0] == '{':
+		w.fail(w.members(value, w.setField))
+	case w.Tombstone || w.keepsValue:
+	case value == nil:
+		w.fail(w.notJSON())
+	default:
+		w.fail(badRecord("the value is not an object, so it has no fields; a column %s can take it", valueColumn))
+	}
+	for _, i := range w.parts {
+		if err := w.setPart(ctx, i, value); err != nil {
+			return err
+		}
+	}
+	return w.completeKey(ctx)
+}
+
+func (w *row) takesBytes(name string) bool {
+	return slices.ContainsFunc(w.parts, func(i int) bool { return w.Columns[i].Name == name && w.Columns[i].isBytea() })
+}
+
+func (w *row) fail(err error) { w.bad = cmp.Or(w.bad, err) }
+
+func (w *row) set(column int, text []byte) {
+	if w.given[column] {
+		w.fail(badRecord("the value has two fields for column %q", w.Columns[column].Name))
+		return
+	}
+	w.given[column], w.scratch.cells = true, append(w.scratch.cells, cell{column, text})
+}
+
+func (w *row) setJSON(column int, value []byte) {
+	text, err := w.Columns[column].text(value)
+	w.fail(err)
+	w.set(column, text)
+}
+
+// columnFor finds a field's column. PostgreSQL folds a name without quotes to lower case, so orderId also fits orderid.
+func (t *table) columnFor(field []byte) (int, bool) {
+	i, found := t.fields[string(field)]
+	if !found {
+		i, found = t.fields[strings.ToLower(string(field))]
+	}
+	return i, found
+}
+
+func (w *row) setField(name, value []byte) error {
+	i, found := w.columnFor(name)
+	switch {
+	case found:
+		w.setJSON(i, value)
+	case w.unknown != nil || w.keepsValue || w.cfg.IgnoreUnknownFields:
+	case slices.ContainsFunc(w.Columns, func(c column) bool { return c.Name == string(name) }):
+		w.unknown = fmt.Errorf("the field %.100q cannot be written, because its column in %s is generated or takes a part of the record. Change the column, or pass --ignore-unknown-fields", name, w.Name)
+	default:
+		w.unknown = fmt.Errorf("the field %.100q has no column in %s. Add the column, or pass --ignore-unknown-fields", name, w.Name)
+	}
+	return nil
+}
+
+// setPart sets one of the recordColumns. value is the record's value as JSON, if it has one.
+func (w *row) setPart(ctx context.Context, i int, value []byte) error {
+	switch c := &w.Columns[i]; {
+	case c.Name == keyColumn:
+		return w.setKey(ctx, i)
+	case c.Name == partitionColumn:
+		w.setJSON(i, quote([]byte(w.Partition)))
+	case c.Name == offsetColumn:
+		w.set(i, strconv.AppendInt(nil, w.Offset, 10))
+	case c.Name == timestampColumn && c.Category == "N":
+		w.set(i, strconv.AppendInt(nil, w.Timestamp, 10))
+	case c.Name == timestampColumn:
+		w.setJSON(i, w.time())
+	case c.Name == headersColumn:
+		w.set(i, w.headers())
+	case w.Tombstone: // the remaining cases are those of valueColumn
+		w.set(i, nil)
+	case c.isBytea():
+		w.set(i, byteaText(w.rawValue()))
+	case value != nil:
+		w.setJSON(i, value)
+	case c.isJSON():
+		w.fail(w.notJSON())
+	default:
+		w.set(i, w.rawValue())
+	}
+	return nil
+}
+
+// setKey puts the whole record key in keyColumn.
+func (w *row) setKey(ctx context.Context, i int) error {
+	if raw := w.rawKey(); raw == nil || w.Columns[i].isBytea() {
+		w.set(i, byteaText(raw))
+		return nil
+	}
+	key, _, err := w.key(ctx, w.cfg.Registry)
+	if key == nil {
+		w.fail(errBinaryKey)
+	} else {
+		w.setJSON(i, key)
+	}
+	return err
+}
+
+// completeKey takes the columns of the primary key that the value lacks from the record key.
+func (w *row) completeKey(ctx context.Context) error {
+	missing := func(i int) bool { return !w.given[i] }
+	if slices.ContainsFunc(w.keyFields, missing) && w.rawKey() != nil {
+		switch key, decoded, err := w.key(ctx, w.cfg.Registry); {
+		case err != nil:
+			return err
+		case len(w.keyFields) == 1 && !decoded && w.Columns[w.keyFields[0]].isBytea():
+			w.set(w.keyFields[0], byteaText(w.rawKey()))
+		case key == nil:
+			w.fail(errBinaryKey)
+		case key[0] == '{':
+			w.fail(w.members(key, func(name, value []byte) error {
+				if i, found := w.columnFor(name); found && w.Columns[i].Key && missing(i) {
+					w.setJSON(i, value)
+				}
+				return nil
+			}))
+		case len(w.keyFields) == 1:
+			w.setJSON(w.keyFields[0], key)
+		}
+	}
+	if at := slices.IndexFunc(w.keyFields, missing); at >= 0 {
+		w.fail(badRecord("neither the value nor the key has the field %q of the primary key", w.Columns[w.keyFields[at]].Name))
+	}
+	if w.Tombstone && w.cfg.Upsert && w.rawKey() == nil {
+		w.fail(badRecord("a tombstone without a key names no row"))
+	}
+	return nil
+}
+
+func (t *table) identity(r *record) (string, bool) {
+	var key []byte
+	for _, i := range t.keys {
+		at := slices.IndexFunc(r.cells, func(c cell) bool { return c.column == i })
+		if at < 0 {
+			return "", false
+		}
+		key = append(append(key, r.cells[at].text...), 0)
+	}
+	return string(key), t.cfg.Upsert
+}

@@ -1,0 +1,31 @@
+-- Describes the table $1 as JSON, for the type description. The object is empty if there is none.
+--
+-- A column's type is that below its domains, and has no length. A cast to varchar(3) would cut a longer text, whereas the
+-- assignment to the column refuses it.
+SELECT COALESCE((
+    SELECT json_build_object(
+        'name', format('%s.%I', c.relnamespace::regnamespace, c.relname), 'kind', c.relkind, 'unlogged', c.relpersistence <> 'p',
+        'columns', (
+            SELECT json_agg(json_build_object(
+                       'name', a.attname, 'type', format_type(b.oid, -1), 'array', b.typcategory = 'A',
+                       'output', e.typoutput::text, 'category', e.typcategory,
+                       'default', CASE WHEN a.attidentity = 'd' THEN format('nextval(%L)', pg_get_serial_sequence(c.oid::regclass::text, a.attname))
+                                       ELSE COALESCE(pg_get_expr(d.adbin, d.adrelid), pg_get_expr(t.typdefaultbin, 0)) END,
+                       'generated', a.attgenerated <> '' OR a.attidentity = 'a',
+                       'updatable', has_column_privilege(c.oid, a.attnum, 'UPDATE'),
+                       'key', a.attnum = ANY (k.conkey)) ORDER BY a.attnum)
+              FROM pg_catalog.pg_attribute a
+              JOIN pg_catalog.pg_type t ON t.oid = a.atttypid
+              LEFT JOIN pg_catalog.pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
+             CROSS JOIN LATERAL (
+                   WITH RECURSIVE base(oid, typbasetype, typcategory, typelem) AS (
+                       SELECT t.oid, t.typbasetype, t.typcategory, t.typelem
+                        UNION ALL
+                       SELECT x.* FROM base, LATERAL (SELECT y.oid, y.typbasetype, y.typcategory, y.typelem FROM pg_catalog.pg_type y
+                                                       WHERE y.oid = base.typbasetype LIMIT 1) x)
+                   SELECT * FROM base WHERE typbasetype = 0 LIMIT 1) b
+             CROSS JOIN LATERAL (SELECT y.typoutput, y.typcategory FROM pg_catalog.pg_type y
+                                  WHERE y.oid = CASE b.typcategory WHEN 'A' THEN b.typelem ELSE b.oid END LIMIT 1) e
+             WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped))::text
+      FROM pg_catalog.pg_class c LEFT JOIN pg_catalog.pg_constraint k ON k.conrelid = c.oid AND k.contype = 'p'
+     WHERE c.oid = to_regclass($1::text)), '{}')
