@@ -35,6 +35,8 @@ func TestGrantComplete(t *testing.T) {
 			session("BEGIN; SELECT queen."+fmt.Sprintf(call, lease, partition[queue]), failure)
 			session("ROLLBACK", "")
 		}
+		g.as(role)(fmt.Sprintf(`BEGIN; SELECT queen.sink_ack('%s', '[{"partition": %d, "first": 0, "last": 0}]'); ROLLBACK`, lease, partition[queue]),
+			strings.Replace(failure, "function complete", "function sink_ack", 1))
 	}
 	want(g, "shop", "shop_a", "")
 	want(g, "shop", "bills", `role shop may not complete the jobs of queue "bills": its queue prefixes are ["shop_"]`)

@@ -14,8 +14,9 @@
 //
 // The rest of the command line is in subpackages:
 //
-//	internal/cli       client commands (topic, produce, consume, push, pop, ack, find, queue, group, dlq, timer, kv, user, acl, mirror, compat)
+//	internal/cli       client commands (topic, produce, consume, sink, push, pop, ack, find, queue, group, dlq, timer, kv, user, acl, mirror, compat)
 //	internal/mirror    the copy, the comparison and the promotion of queen mirror
+//	internal/sink      copies a topic into a table for queen sink
 //	internal/kafkaread   reads a Kafka cluster with raw requests
 //	internal/kafkaprops  reads the client properties of Java and librdkafka
 //	internal/benchcmd  queen bench, built on the load generators in package bench

@@ -78,6 +78,7 @@ var workloads = []struct {
 	{"python", func(s *scenario) workload { return startPackage(s, "python3", "package.py") }},
 	{"node", func(s *scenario) workload { return startPackage(s, "node", "package.mjs") }},
 	{"complete", startCounting},
+	{"sink", startSinks},
 	{"outbox", startOutbox},
 	{"timers", startTimers},
 	{"repeating-timers", startRepeatingTimers},

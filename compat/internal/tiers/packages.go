@@ -17,7 +17,7 @@ var sharingPackages = []string{
 // gatePackages have no quick tests, so make test neither compiles nor links them.
 var gatePackages = []string{
 	// Most of their tests are slow.
-	"queen/internal/blackbox/consume", "queen/internal/blackbox/storage",
+	"queen/internal/blackbox/consume", "queen/internal/blackbox/storage", "cmd/queen/internal/sink",
 	// Benchmarks, packaging and the tools of other tests.
 	"cmd/queen/bench", "cmd/queen/internal/benchcmd", "cmd/queen/packaging", "compat/chaos/...", "compat/clientfaults", "compat/clients",
 	"compat/internal/...", "compat/mutants", "compat/perf", "compat/soak", "compat/testkit/...", "store/storetest",

@@ -46,6 +46,7 @@ var completeOperations = []operation[*sequence]{
 	{6, (*sequence).completeAny},
 	{8, (*sequence).completeAroundAChange},
 	{2, (*sequence).endAnyAttempt},
+	{4, (*sequence).sinkAny},
 	{3, (*sequence).sweepReceipts},
 }
 
@@ -85,7 +86,7 @@ func (s *sequence) completeAroundAChange() {
 	if slices.Contains(s.attempts, a) && a.runs == nil {
 		s.complete(a)
 	}
-	for _, op := range []func(*sequence){(*sequence).endAnyAttempt, (*sequence).sweepReceipts, (*sequence).ackAny} {
+	for _, op := range []func(*sequence){(*sequence).endAnyAttempt, (*sequence).sweepReceipts, pick(s, (*sequence).ackAny, (*sequence).ackAny, (*sequence).sinkAny)} {
 		if s.chance(60) {
 			s.run(op)
 		}

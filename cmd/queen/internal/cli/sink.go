@@ -27,7 +27,7 @@ type sinkCommand struct {
 	IgnoreUnknownFields bool   `help:"Drop a field that has no column, instead of waiting for that column."`
 
 	DatabaseURL    string          `name:"database-url" placeholder:"URL" help:"Connection URL of Queen's database, with the application's role. Give its password in PGPASSWORD or ~/.pgpass."`
-	DatabaseSchema database.Schema `env:"QUEEN_DATABASE_SCHEMA" name:"database-schema" placeholder:"NAME" help:"Schema that holds Queen's tables (default: queen)."`
+	DatabaseSchema database.Schema `name:"database-schema" placeholder:"NAME" help:"Schema that holds Queen's tables (default: queen)."`
 
 	Group       string        `short:"g" placeholder:"NAME" help:"Consumer group. Sinks in one group share the partitions (default: sink.SCHEMA.NAME of the table or function)."`
 	Lease       time.Duration `default:"30s" placeholder:"TIME" help:"How long the records of a dead or frozen sink wait for another (default: ${default})."`

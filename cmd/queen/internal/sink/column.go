@@ -61,7 +61,7 @@ func (c *column) bytea(value []byte) ([]byte, error) {
 		if bytes.HasPrefix(text, []byte(`\x`)) {
 			return text, nil
 		}
-		if raw, err := base64.StdEncoding.AppendDecode(nil, text); err == nil {
+		if raw, err := base64.StdEncoding.AppendDecode([]byte{}, text); err == nil {
 			return byteaText(raw), nil
 		}
 	}

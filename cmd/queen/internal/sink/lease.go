@@ -1,9 +1,11 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/http/httptrace"
 	"net/url"
 	"slices"
@@ -143,32 +145,52 @@ func (l *lane) extend(ctx context.Context, b *batch) (live bool, _ error) {
 //
 // It gives up once the lease has expired, or the sink has stopped.
 func (l *lane) release(b *batch) {
-	var acks []api.Ack
-	for i := range b.records {
-		r := &b.records[i]
-		if i+1 < len(b.records) && b.records[i+1].PartitionID == r.PartitionID {
-			continue
-		}
-		ack := r.Ack("postpone")
-		if b.blocked[r.PartitionID] != nil {
-			ack.DelayMs = new(blockedFor.Milliseconds())
-			l.activeUntil(time.Now().Add(2 * blockedFor))
-		}
-		acks = append(acks, ack)
-	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(l.writes), l.Lease)
 	defer cancel()
 	defer context.AfterFunc(l.writes, func() { time.AfterFunc(time.Second, cancel) })()
-	for failures := 1; ; failures++ {
-		err := l.request(ctx, 0, func(ctx context.Context, c *client.Client) error {
-			results, err := c.Ack(ctx, acks...)
-			if i := slices.IndexFunc(results, func(r api.AckResult) bool { return client.ItemError(r.Code, r.Error).Status >= 500 }); i >= 0 {
-				return client.ItemError(results[i].Code, results[i].Error)
-			}
+
+	var lasts []int // indexes of b.records
+	for i, r := range b.records {
+		if i+1 == len(b.records) || b.records[i+1].PartitionID != r.PartitionID {
+			lasts = append(lasts, i)
+		}
+	}
+	for failures := 0; len(lasts) > 0; {
+		err := l.request(ctx, 0, func(ctx context.Context, c *client.Client) (err error) {
+			lasts, err = l.postpone(ctx, c, b, lasts)
 			return err
 		})
-		if _, fatal := errors.AsType[fatalError](err); err == nil || fatal || delay.Sleep(ctx, l.Brokers.Pause(failures, err)) != nil {
+		if err == nil {
+			continue
+		}
+		failures++
+		if _, fatal := errors.AsType[fatalError](err); fatal || delay.Sleep(ctx, l.Brokers.Pause(failures, err)) != nil {
 			return
 		}
 	}
+}
+
+// postpone is one request of release. It returns the records that are left to postpone.
+func (l *lane) postpone(ctx context.Context, c *client.Client, b *batch, lasts []int) (left []int, err error) {
+	acks := make([]api.Ack, len(lasts))
+	for n, i := range lasts {
+		acks[n] = b.records[i].Ack("postpone")
+		if b.blocked[acks[n].PartitionID] != nil {
+			acks[n].DelayMs = new(blockedFor.Milliseconds())
+			l.activeUntil(time.Now().Add(2 * blockedFor))
+		}
+	}
+	results, err := c.Ack(ctx, acks...)
+	if len(results) != len(lasts) {
+		return lasts, cmp.Or(err, client.ErrBadResponse)
+	}
+	for n, i := range lasts {
+		switch refusal := client.ItemError(results[n].Code, results[n].Error); {
+		case refusal.Status >= http.StatusInternalServerError:
+			left, err = append(left, i), refusal
+		case results[n].Canceled && i > 0 && b.records[i-1].PartitionID == acks[n].PartitionID: // that ack has not ended the lease
+			left = append(left, i-1)
+		}
+	}
+	return left, err
 }

@@ -71,8 +71,8 @@ type fatalError struct{ error }
 
 func (e fatalError) Unwrap() error { return e.error }
 
-// errIdle ends a sink that has reached its idle timeout.
-var errIdle = fatalError{errors.New("idle")}
+// errIdle ends a lane that has reached the idle timeout.
+var errIdle = errors.New("idle")
 
 // Run copies records until ctx ends or the sink is idle, and then returns nil. It logs and retries any failure that may pass.
 func Run(ctx context.Context, cfg Config) error {
@@ -91,8 +91,11 @@ func Run(ctx context.Context, cfg Config) error {
 	var failures [lanes]error
 	for i := range lanes {
 		running.Go(func() {
-			defer stop()
+			// An idle lane leaves the other to decide for itself, because that may be receiving a batch.
 			failures[i] = (&lane{sink: s, writes: writes, size: recordsFirst}).run(ctx)
+			if failures[i] != nil {
+				stop()
+			}
 		})
 	}
 	running.Wait()

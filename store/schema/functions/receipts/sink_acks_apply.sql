@@ -29,7 +29,7 @@ BEGIN
         RAISE invalid_parameter_value USING MESSAGE = format('the acks must name 1 to %s records in the partitions of the lease', c_records_max);
     END IF;
     PERFORM prefix_check('complete', 'complete_prefix_any()', 'complete_needs_prefix()', 'complete the jobs of', (SELECT q.name FROM queues q WHERE q.id = d.queue_id))
-       FROM (SELECT DISTINCT (SELECT p.queue_id FROM log_partitions p WHERE p.id = u) FROM unnest(v_lease.partitions) u) d(queue_id)
+       FROM (SELECT DISTINCT (SELECT p.queue_id FROM log_partitions p WHERE p.id = r.partition) FROM jsonb_to_recordset(p_acks) r(partition bigint)) d(queue_id)
       WHERE d.queue_id IS NOT NULL;
 
     -- Brokers wait for the cursors until the commit, so a caller that does not send it at once loses its session.

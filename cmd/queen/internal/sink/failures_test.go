@@ -1,0 +1,265 @@
+package sink_test
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"queenmq/cmd/queen/internal/sink"
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen/api"
+	"queenmq/store/storetest"
+)
+
+func TestSinkWaits(t *testing.T) {
+	t.Parallel()
+	newSite(t).run(t, map[string]func(*scene){
+		"for its table and privileges": (*scene).setUpLate, "for a column": (*scene).unknownField, "for a schema": (*scene).unknownSchema,
+		"for a change of the table": (*scene).alteredTable, "for a passing error": (*scene).passingErrors,
+	})
+}
+
+// limitDeliveries makes a record a dead letter if two of its deliveries count.
+func (c *scene) limitDeliveries() {
+	c.Helper()
+	_, err := c.api.Configure(c.Context(), api.ConfigureRequest{Queue: c.name, Options: []byte(`{"maxDeliveries":2,"retryLimit":0}`)})
+	c.must(err)
+}
+
+func (c *scene) setUpLate() {
+	c.limitDeliveries()
+	c.produce(values(`{"id":1}`, `{"id":2}`)...)
+	c.admin("SELECT queen.revoke_complete('APP')")
+	c.start()
+	for _, step := range [][2]string{
+		{`SELECT "queen".grant_complete('APP')`, "SELECT queen.grant_complete('APP', 'other')"},
+		{"the table t does not exist", "CREATE TABLE APP.t (id integer); GRANT SELECT ON APP.t TO APP"},
+		{"permission denied for table t", "GRANT INSERT ON APP.t TO APP; ALTER TABLE APP.t ENABLE ROW LEVEL SECURITY"},
+		{"row-level security", "CREATE POLICY anyone ON APP.t USING (true)"},
+		{`may not complete the jobs of queue "APP"`, "SELECT queen.grant_complete('APP')"},
+	} {
+		c.awaitLog(step[0])
+		c.admin(step[1])
+	}
+	c.awaitRows("TABLE t ORDER BY id", "1", "2")
+	c.awaitLog("sink continues")
+	c.wantDeadLetters()
+}
+
+func (c *scene) unknownField() {
+	c.limitDeliveries()
+	c.sql("CREATE TABLE t (id integer, made integer GENERATED ALWAYS AS (id) STORED)")
+	c.produce(values(`{"id":1}`, `{"id":2,"color":"red"}`, `{"id":3}`, `{"id":4,"made":4}`, `{"id":5}`, `{"id":6,"size":1}`)...)
+	stop := c.start()
+	c.awaitLog(`the field "color" has no column in APP.t`)
+	c.produce(&kgo.Record{Partition: 1, Value: []byte(`{"id":9}`)})
+	c.awaitRows("SELECT id FROM t ORDER BY id", "1", "9")
+	c.sql("ALTER TABLE t ADD color text")
+	c.awaitLog(`the field "made" cannot be written`)
+	c.wantRows("SELECT id, color FROM t ORDER BY id", "1|", "2|red", "3|", "9|")
+
+	advice := regexp.MustCompile(`queen job cancel ` + c.name + ` (\S+) --group=(\S+) --partition=0 --offset=3`).FindStringSubmatch(c.log.String())
+	if advice == nil {
+		c.Fatal("the log lacks the command that skips the record")
+	}
+	_, err := c.api.CancelJob(c.Context(), c.name, advice[1], url.Values{"consumerGroup": {advice[2]}, "partition": {"0"}, "offset": {"3"}})
+	c.must(err)
+	c.awaitLog(`the field "size" has no column`)
+	stop()
+	c.start(func(cfg *sink.Config) { cfg.IgnoreUnknownFields = true })
+	c.awaitRows("SELECT id FROM t ORDER BY id", "1", "2", "3", "5", "6", "9")
+	c.wantDeadLetters()
+}
+
+func (c *scene) unknownSchema() {
+	c.sql("CREATE TABLE t (id integer)")
+	c.produce(values("\x00\x00\x00\x00\x07{\"id\":1}")...)
+	stop := c.start()
+	c.awaitLog("the value has schema id 7: the registry does not have this schema")
+	stop() // it would ask again after 15 seconds
+	_, err := c.api.Do(c.Context(), "POST", "/registry/subjects/"+c.name+"-value/import", []byte(`{"schemaType":"JSON","schema":"{}","id":7,"version":1}`))
+	c.must(err)
+	c.start()
+	c.awaitRows("TABLE t", "1")
+	c.wantDeadLetters()
+}
+
+// hold runs a statement in a transaction, and returns when a sink's statement waits for that transaction.
+func (c *scene) hold(sql string, then func()) (commit func()) {
+	c.Helper()
+	conn := c.connect(c.url())
+	c.Cleanup(func() { _ = conn.Close(context.WithoutCancel(c.Context())) })
+	_, err := conn.Exec(c.Context(), "BEGIN; "+sql)
+	c.must(err)
+	then()
+	c.awaitRows("SELECT count(*) > 0 FROM pg_stat_activity WHERE usename = 'APP' AND wait_event_type = 'Lock'", "t")
+	return func() {
+		_, err := conn.Exec(c.Context(), "COMMIT")
+		c.must(err)
+	}
+}
+
+// The statement was made for the old types, which would refuse one value and round the other.
+func (c *scene) alteredTable() {
+	c.sql("CREATE TABLE t (i integer, f real)")
+	c.start()
+	c.awaitLog("sink started")
+	c.hold("ALTER TABLE t ALTER i TYPE bigint", func() { c.produce(values(`{"i":3000000000}`)...) })()
+	c.awaitRows("TABLE t", "3000000000|")
+	c.hold("ALTER TABLE t ALTER f TYPE float8", func() { c.produce(values(`{"f":0.123456789012}`)...) })()
+	c.awaitRows("TABLE t ORDER BY i", "3000000000|", "|0.123456789012")
+	c.wantDeadLetters()
+}
+
+func (c *scene) passingErrors() {
+	c.limitDeliveries()
+	c.sql(`CREATE TABLE t (id integer); CREATE SEQUENCE attempts;
+		CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$
+		DECLARE
+			code text := ('{40P01, 40001, 57014, 53100, 2200H, 55P03, end}'::text[])[nextval('attempts')];
+		BEGIN
+			IF code = 'end' THEN PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(60);
+			ELSIF code IS NOT NULL THEN RAISE USING ERRCODE = code; END IF;
+			RETURN NULL;
+		END $$;
+		CREATE TRIGGER fail AFTER INSERT ON t EXECUTE FUNCTION fail()`)
+	c.produce(values(`{"id":1}`, `{"id":2}`)...)
+	c.drain()
+	c.wantRows("TABLE t ORDER BY id", "1", "2")
+	c.wantDeadLetters()
+	c.awaitLog("40P01")
+}
+
+func TestSinkWritesOnce(t *testing.T) {
+	t.Parallel()
+	newSite(t).run(t, map[string]func(*scene){
+		"after a lost lease": (*scene).lostLease, "after a seek": (*scene).seek, "after a cancellation": (*scene).cancellation,
+		"with several sinks": (*scene).severalSinks, "through a pooler": (*scene).pooler, "in a slow transaction": (*scene).slowTransaction,
+	})
+}
+
+// gate makes inserts wait while the table gate is locked.
+const gate = `CREATE TABLE t (id integer); CREATE TABLE gate ();
+	CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0 AS $$BEGIN LOCK gate IN SHARE MODE; RETURN NULL; END$$;
+	CREATE TRIGGER pass AFTER INSERT ON t EXECUTE FUNCTION pass()`
+
+// stall starts a sink, and returns when it has inserted two rows that it has not committed.
+func (c *scene) stall(changes ...func(*sink.Config)) (resume func()) {
+	c.sql(gate)
+	c.produce(values(`{"id":1}`, `{"id":2}`)...)
+	return c.hold("LOCK gate", func() { c.start(changes...) })
+}
+
+func (c *scene) lostLease() {
+	resume := c.stall()
+	c.admin("UPDATE queen.cursors SET lease_until = now() WHERE group_name = '" + c.group() + "'")
+	poll.Until(c, "another consumer has finished the records", func() bool {
+		got, err := c.api.Pop(c.Context(), c.name, "0", url.Values{"consumerGroup": {c.group()}, "autoAck": {"true"}})
+		c.must(err)
+		return len(got.Messages) == 2 || strings.Contains(c.admin("SELECT next_offset FROM queen.cursors WHERE group_name = '"+c.group()+"'"), "2")
+	})
+	resume()
+	c.awaitLog("a batch was rolled back")
+	c.wantRows("TABLE t")
+}
+
+func (c *scene) seek() {
+	resume := c.stall()
+	_, err := c.api.Seek(c.Context(), c.group(), c.name, api.SeekRequest{ToStart: true})
+	c.must(err)
+	resume()
+	c.awaitLog("a batch was rolled back")
+	c.awaitRows("TABLE t ORDER BY id", "1", "2")
+	_, err = c.api.Seek(c.Context(), c.group(), c.name, api.SeekRequest{ToStart: true})
+	c.must(err)
+	c.awaitRows("TABLE t ORDER BY id", "1", "1", "2", "2")
+}
+
+func (c *scene) cancellation() {
+	resume := c.stall()
+	page, err := c.api.Browse(c.Context(), url.Values{"queue": {c.name}})
+	c.must(err)
+	_, err = c.api.CancelJob(c.Context(), c.name, *page.Messages[1].TransactionID, url.Values{"consumerGroup": {c.group()}})
+	c.must(err)
+	resume()
+	c.awaitLog("a batch was rolled back")
+	c.awaitRows("TABLE t", "1")
+}
+
+func (c *scene) slowTransaction() {
+	resume := c.stall(func(cfg *sink.Config) { cfg.Lease = 3 * time.Second })
+	lease := "SELECT max(lease_until) FROM queen.cursors WHERE group_name = '" + c.group() + "'"
+	first := c.admin(lease)
+	poll.Until(c, "the lease is extended", func() bool { return c.admin(lease) != first })
+	resume()
+	c.awaitRows("TABLE t ORDER BY id", "1", "2")
+}
+
+func (c *scene) severalSinks() {
+	c.sql("CREATE TABLE t (id integer)")
+	stop := c.start()
+	c.start()
+	producer := c.producer()
+	for round := range 20 {
+		var records []*kgo.Record
+		for i := range 500 {
+			records = append(records, &kgo.Record{Partition: int32(i % 2), Value: fmt.Appendf(nil, `{"id":%d}`, 500*round+i)})
+		}
+		c.must(producer.ProduceSync(c.Context(), records...).FirstErr())
+		if round%4 == 0 {
+			stop()
+			stop = c.start()
+		}
+	}
+	c.awaitRows("SELECT count(DISTINCT id) FROM t", "10000")
+	c.wantRows("SELECT count(*) FROM t", "10000")
+}
+
+func (c *scene) pooler() {
+	c.sql("CREATE TABLE t (id integer)")
+	pooler := storetest.NewPgBouncer(c, "app = "+c.url()+" pool_mode=transaction")
+	c.produce(values(`{"id":1}`, `{"id":"x"}`, `{"id":2}`)...)
+	c.drain(func(cfg *sink.Config) { cfg.Database = c.parse(pooler.URL("app")) })
+	c.wantRows("TABLE t ORDER BY id", "1", "2")
+	c.wantDeadLetters("1:invalid input")
+}
+
+func TestSinkRefusesWhatWaitingCannotFix(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	c := s.newScene(t)
+	s.startBroker(t, "second")
+	c.admin("CREATE DATABASE other")
+	c.admin("SELECT second.grant_complete('APP')")
+	c.sql(`CREATE TABLE t (id integer); CREATE VIEW v AS TABLE t; CREATE UNLOGGED TABLE u (); CREATE TABLE made (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY);
+		CREATE PROCEDURE p(jsonb) LANGUAGE sql AS ''`)
+	c.produce(values(`{"id":1}`)...)
+	for want, change := range map[string]func(*sink.Config){
+		`database "other" has no Queen in schema "queen"; a sink needs its table in Queen's database`: func(cfg *sink.Config) { cfg.Database.Database = "other" },
+
+		"another installation of Queen": func(cfg *sink.Config) { cfg.Schema = "second" },
+		"cross-database":                func(cfg *sink.Config) { cfg.Table = "other.public.t" },
+		`"absent" does not exist`:       func(cfg *sink.Config) { cfg.Database.Database = "absent" },
+		`role "nobody"`:                 func(cfg *sink.Config) { cfg.Database.User = "nobody" },
+		"is not a name":                 func(cfg *sink.Config) { cfg.Table = "t; DROP TABLE t" },
+		"is not a table":                func(cfg *sink.Config) { cfg.Table = "v" },
+		"is unlogged":                   func(cfg *sink.Config) { cfg.Table = "u" },
+		"has none":                      upsert,
+		"GENERATED ALWAYS":              func(cfg *sink.Config) { cfg.Table, cfg.Upsert = "made", true },
+		"is not a function":             func(cfg *sink.Config) { cfg.Table, cfg.Function = "", "p" },
+		"group":                         func(cfg *sink.Config) { cfg.Group = "a\nb" },
+	} {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		if err := sink.Run(ctx, c.config(change)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		cancel()
+	}
+	c.wantRows("TABLE t")
+}
