@@ -114,6 +114,20 @@ func TestProtobufIndexesMayCountMapEntries(t *testing.T) {
 	wantJSON(t, f.Decode(t.Context(), framed(id, longs(2, 0, 1))), `{"a":""}`)
 }
 
+func TestProtobufSchemasThatProtocRefusesAreDecoded(t *testing.T) {
+	t.Parallel()
+	f := newFake(t)
+	for members, want := range map[string]string{
+		`int32 ownerId = 1; int32 owner_id = 2;`:                       `{"ownerId":1,"owner_id":0}`,
+		`int32 a = 1; reserved 1; reserved "a";`:                       `{"a":1}`,
+		`enum E { A = 0; B = 1; C = 1; reserved 1; } E e = 1;`:         `{"e":"B"}`,
+		`enum E { option allow_alias = true; A = 0; B = 1; } E e = 1;`: `{"e":"B"}`,
+	} {
+		id := f.add(members, sr.TypeProtobuf, `syntax = "proto3"; message M { `+members+` }`)
+		wantJSON(t, f.Decode(t.Context(), framed(id, firstMessage+"\x08\x01")), want)
+	}
+}
+
 func TestProtobufSchemaForms(t *testing.T) {
 	t.Parallel()
 	descriptor := new(descriptorpb.FileDescriptorProto) // without JSON names, as Python registers it

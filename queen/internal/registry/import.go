@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/google/uuid"
 
@@ -19,8 +20,6 @@ type Import struct {
 	Pending []Version `json:"pending"`
 	// ReuseDeletedIDs allows an id that a permanently deleted schema had.
 	ReuseDeletedIDs bool `json:"reuseDeletedIds"`
-	// AllowUnparsed stores a schema that cannot be parsed as it is.
-	AllowUnparsed bool `json:"allowUnparsed"`
 }
 
 // Imported is the result of an Import.
@@ -28,7 +27,7 @@ type Imported struct {
 	Changed bool `json:"changed"`
 	// StillLive is set if the version was sent as soft-deleted, but is stored as a live one.
 	StillLive bool `json:"stillLive,omitempty"`
-	// Unparsed says why the schema cannot be parsed, if Import.AllowUnparsed has admitted it.
+	// Unparsed says why the schema cannot be parsed. It is stored as it is, because the other registry has accepted it.
 	Unparsed string `json:"unparsed,omitempty"`
 }
 
@@ -72,28 +71,18 @@ func (l loader) importVersion(ctx context.Context, state *subjectState, req Impo
 		return nil, result, err
 	}
 	schema, err := l.prepareAny(ctx, req.Schema, true)
-	switch {
-	case err != nil:
-		return nil, result, err
-	case schema.invalid != nil && !req.AllowUnparsed:
-		return nil, result, schema.invalid
-	case schema.invalid != nil:
-		result.Unparsed = schema.invalid.Error()
-	}
-	conflict, err := read[string](ctx, l.Service, store.RegistryConflictSQL, store.Args{
-		{"id", req.ID}, {"guid", guid}, {"fingerprint", schema.fingerprint()}, {"reuse", req.ReuseDeletedIDs},
-	})
 	if err != nil {
 		return nil, result, err
 	}
-	if conflict[0] == "" && schema.numbering.Matters() {
-		conflict[0], err = l.numberingConflict(ctx, req.ID, schema)
-		if err != nil {
-			return nil, result, err
-		}
+	if schema.invalid != nil {
+		result.Unparsed = schema.invalid.Error()
+	}
+	fingerprint, status, err := l.claim(ctx, req, guid, schema)
+	if err != nil {
+		return nil, result, err
 	}
 	stored, err := l.place(ctx, state, &req.Entry)
-	if err := cmp.Or(l.conflict(ctx, req, conflict[0]), err); err != nil {
+	if err := cmp.Or(l.conflict(ctx, req, status), err); err != nil {
 		return nil, result, err
 	}
 	if stored != nil && (!guid.Valid || guid.UUID.String() == stored.GUID || guid.UUID == stored.fingerprint) {
@@ -104,7 +93,7 @@ func (l loader) importVersion(ctx context.Context, state *subjectState, req Impo
 		return stored, result, err
 	}
 	args := schema.addArgs(state, req.Number, false)
-	args.ID, args.GUID, args.Deleted, args.Reuse = req.ID, guid, req.Deleted, req.ReuseDeletedIDs
+	args.ID, args.GUID, args.Fingerprint, args.Deleted, args.Reuse = req.ID, guid, fingerprint, req.Deleted, req.ReuseDeletedIDs
 	added, err := l.addVersion(ctx, args)
 	if err := cmp.Or(err, l.conflict(ctx, req, added.Status)); err != nil {
 		return nil, result, err
@@ -149,17 +138,30 @@ func (s *Service) place(ctx context.Context, state *subjectState, e *Entry) (*Ve
 	return stored, err
 }
 
-// numberingConflict adds to registry_conflict, whose fingerprint is the same for a map and its spelled-out entry.
-func (l loader) numberingConflict(ctx context.Context, id int32, schema *candidate) (status string, _ error) {
-	v, err := readVersion(ctx, l.Service, store.RegistrySchemaSQL, store.Args{{"id", id}})
-	if v == nil || err != nil {
-		return "", err
+// claim returns the fingerprint to store an import with, and the status of registry_conflict.
+func (l loader) claim(ctx context.Context, req Import, guid uuid.NullUUID, schema *candidate) (fingerprint uuid.UUID, status string, _ error) {
+	fingerprint = schema.fingerprint()
+	owner, err := readVersion(ctx, l.Service, store.RegistrySchemaSQL, store.Args{{"id", req.ID}})
+	switch {
+	case err != nil:
+		return fingerprint, "", err
+	case owner == nil:
+	case owner.Type == schema.Type && owner.Text == req.Text && slices.Equal(owner.References, schema.References) &&
+		annotations(owner.Metadata, owner.RuleSet) == annotations(schema.Metadata, schema.RuleSet):
+		fingerprint = owner.fingerprint // it differs if the release that imported the schema could not parse it
+	case schema.numbering.Matters(): // a map and its spelled-out entry have one fingerprint, but other indexes
+		stored, err := l.prepareAny(ctx, owner.Schema, true)
+		if err != nil || stored.numbering.InText != schema.numbering.InText {
+			return fingerprint, "id_taken", err
+		}
 	}
-	stored, err := l.prepareAny(ctx, v.Schema, true)
-	if err == nil && stored.numbering.InText != schema.numbering.InText {
-		status = "id_taken"
+	conflict, err := read[string](ctx, l.Service, store.RegistryConflictSQL, store.Args{
+		{"id", req.ID}, {"guid", guid}, {"fingerprint", fingerprint}, {"reuse", req.ReuseDeletedIDs},
+	})
+	if err != nil {
+		return fingerprint, "", err
 	}
-	return status, err
+	return fingerprint, conflict[0], nil
 }
 
 // conflict translates a result of registry_conflict.

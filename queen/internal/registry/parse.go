@@ -58,7 +58,7 @@ func (l loader) prepareAny(ctx context.Context, schema Schema, accepted bool) (*
 	result, err := l.parseOnce(ctx, "identity", src, func() (parseResult, error) {
 		parsed, err := src.parse()
 		if err != nil {
-			return parseResult{identity: identity{content: hash("unparsed "+src.Type, []byte(src.Text)), invalid: err}}, nil //nolint:nilerr // the error is part of the result
+			return parseResult{identity: identity{content: unparsedContent(src.Schema), invalid: err}}, nil //nolint:nilerr // the error is part of the result
 		}
 		text := strings.Clone(parsed.Text()) // it may be part of a larger buffer
 		return parseResult{text, identity{content: hash(src.Type, parsed.Canonical()), numbering: protobuf.NumberingOf(parsed)}}, nil
@@ -70,6 +70,9 @@ func (l loader) prepareAny(ctx context.Context, schema Schema, accepted bool) (*
 	c.Text, c.bytes = cmp.Or(result.text, src.Text), c.bytes-len(schema.Text)
 	return c, c.count(c.Text) // a printed descriptor can be longer
 }
+
+// unparsedContent is the content of a schema that was imported as it is.
+func unparsedContent(s Schema) uuid.UUID { return hash("unparsed "+s.Type, []byte(s.Text)) }
 
 func (s Schema) checkFields() error {
 	switch {

@@ -133,6 +133,11 @@ func (l loader) match(ctx context.Context, subject string, schema Schema, delete
 		return nil, nil, err
 	}
 	v, err := l.matchContent(ctx, subject, wanted, deleted)
+	if err == nil && v == nil && wanted.Type == Protobuf && wanted.invalid == nil { // the release that imported it may not have parsed it
+		asText := *wanted
+		asText.content = unparsedContent(Schema{Type: Protobuf, Text: schema.Text})
+		v, err = l.matchContent(ctx, subject, &asText, deleted)
+	}
 	switch {
 	case err != nil:
 	case wanted.numbering.Matters():

@@ -113,7 +113,7 @@ func (r *run) dryRun(ctx context.Context, v *version) (conflict string, err erro
 // record adds a checked version to the result. Its dry run assumed that all its references are imported as they are.
 func (r *run) record(v *version) {
 	if v.unparsed != "" && v.changed {
-		r.warn(v.Key, "it is copied as it is, so clients can fetch it, but Queen cannot decode its records or compare it. %s", v.unparsed)
+		r.warn(v.Key, "it is copied as it is, so clients can fetch it, but Queen cannot compare it, and may fail to decode its records. %s", v.unparsed)
 	}
 	switch i := slices.IndexFunc(v.needs, func(needed *version) bool { return needed.conflict != "" || needed.renumbered }); {
 	case i >= 0 && v.needs[i].renumbered:

@@ -196,11 +196,10 @@ func (r *run) copyDeletions(ctx context.Context) error {
 func (r *run) send(ctx context.Context, v *version, dryRun bool) (bool, error) {
 	request := struct {
 		schemaclient.Version
-		DryRun        bool                   `json:"dryRun"`
-		Reuse         bool                   `json:"reuseDeletedIds"`
-		Pending       []schemaclient.Version `json:"pending"`
-		AllowUnparsed bool                   `json:"allowUnparsed"`
-	}{Version: v.Version, DryRun: dryRun, Reuse: r.ReuseDeletedIDs, AllowUnparsed: true}
+		DryRun  bool                   `json:"dryRun"`
+		Reuse   bool                   `json:"reuseDeletedIds"`
+		Pending []schemaclient.Version `json:"pending"`
+	}{Version: v.Version, DryRun: dryRun, Reuse: r.ReuseDeletedIDs}
 	if v.renumbered {
 		request.Number, request.Deleted = 0, true
 	}

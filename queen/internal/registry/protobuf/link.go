@@ -52,7 +52,12 @@ func (l *loader) linkStrictly(file parser.Result, imports linker.Files) (linker.
 		return nil, err
 	}
 	linked.RemoveAST() // or each warning about similar names would scan its line for the column
-	return linked, linked.ValidateOptions(handler, &l.symbols)
+	// Confluent's registry lets fields share a JSON name, and Connect registers such a schema for the columns ownerId and owner_id.
+	err = linked.ValidateOptions(tolerate("JSON name of field"), &l.symbols)
+	if errors.Is(err, reporter.ErrInvalidSource) {
+		return linked, nil
+	}
+	return linked, err
 }
 
 // linkLeniently leaves options and defaults uninterpreted if they are unknown or invalid.

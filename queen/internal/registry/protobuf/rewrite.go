@@ -99,17 +99,34 @@ func addMetaImport(file *descriptorpb.FileDescriptorProto) {
 	}
 }
 
-// simplifyProto removes what decoding does not need, and what would make linking quadratic.
+// simplifyProto removes what decoding does not need, and what would make linking quadratic. That includes
+// the reservations, which a file from Confluent's registry may violate.
 func simplifyProto(file *descriptorpb.FileDescriptorProto) {
 	file.Service, file.Extension = nil, nil
+	simplifyEnums(file.EnumType)
 	eachMessage(file.MessageType, func(message *descriptorpb.DescriptorProto) {
 		message.Extension, message.ExtensionRange = nil, nil // extensions are shown as unknown fields
+		message.ReservedName, message.ReservedRange = nil, nil
+		simplifyEnums(message.EnumType)
 		spellOutMapEntry(message.Options)
 		for _, field := range message.Field {
 			field.DefaultValue = nil // a field that can have a default is not shown unless it is set
 		}
 	})
 	eachOptionList(file.ProtoReflect(), func(all optionList) optionList { return slices.DeleteFunc(all, decodingIgnores) })
+}
+
+// simplifyEnums allows aliases exactly where there are some, because Confluent's registry does not check that option.
+func simplifyEnums(enums []*descriptorpb.EnumDescriptorProto) {
+	for _, enum := range enums {
+		enum.ReservedName, enum.ReservedRange = nil, nil
+		numbers := map[int32]bool{}
+		for _, value := range enum.Value {
+			numbers[value.GetNumber()] = true
+		}
+		enum.Options = cmp.Or(enum.Options, new(descriptorpb.EnumOptions))
+		enum.Options.AllowAlias = new(len(numbers) < len(enum.Value))
+	}
 }
 
 // spellOutMapEntry turns the flag of a map's type into "option map_entry = true". The linker compares
@@ -127,7 +144,7 @@ func spellOutMapEntry(of *descriptorpb.MessageOptions) {
 // decodingIgnores reports whether a file can be linked and its records read without an option. That
 // holds for all custom options, such as features.(pb.java), whose definitions may be missing.
 func decodingIgnores(option *descriptorpb.UninterpretedOption) bool {
-	needed := []string{"allow_alias", "deprecated_legacy_json_field_conflicts", "features", "json_name", "map_entry", "message_set_wire_format"}
+	needed := []string{"deprecated_legacy_json_field_conflicts", "features", "json_name", "map_entry", "message_set_wire_format"}
 	return len(option.Name) == 0 || !slices.Contains(needed, option.Name[0].GetNamePart()) ||
 		slices.ContainsFunc(option.Name, (*descriptorpb.UninterpretedOption_NamePart).GetIsExtension)
 }

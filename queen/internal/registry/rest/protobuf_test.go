@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"queenmq/queen/internal/registry"
+	"queenmq/store/storetest"
 )
 
 const (
@@ -25,6 +26,9 @@ const (
 	entry    = `message LabelsEntry { option map_entry = true; string key = 1; string value = 2; } `
 	entryUse = `repeated .Order.LabelsEntry labels = 1; `
 )
+
+// columns is Connect's schema for a table. protoc refuses it, because both fields have the JSON name ownerId.
+const columns = `syntax = "proto3"; message Value { int32 ownerId = 1; int32 owner_id = 2; }`
 
 func order(members string) string { return `syntax = "proto3"; message Order { ` + members + `}` }
 
@@ -155,6 +159,8 @@ func protoScript(t *testing.T, script string) string {
 		"options":     `syntax = "proto3"; import "rules.proto"; import public "google/type/date.proto"; message M { int32 a = 1 [(rule).min = 1]; }`,
 		"user":        `syntax = "proto3"; import "m.proto"; message U { M m = 1; }`,
 		"broken":      `message M { optional Missing m = 1; }`,
+		"columns":     columns,
+		"moreColumns": strings.Replace(columns, "}", "string name = 3; }", 1),
 		"common1":     `message C {}`, "common2": `message C {} message D {}`,
 		"a": `import "c.proto"; message A { optional D d = 1; }`, "b": `import "c.proto"; message B { optional C c = 1; }`,
 		"both": `import "a.proto"; import "b.proto"; message M { optional A a = 1; optional B b = 2; }`,
@@ -289,10 +295,9 @@ func TestAnImportTakesWhatTheSourceAccepted(t *testing.T) {
 		POST /subjects/o/versions {<options>} => {…"id":1,…}
 		POST /subjects/u/versions {<user>,ref(m.proto o 1)} => …
 
-		POST /subjects/b/import {<broken>,"id":2} => !42201 Missing
-		POST /subjects/u2/import {<user>,ref(m.proto b 1),"id":3,"allowUnparsed":true,"dryRun":true,"pending":[{"subject":"b","version":1,<broken>}]} => {"changed":true,"unparsed":"…"}
-		POST /subjects/b/import {<broken>,"id":2,"allowUnparsed":true} => {"changed":true,"unparsed":"…Missing…"}
-		POST /subjects/b/import {<broken>,"id":2,"allowUnparsed":true} => {"changed":false,…}
+		POST /subjects/u2/import {<user>,ref(m.proto b 1),"id":3,"dryRun":true,"pending":[{"subject":"b","version":1,<broken>}]} => {"changed":true,"unparsed":"…"}
+		POST /subjects/b/import {<broken>,"id":2} => {"changed":true,"unparsed":"…Missing…"}
+		POST /subjects/b/import {<broken>,"id":2} => {"changed":false,…}
 		GET /schemas/ids/2 => {…<broken>}
 		GET /schemas/ids/2?format=serialized => !42201 Missing
 		POST /subjects/b/versions {<broken>} => {…"id":2,…}
@@ -304,4 +309,41 @@ func TestAnImportTakesWhatTheSourceAccepted(t *testing.T) {
 	if file := s.serialized(1); fmt.Sprint(file.Dependency, file.PublicDependency) != "[google/type/date.proto] [0]" {
 		t.Errorf("a client cannot resolve the imports of %v", file)
 	}
+}
+
+func TestFieldsMayShareAJSONName(t *testing.T) {
+	t.Parallel()
+	newSite(t).run(protoScript(t, `
+		POST /subjects/direct/versions {<columns>} => {…"id":1,…}
+		POST /subjects/direct/versions {<moreColumns>} => {…"version":2}
+		POST /subjects/imported/import {<columns>,"id":7} => {"changed":true}
+		GET /schemas/ids/7/schema?format=serialized => C…`))
+}
+
+func TestTheModeImportTakesASchemaThatCannotBeParsed(t *testing.T) {
+	t.Parallel()
+	newSite(t).run(protoScript(t, `
+		PUT /mode/s {"mode":"IMPORT"} => …
+		POST /subjects/s/versions {<broken>,"id":7,"version":1} => {…"id":7,…}
+		GET /schemas/ids/7 => {…<broken>}`))
+}
+
+func TestASchemaThatAnEarlierReleaseCouldNotParseKeepsItsID(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.run(protoScript(t, `POST /subjects/s/import {<columns>,"id":7,"version":1} => …`))
+	// These are the keys that release 0.7.0 stored for this import.
+	_, err := storetest.Pool(t, storetest.OpenConfig(t, s.db)).Exec(t.Context(), `UPDATE registry_schemas SET fingerprint = '92d235ee-bf38-829b-823b-6735309c968e';
+		UPDATE registry_versions SET lookup_key = '6f8097a5-4a36-857f-ad27-8bc5c2bdc5a4'`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.run(protoScript(t, `
+		POST /subjects/s {<columns>} => {…"id":7,…}
+		POST /subjects/s/versions {<columns>} => {…"id":7,…}
+		POST /subjects/s/import {<columns>,"id":7,"version":1} => {"changed":false}
+		POST /subjects/other/import {<columns>,"id":7,"version":1} => {"changed":true}
+		POST /subjects/other {<columns>} => {…"id":7,…}
+		POST /subjects/third/import {<moreColumns>,"id":7} => !42205 id 7
+		POST /subjects/s/versions {<moreColumns>} => {…"version":2}`))
 }
