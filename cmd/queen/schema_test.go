@@ -72,12 +72,12 @@ func (s cliSession) schemaVersions() {
 	s.expect("schema show --id 999", "", 3, "not found")
 	s.register("outer --reference O=o/+%:1", avroRecord("Outer", "o:O"))
 	s.ok("schema show outer -o table", `reference +O=o/\+%:1\n`)
-	const mapFirst = "message M { map<bool, bool> m = 1; message N {} }"
-	s.expect("schema register maps --no-count-map-entries -", mapFirst, 0, `"registered".*M\.N follows a map`)
-	s.expect("schema register maps -", mapFirst, 0, `"version":2.*"registered".*M\.N follows a map`)
+	s.expect("schema check maps -", "message M { map<bool, bool> m = 1; message N {} }", 1, `M\.N follows a map.*before the maps`)
+	const mapFirst = "message M { map<bool, N> m = 1; message N {} }"
+	s.expect("schema register maps -", mapFirst, 0, `"version":1.*"registered"`)
 	s.ok("schema show maps --text", `message MEntryPlaceholder.*message N.*map<`)
-	s.expect("schema register maps -", mapFirst, 0, `"version":2.*"unchanged"`)
-	s.expect("schema register maps -", "message M { message N {} map<bool, bool> m = 1; }", 0, `"version":3.*"registered"[^\n]*\n$`)
+	s.expect("schema register maps -", mapFirst, 0, `"version":1.*"unchanged"`)
+	s.expect("schema register maps -", "message M { message N {} map<bool, N> m = 1; }", 0, `"version":2.*"registered"`)
 	s.register("escapes", "// \x1b[2J\nmessage M {}")
 	s.ok("schema show escapes -o table", `^[^\x1b]*message M[^\x1b]*$`)
 }

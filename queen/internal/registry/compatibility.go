@@ -53,10 +53,7 @@ func (c Caller) compare(ctx context.Context, state *subjectState, proposed *cand
 			return false, nil
 		}
 		err = c.compareWith(ctx, old, proposed, direction, check)
-		if err != nil || !transitive || len(check.Problems) > 0 || check.Exhausted() {
-			return true, err
-		}
-		return c.renumbers(ctx, proposed, old) // that version has been accepted beside the earlier ones
+		return !transitive || len(check.Problems) > 0 || check.Exhausted(), err
 	}
 	var err error
 	old := only

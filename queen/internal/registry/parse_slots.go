@@ -87,7 +87,7 @@ func (c *parseCache) get(key uuid.UUID) (parseResult, bool) {
 func (c *parseCache) put(key uuid.UUID, result parseResult) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	size := len(result.text) + entryOverhead
+	size := len(result.text) + len(result.numbering.Misread) + entryOverhead
 	if result.invalid != nil {
 		size += len(result.invalid.Error())
 	}

@@ -89,19 +89,23 @@ func (c Caller) Version(ctx context.Context, subject string, number int32, delet
 	return v, err
 }
 
-// VersionWith returns the newest version whose metadata has all the given properties.
+// VersionWith returns the newest version whose metadata has all the given properties. It prefers a live one.
 func (c Caller) VersionWith(ctx context.Context, subject string, properties map[string]string, deleted bool) (*Version, error) {
 	if err := c.requireRead(subject); err != nil {
 		return nil, err
 	}
-	v, err := c.findNewest(ctx, subject, deleted, func(v *Version) (bool, error) {
+	hasProperties := func(v *Version) (bool, error) {
 		for key, value := range properties {
 			if v.Metadata.property(key) != value {
 				return false, nil
 			}
 		}
 		return true, nil
-	})
+	}
+	v, err := c.findNewest(ctx, subject, false, hasProperties)
+	if err == nil && v == nil && deleted { // as in Version; a soft-deleted one may also be a form of an older version
+		v, err = c.findNewest(ctx, subject, true, hasProperties)
+	}
 	if err == nil && v == nil {
 		err = c.missing(ctx, subject, deleted, Refuse(CodeNoSchema, "Schema not found: no version of %q has this metadata", subject))
 	} else if err == nil {

@@ -30,7 +30,7 @@ type loader struct {
 	Caller
 	// pending holds versions that are not stored, which a check or a dry run assumes. See assume.
 	pending map[versionKey]*Version
-	// lookup is set if the request cannot add a version.
+	// lookup is set if the request cannot add a live version.
 	lookup bool
 }
 

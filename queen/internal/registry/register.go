@@ -26,7 +26,7 @@ func (c Caller) Register(ctx context.Context, req Version) (v *Version, err erro
 		schema, known, err := loader{Caller: c}.match(ctx, req.Subject, req.Schema, false)
 		if err != nil {
 			return nil, err
-		} else if known != nil {
+		} else if known != nil && known.otherForms == 0 {
 			return known, cmp.Or(c.requireUsableRules(ctx, known, req.Schema), c.AwaitStandby(ctx))
 		}
 		size = max(size, schema.bytes)
@@ -58,17 +58,14 @@ func (c Caller) register(ctx context.Context, state *subjectState, req Version) 
 	case existing != nil && req.Number > 0 && req.Number != existing.Number:
 		return nil, Refuse(CodeInvalidSchema, "the schema is already version %d, and not %d; leave out the version", existing.Number, req.Number)
 	case existing != nil:
-		return existing, c.AwaitStandby(ctx)
-	}
-	refusal := cmp.Or(c.require(access.Write, req.Subject), state.requireWritable())
-	if (refusal != nil || state.effective().Mode == ModeImport) && schema.numbering.Matters() && req.ID <= 0 && req.Number <= 0 {
-		// A lookup accepts more numberings, but also a version without the rules that the producer must run.
-		if v, err := c.Lookup(ctx, req.Subject, req.Schema, false); err == nil && annotations(nil, v.RuleSet) == annotations(nil, schema.RuleSet) {
-			return v, c.requireUsableRules(ctx, v, req.Schema)
+		v, err := c.addForm(ctx, state, existing, req.Schema)
+		if err != nil {
+			return nil, err
 		}
+		return v, cmp.Or(c.requireUsableRules(ctx, v, req.Schema), c.AwaitStandby(ctx))
 	}
 	number, err := state.nextVersion()
-	if err := cmp.Or(refusal, err); err != nil {
+	if err := cmp.Or(c.require(access.Write, req.Subject), state.requireWritable(), err); err != nil {
 		return nil, err
 	}
 	switch {
@@ -106,7 +103,8 @@ func (l loader) propose(ctx context.Context, subject string, schema Schema) (*ca
 		schema.Type, schema.Text, schema.References = latest.Type, latest.Text, latest.References
 		l.producer = Producer{}
 	}
-	if latest != nil { // an imported version may have a mistake that a new schema must not
+	l.producer.IsFile = l.producer.IsFile && !isImport(subject) // an import keeps its text
+	if latest != nil {                                          // an imported version may have a mistake that a new schema must not
 		proposed, existing, err := l.match(ctx, subject, schema, false)
 		if err != nil || existing != nil && (!editsLatest || existing.Number == latest.Number) {
 			return proposed, existing, err
@@ -120,6 +118,9 @@ func (l loader) propose(ctx context.Context, subject string, schema Schema) (*ca
 		}
 	}
 	proposed, err := l.prepare(ctx, schema, false)
+	if err == nil && !editsLatest {
+		err = l.producer.requireOneIndex(subject, proposed.numbering)
+	}
 	if err == nil {
 		proposed, err = l.renumber(ctx, proposed)
 	}
@@ -208,12 +209,22 @@ func (s *Service) addVersion(ctx context.Context, args addArgs) (outcome, error)
 	})
 }
 
-// Lookup returns the version of a subject that has a schema.
+// Lookup returns the version of a subject that has a schema. It may store another form of that version; see addForm.
 func (c Caller) Lookup(ctx context.Context, subject string, schema Schema, deleted bool) (*Version, error) {
 	if err := c.requireRead(subject); err != nil {
 		return nil, err
 	}
-	_, v, err := loader{Caller: c, lookup: true}.match(ctx, subject, schema, deleted)
+	l := loader{Caller: c, lookup: true}
+	_, v, err := l.match(ctx, subject, schema, deleted)
+	if err == nil && v != nil && v.otherForms > 0 {
+		err = c.change(ctx, subject, func(state *subjectState) (err error) {
+			_, v, err = l.match(ctx, subject, schema, deleted)
+			if err == nil && v != nil {
+				v, err = c.addForm(ctx, state, v, schema)
+			}
+			return err
+		})
+	}
 	if err != nil {
 		return nil, err
 	}

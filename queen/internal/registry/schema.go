@@ -78,6 +78,8 @@ type Version struct {
 
 	fingerprint uuid.UUID
 	numbered    bool // see document
+	// otherForms is set by match if the producer needs a form of this version that is not stored. It counts the stored ones.
+	otherForms int
 }
 
 // document is the stored form of a schema.

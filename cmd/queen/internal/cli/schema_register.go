@@ -20,8 +20,6 @@ type schemaFileFlags struct {
 	Type       string          `default:"auto" enum:"auto,avro,protobuf,json" help:"Type of the schema: ${enum}. auto goes by the file's extension and content."`
 	Reference  []referenceFlag `sep:"none" placeholder:"NAME=SUBJECT[:VERSION]" help:"Registered schema that provides an Avro type, a Protobuf import or a JSON Schema reference. The default version is the latest. Can be repeated."`
 	ImportPath []string        `short:"I" sep:"none" placeholder:"DIR" help:"Directory to search for Protobuf imports, before the file's directory and its parents. Can be repeated."`
-
-	CountMapEntries bool `default:"true" negatable:"" help:"Number the nested messages that follow a map as producers in Java, Python, Go and .NET do. Turn it off for producers in JavaScript."`
 }
 
 type referenceFlag schemaclient.Reference
@@ -58,7 +56,7 @@ func (c *schemaCheckCommand) Run(env *command.Env) error {
 
 // apply loads the files, runs an operation on them, and prints their results.
 func (c *schemaFileFlags) apply(env *command.Env, operation func(context.Context, *schemaclient.Client, []*schemafile.File) error, ifIncompatible string) error {
-	in := schemafile.Input{Subject: c.Subject, Path: c.File, Stdin: env.Stdin, ImportPaths: c.ImportPath, CountMapEntries: c.CountMapEntries}
+	in := schemafile.Input{Subject: c.Subject, Path: c.File, Stdin: env.Stdin, ImportPaths: c.ImportPath}
 	if c.Type != "auto" {
 		in.Type = strings.ToUpper(c.Type)
 	}
@@ -99,9 +97,6 @@ func (c *schemaFileFlags) showFiles(env *command.Env, files []*schemafile.File) 
 		*schemafile.File
 		Imports []*schemafile.File `json:"imports"`
 	}{schemafile.AllCompatible(files), files[last], files[:last]}, t.textFor(env))
-	if name := files[last].MessageAfterMap(); name != "" {
-		notice(env, "%s: the message %s follows a map, so clients disagree on its index; declare nested messages before maps, or see the manual's schema-registry.md", files[last].Path, name)
-	}
 	for _, f := range files {
 		if f.Status == schemafile.NewSubject {
 			notice(env, "%s: the subject %q is new, so there is no version to compare with", f.Path, f.Subject)

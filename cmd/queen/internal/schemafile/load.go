@@ -23,8 +23,6 @@ type Input struct {
 	Type        string                   // empty infers it
 	References  []schemaclient.Reference // each replaces the Protobuf import with its name
 	ImportPaths []string
-	// CountMapEntries asks the registry to store a .proto file with the message indexes of protoc.
-	CountMapEntries bool
 }
 
 // File is a schema, and the result of checking or registering it.
@@ -37,14 +35,13 @@ type File struct {
 	Level    string   `json:"compatibilityLevel,omitempty"` // set if the schema was compared
 	Problems []string `json:"problems,omitempty"`
 
-	schema          schemaclient.Schema // without the references to imports
-	imports         []*File
-	countMapEntries bool
+	schema  schemaclient.Schema // without the references to imports
+	imports []*File
 }
 
 // Load returns the files, each after those that it imports. The subject of an import is its import path.
 func Load(in Input) (_ []*File, err error) {
-	root := &File{Path: in.Path, Key: schemaclient.Key{Subject: in.Subject}, schema: schemaclient.Schema{Type: in.Type}, countMapEntries: in.CountMapEntries}
+	root := &File{Path: in.Path, Key: schemaclient.Key{Subject: in.Subject}, schema: schemaclient.Schema{Type: in.Type}}
 	if in.Path == "-" {
 		root.Path = "stdin"
 		root.schema.Text, err = readText(in.Stdin)

@@ -70,7 +70,7 @@ func (f *File) check(ctx context.Context, registry *schemaclient.Client, pending
 		Messages   []string
 	}
 	versions := schemaclient.Path("subjects", f.Subject, "versions")
-	if err := registry.Do(ctx, http.MethodPost, "/compatibility"+versions+f.query()+"&verbose=true", request, &verdict); err != nil {
+	if err := registry.Do(ctx, http.MethodPost, "/compatibility"+versions+asFile+"&verbose=true", request, &verdict); err != nil {
 		return err
 	}
 	switch err := registry.Get(ctx, versions+"?limit=1", nil); {
@@ -89,13 +89,13 @@ func (f *File) check(ctx context.Context, registry *schemaclient.Client, pending
 	return err
 }
 
-// query tells the registry that no tool has reordered the file.
-func (f *File) query() string { return fmt.Sprint("?exact=true&countMapEntries=", f.countMapEntries) }
+// asFile tells the registry that no tool has reordered a .proto file, so that its producers have the message indexes of protoc.
+const asFile = "?countMapEntries=true"
 
 // post sends the schema to a route that responds with its version.
 func (f *File) post(ctx context.Context, registry *schemaclient.Client, path string, onSuccess Status) error {
 	var v schemaclient.Version
-	err := registry.Do(ctx, http.MethodPost, path+f.query(), f.linked(), &v)
+	err := registry.Do(ctx, http.MethodPost, path+asFile, f.linked(), &v)
 	if err == nil {
 		f.Number, f.ID, f.GUID, f.Status = v.Number, v.ID, v.GUID, onSuccess
 	}

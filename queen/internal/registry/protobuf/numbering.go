@@ -23,6 +23,15 @@ type Numbering struct {
 
 	Descriptor bool // The schema came as a descriptor.
 	SpelledOut bool // The schema is a text with "option map_entry", as Java prints a descriptor.
+
+	// Misread is the full name of a message whose index depends on the client, and that no field has as its type.
+	// Such a message exists to be the type of records. It is empty if there is none.
+	Misread string
+}
+
+// Only reports whether all clients give the messages these indexes.
+func (n Numbering) Only(indexes [sha256.Size]byte) bool {
+	return n.Counted == indexes && n.Skipped == indexes
 }
 
 // Matters reports whether the position of a map can change the index of a message.
@@ -62,8 +71,43 @@ func (c *compiled) numbering() Numbering {
 	if matters {
 		w := c.write(true)
 		n.Shape, n.Counted, n.Skipped, n.InText = sha256.Sum256(w.out.Bytes()), sha256.Sum256(counted), sha256.Sum256(skipped), sha256.Sum256(inText)
+		n.Misread = string(unusedAfterMap(c.root))
 	}
 	return n
+}
+
+// unusedAfterMap returns the first message that follows a map, or is nested in one that does, and that no field uses.
+func unusedAfterMap(file protoreflect.FileDescriptor) protoreflect.FullName {
+	used := map[protoreflect.FullName]bool{}
+	var displaced []protoreflect.FullName
+	use := func(fields list[protoreflect.FieldDescriptor]) {
+		for field := range each(fields) {
+			if kind := field.Message(); kind != nil && kind != field.ContainingMessage() {
+				used[kind.FullName()] = true
+			}
+		}
+	}
+	var visit func(of scope, afterMap bool)
+	visit = func(of scope, afterMap bool) {
+		use(of.Extensions())
+		for message := range each(of.Messages()) {
+			use(message.Fields())
+			isNamespace := message.Fields().Len() == 0 && message.Messages().Len()+message.Enums().Len() > 0
+			if message.IsMapEntry() {
+				afterMap = true
+			} else if afterMap && !isNamespace && !holdsPlace(message) {
+				displaced = append(displaced, message.FullName())
+			}
+			visit(message, afterMap)
+		}
+	}
+	visit(file, false)
+	for _, name := range displaced {
+		if !used[name] {
+			return name
+		}
+	}
+	return ""
 }
 
 func isEntry(message *descriptorpb.DescriptorProto) bool { return message.GetOptions().GetMapEntry() }

@@ -22,7 +22,8 @@ import (
 
 const (
 	labels   = `map<string, string> labels = 1; `
-	events   = `message Paid { string id = 1; } message Refunded { string id = 1; } `
+	unused   = `message Paid { string id = 1; } message Refunded { string id = 1; } `
+	events   = `Paid paid = 8; Refunded refunded = 9; ` + unused
 	entry    = `message LabelsEntry { option map_entry = true; string key = 1; string value = 2; } `
 	entryUse = `repeated .Order.LabelsEntry labels = 1; `
 )
@@ -114,35 +115,43 @@ func TestEveryReaderFindsTheMessageThatAProducerWrote(t *testing.T) {
 		"python":          {"python/2.16.0", "", descriptorOf(t, mapFirst), 1},
 		"python-normal":   {"python/2.16.0", "normalize=True", descriptorOf(t, mapFirst), 1},
 		"javascript":      {"javascript/1.10.0", "", descriptorOf(t, mapFirst), 0},
-		"counted-file":    {"", "exact=true&countMapEntries=true", mapFirst, 1},
+		"counted-file":    {"", "countMapEntries=true", mapFirst, 1},
 	}
 	firsts := maps.Clone(producers)
-	firsts["file"] = protoProducer{text: mapFirst}
+	firsts["file"], firsts["go"], firsts["moved"] = protoProducer{text: mapFirst}, protoProducer{client: golang, text: mapFirst}, protoProducer{text: nestedFirst}
+	delete(producers, "counted-file") // it is no producer, and adds a live version
 	for firstName, first := range firsts {
-		subject := "/subjects/" + firstName
-		s.run(fmt.Sprintf(`PUT /config/%s {"compatibility":"FULL_TRANSITIVE"} => …`, firstName))
-		firstID := s.as(first, subject+"/versions").ID
-		before := s.indexesOfPaid(firstID)
-		for _, name := range slices.Sorted(maps.Keys(producers)) {
-			p := producers[name]
-			v := s.as(p, subject+"/versions")
-			for reader, index := range s.indexesOfPaid(v.ID) {
-				if index != p.index {
-					t.Errorf("after %s, %s writes the index %d, and %s expects %d", firstName, name, p.index, reader, index)
+		for _, route := range []string{"", "/versions"} {
+			subject := "/subjects/" + firstName + strings.ReplaceAll(route, "/", "-")
+			latest := s.as(first, subject+"/versions")
+			before := s.indexesOfPaid(latest.ID)
+			for _, name := range slices.Sorted(maps.Keys(producers)) {
+				p := producers[name]
+				v := s.as(p, subject+route)
+				s.wantIndex(v.ID, p.index, name+" in "+subject)
+				if again, found := s.as(p, subject+"/versions"), s.as(p, subject); again.ID != v.ID || found.ID != v.ID || v.Number != 1 {
+					t.Errorf("in %s, %s got %v, then %v, and found %v", subject, name, v.Entry, again.Entry, found.Entry)
 				}
 			}
-			if again, found := s.as(p, subject+"/versions"), s.as(p, subject); again.Entry != v.Entry || found.ID != v.ID {
-				t.Errorf("after %s, %s got %v, then %v, and found %v", firstName, name, v.Entry, again.Entry, found.Entry)
+			if after := s.indexesOfPaid(latest.ID); !maps.Equal(before, after) {
+				t.Errorf("the indexes of %s changed from %v to %v", subject, before, after)
 			}
-		}
-		if after := s.indexesOfPaid(firstID); !maps.Equal(before, after) {
-			t.Errorf("the indexes of %s changed from %v to %v", firstName, before, after)
+			s.run(fmt.Sprintf("GET %s/versions => [1]\nGET %[1]s/versions/4?deleted=true => !40402", subject))
 		}
 	}
-	// Go prints the same text for both files, so only the stored versions show its index.
-	for subject, want := range map[string]int{"file": 1, "javascript": 1} {
-		if got := s.indexesOfPaid(s.as(protoProducer{client: "go/2.15.1", text: mapFirst}, "/subjects/"+subject+"/versions").ID); got["java"] != want || got["go"] != want {
-			t.Errorf("Go in %s: %v", subject, got)
+	// Go prints the same text for both files, so only the stored forms show its index.
+	for _, subject := range []string{"file", "javascript", "python", "counted-file"} {
+		s.wantIndex(s.as(protoProducer{client: golang, text: mapFirst}, "/subjects/"+subject+"/versions").ID, 1, "Go in "+subject)
+	}
+}
+
+const golang = "go/2.15.1"
+
+func (s *site) wantIndex(id int32, written int, producer string) {
+	s.Helper()
+	for reader, index := range s.indexesOfPaid(id) {
+		if index != written {
+			s.Errorf("%s writes the index %d, and %s expects %d", producer, written, reader, index)
 		}
 	}
 }
@@ -152,10 +161,12 @@ func protoScript(t *testing.T, script string) string {
 	for name, text := range map[string]string{
 		"mapFirst": mapFirst, "nestedFirst": nestedFirst, "generated": javaGenerated, "dynamic": javaDynamic,
 		"python": descriptorOf(t, mapFirst), "grown": order(labels + events + "int32 n = 2;"),
+		"records": order(labels + unused), "recordsMoved": order(unused + labels), "recordsPython": descriptorOf(t, order(labels+unused)),
+		"recordsJava": order(entryUse + entry + unused),
 		"reprinted":   order(labels + "message LabelsEntryPlaceholder {} " + events),
 		"onlyMap":     order(`repeated labelsEntry labels = 1; ` + strings.ReplaceAll(entry, "Labels", "labels")),
 		"unprintable": `edition = "2024"; option (unknown) = 1; message Order { ` + entryUse + entry + `}`,
-		"group":       `message M { map<bool, bool> m = 1; optional group G = 2 {} message N {} }`,
+		"group":       `message M { map<bool, bool> m = 1; optional group G = 2 {} message N {} optional N n = 3; }`,
 		"options":     `syntax = "proto3"; import "rules.proto"; import public "google/type/date.proto"; message M { int32 a = 1 [(rule).min = 1]; }`,
 		"user":        `syntax = "proto3"; import "m.proto"; message U { M m = 1; }`,
 		"broken":      `message M { optional Missing m = 1; }`,
@@ -170,33 +181,89 @@ func protoScript(t *testing.T, script string) string {
 	return script
 }
 
-func TestALookupFindsOnlyVersionsWithItsIndexes(t *testing.T) {
+func TestAProducerThatLooksUpAPlainFileGetsItsIndexes(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.run(protoScript(t, `
+		POST /subjects/s/versions {<mapFirst>} => {…"id":1,…}
+		PUT /mode/s {"mode":"READONLY"} => …
+		POST /subjects/s?deleted=true {<python>} => {…"version":1,"id":1,…}
+		POST /compatibility/subjects/s/versions {<python>} => {"is_compatible":true}
+		GET /subjects/s/versions?deleted=true => [1]
+		POST /subjects/s {<python>} => {…"version":1,"id":2,…}
+		POST /subjects/s {<generated>} => {…"version":1,"id":2,…}
+		POST /subjects/s?deleted=true {<reprinted>} => {…"version":1,"id":1,…}
+		GET /subjects/s/versions?deleted=true => [1,2]
+		GET /subjects/s/versions/latest?deleted=true => {…"id":1,…<mapFirst>}`))
+	s.wantIndex(2, 1, "Python")
+}
+
+func TestARecordTypeAfterAMapIsRefused(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.run(protoScript(t, `
+		POST /subjects/s/versions {<records>} => !42201 Order.Paid follows a map…before the maps…queen schema register
+		POST /subjects/s/versions?countMapEntries=true {<records>} => !42201 Order.Paid follows a map
+		POST /subjects/s/versions {<recordsPython>} => !42201 Order.Paid follows a map
+		POST /subjects/s/versions {<recordsJava>} => !42201 Order.Paid follows a map
+		POST /compatibility/subjects/s/versions {<records>} => !42201 Order.Paid follows a map
+		POST /subjects/s/versions {<recordsMoved>} => {…"id":1,…}
+		POST /subjects/s/versions?countMapEntries=true {<records>} => !42201 Order.Paid follows a map
+		POST /subjects/s.proto/versions?countMapEntries=true {<records>} => {…<records>…}`))
+	s.wantIndex(s.as(protoProducer{client: golang, text: order(labels + unused)}, "/subjects/s/versions").ID, 0, "Go")
+}
+
+func TestAStoredRecordTypeAfterAMapKeepsItsProducers(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.header.Set("Confluent-Client-Version", golang)
+	s.run(protoScript(t, `
+		POST /subjects/s/import {<records>,"id":7} => …
+		POST /subjects/s/versions {<records>} => {…"id":7,…}
+		POST /subjects/s/versions {<recordsMoved>} => {…"version":2}
+		POST /subjects/s/versions {<records>} => !42201 versions 1 and 2…Soft-delete
+		DELETE /subjects/s/versions/1 => 1
+		POST /subjects/s/versions {<records>} => {…"version":2}
+		POST /subjects/s {<recordsPython>} => {…"version":2,…}
+		POST /subjects/s/versions {<records>} => {…<recordsMoved>…}
+		POST /subjects/old/import {<records>,"id":7} => …
+		POST /subjects/old/versions {"metadata":{"properties":{"owner":"a"}}} => {…"version":2}
+		DELETE /subjects/old/versions/2 => 2`))
+	s.wantIndex(s.as(protoProducer{text: descriptorOf(t, order(labels+unused))}, "/subjects/old").ID, 1, "Python")
+}
+
+func TestLookupsAddALimitedNumberOfForms(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	file := func(position int) string {
+		var members []string
+		for i := range 16 {
+			members = append(members, fmt.Sprintf("message M%d {} M%[1]d m%[1]d = %d;", i, i+2))
+		}
+		return order(strings.Join(slices.Insert(members, position, labels), ""))
+	}
+	s.run("POST /subjects/s/versions " + protoBody(file(16)) + " => …")
+	for position := range 15 {
+		s.run("POST /subjects/s " + protoBody(descriptorOf(t, file(position))) + " => …")
+	}
+	s.run("POST /subjects/s " + protoBody(descriptorOf(t, file(15))) + " => !42209 before its maps")
+}
+
+func TestATextFindsTheFileThatItWasPrintedFrom(t *testing.T) {
 	t.Parallel()
 	newSite(t).run(protoScript(t, `
 		POST /subjects/n/versions {<nestedFirst>} => {…"id":1,…}
-		POST /subjects/n?normalize=true {<mapFirst>} => {…"id":1,…}
 		POST /subjects/n {<mapFirst>} => {…"id":1,…}
-		POST /subjects/n?exact=true {<mapFirst>} => !40403
-		POST /subjects/n?normalize=true {<python>} => !40403
-		POST /subjects/n/versions?normalize=true {<mapFirst>} => {…"id":1,…}
-		PUT /config {"normalize":true} => …
 		POST /subjects/n/versions {<mapFirst>} => {…"id":1,…}
-		PUT /config/n {"normalize":false} => …
-		POST /subjects/n/versions {<mapFirst>} => {…"id":2,…}
+		POST /subjects/n?countMapEntries=true {<mapFirst>} => !40403
 
 		POST /subjects/m/versions {<mapFirst>} => {…"id":2,…}
-		POST /subjects/m?normalize=true {<generated>} => {…"id":2,…}
-		POST /subjects/m {<dynamic>} => {…"id":2,…}
-		POST /subjects/m {<generated>} => !40403 version 1 of "m" has this schema, but
-		POST /subjects/m?normalize=true {<python>} => !40403 register its schema once
-		POST /subjects/m/versions {<python>} => {…"id":3,…}
-		POST /subjects/m {<generated>} => {…"id":3,…}
-		POST /subjects/m {<reprinted>} => {…"id":3,…}
+		POST /subjects/m/versions {<nestedFirst>} => {…"id":1,"version":2}
 		POST /subjects/m {<mapFirst>} => {…"id":2,…}
 
 		POST /subjects/order.proto/versions {<mapFirst>} => {…"id":2,…}
 		POST /subjects/order.proto/versions {<python>} => {…"id":2,…}
-		POST /subjects/n/versions {<nestedFirst>,ref(order.proto order.proto 1)} => {…"version":3…}
+		POST /subjects/n/versions {<nestedFirst>,ref(order.proto order.proto 1)} => {…"version":2…}
 		POST /subjects/n {<nestedFirst>} => {…"id":1,…}
 		POST /subjects/only/versions {<onlyMap>} => …
 		GET /subjects/only/versions/1/schema => …map<string, string> labels = 1;…
@@ -210,13 +277,11 @@ func TestAProducerGetsTheRulesOfAnotherNumbering(t *testing.T) {
 	t.Parallel()
 	newSite(t).run(protoScript(t, `
 		POST /subjects/s/versions {<generated>} => {…"version":1…}
-		POST /subjects/s/versions {<mapFirst>,"ruleSet":{"domainRules":[{"name":"mask"}]}} => {…"version":2…}
-		PUT /mode/s {"mode":"READONLY"} => …
-		POST /subjects/s/versions {<generated>} => !42205
-		DELETE /mode/s => …
-		POST /subjects/s/versions {<generated>} => {…"version":3…}
-		POST /subjects/s/versions {<generated>} => {…"version":3…}
-		GET /subjects/s/versions/3 => {…LabelsEntryPlaceholder…"mask"…}`))
+		POST /subjects/s/versions {<mapFirst>,"metadata":{"properties":{"app":"1"}},"ruleSet":{"domainRules":[{"name":"mask"}],"migrationRules":[{"name":"up"}]}} => {…"version":2…}
+		POST /subjects/s/versions {<grown>} => {…"version":3…}
+		POST /subjects/s/versions {<generated>} => {…LabelsEntryPlaceholder…"ruleSet":{"domainRules":[{"name":"mask"}]},…"id":4,"version":2}
+		POST /subjects/s {<generated>} => {…"version":2,"id":4,…}
+		GET /subjects/s/metadata?key=app&value=1&deleted=true => {…"version":3,…}`))
 }
 
 func TestNormalizingGivesAProducerNoIDThatGoMisreads(t *testing.T) {
@@ -253,24 +318,15 @@ func TestProducersOfOlderIDsKeepRunning(t *testing.T) {
 
 		POST /subjects/s/import {<mapFirst>,"id":8} => …
 		POST /subjects/s {<python>} => {…"id":8,…}
-		PUT /mode/s {"mode":"READONLY"} => …
+		POST /subjects/s {<dynamic>} => {…"id":8,…}
+		PUT /mode/s?force=true {"mode":"IMPORT"} => …
 		POST /subjects/s/versions {<generated>} => {…"id":8,…}
 		DELETE /mode/s => …
-		POST /subjects/s/versions {<grown>} => {…"version":2…}
-		POST /subjects/s/versions {<generated>} => {…"id":8,…}
-		DELETE /subjects/s/versions/2 => 2
-		POST /subjects/s/versions {<generated>} => {…"version":3…}
+		POST /subjects/s/import {<common1>,"id":9} => …
+		GET /subjects/s/versions?deleted=true => [1,2]
+		POST /subjects/s/versions {<generated>} => {…LabelsEntryPlaceholder…"version":1}
+		GET /subjects/s/versions/latest => {…"id":9,…}
 		GET /schemas/ids/8 => {…<mapFirst>}`))
-}
-
-func TestAnotherNumberingIsNotComparedWithEarlierVersions(t *testing.T) {
-	t.Parallel()
-	newSite(t).run(protoScript(t, `
-		POST /subjects/s/import {<common1>,"id":1} => …
-		POST /subjects/s/import {<mapFirst>,"id":2} => …
-		PUT /config/s {"compatibility":"BACKWARD_TRANSITIVE"} => …
-		POST /subjects/s/versions {<generated>} => {…"version":3}
-		POST /subjects/s/versions {<grown>} => !409 against version 1`))
 }
 
 func TestImportsMayReferToTwoVersionsOfAFile(t *testing.T) {

@@ -66,7 +66,7 @@ func (r *request) flag(name string) bool { return strings.EqualFold(r.query.Get(
 // producer describes the client, for the message indexes of a Protobuf schema that it sends.
 func (r *request) producer(header http.Header) registry.Producer {
 	language, _, _ := strings.Cut(header.Get("Confluent-Client-Version"), "/")
-	return registry.Producer{Language: language, Normalize: r.flag("normalize"), CountEntries: r.flag("countMapEntries"), Exact: r.flag("exact")}
+	return registry.Producer{Language: language, Normalize: r.flag("normalize"), IsFile: r.flag("countMapEntries")}
 }
 
 // decode reads the body into a struct. It ignores unknown fields, because clients send those of newer registries.
