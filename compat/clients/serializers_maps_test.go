@@ -52,8 +52,11 @@ func TestSerializersReadAMessageAfterAMap(t *testing.T) {
 				must(t, err)
 			case "java":
 				written = append(written, writeAsJava(t, admin, j))
-			case golang.name: // Its text does not show where the map stood, so only Go and Python read this record.
-				site.run(t, golang, []job{j})
+			case golang.name: // Its text does not show where the map stood, so another producer must come first.
+				refused := j
+				refused.wantError = "several nested messages"
+				site.run(t, golang, []job{refused})
+				written = append(written, site.run(t, python, []job{j})...)
 			default:
 				written = append(written, site.run(t, serializers[i], []job{j})...)
 			}

@@ -235,11 +235,18 @@ func (c Caller) addForm(ctx context.Context, state *subjectState, v *Version, se
 // requireOneIndex refuses a new schema whose records some consumers would read as another message. No form prevents that,
 // because Go's serializer, and any with use.latest.version, do not tell the registry their indexes.
 func (p Producer) requireOneIndex(subject string, sent protobuf.Numbering) error {
-	if sent.Misread == "" || isImport(subject) {
+	_, known := p.indexes(sent)
+	switch {
+	case isImport(subject):
+		return nil
+	case sent.Misread == "" && sent.Confusable && !known && p.Language == "go":
+		return Refuse(CodeInvalidSchema, "Invalid schema: a message has a map and several nested messages. Go's serializer does not show their order, so consumers could take "+
+			"one for another. Declare those messages at the top level, or first register the .proto file itself: queen schema register %s FILE", subject)
+	case sent.Misread == "":
 		return nil
 	}
 	reordered := ""
-	if _, known := p.indexes(sent); !known {
+	if !known {
 		reordered = " If the file already does, the client has reordered it, as Go's serializer and Java's tools do: first register the file with queen schema register"
 	}
 	return Refuse(CodeInvalidSchema, "Invalid schema: the message %s follows a map, so clients disagree on its index, and would read its records as another message. "+

@@ -27,6 +27,8 @@ type Numbering struct {
 	// Misread is the full name of a message whose index depends on the client, and that no field has as its type.
 	// Such a message exists to be the type of records. It is empty if there is none.
 	Misread string
+	// Confusable means that a message has a map before several nested messages, so a wrong index can name another one.
+	Confusable bool
 }
 
 // Only reports whether all clients give the messages these indexes.
@@ -50,7 +52,7 @@ func (c *compiled) numbering() Numbering {
 	var counted, skipped, inText []byte
 	matters := false
 	eachMessage(c.source.FileDescriptorProto().MessageType, func(message *descriptorpb.DescriptorProto) {
-		entries, hidden := 0, 0
+		entries, hidden, displaced := 0, 0, 0
 		for i, nested := range message.NestedType {
 			switch {
 			case isEntry(nested):
@@ -61,12 +63,14 @@ func (c *compiled) numbering() Numbering {
 			case isPlaceholder(nested.GetName(), len(nested.Field)+len(nested.NestedType)):
 				matters = true
 			default:
+				displaced += min(entries, 1)
 				counted = binary.AppendUvarint(counted, uint64(i))
 				skipped = binary.AppendUvarint(skipped, uint64(i-entries))
 				inText = binary.AppendUvarint(inText, uint64(i-hidden))
 			}
 		}
 		matters = matters || entries > 0 && entries < len(message.NestedType)
+		n.Confusable = n.Confusable || displaced > 1
 	})
 	if matters {
 		w := c.write(true)

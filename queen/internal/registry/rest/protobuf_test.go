@@ -118,7 +118,7 @@ func TestEveryReaderFindsTheMessageThatAProducerWrote(t *testing.T) {
 		"counted-file":    {"", "countMapEntries=true", mapFirst, 1},
 	}
 	firsts := maps.Clone(producers)
-	firsts["file"], firsts["go"], firsts["moved"] = protoProducer{text: mapFirst}, protoProducer{client: golang, text: mapFirst}, protoProducer{text: nestedFirst}
+	firsts["file"], firsts["moved"] = protoProducer{text: mapFirst}, protoProducer{text: nestedFirst}
 	delete(producers, "counted-file") // it is no producer, and adds a live version
 	for firstName, first := range firsts {
 		for _, route := range []string{"", "/versions"} {
@@ -211,6 +211,21 @@ func TestARecordTypeAfterAMapIsRefused(t *testing.T) {
 		POST /subjects/s/versions?countMapEntries=true {<records>} => !42201 Order.Paid follows a map
 		POST /subjects/s.proto/versions?countMapEntries=true {<records>} => {…<records>…}`))
 	s.wantIndex(s.as(protoProducer{client: golang, text: order(labels + unused)}, "/subjects/s/versions").ID, 0, "Go")
+}
+
+// Go sends the same text wherever the map stands, so only the file tells which index it writes.
+func TestGoCannotBeFirstToRegisterMessagesThatMayBeConfused(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	fromGo := protoProducer{client: golang, text: mapFirst}
+	for index, file := range []string{nestedFirst, mapFirst} {
+		versions := fmt.Sprintf("/subjects/s%d/versions", index)
+		s.header.Set("Confluent-Client-Version", golang)
+		s.run(protoScript(t, "POST "+versions+" {<mapFirst>} => !42201 several nested messages…queen schema register s"))
+		s.as(protoProducer{query: "countMapEntries=true", text: file}, versions)
+		s.wantIndex(s.as(fromGo, versions).ID, index, "Go")
+	}
+	s.as(protoProducer{client: golang, text: order(labels + "Item item = 2; message Item {}")}, "/subjects/one/versions")
 }
 
 func TestAStoredRecordTypeAfterAMapKeepsItsProducers(t *testing.T) {
