@@ -61,7 +61,7 @@ const lightTurn = 100 * time.Millisecond
 // result is a measured comparison.
 type result struct {
 	bench.Outcome
-	peakRSS int64      // of the broker, in bytes; 0 if unknown
+	peakRSS int64      // of the broker, unless the load reports its own, in bytes; 0 if unknown
 	cpu     [2]cpuCost // of Queen and the peer, with comparison.cpu
 }
 
@@ -104,6 +104,9 @@ func (l *lab) compare(ctx context.Context, c comparison, delayed bool) (r result
 	}
 	r.Outcome, err = bench.Run(ctx, plan, a, b)
 	r.peakRSS = peakRSS(queen.brokers[0].PID())
+	if client, ok := a.(interface{ peakRSS() int64 }); ok {
+		r.peakRSS = client.peakRSS()
+	}
 	return r, err
 }
 

@@ -13,6 +13,7 @@
 //	job_sides.go   measuring their cost per job
 //	complete.go    handlers that complete a job in the transaction of its effect
 //	complete_systems.go  the workers of that table
+//	sink.go        queen sink, COPY and a consumer that write a backlog to a table
 //	java.go        the loads of Apache Kafka's Java clients
 //	jvm.go         running those clients, which are in Loads.java
 //	application.go  pgbench as an application in Queen's database

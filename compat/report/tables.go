@@ -47,6 +47,7 @@ func tables() []table {
 		{name: "merging", program: mergedReads},
 		{name: "outbox", comparisons: commitRate(), program: outbox},
 		{name: "complete", comparisons: completingInSQL(), method: "ROUNDS pairs of " + completeRound.String()},
+		{name: "sink", comparisons: sinks(), method: "ROUNDS pairs"},
 		{name: "mirror", program: mirroring, method: "ROUNDS pairs"},
 		{name: "failover", program: failovers, method: "ROUNDS of each event"},
 		{name: "scaling", program: scaling, method: "one run of 4s"},
