@@ -113,7 +113,7 @@ func (w *sinks) runSink(ctx context.Context, r *rand.Rand) error {
 			return nil
 		default:
 			_ = cmd.Process.Signal(syscall.SIGSTOP)
-			wait(ctx, r, sinkLease)
+			wait(ctx, r, sinkLease*3/2)
 			_ = cmd.Process.Signal(syscall.SIGCONT)
 		}
 	}

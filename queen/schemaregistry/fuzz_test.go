@@ -24,8 +24,8 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if got, err := s.toJSON(payload); err == nil && (!json.Valid(got) || !utf8.Valid(got) || len(got) > bytesMax) {
-			t.Errorf("%d bytes of bad JSON: %.1000q", len(got), got)
+		if got, err := s.toJSON(payload); err == nil && (!json.Valid(got.text) || !utf8.Valid(got.text) || len(got.text) > bytesMax) {
+			t.Errorf("%d bytes of bad JSON: %.1000q", len(got.text), got.text)
 		}
 	})
 }

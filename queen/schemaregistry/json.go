@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // decodeJSON rewrites JSON without spaces and needless escapes. It does not validate the message
@@ -12,6 +14,7 @@ func decodeJSON(out *output, payload []byte) error {
 	if !json.Valid(payload) {
 		return errors.New("they are not JSON")
 	}
+	out.replaced = out.replaced || !jsontext.Value(payload).IsValid(jsontext.AllowDuplicateNames(true))
 	in := json.NewDecoder(bytes.NewReader(payload))
 	in.UseNumber()
 	return copyJSON(out, in)

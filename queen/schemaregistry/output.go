@@ -27,8 +27,9 @@ var (
 // output builds JSON text. Every value adds at least one byte, and every member of an object or
 // array starts with a call of next. So the size limit also limits the work.
 type output struct {
-	text  []byte
-	depth int
+	text     []byte
+	depth    int
+	replaced bool // a string was not valid Unicode
 }
 
 func (o *output) full() bool { return len(o.text) > bytesMax }
@@ -72,6 +73,7 @@ func (o *output) bool(b bool)     { o.text = strconv.AppendBool(o.text, b) }
 // string escapes only what JSON requires, and replaces invalid UTF-8.
 func (o *output) string(s string) {
 	o.raw(`"`)
+	o.replaced = o.replaced || !utf8.ValidString(s)
 	for _, r := range s {
 		switch i := strings.IndexRune("\"\\\n\r\t", r); {
 		case i >= 0:

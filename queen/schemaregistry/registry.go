@@ -40,6 +40,7 @@ type Decoded struct {
 	SchemaGUID string // replaces SchemaID if a header names the schema by its GUID
 	Format     string // Avro, Protobuf or JSON Schema; empty if the schema could not be loaded
 	JSON       []byte // on one line
+	Replaced   bool   // JSON has U+FFFD in place of a part of a string that is not valid Unicode
 	Err        error  // has no credentials, but may quote a schema
 }
 
@@ -101,40 +102,42 @@ func (r *Registry) DecodeWithSchema(ctx context.Context, given *format.Resolved,
 	if d.SchemaID == 0 {
 		d.SchemaGUID = frame.ID.GUID.String()
 	}
-	d.Format, d.JSON, d.Err = r.decode(ctx, frame, given)
+	var out output
+	d.Format, out, d.Err = r.decode(ctx, frame, given)
+	d.JSON, d.Replaced = out.text, out.replaced
 	return d
 }
 
-func (r *Registry) decode(ctx context.Context, frame format.Frame, given *format.Resolved) (format string, text []byte, _ error) {
+func (r *Registry) decode(ctx context.Context, frame format.Frame, given *format.Resolved) (format string, out output, _ error) {
 	if r == nil {
-		return "", nil, errNoRegistry
+		return "", out, errNoRegistry
 	}
 	s, err := r.schema(ctx, frame.ID, given)
 	if err != nil {
-		return "", nil, err
+		return "", out, err
 	}
 	if s.indexed && frame.Indexes != nil && len(frame.Payload) <= bytesMax {
 		frame.Payload = slices.Concat(frame.Indexes, frame.Payload)
 	}
-	text, err = s.toJSON(frame.Payload)
-	return s.format, text, err
+	out, err = s.toJSON(frame.Payload)
+	return s.format, out, err
 }
 
-func (s *schema) toJSON(payload []byte) ([]byte, error) {
+func (s *schema) toJSON(payload []byte) (output, error) {
 	if len(payload) > bytesMax {
-		return nil, errTooLarge
+		return output{}, errTooLarge
 	}
 	var out output
 	err := s.decode(&out, payload)
 	switch {
 	case out.full() || errors.Is(err, errTooLarge):
-		return nil, errTooLarge
+		return output{}, errTooLarge
 	case errors.Is(err, errTooDeep):
-		return nil, errTooDeep
+		return output{}, errTooDeep
 	case err != nil:
-		return nil, fmt.Errorf("the bytes do not match the schema: %.200s", err.Error())
+		return output{}, fmt.Errorf("the bytes do not match the schema: %.200s", err.Error())
 	}
-	return out.text, nil
+	return out, nil
 }
 
 // schema returns a schema from the cache or the registry.

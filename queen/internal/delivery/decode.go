@@ -101,7 +101,7 @@ func decodeClaim(p *catalog.Partition, c store.Claim, load rowLoader, budget *re
 	if n := uniqueIDs(all); acked && n < len(all) {
 		return nil, nil, &shrinkError{[]*catalog.Partition{p}, int(all[n].Offset - c.Next)}
 	}
-	next := c.Next
+	next, msgs := c.Next, all[:0]
 	for _, m := range all {
 		for ; next < m.Offset; next++ {
 			holes = append(holes, next)

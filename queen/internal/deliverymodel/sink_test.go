@@ -44,6 +44,11 @@ func (s *sequence) sinkAny() {
 	if stale := slices.IndexFunc(offsets, func(o int64) bool { return !slices.Contains(l.open, o) }); stale >= 0 && err == nil {
 		s.t.Fatalf("written twice: sink_ack has accepted offset %d, which its lease does not hold", offsets[stale])
 	}
+	if err == nil { // the dead letters of an earlier run end
+		l.q.letters = slices.DeleteFunc(l.q.letters, func(d *letter) bool {
+			return d.group == l.g.name && d.p == l.p && slices.Contains(offsets, d.offset)
+		})
+	}
 	s.queueName, s.groupName = l.q.name, l.g.name
 	s.acked(r, inTransaction, slices.Repeat([]error{err}, len(offsets)))
 	// As the sink does, so that the broker learns that the lease has ended.

@@ -176,6 +176,7 @@ func (s *Server) appendFetched(b []byte, it *queentype.FetchItem, f *queentype.F
 		}
 		b = append(b, `,"ts":`...)
 		b = appendTime(b, m.CreatedAt)
+		b = appendTimestamp(b, m)
 		b = append(b, ',')
 		b = appendBytes(b, "key", "Base64", m.Key)
 		b = append(b, ',')

@@ -26,6 +26,7 @@ var (
 	goldenNow   = time.Date(2026, 1, 2, 3, 4, 5, 678_000_000, time.UTC)
 	uuidPattern = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 	timePattern = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z`)
+	msPattern   = regexp.MustCompile(`"timestamp":\d+`)
 	agePattern  = regexp.MustCompile(`"(uptime|uptimeSeconds|timeLag|maxTimeLag|time_lag_seconds)":\d+`)
 )
 
@@ -51,6 +52,11 @@ func (n *normalizer) response(got, want string) string {
 		gotTime, _ := time.Parse(time.RFC3339, got)
 		wantTime, _ := time.Parse(time.RFC3339, want)
 		return len(got) == len(want) && since(n.began, gotTime.Add(goldenNow.Sub(wantTime)))
+	})
+	got = replaceFitting(msPattern, got, want, func(got, want string) bool {
+		name, value, _ := strings.Cut(got, ":")
+		ms, _ := strconv.ParseInt(value, 10, 64)
+		return want == name+":"+strconv.FormatInt(goldenNow.UnixMilli(), 10) && since(n.began, time.UnixMilli(ms))
 	})
 	return replaceFitting(agePattern, got, want, func(got, want string) bool {
 		name, value, _ := strings.Cut(got, ":")

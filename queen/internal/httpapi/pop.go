@@ -376,6 +376,11 @@ func (s *Server) beginMessage(b []byte, queue string, m *queentype.StoredMessage
 	return appendString(b, queue)
 }
 
+// appendTimestamp appends the timestamp of a message's Kafka record. As in Kafka, -1 means none.
+func appendTimestamp(b []byte, m *queentype.StoredMessage) []byte {
+	return appendInt(append(b, `,"timestamp":`...), max(m.Timestamp.UnixMilli(), -1))
+}
+
 func (s *Server) appendMessage(b []byte, queue string, shared []byte, m *queentype.StoredMessage) []byte {
 	b = s.beginMessage(b, queue, m)
 	b = append(b, shared...)
@@ -383,15 +388,12 @@ func (s *Server) appendMessage(b []byte, queue string, shared []byte, m *queenty
 	b = appendBytes(b, "key", "Base64", m.Key)
 	b = append(b, ',')
 	b = appendHeaders(b, m.Headers)
-	if !m.Timestamp.IsZero() {
-		b = appendInt(append(b, `,"timestamp":`...), m.Timestamp.UnixMilli())
+	if m.DeliveryCount > 0 { // it was popped
+		b = append(appendTimestamp(b, m), `,"deliveryCount":`...)
+		b = appendInt(b, int64(m.DeliveryCount))
 	}
 	if m.GroupOffset > 0 {
 		b = appendInt(append(b, `,"groupOffset":`...), m.GroupOffset)
-	}
-	if m.DeliveryCount > 0 {
-		b = append(b, `,"deliveryCount":`...)
-		b = appendInt(b, int64(m.DeliveryCount))
 	}
 	if m.LastAttempt {
 		b = append(b, `,"lastAttempt":true`...)

@@ -103,7 +103,7 @@ func appendUUID(b []byte, u uuid.UUID) []byte {
 
 // appendTime appends a UTC time with millisecond precision, which the published clients expect.
 func appendTime(b []byte, t time.Time) []byte {
-	b = append(b, '"')
-	b = t.UTC().AppendFormat(b, "2006-01-02T15:04:05.000Z")
-	return append(b, '"')
+	b = t.UTC().AppendFormat(append(b, '"'), time.RFC3339) // several times faster than a layout with milliseconds
+	ms := t.Nanosecond() / 1e6
+	return append(b[:len(b)-1], '.', byte('0'+ms/100), byte('0'+ms/10%10), byte('0'+ms%10), 'Z', '"')
 }

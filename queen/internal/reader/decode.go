@@ -2,6 +2,7 @@ package reader
 
 import (
 	"math"
+	"slices"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/record"
@@ -35,10 +36,25 @@ func (u *DecodeBudget) take(m *queentype.StoredMessage) bool {
 // spent reports whether the budget is exhausted.
 func (u *DecodeBudget) spent() bool { return u.left <= 0 && u.Used > 0 }
 
+// messageBytes is about the size of a StoredMessage without its contents.
+const messageBytes = 256
+
+// countMessages returns at least the number of messages with offsets in [from, to].
+func countMessages(segs []*segment.Segment, from, to int64) (n int) {
+	for _, seg := range segs {
+		for i := range seg.Batches {
+			b := &seg.Batches[i]
+			n += int(max(min(int64(b.Entry.Records), min(b.Last(), to)-max(b.Base, from)+1), 0))
+		}
+	}
+	return n
+}
+
 // DecodeMessages decodes the messages of segs with offsets in [from, to]. cut reports that
 // it stopped early, at the budget or at unreadable data. Unreadable data is an error only
 // if no message precedes it.
 func DecodeMessages(p *catalog.Partition, segs []*segment.Segment, from, to int64, budget *DecodeBudget) (out []queentype.StoredMessage, cut bool, err error) {
+	out = slices.Grow(out, min(countMessages(segs, from, to), budget.left/messageBytes))
 	for _, seg := range segs {
 		past := false
 		err := seg.Messages(from, math.MaxInt, func(m queentype.StoredMessage) bool {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"queenmq/queen/access"
 	"queenmq/queen/internal/registry/format"
 	"queenmq/queen/internal/registry/protobuf"
 )
@@ -20,7 +21,7 @@ import (
 // The schemas of one shape are the forms of a file. A subject needs only one of them as a live version. If a producer
 // needs another form, that is stored as a soft-deleted version, which leaves the subject's latest version as it is.
 
-// formsMax limits the versions of one file that a lookup may add to, because a lookup needs no permission to write.
+// formsMax limits the versions of one file that lookups may add to.
 const formsMax = 16
 
 // Producer is what a request says about the client that sends a schema.
@@ -153,7 +154,7 @@ func (l loader) formFor(forms formList, sent protobuf.Numbering, want [sha256.Si
 		return live[0].withForm(f.Version)
 	}
 	v := *live[0].Version
-	v.otherForms = stored
+	v.otherForms, v.misread = stored, v.numbered && live[0].InText != want && (sent.Confusable || sent.Misread != "")
 	return &v
 }
 
@@ -200,7 +201,15 @@ func (v *Version) withForm(other *Version) *Version {
 
 // addForm returns v in the form that the producer of sent needs, which it stores if match has not found it.
 func (c Caller) addForm(ctx context.Context, state *subjectState, v *Version, sent Schema) (*Version, error) {
-	if v.otherForms == 0 || state.effective().Mode == ModeImport { // in that mode, the importer chooses the version numbers
+	if v.otherForms == 0 {
+		return v, nil
+	}
+	// In the mode IMPORT, the importer chooses the ids and the version numbers.
+	if cmp.Or(c.require(access.Write, v.Subject), state.requireWritable()) != nil || state.effective().Mode == ModeImport {
+		if v.misread {
+			return nil, Refuse(CodeNoSchema, "Schema not found: version %d of %q gives the nested messages other indexes than this client, and the mode or the permissions "+
+				"allow no copy with its indexes. Declare the nested messages before the maps, or let a producer that may write look the schema up once", v.Number, v.Subject)
+		}
 		return v, nil
 	}
 	if v.otherForms >= formsMax {

@@ -80,6 +80,8 @@ type Version struct {
 	numbered    bool // see document
 	// otherForms is set by match if the producer needs a form of this version that is not stored. It counts the stored ones.
 	otherForms int
+	// misread is set with otherForms if some consumer would take that producer's records of this version for another message.
+	misread bool
 }
 
 // document is the stored form of a schema.

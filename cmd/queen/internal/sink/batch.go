@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"time"
 
-	"queenmq/queen/api"
 	"queenmq/queen/queentype"
 )
 
 // rowBytesMax limits the rows of one batch. A few bytes of Avro can stand for megabytes, so the size of a pop does not.
 const rowBytesMax = 2 * batchBytes
+
+// badRecordsMax is the number of bad records in a row after which they get a commit of their own.
+const badRecordsMax = 100
 
 // destination is a table or a function, as it was defined when the sink last looked. It is immutable.
 type destination interface {
@@ -19,8 +21,8 @@ type destination interface {
 	convert(ctx context.Context, r *record, s *scratch) error
 	// statement returns the statement that writes the records.
 	statement(records []*record) statement
-	// identity returns the primary key of a converted record, if a later record with that key replaces it.
-	identity(r *record) (key string, ok bool)
+	// fit returns how many of the first records one statement can write. That is at least one, if there are any.
+	fit(records []*record) int
 }
 
 // badRecordError says why a record can never be written as it is.
@@ -45,19 +47,16 @@ type blockage struct {
 	cause error
 }
 
-func newBatch(got *api.Batch, bytes int) *batch {
-	b := &batch{lease: *got.LeaseID, records: make([]record, len(got.Messages)), bytes: bytes}
-	for i := range got.Messages {
-		b.records[i].LeasedMessage = &got.Messages[i]
-	}
-	return b
-}
-
 // write finishes the records of a batch, apart from those that must wait. It stops early once ctx has ended.
 func (l *lane) write(ctx context.Context, to *definition, b *batch) error {
+	if b.records[0].Timestamp == nil {
+		return errOldBroker
+	}
 	records, blocked := l.convert(to, b)
-	if err := l.checkReplays(ctx, to, records); err != nil {
-		return err
+	if t, ok := to.destination.(*table); ok && l.Upsert {
+		if err := l.checkReplays(ctx, t, records); err != nil {
+			return err
+		}
 	}
 	if len(records) == 0 { // only to see whether the table has changed
 		if err := l.db.commit(l.writes, to, b, nil); err != nil {
@@ -69,13 +68,16 @@ func (l *lane) write(ctx context.Context, to *definition, b *batch) error {
 	// record is alone. Savepoints would need as many steps, and slow the whole server down from 64 on.
 	// The records from done up to from are bad ones, which wait for the next commit.
 	for done, from, window := 0, 0, len(records); done < len(records) && ctx.Err() == nil; {
-		end := min(from+window, len(records))
+		end := from
+		if from-done < badRecordsMax {
+			end += to.fit(records[from:min(from+window, len(records))])
+		}
 		err := l.db.commit(l.writes, to, b, records[done:end])
 		switch _, bad := errors.AsType[badRecordError](err); {
 		case err == nil:
 			b.finished += end - done
 			l.count(records[done:end])
-			done, from, window = end, end, 2*window
+			done, from, window = end, end, 2*(end-from)+1
 		case !bad || from == end:
 			return err
 		case end-from > 1:
@@ -94,11 +96,12 @@ func (l *lane) write(ctx context.Context, to *definition, b *batch) error {
 
 // withSkipAdvice adds the command that makes the group skip a record, unless its id is binary.
 func (l *lane) withSkipAdvice(cause error, r *record) error {
-	if r.TransactionID == nil || !isText([]byte(*r.TransactionID)) {
+	id := r.ID.or(r.IDBase64)
+	if !isText(id) {
 		return cause
 	}
 	flags := []string{"--group=" + l.db.group(), "--partition=" + r.Partition, fmt.Sprint("--offset=", r.Offset)}
-	return fmt.Errorf("%w. To skip the record instead, run: %s", cause, queentype.Command("job cancel", []string{l.Topic, *r.TransactionID}, flags))
+	return fmt.Errorf("%w. To skip the record instead, run: %s", cause, queentype.Command("job cancel", []string{l.Topic, string(id)}, flags))
 }
 
 // convert returns the records that can be finished now, and those at which a partition waits.

@@ -11,10 +11,12 @@ import (
 type column struct {
 	Name      string
 	Type      string // in SQL
+	Collation string // in SQL; empty if the type has none
 	Array     bool
 	Output    string // the output function, which a domain shares with its base type
 	Category  string // pg_type.typcategory
 	Default   string // in SQL; empty if there is none
+	Identity  bool
 	Generated bool
 	Updatable bool
 	Key       bool // it belongs to the primary key
@@ -24,8 +26,19 @@ func (c *column) isJSON() bool  { return c.Output == "jsonb_out" || c.Output == 
 func (c *column) isBytea() bool { return c.Output == "byteaout" }
 func (c *column) isTime() bool  { return c.Category == "D" || c.Category == "T" }
 
+// isNumbered reports whether the column's default comes from a sequence.
+func (c *column) isNumbered() bool { return c.Identity || strings.HasPrefix(c.Default, "nextval(") }
+
 // keptOnUpdate reports whether an update leaves the column as it is, if the record has no value for it.
-func (c *column) keptOnUpdate() bool { return !c.Updatable || strings.HasPrefix(c.Default, "nextval(") }
+func (c *column) keptOnUpdate() bool { return !c.Updatable || c.isNumbered() }
+
+// cast returns what follows "::" to convert text for the column. Keys must compare as they do in the table.
+func (c *column) cast() string {
+	if c.Key && c.Collation != "" {
+		return c.Type + " COLLATE " + c.Collation
+	}
+	return c.Type
+}
 
 // text returns PostgreSQL's input for a JSON value, or nil for NULL. A number keeps its digits.
 func (c *column) text(value []byte) ([]byte, error) {

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -29,14 +28,9 @@ var (
 	functionSQL string
 )
 
-// settingsSQL keeps a transaction from holding the table's locks for long: while it waits for another, or once the sink is frozen.
-const settingsSQL = `SELECT set_config('lock_timeout', '5s', true), set_config('idle_in_transaction_session_timeout', $1, true)`
-
 const (
 	// timeoutFirst limits a transaction, in case its connection is dead. It doubles each time that it is reached.
 	timeoutFirst = 30 * time.Second
-	// reasonBytesMax limits the error of a dead letter, which may quote a whole record.
-	reasonBytesMax = 1000
 
 	sameDatabase = "a sink needs its table in Queen's database, because one transaction writes the rows and moves the group's offsets. " +
 		"Give it the brokers' database in --database-url, and their --database-schema"
@@ -44,6 +38,7 @@ const (
 
 var (
 	errRedefined    = errors.New("the table has changed")
+	errOldBroker    = errors.New("a broker is too old for queen sink; upgrade all brokers first")
 	errUnknownLease = errors.New("the database has lost the lease of the batch")
 )
 
@@ -54,12 +49,6 @@ type setupError struct{ error }
 type definition struct {
 	destination
 	text string
-}
-
-// statement is a SQL statement with binary parameters.
-type statement struct {
-	sql    string
-	params [][]byte
 }
 
 // database is the sink's one connection, which the lanes use in turn. It keeps no state in its session, so it works through a pooler.
@@ -155,7 +144,7 @@ func (db *database) connect(ctx context.Context) (err error) {
 	case !installed:
 		return setupError{fmt.Errorf("database %q has no Queen in schema %q; %s", name, db.cfg.Schema, sameDatabase)}
 	case !current:
-		return setupError{errors.New("the brokers are too old for queen sink; upgrade them first")}
+		return setupError{errOldBroker}
 	case !granted:
 		return fmt.Errorf("the role may not complete records. As the owner of Queen's schema, run: SELECT %s.grant_complete(%s)", identifier(db.cfg.Schema), role)
 	}
@@ -226,81 +215,6 @@ func (db *database) define(text string) (*definition, error) {
 	defined := &definition{to, text}
 	db.current.Store(defined)
 	return defined, nil
-}
-
-// commit writes and acknowledges records in one transaction. A badRecordError means that at least one of them cannot be written.
-// With errRedefined, the batch must be converted again. After any other error, the transaction may have committed.
-func (db *database) commit(ctx context.Context, to *definition, b *batch, records []*record) error {
-	var work pgconn.Batch
-	work.ExecParams("BEGIN ISOLATION LEVEL READ COMMITTED", nil, nil, nil, nil)
-	work.ExecParams(settingsSQL, [][]byte{strconv.AppendInt(nil, db.cfg.Lease.Milliseconds(), 10)}, nil, nil, nil)
-	if rows := slices.DeleteFunc(slices.Clone(records), func(r *record) bool { return r.failure != nil || r.superseded }); len(rows) > 0 {
-		s := to.statement(rows)
-		work.ExecParams(s.sql, s.params, nil, []int16{pgx.BinaryFormatCode}, nil)
-		work.ExecParams("SET CONSTRAINTS ALL IMMEDIATE", nil, nil, nil, nil) // so that no trigger runs while the offsets are locked
-	}
-	// The statement may have waited for an ALTER TABLE, so only now is the definition certain.
-	sql, name := db.definitionQuery()
-	work.ExecParams(sql, [][]byte{[]byte(name)}, nil, nil, nil)
-	acks, err := json.Marshal(runsOf(records))
-	if err != nil {
-		return err
-	}
-
-	return db.use(ctx, func(ctx context.Context) error {
-		began := time.Now()
-		results, err := db.conn.PgConn().ExecBatch(ctx, &work).ReadAll()
-		b.writeTime += time.Since(began)
-		switch {
-		case blamesRecord(err):
-			return cmp.Or(db.rollback(ctx), error(badRecordError{explain(err)}))
-		case err != nil:
-			return explain(err)
-		}
-		if text := string(results[len(results)-1].Rows[0][0]); text != to.text {
-			_, err := db.define(text)
-			return cmp.Or(err, db.rollback(ctx), errRedefined)
-		}
-		if len(records) == 0 {
-			return db.rollback(ctx)
-		}
-		// This is one message, so a sink that freezes cannot leave the offsets locked.
-		_, err = db.conn.Exec(ctx, "SELECT "+identifier(db.cfg.Schema)+".sink_ack($1, $2); COMMIT", pgx.QueryExecModeSimpleProtocol, b.lease, string(acks))
-		switch {
-		case hasState(err, "QJ001"):
-			return errors.New("a batch was rolled back, because its lease has expired or a command has changed the group")
-		case hasState(err, "QJ005"):
-			return errUnknownLease
-		}
-		return explain(err)
-	})
-}
-
-func (db *database) rollback(ctx context.Context) error {
-	_, err := db.conn.Exec(ctx, "ROLLBACK")
-	return explain(err)
-}
-
-// run is an element of the acks of sink_ack.
-type run struct {
-	Partition int64   `json:"partition"`
-	First     int64   `json:"first"`
-	Last      int64   `json:"last"`
-	Reason    *string `json:"reason,omitempty"` // of a dead letter
-}
-
-func runsOf(records []*record) (runs []run) {
-	for _, r := range records {
-		switch n := len(runs) - 1; {
-		case r.failure != nil:
-			runs = append(runs, run{r.PartitionID, r.Offset, r.Offset, new(r.reason())})
-		case n >= 0 && runs[n].Reason == nil && runs[n].Partition == r.PartitionID && runs[n].Last+1 == r.Offset:
-			runs[n].Last++
-		default:
-			runs = append(runs, run{r.PartitionID, r.Offset, r.Offset, nil})
-		}
-	}
-	return runs
 }
 
 // blamesRecord reports whether an error can be a record's fault: a value, a constraint, a limit on size or depth, or an

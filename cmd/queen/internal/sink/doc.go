@@ -10,7 +10,8 @@
 //	lease.go     popping, extending and returning a batch
 //	batch.go     converting a batch, and finding its bad records
 //	replay.go    keeping a replayed dead letter from overwriting a newer row
-//	database.go  the connection and the transaction
+//	database.go  the connection, and reading the definition of the table
+//	transaction.go  writing and acknowledging records in one transaction
 //	record.go    decoding keys and values
 //	column.go    PostgreSQL's text for a JSON value
 //	table.go     a record as a row

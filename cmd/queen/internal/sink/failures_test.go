@@ -3,9 +3,11 @@ package sink_test
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/url"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,7 +23,7 @@ func TestSinkWaits(t *testing.T) {
 	t.Parallel()
 	newSite(t).run(t, map[string]func(*scene){
 		"for its table and privileges": (*scene).setUpLate, "for a column": (*scene).unknownField, "for a schema": (*scene).unknownSchema,
-		"for a change of the table": (*scene).alteredTable, "for a passing error": (*scene).passingErrors,
+		"for a change of the table": (*scene).alteredTable, "for a passing error": (*scene).passingErrors, "for the column of a replay": (*scene).blockedReplays,
 	})
 }
 
@@ -75,6 +77,21 @@ func (c *scene) unknownField() {
 	c.start(func(cfg *sink.Config) { cfg.IgnoreUnknownFields = true })
 	c.awaitRows("SELECT id FROM t ORDER BY id", "1", "2", "3", "5", "6", "9")
 	c.wantDeadLetters()
+}
+
+// Each replay counts its own deliveries, and one that counts twice is a dead letter again.
+func (c *scene) blockedReplays() {
+	c.sql("CREATE TABLE t (id integer CONSTRAINT small CHECK (id < 100), color text)")
+	c.produce(values(`{"id":101,"color":"red"}`, `{"id":102}`, `{"id":103}`)...)
+	c.drain()
+	c.sql("ALTER TABLE t DROP CONSTRAINT small, DROP color")
+	c.replay()
+	stop := c.start()
+	c.awaitLog(`the field "color" has no column`)
+	stop()
+	if got := c.admin("SELECT sum(deliveries) FROM queen.cursor_replays WHERE group_name = 'sink.APP.t'"); got != "0" {
+		c.Errorf("the replays have %s deliveries, want 0", got)
+	}
 }
 
 func (c *scene) unknownSchema() {
@@ -141,6 +158,7 @@ func TestSinkWritesOnce(t *testing.T) {
 	newSite(t).run(t, map[string]func(*scene){
 		"after a lost lease": (*scene).lostLease, "after a seek": (*scene).seek, "after a cancellation": (*scene).cancellation,
 		"with several sinks": (*scene).severalSinks, "through a pooler": (*scene).pooler, "in a slow transaction": (*scene).slowTransaction,
+		"after it froze in a large write": (*scene).frozenWrite, "after a seek past a dead letter": (*scene).seekPastDeadLetter,
 	})
 }
 
@@ -193,12 +211,64 @@ func (c *scene) cancellation() {
 }
 
 func (c *scene) slowTransaction() {
+	c.admin(`CREATE TABLE APP.ends (id uuid, until timestamptz, UNIQUE (id, until))`)
 	resume := c.stall(func(cfg *sink.Config) { cfg.Lease = 3 * time.Second })
-	lease := "SELECT max(lease_until) FROM queen.cursors WHERE group_name = '" + c.group() + "'"
-	first := c.admin(lease)
-	poll.Until(c, "the lease is extended", func() bool { return c.admin(lease) != first })
+	poll.Until(c, "a lease is extended", func() bool { // a stall may end the first
+		return c.admin(`INSERT INTO APP.ends SELECT id, until FROM queen.leases WHERE group_name = 'sink.APP.t' ON CONFLICT DO NOTHING;
+			SELECT count(*) > count(DISTINCT id) FROM APP.ends`) == "t"
+	})
 	resume()
 	c.awaitRows("TABLE t ORDER BY id", "1", "2")
+}
+
+// The first sink's connection stops in the middle of its rows, and stays open.
+func (c *scene) frozenWrite() {
+	c.sql("CREATE TABLE t (s text)")
+	c.produce(values(fmt.Sprintf(`{"s":"%500000d"}`, 0))...)
+	frozen, thaw := make(chan struct{}), make(chan struct{})
+	freeze := sync.OnceFunc(func() { close(frozen); <-thaw })
+	c.start(func(cfg *sink.Config) {
+		dial := cfg.Database.DialFunc
+		cfg.Lease, cfg.Database.DialFunc = 2*time.Second, func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := dial(ctx, network, address)
+			return freezingConn{conn, freeze}, err
+		}
+	})
+	resume := sync.OnceFunc(func() { close(thaw) })
+	defer resume()
+	<-frozen
+	c.sql("SET lock_timeout = '25s'; ALTER TABLE t ADD n integer")
+	resume()
+	c.awaitRows("SELECT length(s) FROM t", "500000")
+}
+
+type freezingConn struct {
+	net.Conn
+	freeze func()
+}
+
+func (c freezingConn) Write(b []byte) (int, error) {
+	if len(b) < 100_000 {
+		return c.Conn.Write(b)
+	}
+	n, _ := c.Conn.Write(b[:50_000])
+	c.freeze()
+	rest, err := c.Conn.Write(b[n:])
+	return n + rest, err
+}
+
+func (c *scene) seekPastDeadLetter() {
+	c.sql("CREATE TABLE t (id integer CONSTRAINT small CHECK (id < 100))")
+	c.produce(values(`{"id":1}`, `{"id":101}`, `{"id":"x"}`)...)
+	c.drain()
+	c.sql("ALTER TABLE t DROP CONSTRAINT small; TRUNCATE t")
+	_, err := c.api.Seek(c.Context(), c.group(), c.name, api.SeekRequest{ToStart: true})
+	c.must(err)
+	c.drain()
+	c.wantDeadLetters("2:invalid input")
+	c.replay()
+	c.drain()
+	c.wantRows("TABLE t ORDER BY id", "1", "101")
 }
 
 func (c *scene) severalSinks() {
@@ -238,6 +308,7 @@ func TestSinkRefusesWhatWaitingCannotFix(t *testing.T) {
 	c.admin("CREATE DATABASE other")
 	c.admin("SELECT second.grant_complete('APP')")
 	c.sql(`CREATE TABLE t (id integer); CREATE VIEW v AS TABLE t; CREATE UNLOGGED TABLE u (); CREATE TABLE made (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY);
+		CREATE TABLE parted (id integer) PARTITION BY LIST (id); CREATE UNLOGGED TABLE part PARTITION OF parted DEFAULT;
 		CREATE PROCEDURE p(jsonb) LANGUAGE sql AS ''`)
 	c.produce(values(`{"id":1}`)...)
 	for want, change := range map[string]func(*sink.Config){
@@ -250,6 +321,7 @@ func TestSinkRefusesWhatWaitingCannotFix(t *testing.T) {
 		"is not a name":                 func(cfg *sink.Config) { cfg.Table = "t; DROP TABLE t" },
 		"is not a table":                func(cfg *sink.Config) { cfg.Table = "v" },
 		"is unlogged":                   func(cfg *sink.Config) { cfg.Table = "u" },
+		"unlogged or foreign partition": func(cfg *sink.Config) { cfg.Table = "parted" },
 		"has none":                      upsert,
 		"GENERATED ALWAYS":              func(cfg *sink.Config) { cfg.Table, cfg.Upsert = "made", true },
 		"is not a function":             func(cfg *sink.Config) { cfg.Table, cfg.Function = "", "p" },

@@ -60,4 +60,4 @@ func (f *function) statement(records []*record) statement {
 	return statement{"SELECT " + f.name + "($1::jsonb)", [][]byte{b}}
 }
 
-func (*function) identity(*record) (string, bool) { return "", false }
+func (*function) fit(records []*record) int { return len(records) }

@@ -3,6 +3,7 @@ package sink
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -69,8 +70,42 @@ func (s *insert) flags(records []*record, test func(*record) bool) string {
 	return s.source(a, "text") + " IS NOT NULL"
 }
 
+func (t *table) newInsert(rows int) *insert {
+	return &insert{table: t, rows: rows, sources: []string{fmt.Sprintf("generate_series(1, %d) AS n", rows)}}
+}
+
+// fit ends before the first row that differs from the earlier ones in having a value for a uniform column.
+func (t *table) fit(records []*record) int {
+	var first *record
+	for n := 0; n < len(records) && len(t.uniform) > 0; n++ {
+		switch r := records[n]; {
+		case r.failure != nil || r.Tombstone && t.cfg.Upsert:
+		case first == nil:
+			first = r
+		case slices.ContainsFunc(t.uniform, func(i int) bool { return r.has(i) != first.has(i) }):
+			return n
+		}
+	}
+	return len(records)
+}
+
+// rankKeys returns a query with one row for each record, in their order. Rows are equal if the records' primary keys are.
+func (t *table) rankKeys(records []*record) statement {
+	s := t.newInsert(len(records))
+	var keys []string
+	for _, column := range t.keys {
+		a := newTextArray(s.rows)
+		for i, r := range records {
+			a.set(i, r.cells[r.find(column)].text)
+		}
+		keys = append(keys, s.source(a, t.Columns[column].cast()))
+	}
+	s.sql = fmt.Sprintf("SELECT dense_rank() OVER (ORDER BY %s) FROM (SELECT %s) r ORDER BY r.n", strings.Join(keys, ", "), strings.Join(s.sources, ", "))
+	return s.statement
+}
+
 func (t *table) statement(records []*record) statement {
-	s := insert{table: t, rows: len(records), sources: []string{fmt.Sprintf("generate_series(1, %d) AS n", len(records))}}
+	s := t.newInsert(len(records))
 	arrays, given := make([]*textArray, len(t.Columns)), make([]int, len(t.Columns))
 	for i, r := range records {
 		for _, c := range r.cells {
@@ -88,7 +123,7 @@ func (t *table) statement(records []*record) statement {
 		if arrays[i] == nil {
 			continue
 		}
-		references[i] = s.source(arrays[i], c.Type)
+		references[i] = s.source(arrays[i], c.cast())
 		value := references[i]
 		if c.Default != "" && given[i] < s.rows {
 			value = fmt.Sprintf("CASE WHEN %s THEN %s ELSE (%s)::%s END", s.flags(records, func(r *record) bool { return r.has(i) }), value, c.Default, c.Type)

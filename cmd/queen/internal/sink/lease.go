@@ -33,6 +33,15 @@ const (
 // anyPayload makes the JSON library pass over whatever a payload holds, so that one record cannot spoil a response.
 var anyPayload = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 
+// popResponse is the part of api.Batch that the sink uses.
+type popResponse struct {
+	Success  bool     `json:"success"`
+	LeaseID  string   `json:"leaseId"`
+	Messages []record `json:"messages"`
+	Missing  []string `json:"missing"`
+	Warning  string   `json:"warning"`
+}
+
 // request sends a request that may wait for the given time. An error that no retry can fix is fatal.
 func (s *sink) request(ctx context.Context, wait time.Duration, send func(context.Context, *client.Client) error) error {
 	err := s.Brokers.Try(ctx, wait+max(s.Lease/3, requestTimeoutMin), send)
@@ -66,11 +75,11 @@ func (l *lane) pop(ctx context.Context) (*batch, error) {
 	defer keep()
 	requests = httptrace.WithClientTrace(requests, &httptrace.ClientTrace{GotFirstResponseByte: func() { keep() }})
 
-	var got api.Batch
+	got := popResponse{Messages: l.scratch.records}
 	err := l.request(requests, wait, func(ctx context.Context, c *client.Client) error {
 		// With a list of acks, even an empty response has a body, which names a missing topic.
 		body, err := c.WithBuffer(&l.scratch.response).Do(ctx, "POST", client.Path(query, "pop", "queue", l.Topic), []byte(`{"acknowledgments":[]}`))
-		if err == nil && (json.Unmarshal(body, &got, anyPayload) != nil || !got.Success || len(got.Messages) > 0 && got.LeaseID == nil) {
+		if err == nil && (json.Unmarshal(body, &got, anyPayload) != nil || !got.Success || len(got.Messages) > 0 && got.LeaseID == "") {
 			return client.ErrBadResponse
 		}
 		return err
@@ -78,10 +87,10 @@ func (l *lane) pop(ctx context.Context) (*batch, error) {
 	if err != nil {
 		return nil, fmt.Errorf("pop from %q: %w", l.Topic, err)
 	}
-	l.popped = true
+	l.popped, l.scratch.records = true, got.Messages
 	l.noteTopic(&got)
 	if len(got.Messages) > 0 {
-		return newBatch(&got, l.scratch.response.Len()), nil
+		return &batch{lease: got.LeaseID, records: got.Messages, bytes: l.scratch.response.Len()}, nil
 	}
 	// Only a pop that did not wait shows that there is no record, because the broker has then asked the database.
 	if l.IdleTimeout > 0 && wait == 0 && l.busy.Load() == 0 && sent.Sub(*l.activeAt.Load()) >= l.IdleTimeout {
@@ -94,7 +103,7 @@ func (l *lane) pop(ctx context.Context) (*batch, error) {
 }
 
 // noteTopic logs what a response says about the topic.
-func (l *lane) noteTopic(got *api.Batch) {
+func (l *lane) noteTopic(got *popResponse) {
 	if slices.Contains(got.Missing, l.Topic) {
 		l.report.waiting(topicMissing, fmt.Errorf("the topic %q does not exist. If that is unexpected, check its name and the broker's URL", l.Topic))
 	} else {
@@ -140,7 +149,7 @@ func (l *lane) extend(ctx context.Context, b *batch) (live bool, _ error) {
 }
 
 // release postpones the last record of each partition, which returns all its unfinished ones without counting their delivery.
-// That is right even if a commit has an unknown outcome. If the partition is finished, the broker refuses the ack, but
+// Replays have counts of their own, so it postpones each of them. That is right even if a commit has an unknown outcome. If the partition is finished, the broker refuses the ack, but
 // learns from it that the lease has ended.
 //
 // It gives up once the lease has expired, or the sink has stopped.
@@ -150,8 +159,8 @@ func (l *lane) release(b *batch) {
 	defer context.AfterFunc(l.writes, func() { time.AfterFunc(time.Second, cancel) })()
 
 	var lasts []int // indexes of b.records
-	for i, r := range b.records {
-		if i+1 == len(b.records) || b.records[i+1].PartitionID != r.PartitionID {
+	for i := range b.records {
+		if i+1 == len(b.records) || b.records[i+1].PartitionID != b.records[i].PartitionID || b.records[i].GroupOffset > 0 {
 			lasts = append(lasts, i)
 		}
 	}
@@ -174,8 +183,9 @@ func (l *lane) release(b *batch) {
 func (l *lane) postpone(ctx context.Context, c *client.Client, b *batch, lasts []int) (left []int, err error) {
 	acks := make([]api.Ack, len(lasts))
 	for n, i := range lasts {
-		acks[n] = b.records[i].Ack("postpone")
-		if b.blocked[acks[n].PartitionID] != nil {
+		r := &b.records[i]
+		acks[n] = api.Ack{TransactionIDBase64: r.ID.or(r.IDBase64), PartitionID: r.PartitionID, LeaseID: &b.lease, Group: l.db.group(), Status: "postpone"}
+		if b.blocked[r.PartitionID] != nil {
 			acks[n].DelayMs = new(blockedFor.Milliseconds())
 			l.activeUntil(time.Now().Add(2 * blockedFor))
 		}
@@ -188,7 +198,7 @@ func (l *lane) postpone(ctx context.Context, c *client.Client, b *batch, lasts [
 		switch refusal := client.ItemError(results[n].Code, results[n].Error); {
 		case refusal.Status >= http.StatusInternalServerError:
 			left, err = append(left, i), refusal
-		case results[n].Canceled && i > 0 && b.records[i-1].PartitionID == acks[n].PartitionID: // that ack has not ended the lease
+		case results[n].Canceled && b.records[i].GroupOffset == 0 && i > 0 && b.records[i-1].PartitionID == acks[n].PartitionID: // that ack has not ended the lease
 			left = append(left, i-1)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -17,12 +18,44 @@ import (
 	"queenmq/queen/schemaregistry"
 )
 
-// record is a popped message on its way to the destination.
+// record is a message on its way to the destination. It has only those fields of api.LeasedMessage that the sink uses,
+// because reading a response takes most of the sink's time.
 type record struct {
-	*api.LeasedMessage
+	ID          rawJSON      `json:"transactionId"`
+	IDBase64    []byte       `json:"transactionIdBase64"`
+	Data        rawJSON      `json:"data"`
+	DataBase64  []byte       `json:"dataBase64"`
+	Tombstone   bool         `json:"tombstone"`
+	Key         rawJSON      `json:"key"`
+	KeyBase64   []byte       `json:"keyBase64"`
+	Headers     []api.Header `json:"headers"`
+	Partition   string       `json:"partition"`
+	PartitionID int64        `json:"partitionId,string"`
+	Offset      int64        `json:"offset"`
+	Timestamp   rawJSON      `json:"timestamp"`
+	GroupOffset int64        `json:"groupOffset"`
+
 	cells      []cell
+	decoded    int   // the bytes of JSON that the registry has made of it, which its cells may keep in memory
 	failure    error // makes it a dead letter
 	superseded bool  // it is a replay that is completed without being written
+}
+
+// rawJSON is a value within a response, which must outlive it.
+type rawJSON []byte
+
+// UnmarshalJSON implements json.Unmarshaler. json.Unmarshal passes a part of its input.
+func (r *rawJSON) UnmarshalJSON(text []byte) error {
+	*r = text
+	return nil
+}
+
+// or returns the bytes of a string, or else those of its field in base64.
+func (r rawJSON) or(binary []byte) []byte {
+	if len(r) > 0 && r[0] == '"' {
+		return unquote(r)
+	}
+	return binary
 }
 
 // cell is the value of one column, as PostgreSQL's text for it. nil is NULL.
@@ -34,6 +67,7 @@ type cell struct {
 // scratch holds what a lane reuses from one record or batch to the next.
 type scratch struct {
 	response bytes.Buffer
+	records  []record
 	input    bytes.Buffer
 	decoder  jsontext.Decoder
 	cells    []cell
@@ -43,23 +77,28 @@ type scratch struct {
 // registryError means that a record's schema could not be loaded.
 type registryError struct{ error }
 
-var errBinaryKey = badRecord("the record's key is binary, so only a bytea column can take it")
+func (e registryError) Unwrap() error { return e.error }
+
+var errBinaryKey = badRecord("the record's key is binary, and the registry has no schema that fits it. Only a bytea column can take such a key")
 
 func (r *record) size() (bytes int) {
 	for _, c := range r.cells {
 		bytes += len(c.text) + 32
 	}
-	return bytes
+	return max(bytes, r.decoded)
+}
+
+// find returns the index of a column's cell, or -1.
+func (r *record) find(column int) int {
+	return slices.IndexFunc(r.cells, func(c cell) bool { return c.column == column })
 }
 
 // has reports whether the record gives a column a value, which may be NULL.
-func (r *record) has(column int) bool {
-	return slices.ContainsFunc(r.cells, func(c cell) bool { return c.column == column })
-}
+func (r *record) has(column int) bool { return r.find(column) >= 0 }
 
 // reason returns the failure as text that PostgreSQL can store.
 func (r *record) reason() string {
-	return strings.ReplaceAll(strings.ToValidUTF8(fmt.Sprintf("%.*s", reasonBytesMax, r.failure.Error()), "\ufffd"), "\x00", "\ufffd")
+	return strings.ReplaceAll(strings.ToValidUTF8(fmt.Sprintf("%.*s", reasonCharsMax, r.failure.Error()), "\ufffd"), "\x00", "\ufffd")
 }
 
 func (r *record) rawValue() []byte {
@@ -69,7 +108,7 @@ func (r *record) rawValue() []byte {
 	return r.DataBase64
 }
 
-func (r *record) rawKey() []byte { return api.TextOrBytes(r.Key, r.KeyBase64) }
+func (r *record) rawKey() []byte { return r.Key.or(r.KeyBase64) }
 
 // value returns the value as JSON. It returns nil for a tombstone, and for bytes that are not JSON and have no schema.
 func (r *record) value(ctx context.Context, registry *schemaregistry.Registry) ([]byte, error) {
@@ -81,7 +120,10 @@ func (r *record) value(ctx context.Context, registry *schemaregistry.Registry) (
 		return nil, registryError{fmt.Errorf("the value has %s: %w", d.SchemaName(), d.Err)}
 	case d.Err != nil:
 		return nil, badRecord("the value cannot be decoded: %w", d.Err)
+	case d.Replaced:
+		return nil, badRecord("the value has a string that is not valid Unicode")
 	case d.JSON != nil:
+		r.decoded += len(d.JSON)
 		return d.JSON, nil
 	case r.Data != nil:
 		return r.Data, nil
@@ -102,13 +144,14 @@ func (r *record) notJSON() error {
 }
 
 // key returns the key as JSON. A key that is no JSON object or string counts as text. The result is nil if there is no key,
-// or if it is binary and has no schema. A 64-bit integer can look like a key with a schema id.
+// or if it is binary and has no schema. Any binary key, such as an integer or a UUID, can look as if it had a schema id.
 func (r *record) key(ctx context.Context, registry *schemaregistry.Registry) (text []byte, decoded bool, _ error) {
 	raw := r.rawKey()
 	switch d := registry.DecodeWithHeader(ctx, api.HeaderValue(r.Headers, "__key_schema_id"), raw); {
-	case d.JSON != nil:
+	case d.JSON != nil && !d.Replaced:
+		r.decoded += len(d.JSON)
 		return d.JSON, true, nil
-	case d.SchemaMissing() && (len(raw) != 8 || !errors.Is(d.Err, schemaregistry.ErrNotInRegistry)):
+	case d.SchemaMissing() && !errors.Is(d.Err, schemaregistry.ErrNotInRegistry):
 		return nil, false, registryError{fmt.Errorf("the key has %s: %w", d.SchemaName(), d.Err)}
 	case raw == nil || !isText(raw):
 		return nil, false, nil
@@ -137,10 +180,11 @@ func (r *record) headers() []byte {
 
 // time returns the record's timestamp as JSON.
 func (r *record) time() []byte {
-	if r.Timestamp < 0 {
+	ms, err := strconv.ParseInt(string(r.Timestamp), 10, 64)
+	if err != nil || ms < 0 {
 		return []byte("null")
 	}
-	return time.UnixMilli(r.Timestamp).UTC().AppendFormat(nil, `"2006-01-02T15:04:05.000Z"`)
+	return time.UnixMilli(ms).UTC().AppendFormat(nil, `"2006-01-02T15:04:05.000Z"`)
 }
 
 // isText reports whether PostgreSQL can store bytes as text.

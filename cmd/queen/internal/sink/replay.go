@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"queenmq/queen/api"
 	"queenmq/queen/client"
 	"queenmq/store/delay"
 )
@@ -19,94 +19,116 @@ const fetchBytes = 2 << 20
 var errReplayTooOld = badRecordError{errors.New("the replay was not written: the topic no longer has this record, so a later one may have changed its row. " +
 	"If the record is still current, produce it again")}
 
-// replay is a replayed dead letter that would replace a row.
-type replay struct {
-	*record
-	inLog bool
-}
-
 // checkReplays marks the replayed dead letters that must not be written. The table cannot show that a row is newer,
 // least of all a deleted one. So this reads the records that the group has finished since.
-func (l *lane) checkReplays(ctx context.Context, to destination, records []*record) error {
-	byPartition := map[int64]map[string][]*replay{}
+func (l *lane) checkReplays(ctx context.Context, t *table, records []*record) error {
+	byPartition := map[int64][]*record{}
 	for _, r := range records {
-		if r.GroupOffset == 0 || r.failure != nil {
-			continue
-		}
-		if key, ok := to.identity(r); ok {
-			if byPartition[r.PartitionID] == nil {
-				byPartition[r.PartitionID] = map[string][]*replay{}
-			}
-			byPartition[r.PartitionID][key] = append(byPartition[r.PartitionID][key], &replay{record: r})
+		if r.GroupOffset > 0 && r.failure == nil {
+			byPartition[r.PartitionID] = append(byPartition[r.PartitionID], r)
 		}
 	}
-	for _, byKey := range byPartition {
-		if err := l.findLaterRecords(ctx, to, byKey); err != nil {
+	for _, replays := range byPartition {
+		replays, err := l.withValidKeys(ctx, t, replays) // writing the others fails
+		if err == nil && len(replays) > 0 {
+			err = l.findLaterRecords(ctx, t, replays)
+		}
+		if err != nil {
 			return fmt.Errorf("read the records after a replayed dead letter: %w", err)
 		}
 	}
 	return nil
 }
 
-// findLaterRecords is checkReplays for one partition. The replays of a key are in order.
+// findLaterRecords is checkReplays for one partition.
 //
-// Retention and compaction delete a key's older records first. So if the log still has the replay itself when the scan
-// has passed its successors, it had them too.
-func (l *lane) findLaterRecords(ctx context.Context, to destination, byKey map[string][]*replay) error {
-	var first *replay
-	for _, replays := range byKey {
-		if first == nil || replays[0].Offset < first.Offset {
-			first = replays[0]
-		}
-	}
-	for next := first.Offset; next < first.GroupOffset && len(byKey) > 0; {
-		page, err := l.fetch(ctx, first.record, next)
+// Retention and compaction delete a key's older records first. So if the log still has the replay itself, it has the later ones too.
+func (l *lane) findLaterRecords(ctx context.Context, t *table, replays []*record) error {
+	first, inLog := replays[0], map[int64]bool{}
+	for next := first.Offset; next < first.GroupOffset && len(replays) > 0; {
+		page, err := l.fetch(ctx, first, next)
 		if err != nil {
 			return err
 		}
 		if page.LogStart > next { // records were deleted that the scan has not seen
-			for _, replays := range byKey {
-				for _, r := range replays {
-					r.inLog = false
-				}
-			}
+			clear(inLog)
 		}
+		var later []*record
+		bytes := 0
 		for i := range page.Records {
-			later := page.Records[i].record(first.record)
-			err := to.convert(ctx, later, &l.scratch)
-			if _, unavailable := errors.AsType[registryError](err); unavailable {
-				return err
+			r := &page.Records[i].record
+			if r.Offset >= first.GroupOffset || bytes >= rowBytesMax {
+				page.Next = r.Offset
+				break
 			}
-			if key, ok := to.identity(later); ok && later.Offset < first.GroupOffset {
-				supersede(byKey, key, later.Offset)
+			r.DataBase64, r.Partition = page.Records[i].Payload, first.Partition
+			if waits, ok := errors.AsType[registryError](t.convert(ctx, r, &l.scratch)); ok {
+				return waits
+			}
+			bytes += r.size()
+			if _, found := slices.BinarySearchFunc(replays, r.Offset, func(r *record, offset int64) int { return cmp.Compare(r.Offset, offset) }); found {
+				inLog[r.Offset] = true
+			}
+			if t.hasKey(r) {
+				later = append(later, r)
 			}
 		}
-		if max(page.Next, page.LogStart) <= next && delay.Sleep(ctx, batchEvery) != nil { // the broker is still loading the records
+		if err := l.supersede(ctx, t, replays, later); err != nil {
+			return err
+		}
+		replays = slices.DeleteFunc(replays, func(r *record) bool { return r.superseded })
+		if max(page.Next, page.LogStart) <= next && delay.Sleep(ctx, batchEvery) != nil { // this broker has not seen the records yet
 			return context.Cause(ctx)
 		}
 		next = max(page.Next, page.LogStart)
 	}
-	for _, replays := range byKey {
-		for _, r := range replays {
-			if !r.inLog {
-				r.failure = errReplayTooOld
-			}
+	for _, r := range replays {
+		if !inLog[r.Offset] {
+			r.failure = errReplayTooOld
 		}
 	}
 	return nil
 }
 
-// supersede notes that the log has a record with a key at an offset, and removes the earlier replays of that key.
-func supersede(byKey map[string][]*replay, key string, offset int64) {
-	replays := slices.DeleteFunc(byKey[key], func(r *replay) bool {
-		r.inLog, r.superseded = r.inLog || r.Offset == offset, r.Offset < offset
-		return r.superseded
-	})
-	if len(replays) == 0 {
-		delete(byKey, key)
-	} else {
-		byKey[key] = replays
+// supersede marks each replay for which one of the records has the same key and a higher offset. PostgreSQL compares the
+// keys, because one can be written in several ways.
+func (l *lane) supersede(ctx context.Context, t *table, replays, records []*record) error {
+	records, err := l.withValidKeys(ctx, t, records)
+	if err != nil || len(records) == 0 {
+		return err
 	}
+	ranks, err := l.db.query(ctx, t.rankKeys(slices.Concat(records, replays)))
+	if err != nil {
+		return err
+	}
+	last := map[string]int64{}
+	for i, r := range records {
+		last[string(ranks[i][0])] = r.Offset
+	}
+	for i, r := range replays {
+		r.superseded = last[string(ranks[len(records)+i][0])] > r.Offset
+	}
+	return nil
+}
+
+// withValidKeys returns the records whose primary keys PostgreSQL can convert.
+func (l *lane) withValidKeys(ctx context.Context, t *table, records []*record) ([]*record, error) {
+	if len(records) == 0 {
+		return nil, nil
+	}
+	_, err := l.db.query(ctx, t.rankKeys(records))
+	if _, bad := errors.AsType[badRecordError](err); !bad {
+		return records, err
+	}
+	if len(records) == 1 {
+		return nil, nil
+	}
+	before, err := l.withValidKeys(ctx, t, records[:len(records)/2])
+	if err != nil {
+		return nil, err
+	}
+	after, err := l.withValidKeys(ctx, t, records[len(records)/2:])
+	return slices.Concat(before, after), err
 }
 
 // page is an entry of a fetch response.
@@ -119,14 +141,8 @@ type page struct {
 }
 
 type fetched struct {
-	api.Message
+	record
 	Payload []byte `json:"payloadBase64"`
-}
-
-// record returns the message as a record of the same partition as another.
-func (f *fetched) record(other *record) *record {
-	f.DataBase64, f.Partition = f.Payload, other.Partition
-	return &record{LeasedMessage: &api.LeasedMessage{Message: f.Message}}
 }
 
 // fetch reads the partition of a record from an offset on.

@@ -3,10 +3,13 @@ package sink
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+
+	"queenmq/queen/schemaregistry"
 )
 
 // The columns that take a part of the record itself, and no field.
@@ -37,8 +40,12 @@ type table struct {
 	parts     []int          // the recordColumns that it has
 	keys      []int          // with --upsert, the primary key
 	keyFields []int          // those of keys that take a field
+	// uniform lists the columns that a statement names for all its rows or for none, because no expression stands for their absence.
+	uniform []int
 	// keepsValue and keepsKey say that the table has valueColumn and keyColumn.
 	keepsValue, keepsKey bool
+	// takesAnyBytes means that valueColumn is a bytea, and that each other column has a default.
+	takesAnyBytes bool
 }
 
 func newTable(cfg *Config, d *description) (destination, error) {
@@ -50,9 +57,10 @@ func newTable(cfg *Config, d *description) (destination, error) {
 	case d.Kind != "r" && d.Kind != "p":
 		return nil, setupError{fmt.Errorf("%s is not a table; to write to a view, use --function", d.Name)}
 	case d.Unlogged:
-		return nil, setupError{fmt.Errorf("%s is unlogged, so a crash would lose its rows while the group's offsets stay. Run: ALTER TABLE %[1]s SET LOGGED", d.Name)}
+		return nil, setupError{fmt.Errorf("%s is unlogged, or has an unlogged or foreign partition. A crash could lose rows while the group's offsets stay, so use ALTER TABLE … SET LOGGED", d.Name)}
 	}
 	t := &table{description: d, cfg: cfg, fields: map[string]int{}}
+	needsField := false
 	for i, c := range d.Columns {
 		isPart, isKey := slices.Contains(recordColumns, c.Name), c.Key && cfg.Upsert
 		switch {
@@ -62,8 +70,12 @@ func newTable(cfg *Config, d *description) (destination, error) {
 		case isPart:
 			t.parts = append(t.parts, i)
 			t.keepsValue, t.keepsKey = t.keepsValue || c.Name == valueColumn, t.keepsKey || c.Name == keyColumn
+			t.takesAnyBytes = t.takesAnyBytes || c.Name == valueColumn && c.isBytea()
 		default:
-			t.fields[c.Name] = i
+			t.fields[c.Name], needsField = i, needsField || c.Default == "" && !c.Identity
+		}
+		if !c.Generated && !isKey && (c.Identity || cfg.Upsert && c.keptOnUpdate()) {
+			t.uniform = append(t.uniform, i)
 		}
 		if isKey {
 			t.keys = append(t.keys, i)
@@ -72,6 +84,7 @@ func newTable(cfg *Config, d *description) (destination, error) {
 			t.keyFields = append(t.keyFields, i)
 		}
 	}
+	t.takesAnyBytes = t.takesAnyBytes && !needsField
 	if cfg.Upsert && len(t.keys) == 0 {
 		return nil, setupError{fmt.Errorf("--upsert needs a primary key, and %s has none", d.Name)}
 	}
@@ -100,13 +113,12 @@ func (t *table) convert(ctx context.Context, r *record, s *scratch) error {
 
 // fill returns only the errors of the registry.
 func (w *row) fill(ctx context.Context) error {
-	var value []byte
-	if len(w.fields) > 0 || !w.keepsValue || !w.takesBytes(valueColumn) {
-		var err error
-		value, err = w.value(ctx, w.cfg.Registry)
-		if _, unavailable := err.(registryError); unavailable { //nolint:errorlint // value does not wrap it
-			return err
-		}
+	value, err := w.value(ctx, w.cfg.Registry)
+	switch _, waits := errors.AsType[registryError](err); {
+	case w.takesAnyBytes && (!waits || errors.Is(err, schemaregistry.ErrNotInRegistry)): // they only look as if they had a schema
+	case waits:
+		return err
+	default:
 		w.fail(err)
 	}
 	switch {
@@ -126,10 +138,6 @@ func (w *row) fill(ctx context.Context) error {
 		}
 	}
 	return w.completeKey(ctx)
-}
-
-func (w *row) takesBytes(name string) bool {
-	return slices.ContainsFunc(w.parts, func(i int) bool { return w.Columns[i].Name == name && w.Columns[i].isBytea() })
 }
 
 func (w *row) fail(err error) { w.bad = cmp.Or(w.bad, err) }
@@ -181,7 +189,7 @@ func (w *row) setPart(ctx context.Context, i int, value []byte) error {
 	case c.Name == offsetColumn:
 		w.set(i, strconv.AppendInt(nil, w.Offset, 10))
 	case c.Name == timestampColumn && c.Category == "N":
-		w.set(i, strconv.AppendInt(nil, w.Timestamp, 10))
+		w.set(i, w.Timestamp)
 	case c.Name == timestampColumn:
 		w.setJSON(i, w.time())
 	case c.Name == headersColumn:
@@ -246,14 +254,7 @@ func (w *row) completeKey(ctx context.Context) error {
 	return nil
 }
 
-func (t *table) identity(r *record) (string, bool) {
-	var key []byte
-	for _, i := range t.keys {
-		at := slices.IndexFunc(r.cells, func(c cell) bool { return c.column == i })
-		if at < 0 {
-			return "", false
-		}
-		key = append(append(key, r.cells[at].text...), 0)
-	}
-	return string(key), t.cfg.Upsert
+// hasKey reports whether a converted record has all columns of the primary key.
+func (t *table) hasKey(r *record) bool {
+	return !slices.ContainsFunc(t.keys, func(i int) bool { return !r.has(i) })
 }

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -15,7 +16,7 @@ func TestUpsert(t *testing.T) {
 	t.Parallel()
 	newSite(t).run(t, map[string]func(*scene){
 		"keys": (*scene).keys, "compound keys": (*scene).compoundKeys, "missing fields": (*scene).missingFields, "the last record wins": (*scene).lastRecordWins,
-		"replays": (*scene).replays, "a replay that the log has lost": (*scene).lostReplay, "a replay before a long log": (*scene).distantReplay,
+		"equal keys": (*scene).equalKeys, "binary keys": (*scene).binaryKeys, "replays": (*scene).replays, "a replay that the log has lost": (*scene).lostReplay, "a replay before a long log": (*scene).distantReplay,
 	})
 }
 
@@ -44,15 +45,44 @@ func (c *scene) compoundKeys() {
 	c.wantDeadLetters("3:primary key")
 }
 
+// The keys of each record differ from those of the next as text, but not in the table.
+func (c *scene) equalKeys() {
+	c.sql(`CREATE COLLATION folded (provider = icu, locale = 'und-u-ks-level2', deterministic = false); CREATE DOMAIN price AS numeric(6, 2);
+		CREATE TABLE t (s text COLLATE folded, n price, _timestamp timestamptz, v integer CONSTRAINT small CHECK (v < 100), PRIMARY KEY (s, n, _timestamp))`)
+	for _, lines := range [][]string{
+		{`{"s":"a","n":1.234}`, `{"s":"A","n":1.23}=>`, `{"s":"b","n":1.234}`}, {`{"s":"b","n":1.231}=>`},
+		{`{"s":"c","n":1,"v":101}`, `{"s":"d","n":1,"v":102}`, `{"s":"e","n":"x"}`}, {`{"s":"C","n":"1.0"}=>`},
+	} {
+		records := values(lines...)
+		for _, r := range records {
+			r.Timestamp = time.UnixMilli(1700000000000)
+		}
+		c.produce(records...)
+		c.drain(upsert)
+	}
+	c.sql("ALTER TABLE t DROP CONSTRAINT small")
+	c.replay()
+	c.drain(upsert)
+	c.wantRows("SELECT s, v FROM t", "d|102")
+	c.wantDeadLetters("6:invalid input")
+}
+
+func (c *scene) binaryKeys() {
+	c.sql("CREATE TABLE t (id bytea PRIMARY KEY)")
+	c.produce(values("\x00\x01\x02\x03\x04\x05=>{}", "text=>{}", "\xff=>{}", "\xff=>")...)
+	c.drain(upsert)
+	c.wantRows("TABLE t ORDER BY id", `\x000102030405`, `\x74657874`)
+}
+
 func (c *scene) missingFields() {
 	c.admin(`CREATE TABLE APP.t (_key text PRIMARY KEY, n serial, a integer DEFAULT 7, b integer, notes text);
 		GRANT SELECT, INSERT, UPDATE (n, a, b) ON APP.t TO APP; GRANT USAGE ON APP.t_n_seq TO APP`)
 	c.produce(values(`x=>{"a":1,"b":1}`, `y=>{"a":1,"b":1}`)...)
 	c.drain(upsert)
 	c.admin("UPDATE APP.t SET notes = 'mine'")
-	c.produce(values(`x=>{}`, `y=>{"a":2}`)...)
+	c.produce(values(`x=>{}`, `y=>{"a":2}`, `z=>{"n":50}`)...)
 	c.drain(upsert)
-	c.wantRows("TABLE t ORDER BY _key", "x|1|7||mine", "y|2|2||mine")
+	c.wantRows("TABLE t ORDER BY _key", "x|1|7||mine", "y|2|2||mine", "z|50|7||")
 }
 
 // The table is the same for any division into batches, also with another unique column and with bad records.

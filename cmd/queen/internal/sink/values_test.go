@@ -90,7 +90,7 @@ func (c *scene) parts() {
 }
 
 func (c *scene) wholeValues() {
-	c.sql("CREATE TABLE t (_offset bigint, id integer, _value jsonb); CREATE TABLE raw (_offset bigint, _value bytea); CREATE TABLE lines (_offset bigint, _value text)")
+	c.sql("CREATE TABLE t (_offset bigint, id integer, _value jsonb); CREATE TABLE raw (n serial, _offset bigint, _value bytea); CREATE TABLE lines (_offset bigint, _value text)")
 	c.produce(values(`{"id":1,"other":2}`, `[1]`, `plain`)...)
 	for _, table := range []string{"t", "lines"} {
 		c.drain(func(cfg *sink.Config) { cfg.Table = table })
@@ -131,12 +131,12 @@ func (c *scene) badRecords() {
 }
 
 func (c *scene) manyBadRecords() {
-	c.sql("CREATE TABLE t (n serial, id integer CHECK (id % 97 <> 5 AND id NOT BETWEEN 1000 AND 1020), _partition integer)")
+	c.sql("CREATE TABLE t (n serial, id integer CHECK (id % 97 <> 5 AND id NOT BETWEEN 1000 AND 1120), _partition integer)")
 	var records []*kgo.Record
 	var letters []string
 	for id := range 3000 {
 		records = append(records, &kgo.Record{Partition: int32(id / 2500), Value: fmt.Appendf(nil, `{"id":%d}`, id)})
-		if id%97 == 5 || id >= 1000 && id <= 1020 {
+		if id%97 == 5 || id >= 1000 && id <= 1120 {
 			letters = append(letters, fmt.Sprint(id%2500, ":check constraint"))
 		}
 	}
@@ -177,11 +177,13 @@ func (c *scene) schemas() {
 		&kgo.Record{Value: avroRecord(4), Headers: []kgo.RecordHeader{{Key: "__value_schema_id", Value: avro}}},
 		&kgo.Record{Value: slices.Concat(avro, []byte{2})},
 		&kgo.Record{Value: slices.Concat(avro, avroRecord(5))},
-		&kgo.Record{Key: binary.AppendVarint(slices.Clone(key), 5)})
+		&kgo.Record{Key: binary.AppendVarint(slices.Clone(key), 5)},
+		&kgo.Record{Value: slices.Concat(jsonSchema, []byte(`{"id": 6, "raw": "\ud800"}`))},
+		&kgo.Record{Value: append(c.register("s", "AVRO", `"string"`), 2, 0xff)})
 	c.drain(upsert)
 	c.wantRows("TABLE t ORDER BY id", "3|||", `4|12.50|\xff|2023-11-14 22:13:20.123+00`,
 		`4611686018427387905|12.50|\xff|2023-11-14 22:13:20.123+00`, `4611686018427387906||\x00|`)
-	c.wantDeadLetters("4:do not match the schema")
+	c.wantDeadLetters("4:do not match the schema", "7:not valid Unicode", "8:not valid Unicode")
 }
 
 func (c *scene) transactions() {

@@ -189,8 +189,13 @@ func TestAProducerThatLooksUpAPlainFileGetsItsIndexes(t *testing.T) {
 		PUT /mode/s {"mode":"READONLY"} => …
 		POST /subjects/s?deleted=true {<python>} => {…"version":1,"id":1,…}
 		POST /compatibility/subjects/s/versions {<python>} => {"is_compatible":true}
+		POST /subjects/s {<python>} => !40403 other indexes
+		PUT /mode/s?force=true {"mode":"IMPORT"} => …
+		POST /subjects/s {<python>} => !40403 other indexes
 		GET /subjects/s/versions?deleted=true => [1]
+		DELETE /mode/s => …
 		POST /subjects/s {<python>} => {…"version":1,"id":2,…}
+		PUT /mode/s {"mode":"READONLY"} => …
 		POST /subjects/s {<generated>} => {…"version":1,"id":2,…}
 		POST /subjects/s?deleted=true {<reprinted>} => {…"version":1,"id":1,…}
 		GET /subjects/s/versions?deleted=true => [1,2]

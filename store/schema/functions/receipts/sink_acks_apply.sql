@@ -6,7 +6,8 @@
 --
 -- It raises QJ001 if the lease does not hold all the records, and QJ005 if the database does not know the lease at all.
 --
--- Locks: the cursors in ascending partition, then those of acks_fast and acks_apply. Indexes: the primary keys.
+-- Locks: the cursors in ascending partition, those of acks_fast, earlier dead letters in ascending id, then those of acks_apply.
+-- Indexes: dead_letters_place and the primary keys.
 CREATE FUNCTION sink_acks_apply(p_lease uuid, p_acks jsonb) RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -49,6 +50,15 @@ BEGIN
         v_done := ARRAY(SELECT k.partitions[(e -> 0)::integer] FROM jsonb_array_elements(acks_fast(
             gen_random_uuid(), array_fill(v_lease.group_name::text, ARRAY[k.n]), k.partitions, array_fill(p_lease, ARRAY[k.n]), k.firsts, k.lasts)) e);
     END IF;
+
+    -- After a seek, a record may have a dead letter from its earlier run. A replay of that would write it again.
+    UPDATE dead_letters l SET replay = 'done' WHERE l.ctid = ANY (ARRAY(
+        SELECT y.ctid FROM (
+            SELECT x.id FROM jsonb_to_recordset(p_acks) r(partition bigint, first bigint, last bigint)
+             CROSS JOIN LATERAL (SELECT z.* FROM dead_letters z WHERE z.partition_id = r.partition AND z.record_offset BETWEEN r.first AND r.last
+                                  ORDER BY z.record_offset OFFSET 0) x
+             WHERE x.group_name = v_lease.group_name AND x.replay IS NULL ORDER BY x.id) d
+         CROSS JOIN LATERAL (SELECT x.ctid FROM dead_letters x WHERE x.id = d.id LIMIT 1 FOR NO KEY UPDATE) y));
 
     SELECT jsonb_agg(a ORDER BY a.partition) INTO v_rest FROM (
         SELECT v_lease.group_name AS "group", r.partition, p_lease AS lease, true AS consumer, array_agg(o) AS offsets,
