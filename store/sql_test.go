@@ -129,11 +129,23 @@ func TestArgumentsAreBoundByName(t *testing.T) {
 	}
 }
 
+// lookedUp matches the one way in which a migration's function can reach an internal one.
+var lookedUp = regexp.MustCompile(`newest_function\('(\w+)'\)`)
+
 func TestEachFunctionIsCalled(t *testing.T) {
 	t.Parallel()
 	callers, err := readFiles(queryFiles, queryPattern)
 	if err != nil {
 		t.Fatal(err)
+	}
+	migrations, err := shippedFiles(migrationFiles, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range migrations {
+		for _, m := range lookedUp.FindAllStringSubmatch(f.text, -1) {
+			callers = append(callers, sqlFile{f.name, m[1] + "()"})
+		}
 	}
 	unused, call := functionSources(), regexp.MustCompile(`(\w+)\(`)
 	for ; len(callers) > 0; callers = callers[1:] {
@@ -167,7 +179,7 @@ func TestEveryCallGetsItsSuffix(t *testing.T) {
 	}
 	released, call := releasedChecksums(t), regexp.MustCompile(`\b(\w+?)(?:_\d)?\s*\(|'(\w+_\w+)'`)
 	for _, f := range files {
-		for _, m := range call.FindAllStringSubmatch(sqlComment.ReplaceAllString(f.text, ""), -1) {
+		for _, m := range call.FindAllStringSubmatch(lookedUp.ReplaceAllString(sqlComment.ReplaceAllString(f.text, ""), ""), -1) {
 			if sources[strings.ToLower(m[1]+m[2])] != "" && released[f.name] == "" {
 				t.Errorf("%s has %q: write the plain name directly before the parenthesis, and not in a migration", f.name, m[0])
 			}

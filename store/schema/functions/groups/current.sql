@@ -162,8 +162,7 @@ CREATE VIEW consumer_lag AS
      CROSS JOIN LATERAL consumer_lag_rows(q.id) l(consumer_group, partition_name, partition_number, next_offset, end_offset, lag, oldest_pending_at)
   WHERE q.deleted_at IS NULL;
 
--- The rows of the view consumer_lag for one queue. The view and users' grants depend on this function, so
--- its name is stable. It calls the group_lag of the newest build that has installed one.
+-- The rows of the view consumer_lag for one queue. The view and users' grants depend on this function, so its name is stable.
 CREATE FUNCTION consumer_lag_rows(p_queue bigint)
  RETURNS TABLE(consumer_group text, partition_name text, partition_number integer, next_offset bigint, end_offset bigint, lag bigint, oldest_pending_at timestamptz)
  LANGUAGE plpgsql
@@ -171,22 +170,12 @@ CREATE FUNCTION consumer_lag_rows(p_queue bigint)
  SET search_path TO 'queen', 'pg_temp'
  SET jit TO 'off'
 AS $function$
-DECLARE
-    -- This runs for each queue, so it reads both tables by index.
-    v_function CONSTANT text := (
-        SELECT f.name FROM pg_proc p
-         CROSS JOIN LATERAL (SELECT x.* FROM schema_files x WHERE x.name = p.proname::text COLLATE "default" LIMIT 1) f
-         WHERE p.proname ~ '^group_lag_[0-9a-f]+$' AND p.pronamespace = quote_ident(current_schema())::regnamespace
-         ORDER BY f.schema_version DESC, f.used_at DESC, f.name DESC LIMIT 1);
 BEGIN
     PERFORM grant_check('consumer_lag_rows(bigint)');
-    IF v_function IS NULL THEN
-        RAISE undefined_function USING MESSAGE = 'the function group_lag is not installed: run queen migrate';
-    END IF;
     RETURN QUERY EXECUTE format($query$
         SELECT replace(l.group_name, chr(1), ''), l.partition_name, l.number, l.next_offset, l.log_end, l.pending, l.oldest_at
           FROM %I(ARRAY[$1], ARRAY[0], ARRAY[2147483647], true, '{}'::integer[], '{}'::text[]) l
-         WHERE l.group_name IS NOT NULL$query$, v_function) USING p_queue;
+         WHERE l.group_name IS NOT NULL$query$, newest_function('group_lag')) USING p_queue;
 END
 $function$;
 

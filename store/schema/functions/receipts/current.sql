@@ -365,13 +365,54 @@ AS $function$
     SELECT m.grantee, m.queue_prefix FROM prefix_markers('complete') m WHERE m.grantee IS NOT NULL ORDER BY m.grantee::text
 $function$;
 
+-- Acknowledges records of an ordered group's lease when the caller's transaction commits, or raises an error. It is only for
+-- queen sink, which sends it in one message with its COMMIT. See sink_acks_apply. The planner settings are those of a broker.
+CREATE FUNCTION sink_ack(p_lease uuid, p_acks jsonb)
+ RETURNS void
+ LANGUAGE plpgsql
+ SECURITY DEFINER
+ SET search_path TO 'queen', 'pg_temp'
+ SET enable_seqscan TO 'off'
+ SET enable_bitmapscan TO 'off'
+ SET jit TO 'off'
+ SET plan_cache_mode TO 'force_generic_plan'
+AS $function$
+BEGIN
+    PERFORM grant_check('sink_ack(uuid, jsonb)');
+    EXECUTE format('SELECT %I($1, $2)', newest_function('sink_acks_apply')) USING p_lease, p_acks;
+END
+$function$;
+
+-- Returns the installed name of an internal function in the newest build that has it. The functions that grants depend on have
+-- stable names, and reach the internal ones this way. It reads both tables by index.
+CREATE FUNCTION newest_function(p_name text)
+ RETURNS text
+ LANGUAGE plpgsql
+ STABLE
+ SET plan_cache_mode TO 'force_generic_plan'
+AS $function$
+DECLARE
+    v_function CONSTANT text := (
+        SELECT f.name FROM pg_proc p
+         CROSS JOIN LATERAL (SELECT x.* FROM schema_files x WHERE x.name = p.proname::text COLLATE "default" LIMIT 1) f
+         WHERE p.proname BETWEEN (p_name || '_0')::name AND (p_name || '_g')::name AND substr(p.proname, length(p_name) + 1) ~ '^_[0-9a-f]+$'
+           AND p.pronamespace = quote_ident(current_schema())::regnamespace
+         ORDER BY f.schema_version DESC, f.used_at DESC, f.name DESC LIMIT 1);
+BEGIN
+    IF v_function IS NULL THEN
+        RAISE undefined_function USING MESSAGE = format('the function %s is not installed: run queen migrate', p_name);
+    END IF;
+    RETURN v_function;
+END
+$function$;
+
 -- Returns the functions of grant_complete, as a list for GRANT.
 CREATE FUNCTION complete_functions()
  RETURNS text
  LANGUAGE sql
  IMMUTABLE
 AS $function$
-    SELECT 'complete(text, bigint, bigint), complete(text, bigint, bigint, anycompatible), complete_batch'
+    SELECT 'complete(text, bigint, bigint), complete(text, bigint, bigint, anycompatible), complete_batch, sink_ack'
 $function$;
 
 -- The markers of grant_complete. See 0079_prefix_grants.sql.
