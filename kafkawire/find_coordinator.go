@@ -33,7 +33,7 @@ func (c *conn) findCoordinator(ctx context.Context, r *request) (kmsg.Response, 
 	if req.Version < 4 {
 		keys = []string{req.CoordinatorKey}
 	}
-	ensureOffsetsTopic := sync.OnceFunc(func() { c.srv.ensureOffsetsTopic(ctx) })
+	tryCreateOffsetsTopic := sync.OnceFunc(c.srv.tryCreateOffsetsTopic)
 	began := time.Now()
 	for _, key := range keys {
 		a := kmsg.NewFindCoordinatorResponseCoordinator()
@@ -44,7 +44,7 @@ func (c *conn) findCoordinator(ctx context.Context, r *request) (kmsg.Response, 
 				a.ErrorCode, a.ErrorMessage = coordinatorCode(err), message(err)
 				break
 			}
-			ensureOffsetsTopic()
+			tryCreateOffsetsTopic()
 			c.setCoordinator(c.srv.awaitHandover(ctx, key, began), &a)
 		case coordinatorOfTransaction:
 			if err := r.require(access.Describe, access.TransactionalID(key)); err != nil {

@@ -13,19 +13,19 @@ import (
 // on Kafka. So does Metadata for its name, because a monitor may start first, and HTTP groups look for no coordinator.
 const offsetsTopic = "__consumer_offsets"
 
-// No group depends on offsetsTopic, so its creation has a short timeout. After a failure
-// and a backoff, the next request tries again.
+// No group depends on offsetsTopic, so FindCoordinator gives its creation a short timeout, and backs off after a failure.
 const (
 	offsetsTopicTimeout = time.Second
 	offsetsTopicBackoff = 10 * time.Second
 )
 
-// ensureOffsetsTopic creates offsetsTopic if it does not exist.
-func (s *Server) ensureOffsetsTopic(ctx context.Context) {
+// tryCreateOffsetsTopic creates offsetsTopic if it does not exist. The client need not stay: librdkafka closes its
+// bootstrap connection during its first FindCoordinator.
+func (s *Server) tryCreateOffsetsTopic() {
 	if now := time.Now(); now.Unix() < s.offsetsTopicRetryAt.Load() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, offsetsTopicTimeout)
+	ctx, cancel := context.WithTimeout(s.ctx, offsetsTopicTimeout)
 	defer cancel()
 	if err := s.findOrCreateOffsetsTopic(ctx); err != nil {
 		s.offsetsTopicRetryAt.Store(time.Now().Add(offsetsTopicBackoff).Unix())

@@ -1,13 +1,16 @@
 package kafkawire
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 )
 
 // As in Kafka, the first FindCoordinator for a group creates the offsets topic.
@@ -66,4 +69,42 @@ func TestOffsetsTopicCreationBacksOff(t *testing.T) {
 	if d.fake.created != 1 {
 		t.Fatal("not created ten seconds later")
 	}
+}
+
+// slowCreations takes half of offsetsTopicTimeout to create a topic.
+type slowCreations struct{ *fake }
+
+func (e slowCreations) CreateQueue(ctx context.Context, n queentype.NewQueue) (queentype.Queue, error) {
+	if err := delay.Sleep(ctx, offsetsTopicTimeout/2); err != nil {
+		return queentype.Queue{}, err
+	}
+	return e.fake.CreateQueue(ctx, n)
+}
+
+// librdkafka closes its bootstrap connection right after it has sent FindCoordinator.
+func TestOffsetsTopicIsCreatedForAClientThatDisconnects(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := open(t, func(c *Config) { c.Engine = slowCreations{c.Engine.(*fake)} })
+		c := d.dial()
+		c.send(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+		synctest.Wait()
+		_ = c.conn.Close()
+		<-time.After(offsetsTopicTimeout)
+		if got := ask[*kmsg.MetadataResponse](d.dial(), at(kmsg.NewPtrMetadataRequest(), 13)).Topics; len(got) != 1 {
+			t.Errorf("the topics are %+v", got)
+		}
+	})
+}
+
+func TestMetadataNeverCallsTheOffsetsTopicUnknown(t *testing.T) {
+	t.Parallel()
+	d := open(t)
+	c := d.dial()
+	lookUp := &kmsg.MetadataRequest{Version: 13, Topics: []kmsg.MetadataRequestTopic{{Topic: new(offsetsTopic)}}}
+	d.fake.setFail(queentype.ErrUnavailable)
+	ask[*kmsg.FindCoordinatorResponse](c, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+	c.want("without a database", ask[*kmsg.MetadataResponse](c, lookUp).Topics[0].ErrorCode, errcode.LeaderNotAvailable)
+	d.fake.setFail(nil)
+	c.want("right after the failure", ask[*kmsg.MetadataResponse](c, lookUp).Topics[0].ErrorCode, errcode.None)
 }

@@ -150,7 +150,7 @@ func (c *conn) resolveTopics(ctx context.Context, r *request, topics []kmsg.Meta
 		default:
 			found[i].Err = r.require(access.Describe, access.Topic(*t.Topic)) // whether or not it exists
 			if found[i].Err == nil && *t.Topic == offsetsTopic {
-				c.srv.ensureOffsetsTopic(ctx)
+				found[i].Err = c.logUnexpected(r, c.srv.findOrCreateOffsetsTopic(ctx))
 			}
 			if found[i].Err == nil {
 				refs, indexes = append(refs, queentype.QueueRef{Name: *t.Topic}), append(indexes, i)

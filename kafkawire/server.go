@@ -48,7 +48,7 @@ type Server struct {
 	topicCache  *coordinator.TopicCache
 	topicIDs    topicIDCache
 
-	offsetsTopicRetryAt atomic.Int64 // when ensureOffsetsTopic may try again, in Unix seconds
+	offsetsTopicRetryAt atomic.Int64 // when tryCreateOffsetsTopic may try again, in Unix seconds
 	sharedListeners     sync.Map     // the names of the listeners whose address another broker has advertised too
 
 	ctx  context.Context // ends with New's context or Shutdown's deadline, and aborts everything
