@@ -141,6 +141,12 @@ func (e *Services) Read(ctx context.Context, r queentype.ReadRequest) ([]queenty
 	return e.Reader.Read(ctx, r)
 }
 
+// Offsets is Reader.Offsets, with a current copy of the offsets in __consumer_offsets.
+func (e *Services) Offsets(ctx context.Context, queries []queentype.OffsetQuery) ([]queentype.OffsetAnswer, error) {
+	e.OffsetsTopic.BeforeLookup(ctx, queries)
+	return e.Reader.Offsets(ctx, queries)
+}
+
 // AddPartitions grows a Kafka topic to count partitions. With validate it is a dry run. It
 // returns ErrInvalidPartitions if count is not an increase, and ErrInvalidRequest for an
 // HTTP queue, whose partitions are created on first use.

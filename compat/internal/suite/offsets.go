@@ -21,6 +21,7 @@ var offsetCases = []Case{
 	{"offsets/commit-refusals", commitRefusals},
 	{"offsets/negative-position-is-stored-as-sent", negativePosition},
 	{"offsets/offsets-topic-shows-commits-members-and-deletions", offsetsTopicRecords},
+	{"offsets/offsets-topic-grows-without-a-reader", offsetsTopicGrows},
 }
 
 func timeLookup(_ context.Context, t *T) {

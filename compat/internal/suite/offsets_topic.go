@@ -1,9 +1,11 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -55,6 +57,21 @@ func offsetsTopicRecords(ctx context.Context, t *T) {
 		got := leader.Produce(internal, t.Max(kmsg.Produce, version), -1, Part{0, Values("x").Encode()})
 		t.WantCode("produce", got[0].ErrorCode, kerr.InvalidTopicException.Code)
 	}
+}
+
+// offsetsTopicGrows checks that the end of the offsets topic follows a commit, although no client fetches.
+func offsetsTopicGrows(ctx context.Context, t *T) {
+	tp := t.Topic(1)
+	w, group := t.Place()
+	total := func() (sum int64) {
+		ends, err := t.Admin().ListEndOffsets(ctx, offsetsTopic)
+		t.Must(cmp.Or(err, ends.Error()), "list the ends of "+offsetsTopic)
+		ends.Each(func(end kadm.ListedOffset) { sum += end.Offset })
+		return sum
+	}
+	before := total()
+	t.WantCode("commit", w.Commit(group, tp, t.Max(kmsg.OffsetCommit, 8), Commit{Offset: 1, LeaderEpoch: -1, Generation: -1}), 0)
+	t.Until(offsetsTopic+" has grown", func() bool { return total() > before })
 }
 
 // offsetsTopicACLs checks that reading the offsets topic needs Read on it, and that no right on a group replaces that.

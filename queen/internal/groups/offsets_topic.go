@@ -52,12 +52,13 @@ type OffsetsTopic struct {
 	repeatEvery    time.Duration
 
 	mu        sync.Mutex
-	listener  *offsetsListener // guarded by mu, as are the next three
+	listener  *offsetsListener // guarded by mu, as are the next four
 	readUntil time.Time        // the topic counts as being read until then
 	filled    chan struct{}    // closed by the first round after an idle time, and then nil
+	filledAt  time.Time        // when that last happened
 	waitUntil time.Time        // for filled
 
-	contents *contents // owned by the task; nil while nobody reads
+	contents *contents // owned by the task; nil while nobody reads or looks up offsets
 }
 
 // NewOffsetsTopic returns an OffsetsTopic.
@@ -77,19 +78,36 @@ func (svc *OffsetsTopic) FillOffsetsTopic(lists func(*queentype.Queue) bool, des
 // BeforeRead keeps the rounds running if r reads the topic. After an idle time it waits for one,
 // so that a client that stops at the end of the log sees the current state.
 func (svc *OffsetsTopic) BeforeRead(ctx context.Context, r *queentype.ReadRequest) {
-	if !svc.readsTopic(r.Items) {
-		return
+	isTopic := svc.matcher()
+	if slices.ContainsFunc(r.Items, func(item queentype.ReadItem) bool { return isTopic(item.Partition.Queue) }) {
+		svc.awaitCurrent(ctx, r.MaxWait+idleAfter)
 	}
+}
+
+// BeforeLookup waits for a round if the result of a query depends on it. It does not keep the rounds running, because
+// exporters look up the ends of all topics.
+func (svc *OffsetsTopic) BeforeLookup(ctx context.Context, queries []queentype.OffsetQuery) {
+	isTopic := svc.matcher()
+	if slices.ContainsFunc(queries, func(q queentype.OffsetQuery) bool {
+		return q.Timestamp != queentype.AtStart && isTopic(q.Partition.Queue)
+	}) {
+		svc.awaitCurrent(ctx, 0)
+	}
+}
+
+// awaitCurrent asks for a round and waits for it, unless the rounds are running or such a round has ended within roundEvery.
+// The topic then counts as being read for readFor.
+func (svc *OffsetsTopic) awaitCurrent(ctx context.Context, readFor time.Duration) {
 	svc.mu.Lock()
 	now := time.Now()
-	if now.After(svc.readUntil) && svc.listener != nil {
+	if now.After(svc.readUntil) && now.Sub(svc.filledAt) >= roundEvery && svc.filled == nil && svc.listener != nil {
 		svc.filled, svc.waitUntil = make(chan struct{}), now.Add(svc.firstRoundWait)
 		select {
 		case svc.wake <- struct{}{}:
 		default:
 		}
 	}
-	if until := now.Add(r.MaxWait + idleAfter); until.After(svc.readUntil) {
+	if until := now.Add(readFor); until.After(svc.readUntil) {
 		svc.readUntil = until
 	}
 	filled, wait := svc.filled, svc.waitUntil.Sub(now)
@@ -103,16 +121,16 @@ func (svc *OffsetsTopic) BeforeRead(ctx context.Context, r *queentype.ReadReques
 	}
 }
 
-// readsTopic works from memory. If the topic's id is not cached, this read caches it for the next one.
-func (svc *OffsetsTopic) readsTopic(items []queentype.ReadItem) bool {
+// matcher returns a test for the topic that works from memory. If the topic's id is not cached, this request caches it
+// for the next one.
+func (svc *OffsetsTopic) matcher() func(queentype.QueueRef) bool {
 	var id uuid.UUID
 	if q := svc.cfg.Catalog.Cached(queentype.QueueRef{Name: queentype.OffsetsTopic}); q != nil {
 		id = q.Describe().TopicID
 	}
-	return slices.ContainsFunc(items, func(item queentype.ReadItem) bool {
-		ref := item.Partition.Queue
+	return func(ref queentype.QueueRef) bool {
 		return ref.Name == queentype.OffsetsTopic || ref.TopicID == id && id != uuid.Nil
-	})
+	}
 }
 
 // Task returns the task that fills the topic.
@@ -122,20 +140,21 @@ func (svc *OffsetsTopic) Task() task.Task {
 
 func (svc *OffsetsTopic) round(ctx context.Context) error {
 	svc.mu.Lock()
-	listener, filled, idle := svc.listener, svc.filled, time.Now().After(svc.readUntil)
+	listener, filled, filledAt := svc.listener, svc.filled, svc.filledAt
+	idle := filled == nil && time.Now().After(svc.readUntil)
 	svc.mu.Unlock()
 	if idle || listener == nil {
-		svc.contents = nil
+		if time.Since(filledAt) >= idleAfter { // or each scrape of an exporter would read the whole topic
+			svc.contents = nil
+		}
 		return nil
 	}
 	err := svc.fill(ctx, listener)
 	if filled != nil {
+		svc.mu.Lock()
+		svc.filledAt, svc.filled = time.Now(), nil
+		svc.mu.Unlock()
 		close(filled)
-	}
-	svc.mu.Lock()
-	defer svc.mu.Unlock()
-	if svc.filled == filled {
-		svc.filled = nil
 	}
 	if errors.Is(err, queentype.ErrOutOfOrderSequence) || errors.Is(err, queentype.ErrUnknownQueue) || errors.Is(err, queentype.ErrUnknownQueueID) {
 		return nil // another broker is filling the topic, or it was deleted

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/groups"
 	"queenmq/queen/queentype"
@@ -294,4 +295,37 @@ func TestFirstReadOfTheOffsetsTopicWaitsForARound(t *testing.T) {
 	if _, err := appended[0].Result(t.Context()); !errors.Is(err, queentype.ErrInvalidName) {
 		t.Errorf("an append by topic id got %v", err)
 	}
+}
+
+// A reader may look up the end first, and read only that far.
+func TestEndOfTheOffsetsTopicWaitsForARound(t *testing.T) {
+	t.Parallel()
+	c := openOffsetsCopy(t)
+	c.commit("g", cursorAt("t", 0, 1))
+	c.e.OffsetsTopic.SetFirstRoundWait(time.Hour)
+	c.e.FillOffsetsTopic(func(*queentype.Queue) bool { return true }, func(map[int64][]byte) []byte { return nil })
+	if got := c.end(); got != 1 {
+		t.Fatalf("the end is %d after one commit", got)
+	}
+	c.commit("g", cursorAt("t", 0, 2))
+	poll.Until(t, "the end follows the second commit", func() bool { return c.end() == 2 })
+}
+
+// Exporters look up the ends of all topics, and read none.
+func TestALookupOfTheOffsetsTopicCostsOneRound(t *testing.T) {
+	t.Parallel()
+	c := openOffsetsCopy(t)
+	c.SetFirstRoundWait(0)
+	c.ReadFor(-time.Second)
+	c.commit("g", cursorAt("t", 0, 1))
+	lookUp := func(topic string, timestamp int64) {
+		c.BeforeLookup(t.Context(), []queentype.OffsetQuery{{Partition: enginetest.At(topic, 0), Timestamp: timestamp}})
+	}
+	lookUp("t", queentype.AtEnd)
+	lookUp(queentype.OffsetsTopic, queentype.AtStart)
+	c.wantRound()
+	lookUp(queentype.OffsetsTopic, queentype.AtEnd)
+	c.wantRound("g/t/0=1", "g=group")
+	c.commit("g", cursorAt("t", 0, 2))
+	c.wantRound()
 }
