@@ -24,8 +24,7 @@ const (
 
 // findCoordinator handles FindCoordinator (10) v0–6, with multiple keys from v4. A group's
 // coordinator is the broker that owns its slot. While the owner is unknown, clients get the
-// retriable COORDINATOR_NOT_AVAILABLE. Any broker serves any transactional id. All are sent to
-// the owner of one slot, where their ends share commits instead of taking turns at the partition locks.
+// retriable COORDINATOR_NOT_AVAILABLE.
 func (c *conn) findCoordinator(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.FindCoordinatorRequest)
 	resp := req.ResponseKind().(*kmsg.FindCoordinatorResponse)
@@ -51,11 +50,7 @@ func (c *conn) findCoordinator(ctx context.Context, r *request) (kmsg.Response, 
 				a.ErrorCode, a.ErrorMessage = coordinatorCode(err), message(err)
 				break
 			}
-			at := c.srv.engine.Coordinator("")
-			if c.srv.peers.Down(at.Broker) {
-				at.Broker, at.Mine = c.self(), true
-			}
-			c.setCoordinator(at, &a)
+			c.setCoordinator(c.txnCoordinator(), &a)
 		default:
 			a.ErrorCode = errcode.InvalidRequest
 		}
@@ -67,6 +62,19 @@ func (c *conn) findCoordinator(ctx context.Context, r *request) (kmsg.Response, 
 		resp.ErrorCode, resp.ErrorMessage = a.ErrorCode, a.ErrorMessage
 	}
 	return resp, nil
+}
+
+// txnCoordinatorKey selects the slot whose owner coordinates all transactional ids.
+const txnCoordinatorKey = ""
+
+// txnCoordinator returns the broker that FindCoordinator names for every transactional id, and that lists them. Any
+// broker could serve them, but at one their ends share commits instead of taking turns at the partition locks.
+func (c *conn) txnCoordinator() queentype.Coordination {
+	at := c.srv.engine.Coordinator(txnCoordinatorKey)
+	if c.srv.peers.Down(at.Broker) {
+		at.Broker, at.Mine = c.self(), true
+	}
+	return at
 }
 
 // How long FindCoordinator waits for slots that are changing hands, and how often it checks.

@@ -1,6 +1,7 @@
 package kafkawire
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -164,7 +165,9 @@ type staleEngine struct {
 	at atomic.Pointer[queentype.Coordination]
 }
 
-func (s *staleEngine) Coordinator(group string) queentype.Coordination { return *s.at.Load() }
+func (s *staleEngine) Coordinator(group string) queentype.Coordination {
+	return *cmp.Or(s.at.Load(), new(s.fake.Coordinator(group)))
+}
 
 // A slot that is lost and regained has a new epoch, without the old members.
 func TestNewSlotEpochUnloadsTheGroup(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"queenmq/kafkawire/internal/consumergroup"
 	"queenmq/kafkawire/internal/errcode"
+	"queenmq/kafkawire/internal/placement"
 	"queenmq/queen/access"
 	"queenmq/queen/queentype"
 )
@@ -21,8 +22,7 @@ var txnStates = []string{"Empty", "Ongoing", "CompleteCommit", "CompleteAbort", 
 const txnPatternBytesMax = 4 << 10
 
 // listTransactions handles ListTransactions (66) v0–2. v1 filters by duration and v2 by a
-// pattern. Clients ask every broker and join the lists, so each broker lists only the ids
-// of its own slots, or all while the owners are changing; see slot_owners.go.
+// pattern. Clients ask every broker and join the lists, so normally only the coordinator lists any id.
 func (c *conn) listTransactions(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.ListTransactionsRequest)
 	resp := req.ResponseKind().(*kmsg.ListTransactionsResponse)
@@ -36,29 +36,43 @@ func (c *conn) listTransactions(ctx context.Context, r *request) (kmsg.Response,
 	slices.Sort(req.StateFilters)
 	slices.Sort(req.ProducerIDFilters)
 	resp.UnknownStateFilters = slices.DeleteFunc(slices.Compact(slices.Clone(req.StateFilters)), func(s string) bool { return slices.Contains(txnStates, s) })
-	self := c.self()
-	var others []kmsg.ListTransactionsResponseTransactionState
+	lists := c.txnsToList(ctx)
+	if lists == nil {
+		return resp, nil
+	}
 	err = c.srv.engine.ListTxns(ctx, func(txn queentype.TxnInfo) bool {
 		id := txn.TransactionalID
-		if !matchesTxnFilters(req, txn) || !pattern.MatchString(id) || !r.checker.Allowed(access.Describe, access.TransactionalID(id)) {
-			return true
-		}
-		state := kmsg.ListTransactionsResponseTransactionState{TransactionalID: id, ProducerID: txn.Producer.ID, TransactionState: string(txn.State)}
-		at := c.srv.engine.Coordinator(id)
-		if owner := c.contactFor(at.Broker); at.Mine || !at.Known || owner.Host == self.Host && owner.Port == self.Port {
-			resp.TransactionStates = append(resp.TransactionStates, state)
-		} else {
-			others = append(others, state)
+		if lists(id) && matchesTxnFilters(req, txn) && pattern.MatchString(id) && r.checker.Allowed(access.Describe, access.TransactionalID(id)) {
+			resp.TransactionStates = append(resp.TransactionStates,
+				kmsg.ListTransactionsResponseTransactionState{TransactionalID: id, ProducerID: txn.Producer.ID, TransactionState: string(txn.State)})
 		}
 		return true
 	})
-	if !c.srv.slotOwners().settled() { // after the read, during which slots may have moved
-		resp.TransactionStates = append(resp.TransactionStates, others...)
-	}
 	if c.logUnexpected(r, err) != nil {
 		resp.ErrorCode, resp.TransactionStates = errcode.CoordinatorLoading, nil // the only code that the Java client retries here
 	}
 	return resp, nil
+}
+
+// txnsToList returns a test for the ids that this broker lists, or nil if it lists none. It lists all if any broker may
+// have named it as their coordinator, or if the client may not know the coordinator yet; see slot_owners.go.
+func (c *conn) txnsToList(ctx context.Context) func(id string) bool {
+	all, self := func(string) bool { return true }, c.self()
+	standsFor := func(at queentype.Coordination) bool {
+		return at.Mine || !at.Known || !at.Broker.HasAddress() || placement.SameAddress(c.contactFor(at.Broker), self)
+	}
+	if standsFor(c.txnCoordinator()) {
+		return all
+	}
+	err := c.srv.reloadOwners(ctx) // another broker may have just given this one the slot
+	at, owners := c.txnCoordinator(), c.srv.slotOwners()
+	switch {
+	case err != nil, standsFor(at), !owners.txnOwnerSettled(), at.PreviousRelease && !owners.settled():
+		return all
+	case at.PreviousRelease: // it lists only the ids that hash to its own slots
+		return func(id string) bool { return standsFor(c.srv.engine.Coordinator(id)) }
+	}
+	return nil
 }
 
 // compileTxnPattern compiles a pattern for whole ids. The empty pattern matches every id.

@@ -13,6 +13,8 @@ import (
 // the client does not know the new owner, or has asked it too early. So a broker that has recently seen other owners
 // lists the entries of all. The source of the client's Metadata is always asked, and so is the former owner of a slot
 // unless that source has dropped it. An entry may then appear twice, but it is never left out.
+//
+// All transactional ids belong to one slot, so only the changes of that slot's owner count for them.
 
 const (
 	// groupSlots is store.GroupSlots.
@@ -34,7 +36,13 @@ type ownerView struct {
 	owners    []slotOwner
 	changedAt time.Time // zero if this broker has seen no other owners
 	changes   int
+
+	txnOwner     slotOwner // of the slot of txnCoordinatorKey, without its count of slots
+	txnChangedAt time.Time // zero if this broker has seen no other txnOwner
 }
+
+// txnOwnerSettled reports whether clients can be relied on to ask the transaction coordinator.
+func (v ownerView) txnOwnerSettled() bool { return time.Since(v.txnChangedAt) >= ownersSettleAfter }
 
 // settled reports whether clients can be relied on to ask each owner.
 func (v ownerView) settled() bool {
@@ -61,20 +69,25 @@ type ownerHistory struct {
 }
 
 // observe records a view of the cluster, in which the brokers with the ids in down have died.
-func (h *ownerHistory) observe(brokers []queentype.Broker, down []int32) ownerView {
+func (h *ownerHistory) observe(brokers []queentype.Broker, down []int32, txnOwnerID int32) ownerView {
 	var owners []slotOwner
 	for _, b := range brokers {
 		if b.Slots > 0 {
 			owners = append(owners, slotOwner{b.ID, b.Slots, slices.Contains(down, b.ID)})
 		}
 	}
+	txnOwner := slotOwner{id: txnOwnerID, down: slices.Contains(down, txnOwnerID)}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	switch {
-	case h.last == nil:
-		h.last = &ownerView{owners: owners}
-	case !slices.Equal(h.last.owners, owners):
-		h.last = &ownerView{owners, time.Now(), h.last.changes + 1}
+	if h.last == nil {
+		h.last = &ownerView{owners: owners, txnOwner: txnOwner}
+	}
+	if !slices.Equal(h.last.owners, owners) {
+		h.last.owners, h.last.changedAt = owners, time.Now()
+		h.last.changes++
+	}
+	if h.last.txnOwner != txnOwner {
+		h.last.txnOwner, h.last.txnChangedAt = txnOwner, time.Now()
 	}
 	return *h.last
 }
@@ -88,7 +101,7 @@ func (s *Server) observeCluster() (cl queentype.Cluster, down []int32, owners ow
 			down = append(down, b.ID)
 		}
 	}
-	return cl, down, s.owners.observe(cl.Brokers, down)
+	return cl, down, s.owners.observe(cl.Brokers, down, s.engine.Coordinator(txnCoordinatorKey).Broker.ID)
 }
 
 func (s *Server) slotOwners() ownerView {

@@ -90,12 +90,33 @@ func (p *ownerPair) wantGroups(when string, code int16, want ...string) {
 	}
 }
 
-func (p *ownerPair) wantTransactions(when string, want int) {
-	p.t.Helper()
-	got := ask[*kmsg.ListTransactionsResponse](p.client, kmsg.NewPtrListTransactionsRequest())
+func (c *client) wantTransactions(when string, want int) {
+	c.t.Helper()
+	got := ask[*kmsg.ListTransactionsResponse](c, kmsg.NewPtrListTransactionsRequest())
 	if got.ErrorCode != errcode.None || len(got.TransactionStates) != want {
-		p.t.Errorf("%s: transactions %+v, want %d", when, got, want)
+		c.t.Errorf("%s: transactions %+v, want %d", when, got, want)
 	}
+}
+
+func TestListTransactionsIgnoresTheMovesOfOtherSlots(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p := openOwnerPair(t, "two.test", 30)
+		p.giveSecond(31)
+		p.wantTransactions("after the move", 0)
+	})
+}
+
+// The former coordinator already names this broker, which has yet to read that.
+func TestListTransactionsNeedsTheCurrentCoordinator(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p := openOwnerPair(t, "two.test", 30)
+		p.engine.reload.Store(new(func() error { return queentype.ErrUnavailable }))
+		p.wantTransactions("without a reload", 1)
+		p.engine.reload.Store(new(func() error { p.giveSecond(0); return nil }))
+		p.wantTransactions("after the handover", 1)
+	})
 }
 
 // The client's Metadata is older than the second broker, so the client asks only the first.

@@ -2,10 +2,12 @@ package kafkawire
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -199,24 +201,53 @@ func TestTransactionalIDNeedsPermission(t *testing.T) {
 	}
 }
 
-func TestListTransactionsIsSplitAmongBrokers(t *testing.T) {
+func TestListTransactionsAtABrokerThatStandsForTheCoordinator(t *testing.T) {
 	t.Parallel()
-	d := open(t, new(fakeTxns).install)
-	c := d.dial()
-	check := func(when string, listed int, code int16) {
-		t.Helper()
-		if got := ask[*kmsg.ListTransactionsResponse](c, kmsg.NewPtrListTransactionsRequest()); len(got.TransactionStates) != listed || got.ErrorCode != code {
-			t.Errorf("%s: got %+v, want %d ids and code %d", when, got, listed, code)
+	synctest.Test(t, func(t *testing.T) {
+		d := open(t, new(fakeTxns).install)
+		d.twoBrokers()
+		c := d.dial()
+		c.wantTransactions("at the coordinator", 1)
+		d.fake.setCoordinator(2)
+		<-time.After(2 * ownersSettleAfter)
+		c.wantTransactions("at another broker", 0)
+		self := queentype.Broker{ID: 1, Host: "one.test", Port: 9092}
+		for when, owner := range map[string]queentype.Broker{
+			"behind one address":    {ID: 2, Host: self.Host, Port: self.Port},
+			"without an address":    {ID: 2},
+			"without this listener": {ID: 2, Endpoints: &store.Endpoints{Listeners: map[string]store.Address{"OTHER": {Host: "two.test", Port: 9092}}}},
+		} {
+			d.fake.setBrokers(self, owner)
+			c.wantTransactions(when, 1)
 		}
+		d.twoBrokers()
+		d.fake.setInDoubt(true)
+		<-time.After(2 * ownersSettleAfter)
+		c.wantTransactions("owner unknown", 1)
+		d.fake.setFail(queentype.ErrUnavailable)
+		c.want("InitProducerId without a lease", c.initTxnCode(), errcode.NotCoordinator)
+	})
+}
+
+// splitSlots gives the transaction coordinator's slot to the second broker, and all others to this one.
+type splitSlots struct {
+	fakeTxns
+	previousRelease bool
+}
+
+func (e *splitSlots) Coordinator(key string) queentype.Coordination {
+	if key != txnCoordinatorKey {
+		return e.fake.Coordinator(key)
 	}
-	d.twoBrokers()
-	check("own id", 1, errcode.None)
-	d.fake.setCoordinator(2)
-	check("another broker's id", 0, errcode.None)
-	d.fake.setBrokers(queentype.Broker{ID: 1, Host: "shared.test", Port: 9092}, queentype.Broker{ID: 2, Host: "shared.test", Port: 9092})
-	check("behind one address", 1, errcode.None)
-	d.fake.setInDoubt(true)
-	check("owner unknown", 1, errcode.None)
-	d.fake.setFail(queentype.ErrUnavailable)
-	c.want("InitProducerId without a lease", c.initTxnCode(), errcode.NotCoordinator)
+	return queentype.Coordination{Known: true, Broker: queentype.Broker{ID: 2, Host: "two.test", Port: 9093}, PreviousRelease: e.previousRelease}
+}
+
+// A coordinator of the previous release lists only the ids that hash to its slots.
+func TestOnlyTheCoordinatorListsTransactionsUnlessItIsOlder(t *testing.T) {
+	t.Parallel()
+	for previousRelease, want := range map[bool]int{false: 0, true: 1} {
+		d := open(t, func(c *Config) { c.Engine = &splitSlots{fakeTxns{fake: c.Engine.(*fake)}, previousRelease} })
+		d.twoBrokers()
+		d.dial().wantTransactions(fmt.Sprint("previousRelease=", previousRelease), want)
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/google/uuid"
@@ -79,7 +78,7 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 // capabilities returns the entries of brokers.functions that SQL reads: the functions that this broker calls,
 // its feature level, and whether it can read objects.
 func (db *DB) capabilities() []string {
-	entries := append(FunctionNames(), "feature_level="+strconv.Itoa(int(db.cfg.supportedLevel())))
+	entries := append(FunctionNames(), levelEntry(db.cfg.supportedLevel()))
 	if db.objectLoader.Load() != nil {
 		entries = append(entries, "object_store")
 	}

@@ -97,6 +97,16 @@ var unnumbered = []struct {
 	{"0.2.0", "c8842a8f867d36c8632b36db80956e84198dd1f9", "feature_level=3"},
 }
 
+// RunsPreviousRelease reports whether a broker supports only the feature level of the previous release.
+func (b BrokerRow) RunsPreviousRelease() bool {
+	return slices.Contains(b.Functions, previousLevelEntry)
+}
+
+var previousLevelEntry = levelEntry(previousFeatureLevel)
+
+// levelEntry returns the entry of brokers.functions for the highest feature level that a broker supports.
+func levelEntry(level FeatureLevel) string { return fmt.Sprint("feature_level=", int(level)) }
+
 // shortCommitMin is the length of the shortest commit that git describe prints.
 const shortCommitMin = 7
 

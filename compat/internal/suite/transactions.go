@@ -29,6 +29,7 @@ var transactionCases = slices.Concat(
 		{"txn/v2-late-writes-are-fenced", txnLateWrites},
 		{"txn/wrong-producer-is-refused", txnWrongProducer},
 		{"txn/describe-and-list", txnDescribe},
+		{"txn/the-coordinator-lists-its-ids", txnListedAtCoordinator},
 		{"txn/administrator-aborts", txnAdminAbort},
 	})
 
@@ -364,6 +365,24 @@ func txnDescribe(ctx context.Context, t *T) {
 	unknown, err := (&kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{t.name("compat-missing")}}).RequestWith(ctx, t.Client())
 	t.Must(err, "DescribeTransactions")
 	t.WantCode("unknown transactional id", unknown.TransactionStates[0].ErrorCode, kerr.TransactionalIDNotFound.Code)
+}
+
+func txnListedAtCoordinator(_ context.Context, t *T) {
+	for range 8 { // enough to spread over several brokers
+		p := t.TxnProducer(TxnV1)
+		if !p.ListedAt(p.coordinator) {
+			t.Errorf("the coordinator of %s does not list it", p.Name)
+		}
+	}
+}
+
+// ListedAt reports whether a broker's response to ListTransactions has the producer.
+func (p *TxnProducer) ListedAt(w *Wire) bool {
+	req := kmsg.NewPtrListTransactionsRequest()
+	req.ProducerIDFilters = []int64{p.ID}
+	resp := Ask[*kmsg.ListTransactionsResponse](w, req, 0)
+	p.t.WantCode("ListTransactions", resp.ErrorCode, 0)
+	return len(resp.TransactionStates) == 1 && resp.TransactionStates[0].TransactionalID == p.Name
 }
 
 func txnAdminAbort(_ context.Context, t *T) {
