@@ -133,7 +133,7 @@ func (e *Services) buildServices(cfg Config) {
 		DB: cfg.DB, Retrier: e.retrier, CatalogVersion: e.Catalog.CheckedVersion, AwaitBrokers: e.Admin.AwaitChecks,
 	})
 	e.OffsetStore = groups.NewOffsetStore(groups.OffsetStoreConfig{
-		DB: cfg.DB, Retrier: e.retrier, Brokers: e.Registry, Catalog: e.Catalog, Reader: e.Reader,
+		Context: e.ctx, DB: cfg.DB, Retrier: e.retrier, Brokers: e.Registry, Catalog: e.Catalog, Reader: e.Reader,
 		OnMove: e.offsetMoved, OnDelete: e.readySet.Rescan, ListMax: cfg.KafkaPartitionsMax,
 	})
 	e.OffsetsTopic = groups.NewOffsetsTopic(groups.OffsetsTopicConfig{
@@ -256,6 +256,7 @@ func (e *Services) start(cfg Config) {
 	e.wg.Go(func() { e.Leases.Run(e.ctx) })
 	e.wg.Go(func() { e.Control.RunWaits(e.ctx) })
 	e.wg.Go(func() { e.RecordLocks.Undos.Run(e.ctx) })
+	e.wg.Go(func() { e.OffsetStore.Run(e.ctx) })
 	e.wg.Go(func() { e.LagCounter.Run(e.ctx) })
 	e.wg.Go(func() { e.Monitor.Run(e.ctx) })
 	e.wg.Go(func() { e.Writer.Run(e.ctx) })

@@ -155,7 +155,7 @@ func (h *hotCalls) nextCursor() []store.CursorRow {
 }
 
 func (h *hotCalls) commit() error {
-	_, err := h.db.CommitCursors(h.b.Context(), "k", store.Fence{}, h.nextCursor(), true)
+	_, err := h.db.CommitCursors(h.b.Context(), "k", store.Fence{}, h.nextCursor(), true, nil)
 	return err
 }
 

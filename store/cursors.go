@@ -40,7 +40,10 @@ type CursorRow struct {
 // that one with a higher Serial has overtaken is reported as stored. ErrFenced means that nothing
 // was stored, because another broker now coordinates the group. A Kafka commit that failed with
 // ErrOutcomeUnknown cannot undo a later seek or deletion.
-func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, cursors []CursorRow, kafka bool) (gone []bool, err error) {
+//
+// Once abandoned is closed, the call in flight runs to its end, but no other follows. A second one could undo a reset
+// that began after the client got its error.
+func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, cursors []CursorRow, kafka bool, abandoned <-chan struct{}) (gone []bool, err error) {
 	parts, offsets, epochs, metadata := cursorColumns(cursors)
 	var committed []int64
 	scan := func(row pgx.CollectableRow) (missedReset *uuid.UUID, err error) {
@@ -50,6 +53,11 @@ func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, curs
 	// After a recent seek or deletion, the first call only returns that reset's token.
 	var reset *uuid.UUID
 	for {
+		select {
+		case <-abandoned:
+			return nil, fmt.Errorf("commit offsets of %q: %w: the client no longer waits", group, ErrUnavailable)
+		default:
+		}
 		reset, err = only(queryRows(ctx, db, cursorCommitSQL, Args{
 			{"group", group},
 			{"slot", under.Slot},

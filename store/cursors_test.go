@@ -23,7 +23,7 @@ func TestCommitCursorsStoresWhatExists(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := db.CommitCursors(t.Context(), "g", store.Fence{}, []store.CursorRow{{Partition: goneParts[0].ID, Offset: 1}}, true); err != nil {
+	if _, err := db.CommitCursors(t.Context(), "g", store.Fence{}, []store.CursorRow{{Partition: goneParts[0].ID, Offset: 1}}, true, nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := db.DeleteQueue(t.Context(), uuid.New(), gone.ID); err != nil {
@@ -34,12 +34,13 @@ func TestCommitCursorsStoresWhatExists(t *testing.T) {
 		{Partition: 1 << 40, Offset: 5},
 		{Partition: goneParts[0].ID, Offset: 5},
 		{Partition: p[0], Offset: 9, Epoch: -1},
-		{Partition: p[0], Offset: 4, Epoch: -1}, // the last entry wins, even with a lower offset
-	}, true)
+		{Partition: p[0], Offset: 4, Epoch: -1},
+	}, true, nil)
+
 	if want := []bool{false, true, true, false, false}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("CommitCursors = %v, %v; want %v", got, err, want)
 	}
-	if _, err := db.CommitCursors(t.Context(), "other", store.Fence{}, []store.CursorRow{{Partition: p[1], Offset: 1}}, true); err != nil {
+	if _, err := db.CommitCursors(t.Context(), "other", store.Fence{}, []store.CursorRow{{Partition: p[1], Offset: 1}}, true, nil); err != nil {
 		t.Fatal(err)
 	}
 	check := func(rows []store.CursorRow, err error, want ...store.CursorRow) {
@@ -90,7 +91,7 @@ func TestCommitOfWhatWasLostIsNotOneOfWhatIsThere(t *testing.T) {
 	fill(t, pool, p[0], stored{records: 10, size: 1, epoch: 2}, stored{records: 4, size: 1, epoch: 3}, stored{records: 4, size: 1, epoch: 7})
 	f := func(partition, offset int64, epoch int32, want int64) {
 		t.Helper()
-		gone, err := db.CommitCursors(t.Context(), "g", store.Fence{}, []store.CursorRow{{Partition: partition, Offset: offset, Epoch: epoch}}, true)
+		gone, err := db.CommitCursors(t.Context(), "g", store.Fence{}, []store.CursorRow{{Partition: partition, Offset: offset, Epoch: epoch}}, true, nil)
 		if err != nil || gone[0] {
 			t.Fatal(gone, err)
 		}

@@ -451,7 +451,7 @@ func (m *deliveryModel) raceCommits() {
 // replayCommits is replay for commits.
 func (m *deliveryModel) replayCommits(commits []store.OffsetCommit, stored []bool) {
 	general := func(db consumer, c store.OffsetCommit) ([]bool, error) {
-		return db.db.CommitCursors(m.t.Context(), c.Group, c.Fence, c.Cursors, true)
+		return db.db.CommitCursors(m.t.Context(), c.Group, c.Fence, c.Cursors, true, nil)
 	}
 	for i, c := range commits {
 		if stored[i] {
@@ -541,7 +541,7 @@ func TestFastCommitSkipsAFormerCoordinator(t *testing.T) {
 	}
 	setEpoch(2)
 	first := commit(1)
-	if _, err := c.db.CommitCursors(t.Context(), first.Group, first.Fence, first.Cursors, true); err != nil {
+	if _, err := c.db.CommitCursors(t.Context(), first.Group, first.Fence, first.Cursors, true, nil); err != nil {
 		t.Fatal(err)
 	}
 	for _, epoch := range []int{2, 3} {

@@ -90,7 +90,7 @@ func TestSeekResetsDeliveryCountsAndRefusesLateAcks(t *testing.T) {
 	_, lease, _ := c.claim(r)
 	c.ack(p[0], lease, true, 0, false)
 	c.ack(p[0], lease, false, 0, false, 1)
-	if _, err := c.db.CommitCursors(t.Context(), "g", store.Fence{}, []store.CursorRow{{Partition: p[0]}}, false); err != nil {
+	if _, err := c.db.CommitCursors(t.Context(), "g", store.Fence{}, []store.CursorRow{{Partition: p[0]}}, false, nil); err != nil {
 		t.Fatal(err)
 	}
 	if v := c.acked(store.CursorAck{Partition: p[0], Lease: lease, Offsets: []int64{2}}); !errors.Is(v.Err, store.ErrLeaseLost) {

@@ -27,7 +27,7 @@ func TestOldPositionsExpire(t *testing.T) {
 	commit := func(group string, parts ...int64) {
 		t.Helper()
 		for _, p := range parts {
-			if _, err := db.CommitCursors(t.Context(), group, under, []store.CursorRow{{Partition: p, Offset: 5}}, true); err != nil {
+			if _, err := db.CommitCursors(t.Context(), group, under, []store.CursorRow{{Partition: p, Offset: 5}}, true, nil); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -113,7 +113,7 @@ func TestAPositionCommittedMeanwhileDoesNotExpire(t *testing.T) {
 		t.Fatal(err)
 	}
 	under := store.Fence{Slot: 7, Epoch: 1}
-	if _, err := db.CommitCursors(t.Context(), "g", under, []store.CursorRow{{Partition: p[0], Offset: 5}}, true); err != nil {
+	if _, err := db.CommitCursors(t.Context(), "g", under, []store.CursorRow{{Partition: p[0], Offset: 5}}, true, nil); err != nil {
 		t.Fatal(err)
 	}
 	exec(t, pool, `UPDATE cursors SET committed_at = committed_at - interval '1 hour'`)
@@ -166,7 +166,7 @@ func TestGroupsSeenLongAgoAreForgotten(t *testing.T) {
 			t.Fatalf("known are %q, want %q", got, want)
 		}
 	}
-	if _, err := db.CommitCursors(t.Context(), "c", store.Fence{}, []store.CursorRow{{Partition: p[0]}}, true); err != nil {
+	if _, err := db.CommitCursors(t.Context(), "c", store.Fence{}, []store.CursorRow{{Partition: p[0]}}, true, nil); err != nil {
 		t.Fatal(err)
 	}
 	seen("d", "a", "c", "b", "a")

@@ -23,7 +23,7 @@ import (
 
 // commit commits an offset. Tests block this write by locking the table cursors.
 func commit(ctx context.Context, db *store.DB, partition, offset int64) error {
-	_, err := db.CommitCursors(ctx, "g", store.Fence{}, []store.CursorRow{{Partition: partition, Offset: offset}}, true)
+	_, err := db.CommitCursors(ctx, "g", store.Fence{}, []store.CursorRow{{Partition: partition, Offset: offset}}, true, nil)
 	return err
 }
 

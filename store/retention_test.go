@@ -313,7 +313,7 @@ func TestRetentionByConsumptionWaitsForAllItsGroups(t *testing.T) {
 	}
 	commit := func(group string, offset int64) {
 		t.Helper()
-		if _, err := l.db.CommitCursors(t.Context(), group, store.Fence{}, []store.CursorRow{{Partition: l.parts[0], Offset: offset, Epoch: -1}}, false); err != nil {
+		if _, err := l.db.CommitCursors(t.Context(), group, store.Fence{}, []store.CursorRow{{Partition: l.parts[0], Offset: offset, Epoch: -1}}, false, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

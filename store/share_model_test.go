@@ -252,7 +252,7 @@ func (r *shareRun) seek() {
 	clear(r.records)
 	clear(r.holes)
 	r.next, r.logStart = r.Int64N(8), 0
-	gone, err := r.db.CommitCursors(r.t.Context(), "g", store.Fence{}, []store.CursorRow{{Partition: r.key.Partition, Offset: r.next}}, false)
+	gone, err := r.db.CommitCursors(r.t.Context(), "g", store.Fence{}, []store.CursorRow{{Partition: r.key.Partition, Offset: r.next}}, false, nil)
 	r.same("seek", []any{gone, err}, "[[false] <nil>]")
 	before := r.state.Reset
 	r.apply(store.ShareCall{}, nil)

@@ -78,7 +78,7 @@ func TestWhatIsWrittenUnderAnOldEpochIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	commit := func(offset int64, epoch int64) error {
-		_, err := db.CommitCursors(t.Context(), "g", store.Fence{Slot: 7, Epoch: epoch}, []store.CursorRow{{Partition: p[0], Offset: offset}}, true)
+		_, err := db.CommitCursors(t.Context(), "g", store.Fence{Slot: 7, Epoch: epoch}, []store.CursorRow{{Partition: p[0], Offset: offset}}, true, nil)
 		return err
 	}
 	stored := func(offset int64) {
@@ -177,7 +177,7 @@ func TestWritesUnderASlotCountAsTheyWereBegun(t *testing.T) {
 	exec(t, pool, `UPDATE group_slots SET epoch = 1`)
 	f := func(what string, epoch, serial int64, kafka bool, partition int, offset, want int64) {
 		t.Helper()
-		gone, err := db.CommitCursors(t.Context(), "g", store.Fence{Slot: 7, Epoch: epoch, Serial: serial}, []store.CursorRow{{Partition: p[partition], Offset: offset}}, kafka)
+		gone, err := db.CommitCursors(t.Context(), "g", store.Fence{Slot: 7, Epoch: epoch, Serial: serial}, []store.CursorRow{{Partition: p[partition], Offset: offset}}, kafka, nil)
 		if err != nil || gone[0] {
 			t.Fatalf("%s: %v, %v; want it to be told as stored", what, gone, err)
 		}

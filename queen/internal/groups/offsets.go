@@ -1,6 +1,8 @@
 package groups
 
 import (
+	"context"
+
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
 	"queenmq/queen/internal/dbcall"
@@ -11,6 +13,7 @@ import (
 
 // OffsetStoreConfig configures an OffsetStore.
 type OffsetStoreConfig struct {
+	Context  context.Context                          // ends when the engine closes
 	DB       *store.DB                                // runs the SQL calls
 	Retrier  *dbcall.Retrier                          // retries calls whose outcome is unknown
 	Brokers  *cluster.Registry                        // tracks the live brokers
@@ -23,6 +26,7 @@ type OffsetStoreConfig struct {
 
 // OffsetStore reads and writes committed offsets.
 type OffsetStore struct {
+	ctx      context.Context
 	db       *store.DB
 	retrier  *dbcall.Retrier
 	brokers  *cluster.Registry
@@ -38,6 +42,7 @@ type OffsetStore struct {
 // NewOffsetStore returns an OffsetStore. It starts no goroutines.
 func NewOffsetStore(cfg OffsetStoreConfig) *OffsetStore {
 	svc := &OffsetStore{
+		ctx:      cfg.Context,
 		db:       cfg.DB,
 		retrier:  cfg.Retrier,
 		brokers:  cfg.Brokers,
@@ -50,4 +55,12 @@ func NewOffsetStore(cfg OffsetStoreConfig) *OffsetStore {
 	}
 	svc.fast = groupcommit.New(svc.commitFast)
 	return svc
+}
+
+// Run waits for ctx to end, and then for the commits that have outlived their callers.
+func (svc *OffsetStore) Run(ctx context.Context) {
+	<-ctx.Done()
+	for _, ended := range svc.order.allAbandoned() {
+		<-ended
+	}
 }

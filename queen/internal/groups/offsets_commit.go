@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // commitRowsMax limits the offsets written, and so the row locks held, by one SQL call. A
@@ -25,15 +27,41 @@ const commitRowsMax = 2000
 // the commit-time log end if it is above that, and at the point of loss if a failover lost
 // messages. A non-nil error means that nothing is known to be stored; ErrNotCoordinator
 // means another broker owns the group.
+//
+// If ctx is canceled, it returns ErrOutcomeUnknown at once. The SQL call in flight goes on, because interrupting it
+// would cost a connection, and a slow database would store no commit at all. That call has its serial by then, so
+// it cannot overwrite a later commit. It may still read cs.
 func (svc *OffsetStore) CommitOffsets(ctx context.Context, group string, fence store.Fence, cs []queentype.Cursor) ([]queentype.Cursor, error) {
 	group, err := queentype.StoredGroupName(group)
 	if err != nil {
 		return nil, err
 	}
 	w := svc.order.begin(group, fence)
-	defer svc.order.end(w)
+	var results []queentype.Cursor
+	go func() {
+		defer svc.order.end(w)
+		results, err = svc.commitInOrder(ctx, w, cs)
+	}()
+	select {
+	case <-w.ended:
+		return results, err
+	case <-ctx.Done():
+		svc.order.abandon(w)
+		return nil, fmt.Errorf("%w: commit offsets: %w", queentype.ErrOutcomeUnknown, context.Cause(ctx))
+	}
+}
+
+// commitInOrder is CommitOffsets for a write that has begun. It starts no SQL call after ctx has ended.
+func (svc *OffsetStore) commitInOrder(ctx context.Context, w *orderedWrite, cs []queentype.Cursor) ([]queentype.Cursor, error) {
+	group := w.group
 	out, moves := svc.resolveCommit(ctx, cs)
-	fence = svc.order.narrow(w, moves)
+	fence := svc.order.narrow(w, moves)
+	for _, ended := range svc.order.abandonedBefore(w) { // or each retry would take another connection
+		select {
+		case <-ended:
+		case <-ctx.Done():
+		}
+	}
 	stored, err := svc.commit(group, moves, func(rows []store.CursorRow) ([]bool, error) {
 		return svc.storeCommit(ctx, store.OffsetCommit{Group: group, Fence: fence, Cursors: rows})
 	}, func(m move, deleted bool) {
@@ -121,7 +149,7 @@ func (svc *OffsetStore) commit(group string, moves []move, write func([]store.Cu
 // SubscribeKafkaGroup records that a member of a Kafka consumer group begins to read queues, as the
 // group's first commit in a queue also does. It has an effect only on queues with named partitions:
 // the group starts at the beginning of those that are created later, and DeleteCompleted waits for it
-// there. The subscription ends when the group has neither offsets nor members there.
+// there. The subscription ends when the group has neither offsets nor members there. After an error, the caller must retry.
 func (svc *OffsetStore) SubscribeKafkaGroup(ctx context.Context, group string, refs []queentype.QueueRef) error {
 	group, err := queentype.StoredGroupName(group)
 	if err != nil {
@@ -140,10 +168,8 @@ func (svc *OffsetStore) SubscribeKafkaGroup(ctx context.Context, group string, r
 	if len(ids) == 0 {
 		return err
 	}
-	return dbcall.Wrap("subscribe group", svc.retrier.UntilKnown(ctx, func(ctx context.Context) error {
-		_, err := store.Query[struct{}](ctx, svc.db, store.KafkaSubscribeSQL, store.Args{{"group", group}, {"queues", ids}})
-		return err
-	}))
+	_, err = store.Query[struct{}](ctx, svc.db, store.KafkaSubscribeSQL, store.Args{{"group", group}, {"queues", ids}})
+	return dbcall.Wrap("subscribe group", err)
 }
 
 // FetchOffsets returns a group's committed offsets, or all of them if refs is nil. A partition
@@ -223,9 +249,27 @@ type fastCommit struct {
 	err    error
 }
 
-// storeCommit is store.CommitCursors for a Kafka commit. It first tries the fast path, on which
-// all groups share commits.
-func (svc *OffsetStore) storeCommit(ctx context.Context, c store.OffsetCommit) (deleted []bool, err error) {
+// storeCommit is store.CommitCursors for a Kafka commit. It waits for a lock or a restarting database as for a slow
+// one, because clients retry only a few times. Its calls take only their deadline from the request.
+func (svc *OffsetStore) storeCommit(request context.Context, c store.OffsetCommit) (deleted []bool, err error) {
+	ctx := svc.ctx
+	if deadline, ok := request.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline)
+		defer cancel()
+	}
+	for began, retries := time.Now(), 0; request.Err() == nil; retries++ {
+		deleted, err = svc.attemptCommit(ctx, c, request.Done())
+		if !errors.Is(err, store.ErrUnavailable) || ctx.Err() != nil || time.Since(began) >= svc.retrier.WriteTimeout {
+			return deleted, err
+		}
+		delay.Sleep(request, svc.retrier.Backoff.Delay(retries))
+	}
+	return nil, context.Cause(request)
+}
+
+// attemptCommit first tries the fast path, on which all groups share commits.
+func (svc *OffsetStore) attemptCommit(ctx context.Context, c store.OffsetCommit, abandoned <-chan struct{}) (deleted []bool, err error) {
 	if len(c.Cursors) <= fastRowsMax {
 		fast := &fastCommit{OffsetCommit: c}
 		svc.fast.Do(ctx, fast)
@@ -233,7 +277,7 @@ func (svc *OffsetStore) storeCommit(ctx context.Context, c store.OffsetCommit) (
 			return make([]bool, len(c.Cursors)), fast.err
 		}
 	}
-	return svc.db.CommitCursors(ctx, c.Group, c.Fence, c.Cursors, true)
+	return svc.db.CommitCursors(ctx, c.Group, c.Fence, c.Cursors, true, abandoned)
 }
 
 // commitFast is the call of OffsetStore.fast.

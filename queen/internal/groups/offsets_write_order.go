@@ -24,13 +24,15 @@ type orderedWrite struct {
 	fence store.Fence
 	// partitions is ascending, and nil stands for all partitions. writeOrder.mu guards it.
 	partitions []int64
+	abandoned  bool          // its caller has returned; writeOrder.mu guards it
+	ended      chan struct{} // closed by end
 }
 
 // begin gives a write its serial. The caller must pass the errors of its calls to observe, and then call end.
 func (o *writeOrder) begin(group string, fence store.Fence) *orderedWrite {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	w := &orderedWrite{group: group, fence: o.assignSerial(fence)}
+	w := &orderedWrite{group: group, fence: o.assignSerial(fence), ended: make(chan struct{})}
 	o.inFlight[group] = append(o.inFlight[group], w)
 	return w
 }
@@ -73,9 +75,44 @@ func (o *writeOrder) observe(w *orderedWrite, err error) {
 	}
 }
 
+// abandon records that a write goes on without its caller.
+func (o *writeOrder) abandon(w *orderedWrite) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	w.abandoned = true
+}
+
+// abandonedBefore returns the ends of the abandoned writes that precede w in its partitions.
+func (o *writeOrder) abandonedBefore(w *orderedWrite) (ends []<-chan struct{}) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	writes := o.inFlight[w.group]
+	for _, other := range writes[:slices.Index(writes, w)] {
+		if other.abandoned && other.touches(w.partitions) {
+			ends = append(ends, other.ended)
+		}
+	}
+	return ends
+}
+
+// allAbandoned returns the ends of all abandoned writes.
+func (o *writeOrder) allAbandoned() (ends []<-chan struct{}) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, writes := range o.inFlight {
+		for _, w := range writes {
+			if w.abandoned {
+				ends = append(ends, w.ended)
+			}
+		}
+	}
+	return ends
+}
+
 func (o *writeOrder) end(w *orderedWrite) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	close(w.ended)
 	o.inFlight[w.group] = slices.DeleteFunc(o.inFlight[w.group], func(other *orderedWrite) bool { return other == w })
 	if len(o.inFlight[w.group]) == 0 {
 		delete(o.inFlight, w.group)
