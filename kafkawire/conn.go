@@ -127,8 +127,9 @@ type conn struct {
 	// pauses above readAheadBytesMax, until dequeued signals a decrease.
 	readAhead atomic.Int64
 	dequeued  chan struct{}
-	// open counts unfinished requests. A connection with open requests is not idle.
-	open atomic.Int64
+	// open counts unfinished requests. A connection with open requests is not idle. opened signals an increase.
+	open   atomic.Int64
+	opened chan struct{}
 	// halts is for the batches without a producer id; see produce_order.go.
 	halts halts
 	// producing counts each Produce request until its response is written or abandoned.
@@ -139,7 +140,7 @@ type conn struct {
 
 	// Owned by the write loop:
 	taken          []*queuedRequest // from the head of queue; see startProduces
-	commits        commitRun
+	member         connMember
 	lastTxn        lastTxn
 	fetched        bool // see fetchThrottle
 	shareSessions  sharesession.Set
@@ -155,6 +156,7 @@ func newConn(s *Server, nc net.Conn, host string, listener *Listener) *conn {
 		log:      s.log.With("remote", host),
 		done:     make(chan struct{}),
 		dequeued: make(chan struct{}, 1),
+		opened:   make(chan struct{}, 1),
 		in:       bufio.NewReaderSize(nc, readBufferBytes),
 		queue:    make(chan *queuedRequest, s.cfg.PipelineMax),
 	}
@@ -272,14 +274,8 @@ func (c *conn) handle(req *request) (resp kmsg.Response, err error) {
 		ctx = c.srv.ctx
 	}
 	if commit, ok := req.body.(*kmsg.OffsetCommitRequest); ok {
-		return c.serveOffsetCommit(ctx, req, commit)
+		c.awaitOutage(commit.Group)
 	}
-	c.commits = commitRun{}
-	return c.dispatch(ctx, req)
-}
-
-// dispatch runs a request here, or at its group's coordinator.
-func (c *conn) dispatch(ctx context.Context, req *request) (kmsg.Response, error) {
 	if resp, ok := c.forward(ctx, req); ok {
 		return resp, nil
 	}

@@ -44,6 +44,10 @@ func (c *conn) readLoop() error {
 			return err
 		}
 		c.open.Add(1)
+		select {
+		case c.opened <- struct{}{}:
+		default:
+		}
 		r := &queuedRequest{req: req}
 		if produce, ok := req.body.(*kmsg.ProduceRequest); ok {
 			c.noAcks.observe(produce.Acks, req.size)

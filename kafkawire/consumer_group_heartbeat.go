@@ -39,6 +39,7 @@ func (c *conn) consumerGroupHeartbeat(ctx context.Context, r *request) (kmsg.Res
 	unchanged := req.MemberEpoch > 0 && req.SubscribedTopicNames == nil && req.SubscribedTopicRegex == nil && req.ServerAssignor == nil && req.Topics == nil
 	if unchanged && c.srv.inOutage(result.Code, req.Group) {
 		resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = &req.MemberID, req.MemberEpoch, int32(time.Second.Milliseconds())
+		c.member.heard(req.Group, req.MemberID)
 		return resp, nil
 	}
 	if result.Code == errcode.None && req.MemberEpoch == 0 {
@@ -53,6 +54,7 @@ func (c *conn) consumerGroupHeartbeat(ctx context.Context, r *request) (kmsg.Res
 		result = c.authorizeSubscription(r, heartbeat)
 	}
 	if result.Code == errcode.None && joins {
+		defer c.srv.groups.KeepSession(c.ctx, req.Group, fence, heartbeat.MemberID)() // the next heartbeat waits for this one
 		var err error
 		image, err = c.srv.imageFor(ctx, req.Group, fence, heartbeat)
 		if err == nil {
@@ -86,6 +88,7 @@ func (c *conn) consumerGroupHeartbeat(ctx context.Context, r *request) (kmsg.Res
 	if !joins {
 		return resp, nil
 	}
+	c.member.heard(req.Group, result.MemberID)
 	resp.HeartbeatIntervalMillis = int32(settings.ConsumerHeartbeat / time.Millisecond)
 	if result.SendAssignment {
 		resp.Assignment = &kmsg.ConsumerGroupHeartbeatResponseAssignment{}

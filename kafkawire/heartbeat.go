@@ -21,5 +21,8 @@ func (c *conn) heartbeat(_ context.Context, r *request) (kmsg.Response, error) {
 	} else if c.srv.inOutage(resp.ErrorCode, req.Group) {
 		resp.ErrorCode = errcode.None
 	}
+	if resp.ErrorCode == errcode.None || resp.ErrorCode == errcode.RebalanceInProgress {
+		c.member.heard(req.Group, req.MemberID)
+	}
 	return resp, nil
 }

@@ -3,6 +3,7 @@ package kafkawire
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,6 +20,9 @@ import (
 // As in Kafka, an empty group accepts commits without a generation, and the timestamp of v1
 // and the retention of v2–4 are ignored. Offsets are stored without a range check: kafkajs
 // commits -2 to start over.
+//
+// A commit that fails after a wait gets COORDINATOR_LOAD_IN_PROGRESS. After Kafka's COORDINATOR_NOT_AVAILABLE,
+// librdkafka disconnects, and so drops the heartbeat that has queued up behind the commit.
 func (c *conn) offsetCommit(ctx context.Context, r *request) (kmsg.Response, error) {
 	req := r.body.(*kmsg.OffsetCommitRequest)
 	fence, groupCode := c.checkCoordinatorAllowEmpty(r, access.Read, req.Group)
@@ -31,10 +35,21 @@ func (c *conn) offsetCommit(ctx context.Context, r *request) (kmsg.Response, err
 				return commitPartitions(req, image)
 			})
 	}
+	if groupCode == errcode.None {
+		c.member.identify(req.Group, req.MemberID)
+		var done func()
+		ctx, done = c.untilHeartbeatDue(ctx, r)
+		defer done()
+	}
+	began := time.Now()
 	return c.storeOffsets(ctx, r, req, groupCode, func(ctx context.Context, cursors []queentype.Cursor) ([]queentype.Cursor, error) {
-		defer c.srv.groups.KeepSession(c.ctx, req.Group, fence, req.MemberID)()
 		return c.srv.engine.CommitOffsets(ctx, req.Group, fence, cursors)
-	}, func(err error) int16 { return coordinatorCode(c.logUnexpected(r, err)) }), nil
+	}, func(err error) int16 {
+		if ctx.Err() != nil || time.Since(began) >= slowRequest {
+			return offsetFetchCode(c.logUnexpected(r, err))
+		}
+		return coordinatorCode(c.logUnexpected(r, err))
+	}), nil
 }
 
 // storeOffsets passes the valid, authorized offsets of req to store, and maps its errors
@@ -58,7 +73,7 @@ func (c *conn) storeOffsets(ctx context.Context, r *request, req *kmsg.OffsetCom
 			rp := kmsg.NewOffsetCommitResponseTopicPartition()
 			rp.Partition, rp.ErrorCode = p.Partition, groupCode
 			if groupCode == errcode.None {
-				rp.ErrorCode = cmp.Or(c.checkCommit(req.Version, t.Topic, p), coordinatorCode(denied[queueRef(t.Topic, t.TopicID)]))
+				rp.ErrorCode = cmp.Or(c.checkCommit(req.Version, t.Topic, p), code(denied[queueRef(t.Topic, t.TopicID)]))
 			}
 			if rp.ErrorCode == errcode.None {
 				cursor := queentype.Cursor{

@@ -28,6 +28,8 @@ func (c *conn) offsetFetch(ctx context.Context, r *request) (kmsg.Response, erro
 	resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
 	ctx, cancel := context.WithTimeoutCause(ctx, c.srv.cfg.ProduceTimeout, queentype.ErrTimedOut)
 	defer cancel()
+	ctx, done := c.untilHeartbeatDue(ctx, r)
+	defer done()
 	groups := req.Groups
 	if req.Version < 8 {
 		groups = []kmsg.OffsetFetchRequestGroup{upconvertOffsetFetch(req)}

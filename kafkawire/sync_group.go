@@ -42,6 +42,7 @@ func (c *conn) syncGroup(ctx context.Context, r *request) (kmsg.Response, error)
 	resp.ErrorCode, resp.MemberAssignment = result.Code, result.Assignment
 	if result.Code == errcode.None {
 		resp.ProtocolType, resp.Protocol = &result.ProtocolType, &result.Protocol
+		c.member.heard(group, sync.MemberID)
 	}
 	return resp, nil
 }

@@ -25,6 +25,7 @@ func (c *conn) txnOffsetCommit(ctx context.Context, r *request) (kmsg.Response, 
 		fence, code = c.checkTxnMember(r, commit)
 	}
 	stored := c.storeOffsets(ctx, r, commit, code, func(ctx context.Context, cursors []queentype.Cursor) ([]queentype.Cursor, error) {
+		defer c.srv.groups.KeepSession(c.ctx, req.Group, fence, req.MemberID)() // franz-go sends its heartbeats on this connection
 		producer := txnProducer(req.TransactionalID, req.ProducerID, req.ProducerEpoch)
 		return c.srv.engine.CommitTxnOffsets(ctx, producer, req.Group, fence, cursors, req.Version >= 5)
 	}, func(err error) int16 { return abortable(c.txnCode(r, err), req.Version >= 4) })

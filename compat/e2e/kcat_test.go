@@ -13,8 +13,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
 	"queenmq/compat/internal/suite"
+	"queenmq/compat/testkit/logs"
+	"queenmq/compat/testkit/poll"
 )
 
 // kcat runs kcat, the command-line client built on librdkafka, and returns its stdout.
@@ -59,6 +64,57 @@ func TestKcatRoundTrip(t *testing.T) {
 			}
 		})
 	}
+}
+
+// librdkafka gives up its partitions after a session without a response to a heartbeat.
+func TestKcatKeepsItsPartitionsWhileItsCommitHangs(t *testing.T) {
+	t.Parallel()
+	dir := broker.TempDataDir(t)
+	p := harness.Start(t, broker.Config{DataDir: dir})
+	var log string
+	for attempt := range 4 { // a busy machine can delay a heartbeat too
+		log = consumeWithLockedOffsets(t, p, dir, fmt.Sprint("locked-", attempt))
+		if !strings.Contains(log, sessionTimedOut) {
+			return
+		}
+	}
+	t.Errorf("the session timed out in each attempt. The last one logged:\n%s", log)
+}
+
+const sessionTimedOut = "|SESSTMOUT|"
+
+// consumeWithLockedOffsets returns the log of a consumer, once a commit has run out of retries or the consumer has lost its session.
+func consumeWithLockedOffsets(t *testing.T, p *broker.Process, dir, name string) string {
+	ctx, cancel := context.WithCancel(harness.Within(t, 3*time.Minute))
+	defer cancel()
+	db, producer := harness.Database(ctx, t, dir), harness.Kafka(t, p, kgo.DefaultProduceTopic(name), kgo.AllowAutoTopicCreation())
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(producer.ProduceSync(ctx, kgo.StringRecord("first")).FirstErr())
+	var log logs.Buffer
+	cmd := exec.CommandContext(ctx, "kcat", "-b", p.Kafka, "-G", name, "-d", "cgrp", "-X", "auto.offset.reset=earliest",
+		"-X", "session.timeout.ms=6000", "-X", "auto.commit.interval.ms=1000", name)
+	cmd.Stderr = &log
+	must(cmd.Start())
+	defer func() { cancel(); _ = cmd.Wait() }()
+
+	tx, err := db.Begin(ctx)
+	must(err)
+	defer func() { _ = tx.Rollback(ctx) }()
+	poll.Within(time.Minute).Until(t, "the first offset is stored and locked", func() bool {
+		locked, err := tx.Exec(ctx, `SELECT FROM queen.cursors WHERE group_name = $1 FOR UPDATE`, name)
+		must(err)
+		return locked.RowsAffected() > 0
+	})
+	must(producer.ProduceSync(ctx, kgo.StringRecord("second")).FirstErr())
+	poll.Within(2*time.Minute).Until(t, "a commit has run out of retries", func() bool {
+		return strings.Contains(log.String(), "Coordinator load in progress") || strings.Contains(log.String(), sessionTimedOut)
+	})
+	return log.String()
 }
 
 func firstDifference(got, want []byte) string {

@@ -2,10 +2,13 @@ package main
 
 func init() {
 	const (
-		machine = "queen/internal/health/machine.go"
-		writes  = "./queen/internal/blackbox/write"
-		stuck   = "TestOnlyTheStuckSessionsOfThisInstallationAreEnded"
-		resumed = "TestAResumedBrokerRunsNoRequestFromBeforeItWasDropped"
+		machine  = "queen/internal/health/machine.go"
+		writes   = "./queen/internal/blackbox/write"
+		consumes = "./queen/internal/blackbox/consume"
+		beats    = "kafkawire/heartbeat_wait.go"
+		commits  = "queen/internal/groups/offsets_commit.go"
+		stuck    = "TestOnlyTheStuckSessionsOfThisInstallationAreEnded"
+		resumed  = "TestAResumedBrokerRunsNoRequestFromBeforeItWasDropped"
 	)
 	add := func(name, pkg, test, file, from, to string) {
 		register(mutant{name: "health: " + name, pkg: pkg, test: test, changes: []change{{file, from, to}}})
@@ -19,7 +22,21 @@ func init() {
 	add("a shutdown gives up on acks=0", "./compat/chaos", "TestAStoppingBrokerStoresTheBatchesWithoutAcks", "queen/internal/writer/stale.go", "if once {", "if false {")
 	add("a shutdown leaves acks=0 unread", "./kafkawire", "TestAStoppingServerReadsABacklog", "kafkawire/produce_no_acks.go", "if c.noAcks.awaitsFrame.Load()", "if true")
 	add("acks=0 holds up a shutdown", "./kafkawire", "TestAStoppingServerDisconnectsAProducer", "kafkawire/produce_no_acks.go", "left -= readerSample", "left -= readerSample / 4")
-	add("a session expires during a slow offset commit", "./kafkawire", "TestASessionDoesNotExpireDuring", "kafkawire/offset_commit.go", "fence, req.MemberID)()", `fence, "")()`)
+	add("a session expires during a slow offset commit", "./kafkawire", "TestASessionDoesNotExpireDuringASlowOffset", beats, "c.ctx, m.group, fence, m.id)", `c.ctx, m.group, fence, "")`)
+	add("a session expires during a slow transactional commit", "./kafkawire", "TestASessionDoesNotExpireDuringASlowTxn", "kafkawire/txn_offset_commit.go", "fence, req.MemberID)()", `fence, "")()`)
+	add("a session expires during its own heartbeat", "./kafkawire", "TestASessionDoesNotExpireDuringASlowConsumer", "kafkawire/consumer_group_heartbeat.go", "fence, heartbeat.MemberID)()", `fence, "")()`)
+	add("a hanging commit holds up a heartbeat", "./kafkawire", "TestHangingRequestsYield", beats, "if !limited {", "if !limited || true {")
+	add("a backlog of commits holds up a heartbeat", "./kafkawire", "TestHangingRequestsYield", beats, "if m.run.yielded ||", "if")
+	add("commits with pauses count as a backlog", "./kafkawire", "TestSlowOffsetCommitsSucceed", beats, "m.run = requestRun{}", "")
+	add("the last commit of a consumer yields", "./kafkawire", "TestTheCommitsOfAMemberThatHasDisconnected", beats, "if c.ctx.Err() == nil {", "if true {")
+	add("a member without heartbeats cannot commit", "./kafkawire", "TestAMemberWithoutHeartbeats", beats, "slowRequest), left > 0", "slowRequest), true")
+	add("a backlog of commits waits for a stall", "./kafkawire", "TestAnOffsetCommitWaitsForAStall", beats, "case <-c.opened:", "case <-c.done:")
+	add("a forwarded commit waits for a stall", "./kafkawire", "TestAForwardedCommitDoesNotWait", beats, "!c.peer && ", "")
+	add("a slow commit sends its client away", "./kafkawire", "TestACommitThatFailsAfterAWait", "kafkawire/offset_commit.go", ">= slowRequest", ">= time.Hour")
+	add("a commit fails at its first lock timeout", consumes, "TestCommitOutlastsALockTimeout", commits, "!errors.Is(err, store.ErrUnavailable) ||", "true ||")
+	add("an abandoned commit is interrupted", consumes, "TestAbandonedCommitIsStored", commits, "ctx := svc.ctx", "ctx := request")
+	add("each retry of a commit takes a connection", consumes, "TestAbandonedCommitIsStored", commits, "svc.order.abandonedBefore(w)", "svc.order.abandonedBefore(w)[:0]")
+	add("an abandoned commit undoes a reset", consumes, "TestAbandonedCommitDoesNotUndo", commits, "true, abandoned)", "true, nil)")
 	add("blocked producers take all memory", "./kafkawire", "TestTenBlockedProducers", "kafkawire/request_memory.go", "pool.Size()/2", "pool.Size()-m[i].Load()")
 	add("a forwarded write outlives its lease", writes, "TestSQLRefusesAForwardedWriteAfterItsLease", "queen/internal/health/fence.go", "; !by.IsZero()", "; false")
 	add("a slow heartbeat expires on arrival", writes, "TestWritesAreSentHoweverSlowTheHeartbeatsCommit", "queen/internal/cluster/round.go", "slow && !b.isResigned()", "slow && false")

@@ -254,6 +254,14 @@ func (g *Group) ExtendSession(now time.Time, memberID string, rebalancing bool) 
 	}
 }
 
+// SessionTimeout returns a member's session timeout, or 0 if there is no such member.
+func (g *Group) SessionTimeout(memberID string) time.Duration {
+	if m := g.members[memberID]; m != nil {
+		return m.sessionTimeout
+	}
+	return 0
+}
+
 // postpone moves a deadline that is set and lies before by.
 func postpone(deadline *time.Time, by time.Time) {
 	if !deadline.IsZero() && deadline.Before(by) {

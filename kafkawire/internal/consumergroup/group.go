@@ -150,6 +150,14 @@ func (g *Group) sessionOf(m *Member) time.Duration {
 	return cmp.Or(m.sessionTimeout, g.limits.SessionTimeout)
 }
 
+// SessionTimeout returns a member's session timeout, or 0 if there is no such member.
+func (g *Group) SessionTimeout(memberID string) time.Duration {
+	if m := g.members[memberID]; m != nil {
+		return g.sessionOf(m)
+	}
+	return 0
+}
+
 // ExtendSession restarts a member's session. With rebalancing, it also restarts the time in which a classic member must
 // send its next JoinGroup or SyncGroup. The time for revoking partitions stays, or a member could keep them by rejoining.
 func (g *Group) ExtendSession(now time.Time, memberID string, rebalancing bool) {

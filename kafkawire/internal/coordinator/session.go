@@ -49,3 +49,16 @@ func (c *Coordinator) extendSession(name string, fence store.Fence, memberID str
 		e.classic.ExtendSession(time.Now(), memberID, rebalancing)
 	}
 }
+
+// SessionTimeout returns a member's session timeout, or 0 if this broker does not have the member.
+func (c *Coordinator) SessionTimeout(name string, fence store.Fence, memberID string) time.Duration {
+	e := c.lock(name, fence, false)
+	if e == nil {
+		return 0
+	}
+	defer e.mu.Unlock()
+	if e.consumer != nil {
+		return e.consumer.SessionTimeout(memberID)
+	}
+	return e.classic.SessionTimeout(memberID)
+}
