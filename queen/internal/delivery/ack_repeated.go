@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 
+	"queenmq/dedup"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -53,7 +54,7 @@ func (svc *Leases) completedAmong(ctx context.Context, k ackKey, acks []queentyp
 	for n, i := range index {
 		var found bool
 		ids[n] = acks[i].TransactionID
-		offsets[n], found = batch.offsets[string(ids[n])]
+		offsets[n], found = batch.offsets[dedup.Of(ids[n])]
 		if !found {
 			missing = append(missing, n)
 		}

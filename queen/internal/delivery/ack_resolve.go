@@ -149,7 +149,7 @@ func (svc *Leases) resolve(ctx context.Context, k ackKey, acks []queentype.Ack, 
 	var missing []int
 	for n, i := range index {
 		var found bool
-		offsets[n], found = batch.offsets[string(acks[i].TransactionID)]
+		offsets[n], found = batch.offsets[dedup.Of(acks[i].TransactionID)]
 		if !found {
 			offsets[n] = unknownID
 			missing = append(missing, n)

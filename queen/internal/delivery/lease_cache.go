@@ -5,14 +5,15 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/dedup"
 	"queenmq/queen/queentype"
 )
 
 // Limits of the lease cache, which evicts its oldest entries first.
 const (
-	leasesMax       = 10_000
-	leaseBytesMax   = 64 << 20
-	leaseIDOverhead = 64 // bookkeeping bytes per id
+	leasesMax     = 10_000
+	leaseBytesMax = 64 << 20
+	leaseIDBytes  = 64 // for each id
 )
 
 // leaseCache caches the ids of leased batches, so that an ack needs no lookup.
@@ -31,8 +32,7 @@ type leaseKey struct {
 
 // leasedBatch indexes the batch delivered under one lease from one partition.
 type leasedBatch struct {
-	offsets map[string]int64 // by id
-	bytes   int
+	offsets map[dedup.Hash]int64 // by id. Hashes need no allocation, and the garbage collector does not scan them.
 	// bypassFastPath is set once the fast path has skipped an ack of the batch, such as one out of order.
 	bypassFastPath bool
 }
@@ -40,15 +40,13 @@ type leasedBatch struct {
 // index fills an empty batch from messages. Only a lease of release 0.7.0 can have an id twice. No ack can tell those
 // messages apart, so they are delivered again.
 func (l *leasedBatch) index(msgs []queentype.StoredMessage) {
-	l.offsets = make(map[string]int64, len(msgs))
+	l.offsets = make(map[dedup.Hash]int64, len(msgs))
 	for i := range msgs {
-		m := &msgs[i]
-		offset := m.Offset
-		if earlier, repeated := l.offsets[string(m.TransactionID)]; repeated && earlier != offset {
+		id, offset := dedup.Of(msgs[i].TransactionID), msgs[i].Offset
+		if earlier, repeated := l.offsets[id]; repeated && earlier != offset {
 			offset = unknownID
 		}
-		l.offsets[string(m.TransactionID)] = offset
-		l.bytes += len(m.TransactionID) + leaseIDOverhead
+		l.offsets[id] = offset
 	}
 }
 
@@ -67,9 +65,9 @@ func (l *leaseCache) put(lease leaseKey, msgs []queentype.StoredMessage) leasedB
 	}
 	l.ids[lease] = batch
 	l.order = append(l.order, lease)
-	l.bytes += batch.bytes
+	l.bytes += len(batch.offsets) * leaseIDBytes
 	for len(l.order) > leasesMax || l.bytes > leaseBytesMax {
-		l.bytes -= l.ids[l.order[0]].bytes
+		l.bytes -= len(l.ids[l.order[0]].offsets) * leaseIDBytes
 		delete(l.ids, l.order[0])
 		l.order = l.order[1:]
 	}

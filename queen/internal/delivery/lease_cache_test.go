@@ -1,39 +1,33 @@
 package delivery
 
 import (
-	"bytes"
+	"fmt"
 	"testing"
 
 	"github.com/google/uuid"
 
+	"queenmq/dedup"
 	"queenmq/queen/queentype"
 )
 
-// An id may be as long as IDBytesMax, so a limit on the number of leases is not enough.
+// A lease may have popBatchMax messages, so a limit on the number of leases is not enough.
 func TestLeaseCacheIsLimitedByBytes(t *testing.T) {
 	t.Parallel()
 	l := newLeaseCache()
-	id := bytes.Repeat([]byte("i"), queentype.IDBytesMax)
-	var all []uuid.UUID
-	for i := range 2 * leaseBytesMax / queentype.IDBytesMax {
-		all = append(all, uuid.New())
-		l.put(leaseKey{all[i], 1}, []queentype.StoredMessage{{TransactionID: id, Offset: int64(i)}})
+	msgs := make([]queentype.StoredMessage, popBatchMax)
+	for i := range msgs {
+		msgs[i] = queentype.StoredMessage{TransactionID: fmt.Append(nil, i), Offset: int64(i)}
 	}
-	held := 0
+	const most = leaseBytesMax / leaseIDBytes / popBatchMax
+	var all []uuid.UUID
+	for i := range most + 10 {
+		all = append(all, uuid.New())
+		l.put(leaseKey{all[i], 1}, msgs)
+	}
 	for i, lease := range all {
 		batch, _ := l.get(leaseKey{lease, 1})
-		o, ok := batch.offsets[string(id)]
-		if ok && o != int64(i) {
-			t.Fatalf("lease %d: offset %d", i, o)
+		if o, cached := batch.offsets[dedup.Of([]byte("7"))]; cached != (i >= 10) || cached && o != 7 {
+			t.Errorf("lease %d of %d: cached %t, offset %d; want only the newest %d", i, len(all), cached, o, most)
 		}
-		if ok {
-			held++
-		}
-	}
-	if most := leaseBytesMax / queentype.IDBytesMax; held > most || held < most*9/10 {
-		t.Errorf("%d ids of %d bytes are cached, want close to and at most %d", held, len(id), most)
-	}
-	if batch, _ := l.get(leaseKey{all[len(all)-1], 1}); len(batch.offsets) != 1 {
-		t.Error("the newest lease was evicted")
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -38,6 +40,9 @@ type sinkCommand struct {
 	loginflags.RegistryFlags
 }
 
+// sinkMemory is a soft limit. Without it, the garbage of large batches doubles the sink's memory.
+const sinkMemory = 128 << 20
+
 // Validate checks that the flags name one destination.
 func (c *sinkCommand) Validate() error {
 	switch {
@@ -56,6 +61,9 @@ func (c *sinkCommand) Validate() error {
 // Run copies until a signal arrives, the topic is idle, or an error occurs that waiting cannot fix.
 func (c *sinkCommand) Run(env *command.Env) error {
 	command.BecomeService(env.Ctx)
+	if os.Getenv("GOMEMLIMIT") == "" {
+		defer debug.SetMemoryLimit(debug.SetMemoryLimit(sinkMemory))
+	}
 	db, err := pgurl.Parse(c.DatabaseURL)
 	if err != nil {
 		return command.Exit(command.ExitUsage, fmt.Errorf("--database-url: %w", err))
