@@ -50,8 +50,10 @@ func (c *scene) equalKeys() {
 	c.sql(`CREATE COLLATION folded (provider = icu, locale = 'und-u-ks-level2', deterministic = false); CREATE DOMAIN price AS numeric(6, 2);
 		CREATE TABLE t (s text COLLATE folded, n price, _timestamp timestamptz, v integer CONSTRAINT small CHECK (v < 100), PRIMARY KEY (s, n, _timestamp))`)
 	for _, lines := range [][]string{
-		{`{"s":"a","n":1.234}`, `{"s":"A","n":1.23}=>`, `{"s":"b","n":1.234}`}, {`{"s":"b","n":1.231}=>`},
-		{`{"s":"c","n":1,"v":101}`, `{"s":"d","n":1,"v":102}`, `{"s":"e","n":"x"}`}, {`{"s":"C","n":"1.0"}=>`},
+		{`{"s":"a","n":1.234}`, `{"s":"A","n":1.23}=>`, `{"s":"b","n":1.234}`},
+		{`{"s":"b","n":1.231}=>`},
+		{`{"s":"c","n":1,"v":101}`, `{"s":"d","n":1,"v":102}`, `{"s":"e","n":"x"}`},
+		{`{"s":"C","n":"1.0"}=>`},
 	} {
 		records := values(lines...)
 		for _, r := range records {
