@@ -41,9 +41,9 @@ type CursorRow struct {
 // was stored, because another broker now coordinates the group. A Kafka commit that failed with
 // ErrOutcomeUnknown cannot undo a later seek or deletion.
 //
-// Once abandoned is closed, the call in flight runs to its end, but no other follows. A second one could undo a reset
-// that began after the client got its error.
-func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, cursors []CursorRow, kafka bool, abandoned <-chan struct{}) (gone []bool, err error) {
+// proceed, unless it is nil, is asked before each SQL call. afterReset means that the call would override a seek or a deletion,
+// which is wrong if that began after the client gave up.
+func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, cursors []CursorRow, kafka bool, proceed func(afterReset bool) bool) (gone []bool, err error) {
 	parts, offsets, epochs, metadata := cursorColumns(cursors)
 	var committed []int64
 	scan := func(row pgx.CollectableRow) (missedReset *uuid.UUID, err error) {
@@ -53,10 +53,8 @@ func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, curs
 	// After a recent seek or deletion, the first call only returns that reset's token.
 	var reset *uuid.UUID
 	for {
-		select {
-		case <-abandoned:
-			return nil, fmt.Errorf("commit offsets of %q: %w: the client no longer waits", group, ErrUnavailable)
-		default:
+		if proceed != nil && !proceed(reset != nil) {
+			return nil, fmt.Errorf("commit offsets of %q: %w: the commit has waited too long", group, ErrUnavailable)
 		}
 		reset, err = only(queryRows(ctx, db, cursorCommitSQL, Args{
 			{"group", group},

@@ -51,7 +51,7 @@ func startSinks(s *scenario) workload {
 		s.repeat(ctx, &running, 100*time.Millisecond, func(r *rand.Rand) error { return w.runSink(ctx, r) })
 	}
 	s.repeat(ctx, &running, time.Second, func(*rand.Rand) error {
-		if n, err := s.queryInt("SELECT count(*) FROM public.sunk"); err == nil { //nolint:govet // a fault may hit the query
+		if n, err := s.queryInt("SELECT count(*) FROM public.sunk"); err == nil { // a fault may hit the query
 			w.rows.Store(int64(n))
 		}
 		return nil
@@ -82,7 +82,7 @@ func (w *sinks) push(*rand.Rand) error {
 func (w *sinks) runSink(ctx context.Context, r *rand.Rand) error {
 	conn, err := w.site.connect(ctx)
 	if err != nil {
-		return nil //nolint:nilerr // PostgreSQL is down, so its address is not known
+		return nil // PostgreSQL is down, so its address is not known
 	}
 	args := []string{"sink", sunkTopic, "--table", "public.sunk", "--database-url", conn.Config().ConnString(), "--lease", sinkLease.String()}
 	_ = conn.Close(ctx)

@@ -110,9 +110,10 @@ func consumeWithLockedOffsets(t *testing.T, p *broker.Process, dir, name string)
 		must(err)
 		return locked.RowsAffected() > 0
 	})
+	before := len(log.String()) // joining the group can get the same error
 	must(producer.ProduceSync(ctx, kgo.StringRecord("second")).FirstErr())
 	poll.Within(2*time.Minute).Until(t, "a commit has run out of retries", func() bool {
-		return strings.Contains(log.String(), "Coordinator load in progress") || strings.Contains(log.String(), sessionTimedOut)
+		return strings.Contains(log.String()[before:], "Coordinator load in progress") || strings.Contains(log.String(), sessionTimedOut)
 	})
 	return log.String()
 }

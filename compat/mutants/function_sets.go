@@ -18,7 +18,7 @@ func init() {
 	add("obsolete functions stay", stay, migrate, excluded, "false")
 	add("a running broker loses its functions", stay, migrate, "f.name = ANY (b.functions)", "false")
 	add("a new build counts as 0.5.0", stay, migrate, "(schema_version < @version OR feature_level < @level)", "false")
-	add("the lag view calls an older build", "TestLagViewCallsTheNewestBuild", "store/schema/0096_explicit_grants.sql", "f.schema_version DESC, ", "")
+	add("the lag view calls an older build", "TestLagViewCallsTheNewestBuild", "store/schema/0108_sink.sql", "f.schema_version DESC, ", "")
 	add("the doctor accepts another build's functions", "TestSchemaOfAnotherBuild", "store/functions.go", "len(missing) > 0", "false")
 	add("another process inherits a peer key", endpoints, "store/query/cluster.sql", " AND e.instance = b.instance", "")
 	add("the migration runs beside an older broker", older, "store/older_releases.go", "running != nil", "false")

@@ -57,10 +57,10 @@ func NewOffsetStore(cfg OffsetStoreConfig) *OffsetStore {
 	return svc
 }
 
-// Run waits for ctx to end, and then for the commits that have outlived their callers.
+// Run waits for ctx to end, and then for the commits in flight, which may outlive their callers.
 func (svc *OffsetStore) Run(ctx context.Context) {
 	<-ctx.Done()
-	for _, ended := range svc.order.allAbandoned() {
+	for _, ended := range svc.order.allEnds() {
 		<-ended
 	}
 }

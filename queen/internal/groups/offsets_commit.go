@@ -51,7 +51,7 @@ func (svc *OffsetStore) CommitOffsets(ctx context.Context, group string, fence s
 	}
 }
 
-// commitInOrder is CommitOffsets for a write that has begun. It starts no SQL call after ctx has ended.
+// commitInOrder is CommitOffsets for a write that has begun. Once ctx has ended, it finishes only the attempt that has begun.
 func (svc *OffsetStore) commitInOrder(ctx context.Context, w *orderedWrite, cs []queentype.Cursor) ([]queentype.Cursor, error) {
 	group := w.group
 	out, moves := svc.resolveCommit(ctx, cs)
@@ -259,8 +259,12 @@ func (svc *OffsetStore) storeCommit(request context.Context, c store.OffsetCommi
 		defer cancel()
 	}
 	for began, retries := time.Now(), 0; request.Err() == nil; retries++ {
-		deleted, err = svc.attemptCommit(ctx, c, request.Done())
-		if !errors.Is(err, store.ErrUnavailable) || ctx.Err() != nil || time.Since(began) >= svc.retrier.WriteTimeout {
+		stale := false // a client can give up unnoticed, so only its own retry may follow a reset
+		deleted, err = svc.attemptCommit(ctx, c, func(afterReset bool) bool {
+			stale = afterReset && retries > 0
+			return !stale && request.Err() == nil
+		})
+		if stale || !errors.Is(err, store.ErrUnavailable) || ctx.Err() != nil || time.Since(began) >= svc.retrier.WriteTimeout {
 			return deleted, err
 		}
 		delay.Sleep(request, svc.retrier.Backoff.Delay(retries))
@@ -269,7 +273,7 @@ func (svc *OffsetStore) storeCommit(request context.Context, c store.OffsetCommi
 }
 
 // attemptCommit first tries the fast path, on which all groups share commits.
-func (svc *OffsetStore) attemptCommit(ctx context.Context, c store.OffsetCommit, abandoned <-chan struct{}) (deleted []bool, err error) {
+func (svc *OffsetStore) attemptCommit(ctx context.Context, c store.OffsetCommit, proceed func(afterReset bool) bool) (deleted []bool, err error) {
 	if len(c.Cursors) <= fastRowsMax {
 		fast := &fastCommit{OffsetCommit: c}
 		svc.fast.Do(ctx, fast)
@@ -277,7 +281,7 @@ func (svc *OffsetStore) attemptCommit(ctx context.Context, c store.OffsetCommit,
 			return make([]bool, len(c.Cursors)), fast.err
 		}
 	}
-	return svc.db.CommitCursors(ctx, c.Group, c.Fence, c.Cursors, true, abandoned)
+	return svc.db.CommitCursors(ctx, c.Group, c.Fence, c.Cursors, true, proceed)
 }
 
 // commitFast is the call of OffsetStore.fast.

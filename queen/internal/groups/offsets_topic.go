@@ -144,7 +144,7 @@ func (svc *OffsetsTopic) round(ctx context.Context) error {
 	idle := filled == nil && time.Now().After(svc.readUntil)
 	svc.mu.Unlock()
 	if idle || listener == nil {
-		if time.Since(filledAt) >= idleAfter { // or each scrape of an exporter would read the whole topic
+		if time.Since(filledAt) >= 5*idleAfter { // or each scrape of an exporter would read the whole topic
 			svc.contents = nil
 		}
 		return nil

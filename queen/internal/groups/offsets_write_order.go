@@ -95,15 +95,13 @@ func (o *writeOrder) abandonedBefore(w *orderedWrite) (ends []<-chan struct{}) {
 	return ends
 }
 
-// allAbandoned returns the ends of all abandoned writes.
-func (o *writeOrder) allAbandoned() (ends []<-chan struct{}) {
+// allEnds returns the ends of all writes.
+func (o *writeOrder) allEnds() (ends []<-chan struct{}) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, writes := range o.inFlight {
 		for _, w := range writes {
-			if w.abandoned {
-				ends = append(ends, w.ended)
-			}
+			ends = append(ends, w.ended)
 		}
 	}
 	return ends

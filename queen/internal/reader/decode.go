@@ -54,7 +54,7 @@ func countMessages(segs []*segment.Segment, from, to int64) (n int) {
 // it stopped early, at the budget or at unreadable data. Unreadable data is an error only
 // if no message precedes it.
 func DecodeMessages(p *catalog.Partition, segs []*segment.Segment, from, to int64, budget *DecodeBudget) (out []queentype.StoredMessage, cut bool, err error) {
-	out = slices.Grow(out, min(countMessages(segs, from, to), budget.left/messageBytes))
+	out = slices.Grow(out, min(countMessages(segs, from, to), max(budget.left, 0)/messageBytes))
 	for _, seg := range segs {
 		past := false
 		err := seg.Messages(from, math.MaxInt, func(m queentype.StoredMessage) bool {

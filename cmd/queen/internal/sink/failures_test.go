@@ -34,6 +34,19 @@ func (c *scene) limitDeliveries() {
 	c.must(err)
 }
 
+// withoutLease stops a sink while its group is paused. A pop that is interrupted can leave a lease, which would outlast the test.
+func (c *scene) withoutLease(stop func()) {
+	c.Helper()
+	_, err := c.api.PauseGroup(c.Context(), c.group(), c.name)
+	c.must(err)
+	poll.Until(c, "the group has no lease", func() bool {
+		return c.admin("SELECT count(lease_id) FROM queen.cursors WHERE group_name = 'sink.APP.t'") == "0"
+	})
+	stop()
+	_, err = c.api.ResumeGroup(c.Context(), c.group(), c.name)
+	c.must(err)
+}
+
 func (c *scene) setUpLate() {
 	c.limitDeliveries()
 	c.produce(values(`{"id":1}`, `{"id":2}`)...)
@@ -73,7 +86,7 @@ func (c *scene) unknownField() {
 	_, err := c.api.CancelJob(c.Context(), c.name, advice[1], url.Values{"consumerGroup": {advice[2]}, "partition": {"0"}, "offset": {"3"}})
 	c.must(err)
 	c.awaitLog(`the field "size" has no column`)
-	stop()
+	c.withoutLease(stop)
 	c.start(func(cfg *sink.Config) { cfg.IgnoreUnknownFields = true })
 	c.awaitRows("SELECT id FROM t ORDER BY id", "1", "2", "3", "5", "6", "9")
 	c.wantDeadLetters()
@@ -86,12 +99,11 @@ func (c *scene) blockedReplays() {
 	c.drain()
 	c.sql("ALTER TABLE t DROP CONSTRAINT small, DROP color")
 	c.replay()
-	stop := c.start()
+	c.start()
 	c.awaitLog(`the field "color" has no column`)
-	stop()
-	if got := c.admin("SELECT sum(deliveries) FROM queen.cursor_replays WHERE group_name = 'sink.APP.t'"); got != "0" {
-		c.Errorf("the replays have %s deliveries, want 0", got)
-	}
+	poll.Until(c, "no delivery of a replay counts", func() bool {
+		return c.admin("SELECT sum(deliveries) FROM queen.cursor_replays WHERE group_name = 'sink.APP.t'") == "0"
+	})
 }
 
 func (c *scene) unknownSchema() {
@@ -99,7 +111,7 @@ func (c *scene) unknownSchema() {
 	c.produce(values("\x00\x00\x00\x00\x07{\"id\":1}")...)
 	stop := c.start()
 	c.awaitLog("the value has schema id 7: the registry does not have this schema")
-	stop() // it would ask again after 15 seconds
+	c.withoutLease(stop) // it would ask again after 15 seconds
 	_, err := c.api.Do(c.Context(), "POST", "/registry/subjects/"+c.name+"-value/import", []byte(`{"schemaType":"JSON","schema":"{}","id":7,"version":1}`))
 	c.must(err)
 	c.start()
@@ -176,12 +188,8 @@ func (c *scene) stall(changes ...func(*sink.Config)) (resume func()) {
 
 func (c *scene) lostLease() {
 	resume := c.stall()
-	c.admin("UPDATE queen.cursors SET lease_until = now() WHERE group_name = '" + c.group() + "'")
-	poll.Until(c, "another consumer has finished the records", func() bool {
-		got, err := c.api.Pop(c.Context(), c.name, "0", url.Values{"consumerGroup": {c.group()}, "autoAck": {"true"}})
-		c.must(err)
-		return len(got.Messages) == 2 || strings.Contains(c.admin("SELECT next_offset FROM queen.cursors WHERE group_name = '"+c.group()+"'"), "2")
-	})
+	// The lease has expired, and another sink has written the records.
+	c.admin("UPDATE queen.cursors SET (lease_id, lease_end, lease_until, next_offset) = (NULL, NULL, NULL, 2) WHERE group_name = 'sink.APP.t' AND lease_id IS NOT NULL")
 	resume()
 	c.awaitLog("a batch was rolled back")
 	c.wantRows("TABLE t")
@@ -273,8 +281,9 @@ func (c *scene) seekPastDeadLetter() {
 
 func (c *scene) severalSinks() {
 	c.sql("CREATE TABLE t (id integer)")
-	stop := c.start()
-	c.start()
+	short := func(cfg *sink.Config) { cfg.Lease = 5 * time.Second } // a pop that is interrupted can leave a lease
+	stop := c.start(short)
+	c.start(short)
 	producer := c.producer()
 	for round := range 20 {
 		var records []*kgo.Record
@@ -284,7 +293,7 @@ func (c *scene) severalSinks() {
 		c.must(producer.ProduceSync(c.Context(), records...).FirstErr())
 		if round%4 == 0 {
 			stop()
-			stop = c.start()
+			stop = c.start(short)
 		}
 	}
 	c.awaitRows("SELECT count(DISTINCT id) FROM t", "10000")
@@ -308,7 +317,8 @@ func TestSinkRefusesWhatWaitingCannotFix(t *testing.T) {
 	c.admin("CREATE DATABASE other")
 	c.admin("SELECT second.grant_complete('APP')")
 	c.sql(`CREATE TABLE t (id integer); CREATE VIEW v AS TABLE t; CREATE UNLOGGED TABLE u (); CREATE TABLE made (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY);
-		CREATE TABLE parted (id integer) PARTITION BY LIST (id); CREATE UNLOGGED TABLE part PARTITION OF parted DEFAULT;
+		CREATE TABLE parted (id integer) PARTITION BY LIST (id); CREATE TABLE branch PARTITION OF parted DEFAULT PARTITION BY LIST (id);
+		CREATE UNLOGGED TABLE leaf PARTITION OF branch DEFAULT;
 		CREATE PROCEDURE p(jsonb) LANGUAGE sql AS ''`)
 	c.produce(values(`{"id":1}`)...)
 	for want, change := range map[string]func(*sink.Config){

@@ -149,8 +149,8 @@ func (l *lane) extend(ctx context.Context, b *batch) (live bool, _ error) {
 }
 
 // release postpones the last record of each partition, which returns all its unfinished ones without counting their delivery.
-// Replays have counts of their own, so it postpones each of them. That is right even if a commit has an unknown outcome. If the partition is finished, the broker refuses the ack, but
-// learns from it that the lease has ended.
+// That is right even if a commit has an unknown outcome. If the partition is finished, the broker refuses the ack, but
+// learns from it that the lease has ended. Replays have counts of their own, so each of them is postponed.
 //
 // It gives up once the lease has expired, or the sink has stopped.
 func (l *lane) release(b *batch) {

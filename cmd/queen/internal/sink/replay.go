@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"queenmq/queen/client"
+	"queenmq/queen/schemaregistry"
 	"queenmq/store/delay"
 )
 
@@ -62,8 +63,9 @@ func (l *lane) findLaterRecords(ctx context.Context, t *table, replays []*record
 				break
 			}
 			r.DataBase64, r.Partition = page.Records[i].Payload, first.Partition
-			if waits, ok := errors.AsType[registryError](t.convert(ctx, r, &l.scratch)); ok {
-				return waits
+			err := t.convert(ctx, r, &l.scratch)
+			if _, waits := errors.AsType[registryError](err); waits && !errors.Is(err, schemaregistry.ErrNotInRegistry) { // the group has skipped such a record
+				return err
 			}
 			bytes += r.size()
 			if _, found := slices.BinarySearchFunc(replays, r.Offset, func(r *record, offset int64) int { return cmp.Compare(r.Offset, offset) }); found {

@@ -29,8 +29,6 @@ const (
 
 	// batchEvery lets records gather while the sink has no backlog. Otherwise steady traffic would keep a core of PostgreSQL busy.
 	batchEvery = 50 * time.Millisecond
-	// stalledPause follows a batch in which every partition waits.
-	stalledPause = 250 * time.Millisecond
 	// stopGrace is how long a transaction may continue once the sink is stopping.
 	stopGrace = 5 * time.Second
 )
@@ -172,10 +170,7 @@ func (l *lane) next(ctx context.Context) (subject, error) {
 	}
 	l.report.resumed(stepWrite)
 
-	switch {
-	case b.finished == 0:
-		delay.Sleep(ctx, stalledPause)
-	case len(b.records) < min(l.size, recordsFirst) && b.bytes < batchBytes/2:
+	if b.finished == 0 || len(b.records) < min(l.size, recordsFirst) && b.bytes < batchBytes/2 {
 		delay.Sleep(ctx, batchEvery-time.Since(began))
 	}
 	l.resize(b)
@@ -187,8 +182,8 @@ func (l *lane) resize(b *batch) {
 	byBytes := batchBytes * len(b.records) / max(b.bytes, 1)
 	byTime := max(int(batchTime/max(b.writeTime/time.Duration(max(b.finished, 1)), 1)), recordsFirst)
 	l.size = min(4*l.size, byBytes, byTime, recordsMax)
-	if b.finished < len(b.records) {
-		l.size = min(l.size, b.finished)
+	if b.finished < len(b.records) { // the others were popped in vain
+		l.size = min(l.size, max(b.finished, recordsFirst))
 	}
 	l.size = max(l.size, 1)
 }

@@ -116,16 +116,19 @@ func (w *row) fill(ctx context.Context) error {
 	value, err := w.value(ctx, w.cfg.Registry)
 	switch _, waits := errors.AsType[registryError](err); {
 	case w.takesAnyBytes && (!waits || errors.Is(err, schemaregistry.ErrNotInRegistry)): // they only look as if they had a schema
-	case waits:
-		return err
-	default:
+		err = nil
+	case !waits:
 		w.fail(err)
+		err = nil
 	}
 	switch {
 	case w.Tombstone && !w.cfg.Upsert && !w.keepsKey:
 		w.fail(badRecord("a tombstone has no row to append; use --upsert, or add the column %s", keyColumn))
 	case value != nil && value[0] == '{':
-		w.fail(w.members(value, w.setField))
+		w.fail(w.members(value, func(name, value []byte) error {
+			w.setField(name, value)
+			return nil
+		}))
 	case w.Tombstone || w.keepsValue:
 	case value == nil:
 		w.fail(w.notJSON())
@@ -133,11 +136,9 @@ func (w *row) fill(ctx context.Context) error {
 		w.fail(badRecord("the value is not an object, so it has no fields; a column %s can take it", valueColumn))
 	}
 	for _, i := range w.parts {
-		if err := w.setPart(ctx, i, value); err != nil {
-			return err
-		}
+		err = cmp.Or(err, w.setPart(ctx, i, value))
 	}
-	return w.completeKey(ctx)
+	return cmp.Or(w.completeKey(ctx), err)
 }
 
 func (w *row) fail(err error) { w.bad = cmp.Or(w.bad, err) }
@@ -165,7 +166,7 @@ func (t *table) columnFor(field []byte) (int, bool) {
 	return i, found
 }
 
-func (w *row) setField(name, value []byte) error {
+func (w *row) setField(name, value []byte) {
 	i, found := w.columnFor(name)
 	switch {
 	case found:
@@ -176,7 +177,6 @@ func (w *row) setField(name, value []byte) error {
 	default:
 		w.unknown = fmt.Errorf("the field %.100q has no column in %s. Add the column, or pass --ignore-unknown-fields", name, w.Name)
 	}
-	return nil
 }
 
 // setPart sets one of the recordColumns. value is the record's value as JSON, if it has one.

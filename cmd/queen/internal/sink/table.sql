@@ -6,8 +6,12 @@ SELECT COALESCE((
     SELECT json_build_object(
         'name', format('%s.%I', c.relnamespace::regnamespace, c.relname), 'kind', c.relkind,
         'unlogged', c.relpersistence <> 'p' OR c.relkind = 'p' AND EXISTS (
-            SELECT FROM pg_catalog.pg_inherits i
-             WHERE i.inhparent = c.oid AND (SELECT x.relpersistence <> 'p' OR x.relkind = 'f' FROM pg_catalog.pg_class x WHERE x.oid = i.inhrelid)),
+            WITH RECURSIVE tree(oid, kind, persistence) AS (
+                SELECT c.oid, c.relkind, c.relpersistence
+                 UNION ALL
+                SELECT x.* FROM tree, LATERAL (SELECT y.inhrelid FROM pg_catalog.pg_inherits y WHERE y.inhparent = tree.oid AND tree.kind = 'p' OFFSET 0) i,
+                       LATERAL (SELECT y.oid, y.relkind, y.relpersistence FROM pg_catalog.pg_class y WHERE y.oid = i.inhrelid LIMIT 1) x)
+            SELECT FROM tree WHERE persistence <> 'p' OR kind = 'f'),
         'columns', (
             SELECT json_agg(json_build_object(
                        'name', a.attname, 'array', b.typcategory = 'A',

@@ -14,7 +14,8 @@ import (
 )
 
 // beginSQL keeps a transaction from holding the table's locks for long: while it waits for another, or once the sink is frozen.
-const beginSQL = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '5s'; SET LOCAL idle_in_transaction_session_timeout = %d`
+// No statement is run often enough to repay compiling it.
+const beginSQL = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL jit = off; SET LOCAL lock_timeout = '5s'; SET LOCAL idle_in_transaction_session_timeout = %d`
 
 // reasonCharsMax limits the error of a dead letter, which may quote a whole record.
 const reasonCharsMax = 1000

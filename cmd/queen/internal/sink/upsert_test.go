@@ -17,6 +17,7 @@ func TestUpsert(t *testing.T) {
 	newSite(t).run(t, map[string]func(*scene){
 		"keys": (*scene).keys, "compound keys": (*scene).compoundKeys, "missing fields": (*scene).missingFields, "the last record wins": (*scene).lastRecordWins,
 		"equal keys": (*scene).equalKeys, "binary keys": (*scene).binaryKeys, "replays": (*scene).replays, "a replay that the log has lost": (*scene).lostReplay, "a replay before a long log": (*scene).distantReplay,
+		"a replay before a skipped record": (*scene).replayBeforeSkipped,
 	})
 }
 
@@ -148,6 +149,19 @@ func (c *scene) lostReplay() {
 	c.drain(upsert)
 	c.wantRows("TABLE t", "2|2")
 	c.wantDeadLetters("0:no longer has this record")
+}
+
+func (c *scene) replayBeforeSkipped() {
+	c.sql("CREATE TABLE t (id integer PRIMARY KEY, v integer CONSTRAINT small CHECK (v < 100))")
+	c.produce(values(`{"id":1,"v":101}`)...)
+	c.drain(upsert)
+	c.produce(values("2=>\x00\x00\x00\x00\x09{}")...)
+	_, err := c.api.Seek(c.Context(), c.group(), c.name, api.SeekRequest{ToEnd: true})
+	c.must(err)
+	c.sql("ALTER TABLE t DROP CONSTRAINT small")
+	c.replay()
+	c.drain(upsert)
+	c.wantRows("TABLE t", "1|101")
 }
 
 // The later record is several pages on, and the log ends in a transaction's marker.

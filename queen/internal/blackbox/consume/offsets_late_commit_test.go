@@ -121,21 +121,38 @@ func (s *stuckCommits) wantOffset(want int64) {
 	s.Want(got[0].Offset, want)
 }
 
-func TestCommitOutlastsALockTimeout(t *testing.T) {
-	t.Parallel()
-	s := newStuckCommits(t, 1, 50*time.Millisecond)
-	s.hold(`SELECT FROM cursors FOR UPDATE`)
+// commitInTwoCalls starts a commit, and returns when it has been retried after a lock timeout.
+func (s *stuckCommits) commitInTwoCalls(offset int64) <-chan error {
 	done, calls := make(chan error, 1), map[int64]bool{}
-	go func() { done <- s.commit(t.Context(), 5) }()
-	poll.Until(t, "the commit has waited in two calls, or ended", func() bool {
-		for _, began := range enginetest.Query[[]int64](t, s.DB, `SELECT ARRAY(SELECT (extract(epoch FROM query_start) * 1e6)::bigint FROM `+hangingCommits+`)`) {
+	go func() { done <- s.commit(s.T.Context(), offset) }()
+	poll.Until(s.T, "the commit has waited in two calls, or ended", func() bool {
+		for _, began := range enginetest.Query[[]int64](s.T, s.DB, `SELECT ARRAY(SELECT (extract(epoch FROM query_start) * 1e6)::bigint FROM `+hangingCommits+`)`) {
 			calls[began] = true
 		}
 		return len(calls) >= 2 || len(done) > 0
 	})
+	return done
+}
+
+func TestCommitOutlastsALockTimeout(t *testing.T) {
+	t.Parallel()
+	s := newStuckCommits(t, 1, 50*time.Millisecond)
+	s.hold(`SELECT FROM cursors FOR UPDATE`)
+	done := s.commitInTwoCalls(5)
 	s.release()
 	s.Must(<-done)
 	s.wantOffset(5)
+}
+
+// Its client may have disconnected, which the broker does not notice while the commit waits.
+func TestRetriedCommitDoesNotUndoAReset(t *testing.T) {
+	t.Parallel()
+	s := newStuckCommits(t, 1, 50*time.Millisecond)
+	s.hold(`SELECT group_lock('g', true); DELETE FROM cursors`)
+	done := s.commitInTwoCalls(5)
+	s.release()
+	s.Want(<-done != nil, true)
+	s.wantOffset(-1)
 }
 
 func TestAbandonedCommitIsStoredWhileItsRetriesWait(t *testing.T) {
