@@ -18,8 +18,10 @@ import (
 	"queenmq/queen/redirect"
 )
 
-// responseBytesMax limits a response body.
-const responseBytesMax = 256 << 20
+const (
+	responseBytesMax = 256 << 20 // of a body
+	presizeBytesMax  = 32 << 20  // allocated for a body before it has arrived
+)
 
 // Config configures a Client. Only URL is required.
 type Config struct {
@@ -118,6 +120,7 @@ func (c *Client) send(ctx context.Context, method, path, contentType string, bod
 		return nil, err
 	}
 	defer res.Body.Close()
+	buffer.Grow(int(min(max(res.ContentLength, 0), presizeBytesMax)) + bytes.MinRead)
 	switch _, err := buffer.ReadFrom(io.LimitReader(res.Body, responseBytesMax+1)); {
 	case err != nil:
 		return nil, &url.Error{Op: method, URL: r.URL.Redacted(), Err: err}

@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"queenmq/queen/queentype"
 )
 
 // rowBytesMax limits the rows of one batch. A few bytes of Avro can stand for megabytes, so the size of a pop does not.
-const rowBytesMax = 2 * batchBytes
+const rowBytesMax = 8 << 20
 
 // badRecordsMax is the number of bad records in a row after which they get a commit of their own.
 const badRecordsMax = 100
@@ -78,6 +79,9 @@ func (l *lane) write(ctx context.Context, to *definition, b *batch) error {
 			b.finished += end - done
 			l.count(records[done:end])
 			done, from, window = end, end, 2*(end-from)+1
+		case !bad && end-from == 1 && errors.As(err, new(refusedError)):
+			r := records[from]
+			return l.withSkipAdvice(fmt.Errorf("offset %d of partition %q: %w", r.Offset, r.Partition, err), r)
 		case !bad || from == end:
 			return err
 		case end-from > 1:
@@ -101,7 +105,7 @@ func (l *lane) withSkipAdvice(cause error, r *record) error {
 		return cause
 	}
 	flags := []string{"--group=" + l.db.group(), "--partition=" + r.Partition, fmt.Sprint("--offset=", r.Offset)}
-	return fmt.Errorf("%w. To skip the record instead, run: %s", cause, queentype.Command("job cancel", []string{l.Topic, string(id)}, flags))
+	return fmt.Errorf("%s. To skip the record instead, run: %s", strings.TrimSuffix(cause.Error(), "."), queentype.Command("job cancel", []string{l.Topic, string(id)}, flags))
 }
 
 // convert returns the records that can be finished now, and those at which a partition waits.

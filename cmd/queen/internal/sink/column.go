@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"strings"
+	"time"
 )
 
 // column is a column of the table, as table.sql describes it. For an array, Output and Category are those of its elements.
@@ -25,6 +26,10 @@ type column struct {
 func (c *column) isJSON() bool  { return c.Output == "jsonb_out" || c.Output == "json_out" }
 func (c *column) isBytea() bool { return c.Output == "byteaout" }
 func (c *column) isTime() bool  { return c.Category == "D" || c.Category == "T" }
+
+func (c *column) isInteger() bool {
+	return c.Output == "int8out" || c.Output == "int4out" || c.Output == "int2out"
+}
 
 // isNumbered reports whether the column's default comes from a sequence.
 func (c *column) isNumbered() bool { return c.Identity || strings.HasPrefix(c.Default, "nextval(") }
@@ -59,12 +64,29 @@ func (c *column) element(value []byte) ([]byte, error) {
 		return value, nil
 	case c.isBytea():
 		return c.bytea(value)
+	case first == '"' && c.Output == "timestamp_out":
+		return inUTC(unquote(value)), nil
 	case first == '"':
 		return unquote(value), nil
 	case c.isTime(): // PostgreSQL would read 120000 as noon
-		return nil, badRecord("column %q takes a time as a string, such as \"2026-01-02T03:04:05Z\". The unit of %.40s is not known", c.Name, value)
+		return nil, badRecord("column %q takes a time as a string in ISO 8601. The unit of %.40s is not known", c.Name, value)
+	case c.isInteger(): // Python and Java write a whole floating-point number as 6.0
+		return bytes.TrimSuffix(value, []byte(".0")), nil
 	}
 	return value, nil
+}
+
+// inUTC converts a time with an offset, which PostgreSQL would ignore for a column without a time zone.
+func inUTC(text []byte) []byte {
+	if bytes.IndexAny(text[min(len(text), len(time.DateOnly)):], "+-") < 0 {
+		return text
+	}
+	for _, zone := range []string{"Z07:00", "Z0700", "Z07"} {
+		if at, err := time.Parse("2006-01-02T15:04:05"+zone, strings.Replace(string(text), " ", "T", 1)); err == nil {
+			return at.UTC().AppendFormat(nil, time.RFC3339Nano)
+		}
+	}
+	return text
 }
 
 // bytea reads base64, which is how JSON, the decoder and Go write bytes. It also takes the form of PostgreSQL's to_json.

@@ -23,7 +23,8 @@ func TestSinkWaits(t *testing.T) {
 	t.Parallel()
 	newSite(t).run(t, map[string]func(*scene){
 		"for its table and privileges": (*scene).setUpLate, "for a column": (*scene).unknownField, "for a schema": (*scene).unknownSchema,
-		"for a change of the table": (*scene).alteredTable, "for a passing error": (*scene).passingErrors, "for the column of a replay": (*scene).blockedReplays,
+		"for a change of the table": (*scene).alteredTable, "for a passing error": (*scene).passingErrors,
+		"for the records of a dead sink": (*scene).leftLease, "for one refused record": (*scene).refusedRecord, "for the column of a replay": (*scene).blockedReplays,
 	})
 }
 
@@ -144,6 +145,24 @@ func (c *scene) alteredTable() {
 	c.hold("ALTER TABLE t ALTER f TYPE float8", func() { c.produce(values(`{"f":0.123456789012}`)...) })()
 	c.awaitRows("TABLE t ORDER BY i", "3000000000|", "|0.123456789012")
 	c.wantDeadLetters()
+}
+
+func (c *scene) leftLease() {
+	c.sql("CREATE TABLE t (id integer)")
+	c.produce(values(`{"id":1}`)...)
+	_, err := c.api.Pop(c.Context(), c.name, "", url.Values{"consumerGroup": {c.group()}, "leaseSeconds": {"2"}, "wait": {"true"}})
+	c.must(err)
+	c.drain()
+	c.wantRows("TABLE t", "1")
+}
+
+func (c *scene) refusedRecord() {
+	c.sql("CREATE TABLE t (id integer); ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY most ON t USING (id <> 2)")
+	c.produce(values(`{"id":1}`, `{"id":2}`, `{"id":3}`)...)
+	c.start()
+	c.awaitLog(`offset 1 of partition "0": new row violates row-level security`)
+	c.awaitLog("--partition=0 --offset=1")
+	c.wantRows("TABLE t", "1")
 }
 
 func (c *scene) passingErrors() {

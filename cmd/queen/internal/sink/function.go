@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"slices"
 )
 
 // function is the destination of --function.
@@ -42,17 +43,20 @@ func (f *function) convert(ctx context.Context, r *record, _ *scratch) error {
 	case key == nil:
 		key = fmt.Appendf(nil, `null,"keyBase64":"%s"`, base64.StdEncoding.EncodeToString(r.rawKey()))
 	}
-	b := fmt.Appendf(nil, `{"partition":%s,"offset":%d,"timestamp":%s,"key":%s,"headers":%s,"value":%s`,
-		quote([]byte(r.Partition)), r.Offset, r.time(), key, r.headers(), value)
+	b := fmt.Appendf(nil, `{"partition":%s,"offset":%d,"timestamp":%s,"key":%s,"headers":%s,`, quote([]byte(r.Partition)), r.Offset, r.time(), key, r.headers())
 	if r.GroupOffset > 0 {
-		b = append(b, `,"replayed":true`...)
+		b = append(b, `"replayed":true,`...)
 	}
-	r.cells = []cell{{text: append(b, '}')}}
+	r.cells = []cell{{text: slices.Concat(b, []byte(`"value":`), value, []byte("}"))}}
 	return nil
 }
 
 func (f *function) statement(records []*record) statement {
-	b := []byte{1, '['} // the version of jsonb's binary form, which is text
+	size := 2
+	for _, r := range records {
+		size += len(r.cells[0].text) + 1
+	}
+	b := append(make([]byte, 0, size), 1, '[') // the version of jsonb's binary form, which is text
 	for _, r := range records {
 		b = append(append(b, r.cells[0].text...), ',')
 	}

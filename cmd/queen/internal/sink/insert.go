@@ -143,8 +143,8 @@ func (t *table) statement(records []*record) statement {
 	return s.statement
 }
 
-// upsert completes the statement for --upsert. Only the last record of each key takes effect, because one statement
-// cannot change a row twice. deleted is the condition for a tombstone, and references has each column's source.
+// upsert completes the statement for --upsert. It deletes the row of each tombstone, and then writes only the last record
+// of each key, because one statement cannot change a row twice. deleted is the condition for a tombstone, and references has each column's source.
 func (s *insert) upsert(deleted string, references []string) {
 	var names, keys, matches, updates []string
 	for i, c := range s.Columns {
@@ -155,11 +155,11 @@ func (s *insert) upsert(deleted string, references []string) {
 			updates = append(updates, name+" = EXCLUDED."+name)
 		}
 	}
-	with := fmt.Sprintf("WITH r AS (SELECT DISTINCT ON (%s) * FROM (SELECT %s) r ORDER BY %[1]s, r.n DESC)", strings.Join(keys, ", "), strings.Join(s.sources, ", "))
-	s.sql += " FROM r"
+	with := "WITH records AS (SELECT " + strings.Join(s.sources, ", ") + ")"
+	s.sql += fmt.Sprintf(" FROM (SELECT DISTINCT ON (%s) * FROM records r ORDER BY %[1]s, r.n DESC) r", strings.Join(keys, ", "))
 	if deleted != "" {
-		with += fmt.Sprintf(", d AS (DELETE FROM %s t USING r WHERE %s AND %s)", s.Name, deleted, strings.Join(matches, " AND "))
-		s.sql += " WHERE NOT " + deleted
+		with += fmt.Sprintf(", deleted AS (DELETE FROM %s t USING records r WHERE %s AND %s RETURNING 1)", s.Name, deleted, strings.Join(matches, " AND "))
+		s.sql += " WHERE NOT " + deleted + " AND (SELECT count(*) FROM deleted) >= 0" // the count makes the deletion run first
 	}
 	action := "NOTHING"
 	if len(updates) > 0 {

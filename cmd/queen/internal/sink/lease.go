@@ -28,7 +28,11 @@ const (
 	requestTimeoutMin = 5 * time.Second
 	// blockedFor is the time between two tries of a record that waits, as for a column.
 	blockedFor = 2 * time.Second
+	// lagRecheck is the time between two looks at the lag of an idle sink.
+	lagRecheck = 250 * time.Millisecond
 )
+
+var errLag = errors.New("the group has records that it cannot get yet: a sink holds them or has left them to its lease, the group is paused, or a Kafka transaction is open")
 
 // anyPayload makes the JSON library pass over whatever a payload holds, so that one record cannot spoil a response.
 var anyPayload = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
@@ -51,7 +55,7 @@ func (s *sink) request(ctx context.Context, wait time.Duration, send func(contex
 	return err
 }
 
-// pop leases the next batch, which may be empty. It returns errIdle once the idle timeout has passed.
+// pop leases the next batch, which may be empty. It returns errIdle once the idle timeout has passed and nothing is left.
 func (l *lane) pop(ctx context.Context) (*batch, error) {
 	sent, wait := time.Now(), pollWait
 	idleAt := l.activeAt.Load().Add(l.IdleTimeout)
@@ -94,12 +98,30 @@ func (l *lane) pop(ctx context.Context) (*batch, error) {
 	}
 	// Only a pop that did not wait shows that there is no record, because the broker has then asked the database.
 	if l.IdleTimeout > 0 && wait == 0 && l.busy.Load() == 0 && sent.Sub(*l.activeAt.Load()) >= l.IdleTimeout {
-		return nil, errIdle
+		return &batch{}, l.checkIdle(ctx)
 	}
 	if time.Since(sent) < wait/2 { // a broker that is stopping does not wait
 		delay.Sleep(ctx, batchEvery)
 	}
 	return &batch{}, nil
+}
+
+// checkIdle returns errIdle unless the group has lag. A script takes the end of the sink for a complete copy.
+func (l *lane) checkIdle(ctx context.Context) error {
+	var depth api.Depth
+	err := l.request(ctx, 0, func(ctx context.Context, c *client.Client) (err error) {
+		depth, err = c.Depth(ctx, l.Topic, url.Values{"group": {l.db.group()}})
+		return err
+	})
+	switch {
+	case client.HasCode(err, "unknown_queue"), err == nil && depth.TotalPending == 0:
+		return errIdle
+	case err != nil:
+		return fmt.Errorf("read the group's lag: %w", err)
+	}
+	l.report.waiting(stepWrite, errLag, "lag", depth.TotalPending)
+	delay.Sleep(ctx, lagRecheck)
+	return nil
 }
 
 // noteTopic logs what a response says about the topic.
@@ -187,7 +209,7 @@ func (l *lane) postpone(ctx context.Context, c *client.Client, b *batch, lasts [
 		acks[n] = api.Ack{TransactionIDBase64: r.ID.or(r.IDBase64), PartitionID: r.PartitionID, LeaseID: &b.lease, Group: l.db.group(), Status: "postpone"}
 		if b.blocked[r.PartitionID] != nil {
 			acks[n].DelayMs = new(blockedFor.Milliseconds())
-			l.activeUntil(time.Now().Add(2 * blockedFor))
+			l.activeUntil(time.Now().Add(blockedFor))
 		}
 	}
 	results, err := c.Ack(ctx, acks...)

@@ -79,7 +79,7 @@ type registryError struct{ error }
 
 func (e registryError) Unwrap() error { return e.error }
 
-var errBinaryKey = badRecord("the record's key is binary, and the registry has no schema that fits it. Only a bytea column can take such a key")
+var errBinaryKey = badRecord("the record's key is binary, and the registry has no schema that fits it. Only a bytea column can take it. For another, produce keys as text, or convert them in a --function")
 
 func (r *record) size() (bytes int) {
 	for _, c := range r.cells {

@@ -12,6 +12,9 @@ const (
 	changeAfter = 2 * time.Second
 )
 
+// subjectsMax limits the partitions whose waits are logged, because a missing column may hold up thousands.
+const subjectsMax = 10
+
 // subject is what waits: a step of all lanes, or the partition with this id.
 type subject int64
 
@@ -44,7 +47,7 @@ func (r *report) waiting(s subject, cause error, attrs ...any) {
 		w.since = now
 	}
 	quiet := now.Sub(w.loggedAt)
-	due := quiet >= repeatAfter || quiet >= changeAfter && w.cause != cause.Error()
+	due := (known || s < 0 || len(r.waits) < subjectsMax) && (quiet >= repeatAfter || quiet >= changeAfter && w.cause != cause.Error())
 	if due {
 		w.cause, w.loggedAt = cause.Error(), now
 		r.waits[s] = w

@@ -172,8 +172,11 @@ func (w *row) setField(name, value []byte) {
 	case found:
 		w.setJSON(i, value)
 	case w.unknown != nil || w.keepsValue || w.cfg.IgnoreUnknownFields:
-	case slices.ContainsFunc(w.Columns, func(c column) bool { return c.Name == string(name) }):
-		w.unknown = fmt.Errorf("the field %.100q cannot be written, because its column in %s is generated or takes a part of the record. Change the column, or pass --ignore-unknown-fields", name, w.Name)
+	case slices.ContainsFunc(w.Columns, func(c column) bool { return c.Name == string(name) && c.Generated }):
+		w.unknown = fmt.Errorf("the field %.100q cannot be written, because its column in %s is GENERATED ALWAYS. Change the column, as to an identity BY DEFAULT, "+
+			"or pass --ignore-unknown-fields", name, w.Name)
+	case slices.Contains(recordColumns, string(name)):
+		w.unknown = fmt.Errorf("the field %q cannot be written, because a column of that name takes a part of the record. Add the column %s, or pass --ignore-unknown-fields", name, valueColumn)
 	default:
 		w.unknown = fmt.Errorf("the field %.100q has no column in %s. Add the column, or pass --ignore-unknown-fields", name, w.Name)
 	}

@@ -26,6 +26,10 @@ type statement struct {
 	params [][]byte
 }
 
+// refusedError is an error of the statement that is worth waiting for, but may concern only one record, as with row-level
+// security. An error of the connection, the server, or another transaction is none.
+type refusedError struct{ error }
+
 var binaryParams = []int16{pgx.BinaryFormatCode}
 
 // commit writes and acknowledges records in one transaction. A badRecordError means that at least one of them cannot be written.
@@ -42,6 +46,8 @@ func (db *database) commit(ctx context.Context, to *definition, b *batch, record
 		switch {
 		case blamesRecord(err):
 			return cmp.Or(db.rollback(ctx), error(badRecordError{explain(err)}))
+		case hasState(err, "") && !hasState(err, "08", "25", "40", "53", "55", "57", "58"):
+			return refusedError{explain(err)}
 		case err != nil:
 			return explain(err)
 		case text != to.text:

@@ -16,7 +16,7 @@ func TestUpsert(t *testing.T) {
 	t.Parallel()
 	newSite(t).run(t, map[string]func(*scene){
 		"keys": (*scene).keys, "compound keys": (*scene).compoundKeys, "missing fields": (*scene).missingFields, "the last record wins": (*scene).lastRecordWins,
-		"equal keys": (*scene).equalKeys, "binary keys": (*scene).binaryKeys, "replays": (*scene).replays, "a replay that the log has lost": (*scene).lostReplay, "a replay before a long log": (*scene).distantReplay,
+		"a key that returns": (*scene).returningKey, "equal keys": (*scene).equalKeys, "binary keys": (*scene).binaryKeys, "replays": (*scene).replays, "a replay that the log has lost": (*scene).lostReplay, "a replay before a long log": (*scene).distantReplay,
 		"a replay before a skipped record": (*scene).replayBeforeSkipped,
 	})
 }
@@ -68,6 +68,15 @@ func (c *scene) equalKeys() {
 	c.drain(upsert)
 	c.wantRows("SELECT s, v FROM t", "d|102")
 	c.wantDeadLetters("6:invalid input")
+}
+
+func (c *scene) returningKey() {
+	c.sql(`CREATE TABLE t (id integer PRIMARY KEY, v integer); CREATE TABLE children (id integer REFERENCES t ON DELETE CASCADE);
+		INSERT INTO t VALUES (1, 0), (2, 0); INSERT INTO children VALUES (1), (2)`)
+	c.produce(values(`1=>`, `1=>{"v":1}`, `2=>{"v":2}`, `3=>{"v":3}`, `3=>`)...)
+	c.drain(upsert)
+	c.wantRows("TABLE t ORDER BY id", "1|1", "2|2")
+	c.wantRows("TABLE children", "2")
 }
 
 func (c *scene) binaryKeys() {

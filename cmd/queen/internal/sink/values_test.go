@@ -25,7 +25,7 @@ func TestRecordsBecomeRows(t *testing.T) {
 func (c *scene) types() {
 	c.sql(`CREATE TYPE mood AS ENUM ('ok'); CREATE DOMAIN blob AS bytea; CREATE DOMAIN codes AS varchar(2)[]; CREATE DOMAIN short_codes AS codes;
 		CREATE TABLE t (n serial, i bigint, d numeric, f float8, b boolean, s text, u uuid, j jsonb, raw blob, a integer[], texts text[], docs jsonb[], blobs bytea[],
-			at timestamptz, day date, span interval, m mood, cs short_codes, bits bit(2))`)
+			at timestamptz, local timestamp, day date, span interval, m mood, cs short_codes, bits bit(2))`)
 	cases := [][3]string{
 		{"i", `9223372036854775807`, "9223372036854775807"},
 		{"i", `"-9007199254740993"`, "-9007199254740993"},
@@ -52,6 +52,10 @@ func (c *scene) types() {
 		{"docs", `[[1], "s", {}]`, `{[1],"\"s\"","{}"}`},
 		{"blobs", `["AA=="]`, `{"\\x00"}`},
 		{"at", `"2026-01-02T03:04:05.678901+02:00"`, "2026-01-02 01:04:05.678901+00"},
+		{"local", `"2026-01-02T03:04:05.5+05:00"`, "2026-01-01 22:04:05.5"},
+		{"local", `"2026-01-02 03:04:05-01"`, "2026-01-02 04:04:05"},
+		{"local", `"2026-01-02T03:04:05"`, "2026-01-02 03:04:05"},
+		{"i", `60.0`, "60"},
 		{"day", `"2026-01-02"`, "2026-01-02"},
 		{"span", `"1.5s"`, "00:00:01.5"},
 		{"m", `"ok"`, "ok"},
@@ -230,11 +234,12 @@ func (c *scene) transactions() {
 		c.must(producer.EndTransaction(c.Context(), end))
 	}
 	begin(`{"id":6}`)
-	c.drain()
-	c.wantRows("TABLE t ORDER BY id", "0", "1", "4", "5")
+	c.start()
+	c.awaitRows("TABLE t ORDER BY id", "0", "1", "4", "5")
+	c.must(producer.EndTransaction(c.Context(), kgo.TryAbort))
+	begin(`{"id":7}`)
 	c.must(producer.EndTransaction(c.Context(), kgo.TryCommit))
-	c.drain()
-	c.wantRows("TABLE t ORDER BY id", "0", "1", "4", "5", "6")
+	c.awaitRows("TABLE t ORDER BY id", "0", "1", "4", "5", "7")
 }
 
 func (c *scene) function() {
@@ -274,5 +279,5 @@ func (c *scene) largeRows() {
 	}
 	c.produce(records...)
 	c.drain()
-	c.wantRows("SELECT count(*), count(DISTINCT _offset), (SELECT max(n) < 17e6 FROM sizes) FROM t", "10|10|t")
+	c.wantRows("SELECT count(*), count(DISTINCT _offset), (SELECT max(n) < 13e6 FROM sizes) FROM t", "10|10|t")
 }
