@@ -139,11 +139,11 @@ func (w *sinks) compare() error {
 	if err != nil {
 		return err
 	}
-	var found []string
+	var found, misplaced []string
 	written, dead, last := map[int]int{}, map[string]int{}, map[int]int{}
 	for _, n := range numbers {
 		if n < last[n%sunkPartitions] {
-			found = append(found, fmt.Sprintf("record %d was written after record %d", n, last[n%sunkPartitions]))
+			misplaced = append(misplaced, fmt.Sprintf("record %d was written after record %d", n, last[n%sunkPartitions]))
 		}
 		written[n], last[n%sunkPartitions] = written[n]+1, n
 	}
@@ -156,5 +156,5 @@ func (w *sinks) compare() error {
 			found = append(found, fmt.Sprintf("record %d has %d rows and %d dead letters", n, written[n], dead[fmt.Sprint(n)]))
 		}
 	}
-	return violations(found)
+	return violations(append(found, misplaced...))
 }
