@@ -74,7 +74,7 @@ type StoredMessage struct {
 	ExpiredLeases int
 	// GroupOffset is 0, unless the message is a replayed dead letter of an ordered group. The group has then
 	// finished the later messages of the partition below this offset. Only Pop sets it.
-	GroupOffset int64 `cbor:",omitempty"`
+	GroupOffset int64 `cbor:"-"`
 	// LastAttempt means that a failure of this delivery is final. Only Pop sets it, at the client's broker.
 	LastAttempt bool `cbor:"-"`
 }

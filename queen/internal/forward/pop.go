@@ -112,7 +112,7 @@ func (r *Router) takeOver(ctx context.Context, from *peer, got *reply) ([]queent
 		return nil, got.Err.value()
 	}
 	h := &got.Handover.Handover
-	batches, err := r.cfg.Delivery.Confirm(ctx, h, convert(got.Popped, (*popped).value))
+	batches, err := r.cfg.Delivery.Confirm(ctx, h, got.batches())
 	if len(batches) == 0 {
 		r.Release(ctx, h.Lease)
 	}
@@ -121,7 +121,7 @@ func (r *Router) takeOver(ctx context.Context, from *peer, got *reply) ([]queent
 	}
 	done, lost := r.call(ctx, from, request{Complete: h}, peerlink.Options{})
 	if done != nil {
-		return r.cfg.Delivery.KeepCompleted(ctx, h, batches, done.Completed, done.Err.value())
+		return r.cfg.Delivery.KeepCompleted(ctx, h, batches, done.Numbers, done.Err.value())
 	}
 	completed, err := r.cfg.Delivery.Complete(ctx, h)
 	if lost != nil { // the peer may have completed the batches, so they must be sent

@@ -117,7 +117,7 @@ func (s *session) write(ctx context.Context, req *request) (out reply) {
 		out.Transacted, out.Err = transactedOf(&got), errorOf(err)
 	case req.Complete != nil:
 		completed, err := s.cfg.Delivery.Complete(ctx, req.Complete)
-		out.Completed, out.Err = completed, errorOf(err)
+		out.Numbers, out.Err = completed, errorOf(err)
 	case req.Release != nil:
 		local.Release(ctx, *req.Release)
 	}
@@ -128,7 +128,8 @@ func (s *session) pop(ctx context.Context, call *peerlink.Call, pop queentype.Po
 	pop.Room = &queentype.AnswerRoom{}
 	defer pop.Room.Release()
 	got, rest, err := s.cfg.Delivery.PopFrom(ctx, call.Waits, pop, origin)
-	out := reply{Popped: convert(got, poppedOf), Handover: handover{Handover: *rest}}
+	out := replyWith(got)
+	out.Handover = handover{Handover: *rest}
 	out.WaitEnded = errors.Is(err, peerlink.ErrWaitEnded) || err == nil && len(got) == 0 && isClosed(s.cfg.Stopping) && s.draining.Load()
 	if !out.WaitEnded {
 		out.Err = errorOf(err)

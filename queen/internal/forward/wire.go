@@ -49,13 +49,35 @@ type reply struct {
 	Pushed     []pushed
 	Popped     []popped
 	Handover   handover // the steps left to take before Popped is sent
-	Completed  []int64
+	Numbers    []int64  // the result of Complete, or for each of Popped the GroupOffset of its messages
 	Acked      []acked
 	Transacted *transacted
 	Err        *remoteError
 	WaitEnded  bool // the pop's wait was cut short without messages, and may continue at another broker
 
 	size int // the length of the encoded reply in bytes
+}
+
+// replyWith returns the reply to a pop.
+func replyWith(batches []queentype.Popped) reply {
+	offsets := convert(batches, func(p *queentype.Popped) int64 {
+		if len(p.Messages) == 0 {
+			return 0
+		}
+		return p.Messages[0].GroupOffset
+	})
+	return reply{Popped: convert(batches, poppedOf), Numbers: offsets}
+}
+
+// batches is the inverse of replyWith. Release 0.7.0 sends no Numbers with a pop.
+func (r *reply) batches() []queentype.Popped {
+	batches := convert(r.Popped, (*popped).value)
+	for i, offset := range r.Numbers[:min(len(r.Numbers), len(batches))] {
+		for m := range batches[i].Messages {
+			batches[i].Messages[m].GroupOffset = offset
+		}
+	}
+	return batches
 }
 
 // convert applies f to each element of a slice. A nil slice stays nil.

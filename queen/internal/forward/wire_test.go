@@ -84,9 +84,11 @@ func TestResultsArriveUnchanged(t *testing.T) {
 		ack.Held = !ack.Dead
 		batch.Messages[0].LastAttempt = false // the client's broker sets it
 		batch.Messages[0].Timestamp, batch.Messages[0].CreatedAt = time.UnixMilli(math.MaxInt64), time.UnixMicro(7)
-		got := travel(t, reply{Transacted: transactedOf(&tx), Popped: []popped{poppedOf(&batch)}, Acked: []acked{ackedOf(&ack)}})
+		sent := replyWith([]queentype.Popped{batch})
+		sent.Transacted, sent.Acked = transactedOf(&tx), []acked{ackedOf(&ack)}
+		got := travel(t, sent)
 		wantSame(t, got.Transacted.value(), tx)
-		wantSame(t, got.Popped[0].value(), batch)
+		wantSame(t, got.batches()[0], batch)
 		wantSame(t, got.Acked[0].value(), ack)
 	}
 }

@@ -94,6 +94,7 @@ func (l *lane) pop(ctx context.Context) (*batch, error) {
 	l.popped, l.scratch.records = true, got.Messages
 	l.noteTopic(&got)
 	if len(got.Messages) > 0 {
+		l.report.resumed(groupLag)
 		return &batch{lease: got.LeaseID, records: got.Messages, bytes: l.scratch.response.Len()}, nil
 	}
 	// Only a pop that did not wait shows that there is no record, because the broker has then asked the database.
@@ -119,7 +120,9 @@ func (l *lane) checkIdle(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("read the group's lag: %w", err)
 	}
-	l.report.waiting(stepWrite, errLag, "lag", depth.TotalPending)
+	if time.Since(*l.activeAt.Load()) > l.IdleTimeout+lagRecheck { // the other lane may have been receiving them
+		l.report.waiting(groupLag, errLag, "lag", depth.TotalPending)
+	}
 	delay.Sleep(ctx, lagRecheck)
 	return nil
 }

@@ -23,6 +23,7 @@ const (
 	stepPop
 	stepWrite
 	topicMissing
+	groupLag
 )
 
 // report logs why the sink waits, and when it goes on. It is safe for concurrent use.

@@ -107,9 +107,11 @@ func (c *scene) lastRecordWins() {
 	for v := range 2000 {
 		id := r.IntN(60)
 		record := &kgo.Record{Partition: int32(id % 2), Key: fmt.Append(nil, id)}
+		record.Value = fmt.Appendf(nil, `{"v":%d}`, v)
 		if r.IntN(5) == 0 {
+			record.Value = nil
 			delete(last, id)
-		} else if record.Value = fmt.Appendf(nil, `{"v":%d}`, v); v%41 > 0 {
+		} else if v%41 > 0 {
 			last[id] = v
 		}
 		records = append(records, record)
