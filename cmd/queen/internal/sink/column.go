@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/hex"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -56,6 +57,9 @@ func (c *column) text(value []byte) ([]byte, error) {
 	return c.element(value)
 }
 
+// yearLast matches a JSON string such as "01/02/2026", which PostgreSQL reads by the session's DateStyle.
+var yearLast = regexp.MustCompile(`^" *\d\d?[-/.]\d\d?[-/.]`)
+
 func (c *column) element(value []byte) ([]byte, error) {
 	switch first := value[0]; {
 	case first == 'n':
@@ -64,6 +68,8 @@ func (c *column) element(value []byte) ([]byte, error) {
 		return value, nil
 	case c.isBytea():
 		return c.bytea(value)
+	case c.Category == "D" && yearLast.Match(value):
+		return nil, badRecord("column %q takes a date as YYYY-MM-DD. In %.40s, the day or the month could be first", c.Name, value)
 	case first == '"' && c.Output == "timestamp_out":
 		return inUTC(unquote(value)), nil
 	case first == '"':

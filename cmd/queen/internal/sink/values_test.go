@@ -142,6 +142,7 @@ func (c *scene) badRecords() {
 		{`{"id": -1, "parent": 1}`, "foreign key"},
 		{`{"id": -1, "s": "raise"}`, "refused éé"},
 		{`{"id": -1, "at": 20260102}`, "takes a time as a string"},
+		{`{"id": -1, "at": "01/02/2026"}`, "the day or the month"},
 		{`{"id": -1, "raw": "?"}`, "base64"},
 		{`{"id": -1, "s": "\ud800"}`, "not valid Unicode"},
 		{"{\"id\": -1, \"s\": \"\xff\"}", "not JSON"},
