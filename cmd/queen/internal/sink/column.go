@@ -84,7 +84,7 @@ func (c *column) element(value []byte) ([]byte, error) {
 
 // inUTC converts a time with an offset, which PostgreSQL would ignore for a column without a time zone.
 func inUTC(text []byte) []byte {
-	if bytes.IndexAny(text[min(len(text), len(time.DateOnly)):], "+-") < 0 {
+	if !bytes.ContainsAny(text[min(len(text), len(time.DateOnly)):], "+-") {
 		return text
 	}
 	for _, zone := range []string{"Z07:00", "Z0700", "Z07"} {
