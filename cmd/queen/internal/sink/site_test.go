@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -29,6 +30,8 @@ type site struct {
 	server *storetest.Server
 	broker *broker.Broker
 	serial atomic.Int32
+
+	adminMu sync.Mutex
 }
 
 func newSite(t *testing.T) *site {
@@ -123,8 +126,15 @@ func (c *scene) query(url, sql string) string {
 	return strings.Join(lines, "\n")
 }
 
-func (c *scene) sql(sql string) string   { c.Helper(); return c.query(c.url(), sql) }
-func (c *scene) admin(sql string) string { c.Helper(); return c.query(c.server.URL, sql) }
+func (c *scene) sql(sql string) string { c.Helper(); return c.query(c.url(), sql) }
+
+// admin runs one call at a time, because PostgreSQL fails one of two concurrent grants on an object.
+func (c *scene) admin(sql string) string {
+	c.Helper()
+	c.adminMu.Lock()
+	defer c.adminMu.Unlock()
+	return c.query(c.server.URL, sql)
+}
 
 func (c *scene) wantRows(sql string, want ...string) {
 	c.Helper()
