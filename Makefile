@@ -1,4 +1,4 @@
-# `make` alone lists the targets. docs/contributing.md says when to use each.
+# `make` alone lists the targets. docs/contributing/README.md says when to use each.
 NFPM_VERSION = v2.43.0
 
 GO       ?= go
@@ -240,7 +240,7 @@ client-faults-short: ## The part of it that one of the gate's shares runs
 CLUSTER_TOOLS := postgresql patroni pgbackrest haproxy etcd
 
 .PHONY: cluster
-cluster: build ## Start the reference cluster of docs/patroni.md on loopback
+cluster: build ## Start the reference cluster of cmd/queen/packaging/cluster/README.md on loopback
 	@.ci/need $(CLUSTER_TOOLS)
 	@ln -sf patroni/bin/patronictl bin/patronictl
 	@$(GO) build -buildvcs=false -o bin/cluster ./compat/internal/cluster/run

@@ -57,15 +57,15 @@ func TestEveryImportablePackageIsPromisedOrSaysThatItIsNot(t *testing.T) {
 			text, _ := os.ReadFile(filepath.Join("..", name, file))
 			return strings.Contains(strings.ReplaceAll(string(text), "\n// ", " "), "It is for Queen's own packages, and may change in any release.")
 		}) {
-			t.Errorf("%s is not in docs/embedding.md: move it under internal, or say in its comment that it may change", name)
+			t.Errorf("%s is not in docs/go.md: move it under internal, or say in its comment that it may change", name)
 		}
 	}
 }
 
-// promisedPackages returns the packages in the tables of docs/embedding.md.
+// promisedPackages returns the packages in the tables of docs/go.md.
 func promisedPackages(t *testing.T) (paths []string) {
 	t.Helper()
-	page, err := os.ReadFile("../docs/embedding.md")
+	page, err := os.ReadFile("../docs/go.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ func TestManualListsRequestsAndTopicConfigs(t *testing.T) {
 	} {
 		page := "../docs/kafka-compatibility.md"
 		if strings.HasPrefix(name, "group-") {
-			page = "../docs/groups.md"
+			page = "../docs/kafka-groups.md"
 		}
 		text, err := os.ReadFile(page)
 		if err != nil {

@@ -6,7 +6,7 @@
 //   - [Open] returns the [DB] that queen.Config takes.
 //   - [DB.Close] closes its connections, after the engine is closed.
 //
-// Package [queenmq/queen/broker] makes these calls itself; see docs/embedding.md.
+// Package [queenmq/queen/broker] makes these calls itself; see docs/go.md.
 //
 // # Design
 //

@@ -83,7 +83,7 @@ func TestClusterRecoversToAPointInTime(t *testing.T) {
 	s.must(r.cluster.Backup(s.ctx)) // the archive continues on the new timeline
 }
 
-// recoverTo follows docs/patroni.md.
+// recoverTo follows cmd/queen/packaging/cluster/README.md.
 func (r *recovery) recoverTo(target time.Time, timeline int) {
 	r.must(r.cluster.StopBrokers())
 	r.must(r.cluster.Recover(r.ctx, target, timeline))

@@ -1,5 +1,5 @@
 // Package clientfaults runs third-party Kafka clients with their default settings on three brokers,
-// while a broker or PostgreSQL fails. `make client-faults` runs it, and docs/contributing.md lists
+// while a broker or PostgreSQL fails. `make client-faults` runs it, and docs/contributing/test-suites.md lists
 // its variables.
 //
 // The directory programs has a program for each client, with one producer and one group consumer.

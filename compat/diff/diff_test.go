@@ -25,7 +25,7 @@ import (
 	"queenmq/compat/kafkanode"
 )
 
-// expected lists the intended differences, which docs/kafka-compatibility.md describes.
+// expected lists the intended differences, which docs/contributing/kafka-differences.md describes.
 const expected = "../expect/diff.txt"
 
 // Queen and Apache Kafka must give the same responses to the same requests, field by field, except

@@ -104,7 +104,7 @@ func (d *deployment) stop(i int) {
 
 // dial makes a broker reachable at every address it has had, as if it kept its port.
 //
-// It reports failures in the form that docs/groups.md recommends. After a plain
+// It reports failures in the form that docs/kafka-groups.md recommends. After a plain
 // "connection refused", a classic franz-go consumer may give up its partitions on its own.
 func (d *deployment) dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	index, _ := d.indexes.Load(addr)

@@ -22,7 +22,7 @@ const repoRoot = "../.."
 
 var fencedBlock = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
 
-// manualPages returns the paths of the README and the pages in docs, from the repository root.
+// manualPages returns the paths of the README and the users' pages in docs, from the repository root.
 func manualPages(t *testing.T) []string {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(repoRoot, "docs", "*.md"))
@@ -31,7 +31,9 @@ func manualPages(t *testing.T) []string {
 	}
 	pages := []string{"README.md"}
 	for _, path := range paths {
-		pages = append(pages, "docs/"+filepath.Base(path))
+		if name := filepath.Base(path); name != "architecture.md" {
+			pages = append(pages, "docs/"+name)
+		}
 	}
 	return pages
 }
@@ -40,9 +42,11 @@ func manualPages(t *testing.T) []string {
 type edition struct {
 	root   string                // has README.md and docs
 	breaks map[string]knownBreak // by the location of the example that must fail
+	// pagesWithSQL have sql blocks that run before their console blocks.
+	pagesWithSQL []string
 }
 
-var current = edition{root: repoRoot}
+var current = edition{root: repoRoot, pagesWithSQL: []string{"docs/sql.md", "docs/timers.md"}}
 
 func (e edition) read(t *testing.T, path string) string {
 	t.Helper()
@@ -175,7 +179,7 @@ var serializersPython = sync.OnceValues(func() (string, error) {
 // runPage runs the examples of a page against the broker with the given data directory.
 func (e edition) runPage(t *testing.T, p *broker.Process, dataDir, page string) {
 	t.Helper()
-	if slices.Contains(pagesWithSQL, page) {
+	if slices.Contains(e.pagesWithSQL, page) {
 		e.runSQLExamples(t, dataDir, page)
 	}
 	pg, err := broker.Postgres(dataDir)

@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -28,14 +27,21 @@ func hasAnchor(text, anchor string) bool {
 	return false
 }
 
-// subjectPages returns the pages beside the SQL functions, which docs/architecture.md links to.
-func subjectPages(t *testing.T) []string {
+// allPages returns the manual, the contributors' pages, and the pages that stand beside their subject's files.
+func allPages(t *testing.T) []string {
 	t.Helper()
-	pages, err := fs.Glob(os.DirFS(repoRoot), "store/schema/functions/*/README.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("no pages in store/schema/functions: %v", err)
+	all := manualPages(t)
+	for _, pattern := range []string{
+		"docs/architecture.md", "docs/contributing/*.md", "store/schema/functions/*/README.md",
+		"cmd/queen/packaging/cluster/*.md", "cmd/queen/packaging/helm/queen/*.md", "compat/report/*.md",
+	} {
+		pages, err := fs.Glob(os.DirFS(repoRoot), pattern)
+		if err != nil || len(pages) == 0 {
+			t.Fatalf("no page matches %s: %v", pattern, err)
+		}
+		all = append(all, pages...)
 	}
-	return pages
+	return all
 }
 
 // checkLinks checks the relative links of the manual's copy below root.
@@ -48,7 +54,7 @@ func checkLinks(t *testing.T, root string) {
 		}
 		return string(b)
 	}
-	for _, page := range slices.Concat(manualPages(t), subjectPages(t), []string{"CHANGELOG.md"}) {
+	for _, page := range append(allPages(t), "CHANGELOG.md") {
 		for _, m := range relativeLink.FindAllStringSubmatch(fencedBlock.ReplaceAllString(read(page), ""), -1) {
 			target, anchor := page, m[2]
 			if m[1] != "" {
@@ -79,7 +85,7 @@ func TestManualLinksPathsAndTargetsExist(t *testing.T) {
 	t.Parallel()
 	checkLinks(t, repoRoot)
 	makefile := readRepoFile(t, "Makefile")
-	for _, page := range append(manualPages(t), subjectPages(t)...) {
+	for _, page := range allPages(t) {
 		text := readRepoFile(t, page)
 		for _, m := range repoPath.FindAllStringSubmatch(text, -1) {
 			if _, err := os.Stat(filepath.Join(repoRoot, strings.TrimSuffix(m[1], "..."))); err != nil {

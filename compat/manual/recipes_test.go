@@ -27,7 +27,7 @@ var queueCount atomic.Int64
 
 type fields = map[string]any
 
-// recipeSite is a broker for the recipes of docs/complete.md, whose server has another database for applications.
+// recipeSite is a broker for the recipes of docs/sql.md, whose server has another database for applications.
 type recipeSite struct {
 	broker  *broker.Process
 	dataDir string
@@ -58,7 +58,7 @@ func (s recipeSite) newApplication(t *testing.T, isolation pgx.TxIsoLevel) *appl
 	t.Helper()
 	a := &application{
 		T: t, recipeSite: s, ctx: harness.Within(t, harness.CaseMax), name: fmt.Sprint("recipe_", queueCount.Add(1)),
-		isolation: isolation, pageDir: exampleDir(t, readRepoFile(t, "docs/complete.md")),
+		isolation: isolation, pageDir: exampleDir(t, readRepoFile(t, "docs/sql.md")),
 	}
 	a.observer = a.connect()
 	a.exec("CREATE SCHEMA " + a.name + "; CREATE TABLE effects (position serial, value text);" + a.sql("marks") + a.sql("inbox"))

@@ -24,7 +24,7 @@ func releasedEdition(t *testing.T) edition {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return edition{root: root, breaks: knownBreaks}
+	return edition{root: root, breaks: knownBreaks, pagesWithSQL: []string{"docs/outbox.md", "docs/timers.md"}}
 }
 
 // If an example fails here, repair the code. If the break is intended, add its upgrade step to the changelog, and
@@ -122,7 +122,7 @@ func (e edition) checkBreaks(t *testing.T) {
 	for _, example := range examples {
 		locations[example.location] = true
 	}
-	for _, page := range pagesWithSQL {
+	for _, page := range e.pagesWithSQL {
 		for _, block := range e.codeBlocks(t, page, "sql") {
 			locations[location(page, block.line)] = true
 		}

@@ -6,14 +6,14 @@ import (
 	"queenmq/compat/internal/harness"
 )
 
-// pagesWithSQL have sql blocks that run before their console blocks.
-var pagesWithSQL = []string{"docs/outbox.md", "docs/timers.md"}
-
-// runSQLExamples runs the sql blocks of a page in one session.
+// runSQLExamples runs the sql blocks of a page in one session, except those that name a file.
 func (e edition) runSQLExamples(t *testing.T, dataDir, page string) {
 	t.Helper()
 	conn := harness.Database(t.Context(), t, dataDir)
 	for _, block := range e.codeBlocks(t, page, "sql") {
+		if fileComment.MatchString(block.code) {
+			continue
+		}
 		at := location(page, block.line)
 		_, err := conn.Exec(t.Context(), block.code)
 		if known, broken := e.breaks[at]; broken {

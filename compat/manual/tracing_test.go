@@ -16,8 +16,8 @@ import (
 func TestManualTracingExampleCarriesATrace(t *testing.T) {
 	t.Parallel()
 	const source = "compat/manual/tracing/hooks.go"
-	if !strings.Contains(readRepoFile(t, "docs/jobs.md"), "](../"+source+")") {
-		t.Errorf("docs/jobs.md does not link to %s", source)
+	if !strings.Contains(readRepoFile(t, "docs/go.md"), "](../"+source+")") {
+		t.Errorf("docs/go.md does not link to %s", source)
 	}
 	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t)})
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-C", "tracing", "-vet=off", "-count=1", ".")

@@ -18,7 +18,7 @@ jetstream            Pushes with ids, against NATS JetStream                    
 workers              The Python and Node workers, also with 150 queues and priorities  ARGS='-tables pools'
 django               The Django backend, against django-tasks-db and Celery
 brokers              Three brokers against one                                         ARGS='-rows Ordered'
-report               All figures of docs/performance.md, and writes its tables         ARGS='-tables small'; NISSHI=1 builds that peer first
+report               All figures of compat/report/RESULTS.md, and writes its tables         ARGS='-tables small'; NISSHI=1 builds that peer first
 go                   A package's Go benchmarks                                         PKG=./dedup BENCH=Append; AGAINST=COMMIT COUNT=10 compares
 outbox               Publishing from SQL                                               BENCH='throughput|latency|backlog|snapshot' OUTBOX_TIME=3s OUTBOX_ROWS=1000000
 mirror               queen mirror against MirrorMaker 2, and its memory; 16 GB of disk BENCH='Rate|Memory'

@@ -28,7 +28,7 @@ func (s *site) costOfPartitions(size costSizes) {
 	}
 }
 
-// costOfHeadline measures the figures of docs/performance.md.
+// costOfHeadline measures the figures of compat/report/RESULTS.md.
 func (s *site) costOfHeadline(size costSizes) {
 	if !size.sized {
 		size.partitions = []int{10} // small runs share a broker, so this must differ from the other parts' topics

@@ -1,4 +1,4 @@
-// Command report measures the figures of docs/performance.md. Run it with `make bench NAME=report`, or
+// Command report measures the figures of compat/report/RESULTS.md. Run it with `make bench NAME=report`, or
 // print only the small operations with `make bench NAME=river`. It is a module of its own, so that
 // Queen does not depend on River or NATS.
 //

@@ -136,7 +136,7 @@ func rounded(rate float64) string {
 
 // writeTable puts a table into the page, and writes the chart if it shows any row.
 func writeTable(root string, t table, text string, rows []row) error {
-	path := filepath.Join(root, "docs", "performance.md")
+	path := filepath.Join(root, "compat", "report", "RESULTS.md")
 	old, err := os.ReadFile(path)
 	if err != nil {
 		return err
@@ -146,7 +146,7 @@ func writeTable(root string, t table, text string, rows []row) error {
 		err = os.WriteFile(path, []byte(page), 0o644)
 	}
 	if svg := chart(rows); err == nil && svg != "" {
-		err = os.WriteFile(filepath.Join(root, "docs", "images", "performance.svg"), []byte(svg), 0o644)
+		err = os.WriteFile(filepath.Join(root, "compat", "report", "performance.svg"), []byte(svg), 0o644)
 	}
 	return err
 }
@@ -155,7 +155,7 @@ func writeTable(root string, t table, text string, rows []row) error {
 func replaceGenerated(page, name, text string) (string, error) {
 	at := regexp.MustCompile(`(?s)<!-- generated: ` + regexp.QuoteMeta(name) + ` -->\n(.*?)<!-- /generated -->`).FindStringSubmatchIndex(page)
 	if at == nil {
-		return "", fmt.Errorf("docs/performance.md has no place for %q; add the lines <!-- generated: %s --> and <!-- /generated -->", name, name)
+		return "", fmt.Errorf("compat/report/RESULTS.md has no place for %q; add the lines <!-- generated: %s --> and <!-- /generated -->", name, name)
 	}
 	return page[:at[2]] + text + page[at[3]:], nil
 }

@@ -15,7 +15,7 @@ import (
 )
 
 func TestThePageHasAPlaceForEachTableAndNoOther(t *testing.T) {
-	page, err := os.ReadFile("../../docs/performance.md")
+	page, err := os.ReadFile("RESULTS.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,9 +34,9 @@ func TestThePageHasAPlaceForEachTableAndNoOther(t *testing.T) {
 
 func TestATableIsWrittenBetweenItsMarkers(t *testing.T) {
 	root := t.TempDir()
-	path := filepath.Join(root, "docs", "performance.md")
+	path := filepath.Join(root, "compat", "report", "RESULTS.md")
 	const page = "text\n<!-- generated: small -->\nold\n<!-- /generated -->\n"
-	if err := os.MkdirAll(filepath.Join(root, "docs", "images"), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
@@ -63,7 +63,7 @@ func TestATableIsWrittenBetweenItsMarkers(t *testing.T) {
 		t.Errorf("the page is\n%s\nwant\n%s", got, want)
 	}
 	// Half is one doubling to the left of the axis.
-	if svg, _ := os.ReadFile(filepath.Join(root, "docs", "images", "performance.svg")); !strings.Contains(string(svg), `a &lt; b (River)</text><rect x="620" y="60" width="50"`) {
+	if svg, _ := os.ReadFile(filepath.Join(root, "compat", "report", "performance.svg")); !strings.Contains(string(svg), `a &lt; b (River)</text><rect x="620" y="60" width="50"`) {
 		t.Errorf("the chart is\n%s", svg)
 	}
 	if err := writeTable(root, table{name: "other"}, "", nil); err == nil {

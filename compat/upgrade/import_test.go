@@ -34,10 +34,10 @@ func TestManualProgramImportsTheModuleFromGit(t *testing.T) {
 	check(t, err)
 
 	repository, commit := snapshotSource(t)
-	dir := followManual(t, repository, commit, "embedding.md", "Importing the module", "main.go")
+	dir := followManual(t, repository, commit, "go.md", "Importing the module", "main.go")
 	out, err := run(t.Context(), dir, "env", "DATABASE_URL="+postgres.URL(), "./example")
 	check(t, err)
-	equal(t, "output", out, manualBlock(t, "embedding.md", "Running a broker", "text"))
+	equal(t, "output", out, manualBlock(t, "go.md", "Running a broker", "text"))
 
 	followManual(t, repository, commit, "testing.md", "Go", "customers_test.go")
 }

@@ -16,8 +16,8 @@ func TestNodePackageWithLibraries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	manual, _ := filepath.Abs(repoRoot + "/docs/node.md") // the working directory exists
+	examples, _ := filepath.Abs(repoRoot + "/docs/examples/node") // the working directory exists
 	tests, _ := filepath.Glob(installed(t) + "/test/with-libraries/*.test.js")
-	command := []string{"env", "QUEEN_MANUAL=" + manual, "node", "--test", "--test-reporter=tap"}
+	command := []string{"env", "QUEEN_EXAMPLES=" + examples, "node", "--test", "--test-reporter=tap"}
 	runSuite(t, `(?m)^# pass [1-9]`, "NODE_PATH="+modules, append(command, tests...)...)
 }

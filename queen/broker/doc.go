@@ -10,7 +10,7 @@
 //
 // Connect to [Broker.KafkaAddr] and [Broker.HTTPURL], or call [Broker.Engine] directly. The
 // package installs no signal handler and keeps no global state, so a process can run several
-// brokers. It links neither the S3 client nor embedded PostgreSQL. See docs/embedding.md.
+// brokers. It links neither the S3 client nor embedded PostgreSQL. See docs/go.md.
 //
 // # Files
 //

@@ -1,7 +1,7 @@
 // Package client is a Go client for Queen's HTTP API.
 //
 // A [Worker] runs a function for each message of one or more queues, and a [Producer] pushes messages. Both
-// batch their requests and retry them across brokers. See docs/jobs.md.
+// batch their requests and retry them across brokers. See docs/go.md.
 //
 // # Single requests
 //

@@ -1,4 +1,4 @@
--- The results of jobs. See docs/results.md, and the page of the subject results for the design.
+-- The results of jobs. See docs/jobs.md, and the page of the subject results for the design.
 --
 -- It alters no table that an application's transaction may have locked.
 

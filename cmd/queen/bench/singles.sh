@@ -33,7 +33,7 @@ consume() {
 }
 
 # compare LOAD RECORDS NAME prints the pair with the median ratio, and the range. `make bench NAME=report`
-# copies that line to docs/performance.md.
+# copies that line to compat/report/RESULTS.md.
 compare() {
 	for _ in $(seq "$pairs"); do
 		local t0=$EPOCHREALTIME

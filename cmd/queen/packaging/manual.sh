@@ -6,9 +6,11 @@ set -eu
 umask 022
 dir=$1
 
-linked=$(grep -oh '](\.\./[^)#]*' docs/*.md | cut -c6- | sort -u)
+linked="$(grep -oh '](\.\./[^)#]*' docs/*.md | cut -c6-)
+$(grep -oh '](\.\./\.\./[^)#]*' docs/contributing/*.md | cut -c9-)
+cmd/queen/packaging/cluster compat/report/performance.svg"
 # shellcheck disable=SC2086 # linked is a list
-files=$(find README.md CHANGELOG.md LICENSE docs $linked -type f)
+files=$(find README.md CHANGELOG.md LICENSE docs $linked -type f | sort -u)
 echo "$files" | while read -r file; do
 	mkdir -p "$(dirname "$dir/$file")"
 	install -m 644 "$file" "$dir/$file"

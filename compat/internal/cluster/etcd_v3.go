@@ -7,7 +7,7 @@ import (
 )
 
 // MoveToEtcdV3 replaces 0.3.0's files for etcd and Patroni with this repository's, by the steps in
-// docs/patroni.md. PostgreSQL keeps running.
+// cmd/queen/packaging/cluster/README.md. PostgreSQL keeps running.
 func (c *Cluster) MoveToEtcdV3(ctx context.Context) error {
 	primary, err := c.AwaitHealthy(ctx)
 	if err != nil {

@@ -35,7 +35,7 @@ func (c *Cluster) Timeline(ctx context.Context) (int, error) {
 }
 
 // Recover replaces the database with its state at a time in a timeline's history, by the steps in
-// docs/patroni.md. The brokers must be stopped.
+// cmd/queen/packaging/cluster/README.md. The brokers must be stopped.
 func (c *Cluster) Recover(ctx context.Context, target time.Time, timeline int) error {
 	primary, err := c.AwaitHealthy(ctx)
 	if err != nil {

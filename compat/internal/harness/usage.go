@@ -167,7 +167,7 @@ func ps(t *testing.T, args ...string) string {
 	return string(out)
 }
 
-// Figure logs a measurement in the form that `make bench NAME=report` copies to docs/performance.md.
+// Figure logs a measurement in the form that `make bench NAME=report` copies to compat/report/RESULTS.md.
 func Figure(t *testing.T, measure, format string, args ...any) {
 	t.Helper()
 	t.Logf("figure: %s | %s", measure, fmt.Sprintf(format, args...))

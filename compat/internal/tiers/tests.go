@@ -1,4 +1,4 @@
-// Package tiers decides when each test runs. docs/contributing.md describes the tiers, and the command in
+// Package tiers decides when each test runs. docs/contributing/README.md describes the tiers, and the command in
 // the directory run runs them.
 //
 // A test's tier follows from the build tag of its file and from its package, unless its comment has a directive:

@@ -130,7 +130,7 @@ func TestEveryOtherTestHasAMakeTarget(t *testing.T) {
 				t.Errorf("%s does not run the tests of %s: %v", starter, test.Package, err)
 			}
 		} else if !isMeasurement && !slices.ContainsFunc(calls, func(c goTest) bool { return c.runs(test) }) {
-			t.Errorf("%s %s is in no tier: use a build tag that docs/contributing.md lists, or run it from a target in the Makefile's RELEASE_STEPS", test.Package, test.Name)
+			t.Errorf("%s %s is in no tier: use a build tag that docs/contributing/README.md lists, or run it from a target in the Makefile's RELEASE_STEPS", test.Package, test.Name)
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// The rules of docs/complete.md.
+// The rules of docs/sql.md.
 
 // The results of a call of complete.
 const (

@@ -5,7 +5,7 @@ import "time"
 // State says how fit a broker is. Brokers exchange these numbers, so only add to them.
 type State uint8
 
-// The states. docs/health.md describes what a broker does in each.
+// The states. docs/failures.md describes what a broker does in each.
 const (
 	Unknown     State = iota // another broker that does not report its state
 	Serving                  // it is fully fit

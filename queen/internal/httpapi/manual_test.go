@@ -55,7 +55,7 @@ func TestManualListsEveryQueueOption(t *testing.T) {
 		}
 		fmt.Fprintf(&table, "| `%s` | %s | %s | %s |\n", o.Name, byDefault, values, o.Help)
 	}
-	wantSection(t, "../../../docs/http-queues.md", "options", table.String())
+	wantSection(t, "../../../docs/queues.md", "options", table.String())
 }
 
 // wantSection checks or updates the text between two markers of a page.

@@ -23,7 +23,7 @@ func checkStorageLimit(_ context.Context, f *facts, r *report) {
 }
 
 func reportStorageUse(use *store.StorageUse, r *report) {
-	const fix = `raise --max-storage, or see "Make room" in docs/operations.md; deleted rows count until vacuum can remove them, so also end long transactions`
+	const fix = `raise --max-storage, or see "Make room" in docs/storage.md; deleted rows count until vacuum can remove them, so also end long transactions`
 	detail := storage.DescribeUse(use)
 	if len(use.Largest) > 0 {
 		detail += "; largest: " + storage.DescribeLargest(use)

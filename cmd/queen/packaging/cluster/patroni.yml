@@ -1,4 +1,4 @@
-# Patroni 4 on each database host. Debian 12's Patroni 3.0.2 can lose acknowledged writes; see docs/patroni.md.
+# Patroni 4 on each database host. Debian 12's Patroni 3.0.2 can lose acknowledged writes; see README.md.
 # This file goes in DIR/patroni. Start it with that directory, as patroni DIR/patroni, so that it also reads recovery.yml.
 scope: queen
 name: ${NAME}
@@ -14,7 +14,7 @@ ctl:
   cacert: ${DIR}/ca.crt
 
 # etcd's v3 API, which does not see the keys of the v2 API. If a running cluster has "etcd:" here, switch all its hosts
-# together, by the steps in docs/patroni.md. Hosts that use different APIs can each choose a primary.
+# together, by the steps in README.md. Hosts that use different APIs can each choose a primary.
 etcd3:
   protocol: https
   hosts: ["${BROKER1}:2379", "${BROKER2}:2379", "${BROKER3}:2379"]

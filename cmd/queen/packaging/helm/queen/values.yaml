@@ -1,4 +1,4 @@
-# See docs/kubernetes.md. The chart creates no Secret; it refers to yours by name.
+# See README.md. The chart creates no Secret; it refers to yours by name.
 
 # Required. No image is published: build cmd/queen/packaging/Dockerfile and push it to your registry.
 image: ""

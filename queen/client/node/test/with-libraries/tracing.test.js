@@ -1,4 +1,4 @@
-// Runs the hooks that the manual shows. QUEEN_MANUAL is the path of its page, and nothing leaves the process.
+// Runs the hooks that the manual shows. QUEEN_EXAMPLES is their directory, and nothing leaves the process.
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,15 +7,12 @@ import { Snooze } from "queen-client";
 import { client, newQueue } from "../broker.js";
 import { project } from "./project.js";
 
-/** Imports a block of the manual, with the given modules as its own imports resolve them. */
+/** Imports an example of the manual, with the given modules as its own imports resolve them. */
 async function example(t, name, modules) {
-  const [, source] = readFileSync(process.env.QUEEN_MANUAL, "utf8").split(`// ${name}\n`);
+  const source = readFileSync(join(process.env.QUEEN_EXAMPLES, name), "utf8");
   const file = join(project(t), name);
   const exports = Object.entries(modules).map(([alias, module]) => `export * as ${alias} from "${module}";`);
-  writeFileSync(
-    file,
-    source.split("```")[0].replace('"queen-client"', `"${import.meta.resolve("queen-client")}"`) + exports.join("\n"),
-  );
+  writeFileSync(file, source.replace('"queen-client"', `"${import.meta.resolve("queen-client")}"`) + exports.join("\n"));
   return import(file);
 }
 
