@@ -20,13 +20,19 @@ const (
 )
 
 var (
-	parser = cron.MustNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.Extended | cron.DowOrDom).
+	parser = cron.MustNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.Extended | cron.DowOrDom | cron.LenientSteps).
 		WithMaxSearchYears(searchYears)
 
 	// sloppyList matches an empty item, and a range from a star. The library would ignore both.
 	sloppyList = regexp.MustCompile(`(^|[ ,]),|,( |$)|[*?]-`)
 
-	steps = regexp.MustCompile(`/[^ ,]*`)
+	step = regexp.MustCompile(`/\+?(\d+)`)
+
+	// cycles has the number of values of each field, after which it starts over.
+	cycles = [...]struct {
+		size int
+		unit string
+	}{{60, "minutes of an hour"}, {24, "hours of a day"}, {31, "days of a month"}, {12, "months of a year"}, {7, "days of a week"}}
 
 	// zoneName matches the names of the IANA database. It excludes the other files in a host's copy, such as
 	// localtime, which differ between brokers.
@@ -65,20 +71,32 @@ func parseExpression(expression string) (*cron.SpecSchedule, error) {
 		return nil, errors.New("a list has an empty item, or a range starts with a star; " + cronSyntax)
 	}
 	parsed, err := parser.Parse(expression)
-	if err == nil { // The library does not check the ends of a descending range, such as 70-5, but it checks a list.
-		_, err = parser.Parse(strings.ReplaceAll(steps.ReplaceAllString(expression, ""), "-", ","))
-	}
 	if bad, ok := errors.AsType[*strconv.NumError](err); ok && errors.Is(err, strconv.ErrSyntax) {
 		err = fmt.Errorf("%q is neither a number nor a name such as JAN, MON or FRI#L", bad.Num)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w; %s", err, cronSyntax)
 	}
+	if err := checkSteps(expression); err != nil {
+		return nil, err
+	}
 	spec, ok := parsed.(*cron.SpecSchedule)
 	if !ok || spec.Next(time.Unix(0, 0).UTC()).IsZero() {
 		return nil, errors.New("it matches no date; check its day and month")
 	}
 	return spec, nil
+}
+
+// checkSteps refuses a step that is longer than its field. Other tools accept */90 as minutes, and then fire every hour.
+func checkSteps(expression string) error {
+	for i, field := range strings.Fields(expression) {
+		for _, m := range step.FindAllStringSubmatch(field, -1) {
+			if n, err := strconv.Atoi(m[1]); err != nil || n > cycles[i].size {
+				return fmt.Errorf("the step %s exceeds the %d %s, after which the field starts over; for such an interval, set every instead of cron", m[1], cycles[i].size, cycles[i].unit)
+			}
+		}
+	}
+	return nil
 }
 
 // next returns the first time after t.

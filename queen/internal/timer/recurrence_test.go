@@ -39,6 +39,8 @@ func TestCronTimes(t *testing.T) {
 		"day 7 is Sunday":                      {"0 0 * * 7", "", "2027-01-04 00:00Z", "01-10 00:00Z"},
 		"either day field matches":             {"0 0 13 * fri", "", "2027-01-04 00:00Z", "01-08 00:00Z, 01-13 00:00Z, 01-15 00:00Z"},
 		"a descending range":                   {"0 23-1/2 * * *", "", "2027-01-04 12:00Z", "01-04 23:00Z, 01-05 01:00Z, 01-05 23:00Z"},
+		"a step of a whole day":                {"0 */24 * * *", "", "2027-01-04 12:00Z", "01-05 00:00Z, 01-06 00:00Z"},
+		"a step across Sunday":                 {"0 0 * * FRI-TUE/2", "", "2027-01-07 00:00Z", "01-08 00:00Z, 01-10 00:00Z, 01-12 00:00Z, 01-15 00:00Z"},
 		"the last day":                         {"0 0 L * *", "", "2028-01-31 00:00Z", "02-29 00:00Z, 03-31 00:00Z"},
 		"the nearest weekday":                  {"0 0 15W * *", "", "2027-05-01 00:00Z", "05-14 00:00Z"},
 		"the last Friday":                      {"0 0 * * FRI#L", "", "2027-01-01 00:00Z", "01-29 00:00Z"},
@@ -118,7 +120,8 @@ func TestBadRulesAreRefusedWithTheCause(t *testing.T) {
 		"0 0 30 2 *": "matches no date", "0 0 31W 4 *": "matches no date", "0 0 0 * * *": "seconds and years", "* * * *": "found 4",
 		"@every 1h": "set every", "TZ=UTC 0 0 * * *": "timeZone", "CRON_TZ=UTC @daily": "timeZone", "@reboot": "@reboot", "@triggered": "no date",
 		"0 9 * * monday": `"monday" is neither a number nor a name`, "0 0 * * 5L": "FRI#L",
-		" ": "write minute", "60 * * * *": "above maximum", "0 0 * * 8": "above maximum", "*/0 * * * *": "step", "*/90 * * * *": "step",
+		" ": "write minute", "60 * * * *": "above maximum", "0 0 * * 8": "above maximum", "*/0 * * * *": "step",
+		"*/90 * * * *": "step 90 exceeds the 60 minutes", "0 1,*/25 * * *": "24 hours", "0 0 */32 * *": "31 days", "0 0 1 */18 *": "12 months", "0 0 * * 1/14": "7 days",
 		", * * * *": "empty item", "1,,2 * * * *": "empty item", "*-5 * * * *": "star", "99999999999999999999 * * * *": "out of range",
 		"\x1b * * * *": `"\x1b`, "\x00 * * * *": `"\x00`, "٣ * * * *": "write minute", "70-5 * * * *": "above maximum", "0 0 5-0 * *": "below minimum", "0 0 0 * *": "below minimum",
 	} {
