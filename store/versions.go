@@ -13,7 +13,7 @@ import (
 // FeatureLevel numbers the stored formats. A broker writes a format only when the cluster has reached its
 // level. The migration raises it to that of the previous release, and a later level is reached when one of its
 // features is first used. It never falls. PostgreSQL refuses the heartbeats, registration and log writes of a
-// broker that supports less. docs/contributing/README.md says how to add a level.
+// broker that supports less. docs/contributing/recipes.md says how to add a level.
 type FeatureLevel int32
 
 // featureWorkerGroups is the level of release 0.7.0, which every cluster has. It added the queue option workerGroups

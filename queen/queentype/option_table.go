@@ -10,7 +10,7 @@ import (
 
 // Options has a row for each queue option. Defaults, validation, the HTTP API, its OpenAPI
 // schemas, Kafka's topic configs, the console's form and the manual follow from it.
-// docs/contributing/README.md lists the steps to add an option.
+// docs/contributing/recipes.md lists the steps to add an option.
 var Options = []*Option{
 	{
 		Field: "DedupWindowSeconds", Name: "dedupWindowSeconds", Default: DefaultDedupWindowSeconds, Unit: Seconds, Max: DedupWindowSecondsMax,
