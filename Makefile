@@ -26,7 +26,6 @@ TESTFLAGS ?= -vet=off -timeout 40m -p $(shell echo $$(($(CPUS) + 1))) -parallel 
 # The combined fault test takes minutes, so it has its own targets.
 FAULT_TEST := ^TestAllFeaturesUnderFaults$$
 RACE     ?= ./dedup/... ./kafkawire/... ./queen/... ./store/...
-RELEASE_STEPS ?= manual-test compat-kafka migrate-test clients client-faults mutants postgres-majors install-test helm-test deploy-test cluster-test chaos
 
 # Test packages share one queen binary and one PostgreSQL, instead of each making its own.
 BUILD_TEST_BINARY := $(GO) build -buildvcs=false -ldflags=-w -o bin/test/queen ./cmd/queen
@@ -75,7 +74,7 @@ fmt: ## Format all Go files
 
 # No result comes from Go's cache, which misses what a test reads through other programs. The linters run
 # beside the fault test at a lower priority, and use the CPU while it waits.
-gate check: export GOFLAGS += -count=1
+gate check release-check: export GOFLAGS += -count=1
 
 .PHONY: gate
 gate: ## Run what CI runs: make test, the linters, the fault test, the gate's tests and one share of the rest
@@ -86,7 +85,7 @@ gate: ## Run what CI runs: make test, the linters, the fault test, the gate's te
 	@$(MAKE) share
 
 .PHONY: check
-check: ## Run the gate's checks and all shares; use before a release, and after changing a migration or a lock
+check: ## Run the gate's checks and all shares; use after changing a migration or a lock
 	@.ci/need $(CHECK_TOOLS)
 	@$(BUILD_TEST_BINARY)
 	@$(MAKE) -j2 faults lint
@@ -165,10 +164,8 @@ bench: build ## Run a measurement (NAME=list shows them; NAME=river AGAINST=main
 	@GO='$(GO)' compat/perf/bench.sh $(NAME) $(ARGS)
 
 .PHONY: release-check
-release-check: ## Run the checks that take too long for check, and list the failures (RELEASE_STEPS='clients mutants')
-	@failed=; for step in $(RELEASE_STEPS); do echo "== make $$step"; \
-		$(MAKE) $$step MUTANTS=. || failed="$$failed $$step"; done; \
-	[ -z "$$failed" ] || { echo "Failed:$$failed" >&2; exit 1; }
+release-check: ## Check a release's commit beyond the gate, in under 90 minutes (RELEASE_STEPS='clients helm')
+	@.ci/release-check $(RELEASE_STEPS)
 
 ##@ Compatibility
 

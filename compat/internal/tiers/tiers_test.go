@@ -113,7 +113,8 @@ var nestedModules = map[string]string{"compat/report": ".ci/lint", "compat/manua
 
 func TestEveryOtherTestHasAMakeTarget(t *testing.T) {
 	t.Parallel()
-	dryRun := exec.CommandContext(t.Context(), "make", "-n", "release-check", "faults", "soak")
+	dryRun := exec.CommandContext(t.Context(), "make", "-n", "manual-test", "compat-kafka", "migrate-test", "clients", "client-faults",
+		"install-test", "helm-test", "deploy-test", "cluster-test", "faults", "soak")
 	dryRun.Dir, dryRun.Env = root, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME")} // without the variables of an outer make
 	out, err := dryRun.Output()
 	if err != nil {
@@ -130,7 +131,7 @@ func TestEveryOtherTestHasAMakeTarget(t *testing.T) {
 				t.Errorf("%s does not run the tests of %s: %v", starter, test.Package, err)
 			}
 		} else if !isMeasurement && !slices.ContainsFunc(calls, func(c goTest) bool { return c.runs(test) }) {
-			t.Errorf("%s %s is in no tier: use a build tag that docs/contributing/README.md lists, or run it from a target in the Makefile's RELEASE_STEPS", test.Package, test.Name)
+			t.Errorf("%s %s is in no tier: use a build tag that docs/contributing/README.md lists, or run it from a Make target that this test names", test.Package, test.Name)
 		}
 	}
 }
