@@ -142,7 +142,7 @@ func TestAPIAndConsoleWorkBehindAProxy(t *testing.T) {
 			/topic/dead-letters?topic=orders&q=a&start=9 /topic/purge-messages?topic=orders`) {
 			v.open("/queen/console"+page, nil, 200, "")
 		}
-		v.open("/queen/console/topic/delete", url.Values{"topic": {"orders"}}, 200, "Cancel")
+		v.open("/queen/console/topic/delete", url.Values{"topic": {"orders"}}, 200, "Keep topic")
 		v.open("/queen/console/logout", url.Values{}, 200, "logged out")
 
 		v.open("/queen/console/login", url.Values{"user": {"ann"}, "password": {adminPassword}}, 200, "orders")

@@ -74,7 +74,7 @@ func (f pageFilter) details() (lines []string) {
 // bulkAction is a retry, cancellation, replay or purge of all that matches a filter.
 type bulkAction struct {
 	verb, done, noun string       // such as "Cancel", "Canceled" and "held job"
-	question         confirmation // without a title
+	question         confirmation // without a title and a button
 
 	dryRun func() (queentype.BulkStep, error)
 	step   func(ctx context.Context, cursor string) (queentype.BulkStep, error)
@@ -94,6 +94,10 @@ func (r *request) runBulk(a *bulkAction) error {
 		}
 		r.Set("cursor", start.Next)
 		a.question.Title = fmt.Sprintf("%s %s of %s?", a.verb, plural(start.Matched, a.noun), r.Get("topic"))
+		a.question.Button = a.verb + " " + plural(start.Matched, a.noun)
+		if !r.hasFilter() && r.Get("q") == "" && !r.Has("letter") && r.Get("group") == "" {
+			a.question.Details = append(a.question.Details, "No filter is applied.")
+		}
 		if start.Capped {
 			a.question.Details = append(a.question.Details, "More jobs match than one action takes. Repeat it for the rest.")
 		}

@@ -114,8 +114,8 @@ func (c *Console) replayDeadLetters(r *request) error {
 	return r.runBulk(&bulkAction{
 		verb: "Replay", done: "Replayed", noun: "dead letter",
 		question: confirmation{
-			Text:   "Each message is delivered again only to the group that failed it, with its original id.",
-			Button: "Replay", Back: filter.Link("/topic/dead-letters"), Details: filter.details(),
+			Text:    "Each message is delivered again only to the group that failed it, with its original id.",
+			Decline: "Leave them dead", Back: filter.Link("/topic/dead-letters"), Details: filter.details(),
 		},
 		dryRun: func() (queentype.BulkStep, error) {
 			return r.caller.SelectDeadLetters(r.ctx, admin.ReplayDeadLetters, q)
@@ -166,8 +166,8 @@ func (c *Console) purgeDeadLetters(r *request) error {
 	return r.runBulk(&bulkAction{
 		verb: "Purge", done: "Purged", noun: "dead letter",
 		question: confirmation{
-			Text:   "Purged dead letters cannot be replayed. This cannot be undone.",
-			Button: "Purge", Back: filter.Link("/topic/dead-letters"), Details: filter.details(),
+			Text:    "Purged dead letters cannot be replayed. This cannot be undone.",
+			Decline: "Keep dead letters", Back: filter.Link("/topic/dead-letters"), Details: filter.details(),
 		},
 		dryRun: func() (queentype.BulkStep, error) { return r.caller.SelectDeadLetters(r.ctx, admin.DeleteQueue, q) },
 		step: func(ctx context.Context, cursor string) (queentype.BulkStep, error) {

@@ -44,7 +44,7 @@ func (c *Console) resetOffsets(r *request) error {
 	}
 	back := link("/group", "group", groupName(group), "topic", topic)
 	question := confirmation{
-		Title: "Reset the offsets of " + groupLabel(group) + "?", Button: "Reset offsets", Back: back,
+		Title: "Reset the offsets of " + groupLabel(group) + "?", Button: "Reset offsets", Decline: "Keep offsets", Back: back,
 		Text: "The group will skip earlier messages and receive all later ones, even if it has processed them. " +
 			"Leases of HTTP consumers end. Kafka consumers rejoin the group and continue at its committed offsets.",
 	}
@@ -114,7 +114,8 @@ func (c *Console) deleteGroup(r *request) error {
 	}
 	name := groupName(group)
 	question := confirmation{
-		Title: "Delete the offsets of " + groupLabel(group) + " in all topics?", Button: "Delete in all topics", Back: link("/group", "group", name),
+		Title: "Delete the offsets of " + groupLabel(group) + " in all topics?", Button: "Delete in all topics", Decline: "Keep offsets",
+		Back: link("/group", "group", name),
 		Text: "The group loses its position in every topic. " + deletionEffect,
 	}
 	if group == "" {
@@ -160,7 +161,8 @@ func (c *Console) deleteGroupInTopic(r *request) error {
 		return err
 	}
 	question := confirmation{
-		Title: "Delete the offsets of " + groupLabel(group) + " in " + topic + "?", Button: "Delete offsets", Back: link("/group", "group", name, "topic", topic),
+		Title: "Delete the offsets of " + groupLabel(group) + " in " + topic + "?", Button: "Delete offsets", Decline: "Keep offsets",
+		Back: link("/group", "group", name, "topic", topic),
 		Text: "The group loses its position in this topic only. " + deletionEffect,
 	}
 	if ok, err := r.deleteOffsets(question, queentype.GroupDeletion{Group: group, Queue: topic}); !ok {

@@ -40,9 +40,10 @@ func (r *request) namedJob() (queentype.Job, error) {
 }
 
 // jobQuestion returns the confirmation of an action on a job.
-func (r *request) jobQuestion(verb string, j *queentype.Job, text string) confirmation {
+func (r *request) jobQuestion(verb, decline string, j *queentype.Job, text string) confirmation {
 	return confirmation{
-		Title: verb + " the job " + excerpt(j.ID, previewBytes) + "?", Text: text, Button: verb + " job", Back: r.back(jobLink("/topic/job", j.Ref())),
+		Title: verb + " the job " + excerpt(j.ID, previewBytes) + "?", Text: text, Button: verb + " job", Decline: decline,
+		Back:    r.back(jobLink("/topic/job", j.Ref())),
 		Details: []string{"A job of " + groupLabel(j.Group), fmt.Sprintf("Offset %d of partition %s in %s", j.Offset, j.Partition, j.Queue)},
 	}
 }
@@ -58,7 +59,7 @@ func (c *Console) retryJob(r *request) error {
 			return err
 		}
 		const text = "The job is a dead letter. It is delivered again only to this group, with its original id."
-		if ok, err := r.confirmed(r.jobQuestion("Replay", &job, text)); !ok {
+		if ok, err := r.confirmed(r.jobQuestion("Replay", "Leave it dead", &job, text)); !ok {
 			return err
 		}
 	}
@@ -81,8 +82,7 @@ func (c *Console) cancelJob(r *request) error {
 	if job.State == queentype.JobRunning {
 		text = "The job is running. It loses its lease, but what its worker has already done remains. " + text
 	}
-	question := r.jobQuestion("Cancel", &job, text)
-	question.Decline = "Keep job"
+	question := r.jobQuestion("Cancel", "Keep job", &job, text)
 	if job.Kind == "" && !job.Kafka {
 		question.Details = append(question.Details, "This creates the group, with all stored messages.")
 	}
@@ -98,13 +98,13 @@ func (c *Console) cancelJob(r *request) error {
 
 func (c *Console) retryJobs(r *request) error {
 	return r.changeJobs(false, &bulkAction{verb: "Retry", done: "Retried", question: confirmation{
-		Text: "The jobs become due now, and keep their counts. A held job gets one more attempt.", Button: "Retry jobs",
+		Text: "The jobs become due now, and keep their counts. A held job gets one more attempt.", Decline: "Leave them",
 	}})
 }
 
 func (c *Console) cancelJobs(r *request) error {
 	return r.changeJobs(true, &bulkAction{verb: "Cancel", done: "Canceled", question: confirmation{
-		Text: "The group will skip them, and run the jobs that wait behind them. This cannot be undone.", Button: "Cancel jobs", Decline: "Keep jobs",
+		Text: "The group will skip them, and run the jobs that wait behind them. This cannot be undone.", Decline: "Keep jobs",
 	}})
 }
 

@@ -45,12 +45,18 @@ func (c *Console) login(r *request) (err error) {
 	}
 	c.sessions.remove(r.cookie(sessionCookie))
 	r.setCookie(sessionCookie, c.sessions.add(*user, time.Now()), sessionLifetime)
-	r.deleteCookie(csrfCookie) // forms shown to the previous user expire
+	r.setFormToken("") // forms shown to the previous user expire
+	r.User, r.Session, r.caller = user, true, c.admin.As(r.ctx, user)
+	return r.continueAfterLogin()
+}
 
+func (r *request) continueAfterLogin() error {
 	// Only the path of a known page is taken, so a link cannot send the user elsewhere.
 	if next, err := url.Parse(r.Get("next")); err == nil {
 		page := strings.TrimPrefix(next.Path, root)
-		if _, exists := c.routes["GET "+page]; exists {
+		if _, exists := r.console.routes["GET "+page]; exists && len(r.Kept()) > 0 {
+			return r.restoreInput(page, next.Query())
+		} else if exists {
 			return r.redirect(linkWith(page, next.Query(), nil))
 		}
 	}

@@ -73,7 +73,7 @@ func (c *Console) addPartitions(r *request) error {
 	}
 	back := link("/topic/partitions", "topic", name)
 	if ok, err := r.confirmed(confirmation{
-		Title: fmt.Sprintf("Increase %s to %d partitions?", name, n), Button: "Add partitions", Back: back,
+		Title: fmt.Sprintf("Increase %s to %d partitions?", name, n), Button: "Add partitions", Decline: "Add none", Back: back,
 		Text:   "Keys and ids will map to different partitions, so ordering and deduplication do not hold across the change. Partitions cannot be removed.",
 		Advice: adviceList(c.engine.KeyDependents(r.ctx, topic.ID).GrowthWarning(name)),
 	}); !ok {

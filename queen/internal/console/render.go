@@ -80,7 +80,8 @@ func (r *request) redirect(to string) error {
 
 // done ends an action by redirecting to a page, which shows a notice once.
 func (r *request) done(to, format string, args ...any) error {
-	r.setCookie(noticeCookie, fmt.Sprintf("%.300s", fmt.Sprintf(format, args...)), time.Minute)
+	r.outcome = &outcome{Location: to, Notice: fmt.Sprintf("%.300s", fmt.Sprintf(format, args...))}
+	r.setCookie(noticeCookie, r.outcome.Notice, time.Minute)
 	return r.redirect(to)
 }
 
@@ -90,8 +91,8 @@ type confirmation struct {
 	Details     []string
 	Advice      []advice
 	Button      string
-	Decline     string // default: Cancel
-	Back        string
+	Decline     string // default: Change nothing
+	Back        string // where declining leads, unless there is input to return to
 	Typed       string // if set, the user must type this text
 }
 
@@ -106,6 +107,7 @@ func (r *request) confirmed(q confirmation) (bool, error) {
 	}
 	form := maps.Clone(r.Values)
 	form.Del("confirm")
+	form.Del("csrf") // the answer gets a nonce of its own
 	return false, r.render("confirm", fields{"Question": q, "Form": form})
 }
 

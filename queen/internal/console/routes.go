@@ -12,7 +12,8 @@ type route struct {
 	// each resource that it shows or changes.
 	needs admin.Action
 	// form is the page that holds an action's form. If the action fails, that page is shown
-	// again with the error and the user's input.
+	// again with the error and the user's input. The action must end in done, showPassword, an
+	// error or a question, because applyOnce can repeat only those.
 	form string
 }
 

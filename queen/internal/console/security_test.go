@@ -95,7 +95,7 @@ func TestEveryRouteChecksLoginCSRFAndACLs(t *testing.T) {
 			}
 			return v.get(path, "topic", "t", "group", "g", "id", "x", "subject", "t-value")
 		}
-		if got := send(stranger); got.url.Path != link("/login") {
+		if got := send(stranger); !strings.Contains(got.text(), "Use a token instead") || strings.Contains(got.html, "<nav") {
 			t.Errorf("%s without login ends at %s", key, got.url)
 		}
 		if method == "POST" {

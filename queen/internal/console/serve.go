@@ -38,6 +38,8 @@ type request struct {
 	caller  admin.Caller
 	status  int
 	body    []byte
+	form    string   // the page that holds the submitted form; see route.form
+	outcome *outcome // set by an action that has ended
 
 	decodeUntil time.Time // see registryWait
 	lookups     schemaLookups
@@ -45,7 +47,7 @@ type request struct {
 	Path    string           // of the page, without root
 	User    *access.Identity // nil on the login page
 	Session bool             // User logged in through the form
-	CSRF    string
+	CSRF    string           // for the page's forms: the cookie's value, nonceSeparator and a nonce
 	Notice  string
 	Error   string
 	Page    fields
@@ -68,14 +70,14 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		a.serve(w, req)
 		return
 	}
+	if req.Method == http.MethodPost && path != "/login" {
+		// A double click closes the first request, whose action must go on for the second to show its outcome.
+		req = req.WithContext(context.WithoutCancel(req.Context()))
+	}
 	ctx, cancel := context.WithTimeout(req.Context(), requestTimeout)
 	defer cancel()
 	r := &request{Values: req.URL.Query(), console: c, ctx: ctx, w: w, http: req, status: http.StatusOK, Path: path}
-	r.CSRF = r.cookie(csrfCookie)
-	if r.CSRF == "" {
-		r.CSRF = rand.Text()
-		r.setCookie(csrfCookie, r.CSRF, 0)
-	}
+	r.setFormToken(r.cookie(csrfCookie))
 	c.identify(r)
 	r.caller = c.admin.As(ctx, r.User)
 	if err := c.dispatch(r); err != nil {
@@ -86,6 +88,17 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 	w.WriteHeader(r.status)
 	_, _ = w.Write(r.body) // fails only if the client has gone
+}
+
+const nonceSeparator = "_"
+
+// setFormToken derives the token of the page's forms from the CSRF cookie. It sets a new cookie if secret is empty.
+func (r *request) setFormToken(secret string) {
+	if secret == "" {
+		secret = rand.Text()
+		r.setCookie(csrfCookie, secret, 0)
+	}
+	r.CSRF = secret + nonceSeparator + rand.Text()
 }
 
 // stepContext replaces r.ctx for an action that works in steps. The timeout applies to each step.
@@ -108,41 +121,69 @@ func (c *Console) dispatch(r *request) error {
 	case r.User == nil && r.Path != "/login" && method == http.MethodGet:
 		return r.redirect(link("/login", "next", r.http.URL.RequestURI()))
 	case r.User == nil && r.Path != "/login":
-		return r.done(link("/login"), "Your session has ended, so nothing was changed.")
+		return r.askToLogIn(rt)
 	case method == http.MethodPost:
-		if err := c.readForm(r); err != nil {
-			return err
-		}
+		return r.submit(rt)
 	}
 	if err := r.authorize(rt); err != nil {
 		return err
 	}
+	return r.run(rt.handle)
+}
+
+// run calls a handler once a slot is free.
+func (r *request) run(handle func(*request) error) error {
 	if r.Path != "/login" { // failed logins are delayed, and must not occupy the slots
-		if err := c.running.Acquire(r.ctx, 1); err != nil {
+		if err := r.console.running.Acquire(r.ctx, 1); err != nil {
 			return queentype.ErrOverloaded
 		}
-		defer c.running.Release(1)
+		defer r.console.running.Release(1)
 	}
-	err := r.showTimersInstead(rt.handle(r))
-	if err != nil && r.Can("GET "+rt.form) {
+	return r.showTimersInstead(handle(r))
+}
+
+// submit handles a POST. After a failure, it shows the form again with the error and the user's input.
+func (r *request) submit(rt route) error {
+	if err := r.console.readForm(r); err != nil {
+		return err
+	}
+	nonce, err := r.checkFormToken()
+	if err == nil {
+		if err := r.authorize(rt); err != nil {
+			return err
+		}
+	}
+	r.form = rt.form
+	switch {
+	case err != nil && r.Path == "/login" && r.Session && r.Get("user") == r.User.User: // through another tab
+		return r.continueAfterLogin()
+	case err != nil:
+	case r.Has("edit") && r.CanEdit():
+		return r.run((*request).showForm)
+	case r.Has("edit"):
+		return r.redirect(link("/"))
+	case nonce == "" || r.Path == "/login" || r.Path == "/logout": // sessions must work without PostgreSQL
+		err = r.run(rt.handle)
+	default:
+		err = r.applyOnce(func() error { return r.run(rt.handle) })
+	}
+	if err != nil && r.form != "" && r.Can("GET "+r.form) {
 		r.fail(err)
-		r.Path = rt.form
-		if c.routes["GET "+rt.form].handle(r) == nil {
+		if r.run((*request).showForm) == nil {
 			return nil
 		}
 	}
 	return err
 }
 
-// readForm reads a POST and checks that a console page sent it. The origin check also covers
-// other ports of this host, which share its cookies. The token covers browsers and proxies
-// that omit the origin.
+// readForm reads a POST and checks that it has the console's origin. The origin check also covers
+// other ports of this host, which share its cookies.
 func (c *Console) readForm(r *request) error {
 	if c.origin.Check(r.http) != nil {
 		return &statusError{http.StatusForbidden, "a page from another origin cannot change data"}
 	}
 	limit := int64(formBytesMax)
-	if r.Path == "/topic/send" && r.Can("POST /topic/send") {
+	if r.Path == "/topic/send" && r.User != nil && r.Can("POST /topic/send") {
 		limit = sendBytesMax
 	}
 	r.http.Body = http.MaxBytesReader(r.w, r.http.Body, limit)
@@ -152,9 +193,17 @@ func (c *Console) readForm(r *request) error {
 		}
 		return badInput("the form could not be read: %v", err)
 	}
-	if subtle.ConstantTimeCompare([]byte(r.http.PostForm.Get("csrf")), []byte(r.CSRF)) != 1 {
-		return &statusError{http.StatusForbidden, "the form has expired; allow cookies, reload the page and try again"}
-	}
 	r.Values = r.http.Form
 	return nil
+}
+
+// checkFormToken checks that a console page sent the form, for browsers and proxies that omit the origin.
+// A script that sends only the cookie's value has no nonce.
+func (r *request) checkFormToken() (nonce string, _ error) {
+	got, nonce, _ := strings.Cut(r.http.PostForm.Get("csrf"), nonceSeparator)
+	want, _, _ := strings.Cut(r.CSRF, nonceSeparator)
+	if subtle.ConstantTimeCompare([]byte(got), []byte(want)) != 1 {
+		return "", &statusError{http.StatusForbidden, "the form has expired, so nothing was changed; allow cookies, and send it again"}
+	}
+	return nonce, nil
 }

@@ -17,8 +17,8 @@ func (c *Console) settingsPage(r *request) error {
 	}
 	for _, section := range settingSections {
 		for _, s := range section.Settings {
-			// After a failed save, the form keeps the user's input.
-			if r.Error == "" || !r.Has(s.Name) {
+			// After a failed save or a declined review, the form keeps the user's input.
+			if r.form == "" || !r.Has(s.Name) {
 				r.Set(s.Name, s.get(&topic.Options))
 				r.Set("was."+s.Name, r.Get(s.Name))
 			}
@@ -62,7 +62,7 @@ func (c *Console) saveSettings(r *request) error {
 		return err
 	}
 	question := confirmation{
-		Title: "Change the settings of " + name + "?", Button: "Apply changes", Back: back,
+		Title: "Change the settings of " + name + "?", Button: "Apply changes", Decline: "Keep editing", Back: back,
 		Text: "Changes also apply to stored messages. Lower retention limits and compaction delete messages permanently.",
 	}
 	for _, s := range changed {

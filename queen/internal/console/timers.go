@@ -87,7 +87,8 @@ func (c *Console) cancelTimer(r *request) error {
 		back = link("/topic/timers", "topic", topic)
 	}
 	if ok, err := r.confirmed(confirmation{
-		Title: "Cancel the timer " + excerpt([]byte(key), previewBytes) + "?", Button: "Delete timer", Back: back,
+		Title: "Cancel the timer " + excerpt([]byte(key), previewBytes) + "?", Details: []string{"Topic " + topic},
+		Button: "Cancel timer", Decline: "Keep timer", Back: back,
 		Text: "Its message will not be sent. If it repeats, that ends too. This cannot be undone.",
 	}); !ok {
 		return err

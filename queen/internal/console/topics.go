@@ -158,7 +158,7 @@ func (c *Console) deleteTopic(r *request) error {
 	}
 	if ok, err := r.confirmed(confirmation{
 		Title: "Delete " + name + "?", Text: "Its messages, dead letters, committed offsets, " + inbound + " will be deleted. This cannot be undone.",
-		Typed: name, Button: "Delete topic", Back: link("/topic", "topic", name),
+		Typed: name, Button: "Delete topic", Decline: "Keep topic", Back: link("/topic", "topic", name),
 	}); !ok {
 		return err
 	}

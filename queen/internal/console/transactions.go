@@ -49,7 +49,7 @@ var errTransactionEnded = &statusError{http.StatusConflict, "this transaction ha
 func (c *Console) abortTransaction(r *request) error {
 	id := r.Get("id")
 	if ok, err := r.confirmed(confirmation{
-		Title: "Abort the transaction of " + id + "?", Button: "Abort transaction", Back: link("/transactions"),
+		Title: "Abort the transaction of " + id + "?", Button: "Abort transaction", Decline: "Leave it open", Back: link("/transactions"),
 		Text: "Its messages and offsets are discarded in all partitions, and its producer gets an error.",
 	}); !ok {
 		return err

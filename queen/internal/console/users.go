@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"slices"
 	"strings"
+	"time"
 
 	"queenmq/queen/access"
 	"queenmq/queen/admin"
@@ -29,15 +30,26 @@ func (c *Console) createUser(r *request) error {
 		return err
 	}
 	if generated {
-		return r.render("password", fields{"Name": name, "Password": password})
+		return r.showPassword(newPassword{name, password, time.Now()})
 	}
 	return r.done(link("/users"), "Created %s.", name)
+}
+
+// newPassword is a password that the console has generated.
+type newPassword struct {
+	User, Text string
+	At         time.Time
+}
+
+func (r *request) showPassword(p newPassword) error {
+	r.outcome = &outcome{Password: &p}
+	return r.render("password", fields{"Name": p.User, "Password": p.Text})
 }
 
 func (c *Console) resetPassword(r *request) error {
 	name := r.Get("user")
 	if ok, err := r.confirmed(confirmation{
-		Title: "Reset the password of " + name + "?", Button: "Reset password", Back: link("/users"),
+		Title: "Reset the password of " + name + "?", Button: "Reset password", Decline: "Keep password", Back: link("/users"),
 		Text: "A new password is generated and shown once. Clients that use the old one are disconnected.",
 	}); !ok {
 		return err
@@ -46,13 +58,13 @@ func (c *Console) resetPassword(r *request) error {
 	if err := r.caller.UpdateUser(r.ctx, name, &password, nil); err != nil {
 		return err
 	}
-	return r.render("password", fields{"Name": name, "Password": password})
+	return r.showPassword(newPassword{name, password, time.Now()})
 }
 
 func (c *Console) disableUser(r *request) error {
 	name := cmp.Or(r.Get("user"), strings.TrimSpace(r.Get("typed")))
 	if ok, err := r.confirmed(confirmation{
-		Title: "Disable " + name + "?", Button: "Disable user", Back: link("/users"),
+		Title: "Disable " + name + "?", Button: "Disable user", Decline: "Keep enabled", Back: link("/users"),
 		Text: "Its clients are disconnected, and its password, tokens and certificates are refused until you enable it again.",
 	}); !ok {
 		return err
@@ -74,7 +86,7 @@ func (c *Console) enableUser(r *request) error {
 func (c *Console) deleteUser(r *request) error {
 	name := r.Get("user")
 	question := confirmation{
-		Title: "Delete " + name + "?", Button: "Delete user", Back: link("/users"),
+		Title: "Delete " + name + "?", Button: "Delete user", Decline: "Keep user", Back: link("/users"),
 		Text: "Its clients are disconnected, and its ACLs are deleted. To refuse tokens and certificates with that name too, disable the user.",
 	}
 	if name == access.AnonymousUser {
