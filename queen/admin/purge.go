@@ -13,7 +13,8 @@ import (
 type OffsetPage struct {
 	Partitions []queentype.Partition
 	Offsets    []int64
-	Next       int // the first partition number of the next page, or 0 after the last
+	Purged     []MessageCount // only from a purge
+	Next       int            // the first partition number of the next page, or 0 after the last
 }
 
 // OffsetsAt returns, for up to 1,000 partitions, the first offset whose timestamp is at or after the
@@ -85,10 +86,11 @@ type Purge struct {
 	FromPartition int
 	Before        *time.Time
 	BeforeOffset  *int64 // requires Partition
+	DryRun        bool   // only count the messages
 }
 
-// Purge deletes messages with maintenance.Retention.Truncate. It returns the partitions as they were, and
-// their new log starts.
+// Purge deletes messages with maintenance.Retention.Truncate. It returns the partitions as they were,
+// their new log starts, and how many messages each had below that.
 func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 	err := c.Require(DeleteQueue, p.Queue, "")
 	limit := partitionsMax
@@ -126,10 +128,14 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 	for i, partition := range page.Partitions {
 		truncations[i] = queentype.Truncation{Partition: partitionOf(p.Queue, partition), Before: page.Offsets[i]}
 		if p.BeforeOffset != nil {
-			truncations[i].Before = *p.BeforeOffset
+			truncations[i].Before, page.Offsets[i] = *p.BeforeOffset, *p.BeforeOffset
 		} else if p.Before != nil {
 			truncations[i].Time = time.UnixMilli(max(p.Before.UnixMilli(), 0))
 		}
+	}
+	page.Purged = countMessages(ctx, c.engine, p.Queue, page.Partitions, page.Offsets)
+	if p.DryRun {
+		return page, nil
 	}
 	purged := OffsetPage{Next: page.Next}
 	for i, t := range c.engine.Truncate(ctx, truncations) {
@@ -137,6 +143,7 @@ func (c Caller) Purge(ctx context.Context, p Purge) (page OffsetPage, _ error) {
 		switch {
 		case t.Err == nil:
 			purged.Partitions, purged.Offsets = append(purged.Partitions, page.Partitions[i]), append(purged.Offsets, t.LogStart)
+			purged.Purged = append(purged.Purged, page.Purged[i])
 		case p.Partition != "" || !errors.Is(t.Err, queentype.ErrUnknownPartition): // a page omits those deleted meanwhile
 			return page, t.Err
 		}

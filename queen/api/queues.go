@@ -77,7 +77,9 @@ type Partition struct {
 	LogStartOffset int64  `json:"logStartOffset"`
 	HighWatermark  int64  `json:"highWatermark"`
 	Offset         *int64 `json:"offset,omitempty"` // only in a lookup by time
-	Purged         *int64 `json:"purged,omitempty"` // only in a purge: the number of deleted offsets
+	Purged         *int64 `json:"purged,omitempty"` // only in a purge: the number of deleted messages
+	// PurgedAtMost is set if Purged is an upper bound, which may include transaction markers and gaps.
+	PurgedAtMost bool `json:"purgedAtMost,omitempty"`
 }
 
 // PartitionPage is the response of the partitions, offsets and purge routes of a queue.

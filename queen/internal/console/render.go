@@ -96,13 +96,18 @@ type confirmation struct {
 	Typed       string // if set, the user must type this text
 }
 
+func (r *request) agreed(q confirmation) bool {
+	typed := r.Get("confirm")
+	return r.Has("confirm") && (q.Typed == "" || typed == q.Typed || typed == escapeInvisible(q.Typed))
+}
+
 // confirmed reports whether the user has agreed. If not, it renders the question with a
 // form that repeats the request, and the handler must return.
 func (r *request) confirmed(q confirmation) (bool, error) {
+	if r.agreed(q) {
+		return true, nil
+	}
 	if r.Has("confirm") {
-		if typed := r.Get("confirm"); q.Typed == "" || typed == q.Typed || typed == escapeInvisible(q.Typed) {
-			return true, nil
-		}
 		r.fail(badInput("the name does not match"))
 	}
 	form := maps.Clone(r.Values)

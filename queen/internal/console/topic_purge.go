@@ -54,29 +54,49 @@ func (c *Console) purgeTopic(r *request) error {
 		return err
 	}
 	back := link("/topic/partitions", "topic", p.Queue)
-	if ok, err := r.confirmed(confirmation{
+	question := confirmation{
 		Title: "Purge " + p.Queue + "?", Text: "These messages will be deleted, even if a group has not consumed them. This cannot be undone. " +
 			"Their unfinished replays become dead letters again.",
-		Details: []string{phrase}, Typed: p.Queue, Button: "Purge messages", Back: back,
-	}); !ok {
+		Typed: p.Queue, Button: "Purge messages", Decline: "Keep messages", Back: back,
+	}
+	p.DryRun = !r.agreed(question)
+	count, err := r.purge(p)
+	switch {
+	case err != nil && count.N > 0 && !p.DryRun:
+		return fmt.Errorf("stopped after %s or more: %w", plural(count.N, "message"), err)
+	case err != nil:
 		return err
 	}
+	question.Details = []string{phrase, "Now " + describeCount(count)}
+	if ok, err := r.confirmed(question); !ok {
+		return err
+	}
+	return r.done(back, "Purged %s.", describeCount(count))
+}
+
+// purge goes through all pages of partitions.
+func (r *request) purge(p admin.Purge) (sum admin.MessageCount, _ error) {
 	ctx, cancel := r.stepContext()
 	defer cancel()
-	for purged := 0; ; {
+	for {
 		page, err := r.caller.Purge(ctx, p)
-		if err != nil && purged > 0 {
-			return fmt.Errorf("stopped after at least %s: %w", plural(purged, "message"), err)
-		} else if err != nil {
-			return err
+		if err != nil {
+			return sum, err
 		}
-		for i, partition := range page.Partitions {
-			purged += int(page.Offsets[i] - partition.LogStart)
+		for _, count := range page.Purged {
+			sum.Add(count)
 		}
 		delay.ReportProgress(ctx)
 		p.FromPartition = page.Next
 		if page.Next == 0 {
-			return r.done(back, "Purged %s.", plural(purged, "message"))
+			return sum, nil
 		}
 	}
+}
+
+func describeCount(count admin.MessageCount) string {
+	if count.AtMost {
+		return "at most " + plural(count.N, "message")
+	}
+	return plural(count.N, "message")
 }

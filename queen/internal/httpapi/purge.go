@@ -52,7 +52,7 @@ func (s *Server) purge(x *exchange) (response, error) {
 	page := partitionPage(p.Queue, purged.Partitions, purged.Next)
 	for i, start := range purged.Offsets {
 		part := &page.Partitions[i]
-		part.Purged = ptr(start - part.LogStartOffset)
+		part.Purged, part.PurgedAtMost = ptr(purged.Purged[i].N), purged.Purged[i].AtMost
 		part.LogStartOffset, part.HighWatermark = start, max(part.HighWatermark, start)
 	}
 	return okJSON(page), nil

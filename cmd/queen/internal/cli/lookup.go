@@ -23,8 +23,9 @@ type partitionInfo struct {
 	Name   string `json:"name"`
 	Start  int64  `json:"logStartOffset"`
 	End    int64  `json:"highWatermark"`
-	Offset int64  `json:"offset,omitempty"` // from a lookup by time
-	Purged int64  `json:"purged,omitempty"` // from a purge
+	Offset int64  `json:"offset,omitempty"`       // from a lookup by time
+	Purged int64  `json:"purged,omitempty"`       // from a purge
+	AtMost bool   `json:"purgedAtMost,omitempty"` // Purged is an upper bound
 }
 
 // partitionPages requests all pages of a partition list, starting at a partition number.
@@ -35,7 +36,8 @@ func (c *clientFlags) partitionPages(env *command.Env, from int, request func(br
 			page, err := request(broker, from)
 			for _, p := range page.Partitions {
 				all = append(all, partitionInfo{
-					Number: p.Number, Name: p.Name, Start: p.LogStartOffset, End: p.HighWatermark, Offset: orZero(p.Offset), Purged: orZero(p.Purged),
+					Number: p.Number, Name: p.Name, Start: p.LogStartOffset, End: p.HighWatermark, Offset: orZero(p.Offset),
+					Purged: orZero(p.Purged), AtMost: p.PurgedAtMost,
 				})
 			}
 			if err != nil || orZero(page.Next) <= from {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
@@ -46,7 +47,11 @@ func (c *purgeCommand) Run(env *command.Env) error {
 		t.add(itoa(p.Purged), itoa(p.Start), itoa(p.End), p.Name)
 	}
 	t.footer = itoa(purged) + " in all"
-	text, err := json.Marshal(map[string]any{"queue": c.Queue, "purged": purged, "partitions": parts})
+	result := map[string]any{"queue": c.Queue, "purged": purged, "partitions": parts}
+	if slices.ContainsFunc(parts, func(p partitionInfo) bool { return p.AtMost }) {
+		t.footer, result["purgedAtMost"] = "at most "+t.footer, true
+	}
+	text, err := json.Marshal(result)
 	if err != nil {
 		return err
 	}
