@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"queenmq/queen/queentype"
@@ -24,11 +25,19 @@ func (r *request) pageFilter(use queentype.FilterUse) (pageFilter, error) {
 			given[name] = text
 		}
 	}
+	// A list marks the omitted parts of an error, and the mark may have been copied with it.
+	if text := strings.TrimSuffix(strings.TrimPrefix(given["error"], "… "), "…"); text != "" {
+		given["error"] = text
+	}
 	filter, err := queentype.ParseFilter(given, use, time.Now())
 	if err != nil {
 		err = badInput("the field %v", err)
 	}
-	return pageFilter{r.Get("topic"), r.Get("group"), filter}, err
+	group := r.Get("group")
+	if group == groupLabel("") {
+		group = groupName("")
+	}
+	return pageFilter{r.Get("topic"), group, filter}, err
 }
 
 // hasFilter reports whether the request has a filter, even an invalid one.

@@ -37,11 +37,11 @@ func (r *request) rowParam(name string) int {
 func (f letterFilter) Active() bool { return f.Group != "" || f.Narrows() || f.Text != "" }
 
 // Link returns the URL of a page or an action with this filter, without the proxy's prefix.
-func (f letterFilter) Link(page string) string {
+func (f letterFilter) Link(page string, pairs ...any) string {
 	if f.Start > 0 {
-		return f.pageFilter.Link(page, "q", f.Text, "start", f.Start)
+		pairs = append(pairs, "start", f.Start)
 	}
-	return f.pageFilter.Link(page, "q", f.Text)
+	return f.pageFilter.Link(page, append(pairs, "q", f.Text)...)
 }
 
 // query leaves out Text, which the engine cannot filter by.

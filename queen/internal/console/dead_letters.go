@@ -26,7 +26,8 @@ func (c *Console) deadLetterTopics(r *request) error {
 
 type deadLetterRow struct {
 	queentype.DeadLetter
-	View messageView
+	View   messageView
+	Ticked bool
 }
 
 func (r *request) viewDeadLetter(l queentype.DeadLetter) deadLetterRow {
@@ -34,7 +35,7 @@ func (r *request) viewDeadLetter(l queentype.DeadLetter) deadLetterRow {
 	view.Download += "&letter=" + strconv.FormatInt(l.ID, 10)
 	view.Job = jobLink("/topic/job", queentype.JobRef{Queue: l.Queue, Group: l.Group, ID: l.Message.TransactionID, Partition: view.Partition, Offset: &view.Offset})
 	l.Reason = excerpt([]byte(l.Reason), valueBytes)
-	return deadLetterRow{l, view}
+	return deadLetterRow{DeadLetter: l, View: view}
 }
 
 func (c *Console) listDeadLetters(r *request) error {
@@ -58,7 +59,32 @@ func (c *Console) listDeadLetters(r *request) error {
 	case filter.Text != "" && filter.Start > 0 && filter.Start >= page.Searched.Total && r.Error == "":
 		return r.redirect(r.here("start", ""))
 	}
-	return r.render("dead_letters", fields{"Topic": topic, "Filter": filter, "Letters": page})
+	hidden, err := r.hidesLetters(filter)
+	if err != nil {
+		return err
+	}
+	return r.render("dead_letters", fields{"Topic": topic, "Filter": filter, "Letters": page, "Hidden": hidden, "Elsewhere": r.tickRows(page.Rows)})
+}
+
+// hidesLetters reports whether the list leaves out groups that the user may not read. The topic's count includes them.
+func (r *request) hidesLetters(f letterFilter) (bool, error) {
+	if f.Group != "" || r.caller.Exempt() {
+		return false, nil
+	}
+	groups, err := r.console.engine.DeadLetterGroups(r.ctx, f.Topic)
+	return slices.ContainsFunc(groups, func(group string) bool { return !r.caller.Can(admin.UseGroup, f.Topic, group) }), err
+}
+
+// tickRows marks the rows that the request selects, and returns the selected ids that are on other pages.
+func (r *request) tickRows(rows []deadLetterRow) (elsewhere []string) {
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(r.Values["letter"]))) {
+		if i := slices.IndexFunc(rows, func(row deadLetterRow) bool { return strconv.FormatInt(row.ID, 10) == id }); i >= 0 {
+			rows[i].Ticked = true
+		} else {
+			elsewhere = append(elsewhere, id)
+		}
+	}
+	return elsewhere
 }
 
 // selectedLetters returns the query for the button that was pressed, and the filter of its page.

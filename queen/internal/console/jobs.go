@@ -146,7 +146,8 @@ func (r *request) groupDelivery(topic, group string) (queentype.JobPage, error) 
 // jobList is a page of the jobs in one state. Its cursor is the parameter named after the state.
 type jobList struct {
 	Rows        []jobRow
-	First, Next string      // URLs; empty at the ends
+	First, Next string // URLs; empty at the ends
+	Filtered    bool
 	All         *jobButtons // nil unless they apply and the user may use them
 }
 
@@ -171,6 +172,7 @@ func (r *request) jobList(state queentype.JobState, filter pageFilter) (shown jo
 	if err != nil {
 		return shown, start, err
 	}
+	shown.Filtered = filter.Narrows()
 	_, filterQuery, _ := strings.Cut(link("", filter.pairs()...), "?")
 	shown.Rows = r.jobRows(page.Jobs, append(r.jobCursors(), "back", backToJobs, "filter", filterQuery)...)
 	if len(page.Jobs) > 0 && !page.Kafka && r.caller.Can(admin.SeekGroup, q.Queue, q.Group) && (state == queentype.JobRetrying || state == queentype.JobHeld) {
@@ -283,7 +285,11 @@ func (r *request) lookUpJob(page fields) error {
 	if len(ref.ID) == 0 && ref.Offset == nil {
 		return badInput("enter an id, or a partition and an offset")
 	}
-	job, err := r.caller.Job(r.ctx, ref)
+	job, err := lookUpAsShown(string(ref.ID), queentype.ErrUnresolvable, func(id string) (queentype.Job, error) {
+		named := ref
+		named.ID = []byte(id)
+		return r.caller.Job(r.ctx, named)
+	})
 	if errors.Is(err, queentype.ErrInvalidRequest) && ref.Partition == "" && ref.Offset == nil {
 		ctx, cancel := context.WithTimeout(r.ctx, r.console.countWait)
 		defer cancel()

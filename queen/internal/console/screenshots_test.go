@@ -23,13 +23,14 @@ import (
 	"queenmq/store/storetest"
 )
 
-// layoutFaults lists the links and buttons that only sideways scrolling reveals, short names that
-// wrap, and the hex dumps that wrap or, in a wide window, scroll.
+// layoutFaults lists the links and buttons that only sideways scrolling reveals, cards that scroll, short
+// names that wrap, and the hex dumps that wrap or, in a wide window, scroll.
 const layoutFaults = `[
 	...[...document.querySelectorAll('nav a, header .button, header button, .toolbar button, footer button, .message h4 a, .jobs button')].filter((e) => {
 		const box = e.getBoundingClientRect(), frame = (e.closest('nav, .card') ?? document.body).getBoundingClientRect();
 		return e.checkVisibility() ? box.left < frame.left - 1 || box.right > frame.right + 1 : e.closest('nav');
 	}).map((e) => 'hidden: ' + e.textContent),
+	...[...document.querySelectorAll('.card')].filter((card) => card.scrollWidth > card.clientWidth + 1).map((card) => 'cut off: ' + card.innerText.slice(0, 80)),
 	...[...document.querySelectorAll('td.name')].filter((cell) => {
 		const range = document.createRange();
 		range.selectNodeContents(cell);
@@ -100,7 +101,7 @@ func TestBrowserLayout(t *testing.T) {
 	b.do(chromedp.EmulateViewport(1024, 800))
 	show("tablet", "/topic?topic=thumbnails")
 	b.do(chromedp.EmulateViewport(390, 1600))
-	show("phone", slices.Concat(lists, tabs, timers[2:], others, []string{"/group?group=fulfilment", "/topic/settings?topic=orders", "/topics/new"})...)
+	show("phone", slices.Concat(lists, tabs, timers[2:], others, []string{"/group?group=fulfilment", "/topic/settings?topic=orders", "/topics/new", "/find?topic=orders&id=order-1"})...)
 
 	s.finish("mail", "")
 	s.abandon("reports", "")
@@ -124,7 +125,7 @@ func TestBrowserLayout(t *testing.T) {
 	const job = "/topic/job?topic=invoices&"
 	for state, width := range map[string]int64{"jobs": 1280, "phone jobs": 390} {
 		b.do(chromedp.EmulateViewport(width, 1000+1280-width))
-		show(state, "/", "/groups", "/topic/dead-letters?topic=invoices", "/topic?topic=invoices", "/group?group=__QUEUE_MODE__&topic=invoices", job+"id=invoice-1", job+"id=twin", job+"partition=eu&offset=2", "/topic/jobs?topic=invoices")
+		show(state, "/", "/groups", "/find?topic=invoices&id=twin", "/topic/groups?topic=invoices", "/topic/dead-letters?topic=invoices", "/topic?topic=invoices", "/group?group=__QUEUE_MODE__&topic=invoices", job+"id=invoice-1", job+"id=twin", job+"partition=eu&offset=2", "/topic/jobs?topic=invoices")
 		b.press("#retrying tr:last-child .cancel", "Keep job")
 		b.capture(state + " cancel")
 	}

@@ -61,11 +61,13 @@ func (c *Console) listTimers(r *request) error {
 }
 
 func (r *request) pendingTimer() (queentype.PendingTimer, error) {
-	t, found, err := r.caller.Timer(r.ctx, r.Get("topic"), r.Get("timer"))
-	if err == nil && !found {
-		err = errNoTimer
-	}
-	return t, err
+	return lookUpAsShown(r.Get("timer"), errNoTimer, func(key string) (queentype.PendingTimer, error) {
+		t, found, err := r.caller.Timer(r.ctx, r.Get("topic"), key)
+		if err == nil && !found {
+			err = errNoTimer
+		}
+		return t, err
+	})
 }
 
 var errNoTimer = &statusError{http.StatusNotFound, "there is no pending timer with this key: it has fired, was cancelled or never existed"}

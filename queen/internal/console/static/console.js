@@ -12,6 +12,13 @@ const MATCHES_WANTED = 50;
 const root = document.documentElement;
 const byId = (id) => document.getElementById(id);
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+const formTokens = (page) => page.querySelectorAll('[name=csrf]');
+
+// edited reports whether the user has typed or ticked something that is not submitted yet.
+function edited(container) {
+  return [...container.querySelectorAll('input, textarea')].some((field) => !field.closest('[data-search]') &&
+    (field.type === 'checkbox' ? field.checked !== field.defaultChecked : field.value !== field.defaultValue));
+}
 
 // load returns the page at url, or null after a failure.
 async function load(url) {
@@ -19,9 +26,11 @@ async function load(url) {
   try {
     const response = await fetch(url, {headers: {'X-Refresh': '1'}, signal: AbortSignal.timeout(TIMEOUT_MS)});
     if (response.redirected || response.status === 403 || response.status === 404) {
-      location.reload(); // the session ended, or the subject of the page is gone
+      if (!edited(document)) location.reload(); // the session ended, or the subject of the page is gone
     } else if (response.ok) {
       page = new DOMParser().parseFromString(await response.text(), 'text/html');
+      const token = formTokens(document)[0]?.value; // a new nonce is not a change
+      if (token) for (const field of formTokens(page)) field.value = token;
     }
   } catch {
     // The banner reports it.
@@ -30,17 +39,40 @@ async function load(url) {
   return page;
 }
 
-// refresh replaces the data-live regions, except where the user has focus or a selection.
-async function refresh() {
+// asServed has a copy of each live region from before the script stacked or colored it.
+const asServed = new WeakMap();
+
+function remember(region) {
+  asServed.set(region, region.cloneNode(true));
+  return region;
+}
+
+let touching = false; // after a tap, :hover stays on the element
+
+function pointedAt(region) {
+  return !touching && region.querySelector(':is(tr, summary, a, button):hover') !== null;
+}
+
+// refresh replaces the data-live regions, except where the user has focus, a selection or input. Unless the
+// user has asked for it, the region under the pointer stays too, and so do those above it, which would move it.
+async function refresh({asked = false} = {}) {
   const url = location.href;
   const page = await load(url);
   if (!page || url !== location.href) return;
   const selection = getSelection();
-  for (const region of document.querySelectorAll('[data-live]')) {
+  const regions = [...document.querySelectorAll('[data-live]')];
+  const pointed = asked ? -1 : regions.findLastIndex(pointedAt);
+  let held = false;
+  regions.forEach((region, i) => {
     const fresh = page.getElementById(region.id);
-    const busy = region.querySelector(':focus-visible, :active') || (!selection.isCollapsed && region.contains(selection.anchorNode));
-    if (fresh && !busy && !fresh.isEqualNode(region)) region.replaceWith(fresh);
-  }
+    if (!fresh || fresh.isEqualNode(asServed.get(region) ?? region)) return;
+    const selected = !selection.isCollapsed && region.contains(selection.anchorNode);
+    if (i <= pointed || selected || edited(region) || region.querySelector(':focus-visible, :active')) held = true;
+    else region.replaceWith(remember(fresh));
+  });
+  byId('held-still').hidden = !held;
+  fitTables();
+  highlightVisible();
 }
 
 async function poll(interval, task) {
@@ -55,7 +87,7 @@ async function completeSummary() {
   const summary = () => byId('job-summary');
   while (summary()?.dataset.retry) {
     const page = !document.hidden && await load(summary().dataset.retry);
-    if (page) summary().replaceWith(page.getElementById('job-summary'));
+    if (page && !pointedAt(summary())) summary().replaceWith(page.getElementById('job-summary'));
     await sleep(REFRESH_MS);
   }
 }
@@ -66,7 +98,7 @@ function searchWhileTyping(form) {
     clearTimeout(timer);
     timer = setTimeout(() => {
       history.replaceState(null, '', '?' + new URLSearchParams(new FormData(form)));
-      refresh();
+      refresh({asked: true});
     }, SEARCH_DELAY_MS);
   });
 }
@@ -77,7 +109,8 @@ function follow(button) {
   button.addEventListener('click', () => { button.ariaPressed = String(!pressed()); });
   poll(FOLLOW_MS, async () => {
     const page = pressed() && await load(button.dataset.newer);
-    if (!page || !pressed()) return;
+    byId('held-still').hidden = !page || !pointedAt(byId('messages'));
+    if (!page || !pressed() || pointedAt(byId('messages'))) return;
     button.dataset.newer = page.getElementById('follow').dataset.newer;
     if (!page.getElementById('hidden-offsets')) byId('hidden-offsets')?.remove();
     const list = byId('messages');
@@ -134,6 +167,35 @@ function highlightVisible() {
   }
 }
 
+// fitTables stacks the cells of each table that is wider than its card, and labels them.
+function fitTables() {
+  for (const table of document.querySelectorAll('.card table:has(th):not(.jobs, .subjects)')) {
+    table.classList.remove('stacked');
+    if (table.offsetWidth <= table.closest('.card').clientWidth) continue;
+    table.classList.add('stacked');
+    for (const cell of table.querySelectorAll('td')) {
+      const label = table.rows[0].cells[cell.cellIndex]?.textContent;
+      if (label) cell.dataset.label = label[0].toUpperCase() + label.slice(1);
+    }
+  }
+}
+
+// carryTicks adds the ticked rows to a link that leads to another page of their list.
+function carryTicks(link) {
+  const url = new URL(link.href);
+  url.searchParams.delete('letter');
+  for (const box of link.closest('form').querySelectorAll('[name=letter]:checked')) url.searchParams.append('letter', box.value);
+  link.href = url;
+}
+
+// requireAppliedFilter stops an action on a list whose filter has been edited, because it would ignore the edit.
+function requireAppliedFilter(event) {
+  if (!event.target.matches('[data-filtered]') || event.submitter?.matches('.with-selection') || !byId('filter') || !edited(byId('filter'))) return;
+  event.preventDefault();
+  byId('unapplied').hidden = false;
+  byId('filter').querySelector('button').focus();
+}
+
 function switchTheme() {
   const dark = root.dataset.theme ? root.dataset.theme === 'dark' : matchMedia('(prefers-color-scheme: dark)').matches;
   localStorage.queenTheme = root.dataset.theme = dark ? 'light' : 'dark';
@@ -142,16 +204,28 @@ function switchTheme() {
 // The other controls act on the shown group, so a selection must not differ from it.
 document.addEventListener('change', (event) => event.target.closest('[data-instant]')?.requestSubmit());
 document.addEventListener('toggle', highlightVisible, true);
+document.addEventListener('submit', requireAppliedFilter);
+document.addEventListener('change', () => document.querySelectorAll('.selectable footer [href]').forEach(carryTicks));
+document.addEventListener('pointerover', (event) => { touching = event.pointerType === 'touch'; });
+addEventListener('resize', fitTables);
+addEventListener('pageshow', (event) => {
+  // A page that Back restores from memory needs a new nonce, or its forms would show their earlier results.
+  const nonce = crypto.getRandomValues(new Uint32Array(4)).join('');
+  if (event.persisted) for (const field of formTokens(document)) field.value = field.value.replace(/_.*/, `_${nonce}`);
+  document.querySelectorAll('.selectable footer [href]').forEach(carryTicks);
+});
 document.addEventListener('DOMContentLoaded', () => {
   byId('theme')?.addEventListener('click', switchTheme);
   document.querySelectorAll('[data-search]').forEach(searchWhileTyping);
   if (byId('follow')) follow(byId('follow'));
   if (byId('stop-search')) continueSearch(byId('stop-search'));
   if (document.querySelector('[data-live]')) {
+    document.querySelectorAll('[data-live]').forEach(remember);
     history.replaceState(null, '', root.dataset.url); // after a failed action, the address is the action's
     poll(REFRESH_MS, refresh);
   }
   completeSummary();
+  fitTables();
   highlightVisible();
 });
 
