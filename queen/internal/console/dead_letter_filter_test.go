@@ -94,6 +94,8 @@ func TestDeadLetterSearchPagesAndContinues(t *testing.T) {
 	v.do("GET", first.all(`href="([^"]*)" rel="next"`)[0], "").want(200, "51–100 of 500", "wanted 101").lacks(">other<")
 	v.do("GET", first.all(`id="continue" href="([^"]*)"`)[0], "").want(200, "2 matching dead letters", "wanted 503", "Search from the start")
 
+	v.get("/topic/dead-letters", "topic", "q", "q", "other", "start", 502).want(200, "left out the first 502 dead letters").lacks("Nothing matches")
+
 	found := must(admin.New(admin.Config{Engine: s.engine}).As(t.Context(), nil).SearchDeadLetters(t.Context(), queentype.DeadQuery{Queue: "q"}, "wanted", nil, 0))
 	if len(found.IDs) != 1 || found.Next != 1 {
 		t.Errorf("a search without time returned %+v, want only its first dead letter", found)

@@ -27,8 +27,10 @@ const (
 	outcomeRunning   = "0"              // the value of a claimed key
 )
 
-var errNoOutcome = &statusError{http.StatusServiceUnavailable,
-	"this form was sent before, and has no result yet; reload to wait for it, and check its effect before you send it again"}
+var errNoOutcome = &statusError{
+	http.StatusServiceUnavailable,
+	"this form was sent before, and has no result yet; reload to wait for it, and check its effect before you send it again",
+}
 
 // outcome is what an action shows: an error, a generated password, or else a page with a notice.
 type outcome struct {

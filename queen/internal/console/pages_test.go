@@ -55,7 +55,7 @@ func TestTopicLifecycle(t *testing.T) {
 	before := stored()
 	v.post("/topic/settings", change...).want(200, "Retention size: -1 → 1GB")
 	v.post("/topic/partitions", "topic", "t", "partitions", 3).want(200, "Increase t to 3 partitions?")
-	v.post("/topic/delete", "topic", "t").want(200, "Delete t?")
+	v.post("/topic/delete", "topic", "t").want(200, "Delete t?", "About 3 messages in 2 partitions", "Keep topic")
 	v.post("/topic/delete", "topic", "t", "confirm", "yes").want(400, "does not match")
 	if !reflect.DeepEqual(stored(), before) {
 		t.Fatalf("changed without confirmation: %+v", stored())

@@ -74,7 +74,7 @@ func newSite(t *testing.T, db *store.DB, change ...func(*Console)) *site {
 	for _, f := range change {
 		f(s.Console)
 	}
-	s.api = httpapi.New(httpapi.Config{Access: service, Console: s.Console, Logger: log}, engine, engine)
+	s.api = httpapi.New(httpapi.Config{Access: service, Console: s.Console, Logger: log, PathPrefix: s.cfg.PathPrefix}, engine, engine)
 	go func() { _ = kafka.Serve(s.kafka) }()
 	t.Cleanup(func() {
 		_ = s.api.Shutdown(t.Context())

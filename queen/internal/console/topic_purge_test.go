@@ -1,9 +1,15 @@
 package console
 
 import (
+	"io"
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
@@ -31,4 +37,34 @@ func TestTopicIsPurgedAfterConfirmation(t *testing.T) {
 	purge("before", "offset", "at", 2, "partition", "0", "confirm", "q").want(200, "Purged 2 messages")
 	purge("partition", "1", "confirm", "q").want(200, "Purged 1 message.")
 	purge("confirm", "q").want(200, "Purged 2 messages")
+}
+
+func TestAPurgeCountsOnlyMessages(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	v := visit(t, s.url)
+	producer := must(kgo.NewClient(kgo.SeedBrokers(s.kafka.Addr().String()), kgo.TransactionalID("p")))
+	defer producer.Close()
+	for _, topic := range []string{"console", "http"} {
+		s.addTopic(topic, 1)
+		s.push(queentype.Message{Queue: topic, Value: []byte("plain")})
+		for _, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort, kgo.TryCommit} {
+			check(producer.BeginTransaction())
+			check(producer.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte("m")}).FirstErr())
+			check(producer.EndTransaction(t.Context(), end))
+		}
+		poll.Until(t, "the last marker", func() bool {
+			return must(s.engine.Fetch(t.Context(), queentype.FetchRequest{Items: []queentype.FetchItem{{Queue: topic, Partition: "0", MaxBytes: 1 << 20}}}))[0].HighWatermark >= 7
+		})
+	}
+	v.post("/topic/purge-messages", "topic", "console", "partition", 0, "before", "offset", "at", 4).want(200, "Now 2 messages")
+	v.post("/topic/purge-messages", "topic", "console", "confirm", "console").want(200, "Purged 3 messages")
+	res := must(http.Post(s.url+"/api/v1/resources/queues/http/purge", "application/json", strings.NewReader("{}")))
+	defer res.Body.Close()
+	if got := string(must(io.ReadAll(res.Body))); !strings.Contains(got, `"logStartOffset":7,"highWatermark":7,"purged":3}`) {
+		t.Errorf("the HTTP API responds with %s", got)
+	}
+
+	s.begin("open", "console")
+	v.post("/topic/purge-messages", "topic", "console").want(200, "Now at most 1 message")
 }

@@ -156,10 +156,17 @@ func (c *Console) deleteTopic(r *request) error {
 	if counts, err := r.caller.Inbound(r.ctx, name); err == nil { // the deletion must not depend on a count
 		inbound = fmt.Sprintf("timers (%s) and unpublished pushes from SQL (%s)", formatNumber(counts.Timers), formatNumber(counts.Outbox))
 	}
-	if ok, err := r.confirmed(confirmation{
+	question := confirmation{
 		Title: "Delete " + name + "?", Text: "Its messages, dead letters, committed offsets, " + inbound + " will be deleted. This cannot be undone.",
 		Typed: name, Button: "Delete topic", Decline: "Keep topic", Back: link("/topic", "topic", name),
-	}); !ok {
+	}
+	if !r.agreed(question) {
+		count, _ := awaitCount(r, func(ctx context.Context) (*queentype.Count, error) { return r.caller.CountQueue(ctx, name) })
+		if count != nil && len(count.Queues) == 1 {
+			question.Details = []string{"About " + plural(count.Queues[0].Messages, "message") + " in " + plural(count.Queues[0].Partitions, "partition")}
+		}
+	}
+	if ok, err := r.confirmed(question); !ok {
 		return err
 	}
 	if _, err := r.caller.DeleteQueue(r.ctx, name); err != nil {
