@@ -59,7 +59,8 @@ func TestAPurgeCountsOnlyMessages(t *testing.T) {
 	}
 	v.post("/topic/purge-messages", "topic", "console", "partition", 0, "before", "offset", "at", 4).want(200, "Now 2 messages")
 	v.post("/topic/purge-messages", "topic", "console", "confirm", "console").want(200, "Purged 3 messages")
-	res := must(http.Post(s.url+"/api/v1/resources/queues/http/purge", "application/json", strings.NewReader("{}")))
+	res, err := http.Post(s.url+"/api/v1/resources/queues/http/purge", "application/json", strings.NewReader("{}"))
+	check(err)
 	defer res.Body.Close()
 	if got := string(must(io.ReadAll(res.Body))); !strings.Contains(got, `"logStartOffset":7,"highWatermark":7,"purged":3}`) {
 		t.Errorf("the HTTP API responds with %s", got)

@@ -115,7 +115,7 @@ function follow(button) {
     if (!page.getElementById('hidden-offsets')) byId('hidden-offsets')?.remove();
     const list = byId('messages');
     const rows = [...page.getElementById('messages').children];
-    rows.forEach((row) => row.classList.add('fresh'));
+    for (const row of rows) row.classList.add('fresh');
     list.prepend(...rows);
     if (rows.length > 0) byId('no-messages')?.remove();
     while (list.children.length > FOLLOWED_MAX) {
