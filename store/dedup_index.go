@@ -108,6 +108,7 @@ func (db *DB) FindStoredIDs(ctx context.Context, queue int64, window int, search
 // IDRow is the result of FindID for one partition.
 type IDRow struct {
 	Partition int64
+	Number    int
 	Name      string
 	LogStart  int64
 	IndexFrom int64      // the ids of lower offsets were purged, or are those of a mirror
@@ -115,16 +116,22 @@ type IDRow struct {
 	StoredAt  *time.Time // nil if the id was not found
 	Until     *time.Time // nil unless the id is deduplicated now
 	Open      bool       // its Kafka transaction has yet to commit or abort
+	Copies    int        // occurrences in the partition's index
 }
 
 // FindID searches for an id in a span of partitions. uid is set if the id has the form of a
 // generated one. Partitions that cannot contain the id are omitted.
 func (db *DB) FindID(ctx context.Context, span Span, hash [16]byte, uid *UID) ([]IDRow, error) {
+	return db.FindIDCopies(ctx, span, hash, uid, 1)
+}
+
+// FindIDCopies is FindID with up to copies rows for each partition, in any order. FindID's row is one of them.
+func (db *DB) FindIDCopies(ctx context.Context, span Span, hash [16]byte, uid *UID, copies int) ([]IDRow, error) {
 	hi, lo := []int64{}, []int64{}
 	if uid != nil {
 		hi, lo = append(hi, uid.Hi), append(lo, uid.Lo)
 	}
 	return queryRows(ctx, db, idFindSQL, Args{
-		{"queue", span.Queue}, {"from", span.From}, {"to", span.To}, {"hash", hash}, {"uid_hi", hi}, {"uid_lo", lo},
+		{"queue", span.Queue}, {"from", span.From}, {"to", span.To}, {"hash", hash}, {"uid_hi", hi}, {"uid_lo", lo}, {"copies", copies},
 	}, pgx.RowToStructByPos[IDRow])
 }

@@ -76,8 +76,10 @@ type MessageCursor struct {
 // IDSearch is the response of GET /resources/queues/{queue}/ids.
 type IDSearch struct {
 	Stored   bool      `json:"stored"`   // at least one match is still in the log
-	Complete bool      `json:"complete"` // every stored message was searched
+	Complete bool      `json:"complete"` // every stored message was searched, and every copy is listed
 	Matches  []IDMatch `json:"matches"`
+	// Partition is set if only that partition was searched. Stored and Complete then refer to it.
+	Partition string `json:"partition,omitempty"`
 	// TimedOut means that some partitions were not searched at all, so the ID may still be deduplicated.
 	TimedOut bool `json:"timedOut,omitempty"`
 	// Rejection says why the queue has rejected a message with the ID that was pushed from SQL, or that a timer has.

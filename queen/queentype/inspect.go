@@ -23,7 +23,7 @@ type IDMatch struct {
 	Stored    bool
 	MessageID uuid.UUID // zero if it is not, or while an open Kafka transaction hides it
 	// DeduplicatedUntil is when the id leaves the window, or zero if a push would store it
-	// again now. DedupMaxIDs and changes of the window can move that time.
+	// again now. DedupMaxIDs and changes of the window can move that time. All copies in a partition have the same.
 	DeduplicatedUntil time.Time
 	// QueueWide means that the id is deduplicated in all partitions, and not only in this one.
 	QueueWide bool
@@ -34,8 +34,10 @@ type IDMatch struct {
 
 // IDSearch is the result of FindID.
 type IDSearch struct {
-	Matches []IDMatch // at most one per partition, by partition number
-	// Complete is false if a limit kept messages from being searched. Without matches, it
+	// Matches has up to 100 copies, by partition number. The first of a partition is the one that a
+	// push is compared with. The others follow, newest first.
+	Matches []IDMatch
+	// Complete is false if a limit kept messages from being searched, or copies from being listed. Without matches, it
 	// is still certain that the id is not deduplicated, unless TimedOut is set.
 	Complete bool
 	// TimedOut means that the context's deadline left no time for some partitions. Name the
@@ -43,6 +45,15 @@ type IDSearch struct {
 	TimedOut bool
 	// Rejection says why the queue has rejected a message with the id that was pushed from SQL, or that a timer has.
 	Rejection string
+}
+
+// NewestWrites has the partitions of a queue that were written last.
+type NewestWrites struct {
+	// From and Before hold, by partition number, the offsets that became readable after the given position.
+	// Before is exclusive. The ranges of successive calls have no overlap, and no gap unless More is set.
+	From, Before map[int]int64
+	Position     []int64 // for the next call
+	More         bool    // a limit may have left earlier writes out
 }
 
 // WriteTotals counts the messages that a broker has received since it started.

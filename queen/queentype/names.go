@@ -34,6 +34,15 @@ func ValidateName(what, name string) error {
 	return nil
 }
 
+// SpaceHint returns a remark to put after a quoted name or id in an error, if it begins or ends with
+// white space. That is legal, but mostly comes from pasting, and is easy to overlook.
+func SpaceHint(name string) string {
+	if strings.TrimSpace(name) == name {
+		return ""
+	}
+	return " (it begins or ends with a space)"
+}
+
 // OffsetsTopic shows committed offsets to Kafka's tools.
 const OffsetsTopic = "__consumer_offsets"
 

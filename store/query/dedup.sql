@@ -81,22 +81,23 @@ SELECT ARRAY(
 -- @hash is the id's hash. @uid_hi and @uid_lo hold its halves if it looks like a generated id, and are
 -- otherwise empty. Each partition reports the occurrence that is deduplicated longest, or with
 -- dedup_until_completed an unfinished replay or else its latest. Records of aborted transactions are left out.
+-- With @copies above 1, it also reports its next best occurrences, up to that number of rows and in any order.
 -- A partition without one is listed only if it has messages whose ids log_txns lacks. Only a topic can be a mirror.
 --
 -- The search is the one that appends use, without its time limits. Its calls cost far more than
 -- reading a few ids, so a small partition without sorted runs is searched only if a row may have the id.
 -- Locks: none. Indexes: queues_pkey, log_partitions_queue_id_number_key, log_txns_pkey, log_runs_pkey.
-SELECT p.id, p.name, p.start_offset, i.first, COALESCE(f.off, -1), f.created_at,
+SELECT p.id, p.number, p.name, p.start_offset, i.first, COALESCE(f.off, -1), f.created_at,
        CASE WHEN q.dedup_window_seconds > 0 AND f.until > clock_timestamp() AND n.end_offset - f.off < q.dedup_max_ids
                  AND NOT (q.dedup_until_completed AND f.holder IS NULL AND (messages_finished(p.id, ARRAY[f.off], p.start_offset))[1])
             THEN f.until END,
-       f.holder IS NOT NULL
+       f.holder IS NOT NULL, COALESCE(f.copies, 0)
   FROM log_partitions p
  CROSS JOIN LATERAL (SELECT x.dedup_window_seconds, x.dedup_max_ids, x.dedup_until_completed, x.fixed FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
  CROSS JOIN LATERAL (SELECT CASE WHEN q.fixed THEN (SELECT x.first FROM ids_indexed_from(p.id, p.txns_start) x) ELSE p.txns_start END AS first OFFSET 0) i
  CROSS JOIN LATERAL (SELECT x.end_offset, x.open_from, x.last_abort FROM log_txns x WHERE x.partition_id = p.id ORDER BY x.end_offset DESC LIMIT 1) n
   LEFT JOIN LATERAL (
-        SELECT h.off, t.created_at, o.holder,
+        SELECT h.off, t.created_at, o.holder, count(*) OVER () AS copies,
                t.created_at + interval '1 millisecond'
                    * LEAST(q.dedup_window_seconds * 1000::bigint, NULLIF(t.ttls[(h.off - t.base_offset + 1)::integer], 0)) AS until
           FROM probe(p.id, p.txns_start - 1, n.end_offset + 1, '-infinity', '-infinity', ARRAY[@hash::uuid],
@@ -112,7 +113,7 @@ SELECT p.id, p.name, p.start_offset, i.first, COALESCE(f.off, -1), f.created_at,
                 OR (SELECT true FROM log_runs x WHERE x.partition_id = p.id ORDER BY x.last_offset LIMIT 1))
          ORDER BY (SELECT NOT (messages_finished(p.id, ARRAY[h.off], p.start_offset))[1] FROM replayed_ids r
                     WHERE q.dedup_until_completed AND r.partition_id = p.id AND r.record_offset = h.off LIMIT 1) IS NOT TRUE,
-                  CASE WHEN q.dedup_until_completed THEN h.off END DESC, until DESC, h.off DESC LIMIT 1
+                  CASE WHEN q.dedup_until_completed THEN h.off END DESC, until DESC, h.off DESC LIMIT @copies
        ) f ON true
  WHERE p.queue_id = @queue AND p.number >= @from AND p.number < @to
    AND (f.off IS NOT NULL OR p.start_offset < i.first)

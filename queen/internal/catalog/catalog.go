@@ -335,7 +335,7 @@ func (c *Catalog) PartitionByName(ctx context.Context, queueName, name string) (
 		p, err = c.findByName(ctx, q, name)
 	}
 	if p == nil && err == nil {
-		err = fmt.Errorf("%w: %q has no partition %q", queentype.ErrUnknownPartition, queueName, name)
+		err = fmt.Errorf("%w: %q has no partition %q%s", queentype.ErrUnknownPartition, queueName, name, queentype.SpaceHint(name))
 	}
 	return p, err
 }

@@ -11,5 +11,5 @@ func UnknownQueueError(ref queentype.QueueRef) error {
 	if ref.Name == "" {
 		return fmt.Errorf("%w: %s", queentype.ErrUnknownQueueID, ref.TopicID)
 	}
-	return fmt.Errorf("%w: %q", queentype.ErrUnknownQueue, ref.Name)
+	return fmt.Errorf("%w: %q%s", queentype.ErrUnknownQueue, ref.Name, queentype.SpaceHint(ref.Name))
 }

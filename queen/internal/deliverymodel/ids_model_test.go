@@ -244,28 +244,24 @@ type match struct {
 	Stored, InTransaction, Deduplicated, QueueWide bool
 }
 
-// find returns each partition's unfinished replay of an id, or else its latest copy. If none knows the id, it returns their oldest messages with it.
+// find returns every copy of an id. A partition lists an unfinished replay or else its latest copy, and then the others, newest first.
 func (q *queue) find(id string) (matches []match) {
 	shared, everywhere := q.sharedOriginal(id)
 	for _, p := range sorted(q.partitions) {
-		if copies := p.copiesOf(id); len(copies) > 0 {
-			at := copies[len(copies)-1]
-			for _, other := range copies {
-				if q.options.DedupUntilCompleted && q.replayed(other) && !q.finished(other) {
-					at = other
-				}
-			}
-			open, counts := at.holder() != nil, q.counts(at)
-			matches = append(matches, match{at.String(), !open && !at.deleted(), open, counts, counts && everywhere && shared.p == p})
+		copies := p.copiesOf(id)
+		slices.Reverse(copies)
+		if i := slices.IndexFunc(copies, func(at place) bool { return q.options.DedupUntilCompleted && q.replayed(at) && !q.finished(at) }); i > 0 {
+			copies = slices.Concat(copies[i:i+1], copies[:i], copies[i+1:])
 		}
-	}
-	if matches != nil {
-		return matches
-	}
-	for _, p := range sorted(q.partitions) {
-		offsets := p.readable()
-		if i := slices.IndexFunc(offsets, func(o int64) bool { return p.log[o].id == id }); i >= 0 {
-			matches = append(matches, match{At: place{p, offsets[i]}.String(), Stored: true})
+		counts := len(copies) > 0 && q.counts(copies[0])
+		for _, o := range slices.Backward(p.readable()) {
+			if o < p.idsFrom && p.log[o].id == id {
+				copies = append(copies, place{p, o})
+			}
+		}
+		for _, at := range copies {
+			open := at.holder() != nil
+			matches = append(matches, match{at.String(), !open && !at.deleted(), open, counts, counts && everywhere && shared.p == p})
 		}
 	}
 	return matches

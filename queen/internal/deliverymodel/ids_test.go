@@ -131,12 +131,12 @@ func (s *sequence) writeJobs() {
 func (s *sequence) checkFind(q *queue, id string) {
 	found, err := s.broker.FindID(s.ctx, queentype.IDQuery{Queue: q.name, ID: []byte(id)})
 	s.must(err)
-	slices.SortFunc(found.Matches, func(a, b queentype.IDMatch) int { return cmp.Compare(a.Partition, b.Partition) })
+	slices.SortStableFunc(found.Matches, func(a, b queentype.IDMatch) int { return cmp.Compare(a.Partition, b.Partition) })
 	var got []match
 	for _, m := range found.Matches {
 		got = append(got, match{place{q.partitions[m.Partition], m.Offset}.String(), m.Stored, m.InTransaction, !m.DeduplicatedUntil.IsZero(), m.QueueWide})
 	}
-	if want := q.find(id); !slices.Equal(got, want) || got == nil && !found.Complete {
+	if want := q.find(id); !slices.Equal(got, want) || !found.Complete {
 		s.t.Fatalf("wrong matches for %s in %s: %+v, complete %t, want %+v", id, q.name, got, found.Complete, want)
 	}
 }

@@ -47,6 +47,7 @@ func (s *Server) findID(x *exchange) (response, error) {
 	stored := slices.ContainsFunc(found.Matches, func(m queentype.IDMatch) bool { return m.Stored })
 	return okJSON(api.IDSearch{
 		Stored: stored, Complete: found.Complete, TimedOut: found.TimedOut, Rejection: found.Rejection, Matches: convert(found.Matches, apiIDMatch),
+		Partition: q.Partition,
 	}), nil
 }
 

@@ -33,66 +33,127 @@ const (
 	idScanRowsMax    = idScanBytesMax/idScanReadCost + 1 // more partitions than a scan can read
 )
 
-// FindID looks an id up in the deduplication index. If it is not there, FindID scans the
+// FindID lists the copies of an id. It looks them up in the deduplication index, and then scans the
 // messages that are older than the index. It stops early if ctx nears its deadline.
 func (rd *Reader) FindID(ctx context.Context, q queentype.IDQuery) (queentype.IDSearch, error) {
 	if len(q.ID) == 0 || len(q.ID) > queentype.IDBytesMax {
 		return queentype.IDSearch{}, fmt.Errorf("%w: the id has %d bytes, must have 1 to %d", queentype.ErrInvalidRequest, len(q.ID), queentype.IDBytesMax)
 	}
 	late := NearsDeadline(ctx)
+	result, rows, err := rd.findInIndex(ctx, q, late)
+	if err != nil || !result.Complete {
+		return result, err
+	}
+	older, complete, err := rd.scanForID(ctx, q, rows, result.Matches, late)
+	if err != nil && len(result.Matches) == 0 { // otherwise an unreadable old message must not hide the matches
+		return queentype.IDSearch{}, err
+	}
+	result.Matches, result.Complete = groupMatches(append(result.Matches, older...), rows), complete
+	return result, nil
+}
+
+// findInIndex returns the copies in the index, and the rows of their partitions and of those with older messages.
+// Complete refers to the index alone.
+func (rd *Reader) findInIndex(ctx context.Context, q queentype.IDQuery, late func() bool) (result queentype.IDSearch, rows []store.IDRow, _ error) {
 	span, wide, err := rd.spanToSearch(ctx, q)
 	if err != nil {
-		return queentype.IDSearch{}, err
+		return result, nil, err
 	}
 	var original []store.IDRow
 	if wide {
 		original, err = rd.queueWideOriginal(ctx, span.Queue, q.ID)
 		if err != nil {
-			return queentype.IDSearch{}, dbcall.Wrap("find an id", err)
+			return result, nil, dbcall.Wrap("find an id", err)
 		}
 	}
-	var result queentype.IDSearch
-	var rows []store.IDRow
 	// Any other occurrence is older than the original, and not worth a long search.
-	if original == nil || span.To-span.From <= idLargeStep {
+	searched := original == nil || span.To-span.From <= idLargeStep
+	if searched {
 		rows, result.TimedOut, err = rd.indexedIDs(ctx, span, q.ID, late)
 		if err != nil {
-			return queentype.IDSearch{}, err
+			return result, nil, err
 		}
-		result.Complete = !result.TimedOut
 	}
 	isOriginal := func(row store.IDRow) bool {
 		return original != nil && row.Partition == original[0].Partition && row.Offset >= 0
 	}
 	if !slices.ContainsFunc(rows[:min(len(rows), idMatchesMax)], isOriginal) {
-		rows = append(original, slices.DeleteFunc(rows, isOriginal)...)
+		rows = append(original, slices.DeleteFunc(rows, func(row store.IDRow) bool { return original != nil && row.Partition == original[0].Partition })...)
 	}
-	indexed := slices.DeleteFunc(slices.Clone(rows), func(row store.IDRow) bool { return row.Offset < 0 })
-	indexed = indexed[:min(len(indexed), idMatchesMax)]
-	result.Complete = result.Complete && len(indexed) == len(rows)
-	matches, errs := make([]queentype.IDMatch, len(indexed)), make([]error, len(indexed))
+	copies, all, err := rd.indexedCopies(ctx, span.Queue, q.ID, rows)
+	if err != nil {
+		return result, nil, err
+	}
+	matches, errs := make([]queentype.IDMatch, len(copies)), make([]error, len(copies))
 	var reads errgroup.Group
 	reads.SetLimit(idMatchReadsMax)
-	for i, row := range indexed {
+	for i, row := range copies {
 		reads.Go(func() error {
 			matches[i], errs[i] = rd.describeMatch(queentype.WithoutReadAhead(ctx), q.Queue, row)
 			return nil
 		})
 	}
 	_ = reads.Wait()
-	for i, row := range indexed {
+	for i, row := range copies {
 		if errors.Is(errs[i], queentype.ErrUnknownPartition) {
 			continue
 		} else if errs[i] != nil {
-			return queentype.IDSearch{}, errs[i]
+			return queentype.IDSearch{}, nil, errs[i]
 		}
 		matches[i].QueueWide = isOriginal(row) && row.Until != nil
 		result.Matches = append(result.Matches, matches[i])
 	}
-	if len(result.Matches) > 0 || result.TimedOut {
-		return result, nil
+	result.Matches, result.Complete = groupMatches(result.Matches, rows), searched && all && !result.TimedOut
+	return result, rows, nil
+}
+
+// indexedCopies returns the rows that have the id, and then their partitions' other copies, newest first.
+// So the many copies of one partition cannot displace another partition. all is false if some were left out.
+func (rd *Reader) indexedCopies(ctx context.Context, queue int64, id []byte, rows []store.IDRow) (copies []store.IDRow, all bool, _ error) {
+	hits := slices.DeleteFunc(slices.Clone(rows), func(row store.IDRow) bool { return row.Offset < 0 })
+	copies = slices.Clone(hits)
+	for _, hit := range hits {
+		if hit.Copies == 1 || len(copies) > idMatchesMax {
+			continue
+		}
+		span := store.Span{Queue: queue, From: hit.Number, To: hit.Number + 1}
+		others, err := rd.db.FindIDCopies(ctx, span, dedup.Of(id), generatedID(id), idMatchesMax+1)
+		if err != nil {
+			return nil, false, dbcall.Wrap("find an id", err)
+		}
+		others = slices.DeleteFunc(others, func(row store.IDRow) bool {
+			return row.Offset < 0 || row.Offset == hit.Offset || row.Partition != hit.Partition // its number may have been reused
+		})
+		slices.SortFunc(others, func(a, b store.IDRow) int { return cmp.Compare(b.Offset, a.Offset) })
+		copies = append(copies, others...)
 	}
-	return rd.scanForID(ctx, q, rows, late)
+	return copies[:min(len(copies), idMatchesMax)], len(copies) <= idMatchesMax, nil
+}
+
+// groupMatches puts matches in the order of their partitions' rows. The first match of a partition decides
+// what a push would do, so the others get its window.
+func groupMatches(matches []queentype.IDMatch, rows []store.IDRow) (grouped []queentype.IDMatch) {
+	for _, row := range rows {
+		first := len(grouped)
+		for _, m := range matches {
+			if m.PartitionID != row.Partition {
+				continue
+			}
+			if len(grouped) > first {
+				m.DeduplicatedUntil, m.QueueWide = grouped[first].DeduplicatedUntil, grouped[first].QueueWide
+			}
+			grouped = append(grouped, m)
+		}
+	}
+	return grouped
+}
+
+// generatedID returns nil unless id has the form of a generated one.
+func generatedID(id []byte) *store.UID {
+	if hi, lo, ok := segment.ParseID(id); ok {
+		return &store.UID{Hi: hi, Lo: lo}
+	}
+	return nil
 }
 
 // NearsDeadline returns a function that reports whether only a fifth of the time of ctx is left.
@@ -204,16 +265,12 @@ func (rd *Reader) SearchIndex(ctx context.Context, q queentype.IDQuery, late fun
 }
 
 func (rd *Reader) queryIndex(ctx context.Context, all store.Span, id []byte, late func() bool, visit func([]store.IDRow) (more bool, _ error)) (timedOut bool, _ error) {
-	var uid *store.UID
-	if hi, lo, ok := segment.ParseID(id); ok {
-		uid = &store.UID{Hi: hi, Lo: lo}
-	}
 	for from, to := all.From, all.To; from < to; {
 		span := store.Span{Queue: all.Queue, From: from, To: min(from+idPartitionsStep, to)}
 		if from >= idPartitionsMany {
 			span.To = min(from+idLargeStep, to)
 		}
-		rows, err := rd.db.FindID(ctx, span, dedup.Of(id), uid)
+		rows, err := rd.db.FindID(ctx, span, dedup.Of(id), generatedID(id))
 		if err != nil {
 			return false, dbcall.Wrap("find an id", err)
 		}
@@ -233,40 +290,42 @@ func (rd *Reader) queryIndex(ctx context.Context, all store.Span, id []byte, lat
 	return false, nil
 }
 
-// scanForID reads the messages below each partition's index, oldest first.
-func (rd *Reader) scanForID(ctx context.Context, q queentype.IDQuery, rows []store.IDRow, late func() bool) (queentype.IDSearch, error) {
-	var result queentype.IDSearch
+// scanForID reads the messages below each partition's index, and returns the copies that known lacks, newest first.
+// It begins with the partitions whose index has the id, because a copy is most likely there.
+func (rd *Reader) scanForID(ctx context.Context, q queentype.IDQuery, rows []store.IDRow, known []queentype.IDMatch, late func() bool) (found []queentype.IDMatch, complete bool, _ error) {
+	rows = slices.Clone(rows)
+	slices.SortStableFunc(rows, func(a, b store.IDRow) int { return cmp.Compare(b.Copies, a.Copies) })
 	budget := idScanBytesMax
-partitions:
 	for _, row := range rows {
 		for offset := row.LogStart; offset < row.IndexFrom; {
 			budget -= idScanReadCost
-			if budget < 0 || len(result.Matches) == idMatchesMax || late() {
-				return result, nil
+			if budget < 0 || late() {
+				return found, false, nil
 			}
 			messages, err := rd.fetchRetained(ctx, queentype.FetchItem{Queue: q.Queue, Partition: row.Name, Offset: offset, MaxBytes: idScanReadBytes})
-			if errors.Is(err, queentype.ErrUnknownPartition) {
-				continue partitions
-			} else if err != nil {
-				return queentype.IDSearch{}, err
+			if err != nil && !errors.Is(err, queentype.ErrUnknownPartition) {
+				return found, false, err
 			}
 			if len(messages) == 0 {
 				break
 			}
 			for _, m := range messages {
-				if m.Offset < row.IndexFrom && bytes.Equal(m.TransactionID, q.ID) {
-					result.Matches = append(result.Matches, queentype.IDMatch{
-						Partition: row.Name, PartitionID: row.Partition, Offset: m.Offset, StoredAt: m.CreatedAt, Stored: true, MessageID: m.ID,
-					})
-					continue partitions
-				}
 				budget -= record.MessageSize(&m)
 				offset = m.Offset + 1
+				isKnown := func(k queentype.IDMatch) bool { return k.PartitionID == row.Partition && k.Offset == m.Offset }
+				if m.Offset >= row.IndexFrom || !bytes.Equal(m.TransactionID, q.ID) || slices.ContainsFunc(known, isKnown) {
+					continue
+				}
+				if len(known)+len(found) == idMatchesMax {
+					return found, false, nil
+				}
+				found = slices.Insert(found, 0, queentype.IDMatch{
+					Partition: row.Name, PartitionID: row.Partition, Offset: m.Offset, StoredAt: m.CreatedAt, Stored: true, MessageID: m.ID,
+				})
 			}
 		}
 	}
-	result.Complete = true
-	return result, nil
+	return found, true, nil
 }
 
 // fetchRetained reads from an offset, or from the log start if that is higher. It returns

@@ -7,6 +7,7 @@ import (
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
+	"queenmq/queen/queentype"
 )
 
 type findCommand struct {
@@ -28,23 +29,22 @@ func (c *findCommand) Run(env *command.Env) error {
 		got, err = broker.FindID(env.Ctx, c.Queue, q)
 		return err
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case got.Rejection != "" && len(got.Matches) == 0:
-		return command.Exit(command.ExitNotFound, fmt.Errorf("queue %s has not stored the ID %s: %s", excerpt(c.Queue), excerpt(c.ID), got.Rejection))
-	case got.Rejection != "":
+	}
+	if len(got.Matches) == 0 {
+		return c.notFound(&got)
+	}
+	if got.Rejection != "" {
 		notice(env, "another message with this ID is not stored: %s", got.Rejection)
-	case got.TimedOut && len(got.Matches) == 0:
-		return command.Exit(command.ExitRetry, fmt.Errorf(
-			"queue %s has too many partitions to search them all in time; name the partition with --partition", excerpt(c.Queue)))
-	case got.TimedOut:
+	}
+	if c.Partition != "" {
+		notice(env, "only partition %s was searched", excerpt(c.Partition))
+	}
+	if got.TimedOut {
 		notice(env, "there was no time to search all partitions; name another with --partition")
-	case len(got.Matches) == 0 && got.Complete:
-		return command.Exit(command.ExitNotFound, fmt.Errorf("queue %s has no message with the ID %s", excerpt(c.Queue), excerpt(c.ID)))
-	case len(got.Matches) == 0:
-		return command.Exit(command.ExitNotFound, fmt.Errorf(
-			"the ID %s is not in the deduplication window; there are too many older messages to search them all (--partition narrows the search)", excerpt(c.ID)))
+	} else if !got.Complete {
+		notice(env, "there may be more copies; the search lists 100 at most, and reads only some of the older messages")
 	}
 	t := &table{header: []string{"PARTITION", "OFFSET", "MESSAGE", "STORED AT", "DEDUPLICATED UNTIL"}}
 	undecided := true
@@ -66,4 +66,22 @@ func (c *findCommand) Run(env *command.Env) error {
 		return err
 	}
 	return command.Exit(command.ExitRetry, fmt.Errorf("the ID %s is in an open Kafka transaction, which may still abort; try again when it has ended", excerpt(c.ID)))
+}
+
+// notFound says what was searched.
+func (c *findCommand) notFound(got *api.IDSearch) error {
+	scope, id, advice := "queue "+excerpt(c.Queue), excerpt(c.ID)+queentype.SpaceHint(c.ID), " (--partition narrows the search)"
+	if c.Partition != "" {
+		scope, advice = "partition "+excerpt(c.Partition)+" of "+scope, ""
+	}
+	switch {
+	case got.Rejection != "":
+		return command.Exit(command.ExitNotFound, fmt.Errorf("queue %s has not stored the ID %s: %s", excerpt(c.Queue), id, got.Rejection))
+	case got.TimedOut:
+		return command.Exit(command.ExitRetry, fmt.Errorf("%s has too many partitions to search them all in time; name the partition with --partition", scope))
+	case got.Complete:
+		return command.Exit(command.ExitNotFound, fmt.Errorf("%s has no message with the ID %s", scope, id))
+	}
+	return command.Exit(command.ExitNotFound, fmt.Errorf(
+		"the ID %s is not in the deduplication window of %s; there are too many older messages to search them all%s", id, scope, advice))
 }

@@ -2,6 +2,7 @@ package storage_test
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
 	"testing"
 	"time"
@@ -102,4 +103,59 @@ func TestFindIDAgreesWithTheNextPush(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestFindIDListsEveryCopy(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e := enginetest.Open(t, db, func(c *queen.Config) { c.DedupCacheOff = true })
+	window := func(seconds int) {
+		t.Helper()
+		if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{DedupWindowSeconds: &seconds}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	push := func(partition string, copies int) {
+		t.Helper()
+		for range copies { // one request would store an id only once
+			pushed := e.Push(t.Context(), []queentype.Message{enginetest.Msg("q", partition, "x", "1")})[0]
+			if pushed.Status != queentype.Queued {
+				t.Fatalf("push: %+v", pushed)
+			}
+		}
+	}
+	find := func() (places []string, complete bool) {
+		t.Helper()
+		found, err := e.FindID(t.Context(), queentype.IDQuery{Queue: "q", ID: []byte("x")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range found.Matches {
+			places = append(places, fmt.Sprint(m.Partition, m.Offset, " ", !m.DeduplicatedUntil.IsZero()))
+		}
+		return places, found.Complete
+	}
+	window(0)
+	for _, partition := range []string{"a", "b"} {
+		push(partition, 2)
+		e.Push(t.Context(), []queentype.Message{enginetest.Msg("q", partition, "last", "1")})
+	}
+	enginetest.Query[int](t, db, `WITH aged AS (UPDATE log_txns SET created_at = created_at - interval '2 hours') SELECT 1`)
+	enginetest.Query[int](t, db, `SELECT count(txns_purge(id, 100, 1000000, 900, 86400)) FROM log_partitions`)
+	push("a", 2)
+	window(3600)
+	if got, complete := find(); !complete || fmt.Sprint(got) != "[a4 true a3 true a1 true a0 true b1 false b0 false]" {
+		t.Errorf("copies in and below the index: %v, complete %t", got, complete)
+	}
+
+	window(0)
+	push("a", 94)
+	if got, complete := find(); !complete || len(got) != 100 {
+		t.Errorf("as many copies as fit: %v, complete %t", got, complete)
+	}
+	push("a", 50)
+	push("c", 1)
+	if got, complete := find(); complete || len(got) != 100 || got[0] != "a148 false" || got[99] != "c0 false" {
+		t.Errorf("too many copies: %v, complete %t", got, complete)
+	}
 }
