@@ -124,6 +124,9 @@ func TestSecuredBrokerIsManagedFromTheCommandLine(t *testing.T) {
 	expect(admin, "acl deny * write orders --host=127.0.0.1", 0, "deny")
 	expect(ann, "push orders 1", failed, "not authorized")
 	expect(admin, "acl check ann write orders --host=127.0.0.1 -o table", failed, "deny User:*")
+	if _, out, log := runQueen(append([]string{"acl", "list", "ann"}, admin...)...); strings.Contains(out, "User:*") || !strings.Contains(log, "also applies: deny User:*") {
+		t.Errorf("acl list ann: stdout %q, stderr %q", out, log)
+	}
 	expect(admin, "acl remove * write orders --host=127.0.0.1", command.ExitNotFound, "--deny")
 	expect(admin, "acl remove * write orders --host=127.0.0.1 --deny", 0, "deny")
 	expect(admin, "acl list ann --resource=orders -o table", 0, "topic:or*")

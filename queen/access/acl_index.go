@@ -100,6 +100,9 @@ func (x aclIndex) mentions(id *Identity) (found bool) {
 	return found
 }
 
+// AppliesTo reports whether id has the ACL's principal. The ACL's host and resource are not compared.
+func (a ACL) AppliesTo(id *Identity) bool { return newACLIndex([]ACL{a}).mentions(id) }
+
 // decide returns a matching deny if there is one, or else a matching allow, or else nil.
 func (x aclIndex) decide(id *Identity, op Operation, resource Resource) (decisive *ACL) {
 	consider := func(rules []rule) {

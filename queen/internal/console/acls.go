@@ -13,7 +13,10 @@ func (c *Console) listACLs(r *request) error {
 	if err != nil {
 		return err
 	}
-	acls = slices.DeleteFunc(acls, func(a access.ACL) bool { return !r.searched(a.Principal) && !r.searched(a.Name) })
+	user := &access.Identity{User: r.Get("user")}
+	acls = slices.DeleteFunc(acls, func(a access.ACL) bool {
+		return user.User != "" && !a.AppliesTo(user) || !r.searched(a.Principal) && !r.searched(a.Name)
+	})
 	return r.render("acls", fields{"ACLs": paginate(r, "page", acls)})
 }
 

@@ -157,24 +157,43 @@ type aclListCommand struct {
 	Resource  string `placeholder:"NAME" help:"List only the ACLs that apply to this topic, group:NAME or cluster."`
 }
 
-// Run lists ACLs.
+// Run lists ACLs. Those that a user shares with others are only mentioned, because scripts remove what is listed for a user.
 func (c *aclListCommand) Run(env *command.Env) error {
 	query := url.Values{}
-	if c.Principal != "" {
-		query.Set("principal", parsePrincipal(c.Principal))
-	}
 	if c.Resource != "" {
 		if err := setResource(query, c.Resource); err != nil {
 			return err
 		}
 	}
 	return c.report(env, func(broker *client.Client) (*table, error) {
+		if c.Principal != "" {
+			if err := c.noticeSharedACLs(env, broker, query); err != nil {
+				return nil, err
+			}
+			query.Set("principal", parsePrincipal(c.Principal))
+		}
 		got, err := broker.ACLs(env.Ctx, query)
 		if err != nil {
 			return nil, err
 		}
 		return aclTable(env, got.ACLs)
 	})
+}
+
+// noticeSharedACLs names the ACLs of other principals that apply to the listed one.
+func (c *aclListCommand) noticeSharedACLs(env *command.Env, broker *client.Client, query url.Values) error {
+	principal := parsePrincipal(c.Principal)
+	id := &access.Identity{User: strings.TrimPrefix(principal, "User:")}
+	if role, isRole := strings.CutPrefix(principal, "Role:"); isRole {
+		id = &access.Identity{Roles: []string{role}}
+	}
+	all, err := broker.ACLs(env.Ctx, query)
+	for _, listed := range all.ACLs {
+		if a, unknown := accessACL(listed); unknown == nil && a.Principal != principal && a.AppliesTo(id) {
+			notice(env, "this ACL also applies: %s", a)
+		}
+	}
+	return err
 }
 
 func setResource(query url.Values, text string) error {
