@@ -58,7 +58,7 @@ func durationUnit(name string) (unit time.Duration, cause string) {
 	}
 	switch strings.ToLower(name) {
 	case "":
-		return 0, "has no unit"
+		return 0, "has no unit; add ms, s, m, h or d"
 	case "ns":
 		return time.Nanosecond, ""
 	case "us", "µs", "μs":

@@ -2,7 +2,9 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"iter"
 	"strings"
 )
 
@@ -79,30 +81,84 @@ func indentProtobuf(text string) string {
 	if strings.Contains(text, "\n") || strings.Contains(text, "//") || strings.Contains(text, "/*") {
 		return text
 	}
+	return layOutProtobuf(text)
+}
+
+// layOutProtobuf gives a file a layout that depends only on its tokens. Each statement and comment gets a line.
+func layOutProtobuf(text string) string {
 	var w strings.Builder
-	for depth := 0; text != ""; {
-		token := firstToken(text)
-		text = text[len(token):]
-		w.WriteString(token)
-		switch token {
-		case "{":
-			depth++
-		case "}":
+	var previous string
+	depth := 0
+	for token := range protobufTokens(text) {
+		if token == "}" {
 			depth--
-		case ";":
-		default:
-			continue
 		}
-		text = strings.TrimLeft(text, " \t")
 		switch {
-		case text == "" || strings.Contains(";,]", text[:1]):
-		case text[0] == '}':
-			newLine(&w, depth-1)
-		default:
+		case previous == "":
+		case isComment(previous), isComment(token):
 			newLine(&w, depth)
+		case token == ";", token == ",", token == "]", previous == "{" && token == "}":
+		case previous == ";", previous == "{", previous == "}", token == "}":
+			newLine(&w, depth)
+		case !strings.Contains("([<", previous) && !strings.Contains(")<>:", token):
+			w.WriteByte(' ')
 		}
+		if token == "{" {
+			depth++
+		}
+		w.WriteString(token)
+		previous = token
 	}
 	return w.String()
+}
+
+// protobufTokens yields names, numbers, strings, punctuation and comments, without white space.
+func protobufTokens(text string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for {
+			text = strings.TrimSpace(text)
+			if text == "" {
+				return
+			}
+			var end int
+			switch {
+			case strings.HasPrefix(text, "//"):
+				end = strings.IndexByte(text, '\n')
+			case strings.HasPrefix(text, "/*"):
+				comment, _, _ := strings.Cut(text[2:], "*/")
+				end = min(len(comment)+4, len(text))
+			default:
+				end = cmp.Or(strings.IndexAny(text, " \t\r\n\"'/;,:=(){}[]<>"), len(firstToken(text)))
+			}
+			if end < 0 {
+				end = len(text)
+			}
+			token := text[:end]
+			if isComment(token) {
+				token = withoutIndentation(token)
+			}
+			if !yield(token) {
+				return
+			}
+			text = text[end:]
+		}
+	}
+}
+
+func isComment(token string) bool {
+	return strings.HasPrefix(token, "//") || strings.HasPrefix(token, "/*")
+}
+
+// withoutIndentation trims each line, and drops the empty ones.
+func withoutIndentation(text string) string {
+	var w strings.Builder
+	for line := range strings.Lines(text) {
+		if trimmed := strings.TrimSpace(line); trimmed != "" {
+			w.WriteString(trimmed)
+			w.WriteByte('\n')
+		}
+	}
+	return strings.TrimSuffix(w.String(), "\n")
 }
 
 // firstToken returns the quoted string at the start of text, or else its first byte.

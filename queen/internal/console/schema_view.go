@@ -45,9 +45,13 @@ func indentSchema(v *registry.Version) string {
 	return indentJSON(v.Text)
 }
 
-// comparedText has everything in which two versions can differ.
+// comparedText has everything in which two versions can differ, in a layout that does not depend on the author's.
 func comparedText(v *registry.Version) string {
-	return indentSchema(v) + "\n\n" + labeledJSON("schemaType", v.Type) + labeledJSON("references", v.References) + annotations(v)
+	layOut := indentJSON
+	if v.Type == registry.Protobuf {
+		layOut = layOutProtobuf
+	}
+	return layOut(v.Text) + "\n\n" + labeledJSON("schemaType", v.Type) + labeledJSON("references", v.References) + annotations(v)
 }
 
 func annotations(v *registry.Version) string {

@@ -28,7 +28,7 @@ func FuzzIndent(f *testing.F) {
 	f.Add(`option a = ';{'; message M { int32 n = 1; };`)
 	f.Fuzz(func(t *testing.T, text string) {
 		visible := func(s string) string { return strings.Join(strings.Fields(s), "") }
-		for _, got := range []string{indentJSON(text), indentProtobuf(text)} {
+		for _, got := range []string{indentJSON(text), indentProtobuf(text), layOutProtobuf(text)} {
 			if visible(got) != visible(text) {
 				t.Errorf("more than spaces changed: %q", got)
 			}
@@ -72,6 +72,33 @@ func TestLargeSchemasHaveBoundedViews(t *testing.T) {
 		}
 		if view := viewSchema(nil, to); !view.Truncated || len(view.Source) > schemaShownBytes {
 			t.Errorf("%s: %d bytes are shown", name, len(view.Source))
+		}
+	}
+}
+
+func TestAProtobufComparisonIgnoresLayout(t *testing.T) {
+	t.Parallel()
+	version := func(text string) *registry.Version {
+		v := new(registry.Version)
+		v.Type, v.Text = registry.Protobuf, text
+		return v
+	}
+	from := version("syntax = \"proto3\";\r\n\r\n// A parcel; it's {small}.\r\nmessage M\r\n{\r\n    map<string, int32> sizes = 1 [deprecated = true]; /* old\r\n   one */\r\n  repeated  .a.B\r\n b = 2;\r\n string s = 3 [json_name = \"a  b\"];\r\n}\r\n")
+	const dense = "syntax=\"proto3\";// A parcel; it's {small}.\nmessage M{map < string,int32 >sizes=1[ deprecated=true ] ;/* old\n one */repeated .a.B b=2;string s=3[json_name=\"a  b\"];}"
+	for text, want := range map[string]string{
+		dense:                                     "",
+		strings.Replace(dense, "b=2", "b=4", 1):   "removed \trepeated .a.B b = 2;added \trepeated .a.B b = 4;",
+		strings.Replace(dense, "a  b", "a b", 1):  "removed \tstring s = 3 [json_name = \"a  b\"];added \tstring s = 3 [json_name = \"a b\"];",
+		strings.Replace(dense, "small", "big", 1): "removed // A parcel; it's {small}.added // A parcel; it's {big}.",
+	} {
+		var got string
+		for _, row := range viewSchema(from, version(text)).Diff.Rows {
+			if row.Kind == "added" || row.Kind == "removed" {
+				got += row.Kind + " " + row.Text
+			}
+		}
+		if got != want {
+			t.Errorf("%s:\n got %q\nwant %q", text, got, want)
 		}
 	}
 }
