@@ -59,6 +59,9 @@ func (f *planFixture) groupCases() []planCase {
 		{"feed_read", func() error {
 			return w.query("feed_read", store.Args{{"queues", []int64{queue}}, {"snapshots", []string{"1:5:3"}}, {"limit", 10}})
 		}},
+		{"feed_newest", func() error {
+			return w.query("feed_newest", store.Args{{"queue", queue}, {"position", []int64{5, 3}}, {"entries", 100}, {"limit", 10}})
+		}},
 		{"partitions_create", func() error {
 			id := query[int64](t, pool, `SELECT id FROM partitions_ensure('large', '{a}')`)
 			return w.query("partitions_create", store.Args{{"queue", id}, {"names", []string{"b", "a"}}})

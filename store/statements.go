@@ -161,6 +161,7 @@ var (
 // The statements of query/feed.sql.
 var (
 	feedReadSQL                = statement("feed_read", kindRead, poolRead, "read the feed")
+	FeedNewestSQL              = statement("feed_newest", kindRead, poolRead, "find the newest writes")
 	unfinishedScanSQL          = statement("unfinished_scan", kindRead, poolRead, "list claimable partitions")
 	UnfinishedAmongSQL         = statement("unfinished_among", kindRead, poolRead, "list claimable partitions")
 	PartitionsByLastServiceSQL = statement("partitions_by_last_service", kindRead, poolRead, "list claimable partitions")

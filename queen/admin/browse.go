@@ -35,6 +35,8 @@ type BrowseQuery struct {
 	Partitions       int // how many partitions a merged order covers; default and maximum 1,000
 	// AllPartitions makes a merged order go on to the next Partitions when those are exhausted.
 	AllPartitions bool
+	// Numbers, unless it is empty, replaces FromPartition and Partitions. It must be ascending.
+	Numbers []int
 
 	MinOffset    int64         // in every partition
 	From, Before map[int]int64 // offset limits by partition number; Before is exclusive
@@ -42,7 +44,7 @@ type BrowseQuery struct {
 
 	Group    string // the group that statuses refer to
 	Status   string
-	Contains string  // text in the key, id, value or headers, in any case; JSON escapes match their characters
+	Contains string  // text in the key, id, value or headers, in any case and layout; see searchText
 	Decode   Decoder // optional, for Contains
 
 	Skip     int64         // matching messages to leave out; only with ByPartition
@@ -100,6 +102,8 @@ func (c Caller) Browse(ctx context.Context, q BrowseQuery) (*BrowsePage, error) 
 		return nil, err
 	case q.Queue == "":
 		return nil, invalid("the queue is missing")
+	case len(q.Numbers) > partitionsMax:
+		return nil, invalid("at most %d partitions can be listed together", partitionsMax)
 	case q.Skip != 0 && q.Order != ByPartition:
 		return nil, invalid("messages can be skipped only in the order by partition")
 	}
@@ -263,6 +267,14 @@ func (s *scan) fill(ctx context.Context, parts []*partitionScan) error {
 			}
 		}
 	}
+}
+
+// NewestWrites is reader.Reader.NewestWrites.
+func (c Caller) NewestWrites(ctx context.Context, queue string, after []int64, limit int) (queentype.NewestWrites, error) {
+	if err := c.Require(ReadQueue, queue, ""); err != nil {
+		return queentype.NewestWrites{}, err
+	}
+	return c.engine.NewestWrites(ctx, queue, after, limit)
 }
 
 // Message returns the message at an offset, or queentype.ErrUnresolvable.

@@ -24,6 +24,7 @@ type Engine interface {
 	Offsets(ctx context.Context, qs []queentype.OffsetQuery) ([]queentype.OffsetAnswer, error)
 	Fetch(ctx context.Context, r queentype.FetchRequest) ([]queentype.Fetched, error)
 	FindID(ctx context.Context, q queentype.IDQuery) (queentype.IDSearch, error)
+	NewestWrites(ctx context.Context, queue string, after []int64, limit int) (queentype.NewestWrites, error)
 	GaplessEnds(ctx context.Context, ranges []store.OffsetRange) ([]int64, error)
 	Truncate(ctx context.Context, ts []queentype.Truncation) []queentype.Truncated
 

@@ -79,7 +79,9 @@ func (s *scan) position(p *partitionScan) int64 {
 func (s *scan) open(ctx context.Context, first int, step int64) (parts []*partitionScan, next int, _ error) {
 	q := s.q
 	s.reads--
-	listed, err := s.engine.GroupPositions(ctx, queentype.PositionsQuery{Group: q.Group, Queue: q.Queue, Partition: q.Partition, From: first, Limit: q.Partitions, SkipWaiting: true})
+	listed, err := s.engine.GroupPositions(ctx, queentype.PositionsQuery{
+		Group: q.Group, Queue: q.Queue, Partition: q.Partition, Numbers: q.Numbers, From: first, Limit: q.Partitions, SkipWaiting: true,
+	})
 	if err != nil {
 		return nil, 0, err
 	}

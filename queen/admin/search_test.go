@@ -27,6 +27,17 @@ func TestSearchResolvesJSONEscapes(t *testing.T) {
 		{"ü", `\ud83d\u00fc \x \uZZZZ \u00 \`, true},
 		{"ü", `"\\u00fc"`, false},
 		{"Müller", `{"name":"M\u00f6ller"}`, false},
+		{`"a": [ 1, 2 ], "b": "Ü"`, `{"a":[1,2],"b":"\u00fc"}`, true},
+		{`"a":1`, "{\n\t\"a\" : 1\n}", true},
+		{"two lines", "two\r\nlines", true},
+		{"a b", "ab", false},
+		{`a\x20`, "a b", true},
+		{`a\x20`, "ab", false},
+		{" ", "ab", false},
+		{"0x004B", "\x00K", true},
+		{"0x004b", "\x00k", false},
+		{"0x4b", "K", false},
+		{"20 21", " !", false},
 	} {
 		if got := newSearchText(c.text).in([]byte(c.data)); got != c.want {
 			t.Errorf("%s in %s: %v", c.text, c.data, got)

@@ -14,7 +14,7 @@ import (
 // page's budget, because a client that pages only by Skip takes an empty page for the end.
 
 // skipsAll reports whether the next message is skipped, whatever it holds.
-func (s *scan) skipsAll() bool { return s.page.Skip > 0 && s.q.Status == "" && len(s.text) == 0 }
+func (s *scan) skipsAll() bool { return s.page.Skip > 0 && s.q.Status == "" && len(s.text.plain) == 0 }
 
 // findGapless sets gaplessTo in the partitions that the skip is sure to reach, with one call.
 func (s *scan) findGapless(ctx context.Context, parts []*partitionScan) error {

@@ -117,6 +117,7 @@ type PositionsQuery struct {
 	Group     string // empty: the default group
 	Queue     string // empty: every queue that the group is in
 	Partition string // requires Queue; empty: all partitions
+	Numbers   []int  // requires Queue; unless it is empty, the page has exactly these partitions
 	// FromQueue and From are the queue name and partition number at which the page starts.
 	FromQueue string
 	From      int

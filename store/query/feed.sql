@@ -120,3 +120,37 @@ SELECT behind, resolved, last_due, last_partition FROM checkpoint_advance(@queue
 -- name: hint_send
 -- Sends the notification @payload on @channel. It acknowledges nothing, so the commit is asynchronous.
 SELECT pg_notify(@channel, @payload) WHERE set_config('synchronous_commit', 'off', true) <> ''
+
+-- name: feed_newest
+-- The @limit partitions of @queue that were written last and still have those messages, among those with one of its newest @entries entries.
+-- With a position, only the entries after it count. A position is a snapshot: its xmax, and then its running transactions.
+-- starts and ends are the partitions' last stable offsets before those entries and now.
+-- The result has one row, with the new position. more says that a limit may have left partitions out.
+--
+-- A restored dump can have entries above the newest transaction id, which are ignored.
+-- Locks: none. Indexes: log_txns_feed and the primary keys.
+WITH newest AS MATERIALIZED (
+    SELECT x.partition_id, x.xact, x.base_offset, x.end_offset FROM log_txns x
+     WHERE x.queue_id = @queue AND x.xact >= COALESCE((@position::bigint[])[1], 0) AND x.xact < pg_snapshot_xmax(pg_current_snapshot())::text::bigint
+     ORDER BY x.xact DESC LIMIT @entries
+), written AS MATERIALIZED (
+    SELECT e.partition_id, max(e.xact) AS xact, min(e.base_offset) AS first, max(e.end_offset) AS last
+      FROM (SELECT * FROM newest
+             UNION ALL
+            SELECT x.* FROM unnest((@position::bigint[])[2:]) r(xact)
+             CROSS JOIN LATERAL (SELECT y.partition_id, y.xact, y.base_offset, y.end_offset FROM log_txns y
+                                  WHERE y.queue_id = @queue AND y.xact = r.xact LIMIT @entries) x) e
+     GROUP BY e.partition_id ORDER BY 2 DESC, 1 DESC
+), listed AS MATERIALIZED (
+    SELECT w.partition_id, w.xact, w.first, p.number FROM written w
+     CROSS JOIN LATERAL (SELECT x.number, x.start_offset FROM log_partitions x WHERE x.id = w.partition_id LIMIT 1) p
+     WHERE p.start_offset <= w.last LIMIT @limit + 1
+)
+SELECT pg_snapshot_xmax(pg_current_snapshot())::text::bigint || ARRAY(SELECT pg_snapshot_xip(pg_current_snapshot())::text::bigint) AS position,
+       COALESCE(array_agg(l.number), '{}') AS numbers, COALESCE(array_agg(LEAST(b.open_from, l.first)), '{}') AS starts, COALESCE(array_agg(n.stable), '{}') AS ends,
+       (SELECT count(*) FROM listed) > @limit OR (SELECT count(*) FROM newest) = @entries AS more
+  FROM (SELECT * FROM listed x ORDER BY x.xact DESC, x.partition_id DESC LIMIT @limit) l
+ CROSS JOIN LATERAL (SELECT COALESCE(x.open_from, x.end_offset + 1) AS stable FROM log_txns x WHERE x.partition_id = l.partition_id
+                      ORDER BY x.end_offset DESC LIMIT 1) n
+  LEFT JOIN LATERAL (SELECT x.open_from FROM log_txns x WHERE x.partition_id = l.partition_id AND x.end_offset < l.first
+                      ORDER BY x.end_offset DESC LIMIT 1) b ON true

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -8,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
 
 	"queenmq/queen/admin"
 	"queenmq/queen/queentype"
@@ -26,13 +25,15 @@ func (c cursor) String() string {
 	return strings.Join(parts, "_")
 }
 
+var errDamagedLink = badInput("the position in this link is damaged; search again")
+
 func parseCursor(text string) (cursor, error) {
 	c := cursor{}
 	for part := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '_' }) {
 		var number int
 		var offset int64
 		if _, err := fmt.Sscanf(part, "%d.%d", &number, &offset); err != nil {
-			return nil, badInput("the position in this link is damaged; search again")
+			return nil, errDamagedLink
 		}
 		c[number] = offset
 	}
@@ -43,9 +44,12 @@ func parseCursor(text string) (cursor, error) {
 type messagePage struct {
 	Messages   []messageView
 	Partitions pager   // a page merges at most pageSize partitions
+	Recent     int     // if not 0, the page has that many recently written partitions instead
 	Search     *search // nil without a filter
 	Hidden     int64   // offsets at or after an open transaction
 	Backward   bool
+	Follows    bool   // the page has only the messages written after an earlier one
+	Overrun    bool   // it follows, and has left partitions out
 	Next       string // URL of the next page, if any
 	Newer      string // URL of the messages written after this page, if it shows the newest
 }
@@ -58,13 +62,14 @@ func (c *Console) browse(r *request) error {
 	if err != nil {
 		return err
 	}
+	sent := r.takeSent()
 	page, err := c.readMessages(r, topic)
 	r.fail(err)
 	var jobs *jobSummary
 	if !r.isRefresh() { // following and searching use only the messages
 		jobs = r.summarizeJobs(topic.Name, c.summaryWait)
 	}
-	return r.render("messages", fields{"Topic": topic, "Result": page, "Jobs": jobs})
+	return r.render("messages", fields{"Topic": topic, "Result": page, "Jobs": jobs, "Sent": sent})
 }
 
 func (c *Console) readMessages(r *request, topic queentype.Queue) (*messagePage, error) {
@@ -72,51 +77,113 @@ func (c *Console) readMessages(r *request, topic queentype.Queue) (*messagePage,
 	if err != nil {
 		return nil, err
 	}
-	page := &messagePage{Backward: q.Order == admin.NewestFirst}
-	fromNewest := page.Backward && !topic.Fixed && q.Contains == "" // a queue's newest partitions have its newest messages
+	q.Queue = topic.Name
+	page := &messagePage{Backward: q.Order == admin.NewestFirst, Follows: r.Has("after") || r.Has("since")}
 	if q.Partition == "" {
-		page.Partitions = r.pager("page", partitionCountOf(topic))
-		if p := &page.Partitions; fromNewest {
-			p.From, p.To = p.Total-p.To, p.Total-p.From
-			q.Partitions = max(p.To-p.From, 1)
+		if err := r.selectPartitions(topic, &q, page); err != nil {
+			return nil, err
 		}
-		q.FromPartition, err = r.caller.PartitionNumber(r.ctx, topic, page.Partitions.From)
+	}
+	if q.Contains != "" {
+		q.TimeMax, q.Decode = c.searchTime, r.decodeForSearch
+		q.AllPartitions = !page.Follows // that position covers only some partitions
+	}
+	found := new(admin.BrowsePage)
+	if !r.Has("since") || len(q.Numbers) > 0 { // otherwise nothing was written
+		found, err = r.caller.Browse(r.ctx, q)
 		if err != nil {
 			return nil, err
 		}
-		if first, err := strconv.ParseUint(r.Get("first"), 10, 31); err == nil && r.Get("cursor") != "" {
-			q.FromPartition = int(first)
-		}
-	}
-	q.Queue = topic.Name
-	if q.Contains != "" {
-		r.startSearch(&q)
-	}
-	found, err := r.caller.Browse(r.ctx, q)
-	if err != nil {
-		return nil, err
 	}
 	for _, m := range found.Messages {
 		page.Messages = append(page.Messages, r.viewMessage(topic.Name, m.StoredMessage))
 	}
-	page.Hidden = found.Hidden
+	page.Hidden, page.Recent, page.Next = found.Hidden, len(q.Numbers), r.nextPage(&topic, &q, found)
 	if q.Contains != "" {
 		page.Search = searchProgress(&q, found, &topic)
 	}
-	if found.Next != nil && (topic.FreeNumbers > 0 || fromNewest) { // a page number does not name the partitions for long
-		page.Next = r.Here("cursor", cursor(found.Next), "first", found.NextPartition)
-	} else if found.Next != nil && found.NextPartition == q.FromPartition {
-		page.Next = r.Here("cursor", cursor(found.Next))
-	} else if found.Next != nil {
-		page.Next = r.Here("cursor", cursor(found.Next), "page", found.NextPartition/pageSize+1)
-	}
-	if page.Backward && r.Get("cursor") == "" {
+	if page.Backward && r.Get("cursor") == "" && page.Newer == "" {
 		if numbers := slices.Sorted(maps.Keys(found.Ends)); len(numbers) > pageSize { // a search has gone on to other partitions
 			maps.DeleteFunc(found.Ends, func(number int, _ int64) bool { return number >= numbers[pageSize] })
 		}
 		page.Newer = r.Here("after", cursor(found.Ends))
 	}
 	return page, nil
+}
+
+// selectPartitions limits q to the partitions of a page. If they need several pages, the newest
+// messages come from the partitions that were written last, unless the user pages through them all.
+func (r *request) selectPartitions(topic queentype.Queue, q *admin.BrowseQuery, page *messagePage) (err error) {
+	page.Partitions = r.pager("page", partitionCountOf(topic))
+	switch {
+	case r.Has("recent") && r.Get("cursor") != "":
+		q.Numbers = slices.Sorted(maps.Keys(q.Before))
+	case page.Backward && r.Get("cursor") == "" && !r.Has("page") && (page.Partitions.Total > pageSize || r.Has("since")):
+		err = r.selectRecent(q, page)
+	}
+	if err != nil || len(q.Numbers) > 0 || r.Has("since") {
+		return err
+	}
+	if p := &page.Partitions; countsDown(&topic, q) {
+		p.From, p.To = p.Total-p.To, p.Total-p.From
+		q.Partitions = max(p.To-p.From, 1)
+	}
+	if first, err := strconv.ParseUint(r.Get("first"), 10, 31); err == nil && (r.Get("cursor") != "" || q.Contains != "") {
+		q.FromPartition = int(first)
+		return nil
+	}
+	q.FromPartition, err = r.caller.PartitionNumber(r.ctx, topic, page.Partitions.From)
+	return err
+}
+
+// countsDown reports whether the pages begin with the highest partition numbers. A queue's newest partitions have most of its new messages.
+func countsDown(topic *queentype.Queue, q *admin.BrowseQuery) bool {
+	return q.Order == admin.NewestFirst && !topic.Fixed && q.Contains == ""
+}
+
+// followedPartitionsMax limits the partitions of one poll. The link to the skipped messages has two offsets for each.
+const followedPartitionsMax = 250
+
+// selectRecent limits q to the partitions that were written last, and to the offsets that the previous poll has not seen.
+func (r *request) selectRecent(q *admin.BrowseQuery, page *messagePage) error {
+	var since []int64
+	if r.Has("since") && json.Unmarshal([]byte(r.Get("since")), &since) != nil {
+		return errDamagedLink
+	}
+	limit := pageSize
+	if page.Follows {
+		limit = followedPartitionsMax
+	}
+	written, err := r.caller.NewestWrites(r.ctx, q.Queue, since, limit)
+	if err != nil {
+		return err
+	}
+	position, _ := json.Marshal(written.Position)
+	page.Newer, page.Overrun = r.Here("since", string(position), "after", ""), since != nil && written.More
+	if q.Contains != "" && !page.Follows { // a search reads all partitions
+		return nil
+	}
+	q.Numbers, q.Before = slices.Sorted(maps.Keys(written.Before)), written.Before
+	if since != nil {
+		q.From = written.From
+	}
+	return nil
+}
+
+// nextPage returns the URL that continues q, or "".
+func (r *request) nextPage(topic *queentype.Queue, q *admin.BrowseQuery, found *admin.BrowsePage) string {
+	switch next := cursor(found.Next); {
+	case next == nil:
+		return ""
+	case len(q.Numbers) > 0:
+		return r.Here("cursor", next, "recent", 1, "after", cursor(q.From), "since", "")
+	case topic.FreeNumbers > 0 || countsDown(topic, q): // a page number does not name the partitions for long
+		return r.Here("cursor", next, "first", found.NextPartition)
+	case found.NextPartition == q.FromPartition:
+		return r.Here("cursor", next)
+	default:
+		return r.Here("cursor", next, "page", found.NextPartition/pageSize+1)
+	}
 }
 
 // browseQuery reads the search form and the position that a link to another page holds.
@@ -185,63 +252,19 @@ type search struct {
 	Partitions string // the partitions that are being searched, or all of them at the end
 }
 
-// startSearch makes a query search decoded text, in all partitions.
-func (r *request) startSearch(q *admin.BrowseQuery) {
-	q.TimeMax, q.Decode = r.console.searchTime, r.decodeForSearch
-	q.AllPartitions = !r.Has("after") // that position covers only one page of partitions
-}
-
 // searchProgress returns how far the search has come in a topic with that many partitions.
 func searchProgress(q *admin.BrowseQuery, found *admin.BrowsePage, topic *queentype.Queue) *search {
 	partitions := partitionCountOf(*topic)
-	if q.Partition != "" {
-		partitions = 1
+	if q.Partition != "" || len(q.Numbers) > 0 {
+		partitions = max(len(q.Numbers), 1)
 	}
 	s := &search{100, plural(partitions, "partition")}
 	if found.Next == nil {
 		return s
 	}
 	s.Percent = min(int(100*found.Covered/float64(max(partitions, 1))), 99)
-	if partitions > pageSize && topic.FreeNumbers == 0 {
+	if q.AllPartitions && partitions > pageSize && topic.FreeNumbers == 0 {
 		s.Partitions += fmt.Sprintf(", now in %d–%d", found.NextPartition+1, min(found.NextPartition+pageSize, partitions))
 	}
 	return s
-}
-
-// suggestionsMax limits the topic names offered for completion.
-const suggestionsMax = 200
-
-func (c *Console) findID(r *request) error {
-	all, err := r.caller.AllQueues(r.ctx)
-	if err != nil {
-		return err
-	}
-	var names []string
-	for _, q := range all[:min(len(all), suggestionsMax)] {
-		names = append(names, q.Name)
-	}
-	page := fields{"Topics": names, "Result": nil, "Message": nil}
-	if r.Get("id") != "" {
-		r.fail(c.searchID(r, page))
-	}
-	return r.render("find", page)
-}
-
-// searchID adds the matches to the page, and the message if there is exactly one.
-func (c *Console) searchID(r *request, page fields) error {
-	found, err := r.caller.FindID(r.ctx, queentype.IDQuery{Queue: r.Get("topic"), Partition: r.Get("partition"), ID: []byte(r.Get("id"))})
-	if err != nil {
-		return err
-	}
-	page["Result"] = found
-	if len(found.Matches) != 1 || found.Matches[0].MessageID == uuid.Nil {
-		return nil
-	}
-	m, err := r.caller.Message(r.ctx, r.Get("topic"), found.Matches[0].Partition, found.Matches[0].Offset)
-	if err == nil {
-		view := r.viewMessage(r.Get("topic"), m)
-		view.Job = "" // its row has the link
-		page["Message"] = view
-	}
-	return err
 }

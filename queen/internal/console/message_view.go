@@ -6,10 +6,13 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
+	"unicode"
 	"unicode/utf8"
 
+	"queenmq/queen/admin"
 	"queenmq/queen/internal/registry/format"
 	"queenmq/queen/queentype"
 )
@@ -46,7 +49,7 @@ type messageView struct {
 func viewMessage(topic string, m queentype.StoredMessage) messageView {
 	v := messageView{
 		Partition: m.Partition, Offset: m.Offset, Timestamp: m.Timestamp, CreatedAt: m.CreatedAt,
-		Key: excerpt(m.Key, fieldBytes), TransactionID: excerpt(m.TransactionID, fieldBytes),
+		Key: showName(m.Key), TransactionID: showName(m.TransactionID),
 		IDGenerated:    string(m.TransactionID) == m.ID.String(),
 		HeadersOmitted: max(len(m.Headers)-headersShown, 0),
 		Preview:        excerpt(m.Value, previewBytes), Bytes: int64(len(m.Value)),
@@ -60,7 +63,7 @@ func viewMessage(topic string, m queentype.StoredMessage) messageView {
 	switch {
 	case m.Value == nil:
 		v.Format = "tombstone"
-	case !isText(m.Value):
+	case !admin.IsText(m.Value):
 		v.Format, v.Value, v.Truncated = "binary", hex.Dump(m.Value[:min(len(m.Value), hexDumpBytes)]), len(m.Value) > hexDumpBytes
 	case len(m.Value) <= valueBytes && shallow(m.Value) && json.Indent(&indented, m.Value, "", "  ") == nil:
 		v.Format, v.Value, v.Truncated = "JSON", excerpt(indented.Bytes(), 2*valueBytes), indented.Len() > 2*valueBytes
@@ -88,15 +91,27 @@ func shallow(text []byte) bool {
 	return depth <= jsonDepthMax
 }
 
-func isText(b []byte) bool {
-	return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return r < '\t' })
+// markSpaces writes white space at the ends of a name as escapes, because a browser would hide it.
+func markSpaces(name string) string {
+	escape := func(spaces string) string {
+		return strings.ReplaceAll(strings.Trim(strconv.QuoteToASCII(spaces), `"`), " ", `\x20`)
+	}
+	rest := strings.TrimLeftFunc(name, unicode.IsSpace)
+	inner := strings.TrimRightFunc(rest, unicode.IsSpace)
+	return escape(name[:len(name)-len(rest)]) + inner + escape(rest[len(inner):])
 }
+
+// Shown is showName for templates.
+func (*request) Shown(name string) string { return showName(name) }
+
+// showName returns a key, an id or a partition's name as pages show it.
+func showName[T string | []byte](name T) string { return markSpaces(excerpt([]byte(name), fieldBytes)) }
 
 // excerpt returns the start of b as text, or in hex if it is binary. Characters that would
 // be invisible or reorder the text are written as escapes.
 func excerpt(b []byte, limit int) string {
 	var s strings.Builder
-	if !isText(b) {
+	if !admin.IsText(b) {
 		fmt.Fprintf(&s, "0x%.*x", limit, b)
 		b = b[min(len(b), limit):]
 	}

@@ -86,3 +86,40 @@ func TestSearchCoversAllPartitions(t *testing.T) {
 		}
 	}
 }
+
+func TestCopiedTextIsFound(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	s.addRegistry()
+	v := visit(t, s.url)
+	s.push(
+		queentype.Message{Queue: "t", ID: []byte("json"), Value: []byte(`{"to":{"country":"NZ","zip":[1,2]},"note":"a` + "\u202e" + `b"}`)},
+		queentype.Message{Queue: "t", ID: []byte("header"), Value: []byte("1"), Headers: []queentype.Header{{Key: "source", Value: []byte("web")}, {Key: "trace", Value: []byte{0, 0xab}}}},
+		queentype.Message{Queue: "t", ID: []byte("binary"), Key: []byte{1, 0xfe, 'K'}, Value: []byte("\x01\xde\xad\xbe\xef and more than one line")},
+		queentype.Message{Queue: "t", ID: []byte("avro"), Value: []byte("\x00\x00\x00\x00\x02\x06Ann\x02")},
+		queentype.Message{Queue: "t", ID: []byte("long"), Value: []byte("\x1b[1m" + strings.Repeat("line\n", 100))},
+	)
+	s.reject("t", "g", "declined", 5)
+	const idPattern = `<dt>Transaction id</dt><dd>([^<]*)`
+	copied := map[string]string{
+		`"country": "NZ"`: "json", `"note": "a\u202eb"`: "json", " json ": "json", "source: web": "header", "source web": "header", "trace: 0x00ab": "header",
+		"0x01fe4b": "binary", "de ad be ef": "binary", `"name": "Ann"`: "avro", `\x1b[1m`: "long",
+	}
+	page := v.get("/topic", "topic", "t", "start", "oldest")
+	for _, pattern := range []string{`(?s)<pre[^>]*><code>(.*?)</code>`, `<code>([^<]*)</code>\s*</summary>`} {
+		for i, shown := range page.all(pattern) {
+			if id := page.all(idPattern)[i]; id != "header" {
+				copied[strings.ReplaceAll(shown, "\n", " ")] = id // as a browser pastes it
+			}
+		}
+	}
+	for text, id := range copied {
+		for _, path := range []string{"/topic", "/topic/dead-letters"} {
+			if got := v.get(path, "topic", "t", "q", text).want(200).all(idPattern); !slices.Equal(got, []string{id}) {
+				t.Errorf("%s: %q finds %q, want %s", path, text, got, id)
+			}
+		}
+	}
+	v.get("/topic", "topic", "t", "q", "source: app", "partition", "Default", "start", "offset", "at", 1).
+		want(200, "No id, key, value or header has “source: app” in partition “Default”, from offset 1 on")
+}

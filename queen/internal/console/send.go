@@ -3,8 +3,10 @@ package console
 import (
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"strings"
 
+	"queenmq/queen/admin"
 	"queenmq/queen/queentype"
 )
 
@@ -13,7 +15,7 @@ func (c *Console) sendPage(r *request) error {
 	if err != nil {
 		return err
 	}
-	return r.render("send", fields{"Topic": topic})
+	return r.render("send", fields{"Topic": topic, "Spaces": r.straySpaces() != nil})
 }
 
 func (c *Console) send(r *request) error {
@@ -30,15 +32,52 @@ func (c *Console) send(r *request) error {
 	if err != nil {
 		return err
 	}
-	back := link("/topic", "topic", topic.Name)
-	switch pushed := c.engine.Push(r.ctx, []queentype.Message{m})[0]; pushed.Status {
-	case queentype.Queued:
-		return r.done(back, "Stored at offset %d of partition %s.", pushed.Offset, pushed.Partition)
-	case queentype.Duplicate:
-		return r.done(back, "Duplicate, so nothing was stored. The original is at offset %d of partition %s.", pushed.Offset, pushed.Partition)
-	default:
-		return pushed.Err
+	if err := r.straySpaces(); err != nil && !r.Has("spaces") {
+		return err
 	}
+	pushed := c.engine.Push(r.ctx, []queentype.Message{m})[0]
+	duplicate := pushed.Status == queentype.Duplicate
+	switch {
+	case pushed.Status != queentype.Queued && !duplicate:
+		return pushed.Err
+	case !r.caller.Can(admin.ReadQueue, topic.Name, ""):
+		return r.done(link("/topic", "topic", topic.Name), "%s", sentText(pushed.Partition, pushed.Offset, duplicate))
+	}
+	sent := fmt.Sprintf("%t %d %q", duplicate, pushed.Offset, pushed.Partition)
+	return r.done(link("/topic", "topic", topic.Name, "sent", sent), "") // that page writes the notice, with a link
+}
+
+// straySpaces returns an error if a name in the form begins or ends with white space, which would make it another name.
+func (r *request) straySpaces() error {
+	for _, field := range [][2]string{{"partition", "partition"}, {"key", "key"}, {"id", "transaction id"}} {
+		if name := r.Get(field[0]); strings.TrimSpace(name) != name {
+			return badInput("the %s %.80q begins or ends with a space; remove it, or choose to keep the spaces", field[1], name)
+		}
+	}
+	return nil
+}
+
+func sentText(partition string, offset int64, duplicate bool) string {
+	if duplicate {
+		return fmt.Sprintf("Duplicate, so nothing was stored. The original is at offset %d of partition %s.", offset, showName(partition))
+	}
+	return fmt.Sprintf("Stored at offset %d of partition %s.", offset, showName(partition))
+}
+
+// sentNotice says where a message was stored, and links to it.
+type sentNotice struct{ Text, Link string }
+
+// takeSent returns the notice of the page to which send redirects, or nil. The page's links do not repeat it.
+func (r *request) takeSent() *sentNotice {
+	var duplicate bool
+	var offset int64
+	var partition string
+	if _, err := fmt.Sscanf(r.Get("sent"), "%t %d %q", &duplicate, &offset, &partition); err != nil {
+		return nil
+	}
+	r.Del("sent")
+	r.http.URL.RawQuery = r.Encode()
+	return &sentNotice{sentText(partition, offset, duplicate), link("/topic", "topic", r.Get("topic"), "partition", partition, "start", "offset", "at", offset)}
 }
 
 func bytesOrNil(s string) []byte {

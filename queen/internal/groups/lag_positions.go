@@ -84,6 +84,12 @@ func (svc *LagCounter) positions(ctx context.Context, q queentype.PositionsQuery
 		if !ok {
 			return nil, catalog.UnknownQueueError(queentype.QueueRef{Name: queue})
 		}
+		if len(q.Numbers) > 0 {
+			for _, number := range q.Numbers {
+				spans, names = append(spans, store.Span{Queue: known.ID, From: number, To: number + 1}), append(names, queue)
+			}
+			break
+		}
 		from, to := 0, known.Partitions
 		switch {
 		case q.Partition != "":

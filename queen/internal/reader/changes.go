@@ -8,6 +8,7 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 // Changed lists the partitions that were written to. The results cover every write by any
@@ -58,4 +59,31 @@ func (rd *Reader) changed(ctx context.Context, q queentype.ChangesQuery) (c quee
 		})
 	}
 	return c, nil
+}
+
+// newestEntriesMax limits the entries of the feed that NewestWrites reads.
+const newestEntriesMax = 5000
+
+// NewestWrites returns up to limit partitions of a queue that were written last. With a position, it returns only
+// those written after it. Its cost does not depend on the number of partitions.
+func (rd *Reader) NewestWrites(ctx context.Context, queue string, after []int64, limit int) (queentype.NewestWrites, error) {
+	cached, err := rd.catalog.Queue(ctx, queentype.QueueRef{Name: queue})
+	if err != nil {
+		return queentype.NewestWrites{}, err
+	}
+	type row struct {
+		Position, Starts, Ends []int64
+		Numbers                []int
+		More                   bool
+	}
+	rows, err := store.Query[row](ctx, rd.db, store.FeedNewestSQL, store.Args{{"queue", cached.ID}, {"position", after}, {"entries", newestEntriesMax}, {"limit", limit}})
+	if err != nil {
+		return queentype.NewestWrites{}, dbcall.Wrap("find the newest writes", err)
+	}
+	got := rows[0]
+	w := queentype.NewestWrites{From: map[int]int64{}, Before: map[int]int64{}, Position: got.Position, More: got.More}
+	for i, number := range got.Numbers {
+		w.From[number], w.Before[number] = got.Starts[i], got.Ends[i]
+	}
+	return w, nil
 }
