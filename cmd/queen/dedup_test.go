@@ -50,7 +50,11 @@ func (s cliSession) findInTransaction() {
 	}
 	s.must(producer.EndTransaction(s.Context(), kgo.TryCommit))
 	s.ok("find undecided x -p 1 -o table", `\n0 +0 +stored .* in all partitions\n$`)
-	s.expect("find undecided x -p 1", "", 0, `"partition":"1"}.*only partition "1" was searched`)
-	s.expect("find undecided y -p 1", "", command.ExitNotFound, `partition "1" of queue "undecided" has no message with the ID "y"`)
 	s.ok("push undecided 1 --id x -p 1", `"partition":"0","status":"duplicate","offset":0`)
+}
+
+func (s cliSession) findInOnePartition() {
+	s.ok("push scoped 1 --id x -p a", `"queued"`)
+	s.expect("find scoped x -p a", "", 0, `"partition":"a"}.*only partition "a" was searched`)
+	s.expect("find scoped y -p a", "", command.ExitNotFound, `partition "a" of queue "scoped" has no message with the ID "y"`)
 }

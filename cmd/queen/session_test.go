@@ -53,7 +53,7 @@ func TestTopicAndFileCommands(t *testing.T) {
 		"lookup then push": cliSession.lookupThenPush, "replay in a compacted topic": cliSession.replayInACompactedTopic, "tables": cliSession.tables,
 		"jobs": cliSession.jobs, "replay all": cliSession.replayAll, "replay to a group, then purge": cliSession.replayThenPurge,
 		"dedup options": cliSession.dedupOptions, "push without order": cliSession.pushWithoutOrder, "job results": cliSession.jobResults,
-		"find in a transaction": cliSession.findInTransaction,
+		"find in a transaction": cliSession.findInTransaction, "find in one partition": cliSession.findInOnePartition,
 	} {
 		t.Run(name, func(t *testing.T) { test(cliSession{t, ready[1], ready[2]}) })
 	}

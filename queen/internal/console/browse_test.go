@@ -97,7 +97,8 @@ func TestNewestMessagesOfAPartitionPerOrder(t *testing.T) {
 			t.Errorf("%s shows the orders %v, want %d to %d", url, got, from, to)
 		}
 	}
-	push(1, 121)
+	push(1, 71) // the partitions of one push are written in any order
+	push(72, 121)
 	want(link("/topic", "topic", "orders"), 72, 121)
 	want(link("/topic", "topic", "orders", "page", "3"), 1, 21)
 	want(link("/topic", "topic", "orders", "start", "oldest"), 1, 50)

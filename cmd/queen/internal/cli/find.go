@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"net/url"
+	"slices"
 
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
@@ -38,7 +39,7 @@ func (c *findCommand) Run(env *command.Env) error {
 	if got.Rejection != "" {
 		notice(env, "another message with this ID is not stored: %s", got.Rejection)
 	}
-	if c.Partition != "" {
+	if c.Partition != "" && !slices.ContainsFunc(got.Matches, func(m api.IDMatch) bool { return m.AllPartitions }) {
 		notice(env, "only partition %s was searched", excerpt(c.Partition))
 	}
 	if got.TimedOut {
