@@ -56,6 +56,9 @@ type messagePage struct {
 
 func (c *Console) browse(r *request) error {
 	if !r.caller.Can(admin.ReadQueue, r.Get("topic"), "") {
+		if r.Has("q") { // a search must say which permission is missing
+			return r.caller.Require(admin.ReadQueue, r.Get("topic"), "")
+		}
 		return r.redirect(link("/topic/partitions", "topic", r.Get("topic")))
 	}
 	topic, err := c.topic(r)

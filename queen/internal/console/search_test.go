@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
+	"queenmq/queen/access"
+	"queenmq/queen/access/accesstest"
 	"queenmq/queen/queentype"
 	"queenmq/queen/schemaregistry"
 	"queenmq/store/storetest"
@@ -122,4 +124,15 @@ func TestCopiedTextIsFound(t *testing.T) {
 	}
 	v.get("/topic", "topic", "t", "q", "source: app", "partition", "Default", "start", "offset", "at", 1).
 		want(200, "No id, key, value or header has “source: app” in partition “Default”, from offset 1 on")
+}
+
+func TestASearchNamesTheMissingPermission(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	s.addTopic("t", 1)
+	s.addUser("ann", accesstest.Allow("ann", access.Describe, access.Topic("t")))
+	ann := s.logIn("ann")
+	ann.get("/topic", "topic", "t", "q", "x").want(403, "needs the read permission")
+	ann.get("/find", "topic", "t", "id", "x").want(403, "needs the read permission")
+	ann.get("/schemas", "q", "x").want(200, "only if you have the describe permission")
 }
