@@ -145,7 +145,10 @@ func openDatabase(t *testing.T, dataDir string) database {
 
 func connect(t *testing.T, url string) database {
 	t.Helper()
-	conn, err := pgx.Connect(t.Context(), url+"&search_path=queen")
+	cfg, err := pgx.ParseConfig(url)
+	check(t, err)
+	cfg.RuntimeParams["search_path"] = "queen"
+	conn, err := pgx.ConnectConfig(t.Context(), cfg)
 	check(t, err)
 	t.Cleanup(func() { _ = conn.Close(context.Background()) })
 	return database{url, conn}

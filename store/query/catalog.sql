@@ -144,10 +144,10 @@ SELECT COALESCE(jsonb_object_agg(name, value), '{}') FROM topic_defaults
 SELECT topic_defaults_set(@call, @changes)
 
 -- name: partition_scope_topics
--- The first topics that deduplicate within each of several partitions, although nobody has chosen that scope.
+-- The topics that deduplicate within each of several partitions, although nobody has chosen that scope.
 SELECT q.name FROM queues q
  WHERE q.deleted_at IS NULL AND q.fixed AND q.partitions > 1 AND q.dedup_window_seconds > 0 AND NOT q.dedup_queue_wide AND NOT q.configs ? 'queen.dedup.scope'
- ORDER BY q.name LIMIT 100
+ ORDER BY q.name
 
 -- name: key_dependents
 -- The call of key_dependents.

@@ -33,9 +33,7 @@ func advertised(b store.BrokerRow) []store.Address {
 // checkAddresses only warns, because clients may be on a different network than this command.
 func checkAddresses(ctx context.Context, f *facts, r *report) {
 	const fix = "advertise an address that clients can reach (--advertised-addr), and check DNS and firewalls"
-	if f.db.SchemaErr != nil {
-		r.skip("needs an up-to-date schema")
-	} else if len(f.db.Brokers) == 0 {
+	if len(f.db.Brokers) == 0 {
 		r.skip("no broker is running")
 	}
 	for _, b := range f.db.Brokers {

@@ -15,37 +15,46 @@ import (
 
 // check is one row of the report.
 type check struct {
-	name          string
-	needsDatabase bool // skipped if the database cannot be read
-	run           func(context.Context, *facts, *report)
+	name  string
+	needs need
+	run   func(context.Context, *facts, *report)
 }
 
+// need is what a check is skipped without. Each value includes those before it.
+type need int
+
+const (
+	needsNothing need = iota
+	needsDatabase
+	needsSchema // of this release
+)
+
 var checks = []check{
-	{"database", false, checkDatabase},
-	{"schema", true, checkSchema},
-	{"durability", true, checkDurability},
-	{"standby", true, checkStandby},
-	{"read replicas", true, checkReadReplicas},
-	{"replication slots", true, checkSlots},
-	{"publications", true, checkPublications},
-	{"dumps", true, checkDumps},
-	{"connections", true, checkConnections},
-	{"long transactions", true, checkTransactions},
-	{"bloat", true, checkBloat},
-	{"tasks", true, checkTasks},
-	{"partitioners", true, checkPartitioners},
-	{"outbox", true, checkOutbox},
-	{"timers", true, checkTimers},
-	{"jobs", true, checkJobs},
-	{"workers", true, checkWorkers},
-	{"idle groups", true, checkIdleGroups},
-	{"storage limit", true, checkStorageLimit},
-	{"disk", false, checkDisk},
-	{"object store", true, checkObjectStore},
-	{"advertised address", true, checkAddresses},
-	{"forwarding", true, checkForwarding},
-	{"login", true, checkLogin},
-	{"certificates", false, checkCertificates},
+	{"database", needsNothing, checkDatabase},
+	{"schema", needsDatabase, checkSchema},
+	{"durability", needsDatabase, checkDurability},
+	{"standby", needsDatabase, checkStandby},
+	{"read replicas", needsDatabase, checkReadReplicas},
+	{"replication slots", needsDatabase, checkSlots},
+	{"publications", needsDatabase, checkPublications},
+	{"dumps", needsDatabase, checkDumps},
+	{"connections", needsDatabase, checkConnections},
+	{"long transactions", needsDatabase, checkTransactions},
+	{"bloat", needsDatabase, checkBloat},
+	{"tasks", needsSchema, checkTasks},
+	{"partitioners", needsSchema, checkPartitioners},
+	{"outbox", needsSchema, checkOutbox},
+	{"timers", needsSchema, checkTimers},
+	{"jobs", needsSchema, checkJobs},
+	{"workers", needsSchema, checkWorkers},
+	{"idle groups", needsSchema, checkIdleGroups},
+	{"storage limit", needsDatabase, checkStorageLimit},
+	{"disk", needsNothing, checkDisk},
+	{"object store", needsSchema, checkObjectStore},
+	{"advertised address", needsSchema, checkAddresses},
+	{"forwarding", needsSchema, checkForwarding},
+	{"login", needsSchema, checkLogin},
+	{"certificates", needsNothing, checkCertificates},
 }
 
 // facts is the input of the checks.
@@ -115,8 +124,12 @@ func runChecks(ctx context.Context, f *facts) (findings []finding) {
 		switch {
 		case slices.Contains(f.flags.Skip, c.name):
 			r.skip("named in --skip")
-		case c.needsDatabase && f.db == nil:
+		case c.needs >= needsDatabase && f.db == nil:
 			r.skip("needs the database")
+		case c.needs == needsSchema && f.db.Upgrade != nil:
+			r.skip("runs after the upgrade")
+		case c.needs == needsSchema && f.db.SchemaErr != nil:
+			r.skip("needs the schema")
 		default:
 			c.run(ctx, f, &r)
 		}

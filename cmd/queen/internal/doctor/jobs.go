@@ -13,10 +13,6 @@ import (
 const jobGroupsShown = 20
 
 func checkJobs(_ context.Context, f *facts, r *report) {
-	if f.db.SchemaErr != nil {
-		r.skip("needs the schema")
-		return
-	}
 	if f.db.JobsErr != nil {
 		r.warn("cannot count held and expired jobs: "+f.db.JobsErr.Error(), "see queen status")
 		return
@@ -42,10 +38,6 @@ func checkJobs(_ context.Context, f *facts, r *report) {
 const workerWarningsShown = 20
 
 func checkWorkers(_ context.Context, f *facts, r *report) {
-	if f.db.SchemaErr != nil {
-		r.skip("needs the schema")
-		return
-	}
 	if err := f.db.WorkerWarningsErr; err != nil {
 		r.warn("cannot check the workers of job queues: "+err.Error(), "compare each job queue's workerGroups with queen group list")
 		return
@@ -64,10 +56,6 @@ func checkWorkers(_ context.Context, f *facts, r *report) {
 const idleGroupsShown = 20
 
 func checkIdleGroups(_ context.Context, f *facts, r *report) {
-	if f.db.SchemaErr != nil {
-		r.skip("needs the schema")
-		return
-	}
 	if f.db.IdleGroupsErr != nil {
 		r.warn("cannot search for idle groups: "+f.db.IdleGroupsErr.Error(), "look for a group with old lag in queen group list")
 		return
@@ -89,10 +77,6 @@ func checkIdleGroups(_ context.Context, f *facts, r *report) {
 const timerOverdueWarn = time.Minute
 
 func checkTimers(_ context.Context, f *facts, r *report) {
-	if f.db.SchemaErr != nil {
-		r.skip("needs the schema")
-		return
-	}
 	if f.db.TimersErr != nil {
 		r.warn("cannot count the timers: "+f.db.TimersErr.Error(), "query the view timer_info as the schema's owner")
 		return
@@ -111,10 +95,6 @@ func checkTimers(_ context.Context, f *facts, r *report) {
 const outboxAgeWarn = time.Minute
 
 func checkOutbox(_ context.Context, f *facts, r *report) {
-	if f.db.SchemaErr != nil {
-		r.skip("needs the schema")
-		return
-	}
 	if f.db.OutboxErr != nil {
 		r.warn("cannot count the outbox: "+f.db.OutboxErr.Error(), "query the view outbox_backlog as the schema's owner")
 		return

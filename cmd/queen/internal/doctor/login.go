@@ -13,8 +13,6 @@ func checkLogin(_ context.Context, f *facts, r *report) {
 		return b.HasAddress() && (b.Endpoints == nil || !b.Endpoints.HTTPNeedsLogin)
 	}
 	switch {
-	case f.db.SchemaErr != nil:
-		r.skip("needs the schema")
 	case !f.db.AnonymousBypassesLogin:
 		r.otherwiseOK("no user exists, or ANONYMOUS is not a superuser")
 	case len(f.db.Brokers) > 0 && !slices.ContainsFunc(f.db.Brokers, mayBeOpen):

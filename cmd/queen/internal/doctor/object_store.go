@@ -28,14 +28,12 @@ func checkObjectStore(ctx context.Context, f *facts, r *report) {
 	if err == nil && configured != nil {
 		err = sampleObjects(ctx, configured)
 	}
-	if err == nil && configured != nil && f.db.SchemaErr == nil {
+	if err == nil && configured != nil {
 		probeWrites(ctx, configured, f.db.ObjectDeletion.Authority, r)
 	}
 	deletion := f.db.ObjectDeletion
 	obstacle, fix := deletion.Obstacle()
 	switch {
-	case f.db.SchemaErr != nil:
-		r.skip("needs the schema")
 	case errors.Is(err, store.ErrStoreNotOwned), err == nil && state.Restored:
 		r.warn("another copy of this database owns the store, so new records stay in PostgreSQL", "if no other cluster uses the store, run queen storage adopt")
 	case err != nil:

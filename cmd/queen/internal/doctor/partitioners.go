@@ -3,15 +3,16 @@ package doctor
 import (
 	"context"
 	"fmt"
+
+	"queenmq/queen/queentype"
 )
+
+// scopeTopicsShown limits the topics that the check names.
+const scopeTopicsShown = 20
 
 // checkPartitioners shows what the brokers have concluded from their samples of keys, and the topics whose
 // deduplication depends on the partitioners.
 func checkPartitioners(_ context.Context, f *facts, r *report) {
-	if f.db.SchemaErr != nil {
-		r.skip("needs the schema")
-		return
-	}
 	if err := f.db.KeyWarningsErr; err != nil {
 		r.warn("cannot read the samples of keys: "+err.Error(), `search the brokers' logs for "writers disagree"`)
 	}
@@ -21,9 +22,13 @@ func checkPartitioners(_ context.Context, f *facts, r *report) {
 	if err := f.db.PartitionScopeErr; err != nil {
 		r.warn("cannot read the topics' deduplication scopes: "+err.Error(), "check dedupScope with queen queue get")
 	}
-	for _, topic := range f.db.PartitionScopeTopics {
+	topics := f.db.PartitionScopeTopics
+	for _, topic := range topics[:min(len(topics), scopeTopicsShown)] {
 		r.warn(fmt.Sprintf("topic %q deduplicates within each partition, so writers that hash differently can store an id twice", topic),
-			"run queen queue set "+topic+" dedupScope=queue, or set dedupScope=partition to keep the scope")
+			"run "+queentype.SetOptionsCommand(topic, "dedupScope=queue")+", or set dedupScope=partition to keep the scope")
+	}
+	if more := len(topics) - scopeTopicsShown; more > 0 {
+		r.warn(fmt.Sprintf("further such topics: %d", more), "fix the topics above, and run queen doctor again")
 	}
 	r.otherwiseOK("no sampled writers disagree on the partition of a key")
 }

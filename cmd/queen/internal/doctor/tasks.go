@@ -9,7 +9,7 @@ import (
 // checkTasks shows the background tasks that live brokers report as failing.
 func checkTasks(_ context.Context, f *facts, r *report) {
 	if len(f.db.Brokers) == 0 {
-		r.skip("needs the schema and a running broker")
+		r.skip("needs a running broker")
 		return
 	}
 	if err := f.db.FailingTasksErr; err != nil {
