@@ -43,11 +43,12 @@ func TestWorkersOfThePreviousReleaseRunEveryJobOfARollingUpgrade(t *testing.T) {
 		urls := "http://" + strings.Join(append(addresses[i:len(addresses):len(addresses)], addresses[:i]...), ",http://") // each prefers another broker
 		workers = append(workers, startWorker(t, commands[q.name], "QUEEN_URL="+urls, "DATABASE_URL="+db.url, "GROUP="+q.group))
 	}
-	producers := []*producer{startProducer(t, "http", pushOverHTTP(addresses)), startProducer(t, "sql", pushFromSQL(connect(t, db.url)))}
+	producers := []*producer{startProducer(t, db, "http", pushOverHTTP(addresses)), startProducer(t, db, "sql", pushFromSQL(connect(t, db.url)))}
 
 	// await waits until the producers have made more rounds, and the workers have run all jobs up to there.
 	await := func(when string, rounds int64) {
 		t.Helper()
+		t.Logf("%s: waiting for the jobs %s", time.Now().Format(time.TimeOnly), when)
 		for _, p := range producers {
 			target := p.acknowledged.Load() + rounds
 			poll.Until(t, "the jobs from "+p.name+" "+when, func() bool {
@@ -138,6 +139,9 @@ func startWorker(t *testing.T, cmd *exec.Cmd, env ...string) *process.Process {
 // jobKinds is the number of rounds that has each combination of failing and completing in SQL.
 const jobKinds = 6
 
+// backlogMax is the number of rounds by which a producer may lead the workers. On a slow machine, the backlog would otherwise keep growing.
+const backlogMax = 2 * jobKinds
+
 // producer pushes one job to each queue in every round.
 type producer struct {
 	name         string
@@ -149,14 +153,22 @@ type producer struct {
 
 type pushFunc func(ctx context.Context, queue, id, payload string) error
 
-func startProducer(t *testing.T, name string, push pushFunc) *producer {
+func startProducer(t *testing.T, db database, name string, push pushFunc) *producer {
 	t.Helper()
+	db = connect(t, db.url)
 	p := &producer{name: name, done: make(chan struct{})}
 	t.Cleanup(func() { <-p.done }) // the test's context has ended by then
 	go func() {
 		defer close(p.done)
 		for pace := time.Tick(200 * time.Millisecond); !p.stopping.Load(); <-pace {
-			round := p.acknowledged.Load()
+			round, finished := p.acknowledged.Load(), int64(0)
+			p.err = db.conn.QueryRow(t.Context(), `SELECT count(*) FROM public.effects WHERE id ^@ $1`, name).Scan(&finished)
+			if p.err != nil {
+				return
+			}
+			if round-finished/int64(len(workerQueues)) > backlogMax {
+				continue
+			}
 			for _, q := range workerQueues {
 				p.err = push(t.Context(), q.name, fmt.Sprint(name, "-", round), fmt.Sprintf(`{"complete":%t,"fail":%t}`, round%2 == 0, round%3 == 0))
 				if p.err != nil {
