@@ -93,7 +93,7 @@ func (c *Console) deleteACL(r *request) error {
 	}
 	if ok, err := r.confirmed(confirmation{
 		Title: "Delete this ACL?", Text: "The change also applies to connected clients.",
-		Details: []string{a.String()}, Button: "Delete ACL", Back: link("/acls"),
+		Details: []string{a.String()}, Button: "Delete ACL", Decline: "Keep ACL", Back: link("/acls"),
 	}); !ok {
 		return err
 	}

@@ -294,7 +294,8 @@ func (r *request) lookUpJob(page fields) error {
 		ctx, cancel := context.WithTimeout(r.ctx, r.console.countWait)
 		defer cancel()
 		found, _ := r.caller.FindID(ctx, queentype.IDQuery{Queue: ref.Queue, ID: ref.ID}) // err names some of them too
-		page["Partitions"] = found.Matches[:min(len(found.Matches), pageSize)]
+		partitions := slices.CompactFunc(found.Matches, func(a, b queentype.IDMatch) bool { return a.PartitionID == b.PartitionID })
+		page["Partitions"] = partitions[:min(len(partitions), pageSize)]
 	}
 	if err != nil {
 		return err

@@ -25,7 +25,7 @@ func TestTopicLifecycle(t *testing.T) {
 
 	v.post("/topics/new", "topic", "a b", "partitions", 1).want(400, "not a Kafka topic name")
 	v.post("/topics/new", "topic", "t", "partitions", 10_001).want(400, "1 to 10,000")
-	v.post("/topics/new", "topic", "t", "partitions", 2, "retention.ms", 7).want(400, "Retention time needs a unit")
+	v.post("/topics/new", "topic", "t", "partitions", 2, "retention.ms", 7).want(400, "Retention time needs a unit, such as 7ms, 7s, 7h or 7d")
 	v.post("/topics/new", "topic", "t", "partitions", 2, "retention.ms", "3d", "dedupWindowSeconds", "1h").
 		want(200, "Created t", "2 partitions · retention: 3d · deduplication: 1h")
 	v.post("/topics/new", "topic", "t", "partitions", 1).want(409)

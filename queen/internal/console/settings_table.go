@@ -111,7 +111,7 @@ func (s setting) parseNumber(text string) (int64, error) {
 	case s.Unit == queentype.Bytes:
 		return parse.Size(text)
 	case s.Unit != "" && err == nil && n > 0:
-		return 0, fmt.Errorf("needs a unit, such as %[1]ds, %[1]dh or %[1]dd", n)
+		return 0, fmt.Errorf("needs a unit, such as %[1]dms, %[1]ds, %[1]dh or %[1]dd", n)
 	case s.Unit != "":
 		return parse.DurationIn(text, unitDurations[s.Unit])
 	case err != nil:

@@ -16,7 +16,7 @@ const (
 	itemsShown   = 5  // groups or ACLs beside a name
 )
 
-// change is a row of "Needs attention" in the changelog that the previous release's database shows.
+// change is an upgrade step of the changelog whose cause the previous release's database shows.
 type change struct {
 	finding string // as in store.UpgradePreview
 	problem string // introduces the names
@@ -203,7 +203,7 @@ func listCapped[T any](all []T, shown int, describe func(T) string) string {
 func reportUpgrade(p *store.UpgradePreview, r *report) {
 	if p.TooOld {
 		r.warn("the schema is older than that of "+store.PreviousRelease+", so this command cannot tell what the upgrade will touch",
-			`read "Needs attention" in CHANGELOG.md for each release after yours, stop all brokers, and run queen migrate; see "From an older release" in docs/upgrade.md. `+
+			`read the upgrade notes in CHANGELOG.md for each release after yours, stop all brokers, and run queen migrate; see "From an older release" in docs/upgrade.md. `+
 				"Or upgrade to "+store.PreviousRelease+" first, and run this command again")
 		return
 	}
@@ -221,7 +221,7 @@ func reportUpgrade(p *store.UpgradePreview, r *report) {
 		found = "has the findings above"
 	}
 	r.warn(fmt.Sprintf("the schema is that of %s, and %s; a database cannot show how programs, scripts and flags use Queen", store.PreviousRelease, found),
-		`read "Needs attention" in CHANGELOG.md for those, and then run queen migrate; see docs/upgrade.md`)
+		`read the upgrade steps in CHANGELOG.md for those, and then run queen migrate; see docs/upgrade.md`)
 }
 
 func (c *change) report(candidates []store.Touched, r *report) {
