@@ -511,6 +511,7 @@ var (
 	previewDedupSourceSQL      = connStatement("preview_dedup_source")
 	previewRejectedSQL         = connStatement("preview_rejected")
 	previewTimerKeysSQL        = connStatement("preview_timer_keys")
+	previewCronStepsSQL        = connStatement("preview_cron_steps")
 	previewTimerIDsSQL         = connStatement("preview_timer_ids")
 	previewKeptWindowsSQL      = previewStatement("preview_kept_windows", "0099_keep_timer_occurrences", "SELECT q.id", "ORDER BY")
 	previewKeyHashSQL          = previewStatement("preview_key_hash", "0098_key_hash", "SELECT q.id", "ORDER BY")

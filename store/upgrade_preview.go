@@ -5,6 +5,7 @@ import (
 	"context"
 	"io/fs"
 	"log/slog"
+	"regexp"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -54,11 +55,15 @@ var previews = []struct {
 	{"timer keys", previewTimerKeysSQL},
 	{"rejected messages", previewRejectedSQL},
 	{"timer ids", previewTimerIDsSQL},
+	{"cron steps", previewCronStepsSQL},
 	{"kept windows", previewKeptWindowsSQL},
 	{"dead letters", previewDeadLettersSQL},
 	{"Kafka commits", previewKafkaCommitsSQL},
 	{"recorded workers", previewWorkersSQL},
 }
+
+// migrationPlaceholder matches the subquery that previewStatement replaces. It has the types of the migration's query.
+var migrationPlaceholder = regexp.MustCompile(`SELECT [^()]* /\* the migration's query \*/`)
 
 // previewStatement declares a statement that contains the query with which a migration selects its rows, so that the two cannot
 // disagree. The query starts with first, and ends before end.
@@ -71,7 +76,7 @@ func previewStatement(name, migration, first, end string) *Statement {
 	}
 	query = first + strings.Replace(query, " INTO v_chosen", "", 1) // only PL/pgSQL has variables
 	s := connStatement(name)
-	s.text = strings.Replace(s.text, "SELECT 'placeholder for the migration'", query, 1)
+	s.text = migrationPlaceholder.ReplaceAllLiteralString(s.text, query)
 	return s
 }
 

@@ -107,6 +107,7 @@ func TestDoctorNamesWhatTheUpgradeTouches(t *testing.T) {
 		"have rejected":         `"compacted", "compacted-timers"`,
 		"queen-job:":            `"reminders" (such as "queen-job:1")`,
 		"drop occurrences":      `"not-yet" (such as "often"), "rebuilds" (such as "often")`,
+		"step across Sunday":    `"weekly" (such as "across")`,
 		"dedupSource":           `"by-key"`,
 		"in the future":         `"letters" (groups "early")`,
 		"count as a seek":       `"letters" (groups "moved")`,
@@ -240,6 +241,8 @@ func storeTouchedTimers(t *testing.T, n node, db database) {
 	}
 	n.call(t, "POST /api/v1/timers", `[{"op":"schedule","queue":"tocks","timerKey":"often","data":1,"every":"30m"},
 		{"op":"schedule","queue":"rebuilds","timerKey":"queen-jobs","data":1,"every":"30m"}]`)
+	n.call(t, "POST /api/v1/timers", `[{"op":"schedule","queue":"weekly","timerKey":"across","data":1,"cron":"0 0 * 2 FRI-2/2"},
+		{"op":"schedule","queue":"weekly","timerKey":"a-plain","data":1,"cron":"0 22-2/2 * 2 1-FRI/2,sat-mon,6-0/1"}]`)
 	createTopic(t, n, "compacted-timers", 1, "cleanup.policy=compact")
 	db.exec(t, `SELECT schedule('reminders', k, '1', now() + interval '1 year') FROM unnest('{a,queen-job:1,queen-job:2}'::text[]) k;
 		SELECT schedule('compacted-timers', 'k', '"without a key"', now())`)

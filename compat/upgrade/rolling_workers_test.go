@@ -16,6 +16,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/clientinstall"
+	"queenmq/compat/internal/harness"
 	"queenmq/compat/testkit/logs"
 	"queenmq/compat/testkit/poll"
 	"queenmq/compat/testkit/process"
@@ -34,7 +35,7 @@ func TestWorkersOfThePreviousReleaseRunEveryJobOfARollingUpgrade(t *testing.T) {
 	var nodes []node
 	var addresses []string
 	for range 3 {
-		n := start(t, previousRelease.binary, broker.Config{DatabaseURL: db.url})
+		n := start(t, previousRelease.binary, broker.Config{DatabaseURL: db.url, Args: []string{"--http-addr", "127.0.0.1:" + harness.ReservePort(t)}})
 		nodes, addresses = append(nodes, n), append(addresses, n.HTTP)
 	}
 	var workers []*process.Process

@@ -12,6 +12,7 @@ import (
 )
 
 // The functions of this file apply the engine's rules to the rows of a [store.UpgradePreview], for queen doctor.
+// They are for Queen's own packages, and may change in any release.
 
 // DefaultStorageLimit returns the limit that a broker without --max-storage chooses for tables of a size.
 func DefaultStorageLimit(tableBytes int64) int64 {

@@ -137,7 +137,7 @@ WITH newest AS MATERIALIZED (
     SELECT e.partition_id, max(e.xact) AS xact, min(e.base_offset) AS first, max(e.end_offset) AS last
       FROM (SELECT * FROM newest
              UNION ALL
-            SELECT x.* FROM unnest((@position::bigint[])[2:]) r(xact)
+            SELECT x.* FROM (SELECT DISTINCT unnest((@position::bigint[])[2:])) r(xact)
              CROSS JOIN LATERAL (SELECT y.partition_id, y.xact, y.base_offset, y.end_offset FROM log_txns y
                                   WHERE y.queue_id = @queue AND y.xact = r.xact LIMIT @entries) x) e
      GROUP BY e.partition_id ORDER BY 2 DESC, 1 DESC

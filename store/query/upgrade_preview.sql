@@ -17,7 +17,7 @@ SELECT COALESCE(sum(pg_total_relation_size(to_regclass(t))), 0)::bigint FROM unn
 -- ids for a Kafka consumer group, and the queues that will wait for a default group that has never read them. The three findings
 -- share a statement, because the migration's query reads every partition of these queues.
 WITH recorded AS MATERIALIZED (
-    SELECT c.* FROM jsonb_to_recordset((SELECT 'placeholder for the migration')) c(id bigint, workers text[], others text[])
+    SELECT c.* FROM jsonb_to_recordset((SELECT NULL::jsonb /* the migration's query */)) c(id bigint, workers text[], others text[])
 )
 SELECT 'recorded workers' AS finding, q.name, array_replace(r.workers, chr(1), '') AS items, array_replace(r.others, chr(1), '') AS others
   FROM recorded r JOIN queues q ON q.id = r.id
@@ -87,13 +87,22 @@ SELECT t.queue AS name, ARRAY[min(t.timer_key)] AS items, ARRAY[convert_from(t.h
  WHERE t.txn = '' AND t.headers[2] IS NOT NULL AND (q.id IS NULL OR q.dedup_window_seconds > 0 AND NOT q.dedup_until_completed)
  GROUP BY t.queue, t.headers[1], q.dedup_window_seconds ORDER BY name, items
 
+-- name: preview_cron_steps
+-- For each queue, the first repeating timer whose weekdays have a descending range with a step. It reads the table timers once.
+-- A day's number and its name stand in the same four characters of the list.
+SELECT t.queue AS name, ARRAY[min(t.timer_key)] AS items
+  FROM timers t, regexp_matches(lower(CASE WHEN t.txn = '' THEN split_part(convert_from(t.headers[1], 'UTF8')::json ->> 'cron', ' ', 5) END),
+                                '([a-z]{3}|\d)-([a-z]{3}|\d)/(?!1(?:,|$))', 'g') r(ends)
+ WHERE t.txn = '' AND strpos('...0sun1mon2tue3wed4thu5fri6sat7', r.ends[1]) / 4 > strpos('...0sun1mon2tue3wed4thu5fri6sat7', r.ends[2]) / 4
+ GROUP BY t.queue ORDER BY name
+
 -- name: preview_kept_windows
 -- The topics whose dedup window the migration fixes at 0.
-SELECT x.name FROM queues x WHERE x.id IN (SELECT 'placeholder for the migration') ORDER BY x.name
+SELECT x.name FROM queues x WHERE x.id IN (SELECT NULL::bigint /* the migration's query */) ORDER BY x.name
 
 -- name: preview_key_hash
 -- The topics that the migration gives the key hash any.
-SELECT x.name FROM queues x WHERE x.id IN (SELECT 'placeholder for the migration') ORDER BY x.name
+SELECT x.name FROM queues x WHERE x.id IN (SELECT NULL::bigint /* the migration's query */) ORDER BY x.name
 
 -- name: preview_zero_retention
 -- The queues with retention.ms=0.
@@ -110,7 +119,7 @@ SELECT u.name FROM access_users u
 -- name: preview_default_group_acls
 -- The principals that the migration allows to read default groups, with the names in their new ACLs. A star marks a prefix.
 SELECT n.principal AS name, array_agg(DISTINCT n.name || CASE n.pattern WHEN 4 THEN '*' ELSE '' END) AS items
-  FROM ((SELECT 'placeholder for the migration')
+  FROM ((SELECT kind, pattern, name, principal, host, operation, allow FROM acls /* the migration's query */)
         EXCEPT SELECT kind, pattern, name, principal, host, operation, allow FROM acls) n(kind, pattern, name, principal)
  GROUP BY n.principal ORDER BY n.principal
 

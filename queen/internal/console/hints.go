@@ -1,10 +1,10 @@
 package console
 
 import (
-	"encoding/hex"
 	"errors"
-	"strconv"
 	"strings"
+
+	"queenmq/queen/admin"
 )
 
 // listNeeds has the permissions that a row needs, for the pages that leave out rows without them.
@@ -59,12 +59,7 @@ func lookUpAsShown[T any](name string, notFound error, find func(name string) (T
 	if !errors.Is(err, notFound) {
 		return found, err
 	}
-	original, _ := strconv.Unquote(`"` + strings.ReplaceAll(name, `"`, `\"`) + `"`)
-	if digits, isHex := strings.CutPrefix(name, "0x"); isHex {
-		decoded, _ := hex.DecodeString(digits)
-		original = string(decoded)
-	}
-	if original != name && original != "" && excerpt([]byte(original), len(name)) == name {
+	if original := string(admin.ParseShown(name)); original != name && original != "" {
 		if other, err := find(original); err == nil {
 			return other, nil
 		}

@@ -30,7 +30,7 @@ func TestAnEmptyListNamesTheMissingPermission(t *testing.T) {
 func TestTextCopiedFromAPageFindsItsRow(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
-	s.addJobs("q", "p", "dead", "a\xff", "b\u202e")
+	s.addJobs("q", "p", "dead", "a\xff", "b\u202e", "c ")
 	s.work("q", "", queentype.AckDead, "first\nsecond\nlast", 1)
 	must(s.engine.Timers(t.Context(), []queentype.TimerOp{{Queue: "q", Key: "k\u200b", Payload: []byte("1"), Delay: time.Hour}}))
 	v := visit(t, s.url)
@@ -39,6 +39,7 @@ func TestTextCopiedFromAPageFindsItsRow(t *testing.T) {
 	get("/topic/dead-letters", "error", "… last").want(200, "1 matching dead letter")
 	get("/topic/job", "id", "0x61ff").want(200, "Offset 1 of partition p")
 	get("/topic/job", "id", `b\u202e`).want(200, "Offset 2 of partition p")
+	get("/topic/job", "id", `c\x20`).want(200, "Offset 3 of partition p")
 
 	for _, c := range []struct{ page, field, text, found string }{
 		{"/topic/dead-letters", "group", " default group (__QUEUE_MODE__) ", "1 matching dead letter"},

@@ -42,7 +42,7 @@ func (r *request) showForm() error {
 
 // askToLogIn responds to a form whose session has ended. The login form carries its input.
 func (r *request) askToLogIn(rt route) error {
-	const text = "Your session has ended, so nothing was changed."
+	const text = "Your session has ended, so this request has changed nothing."
 	if rt.form == "" || r.console.readForm(r) != nil || len(r.Input()) == 0 {
 		return r.done(link("/login"), text)
 	}
@@ -73,6 +73,6 @@ func (r *request) restoreInput(page string, query url.Values) error {
 	if err := r.authorize(r.console.routes["GET "+page]); err != nil {
 		return err
 	}
-	r.Notice = "Your input is restored. It has not been sent yet."
+	r.Notice = "Your input is restored. If you had sent this form before your session ended, check its effect before you send it again."
 	return r.showForm()
 }

@@ -81,12 +81,30 @@ func TestAnExpiredSessionChangesNothingAndKeepsTheInput(t *testing.T) {
 	s.sessions.mu.Unlock()
 
 	v.get("/topics").want(200, "Use a token instead")
-	v.submit(deletion).want(200, "nothing was changed")
+	v.submit(deletion).want(200, "has changed nothing")
 	login := v.submit(send).want(403, "Your session has ended")
 	login = v.submit(login.form("Log in", "user", "ann", "password", "mistyped")).want(403, "invalid credentials")
-	restored := v.submit(login.form("Log in", "user", "ann", "password", testPassword)).want(200, "has not been sent", "my draft", "ann Log out")
+	restored := v.submit(login.form("Log in", "user", "ann", "password", testPassword)).want(200, "check its effect before", "my draft", "ann Log out")
 	restored.lacks(testPassword)
 	v.submit(otherTab).want(403, "form has expired", "another draft")
 	s.wantStored("t", 0)
 	v.submit(restored.form("Send a message", "format", "text", "value", "my draft")).want(200, "Stored at offset 0")
+}
+
+func TestInputOutlastsASessionOnAListenerWithoutLogin(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	s.addTopic("t", 1)
+	check(s.cfg.Access.CreateUser(t.Context(), nil, "root", testPassword, true))
+	s.addUser("ann", accesstest.Allow("ANONYMOUS", access.Describe, access.Topic("t")))
+	v := visit(t, s.url)
+	v.post("/login", "user", "root", "password", testPassword).want(200, "root Log out")
+	send := v.sendForm("t", "my draft")
+	s.sessions.mu.Lock()
+	clear(s.sessions.byHash)
+	s.sessions.mu.Unlock()
+
+	login := v.submit(send).want(403, "Your session has ended")
+	v.submit(login.form("Log in", "user", "root", "password", testPassword)).want(200, "my draft")
+	s.wantStored("t", 0)
 }

@@ -12,6 +12,8 @@ import (
 	"net/http"
 	"time"
 
+	"queenmq/queen/access"
+	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/queentype"
 )
 
@@ -50,7 +52,11 @@ type submission struct {
 }
 
 func (r *request) submission() (submission, error) {
-	sum := sha512.Sum512(fmt.Appendf(nil, "%q %q %q %s", r.User.User, r.Path, r.http.URL.RawQuery, r.http.PostForm.Encode()))
+	user := access.AnonymousUser
+	if r.User != nil {
+		user = r.User.User
+	}
+	sum := sha512.Sum512(fmt.Appendf(nil, "%q %q %q %s", user, r.Path, r.http.URL.RawQuery, r.http.PostForm.Encode()))
 	block, err := aes.NewCipher(sum[:32])
 	if err != nil {
 		return submission{}, err
@@ -65,10 +71,12 @@ func (r *request) applyOnce(action func() error) error {
 	if err != nil {
 		return err
 	}
-	earlier, err := r.claim(s)
+	earlier, err := r.awaitOutcome(s, queentype.KVOp{Op: queentype.KVPutIfAbsent, Value: []byte(outcomeRunning), TTLSeconds: int64(outcomeLifetime.Seconds())})
 	switch {
-	case errors.Is(err, queentype.ErrStorageFull): // the user must still be able to delete data
+	case errors.Is(err, queentype.ErrStorageFull): // the disk is full, and the user must still be able to delete data
 		return action()
+	case errors.Is(err, queentype.ErrUnavailable), errors.Is(err, queentype.ErrOutcomeUnknown):
+		return &statusError{http.StatusServiceUnavailable, "the database is unavailable, so this request has changed nothing"}
 	case err != nil:
 		return err
 	case earlier != nil:
@@ -77,7 +85,9 @@ func (r *request) applyOnce(action func() error) error {
 	err = action()
 	if err != nil {
 		status, text := r.explain(err)
-		r.outcome = &outcome{Status: status, Error: fmt.Sprintf("%.2000s", text)}
+		if status >= http.StatusInternalServerError && !errors.Is(err, queentype.ErrOverloaded) { // it may have had an effect
+			r.outcome = &outcome{Status: status, Error: fmt.Sprintf("%.2000s", text)}
+		}
 		err = &statusError{status, text}
 	}
 	if err := r.storeOutcome(s); err != nil {
@@ -86,14 +96,30 @@ func (r *request) applyOnce(action func() error) error {
 	return err
 }
 
-// claim returns the outcome of an earlier request, or nil if this request is to run the action.
-func (r *request) claim(s submission) (*outcome, error) {
+// earlierOutcome returns nil unless the request repeats a form that has been applied. It needs no permission.
+func (r *request) earlierOutcome() *outcome {
+	if r.console.readForm(r) != nil {
+		return nil
+	}
+	nonce, _ := r.checkFormToken()
+	s, err := r.submission()
+	if nonce == "" || err != nil {
+		return nil
+	}
+	earlier, _ := r.awaitOutcome(s, queentype.KVOp{Op: queentype.KVGet})
+	return earlier
+}
+
+// awaitOutcome returns the outcome of an earlier request, or nil if there is none. op reads or claims the key.
+func (r *request) awaitOutcome(s submission, op queentype.KVOp) (*outcome, error) {
+	op.Key = s.key
 	for waited := false; ; waited = true {
-		result, err := r.formsKV(r.ctx, queentype.KVOp{Op: queentype.KVPutIfAbsent, Key: s.key, Value: []byte(outcomeRunning), TTLSeconds: int64(outcomeLifetime.Seconds())})
+		result, err := r.formsKV(r.ctx, op)
+		found := result.Applied == (op.Op == queentype.KVGet)
 		switch {
 		case err != nil && waited:
 			return nil, errNoOutcome
-		case err != nil || result.Applied:
+		case err != nil || !found:
 			return nil, err
 		case string(result.Value) != outcomeRunning:
 			return s.open(result.Value)
@@ -106,7 +132,7 @@ func (r *request) claim(s submission) (*outcome, error) {
 	}
 }
 
-// storeOutcome releases the claim if the action has only asked a question.
+// storeOutcome releases the claim if the action was refused, or has only asked a question.
 func (r *request) storeOutcome(s submission) (err error) {
 	op := queentype.KVOp{Op: queentype.KVDelete, Key: s.key}
 	if r.outcome != nil {
@@ -121,7 +147,7 @@ func (r *request) storeOutcome(s submission) (err error) {
 }
 
 func (r *request) formsKV(ctx context.Context, op queentype.KVOp) (queentype.KVResult, error) {
-	ctx, cancel := context.WithTimeout(ctx, formsTimeout)
+	ctx, cancel := context.WithTimeout(storagelimit.Exempt(ctx), formsTimeout)
 	defer cancel()
 	op.NS = formsNamespace
 	answer, err := r.console.engine.KV(ctx, []queentype.KVOp{op})
@@ -156,7 +182,7 @@ func (s submission) open(value []byte) (o *outcome, _ error) {
 func (r *request) repeat(o *outcome) error {
 	switch {
 	case o.Error != "":
-		return &statusError{o.Status, o.Error}
+		return &statusError{o.Status, "this form was sent before, so check its effect before you send it again; its result was: " + o.Error}
 	case o.Password == nil:
 		return r.done(o.Location, "%s", o.Notice)
 	case time.Since(o.Password.At) > passwordLifetime:

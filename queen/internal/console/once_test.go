@@ -2,16 +2,22 @@ package console
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
 	"html"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"queenmq/compat/testkit/poll"
+	"queenmq/queen"
+	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
@@ -105,7 +111,7 @@ func TestARepeatedFormShowsItsFirstResult(t *testing.T) {
 	failed := v.get("/users").form("Add user", "name", "ann")
 	v.submit(failed).want(409, "already exists")
 	check(s.cfg.Access.DeleteUser(t.Context(), nil, "ann"))
-	v.submit(failed).want(409, "already exists")
+	v.submit(failed).want(200).password() // a refusal has changed nothing, so a reload tries again
 }
 
 func TestARepeatedFormWaitsForTheRequestThatTheBrowserHasClosed(t *testing.T) {
@@ -137,6 +143,19 @@ func TestARepeatedFormWaitsForTheRequestThatTheBrowserHasClosed(t *testing.T) {
 	s.wantStored("t", 1)
 }
 
+func TestTheFirstSuperusersPasswordOutlastsAReload(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	v := visit(t, s.url)
+	add, late := v.get("/users").form("Add user", "name", "root", "superuser", "on"), v.get("/users").form("Add user", "name", "eve")
+	password := v.submit(add).want(200).password()
+	if again := v.submit(add).want(200).password(); again != password {
+		t.Errorf("the page shows %q and then %q", password, again)
+	}
+	visit(t, s.url).submit(add).want(403).lacks(password)
+	v.submit(late).want(403)
+}
+
 //tier:gate
 func TestAPasswordIsRepeatedOnlyToItsUserAndBrowser(t *testing.T) {
 	t.Parallel()
@@ -152,7 +171,7 @@ func TestAPasswordIsRepeatedOnlyToItsUserAndBrowser(t *testing.T) {
 
 	var stored []string
 	check(storetest.Pool(t, s.db).QueryRow(t.Context(), `SELECT array_agg(encode(decode(btrim(value, '"'), 'base64'), 'escape')) FROM kv WHERE expires_at < 'infinity'`).Scan(&stored))
-	if len(stored) != 2 || strings.Contains(strings.Join(stored, ""), password) {
+	if len(stored) != 1 || strings.Contains(strings.Join(stored, ""), password) {
 		t.Errorf("the database has %q", stored)
 	}
 }
@@ -173,5 +192,30 @@ func TestAnOldPasswordIsNotShownAgain(t *testing.T) {
 	check(r.repeat(&outcome{Password: &newPassword{"ann", "secret", time.Now().Add(-passwordLifetime - time.Second)}}))
 	if r.body != nil || !strings.Contains(r.outcome.Notice, "no longer shown") {
 		t.Errorf("the page is %q, and the outcome %+v", r.body, r.outcome)
+	}
+}
+
+//tier:rotating
+func TestAFormIsAppliedOnceAtTheStorageLimit(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	s.addTopic("t", 1)
+	s.push(queentype.Message{Queue: "t", Value: []byte("a")})
+	put := func(ctx context.Context, key, bytes int) error {
+		noise := make([]byte, bytes)
+		_, _ = rand.Read(noise)
+		_, err := s.engine.KV(ctx, []queentype.KVOp{{Op: queentype.KVPut, NS: "filler", Key: strconv.Itoa(key), Value: must(json.Marshal(noise)), TTLSeconds: 3600}})
+		return err
+	}
+	for key := range 200 {
+		check(put(t.Context(), key, 150<<10))
+	}
+	enginetest.Open(t, storetest.Open(t, s.db), func(c *queen.Config) { c.StorageBytesMax = 32 << 20 })
+	poll.Until(t, "the refusal of writes", func() bool { return errors.Is(put(t.Context(), -1, 1), queentype.ErrStorageFull) })
+
+	v := visit(t, s.url)
+	purge := v.submit(v.get("/topic/purge-messages", "topic", "t").form("Review purge")).form(`id="confirm"`, "confirm", "t")
+	for range 2 {
+		v.submit(purge).want(200, "Purged 1 message")
 	}
 }

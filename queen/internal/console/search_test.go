@@ -134,5 +134,5 @@ func TestASearchNamesTheMissingPermission(t *testing.T) {
 	ann := s.logIn("ann")
 	ann.get("/topic", "topic", "t", "q", "x").want(403, "needs the read permission")
 	ann.get("/find", "topic", "t", "id", "x").want(403, "needs the read permission")
-	ann.get("/schemas", "q", "x").want(200, "only if you have the describe permission")
+	ann.get("/schemas", "q", "x").want(200, "only with the describe permission")
 }

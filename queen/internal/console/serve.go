@@ -113,6 +113,12 @@ func (c *Console) dispatch(r *request) error {
 		method = http.MethodGet
 	}
 	rt, exists := c.routes[method+" "+r.Path]
+	// Adding the first superuser takes the rights of ANONYMOUS away, who must still get its password.
+	if method == http.MethodPost && r.Path == "/users" && (r.User == nil || !r.Can("POST /users")) {
+		if earlier := r.earlierOutcome(); earlier != nil {
+			return r.repeat(earlier)
+		}
+	}
 	switch {
 	case r.Path == "":
 		return r.redirect(link("/"))
@@ -149,7 +155,10 @@ func (r *request) submit(rt route) error {
 	}
 	nonce, err := r.checkFormToken()
 	if err == nil {
-		if err := r.authorize(rt); err != nil {
+		switch err := r.authorize(rt); {
+		case err != nil && !r.Session && r.cookie(sessionCookie) != "": // its user has become ANONYMOUS
+			return r.askToLogIn(rt)
+		case err != nil:
 			return err
 		}
 	}

@@ -67,7 +67,7 @@ func (c *Console) purgeTopic(r *request) error {
 	case err != nil:
 		return err
 	}
-	question.Details = []string{phrase, "Now " + describeCount(count)}
+	question.Details = []string{phrase, "Now " + describeCount(count) + ", and any such messages that arrive until you confirm"}
 	if ok, err := r.confirmed(question); !ok {
 		return err
 	}

@@ -33,7 +33,7 @@ var changes = []change{
 		finding: "anonymous",
 		problem: "clients without a login will no longer be the superuser ANONYMOUS, because these superusers have a password",
 		fix: "before the upgrade, give logins to such clients, as local commands and Prometheus may be. " +
-			"Or run: queen acl allow ANONYMOUS admin 'topic:*'; queen acl allow ANONYMOUS admin 'group:*'",
+			"Or run: queen acl allow ANONYMOUS admin 'topic:*'; queen acl allow ANONYMOUS admin 'group:*'; queen acl allow ANONYMOUS describe cluster",
 	},
 	{
 		finding: "public functions",
@@ -49,7 +49,7 @@ var changes = []change{
 		finding: "dead letters",
 		problem: "these queues have dead letters that can no longer be replayed, because their group is deleted or Kafka consumers have taken it over",
 		note:    groupsNote,
-		fix:     "if you need them, replay them before the upgrade, with the queen command of " + store.PreviousRelease,
+		fix:     "if you need them, replay them before the upgrade, which gives every group a copy. Use the queen command of " + store.PreviousRelease,
 		command: func(t store.Touched) string {
 			return queentype.Command("dlq replay", []string{t.Name}, append(queentype.Flag("group", queentype.GroupName(t.Items[0])), "--all"))
 		},
@@ -78,6 +78,12 @@ var changes = []change{
 		note:    timerNote,
 		fix:     "before the upgrade, omit the id where your program schedules the timer, or set dedupUntil=completed",
 		command: setOption("dedupUntil=completed"),
+	},
+	{
+		finding: "cron steps",
+		problem: "these queues have timers whose weekdays have a step across Sunday, so they may fire on other days",
+		note:    timerNote,
+		fix:     "before the upgrade, list their days instead. FRI-TUE/2 has meant FRI,SUN,MON, and will mean FRI,SUN,TUE",
 	},
 	{
 		finding: "dedup source",
