@@ -237,7 +237,7 @@ client-faults-short: ## The part of it that one of the gate's shares runs
 CLUSTER_TOOLS := postgresql patroni pgbackrest haproxy etcd
 
 .PHONY: cluster
-cluster: build ## Start the reference cluster of cmd/queen/packaging/cluster/README.md on loopback
+cluster: build ## Start the Patroni cluster of cmd/queen/packaging/cluster on loopback
 	@.ci/need $(CLUSTER_TOOLS)
 	@ln -sf patroni/bin/patronictl bin/patronictl
 	@$(GO) build -buildvcs=false -o bin/cluster ./compat/internal/cluster/run
