@@ -4,7 +4,7 @@ func init() {
 	const pkg, dir = "./queen/internal/console", "queen/internal/console/"
 	register([]mutant{
 		{name: "console: any CSRF token is accepted", pkg: pkg, test: "TestEveryRouteChecksLoginCSRFAndACLs", changes: []change{
-			{dir + "serve.go", "[]byte(r.CSRF)) != 1", "[]byte(r.CSRF)) > 1"},
+			{dir + "serve.go", "[]byte(want)) != 1", "[]byte(want)) > 1"},
 		}},
 		{name: "console: hidden topics are listed", pkg: pkg, test: "TestPagesHideAndEscape", changes: []change{
 			{"queen/admin/lag.go", `return c.Can(DescribeQueue, queue, "")`, "return true"},
