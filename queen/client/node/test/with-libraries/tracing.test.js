@@ -12,7 +12,10 @@ async function example(t, name, modules) {
   const source = readFileSync(join(process.env.QUEEN_EXAMPLES, name), "utf8");
   const file = join(project(t), name);
   const exports = Object.entries(modules).map(([alias, module]) => `export * as ${alias} from "${module}";`);
-  writeFileSync(file, source.replace('"queen-client"', `"${import.meta.resolve("queen-client")}"`) + exports.join("\n"));
+  writeFileSync(
+    file,
+    source.replace('"queen-client"', `"${import.meta.resolve("queen-client")}"`) + exports.join("\n"),
+  );
   return import(file);
 }
 
