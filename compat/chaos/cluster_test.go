@@ -14,7 +14,7 @@ import (
 )
 
 // laterWorkloads start after the upgrade, because they need features or fixes that the newest release lacks.
-var laterWorkloads = []string{"results", "tenants", "bulk", "sink"}
+var laterWorkloads = []string{"complete", "replay", "results", "tenants", "bulk", "sink"}
 
 // leaderTTL is ttl in patroni.yml.
 const leaderTTL = 20 * time.Second
