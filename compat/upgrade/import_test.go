@@ -34,23 +34,23 @@ func TestManualProgramImportsTheModuleFromGit(t *testing.T) {
 	check(t, err)
 
 	repository, commit := snapshotSource(t)
-	dir := followManual(t, repository, commit, "go.md", "Importing the module", "main.go")
+	dir := followManual(t, repository, commit, "go.md", "Running a broker", "Importing the module", "main.go")
 	out, err := run(t.Context(), dir, "env", "DATABASE_URL="+postgres.URL(), "./example")
 	check(t, err)
 	equal(t, "output", out, manualBlock(t, "go.md", "Running a broker", "text"))
 
-	followManual(t, repository, commit, "testing.md", "Go", "customers_test.go")
+	followManual(t, repository, commit, "testing.md", "Go", "Go", "customers_test.go")
 }
 
 // followManual saves a page's Go code as file in a new directory, and runs the page's commands there.
 // git maps the page's URL to a snapshot of this tree and may use only files. The other modules come
 // from the download cache of this build.
-func followManual(t *testing.T, repository, commit, page, heading, file string) string {
+func followManual(t *testing.T, repository, commit, page, codeHeading, commandsHeading, file string) string {
 	t.Helper()
 	downloads, err := run(t.Context(), currentSource, "go", "env", "GOMODCACHE")
 	dir := t.TempDir()
-	check(t, err, os.WriteFile(filepath.Join(dir, file), []byte(manualBlock(t, page, heading, "go")), 0o600))
-	build := exec.CommandContext(t.Context(), "sh", "-ec", manualBlock(t, page, heading, "sh"))
+	check(t, err, os.WriteFile(filepath.Join(dir, file), []byte(manualBlock(t, page, codeHeading, "go")), 0o600))
+	build := exec.CommandContext(t.Context(), "sh", "-ec", manualBlock(t, page, commandsHeading, "sh"))
 	build.Dir, build.Env = dir, append(os.Environ(), "COMMIT="+commit,
 		"GIT_CONFIG_COUNT=3",
 		"GIT_CONFIG_KEY_0=url.file://"+repository+".insteadOf", "GIT_CONFIG_VALUE_0=https://git.example.com/team/queen",
