@@ -37,9 +37,8 @@ const (
 )
 
 var (
-	errRedefined    = errors.New("the table has changed")
-	errOldBroker    = errors.New("a broker is too old for queen sink; upgrade all brokers first")
-	errUnknownLease = errors.New("the database has lost the lease of the batch")
+	errRedefined = errors.New("the table has changed")
+	errOldBroker = errors.New("a broker is too old for queen sink; upgrade all brokers first")
 )
 
 // setupError is a mistake in the command or the database. It is fatal unless the sink has already worked.

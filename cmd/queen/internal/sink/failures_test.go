@@ -332,9 +332,7 @@ func TestSinkRefusesWhatWaitingCannotFix(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	c := s.newScene(t)
-	s.startBroker(t, "second")
 	c.admin("CREATE DATABASE other")
-	c.admin("SELECT second.grant_complete('APP')")
 	c.sql(`CREATE TABLE t (id integer); CREATE VIEW v AS TABLE t; CREATE UNLOGGED TABLE u (); CREATE TABLE made (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY);
 		CREATE TABLE parted (id integer) PARTITION BY LIST (id); CREATE TABLE branch PARTITION OF parted DEFAULT PARTITION BY LIST (id);
 		CREATE UNLOGGED TABLE leaf PARTITION OF branch DEFAULT;
@@ -343,7 +341,6 @@ func TestSinkRefusesWhatWaitingCannotFix(t *testing.T) {
 	for want, change := range map[string]func(*sink.Config){
 		`database "other" has no Queen in schema "queen"; a sink needs its table in Queen's database`: func(cfg *sink.Config) { cfg.Database.Database = "other" },
 
-		"another installation of Queen": func(cfg *sink.Config) { cfg.Schema = "second" },
 		"cross-database":                func(cfg *sink.Config) { cfg.Table = "other.public.t" },
 		`"absent" does not exist`:       func(cfg *sink.Config) { cfg.Database.Database = "absent" },
 		`role "nobody"`:                 func(cfg *sink.Config) { cfg.Database.User = "nobody" },
@@ -363,4 +360,21 @@ func TestSinkRefusesWhatWaitingCannotFix(t *testing.T) {
 		cancel()
 	}
 	c.wantRows("TABLE t")
+}
+
+// A former primary lacks the broker's leases too, and the sink must outlast that.
+func TestSinkWaitsWhileItsDatabaseLacksTheLease(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	c := s.newScene(t)
+	s.startBroker(t, "second")
+	c.admin("SELECT second.grant_complete('APP')")
+	c.sql("CREATE TABLE t (id integer)")
+	c.produce(values(`{"id":1}`)...)
+	stop := c.start(func(cfg *sink.Config) { cfg.Schema = "second" })
+	c.awaitLog("another installation of Queen")
+	stop()
+	c.wantRows("TABLE t")
+	c.drain()
+	c.wantRows("TABLE t", "1")
 }

@@ -146,7 +146,7 @@ func (l *lane) hold(b *batch, write func() error) error {
 	extending.Go(func() {
 		for pause := l.Lease / 3; delay.Sleep(ctx, pause) == nil; {
 			pause = l.Lease / 3
-			if _, err := l.extend(ctx, b); err != nil {
+			if err := l.extend(ctx, b); err != nil {
 				pause = l.Lease / 20
 			}
 		}
@@ -154,23 +154,15 @@ func (l *lane) hold(b *batch, write func() error) error {
 	err := write()
 	stop()
 	extending.Wait()
-
-	if errors.Is(err, errUnknownLease) {
-		if live, _ := l.extend(l.writes, b); live {
-			err = fatalError{fmt.Errorf("the broker's data is not in schema %q of this database, which holds another installation of Queen or a copy; %s", l.Schema, sameDatabase)}
-		}
-	}
 	l.release(b)
 	return err
 }
 
-func (l *lane) extend(ctx context.Context, b *batch) (live bool, _ error) {
-	err := l.Brokers.Try(ctx, max(l.Lease/5, time.Second), func(ctx context.Context, c *client.Client) error {
-		got, err := c.ExtendLease(ctx, b.lease, l.Lease)
-		live = got.Success
+func (l *lane) extend(ctx context.Context, b *batch) error {
+	return l.Brokers.Try(ctx, max(l.Lease/5, time.Second), func(ctx context.Context, c *client.Client) error {
+		_, err := c.ExtendLease(ctx, b.lease, l.Lease)
 		return err
 	})
-	return live, err
 }
 
 // release postpones the last record of each partition, which returns all its unfinished ones without counting their delivery.

@@ -96,8 +96,9 @@ func (db *database) acknowledge(ctx context.Context, lease string, records []*re
 	switch {
 	case hasState(err, "QJ001"):
 		return errors.New("a batch was rolled back, because its lease has expired or a command has changed the group")
-	case hasState(err, "QJ005"):
-		return errUnknownLease
+	case hasState(err, "QJ005"): // not fatal, because a former primary cannot be told from a copy
+		return fmt.Errorf("the database does not know the lease of a batch, as during a failover. "+
+			"If this lasts, its schema %q holds another installation of Queen or a copy; %s", db.cfg.Schema, sameDatabase)
 	}
 	return explain(err)
 }
