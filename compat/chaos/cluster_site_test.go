@@ -46,7 +46,7 @@ func openReferenceWith(s *scenario, cfg cluster.Config) *reference {
 	for _, b := range c.Brokers {
 		s.site.Nodes = append(s.site.Nodes, &Node{Name: b.Name, Kafka: link(b.Kafka), HTTP: link(c.HTTP), transport: t})
 	}
-	s.bootstrap, s.clientEnv, s.storeURL = []string{c.Kafka}, c.ClientEnv(), "the reference cluster's"
+	s.bootstrap, s.clientEnv, s.hostsURL, s.storeURL = []string{c.Kafka}, c.ClientEnv(), c.DatabaseURL(), "the reference cluster's"
 	s.runStorage = func(subcommand, want string) string { return ref.operate(want, "storage", subcommand) }
 	return ref
 }

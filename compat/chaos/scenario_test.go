@@ -33,6 +33,7 @@ type scenario struct {
 	binary    string
 	bootstrap []string // for Kafka clients that need no particular broker
 	clientEnv []string // the CA and credentials of queen commands
+	hostsURL  string   // lists all of PostgreSQL's hosts; empty if it has only one
 	// runStorage runs a subcommand of queen storage, and returns its output, which must contain want.
 	runStorage func(subcommand, want string) string
 	storeURL   string   // empty without an object store

@@ -31,6 +31,8 @@ var (
 const (
 	// timeoutFirst limits a transaction, in case its connection is dead. It doubles each time that it is reached.
 	timeoutFirst = 30 * time.Second
+	// connectTimeout limits the attempt at one host, unless the URL has a connect_timeout.
+	connectTimeout = 5 * time.Second
 
 	sameDatabase = "a sink needs its table in Queen's database, because one transaction writes the rows and moves the group's offsets. " +
 		"Give it the brokers' database in --database-url, and their --database-schema"
@@ -53,7 +55,7 @@ type definition struct {
 // database is the sink's one connection, which the lanes use in turn. It keeps no state in its session, so it works through a pooler.
 type database struct {
 	cfg     *Config
-	turn    chan struct{} // capacity 1; guards conn and timeout
+	turn    chan struct{} // capacity 1; guards conn, timeout and cfg.Database
 	conn    *pgx.Conn     // nil after a failure
 	timeout time.Duration
 
@@ -64,6 +66,8 @@ type database struct {
 func newDatabase(cfg *Config) *database {
 	cfg.Database = cfg.Database.Copy()
 	cfg.Database.DefaultQueryExecMode = pgx.QueryExecModeExec
+	cfg.Database.ConnectTimeout = cmp.Or(cfg.Database.ConnectTimeout, connectTimeout)
+	cfg.Database.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 	cfg.Database.RuntimeParams["client_encoding"] = "UTF8"
 	cfg.Database.RuntimeParams["application_name"] = cmp.Or(cfg.Database.RuntimeParams["application_name"], "queen sink")
 	return &database{cfg: cfg, turn: make(chan struct{}, 1), timeout: timeoutFirst}
@@ -115,11 +119,22 @@ func (db *database) use(ctx context.Context, f func(context.Context) error) erro
 		}
 	}
 	db.close()
+	rotateHosts(db.cfg.Database)
 	db.current.Store(nil)
 	if _, setup := errors.AsType[setupError](err); setup && !db.started() {
 		return fatalError{err}
 	}
 	return err
+}
+
+// rotateHosts moves the first host of a list to its end. A former primary can go on accepting writes, so the sink would
+// otherwise return to it each time. A host has two entries under sslmode=prefer, and they stay in their order.
+func rotateHosts(cc *pgx.ConnConfig) {
+	entries := append([]*pgconn.FallbackConfig{{Host: cc.Host, Port: cc.Port, TLSConfig: cc.TLSConfig}}, cc.Fallbacks...)
+	if n := slices.IndexFunc(entries, func(e *pgconn.FallbackConfig) bool { return e.Host != cc.Host || e.Port != cc.Port }); n > 0 {
+		next := entries[n]
+		cc.Host, cc.Port, cc.TLSConfig, cc.Fallbacks = next.Host, next.Port, next.TLSConfig, slices.Concat(entries[n+1:], entries[:n])
+	}
 }
 
 // connect opens the connection unless it is open, and checks that its role can acknowledge records.

@@ -361,20 +361,3 @@ func TestSinkRefusesWhatWaitingCannotFix(t *testing.T) {
 	}
 	c.wantRows("TABLE t")
 }
-
-// A former primary lacks the broker's leases too, and the sink must outlast that.
-func TestSinkWaitsWhileItsDatabaseLacksTheLease(t *testing.T) {
-	t.Parallel()
-	s := newSite(t)
-	c := s.newScene(t)
-	s.startBroker(t, "second")
-	c.admin("SELECT second.grant_complete('APP')")
-	c.sql("CREATE TABLE t (id integer)")
-	c.produce(values(`{"id":1}`)...)
-	stop := c.start(func(cfg *sink.Config) { cfg.Schema = "second" })
-	c.awaitLog("another installation of Queen")
-	stop()
-	c.wantRows("TABLE t")
-	c.drain()
-	c.wantRows("TABLE t", "1")
-}
