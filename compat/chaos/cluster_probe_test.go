@@ -94,12 +94,15 @@ func (p *probe) since(t time.Time) []time.Time {
 	return slices.Clone(p.acknowledged[first:])
 }
 
-// longestPause returns the longest time without an acknowledged write since t.
-func (p *probe) longestPause(t time.Time) (longest time.Duration) {
+// longestPause returns the longest time without an acknowledged write since t, and when it began.
+func (p *probe) longestPause(t time.Time) (longest time.Duration, began time.Time) {
 	for _, next := range append(p.since(t), time.Now()) {
-		longest, t = max(longest, next.Sub(t)), next
+		if next.Sub(t) > longest {
+			longest, began = next.Sub(t), t
+		}
+		t = next
 	}
-	return longest
+	return longest, began
 }
 
 // promotion says when a standby became the primary, and when a commit first succeeded on it. Commits

@@ -82,7 +82,9 @@ func (f *failovers) step(name string, event func()) {
 	f.primary()
 	f.awaitWrites(f.probes, time.Now())
 	for _, p := range f.probes {
-		f.timings.add(name+": longest pause", p.name, p.longestPause(began))
+		pause, from := p.longestPause(began)
+		f.Logf("the longest pause of %s writes was %.1f s, from %s", p.name, pause.Seconds(), from.Format(time.StampMilli))
+		f.timings.add(name+": longest pause", p.name, pause)
 	}
 	f.awaitProgress(f.running)
 	if f.Failed() {
