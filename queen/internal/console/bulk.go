@@ -137,7 +137,7 @@ func (r *request) runSteps(a *bulkAction) (sum queentype.BulkStep, _ error) {
 	for cursor := r.Get("cursor"); cursor != ""; delay.ReportProgress(ctx) {
 		step, err := a.step(ctx, cursor)
 		if err != nil && sum.Changed > 0 {
-			return sum, fmt.Errorf("the action stopped after %s; repeat it for the rest: %w", plural(sum.Changed, a.noun), err)
+			return sum, partialError{fmt.Errorf("the action stopped after %s; repeat it for the rest: %w", plural(sum.Changed, a.noun), err)}
 		} else if err != nil {
 			return sum, err
 		}

@@ -178,10 +178,14 @@ func (sum *letterReplay) finish(notice string) (string, error) {
 	if sum.remaining > 0 {
 		left = ", with " + formatNumber(sum.remaining) + " remaining"
 	}
-	if sum.failed > 0 {
-		return "", fmt.Errorf("replayed %d of %d%s; the first failure: %w", sum.replayed, sum.replayed+sum.failed, left, sum.firstFailure)
+	if sum.failed == 0 {
+		return notice + left, nil
 	}
-	return notice + left, nil
+	err := fmt.Errorf("replayed %d of %d%s; the first failure: %w", sum.replayed, sum.replayed+sum.failed, left, sum.firstFailure)
+	if sum.replayed > 0 {
+		return "", partialError{err}
+	}
+	return "", err
 }
 
 func (c *Console) purgeDeadLetters(r *request) error {

@@ -51,7 +51,7 @@ func (c *Console) resetOffsets(r *request) error {
 	to.DryRun = !r.Has("confirm")
 	sum, err := r.seek(group, topic, partition, to)
 	if err != nil && sum.partitions > 0 && !to.DryRun {
-		return fmt.Errorf("stopped after at least %s: %w", plural(sum.partitions, "partition"), err)
+		return partialError{fmt.Errorf("stopped after at least %s: %w", plural(sum.partitions, "partition"), err)}
 	} else if err != nil {
 		return err
 	}

@@ -40,7 +40,7 @@ func TestInputOutlastsADatabaseOutage(t *testing.T) {
 	send := v.sendForm("t", "a long\ndraft")
 	check(cutOff.engine.Resign(t.Context()))
 	cutOff.db.Close()
-	page := v.submit(send).want(503, "keeps your input")
+	page := v.submit(send).want(503, "keeps your input", "check its effect before")
 	page = v.goBack(page).want(503, "keeps your input")
 
 	lb.use(up.url)
@@ -100,11 +100,33 @@ func TestInputOutlastsASessionOnAListenerWithoutLogin(t *testing.T) {
 	v := visit(t, s.url)
 	v.post("/login", "user", "root", "password", testPassword).want(200, "root Log out")
 	send := v.sendForm("t", "my draft")
-	s.sessions.mu.Lock()
-	clear(s.sessions.byHash)
-	s.sessions.mu.Unlock()
+	s.endSessions()
 
 	login := v.submit(send).want(403, "Your session has ended")
 	v.submit(login.form("Log in", "user", "root", "password", testPassword)).want(200, "my draft")
 	s.wantStored("t", 0)
+}
+
+func TestAFormOfAnEndedSessionIsNotRepeatedAsAnonymous(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	s.addTopic("t", 1)
+	check(s.cfg.Access.CreateUser(t.Context(), nil, "root", testPassword, true))
+	s.addUser("ann", accesstest.Allow("ANONYMOUS", access.All, access.Topic("t")))
+	v := visit(t, s.url)
+	logout := v.post("/login", "user", "root", "password", testPassword).form("Log out")
+	send := v.sendForm("t", "a")
+	v.submit(send).want(200, "Stored at offset 0")
+	s.endSessions()
+
+	v.submit(send).want(403, "Your session has ended")
+	v.submit(v.sendForm("t", "b")).want(200, "Stored at offset 1") // this page was shown to ANONYMOUS
+	v.submit(logout).want(200, "You have logged out")
+	v.submit(send).want(403, "Your session has ended")
+}
+
+func (s *site) endSessions() {
+	s.sessions.mu.Lock()
+	defer s.sessions.mu.Unlock()
+	clear(s.sessions.byHash)
 }

@@ -45,8 +45,8 @@ func (c *Console) login(r *request) (err error) {
 	}
 	c.sessions.remove(r.cookie(sessionCookie))
 	r.setCookie(sessionCookie, c.sessions.add(*user, time.Now()), sessionLifetime)
-	r.setFormToken("") // forms shown to the previous user expire
 	r.User, r.Session, r.caller = user, true, c.admin.As(r.ctx, user)
+	r.setFormToken("") // forms shown to the previous user expire
 	return r.continueAfterLogin()
 }
 

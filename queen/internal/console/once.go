@@ -34,6 +34,16 @@ var errNoOutcome = &statusError{
 	"this form was sent before, and has no result yet; reload to wait for it, and check its effect before you send it again",
 }
 
+var errUnclaimed = &statusError{
+	http.StatusServiceUnavailable,
+	"the database is unavailable, so this request has changed nothing; if you had sent this form before, check its effect before you send it again",
+}
+
+// partialError is the failure of an action that has already changed something.
+type partialError struct{ error }
+
+func (e partialError) Unwrap() error { return e.error }
+
 // outcome is what an action shows: an error, a generated password, or else a page with a notice.
 type outcome struct {
 	Status   int
@@ -76,7 +86,7 @@ func (r *request) applyOnce(action func() error) error {
 	case errors.Is(err, queentype.ErrStorageFull): // the disk is full, and the user must still be able to delete data
 		return action()
 	case errors.Is(err, queentype.ErrUnavailable), errors.Is(err, queentype.ErrOutcomeUnknown):
-		return &statusError{http.StatusServiceUnavailable, "the database is unavailable, so this request has changed nothing"}
+		return errUnclaimed
 	case err != nil:
 		return err
 	case earlier != nil:
@@ -85,7 +95,8 @@ func (r *request) applyOnce(action func() error) error {
 	err = action()
 	if err != nil {
 		status, text := r.explain(err)
-		if status >= http.StatusInternalServerError && !errors.Is(err, queentype.ErrOverloaded) { // it may have had an effect
+		_, partial := errors.AsType[partialError](err)
+		if partial || status >= http.StatusInternalServerError && !errors.Is(err, queentype.ErrOverloaded) { // it may have had an effect
 			r.outcome = &outcome{Status: status, Error: fmt.Sprintf("%.2000s", text)}
 		}
 		err = &statusError{status, text}

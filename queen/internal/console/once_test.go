@@ -114,6 +114,21 @@ func TestARepeatedFormShowsItsFirstResult(t *testing.T) {
 	v.submit(failed).want(200).password() // a refusal has changed nothing, so a reload tries again
 }
 
+func TestARepeatedFormShowsThePartThatHasSucceeded(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	s.push(queentype.Message{Queue: "q", Value: []byte("a")})
+	s.reject("q", "kept", "failed", 1)
+	s.reject("q", "gone", "failed", 1)
+	v := visit(t, s.url)
+	v.post("/group/delete", "group", "gone", "confirm", "gone").want(200, "Deleted")
+
+	replay := v.post("/topic/replay", "topic", "q", "all", "yes").form(`id="confirm"`)
+	for range 2 {
+		v.submit(replay).want(400, "replayed 1 of 2")
+	}
+}
+
 func TestARepeatedFormWaitsForTheRequestThatTheBrowserHasClosed(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

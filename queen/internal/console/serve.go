@@ -77,8 +77,8 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	ctx, cancel := context.WithTimeout(req.Context(), requestTimeout)
 	defer cancel()
 	r := &request{Values: req.URL.Query(), console: c, ctx: ctx, w: w, http: req, status: http.StatusOK, Path: path}
-	r.setFormToken(r.cookie(csrfCookie))
 	c.identify(r)
+	r.setFormToken(r.cookie(csrfCookie))
 	r.caller = c.admin.As(ctx, r.User)
 	if err := c.dispatch(r); err != nil {
 		r.fail(err)
@@ -90,7 +90,10 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	_, _ = w.Write(r.body) // fails only if the client has gone
 }
 
-const nonceSeparator = "_"
+const (
+	nonceSeparator = "_"
+	sessionSuffix  = "session" // of the nonce of a page that was shown to a logged-in user
+)
 
 // setFormToken derives the token of the page's forms from the CSRF cookie. It sets a new cookie if secret is empty.
 func (r *request) setFormToken(secret string) {
@@ -99,6 +102,9 @@ func (r *request) setFormToken(secret string) {
 		r.setCookie(csrfCookie, secret, 0)
 	}
 	r.CSRF = secret + nonceSeparator + rand.Text()
+	if r.Session {
+		r.CSRF += sessionSuffix
+	}
 }
 
 // stepContext replaces r.ctx for an action that works in steps. The timeout applies to each step.
@@ -154,11 +160,12 @@ func (r *request) submit(rt route) error {
 		return err
 	}
 	nonce, err := r.checkFormToken()
+	changesSession := r.Path == "/login" || r.Path == "/logout"
+	if strings.HasSuffix(nonce, sessionSuffix) && !r.Session && !changesSession {
+		return r.askToLogIn(rt) // as ANONYMOUS, a reload would apply the form again
+	}
 	if err == nil {
-		switch err := r.authorize(rt); {
-		case err != nil && !r.Session && r.cookie(sessionCookie) != "": // its user has become ANONYMOUS
-			return r.askToLogIn(rt)
-		case err != nil:
+		if err := r.authorize(rt); err != nil {
 			return err
 		}
 	}
@@ -171,7 +178,7 @@ func (r *request) submit(rt route) error {
 		return r.run((*request).showForm)
 	case r.Has("edit"):
 		return r.redirect(link("/"))
-	case nonce == "" || r.Path == "/login" || r.Path == "/logout": // sessions must work without PostgreSQL
+	case nonce == "" || changesSession: // sessions must work without PostgreSQL
 		err = r.run(rt.handle)
 	default:
 		err = r.applyOnce(func() error { return r.run(rt.handle) })

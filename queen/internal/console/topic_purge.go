@@ -63,7 +63,7 @@ func (c *Console) purgeTopic(r *request) error {
 	count, err := r.purge(p)
 	switch {
 	case err != nil && count.N > 0 && !p.DryRun:
-		return fmt.Errorf("stopped after %s or more: %w", plural(count.N, "message"), err)
+		return partialError{fmt.Errorf("stopped after %s or more: %w", plural(count.N, "message"), err)}
 	case err != nil:
 		return err
 	}
