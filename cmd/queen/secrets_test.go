@@ -60,6 +60,7 @@ func TestMalformedURLsNameTheFixWithoutThePassword(t *testing.T) {
 	database := "postgres://app:SECRET@" + address + "/db"
 	f("malformed connection string", "migrate", "--database-url=host="+dir+" password=SECRET SECRET")
 	f("must be HOST:PORT", "status", "--url", database)
+	f("takes one URL", "status", "--url=http://app:SECRET@"+address+", http://app:SECRET@"+address)
 	f("must be HOST:PORT", "status", "--url=app:SECRET@"+address)
 	closing := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer closing.Close()

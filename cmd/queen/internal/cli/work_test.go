@@ -23,6 +23,8 @@ func TestWorkRejectsAnInvalidCommandLine(t *testing.T) {
 		"q --output-timeout 0s -- cat":     "--output-timeout is 0s",
 		"q --fallback-url ftp://x -- cat":  `--fallback-url is "ftp://x"`,
 		"q -c 2 -- no-such-program --help": `cannot run "no-such-program"`,
+
+		"q --url http://127.0.0.1:1,http://127.0.0.1:2 -- cat": "--url takes one URL",
 	} {
 		if code, _, log := runQueen(strings.Fields("work " + line)...); code != command.ExitUsage || !strings.Contains(log, want) {
 			t.Errorf("queen work %s: code %d, %q; want %q", line, code, log, want)
