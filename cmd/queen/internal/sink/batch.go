@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"queenmq/queen/queentype"
 )
 
@@ -37,6 +39,7 @@ type batch struct {
 	records []record
 	bytes   int // of the response
 
+	conn      *pgx.Conn           // of its transactions; nil before the first
 	blocked   map[int64]*blockage // by partition id
 	finished  int                 // the records that were written or dead-lettered
 	writeTime time.Duration       // of the statements, without their commits

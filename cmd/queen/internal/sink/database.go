@@ -31,15 +31,13 @@ var (
 const (
 	// timeoutFirst limits a transaction, in case its connection is dead. It doubles each time that it is reached.
 	timeoutFirst = 30 * time.Second
-	// connectTimeout limits the attempt at one host, unless the URL has a connect_timeout.
-	connectTimeout = 5 * time.Second
 
 	sameDatabase = "a sink needs its table in Queen's database, because one transaction writes the rows and moves the group's offsets. " +
 		"Give it the brokers' database in --database-url, and their --database-schema"
 )
 
 var (
-	errRedefined = errors.New("the table has changed")
+	errStartOver = errors.New("the table or the connection has changed")
 	errOldBroker = errors.New("a broker is too old for queen sink; upgrade all brokers first")
 )
 
@@ -66,8 +64,7 @@ type database struct {
 func newDatabase(cfg *Config) *database {
 	cfg.Database = cfg.Database.Copy()
 	cfg.Database.DefaultQueryExecMode = pgx.QueryExecModeExec
-	cfg.Database.ConnectTimeout = cmp.Or(cfg.Database.ConnectTimeout, connectTimeout)
-	cfg.Database.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+	skipUnusableHosts(cfg.Database)
 	cfg.Database.RuntimeParams["client_encoding"] = "UTF8"
 	cfg.Database.RuntimeParams["application_name"] = cmp.Or(cfg.Database.RuntimeParams["application_name"], "queen sink")
 	return &database{cfg: cfg, turn: make(chan struct{}, 1), timeout: timeoutFirst}
@@ -109,7 +106,7 @@ func (db *database) use(ctx context.Context, f func(context.Context) error) erro
 		err = f(ctx)
 	}
 	switch _, bad := errors.AsType[badRecordError](err); {
-	case err == nil || bad || errors.Is(err, errRedefined):
+	case err == nil || bad || errors.Is(err, errStartOver):
 		db.timeout = max(timeoutFirst, min(db.timeout, 4*time.Since(began)))
 		return err
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
@@ -125,16 +122,6 @@ func (db *database) use(ctx context.Context, f func(context.Context) error) erro
 		return fatalError{err}
 	}
 	return err
-}
-
-// rotateHosts moves the first host of a list to its end. A former primary can go on accepting writes, so the sink would
-// otherwise return to it each time. A host has two entries under sslmode=prefer, and they stay in their order.
-func rotateHosts(cc *pgx.ConnConfig) {
-	entries := append([]*pgconn.FallbackConfig{{Host: cc.Host, Port: cc.Port, TLSConfig: cc.TLSConfig}}, cc.Fallbacks...)
-	if n := slices.IndexFunc(entries, func(e *pgconn.FallbackConfig) bool { return e.Host != cc.Host || e.Port != cc.Port }); n > 0 {
-		next := entries[n]
-		cc.Host, cc.Port, cc.TLSConfig, cc.Fallbacks = next.Host, next.Port, next.TLSConfig, slices.Concat(entries[n+1:], entries[:n])
-	}
 }
 
 // connect opens the connection unless it is open, and checks that its role can acknowledge records.

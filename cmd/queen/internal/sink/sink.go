@@ -162,7 +162,7 @@ func (l *lane) next(ctx context.Context) (subject, error) {
 	err = l.hold(b, func() error { return l.write(ctx, to, b) })
 	l.activeUntil(time.Now())
 	l.busy.Add(-1)
-	if errors.Is(err, errRedefined) {
+	if errors.Is(err, errStartOver) {
 		return stepWrite, nil
 	}
 	if err != nil {

@@ -33,13 +33,17 @@ type refusedError struct{ error }
 var binaryParams = []int16{pgx.BinaryFormatCode}
 
 // commit writes and acknowledges records in one transaction. A badRecordError means that at least one of them cannot be written.
-// With errRedefined, the batch must be converted again. After any other error, the transaction may have committed.
+// With errStartOver, the records must be popped again. After any other error, the transaction may have committed.
 func (db *database) commit(ctx context.Context, to *definition, b *batch, records []*record) error {
 	var write statement
 	if rows := slices.DeleteFunc(slices.Clone(records), func(r *record) bool { return r.failure != nil || r.superseded }); len(rows) > 0 {
 		write = to.statement(rows)
 	}
 	return db.use(ctx, func(ctx context.Context) error {
+		if b.conn != nil && b.conn != db.conn { // a refusal of a former primary must not become a dead letter
+			return errStartOver
+		}
+		b.conn = db.conn
 		began := time.Now()
 		text, err := db.begin(ctx, write)
 		b.writeTime += time.Since(began)
@@ -52,7 +56,7 @@ func (db *database) commit(ctx context.Context, to *definition, b *batch, record
 			return explain(err)
 		case text != to.text:
 			_, err := db.define(text)
-			return cmp.Or(err, db.rollback(ctx), errRedefined)
+			return cmp.Or(err, db.rollback(ctx), errStartOver)
 		case len(records) == 0:
 			return db.rollback(ctx)
 		}
