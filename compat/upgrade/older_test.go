@@ -36,7 +36,7 @@ func TestOlderReleaseMustStopAndCannotWriteAfterwards(t *testing.T) {
 		equal(t, "the schema after the refusal", db.column(t, objects), fmt.Sprint(before))
 		sameState(t, "released broker after the refusal", readState(t, old), want)
 
-		check(t, old.Signal(syscall.SIGSTOP), db.migrate(t, currentBinary))
+		freezeAndMigrate(t, old, db)
 		const heartbeats = `SELECT heartbeat_at::text FROM brokers`
 		frozenAt := db.column(t, heartbeats)
 		resumeWithWrites(t, old, db, map[string]string{
@@ -68,6 +68,22 @@ func TestOlderReleaseMustStopAndCannotWriteAfterwards(t *testing.T) {
 		equal(t, "the first schema leaves the low ids to stored records", db.column(t, `SELECT (id >= 1e8)::text FROM registry_schemas`)[0], "true")
 		wantNoSQLErrors(t, current)
 	})
+}
+
+// freezeAndMigrate migrates beside a frozen broker. It ends the sessions that have stopped within a transaction or
+// a large result, because the migration waits for their locks.
+func freezeAndMigrate(t *testing.T, old node, db database) {
+	t.Helper()
+	check(t, old.Signal(syscall.SIGSTOP))
+	frozenAt := db.column(t, `SELECT now()::text`)[0]
+	migrated := make(chan error, 1)
+	go func() { migrated <- db.migrate(t, currentBinary) }()
+	poll.Until(t, "the migration", func() bool {
+		db.exec(t, `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database()
+			AND backend_start < '`+frozenAt+`' AND xact_start IS NOT NULL AND wait_event_type = 'Client'`)
+		return len(migrated) > 0
+	})
+	check(t, <-migrated)
 }
 
 // resumeWithWrites resumes a frozen broker, and expects a retriable error for each request. A lock keeps the broker from
