@@ -24,7 +24,9 @@ func TestPagesSkipDeletedPartitions(t *testing.T) {
 	for i := range deleted + kept {
 		messages = append(messages, enginetest.Msg("orders", fmt.Sprintf("order-%03d", i), "id", fmt.Sprintf(`"value-%03d"`, i)))
 	}
-	s.push(messages...)
+	// The partitions of one push are written in any order, and the first page shows only those written last.
+	s.push(messages[:len(messages)-1]...)
+	s.push(messages[len(messages)-1])
 	must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "orders", Group: "g", Partition: "order-129"}))
 	must(storetest.Pool(t, s.db).Exec(t.Context(), fmt.Sprintf(storetest.SQL(`
 		UPDATE log_txns SET created_at = '2020-01-01';
