@@ -95,7 +95,7 @@ func (c Config) withDefaults() Config {
 	if parsed, err := pgurl.Parse(c.URL); err == nil { // connConfig reports the error
 		defTime(&c.ConnectTimeout, parsed.ConnectTimeout)
 	}
-	defTime(&c.ConnectTimeout, 3*time.Second)
+	defTime(&c.ConnectTimeout, pgurl.HostTimeout)
 	defTime(&c.StatementTimeout, 10*time.Second)
 	defTime(&c.LockTimeout, 2*time.Second)
 	if c.Application == "" {

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"queenmq/store/internal/failover"
+	"queenmq/store/pgurl"
 )
 
 // hostOrder makes new connections start at the host that accepted the last one. After a
@@ -25,37 +26,31 @@ type hostOrder struct {
 
 func newHostOrder(base *pgx.ConnConfig) *hostOrder {
 	h := &hostOrder{base: base, resolved: map[string][]string{}}
-	if slices.ContainsFunc(base.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != base.Host || f.Port != base.Port }) {
+	if len(pgurl.Hosts(base)) > 1 {
 		h.dialer = failover.NewDialer(base.DialFunc)
 	}
 	return h
 }
 
-// entries lists the URL's hosts. A host has two entries under sslmode=prefer. Their order must be
-// kept, so that TLS is tried first.
-func (h *hostOrder) entries() []*pgconn.FallbackConfig {
-	return append([]*pgconn.FallbackConfig{{Host: h.base.Host, Port: h.base.Port, TLSConfig: h.base.TLSConfig}}, h.base.Fallbacks...)
-}
-
-// configOf returns a configuration that tries these entries.
-func (h *hostOrder) configOf(entries []*pgconn.FallbackConfig) *pgx.ConnConfig {
+// configOf returns a configuration that tries these hosts.
+func (h *hostOrder) configOf(hosts ...pgurl.Host) *pgx.ConnConfig {
 	cc := h.base.Copy()
 	cc.LookupFunc = h.lookup
-	cc.Host, cc.Port, cc.TLSConfig, cc.Fallbacks = entries[0].Host, entries[0].Port, entries[0].TLSConfig, entries[1:]
+	pgurl.SetHosts(cc, hosts...)
 	return cc
 }
 
 // config returns the configuration for the next connection.
 func (h *hostOrder) config() *pgx.ConnConfig {
-	var hosts, others []*pgconn.FallbackConfig
-	for _, f := range h.entries() {
-		if h.acceptedLast(f) {
-			hosts = append(hosts, f)
+	var hosts, others []pgurl.Host
+	for _, host := range pgurl.Hosts(h.base) {
+		if h.acceptedLast(host[0]) {
+			hosts = append(hosts, host)
 		} else {
-			others = append(others, f)
+			others = append(others, host)
 		}
 	}
-	cc := h.configOf(append(hosts, others...))
+	cc := h.configOf(append(hosts, others...)...)
 	if h.dialer != nil {
 		cc.DialFunc = h.dialer.Dial
 	}
@@ -64,16 +59,12 @@ func (h *hostOrder) config() *pgx.ConnConfig {
 
 // others returns a configuration for each host that is not in use. It accepts a standby.
 func (h *hostOrder) others() (configs []*pgx.ConnConfig) {
-	byHost := map[pgconn.FallbackConfig][]*pgconn.FallbackConfig{}
-	for _, f := range h.entries() {
-		if host := (pgconn.FallbackConfig{Host: f.Host, Port: f.Port}); !h.acceptedLast(f) {
-			byHost[host] = append(byHost[host], f)
+	for _, host := range pgurl.Hosts(h.base) {
+		if !h.acceptedLast(host[0]) {
+			cc := h.configOf(host)
+			cc.ValidateConnect = nil
+			configs = append(configs, cc)
 		}
-	}
-	for _, entries := range byHost {
-		cc := h.configOf(entries)
-		cc.ValidateConnect = nil
-		configs = append(configs, cc)
 	}
 	return configs
 }
