@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -126,6 +127,58 @@ func TestARepeatedFormShowsThePartThatHasSucceeded(t *testing.T) {
 	replay := v.post("/topic/replay", "topic", "q", "all", "yes").form(`id="confirm"`)
 	for range 2 {
 		v.submit(replay).want(400, "replayed 1 of 2")
+	}
+}
+
+// Each action needs two calls, and the database refuses the second.
+func TestARepeatedFormDoesNotResumeAnActionThatStopped(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		prepare          func(*site)
+		path             string
+		pairs            []any
+		event, condition string
+		stopped, rest    string
+	}{
+		"purge messages": {
+			func(s *site) { s.addTopic("t", 1001); s.push(keyed(0, 0, "a"), keyed(1000, 0, "b")) },
+			"/topic/purge-messages", nil,
+			"UPDATE OF start_offset ON log_partitions", "(new.number = 1000)",
+			"stopped after 1 message or more", "Now 1 message",
+		},
+		"reset offsets": {
+			func(s *site) { s.addTopic("t", 2001); s.push(keyed(0, 0, "a"), keyed(2000, 0, "b")) },
+			"/group/reset", []any{"group", "g", "to", "end"},
+			"INSERT ON cursors", "(SELECT number = 2000 FROM log_partitions WHERE id = new.partition_id)",
+			"stopped after at least 2,000 partitions", "This skips 1 unfinished message",
+		},
+		"purge dead letters": {
+			func(s *site) {
+				s.push(slices.Repeat([]queentype.Message{{Queue: "t", Value: []byte("a")}}, queentype.DeadLettersMax+1)...)
+				s.reject("t", "g", "failed", queentype.DeadLettersMax)
+				s.reject("t", "g", "last", 1)
+			},
+			"/topic/purge", []any{"all", "yes"},
+			"DELETE ON dead_letters", "(old.reason = 'last')",
+			"stopped after 1,000 dead letters", "Purge 1 dead letter of t?",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, storetest.Isolated(t))
+			c.prepare(s)
+			db, v := storetest.Pool(t, s.db), visit(t, s.url)
+			must(db.Exec(t.Context(), `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS
+				$$BEGIN IF `+c.condition+` THEN RAISE EXCEPTION 'refused'; END IF; RETURN NULL; END$$;
+				CREATE TRIGGER refuse AFTER `+c.event+` FOR EACH ROW EXECUTE FUNCTION refuse()`))
+			ask := func() response { return v.post(c.path, append(c.pairs, "topic", "t")...) }
+
+			action := ask().form(`id="confirm"`, "confirm", "t")
+			v.submit(action).want(503, c.stopped)
+			must(db.Exec(t.Context(), "DROP FUNCTION refuse CASCADE"))
+			v.submit(action).want(503, "sent before", c.stopped)
+			ask().want(200, c.rest)
+		})
 	}
 }
 
