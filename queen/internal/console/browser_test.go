@@ -94,6 +94,11 @@ func (b *browser) see(text string) {
 func (b *browser) press(selector, text string) {
 	b.t.Helper()
 	b.click(selector)
+	poll.Until(b.t, "the pointer has left, so that every list refreshes", func() bool {
+		ctx, cancel := context.WithTimeout(b.ctx, 5*time.Second)
+		defer cancel()
+		return chromedp.Do(ctx, chromedp.MouseEvent("mouseMoved", 0, 0)) == nil // can fail during navigation
+	})
 	b.see(text)
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -53,6 +54,7 @@ func TestNewestAndFollowCoverAllPartitions(t *testing.T) {
 				messages = append(messages, keyed(i, i, "hay"))
 			}
 			s.push(messages...)
+			time.Sleep(time.Millisecond) // the precision of a timestamp; of two equal ones, the higher partition comes first
 			s.push(keyed(60, 1000, "hay"))
 			all := follower{v, v.get("/topic", "topic", "t").want(200, "50 most recently written of 130 partitions")}
 			if got := all.page.all(keyPattern); got[0] != "1000" {

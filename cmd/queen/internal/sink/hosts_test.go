@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -22,9 +23,9 @@ func TestSinkWaitsWhileItsDatabaseLacksTheLease(t *testing.T) {
 	c.admin("SELECT second.grant_complete('APP')")
 	c.sql("CREATE TABLE t (id integer)")
 	c.produce(values(`{"id":1}`)...)
-	stop := c.start(func(cfg *sink.Config) { cfg.Schema = "second" })
+	stop := c.start(func(cfg *sink.Config) { cfg.Schema, cfg.Lease = "second", 10*time.Second }) // a pop that is interrupted can leave a lease
 	c.awaitLog("another installation of Queen")
-	c.withoutLease(stop)
+	stop()
 	c.wantRows("TABLE t")
 	c.drain()
 	c.wantRows("TABLE t", "1")
