@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -75,6 +76,9 @@ func (db *database) started() bool { return db.name.Load() != nil }
 // group returns the consumer group of a sink that has started. Two spellings of one table must not copy the topic twice.
 func (db *database) group() string { return cmp.Or(db.cfg.Group, "sink."+*db.name.Load()) }
 
+// address returns the server of the connection, which may have been lost.
+func (db *database) address() net.Addr { return db.conn.PgConn().Conn().RemoteAddr() }
+
 func (db *database) close() {
 	if db.conn == nil {
 		return
@@ -114,6 +118,8 @@ func (db *database) use(ctx context.Context, f func(context.Context) error) erro
 		if db.conn != nil {
 			db.timeout *= 2
 		}
+	case db.conn != nil && db.conn.IsClosed():
+		err = fmt.Errorf("lost the connection to PostgreSQL at %s: %w", db.address(), err)
 	}
 	db.close()
 	rotateHosts(db.cfg.Database)
@@ -222,6 +228,12 @@ func (db *database) define(text string) (*definition, error) {
 // exception of PL/pgSQL. A sequence that has run out is not.
 func blamesRecord(err error) bool {
 	return hasState(err, "21", "22", "23", "44", "54000", "54001", "P0") && !hasState(err, "2200H")
+}
+
+// lacksPrivilege reports whether a GRANT would fix an error. A refusal of row-level security has the same SQLSTATE.
+func lacksPrivilege(err error) bool {
+	refusal, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && refusal.Code == "42501" && strings.HasPrefix(refusal.Routine, "aclcheck_error")
 }
 
 // hasState reports whether err is from PostgreSQL, with a SQLSTATE that has one of the prefixes.

@@ -23,7 +23,7 @@ func TestSinkWaits(t *testing.T) {
 	t.Parallel()
 	newSite(t).run(t, map[string]func(*scene){
 		"for its table and privileges": (*scene).setUpLate, "for a column": (*scene).unknownField, "for a schema": (*scene).unknownSchema,
-		"for a change of the table": (*scene).alteredTable, "for a passing error": (*scene).passingErrors,
+		"for a change of the table": (*scene).alteredTable, "for a passing error": (*scene).passingErrors, "for a connection": (*scene).lostConnection,
 		"for the records of a dead sink": (*scene).leftLease, "for one refused record": (*scene).refusedRecord, "for the column of a replay": (*scene).blockedReplays,
 	})
 }
@@ -56,7 +56,7 @@ func (c *scene) setUpLate() {
 	for _, step := range [][2]string{
 		{`SELECT "queen".grant_complete('APP')`, "SELECT queen.grant_complete('APP', 'other')"},
 		{"the table t does not exist", "CREATE TABLE APP.t (id integer); GRANT SELECT ON APP.t TO APP"},
-		{"permission denied for table t", "GRANT INSERT ON APP.t TO APP; ALTER TABLE APP.t ENABLE ROW LEVEL SECURITY"},
+		{`permission denied for table t (SQLSTATE 42501). Grant role "APP"`, "GRANT INSERT ON APP.t TO APP; ALTER TABLE APP.t ENABLE ROW LEVEL SECURITY"},
 		{"row-level security", "CREATE POLICY anyone ON APP.t USING (true)"},
 		{`may not complete the jobs of queue "APP"`, "SELECT queen.grant_complete('APP')"},
 	} {
@@ -162,7 +162,20 @@ func (c *scene) refusedRecord() {
 	c.start()
 	c.awaitLog(`offset 1 of partition "0": new row violates row-level security`)
 	c.awaitLog("--partition=0 --offset=1")
+	if strings.Contains(c.log.String(), "Grant role") {
+		c.Error("the log suggests a privilege for a record that a policy refuses")
+	}
 	c.wantRows("TABLE t", "1")
+}
+
+func (c *scene) lostConnection() {
+	c.sql("CREATE TABLE t (id integer)")
+	c.start()
+	c.awaitLog("sink started")
+	c.admin("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'APP' AND application_name = 'queen sink'")
+	c.produce(values(`{"id":1}`)...)
+	c.awaitRows("TABLE t", "1")
+	c.awaitLog("lost the connection to PostgreSQL at " + c.server.Dir)
 }
 
 func (c *scene) passingErrors() {
@@ -351,6 +364,7 @@ func TestSinkRefusesWhatWaitingCannotFix(t *testing.T) {
 		"has none":                      upsert,
 		"GENERATED ALWAYS":              func(cfg *sink.Config) { cfg.Table, cfg.Upsert = "made", true },
 		"is not a function":             func(cfg *sink.Config) { cfg.Table, cfg.Function = "", "p" },
+		`topic "typo" does not exist`:   func(cfg *sink.Config) { cfg.Topic, cfg.IdleTimeout = "typo", time.Millisecond },
 		"group":                         func(cfg *sink.Config) { cfg.Group = "a\nb" },
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -60,6 +60,16 @@ func TestSinkFindsThePrimaryBehindAnotherHost(t *testing.T) {
 	}
 }
 
+func TestSinkSaysThatItsOnlyHostIsAStandby(t *testing.T) {
+	t.Parallel()
+	c := newSite(t).newScene(t)
+	c.sql("CREATE TABLE t (id integer)")
+	standby := c.server.Standby(c, "standby")
+	c.start(func(cfg *sink.Config) { cfg.Database = c.parse(c.url() + " host=" + standby.Dir) })
+	c.produce(values(`{"id":1}`)...)
+	c.awaitLog("PostgreSQL at " + standby.Dir + "/.s.PGSQL.5432 is a standby")
+}
+
 // The former primary refuses the first batch. Before the sink acknowledges that, the second batch makes it move to the primary.
 func TestARefusalOfAFormerPrimaryMakesNoDeadLetter(t *testing.T) {
 	t.Parallel()

@@ -107,7 +107,7 @@ func (l *lane) pop(ctx context.Context) (*batch, error) {
 	return &batch{}, nil
 }
 
-// checkIdle returns errIdle unless the group has lag. A script takes the end of the sink for a complete copy.
+// checkIdle returns errIdle if the topic exists and the group has no lag. A script takes the end of the sink for a complete copy.
 func (l *lane) checkIdle(ctx context.Context) error {
 	var depth api.Depth
 	err := l.request(ctx, 0, func(ctx context.Context, c *client.Client) (err error) {
@@ -115,7 +115,9 @@ func (l *lane) checkIdle(ctx context.Context) error {
 		return err
 	})
 	switch {
-	case client.HasCode(err, "unknown_queue"), err == nil && depth.TotalPending == 0:
+	case client.HasCode(err, "unknown_queue"):
+		return fatalError{l.missingTopic()}
+	case err == nil && depth.TotalPending == 0:
 		return errIdle
 	case err != nil:
 		return fmt.Errorf("read the group's lag: %w", err)
@@ -130,13 +132,17 @@ func (l *lane) checkIdle(ctx context.Context) error {
 // noteTopic logs what a response says about the topic.
 func (l *lane) noteTopic(got *popResponse) {
 	if slices.Contains(got.Missing, l.Topic) {
-		l.report.waiting(topicMissing, fmt.Errorf("the topic %q does not exist. If that is unexpected, check its name and the broker's URL", l.Topic))
+		l.report.waiting(topicMissing, l.missingTopic())
 	} else {
 		l.report.resumed(topicMissing)
 	}
 	if got.Warning != "" {
 		l.report.once.Do(func() { l.Log.Warn(got.Warning) })
 	}
+}
+
+func (s *sink) missingTopic() error {
+	return fmt.Errorf("the topic %q does not exist. If that is unexpected, check its name and the broker's URL", s.Topic)
 }
 
 // hold extends a batch's lease while write runs, and then returns the records that are still unfinished.
