@@ -25,6 +25,8 @@ func TestWorkRejectsAnInvalidCommandLine(t *testing.T) {
 		"q -c 2 -- no-such-program --help": `cannot run "no-such-program"`,
 
 		"q --url http://127.0.0.1:1,http://127.0.0.1:2 -- cat": "--url takes one URL",
+		"q --url 127.0.0.1:1,127.0.0.1:2 -- cat":               "takes one URL, not a list",
+		"q --url http://127.0.0.1:1/,127.0.0.1:2 -- absent":    "takes one URL, not a list",
 	} {
 		if code, _, log := runQueen(strings.Fields("work " + line)...); code != command.ExitUsage || !strings.Contains(log, want) {
 			t.Errorf("queen work %s: code %d, %q; want %q", line, code, log, want)
