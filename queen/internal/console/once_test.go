@@ -115,6 +115,24 @@ func TestARepeatedFormShowsItsFirstResult(t *testing.T) {
 	v.submit(failed).want(200).password() // a refusal has changed nothing, so a reload tries again
 }
 
+// Another login has another cookie, so the first result cannot be found.
+func TestAFormOfAnEarlierLoginIsRefusedWithAWarning(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	s.addTopic("t", 1)
+	check(s.cfg.Access.CreateUser(t.Context(), nil, "admin", testPassword, true))
+	v := visit(t, s.loginURL)
+	logIn := func() {
+		v.submit(v.get("/topics").form("Log in", "user", "admin", "password", testPassword)).want(200, "Log out")
+	}
+	logIn()
+	send := v.sendForm("t", "a")
+	v.submit(v.submit(send).want(200, "Stored at offset 0").form("Log out"))
+	logIn()
+	v.submit(send).want(403, "form has expired", "if you had sent it before, check its effect")
+	s.wantStored("t", 1)
+}
+
 func TestARepeatedFormShowsThePartThatHasSucceeded(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

@@ -213,13 +213,18 @@ func (c *Console) readForm(r *request) error {
 	return nil
 }
 
+var errFormExpired = &statusError{
+	http.StatusForbidden,
+	"the form has expired, so this request has changed nothing; allow cookies and send it again, but if you had sent it before, check its effect first",
+}
+
 // checkFormToken checks that a console page sent the form, for browsers and proxies that omit the origin.
 // A script that sends only the cookie's value has no nonce.
 func (r *request) checkFormToken() (nonce string, _ error) {
 	got, nonce, _ := strings.Cut(r.http.PostForm.Get("csrf"), nonceSeparator)
 	want, _, _ := strings.Cut(r.CSRF, nonceSeparator)
 	if subtle.ConstantTimeCompare([]byte(got), []byte(want)) != 1 {
-		return "", &statusError{http.StatusForbidden, "the form has expired, so nothing was changed; allow cookies, and send it again"}
+		return "", errFormExpired
 	}
 	return nonce, nil
 }
