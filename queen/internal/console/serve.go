@@ -215,7 +215,7 @@ func (c *Console) readForm(r *request) error {
 
 var errFormExpired = &statusError{
 	http.StatusForbidden,
-	"the form has expired, so this request has changed nothing; allow cookies and send it again, but if you had sent it before, check its effect first",
+	"the form has expired, so this request has changed nothing; if you had sent it before, check its effect; then allow cookies and send it again",
 }
 
 // checkFormToken checks that a console page sent the form, for browsers and proxies that omit the origin.

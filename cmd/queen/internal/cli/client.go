@@ -46,7 +46,7 @@ func validateURL(flag, value string) error {
 	malformed := err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == ""
 	switch {
 	case urlList.MatchString(value):
-		return errors.New(flag + " takes one URL, not a list, also from the environment or a file; queen work, queen sink and queen mirror run take each further broker in a --fallback-url")
+		return errors.New(flag + " takes one URL, not a list, even if its value comes from the environment or a file; queen work, queen sink and queen mirror run take each further broker in a --fallback-url")
 	// After an unencoded /, ? or #, the rest of a password would be sent to a wrong host as the path.
 	case malformed && (strings.Contains(value, "@") || secret.In(value)), secret.In(value) && strings.Contains(u.EscapedPath()+u.RawQuery+u.EscapedFragment(), "@"):
 		return errors.New(flag + " " + form + "; percent-encode special characters in its password (@ as %40, / as %2F, % as %25), or use QUEEN_USER and QUEEN_PASSWORD")

@@ -33,7 +33,7 @@ type sinkCommand struct {
 
 	Group       string        `short:"g" placeholder:"NAME" help:"Consumer group. Sinks in one group share the partitions (default: sink.SCHEMA.NAME of the table or function)."`
 	Lease       time.Duration `default:"30s" placeholder:"TIME" help:"How long the records of a dead or frozen sink wait for another (default: ${default})."`
-	IdleTimeout time.Duration `placeholder:"TIME" help:"Exit when there has been no record for this long, and the group has no lag (default: never)."`
+	IdleTimeout time.Duration `placeholder:"TIME" help:"Exit when there has been no record for this long, and the group has no lag (default: never). Fails if the topic does not exist."`
 	FallbackURL []string      `name:"fallback-url" address:"url" sep:"none" placeholder:"URL" help:"Another broker of the cluster, to use when a request fails. Repeatable."`
 
 	SchemaRegistry string `placeholder:"URL" help:"Decode with this schema registry instead of the broker's."`

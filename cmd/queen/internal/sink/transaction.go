@@ -53,8 +53,7 @@ func (db *database) commit(ctx context.Context, to *definition, b *batch, record
 		case hasState(err, "25006"):
 			return fmt.Errorf("%w PostgreSQL at %s is a standby or read-only; list all its hosts in --database-url", explain(err), db.address())
 		case lacksPrivilege(err): // this may concern one record too, as a tombstone needs DELETE
-			return refusedError{fmt.Errorf("%w Grant role %q that privilege: a table needs INSERT, and with --upsert also SELECT, UPDATE and DELETE",
-				explain(err), db.cfg.Database.User)}
+			return refusedError{fmt.Errorf("%w Grant role %q the privilege on that object", explain(err), db.cfg.Database.User)}
 		case hasState(err, "") && !hasState(err, "08", "25", "40", "53", "55", "57", "58"):
 			return refusedError{explain(err)}
 		case err != nil:
