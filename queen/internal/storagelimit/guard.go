@@ -72,7 +72,7 @@ type decision struct {
 	replaced       chan struct{} // closed after the next measurement
 }
 
-// New returns a Guard. Unless cfg is Unlimited, writes wait for the first round of its tasks.
+// New returns a Guard. Unless cfg is Unlimited, writes wait until its tasks have measured the files.
 func New(cfg Config) *Guard {
 	g := &Guard{cfg: cfg, wake: make(chan struct{}, 1)}
 	g.refusals = promauto.With(cfg.Registry).NewCounter(prometheus.CounterOpts{

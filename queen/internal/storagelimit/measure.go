@@ -123,6 +123,10 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 	}
 	g.written += spent
 	if g.samplesAreDue(parts) {
+		if first := g.firstDecision(limit, parts, unstored); first != nil {
+			g.decide(first)
+			before, spent = first, 0
+		}
 		err = g.sample(ctx, parts)
 	}
 	if stored := limit.BaseBytes; stored != nil { // otherwise each start would allow another tenth
@@ -146,6 +150,19 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 	}
 	g.vacuumDue.Store(new(tablesToVacuum(g.limit, g.usage)))
 	return errors.Join(err, g.report(ctx, parts))
+}
+
+// firstDecision admits writes while a broker takes its first samples, which can last seconds. Other brokers already forward
+// their writes to it. It returns nil in later rounds, and if the files leave so little space that the samples may refuse a queue.
+func (g *Guard) firstDecision(limit declared, parts []part, unstored int64) *decision {
+	if g.parts != nil || limit.BaseBytes != nil {
+		return nil
+	}
+	u := new(estimator).estimate(g.limit, parts, nil)
+	if u.short(g.limit) {
+		return nil
+	}
+	return &decision{smallAllowance: smallAllowance, allowance: allowance(u.room(g.limit), unstored, g.cfg.Brokers())}
 }
 
 // readLimit declares this broker's limit or the default, and adopts the one that applies.
