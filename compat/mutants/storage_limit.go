@@ -19,5 +19,7 @@ func init() {
 	add("several runaways take the rest", blackbox, "TestSeveralRunawaysLeaveSpaceForSmallQueues", dir+"policy.go", "free < limit/r.reserve", "false")
 	add("SQL clients are refused late", blackbox, "TestSQLClientsAreLimitedByQueueAndWithoutABroker", dir+"measure.go", "g.last.all, g.last.sql,", "g.last.all, nil,")
 	add("a failed sample is not repeated", blackbox, "TestSamplesResumeAfterALock", dir+"measure.go", "(g.sampleTook-time.Second)*rests", "time.Hour*rests")
+	add("writes wait for the first samples", blackbox, "TestAStartingBrokerWritesBeforeItHasSampledTheTables", dir+"measure.go", "first != nil {", "false {")
+	add("a start admits a refused queue", blackbox, "TestAStartingBrokerAwaitsItsSamplesNearTheLimit", dir+"measure.go", "if u.short(g.limit) {", "if false {")
 	add("a file that grows has free space", "./queen/internal/storagelimit", "TestUsedSpaceFollowsATable", dir+"estimate.go", "if h.grew {", "if false {")
 }

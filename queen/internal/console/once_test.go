@@ -166,7 +166,8 @@ func TestARepeatedFormDoesNotResumeAnActionThatStopped(t *testing.T) {
 		},
 		"reset offsets": {
 			func(s *site) { s.addTopic("t", 2001); s.push(keyed(0, 0, "a"), keyed(2000, 0, "b")) },
-			"/group/reset", []any{"group", "g", "to", "end"},
+			"/group/reset",
+			[]any{"group", "g", "to", "end"},
 			"INSERT ON cursors", "(SELECT number = 2000 FROM log_partitions WHERE id = new.partition_id)",
 			"stopped after at least 2,000 partitions", "This skips 1 unfinished message",
 		},
@@ -176,7 +177,8 @@ func TestARepeatedFormDoesNotResumeAnActionThatStopped(t *testing.T) {
 				s.reject("t", "g", "failed", queentype.DeadLettersMax)
 				s.reject("t", "g", "last", 1)
 			},
-			"/topic/purge", []any{"all", "yes"},
+			"/topic/purge",
+			[]any{"all", "yes"},
 			"DELETE ON dead_letters", "(old.reason = 'last')",
 			"stopped after 1,000 dead letters", "Purge 1 dead letter of t?",
 		},

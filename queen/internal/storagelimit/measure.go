@@ -153,7 +153,8 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 }
 
 // firstDecision admits writes while a broker takes its first samples, which can last seconds. Other brokers already forward
-// their writes to it. It returns nil in later rounds, and if the files leave so little space that the samples may refuse a queue.
+// their writes to it. It returns nil in later rounds, and if the samples may refuse a queue: the files leave little space,
+// or had outgrown the limit.
 func (g *Guard) firstDecision(limit declared, parts []part, unstored int64) *decision {
 	if g.parts != nil || limit.BaseBytes != nil {
 		return nil

@@ -13,16 +13,18 @@ import (
 
 // startWithHeldSamples fills topic t, and then starts a broker with a limit. It returns once that broker's first sample waits.
 func startWithHeldSamples(t *testing.T, batches int) (l limited, release func()) {
-	db := compacted(t, storetest.Isolated(t))
+	cfg := storetest.IsolatedConfig(t)
+	cfg.StatementTimeout = time.Hour // the sample must outlast the test
+	db := compacted(t, storetest.OpenConfig(t, cfg))
 	l = openLimited(t, db, unlimited)
 	enginetest.CreateTopic(t, l.Broker, "t", 1)
 	for range batches {
 		l.must(produce(t.Context(), l.Broker, "t", 0, 512<<10))
 	}
-	l.must(l.Close(t.Context()), l.exec(storetest.SQL(`CREATE SEQUENCE samples; ALTER FUNCTION storage_sample(regclass, integer) RENAME TO real_sample;
+	l.must(l.Close(t.Context()), l.exec(storetest.SQL(`ALTER FUNCTION storage_sample(regclass, integer) RENAME TO real_sample;
 		CREATE FUNCTION storage_sample(p_table regclass, p_pages integer)
 		RETURNS TABLE (queue text, rows bigint, heap_bytes bigint, toast_bytes bigint) LANGUAGE sql SET lock_timeout = 0 AS $$
-			SELECT nextval('samples'), pg_advisory_xact_lock_shared(1) WHERE p_pages > 1;
+			SELECT pg_advisory_xact_lock_shared(1) WHERE p_pages > 1;
 			SELECT * FROM real_sample(p_table, p_pages)
 		$$`)))
 	holder, err := l.sql.Acquire(t.Context())
@@ -33,12 +35,10 @@ func startWithHeldSamples(t *testing.T, batches int) (l limited, release func())
 	l.must(enginetest.ErrorOf(conn.Exec(t.Context(), "SELECT pg_advisory_lock(1)")))
 
 	l = openLimited(t, db, testLimit)
-	poll.Until(t, "a sample has begun", func() bool { return l.samplesBegun() > 0 })
+	poll.Until(t, "a sample waits", func() bool {
+		return enginetest.Query[bool](t, db, "SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'advisory'")
+	})
 	return l, release
-}
-
-func (l limited) samplesBegun() int64 {
-	return enginetest.Query[int64](l.T, l.DB, "SELECT CASE WHEN is_called THEN last_value ELSE 0 END FROM samples")
 }
 
 // Other brokers forward their writes to a broker as soon as it has started.
@@ -46,10 +46,9 @@ func TestAStartingBrokerWritesBeforeItHasSampledTheTables(t *testing.T) {
 	t.Parallel()
 	l, release := startWithHeldSamples(t, 2)
 	defer release()
-	l.must(produce(t.Context(), l.Broker, "t", 0, 100<<10))
-	if n := l.samplesBegun(); n != 1 {
-		t.Errorf("the write has waited until %d samples timed out", n)
-	}
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	l.must(produce(ctx, l.Broker, "t", 0, 100<<10))
 }
 
 func TestAStartingBrokerAwaitsItsSamplesNearTheLimit(t *testing.T) {
