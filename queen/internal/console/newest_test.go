@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
@@ -54,7 +55,8 @@ func TestNewestAndFollowCoverAllPartitions(t *testing.T) {
 				messages = append(messages, keyed(i, i, "hay"))
 			}
 			s.push(messages...)
-			time.Sleep(time.Millisecond) // the precision of a timestamp; of two equal ones, the higher partition comes first
+			pushedAt := time.Now().UnixMilli() // of two equal timestamps, the higher partition's comes first
+			poll.Until(t, "the next timestamp is later", func() bool { return time.Now().UnixMilli() > pushedAt })
 			s.push(keyed(60, 1000, "hay"))
 			all := follower{v, v.get("/topic", "topic", "t").want(200, "50 most recently written of 130 partitions")}
 			if got := all.page.all(keyPattern); got[0] != "1000" {
