@@ -36,13 +36,12 @@ func (c *conn) listTransactions(ctx context.Context, r *request) (kmsg.Response,
 	slices.Sort(req.StateFilters)
 	slices.Sort(req.ProducerIDFilters)
 	resp.UnknownStateFilters = slices.DeleteFunc(slices.Compact(slices.Clone(req.StateFilters)), func(s string) bool { return slices.Contains(txnStates, s) })
-	lists := c.txnsToList(ctx)
-	if lists == nil {
+	if !c.listsTxns(ctx) {
 		return resp, nil
 	}
 	err = c.srv.engine.ListTxns(ctx, func(txn queentype.TxnInfo) bool {
 		id := txn.TransactionalID
-		if lists(id) && matchesTxnFilters(req, txn) && pattern.MatchString(id) && r.checker.Allowed(access.Describe, access.TransactionalID(id)) {
+		if matchesTxnFilters(req, txn) && pattern.MatchString(id) && r.checker.Allowed(access.Describe, access.TransactionalID(id)) {
 			resp.TransactionStates = append(resp.TransactionStates,
 				kmsg.ListTransactionsResponseTransactionState{TransactionalID: id, ProducerID: txn.Producer.ID, TransactionState: string(txn.State)})
 		}
@@ -54,25 +53,18 @@ func (c *conn) listTransactions(ctx context.Context, r *request) (kmsg.Response,
 	return resp, nil
 }
 
-// txnsToList returns a test for the ids that this broker lists, or nil if it lists none. It lists all if any broker may
+// listsTxns reports whether this broker lists the transactional ids. It does if any broker may
 // have named it as their coordinator, or if the client may not know the coordinator yet; see slot_owners.go.
-func (c *conn) txnsToList(ctx context.Context) func(id string) bool {
-	all, self := func(string) bool { return true }, c.self()
+func (c *conn) listsTxns(ctx context.Context) bool {
+	self := c.self()
 	standsFor := func(at queentype.Coordination) bool {
 		return at.Mine || !at.Known || !at.Broker.HasAddress() || placement.SameAddress(c.contactFor(at.Broker), self)
 	}
 	if standsFor(c.txnCoordinator()) {
-		return all
+		return true
 	}
 	err := c.srv.reloadOwners(ctx) // another broker may have just given this one the slot
-	at, owners := c.txnCoordinator(), c.srv.slotOwners()
-	switch {
-	case err != nil, standsFor(at), !owners.txnOwnerSettled(), at.PreviousRelease && !owners.settled():
-		return all
-	case at.PreviousRelease: // it lists only the ids that hash to its own slots
-		return func(id string) bool { return standsFor(c.srv.engine.Coordinator(id)) }
-	}
-	return nil
+	return err != nil || standsFor(c.txnCoordinator()) || !c.srv.slotOwners().txnOwnerSettled()
 }
 
 // compileTxnPattern compiles a pattern for whole ids. The empty pattern matches every id.

@@ -2,7 +2,6 @@ package kafkawire
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -230,24 +229,18 @@ func TestListTransactionsAtABrokerThatStandsForTheCoordinator(t *testing.T) {
 }
 
 // splitSlots gives the transaction coordinator's slot to the second broker, and all others to this one.
-type splitSlots struct {
-	fakeTxns
-	previousRelease bool
-}
+type splitSlots struct{ fakeTxns }
 
 func (e *splitSlots) Coordinator(key string) queentype.Coordination {
 	if key != txnCoordinatorKey {
 		return e.fake.Coordinator(key)
 	}
-	return queentype.Coordination{Known: true, Broker: queentype.Broker{ID: 2, Host: "two.test", Port: 9093}, PreviousRelease: e.previousRelease}
+	return queentype.Coordination{Known: true, Broker: queentype.Broker{ID: 2, Host: "two.test", Port: 9093}}
 }
 
-// A coordinator of the previous release lists only the ids that hash to its slots.
-func TestOnlyTheCoordinatorListsTransactionsUnlessItIsOlder(t *testing.T) {
+func TestOnlyTheCoordinatorListsTransactions(t *testing.T) {
 	t.Parallel()
-	for previousRelease, want := range map[bool]int{false: 0, true: 1} {
-		d := open(t, func(c *Config) { c.Engine = &splitSlots{fakeTxns{fake: c.Engine.(*fake)}, previousRelease} })
-		d.twoBrokers()
-		d.dial().wantTransactions(fmt.Sprint("previousRelease=", previousRelease), want)
-	}
+	d := open(t, func(c *Config) { c.Engine = &splitSlots{fakeTxns{fake: c.Engine.(*fake)}} })
+	d.twoBrokers()
+	d.dial().wantTransactions("another broker is the coordinator", 0)
 }

@@ -12,7 +12,7 @@ func TestTheUpgradeGrantsTheDefaultGroupToTheReadersOfATopic(t *testing.T) {
 	t.Parallel()
 	cfg := store.Config{URL: storetest.NewServer(t, "fsync=off").URL, Schema: "queen", UnsafeDatabase: true}
 	pool := poolIn(t, cfg.URL, cfg.Schema)
-	migrateAsThePreviousRelease(t, cfg, pool)
+	migrateToVersion(t, cfg, pool, 80) // release 0.7.0
 	exec(t, pool, `INSERT INTO acls (kind, pattern, name, principal, host, operation, allow) VALUES
 		(2, 3, 'q', 'User:reader', '192.0.2.1', 3, true), (2, 3, 'q', 'User:reader', '192.0.2.1', 2, true),
 		(2, 4, 'q', 'Role:prefix', '*', 2, true), (2, 3, '*', 'User:every', '*', 3, true),

@@ -17,7 +17,6 @@ func TestHeartbeatsAreLoggedOnlyForThoseWhoNeedIt(t *testing.T) {
 	if _, err := db.Register(t.Context(), b, 1, uuid.Nil); err != nil {
 		t.Fatal(err)
 	}
-	const registerOld = `BEGIN; SET LOCAL queen.feature_level = 7; UPDATE cluster SET registrations = registrations + 1; COMMIT`
 	for i, c := range []struct {
 		change string
 		logged int // the count in brokers after one more heartbeat
@@ -27,9 +26,6 @@ func TestHeartbeatsAreLoggedOnlyForThoseWhoNeedIt(t *testing.T) {
 		{`ALTER PUBLICATION p ADD TABLE brokers`, 3},
 		{`DROP PUBLICATION p; CREATE PUBLICATION p FOR ALL TABLES`, 4},
 		{`DROP PUBLICATION p`, 4},
-		{registerOld, 5},
-		{`INSERT INTO brokers VALUES (2, gen_random_uuid(), '', 0, '', '', '{feature_level=7}')`, 7},
-		{`UPDATE brokers SET heartbeat_at = now() - interval '2 hours' WHERE id = 2`, 7},
 	} {
 		exec(t, pool, c.change)
 		if ok, err := db.Heartbeat(t.Context(), 1, b.Instance); !ok || err != nil {

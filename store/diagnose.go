@@ -36,8 +36,6 @@ type Diagnosis struct {
 	SchemaErr         error       // why this binary cannot use the schema
 	Brokers           []BrokerRow // live brokers; nil if SchemaErr is set
 
-	Upgrade *UpgradePreview // nil unless the schema is that of an earlier release
-
 	ObjectStore    ObjectStoreState // zero if SchemaErr is set
 	ObjectDeletion ObjectDeletion   // zero without a store
 
@@ -134,9 +132,6 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 	}
 	if err := checkObjects(ctx, conn, cfg.Schema); errors.Is(err, ErrSchemaDamaged) || d.SchemaErr == nil && err != nil {
 		d.SchemaErr, d.Brokers = err, nil
-	}
-	if errors.Is(d.SchemaErr, ErrNotMigrated) && !errors.Is(d.SchemaErr, ErrSchemaDamaged) && slices.Contains(d.Installations, cfg.Schema) {
-		d.previewUpgrade(ctx, conn, cfg)
 	}
 	if d.SchemaErr == nil {
 		d.SchemaErr = conn.QueryRow(ctx, objectStoreReadSQL.text, objectStoreReadSQL.bind(Args{{"dead_ms", BrokerDeadAfter.Milliseconds()}})...).Scan(&d.ObjectStore)

@@ -77,7 +77,6 @@
 //	internal/sqlfunc    the suffix of their installed names
 //	migration_locks.go  the migration lock and retries after lock conflicts
 //	older_releases.go   naming and excluding the brokers that are older than the previous release
-//	upgrade_preview.go  what the upgrade from the previous release will touch
 //	versions.go         schema compatibility and feature levels
 //	shared_schema.go    schema names, finding installations, and name conflicts with an application
 //	schema_objects.go   finding tables and other objects that were dropped

@@ -17,9 +17,9 @@ import (
 // The previous release is the only one whose brokers may run beside this build. Every migration run excludes the
 // older ones. So later migrations and all code may rely on its schema and its feature level.
 const (
-	previousRelease       = "0.7.0"
-	previousSchemaVersion = 80
-	previousFeatureLevel  = featureWorkerGroups
+	previousRelease       = "0.8.0"
+	previousSchemaVersion = 108
+	previousFeatureLevel  = featureOrderedReplays
 )
 
 // excludableSchemaVersion is the schema version from which older releases are excluded. The migrations after it drop
@@ -96,13 +96,6 @@ var unnumbered = []struct {
 	{"0.1.0", "1bac6cae0a837a063621619f6c26297965656209", ""},
 	{"0.2.0", "c8842a8f867d36c8632b36db80956e84198dd1f9", "feature_level=3"},
 }
-
-// RunsPreviousRelease reports whether a broker supports only the feature level of the previous release.
-func (b BrokerRow) RunsPreviousRelease() bool {
-	return slices.Contains(b.Functions, previousLevelEntry)
-}
-
-var previousLevelEntry = levelEntry(previousFeatureLevel)
 
 // levelEntry returns the entry of brokers.functions for the highest feature level that a broker supports.
 func levelEntry(level FeatureLevel) string { return fmt.Sprint("feature_level=", int(level)) }

@@ -22,8 +22,8 @@ import (
 func migrateAsThePreviousRelease(t *testing.T, cfg store.Config, pool *pgxpool.Pool) {
 	t.Helper()
 	migrateToVersion(t, cfg, pool, store.PreviousSchemaVersion)
-	exec(t, pool, `UPDATE cluster SET min_schema_version = 69, feature_level = 6; CREATE FUNCTION previous_5f3a09c1() RETURNS integer RETURN 1`)
-	exec(t, pool, `INSERT INTO schema_files (name, checksum, schema_version, feature_level) VALUES ('previous_5f3a09c1', '', $1, 7)`, store.PreviousSchemaVersion)
+	exec(t, pool, `UPDATE cluster SET min_schema_version = 80, feature_level = 7; CREATE FUNCTION previous_5f3a09c1() RETURNS integer RETURN 1`)
+	exec(t, pool, `INSERT INTO schema_files (name, checksum, schema_version, feature_level) VALUES ('previous_5f3a09c1', '', $1, 8)`, store.PreviousSchemaVersion)
 }
 
 // migrateToVersion applies the first migrations, and installs no functions.
@@ -75,7 +75,7 @@ func TestMigrationExcludesOlderReleases(t *testing.T) {
 	exec(t, pool, `INSERT INTO schema_files (name, checksum) SELECT proname, '' FROM pg_proc
 		            WHERE pronamespace = current_schema()::regnamespace AND proname ~ '_[0-9]$';
 		INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions) VALUES
-		    (1, gen_random_uuid(), 'previous', 1, '', '0.7.0', '{previous_5f3a09c1}'),
+		    (1, gen_random_uuid(), 'previous', 1, '', '0.8.0', '{previous_5f3a09c1}'),
 		    (2, gen_random_uuid(), 'running', 2, '', '0.5.0', '{append_1}'),
 		    (3, gen_random_uuid(), 'killed', 3, '', '0.5.0', '{append_1}')`)
 	defer sendHeartbeats(t, pool, 1)()
@@ -84,10 +84,10 @@ func TestMigrationExcludesOlderReleases(t *testing.T) {
 	stop := sendHeartbeats(t, pool, 2)
 	err := store.Migrate(t.Context(), cfg)
 	stop()
-	if want := `migrate: broker 2 at running:2 runs version "0.5.0", but only 0.7.0`; !strings.HasPrefix(fmt.Sprint(err), want) {
+	if want := `migrate: broker 2 at running:2 runs version "0.5.0", but only 0.8.0`; !strings.HasPrefix(fmt.Sprint(err), want) {
 		t.Errorf("beside an older broker: %v, want %s", err, want)
 	}
-	if got := query[string](t, pool, state); got != "80 69 6" {
+	if got := query[string](t, pool, state); got != "108 80 7" {
 		t.Fatalf("the refusal left the versions %s", got)
 	}
 	exec(t, pool, `SELECT standby_wait_1()`)
@@ -99,7 +99,7 @@ func TestMigrationExcludesOlderReleases(t *testing.T) {
 	if got := query[[]int](t, pool, `SELECT array_agg(id) FROM brokers WHERE instance::text = ANY ($1)`, instances); fmt.Sprint(got) != "[1]" {
 		t.Errorf("the brokers %v can still send heartbeats, want only the previous release's", got)
 	}
-	if got, want := query[string](t, pool, state), fmt.Sprint(len(shippedMigrations(t)), " 80 7"); got != want {
+	if got, want := query[string](t, pool, state), fmt.Sprint(len(shippedMigrations(t)), " 108 8"); got != want {
 		t.Errorf("the versions are %s, want %s", got, want)
 	}
 	exec(t, pool, `SELECT previous_5f3a09c1()`)
@@ -125,8 +125,8 @@ func TestInterruptedUpgradeHasExcludedOlderReleases(t *testing.T) {
 	if err := store.Migrate(t.Context(), cfg); err == nil {
 		t.Fatal("the migration succeeded")
 	}
-	if got := query[string](t, pool, `SELECT concat_ws(' ', (TABLE schema_version), min_schema_version) FROM cluster`); got != "75 80" {
-		t.Errorf("the schema version and the required version are %s, want 75 80", got)
+	if got := query[string](t, pool, `SELECT concat_ws(' ', (TABLE schema_version), min_schema_version) FROM cluster`); got != "75 108" {
+		t.Errorf("the schema version and the required version are %s, want 75 108", got)
 	}
 }
 
@@ -172,7 +172,7 @@ func TestAnEarlierGrantOfCompleteCoversResults(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)
 	pool := poolIn(t, cfg.URL, cfg.Schema)
-	migrateAsThePreviousRelease(t, cfg, pool)
+	migrateToVersion(t, cfg, pool, 80) // release 0.7.0
 	worker, other := newRole(t, pool, cfg.Schema+"_worker"), newRole(t, pool, cfg.Schema+"_other")
 	exec(t, pool, `SELECT grant_complete('`+worker+`')`)
 	if err := store.Migrate(t.Context(), cfg); err != nil {

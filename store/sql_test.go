@@ -147,6 +147,7 @@ func TestEachFunctionIsCalled(t *testing.T) {
 			callers = append(callers, sqlFile{f.name, m[1] + "()"})
 		}
 	}
+	callers = append(callers, sqlFile{"the next feature level", "feature_level_use()"})
 	unused, call := functionSources(), regexp.MustCompile(`(\w+)\(`)
 	for ; len(callers) > 0; callers = callers[1:] {
 		for _, m := range call.FindAllStringSubmatch(sqlComment.ReplaceAllString(callers[0].text, ""), -1) {

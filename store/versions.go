@@ -16,12 +16,8 @@ import (
 // broker that supports less. docs/contributing/recipes.md says how to add a level.
 type FeatureLevel int32
 
-// featureWorkerGroups is the level of release 0.7.0, which every cluster has. It added the queue option workerGroups
-// and repeating timers.
-const featureWorkerGroups FeatureLevel = 7
-
-// featureOrderedReplays allows replays to ordered groups, which an older broker would never deliver, and the limits on
-// rates and partitions, which it would ignore.
+// featureOrderedReplays is the level of release 0.8.0, which every cluster has. It added replays to ordered groups, and
+// the limits on rates and partitions.
 const featureOrderedReplays FeatureLevel = 8
 
 // newestFeatureLevel is the highest level this binary supports.

@@ -13,9 +13,8 @@ import (
 	"queenmq/compat/internal/released"
 )
 
-// laterWorkloads start after the upgrade, because they need features or fixes that the newest release lacks. For example, 0.7.0
-// gives a replayed job another id (backoff), and takes a queue's workers from the groups that read it (late-workers).
-var laterWorkloads = []string{"backoff", "late-workers", "complete", "replay", "results", "tenants", "bulk", "sink"}
+// laterWorkloads start after the upgrade, because they need features or fixes that the newest release lacks.
+var laterWorkloads []string
 
 // leaderTTL is ttl in patroni.yml.
 const leaderTTL = 20 * time.Second

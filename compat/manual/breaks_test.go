@@ -4,11 +4,7 @@ import "cmp"
 
 // knownBreaks lists the examples in the manual of released.Newest that the current code breaks on purpose. A key is the
 // location that a failed test prints, such as "docs/jobs.md:154". Empty the list after a release.
-var knownBreaks = map[string]knownBreak{
-	"docs/groups.md:83":       {changelog: "It now prints on stderr how many unfinished messages it skips"},
-	"docs/http-queues.md:158": {changelog: "It now changes only the options that it names"},
-	"docs/http-queues.md:137": {changelog: "A replay now reaches only the group that failed the message"},
-}
+var knownBreaks = map[string]knownBreak{}
 
 // knownBreak explains why an example of the newest release fails, or prints something else.
 type knownBreak struct {

@@ -24,7 +24,7 @@ func releasedEdition(t *testing.T) edition {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return edition{root: root, breaks: knownBreaks, pagesWithSQL: []string{"docs/outbox.md", "docs/timers.md"}}
+	return edition{root: root, breaks: knownBreaks, pagesWithSQL: []string{"docs/sql.md", "docs/timers.md"}}
 }
 
 // If an example fails here, repair the code. If the break is intended, add its upgrade step to the changelog, and
@@ -88,7 +88,7 @@ var fixtureExamples = []consoleExample{
 	{location: "docs/examples/testing/customers.test.mjs:1", command: silently("node --test")},
 }
 
-// handlerPrelude makes a file of the handler in docs/complete.md.
+// handlerPrelude makes a file of the handler in docs/go.md.
 const handlerPrelude = `package handler
 import ("context"; "database/sql"; "queenmq/queen/client")
 var db *sql.DB
@@ -97,17 +97,17 @@ var db *sql.DB
 // goExamples build the Go blocks that use Queen's packages, and that no console block runs.
 func (e edition) goExamples(t *testing.T) []consoleExample {
 	t.Helper()
-	example := func(page, file, prelude, command, output string) consoleExample {
-		block := e.codeBlocks(t, page, "go")[0]
+	example := func(page string, index int, file, prelude, command, output string) consoleExample {
+		block := e.codeBlocks(t, page, "go")[index]
 		save := fmt.Sprintf("mkdir %s\ncat >%s <<'EOF'\n%s%sEOF\n", filepath.Dir(file), file, prelude, block.code)
 		return consoleExample{location(page, block.line), save + command, output}
 	}
 	return []consoleExample{
 		// In a workspace, the build finds Queen's packages in Go's cache. A replaced module would be compiled again.
 		{command: silently(`go mod init example`) + `go work init . "$QUEEN_SOURCE"` + "\n"},
-		example("docs/embedding.md", "embedding/main.go", "", "go run ./embedding 2>log || cat log\n", e.codeBlocks(t, "docs/embedding.md", "text")[0].code),
-		example("docs/testing.md", "testing/customers_test.go", "", silently("go test -vet=off -count=1 ./testing"), ""),
-		example("docs/complete.md", "handler/handler.go", handlerPrelude, "go build ./handler\n", ""),
+		example("docs/go.md", 3, "embedding/main.go", "", "go run ./embedding 2>log || cat log\n", e.codeBlocks(t, "docs/go.md", "text")[0].code),
+		example("docs/testing.md", 0, "testing/customers_test.go", "", silently("go test -vet=off -count=1 ./testing"), ""),
+		example("docs/go.md", 2, "handler/handler.go", handlerPrelude, "go build ./handler\n", ""),
 	}
 }
 

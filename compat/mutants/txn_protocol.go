@@ -8,9 +8,6 @@ func init() {
 		mutant{name: "a new coordinator lists no transactions", pkg: "./kafkawire", test: "TestListTransactionsNeedsTheCurrentCoordinator", changes: []change{
 			{"kafkawire/list_transactions.go", "err := c.srv.reloadOwners(ctx)", "var err error"},
 		}},
-		mutant{name: "transactions are left to an older coordinator", pkg: "./kafkawire", test: "TestOnlyTheCoordinatorListsTransactions", changes: []change{
-			{"kafkawire/list_transactions.go", "case at.PreviousRelease:", "case false:"},
-		}},
 		mutant{name: "require_stable is ignored", pkg: "./kafkawire", test: "TestRequireStableReportsPendingOffsets", changes: []change{
 			{"kafkawire/offset_fetch.go", "fetch = c.srv.engine.FetchStableOffsets", ""},
 		}},

@@ -48,10 +48,10 @@ type release struct {
 }
 
 var (
-	previousRelease = newRelease(released.Newest, 7)
+	previousRelease = newRelease(released.Newest, 8)
 	releases        = []release{
 		newRelease("0.1.0", 0), newRelease("0.2.0", 3), newRelease("0.3.0", 4), newRelease("0.4.0", 5), newRelease("0.5.0", 6),
-		newRelease("0.6.0", 6), previousRelease,
+		newRelease("0.6.0", 6), newRelease("0.7.0", 7), previousRelease,
 	}
 )
 

@@ -29,5 +29,4 @@
 //	identity.go         the broker ID saved in the data directory
 //	shared_disk.go      a file store on the disk of embedded PostgreSQL
 //	debug.go            the debug listener
-//	upgrade_preview.go  the engine's rules, for queen doctor before an upgrade
 package broker

@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
@@ -112,7 +110,7 @@ func (s *session) pop() {
 	})
 }
 
-// sendPop uses the route for one queue where it can, because release 0.7.0 has no other. It only reads the names of the queues.
+// sendPop uses the route for one queue where it can, because only that route can name a partition. It only reads the names of the queues.
 func sendPop(ctx context.Context, c *Client, plan []popRequest, partition string, query url.Values, acks []api.Ack) (api.Batch, error) {
 	if r := plan[0]; len(plan) == 1 {
 		query.Set("batch", strconv.Itoa(r.jobs))
@@ -123,11 +121,7 @@ func sendPop(ctx context.Context, c *Client, plan []popRequest, partition string
 	for i, r := range plan {
 		queues[i] = api.PopQueue{Queue: r.queue.name, Batch: r.jobs, Partitions: r.partitions}
 	}
-	batch, err := c.PopFirst(ctx, queues, query, acks...)
-	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == "unknown_field" {
-		err = fmt.Errorf("the broker is too old for a worker of several queues; upgrade the brokers first: %w", err)
-	}
-	return batch, err
+	return c.PopFirst(ctx, queues, query, acks...)
 }
 
 func wellFormed(b *api.Batch, plan []popRequest) bool {

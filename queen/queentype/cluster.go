@@ -35,8 +35,6 @@ type Coordination struct {
 	InDoubt bool
 	// Outage means that all brokers are in doubt, so that no group can move or change.
 	Outage bool
-	// PreviousRelease means that the coordinator is another broker, and runs the release before this one.
-	PreviousRelease bool
 }
 
 // Broker is one live broker, or an embedded engine without an address.

@@ -28,10 +28,10 @@ SELECT @id::integer FROM broker_beat(p_id => @id, p_instance => @instance, p_bea
 -- The brokers with a heartbeat in the last @dead_ms milliseconds, by id. One far ahead
 -- comes from a clock that was set back since. A heartbeat that was copied with the
 -- database does not count. If @dead_ms is null, all rows do. The last column is a store.Endpoints.
--- An unlogged heartbeat from before this epoch is only the guess of epoch_observe. The broker's start stands in for it, so that
+-- A heartbeat from before this epoch is only the guess of epoch_observe. The broker's start stands in for it, so that
 -- a broker on a copy of the database cannot pass for a peer. Indexes: brokers_pkey, broker_endpoints_pkey.
 SELECT id, instance, host, port, peer_addr, version, functions, started_at,
-       CASE WHEN inherited AND 'feature_level=7' <> ALL (functions) THEN started_at ELSE heartbeat_at END,
+       CASE WHEN inherited THEN started_at ELSE heartbeat_at END,
        (SELECT json_build_object('Listeners', e.listeners, 'PeerKey', e.peer_key, 'HTTPNeedsLogin', e.http_needs_login,
                                  'Forwarding', e.forwarding, 'Unreachable', e.unreachable, 'Busy', e.busy)
           FROM broker_endpoints e WHERE e.id = b.id AND e.instance = b.instance)

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// previousRelease is the commit of 0.7.0.
-	previousRelease = "35d257ade89a6b252226c62c47687dda5d64958c"
+	// previousRelease is the commit of 0.8.0.
+	previousRelease = "7b94ef92a8bf3ed414ceafe90246dd2fbd9da115"
 	unitFile        = "/usr/lib/systemd/system/queen.service"
 	hostPlatform    = "PLATFORMS=linux/" + runtime.GOARCH
 )

@@ -10,7 +10,7 @@ import (
 )
 
 // Newest is the last release. Only its brokers run beside the current code, and programs that follow its manual keep working.
-const Newest = "0.7.0"
+const Newest = "0.8.0"
 
 // commits has the commit of each release.
 var commits = map[string]string{
@@ -21,6 +21,7 @@ var commits = map[string]string{
 	"0.5.0": "30396cdd9910f3e584b974646dbec32e666c04bb",
 	"0.6.0": "9e61109751c85e26b8f1c74edc19cd3936e2c3c4",
 	"0.7.0": "35d257ade89a6b252226c62c47687dda5d64958c",
+	"0.8.0": "7b94ef92a8bf3ed414ceafe90246dd2fbd9da115",
 }
 
 // Extract writes a release's source to a new directory in dir, and returns its path.

@@ -62,9 +62,6 @@ func (adm *Admin) Reconfigure(
 	}
 }
 
-var errLimitsNeedUpgrade = fmt.Errorf("%w: a broker of an older release would ignore maxRate, maxRatePerPartition and maxLeasedPerPartition; upgrade all brokers first",
-	queentype.ErrPolicy)
-
 // errTargetChanged means that another change came first. Nothing was stored.
 var errTargetChanged = errors.New("the queue has changed")
 
@@ -163,8 +160,6 @@ func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.Optio
 	switch {
 	case errors.Is(err, store.ErrSourceOrCompact): // only SQL applies the cluster-wide defaults
 		return queentype.Configured{}, queentype.ErrKeySourceWithCompaction
-	case errors.Is(err, store.ErrOlderBroker):
-		return queentype.Configured{}, errLimitsNeedUpgrade
 	case errors.Is(err, store.ErrExists), errors.Is(err, store.ErrNotFound):
 		return queentype.Configured{}, errTargetChanged
 	case err != nil:

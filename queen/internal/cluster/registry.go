@@ -200,7 +200,6 @@ func (b *Registry) Coordinator(group string) queentype.Coordination {
 	for _, r := range b.live {
 		if r.Instance == s.Owner && r.Instance != b.cfg.Instance {
 			c.Broker, c.Known = queentype.Broker{ID: r.ID, Host: r.Host, Port: r.Port, PeerAddr: r.PeerAddr, Endpoints: r.Endpoints}, !c.InDoubt
-			c.PreviousRelease = r.RunsPreviousRelease()
 		}
 	}
 	return c

@@ -69,7 +69,7 @@ func replyWith(batches []queentype.Popped) reply {
 	return reply{Popped: convert(batches, poppedOf), Numbers: offsets}
 }
 
-// batches is the inverse of replyWith. Release 0.7.0 sends no Numbers with a pop.
+// batches is the inverse of replyWith.
 func (r *reply) batches() []queentype.Popped {
 	batches := convert(r.Popped, (*popped).value)
 	for i, offset := range r.Numbers[:min(len(r.Numbers), len(batches))] {
@@ -98,7 +98,7 @@ type pushed struct {
 	_ struct{} `cbor:",toarray"`
 	queentype.Pushed
 	Err    *remoteError
-	Unused bool // the array has this element in release 0.7.0
+	Unused bool // the array has this element in the previous release
 }
 
 func pushedOf(p *queentype.Pushed) pushed {

@@ -3,7 +3,6 @@ package jobs
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/google/uuid"
@@ -26,10 +25,7 @@ var refusals = map[string]error{
 	"unfinished": fmt.Errorf("%w: the group has yet to finish this message, as after a seek; purge the dead letter, or replay it afterwards", queentype.ErrPolicy),
 }
 
-var (
-	errLost        = fmt.Errorf("%w: the message was deleted before it was dead-lettered; purge it", queentype.ErrUnresolvable)
-	errOlderBroker = fmt.Errorf("%w: a broker of an older release cannot deliver a replay to an ordered group; upgrade all brokers first", queentype.ErrPolicy)
-)
+var errLost = fmt.Errorf("%w: the message was deleted before it was dead-lettered; purge it", queentype.ErrUnresolvable)
 
 // replayCall has the arguments of dead_letters_replay.
 type replayCall struct {
@@ -114,9 +110,6 @@ func (r *replay) toGroup(ctx context.Context, group string, letters []queentype.
 		})
 		return err
 	})
-	if errors.Is(err, store.ErrOlderBroker) {
-		return nil, errOlderBroker
-	}
 	for id, p := range partitions {
 		r.shares.Invalidate(store.ShareKey{Partition: id, Group: group})
 		r.onReplay(group, p)

@@ -14,7 +14,6 @@
 //	change.go           changing a subject atomically
 //	register.go         registering and looking up
 //	numbering.go        choosing a Protobuf version by the indexes of its messages
-//	upgrade_preview.go  that rule for a stored version, before an upgrade
 //	compatibility.go    checking a schema against earlier versions
 //	import.go           storing a schema with a given id
 //	delete.go           soft and permanent deletion

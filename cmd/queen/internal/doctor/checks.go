@@ -126,8 +126,6 @@ func runChecks(ctx context.Context, f *facts) (findings []finding) {
 			r.skip("named in --skip")
 		case c.needs >= needsDatabase && f.db == nil:
 			r.skip("needs the database")
-		case c.needs == needsSchema && f.db.Upgrade != nil:
-			r.skip("runs after the upgrade")
 		case c.needs == needsSchema && f.db.SchemaErr != nil:
 			r.skip("needs the schema")
 		default:

@@ -40,8 +40,6 @@ func checkSchema(_ context.Context, f *facts, r *report) {
 	schema := f.flags.DatabaseSchema.Name()
 	advice, advised := errors.AsType[adviser](f.db.SchemaErr)
 	switch err := f.db.SchemaErr; {
-	case f.db.Upgrade != nil:
-		reportUpgrade(f.db.Upgrade, r)
 	case advised && errors.Is(err, store.ErrNotMigrated):
 		r.warn(advice.Advice())
 	case advised:

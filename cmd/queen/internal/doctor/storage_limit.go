@@ -17,8 +17,6 @@ func checkStorageLimit(_ context.Context, f *facts, r *report) {
 		r.otherwiseOK("%s, once a broker runs with it", terminal.ByteSize(own))
 	case own == queen.StorageUnlimited:
 		r.otherwiseOK("none is set")
-	case f.db.Upgrade != nil && !f.db.Upgrade.TooOld && f.flags.DatabaseURL != "":
-		reportDefaultLimit(f.db.Upgrade, r)
 	default:
 		r.otherwiseOK("none applies now; a broker with --database-url and without --max-storage sets one of at least 10 GB")
 	}

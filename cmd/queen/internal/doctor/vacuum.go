@@ -18,20 +18,17 @@ func checkTransactions(_ context.Context, f *facts, r *report) {
 	if skipped {
 		return
 	}
-	db, upgrade := f.db, ""
-	if db.Upgrade != nil {
-		upgrade = "; the migration may wait for it, and no broker can start meanwhile"
-	}
+	db := f.db
 	switch age := time.Duration(db.OldestTransactionSeconds) * time.Second; {
 	case age < transactionAgeWarn && db.Restricted:
 		r.skip("this role cannot see other roles' transactions")
 	case age < transactionAgeWarn:
 		r.otherwiseOK("none is older than %.0f minutes", transactionAgeWarn.Minutes())
 	case db.OldestTransactionPID == 0:
-		r.warn(fmt.Sprintf("prepared transaction %q has delayed vacuum for %s", db.OldestTransactionName, age)+upgrade,
+		r.warn(fmt.Sprintf("prepared transaction %q has delayed vacuum for %s", db.OldestTransactionName, age),
 			"end it with COMMIT PREPARED or ROLLBACK PREPARED")
 	default:
-		r.warn(fmt.Sprintf("process %d (%q) has delayed vacuum for %s", db.OldestTransactionPID, db.OldestTransactionName, age)+upgrade,
+		r.warn(fmt.Sprintf("process %d (%q) has delayed vacuum for %s", db.OldestTransactionPID, db.OldestTransactionName, age),
 			fmt.Sprintf("let it finish, or end it: SELECT pg_terminate_backend(%d);", db.OldestTransactionPID))
 	}
 }

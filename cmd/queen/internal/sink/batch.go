@@ -53,9 +53,6 @@ type blockage struct {
 
 // write finishes the records of a batch, apart from those that must wait. It stops early once ctx has ended.
 func (l *lane) write(ctx context.Context, to *definition, b *batch) error {
-	if b.records[0].Timestamp == nil {
-		return errOldBroker
-	}
 	records, blocked := l.convert(to, b)
 	if t, ok := to.destination.(*table); ok && l.Upsert {
 		if err := l.checkReplays(ctx, t, records); err != nil {

@@ -189,12 +189,6 @@ test("two groups of a queue each get its jobs", async () => {
   );
 });
 
-test("a broker without the pop of several queues stops the run, with the fix", async (t) => {
-  const old = [400, JSON.stringify({ code: "unknown_field", error: "queues: is not recognized" })];
-  const queen = client({ urls: await proxy(t, () => old) });
-  await assert.rejects(queen.worker("a", never).worker("b", never).run(), /upgrade the brokers/);
-});
-
 test("the acks in a refused pop are still delivered", async (t) => {
   const queue = await newQueue();
   let ran = false;

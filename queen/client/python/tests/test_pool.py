@@ -161,15 +161,6 @@ def test_run_refuses_bad_arguments(queen, arguments, message):
         queen.run(**arguments)
 
 
-def test_a_broker_without_lists_is_named_as_the_cause(proxy):
-    refusal = {"code": "unknown_field", "error": "body.queues: is not recognized"}
-    with Queen(proxy(lambda request, forward: (400, json.dumps(refusal).encode()))) as client:
-        for name in "ab":
-            client.worker(name)(print)
-        with pytest.raises(BrokerError, match="upgrade the brokers"):
-            client.run()
-
-
 def test_a_refused_pop_costs_no_ack(broker, queen, proxy, declare):
     [name], ran = declare(2), []
 

@@ -288,25 +288,6 @@ func jobNamesTheLeaseLimit(q jobs) {
 	q.Want(q.waitsFor("x"), "x:")
 }
 
-func TestLimitsAreRefusedBesideABrokerThatWouldIgnoreThem(t *testing.T) {
-	t.Parallel()
-	runCases(t, map[string]func(topic){"0.7.0": func(q topic) {
-		q.Exec(`UPDATE cluster SET feature_level = 7;
-			INSERT INTO brokers (id, instance, host, port, peer_addr, version, functions) VALUES (99, gen_random_uuid(), '', 0, '', '', '{feature_level=7}')`)
-		for _, p := range []queentype.OptionsPatch{{MaxRate: new("1/s")}, {MaxRatePerPartition: new("1/s")}, {MaxLeasedPerPartition: new(1)}} {
-			p.Merge = true
-			q.wantErr(enginetest.ErrorOf(q.Configure(q.T.Context(), q.name, p)), queentype.ErrPolicy)
-			p.Merge, p.New = false, true
-			q.wantErr(enginetest.ErrorOf(q.Configure(q.T.Context(), "new", p)), queentype.ErrPolicy)
-		}
-		q.merge(queentype.OptionsPatch{MaxLeased: new(1)})
-		q.Exec(`DELETE FROM brokers WHERE id = 99`)
-		q.Want(q.Count("cluster WHERE feature_level = 7"), 1)
-		q.merge(queentype.OptionsPatch{MaxRate: new("1/s")})
-		q.Want(q.Count("cluster WHERE feature_level = 8"), 1)
-	}})
-}
-
 // A broker cuts its wants to the limit, so only a direct call shows that PostgreSQL keeps it.
 func TestPostgreSQLKeepsThePartitionsLeaseLimit(t *testing.T) {
 	t.Parallel()

@@ -1,5 +1,5 @@
 -- queue_insert creates a queue with named partitions and the default options, unless the name is taken. It returns whether it did.
--- The table's defaults are those of release 0.7.0, which creates its queues with them.
+-- The table's defaults are those of older releases, so the statement names the present ones.
 --
 -- Locks: the new row. Concurrent creators of one name wait for each other in the index queues_name.
 CREATE FUNCTION queue_insert(p_name text) RETURNS boolean

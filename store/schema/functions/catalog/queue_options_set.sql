@@ -2,17 +2,14 @@
 -- catalog version. A topic inherits the cluster-wide defaults it does not override.
 -- Every option column must be listed here.
 --
--- Locks: the queue's row, which the caller holds; its rows of lease_limits, if max_leased is turned on; those of kafka_workers_start; then the cluster row,
--- and those of feature_level_use.
+-- Locks: the queue's row, which the caller holds; its rows of lease_limits, if max_leased is turned on; those of kafka_workers_start; then the cluster row.
 -- The trigger hold_retention takes the retention lock (shared). Index: queues_pkey.
 CREATE FUNCTION queue_options_set(p_queue queues) RETURNS SETOF queues
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-    c_level     CONSTANT integer := 8;
-    c_silent_ms CONSTANT bigint := 60000;  -- how long a silent broker still holds the feature level back
-    v_version   bigint;
+    v_version bigint;
 BEGIN
     -- The trigger on this column locks lease_limits, which comes before cluster in the lock order.
     UPDATE queues SET max_leased = p_queue.max_leased WHERE id = p_queue.id AND max_leased <> p_queue.max_leased;
@@ -20,9 +17,6 @@ BEGIN
        FROM queues q WHERE q.id = p_queue.id AND NOT p_queue.worker_groups <@ q.worker_groups;
     p_queue := topic_defaults_apply(p_queue, NULL);
     UPDATE cluster SET catalog_version = catalog_version + 1 RETURNING catalog_version INTO v_version;
-    IF has_start_limits(p_queue) THEN  -- an older broker would ignore them
-        PERFORM feature_level_use(c_level, c_silent_ms);
-    END IF;
     RETURN QUERY UPDATE queues SET
         dedup_window_seconds = p_queue.dedup_window_seconds,
         window_from = p_queue.window_from,

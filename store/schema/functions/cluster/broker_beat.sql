@@ -2,8 +2,8 @@
 -- the process p_instance has lost the id.
 --
 -- The heartbeat goes to the unlogged table broker_beats, so that it cancels no query on a standby. The row lock still writes WAL,
--- so the commit waits for the disk and the synchronous standby. It goes to brokers only for those who read nothing else: a
--- broker of release 0.7.0, and the trigger end_epoch on a logical subscriber.
+-- so the commit waits for the disk and the synchronous standby. It goes to brokers only if that table is published, because
+-- the trigger end_epoch on a logical subscriber reads nothing else.
 --
 -- Locks: the row of brokers, in a statement of its own, so that a registration in flight is seen. Indexes: the primary keys.
 CREATE FUNCTION broker_beat(p_id integer, p_instance uuid, p_beats integer) RETURNS SETOF bigint
@@ -20,8 +20,7 @@ BEGIN
     END IF;
     SELECT b.beats + p_beats INTO v_beats FROM current_brokers b WHERE b.id = p_id;
     BEGIN
-        v_logged := EXISTS (SELECT FROM brokers b WHERE b.heartbeat_at > clock_timestamp() - interval '1 hour' AND 'feature_level=7' = ANY (b.functions))
-                 OR EXISTS (SELECT FROM pg_publication p
+        v_logged := EXISTS (SELECT FROM pg_publication p
                              WHERE p.puballtables OR EXISTS (  -- a publication of the table or of its schema depends on that
                                    SELECT FROM pg_depend d
                                     WHERE d.refobjid IN ('brokers'::regclass::oid, quote_ident(current_schema())::regnamespace::oid)

@@ -8,7 +8,7 @@
 -- After logical replication, another broker may still be connected in the old epoch, and never see the marker missing.
 -- Its count of heartbeats is therefore reset, which makes it connect again.
 --
--- The heartbeats in broker_beats are lost with the marker. So each broker that writes them there counts as having just
+-- The heartbeats in broker_beats are lost with the marker. So each broker counts as having just
 -- fallen silent: it is not live, but may still return and write.
 --
 -- Locks: on Aurora, those of server_start. Then those of epoch_of_server. Without the marker, the row of cluster, then those of brokers.
@@ -44,7 +44,7 @@ BEGIN
         RETURN;
     END IF;
     UPDATE brokers b SET (heartbeat_at, beats) = (
-        SELECT CASE WHEN 'feature_level=7' = ANY (b.functions) THEN x.heartbeat_at ELSE GREATEST(x.heartbeat_at, clock_timestamp() - c_dead_after) END,
+        SELECT GREATEST(x.heartbeat_at, clock_timestamp() - c_dead_after),
                CASE WHEN epoch = v_before THEN 0 ELSE x.beats END
           FROM current_brokers x WHERE x.id = b.id);
     IF epoch = v_before THEN

@@ -7,10 +7,10 @@
 --   unfinished  the group has yet to finish that offset, as after a seek
 --   held        another unfinished job has the letter's id; the object then has that job's partition name and offset
 -- See replay_conflicts for the last three parameters, which are null unless ids must be checked. A retry with the same p_call returns the
--- result of the first attempt. A replay to an ordered group needs feature level 8.
+-- result of the first attempt.
 --
--- Locks: the call's advisory lock; those of replay_lock; the letters in ascending id; with p_hashes, those of replay_admit; those of
--- feature_level_use. Indexes: the primary keys.
+-- Locks: the call's advisory lock; those of replay_lock; the letters in ascending id; with p_hashes, those of replay_admit.
+-- Indexes: the primary keys.
 CREATE FUNCTION dead_letters_replay(
     p_call uuid, p_letters bigint[],
     p_keys bigint[],  -- as in share_ranges.keys
@@ -20,8 +20,6 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-    c_level     CONSTANT integer := 8;
-    c_silent_ms CONSTANT bigint := 60000;  -- how long a silent broker still holds the feature level back
     v_results   jsonb := call_begin(p_call);
     v_statuses  text[];  -- null for a letter that nothing has refused
     v_conflicts jsonb := '{}';
@@ -68,7 +66,6 @@ BEGIN
     UPDATE dead_letters x SET replay = 'pending' WHERE x.id = ANY (v_letters);
     IF b.kind = 'ordered' THEN
         PERFORM cursor_replay(v_letters, b.group_name);
-        PERFORM feature_level_use(c_level, c_silent_ms);
     ELSE
         PERFORM share_replay(v_letters, v_keys, b.group_name, b.kind);
     END IF;

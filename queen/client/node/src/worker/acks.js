@@ -162,7 +162,7 @@ export class Acks {
 }
 
 /**
- * Reports whether an ack might succeed without its result: at release 0.7.0, behind a proxy's size limit, or at the storage limit.
+ * Reports whether an ack might succeed without its result: behind a proxy's size limit, or at the storage limit.
  * @param {BrokerError} error
  */
 function refusesResult({ status, code }) {

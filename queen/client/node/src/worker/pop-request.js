@@ -22,7 +22,6 @@ export function sendPop(pool, entries, acks, waitMs, signal) {
   let [path, queues] = ["pop", ""];
   if (entries.length > 1) queues = `"queues":${JSON.stringify(entries.map(fields))},`;
   else {
-    // Release 0.7.0 has only this route.
     const { queue, ...parameters } = fields(entries[0]);
     const { partition } = entries[0];
     path = `pop/queue/${encodeURIComponent(queue)}`;

@@ -1,7 +1,7 @@
 // Decides which queues a pool's next pop names, and how long it waits.
 
 import { BACKOFF_MIN_MS } from "../brokers.js";
-import { BrokerError, QueenError } from "../errors.js";
+import { QueenError } from "../errors.js";
 import { Isolation } from "./isolation.js";
 import { describe, Lease } from "./lease.js";
 import { checkOrder } from "./order-check.js";
@@ -178,8 +178,6 @@ export class Pops {
     const pool = this.#pool;
     for (const { subscription } of entries) subscription.size.backlog = false;
     this.#retryAt = pool.wakeAfter(pool.brokers.pauseMs(++this.#failures, error));
-    if (error instanceof BrokerError && error.status === 400 && /^(body\.)?queues: /.test(error.message))
-      error.message = `this broker cannot pop several queues at once; upgrade the brokers before the workers (${error.message})`;
     if (!pool.stopping) pool.requestFailed("pop", error);
   }
 

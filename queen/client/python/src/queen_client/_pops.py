@@ -11,7 +11,7 @@ from urllib.parse import quote, urlencode
 
 from ._acks import encode_acks
 from ._batches import decode_batch
-from ._errors import BrokerError, QueenError
+from ._errors import QueenError
 from ._http import BACKOFF_MIN
 from ._isolation import Verdict
 from ._leases import Lease, Task
@@ -82,9 +82,6 @@ class Pops:
             return
         if acks:
             worker.acks.answered(acks, error)
-        if len(pop.entries) > 1 and isinstance(error, BrokerError) and _refuses_lists(error):
-            advice = "the broker cannot pop several queues at once; upgrade the brokers before the workers"
-            error = BrokerError(f"{advice}: {error}", error.status, error.body)
         if not worker.stopping:
             worker.request_failed("pop", error)
 
@@ -160,8 +157,3 @@ def _served(pop: Pop, batch: dict[str, Any]) -> Entry | None:
         return pop.entries[0]
     name = batch["queue"], batch.get("consumerGroup") or DEFAULT_GROUP
     return {(entry.source.queue, entry.source.group): entry for entry in pop.entries}[name]
-
-
-def _refuses_lists(error: BrokerError) -> bool:
-    """Report whether the error is that of release 0.7.0. Later releases name an entry, as in `queues[3]`."""
-    return error.status == 400 and "queues" in str(error) and "queues[" not in str(error)
