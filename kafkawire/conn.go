@@ -273,8 +273,11 @@ func (c *conn) handle(req *request) (resp kmsg.Response, err error) {
 	if req.api.survivesDisconnect || req.overtaken {
 		ctx = c.srv.ctx
 	}
-	if commit, ok := req.body.(*kmsg.OffsetCommitRequest); ok {
-		c.awaitOutage(commit.Group)
+	switch req.body.(type) {
+	case *kmsg.OffsetCommitRequest, *kmsg.OffsetFetchRequest:
+		if groups := coordinator.GroupIDs(req.body); len(groups) == 1 {
+			c.awaitOutage(groups[0])
+		}
 	}
 	if resp, ok := c.forward(ctx, req); ok {
 		return resp, nil

@@ -113,8 +113,8 @@ func (c *conn) untilHeartbeatDue(ctx context.Context, r *request) (_ context.Con
 	}
 }
 
-// awaitOutage lets an offset commit wait for a stalled database. It gives way to any request behind it, which may be
-// a heartbeat. Only the client's own broker sees those, so a forwarded commit does not wait again.
+// awaitOutage lets a commit or fetch of offsets wait for a stalled database. It gives way to any request behind it, which may be
+// a heartbeat. Only the client's own broker sees those, so a forwarded request does not wait again.
 func (c *conn) awaitOutage(group string) {
 	for began := time.Now(); !c.peer && c.srv.engine.Coordinator(group).Outage; {
 		if c.open.Load() > 1 || c.ctx.Err() != nil || time.Since(began) >= outageWaitMax {

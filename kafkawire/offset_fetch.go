@@ -87,6 +87,9 @@ func downconvertOffsetFetch(resp *kmsg.OffsetFetchResponse, g kmsg.OffsetFetchRe
 // fetchGroupOffsets fills in the result for one group.
 func (c *conn) fetchGroupOffsets(ctx context.Context, r *request, g kmsg.OffsetFetchRequestGroup, rg *kmsg.OffsetFetchResponseGroup) {
 	fence, code := c.checkCoordinatorAllowEmpty(r, access.Describe, g.Group)
+	if code == errcode.CoordinatorNotAvailable || c.srv.inOutage(code, g.Group) {
+		code = errcode.CoordinatorLoading // see offsetFetchCode
+	}
 	if code == errcode.None && r.version >= 9 {
 		code = c.srv.groups.ValidateOffsetFetch(g.Group, fence, g.MemberID, g.MemberEpoch)
 	}
@@ -107,14 +110,15 @@ func (c *conn) fetchGroupOffsets(ctx context.Context, r *request, g kmsg.OffsetF
 		}
 		code = offsetFetchCode(c.logUnexpected(r, err))
 	}
-	// Clients retry a transient error of the group, but give up on a partition that has one.
+	// Most clients retry a transient error of the group, but give up if only a partition has one.
 	for _, cursor := range cursors {
-		if failed := offsetFetchCode(cursor.Err); failed == errcode.CoordinatorLoading || failed == errcode.NotCoordinator {
+		if failed := offsetFetchCode(cursor.Err); isTransientFetchCode(failed) {
 			code = failed
 		}
 	}
 	rg.ErrorCode = code
 	switch {
+	case code != errcode.None && !c.repeatsGroupError(r.version, code):
 	case g.Topics != nil:
 		denied := c.deniedTopics(ctx, r, access.Describe, len(g.Topics), func(i int) queentype.QueueRef {
 			return queueRef(g.Topics[i].Topic, g.Topics[i].TopicID)
@@ -123,6 +127,23 @@ func (c *conn) fetchGroupOffsets(ctx context.Context, r *request, g kmsg.OffsetF
 	case code == errcode.None:
 		addAllOffsets(r, cursors, rg)
 	}
+}
+
+func isTransientFetchCode(code int16) bool {
+	return code == errcode.CoordinatorLoading || code == errcode.NotCoordinator
+}
+
+// librdkafkaOffsetFetchVersion is the first version above v1 that librdkafka sends.
+const librdkafkaOffsetFetchVersion = 7
+
+// repeatsGroupError reports whether each requested partition gets the group's error too. Kafka does that only in v1, which
+// has no other place for it. But aiokafka reads only the partitions, and takes a missing one for "nothing committed".
+//
+// librdkafka reads the group's error. If its assignment has changed since the request, it also stops waiting for the offset of
+// each listed partition, and never reads that partition. So a client that may be librdkafka gets no list.
+func (c *conn) repeatsGroupError(version, code int16) bool {
+	mayBeLibrdkafka := version >= librdkafkaOffsetFetchVersion && c.library() == unknownLibrary
+	return version < 2 || isTransientFetchCode(code) && !mayBeLibrdkafka
 }
 
 // subscribeGroup records that a group reads the requested topics. A member of either protocol fetches its
@@ -204,9 +225,6 @@ func (c *conn) addRequestedOffsets(r *request, topics []kmsg.OffsetFetchRequestG
 		}
 		rg.Topics = append(rg.Topics, rt)
 	}
-	if rg.ErrorCode != errcode.None && r.version >= 2 {
-		rg.Topics = nil
-	}
 }
 
 // addAllOffsets adds all committed offsets to rg, grouped by topic.
@@ -249,8 +267,9 @@ func setOffset(p *kmsg.OffsetFetchResponseGroupTopicPartition, cursor queentype.
 	}
 }
 
-// offsetFetchCode maps an error for OffsetFetch, where some Java client versions retry only
-// COORDINATOR_LOAD_IN_PROGRESS and NOT_COORDINATOR.
+// offsetFetchCode maps an error for OffsetFetch, where aiokafka and some Java client versions retry only
+// COORDINATOR_LOAD_IN_PROGRESS and NOT_COORDINATOR. librdkafka retries only the first. After any other error, it reads
+// nothing until the next rebalance, and a stall causes none.
 func offsetFetchCode(err error) int16 {
 	if code := coordinatorCode(err); code != errcode.CoordinatorNotAvailable {
 		return code

@@ -24,6 +24,7 @@ type fault struct {
 	name      string
 	queenOnly bool
 	slow      bool // PostgreSQL is only slow, so even a producer with acks=0 must lose nothing
+	late      bool // a further consumer of each client starts during the fault
 	// mayGiveUp lists the clients whose consumer may use up its retries. On Apache Kafka, Sarama's
 	// does when its coordinator goes away, and kafka-go's when a node freezes.
 	mayGiveUp []string
@@ -48,7 +49,8 @@ var faults = []fault{
 	stalls("stall-25", 25*time.Second),
 	slowSyncs("sync-1.5", 1500*time.Millisecond),
 	slowSyncs("sync-2", 2*time.Second),
-	{name: "postgres-down", queenOnly: true, inject: stopDatabase},
+	{name: "cursors-locked", queenOnly: true, slow: true, late: true, inject: lockCursors},
+	{name: "postgres-down", queenOnly: true, late: true, inject: stopDatabase},
 	{name: "standby-away", queenOnly: true, prepare: (*scenario).addStandby, inject: stopStandby},
 	{name: "standby-away-idle", queenOnly: true, prepare: (*scenario).addStandby, inject: stopStandbyWhileIdle},
 	{name: "rolling-restart", inject: restartAll, mayGiveUp: []string{"sarama"}},
@@ -58,11 +60,14 @@ var faults = []fault{
 // each stage.
 func (s *scenario) victim() *node { return s.nodes[0] }
 
-// hold lets a fault last for d. The first call makes the producers start on new partitions.
+// hold lets a fault last for d. The first call makes the producers start on new partitions, and starts the late consumers.
 func (s *scenario) hold(d time.Duration) {
 	first := s.faultBegan.CompareAndSwap(nil, new(s.now()))
 	if first {
 		s.Logf("%.0f s: the fault began, at %s", s.now().Seconds(), time.Now().Format(time.TimeOnly))
+		for _, l := range s.late {
+			l.start(s)
+		}
 	}
 	pause(s.Context(), d)
 }

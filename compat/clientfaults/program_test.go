@@ -58,7 +58,9 @@ func (s *scenario) startProgram(c client, command []string, w workload) *program
 	feeding, stopFeeding := context.WithCancel(alive)
 	p := &program{client: c, workload: w, rules: rules{idempotent: c.idempotent}, stopFeeding: stopFeeding}
 	var wg sync.WaitGroup
-	wg.Go(func() { p.feed(feeding, s, input) })
+	if len(w.stages) > 0 {
+		wg.Go(func() { p.feed(feeding, s, input) })
+	}
 	wg.Go(func() {
 		defer func() { _ = output.Close() }()
 		for lines := bufio.NewScanner(output); lines.Scan(); {

@@ -53,8 +53,12 @@ func TestStockClientsSurviveFaults(t *testing.T) {
 					if f.slow || !c.noAcks {
 						s.programs = append(s.programs, s.startProgram(c, commands[c.name], s.newWorkload(c.name)))
 					}
+					if f.late && !c.noAcks {
+						s.late = append(s.late, s.prepareLateConsumer(c, commands[c.name]))
+					}
 				}
 				s.run(f)
+				s.judgeLateConsumers()
 				s.judge(&all)
 			})
 		}
@@ -86,6 +90,7 @@ type scenario struct {
 	nodes      []*node
 	database   *database // nil with Apache Kafka
 	programs   []*program
+	late       []*lateConsumer
 	faultBegan atomic.Pointer[time.Duration]
 	idle       atomic.Bool // the producers get no records
 }

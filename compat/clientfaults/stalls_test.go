@@ -28,11 +28,13 @@ const (
 	stallInterval = 200 * time.Millisecond
 	// recoveryTime is what a stall may cost beyond its own length.
 	recoveryTime = 3 * time.Second
+	// lateStallMin is the shortest stall in which a consumer has time to start.
+	lateStallMin = 10 * time.Second
 )
 
 // stalls returns a fault that stalls the commits for each length, and then stops all of PostgreSQL for as long.
 func stalls(name string, lengths ...time.Duration) fault {
-	return fault{name: name, queenOnly: true, slow: true, inject: func(s *scenario) {
+	return fault{name: name, queenOnly: true, slow: true, late: lengths[0] >= lateStallMin, inject: func(s *scenario) {
 		defer s.requireOnlyLatency(lengths[len(lengths)-1])()
 		for _, length := range lengths {
 			s.database.delaySyncs(s.T, time.Hour)
