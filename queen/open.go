@@ -23,6 +23,7 @@ import (
 	"queenmq/queen/internal/objectstore"
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
+	"queenmq/queen/internal/segment"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/internal/task"
@@ -100,8 +101,9 @@ func (e *Services) buildLog(cfg Config) {
 		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Retrier: e.retrier, Registry: cfg.Registry, MaxBytes: cfg.StorageBytesMax,
 		Instance: e.Registry.Instance(), Brokers: e.liveBrokers, Unstored: func() int64 { return e.Writer.Unstored() },
 	})
+	e.KeyPlacer = catalog.NewKeyPlacer(catalog.KeyPlacerConfig{DB: cfg.DB, Log: cfg.Log, Catalog: e.Catalog, Segments: e.segments})
 	e.Admin = catalog.NewAdmin(catalog.AdminConfig{
-		DB: cfg.DB, Retrier: e.retrier, Brokers: e.Registry, Catalog: e.Catalog, ReleaseQueue: e.releaseQueue, Storage: e.storageLimit,
+		DB: cfg.DB, Retrier: e.retrier, Brokers: e.Registry, Catalog: e.Catalog, ReleaseQueue: e.releaseQueue, Keys: e.KeyPlacer, Storage: e.storageLimit,
 	})
 	e.Reader = reader.New(reader.Config{
 		DB: cfg.DB, Log: cfg.Log, Brokers: e.Registry, Catalog: e.Catalog, LogCache: e.logCache,
@@ -112,16 +114,21 @@ func (e *Services) buildLog(cfg Config) {
 	})
 	e.hints = reader.NewNotifier(reader.NotifierConfig{DB: cfg.DB, Log: cfg.Log, Alone: e.Registry.Alone, Reader: e.Reader})
 	e.WorkerCheck = jobs.NewWorkerCheck(cfg.DB, e.Catalog)
-	e.KeyCheck = catalog.NewKeyCheck(catalog.KeyCheckConfig{DB: cfg.DB, Log: cfg.Log, CallTimeout: cfg.CallTimeout})
 	e.Writer = writer.New(writer.Config{
 		Context: e.ctx, DB: cfg.DB, Log: cfg.Log, Catalog: e.Catalog, LogCache: e.logCache,
 		Waiters: e.waiters, DedupCache: e.dedupCache, OnWrite: e.written,
-		Objects: e.objects, Tailed: e.Reader.Tailed, Health: e.health, Retrier: e.retrier, Keys: e.KeyCheck, Storage: e.storageLimit,
+		Objects: e.objects, Tailed: e.Reader.Tailed, Health: e.health, Retrier: e.retrier, Keys: e.KeyPlacer, Storage: e.storageLimit,
 		BundleBytesMax: cfg.BundleBytesMax, BundlePartitionsMax: cfg.BundlePartitionsMax,
 		DecompressedBytesMax: cfg.DecompressedBytesMax, Flushers: cfg.Flushers,
 		PendingBytesMax: cfg.PendingBytesMax, ProbeAloneOffsets: cfg.ProbeAloneOffsets, Registry: cfg.Registry,
 		SegmentBytesMax: cfg.SegmentBytesMax, UnpackMax: cfg.UnpackMax,
 	})
+}
+
+func (e *Services) segments(ctx context.Context, p *catalog.Partition, offset int64, maxBytes int) ([]*segment.Segment, error) {
+	reads := []reader.SegmentRead{{Partition: p, Offset: offset, MaxBytes: maxBytes}}
+	e.Reader.Segments(ctx, reads, maxBytes, false)
+	return reads[0].Segments, reads[0].Err
 }
 
 func (e *Services) liveBrokers() int { return len(e.Registry.Cluster().Brokers) }
@@ -226,7 +233,7 @@ func (e *Services) blockTasks(cfg Config) []maintenance.BlockTask {
 func (e *Services) tasks(cfg Config) []task.Task {
 	mine := e.Registry.Maintains
 	tasks := []task.Task{
-		e.Registry.Task(), e.Catalog.Task(cfg.CatalogEvery, cfg.CallTimeout), e.KeyCheck.Task(),
+		e.Registry.Task(), e.Catalog.Task(cfg.CatalogEvery, cfg.CallTimeout),
 		e.Scheduler.Task(), e.outbox.Task(), e.RecordLocks.Task(), e.Control.Task(mine), e.checkpoints.Task(),
 		e.Retention.Task(), e.trimmer.Task(), e.compactor.Task(), e.merger.Task(mine), e.OffsetsTopic.Task(),
 		{Name: "stuck_sessions", Every: healthCheckEvery, Round: e.checkHealth},

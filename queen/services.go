@@ -41,7 +41,7 @@ type Services struct {
 	*cluster.Registry
 	*catalog.Catalog
 	*catalog.Admin
-	*catalog.KeyCheck
+	*catalog.KeyPlacer
 	*reader.Reader
 	*writer.Writer
 	*groups.ConfigStore
@@ -155,7 +155,7 @@ func (e *Services) AddPartitions(ctx context.Context, name string, count int, va
 	if err != nil || validate {
 		return q, err
 	}
-	if warning := e.KeyCheck.KeyDependents(ctx, q.ID).GrowthWarning(name); warning != "" {
+	if warning := e.KeyPlacer.KeyDependents(ctx, q.ID).GrowthWarning(name); warning != "" {
 		e.log.Warn("added partitions move the keys of a topic", "queue", name, "partitions", count, "detail", warning)
 	}
 	return q, nil

@@ -31,6 +31,8 @@ type QueueRow struct {
 	// FreeNumbers counts the numbers below Partitions that deleted partitions have left free.
 	FreeNumbers int    `json:"free_numbers"`
 	Intent      Intent `json:"intent"`
+
+	KeyPlacement KeyPlacement `json:"key_placement"`
 }
 
 // Intent says whether somebody has chosen what a queue is for. A queue of an older release has neither of the values.

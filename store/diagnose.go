@@ -12,9 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// KeyWarning describes writers of a queue that disagree on the partition of a key.
-type KeyWarning struct{ Queue, Problem, Fix string }
-
 // Diagnosis holds the facts needed to find problems in a database.
 type Diagnosis struct {
 	Health
@@ -42,9 +39,9 @@ type Diagnosis struct {
 	Outbox    OutboxBacklog // zero if SchemaErr or OutboxErr is set
 	OutboxErr error         // why the outbox could not be counted
 
-	// KeyWarnings is nil if SchemaErr or KeyWarningsErr is set.
-	KeyWarnings    []KeyWarning
-	KeyWarningsErr error
+	// KeyDisagreements is nil if SchemaErr or KeyDisagreementsErr is set.
+	KeyDisagreements    []KeyDisagreement
+	KeyDisagreementsErr error
 
 	// PartitionScopeTopics still have the dedup scope that was the default in older releases.
 	PartitionScopeTopics []string
@@ -146,8 +143,8 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		d.SchemaErr = conn.QueryRow(ctx, storageUseSQL.text).Scan(&d.Storage)
 	}
 	if d.SchemaErr == nil {
-		rows, _ := conn.Query(ctx, keyWarningsAllSQL.text) // CollectRows returns the error
-		d.KeyWarnings, d.KeyWarningsErr = pgx.CollectRows(rows, pgx.RowToStructByPos[KeyWarning])
+		rows, _ := conn.Query(ctx, keyDisagreementsAllSQL.text) // CollectRows returns the error
+		d.KeyDisagreements, d.KeyDisagreementsErr = pgx.CollectRows(rows, pgx.RowToStructByPos[KeyDisagreement])
 		topics, _ := conn.Query(ctx, partitionScopeTopicsSQL.text) // CollectRows returns the error
 		d.PartitionScopeTopics, d.PartitionScopeErr = pgx.CollectRows(topics, pgx.RowTo[string])
 		d.OutboxErr = conn.QueryRow(ctx, outboxBacklogSQL.text).Scan(&d.Outbox)

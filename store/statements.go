@@ -76,10 +76,10 @@ var (
 	topicDefaultsSetSQL     = statement("topic_defaults_set", kindWrite, poolAdmin, "set topic defaults")
 	partitionScopeTopicsSQL = connStatement("partition_scope_topics")
 	KeyDependentsSQL        = statement("key_dependents", kindRead, poolRead, "find what depends on keys")
-	KeySampleReadSQL        = statement("key_sample_read", kindRead, poolRead, "read a sample of keys")
-	KeySampleSaveSQL        = statement("key_sample_save", kindPoll, poolAdmin, "store a sample of keys")
-	KeyWarningsSQL          = statement("key_warnings", kindRead, poolRead, "list writers that disagree")
-	keyWarningsAllSQL       = connStatement("key_warnings_all")
+	KeyPlacementSetSQL      = statement("key_placement_set", kindWrite, poolAdmin, "record the hash of keys")
+	KeyDisagreementsSQL     = statement("key_disagreements", kindRead, poolRead, "list writers that disagree")
+	keyDisagreementsAllSQL  = connStatement("key_disagreements_all")
+	QueueBacklogSQL         = statement("queue_backlog", kindRead, poolRead, "look for unfinished messages")
 )
 
 // The statements of query/cluster.sql.

@@ -224,6 +224,7 @@ func TestTopicWithOrderByKeyRefusesAnotherHash(t *testing.T) {
 	}
 	u.createTopic("t", 4)
 	u.configure("t", "", "", `"order":"key"`)
+	u.pushKeys("t", randomKeys(30))
 	if err := produce(u); err == nil || !strings.Contains(err.Error(), "INVALID_RECORD") || !strings.Contains(log.String(), "partitioner=murmur2_random") {
 		t.Errorf("a record by CRC32: %v; log: %s", err, log)
 	}
@@ -233,7 +234,7 @@ func TestTopicWithOrderByKeyRefusesAnotherHash(t *testing.T) {
 	java := userOf(t, u.broker)
 	check(t, produce(java), u.push("t", byMurmur2, key).Err)
 
-	u.configure("t", "", "", `"keyHash":"crc32"`)
+	u.configure("t", "", "", `"order":"partition","keyHash":"crc32"`)
 	check(t, produce(userOf(t, u.broker, crc32Partitioner)))
 	if got, err := u.push("t", "", key), produce(java); got.Partition != byCRC32 || err == nil {
 		t.Errorf("with crc32, a push went to partition %q, and a record by murmur2 got %v", got.Partition, err)

@@ -282,13 +282,13 @@ const KeyHashConfig = "queen.key.hash"
 
 // The values of KeyHashConfig.
 const (
-	KeyHashDefault = "default" // murmur2 with order=key, and otherwise any
+	KeyHashDefault = "default" // the hash that the topic's keys show, which is enforced with order=key
 	KeyHashMurmur2 = "murmur2"
 	KeyHashCRC32   = "crc32"
 	KeyHashFNV1a   = "fnv1a"
-	KeyHashAny     = "any" // writers choose; pushes use murmur2
+	KeyHashAny     = "any" // the same, but never enforced
 )
 
-const keyHashDoc = "The hash by which a topic's writers must choose the partition of a key. Other writes are refused. default is murmur2 with order=key, and otherwise any."
+const keyHashDoc = "The hash by which a topic's writers must choose the partition of a key. Other writes are refused. With default and any, pushes follow the hash of the first producers. default enforces that hash with order=key, and any never does."
 
 func keyHash(o *QueueOptions) any { return o.KeyHash() }

@@ -125,15 +125,15 @@ SELECT o.id FROM outbox_pending o
 SELECT o.id FROM outbox_pending o WHERE o.id = ANY (@ids::bigint[])
 
 -- name: outbox_keys
--- The id of the last outbox row up to @last that has one of the keys @keys in queue @queue, or 0. It reads only the rows of the transactions
--- @open, and of those from @since on. An earlier call in database epoch @epoch has returned these two, as all that can have rows for the queue.
--- So each row of another queue is read once, and the outbox needs no index of keys.
+-- The id of the last outbox row up to @last that has one of the keys @keys in queue @queue, or 0. A null @keys stands for all keys.
+-- It reads only the rows of the transactions @open, and of those from @since on. An earlier call in database epoch @epoch has returned
+-- these two, as all that can have rows for the queue. So each row of another queue is read once, and the outbox needs no index of keys.
 -- Locks: none. Index: outbox_pending_xact.
 WITH pending AS MATERIALIZED (
-    SELECT o.id, o.xact, o.key = ANY (@keys::bytea[]) AS awaited FROM outbox_pending o
+    SELECT o.id, o.xact, COALESCE(o.key = ANY (@keys::bytea[]), o.key IS NOT NULL) AS awaited FROM outbox_pending o
      WHERE o.xact >= (SELECT CASE WHEN c.epoch = @epoch THEN @since::bigint ELSE 0 END FROM cluster c) AND o.queue = @queue
      UNION ALL
-    SELECT o.id, o.xact, o.key = ANY (@keys::bytea[]) FROM outbox_pending o WHERE o.xact = ANY (@open::bigint[]) AND o.queue = @queue
+    SELECT o.id, o.xact, COALESCE(o.key = ANY (@keys::bytea[]), o.key IS NOT NULL) FROM outbox_pending o WHERE o.xact = ANY (@open::bigint[]) AND o.queue = @queue
 )
 SELECT COALESCE((SELECT max(p.id) FROM pending p WHERE p.awaited AND p.id <= @last::bigint), 0) AS last,
        (SELECT c.epoch FROM cluster c) AS epoch, pg_snapshot_xmax(pg_current_snapshot())::text::bigint AS since,

@@ -153,27 +153,21 @@ SELECT q.name FROM queues q
 -- The call of key_dependents.
 SELECT COALESCE(key_dependents(p_queue => @queue), '{}')
 
--- name: key_sample_read
--- A queue's sample, with version 0 if it has none. There is no row unless something depends on its keys.
--- Locks: none. Indexes: the primary keys and those of key_dependents.
-SELECT q.name, CASE WHEN q.fixed THEN q.partitions ELSE 0 END AS count, q.grown_at, now() AS now, d AS dependents,
-       COALESCE(k.version, 0) AS version, k.sample, COALESCE(k.warnings, '[]') AS warnings
-  FROM queues q CROSS JOIN key_dependents(p_queue => @queue) d LEFT JOIN key_samples k ON k.queue_id = q.id
- WHERE q.id = @queue AND d IS NOT NULL
+-- name: key_placement_set
+-- Stores how a topic's writers place keys, if the topic still has the catalog version @version.
+SELECT key_placement_set(p_queue => @queue, p_version => @version, p_placement => @placement)
 
--- name: key_sample_save
--- Replaces a queue's sample if it still has that version, and then returns a row.
--- Locks: the queue's row (key share, unless it is being deleted), then its row of key_samples. Indexes: the primary keys.
-INSERT INTO key_samples AS k (queue_id, version, sample, warnings)
-SELECT q.id, @version::bigint + 1, @sample::bytea, @warnings::jsonb FROM queues q WHERE q.id = @queue AND q.deleted_at IS NULL FOR KEY SHARE SKIP LOCKED
-    ON CONFLICT (queue_id) DO UPDATE SET version = excluded.version, sample = excluded.sample, warnings = excluded.warnings
- WHERE k.version = @version
-RETURNING true
+-- name: queue_backlog
+-- Whether a group has yet to finish a message that was stored before @before. For a queue without groups, whether it has any message.
+-- Locks: none. Indexes: those of group_lag.
+SELECT COALESCE(bool_or(l.pending > 0 AND (l.oldest_at >= @before::timestamptz) IS NOT TRUE) FILTER (WHERE l.group_name IS NOT NULL),
+                bool_or(l.log_end > l.log_start), false)
+  FROM group_lag(p_queues => ARRAY[@queue::bigint], p_from => ARRAY[0], p_to => ARRAY[2147483647], p_every => true, p_span => '{}', p_groups => '{}') l
 
--- name: key_warnings
--- The call of key_warnings.
-SELECT queue, problem, fix FROM key_warnings(p_queue => @queue)
+-- name: key_disagreements
+-- The topic @queue, or for 0 the first topics, if their writers disagree on the partition of a key.
+SELECT queue, placement FROM key_disagreements(p_queue => @queue)
 
--- name: key_warnings_all
--- The same for all queues, for a diagnosis.
-SELECT queue, problem, fix FROM key_warnings(p_queue => 0)
+-- name: key_disagreements_all
+-- The same for all topics, for a diagnosis.
+SELECT queue, placement FROM key_disagreements(p_queue => 0)

@@ -25,6 +25,7 @@ type AdminConfig struct {
 	Brokers      *cluster.Registry   // tells whether a deletion must wait for other brokers
 	Catalog      *Catalog            // updated after each change
 	ReleaseQueue func(*Queue)        // frees the state of a deleted queue that was already evicted
+	Keys         *KeyPlacer          // tells whether a topic can keep order by key
 	Storage      *storagelimit.Guard // admits new topics and partitions
 }
 
@@ -36,12 +37,14 @@ type Admin struct {
 	catalog      *Catalog
 	releaseQueue func(*Queue)
 	storage      *storagelimit.Guard
+	keys         *KeyPlacer
 }
 
 // NewAdmin returns an Admin for cfg.Catalog.
 func NewAdmin(cfg AdminConfig) *Admin {
 	return &Admin{
 		db:           cfg.DB,
+		keys:         cfg.Keys,
 		retrier:      cfg.Retrier,
 		brokers:      cfg.Brokers,
 		catalog:      cfg.Catalog,

@@ -175,7 +175,7 @@ func (c *Catalog) loadInto(ctx context.Context, q *Queue, row store.QueueRow, pa
 		q = nil
 	}
 	if q == nil {
-		q = &Queue{ID: row.ID, Topic: d.TopicID, unlisted: c.unlisted, sparse: Sparse(&d)}
+		q = &Queue{ID: row.ID, Topic: d.TopicID, unlisted: c.unlisted, sparse: Sparse(&d), placing: make(chan struct{}, 1)}
 		q.creator = groupcommit.NewSerial(func(ctx context.Context, requests []*creation) { c.create(ctx, q, requests) })
 	}
 	if row.Version >= q.version.Load() { // never replace a newer row
@@ -197,7 +197,7 @@ func (c *Catalog) loadInto(ctx context.Context, q *Queue, row store.QueueRow, pa
 		}
 	}
 	if row.Version == q.version.Load() {
-		q.Routing.Store(routingOf(&row))
+		q.Routing.Store(routingOf(&row, &d))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -47,6 +47,9 @@ func (adm *Admin) Reconfigure(
 		}
 		c := queentype.Configured{Queue: current, Before: current.Options, Created: t.isNew(), Converted: t.isConverted(&p)}
 		c.Queue.Options = patch.Apply(c.Before, queentype.DefaultOptions())
+		if err := adm.keys.checkKeyOrder(ctx, &c.Before, &c.Queue); err != nil {
+			return c, err
+		}
 		if err := validateQueue(&c.Queue); err != nil || p.Validate {
 			return c, err
 		}

@@ -25,10 +25,12 @@
 //
 // # Keys
 //
-// [KeyCheck] keeps the writers of a queue agreed on the partition of a key. A topic can require a [KeyHash], and then
-// refuses other writes. In any other queue, each broker notes where each writer has put a few keys. If order, deduplication
-// or compaction depends on the key, it merges these notes into the queue's row of key_samples, judges the result, and stores
-// its warnings there. A writer's budget is renewed only by such an exchange, so the work does not grow with the traffic.
+// A topic stores the set of known hashes that fit all its keys so far. Every writer narrows that set before its message is
+// stored: a Kafka producer or a push that names a partition by its own choice, and any other push by the choice of the set's
+// first hash. So brokers need no fresh cache: where all hashes of an older set agree on a key, those of the newest do too.
+// A set narrows at most four times, and after that a write only compares its keys with one hash ([KeyFit]).
 //
-// That check is advisory. It never changes or refuses a write, and a sample may be lost.
+// Keys that fit no hash of the set are refused if the topic has order=key or a stated hash. Otherwise they are stored, and
+// [KeyPlacer] records their writer on the topic. Until Queen has placed a key itself, a writer whose keys prove another hash
+// replaces the set, because a few keys with chosen partitions can fit a hash by chance.
 package catalog

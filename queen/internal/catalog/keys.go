@@ -2,162 +2,176 @@ package catalog
 
 import (
 	"context"
-	"encoding/json"
+	"fmt"
+	"hash/maphash"
+	"iter"
 	"log/slog"
-	"maps"
-	"slices"
-	"sync"
 	"time"
 
-	"queenmq/queen/internal/task"
+	"queenmq/queen/internal/dbcall"
+	"queenmq/queen/internal/segment"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
 const (
-	roundEvery     = 5 * time.Second
-	queuesPerRound = 32
-	// A queue's first exchanges follow in consecutive rounds. Later ones wait for exchangeEvery.
-	quickExchanges = 6
-	exchangeEvery  = 30 * time.Second
-	saveAttempts   = 3
-	// growthGrace covers the default metadata refresh of the common clients. Sarama's is the longest, with 10 minutes.
-	growthGrace = 15 * time.Minute
+	// placeAttempts exceeds the number of times that other brokers can narrow a topic's hashes.
+	placeAttempts = 16
 	// lookupTimeout keeps a slow database from delaying the response to which a warning is added.
 	lookupTimeout = 5 * time.Second
+	// strayTimeout is how long a write waits for its stray keys to be recorded.
+	strayTimeout = time.Second
 )
 
-// KeyCheckConfig holds the dependencies of a KeyCheck.
-type KeyCheckConfig struct {
-	DB          *store.DB
-	Log         *slog.Logger
-	CallTimeout time.Duration
+var errPlacementChanged = fmt.Errorf("%w: the topic changed during every attempt to record its hash of keys; retry", queentype.ErrUnavailable)
+
+// KeyPlacerConfig holds the dependencies of a KeyPlacer.
+type KeyPlacerConfig struct {
+	DB      *store.DB
+	Log     *slog.Logger
+	Catalog *Catalog
+	// Segments reads about maxBytes of a partition from an offset on.
+	Segments func(ctx context.Context, p *Partition, offset int64, maxBytes int) ([]*segment.Segment, error)
 }
 
-// KeyCheck samples keys and reports disagreements. It is safe for concurrent use.
-type KeyCheck struct {
-	cfg KeyCheckConfig
+// KeyPlacer records on each topic the hashes that fit its keys. It is safe for concurrent use.
+type KeyPlacer struct{ cfg KeyPlacerConfig }
 
-	mu    sync.RWMutex
-	notes map[int64]*notes // by queue id; guarded by mu
-}
+// NewKeyPlacer returns a KeyPlacer.
+func NewKeyPlacer(cfg KeyPlacerConfig) *KeyPlacer { return &KeyPlacer{cfg} }
 
-// NewKeyCheck returns a KeyCheck.
-func NewKeyCheck(cfg KeyCheckConfig) *KeyCheck { return &KeyCheck{cfg: cfg, notes: map[int64]*notes{}} }
-
-type (
-	sampleRow struct {
-		Name       string
-		Count      int
-		GrownAt    *time.Time
-		Now        time.Time
-		Dependents KeyDependents
-		Version    int64
-		Sample     []byte
-		Warnings   []storedWarning
+// PlacePushedKeys returns the routing for messages whose partitions Queen chooses by key. All hashes that the topic has
+// afterwards agree with that choice, so every broker makes the same.
+func (k *KeyPlacer) PlacePushedKeys(ctx context.Context, q *Queue, keys iter.Seq[[]byte]) (*Routing, error) {
+	r := q.Routing.Load()
+	if r.Count < 2 {
+		return r, nil
 	}
-)
+	if p := (placement{hashes: r.hashes()}).withPushes(keys, r.Count); !p.pushed || r.placed.pushed && p.hashes == r.placed.hashes {
+		return r, nil
+	}
+	return k.update(ctx, q, func(r *Routing, p placement) (placement, error) { return p.withPushes(keys, r.Count), nil })
+}
+
+// KeyScan calls add with the keys of a write until that returns false. It can be called several times.
+type KeyScan func(add func(key []byte) bool) error
+
+// AdmitKeys records what the keys of a write to p show about the topic's hash, before the write is stored. fit has compared
+// them once. If none of the topic's hashes fits, it refuses the write or records the writer.
+func (k *KeyPlacer) AdmitKeys(ctx context.Context, p *Partition, w KeyWriter, fit KeyFit, scan KeyScan) error {
+	stray := fit.hashes == 0 && fit.routing.recorded() && !fit.routing.enforced
+	if fit.Known() || stray && !p.Queue.strays.wanted(time.Now()) {
+		return nil
+	}
+	if fit.Refusal(p, w) != nil { // a refusal is final, and another broker may just have added partitions or stated another hash
+		if err := k.cfg.Catalog.Reload(ctx, p.Queue); err != nil {
+			return err
+		}
+	}
+	if stray {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, strayTimeout)
+		defer cancel()
+	}
+	now := time.Now()
+	_, err := k.update(ctx, p.Queue, func(r *Routing, placed placement) (placement, error) {
+		again := r.fit(p.Number, placed.hashes)
+		if err := scan(again.Add); err != nil {
+			return placed, err
+		}
+		switch {
+		case again.hashes != 0:
+			placed.hashes = again.hashes
+			return placed, nil
+		case r.enforced:
+			return placed, w.refusal(p, placed.hashes)
+		}
+		evidence, err := evidenceOf(r.fit(p.Number, allHashes&^placed.hashes), scan)
+		return placed.withStray(w.String(), p.Queue.strays.add(evidence, r.Count), now), err
+	})
+	if stray && !p.Queue.Routing.Load().enforced {
+		return nil // no route depends on the record, and the writer's next keys try again
+	}
+	return err
+}
+
+// evidenceOf compares the first keys of a write with the hashes of fit.
+func evidenceOf(fit KeyFit, scan KeyScan) (e hashEvidence, err error) {
+	err = scan(func(key []byte) bool {
+		if len(key) > 0 {
+			fit.add(key)
+			e.addKey(maphash.Bytes(keySeed, key))
+		}
+		return fit.keys < strayKeysPerBatch
+	})
+	e.hashes = fit.hashes
+	return e, err
+}
+
+// update stores the placement that change derives from the topic's, and returns a routing that change leaves as it is.
+// If another change of the topic comes first, change is called again.
+func (k *KeyPlacer) update(ctx context.Context, q *Queue, change func(*Routing, placement) (placement, error)) (*Routing, error) {
+	select {
+	case q.placing <- struct{}{}:
+		defer func() { <-q.placing }()
+	case <-ctx.Done():
+		return nil, errPlacementChanged
+	}
+	for range placeAttempts {
+		r := q.Routing.Load()
+		if r.Count < 2 {
+			return r, nil
+		}
+		p, err := k.currentPlacement(ctx, q, r)
+		if err != nil {
+			return nil, err
+		}
+		p, err = change(r, p.withStated(r.stated, time.Now()))
+		if err != nil || p == r.placed {
+			return r, err
+		}
+		if err := k.save(ctx, q, r, p); err != nil {
+			return nil, err
+		}
+	}
+	return nil, errPlacementChanged
+}
+
+// save stores a placement unless the topic has changed since r, and reloads the topic.
+func (k *KeyPlacer) save(ctx context.Context, q *Queue, r *Routing, p placement) error {
+	var saved []bool
+	if err := k.cfg.Catalog.Retry(ctx, func(ctx context.Context) (err error) {
+		saved, err = store.Query[bool](ctx, k.cfg.DB, store.KeyPlacementSetSQL, store.Args{{"queue", q.ID}, {"version", r.version}, {"placement", p.row()}})
+		return err
+	}); err != nil {
+		return dbcall.Wrap("record the hash of keys", err)
+	}
+	if was := r.placed; saved[0] && p.stray.At != 0 && (p.stray.At-was.stray.At > int64(strayRenewedAfter.Seconds()) || was.stray.Hash == "") {
+		for _, d := range k.KeyDisagreements(ctx, q.ID) {
+			problem, fix := queentype.ExplainKeyDisagreement(&d)
+			k.cfg.Log.Warn("writers disagree on the partition of a key", "queue", d.Queue, "detail", problem, "fix", fix)
+		}
+	}
+	return k.cfg.Catalog.Reload(ctx, q)
+}
 
 // KeyDependents returns the features of a queue that depend on the key, or none if they cannot be read.
-func (svc *KeyCheck) KeyDependents(ctx context.Context, queue int64) KeyDependents {
-	if rows := lookUp[KeyDependents](ctx, svc, store.KeyDependentsSQL, store.Args{{"queue", queue}}); len(rows) > 0 {
+func (k *KeyPlacer) KeyDependents(ctx context.Context, queue int64) KeyDependents {
+	if rows := lookUp[KeyDependents](ctx, k.cfg.DB, store.KeyDependentsSQL, queue); len(rows) > 0 {
 		return rows[0]
 	}
 	return KeyDependents{}
 }
 
-// KeyWarnings returns the warnings of a queue, or for 0 the first of all queues. It returns none if they cannot be read.
-func (svc *KeyCheck) KeyWarnings(ctx context.Context, queue int64) []store.KeyWarning {
-	return lookUp[store.KeyWarning](ctx, svc, store.KeyWarningsSQL, store.Args{{"queue", queue}})
+// KeyDisagreements returns the disagreement of a topic's writers, or for 0 those of the first topics. It returns none if they
+// cannot be read.
+func (k *KeyPlacer) KeyDisagreements(ctx context.Context, queue int64) []store.KeyDisagreement {
+	return lookUp[store.KeyDisagreement](ctx, k.cfg.DB, store.KeyDisagreementsSQL, queue)
 }
 
-func lookUp[Row any](ctx context.Context, svc *KeyCheck, query *store.Statement, args store.Args) []Row {
+func lookUp[Row any](ctx context.Context, db *store.DB, query *store.Statement, queue int64) []Row {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	rows, _ := store.Query[Row](ctx, svc.cfg.DB, query, args) // the store logs a failure
+	rows, _ := store.Query[Row](ctx, db, query, store.Args{{"queue", queue}}) // the store logs a failure
 	return rows
-}
-
-// Task exchanges samples.
-func (svc *KeyCheck) Task() task.Task {
-	return task.Task{Name: "key_check", Every: roundEvery, Round: func(ctx context.Context) error { return svc.Round(ctx, 0) }}
-}
-
-// Round exchanges the samples that are due within the given time, the oldest first. A queue without new keys costs no query.
-func (svc *KeyCheck) Round(ctx context.Context, within time.Duration) error {
-	exchanged := 0
-	for _, n := range svc.dueAt(time.Now().Add(within)) {
-		count, writers := n.take()
-		svc.schedule(n, len(writers) > 0)
-		if len(writers) == 0 {
-			continue
-		}
-		exchanged++
-		if err := svc.exchange(ctx, n.queue, count, writers); err != nil || exchanged == queuesPerRound {
-			return err
-		}
-	}
-	return nil
-}
-
-func (svc *KeyCheck) dueAt(t time.Time) []*notes {
-	svc.mu.RLock()
-	defer svc.mu.RUnlock()
-	all := slices.SortedFunc(maps.Values(svc.notes), func(a, b *notes) int { return a.due.Compare(b.due) })
-	return slices.DeleteFunc(all, func(n *notes) bool { return n.due.After(t) })
-}
-
-// schedule sets a queue's next exchange. It drops the queue if it had no keys, or if others wait for its slot.
-func (svc *KeyCheck) schedule(n *notes, active bool) {
-	svc.mu.Lock()
-	defer svc.mu.Unlock()
-	n.due, n.exchanges = time.Now(), n.exchanges+1
-	if n.exchanges >= quickExchanges {
-		n.due = n.due.Add(exchangeEvery)
-	}
-	if !active || len(svc.notes) > queuesMax-queuesPerRound {
-		delete(svc.notes, n.queue)
-	}
-}
-
-// exchange merges new placements into a queue's stored sample. It starts again if another broker came first.
-func (svc *KeyCheck) exchange(ctx context.Context, queue int64, count int, fresh []writerSample) error {
-	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
-	defer cancel()
-	for range saveAttempts {
-		rows, err := store.Query[sampleRow](ctx, svc.cfg.DB, store.KeySampleReadSQL, store.Args{{"queue", queue}})
-		if err != nil || len(rows) == 0 || rows[0].Count != count {
-			return err
-		}
-		row := &rows[0]
-		s := decodeSample(row.Sample, basis{sampleVersion, count, row.GrownAt != nil && row.Now.Sub(*row.GrownAt) < growthGrace})
-		s.merge(fresh, row.Now)
-		encoded, err := json.Marshal(s)
-		if err != nil {
-			return err
-		}
-		warnings := s.warnings(row.Name, row.Dependents)
-		saved, err := store.Query[bool](ctx, svc.cfg.DB, store.KeySampleSaveSQL, store.Args{
-			{"queue", queue}, {"version", row.Version}, {"sample", encoded}, {"warnings", warnings},
-		})
-		if err != nil {
-			return err
-		}
-		if len(saved) > 0 {
-			svc.logChanges(row, warnings)
-			return nil
-		}
-	}
-	return nil
-}
-
-// logChanges logs the warnings that are new, so that the cluster logs each once.
-func (svc *KeyCheck) logChanges(before *sampleRow, warnings []storedWarning) {
-	for _, w := range warnings {
-		if !slices.ContainsFunc(before.Warnings, func(old storedWarning) bool { return old.Writer == w.Writer && old.Until.After(before.Now) }) {
-			svc.cfg.Log.Warn("writers disagree on the partition of a key", "queue", before.Name, "detail", w.Problem, "fix", w.Fix)
-		}
-	}
-	if len(warnings) == 0 && len(before.Warnings) > 0 {
-		svc.cfg.Log.Info("the sampled keys no longer show writers that disagree", "queue", before.Name)
-	}
 }

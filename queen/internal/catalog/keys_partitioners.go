@@ -4,9 +4,13 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"hash/fnv"
+	"math/bits"
+	"slices"
+
+	"queenmq/queen/queentype"
 )
 
-// PartitionOfKey is where Queen and Java clients send a record with this key: murmur2
+// PartitionOfKey is where Java clients send a record with this key: murmur2
 // of the key, its sign bit cleared, modulo the number of partitions
 // (org.apache.kafka.clients.producer.internals.BuiltInPartitioner).
 func PartitionOfKey(key []byte, n int) int {
@@ -37,40 +41,58 @@ func murmur2(b []byte) uint32 {
 	return h ^ h>>15
 }
 
-// partitionerSet has a bit for each row of partitioners. Samples store it, so add rows only at the end.
-type partitionerSet uint8
-
-const (
-	byMurmur2      partitionerSet = 1
-	anyPartitioner                = ^partitionerSet(0)
-)
-
-const (
-	librdkafkaSetting = "partitioner=murmur2_random"
-	kafkaJSSetting    = "createPartitioner: Partitioners.DefaultPartitioner"
-	saramaSetting     = "Producer.Partitioner = sarama.NewMurmur2Partitioner"
-	kafkaGoSetting    = "Balancer: kafka.Murmur2Balancer{}"
-	goSettings        = saramaSetting + " in Sarama, or " + kafkaGoSetting + " in kafka-go"
-)
-
-// partitioners lists the hash partitioners of the common clients.
-var partitioners = []struct {
+// partitioners lists the hash partitioners of the common clients, the most widely used first. Topics store the names.
+var partitioners = [...]struct {
 	name      string
-	setting   string // selects murmur2 in the clients that have this partitioner
 	partition func(key []byte, n int) int
 }{
-	{"murmur2", "", PartitionOfKey},
-	{"CRC32", librdkafkaSetting + " in librdkafka, or " + kafkaGoSetting + " in kafka-go", byCRC32},
-	{"FNV-1a", goSettings, byFNV1a},
-	{"the reference variant of FNV-1a", goSettings, func(key []byte, n int) int { return int(fnv1a(key)&0x7fffffff) % n }},
-	{"KafkaJS's legacy partitioner", kafkaJSSetting + " in KafkaJS 2", func(key []byte, n int) int { return int(legacyMurmur2(key)&0x7fffffff) % n }},
+	{queentype.KeyHashMurmur2, PartitionOfKey},
+	{queentype.KeyHashCRC32, byCRC32},
+	{queentype.KeyHashFNV1a, byFNV1a},
+	{"fnv1a-reference", func(key []byte, n int) int { return int(fnv1a(key)&0x7fffffff) % n }},
+	{"kafkajs-legacy", func(key []byte, n int) int { return int(legacyMurmur2(key)&0x7fffffff) % n }},
 }
 
-// matching returns the partitioners that send a key to that one of n partitions. n is 0 for named partitions.
-func matching(key []byte, partition int32, n int) (set partitionerSet) {
+// hashSet has a bit for each row of partitioners.
+type hashSet uint8
+
+const (
+	byMurmur2 hashSet = 1
+	allHashes hashSet = 1<<len(partitioners) - 1
+)
+
+// hashesNamed ignores a name that is no hash.
+func hashesNamed(names ...string) (set hashSet) {
 	for i, p := range partitioners {
-		if n > 0 && p.partition(key, n) == int(partition) {
+		if slices.Contains(names, p.name) {
 			set |= 1 << i
+		}
+	}
+	return set
+}
+
+func (s hashSet) names() (names []string) {
+	for ; s != 0; s &= s - 1 {
+		names = append(names, s.name())
+	}
+	return names
+}
+
+func (s hashSet) single() bool { return s&(s-1) == 0 }
+
+// name returns the name of the first hash. The set must not be empty.
+func (s hashSet) name() string { return partitioners[bits.TrailingZeros8(uint8(s))].name }
+
+// partition returns the one of n partitions that the first hash gives a key. The set must not be empty.
+func (s hashSet) partition(key []byte, n int) int {
+	return partitioners[bits.TrailingZeros8(uint8(s))].partition(key, n)
+}
+
+// sending returns those of the hashes that send a key to that one of n partitions.
+func (s hashSet) sending(key []byte, partition int32, n int) (set hashSet) {
+	for ; s != 0; s &= s - 1 {
+		if s.partition(key, n) == int(partition) {
+			set |= s & -s
 		}
 	}
 	return set

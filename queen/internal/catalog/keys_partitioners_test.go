@@ -23,7 +23,7 @@ func TestLegacyMurmur2IsThatOfKafkaJS(t *testing.T) {
 	for key, want := range map[string]int32{
 		"a": 593804, "ab": 405852, "abc": 663272, "abcd": 668243, "order-17": 359775, "customer-123456": 544208, "ÿÿÿÿÿ": 989658,
 	} {
-		if got := matching([]byte(key), want, 1_000_003); got != 1<<4 {
+		if got := allHashes.sending([]byte(key), want, 1_000_003); got != 1<<4 {
 			t.Errorf("%q matches the partitioners %b", key, got)
 		}
 	}

@@ -31,6 +31,9 @@ type Queue struct {
 
 	mirroredAt atomic.Pointer[time.Time] // when a reload began that confirmed Desc.Mirrored
 
+	placing chan struct{} // lets one write at a time change the placement of keys; nil in a placeholder
+	strays  strayKeys
+
 	version atomic.Int64 // catalog version of Desc; stored after it, under Catalog.loading
 	counted int          // share of Catalog.partitions; guarded by Catalog.mu
 

@@ -19,15 +19,23 @@ type Routing struct {
 	GrownAt      time.Time // of the last one, by the database's clock
 	AutoCreated  bool      // ConvertUnusedTopic may still change the topic
 
+	version  int64 // the catalog version of that row
+	placed   placement
+	stated   hashSet // the hash that the option keyHash names, or none
+	enforced bool    // see EnforcesHash
+
 	// GrowthAge is a lower bound on the seconds since the last growth, by the database's clock.
 	GrowthAge atomic.Int64
 }
 
-func routingOf(row *store.QueueRow) *Routing {
+func routingOf(row *store.QueueRow, d *queentype.Queue) *Routing {
 	if !row.Fixed {
 		return &Routing{}
 	}
-	return &Routing{Count: row.Partitions, FormerCounts: row.FormerCounts, GrownAt: row.GrownAt, AutoCreated: row.AutoCreated}
+	return &Routing{
+		Count: row.Partitions, FormerCounts: row.FormerCounts, GrownAt: row.GrownAt, AutoCreated: row.AutoCreated,
+		version: row.Version, placed: placementOf(&row.KeyPlacement), stated: hashesNamed(d.Options.KeyHash()), enforced: EnforcesHash(d),
+	}
 }
 
 // PrepareFirstID gives a topic the default dedup window, unless somebody has set one.

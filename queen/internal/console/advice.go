@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 	"queenmq/store"
 )
 
@@ -90,9 +91,10 @@ const keyWarningsShown = 3
 
 // KeyWarnings returns the first warnings about writers that disagree on a key's partition. A queue id of 0 selects all queues.
 func (r *request) KeyWarnings(queue int64) (list []advice) {
-	for _, w := range r.console.engine.KeyWarnings(r.ctx, queue) {
-		if len(list) < keyWarningsShown && r.seesTopic(w.Queue) && r.SeesSettings(w.Queue) {
-			list = append(list, advice{Text: "The " + w.Problem + ". To fix that, " + w.Fix + "."})
+	for _, d := range r.console.engine.KeyDisagreements(r.ctx, queue) {
+		if len(list) < keyWarningsShown && r.seesTopic(d.Queue) && r.SeesSettings(d.Queue) {
+			problem, fix := queentype.ExplainKeyDisagreement(&d)
+			list = append(list, advice{Text: "The " + problem + ". To fix that, " + fix})
 		}
 	}
 	return list

@@ -36,6 +36,7 @@ type Engine interface {
 	StartWithin(ctx context.Context, got []queentype.Popped) time.Duration
 	LeaseScope(ctx context.Context, lease uuid.UUID) (group string, partitions []int64, err error)
 
+	KeyDisagreements(ctx context.Context, queue int64) []store.KeyDisagreement
 	KeyDependents(ctx context.Context, queue int64) catalog.KeyDependents
 	WorkerWarnings(ctx context.Context, queue int64, seesSettings func(queue string) bool, seesGroup func(queue, group string) bool) []string
 	PopWarning(ctx context.Context, got *queentype.Popped, seesGroup func(queue, group string) bool) string

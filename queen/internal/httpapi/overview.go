@@ -62,16 +62,24 @@ type overviewResponse struct {
 	DeadLetters int64 `json:"deadLetters,omitempty"`
 
 	Storage *store.StorageUse `json:"storage,omitempty"`
+	// KeyDisagreements names the topics whose writers disagree on the partition of a key.
+	KeyDisagreements []string `json:"keyDisagreements,omitempty"`
 }
 
 // withReports adds the latest use of storage and counts of failing jobs and dead letters, if there are any.
 func (s *Server) withReports(ctx context.Context, x *exchange, o api.Overview) overviewResponse {
 	ctx, cancel := context.WithTimeout(ctx, jobCountWait)
 	defer cancel()
+	disagreements := s.engine.KeyDisagreements(ctx, 0)
 	health, _ := s.engine.DatabaseHealth(ctx)
 	out := overviewResponse{Overview: o, Storage: queentype.StorageSeen(health.Storage, func(queue string) bool {
 		return x.caller.Can(admin.DescribeQueue, queue, "")
 	})}
+	for _, d := range disagreements {
+		if x.caller.Can(admin.DescribeQueue, d.Queue, "") {
+			out.KeyDisagreements = append(out.KeyDisagreements, d.Queue)
+		}
+	}
 	if usage, _ := s.engine.Usage(ctx); usage != nil { // an error comes with the previous report
 		for _, f := range usage.Failing {
 			out.FailingJobs += f.Jobs

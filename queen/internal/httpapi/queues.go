@@ -41,7 +41,7 @@ func (s *Server) getQueue(x *exchange) (response, error) {
 		return response{}, err
 	}
 	described := apiQueue(&q)
-	described.KeyDependent = s.engine.KeyDependents(ctx, q.ID).Any() || catalog.RequiredHash(&q) != nil
+	described.KeyDependent = s.engine.KeyDependents(ctx, q.ID).Any() || catalog.EnforcesHash(&q)
 	return okJSON(described), nil
 }
 

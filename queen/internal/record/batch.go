@@ -83,7 +83,11 @@ type BatchInfo struct {
 //
 // A bad CRC or length is ErrCorruptBatch, which clients retry. A fault under a valid CRC
 // would recur, so it is ErrInvalidRecord, which they do not retry.
-func CheckBatch(b []byte, lim BatchLimits) (BatchInfo, error) {
+func CheckBatch(b []byte, lim BatchLimits) (BatchInfo, error) { return CheckBatchKeys(b, lim, nil) }
+
+// CheckBatchKeys is CheckBatch that also passes the keys of the records to eachKey, until that returns false. It leaves out
+// null keys. A key is valid only during the call.
+func CheckBatchKeys(b []byte, lim BatchLimits, eachKey func(key []byte) (more bool)) (BatchInfo, error) {
 	if err := Admit(Admission{BytesMax: lim.BatchBytesMax}, MessageFacts{Bytes: len(b)}); err != nil {
 		return BatchInfo{}, err
 	}
@@ -121,7 +125,14 @@ func CheckBatch(b []byte, lim BatchLimits) (BatchInfo, error) {
 			}
 		}
 		newest = max(newest, r.Timestamp)
-		info.Keyless = info.Keyless || r.Key == nil
+		if r.Key == nil {
+			info.Keyless = true
+		} else if eachKey != nil {
+			more := eachKey(r.Key)
+			if !more {
+				eachKey = nil
+			}
+		}
 		if r.Timestamp != noTimestamp {
 			oldest = min(oldest, r.Timestamp)
 		}

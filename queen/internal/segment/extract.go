@@ -65,3 +65,23 @@ func (s *Segment) single(b *Batch, r *record.Record) (*Segment, error) {
 		runs: slices.Clone(s.runs[run : run+1]), Batches: []Batch{{offset, data, entry}}, Data: data,
 	}, nil
 }
+
+// Keys calls each with the key of every record from the offset from on, and with whether Queen has encoded that record.
+// A key is valid only during the call.
+func (s *Segment) Keys(from int64, each func(key []byte, native bool)) error {
+	for i := s.find(from); i < len(s.Batches); i++ {
+		b := &s.Batches[i]
+		if b.Entry.Flags&FlagControl != 0 {
+			continue
+		}
+		if err := record.Each(b.Data, StoredRecordsMax, func(r record.Record) error {
+			if b.Base+int64(r.OffsetDelta) >= from {
+				each(r.Key, b.Entry.Origin == originNative)
+			}
+			return nil
+		}); err != nil {
+			return fmt.Errorf("batch at offset %d: %w", b.Base, err)
+		}
+	}
+	return nil
+}

@@ -122,6 +122,7 @@ func (svc *Scheduler) fire(ctx context.Context, shares []*share, wait bool) {
 	if wait {
 		lockWait = isolatedWait
 	}
+	shares = writer.FollowOutbox(ctx, svc.publisher, shares, lockWait)
 	writer.Publish(ctx, svc.publisher, shares, wait, func(shares []*share) ([]*share, error) {
 		return nil, svc.send(ctx, shares, lockWait)
 	})

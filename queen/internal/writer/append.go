@@ -53,6 +53,7 @@ type entryGroup struct {
 	partitions []*catalog.Partition // one per entry
 	entries    []*entry
 	bytes      int
+	outbox     outboxChecks // of the whole request
 }
 
 // enqueueGroup enqueues the entries and empties the group.
@@ -65,7 +66,7 @@ func (w *Writer) enqueueGroup(ctx context.Context, g *entryGroup) {
 		}
 	}
 	w.markReady(idle...)
-	*g = entryGroup{}
+	*g = entryGroup{outbox: g.outbox}
 }
 
 func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.Resolver, group *entryGroup, it queentype.AppendItem, internal bool) *queentype.Pending {
@@ -106,14 +107,17 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 	}
 	o := p.Queue.Describe().Options
 	now := time.Now()
-	info, ids, err := w.validateBatch(ctx, it.Batch, txn != nil, &o, now)
-	if err == nil {
-		err = w.admitKeys(ctx, p, &it)
+	fit := catalog.FitKeys(p)
+	info, ids, err := w.validateBatch(ctx, it.Batch, txn != nil, &o, now, &fit)
+	if err == nil && !internal && !fit.Known() {
+		err = w.admitKeys(ctx, &from, p, &it, fit)
+	}
+	if err == nil && o.Order == queentype.OrderKey {
+		err = w.followOutbox(ctx, &from, &group.outbox, p.Queue, it.Batch)
 	}
 	if err != nil {
 		return refuse(err)
 	}
-	w.sampleBatch(ctx, p, &it)
 	held := len(it.Batch)
 	if !record.RecompressionOf(&o).Keeps(&info) {
 		held = max(held, o.MaxMessageBytes) // recompression can grow a tiny batch to the limit
@@ -153,8 +157,10 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 }
 
 // validateBatch checks a batch against the queue's options and reads its record ids, if
-// the queue has a dedup source.
-func (w *Writer) validateBatch(ctx context.Context, batch []byte, transactional bool, o *queentype.QueueOptions, now time.Time) (info record.BatchInfo, ids *segment.RecordIDs, err error) {
+// the queue has a dedup source. It adds the keys to fit.
+func (w *Writer) validateBatch(
+	ctx context.Context, batch []byte, transactional bool, o *queentype.QueueOptions, now time.Time, fit *catalog.KeyFit,
+) (info record.BatchInfo, ids *segment.RecordIDs, err error) {
 	if record.IsCompressed(batch) {
 		if err := w.decompression.acquire(ctx); err != nil {
 			return info, nil, err
@@ -163,7 +169,7 @@ func (w *Writer) validateBatch(ctx context.Context, batch []byte, transactional 
 	}
 	limits := w.batchLimits(o)
 	limits.Transactional = transactional
-	info, err = record.CheckBatch(batch, limits)
+	info, err = record.CheckBatchKeys(batch, limits, fit.Add)
 	if err != nil {
 		return info, nil, err
 	}

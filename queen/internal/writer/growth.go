@@ -26,7 +26,7 @@ func (w *Writer) routeToOriginals(ctx context.Context, v *queueView) error {
 	candidates := idCandidates{}
 	for _, r := range v.hashed {
 		for _, n := range v.routing.FormerCounts {
-			p := v.queue.Partition(r.item.hashedPartition(v.keys, n))
+			p := v.queue.Partition(r.item.hashedPartition(v.routing, n))
 			if list := candidates[p]; p != r.Partition && (len(list) == 0 || list[len(list)-1] != r) {
 				candidates[p] = append(list, r)
 			}

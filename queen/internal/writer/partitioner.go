@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"iter"
 	"slices"
 	"time"
 
@@ -19,9 +20,9 @@ func idPartition(h dedup.Hash, n int) int {
 }
 
 // hashedPartition chooses among n partitions by key as Kafka clients do, or else by id.
-func (it *pushItem) hashedPartition(keys *catalog.KeyHash, n int) int32 {
+func (it *pushItem) hashedPartition(r *catalog.Routing, n int) int32 {
 	if it.msg.Key != nil {
-		return int32(keys.Partition(it.msg.Key, n))
+		return int32(r.PartitionOfKey(it.msg.Key, n))
 	}
 	return int32(idPartition(it.hash, n))
 }
@@ -33,73 +34,76 @@ func KeyPartitions(q *catalog.Queue, key []byte) (parts []*catalog.Partition) {
 		return nil
 	}
 	for _, n := range append([]int{r.Count}, r.FormerCounts...) {
-		if p := q.Partition(int32(catalog.HashForPushes(q.Desc.Load()).Partition(key, n))); !slices.Contains(parts, p) {
+		if p := q.Partition(int32(r.PartitionOfKey(key, n))); !slices.Contains(parts, p) {
 			parts = append(parts, p)
 		}
 	}
 	return parts
 }
 
-// admitKeys refuses a valid batch if its topic requires a hash that sends one of its keys to another partition.
-func (w *Writer) admitKeys(ctx context.Context, p *catalog.Partition, it *queentype.AppendItem) error {
-	if err := w.checkKeys(ctx, p, it.Batch); !errors.Is(err, queentype.ErrInvalidRecord) {
+// hashedKeys returns the keys that choose the partitions of the messages for the queue of msgs[0].
+func hashedKeys(msgs []queentype.Message) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for i := range msgs {
+			if m := &msgs[i]; m.Key != nil && m.Partition == "" && m.Queue == msgs[0].Queue && !yield(m.Key) {
+				return
+			}
+		}
+	}
+}
+
+// admitNamedKey is admitKeys for a message that names its partition.
+func (w *Writer) admitNamedKey(ctx context.Context, p *catalog.Partition, key []byte, mode RouteMode) error {
+	fit := catalog.FitKeys(p)
+	fit.Add(key)
+	if mode == RoutePreview || fit.Known() {
+		return fit.Refusal(p, catalog.KeyWriter{})
+	}
+	return w.cfg.Keys.AdmitKeys(ctx, p, catalog.KeyWriter{}, fit, func(add func([]byte) bool) error {
+		add(key)
+		return nil
+	})
+}
+
+// admitKeys records what the keys of a valid batch show about its topic's hash, and refuses the batch if the topic
+// enforces a hash that sends one of them to another partition.
+func (w *Writer) admitKeys(ctx context.Context, from *origin, p *catalog.Partition, it *queentype.AppendItem, fit catalog.KeyFit) error {
+	client := catalog.KeyWriter{Kafka: true, ClientID: it.ClientID, Software: it.ClientSoftware}
+	err := w.retrier(from.sentOnce).WhileUnavailable(ctx, from.deadline, func() error {
+		return w.cfg.Keys.AdmitKeys(ctx, p, client, fit, w.batchKeys(ctx, it.Batch))
+	})
+	if !errors.Is(err, queentype.ErrInvalidRecord) {
 		return err
 	}
-	// The refusal is final, and another broker may just have added partitions or stated another hash.
-	if err := w.catalog.Reload(ctx, p.Queue); err != nil {
-		return err
-	}
-	err := w.checkKeys(ctx, p, it.Batch)
-	if now, last := time.Now().Unix(), w.keyRefusalLogged.Load(); err != nil && now > last && w.keyRefusalLogged.CompareAndSwap(last, now) {
-		// librdkafka does not show its user the error's text.
+	now := time.Now().Unix()
+	last := w.keyRefusalLogged.Swap(now)
+	if last != now { // librdkafka does not show its user the error's text
 		w.cfg.Log.Warn("refused records in the wrong partition for their key", "queue", p.Queue.Name(), "client_id", it.ClientID, "error", err)
 	}
 	return err
 }
 
-func (w *Writer) checkKeys(ctx context.Context, p *catalog.Partition, batch []byte) error {
-	hash := catalog.RequiredHash(p.Queue.Desc.Load())
-	if hash == nil {
-		return nil
-	}
-	if record.IsCompressed(batch) {
-		if err := w.decompression.acquire(ctx); err != nil {
-			return err
-		}
-		defer w.decompression.release()
-	}
-	routing := p.Queue.Routing.Load()
-	return record.Each(batch, w.cfg.DecompressedBytesMax, func(r record.Record) error {
-		if !hash.Admits(routing, r.Key, p.Number) {
-			return hash.RefuseBatch(p)
-		}
-		return nil
-	})
-}
+var errEnoughKeys = errors.New("no further key is needed")
 
-// sampleBatch offers the keys of a valid batch to the partitioner check.
-func (w *Writer) sampleBatch(ctx context.Context, p *catalog.Partition, it *queentype.AppendItem) {
-	client := catalog.KeyWriter{ClientID: it.ClientID, Software: it.ClientSoftware}
-	if !w.cfg.Keys.Wants(p.Queue, client) {
-		return
-	}
-	if record.IsCompressed(it.Batch) {
-		if err := w.decompression.acquire(ctx); err != nil {
-			return
+// batchKeys returns the scan of a valid batch's keys, other than null.
+func (w *Writer) batchKeys(ctx context.Context, batch []byte) catalog.KeyScan {
+	return func(add func([]byte) bool) error {
+		if record.IsCompressed(batch) {
+			if err := w.decompression.acquire(ctx); err != nil {
+				return err
+			}
+			defer w.decompression.release()
 		}
-		defer w.decompression.release()
+		err := record.Each(batch, w.cfg.DecompressedBytesMax, func(r record.Record) error {
+			more := r.Key == nil || add(r.Key)
+			if !more {
+				return errEnoughKeys
+			}
+			return nil
+		})
+		if errors.Is(err, errEnoughKeys) {
+			return nil
+		}
+		return err
 	}
-	w.cfg.Keys.NoteBatch(p, client, it.Batch)
-}
-
-// sampleRoute does the same for a new message, before deduplication redirects it.
-func (w *Writer) sampleRoute(v *queueView, r *Route, mode RouteMode) {
-	if v.sampled || r.Err != nil || r.item.msg.Key == nil || r.Partition.ID == 0 || mode == RoutePreview {
-		return
-	}
-	kind := catalog.RoutedPushes
-	if r.item.msg.Partition != "" {
-		kind = catalog.NamedPushes
-	}
-	v.sampled = !w.cfg.Keys.Note(r.Partition, kind, r.item.msg.Key)
 }

@@ -45,7 +45,6 @@ type queueView struct {
 	queue      *catalog.Queue // a placeholder with ID 0 if the queue does not exist
 	routing    *catalog.Routing
 	basis      routeBasis
-	keys       *catalog.KeyHash // chooses the partition of a key
 	err        error
 	hashed     []*Route // routes whose id may be stored under a former partition count
 	wide       bool     // an id is unique in the whole queue
@@ -56,7 +55,6 @@ type queueView struct {
 	// earlier has the results before last. A request must get one value per partition, although
 	// the catalog may evict it meanwhile. A nil value is a partition that a lookup did not find.
 	earlier map[string]*catalog.Partition
-	sampled bool // the partitioner check wants no more keys
 }
 
 // Route validates messages and chooses their ids and partitions. Every native write starts here.
@@ -79,13 +77,12 @@ func (w *Writer) Route(ctx context.Context, msgs []queentype.Message, mode Route
 			}
 		}
 		routes[i].Err = w.route(ctx, v, &routes[i], msgs[i:], mode)
-		w.sampleRoute(v, &routes[i], mode)
 		if key := msgs[i].Key; key != nil && routes[i].Err == nil && (mode == RouteCreate || mode == RouteDeferred) && v.queue.Desc.Load().Options.Order == queentype.OrderKey {
 			v.ordered = append(v.ordered, key)
 		}
 	}
 	for _, v := range views {
-		err := w.awaitOutbox(ctx, v.queue, v.ordered)
+		err := w.awaitPushedKeys(ctx, v)
 		if err == nil {
 			err = w.routeToOriginals(ctx, v)
 		}
@@ -130,6 +127,10 @@ func (w *Writer) viewQueue(ctx context.Context, msgs []queentype.Message, mode R
 	if err == nil && mode != RoutePreview && q.Desc.Load().Options.WindowUnset() && hasID(msgs) {
 		q, err = w.enableDedup(ctx, q)
 	}
+	var routing *catalog.Routing
+	if err == nil && mode != RoutePreview {
+		routing, err = w.cfg.Keys.PlacePushedKeys(ctx, q, hashedKeys(msgs))
+	}
 	if errors.Is(err, queentype.ErrUnknownQueue) {
 		q = &catalog.Queue{}
 		q.Desc.Store(&queentype.Queue{Name: name, Options: queentype.DefaultOptions()})
@@ -137,10 +138,10 @@ func (w *Writer) viewQueue(ctx context.Context, msgs []queentype.Message, mode R
 	} else if err != nil {
 		return &queueView{err: err}
 	}
-	routing, o := q.Routing.Load(), &q.Desc.Load().Options
+	routing, o := cmp.Or(routing, q.Routing.Load()), &q.Desc.Load().Options
 	// A timer that is only being scheduled is no original yet.
 	wide := o.DedupQueueWide && o.DedupWindowSeconds > 0 && mode != RoutePreview
-	return &queueView{queue: q, routing: routing, basis: basisOf(routing, o), keys: catalog.HashForPushes(q.Desc.Load()), wide: wide}
+	return &queueView{queue: q, routing: routing, basis: basisOf(routing, o), wide: wide}
 }
 
 // hasID reports whether a valid message for the queue of msgs[0] has an id.
@@ -211,14 +212,14 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queen
 	switch n := r.Count; {
 	case m.Partition != "" || n == 0:
 		r.Partition, err = w.namedPartition(ctx, v, msgs, mode)
+		if err == nil && n > 1 && m.Key != nil {
+			err = w.admitNamedKey(ctx, r.Partition, m.Key, mode)
+		}
 		if err != nil {
 			return err
 		}
-		if h := catalog.RequiredHash(v.queue.Desc.Load()); h != nil && !h.Admits(v.routing, m.Key, r.Partition.Number) {
-			return h.RefusePush(r.Partition)
-		}
 	case m.Key != nil || m.ID != nil:
-		r.Partition = v.queue.Partition(r.item.hashedPartition(v.keys, n))
+		r.Partition = v.queue.Partition(r.item.hashedPartition(v.routing, n))
 	default:
 		r.Partition = v.queue.Partition(int32(v.queue.RoundRobin.Add(1) % uint32(n)))
 	}

@@ -39,7 +39,7 @@ type Config struct {
 
 	Objects *objectstore.Service          // receives the batches of direct topics
 	Tailed  func(*catalog.Partition) bool // reports whether a partition has a caught-up reader
-	Keys    *catalog.KeyCheck             // samples the partitions of keys
+	Keys    *catalog.KeyPlacer            // keeps each key in one partition
 	Storage *storagelimit.Guard           // admits new data
 
 	BundleBytesMax       int                   // bytes in one SQL call

@@ -57,6 +57,7 @@ func (c *statusCommand) Run(env *command.Env) error {
 		t.add("Messages", itoa(overview.TotalMessages))
 		t.add("Unconsumed", itoa(overview.PendingMessages))
 		addFailingJobs(t, totals)
+		addKeyDisagreements(t, totals)
 		addStorage(t, totals)
 	} else {
 		totals = nil
@@ -84,6 +85,22 @@ func addFailingJobs(t *table, overview []byte) {
 	}
 	if got.DeadLetters > 0 {
 		t.add("Dead letters", itoa(got.DeadLetters)+"; queen dlq list QUEUE shows them")
+	}
+}
+
+// keyDisagreementsShown limits the topics that addKeyDisagreements names.
+const keyDisagreementsShown = 5
+
+// addKeyDisagreements adds the topics whose writers disagree on the partition of a key.
+func addKeyDisagreements(t *table, overview []byte) {
+	var got struct{ KeyDisagreements []string }
+	_ = json.Unmarshal(overview, &got) // the client has decoded it once
+	topics := got.KeyDisagreements
+	for _, topic := range topics[:min(len(topics), keyDisagreementsShown)] {
+		t.add("Split keys", fmt.Sprintf("writers of %q disagree on the partition of a key; queen doctor and the console show the fix", topic))
+	}
+	if more := len(topics) - keyDisagreementsShown; more > 0 {
+		t.add("Split keys", "further such topics: "+itoa(more))
 	}
 }
 

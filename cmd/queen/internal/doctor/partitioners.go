@@ -10,14 +10,14 @@ import (
 // scopeTopicsShown limits the topics that the check names.
 const scopeTopicsShown = 20
 
-// checkPartitioners shows what the brokers have concluded from their samples of keys, and the topics whose
+// checkPartitioners shows the topics whose writers disagree on the partition of a key, and the topics whose
 // deduplication depends on the partitioners.
 func checkPartitioners(_ context.Context, f *facts, r *report) {
-	if err := f.db.KeyWarningsErr; err != nil {
-		r.warn("cannot read the samples of keys: "+err.Error(), `search the brokers' logs for "writers disagree"`)
+	if err := f.db.KeyDisagreementsErr; err != nil {
+		r.warn("cannot read how the topics' keys are placed: "+err.Error(), `search the brokers' logs for "writers disagree"`)
 	}
-	for _, w := range f.db.KeyWarnings {
-		r.warn(w.Problem, w.Fix)
+	for _, d := range f.db.KeyDisagreements {
+		r.warn(queentype.ExplainKeyDisagreement(&d))
 	}
 	if err := f.db.PartitionScopeErr; err != nil {
 		r.warn("cannot read the topics' deduplication scopes: "+err.Error(), "check dedupScope with queen queue get")
@@ -30,5 +30,5 @@ func checkPartitioners(_ context.Context, f *facts, r *report) {
 	if more := len(topics) - scopeTopicsShown; more > 0 {
 		r.warn(fmt.Sprintf("further such topics: %d", more), "fix the topics above, and run queen doctor again")
 	}
-	r.otherwiseOK("no sampled writers disagree on the partition of a key")
+	r.otherwiseOK("no writers disagree on the partition of a key")
 }

@@ -101,6 +101,7 @@ CREATE TABLE queues (
     partition_rate_seconds integer NOT NULL DEFAULT 0,
     max_leased_per_partition integer NOT NULL DEFAULT 0,
     result_retention_seconds integer NOT NULL DEFAULT 86400,
+    key_placement jsonb NOT NULL DEFAULT '{}'::jsonb,  -- see store.KeyPlacement
     CONSTRAINT queues_pkey PRIMARY KEY (id),
     CONSTRAINT queues_topic_id_key UNIQUE (topic_id),
     CHECK (compaction_lag_max_ms > 0),
@@ -128,6 +129,7 @@ CREATE TABLE queues (
 CREATE INDEX queues_compacted ON queues (id) WHERE cleanup_compact;
 CREATE INDEX queues_deleted ON queues (deleted_at);  -- of all: an index without a row would need its first page for a tombstone
 CREATE UNIQUE INDEX queues_name ON queues (name) WHERE deleted_at IS NULL;
+CREATE INDEX queues_stray_keys ON queues (id) WHERE key_placement ? 'stray'::text;
 CREATE INDEX queues_version ON queues (version);
 CREATE TRIGGER admit_write AFTER INSERT ON queues
     FOR EACH ROW WHEN (current_setting('queen.disk_guard'::text, true) = 'on'::text AND disk_space_is_limited('queen_wal_limit'::regclass))
@@ -223,7 +225,7 @@ CREATE TABLE partition_numbers (
 ) WITH (fillfactor=70);
 CREATE INDEX partition_numbers_freed ON partition_numbers (queue_id, freed_as);
 
--- key_samples, one row: where the writers of a queue have put their latest keys, and the warnings about that.
+-- key_samples, one row: a sample of a queue's keys, which only brokers of 0.8.0 use.
 -- The rows are advisory, and may be deleted at any time.
 CREATE TABLE key_samples (
     queue_id bigint NOT NULL,

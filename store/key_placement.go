@@ -1,0 +1,22 @@
+package store
+
+// KeyPlacement records how the writers of a topic choose the partition of a key. It is zero until the first keyed write.
+type KeyPlacement struct {
+	Hashes []string   `json:"hashes,omitempty"` // those that fit the topic's keys; Queen's own writers use the first
+	Pushed bool       `json:"pushed,omitempty"` // Queen has chosen the partition of a key, so Hashes can only shrink
+	Stray  *StrayKeys `json:"stray,omitempty"`
+}
+
+// StrayKeys describes a writer whose keys did not fit a topic's hashes.
+type StrayKeys struct {
+	Writer  string `json:"writer"`         // for users, with its names quoted
+	Hash    string `json:"hash,omitempty"` // the writer's, if its keys have shown it
+	Against string `json:"against"`        // the topic's hash at that time
+	At      int64  `json:"at"`             // in Unix seconds; brokers renew it every hour while keys stray
+}
+
+// KeyDisagreement is a topic whose writers disagree on the partition of a key. Its Placement has a Stray.
+type KeyDisagreement struct {
+	Queue     string
+	Placement KeyPlacement
+}
