@@ -2,6 +2,8 @@ package client
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,8 +19,8 @@ type Message struct {
 	// Kafka topic it is chosen by Key or ID.
 	Partition string
 	// ID is the transactionId. A partition stores an id once within the queue's deduplication
-	// window. If it is empty, a random id is chosen before the first attempt; that id also takes
-	// precedence over the queue's dedupSource.
+	// window. If it is empty, a random id is chosen before the first attempt; the queue's dedupSource
+	// takes precedence over that id.
 	ID string
 	// Payload is any bytes, usually JSON. nil is a tombstone. White space around a JSON value does
 	// not reach a Job.
@@ -52,6 +54,16 @@ type pushHeader struct {
 	Value []byte `json:"valueBase64,omitzero"`
 }
 
+// fallbackID returns a random UUID whose digits tell the broker that the queue's dedupSource takes precedence over it.
+func fallbackID(queue string) string {
+	var random [12]byte
+	_, _ = rand.Read(random[:])       // it never fails
+	random[4] = random[4]&0x3f | 0x80 // the variant
+	sum := sha256.Sum256([]byte(queue))
+	mark, digits := hex.EncodeToString(sum[:4]), hex.EncodeToString(random[:])
+	return digits[:8] + "-" + mark[:4] + "-8" + mark[4:7] + "-" + digits[8:12] + "-" + digits[12:]
+}
+
 // encode returns the message as a push item, and the id that the item has.
 func (m Message) encode() (item []byte, id string, err error) {
 	if m.Queue == "" {
@@ -64,7 +76,7 @@ func (m Message) encode() (item []byte, id string, err error) {
 		}
 	}
 	if m.ID == "" {
-		m.ID = rand.Text()
+		m.ID = fallbackID(m.Queue)
 	}
 	it := pushItem{
 		Queue: m.Queue, Partition: m.Partition, ID: []byte(m.ID), Data: m.Payload, Tombstone: m.Payload == nil,

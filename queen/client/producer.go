@@ -74,7 +74,7 @@ type Producer struct {
 
 // Pushed is the result of a message. After an error, only ID is set.
 type Pushed struct {
-	ID        string // Message.ID, or the id that was chosen for it
+	ID        string // Message.ID, the id from the queue's dedupSource, or the one that was chosen for it
 	Partition string
 	Offset    int64
 	// Duplicate means that the id was already stored, at Offset. That may have been an earlier
@@ -88,7 +88,8 @@ type Pushed struct {
 // Receipt is the future result of [Producer.Send].
 type Receipt struct {
 	done   chan struct{}
-	pushed Pushed // complete once done is closed; ID is set from the start
+	id     string // as it is sent
+	pushed Pushed // complete once done is closed
 	err    error
 
 	item     []byte
@@ -108,7 +109,7 @@ func (r *Receipt) Wait(ctx context.Context) (Pushed, error) {
 	case <-ctx.Done():
 	}
 	if !r.finished() {
-		return Pushed{ID: r.pushed.ID}, fmt.Errorf("%w: %w", ErrOutcomeUnknown, context.Cause(ctx))
+		return Pushed{ID: r.id}, fmt.Errorf("%w: %w", ErrOutcomeUnknown, context.Cause(ctx))
 	}
 	return r.pushed, r.err
 }
@@ -173,7 +174,7 @@ func (p *Producer) enqueue(ctx context.Context, m Message, awaited bool, report 
 	}
 	p.sequence++
 	r := &Receipt{
-		done: make(chan struct{}), pushed: Pushed{ID: id}, item: item, sequence: p.sequence,
+		done: make(chan struct{}), id: id, pushed: Pushed{ID: id}, item: item, sequence: p.sequence,
 		deadline: time.Now().Add(p.cfg.RetryFor), awaited: awaited, report: report,
 	}
 	p.buffer, p.bytes = append(p.buffer, r), p.bytes+size

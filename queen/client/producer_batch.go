@@ -108,6 +108,7 @@ func (p *Producer) record(batch []*Receipt, results []api.PushResult, requestErr
 		switch {
 		case err == nil:
 			got := &results[i]
+			r.pushed.ID = cmp.Or(string(api.TextOrBytes(got.TransactionID, got.TransactionIDBase64)), r.pushed.ID)
 			r.pushed.Partition, r.pushed.Offset = got.Partition, *got.Offset
 			r.pushed.Duplicate, r.pushed.DedupOff = got.Status == "duplicate", got.Warning == "dedup_off"
 			r.finish()

@@ -3,7 +3,6 @@ package client
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"log/slog"
 	"runtime/debug"
 	"slices"
@@ -16,7 +15,7 @@ func (p *Producer) submit(ctx context.Context, m Message, awaited bool) (*Receip
 	}
 	own := m.clone()
 	if own.ID == "" {
-		own.ID = rand.Text()
+		own.ID = fallbackID(own.Queue)
 	}
 	report := p.cfg.Hook(ctx, own)
 	r, err := p.enqueue(ctx, *own, awaited, report)

@@ -115,9 +115,10 @@ SELECT pg_advisory_unlock('outbox_pending'::regclass::oid::integer, 2)
 -- queue's dedup source. Indexes: outbox_pending_pkey, and that of queues by name.
 SELECT o.id FROM outbox_pending o
  WHERE o.id BETWEEN @from AND @to AND o.queue = @queue
-   AND COALESCE(convert_to(o.transaction_id, 'UTF8') = @id::bytea,
-                (SELECT CASE q.dedup_source WHEN 'key' THEN o.key ELSE convert_to(o.headers ->> substring(q.dedup_source FROM '^header:(.*)'), 'UTF8') END = @id
-                   FROM queues q WHERE q.name = @queue AND q.deleted_at IS NULL))
+   AND (convert_to(o.transaction_id, 'UTF8') = @id::bytea
+        OR (o.transaction_id IS NULL OR is_fallback_id(convert_to(o.transaction_id, 'UTF8'), o.queue))
+        AND (SELECT CASE q.dedup_source WHEN 'key' THEN o.key ELSE convert_to(o.headers ->> substring(q.dedup_source FROM '^header:(.*)'), 'UTF8') END = @id
+               FROM queues q WHERE q.name = @queue AND q.deleted_at IS NULL))
  ORDER BY o.id DESC LIMIT 1
 
 -- name: outbox_remaining
@@ -144,9 +145,10 @@ SELECT COALESCE((SELECT max(p.id) FROM pending p WHERE p.awaited AND p.id <= @la
 -- It reads the latest 100,000 rejected rows. Locks: none. Indexes: outbox_rejected_pkey, timers_failing, and that of queues by name.
 (SELECT o.reason, o.id AS row, NULL::text AS timer_key FROM (SELECT x.* FROM outbox_rejected x ORDER BY x.id DESC LIMIT 100000) o
   WHERE o.queue = @queue
-    AND COALESCE(convert_to(o.transaction_id, 'UTF8') = @id::bytea,
-                 (SELECT CASE q.dedup_source WHEN 'key' THEN o.key ELSE convert_to(o.headers ->> substring(q.dedup_source FROM '^header:(.*)'), 'UTF8') END = @id
-                    FROM queues q WHERE q.name = @queue AND q.deleted_at IS NULL))
+    AND (convert_to(o.transaction_id, 'UTF8') = @id::bytea
+         OR (o.transaction_id IS NULL OR is_fallback_id(convert_to(o.transaction_id, 'UTF8'), o.queue))
+         AND (SELECT CASE q.dedup_source WHEN 'key' THEN o.key ELSE convert_to(o.headers ->> substring(q.dedup_source FROM '^header:(.*)'), 'UTF8') END = @id
+                FROM queues q WHERE q.name = @queue AND q.deleted_at IS NULL))
   ORDER BY o.id DESC LIMIT 1)
 UNION ALL
 SELECT t.last_error, 0, t.timer_key FROM timers t

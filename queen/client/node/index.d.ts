@@ -87,7 +87,7 @@ export type Id = string | number | bigint;
 export type Headers = Record<string, string | number | bigint | boolean | null | undefined>;
 
 export interface PushOptions {
-  /** The queue stores an id once within its deduplication window. By default it is random. */
+  /** The queue stores an id once within its deduplication window. By default it is from dedupSource, or random. */
   id?: Id;
   /** In a queue with `order=key`, the jobs of a key run in sequence. */
   key?: Id | Uint8Array;

@@ -105,8 +105,21 @@ func (r *Record) Headers() []queentype.Header {
 	return headers
 }
 
-// Header returns the value of the first header with that name. It does not allocate.
+// Header returns the value of the last header with that name, as Kafka's clients do. It does not allocate.
 func (r *Record) Header(name string) (value []byte, ok bool) {
+	rest := r.RawHeaders
+	for range r.HeaderCount {
+		var key, v []byte
+		key, v, rest = readHeader(rest)
+		if string(key) == name {
+			value, ok = v, true
+		}
+	}
+	return value, ok
+}
+
+// FirstHeader is Header for the first header with that name.
+func (r *Record) FirstHeader(name string) (value []byte, ok bool) {
 	rest := r.RawHeaders
 	for range r.HeaderCount {
 		var key, v []byte

@@ -76,6 +76,9 @@ const (
 	// flagCompressed marks a batch stored as an S2 block. Length is the decompressed size.
 	// Load clears the flag.
 	flagCompressed uint16 = 4
+	// flagLastHeader marks a batch of IDsNamedHeader whose ids are in the last header of that name. Releases up to 0.8.0
+	// took the first, and have stored its hash. They ignore the flag.
+	flagLastHeader uint16 = 8
 )
 
 // BatchEntry describes one batch of a segment. Decoding depends on the entry, never on the
@@ -96,10 +99,18 @@ type BatchEntry struct {
 
 // KafkaEntry returns the entry of a batch that passed record.CheckBatch.
 func KafkaEntry(info record.BatchInfo, length int, ids IDSource) BatchEntry {
-	return BatchEntry{
-		Length: uint32(length), Span: uint32(info.Span), Records: uint32(info.Records),
-		Origin: originKafka, IDs: ids, MaxTimestamp: info.MaxTimestamp,
+	m := kafkaEntryOf(ids)
+	m.Length, m.Span, m.Records, m.MaxTimestamp = uint32(length), uint32(info.Span), uint32(info.Records), info.MaxTimestamp
+	return m
+}
+
+// kafkaEntryOf returns the fields of a new Kafka batch's entry that say where its ids are.
+func kafkaEntryOf(ids IDSource) BatchEntry {
+	m := BatchEntry{Origin: originKafka, IDs: ids}
+	if ids == IDsNamedHeader {
+		m.Flags = flagLastHeader
 	}
+	return m
 }
 
 // AppendTo appends the entry's stored form to dst.

@@ -71,7 +71,7 @@ func (im *Importer) add(base int64, data []byte, entry BatchEntry, createdMs int
 	r := &im.Rows[len(im.Rows)-1]
 	entry.Gap = uint32(base - r.row.End - 1)
 	r.header.Entries, r.Batches = append(r.header.Entries, entry), append(r.Batches, data)
-	r.header.Transactional = r.header.Transactional || entry.Flags != 0
+	r.header.Transactional = r.header.Transactional || entry.Flags&(FlagControl|FlagTransactional) != 0
 	r.gaps += int64(entry.Gap) + int64(entry.Span-entry.Records)
 	r.row.End = base + int64(entry.Span) - 1
 	r.row.Records += int32(entry.Records)

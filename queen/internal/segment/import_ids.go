@@ -37,7 +37,7 @@ func (c *ImportedIDs) Read(b record.Imported, decompressedMax int) (IDSource, er
 	if !c.within(b.Info.MaxTimestamp, 0) {
 		return IDsGenerated, nil
 	}
-	entry := BatchEntry{Origin: originKafka, IDs: source}
+	entry := kafkaEntryOf(source)
 	err := record.Each(b.Data, decompressedMax, func(r record.Record) error {
 		id, _, _ := recordID(entry, header, &r)
 		if len(id) > queentype.IDBytesMax {

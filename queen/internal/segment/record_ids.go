@@ -1,6 +1,8 @@
 package segment
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strconv"
@@ -42,12 +44,12 @@ func idSourceOf(source string) (_ IDSource, header string) {
 }
 
 // ReadRecordIDs reads the ids of a validated batch. A record without the key or header
-// gets a generated id. If the header is repeated, the first is used. An oversized id or an
+// gets a generated id. If the header is repeated, the last is used. An oversized id or an
 // invalid TTL returns ErrInvalidRecord.
 func ReadRecordIDs(b []byte, info record.BatchInfo, source string, decompressedMax int) (*RecordIDs, error) {
 	ids := &RecordIDs{Hashes: make([]dedup.Hash, info.Span)}
 	ids.Source, ids.Header = idSourceOf(source)
-	entry := BatchEntry{Origin: originKafka, IDs: ids.Source}
+	entry := kafkaEntryOf(ids.Source)
 	err := record.Each(b, decompressedMax, func(r record.Record) error {
 		id, _, _ := recordID(entry, ids.Header, &r)
 		if len(id) > queentype.IDBytesMax {
@@ -80,29 +82,50 @@ func ReadRecordIDs(b []byte, info record.BatchInfo, source string, decompressedM
 	return ids, err
 }
 
-// ReadMessageID is ReadRecordIDs for a native message without an id of its own. id is nil if
-// the message lacks the key or header, and ttl is 0 for the queue's window.
+// ReadMessageID is ReadRecordIDs for a native message. The message's own id comes before the one that source gives it,
+// unless it is a fallback id. id is nil if there is none, and ttl is 0 for the queue's window.
 func ReadMessageID(m *queentype.Message, source string) (id []byte, ttl int64, err error) {
-	header := func(name string) ([]byte, bool) {
-		if i := slices.IndexFunc(m.Headers, func(h queentype.Header) bool { return h.Key == name }); i >= 0 {
-			return m.Headers[i].Value, true
+	id = m.ID
+	if source != queentype.DedupSourceNone && (id == nil || isFallbackID(id, m.Queue)) {
+		fromSource := m.Key
+		if name, ok := strings.CutPrefix(source, queentype.DedupSourceHeader); ok {
+			fromSource, _ = lastHeader(m.Headers, name)
 		}
-		return nil, false
+		if len(fromSource) > queentype.IDBytesMax {
+			return nil, 0, fmt.Errorf("%w: the id from the dedup source %q has %d bytes, at most %d are allowed",
+				queentype.ErrInvalidRecord, source, len(fromSource), queentype.IDBytesMax)
+		}
+		if len(fromSource) > 0 {
+			id = fromSource
+		}
 	}
-	id = m.Key
-	if name, ok := strings.CutPrefix(source, queentype.DedupSourceHeader); ok {
-		id, _ = header(name)
-	}
-	switch {
-	case len(id) == 0:
-		id = nil
-	case len(id) > queentype.IDBytesMax:
-		return nil, 0, fmt.Errorf("%w: the id from the dedup source %q has %d bytes, at most %d are allowed", queentype.ErrInvalidRecord, source, len(id), queentype.IDBytesMax)
-	}
-	if text, ok := header(HeaderTTL); ok {
+	if text, ok := lastHeader(m.Headers, HeaderTTL); ok && (id != nil || source != queentype.DedupSourceNone) {
 		ttl, err = parseTTL(text)
 	}
 	return id, ttl, err
+}
+
+func lastHeader(headers []queentype.Header, name string) (value []byte, ok bool) {
+	for _, h := range slices.Backward(headers) {
+		if h.Key == name {
+			return h.Value, true
+		}
+	}
+	return nil, false
+}
+
+// isFallbackID reports whether a producer has chosen an id only to make its retries to a queue safe. Such an id is a UUID of
+// version 8, xxxxxxxx-HHHH-8HHH-xxxx-xxxxxxxxxxxx, where H are the first hex digits of the SHA-256 of the queue's name. It
+// is an ordinary id in any other queue, to which a handler may pass it on. The SQL function is_fallback_id is the same.
+func isFallbackID(id []byte, queue string) bool {
+	const uuidBytes = 36
+	if len(id) != uuidBytes || string(id[13:15]) != "-8" || id[8] != '-' || id[18] != '-' {
+		return false
+	}
+	var digits [8]byte
+	sum := sha256.Sum256([]byte(queue))
+	hex.Encode(digits[:], sum[:4])
+	return string(id[9:13]) == string(digits[:4]) && string(id[15:18]) == string(digits[4:7])
 }
 
 func parseTTL(text []byte) (int64, error) {

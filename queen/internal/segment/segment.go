@@ -229,7 +229,11 @@ func recordID(entry BatchEntry, idHeader string, r *record.Record) (id []byte, t
 	case IDsRecordKey:
 		id = r.Key
 	case IDsNamedHeader:
-		id, _ = r.Header(idHeader)
+		if entry.Flags&flagLastHeader != 0 {
+			id, _ = r.Header(idHeader)
+		} else {
+			id, _ = r.FirstHeader(idHeader)
+		}
 	}
 	if len(id) == 0 { // an id has at least one byte
 		id = nil

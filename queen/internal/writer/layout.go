@@ -104,7 +104,7 @@ func (l *layout) batch(e *entry, decompressedMax int) error {
 	}
 	batch := segment.KafkaEntry(info, len(data), source)
 	if e.txn != nil {
-		batch.Flags, l.transactional = segment.FlagTransactional, true
+		batch.Flags, l.transactional = batch.Flags|segment.FlagTransactional, true
 	}
 	l.batches = append(l.batches, batch)
 	f.call.Parts = append(f.call.Parts, part)

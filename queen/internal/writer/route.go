@@ -1,6 +1,7 @@
 package writer
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -190,7 +191,7 @@ func (w *Writer) queueFor(ctx context.Context, msgs []queentype.Message) (*catal
 
 // route fills in r for msgs[0]. The missing partitions of the other messages are created with its own.
 func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queentype.Message, mode RouteMode) (err error) {
-	m, ttl := &msgs[0], int64(0)
+	m := &msgs[0]
 	if err := cmp.Or(queentype.ValidateID(m.ID), v.err); err != nil {
 		return err
 	}
@@ -198,12 +199,13 @@ func (w *Writer) route(ctx context.Context, v *queueView, r *Route, msgs []queen
 	if err := record.Admit(record.Admission{}, facts); err != nil { // before a queue is created for it
 		return err
 	}
-	if m.ID == nil && v.basis.source != queentype.DedupSourceNone {
+	id, ttl, err := segment.ReadMessageID(m, v.basis.source)
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(id, m.ID) {
 		identified := *m
-		identified.ID, ttl, err = segment.ReadMessageID(m, v.basis.source)
-		if err != nil {
-			return err
-		}
+		identified.ID = id
 		m = &identified
 	}
 	r.item = newPushItem(m, record.NativeSize(m), nil, nil)

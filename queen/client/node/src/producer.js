@@ -154,11 +154,11 @@ export class Producer {
     for (const [n, item] of batch.entries()) {
       if (results instanceof QueenError) item.result = results;
       else {
-        const { status, partition = "", offset } = results[n];
+        const { status, partition = "", offset, transaction_id: id } = results[n];
         item.result =
           status === "error" || offset == null
             ? itemError(results[n])
-            : { id: item.id, partition, offset, duplicate: status === "duplicate" };
+            : { id: id ?? item.id, partition, offset, duplicate: status === "duplicate" };
       }
     }
     // Another broker may be able to store the rest.

@@ -1,6 +1,6 @@
 // What both kinds of push share: their arguments, their ids and the push hook.
 
-import { randomUUID } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
 import { BatchError, QueenError } from "./errors.js";
 import { aroundPush } from "./hooks.js";
 import { delay, encodeMessage, idText, outgoing, schedule } from "./message.js";
@@ -63,7 +63,7 @@ export function sender(store, { encode, pushHook }) {
         throw new TypeError("pass either delayMs or at; only queen.schedule can declare a repeating timer");
       const [message, timer] = [outgoing(queue, payload, rest), idText(name)];
       // A timer may fire between two attempts of a request, so it needs an id.
-      if (!repeats && !store.transactional) message.id ??= randomUUID();
+      if (!repeats && !store.transactional) message.id ??= fallbackId(queue);
       const [result] = await aroundPush(pushHook, [message], async () => [
         await store.schedule(encodeMessage(message, encode), timer, when),
       ]);
@@ -89,5 +89,14 @@ function identified(queue, payload, options) {
   if (typeof options !== "object") throw new TypeError(`the options are ${String(options)}; pass them as in { id }`);
   const { delayMs = 0, ...rest } = options;
   const message = outgoing(queue, payload, rest);
-  return { ...message, id: message.id ?? randomUUID(), delayMs: delay(delayMs) || undefined };
+  return { ...message, id: message.id ?? fallbackId(queue), delayMs: delay(delayMs) || undefined };
+}
+
+/**
+ * Returns a random UUID whose digits tell the broker that the queue's dedupSource takes precedence over it.
+ * @param {string} queue
+ */
+function fallbackId(queue) {
+  const [random, mark] = [randomUUID(), createHash("sha256").update(String(queue)).digest("hex")];
+  return `${random.slice(0, 8)}-${mark.slice(0, 4)}-8${mark.slice(4, 7)}${random.slice(18)}`;
 }

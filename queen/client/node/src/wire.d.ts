@@ -66,6 +66,7 @@ export interface Result {
   canceled?: boolean;
   noReceipt?: boolean;
   status?: string;
+  transaction_id?: string | null;
   partition?: string;
   offset?: number | null;
 }

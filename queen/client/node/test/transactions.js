@@ -108,3 +108,16 @@ test("an object that is no transaction of a known library is refused", () => {
     assert.throws(() => client().using(other), /pass a transaction of node-postgres, postgres.js, Knex, .*pg-promise/);
   assert.throws(() => client().using(pool), /would commit apart from yours; pass the client from pool.connect/);
 });
+
+test("the dedup source gives the id of a job that has none", async () => {
+  const [queen, queue] = [client(), `${await newQueue()}-keyed`];
+  await queen.declare(queue, { dedupSource: "key" });
+  assert.equal((await queen.push(queue, 0, { key: "k" })).id, "k");
+  assert.equal((await queen.push(queue, 1, { key: "k" })).duplicate, true);
+  await transaction((tx) => queen.using(tx).push(queue, 2, { key: "k" }));
+  await transaction((tx) => queen.using(tx).push(queue, 3));
+  assert.deepEqual(
+    (await take(queue, 2)).map((job) => job.data),
+    [0, 3],
+  );
+});

@@ -265,3 +265,15 @@ def test_a_timer_leaves_its_id_to_the_queues_source(broker, queen, queue):
     with psycopg.connect(broker.database) as connection:
         queen.using(connection).schedule(queue + "-keyed", "a", 1, key="order-7", delay=0.001)
     assert broker.take(queue + "-keyed", 1)[0]["transactionId"] == "order-7"
+
+
+def test_the_dedup_source_gives_the_id_of_a_job_that_has_none(broker, queen, transact):
+    def outbox(connection):
+        return queen.using(connection), ()
+
+    queen.declare(queue := f"keyed-{uuid.uuid4()}", {"dedupSource": "key"})
+    pushed = [queen.push(queue, n, key="k") for n in range(2)]
+    assert [(p.id, p.duplicate) for p in pushed] == [("k", False), ("k", True)]
+    transact(outbox, "push", queue, 2, key="k")
+    keyless = transact(outbox, "push", queue, 3)
+    assert [job["transactionId"] for job in broker.take(queue, 2)] == ["k", keyless]

@@ -138,7 +138,7 @@ func TestSQLRejectsWhatABrokerRejects(t *testing.T) {
 			}
 		}
 	}
-	a.Want(rejected, 3*3+2+8*2)
+	a.Want(rejected, 3*3+2+3+8*2)
 
 	fitting := queentype.DefaultOptions().MaxMessageBytes - 72
 	a.Want([]bool{a.verdicts("missing", sqlMessage{payload: fitting + 1})[1] == nil, a.verdicts("absent", sqlMessage{payload: fitting})[1] == nil}, "[false true]")

@@ -177,7 +177,7 @@ func TestFetchContinuesAfterGaps(t *testing.T) {
 	})
 }
 
-func TestFirstMatchingHeaderIsTheID(t *testing.T) {
+func TestLastMatchingHeaderIsTheID(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
 		createDedupTopic(t, r.Broker, "t", "header:order")
@@ -185,7 +185,7 @@ func TestFirstMatchingHeaderIsTheID(t *testing.T) {
 			return logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte("same"), Value: []byte("v"), Headers: headers}}, nil)
 		}
 		h := func(name, value string) kmsg.Header { return kmsg.Header{Key: name, Value: []byte(value)} }
-		wantBase(t, r.Broker, "t", batch(h("other", "1"), h("order", "1"), h("order", "2")), 0)
+		wantBase(t, r.Broker, "t", batch(h("other", "1"), h("order", "2"), h("order", "1")), 0)
 		wantBase(t, r.Broker, "t", batch(h("order", "2")), 1)
 		wantBase(t, r.Broker, "t", batch(h("order", "1")), 0)
 		wantBase(t, r.Broker, "t", batch(h("Order", "1")), 2) // names are exact; without one the id is generated
@@ -196,7 +196,7 @@ func TestFirstMatchingHeaderIsTheID(t *testing.T) {
 			t.Fatalf("%d records, want 6", n)
 		}
 		pushed := r.Push(t.Context(), []queentype.Message{{
-			Queue: "t", Partition: "0", Value: []byte("1"), Headers: []queentype.Header{{Key: "order", Value: []byte("2")}, {Key: "order", Value: []byte("3")}},
+			Queue: "t", Partition: "0", Value: []byte("1"), Headers: []queentype.Header{{Key: "order", Value: []byte("3")}, {Key: "order", Value: []byte("2")}},
 		}})
 		equal(t, "a push with the header twice", pushedText(pushed), "duplicate 0@1")
 	})

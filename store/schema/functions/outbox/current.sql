@@ -374,13 +374,17 @@ DECLARE
     v_ttl   text := p_headers ->> c_ttl_header;
     v_size  bigint;
 BEGIN
-    IF p_id IS NULL AND v_rules.dedup_source <> 'none' THEN
-        p_id := NULLIF(CASE v_rules.dedup_source WHEN 'key' THEN p_key
-                       ELSE convert_to(p_headers ->> substr(v_rules.dedup_source, length('header:') + 1), 'UTF8'::name) END, '');
+    IF v_rules.dedup_source <> 'none' AND (p_id IS NULL OR is_fallback_id(p_id, p_queue)) THEN
+        p_id := COALESCE(NULLIF(CASE v_rules.dedup_source WHEN 'key' THEN p_key
+                                ELSE convert_to(p_headers ->> substr(v_rules.dedup_source, length('header:') + 1), 'UTF8'::name) END, ''), p_id);
         IF octet_length(p_id) > 65535 THEN
             RAISE invalid_parameter_value USING
                 MESSAGE = format('the id from the dedup source %s has %s bytes, at most 65535 are allowed', to_json(v_rules.dedup_source), octet_length(p_id));
-        ELSIF p_headers ? c_ttl_header AND (substring(v_ttl COLLATE "C" FROM '^0*([1-9][0-9]{0,18})$')::numeric <= 9223372036854775807) IS NOT TRUE THEN
+        END IF;
+    END IF;
+    IF p_headers ? c_ttl_header THEN
+        IF (p_id IS NOT NULL OR v_rules.dedup_source <> 'none')
+           AND (substring(v_ttl COLLATE "C" FROM '^0*([1-9][0-9]{0,18})$')::numeric <= 9223372036854775807) IS NOT TRUE THEN
             RAISE invalid_parameter_value USING
                 MESSAGE = format('header %s is %s, must be milliseconds as a decimal number above 0', c_ttl_header, COALESCE(to_json(left(v_ttl, 80))::text, 'null'));
         END IF;
@@ -488,6 +492,16 @@ CREATE FUNCTION record_field_size(p_length bigint)
 AS $function$
     SELECT CASE WHEN p_length IS NULL THEN 1
                 ELSE p_length + CASE WHEN p_length < 64 THEN 1 WHEN p_length < 8192 THEN 2 WHEN p_length < 1048576 THEN 3 WHEN p_length < 134217728 THEN 4 ELSE 5 END END
+$function$;
+
+-- Returns whether a producer has chosen an id only to make its retries to a queue safe. It is isFallbackID in queen/internal/segment.
+CREATE FUNCTION is_fallback_id(p_id bytea, p_queue text)
+ RETURNS boolean
+ LANGUAGE sql
+ STABLE
+AS $function$
+    SELECT octet_length(p_id) = 36
+       AND substr(p_id, 9, 11) = convert_to('-' || overlay(left(encode(sha256(convert_to(p_queue, 'UTF8'::name)), 'hex'), 7) PLACING '-8' FROM 5 FOR 0) || '-', 'UTF8'::name)
 $function$;
 
 -- Lets a role publish to the queues whose names start with a prefix, and schedule and cancel their

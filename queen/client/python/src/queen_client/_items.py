@@ -42,6 +42,12 @@ def timer_of_job(id: str, partition: str | None = None) -> str:
     return timers_of_job(id) + _in_name(partition or "Default")
 
 
+def _fallback_id(queue: str) -> str:
+    """Return a random UUID whose digits tell the broker that the queue's dedupSource takes precedence over it."""
+    random, mark = str(uuid4()), sha256(str(queue).encode(errors="replace")).hexdigest()
+    return f"{random[:8]}-{mark[:4]}-8{mark[4:7]}{random[18:]}"
+
+
 def _in_name(text: str) -> str:
     return text if _PLAIN.fullmatch(text) else "#" + sha256(text.encode(errors="surrogateescape")).hexdigest()
 
@@ -86,7 +92,7 @@ class Packer:
         with ExitStack() as stack:
             items = []
             for message in messages:
-                id = id_text(message.id) if message.id is not None else str(uuid4()) if needs_id else None
+                id = id_text(message.id) if message.id is not None else _fallback_id(message.queue) if needs_id else None
                 if self._hook:
                     message = Outgoing(**vars(message) | {"id": id, "headers": dict(message.headers or {})})
                     # The hooks of a batch are siblings: none sees the context variables, or the span, of another.

@@ -48,7 +48,7 @@ class Message:
     payload: Any
     _: KW_ONLY
     id: Id | None = None
-    """The queue stores an id once within its deduplication window. By default it is random."""
+    """The queue stores an id once in its deduplication window. By default it is from dedupSource, or random."""
     key: Id | bytes | None = None
     """In a queue with order=key, the jobs of a key run in sequence."""
     partition: Id | None = None

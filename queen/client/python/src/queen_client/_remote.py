@@ -287,7 +287,7 @@ class Remote:
         got = [
             item_error(r)
             if r.get("offset") is None or r["status"] == "error"
-            else Pushed(id, r["partition"], r["offset"], r["status"] == "duplicate")
+            else Pushed(r.get("transaction_id") or id, r["partition"], r["offset"], r["status"] == "duplicate")
             for id, r in zip(ids, results, strict=True)
         ]
         retriable = [e for e in got if isinstance(e, QueenError) and self._brokers.retriable(e)]
