@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -50,7 +51,7 @@ func readSettings(path string) ([]setting, error) {
 		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
 			return settings, nil
 		} else if err != nil {
-			return nil, fmt.Errorf(`%w; write "name: value" with an ordinary space, and quote values that contain special characters`, err)
+			return nil, explainSyntax(text, err)
 		}
 		root := document.Content[0]
 		if root.Kind != yaml.MappingNode && root.Tag != "!!null" {
@@ -67,6 +68,17 @@ func readSettings(path string) ([]setting, error) {
 			settings, lines[s.name] = append(settings, s), s.line
 		}
 	}
+}
+
+// indentingTab matches a tab where YAML allows only spaces: in the indentation, or after the dash of a list item.
+var indentingTab = regexp.MustCompile(`(?m)^[ -]*\t`)
+
+// explainSyntax adds the likely cause to an error of the parser, which calls a tab "a character that cannot start any token".
+func explainSyntax(text []byte, err error) error {
+	if at := indentingTab.FindIndex(text); at != nil {
+		return fmt.Errorf("line %d is indented with a tab, which YAML does not allow; use spaces (%w)", 1+bytes.Count(text[:at[0]], []byte("\n")), err)
+	}
+	return fmt.Errorf(`%w; write "name: value" with an ordinary space, and quote values that contain special characters`, err)
 }
 
 func newSetting(key, value *yaml.Node) (_ setting, err error) {
