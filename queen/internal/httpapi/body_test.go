@@ -44,6 +44,10 @@ func TestBodiesAreBounded(t *testing.T) {
 	f("/api/v1/push", 1000, true, 413)
 	f("/api/v1/push", 300_000, true, 413)
 	f("/api/v1/configure", 100, false, 413)
+	for _, path := range []string{"/api/v1/ack", "/api/v1/ack/batch", "/api/v1/transaction", "/api/v1/timers", "/api/v1/kv", "/api/v1/kv/n/k"} {
+		f(path, 900, false, 400) // the body is read, and is none of theirs
+		f(path, 1000, false, 413)
+	}
 	if n := e.stored(t)["q"]; n != 2 {
 		t.Errorf("%d stored", n)
 	}
