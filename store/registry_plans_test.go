@@ -61,6 +61,7 @@ func TestRegistryEntersIndexesByTheirFirstColumn(t *testing.T) {
 			w.query("registry_schema", store.Args{{"id", 1}}),
 			w.query("registry_ids_of_guid", store.Args{{"guid", hash}}),
 			w.query("registry_referrers", store.Args{{"subject", "s"}, {"version", 1}}),
+			w.query("registry_users", store.Args{{"subjects", []string{"s"}}}),
 			change("registry_delete", store.Args{{"first", 1}, {"last", 2}, {"permanent", false}}),
 			change("registry_delete", store.Args{{"first", 1}, {"last", 2}, {"permanent", true}}))
 		if left := query[int](t, pool, `SELECT count(*) FROM registry_schemas WHERE document IS NULL`); err != nil || left != 2 {

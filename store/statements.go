@@ -413,6 +413,7 @@ var (
 	RegistrySchemaSQL             = statement("registry_schema", kindRead, poolRead, "read a schema")
 	RegistryIDsOfGUIDSQL          = statement("registry_ids_of_guid", kindRead, poolRead, "read a schema")
 	RegistryReferrersSQL          = statement("registry_referrers", kindRead, poolRead, "list references")
+	RegistryUsersSQL              = statement("registry_users", kindRead, poolRead, "find the users of a subject")
 	RegistryConflictSQL           = statement("registry_conflict", kindRead, poolRead, "check an import")
 	RegistryAddSQL                = statement("registry_add", kindWrite, poolAdmin, "register a schema")
 	RegistryDeleteSQL             = statement("registry_delete", kindWrite, poolAdmin, "delete schemas")

@@ -69,6 +69,20 @@ SELECT s.id FROM registry_schemas s WHERE s.fingerprint = @guid AND s.document I
 SELECT r.schema_id FROM registry_references r CROSS JOIN LATERAL (SELECT FROM registry_versions v WHERE v.schema_id = r.schema_id AND NOT v.deleted LIMIT 1) v
  WHERE r.subject = @subject AND r.version = @version ORDER BY r.schema_id
 
+-- name: registry_users
+-- For each of @subjects, the subjects with a version that refers to one of its versions, directly or through others. Soft-deleted
+-- versions count, because records still have their ids. Locks: none. Indexes: registry_references_pkey, registry_versions_schema.
+WITH RECURSIVE users (used, subject, version) AS (
+    SELECT e.subject COLLATE "C", v.subject, v.version FROM unnest(@subjects::text[]) e (subject)
+     CROSS JOIN LATERAL (SELECT r.schema_id FROM registry_references r WHERE r.subject = e.subject OFFSET 0) r
+     CROSS JOIN LATERAL (SELECT v.subject, v.version FROM registry_versions v WHERE v.schema_id = r.schema_id OFFSET 0) v
+    UNION
+    SELECT u.used, v.subject, v.version FROM users u
+     CROSS JOIN LATERAL (SELECT r.schema_id FROM registry_references r WHERE r.subject = u.subject AND r.version = u.version OFFSET 0) r
+     CROSS JOIN LATERAL (SELECT v.subject, v.version FROM registry_versions v WHERE v.schema_id = r.schema_id OFFSET 0) v
+)
+SELECT u.used AS subject, array_agg(DISTINCT u.subject) AS users FROM users u GROUP BY u.used
+
 -- name: registry_conflict
 -- The call of registry_conflict.
 SELECT COALESCE(registry_conflict(p_id => @id, p_guid => @guid, p_fingerprint => @fingerprint, p_reuse => @reuse), '')

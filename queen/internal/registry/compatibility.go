@@ -11,7 +11,7 @@ import (
 // Check lists the reasons why a schema is not compatible with a version of a subject. With the number 0, it lists those
 // for which Register would refuse it. The schema may refer to pending versions, which are not stored yet.
 func (c Caller) Check(ctx context.Context, subject string, number int32, schema Schema, pending []Version) ([]string, error) {
-	if err := c.requireRead(subject); err != nil {
+	if err := c.requireRead(ctx, subject); err != nil {
 		return nil, err
 	}
 	state, err := c.state(ctx, subject)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"queenmq/queen/access"
+	"queenmq/store"
 )
 
 // Caller runs the operations of one request on behalf of a client. The subjects that it is given have passed SubjectName.
@@ -41,13 +42,50 @@ func TopicOf(subject string) (topic string, shared bool) {
 	return subject[:hyphen], false
 }
 
-// mayRead opens a shared subject to the clients of all topics, because a consumer cannot know in
-// advance which types and imports its records will need.
-func (c Caller) mayRead(subject string) bool {
-	topic, shared := TopicOf(subject)
-	onAnyTopic := func(op access.Operation) bool { return c.check.AllowedAny(op, access.KindTopic) }
-	return c.check.Allowed(access.Describe, access.Topic(topic)) ||
-		shared && !c.check.Denied(access.Describe, access.Topic(topic)) && (onAnyTopic(access.Read) || onAnyTopic(access.Write) || onAnyTopic(access.Describe))
+// subjectUsers is a row of store.RegistryUsersSQL.
+type subjectUsers struct {
+	Subject string
+	Users   []string
+}
+
+// readable removes the entries whose subjects the client may not read. Reading needs Describe on the subject's topic. A shared
+// subject is also open to the readers of a subject that refers to it, unless an ACL denies that. A new reference needs the
+// permission to read its subject, so a producer cannot open one in this way.
+func (c Caller) readable(ctx context.Context, entries []Entry) ([]Entry, error) {
+	open := map[string]bool{}
+	var undecided []string
+	for _, e := range entries {
+		if _, seen := open[e.Subject]; seen {
+			continue
+		}
+		open[e.Subject] = c.mayDescribe(e.Subject)
+		if topic, shared := TopicOf(e.Subject); !open[e.Subject] && shared && !c.check.Denied(access.Describe, access.Topic(topic)) {
+			undecided = append(undecided, e.Subject)
+		}
+	}
+	for subjects := range slices.Chunk(undecided, EntriesPerCall) {
+		rows, err := read[subjectUsers](ctx, c.Service, store.RegistryUsersSQL, store.Args{{"subjects", subjects}})
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range rows {
+			open[row.Subject] = slices.ContainsFunc(row.Users, c.mayDescribe)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !open[e.Subject] }), nil
+}
+
+func (c Caller) mayDescribe(subject string) bool {
+	topic, _ := TopicOf(subject)
+	return c.check.Allowed(access.Describe, access.Topic(topic))
+}
+
+func (c Caller) mayRead(ctx context.Context, subject string) (bool, error) {
+	if c.mayDescribe(subject) {
+		return true, nil
+	}
+	entries, err := c.readable(ctx, []Entry{{Subject: subject}})
+	return len(entries) > 0, err
 }
 
 // onlyProduces reports whether the client may register in a subject, but not configure it.
@@ -56,9 +94,12 @@ func (c Caller) onlyProduces(subject string) bool {
 	return subject != Global && c.check.Allowed(access.Write, access.Topic(topic)) && !c.check.Allowed(access.AlterConfigs, access.Topic(topic))
 }
 
-func (c Caller) requireRead(subject string) error {
-	if subject == Global || c.mayRead(subject) {
+func (c Caller) requireRead(ctx context.Context, subject string) error {
+	if subject == Global {
 		return nil
+	}
+	if allowed, err := c.mayRead(ctx, subject); allowed || err != nil {
+		return err
 	}
 	return c.require(access.Describe, subject)
 }
@@ -72,7 +113,9 @@ func (c Caller) require(op access.Operation, subject string) error {
 	case err == nil:
 		return nil
 	case shared && op == access.Write:
-		return fmt.Errorf("%w, whose ACLs apply to the subject of that name; grant it, or register the schema first with queen schema register", err)
+		return fmt.Errorf("%w, whose ACLs apply to the subject of that name; grant it, or register a schema of your topic that refers to it with queen schema register", err)
+	case shared:
+		return fmt.Errorf("%w, whose ACLs apply to the subject of that name", err)
 	default:
 		return fmt.Errorf("%w, for the subject %q", err, subject)
 	}

@@ -76,7 +76,7 @@ func (s *Service) missing(ctx context.Context, subject string, deleted bool, oth
 
 // Version returns a version of a subject. number may be Latest, and deleted includes soft-deleted versions.
 func (c Caller) Version(ctx context.Context, subject string, number int32, deleted bool) (*Version, error) {
-	if err := c.requireRead(subject); err != nil {
+	if err := c.requireRead(ctx, subject); err != nil {
 		return nil, err
 	}
 	v, err := c.findVersion(ctx, subject, number, deleted && number != Latest)
@@ -91,7 +91,7 @@ func (c Caller) Version(ctx context.Context, subject string, number int32, delet
 
 // VersionWith returns the newest version whose metadata has all the given properties. It prefers a live one.
 func (c Caller) VersionWith(ctx context.Context, subject string, properties map[string]string, deleted bool) (*Version, error) {
-	if err := c.requireRead(subject); err != nil {
+	if err := c.requireRead(ctx, subject); err != nil {
 		return nil, err
 	}
 	hasProperties := func(v *Version) (bool, error) {
@@ -116,7 +116,7 @@ func (c Caller) VersionWith(ctx context.Context, subject string, properties map[
 
 // Versions lists the versions of a subject, from the oldest up. It fails if there is none.
 func (c Caller) Versions(ctx context.Context, subject string, deleted bool) ([]Entry, error) {
-	if err := c.requireRead(subject); err != nil {
+	if err := c.requireRead(ctx, subject); err != nil {
 		return nil, err
 	}
 	entries, err := read[Entry](ctx, c.Service, store.RegistryVersionsOfSubjectsSQL, store.Args{{"subjects", []string{subject}}})
@@ -133,19 +133,24 @@ func (c Caller) Subjects(ctx context.Context, prefix string) iter.Seq2[Entry, er
 	return func(yield func(Entry, error) bool) {
 		for from := prefix; ; {
 			page, err := read[Entry](ctx, c.Service, store.RegistrySubjectsFromSQL, store.Args{{"from", from}, {"limit", subjectsPerCall}})
+			page = slices.DeleteFunc(page, func(e Entry) bool { return !strings.HasPrefix(e.Subject, prefix) })
+			var visible []Entry
+			if err == nil {
+				visible, err = c.readable(ctx, page)
+			}
 			if err != nil {
 				yield(Entry{}, err)
 				return
 			}
-			for _, e := range page {
-				if !strings.HasPrefix(e.Subject, prefix) || c.mayRead(e.Subject) && !yield(e, nil) {
+			for _, e := range visible {
+				if !yield(e, nil) {
 					return
 				}
-				from = e.Subject + "\x01"
 			}
 			if len(page) < subjectsPerCall {
 				return
 			}
+			from = page[len(page)-1].Subject + "\x01"
 		}
 	}
 }
@@ -210,7 +215,7 @@ func (c Caller) SchemaByID(ctx context.Context, id int32) (*Version, error) {
 	if err != nil || v == nil {
 		return nil, cmp.Or(err, noSchema(id))
 	}
-	if !c.mayRead(v.Subject) {
+	if !c.mayDescribe(v.Subject) {
 		if _, err := c.VersionsOfSchema(ctx, id); err != nil {
 			return nil, err
 		}
@@ -245,9 +250,12 @@ func (c Caller) VersionsOfSchema(ctx context.Context, id int32) ([]Entry, error)
 		return nil, cmp.Or(err, noSchema(id))
 	}
 	first := entries[0]
-	entries = slices.DeleteFunc(entries, func(e Entry) bool { return !c.mayRead(e.Subject) })
+	entries, err = c.readable(ctx, entries)
+	if err != nil {
+		return nil, err
+	}
 	if len(entries) == 0 {
-		return nil, access.Redact(c.requireRead(first.Subject), fmt.Sprint("a topic whose subject has the schema ", id))
+		return nil, access.Redact(c.requireRead(ctx, first.Subject), fmt.Sprint("a topic whose subject has the schema ", id))
 	}
 	slices.SortFunc(entries, func(a, b Entry) int {
 		return cmp.Or(cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Number, b.Number))

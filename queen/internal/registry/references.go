@@ -114,7 +114,7 @@ func (w *referenceWalk) find(ctx context.Context, ref Reference) (*Version, erro
 	if err != nil {
 		return nil, err
 	}
-	if err := w.requireRead(subject); err != nil {
+	if err := w.requireRead(ctx, subject); err != nil {
 		return nil, err
 	}
 	v := w.pending[versionKey{subject, ref.Version}]

@@ -3,6 +3,7 @@ package registry
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -16,10 +17,10 @@ import (
 // Register makes a schema a version of req.Subject, and returns that version. A schema that is already a live version
 // changes nothing, so it needs neither a writable mode nor the permission to write. In the mode IMPORT, req names its id.
 func (c Caller) Register(ctx context.Context, req Version) (v *Version, err error) {
-	if !c.mayRead(req.Subject) {
-		if err := cmp.Or(c.require(access.Write, req.Subject), c.requireRead(req.Subject)); err != nil {
-			return nil, err
-		}
+	if err := c.requireRead(ctx, req.Subject); errors.Is(err, access.ErrDenied) {
+		return nil, cmp.Or(c.require(access.Write, req.Subject), err) // the permission that a producer should get
+	} else if err != nil {
+		return nil, err
 	}
 	size := len(req.Text)
 	if req.Text != "" && req.ID <= 0 && req.Number <= 0 { // most requests end here, without waiting for the subject's changes
@@ -211,7 +212,7 @@ func (s *Service) addVersion(ctx context.Context, args addArgs) (outcome, error)
 
 // Lookup returns the version of a subject that has a schema. It may store another form of that version; see addForm.
 func (c Caller) Lookup(ctx context.Context, subject string, schema Schema, deleted bool) (*Version, error) {
-	if err := c.requireRead(subject); err != nil {
+	if err := c.requireRead(ctx, subject); err != nil {
 		return nil, err
 	}
 	l := loader{Caller: c, lookup: true}

@@ -73,7 +73,7 @@ func (s *subjectState) requireWritable() error {
 
 // Settings returns the settings that a subject has itself, and those that apply to it.
 func (c Caller) Settings(ctx context.Context, subject string) (own, effective Settings, _ error) {
-	if err := c.requireRead(subject); err != nil {
+	if err := c.requireRead(ctx, subject); err != nil {
 		return own, effective, err
 	}
 	state, err := c.state(ctx, subject)

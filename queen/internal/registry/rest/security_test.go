@@ -25,7 +25,10 @@ func TestLoginsAndACLsApply(t *testing.T) {
 	s.client.Transport = &http.Transport{TLSClientConfig: &tls.Config{RootCAs: ca.Pool, ServerName: "localhost"}}
 	s.run("GET /subjects => !40101\nGET /schemas/ids/1 => !40101")
 
-	s.header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("admin:secret")))
+	logInAsAdmin := func() {
+		s.header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("admin:secret")))
+	}
+	logInAsAdmin()
 	deny := accesstest.Allow("consumer", access.Describe, access.Topic("closed"))
 	deny.Permission = access.Deny
 	blind := accesstest.Allow("blind", access.Describe, access.Topic("c"))
@@ -33,6 +36,8 @@ func TestLoginsAndACLsApply(t *testing.T) {
 	acls, _ := json.Marshal(map[string]any{"acls": []access.ACL{
 		accesstest.Allow("producer", access.Write, access.Topic("c")), accesstest.Allow("producer", access.Write, access.Topic("lib/own.proto")),
 		accesstest.Allow("consumer", access.Read, access.Topic("c")), accesstest.Allow("owner", access.All, access.Topic("c")), deny,
+		accesstest.Allow("producer", access.Describe, access.Topic("shared")), accesstest.Allow("producer", access.Describe, access.Topic("wrapper")),
+		accesstest.Allow("producer", access.Describe, access.Topic("masked")), accesstest.Allow("typed", access.Describe, access.Topic("b.proto")),
 		accesstest.Allow("blind", access.Write, access.Topic("c")), blind,
 	}})
 	if got, _ := s.send("POST", s.brokers[0].HTTPURL()+"/api/v1/acls", string(acls)); got[0] != '2' {
@@ -57,7 +62,7 @@ func TestLoginsAndACLsApply(t *testing.T) {
 		POST /subjects/shared/versions {$Optional} => {…"id":3,…}
 		POST /subjects/wrapper/versions {$Inlined} => {…"id":5,…}
 		POST /subjects/masked/versions {$Inlined} => !40301 on topic "private"
-		POST /subjects/shared/versions {$A} => !40301 write permission…register the schema first
+		POST /subjects/shared/versions {$A} => !40301 write permission…queen schema register
 		POST /subjects/lib%2Fown.proto/versions {$Required} => …
 		POST /subjects/c-value/versions {$Outer,ref(C shared 1)} => …
 		PUT /config/c-value {"compatibility":"NONE"} => !40301
@@ -68,7 +73,7 @@ func TestLoginsAndACLsApply(t *testing.T) {
 		PUT /config {"compatibility":"BACKWARD"} => !40301
 		DELETE /subjects/c-value => !40301`)
 	as("consumer", `
-		GET /subjects => ["c-key","c-value","lib/own.proto","masked","shared","wrapper"]
+		GET /subjects => ["c-key","c-value","shared"]
 		GET /schemas?subjectPrefix=p => []
 		GET /schemas/ids/2 => {…$String}
 		GET /schemas/ids/2/subjects => ["c-key"]
@@ -91,7 +96,7 @@ func TestLoginsAndACLsApply(t *testing.T) {
 	as("stranger", `
 		GET /subjects => []
 		GET /schemas/ids/3 => !40301`)
-	s.header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("admin:secret")))
+	logInAsAdmin()
 	s.run(`
 		POST /subjects/private-com.shop.Salary/versions {$String} => …
 		POST /subjects/c-eu-com.shop.Order/versions {$String} => …
@@ -101,10 +106,34 @@ func TestLoginsAndACLsApply(t *testing.T) {
 		POST /subjects/c-com.shop.Order/versions {$String} => …
 		POST /subjects/private-com.shop.Bonus/versions {$String} => !40301 on topic "private"`)
 	as("consumer", `
-		GET /subjects => ["c-com.shop.Order","c-key","c-value","lib/own.proto","masked","my-lib/money","my-types.proto","shared","wrapper"]
+		GET /subjects => ["c-com.shop.Order","c-key","c-value","shared"]
 		GET /subjects/c-com.shop.Order/versions => [1]
 		GET /subjects/private-com.shop.Salary/versions/1 => !40301 on topic "private"
 		GET /subjects/c-eu-com.shop.Order/versions/1 => !40301 on topic "c-eu"`)
+	logInAsAdmin()
+	file := func(name, imports string) string {
+		if imports == "" {
+			return `{"schemaType":"PROTOBUF","schema":"message ` + name + ` {}"}`
+		}
+		return `{"schemaType":"PROTOBUF","schema":"import '` + imports + `'; message ` + name + ` {}","references":[{"name":"` + imports + `","subject":"` + imports + `","version":1}]}`
+	}
+	s.run(`
+		POST /subjects/com.acme.Bonus/import {"schema":"\"double\"","id":61} => …
+		POST /subjects/a.proto/versions ` + file("A", "") + ` => …
+		POST /subjects/b.proto/versions ` + file("B", "a.proto") + ` => …
+		POST /subjects/c.proto/versions ` + file("C", "") + ` => …
+		POST /subjects/private-hr.Pay/versions ` + file("Pay", "c.proto") + ` => …`)
+	as("producer", `POST /subjects/c-shop.Item/versions `+file("Item", "b.proto")+` => !40301 describe permission on topic "b.proto"`)
+	as("typed", `GET /subjects => ["a.proto","b.proto"]`)
+	logInAsAdmin()
+	s.run(`POST /subjects/c-shop.Item/versions ` + file("Item", "b.proto") + ` => …
+		DELETE /subjects/c-shop.Item => [1]`)
+	as("consumer", `
+		GET /subjects => ["a.proto","b.proto","c-com.shop.Order","c-key","c-value","shared"]
+		GET /subjects/a.proto/versions/1 => …
+		GET /subjects/c.proto/versions/1 => !40301
+		GET /subjects/com.acme.Bonus/versions/1 => !40301 on topic "com.acme.Bonus"
+		GET /schemas/ids/61 => !40301`)
 	as("owner", `
 		PUT /config {"compatibility":"NONE"} => !40301 cluster
 		PUT /mode/c-value?force=true {"mode":"IMPORT"} => …
