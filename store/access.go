@@ -15,6 +15,7 @@ type AccessRows struct {
 	ACLs     []ACLRow
 	Quotas   []QuotaRow
 	Disabled []string // user names
+	Removed  []string // names that stay disabled until their user is added again
 
 	Disablings map[string]int // how often each name has been disabled
 }
@@ -67,12 +68,13 @@ type AccessChange struct {
 	InsertQuotas []QuotaRow `json:"insert_quotas,omitempty"`
 	EnableUsers  []string   `json:"enable_users,omitempty"`
 	DisableUsers []string   `json:"disable_users,omitempty"`
+	RemoveNames  []string   `json:"remove_names,omitempty"` // see AccessRows.Removed; EnableUsers undoes it
 }
 
 // Empty reports whether the change lists no row.
 func (c AccessChange) Empty() bool {
 	return len(c.DeleteUsers)+len(c.InsertUsers)+len(c.DeleteACLs)+len(c.InsertACLs)+len(c.DeleteQuotas)+len(c.InsertQuotas)+
-		len(c.EnableUsers)+len(c.DisableUsers) == 0
+		len(c.EnableUsers)+len(c.DisableUsers)+len(c.RemoveNames) == 0
 }
 
 // ReadAccess returns all users, ACLs and quotas, unless they are still at the known version.

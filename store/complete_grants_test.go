@@ -67,6 +67,7 @@ func TestGrantComplete(t *testing.T) {
 	before := list()
 	boss(`SELECT queen.revoke_complete('shop'), queen.grant_complete('anyone', 'bill')`, "")
 	want(g, "shop", "shop_a", "permission denied")
+	boss(`DO $$BEGIN ASSERT has_function_privilege('shop', 'queen.complete_needs_prefix()', 'EXECUTE'), 'shop is no longer limited'; END$$`, "")
 	want(g, "anyone", "shop_a", "may not complete")
 	g.wantQueues("shop", "", "bills", "")
 	if after := list(); before != "anyone= shop=shop_\n" || after != "anyone=bill\n" {

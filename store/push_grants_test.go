@@ -126,7 +126,10 @@ func TestGrantPushWithAPrefix(t *testing.T) {
 	restored.wantQueues("late", "", "q", "")
 
 	// After a revoke, the members lose that prefix and keep the others.
+	root(`CREATE FUNCTION public.relay(q text) RETURNS void SECURITY DEFINER LANGUAGE sql AS $$SELECT queen.push(q, '1')$$`, "")
+	g.as("billing")(`SELECT public.relay('q')`, "may not write")
 	boss(`SELECT queen.revoke_push('billing')`, "")
+	g.as("billing")(`SELECT public.relay('q')`, "may not write")
 	g.wantQueues("billing", "", "", "invoices q")
 	g.wantQueues("member", "", "shop_a", "invoices")
 	boss(`SELECT queen.grant_push('billing', 'bill'); REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA queen FROM shop`, "")

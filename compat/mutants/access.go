@@ -17,6 +17,7 @@ func init() {
 	add("users: the old password stays", "TestANewCredentialReplacesTheWholePassword", "queen/access/credential.go", "return !c.fromClient &&", "return false &&")
 	add("users: a client's credential is replaced", "TestANewCredentialReplacesTheWholePassword", "queen/access/users.go", "c.fromClient = true", "")
 	add("users: enabling revives a session", "TestADisabledUserLosesEveryKindOfLogin", "queen/access/image.go", " || m.disabledSinceLogin(id)", "")
+	add("users: a removed name logs in", "TestADisabledUserLosesEveryKindOfLogin", "queen/access/users.go", "change.RemoveNames = []string{name}", "")
 	add("users: a disabled superuser counts", "TestDisablingKeepsASuperuser", "queen/access/users.go", " && !m.disabled[u.Name]", "")
 	add("users: no lockout warning", "TestAnACLThatClosesAResourceHasAWarning", "queen/access/default_allow.go", "if !m.protected.open(resource) ||", "if resource.Kind != 0 ||")
 	add("no refresh before a denial", "TestChangesReachOtherBrokers", "queen/access/checker.go", "_ = c.service.Refresh(c.ctx)", "")

@@ -19,7 +19,8 @@ type Image struct {
 	version  uuid.UUID
 	secret   []byte
 	users    map[string]User
-	disabled map[string]bool
+	disabled map[string]bool // includes the removed names
+	removed  map[string]bool // see isRemoved
 	acls     []ACL
 	index    aclIndex
 	quotas   map[QuotaEntity]map[string]float64
@@ -37,7 +38,7 @@ type Image struct {
 }
 
 func newImage(rows store.AccessRows, allowIfNoACL bool) *Image {
-	all := store.AccessChange{InsertUsers: rows.Users, InsertACLs: rows.ACLs, InsertQuotas: rows.Quotas, DisableUsers: rows.Disabled}
+	all := store.AccessChange{InsertUsers: rows.Users, InsertACLs: rows.ACLs, InsertQuotas: rows.Quotas, DisableUsers: rows.Disabled, RemoveNames: rows.Removed}
 	m := (&Image{secret: rows.Secret}).with(all, rows.Version, allowIfNoACL)
 	m.disablings = rows.Disablings
 	return m
@@ -46,7 +47,8 @@ func newImage(rows store.AccessRows, allowIfNoACL bool) *Image {
 // with returns the image after a change, which it applies as the SQL function access_change does.
 func (m *Image) with(c store.AccessChange, version uuid.UUID, allowIfNoACL bool) *Image {
 	next := &Image{
-		version: version, secret: m.secret, users: cloneMap(m.users), disabled: cloneMap(m.disabled), disablings: cloneMap(m.disablings),
+		version: version, secret: m.secret, users: cloneMap(m.users),
+		disabled: cloneMap(m.disabled), removed: cloneMap(m.removed), disablings: cloneMap(m.disablings),
 		acls: m.acls, index: m.index, protected: m.protected, quotas: changeQuotas(m.quotas, c), replaced: make(chan struct{}),
 	}
 	next.changeUsers(c, m.storedAnonymous)
@@ -81,8 +83,12 @@ func (m *Image) changeUsers(c store.AccessChange, anonymous User) {
 	}
 	for _, name := range c.EnableUsers {
 		delete(m.disabled, name)
+		delete(m.removed, name)
 	}
-	for _, name := range c.DisableUsers {
+	for _, name := range c.RemoveNames {
+		m.removed[name] = true
+	}
+	for _, name := range slices.Concat(c.DisableUsers, c.RemoveNames) {
 		m.disabled[name] = true
 		m.disablings[name]++
 	}

@@ -23,7 +23,7 @@ func (s *Service) LoginConfigured() bool {
 // ErrLoginFailed. The login methods call it themselves; a listener calls it for input that
 // it cannot parse. reason must not contain anything the client sent.
 func (s *Service) FailLogin(ctx context.Context, host, user, reason string) error {
-	if _, exists := s.Image().users[user]; !exists && !s.Image().Disabled(user) {
+	if _, exists := s.Image().users[user]; !exists && len(s.Image().refusedSpellings(user)) == 0 {
 		user = "" // often a password typed into the wrong field
 	}
 	now := time.Now()

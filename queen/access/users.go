@@ -73,7 +73,8 @@ func (s *Service) UpdateUser(ctx context.Context, by *Identity, name string, pas
 	})
 }
 
-// DeleteUser removes a user with its ACLs, which a later user of that name would otherwise inherit.
+// DeleteUser removes a user with its ACLs, which a later user of that name would otherwise inherit. The name cannot log in
+// until it is added again, because a token or certificate would have the rights of its roles and of User:*, without the user's denies.
 func (s *Service) DeleteUser(ctx context.Context, by *Identity, name string) error {
 	if !validUserName(name) {
 		return errUserName
@@ -91,6 +92,9 @@ func (s *Service) DeleteUser(ctx context.Context, by *Identity, name string) err
 		own := AnyACL()
 		own.Principal = new("User:" + name)
 		change.DeleteUsers = []string{name}
+		if name != AnonymousUser { // no token or certificate has that name
+			change.RemoveNames = []string{name}
+		}
 		for _, a := range m.ACLs(own) {
 			change.DeleteACLs = append(change.DeleteACLs, a.row())
 		}
@@ -175,6 +179,7 @@ func (s *Service) changeUser(ctx context.Context, by *Identity, name string, edi
 		change.DeleteUsers = []string{name}
 		if keep {
 			change.InsertUsers = []store.UserRow{after.row()}
+			change.EnableUsers = slices.DeleteFunc(m.refusedSpellings(name), func(n string) bool { return !m.isRemoved(n) })
 		}
 		return change, err
 	})

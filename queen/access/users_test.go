@@ -109,10 +109,18 @@ func TestADisabledUserLosesEveryKindOfLogin(t *testing.T) {
 	leaver = logIn("leaver", nil)
 	wantAccess(leaver, nil)
 
-	// Its tokens stay revoked when the stored user goes.
-	must(t, s.SetDisabled(ctx, nil, "leaver", true))
-	must(t, s.DeleteUser(ctx, nil, "leaver"))
+	must(t, other.DeleteUser(ctx, nil, "leaver"))
+	must(t, s.Refresh(ctx))
 	wantAccess(leaver, access.ErrRevoked)
+	logIn("leaver", access.ErrLoginFailed)
+	must(t, s.CreateUser(ctx, nil, "leaver", "secret", false))
+	wantAccess(logIn("leaver", nil), nil)
+	wantAccess(leaver, access.ErrRevoked)
+
+	// Every way to store a user adds it again.
+	must(t, s.DeleteUser(ctx, nil, "leaver"))
+	must(t, s.EnsureSuperuser(ctx, "leaver", "secret"))
+	logIn("leaver", nil)
 }
 
 func TestDisablingKeepsASuperuser(t *testing.T) {

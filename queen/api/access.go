@@ -42,7 +42,7 @@ type ACLList struct {
 type Decision struct {
 	Allowed   bool `json:"allowed"`
 	Superuser bool `json:"superuser"`
-	Disabled  bool `json:"disabled,omitempty"` // the user is disabled, so no ACL applies
+	Disabled  bool `json:"disabled,omitempty"` // the user is disabled or removed, so no ACL applies
 	ACL       *ACL `json:"acl,omitempty"`      // the ACL that decided, if any
 }
 

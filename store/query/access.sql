@@ -13,7 +13,8 @@ SELECT s.version, s.secret,
           FROM access_users u),
        (SELECT json_agg(a) FROM acls a),
        (SELECT json_agg(q) FROM client_quotas q),
-       (SELECT array_agg(d.name) FROM access_disabled d),
+       (SELECT array_agg(d.name) FROM access_disabled d WHERE NOT d.removed),
+       (SELECT array_agg(d.name) FROM access_disabled d WHERE d.removed),
        (SELECT json_object_agg(d.name, d.times) FROM access_disablings d)
   FROM access_state s
  WHERE s.one AND s.version <> @known

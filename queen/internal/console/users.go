@@ -87,7 +87,7 @@ func (c *Console) deleteUser(r *request) error {
 	name := r.Get("user")
 	question := confirmation{
 		Title: "Delete " + name + "?", Button: "Delete user", Decline: "Keep user", Back: link("/users"),
-		Text: "Its clients are disconnected, and its ACLs are deleted. To refuse tokens and certificates with that name too, disable the user.",
+		Text: "Its clients are disconnected, and its ACLs are deleted. No token or certificate with that name works until you add the user again.",
 	}
 	if name == access.AnonymousUser {
 		question.Text, question.Typed = "Every client that does not log in loses access, on all listeners and in this console.", name

@@ -129,16 +129,21 @@ type aclRemoveCommand struct {
 	Deny bool `help:"Remove deny ACLs instead of allow ACLs."`
 }
 
-// Run removes ACLs.
+// Run removes ACLs. The preset read-only has an allow and a deny, and removing the deny could add a right. So that needs --deny.
 func (c *aclRemoveCommand) Run(env *command.Env) error {
 	permission := access.Allow
 	if c.Deny {
 		permission = access.Deny
 	}
-	acls, err := c.expand(permission)
+	expanded := permission
+	if c.isReadOnly() {
+		expanded = access.Allow
+	}
+	acls, err := c.expand(expanded)
 	if err != nil {
 		return command.Exit(command.ExitUsage, err)
 	}
+	acls = slices.DeleteFunc(acls, func(a access.ACL) bool { return a.Permission != permission })
 	return c.report(env, func(broker *client.Client) (*table, error) {
 		deleted, err := broker.DeleteACLs(env.Ctx, apiACLs(acls)...)
 		switch {
@@ -146,6 +151,9 @@ func (c *aclRemoveCommand) Run(env *command.Env) error {
 			return nil, err
 		case len(deleted.ACLs) == 0:
 			return nil, command.Exit(command.ExitNotFound, errors.New("no such "+permission.String()+" ACL; copy it from queen acl list -o table, with any double quotes, and check --deny and --host"))
+		}
+		if c.isReadOnly() && !c.Deny {
+			notice(env, "the deny on the default group stays, because removing it could let the principal take jobs; to remove it too, repeat the command with --deny")
 		}
 		return aclTable(env, deleted.ACLs)
 	})

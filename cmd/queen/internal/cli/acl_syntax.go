@@ -55,7 +55,7 @@ func (a *aclArguments) expand(permission access.Permission) (acls []access.ACL, 
 			acls = append(acls, acl)
 		}
 	}
-	if preset == "read-only" {
+	if a.isReadOnly() {
 		return acls[0].ReadOnly()
 	}
 	if (preset == "consume" || preset == "admin") && len(acls) == 1 && acls[0].Kind == access.KindTopic {
@@ -63,6 +63,8 @@ func (a *aclArguments) expand(permission access.Permission) (acls []access.ACL, 
 	}
 	return acls, nil
 }
+
+func (a *aclArguments) isReadOnly() bool { return strings.EqualFold(a.Operation, "read-only") }
 
 // useful leaves out the operations of a preset that the resource does not have, unless none remains.
 func (a *aclArguments) useful(acls []access.ACL) []access.ACL {

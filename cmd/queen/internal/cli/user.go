@@ -24,7 +24,7 @@ type userCommands struct {
 	Set      userSetCommand      `cmd:"" help:"Make a user a superuser, or an ordinary user."`
 	Disable  userDisableCommand  `cmd:"" help:"Refuse a user's password, tokens and certificates, end its sessions, and stop its timers. Other users are not affected."`
 	Enable   userEnableCommand   `cmd:"" help:"Let a disabled user log in again."`
-	Remove   userRemoveCommand   `cmd:"" help:"Delete a user and its ACLs, and stop its timers. Removing ANONYMOUS ends access without login."`
+	Remove   userRemoveCommand   `cmd:"" help:"Delete a user and its ACLs, stop its timers, and refuse its tokens and certificates until it is added again. Removing ANONYMOUS ends access without login."`
 }
 
 // passwordFlags is shared by the commands that set a password.

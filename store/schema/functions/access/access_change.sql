@@ -46,7 +46,10 @@ BEGIN
 
     DELETE FROM access_disabled WHERE name IN (SELECT jsonb_array_elements_text(p_change -> 'enable_users'));
     INSERT INTO access_disabled (name) SELECT jsonb_array_elements_text(p_change -> 'disable_users');
-    INSERT INTO access_disablings AS d (name, times) SELECT jsonb_array_elements_text(p_change -> 'disable_users'), 1
+    INSERT INTO access_disabled (name, removed) SELECT jsonb_array_elements_text(p_change -> 'remove_names'), true
+        ON CONFLICT (name) DO UPDATE SET removed = true;
+    INSERT INTO access_disablings AS d (name, times)
+    SELECT jsonb_array_elements_text(p_change -> 'disable_users'), 1 UNION SELECT jsonb_array_elements_text(p_change -> 'remove_names'), 1
         ON CONFLICT (name) DO UPDATE SET times = d.times + 1;
 
     PERFORM call_end(p_call, 'true');

@@ -36,11 +36,12 @@ CREATE TABLE scram_credentials (
     CHECK (mechanism = ANY (ARRAY[1, 2]))
 );
 
--- access_disabled, one row: the name of a disabled user.
+-- access_disabled, one row: the name of a disabled or removed user.
 -- A name is listed here whether or not it is in access_users, because clients with a token or a
 -- certificate need no stored user.
 CREATE TABLE access_disabled (
     name text COLLATE "C" NOT NULL,
+    removed boolean NOT NULL DEFAULT false,  -- the name is not listed, and adding the user enables it
     CONSTRAINT access_disabled_pkey PRIMARY KEY (name)
 );
 

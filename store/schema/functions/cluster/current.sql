@@ -47,9 +47,6 @@ CREATE TRIGGER advance_outbox_sequence AFTER UPDATE OF epoch ON cluster
 CREATE TRIGGER invalidate_group_records AFTER UPDATE OF epoch ON cluster
     FOR EACH ROW WHEN (new.system_identifier <> old.system_identifier OR new.timeline <> old.timeline OR new.home <> old.home OR new.started_at = old.started_at AND new.epoch <> old.epoch)
     EXECUTE FUNCTION invalidate_group_records();
-CREATE TRIGGER log_broker_beats AFTER UPDATE OF registrations ON cluster
-    FOR EACH ROW WHEN (current_setting('queen.feature_level'::text, true) = '7'::text)
-    EXECUTE FUNCTION log_broker_beats();
 -- This must be an AFTER trigger. With a BEFORE trigger on cluster, concurrent calls of
 -- incarnation_observe_1 each start an epoch of their own.
 CREATE TRIGGER record_inherited_heartbeats AFTER UPDATE OF epoch ON cluster
@@ -234,20 +231,6 @@ CREATE FUNCTION delete_broker_beats()
 AS $function$
 BEGIN
     DELETE FROM broker_beats h WHERE h.id = COALESCE(NEW.id, OLD.id);
-    RETURN NULL;
-END
-$function$;
-
--- Release 0.7.0 reads only brokers. This copies the heartbeats there before such a broker chooses its id.
--- From its registration on, broker_beat writes them there.
-CREATE FUNCTION log_broker_beats()
- RETURNS trigger
- LANGUAGE plpgsql
- SET search_path TO 'queen', 'pg_temp'
-AS $function$
-BEGIN
-    PERFORM FROM brokers ORDER BY id FOR NO KEY UPDATE;
-    UPDATE brokers b SET heartbeat_at = h.heartbeat_at, beats = h.beats FROM broker_beats h WHERE h.id = b.id;
     RETURN NULL;
 END
 $function$;

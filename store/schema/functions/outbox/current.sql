@@ -526,15 +526,21 @@ BEGIN
 END
 $function$;
 
--- Undoes grant_push. The role keeps USAGE on the schema, which the other grants need too.
+-- Undoes grant_push. The role keeps USAGE on the schema, which the other grants need too. A role that had a prefix keeps
+-- the marker of limited roles, or it could write to every queue through a SECURITY DEFINER function.
 CREATE FUNCTION revoke_push(grantee regrole)
  RETURNS void
  LANGUAGE plpgsql
  SET search_path TO 'queen', 'pg_temp'
 AS $function$
+DECLARE
+    v_limited boolean := EXISTS (SELECT FROM prefix_markers('push') m WHERE m.grantee = revoke_push.grantee AND m.queue_prefix <> '');
 BEGIN
     EXECUTE format('REVOKE ALL ON FUNCTION %s FROM %s', push_functions(), grantee);
     PERFORM prefix_clear('push', grantee);
+    IF v_limited THEN
+        EXECUTE format('GRANT EXECUTE ON FUNCTION push_needs_prefix() TO %s', grantee);
+    END IF;
 END
 $function$;
 

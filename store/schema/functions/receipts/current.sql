@@ -343,15 +343,20 @@ BEGIN
 END
 $function$;
 
--- Undoes grant_complete. The role keeps USAGE on the schema, which the other grants need too.
+-- Undoes grant_complete, as revoke_push undoes grant_push.
 CREATE FUNCTION revoke_complete(grantee regrole)
  RETURNS void
  LANGUAGE plpgsql
  SET search_path TO 'queen', 'pg_temp'
 AS $function$
+DECLARE
+    v_limited boolean := EXISTS (SELECT FROM prefix_markers('complete') m WHERE m.grantee = revoke_complete.grantee AND m.queue_prefix <> '');
 BEGIN
     EXECUTE format('REVOKE ALL ON FUNCTION %s FROM %s', complete_functions(), grantee);
     PERFORM prefix_clear('complete', grantee);
+    IF v_limited THEN
+        EXECUTE format('GRANT EXECUTE ON FUNCTION complete_needs_prefix() TO %s', grantee);
+    END IF;
 END
 $function$;
 
