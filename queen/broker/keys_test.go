@@ -259,6 +259,14 @@ func TestOrderByKeyOverABacklogHoldsOrIsRefused(t *testing.T) {
 	finish(1000)
 	wantRefusal("split", `"order":"key"`, "state it together with the order")
 	u.configure("split", "merge", "", `"order":"key","keyHash":"crc32"`)
+
+	_, err := u.broker.Engine().CreateQueue(t.Context(), queentype.NewQueue{Name: "declared", Partitions: 6, Options: queentype.TopicOptions(), AutoCreated: true})
+	check(t, err)
+	u.produce("declared", keys...)
+	u.kcat("declared", keys)
+	if _, err := u.tryConfigure("declared", "declare", "jobs", `"order":"key"`); err == nil || !strings.Contains(err.Error(), "let the groups finish") {
+		t.Errorf("a declaration over split keys: %v", err)
+	}
 }
 
 // A lock on the outbox row keeps the brokers from publishing it.

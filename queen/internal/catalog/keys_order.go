@@ -18,7 +18,8 @@ const strayForgottenAfter = 7 * 24 * time.Hour
 // It also refuses them if the writers disagree and the options do not say which of them is right.
 func (k *KeyPlacer) checkKeyOrder(ctx context.Context, before *queentype.QueueOptions, after *queentype.Queue) error {
 	o := &after.Options
-	if after.ID == 0 || o.Order != queentype.OrderKey || !EnforcesHash(after) || before.Order == o.Order && before.KeyHash() == o.KeyHash() {
+	if after.ID == 0 || after.Partitions < 2 || o.Order != queentype.OrderKey || o.KeyHash() == queentype.KeyHashAny ||
+		before.Order == o.Order && before.KeyHash() == o.KeyHash() {
 		return nil
 	}
 	if err := k.cfg.Catalog.ReloadNamed(ctx, after.Name); err != nil {
@@ -28,7 +29,11 @@ func (k *KeyPlacer) checkKeyOrder(ctx context.Context, before *queentype.QueueOp
 	if err != nil {
 		return err
 	}
-	p, err := k.currentPlacement(ctx, q, q.Routing.Load())
+	r := q.Routing.Load()
+	if r.Count < 2 { // after.Fixed does not tell, because a declaration describes a topic as the queue that it asks for
+		return nil
+	}
+	p, err := k.currentPlacement(ctx, q, r)
 	if err != nil {
 		return err
 	}
