@@ -70,13 +70,22 @@ func readSettings(path string) ([]setting, error) {
 	}
 }
 
-// indentingTab matches a tab where YAML allows only spaces: in the indentation, or after the dash of a list item.
-var indentingTab = regexp.MustCompile(`(?m)^[ -]*\t`)
+// syntaxMistakes are the causes that the parser does not name. It calls a tab "a character that cannot start any token".
+var syntaxMistakes = []struct {
+	pattern *regexp.Regexp
+	problem string
+}{
+	{regexp.MustCompile(`(?m)^[ -]*\t`), "is indented with a tab, which YAML does not allow; use spaces"},
+	{regexp.MustCompile(`(?m)(^[ -]*|:)\x{a0}`), "has a no-break space, as from a web page; use an ordinary space"},
+	{regexp.MustCompile("(?m)^```"), "is a Markdown code fence; remove it"},
+}
 
-// explainSyntax adds the likely cause to an error of the parser, which calls a tab "a character that cannot start any token".
+// explainSyntax adds the likely cause to an error of the parser.
 func explainSyntax(text []byte, err error) error {
-	if at := indentingTab.FindIndex(text); at != nil {
-		return fmt.Errorf("line %d is indented with a tab, which YAML does not allow; use spaces (%w)", 1+bytes.Count(text[:at[0]], []byte("\n")), err)
+	for _, mistake := range syntaxMistakes {
+		if at := mistake.pattern.FindIndex(text); at != nil {
+			return fmt.Errorf("line %d %s (%w)", 1+bytes.Count(text[:at[0]], []byte("\n")), mistake.problem, err)
+		}
 	}
 	return fmt.Errorf(`%w; write "name: value" with an ordinary space, and quote values that contain special characters`, err)
 }

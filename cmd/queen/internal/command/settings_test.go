@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestATabInTheIndentationIsNamed(t *testing.T) {
+func TestASyntaxErrorNamesItsCause(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"topics:\n\tcustomers:\n\t\tpartitions: 6\n":       "line 2 is indented with a tab",
@@ -16,6 +16,8 @@ func TestATabInTheIndentationIsNamed(t *testing.T) {
 		"data-dir: /srv\n\tlog-level: info\n":              "line 2 is indented with a tab",
 		"http-allowed-hosts:\n  -\ta\n":                    "line 2 is indented with a tab",
 		"data-dir:\t/srv\t# a comment\n":                   "<nil>",
+		"data-dir:\u00a0/srv\nlog-level: info\n":           "line 1 has a no-break space",
+		"```yaml\ndata-dir: /srv\n```\n":                   "line 1 is a Markdown code fence",
 		"data-dir: @srv\n":                                 "quote values",
 	} {
 		path := filepath.Join(t.TempDir(), "queen.yaml")
