@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -40,7 +41,8 @@ func TestWorkersOfThePreviousReleaseRunEveryJobOfARollingUpgrade(t *testing.T) {
 	}
 	var workers []*process.Process
 	for i, q := range workerQueues {
-		nodes[0].call(t, "POST /api/v1/configure", fmt.Sprintf(`{"queue":%q,"preset":"jobs","options":{"order":%q,"retryDelay":"50ms","retryLimit":100}}`, q.name, q.order))
+		nodes[0].call(t, "POST /api/v1/configure", fmt.Sprintf(`{"queue":%q,"preset":"jobs","options":{"order":%q,"workerGroups":[%q],"retryDelay":"50ms","retryLimit":100}}`,
+			q.name, q.order, cmp.Or(q.group, "__QUEUE_MODE__")))
 		urls := "http://" + strings.Join(append(addresses[i:len(addresses):len(addresses)], addresses[:i]...), ",http://") // each prefers another broker
 		workers = append(workers, startWorker(t, commands[q.name], "QUEEN_URL="+urls, "DATABASE_URL="+db.url, "GROUP="+q.group))
 	}

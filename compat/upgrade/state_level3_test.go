@@ -38,18 +38,24 @@ type level3State struct {
 	merged    []string
 }
 
-func storeLevel3State(t *testing.T, n node, db database) *level3State {
+func storeLevel3State(t *testing.T, r release, n node, db database) *level3State {
 	t.Helper()
 	s, ctx, client := &level3State{}, t.Context(), n.kafka(t)
 	admin := kadm.NewClient(client)
 	n.call(t, "POST /api/v1/users", `{"name":"ann","password":"secret"}`)
 	n.call(t, "POST /api/v1/acls", `{"acls":[{"principal":"User:ann","operation":"read","resourceType":"topic","resourceName":"events"}]}`)
+	if r.atLeast("0.8.0") { // for an earlier release, the upgrade adds this ACL
+		n.call(t, "POST /api/v1/acls", `{"acls":[{"principal":"User:ann","operation":"read","resourceType":"group","resourceName":"__QUEUE_MODE__:events"}]}`)
+	}
 	_, quotaErr := admin.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("ann")}}, Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1e6}},
 	}})
 	_, defaultErr := admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "log.retention.ms", Value: new("864000000")}})
 	check(t, quotaErr, defaultErr)
-	db.exec(t, `SELECT push('compacted', to_json('without a key'::text))`)
+	db.exec(t, `BEGIN; SELECT push('keyless', to_json('without a key'::text))`) // before the topic exists, or 0.8.0 refuses the call
+	_, err := admin.CreateTopic(ctx, 1, 1, map[string]*string{"cleanup.policy": new("compact")}, "keyless")
+	check(t, err)
+	db.exec(t, `COMMIT`)
 
 	n.call(t, "POST /api/v1/configure", `{"queue":"tasks","options":{"storage":"direct","leaseTime":3600}}`)
 	n.push(t, "tasks", "a", "b", "c", "d")
@@ -152,7 +158,7 @@ func (s *level3State) resume(t *testing.T, n node, db database) {
 	equal(t, "next record of the share group", n.acceptShared(t), `"e"`)
 	equal(t, "records in objects", n.consume(t, "tasks", "%s"), `["a" "b" "c" "d" "e"]`)
 	equal(t, "segments in objects", db.column(t, `SELECT count(*)::text FROM object_references`), "[2]")
-	equal(t, "rejected outbox rows", db.column(t, `SELECT queue FROM outbox_failed`), "[compacted]")
+	equal(t, "rejected outbox rows", db.column(t, `SELECT queue FROM outbox_failed`), "[keyless]")
 	quotas, err := kadm.NewClient(client).DescribeClientQuotas(ctx, false, nil)
 	check(t, err)
 	equal(t, "quota", quotas[0].Values[0].Value, "1e+06")

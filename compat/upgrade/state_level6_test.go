@@ -14,7 +14,7 @@ type level6State struct {
 	leased any // the message a1 of the queue carts, behind which a2 waits
 }
 
-func storeLevel6State(t *testing.T, n node) *level6State {
+func storeLevel6State(t *testing.T, r release, n node) *level6State {
 	t.Helper()
 	n.call(t, "POST /api/v1/configure", `{"queue":"carts","options":{"order":"key","onLastFailure":"hold","retryLimit":0,"leaseTime":3600}}`)
 	for _, id := range []string{"a1", "a2", "b1", "b2", "c1"} {
@@ -26,6 +26,9 @@ func storeLevel6State(t *testing.T, n node) *level6State {
 	n.call(t, "POST /api/v1/jobs/carts/c1/cancel?consumerGroup=g", "")
 
 	n.call(t, "POST /api/v1/configure", `{"queue":"reports","preset":"jobs","options":{"dedupUntil":"completed"}}`)
+	if r.atLeast("0.8.0") { // for an earlier release, the upgrade records the workers
+		n.call(t, "POST /api/v1/configure", `{"queue":"reports","options":{"workerGroups":["g"]}}`)
+	}
 	n.push(t, "reports", "daily")
 	n.ack(t, at(n.pop(t, "reports", "g"), 0), "dlq")
 	n.call(t, "POST /api/v1/dlq/replay", `{"queue":"reports","toGroup":true}`)

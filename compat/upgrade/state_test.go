@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -30,6 +31,7 @@ type state struct {
 	level6     *level6State
 	schema69   *schema69State
 	level7     *level7State
+	level8     *level8State
 }
 
 // storeState fills every table of the released schema through the broker's APIs. A running
@@ -38,7 +40,7 @@ func storeState(t *testing.T, r release, n node, db database) state {
 	t.Helper()
 	s := state{producerID: storeKafkaState(t, n), leased: storeHTTPState(t, n)}
 	if r.featureLevel >= 3 {
-		s.level3 = storeLevel3State(t, n, db)
+		s.level3 = storeLevel3State(t, r, n, db)
 	}
 	if r.featureLevel >= 4 {
 		s.level4 = storeLevel4State(t, n)
@@ -47,7 +49,7 @@ func storeState(t *testing.T, r release, n node, db database) state {
 		s.level5 = storeLevel5State(t, n, db)
 	}
 	if r.featureLevel >= 6 {
-		s.level6 = storeLevel6State(t, n)
+		s.level6 = storeLevel6State(t, r, n)
 	}
 	if r.atLeast("0.6.0") {
 		s.schema69 = storeSchema69State(t, n, db)
@@ -55,10 +57,18 @@ func storeState(t *testing.T, r release, n node, db database) state {
 	if r.featureLevel >= 7 {
 		s.level7 = storeLevel7State(t, n, db)
 	}
-	db.exec(t, `INSERT INTO group_activity VALUES ('members', now()) ON CONFLICT DO NOTHING`) // a broker writes this table too rarely to wait for it
-	for _, table := range db.column(t, `SELECT tablename::text FROM pg_tables WHERE schemaname = 'queen' AND tablename <> 'outbox_pending'`) {
-		poll.Until(t, "a row in "+table, func() bool { return len(db.column(t, `SELECT 'row' FROM `+table+` LIMIT 1`)) > 0 })
+	if r.featureLevel >= 8 {
+		s.level8 = storeLevel8State(t, n, db)
 	}
+	db.exec(t, `INSERT INTO group_activity VALUES ('members', now()) ON CONFLICT DO NOTHING`) // a broker writes this table too rarely to wait for it
+	empty := db.column(t, `SELECT tablename::text FROM pg_tables WHERE schemaname = 'queen' AND tablename <> 'outbox_pending'`)
+	poll.NoError(t, "a row in each table", func() error {
+		empty = slices.DeleteFunc(empty, func(table string) bool { return len(db.column(t, `SELECT 'row' FROM `+table+` LIMIT 1`)) > 0 })
+		if len(empty) > 0 {
+			return fmt.Errorf("%v are empty", empty)
+		}
+		return nil
+	})
 	poll.Until(t, "compaction", func() bool { return len(n.consume(t, "compacted", "%k")) == 2 })
 	return s
 }
@@ -233,6 +243,9 @@ func (s state) resume(t *testing.T, n node, db database) {
 	db.exec(t, `UPDATE timers SET due_at = now(), deliver_at = now()`)
 	poll.Until(t, "the timer", func() bool { return len(db.column(t, `SELECT timer_key FROM timers`)) == 0 })
 	equal(t, "timer messages", pluck(n.pop(t, "reminders", "g"), "transactionId"), "[reminder]")
+	if s.level8 != nil {
+		s.level8.resume(t, n)
+	}
 	if s.level6 != nil { // before level 4, which makes every waiting and held message due
 		s.level6.resume(t, n)
 	}

@@ -3,15 +3,17 @@
 package upgrade
 
 import (
+	"slices"
 	"testing"
 
 	"queenmq/compat/broker"
 	"queenmq/compat/testkit/poll"
 )
 
+// Release 0.7.0 took the workers of a queue from the groups that read it.
 func TestUpgradedQueueGoesOnDeletingItsWorkersJobs(t *testing.T) {
 	t.Parallel()
-	r := previousRelease
+	r := releases[slices.IndexFunc(releases, func(r release) bool { return r.name == "0.7.0" })]
 	db := externalDatabase(t)
 	cfg := broker.Config{DatabaseURL: db.url, Args: r.args(t)}
 	old := start(t, r.binary, cfg)
@@ -20,20 +22,13 @@ func TestUpgradedQueueGoesOnDeletingItsWorkersJobs(t *testing.T) {
 		n.ack(t, at(n.pop(t, "mail", "mailers"), 0), "completed")
 		poll.Until(t, "the deletion of "+id, func() bool { return db.column(t, `SELECT count(*)::text FROM log_segments`)[0] == "0" })
 	}
-	options := func(n node) []any {
-		got := at(n.call(t, "GET /api/v1/resources/queues/mail", ""), "options")
-		return []any{at(got, "workerGroups"), at(got, "retentionGroups")}
-	}
 	old.call(t, "POST /api/v1/configure", `{"queue":"mail","preset":"jobs"}`)
 	finish(old, "a")
 
-	current := start(t, currentBinary, cfg)
-	old.migratedAt = len(old.Log())
-	equal(t, "workerGroups and retentionGroups", options(current), "[[mailers] []]")
-	finish(old, "b")
-	old.call(t, "POST /api/v1/configure", `{"queue":"mail","preset":"jobs"}`) // as an application does when it starts
-	equal(t, "the same at the released broker", options(old), "[[mailers] []]")
 	check(t, old.Stop(timeout))
-	finish(current, "c")
-	wantNoSQLErrors(t, old, current)
+
+	current := start(t, currentBinary, cfg)
+	equal(t, "workerGroups", at(current.call(t, "GET /api/v1/resources/queues/mail", ""), "options", "workerGroups"), "[mailers]")
+	finish(current, "b")
+	wantNoSQLErrors(t, current)
 }
