@@ -185,7 +185,7 @@ func TestWorkRoutesResultsByKeyWhereTheKeyMatters(t *testing.T) {
 	for name, options := range map[string]string{
 		"queue": `{"order":"key"}`, "named": `{"order":"key"}`,
 		"topic": `{"order":"key"}`, "group": `{}`, "dedup": `{"dedupSource":"key","dedupWindowSeconds":600,"dedupScope":"partition"}`,
-		"hash": `{"keyHash":"crc32"}`,
+		"hash": `{"keyHash":"crc32"}`, "plain": `{}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			q := newJobQueue(t)

@@ -18,7 +18,7 @@ type produceCommand struct {
 	Topic string   `arg:"" help:"Topic to write to. It is created if it does not exist."`
 	Value []string `arg:"" optional:"" sep:"none" help:"Values, one per argument (default: one per non-empty line of stdin)."`
 
-	Partition    string   `short:"p" placeholder:"NAME" help:"Partition to write to (default: chosen from the key, as by Kafka's Java client)."`
+	Partition    string   `short:"p" placeholder:"NAME" help:"Partition to write to (default: chosen from the key, by the topic's hash)."`
 	Key          string   `short:"k" placeholder:"KEY" xor:"key" help:"Key of all messages."`
 	KeySeparator string   `short:"K" placeholder:"TEXT" xor:"key" help:"Split each line into key and value at the first occurrence of this text. \\t is a tab."`
 	Header       []string `short:"H" sep:"none" placeholder:"NAME=VALUE" help:"Message header. Can be repeated."`

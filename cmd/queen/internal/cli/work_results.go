@@ -48,12 +48,12 @@ func newResultRouter(login client.Config, fallbackURLs, sources []string, result
 }
 
 // partition keeps a partition's name, unless the result queue is a Kafka topic that lacks it. A name
-// keeps its partition until the topic grows, so that an ordered pipeline stays ordered. If the result queue
-// depends on the key, a result with a key names no partition, so that it joins the direct pushes of that key.
-// Between two queues with named partitions, the name is the user's choice, and stays.
+// keeps its partition until the topic grows, so that an ordered pipeline stays ordered. A result with a key names no
+// partition in a topic, so that it joins the other messages of that key. The same holds for a job from a topic, if the
+// result queue depends on the key. Between two queues with named partitions, the name is the user's choice, and stays.
 func (r *resultRouter) partition(ctx context.Context, job *client.Job) string {
 	q, name := r.results.describe(ctx), job.Partition
-	if q != nil && q.KeyDependent && job.Key != nil && (q.FixedPartitions || r.sources[job.Queue].isTopic(ctx)) {
+	if q != nil && job.Key != nil && (q.FixedPartitions || q.KeyDependent && r.sources[job.Queue].isTopic(ctx)) {
 		return ""
 	}
 	if q == nil || !q.FixedPartitions {
