@@ -92,7 +92,9 @@ class Packer:
         with ExitStack() as stack:
             items = []
             for message in messages:
-                id = id_text(message.id) if message.id is not None else _fallback_id(message.queue) if needs_id else None
+                id = None if message.id is None else id_text(message.id)
+                if id is None and needs_id:
+                    id = _fallback_id(message.queue)
                 if self._hook:
                     message = Outgoing(**vars(message) | {"id": id, "headers": dict(message.headers or {})})
                     # The hooks of a batch are siblings: none sees the context variables, or the span, of another.
