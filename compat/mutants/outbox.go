@@ -16,6 +16,6 @@ func init() {
 	add("deleted rows are appended", service, "TestALateOrLostCallPublishesOnce",
 		"outbox_claim.sql", "v_locked < cardinality(p_rows)", "false")
 	add("new rows are deleted with a duplicate", service, "TestPublishing/duplicates", queries, " AND r.position = ANY (a.dup_index)", "")
-	add("push ignores the queue's size limit", service, "TestSQLRejectsWhatABrokerRejects", "store/schema/0084_push_rules.sql", "v_size > v_rules.bytes_max", "false")
+	add("push ignores the queue's size limit", service, "TestSQLRejectsWhatABrokerRejects", "store/schema/0110_fallback_ids.sql", "v_size > v_rules.bytes_max", "false")
 	add("a retry changes the partition", service, "TestPublishing/locked", "queen/internal/outbox/route.go", "r.Count > 0", "false")
 }
