@@ -190,7 +190,7 @@ func TestTopicDeduplicatesGivenIDsAcrossPartitions(t *testing.T) {
 		if window := u.stored(name).Options.DedupWindowSeconds; window != 0 {
 			t.Errorf("%s: the window is %d before any id", name, window)
 		}
-		first, same, another := u.pushID(name, "a", "id"), u.pushID(name, "a", "id"), u.pushID(name, "c", "id")
+		first, same, another := u.pushID(name, "a", "id"), u.pushID(name, "a", "id"), u.pushID(name, "b", "id")
 		if first.Status != queentype.Queued || same.Status != c.sameKey || another.Status != c.another {
 			t.Errorf("%s: %+v, %+v, %+v", name, first, same, another)
 		}
