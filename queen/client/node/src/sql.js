@@ -12,32 +12,58 @@ import { AlreadyCompleted, InProgress, LeaseLost } from "./outcomes.js";
 /** @type {Map<string, new (message: string, options: ErrorOptions) => Error>} */
 const REFUSALS = new Map(Object.entries({ QJ001: LeaseLost, QJ002: AlreadyCompleted, QJ003: InProgress }));
 
+// Outside a transaction, a statement without parameters begins its own, and so has the same start time.
+const IN_TRANSACTION = "statement_timestamp() <> transaction_timestamp()";
+
 /**
- * Each statement has one parameter, a JSON text, because the libraries convert other types in different ways.
+ * Runs a query that has an effect, and returns the first value of its result. Outside a transaction, it has no effect and this throws.
+ *
+ * Several libraries go on running statements on a transaction that has ended, or whose ROLLBACK is already on its way. So only
+ * the statement itself can check that.
+ * @param {Connection} connection
+ * @param {(condition: string) => string} sql Has no parameters, and returns rows if and only if the condition is true.
+ */
+export async function whileOpen(connection, sql) {
+  const driver = transactionDriver(connection);
+  const [row] = await driver.query(connection, sql(IN_TRANSACTION), []);
+  if (!row)
+    throw new Error(`nothing was stored, because the transaction has ended or has not begun; pass ${driver.pass}`);
+  return String(Object.values(row)[0]); // the application's library may have renamed the column
+}
+
+/**
+ * In base64, no character of the value means anything to PostgreSQL or to a library's templates.
+ * @param {object} value
+ */
+function jsonLiteral(value) {
+  return `convert_from(decode('${Buffer.from(JSON.stringify(value)).toString("base64")}', 'base64'), 'UTF8')::json`;
+}
+
+/**
  * @param {Connection} connection
  * @param {string} schema
  * @returns {Store<string, void>}
  */
 export function sqlStore(connection, schema) {
   transactionDriver(connection);
-  /**
-   * @param {string} sql
-   * @param {object} value
-   */
-  const query = (sql, value) => transactionDriver(connection).query(connection, sql, [JSON.stringify(value)]);
   // The casts to text are for Prisma, which cannot read void.
-  const write = `SELECT CASE WHEN timer IS NULL
+  const write = (/** @type {object[]} */ rows) =>
+    whileOpen(
+      connection,
+      (open) => `SELECT CASE WHEN timer IS NULL
     THEN "${schema}".push_bytes(queue, decode(payload, 'base64'), id, partition, decode(key, 'base64'), headers)::text
     ELSE "${schema}".schedule_bytes(queue, timer, decode(payload, 'base64'),
       coalesce("deliverAt", clock_timestamp() + "delayMs" * interval '1 millisecond'), id, partition, decode(key, 'base64'), headers)::text
     END AS queen
-    FROM json_to_recordset($1::text::json)
-    AS m (queue text, timer text, payload text, id text, partition text, key text, headers jsonb, "deliverAt" timestamptz, "delayMs" float8)`;
+    FROM json_to_recordset(${jsonLiteral(rows)})
+    AS m (queue text, timer text, payload text, id text, partition text, key text, headers jsonb, "deliverAt" timestamptz, "delayMs" float8)
+    WHERE ${open}`,
+    );
   return {
     transactional: true,
     async push(messages) {
-      await query(
-        write,
+      if (messages.length === 0) return [];
+      await write(
         messages.map((message) =>
           row(message, message.delayMs === undefined ? undefined : delayTimer(message.id, message.partition)),
         ),
@@ -45,11 +71,15 @@ export function sqlStore(connection, schema) {
       return messages.map(({ id }) => id);
     },
     async schedule(message, name, when) {
-      await query(write, [{ ...row(message, name), ...when }]);
+      await write([{ ...row(message, name), ...when }]);
     },
     async cancelTimer(queue, timer) {
-      const sql = `SELECT 1 AS queen FROM json_to_record($1::text::json) AS t (queue text, timer text) WHERE "${schema}".cancel_timer(queue, timer)`;
-      return (await query(sql, { queue, timer })).length > 0;
+      const canceled = await whileOpen(
+        connection,
+        (open) => `SELECT "${schema}".cancel_timer(queue, timer)::text AS queen
+          FROM json_to_record(${jsonLiteral({ queue, timer })}) AS t (queue text, timer text) WHERE ${open}`,
+      );
+      return canceled === "true";
     },
   };
 }

@@ -103,6 +103,19 @@ test("a push without await stays in its transaction, also with a hook", async ()
   assert.equal((await take(queue, 1))[0].data, "COMMIT");
 });
 
+test("a write after the end of its transaction is refused", async () => {
+  const [queen, queue, ended] = [client(), await newQueue(), await pool.connect()];
+  await queen.schedule(queue, "kept", 1, { delayMs: 3600_000 });
+  await ended.query("BEGIN");
+  const sender = queen.using(ended);
+  await ended.query("ROLLBACK");
+  await assert.rejects(sender.push(queue, "lost"), /transaction has ended/);
+  await assert.rejects(sender.schedule(queue, "lost", "lost", { delayMs: 1 }), /transaction has ended/);
+  await assert.rejects(sender.cancelTimer(queue, "kept"), /transaction has ended/);
+  ended.release();
+  assert.ok(await queen.cancelTimer(queue, "kept"));
+});
+
 test("an object that is no transaction of a known library is refused", () => {
   for (const other of [undefined, null, "postgres://", { query() {} }, pool.connect])
     assert.throws(() => client().using(other), /pass a transaction of node-postgres, postgres.js, Knex, .*pg-promise/);

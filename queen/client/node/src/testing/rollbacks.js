@@ -1,6 +1,7 @@
 // Tells which captured calls were rolled back, on a database without Queen's schema.
 
 import { driverOf, transactionDriver } from "../drivers.js";
+import { whileOpen } from "../sql.js";
 
 /** @import { Connection } from "../../index.js" */
 
@@ -9,7 +10,8 @@ export const CREATE_MARKS = `DO $$ BEGIN
 END $$`;
 
 // Only a row shows the id of a savepoint's subtransaction. It has 32 bits, and follows that of its transaction.
-const MARK = `WITH mark AS (INSERT INTO pg_temp.queen_capture DEFAULT VALUES RETURNING xmin::text::bigint AS id)
+const markIf = (/** @type {string} */ open) => `WITH mark AS (
+  INSERT INTO pg_temp.queen_capture SELECT WHERE ${open} RETURNING xmin::text::bigint AS id)
   SELECT (txid_current() + ((id - txid_current()) & 4294967295))::text AS xid FROM mark`;
 
 const ROLLED_BACK = `SELECT xid FROM json_array_elements_text($1::text::json) AS xid WHERE txid_status(xid::bigint) = 'aborted'`;
@@ -19,9 +21,8 @@ const ROLLED_BACK = `SELECT xid FROM json_array_elements_text($1::text::json) AS
  * @param {Connection} connection
  */
 export async function mark(connection) {
-  const driver = transactionDriver(connection);
-  await driver.query(connection, CREATE_MARKS, []);
-  return column(await driver.query(connection, MARK, []))[0];
+  await transactionDriver(connection).query(connection, CREATE_MARKS, []);
+  return whileOpen(connection, markIf);
 }
 
 /**

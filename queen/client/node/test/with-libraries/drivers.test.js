@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { capture } from "queen-client/testing";
-import { api, client, database, newQueue, take } from "../broker.js";
+import { api, client, database, gate, newQueue, take } from "../broker.js";
 import { pool, require, transaction } from "../postgres.js";
 import { project } from "./project.js";
 
@@ -122,6 +122,26 @@ for (const [name, open] of Object.entries(libraries)) {
           [3, text, null],
         ],
       );
+    });
+
+    await t.test("a branch that outlasts the rollback stores nothing", async (t) => {
+      const queue = await newQueue();
+      const alive = setInterval(() => {}, 1000); // a client that is back in its pool does not keep the process running
+      t.after(() => clearInterval(alive));
+      // The push comes after the ROLLBACK has been sent, and after it has ended.
+      for (const waits of [false, true]) {
+        const ended = gate();
+        let late;
+        await rollBack(async (tx) => {
+          const rolledBack = waits ? ended : new Promise(setImmediate);
+          late = rolledBack.then(() => queen.using(tx).push(queue, "lost")).catch((error) => error);
+        });
+        ended.open();
+        const outcome = await late;
+        assert.ok(!waits || outcome instanceof Error);
+      }
+      await commit((tx) => queen.using(tx).push(queue, "kept"));
+      assert.equal(`${(await take(queue, 1)).map(({ data }) => data)}`, "kept");
     });
 
     await t.test("timers", async () => {
