@@ -248,6 +248,31 @@ def test_a_session_with_two_databases_must_name_one(broker, queen, queue):
     assert [message["data"] for message in broker.take(queue, 1)] == [2]
 
 
+@pytest.mark.parametrize(
+    "is_write",
+    [
+        lambda session, clause: session._flushing,
+        lambda session, clause: isinstance(clause, sqlalchemy.Update | sqlalchemy.Delete),
+    ],
+)
+def test_a_session_that_reads_from_a_replica_pushes_with_its_writes(broker, queen, queue, is_write):
+    url = broker.database.replace(":", "+psycopg:", 1)
+    primary = sqlalchemy.create_engine(url, poolclass=sqlalchemy.NullPool)
+    replica = primary.execution_options(postgresql_readonly=True)
+
+    class Routing(sqlalchemy.orm.Session):
+        def get_bind(self, mapper=None, clause=None, **_):
+            return primary if is_write(self, clause) else replica
+
+    with Routing() as session:
+        queen.using(session).push(queue, "lost")
+        session.rollback()
+        queen.using(session).push(queue, "kept")
+        assert session.scalar(sqlalchemy.text("SHOW transaction_read_only")) == "on"
+        session.commit()
+    assert [message["data"] for message in broker.take(queue, 1)] == ["kept"]
+
+
 def test_a_broken_django_connection_fails_only_one_job(broker, queen, queue):
     @queen.worker(queue, idle_timeout=0)
     def query(job):

@@ -148,11 +148,13 @@ def _sqlalchemy_async(given: Any, sql: str, values: Sequence[Any]) -> Any:
 
 
 def sqlalchemy_connection(given: Any) -> Any:
-    """Return a Connection, or the one that a Session's transaction uses."""
+    """Return a Connection, or the one on which a Session's transaction writes."""
     if not _is_instance(given, "sqlalchemy.orm.Session"):
         return given
+    # A get_bind that routes reads to a replica knows a write by its statement, or by the flag of a flush.
+    sqlalchemy, flushing, given._flushing = sys.modules["sqlalchemy"], given._flushing, True
     try:
-        return given.connection(bind_arguments={"clause": sys.modules["sqlalchemy"].text("SELECT")})
+        return given.connection(bind_arguments={"clause": sqlalchemy.update(sqlalchemy.table("queen"))})
     except sys.modules["sqlalchemy.exc"].UnboundExecutionError as error:
         engines = set((getattr(given, "binds", None) or getattr(given, "_Session__binds", {})).values())  # 2.1, 2.0
         if len(engines) != 1:
@@ -161,6 +163,8 @@ def sqlalchemy_connection(given: Any) -> Any:
                 'as in session.connection(bind_arguments={"mapper": Order})'
             ) from error
         return given.connection(bind_arguments={"bind": engines.pop()})
+    finally:
+        given._flushing = flushing
 
 
 _ADAPTERS = (
