@@ -192,7 +192,7 @@ func (e *Services) buildServices(cfg Config) {
 	})
 	e.Control = jobs.NewControl(jobs.ControlConfig{
 		DB: cfg.DB, Retrier: e.retrier, Catalog: e.Catalog, Reader: e.Reader, Responses: e.responseBudget, Shares: e.RecordLocks, DeadLetters: e.DeadLetterQueue,
-		Outbox: e.outbox, OnChange: e.jobChanged, OnResume: e.groupResumed,
+		Outbox: e.outbox, Timers: e.Scheduler, OnChange: e.jobChanged, OnResume: e.groupResumed,
 	})
 	e.receipts = jobs.NewReceipts(jobs.ReceiptsConfig{DB: cfg.DB, Jobs: e.Control, Active: e.Registry.DrainsOutbox, CallTimeout: cfg.CallTimeout, Registry: cfg.Registry})
 	e.Router = forward.New(forward.Config{

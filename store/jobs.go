@@ -55,7 +55,6 @@ func (db *DB) JobStates(ctx context.Context, k ShareKey, offsets []int64) ([]Job
 type StartedJob struct {
 	Partition int64
 	Name      string // of the partition
-	IndexFrom int64  // as in IDRow
 	JobRow
 }
 
@@ -76,10 +75,21 @@ func (db *DB) StartedJobs(ctx context.Context, g GroupQueue, state string, f Fil
 		{"limit", limit},
 		{"count_max", countMax},
 	}, func(row pgx.CollectableRow) (j StartedJob, err error) {
-		err = row.Scan(&j.Partition, &j.Name, &j.IndexFrom, &j.Offset, &j.State, &j.Deliveries, &j.Failures, &j.LastError, &j.Until, &j.FailedAt, &total)
+		err = row.Scan(&j.Partition, &j.Name, &j.Offset, &j.State, &j.Deliveries, &j.Failures, &j.LastError, &j.Until, &j.FailedAt, &total)
 		return j, err
 	})
 	return jobs, total, err
+}
+
+// UnindexedJobs returns up to limit jobs that a group has begun and whose ids have left the index, in the order of StartedJobs.
+// It reads only one partition, unless that is 0.
+func (db *DB) UnindexedJobs(ctx context.Context, g GroupQueue, partition int64, from [2]int64, limit int) ([]StartedJob, error) {
+	return queryRows(ctx, db, jobsUnindexedSQL, Args{
+		{"queue", g.Queue}, {"group", g.Group}, {"only", orNull(partition)}, {"partition", from[0]}, {"offset", from[1]}, {"limit", limit},
+	}, func(row pgx.CollectableRow) (j StartedJob, err error) {
+		err = row.Scan(&j.Partition, &j.Name, &j.Offset, &j.State, &j.Deliveries, &j.Failures, &j.LastError, &j.Until, &j.FailedAt)
+		return j, err
+	})
 }
 
 // JobSelection names the jobs of a bulk retry or cancellation.
@@ -87,25 +97,33 @@ type JobSelection struct {
 	ID uuid.UUID
 	GroupQueue
 	Cancel bool
-	State  string // retrying or held
+	State  string   // as the request names it; empty for all
+	States []string // that it covers
 }
 
-// SelectJobs stores up to limit jobs that match f in pages for JobsChangeSQL, and returns their number. A retry with the
+// SelectedJobs counts the jobs of a selection.
+type SelectedJobs struct {
+	Waiting, Running, Retrying, Held int
+	More                             bool // further jobs match
+}
+
+// SelectJobs stores up to limit jobs that match f in pages for JobsChangeSQL, and counts them. A retry with the
 // same id returns the first attempt's result.
-func (db *DB) SelectJobs(ctx context.Context, s JobSelection, f Filter, pageSize, limit int) (int, error) {
-	return only(Query[int](ctx, db, jobsSelectSQL, Args{
+func (db *DB) SelectJobs(ctx context.Context, s JobSelection, f Filter, pageSize, limit int) (SelectedJobs, error) {
+	return only(queryRows(ctx, db, jobsSelectSQL, Args{
 		{"selection", s.ID},
 		{"queue", s.Queue},
 		{"group", s.Group},
 		{"cancel", s.Cancel},
 		{"state", s.State},
+		{"states", s.States},
 		{"only", orNull(f.Partition)},
 		{"error", orNull(f.Error)},
 		{"failed_from", orNull(f.From)},
 		{"failed_before", orNull(f.To)},
 		{"page_size", pageSize},
 		{"limit", limit},
-	}))
+	}, pgx.RowTo[SelectedJobs]))
 }
 
 // JobPosition is how far a group has come in a partition.

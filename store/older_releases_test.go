@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -158,11 +159,17 @@ func TestUpgradePassesTheOpenTransactionOfAnApplication(t *testing.T) {
 	cfg := storetest.NewSchema(t)
 	pool := poolIn(t, cfg.URL, cfg.Schema)
 	migrateAsThePreviousRelease(t, cfg, pool)
-	_, commit := openTransaction(t, pool, `SELECT push('q', '1'), schedule('q', 'k', '1', now())`)
-	defer commit()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	if err := store.Migrate(ctx, cfg); err != nil {
+	done := make(chan error, 1)
+	_, commit := openTransaction(t, pool, `SELECT push('q', '1'), schedule('q', gen_random_uuid(), '1', now())`)
+	go func() { done <- store.Migrate(t.Context(), cfg) }()
+	poll.Until(t, "the upgrade ends", func() bool { // each transaction begins before the previous one commits
+		_, next := openTransaction(t, pool, `SET LOCAL lock_timeout = '5s'; SELECT push('q', '1'), schedule('q', gen_random_uuid(), '1', now())`)
+		commit()
+		commit = next
+		return len(done) > 0
+	})
+	commit()
+	if err := <-done; err != nil {
 		t.Error(err)
 	}
 }

@@ -27,9 +27,12 @@ func (s cliSession) jobs() {
 
 	s.reject("chores")
 	s.expect("job cancel chores first", "", 1, `nothing changed: the job is a dead letter.*queen dlq purge chores --letter \d+ --yes`)
+	s.expect("job get chores first --wait 1m", "", 1, `"state":"dead".*was not completed`)
+	s.ok("job retry chores --all --dry-run -o table", `1 dead; this was a dry run`)
 	s.ok("job retry chores first -o table", `State +retrying \(was dead\)`)
 	s.ok("job cancel chores first -o table", `State +finished \(was retrying\)`)
 	s.expect("job retry chores first", "", 1, "nothing changed: the job has finished")
+	s.expect("job get chores first --wait 1m", "", 1, "outcome is canceled")
 	s.expect("job get chores second", "", 3, `has no job "second"`)
 	s.expect("job get chores first -g typo", "", 1, `"typo" does not read queue "chores"`)
 	s.expect("job get chores first --offset 0", "", 2, "requires --partition")
@@ -38,6 +41,8 @@ func (s cliSession) jobs() {
 	s.ok("push chores 1 2", "queued")
 	s.ok("pop chores", `"messages"`)
 	s.expect("pop chores", "", 3, `the group has reached the queue's maxLeased of 1`)
+	s.ok("job cancel chores --all --dry-run", `"matched":2,"states":{"waiting":1,"running":1}`)
+	s.ok("job cancel chores --all --yes", `^{"changed":2}`)
 
 	// An ordered group gets its dead letter back under a new id.
 	s.ok("push errands 1 --id first", "queued")
@@ -58,8 +63,8 @@ func (s cliSession) jobResults() {
 		{"json", `printf {"a":1e400}\n`, `"outcome":"completed".*"result":{"a":1e400}}`},
 		{"text", `printf a\033[31m<b>\n`, `"result":"a\\u001b\[31m<b>"}`},
 		{"empty", "true", `"outcome":"completed".*"leaseExpiresAt":null}`},
-		{"binary", `printf \377`, `"state":"dead".*is not UTF-8`},
-		{"large", "seq 20000", `"state":"dead".*may have at most 65536`},
+		{"binary", `printf \377`, `"outcome":"completed".*"resultError":".*is not UTF-8`},
+		{"large", "seq 20000", `"outcome":"completed".*"resultError":".*may have at most 65536`},
 		{"last", "printenv QUEEN_JOB_LAST_ATTEMPT", `"result":true}`},
 	} {
 		s.ok("push answers 1 --id "+c.id, "queued")

@@ -51,14 +51,18 @@ func (b bulkRound) run(r *rand.Rand) error {
 	for _, step := range []func() error{
 		func() error { return b.fail("first") },
 		func() error { return b.fail("second") },
-		func() error { return b.call(http.MethodPost, jobs+"/cancel-jobs", fields{"dryRun": true}, &counted) },
+		func() error {
+			return b.call(http.MethodPost, jobs+"/cancel-jobs", fields{"state": "retrying", "dryRun": true}, &counted)
+		},
 		func() error { return b.fail("later") },
 		func() error {
-			return b.call(http.MethodPost, jobs+"/cancel-jobs", fields{"cursor": counted.Next}, &canceled)
+			return b.call(http.MethodPost, jobs+"/cancel-jobs", fields{"state": "retrying", "cursor": counted.Next}, &canceled)
 		},
-		func() error { return b.call(http.MethodPost, jobs+"/retry-jobs", fields{"dryRun": true}, &retried) },
 		func() error {
-			return b.call(http.MethodPost, jobs+"/retry-jobs", fields{"cursor": retried.Next}, &retried)
+			return b.call(http.MethodPost, jobs+"/retry-jobs", fields{"state": "retrying", "dryRun": true}, &retried)
+		},
+		func() error {
+			return b.call(http.MethodPost, jobs+"/retry-jobs", fields{"state": "retrying", "cursor": retried.Next}, &retried)
 		},
 		func() error {
 			if counted.Matched != 2 || canceled.Changed != 2 || retried.Changed != 1 {

@@ -20,7 +20,7 @@ func init() {
 	inModel("a grant forgets the last error", "share_grant", ":= r.last_error;", ":= NULL;")
 
 	const canceling, limiting = "TestCancelingAJob", "TestPausingAndLimitingAGroup"
-	inConsume("a seek keeps the cancellations", canceling, "share_cancel", "CASE WHEN s.skipped_for = s.reset_id THEN s.skipped END", "s.skipped")
+	inConsume("a seek keeps the cancellations", canceling, "share_cancel_many", "CASE WHEN s.skipped_for = s.reset_id THEN s.skipped END", "s.skipped")
 	inConsume("a canceled job's transaction commits", canceling, "transaction_acks", "results -> i ->> 'canceled' IS NOT NULL", "false")
 	inConsume("a resent transaction commits", canceling, "transaction_acks", "results -> i -> 'repeated' = 'true'", "false")
 	inConsume("a cancellation ends another job's delay", canceling, "cursor_skip", "SELECT true FROM retries", "SELECT NULL FROM retries")

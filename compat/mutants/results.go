@@ -17,6 +17,6 @@ func init() {
 	add("a last attempt is marked too late", engine, "TestAPoppedJobSaysWhetherAFailureIsFinal", "store/query/delivery.sql", "j.failures + 1", "j.failures")
 	register(mutant{
 		name: "results: an ack drops one under faults", pkg: "./compat/chaos", test: underFaults, workload: "results",
-		says: []string{"wrong result"}, changes: []change{{"queen/internal/delivery/ack_results.go", "r.Value = a.Result", "r.Value = a.Result[:0]"}},
+		says: []string{"wrong result"}, changes: []change{{"queen/internal/delivery/ack_results.go", "value = a.Result", "value = a.Result[:0]"}},
 	})
 }

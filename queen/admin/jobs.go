@@ -2,14 +2,15 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"queenmq/queen/queentype"
 )
 
-// Seeing a group's jobs needs the permissions to consume them. Changing a job or pausing the group
-// needs those of a seek.
+// Seeing, retrying or canceling a group's jobs needs the permissions to consume them, because a consumer decides their outcomes
+// anyway. Pausing the group needs those of a seek.
 
 // Job is jobs.Control.Job.
 func (c Caller) Job(ctx context.Context, ref queentype.JobRef) (queentype.Job, error) {
@@ -41,7 +42,7 @@ func (c Caller) Jobs(ctx context.Context, q queentype.JobQuery) (queentype.JobPa
 
 // CancelJob is jobs.Control.CancelJob.
 func (c Caller) CancelJob(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error) {
-	if err := c.Require(SeekGroup, ref.Queue, ref.Group); err != nil {
+	if err := c.Require(Consume, ref.Queue, ref.Group); err != nil {
 		return queentype.JobChange{}, err
 	}
 	return c.engine.CancelJob(ctx, ref)
@@ -49,7 +50,7 @@ func (c Caller) CancelJob(ctx context.Context, ref queentype.JobRef) (queentype.
 
 // RetryJob is jobs.Control.RetryJob, but also replays a dead letter, with the permissions of a replay.
 func (c Caller) RetryJob(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error) {
-	if err := c.Require(SeekGroup, ref.Queue, ref.Group); err != nil {
+	if err := c.Require(Consume, ref.Queue, ref.Group); err != nil {
 		return queentype.JobChange{}, err
 	}
 	change, err := c.engine.RetryJob(ctx, ref)
@@ -84,11 +85,20 @@ func (c Caller) replayJob(ctx context.Context, dead *queentype.Job) (queentype.J
 	return change, nil
 }
 
-// ChangeJobs is jobs.Control.ChangeJobs. A dry run needs the same permissions.
+// ChangeJobs is jobs.Control.ChangeJobs. Dead jobs need the permissions of a replay. A dry run needs the same ones.
 func (c Caller) ChangeJobs(ctx context.Context, a queentype.JobAction) (queentype.BulkStep, error) {
-	if err := c.Require(SeekGroup, a.Queue, a.Group); err != nil {
+	if err := c.Require(Consume, a.Queue, a.Group); err != nil {
 		return queentype.BulkStep{}, err
 	}
+	a.MayReplay = c.Can(ReplayDeadLetters, a.Queue, "")
+	step, err := c.engine.ChangeJobs(ctx, a)
+	if !errors.Is(err, queentype.ErrNeedsReplay) {
+		return step, err
+	}
+	if denied := c.Require(ReplayDeadLetters, a.Queue, ""); denied != nil {
+		return step, fmt.Errorf("%w: %w", denied, err)
+	}
+	a.MayReplay = true // it was granted just now
 	return c.engine.ChangeJobs(ctx, a)
 }
 

@@ -30,9 +30,18 @@ func (c Caller) ListTimers(ctx context.Context, queue, after string, limit int, 
 	return c.engine.ListTimers(ctx, queue, after, limit, failing)
 }
 
+// CancelTimerAction returns the action that canceling a timer counts as. A writer may cancel any timer. A delayed job may also be
+// canceled by a consumer of the default group, like the job that it will become.
+func (c Caller) CancelTimerAction(queue, key string) Action {
+	if strings.HasPrefix(key, queentype.DelayedJobPrefix) && c.Can(Consume, queue, "") {
+		return Consume
+	}
+	return WriteQueue
+}
+
 // CancelTimer cancels one timer. The status is queentype.TimerAbsent if it was not pending.
 func (c Caller) CancelTimer(ctx context.Context, queue, key string) (queentype.TimerResult, error) {
-	if err := c.Require(WriteQueue, queue, ""); err != nil {
+	if err := c.Require(c.CancelTimerAction(queue, key), queue, ""); err != nil {
 		return queentype.TimerResult{}, err
 	}
 	results, err := c.engine.Timers(ctx, []queentype.TimerOp{{Cancel: true, Queue: queue, Key: key}})

@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"fmt"
+	"strings"
+	"time"
+)
 
 // Filter selects jobs or dead letters. A nil or zero field matches everything, and the broker refuses an empty text.
 type Filter struct {
@@ -15,7 +19,7 @@ type Filter struct {
 // Group go into the path.
 type JobsRequest struct {
 	Queue string `json:"-"`
-	State string `json:"state,omitempty"` // retrying, which is the default, or held
+	State string `json:"state,omitempty"` // empty: each state in which the command changes a single job
 	Filter
 	DryRun bool   `json:"dryRun,omitempty"`
 	Cursor string `json:"cursor,omitempty"` // Next of the previous response
@@ -23,10 +27,33 @@ type JobsRequest struct {
 
 // JobsChanged is the response to a [JobsRequest].
 type JobsChanged struct {
-	Changed int  `json:"changed"`
-	Skipped int  `json:"skipped,omitempty"` // jobs that have run or changed since the action began
-	Capped  bool `json:"capped,omitempty"`  // more jobs match than one action takes
+	Changed int       `json:"changed"`
+	Skipped int       `json:"skipped,omitempty"` // jobs that have run or changed since the action began
+	Capped  bool      `json:"capped,omitempty"`  // more jobs match than one action takes
+	Failed  int       `json:"failed,omitempty"`  // dead jobs that could not be replayed
+	Note    string    `json:"note,omitempty"`    // why the first of those has failed, or what else to know
+	States  JobCounts `json:"states,omitzero"`   // Matched by state
 	BulkPosition
+}
+
+// JobCounts counts jobs by state.
+type JobCounts struct {
+	Waiting  int `json:"waiting,omitempty"`
+	Running  int `json:"running,omitempty"`
+	Retrying int `json:"retrying,omitempty"`
+	Held     int `json:"held,omitempty"`
+	Dead     int `json:"dead,omitempty"`
+}
+
+// String lists the states that have jobs, as in "30 waiting, 2 held".
+func (c JobCounts) String() string {
+	var parts []string
+	for i, n := range []int{c.Waiting, c.Running, c.Retrying, c.Held, c.Dead} {
+		if n > 0 {
+			parts = append(parts, fmt.Sprint(n, " ", [...]string{"waiting", "running", "retrying", "held", "dead"}[i]))
+		}
+	}
+	return strings.Join(parts, ", ")
 }
 
 // BulkPosition says how a bulk action continues.

@@ -85,7 +85,7 @@ type Ack struct {
 	LeaseID             *string `json:"leaseId,omitempty"` // required
 	Group               string  `json:"consumerGroup,omitempty"`
 	Status              string  `json:"status"`          // completed, failed, retry, postpone or dlq
-	Error               string  `json:"error,omitempty"` // recorded with failed and dlq
+	Error               string  `json:"error,omitempty"` // why the job has failed, or with completed, why it has no Result
 	// DelayMs is how long a failed or retried message waits, instead of the queue's backoff.
 	DelayMs *int64 `json:"delayMs,omitempty"`
 	// Receipt says that this attempt has called the SQL function complete. The status completed then counts as failed

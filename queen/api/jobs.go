@@ -29,6 +29,8 @@ type Job struct {
 	WaitsFor       string `json:"waitsFor,omitempty"` // the queue option whose limit it waits for; absent in lists
 	// Result is what a completed job has returned. Only GET /jobs/{queue}/{id} has it.
 	Result json.RawMessage `json:"result,omitempty"`
+	// ResultError says why the worker of a completed job could not store its result.
+	ResultError string `json:"resultError,omitempty"`
 }
 
 // Ended reports whether the job is finished or dead.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -22,7 +23,7 @@ const (
 // Progress is called between the requests of a bulk action. total is 0 if the caller has passed a cursor. It may be nil.
 type Progress func(done, total int)
 
-// RetryJobs makes all matching jobs due now. See "Bulk actions" in the package's documentation.
+// RetryJobs makes all matching jobs due now, and replays the dead ones. See "Bulk actions" in the package's documentation.
 func (c *Client) RetryJobs(ctx context.Context, r api.JobsRequest, progress Progress) (api.JobsChanged, error) {
 	return c.changeJobs(ctx, "retry-jobs", r, progress)
 }
@@ -45,7 +46,8 @@ func (c *Client) changeJobs(ctx context.Context, route string, r api.JobsRequest
 		r.DryRun, r.Cursor = dryRun, cursor
 		step, err := call[api.JobsChanged](ctx, c, "POST", path, r)
 		sum.Changed, sum.Skipped, sum.Capped = sum.Changed+step.Changed, sum.Skipped+step.Skipped, sum.Capped || step.Capped
-		return sum.Changed + sum.Skipped, step.BulkPosition, err
+		sum.Failed, sum.Note, sum.States = sum.Failed+step.Failed, cmp.Or(sum.Note, step.Note), cmp.Or(sum.States, step.States)
+		return sum.Changed + sum.Skipped + sum.Failed, step.BulkPosition, err
 	})
 	return sum, err
 }

@@ -49,12 +49,15 @@ func Complete[Result any](ctx context.Context, job *Job, exec func(context.Conte
 		return job.invalid
 	}
 	job.RequireComplete()
+	if job.result.err != nil {
+		return fmt.Errorf("client: set the job's result: %w", job.result.err)
+	}
 	schema := `"` + strings.ReplaceAll(cmp.Or(job.schema, "queen"), `"`, `""`) + `"`
 	// This fails outside a transaction, where the job would be completed apart from its effect.
 	_, err := exec(ctx, "SAVEPOINT queen_complete")
 	params, args := "$1::text, $2::bigint, $3::bigint", []any{job.LeaseID, job.PartitionID, job.Offset}
-	if job.result != nil {
-		params, args = params+", $4::text", append(args, string(job.result))
+	if job.result.value != nil {
+		params, args = params+", $4::text", append(args, string(job.result.value))
 	}
 	if err == nil {
 		_, err = exec(ctx, "SELECT "+schema+".complete("+params+")", args...)

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,9 +55,9 @@ type Job struct {
 	PushHeaders []Header
 
 	results [][]byte // push items
-	invalid error    // of the first message or result that could not be encoded
-	result  []byte   // see SetResult; nil without one
-	passed  bool     // Complete has passed the result to its transaction
+	invalid error    // of the first message that could not be encoded
+	result  jobResult
+	passed  bool // Complete has passed the result to its transaction
 
 	schema     string          // WorkerConfig.Schema
 	completing bool            // see RequireComplete
@@ -73,24 +72,43 @@ func (j *Job) RequireComplete() { j.completing = true }
 // SetResult sets what the job returns, as the JSON of v. Pass JSON text as a [encoding/json.RawMessage]. If the handler returns nil,
 // the commit that completes the job stores the result, and [Client.Job] returns it. The value null is no result.
 //
-// The job fails if v cannot be encoded, or its JSON has more than 64 KiB. A job that uses [Complete] must set its
-// result before that call: afterwards, SetResult aborts the transaction and fails the job.
+// If v cannot be encoded, or its JSON has more than 64 KiB, that error is stored instead, as by [Job.SetResultError]. A job that uses
+// [Complete] must set its result before that call: afterwards, SetResult aborts the transaction and fails the job.
 func (j *Job) SetResult(v any) {
-	result, err := marshal(v)
+	value, err := marshal(v)
 	if err == nil {
-		err = api.CheckResult(result)
+		err = api.CheckResult(value)
 	}
-	j.result, j.passed = nil, false
-	switch {
-	case err != nil:
-		j.invalid = cmp.Or(j.invalid, fmt.Errorf("client: set the job's result: %w", err))
-	case api.IsResult(result):
-		j.result = result
-	default:
-		return
+	if err != nil || !api.IsResult(value) {
+		value = nil
 	}
-	if j.abort != nil {
+	j.setResult(jobResult{value, err})
+}
+
+// SetResultError says why the job has no result. If the handler returns nil, the job is still completed, because its work is done.
+// [Client.Job] then returns the text in ResultError. [Complete] returns the error instead, because its transaction can be rolled back.
+func (j *Job) SetResultError(why error) { j.setResult(jobResult{err: why}) }
+
+func (j *Job) setResult(r jobResult) {
+	j.result, j.passed = r, false
+	if j.abort != nil && r.isSet() {
 		j.abort(errResultAfterComplete)
+	}
+}
+
+// jobResult is what a job returns, or why that cannot be stored.
+type jobResult struct {
+	value []byte // JSON; nil without one
+	err   error
+}
+
+func (r jobResult) isSet() bool { return r.value != nil || r.err != nil }
+
+// addTo adds the result to an ack that completes the job.
+func (r jobResult) addTo(ack *api.Ack) {
+	ack.Result = r.value
+	if r.err != nil {
+		ack.Error = r.err.Error()
 	}
 }
 

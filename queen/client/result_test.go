@@ -19,7 +19,7 @@ import (
 // returned waits for a job, and describes its result or its error.
 func (c *cluster) returned(id string) string {
 	job := ok(c.AwaitJob(c.t.Context(), jobs, id, url.Values{"consumerGroup": {group}}, time.Minute))
-	return fmt.Sprintf("%s:%.40s%.60s", job.State, job.Result, job.LastError)
+	return fmt.Sprintf("%s:%.40s%.60s", job.State, job.Result, job.LastError+job.ResultError)
 }
 
 func TestAHandlerReturnsAResult(t *testing.T) {
@@ -48,8 +48,8 @@ func TestAHandlerReturnsAResult(t *testing.T) {
 			return nil
 		}).drain()
 		want(t, `finished:{"n":1e400} finished:"`+strings.Repeat("<", 39)+" finished: finished:7", c.returned("value"), c.returned("largest"), c.returned("retried"), c.returned("pushing"))
-		want(t, "dead:client: set the job's result: the result has 65537 bytes, an", c.returned("large"))
-		want(t, "dead:client: set the job's result: json: unsupported type: func()", c.returned("invalid"))
+		want(t, "finished:the result has 65537 bytes, and may have at most 65536; stor", c.returned("large"))
+		want(t, "finished:json: unsupported type: func() string", c.returned("invalid"))
 	})
 }
 
@@ -79,6 +79,7 @@ func TestCompleteStoresAnEarlierResult(t *testing.T) {
 	}).drain()
 	want(t, `finished:"\u0000" finished:2 [pgx sql]`, a.returned("pgx"), a.returned("sql"), a.effects())
 	want(t, "dead:client: the result of a job that is completed in SQL must be", a.returned("after"))
+	want(t, "dead:client: set the job's result: the result has 87386 bytes, an", a.returned("large"))
 }
 
 // The worker divides the results among several requests.

@@ -29,6 +29,9 @@ type acks struct {
 
 func (s *session) queueAck(t *task, o outcome) {
 	t.ack.Status, t.ack.Error, t.ack.DelayMs = o.status, o.reason, o.delayMs()
+	if o.status == statusCompleted && !t.ack.Receipt {
+		t.job.result.addTo(&t.ack)
+	}
 	t.queued = true
 	if !t.ack.Receipt {
 		t.job = nil

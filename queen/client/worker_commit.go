@@ -36,7 +36,8 @@ func (s *session) commit(ln *lane) {
 	var result commitResult
 	var err error
 	ack, items := t.ack, t.job.results
-	ack.Status, ack.Result = statusCompleted, t.job.result
+	ack.Status = statusCompleted
+	t.job.result.addTo(&ack)
 	l.finish(t)
 	s.spawn(func() { result, err = s.transact(l, ack, items) }, func() {
 		if isDenied(err) {

@@ -77,14 +77,14 @@ func (s *session) handle(ctx context.Context, job *Job) (o outcome) {
 	return outcomeOf(ctx, s.handler.run(ctx, job))
 }
 
-// run calls h. A pushed message or a result that could not be encoded counts as its error.
+// run calls h. A pushed message that could not be encoded counts as its error.
 func (h Handler) run(ctx context.Context, job *Job) error {
 	err := h(ctx, job)
 	// After an abort, the handler's error says only that its transaction has failed.
 	if job.completing && len(job.results) > 0 && (err == nil || job.abort != nil) {
 		return errPushWithComplete
 	}
-	if job.completing && job.result != nil && !job.passed && (err == nil || job.abort != nil) {
+	if job.completing && job.result.isSet() && !job.passed && (err == nil || job.abort != nil) {
 		return errResultAfterComplete
 	}
 	return cmp.Or(err, job.invalid)

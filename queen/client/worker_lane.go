@@ -132,9 +132,6 @@ func (s *session) runNext(ln *lane) {
 func (s *session) jobEnded(t *task, o outcome) {
 	s.logFailure(t, o)
 	t.ack.Receipt = o.status == statusCompleted && t.job.completing
-	if o.status == statusCompleted && !t.ack.Receipt {
-		t.ack.Result = t.job.result
-	}
 	s.queueAck(t, o)
 	switch ln := t.lane; {
 	case t.ack.Receipt && !ln.lease.unordered && len(ln.tasks) > 0:

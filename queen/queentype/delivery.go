@@ -100,7 +100,7 @@ type Ack struct {
 	LeaseID       uuid.UUID // the lease that has delivered the message; required
 	Group         string
 	Status        AckStatus
-	Reason        string // free text, kept with a dead letter
+	Reason        string // free text: why the job has failed, or with AckCompleted, why it has no Result
 	// Delay, if set, is how long a message with AckFailed, AckRetry or AckPostpone waits, instead of
 	// the queue's retry delay.
 	Delay *time.Duration

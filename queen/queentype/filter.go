@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"queenmq/queen/api"
 	"queenmq/queen/parse"
 )
 
@@ -89,20 +90,36 @@ func filterTime(text string, now time.Time) (time.Time, error) {
 type JobAction struct {
 	Queue string
 	Group string   // empty: the default group
-	State JobState // JobRetrying or JobHeld
+	State JobState // empty: each of [JobAction.States]
 	Filter
 	Cancel bool
 	DryRun bool   // only count the jobs, and return the cursor of the first step
 	Cursor string // empty, or Next of the previous step
+	// MayReplay says that the caller may replay dead letters. Without it, a retry that covers any fails with [ErrNeedsReplay].
+	MayReplay bool
 }
+
+// States returns the states in which the same command changes a single job.
+func (a *JobAction) States() []JobState {
+	if a.Cancel {
+		return []JobState{JobWaiting, JobRunning, JobRetrying, JobHeld}
+	}
+	return []JobState{JobRetrying, JobHeld, JobDead}
+}
+
+// ErrNeedsReplay refuses a bulk retry that covers dead letters, before it changes anything.
+var ErrNeedsReplay = errors.New("dead jobs match, and replaying them needs write on the queue; to leave them out, name the state retrying or held")
 
 // BulkStep is the result of one step of a bulk action, or of its dry run.
 type BulkStep struct {
-	Matched int    // the jobs or dead letters that the whole action covers; only in a dry run
-	Capped  bool   // more jobs match than one action takes
-	Changed int    // in this step
-	Skipped int    // jobs of this step that have run or changed since the action began
-	Next    string // continues the action; empty at its end
+	Matched int           // the jobs or dead letters that the whole action covers; only in a dry run
+	States  api.JobCounts // Matched by state; only in a dry run for jobs
+	Capped  bool          // more jobs match than one action takes
+	Changed int           // in this step
+	Skipped int           // jobs of this step that have run or changed since the action began
+	Failed  int           // dead jobs of this step that could not be replayed
+	Note    string        // why the first of those has failed, or what else the user should know
+	Next    string        // continues the action; empty at its end
 }
 
 // ErrDryRunCursor refuses a dry run that would continue an action.

@@ -51,6 +51,8 @@ type Job struct {
 	Outcome string
 	// Result is the JSON value that a completed job has returned, or nil. Lists omit it.
 	Result []byte
+	// ResultError says why the worker of a completed job could not store its result. Lists omit it.
+	ResultError string
 	// Attempts counts the deliveries. For a dead letter it is a lower bound, and for a finished job it is 0.
 	Attempts  int
 	Failures  int

@@ -80,11 +80,15 @@ type PendingTimer struct {
 	LastError string       // why the queue rejects the message, or why the last attempt failed
 	Repeat    *TimerRepeat // nil if the timer fires once
 	// The remaining fields are not set in listings.
-	Payload   []byte // nil is a tombstone
-	RecordKey []byte
-	Headers   []Header
-	Duplicate bool // as in TimerResult; false for a repeating timer
+	Payload     []byte // nil is a tombstone
+	RecordKey   []byte
+	Headers     []Header
+	Duplicate   bool   // as in TimerResult; false for a repeating timer
+	Destination string // the partition that its message would go to now; empty if the queue rejects it
 }
+
+// DelayedJobPrefix begins the key of a timer that stands for a delayed push.
+const DelayedJobPrefix = "queen-job:"
 
 // InboundCountMax limits each count of Inbound.
 const InboundCountMax = 1_000_000

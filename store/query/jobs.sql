@@ -49,15 +49,25 @@ SELECT COALESCE((SELECT o.outcome FROM job_outcomes o WHERE o.partition_id = @pa
 -- name: jobs_started
 -- Up to @limit rows of matching_jobs for @group in @queue and @state, from @offset of @partition
 -- on. The last column counts up to @count_max such rows. Indexes: those of that function.
-SELECT s.id, p.name, p.indexed_from, s.record_offset, s.state, s.deliveries, s.failures, COALESCE(s.last_error, ''), s.until, s.failed_at, s.total
+SELECT s.id, p.name, s.record_offset, s.state, s.deliveries, s.failures, COALESCE(s.last_error, ''), s.until, s.failed_at, s.total
   FROM (SELECT c.*, count(*) OVER () AS total
           FROM (SELECT j.partition_id AS id, j.*
                   FROM matching_jobs(p_queue => @queue, p_group => @group, p_state => @state, p_only => @only, p_error => @error, p_failed_from => @failed_from,
                                      p_failed_before => @failed_before, p_partition => @partition, p_offset => @offset, p_count_max => @count_max) j
                  LIMIT @count_max::integer) c
          ORDER BY c.id, c.record_offset LIMIT @limit) s
- CROSS JOIN LATERAL (SELECT x.name, (SELECT f.first FROM ids_indexed_from(x.id, x.txns_start) f) AS indexed_from FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
+ CROSS JOIN LATERAL (SELECT x.name FROM log_partitions x WHERE x.id = s.id LIMIT 1) p
  ORDER BY s.id, s.record_offset
+
+-- name: jobs_unindexed
+-- Up to @limit jobs that @group has begun in @queue and whose ids have left the index, from @offset of @partition on. It reads only the partition
+-- @only, unless that is null. It reads no job whose id is in the index. Indexes: those of started_partitions, started_jobs and ids_indexed_from.
+SELECT p.id, p.name, j.record_offset, j.state, j.deliveries, j.failures, COALESCE(j.last_error, ''), j.until, j.failed_at
+  FROM (SELECT started_partitions(@queue, @group, @partition) WHERE @only::bigint IS NULL UNION ALL SELECT @only WHERE @only >= @partition) u(id)
+ CROSS JOIN LATERAL (SELECT x.id, x.name, f.first FROM log_partitions x, ids_indexed_from(x.id, x.txns_start) f
+                      WHERE x.id = u.id AND (SELECT g.lowest FROM group_position(x.id, @group, NULL) g) < f.first LIMIT 1) p
+ CROSS JOIN LATERAL started_jobs(p.id, @group, 'begun', CASE WHEN p.id = @partition THEN @offset::bigint ELSE 0 END, @limit, p.first - 1) j
+ LIMIT @limit::integer
 
 -- name: jobs_waiting
 -- The offsets of records that a group has passed and not begun. They start at the first such record from @from on, and
@@ -169,12 +179,21 @@ SELECT q.name, replace(n.group_name, chr(1), ''), n.held, n.expired FROM held_or
 
 -- name: jobs_select
 -- The call of jobs_select.
-SELECT jobs_select(p_selection => @selection, p_queue => @queue, p_group => @group, p_cancel => @cancel, p_state => @state, p_only => @only,
+SELECT jobs_select(p_selection => @selection, p_queue => @queue, p_group => @group, p_cancel => @cancel, p_state => @state, p_states => @states, p_only => @only,
                    p_error => @error, p_failed_from => @failed_from, p_failed_before => @failed_before, p_page_size => @page_size, p_limit => @limit)
 
 -- name: jobs_change
 -- The call of jobs_change.
-SELECT jobs_change(p_selection => @selection, p_queue => @queue, p_group => @group, p_cancel => @cancel, p_state => @state, p_page => @page, p_acked_max => @acked_max)
+SELECT jobs_change(p_selection => @selection, p_queue => @queue, p_group => @group, p_cancel => @cancel, p_state => @state, p_page => @page, p_ids => @ids,
+                   p_acked_max => @acked_max)
+
+-- name: jobs_page_running
+-- The jobs in a page of a cancellation that are running, by partition and offset. Locks: none. Indexes: calls_pkey and those of started_jobs.
+SELECT k.partition_id AS partition, array_agg(j.record_offset ORDER BY j.record_offset) AS offsets FROM calls c
+ CROSS JOIN LATERAL jsonb_to_recordset(c.answer) k(partition_id bigint, offsets bigint[])
+ CROSS JOIN LATERAL started_jobs(k.partition_id, @group, 'running', k.offsets[1], NULL, k.offsets[cardinality(k.offsets)]) j
+ WHERE c.id = selection_key(@selection, @queue, @group, true, @state, @page, p_result => false) AND j.record_offset = ANY (k.offsets)
+ GROUP BY k.partition_id
 
 -- name: jobs_unsure
 -- Up to @limit jobs after the given one that are held, or that delay their key for long, and whose messages may be gone:

@@ -133,21 +133,15 @@ SELECT t.timer_key, t.partition, t.txn, t.payload, t.record_key, t.headers, t.id
   FROM timers t WHERE t.queue = @queue AND t.timer_key = @key
 
 -- name: timer_by_id
--- The timer of @queue that has the key @key, or else up to two of its first @limit timers whose message will have the id @id.
--- Unless @partition is empty, those leave out the timers that name another partition. If it finds fewer although the
--- queue has more timers, a row with a null key follows.
--- Locks: none. Index: timers_pkey.
-WITH named AS (SELECT t.timer_key, t.deliver_at FROM timers t WHERE t.queue = @queue AND t.timer_key = @key)
-SELECT t.timer_key AS key, t.deliver_at FROM named t
+-- Up to @limit timers of @queue whose message will have the id @id, and the timer that has the key @key. Unless @partition is empty,
+-- the first leave out the timers that name another partition.
+-- Locks: none. Indexes: timers_id, timers_pkey.
+(SELECT t.timer_key AS key, t.deliver_at, true AS has_id FROM timers t
+  WHERE substr(sha256(COALESCE(NULLIF(t.txn, ''), t.headers[2], encode(int8send(t.id_hi) || int8send(t.id_lo), 'hex')::uuid::text::bytea)), 1, 16) = substr(sha256(@id), 1, 16)
+    AND (t.queue = @queue) IS TRUE AND COALESCE(t.partition = NULLIF(@partition::text, ''), true)
+  LIMIT @limit::integer)
 UNION ALL
-SELECT CASE WHEN t.n <= @limit::integer THEN t.timer_key END, t.deliver_at
-  FROM (SELECT x.timer_key, x.partition, x.deliver_at, x.txn, x.headers, x.id_hi, x.id_lo, row_number() OVER (ORDER BY x.timer_key) AS n
-          FROM timers x WHERE x.queue = @queue) t
- WHERE NOT EXISTS (SELECT FROM named)
-   AND (t.n > @limit
-        OR COALESCE(NULLIF(t.txn, ''), t.headers[2], convert_to(encode(int8send(t.id_hi) || int8send(t.id_lo), 'hex')::uuid::text, 'UTF8')) = @id
-           AND COALESCE(t.partition = NULLIF(@partition::text, ''), true))
- LIMIT 2
+SELECT t.timer_key, t.deliver_at, false FROM timers t WHERE t.queue = @queue AND t.timer_key = @key
 
 -- name: timer_list
 -- Up to @limit timers of @queue after the key @after, by key. Payloads and headers are left out, and a record key is empty.

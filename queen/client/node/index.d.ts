@@ -138,6 +138,8 @@ export interface JobStatus<Result = unknown> {
   outcome: string | null;
   /** What the handler of a completed job has returned. */
   result: Result | null;
+  /** Why the return value of a completed job could not be stored. */
+  resultError: string | null;
   /** The last error. */
   error: string | null;
   /** Its deliveries, until it is finished. */

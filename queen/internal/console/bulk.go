@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -107,6 +108,9 @@ func (r *request) runBulk(a *bulkAction) error {
 		if !r.hasFilter() && r.Get("q") == "" && !r.Has("letter") && r.Get("group") == "" {
 			a.question.Details = append(a.question.Details, "No filter is applied.")
 		}
+		if states := start.States.String(); states != "" {
+			a.question.Details = append(a.question.Details, "By state: "+states)
+		}
 		if start.Capped {
 			a.question.Details = append(a.question.Details, "More jobs match than one action takes. Repeat it for the rest.")
 		}
@@ -121,6 +125,12 @@ func (r *request) runBulk(a *bulkAction) error {
 	notice := a.done + " " + plural(sum.Changed, a.noun)
 	if sum.Skipped > 0 {
 		notice += fmt.Sprintf(", and left %s that had run or changed meanwhile", formatNumber(sum.Skipped))
+	}
+	if sum.Failed > 0 {
+		return partialError{fmt.Errorf("%s, but could not replay %s: %s", notice, plural(sum.Failed, "dead job"), sum.Note)}
+	}
+	if sum.Note != "" {
+		notice += ". Note: " + sum.Note
 	}
 	if a.finish != nil {
 		notice, err = a.finish(notice)
@@ -142,6 +152,7 @@ func (r *request) runSteps(a *bulkAction) (sum queentype.BulkStep, _ error) {
 			return sum, err
 		}
 		sum.Changed, sum.Skipped, cursor = sum.Changed+step.Changed, sum.Skipped+step.Skipped, step.Next
+		sum.Failed, sum.Note = sum.Failed+step.Failed, cmp.Or(sum.Note, step.Note)
 	}
 	return sum, nil
 }

@@ -36,6 +36,13 @@ func bulkOfJobs(s *site, v *visitor) {
 	v.get("/topic/jobs", "topic", "bulk", "partition", "typo").want(400, "typo", "Clear").lacks("cancel-jobs")
 	v.post("/topic/cancel-jobs", "topic", "bulk", "group", groupName(""), "state", "retrying", "to", "01/02/2100", "confirm", "yes").want(400, "YYYY-MM-DD")
 	v.get("/topic/jobs", "topic", "bulk").want(200, "Retrying 2")
+
+	s.addJobs("bulk", "acme", "d", "e", "f")
+	s.work("bulk", "", queentype.AckDead, "declined", 1)
+	tenant := v.get("/topic/jobs", "topic", "bulk", "partition", "acme").want(200, "All states")
+	v.confirm(v.act(tenant, "/topic/retry-jobs").want(200, "Retry 1 job of bulk?", "By state: 1 dead"), "/topic/retry-jobs").want(200, "Retried 1 job.")
+	question = v.act(tenant, "/topic/cancel-jobs").want(200, "Cancel 3 jobs of bulk?", "By state: 2 waiting, 1 retrying")
+	v.confirm(question, "/topic/cancel-jobs").want(200, "Canceled 3 jobs.")
 }
 
 func bulkOfDeadLetters(s *site, v *visitor) {

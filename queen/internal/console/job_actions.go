@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"queenmq/queen/admin"
 	"queenmq/queen/queentype"
@@ -98,17 +99,17 @@ func (c *Console) cancelJob(r *request) error {
 
 func (c *Console) retryJobs(r *request) error {
 	return r.changeJobs(false, &bulkAction{verb: "Retry", done: "Retried", question: confirmation{
-		Text: "The jobs become due now, and keep their counts. A held job gets one more attempt.", Decline: "Leave them",
+		Text: "The jobs become due now, and keep their counts. A held job gets one more attempt, and a dead one is replayed.", Decline: "Leave them",
 	}})
 }
 
 func (c *Console) cancelJobs(r *request) error {
 	return r.changeJobs(true, &bulkAction{verb: "Cancel", done: "Canceled", question: confirmation{
-		Text: "The group will skip them, and run the jobs that wait behind them. This cannot be undone.", Decline: "Keep jobs",
+		Text: "The group will skip them. What the workers of running jobs have already done remains. This cannot be undone.", Decline: "Keep jobs",
 	}})
 }
 
-// changeJobs retries or cancels the group's jobs that have the parameter state and match the filter.
+// changeJobs retries or cancels the group's jobs that match the filter, and have the parameter state if that is set.
 func (r *request) changeJobs(cancel bool, a *bulkAction) error {
 	group, err := r.group()
 	if err != nil {
@@ -119,7 +120,7 @@ func (r *request) changeJobs(cancel bool, a *bulkAction) error {
 		return err
 	}
 	action := queentype.JobAction{Queue: filter.Topic, Group: group, State: queentype.JobState(r.Get("state")), Filter: filter.Filter, Cancel: cancel}
-	a.noun, a.question.Back, a.question.Details = r.Get("state")+" job", filter.Link("/topic/jobs"), filter.details()
+	a.noun, a.question.Back, a.question.Details = strings.TrimSpace(r.Get("state")+" job"), filter.Link("/topic/jobs"), filter.details()
 	a.dryRun = func() (queentype.BulkStep, error) {
 		dryRun := action
 		dryRun.DryRun = true

@@ -56,9 +56,6 @@ func (r *request) jobRef() (ref queentype.JobRef, err error) {
 // viewJob adds pairs to the URLs of the actions.
 func (r *request) viewJob(j *queentype.Job, pairs ...any) jobRow {
 	row := jobRow{Job: *j, Name: excerpt(j.ID, previewBytes), KeyText: excerpt(j.Key, previewBytes), Link: jobLink("/topic/job", j.Ref()), CSRF: r.CSRF}
-	if !r.caller.Can(admin.SeekGroup, j.Queue, j.Group) {
-		return row
-	}
 	dead := j.State == queentype.JobDead
 	if j.State == queentype.JobHeld || j.State == queentype.JobRetrying && j.NextRun.After(time.Now()) || dead && r.caller.Can(admin.ReplayDeadLetters, j.Queue, "") {
 		row.Retry = jobLink("/topic/retry-job", j.Ref(), pairs...)
@@ -148,15 +145,23 @@ type jobList struct {
 	Rows        []jobRow
 	First, Next string // URLs; empty at the ends
 	Filtered    bool
-	All         *jobButtons // nil unless they apply and the user may use them
+	All         *jobButtons // nil unless they apply
 }
 
-// jobButtons retry or cancel all jobs of a list.
+// jobButtons retry or cancel all jobs of a list, or of the page.
 type jobButtons struct {
-	State         string
+	State         string // empty for the whole page
 	Matching      bool   // the list has a filter
 	Retry, Cancel string // URLs
 	CSRF          string
+}
+
+func (r *request) jobButtons(state queentype.JobState, filter pageFilter) *jobButtons {
+	b := &jobButtons{State: string(state), Matching: filter.Narrows(), CSRF: r.CSRF, Cancel: filter.Link("/topic/cancel-jobs", "state", string(state))}
+	if state != queentype.JobWaiting && state != queentype.JobRunning {
+		b.Retry = filter.Link("/topic/retry-jobs", "state", string(state))
+	}
+	return b
 }
 
 // jobCursors returns the parameters that keep each list on its page.
@@ -175,11 +180,8 @@ func (r *request) jobList(state queentype.JobState, filter pageFilter) (shown jo
 	shown.Filtered = filter.Narrows()
 	_, filterQuery, _ := strings.Cut(link("", filter.pairs()...), "?")
 	shown.Rows = r.jobRows(page.Jobs, append(r.jobCursors(), "back", backToJobs, "filter", filterQuery)...)
-	if len(page.Jobs) > 0 && !page.Kafka && r.caller.Can(admin.SeekGroup, q.Queue, q.Group) && (state == queentype.JobRetrying || state == queentype.JobHeld) {
-		shown.All = &jobButtons{
-			State: param, Matching: filter.Narrows(), CSRF: r.CSRF,
-			Retry: filter.Link("/topic/retry-jobs", "state", param), Cancel: filter.Link("/topic/cancel-jobs", "state", param),
-		}
+	if len(page.Jobs) > 0 && !page.Kafka {
+		shown.All = r.jobButtons(state, filter)
 	}
 	if page.Next != "" {
 		shown.Next = r.Here("group", group, param, page.Next)
@@ -253,6 +255,7 @@ func (r *request) addJobLists(page fields, filter pageFilter, count *queentype.C
 	} else if counts.Dead == unknownCount {
 		page["Counting"] = true
 	}
+	page["All"] = r.jobButtons("", filter)
 	page["Filter"], page["Counts"], page["Retrying"], page["Running"], page["Held"] = filter, counts, retrying, running, held
 	return nil
 }

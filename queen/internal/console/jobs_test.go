@@ -94,7 +94,7 @@ func jobStatesAndActions(s *site, v *visitor) {
 
 	main := v.get("/topic", "topic", "q").want(200, "2 waiting 1 running 1 retrying 1 dead", "failing tax service is down eu 1")
 	jobs().want(200, "Waiting 2 Running 1 Retrying 1 Dead 1", "Next run failing tax service is down eu 1", "Lease ends busy eu 1",
-		"Waiting Id and last error Partition Attempts Next run next eu 0 In its turn Cancel job last eu 0")
+		"Waiting Cancel all Id and last error Partition Attempts Next run next eu 0 In its turn Cancel job last eu 0")
 	job("done").want(200, "State finished").lacks("formaction")
 	job("next").want(200, "State waiting", `"customer": 7`, "Cancel job").lacks("Run now")
 	job("busy").want(200, "State running", "Lease ends").lacks("Run now")
@@ -183,7 +183,7 @@ func jobPermissions(s *site, _ *visitor) {
 	viewer, member, outsider := s.logIn("viewer"), s.logIn("member"), s.logIn("outsider")
 	for _, page := range []string{"/topic", "/topic/jobs", "/topic/job"} {
 		seen := viewer.get(page, "topic", "shared", "id", "a").want(200, "error of __QUEUE_MODE__")
-		for _, hidden := range []string{"team", "secret", "aused", "-job?", "/group/pause"} {
+		for _, hidden := range []string{"team", "secret", "aused", "/group/pause"} {
 			seen.lacks(hidden)
 		}
 		outsider.get(page, "topic", "shared", "id", "a").want(200).lacks("error of")
@@ -191,9 +191,11 @@ func jobPermissions(s *site, _ *visitor) {
 	outsider.get("/topic/jobs", "topic", "shared").want(200, "No group that you may read")
 	viewer.get("/group", "topic", "shared", "group", access.DefaultGroupName).want(200, "View jobs").lacks("Pause group")
 	for _, action := range []string{"/topic/retry-job", "/topic/cancel-job", "/group/pause", "/group/resume"} {
-		viewer.post(action, "topic", "shared", "group", access.DefaultGroupName, "id", "a", "confirm", "yes").want(403)
+		outsider.post(action, "topic", "shared", "group", access.DefaultGroupName, "id", "a", "confirm", "yes").want(403)
 		member.post(action, "topic", "shared", "group", "secret", "id", "a", "confirm", "yes").want(403).lacks("error of")
 	}
+	viewer.post("/group/pause", "topic", "shared", "group", access.DefaultGroupName).want(403)
+	viewer.post("/topic/cancel-job", "topic", "shared", "group", access.DefaultGroupName, "id", "a", "confirm", "yes").want(200, "Canceled the job a.")
 	member.get("/topic/jobs", "topic", "shared", "group", "team").want(200, "Pause group", "Run now", "Cancel job").lacks("secret")
 	member.get("/topic/job", "topic", "shared", "group", "team", "id", "b").want(200, "State dead").lacks("Replay")
 	member.post("/topic/retry-job", "topic", "shared", "group", "team", "id", "b").want(403, "write permission")

@@ -50,10 +50,10 @@ func (c *Console) routeTable() map[string]route {
 		"GET /topic/jobs":         {c.listJobs, admin.ReadQueue, ""}, // these three check each group that they show
 		"GET /topic/job":          {c.jobPage, admin.ReadQueue, ""},
 		"GET /topic/job-summary":  {c.jobSummaryPage, admin.ReadQueue, ""},
-		"POST /topic/retry-job":   {c.retryJob, admin.SeekGroup, "/topic/job"},
-		"POST /topic/retry-jobs":  {c.retryJobs, admin.SeekGroup, "/topic/jobs"},
-		"POST /topic/cancel-jobs": {c.cancelJobs, admin.SeekGroup, "/topic/jobs"},
-		"POST /topic/cancel-job":  {c.cancelJob, admin.SeekGroup, "/topic/job"},
+		"POST /topic/retry-job":   {c.retryJob, admin.Consume, "/topic/job"},
+		"POST /topic/retry-jobs":  {c.retryJobs, admin.Consume, "/topic/jobs"},
+		"POST /topic/cancel-jobs": {c.cancelJobs, admin.Consume, "/topic/jobs"},
+		"POST /topic/cancel-job":  {c.cancelJob, admin.Consume, "/topic/job"},
 
 		"GET /dead-letters":       {c.deadLetterTopics, inHandler, ""},
 		"GET /topic/dead-letters": {c.listDeadLetters, admin.ReadQueue, ""},

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"strings"
 
 	"github.com/google/uuid"
 
@@ -26,13 +27,20 @@ func (svc *Leases) admitResults(ctx context.Context, acks []queentype.Ack, index
 	return svc.cfg.Storage.Admit(ctx, storagelimit.Results, size, nil)
 }
 
-// addResult adds an ack's result to c. An ack with a receipt adds its job's id, which a result from SQL lacks.
+// resultErrorMax limits the reason why a job has no result. It is small, because the storage limit does not refuse it.
+const resultErrorMax = 500
+
+// addResult adds an ack's result to c, or the reason why it has none. An ack with a receipt adds its job's id, which a result from SQL lacks.
 func (c *CursorAcks) addResult(a *queentype.Ack, offset int64) {
-	if a.Receipt || a.HasResult() {
-		r := store.JobResult{Offset: offset, ID: uuid.UUID(dedup.Of(a.TransactionID))}
-		if !a.Receipt {
-			r.Value = a.Result
-		}
-		c.Results = append(c.Results, r)
+	var value []byte
+	switch {
+	case a.Receipt:
+	case a.HasResult():
+		value = a.Result
+	case a.Status == queentype.AckCompleted && a.Reason != "":
+		value = store.EncodeResultError(strings.ToValidUTF8(a.Reason[:min(len(a.Reason), resultErrorMax)], ""))
+	default:
+		return
 	}
+	c.Results = append(c.Results, store.JobResult{Offset: offset, ID: uuid.UUID(dedup.Of(a.TransactionID)), Value: value})
 }

@@ -1,13 +1,14 @@
 package deliverymodel_test
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"queenmq/queen/queentype"
 )
 
-// changeAll retries or cancels the group's jobs in a state, sometimes only those of a partition or with an error.
+// changeAll retries or cancels the group's jobs in a state, or cancels those of all states. It sometimes takes only those of a partition or with an error.
 func (s *sequence) changeAll(state queentype.JobState) {
 	q := s.queues[s.queueName]
 	if q == nil || q.groups[s.groupName] == nil {
@@ -18,10 +19,11 @@ func (s *sequence) changeAll(state queentype.JobState) {
 		return
 	}
 	a := queentype.JobAction{Queue: q.name, Group: s.groupName, State: state, Cancel: s.chance(50), DryRun: true}
+	a.Cancel = a.Cancel || state != queentype.JobRetrying && state != queentype.JobHeld
 	if s.chance(30) {
 		a.Partition = pick(s, all...).p.name
 	}
-	if pr := pick(s, all...); s.chance(30) && len(pr.unfinished()) > 0 {
+	if pr := pick(s, all...); s.chance(30) && len(pr.unfinished()) > 0 && state != queentype.JobWaiting {
 		a.Error = pr.record(pick(s, pr.unfinished()...)).lastError
 	}
 	start, err := s.broker.ChangeJobs(s.ctx, a)
@@ -37,6 +39,9 @@ func (s *sequence) changeAll(state queentype.JobState) {
 	for _, pr := range all {
 		selected := slices.DeleteFunc(slices.Clone(pr.unfinished()), func(o int64) bool { return !pr.selects(&a, o) })
 		want += len(selected)
+		if len(selected) > 0 {
+			s.createJobGroup(q, pr.g)
+		}
 		for _, o := range selected {
 			if a.Cancel {
 				pr.cancel(o, s.leases)
@@ -45,6 +50,7 @@ func (s *sequence) changeAll(state queentype.JobState) {
 			}
 		}
 	}
+	got.Note = ""
 	if start.Matched != want || got != (queentype.BulkStep{Changed: want}) {
 		s.t.Fatalf("wrong count, want %d", want)
 	}
@@ -52,7 +58,8 @@ func (s *sequence) changeAll(state queentype.JobState) {
 
 func (pr *progress) selects(a *queentype.JobAction, offset int64) bool {
 	j := pr.job(offset)
-	return j.State == a.State && (a.Partition == "" || a.Partition == pr.p.name) && strings.Contains(j.LastError, a.Error) &&
+	return j.State == cmp.Or(a.State, j.State) && (a.Error == "" || j.State != queentype.JobWaiting) &&
+		(a.Partition == "" || a.Partition == pr.p.name) && strings.Contains(j.LastError, a.Error) &&
 		(a.Cancel || j.State == queentype.JobHeld || j.Delayed)
 }
 

@@ -42,6 +42,7 @@ var controlOperations = []operation[*sequence]{
 	{12, (*sequence).cancelAny},
 	{4, (*sequence).retryAny},
 	{3, func(s *sequence) { s.run((*sequence).failNext); s.changeAll(queentype.JobRetrying) }},
+	{2, func(s *sequence) { s.changeAll(pick(s, "", "", queentype.JobWaiting, queentype.JobRunning)) }},
 	{3, (*sequence).pauseOrResume},
 	{4, (*sequence).limitAndPop},
 	{3, (*sequence).popUnderRates},

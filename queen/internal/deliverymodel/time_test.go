@@ -49,7 +49,9 @@ func (s *sequence) sweep(pr *progress) {
 
 func (s *sequence) endDelays() {
 	s.logf("end all retry delays")
-	s.exec(`UPDATE cursors SET not_before = now() WHERE not_before > now() AND not_before < 'infinity';` + enginetest.LockSharesSQL + `
+	s.exec(`UPDATE cursors SET not_before = now() WHERE not_before > now() AND not_before < 'infinity';
+		UPDATE cursors SET replay_at = now() WHERE replay_at > now() AND replay_at < 'infinity';
+		UPDATE cursor_replays SET due_at = now() WHERE due_at > now() AND due_at < 'infinity';` + enginetest.LockSharesSQL + `
 		UPDATE share_retries SET due_at = now() WHERE due_at > now();
 		UPDATE share_progress SET retry_at = now() WHERE retry_at > now()`)
 	for _, q := range s.queues {

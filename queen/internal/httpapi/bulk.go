@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -51,6 +50,18 @@ func optionalInto(target *string) fieldReader {
 	}
 }
 
+// stateInto refuses an empty state, which would select all.
+func stateInto(target *queentype.JobState) fieldReader {
+	return func(r *reader) error {
+		v, err := r.str()
+		if err == nil && len(v) == 0 {
+			return refuse("", "is empty; name a state, or leave it out to select all")
+		}
+		*target = queentype.JobState(v)
+		return err
+	}
+}
+
 func bulkPosition(step queentype.BulkStep, dryRun bool) api.BulkPosition {
 	if dryRun {
 		return api.BulkPosition{Matched: &step.Matched, Next: step.Next}
@@ -63,8 +74,8 @@ func bulkPosition(step queentype.BulkStep, dryRun bool) api.BulkPosition {
 func changeJobs(action queentype.JobAction) func(*Server, *exchange) (response, error) {
 	return func(_ *Server, x *exchange) (_ response, err error) {
 		a, filter := action, filterText{}
-		a.Queue, a.Group, a.State = x.names.queue, x.names.group, cmp.Or(a.State, queentype.JobRetrying)
-		fields := filter.addTo(fieldReaders{"dryRun": boolInto(&a.DryRun), "cursor": optionalInto(&a.Cursor), "state": stringInto((*string)(&a.State))})
+		a.Queue, a.Group = x.names.queue, x.names.group
+		fields := filter.addTo(fieldReaders{"dryRun": boolInto(&a.DryRun), "cursor": optionalInto(&a.Cursor), "state": stateInto(&a.State)})
 		if err := x.readFields(fields); err != nil {
 			return response{}, err
 		}
@@ -78,6 +89,9 @@ func changeJobs(action queentype.JobAction) func(*Server, *exchange) (response, 
 		ctx, cancel := x.context()
 		defer cancel()
 		step, err := x.caller.ChangeJobs(ctx, a)
-		return okJSON(api.JobsChanged{Changed: step.Changed, Skipped: step.Skipped, Capped: step.Capped, BulkPosition: bulkPosition(step, a.DryRun)}), err
+		return okJSON(api.JobsChanged{
+			Changed: step.Changed, Skipped: step.Skipped, Capped: step.Capped, Failed: step.Failed, Note: step.Note, States: step.States,
+			BulkPosition: bulkPosition(step, a.DryRun),
+		}), err
 	}
 }

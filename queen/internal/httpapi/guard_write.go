@@ -78,7 +78,7 @@ func (g guard) requireParts(ctx context.Context, tx queentype.Transaction) error
 	for _, op := range tx.Timers {
 		if !op.Cancel {
 			written[op.Queue] = true
-		} else if err := g.requireQueue(admin.WriteQueue, op.Queue); err != nil {
+		} else if err := g.requireQueue(g.CancelTimerAction(op.Queue, op.Key), op.Queue); err != nil {
 			return err
 		}
 	}

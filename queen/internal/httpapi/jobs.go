@@ -117,7 +117,7 @@ func apiJob(j *queentype.Job) api.Job {
 		Queue: j.Queue, Group: groupName(j.Group), Partition: j.Partition, PartitionID: j.PartitionID, Offset: j.Offset, CreatedAt: timeOrNull(j.CreatedAt),
 		State: string(j.State), Outcome: j.Outcome, Attempts: j.Attempts, Failures: j.Failures, LastError: j.LastError, FailedAt: timeOrNull(j.FailedAt),
 		NextRunAt: timeOrNull(j.NextRun), LeaseExpiresAt: timeOrNull(j.LeaseEnd), DeadLetterID: j.DeadLetterID, GroupPaused: j.Paused,
-		WaitsFor: string(j.WaitsFor),
+		WaitsFor: string(j.WaitsFor), ResultError: j.ResultError,
 	}
 	if j.Behind != nil {
 		job.Behind = new(apiJob(j.Behind))

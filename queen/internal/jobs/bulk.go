@@ -1,11 +1,15 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/google/uuid"
 
+	"queenmq/queen/api"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -51,8 +55,44 @@ func parseSelectionCursor(text string, filter uint32) (c selectionCursor, _ erro
 	return c, nil
 }
 
+// actionCursor is the rest of an action: first the pages of its selection, and then its dead letters.
+type actionCursor struct {
+	selectionCursor
+	letters string // a letterCursor; empty if none are left
+}
+
+const lettersSeparator = "_"
+
+// String is empty at the end of the action.
+func (c actionCursor) String() (text string) {
+	if c.left() > 0 {
+		text = c.selectionCursor.String()
+	}
+	if c.letters != "" {
+		text += lettersSeparator + c.letters
+	}
+	return text
+}
+
+func parseActionCursor(a *queentype.JobAction) (c actionCursor, err error) {
+	selection, letters, hasLetters := strings.Cut(a.Cursor, lettersSeparator)
+	if hasLetters && (letters == "" || !covers(a, queentype.JobDead)) {
+		return c, invalidCursor(a.Cursor)
+	}
+	if selection != "" {
+		c.selectionCursor, err = parseSelectionCursor(selection, filterSum(a.Filter))
+	}
+	c.letters = letters
+	return c, err
+}
+
+// covers reports whether an action takes the jobs in a state.
+func covers(a *queentype.JobAction, state queentype.JobState) bool {
+	return cmp.Or(a.State, state) == state && slices.Contains(a.States(), state)
+}
+
 // ChangeJobs makes one step of a bulk retry or cancellation. Without a cursor it selects the jobs that match now. The steps
-// take only those, and each once, unless it has run since. So a step with a cursor is safe to repeat, at any broker.
+// take only those, and each once. So a step with a cursor is safe to repeat, at any broker.
 func (svc *Control) ChangeJobs(ctx context.Context, a queentype.JobAction) (step queentype.BulkStep, _ error) {
 	if err := checkAction(&a); err != nil {
 		return step, err
@@ -66,84 +106,158 @@ func (svc *Control) ChangeJobs(ctx context.Context, a queentype.JobAction) (step
 			return step, err
 		}
 	}
-	at, err := s.selectJobs(ctx, &a)
-	if err != nil {
-		return step, err
-	}
-	step.Capped = at.matched > selectedMax
-	if a.DryRun {
-		step.Matched = at.left()
-	} else if at.left() > 0 {
-		step.Changed, err = s.changePage(ctx, &a, at)
-		if err != nil {
-			return queentype.BulkStep{}, err
-		}
-		step.Skipped = min(at.left(), jobsPerCommit) - step.Changed
+	at, counts, err := s.beginOrResume(ctx, &a)
+	switch {
+	case err != nil:
+	case at.letters != "" && !a.MayReplay:
+		err = queentype.ErrNeedsReplay
+	case a.DryRun:
+		step.Matched, step.States = at.left()+counts.Dead, counts
+	case at.left() > 0:
+		step, err = s.changePage(ctx, &a, at.selectionCursor)
 		at.page++
+	case at.letters != "":
+		step, err = s.replayPage(ctx, &a, at.letters)
+		at.letters = step.Next
 	}
-	if at.left() > 0 {
-		step.Next = at.String()
+	if err != nil {
+		return queentype.BulkStep{}, err
 	}
+	step.Capped, step.Next = at.matched > selectedMax, at.String()
 	return step, nil
 }
 
 func checkAction(a *queentype.JobAction) error {
-	var instead string
-	switch a.State {
-	case queentype.JobRetrying, queentype.JobHeld:
-		if a.DryRun && a.Cursor != "" {
-			return queentype.ErrDryRunCursor
-		}
-		return nil
-	case queentype.JobDead:
-		instead = "; for dead letters, use queen dlq replay or queen dlq purge"
-	case queentype.JobWaiting:
-		instead = "; to skip waiting jobs, use queen group seek"
-	case queentype.JobRunning:
-		instead = "; cancel a running job by its id"
-	case queentype.JobFinished:
+	switch {
+	case a.DryRun && a.Cursor != "":
+		return queentype.ErrDryRunCursor
+	case a.State != "" && !covers(a, a.State) && a.Cancel:
+		return fmt.Errorf("%w: the state is %.40q, must be waiting, running, retrying or held; to delete dead letters, use queen dlq purge", queentype.ErrInvalidRequest, a.State)
+	case a.State != "" && !covers(a, a.State):
+		return fmt.Errorf("%w: the state is %.40q, must be retrying, held or dead", queentype.ErrInvalidRequest, a.State)
+	case a.State == queentype.JobWaiting:
+		return checkWaitingFilter(a.Filter)
 	}
-	return fmt.Errorf("%w: the state is %.40q, must be retrying or held%s", queentype.ErrInvalidRequest, a.State, instead)
+	return nil
 }
 
-// selectJobs returns the action's cursor. If it has none, that is the start of a new selection.
-func (s *scope) selectJobs(ctx context.Context, a *queentype.JobAction) (selectionCursor, error) {
+// beginOrResume returns the action's cursor. If it has none, that is the start of a new selection, whose jobs it counts.
+func (s *scope) beginOrResume(ctx context.Context, a *queentype.JobAction) (at actionCursor, counts api.JobCounts, err error) {
 	if a.Cursor != "" {
-		return parseSelectionCursor(a.Cursor, filterSum(a.Filter))
+		at, err = parseActionCursor(a)
+		return at, counts, err
 	}
-	at := selectionCursor{selection: uuid.Must(uuid.NewV7()), filter: filterSum(a.Filter)}
+	// The dead letters come first. A job that dies between the two reads is then left out, and not counted twice.
+	var dead queentype.BulkStep
+	if covers(a, queentype.JobDead) {
+		dead, err = s.cfg.DeadLetters.SelectDeadLetters(ctx, s.deadQuery(a))
+		if err != nil {
+			return at, counts, err
+		}
+	}
+	at = actionCursor{selectionCursor{selection: uuid.Must(uuid.NewV7()), filter: filterSum(a.Filter)}, dead.Next}
+	n, err := s.selectJobs(ctx, a, at.selection)
+	at.matched = n.Waiting + n.Running + n.Retrying + n.Held
+	if n.More {
+		at.matched = selectedMax + 1
+	}
+	return at, api.JobCounts{Waiting: n.Waiting, Running: n.Running, Retrying: n.Retrying, Held: n.Held, Dead: dead.Matched}, err
+}
+
+// selectJobs stores the pages of the action's unfinished jobs.
+func (s *scope) selectJobs(ctx context.Context, a *queentype.JobAction, id uuid.UUID) (n store.SelectedJobs, _ error) {
 	filter, err := storeFilter(ctx, s.cfg.Catalog, a.Queue, a.Filter)
 	if err != nil {
-		return at, err
+		return n, err
 	}
-	selection := store.JobSelection{ID: at.selection, GroupQueue: s.GroupQueue, Cancel: a.Cancel, State: string(a.State)}
+	selection := store.JobSelection{ID: id, GroupQueue: s.GroupQueue, Cancel: a.Cancel, State: string(a.State)}
+	for _, state := range a.States() {
+		if covers(a, state) && unfinished(state) {
+			selection.States = append(selection.States, string(state))
+		}
+	}
 	err = s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		at.matched, err = s.cfg.DB.SelectJobs(ctx, selection, filter, jobsPerCommit, selectedMax+1)
+		n, err = s.cfg.DB.SelectJobs(ctx, selection, filter, jobsPerCommit, selectedMax)
 		return err
 	})
-	return at, dbcall.Wrap("select jobs", err)
+	return n, dbcall.Wrap("select jobs", err)
 }
 
-func (s *scope) changePage(ctx context.Context, a *queentype.JobAction, at selectionCursor) (changed int, _ error) {
+func (s *scope) changePage(ctx context.Context, a *queentype.JobAction, at selectionCursor) (step queentype.BulkStep, err error) {
+	page := store.Args{{"selection", at.selection}, {"queue", s.Queue}, {"group", s.Group}, {"state", string(a.State)}, {"page", at.page}}
+	var ids map[int64]map[int64][]byte
+	if a.Cancel {
+		step.Note, err = s.subscribeToCancel(ctx)
+		if err != nil {
+			return step, err
+		}
+		ids, err = s.runningIDs(ctx, page)
+		if err != nil {
+			return step, dbcall.Wrap("cancel jobs", err)
+		}
+	}
 	defer s.cfg.OnResume(s.Group) // also after an unknown outcome
 	var results []*int
-	err := s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		results, err = store.Query[*int](ctx, s.cfg.DB, store.JobsChangeSQL, store.Args{
-			{"selection", at.selection},
-			{"queue", s.Queue},
-			{"group", s.Group},
-			{"cancel", a.Cancel},
-			{"state", string(a.State)},
-			{"page", at.page},
-			{"acked_max", store.AckedMax},
-		})
+	err = s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
+		results, err = store.Query[*int](ctx, s.cfg.DB, store.JobsChangeSQL, slices.Concat(page, store.Args{{"cancel", a.Cancel}, {"ids", ids}, {"acked_max", store.AckedMax}}))
 		return err
 	})
 	switch {
 	case err != nil:
-		return 0, dbcall.Wrap("retry or cancel jobs", err)
+		return step, dbcall.Wrap("retry or cancel jobs", err)
 	case results[0] == nil:
-		return 0, errSelectionGone
+		return step, errSelectionGone
+	case *results[0] < 0:
+		return step, fmt.Errorf("%w: at most %d messages of a partition can be canceled or completed ahead of the group; let it catch up, or cancel the jobs of all states",
+			queentype.ErrPolicy, store.AckedMax)
 	}
-	return *results[0], nil
+	step.Changed, step.Skipped = *results[0], min(at.left(), jobsPerCommit)-*results[0]
+	return step, nil
+}
+
+type runningJobs struct {
+	Partition int64
+	Offsets   []int64
+}
+
+// runningIDs returns the ids of a page's running jobs, by partition and offset. Their workers' acks name them by id,
+// perhaps after the messages have been deleted.
+func (s *scope) runningIDs(ctx context.Context, page store.Args) (map[int64]map[int64][]byte, error) {
+	running, err := store.Query[runningJobs](ctx, s.cfg.DB, store.JobsPageRunningSQL, page)
+	if len(running) == 0 {
+		return nil, err
+	}
+	wanted := make([]*wantedMessages, len(running))
+	for i, r := range running {
+		wanted[i] = &wantedMessages{partition: r.Partition, offsets: r.Offsets}
+	}
+	if err := s.readMessages(ctx, s.Group, wanted...); err != nil {
+		return nil, err
+	}
+	ids := map[int64]map[int64][]byte{}
+	for _, w := range wanted {
+		ids[w.partition] = map[int64][]byte{}
+		for offset, m := range w.found {
+			ids[w.partition][offset] = m.TransactionID
+		}
+	}
+	return ids, nil
+}
+
+func (s *scope) deadQuery(a *queentype.JobAction) queentype.DeadQuery {
+	return queentype.DeadQuery{Queue: a.Queue, Group: new(s.groupName()), Filter: a.Filter, Limit: queentype.DeadLettersMax}
+}
+
+// replayPage replays the next of the action's dead jobs. Next of the result is their cursor.
+func (s *scope) replayPage(ctx context.Context, a *queentype.JobAction, cursor string) (step queentype.BulkStep, _ error) {
+	page, err := s.cfg.DeadLetters.ReplayDeadLetterPage(ctx, s.deadQuery(a), cursor)
+	for _, r := range page.Results {
+		if r.Err == nil {
+			step.Changed++
+		} else {
+			step.Failed, step.Note = step.Failed+1, cmp.Or(step.Note, r.Err.Error())
+		}
+	}
+	step.Next = page.Next
+	return step, err
 }

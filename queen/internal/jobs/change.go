@@ -64,8 +64,8 @@ func (svc *Control) CancelJob(ctx context.Context, ref queentype.JobRef) (queent
 		}
 		return c, svc.cfg.Retrier.AwaitStandby(ctx)
 	}
-	created := s.Kind == "" && !s.Offsets
-	if err := s.subscribe(ctx); err != nil {
+	note, err := s.subscribeToCancel(ctx)
+	if err != nil {
 		return queentype.JobChange{}, err
 	}
 	c, err := s.change(ctx, job, func(ctx context.Context, call uuid.UUID, k store.ShareKey) (string, error) {
@@ -75,11 +75,17 @@ func (svc *Control) CancelJob(ctx context.Context, ref queentype.JobRef) (queent
 		return c, fmt.Errorf("%w: %d messages of partition %q are already canceled or completed ahead of the group; let it catch up, or seek past them",
 			queentype.ErrPolicy, store.AckedMax, job.Partition)
 	}
-	if created {
-		c.Note = "the queue had no group, so the default group was created to skip the job. Workers that name a group will still run it; if yours do, run: " +
-			queentype.DeleteGroupCommand("", job.Queue)
-	}
+	c.Note = note
 	return canceled(c), s.writeError(canceling, err)
+}
+
+// subscribeToCancel creates the subscription that a cancellation needs. It returns a note if that has created the group.
+func (s *scope) subscribeToCancel(ctx context.Context) (note string, _ error) {
+	if s.Kind == "" && !s.Offsets {
+		note = "the queue had no group, so the default group was created to skip the job. Workers that name a group will still run it; if yours do, run: " +
+			queentype.DeleteGroupCommand("", s.queue.Name())
+	}
+	return note, s.subscribe(ctx)
 }
 
 // canceled completes the result of Cancel.

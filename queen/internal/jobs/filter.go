@@ -36,3 +36,10 @@ func invalidCursor(text string) error {
 }
 
 var errOtherFilter = fmt.Errorf("%w: the cursor belongs to a request with another filter; repeat that request with the cursor", queentype.ErrInvalidRequest)
+
+func checkWaitingFilter(f queentype.Filter) error {
+	if f != (queentype.Filter{Partition: f.Partition}) {
+		return fmt.Errorf("%w: waiting jobs can be filtered only by partition; leave out the error and the times", queentype.ErrInvalidRequest)
+	}
+	return nil
+}

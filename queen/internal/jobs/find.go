@@ -17,9 +17,9 @@ import (
 const choicesMax = 5
 
 // Job finds a job. An id that was stored more than once stands for its unfinished message, or else its
-// latest. It returns ErrUnresolvable if there is none, and ErrInvalidRequest if the reference must say more.
+// latest. It returns ErrUnresolvable if there is none, or if a timer will store a later one, and ErrInvalidRequest if the reference must say more.
 func (svc *Control) Job(ctx context.Context, ref queentype.JobRef) (queentype.Job, error) {
-	s, job, err := svc.find(ctx, ref)
+	s, job, err := svc.findCurrent(ctx, ref)
 	if err != nil {
 		return job, err
 	}
@@ -128,7 +128,7 @@ func (s *scope) describe(ctx context.Context, p place, offsets []int64) ([]queen
 // choose returns the job that an id stands for: its unfinished copy, or else its latest.
 func (s *scope) choose(ctx context.Context, ref *queentype.JobRef, copies map[place][]int64) (queentype.Job, error) {
 	if len(copies) == 0 {
-		return queentype.Job{}, fmt.Errorf("%w: queue %q has no job %.80q; %w", queentype.ErrUnresolvable, ref.Queue, ref.ID, errNoJob)
+		return queentype.Job{}, noJobError(ref, errNoJob)
 	}
 	var names []string
 	var p place

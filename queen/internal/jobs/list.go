@@ -96,10 +96,7 @@ func checkListable(q *queentype.JobQuery) error {
 	var instead string
 	switch q.State {
 	case queentype.JobWaiting:
-		if q.Filter != (queentype.Filter{Partition: q.Filter.Partition}) {
-			return fmt.Errorf("%w: waiting jobs can be filtered only by partition; leave out the error and the times", queentype.ErrInvalidRequest)
-		}
-		return nil
+		return checkWaitingFilter(q.Filter)
 	case queentype.JobRunning, queentype.JobRetrying, queentype.JobHeld:
 		return nil
 	case queentype.JobDead:

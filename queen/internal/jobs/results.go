@@ -21,7 +21,8 @@ func (s *scope) addResult(ctx context.Context, j *queentype.Job) error {
 	}
 	results, err := store.Query[[]byte](ctx, s.cfg.DB, store.ResultAtSQL, store.Args{{"partition", j.PartitionID}, {"group", s.Group}, {"offset", j.Offset}})
 	if len(results) > 0 {
-		j.Result, j.Outcome = results[0], "completed"
+		j.Outcome = "completed"
+		j.Result, j.ResultError = store.DecodeResult(results[0])
 	}
 	return err
 }
@@ -48,9 +49,9 @@ func (s *scope) findByResult(ctx context.Context, ref *queentype.JobRef, notFoun
 	case len(found) == 0:
 		return queentype.Job{}, notFound
 	}
-	if ref.Offset == nil { // the id may stand for a newer job, which is no message
-		_, certain, err := s.pendingNote(ctx, ref)
-		if certain || err != nil {
+	if ref.Offset == nil { // the id may stand for a newer job, which the queue has rejected
+		rejection, err := s.cfg.Outbox.Rejection(ctx, ref.Queue, ref.ID)
+		if rejection != "" || err != nil {
 			return queentype.Job{}, cmp.Or(err, notFound)
 		}
 	}

@@ -199,13 +199,10 @@ func (q *search) searchStarted(ctx context.Context, only int64) error {
 		if q.late() {
 			return q.incomplete()
 		}
-		rows, _, err := q.cfg.DB.StartedJobs(ctx, q.GroupQueue, "begun", store.Filter{}, from, queentype.JobPageMax, queentype.JobPageMax)
-		if len(rows) == 0 {
+		rows, err := q.cfg.DB.UnindexedJobs(ctx, q.GroupQueue, only, from, queentype.JobPageMax)
+		if err != nil {
 			return dbcall.Wrap("find a job", err)
 		}
-		last := rows[len(rows)-1]
-		done := len(rows) < queentype.JobPageMax || only != 0 && (last.Partition != only || last.Offset >= last.IndexFrom)
-		rows = slices.DeleteFunc(rows, func(r store.StartedJob) bool { return r.Offset >= r.IndexFrom || only != 0 && r.Partition != only })
 		for step := range slices.Chunk(rows, startedStep) {
 			jobs, err := q.describeStarted(ctx, step)
 			if err != nil {
@@ -218,9 +215,10 @@ func (q *search) searchStarted(ctx context.Context, only int64) error {
 				}
 			}
 		}
-		if done {
+		if len(rows) < queentype.JobPageMax {
 			return nil
 		}
+		last := rows[len(rows)-1]
 		from = [2]int64{last.Partition, last.Offset + 1}
 	}
 }
@@ -231,7 +229,7 @@ func (q *search) searchBacklogs(ctx context.Context, backlogs []backlog) error {
 	}
 	passed := false
 	for _, b := range backlogs {
-		passed = passed || b.from < b.next
+		passed = passed || b.from < min(b.next, b.before)
 		if err := q.searchBacklog(ctx, b); err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
+	"queenmq/queen/internal/timer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 )
@@ -27,6 +28,7 @@ type ControlConfig struct {
 	Shares      *share.RecordLocks
 	DeadLetters *DeadLetterQueue
 	Outbox      *outbox.Service
+	Timers      *timer.Scheduler
 	// OnChange reports that a group may have messages available in a partition, or has finished some.
 	OnChange func(group string, p *catalog.Partition)
 	OnResume func(group string)

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,9 +28,8 @@ const (
 	waitPauseMin, waitPauseMax = 20 * time.Millisecond, 5 * time.Second
 	// unpublishedPause is the pause between two searches for a job that is due, but not in its queue yet.
 	unpublishedPause = 250 * time.Millisecond
-	// A timer may be canceled, or another may push the id first. So the search is repeated before the timer is due, after a
-	// pause that is timerRest times as long as the search, which may read many timers.
-	timerRest, timerPauseMin = 200, time.Second
+	// timerPause is the longest pause between two searches for a timer's job. The timer may be canceled, or a push may store the id first.
+	timerPause = time.Second
 )
 
 // AwaitJob is Job, but first waits up to wait until the job is finished or dead. It also waits for a job that is still in the
@@ -68,17 +68,21 @@ func (svc *Control) mayWait(deadline time.Time) bool {
 	return time.Now().Before(deadline) && !svc.cfg.Reader.Stopping()
 }
 
-// findPublished is find, but waits until the deadline for a job that is still in the outbox or a timer.
+var errTimerGone = errors.New("its timer was canceled or has stored nothing, and only an older job has that id")
+
+// findPublished is findCurrent, but waits until the deadline for a job that is still in the outbox or a timer.
 func (svc *Control) findPublished(ctx context.Context, ref queentype.JobRef, deadline time.Time) (*scope, queentype.Job, error) {
+	var older *queentype.Job
 	for missed := false; ; {
-		began := time.Now()
-		s, job, err := svc.find(ctx, ref)
+		s, job, err := svc.findCurrent(ctx, ref)
 		var pause time.Duration
 		switch timer, isTimer := errors.AsType[*timerError](err); {
+		case err == nil && older != nil && job.PartitionID == older.PartitionID && job.Offset == older.Offset:
+			return nil, queentype.Job{}, noJobError(&ref, errTimerGone)
 		case err == nil || !svc.mayWait(deadline):
 			return s, job, err
 		case isTimer:
-			pause = min(max(time.Until(timer.due), unpublishedPause), max(timerRest*time.Since(began), timerPauseMin), waitPauseMax)
+			pause, older = min(max(time.Until(timer.due), unpublishedPause), timerPause), cmp.Or(timer.hides, older)
 		case errors.Is(err, outbox.ErrPending):
 			pause = unpublishedPause
 		case (errors.Is(err, errNoJob) || errors.Is(err, queentype.ErrUnknownPartition)) && !missed:

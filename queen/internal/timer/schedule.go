@@ -67,6 +67,9 @@ func (svc *Scheduler) Timer(ctx context.Context, queue, key string) (t queentype
 	}
 	timers, routes := svc.describe(ctx, queue, r)
 	t, route := timers[0], &routes[0]
+	if route.Err == nil {
+		t.Destination = route.Partition.Name
+	}
 	if t.Repeat == nil && route.Err == nil && route.Message().ID != nil {
 		var until map[*writer.Route]time.Time
 		until, err = svc.writer.DuplicateUntil(ctx, []*writer.Route{route})

@@ -25,7 +25,7 @@ type ackCommand struct {
 	Lease  string `placeholder:"ID" help:"Lease ID, as printed by queen pop. Required unless the messages are read from stdin."`
 	Group  string `short:"g" placeholder:"NAME" help:"Consumer group. Omit it for the default group."`
 	Status string `short:"s" default:"completed" enum:"completed,failed,retry,postpone,dlq" help:"Processing result: ${enum}. failed counts toward the queue's retry limit, retry does not, postpone does not count toward maxDeliveries either, and dlq dead-letters the messages immediately."`
-	Reason string `placeholder:"TEXT" help:"Error text to record with status failed or dlq."`
+	Reason string `placeholder:"TEXT" help:"Error text to record with status failed or dlq. With completed, why the job has no result."`
 	Result string `placeholder:"JSON" help:"Result to store with status completed, for queen job get."`
 
 	Delay *time.Duration `placeholder:"DURATION" help:"With status failed, retry or postpone, deliver the messages again after this time (default: the queue's retry delay for failed, otherwise none)."`

@@ -88,9 +88,11 @@ func (c *clientFlags) showTotal(env *command.Env, total any, t *table) error {
 	return cmp.Or(err, c.show(env, text, t))
 }
 
+const dryRunFooter = "this was a dry run, which has changed nothing"
+
 // showDryRun prints what an action would cover.
 func (c *clientFlags) showDryRun(env *command.Env, at api.BulkPosition) error {
 	t := oneCell("MATCHED", itoa(orZero(at.Matched)))
-	t.footer = "this was a dry run, which has changed nothing"
+	t.footer = dryRunFooter
 	return c.showTotal(env, map[string]any{"dryRun": true, "matched": orZero(at.Matched)}, t)
 }

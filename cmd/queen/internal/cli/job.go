@@ -67,7 +67,7 @@ type jobGetCommand struct {
 	Queue string `arg:"" help:"Queue of the job."`
 	ID    string `arg:"" name:"id" help:"Transaction ID of the job."`
 	jobPlace
-	Wait time.Duration `placeholder:"TIME" help:"Wait up to this long until the job is finished or dead. Exits 1 if it is neither by then."`
+	Wait time.Duration `placeholder:"TIME" help:"Wait up to this long until the job is finished or dead. Exits 1 unless it was completed."`
 }
 
 // Validate checks the ID and the flags.
@@ -85,10 +85,19 @@ func (c *jobGetCommand) Run(env *command.Env) error {
 		job, err = broker.AwaitJob(env.Ctx, c.Queue, c.ID, c.query(), c.Wait)
 		return jobDetails(&job), err
 	})
-	if err == nil && c.Wait > 0 && !job.Ended() {
+	switch {
+	case err != nil || c.Wait == 0:
+		return exitIfNoJob(err)
+	case !job.Ended():
 		return fmt.Errorf("the job is still %s after %s; repeat the command to wait longer", job.State, c.Wait)
+	case job.State == "dead":
+		return errors.New("the job is dead, and was not completed")
+	case job.Outcome != "completed":
+		return fmt.Errorf("the job's outcome is %s, and not completed", job.Outcome)
+	case job.ResultError != "":
+		notice(env, "the job was completed, but its result was not stored")
 	}
-	return exitIfNoJob(err)
+	return nil
 }
 
 func exitIfNoJob(err error) error {
@@ -138,6 +147,9 @@ func jobDetails(j *api.Job) *table {
 	}
 	if j.Result != nil {
 		t.add("Result", string(j.Result))
+	}
+	if j.ResultError != "" {
+		t.add("No result", j.ResultError)
 	}
 	if j.GroupPaused {
 		t.footer = pausedFooter(j.Group, j.Queue)

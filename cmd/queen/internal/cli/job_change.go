@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/url"
 	"strings"
 
@@ -20,7 +21,7 @@ type jobSelection struct {
 	ID     *string `arg:"" optional:"" name:"id" help:"Transaction ID of the job. If several partitions have it, add --partition."`
 	Offset *int64  `placeholder:"N" help:"Offset of the job. Needed if the ID is unfinished more than once in its partition. Requires --partition."`
 	All    bool    `help:"Instead of one job, take each job that matches the flags now."`
-	State  *string `once:"" placeholder:"STATE" help:"With --all: retrying or held (default: retrying)."`
+	State  *string `once:"" placeholder:"STATE" help:"With --all: only the jobs in this state. Without it, each state in which the command changes a single job."`
 	filterFlags
 	dryRunFlag
 	AllHeld bool `help:"The same as --all --state held."`
@@ -47,7 +48,7 @@ func (c *jobSelection) Validate() error {
 	case c.AllHeld && c.State != nil:
 		return errors.New("--all-held already names a state; use --all with --state")
 	case c.State != nil && *c.State == "":
-		return errors.New("--state is empty; use retrying or held")
+		return errors.New("--state is empty; name a state, or leave it out to select all")
 	}
 	return c.clientFlags.Validate()
 }
@@ -73,7 +74,7 @@ func (c *jobCancelCommand) Run(env *command.Env) error {
 	case !c.bulk():
 		return c.change(env, (*client.Client).CancelJob)
 	case !c.Yes && !c.DryRun:
-		return command.Exit(command.ExitUsage, errors.New("the group will skip all matching jobs, and keep no dead letters of them; count them with --dry-run, and confirm with --yes"))
+		return command.Exit(command.ExitUsage, errors.New("the group will skip all matching jobs, also waiting and running ones unless --state excludes them, and keep no dead letters of them; count them with --dry-run, and confirm with --yes"))
 	}
 	return c.changeAll(env, "canceled", (*client.Client).CancelJobs)
 }
@@ -97,25 +98,34 @@ func (c *jobSelection) changeAll(env *command.Env, done string, action jobsActio
 	if err != nil {
 		return err
 	}
-	if request.State == "" && got.Changed+got.Skipped+orZero(got.Matched) == 0 {
-		notice(env, "no retrying job was selected; for held jobs add --state held, and for dead letters use queen dlq")
-	}
-	if got.Changed+got.Skipped+orZero(got.Matched) == 0 && (c.From != nil || c.To != nil) {
-		notice(env, "--from and --to leave out the jobs without a failedAt, such as those that failed under release 0.7.0")
-	}
 	if c.DryRun {
-		err = c.showDryRun(env, got.BulkPosition)
+		t := oneCell("MATCHED", itoa(orZero(got.Matched)))
+		t.footer = strings.TrimPrefix(got.States.String()+"; "+dryRunFooter, "; ")
+		err = c.showTotal(env, map[string]any{"dryRun": true, "matched": orZero(got.Matched), "states": got.States}, t)
 	} else {
 		t := oneCell(strings.ToUpper(done), itoa(got.Changed))
 		if got.Skipped > 0 {
 			t.footer = itoa(got.Skipped) + " more matched, but were left as they are; repeat the command for those that still match"
 		}
+		got.States = api.JobCounts{} // the jobs may have changed since they were counted
 		err = c.showTotal(env, got, t)
 	}
-	if err == nil && got.Capped {
+	switch {
+	case err != nil:
+		return err
+	case got.Failed > 0:
+		return fmt.Errorf("%d of the dead jobs could not be replayed; the first: %s", got.Failed, got.Note)
+	case got.Note != "":
+		notice(env, "%s", got.Note)
+	case got.Changed+got.Skipped+orZero(got.Matched) == 0 && cmp.Or(c.Error, c.From, c.To) != nil:
+		notice(env, "no job matches; --error, --from and --to select only jobs that have failed")
+	case got.Changed+got.Skipped+orZero(got.Matched) == 0:
+		notice(env, "no job matches")
+	}
+	if got.Capped {
 		return errors.New("more jobs match than one command takes; repeat it for the rest")
 	}
-	return err
+	return nil
 }
 
 func (c *jobSelection) change(env *command.Env, send func(*client.Client, context.Context, string, string, url.Values) (api.JobChange, error)) error {

@@ -35,7 +35,7 @@ type workCommand struct {
 	IdleTimeout     time.Duration `placeholder:"TIME" help:"Exit when there has been no job for this long (default: never)."`
 	StoreResult     bool          `help:"Store each program's stdout as the result of its job, for queen job get. Text that is not JSON becomes a string."`
 	ResultQueue     string        `placeholder:"QUEUE" help:"Push each program's stdout to this queue, in the transaction that completes its job."`
-	RequireComplete bool          `help:"The program completes each job in SQL. Fail the job if the program exits with 0, but that transaction has not committed."`
+	RequireComplete bool          `help:"The program completes each job in SQL, and gets QUEEN_JOB_LEASE_ID for that. Fail the job if the program exits with 0, but that transaction has not committed."`
 	FallbackURL     []string      `name:"fallback-url" address:"url" sep:"none" placeholder:"URL" help:"Another broker of the cluster, to use when a request fails. Repeatable."`
 	KeepEnv         bool          `help:"Pass this command's QUEEN_ variables, and so its login, to the program."`
 }

@@ -63,7 +63,6 @@ QUEEN_JOB_GROUP=__QUEUE_MODE__
 QUEEN_JOB_HEADERS=[{"key":"nul","value":"\u0000"},{"keyBase64":"/w==","value":null}]
 QUEEN_JOB_ID_BASE64=YQBi
 QUEEN_JOB_LAST_ATTEMPT=false
-QUEEN_JOB_LEASE_ID=l
 QUEEN_JOB_OFFSET=7
 QUEEN_JOB_OMITTED=QUEEN_JOB_KEY
 QUEEN_JOB_PARTITION=$(p)
@@ -73,8 +72,8 @@ QUEEN_JOB_QUEUE=q
 	if err := p.Handle(t.Context(), job); err != nil || out.String() != want {
 		t.Errorf("%v; the program got:\n%s", err, &out)
 	}
-	if env := strings.Join(jobVariables(job, &Config{ResultQueue: "r"}), " "); strings.Contains(env, "LEASE_ID") {
-		t.Errorf("a job with a result could be completed from SQL: %s", env)
+	if env := strings.Join(jobVariables(job, &Config{RequireComplete: true}), " "); !strings.Contains(env, "QUEEN_JOB_LEASE_ID=l ") {
+		t.Errorf("a program that must complete its job lacks the lease: %s", env)
 	}
 }
 

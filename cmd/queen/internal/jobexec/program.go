@@ -38,6 +38,8 @@ const outputTimeout = 30 * time.Second
 // resultBytesMax is the most that one transaction can push.
 const resultBytesMax = 16 << 20
 
+var errOutputTooLarge = fmt.Errorf("the program wrote more than %d bytes to stdout; store a large result elsewhere and print its name", resultBytesMax)
+
 // ErrCannotStart is wrapped by the errors of a program that could not be executed.
 var ErrCannotStart = errors.New("cannot run")
 
@@ -227,13 +229,11 @@ func killGroup(group int) {
 // keepOutput adds a program's output, if it has any, to the completion of its job. A pushed result
 // keeps the job's partition and key, so that an ordered pipeline stays ordered.
 func (p *Program) keepOutput(ctx context.Context, job *client.Job, result *limitedBuffer) error {
-	if result.exceeded {
-		return fmt.Errorf("the program wrote more than %d bytes to stdout; store a large result elsewhere and print its name", resultBytesMax)
+	if result.exceeded && p.cfg.ResultQueue != "" {
+		return errOutputTooLarge
 	}
 	if p.cfg.StoreResult {
-		if err := storeResult(job, result.bytes); err != nil {
-			return err
-		}
+		storeResult(job, result)
 	}
 	if p.cfg.ResultQueue != "" && len(result.bytes) > 0 {
 		m := client.Message{Queue: p.cfg.ResultQueue, Key: job.Key, TraceID: job.TraceID, Payload: result.bytes}

@@ -37,7 +37,7 @@ func jobVariables(job *client.Job, cfg *Config) (env []string) {
 	set("GROUP", cmp.Or(cfg.Group, api.DefaultGroup))
 	set("OFFSET", strconv.FormatInt(job.Offset, 10))
 	set("PARTITION_ID", strconv.FormatInt(job.PartitionID, 10))
-	if !cfg.takesStdout() { // a job that is completed from SQL could finish before its result is stored
+	if cfg.RequireComplete { // otherwise a program that rolls back its call of complete would be completed without its effect
 		set("LEASE_ID", job.LeaseID)
 	}
 	set("ATTEMPT", strconv.Itoa(job.Attempt))

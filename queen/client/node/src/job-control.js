@@ -39,12 +39,11 @@ export class JobControl {
     const deadline = performance.now() + waitMs;
     const left = () => Math.max(Math.ceil(deadline - performance.now()), 0);
     let status = await this.#find(ref, left, false);
-    if (status && hasEnded(status)) status = await this.#successor(ref, status, left);
     while (status && !hasEnded(status) && left() > 0) {
       // The wait stays with this job, even if its id is pushed again.
       ref = { ...ref, partition: status.partition ?? ref.partition, offset: status.offset ?? undefined };
       status = await this.#find(ref, left, true);
-      // A broker does not wait while it is stopping, or for a job among too many timers to search.
+      // A broker does not wait while it is stopping.
       if (status && !hasEnded(status))
         await sleep(Math.min(status.state === "delayed" ? DELAYED_PAUSE_MS : BACKOFF_MIN_MS, left()));
     }
@@ -75,29 +74,9 @@ export class JobControl {
     }
   }
 
-  /**
-   * Returns the job that now has an ended job's id. A broker shows the ended one until a delayed one is due.
-   * @param {JobRef} ref
-   * @param {JobStatus} ended
-   * @param {() => number} left
-   */
-  async #successor(ref, ended, left) {
-    for (;;) {
-      const timer = await this.#timer(ref);
-      const status = await this.#find(ref, left, false); // the timer may have just fired
-      // The job's other fields change when its message is deleted.
-      const same =
-        status?.partition === ended.partition && status.offset === ended.offset && status.state === ended.state;
-      if (!same || !timer || timer.warning === "duplicate") return status;
-      if (left() === 0) return delayedStatus(ref, timer);
-      await sleep(Math.min(DELAYED_PAUSE_MS, left()));
-    }
-  }
-
   /** @param {JobRef} ref */
   async cancel(ref) {
-    // The timer goes first: if it fires meanwhile, the second step finds its job. Reading it first spares a caller
-    // without delayed jobs the right to write.
+    // The timer goes first: if it fires meanwhile, the second step finds its job.
     const timer = await this.#timer(ref);
     if (timer && ref.group !== undefined)
       throw new TypeError(
@@ -112,8 +91,8 @@ export class JobControl {
     try {
       return (await this.#change(ref, "/cancel")) || removed;
     } catch (error) {
-      // Only named groups read the queue. They may still run a stored job with the id, which needs its group.
-      const unread = error instanceof BrokerError && error.code === "unknown_group";
+      // The default group does not read the queue, or is not this user's. That matters only for a stored job.
+      const unread = error instanceof BrokerError && ["unknown_group", "forbidden"].includes(error.code);
       if (removed && unread && !(await this.#mayBeStored(ref))) return true;
       throw error;
     }
@@ -236,6 +215,7 @@ export function jobStatus({ queue, id }, job) {
     state,
     outcome,
     result,
+    resultError,
     lastError,
     attempts = 0,
     failures = 0,
@@ -250,6 +230,7 @@ export function jobStatus({ queue, id }, job) {
     state,
     outcome: outcome ?? null,
     result: result ?? null,
+    resultError: resultError ?? null,
     error: lastError ?? null,
     attempts,
     failures,

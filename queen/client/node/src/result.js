@@ -64,7 +64,8 @@ export function resultText(result, encode) {
   try {
     const text = write({ "": result }, "", 0);
     left = BYTES_MAX;
-    spend(Buffer.byteLength(text ?? ""));
+    if (text === undefined) throw new NotStorable(`the result is a ${typeof result} that JSON cannot hold`);
+    spend(Buffer.byteLength(text));
     return text === "null" ? undefined : text;
   } catch (cause) {
     if (cause instanceof NotStorable) throw cause;

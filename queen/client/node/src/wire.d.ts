@@ -95,6 +95,7 @@ export interface JobState {
   state: JobStatus["state"];
   outcome?: JobStatus["outcome"];
   result?: unknown;
+  resultError?: string;
   lastError?: string | null;
   attempts?: number;
   failures?: number;

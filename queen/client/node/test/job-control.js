@@ -147,20 +147,13 @@ test("a delayed job hides an ended one with its id, unless it will be dropped", 
   }
 });
 
-test("the deletion of the ended job changes neither", async (t) => {
-  const check = async (dedupWindowSeconds, state) => {
-    const [queen, queue] = [client(), `jobs-${randomUUID()}`];
-    await queen.declare(queue, { dedupWindowSeconds });
-    await queen.push(queue, "old", { id: "a" });
-    await queen.push(queue, "new", { id: "a", delayMs: HOUR / 6 });
-    await queen.worker(queue, { idleTimeoutMs: 0 }, (job) => job.payload).run();
-    const urls = await proxy(t, async (request, forward) => {
-      if (request.url.includes("/timers/")) await until(async () => !(await api(`jobs/${queue}/a`)).createdAt);
-      return forward();
-    });
-    for (const reader of [client({ urls }), queen]) assert.equal((await reader.job(queue, "a")).state, state);
-  };
-  await Promise.all([check(3600, "finished"), check(60, "delayed")]);
+test("a writer outside the default group cancels a delayed job", async (t) => {
+  const urls = await proxy(t, (request, forward) =>
+    request.url.includes("/cancel") ? [403, '{"code":"forbidden","error":"no"}'] : forward(),
+  );
+  const [queen, queue] = [client({ urls }), await newQueue()];
+  await queen.push(queue, 1, { id: 7, delayMs: HOUR });
+  assert.equal(await queen.cancel(queue, 7), true);
 });
 
 test("pushMany reports each delayed message", async () => {

@@ -9,6 +9,7 @@ import uuid
 from datetime import UTC, datetime, timedelta
 from enum import Enum
 
+import psycopg
 import pytest
 
 from queen_client import BatchError, BrokerError, Message, Pushed, Queen, Unreachable
@@ -126,18 +127,22 @@ def test_a_delayed_duplicate_hides_no_result(broker, queen, queue):
     assert queen.job(queue, 7, wait=120).result == "old"
 
 
-@pytest.mark.parametrize(("window", "state"), [(3600, "finished"), (60, "delayed")])
-def test_the_deletion_of_the_ended_job_changes_neither(broker, queen, proxy, window, state):
-    def after_the_deletion(request, forward):
-        while "/timers/" in request.path and broker.api(f"jobs/{queue}/7").get("createdAt"):
-            time.sleep(0.1)
-        return forward()
-
-    queen.declare(queue := f"deleting-{uuid.uuid4()}", {"dedupWindowSeconds": window})
+def test_a_delayed_duplicate_stores_nothing(broker, queen, queue):
     queen.push(queue, 1, id=7)
-    queen.push(queue, 2, id=7, delay=600)
-    finish(broker, queue, result="old")
-    assert Queen(proxy(after_the_deletion)).job(queue, 7).state == queen.job(queue, 7).state == state
+    finish(broker, queue)
+    assert queen.push(queue, 2, id=7, delay=600).duplicate
+    with psycopg.connect(broker.database) as connection:
+        queen.using(connection).push(queue, 3, id=7, delay=timedelta(days=1))
+    assert queen.job(queue, 7).next_run_at - datetime.now(UTC) > timedelta(hours=23)
+
+
+def test_a_writer_outside_the_default_group_cancels_a_delayed_job(proxy, queue):
+    def deny(request, forward):
+        return (403, b'{"code":"forbidden","error":"no"}') if "/cancel" in request.path else forward()
+
+    with Queen(proxy(deny)) as client:
+        client.push(queue, 1, id=7, delay=3600)
+        assert client.cancel(queue, 7)
 
 
 def test_a_delayed_job_leaves_a_timer_with_its_name_alone(queen, queue):

@@ -62,9 +62,12 @@ def test_a_value_that_cannot_be_stored_costs_only_its_own_result(queen, queue, c
     values = [object(), b"x", float("nan"), "\ud800", "é" * 40_000, nested(501), nested(5000), circular]
     assert run_each(queen, queue, [*values, 1]) == [("completed", None)] * len(values) + [("completed", 1)]
     assert len(caplog.messages) == 1 and "without its result" in caplog.text
+    errors = [queen.job(queue, n).result_error for n in range(len(values) + 1)]
+    assert all(errors[:-1]) and errors[-1] is None
+    assert "object" in errors[0] and "the limit is 65536" in errors[4]
 
 
-@pytest.mark.parametrize(("status", "code"), [(400, "unknown_field"), (413, ""), (503, "storage_full")])
+@pytest.mark.parametrize(("status", "code"), [(400, "invalid_request"), (413, ""), (503, "storage_full")])
 def test_a_refused_result_fails_no_job(proxy, queue, caplog, status, code):
     def refuse(request, forward):
         if b'"result"' in (request.body or b""):
@@ -73,6 +76,7 @@ def test_a_refused_result_fails_no_job(proxy, queue, caplog, status, code):
 
     with Queen(proxy(refuse)) as client:
         assert run_each(client, queue, [1, 2, 3]) == [("completed", None)] * 3
+        assert all("was refused" in client.job(queue, n).result_error for n in range(3))
     assert caplog.text.count("without its result") == 1
 
 

@@ -2,11 +2,14 @@ package consume_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"queenmq/queen/api"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
+	"queenmq/store"
 )
 
 func TestBulkActions(t *testing.T) {
@@ -14,8 +17,9 @@ func TestBulkActions(t *testing.T) {
 	runForBothKinds(t, map[string]func(jobs){
 		"the filter": bulkFilter, "later failures": bulkSparesLaterFailures, "a repeated step": bulkStepIsRepeated, "refusals": bulkRefusals,
 		"an expired lease": expiredLeaseIsTheCause, "replayed jobs": bulkOfReplays, "dead letters": bulkOfDeadLetters, "one id twice": replayOfOneIDTwice,
+		"cancel in all states": cancelCoversAllStates, "retry in all states": retryCoversDeadJobs, "a long backlog": cancelOfABacklog,
 	})
-	runCases(t, map[string]func(topic){"a share group": bulkInAShareGroup})
+	runCases(t, map[string]func(topic){"a share group": bulkInAShareGroup, "before the first pop": cancelBeforeTheFirstPop})
 }
 
 // changeAll follows the cursor at both brokers in turn, and returns the jobs that each step has changed. It calls between after the first.
@@ -30,10 +34,17 @@ func (q topic) changeAll(a queentype.JobAction, between func()) (steps []int) {
 	return steps
 }
 
+const allStates queentype.JobState = "all"
+
+// tryStep takes the retrying jobs, unless the action names a state or allStates.
 func (q topic) tryStep(a queentype.JobAction) (queentype.BulkStep, error) {
 	a.Queue, a.Group = q.name, q.name
-	if a.State == "" {
+	switch a.State {
+	case "":
 		a.State = queentype.JobRetrying
+	case allStates:
+		a.State = ""
+	default:
 	}
 	return q.ChangeJobs(q.T.Context(), a)
 }
@@ -132,7 +143,10 @@ func bulkRefusals(q jobs) {
 		{Cursor: next},
 		{Cursor: "1-2"},
 		{State: "retying"},
-		{State: queentype.JobWaiting, Cancel: true},
+		{State: queentype.JobWaiting},
+		{State: queentype.JobDead, Cancel: true},
+		{State: queentype.JobWaiting, Cancel: true, Filter: timeouts},
+		{State: allStates, Cancel: true, Cursor: "_0-1"},
 	} {
 		q.wantErr(enginetest.ErrorOf(q.tryStep(a)), queentype.ErrInvalidRequest)
 	}
@@ -234,4 +248,78 @@ func replayOfOneIDTwice(q jobs) {
 	q.kill("1", "a")
 	q.kill("1", "b")
 	q.Want(q.replayAll(), "[2 1]")
+}
+
+func cancelCoversAllStates(q jobs) {
+	q.configure("retry_delay_ms = 3600000")
+	q.push("1", "ab")
+	q.failWith("1", queentype.AckFailed, "down")
+	q.push("0", "cde")
+	r := q.popRequest(1)
+	r.Partition = "0"
+	running := q.popWith(r, "c1")
+	q.Want(q.step(queentype.JobAction{State: allStates, Cancel: true, DryRun: true}).States, api.JobCounts{Waiting: 3, Running: 1, Retrying: 1})
+	q.Want(q.step(queentype.JobAction{State: allStates, Cancel: true, DryRun: true, Filter: queentype.Filter{Error: "down"}}).States, api.JobCounts{Retrying: 1})
+
+	a := queentype.JobAction{State: allStates, Cancel: true, Filter: queentype.Filter{Partition: "0"}}
+	q.Want(q.step(a), queentype.BulkStep{Changed: 3})
+	q.Want(q.outcomes("abcde"), "[retrying: waiting: finished:canceled finished:canceled finished:canceled]")
+	q.trim(3)
+	q.forgetIDs()
+	q.wantErr(q.elsewhere().settle(running, "c", queentype.AckCompleted), queentype.ErrJobCanceled)
+
+	// It takes the jobs that have run since they were counted, but none that were pushed since.
+	a = queentype.JobAction{State: allStates, Cancel: true}
+	a.Cursor = q.step(queentype.JobAction{State: allStates, Cancel: true, DryRun: true}).Next
+	q.retry("a")
+	q.Want(len(enginetest.PopBatch(q.T, q.Broker, q.popRequest(1)).Messages), 1)
+	q.push("1", "f")
+	q.Want(q.step(a), queentype.BulkStep{Changed: 2})
+	q.pop(9, "f1")
+}
+
+func retryCoversDeadJobs(q jobs) {
+	q.configure("retry_delay_ms = 3600000")
+	q.push("0", "ab")
+	q.push("1", "c")
+	q.failWith("0", queentype.AckDead, "declined")
+	q.failWith("0", queentype.AckDead, "timeout")
+	q.failWith("1", queentype.AckFailed, "timeout")
+	a := queentype.JobAction{State: allStates, Filter: queentype.Filter{Error: "timeout"}}
+	q.wantErr(enginetest.ErrorOf(q.tryStep(a)), queentype.ErrNeedsReplay)
+	q.pop(9, "")
+	a.MayReplay, a.DryRun = true, true
+	start := q.step(a)
+	q.Want([]any{start.Matched, start.States}, "[2 1 retrying, 1 dead]")
+	a.DryRun, a.Cursor = false, start.Next
+	q.Want(q.changeAll(a, func() {}), "[1 1]")
+	q.Want(q.states("ac"), "a:dead:1/0:declined c:retrying:1/1:timeout")
+	q.Want(q.changeAll(queentype.JobAction{State: queentype.JobDead, MayReplay: true}, nil), "[1]")
+	q.Want([]any{q.outcomes("ab"), q.letters()}, "[[retrying: retrying:] []]")
+}
+
+func cancelOfABacklog(q jobs) {
+	q.produce(600)
+	q.Want(q.changeAll(queentype.JobAction{State: allStates, Cancel: true}, func() {}), "[250 250 100]")
+	q.wantPending(0)
+	q.pop(9, "")
+	if !q.ordered {
+		return
+	}
+
+	// Behind a job that stays, only so many can be canceled.
+	q.configure("retry_delay_ms = 3600000")
+	q.push("1", "ab")
+	q.failWith("1", queentype.AckFailed, "down")
+	q.Exec(`UPDATE cursors SET acked = ARRAY(SELECT generate_series(10, 9 + $2::bigint)) WHERE group_name = $1 AND next_offset = 0`, q.name, store.AckedMax)
+	q.wantErr(enginetest.ErrorOf(q.tryStep(queentype.JobAction{State: queentype.JobWaiting, Cancel: true})), queentype.ErrPolicy)
+	q.Want(q.outcomes("b"), "[waiting:]")
+}
+
+func cancelBeforeTheFirstPop(q topic) {
+	q.push("0", "ab")
+	step, err := q.ChangeJobs(q.T.Context(), queentype.JobAction{Queue: q.name, Cancel: true})
+	q.Want([]any{step.Changed, strings.Contains(step.Note, "the default group was created"), err}, "[2 true <nil>]")
+	q.push("0", "c")
+	q.popWith(queentype.PopRequest{Queue: q.name, Batch: 9}, "c1")
 }

@@ -244,6 +244,7 @@ func oneRuleForResults(q receipts) {
 		quoted("x", bytesMax-2): true, quoted("x", bytesMax-1): false, quoted("é", bytesMax/2): false,
 		nested(500): true, nested(501): false, nested(30_000): false, "[" + strings.Repeat("{},", 600) + "1]": true, quoted(`\"[`, 600): true,
 		`"\ud800"`: true, "1e999999": true, "text": false, "1 2": false, `{"a":}`: false, " ": false,
+		"1" + strings.Repeat(" ", 2*bytesMax): false, // its length is checked before it is trimmed, which takes much memory
 	} {
 		a := q.open(pgx.ReadCommitted)
 		inSQL := a.completeWith(p, "$4", result) == accepted
@@ -353,4 +354,47 @@ func waitInADeletedQueue(q jobs) {
 	q.awaitWaiting(1)
 	q.Must(enginetest.ErrorOf(q.DeleteQueue(q.T.Context(), queentype.QueueRef{Name: q.name})))
 	q.Want(strings.HasPrefix(a(), queentype.ErrUnknownQueue.Error()), true)
+}
+
+func TestAJobSaysWhyItHasNoResult(t *testing.T) {
+	t.Parallel()
+	runForBothKinds(t, map[string]func(jobs){"an ack": func(q jobs) {
+		q.push("0", "ab")
+		p := q.pop(9, "a1 b1")
+		a, b := ackOf(p, 'a', queentype.AckCompleted), ackOf(p, 'b', queentype.AckCompleted)
+		a.Reason, b.Reason, b.Result = `a "set"`+strings.Repeat("é", 1000), "ignored", []byte("1")
+		q.Ack(q.T.Context(), []queentype.Ack{*a, *b})
+		for id, want := range map[string]string{"a": `completed  a "set"` + strings.Repeat("é", 246), "b": "completed 1 "} {
+			j, err := q.Job(q.T.Context(), q.ref(id))
+			q.Must(err)
+			q.Want(fmt.Sprintf("%s %s %s", j.Outcome, j.Result, j.ResultError), want)
+		}
+	}})
+}
+
+func TestAPendingTimerHidesTheEndedJobOfItsID(t *testing.T) {
+	t.Parallel()
+	runForBothKinds(t, map[string]func(jobs){"a wait": func(q jobs) {
+		ctx := q.T.Context()
+		q.merge(queentype.OptionsPatch{DedupWindowSeconds: new(3600)})
+		q.push("0", "a")
+		q.Must(q.ackWith(q.pop(1, "a1"), 'a', `"old"`))
+		schedule := func(op queentype.TimerOp) {
+			op.Queue, op.Key, op.ID, op.Partition, op.Payload = q.name, "again", []byte("a"), "0", []byte("1")
+			enginetest.Schedule(q.T, q.Broker, op)
+		}
+		schedule(queentype.TimerOp{Delay: 30 * time.Minute}) // it will be a duplicate
+		q.Want(q.outcomes("a"), "[finished:completed]")
+		q.merge(queentype.OptionsPatch{DedupUntilCompleted: new(true)})
+		schedule(queentype.TimerOp{Every: 30 * time.Minute})
+		q.Want(q.outcomes("a"), "[finished:completed]")
+
+		schedule(queentype.TimerOp{Delay: 30 * time.Minute})
+		q.wantErr(enginetest.ErrorOf(q.Job(ctx, q.ref("a"))), queentype.ErrStillTimer)
+		q.wantErr(enginetest.ErrorOf(q.AwaitJob(ctx, q.ref("a"), 10*time.Millisecond)), queentype.ErrStillTimer)
+		awaited := q.awaitJob("a")
+		schedule(queentype.TimerOp{Delay: time.Millisecond})
+		q.Must(q.ackWith(enginetest.PopBatch(q.T, q.Broker, queentype.PopRequest{Queue: q.name, Group: q.name, Wait: time.Minute}), 'a', `"new"`))
+		q.Want(awaited(), `finished:completed="new"`)
+	}})
 }

@@ -60,7 +60,11 @@ func (q topic) pop(batch int, want string) queentype.Popped {
 }
 
 func ackOf(p queentype.Popped, id rune, status queentype.AckStatus) *queentype.Ack {
-	return &queentype.Ack{TransactionID: []byte(string(id)), PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: p.Group, Status: status, Reason: "why"}
+	a := &queentype.Ack{TransactionID: []byte(string(id)), PartitionID: p.PartitionID, LeaseID: p.LeaseID, Group: p.Group, Status: status}
+	if status != queentype.AckCompleted {
+		a.Reason = "why"
+	}
+	return a
 }
 
 func (q topic) settle(p queentype.Popped, ids string, status queentype.AckStatus) (err error) {

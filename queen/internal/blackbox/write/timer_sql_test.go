@@ -59,6 +59,8 @@ func TestDelayedJobKeepsItsFirstPayloadAndTime(t *testing.T) {
 
 	enginetest.PushOne(t, e.Broker, "q", "8") // is a duplicate for an hour
 	e.Want(schedule("queen-job:8", "8", "stores nothing", 30*time.Minute).Duplicate, true)
+	e.Want(e.Count("timers WHERE txn = '8'"), 0)
+	e.Exec(`SELECT schedule('q', 'queen-job:8', '"SQL cannot know"', now() + interval '30 minutes', '8')`)
 	late := schedule("queen-job:8", "8", "after the window", 2*time.Hour)
 	e.Want([]any{late.Status, late.Duplicate}, []any{queentype.TimerRescheduled, false})
 	e.Want(schedule("queen-job:8", "8", "still later", 3*time.Hour).Status, queentype.TimerUnchanged)

@@ -24,7 +24,7 @@ BEGIN
     FOR l IN SELECT x.* FROM jsonb_to_recordset(v_letters) AS x("group" text, "offset" bigint) LOOP
         s := share_lock(p_partition, l."group");
         IF s.version IS NULL THEN
-            PERFORM cursor_cancel(p_partition, l."group", l."offset", l."offset", c_unlimited);
+            PERFORM cursor_cancel(p_partition, l."group", l."offset", c_unlimited);
         ELSE
             PERFORM share_cancel(s, l."offset", c_unlimited);
         END IF;

@@ -13,7 +13,6 @@ SET search_path FROM CURRENT
 AS $$
 DECLARE
     v_result text := call_begin(p_call) #>> '{}';
-    v_next   bigint;
     b        subscriptions;
     r        record;
 BEGIN
@@ -25,12 +24,11 @@ BEGIN
     IF NOT FOUND THEN
         RETURN 'unknown';
     END IF;
-    SELECT GREATEST(g.next_offset, p.start_offset) INTO v_next FROM log_partitions p, group_position(p_partition, p_group, b.created_at) g
-     WHERE p.id = p_partition;
-    IF b.kind = 'ordered' THEN
-        r := cursor_cancel(p_partition, p_group, v_next, p_offset, p_acked_max);
+    IF NOT job_progress_lock(b, p_partition) THEN
+        RETURN 'unknown';
+    ELSIF b.kind = 'ordered' THEN
+        r := cursor_cancel(p_partition, p_group, p_offset, p_acked_max);
     ELSE
-        PERFORM share_create(b.queue_id, p_partition, p_group, v_next);
         r := share_cancel(share_lock(p_partition, p_group), p_offset, p_acked_max);
     END IF;
     IF r.was IN ('waiting', 'running', 'retrying', 'held') THEN
@@ -38,7 +36,7 @@ BEGIN
             ON CONFLICT (partition_id, record_offset, group_name) DO UPDATE SET outcome = EXCLUDED.outcome;
     END IF;
     IF r.holder IS NOT NULL THEN
-        PERFORM canceled_add(p_partition, p_group, ARRAY[p_offset], ARRAY[r.holder], p_id);
+        PERFORM canceled_add(p_partition, p_group, ARRAY[p_offset], ARRAY[r.holder], ARRAY[p_id]);
     END IF;
     PERFORM call_end(p_call, to_jsonb(r.was));
     RETURN r.was;

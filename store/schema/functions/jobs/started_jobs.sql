@@ -53,8 +53,9 @@ BEGIN
           FROM (SELECT u.o, u.state
                   FROM (SELECT generate_series(GREATEST(c.next_offset, p_from), LEAST(v_leased, LEAST(GREATEST(c.next_offset, p_from), v_leased) + p_limit + cardinality(c.acked))) AS o, 'running' AS state
                          UNION
-                        SELECT x.record_offset, CASE WHEN x.record_offset IN (SELECT unnest(v_held)) THEN 'held' ELSE 'retrying' END FROM retries x
+                       (SELECT x.record_offset, CASE WHEN x.record_offset IN (SELECT unnest(v_held)) THEN 'held' ELSE 'retrying' END FROM retries x
                          WHERE x.partition_id = p_partition AND x.group_name = p_group AND x.record_offset BETWEEN GREATEST(v_first, v_leased + 1, p_from) AND p_last
+                         ORDER BY x.record_offset LIMIT CASE WHEN v_only IS NULL THEN p_limit::bigint + cardinality(c.acked) END)
                          UNION
                         SELECT v_first, 'retrying'
                          WHERE v_first >= GREATEST(v_leased + 1, p_from) AND v_first IS DISTINCT FROM v_held[1]

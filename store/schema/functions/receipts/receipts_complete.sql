@@ -55,7 +55,7 @@ BEGIN
     END LOOP;
     FOR v_offset IN SELECT unnest(v_offsets) EXCEPT SELECT unnest(v_ended) ORDER BY 1 LOOP
         IF c.partition_id IS NOT NULL THEN
-            r := cursor_cancel(p_partition, p_group, NULL, v_offset, p_acked_max);
+            r := cursor_cancel(p_partition, p_group, v_offset, p_acked_max);
         ELSIF s.version IS NOT NULL THEN
             r := share_cancel(share_lock(p_partition, p_group), v_offset, p_acked_max);
         ELSE

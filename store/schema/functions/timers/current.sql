@@ -21,6 +21,7 @@ CREATE TABLE timers (
 );
 CREATE INDEX timers_due ON timers (due_at);
 CREATE INDEX timers_failing ON timers (queue, timer_key) WHERE attempts > 0;
+CREATE INDEX timers_id ON timers (substr(sha256(COALESCE(NULLIF(txn, '\x'::bytea), headers[2], encode(int8send(id_hi) || int8send(id_lo), 'hex'::text)::uuid::text::bytea)), 1, 16));
 CREATE INDEX timers_keyed_due ON timers (keyed_due_at) WHERE keyed_due_at IS NOT NULL;
 CREATE INDEX timers_queue_due ON timers (queue, COALESCE(keyed_due_at, due_at), timer_key) WHERE COALESCE(keyed_due_at, due_at) > '-infinity'::timestamptz;
 CREATE TRIGGER admit_write BEFORE INSERT ON timers

@@ -1,7 +1,7 @@
 -- timers_apply schedules and cancels timers.
 --
 -- p_ops is an array of store.TimerOp. Scheduling replaces a pending timer, with its attempts, unless timer_put keeps it.
--- timer_declare stores a repeating timer.
+-- A delayed job whose id will still be stored when it is due is unchanged too. timer_declare stores a repeating timer.
 --
 -- It returns one {"status", "deliver"} per operation, in order, with the time in microseconds.
 -- The status is scheduled, rescheduled, unchanged, cancelled or absent. With unchanged, "hi" and "lo" are the pending timer's message id,
@@ -56,6 +56,10 @@ BEGIN
                 DELETE FROM timers t WHERE t.queue = o.queue AND t.timer_key = o.key AND t.deliver_at < o.stored_until;
             END IF;
             v_at := GREATEST(o.at, clock_timestamp() + o.delay * interval '1 millisecond');
+            IF o.key COLLATE "C" ^@ 'queen-job:' AND v_at < o.stored_until THEN  -- a delayed job that is a duplicate is not stored
+                v_results[o.n] := jsonb_build_object('status', 'unchanged', 'deliver', (extract(epoch FROM v_at) * 1000000)::bigint, 'hi', o.hi, 'lo', o.lo);
+                CONTINUE;
+            END IF;
             IF o.author IS NOT NULL THEN
                 v_headers := v_headers || decode(o.author, 'base64');
             END IF;

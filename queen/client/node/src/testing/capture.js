@@ -58,8 +58,10 @@ export function capture(queen, { database, ...rest } = {}) {
       completions.map(({ xid }) => xid),
     );
     const committed = completions.find(({ xid }) => !undone.has(xid));
-    if (committed || (ack.status === "completed" && !ack.receipt))
-      return { next: { state: "finished", outcome: "completed", result: parse((committed ?? ack).result ?? "null") } };
+    if (committed || (ack.status === "completed" && !ack.receipt)) {
+      const [result, resultError] = [parse((committed ?? ack).result ?? "null"), committed ? undefined : ack.error];
+      return { next: { state: "finished", outcome: "completed", result, resultError } };
+    }
     const counted = ack.status === "postpone" ? attempts : attempts + 1;
     if (!ack.error && !ack.receipt) return { next: { state: "retrying", attempts: counted, failures, lastError } };
     /** @type {JobState} */

@@ -176,8 +176,7 @@ function refusesResult({ status, code }) {
  */
 function dropResult({ ack, lane }, error) {
   if (!ack?.result) return false;
-  ack.result = undefined;
-  lane.lease.subscription.noteLostResult(error);
+  lane.lease.subscription.dropResult(ack, `the result was refused: ${error.message}`);
   return true;
 }
 

@@ -135,7 +135,7 @@ export class Call {
       try {
         ack.result = resultText(value, this.#subscription.options.encode);
       } catch (error) {
-        this.#subscription.noteLostResult(/** @type {TypeError} */ (error));
+        this.#subscription.dropResult(ack, /** @type {TypeError} */ (error).message);
       }
     }
     this.#ended(ack, outcome);

@@ -120,7 +120,7 @@ export class Handlers {
    */
   #jobEnded(task, ack) {
     task.call = undefined;
-    if (ack.error && !task.canceled) logFailure(task, ack.error);
+    if (ack.status !== "completed" && ack.error && !task.canceled) logFailure(task, ack.error);
     this.#pool.acks.add(task, task.canceled ? { status: "retry" } : ack);
     // An ordered lane stops at the first job that does not complete.
     if (ack.status !== "completed" && !task.canceled && !task.lane.lease.unordered) this.#returnJobs(task.lane);

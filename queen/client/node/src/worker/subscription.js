@@ -5,7 +5,7 @@ import { PREFETCH_WAIT_MAX_MS } from "./lease.js";
 import { PopSize } from "./pop-size.js";
 
 /** @import { Connection, Encode, Handler, JobHook, WorkerOptions } from "../../index.js" */
-/** @import { Message } from "../wire.js" */
+/** @import { Ack, Message } from "../wire.js" */
 /** @import { Lane } from "./lease.js" */
 
 /** @typedef {(level: "warn" | "error", message: string) => void} Log */
@@ -15,6 +15,8 @@ import { PopSize } from "./pop-size.js";
  *   completeIn: (connection: Connection, message: Message, result: string | undefined) => Promise<void>,
  * }} Options
  */
+
+const RESULT_ERROR_BYTES_MAX = 500; // the broker keeps no more
 
 export class Subscription {
   /** @type {Lane[]} */
@@ -66,10 +68,16 @@ export class Subscription {
     this.#missing = missing;
   }
 
-  /** @param {Error} error */
-  noteLostResult(error) {
+  /**
+   * Makes the ack of a completed job say why it has no result.
+   * @param {Ack} ack
+   * @param {string} why
+   */
+  dropResult(ack, why) {
+    ack.result = undefined;
+    ack.error = Buffer.from(why).toString("utf8", 0, RESULT_ERROR_BYTES_MAX);
     if (!this.#lostResult)
-      this.warn(`a job is completed without its handler's return value, which is logged only once: ${error.message}`);
+      this.warn(`a job is completed without its handler's return value, which is logged only once: ${why}`);
     this.#lostResult = true;
   }
 }

@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 
 # A request has that many, plus the rest of a lane. It stays below the broker's 64 MiB even with the longest ids.
 ACKS_PER_REQUEST_MAX, RESULT_BYTES_PER_REQUEST_MAX = 500, 256 << 10
-# A broker that knows no results gets none for that many seconds, instead of each ack twice.
-RESULTS_PAUSE = 5.0
 
 
 class Acks:
@@ -31,7 +29,6 @@ class Acks:
         self._pending: deque[Task] = deque()
         self._in_flight = self._apart = False
         self._retry_at, self._failures = 0.0, 0
-        self._results_at = 0.0
 
     @property
     def full(self) -> bool:
@@ -62,8 +59,6 @@ class Acks:
             lane = self._pending[0].lane
             while self._pending and self._pending[0].lane is lane:
                 task = self._pending.popleft()
-                if task.result and now < self._results_at:
-                    self._drop_result(task, "the broker stores no results; upgrade it")
                 if lane.lease.abandoned:
                     self._worker.renewals.settle(task)
                 else:
@@ -83,8 +78,6 @@ class Acks:
         """Settle the acks whose outcome is known. The others are retried for as long as their lease lasts."""
         worker, results, again = self._worker, item_results(response, len(tasks)), []
         if isinstance(results, BrokerError) and _may_refuse_result(results) and any(task.result for task in tasks):
-            if results.code == "unknown_field":
-                self._results_at = time.monotonic() + RESULTS_PAUSE
             for task in tasks:
                 self._drop_result(task, results)
             self.send_apart(tasks)
@@ -111,10 +104,9 @@ class Acks:
             pause = BACKOFF_MIN if over_quota(error) else self._brokers.pause(self._failures, error)
             self._retry_at = worker.events.wake_after(min(pause, lease / 4))
 
-    def _drop_result(self, task: Task, why: object) -> None:
+    def _drop_result(self, task: Task, refusal: BrokerError) -> None:
         if task.result:
-            task.result = None
-            self._worker.handlers.note_no_result(task, why)
+            self._worker.handlers.note_no_result(task, f"the result was refused: {refusal}")
 
     def _should_resend(self, task: Task, error: QueenError) -> bool:
         worker, lease = self._worker, task.lane.lease
@@ -148,4 +140,4 @@ def _encode_ack(task: Task) -> bytes:
 
 
 def _may_refuse_result(error: BrokerError) -> bool:
-    return error.code in ("unknown_field", "invalid_request", "storage_full") or error.status == 413
+    return error.code in ("invalid_request", "storage_full") or error.status == 413

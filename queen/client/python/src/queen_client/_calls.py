@@ -24,7 +24,7 @@ class Call:
         self.cause: Outcome | None = None  # of its interruption
         self.cancelled = False  # its task, perhaps by the application
         self.result: bytes | None = None  # as JSON
-        self.result_error: BaseException | None = None  # why the return value cannot be stored
+        self.result_error: str | None = None  # why the return value cannot be stored
         self.awaitable: Awaitable[Any] | None = None  # `finish` must follow `begin`
         self._error: BaseException | None = None
         self._entered: AbstractContextManager[object] | None = None
@@ -92,7 +92,7 @@ class Call:
             try:
                 self.result = encode_result(value, self.job._encode)
             except BaseException as refusal:  # noqa: BLE001
-                self.result_error = refusal
+                self.result_error = _summary(refusal)
         # A hook may replace the handler's exception. It cannot suppress it, because the work has not been done.
         try:
             if self._entered is not None and error is None:
@@ -107,6 +107,11 @@ class Call:
 def status_of(error: BaseException | None) -> str:
     """Return the status of the ack for a call's outcome."""
     return "completed" if error is None else error.status if isinstance(error, Outcome) else "failed"
+
+
+def _summary(error: BaseException) -> str:
+    text = "".join(traceback.format_exception_only(error)).strip()
+    return text.encode(errors="replace")[:REASON_BYTES_MAX].decode(errors="ignore")
 
 
 def reason(error: BaseException) -> str:

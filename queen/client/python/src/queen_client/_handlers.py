@@ -68,8 +68,9 @@ class Handlers:
         attempt = task.message["deliveryCount"]
         self._worker.warn(task.lane.lease.source, "job %r failed in attempt %d", task.id, attempt, error=error)
 
-    def note_no_result(self, task: Task, why: object) -> None:
-        source = task.lane.lease.source
+    def note_no_result(self, task: Task, why: str) -> None:
+        """Make the ack of a completed job say why it has no result."""
+        source, task.result, task.ack["error"] = task.lane.lease.source, None, why
         if not source.result_warned:
             source.result_warned = True
             self._worker.warn(source, "job %r is completed without its result, and others may be: %s", task.id, why)

@@ -97,6 +97,8 @@ class JobStatus:
     created_at: datetime | None = None
     partition: str | None = None
     offset: int | None = None
+    result_error: str | None = None
+    """Why the return value of a completed job could not be stored."""
 
 
 @dataclass(frozen=True)

@@ -95,8 +95,6 @@ class Remote:
         deadline = time.monotonic() + wait
         query: Query = {"consumerGroup": group, "partition": partition}
         status = self._find(queue, id, query, deadline)
-        if status and status.state in ENDED:
-            status = self._successor(status, query, deadline)
         while status and status.state not in ENDED and time.monotonic() < deadline:
             if status.offset is not None:  # stay with this job, even if its id is pushed again
                 query |= {"partition": status.partition, "offset": status.offset}
@@ -105,13 +103,8 @@ class Remote:
                 _pause_before(deadline)
         return status
 
-    def unique_job(self, queue: str, id: str) -> JobStatus | None:
-        """Return a job whose id is never used again, which takes fewer requests."""
-        return self._find(queue, id, {}, time.monotonic())
-
     def cancel(self, queue: str, id: str, group: str | None, partition: str | None) -> bool:
-        # The timer goes first: if it fires meanwhile, the second step finds its job. Reading it first spares a caller
-        # without delayed jobs the right to write.
+        # The timer goes first: if it fires meanwhile, the second step finds its job.
         timer = self._timer(queue, id, partition)
         if timer and group is not None:
             raise ValueError(f"job {id!r} is still delayed, so it can be canceled only for all groups; omit group")
@@ -124,25 +117,14 @@ class Remote:
         try:
             return self._change("cancel", queue, id, group, partition) or removed
         except BrokerError as error:
-            # Only named groups read the queue. They may still run a stored job with the id, which needs its group.
-            if removed and error.code == "unknown_group" and not self._may_be_stored(queue, id, partition):
+            # The default group does not read the queue, or is not this user's. That matters only for a stored job.
+            unread = error.code in ("unknown_group", "forbidden")
+            if removed and unread and not self._may_be_stored(queue, id, partition):
                 return True
             raise
 
     def retry(self, queue: str, id: str, group: str | None, partition: str | None) -> bool:
         return self._change("retry", queue, id, group, partition)
-
-    def _successor(self, ended: JobStatus, query: Query, deadline: float) -> JobStatus | None:
-        """Return the job that now has an ended job's id. A broker shows the ended one until a delayed one is due."""
-        queue, id = ended.queue, ended.id
-        while True:
-            timer = self._timer(queue, id, query["partition"])
-            status = self._find(queue, id, query, deadline)  # the timer may have just fired
-            if not timer or timer.get("warning") == "duplicate" or not status or _place(status) != _place(ended):
-                return status
-            if time.monotonic() >= deadline:
-                return _delayed_status(queue, id, timer)
-            _pause_before(deadline)
 
     def _find(self, queue: str, id: str, query: Query, deadline: float, waits: bool = False) -> JobStatus | None:
         """Return a job, or its timer. This may return before the deadline, as when the broker shuts down."""
@@ -178,6 +160,7 @@ class Remote:
                 job["state"],
                 outcome=job.get("outcome"),
                 result=job.get("result"),
+                result_error=job.get("resultError"),
                 error=job.get("lastError"),
                 attempts=job["attempts"],
                 failures=job["failures"],
@@ -316,11 +299,6 @@ def in_several_partitions(id: str) -> ValueError:
 
 def _delayed_status(queue: str, id: str, timer: Mapping[str, Any]) -> JobStatus:
     return JobStatus(queue, id, "delayed", error=timer["lastError"], next_run_at=_time(timer["deliverAt"]))
-
-
-def _place(job: JobStatus) -> tuple[object, ...]:
-    """Return what identifies a job and its state. Its other fields change when its message is deleted."""
-    return job.partition, job.offset, job.state
 
 
 def _pause_before(deadline: float) -> None:

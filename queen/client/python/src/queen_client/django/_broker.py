@@ -33,13 +33,13 @@ class Reader:
                 return found
 
     def result(self, queue: str, id: str, alias: str) -> "Result | None":
-        job = self.remote.unique_job(queue, id)
+        job = self.remote.job(queue, id, 0, None, None)
         while job and job.outcome != "completed":
             payload, failed_at = self._payload(job)
             if payload is not None:
                 return _with_state(from_payload(payload, id, alias), job, failed_at)
             # The job may have moved on between the requests. Otherwise it was canceled or replayed.
-            before, job = job, self.remote.unique_job(queue, id)
+            before, job = job, self.remote.job(queue, id, 0, None, None)
             if job and job.state == before.state:
                 bare = from_id(id, alias)
                 return bare and _with_state(bare, job, failed_at)

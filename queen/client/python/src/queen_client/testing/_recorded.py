@@ -129,7 +129,8 @@ def _outcome(call: Call, job: FakeJob, running: JobStatus) -> tuple[JobStatus, B
     status = "completed" if job.completed else status_of(error)
     if error is None or status == "completed":
         result = job.result if call.result is None else json.loads(call.result)
-        return replace(running, state="finished", outcome="completed", result=result, next_run_at=None), error
+        finished = replace(running, state="finished", outcome="completed", next_run_at=None)
+        return replace(finished, result=result, result_error=call.result_error), error
     delay = error.delay_ms if isinstance(error, Outcome) else None
     failed = status in ("failed", "dlq")
     return replace(
