@@ -305,12 +305,12 @@ var cases = []struct {
 		f.acl("allow read topic", f.a)
 		f.acl("allow read group", defaultGroup+":"+f.a)
 		f.want(done, showJob(defaultGroup, f.a, "id-1"), "retrying")
-		for _, op := range jobChanges(defaultGroup, f.a) {
-			f.want(denied, op)
-		}
-		f.wantJob(defaultGroup, "id-1", "retrying", false)
-		f.acl("allow read group", defaultGroup)
+		f.want(denied, changeGroup("pause", defaultGroup, f.a))
+		f.want(denied, changeGroup("resume", defaultGroup, f.a))
+		f.want(done, changeJob("retry", defaultGroup, f.a, "id-1"))
 		f.want(done, changeJob("cancel", defaultGroup, f.a, "id-1"))
+		f.wantJob(defaultGroup, "id-1", "finished", false)
+		f.acl("allow read group", defaultGroup)
 		f.want(done, changeGroup("pause", defaultGroup, f.a))
 		f.acl("deny read group", defaultGroup)
 		f.want(denied, listRetryingJobs(defaultGroup, f.a))
@@ -381,7 +381,7 @@ var cases = []struct {
 	}},
 }
 
-// jobChanges returns the operations that need the permissions of a seek.
+// jobChanges returns the operations that change a group's jobs or their delivery.
 func jobChanges(group, topic string) []operation {
 	return []operation{
 		changeJob("retry", group, topic, "id-1"), changeJob("cancel", group, topic, "id-1"),

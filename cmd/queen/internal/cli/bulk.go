@@ -53,6 +53,9 @@ type dryRunFlag struct {
 // bulkAction runs one of the client's bulk actions. It returns how much it has changed, and where it has stopped.
 type bulkAction func(*client.Client, client.Progress) (changed int, _ api.BulkPosition, _ error)
 
+// progressMin is the size from which an action logs its progress. A smaller one may take two requests, but no time.
+const progressMin = 100
+
 // runBulk shows an action's progress on stderr. done is its past participle, such as "replayed".
 func (c *clientFlags) runBulk(env *command.Env, done string, action bulkAction) error {
 	var bar *progressBar
@@ -63,12 +66,12 @@ func (c *clientFlags) runBulk(env *command.Env, done string, action bulkAction) 
 	var at api.BulkPosition
 	_, err := c.call(env, func(broker *client.Client) (err error) {
 		changed, at, err = action(broker, func(n, total int) {
-			if bar == nil {
+			if bar != nil {
+				bar.total = total
+				bar.update(n)
+			} else if total >= progressMin {
 				notice(env, "%d of %d %s", n, total, done)
-				return
 			}
-			bar.total = total
-			bar.update(n)
 		})
 		return err
 	})
