@@ -56,13 +56,14 @@ func (a TopicAdmin) Alter(ctx context.Context, q *queentype.Queue, configs map[s
 	return configured.Queue, err
 }
 
-// CheckAlter returns the error with which Alter would refuse the configs. The topic need not exist.
-func (TopicAdmin) CheckAlter(q *queentype.Queue, configs map[string]*string) error {
+// CheckAlter returns the options that Alter would store, or the error with which it would refuse the configs. The topic need not exist.
+func (TopicAdmin) CheckAlter(q *queentype.Queue, configs map[string]*string) (queentype.QueueOptions, error) {
 	patch, err := patchOf(q, configs)
 	if err != nil {
-		return err
+		return queentype.QueueOptions{}, err
 	}
-	return patch.Apply(q.Options, queentype.TopicOptions()).Validate()
+	options := patch.Apply(q.Options, queentype.TopicOptions())
+	return options, options.Validate()
 }
 
 func patchOf(q *queentype.Queue, configs map[string]*string) (queentype.OptionsPatch, error) {

@@ -31,6 +31,8 @@ type QueueRow struct {
 	// FreeNumbers counts the numbers below Partitions that deleted partitions have left free.
 	FreeNumbers int    `json:"free_numbers"`
 	Intent      Intent `json:"intent"`
+	// Declared has the last declared value of each setting.
+	Declared map[string]string `json:"declared"`
 
 	KeyPlacement KeyPlacement `json:"key_placement"`
 }
@@ -149,8 +151,9 @@ type NewQueue struct {
 	Fixed      bool
 	Partitions int // 0 unless Fixed is set
 	QueueOptions
-	AutoCreated bool   // created by a lookup; see PrepareFirstID and topic_to_queue
-	Intent      Intent // if empty, it is stated unless AutoCreated is set
+	AutoCreated bool              // created by a lookup; see PrepareFirstID and topic_to_queue
+	Intent      Intent            // if empty, it is stated unless AutoCreated is set
+	Declared    map[string]string // see QueueRow
 }
 
 // CreateQueue creates a queue with the partitions "0" to "n-1", or returns ErrExists. A retry with
@@ -158,8 +161,9 @@ type NewQueue struct {
 func (db *DB) CreateQueue(ctx context.Context, call uuid.UUID, q NewQueue) (QueueRow, error) {
 	columns := struct {
 		QueueOptions
-		Intent Intent `json:"intent,omitempty"`
-	}{q.withoutNulls(), q.Intent}
+		Intent   Intent            `json:"intent,omitempty"`
+		Declared map[string]string `json:"declared,omitzero"`
+	}{q.withoutNulls(), q.Intent, q.Declared}
 	row, err := found(Query[*QueueRow](ctx, db, queueCreateSQL, Args{
 		{"call", call}, {"name", q.Name}, {"fixed", q.Fixed}, {"partitions", q.Partitions}, {"options", columns}, {"auto", q.AutoCreated},
 	}))

@@ -222,7 +222,7 @@ func TestEveryOptionIsStored(t *testing.T) {
 		LeaseSeconds: 53, RetryLimit: 59, RetryDelayMs: 61, DelaySeconds: 67, RetentionGroups: []string{"g"},
 		RetryBackoff: 1.5, RetryDelayMaxMs: 73, RetryJitter: 79, Unordered: true, DeleteCompleted: true, DeleteIdlePartitionsSeconds: 983,
 		DedupQueueWide: true, DedupUntilCompleted: true, MaxLeased: 89, KeyOrder: true, HoldFailed: true, WorkerGroups: []string{"w"}, Namespace: "n", Task: "t",
-		DefaultBackoff: true, DefaultDeliveries: true,
+		DefaultBackoff: true, DefaultDeliveries: true, HoldChosen: true,
 		MaxLeasedPerPartition: 97, RateStarts: 101, RateSeconds: 103, PartitionRateStarts: 107, PartitionRateSeconds: 109, ResultRetentionSeconds: 113,
 	}
 	if v := reflect.ValueOf(want); !allSet(v) {
@@ -262,7 +262,8 @@ func TestEveryOptionIsStored(t *testing.T) {
 		KeyOrder: &want.KeyOrder, HoldFailed: &want.HoldFailed, WorkerGroups: &want.WorkerGroups,
 		MaxLeasedPerPartition: &want.MaxLeasedPerPartition, RateStarts: &want.RateStarts, RateSeconds: &want.RateSeconds,
 		PartitionRateStarts: &want.PartitionRateStarts, PartitionRateSeconds: &want.PartitionRateSeconds, ResultRetentionSeconds: &want.ResultRetentionSeconds,
-		DefaultBackoff: &want.DefaultBackoff, DefaultDeliveries: &want.DefaultDeliveries, Intent: store.IntentStated,
+		DefaultBackoff: &want.DefaultBackoff, DefaultDeliveries: &want.DefaultDeliveries, HoldChosen: &want.HoldChosen,
+		Intent: store.IntentStated, Declared: map[string]string{"preset": "jobs"}, CheckOrder: true,
 		Configs: map[string]*string{"segment.ms": &value},
 		Seen:    &store.QueueRow{QueueOptions: store.DefaultQueueOptions()},
 	}

@@ -123,6 +123,14 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 			c.exec(`UPDATE cursors SET next_offset = 2 WHERE partition_id = ANY ($1)`, c.p[3:9])
 			c.want(c.p[9])
 		},
+		"a higher rate": func(c checkpointed) {
+			c.exec(`UPDATE queues SET partition_rate = 1, partition_rate_seconds = 3600`)
+			c.exec(`INSERT INTO start_rates SELECT queue_id, 'g', id, now(), 1 FROM log_partitions WHERE id <> $1`, c.p[3])
+			c.exec(writeEntrySQL, c.p[3:10])
+			c.want(c.p[3]) // a scan no longer checks the partitions that wait for their rate
+			c.exec(`UPDATE queues SET partition_rate = 1000000, partition_rate_seconds = 1`)
+			c.want(c.p[3:10]...)
+		},
 		"an append that commits late": func(c checkpointed) {
 			tx := c.begin(writeEntrySQL, c.p[:1])
 			c.exec(writeEntrySQL, c.p[1:2])

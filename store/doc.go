@@ -93,6 +93,7 @@
 //	catalog.go          queues and partitions, and their deletion
 //	queue_list.go       the list of all queues, and their current counts
 //	options.go          queue options, and cluster-wide topic defaults
+//	key_placement.go    the hash by which a topic's writers choose the partition of a key
 //	brokers.go          broker registration, heartbeats and endpoints
 //	slots.go            coordinator slots
 //	group_records.go    the members, assignments and configs of Kafka groups

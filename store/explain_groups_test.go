@@ -166,6 +166,7 @@ func (f *planFixture) groupCases() []planCase {
 		{"subscription_check", func() error {
 			names := []string{"g1"}
 			return w.query("subscription_check", store.Args{
+				{"stated", []bool{false}},
 				{"queues", []int64{queue}}, {"groups", names}, {"waiting", names}, {"names", names}, {"namespaces", names}, {"tasks", names},
 			})
 		}},

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// idleAfter is how long a group may leave due messages alone before it counts as idle.
-	idleAfter = 15 * time.Minute
+	// IdleAfter is how long a group may leave due messages alone before it is reported as idle.
+	IdleAfter = 15 * time.Minute
 
 	// A search examines this many queues and partitions at most, and this many partitions in one query.
 	idleQueuesMax     = 2000
@@ -26,13 +26,13 @@ type IdleGroup struct {
 	Group, Queue string        // an empty Group is the default group
 	Idle         time.Duration // how long it has left due messages alone
 	Kept         int64         // the offsets from its position to that of the furthest group
+	Partly       bool          // it is a Kafka consumer group that still reads other partitions
 	Reads        bool          // it has a subscription or an offset, and is not only a name in an option
 
 	// The options of the queue. An empty name is the default group.
 	DeleteCompleted bool
 	RetentionGroups []string
 	WorkerGroups    []string
-	AllReaders      bool // deletion waits for every group that reads the queue
 }
 
 // IdleGroups is the result of a search for idle groups.
@@ -42,12 +42,13 @@ type IdleGroups struct {
 	Unchecked int
 }
 
-// IdleGroups searches the queues that delete completed messages for idle groups.
-func (db *DB) IdleGroups(ctx context.Context) (IdleGroups, error) {
+// IdleGroups searches the queues that delete completed messages for groups that have been idle for at least idleAfter.
+// Unless queues is nil, it searches only those.
+func (db *DB) IdleGroups(ctx context.Context, idleAfter time.Duration, queues []string) (IdleGroups, error) {
 	return findIdleGroups(func(scan func(pgx.CollectableRow) error, sql *Statement, args Args) error {
 		_, err := queryRows(ctx, db, sql, args, discardRows(scan))
 		return err
-	}, idlePartitionsMax)
+	}, idleAfter, queues, idlePartitionsMax)
 }
 
 // readIdleGroups is DB.IdleGroups on a single connection.
@@ -56,7 +57,7 @@ func readIdleGroups(ctx context.Context, conn *pgx.Conn, partitionsMax int) (Idl
 		rows, _ := conn.Query(ctx, sql.text, sql.bind(args)...) // CollectRows returns the error
 		_, err := pgx.CollectRows(rows, discardRows(scan))
 		return err
-	}, partitionsMax)
+	}, IdleAfter, nil, partitionsMax)
 }
 
 // rowScanner runs a query and calls scan for each row.
@@ -74,19 +75,19 @@ type consumedQueue struct {
 	deleteCompleted bool
 	retentionGroups []string
 	workerGroups    []string
-	allReaders      bool // as in the function retention_due
+	idleAfter       time.Duration
 }
 
 // findIdleGroups examines each queue wholly or not at all. A sample could miss the partitions in
 // which a group is working.
-func findIdleGroups(query rowScanner, partitionsMax int) (found IdleGroups, _ error) {
+func findIdleGroups(query rowScanner, idleAfter time.Duration, names []string, partitionsMax int) (found IdleGroups, _ error) {
 	var queues []consumedQueue
 	err := query(func(row pgx.CollectableRow) error {
-		var q consumedQueue
-		err := row.Scan(&q.id, &q.name, &q.partitions, &q.deleteCompleted, &q.retentionGroups, &q.workerGroups, &q.allReaders, &found.Unchecked)
+		q := consumedQueue{idleAfter: idleAfter}
+		err := row.Scan(&q.id, &q.name, &q.partitions, &q.deleteCompleted, &q.retentionGroups, &q.workerGroups, &found.Unchecked)
 		queues = append(queues, q)
 		return err
-	}, idleQueuesSQL, Args{{"limit", idleQueuesMax}})
+	}, idleQueuesSQL, Args{{"limit", idleQueuesMax}, {"names", names}})
 	if err != nil {
 		return IdleGroups{}, err
 	}
@@ -112,25 +113,32 @@ func findIdleGroups(query rowScanner, partitionsMax int) (found IdleGroups, _ er
 func (q *consumedQueue) hasOldMessages(query rowScanner) (old bool, err error) {
 	scan := func(row pgx.CollectableRow) error { return row.Scan(&old) }
 	for from := 0; from < q.partitions && !old && err == nil; from += idleStep {
-		err = query(scan, idleSegmentsSQL, Args{{"queue", q.id}, {"from", from}, {"below", from + idleStep}, {"age_ms", idleAfter.Milliseconds()}})
+		err = query(scan, idleSegmentsSQL, Args{{"queue", q.id}, {"from", from}, {"below", from + idleStep}, {"age_ms", q.idleAfter.Milliseconds()}})
 	}
 	return old, err
 }
 
-// awaitedGroups returns the workers and Kafka consumer groups for which retention waits without an offset, each
-// with the partition id above which it does.
-func (q *consumedQueue) awaitedGroups(query rowScanner) (names []string, above []int64, _ error) {
+// awaitedGroups returns the groups for which retention waits although they may have no offset or subscription, and the Kafka
+// consumer groups among them.
+func (q *consumedQueue) awaitedGroups(query rowScanner) (names, kafka []string, _ error) {
+	names = slices.Clone(q.retentionGroups)
 	err := query(func(row pgx.CollectableRow) error {
-		names, above = append(names, ""), append(above, 0)
-		return row.Scan(&names[len(names)-1], &above[len(above)-1])
-	}, idleAwaitedSQL, Args{{"queue", q.id}, {"all_readers", q.allReaders}})
-	return names, above, err
+		var name string
+		var isKafka bool
+		err := row.Scan(&name, &isKafka)
+		names = append(names, name)
+		if isKafka {
+			kafka = append(kafka, name)
+		}
+		return err
+	}, idleAwaitedSQL, Args{{"queue", q.id}})
+	return names, kafka, err
 }
 
 // groupActivity sums up a group's rows of the statement idle_groups.
 type groupActivity struct {
-	reads                       bool
-	kept, waitingMs, inactiveMs int64
+	reads                                 bool
+	kept, waitingMs, inactiveMs, unreadMs int64
 }
 
 func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error) {
@@ -138,42 +146,45 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 	if !old || err != nil {
 		return nil, err
 	}
-	awaited, above, err := q.awaitedGroups(query)
+	names, kafka, err := q.awaitedGroups(query)
 	if err != nil {
 		return nil, err
 	}
-	names, above := append(slices.Clip(q.retentionGroups), awaited...), append(make([]int64, len(q.retentionGroups)), above...)
 	groups := map[string]*groupActivity{}
 	add := func(row pgx.CollectableRow) error {
 		var name string
 		var step groupActivity
 		var inactiveMs *int64
-		if err := row.Scan(&name, &step.reads, &step.kept, &step.waitingMs, &inactiveMs); err != nil {
+		if err := row.Scan(&name, &step.reads, &step.kept, &step.waitingMs, &inactiveMs, &step.unreadMs); err != nil {
 			return err
 		}
 		if groups[name] == nil {
-			groups[name] = &groupActivity{reads: slices.Contains(awaited, name) && !slices.Contains(q.workerGroups, name), inactiveMs: math.MaxInt64}
+			groups[name] = &groupActivity{reads: slices.Contains(kafka, name), inactiveMs: math.MaxInt64}
 		}
 		g := groups[name]
 		g.reads, g.kept, g.waitingMs = g.reads || step.reads, g.kept+step.kept, max(g.waitingMs, step.waitingMs)
+		g.unreadMs = max(g.unreadMs, step.unreadMs)
 		if inactiveMs != nil {
 			g.inactiveMs = min(g.inactiveMs, *inactiveMs)
 		}
 		return nil
 	}
 	for from := 0; from < q.partitions; from += idleStep {
-		if err := query(add, idleGroupsSQL, Args{
-			{"queue", q.id}, {"from", from}, {"below", from + idleStep}, {"groups", names}, {"all_readers", q.allReaders}, {"above", above},
-		}); err != nil {
+		if err := query(add, idleGroupsSQL, Args{{"queue", q.id}, {"from", from}, {"below", from + idleStep}, {"groups", names}}); err != nil {
 			return nil, err
 		}
 	}
 	for name, g := range groups {
-		if idleFor := time.Duration(min(g.waitingMs, g.inactiveMs)) * time.Millisecond; idleFor >= idleAfter {
+		idleFor := time.Duration(min(g.waitingMs, g.inactiveMs)) * time.Millisecond
+		// A Kafka consumer may have assigned itself some partitions. An HTTP group gets to all of them in turn.
+		partly := idleFor < q.idleAfter && slices.Contains(kafka, name)
+		if partly {
+			idleFor = time.Duration(g.unreadMs) * time.Millisecond
+		}
+		if g.kept > 0 && idleFor >= q.idleAfter {
 			idle = append(idle, IdleGroup{
-				Group: shownGroup(name), Queue: q.name, Idle: idleFor, Kept: g.kept, Reads: g.reads,
+				Group: shownGroup(name), Queue: q.name, Idle: idleFor, Kept: g.kept, Reads: g.reads, Partly: partly,
 				DeleteCompleted: q.deleteCompleted, RetentionGroups: shownGroups(q.retentionGroups), WorkerGroups: shownGroups(q.workerGroups),
-				AllReaders: q.allReaders,
 			})
 		}
 	}

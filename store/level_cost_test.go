@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -65,6 +66,12 @@ func (c consumer) wantLevel(work func(round int), costs map[string]func() int) {
 //tier:gate
 func TestScanCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	t.Parallel()
+	for _, unfinished := range []int{0, 2} {
+		t.Run(fmt.Sprint(unfinished, " unfinished"), func(t *testing.T) { checkScanCost(t, unfinished) })
+	}
+}
+
+func checkScanCost(t *testing.T, unfinished int) {
 	const perRound = 1500
 	// Each running transaction of the server costs a probe of the feed, so no other test may share it.
 	db := storetest.OpenConfig(t, storetest.NewServer(t, "autovacuum = off").Config(t, func(*store.Config) {}))
@@ -75,11 +82,17 @@ func TestScanCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	c.subscribe("g", store.Subscription{})
 	advance := func() {
 		for range 3 {
-			c.exec(`SELECT checkpoint_advance($1, 'g', true, 10000, '-infinity', 0)`, queue)
+			due, err := storetest.CheckpointsDue(t.Context(), db)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if len(due) > 0 { // as in the periodic task
+				c.exec(`SELECT checkpoint_advance($1, 'g', true, 10000, '-infinity', 0)`, queue)
+			}
 		}
 	}
 	advance()
-	c.exec(writeEntrySQL, []int64{p[4*perRound], p[0]}) // these stay unfinished
+	c.exec(writeEntrySQL, []int64{p[4*perRound], p[0]}[:unfinished])
 	scan := func() int {
 		return c.pagesOf(store.StatementText("unfinished_scan"), store.Bind("unfinished_scan", store.Args{
 			{"queues", []int64{queue}},
@@ -108,8 +121,11 @@ func TestScanCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 			return c.pagesOf(store.StatementText("unfinished_numbers"), store.Bind("unfinished_numbers", store.Args{{"queue", queue}, {"limit", 100}})...)
 		},
 	})
-	if n := query[int](t, c.pool, `SELECT count(*) FROM unfinished_partitions`); n != 2 {
-		t.Errorf("%d partitions are recorded, want the 2 unfinished ones", n)
+	if pages := scan(); pages > perRound/10 {
+		t.Errorf("a scan touches %d pages, so it reads the rows of the last round's finished partitions", pages)
+	}
+	if n := query[int](t, c.pool, `SELECT count(*) FROM unfinished_partitions`); n != unfinished {
+		t.Errorf("%d partitions are recorded, want the %d unfinished ones", n, unfinished)
 	}
 }
 

@@ -81,6 +81,8 @@ type QueueOptions struct {
 	// These are set while nobody has chosen the retry delays, or MaxDeliveries.
 	DefaultBackoff    bool `json:"default_backoff"`
 	DefaultDeliveries bool `json:"default_deliveries"`
+
+	HoldChosen bool `json:"hold_chosen"` // somebody has set HoldFailed
 }
 
 // DedupMaxIDsNone as QueueOptions.DedupMaxIDs sets no limit.
@@ -180,10 +182,16 @@ type QueuePatch struct {
 
 	DefaultBackoff    *bool  `json:"default_backoff,omitempty"`
 	DefaultDeliveries *bool  `json:"default_deliveries,omitempty"`
+	HoldChosen        *bool  `json:"hold_chosen,omitempty"`
 	Intent            Intent `json:"intent,omitempty"`
+	// Declared replaces QueueRow.Declared, unless it is nil.
+	Declared map[string]string `json:"declared,omitzero"`
+
+	// CheckOrder makes Configure return ErrNotFound if a group would have to be converted; see misordered_groups.
+	CheckOrder bool `json:"-"`
 
 	// Seen, unless it is nil, is the row from which the patch was derived. Configure returns ErrNotFound if
-	// its options, ID, Fixed or Intent have changed. For a missing queue, pass a row with only DefaultQueueOptions.
+	// its options, ID, Fixed, Intent or Declared have changed. For a missing queue, pass a row with only DefaultQueueOptions.
 	Seen *QueueRow `json:"-"`
 }
 
@@ -233,7 +241,7 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 	}
 	var seen *seenColumns
 	if p.Seen != nil {
-		seen = &seenColumns{p.Seen.withoutNulls(), p.Seen.ID, p.Seen.Fixed, p.Seen.Intent}
+		seen = &seenColumns{p.Seen.withoutNulls(), p.Seen.ID, p.Seen.Fixed, p.Seen.Intent, p.Seen.Declared}
 	}
 	type change struct {
 		After, Before QueueRow
@@ -246,6 +254,7 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 		{"options", json.RawMessage(options)},
 		{"configs", p.Configs},
 		{"seen", seen},
+		{"check_order", p.CheckOrder},
 	}))
 	return c.After, c.Before, c.Created, optionsError(err)
 }
@@ -254,9 +263,10 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 // each new partition, and can recur in a new database epoch.
 type seenColumns struct {
 	QueueOptions
-	ID     int64  `json:"id,omitempty"`
-	Fixed  bool   `json:"fixed"`
-	Intent Intent `json:"intent,omitempty"`
+	ID       int64             `json:"id,omitempty"`
+	Fixed    bool              `json:"fixed"`
+	Intent   Intent            `json:"intent,omitempty"`
+	Declared map[string]string `json:"declared,omitzero"`
 }
 
 // withDefaults adds the default of each option that the JSON form of a patch omits.

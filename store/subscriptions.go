@@ -61,9 +61,10 @@ func (db *DB) Subscribe(ctx context.Context, queues []int64, group string, s Sub
 
 // SubscriptionCheck asks whether Subscribe has anything to store for a group.
 type SubscriptionCheck struct {
-	Group   string
-	Queues  []int64
-	Pattern *QueuePattern // if set, its start should be remembered
+	Group       string
+	Queues      []int64
+	Pattern     *QueuePattern // if set, its start should be remembered
+	StatesOrder bool          // the pop asks for an order, which the subscription must record
 
 	// The results:
 	Kinds      []GroupKind // per queue; empty without a subscription
@@ -74,10 +75,11 @@ type SubscriptionCheck struct {
 // after which they were read.
 func (db *DB) CheckSubscriptions(ctx context.Context, checks []SubscriptionCheck) (at time.Time, err error) {
 	var queues []int64
+	var stated []bool
 	var groups, waiting, names, namespaces, tasks []string
 	for _, c := range checks {
 		for _, q := range c.Queues {
-			queues, groups = append(queues, q), append(groups, c.Group)
+			queues, groups, stated = append(queues, q), append(groups, c.Group), append(stated, c.StatesOrder)
 		}
 		if p := c.Pattern; p != nil {
 			waiting, names = append(waiting, c.Group), append(names, p.Queue)
@@ -87,7 +89,7 @@ func (db *DB) CheckSubscriptions(ctx context.Context, checks []SubscriptionCheck
 	var kinds []GroupKind
 	var remembered []bool
 	at, err = only(queryRows(ctx, db, subscriptionCheckSQL, Args{
-		{"queues", queues}, {"groups", groups}, {"waiting", waiting}, {"names", names}, {"namespaces", namespaces}, {"tasks", tasks},
+		{"queues", queues}, {"groups", groups}, {"stated", stated}, {"waiting", waiting}, {"names", names}, {"namespaces", namespaces}, {"tasks", tasks},
 	}, func(row pgx.CollectableRow) (at time.Time, err error) {
 		err = row.Scan(&at, &kinds, &remembered)
 		return at, err
@@ -103,4 +105,11 @@ func (db *DB) CheckSubscriptions(ctx context.Context, checks []SubscriptionCheck
 		}
 	}
 	return at, nil
+}
+
+// AddGroup creates a group for an operator's command, unless it exists, and returns its kind. The group gets all stored
+// messages, and its first pop decides its order.
+func (db *DB) AddGroup(ctx context.Context, g GroupQueue, kafka *KafkaGroup) (GroupKind, error) {
+	slot, id := kafka.params()
+	return only(Query[GroupKind](ctx, db, groupAddSQL, Args{{"queue", g.Queue}, {"group", g.Group}, {"slot", slot}, {"id", id}}))
 }

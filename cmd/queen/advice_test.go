@@ -41,17 +41,26 @@ func (s adviceSession) contains(got string, parts ...string) {
 	}
 }
 
-// follow lets a shell split each advised command into words, and runs it.
+// shellCommands lets a shell split a line of queen commands into words.
+func shellCommands(t *testing.T, line string) (commands [][]string) {
+	t.Helper()
+	words, err := exec.CommandContext(t.Context(), "bash", "-c", `queen() { printf '%s\0' "$@"; echo; }; `+line).Output()
+	if err != nil || len(words) == 0 {
+		t.Fatalf("no command in %q: %v", line, err)
+	}
+	for command := range strings.Lines(string(words)) {
+		commands = append(commands, strings.Split(strings.TrimSuffix(command, "\x00\n"), "\x00"))
+	}
+	return commands
+}
+
+// follow runs the commands that each line advises.
 func (s adviceSession) follow(warnings string) {
 	s.Helper()
 	for line := range strings.Lines(warnings) {
 		_, advised, _ := strings.Cut(line, "run: ")
-		words, err := exec.CommandContext(s.Context(), "bash", "-c", `queen() { printf '%s\0' "$@"; echo; }; `+advised).Output()
-		if err != nil || len(words) == 0 {
-			s.Fatalf("no command in %q: %v", line, err)
-		}
-		for command := range strings.Lines(string(words)) {
-			s.run(0, strings.Split(strings.TrimSuffix(command, "\x00\n"), "\x00")...)
+		for _, args := range shellCommands(s.T, advised) {
+			s.run(0, args...)
 		}
 	}
 }
@@ -103,16 +112,10 @@ func (s adviceSession) workers() {
 	if _, warning := s.run(0, "queue", "set", "shared", "retryLimit=5"); strings.Contains(popped, "warning") || warning != "" {
 		s.Errorf("a queue with workers gets a warning: %s%s", popped, warning)
 	}
-	_, warning := s.run(0, "queue", "set", "shared", "workerGroups=__QUEUE_MODE__")
-	s.contains(warning, `does not wait for the other groups of "shared" ("look")`)
-	_, warning = s.run(0, "topic", "alter-config", "shared", "--set", "queen.worker.groups=look")
-	s.contains(warning, `its former workers ("__QUEUE_MODE__") have not run`)
-	_, warning = s.run(0, "queue", "set", "shared", "workerGroups=[]")
-	s.contains(warning, `its former workers ("look") have not run`)
 
 	s.run(0, "push", "unread", "1")
 	s.run(0, "group", "seek", "__QUEUE_MODE__", "unread", "--to-end")
-	_, warning = s.run(0, "queue", "set", "unread", "deleteCompleted=true")
+	_, warning := s.run(0, "queue", "set", "unread", "deleteCompleted=true")
 	s.contains(warning, `queue "unread" ("__QUEUE_MODE__") started after its oldest jobs`)
 }
 
@@ -123,12 +126,12 @@ func (s adviceSession) conversion() {
 		queue, pop := c[0], []string{"pop", "--auto-ack", "--batch", "1", "--group=" + c[1]}
 		s.run(0, "push", "--", queue, "1", "2")
 		s.run(0, append(pop, "--", queue)...)
-		_, warning := s.run(0, "queue", "set", "--preset", "jobs", "--", queue, `retentionGroups=["later"]`)
-		s.follow(warning)
+		_, refusal := s.run(1, "queue", "set", "--preset", "jobs", "--", queue, `retentionGroups=["later"]`)
+		s.follow(refusal)
 		batch, _ := s.run(0, append(pop, "--unordered", "--", queue)...)
 		s.contains(batch, `"offset":1`)
-		_, warning = s.run(0, "queue", "set", "--", queue, "ordered=true")
-		s.contains(warning, "existing groups stay unordered")
+		_, refusal = s.run(1, "queue", "set", "--", queue, "ordered=true")
+		s.contains(refusal, "has a group that does not read it with order=partition")
 	}
 	s.run(3, "pop", "bystander")
 
@@ -203,6 +206,9 @@ func (s adviceSession) existing() {
 	if stdout, _ := s.run(0, "queue", "create", "unordered", "--preset", "jobs", "--if-not-exists"); stdout != before {
 		s.Errorf("stdout is %s, want %s", stdout, before)
 	}
+	_, changed := s.run(0, "queue", "create", "unordered", "--preset", "jobs", "--if-not-exists", "retryLimit=3", "retentionSeconds=2d")
+	s.contains(changed, `the declaration of "unordered" has changed retentionSeconds, retryLimit`)
+	s.run(0, "queue", "set", "unordered", "retryLimit=8", "retentionSeconds=0")
 	s.warnsUntilFixed("queue create unordered --preset jobs --if-not-exists retryLimit=3 retentionSeconds=2d",
 		"deleteCompleted=false", "queen queue set unordered retentionSeconds=2d retryLimit=3 --preset jobs\n")
 	_, warning := s.run(0, "topic", "create", "pushed", "-p", "1", "--if-not-exists")

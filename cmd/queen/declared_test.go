@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"queenmq/compat/testkit/poll"
+
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/store/localpg"
 )
@@ -49,8 +51,13 @@ queues:
 	if log := check(first) + check(second); strings.Count(log, "created a declared") != 5 || strings.Contains(log, "differs") {
 		t.Errorf("two brokers at once:\n%s", log)
 	}
-	s.contains(check(start(strings.NewReplacer("30d", "1d", "retryLimit: 5", "retryLimit: 6").Replace(file), "--topic=orders:8")),
-		"keeps partitions=6", "keeps retention.ms=2592000000", "keeps retryLimit=5")
+	s.contains(check(start(file, "--topic=orders:8")), "keeps partitions=6")
+	changed := start(strings.NewReplacer("30d", "1d", "retryLimit: 5", "retryLimit: 6").Replace(file))
+	changed.awaitReady(t)
+	for name, want := range map[string]string{"orders": `"retentionMs":86400000`, "mail": `"retryLimit":6`} {
+		poll.Until(t, "the new setting of "+name, func() bool { got, _ := s.run(0, "queue", "get", name); return strings.Contains(got, want) })
+	}
+	changed.end(t, os.Interrupt)
 
 	if refused := start("", "--topic=a", "--topic=b:99999"); refused.ReadyLine() != "" || refused.Wait() != 1 {
 		t.Errorf("too many partitions: %s", refused.Stderr)

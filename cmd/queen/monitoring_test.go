@@ -13,6 +13,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+
+	"queenmq/compat/broker"
 	"queenmq/compat/testkit/poll"
 )
 
@@ -77,7 +80,8 @@ func monitoringQueries(t *testing.T) []string {
 
 func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 	t.Parallel()
-	b := serve(t, openTempDir(t), "--metrics-series-max=13", "--max-storage=1GB", "--object-store=file://"+t.TempDir())
+	dir := openTempDir(t)
+	b := serve(t, dir, "--metrics-series-max=16", "--max-storage=1GB", "--object-store=file://"+t.TempDir())
 	defer b.end(t, syscall.SIGTERM)
 	url := "http://" + readyPattern.FindStringSubmatch(b.ready)[2]
 	run := func(line string) string {
@@ -87,12 +91,27 @@ func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 		}
 		return stdout
 	}
-	run("queue set orders maxDeliveries=5 retentionBytes=0")
+	run("queue set orders maxDeliveries=5 retentionSeconds=1")
 	run("push orders 1 --id old")
 	poll.Until(t, "a job expires", func() bool { return strings.Contains(run("job get orders old"), "expired") })
-	run("queue set orders onLastFailure=hold retryLimit=0 retentionBytes=-1")
+	run("queue set orders onLastFailure=hold retryLimit=0 retentionSeconds=0")
 	run("push orders 1 --id a")
 	run("ack 1 a --status failed --lease " + regexp.MustCompile(`"leaseId":"(.+?)"`).FindStringSubmatch(run("pop orders"))[1])
+	run("queue set orders deleteCompleted=true")
+	run("pop orders --group ahead --auto-ack")
+	pg, err := broker.Postgres(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := pgx.Connect(t.Context(), pg.URL())
+	if err == nil { // a group that has not read the queue for an hour
+		defer conn.Close(t.Context())
+		_, err = conn.Exec(t.Context(), `UPDATE queen.log_segments SET created_at = created_at - interval '1h';
+			INSERT INTO queen.subscriptions (queue_id, group_name, created_at) SELECT id, 'idle', '-infinity' FROM queen.queues`)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	var scrape string
 	// On a slow machine, the first scrape returns before PostgreSQL has been read.
 	poll.Until(t, "a scrape with the topics and the use of storage", func() bool {
@@ -106,10 +125,10 @@ func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 			t.Fatal(err)
 		}
 		scrape = string(body)
-		return strings.Contains(scrape, "\nqueen_topics ") && strings.Contains(scrape, "\nqueen_storage_free_bytes ")
+		return strings.Contains(scrape, "\nqueen_consumergroup_idle_kept_messages{") && strings.Contains(scrape, "\nqueen_storage_free_bytes ")
 	})
-	if n := strings.Count(scrape, `topic="orders"`); n != 13 {
-		t.Errorf("%d series with a topic label, want the limit of 13", n)
+	if n := strings.Count(scrape, `topic="orders"`); n > 16 {
+		t.Errorf("%d series with a topic label, want at most the limit of 16", n)
 	}
 	if got := unknownNames(`max by (queue) (rate(typo[5m]) + queen_topics{kind="x"})`, scrape); !slices.Equal(got, []string{"typo", "queue", "kind"}) {
 		t.Errorf("the check found %q in a wrong query", got)

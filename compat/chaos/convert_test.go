@@ -36,7 +36,7 @@ func startConversions(s *scenario) workload {
 }
 
 func (w *conversions) configure(options fields) error {
-	return w.call(http.MethodPost, "configure", fields{"queue": convertQueue, "mode": "merge", "options": options}, nil)
+	return w.call(http.MethodPost, "configure", fields{"queue": convertQueue, "mode": "convert", "options": options}, nil)
 }
 
 func (w *conversions) pushNext(r *rand.Rand) error {

@@ -43,7 +43,8 @@ func TestManualListsTheMetrics(t *testing.T) {
 	t.Parallel()
 	const page = "docs/metrics.md"
 	text := readRepoFile(t, page)
-	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), Args: []string{"--object-store=file://" + t.TempDir(), "--max-storage=1GB"}})
+	dir := broker.TempDataDir(t)
+	p := harness.Start(t, broker.Config{DataDir: dir, Args: []string{"--object-store=file://" + t.TempDir(), "--max-storage=1GB"}})
 	// A metric with labels appears only after its first use, which these requests and the page's examples provide.
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/mirror/topics/copied", map[string]int{"partitions": 1}, nil, http.StatusOK)
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/push", map[string]any{"items": []any{map[string]any{"queue": "failing", "transactionId": "a", "payload": 1}}}, nil, http.StatusCreated)
@@ -59,7 +60,7 @@ func TestManualListsTheMetrics(t *testing.T) {
 	failed := map[string]string{"transactionId": "a", "partitionId": popped.PartitionID, "leaseId": popped.LeaseID, "status": "failed"}
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/ack", failed, nil, http.StatusOK)
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/consumer-groups/__QUEUE_MODE__/queues/failing/pause", nil, nil, http.StatusOK)
-	expiring := map[string]any{"queue": "expiring", "preset": "jobs", "options": map[string]any{"retentionBytes": 0}}
+	expiring := map[string]any{"queue": "expiring", "preset": "jobs", "options": map[string]any{"retentionSeconds": 1}}
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/configure", expiring, nil, http.StatusOK)
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/push", map[string]any{"items": []any{map[string]any{"queue": "expiring", "transactionId": "a", "payload": 1}}}, nil, http.StatusCreated)
 	poll.Until(t, "the job's expiry", func() bool {
@@ -67,17 +68,27 @@ func TestManualListsTheMetrics(t *testing.T) {
 		harness.Call(t.Context(), t, p, http.MethodGet, "/api/v1/jobs/expiring/a", nil, &job, http.StatusOK)
 		return job.Outcome == "expired"
 	})
+	// Workers that never start keep the messages that another group has finished.
+	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/push", map[string]any{"items": []any{map[string]any{"queue": "kept", "payload": 1}}}, nil, http.StatusCreated)
+	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/pop/queue/kept?consumerGroup=ahead&autoAck=true", nil, nil, http.StatusOK)
+	kept := map[string]any{"queue": "kept", "options": map[string]any{"deleteCompleted": true, "workerGroups": []string{"absent"}}}
+	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/configure", kept, nil, http.StatusOK)
+	const backdate = `UPDATE queen.log_segments SET created_at = created_at - interval '1h' WHERE partition_id IN (
+		SELECT p.id FROM queen.log_partitions p JOIN queen.queues q ON q.id = p.queue_id WHERE q.name = 'kept')`
+	if _, err := harness.Database(t.Context(), t, dir).Exec(t.Context(), backdate); err != nil {
+		t.Fatal(err)
+	}
 	current.run(t, t.TempDir(), p, current.consoleExamples(t, page))
 	duplicate := map[string]any{"type": "push", "queue": "sensors", "transactionId": "reading-1", "payload": 1}
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/transaction", map[string]any{"operations": []any{duplicate}}, nil, http.StatusOK)
 	var body []byte
-	poll.Until(t, "the size of the largest topic", func() bool {
+	poll.Until(t, "the size of the largest topic, and an idle group", func() bool {
 		status, text, err := harness.Try(t.Context(), p, http.MethodGet, "/metrics", nil)
 		if err != nil || status != http.StatusOK {
 			t.Fatalf("GET /metrics: status %d, %v", status, err)
 		}
 		body = text
-		return strings.Contains(string(body), "queen_storage_topic_bytes{")
+		return strings.Contains(string(body), "queen_storage_topic_bytes{") && strings.Contains(string(body), "queen_consumergroup_idle_kept_messages{")
 	})
 	const begin, end = "<!-- generated: metrics -->\n\n", "\n<!-- /generated -->"
 	before, rest, _ := strings.Cut(text, begin)

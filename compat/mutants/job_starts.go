@@ -11,11 +11,10 @@ func init() {
 	add("workerGroups is ignored", model, workers, "queue_workers.sql", "p_queue.worker_groups = '{}' AND ", "")
 	add("a share group starts at the end", model, workers, "share_init.sql", "q.worker_groups <> '{}' OR q.unordered OR q.max_deliveries > 0 AND NOT q.default_deliveries", "false")
 	add("a skipped job is completed", model, workers, "skipped_offsets.sql", "int8range(NULL, s.start_offset)", "int8range(0, 0)")
-	const starts, named = "TestAStartIsNotACompletion", "TestAJobQueueWaitsForExactlyItsWorkerGroups"
+	const starts, named = "TestAStartIsNotACompletion", "TestAJobQueueWaitsForItsWorkersAndEveryReader"
 	const kafka = "TestAKafkaGroupThatBecomesAWorker"
 	add("a Kafka group has run all earlier jobs", consume, kafka, "kafka_workers_start.sql", "WHEN 'kafka' THEN true", "WHEN 'kafka' THEN false")
 	add("a member without a commit is at the start", consume, kafka, "kafka_workers_start.sql", "v_start := k.log_end", "v_start := k.start_offset")
-	add("an upgraded queue ignores new readers", consume, "TestAnUpgradeRecords", "waits_for_all_readers.sql", " OR p_queue.workers_recorded", "")
 	add("a first seek drops the backlog", consume, starts, "group_has_consumed.sql", "RETURN EXISTS", "RETURN true OR EXISTS")
 	add("a second seek drops the backlog", consume, starts, "group_has_consumed.sql", "AND k.placed", "AND false")
 	add("a rewound group is new", consume, "TestASeekOfRunningWorkers", "group_has_consumed.sql", "AND k.placed", "")
@@ -25,6 +24,6 @@ func init() {
 	add("a deleted job was not skipped", consume, starts, "removal_record.sql", "array_agg(l.skipped)", "NULL")
 	add("a move back keeps the start", consume, "TestWorkersThatStartLate", "store/schema/0080_receipts.sql", "WHEN b.created_at > '-infinity'", "WHEN false")
 	add("a seek leaves no trace", consume, "TestASeekOfRunningWorkers", "group_seek.sql", "skips_add(v_skips, stored)", "skips_add(v_skips, '{}')")
-	add("named workers wait for all readers", consume, named, "waits_for_all_readers.sql", " AND (p_queue.worker_groups = '{}' OR p_queue.workers_recorded)", "")
+	add("only the named groups count", consume, named, "awaited_groups.sql", "y.queue_id = p_queue AND y.group_name <> ALL (p_named)", "false")
 	add("Kafka workers start at the end", consume, named, "kafka_offset.sql", "p_group = ANY (q.worker_groups)", "false")
 }

@@ -25,7 +25,7 @@ func testConversion(t *testing.T, old, current node) {
 	old.ack(t, at(batch, 0), "completed")
 	old.ack(t, at(batch, 2), "completed")
 	old.ack(t, at(batch, 1), "retry")
-	current.call(t, "POST /api/v1/configure", `{"queue":"converted","mode":"merge","options":{"ordered":false}}`)
+	current.call(t, "POST /api/v1/configure", `{"queue":"converted","mode":"convert","options":{"ordered":false}}`)
 	status, _, err := current.request(t.Context(), "POST /api/v1/consumer-groups/g/queues/converted/convert", "")
 	check(t, err)
 	equal(t, "a conversion", status, "200")

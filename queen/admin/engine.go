@@ -16,6 +16,7 @@ type Engine interface {
 	QueueExists(ctx context.Context, name string) (bool, error)
 	CreateQueue(ctx context.Context, n queentype.NewQueue) (queentype.Queue, error)
 	Reconfigure(ctx context.Context, name string, request queentype.OptionsPatch, derive func(*queentype.Queue) (queentype.OptionsPatch, error)) (queentype.Configured, error)
+	PreviewRetention(ctx context.Context, queue int64, before, after *queentype.QueueOptions) (queentype.Deletion, error)
 	AddPartitions(ctx context.Context, name string, count int, validate bool) (queentype.Queue, error)
 	Inbound(ctx context.Context, name string) (queentype.Inbound, error)
 	DeleteQueues(ctx context.Context, refs []queentype.QueueRef) []queentype.QueueAnswer
@@ -33,6 +34,7 @@ type Engine interface {
 	Lagging(ctx context.Context, age time.Duration) ([]queentype.PartitionLag, time.Time, error)
 	LaggingWhere(ctx context.Context, age time.Duration, keep func(queue, group string) bool) ([]queentype.PartitionLag, time.Time, error)
 	GroupPositions(ctx context.Context, q queentype.PositionsQuery) (*queentype.PositionsPage, error)
+	IdleGroups(ctx context.Context) (store.IdleGroups, error)
 	QueuesOfGroup(ctx context.Context, group string) ([]string, error)
 	Seek(ctx context.Context, group, queueName, partitionName string, to queentype.SeekTo) ([]queentype.Sought, error)
 	SeekPage(ctx context.Context, group, queueName string, from int, to queentype.SeekTo) (page []queentype.Sought, next int, err error)
@@ -57,7 +59,7 @@ type Engine interface {
 	CancelJob(ctx context.Context, ref queentype.JobRef) (queentype.JobChange, error)
 	ChangeJobs(ctx context.Context, a queentype.JobAction) (queentype.BulkStep, error)
 	PauseGroup(ctx context.Context, group, queue string, paused bool) (changed bool, err error)
-	ConvertGroup(ctx context.Context, group, queue string, pause bool) (changed bool, err error)
+	ConvertGroup(ctx context.Context, group, queue string, how queentype.Conversion) (changed bool, err error)
 
 	Timers(ctx context.Context, ops []queentype.TimerOp) ([]queentype.TimerResult, error)
 	Timer(ctx context.Context, queue, key string) (t queentype.PendingTimer, found bool, err error)

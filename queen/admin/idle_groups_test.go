@@ -73,17 +73,18 @@ func TestIdleGroupsAreThoseThatHoldDeletionBack(t *testing.T) {
 		p.Merge = true
 		must(t, enginetest.ErrorOf(e.Configure(ctx, queue, p)))
 	}
-	if found, err := db.IdleGroups(ctx); err != nil || found.Groups != nil {
+	if found, err := db.IdleGroups(ctx, store.IdleAfter, nil); err != nil || found.Groups != nil {
 		t.Errorf("before any group has been idle for long: %+v, %v", found, err)
 	}
 	enginetest.PassAnHour(t, db)
 	commit("jobs", "behind", 1)
 
-	found, err := db.IdleGroups(ctx)
+	found, err := db.IdleGroups(ctx, store.IdleAfter, nil)
 	must(t, err)
 	got := map[string]string{}
 	for _, g := range found.Groups {
-		problem, fix, command := ExplainIdleGroup(&g, found.Groups)
+		advice := queentype.ExplainIdleGroup(&g, found.Groups)
+		problem, fix, command := advice.Problem, advice.Fix, advice.Command
 		got[g.Queue+"/"+g.Group] = command
 		if g.Group == "older" && !strings.Contains(fix, `also removes "old" from`) {
 			t.Error(fix)
@@ -94,22 +95,25 @@ func TestIdleGroupsAreThoseThatHoldDeletionBack(t *testing.T) {
 	}
 	want := map[string]string{
 		"typo/wroker": `queen queue set typo 'retentionGroups=[]' deleteCompleted=true`,
-		"listed/":     `queen queue set listed workerGroups=GROUP`,
+		"listed/":     `queen queue set listed workerGroups=GROUP 'retentionGroups=["worker"]' && queen group delete __QUEUE_MODE__ --queue listed --yes`,
 		"last/old":    `queen queue set last 'retentionGroups=[]' deleteCompleted=true && queen group delete old --queue last --yes`,
 		"both/old":    `queen queue set both 'retentionGroups=[]' && queen group delete old --queue both --yes`,
 
-		// With workerGroups, no other reader holds deletion back.
+		"jobs/behind":    `queen group describe behind`, // it is in use, so the advice must not delete it
 		"staffed/wroker": `queen queue set staffed workerGroups=GROUP`,
-		"audited/old":    `queen queue set audited 'retentionGroups=[]'`,
+		"audited/old":    `queen queue set audited 'retentionGroups=[]' && queen group delete old --queue audited --yes`,
 
 		// The commands for one queue write the same list, so their order does not matter.
-		"several/old":   `queen queue set several 'retentionGroups=["worker"]'`,
-		"several/older": `queen queue set several 'retentionGroups=["worker"]'`,
-		"mixed/old":     `queen queue set mixed 'retentionGroups=["worker"]' deleteCompleted=true && queen group delete old --queue mixed --yes`,
-		"mixed/wroker":  `queen queue set mixed 'retentionGroups=["worker"]' deleteCompleted=true`,
+		"several/old":   `queen queue set several 'retentionGroups=["worker"]' && queen group delete old --queue several --yes`,
+		"several/older": `queen queue set several 'retentionGroups=["worker"]' && queen group delete older --queue several --yes`,
+		"mixed/old":     `queen queue set mixed 'retentionGroups=["worker"]' && queen group delete old --queue mixed --yes`,
+		"mixed/wroker":  `queen queue set mixed 'retentionGroups=["worker"]'`,
 	}
-	for _, group := range []string{"old", "unordered", "share", "kafka", "subscribed"} {
-		want["jobs/"+group] = "queen group delete " + group + " --queue jobs --yes"
+	for _, group := range []string{"old", "unordered", "share", "kafka", "kafka elsewhere", "subscribed"} {
+		want["jobs/"+group] = queentype.DeleteGroupCommand(group, "jobs")
+	}
+	for _, queue := range []string{"listed", "staffed"} { // no option names this reader
+		want[queue+"/old"] = "queen group delete old --queue " + queue + " --yes"
 	}
 	if !maps.Equal(got, want) || found.Unchecked != 0 {
 		t.Errorf("got %q with %d queues unchecked, want %q", got, found.Unchecked, want)

@@ -111,9 +111,9 @@ func (c Caller) PauseGroup(ctx context.Context, group, queue string, paused bool
 }
 
 // ConvertGroup is jobs.Control.ConvertGroup.
-func (c Caller) ConvertGroup(ctx context.Context, group, queue string, pause bool) (changed bool, err error) {
+func (c Caller) ConvertGroup(ctx context.Context, group, queue string, how queentype.Conversion) (changed bool, err error) {
 	if err := c.Require(SeekGroup, queue, group); err != nil {
 		return false, err
 	}
-	return c.engine.ConvertGroup(ctx, group, queue, pause)
+	return c.engine.ConvertGroup(ctx, group, queue, how)
 }

@@ -160,7 +160,8 @@ func (s *mirrorSync) checkConfigs(q *queentype.Queue, applied map[string]string)
 	if len(changes) == 0 {
 		return nil
 	}
-	return s.configConflict(s.topics.CheckAlter(q, changes))
+	_, refusal := s.topics.CheckAlter(q, changes)
+	return s.configConflict(refusal)
 }
 
 func (s *mirrorSync) applyConfigs(ctx context.Context, applied map[string]string) error {

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
@@ -18,11 +19,10 @@ import (
 // On a Kafka topic, an option that is set or reset overrides the cluster-wide default, whatever its
 // value. To inherit the default again, call AlterConfigs with a nil value.
 func (c Caller) Configure(ctx context.Context, name string, p queentype.OptionsPatch) (queentype.Configured, error) {
-	if p.Declare {
-		// A conflict describes the queue, and a conversion changes it.
-		p.Declare = c.Can(DescribeQueue, name, "")
-		p.New = p.New || !p.Declare || !c.Can(AlterQueueConfigs, name, "")
+	if p.Declare && c.Can(DescribeQueue, name, "") { // a conflict describes the queue
+		return c.declare(ctx, name, p)
 	}
+	p.New, p.Declare = p.New || p.Declare, false
 	var err error
 	switch {
 	case p.Existing:
@@ -35,7 +35,37 @@ func (c Caller) Configure(ctx context.Context, name string, p queentype.OptionsP
 	if err != nil {
 		return queentype.Configured{}, err
 	}
+	return c.configure(ctx, name, p)
+}
+
+// declare needs the right to create the queue only if it is missing, and the right to change it only if the declaration does.
+func (c Caller) declare(ctx context.Context, name string, p queentype.OptionsPatch) (queentype.Configured, error) {
+	p.New = !c.Can(AlterQueueConfigs, name, "")
+	refusal := c.check.RequireCreate(name)
+	if refusal == nil {
+		return c.configure(ctx, name, p)
+	}
+	p.Existing = true
+	got, err := c.configure(ctx, name, p)
+	if errors.Is(err, queentype.ErrUnknownQueue) {
+		return got, refusal
+	}
+	return got, err
+}
+
+func (c Caller) configure(ctx context.Context, name string, p queentype.OptionsPatch) (queentype.Configured, error) {
 	return c.engine.Reconfigure(ctx, name, p, func(q *queentype.Queue) (queentype.OptionsPatch, error) { return asMerge(p, q), nil })
+}
+
+// PreviewRetention counts what retention would delete at once after a change that was only validated.
+func (c Caller) PreviewRetention(ctx context.Context, change *queentype.Configured) (queentype.Deletion, error) {
+	if change.Created {
+		return queentype.Deletion{}, nil
+	}
+	if err := c.Require(AlterQueueConfigs, change.Queue.Name, ""); err != nil {
+		return queentype.Deletion{}, err
+	}
+	return c.engine.PreviewRetention(ctx, change.Queue.ID, &change.Before, &change.Queue.Options)
 }
 
 // Reconfigure is Configure for an existing queue, with a patch that depends on its options. If they

@@ -23,8 +23,8 @@ type Topics interface {
 	Configs(q *queentype.Queue) (values map[string]string, overridden []string)
 	// Alter changes topic configs. A nil value restores the default.
 	Alter(ctx context.Context, q *queentype.Queue, configs map[string]*string) (queentype.Queue, error)
-	// CheckAlter returns the error that Alter would, and changes nothing.
-	CheckAlter(q *queentype.Queue, configs map[string]*string) error
+	// CheckAlter returns the options or the error that Alter would, and changes nothing.
+	CheckAlter(q *queentype.Queue, configs map[string]*string) (queentype.QueueOptions, error)
 	// ReviewConfig decides whether a mirror copies a config of its source.
 	ReviewConfig(c SourceConfig) (copied bool, note string, err error)
 }
@@ -115,6 +115,20 @@ func (c Caller) AlterConfigs(ctx context.Context, name string, configs map[strin
 		return topics.Alter(ctx, &q, configs)
 	}
 	return queentype.Queue{}, errNoTopics
+}
+
+// CheckConfigs returns the result of AlterConfigs, and changes nothing.
+func (c Caller) CheckConfigs(ctx context.Context, name string, configs map[string]*string) (queentype.Configured, error) {
+	q, err := c.currentQueueFor(ctx, AlterQueueConfigs, name)
+	if err := cmp.Or(err, queentype.RefuseZeroRetention(configs)); err != nil {
+		return queentype.Configured{}, err
+	}
+	if c.service.cfg.Topics == nil {
+		return queentype.Configured{}, errNoTopics
+	}
+	change := queentype.Configured{Queue: q, Before: q.Options}
+	change.Queue.Options, err = c.service.cfg.Topics.CheckAlter(&q, configs)
+	return change, err
 }
 
 func (c Caller) queueFor(ctx context.Context, a Action, name string) (queentype.Queue, error) {

@@ -43,6 +43,15 @@ type QueueConfigured struct {
 	Reset      []string        `json:"reset"` // omitted options that returned to their defaults
 	// Warning has a line for each setting that has no effect or less than expected, with the command that fixes it.
 	Warning string `json:"warning,omitempty"`
+	// Deletes is only in the response to a dry run.
+	Deletes *Deletion `json:"deletes,omitempty"`
+}
+
+// Deletion is what retention would delete at once after a change of options.
+type Deletion struct {
+	Messages   int64 `json:"messages"`
+	Unfinished int64 `json:"unfinished"` // at most this many of them are not yet completed by all groups
+	Bytes      int64 `json:"bytes"`
 }
 
 // QueueDeleted is the response of DELETE /resources/queues/{queue}.
@@ -66,6 +75,8 @@ type TopicConfigs struct {
 	Queue      string            `json:"queue"`
 	// Warning is as in QueueConfigured. Only a POST sets it.
 	Warning string `json:"warning,omitempty"`
+	// Deletes is only in the response to a dry run.
+	Deletes *Deletion `json:"deletes,omitempty"`
 }
 
 // Partition describes a partition and its watermarks.

@@ -11,11 +11,14 @@ type ConfigureRequest struct {
 	Namespace string `json:"namespace,omitempty"`
 	Task      string `json:"task,omitempty"`
 	// Mode is empty or "merge" to keep the omitted options, or "replace" to reset them. With "create", the
-	// request fails if the queue exists. "declare" also converts a queue that nobody has configured.
+	// request fails if the queue exists. "declare" applies the options that have changed since the last declaration.
+	// "convert" is "merge" for a caller that then converts the queue's groups to its new order.
 	Mode    string          `json:"mode,omitempty"`
 	Options json.RawMessage `json:"options,omitempty"` // an object
 	// Preset names a set of values for the omitted options: "jobs".
 	Preset string `json:"preset,omitempty"`
+	// DryRun returns the result without changing anything.
+	DryRun bool `json:"dryRun,omitempty"`
 }
 
 // TopicRequest is the body of POST /resources/queues/{queue}.

@@ -44,8 +44,8 @@ type Config struct {
 	// BrokerID defaults to the ID saved in DataDir, or else the lowest free ID.
 	BrokerID int32
 
-	// Topics and Queues are created before any client is served. Existing ones are not changed, and a
-	// difference is logged. Each has its settings by name, as in the configuration file: "preset" and the
+	// Topics and Queues are declared before any client is served. An existing one gets the settings that have changed since
+	// its last declaration, and any other difference is logged. Each has its settings by name, as in the configuration file: "preset" and the
 	// options of /configure, and for a topic also "partitions" and topic configs such as "retention.ms".
 	Topics, Queues map[string]map[string]any
 

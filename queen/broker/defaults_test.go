@@ -54,7 +54,7 @@ func TestDeclarationConvertsOnlyWhatNobodyHasConfigured(t *testing.T) {
 		if status, n := u.pushID(name, "m", "b").Status, u.popAll(name, ""); status != queentype.Duplicate || n != 3 {
 			t.Errorf("%s: a repeated id is %v, and %d messages were popped, want 3", name, status, n)
 		}
-		if _, err := u.tryConfigure(name, "declare", "jobs", `"retryLimit":1`); !client.HasCode(err, "queue_exists") {
+		if _, err := u.tryConfigure(name, "declare", "jobs", `"order":"key"`); !client.HasCode(err, "queue_exists") {
 			t.Errorf("%s: a second declaration: %v", name, err)
 		}
 	}
@@ -87,7 +87,7 @@ func TestDeclarationConvertsOnlyWhatNobodyHasConfigured(t *testing.T) {
 		if !client.HasCode(err, "queue_conflict") || !strings.Contains(err.Error(), c.command) || u.stored(name).Options.Order != queentype.OrderPartition {
 			t.Errorf("%s: %v", name, err)
 		}
-		u.configure(name, "", "jobs", `"retentionSeconds":0`)
+		u.configure(name, "convert", "jobs", `"retentionSeconds":0`)
 		if _, err := u.tryConfigure(name, "declare", "jobs", ""); !client.HasCode(err, "queue_exists") {
 			t.Errorf("%s: after the command: %v", name, err)
 		}
@@ -122,8 +122,8 @@ func TestConfigurationConvertsAQueueAndSparesOthers(t *testing.T) {
 func TestDeclaringOrderedFalseContradictsOrderByKey(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
-	cfg.Queues = map[string]map[string]any{"keyed": {"order": "key"}}
 	u := userOf(t, start(t, cfg))
+	u.configure("keyed", "", "", `"order":"key"`)
 	cfg.Queues = map[string]map[string]any{"keyed": {"ordered": false}}
 	log := captureLog(&cfg)
 	start(t, cfg)

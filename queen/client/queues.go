@@ -58,6 +58,11 @@ func (c *Client) AlterTopicConfigs(ctx context.Context, topic string, configs ma
 	return call[api.TopicConfigs](ctx, c, "POST", queuePath(nil, topic, "configs"), map[string]any{"configs": configs})
 }
 
+// PreviewTopicConfigs is the dry run of [Client.AlterTopicConfigs].
+func (c *Client) PreviewTopicConfigs(ctx context.Context, topic string, configs map[string]*string) (api.TopicConfigs, error) {
+	return call[api.TopicConfigs](ctx, c, "POST", queuePath(nil, topic, "configs"), map[string]any{"configs": configs, "dryRun": true})
+}
+
 // Partitions returns a page of a queue's partitions. Parameters: fromPartition, limit.
 func (c *Client) Partitions(ctx context.Context, queue string, query url.Values) (api.PartitionPage, error) {
 	return call[api.PartitionPage](ctx, c, "GET", queuePath(query, queue, "partitions"), nil)

@@ -31,7 +31,7 @@ var (
 	ErrUnknownPartition = errors.New("unknown partition")
 	// ErrQueueExists: the name is taken.
 	ErrQueueExists = errors.New("queue already exists")
-	// ErrQueueConflict is the ErrPolicy of a declaration that an existing queue contradicts.
+	// ErrQueueConflict is the ErrPolicy of a declaration or an order that an existing queue or its groups contradict.
 	ErrQueueConflict error = policyError("queue conflict")
 	// ErrInvalidName: a name is empty, too long or has invalid characters.
 	ErrInvalidName = errors.New("invalid name")

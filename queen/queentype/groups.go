@@ -138,3 +138,11 @@ const (
 	ResetEarliest
 	ResetByDuration
 )
+
+// Conversion says how a group is given the order of its queue.
+type Conversion struct {
+	// Pause pauses the group if the conversion must wait for its running jobs.
+	Pause bool
+	// KeepOwnOrder refuses a group whose pops have asked for a stricter order than the queue's.
+	KeepOwnOrder bool
+}

@@ -34,6 +34,8 @@ type Option struct {
 	HTTPRange *Range // if it differs from Min and Max
 	Help      string // Markdown, without the unit and the range
 
+	Deletes bool // a change can make retention or compaction delete stored messages
+
 	Section, Label string // in the console's form; empty if it is not shown
 
 	Config       string // Kafka's topic config; empty if it has none
@@ -126,7 +128,7 @@ func (o *Option) ConfigValue(from *QueueOptions) string {
 // Shown returns a number as it is written outside Kafka's topic configs.
 func (o *Option) Shown(stored int64) int64 {
 	if o.ZeroUnlimited {
-		return ShownRetentionMs(stored)
+		return ShownRetention(stored)
 	}
 	return stored
 }
@@ -170,6 +172,17 @@ func (o *Option) Set(p *OptionsPatch, value any) {
 		value = enabled != o.Negated
 	}
 	f.Set(reflect.ValueOf(value).Convert(f.Type()))
+}
+
+// Unset removes the option from a patch, whose map of configs it changes.
+func (o *Option) Unset(p *OptionsPatch) {
+	delete(p.Configs, o.Config)
+	if o.Field == "CleanupCompact" {
+		p.CleanupDelete = nil
+	}
+	if o.Field != "" {
+		o.field(p).SetZero()
+	}
 }
 
 // In reports whether a patch sets the option.

@@ -47,15 +47,16 @@ var Options = []*Option{
 	},
 	{
 		// The HTTP API counts this option in seconds.
-		Field: "RetentionMs", Name: RetentionSeconds, Default: DefaultRetentionMs, Unit: Milliseconds, Min: -1, Max: math.MaxInt64, Unlimited: true,
+		Field: "RetentionMs", Name: RetentionSeconds, Default: DefaultRetentionMs, Unit: Milliseconds, Min: -1, Max: math.MaxInt64, Unlimited: true, Deletes: true,
 		ZeroUnlimited: true, HTTPRange: &Range{0, math.MaxInt32},
 		Section: SectionStorage, Label: "Retention time", Help: "Delete older messages, consumed or not.",
 		Config: "retention.ms", BrokerConfig: "log.retention.ms",
 		ConfigDoc: "Records are deleted this long after their timestamp or storage time, whichever is later. -1 means no limit, and is the default of queues created over HTTP.",
 	},
 	{
-		Field: "RetentionBytes", Name: "retentionBytes", Default: -1, Unit: Bytes, Min: -1, Max: math.MaxInt64, Unlimited: true,
-		Section: SectionStorage, Label: "Retention size", Help: "Delete a partition's oldest messages beyond this size.",
+		Field: "RetentionBytes", Name: "retentionBytes", Default: -1, Unit: Bytes, Min: -1, Max: math.MaxInt64, Unlimited: true, Deletes: true,
+		ZeroUnlimited: true,
+		Section:       SectionStorage, Label: "Retention size", Help: "Delete a partition's oldest messages beyond this size. 0 deletes nothing.",
 		Config: "retention.bytes", BrokerConfig: "log.retention.bytes", ConfigRange: &Range{math.MinInt64, math.MaxInt64},
 		ConfigDoc: "The oldest records of a partition are deleted as long as this many bytes remain. A negative value means no limit.",
 	},
@@ -92,8 +93,8 @@ var Options = []*Option{
 	},
 	{
 		Field: "Order", Name: "order", Default: OrderPartition, Choices: Orders(),
-		Section: SectionConsumers, Label: "Order of new groups",
-		Help: "Which messages a new HTTP group runs in sequence: those of a `partition`, those of a `key`, or `none`. Existing groups keep their order.",
+		Section: SectionConsumers, Label: "Order",
+		Help: "Which messages an HTTP group runs in sequence: those of a `partition`, those of a `key`, or `none`. Once groups read the queue, change it with `queen queue convert`.",
 	},
 	{
 		get: keyHash, Name: "keyHash", Choices: []string{KeyHashDefault, KeyHashMurmur2, KeyHashCRC32, KeyHashFNV1a, KeyHashAny},
@@ -103,26 +104,26 @@ var Options = []*Option{
 	{
 		Field: "HoldFailed", Name: "onLastFailure", Choices: []string{"deadLetter", "hold"},
 		Section: SectionConsumers, Label: "After the last failure",
-		Help: "With `hold`, a job that has used up its attempts keeps its place until it is retried or canceled. Its key or ordered partition waits.",
+		Help: "With `hold`, a job that has used up its attempts keeps its place until it is retried or canceled. Its key or ordered partition waits. That is the default with `order=key`.",
 	},
 	{
 		Field: "DelaySeconds", Name: "delayedProcessing", Unit: Seconds, Max: delaySecondsMax,
 		Section: SectionConsumers, Label: "Delivery delay", Help: "The minimum age of a message before a pop delivers it.",
 	},
 	{
-		Field: "RetentionGroups", Name: "retentionGroups", Max: RetentionGroupsMax, check: validGroup,
-		Help: "Delete messages of any age once the workers and all these groups have completed them.",
+		Field: "RetentionGroups", Name: "retentionGroups", Max: RetentionGroupsMax, check: validGroup, Deletes: true,
+		Help: "Like `deleteCompleted`, and these groups must complete each message too, even if they have not started yet.",
 	},
 	{
-		Field: "WorkerGroups", Name: "workerGroups", Max: RetentionGroupsMax, check: ValidateWorkerGroup,
+		Field: "WorkerGroups", Name: "workerGroups", Max: RetentionGroupsMax, check: ValidateWorkerGroup, Deletes: true,
 		Section: SectionConsumers, Label: "Worker groups",
-		Help:   "The groups that run the jobs, if not the default group. Deleting completed jobs then waits for these and for `retentionGroups`, and for no other group.",
+		Help:   "The groups that run the jobs, if not the default group. Deleting completed jobs waits for them, even if they have not started yet.",
 		Config: "queen.worker.groups", ConfigDoc: "The groups that run the topic's jobs. Deleting completed jobs waits for them, and they start at the oldest record.",
 	},
 	{
-		Field: "DeleteCompleted", Name: "deleteCompleted",
+		Field: "DeleteCompleted", Name: "deleteCompleted", Deletes: true,
 		Section: SectionConsumers, Label: "Delete completed messages",
-		Help: "Delete messages of any age once the workers have completed them. Without `workerGroups`, these are the default group, and every other group that reads the queue must complete them too.",
+		Help: "Delete messages of any age once the workers and every other group that has read the queue have completed them.",
 	},
 	{
 		Field: "DeleteIdlePartitionsSeconds", Name: "deleteIdlePartitionsSeconds", Unit: Seconds, Max: math.MaxInt32,
@@ -171,7 +172,7 @@ var Options = []*Option{
 	},
 	{Field: "DLQAfterRetriesDisabled", Name: "dlqAfterMaxRetries", Negated: true, Help: "See `deadLetterQueue`."},
 	{
-		Field: "RetentionDisabled", Name: "retentionEnabled", Negated: true,
+		Field: "RetentionDisabled", Name: "retentionEnabled", Negated: true, Deletes: true,
 		Help: "`false` suspends `retentionSeconds`, `retentionBytes`, `retentionGroups` and `deleteCompleted`. Compaction and id expiry continue.",
 	},
 	{
@@ -182,7 +183,7 @@ var Options = []*Option{
 
 	// The HTTP API reaches the remaining options only as topic configs.
 	{
-		Field: "CleanupCompact", get: cleanupPolicy, Default: "delete", Choices: []string{"compact", "delete"}, Multiple: true,
+		Field: "CleanupCompact", get: cleanupPolicy, Default: "delete", Choices: []string{"compact", "delete"}, Multiple: true, Deletes: true,
 		Section: SectionStorage, Label: "Cleanup policy", Help: "`compact` keeps the latest message of each key.",
 		Config: "cleanup.policy", BrokerConfig: "log.cleanup.policy",
 		ConfigDoc: "delete removes records past retention. compact keeps the latest record of each key. An empty list keeps everything.",
@@ -234,22 +235,23 @@ const DedupScopeConfig = "queen.dedup.scope"
 // RetentionSeconds is the HTTP name of QueueOptions.RetentionMs.
 const RetentionSeconds = "retentionSeconds"
 
-// ShownRetentionMs returns a retention time as it is written outside Kafka's topic configs. There 0 is unlimited, so
-// Kafka's 0, which deletes everything, becomes the shortest time.
-func ShownRetentionMs(stored int64) int64 {
+// ShownRetention returns a retention time or size as it is written outside Kafka's topic configs. There 0 is unlimited, so
+// Kafka's 0, which deletes everything, becomes the lowest limit.
+func ShownRetention(stored int64) int64 {
 	if stored < 0 {
 		return 0
 	}
 	return max(stored, 1)
 }
 
-// RefuseZeroRetention refuses retention.ms=0 among topic configs that a person has typed.
+// RefuseZeroRetention refuses a retention of 0 among topic configs that a person has typed.
 func RefuseZeroRetention(configs map[string]*string) error {
-	text := configs["retention.ms"]
-	if text == nil || !strings.Contains(*text, "0") || strings.ContainsAny(*text, "123456789") {
-		return nil
+	for _, c := range []struct{ name, example string }{{"retention.ms", "a time such as 1h"}, {"retention.bytes", "a size such as 1GB"}} {
+		if text := configs[c.name]; text != nil && strings.Contains(*text, "0") && !strings.ContainsAny(*text, "123456789") {
+			return fmt.Errorf("%w: %s=0 would delete every message; use -1 to keep them all, or %s", ErrInvalidConfig, c.name, c.example)
+		}
 	}
-	return fmt.Errorf("%w: retention.ms=0 would delete every message; use -1 to keep them all, or a time such as 1h", ErrInvalidConfig)
+	return nil
 }
 
 const storageDoc = "database keeps records in PostgreSQL, tiered moves old records to the object store, and direct also sends large writes straight there. No effect without an object store."

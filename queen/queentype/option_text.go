@@ -3,12 +3,21 @@ package queentype
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 )
 
 // Key returns the option's name in the HTTP API or, if it has none, its topic config.
 func (o *Option) Key() string { return cmp.Or(o.Name, o.Config) }
+
+// OptionByKey returns the option with a key, or nil.
+func OptionByKey(key string) *Option {
+	if i := slices.IndexFunc(Options, func(o *Option) bool { return o.Key() == key }); i >= 0 {
+		return Options[i]
+	}
+	return nil
+}
 
 // Assignment returns the option as KEY=VALUE, in the form that the CLI reads.
 func (o *Option) Assignment(from *QueueOptions) string {
@@ -24,7 +33,7 @@ func (o *Option) Assignment(from *QueueOptions) string {
 		case Seconds:
 			value = FormatMillis(1000 * v)
 		default:
-			value = strconv.FormatInt(v, 10)
+			value = strconv.FormatInt(o.Shown(v), 10)
 		}
 	}
 	return o.Key() + "=" + value

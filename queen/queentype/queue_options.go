@@ -4,8 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 )
 
 // QueueOptions is a queue's configuration, set through /configure or Kafka topic configs.
@@ -66,8 +70,8 @@ type QueueOptions struct {
 	RetryDelayMs int64
 	// DelaySeconds is the minimum age at which a message can be popped.
 	DelaySeconds int
-	// RetentionGroups enables retention by consumption: a message is deleted, at any age, once
-	// all these groups have completed it. An empty name is the default group.
+	// RetentionGroups acts as DeleteCompleted, and also waits for these groups, whether or not they
+	// exist. An empty name is the default group.
 	RetentionGroups []string
 	// Namespace and Task are labels that consumers can pop by; empty is none.
 	Namespace, Task string
@@ -91,9 +95,9 @@ type QueueOptions struct {
 	RetryDelayMaxMs int64
 	// RetryJitter shortens each retry delay by a random part of up to this many percent.
 	RetryJitter int
-	// Order is the order of a new HTTP group, unless its first pop says otherwise: OrderPartition, OrderKey or OrderNone.
+	// Order is the order of the HTTP groups, unless a group's first pop says otherwise: OrderPartition, OrderKey or OrderNone.
 	Order string
-	// DeleteCompleted adds every group that reads the queue to RetentionGroups, or only WorkerGroups if it has any.
+	// DeleteCompleted deletes a message, at any age, once the workers and every group that has read the queue have completed it.
 	DeleteCompleted bool
 	// DeleteIdlePartitionsSeconds deletes a partition that holds nothing and was not used for this long.
 	// 0 keeps all partitions. A topic cannot have it.
@@ -114,13 +118,15 @@ type QueueOptions struct {
 	ResultRetentionSeconds int
 	// HoldFailed holds a job after its last failure, instead of giving it up (HTTP: onLastFailure).
 	HoldFailed bool
-	// WorkerGroups names the groups that run the queue's jobs. Retention by consumption then waits for these
-	// and for RetentionGroups, whether or not they exist, and for no others. An empty name is the default group.
+	// WorkerGroups names the groups that run the queue's jobs. Retention by consumption waits for these,
+	// whether or not they exist. An empty name is the default group.
 	WorkerGroups []string
 	// DefaultBackoff means that nobody has set RetryDelayMs, RetryBackoff or RetryDelayMaxMs. See OptionsPatch.Complete.
 	DefaultBackoff bool
 	// DefaultDeliveries means that nobody has set MaxDeliveries, which then follows RetryLimit.
 	DefaultDeliveries bool
+	// HoldChosen means that somebody has set HoldFailed. Otherwise it follows the order.
+	HoldChosen bool
 }
 
 // TopicConfig returns the text of a topic config that was set for this topic or,
@@ -206,10 +212,16 @@ type OptionsPatch struct {
 	Existing bool
 	// New returns ErrQueueExists instead of changing an existing queue.
 	New bool
-	// Declare is New, except that it converts a queue whose kind and options nobody has chosen, and keeps its messages.
+	// Declare applies to an existing queue only the options whose values differ from those of the last declaration, and
+	// returns ErrQueueExists if that changes nothing. It converts a queue whose kind and options nobody has chosen, and keeps its messages.
 	// It returns ErrQueueConflict if the queue was made as something else, or if its readers rule a conversion out.
-	// With New as well, it converts nothing. It requires Merge.
+	// With New as well, it returns ErrQueueConflict instead of changing an option. It requires Merge.
 	Declare bool
+	// AsTopic makes a declaration leave the kind of an existing queue alone. It requires Existing.
+	AsTopic bool
+	// Converting accepts another order although groups keep the present one, because the caller converts them next.
+	// Otherwise that is an ErrQueueConflict.
+	Converting bool
 	// Validate returns the result without storing it.
 	Validate bool
 
@@ -265,21 +277,23 @@ type OptionsPatch struct {
 	ResultRetentionSeconds       *int
 
 	// Complete sets these.
-	DefaultBackoff, DefaultDeliveries *bool
+	DefaultBackoff, DefaultDeliveries, HoldChosen *bool
 
-	Preset        string // the name of the preset that the patch includes, if any
-	PresetDeletes bool   // DeleteCompleted comes from a preset, and not from the user
-	PresetOrders  bool   // Order comes from a preset, so it does not replace OrderKey
+	Preset     string   // the name of the preset that the patch includes, if any
+	FromPreset []string // the fields that the preset has set, and not the user
 }
+
+// PresetSets reports whether a field of the patch comes from its preset.
+func (p *OptionsPatch) PresetSets(field string) bool { return slices.Contains(p.FromPreset, field) }
 
 // Complete returns the patch with the changes that keep the defaults in base from overriding it. A chosen delay
 // neither grows nor is capped by default, and the default limit on deliveries leaves room for a chosen retry limit.
-// A preset does not end the order by key. A patch that is complete stays as it is.
+// A preset does not end the order by key, and that order holds a failed job by default. A patch that is complete stays as it is.
 func (p OptionsPatch) Complete(base *QueueOptions) OptionsPatch {
 	if p.DefaultBackoff != nil {
 		return p
 	}
-	if p.PresetOrders && base.Order == OrderKey {
+	if p.PresetSets("Order") && base.Order == OrderKey {
 		p.Order = new(OrderKey)
 	}
 	chosen := p.RetryDelayMs != nil || p.RetryBackoff != nil
@@ -291,7 +305,20 @@ func (p OptionsPatch) Complete(base *QueueOptions) OptionsPatch {
 	if *p.DefaultDeliveries && p.RetryLimit != nil {
 		p.MaxDeliveries = new(DefaultDeliveriesFor(*p.RetryLimit))
 	}
+	// A value other than the default was chosen, or is that of a queue from before release 0.9.0.
+	p.HoldChosen = new(base.HoldChosen || p.HoldFailed != nil || base.HoldFailed != base.holdsByDefault())
+	patched := *base
+	applyFields(&patched, &p)
+	if !*p.HoldChosen && patched.holdsByDefault() != base.HoldFailed {
+		p.HoldFailed = new(patched.holdsByDefault())
+	}
 	return p
+}
+
+// holdsByDefault returns the default of HoldFailed. A key's next job must not run as if the failed one had succeeded,
+// unless the options ask to skip such a job.
+func (o *QueueOptions) holdsByDefault() bool {
+	return o.Order == OrderKey && (!o.DLQDisabled || !o.DLQAfterRetriesDisabled)
 }
 
 // Apply returns the patched options. For a new queue, pass its defaults as stored too.
@@ -327,4 +354,22 @@ type Configured struct {
 	Before    QueueOptions // read under the same row lock; the defaults if Created
 	Created   bool         // the queue did not exist, or only as an unused auto-created topic
 	Converted bool         // a declaration has changed a queue that nobody had configured
+	// Redeclared has the keys of the settings that a declaration has changed in any other queue.
+	Redeclared []string
+}
+
+// Deletion is what retention would delete at once.
+type Deletion struct {
+	Messages   int64
+	Unfinished int64 // at most this many of them are not yet completed by all groups
+	Bytes      int64
+}
+
+// String describes the deletion, beginning with the verb.
+func (d Deletion) String() string {
+	text := fmt.Sprintf("permanently deletes about %s (%s)", english.Plural(int(d.Messages), "message", ""), humanize.Bytes(uint64(d.Bytes)))
+	if d.Unfinished == 0 {
+		return text + ", which all groups have completed"
+	}
+	return fmt.Sprintf("%s, including up to %d that a group has yet to complete or that no group has read", text, d.Unfinished)
 }

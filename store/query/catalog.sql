@@ -114,7 +114,7 @@ SELECT c.catalog_version, c.swept_version > @version,
 
 -- name: queue_configure
 -- The call of queue_configure: the queue after, before, and whether it is new.
-SELECT CASE WHEN r ? 'after' THEN r || jsonb_build_object('after', queue_json(r -> 'after')) ELSE r END FROM queue_configure(@call, @name, @mode, @options, @configs, @seen) r
+SELECT CASE WHEN r ? 'after' THEN r || jsonb_build_object('after', queue_json(r -> 'after')) ELSE r END FROM queue_configure(@call, @name, @mode, @options, @configs, @seen, @check_order) r
 
 -- name: queue_to_configure
 -- A queue, whether it is an unused topic with the options in topic, and whether a Kafka group reads its named partitions.
@@ -123,17 +123,14 @@ SELECT queue_json(to_jsonb(q)) AS queue, topic_unused(p_queue => q.id, p_topic =
        EXISTS (SELECT FROM kafka_groups(p_queue => q.id)) AS read_by_kafka
   FROM queues q WHERE q.name = @name AND q.deleted_at IS NULL
 
--- name: queue_readers
--- The orders of a queue's groups, with 'kafka' for a group of Kafka clients.
--- Locks: none. Indexes: log_partitions_queue_id_number_key and the primary keys.
-SELECT CASE WHEN b.kind = 'share' OR b.protocol = 'kafka' THEN 'kafka' WHEN b.key_order THEN 'key' WHEN b.kind = 'unordered' THEN 'none' ELSE 'partition' END
-  FROM subscriptions b WHERE b.queue_id = @queue
- UNION
-SELECT 'kafka' FROM kafka_subscriptions k WHERE k.queue_id = @queue
- UNION
-SELECT 'kafka' FROM log_partitions p
- CROSS JOIN LATERAL (SELECT FROM cursors c WHERE c.partition_id = p.id AND c.kafka LIMIT 1) c
- WHERE p.queue_id = @queue AND (SELECT q.fixed FROM queues q WHERE q.id = @queue)
+-- name: queue_has_kafka_readers
+-- Whether a share group or a Kafka consumer group has read a queue. Locks: none. Indexes: the primary keys.
+SELECT EXISTS (SELECT FROM subscriptions b WHERE b.queue_id = @queue AND (b.kind = 'share' OR b.protocol = 'kafka'))
+    OR EXISTS (SELECT FROM kafka_subscriptions k WHERE k.queue_id = @queue)
+
+-- name: retention_preview
+-- The call of retention_preview.
+SELECT messages, unfinished, bytes, more FROM retention_preview(p_queue => @queue, p_options => @options, p_from => @from, p_below => @below)
 
 -- name: topic_defaults
 -- The cluster-wide topic defaults, as one object of values by topic config name.

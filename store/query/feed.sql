@@ -111,7 +111,8 @@ SELECT g.queue_id, g.group_name, g.large, w.current
   LEFT JOIN LATERAL (SELECT x.* FROM group_checkpoints x WHERE x.queue_id = g.queue_id AND x.group_name = g.group_name LIMIT 1) k ON true
  CROSS JOIN LATERAL (SELECT COALESCE(k.basis = (SELECT b.basis FROM checkpoint_basis(g.queue_id, g.group_name) b) AND k.scan_from IS NULL
                                      AND (SELECT f.partitions = '{}' FROM feed_read(g.queue_id, k.feed_position, 1) f), false) AS current OFFSET 0) w
- WHERE NOT w.current OR (SELECT true FROM checkpoint_rows(g.queue_id, g.group_name, k.rows_from, '-infinity', 0, statement_timestamp(), 1))
+ WHERE NOT w.current OR k.deleted_rows >= checkpoint_dead_rows_max()  -- also once the last row is gone
+    OR (SELECT true FROM checkpoint_rows(g.queue_id, g.group_name, k.rows_from, '-infinity', 0, statement_timestamp(), 1))
 
 -- name: checkpoint_advance
 -- The call of checkpoint_advance.

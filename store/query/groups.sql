@@ -5,14 +5,24 @@
 SELECT subscribe(
        p_queues => @queues, p_group => @group, p_from => @from, p_ago_ms => @ago_ms, p_kind => @kind, p_slot => @slot, p_id => @id, p_selection => @selection)
 
+-- name: group_add
+-- Creates a group that gets all stored messages, and returns its kind. Its first consumer decides its order. Locks: those of subscriptions_add.
+SELECT (subscriptions_add(p_queues => ARRAY[@queue::bigint], p_group => @group, p_from => NULL, p_ago_ms => NULL, p_kind => NULL,
+                          p_slot => @slot, p_id => @id, p_selection => NULL))[1]
+
+-- name: misordered_groups
+-- The call of misordered_groups.
+SELECT misordered_groups(p_queue => @queue, p_unordered => @unordered, p_key_order => @key_order)
+
 -- name: subscription_check
--- The kind of each group @groups in its queue @queues, as subscribe names it; empty unless a pop has subscribed it. Then, for each group @waiting
+-- The kind of each group @groups in its queue @queues, as subscribe names it; empty unless a pop has subscribed it, and with @stated
+-- one that stated its order. Then, for each group @waiting
 -- and selection (@names, @namespaces, @tasks), whether pending_subscriptions has a row that needs no renewal.
 -- Indexes: the primary keys.
 SELECT now(),
        ARRAY(SELECT COALESCE((SELECT CASE WHEN b.key_order AND b.kind = 'unordered' THEN 'key' ELSE b.kind END FROM subscriptions b
-                               WHERE b.queue_id = u.queue_id AND b.group_name = u.group_name AND b.protocol = 'http'), '')
-               FROM unnest(@queues::bigint[], @groups::text[]) WITH ORDINALITY u(queue_id, group_name, i) ORDER BY u.i),
+                               WHERE b.queue_id = u.queue_id AND b.group_name = u.group_name AND b.protocol = 'http' AND (b.own_order OR NOT u.stated)), '')
+               FROM unnest(@queues::bigint[], @groups::text[], @stated::boolean[]) WITH ORDINALITY u(queue_id, group_name, stated, i) ORDER BY u.i),
        ARRAY(SELECT COALESCE((SELECT w.renew_at > now() FROM pending_subscriptions w
                                WHERE w.group_name = u.group_name AND w.queue_name = u.queue_name AND w.namespace = u.namespace AND w.task = u.task), false)
                FROM unnest(@waiting::text[], @names::text[], @namespaces::text[], @tasks::text[]) WITH ORDINALITY u(group_name, queue_name, namespace, task, i) ORDER BY u.i)
@@ -218,24 +228,23 @@ SELECT q.name
 
 -- name: idle_queues
 -- The queues that delete messages once groups have completed them, as in the function retention_due: at most @limit,
--- the smallest first. total counts all of them.
+-- the smallest first. total counts all of them. Unless @names is null, only those queues count.
 -- Locks: none. It reads the table queues once.
-SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, q.worker_groups,
-       q.delete_completed AND (q.worker_groups = '{}' OR q.workers_recorded) AS all_readers, count(*) OVER () AS total
+SELECT q.id, q.name, c.partitions, q.delete_completed, q.retention_groups, q.worker_groups, count(*) OVER () AS total
   FROM queues q
  CROSS JOIN LATERAL (SELECT COALESCE(max(p.number) + 1, 0) AS partitions FROM log_partitions p WHERE p.queue_id = q.id) c
- WHERE q.deleted_at IS NULL AND q.partitions > 0 AND (q.delete_completed OR q.retention_groups <> '{}')
-   AND q.cleanup_delete AND NOT q.retention_disabled AND NOT q.mirrored
+ WHERE q.deleted_at IS NULL AND q.partitions > 0 AND deletes_completed(q) AND deletes_messages(q)
+   AND (@names::text[] IS NULL OR q.name = ANY (@names::text[]))
  ORDER BY c.partitions, q.name
  LIMIT @limit
 
 -- name: idle_awaited_groups
--- The workers of @queue, and its kafka_groups if @all_readers says that retention waits for all readers. It leaves out a default group that
+-- The workers and the kafka_groups of @queue. It leaves out a default group that
 -- no option names and that has never read the queue, because worker_warnings reports that. Locks: none. Indexes: the primary keys.
-SELECT w, 0::bigint FROM queues q, unnest(queue_workers(q)) w
+SELECT w, false FROM queues q, unnest(queue_workers(q)) w
  WHERE q.id = @queue AND (q.worker_groups <> '{}' OR EXISTS (SELECT FROM subscriptions b WHERE b.queue_id = @queue AND b.group_name = w))
  UNION ALL
-SELECT group_name, last_partition FROM kafka_groups(@queue) WHERE @all_readers
+SELECT group_name, true FROM kafka_groups(@queue)
 
 -- name: idle_segments
 -- Whether @queue stores a segment that is at least @age_ms milliseconds old, in the partitions numbered
@@ -248,13 +257,13 @@ SELECT EXISTS (
        AND s.created_at <= now() - @age_ms::bigint * interval '1 millisecond')
 
 -- name: idle_groups
--- The groups of @queue in the partitions numbered from @from to below @below, including the names in @groups. Retention
--- waits for the group @groups[i] in the partitions with ids above @above[i]. With @all_readers, it waits for all readers.
+-- The groups of @queue in the partitions numbered from @from to below @below, including the names in @groups.
 --
--- A group keeps messages in a partition if the function retention_due waits for it there, and another group has
+-- A group keeps messages in a partition if another group has
 -- passed a whole segment that it has yet to finish. waiting_ms is how long the oldest of them has been due
 -- for the group. inactive_ms is the time since its last commit or the end of its last lease, and is
--- null if it has had neither. reads is false for a name that is only in @groups. A paused group is not idle, and
+-- null if it has had neither. unread_ms is the longest that both have lasted in one partition.
+-- reads is false for a name that is only in @groups. A paused group is not idle, and
 -- is left out.
 --
 -- Locks: none. Indexes: those of offset_lag.
@@ -268,7 +277,7 @@ WITH l AS MATERIALIZED (
 ), marked AS (
     SELECT l.group_name, r.reads, l.furthest - l.next_offset AS behind,
            GREATEST(l.committed_at, l.lease_until, c.lease_until) AS active_at, NULLIF(GREATEST(l.ready_at, c.not_before), 'infinity') AS ready_at,
-           CASE WHEN l.pending > 0 AND l.furthest > l.next_offset AND (@all_readers::boolean AND r.reads OR l.partition_id > (@above::bigint[])[array_position(@groups::text[], l.group_name COLLATE "default")])
+           CASE WHEN l.pending > 0 AND l.furthest > l.next_offset
                 THEN (SELECT x.end_offset < l.furthest FROM log_segments x
                        WHERE x.partition_id = l.partition_id AND x.end_offset >= l.next_offset
                          -- A lone transaction marker is no message, but offset_lag counts it.
@@ -283,7 +292,8 @@ WITH l AS MATERIALIZED (
 )
 SELECT m.group_name, bool_or(m.reads), COALESCE(sum(m.behind) FILTER (WHERE m.keeps), 0)::bigint AS kept,
        COALESCE(EXTRACT(EPOCH FROM now() - min(m.ready_at) FILTER (WHERE m.keeps)) * 1000, 0)::bigint AS waiting_ms,
-       (EXTRACT(EPOCH FROM now() - max(m.active_at)) * 1000)::bigint AS inactive_ms
+       (EXTRACT(EPOCH FROM now() - max(m.active_at)) * 1000)::bigint AS inactive_ms,
+       COALESCE(EXTRACT(EPOCH FROM now() - min(GREATEST(m.ready_at, m.active_at)) FILTER (WHERE m.keeps)) * 1000, 0)::bigint AS unread_ms
   FROM marked m
  WHERE m.group_name COLLATE "C" NOT IN (SELECT s.group_name FROM subscribed s WHERE s.paused)
  GROUP BY m.group_name
@@ -297,13 +307,13 @@ SELECT skipped, gone FROM seek_effects(p_group => @group, p_partitions => @parti
 SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.key_order AND b.queue_id = ANY (@queues::bigint[]) ORDER BY b.queue_id, b.group_name
 
 -- name: groups_without_consumer
--- The groups of the given queues that only a seek has created, and that have cursors. Locks: none. Index: subscriptions_pkey.
-SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.protocol = 'none' AND b.kind = 'ordered' AND b.queue_id = ANY (@queues::bigint[])
+-- The groups of the given queues that no consumer has used yet. Locks: none. Index: subscriptions_pkey.
+SELECT b.queue_id AS queue, b.group_name AS group FROM subscriptions b WHERE b.protocol = 'none' AND b.queue_id = ANY (@queues::bigint[])
 
 -- name: group_convert
 -- The call of group_convert.
 SELECT group_convert(p_call => @call, p_queue => @queue, p_group => @group, p_slot => @slot, p_id => @id, p_rows => @rows, p_begun => @begun, p_pause => @pause,
-                       p_epoch => @epoch, p_partitions => @partitions, p_offsets => @offsets, p_keys => @keys)
+                       p_keep_own => @keep_own, p_epoch => @epoch, p_partitions => @partitions, p_offsets => @offsets, p_keys => @keys)
 
 -- name: offsets_topic_offsets
 -- The offsets that __consumer_offsets shows for the partitions of each queue @queue, numbered from @first to below @end: those of the

@@ -18,12 +18,14 @@ SELECT "table", kind, bytes, inserted, deleted, dead, vacuumed, owned FROM stora
 SELECT queue, rows, heap_bytes, toast_bytes FROM storage_sample(p_table => @table::text::regclass, p_pages => @pages)
 
 -- name: storage_report
--- Stores a measurement, if the limit is still that of the broker. Locks: the row of storage_limit. Index: storage_limit_pkey.
+-- Stores a measurement, if the limit is still that of the broker. @advice has the text that push_target_check adds to the
+-- refusal of a queue. Locks: the row of storage_limit. Index: storage_limit_pkey.
 UPDATE storage_limit
-   SET measured_at = clock_timestamp(), report = @report, refuses_all = @refuses_all, refused_queues = COALESCE(@refused_queues::text[], '{}'),
+   SET measured_at = clock_timestamp(), report = @report::jsonb || jsonb_build_object('advice', @advice::jsonb),
+       refuses_all = @refuses_all, refused_queues = COALESCE(@refused_queues::text[], '{}'),
        pending_bytes_max = @pending_bytes_max, base_bytes = @base_bytes
  WHERE one AND broker = @instance
 
 -- name: storage_use
 -- The last measurement as a store.StorageUse, or null without a limit. Index: storage_limit_pkey.
-SELECT (SELECT report || jsonb_build_object('measuredAt', measured_at) FROM storage_limit WHERE one)
+SELECT (SELECT (report - 'advice') || jsonb_build_object('measuredAt', measured_at) FROM storage_limit WHERE one)

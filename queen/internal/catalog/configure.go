@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/google/uuid"
 
@@ -27,42 +29,91 @@ func (adm *Admin) Reconfigure(
 		return queentype.Configured{}, err
 	}
 	for {
-		t, err := adm.findTarget(ctx, name, &request)
-		if err != nil {
-			return queentype.Configured{}, err
-		}
-		current := t.describe(&request)
-		p, err := derive(&current)
-		if err != nil {
-			return queentype.Configured{}, err
-		}
-		base := current.Options
-		if !p.Merge && !p.Existing {
-			base = queentype.DefaultOptions()
-		}
-		patch := p.Complete(&base)
-		RecordScope(&patch)
-		if HasHistory(&current, t.ReadByKafka) {
-			KeepHistory(&patch, &current)
-		}
-		c := queentype.Configured{Queue: current, Before: current.Options, Created: t.isNew(), Converted: t.isConverted(&p)}
-		c.Queue.Options = patch.Apply(c.Before, queentype.DefaultOptions())
-		if err := adm.keys.checkKeyOrder(ctx, &c.Before, &c.Queue); err != nil {
-			return c, err
-		}
-		if err := validateQueue(&c.Queue); err != nil || p.Validate {
-			return c, err
-		}
-		if t.Queue.ID == 0 {
-			if err := adm.storage.Admit(ctx, name, 0, nil); err != nil {
-				return queentype.Configured{}, err
-			}
-		}
-		c, err = adm.storeOptions(ctx, &t, patch)
+		c, err := adm.tryConfigure(ctx, name, &request, derive)
 		if !errors.Is(err, errTargetChanged) {
 			return c, err
 		}
 	}
+}
+
+func (adm *Admin) tryConfigure(
+	ctx context.Context, name string, request *queentype.OptionsPatch, derive func(*queentype.Queue) (queentype.OptionsPatch, error),
+) (queentype.Configured, error) {
+	t, err := adm.findTarget(ctx, name, request)
+	if err != nil {
+		return queentype.Configured{}, err
+	}
+	current := t.describe()
+	p, err := derive(&current)
+	if err != nil {
+		return queentype.Configured{}, err
+	}
+	c := queentype.Configured{Queue: current, Before: current.Options, Created: t.isNew(), Converted: t.converts}
+	redeclared := request.Declare && !t.isNew() && !t.converts
+	if request.Declare {
+		t.declared = t.declaredAfter(request)
+	}
+	if redeclared {
+		if maps.Equal(t.declared, t.Queue.Declared) {
+			return queentype.Configured{}, t.existsError()
+		}
+		c.Redeclared, err = t.redeclare(request, &p, &current)
+		if err != nil {
+			return queentype.Configured{}, err
+		}
+	}
+	base := current.Options
+	if !p.Merge && !p.Existing {
+		base = queentype.DefaultOptions()
+	}
+	patch := p.Complete(&base)
+	RecordScope(&patch)
+	if HasHistory(&current, t.ReadByKafka) {
+		KeepHistory(&patch, &current)
+	}
+	c.Queue.Options = patch.Apply(c.Before, queentype.DefaultOptions())
+	// A declaration that repeats the queue's order must not fail for a group that it has never covered.
+	t.checksOrder = t.Queue.ID != 0 && p.Order != nil && !p.Converting && (!redeclared || slices.Contains(c.Redeclared, "order"))
+	err = validateQueue(&c.Queue)
+	if err == nil {
+		err = adm.keys.checkKeyOrder(ctx, &c.Before, &c.Queue)
+	}
+	if err == nil {
+		err = adm.checkOrder(ctx, &t, &p, c.Queue.Options.Order)
+	}
+	if err != nil || p.Validate {
+		return c, err
+	}
+	if t.Queue.ID == 0 {
+		if err := adm.storage.Admit(ctx, name, 0, nil); err != nil {
+			return queentype.Configured{}, err
+		}
+	}
+	stored, err := adm.storeOptions(ctx, &t, patch)
+	if err == nil && redeclared && c.Redeclared == nil {
+		return queentype.Configured{}, t.existsError()
+	}
+	stored.Redeclared = c.Redeclared
+	return stored, err
+}
+
+// checkOrder refuses an order that the queue's groups would not follow. SQL repeats the check under its lock.
+func (adm *Admin) checkOrder(ctx context.Context, t *target, p *queentype.OptionsPatch, order string) error {
+	if !t.checksOrder {
+		return nil
+	}
+	unordered, byKey := orderRow(order)
+	counts, err := store.Query[int64](ctx, adm.db, store.MisorderedGroupsSQL, store.Args{{"queue", t.Queue.ID}, {"unordered", unordered}, {"key_order", byKey}})
+	if err != nil || counts[0] == 0 {
+		return dbcall.Wrap("check the order of the queue's groups", err)
+	}
+	groups := "a group that does"
+	if counts[0] > 1 {
+		groups = fmt.Sprint(counts[0], " groups that do")
+	}
+	q := describeRow(t.Queue)
+	return fmt.Errorf("%w: %q has %s not read it with order=%s, so nothing was changed. To convert the queue and its groups, which keep their positions, run: %s",
+		queentype.ErrQueueConflict, q.Name, groups, order, ConvertCommand(&q, p))
 }
 
 // errTargetChanged means that another change came first. Nothing was stored.
@@ -73,17 +124,31 @@ type target struct {
 	Queue       store.QueueRow // has ID 0 and the default options if the queue is missing
 	Unused      bool           // an auto-created topic, which the change treats as a missing queue
 	ReadByKafka bool
+
+	converts    bool              // a declaration takes over a queue that nobody has configured
+	declared    map[string]string // the new value of Queue.Declared; nil unless the change is a declaration
+	checksOrder bool              // the groups must have the new order
 }
 
-// isConverted reports whether p, which findTarget has accepted, is a declaration of an existing queue.
-func (t *target) isConverted(p *queentype.OptionsPatch) bool { return p.Declare && !t.isNew() }
+// foundTarget is a row of store.QueueToConfigureSQL.
+type foundTarget struct {
+	Queue               store.QueueRow
+	Unused, ReadByKafka bool
+}
+
+func (t *target) existsError() error {
+	if t.ReadByKafka {
+		return fmt.Errorf("%w: %q", ErrExistsForKafka, t.Queue.Name)
+	}
+	return fmt.Errorf("%w: %q", queentype.ErrQueueExists, t.Queue.Name)
+}
 
 func (t *target) isNew() bool { return t.Queue.ID == 0 || t.Unused }
 
 // describe returns the queue to which the patch applies.
-func (t *target) describe(p *queentype.OptionsPatch) queentype.Queue {
+func (t *target) describe() queentype.Queue {
 	q := describeRow(t.Queue)
-	if t.isNew() || t.isConverted(p) && q.Fixed {
+	if t.isNew() || t.converts && q.Fixed {
 		q.Fixed, q.Options = false, queentype.DefaultOptions()
 	}
 	return q
@@ -102,7 +167,7 @@ func (t *target) intentAfter(p *queentype.OptionsPatch) store.Intent {
 
 // findTarget reads a queue from PostgreSQL, and checks that it exists or is new if p requires that.
 func (adm *Admin) findTarget(ctx context.Context, name string, p *queentype.OptionsPatch) (target, error) {
-	rows, err := store.Query[target](ctx, adm.db, store.QueueToConfigureSQL, store.Args{{"name", name}, {"topic", autoCreatedOptions()}})
+	rows, err := store.Query[foundTarget](ctx, adm.db, store.QueueToConfigureSQL, store.Args{{"name", name}, {"topic", autoCreatedOptions()}})
 	switch {
 	case err != nil:
 		return target{}, dbcall.Wrap("look up queue", err)
@@ -111,17 +176,14 @@ func (adm *Admin) findTarget(ctx context.Context, name string, p *queentype.Opti
 	case len(rows) == 0:
 		return target{Queue: store.QueueRow{Name: name, QueueOptions: store.DefaultQueueOptions()}}, nil
 	}
-	t := rows[0]
-	t.Unused = t.Unused && !p.Existing // a request that cannot create a queue means the topic
-	if !p.New && !p.Declare || t.Unused {
-		return t, nil
-	}
-	err = fmt.Errorf("%w: %q", queentype.ErrQueueExists, name)
-	if t.ReadByKafka {
-		err = fmt.Errorf("%w: %q", ErrExistsForKafka, name)
-	}
-	if p.Declare {
-		err = adm.checkDeclaration(ctx, &t, p, err)
+	// A request that cannot create a queue means the topic.
+	t := target{Queue: rows[0].Queue, Unused: rows[0].Unused && !p.Existing, ReadByKafka: rows[0].ReadByKafka}
+	switch {
+	case t.Unused:
+	case p.Declare:
+		err = adm.checkDeclaration(ctx, &t, p)
+	case p.New:
+		err = t.existsError()
 	}
 	return t, err
 }
@@ -137,12 +199,12 @@ func validateQueue(q *queentype.Queue) error {
 func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.OptionsPatch) (queentype.Configured, error) {
 	name, options := t.Queue.Name, p.Apply(queentype.DefaultOptions(), queentype.DefaultOptions())
 	patch := patchRow(p)
-	patch.Seen, patch.Intent = &t.Queue, t.intentAfter(&p)
+	patch.Seen, patch.Intent, patch.Declared, patch.CheckOrder = &t.Queue, t.intentAfter(&p), t.declared, t.checksOrder
 	mode := store.ConfigureReplace
 	switch {
 	case t.Unused:
 		mode = store.ConfigureUnused
-	case t.isConverted(&p) && t.Queue.Fixed:
+	case t.converts && t.Queue.Fixed:
 		mode = store.ConfigureConvert
 	case p.Merge || p.Existing:
 		mode = store.ConfigureMerge
@@ -153,7 +215,7 @@ func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.Optio
 	epoch := adm.db.Incarnation().Epoch
 	err := adm.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
 		if (p.New || p.Declare) && t.Queue.ID == 0 {
-			row, err = adm.db.CreateQueue(ctx, call, store.NewQueue{Name: name, QueueOptions: optionsRow(options), Intent: patch.Intent})
+			row, err = adm.db.CreateQueue(ctx, call, store.NewQueue{Name: name, QueueOptions: optionsRow(options), Intent: patch.Intent, Declared: t.declared})
 			created = true
 			return err
 		}
@@ -170,7 +232,7 @@ func (adm *Admin) storeOptions(ctx context.Context, t *target, p queentype.Optio
 	}
 	adm.catalog.ownChanges.Add(1)
 	adm.catalog.update(ctx, epoch, row)
-	return queentype.Configured{Queue: describeRow(row), Before: t.describe(&p).Options, Created: created || t.Unused, Converted: t.isConverted(&p)}, nil
+	return queentype.Configured{Queue: describeRow(row), Before: t.describe().Options, Created: created || t.Unused, Converted: t.converts}, nil
 }
 
 // update applies the row that a change returned, if the queue is cached. It waits for a load in

@@ -80,7 +80,8 @@ func (k *KeyPlacer) AdmitKeys(ctx context.Context, p *Partition, w KeyWriter, fi
 			return placed, err
 		}
 		switch {
-		case again.hashes != 0:
+		// A person chooses a push's partition, which may fit another hash by chance.
+		case again.hashes != 0 && (w.Kafka || again.hashes.name() == placed.hashes.name()):
 			placed.hashes = again.hashes
 			return placed, nil
 		case r.enforced:

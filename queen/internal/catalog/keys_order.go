@@ -51,11 +51,11 @@ func (k *KeyPlacer) checkKeyOrder(ctx context.Context, before *queentype.QueueOp
 	switch {
 	case backlog[0]:
 		return fmt.Errorf("%w: order=key cannot hold in topic %q yet: %s, so a key's unfinished messages can be in two partitions. Stop the writers, "+
-			"let the groups finish the messages, and then set order=key with the keyHash that all writers will use. With keyHash=any, keys are ordered only within each partition",
+			"let the groups finish the messages, or purge them if no group will read them, and then set order=key with the keyHash that all writers will use. With keyHash=any, keys are ordered only within each partition",
 			queentype.ErrInvalidConfig, after.Name, placed)
 	case stated == 0 && now.Sub(strayAt) < strayForgottenAfter:
 		return fmt.Errorf("%w: order=key needs one hash of keys in topic %q, but %s. Make all producers use the same hash, and state it together with the order, as in keyHash=%s",
-			queentype.ErrInvalidConfig, after.Name, placed, queentype.KeyHashMurmur2)
+			queentype.ErrInvalidConfig, after.Name, placed, p.hashes.name())
 	}
 	return nil
 }

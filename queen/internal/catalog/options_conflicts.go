@@ -102,7 +102,7 @@ var conflicts = []conflict{
 		subjects: retentionKeys, cause: "cleanup.policy",
 		applies: func(o *queentype.QueueOptions) bool { return !o.CleanupDelete },
 		fix: func(o optionText) (string, string) {
-			return deletionGoal(o), optionByKey("cleanup.policy").Assignment(&queentype.QueueOptions{CleanupCompact: o.CleanupCompact, CleanupDelete: true})
+			return deletionGoal(o), queentype.OptionByKey("cleanup.policy").Assignment(&queentype.QueueOptions{CleanupCompact: o.CleanupCompact, CleanupDelete: true})
 		},
 	},
 	{
@@ -110,7 +110,7 @@ var conflicts = []conflict{
 		cause:    "cleanup.policy", intended: true,
 		applies: func(o *queentype.QueueOptions) bool { return !o.CleanupCompact },
 		fix: func(o optionText) (string, string) {
-			policy := optionByKey("cleanup.policy").Assignment(&queentype.QueueOptions{CleanupCompact: true, CleanupDelete: o.CleanupDelete})
+			policy := queentype.OptionByKey("cleanup.policy").Assignment(&queentype.QueueOptions{CleanupCompact: true, CleanupDelete: o.CleanupDelete})
 			return "delete all but the latest message of each key", policy
 		},
 	},
@@ -158,7 +158,7 @@ func raiseRetryDelayMax(o optionText) (string, string) {
 func deletionGoal(o optionText) string {
 	var limits []string
 	for _, key := range retentionKeys {
-		if option := optionByKey(key); !option.Equal(o.QueueOptions, new(queentype.DefaultOptions())) {
+		if option := queentype.OptionByKey(key); !option.Equal(o.QueueOptions, new(queentype.DefaultOptions())) {
 			limits = append(limits, o.assignment(option))
 		}
 	}
@@ -211,14 +211,14 @@ func OptionWarnings(q *queentype.Queue) []string {
 
 // subjects returns the subjects of a conflict that the user should hear about.
 func (r OptionRequest) subjects(c *conflict, o *queentype.QueueOptions) (subjects []*queentype.Option) {
-	cause := optionByKey(c.cause)
+	cause := queentype.OptionByKey(c.cause)
 	if c.protects && r.Named(cause) {
 		return nil
 	}
 	// The fix changes the cause. A user who has just chosen it is warned only of a subject in the same request.
 	chosen := c.intended || r.Named(cause)
 	for _, key := range c.subjects {
-		subject := optionByKey(key)
+		subject := queentype.OptionByKey(key)
 		// Nothing cancels an option that is off. Only retryLimit is on in offOptions.
 		on := !subject.Equal(o, &offOptions)
 		named := r.Named(subject) && (on || key == "retryLimit")
@@ -243,7 +243,7 @@ func (c *conflict) describe(queue string, o optionText, subjects []*queentype.Op
 		effect = "have no effect with"
 	}
 	goal, setting := c.fix(o)
-	cause, fix := optionByKey(c.cause), queentype.SetOptionsCommand(queue, setting)
+	cause, fix := queentype.OptionByKey(c.cause), queentype.SetOptionsCommand(queue, setting)
 	if cause.Name == "" {
 		fix = queentype.SetConfigsCommand(queue, setting)
 	}

@@ -12,7 +12,7 @@ type settings map[string]any
 func patchOf(values settings) *queentype.OptionsPatch {
 	p := &queentype.OptionsPatch{Merge: true}
 	for key, value := range values {
-		optionByKey(key).Set(p, value)
+		queentype.OptionByKey(key).Set(p, value)
 	}
 	return p
 }

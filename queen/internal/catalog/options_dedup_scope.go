@@ -13,7 +13,7 @@ func RecordScope(p *queentype.OptionsPatch) {
 	if _, named := p.Configs[queentype.DedupScopeConfig]; named || p.DedupQueueWide == nil {
 		return
 	}
-	configs := map[string]*string{queentype.DedupScopeConfig: new(optionByKey("dedupScope").ConfigValue(&queentype.QueueOptions{DedupQueueWide: *p.DedupQueueWide}))}
+	configs := map[string]*string{queentype.DedupScopeConfig: new(queentype.OptionByKey("dedupScope").ConfigValue(&queentype.QueueOptions{DedupQueueWide: *p.DedupQueueWide}))}
 	maps.Copy(configs, p.Configs)
 	p.Configs = configs
 }
@@ -21,7 +21,7 @@ func RecordScope(p *queentype.OptionsPatch) {
 // scopeWarning returns a warning if the request leaves ids from a header unique only within each of several
 // partitions. The key chooses the partition, so a resend with another key or none can be stored again.
 func (r OptionRequest) scopeWarning(q *queentype.Queue) []string {
-	source, scope := optionByKey("dedupSource"), optionByKey("dedupScope")
+	source, scope := queentype.OptionByKey("dedupSource"), queentype.OptionByKey("dedupScope")
 	if !r.Named(source) && !r.Named(scope) {
 		return nil
 	}
@@ -35,5 +35,5 @@ func ScopeWarning(q *queentype.Queue, configs bool) []string {
 	}
 	return []string{fmt.Sprintf("%s deduplicates within each of the %d partitions, so an id that is sent again without a key, or with another key, "+
 		"can be stored twice. To deduplicate across partitions, run: %s",
-		optionText{&q.Options, configs}.assignment(optionByKey("dedupSource")), q.Partitions, queentype.SetOptionsCommand(q.Name, "dedupScope=queue"))}
+		optionText{&q.Options, configs}.assignment(queentype.OptionByKey("dedupSource")), q.Partitions, queentype.SetOptionsCommand(q.Name, "dedupScope=queue"))}
 }

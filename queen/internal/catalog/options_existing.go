@@ -33,7 +33,7 @@ func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset 
 	}
 	tuned := given
 	for name := range presets[preset] {
-		if o := optionByKey(name); !o.In(&given) && !o.Equal(&q.Options, new(queentype.DefaultOptions())) {
+		if o := queentype.OptionByKey(name); !o.In(&given) && !o.Equal(&q.Options, new(queentype.DefaultOptions())) {
 			o.Set(&tuned, o.Get(&q.Options))
 		}
 	}
@@ -63,7 +63,8 @@ func OptionDifferences(q *queentype.Queue, given queentype.OptionsPatch, preset 
 		}
 		// An option that is right already must be repeated if the preset would replace it.
 		_, inPreset := presets[preset][o.Name]
-		if differs && preset == "" || o.In(&given) && (differs || inPreset) {
+		implied := o.Field == "HoldFailed" && !o.In(&given)
+		if differs && preset == "" && !implied || o.In(&given) && (differs || inPreset) {
 			args = append(args, o.Assignment(&wanted))
 		}
 	}
@@ -80,12 +81,13 @@ func ExpiresByDefault(q *queentype.Queue) bool {
 	return q.Fixed && o.CleanupDelete && !o.RetentionDisabled && o.RetentionMs >= 0 && o.Configs["retention.ms"] == ""
 }
 
-// ConvertCommand returns the command that gives a queue and its groups the options of a declaration.
-func ConvertCommand(q *queentype.Queue, declared *queentype.OptionsPatch) string {
-	preset := declared.Preset
+// ConvertCommand returns the command that gives a queue and its groups the options of a patch.
+func ConvertCommand(q *queentype.Queue, p *queentype.OptionsPatch) string {
+	preset := p.Preset
 	byPreset, _ := withPreset(q, queentype.OptionsPatch{}, preset)
-	wanted := declared.Apply(q.Options, q.Options)
-	if ExpiresByDefault(q) && declared.RetentionMs == nil {
+	wanted := p.Apply(q.Options, q.Options)
+	endsExpiry := p.Declare && !p.AsTopic && ExpiresByDefault(q)
+	if endsExpiry && p.RetentionMs == nil {
 		wanted.RetentionMs = queentype.DefaultRetentionMs
 	}
 	var flags []string
@@ -94,12 +96,32 @@ func ConvertCommand(q *queentype.Queue, declared *queentype.OptionsPatch) string
 	}
 	args := []string{q.Name}
 	for _, o := range queentype.Options {
-		differs := !o.Equal(&wanted, &byPreset) || o.Name == queentype.RetentionSeconds && ExpiresByDefault(q)
-		if differs && o.Name != "" && !o.TopLevel {
+		differs := !o.Equal(&wanted, &byPreset) || o.Name == queentype.RetentionSeconds && endsExpiry
+		implied := o.Field == "HoldFailed" && !o.In(p)
+		if differs && !implied && o.Name != "" && !o.TopLevel {
 			args = append(args, o.Assignment(&wanted))
 		}
 	}
 	return queentype.Command("queue convert", args, flags)
+}
+
+// changeCommand returns the command that applies a patch without a preset.
+func changeCommand(q *queentype.Queue, p *queentype.OptionsPatch) string {
+	wanted := p.Apply(q.Options, q.Options)
+	if wanted.Order != q.Options.Order {
+		return ConvertCommand(q, p)
+	}
+	args, flags := []string{q.Name}, []string(nil)
+	for _, o := range queentype.Options {
+		switch {
+		case !o.In(p) || o.Equal(&wanted, &q.Options):
+		case o.TopLevel:
+			flags = append(flags, queentype.Flag(o.Name, fmt.Sprint(o.Get(&wanted)))...)
+		default:
+			args = append(args, o.Assignment(&wanted))
+		}
+	}
+	return queentype.Command("queue set", args, flags)
 }
 
 // withPreset returns a queue's options after a patch and a preset, which may be empty.

@@ -14,14 +14,14 @@ func HasHistory(q *queentype.Queue, readByKafka bool) bool {
 
 // KeepHistory keeps the preset of a patch from turning deleteCompleted on.
 func KeepHistory(p *queentype.OptionsPatch, q *queentype.Queue) {
-	if p.PresetDeletes {
+	if p.PresetSets("DeleteCompleted") {
 		p.DeleteCompleted = new(q.Options.DeleteCompleted)
 	}
 }
 
 // HistoryWarning tells the user what KeepHistory has left out, if anything. q is the result of the patch.
 func HistoryWarning(p *queentype.OptionsPatch, q *queentype.Queue) string {
-	if !p.PresetDeletes || q.Options.DeleteCompleted {
+	if !p.PresetSets("DeleteCompleted") || q.Options.DeleteCompleted {
 		return ""
 	}
 	reason := "is read by a Kafka group"

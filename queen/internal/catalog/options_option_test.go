@@ -14,8 +14,8 @@ import (
 func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 	t.Parallel()
 	rowless := []string{
-		"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level", "Seen", "Preset", "PresetDeletes",
-		"DefaultBackoff", "DefaultDeliveries", "Intent", "Declare", "PresetOrders", "Unordered", "KeyOrder",
+		"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level", "Seen", "Preset", "FromPreset", "AsTopic", "Converting",
+		"DefaultBackoff", "DefaultDeliveries", "Intent", "Declare", "HoldChosen", "Declared", "CheckOrder", "Unordered", "KeyOrder",
 		"RateStarts", "RateSeconds", "PartitionRateStarts", "PartitionRateSeconds",
 	}
 	structs := []reflect.Type{

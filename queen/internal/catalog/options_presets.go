@@ -27,6 +27,7 @@ func ApplyPreset(p *queentype.OptionsPatch, name string) error {
 	if !known {
 		return fmt.Errorf("%w: there is no preset %.40q; use %s", queentype.ErrInvalidConfig, name, strings.Join(slices.Sorted(maps.Keys(presets)), " or "))
 	}
+	given := *p
 	// A preset's limits must not cancel the values that the patch does set.
 	if limit, _ := values["maxDeliveries"].(int); p.RetryLimit != nil && p.MaxDeliveries == nil {
 		p.MaxDeliveries = new(min(max(limit, *p.RetryLimit+1), queentype.RetryLimitMax))
@@ -34,11 +35,14 @@ func ApplyPreset(p *queentype.OptionsPatch, name string) error {
 	if limit, _ := values["retryDelayMax"].(int); p.RetryDelayMs != nil && p.RetryDelayMaxMs == nil {
 		p.RetryDelayMaxMs = new(max(int64(limit), *p.RetryDelayMs))
 	}
-	p.Preset = name
-	p.PresetDeletes = p.DeleteCompleted == nil && values["deleteCompleted"] == true
-	p.PresetOrders = p.Order == nil && values["order"] != nil
+	p.Preset, p.FromPreset = name, nil
 	for _, o := range queentype.Options {
-		if value, ok := values[o.Name]; ok && !o.In(p) {
+		value, inPreset := values[o.Name]
+		if !inPreset || o.In(&given) {
+			continue
+		}
+		p.FromPreset = append(p.FromPreset, o.Field)
+		if !o.In(p) {
 			o.Set(p, value)
 		}
 	}

@@ -1,18 +1,6 @@
 package catalog
 
-import (
-	"slices"
-
-	"queenmq/queen/queentype"
-)
-
-// optionByKey returns the option with a key, or nil.
-func optionByKey(key string) *queentype.Option {
-	if i := slices.IndexFunc(queentype.Options, func(o *queentype.Option) bool { return o.Key() == key }); i >= 0 {
-		return queentype.Options[i]
-	}
-	return nil
-}
+import "queenmq/queen/queentype"
 
 // optionText holds a queue's options, and writes them in the names that a request used.
 type optionText struct {
@@ -25,9 +13,4 @@ func (t optionText) assignment(o *queentype.Option) string {
 		return o.ConfigAssignment(t.QueueOptions)
 	}
 	return o.Assignment(t.QueueOptions)
-}
-
-// RetentionGroupsAssignment returns the option retentionGroups as an argument of SetOptionsCommand.
-func RetentionGroupsAssignment(groups []string) string {
-	return optionByKey("retentionGroups").Assignment(&queentype.QueueOptions{RetentionGroups: groups})
 }

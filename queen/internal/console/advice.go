@@ -2,7 +2,6 @@ package console
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"time"
 
@@ -61,23 +60,14 @@ type idleGroups struct {
 func (c *Console) idleGroups(r *request, selects func(*store.IdleGroup) bool) (list idleGroups) {
 	ctx, cancel := context.WithTimeout(r.ctx, idleGroupsWait)
 	defer cancel()
-	found, err := c.engine.IdleGroups(ctx)
-	if err != nil {
-		return list
-	}
-	visible := slices.DeleteFunc(slices.Clone(found.Groups), func(g store.IdleGroup) bool {
-		return !r.caller.Can(admin.DescribeLag, g.Queue, g.Group)
-	})
-	for i := range visible {
-		g := &visible[i]
+	found, _ := r.caller.IdleGroups(ctx)
+	for _, g := range found {
 		switch {
-		case selects != nil && !selects(g):
-		case slices.Contains(slices.Concat(g.RetentionGroups, g.WorkerGroups), g.Group) && !r.SeesSettings(g.Queue): // the advice quotes that setting
+		case selects != nil && !selects(&g.IdleGroup):
 		case len(list.Shown) == idleGroupsShown:
 			list.More++
 		default:
-			problem, fix, command := admin.ExplainIdleGroup(g, visible)
-			a := advice{Text: "Deletion is held back: " + problem + ". To fix that, " + fix, Command: command}
+			a := advice{Text: "Deletion is held back: " + g.Advice.Problem + ". To fix that, " + g.Advice.Fix, Command: g.Advice.Command}
 			if g.Reads && r.Path != "/group" {
 				a.Link = link("/group", "group", groupName(g.Group), "topic", g.Queue)
 			}

@@ -90,7 +90,7 @@ func TestPagesAskForTheWorkersOfAJobQueue(t *testing.T) {
 
 	v.post("/topics/new-jobs", "queue", "edited").want(200)
 	s.finish("edited", "look")
-	v.post("/topic/settings", "topic", "edited", "workerGroups", "w").want(200, "Worker groups: none → w", `other groups of "edited" ("look")`)
+	v.post("/topic/settings", "topic", "edited", "workerGroups", "w").want(200, "Worker groups: none → w")
 	v.post("/topic/settings", "topic", "edited", "workerGroups", "w", "confirm", "yes").want(200, "Saved").lacks("advice")
 
 	s.addUser("u", accesstest.Allow("u", access.DescribeConfigs, access.Topic("jobs")), accesstest.Allow("u", access.Describe, access.Topic("jobs")),

@@ -36,7 +36,7 @@ var errorStatuses = []struct {
 	}},
 	{http.StatusForbidden, []error{access.ErrDenied, access.ErrRevoked, access.ErrLoginFailed}},
 	{http.StatusNotFound, []error{queentype.ErrUnknownQueue, queentype.ErrUnknownGroup, queentype.ErrUnresolvable, queentype.ErrUnknownTransactionalID, access.ErrNotFound}},
-	{http.StatusConflict, []error{queentype.ErrQueueExists, queentype.ErrGroupNotEmpty, queentype.ErrGroupType, queentype.ErrTxnChanged, queentype.ErrMirrored, access.ErrUserExists, access.ErrUnsafeChange}},
+	{http.StatusConflict, []error{queentype.ErrQueueExists, queentype.ErrQueueConflict, queentype.ErrGroupNotEmpty, queentype.ErrGroupType, queentype.ErrTxnChanged, queentype.ErrMirrored, access.ErrUserExists, access.ErrUnsafeChange}},
 	{http.StatusInternalServerError, []error{queentype.ErrCorruptBatch}},
 	{http.StatusBadRequest, append([]error{access.ErrBadCredential}, queentype.Errors...)},
 }

@@ -35,7 +35,7 @@ var templateFuncs = template.FuncMap{
 	"field":          func(s string) string { return excerpt([]byte(s), fieldBytes) },
 	"words":          strings.Fields,
 	"seconds":        func(n int) string { return queentype.FormatExact(int64(n)*1000, queentype.MillisecondUnits) },
-	"shownRetention": queentype.ShownRetentionMs,
+	"shownRetention": queentype.ShownRetention,
 	"millis":         func(n int64) string { return queentype.FormatExact(n, queentype.MillisecondUnits) },
 }
 

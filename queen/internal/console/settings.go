@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/jobs"
 	"queenmq/queen/queentype"
 )
 
@@ -69,8 +68,10 @@ func (c *Console) saveSettings(r *request) error {
 		question.Details = append(question.Details, fmt.Sprintf("%s: %s → %s",
 			s.Label, cmp.Or(s.get(&preview.Before), "none"), cmp.Or(s.get(&preview.Queue.Options), "none")))
 	}
-	question.Advice = adviceList(append(catalog.PatchRequest(&patch).Warnings(&preview.Queue), r.caller.KindWarning(r.ctx, name, &patch))...)
-	question.Advice = append(question.Advice, adviceList(jobs.ChangeWarnings(r.ctx, &preview.Before, &preview.Queue, r.caller.CountQueue)...)...)
+	question.Advice = adviceList(catalog.PatchRequest(&patch).Warnings(&preview.Queue)...)
+	if r.Get("confirm") == "" {
+		describeDeletion(r, &preview, &question)
+	}
 	if ok, err := r.confirmed(question); !ok {
 		return err
 	}
@@ -79,4 +80,14 @@ func (c *Console) saveSettings(r *request) error {
 		return err
 	}
 	return r.done(back, "Saved %s.", plural(len(changed), "setting"))
+}
+
+// describeDeletion adds to a question how many messages the change deletes. A count that fails must not prevent the change.
+func describeDeletion(r *request, change *queentype.Configured, question *confirmation) {
+	switch deletion, err := r.caller.PreviewRetention(r.ctx, change); {
+	case err != nil:
+		question.Text = "The messages that this change deletes could not be counted. " + question.Text
+	case deletion.Messages > 0:
+		question.Text, question.Button = "This change "+deletion.String()+".", "Apply changes and delete"
+	}
 }

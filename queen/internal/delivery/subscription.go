@@ -112,7 +112,7 @@ func (svc *Leases) subscribe(ctx context.Context, sets []*popSet, began time.Tim
 	checks := make([]store.SubscriptionCheck, len(sets))
 	for i, s := range sets {
 		c := &checks[i]
-		c.Group, c.Remembered = s.key.group, true
+		c.Group, c.StatesOrder, c.Remembered = s.key.group, s.key.order != "", true
 		for _, q := range svc.readySet.queuesOf(s) {
 			c.Queues = append(c.Queues, q.ID)
 		}
@@ -232,7 +232,8 @@ func (svc *Leases) checkKind(ctx context.Context, s *popSet, arrived time.Time) 
 	}
 	if c.kind == queentype.GroupByKey && s.key.order == queentype.OrderNone {
 		return fmt.Errorf("%w: %s is ordered by key in queue %q, but the pop asks for no order; remove --unordered, order=none or ordered=false from the worker. "+
-			"To give up the order instead, run: %s", queentype.ErrGroupType, name, c.queue, queentype.Command("queue convert", []string{c.queue, "order=none"}, nil))
+			"To give up the order instead, run: %s", queentype.ErrGroupType, name, c.queue, queentype.Command("queue convert", []string{c.queue, "order=none"},
+			queentype.Flag("group", queentype.GroupName(queentype.DisplayGroup(s.key.group)))))
 	}
 	return fmt.Errorf("%w: the kind of %s is %s in queue %q; pop without an order, use another name, or convert the queue and the group: %s",
 		queentype.ErrGroupType, name, queentype.DescribeKind(c.kind, c.kind == queentype.GroupByKey), c.queue,

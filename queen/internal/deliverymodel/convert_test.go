@@ -55,7 +55,7 @@ func (s *sequence) convertWithPause(q *queue, g *group, order string) {
 	if g.kind == share || g.order() == order || !slices.ContainsFunc(q.progressOf(g), (*progress).leased) {
 		return
 	}
-	_, err := s.broker.ConvertGroup(s.ctx, g.name, q.name, true)
+	_, err := s.broker.ConvertGroup(s.ctx, g.name, q.name, queentype.Conversion{Pause: true})
 	s.wantError(err, queentype.ErrGroupNotEmpty)
 	page, err := s.other().Jobs(s.ctx, queentype.JobQuery{Queue: q.name, Group: g.name, State: queentype.JobRunning})
 	if err != nil || !page.Paused {
@@ -67,10 +67,15 @@ func (s *sequence) convertWithPause(q *queue, g *group, order string) {
 }
 
 func (s *sequence) convertTo(q *queue, g *group, order string) {
-	changed, err := s.broker.ConvertGroup(s.ctx, g.name, q.name, false)
+	changed, err := s.broker.ConvertGroup(s.ctx, g.name, q.name, queentype.Conversion{})
 	s.logf("convert group %q in %s from %s to %s: %t %v", g.name, q.name, g.order(), order, changed, err)
+	k := q.defaultKind()
+	_, ownOrder := s.sharesByKey[g.name]
+	if g.kind == share { // it cannot keep the order of a partition
+		k, order = share, queentype.OrderOf(true, order == queentype.OrderKey)
+	}
 	switch states := q.progressOf(g); {
-	case g.kind == share:
+	case g.kind == share && ownOrder && g.order() != order:
 		s.wantError(err, queentype.ErrGroupType)
 	case g.order() != order && slices.ContainsFunc(states, (*progress).leased):
 		s.wantError(err, queentype.ErrGroupNotEmpty)
@@ -79,14 +84,22 @@ func (s *sequence) convertTo(q *queue, g *group, order string) {
 	case err != nil || changed != (g.order() != order):
 		s.t.Fatalf("wrong result")
 	case changed:
-		for _, pr := range states {
-			if g.kind == ordered {
-				pr.leaveOrder()
-			}
-		}
-		s.leases = slices.DeleteFunc(s.leases, func(l *lease) bool { return l.g == g })
-		g.kind, g.byKey = q.defaultKind(), q.options.Order == queentype.OrderKey
+		s.reorder(q, g, k, order == queentype.OrderKey)
 	}
+}
+
+// reorder gives a group without running jobs an order.
+func (s *sequence) reorder(q *queue, g *group, k kind, byKey bool) {
+	if g.kind == k && g.byKey == byKey {
+		return
+	}
+	for _, pr := range q.progressOf(g) {
+		if g.kind == ordered {
+			pr.leaveOrder()
+		}
+	}
+	s.leases = slices.DeleteFunc(s.leases, func(l *lease) bool { return l.g == g })
+	g.kind, g.byKey = k, byKey
 }
 
 // leaveOrder gives the delay of an ordered partition to the jobs that were returned.

@@ -63,6 +63,7 @@ func (s *sequence) seekTo(target string) {
 	s.must(err)
 	if q.groups[s.groupName] == nil {
 		s.subscribe(q, s.groupName, q.defaultKind(), 0)
+		q.groups[s.groupName].unused = true
 	}
 	if len(got) != len(partitions) {
 		s.t.Fatalf("the seek moved %d partitions, want %d", len(got), len(partitions))

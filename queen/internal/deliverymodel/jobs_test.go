@@ -59,8 +59,8 @@ var controlOperations = []operation[*sequence]{
 // queue without groups, the default group stands for the future workers.
 func (s *sequence) jobGroup(q *queue) *group {
 	committed := q.kafka != nil && slices.ContainsFunc(sorted(q.partitions), q.kafka.hasCommitted)
-	if q.groups[""] == nil && s.groupName == "" && (len(q.groups) == 0 && !committed || slices.Contains(q.options.WorkerGroups, "")) {
-		return &group{kind: q.defaultKind(), byKey: q.options.Order == queentype.OrderKey, progress: map[*partition]*progress{}}
+	if q.groups[""] == nil && s.groupName == "" && (len(q.groups)+len(q.options.WorkerGroups) == 0 && !committed || slices.Contains(q.options.WorkerGroups, "")) {
+		return &group{kind: q.defaultKind(), byKey: q.options.Order == queentype.OrderKey, unused: true, progress: map[*partition]*progress{}}
 	}
 	return q.groups[s.groupName]
 }

@@ -65,6 +65,7 @@ type group struct {
 	since    int // where it has no offset, it gets the messages stored after this step
 	paused   bool
 	byKey    bool
+	unused   bool // no pop has decided its order yet
 	progress map[*partition]*progress
 	outcomes map[place]string // of the finished jobs that were not completed
 	results  map[place]string // of the completed jobs that have returned one
@@ -212,8 +213,10 @@ func (pr *progress) nextInOrder() []int64 {
 		return left
 	case pr.paused || pr.holds():
 		return nil
+	case slices.ContainsFunc(left, pr.replayed): // no later message passes a replay
+		return left[:slices.IndexFunc(left, pr.replayed)]
 	}
-	return pr.inLog()
+	return left
 }
 
 func (pr *progress) replayed(offset int64) bool { return pr.record(offset).replay != nil }

@@ -82,6 +82,24 @@ func (s *sequence) join(r *queentype.PopRequest, early bool, err error) (states 
 	if byKey {
 		asked = unordered
 	}
+	stored := cmp.Or(r.Group, queentype.DefaultGroup)
+	reached := func(q *queue) bool {
+		return s.exists(`subscriptions, queues WHERE queue_id = id AND deleted_at IS NULL AND group_name = $1 AND name = $2 AND protocol = 'http'`, stored, q.name)
+	}
+	for _, q := range queues {
+		var asStored group
+		g := q.groups[r.Group]
+		switch {
+		case g == nil || !g.unused:
+		case r.Queue == "" && early && !reached(q): // a pop that fails for another queue may have converted it
+			s.must(s.pool.QueryRow(s.ctx, `SELECT kind, b.key_order FROM subscriptions b, queues WHERE queue_id = id AND deleted_at IS NULL AND group_name = $1 AND name = $2`,
+				stored, q.name).Scan(&asStored.kind, &asStored.byKey))
+			s.reorder(q, g, asStored.kind, asStored.byKey)
+		default:
+			k := cmp.Or(asked, q.defaultKind())
+			s.reorder(q, g, k, byKey || k == unordered && q.options.Order == queentype.OrderKey)
+		}
+	}
 	conflicts := func(q *queue) bool {
 		g := q.groups[r.Group]
 		if g == nil && asked == unordered && !byKey && q.options.Order == queentype.OrderKey {
@@ -91,11 +109,8 @@ func (s *sequence) join(r *queentype.PopRequest, early bool, err error) (states 
 	}
 	ok, remembers := !slices.ContainsFunc(queues, conflicts), r.Queue == "" || len(queues) == 0
 	if r.Queue == "" && early {
-		stored := cmp.Or(r.Group, queentype.DefaultGroup)
 		ok, remembers = ok || err == nil, s.exists(`pending_subscriptions WHERE group_name = $1 AND namespace = $2`, stored, r.Namespace)
-		queues = slices.DeleteFunc(queues, func(q *queue) bool {
-			return conflicts(q) || !s.exists(`subscriptions, queues WHERE queue_id = id AND deleted_at IS NULL AND group_name = $1 AND name = $2`, stored, q.name)
-		})
+		queues = slices.DeleteFunc(queues, func(q *queue) bool { return conflicts(q) || !reached(q) })
 	} else if !ok {
 		return nil, false
 	}
@@ -120,6 +135,7 @@ func (s *sequence) join(r *queentype.PopRequest, early bool, err error) (states 
 				q.groups[r.Group].byKey = byKey
 			}
 		}
+		q.groups[r.Group].unused = false
 		for _, pr := range q.progressOf(q.groups[r.Group]) {
 			if r.Partition == "" || r.Partition == pr.p.name {
 				states = append(states, pr)
@@ -303,7 +319,8 @@ func (s *sequence) shareFetchFrom(q *queue, p *partition, records int) int {
 	s.shareGroups[s.groupName] = true
 	if q.groups[s.groupName] == nil {
 		q.addGroup(s.groupName, share, s.shareStart(q))
-		q.groups[s.groupName].byKey = s.sharesByKey[s.groupName]
+		byKey, stated := s.sharesByKey[s.groupName]
+		q.groups[s.groupName].byKey = byKey || !stated && q.options.Order == queentype.OrderKey
 	}
 	pr := q.progressIn(q.groups[s.groupName], p)
 	s.noticePassed(pr)

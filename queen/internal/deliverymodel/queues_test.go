@@ -88,6 +88,7 @@ func (s *sequence) configure() {
 }
 
 func (s *sequence) setOptions(patch queentype.OptionsPatch) {
+	patch.Converting = true // groups keep their order until a step converts them
 	got, err := s.broker.Configure(s.ctx, s.queueName, patch)
 	s.must(err)
 	o := got.Queue.Options

@@ -94,7 +94,7 @@ func (q *queue) awaitsWorker() bool {
 }
 
 // deletableTo returns the offset below which retention may delete. The workers must have run every message below it, and the
-// other groups for which the queue waits must have passed them.
+// listed groups and all that have read the queue must have passed them.
 func (q *queue) deletableTo(p *partition) int64 { return q.firstNeeded(p, p.start) }
 
 // firstNeeded is deletableTo for the messages from an offset on. A result below that offset means that none may be deleted.
@@ -107,11 +107,9 @@ func (q *queue) firstNeeded(p *partition, from int64) int64 {
 	if len(workers) == 0 {
 		workers = []string{""}
 	}
-	if o.DeleteCompleted && len(o.WorkerGroups) == 0 {
-		others = slices.AppendSeq(slices.Clone(others), maps.Keys(q.groups))
-		if offset := q.kafkaOffset(p); offset >= 0 {
-			to = max(p.start, offset)
-		}
+	others = slices.AppendSeq(slices.Clone(others), maps.Keys(q.groups))
+	if q.kafka != nil { // also where it has no offset
+		to = max(p.start, q.kafkaOffset(p))
 	}
 	for _, name := range slices.Concat(workers, others) {
 		if isKafkaGroup(name) {

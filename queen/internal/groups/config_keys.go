@@ -40,7 +40,7 @@ var configKeys = []configKey{
 	{
 		GroupConfigKey: queentype.GroupConfigKey{
 			Name: "queen.order", Type: "STRING", Default: queentype.OrderNone, Values: "none or key",
-			Doc: "Whether a share group gets the records of each key in sequence.",
+			Doc: "Whether a share group gets the records of each key in sequence. Unless this is set, it does in a topic with order=key.",
 		},
 		// SQL applies it, so it has no setting.
 		parse: func(_ *queentype.GroupSettings, v string) bool {

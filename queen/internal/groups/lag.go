@@ -53,7 +53,7 @@ func (svc *LagCounter) IdleGroups(ctx context.Context) (store.IdleGroups, error)
 	t, err := svc.idle.get(ctx, svc, func(ctx context.Context) (store.IdleGroups, error) {
 		ctx, cancel := context.WithTimeout(ctx, idleTimeoutCalls*svc.cfg.CallTimeout)
 		defer cancel()
-		found, err := svc.db.IdleGroups(ctx)
+		found, err := svc.db.IdleGroups(ctx, store.IdleAfter, nil)
 		return found, dbcall.Wrap("find idle groups", err)
 	})
 	if err != nil {

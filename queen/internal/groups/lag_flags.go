@@ -42,18 +42,18 @@ func (svc *LagCounter) groupFlags(ctx context.Context, queues []queentype.Queue)
 	}, err
 }
 
-// pendingConversions returns the groups that a seek has created in a topic, and to which their first pop will give its order.
+// pendingConversions returns the groups that no consumer has used yet, and to which their first pop will give the queue's order.
 func (svc *LagCounter) pendingConversions(ctx context.Context, queues []queentype.Queue) (map[store.GroupQueue]bool, error) {
-	var topics []int64
+	var unordered []int64
 	for i := range queues {
-		if q := &queues[i]; q.Fixed && q.Options.Order != queentype.OrderPartition {
-			topics = append(topics, q.ID)
+		if q := &queues[i]; q.Options.Order != queentype.OrderPartition {
+			unordered = append(unordered, q.ID)
 		}
 	}
-	if topics == nil {
+	if unordered == nil {
 		return map[store.GroupQueue]bool{}, nil
 	}
-	return groupSet(store.Query[store.GroupQueue](ctx, svc.db, store.GroupsWithoutConsumerSQL, store.Args{{"queues", topics}}))
+	return groupSet(store.Query[store.GroupQueue](ctx, svc.db, store.GroupsWithoutConsumerSQL, store.Args{{"queues", unordered}}))
 }
 
 // markHTTPGroups records which groups of a count are read over HTTP. The queues must be sorted by name.

@@ -147,9 +147,9 @@ func (svc *OffsetStore) commit(group string, moves []move, write func([]store.Cu
 }
 
 // SubscribeKafkaGroup records that a member of a Kafka consumer group begins to read queues, as the
-// group's first commit in a queue also does. It has an effect only on queues with named partitions:
-// the group starts at the beginning of those that are created later, and DeleteCompleted waits for it
-// there. The subscription ends when the group has neither offsets nor members there. After an error, the caller must retry.
+// group's first commit in a queue also does. DeleteCompleted then waits for the group in all
+// partitions, and the group starts at the beginning of the named partitions that are created later.
+// The subscription ends with the group's offsets in the queue. After an error, the caller must retry.
 func (svc *OffsetStore) SubscribeKafkaGroup(ctx context.Context, group string, refs []queentype.QueueRef) error {
 	group, err := queentype.StoredGroupName(group)
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 	"queenmq/queen/admin"
 	"queenmq/queen/api"
 	"queenmq/queen/internal/catalog"
-	"queenmq/queen/internal/jobs"
 	"queenmq/queen/queentype"
 )
 
@@ -33,9 +32,10 @@ type configureBody struct {
 	seen   map[string]bool
 }
 
-// configure serves POST /api/v1/configure {"queue", "options"?, "preset"?, "mode"?}. An omitted or null option
+// configure serves POST /api/v1/configure {"queue", "options"?, "preset"?, "mode"?, "dryRun"?}. An omitted or null option
 // keeps its value. With "mode":"replace" it returns to its default, and is listed under "reset" in the response if
-// that changed it. With "mode":"create", the queue must be new. For "mode":"declare", see queentype.OptionsPatch.Declare.
+// that changed it. With "mode":"create", the queue must be new. For "mode":"declare", see queentype.OptionsPatch.Declare,
+// and for "convert", Converting.
 func (s *Server) configure(x *exchange) (response, error) {
 	r, err := x.jsonBody()
 	if err != nil {
@@ -57,7 +57,7 @@ func (s *Server) configure(x *exchange) (response, error) {
 			return response{}, err
 		}
 	}
-	ctx, cancel := x.context()
+	ctx, cancel := x.stepContext()
 	defer cancel()
 	got, err := x.caller.Configure(ctx, c.queue, c.patch)
 	if errors.Is(err, queentype.ErrQueueConflict) { // only this route has it, and brokers never forward it
@@ -70,27 +70,45 @@ func (s *Server) configure(x *exchange) (response, error) {
 	}
 	request := catalog.PatchRequest(&given)
 	request.Set = catalog.PatchRequest(&c.patch).Set
-	lookedUp := lookupWarning(&got)
-	c.patch.New = got.Created && lookedUp == "" // the topic may have groups
-	warnings := append(request.Warnings(&got.Queue), lookedUp, catalog.HistoryWarning(&c.patch, &got.Queue), x.caller.KindWarning(ctx, c.queue, &c.patch))
-	warnings = append(warnings, s.workerWarnings(ctx, x, &got.Before, &got.Queue)...)
+	warnings := append(request.Warnings(&got.Queue), lookupWarning(&got))
+	if got.Redeclared == nil {
+		warnings = append(warnings, catalog.HistoryWarning(&c.patch, &got.Queue))
+	} else {
+		warnings = append(warnings, catalog.OptionDifferences(&got.Queue, given, "", false)...)
+	}
 	o := &got.Queue.Options
-	return okJSON(api.QueueConfigured{
-		Success: true, Configured: true, Queue: got.Queue.Name, Created: got.Created,
-		Namespace: orNull(o.Namespace), Task: orNull(o.Task),
-		Options: encodeOptions(o), Reset: c.resetOptions(&got), Warning: warningOf(warnings...),
-	}), nil
+	result := api.QueueConfigured{
+		Success: true, Configured: !c.patch.Validate, Queue: got.Queue.Name, Created: got.Created,
+		Namespace: orNull(o.Namespace), Task: orNull(o.Task), Options: encodeOptions(o), Reset: c.resetOptions(&got),
+	}
+	if c.patch.Validate {
+		result.Deletes, err = previewRetention(ctx, x, &got)
+	} else {
+		warnings = append(warnings, s.workerWarnings(ctx, x, &got.Queue)...)
+	}
+	result.Warning = warningOf(warnings...)
+	return okJSON(result), err
+}
+
+// previewRetention returns the field "deletes" of a dry run.
+func previewRetention(ctx context.Context, x *exchange, change *queentype.Configured) (*api.Deletion, error) {
+	d, err := x.caller.PreviewRetention(ctx, change)
+	return &api.Deletion{Messages: d.Messages, Unfinished: d.Unfinished, Bytes: d.Bytes}, err
 }
 
 // workerWarnings returns the warnings about a queue's workers after a change of its options.
-func (s *Server) workerWarnings(ctx context.Context, x *exchange, before *queentype.QueueOptions, q *queentype.Queue) []string {
-	return append(jobs.ChangeWarnings(ctx, before, q, x.caller.CountQueue), s.engine.WorkerWarnings(ctx, q.ID,
+func (s *Server) workerWarnings(ctx context.Context, x *exchange, q *queentype.Queue) []string {
+	return s.engine.WorkerWarnings(ctx, q.ID,
 		func(queue string) bool { return x.caller.Can(admin.DescribeQueueConfigs, queue, "") },
-		func(queue, group string) bool { return x.caller.Can(admin.DescribeLag, queue, group) })...)
+		func(queue, group string) bool { return x.caller.Can(admin.DescribeLag, queue, group) })
 }
 
-// lookupWarning says that a queue was converted, or that the new queue has replaced an unused topic. Any other new queue has no partitions.
+// lookupWarning says that a declaration has changed or converted a queue, or that the new queue has replaced an unused topic.
+// Any other new queue has no partitions.
 func lookupWarning(got *queentype.Configured) string {
+	if got.Redeclared != nil {
+		return fmt.Sprintf("the declaration of %q has changed %s", got.Queue.Name, strings.Join(got.Redeclared, ", "))
+	}
 	if got.Converted {
 		return fmt.Sprintf("%q existed, but nobody had configured it. It now has the declared options, and keeps its unfinished messages", got.Queue.Name)
 	}
@@ -127,7 +145,7 @@ func (c *configureBody) resetOptions(got *queentype.Configured) []string {
 	before, after := &got.Before, &got.Queue.Options
 	for _, row := range queentype.Options {
 		// The order by key that a preset has ended is a reset too.
-		omitted := !row.In(&c.patch) || row.Field == "Order" && c.patch.PresetOrders && before.Order == queentype.OrderKey
+		omitted := !row.In(&c.patch) || row.Field == "Order" && c.patch.PresetSets("Order") && before.Order == queentype.OrderKey
 		for _, o := range membersOf(row) {
 			if omitted && !reflect.DeepEqual(o.value(before), o.value(after)) {
 				reset = append(reset, o.Name)
@@ -150,9 +168,17 @@ func (c *configureBody) member(r *reader, name string) error {
 	case "mode":
 		v, err := r.optional()
 		if v != "" {
-			v, err = keyword(v, "replace", "merge", "create", "declare")
+			v, err = keyword(v, "replace", "merge", "create", "declare", "convert")
 		}
 		c.patch.Merge, c.patch.New, c.patch.Declare = v != "replace", v == "create", v == "declare"
+		c.patch.Converting = v == "convert"
+		return err
+	case "dryRun":
+		var err error
+		null := r.skipNull()
+		if !null {
+			c.patch.Validate, err = r.boolean()
+		}
 		return err
 	case "preset":
 		v, err := r.optional()

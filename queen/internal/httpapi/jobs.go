@@ -151,14 +151,17 @@ func (x *exchange) setPaused(paused bool) (response, error) {
 	return okJSON(api.GroupPause{Group: groupName(x.names.group), Queue: x.names.queue, Paused: paused, Changed: changed}), err
 }
 
-// convertGroup serves POST /api/v1/consumer-groups/{group}/queues/{queue}/convert {"pause"?}.
+// convertGroup serves POST /api/v1/consumer-groups/{group}/queues/{queue}/convert {"pause"?, "keepOwnOrder"?}.
 func (s *Server) convertGroup(x *exchange) (response, error) {
-	var pause bool
-	if err := x.readFields(fieldReaders{"pause": func(r *reader) (err error) { pause, err = r.boolean(); return err }}); err != nil {
+	var how queentype.Conversion
+	if err := x.readFields(fieldReaders{
+		"pause":        func(r *reader) (err error) { how.Pause, err = r.boolean(); return err },
+		"keepOwnOrder": func(r *reader) (err error) { how.KeepOwnOrder, err = r.boolean(); return err },
+	}); err != nil {
 		return response{}, err
 	}
 	ctx, cancel := x.stepContext()
 	defer cancel()
-	changed, err := x.caller.ConvertGroup(ctx, x.names.group, x.names.queue, pause)
+	changed, err := x.caller.ConvertGroup(ctx, x.names.group, x.names.queue, how)
 	return okJSON(map[string]any{"consumerGroup": groupName(x.names.group), "queue": x.names.queue, "changed": changed}), err
 }

@@ -30,6 +30,16 @@ var spellings = map[string]func(queueOption) []queueOption{
 		ordered.fromOption = func(v any) any { return v == queentype.OrderPartition }
 		return []queueOption{ordered, order}
 	},
+	"retentionBytes": func(o queueOption) []queueOption { // a request may also have 0 for -1
+		o.toOption = func(v any) any { n, _ := v.(int64); return o.Stored(n) }
+		o.fromOption = func(v any) any {
+			if n, _ := v.(int64); n >= 0 {
+				return o.Shown(n)
+			}
+			return v
+		}
+		return []queueOption{o}
+	},
 	queentype.RetentionSeconds: func(o queueOption) []queueOption {
 		o.Unit = queentype.Seconds
 		o.toOption = func(v any) any { seconds, _ := v.(int64); return o.Stored(1000 * seconds) }

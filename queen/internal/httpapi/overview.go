@@ -61,12 +61,23 @@ type overviewResponse struct {
 	HeldJobs    int64 `json:"heldJobs,omitempty"`
 	DeadLetters int64 `json:"deadLetters,omitempty"`
 
-	Storage *store.StorageUse `json:"storage,omitempty"`
+	IdleGroups []idleGroup       `json:"idleGroups,omitempty"`
+	Storage    *store.StorageUse `json:"storage,omitempty"`
 	// KeyDisagreements names the topics whose writers disagree on the partition of a key.
 	KeyDisagreements []string `json:"keyDisagreements,omitempty"`
 }
 
-// withReports adds the latest use of storage and counts of failing jobs and dead letters, if there are any.
+// idleGroupsListed limits the idle groups of an overview.
+const idleGroupsListed = 20
+
+type idleGroup struct {
+	Queue   string `json:"queue"`
+	Group   string `json:"consumerGroup"`
+	Kept    int64  `json:"kept"`
+	Warning string `json:"warning"`
+}
+
+// withReports adds the latest use of storage, the counts of failing jobs and dead letters, and the idle groups, if there are any.
 func (s *Server) withReports(ctx context.Context, x *exchange, o api.Overview) overviewResponse {
 	ctx, cancel := context.WithTimeout(ctx, jobCountWait)
 	defer cancel()
@@ -88,6 +99,10 @@ func (s *Server) withReports(ctx context.Context, x *exchange, o api.Overview) o
 		for i := range usage.Queues {
 			out.DeadLetters += usage.Queues[i].DeadLetters
 		}
+	}
+	idle, _ := x.caller.IdleGroups(ctx) // a slow search continues for the next request
+	for _, g := range idle[:min(len(idle), idleGroupsListed)] {
+		out.IdleGroups = append(out.IdleGroups, idleGroup{g.Queue, groupName(g.Group), g.Kept, g.Advice.String()})
 	}
 	return out
 }

@@ -97,17 +97,27 @@ func (s *Server) growTopic(x *exchange) (response, error) {
 // a body with changes.
 func (s *Server) topicConfigs(x *exchange) (response, error) {
 	var t topicBody
-	switch err := x.readFields(fieldReaders{"configs": t.readConfigs}); {
+	var dryRun bool
+	switch err := x.readFields(fieldReaders{"configs": t.readConfigs, "dryRun": func(r *reader) (err error) { dryRun, err = r.boolean(); return err }}); {
 	case err != nil:
 		return response{}, err
 	case x.req.Method == http.MethodPost && t.configs == nil:
 		return response{}, badRequest("invalid_request", "configs is missing")
 	}
-	ctx, cancel := x.context()
+	ctx, cancel := x.stepContext()
 	defer cancel()
 	q, err := x.caller.DescribeConfigs(ctx, x.names.queue)
-	before := q.Options
-	if x.req.Method == http.MethodPost {
+	var deletes *api.Deletion
+	switch {
+	case x.req.Method != http.MethodPost:
+	case dryRun:
+		var change queentype.Configured
+		change, err = x.caller.CheckConfigs(ctx, x.names.queue, t.configs)
+		if err == nil {
+			q = change.Queue
+			deletes, err = previewRetention(ctx, x, &change)
+		}
+	default:
 		q, err = x.caller.AlterConfigs(ctx, x.names.queue, t.configs)
 	}
 	if err != nil {
@@ -115,11 +125,11 @@ func (s *Server) topicConfigs(x *exchange) (response, error) {
 	}
 	warnings := catalog.ConfigsRequest(t.configs).Warnings(&q)
 	if len(t.configs) > 0 {
-		warnings = append(warnings, s.workerWarnings(ctx, x, &before, &q)...)
+		warnings = append(warnings, s.workerWarnings(ctx, x, &q)...)
 	}
 	values, overridden := s.cfg.Topics.Configs(&q)
 	return okJSON(api.TopicConfigs{
 		Queue: q.Name, Configs: values, Overridden: append([]string{}, overridden...),
-		Warning: warningOf(warnings...),
+		Warning: warningOf(warnings...), Deletes: deletes,
 	}), nil
 }

@@ -26,13 +26,13 @@ const (
 
 // conversion holds the parameters of group_convert.
 type conversion struct {
-	Call                      uuid.UUID
-	Queue                     int64
-	Group                     string
-	Slot                      int
-	ID                        []byte
-	Rows, Begun               int
-	Pause                     bool
+	Call        uuid.UUID
+	Queue       int64
+	Group       string
+	Slot        int
+	ID          []byte
+	Rows, Begun int
+	queentype.Conversion
 	Epoch                     int32
 	Partitions, Offsets, Keys []int64
 }
@@ -42,15 +42,15 @@ type conversionResult struct {
 	Jobs    [][2]int64 // partition and offset, ascending
 }
 
-// ConvertGroup gives an HTTP group the order that its queue's options name, in one commit, and reports whether that
+// ConvertGroup gives an HTTP group or a share group the order that its queue's options name, in one commit, and reports whether that
 // changed it. Finished jobs stay finished, and the others keep their counts, delays and holds. It returns ErrGroupNotEmpty
-// while a job is leased, and with pause it then pauses the group. It returns ErrGroupType for a group of Kafka clients.
-func (svc *Control) ConvertGroup(ctx context.Context, group, queue string, pause bool) (changed bool, err error) {
+// while a job is leased. It returns ErrGroupType for a Kafka consumer group, and for a group that keeps its own order.
+func (svc *Control) ConvertGroup(ctx context.Context, group, queue string, how queentype.Conversion) (changed bool, err error) {
 	s, err := svc.open(ctx, group, queue)
 	if err != nil {
 		return false, err
 	}
-	if s.Kafka || s.Kind == store.GroupShare {
+	if s.Kafka {
 		return false, s.conversionError("kafka")
 	} else if s.Kind == "" && !s.Offsets {
 		return false, s.unknownGroup()
@@ -59,7 +59,7 @@ func (svc *Control) ConvertGroup(ctx context.Context, group, queue string, pause
 		return false, err
 	}
 	defer svc.cfg.OnResume(s.Group) // also after an unknown outcome
-	c := conversion{Queue: s.Queue, Group: s.Group, Rows: convertRowsMax, Begun: convertBegunMax, Pause: pause}
+	c := conversion{Queue: s.Queue, Group: s.Group, Rows: convertRowsMax, Begun: convertBegunMax, Conversion: how}
 	if kafka := cluster.KafkaGroup(s.Group); kafka != nil {
 		c.Slot, c.ID = kafka.Slot, []byte(kafka.ID)
 	}
@@ -76,6 +76,7 @@ func (svc *Control) ConvertGroup(ctx context.Context, group, queue string, pause
 				{"rows", c.Rows},
 				{"begun", c.Begun},
 				{"pause", c.Pause},
+				{"keep_own", c.KeepOwnOrder},
 				{"epoch", c.Epoch},
 				{"partitions", c.Partitions},
 				{"offsets", c.Offsets},
@@ -123,7 +124,12 @@ func (s *scope) conversionError(verdict string) error {
 	case "unknown":
 		return s.unknownGroup()
 	case "kafka":
-		return fmt.Errorf("%w: %q is a group of Kafka clients; only HTTP groups are converted", queentype.ErrGroupType, name)
+		return fmt.Errorf("%w: %q is a Kafka consumer group, whose consumers decide the order", queentype.ErrGroupType, name)
+	case "own":
+		if s.Kind == store.GroupShare {
+			return fmt.Errorf("%w: share group %q has its own order, in its config queen.order", queentype.ErrGroupType, name)
+		}
+		return fmt.Errorf("%w: the consumers of %q have asked for a stricter order; to convert it nevertheless, name it with --group", queentype.ErrGroupType, name)
 	case "large":
 		return fmt.Errorf("%w: %q is too large to convert, with over %d partitions or begun jobs, or over %d partitions with such jobs; "+
 			"let it finish the jobs, remove partitions with deleteIdlePartitionsSeconds, or send new jobs to a new queue", queentype.ErrInvalidRequest, name, convertRowsMax, convertBegunMax)

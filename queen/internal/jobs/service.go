@@ -54,7 +54,7 @@ type scope struct {
 }
 
 // open looks a group up. It must read the queue, except that the default group stands for the first
-// consumers of a queue that has none yet. A group in workerGroups need not have started either.
+// consumers of a queue that has none yet and names none. A group in workerGroups need not have started either.
 func (svc *Control) open(ctx context.Context, group, queue string) (*scope, error) {
 	stored, err := queentype.StoredHTTPGroup(group)
 	if err != nil {
@@ -75,8 +75,9 @@ func (svc *Control) open(ctx context.Context, group, queue string) (*scope, erro
 	if err != nil {
 		return nil, dbcall.Wrap("find a group", err)
 	}
-	named := slices.Contains(q.Describe().Options.WorkerGroups, s.groupName())
-	if s.Kind == "" && !s.Offsets && !named && (s.Others || stored != queentype.DefaultGroup) {
+	workers := q.Describe().Options.WorkerGroups
+	named := slices.Contains(workers, s.groupName())
+	if s.Kind == "" && !s.Offsets && !named && (s.Others || len(workers) > 0 || stored != queentype.DefaultGroup) {
 		return nil, s.unknownGroup()
 	}
 	return s, nil
@@ -104,7 +105,7 @@ func (s *scope) requireBrokerDelivery(instead string) error {
 	return nil
 }
 
-// subscribe creates a missing subscription. As after a seek, the group gets all stored messages.
+// subscribe creates a missing subscription. As after a seek, the group gets all stored messages, and its first pop decides its order.
 func (s *scope) subscribe(ctx context.Context) error {
 	if s.Kind != "" {
 		return nil
@@ -112,14 +113,8 @@ func (s *scope) subscribe(ctx context.Context) error {
 	if !s.Offsets && s.Group != queentype.DefaultGroup { // a group in workerGroups, whose first consumer decides its kind
 		return s.unknownGroup()
 	}
-	return dbcall.Wrap("subscribe", s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
-		kinds, err := s.cfg.DB.Subscribe(ctx, []int64{s.Queue}, s.Group, store.Subscription{Kafka: cluster.KafkaGroup(s.Group)}, "")
-		if err == nil {
-			s.Kind = kinds[0]
-		}
-		if s.Kind == queentype.GroupByKey {
-			s.Kind = store.GroupUnordered
-		}
+	return dbcall.Wrap("subscribe", s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
+		s.Kind, err = s.cfg.DB.AddGroup(ctx, s.GroupQueue, cluster.KafkaGroup(s.Group))
 		return err
 	}))
 }

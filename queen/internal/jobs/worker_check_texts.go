@@ -1,7 +1,6 @@
 package jobs
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -27,7 +26,7 @@ func ExplainWorkerWarning(w *store.WorkerWarning) (problem, fix string) {
 		return problem, "start the default group's workers. If other groups run the jobs, then with their names for GROUP, run: " +
 			queentype.SetOptionsCommand(w.Queue, "workerGroups=GROUP")
 	}
-	return problem, "start the default group's workers. If these groups are the workers, and what they have finished may be deleted, run: " +
+	return problem, "start the default group's workers. If these groups are the workers, run: " +
 		queentype.SetOptionsCommand(w.Queue, "workerGroups="+strings.Join(w.Groups, ","))
 }
 
@@ -38,45 +37,6 @@ func describe(w store.WorkerWarning, sees func(queue, group string) bool) string
 	}
 	problem, fix := ExplainWorkerWarning(&w)
 	return problem + ". To fix that, " + fix
-}
-
-// ChangeWarnings names the groups for which deletion has stopped waiting, now that the options of q have replaced before.
-// count returns the groups of a queue that the user sees.
-func ChangeWarnings(ctx context.Context, before *queentype.QueueOptions, q *queentype.Queue, count func(context.Context, string) (*queentype.Count, error)) (texts []string) {
-	o := &q.Options
-	if !o.DeleteCompleted && len(o.RetentionGroups) == 0 || slices.Equal(before.WorkerGroups, o.WorkerGroups) && before.DeleteCompleted == o.DeleteCompleted {
-		return nil
-	}
-	unnamed := func(group string) bool {
-		return !slices.Contains(o.WorkerGroups, group) && !slices.Contains(o.RetentionGroups, group)
-	}
-	removed := filter(before.WorkerGroups, unnamed)
-	if len(removed) > 0 {
-		texts = append(texts, fmt.Sprintf("%q can now delete jobs that its former workers%s have not run. If they need every job, keep them in workerGroups",
-			q.Name, groupList(removed)))
-	}
-	if len(o.WorkerGroups) == 0 || !o.DeleteCompleted {
-		return texts
-	}
-	readers, err := count(ctx, q.Name)
-	if err != nil {
-		return texts
-	}
-	var others []string
-	for _, g := range readers.Groups {
-		if unnamed(g.Group) && !slices.Contains(removed, g.Group) {
-			others = append(others, g.Group)
-		}
-	}
-	if others == nil {
-		return texts
-	}
-	return append(texts, fmt.Sprintf("with workerGroups, deleteCompleted does not wait for the other groups of %q%s. If they need every job, add them to retentionGroups",
-		q.Name, groupList(others)))
-}
-
-func filter(groups []string, keep func(string) bool) []string {
-	return slices.DeleteFunc(slices.Clone(groups), func(group string) bool { return !keep(group) })
 }
 
 // groupList returns the first groups in parentheses after a space, or nothing if there are none.

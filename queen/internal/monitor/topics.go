@@ -37,10 +37,11 @@ func (svc *Monitor) readTopics(ctx context.Context) (s topicSample, err error) {
 		return s, err
 	}
 	largest, omittedLargest := svc.addLargestTopics(ctx, &s)
-	used += largest
+	idle, omittedIdle := svc.addIdleGroups(ctx, &s)
+	used += largest + idle
 	jobs, omitted := s.addJobs(svc.cfg.SeriesMax - used)
 	selected := selectSeries(s.usage, svc.cfg.SeriesMax-used-jobs)
-	selected.omittedGroup += omitted
+	selected.omittedGroup += omitted + omittedIdle
 	selected.omittedTopic += omittedLargest
 	s.addTotals(selected)
 	err = s.addPartitions(ctx, svc.cfg.Lag, selected)
@@ -58,6 +59,16 @@ func (svc *Monitor) addLargestTopics(ctx context.Context, s *topicSample) (serie
 		s.add(storageOfTopic, float64(q.Bytes), q.Queue)
 	}
 	return len(largest), len(h.Storage.Largest) - len(largest)
+}
+
+// addIdleGroups adds the groups that hold deletion back, within an eighth of the series limit.
+func (svc *Monitor) addIdleGroups(ctx context.Context, s *topicSample) (series, omitted int) {
+	found, _ := svc.cfg.Lag.IdleGroups(ctx) // the store logs a failure, which must not hide the other metrics
+	shown := found.Groups[:min(len(found.Groups), svc.cfg.SeriesMax/8)]
+	for _, g := range shown {
+		s.add(groupIdleKept, float64(g.Kept), groupLabel(g.Group), g.Queue)
+	}
+	return len(shown), len(found.Groups) - len(shown)
 }
 
 func (s *topicSample) addTotals(selected selection) {

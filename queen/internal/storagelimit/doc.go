@@ -12,4 +12,5 @@
 //	estimate.go  derives the reusable space and the size of each queue; pure
 //	measure.go   the rounds: their queries, pace and report
 //	vacuum.go    frees the space of deleted rows near the limit
+//	idle_groups.go  names the group that keeps a refused queue's messages
 package storagelimit

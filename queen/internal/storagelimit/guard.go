@@ -52,13 +52,15 @@ type Config struct {
 
 // Guard admits new data while there is space for it. It is safe for concurrent use, and a nil Guard admits everything.
 type Guard struct {
-	cfg       Config
-	current   atomic.Pointer[decision] // nil without a limit
-	wake      chan struct{}            // asks for a measurement
-	vacuumDue atomic.Pointer[[]string] // tables
-	vacuums   int                      // in a row; owned by the task that vacuums
-	refusals  prometheus.Counter
-	rounds    // owned by the task that measures
+	cfg        Config
+	current    atomic.Pointer[decision]          // nil without a limit
+	wake       chan struct{}                     // asks for a measurement
+	vacuumDue  atomic.Pointer[[]string]          // tables
+	vacuums    int                               // in a row; owned by the task that vacuums
+	idleAdvice atomic.Pointer[map[string]string] // by queue
+	idle       idleSearch                        // owned by the task that looks for idle groups
+	refusals   prometheus.Counter
+	rounds     // owned by the task that measures
 }
 
 // decision is the result of one measurement.
@@ -114,7 +116,7 @@ func (g *Guard) Admit(ctx context.Context, queue string, bytes int, beforeWait f
 	}
 	var timeout <-chan time.Time
 	for d := g.current.Load(); d != nil; d = g.current.Load() {
-		if err := d.refusal(queue); err != nil {
+		if err := g.refusal(d, queue); err != nil {
 			g.refusals.Inc()
 			return err
 		}
@@ -148,7 +150,7 @@ func (g *Guard) Refusal(queue string) error {
 		return nil
 	}
 	if d := g.current.Load(); d != nil {
-		return d.refusal(queue)
+		return g.refusal(d, queue)
 	}
 	return nil
 }
@@ -178,6 +180,18 @@ func (g *Guard) spend(d *decision, bytes int) bool {
 		g.measureSoon()
 	}
 	return spent-n < d.allowance || n <= smallWriteBytes && d.smallSpent.Add(n) <= d.smallAllowance
+}
+
+// refusal adds the advice about the queue's idle group to the refusal of a decision.
+func (g *Guard) refusal(d *decision, queue string) error {
+	err := d.refusal(queue)
+	if err == nil {
+		return nil
+	}
+	if advice := g.idleGroupAdvice()[queue]; advice != "" {
+		return fmt.Errorf("%w. Deletion is held back: %s", err, advice)
+	}
+	return err
 }
 
 func (d *decision) refusal(queue string) error {

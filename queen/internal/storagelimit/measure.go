@@ -49,6 +49,7 @@ type (
 		RefusedQueues   []string
 		PendingBytesMax int64
 		BaseBytes       map[string]int64
+		Advice          map[string]string
 	}
 )
 
@@ -84,11 +85,12 @@ func CheckServer(ctx context.Context, db *store.DB) error {
 	return nil
 }
 
-// Tasks returns the measurement, and the vacuum that it asks for.
+// Tasks returns the measurement, the vacuum that it asks for, and the search for the cause of a refusal.
 func (g *Guard) Tasks() []task.Task {
 	return []task.Task{
 		{Name: "storage_limit", Every: pauseMax, Pause: g.pause, Wake: g.wake, Round: g.measure},
 		{Name: "storage_vacuum", Every: time.Second, Round: g.vacuum},
+		{Name: "storage_idle_groups", Every: idleCheckEvery, Round: g.findIdleGroups},
 	}
 }
 
@@ -293,11 +295,11 @@ func (g *Guard) report(ctx context.Context, parts []part) error {
 		}
 	}
 	was := &g.reported
-	now := storedReport{g.cfg.Instance, report(g.limit, g.usage, g.last), g.last.all, g.last.sql, g.usage.pending + g.usage.free/2, g.base}
+	now := storedReport{g.cfg.Instance, report(g.limit, g.usage, g.last), g.last.all, g.last.sql, g.usage.pending + g.usage.free/2, g.base, g.idleGroupAdvice()}
 	sameQueue := func(a, b store.QueueStorage) bool {
 		return a.Refused == b.Refused && (!a.Refused || a.Queue == b.Queue)
 	}
-	same := was.RefusesAll == now.RefusesAll && slices.Equal(was.RefusedQueues, now.RefusedQueues) &&
+	same := was.RefusesAll == now.RefusesAll && slices.Equal(was.RefusedQueues, now.RefusedQueues) && maps.Equal(was.Advice, now.Advice) &&
 		slices.EqualFunc(was.Report.Largest, now.Report.Largest, sameQueue) && was.Report.MaxBytes == g.limit && maps.Equal(was.BaseBytes, g.base) &&
 		max(was.Report.FreeBytes-g.usage.free, g.usage.free-was.Report.FreeBytes) < g.limit/1000
 	if same && (activity == g.reportedActivity || time.Since(g.reportedAt) < reportEvery) {
@@ -311,6 +313,7 @@ func (g *Guard) report(ctx context.Context, parts []part) error {
 		{"refused_queues", now.RefusedQueues},
 		{"pending_bytes_max", now.PendingBytesMax},
 		{"base_bytes", now.BaseBytes},
+		{"advice", now.Advice},
 	})
 	if err == nil {
 		g.reported, g.reportedAt, g.reportedActivity = now, time.Now(), activity

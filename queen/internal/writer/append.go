@@ -113,7 +113,7 @@ func (w *Writer) appendOne(ctx context.Context, from origin, resolver *catalog.R
 		err = w.admitKeys(ctx, &from, p, &it, fit)
 	}
 	if err == nil && o.Order == queentype.OrderKey {
-		err = w.followOutbox(ctx, &from, &group.outbox, p.Queue, it.Batch)
+		err = w.followOutbox(ctx, &from, group, p.Queue, it.Batch)
 	}
 	if err != nil {
 		return refuse(err)

@@ -79,8 +79,10 @@ func (w *Writer) awaitPushedKeys(ctx context.Context, v *queueView) error {
 // seldom has one, so the writes to all partitions of a queue share one query.
 type outboxChecks map[*catalog.Queue]int64
 
-// awaitScannedKeys is awaitOutbox for keys that are read only if the outbox has keyed rows for q.
-func (w *Writer) awaitScannedKeys(ctx context.Context, checks *outboxChecks, q *catalog.Queue, scan catalog.KeyScan, deadline time.Time) (err error) {
+// awaitScannedKeys is awaitOutbox for keys that are read only if the outbox has keyed rows for q. It then calls beforeWait.
+func (w *Writer) awaitScannedKeys(
+	ctx context.Context, checks *outboxChecks, q *catalog.Queue, scan catalog.KeyScan, deadline time.Time, beforeWait func(),
+) (err error) {
 	last, checked := (*checks)[q]
 	if !checked {
 		last, err = w.lastInOutbox(ctx, q, nil, math.MaxInt64)
@@ -95,6 +97,7 @@ func (w *Writer) awaitScannedKeys(ctx context.Context, checks *outboxChecks, q *
 	if last == 0 {
 		return nil
 	}
+	beforeWait()
 	var keys [][]byte
 	size := 0
 	err = scan(func(key []byte) bool {
@@ -113,9 +116,9 @@ func (w *Writer) awaitScannedKeys(ctx context.Context, checks *outboxChecks, q *
 }
 
 // followOutbox makes a valid Kafka batch follow the outbox.
-func (w *Writer) followOutbox(ctx context.Context, from *origin, checks *outboxChecks, q *catalog.Queue, batch []byte) error {
+func (w *Writer) followOutbox(ctx context.Context, from *origin, group *entryGroup, q *catalog.Queue, batch []byte) error {
 	err := w.retrier(from.sentOnce).WhileUnavailable(ctx, from.deadline, func() error {
-		return w.awaitScannedKeys(ctx, checks, q, w.batchKeys(ctx, batch), from.accepted.Add(outboxWaitMax))
+		return w.awaitScannedKeys(ctx, &group.outbox, q, w.batchKeys(ctx, batch), from.accepted.Add(outboxWaitMax), func() { w.enqueueGroup(ctx, group) })
 	})
 	if from.sentOnce {
 		return nil // its client never retries, so a refusal would lose the batch
@@ -132,7 +135,7 @@ func FollowOutbox[S embedsShare](ctx context.Context, p *Publisher, shares []S, 
 		share := s.share()
 		share.Err = nil
 		if q := share.Partition.Queue; q.Desc.Load().Options.Order == queentype.OrderKey {
-			share.Err = p.writer.awaitScannedKeys(ctx, &checks, q, share.keys, deadline)
+			share.Err = p.writer.awaitScannedKeys(ctx, &checks, q, share.keys, deadline, func() {})
 		}
 		if share.Err == nil {
 			ready = append(ready, s)

@@ -256,7 +256,7 @@ func (c *aclCheckCommand) Run(env *command.Env) error {
 	case decision.Superuser:
 		reason = "superuser"
 	case decision.Disabled:
-		reason = "the user is disabled"
+		reason = "the user is disabled or removed"
 	case decision.ACL != nil:
 		reason = decisive.String()
 	}

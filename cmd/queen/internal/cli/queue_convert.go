@@ -17,15 +17,17 @@ import (
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
+	"queenmq/queen/queentype"
 	"queenmq/store/delay"
 )
 
 type queueConvertCommand struct {
 	clientFlags
+	retentionFlags
 	Queue  string        `arg:"" help:"Queue or topic to convert."`
 	Option []string      `arg:"" optional:"" sep:"none" placeholder:"OPTION=VALUE" help:"Options to set first, such as order=key."`
 	Preset string        `placeholder:"NAME" help:"Preset to apply first: jobs. Except where Kafka clients read, it deletes the messages that all groups have completed."`
-	Group  []string      `short:"g" sep:"none" placeholder:"NAME" help:"Convert only this group. Can be repeated. Use __QUEUE_MODE__ for the default group (default: all HTTP groups)."`
+	Group  []string      `short:"g" sep:"none" placeholder:"NAME" help:"Convert only this group. Can be repeated. Use __QUEUE_MODE__ for the default group (default: all HTTP groups and share groups, except those that have asked for a stricter order)."`
 	Wait   time.Duration `default:"10m" placeholder:"TIME" help:"How long a group may be paused while its running jobs finish (default: ${default})."`
 }
 
@@ -48,9 +50,9 @@ func (c *queueConvertCommand) Run(env *command.Env) error {
 	env.Ctx = ctx
 	var groups []string
 	if _, err := c.call(env, func(broker *client.Client) (err error) {
-		groups, err = c.configure(env, broker)
+		groups, err = c.setOptions(env, broker)
 		return err
-	}); err != nil {
+	}); err != nil || c.DryRun {
 		return err
 	}
 	t, rows := &table{header: []string{"RESULT", "GROUP"}, names: []string{"GROUP"}}, []convertedGroup{}
@@ -74,8 +76,8 @@ func (c *queueConvertCommand) Run(env *command.Env) error {
 	return errors.Join(failures, err, c.show(env, output, t))
 }
 
-// configure sets the options, and returns the groups to convert. A mistyped name changes nothing.
-func (c *queueConvertCommand) configure(env *command.Env, broker *client.Client) ([]string, error) {
+// setOptions sets the options, and returns the groups to convert. A mistyped name changes nothing.
+func (c *queueConvertCommand) setOptions(env *command.Env, broker *client.Client) ([]string, error) {
 	groups, err := c.groups(env.Ctx, broker)
 	if err != nil || c.Preset == "" && c.Option == nil {
 		return groups, err
@@ -85,21 +87,20 @@ func (c *queueConvertCommand) configure(env *command.Env, broker *client.Client)
 		return nil, err
 	}
 	old := optionValues(before.Options)
-	got, err := broker.Configure(env.Ctx, api.ConfigureRequest{Queue: c.Queue, Mode: "merge", Preset: c.Preset, Options: optionsObject(c.Option)})
+	got, err := c.configure(env, broker, api.ConfigureRequest{Queue: c.Queue, Mode: "convert", Preset: c.Preset, Options: optionsObject(c.Option)})
 	if err != nil {
 		return nil, err
 	}
-	now := optionValues(got.Options)
+	now, change := optionValues(got.Options), "%s was %s, and is now %s"
+	if c.DryRun {
+		change = "%s is %s, and would be %s"
+	}
 	for _, name := range slices.Sorted(maps.Keys(now)) {
 		if old[name] != nil && string(old[name]) != string(now[name]) {
-			notice(env, "%s was %s, and is now %s", name, old[name], now[name])
+			notice(env, change, name, old[name], now[name])
 		}
 	}
-	for warning := range strings.SplitSeq(got.Warning, "\n") {
-		if !strings.Contains(warning, "run: queen queue convert ") {
-			warn(env, warning)
-		}
-	}
+	warn(env, got.Warning)
 	return c.groups(env.Ctx, broker) // one may have begun meanwhile
 }
 
@@ -130,18 +131,7 @@ func (c *queueConvertCommand) convert(env *command.Env, broker *client.Client, r
 		return err
 	}
 	row.Paused = len(state.Queues) > 0 && state.Queues[0].Paused
-	if len(state.Queues) > 0 && state.Queues[0].Order == "key" && !c.mayEndKeyOrder() {
-		q, err := broker.Queue(env.Ctx, c.Queue)
-		if err != nil {
-			return err
-		}
-		if optionValues(q.Options)["order"] == nil {
-			row.Result = "skipped"
-			notice(env, "group %s keeps its order by key; to end that, name it with --group", excerpt(row.Group))
-			return nil
-		}
-	}
-	err = c.attempt(env, broker, row, nil)
+	err = c.attempt(env, broker, row, false)
 	if client.HasCode(err, "group_not_empty") {
 		err = c.awaitRunningJobs(env, broker, row)
 	}
@@ -161,7 +151,7 @@ func (c *queueConvertCommand) awaitRunningJobs(env *command.Env, broker *client.
 	deadline := time.Now().Add(c.Wait)
 	var failure error
 	for pause := 50 * time.Millisecond; failure == nil && time.Now().Before(deadline); pause = min(2*pause, time.Second) {
-		err := c.attempt(&steady, broker, row, []byte(`{"pause":true}`))
+		err := c.attempt(&steady, broker, row, true)
 		switch {
 		case err == nil:
 			return nil
@@ -171,7 +161,7 @@ func (c *queueConvertCommand) awaitRunningJobs(env *command.Env, broker *client.
 			failure = err
 		}
 	}
-	err := c.attempt(&steady, broker, row, nil) // this ends the pause, even if it is refused
+	err := c.attempt(&steady, broker, row, false) // this ends the pause, even if it is refused
 	if !client.HasCode(err, "group_not_empty") {
 		row.Paused = row.Paused || err != nil
 		return err
@@ -179,29 +169,22 @@ func (c *queueConvertCommand) awaitRunningJobs(env *command.Env, broker *client.
 	return cmp.Or(failure, command.Exit(command.ExitRetry, fmt.Errorf("group %s still has running jobs after %s; raise --wait, or stop its workers", excerpt(row.Group), c.Wait)))
 }
 
-// mayEndKeyOrder reports whether the user has chosen the groups or their order. A preset alone must not end a sequence.
-func (c *queueConvertCommand) mayEndKeyOrder() bool {
-	return c.Group != nil || c.sets("order") || c.sets("ordered")
-}
-
-func (c *queueConvertCommand) sets(option string) bool {
-	return slices.ContainsFunc(c.Option, func(o string) bool { return strings.HasPrefix(o, option+"=") })
-}
-
 func (c *queueConvertCommand) convertPath(group string) string {
 	return client.Path(nil, "consumer-groups", group, "queues", c.Queue, "convert")
 }
 
-func (c *queueConvertCommand) attempt(env *command.Env, broker *client.Client, row *convertedGroup, body []byte) error {
+func (c *queueConvertCommand) attempt(env *command.Env, broker *client.Client, row *convertedGroup, pause bool) error {
+	body := fmt.Appendf(nil, `{"pause":%t,"keepOwnOrder":%t}`, pause, c.Group == nil)
 	var result struct{ Changed bool }
 	err := repeatWhileUnavailable(env.Ctx, func() error {
 		response, err := broker.Do(env.Ctx, "POST", c.convertPath(row.Group), body)
 		return cmp.Or(err, decodeResponse(response, &result))
 	})
+	refusal, _ := errors.AsType[*client.Error](err)
 	switch {
 	case client.HasCode(err, "group_kind_conflict") && c.Group == nil:
 		row.Result = "skipped"
-		notice(env, "skipping group %s, which belongs to Kafka clients", excerpt(row.Group))
+		notice(env, "skipping a group: %s", strings.TrimPrefix(refusal.Message, queentype.ErrGroupType.Error()+": "))
 	case err != nil:
 		return err
 	case result.Changed:

@@ -17,7 +17,7 @@ func explainNewQueue(env *command.Env, got *api.QueueConfigured, preset string) 
 		RetentionGroups                   []string
 		RetentionEnabled, DeleteCompleted bool
 	}
-	if !terminal.Is(env.Stderr) || !got.Created || json.Unmarshal(got.Options, &o) != nil {
+	if !terminal.Is(env.Stderr) || !got.Created || got.Deletes != nil || json.Unmarshal(got.Options, &o) != nil {
 		return
 	}
 	var limits []string

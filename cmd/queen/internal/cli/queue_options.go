@@ -17,6 +17,7 @@ import (
 
 type queueSetCommand struct {
 	clientFlags
+	retentionFlags
 	Queue   string   `arg:"" help:"Queue to create or change."`
 	Option  []string `arg:"" optional:"" sep:"none" placeholder:"OPTION=VALUE" help:"Options as OPTION=VALUE, such as retryDelay=30s, retentionBytes=1GB or retentionGroups=billing,audit; queen queue get lists them. With --replace, null selects the default."`
 	Replace bool     `help:"Reset all options that are not given to their defaults."`
@@ -57,7 +58,7 @@ func (c *queueSetCommand) Run(env *command.Env) error {
 		request.Mode = "replace"
 	}
 	return c.report(env, func(broker *client.Client) (*table, error) {
-		got, err := broker.Configure(env.Ctx, request)
+		got, err := c.configure(env, broker, request)
 		warn(env, got.Warning)
 		explainNewQueue(env, &got, c.Preset)
 		return configuredTable(&got), err
@@ -115,6 +116,8 @@ func configuredTable(got *api.QueueConfigured) *table {
 	t := &table{header: []string{"OPTION", "VALUE"}}
 	addOptions(t, got.Options)
 	switch {
+	case got.Deletes != nil:
+		t.footer = "dry run: nothing was changed"
 	case got.Created:
 		t.footer = "created " + got.Queue
 	case len(got.Reset) > 0:
@@ -125,12 +128,13 @@ func configuredTable(got *api.QueueConfigured) *table {
 
 type queueCreateCommand struct {
 	clientFlags
+	retentionFlags
 	Queue  string   `arg:"" help:"Queue to create."`
 	Option []string `arg:"" optional:"" sep:"none" placeholder:"OPTION=VALUE" help:"Options, such as retryLimit=5 or workerGroups=mailers."`
 
 	Partitions  *int     `short:"p" placeholder:"N" help:"Run queen topic create with this number of partitions instead."`
 	TopicConfig []string `short:"c" sep:"none" placeholder:"NAME=VALUE" help:"Run queen topic create with this topic config instead. Can be repeated."`
-	IfNotExists bool     `help:"Accept an existing queue of this kind, and warn if its options differ. Convert one that nobody has configured."`
+	IfNotExists bool     `help:"Declare the queue: accept an existing one of this kind, and apply the options that have changed since the last declaration."`
 	Preset      string   `placeholder:"NAME" help:"Start from the options of a preset. jobs sets unordered groups, retries for 12 hours and the deletion of completed messages."`
 }
 
@@ -150,6 +154,9 @@ func (c *queueCreateCommand) Validate() error {
 	if c.Preset != "" || c.Option != nil {
 		return errors.New("--partitions and --topic-config are for a topic; use queen topic create, and then queen queue set for the preset and the options")
 	}
+	if c.DryRun {
+		return errors.New("--dry-run is for a queue, and cannot be combined with --partitions or --topic-config")
+	}
 	return c.topic().Validate()
 }
 
@@ -163,7 +170,7 @@ func (c *queueCreateCommand) Run(env *command.Env) error {
 		request.Mode = "declare"
 	}
 	return c.report(env, func(broker *client.Client) (*table, error) {
-		got, err := broker.Configure(env.Ctx, request)
+		got, err := c.configure(env, broker, request)
 		if !client.HasCode(err, "queue_exists") {
 			warn(env, got.Warning)
 			explainNewQueue(env, &got, c.Preset)

@@ -58,6 +58,7 @@ func (c *statusCommand) Run(env *command.Env) error {
 		t.add("Unconsumed", itoa(overview.PendingMessages))
 		addFailingJobs(t, totals)
 		addKeyDisagreements(t, totals)
+		addIdleGroups(t, totals)
 		addStorage(t, totals)
 	} else {
 		totals = nil
@@ -101,6 +102,15 @@ func addKeyDisagreements(t *table, overview []byte) {
 	}
 	if more := len(topics) - keyDisagreementsShown; more > 0 {
 		t.add("Split keys", "further such topics: "+itoa(more))
+	}
+}
+
+// addIdleGroups names the groups that keep completed messages from being deleted.
+func addIdleGroups(t *table, overview []byte) {
+	var got struct{ IdleGroups []struct{ Warning string } }
+	_ = json.Unmarshal(overview, &got) // the client has decoded it once
+	for _, g := range got.IdleGroups {
+		t.add("Idle group", g.Warning)
 	}
 }
 

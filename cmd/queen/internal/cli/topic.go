@@ -183,6 +183,7 @@ func (c *topicDescribeCommand) Run(env *command.Env) error {
 
 type topicAlterCommand struct {
 	clientFlags
+	retentionFlags
 	Topic  string   `arg:"" help:"Topic or queue to change."`
 	Set    []string `short:"s" sep:"none" placeholder:"NAME=VALUE" help:"Config to set, such as retention.bytes=1GB. Can be repeated."`
 	Delete []string `short:"d" placeholder:"NAME" help:"Config to reset to its default. Can be repeated."`
@@ -203,7 +204,11 @@ func (c *topicAlterCommand) Run(env *command.Env) error {
 		if err != nil {
 			return nil, err
 		}
-		got, err := broker.AlterTopicConfigs(env.Ctx, c.Topic, configs)
+		got, err := broker.PreviewTopicConfigs(env.Ctx, c.Topic, configs)
+		err = c.announceDeletion(env, c.Topic, got.Deletes, err)
+		if err == nil && !c.DryRun {
+			got, err = broker.AlterTopicConfigs(env.Ctx, c.Topic, configs)
+		}
 		warn(env, got.Warning)
 		return configsTable(&got, false), err
 	})

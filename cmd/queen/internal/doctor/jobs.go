@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"queenmq/queen/admin"
+	"queenmq/queen/queentype"
 )
 
 // jobGroupsShown limits the groups that the check names.
@@ -62,8 +63,8 @@ func checkIdleGroups(_ context.Context, f *facts, r *report) {
 	}
 	found := f.db.IdleGroups
 	for i := range found.Groups[:min(len(found.Groups), idleGroupsShown)] {
-		problem, fix, command := admin.ExplainIdleGroup(&found.Groups[i], found.Groups)
-		r.warn(problem, fix+" "+command)
+		advice := queentype.ExplainIdleGroup(&found.Groups[i], found.Groups)
+		r.warn(advice.Problem, advice.Fix+" "+advice.Command)
 	}
 	if more := len(found.Groups) - idleGroupsShown; more > 0 {
 		r.warn(fmt.Sprintf("further idle groups: %d", more), "fix the groups above, and run queen doctor again")

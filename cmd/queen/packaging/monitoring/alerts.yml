@@ -140,6 +140,15 @@ groups:
           summary: "Group {{ $labels.consumergroup }} holds {{ $value }} jobs in {{ $labels.topic }} after their last failure"
           description: "Their keys or partitions wait, and the waiting jobs take space. Retention by age or size makes a held job a dead letter, and deletes the jobs behind it. See the errors with queen job list TOPIC --group GROUP --state held. Then run queen job retry or queen job cancel, with an id or with --all --state held."
 
+      - alert: QueenGroupIdle
+        expr: max by (job, consumergroup, topic) (queen_consumergroup_idle_kept_messages) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} does not read {{ $labels.topic }}, which keeps {{ $value }} completed messages for it"
+          description: "The queue grows until that group reads again. Start its consumers. If the group is not needed, queen status shows the command that removes it: queen group delete GROUP --queue TOPIC --yes, after a change of workerGroups or retentionGroups if the queue waits for it by name or as its default group."
+
       - alert: QueenJobsExpired
         expr: max by (job, consumergroup, topic) (queen_consumergroup_expired_jobs) > 0
         for: 1m

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 
@@ -20,26 +21,21 @@ type Creator struct {
 	Log               *slog.Logger
 }
 
-// Create creates the queues that are missing, converts those that nobody has configured, and logs how the others differ.
-// It creates none unless it accepts all. Otherwise it writes nothing, so that a broker starts on a full disk.
+// Create declares the queues, and logs how those that exist still differ. It changes none unless it accepts all.
+// An unchanged declaration writes nothing, so that a broker starts on a full disk.
 func (c Creator) Create(ctx context.Context, all []*Queue) error {
 	var changed []*Queue
 	var checked, created admin.TopicNames
 	for _, d := range all {
-		_, err := c.Admin.AlterConfigs(ctx, d.name, nil) // reads it from PostgreSQL
-		if errors.Is(err, queentype.ErrUnknownQueue) || err == nil && !d.topic {
-			_, err = c.create(ctx, d, &checked, true)
-			if err == nil {
-				changed = append(changed, d)
-				continue
-			}
-		}
-		if err := c.explain(ctx, d, err); err != nil {
+		_, err := c.declare(ctx, d, &checked, true)
+		if err == nil {
+			changed = append(changed, d)
+		} else if err := c.explain(ctx, d, err); err != nil {
 			return d.wrap(err)
 		}
 	}
 	for _, d := range changed {
-		got, err := c.create(ctx, d, &created, false)
+		got, err := c.declare(ctx, d, &created, false)
 		switch {
 		case err != nil: // another broker may be starting too
 			if err := c.explain(ctx, d, err); err != nil {
@@ -48,6 +44,11 @@ func (c Creator) Create(ctx context.Context, all []*Queue) error {
 			continue
 		case got.Converted:
 			c.Log.InfoContext(ctx, "converted a declared queue that nobody had configured", "queue", d.name)
+		case got.Redeclared != nil:
+			c.Log.InfoContext(ctx, "changed a queue to match its declaration", "queue", d.name, "settings", got.Redeclared)
+			if err := c.compare(ctx, d); err != nil {
+				return d.wrap(err)
+			}
 		default:
 			c.Log.InfoContext(ctx, "created a declared queue", "queue", d.name)
 		}
@@ -63,21 +64,32 @@ func (c Creator) explain(ctx context.Context, d *Queue, err error) error {
 	case errors.Is(err, queentype.ErrQueueConflict):
 		c.Log.ErrorContext(ctx, "a queue contradicts its declaration, and is not changed", "queue", d.name, "error", err)
 		return nil
-	case err == nil, errors.Is(err, queentype.ErrQueueExists):
+	case errors.Is(err, queentype.ErrQueueExists):
 		return c.compare(ctx, d)
 	}
 	return err
 }
 
-func (c Creator) create(ctx context.Context, d *Queue, names *admin.TopicNames, dryRun bool) (queentype.Configured, error) {
-	if d.topic {
-		topic := queentype.NewQueue{Name: d.name, Partitions: cmp.Or(d.partitions, c.DefaultPartitions), Options: d.options, Validate: dryRun}
-		q, err := c.Admin.CreateQueue(ctx, admin.NewTopic{NewQueue: topic, Names: names})
-		return queentype.Configured{Queue: q}, err
-	}
+func (c Creator) declare(ctx context.Context, d *Queue, names *admin.TopicNames, dryRun bool) (queentype.Configured, error) {
 	patch := d.patch
 	patch.Merge, patch.Declare, patch.Validate = true, true, dryRun
-	return c.Admin.Configure(ctx, d.name, patch)
+	patch.AsTopic, patch.Existing = d.topic, d.topic
+	got, err := c.Admin.Configure(ctx, d.name, patch)
+	if errors.Is(err, queentype.ErrInvalidConfig) { // Parse has accepted the settings, so the existing queue contradicts them
+		return got, fmt.Errorf("%w: %w", queentype.ErrQueueConflict, err)
+	}
+	if !d.topic || !errors.Is(err, queentype.ErrUnknownQueue) {
+		return got, err
+	}
+	topic := queentype.NewQueue{Name: d.name, Partitions: cmp.Or(d.partitions, c.DefaultPartitions), Options: d.options, Validate: dryRun}
+	q, err := c.Admin.CreateQueue(ctx, admin.NewTopic{NewQueue: topic, Names: names})
+	if err == nil && !dryRun {
+		_, err = c.Admin.Configure(ctx, d.name, patch) // records the declaration
+		if errors.Is(err, queentype.ErrQueueExists) {
+			err = nil
+		}
+	}
+	return queentype.Configured{Queue: q}, err
 }
 
 // compare logs the declared settings that the existing queue lacks.

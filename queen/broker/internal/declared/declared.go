@@ -26,7 +26,7 @@ type Queue struct {
 	preset     string
 	configs    map[string]*string     // the given topic configs
 	given      queentype.OptionsPatch // the given queue options
-	patch      queentype.OptionsPatch // given, with the preset
+	patch      queentype.OptionsPatch // given, with the preset and the topic configs
 	options    queentype.QueueOptions // all that it has if it is created
 }
 
@@ -128,5 +128,23 @@ func (d *Queue) resolve() (err error) {
 		return err
 	}
 	d.options = d.patch.Apply(base, base)
+	d.addConfigsToPatch(&base)
 	return d.options.Validate()
+}
+
+// addConfigsToPatch lets the declaration change the configs of an existing topic. parsed has their values.
+func (d *Queue) addConfigsToPatch(parsed *queentype.QueueOptions) {
+	configs := map[string]*string{}
+	maps.Copy(configs, d.patch.Configs)
+	d.patch.Configs = configs
+	for _, o := range queentype.Options {
+		if d.configs[o.Config] != nil {
+			o.Set(&d.patch, o.Get(parsed))
+		}
+	}
+	for name := range d.configs {
+		if text, stored := parsed.Configs[name]; stored {
+			configs[name] = &text
+		}
+	}
 }

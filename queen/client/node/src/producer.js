@@ -40,14 +40,7 @@ export class Producer {
         { harmless: true },
       );
     } catch (error) {
-      const exists = () => requests.call(`resources/queues/${encodeURIComponent(queue)}`).catch(() => false);
-      if (
-        !(
-          error instanceof BrokerError &&
-          (error.code === "queue_exists" || (error.code === "forbidden" && (await exists())))
-        )
-      )
-        throw error;
+      if (!(error instanceof BrokerError && error.code === "queue_exists")) throw error;
       response = error.body;
     }
     if (response.warning) requests.log("warn", response.warning);

@@ -115,17 +115,12 @@ test("pushMany adapts to the body limit of a proxy", async (t) => {
   );
 });
 
-test("declare leaves an existing queue alone", async (t) => {
+test("declare applies changed options", async () => {
   const name = `a b/${randomUUID()}`;
   assert.equal(await client().declare(name, { retryLimit: 1 }), true);
+  assert.equal(await client().declare(name, { retryLimit: 1 }), false);
   assert.equal(await client().declare(name, { retryLimit: 2 }), false);
-  assert.match(logged.at(-1), /keeps retryLimit=1/);
-  const denied = [403, '{"code":"forbidden","error":"denied"}'];
-  const reader = client({
-    urls: await proxy(t, (request, forward) => (request.method === "POST" ? denied : forward())),
-  });
-  assert.equal(await reader.declare(name), false);
-  await assert.rejects(reader.declare("missing"), { name: "BrokerError", code: "forbidden" });
+  assert.match(logged.at(-1), /has changed retryLimit/);
 });
 
 test("timers", async () => {

@@ -95,16 +95,13 @@ def test_a_forked_process_has_its_own_connections(proxy, queue):
     assert ports[0] == ports[2] != ports[1]
 
 
-def test_declare_leaves_an_existing_queue_alone(broker, queen, proxy, caplog):
+def test_declare_applies_changed_options(queen, caplog):
     name = f"a b/{uuid.uuid4()}"
     assert queen.declare(name, {"retryLimit": 1, "retryDelay": timedelta(minutes=1)})
+    assert not queen.declare(name, {"retryLimit": 1, "retryDelay": timedelta(minutes=1)})
+    assert not caplog.text
     assert not queen.declare(name, {"retryLimit": 2, "retryDelay": 5})
-    assert "keeps retryLimit=1, retryDelay=1m" in caplog.text
-    denied = (403, b'{"code":"forbidden","error":"denied"}')
-    with Queen(proxy(lambda request, forward: denied if request.body else forward())) as reader:
-        assert not reader.declare(name)
-        with pytest.raises(BrokerError, match="denied"):
-            reader.declare("missing")
+    assert "has changed retryDelay, retryLimit" in caplog.text
 
 
 def test_timers(broker, queen, queue):

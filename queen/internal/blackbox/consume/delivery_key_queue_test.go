@@ -15,7 +15,7 @@ func TestPopCannotStartAnUnorderedGroupInAQueueWithOrderByKey(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "q", "a")
 	enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "older", Order: "none", Batch: 1})
-	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{Merge: true, Order: new(queentype.OrderKey)}); err != nil {
+	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{Merge: true, Converting: true, Order: new(queentype.OrderKey)}); err != nil {
 		t.Fatal(err)
 	}
 	for _, group := range []string{"", "workers"} {

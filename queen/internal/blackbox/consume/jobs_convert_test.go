@@ -26,7 +26,7 @@ func (q topic) popAsItIs(want string) queentype.Popped {
 
 func (q topic) convertToKeys() error {
 	q.merge(queentype.OptionsPatch{Order: new(queentype.OrderKey)})
-	_, err := q.ConvertGroup(q.T.Context(), q.name, q.name, false)
+	_, err := q.ConvertGroup(q.T.Context(), q.name, q.name, queentype.Conversion{})
 	return err
 }
 

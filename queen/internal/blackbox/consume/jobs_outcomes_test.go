@@ -23,7 +23,7 @@ func TestAKafkaCommitIsNotACompletion(t *testing.T) {
 			q.Want(q.outcomes("abc"), want)
 
 			q.merge(queentype.OptionsPatch{Order: new(queentype.OrderNone)})
-			q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name, false)))
+			q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name, queentype.Conversion{})))
 			q.Want(q.outcomes("abc"), want)
 			q.Must(enginetest.ErrorOf(q.Seek(q.T.Context(), q.name, q.name, "0", queentype.SeekTo{Offset: new(int64(1))})))
 			work(q, "b1")

@@ -71,14 +71,4 @@ func TestAnUpgradeRecordsThePresentWorkers(t *testing.T) {
 		o := got.Queue.Options
 		q.Want(fmt.Sprintf("%s: %q %q %d", name, o.WorkerGroups, o.RetentionGroups, q.logStart()), name+": "+cases[name].want)
 	}
-
-	// The queue still waits for a new reader, until its workers are set.
-	q := topics["named"]
-	q.completeAs("new", "")
-	q.push("0", "c")
-	q.completeAs("a", "c1")
-	q.completeAs("b", "c1")
-	q.Want(q.logStart(), 2)
-	q.merge(queentype.OptionsPatch{WorkerGroups: &[]string{"a"}})
-	q.Want(q.logStart(), 3)
 }

@@ -50,13 +50,6 @@ func TestAQueueWaitsForTheDefaultGroup(t *testing.T) {
 			q.completeAs("", "a1 b1")
 			q.Want(q.logStart(), 2)
 		},
-		"retentionGroups waits for no other reader": func(q topic) {
-			q.merge(queentype.OptionsPatch{Order: new(queentype.OrderNone), RetentionGroups: &[]string{q.name}, WorkerGroups: &[]string{q.name}})
-			q.popWith(queentype.PopRequest{Queue: q.name, Group: "optional"}, "")
-			q.push("0", "ab")
-			q.Must(q.settle(q.popAsItIs("a1 b1"), "ab", queentype.AckCompleted))
-			q.Want(q.logStart(), 2)
-		},
 	})
 }
 

@@ -126,7 +126,7 @@ func (q topic) retry(id string) string {
 }
 
 func (q topic) merge(p queentype.OptionsPatch) {
-	p.Merge = true
+	p.Merge, p.Converting = true, true // the groups keep their order
 	q.Must(enginetest.ErrorOf(q.Configure(q.T.Context(), q.name, p)))
 }
 

@@ -72,7 +72,7 @@ var lateStarts = map[string]func(topic){
 	"a conversion": func(q topic) {
 		q.seekTo(queentype.SeekTo{End: true})
 		q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Ordered: new(true)}, "")
-		q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name, false)))
+		q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name, queentype.Conversion{})))
 	},
 	"a share group at latest": func(q topic) {
 		q.set("share.auto.offset.reset", "latest")
@@ -324,7 +324,7 @@ func TestANewShareGroupStartsAtTheOldestJob(t *testing.T) {
 	})
 }
 
-func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
+func TestAJobQueueWaitsForItsWorkersAndEveryReader(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){
 		"before they start": func(q topic) {
@@ -344,14 +344,43 @@ func TestAJobQueueWaitsForExactlyItsWorkerGroups(t *testing.T) {
 			q.Must(q.DeleteGroup(q.T.Context(), q.name, store.Fence{}))
 			q.Want(q.logStart(), 0)
 		},
-		"and for retentionGroups, but no other group": func(q topic) {
+		"and for retentionGroups, and any other group until it is deleted": func(q topic) {
 			q.withBacklog(q.name)
 			q.merge(queentype.OptionsPatch{RetentionGroups: &[]string{"audit"}})
 			q.popWith(queentype.PopRequest{Queue: q.name, Group: "look", Partition: "1"}, "")
 			q.completeAs(q.name, "a1 b1")
 			q.Want(q.logStart(), 0)
 			q.completeAs("audit", "a1 b1")
+			q.Want(q.logStart(), 0)
+			q.Must(q.DeleteGroupOffsets(q.T.Context(), queentype.GroupDeletion{Group: "look", Queue: q.name}))
 			q.Want([]int64{q.logStart(), q.expired()}, "[2 0]")
+		},
+		"also with retentionGroups alone": func(q topic) {
+			q.withBacklog(q.name)
+			q.merge(queentype.OptionsPatch{DeleteCompleted: new(false), RetentionGroups: &[]string{q.name}})
+			q.popWith(queentype.PopRequest{Queue: q.name, Group: "look", Partition: "1"}, "")
+			q.completeAs(q.name, "a1 b1")
+			q.Want(q.logStart(), 0)
+			q.completeAs("look", "a1 b1")
+			q.Want(q.logStart(), 2)
+		},
+		"such as a Kafka group that has committed only in another partition": func(q topic) {
+			got, err := q.CommitOffsets(q.T.Context(), "elsewhere", store.Fence{}, []queentype.Cursor{{Partition: q.at(1), Epoch: -1}})
+			q.Must(err, got[0].Err)
+			q.withBacklog(q.name)
+			q.completeAs(q.name, "a1 b1")
+			q.Want(q.logStart(), 0)
+			q.commitAs("elsewhere", 2)
+			q.Want(q.logStart(), 2)
+		},
+		"or that has yet to commit": func(q topic) {
+			q.push("1", "x")
+			q.Must(q.SubscribeKafkaGroup(q.T.Context(), "joined", []queentype.QueueRef{{Name: q.name}}))
+			q.withBacklog(q.name)
+			q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name, Partition: "0", Batch: 9, AutoAck: true}, "a1 b1")
+			q.Want(q.logStart(), 0)
+			q.Must(q.DeleteGroupOffsets(q.T.Context(), queentype.GroupDeletion{Group: "joined", Queue: q.name}))
+			q.Want(q.logStart(), 2)
 		},
 		"which may be a Kafka consumer group": func(q topic) {
 			q.withBacklog(q.name)

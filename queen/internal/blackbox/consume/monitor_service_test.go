@@ -185,3 +185,16 @@ func TestMetricsShowHeldAndExpiredJobs(t *testing.T) {
 	got, _ = scrape(t, db, 0, func(*enginetest.Broker) {})
 	got.want(t, samples{"queen_consumergroup_expired_jobs key held": 1, "queen_topic_dead_letters held": 5})
 }
+
+func TestMetricsShowAnIdleGroupThatKeepsCompletedMessages(t *testing.T) {
+	t.Parallel()
+	db := storetest.Isolated(t)
+	e := enginetest.OpenStoredLog(t, db)
+	e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "jobs", queentype.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"workers"}})))
+	enginetest.PopBatch(t, e.Broker, queentype.PopRequest{Queue: "jobs", Group: "forgotten"})
+	enginetest.PushTo(t, e.Broker, "jobs", "p", 3)
+	enginetest.PopBatch(t, e.Broker, queentype.PopRequest{Queue: "jobs", Group: "workers", Batch: 3, AutoAck: true})
+	enginetest.PassAnHour(t, db)
+	got, _ := scrape(t, db, 0, func(*enginetest.Broker) {})
+	got.want(t, samples{"queen_consumergroup_idle_kept_messages forgotten jobs": 3})
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"testing"
 	"time"
@@ -125,8 +126,9 @@ func TestRetentionWaitsForAKafkaGroupUntilItsOffsetsExpire(t *testing.T) {
 	o.finish("order-1", "unread")
 	o.commit(0, 1)
 	o.finish("order-2", "order-3")
-	o.wantKept(2) // a consumer that starts at the end may never commit in the older partition
+	o.wantKept(3) // also in the older partition, where it has yet to commit
 	o.wantOffsets(1, -1, 0, 0)
+	o.commit(1, 1)
 	o.commit(2, 1)
 	o.wantKept(1)
 
@@ -141,8 +143,9 @@ func TestRetentionWaitsForAKafkaGroupUntilItsOffsetsExpire(t *testing.T) {
 	o.wantOffsets(-1, -1, -1, -1)
 }
 
-func TestKafkaGroupWithoutOffsetsCountsWhileItHasMembers(t *testing.T) {
+func TestKafkaGroupWithoutOffsetsCountsAsLongAsAnOffsetWould(t *testing.T) {
 	t.Parallel()
+	const day = 24 * time.Hour
 	o := openKafkaOrders(t)
 	enginetest.PushTo(t, o.Broker, "orders", "order-1", 2)
 	o.subscribe()
@@ -150,16 +153,18 @@ func TestKafkaGroupWithoutOffsetsCountsWhileItHasMembers(t *testing.T) {
 	o.finish("order-2")
 	o.subscribe() // a rebalance
 	o.wantOffsets(-1, 0)
-	o.expire() // it began after the last run
-	o.wantKept(1)
+	o.pass(6 * day)
+	o.expire()
+	o.wantKept(3)
 
-	o.pass(2 * time.Hour)
+	o.pass(2 * day)
 	o.expire("orders")
-	o.wantKept(1)
+	o.wantKept(3)
 	o.Must(o.GroupsSeen(t.Context(), []string{"kafka"}, time.Hour))
-	o.expire() // its members restart
-	o.wantKept(1)
-	o.pass(2 * time.Hour)
+	o.pass(6 * day)
+	o.expire() // its members have stopped
+	o.wantKept(3)
+	o.pass(2 * day)
 	o.expire()
 	o.wantKept(0)
 }
@@ -169,6 +174,7 @@ func TestDeletedKafkaGroupHoldsNothing(t *testing.T) {
 	o := openKafkaOrders(t)
 	ctx := t.Context()
 	o.finish("order-1")
+	o.wantKept(0)
 	for i, remove := range []func() error{
 		func() error { return o.DeleteGroup(ctx, "kafka", store.Fence{}) },
 		func() error {
@@ -208,7 +214,7 @@ func TestKafkaGroupStartsAtPartitionsThatAreNewerThanItsSeek(t *testing.T) {
 	o.wantOffsets(1, 0)
 }
 
-func TestStoppedKafkaGroupIsIdleInLaterPartitions(t *testing.T) {
+func TestStoppedKafkaGroupIsIdleWhereItHasNoOffset(t *testing.T) {
 	t.Parallel()
 	o := openKafkaOrders(t)
 	o.finish("order-1", "skipped")
@@ -216,14 +222,14 @@ func TestStoppedKafkaGroupIsIdleInLaterPartitions(t *testing.T) {
 	o.finish("order-2")
 	o.pass(time.Hour)
 	o.Exec(`UPDATE log_segments SET created_at = created_at - interval '1 hour'`)
-	found, err := o.DB.IdleGroups(t.Context())
+	found, err := o.DB.IdleGroups(t.Context(), store.IdleAfter, nil)
 	o.Must(err)
-	if len(found.Groups) != 1 || found.Groups[0].Group != "kafka" || !found.Groups[0].Reads || found.Groups[0].Kept != 1 {
+	if len(found.Groups) != 1 || found.Groups[0].Group != "kafka" || !found.Groups[0].Reads || found.Groups[0].Kept != 2 {
 		t.Errorf("idle groups: %+v", found.Groups)
 	}
 }
 
-func TestAddedPartitionsOfATopicHaveNoOffsetAndNoKafkaGroup(t *testing.T) {
+func TestAddedPartitionsOfATopicHaveNoOffsetButWaitForAKafkaGroup(t *testing.T) {
 	t.Parallel()
 	for _, auto := range []bool{false, true} {
 		o := openKafkaOrders(t)
@@ -236,7 +242,7 @@ func TestAddedPartitionsOfATopicHaveNoOffsetAndNoKafkaGroup(t *testing.T) {
 		o.Must(enginetest.ErrorOf(o.AddPartitions(t.Context(), "orders", 2, false)))
 		o.finish("1")
 		o.wantOffsets(0, -1)
-		o.wantKept(0)
+		o.wantKept(1)
 	}
 }
 
@@ -250,6 +256,23 @@ func TestUpgradeSubscribesKafkaGroupsThatHaveOffsets(t *testing.T) {
 	migration, err := os.ReadFile("../../../../store/schema/0049_committed_groups.sql")
 	o.Must(err)
 	o.Exec(regexp.MustCompile(`(?s)INSERT INTO.*?;`).FindString(string(migration)))
-	o.wantKept(1)
+	o.wantKept(2)
 	o.wantOffsets(-1, 1, 0)
+}
+
+func TestUpgradeSubscribesKafkaGroupsOfTopics(t *testing.T) {
+	t.Parallel()
+	o := openKafkaOrders(t)
+	o.Must(enginetest.ErrorOf(o.DeleteQueue(t.Context(), queentype.QueueRef{Name: "orders"})))
+	enginetest.CreateTopic(t, o.Broker, "orders", 2)
+	o.commit(0, 0)
+	o.Exec(`DELETE FROM kafka_subscriptions`)
+	files, err := filepath.Glob("../../../../store/schema/*_topic_readers.sql")
+	o.Must(err)
+	migration, err := os.ReadFile(files[0])
+	o.Must(err)
+	o.Exec(regexp.MustCompile(`(?s)DO \$\$.*`).FindString(string(migration)))
+	o.Must(enginetest.ErrorOf(o.Configure(t.Context(), "orders", queentype.OptionsPatch{Merge: true, DeleteCompleted: new(true)})))
+	o.finish("1")
+	o.wantKept(1)
 }

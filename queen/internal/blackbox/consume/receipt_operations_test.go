@@ -157,7 +157,7 @@ func receiptAndConversion(q receipts) {
 		q.Must(q.settle(p, "ab", queentype.AckCompleted))
 	}
 	q.merge(queentype.OptionsPatch{Order: new(queentype.OrderOf(q.ordered, false))})
-	q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name, false)))
+	q.Must(enginetest.ErrorOf(q.ConvertGroup(q.T.Context(), q.name, q.name, queentype.Conversion{})))
 	q.ordered = !q.ordered
 	q.Want([]any{frozen.complete(p, "a"), q.try(p, "a"), q.try(p, "b"), q.rows("job_generations")}, []any{completed, completed, leaseLost, 0})
 	q.sweep()

@@ -536,3 +536,30 @@ func TestSamplesResumeAfterALock(t *testing.T) {
 	l.wantFilesBetween(0.8, 1)
 	l.must(l.push("jobs", 100))
 }
+
+func TestARefusalNamesTheGroupThatKeepsCompletedMessages(t *testing.T) {
+	t.Parallel()
+	db := compacted(t, storetest.Isolated(t))
+	l := openLimited(t, db, testLimit)
+	enginetest.CreateTopic(t, l.Broker, "jobs", 4)
+	if _, err := l.Configure(t.Context(), "jobs", queentype.OptionsPatch{Merge: true, DeleteCompleted: new(true)}); err != nil {
+		t.Fatal(err)
+	}
+	enginetest.PopBatch(t, l.Broker, queentype.PopRequest{Queue: "jobs", Group: "forgotten"})
+	l.floodTopic("jobs")
+	enginetest.PopBatch(t, l.Broker, queentype.PopRequest{Queue: "jobs", AutoAck: true, Batch: 2})
+	l.flood(1, func(*enginetest.Broker, int) error { return l.sqlPush("jobs", 100<<10) })
+	enginetest.Query[int](t, db, `WITH old AS (
+		UPDATE log_segments SET created_at = created_at - interval '1h' WHERE base_offset < 2) SELECT 0`)
+	const advice = `group "forgotten" has not read queue "jobs" for 1h0m`
+	const command = "run: queen group delete forgotten --queue jobs --yes"
+	poll.Until(t, "a broker names the group", func() bool {
+		text := fmt.Sprint(l.push("jobs", 10))
+		return strings.Contains(text, advice) && strings.HasSuffix(text, command)
+	})
+	poll.Until(t, "SQL names the group", func() bool {
+		_, err := l.sql.Exec(t.Context(), `SELECT push('jobs', '1')`)
+		pe, _ := errors.AsType[*pgconn.PgError](err)
+		return pe != nil && strings.Contains(pe.Hint, advice) && strings.HasSuffix(pe.Hint, command)
+	})
+}

@@ -102,6 +102,11 @@ CREATE TABLE queues (
     max_leased_per_partition integer NOT NULL DEFAULT 0,
     result_retention_seconds integer NOT NULL DEFAULT 86400,
     key_placement jsonb NOT NULL DEFAULT '{}'::jsonb,  -- see store.KeyPlacement
+    -- The last declared value of each setting, as text. A declaration applies only the settings whose value differs from it.
+    -- The key "*" marks a queue whose earlier declarations are unknown.
+    declared jsonb NOT NULL DEFAULT '{}'::jsonb,
+    -- Somebody has set hold_failed, so it no longer follows the order.
+    hold_chosen boolean NOT NULL DEFAULT false,
     CONSTRAINT queues_pkey PRIMARY KEY (id),
     CONSTRAINT queues_topic_id_key UNIQUE (topic_id),
     CHECK (compaction_lag_max_ms > 0),

@@ -11,10 +11,12 @@
 -- It then stays a topic until a push names a partition (see topic_to_queue), unless its new options exclude Kafka clients.
 -- The mode 'convert' is for a topic that may have records. Writers may name its partitions, so those keep their names.
 --
+-- With p_check_order, the queue must have no misordered_groups for its new order.
+--
 -- It returns {after, before, created}, or JSON null if the queue does not exist or fails one of these conditions.
 -- A retry with the same p_call returns the result of the first attempt.
 --
--- Locks: the call's advisory lock, the queue's row, a converted topic's partitions in ascending id, those of
+-- Locks: that of order_lock, the call's advisory lock, the queue's row, a converted topic's partitions in ascending id, those of
 -- queue_options_set, then the row of calls. Indexes: queues_name and those of topic_unused.
 CREATE FUNCTION queue_configure(
     p_call     uuid,
@@ -22,7 +24,8 @@ CREATE FUNCTION queue_configure(
     p_mode     text,
     p_options  jsonb,
     p_configs  jsonb,
-    p_seen     jsonb
+    p_seen     jsonb,
+    p_check_order boolean
 ) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -30,11 +33,13 @@ AS $$
 DECLARE
     c_create  CONSTANT boolean := p_mode IN ('replace', 'merge') AND p_seen -> 'id' IS NULL;
     c_convert CONSTANT boolean := p_mode IN ('unused', 'convert');
-    v_answer  jsonb := call_begin(p_call);
+    v_answer  jsonb;
     v_before  queues;
     v_new     queues;
     v_created boolean := false;
 BEGIN
+    PERFORM order_lock(ARRAY[p_name], true) WHERE p_options ? 'unordered';
+    v_answer := call_begin(p_call);
     IF v_answer IS NOT NULL THEN
         RETURN v_answer;
     END IF;
@@ -48,12 +53,13 @@ BEGIN
     IF c_convert THEN
         PERFORM FROM log_partitions p WHERE p.queue_id = v_before.id ORDER BY p.id FOR NO KEY UPDATE;
     END IF;
+    v_new := jsonb_populate_record(v_before, p_options);
     IF v_before.id IS NULL
+       OR p_check_order AND misordered_groups(v_before.id, v_new.unordered, v_new.key_order) > 0
        OR NOT v_created AND to_jsonb(v_before) <> to_jsonb(jsonb_populate_record(v_before, p_seen))
        OR p_mode = 'unused' AND NOT topic_unused(v_before.id, NULL) THEN
         v_answer := 'null';
     ELSE
-        v_new := jsonb_populate_record(v_before, p_options);
         v_new.configs := jsonb_strip_nulls(CASE WHEN p_mode = 'replace' OR c_convert THEN '{}' ELSE v_before.configs END || p_configs);
         IF c_convert THEN
             UPDATE log_partitions p SET name = 'Default' WHERE p.queue_id = v_new.id AND v_new.partitions = 1 AND p_mode = 'unused';

@@ -27,7 +27,6 @@ LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
 AS $$
 DECLARE
-    c_dead_max CONSTANT integer := 200;  -- deleted rows, beyond one for each row that has to move
     v_now      CONSTANT timestamptz := statement_timestamp();
     v_stored   group_checkpoints;
     k          group_checkpoints;
@@ -71,7 +70,8 @@ BEGIN
         k.deleted_rows := 0;
     END IF;
     v_rows := ARRAY(SELECT x FROM checkpoint_rows(p_queue, p_group, k.rows_from, p_after_due, p_after_partition, v_now, p_limit) x);
-    IF (p_after_due, p_after_partition) = ('-infinity', 0) AND cardinality(v_rows) < p_limit AND k.deleted_rows >= c_dead_max + cardinality(v_rows) THEN
+    IF (p_after_due, p_after_partition) = ('-infinity', 0) AND cardinality(v_rows) < p_limit
+       AND k.deleted_rows >= checkpoint_dead_rows_max() + cardinality(v_rows) THEN
         k.rows_from := v_now + interval '1 microsecond';
         k.deleted_rows := -cardinality(v_rows);  -- their dead rows stay behind
     END IF;

@@ -13,7 +13,7 @@ LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
     SELECT p.number, p.name, p.start_offset, t.end_offset + 1, c.next_offset IS NULL AND b.created_at IS NULL,
            GREATEST(c.lease_until, LEAST(s.due_at, w.until), l.until),
-           CASE WHEN w.until > statement_timestamp() AND COALESCE(s.unfinished, 0) = 0 THEN w.until ELSE '-infinity' END
+           CASE WHEN d.until > statement_timestamp() AND COALESCE(s.unfinished, 0) = 0 THEN d.until ELSE '-infinity' END
       FROM (SELECT x.queue_id, x.number, x.name, x.start_offset FROM log_partitions x WHERE x.id = p_partition LIMIT 1) p
      CROSS JOIN LATERAL (SELECT x.deleted_at, x.delay_seconds, x.partition_rate > 0 AS rated, NULLIF(x.max_leased_per_partition, 0) AS leased_max
                            FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
@@ -40,5 +40,7 @@ AS $$
                                           OR q.rated AND COALESCE(s.next_offset, c.next_offset) IS NOT NULL
                                              AND (n.next < t.stable OR s.unfinished > 0 OR s.retries > 0 OR c.replay_from IS NOT NULL)
                                      THEN (limits_reached(p.queue_id, p_group, p_partition, statement_timestamp(), false)).partition_until END AS until OFFSET 0) l
+     -- Without a lease, no start can be taken back, so only time ends the wait for the partition's rate. Whole seconds keep the time the same in each call.
+     CROSS JOIN LATERAL (SELECT GREATEST(w.until, CASE WHEN c.lease_until IS NULL THEN date_trunc('second', l.until) END) AS until) d
      WHERE q.deleted_at IS NULL AND (n.next < t.stable OR s.unfinished > 0 OR s.retries > 0 OR c.replay_from IS NOT NULL)
 $$;

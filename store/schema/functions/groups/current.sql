@@ -16,6 +16,8 @@ CREATE TABLE subscriptions (
     protocol text NOT NULL DEFAULT 'http'::text,
     -- Only for a group with record locks. It changes only under all of them, while they have no unfinished record.
     key_order boolean NOT NULL DEFAULT false,
+    -- A pop has stated the group's order since its last conversion.
+    own_order boolean NOT NULL DEFAULT false,
     CONSTRAINT subscriptions_pkey PRIMARY KEY (queue_id, group_name)
 );
 CREATE INDEX subscriptions_group ON subscriptions (group_name, queue_id);
@@ -60,7 +62,7 @@ CREATE TABLE deleted_subscriptions (
 );
 CREATE INDEX deleted_subscriptions_expiry ON deleted_subscriptions (expires_at);
 
--- kafka_subscriptions, one row: the partitions with which a Kafka consumer group began in a queue with named partitions.
+-- kafka_subscriptions, one row: a Kafka consumer group that reads a queue, and the partitions with which it began.
 -- Read it through kafka_groups_1. An auto-created topic has rows too, because it may become a queue.
 -- Concurrent first commits can each add a row: with a unique group, they would wait for each other
 -- while they hold cursors.
@@ -197,23 +199,19 @@ END
 $function$;
 
 -- A commit subscribes a group that has no members, such as one that assigns its own partitions. The
--- row lock keeps kafka_unsubscribe_1 from deleting the subscription before it can see the cursor.
+-- row lock keeps kafka_unsubscribe from deleting the subscription before it can see the cursor.
 CREATE FUNCTION subscribe_kafka_group()
  RETURNS trigger
  LANGUAGE plpgsql
  SET search_path TO 'queen', 'pg_temp'
 AS $function$
 DECLARE
-    v_queue bigint;
+    v_queue CONSTANT bigint := (SELECT p.queue_id FROM log_partitions p WHERE p.id = NEW.partition_id);
 BEGIN
-    SELECT q.id INTO v_queue FROM queues q
-     WHERE q.id = (SELECT p.queue_id FROM log_partitions p WHERE p.id = NEW.partition_id) AND (NOT q.fixed OR q.auto_created);
-    IF FOUND THEN
-        PERFORM FROM kafka_subscriptions k WHERE k.queue_id = v_queue AND k.group_name = NEW.group_name FOR KEY SHARE;
-        IF NOT FOUND THEN
-            INSERT INTO kafka_subscriptions (queue_id, group_name, last_partition)
-            SELECT v_queue, NEW.group_name, max(p.id) FROM (SELECT x.id FROM log_partitions x WHERE x.queue_id = v_queue OFFSET 0) p;
-        END IF;
+    PERFORM FROM kafka_subscriptions k WHERE k.queue_id = v_queue AND k.group_name = NEW.group_name FOR KEY SHARE;
+    IF NOT FOUND AND v_queue IS NOT NULL THEN
+        INSERT INTO kafka_subscriptions (queue_id, group_name, last_partition)
+        SELECT v_queue, NEW.group_name, max(p.id) FROM (SELECT x.id FROM log_partitions x WHERE x.queue_id = v_queue OFFSET 0) p;
     END IF;
     RETURN NULL;
 END
@@ -230,16 +228,15 @@ BEGIN
 END
 $function$;
 
--- A new share group's order is in its configs, and a new HTTP group's in the options of its queue.
+-- A new group with record locks keeps order by key if its queue does. A share group's config queen.order comes first.
 CREATE FUNCTION set_default_order()
  RETURNS trigger
  LANGUAGE plpgsql
  SET search_path TO 'queen', 'pg_temp'
 AS $function$
 BEGIN
-    NEW.key_order := CASE NEW.kind
-        WHEN 'share' THEN (SELECT c.configs ->> 'queen.order' = 'key' FROM group_configs c WHERE c.group_name = NEW.group_name)
-        ELSE (SELECT q.key_order FROM queues q WHERE q.id = NEW.queue_id) END IS TRUE;
+    NEW.key_order := COALESCE((SELECT c.configs ->> 'queen.order' = 'key' FROM group_configs c WHERE NEW.kind = 'share' AND c.group_name = NEW.group_name),
+                              (SELECT q.key_order FROM queues q WHERE q.id = NEW.queue_id), false);
     RETURN NEW;
 END
 $function$;

@@ -1,7 +1,8 @@
--- group_convert gives an HTTP group the order that its queue's options name, and keeps its progress. "verdict" is
+-- group_convert gives an HTTP group or a share group the order that its queue's options name, and keeps its progress. "verdict" is
 -- converted, unchanged, or the reason why nothing has changed:
 --   unknown     the group has no subscription
---   kafka       it is a share group, or Kafka consumers use it
+--   kafka       Kafka consumers use it
+--   own         keeps_own_order applies to it. For an HTTP group, that counts only with p_keep_own
 --   leased      a worker holds a job
 --   large       it has more than p_rows partitions or begun jobs, or more than p_begun partitions with such jobs
 --   unfinished  it has begun jobs, which a cursor cannot represent
@@ -10,7 +11,8 @@
 -- epoch p_epoch. p_slot and p_id identify the Kafka consumer group of the same name.
 --
 -- A topic's group that only a seek has created stays unchanged, since Kafka consumers may be about to use it. Its first
--- pop converts it, with p_popped.
+-- pop converts it, with p_popped. The group then gets the order p_kind, as subscribe names it, if the pop asks for one.
+-- A share group keeps its record locks, and has no order in a queue with order=partition.
 --
 -- With p_pause, the verdicts leased and keys pause the group, so that a later call can succeed. Any other call ends that
 -- pause. Its paused_at is infinity, which tells it from an operator's.
@@ -19,7 +21,8 @@
 -- Indexes: share_partitions_queue, cursors_group, transaction_offsets_group and the primary keys.
 CREATE FUNCTION group_convert(
     p_call uuid, p_queue bigint, p_group text, p_slot integer, p_id bytea, p_rows integer, p_begun integer,
-    p_epoch integer, p_partitions bigint[], p_offsets bigint[], p_keys bigint[], p_pause boolean DEFAULT false, p_popped boolean DEFAULT false
+    p_epoch integer, p_partitions bigint[], p_offsets bigint[], p_keys bigint[], p_pause boolean DEFAULT false, p_keep_own boolean DEFAULT false,
+    p_popped boolean DEFAULT false, p_kind text DEFAULT NULL
 ) RETURNS jsonb
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -44,11 +47,13 @@ BEGIN
         RETURN v_result;
     END IF;
     SELECT x.* INTO b FROM subscriptions x WHERE x.queue_id = p_queue AND x.group_name = p_group FOR UPDATE;
-    SELECT x.fixed, x.unordered, x.key_order, x.max_deliveries INTO q FROM queues x WHERE x.id = p_queue AND (x.deleted_at IS NULL) IS TRUE;
+    SELECT x.fixed, x.max_deliveries, b.kind = 'share' OR COALESCE(p_kind <> 'ordered', x.unordered) AS unordered,
+           CASE p_kind WHEN 'key' THEN true WHEN 'ordered' THEN false ELSE x.key_order END AS key_order
+      INTO q FROM queues x WHERE x.id = p_queue AND (x.deleted_at IS NULL) IS TRUE;
     v_verdict := CASE
         WHEN b.kind IS NULL OR q.fixed IS NULL THEN 'unknown'
-        WHEN b.kind = 'share' THEN 'kafka'
-        WHEN (b.kind = 'unordered', b.key_order) = (q.unordered, q.key_order) THEN 'unchanged'
+        WHEN (b.kind <> 'ordered', b.key_order) = (q.unordered, q.key_order) OR p_popped AND b.protocol <> 'none' THEN 'unchanged'
+        WHEN (p_keep_own OR b.kind = 'share') AND keeps_own_order(b, order_rank(q.unordered, q.key_order)) THEN 'own'
         WHEN b.kind = 'ordered' AND p_group <> c_default_group
              AND (b.protocol = 'kafka' OR group_members(p_slot, p_id) > 0 OR EXISTS (
                      SELECT FROM transaction_offsets o
@@ -69,7 +74,8 @@ BEGIN
             v_outcomes := ARRAY(SELECT o FROM job_outcomes o WHERE o.partition_id = ANY (v_parts) AND o.group_name = p_group AND (b.kind = 'ordered' OR NOT q.unordered));
             v_replayed := ARRAY(SELECT r FROM replayed_ids r WHERE r.partition_id = ANY (v_parts) AND r.group_name = p_group AND (b.kind = 'ordered' OR NOT q.unordered));
             v_skips := ARRAY(SELECT k FROM group_skips k WHERE k.partition_id = ANY (v_parts) AND k.group_name = p_group);
-            UPDATE subscriptions x SET kind = CASE WHEN q.unordered THEN 'unordered' ELSE 'ordered' END, key_order = q.key_order,
+            UPDATE subscriptions x SET kind = CASE WHEN x.kind = 'share' THEN x.kind WHEN q.unordered THEN 'unordered' ELSE 'ordered' END,
+                                       key_order = q.key_order, own_order = false,
                                        protocol = CASE x.protocol WHEN 'none' THEN 'none' ELSE 'http' END
              WHERE x.queue_id = p_queue AND x.group_name = p_group;
             v_begun := CASE b.kind WHEN 'ordered' THEN cursors_to_locks(p_queue, p_group, v_parts) ELSE ranges_to_retries(p_group, v_parts) END;

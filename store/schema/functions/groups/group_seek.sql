@@ -5,7 +5,7 @@
 --
 -- A group that is new to the queue is subscribed to all its messages, even if no partition is
 -- given. It gets the kind that the queue's options name. On a Kafka topic a named group has cursors until its first
--- pop (see subscribe), because Kafka consumers may be about to use it. A seek never decides a group's protocol.
+-- pop (see subscribe), because Kafka consumers may be about to use it. A seek never decides a group's protocol or order.
 -- Until group_has_consumed, the offsets become its start.
 -- The call fails with QG001 for a share group that is new to the queue.
 --
@@ -52,8 +52,6 @@ BEGIN
                                        CASE WHEN v_queue.fixed AND p_group <> c_default_group THEN 'ordered' END, p_slot, p_id, NULL) THEN
                 RAISE EXCEPTION 'group % is a share group', p_group USING ERRCODE = 'QG001';
             END IF;
-            UPDATE subscriptions b SET protocol = 'none'
-             WHERE b.queue_id = v_queue.id AND b.group_name = p_group AND p_group <> c_default_group;
         END IF;
     END IF;
 

@@ -1,5 +1,5 @@
 -- kafka_unsubscribe deletes a group's kafka_subscriptions to those of p_queues in which it has no cursor,
--- and which no member has begun to read after p_before. It returns the number of those queues, not counting Kafka topics.
+-- and which no member has begun to read after p_before. It returns the number of those queues in which the group was among kafka_groups.
 --
 -- Locks: the rows, skipped if a commit or a member holds them. Indexes: those of group_has_cursor
 -- and the primary keys.

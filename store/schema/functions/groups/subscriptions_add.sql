@@ -1,7 +1,8 @@
 -- subscriptions_add subscribes an HTTP group to the queues that are new to it, and returns its kind
 -- in each queue. It starts with the messages stored after p_from, or p_ago_ms before now, or
 -- with all. A null p_kind accepts ordered and unordered subscriptions, and creates the kind
--- that each queue's options name, unless the group already has offsets there.
+-- that each queue's options name, unless the group already has offsets there. Without p_popped, the
+-- group's first consumer still decides its protocol and its order. p_own_order says that the pop has asked for its order.
 --
 -- p_ago_ms asks for new messages only, and p_from may give the exact time of that request. A
 -- partition in which a Kafka transaction was open then starts at its last stable offset, so that the
@@ -20,7 +21,7 @@
 -- or share state, in ascending partition. Indexes: log_partitions_queue_id_number_key and the primary keys.
 CREATE FUNCTION subscriptions_add(
     p_queues bigint[], p_group text, p_from timestamptz, p_ago_ms bigint, p_kind text, p_slot integer, p_id bytea,
-    p_selection text[]
+    p_selection text[], p_popped boolean DEFAULT false, p_own_order boolean DEFAULT false
 ) RETURNS text[]
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
 SET search_path FROM CURRENT
@@ -60,8 +61,8 @@ BEGIN
                               WHERE x.group_name = p_group AND x.queue_name = (SELECT q.name FROM queues q WHERE q.id = u.id)
                                 FOR UPDATE SKIP LOCKED) y));
     WITH added AS (
-        INSERT INTO subscriptions (queue_id, group_name, created_at, kind)
-        SELECT u.id, p_group,
+        INSERT INTO subscriptions (queue_id, group_name, protocol, own_order, created_at, kind)
+        SELECT u.id, p_group, CASE WHEN p_popped THEN 'http' ELSE 'none' END, p_own_order,
                CASE WHEN v_since = '-infinity' OR group_has_cursor(u.id, p_group, false) THEN '-infinity'
                     ELSE GREATEST(v_since, (SELECT d.deleted_at FROM deleted_subscriptions d
                                              WHERE p_ago_ms IS NOT NULL AND d.group_name = p_group AND d.queue_id = u.id)) END, u.kind

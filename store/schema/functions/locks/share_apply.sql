@@ -63,8 +63,9 @@ BEGIN
     SELECT p.queue_id, p.start_offset, q.cumulative_ack, q.max_leased, q.limited, q.dead_letters, b.paused_at IS NOT NULL AS paused, b.key_order, (SELECT c.epoch FROM cluster c) AS epoch
       INTO k FROM log_partitions p
      CROSS JOIN LATERAL (SELECT x.deleted_at, x.cumulative_ack, x.max_leased, has_start_limits(x) AS limited, keeps_dead_letters(x) AS dead_letters FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
-     CROSS JOIN LATERAL (SELECT x.kind, x.paused_at, x.key_order FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b
-     WHERE p.id = p_partition AND q.deleted_at IS NULL AND b.kind = p_kind;
+     CROSS JOIN LATERAL (SELECT x.kind, x.paused_at, x.key_order, x.protocol FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b
+     WHERE p.id = p_partition AND q.deleted_at IS NULL AND b.kind = p_kind
+       AND (b.protocol <> 'none' OR p_wants IS NULL);  -- subscribe decides the order at the first pop
     IF s.version IS NULL AND p_wants IS NOT NULL THEN
         SELECT b.key_order, b.created_at > clock_timestamp() INTO k.key_order, v_early FROM subscriptions b
          WHERE b.queue_id = k.queue_id AND b.group_name = p_group AND b.kind = p_kind FOR KEY SHARE;

@@ -92,7 +92,8 @@ BEGIN
                        x.dead_letters OR p_kind = 'share' AS dead_letters, (SELECT c.epoch FROM cluster c) AS epoch
                   FROM (SELECT y.deleted_at, y.max_leased, NULLIF(y.max_leased_per_partition, 0) AS leased_max, has_rates(y) AS rated,
                                y.cumulative_ack, keeps_dead_letters(y) AS dead_letters FROM queues y WHERE y.id = p_queue LIMIT 1) x
-                 CROSS JOIN LATERAL (SELECT y.kind, y.paused_at, y.key_order FROM subscriptions y WHERE y.queue_id = p_queue AND y.group_name = p_group LIMIT 1) b
+                 CROSS JOIN LATERAL (SELECT y.kind, y.paused_at, y.key_order FROM subscriptions y
+                                      WHERE y.queue_id = p_queue AND y.group_name = p_group AND y.protocol <> 'none' LIMIT 1) b
                  WHERE x.deleted_at IS NULL AND b.kind = p_kind AND b.key_order = (p_keys_at IS NOT NULL) LIMIT 1) q
          CROSS JOIN LATERAL (SELECT unnest(v_locked) WHERE q.epoch IS NOT NULL) l(i)  -- the reference to q makes it the outer side
          CROSS JOIN LATERAL (SELECT x.ctid, x.* FROM share_progress x WHERE x.partition_id = p_partition[i] AND x.group_name = p_group

@@ -55,7 +55,7 @@ BEGIN
     SELECT x.deleted_at IS NULL, x.max_leased = 0, x.cumulative_ack AND p_kind = 'unordered', keeps_dead_letters(x) OR p_kind = 'share',
            NULLIF(x.max_leased_per_partition, 0), has_rates(x)
       INTO v_exists, v_unlimited, v_cumulative, v_dead_letters, v_leased_max, v_rated FROM queues x WHERE x.id = p_queue;
-    SELECT x.kind = p_kind AND x.key_order = p_key_order, x.paused_at IS NOT NULL INTO v_subscribed, v_paused
+    SELECT x.kind = p_kind AND x.key_order = p_key_order AND x.protocol <> 'none', x.paused_at IS NOT NULL INTO v_subscribed, v_paused
       FROM subscriptions x WHERE x.queue_id = p_queue AND x.group_name = p_group;
     SELECT x.epoch INTO v_epoch FROM cluster x;
     SELECT x.start_offset INTO v_log_start FROM log_partitions x WHERE x.id = p_partition;

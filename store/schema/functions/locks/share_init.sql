@@ -5,7 +5,7 @@
 -- In a queue with workerGroups, a maxDeliveries of its own or another order than by partition, a group without the config
 -- share.auto.offset.reset starts at the oldest job instead.
 --
--- Locks: the group's advisory lock, then the new rows. Indexes: cursors_group,
+-- Locks: that of order_lock (shared), the group's advisory lock, then the new rows. Indexes: cursors_group,
 -- subscriptions_group, transaction_offsets_group and the primary keys.
 CREATE FUNCTION share_init(p_group text, p_queue bigint, p_partitions bigint[], p_offsets bigint[]) RETURNS boolean
 LANGUAGE plpgsql VOLATILE SECURITY INVOKER
@@ -14,6 +14,7 @@ AS $$
 DECLARE
     v_skips group_skips[];
 BEGIN
+    PERFORM order_lock(ARRAY(SELECT q.name FROM queues q WHERE q.id = p_queue), false);
     PERFORM group_lock(p_group, true);
     IF NOT EXISTS (SELECT FROM share_groups g WHERE g.group_name = p_group) THEN
         IF EXISTS (SELECT FROM (SELECT b.queue_id FROM subscriptions b WHERE b.group_name = p_group

@@ -10,7 +10,7 @@
 -- that moves too early then reads records again, but skips none. An unchanged offset is written
 -- again each hour, so that it does not expire.
 --
--- Locks: the group's advisory lock; its share state or cursors in ascending partition; then its row
+-- Locks: for a share group those of order_lock (shared); the group's advisory lock; its share state or cursors in ascending partition; then its row
 -- of mirror_groups. Indexes: those of mirror_group_used.
 CREATE FUNCTION mirror_offsets_copy(
     p_group text, p_slot integer, p_id bytea, p_share boolean,
@@ -31,6 +31,7 @@ BEGIN
     SELECT array_agg(DISTINCT p.queue_id), array_agg(u.id ORDER BY u.id) FILTER (WHERE p.queue_id <> ALL (v_used)) INTO v_given, v_unused
       FROM unnest(p_partition) u(id) CROSS JOIN LATERAL (SELECT x.queue_id FROM log_partitions x WHERE x.id = u.id LIMIT 1) p;
     IF v_unused IS NOT NULL AND NOT p_validate THEN -- else the locks would only delay the group's consumers
+        PERFORM order_lock(ARRAY(SELECT (SELECT q.name FROM queues q WHERE q.id = u.id) FROM unnest(v_given) u(id)), false) WHERE p_share;
         PERFORM group_lock(p_group, true);
         PERFORM share_lock(u.id, p_group) FROM unnest(v_unused) u(id) WHERE p_share;
         PERFORM FROM cursors c WHERE c.group_name = p_group AND c.partition_id = ANY (v_unused) ORDER BY c.partition_id FOR NO KEY UPDATE;

@@ -7,7 +7,7 @@
 --   later     a lease or a delay lasts for another until_ms
 --   busy      another call holds the lock of the cursor or of the subscription
 --   gone      the partition does not exist
---   unknown   the group has neither a cursor here nor an ordered subscription to the queue
+--   unknown   the group has neither a cursor here nor an ordered subscription to the queue, or subscribe has yet to decide its order
 --   paused    the group is paused in the queue
 --   limited   the group has leased as many messages of the queue as max_leased allows
 --   rate, partition_rate   maxRate or maxRatePerPartition allows the next job only after until_ms

@@ -5,7 +5,7 @@
 -- message of its lease. If that delivery does not complete it, the next claim dead-letters
 -- or holds it. So a message is never dead-lettered because a neighbour crashed the consumer.
 --
--- The replays that precede a cursor's next message come first, in a batch of their own.
+-- The replays that precede a cursor's next message come first, in a batch of their own. Any other batch ends before the first replay.
 --
 -- Locks: that of limits_lock for at most one queue; those of cursors_start; cursors; then dead_segments. An existing cursor is
 -- skipped if it is locked, so it may be taken in the candidates' order. The insert of a new cursor may wait, so its partition id
@@ -118,6 +118,7 @@ BEGIN
             END IF;
             v_most := CASE WHEN v_isolate THEN 1 ELSE LEAST(v_offsets, v_allowed, k.most, CASE WHEN k.queue_id = v_limited THEN v_left END) END;
             IF v_replay.letter IS NULL THEN
+                v_most := LEAST(v_most, CASE WHEN v_cursor.replay_from > v_next THEN v_cursor.replay_from - v_next END);
                 batch := claim_batch(k.id, v_next, k.stable, k.delay_seconds, v_most, v_bytes, given = '{}');
             ELSE
                 batch := replays_batch(v_cursor, v_next, k.max_deliveries, v_most, v_bytes, given = '{}');

@@ -46,7 +46,8 @@ BEGIN
          CROSS JOIN LATERAL (SELECT COALESCE(NULLIF(p_lease_ms[i], 0), x.lease_seconds * 1000::bigint) AS ms,
                                     LEAST(p_batch[i], v_allowed[i], NULLIF(x.max_leased_per_partition, 0)) AS batch,
                                     allows_fast_claims(x) AND COALESCE(v_allowed[i] > 0, NOT has_rates(x))
-                                    AND (SELECT b.paused_at FROM subscriptions b WHERE b.queue_id = x.id AND b.group_name = p_group[i]) IS NULL AS plain
+                                    AND (SELECT b.paused_at IS NOT NULL OR b.protocol = 'none' FROM subscriptions b
+                                          WHERE b.queue_id = x.id AND b.group_name = p_group[i]) IS NOT TRUE AS plain
                                FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
          CROSS JOIN LATERAL (SELECT COALESCE(x.open_from, x.end_offset + 1) AS stable, x.last_abort FROM log_txns x
                               WHERE x.partition_id = p_partition[i] ORDER BY x.end_offset DESC LIMIT 1) t

@@ -23,7 +23,7 @@ LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
     SELECT u.i, u.id, p.queue_id,
            CASE WHEN q.id IS NULL OR q.deleted_at IS NOT NULL THEN 'gone'
-                WHEN c.ctid IS NULL AND b.created_at IS NULL THEN 'unknown'
+                WHEN c.ctid IS NULL AND b.created_at IS NULL OR b.protocol = 'none' THEN 'unknown'
                 WHEN b.paused_at IS NOT NULL THEN 'paused'
                 WHEN h.until IS NOT NULL THEN 'later'
                 WHEN (f.first < t.stable) IS NOT TRUE AND c.replay_from IS NULL THEN 'nothing' END,
@@ -38,7 +38,7 @@ AS $$
                                 NULLIF(x.max_leased_per_partition, 0) AS leased_max, has_rates(x) AS rated FROM queues x
                           WHERE x.id = p.queue_id LIMIT 1) q ON true
       LEFT JOIN LATERAL (SELECT x.ctid, x.* FROM cursors x WHERE x.partition_id = u.id AND x.group_name = p_group LIMIT 1) c ON true
-      LEFT JOIN LATERAL (SELECT x.created_at, x.paused_at FROM subscriptions x
+      LEFT JOIN LATERAL (SELECT x.created_at, x.paused_at, x.protocol FROM subscriptions x
                           WHERE x.queue_id = p.queue_id AND x.group_name = p_group AND x.kind = 'ordered' LIMIT 1) b ON true
       LEFT JOIN LATERAL (SELECT COALESCE(x.open_from, x.end_offset + 1) AS stable, x.last_abort FROM log_txns x WHERE x.partition_id = u.id
                           ORDER BY x.end_offset DESC LIMIT 1) t ON true

@@ -567,7 +567,7 @@ BEGIN
 END
 $function$;
 
--- Raises an error unless the session may add a message to a queue. The names are those of model.IsInternalTopic.
+-- Raises an error unless the session may add a message to a queue. The names are those of queentype.IsInternalTopic.
 -- Reading storage_limit causes no serialization failure, because no serializable transaction writes to it.
 CREATE FUNCTION push_target_check(p_queue text)
  RETURNS void
@@ -597,7 +597,8 @@ BEGIN
         RAISE disk_full USING CONSTRAINT = 'disk_reserve',
             MESSAGE = CASE WHEN v_all THEN 'Queen''s tables have reached --max-storage'
                            ELSE format('Queen''s tables are near --max-storage, and queue %s is among the largest', to_json(p_queue)) END,
-            HINT = CASE WHEN v_max IS NULL THEN 'Delete messages or raise the limit, then retry.'
+            HINT = CASE WHEN v_max IS NULL THEN concat('Delete messages or raise the limit, then retry.',
+                                                       (SELECT ' Deletion is held back: ' || (s.report -> 'advice' ->> p_queue) FROM storage_limit s WHERE s.one))
                         ELSE 'This transaction sees no measurement from the last 30 seconds. Check that a broker runs, then retry.' END;
     END IF;
 END

@@ -7,6 +7,5 @@
 CREATE FUNCTION queue_workers(p_queue queues) RETURNS text[]
 LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
-    SELECT CASE WHEN p_queue.worker_groups = '{}' AND (p_queue.delete_completed OR p_queue.retention_groups <> '{}')
-                THEN ARRAY[chr(1)] ELSE p_queue.worker_groups END
+    SELECT CASE WHEN p_queue.worker_groups = '{}' AND deletes_completed(p_queue) THEN ARRAY[chr(1)] ELSE p_queue.worker_groups END
 $$;

@@ -11,7 +11,7 @@
 --   next_at      when time alone may make more of this due, or null. It has passed if a record is dated later
 --                than it was stored, or is in an open transaction
 --   consumable   it has messages that may be deleted once groups complete them
---   finished     every group has finished the messages below log_start. It is known only if retention waits for all readers
+--   finished     every group has finished the messages below log_start. It is known only if the partition is consumable
 --   lowest       if it is consumable: all awaited_groups have finished the offsets below it; otherwise 0
 --   passed       they have finished or begun the offsets below it. segments_trim can delete between the two
 --   version      where the two differ, a number that changes with the record locks of any group
@@ -41,16 +41,16 @@ BEGIN
            COALESCE(t.created_at + q.keep < v_now, false), COALESCE(n.created_at + q.keep < v_now, false), COALESCE(i.idle_at <= v_now, false),
            LEAST(f.created_at + q.retention,
                  t.created_at + q.keep, i.idle_at),
-           COALESCE(f.end_offset IS NOT NULL AND q.deletes AND (q.retention_groups <> '{}' OR q.delete_completed), false),
-           COALESCE(q.all_readers AND g.end_offset < d.next_start, false), COALESCE(d.position, 0), COALESCE(d.passed, 0), COALESCE(d.version, 0)
+           COALESCE(f.end_offset IS NOT NULL AND q.deletes AND q.by_completion, false),
+           COALESCE(g.end_offset < d.next_start, false), COALESCE(d.position, 0), COALESCE(d.passed, 0), COALESCE(d.version, 0)
       FROM unnest(p_partitions) u(id)
      CROSS JOIN LATERAL (SELECT x.id, x.queue_id, x.start_offset, x.txns_start FROM log_partitions x WHERE x.id = u.id LIMIT 1) p
       LEFT JOIN LATERAL (
             SELECT x.*, CASE WHEN x.deletes AND x.retention_ms >= 0
                              -- At most a hundred years, because a timestamp overflow in one queue would fail the call for all.
                              THEN make_interval(secs => LEAST(x.retention_ms, 3155760000000) / 1000.0) END AS retention
-              FROM (SELECT y.id, y.deleted_at, y.retention_ms, y.retention_bytes, y.retention_groups, y.delete_completed, y.delete_idle_partitions_seconds,
-                           deletes_messages(y) AS deletes, waits_for_all_readers(y) AS all_readers,
+              FROM (SELECT y.id, y.deleted_at, y.retention_ms, y.retention_bytes, y.delete_idle_partitions_seconds,
+                           deletes_messages(y) AS deletes, deletes_completed(y) AS by_completion, queue_workers(y) || y.retention_groups AS named,
                            make_interval(secs => GREATEST(y.dedup_window_seconds, y.completed_retention_seconds, p_keep_seconds)) AS keep
                       FROM queues y WHERE y.id = p.queue_id LIMIT 1) x
              LIMIT 1
@@ -77,8 +77,8 @@ BEGIN
                                  ORDER BY z.version DESC LIMIT 1))::bigint
                       FROM share_partitions y WHERE m.passed > m.position AND y.partition_id = p.id) AS version
               FROM (SELECT min(c.lowest) AS position, min(c.next_offset) AS passed
-                      FROM awaited_groups(q.id, p.id) r CROSS JOIN LATERAL group_position(p.id, r.group_name, r.since) c) m
-             WHERE f.end_offset IS NOT NULL AND (q.retention_groups <> '{}' OR q.delete_completed) AND q.deletes
+                      FROM awaited_groups(q.id, p.id, q.named) r CROSS JOIN LATERAL group_position(p.id, r.group_name, r.since) c) m
+             WHERE f.end_offset IS NOT NULL AND q.by_completion AND q.deletes
             OFFSET 0
            ) d ON true
       LEFT JOIN LATERAL (

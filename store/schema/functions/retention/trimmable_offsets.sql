@@ -12,9 +12,11 @@ SET search_path FROM CURRENT
 AS $$
 DECLARE
     v_queue bigint;
+    v_named text[];
 BEGIN
-    SELECT q.id INTO v_queue FROM log_partitions p CROSS JOIN LATERAL (SELECT x.* FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
-     WHERE p.id = p_partition AND q.deleted_at IS NULL AND deletes_messages(q) AND NOT q.cleanup_compact AND (q.delete_completed OR q.retention_groups <> '{}');
+    SELECT q.id, queue_workers(q) || q.retention_groups INTO v_queue, v_named
+      FROM log_partitions p CROSS JOIN LATERAL (SELECT x.* FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
+     WHERE p.id = p_partition AND q.deleted_at IS NULL AND deletes_messages(q) AND NOT q.cleanup_compact AND deletes_completed(q);
     IF NOT FOUND OR EXISTS (SELECT FROM late_workers(p_partition)) THEN
         RETURN '{}';
     END IF;
@@ -25,7 +27,7 @@ BEGIN
                 SELECT int8range(a.marker_offset, a.marker_offset + 1) FROM log_aborts a
                  WHERE a.partition_id = p_partition AND a.marker_offset >= p_from AND a.marker_offset < p_before
                  UNION ALL
-                SELECT u.offsets FROM awaited_groups(v_queue, p_partition) g
+                SELECT u.offsets FROM awaited_groups(v_queue, p_partition, v_named) g
                  CROSS JOIN LATERAL group_position(p_partition, g.group_name, g.since) c
                  CROSS JOIN LATERAL (
                         SELECT int8range(c.next_offset, NULL)

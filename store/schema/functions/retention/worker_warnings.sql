@@ -36,7 +36,7 @@ BEGIN
                                 OR (SELECT true FROM group_skips k WHERE k.group_name = n LIMIT 1))
               ORDER BY p.number LIMIT 1)) w
      WHERE q.id BETWEEN p_queue AND COALESCE(NULLIF(p_queue, 0), 9223372036854775807) AND q.deleted_at IS NULL
-       AND (q.delete_completed OR q.retention_groups <> '{}') AND q.cleanup_delete AND NOT q.retention_disabled AND NOT q.mirrored
+       AND deletes_completed(q) AND deletes_messages(q)
      ORDER BY q.id LIMIT 100;
 END
 $$;

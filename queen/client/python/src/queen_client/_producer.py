@@ -37,6 +37,7 @@ class Producer:
     def declare(self, queue: str, options: Mapping[str, Any] | None = None) -> bool:
         """Create a job queue, and return whether it is new.
 
+        An existing queue gets the options whose values have changed since the last declaration.
         A queue that a first push created is converted. One that was set up as something else raises a `BrokerError`.
 
         `options` has the names and units of the manual, as in `{"order": "key", "retryDelay": "30s"}`.

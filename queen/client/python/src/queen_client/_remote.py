@@ -69,7 +69,7 @@ class Remote:
                 "configure", json.dumps(body, default=lambda d: f"{milliseconds(d)}ms").encode(), harmless=True
             )
         except BrokerError as error:
-            if error.code != "queue_exists" and not (error.code == "forbidden" and self._describe(queue)):
+            if error.code != "queue_exists":
                 raise
             response = error.body
         return bool(response.get("created")), response.get("warning") or ""
@@ -196,13 +196,6 @@ class Remote:
             if _is_missing(error):
                 return False
             raise
-
-    def _describe(self, queue: str) -> Any:
-        """Return a queue's description, which is empty if the broker refuses it."""
-        try:
-            return self._call(_path("resources", "queues", queue), None)
-        except BrokerError:
-            return {}
 
     def _call(self, path: str, body: bytes | None, id: str | None = None, harmless: bool = False) -> Any:
         retries, unknown = Retries(self._brokers, self._retry_for), False
