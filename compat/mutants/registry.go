@@ -24,5 +24,5 @@ func init() {
 	add("a soft-deleted schema loses its reference", api, "TestDeletionKeeps", "registry_delete.sql", "p_permanent OR NOT v.deleted", "NOT v.deleted")
 	add("large schemas keep their slots", api, "TestWaitingLarge", dir+"rest/admission.go", "\t\tt.leave()\n", "")
 	add("the latest id skips the standby", api, "TestOnlyProducersWait", dir+"rest/schemas.go", "r.caller.AwaitStandby(r.ctx)", "nil")
-	add("everybody reads by id", api, "TestLoginsAndACLs", dir+"read.go", "!c.mayRead(v.Subject)", "false")
+	add("everybody reads by id", api, "TestLoginsAndACLs", dir+"read.go", "!c.mayDescribe(v.Subject)", "false")
 }
