@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strings"
 	"testing"
@@ -51,6 +52,51 @@ func TestAHandlerReturnsAResult(t *testing.T) {
 		want(t, "finished:the result has 65537 bytes, and may have at most 65536; stor", c.returned("large"))
 		want(t, "finished:json: unsupported type: func() string", c.returned("invalid"))
 	})
+}
+
+func TestAJobWhoseResultIsRefusedCompletesWithoutIt(t *testing.T) {
+	t.Parallel()
+	const full = `"code":"storage_full","error":"no room"`
+	for name, refuse := range map[string]func(*request){
+		"by a proxy": func(r *request) { r.respond(http.StatusRequestEntityTooLarge, "") },
+		"as a whole": func(r *request) { r.respond(http.StatusServiceUnavailable, "{"+full+"}") },
+		"as an item": func(r *request) {
+			if !r.is("ack") {
+				r.respond(http.StatusServiceUnavailable, "{"+full+"}")
+				return
+			}
+			items := strings.Repeat(`,{"success":false,`+full+"}", strings.Count(r.body, `"status":`))
+			r.respond(http.StatusOK, "["+items[1:]+"]")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t)
+			c.push("first", "none", "pushing", "last")
+			gateway := c.gateway(func(r *request) {
+				if strings.Contains(r.body, `"result":`) {
+					refuse(r)
+				} else {
+					r.pass()
+				}
+			})
+			var ran journal
+			c.start(client.WorkerConfig{URLs: []string{gateway}}, func(ctx context.Context, job *client.Job) error {
+				ran.add(job.ID)
+				if job.ID != "none" {
+					job.SetResult(7)
+				}
+				if job.ID == "pushing" {
+					return pushResult(ctx, job)
+				}
+				return nil
+			}).drain()
+			want(t, "[first none pushing last] [pushing] finished:", ran.lines, c.stored(results), c.returned("none"))
+			for _, id := range []string{"first", "pushing", "last"} {
+				want(t, "finished:the result was refused", fmt.Sprintf("%.31s", c.returned(id)))
+			}
+		})
+	}
 }
 
 func TestCompleteStoresAnEarlierResult(t *testing.T) {

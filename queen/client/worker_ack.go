@@ -103,6 +103,14 @@ func (s *session) sendAcks() {
 // retried for as long as its lease lasts.
 func (s *session) handleAckResults(tasks []*task, results []api.AckResult, requestErr error) {
 	results, requestErr = itemResults(results, requestErr, len(tasks))
+	if refusesResult(requestErr) && hasResults(tasks) {
+		for _, t := range tasks {
+			t.dropResult(requestErr)
+			t.resent = t.resent || HasCode(requestErr, "storage_full") // the acks of other leases may have been applied
+		}
+		s.acks.pending, s.acks.inFlight = slices.Insert(s.acks.pending, 0, tasks...), false
+		return
+	}
 	var again []*task
 	var cause error
 	for i, t := range tasks {
@@ -140,6 +148,27 @@ func (s *session) handleAckResults(tasks []*task, results []api.AckResult, reque
 	s.spawn(func() { delay.Sleep(s.requests, min(pause, s.cfg.Lease/4)) }, func() { a.inFlight = false })
 }
 
+// refusesResult reports whether an ack might succeed without its result: behind a proxy's size limit, or at the storage limit.
+func refusesResult(err error) bool {
+	return HasCode(err, "storage_full") || hasStatus(err, http.StatusRequestEntityTooLarge)
+}
+
+func hasResults(tasks []*task) bool {
+	return slices.ContainsFunc(tasks, func(t *task) bool { return t.ack.Result != nil })
+}
+
+// withoutResult returns an ack that completes its job, and says why that has no result.
+func withoutResult(ack api.Ack, refusal error) api.Ack {
+	ack.Result, ack.Error = nil, "the result was refused: "+refusal.Error()
+	return ack
+}
+
+func (t *task) dropResult(refusal error) {
+	if t.ack.Result != nil {
+		t.ack = withoutResult(t.ack, refusal)
+	}
+}
+
 // noteUncommitted reports a job that the broker has failed, because no transaction had completed it.
 func (s *session) noteUncommitted(t *task) {
 	s.logFailure(t, outcome{status: statusFailed, reason: "complete was called, but its transaction did not commit"})
@@ -158,6 +187,10 @@ func (s *session) handleAckError(t *task, err error) (again bool) {
 			s.loseLease(l, "the broker rejected an ack")
 		}
 		return false
+	}
+	if refusesResult(err) && t.ack.Result != nil {
+		t.dropResult(err)
+		return true
 	}
 	s.requestFailed("ack", err)
 	t.resent = t.resent || mayHaveApplied(err)

@@ -71,6 +71,10 @@ func (s *session) transact(l *lease, ack api.Ack, items [][]byte) (commitResult,
 		var got transacted
 		err := s.brokers.Try(s.requests, s.requestTimeout(), func(ctx context.Context, c *Client) (err error) {
 			got, err = c.ackAndPush(ctx, ack, items)
+			if refusesResult(err) && ack.Result != nil {
+				// If this is refused too, the pushes are the cause, and the next attempt has the result again.
+				got, err = c.ackAndPush(ctx, withoutResult(ack, err), items)
+			}
 			return err
 		})
 		if err == nil {

@@ -88,6 +88,7 @@ func (s *session) pop() {
 		canceled := ctx.Err() != nil
 		cancel()
 		p.inFlight, p.cancel = false, nil
+		refused := refusesResult(err) && hasResults(carried) // the next pop will be without them
 		if len(carried) > 0 {
 			s.handleAckResults(carried, batch.Acknowledgments, err)
 		}
@@ -102,7 +103,7 @@ func (s *session) pop() {
 			if len(batch.Messages) == 0 && time.Since(sent) < wait/2 {
 				s.pausePops(backoffMin) // a broker that is stopping does not wait
 			}
-		case !canceled:
+		case !canceled && !refused:
 			s.requestFailed("pop", err)
 			p.failures++
 			s.pausePops(s.brokers.Pause(p.failures, err))
