@@ -147,6 +147,26 @@ test("a delayed job hides an ended one with its id, unless it will be dropped", 
   }
 });
 
+test("a wait covers the job of a named timer", async (t) => {
+  const [queen, queue] = [client(), `jobs-${randomUUID()}`];
+  await queen.declare(queue, { dedupUntil: "completed" });
+  await queen.push(queue, "old", { id: "a" });
+  await queen.worker(queue, { idleTimeoutMs: 0 }, (job) => job.payload).run();
+  await queen.schedule(queue, "reminder", "new", { id: "a", delayMs: HOUR });
+  for (const waitMs of [0, 30]) assert.equal(await queen.job(queue, "a", { waitMs }), null);
+  let waits = 0;
+  const urls = await proxy(t, async (request, forward) => {
+    if (!request.url.includes("wait=")) return forward();
+    // The first request ends as when its time is up.
+    if (++waits === 1) request.url = request.url.replace(/wait=\d+/, "wait=1");
+    else await queen.schedule(queue, "reminder", "new", { id: "a", delayMs: 1 }).then(() => take(queue, 1));
+    return forward();
+  });
+  const job = await client({ urls }).job(queue, "a", { waitMs: HOUR });
+  assert.deepEqual([job.state, job.offset], ["finished", 1]);
+  assert.equal(await queen.job(queue, "unknown", { waitMs: HOUR }), null);
+});
+
 test("a writer outside the default group cancels a delayed job", async (t) => {
   const urls = await proxy(t, (request, forward) =>
     request.url.includes("/cancel") ? [403, '{"code":"forbidden","error":"no"}'] : forward(),

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+import re
 import threading
 import time
 import uuid
@@ -118,6 +119,29 @@ def test_a_delayed_job_hides_an_ended_one_with_its_id(broker, queen, options):
         worker.start()
         assert queen.job(queue, 7, wait=120).result == "new"
         worker.join()
+
+
+def test_a_wait_covers_the_job_of_a_named_timer(broker, queen, proxy):
+    waits = []
+
+    def fire_at_the_second_wait(request, forward):
+        if "wait=" in request.path:
+            waits.append(request.path)
+            if len(waits) == 1:  # as when the request's time is up
+                request.path = re.sub(r"wait=\d+", "wait=1", request.path)
+            else:
+                queen.schedule(queue, "reminder", 2, id=7, delay=0.001)
+                finish(broker, queue, result="new")
+        return forward()
+
+    queen.declare(queue := f"reused-{uuid.uuid4()}", {"dedupUntil": "completed"})
+    queen.push(queue, 1, id=7)
+    finish(broker, queue, result="old")
+    queen.schedule(queue, "reminder", 2, id=7, delay=3600)
+    assert queen.job(queue, 7) is queen.job(queue, 7, wait=0.01) is None
+    with Queen(proxy(fire_at_the_second_wait)) as client:
+        assert client.job(queue, 7, wait=120).result == "new"
+        assert client.job(queue, "unknown", wait=3600) is None
 
 
 def test_a_delayed_duplicate_hides_no_result(broker, queen, queue):
