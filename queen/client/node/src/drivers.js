@@ -6,9 +6,10 @@
  * @property {string} pass What the application must pass, for errors.
  * @property {(db: Foreign) => unknown} owns Whether an object is of this library.
  * @property {(db: Foreign) => unknown} isTransaction Otherwise its statements would commit by themselves, on any connection.
- * @property {(db: Foreign, sql: string, values: string[]) => PromiseLike<unknown[]>} query Returns the rows. Without values, it runs several statements.
+ * @property {(db: Foreign, sql: string, values: string[]) => PromiseLike<unknown[]>} query Returns the rows.
  * @property {(error: Foreign) => unknown} [sqlState] By default the error's `code`.
- * @property {true} [endsWithTransaction] It refuses to run statements after its transaction, and may not take several at once.
+ * @property {true} [endsWithTransaction] It refuses to run statements after its transaction.
+ * @property {(db: Foreign) => unknown} [isReusable] Whether the same object can stand for a later transaction.
  */
 /** @typedef {import("./foreign.js").Foreign} Foreign */
 
@@ -18,6 +19,7 @@ const nodePostgres = {
   pass: "the client from pool.connect() that has run BEGIN",
   owns: (db) => has(db, "query", "connect") && (db.connectionParameters || "totalCount" in db),
   isTransaction: (db) => db.connectionParameters,
+  isReusable: () => true,
   query: async (db, sql, values) => (await db.query(sql, values)).rows,
 };
 
@@ -27,6 +29,7 @@ const postgresJs = {
   pass: "the argument of sql.begin(async (tx) => ...)",
   owns: (db) => has(db, "unsafe", "typed"),
   isTransaction: (db) => has(db, "savepoint") || has(db, "release"),
+  isReusable: (db) => has(db, "release"),
   query: (db, sql, values) => db.unsafe(sql, values).execute(),
 };
 
@@ -91,6 +94,7 @@ const typeOrm = {
   pass: "the argument of dataSource.transaction(async (manager) => ...), or a QueryRunner in a transaction",
   owns: (db) => has(db, "query") && has(db.manager ?? db, "getRepository", "createQueryBuilder"),
   isTransaction: (db) => (db.queryRunner ?? db).isTransactionActive,
+  isReusable: () => true,
   query: (db, sql, values) => db.query(sql, values),
 };
 

@@ -6,8 +6,8 @@ export const require = createRequire(import.meta.url); // unlike import, this lo
 const pg = require("pg");
 export const pool = new pg.Pool({ connectionString: database, allowExitOnIdle: true }).on("error", () => {});
 
-export async function transaction(work, end = "COMMIT") {
-  const connection = await pool.connect();
+export async function transaction(work, end = "COMMIT", from = pool) {
+  const connection = await from.connect();
   try {
     await connection.query("BEGIN");
     return await work(connection);

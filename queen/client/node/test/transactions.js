@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Snooze } from "queen-client";
-import { api, awaitJob, client, newQueue, take } from "./broker.js";
-import { pool, transaction } from "./postgres.js";
+import { api, awaitJob, client, database, newQueue, take } from "./broker.js";
+import { pool, require, transaction } from "./postgres.js";
 
 test("a job exists only if its transaction commits", async () => {
   const [queen, queue, text] = [client(), await newQueue(), "100% $1 ' \\ é"];
@@ -114,6 +114,65 @@ test("a write after the end of its transaction is refused", async () => {
   await assert.rejects(sender.cancelTimer(queue, "kept"), /transaction has ended/);
   ended.release();
   assert.ok(await queen.cancelTimer(queue, "kept"));
+});
+
+test("a sender does not join the next transaction of its client", async (t) => {
+  const [queen, queue] = [client(), await newQueue()];
+  const single = new (require("pg").Pool)({ connectionString: database, max: 1 });
+  t.after(() => single.end());
+  const first = await single.connect();
+  await first.query("BEGIN");
+  const late = queen.using(first);
+  await first.query("ROLLBACK");
+  first.release();
+  const second = await single.connect();
+  try {
+    await second.query("BEGIN");
+    await queen.using(second).push(queue, "kept");
+    await assert.rejects(late.push(queue, "lost"), /transaction has ended/);
+    // Nothing here waits for a response, so the sender cannot know its transaction yet.
+    const hasty = queen.using(second);
+    const chained = second.query("COMMIT AND CHAIN");
+    const next = queen.using(second).push(queue, "also kept");
+    await assert.rejects(hasty.push(queue, "lost"), /transaction has ended/);
+    await Promise.all([chained, next, second.query("COMMIT")]);
+    await assert.rejects(queen.using(second).push(queue, "lost"), /has not begun/);
+  } finally {
+    second.release();
+  }
+  assert.equal(`${(await take(queue, 2)).map(({ data }) => data)}`, "kept,also kept");
+});
+
+test("a sender outlasts the rollback of a savepoint", async () => {
+  const [queen, queue] = [client(), await newQueue()];
+  await transaction(async (tx) => {
+    await tx.query("SAVEPOINT s");
+    const sender = queen.using(tx);
+    await sender.push(queue, "lost");
+    await tx.query("ROLLBACK TO s");
+    await sender.push(queue, "kept");
+  });
+  assert.equal((await take(queue, 1))[0].data, "kept");
+});
+
+test("the text of a statement does not depend on users' data", async () => {
+  const [queen, queue] = [client(), await newQueue()];
+  const statements = [];
+  await queen.push(queue, 1, { id: "job" });
+  const handler = (job) =>
+    transaction(async (tx) => {
+      const query = (text, values) => statements.push(text) && tx.query(text, values);
+      const watched = Object.assign(Object.create(tx), { query });
+      const [sender, long] = [queen.using(watched), "x".repeat(5000)];
+      const options = { key: long, headers: { h: long } };
+      await sender.push(`${queue}-out`, long, options);
+      await sender.schedule(`${queue}-out`, "secret", long, { ...options, delayMs: 3600_000 });
+      await sender.cancelTimer(`${queue}-out`, "secret");
+      await job.complete(watched, { result: long });
+    });
+  await queen.worker(queue, { idleTimeoutMs: 0 }, handler).run();
+  assert.equal((await queen.job(queue, "job")).outcome, "completed");
+  for (const text of statements) assert.ok(text.length < 1000 && !text.includes("secret"), text.slice(0, 1000));
 });
 
 test("an object that is no transaction of a known library is refused", () => {

@@ -7,12 +7,11 @@ import { parse } from "../json.js";
 import { DEFAULT_GROUP, refuseUnknown } from "../message.js";
 import { Failure, Outcome } from "../outcomes.js";
 import { states } from "../queen.js";
-import { inOpenTransaction } from "../sql.js";
 import { Call, UNCOMMITTED } from "../worker/call.js";
 import { Subscription } from "../worker/subscription.js";
 import { delivered } from "./make-job.js";
 import { Memory } from "./memory.js";
-import { CREATE_MARKS, mark, rolledBack } from "./rollbacks.js";
+import { mark, rolledBack } from "./rollbacks.js";
 
 /** @import * as api from "../../testing.js" */
 /** @import { Ack, JobState } from "../wire.js" */
@@ -45,7 +44,6 @@ export function capture(queen, { database, ...rest } = {}) {
     /** @type {Options["completeIn"]} */
     const completeIn = async (connection, _, result) => {
       memory.needDatabase();
-      await inOpenTransaction(connection, CREATE_MARKS);
       completions.push({ xid: await mark(connection), result });
     };
     const message = { ...delivered(job.message), deliveryCount: attempts + 1 };

@@ -2,11 +2,13 @@
 
 import { randomUUID } from "node:crypto";
 import { transactionDriver } from "../drivers.js";
+import { transactionOf } from "../transaction.js";
 import { inSeveralPartitions, jobStatus } from "../job-control.js";
 import { DEFAULT_GROUP, delayTimer } from "../message.js";
 import { mark, rolledBack } from "./rollbacks.js";
 
 /** @import { Connection } from "../../index.js" */
+/** @import { Transaction } from "../transaction.js" */
 /** @import { JobRef } from "../job-control.js" */
 /** @import { Encoded, When } from "../message.js" */
 /** @import { Backend } from "../queen.js" */
@@ -127,16 +129,17 @@ export class Memory {
       storeIn: (connection) => {
         transactionDriver(connection);
         this.needDatabase();
+        const transaction = transactionOf(connection);
         return {
           transactional: true,
           push: async (messages) => {
-            const xid = await mark(connection);
+            const xid = await mark(connection, transaction);
             return messages.map((message) => this.#push(message, xid).message.id);
           },
           schedule: async (message, timer, when) => {
-            this.#schedule(message, timer, when, await mark(connection));
+            this.#schedule(message, timer, when, await mark(connection, transaction));
           },
-          cancelTimer: (queue, timer) => this.#cancelTimer(queue, timer, connection),
+          cancelTimer: (queue, timer) => this.#cancelTimer(queue, timer, connection, transaction),
         };
       },
       control: {
@@ -202,10 +205,11 @@ export class Memory {
    * @param {string} queue
    * @param {string} timer
    * @param {Connection} [connection]
+   * @param {Transaction} [transaction] Of that connection.
    */
-  async #cancelTimer(queue, timer, connection) {
+  async #cancelTimer(queue, timer, connection, transaction) {
     if (!(await this.#hasTimer(queue, timer, connection))) return false;
-    const xid = connection && (await mark(connection));
+    const xid = connection && (await mark(connection, transaction));
     this.#entries.push({ queue, timer, xid });
     return true;
   }

@@ -1,11 +1,11 @@
 // Tells which captured calls were rolled back, on a database without Queen's schema.
 
 import { driverOf, transactionDriver } from "../drivers.js";
-import { whileOpen } from "../sql.js";
+import { firstValue, transactionOf } from "../transaction.js";
 
 /** @import { Connection } from "../../index.js" */
 
-export const CREATE_MARKS = `DO $$ BEGIN
+const CREATE_MARKS = `DO $$ BEGIN
   IF to_regclass('pg_temp.queen_capture') IS NULL THEN CREATE TEMP TABLE queen_capture (); END IF;
 END $$`;
 
@@ -20,9 +20,9 @@ const ROLLED_BACK = `SELECT xid FROM json_array_elements_text($1::text::json) AS
  * Returns the id of the connection's innermost transaction or savepoint.
  * @param {Connection} connection
  */
-export async function mark(connection) {
+export async function mark(connection, transaction = transactionOf(connection)) {
   await transactionDriver(connection).query(connection, CREATE_MARKS, []);
-  return whileOpen(connection, markIf);
+  return transaction.write(markIf);
 }
 
 /**
@@ -34,13 +34,5 @@ export async function mark(connection) {
 export async function rolledBack(database, xids) {
   const known = xids.filter((xid) => xid !== undefined);
   if (known.length === 0) return new Set();
-  return new Set(column(await driverOf(database).query(database, ROLLED_BACK, [JSON.stringify(known)])));
-}
-
-/**
- * Returns the only column. The application's library may have changed its name.
- * @param {unknown[]} rows
- */
-function column(rows) {
-  return rows.map((row) => String(Object.values(/** @type {object} */ (row))[0]));
+  return new Set((await driverOf(database).query(database, ROLLED_BACK, [JSON.stringify(known)])).map(firstValue));
 }

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { capture } from "queen-client/testing";
 import { api, client, database, gate, newQueue, take } from "../broker.js";
-import { pool, require, transaction } from "../postgres.js";
+import { require, transaction } from "../postgres.js";
 import { project } from "./project.js";
 
-function prismaClient(t) {
+function prismaClient(t, max) {
   const dir = project(t);
   const schema =
     'generator client {\n provider = "prisma-client-js"\n output = "./client"\n}\ndatasource db {\n provider = "postgresql"\n}\n';
@@ -17,7 +17,7 @@ function prismaClient(t) {
   // Generating a client needs no engine. The variables keep Prisma from downloading one, and from looking for updates.
   const env = { ...process.env, PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: "1" };
   execFileSync(process.execPath, [join(dir, "node_modules/prisma/build/index.js"), "generate"], { cwd: dir, env });
-  const adapter = new (require("@prisma/adapter-pg").PrismaPg)({ connectionString: database });
+  const adapter = new (require("@prisma/adapter-pg").PrismaPg)({ connectionString: database, max });
   return new (require(join(dir, "client")).PrismaClient)({ adapter });
 }
 
@@ -26,57 +26,59 @@ function postgresJs(options) {
   return (library.default ?? library)(database, options);
 }
 
-const typeOrm = () => new (require("typeorm").DataSource)({ type: "postgres", url: database }).initialize();
+const newPool = (max) => new (require("pg").Pool)({ connectionString: database, max });
+const typeOrm = (poolSize) =>
+  new (require("typeorm").DataSource)({ type: "postgres", url: database, poolSize }).initialize();
 
-// Each returns the top-level object, a function that runs a transaction, one that closes the connections, and any
-// other objects that are no transaction.
+// Each takes the size of its pool. It returns the top-level object, a function that runs a transaction, one that closes
+// the connections, and any other objects that are no transaction.
 const libraries = {
-  "node-postgres": () => [
-    pool,
-    (work) => transaction((tx) => work(tx).catch((error) => tx.query("ROLLBACK").then(() => Promise.reject(error)))),
-    () => {},
-  ],
-  "postgres.js": () => {
-    const sql = postgresJs({ transform: { column: (name) => name.toUpperCase() } });
+  "node-postgres": (_, max) => {
+    const db = newPool(max);
+    const undoing = (work) => (tx) => work(tx).catch((error) => tx.query("ROLLBACK").then(() => Promise.reject(error)));
+    return [db, (work) => transaction(undoing(work), "COMMIT", db), () => db.end()];
+  },
+  "postgres.js": (_, max) => {
+    const sql = postgresJs({ max, transform: { column: (name) => name.toUpperCase() } });
     return [sql, (work) => sql.begin(work), () => sql.end()];
   },
-  Knex: () => {
-    const db = require("knex")({ client: "pg", connection: { connectionString: database } });
+  Knex: (_, max) => {
+    const db = require("knex")({ client: "pg", connection: { connectionString: database }, pool: { min: 0, max } });
     return [db, (work) => db.transaction(work), () => db.destroy()];
   },
-  Kysely: () => {
+  Kysely: (_, max) => {
     const { CamelCasePlugin, Kysely, PostgresDialect } = require("kysely");
-    const dialect = new PostgresDialect({ pool: new (require("pg").Pool)({ connectionString: database }) });
+    const dialect = new PostgresDialect({ pool: newPool(max) });
     const db = new Kysely({ dialect, plugins: [new CamelCasePlugin()] });
     return [db, (work) => db.transaction().execute(work), () => db.destroy()];
   },
-  "Drizzle on node-postgres": () => {
-    const db = require("drizzle-orm/node-postgres").drizzle(database);
+  "Drizzle on node-postgres": (_, max) => {
+    const db = require("drizzle-orm/node-postgres").drizzle(newPool(max));
     return [db, (work) => db.transaction(work), () => db.$client.end()];
   },
-  "Drizzle on postgres.js, nested": () => {
-    const db = require("drizzle-orm/postgres-js").drizzle(postgresJs());
+  "Drizzle on postgres.js, nested": (_, max) => {
+    const db = require("drizzle-orm/postgres-js").drizzle(postgresJs({ max }));
     return [db, (work) => db.transaction((tx) => tx.transaction(work)), () => db.$client.end()];
   },
-  Prisma: (t) => {
-    const db = prismaClient(t);
+  Prisma: (t, max) => {
+    const db = prismaClient(t, max);
     const limits = { timeout: 120_000, maxWait: 120_000 };
     return [db, (work) => db.$transaction(work, limits), () => db.$disconnect(), db.$extends({})];
   },
-  Sequelize: () => {
-    const db = new (require("sequelize").Sequelize)(database, { logging: false });
+  Sequelize: (_, max) => {
+    const db = new (require("sequelize").Sequelize)(database, { logging: false, pool: { max } });
     return [db, (work) => db.transaction(work), () => db.close()];
   },
-  TypeORM: async () => {
-    const db = await typeOrm();
+  TypeORM: async (_, max) => {
+    const db = await typeOrm(max);
     return [db, (work) => db.transaction(work), () => db.destroy(), db.manager, db.createQueryRunner()];
   },
-  "TypeORM's QueryRunner": async () => {
-    const db = await typeOrm();
+  "TypeORM's QueryRunner": async (_, max) => {
+    const db = await typeOrm(max);
     return [db, (work) => db.transaction((manager) => work(manager.queryRunner)), () => db.destroy()];
   },
-  "pg-promise": async () => {
-    const db = require("pg-promise")()(database);
+  "pg-promise": async (_, max) => {
+    const db = require("pg-promise")()({ connectionString: database, max });
     return [
       db,
       (work) => db.tx(work),
@@ -86,12 +88,18 @@ const libraries = {
   },
 };
 
+// These libraries reuse the object, or do not mark it as ended.
+const UNDETECTABLE = {
+  "the same object": /^node-postgres/,
+  "the first use": /node-postgres/,
+};
+
 const ROLLBACK = new Error("rolled back");
 const text = "100% $1 ? :name ${a} ' \\ é";
 
 for (const [name, open] of Object.entries(libraries)) {
   test(name, async (t) => {
-    const [db, commit, close, ...others] = await open(t);
+    const [db, commit, close, ...others] = await open(t, 10);
     t.after(close);
     const rollBack = (work) =>
       assert.rejects(
@@ -142,6 +150,35 @@ for (const [name, open] of Object.entries(libraries)) {
       }
       await commit((tx) => queen.using(tx).push(queue, "kept"));
       assert.equal(`${(await take(queue, 1)).map(({ data }) => data)}`, "kept");
+    });
+
+    await t.test("a late branch does not join the next transaction of its connection", async (t) => {
+      const [, commit, close] = await open(t, 1);
+      t.after(close);
+      const queue = await newQueue();
+      // Each runs in the first transaction, and returns the late call.
+      const cases = {
+        "the same sender":
+          (tx, sender = queen.using(tx)) =>
+          () =>
+            sender.push(queue, "lost"),
+        "the same object": (tx) => queen.using(tx) && (() => queen.using(tx).push(queue, "lost")),
+        "the first use": (tx) => () => queen.using(tx).push(queue, "lost"),
+      };
+      for (const [kind, prepare] of Object.entries(cases)) {
+        if (UNDETECTABLE[kind]?.test(name)) continue;
+        let late;
+        const first = async (tx) => {
+          late = prepare(tx);
+          throw ROLLBACK;
+        };
+        await assert.rejects(commit(first), ROLLBACK);
+        await commit(async (tx) => {
+          await queen.using(tx).push(queue, "kept");
+          await assert.rejects(async () => late(), Error, kind);
+        });
+        assert.equal(`${(await take(queue, 1)).map(({ data }) => data)}`, "kept", kind);
+      }
     });
 
     await t.test("timers", async () => {
