@@ -4,12 +4,13 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { clearInterval, setImmediate, setInterval } from "node:timers";
 import { capture } from "queen-client/testing";
 import { api, client, database, gate, newQueue, take } from "../broker.js";
 import { require, transaction } from "../postgres.js";
 import { project } from "./project.js";
 
-function prismaClient(t, max) {
+function generatePrisma(t) {
   const dir = project(t);
   const schema =
     'generator client {\n provider = "prisma-client-js"\n output = "./client"\n}\ndatasource db {\n provider = "postgresql"\n}\n';
@@ -17,8 +18,15 @@ function prismaClient(t, max) {
   // Generating a client needs no engine. The variables keep Prisma from downloading one, and from looking for updates.
   const env = { ...process.env, PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: "1" };
   execFileSync(process.execPath, [join(dir, "node_modules/prisma/build/index.js"), "generate"], { cwd: dir, env });
+  return require(join(dir, "client")).PrismaClient;
+}
+
+let PrismaClient;
+
+function prismaClient(t, max) {
+  PrismaClient ??= generatePrisma(t);
   const adapter = new (require("@prisma/adapter-pg").PrismaPg)({ connectionString: database, max });
-  return new (require(join(dir, "client")).PrismaClient)({ adapter });
+  return new PrismaClient({ adapter });
 }
 
 function postgresJs(options) {
