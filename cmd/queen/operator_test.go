@@ -116,7 +116,7 @@ func (o *operator) push() {
 	case "cli":
 		o.mustCLI("push", o.name, value, "--id", m.id, "--key", m.key)
 	case "delayed":
-		o.mustCLI("timer", "schedule", o.name, m.id, value, "--id", m.id, "--key", m.key, "--in", "1ms")
+		o.mustCLI("timer", "schedule", o.name, anyOf(o, "", "queen-job:")+m.id, value, "--id", m.id, "--key", m.key, "--in", "1ms")
 	case "http":
 		o.mustHTTP("POST", "push", fmt.Sprintf(`{"items":[{"queue":%q,"transactionId":%q,"key":%q,"payload":%s}]}`, o.name, m.id, m.key, value), nil)
 	case "sql":
@@ -335,13 +335,14 @@ func (o *operator) convert() {
 	o.interpret(args)
 }
 
-// cancel may be the first use of the default group.
+// cancel skips one job or all. It may be the first use of the workers' group.
 func (o *operator) cancel() {
 	name := anyOf(o, httpGroups...)
 	first := len(o.q.groups) == 0 && o.q.list("workerGroups") == nil
+	awaited := slices.Contains(o.q.list("workerGroups"), name) && !o.q.topic
 	if first {
 		name = defaultGroup
-	} else if o.q.groups[name] == nil {
+	} else if o.q.groups[name] == nil && !awaited {
 		return
 	}
 	candidates := slices.DeleteFunc(slices.Clone(o.q.messages), func(m *modelMessage) bool {
@@ -349,6 +350,13 @@ func (o *operator) cancel() {
 		return m.anonymous || m.purged || m.deletable || g != nil && g.finished[m.id]
 	})
 	if len(candidates) == 0 {
+		return
+	}
+	if o.rand.IntN(4) == 0 {
+		o.mustCLI("job", "cancel", o.name, "--all", "--yes", "--group", name)
+		for _, m := range o.q.messages {
+			o.q.join(name, false).finished[m.id] = true
+		}
 		return
 	}
 	m := anyOf(o, candidates...)

@@ -33,7 +33,9 @@ func (o *Option) Assignment(from *QueueOptions) string {
 		case Seconds:
 			value = FormatMillis(1000 * v)
 		default:
-			value = strconv.FormatInt(o.Shown(v), 10)
+			if v >= 0 { // no limit stays -1, because a broker of 0.8.0 deletes everything for 0
+				value = strconv.FormatInt(o.Shown(v), 10)
+			}
 		}
 	}
 	return o.Key() + "=" + value

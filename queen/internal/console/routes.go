@@ -65,7 +65,7 @@ func (c *Console) routeTable() map[string]route {
 		"GET /timers":              {c.timerTopics, inHandler, ""},
 		"GET /topic/timers":        {c.listTimers, admin.ReadQueue, ""},
 		"GET /topic/timer":         {c.timerPage, admin.ReadQueue, ""},
-		"POST /topic/cancel-timer": {c.cancelTimer, admin.WriteQueue, "/topic/timers"},
+		"POST /topic/cancel-timer": {c.cancelTimer, inHandler, "/topic/timers"},
 
 		"GET /groups":        {c.listGroups, inHandler, ""},
 		"GET /group":         {c.groupPage, admin.DescribeGroup, ""},

@@ -79,11 +79,15 @@ func (c *Console) timerPage(r *request) error {
 	}
 	view := r.viewMessage(r.Get("topic"), queentype.StoredMessage{Partition: t.Partition, TransactionID: t.ID, Key: t.RecordKey, Value: t.Payload, Headers: t.Headers})
 	view.Scheduled, view.Download = true, link("/topic/value", "topic", r.Get("topic"), "timer", t.Key)
-	return r.render("timer", fields{"Timer": t, "Message": view})
+	mayCancel := r.caller.Can(r.caller.CancelTimerAction(r.Get("topic"), t.Key), r.Get("topic"), "")
+	return r.render("timer", fields{"Timer": t, "Message": view, "MayCancel": mayCancel})
 }
 
 func (c *Console) cancelTimer(r *request) error {
 	topic, key := r.Get("topic"), r.Get("timer")
+	if err := r.caller.Require(r.caller.CancelTimerAction(topic, key), topic, ""); err != nil {
+		return err
+	}
 	back := link("/timers")
 	if r.ReadsTimers(topic) {
 		back = link("/topic/timers", "topic", topic)

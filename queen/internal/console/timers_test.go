@@ -3,6 +3,8 @@ package console
 import (
 	"testing"
 
+	"queenmq/queen/access"
+	"queenmq/queen/access/accesstest"
 	"queenmq/store/storetest"
 )
 
@@ -27,6 +29,18 @@ func TestTimerPagesShowATopicThatHasOnlyTimers(t *testing.T) {
 	v.post("/topic/cancel-timer", "topic", "later", "timer", key).want(200, "will not be sent")
 	v.post("/topic/cancel-timer", "topic", "later", "timer", key, "confirm", "yes").want(200, "Cancelled the timer", "50 pending")
 	v.post("/topic/cancel-timer", "topic", "later", "timer", key, "confirm", "yes").want(404, "it has fired")
+}
+
+func TestAConsumerCancelsOnlyDelayedJobs(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, storetest.Isolated(t))
+	must(storetest.Pool(t, s.db).Exec(t.Context(), `SELECT schedule('q', k, '1', '2099-01-01') FROM unnest('{queen-job:a,reminder}'::text[]) k`))
+	s.addUser("u", accesstest.Allow("u", access.Read, access.Topic("q")), accesstest.Allow("u", access.Read, access.Group(access.DefaultGroupName+":q")))
+	v := s.logIn("u")
+	v.get("/topic/timer", "topic", "q", "timer", "reminder").want(200).lacks("Cancel timer")
+	v.post("/topic/cancel-timer", "topic", "q", "timer", "reminder", "confirm", "yes").want(403, "needs the write permission")
+	v.get("/topic/timer", "topic", "q", "timer", "queen-job:a").want(200, "Cancel timer")
+	v.post("/topic/cancel-timer", "topic", "q", "timer", "queen-job:a", "confirm", "yes").want(200, "Cancelled the timer")
 }
 
 func TestTimerPagesShowHowATimerRepeats(t *testing.T) {

@@ -183,7 +183,7 @@ func TestBadRequestsAreNamed(t *testing.T) {
 		"configure: large":      {"POST", "/api/v1/configure", `{"queue":"q","options":{"dedupWindowSeconds":2147483648}}`, 400, "invalid_request", "from 0 to 2147483647"},
 		"configure: huge":       {"POST", "/api/v1/configure", `{"queue":"q","options":{"dedupWindowSeconds":99999999999999999999}}`, 400, "invalid_request", "from 0 to 2147483647"},
 		"configure: twice":      {"POST", "/api/v1/configure", `{"queue":"q","options":{"dedupWindowSeconds":1,"dedupWindowSeconds":2}}`, 400, "invalid_request", "given twice"},
-		"configure: mode":       {"POST", "/api/v1/configure", `{"queue":"q","mode":"patch"}`, 400, "invalid_request", "mode: must be replace, merge, create or declare"},
+		"configure: mode":       {"POST", "/api/v1/configure", `{"queue":"q","mode":"patch"}`, 400, "invalid_request", "mode: must be replace, merge, create, declare or convert"},
 		"configure: namespace":  {"POST", "/api/v1/configure", `{"queue":"q","namespace":5}`, 400, "invalid_request", "namespace: must be a string"},
 		"configure: null typo":  {"POST", "/api/v1/configure", `{"queue":"q","options":{"dedupWindow":null}}`, 400, "unknown_option", "options.dedupWindow"},
 		"configure: lease time": {"POST", "/api/v1/configure", `{"queue":"q","options":{"leaseTime":0}}`, 400, "invalid_request", "options.leaseTime"},

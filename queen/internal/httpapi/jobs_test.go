@@ -46,8 +46,9 @@ func TestJobQueueOverHTTP(t *testing.T) {
 
 	expect("", `POST push {"items":[{"queue":"used","payload":1}]}`, 201)
 	expect("", "POST pop/queue/used", 200)
-	expect("", `POST configure {"queue":"used","preset":"jobs","options":{"retryLimit":100,"retryDelay":"2h"}}`, 200,
-		`stay ordered`, "__QUEUE_MODE__", `"maxDeliveries":101`, `"retryDelayMax":7200000`)
+	expect("", `POST configure {"queue":"used","preset":"jobs"}`, 409, "queue_conflict", "queen queue convert used --preset jobs")
+	expect("", `POST configure {"queue":"used","mode":"convert","preset":"jobs","options":{"retryLimit":100,"retryDelay":"2h"}}`, 200,
+		`"maxDeliveries":101`, `"retryDelayMax":7200000`)
 	if got := expect("", `POST configure {"queue":"q","preset":"jobs","options":{"retentionEnabled":true}}`, 200); strings.Contains(got, "warning") {
 		t.Errorf("a queue without ordered groups has a warning: %s", got)
 	}

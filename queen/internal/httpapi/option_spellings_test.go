@@ -46,10 +46,10 @@ func TestEachSpellingOfAnOptionKeepsItsEffect(t *testing.T) {
 		{byKey, merge + jobs, ``, key},
 		{byKey, merge + jobs, `"ordered":false`, none},
 		{byKey, merge + jobs, `"order":"none"`, none},
-		{byKey, replace, ``, partition + ` "reset":["ordered","order"]`},
-		{byKey, replace, `"ordered":false`, none + ` "reset":[]`},
+		{byKey, replace, ``, partition + ` "reset":["ordered","order","onLastFailure"]`},
+		{byKey, replace, `"ordered":false`, none + ` "reset":["onLastFailure"]`},
 		{byKey, replace, byKey, key + ` "reset":[]`},
-		{byKey, replace + jobs, ``, none + ` "reset":["order"]`},
+		{byKey, replace + jobs, ``, none + ` "reset":["order","onLastFailure"]`},
 		{byKey, `"mode":"declare"` + jobs, ``, `queue_exists`},
 		{byKey, `"mode":"declare"`, `"ordered":false`, `queue_conflict`},
 

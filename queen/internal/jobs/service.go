@@ -110,7 +110,7 @@ func (s *scope) subscribe(ctx context.Context) error {
 	if s.Kind != "" {
 		return nil
 	}
-	if !s.Offsets && s.Group != queentype.DefaultGroup { // a group in workerGroups, whose first consumer decides its kind
+	if !s.Offsets && s.Group != queentype.DefaultGroup && s.queue.Describe().Fixed { // a topic's workers may be Kafka consumers
 		return s.unknownGroup()
 	}
 	return dbcall.Wrap("subscribe", s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
