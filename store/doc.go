@@ -141,6 +141,7 @@
 //	share.go share_groups.go   record locks, and Kafka share groups
 //	share_retries.go           records that wait for a retry, and replayed dead letters
 //	unsent.go                  confirming and undoing deliveries
+//	results.go                 the stored reason why a job has no result
 //	jobs.go                    the state of single jobs, changing them, and pausing groups
 //	deadletters.go             dead letters
 //	kv.go                      the key-value store

@@ -2,7 +2,8 @@ package store
 
 // KeyPlacement records how the writers of a topic choose the partition of a key. It is zero until the first keyed write.
 type KeyPlacement struct {
-	Hashes []string   `json:"hashes,omitempty"` // those that fit the topic's keys; Queen's own writers use the first
+	Hashes []string   `json:"hashes,omitempty"` // those that fit the topic's keys
+	Likely []string   `json:"likely,omitempty"` // the default of the topic's first Kafka client, which pushes prefer to the first of Hashes
 	Pushed bool       `json:"pushed,omitempty"` // Queen has chosen the partition of a key, so Hashes can only shrink
 	Stray  *StrayKeys `json:"stray,omitempty"`
 }

@@ -82,7 +82,7 @@ func (s *Service) DeleteUser(ctx context.Context, by *Identity, name string) err
 	return s.change(ctx, by, func(m *Image) (change store.AccessChange, err error) {
 		u, exists := m.users[name]
 		if !exists {
-			return change, fmt.Errorf("%w: user %q", ErrNotFound, name)
+			return change, fmt.Errorf("%w: user %q; to refuse the tokens and certificates of a name without a user, disable it", ErrNotFound, name)
 		}
 		if u.Superuser {
 			if err := checkDemotion(m, name); err != nil {

@@ -131,6 +131,18 @@ func TestQueensWritersFollowTheHashOfTheKafkaProducers(t *testing.T) {
 	}
 }
 
+func TestPushesFollowAClientWhoseFirstKeyFitsSeveralHashes(t *testing.T) {
+	t.Parallel()
+	u, keys := userOf(t, start(t, testConfig(t))), randomKeys(30)
+	u.createTopic("t", 6)
+	u.kcat("t", []string{"order-2"}) // murmur2 gives it the same partition
+	u.pushKeys("t", keys)
+	u.kcat("t", keys)
+	if split := u.splitKeys("t", 1+2*len(keys)); split > 0 {
+		t.Errorf("%d of %d keys are in several partitions", split, len(keys))
+	}
+}
+
 // Each writer starts with one key at a time, while several hashes still fit and the brokers' caches differ.
 //
 //tier:gate

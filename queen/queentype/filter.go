@@ -112,15 +112,18 @@ var ErrNeedsReplay = errors.New("dead jobs match, and replaying them needs write
 
 // BulkStep is the result of one step of a bulk action, or of its dry run.
 type BulkStep struct {
-	Matched int           // the jobs or dead letters that the whole action covers; only in a dry run
-	States  api.JobCounts // Matched by state; only in a dry run for jobs
-	Capped  bool          // more jobs match than one action takes
-	Changed int           // in this step
-	Skipped int           // jobs of this step that have run or changed since the action began
-	Failed  int           // dead jobs of this step that could not be replayed
-	Note    string        // why the first of those has failed, or what else the user should know
-	Next    string        // continues the action; empty at its end
+	Matched int       // the jobs or dead letters that the whole action covers; only in a dry run
+	States  JobCounts // Matched by state; only in a dry run for jobs
+	Capped  bool      // more jobs match than one action takes
+	Changed int       // in this step
+	Skipped int       // jobs of this step that have run or changed since the action began
+	Failed  int       // dead jobs of this step that could not be replayed
+	Note    string    // why the first of those has failed, or what else the user should know
+	Next    string    // continues the action; empty at its end
 }
 
 // ErrDryRunCursor refuses a dry run that would continue an action.
 var ErrDryRunCursor = fmt.Errorf("%w: a dry run takes no cursor, because it begins an action", ErrInvalidRequest)
+
+// JobCounts counts jobs by state.
+type JobCounts = api.JobCounts

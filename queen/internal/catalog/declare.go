@@ -104,7 +104,7 @@ func (adm *Admin) checkDeclaration(ctx context.Context, t *target, p *queentype.
 	case q.Options.CleanupCompact:
 		return declarationConflict(&q, p, "is a compacted topic")
 	case p.New:
-		return declarationConflict(&q, p, "exists with the default options, which this user may not change")
+		return declarationConflict(&q, p, "exists with the default options, which only an operator may change")
 	}
 	t.converts = true
 	return nil

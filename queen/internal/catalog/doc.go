@@ -27,7 +27,8 @@
 //
 // A topic stores the set of known hashes that fit all its keys so far. Every writer narrows that set before its message is
 // stored: a Kafka producer or a push that names a partition by its own choice, and any other push by the choice of the set's
-// first hash. So brokers need no fresh cache: where all hashes of an older set agree on a key, those of the newest do too.
+// first hash, or of the default hash of a Kafka client that has written. So brokers need no fresh cache: where all hashes of
+// an older set agree on a key, those of the newest do too.
 // A set narrows at most four times, and after that a write only compares its keys with one hash ([KeyFit]).
 //
 // Keys that fit no hash of the set are refused if the topic has order=key or a stated hash. Otherwise they are stored, and

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/maphash"
@@ -82,7 +83,7 @@ func (k *KeyPlacer) AdmitKeys(ctx context.Context, p *Partition, w KeyWriter, fi
 		switch {
 		// A person chooses a push's partition, which may fit another hash by chance.
 		case again.hashes != 0 && (w.Kafka || again.hashes.name() == placed.hashes.name()):
-			placed.hashes = again.hashes
+			placed.hashes, placed.likely = again.hashes, cmp.Or(placed.likely, again.hashes&w.defaultHash())
 			return placed, nil
 		case r.enforced:
 			return placed, w.refusal(p, placed.hashes)

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -30,12 +31,13 @@ const (
 // placement is a store.KeyPlacement that can be compared. hashes is empty until the first keyed write.
 type placement struct {
 	hashes hashSet
+	likely hashSet // the default of a Kafka client whose keys fit it; may be empty
 	pushed bool
 	stray  store.StrayKeys // zero if all keys have fitted
 }
 
 func placementOf(row *store.KeyPlacement) placement {
-	p := placement{hashes: hashesNamed(row.Hashes...), pushed: row.Pushed}
+	p := placement{hashes: hashesNamed(row.Hashes...), likely: hashesNamed(row.Likely...), pushed: row.Pushed}
 	if row.Stray != nil {
 		p.stray = *row.Stray
 	}
@@ -43,7 +45,7 @@ func placementOf(row *store.KeyPlacement) placement {
 }
 
 func (p placement) row() store.KeyPlacement {
-	row := store.KeyPlacement{Hashes: p.hashes.names(), Pushed: p.pushed}
+	row := store.KeyPlacement{Hashes: p.hashes.names(), Likely: p.likely.names(), Pushed: p.pushed}
 	if p.stray.At != 0 {
 		row.Stray = &p.stray
 	}
@@ -62,14 +64,14 @@ func (p placement) withStated(stated hashSet, now time.Time) placement {
 	return p
 }
 
-// withPushes returns the placement once the first of its hashes has chosen among count partitions for the keys.
+// withPushes returns the placement once the likely one of its hashes, or else the first, has chosen among count partitions for the keys.
 func (p placement) withPushes(keys iter.Seq[[]byte], count int) placement {
 	for key := range keys {
 		p.pushed = true
 		if p.hashes.single() {
 			break
 		}
-		p.hashes = p.hashes.sending(key, int32(p.hashes.partition(key, count)), count)
+		p.hashes = p.hashes.sending(key, int32(cmp.Or(p.hashes&p.likely, p.hashes).partition(key, count)), count)
 	}
 	return p
 }
@@ -185,10 +187,21 @@ func (w KeyWriter) String() string {
 	return fmt.Sprintf("Kafka client %.100q (%.100q)", w.ClientID, w.Software)
 }
 
+// defaultHash returns the hash that the client's software uses unless it is configured otherwise, if that is not murmur2.
+func (w KeyWriter) defaultHash() hashSet {
+	switch {
+	case strings.Contains(w.Software, "rdkafka"), slices.Contains([]string{"confluent-kafka-python", "confluent-kafka-go", "confluent-kafka-dotnet"}, w.Software):
+		return hashesNamed(queentype.KeyHashCRC32)
+	case w.Software == "sarama":
+		return hashesNamed(queentype.KeyHashFNV1a)
+	}
+	return 0
+}
+
 func (w KeyWriter) refusal(p *Partition, hashes hashSet) error {
 	fix := "omit the partition"
 	if w.Kafka {
-		fix = "name no partition in records, and set " + cmp.Or(queentype.KeyHashSettings(hashes.name()), "the partitioner of the topic's other producers") +
+		fix = "name no partition in records, give them no empty key, and set " + cmp.Or(queentype.KeyHashSettings(hashes.name()), "the partitioner of the topic's other producers") +
 			". If all writers use another hash, state it with the topic config " + queentype.KeyHashConfig
 	}
 	return fmt.Errorf("%w: topic %q keeps each key in the partition that %s gives it, which for this key is not %d; %s",

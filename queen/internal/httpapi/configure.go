@@ -110,7 +110,7 @@ func lookupWarning(got *queentype.Configured) string {
 		return fmt.Sprintf("the declaration of %q has changed %s", got.Queue.Name, strings.Join(got.Redeclared, ", "))
 	}
 	if got.Converted {
-		return fmt.Sprintf("%q existed, but nobody had configured it. It now has the declared options, and keeps its unfinished messages", got.Queue.Name)
+		return fmt.Sprintf("%q existed, but nobody had configured it. The declaration applies to it and to its stored messages", got.Queue.Name)
 	}
 	if !got.Created || got.Queue.Partitions == 0 {
 		return ""

@@ -9,7 +9,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"queenmq/queen/api"
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -142,7 +141,7 @@ func checkAction(a *queentype.JobAction) error {
 }
 
 // beginOrResume returns the action's cursor. If it has none, that is the start of a new selection, whose jobs it counts.
-func (s *scope) beginOrResume(ctx context.Context, a *queentype.JobAction) (at actionCursor, counts api.JobCounts, err error) {
+func (s *scope) beginOrResume(ctx context.Context, a *queentype.JobAction) (at actionCursor, counts queentype.JobCounts, err error) {
 	if a.Cursor != "" {
 		at, err = parseActionCursor(a)
 		return at, counts, err
@@ -161,7 +160,7 @@ func (s *scope) beginOrResume(ctx context.Context, a *queentype.JobAction) (at a
 	if n.More {
 		at.matched = selectedMax + 1
 	}
-	return at, api.JobCounts{Waiting: n.Waiting, Running: n.Running, Retrying: n.Retrying, Held: n.Held, Dead: dead.Matched}, err
+	return at, queentype.JobCounts{Waiting: n.Waiting, Running: n.Running, Retrying: n.Retrying, Held: n.Held, Dead: dead.Matched}, err
 }
 
 // selectJobs stores the pages of the action's unfinished jobs.

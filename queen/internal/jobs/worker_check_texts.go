@@ -21,12 +21,13 @@ func ExplainWorkerWarning(w *store.WorkerWarning) (problem, fix string) {
 			"drop the old jobs with queen queue purge --before. To make a group run all stored jobs instead, run: queen group seek GROUP QUEUE --to-start"
 	}
 	problem = fmt.Sprintf("queue %q keeps finished jobs, because its workers are the default group, and only named groups%s read it", w.Queue, groupList(w.Groups))
+	const unless = "start the default group's workers. Only if it will never have any, so that jobs may be deleted without it, "
 	unfit := func(group string) bool { return queentype.ValidateWorkerGroup(group) != nil }
 	if len(w.Groups) == 0 || len(w.Groups) > groupsShown || slices.ContainsFunc(w.Groups, unfit) {
-		return problem, "start the default group's workers. If other groups run the jobs, then with their names for GROUP, run: " +
+		return problem, unless + "with the workers' names for GROUP, run: " +
 			queentype.SetOptionsCommand(w.Queue, "workerGroups=GROUP")
 	}
-	return problem, "start the default group's workers. If these groups are the workers, run: " +
+	return problem, unless + "run: " +
 		queentype.SetOptionsCommand(w.Queue, "workerGroups="+strings.Join(w.Groups, ","))
 }
 

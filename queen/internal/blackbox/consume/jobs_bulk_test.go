@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen/api"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -258,8 +257,8 @@ func cancelCoversAllStates(q jobs) {
 	r := q.popRequest(1)
 	r.Partition = "0"
 	running := q.popWith(r, "c1")
-	q.Want(q.step(queentype.JobAction{State: allStates, Cancel: true, DryRun: true}).States, api.JobCounts{Waiting: 3, Running: 1, Retrying: 1})
-	q.Want(q.step(queentype.JobAction{State: allStates, Cancel: true, DryRun: true, Filter: queentype.Filter{Error: "down"}}).States, api.JobCounts{Retrying: 1})
+	q.Want(q.step(queentype.JobAction{State: allStates, Cancel: true, DryRun: true}).States, queentype.JobCounts{Waiting: 3, Running: 1, Retrying: 1})
+	q.Want(q.step(queentype.JobAction{State: allStates, Cancel: true, DryRun: true, Filter: queentype.Filter{Error: "down"}}).States, queentype.JobCounts{Retrying: 1})
 
 	a := queentype.JobAction{State: allStates, Cancel: true, Filter: queentype.Filter{Partition: "0"}}
 	q.Want(q.step(a), queentype.BulkStep{Changed: 3})

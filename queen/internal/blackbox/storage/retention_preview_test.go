@@ -62,3 +62,17 @@ func TestAPreviewCountsWhatRetentionThenDeletes(t *testing.T) {
 		t.Errorf("only %d changes have deleted anything", deleting)
 	}
 }
+
+func TestAPreviewCountsWhatOnlyTheFormerWorkersLack(t *testing.T) {
+	t.Parallel()
+	l := enginetest.OpenStoredLog(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	l.Must(enginetest.ErrorOf(l.Configure(t.Context(), "q", queentype.OptionsPatch{DeleteCompleted: new(true)})))
+	enginetest.PushTo(t, l.Broker, "q", "p", 3)
+	enginetest.PopBatch(t, l.Broker, queentype.PopRequest{Queue: "q", Group: "sink", Batch: 3, AutoAck: true})
+	change, err := l.Configure(t.Context(), "q", queentype.OptionsPatch{WorkerGroups: &[]string{"sink"}, Merge: true, Validate: true})
+	l.Must(err)
+	preview, err := l.PreviewRetention(t.Context(), change.Queue.ID, &change.Before, &change.Queue.Options)
+	if err != nil || preview.Messages != 3 || preview.Unfinished != 3 {
+		t.Errorf("the preview is %#v, %v; want 3 messages that the default group has not run", preview, err)
+	}
+}
