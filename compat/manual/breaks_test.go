@@ -4,7 +4,13 @@ import "cmp"
 
 // knownBreaks lists the examples in the manual of released.Newest that the current code breaks on purpose. A key is the
 // location that a failed test prints, such as "docs/jobs.md:154". Empty the list after a release.
-var knownBreaks = map[string]knownBreak{}
+var knownBreaks = map[string]knownBreak{
+	"docs/job-control.md:63": allCoversEveryState,
+	"docs/job-control.md:65": allCoversEveryState,
+	"docs/job-control.md:69": allCoversEveryState,
+}
+
+var allCoversEveryState = knownBreak{changelog: "They now cover every state that the single command covers"}
 
 // knownBreak explains why an example of the newest release fails, or prints something else.
 type knownBreak struct {
